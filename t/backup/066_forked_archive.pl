@@ -54,9 +54,9 @@ my ($promoted, $other) = grep { $_ != $primary } $cluster->ids;
 $cluster->query($promoted, 'SELECT pg_promote(false)');
 must_be_rewound($promoted, 'promoted by hand');
 my $stray = newest_history($promoted);
-is($cluster->follows_or_rewound($promoted), 'rewind', 'the server that was promoted by hand must be rewound');
+is($cluster->follows_or_rewound($promoted), 'rewind', 'the server that was promoted manually must be rewound');
 $cluster->wait_streaming($promoted);
-ok(!-e "$archive/$stray", 'the archive does not have the timeline of the server that was promoted by hand');
+ok(!-e "$archive/$stray", 'the archive does not have the timeline of the server that was promoted manually');
 
 $cluster->wait_stable;
 $cluster->kill_all($primary);

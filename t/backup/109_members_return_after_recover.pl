@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # Members that return after "pgraftctl recover" stop, and elect no second primary.  A cluster
-# that has worked all the time goes on.
+# that has worked all the time continues.
 # Takes 43 s.
 
 use strict;

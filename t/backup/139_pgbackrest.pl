@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # pgBackRest archives the WAL of three members and takes a backup.  After a failover the new
-# primary goes on with the same archive.  The lost primary is restored from the old backup
+# primary continues with the same archive.  The lost primary is restored from the old backup
 # to a point after the failover, and the others take over its data.
 # Takes 30 s.
 

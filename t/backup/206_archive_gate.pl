@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# The timeline of a standby that somebody promoted by hand does not reach the archive, with
+# The timeline of a standby that somebody promoted manually does not reach the archive, with
 # archive_library and with archive_mode = always.  In that mode standbys archive all else.
 # A reload changes between library and command, and the settings show what was set.
 # Takes 8 s.
@@ -32,7 +32,7 @@ $cluster->node(1)->reload;
 $cluster->eventually_is(1, 'SHOW archive_library', 'basic_archive', 'a reload changes the library');
 all_archive('the primary archives with its new library');
 
-promote_by_hand($_) for 2, 3;
+promote_manually($_) for 2, 3;
 done_testing();
 
 sub library { my ($id) = @_; return "archive_command = ''\narchive_library = 'basic_archive'\nbasic_archive.archive_directory = '$area/$id'\n"; }
@@ -51,7 +51,7 @@ sub all_archive
 }
 
 # pgraft makes the server a standby again, on its own timeline.  Its archiver tries in both lives.
-sub promote_by_hand
+sub promote_manually
 {
 	my ($id) = @_;
 	my $node = $cluster->node($id);

@@ -3,7 +3,7 @@
 # Clients behind PgBouncer, with HAProxy before the servers, as docs/connect/poolers.md has them:
 # no transaction fails in a switchover, and after the loss of the primary only those fail
 # that it was working on, unless it dies during a login.  A pooler that is frozen holds up a
-# switchover for a bounded time, and whoever becomes the primary lets the poolers go on.
+# switchover for a bounded time, and whoever becomes the primary lets the poolers continue.
 # The recipe also works with TLS.
 # Runs alone: the poolers must pause in time.
 # Takes 34 s.
@@ -226,7 +226,7 @@ sub switchovers
 	return;
 }
 
-# A member that could not let the poolers go on is no reason to refuse a switchover.
+# A member that could not let the poolers continue is no reason to refuse a switchover.
 sub one_member_lacks_them
 {
 	my $primary = $cluster->wait_primary;
@@ -352,7 +352,7 @@ sub encrypted_checks
 	return;
 }
 
-# The old primary serves again, and must let the poolers go on itself.
+# The old primary serves again, and must let the poolers continue itself.
 sub given_up
 {
 	my $primary = $cluster->wait_primary;

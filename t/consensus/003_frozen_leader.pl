@@ -54,7 +54,7 @@ $cluster->wait_converged;
 # in particular what waited at the frozen server when it woke up
 $cluster->check_record('after two freezes', @record);
 
-# the worker alone is stopped: its sessions must not go on calling it a leader
+# the worker alone is stopped: its sessions must not continue calling it a leader
 my $old = $cluster->wait_leader;
 my $worker = $cluster->worker_pid($old);
 is($cluster->query($old, 'SELECT pgraft_is_leader()'), 't', 'the leader reports that it leads');

@@ -19,7 +19,7 @@ my $cluster = PgraftCluster->new(nodes => 3);
 my $timeout = 1.5;
 
 # only for calls that are to fail: the others may need longer on a busy machine
-my $impatient = "SET pgraft.request_timeout = '${timeout}s'";
+my $set_timeout = "SET pgraft.request_timeout = '${timeout}s'";
 
 # ----------------------------------------------------------------
 # settings that keep the server from starting
@@ -93,7 +93,7 @@ for (@failing)
 					sub { $status = $cluster->failure(1); $status =~ $message },
 					15);
 			};
-			my ($ok, $out, $err) = $cluster->try_query(1, "$impatient; SELECT pgraft_init()");
+			my ($ok, $out, $err) = $cluster->try_query(1, "$set_timeout; SELECT pgraft_init()");
 			$cluster->query(1, 'DROP EXTENSION pgraft');
 			return { status => $status, init_ok => $ok, init => $err };
 		});
@@ -162,7 +162,7 @@ is($cluster->query($leader, "SELECT pgraft_kv_exists('lost', 'local')"), 'f', 't
 like($err, qr/57014: /, 'statement_timeout ends a waiting call');
 cmp_ok($took, '<', 20, 'statement_timeout ends a waiting call without delay');
 
-# with the quorum back everything goes on
+# with the quorum back everything continues
 $cluster->start(@others);
 $cluster->wait_leader;
 $cluster->query($leader, "SELECT pgraft_kv_put('here', 'after')");
@@ -175,7 +175,7 @@ sub timed
 {
 	my ($sql) = @_;
 	my $start = time();
-	my ($done, undef, $error) = $cluster->try_query($leader, "$impatient; $sql");
+	my ($done, undef, $error) = $cluster->try_query($leader, "$set_timeout; $sql");
 
 	return ($done, time() - $start, $error);
 }

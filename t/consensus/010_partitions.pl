@@ -66,7 +66,7 @@ note(sprintf 'from healing until every member has acknowledged a write: %.0f to 
 	$sorted[0], $sorted[-1], $sorted[ $#sorted / 2 ], T * 1000);
 done_testing();
 
-# Something goes on for so long, at whichever member that can.
+# Something continues for so long, at whichever member that can.
 sub busy
 {
 	my ($seconds) = @_;

@@ -20,7 +20,7 @@ use Time::HiRes qw(time usleep);
 
 set_up('ctl');
 $cluster->expect_failovers(crash => 1, operator => 1, switchover => 2);
-$cluster->{patience} = 40;
+$cluster->{wait_seconds} = 40;
 
 # ----------------------------------------------------------------
 # wrong usage
@@ -249,8 +249,8 @@ my @standbys = map { $cluster->walreceiver($_) } 1, 3;
 
 $cluster->wait_stable(primary => 2);
 kill('STOP', @standbys);
-my $rival = fork() // die "could not fork: $!";
-if ($rival == 0)
+my $competitor = fork() // die "could not fork: $!";
+if ($competitor == 0)
 {
 	exec('psql', '-XAtq', '-d', $cluster->connection(2), '-c', "INSERT INTO t SELECT g FROM generate_series(1000, 600000) g")
 	  or POSIX::_exit(127);
@@ -260,7 +260,7 @@ $cluster->wait_until('WAL is written that standbys do not have',
 my $lost_from = slurp_file("$data{2}/postmaster.pid");
 kill('KILL', $lost_from =~ /^(\d+)/);
 kill('CONT', @standbys);
-waitpid($rival, 0);
+waitpid($competitor, 0);
 my $new = $cluster->wait_until('another server is the primary',
 	sub { (grep { ($cluster->ask($_, 'SELECT pgraft_is_primary()') // '') eq 't' } 1, 3)[0] });
 is($cluster->query($new, 'INSERT INTO t VALUES (3) RETURNING n'), 3, 'the new primary accepts writes after the old one was killed');

@@ -18,7 +18,7 @@ $cluster->query(1, q{ALTER FUNCTION pgraft_set_settings RENAME TO replaced;
 	ALTER FUNCTION pgraft_ha_members RENAME TO replaced;
 	CREATE FUNCTION pgraft_ha_members(OUT name text, OUT role text, OUT state text) LANGUAGE sql AS $$SELECT '', '', '' FROM pg_sleep(600)$$});
 
-# the plan goes on after a question without an answer
+# the plan continues after a question without an answer
 chomp(my $programs = `pg_config --bindir`);
 my $upgrade = PgraftBackground->new('upgrade', '--check', '--timeout', 1, '-D', $data{1}, '--to', $programs);
 refused([ 'config', 'set', '--timeout', 1, '-h', $sockets, '-p', $port{1}, 'work_mem=9MB' ], 3,

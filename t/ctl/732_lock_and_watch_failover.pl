@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# pgraftctl lock and kv watch go on through a switchover, and while their member freezes and dies.  Their role
+# pgraftctl lock and kv watch continue through a switchover, and while their member freezes and dies.  Their role
 # is only a writer.  They are given one member, and learn the others.
 # Takes 18 s.
 

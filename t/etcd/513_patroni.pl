@@ -25,7 +25,7 @@ my $rows;
 my $sockets = PostgreSQL::Test::Utils::tempdir_short();
 my $shop = PgraftCluster->new(plain => 1, nodes => 2, run => \%patroni, locate => sub { $server{ $_[0] } });
 
-$shop->{patience} = 180;
+$shop->{wait_seconds} = 180;
 
 # Patroni finds its standbys by their application_name.
 delete $ENV{PGAPPNAME};

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A primary suffers one fault after the other while clients insert rows: one of its
-# backends is killed, a standby is promoted by hand, the primary is shut down, it is
+# backends is killed, a standby is promoted manually, the primary is shut down, it is
 # frozen, and all servers lose power at once.  Each time there is a primary again, the
 # other servers follow it, and clients continue.  In the end no acknowledged row is
 # missing.
@@ -19,7 +19,7 @@ my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_k
 $cluster->expect_failovers(crash => 4, silent => 1);
 $cluster->form;
 my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
-rows_go_on('at first');
+rows_continue('at first');
 
 # ----------------------------------------------------------------
 # a backend crashes: PostgreSQL ends all others and recovers
@@ -36,7 +36,7 @@ $session->end;
 recovers('after the crash of a backend');
 
 # ----------------------------------------------------------------
-# somebody promotes a standby by hand
+# somebody promotes a standby manually
 # ----------------------------------------------------------------
 
 my $primary = $cluster->wait_primary;
@@ -54,9 +54,9 @@ $cluster->wait_until(
 		return slurp_file($node->logfile, $logged) =~ /pgraft demotes this server to a standby/;
 	},
 	30);
-is($accepted, 0, 'a standby that was promoted by hand accepted nothing');
-is($cluster->wait_primary, $primary, 'a standby that was promoted by hand does not replace the primary');
-is($cluster->follows_or_rewound($wrong), 'rewind', 'a standby that was promoted by hand must be rewound');
+is($accepted, 0, 'a standby that was promoted manually accepted nothing');
+is($cluster->wait_primary, $primary, 'a standby that was promoted manually does not replace the primary');
+is($cluster->follows_or_rewound($wrong), 'rewind', 'a standby that was promoted manually must be rewound');
 recovers('after a promotion by hand');
 
 # ----------------------------------------------------------------
@@ -71,7 +71,7 @@ recovers('after a fast shutdown');
 
 $old = $cluster->silence_primary('freeze_all');
 isnt($cluster->wait_primary(not => $old, seconds => 20), $old, 'while the primary is frozen another server is primary');
-rows_go_on('while the old primary is frozen');
+rows_continue('while the old primary is frozen');
 $cluster->thaw($old);
 recovers('after the thaw');
 
@@ -90,17 +90,17 @@ is($cluster->query($cluster->wait_primary, "SELECT count(*) FROM writes WHERE na
 	'a refused row is not in the table');
 done_testing();
 
-# The servers follow or are rewound; all count again; rows go on.
+# The servers follow or are rewound; all count again; rows continue.
 sub recovers
 {
 	my ($what) = @_;
 
 	$cluster->wait_stable(repair => 1);
-	rows_go_on($what);
+	rows_continue($what);
 	return;
 }
 
-sub rows_go_on
+sub rows_continue
 {
 	my ($what) = @_;
 

@@ -43,7 +43,7 @@ sub same_number
 	my @standbys = grep { $_ != $old } $cluster->ids;
 	my $epoch = $cluster->query($old, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
-	# nor may it go on alone
+	# nor may it continue alone
 	$cluster->pause_at($_, $step, 'sync_begin') for @standbys;
 	$cluster->kill_all($old);
 	my $lost = $step eq 'follow' ? $cluster->wait_primary(not => $old) : $cluster->wait_paused('promoted', @standbys);

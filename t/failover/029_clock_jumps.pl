@@ -89,7 +89,7 @@ sub switchovers
 		$session->say("SELECT pgraft_switchover($old)");
 		$cluster->wait_until('the switchover begins', sub { ($cluster->ask($third, "SELECT switchover_from = $target FROM pg_stat_pgraft_ha") // '') eq 't' });
 		$cluster->set_clock($_, -$seconds) for grep { $_ != $target } $cluster->ids;
-		$cluster->wait_until('the switchover to a server that does not answer is given up',
+		$cluster->wait_until('the switchover to a server that does not answer is aborted',
 			sub { ($cluster->ask($third, "SELECT phase = 'steady' AND switchover_from IS NULL FROM pg_stat_pgraft_ha") // '') eq 't' });
 		isnt($cluster->wait_primary, $old, 'a switchover to a server that does not answer is aborted in time');
 		$session->end;

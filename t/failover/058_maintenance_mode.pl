@@ -48,7 +48,7 @@ sub restart
 	my ($how, $end) = @_;
 	my $epoch = $cluster->query(1, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
-	# before its first checkpoint a primary goes on in the same epoch
+	# before its first checkpoint a primary continues in the same epoch
 	$cluster->wait_stable(primary => 3);
 	$end->();
 	$cluster->start_node(3);

@@ -57,7 +57,7 @@ sub killed_before
 {
 	my ($step, $rows) = @_;
 
-	# before its first checkpoint a primary goes on in the same epoch, without a promotion
+	# before its first checkpoint a primary continues in the same epoch, without a promotion
 	$cluster->wait_stable(primary => $id);
 	$cluster->pause_at($id, $step);
 	$cluster->node($id)->restart;

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A server dies in the middle of its promotion, when PostgreSQL has removed standby.signal and
-# has not yet begun to write WAL of the new timeline.  PostgreSQL alone would then go on with the
+# has not yet begun to write WAL of the new timeline.  PostgreSQL alone would then continue with the
 # old timeline, and the other members could not follow.  Here the server starts as a standby
 # once more, is promoted again, and all follow without a rewind or a copy.
 # Takes 6 s.

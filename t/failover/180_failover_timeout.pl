@@ -1,8 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Patience with silence.  Without a lease, clients wait and continue.  The wait can be cancelled
+# The failover timeout.  Without a lease, clients wait and continue.  The wait can be cancelled
 # and is bounded, and a primary that is alone is not demoted.  A silent primary is replaced after
-# the failover timeout, which makes the cluster more patient.
+# the failover timeout, which then doubles.
 # Runs alone: the failover timeout is 1 s.
 # Takes 10 s.
 

@@ -55,7 +55,7 @@ $cluster->eventually_is($other, "SELECT count(*) FROM pgraft_health WHERE code =
 	1, 'health is critical while the primary is unreachable');
 $cluster->set_timers(stall => '1s');
 $cluster->eventually_is($other, "SELECT state FROM pgraft_ha_member_list() WHERE node_id = $other", 'lagging', 'the standbys are shown as lagging');
-is($cluster->query($other, 'SELECT max(epoch) FROM pgraft_history'), 3, 'a sick primary stays while only it has a commit');
+is($cluster->query($other, 'SELECT max(epoch) FROM pgraft_history'), 3, 'an unhealthy primary stays while only it has a commit');
 
 # with the commit on the standbys, it resigns in favour of the one that can be reached
 $cluster->set_timers(stall => 'never');
@@ -72,8 +72,8 @@ done_testing();
 
 sub replaced
 {
-	my ($sick, $cause) = @_;
-	my $next = $cluster->wait_primary(not => $sick);
+	my ($unhealthy, $cause) = @_;
+	my $next = $cluster->wait_primary(not => $unhealthy);
 
 	is($cluster->query($next, 'SELECT cause, duration >= 1000 FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
 		"$cause|t", "$cause: the primary is replaced, and the history has the cause and the wait");

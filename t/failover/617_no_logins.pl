@@ -22,7 +22,7 @@ $cluster->set_timers(stall => '5s');
 
 my $observer = $cluster->session(2);
 $observer->say('SELECT 6 * 7');
-$observer->heard(qr/^42$/m, $cluster->{patience}) or die 'the session does not start';
+$observer->heard(qr/^42$/m, $cluster->{wait_seconds}) or die 'the session does not start';
 
 preload($_, 'missing') for 2, 3;
 wait_locked_out(2, 3);
@@ -73,6 +73,6 @@ sub wait_locked_out
 	$observer->say("DO 'BEGIN WHILE NOT EXISTS (SELECT FROM pgraft_health WHERE code = ''no_sessions'' AND detail ~ ''$named'') "
 		  . "LOOP PERFORM pg_sleep(0.1); END LOOP; END'");
 	$observer->say("SELECT 'named @ids'");
-	$observer->heard(qr/^named @ids$/m, $cluster->{patience}) or die "health does not name members @ids";
+	$observer->heard(qr/^named @ids$/m, $cluster->{wait_seconds}) or die "health does not name members @ids";
 	return;
 }

@@ -3,7 +3,7 @@
 # A cluster subscribes to another server's table.  It confirms a row only after its
 # standbys have it, because the publisher would forget a row that a failover loses.  While
 # standbys confirm, the publisher learns of it at once, also with synchronous commits.  The
-# next primary goes on with the first copy of a table.
+# next primary continues with the first copy of a table.
 # Takes 8 s.
 
 use strict;

@@ -195,7 +195,7 @@ sub all_lost
 	$cluster->start_node($new);
 	like(slurp_file($cluster->node($new)->logfile), qr/starts this server as a fenced primary/, 'the server starts as a primary without a lease');
 	$connect_timeout = 3;
-	$cluster->wait_until('a superuser with little patience is let in', sub { connects($superuser, 'any', 'SELECT 1', $new) eq '1' });
+	$cluster->wait_until('a superuser with a short timeout is let in', sub { connects($superuser, 'any', 'SELECT 1', $new) eq '1' });
 	my $error;
 	$cluster->wait_until('the wait for a lease is over',
 		sub { ($error = (connects('app', 'any', 'SELECT 1', $new))[1]) !~ /timeout expired/ });

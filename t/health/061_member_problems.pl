@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # Each server shows its own problems and those of the cluster: a standby that cannot log
-# in to the primary or lags, a server that was promoted by hand, and a primary without a
+# in to the primary or lags, a server that was promoted manually, and a primary without a
 # majority.  A role that may only monitor can see all of them.
 # Takes 31 s.
 
@@ -103,7 +103,7 @@ sub by_hand
 	$cluster->pause_at($standby, 'demote');
 	$cluster->node($standby)->promote;
 	my ($ok, undef, $error) = $cluster->try_query($standby, q{INSERT INTO writes VALUES ('by hand', 1)});
-	ok(!$ok, 'a server that was promoted by hand accepts no writes');
+	ok(!$ok, 'a server that was promoted manually accepts no writes');
 	like($error, qr/25006.*DETAIL:  The cluster has not made this server the primary since it started\./s, 'the refusal names the reason');
 	$cluster->pause_at($standby);
 	$cluster->wait_stable(repair => 1);

@@ -176,7 +176,7 @@ sub asynchronous
 	return;
 }
 
-# It goes on running, and its data grows old.
+# It continues running, and its data grows old.
 sub removed
 {
 	$cluster->query($primary, "SELECT pgraft_remove_node($other)");

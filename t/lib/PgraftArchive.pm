@@ -13,7 +13,7 @@ use File::Compare qw(compare);
 use List::Util qw(min);
 use PgraftServer;
 use PgraftSystem qw(append free_port slurp spawn);
-use PgraftVerdict;
+use PgraftTortureChecks;
 
 use constant RESTORE_SECONDS => 1800;
 
@@ -105,7 +105,7 @@ sub check_received
 	kill('KILL', -$lab->{receiver});
 	waitpid(delete $lab->{receiver}, 0);
 	check_archive($lab);
-	PgraftVerdict::complain('pg_receivewal has other segments than the archive',
+	PgraftTortureChecks::complain('pg_receivewal has other segments than the archive',
 		grep { compare("$lab->{directory}/received/$_", "$lab->{directory}/archive/$_") != 0 } @segments);
 	unlink(map { "$lab->{directory}/received/$_" } grep { $_ lt $segments[-1] } files($lab, 'received'));
 	return @segments . ' segments received';
@@ -136,7 +136,7 @@ CONF
 	$lab->wait_until('the restore ends',
 		sub { defined $lab->ask('restored', 'SELECT 1') || !$server->postmaster && die 'the restore failed; see ' . $server->logfile . "\n" },
 		RESTORE_SECONDS);
-	PgraftVerdict::check_acknowledged($lab, 'restored');
+	PgraftTortureChecks::check_acknowledged($lab, 'restored');
 	$server->stop('immediate');
 	print 'the first base backup and the archive have all ' . @{ $lab->{acknowledged} } . " acknowledged rows\n";
 	return;

@@ -3,7 +3,7 @@
 # A private place to run servers in, for tests, demo and benchmarks: a temporary
 # directory with a copy of the PostgreSQL programs and the extension installed
 # into that copy.  So nothing of this touches an installed PostgreSQL, the same
-# commands work with and without root, and several runs can go on at once.
+# commands work with and without root, and several runs can continue at once.
 #
 # PostgreSQL refuses to run as root: then everything in the area belongs to the
 # system user "pgraft-test", and drop_privileges() turns this process into it.

@@ -1,6 +1,6 @@
 # PgraftBackground.pm
 #
-# A pgraftctl that runs while the test goes on.  It has a session of its own, and so no terminal.
+# A pgraftctl that runs while the test continues.  It has a session of its own, and so no terminal.
 
 package PgraftBackground;
 

@@ -22,7 +22,7 @@ use Scalar::Util qw(weaken);
 use Test::More;
 use Time::HiRes qw(time);
 
-use constant DEFAULT_DEADLINE => PgraftEventually::PATIENCE;
+use constant DEFAULT_DEADLINE => PgraftEventually::WAIT_SECONDS;
 
 use constant SMALL => "pgraft.developer_segment_size = 1MB\n";
 
@@ -70,7 +70,7 @@ sub new
 		ports => $options{ports} || {},
 		run => $options{run} || {},
 		writers => [],
-		patience => DEFAULT_DEADLINE,
+		wait_seconds => DEFAULT_DEADLINE,
 		answer_seconds => $options{area} ? 3600 : $options{ctl} ? 300 : undef,
 		owner => $$,
 	}, $class;
@@ -417,7 +417,7 @@ sub connection
 	my ($self, $id) = @_;
 	my $node = $self->node($id);
 
-	return "host='$node->{host}' port=$node->{port} dbname=postgres connect_timeout=" . ($self->{area} ? 2 : $self->{patience});
+	return "host='$node->{host}' port=$node->{port} dbname=postgres connect_timeout=" . ($self->{area} ? 2 : $self->{wait_seconds});
 }
 
 # Returns (success, output, errors).  A cluster that pgraftctl has created takes several statements
@@ -435,7 +435,7 @@ sub try_query
 	my ($self, $id, $sql, $seconds) = @_;
 	local $PgraftSql::kept = undef;
 
-	return $self->execute($id, $sql, $seconds || $self->{answer_seconds} || DEFAULT_DEADLINE, $seconds || $self->{patience});
+	return $self->execute($id, $sql, $seconds || $self->{answer_seconds} || DEFAULT_DEADLINE, $seconds || $self->{wait_seconds});
 }
 
 # Returns the output, and dies at an error.
@@ -463,7 +463,7 @@ sub ask
 }
 
 # Calls $condition until it returns something true, and returns that.  Dies after $seconds, by default
-# {patience}.  $what is a text, or a function that returns one then.  The function {meanwhile} is
+# {wait_seconds}.  $what is a text, or a function that returns one then.  The function {meanwhile} is
 # called before each look.
 sub wait_until
 {
@@ -472,7 +472,7 @@ sub wait_until
 	my $look = sub { $self->{meanwhile}->() if $self->{meanwhile}; return $condition->(); };
 
 	# the looks of the tests of pgraftctl often start a program
-	my $result = poll($look, $seconds || $self->{patience}, $self->{ctl} ? 0.05 : 0.01);
+	my $result = poll($look, $seconds || $self->{wait_seconds}, $self->{ctl} ? 0.05 : 0.01);
 
 	return $result if $result;
 	$self->describe if !$self->{area};

@@ -15,7 +15,7 @@ use PgraftSystem qw(exit_code slurp);
 
 our @EXPORT = qw(attempt must released wait_until);
 
-use constant PATIENCE => 180;    # seconds
+use constant WAIT_SECONDS => 180;    # seconds
 
 # Returns the exit code and all output.  A reference before the command is its standard input.
 sub attempt
@@ -43,7 +43,7 @@ sub run
 	my $in = ref $command[0] ? shift @command : \'';
 	my ($out, $errors) = ('', '');
 
-	IPC::Run::run(\@command, '<', $in, '>', \$out, '2>', \$errors, IPC::Run::timeout(PATIENCE));
+	IPC::Run::run(\@command, '<', $in, '>', \$out, '2>', \$errors, IPC::Run::timeout(WAIT_SECONDS));
 	return (exit_code($?), $out, $errors);
 }
 
@@ -51,7 +51,7 @@ sub wait_until
 {
 	my ($what, $condition) = @_;
 
-	return poll($condition, PATIENCE, 0.2) || croak "timed out while waiting until $what";
+	return poll($condition, WAIT_SECONDS, 0.2) || croak "timed out while waiting until $what";
 }
 
 # Returns a file of the last release, from the git history.

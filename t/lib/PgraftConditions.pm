@@ -11,8 +11,8 @@ use warnings FATAL => 'all';
 
 use POSIX ();
 
-# when there is no new primary for so long the condition ends, in order to go on
-use constant PATIENCE_SECONDS => 30;
+# when there is no new primary for so long the condition ends, in order to continue
+use constant WAIT_SECONDS => 30;
 
 our $prepare = 'CREATE TABLE reported (n int)';
 

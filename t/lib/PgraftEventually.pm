@@ -16,7 +16,7 @@ use Time::HiRes qw(time sleep);
 our @EXPORT = qw(eventually);
 our @EXPORT_OK = qw(poll);
 
-use constant PATIENCE => 60;    # seconds
+use constant WAIT_SECONDS => 60;    # seconds
 
 # Calls $look until it returns something true, and returns that.  Returns 0 after $seconds.
 #
@@ -34,7 +34,7 @@ sub poll
 
 		last if $result = $look->();
 		my $now = time();
-		last if $now > $began + ($seconds // PATIENCE);
+		last if $now > $began + ($seconds // WAIT_SECONDS);
 		sleep(($pause // 0.01) + ($now > $start ? $now - $start + min(0.02 * abs($now - $began), 0.1) : 0));
 	}
 	return $result || 0;
@@ -49,7 +49,7 @@ sub eventually
 	my $found;
 	local $Test::Builder::Level = $Test::Builder::Level + 1;
 
-	poll(sub { defined($found = $look->()) && ($is_pattern ? $found =~ $wanted : eq_array([$found], [$wanted])) }, PATIENCE, 0.08);
+	poll(sub { defined($found = $look->()) && ($is_pattern ? $found =~ $wanted : eq_array([$found], [$wanted])) }, WAIT_SECONDS, 0.08);
 	return $is_pattern ? like($found, $wanted, $name) : is_deeply($found, $wanted, $name);
 }
 

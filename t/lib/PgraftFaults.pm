@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 
 use File::Path qw(remove_tree);
 use PgraftDamage;
-use PgraftVerdict;
+use PgraftTortureChecks;
 use Time::HiRes qw(time usleep);
 
 # Name, what it is, how likely, who does it.  'network' needs PgraftNamespaces;
@@ -36,7 +36,7 @@ my @faults = (
 	[ 'split', 'a server is cut off from the other members, clients reach all', 4, \&cut_from_members, 'network' ],
 	[ 'oneway', 'a server hears no other member, or is heard by none', 3, \&cut_one_way, 'network' ],
 	[ 'switchover', 'switchover to another server', 4, \&switchover ],
-	[ 'promote', 'pg_ctl promote of a standby by hand', 2, \&promote_by_hand ],
+	[ 'promote', 'pg_ctl promote of a standby by hand', 2, \&promote_manually ],
 	[ 'cancel', 'pg_cancel_backend of all that wait for standbys, then the primary may lose power', 3,
 		sub { return end_waits(@_, 'pg_cancel_backend'); } ],
 	[ 'terminate', 'the same with pg_terminate_backend', 2, sub { return end_waits(@_, 'pg_terminate_backend'); } ],
@@ -266,7 +266,7 @@ sub lose_wal
 
 	# it may accept no connections before it is cloned, and that needs a primary
 	push @{ $lab->{undo} }, sub {
-		if (!PgraftVerdict::names_loss($lab->{damages}[-1]))
+		if (!PgraftTortureChecks::names_loss($lab->{damages}[-1]))
 		{
 			$lab->kill_all($id) if $lab->up($id);
 		}
@@ -374,7 +374,7 @@ sub switchover
 	return "to $target";
 }
 
-sub promote_by_hand
+sub promote_manually
 {
 	my ($lab) = @_;
 	my $id = standby($lab);

@@ -20,7 +20,7 @@ use Time::HiRes qw(time);
 
 our @EXPORT = qw(make_machines lose_machine directory_of blocks step run_in open_shell close_shell);
 
-use constant PATIENCE => 120;
+use constant WAIT_SECONDS => 120;
 
 # commands that only look: a reader who comes too early looks again
 my $looks = qr/^(?:sleep|grep|pgraftctl status|pgraftctl history)\b/;
@@ -90,7 +90,7 @@ sub step
 {
 	my ($page, $block) = @_;
 	my ($first) = split /\n/, $block->{text};
-	my $end = time() + PATIENCE;
+	my $end = time() + WAIT_SECONDS;
 	my ($status, $said, @missing);
 
 	do
@@ -121,7 +121,7 @@ sub pattern
 	return $line =~ s/ $//r;
 }
 
-# Whether a command of it failed, as 0 or 1, and the output.  The shell goes on, as one in a
+# Whether a command of it failed, as 0 or 1, and the output.  The shell continues, as one in a
 # terminal does, and so does what runs in its background.
 sub run_in
 {
@@ -132,7 +132,7 @@ sub run_in
 
 	print $in "failed=0\ntrap failed=1 ERR\n{\n$text} </dev/null\necho \"done \$failed\"\n";
 	local $SIG{ALRM} = sub { die "timed out while waiting for: $text" };
-	alarm(2 * PATIENCE);
+	alarm(2 * WAIT_SECONDS);
 	while (my $line = <$out>)
 	{
 		alarm(0), return ($1, $said) if $line =~ /^done (\d+)$/;

@@ -17,7 +17,7 @@ use POSIX ();
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-our @EXPORT = qw(only_on_request start_daemon stop_daemon start_writing writes_go_on
+our @EXPORT = qw(only_on_request start_daemon stop_daemon start_writing writes_continue
   refused_beside adopt_command join_command adopt_primary join_standbys try_cluster);
 
 my (%daemon, %settings, $writer);
@@ -27,7 +27,7 @@ my $reported = 0;    # rows whose interruptions were noted
 sub only_on_request
 {
 	plan(skip_all => '"make test-neighbours" runs this test') if !$ENV{PGRAFT_NEIGHBOURS};
-	$cluster->{patience} = 180;
+	$cluster->{wait_seconds} = 180;
 
 	# The tools name their sessions themselves.
 	delete $ENV{PGAPPNAME};
@@ -84,12 +84,12 @@ sub start_writing
 		prefix => 'order',
 		options => [ '--table', 'orders', '--pause', 10, '--retry-pause', 30 ],
 		servers => [ map { [ $_, $cluster->connection($_) ] } 1 .. 3 ]);
-	writes_go_on('the start');
+	writes_continue('the start');
 	return;
 }
 
 # Notes the longest interruption since the last call.
-sub writes_go_on
+sub writes_continue
 {
 	my ($event) = @_;
 	my $goal = $writer->acknowledged + 10;
@@ -120,7 +120,7 @@ sub refused_beside
 sub adopt_primary
 {
 	succeeds(adopt_command(), qr/is the primary, on port @{[ $port{1} ]}\./, 'adopt');
-	writes_go_on('adopt');
+	writes_continue('adopt');
 	my $position = $cluster->query(1, 'SELECT pg_current_wal_lsn()');
 	$cluster->wait_until("standby $_ replays before it joins", sub { $cluster->ask($_, "SELECT 1 WHERE pg_last_wal_replay_lsn() >= '$position'") }) for 2, 3;
 	return;
@@ -138,7 +138,7 @@ sub join_standbys
 		$cluster->query($id, $_) for $warnings =~ /run on this server: (.*);/;
 		is((stat $table)[1], $inode, "standby $id keeps its files");
 		$cluster->wait_stable(primary => 1, standbys => [$id]);
-		writes_go_on("the join of standby $id");
+		writes_continue("the join of standby $id");
 	}
 	return;
 }
@@ -172,11 +172,11 @@ sub try_cluster
 	$cluster->expect_failovers(crash => 'any', switchover => 'any');
 	my $lost = $cluster->wait_stable;
 	is($cluster->query($_, 'SHOW max_locks_per_transaction'), 70, "no old option overrules the new value on server $_") for 1 .. 3;
-	writes_go_on('the rolling restart');
+	writes_continue('the rolling restart');
 
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$lost});
 	$cluster->wait_primary(not => $lost);
-	writes_go_on('a failover');
+	writes_continue('a failover');
 	succeeds([ 'rejoin', '-D', $data{$lost}, '--yes' ], qr/./, 'rejoin of the lost primary');
 	for my $id (1 .. 3)
 	{
@@ -186,7 +186,7 @@ sub try_cluster
 		$cluster->wait_stable;
 		system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$next});
 		$start->($next);
-		writes_go_on("server $id became the primary");
+		writes_continue("server $id became the primary");
 	}
 	my $primary = $cluster->wait_stable;
 	nothing_is_left('after a new start');

@@ -12,7 +12,7 @@ use PgraftConditions;
 use Time::HiRes qw(time usleep);
 
 # what a client waits for must not be what it waits for by its own settings
-our %patience = ('--answer-timeout' => 300, '--first-answer-timeout' => 1500, '--connect-timeout' => 1000, '--avoid' => 2000, '--retry-pause' => 20);
+our %writer_timeouts = ('--answer-timeout' => 300, '--first-answer-timeout' => 1500, '--connect-timeout' => 1000, '--avoid' => 2000, '--retry-pause' => 20);
 
 # $how is kill, freeze, partition or switchover.  Options: writers (their number), and a condition
 # (PgraftConditions), which holds from before the event until there is a new primary.
@@ -21,7 +21,7 @@ sub measure
 	my ($lab, $how, $name, %options) = @_;
 	my $condition = $options{condition};
 	my $old = $lab->wait_stable(repair => 1, seconds => 120);
-	my @writers = map { $lab->start_sql_writer("$name-$_", pace => [%patience]) } 1 .. $options{writers};
+	my @writers = map { $lab->start_sql_writer("$name-$_", pace => [%writer_timeouts]) } 1 .. $options{writers};
 	my ($start, $first);
 
 	$lab->wait_until("$_->{file} writes", sub { $_->acknowledged >= 20 }) for @writers;
@@ -32,7 +32,7 @@ sub measure
 		'another server acknowledges a row',
 		sub {
 			$first = min(map { $_->{end} } grep { $_->{outcome} eq 'ack' && $_->{server} != $old } map { $_->record } @writers);
-			$undo->() if !defined $first && $condition && time() > $start + PgraftConditions::PATIENCE_SECONDS;
+			$undo->() if !defined $first && $condition && time() > $start + PgraftConditions::WAIT_SECONDS;
 			return defined $first;
 		});
 	$undo->();

@@ -27,7 +27,7 @@ use constant ARBITER => 4;
 
 use constant TABLE => 'CREATE TABLE notes (written numeric); GRANT INSERT ON notes TO client';
 use constant CLIENT_RULE => 'host postgres client 10.77.0.0/24 trust';
-use constant PATIENCE => 240;    # seconds
+use constant WAIT_SECONDS => 240;    # seconds
 
 # the timeouts of pgraft_connection_string()
 use constant TIMEOUTS => 'connect_timeout=2 tcp_user_timeout=3000 keepalives_idle=1 keepalives_interval=1 keepalives_count=3';
@@ -50,7 +50,7 @@ sub place_servers
 	  PgraftCluster->new(area => $self->{area}, network => $self->{area}{network}, %$self{qw(name numbers)}, plain => 1, nodes => ARBITER);
 
 	$lab->{answer_seconds} = 10;
-	$lab->{patience} = PATIENCE;
+	$lab->{wait_seconds} = WAIT_SECONDS;
 	$lab->make_disk($_, $lab->node($_), $lab->node($_)->data_dir) for $self->{disk_faults} ? SERVERS : ();
 	return $lab;
 }
@@ -139,7 +139,7 @@ sub wait_until
 {
 	my ($self, $what, $condition) = @_;
 
-	return $self->{lab}->wait_until($what, sub { return $condition->() || do { sleep(0.3); 0 } }, PATIENCE);
+	return $self->{lab}->wait_until($what, sub { return $condition->() || do { sleep(0.3); 0 } }, WAIT_SECONDS);
 }
 
 # Waits until both standbys count for commits and the tool is ready for a fault.  Returns the primary.

@@ -15,17 +15,17 @@ use constant {
 	FIXED_SECONDS => 4,
 	# for promotion and replay on a busy machine
 	SLACK_SECONDS => 10,
-	MOST_STRIKES => 3,
+	MAX_BACKOFF_STEPS => 3,
 };
 
-# Each fault may take the longer timeout to detect.  Each strike doubles it, and each fault
-# may add a strike.
+# Each fault may take the longer timeout to detect.  Each backoff step doubles it, and each fault
+# may add a backoff step.
 sub bound
 {
-	my ($timeout, $strikes, $faults) = @_;
+	my ($timeout, $backoff_steps, $faults) = @_;
 	my $bound = FIXED_SECONDS + SLACK_SECONDS;
 
-	$bound += $timeout * 2**min($strikes + $_, MOST_STRIKES) for 0 .. $faults - 1;
+	$bound += $timeout * 2**min($backoff_steps + $_, MAX_BACKOFF_STEPS) for 0 .. $faults - 1;
 	return $bound;
 }
 

@@ -2,7 +2,7 @@
 #
 # The torture test: a cluster in HA mode, clients, and one fault after the other,
 # sometimes two at once.  The faults are in PgraftFaults, the judgement is in
-# PgraftVerdict; here is what happens when.
+# PgraftTortureChecks; here is what happens when.
 #
 # A run is a sequence of segments of some minutes.  In each, clients of three kinds
 # work while faults come and go; after each fault the cluster must settle: one
@@ -20,9 +20,9 @@ use List::Util qw(max min);
 use Scalar::Util qw(weaken);
 use PgraftArchive;
 use PgraftFaults;
-use PgraftLife;
+use PgraftWorkload;
 use PgraftProgress;
-use PgraftVerdict;
+use PgraftTortureChecks;
 use PgraftWriter;
 use POSIX ();
 use Time::HiRes qw(time usleep);
@@ -34,7 +34,7 @@ use constant {
 	TWO_PHASE_CLIENTS => 3,
 	KEYS => 3,
 	# of one statement of ours; a frozen server says nothing
-	PATIENCE_SECONDS => 10,
+	WAIT_SECONDS => 10,
 	SETTLE_SECONDS => 120,
 	MOST_SERVERS => 5,
 	# shorter than the defaults, for more faults a minute
@@ -83,14 +83,14 @@ sub new
 	my @later = ($options{servers} + 1 .. MOST_SERVERS);
 	my $self = $class->SUPER::new(
 		%options, ctl => 1, nodes => $options{servers}, later => \@later, name => 'torture', disk_faults => 1,
-		prepare => "$prepare;$PgraftLife::prepare");
+		prepare => "$prepare;$PgraftWorkload::prepare");
 	my $same = $self;
 
 	# a signal, or the end of who reads what we print, ends the servers, too
 	weaken($same);
 	$SIG{$_} = sub { $same ? $same->interrupted : exit(INTERRUPTED) } for qw(INT TERM HUP PIPE);
 	$self->form;
-	$self->{answer_seconds} = PATIENCE_SECONDS;
+	$self->{answer_seconds} = WAIT_SECONDS;
 	$self->{segment} = 0;
 	$self->{left} = { map { $_ => $self->place($_) } @later };
 	$self->{acknowledged} = [];
@@ -121,7 +121,7 @@ sub prepare_first_member
 		$self->start(1);
 	}
 	$self->{conf} = "max_prepared_transactions = 50\nwal_keep_size = '256MB'\n"
-	  . join('', PgraftLife::configuration($self)) . "pgraft.developer_disable = '$self->{disable}'\n";
+	  . join('', PgraftWorkload::configuration($self)) . "pgraft.developer_disable = '$self->{disable}'\n";
 	return $self->SUPER::prepare_first_member;
 }
 
@@ -174,7 +174,7 @@ sub run_segments
 		do { $self->one_round } while (time() < $segment_end);
 		$self->judge;
 	}
-	PgraftVerdict::check_everything_again($self);
+	PgraftTortureChecks::check_everything_again($self);
 	PgraftArchive::check_restore($self) if grep { $_ eq 'archiving' } @{ $self->{life} };
 	return;
 }
@@ -199,7 +199,7 @@ sub start_clients
 	$self->start_client('two-phase', "$segment.two$_") for 1 .. TWO_PHASE_CLIENTS;
 	$self->query($primary, 'TRUNCATE probes');
 	$self->start_probes;
-	PgraftLife::start($self, @{ $self->{life} });
+	PgraftWorkload::start($self, @{ $self->{life} });
 	for my $client (grep { $_->{kind} eq 'set' } @{ $self->{clients} })
 	{
 		$self->wait_until("$client->{prefix} writes", sub { $client->acknowledged > 0 });
@@ -266,7 +266,7 @@ sub one_round
 	$self->{states} = {};
 	$self->forgive if !defined $self->{forgiven_epoch} || rand() < 0.8;
 	my $before = $self->document;
-	my $strikes = $before ? $before->{epoch} - $self->{forgiven_epoch} : PgraftProgress::MOST_STRIKES;
+	my $backoff_steps = $before ? $before->{epoch} - $self->{forgiven_epoch} : PgraftProgress::MAX_BACKOFF_STEPS;
 
 	push @what, PgraftFaults::inflict($self);
 	if (rand() < 0.5 || $self->{wants_another})
@@ -275,12 +275,12 @@ sub one_round
 		push @what, PgraftFaults::inflict_another($self);
 	}
 	$self->{wants_another} = 0;
-	my $bound = PgraftProgress::bound(STALL_SECONDS, $strikes, scalar @what);
+	my $bound = PgraftProgress::bound(STALL_SECONDS, $backoff_steps, scalar @what);
 	my $faults = join(' + ', map { "$_->[0] $_->[1]" } @what);
 	my $undone;
 
 	eval {
-		$self->hold($bound, STALL_SECONDS * 2**min($strikes, PgraftProgress::MOST_STRIKES)) if rand() < 0.6;
+		$self->hold($bound, STALL_SECONDS * 2**min($backoff_steps, PgraftProgress::MAX_BACKOFF_STEPS)) if rand() < 0.6;
 		usleep(rand(2_000_000));
 		$self->repair;
 		$_->() for @{ $self->{undo} };
@@ -304,7 +304,7 @@ sub one_round
 	return;
 }
 
-# Another value of a timeout forgives all strikes.  So there are at most as many strikes as
+# Another value of a timeout forgives all backoff steps.  So there are at most as many backoff steps as
 # there were epochs since then.
 sub forgive
 {
@@ -417,7 +417,7 @@ sub settle
 		$self->{standbys_changed} = 0;
 	}
 	$self->{repaired_at} = time();
-	$self->add_anew;
+	$self->add_again;
 	return $self->{primary} = $self->wait_stable(repair => 1, seconds => SETTLE_SECONDS);
 }
 
@@ -451,7 +451,7 @@ sub bring_back
 	return;
 }
 
-# Either under the supervisor, which also mends it, or alone, as chance wills.
+# Either under the supervisor, which also repairs it, or alone, as chance wills.
 sub start_somehow
 {
 	my ($self, $id) = @_;
@@ -459,7 +459,7 @@ sub start_somehow
 	return rand() < 0.5 ? $self->start_run($id) : $self->start($id);
 }
 
-# By hand only where nobody does it.  When the primary goes away meanwhile, it is
+# Manually only where nobody does it.  When the primary goes away meanwhile, it is
 # tried again, as a person would.
 sub rejoin
 {
@@ -521,7 +521,7 @@ sub set_standbys
 }
 
 # Members that were removed, with their data lost, join again.
-sub add_anew
+sub add_again
 {
 	my ($self) = @_;
 
@@ -546,8 +546,8 @@ sub judge
 
 	$self->{judging} = 1;
 	$self->end_clients;
-	my @figures = PgraftVerdict::judge($self);
-	push @figures, PgraftLife::judge($self);
+	my @figures = PgraftTortureChecks::judge($self);
+	push @figures, PgraftWorkload::judge($self);
 	printf "%7.1f s  all servers compared in %.1f s: %s\n", time() - $self->{started}, time() - $started, join(', ', @figures);
 	unlink(map { $_->{file} } @{ $self->{clients} });
 	$self->{clients} = $self->{writers} = [];
@@ -555,7 +555,7 @@ sub judge
 	return;
 }
 
-# All at once, so that none goes on for long after the others.  Nobody waits for a
+# All at once, so that none continues for long after the others.  Nobody waits for a
 # report, and neither does the replay that is to be compared.
 sub end_clients
 {
@@ -579,7 +579,7 @@ sub judge_primary
 	my $good = eval {
 		$self->end_clients;
 		my $primary = $self->wait_primary;
-		print "on the primary, server $primary: ", join(', ', PgraftVerdict::judge_clients($self, $primary)), ", nothing lost\n";
+		print "on the primary, server $primary: ", join(', ', PgraftTortureChecks::judge_clients($self, $primary)), ", nothing lost\n";
 		1;
 	};
 	print "on the primary: $@" if !$good;
@@ -619,7 +619,7 @@ sub shut_down
 	$self->disk_state($_, 'healthy') for keys %{ $self->{disk} };
 	kill('CONT', $self->all_processes);
 	$self->SUPER::shut_down;
-	# what was being started or mended, and members that were removed
+	# what was being started or repaired, and members that were removed
 	while (my @left = $self->all_processes)
 	{
 		kill('KILL', @left);

@@ -33,7 +33,7 @@ rmtree($cluster->node(3)->data_dir . '.pgraft');
 $cluster->start(3);
 my $offset = -s $cluster->node(3)->logfile;
 $cluster->start(2);
-$cluster->wait_until('member 2 has greeted member 3', sub {
+$cluster->wait_until('member 2 has sent its handshake to member 3', sub {
 	slurp_file($cluster->node(3)->logfile, $offset) =~ /was not invited/
 	  || $cluster->ask(3, 'SELECT pgraft_get_worker_state()') ne 'blank';
 });

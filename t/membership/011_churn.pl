@@ -180,7 +180,7 @@ sub join_member
 	return;
 }
 
-# The server goes on running, and knocking at the doors.
+# The server continues running, and knocking at the doors.
 sub leave
 {
 	my ($id, $victim) = @_;

@@ -81,17 +81,17 @@ sub nobody_joins
 # terminates the asking backend as soon as the newcomer is a learner.
 sub begin_replacement
 {
-	my ($asked, $goes, $patience) = @_;
+	my ($asked, $goes, $timeout) = @_;
 	my $new = $next++;
 	my ($out, $err) = ('', '');
 
-	$patience ||= '120s';
+	$timeout ||= '120s';
 	$cluster->make_node($new);
 	my $changes = sprintf q{[{"action":"add","node_id":%d,"address":"127.0.0.1","port":%d,"role":"voter"},{"action":"remove","node_id":%d}]},
 	  $new, $cluster->port($new), $goes;
 	my $client = IPC::Run::start(
 		[ 'psql', '-XAtq', '-d', $cluster->node($asked)->connstr('postgres'),
-			'-c', "SET pgraft.request_timeout = '$patience'", '-c', "SELECT pgraft_change_members('$changes')" ],
+			'-c', "SET pgraft.request_timeout = '$timeout'", '-c', "SELECT pgraft_change_members('$changes')" ],
 		'>', \$out, '2>', \$err, IPC::Run::timeout(180));
 	$cluster->wait_until('the newcomer is a learner', sub { members($asked) =~ /\b$new learner\b/ });
 	$cluster->query($asked, q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT pgraft_change_members%'});

@@ -77,7 +77,7 @@ sub go_back
 	}
 	patronictl('resume', '--wait');
 	$cluster->wait_until('Patroni has its cluster back', sub { members() =~ /shop1.*Leader.*Sync Standby/s });
-	writes_go_on('the way back');
+	writes_continue('the way back');
 	return;
 }
 

@@ -47,7 +47,7 @@ for my $id (3, 2, 1)
 	append_to_file("$data{$id}/postgresql.conf", "unix_socket_directories = '$sockets'\n");
 	stop_daemon("keeper_$id");
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{$id}, '-l', "$data{$id}.log");
-	writes_go_on("the start of server $id without pg_autoctl");
+	writes_continue("the start of server $id without pg_autoctl");
 }
 adopt_primary();
 join_standbys(2, 3);

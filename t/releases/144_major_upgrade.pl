@@ -183,7 +183,7 @@ sub killed_and_undone
 }
 
 # The first call is killed when only the data has to get its name.  The supervisor has the old
-# server back at once, and later goes on with the new one.
+# server back at once, and later continues with the new one.
 sub upgrade_primary
 {
 	$cluster->query(1, $_) for "ALTER SYSTEM SET pgraft.synchronous_mode = 'strict'", 'SELECT pg_reload_conf()';

@@ -64,7 +64,7 @@ refused([ 'rejoin', '--yes', '-D', $data{2} ], 1, qr/That command repairs the se
 
 append_to_file("$data{2}/pgraft.conf", "log_min_duration_statement = 12345\nwal_log_hints = off\n");
 kill('HUP', $run{2});
-$cluster->wait_until('SIGHUP goes on to the server', sub { ($cluster->ask(2, 'SHOW log_min_duration_statement') // '') eq '12345ms' });
+$cluster->wait_until('SIGHUP is passed on to the server', sub { ($cluster->ask(2, 'SHOW log_min_duration_statement') // '') eq '12345ms' });
 pass('SIGHUP reloads the server');
 
 $cluster->stop_run(2, 'TERM');
@@ -209,12 +209,12 @@ sub diverge
 	my @standbys = map { $cluster->walreceiver($_) } grep { $_ != $id } 1 .. 3;
 
 	kill('STOP', @standbys);
-	my $rival = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection($id), '-c', 'INSERT INTO t SELECT g FROM generate_series(1000, 600000) g' ],
+	my $competitor = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection($id), '-c', 'INSERT INTO t SELECT g FROM generate_series(1000, 600000) g' ],
 		'<', \'', '>&', \my $ignored);
 	$cluster->wait_until('WAL is written that standbys do not have',
 		sub { ($cluster->ask($id, 'SELECT min(pg_current_wal_flush_lsn() - flush_lsn) > 24000000 FROM pg_stat_replication') // '') eq 't' });
 	kill('KILL', $cluster->postmaster($id));
 	kill('CONT', @standbys);
-	$rival->finish;
+	$competitor->finish;
 	return;
 }

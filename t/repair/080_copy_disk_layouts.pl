@@ -147,7 +147,7 @@ refused([ 'rejoin', '--yes', '-D', $data{2} ], 1, qr/is a link to a missing dire
 ok(-e "$data{2}/global/pg_control", 'a refused rejoin removes no data');
 done_testing();
 
-# Starts pgraftctl and holds its copy.  Returns the process, and a function that lets the copy go on.
+# Starts pgraftctl and holds its copy.  Returns the process, and a function that lets the copy continue.
 sub start_held
 {
 	my ($output, @command) = @_;

@@ -45,7 +45,7 @@ is($text, 'READY=1', 'systemd is told that the server is ready');
 refused([ 'run', '-D', $data{2} ], 1, qr/another "pgraftctl run".*is working on/, 'a second supervisor');
 append_to_file("$data{2}/postgresql.auto.conf", "log_min_duration_statement = 12345\n");
 kill('HUP', $run{2});
-$cluster->wait_until('SIGHUP goes on to the server', sub { ($cluster->ask(2, 'SHOW log_min_duration_statement') // '') eq '12345ms' });
+$cluster->wait_until('SIGHUP is passed on to the server', sub { ($cluster->ask(2, 'SHOW log_min_duration_statement') // '') eq '12345ms' });
 
 kill('KILL', $run{3});
 waitpid($run{3}, 0);

@@ -32,7 +32,7 @@ check_copy($_) for 1, 2;
 replace_container();
 renumber_disk();
 lose_during_copy();
-lose_after_verdict();
+lose_after_repair_request();
 done_testing();
 
 # Each mount has a device number of its own, and hides the one before.
@@ -154,7 +154,7 @@ sub lose_during_copy
 }
 
 # The verdict of member 1 is older than the loss, and so says nothing about it.
-sub lose_after_verdict
+sub lose_after_repair_request
 {
 	my $epoch = $cluster->query(2, 'SELECT epoch FROM pg_stat_pgraft_ha');
 

@@ -73,7 +73,7 @@ sub no_member
 	return command_in($error);
 }
 
-# The first member goes on alone, and another one comes back.
+# The first member continues alone, and another one comes back.
 sub given_up
 {
 	my ($status, $said, $error);

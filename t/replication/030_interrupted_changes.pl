@@ -127,7 +127,7 @@ sub setting_changed
 	return;
 }
 
-# With both standbys needed, one leaves; the primary dies before commits go on
+# With both standbys needed, one leaves; the primary dies before commits continue
 # without it, and the standby comes back.
 sub standby_leaves
 {
@@ -170,7 +170,7 @@ sub member_added
 	return;
 }
 
-# The server itself goes first, as one that is lost for good.
+# The server itself goes first, as one that is lost permanently.
 sub member_removed
 {
 	my ($step) = @_;

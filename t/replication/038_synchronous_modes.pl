@@ -69,7 +69,7 @@ sub wait_healthy
 	return;
 }
 
-# No standby receives anything until the caller lets them go on.
+# No standby receives anything until the caller lets them continue.
 sub stop_receivers
 {
 	my ($primary) = @_;

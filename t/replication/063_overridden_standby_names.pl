@@ -14,7 +14,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-# in mode strict, commits go on waiting for standbys that are silent
+# in mode strict, commits continue waiting for standbys that are silent
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, timers => { silence => '2s', election => '5s' }, conf => "wal_keep_size = 256MB\npgraft.synchronous_mode = strict\n");
 $cluster->form;
 

@@ -72,7 +72,7 @@ sub own_bound
 	return;
 }
 
-# Vacuum goes on after a switchover, and while a member is away.
+# Vacuum continues after a switchover, and while a member is away.
 sub no_old_xmin
 {
 	my $xmins = "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft%' AND coalesce(xmin, catalog_xmin) IS NOT NULL";

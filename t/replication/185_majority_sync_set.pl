@@ -54,7 +54,7 @@ $cluster->query($primary, "INSERT INTO writes VALUES ('before', 1)");
 $cluster->kill_all($_) for $primary, $standbys[0];
 my $new = $cluster->wait_primary(not => $primary);
 $cluster->query($new, "INSERT INTO writes VALUES ('after', 1)");
-is($cluster->query($new, 'SELECT count(*) FROM writes'), 2, 'commits go on after two losses at once, and no row is lost');
+is($cluster->query($new, 'SELECT count(*) FROM writes'), 2, 'commits continue after two losses at once, and no row is lost');
 done_testing();
 
 sub set

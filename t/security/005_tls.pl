@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # Mutual TLS.  Three members with certificates form a cluster.  A server without a
-# certificate, with one from another authority, or with another name in it is refused.
+# certificate, with one from another CA, or with another name in it is refused.
 # The log names the reason, and the cluster is not disturbed.
 # Takes 23 s.
 
@@ -37,7 +37,7 @@ refused('plaintext', sub { speak("GET / HTTP/1.0\r\n\r\n") });
 # the first bytes of TLS, then nonsense
 refused('garbage', sub { speak("\x16\x03\x01\x02\x00\x01" . join('', map { chr(int(rand(256))) } 1 .. 2000)) });
 
-# certificates of another authority, and none
+# certificates of another CA, and none
 my $foreign = PostgreSQL::Test::Utils::tempdir();
 $cluster->make_certificates($foreign, 'node2');
 refused('another authority', sub { s_client('-cert', "$foreign/node2.crt", '-key', "$foreign/node2.key") });
@@ -59,7 +59,7 @@ $cluster->wait_until(
 	});
 pass('half-open connections are closed by the server');
 
-# real servers: one whose certificate names somebody else, one of another authority
+# real servers: one whose certificate names somebody else, one of another CA
 my $offset = -s $log;
 $cluster->make_node(4, $cluster->tls_conf('somebody'));
 $cluster->make_certificates($foreign, 'node5');

@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Access to the members' port with a certificate that their authority has signed: an
+# Access to the members' port with a certificate that their CA has signed: an
 # application's certificate, and a lost member's.  SECURITY.md says what each can do.
 # Takes 10 s.
 
@@ -35,8 +35,8 @@ my $app = { name => 'app', id => 77, incarnation => LATER };
 
 # A member is told what it has to name; that is how this test learns it.
 my $uid = 1;
-$uid = greet(member($other), member($target))->{uid};
-isnt($uid, 0, 'a member with a wrong greeting is told the right identity');
+$uid = handshake(member($other), member($target))->{uid};
+isnt($uid, 0, 'a member with a wrong handshake is told the right identity');
 
 # each part needs the cluster that the part before has left
 for my $part (\&strangers, \&stolen_key, \&repeated_request, \&restarted_newcomer, \&removed_member, \&unknown_leader, \&revoked_member, \&high_term)
@@ -48,14 +48,14 @@ done_testing();
 sub strangers
 {
 	my $term = $cluster->query($leader, 'SELECT pgraft_get_term()');
-	my $answer = greet($app, member($target), then => heartbeat(FAR_TERM));
+	my $answer = handshake($app, member($target), then => heartbeat(FAR_TERM));
 
 	is($answer->{status}, UNPROVEN, 'an application that introduces itself as a new member is refused');
 	is("$answer->{uid} $answer->{incarnation}", '0 0', 'an application learns no identity from the refusal');
 	like(unpack('H*', $answer->{body}), qr/^0+$/, 'an application learns no name or address from the refusal');
-	is(greet(member($other, name => 'app'), member($target), then => heartbeat(FAR_TERM))->{status},
+	is(handshake(member($other, name => 'app'), member($target), then => heartbeat(FAR_TERM))->{status},
 		CLOSED, 'an application that introduces itself as a member is refused');
-	is(greet($app, member($target, incarnation => LATER), flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a member');
+	is(handshake($app, member($target, incarnation => LATER), flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a member');
 	is($cluster->query($target, 'SELECT pgraft_get_term()'), $term, 'the strangers did not change the term');
 	return;
 }
@@ -65,10 +65,10 @@ sub stolen_key
 	my $term = $cluster->query($leader, 'SELECT pgraft_get_term()');
 	my ($thief, $follower, $leading) = map { member($_) } $other, $target, $leader;
 
-	is(greet({ %$leading, name => "node$other" }, $follower)->{status}, CLOSED, 'a member cannot introduce itself as another member');
-	is(greet($thief, $follower, then => heartbeat(LAST_TERM))->{status}, ACCEPTED, 'a member whose greeting is correct is accepted');
-	is(greet($thief, { %$follower, incarnation => LATER }, flags => INVITE)->{status}, BUSY, 'a member that hears its leader refuses an invitation') or return;
-	is(greet($thief, { %$leading, incarnation => LATER }, flags => INVITE)->{status}, BUSY, 'a leader refuses an invitation') or return;
+	is(handshake({ %$leading, name => "node$other" }, $follower)->{status}, CLOSED, 'a member cannot introduce itself as another member');
+	is(handshake($thief, $follower, then => heartbeat(LAST_TERM))->{status}, ACCEPTED, 'a member whose handshake is correct is accepted');
+	is(handshake($thief, { %$follower, incarnation => LATER }, flags => INVITE)->{status}, BUSY, 'a member that hears its leader refuses an invitation') or return;
+	is(handshake($thief, { %$leading, incarnation => LATER }, flags => INVITE)->{status}, BUSY, 'a leader refuses an invitation') or return;
 	$cluster->query($leader, "SELECT pgraft_kv_put('still', 'here')");
 	is($cluster->query($target, "SELECT pgraft_kv_get('still')"), 'here', 'the target is still a member');
 	is($cluster->query($target, 'SELECT pgraft_get_term()'), $term, 'one message does not use up all terms');
@@ -80,7 +80,7 @@ sub repeated_request
 {
 	my $role = "SELECT role FROM pgraft_get_nodes() WHERE node_id = $target";
 	my $promote = sub {
-		greet(member($other), member($leader), then => pack('QLLQ', $_[0], PROMOTE, 0, $target), kind => REQUEST);
+		handshake(member($other), member($leader), then => pack('QLLQ', $_[0], PROMOTE, 0, $target), kind => REQUEST);
 		$cluster->query($leader, "SELECT pgraft_kv_put('after', 'the request')");
 		$cluster->wait_converged;
 		return $cluster->query($leader, $role);
@@ -98,21 +98,21 @@ sub repeated_request
 sub restarted_newcomer
 {
 	my $new = { id => 5, incarnation => 50 };
-	my $invite = sub { greet(member($leader), $new, flags => INVITE)->{status} };
+	my $invite = sub { handshake(member($leader), $new, flags => INVITE)->{status} };
 
 	$cluster->make_node(5);
 	$cluster->start(5);
 	$cluster->wait_until('the newcomer follows the invitation', sub { $invite->() == ACCEPTED });
 	$cluster->node(5)->stop;
 	$cluster->start(5);
-	$cluster->wait_until('the newcomer listens', sub { greet($app, $new)->{status} != CLOSED });
+	$cluster->wait_until('the newcomer listens', sub { handshake($app, $new)->{status} != CLOSED });
 	my @early = map { dial($_, $new, flags => BULK | INVITE) } $app, member($leader, name => 'app');
 	is($invite->(), ACCEPTED, 'a newcomer that restarts before its first entry admits the leader');
-	greet(member($leader), $new, then => heartbeat(FAR_TERM));
+	handshake(member($leader), $new, then => heartbeat(FAR_TERM));
 	ok(!is_open($early[0]), 'an application that has invited a newcomer keeps no connection');
 	ok(!is_open($early[1]), 'an application keeps no connection under the id of a member');
 	hang_up($_) for @early;
-	is(greet($app, $new, flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a newcomer that hears its leader');
+	is(handshake($app, $new, flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a newcomer that hears its leader');
 	$cluster->drop_node(5);
 	return;
 }
@@ -127,21 +127,21 @@ sub removed_member
 	ok(is_open($open), 'a member has a connection');
 	my $later = { %$old, incarnation => LATER };
 	my $claim = dial($later, member($target), flags => BULK);
-	is(greet($later, member($target))->{status}, ACCEPTED, 'a member may claim that it was added again');
+	is(handshake($later, member($target))->{status}, ACCEPTED, 'a member may claim that it was added again');
 	$cluster->query($leader, "SELECT pgraft_remove_node($other)");
 	ok(eval { $cluster->wait_until('the connection ends', sub { !is_open($open) }, 10) }, 'the removal of a member ends its open connections');
 	hang_up($open);
-	is(greet($old, member($leader))->{status}, REMOVED, 'a removed member is refused, and is told why') or return;
+	is(handshake($old, member($leader))->{status}, REMOVED, 'a removed member is refused, and is told why') or return;
 	$cluster->query($leader, "SELECT pgraft_kv_put('after', 'the removal')");
 	$cluster->query($target, "SELECT pgraft_kv_get('after')");
-	is(greet($later, member($target))->{status}, UNPROVEN, 'a removed member that has claimed a later incarnation is refused') or return;
+	is(handshake($later, member($target))->{status}, UNPROVEN, 'a removed member that has claimed a later incarnation is refused') or return;
 	ok(!is_open($claim), 'the connection of a removed member under a later incarnation ends');
 	hang_up($claim);
 
 	$cluster->start($other);
 	$cluster->wait_until('the member knows that it was removed', sub { $cluster->failure($other) =~ /^removed/ });
-	is(greet($app, $old, flags => INVITE)->{status}, UNPROVEN, 'an application cannot speak to a removed member');
-	is(greet($app, { %$old, incarnation => LATER }, flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a removed member');
+	is(handshake($app, $old, flags => INVITE)->{status}, UNPROVEN, 'an application cannot speak to a removed member');
+	is(handshake($app, { %$old, incarnation => LATER }, flags => INVITE)->{status}, UNPROVEN, 'an application cannot invite a removed member');
 	return;
 }
 
@@ -174,7 +174,7 @@ sub revoked_member
 	$cluster->query(4, 'SELECT pg_reload_conf()');
 	ok(eval { $cluster->wait_until('the revoked member is cut off', sub { ($cluster->ask(4, $connected) // '') eq 'f' }, 20) },
 		'the revocation of a certificate ends its open connections');
-	is(greet(member($other), member(4))->{status}, CLOSED, 'a revoked certificate is refused');
+	is(handshake(member($other), member(4))->{status}, CLOSED, 'a revoked certificate is refused');
 	$cluster->query(4, "SELECT pgraft_kv_put('without', 'it')");
 	return;
 }
@@ -182,7 +182,7 @@ sub revoked_member
 # Members catch up with each other after an attack because the date limits their terms.
 sub high_term
 {
-	greet(member(4), member($target), then => heartbeat(DATED_TERM));
+	handshake(member(4), member($target), then => heartbeat(DATED_TERM));
 	ok(eval { $cluster->wait_until('the term rises', sub { $cluster->query($target, 'SELECT pgraft_get_term()') >= DATED_TERM }, 10) },
 		'a member takes a term that the date allows');
 	return;
@@ -201,9 +201,9 @@ sub member
 	return { name => "node$id", id => $id, incarnation => $incarnation, %different };
 }
 
-# Greets, and returns the answer.  Options: flags; then, a message that follows the greeting;
+# Sends a handshake, and returns the answer.  Options: flags; then, a message that follows the handshake;
 # kind, the type of its frame.
-sub greet
+sub handshake
 {
 	my $call = dial(@_);
 
@@ -211,7 +211,7 @@ sub greet
 	return $call;
 }
 
-# Greets, and leaves the connection open.
+# Sends a handshake, and leaves the connection open.
 sub dial
 {
 	my ($from, $to, %options) = @_;

@@ -13,7 +13,7 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-# in mode strict, commits go on waiting for a standby that is silent
+# in mode strict, commits continue waiting for a standby that is silent
 my $cluster = PgraftCluster->new(ha => 1, nodes => 2,
 	conf => "log_connections = on\nlog_replication_commands = on\npgraft.election_timeout = 5s\npgraft.synchronous_mode = strict\n");
 $cluster->form;

@@ -88,7 +88,7 @@ sub dumped_grants
 }
 
 # Runs the commands in a transaction that is rolled back.  Returns the output and the errors.
-sub trial
+sub dry_run
 {
 	my (@commands) = @_;
 	my (undef, $out, $errors) = $node->psql('shop', join('', map { "$_;\n" } 'BEGIN', @commands, 'ROLLBACK'));
@@ -124,7 +124,7 @@ sub routine
 {
 	my ($name, @commands) = @_;
 
-	is(scalar trial(@commands, not_refused(CALLS)), '', "$name gives no function that changes anything");
+	is(scalar dry_run(@commands, not_refused(CALLS)), '', "$name gives no function that changes anything");
 	return;
 }
 
@@ -132,7 +132,7 @@ sub deliberate
 {
 	my ($name, @commands) = @_;
 
-	is(scalar trial(@commands, not_refused(CALLS . q{ EXCEPT SELECT $c$SELECT pgraft_kv_revoke('1'::text, '1'::text)$c$}), q{SELECT pgraft_kv_revoke('a', 'b')}),
+	is(scalar dry_run(@commands, not_refused(CALLS . q{ EXCEPT SELECT $c$SELECT pgraft_kv_revoke('1'::text, '1'::text)$c$}), q{SELECT pgraft_kv_revoke('a', 'b')}),
 		'f', "$name gives pgraft_kv_revoke() and no other function that changes anything");
 	return;
 }
@@ -142,16 +142,16 @@ sub roles_and_prefixes
 	my @shop = (create(), ALL . ' shop', 'SET ROLE shop');
 	my $put = q{SELECT pgraft_kv_put('shop/1', '') > 0};
 
-	like(scalar trial(@shop, $put), qr/DETAIL:  A grant on all functions.*HINT:  Run "GRANT pgraft_writer TO shop"/s,
+	like(scalar dry_run(@shop, $put), qr/DETAIL:  A grant on all functions.*HINT:  Run "GRANT pgraft_writer TO shop"/s,
 		'a refused write explains that a grant on all functions is not enough');
-	is(scalar trial('GRANT pgraft_writer TO shop', @shop, $put), 't', 'the GRANT in the hint allows the write');
-	is(scalar trial('GRANT pgraft_admin TO shop', create(), ALL . ' pgraft_admin', 'SET ROLE shop', 'SELECT count(*) FROM pgraft_kv_grants'),
+	is(scalar dry_run('GRANT pgraft_writer TO shop', @shop, $put), 't', 'the GRANT in the hint allows the write');
+	is(scalar dry_run('GRANT pgraft_admin TO shop', create(), ALL . ' pgraft_admin', 'SET ROLE shop', 'SELECT count(*) FROM pgraft_kv_grants'),
 		'0', 'a routine grant takes nothing from pgraft_admin');
-	like(scalar trial('GRANT pgraft_writer TO shop', create(), ALL . ' pgraft_writer', 'SET ROLE shop', $put, 'SELECT pgraft_kv_reset()'),
+	like(scalar dry_run('GRANT pgraft_writer TO shop', create(), ALL . ' pgraft_writer', 'SET ROLE shop', $put, 'SELECT pgraft_kv_reset()'),
 		qr/\At.*permission denied for function pgraft_kv_reset/, 'a routine grant leaves pgraft_writer a writer');
-	is(scalar trial(create(), 'ALTER ROLE pgraft_writer RENAME TO renamed', 'SET ROLE renamed', $put), 't', 'a renamed role keeps its functions');
-	is(scalar trial(@shop, q{SELECT pgraft_kv_get('billing/rate'), paused FROM pgraft_stat_ha()}), '7|f', 'a routine grant lets a role read');
+	is(scalar dry_run(create(), 'ALTER ROLE pgraft_writer RENAME TO renamed', 'SET ROLE renamed', $put), 't', 'a renamed role keeps its functions');
+	is(scalar dry_run(@shop, q{SELECT pgraft_kv_get('billing/rate'), paused FROM pgraft_stat_ha()}), '7|f', 'a routine grant lets a role read');
 	$cluster->query(1, q{SELECT pgraft_kv_grant('shop/', 'shop', 'write')});
-	like(scalar trial(@shop, $put, q{SELECT pgraft_kv_delete_prefix('b')}), qr/\At.*permission denied to write "b"/, 'a role with a prefix writes only there');
+	like(scalar dry_run(@shop, $put, q{SELECT pgraft_kv_delete_prefix('b')}), qr/\At.*permission denied to write "b"/, 'a role with a prefix writes only there');
 	return;
 }

@@ -58,7 +58,7 @@ $cluster->query($leader, "SELECT pgraft_kv_put('after', 'garbage')");
 $cluster->wait_converged;
 is($cluster->query($torn, $keys), 100, 'garbage after the end of the log changes nothing');
 
-# one flipped bit in the middle: refused by name, the server and the others go on
+# one flipped bit in the middle: refused by name, the server and the others continue
 $cluster->node($damaged)->stop('immediate');
 $file = last_segment($cluster->node($damaged)->data_dir . '.pgraft');
 my $middle = 512 + int((end_of_data($file) - 512) / 2);
@@ -98,7 +98,7 @@ chmod(0700, $copy);
 $offset = -s $node->logfile;
 $node->append_conf('postgresql.conf', "pgraft.data_dir = '$copy'\n");
 
-# as soon as others answer, they say that no original runs, and the member goes on
+# as soon as others answer, they say that no original runs, and the member continues
 $cluster->freeze($_) for grep { $_ != $torn } 1 .. 3;
 $node->start;
 $cluster->wait_until(

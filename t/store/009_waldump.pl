@@ -142,7 +142,7 @@ like($err, qr/no-such-option.*--help/s, 'unknown option: the error names the opt
 is((waldump())[0], 2, 'a call without a directory gives the exit status for wrong usage');
 is((waldump($directory, $directory))[0], 2, 'a call with two directories gives the exit status for wrong usage');
 
-# the server goes on with a log that was only looked at
+# the server continues with a log that was only looked at
 $cluster->start_node(1);
 $cluster->wait_leader;
 is($cluster->query(1, q{SELECT pgraft_kv_get('key200')}), 'value200', 'the server starts again with the repaired log');

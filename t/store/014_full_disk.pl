@@ -73,7 +73,7 @@ sub follower_is_full
 	return;
 }
 
-# Only new blocks are missing, so it goes on for as long as there are segments.
+# Only new blocks are missing, so it continues for as long as there are segments.
 sub leader_is_full
 {
 	my $old = $cluster->wait_leader;

@@ -19,7 +19,7 @@ my $primary = $cluster->wait_primary;
 $cluster->query($primary, 'CREATE TABLE open_rows (n int, t text)');
 
 # ----------------------------------------------------------------
-# switchovers under transactions that go on writing until they are ended
+# switchovers under transactions that continue writing until they are ended
 # ----------------------------------------------------------------
 
 for my $round (1 .. 3)

@@ -66,7 +66,7 @@ sub smart_shutdown
 	return;
 }
 
-# As PostgreSQL does it: the client that is there can go on, and keeps the server up.
+# As PostgreSQL does it: the client that is there can continue, and keeps the server up.
 sub paused_shutdown
 {
 	my $primary = $cluster->wait_primary;

@@ -26,7 +26,7 @@ $cluster->disk(1, stall => 0);
 $cluster->wait_writes($writer, 20);
 is($cluster->query(1, 'SELECT epoch, accepts_writes FROM pg_stat_pgraft_ha'), '1|t', 'the primary continues when its disk returns');
 
-# half the time after which the switchover was given up
+# half the time after which the switchover was aborted
 $cluster->set_timers(stall => '4s');
 begin_switchover();
 ok($operator->heard(qr/^3$/m, 60), 'after the stall timeout the switchover ends at its target') or diag($operator->{out});

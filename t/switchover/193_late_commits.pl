@@ -54,11 +54,11 @@ $cluster->eventually_is(1, "SELECT application_name $idle", 'dormant', 'of the i
 $_->end for values %idle;
 unlink($hold) or die "could not remove \"$hold\": $!";
 
-# health names the oldest ailment of a member
+# health names the oldest fault of a member
 $cluster->wait_until('two commits wait for the lock',
 	sub { ($cluster->ask(1, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'late' AND wait_event = 'WALWrite'") // 0) == 2 });
 $cluster->disk(1, no_room => 1);
-is($cluster->wait_until('the primary has an ailment', sub { $cluster->ask(2, "SELECT code FROM pgraft_health WHERE check_name = 'member progress'") }),
+is($cluster->wait_until('the primary has a fault', sub { $cluster->ask(2, "SELECT code FROM pgraft_health WHERE check_name = 'member progress'") }),
 	'no_space', 'a long wait for the lock of the handover is not mistaken for a hung disk');
 $cluster->disk(1, no_room => 0);
 

@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# After a switchover each standby tells that it has the WAL of the new epoch.  A sick primary
+# After a switchover each standby tells that it has the WAL of the new epoch.  An unhealthy primary
 # resigns only to such a member.
 # Takes 5 s.
 

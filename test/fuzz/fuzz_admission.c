@@ -432,7 +432,7 @@ handshake_event(Input *input)
 	(void) send_handshake(&caller);
 }
 
-/* Anybody vouches for anybody, who then greets. */
+/* Anybody vouches for anybody, who then sends a handshake. */
 static void
 vouch_event(Input *input)
 {

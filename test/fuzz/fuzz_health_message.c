@@ -28,15 +28,15 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (!pgraft_health_message_decode(&health_message, data, size))
 		return 0;
-	demand(health_message.n_ports >= 0 && health_message.n_ports <= PGRAFT_HA_MAX_MEMBERS, "a pulse has too many ports");
+	demand(health_message.n_ports >= 0 && health_message.n_ports <= PGRAFT_HA_MAX_MEMBERS, "a health message has too many ports");
 	demand(health_message.fault == PGRAFT_HA_CAUSE_NONE || pgraft_ha_is_fault(health_message.fault),
-		   "a pulse has an unknown ailment");
+		   "a health message has an unknown fault");
 	length = pgraft_health_message_encode(&health_message, bytes);
-	demand(length <= size && memcmp(bytes, data, length) == 0, "a pulse encodes to other bytes");
+	demand(length <= size && memcmp(bytes, data, length) == 0, "a health message encodes to other bytes");
 
 	/* that byte is optional */
 	length -= health_message.starts_sessions;
-	demand(!pgraft_health_message_decode(&health_message, data, length - 1), "a truncated pulse is accepted");
+	demand(!pgraft_health_message_decode(&health_message, data, length - 1), "a truncated health message is accepted");
 	return 0;
 }
 

@@ -88,7 +88,7 @@ post(const struct raft_message *messages, size_t n)
 static void
 write_chunk(const struct raft_snapshot_chunk *chunk)
 {
-	demand(chunk->offset == pair.written, "the transfer does not go on where it stopped");
+	demand(chunk->offset == pair.written, "the transfer does not continue where it stopped");
 	demand(memcmp(chunk->data, contents + chunk->meta.index % 256 + chunk->offset, chunk->length) == 0,
 		   "the learner writes wrong bytes");
 	pair.written += chunk->length;
@@ -181,7 +181,7 @@ reconnect(void)
 	raft_peer_found(pair.engines[LEADER], LEARNER + 1);
 	take_updates(LEADER);
 	(void) raft_peer_status(pair.engines[LEADER], LEARNER + 1, &after);
-	demand(after.snapshot_offset == before.snapshot_offset, "a new connection begins the transfer anew");
+	demand(after.snapshot_offset == before.snapshot_offset, "a new connection begins the transfer again");
 }
 
 static void

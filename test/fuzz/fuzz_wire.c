@@ -107,7 +107,7 @@ check_payload(Kind kind, const PgraftFrameHeader *header, const unsigned char *p
 	if (kind == KIND_HELLO &&
 		pgraft_wire_decode_hello(payload, header->length, &hello, NULL) == PGRAFT_OK)
 		demand_same(encoded_hello, pgraft_wire_encode_hello(encoded_hello, &hello),
-					payload, header->length, "greeting is not canonical");
+					payload, header->length, "handshake is not canonical");
 	else if (kind == KIND_MESSAGE)
 		check_message(header, payload);
 	else if (kind == KIND_REQUEST &&

@@ -232,7 +232,7 @@ typedef struct Postgres
 	/* in a switchover */
 	raft_time	checkpoint_at;
 	raft_time	paused_at;		/* of poolers; 0 = not asked */
-	raft_time	stopped_at;		/* 0 = its sessions go on */
+	raft_time	stopped_at;		/* 0 = its sessions continue */
 	raft_time	sessions_until;
 	uint64		held_lsn;
 } Postgres;

@@ -489,7 +489,7 @@ outlast_others(World *world, Server *server)
 	}
 }
 
-/* The removed server goes on running.  Its replacement has its id, and a copy of the primary from now. */
+/* The removed server continues running.  Its replacement has its id, and a copy of the primary from now. */
 static void
 remove_member(Operation *op)
 {
@@ -597,7 +597,7 @@ take_time(Operation *op)
 		world->next_operation = world->now + FORGIVE_MS;
 	}
 	else if (world->stage <= 3 && op->document->backoff_steps != (world->stage == 2 ? 1 : 0))
-		world->violation = "calm: a strike is forgiven at the wrong time";
+		world->violation = "calm: a backoff step is forgiven at the wrong time";
 	else if (world->stage == 2 && op->leader != op->primary)
 		world->violation = "progress: the primary has not become the leader";
 	else if (world->stage == 2)

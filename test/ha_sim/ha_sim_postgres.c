@@ -156,7 +156,7 @@ repair(World *world, Server *server)
 	}
 }
 
-/* The consensus worker ends first.  The walsenders go on until they have sent the last checkpoint. */
+/* The consensus worker ends first.  The walsenders continue until they have sent the last checkpoint. */
 void
 shut_down(World *world, Server *server, raft_time length)
 {

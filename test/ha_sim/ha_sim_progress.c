@@ -385,7 +385,7 @@ check_member(World *world, const Server *server, const Server *primary)
 	if (server->membership == REMOVED && (server->postgres.open_epoch != 0 ||
 										  !server->postgres.in_recovery) &&
 		!server->is_witness)
-		return "progress: a removed server goes on";
+		return "progress: a removed server continues";
 	if (!is_data_member(server))
 		return member != NULL ? "truth: the document has a member that was removed" : NULL;
 	if (member == NULL || member->incarnation != server->incarnation || member->port != own->member.port ||
@@ -395,7 +395,7 @@ check_member(World *world, const Server *server, const Server *primary)
 		 strcmp(member->site, own->role_flags.site) != 0 : member->role_flags != 0))
 		return "truth: the document lacks the settings of a member";
 	if (member->fault != PGRAFT_HA_CAUSE_NONE)
-		return "truth: a healthy member has an ailment";
+		return "truth: a healthy member has a fault";
 	if (server != primary && !server->postgres.in_recovery)
 		return "progress: an old primary is not demoted";
 	if (member->state != PGRAFT_HA_MEMBER_STREAMING || (server != primary && !server->postgres.receives))
@@ -427,7 +427,7 @@ check_rest(World *world, unsigned int faulty)
 		for (Fault fault = FAULT_WAL; fault <= FAULT_PORT && member != NULL && is_within_timeout; fault++)
 			if ((world->plan == PLAN_CALM || world->plan == PLAN_LOSS) && suffers(world, server, fault) &&
 				member->fault != causes[fault])
-				world->violation = "truth: an ailment is not recorded";
+				world->violation = "truth: a fault is not recorded";
 	}
 	if (!is_healthy)
 		return;
@@ -441,7 +441,7 @@ check_rest(World *world, unsigned int faulty)
 	/* a transfer of the leadership may alarm the members for a moment */
 	world->alarmed_for = alarmed ? world->alarmed_for + TICK_MS : 0;
 	if (world->alarmed_for > 2 * PROGRESS_MS)
-		world->violation = "calm: a healthy cluster keeps sending pulses";
+		world->violation = "calm: a healthy cluster keeps sending health messages";
 }
 
 void

@@ -65,7 +65,7 @@ check_resignation(World *world, const PgraftHaCommand *command)
 		world->violation = "safety: a resignation omits an acknowledged commit";
 	if (successor != NULL && successor->membership == MEMBER && !successor->data.overwritten &&
 		!contains_wal(world, complete_wal(successor), world->acknowledged))
-		world->violation = "safety: the successor of a sick primary lacks an acknowledged commit";
+		world->violation = "safety: the successor of an unhealthy primary lacks an acknowledged commit";
 }
 
 /* Forgets the acknowledged commits that this WAL lacks, and those that older primaries add. */

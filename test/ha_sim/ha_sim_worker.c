@@ -132,7 +132,7 @@ handle_packet(World *world, Server *server, raft_id from, const Packet *packet)
 		if (pgraft_health_message_decode(&health_message, packet->as.health_message, number))
 			pgraft_policy_hear(&worker->policy, from, &health_message, server->clock);
 		else
-			world->violation = "safety: a pulse cannot be decoded";
+			world->violation = "safety: a health message cannot be decoded";
 	}
 	else if (number == worker->lease_token)
 		pgraft_policy_lease_answered(&worker->policy, packet->index != 0, packet->index);

@@ -21,7 +21,7 @@ answers() { [ "$(psql "$db" -Atc "$1")" = "$2" ]; }
 healthy() { perl -MHTTP::Tiny -e 'exit !HTTP::Tiny->new(timeout => 5)->get(shift)->{success}' "http://127.0.0.1:800$1/health"; }
 postmasters() { head -qn 1 {1,2,3}/postmaster.pid; }
 has_rows() { [ "$(wc -l <acknowledged)" -ge "$1" ]; }
-writes_go_on() { await has_rows $(($(wc -l <acknowledged) + 20)); }
+writes_continue() { await has_rows $(($(wc -l <acknowledged) + 20)); }
 all_stream() { await answers "SELECT count(*) FROM pgraft_ha_members() WHERE synchronous AND state = 'streaming'" 2; }
 
 children() { xargs <"/proc/$1/task/$1/children"; }
@@ -43,7 +43,7 @@ install_under_load() {
 
 	before=$(postmasters)
 	sudo dpkg -i "$@"
-	writes_go_on
+	writes_continue
 	[ "$(postmasters)" = "$before" ]
 	answers 'SELECT pgraft_get_version()' "$running"
 	for n in 1 2 3; do
@@ -76,7 +76,7 @@ for n in 1 2; do
 		"$db" >>acknowledged 2>>refused &
 	clients+=($!)
 done
-writes_go_on
+writes_continue
 
 # the steps of docs/operate/upgrade-pgraft.md
 install_under_load "$old" ./*.deb

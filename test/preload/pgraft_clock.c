@@ -5,7 +5,7 @@
  *
  * Loaded with LD_PRELOAD into a server.  It stands before the calls that tell the
  * time of day and adds what the test wrote, which may change at any moment, as
- * when an administrator sets the clock.  Monotonic clocks go on as they are.
+ * when an administrator sets the clock.  Monotonic clocks continue as they are.
  * Without the environment variable it does nothing at all:
  *
  *		PGRAFT_CLOCK_CONTROL	file of one signed 64-bit integer, microseconds to

@@ -23,7 +23,7 @@
  *		sim_history.c	what the clients saw, judged by outsiders' rules
  *		sim_fault.c		what goes wrong, and the operator who changes members
  *		sim_handshake.c		who is admitted: members, and no strangers; who is told of its removal
- *		sim_transfer.c	transfers of snapshots go on where they stopped
+ *		sim_transfer.c	transfers of snapshots continue where they stopped
  *		sim_check.c		the invariants; knows nothing of the engine's inside
  *		sim_check_state.c	the same for recovered and applied state and clients
  *		sim_log.c		the checker's own copies of each member's log

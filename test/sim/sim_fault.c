@@ -268,7 +268,7 @@ set_drift(SimWorld *world, SimNode *node)
 	long		drift = (long) sim_below(world, range + 1) - world->settings.max_drift_ppm;
 	long		now = (long) world->now / 1000;
 
-	/* the clock goes on from where it is, at another pace */
+	/* the clock continues from where it is, at another pace */
 	node->clock_offset = (SimTime) ((long) node->clock_offset +
 									now * node->drift_ppm / 1000 - now * drift / 1000);
 	node->drift_ppm = drift;

@@ -318,7 +318,7 @@ collect(void *arg, const unsigned char *data, size_t length)
 	return 0;
 }
 
-/* Loads the newest snapshot, if there is one.  0: the member is not to go on. */
+/* Loads the newest snapshot, if there is one.  0: the member is not to continue. */
 int
 sim_load_machine(SimWorld *world, SimNode *node)
 {

@@ -3,7 +3,7 @@
  * sim_handshake.c
  *	  Handshakes of members and of strangers, judged by the real src/net/admission.c.
  *
- * Between any two events a stranger may greet a member.  It knows all numbers of the cluster.
+ * Between any two events a stranger may send a handshake to a member.  It knows all numbers of the cluster.
  * If it is admitted, it sends a heartbeat or an entry of a high term, and the run fails.
  *
  * Each message of a member comes with a handshake, too.  A present member must be admitted if
@@ -212,7 +212,7 @@ awaits_invitation(const SimNode *node, const struct raft_message *m)
 		 m->to_incarnation == node->incarnation);
 }
 
-/* Greets for the sender of a message that has arrived. */
+/* Sends a handshake for the sender of a message that has arrived. */
 void
 sim_handshake_member(SimWorld *world, SimNode *node, const SimMessage *message)
 {
@@ -325,7 +325,7 @@ can_tell_removal(SimWorld *world, const SimNode *node, const SimNode *other)
 	return find_member(node, other->id) != NULL || (is_joining(node) && node->joined_through == other->id);
 }
 
-/* Greets each peer that the member can reach.  Only a refusal has an effect on it. */
+/* Sends a handshake to each peer that the member can reach.  Only a refusal has an effect on it. */
 static void
 dial(SimWorld *world, SimNode *node)
 {
@@ -472,7 +472,7 @@ sim_handshake_stranger(SimWorld *world)
 	term = status_of(node).term;
 	result = send_handshake(world, node, &caller);
 	if (result.step == PGRAFT_ADMISSION_RETIRE || result.step == PGRAFT_ADMISSION_JOIN)
-		sim_violation(world, "admission", "member %u begins anew for %s", node->id, kind_names[kind]);
+		sim_violation(world, "admission", "member %u begins again for %s", node->id, kind_names[kind]);
 	else if (result.status == PGRAFT_HELLO_OK)
 	{
 		attack(world, node, &caller.header);

@@ -156,7 +156,7 @@ sim_node_pause(SimWorld *world, SimNode *node)
 	node->paused = 1;
 }
 
-/* SIGCONT: the clock has gone on; what the kernel kept arrives at once. */
+/* SIGCONT: the clock has continued; what the kernel kept arrives at once. */
 void
 sim_node_resume(SimWorld *world, SimNode *node)
 {
@@ -350,7 +350,7 @@ recover(SimWorld *world, SimNode *node, PgraftError *error)
 	return PGRAFT_OK;
 }
 
-/* 1: go on; 0: stopped, in one way or another. */
+/* 1: continue; 0: stopped, in one way or another. */
 static int
 open_state(SimWorld *world, SimNode *node)
 {

@@ -22,7 +22,7 @@
 
 #define LEADER_TIMEOUT 10		/* election timeouts */
 #define DIAL_INTERVAL 4			/* election timeouts, at most */
-#define HARD_LIMIT 10			/* times the patience, whatever the progress */
+#define HARD_LIMIT 10			/* times the timeout, whatever the progress */
 #define AGREEMENT_TIMEOUT 20	/* without progress; a snapshot in tiny chunks
 								 * makes none until it is whole */
 

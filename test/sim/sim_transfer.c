@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * sim_transfer.c
- *	  Checks that the transfer of a snapshot goes on where it stopped.
+ *	  Checks that the transfer of a snapshot continues where it stopped.
  *
  * A transfer that always begins again breaks no rule of Raft, and it completes when the clients
  * stop.  So no other invariant notices it.

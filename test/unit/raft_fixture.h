@@ -205,7 +205,7 @@ int			cluster_wait_applied(Cluster *cluster, raft_index index, raft_time millise
 void		cluster_isolate(Cluster *cluster, raft_id id);
 void		cluster_cut(Cluster *cluster, raft_id a, raft_id b);	/* both ways */
 void		cluster_heal(Cluster *cluster);
-void		cluster_release(Cluster *cluster);	/* held messages go on */
+void		cluster_release(Cluster *cluster);	/* held messages continue */
 void		cluster_drop_held(Cluster *cluster);
 void		cluster_inject(Cluster *cluster, const struct raft_message *message);
 

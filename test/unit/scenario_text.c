@@ -241,7 +241,7 @@ words_are_done(Words *words)
 }
 
 /* ----------------------------------------------------------------
- * Reading parts of a word: each returns whether it was there, and goes on behind it
+ * Reading parts of a word: each returns whether it was there, and continues behind it
  * ----------------------------------------------------------------
  */
 

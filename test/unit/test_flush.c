@@ -202,8 +202,8 @@ test_stall(void)
 	is_u64(get(&gate_waiting), 1, "all waiting jobs wait for one flush");
 
 	set(&gate_stall, 0);
-	is_u64(reap(MANY, 1, PGRAFT_OK), MANY, "all jobs come back in order when the disk goes on");
-	ok(!pgraft_flush_full(flush), "there is room for jobs again when the disk has gone on");
+	is_u64(reap(MANY, 1, PGRAFT_OK), MANY, "all jobs come back in order when the disk continues");
+	ok(!pgraft_flush_full(flush), "there is room for jobs again when the disk has continued");
 	is_u64(pgraft_flush_waiting_ms(flush), 0, "no job waits when all have come back");
 	ok(get(&gate_syncs) < MANY / 10, "jobs that waited together share flushes");
 	ok(pgraft_flush_stop(flush, TIMEOUT_MS), "the thread ends before its storage is closed");
@@ -281,7 +281,7 @@ test_stop(void)
 	set(&gate_stall, 0);
 	wait_for(&gate_waiting, 0);
 	ok(left_behind != NULL && get(&gate_waiting) == 0,
-	   "the thread that was left behind goes on when the disk does");
+	   "the thread that was left behind continues when the disk does");
 	wait_for(&gate_syncs, 2);
 	is_u64(get(&gate_syncs), 2,
 		   "the thread that was left behind writes its job and the mark at the end");

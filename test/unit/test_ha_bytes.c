@@ -483,10 +483,10 @@ test_timeouts(void)
 	command = make(PGRAFT_HA_RESIGN, 1);
 	command.as.resign = (PgraftHaResignCommand) {PGRAFT_HA_CAUSE_NO_SPACE, 2, LSN, 7};
 	ok(apply(command) == PGRAFT_HA_DONE && document.stall_timeout == TIMELINE && document_survives(),
-	   "a document with timeouts, a strike and a resignation is read as it was written");
+	   "a document with timeouts, a backoff step and a resignation is read as it was written");
 	test_damaged_document();
 	document.members[0].fault = PGRAFT_HA_CAUSE_SILENT;
-	ok(!document_survives(), "a document is refused if a member has a cause that is no ailment");
+	ok(!document_survives(), "a document is refused if a member has a cause that is not a fault");
 }
 
 static void

@@ -355,7 +355,7 @@ last_wal_comes_only_before_the_report(void)
  */
 
 static void
-paused_cluster_fails_over_only_by_hand(void)
+paused_cluster_fails_over_only_manually(void)
 {
 	PgraftHaCommand command;
 
@@ -514,7 +514,7 @@ main(void)
 	member_with_much_to_replay_is_not_preferred();
 	last_wal_comes_from_a_process_that_ended();
 	last_wal_comes_only_before_the_report();
-	paused_cluster_fails_over_only_by_hand();
+	paused_cluster_fails_over_only_manually();
 	forced_member_becomes_primary_with_what_it_has();
 	restarted_primary_can_be_replaced();
 	primary_that_restarts_while_paused_goes_on();

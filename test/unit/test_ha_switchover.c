@@ -60,7 +60,7 @@ late_copy_begins_no_other_switchover(void)
 	(void) apply(command);
 	(void) plain(PGRAFT_HA_SWITCHOVER_ABORT, 0);
 	ok(apply(command) == PGRAFT_HA_STALE && document.phase == PGRAFT_HA_STEADY,
-	   "a late copy of a switchover command that was given up begins no other switchover");
+	   "a late copy of a switchover command that was aborted begins no other switchover");
 }
 
 /* ----------------------------------------------------------------
@@ -145,7 +145,7 @@ stop_counts_for_its_own_switchover_only(void)
 	drained = make_drained(1, 700);
 	(void) plain(PGRAFT_HA_SWITCHOVER_ABORT, 0);
 	ok(apply(drained) == PGRAFT_HA_STALE,
-	   "the primary's word that it has stopped counts no more after the switchover was given up");
+	   "the primary's word that it has stopped counts no more after the switchover was aborted");
 	(void) plain(PGRAFT_HA_SWITCHOVER, 3);
 	ok(apply(drained) == PGRAFT_HA_STALE && document.phase == PGRAFT_HA_DRAINING,
 	   "the primary's word that it has stopped for one switchover does not count for the next");
@@ -229,7 +229,7 @@ chosen_target_is_waited_for(void)
 }
 
 /* ----------------------------------------------------------------
- * A switchover that is given up
+ * A switchover that is aborted
  * ----------------------------------------------------------------
  */
 
@@ -240,7 +240,7 @@ abort_before_the_stop_changes_nothing(void)
 	(void) plain(PGRAFT_HA_SWITCHOVER, 3);
 	ok(plain(PGRAFT_HA_SWITCHOVER_ABORT, 0) == PGRAFT_HA_DONE && document.phase == PGRAFT_HA_STEADY &&
 	   document.epoch == 1,
-	   "the primary goes on in the same epoch if the switchover is given up before it has stopped");
+	   "the primary continues in the same epoch if the switchover is aborted before it has stopped");
 }
 
 static void
@@ -249,7 +249,7 @@ abort_after_the_stop_brings_the_old_primary_back(void)
 	begin_handover(0);
 	(void) report(3, 1, 690);
 	ok(plain(PGRAFT_HA_SWITCHOVER_ABORT, 0) == PGRAFT_HA_DONE && document.primary == 1,
-	   "the old primary is chosen again if the switchover is given up while nobody else has all WAL");
+	   "the old primary is chosen again if the switchover is aborted while nobody else has all WAL");
 }
 
 /* ----------------------------------------------------------------
@@ -337,7 +337,7 @@ schedule_ends_with_the_primary(void)
 	(void) plain(PGRAFT_HA_SWITCHOVER, 2);
 	(void) plain(PGRAFT_HA_SWITCHOVER_ABORT, 0);
 	ok(apply(make_schedule(2, 1000)) == PGRAFT_HA_DONE,
-	   "a switchover can be scheduled after another one was given up");
+	   "a switchover can be scheduled after another one was aborted");
 	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
 	ok(document.scheduled_at == 0, "a scheduled switchover is cancelled by a failover");
 }

@@ -52,7 +52,7 @@ members_follow_up_to_the_fork(void)
 	   "the member that was chosen third is promoted");
 	ok(FOLLOWS(1, 11, 2, 440), "a member that has the old primary's WAL up to the fork may follow");
 	ok(IS_REWOUND(1, 11, 2, 441), "a member that has the old primary's WAL from behind the fork must be rewound");
-	ok(FOLLOWS(4, 44, 3, 9000), "a member that follows the newest primary already goes on");
+	ok(FOLLOWS(4, 44, 3, 9000), "a member that follows the newest primary already continues");
 }
 
 static void
@@ -146,7 +146,7 @@ members_are_cloned_after_the_choice_of_an_own_timeline(void)
 }
 
 /*
- * Members 2 and 3 followed member 1 in epoch 1.  Member 3 is promoted by hand: its
+ * Members 2 and 3 followed member 1 in epoch 1.  Member 3 is promoted manually: its
  * timeline is its own from then on, although it still counts itself to epoch 1.
  */
 static void
@@ -155,14 +155,14 @@ member_that_was_promoted_by_hand_is_not_heard(void)
 	PgraftHaCommand command;
 
 	begin_failover();
-	ok(!FOLLOWS(1, 11, 3, 0x6000), "a member that was promoted by hand may not follow");
+	ok(!FOLLOWS(1, 11, 3, 0x6000), "a member that was promoted manually may not follow");
 	command = make(PGRAFT_HA_REPORT, 3);
 	command.as.report.wal.epoch = 1;
 	command.as.report.wal.tag = 11;
 	command.as.report.wal.timeline = 3;
 	command.as.report.wal.lsn = 0x6000;
 	ok(apply(command) == PGRAFT_HA_REFUSED && !pgraft_ha_find_member(&document, 3)->reported,
-	   "a member that was promoted by hand is not heard, however much WAL it has");
+	   "a member that was promoted manually is not heard, however much WAL it has");
 	command.as.report.wal.timeline = 2;
 	ok(apply(command) == PGRAFT_HA_DONE, "the same report is heard from a member on the timeline of the epoch");
 }

@@ -51,15 +51,15 @@ test_round_trip(int n_ports)
 
 	fill(&sent, n_ports);
 	length = pgraft_health_message_encode(&sent, bytes);
-	is_u64(length, N_PORTS_AT + 1 + PORT_BYTES * (size_t) n_ports, "a pulse has the documented length");
-	ok(length <= PGRAFT_HEALTH_MESSAGE_MAX_BYTES, "a pulse with %d ports fits its buffer", n_ports);
+	is_u64(length, N_PORTS_AT + 1 + PORT_BYTES * (size_t) n_ports, "a health message has the documented length");
+	ok(length <= PGRAFT_HEALTH_MESSAGE_MAX_BYTES, "a health message with %d ports fits its buffer", n_ports);
 	ok(pgraft_health_message_decode(&got, bytes, length) && memcmp(&got, &sent, sizeof(got)) == 0,
-	   "a pulse with %d ports arrives unchanged", n_ports);
+	   "a health message with %d ports arrives unchanged", n_ports);
 	ok(pgraft_health_message_decode(&got, bytes, length + 9) && memcmp(&got, &sent, sizeof(got)) == 0,
 	   "bytes that a newer release appends are ignored");
 	for (size_t shorter = 0; shorter < length; shorter++)
 		accepted += pgraft_health_message_decode(&got, bytes, shorter);
-	is_u64(accepted, 0, "every truncated pulse is refused");
+	is_u64(accepted, 0, "every truncated health message is refused");
 }
 
 static void
@@ -74,9 +74,9 @@ test_sessions(void)
 	length = pgraft_health_message_encode(&health_message, bytes);
 	ok(length <= sizeof(bytes) && pgraft_health_message_decode(&health_message, bytes, length) &&
 	   health_message.starts_sessions,
-	   "a pulse tells that sessions start");
+	   "a health message tells that sessions start");
 	ok(pgraft_health_message_decode(&health_message, bytes, length - 1) && !health_message.starts_sessions,
-	   "a pulse of release 1.2 does not");
+	   "a health message of release 1.2 does not tell that sessions start");
 }
 
 static bool
@@ -100,9 +100,9 @@ main(void)
 	test_sessions();
 	ok(decodes_with(ALARMED_AT, 0), "a member need not be alarmed");
 	ok(!decodes_with(ALARMED_AT, 2), "an alarm other than 0 or 1 is refused");
-	ok(decodes_with(FAULT_AT, PGRAFT_HA_CAUSE_NONE), "a member need not have an ailment");
-	ok(!decodes_with(FAULT_AT, PGRAFT_HA_CAUSE_SILENT), "a cause that is no ailment is refused");
-	ok(!decodes_with(FAULT_AT, PGRAFT_HA_LAST_CAUSE + 1), "an unknown ailment is refused");
+	ok(decodes_with(FAULT_AT, PGRAFT_HA_CAUSE_NONE), "a member need not have a fault");
+	ok(!decodes_with(FAULT_AT, PGRAFT_HA_CAUSE_SILENT), "a cause that is not a fault is refused");
+	ok(!decodes_with(FAULT_AT, PGRAFT_HA_LAST_CAUSE + 1), "an unknown fault is refused");
 	ok(!decodes_with(N_PORTS_AT, PGRAFT_HA_MAX_MEMBERS + 1), "more ports than members are refused");
 	return tap_done();
 }

@@ -33,7 +33,7 @@ test_traffic(void)
 	   "three members connect to each other");
 	is_u64(members[1].n_up[2] + members[1].n_up[3], 2, "each peer is reported up once");
 	ok(strcmp(members[2].hello.cluster_id, "main") == 0 && members[2].hello.port != 0,
-	   "the greeting brings the sender's cluster and address");
+	   "the handshake brings the sender's cluster and address");
 
 	heartbeat(1, 2, 99, &message);
 	ok(pgraft_net_send_message(members[1].net, &message) == 1, "a heartbeat is sent");
@@ -134,7 +134,7 @@ test_death(void)
 	ok(UNTIL(is_connected(2, 1) && is_connected(1, 2)), "a process that starts again is connected");
 	took = pgraft_net_clock_us() - began;
 	printf("# connected after %lu us\n", took);
-	ok(took < 400000, "a process that starts again is dialed as soon as it greets");
+	ok(took < 400000, "a process that starts again is dialed as soon as it sends a handshake");
 	is_u64(members[1].n_up[2], 2, "the return of a process is reported");
 	member_stop(2);
 	ok(UNTIL(members[1].n_refused[2] == 2), "a second end of the process is noticed");
@@ -144,7 +144,7 @@ test_death(void)
 	(void) member_start(2, NULL);
 	advance(1100);
 	ok(UNTIL(is_connected(1, 2)),
-	   "the return of a process that does not greet is found by dialing");
+	   "the return of a process that does not send a handshake is found by dialing");
 	stop_all();
 }
 
@@ -178,16 +178,16 @@ test_probe(void)
 	dialed = accept(listener, NULL, NULL);
 	(void) fcntl(dialed, F_SETFL, O_NONBLOCK);
 	ok(UNTIL(recv(dialed, frame, sizeof(frame), MSG_PEEK) > PGRAFT_FRAME_HEADER_BYTES),
-	   "the member greets its peer");
+	   "the member sends a handshake to its peer");
 	memset(&hello, 0, sizeof(hello));
 	header = raw_header(2, 1, PGRAFT_FRAME_HELLO_REPLY,
 						pgraft_wire_encode_hello(payload, &hello));
 	ok(raw_send(dialed, frame, raw_frame(frame, &header, payload)) &&
-	   UNTIL(members[1].n_up[2] == 1), "an answer to the greeting makes the connection usable");
+	   UNTIL(members[1].n_up[2] == 1), "an answer to the handshake makes the connection usable");
 
 	inbound = raw_connect(members[1].options.listen_port);
 	ok(raw_send(inbound, frame, raw_hello(frame, 2, 1, false)) &&
-	   UNTIL(stats_of(1, 2).inbound), "the peer opens a connection of its own and greets");
+	   UNTIL(stats_of(1, 2).inbound), "the peer opens a connection of its own and sends a handshake");
 
 	/* while it listens the break of its connection means nothing */
 	close(inbound);
@@ -198,7 +198,7 @@ test_probe(void)
 
 	inbound = raw_connect(members[1].options.listen_port);
 	ok(raw_send(inbound, frame, raw_hello(frame, 2, 1, false)) &&
-	   UNTIL(stats_of(1, 2).inbound), "the peer greets on a new connection");
+	   UNTIL(stats_of(1, 2).inbound), "the peer sends a handshake on a new connection");
 	close(listener);
 	close(inbound);
 	ok(UNTIL(members[1].n_refused[2] == 1), "a peer that refuses connections has ended");
@@ -234,7 +234,7 @@ test_silence(void)
 	   logged(&members[1], "does not answer") == 1,
 	   "the reason for giving up a silent peer is told");
 	members[2].frozen = false;
-	ok(UNTIL(is_connected(1, 2)), "a silent peer is connected again when it goes on");
+	ok(UNTIL(is_connected(1, 2)), "a silent peer is connected again when it continues");
 	stop_all();
 }
 
@@ -383,12 +383,12 @@ test_peers(void)
 	(void) pgraft_net_set_peers(members[1].net, &peer, 1, NULL);
 	ok(!is_connected(1, 2), "a peer with another incarnation is not connected");
 	ok(UNTIL(members[1].n_hello_refused[2] == 1),
-	   "a process refuses a greeting to another incarnation than its own");
+	   "a process refuses a handshake to another incarnation than its own");
 	is_u64(members[1].n_down[2], 1, "the end of the connection to the old incarnation is reported");
 	ok(members[1].hello_refused_status == PGRAFT_HELLO_WRONG_MEMBER,
-	   "the status of the refused greeting is reported");
+	   "the status of the refused handshake is reported");
 	is_u64(logged(&members[2], "wrong member"), 1,
-		   "the refused greeting is logged on the other side");
+		   "the refused handshake is logged on the other side");
 	members[2].options.self.incarnation = 777;
 	pgraft_net_set_self(members[2].net, &members[2].options.self);
 	ok(UNTIL(is_connected(1, 2)), "a peer is dialed again after its refusal");
@@ -486,26 +486,26 @@ test_refused_handshake(void)
 	members[2].hello_answer = PGRAFT_HELLO_UNKNOWN_MEMBER;
 	members[2].hello_text = "because of the test";
 	dial_peers(2, nobody);
-	ok(UNTIL(members[1].n_hello_refused[2] == 1), "a refused greeting is reported");
+	ok(UNTIL(members[1].n_hello_refused[2] == 1), "a refused handshake is reported");
 	ok(members[1].hello_refused_status == PGRAFT_HELLO_UNKNOWN_MEMBER,
-	   "the status of a refused greeting is reported");
+	   "the status of a refused handshake is reported");
 	is_u64(logged(&members[2], "because of the test"), 1,
-		   "a refused greeting is logged with its reason");
+		   "a refused handshake is logged with its reason");
 	advance(5000);
 	ok(members[1].n_hello_refused[2] >= 5 && members[1].n_hello_refused[2] <= 12,
-	   "a greeting that is refused is repeated about once a second");
+	   "a handshake that is refused is repeated about once a second");
 	is_u64(logged(&members[2], "because of the test"), 1,
-		   "a greeting that is refused again and again is logged once");
+		   "a handshake that is refused again and again is logged once");
 	ok(members[1].n_up[2] == 0 && net_stats(2).rejected >= 5,
-	   "a refused peer is never up, and each greeting is counted as rejected");
+	   "a refused peer is never up, and each handshake is counted as rejected");
 
 	members[2].hello_answer = PGRAFT_HELLO_OK;
 	turn(0);
 	began = pgraft_net_clock_us();
 	dial_peers(2, (const raft_id[]) {1, 0});
-	ok(UNTIL(is_connected(1, 2)), "a greeting is accepted when the other side changes its mind");
+	ok(UNTIL(is_connected(1, 2)), "a handshake is accepted when the other side changes its mind");
 	ok(pgraft_net_clock_us() - began < 300000,
-	   "a peer that was refused is dialed again as soon as the other side greets");
+	   "a peer that was refused is dialed again as soon as the other side sends a handshake");
 	stop_all();
 }
 
@@ -525,7 +525,7 @@ test_blank(void)
 	dial_peers(1, only_two);
 	ok(UNTIL(members[1].n_hello_refused[2] == 1) &&
 	   members[1].hello_refused_status == PGRAFT_HELLO_BLANK && !members[2].hello.invite,
-	   "a blank member refuses a greeting without an invitation");
+	   "a blank member refuses a handshake without an invitation");
 
 	members[2].hello_answer = PGRAFT_HELLO_OK;
 	advance(1200);

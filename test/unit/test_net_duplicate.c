@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_net_duplicate.c
- *	  A second process that greets as a member: a copy is told so, and no member that is
+ *	  A second process that introduces itself as a member: a copy is told so, and no member that is
  *	  restarted ever is.
  *
  * Member 1 listens, member 2 is the original, and member 3's place is taken by another

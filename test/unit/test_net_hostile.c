@@ -73,7 +73,7 @@ test_garbage(void)
 
 	/* connections without a byte are port checks */
 	i = raw_connect(port_of(1));
-	ok(UNTIL(net_stats(1).pending == 1), "a connection without a greeting is pending");
+	ok(UNTIL(net_stats(1).pending == 1), "a connection without a handshake is pending");
 	close(i);
 	ok(UNTIL(net_stats(1).pending == 0) && net_stats(1).rejected == 12,
 	   "a connection that ends without a byte is not counted as rejected");
@@ -90,8 +90,8 @@ test_garbage(void)
 		if (!refused)
 			break;
 	}
-	ok(i >= (int) length * 8, "a greeting with a flipped bit is refused");
-	is_u64(members[1].n_hello, 0, "a greeting with a flipped bit is not shown to the host");
+	ok(i >= (int) length * 8, "a handshake with a flipped bit is refused");
+	is_u64(members[1].n_hello, 0, "a handshake with a flipped bit is not shown to the host");
 	stop_all();
 }
 
@@ -107,22 +107,22 @@ test_order(void)
 	start_cluster(1);
 	header = raw_header(2, 1, PGRAFT_FRAME_REQUEST, sizeof(payload));
 	ok(is_refused(frame, raw_frame(frame, &header, payload)),
-	   "a request before the greeting ends the connection");
-	is_u64(members[1].n_frames, 0, "a request before the greeting is not shown to the host");
+	   "a request before the handshake ends the connection");
+	is_u64(members[1].n_frames, 0, "a request before the handshake is not shown to the host");
 	header = raw_header(2, 1, PGRAFT_FRAME_PING, 8);
 	ok(is_refused(frame, raw_frame(frame, &header, payload)),
-	   "a ping before the greeting ends the connection");
+	   "a ping before the handshake ends the connection");
 	header = raw_header(2, 1, PGRAFT_FRAME_HELLO_REPLY, 8);
 	ok(is_refused(frame, raw_frame(frame, &header, payload)),
-	   "an answer to a greeting that was never sent ends the connection");
+	   "an answer to a handshake that was never sent ends the connection");
 	header = raw_header(2, 1, PGRAFT_FRAME_HELLO, sizeof(payload));
 	ok(is_refused(frame, raw_frame(frame, &header, payload)),
-	   "a malformed greeting ends the connection");
+	   "a malformed handshake ends the connection");
 	ok(is_refused(frame, raw_hello(frame, 1, 1, false)),
-	   "a greeting in the receiver's own name ends the connection");
+	   "a handshake in the receiver's own name ends the connection");
 	ok(is_refused(frame, raw_hello(frame, 0, 1, false)),
-	   "a greeting without a sender ends the connection");
-	is_u64(members[1].n_hello, 0, "a malformed greeting is not shown to the host");
+	   "a handshake without a sender ends the connection");
+	is_u64(members[1].n_hello, 0, "a malformed handshake is not shown to the host");
 
 	/* well-formed, and the host says yes to everything */
 	memset(&hello, 0, sizeof(hello));
@@ -130,21 +130,21 @@ test_order(void)
 						pgraft_wire_encode_hello(hello_payload, &hello));
 	header.cluster_uid++;
 	ok(is_refused(frame, raw_frame(frame, &header, hello_payload)),
-	   "a greeting with another cluster's number ends the connection");
+	   "a handshake with another cluster's number ends the connection");
 	header.cluster_uid = 0;
 	ok(is_refused(frame, raw_frame(frame, &header, hello_payload)),
-	   "a greeting of a blank sender ends the connection");
+	   "a handshake of a blank sender ends the connection");
 	header.cluster_uid = CLUSTER;
 	header.to_incarnation++;
 	ok(is_refused(frame, raw_frame(frame, &header, hello_payload)),
-	   "a greeting to another incarnation ends the connection");
+	   "a handshake to another incarnation ends the connection");
 	header.to_incarnation--;
 	header.to = 3;
 	ok(is_refused(frame, raw_frame(frame, &header, hello_payload)),
-	   "a greeting to another member ends the connection");
-	is_u64(members[1].n_hello, 4, "the host is asked about each well-formed greeting");
+	   "a handshake to another member ends the connection");
+	is_u64(members[1].n_hello, 4, "the host is asked about each well-formed handshake");
 	ok(logged(&members[1], "wrong cluster") + logged(&members[1], "wrong member") >= 1,
-	   "the reason for refusing a greeting is logged");
+	   "the reason for refusing a handshake is logged");
 	stop_all();
 }
 
@@ -162,12 +162,12 @@ test_claims(void)
 	start_cluster(1);
 	header = raw_header(2, 1, PGRAFT_FRAME_HELLO, PGRAFT_HELLO_MAX_BYTES + 1);
 	pgraft_wire_put_bare_header(frame, &header);
-	ok(is_refused(frame, PGRAFT_FRAME_HEADER_BYTES), "a greeting may not claim to be large");
+	ok(is_refused(frame, PGRAFT_FRAME_HEADER_BYTES), "a handshake may not claim to be large");
 
 	fd = raw_connect(port_of(1));
 	ok(raw_send(fd, handshake, raw_hello(handshake, 2, 1, false)) &&
 	   UNTIL((conn = newest_accepted(1)) != NULL && conn->state == CONN_OPEN),
-	   "a peer greets before it claims a large frame");
+	   "a peer sends a handshake before it claims a large frame");
 	if (conn == NULL)
 		exit(1);
 	header = raw_header(2, 1, PGRAFT_FRAME_REQUEST, members[1].options.max_frame_bytes);
@@ -195,7 +195,7 @@ test_claims(void)
 	fd = raw_connect(port_of(1));
 	ok(raw_send(fd, handshake, raw_hello(handshake, 2, 1, false)) &&
 	   UNTIL((conn = newest_accepted(1)) != NULL && conn->state == CONN_OPEN),
-	   "a peer greets before it claims a frame beyond the limit");
+	   "a peer sends a handshake before it claims a frame beyond the limit");
 	header.length = members[1].options.max_frame_bytes + 1;
 	pgraft_wire_put_bare_header(frame, &header);
 	ok(raw_send(fd, frame, PGRAFT_FRAME_HEADER_BYTES) && UNTIL(raw_closed(fd)),
@@ -211,7 +211,7 @@ test_claims(void)
  * ----------------------------------------------------------------
  */
 
-/* Greets as member 2, sends one more frame; whether that ends the connection. */
+/* Introduces itself as member 2, sends one more frame; whether that ends the connection. */
 static bool
 breaks_rule(const PgraftFrameHeader *header, const unsigned char *payload, int flip_byte)
 {
@@ -268,7 +268,7 @@ test_rules(void)
 	header.to_incarnation++;
 	ok(breaks_rule(&header, payload, -1), "a frame for another incarnation ends the connection");
 	header = raw_header(2, 1, PGRAFT_FRAME_HELLO, sizeof(payload));
-	ok(breaks_rule(&header, payload, -1), "a second greeting ends the connection");
+	ok(breaks_rule(&header, payload, -1), "a second handshake ends the connection");
 	header = raw_header(2, 1, PGRAFT_FRAME_PONG, 8);
 	ok(breaks_rule(&header, payload, -1), "a pong that nobody asked for ends the connection");
 	header = raw_header(2, 1, PGRAFT_FRAME_PING, 9);
@@ -337,12 +337,12 @@ test_flood(void)
 		   "the limit of silent connections is logged once");
 	ok(raw_send(fds[19], frame, raw_hello(frame, 2, 1, false)) &&
 	   UNTIL(members[1].n_hello == 1) && net_stats(1).pending == 7,
-	   "a silent connection that was kept may still greet");
+	   "a silent connection that was kept may still send a handshake");
 	advance(5200);
-	is_u64(net_stats(1).pending, 0, "connections that do not greet in time are closed");
+	is_u64(net_stats(1).pending, 0, "connections that do not send a handshake in time are closed");
 	is_u64(logged(&members[1], "did not send its handshake in time"), 1,
-		   "connections that do not greet in time are logged once");
-	ok(!raw_closed(fds[19]), "a connection that has greeted stays open");
+		   "connections that do not send a handshake in time are logged once");
+	ok(!raw_closed(fds[19]), "a connection that has sent its handshake stays open");
 	for (i = 0; i < 20; i++)
 		close(fds[i]);
 	stop_all();
@@ -364,7 +364,7 @@ test_slow_handshake(void)
 			break;
 		turn(0);
 	}
-	ok(i == length && UNTIL(members[1].n_hello == 1), "a greeting may come byte by byte");
+	ok(i == length && UNTIL(members[1].n_hello == 1), "a handshake may come byte by byte");
 	close(fd);
 	fd = raw_connect(port_of(1));
 	for (i = 0; i < length - 1 && !raw_closed(fd); i++)
@@ -374,7 +374,7 @@ test_slow_handshake(void)
 		advance(100);
 	}
 	ok(i < length - 1 && i >= 40,
-	   "a greeting byte by byte ends the connection after the time limit");
+	   "a handshake byte by byte ends the connection after the time limit");
 	close(fd);
 	stop_all();
 }
@@ -434,7 +434,7 @@ test_fairness(void)
 	ok(raw_send(noisy, frame, raw_hello(frame, 2, 1, false)) &&
 	   raw_send(quiet, frame, raw_hello(frame, 3, 1, false)) &&
 	   UNTIL(members[1].n_hello == 2 && net_stats(1).pending == 0),
-	   "two peers greet before one sends a lot");
+	   "two peers send a handshake before one sends a lot");
 	for (i = 0; i < 1000; i++)
 		length += raw_frame(frames + length, &header, payload);
 	header = raw_header(3, 1, PGRAFT_FRAME_REQUEST, sizeof(payload));
@@ -473,7 +473,7 @@ test_unread_answers(void)
 	fd = raw_connect(port_of(1));
 	ok(raw_send(fd, frame, raw_hello(frame, 2, 1, false)) &&
 	   UNTIL((conn = newest_accepted(1)) != NULL && conn->state == CONN_OPEN),
-	   "a peer that will not read greets");
+	   "a peer that will not read sends a handshake");
 	if (conn == NULL)
 		exit(1);
 	for (i = 0; i < 500; i++)

@@ -266,7 +266,7 @@ dial_refused(const char *stem, const TestCa *trusted, const char *crl_of_one,
 	ok(strstr(stats_of(1, 2).last_error, text) != NULL, "the status shows why dialing fails: %s",
 	   stats_of(1, 2).last_error);
 	ok(members[1].n_up[2] == 0 && stats_of(1, 2).errors >= 2 && members[2].n_hello == 0,
-	   "a greeting is never sent to a peer with a wrong certificate");
+	   "a handshake is never sent to a peer with a wrong certificate");
 	is_u64(logged(&members[1], text), 1,
 		   "the reason for refusing a peer's certificate is logged once");
 	is_u64(members[1].n_refused[2], 0,
@@ -304,8 +304,8 @@ test_impostors(void)
 	pgraft_net_set_self(members[2].net, &members[2].options.self);
 	dial_peers(2, (const raft_id[]) {1, 0});
 	ok(UNTIL(logged(&members[1], "does not match member name \"node2\"") == 1),
-	   "member 3 is refused when it greets as member 2 under its own name");
-	is_u64(members[1].n_hello, 0, "the host is not asked about member 3 that greets as member 2");
+	   "member 3 is refused when it introduces itself as member 2 under its own name");
+	is_u64(members[1].n_hello, 0, "the host is not asked about member 3 that introduces itself as member 2");
 	stop_all();
 
 	start_with(1, "node1", &right, NULL);
@@ -357,7 +357,7 @@ test_mixed(void)
 	ok(UNTIL(logged(&members[2], "refused: TLS on a plaintext port") == 1),
 	   "TLS is refused by a member without certificates");
 	ok(members[1].n_hello == 0 && members[2].n_hello == 0,
-	   "no greeting between TLS and plaintext gets to the host");
+	   "no handshake between TLS and plaintext gets to the host");
 	is_u64(members[1].n_refused[2] + members[2].n_refused[1], 0,
 		   "a member with the other kind of connection is not taken for one that has ended");
 

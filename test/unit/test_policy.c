@@ -313,11 +313,11 @@ static void
 test_successor(void)
 {
 	begin_unhealthy_primary();
-	is_u64(successor(), 2, "the successor of a sick primary is the member with the most WAL");
+	is_u64(successor(), 2, "the successor of an unhealthy primary is the member with the most WAL");
 
 	begin_unhealthy_primary();
 	hosts[2].health_message.fault = PGRAFT_HA_CAUSE_DISK_HANGS;
-	is_u64(successor(), 3, "a sick member is no successor");
+	is_u64(successor(), 3, "an unhealthy member is no successor");
 
 	begin_unhealthy_primary();
 	hosts[2].health_message.fault = hosts[3].health_message.fault = PGRAFT_HA_CAUSE_NO_SPACE;
@@ -325,7 +325,7 @@ test_successor(void)
 
 	begin_unhealthy_primary();
 	is_u64(plain(PGRAFT_HA_SWITCHOVER, 3), PGRAFT_HA_DONE, "a switchover begins");
-	is_u64(successor(), 3, "a primary that falls sick in a switchover resigns in favour of the target");
+	is_u64(successor(), 3, "a primary that becomes unhealthy in a switchover resigns in favour of the target");
 }
 
 /* The primary starts no sessions from now on.  Both standbys do. */
@@ -349,7 +349,7 @@ test_logins(void)
 
 	begin_locked_out();
 	document.backoff_steps = 1;
-	ok(is_about(time_to_proposal(PRIMARY), 2 * STALL_MS + 300), "a strike doubles that time");
+	ok(is_about(time_to_proposal(PRIMARY), 2 * STALL_MS + 300), "a backoff step doubles that time");
 
 	begin_locked_out();
 	hosts[2].health_message.starts_sessions = false;
@@ -369,7 +369,7 @@ test_logins(void)
 	begin_locked_out();
 	document.format_version = PGRAFT_SINCE_LOGINS - 1;
 	run(2 * STALL_MS);
-	ok(primary->proposals == 0 && !primary->actions.alarmed, "older members hear of no ailment that they lack");
+	ok(primary->proposals == 0 && !primary->actions.alarmed, "older members hear of no fault that they lack");
 
 	begin_locked_out();
 	run(STEP_MS);
@@ -400,7 +400,7 @@ test_logins(void)
 	begin(PRIMARY, FAILOVER_MS, 0);
 	hosts[2].input.peers[0].port_missed_since = hosts[2].input.server.session_started_at = cluster->now;
 	run(STALL_MS - STEP_MS);
-	ok(hosts[2].actions.health_message.starts_sessions, "a pulse tells of a recent session");
+	ok(hosts[2].actions.health_message.starts_sessions, "a health message tells of a recent session");
 	run(STEP_MS);
 	ok(!hosts[2].actions.health_message.starts_sessions, "a session before the stall timeout proves nothing");
 }
@@ -464,7 +464,7 @@ test_unhealthy_primary_in_election(void)
 	pgraft_policy_hear(&primary->policy, 3, &hosts[3].health_message, cluster->now);
 	step(PRIMARY);
 	ok(cluster_status(cluster, PRIMARY)->leader == 0 && primary->actions.keeps_standbys,
-	   "a sick primary keeps its standbys while it knows no leader");
+	   "an unhealthy primary keeps its standbys while it knows no leader");
 }
 
 /* An operator has chosen WAL of no epoch, so the history has no place for the timeline of epoch 1. */
@@ -558,7 +558,7 @@ test_timeouts(void)
 	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_TIMEOUTS);
 	primary->input.failover_timeout = 2 * FAILOVER_MS;
 	run(STEP_MS);
-	ok(primary->proposals == 1 && !primary->proposal.as.timeouts.keeps_backoff, "a changed setting forgives the strikes");
+	ok(primary->proposals == 1 && !primary->proposal.as.timeouts.keeps_backoff, "a changed setting forgives the backoff steps");
 	memset(&primary->policy, 0, sizeof(PgraftPolicy));
 	run(STEP_MS);
 	ok(primary->proposals == 2 && primary->proposal.as.timeouts.keeps_backoff, "a new primary's own timeouts do not");

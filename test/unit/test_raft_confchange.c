@@ -7,7 +7,7 @@
  * witness), "p1" (promote to voter), "d1" (demote), "r1" (remove), "u1" (new
  * address).  A configuration is written as its voters, in a joint one those of
  * both halves ("1 2 3 & 1 2"), then learners behind "l", witnesses behind "w".
- * Each line of a table is a step: the configuration goes on from the one
+ * Each line of a table is a step: the configuration continues from the one
  * before, until a line begins again.
  *
  * Random sequences are compared with a slow model: sets of ids as bits.

@@ -125,7 +125,7 @@ full_cache_of_conflicts(void)
 	cluster_destroy(cluster);
 }
 
-/* Entries of an old leader arrive when another one has gone on. */
+/* Entries of an old leader arrive when another one has continued. */
 static FilterAction
 hold_appends(Cluster *cluster, const struct raft_message *message)
 {

@@ -155,7 +155,7 @@ test_truncation(void)
 	is_u64(raft_log_last_term(&raft_log), 4, "the last term of an empty log is that of its base");
 	is_u64(model_append(4, RAFT_ENTRY_NORMAL, 400), RAFT_OK,
 		   "a truncation of everything frees the whole ring");
-	ok(model_agrees(), "a log that was emptied goes on");
+	ok(model_agrees(), "a log that was emptied continues");
 	raft_log_free(&raft_log);
 }
 
@@ -188,7 +188,7 @@ test_compaction(void)
 	raft_log_compact(&raft_log, 3);
 	ok(model_agrees(), "compaction outside the log changes nothing");
 	model_append(3, RAFT_ENTRY_NORMAL, 10);
-	ok(model_agrees() && raft_log.n_runs == 1, "the log goes on after a compaction of everything");
+	ok(model_agrees() && raft_log.n_runs == 1, "the log continues after a compaction of everything");
 	raft_log_free(&raft_log);
 }
 
@@ -248,7 +248,7 @@ test_bad_disk(void)
 	model_disk_mode = DISK_WORKS;
 	model_disk_asked_too_much = 0;
 	ok(model_read_agrees(2, 8, (size_t) -1), "a read from the disk ends where the cache begins");
-	ok(model_read_agrees(7, 8, (size_t) -1), "a read goes on in the cache");
+	ok(model_read_agrees(7, 8, (size_t) -1), "a read continues in the cache");
 	ok(model_read_agrees(1, 0, 0), "a read of no entries gives none");
 	is_u64(model_disk_asked_too_much, 0, "no cached entry was read from disk");
 	raft_log.callbacks = &nothing;

@@ -93,7 +93,7 @@ learner_stays_learner(void)
 	raft_id		id;
 
 	is_u64(cluster_change(cluster, leader, &change, 1, &index), RAFT_OK,
-		   "adding a learner for good begins");
+		   "adding a learner permanently begins");
 	cluster_start_blank(cluster, 4, index);
 	cluster_run(cluster, 3 * T);
 	is_u64(cluster_role(cluster, leader, 4), RAFT_LEARNER,

@@ -257,7 +257,7 @@ chunks_and_connections(void)
 	raft_peer_found(raft, peer);
 	cluster_flush(cluster, leader);
 	is_u64(chunks, 4, "a new connection brings one chunk at once");
-	is_u64(last_offset, CHUNK, "a new connection goes on behind the chunks that have arrived");
+	is_u64(last_offset, CHUNK, "a new connection continues behind the chunks that have arrived");
 	answer(cluster, RAFT_MSG_SNAPSHOT_REPLY, index, 0, CHUNK);
 	is_u64(chunks, 4, "an answer from before the new connection brings no chunk");
 	raft_tick(raft, cluster->now);

@@ -251,7 +251,7 @@ test_random(void)
 }
 
 static void
-test_by_hand(void)
+test_examples(void)
 {
 	int			i;
 
@@ -329,7 +329,7 @@ test_names(void)
 int
 main(void)
 {
-	test_by_hand();
+	test_examples();
 	test_simple_exhaustively();
 	test_joint_exhaustively();
 	test_random();

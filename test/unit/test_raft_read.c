@@ -322,7 +322,7 @@ late_transfer_breaks_no_lease(void)
 	cluster_flush(cluster, leader);
 	cluster_run(cluster, T + 200);
 	is_u64(cluster_status(cluster, leader)->transfer_target, 0,
-		   "a transfer whose order is late is given up");
+		   "a transfer whose order is late is aborted");
 	cluster->filter = NULL;
 	cluster_release(cluster);
 
@@ -476,7 +476,7 @@ no_lease_while_the_target_catches_up(void)
 		   "a leader has no lease while its target catches up");
 	cluster_run(cluster, T + 100);
 	is_u64(cluster_status(cluster, leader)->transfer_target, 0,
-		   "a transfer to a member that stays behind is given up");
+		   "a transfer to a member that stays behind is aborted");
 	ok(cluster_status(cluster, leader)->lease_until > cluster->now,
 	   "the leader has a lease again after the transfer");
 	NO_RULE_BROKEN(cluster);

@@ -87,7 +87,7 @@ typedef struct Script
 	const char *next;			/* its first line that was not played */
 	int			line;			/* number of the one before that */
 	FILE	   *result;			/* the file with the answers of this engine */
-	int			failures;		/* scenarios that no rewriting can mend */
+	int			failures;		/* scenarios that no rewriting can repair */
 } Script;
 
 /* ----------------------------------------------------------------

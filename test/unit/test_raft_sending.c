@@ -90,7 +90,7 @@ newer_snapshots_do_not_interrupt(void)
 		   "a member gets one snapshot although newer ones are taken all the time");
 	is_u64(cluster->sent[RAFT_MSG_SNAPSHOT], 100, "each chunk of the snapshot is sent once");
 	ok(cluster->nodes[behind].applied + 50 > cluster->max_commit,
-	   "a member goes on with the log behind its snapshot under load");
+	   "a member continues with the log behind its snapshot under load");
 
 	/* when it has caught up nothing is kept back for it any more */
 	load(cluster, 20 * T);
@@ -188,7 +188,7 @@ a_stopped_member_keeps_little(void)
 	ok(raft_trim_log(cluster->nodes[leader].raft, 0, 100) + 100 > cluster->max_commit,
 	   "much log is not kept for a member that has stopped");
 	cluster_heal(cluster);
-	ok(cluster_wait_applied(cluster, cluster->max_commit, 20 * T), "the member catches up when it goes on");
+	ok(cluster_wait_applied(cluster, cluster->max_commit, 20 * T), "the member catches up when it continues");
 	is_u64(cluster->nodes[behind].installs, 1, "a snapshot whose log is gone is not sent to its end");
 	NO_RULE_BROKEN(cluster);
 	cluster_destroy(cluster);
@@ -205,8 +205,8 @@ a_slow_member_keeps_its_log(void)
 	begin_with(cluster, 300000, 10);
 	come_back(cluster);
 	load_and_trim(cluster, 15 * T);
-	is_u64(cluster->nodes[behind].installs, 1, "a slow member that goes on needs one snapshot");
-	ok(cluster->nodes[behind].applied + 50 > cluster->max_commit, "a slow member that goes on arrives at the log's end");
+	is_u64(cluster->nodes[behind].installs, 1, "a slow member that continues needs one snapshot");
+	ok(cluster->nodes[behind].applied + 50 > cluster->max_commit, "a slow member that continues arrives at the log's end");
 	NO_RULE_BROKEN(cluster);
 	cluster_destroy(cluster);
 }
@@ -334,7 +334,7 @@ a_receiver_that_forgot(void)
 	memset(cluster->sent, 0, sizeof(cluster->sent));
 	ok(cluster_run_until(cluster, installed, NULL, 5 * T),
 	   "the snapshot is installed after a restart of its receiver");
-	ok(cluster->sent[RAFT_MSG_SNAPSHOT] <= 120, "the transfer begins anew only once: %lu chunks",
+	ok(cluster->sent[RAFT_MSG_SNAPSHOT] <= 120, "the transfer begins again only once: %lu chunks",
 	   cluster->sent[RAFT_MSG_SNAPSHOT]);
 	NO_RULE_BROKEN(cluster);
 	cluster_destroy(cluster);

@@ -41,7 +41,7 @@ propose_many(Cluster *cluster, raft_id leader, int n)
 	return index;
 }
 
-/* Crash a follower, go on without it, compact: it needs a snapshot. */
+/* Crash a follower, continue without it, compact: it needs a snapshot. */
 static raft_id
 leave_behind(Cluster *cluster, raft_id leader, raft_id behind)
 {
@@ -134,7 +134,7 @@ resumes_after_loss(void)
 	ok(cluster_wait_applied(cluster, cluster->max_commit, T),
 	   "a snapshot arrives although the connection broke");
 	is_u64(cluster->nodes[behind].chunks, (raft_u64) chunks + 20,
-		   "a transfer goes on where the connection broke");
+		   "a transfer continues where the connection broke");
 	NO_RULE_BROKEN(cluster);
 	cluster_destroy(cluster);
 }
@@ -411,7 +411,7 @@ crash_during_install(void)
 		ok(cluster_restart(cluster, behind) == RAFT_OK,
 		   "the receiver starts again after a crash at chunk %d", stop);
 		ok(cluster_wait_applied(cluster, cluster->max_commit, 5 * T),
-		   "a transfer begins anew after a crash of its receiver");
+		   "a transfer begins again after a crash of its receiver");
 		NO_RULE_BROKEN(cluster);
 		cluster_destroy(cluster);
 	}

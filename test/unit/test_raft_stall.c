@@ -103,7 +103,7 @@ follower_disturbs_nobody(void)
 	is_u64(cluster_status(cluster, leader)->term, term, "a follower's silent disk begins no term");
 	is_u64(campaigns(cluster), before, "a follower's silent disk lets nobody campaign");
 	ok(cluster_status(cluster, leader)->commit_index + 2 >= index,
-	   "writes go on while a follower's disk is silent");
+	   "writes continue while a follower's disk is silent");
 	cluster->nodes[stalled].hold_disk = 0;
 	cluster_persist(cluster, stalled);
 	ok(cluster_wait_applied(cluster, index, T),

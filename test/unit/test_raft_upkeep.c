@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_raft_upkeep.c
- *	  What a leader does at intervals goes on while reads and writes come all the
+ *	  What a leader does at intervals continues while reads and writes come all the
  *	  time.
  *
  * Each linearizable read begins a heartbeat round of its own.  These rounds may

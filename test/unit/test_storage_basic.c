@@ -154,7 +154,7 @@ test_lock(void)
 	snprintf(pid, sizeof(pid), "%ld", (long) getpid());
 	ok(strstr(f.error.detail, pid) != NULL,
 	   "the refusal names the process that has the storage: %s", f.error.detail);
-	is_u64(fixture_create(&f), PGRAFT_ERR_IN_USE, "a storage that is open cannot be made anew");
+	is_u64(fixture_create(&f), PGRAFT_ERR_IN_USE, "a storage that is open cannot be made again");
 	pgraft_storage_close(first);
 	is_u64(fixture_open(&f), PGRAFT_OK, "a storage can be opened again after it was closed");
 	teardown();
@@ -198,7 +198,7 @@ test_clone(void)
 		   PGRAFT_ERR_CLONE, "a clone cannot be opened");
 	is_u64(pgraft_storage_create(io, "/copy", &f.options, &f.identity, NULL, NULL,
 								 0, &f.error),
-		   PGRAFT_ERR_IN_USE, "a clone cannot be made anew");
+		   PGRAFT_ERR_IN_USE, "a clone cannot be made again");
 	is_u64(pgraft_log_scan(io, "/copy", NULL, NULL, NULL, &f.error), PGRAFT_OK,
 		   "a clone can be read offline");
 

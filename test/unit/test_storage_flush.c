@@ -334,7 +334,7 @@ large_snapshot(void)
 	faulty_disk_destroy(f.disk);
 }
 
-/* A full disk fails a snapshot, once; one that is given up comes back, too. */
+/* A full disk fails a snapshot, once; one that is aborted comes back, too. */
 static void
 ended_snapshots(void)
 {
@@ -358,15 +358,15 @@ ended_snapshots(void)
 	writer = begin_snapshot(f.history[STEPS].last - 1);
 	ok(writer != NULL, "another snapshot begins after the one on a full disk");
 	pgraft_flush_cancel_snapshot(flush, writer);
-	ok(reap(&done, &error) && done.snapshot == writer, "a snapshot that is given up comes back");
-	ok(done.code != PGRAFT_OK, "a snapshot that is given up is not finished");
+	ok(reap(&done, &error) && done.snapshot == writer, "a snapshot that is aborted comes back");
+	ok(done.code != PGRAFT_OK, "a snapshot that is aborted is not finished");
 	pgraft_snapshot_abort(writer);
 
 	writer = begin_snapshot(f.history[STEPS].last - 1);
 	submit_snapshot(writer);
 	ok(reap(&done, &error) && done.snapshot == writer,
-	   "a snapshot after one that was given up comes back");
-	is_u64(done.code, PGRAFT_OK, "a snapshot after one that was given up is finished");
+	   "a snapshot after one that was aborted comes back");
+	is_u64(done.code, PGRAFT_OK, "a snapshot after one that was aborted is finished");
 	pgraft_snapshot_publish(writer);
 
 	/* the storage's end drops what nobody has taken back */

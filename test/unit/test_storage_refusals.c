@@ -149,11 +149,11 @@ file_numbers(void)
 		good = fixture_step(&f, i, 0, &synced) == PGRAFT_OK;
 	ok(good, "more segments follow the one with the greatest number");
 	ok(faulty_disk_data(f.disk, other, &length) != NULL,
-	   "segment numbers begin anew after the greatest");
+	   "segment numbers begin again after the greatest");
 	fixture_close(&f);
-	is_u64(fixture_open(&f), PGRAFT_OK, "a log whose segment numbers began anew can be opened");
+	is_u64(fixture_open(&f), PGRAFT_OK, "a log whose segment numbers began again can be opened");
 	ok(fixture_same(&f.seen, &f.history[f.n_steps]) && f.wrong == 0,
-	   "a log whose segment numbers began anew has all of its entries");
+	   "a log whose segment numbers began again has all of its entries");
 	teardown();
 }
 
@@ -333,7 +333,7 @@ updates(void)
 		   "executing no jobs succeeds");
 	pgraft_storage_forget(f.storage, 0);
 	pgraft_storage_forget(f.storage, last + 100);
-	is_u64(fixture_step(&f, 6, 0, &synced), PGRAFT_OK, "the log goes on after refused updates");
+	is_u64(fixture_step(&f, 6, 0, &synced), PGRAFT_OK, "the log continues after refused updates");
 	fixture_close(&f);
 	is_u64(fixture_open(&f), PGRAFT_OK, "the log can be opened after refused updates");
 	ok(fixture_same(&f.seen, &f.history[7]), "the log has nothing of the refused updates");
@@ -392,9 +392,9 @@ snapshots_in_a_row(void)
 		   RAFT_E_CORRUPT, "a snapshot that is damaged before its first use is refused");
 	faulty_disk_flip(f.disk, path, PGRAFT_SNAPSHOT_HEADER_BYTES + 2, 1);
 	is_u64(pgraft_storage_read_snapshot(f.storage, last - 2, 0, 10, &data, &n, &total),
-		   RAFT_OK, "a snapshot whose damage is mended can be read");
+		   RAFT_OK, "a snapshot whose damage is repaired can be read");
 	pgraft_snapshot_abort(finished_snapshot(last));
-	ok(has_snapshot(last - 2) && !has_snapshot(last), "a snapshot that is given up leaves no file");
+	ok(has_snapshot(last - 2) && !has_snapshot(last), "a snapshot that is aborted leaves no file");
 	pgraft_storage_forget(f.storage, last - 3);
 	pgraft_storage_forget(f.storage, last - 4);
 	memset(&update, 0, sizeof(update));
@@ -445,7 +445,7 @@ changing_files(void)
 	faulty_disk_flip(f.disk, path, PGRAFT_SEGMENT_HEADER_BYTES + 100, 1);
 	is_u64(read_one(1), RAFT_E_CORRUPT, "a read refuses a payload that changed");
 	faulty_disk_flip(f.disk, path, PGRAFT_SEGMENT_HEADER_BYTES + 100, 1);
-	is_u64(read_one(1), RAFT_OK, "an entry whose damage is mended can be read");
+	is_u64(read_one(1), RAFT_OK, "an entry whose damage is repaired can be read");
 	faulty_disk_cut(f.disk, path, PGRAFT_SEGMENT_HEADER_BYTES + 10);
 	is_u64(read_one(1), RAFT_E_CORRUPT, "a read refuses a file that was cut");
 	fixture_drop(&f);

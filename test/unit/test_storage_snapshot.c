@@ -179,7 +179,7 @@ test_chunks(void)
 		   "a snapshot cannot be installed before its end");
 	is_u64(send_chunk(50, 2, 300, 300, 1000, 0), PGRAFT_OK,
 		   "the right chunk is taken after all wrong ones");
-	is_u64(send_chunk(50, 2, 0, 500, 1000, 0), PGRAFT_OK, "a first chunk begins the snapshot anew");
+	is_u64(send_chunk(50, 2, 0, 500, 1000, 0), PGRAFT_OK, "a first chunk begins the snapshot again");
 	is_u64(send_chunk(50, 2, 500, 500, 1000, 1), PGRAFT_OK,
 		   "the last chunk is taken and installs the snapshot");
 	ok(right_snapshot(50, 2), "the installed snapshot has its bytes");
@@ -384,7 +384,7 @@ test_local(void)
 	ok(right_snapshot(10, 1), "an empty snapshot can be loaded");
 	is_u64(begin_local(11, 10, &writer), PGRAFT_OK, "a snapshot at 11 is finished");
 	pgraft_snapshot_abort(writer);
-	ok(right_snapshot(10, 1), "a finished snapshot that is given up does not count");
+	ok(right_snapshot(10, 1), "a finished snapshot that is aborted does not count");
 	teardown();
 }
 
@@ -469,12 +469,12 @@ test_replaced_while_read(void)
 	is_u64(begin_local(8, 1000, &writer), PGRAFT_OK,
 		   "a snapshot at 8 is finished while the older one is read");
 	is_u64(pgraft_storage_read_snapshot(f.storage, 5, 10, 10, &data, &n, &total),
-		   RAFT_OK, "the reader goes on while a newer snapshot is finished");
+		   RAFT_OK, "the reader continues while a newer snapshot is finished");
 	pgraft_snapshot_publish(writer);
 	is_u64(write_hard_state(), PGRAFT_OK,
 		   "the snapshot at 8 is recorded while the older one is read");
 	is_u64(pgraft_storage_read_snapshot(f.storage, 5, 20, 10, &data, &n, &total),
-		   RAFT_OK, "the reader goes on when the newer snapshot has replaced the older one");
+		   RAFT_OK, "the reader continues when the newer snapshot has replaced the older one");
 	ok(n == 10 && data[9] == fixture_snapshot_byte(5, 29),
 	   "the reader gets the bytes of the older snapshot");
 	is_u64(pgraft_storage_read_snapshot(f.storage, 8, 0, 10, &data, &n, &total),
@@ -510,7 +510,7 @@ prepare_chunk(raft_index index, size_t offset, size_t length, size_t total, int 
 /*
  * Many jobs share a flush.  When one of them finds no space all are executed
  * again, those whose chunks were taken already and those of a snapshot that was
- * given up for a newer one among them.
+ * aborted for a newer one among them.
  */
 static void
 test_group_without_space(void)

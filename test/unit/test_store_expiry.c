@@ -47,7 +47,7 @@ test_rules(void)
 	   command.renewal == 1 && command.n_items == 0, "the leader proposes the end with its last renewal");
 	ok(!proposes_at(1050 + RETRY) && proposes_at(1051 + RETRY), "a command that is lost comes again");
 	(void) count(7, 2, 1000, 2000);
-	ok(!proposes_at(3000) && proposes_at(3001) && command.renewal == 2, "a renewal begins the time anew");
+	ok(!proposes_at(3000) && proposes_at(3001) && command.renewal == 2, "a renewal begins the time again");
 
 	status.state = RAFT_FOLLOWER;
 	ok(!proposes_at(5000) && !proposes_at(6000) && pgraft_expiry_deadline(&expiry) == PGRAFT_EXPIRY_NEVER,
@@ -56,7 +56,7 @@ test_rules(void)
 	ok(!proposes_at(7000) && !proposes_at(8000), "a leader ends none before it has committed an entry");
 	status.own_term_committed = 1;
 	ok(!proposes_at(9000) && !proposes_at(9000 + 2 * TIMEOUT - 1), "a new leader waits two timeouts");
-	ok(proposes_at(9000 + 2 * TIMEOUT), "an election does not begin the time anew");
+	ok(proposes_at(9000 + 2 * TIMEOUT), "an election does not begin the time again");
 	status.term = 4;
 	ok(!proposes_at(20000) && proposes_at(20000 + 2 * TIMEOUT), "a leader waits again in its next term");
 	pgraft_expiry_forget(&expiry, 0);

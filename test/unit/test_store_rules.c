@@ -163,7 +163,7 @@ test_leases(void)
 	(void) apply(WRITE(PUT_WITH("a", "1", 5), PUT_WITH("b", "1", 5)));
 	step(DELETE_PREFIX("a"), "done 9 | b=1/5 c=4 | delete_prefix a@9", "a prefix is one change");
 	(void) apply(WRITE(PUT("a", "2")));
-	step(RELEASE(5), "done 11 | a=2 c=4 | delete b@11", "a lease does not take a key that was made anew");
+	step(RELEASE(5), "done 11 | a=2 c=4 | delete b@11", "a lease does not take a key that was made again");
 	is_u64(array->n_entries, 2, "nothing is left of a lease");
 }
 
@@ -243,7 +243,7 @@ test_recovery(void)
 	step(LOCK ("l", "you"), "failed 0 | l=me/2 |", "another holder must wait for its end");
 	step(FENCED(2, PUT("a", "1")), "no fence 0 | l=me/2 |", "an outdated lease is no fence");
 	step(WRITE(PUT_WITH("a", "1", 1)), "no lease 0 | l=me/2 |", "an outdated lease gets no key");
-	step(EXPIRE(2, 1), "failed 0 | l=me/2 |", "its time has begun anew");
+	step(EXPIRE(2, 1), "failed 0 | l=me/2 |", "its time has begun again");
 	step(EXPIRE(2, 2), "done 51 | | expire l@51", "an outdated lock runs out");
 	step(RELEASE(1), "done 52 | |", "an outdated lease can be released");
 	step(LOCK ("l", "you"), "done 53 | l=you/53 | put l@53", "the next number is beyond the skipped ones");

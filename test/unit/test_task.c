@@ -69,7 +69,7 @@ test_open(void)
 	ok(!pgraft_task_is_open(&task, ASKED_AT + PGRAFT_TASK_BEGIN_US), "an old task is not begun any more");
 	task.state = PGRAFT_TASK_BEGUN;
 	task.pid = (int) getpid();
-	ok(pgraft_task_is_open(&task, ASKED_AT + 10 * PGRAFT_TASK_BEGIN_US), "a task goes on as long as its process lives");
+	ok(pgraft_task_is_open(&task, ASKED_AT + 10 * PGRAFT_TASK_BEGIN_US), "a task continues as long as its process lives");
 	task.pid = PG_INT32_MAX;
 	ok(!pgraft_task_is_open(&task, ASKED_AT + 1), "a task ends with its process");
 	task.state = PGRAFT_TASK_DONE;

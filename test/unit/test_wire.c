@@ -510,33 +510,33 @@ test_hello(void)
 	hello.invite = 1;
 	hello.status = PGRAFT_HELLO_STATUS_MAX;
 	length = pgraft_wire_encode_hello(payload, &hello);
-	ok(length <= PGRAFT_HELLO_MAX_BYTES, "the longest greeting fits");
+	ok(length <= PGRAFT_HELLO_MAX_BYTES, "the longest handshake fits");
 	ok(decode_hello_block(payload, length, &decoded) == PGRAFT_OK &&
-	   memcmp(&hello, &decoded, sizeof(hello)) == 0, "a greeting decodes to the same");
+	   memcmp(&hello, &decoded, sizeof(hello)) == 0, "a handshake decodes to the same");
 	for (cut = 0; cut < length; cut++)
 		n_accepted += decode_hello_block(payload, cut, &decoded) == PGRAFT_OK;
-	is_u64(n_accepted, 0, "every truncation of a greeting is refused");
+	is_u64(n_accepted, 0, "every truncation of a handshake is refused");
 	ok(decode_hello_block(payload, length + 1, &decoded) != PGRAFT_OK,
-	   "a greeting with an extra byte is refused");
+	   "a handshake with an extra byte is refused");
 	payload[0] |= 0x80;
 	ok(decode_hello_block(payload, length, &decoded) != PGRAFT_OK,
-	   "a greeting with an unrecognized flag is refused");
+	   "a handshake with an unrecognized flag is refused");
 	payload[0] &= 0x7f;
 	payload[1] = PGRAFT_HELLO_STATUS_MAX + 1;
 	ok(decode_hello_block(payload, length, &decoded) != PGRAFT_OK,
-	   "a greeting with an unrecognized status is refused");
+	   "a handshake with an unrecognized status is refused");
 
 	strlcpy(hello.name, "node1\nforged log line", sizeof(hello.name));
 	length = pgraft_wire_encode_hello(payload, &hello);
 	ok(decode_hello_block(payload, length, &decoded) != PGRAFT_OK,
-	   "a greeting with a newline in a name is refused");
+	   "a handshake with a newline in a name is refused");
 	memset(&hello, 0, sizeof(hello));
 	length = pgraft_wire_encode_hello(payload, &hello);
 	ok(decode_hello_block(payload, length, &decoded) == PGRAFT_OK &&
-	   decoded.name[0] == '\0', "a greeting with empty texts is accepted");
+	   decoded.name[0] == '\0', "a handshake with empty texts is accepted");
 	payload[length - 1] = 255;
 	ok(decode_hello_block(payload, length, &decoded) != PGRAFT_OK,
-	   "a greeting with a text longer than its payload is refused");
+	   "a handshake with a text longer than its payload is refused");
 }
 
 static void

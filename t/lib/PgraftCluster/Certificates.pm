@@ -31,7 +31,7 @@ sub certificates
 	return $self->{certificates};
 }
 
-# An authority in $directory, unless it has one, and a certificate per name.
+# A CA in $directory, unless it has one, and a certificate per name.
 sub make_certificates
 {
 	my ($self, $directory, @names) = @_;

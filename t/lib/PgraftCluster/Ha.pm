@@ -150,8 +150,8 @@ sub let_primary_lead
 	return;
 }
 
-# A change of a timeout forgives all strikes.  An older release has neither.
-sub forgive_strikes
+# A change of a timeout forgives all backoff steps.  An older release has neither.
+sub reset_backoff
 {
 	my ($self, $primary) = @_;
 
@@ -217,7 +217,7 @@ sub walreceiver
 # ----------------------------------------------------------------
 
 # From now on a server takes none of these steps (pgraft.developer_pause_at);
-# without any it goes on.
+# without any it continues.
 sub pause_at
 {
 	my ($self, $id, @steps) = @_;

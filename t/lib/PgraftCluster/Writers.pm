@@ -32,7 +32,7 @@ sub lock_view
 	my $session = $self->session($id);
 
 	$session->say("BEGIN; LOCK $view");
-	$session->heard(qr/^LOCK TABLE$/m, $self->{patience}) or croak "could not lock $view: $session->{out}";
+	$session->heard(qr/^LOCK TABLE$/m, $self->{wait_seconds}) or croak "could not lock $view: $session->{out}";
 	return sub { $self->query($id, "SELECT pg_terminate_backend($session->{pid})"); $session->end; };
 }
 

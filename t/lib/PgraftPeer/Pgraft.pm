@@ -37,7 +37,7 @@ sub is_ready
 }
 
 # Otherwise each failover would double the timeouts of the next trial.
-sub forget { my ($self, $primary) = @_; return $self->{lab}->forgive_strikes($primary); }
+sub forget { my ($self, $primary) = @_; return $self->{lab}->reset_backoff($primary); }
 
 sub switch_over
 {

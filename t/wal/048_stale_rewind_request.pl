@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A standby is promoted by hand, records that it needs a rewind, and loses power.  Then
+# A standby is promoted manually, records that it needs a rewind, and loses power.  Then
 # the cluster fails over to a timeline with the same number, so pg_rewind would do
 # nothing. pgraftctl rejoin cannot ask the stopped server, and clones it.
 # Takes 7 s.
@@ -23,7 +23,7 @@ my $verdict = $node->data_dir . '.pgraft/rejoin';
 
 $cluster->query($primary, "INSERT INTO writes VALUES ('before', 1)");
 system_or_bail('pg_ctl', 'promote', '-s', '-W', '-D', $node->data_dir);
-$cluster->wait_until('the server that was promoted by hand must be rewound',
+$cluster->wait_until('the server that was promoted manually must be rewound',
 	sub { ($cluster->ask($apart, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'rewind' });
 my $epoch = $cluster->query($apart, 'SELECT epoch FROM pg_stat_pgraft_ha');
 my $timeline = $cluster->query($apart, 'SELECT timeline FROM pg_stat_pgraft_ha');

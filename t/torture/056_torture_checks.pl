@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Tests the checks of the torture test (t/lib/PgraftVerdict.pm) with handmade records.
+# Tests the checks of the torture test (t/lib/PgraftTortureChecks.pm) with handmade records.
 # Good records pass, and each kind of wrong answer is detected.  Two databases of one
 # server stand for two members.
 # Takes 15 s.
@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 use File::Basename qw(dirname);
 use PgraftProgress;
 use PgraftServer;
-use PgraftVerdict;
+use PgraftTortureChecks;
 use PgraftWriter;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -122,15 +122,15 @@ bad('the deposed primary changes a register', qr/two servers acknowledged at a t
 # ----------------------------------------------------------------
 
 $lab = lab("INSERT INTO writes VALUES ('s1.a-0', 0, 1), ('s1.a-1', 1, 2); $insert", set => $two_epochs, 'two-phase' => $prepared . "ack commit s1.t-0 0 30ms 40ms 0 00000\n");
-like(join(', ', PgraftVerdict::judge($lab)), qr/^2 rows, 1 two-phase transactions, .*all members the same$/, 'equal members are reported as equal');
-is(eval { PgraftVerdict::earlier_segments($lab); 1; }, 1, 'a complete earlier segment is accepted') or diag($@);
+like(join(', ', PgraftTortureChecks::judge($lab)), qr/^2 rows, 1 two-phase transactions, .*all members the same$/, 'equal members are reported as equal');
+is(eval { PgraftTortureChecks::earlier_segments($lab); 1; }, 1, 'a complete earlier segment is accepted') or diag($@);
 $node->safe_psql('other', "DELETE FROM pairs WHERE part = 2");
-ok(!eval { PgraftVerdict::earlier_segments($lab); 1; }, 'a half transaction of an earlier segment is detected');
+ok(!eval { PgraftTortureChecks::earlier_segments($lab); 1; }, 'a half transaction of an earlier segment is detected');
 like($@, qr/server 2 differs in two-phase transactions of an earlier segment: 1, for example s1.t-0/, 'the half transaction is named');
-ok(!eval { PgraftVerdict::judge($lab); 1; }, 'a missing row on one member is detected');
+ok(!eval { PgraftTortureChecks::judge($lab); 1; }, 'a missing row on one member is detected');
 like($@, qr/^table pairs differs: on 1: 2\|.*on 2: 1\|/, 'the table with the missing row is named');
 $node->safe_psql('other', 'CREATE TABLE more (a int)');
-ok(!eval { PgraftVerdict::judge($lab); 1; }, 'an additional table on one member is detected');
+ok(!eval { PgraftTortureChecks::judge($lab); 1; }, 'an additional table on one member is detected');
 like($@, qr/^the list of tables differs/, 'the difference between the lists of tables is named');
 
 my $log = "$lab->{directory}/log";
@@ -146,7 +146,7 @@ CREATE FUNCTION same(text) RETURNS text LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RET
 CREATE INDEX spoilt ON writes (same(name));
 CREATE OR REPLACE FUNCTION same(text) RETURNS text LANGUAGE plpgsql IMMUTABLE AS 'BEGIN RETURN $1 || 1; END'
 SQL
-ok(!eval { PgraftVerdict::indexes($lab); 1; }, 'an index that lacks rows is detected');
+ok(!eval { PgraftTortureChecks::indexes($lab); 1; }, 'an index that lacks rows is detected');
 like($@, qr/pg_amcheck/, 'pg_amcheck reports the broken index');
 $node->stop;
 
@@ -187,7 +187,7 @@ sub judge_damage
 	my ($from) = @_;
 
 	$lab->{damages} = [ { id => 2, what => 'zeros', log => $log, from => $from } ];
-	return eval { (PgraftVerdict::lost_wal($lab))[0] } // $@;
+	return eval { (PgraftTortureChecks::lost_wal($lab))[0] } // $@;
 }
 
 sub good
@@ -195,7 +195,7 @@ sub good
 	my ($what, $sql, %records) = @_;
 	my $judged = lab($sql, %records);
 
-	ok(eval { PgraftVerdict::judge_clients($judged, 1); 1; }, "the checks accept a good record: $what") or diag($@);
+	ok(eval { PgraftTortureChecks::judge_clients($judged, 1); 1; }, "the checks accept a good record: $what") or diag($@);
 	return $judged;
 }
 
@@ -203,7 +203,7 @@ sub bad
 {
 	my ($what, $complaint, $sql, %records) = @_;
 
-	ok(!eval { PgraftVerdict::judge_clients(lab($sql, %records), 1); 1; }, "the checks reject a bad record: $what");
+	ok(!eval { PgraftTortureChecks::judge_clients(lab($sql, %records), 1); 1; }, "the checks reject a bad record: $what");
 	like($@, $complaint, 'the complaint is the expected one');
 	return;
 }

@@ -1,10 +1,10 @@
-# PgraftVerdict.pm
+# PgraftTortureChecks.pm
 #
 # What is true after some minutes of torture: what clients were told against what
 # every server has, and the servers against each other.  Each check dies with what
 # is wrong.
 
-package PgraftVerdict;
+package PgraftTortureChecks;
 
 use strict;
 use warnings FATAL => 'all';

@@ -1,4 +1,4 @@
-# PgraftLife.pm
+# PgraftWorkload.pm
 #
 # What else goes on in a database while the torture test does its harm: reports on
 # standbys, new tables, VACUUM, NOTIFY and so on.  Each part is a client that does the
@@ -7,7 +7,7 @@
 # act that a healthy cluster refuses shows at once: the first must succeed before any
 # fault begins.
 
-package PgraftLife;
+package PgraftWorkload;
 
 use strict;
 use warnings FATAL => 'all';
@@ -166,7 +166,7 @@ sub start_consumer
 	return;
 }
 
-# A client in that mode of torture_client, which PgraftVerdict judges.
+# A client in that mode of torture_client, which PgraftTortureChecks judges.
 sub start_observer
 {
 	my ($lab, $mode, $login, @options) = @_;
@@ -257,7 +257,7 @@ sub start_client
 # Judgement
 # ----------------------------------------------------------------
 
-# What PgraftVerdict does not look at.  Gives figures to print.
+# What PgraftTortureChecks does not look at.  Gives figures to print.
 sub judge
 {
 	my ($lab) = @_;
@@ -274,7 +274,7 @@ sub judge
 sub same_objects
 {
 	my ($lab) = @_;
-	my $said = PgraftVerdict::all_equal($lab, 'what is in large objects',
+	my $said = PgraftTortureChecks::all_equal($lab, 'what is in large objects',
 		"SELECT count(DISTINCT loid) || ' large objects', md5(string_agg(md5(data), '' ORDER BY loid, pageno)) FROM pg_largeobject");
 
 	return (split /\|/, $said)[0];
