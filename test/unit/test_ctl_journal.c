@@ -216,7 +216,7 @@ test_damage(void)
 		{ADOPT, ABOUT("no") "finished yes\n", "line 6: \"finished\" appears twice"},
 		{NOTE, UPGRADE("4"), "line 1: \"state\" has the invalid value"},
 		{NOTE, UPGRADE(""), "line 1: \"state\" has the invalid value"},
-		{NOTE, "state 1\ndoes not stream from a\n", "\"paused\" is missing"},
+		{NOTE, "state 1\nfollows no\n", "\"paused\" is missing"},
 		{NOTE, UPGRADE("1") "colour red\n", "line 17: \"colour\" is unknown"},
 		{LEAVE, "stand", "line 1: expected"},
 		{LEAVE, "standby\nprimary\n", "line 2: expected"},

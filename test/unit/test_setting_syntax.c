@@ -87,7 +87,7 @@ test_tags(void)
 	static const char *const cases[][4] = {
 		{"zone=a", "zone", "a"}, {"zone = a", "zone", "a"}, {"zone\t=\t'a'", "zone", "a"},
 		{"zone=us east", "zone", "us east"}, {"backup", "backup", "true"}, {"key=\"a=b\"", "key", "a=b"},
-		{"noloadbalance zone=a", "noloadbalance", "true", "blank"}, {"zone=a rack=1", "zone", "a", "quotes"},
+		{"noloadbalance zone=a", "noloadbalance", "true", "space"}, {"zone=a rack=1", "zone", "a", "quotes"},
 		{"zone:a", "zone:a", "true", "\":\""}, {"=a", "", "a", "no name"}
 	};
 	size_t		i;
@@ -111,7 +111,7 @@ test_members(void)
 		"\"a=x:1\", b='[::1]:7002'", "broken,b=[::1]:7002"
 	};
 	static const char *const bad[][2] = {
-		{"x:1", "name"}, {"my node=x:1", "blank"}, {"a=x", "no port"}, {"a=http://x", "no port"},
+		{"x:1", "name"}, {"my node=x:1", "space"}, {"a=x", "no port"}, {"a=http://x", "no port"},
 		{"a=[::1]", "no port"}, {"a=x:0", "number"}, {"a=x:65536", "number"}, {"a=tcp://x:1", "URLs"},
 		{"a=http://x:1/raft", "after its port"}, {"a=:1", "empty"}, {"a=x:1 b=y:2", "host"}, {"a=http://u@x:1", "single"}
 	};
