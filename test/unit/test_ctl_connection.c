@@ -163,9 +163,9 @@ test_deadlines(void)
 	ok(ctl_is_silent(connection) && same(ctl_reason(connection), "it does not answer"), "a login has a deadline");
 	connection = connect_with("", first, PATIENCE);
 	ok(is_at(connection, first) && notices_dead_peer(connection), "a connection has keepalives");
-	ok(ctl_ask(connection, "wait", 1) == NULL && ctl_is_silent(connection), "a query has a deadline");
+	ok(ctl_try_query(connection, "wait", 0, NULL, 1) == NULL && ctl_is_silent(connection), "a query has a deadline");
 	ctl_reset(connection);
-	ok(ctl_ask(connection, "again", PATIENCE) != NULL && notices_dead_peer(connection), "a reset keeps them");
+	ok(ctl_try_query(connection, "again", 0, NULL, PATIENCE) != NULL && notices_dead_peer(connection), "a reset keeps them");
 	is_u64(socket_option(connect_with("keepalives_idle=77", first, PATIENCE), IPPROTO_TCP, TCP_KEEPIDLE), 77,
 		   "the user's own value wins");
 
@@ -185,12 +185,12 @@ test_late_answer(void)
 
 	/* a statement gets 30 s more than this */
 	ctl_allow_statements(1 - 30);
-	ok(ctl_statement(connection, "late", 0, NULL) == NULL && ctl_is_silent(connection),
+	ok(ctl_try_query(connection, "late", 0, NULL, CTL_USER_TIMEOUT) == NULL && ctl_is_silent(connection),
 	   "a statement has a deadline");
 	ctl_allow_statements(1000);
-	ok(ctl_statement(connection, "again", 0, NULL) == NULL, "a silent server is not waited for twice");
+	ok(ctl_try_query(connection, "again", 0, NULL, CTL_USER_TIMEOUT) == NULL, "a silent server is not waited for twice");
 	ok(write(release[1], "x", 1) == 1 && ctl_await_socket(connection, POLLIN, ctl_now_ms() + PATIENCE * 1000) &&
-	   ctl_statement(connection, "again", 0, NULL) != NULL, "a connection works again after its late answer");
+	   ctl_try_query(connection, "again", 0, NULL, CTL_USER_TIMEOUT) != NULL, "a connection works again after its late answer");
 }
 
 static void

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "cli/editor.h"
+#include "util/environment.h"
 #include "util/spawn.h"
 
 /* The variable can have arguments, so a shell runs it. */

@@ -19,7 +19,6 @@
 
 #include "fe_utils/print.h"
 
-#include "cli/options.h"
 #include "cli/output.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"

@@ -28,10 +28,8 @@
 	"SELECT pgraft_connection_string('read-write'::pg_catalog.text), system_identifier" \
 	" FROM pg_catalog.pg_control_system() WHERE pg_catalog.current_setting('pgraft.mode', true) = 'ha'"
 
-#define ANSWER_SECONDS 5
 #define SERVER_MS_PER_SECOND 750	/* a member without a leader can say so in
 									 * time */
-#define RETRY_MS 100
 #define MOST_ROUNDS 10			/* that make pauses and deadlines longer */
 #define QUIET_MS 3000			/* a shorter outage needs no warning */
 
@@ -64,8 +62,8 @@ ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
 		if (strcmp(any->places[i], ctl_place(PQhost(any->connection), PQport(any->connection))) == 0)
 			any->current = i;
 	any->login = ctl_login(all, true);
-	any->is_pooled = ctl_is_pooled(any->connection, ANSWER_SECONDS);
-	(void) learn_members(any, ANSWER_SECONDS);
+	any->is_pooled = ctl_is_pooled(any->connection, CTL_ANSWER_SECONDS);
+	(void) learn_members(any, CTL_ANSWER_SECONDS);
 	return true;
 }
 
@@ -90,7 +88,7 @@ add_places(CtlAnyMember *any, const char *hosts, const char *addresses, const ch
 static bool
 learn_members(CtlAnyMember *any, int seconds)
 {
-	PGresult   *row = ctl_ask(any->connection, MEMBERS, seconds);
+	PGresult   *row = ctl_try_query(any->connection, MEMBERS, 0, NULL, seconds);
 	bool		is_ours = any->current < any->n_given;
 
 	if (PQntuples(row) == 1 && !PQgetisnull(row, 0, 0))
@@ -131,7 +129,7 @@ ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question)
 			ctl_end_error();
 			warn_at = PG_INT64_MAX;
 		}
-		ctl_pause(rounds * RETRY_MS);
+		ctl_pause(rounds * CTL_POLL_MS);
 	}
 }
 
@@ -160,8 +158,8 @@ attempt(CtlAnyMember *any, CtlQuestion *question, int seconds)
 	snprintf(timeout, sizeof(timeout), "%d", seconds * SERVER_MS_PER_SECOND);
 	memcpy(params, question->params, sizeof(question->params));
 	params[question->n_params] = timeout;
-	result = ctl_ask_with(any->connection, question->sql, question->n_params + question->takes_timeout,
-						  params, seconds + (question->waits_ms + 999) / 1000);
+	result = ctl_try_query(any->connection, question->sql, question->n_params + question->takes_timeout,
+						   params, seconds + (question->waits_ms + 999) / 1000);
 	if (is_final(any, result) || (question->is_optional && ctl_has_state(result, "42883")))
 	{
 		any->has_answered = true;

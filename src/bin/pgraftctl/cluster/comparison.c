@@ -24,17 +24,14 @@
 #include "cluster/members.h"
 #include "cluster/query.h"
 
-#define ANSWER_SECONDS 10
-
 static PGconn *connect_to(const CtlMember *member, const char *login, const char *place);
 static bool is_member(PGconn *connection, const CtlMember *member);
 
 int
 ctl_connect_members(PGconn *connection, CtlMember **members)
 {
-	int			code;
 	PGresult   *rows = ctl_read_members(connection, "node_id, name, host, port,"
-										" node_id = current_setting('pgraft.node_id')::int", &code);
+										" node_id = current_setting('pgraft.node_id')::int", NULL);
 	char	   *login = ctl_login_of(connection);
 	int			n = PQntuples(rows);
 	int			i;
@@ -85,7 +82,7 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 static PGconn *
 connect_to(const CtlMember *member, const char *login, const char *place)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, place), ANSWER_SECONDS);
+	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, place), CTL_SLOW_SECONDS);
 
 	if (PQstatus(connection) == CONNECTION_OK && !is_member(connection, member))
 	{
@@ -98,7 +95,7 @@ connect_to(const CtlMember *member, const char *login, const char *place)
 static bool
 is_member(PGconn *connection, const CtlMember *member)
 {
-	char	   *id = ctl_ask_text(connection, "SELECT current_setting('pgraft.node_id', true)", ANSWER_SECONDS);
+	char	   *id = ctl_value(ctl_try_query(connection, "SELECT current_setting('pgraft.node_id', true)", 0, NULL, CTL_SLOW_SECONDS));
 
 	return id != NULL && strcmp(id, member->id) == 0;
 }
@@ -123,11 +120,10 @@ ctl_ask_everybody(PGconn *connection, CtlMember *members, int n, const char *sql
 	for (i = 0; i < n; i++)
 	{
 		char	   *answer;
-		int			code;
 
 		if (!members[i].answers)
 			continue;
-		answer = ctl_query_text(members[i].connection, sql, 0, NULL, &code);
+		answer = ctl_value(ctl_query(members[i].connection, sql, 0, NULL, NULL));
 		if (answer == NULL)
 		{
 			destroyPQExpBuffer(answers);

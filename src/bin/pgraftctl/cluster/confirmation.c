@@ -113,7 +113,8 @@ describe_server(const char *name, const void *arg)
 static char *
 value_of(PGconn *connection, const char *sql, const char *parameter)
 {
-	PGresult   *result = ctl_statement(connection, sql, parameter != NULL ? 1 : 0, &parameter);
+	PGresult   *result = ctl_try_query(connection, sql, parameter != NULL ? 1 : 0, &parameter,
+									   CTL_USER_TIMEOUT);
 	char	   *value = PQntuples(result) == 1 && !PQgetisnull(result, 0, 0) ?
 		pg_strdup(PQgetvalue(result, 0, 0)) : NULL;
 

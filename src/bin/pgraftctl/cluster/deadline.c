@@ -26,6 +26,8 @@
 								 * cause */
 #define CLEAN_UP_MS 5000		/* for a statement after a signal */
 
+static PGresult *run_statement(PGconn *connection, const char *sql, int n_params,
+							   const char *const *params);
 static bool send_query(PGconn *connection, const char *sql, int n_params, const char *const *params);
 static PGresult *take_answer(PGconn *connection, int seconds, int grace_ms);
 static bool await_result(PGconn *connection, int64 deadline, int grace_ms);
@@ -34,16 +36,40 @@ static bool await_socket(PGconn *connection, int events, int64 deadline, int gra
 static int	statement_seconds = SERVER_SECONDS;
 
 PGresult *
-ctl_ask(PGconn *connection, const char *sql, int seconds)
+ctl_try_query(PGconn *connection, const char *sql, int n_params, const char *const *params, int seconds)
 {
-	return ctl_ask_with(connection, sql, 0, NULL, seconds);
+	if (seconds == CTL_USER_TIMEOUT)
+		return run_statement(connection, sql, n_params, params);
+	return send_query(connection, sql, n_params, params) ? take_answer(connection, seconds, 0) : NULL;
 }
 
-PGresult *
-ctl_ask_with(PGconn *connection, const char *sql, int n_params, const char *const *params,
-			 int seconds)
+char *
+ctl_value(PGresult *result)
 {
-	return send_query(connection, sql, n_params, params) ? take_answer(connection, seconds, 0) : NULL;
+	char	   *text = NULL;
+
+	if (PQntuples(result) > 0 && !PQgetisnull(result, 0, 0))
+		text = pg_strdup(PQgetvalue(result, 0, 0));
+	PQclear(result);
+	return text;
+}
+
+char *
+ctl_value_or_empty(PGresult *result)
+{
+	char	   *text = ctl_value(result);
+
+	return text != NULL ? text : pg_strdup("");
+}
+
+bool
+ctl_succeeded(PGresult *result)
+{
+	bool		succeeded = PQresultStatus(result) == PGRES_TUPLES_OK ||
+		PQresultStatus(result) == PGRES_COMMAND_OK;
+
+	PQclear(result);
+	return succeeded;
 }
 
 void
@@ -52,8 +78,9 @@ ctl_allow_statements(int seconds)
 	statement_seconds = seconds + SERVER_SECONDS;
 }
 
-PGresult *
-ctl_statement(PGconn *connection, const char *sql, int n_params, const char *const *params)
+/* Runs a statement with CTL_USER_TIMEOUT. */
+static PGresult *
+run_statement(PGconn *connection, const char *sql, int n_params, const char *const *params)
 {
 	static const PGconn *given_up = NULL;
 	PGresult   *result = NULL;
@@ -68,18 +95,6 @@ ctl_statement(PGconn *connection, const char *sql, int n_params, const char *con
 		result = take_answer(connection, statement_seconds, CLEAN_UP_MS);
 	given_up = ctl_is_silent(connection) ? connection : NULL;
 	return result;
-}
-
-char *
-ctl_ask_text(PGconn *connection, const char *sql, int seconds)
-{
-	PGresult   *result = ctl_ask(connection, sql, seconds);
-	char	   *text = NULL;
-
-	if (PQntuples(result) == 1 && !PQgetisnull(result, 0, 0))
-		text = pg_strdup(PQgetvalue(result, 0, 0));
-	PQclear(result);
-	return text;
 }
 
 /*
@@ -104,7 +119,7 @@ send_query(PGconn *connection, const char *sql, int n_params, const char *const 
 static PGresult *
 take_answer(PGconn *connection, int seconds, int grace_ms)
 {
-	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
+	int64		deadline = ctl_deadline(seconds);
 	PGresult   *answer = NULL;
 	PGresult   *next;
 
@@ -122,9 +137,9 @@ take_answer(PGconn *connection, int seconds, int grace_ms)
 
 /* An answer that is no set of rows is the last one. */
 int
-ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers)
+ctl_try_batch(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers)
 {
-	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
+	int64		deadline = ctl_deadline(seconds);
 	int			found = 0;
 	int			i;
 
@@ -152,7 +167,7 @@ ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **
 PGresult *
 ctl_next_result(PGconn *connection, int seconds)
 {
-	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
+	int64		deadline = ctl_deadline(seconds);
 
 	return await_result(connection, deadline, 0) ? PQgetResult(connection) : NULL;
 }

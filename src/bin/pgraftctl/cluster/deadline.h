@@ -10,26 +10,40 @@
 #ifndef PGRAFTCTL_CLUSTER_DEADLINE_H
 #define PGRAFTCTL_CLUSTER_DEADLINE_H
 
-/*
- * Sends a query and returns its last result, which may be an error.  Returns NULL if none comes
- * in time; the connection is of no use then.  Prints no message.
- */
-extern PGresult *ctl_ask(PGconn *connection, const char *sql, int seconds);
-extern PGresult *ctl_ask_with(PGconn *connection, const char *sql, int n_params,
-							  const char *const *params, int seconds);
+/* How long a server gets for a login or an answer */
+#define CTL_PROBE_SECONDS 2		/* to notice a frozen server soon */
+#define CTL_ANSWER_SECONDS 5	/* the usual limit */
+#define CTL_SLOW_SECONDS 10		/* for a server that may be under load */
+#define CTL_LONG_SECONDS 30		/* where a failure would waste much work */
+#define CTL_COMMAND_SECONDS 60	/* longer than the server's own timeouts */
 
 /*
- * Like ctl_ask_with(), for a statement that the command cannot do without.  It may take the time
- * given to ctl_allow_statements() and 30 s more, and a few seconds after a signal.
+ * The limit for a statement that the command cannot do without: the time given to
+ * ctl_allow_statements() and 30 s more, or a few seconds after a signal.
  */
-extern PGresult *ctl_statement(PGconn *connection, const char *sql, int n_params, const char *const *params);
+#define CTL_USER_TIMEOUT PG_INT32_MIN
+
+/* Sets the user's part of CTL_USER_TIMEOUT. */
 extern void ctl_allow_statements(int seconds);
 
-/* Like ctl_ask(), for one row.  Returns its first value, or NULL if there is none or it is null. */
-extern char *ctl_ask_text(PGconn *connection, const char *sql, int seconds);
+/*
+ * The silent query: sends it and returns its last result, which may be an error.  Returns NULL if none
+ * comes in time, and the connection is of no use then.  Prints no message.
+ */
+extern PGresult *ctl_try_query(PGconn *connection, const char *sql, int n_params,
+							   const char *const *params, int seconds);
+#define ctl_ask(connection, sql, seconds) ctl_try_query(connection, sql, 0, NULL, seconds)
 
-/* Like ctl_ask(), for n statements in one string.  Returns the number of results that came. */
-extern int	ctl_ask_all(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers);
+/* Like ctl_try_query(), for n statements in one string.  Returns the number of results that came. */
+extern int	ctl_try_batch(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers);
+
+/*
+ * These free a result, which may be NULL or an error.  They return a copy of its first value or else NULL,
+ * the same with "" in place of NULL, and whether the statement has succeeded.
+ */
+extern char *ctl_value(PGresult *result);
+extern char *ctl_value_or_empty(PGresult *result);
+extern bool ctl_succeeded(PGresult *result);
 
 /* Returns the next result of a query that was sent, or NULL if none comes in time. */
 extern PGresult *ctl_next_result(PGconn *connection, int seconds);

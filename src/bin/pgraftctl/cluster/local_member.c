@@ -20,7 +20,6 @@
 
 #include "utils/pidfile.h"
 
-#include "cli/options.h"
 #include "cli/parser.h"
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
@@ -30,8 +29,6 @@
 #include "server/locate.h"
 #include "server/postmaster.h"
 
-#define ANSWER_SECONDS 2		/* a server that is frozen is to be noticed
-								 * soon */
 #define LOGIN "application_name='pgraftctl run' target_session_attrs=any"
 
 /* The connection is kept for the next time. */
@@ -48,7 +45,7 @@ ctl_look_at_own(const char *data_directory, CtlOwn *own)
 		return;
 	if (PQstatus(connection) == CONNECTION_OK)
 	{
-		bool		said = ctl_ask_state(connection, ANSWER_SECONDS, &state);
+		bool		said = ctl_ask_state(connection, CTL_PROBE_SECONDS, &state);
 
 		own->silent = !said && ctl_is_silent(connection);
 		own->answers = PQstatus(connection) == CONNECTION_OK && !own->silent;

@@ -24,11 +24,8 @@
 #include "cluster/logical_slots.h"
 #include "cluster/members.h"
 #include "cluster/session.h"
-#include "datadir/paths.h"
 #include "datadir/wal_notes.h"
 #include "util/trees.h"
-
-#define ANSWER_SECONDS 5
 
 /* The column "synced" exists from PostgreSQL 17 on.  Each query returns a list, "" if it is empty. */
 #define SLOTS \
@@ -65,7 +62,7 @@ static void warn(const char *cause, const char *slots);
 void
 ctl_warn_of_slots(PGconn *connection, CtlSlotRisk risk, const char *member)
 {
-	PGresult   *members = ctl_statement(connection, members_query, 1, &member);
+	PGresult   *members = ctl_try_query(connection, members_query, 1, &member, CTL_USER_TIMEOUT);
 	int			primary = find_row(members, MEMBER_IS_PRIMARY);
 	bool		means_self = member == NULL && risk == CTL_RISK_STOP;
 	int			named = find_row(members, means_self ? MEMBER_IS_SELF : MEMBER_IS_NAMED);
@@ -147,7 +144,7 @@ ask(PGconn *connection, const PGresult *members, int row, const char *sql)
 	char	   *answer;
 
 	if (PQgetvalue(members, row, MEMBER_IS_SELF)[0] == 't')
-		return ctl_ask_text(connection, sql, ANSWER_SECONDS);
+		return ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_ANSWER_SECONDS));
 	answer = ctl_ask_member(ctl_login_of(connection), PQgetvalue(members, row, MEMBER_HOST), port, sql);
 	if (answer == NULL && PQhost(connection)[0] == '/')
 		answer = ctl_ask_member(ctl_login_of(connection), PQhost(connection), port,
@@ -159,8 +156,8 @@ ask(PGconn *connection, const PGresult *members, int row, const char *sql)
 static bool
 has_logical_wal(PGconn *connection)
 {
-	return ctl_ask_text(connection, "SELECT 1 WHERE 'logical' IN (pg_catalog.current_setting('wal_level'),"
-						" pg_catalog.current_setting('effective_wal_level', true))", ANSWER_SECONDS) != NULL;
+	return ctl_value(ctl_try_query(connection, "SELECT 1 WHERE 'logical' IN (pg_catalog.current_setting('wal_level'),"
+								   " pg_catalog.current_setting('effective_wal_level', true))", 0, NULL, CTL_ANSWER_SECONDS)) != NULL;
 }
 
 /* Returns the first row in which the column is true, or -1. */
@@ -205,10 +202,10 @@ ctl_warn_of_slots_at_restore(const char *data_directory)
 	char	   *hosts = ctl_noted_hosts(ctl_consensus_directory(data_directory));
 	PGconn	   *primary = hosts == NULL ? NULL :
 		ctl_connect_within(psprintf("dbname=postgres %s %s target_session_attrs=primary", ctl_read_login(data_directory), hosts),
-						   ANSWER_SECONDS);
+						   CTL_ANSWER_SECONDS);
 
 	if (PQstatus(primary) == CONNECTION_OK)
-		warn("the restore", ctl_ask_text(primary, SLOTS, ANSWER_SECONDS));
+		warn("the restore", ctl_value(ctl_try_query(primary, SLOTS, 0, NULL, CTL_ANSWER_SECONDS)));
 	PQfinish(primary);
 }
 

@@ -78,7 +78,7 @@ ctl_member_is_busy(const char *conninfo)
 bool
 ctl_ask_state(PGconn *connection, int seconds, CtlState *state)
 {
-	PGresult   *result = ctl_ask(connection, "SHOW pgraft.member_state", seconds);
+	PGresult   *result = ctl_try_query(connection, "SHOW pgraft.member_state", 0, NULL, seconds);
 	const char *text;
 
 	memset(state, 0, sizeof(*state));

@@ -17,9 +17,6 @@
 #include "cluster/members.h"
 #include "cluster/query.h"
 
-#define ANSWER_SECONDS 5
-#define RETRY_MS 50
-
 PGconn *
 ctl_connect_to_cluster(const CtlOptions *options)
 {
@@ -45,12 +42,11 @@ ctl_connect_to_cluster(const CtlOptions *options)
 char *
 ctl_find_member(PGconn *connection, const char *id_or_name)
 {
-	int			code;
 	PGresult   *found = ctl_read(connection,
 								 "SELECT min(node_id) FILTER (WHERE node_id::text = $1),"
 								 " min(node_id) FILTER (WHERE name = $1),"
 								 " string_agg(format('%s (%s)', node_id, name), ', ' ORDER BY node_id),"
-								 " current_setting('pgraft.cluster_id') FROM pgraft_get_nodes()", 1, &id_or_name, &code);
+								 " current_setting('pgraft.cluster_id') FROM pgraft_get_nodes()", 1, &id_or_name, NULL);
 	char	   *id = NULL;
 
 	if (found == NULL)
@@ -81,14 +77,14 @@ ctl_read_members(PGconn *connection, const char *columns, int *code)
 	{
 		PQclear(rows);
 		if (ctl_now_ms() >= end || ctl_end_requested ||
-			ctl_ask_text(connection, "SELECT 1 WHERE current_setting('pgraft.mode') <> 'ha'", ANSWER_SECONDS) != NULL)
+			ctl_value(ctl_try_query(connection, "SELECT 1 WHERE current_setting('pgraft.mode') <> 'ha'", 0, NULL, CTL_ANSWER_SECONDS)) != NULL)
 		{
 			pg_log_error("the server does not know of any members that can become the primary");
 			pg_log_error_hint("This command needs HA mode.  If the cluster is in HA mode, connect to another member.");
 			*code = CTL_FAILED;
 			return NULL;
 		}
-		ctl_pause(RETRY_MS);
+		ctl_pause(CTL_FAST_POLL_MS);
 	}
 	return rows;
 }
@@ -96,8 +92,8 @@ ctl_read_members(PGconn *connection, const char *columns, int *code)
 char *
 ctl_ask_member(const char *login, const char *host, const char *port, const char *sql)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, ctl_place(host, port)), ANSWER_SECONDS);
-	char	   *answer = ctl_ask_text(connection, sql, ANSWER_SECONDS);
+	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, ctl_place(host, port)), CTL_ANSWER_SECONDS);
+	char	   *answer = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_ANSWER_SECONDS));
 
 	PQfinish(connection);
 	return answer;
@@ -106,10 +102,10 @@ ctl_ask_member(const char *login, const char *host, const char *port, const char
 void
 ctl_warn_of_refused_wal(PGconn *connection, const char *id_or_name)
 {
-	PGresult   *result = ctl_statement(connection, "SELECT f.detail, f.hint"
+	PGresult   *result = ctl_try_query(connection, "SELECT f.detail, f.hint"
 									   " FROM pgraft_health_findings() f JOIN pgraft_ha_member_list() m USING (node_id)"
 									   " WHERE f.code = 'archive_refused' AND $1 IN (m.node_id::text, m.name)",
-									   1, &id_or_name);
+									   1, &id_or_name, CTL_USER_TIMEOUT);
 
 	if (PQntuples(result) > 0)
 	{

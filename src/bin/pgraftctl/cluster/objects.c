@@ -109,13 +109,13 @@ ctl_drop_objects(PGconn *connection, const char *place, bool with_extension)
 static void
 run_each(PGconn *connection, const char *query)
 {
-	PGresult   *statements = ctl_statement(connection, query, 0, NULL);
+	PGresult   *statements = ctl_try_query(connection, query, 0, NULL, CTL_USER_TIMEOUT);
 	int			i;
 
 	for (i = 0; i < PQntuples(statements); i++)
 	{
 		const char *statement = PQgetvalue(statements, i, 0);
-		PGresult   *result = ctl_statement(connection, statement, 0, NULL);
+		PGresult   *result = ctl_try_query(connection, statement, 0, NULL, CTL_USER_TIMEOUT);
 
 		if (PQresultStatus(result) != PGRES_COMMAND_OK && PQresultStatus(result) != PGRES_TUPLES_OK)
 			pg_log_warning("\"%s\" failed: %s", statement, ctl_reason(connection));

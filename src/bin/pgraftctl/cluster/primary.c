@@ -34,8 +34,6 @@
 #include "util/spawn.h"
 
 #define MAX_CANDIDATES 64
-#define LOOK_AGAIN_MS 200
-#define ANSWER_SECONDS 5
 #define FENCED_MS 5000			/* as a rule somebody has been promoted by
 								 * then */
 #define STILL_PRIMARY_MS 5000	/* for a lease that is late, or a broken
@@ -139,7 +137,7 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 			ctl_adapt_patience(found, candidates.silent);
 			return found;
 		}
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 }
 
@@ -208,7 +206,7 @@ ctl_confirm_primary(const CtlSource *source)
 	{
 		PGconn	   *connection = ctl_connect_to_member(conninfo);
 		CtlState	state;
-		bool		said = ctl_ask_state(connection, ANSWER_SECONDS, &state);
+		bool		said = ctl_ask_state(connection, CTL_ANSWER_SECONDS, &state);
 		bool		primary = said && state.writes && state.primary_of != 0;
 		bool		same = said && state.primary_of == source->epoch;
 
@@ -238,7 +236,7 @@ ctl_confirm_primary(const CtlSource *source)
 						source->address, (unsigned long long) source->epoch);
 			return false;
 		}
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 }
 
@@ -352,7 +350,7 @@ ask_candidate(Candidates *candidates, const char *address, const char *login,
 		return false;
 	}
 	candidates->answered = true;
-	if (ctl_ask_state(connection, ANSWER_SECONDS, &state) && state.writes && state.primary_of != 0 &&
+	if (ctl_ask_state(connection, CTL_ANSWER_SECONDS, &state) && state.writes && state.primary_of != 0 &&
 		candidates->cluster != NULL && strcmp(candidates->cluster, state.cluster) != 0)
 	{
 		append_reason(candidates, address, "it is the primary of another cluster with the same name");

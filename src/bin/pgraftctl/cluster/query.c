@@ -22,23 +22,32 @@
 #include "cluster/query.h"
 #include "cluster/schema.h"
 
-#define READ_SECONDS 60
-#define RETRY_MS 100
-
+static PGresult *deliver(PGresult *result, int outcome, int *code);
 static bool may_ask_again(PGconn *connection, int64 end);
 static int	report_unread(PGconn *connection, const PGresult *result);
 static void hint_at_extension(PGconn *connection);
 
 PGresult *
-ctl_query(PGconn *connection, const char *sql, int n_params, const char *const *params,
-		  int *code)
+ctl_query(PGconn *connection, const char *sql, int n_params, const char *const *params, int *code)
 {
-	PGresult   *result = ctl_statement(connection, sql, n_params, params);
+	PGresult   *result = ctl_try_query(connection, sql, n_params, params, CTL_USER_TIMEOUT);
+	int			outcome = CTL_OK;
 
-	*code = CTL_OK;
-	if (PQresultStatus(result) == PGRES_TUPLES_OK || PQresultStatus(result) == PGRES_COMMAND_OK)
+	if (PQresultStatus(result) != PGRES_TUPLES_OK && PQresultStatus(result) != PGRES_COMMAND_OK)
+		ctl_report(connection, result, &outcome);
+	return deliver(result, outcome, code);
+}
+
+/* Returns the result if the outcome is CTL_OK.  Otherwise frees it, and returns NULL or exits. */
+static PGresult *
+deliver(PGresult *result, int outcome, int *code)
+{
+	if (code != NULL && code != CTL_OR_EXIT)
+		*code = outcome;
+	if (outcome == CTL_OK)
 		return result;
-	ctl_report(connection, result, code);
+	if (code == CTL_OR_EXIT)
+		exit(outcome);
 	PQclear(result);
 	return NULL;
 }
@@ -52,22 +61,19 @@ ctl_read(PGconn *connection, const char *sql, int n_params, const char *const *p
 	/* the last question may still have no answer */
 	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE)
 		ctl_reset(connection);
-	result = ctl_ask_with(connection, sql, n_params, params, READ_SECONDS);
+	result = ctl_try_query(connection, sql, n_params, params, CTL_COMMAND_SECONDS);
 	while (may_ask_again(connection, end))
 	{
 		PQclear(result);
-		result = ctl_ask_with(connection, sql, n_params, params, READ_SECONDS);
+		result = ctl_try_query(connection, sql, n_params, params, CTL_COMMAND_SECONDS);
 	}
-	*code = CTL_OK;
 	if (PQresultStatus(result) == PGRES_TUPLES_OK)
-		return result;
-	*code = report_unread(connection, result);
-	PQclear(result);
-	return NULL;
+		return deliver(result, CTL_OK, code);
+	return deliver(result, report_unread(connection, result), code);
 }
 
 int
-ctl_read_all(PGconn *connection, const char *const *questions, int n, PGresult **answers)
+ctl_read_batch(PGconn *connection, const char *const *questions, int n, PGresult **answers)
 {
 	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
 	PQExpBuffer sql = createPQExpBuffer();
@@ -78,9 +84,9 @@ ctl_read_all(PGconn *connection, const char *const *questions, int n, PGresult *
 		appendPQExpBuffer(sql, "%s;", questions[i]);
 	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE)
 		ctl_reset(connection);
-	i = ctl_ask_all(connection, sql->data, READ_SECONDS, n, answers);
+	i = ctl_try_batch(connection, sql->data, CTL_COMMAND_SECONDS, n, answers);
 	while (may_ask_again(connection, end))
-		i = ctl_ask_all(connection, sql->data, READ_SECONDS, n, answers);
+		i = ctl_try_batch(connection, sql->data, CTL_COMMAND_SECONDS, n, answers);
 	if (i < n || PQresultStatus(answers[n - 1]) != PGRES_TUPLES_OK)
 	{
 		code = report_unread(connection, i > 0 ? answers[i - 1] : NULL);
@@ -100,7 +106,7 @@ may_ask_again(PGconn *connection, int64 end)
 {
 	if (PQstatus(connection) == CONNECTION_OK || ctl_now_ms() >= end || ctl_end_requested)
 		return false;
-	ctl_pause(RETRY_MS);
+	ctl_pause(CTL_POLL_MS);
 	ctl_reset(connection);
 	return true;
 }
@@ -186,39 +192,6 @@ hint_at_extension(PGconn *connection)
 						  "If it is older than pgraftctl, restart all servers and run \"ALTER EXTENSION pgraft UPDATE\".");
 }
 
-char *
-ctl_query_text(PGconn *connection, const char *sql, int n_params, const char *const *params,
-			   int *code)
-{
-	PGresult   *result = ctl_query(connection, sql, n_params, params, code);
-	char	   *text = NULL;
-
-	if (result == NULL)
-		return NULL;
-	if (PQntuples(result) > 0 && !PQgetisnull(result, 0, 0))
-		text = pg_strdup(PQgetvalue(result, 0, 0));
-	PQclear(result);
-	return text;
-}
-
-char *
-ctl_query_or_empty(PGconn *connection, const char *sql)
-{
-	int			code;
-	char	   *value = ctl_query_text(connection, sql, 0, NULL, &code);
-
-	return value != NULL ? value : pg_strdup("");
-}
-
-int
-ctl_execute(PGconn *connection, const char *sql, int n_params, const char *const *params)
-{
-	int			code;
-
-	PQclear(ctl_query(connection, sql, n_params, params, &code));
-	return code;
-}
-
 bool
 ctl_check_superuser(PGconn *connection)
 {
@@ -267,7 +240,7 @@ ctl_run_function(PGconn *connection, const char *sql, int n_params, const char *
 				 const char *done)
 {
 	int			code;
-	char	   *text = ctl_query_text(connection, sql, n_params, params, &code);
+	char	   *text = ctl_value(ctl_query(connection, sql, n_params, params, &code));
 
 	if (code != CTL_OK)
 		return code;
@@ -283,11 +256,11 @@ ctl_run_function(PGconn *connection, const char *sql, int n_params, const char *
 bool
 ctl_wait_until(PGconn *connection, const char *sql, int seconds, const char *waiting_for)
 {
-	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+	int64		end = ctl_deadline(seconds);
 
 	for (;;)
 	{
-		PGresult   *result = ctl_ask(connection, sql, (int) ((end - ctl_now_ms()) / 1000) + 1);
+		PGresult   *result = ctl_try_query(connection, sql, 0, NULL, (int) ((end - ctl_now_ms()) / 1000) + 1);
 		bool		answered = PQresultStatus(result) == PGRES_TUPLES_OK;
 		bool		is_true = answered && PQntuples(result) > 0 && PQgetvalue(result, 0, 0)[0] == 't';
 		int			code;
@@ -299,6 +272,6 @@ ctl_wait_until(PGconn *connection, const char *sql, int seconds, const char *wai
 		PQclear(result);
 		if (is_true || !answered || ctl_end_requested || ctl_now_ms() >= end)
 			return is_true;
-		ctl_pause(50);
+		ctl_pause(CTL_FAST_POLL_MS);
 	}
 }

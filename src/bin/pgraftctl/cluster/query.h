@@ -12,26 +12,25 @@
 
 #include "cli/options.h"
 
+/* As the argument `code` of a query: if the query fails, the program exits with its exit code. */
+#define CTL_OR_EXIT ((int *) -1)
+
 /*
- * Runs a statement with ctl_statement().  Returns its result, or NULL after an error message.
- * *code is set to the exit code.
+ * The strict query: runs a statement once, with CTL_USER_TIMEOUT.  Returns its result, or NULL after an
+ * error message.  Stores the exit code in *code, unless that is NULL or CTL_OR_EXIT.
  */
 extern PGresult *ctl_query(PGconn *connection, const char *sql, int n_params,
 						   const char *const *params, int *code);
 
-/* Like ctl_query(), but returns the first column of the first row.  Also returns NULL for a null value. */
-extern char *ctl_query_text(PGconn *connection, const char *sql, int n_params,
-							const char *const *params, int *code);
-
 /*
- * Like ctl_query(), with a deadline, for a query that changes nothing.  If the session ends, as
+ * The retrying query: like ctl_query(), for a query that changes nothing.  If the session ends, as
  * all do when a server's role changes, the query is retried in a new one.
  */
 extern PGresult *ctl_read(PGconn *connection, const char *sql, int n_params,
 						  const char *const *params, int *code);
 
 /* Like ctl_read(), for n queries in one session.  Returns the exit code, and no answers after an error. */
-extern int	ctl_read_all(PGconn *connection, const char *const *questions, int n, PGresult **answers);
+extern int	ctl_read_batch(PGconn *connection, const char *const *questions, int n, PGresult **answers);
 
 /* Reads rows and prints them; as JSON and YAML they are an array of objects.  Returns the exit code. */
 extern int	ctl_print_query(PGconn *connection, const char *sql, CtlFormat format);
@@ -39,12 +38,6 @@ extern int	ctl_print_query(PGconn *connection, const char *sql, CtlFormat format
 /* Like ctl_print_query(), with what is said when there are no rows; *n: how many there are. */
 extern int	ctl_print_found(PGconn *connection, const char *sql, CtlFormat format,
 							const char *nothing, int *n);
-
-/* Like ctl_query_text(), but returns "" for a null value, and after an error message. */
-extern char *ctl_query_or_empty(PGconn *connection, const char *sql);
-
-/* Like ctl_query(), but returns only the exit code. */
-extern int	ctl_execute(PGconn *connection, const char *sql, int n_params, const char *const *params);
 
 /* Returns false after an error message if the role of the session is no superuser. */
 extern bool ctl_check_superuser(PGconn *connection);

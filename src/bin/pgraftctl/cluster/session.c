@@ -48,8 +48,6 @@
 	" FROM pg_catalog.pg_extension e JOIN pg_catalog.pg_namespace n" \
 	" ON n.oid = e.extnamespace WHERE e.extname = 'pgraft'"
 
-#define ANSWER_SECONDS 5
-
 static void find_schema(PGconn *connection, int seconds);
 static void print_notice(void *arg, const PGresult *notice);
 static bool is_for_replication(PGconn *connection);
@@ -92,7 +90,7 @@ ctl_settle_session(PGconn *connection, int seconds)
 	if (PQoptions(connection) != NULL && strstr(PQoptions(connection), "_timeout") != NULL)
 		limits = "";
 	if (!allows_poolers || !ctl_is_pooled(connection, seconds))
-		PQclear(ctl_ask(connection, psprintf("%s%s", SETTINGS, limits), seconds));
+		PQclear(ctl_try_query(connection, psprintf("%s%s", SETTINGS, limits), 0, NULL, seconds));
 	find_schema(connection, seconds);
 }
 
@@ -100,8 +98,8 @@ ctl_settle_session(PGconn *connection, int seconds)
 bool
 ctl_is_pooled(PGconn *connection, int seconds)
 {
-	PGresult   *pid = ctl_ask(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;"
-							  "SELECT pg_catalog.pg_backend_pid()", seconds);
+	PGresult   *pid = ctl_try_query(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;"
+									"SELECT pg_catalog.pg_backend_pid()", 0, NULL, seconds);
 	bool		is_direct = PQntuples(pid) == 1 &&
 		strtol(PQgetvalue(pid, 0, 0), NULL, 10) == PQbackendPID(connection);
 
@@ -120,13 +118,13 @@ ctl_begin_settling(PGconn *connection)
 void
 ctl_find_schema(PGconn *connection)
 {
-	find_schema(connection, ANSWER_SECONDS);
+	find_schema(connection, CTL_ANSWER_SECONDS);
 }
 
 static void
 find_schema(PGconn *connection, int seconds)
 {
-	PGresult   *result = ctl_ask(connection, SCHEMA, seconds);
+	PGresult   *result = ctl_try_query(connection, SCHEMA, 0, NULL, seconds);
 
 	if (PQntuples(result) == 1)
 		ctl_note_schema(connection, PQgetvalue(result, 0, 0));

@@ -20,7 +20,7 @@
 bool
 ctl_has_setting(PGconn *connection, const char *name)
 {
-	PGresult   *result = ctl_statement(connection, "SELECT 1 FROM pg_settings WHERE lower(name) = lower($1)", 1, &name);
+	PGresult   *result = ctl_try_query(connection, "SELECT 1 FROM pg_settings WHERE lower(name) = lower($1)", 1, &name, CTL_USER_TIMEOUT);
 	bool		found = PQresultStatus(result) != PGRES_TUPLES_OK || PQntuples(result) > 0;
 
 	PQclear(result);
@@ -30,7 +30,7 @@ ctl_has_setting(PGconn *connection, const char *name)
 void
 ctl_report_unknown_setting(PGconn *connection, const char *name)
 {
-	PGresult   *rows = ctl_statement(connection, "SELECT name FROM pg_settings ORDER BY length(name), name", 0, NULL);
+	PGresult   *rows = ctl_try_query(connection, "SELECT name FROM pg_settings ORDER BY length(name), name", 0, NULL, CTL_USER_TIMEOUT);
 	const char **names = pg_malloc0(sizeof(char *) * ((size_t) PQntuples(rows) + 1));
 	bool		is_ours = pg_strncasecmp(name, "pgraft.", strlen("pgraft.")) == 0;
 	const char *suggestion;

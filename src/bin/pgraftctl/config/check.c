@@ -105,9 +105,8 @@ run(PGconn *connection, const CtlOptions *options)
 static void
 name_witnesses(PGconn *connection)
 {
-	int			code;
 	PGresult   *rows = ctl_read(connection, "SELECT node_id, name FROM pg_stat_pgraft_members"
-								" WHERE role = 'witness' ORDER BY node_id", 0, NULL, &code);
+								" WHERE role = 'witness' ORDER BY node_id", 0, NULL, NULL);
 	int			i;
 
 	for (i = 0; i < PQntuples(rows); i++)

@@ -22,7 +22,6 @@
 #include "cluster/query.h"
 #include "config/config.h"
 
-#define LOGIN_SECONDS 10
 #define NO_LOGIN (-1)
 
 /* The result says for each value whether a connection can bring it along as an option. */
@@ -89,7 +88,7 @@ ctl_verify_logins(const CtlLoginTrial *trial)
 		dead_rules = log_in(member, "", &reason);
 
 		/* a member that stops or changes its role ends the open session, too */
-		if (dead_rules == NO_LOGIN && (ctl_ask_text(member->connection, "SELECT 1", LOGIN_SECONDS) == NULL ||
+		if (dead_rules == NO_LOGIN && (ctl_value(ctl_try_query(member->connection, "SELECT 1", 0, NULL, CTL_SLOW_SECONDS)) == NULL ||
 									   (dead_rules = log_in(member, "", &reason)) != NO_LOGIN))
 			reason = NULL;
 		if (dead_rules > trial->dead_rules[i])
@@ -118,10 +117,10 @@ log_in(const CtlMember *member, const char *options, char **reason)
 
 	conninfo = ctl_with_option(conninfo, "dbname", PQdb(open));
 	conninfo = ctl_with_option(conninfo, "options", psprintf("%s%s", PQoptions(open) != NULL ? PQoptions(open) : "", options));
-	connection = ctl_connect_within(conninfo, LOGIN_SECONDS);
+	connection = ctl_connect_within(conninfo, CTL_SLOW_SECONDS);
 	if (PQstatus(connection) == CONNECTION_OK)
 	{
-		char	   *count = ctl_ask_text(connection, "SELECT count(error) FROM pg_hba_file_rules", LOGIN_SECONDS);
+		char	   *count = ctl_value(ctl_try_query(connection, "SELECT count(error) FROM pg_hba_file_rules", 0, NULL, CTL_SLOW_SECONDS));
 
 		/* only a superuser may look */
 		dead_rules = count != NULL ? (int) strtol(count, NULL, 10) : 0;

@@ -41,8 +41,6 @@
 #include "config/config.h"
 #include "control/control.h"
 
-#define ASK_SECONDS 10
-
 /* Columns of find_own_values() */
 typedef enum OwnStatement
 {
@@ -126,8 +124,8 @@ ctl_config_show(PGconn *connection, const CtlOptions *options)
 							   options->n_arguments > 0 ? "There is no such setting." :
 							   "No setting is set for all members, and none differs.", &found);
 	if (code == CTL_OK && options->format == CTL_PRETTY &&
-		(names = ctl_query_text(connection, "SELECT string_agg(node_id::text, ', ' ORDER BY node_id)"
-								" FROM pg_stat_pgraft_members WHERE role = 'witness'", 0, NULL, &code)) != NULL)
+		(names = ctl_value(ctl_query(connection, "SELECT string_agg(node_id::text, ', ' ORDER BY node_id)"
+									 " FROM pg_stat_pgraft_members WHERE role = 'witness'", 0, NULL, &code))) != NULL)
 		printf("Witnesses keep their own settings, and are not shown: %s\n", names);
 	fflush(stdout);
 	for (int i = 0; code == CTL_OK && found < options->n_arguments && i < options->n_arguments; i++)
@@ -254,7 +252,7 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 static int
 check_values(PGconn *connection, const CtlSettings *changes, const char *text)
 {
-	PGresult   *result = ctl_statement(connection, check_query, 2, arrays_of(changes));
+	PGresult   *result = ctl_try_query(connection, check_query, 2, arrays_of(changes), CTL_USER_TIMEOUT);
 	bool		is_refused = PQresultStatus(result) != PGRES_TUPLES_OK;
 	bool		is_undefined = ctl_has_state(result, "42704");
 	const char *name = is_refused && (text != NULL || is_undefined) ?
@@ -290,7 +288,7 @@ find_refused(PGconn *connection, const CtlSettings *changes, const PGresult *err
 static bool
 cause_error(PGconn *connection, const CtlSettings *changes, const PGresult *error)
 {
-	PGresult   *result = ctl_statement(connection, check_query, 2, arrays_of(changes));
+	PGresult   *result = ctl_try_query(connection, check_query, 2, arrays_of(changes), CTL_USER_TIMEOUT);
 	bool		same = ctl_has_state(error, "22021") ? ctl_has_state(result, "22021") :
 		strcmp(PQresultErrorMessage(error), PQresultErrorMessage(result)) == 0;
 
@@ -370,7 +368,7 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 
 	/* a role that cannot read the old values cannot restore them */
 	trial.incomplete = trial.incomplete &&
-		ctl_query_text(connection, "SELECT 1 WHERE pg_has_role('pg_read_all_settings', 'USAGE')", 0, NULL, &code) != NULL;
+		ctl_value(ctl_query(connection, "SELECT 1 WHERE pg_has_role('pg_read_all_settings', 'USAGE')", 0, NULL, &code)) != NULL;
 	if (trial.incomplete)
 		code = read_common(connection, &present);
 	for (i = 0; i < n && code == CTL_OK; i++)
@@ -410,8 +408,8 @@ store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	  const CtlMember *members, int n)
 {
 	int			code;
-	char	   *revision = ctl_query_text(connection, "SELECT pgraft_set_settings($1::text[], $2::text[])", 2,
-										  arrays_of(changes), &code);
+	char	   *revision = ctl_value(ctl_query(connection, "SELECT pgraft_set_settings($1::text[], $2::text[])", 2,
+											   arrays_of(changes), &code));
 	int			i;
 
 	for (i = 0; i < n && revision != NULL; i++)
@@ -444,15 +442,15 @@ static PGresult *
 find_own_values(const CtlMember *member, const CtlSettings *changes, bool on_trial)
 {
 	return !member->answers ? NULL :
-		ctl_ask_with(member->connection,
-					 psprintf("SELECT DISTINCT ON (s.name) s.name, format('ALTER SYSTEM RESET %%I', s.name),"
-							  " format('ALTER SYSTEM SET %%I = %%L', s.name, s.setting)"
-							  " FROM (SELECT lower(name) AS name, setting, seqno FROM pg_file_settings"
-							  " WHERE sourcefile LIKE '%%/postgresql.auto.conf') s"
-							  " JOIN unnest($1::text[], $2::text[]) c (name, value) ON lower(c.name) = s.name"
-							  " WHERE c.value IS NOT NULL AND %s = (s.name IN (SELECT lower(name) FROM pg_settings WHERE context = 'sighup' AND name !~ '_libraries$'))"
-							  " ORDER BY s.name, s.seqno DESC", on_trial ? "true" : "false"),
-					 2, arrays_of(changes), ASK_SECONDS);
+		ctl_try_query(member->connection,
+					  psprintf("SELECT DISTINCT ON (s.name) s.name, format('ALTER SYSTEM RESET %%I', s.name),"
+							   " format('ALTER SYSTEM SET %%I = %%L', s.name, s.setting)"
+							   " FROM (SELECT lower(name) AS name, setting, seqno FROM pg_file_settings"
+							   " WHERE sourcefile LIKE '%%/postgresql.auto.conf') s"
+							   " JOIN unnest($1::text[], $2::text[]) c (name, value) ON lower(c.name) = s.name"
+							   " WHERE c.value IS NOT NULL AND %s = (s.name IN (SELECT lower(name) FROM pg_settings WHERE context = 'sighup' AND name !~ '_libraries$'))"
+							   " ORDER BY s.name, s.seqno DESC", on_trial ? "true" : "false"),
+					  2, arrays_of(changes), CTL_SLOW_SECONDS);
 }
 
 /* Removes or restores these values, and waits until the member has read its files. */
@@ -466,7 +464,8 @@ alter_own_values(const CtlMember *member, const PGresult *own, OwnStatement stat
 		return;
 	for (int i = 0; i < PQntuples(own); i++)
 	{
-		PGresult   *result = ctl_ask(member->connection, PQgetvalue(own, i, statement), ASK_SECONDS);
+		PGresult   *result = ctl_try_query(member->connection, PQgetvalue(own, i, statement), 0, NULL,
+										   CTL_SLOW_SECONDS);
 
 		if (PQresultStatus(result) == PGRES_COMMAND_OK)
 			printf("Member %s had its own value of %s by ALTER SYSTEM.  That value is %s.\n",
@@ -476,22 +475,22 @@ alter_own_values(const CtlMember *member, const PGresult *own, OwnStatement stat
 						   member->id, done, ctl_reason(member->connection));
 		PQclear(result);
 	}
-	loaded = ctl_ask_text(member->connection, "SELECT pg_conf_load_time() FROM pg_reload_conf()", ASK_SECONDS);
+	loaded = ctl_value(ctl_try_query(member->connection, "SELECT pg_conf_load_time() FROM pg_reload_conf()", 0, NULL, CTL_SLOW_SECONDS));
 	if (loaded != NULL)
 		(void) ctl_wait_until(member->connection,
 							  psprintf("SELECT pg_conf_load_time() > '%s'", loaded),
-							  ASK_SECONDS, psprintf("member %s to read its settings", member->id));
+							  CTL_SLOW_SECONDS, psprintf("member %s to read its settings", member->id));
 }
 
 /* True after a warning: the server's command line wins over all files. */
 static bool
 report_overruled(const CtlMember *member, const CtlSettings *changes)
 {
-	PGresult   *own = ctl_ask_with(member->connection,
-								   "SELECT s.name FROM unnest($1::text[], $2::text[]) c (name, value)"
-								   " JOIN pg_settings s ON lower(s.name) = lower(c.name)"
-								   " WHERE s.source = 'command line' AND c.value NOT IN (s.setting, current_setting(s.name))",
-								   2, arrays_of(changes), ASK_SECONDS);
+	PGresult   *own = ctl_try_query(member->connection,
+									"SELECT s.name FROM unnest($1::text[], $2::text[]) c (name, value)"
+									" JOIN pg_settings s ON lower(s.name) = lower(c.name)"
+									" WHERE s.source = 'command line' AND c.value NOT IN (s.setting, current_setting(s.name))",
+									2, arrays_of(changes), CTL_SLOW_SECONDS);
 	int			i;
 
 	for (i = 0; i < PQntuples(own); i++)
@@ -507,13 +506,13 @@ report_overruled(const CtlMember *member, const CtlSettings *changes)
 static bool
 report_later_lines(const CtlMember *member, const CtlSettings *changes)
 {
-	PGresult   *own = ctl_ask_with(member->connection,
-								   "SELECT f.name, f.sourceline, f.sourcefile"
-								   " FROM (SELECT DISTINCT ON (1) lower(name) AS name, setting, sourceline, sourcefile"
-								   " FROM pg_file_settings ORDER BY 1, seqno DESC) f"
-								   " JOIN unnest($1::text[], $2::text[]) c (name, value) ON lower(c.name) = f.name"
-								   " WHERE f.setting <> c.value AND f.sourcefile NOT LIKE '%/" PGRAFT_CLUSTER_CONF "'",
-								   2, arrays_of(changes), ASK_SECONDS);
+	PGresult   *own = ctl_try_query(member->connection,
+									"SELECT f.name, f.sourceline, f.sourcefile"
+									" FROM (SELECT DISTINCT ON (1) lower(name) AS name, setting, sourceline, sourcefile"
+									" FROM pg_file_settings ORDER BY 1, seqno DESC) f"
+									" JOIN unnest($1::text[], $2::text[]) c (name, value) ON lower(c.name) = f.name"
+									" WHERE f.setting <> c.value AND f.sourcefile NOT LIKE '%/" PGRAFT_CLUSTER_CONF "'",
+									2, arrays_of(changes), CTL_SLOW_SECONDS);
 	int			i;
 
 	for (i = 0; i < PQntuples(own); i++)
@@ -529,9 +528,8 @@ report_later_lines(const CtlMember *member, const CtlSettings *changes)
 static bool
 report_witnesses(PGconn *connection, const CtlSettings *changes)
 {
-	int			code;
 	PGresult   *witnesses = ctl_read(connection, "SELECT node_id, name FROM pg_stat_pgraft_members"
-									 " WHERE role = 'witness' ORDER BY node_id", 0, NULL, &code);
+									 " WHERE role = 'witness' ORDER BY node_id", 0, NULL, NULL);
 	int			n = PQntuples(witnesses);
 	int			i;
 
@@ -567,8 +565,8 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
 	for (i = 0; i < n; i++)
 	{
 		char	   *names = !members[i].answers ? NULL :
-			ctl_ask_text(members[i].connection, "SELECT string_agg(name, ', ' ORDER BY name) FROM pg_settings"
-						 " WHERE pending_restart AND source NOT IN ('override', 'command line')", ASK_SECONDS);
+			ctl_value(ctl_try_query(members[i].connection, "SELECT string_agg(name, ', ' ORDER BY name) FROM pg_settings"
+									" WHERE pending_restart AND source NOT IN ('override', 'command line')", 0, NULL, CTL_SLOW_SECONDS));
 
 		if (names != NULL)
 		{

@@ -43,8 +43,6 @@
 /* Returns the new text, or NULL after an error message. */
 typedef char *(*Change) (const CtlOptions *options, const char *text, const char *rule);
 
-#define ASK_SECONDS 10
-
 typedef struct Notices
 {
 	PQnoticeReceiver print;		/* the usual receiver of a session */
@@ -324,8 +322,7 @@ refuse_outdated(void)
 static bool
 read_rules(PGconn *connection, CtlRules *rules)
 {
-	int			code;
-	PGresult   *row = ctl_read(connection, "SELECT rules, revision FROM pgraft_hba()", 0, NULL, &code);
+	PGresult   *row = ctl_read(connection, "SELECT rules, revision FROM pgraft_hba()", 0, NULL, NULL);
 	unsigned char *bytes;
 	size_t		length;
 
@@ -456,9 +453,8 @@ print_once(void *arg, const PGresult *notice)
 static void
 report_unchecked(PGconn *connection, const CtlMember *members, int n)
 {
-	int			code;
 	PGresult   *witnesses = ctl_read(connection, "SELECT node_id FROM pgraft_get_nodes()"
-									 " WHERE role = 'witness' ORDER BY node_id", 0, NULL, &code);
+									 " WHERE role = 'witness' ORDER BY node_id", 0, NULL, NULL);
 	int			i;
 
 	for (i = 0; i < n; i++)
@@ -476,8 +472,8 @@ store(PGconn *connection, const CtlOptions *options, const char *const *paramete
 	  const CtlMember *members, int n)
 {
 	int			code;
-	char	   *revision = ctl_query_text(connection, "SELECT pgraft_set_hba($1::bytea, $2::bigint)", 2, parameters,
-										  &code);
+	char	   *revision = ctl_value(ctl_query(connection, "SELECT pgraft_set_hba($1::bytea, $2::bigint)", 2, parameters,
+											   &code));
 	bool		all = true;
 	int			i;
 
@@ -511,7 +507,7 @@ ctl_find_rules_not_in_force(const CtlMember *members, int n)
 	{
 		PGconn	   *connection = members[i].connection;
 		PGresult   *status = !members[i].answers ? NULL :
-			ctl_ask(connection, ctl_full_names(connection, "SELECT * FROM pgraft_hba_status()"), ASK_SECONDS);
+			ctl_try_query(connection, ctl_full_names(connection, "SELECT * FROM pgraft_hba_status()"), 0, NULL, CTL_SLOW_SECONDS);
 
 		revisions[i] = PQntuples(status) == 1 ? strtoll(PQgetvalue(status, 0, 0), NULL, 10) : -1;
 		newest = Max(newest, revisions[i]);

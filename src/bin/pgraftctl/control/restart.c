@@ -30,9 +30,6 @@
 #include "cluster/query.h"
 #include "control/control.h"
 
-#define ANSWER_SECONDS 5
-#define LOOK_MS 50
-
 /* A restarted member withdraws this report a moment after it works. */
 #define REPORTS_RESTART \
 	"coalesce(m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ',')), false)"
@@ -231,7 +228,7 @@ give_task(PGconn *connection, const CtlOptions *options, CtlRequest request, con
 {
 	const char *parameters[2] = {id, options->force ? "t" : "f"};
 	int			code;
-	char	   *task = ctl_query_text(connection, task_queries[request], 2, parameters, &code);
+	char	   *task = ctl_value(ctl_query(connection, task_queries[request], 2, parameters, &code));
 
 	return task != NULL ? wait_for_member(connection, options, id, task, synchronous) : code;
 }
@@ -242,19 +239,19 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 				const char *synchronous)
 {
 	const char *parameters[3] = {id, task, synchronous};
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		end = ctl_deadline(options->timeout_seconds);
 	CtlWait		wait = {0};
 	char	   *progress;
 
 	do
 	{
-		PGresult   *result = ctl_ask_with(connection,
-										  "SELECT ($2::bigint IS NULL OR t.task = $2::bigint AND t.state = 'done')"
-										  " AND ($3::boolean IS NULL OR t.works AND (m.synchronous OR NOT $3::boolean))"
-										  " AND ($2::bigint IS NOT NULL OR t.pending_restart OR NOT " REPORTS_RESTART "),"
-										  " CASE WHEN t.task = $2::bigint AND t.state = 'failed' THEN coalesce(t.reason, 'see its server log') END"
-										  " FROM pgraft_node_task($1::int) t, pgraft_ha_member_list() m WHERE m.node_id = $1::int",
-										  3, parameters, ANSWER_SECONDS);
+		PGresult   *result = ctl_try_query(connection,
+										   "SELECT ($2::bigint IS NULL OR t.task = $2::bigint AND t.state = 'done')"
+										   " AND ($3::boolean IS NULL OR t.works AND (m.synchronous OR NOT $3::boolean))"
+										   " AND ($2::bigint IS NOT NULL OR t.pending_restart OR NOT " REPORTS_RESTART "),"
+										   " CASE WHEN t.task = $2::bigint AND t.state = 'failed' THEN coalesce(t.reason, 'see its server log') END"
+										   " FROM pgraft_node_task($1::int) t, pgraft_ha_member_list() m WHERE m.node_id = $1::int",
+										   3, parameters, CTL_ANSWER_SECONDS);
 		const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
 		bool		works = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't';
 		char	   *reason = PQntuples(result) == 1 && !PQgetisnull(result, 0, 1) ?
@@ -281,8 +278,8 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 			ctl_reset(connection);
 		progress = ask_progress(connection, id);
 		ctl_say_waiting(&wait, progress != NULL ? psprintf("the copy for member %s (%s)", id, progress) :
-						psprintf("member %s to be ready", id), NULL, options->timeout_seconds);
-		ctl_pause(LOOK_MS);
+						psprintf("member %s to work", id), NULL, options->timeout_seconds);
+		ctl_pause(CTL_FAST_POLL_MS);
 	} while (ctl_now_ms() < end && !ctl_end_requested);
 	return give_up(options, id, task, progress);
 }
@@ -292,7 +289,7 @@ static char *
 ask_progress(PGconn *connection, const char *id)
 {
 	char	   *sql = psprintf("SELECT current_setting('pgraft.member_clones', true)::json ->> '%s'", id);
-	char	   *progress = ctl_ask_text(connection, sql, ANSWER_SECONDS);
+	char	   *progress = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_ANSWER_SECONDS));
 
 	pg_free(sql);
 	return progress;
@@ -446,8 +443,7 @@ choose_next(Member *members, int n, const char *primary)
 static char *
 read_text(PGconn *connection, const char *sql, const char *parameter)
 {
-	int			code;
-	PGresult   *result = ctl_read(connection, sql, 1, &parameter, &code);
+	PGresult   *result = ctl_read(connection, sql, 1, &parameter, NULL);
 	char	   *text = PQntuples(result) == 1 ? pg_strdup(PQgetvalue(result, 0, 0)) : NULL;
 
 	PQclear(result);

@@ -31,10 +31,8 @@
 #include "control/control.h"
 #include "repair/repair.h"
 
-#define COMMAND_SECONDS 60		/* the server answers after 40 s, if it can */
 #define OUTCOME_MS 60000		/* the cluster gives a switchover up after 30
 								 * s */
-#define LOOK_MS 200
 
 /* What was asked for, and of whom. */
 typedef struct Change
@@ -183,8 +181,8 @@ choose_date_order(PGconn *connection)
 	{
 		PGresult   *read;
 
-		PQclear(ctl_statement(connection, styles[i], 0, NULL));
-		read = ctl_statement(connection, "SELECT $1::timestamptz::date", 1, &at);
+		PQclear(ctl_try_query(connection, styles[i], 0, NULL, CTL_USER_TIMEOUT));
+		read = ctl_try_query(connection, "SELECT $1::timestamptz::date", 1, &at, CTL_USER_TIMEOUT);
 		if (PQntuples(read) != 1)
 			continue;
 		if (date != NULL && strcmp(date, PQgetvalue(read, 0, 0)) != 0)
@@ -196,7 +194,7 @@ choose_date_order(PGconn *connection)
 		date = PQgetvalue(read, 0, 0);
 		fitting = styles[i];
 	}
-	PQclear(ctl_statement(connection, fitting, 0, NULL));
+	PQclear(ctl_try_query(connection, fitting, 0, NULL, CTL_USER_TIMEOUT));
 	return true;
 }
 
@@ -205,8 +203,8 @@ static int
 schedule(PGconn *connection, const char *target)
 {
 	int			code;
-	PGresult   *moment = ctl_statement(connection, "SELECT t, current_setting('TimeZone'), extract(epoch FROM t)"
-									   " FROM (SELECT $1::timestamptz) AS moment (t)", 1, &at);
+	PGresult   *moment = ctl_try_query(connection, "SELECT t, current_setting('TimeZone'), extract(epoch FROM t)"
+									   " FROM (SELECT $1::timestamptz) AS moment (t)", 1, &at, CTL_USER_TIMEOUT);
 	const char *parameters[2] = {target, NULL};
 	char		local[64];
 	time_t		seconds;
@@ -235,7 +233,7 @@ refuse_time(PGconn *connection, const PGresult *error)
 
 	ctl_report(connection, error, &code);
 	if (ctl_has_state(error, "22") &&
-		(example = ctl_query_text(connection, "SELECT date_trunc('minute', now() + interval '1 hour')", 0, NULL, &(int) {0})) != NULL)
+		(example = ctl_value(ctl_query(connection, "SELECT date_trunc('minute', now() + interval '1 hour')", 0, NULL, NULL))) != NULL)
 		pg_log_error_hint("Give a date and a time.  For example, --at '%s' is in one hour.", example);
 	return code;
 }
@@ -327,7 +325,7 @@ change_primary(PGconn *connection, Change *change)
 							   " FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m", 0, NULL, &code);
 	if (change->before == NULL)
 		return code;
-	result = ctl_ask_with(connection, change->sql, 1, &change->target, COMMAND_SECONDS);
+	result = ctl_try_query(connection, change->sql, 1, &change->target, CTL_COMMAND_SECONDS);
 	if (PQresultStatus(result) == PGRES_TUPLES_OK)
 		code = judge(change, PQgetvalue(result, 0, 0));
 	else if ((result == NULL || PQstatus(connection) != CONNECTION_OK) &&
@@ -363,7 +361,7 @@ find_out(PGconn *lost, const Change *change)
 									 PQgetvalue(change->before, i, 3), outcome);
 		if (primary != NULL)
 			return judge(change, primary);
-		ctl_pause(LOOK_MS);
+		ctl_pause(CTL_SLOW_POLL_MS);
 	} while (ctl_now_ms() < end);
 	pg_log_error("the connection was lost, and no member knows of a new primary");
 	pg_log_error_detail("The outcome of the command is unknown.");

@@ -26,6 +26,7 @@
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
 #include "datadir/paths.h"
+#include "util/environment.h"
 #include "util/spawn.h"
 #include "util/trees.h"
 

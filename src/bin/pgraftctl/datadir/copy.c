@@ -43,7 +43,6 @@
 #include "common/file_perm.h"
 #include "common/file_utils.h"
 #include "common/relpath.h"
-
 #include "pgraft/claim.h"
 #include "pgraft/copy.h"
 

@@ -22,10 +22,8 @@
 #include <unistd.h>
 
 #include "common/username.h"
-
 #include "pgraft/cluster_settings.h"
 
-#include "cli/options.h"
 #include "conf/member_text.h"
 #include "conf/passfile.h"
 #include "conf/syntax.h"

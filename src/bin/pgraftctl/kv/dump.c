@@ -36,8 +36,6 @@
 #include "cluster/session.h"
 #include "kv/kv.h"
 
-#define ROW_SECONDS 60
-
 #define DUMP_BYTES \
 	"SELECT key, value, mod_revision::text FROM pgraft_kv_dump_bytes($1::bytea, $2::integer) ORDER BY 1"
 #define DUMP_TEXT \
@@ -67,8 +65,8 @@ ctl_find_kv_access(PGconn *connection, CtlKvAccess *access)
 	*access = CTL_KV_TEXT;
 	if (encoding == NULL || strcmp(encoding, "UTF8") == 0 || strcmp(encoding, "SQL_ASCII") == 0)
 		return CTL_OK;
-	is_old = ctl_query_text(connection, "SELECT extversion IN ('1.0', '1.1') FROM pg_extension WHERE extname = 'pgraft'",
-							0, NULL, &code);
+	is_old = ctl_value(ctl_query(connection, "SELECT extversion IN ('1.0', '1.1') FROM pg_extension WHERE extname = 'pgraft'",
+								 0, NULL, &code));
 	*access = is_old != NULL && strcmp(is_old, "f") == 0 ? CTL_KV_BYTES : CTL_KV_CONVERTED;
 	return code;
 }
@@ -166,7 +164,7 @@ write_stream(PGconn *connection, const CtlOptions *options, FILE *file, const ch
 		ctl_append_json_string(quoted, prefix);
 		fprintf(file, "{\"pgraft_kv_dump\":1,\"prefix\":%s}\n", quoted->data);
 		destroyPQExpBuffer(quoted);
-		code = write_keys(connection, options->timeout_seconds + ROW_SECONDS, file, end);
+		code = write_keys(connection, options->timeout_seconds + CTL_COMMAND_SECONDS, file, end);
 	}
 	written = !ferror(file);
 	if ((fclose(file) != 0 || !written) && code == CTL_OK)

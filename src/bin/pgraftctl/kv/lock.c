@@ -307,7 +307,7 @@ await_change(Lock *lock, char **position, int64 end)
 static void
 report_taken(const Lock *lock)
 {
-	PGresult   *row = ctl_ask_with(lock->any.connection, HOLDER, 1, &lock->key, lock->seconds);
+	PGresult   *row = ctl_try_query(lock->any.connection, HOLDER, 1, &lock->key, lock->seconds);
 
 	pg_log_error("lock \"%s\" is taken", lock->key);
 	if (PQntuples(row) == 1)

@@ -84,7 +84,6 @@
 #define ITEM_OVERHEAD 64		/* more than an item and its write add in the
 								 * log */
 #define BATCH_BYTES (1024 * 1024)
-#define ANSWER_SECONDS 60
 #define UNTIL_SIGNAL PG_INT32_MAX	/* seconds */
 
 typedef struct Restore
@@ -262,7 +261,7 @@ check_locks(Restore *restore)
 {
 	bool		is_free;
 
-	restore->leased = ctl_ask(restore->connection, LEASED_KEYS, ANSWER_SECONDS);
+	restore->leased = ctl_try_query(restore->connection, LEASED_KEYS, 0, NULL, CTL_COMMAND_SECONDS);
 	is_free = PQresultStatus(restore->leased) == PGRES_TUPLES_OK || ctl_has_state(restore->leased, "42");
 	if (!is_free)
 		ctl_report(restore->connection, restore->leased, &restore->code);
@@ -416,7 +415,7 @@ write_batch(Restore *restore)
 	if (PQExpBufferBroken(json))
 		pg_fatal("out of memory");
 	bytes = ctl_bytea_parameter(json->data, json->len);
-	result = ctl_ask_with(restore->connection, WRITE_BATCH, 1, (const char *[]) {bytes}, UNTIL_SIGNAL);
+	result = ctl_try_query(restore->connection, WRITE_BATCH, 1, (const char *[]) {bytes}, UNTIL_SIGNAL);
 	is_written = PQntuples(result) == 1;
 
 	/* old SQL objects or members stay so */
@@ -455,7 +454,7 @@ query_entry(Restore *restore, const char *sql, const CtlDumpEntry *entry, bool w
 static PGresult *
 query(Restore *restore, const char *sql, const char *const *parameters)
 {
-	PGresult   *result = ctl_ask_with(restore->connection, sql, 2, parameters, UNTIL_SIGNAL);
+	PGresult   *result = ctl_try_query(restore->connection, sql, 2, parameters, UNTIL_SIGNAL);
 
 	if (PQresultStatus(result) == PGRES_TUPLES_OK)
 		return result;

@@ -37,7 +37,7 @@
 #define WAIT "CALL pgraft_kv_wait($1::pg_catalog.text, $2::bigint, " TIMEOUT ", NULL::boolean)"
 #define WATCH "CALL pgraft_kv_watch($1::pg_catalog.text, $2::bigint, " TIMEOUT ", NULL::pg_catalog.json)"
 
-#define ANSWER_SECONDS 3
+#define MEMBER_SECONDS 3
 #define ALL_KEYS_MS 60000		/* the member may need a snapshot for them */
 
 /* A wait takes one of a pooler's few connections, for which the holder of a lock may be queued. */
@@ -155,11 +155,11 @@ fetch_changes(Watch *watch)
 {
 	bool		all_keys = watch->position[0] == '\0';
 	CtlQuestion question = {CHANGES, 2, {watch->prefix, all_keys ? NULL : watch->position},
-	.seconds = ANSWER_SECONDS, .waits_ms = all_keys ? ALL_KEYS_MS : CTL_KV_WAIT_MS};
+	.seconds = MEMBER_SECONDS, .waits_ms = all_keys ? ALL_KEYS_MS : CTL_KV_WAIT_MS};
 
 	if (!all_keys && !watch->waits_separately)
 	{
-		CtlQuestion call = {WATCH, .seconds = ANSWER_SECONDS, .is_optional = true,
+		CtlQuestion call = {WATCH, .seconds = MEMBER_SECONDS, .is_optional = true,
 		.waits_ms = watch->has_begun ? CTL_KV_WAIT_MS : 0};
 		PGresult   *answer = call_with_timeout(&watch->any, call, watch->prefix, watch->position);
 
@@ -226,7 +226,7 @@ set_value(PGresult *rows, int row, int column, const char *value, size_t length)
 static PGresult *
 await_change(Watch *watch)
 {
-	CtlQuestion question = {.seconds = ANSWER_SECONDS, .waits_ms = CTL_KV_WAIT_MS};
+	CtlQuestion question = {.seconds = MEMBER_SECONDS, .waits_ms = CTL_KV_WAIT_MS};
 	bool		changed = false;
 
 	while (!changed && goes_on())

@@ -51,8 +51,6 @@
 #include "server/start.h"
 #include "util/spawn.h"
 
-#define LOOK_AGAIN_MS 100
-
 static int	run_adopt(CtlOptions *options);
 static int	adopt_or_undo(CtlOptions *options);
 static bool refuse_member(const CtlOptions *options, const CtlPast *past);
@@ -292,7 +290,7 @@ login(const CtlOptions *options)
 bool
 ctl_wait_until_primary(const CtlOptions *options)
 {
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		end = ctl_deadline(options->timeout_seconds);
 	CtlOwn		own;
 
 	for (;;)
@@ -302,7 +300,7 @@ ctl_wait_until_primary(const CtlOptions *options)
 			return true;
 		if (ctl_now_ms() >= end || ctl_end_requested)
 			break;
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_POLL_MS);
 	}
 	return ctl_fail("the server in \"%s\" did not become the primary: %s", options->data_directory,
 					own.role != NULL ? psprintf("its role is \"%s\"", own.role) :

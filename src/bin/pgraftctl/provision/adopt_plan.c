@@ -26,6 +26,7 @@
 #include "pgraft/cluster_settings.h"
 
 #include "cluster/connection.h"
+#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "conf/member_text.h"
 #include "conf/syntax.h"
@@ -238,9 +239,8 @@ static char *
 tls_options(const CtlChanges *changes)
 {
 	char	   *lines = pg_strdup("");
-	int			code;
 	PGresult   *rows = ctl_query(changes->connection, "SELECT name, setting FROM pg_catalog.pg_settings"
-								 " WHERE source = 'command line' AND name ~ '^ssl'", 0, NULL, &code);
+								 " WHERE source = 'command line' AND name ~ '^ssl'", 0, NULL, NULL);
 
 	if (rows == NULL)
 		exit(CTL_FAILED);
@@ -300,13 +300,12 @@ static void
 keep_options(CtlChanges *changes)
 {
 	const char *of_packager = changes->repeats_options ? "" : "unix_socket_directories";
-	int			code;
 	PGresult   *rows;
 	int			i;
 
 	rows = ctl_query(changes->connection, "SELECT name, setting FROM pg_catalog.pg_settings"
 					 " WHERE source = 'command line' AND context <> 'internal'"
-					 " AND (name !~ '_file$' OR name ~ '^ssl_') AND name NOT IN ('data_directory', $1)", 1, &of_packager, &code);
+					 " AND (name !~ '_file$' OR name ~ '^ssl_') AND name NOT IN ('data_directory', $1)", 1, &of_packager, NULL);
 	for (i = 0; i < PQntuples(rows); i++)
 		if (ctl_conf_get(changes->settings, PQgetvalue(rows, i, 0)) == NULL &&
 			ctl_conf_get(changes->redundant, PQgetvalue(rows, i, 0)) == NULL)
@@ -427,7 +426,7 @@ static char *
 ask(const CtlChanges *changes, const char *sql, const char *parameter)
 {
 	int			code;
-	char	   *value = ctl_query_text(changes->connection, sql, 1, &parameter, &code);
+	char	   *value = ctl_value(ctl_query(changes->connection, sql, 1, &parameter, &code));
 
 	if (code != CTL_OK)
 		exit(CTL_FAILED);

@@ -24,8 +24,6 @@
 #include "datadir/paths.h"
 #include "provision/provision.h"
 
-#define ANSWER_SECONDS 5
-
 #define READ_FILE(setting) \
 	" current_setting('" setting "'), pg_read_binary_file(nullif(current_setting('" setting "'), ''))"
 
@@ -64,8 +62,8 @@ ctl_check_certificates(const CtlOptions *options, const char *name, PgraftNetOpt
 bool
 ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection)
 {
-	PGresult   *result = ctl_ask(connection, "SELECT" READ_FILE("pgraft.ssl_cert_file") ","
-								 READ_FILE("pgraft.ssl_ca_file") "," READ_FILE("pgraft.ssl_crl_file"), ANSWER_SECONDS);
+	PGresult   *result = ctl_try_query(connection, "SELECT" READ_FILE("pgraft.ssl_cert_file") ","
+									   READ_FILE("pgraft.ssl_ca_file") "," READ_FILE("pgraft.ssl_crl_file"), 0, NULL, CTL_ANSWER_SECONDS);
 	PgraftTlsText own[PGRAFT_TLS_FILES] = {{0}};
 	PgraftTlsText primary[PGRAFT_TLS_FILES] = {{0}};
 	bool		trusted = true;
@@ -95,11 +93,10 @@ ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection)
 bool
 ctl_check_server_certificate(CtlOptions *options, PGconn *connection, bool is_new, CtlPrimaryTls *primary)
 {
-	int			code;
 	PGresult   *row = ctl_query(connection, "SELECT current_setting('primary_conninfo'),"
 								" current_setting('ssl_cert_file') <> current_setting('pgraft.ssl_cert_file'),"
 								" current_setting('ssl_ca_file') NOT IN ('', current_setting('pgraft.ssl_ca_file'))",
-								0, NULL, &code);
+								0, NULL, NULL);
 	CtlServerTls own = ctl_find_server_tls(options, false, "");
 
 	if (row == NULL)

@@ -22,7 +22,6 @@
 #include "datadir/config_files.h"
 #include "provision/provision.h"
 
-#define ANSWER_SECONDS 10
 #define PATRONI_FILE "patroni.dynamic.json"
 #define SET_STRICT "pgraftctl config set pgraft.synchronous_mode=strict"
 
@@ -56,7 +55,7 @@ void
 ctl_print_former_settings(const CtlOptions *options, const char *name, PGconn *server)
 {
 	PGresult   *patroni = read_patroni(options->data_directory, server);
-	char	   *standbys = ctl_ask_text(server, "SELECT nullif(current_setting('synchronous_standby_names'), '')", ANSWER_SECONDS);
+	char	   *standbys = ctl_value(ctl_try_query(server, "SELECT nullif(current_setting('synchronous_standby_names'), '')", 0, NULL, CTL_SLOW_SECONDS));
 	PQExpBuffer text = createPQExpBuffer();
 
 	add_names(text, options, name, server);
@@ -77,7 +76,7 @@ ctl_print_former_settings(const CtlOptions *options, const char *name, PGconn *s
 static void
 add_names(PQExpBuffer text, const CtlOptions *options, const char *name, PGconn *server)
 {
-	char	   *scope = ctl_ask_text(server, "SELECT nullif(current_setting('cluster_name'), '')", ANSWER_SECONDS);
+	char	   *scope = ctl_value(ctl_try_query(server, "SELECT nullif(current_setting('cluster_name'), '')", 0, NULL, CTL_SLOW_SECONDS));
 	bool		patroni = was_patronis(options->data_directory);
 
 	if (scope != NULL && strcmp(scope, options->cluster_id) != 0 && (patroni || strchr(scope, '/') == NULL))
@@ -125,7 +124,7 @@ ctl_report_former_standby(const CtlOptions *options, const char *name, PGconn *p
 		pg_log_warning_detail("Monitoring sees the new name in pg_stat_replication.  Option --name chooses the name of a new member.");
 	}
 	if (value_of(patroni, PATRONI_STRICT) != NULL &&
-		ctl_ask_text(primary, "SELECT 1 WHERE current_setting('pgraft.synchronous_mode') <> 'strict'", ANSWER_SECONDS) != NULL)
+		ctl_value(ctl_try_query(primary, "SELECT 1 WHERE current_setting('pgraft.synchronous_mode') <> 'strict'", 0, NULL, CTL_SLOW_SECONDS)) != NULL)
 	{
 		pg_log_warning("Patroni's synchronous_mode_strict does not carry over: commits continue when no standby is left");
 		pg_log_warning_hint("To make them wait, run after this join: " SET_STRICT);
@@ -145,7 +144,7 @@ read_patroni(const char *data_directory, PGconn *connection)
 {
 	const char *text = ctl_read_or_empty(psprintf("%s/" PATRONI_FILE, data_directory));
 	PGresult   *row = text[0] != '\0' ?
-		ctl_ask_with(connection, patroni_query, 1, &text, ANSWER_SECONDS) : NULL;
+		ctl_try_query(connection, patroni_query, 1, &text, CTL_SLOW_SECONDS) : NULL;
 
 	if (PQntuples(row) == 1)
 		return row;

@@ -24,6 +24,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/copy.h"
@@ -42,7 +43,6 @@ ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 	char	   *main_file = ctl_main_file(data_directory);
 	PQExpBuffer text = createPQExpBuffer();
 	PGresult   *rows;
-	int			code;
 	int			i;
 
 	if (access(main_file, F_OK) == 0)
@@ -57,7 +57,7 @@ ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 					 " AND sourcefile !~ '/((postgresql|pgraft)[.](auto|cluster)[.]conf$|pg_replslot/)'"
 					 " AND name !~* '^(pgraft[.]|primary_|recovery_|ssl|unix_socket_|krb_|.*_file$)'"
 					 " AND lower(name) NOT IN ('port', 'listen_addresses', 'cluster_name', 'data_directory',"
-					 " 'synchronous_standby_names', 'stats_temp_directory') ORDER BY lower(name), seqno DESC", 0, NULL, &code);
+					 " 'synchronous_standby_names', 'stats_temp_directory') ORDER BY lower(name), seqno DESC", 0, NULL, NULL);
 	if (rows == NULL)
 		return false;
 	appendPQExpBufferStr(text, "# Values of the primary from which this server was copied.  You may change them.\n");
@@ -109,9 +109,8 @@ ctl_make_packaged(const CtlOptions *options, PGconn *primary)
 static bool
 copy_text(PGconn *primary, const char *setting, const char *path)
 {
-	int			code;
-	char	   *text = ctl_query_text(primary, "SELECT pg_catalog.pg_read_file(pg_catalog.current_setting($1))",
-									  1, &setting, &code);
+	char	   *text = ctl_value(ctl_query(primary, "SELECT pg_catalog.pg_read_file(pg_catalog.current_setting($1))",
+										   1, &setting, NULL));
 
 	return text != NULL && ctl_write_file(path, text, 0600);
 }

@@ -26,6 +26,7 @@
 
 #include "cli/parser.h"
 #include "cluster/connection.h"
+#include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/objects.h"
 #include "cluster/query.h"
@@ -365,7 +366,7 @@ make_cluster(const CtlOptions *options, const char *name)
 
 	if (connection == NULL)
 		return CTL_FAILED;
-	pg_free(ctl_query_text(connection, "SELECT pgraft_init()", 0, NULL, &code));
+	pg_free(ctl_value(ctl_query(connection, "SELECT pgraft_init()", 0, NULL, &code)));
 	if (code == CTL_OK &&
 		!ctl_wait_until(connection, "SELECT pgraft_is_primary()", options->timeout_seconds,
 						"this server to become the primary"))
@@ -530,7 +531,7 @@ prepare_database(const CtlOptions *options, const char *name, const CtlPast *pas
 static PGconn *
 wait_for_server(const CtlOptions *options, const char *conninfo)
 {
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		end = ctl_deadline(options->timeout_seconds);
 
 	while (ctl_ping(conninfo) != PQPING_OK)
 	{

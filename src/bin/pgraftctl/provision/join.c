@@ -55,9 +55,6 @@
 #include "server/start.h"
 #include "util/spawn.h"
 
-#define ANSWER_SECONDS 5
-#define LOOK_AGAIN_MS 100
-
 static int	run_join(CtlOptions *options);
 static bool brings_data(const CtlOptions *options, const CtlPast *past);
 static bool begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past,
@@ -235,7 +232,7 @@ begin(CtlOptions *options, const char *name, CtlSource *source, CtlPast *past, C
 	if (good && brings_data(options, past))
 		ctl_report_former_standby(options, name, connection);
 	if (good)
-		past->wanted_uid = ctl_query_text(connection, "SELECT cluster_uid FROM pgraft_stat()", 0, NULL, &code);
+		past->wanted_uid = ctl_value(ctl_query(connection, "SELECT cluster_uid FROM pgraft_stat()", 0, NULL, &code));
 	past->is_complete = good && past->is_member && past->node_id == options->node_id &&
 		!past->unfinished && ctl_exists(directory, CTL_CONTROL_FILE);
 	if (good && past->is_complete && strcmp(source->node, psprintf("%d", options->node_id)) == 0)
@@ -272,13 +269,13 @@ static bool
 make_extension(PGconn *connection)
 {
 	int			code;
-	char	   *there = ctl_query_text(connection, "SELECT extname FROM pg_catalog.pg_extension"
-									   " WHERE extname OPERATOR(pg_catalog.=) 'pgraft'", 0, NULL, &code);
+	char	   *there = ctl_value(ctl_query(connection, "SELECT extname FROM pg_catalog.pg_extension"
+											" WHERE extname OPERATOR(pg_catalog.=) 'pgraft'", 0, NULL, &code));
 
 	if (there != NULL || code != CTL_OK)
 		return code == CTL_OK;
-	if (ctl_execute(connection, "CREATE SCHEMA IF NOT EXISTS pgraft", 0, NULL) != CTL_OK ||
-		ctl_execute(connection, "CREATE EXTENSION pgraft SCHEMA pgraft", 0, NULL) != CTL_OK)
+	if (!ctl_succeeded(ctl_query(connection, "CREATE SCHEMA IF NOT EXISTS pgraft", 0, NULL, NULL)) ||
+		!ctl_succeeded(ctl_query(connection, "CREATE EXTENSION pgraft SCHEMA pgraft", 0, NULL, NULL)))
 		return false;
 	ctl_find_schema(connection);
 	return true;
@@ -381,7 +378,7 @@ make_role(const CtlOptions *options, const char *name, const CtlSource *source)
 	if (ctl_has_role(options->data_directory, name))
 	{
 		connection = ctl_connect_within(psprintf("%s %s replication=true", ctl_member_conninfo(options, name),
-												 source->tcp_address), ANSWER_SECONDS);
+												 source->tcp_address), CTL_ANSWER_SECONDS);
 		made = PQstatus(connection) == CONNECTION_OK;
 		PQfinish(connection);
 	}
@@ -464,9 +461,10 @@ add_member(const CtlOptions *options, const char *name, PGconn *connection)
 	};
 	int			code = ctl_move_member(options, name, connection);
 
-	return code != CTL_OK ? code :
-		ctl_execute(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $5, $4)"
-					" WHERE NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = $1::int)", 5, parameters);
+	if (code == CTL_OK)
+		PQclear(ctl_query(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $5, $4)"
+						  " WHERE NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = $1::int)", 5, parameters, &code));
+	return code;
 }
 
 int
@@ -475,10 +473,12 @@ ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection)
 	const char *parameters[] = {
 		psprintf("%d", options->node_id), options->address, psprintf("%d", options->consensus_port), name
 	};
+	int			code;
 
-	return ctl_execute(connection, "SELECT pgraft_update_node($1::int, $2, $3::int, $4)"
-					   " FROM pgraft_get_nodes() WHERE node_id = $1::int"
-					   " AND (address, port) IS DISTINCT FROM ($2, $3::int)", 4, parameters);
+	PQclear(ctl_query(connection, "SELECT pgraft_update_node($1::int, $2, $3::int, $4)"
+					  " FROM pgraft_get_nodes() WHERE node_id = $1::int"
+					  " AND (address, port) IS DISTINCT FROM ($2, $3::int)", 4, parameters, &code));
+	return code;
 }
 
 /* The time that was given counts only while it gets no further. */
@@ -489,29 +489,29 @@ wait_until_it_follows(const CtlOptions *options, const char *name, const char *l
 	char	   *question = psprintf("SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_stat_replication"
 									" WHERE application_name = '%s' AND state = 'streaming')", name);
 	PGconn	   *own = ctl_connect_within(psprintf("%s %s", login, ctl_local_conninfo(options)), 5);
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		end = ctl_deadline(options->timeout_seconds);
 	char	   *before = pg_strdup("");
 	bool		follows = false;
 
 	while (!follows && !ctl_end_requested && ctl_now_ms() < end)
 	{
 		int			code;
-		char	   *answer = ctl_query_text(connection, question, 0, NULL, &code);
-		char	   *replayed = ctl_ask_text(own, "SELECT pg_catalog.pg_last_wal_replay_lsn()", 5);
+		char	   *answer = ctl_value(ctl_query(connection, question, 0, NULL, &code));
+		char	   *replayed = ctl_value(ctl_try_query(own, "SELECT pg_catalog.pg_last_wal_replay_lsn()", 0, NULL, 5));
 
 		if (code != CTL_OK)
 			break;
 		follows = answer != NULL && answer[0] == 't';
 		if (replayed != NULL && strcmp(before, replayed) != 0)
 		{
-			end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+			end = ctl_deadline(options->timeout_seconds);
 			pg_free(before);
 			before = pg_strdup(replayed);
 		}
 		pg_free(replayed);
 		pg_free(answer);
 		if (!follows)
-			ctl_pause(LOOK_AGAIN_MS);
+			ctl_pause(CTL_POLL_MS);
 	}
 	PQfinish(own);
 	if (!follows)

@@ -40,8 +40,6 @@
 #include "util/spawn.h"
 #include "util/trees.h"
 
-#define ANSWER_SECONDS 30
-
 static bool check_database(const char *data_directory, const char *conninfo);
 
 /* What an earlier call has left, whose command did not come to its end. */
@@ -108,8 +106,8 @@ check_database(const char *data_directory, const char *conninfo)
 	if (!ctl_exists(data_directory, CTL_CONTROL_FILE))
 		return ctl_fail("the --with command succeeded, but there is no database in \"%s\"", data_directory);
 	restored = psprintf("%llu", (unsigned long long) get_controlfile(data_directory, &good)->system_identifier);
-	connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
-	wanted = ctl_ask_text(connection, "IDENTIFY_SYSTEM", ANSWER_SECONDS);
+	connection = ctl_connect_within(psprintf("%s replication=true", conninfo), CTL_LONG_SECONDS);
+	wanted = ctl_value(ctl_try_query(connection, "IDENTIFY_SYSTEM", 0, NULL, CTL_LONG_SECONDS));
 	good = wanted != NULL && strcmp(wanted, restored) == 0;
 	if (wanted == NULL)
 		pg_log_error("could not query the system identifier of the primary: %s", ctl_reason(connection));

@@ -27,6 +27,7 @@
 #include "common/controldata_utils.h"
 #include "pgraft/claim.h"
 
+#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "datadir/member_settings.h"
 #include "provision/provision.h"
@@ -35,7 +36,6 @@
 
 #define SILENT_MS 8000			/* a machine that lost power is connected for
 								 * so long */
-#define LOOK_AGAIN_MS 200
 #define ITSELF "itself"
 
 static bool check_cluster(CtlOptions *options, PGconn *connection);
@@ -66,10 +66,9 @@ ctl_check_join(CtlOptions *options, const char *name, PGconn *connection, CtlPas
 static bool
 check_cluster(CtlOptions *options, PGconn *connection)
 {
-	int			code;
 	PGresult   *result = ctl_query(connection, "SELECT catalog_version_no, current_setting('server_version'),"
 								   " current_setting('pgraft.cluster_id'), current_setting('pgraft.ssl_cert_file') <> ''"
-								   " FROM pg_catalog.pg_control_system()", 0, NULL, &code);
+								   " FROM pg_catalog.pg_control_system()", 0, NULL, NULL);
 	const char *cluster;
 	bool		fits = false;
 
@@ -214,10 +213,10 @@ check_place(const CtlOptions *options, const char *name, PGconn *connection, con
 	parameters[2] = options->address;
 	parameters[3] = psprintf("%d", options->consensus_port);
 	parameters[4] = psprintf("%d", past->is_member ? past->node_id : 0);
-	other = ctl_query_text(connection, "SELECT CASE WHEN name = $2 THEN format('member %s has the name \"%s\"', node_id, name)"
-						   " ELSE format('member %s has the address %s:%s', node_id, address, port) END"
-						   " FROM pgraft_get_nodes() WHERE node_id NOT IN ($1::int, $5::int)"
-						   " AND (name = $2 OR (address = $3 AND port = $4::int)) LIMIT 1", 5, parameters, &code);
+	other = ctl_value(ctl_query(connection, "SELECT CASE WHEN name = $2 THEN format('member %s has the name \"%s\"', node_id, name)"
+								" ELSE format('member %s has the address %s:%s', node_id, address, port) END"
+								" FROM pgraft_get_nodes() WHERE node_id NOT IN ($1::int, $5::int)"
+								" AND (name = $2 OR (address = $3 AND port = $4::int)) LIMIT 1", 5, parameters, &code));
 	if (other == NULL)
 		return code == CTL_OK;
 	pg_log_error("%s", other);
@@ -236,8 +235,8 @@ find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast 
 	char	   *now;
 	int			code;
 
-	place = ctl_query_text(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
-						   " WHERE node_id = $1::int", 1, &id, &code);
+	place = ctl_value(ctl_query(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
+								" WHERE node_id = $1::int", 1, &id, &code));
 	if (place == NULL)
 		return code != CTL_OK;
 
@@ -256,7 +255,7 @@ find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast 
 							  free_id(connection));
 			return true;
 		}
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	return false;
 }
@@ -264,9 +263,8 @@ find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast 
 static char *
 free_id(PGconn *connection)
 {
-	int			code;
-	char	   *id = ctl_query_text(connection, "SELECT min(i) FROM generate_series(1, 1 + (SELECT count(*) FROM pgraft_get_nodes())) i"
-									" WHERE i NOT IN (SELECT node_id FROM pgraft_get_nodes())", 0, NULL, &code);
+	char	   *id = ctl_value(ctl_query(connection, "SELECT min(i) FROM generate_series(1, 1 + (SELECT count(*) FROM pgraft_get_nodes())) i"
+										 " WHERE i NOT IN (SELECT node_id FROM pgraft_get_nodes())", 0, NULL, NULL));
 
 	return id != NULL ? id : pg_strdup("a higher one");
 }
@@ -278,18 +276,15 @@ free_id(PGconn *connection)
 static char *
 received(PGconn *connection, const char *id)
 {
-	int			code;
-
-	return ctl_query_text(connection, "SELECT CASE WHEN $1::text = current_setting('pgraft.node_id') THEN '" ITSELF "'"
-						  " ELSE (SELECT bytes_received::text FROM pgraft_stat_network()"
-						  " WHERE node_id = $1::int AND connected) END", 1, &id, &code);
+	return ctl_value(ctl_query(connection, "SELECT CASE WHEN $1::text = current_setting('pgraft.node_id') THEN '" ITSELF "'"
+							   " ELSE (SELECT bytes_received::text FROM pgraft_stat_network()"
+							   " WHERE node_id = $1::int AND connected) END", 1, &id, NULL));
 }
 
 static bool
 is_true(PGconn *connection, const char *sql, int n_params, const char *const *params)
 {
-	int			code;
-	char	   *answer = ctl_query_text(connection, sql, n_params, params, &code);
+	char	   *answer = ctl_value(ctl_query(connection, sql, n_params, params, NULL));
 
 	return answer != NULL && answer[0] == 't';
 }
@@ -325,13 +320,13 @@ ctl_make_room(const CtlOptions *options, const char *name, PGconn *connection, C
 		return true;
 	if (past->node_id != 0 && !ctl_set_aside(past))
 		return false;
-	place = ctl_query_text(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
-						   " WHERE node_id = $1::int", 1, &id, &code);
+	place = ctl_value(ctl_query(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
+								" WHERE node_id = $1::int", 1, &id, &code));
 	if (place == NULL)
 		return code == CTL_OK;
 	printf("Member %s at %s does not answer: this server replaces it.\n", id, place);
 	fflush(stdout);
-	return ctl_execute(connection, "SELECT pgraft_remove_node($1::int)", 1, &id) == CTL_OK;
+	return ctl_succeeded(ctl_query(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, NULL));
 }
 
 bool
@@ -355,13 +350,12 @@ ctl_forget_old_role(const CtlOptions *options, const char *name, PGconn *connect
 {
 	const char *role = ctl_role_of_passfile(options->data_directory);
 	char	   *drop;
-	int			code;
 
 	if (role == NULL || strcmp(role, name) == 0)
 		return;
-	drop = ctl_query_text(connection, "SELECT format('DROP ROLE %I', rolname) FROM pg_catalog.pg_roles"
-						  " WHERE rolname = 'pgraft_' || $1 AND rolreplication AND NOT rolsuper"
-						  " AND NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE name = $1)", 1, &role, &code);
+	drop = ctl_value(ctl_query(connection, "SELECT format('DROP ROLE %I', rolname) FROM pg_catalog.pg_roles"
+							   " WHERE rolname = 'pgraft_' || $1 AND rolreplication AND NOT rolsuper"
+							   " AND NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE name = $1)", 1, &role, NULL));
 	if (drop != NULL)
 		ctl_drop_role(connection, drop);
 }

@@ -27,7 +27,6 @@
 #include "provision/provision.h"
 #include "server/postmaster.h"
 
-#define ANSWER_SECONDS 10
 #define OLD_SLOTS \
 	" FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND slot_name !~ '^pgraft_'"
 
@@ -65,7 +64,6 @@ ctl_look_at_standby(CtlOptions *options, const CtlSource *source, CtlStandby *st
 	const char *directory = options->data_directory;
 	PGconn	   *own;
 	bool		unmanaged;
-	int			code;
 
 	memset(standby, 0, sizeof(*standby));
 	if (!ctl_server_is_running(directory) || ctl_has_includes(directory))
@@ -74,13 +72,13 @@ ctl_look_at_standby(CtlOptions *options, const CtlSource *source, CtlStandby *st
 	unmanaged = ctl_check_no_manager(directory, own);
 	if (own == NULL)
 		return unmanaged;
-	standby->slot = ctl_query_text(own, "SELECT pg_catalog.current_setting('primary_slot_name')"
-								   " WHERE pg_catalog.pg_is_in_recovery()", 0, NULL, &code);
+	standby->slot = ctl_value(ctl_query(own, "SELECT pg_catalog.current_setting('primary_slot_name')"
+										" WHERE pg_catalog.pg_is_in_recovery()", 0, NULL, NULL));
 
 	/* ALTER SYSTEM's file loses these lines in any case */
 	standby->lines = ctl_query(own, "SELECT sourcefile, sourceline, name FROM pg_catalog.pg_file_settings"
 							   " WHERE lower(name) IN ('primary_conninfo', 'primary_slot_name', 'synchronous_standby_names')"
-							   " AND sourcefile !~ '/postgresql[.]auto[.]conf$'", 0, NULL, &code);
+							   " AND sourcefile !~ '/postgresql[.]auto[.]conf$'", 0, NULL, NULL);
 	options->limits = limits_of_primary(own, source);
 	PQfinish(own);
 	return unmanaged;
@@ -91,7 +89,7 @@ static PGconn *
 connect_as_superuser(const char *login, const char *place)
 {
 	PGconn	   *connection = ctl_connect_within(psprintf("dbname=postgres %s %s target_session_attrs=any", login, place),
-												ANSWER_SECONDS);
+												CTL_SLOW_SECONDS);
 
 	if (PQstatus(connection) == CONNECTION_OK)
 		return connection;
@@ -104,16 +102,15 @@ connect_as_superuser(const char *login, const char *place)
 static char *
 limits_of_primary(PGconn *own, const CtlSource *source)
 {
-	int			code;
-	const char *names = ctl_query_text(own, "SELECT array_agg(name) FROM pg_catalog.pg_settings WHERE source = 'default'"
-									   " AND name IN ('max_wal_senders', 'max_worker_processes')", 0, NULL, &code);
+	const char *names = ctl_value(ctl_query(own, "SELECT array_agg(name) FROM pg_catalog.pg_settings WHERE source = 'default'"
+											" AND name IN ('max_wal_senders', 'max_worker_processes')", 0, NULL, NULL));
 	PGconn	   *primary = names != NULL ? connect_as_superuser(source->login, source->address) : NULL;
 	char	   *lines;
 
 	if (primary == NULL)
 		return NULL;
-	lines = ctl_query_text(primary, "SELECT string_agg(format(E'%s = %L\\n', name, setting), '') FROM pg_catalog.pg_settings"
-						   " WHERE name = ANY ($1::text[]) AND source <> 'default'", 1, &names, &code);
+	lines = ctl_value(ctl_query(primary, "SELECT string_agg(format(E'%s = %L\\n', name, setting), '') FROM pg_catalog.pg_settings"
+								" WHERE name = ANY ($1::text[]) AND source <> 'default'", 1, &names, NULL));
 	PQfinish(primary);
 	return lines;
 }
@@ -143,11 +140,10 @@ void
 ctl_drop_old_slot(const char *data_directory, const CtlSource *source, const CtlStandby *standby)
 {
 	PGconn	   *connection = connect_as_superuser(source->login, source->address);
-	int			code;
 
 	if (connection != NULL && standby->slot != NULL &&
-		ctl_query_text(connection, "SELECT slot_name, pg_catalog.pg_drop_replication_slot(slot_name)" OLD_SLOTS
-					   " AND slot_name = $1", 1, &standby->slot, &code) != NULL)
+		ctl_value(ctl_query(connection, "SELECT slot_name, pg_catalog.pg_drop_replication_slot(slot_name)" OLD_SLOTS
+							" AND slot_name = $1", 1, &standby->slot, NULL)) != NULL)
 		printf("Dropped the replication slot \"%s\", which this standby used before.\n", standby->slot);
 	report_slots(connection, "the primary");
 	PQfinish(connection);
@@ -186,9 +182,7 @@ report_copied_slots(PGconn *connection)
 static char *
 drop_calls(PGconn *connection, const char *from)
 {
-	int			code;
-
 	return connection == NULL ? NULL :
-		ctl_query_text(connection, psprintf("SELECT string_agg(format('pg_drop_replication_slot(%%L)', slot_name), ', ')%s", from),
-					   0, NULL, &code);
+		ctl_value(ctl_query(connection, psprintf("SELECT string_agg(format('pg_drop_replication_slot(%%L)', slot_name), ', ')%s", from),
+							0, NULL, NULL));
 }

@@ -42,8 +42,6 @@
 #include "server/start.h"
 #include "util/spawn.h"
 
-#define ANSWER_SECONDS 30
-
 static int	run_leave(CtlOptions *options);
 static bool can_change_files(const char *data_directory, const CtlRecord *record);
 static bool leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leaving);
@@ -146,8 +144,8 @@ leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leavin
 	connection = ctl_connect_string(ctl_running_place(options));
 	if (connection == NULL)
 		return false;
-	members = ctl_query_text(connection, "SELECT pg_catalog.string_agg(node_id::text, ', ') FROM pgraft_get_nodes()"
-							 " WHERE node_id <> pg_catalog.current_setting('pgraft.node_id')::int", 0, NULL, &code);
+	members = ctl_value(ctl_query(connection, "SELECT pg_catalog.string_agg(node_id::text, ', ') FROM pgraft_get_nodes()"
+								  " WHERE node_id <> pg_catalog.current_setting('pgraft.node_id')::int", 0, NULL, &code));
 	left = code == CTL_OK && ctl_check_login_rules(connection) &&
 		(own.is_primary ? leave_as_last(options, members) :
 		 leave_as_standby(options, past, &own, connection));
@@ -221,7 +219,7 @@ connect_to_primary(const CtlOptions *options)
 		return NULL;
 	place = psprintf("%s %s dbname=postgres", options->from != NULL ? source.login : "", source.address);
 	ctl_forget_source(&source);
-	connection = ctl_connect_within(ctl_with_option(place, "user", options->user), ANSWER_SECONDS);
+	connection = ctl_connect_within(ctl_with_option(place, "user", options->user), CTL_LONG_SECONDS);
 	if (PQstatus(connection) == CONNECTION_OK)
 		return connection;
 	PQfinish(connection);
@@ -296,12 +294,12 @@ detach_subscriptions(PGconn *connection, const char *place)
 	{
 		const char *name = PQgetvalue(rows, i, 1);
 		PGconn	   *database = ctl_connect_within(ctl_with_option(place, "dbname", PQgetvalue(rows, i, 0)),
-												  ANSWER_SECONDS);
+												  CTL_LONG_SECONDS);
 		PGresult   *result;
 
 		result = PQstatus(database) != CONNECTION_OK ? NULL :
-			ctl_statement(database, psprintf("ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %s SET (slot_name = NONE)", name, name),
-						  0, NULL);
+			ctl_try_query(database, psprintf("ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %s SET (slot_name = NONE)", name, name),
+						  0, NULL, CTL_USER_TIMEOUT);
 		code = PQresultStatus(result) == PGRES_COMMAND_OK ? CTL_OK : CTL_FAILED;
 		if (code == CTL_OK)
 			printf("Subscription %s is disabled in this copy, because its slot belongs to the cluster.\n", name);

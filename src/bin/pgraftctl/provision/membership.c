@@ -23,7 +23,6 @@
 #include "provision/provision.h"
 
 #define LEASE_MS 3000			/* for the primary to get its lease back */
-#define END_SECONDS 30
 
 static int	run_add(PGconn *connection, const CtlOptions *options);
 static int	run_remove(CtlOptions *options);
@@ -102,7 +101,7 @@ static int
 expel_member(PGconn *connection, const char *id)
 {
 	int			code;
-	char	   *role = ctl_query_text(connection, "SELECT r.oid" FROM_LOGIN_ROLE, 1, &id, &code);
+	char	   *role = ctl_value(ctl_query(connection, "SELECT r.oid" FROM_LOGIN_ROLE, 1, &id, &code));
 
 	if (code == CTL_OK)
 		code = ctl_remove_member(connection, id, "Removed.");
@@ -123,7 +122,8 @@ end_sessions(PGconn *connection, const char *role)
 
 	for (i = 0; i < n; i++)
 	{
-		PGresult   *result = members[i].answers ? ctl_ask(members[i].connection, end, END_SECONDS) : NULL;
+		PGresult   *result = members[i].answers ?
+			ctl_try_query(members[i].connection, end, 0, NULL, CTL_LONG_SECONDS) : NULL;
 
 		if (PQresultStatus(result) != PGRES_TUPLES_OK)
 		{
@@ -139,7 +139,7 @@ int
 ctl_remove_member(PGconn *connection, const char *id, const char *done)
 {
 	int			code;
-	char	   *drop = ctl_query_text(connection, drop_role, 1, &id, &code);
+	char	   *drop = ctl_value(ctl_query(connection, drop_role, 1, &id, &code));
 
 	if (code == CTL_OK)
 		code = ctl_run_function(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, done);
@@ -160,14 +160,14 @@ ctl_drop_role(PGconn *connection, const char *drop)
 	const char *reason;
 
 	/* the server lets nobody else drop it (member_roles.c) */
-	PQclear(ctl_statement(connection, "SET application_name = 'pgraftctl'", 0, NULL));
-	result = ctl_statement(connection, drop, 0, NULL);
+	PQclear(ctl_try_query(connection, "SET application_name = 'pgraftctl'", 0, NULL, CTL_USER_TIMEOUT));
+	result = ctl_try_query(connection, drop, 0, NULL, CTL_USER_TIMEOUT);
 
 	while (ctl_has_state(result, "25006") && ctl_now_ms() < until)
 	{
-		ctl_pause(100);
+		ctl_pause(CTL_POLL_MS);
 		PQclear(result);
-		result = ctl_statement(connection, drop, 0, NULL);
+		result = ctl_try_query(connection, drop, 0, NULL, CTL_USER_TIMEOUT);
 	}
 	reason = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
 	if (PQresultStatus(result) != PGRES_COMMAND_OK)

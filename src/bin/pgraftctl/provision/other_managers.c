@@ -18,6 +18,7 @@
  */
 #include "pgraftctl.h"
 
+#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
@@ -44,9 +45,9 @@ ctl_check_no_manager(const char *data_directory, PGconn *connection)
 		ctl_is_program(postmaster.parent, "pg_autoctl"))
 		manager = "pg_autoctl";
 	else if (connection != NULL)
-		manager = ctl_query_text(connection, "SELECT CASE WHEN application_name ~ '^Patroni' THEN 'Patroni' ELSE 'repmgrd' END"
-								 " FROM pg_catalog.pg_stat_activity WHERE datname IS NOT NULL"
-								 " AND application_name ~ '^(Patroni( heartbeat| restapi)?|repmgrd?)$' LIMIT 1", 0, NULL, &code);
+		manager = ctl_value(ctl_query(connection, "SELECT CASE WHEN application_name ~ '^Patroni' THEN 'Patroni' ELSE 'repmgrd' END"
+									  " FROM pg_catalog.pg_stat_activity WHERE datname IS NOT NULL"
+									  " AND application_name ~ '^(Patroni( heartbeat| restapi)?|repmgrd?)$' LIMIT 1", 0, NULL, &code));
 	if (manager == NULL)
 		return code == CTL_OK;
 	fflush(stdout);

@@ -27,6 +27,7 @@
 #include "pgraft/claim.h"
 #include "pgraft/cluster_settings.h"
 
+#include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/query.h"
 #include "conf/hba.h"
@@ -197,9 +198,9 @@ bool
 ctl_check_login_rules(PGconn *connection)
 {
 	int			code;
-	char	   *error = ctl_query_text(connection, "SELECT pg_catalog.format('line %s of \"%s\": %s', line_number,"
-									   " pg_catalog.current_setting('hba_file'), coalesce(error, 'the rule is invalid'))"
-									   " FROM pg_catalog.pg_hba_file_rules WHERE type IS NULL LIMIT 1", 0, NULL, &code);
+	char	   *error = ctl_value(ctl_query(connection, "SELECT pg_catalog.format('line %s of \"%s\": %s', line_number,"
+											" pg_catalog.current_setting('hba_file'), coalesce(error, 'the rule is invalid'))"
+											" FROM pg_catalog.pg_hba_file_rules WHERE type IS NULL LIMIT 1", 0, NULL, &code));
 
 	if (error == NULL)
 		return code == CTL_OK;

@@ -20,6 +20,7 @@
 #include "common/file_perm.h"
 #include "pgraft/witness.h"
 
+#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "datadir/config_files.h"
 #include "datadir/copy.h"
@@ -46,7 +47,7 @@ ctl_settle_role(CtlOptions *options, PGconn *primary, const CtlPast *past)
 {
 	const char *id = psprintf("%d", options->node_id);
 	int			code;
-	char	   *role = ctl_query_text(primary, "SELECT role FROM pgraft_get_nodes() WHERE node_id = $1::int", 1, &id, &code);
+	char	   *role = ctl_value(ctl_query(primary, "SELECT role FROM pgraft_get_nodes() WHERE node_id = $1::int", 1, &id, &code));
 	bool		is_witness = role != NULL && strcmp(role, "witness") == 0;
 
 	if (is_witness && !options->role_given)
@@ -107,10 +108,10 @@ static bool
 inherit_numbers(const char *directory, PGconn *primary)
 {
 	int			code;
-	char	   *lines = ctl_query_text(primary, "SELECT pg_catalog.string_agg(name || ' = ' || setting, E'\\n')"
-									   " FROM pg_catalog.pg_settings WHERE name ~ '^pgraft[.]' AND source = 'configuration file'"
-									   " AND vartype <> 'string' AND name !~ '^pgraft[.](node_id$|port$|mode$|http_)'",
-									   0, NULL, &code);
+	char	   *lines = ctl_value(ctl_query(primary, "SELECT pg_catalog.string_agg(name || ' = ' || setting, E'\\n')"
+											" FROM pg_catalog.pg_settings WHERE name ~ '^pgraft[.]' AND source = 'configuration file'"
+											" AND vartype <> 'string' AND name !~ '^pgraft[.](node_id$|port$|mode$|http_)'",
+											0, NULL, &code));
 
 	return code == CTL_OK &&
 		(lines == NULL || ctl_add_settings(psprintf("%s/postgresql.conf", directory), lines));
@@ -120,7 +121,7 @@ inherit_numbers(const char *directory, PGconn *primary)
 bool
 ctl_wait_until_witness(const CtlOptions *options, PGconn *primary)
 {
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		end = ctl_deadline(options->timeout_seconds);
 
 	if (!ctl_wait_until(primary, psprintf("SELECT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = %d AND role = 'witness')",
 										  options->node_id), options->timeout_seconds, "the witness to get its vote"))

@@ -23,7 +23,6 @@
 #include "cluster/deadline.h"
 #include "internal.h"
 
-#define ANSWER_SECONDS 10
 #define START_POLL_MS 2
 #define RESTART_MS 1000			/* between two starts of a PgBouncer */
 #define WANTED_FILES 32768
@@ -110,7 +109,7 @@ bool
 ctl_start_pooler(const CtlProxy *proxy, CtlPooler *pooler)
 {
 	char	   *argv[] = {ctl_find_pgbouncer(), pooler->file, NULL};
-	int64		deadline = ctl_now_ms() + ANSWER_SECONDS * 1000;
+	int64		deadline = ctl_now_ms() + CTL_SLOW_SECONDS * 1000;
 
 	pooler->starts_at = ctl_now_ms() + RESTART_MS;
 	if (!ctl_write_pooler_config(proxy, pooler))
@@ -150,7 +149,7 @@ static bool
 open_console(const CtlPooler *pooler, PGconn **console)
 {
 	PQfinish(*console);
-	*console = ctl_connect_to_console(pooler->conninfo, ANSWER_SECONDS);
+	*console = ctl_connect_to_console(pooler->conninfo, CTL_SLOW_SECONDS);
 	return PQstatus(*console) == CONNECTION_OK;
 }
 
@@ -190,7 +189,8 @@ ctl_stop_poolers(void)
 PGresult *
 ctl_ask_pooler(CtlPooler *pooler, const char *command)
 {
-	PGresult   *result = pooler->is_running ? ctl_ask(pooler->console, command, ANSWER_SECONDS) : NULL;
+	PGresult   *result = pooler->is_running ?
+		ctl_try_query(pooler->console, command, 0, NULL, CTL_SLOW_SECONDS) : NULL;
 
 	if (result == NULL)
 		ctl_kill_pooler(pooler);

@@ -110,11 +110,10 @@ static bool
 read_checked_member(CtlProxy *proxy, const char *login, CheckedMember *member)
 {
 	PGconn	   *connection = ctl_connect_string(psprintf("%s %s", login, ctl_place(member->host, member->port)));
-	int			code;
 	PGresult   *row = connection == NULL ? NULL :
 		ctl_read(connection, "SELECT current_setting('pgraft.http_port'), current_setting('pgraft.http_ssl')::boolean,"
 				 " current_setting('pgraft.proxy_pool_mode', true) IS NULL",
-				 0, NULL, &code);
+				 0, NULL, NULL);
 
 	PQfinish(connection);
 	if (row == NULL)

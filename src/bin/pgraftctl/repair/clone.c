@@ -28,8 +28,6 @@
 #include "repair/repair.h"
 #include "util/spawn.h"
 
-#define ANSWER_SECONDS 10
-
 static CtlTransfer try_copy(const char *data_directory, const char *node_id, CtlSource *source);
 static CtlTransfer run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
 								   const char *conninfo, const char *slot, const char *node_id);
@@ -108,9 +106,9 @@ bool
 ctl_lacks_senders(const char *conninfo)
 {
 	char	   *sender = psprintf("%s replication=true", ctl_name_transfer(conninfo));
-	PGconn	   *first = ctl_connect_within(sender, ANSWER_SECONDS);
+	PGconn	   *first = ctl_connect_within(sender, CTL_SLOW_SECONDS);
 	PGconn	   *second = PQstatus(first) == CONNECTION_OK ?
-		ctl_connect_within(sender, ANSWER_SECONDS) : NULL;
+		ctl_connect_within(sender, CTL_SLOW_SECONDS) : NULL;
 	bool		lacks = PQstatus(second != NULL ? second : first) == CONNECTION_BAD && ctl_is_busy(sender);
 
 	PQfinish(first);
@@ -121,13 +119,13 @@ ctl_lacks_senders(const char *conninfo)
 char *
 ctl_hold_wal(const char *conninfo, const char *node_id)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), ANSWER_SECONDS);
+	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
 	char	   *slot = psprintf("pgraft_copy%s", node_id);
 	char	   *create = psprintf("CREATE_REPLICATION_SLOT %s PHYSICAL RESERVE_WAL", slot);
 
 	/* of a copy that was interrupted */
-	PQclear(ctl_ask(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), ANSWER_SECONDS));
-	if (ctl_ask_text(connection, create, ANSWER_SECONDS) == NULL)
+	PQclear(ctl_try_query(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), 0, NULL, CTL_SLOW_SECONDS));
+	if (ctl_value(ctl_try_query(connection, create, 0, NULL, CTL_SLOW_SECONDS)) == NULL)
 	{
 		pg_log_warning("the primary does not keep WAL for this member during the copy: %s",
 					   ctl_reason(connection));
@@ -144,7 +142,7 @@ ctl_let_wal_go(const char *conninfo, const char *slot)
 
 	if (slot == NULL)
 		return;
-	connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), ANSWER_SECONDS);
-	PQclear(ctl_ask(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), ANSWER_SECONDS));
+	connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
+	PQclear(ctl_try_query(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), 0, NULL, CTL_SLOW_SECONDS));
 	PQfinish(connection);
 }

@@ -33,7 +33,6 @@
 #include "repair/repair.h"
 #include "util/trees.h"
 
-#define ANSWER_SECONDS 10
 #define SEGMENTS 3				/* WAL of the copy, at least */
 
 /* One file system of those that the copy goes to. */
@@ -109,8 +108,8 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 static CtlTransfer
 ask_source(const char *conninfo, CtlPlan *plan)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
-	char	   *size = ctl_ask_text(connection, "SHOW wal_segment_size", ANSWER_SECONDS);
+	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), CTL_SLOW_SECONDS);
+	char	   *size = ctl_value(ctl_try_query(connection, "SHOW wal_segment_size", 0, NULL, CTL_SLOW_SECONDS));
 	PGresult   *result = NULL;
 	unsigned int segment_size = 16;
 	char		unit[3] = "MB";

@@ -22,9 +22,7 @@
 #include "cluster/query.h"
 #include "repair/repair.h"
 
-#define ANSWER_SECONDS 10
 #define CONTACT_MS 3000			/* for a server that has just started */
-#define LOOK_MS 100
 
 /* Columns of members_query */
 enum
@@ -101,14 +99,13 @@ ctl_compare_positions(PGconn *connection, const char *target)
 	const Position *chosen = NULL;
 	Position   *positions;
 	PGresult   *members;
-	int			code;
 
 	/* a server that has just started has no connections to the others yet */
 	while (ctl_now_ms() < end && !ctl_end_requested &&
 		   ask_connected(connection, "SELECT 1 FROM pg_stat_pgraft_members WHERE health = 'unreachable'"
 						 " AND pgraft_majority() = 'awaited' LIMIT 1") != NULL)
-		ctl_pause(LOOK_MS);
-	members = ctl_read(connection, members_query, 0, NULL, &code);
+		ctl_pause(CTL_POLL_MS);
+	members = ctl_read(connection, members_query, 0, NULL, NULL);
 	if (members == NULL)
 		return false;
 	positions = pg_malloc0(sizeof(Position) * PQntuples(members));
@@ -147,16 +144,16 @@ ask_member(PGconn *connection, const PGresult *members, int row, Position *posit
 		position->end = 0;
 }
 
-/* Like ctl_ask_text(), but reconnects: a primary without a majority may end its sessions. */
+/* Like ctl_try_query(), but reconnects: a primary without a majority may end its sessions. */
 static char *
 ask_connected(PGconn *connection, const char *sql)
 {
-	char	   *answer = ctl_ask_text(connection, sql, ANSWER_SECONDS);
+	char	   *answer = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_SLOW_SECONDS));
 
 	if (PQstatus(connection) == CONNECTION_OK && !ctl_is_silent(connection))
 		return answer;
 	ctl_reset(connection);
-	return ctl_ask_text(connection, sql, ANSWER_SECONDS);
+	return ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_SLOW_SECONDS));
 }
 
 static void

@@ -35,8 +35,6 @@
 #include "server/service.h"
 #include "server/start.h"
 
-#define COMMAND_SECONDS 60
-#define ANSWER_SECONDS 5
 #define NOTICE_LOSS_MS 10000	/* connections to a machine without power have
 								 * ended by then */
 
@@ -91,14 +89,14 @@ run_recover(CtlOptions *options)
 PGconn *
 ctl_wait_for_own(const CtlOptions *options)
 {
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		end = ctl_deadline(options->timeout_seconds);
 	PGconn	   *connection = ctl_connect_to_own(options->data_directory);
 
 	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested &&
 		   !ctl_recovery_has_died(options->data_directory))
 	{
 		PQfinish(connection);
-		ctl_pause(200);
+		ctl_pause(CTL_SLOW_POLL_MS);
 		connection = ctl_connect_to_own(options->data_directory);
 	}
 	if (PQstatus(connection) == CONNECTION_OK)
@@ -119,13 +117,13 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 {
 	char	   *recovers = psprintf("%s/recovery.signal", options->data_directory);
 	char	   *follows = psprintf("%s/standby.signal", options->data_directory);
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		end = ctl_deadline(options->timeout_seconds);
 	bool		paused = false;
 
 	while (access(recovers, F_OK) == 0 && access(follows, F_OK) != 0)
 	{
-		char	   *state = ctl_ask_text(connection, "SELECT CASE WHEN pg_catalog.pg_is_in_recovery()"
-										 " THEN pg_catalog.pg_get_wal_replay_pause_state() END", ANSWER_SECONDS);
+		char	   *state = ctl_value(ctl_try_query(connection, "SELECT CASE WHEN pg_catalog.pg_is_in_recovery()"
+													" THEN pg_catalog.pg_get_wal_replay_pause_state() END", 0, NULL, CTL_ANSWER_SECONDS));
 
 		paused = state != NULL && strcmp(state, "paused") == 0;
 		if (ctl_recovery_has_died(options->data_directory))
@@ -142,7 +140,7 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 							  "Retry the command later.");
 			return false;
 		}
-		ctl_pause(200);
+		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	return true;
 }
@@ -166,17 +164,16 @@ ctl_has_lost_majority(PGconn *connection, const char *target)
 		" WHERE $1::int = current_setting('pgraft.node_id')::int";
 	int64		end = ctl_now_ms() + NOTICE_LOSS_MS;
 
-	while (ctl_ask_text(connection, "SELECT pgraft_kv_exists('any')", COMMAND_SECONDS) == NULL)
+	while (ctl_value(ctl_try_query(connection, "SELECT pgraft_kv_exists('any')", 0, NULL, CTL_COMMAND_SECONDS)) == NULL)
 	{
-		int			code;
-		PGresult   *lost = ctl_read(connection, question, 1, &target, &code);
+		PGresult   *lost = ctl_read(connection, question, 1, &target, NULL);
 		bool		is_target = PQntuples(lost) == 1;
 		bool		is_lost = is_target && PQgetvalue(lost, 0, 0)[0] == 't';
 
 		PQclear(lost);
 		if (is_lost || !is_target || ctl_now_ms() >= end || ctl_end_requested)
 			return is_lost;
-		ctl_pause(200);
+		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	return false;
 }
@@ -190,10 +187,10 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 	if (!ctl_wait_until(connection, "SELECT pgraft_get_worker_state() NOT IN ('starting', 'stopped')",
 						options->timeout_seconds, "the consensus worker to start"))
 		return CTL_FAILED;
-	lost = ctl_query_text(connection,
-						  "SELECT string_agg(format('%s (%s:%s)', node_id, address, port), ', ' ORDER BY node_id)"
-						  " FROM pgraft_get_nodes() WHERE node_id <> current_setting('pgraft.node_id')::int",
-						  0, NULL, &code);
+	lost = ctl_value(ctl_query(connection,
+							   "SELECT string_agg(format('%s (%s:%s)', node_id, address, port), ', ' ORDER BY node_id)"
+							   " FROM pgraft_get_nodes() WHERE node_id <> current_setting('pgraft.node_id')::int",
+							   0, NULL, &code));
 	if (code != CTL_OK)
 		return code;
 	if (!ctl_compare_positions(connection, NULL))
@@ -216,16 +213,16 @@ make_cluster(PGconn *connection, const CtlOptions *options)
 {
 	static const char *const recover =
 		"SELECT pgraft_is_leader() AND (SELECT count(*) FROM pgraft_get_nodes()) = 1 OR pgraft_recover()";
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
-	PGresult   *result = ctl_ask(connection, recover, COMMAND_SECONDS);
+	int64		end = ctl_deadline(options->timeout_seconds);
+	PGresult   *result = ctl_try_query(connection, recover, 0, NULL, CTL_COMMAND_SECONDS);
 	int			code = CTL_OK;
 
 	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested)
 	{
 		PQclear(result);
-		ctl_pause(200);
+		ctl_pause(CTL_SLOW_POLL_MS);
 		ctl_reset(connection);
-		result = ctl_ask(connection, recover, COMMAND_SECONDS);
+		result = ctl_try_query(connection, recover, 0, NULL, CTL_COMMAND_SECONDS);
 	}
 	if (PQresultStatus(result) != PGRES_TUPLES_OK)
 		ctl_report(connection, result, &code);
@@ -245,7 +242,7 @@ become_primary(PGconn *connection, const CtlOptions *options)
 		" WHEN primary_id = node_id THEN 'wait' ELSE 'force' END FROM pg_stat_pgraft_ha";
 	static const char *const force =
 		"SELECT pgraft_failover(current_setting('pgraft.node_id')::int, true)";
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		end = ctl_deadline(options->timeout_seconds);
 	char	   *reason = "it does not answer";
 
 	do
@@ -255,7 +252,7 @@ become_primary(PGconn *connection, const CtlOptions *options)
 
 		if (PQstatus(connection) != CONNECTION_OK)
 			ctl_reset(connection);
-		result = ctl_ask(connection, state, ANSWER_SECONDS);
+		result = ctl_try_query(connection, state, 0, NULL, CTL_ANSWER_SECONDS);
 		if (PQresultStatus(result) == PGRES_TUPLES_OK)
 			answer = PQntuples(result) == 0 ? "done" : PQgetvalue(result, 0, 0);
 		if (strcmp(answer, "done") == 0)
@@ -263,12 +260,12 @@ become_primary(PGconn *connection, const CtlOptions *options)
 		if (strcmp(answer, "force") == 0)
 		{
 			PQclear(result);
-			result = ctl_ask(connection, force, COMMAND_SECONDS);
+			result = ctl_try_query(connection, force, 0, NULL, CTL_COMMAND_SECONDS);
 		}
 		if (PQresultStatus(result) != PGRES_TUPLES_OK)
 			reason = pg_strdup(ctl_reason(connection));
 		PQclear(result);
-		ctl_pause(200);
+		ctl_pause(CTL_SLOW_POLL_MS);
 	} while (ctl_now_ms() < end && !ctl_end_requested);
 	pg_log_error("the new cluster was created, but this server did not become its primary in time: %s", reason);
 	pg_log_error_hint("See \"%s\", and retry the command.",

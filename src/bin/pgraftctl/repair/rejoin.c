@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "cluster/confirmation.h"
+#include "cluster/deadline.h"
 #include "cluster/logical_slots.h"
 #include "cluster/member_state.h"
 #include "datadir/config_files.h"
@@ -34,8 +35,6 @@
 #include "server/postmaster.h"
 #include "server/start.h"
 
-#define ANSWER_SECONDS 5
-#define LOOK_AGAIN_MS 200
 #define RIVAL_MS 5000			/* in which a cluster with a majority has a
 								 * primary */
 
@@ -278,7 +277,7 @@ wait_until_settled(const CtlOptions *options, CtlOwn *own)
 		ctl_say_waiting(&wait, "this server to report whether it streams from the primary",
 						own->role != NULL ? psprintf("Its role is \"%s\".", own->role) : own->reason,
 						options->timeout_seconds);
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 }
 
@@ -545,11 +544,11 @@ find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *so
 static bool
 wait_for_checkpoint(CtlSource *source, int seconds)
 {
-	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+	int64		end = ctl_deadline(seconds);
 	CtlState	state;
 	CtlWait		wait = {0};
 
-	while (ctl_ask_state(source->connection, ANSWER_SECONDS, &state) && !ctl_end_requested)
+	while (ctl_ask_state(source->connection, CTL_ANSWER_SECONDS, &state) && !ctl_end_requested)
 	{
 		source->timeline = state.checkpoint_timeline;
 		if (state.checkpoint_timeline == state.timeline)
@@ -557,7 +556,7 @@ wait_for_checkpoint(CtlSource *source, int seconds)
 		if (ctl_now_ms() >= end)
 			break;
 		ctl_say_waiting(&wait, "the new primary's first checkpoint", NULL, seconds);
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	if (!ctl_end_requested)
 		pg_log_error("gave up waiting for the new primary's first checkpoint%s%s",

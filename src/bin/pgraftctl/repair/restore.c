@@ -36,7 +36,6 @@
 #include "server/start.h"
 #include "util/spawn.h"
 
-#define ANSWER_SECONDS 5
 #define ALONE_MS 3000			/* without a leader, until the others count as
 								 * absent */
 
@@ -165,7 +164,7 @@ static int
 wait_for_role(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
-	int64		end = ctl_now_ms() + (int64) options->timeout_seconds * 1000;
+	int64		end = ctl_deadline(options->timeout_seconds);
 	int64		led_at = ctl_now_ms();
 	CtlOwn		own;
 
@@ -185,7 +184,7 @@ wait_for_role(const CtlOptions *options)
 				   "This server becomes the primary when a majority is running, and the others take over its data.\n");
 			return CTL_OK;
 		}
-		ctl_pause(200);
+		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	pg_log_error("the data is restored, but this server did not become the primary in time");
 	pg_log_error_hint("See \"pgraftctl status -D %s\".  The request stays in effect, so the server keeps trying.",
@@ -198,7 +197,7 @@ static bool
 has_leader(const char *data_directory)
 {
 	PGconn	   *connection = ctl_connect_to_own(data_directory);
-	char	   *none = ctl_ask_text(connection, "SELECT pgraft_get_leader() IS NULL", ANSWER_SECONDS);
+	char	   *none = ctl_value(ctl_try_query(connection, "SELECT pgraft_get_leader() IS NULL", 0, NULL, CTL_ANSWER_SECONDS));
 
 	PQfinish(connection);
 	return none == NULL || none[0] != 't';

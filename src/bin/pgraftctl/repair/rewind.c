@@ -29,8 +29,6 @@
 #include "util/spawn.h"
 #include "util/trees.h"
 
-#define ANSWER_SECONDS 10
-
 typedef enum Access
 {
 	ACCESS_GRANTED,
@@ -181,23 +179,23 @@ find_database(const char *conninfo, char **database)
 static Access
 try_database(const char *conninfo, PGresult **names)
 {
-	PGconn	   *connection = ctl_connect_within(ctl_name_transfer(conninfo), ANSWER_SECONDS);
+	PGconn	   *connection = ctl_connect_within(ctl_name_transfer(conninfo), CTL_SLOW_SECONDS);
 	Access		found = ACCESS_NO_ANSWER;
 	PGresult   *result = NULL;
 
 	if (PQstatus(connection) == CONNECTION_OK)
-		result = ctl_ask(connection, "SELECT pg_catalog.has_function_privilege("
-						 "'pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)', 'EXECUTE')"
-						 " AND pg_catalog.has_function_privilege("
-						 "'pg_catalog.pg_stat_file(text, boolean)', 'EXECUTE')", ANSWER_SECONDS);
+		result = ctl_try_query(connection, "SELECT pg_catalog.has_function_privilege("
+							   "'pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)', 'EXECUTE')"
+							   " AND pg_catalog.has_function_privilege("
+							   "'pg_catalog.pg_stat_file(text, boolean)', 'EXECUTE')", 0, NULL, CTL_SLOW_SECONDS);
 	else if (!ctl_is_silent(connection))
 		found = ctl_is_busy(conninfo) ? ACCESS_BUSY :
 			ctl_ping(conninfo) == PQPING_OK ? ACCESS_DENIED : ACCESS_NO_ANSWER;
 	if (result != NULL && PQstatus(connection) == CONNECTION_OK)
 		found = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't' ? ACCESS_GRANTED : ACCESS_DENIED;
 	if (result != NULL && found == ACCESS_DENIED && names != NULL)
-		*names = ctl_ask(connection, "SELECT datname FROM pg_catalog.pg_database"
-						 " WHERE datallowconn AND NOT datistemplate", ANSWER_SECONDS);
+		*names = ctl_try_query(connection, "SELECT datname FROM pg_catalog.pg_database"
+							   " WHERE datallowconn AND NOT datistemplate", 0, NULL, CTL_SLOW_SECONDS);
 	PQclear(result);
 	PQfinish(connection);
 	return found;

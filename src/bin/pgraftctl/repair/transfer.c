@@ -26,7 +26,6 @@
 #include "util/spawn.h"
 
 #define LOOK_SECONDS 1
-#define ANSWER_SECONDS 5
 
 typedef struct Watch
 {
@@ -152,7 +151,7 @@ ask_peer(const char *conninfo)
 	CtlPeer		answer = CTL_PEER_IDLE;
 	CtlState	state;
 
-	if (ctl_ask_state(connection, ANSWER_SECONDS, &state))
+	if (ctl_ask_state(connection, CTL_ANSWER_SECONDS, &state))
 		answer = state.working[0] == '\0' ? CTL_PEER_UNKNOWN :
 			strcmp(state.working, "on") == 0 ? CTL_PEER_WORKS : CTL_PEER_IDLE;
 	else if (!ctl_is_silent(connection) && ctl_member_is_busy(conninfo))
@@ -171,7 +170,7 @@ report_stall(const Watch *watch)
 bool
 ctl_wait_while_busy(CtlSource *source, bool (*is_busy) (const char *conninfo), int seconds)
 {
-	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+	int64		end = ctl_deadline(seconds);
 	CtlWait		wait = {0};
 
 	/* it may take the last free place, and a switchover need not wait for it */

@@ -33,7 +33,6 @@
 #define QUIT_MS 1000			/* between SIGQUIT and SIGKILL */
 #define GIVE_UP_MS 10000		/* a hung disk holds even a killed process */
 #define COLLECTOR_MS 3000
-#define LOOK_AGAIN_MS 20
 #define WRITING_MS 200			/* in which a starting server fills its lock
 								 * file */
 
@@ -60,7 +59,7 @@ ctl_end_orphans(const char *data_directory)
 					data_directory, n, n == 1 ? "process" : "processes");
 	while (n > 0 && ctl_now_ms() - began < GIVE_UP_MS)
 	{
-		pg_usleep(LOOK_AGAIN_MS * 1000L);
+		pg_usleep(CTL_TIGHT_POLL_MS * 1000L);
 		n = signal_orphans(&directory, ctl_now_ms() - began < QUIT_MS ? 0 : SIGKILL);
 	}
 	if (n > 0)
@@ -80,7 +79,7 @@ ctl_await_collector(const char *data_directory)
 	pids = ctl_all_processes();
 	for (int i = 0; pids[i] != 0; i++)
 		while (works_in(pids[i], &directory) && ctl_now_ms() < end)
-			pg_usleep(LOOK_AGAIN_MS * 1000L);
+			pg_usleep(CTL_TIGHT_POLL_MS * 1000L);
 	pg_free(pids);
 }
 

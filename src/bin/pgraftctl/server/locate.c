@@ -20,7 +20,6 @@
 
 #include <unistd.h>
 
-#include "cli/options.h"
 #include "cli/parser.h"
 #include "cli/values.h"
 #include "datadir/paths.h"

@@ -19,9 +19,6 @@
 
 #include "server/leftovers.h"
 #include "server/postmaster.h"
-#include "util/spawn.h"
-
-#define LOOK_AGAIN_MS 50
 
 static char *excuse_old_lock(const char *data_directory);
 
@@ -134,7 +131,7 @@ ctl_await_server(const char *data_directory, bool (*condition) (const char *data
 	{
 		if (ctl_now_ms() >= end || ctl_end_requested)
 			return false;
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_FAST_POLL_MS);
 	}
 	return true;
 }

@@ -17,9 +17,6 @@
 #include "server/restart.h"
 #include "server/service.h"
 #include "server/start.h"
-#include "util/spawn.h"
-
-#define LOOK_AGAIN_MS 100
 
 static void restart_unmanaged(const char *data_directory, pid_t old, int timeout_seconds);
 static bool wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds);
@@ -78,7 +75,7 @@ restart_unmanaged(const char *data_directory, pid_t old, int timeout_seconds)
 static bool
 wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds)
 {
-	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+	int64		end = ctl_deadline(timeout_seconds);
 
 	while (!ctl_end_requested)
 	{
@@ -87,7 +84,7 @@ wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds)
 			return true;
 		if (ctl_now_ms() >= end)
 			break;
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_POLL_MS);
 	}
 	return false;
 }

@@ -25,12 +25,10 @@
 #include "server/postmaster.h"
 #include "server/service.h"
 #include "util/processes.h"
-#include "util/spawn.h"
 
 #define SYSTEMD_RUNS "/run/systemd/system"
 #define PACKAGED_LOGS "/var/log/postgresql"
 #define UNIT_END_MS 60000
-#define LOOK_AGAIN_MS 100
 
 static pid_t main_process(const char *unit, bool of_user);
 static bool is_started_by(const char *unit, pid_t postmaster);
@@ -124,7 +122,7 @@ ctl_wait_for_unit(const char *unit, pid_t ended)
 
 	while (ctl_now_ms() < end && (answer = ctl_capture(argv)) != NULL &&
 		   (ctl_has_line(answer, unnoticed) || ctl_has_line(answer, "ActiveState=deactivating")))
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_POLL_MS);
 }
 
 /* The start.conf of a packaged cluster that starts with the machine; NULL = another server. */
@@ -193,7 +191,7 @@ ctl_start_in_service(const char *data_directory, int timeout_seconds)
 static bool
 wait_for_postmaster(const char *data_directory, const char *unit, int timeout_seconds)
 {
-	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+	int64		end = ctl_deadline(timeout_seconds);
 
 	while (!ctl_server_is_running(data_directory) && pending_job(unit) != 0)
 	{
@@ -204,7 +202,7 @@ wait_for_postmaster(const char *data_directory, const char *unit, int timeout_se
 			pg_log_error_hint("See \"systemctl status %s\", and use --timeout to wait longer.", unit);
 			exit(CTL_UNKNOWN);
 		}
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_POLL_MS);
 	}
 	return ctl_server_is_running(data_directory);
 }
@@ -213,10 +211,10 @@ wait_for_postmaster(const char *data_directory, const char *unit, int timeout_se
 void
 ctl_wait_for_job(const char *unit, int timeout_seconds)
 {
-	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+	int64		end = ctl_deadline(timeout_seconds);
 
 	while (pending_job(unit) > 0 && ctl_now_ms() < end && !ctl_end_requested)
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_POLL_MS);
 }
 
 /* The number of the job that starts or stops a unit; 0 = none, -1 = systemd does not say. */

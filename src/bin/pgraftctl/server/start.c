@@ -33,7 +33,6 @@
 #include "server/service.h"
 #include "server/start.h"
 #include "util/processes.h"
-#include "util/spawn.h"
 
 #define MAX_ARGUMENTS_SIZE 65536
 #define SHOWN_LINES 12			/* of the log of a start that has failed */
@@ -282,7 +281,7 @@ has_port_setting(const char *data_directory)
 static bool
 wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds)
 {
-	int64		end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+	int64		end = ctl_deadline(timeout_seconds);
 	char	   *before = pg_strdup("");
 
 	while (is_alive(data_directory, postmaster) && !ctl_end_requested)
@@ -293,12 +292,12 @@ wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds
 			return true;
 		now = recovery_title(postmaster);
 		if (strcmp(now, before) != 0)
-			end = ctl_now_ms() + (int64) timeout_seconds * 1000;
+			end = ctl_deadline(timeout_seconds);
 		else if (ctl_now_ms() >= end)
 			return false;
 		pg_free(before);
 		before = now;
-		ctl_pause(50);
+		ctl_pause(CTL_FAST_POLL_MS);
 	}
 	return false;
 }

@@ -25,7 +25,6 @@
 #include "status/status.h"
 
 #define LOAD_MS 3000
-#define LOOK_MS 100
 
 /* What is asked, in this order */
 enum
@@ -446,7 +445,7 @@ read_state(PGconn *connection, const CtlOptions *options, const View *view, PGre
 	}
 	for (;;)
 	{
-		int			code = ctl_read_all(connection, questions, n, parts);
+		int			code = ctl_read_batch(connection, questions, n, parts);
 		const PGresult *state = parts[PART_STATE];
 
 		/* each start of the server takes its time */
@@ -457,7 +456,7 @@ read_state(PGconn *connection, const CtlOptions *options, const View *view, PGre
 			PQgetvalue(state, 0, STATE_LOADED)[0] == 't' ||
 			PQgetvalue(state, 0, STATE_LOADS)[0] == 'f' || ctl_now_ms() >= end)
 			return code;
-		ctl_pause(LOOK_MS);
+		ctl_pause(CTL_POLL_MS);
 	}
 }
 

@@ -23,14 +23,13 @@
 #include "common/controldata_utils.h"
 
 #include "cluster/connection.h"
+#include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/member_state.h"
 #include "datadir/config_files.h"
 #include "datadir/wal_notes.h"
 #include "supervise/supervise.h"
 #include "util/processes.h"
-
-#define ANSWER_SECONDS 2
 
 static bool is_newer_primary(const char *conninfo, const char *own_node, uint64 own_epoch);
 
@@ -65,9 +64,9 @@ ctl_is_replaced(const char *data_directory)
 static bool
 is_newer_primary(const char *conninfo, const char *own_node, uint64 own_epoch)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), ANSWER_SECONDS);
+	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), CTL_PROBE_SECONDS);
 	CtlState	state;
-	bool		newer = ctl_ask_state(connection, ANSWER_SECONDS, &state) && state.writes &&
+	bool		newer = ctl_ask_state(connection, CTL_PROBE_SECONDS, &state) && state.writes &&
 		strcmp(state.node, own_node) != 0 && state.primary_of > own_epoch;
 
 	PQfinish(connection);

@@ -44,7 +44,6 @@
 #include "util/processes.h"
 #include "util/spawn.h"
 
-#define LOOK_MS 20
 #define START_SECONDS 60		/* without any progress */
 #define STOP_SECONDS "86400"
 #define ERROR_WORD " error: "
@@ -149,7 +148,7 @@ lock_or_leave(const char *data_directory, const char *path, bool *locked)
 	{
 		if (!ctl_task_waits(path))
 			return false;
-		ctl_pause(LOOK_MS);
+		ctl_pause(CTL_TIGHT_POLL_MS);
 	}
 	return *locked || ctl_task_waits(path);
 }
@@ -210,7 +209,7 @@ restart(const CtlOptions *options)
 
 	/* however long that takes: nobody else would start it */
 	while (ctl_is_server(postmaster, options->data_directory))
-		ctl_pause(LOOK_MS);
+		ctl_pause(CTL_TIGHT_POLL_MS);
 	return unit != NULL ? CTL_OK : ctl_start_server(options->data_directory, NULL, START_SECONDS);
 }
 

@@ -25,8 +25,6 @@
 
 #define IDLE_MS 1000			/* for a server that gets no WAL */
 #define LONGEST_MS 5000
-#define LOOK_MS 20
-#define ANSWER_SECONDS 2
 #define MEGABYTE (1024 * 1024)
 #define LEAST_FREE_BYTES (16 * MEGABYTE)	/* a WAL segment of the usual size */
 
@@ -69,7 +67,7 @@ ctl_survives_start(const char *data_directory, bool in_doubt)
 		alive = ctl_server_pid(data_directory) == postmaster && ctl_server_is_running(data_directory);
 		if (!alive || (done && !in_doubt) || ctl_now_ms() - began >= limit || ctl_end_requested)
 			break;
-		ctl_pause(connection != NULL ? LOOK_MS : 10 * LOOK_MS);
+		ctl_pause(connection != NULL ? CTL_TIGHT_POLL_MS : 10 * CTL_TIGHT_POLL_MS);
 	}
 	PQfinish(connection);
 	return alive && ctl_has_started(data_directory);
@@ -86,7 +84,7 @@ works(const char *data_directory, PGconn **connection, char **goal)
 
 	if (*connection == NULL)
 		*connection = ctl_connect_to_own(data_directory);
-	if (PQstatus(*connection) != CONNECTION_OK || !ctl_ask_state(*connection, ANSWER_SECONDS, &state))
+	if (PQstatus(*connection) != CONNECTION_OK || !ctl_ask_state(*connection, CTL_PROBE_SECONDS, &state))
 	{
 		/* a server outside HA mode has nothing left to do */
 		if (PQstatus(*connection) == CONNECTION_OK && !ctl_is_silent(*connection))
@@ -98,8 +96,8 @@ works(const char *data_directory, PGconn **connection, char **goal)
 	if (state.writes || strcmp(state.role, "witness") == 0)
 		return true;
 	if (state.follows && *goal == NULL)
-		*goal = ctl_ask_text(*connection, "SELECT latest_end_lsn FROM pg_catalog.pg_stat_wal_receiver", ANSWER_SECONDS);
+		*goal = ctl_value(ctl_try_query(*connection, "SELECT latest_end_lsn FROM pg_catalog.pg_stat_wal_receiver", 0, NULL, CTL_PROBE_SECONDS));
 	return *goal != NULL &&
-		ctl_ask_text(*connection, psprintf("SELECT 1 WHERE pg_catalog.pg_last_wal_replay_lsn() >= '%s'", *goal),
-					 ANSWER_SECONDS) != NULL;
+		ctl_value(ctl_try_query(*connection, psprintf("SELECT 1 WHERE pg_catalog.pg_last_wal_replay_lsn() >= '%s'", *goal), 0, NULL,
+								CTL_PROBE_SECONDS)) != NULL;
 }

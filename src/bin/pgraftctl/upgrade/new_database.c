@@ -26,6 +26,7 @@
 
 #include "common/file_perm.h"
 
+#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
@@ -110,10 +111,10 @@ bool
 ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 {
 	char	   *data = psprintf("%s/data", upgrade->work);
-	char	   *provider = ctl_query_or_empty(connection, "SELECT datlocprovider FROM pg_catalog.pg_database WHERE datname = 'template0'");
+	char	   *provider = ctl_value_or_empty(ctl_query(connection, "SELECT datlocprovider FROM pg_catalog.pg_database WHERE datname = 'template0'", 0, NULL, NULL));
 	char	   *locale = PQserverVersion(connection) >= 170000 ?
-		ctl_query_or_empty(connection, "SELECT datlocale FROM pg_catalog.pg_database WHERE datname = 'template0'") :
-		ctl_query_or_empty(connection, "SELECT daticulocale FROM pg_catalog.pg_database WHERE datname = 'template0'");
+		ctl_value_or_empty(ctl_query(connection, "SELECT datlocale FROM pg_catalog.pg_database WHERE datname = 'template0'", 0, NULL, NULL)) :
+		ctl_value_or_empty(ctl_query(connection, "SELECT daticulocale FROM pg_catalog.pg_database WHERE datname = 'template0'", 0, NULL, NULL));
 	char	   *argv[24];
 	int			n = 0;
 	struct stat status;
@@ -127,13 +128,13 @@ ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 		argv[n++] = psprintf("--waldir=%s", upgrade->new_wal);
 	argv[n++] = psprintf("--username=%s", upgrade->user);
 	argv[n++] = psprintf("--wal-segsize=%s",
-						 ctl_query_or_empty(connection, "SELECT setting::bigint / 1048576 FROM pg_catalog.pg_settings WHERE name = 'wal_segment_size'"));
+						 ctl_value_or_empty(ctl_query(connection, "SELECT setting::bigint / 1048576 FROM pg_catalog.pg_settings WHERE name = 'wal_segment_size'", 0, NULL, NULL)));
 	argv[n++] = psprintf("--encoding=%s",
-						 ctl_query_or_empty(connection, "SELECT pg_catalog.pg_encoding_to_char(encoding) FROM pg_catalog.pg_database WHERE datname = 'template0'"));
+						 ctl_value_or_empty(ctl_query(connection, "SELECT pg_catalog.pg_encoding_to_char(encoding) FROM pg_catalog.pg_database WHERE datname = 'template0'", 0, NULL, NULL)));
 	argv[n++] = psprintf("--lc-collate=%s",
-						 ctl_query_or_empty(connection, "SELECT datcollate FROM pg_catalog.pg_database WHERE datname = 'template0'"));
+						 ctl_value_or_empty(ctl_query(connection, "SELECT datcollate FROM pg_catalog.pg_database WHERE datname = 'template0'", 0, NULL, NULL)));
 	argv[n++] = psprintf("--lc-ctype=%s",
-						 ctl_query_or_empty(connection, "SELECT datctype FROM pg_catalog.pg_database WHERE datname = 'template0'"));
+						 ctl_value_or_empty(ctl_query(connection, "SELECT datctype FROM pg_catalog.pg_database WHERE datname = 'template0'", 0, NULL, NULL)));
 	if (provider[0] == 'i')
 	{
 		argv[n++] = "--locale-provider=icu";
@@ -144,7 +145,7 @@ ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 		argv[n++] = "--locale-provider=builtin";
 		argv[n++] = psprintf("--builtin-locale=%s", locale);
 	}
-	if (strcmp(ctl_query_or_empty(connection, "SHOW data_checksums"), "on") == 0)
+	if (strcmp(ctl_value_or_empty(ctl_query(connection, "SHOW data_checksums", 0, NULL, NULL)), "on") == 0)
 		argv[n++] = "--data-checksums";
 	else if (strtol(upgrade->major, NULL, 10) >= 18)
 		argv[n++] = "--no-data-checksums";
@@ -160,16 +161,16 @@ static char *
 needed_settings(const CtlUpgrade *upgrade, PGconn *connection)
 {
 	PQExpBuffer text = createPQExpBuffer();
-	char	   *slots = ctl_query_or_empty(connection, "SHOW max_replication_slots");
+	char	   *slots = ctl_value_or_empty(ctl_query(connection, "SHOW max_replication_slots", 0, NULL, NULL));
 
 	appendPQExpBuffer(text, "%swal_level = %s\nmax_replication_slots = %s\n"
 					  "max_locks_per_transaction = %s\n",
-					  ctl_conf_entry("shared_preload_libraries", ctl_query_or_empty(connection, "SHOW shared_preload_libraries")),
-					  ctl_query_or_empty(connection, "SHOW wal_level"), slots, ctl_query_or_empty(connection, "SHOW max_locks_per_transaction"));
+					  ctl_conf_entry("shared_preload_libraries", ctl_value_or_empty(ctl_query(connection, "SHOW shared_preload_libraries", 0, NULL, NULL))),
+					  ctl_value_or_empty(ctl_query(connection, "SHOW wal_level", 0, NULL, NULL)), slots, ctl_value_or_empty(ctl_query(connection, "SHOW max_locks_per_transaction", 0, NULL, NULL)));
 	if (strtol(upgrade->major, NULL, 10) >= 18)
 		appendPQExpBuffer(text, "max_active_replication_origins = %s\n",
 						  PQserverVersion(connection) >= 180000 ?
-						  ctl_query_or_empty(connection, "SHOW max_active_replication_origins") : slots);
+						  ctl_value_or_empty(ctl_query(connection, "SHOW max_active_replication_origins", 0, NULL, NULL)) : slots);
 	return text->data;
 }
 

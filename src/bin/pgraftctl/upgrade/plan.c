@@ -21,6 +21,7 @@
 
 #include "pgraft/version.h"
 
+#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "datadir/paths.h"
 #include "datadir/wal_notes.h"
@@ -253,8 +254,8 @@ ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection)
 
 	if (!ctl_check_superuser(connection))
 		return false;
-	upgrade->user = ctl_query_or_empty(connection, "SELECT rolname FROM pg_catalog.pg_roles WHERE oid = 10");
-	upgrade->sockets = ctl_query_or_empty(connection, "SHOW unix_socket_directories");
+	upgrade->user = ctl_value_or_empty(ctl_query(connection, "SELECT rolname FROM pg_catalog.pg_roles WHERE oid = 10", 0, NULL, NULL));
+	upgrade->sockets = ctl_value_or_empty(ctl_query(connection, "SHOW unix_socket_directories", 0, NULL, NULL));
 	upgrade->sockets[strcspn(upgrade->sockets, ", ")] = '\0';
 	if (upgrade->sockets[0] != '/' || strpbrk(upgrade->sockets, SHELL_CHARACTERS "'") != NULL)
 		upgrade->sockets = pg_strdup("/tmp");
@@ -287,10 +288,9 @@ check_names(const CtlUpgrade *upgrade)
 static bool
 check_members(PGconn *connection)
 {
-	int			code;
 	PGresult   *row = ctl_query(connection, "SELECT (SELECT pg_catalog.string_agg(name, ', ') FROM pg_stat_pgraft_members WHERE health = 'unreachable'),"
 								" (SELECT pg_catalog.string_agg(name || ' (' || state || ')', ', ') FROM pgraft_ha_members()"
-								" WHERE role <> 'primary' AND state <> 'streaming')", 0, NULL, &code);
+								" WHERE role <> 'primary' AND state <> 'streaming')", 0, NULL, NULL);
 	const char *absent;
 	const char *behind;
 
@@ -312,10 +312,9 @@ check_members(PGconn *connection)
 static bool
 check_space(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	int			code;
-	char	   *megabytes = ctl_query_text(connection, strcmp(upgrade->mode, "copy") == 0 ?
-										   "SELECT sum(pg_catalog.pg_database_size(oid))::bigint / 1048576 FROM pg_catalog.pg_database" :
-										   psprintf("SELECT count(*) * %d FROM pg_catalog.pg_database", CATALOG_MB), 0, NULL, &code);
+	char	   *megabytes = ctl_value(ctl_query(connection, strcmp(upgrade->mode, "copy") == 0 ?
+												"SELECT sum(pg_catalog.pg_database_size(oid))::bigint / 1048576 FROM pg_catalog.pg_database" :
+												psprintf("SELECT count(*) * %d FROM pg_catalog.pg_database", CATALOG_MB), 0, NULL, NULL));
 
 	return megabytes != NULL && check_free_space(upgrade, strtou64(megabytes, NULL, 10));
 }
@@ -347,9 +346,9 @@ check_free_space(const CtlUpgrade *upgrade, uint64 megabytes)
 static void
 print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	char	   *others = ctl_query_or_empty(connection, "SELECT pg_catalog.string_agg(name, ', ') FROM pgraft_ha_members() WHERE role <> 'primary'");
+	char	   *others = ctl_value_or_empty(ctl_query(connection, "SELECT pg_catalog.string_agg(name, ', ') FROM pgraft_ha_members() WHERE role <> 'primary'", 0, NULL, NULL));
 
-	printf("The server in \"%s\" runs PostgreSQL %s, and is the primary.\n", upgrade->directory, ctl_query_or_empty(connection, "SHOW server_version"));
+	printf("The server in \"%s\" runs PostgreSQL %s, and is the primary.\n", upgrade->directory, ctl_value_or_empty(ctl_query(connection, "SHOW server_version", 0, NULL, NULL)));
 	printf("It will run PostgreSQL %s, with the same port, settings, roles and membership:\n\n", upgrade->major);
 	printf("  programs          %s\n  data directory    %s\n", upgrade->bindir, upgrade->new_directory);
 	if (upgrade->new_configuration[0] != '\0')
@@ -367,9 +366,9 @@ print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 	if (others[0] != '\0')
 		printf("Afterwards, run this command for each of the other members, which re-clones them from the primary: %s\n", others);
 	printf("\npg_upgrade does not carry over:\n\n  %s, which this command collects afterwards\n",
-		   ctl_keeps_statistics(upgrade) ? "extended planner statistics" : "planner statistics");
-	printf("  the counters in the views pg_stat_*, which start at zero\n");
-	if (strcmp(ctl_query_or_empty(connection, "SHOW track_commit_timestamp"), "on") == 0)
+		   ctl_keeps_statistics(upgrade) ? "extended statistics for the planner" : "statistics for the planner");
+	printf("  the counters in the views pg_stat_*, which begin at zero\n");
+	if (strcmp(ctl_value_or_empty(ctl_query(connection, "SHOW track_commit_timestamp", 0, NULL, NULL)), "on") == 0)
 		printf("  the commit timestamps of earlier transactions\n");
 	printf("  files that were added to the old programs, such as dictionaries for text search\n\n");
 	fflush(stdout);

@@ -22,7 +22,6 @@
 #include "server/postmaster.h"
 #include "upgrade/upgrade.h"
 
-#define LOOK_AGAIN_MS 20
 #define PORT "5432"				/* only names the socket */
 
 static bool wait_until_ready(CtlPrivateServer *server, int seconds);
@@ -66,9 +65,10 @@ ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *dir
 static bool
 wait_until_ready(CtlPrivateServer *server, int seconds)
 {
-	int64		end = ctl_now_ms() + (int64) seconds * 1000;
+	int64		end = ctl_deadline(seconds);
 
-	while (ctl_now_ms() < end && !ctl_end_requested && !ctl_await_child(&server->postmaster, LOOK_AGAIN_MS))
+	while (ctl_now_ms() < end && !ctl_end_requested &&
+		   !ctl_await_child(&server->postmaster, CTL_TIGHT_POLL_MS))
 		if (ctl_ping(server->place) == PQPING_OK)
 			return true;
 	return false;

@@ -23,6 +23,7 @@
 #include "pgraftctl.h"
 
 #include "cluster/connection.h"
+#include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "upgrade/upgrade.h"
 
@@ -102,10 +103,8 @@ static bool write_database(const char *place, const CtlReplication *state);
 static char *
 list_of(PGconn *connection, const char *column, const char *from)
 {
-	int			code;
-
-	return ctl_query_text(connection, psprintf("SELECT string_agg(%s, ', ' ORDER BY %s)%s", column, column, from),
-						  0, NULL, &code);
+	return ctl_value(ctl_query(connection, psprintf("SELECT string_agg(%s, ', ' ORDER BY %s)%s", column, column, from),
+							   0, NULL, NULL));
 }
 
 bool
@@ -153,8 +152,8 @@ ctl_carry_origin_limit(const CtlUpgrade *upgrade, PGconn *connection)
 
 	if (PQserverVersion(connection) >= 180000 || strtol(upgrade->major, NULL, 10) < 18)
 		return true;
-	limit = ctl_query_text(connection, "SELECT n FROM current_setting('max_replication_slots') n"
-						   " WHERE n::int > 10 AND EXISTS (SELECT FROM pg_replication_origin)", 0, NULL, &code);
+	limit = ctl_value(ctl_query(connection, "SELECT n FROM current_setting('max_replication_slots') n"
+								" WHERE n::int > 10 AND EXISTS (SELECT FROM pg_replication_origin)", 0, NULL, &code));
 	return limit == NULL ? code == CTL_OK :
 		ctl_add_setting(upgrade, psprintf("max_active_replication_origins = %s", limit));
 }
@@ -275,7 +274,7 @@ static bool
 write_database(const char *place, const CtlReplication *state)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_with_option(place, "dbname", state->database));
-	bool		done = connection != NULL && ctl_execute(connection, "BEGIN", 0, NULL) == CTL_OK;
+	bool		done = connection != NULL && ctl_succeeded(ctl_query(connection, "BEGIN", 0, NULL, NULL));
 	size_t		i;
 	int			row;
 	int			column;
@@ -288,9 +287,9 @@ write_database(const char *place, const CtlReplication *state)
 
 			for (column = 0; column < PQnfields(rows); column++)
 				values[column] = PQgetisnull(rows, row, column) ? NULL : PQgetvalue(rows, row, column);
-			done = ctl_execute(connection, parts[i].write, PQnfields(rows), values) == CTL_OK;
+			done = ctl_succeeded(ctl_query(connection, parts[i].write, PQnfields(rows), values, NULL));
 		}
-	done = done && ctl_execute(connection, "COMMIT", 0, NULL) == CTL_OK;
+	done = done && ctl_succeeded(ctl_query(connection, "COMMIT", 0, NULL, NULL));
 	PQfinish(connection);
 	return done;
 }

@@ -50,9 +50,6 @@
 #include "server/start.h"
 #include "upgrade/upgrade.h"
 
-#define LOOK_AGAIN_MS 100
-#define ANSWER_SECONDS 30
-
 static int	run_upgrade(CtlOptions *options);
 static bool check_own_files(const char *data_directory);
 static bool lock_upgrade(const char *data_directory);
@@ -183,7 +180,7 @@ lock_upgrade(const char *data_directory)
 	{
 		if (flock(fd, LOCK_EX | LOCK_NB) == 0)
 			return true;
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_POLL_MS);
 	}
 	return ctl_fail("another \"pgraftctl upgrade\" is working on \"%s\"", data_directory);
 }
@@ -256,15 +253,14 @@ prepare(const CtlUpgrade *upgrade, PGconn *connection)
 static bool
 pause_cluster(CtlUpgrade *upgrade, PGconn *connection)
 {
-	int			code;
-	char	   *paused = ctl_query_text(connection, "SELECT paused FROM pg_stat_pgraft_ha", 0, NULL, &code);
+	char	   *paused = ctl_value(ctl_query(connection, "SELECT paused FROM pg_stat_pgraft_ha", 0, NULL, NULL));
 
 	if (paused == NULL)
 		return false;
 	upgrade->paused = strcmp(paused, "f") == 0;
 	if (!ctl_note_upgrade(upgrade, CTL_UPGRADE_BEGUN))
 		return false;
-	return !upgrade->paused || ctl_execute(connection, "SELECT pgraft_pause()", 0, NULL) == CTL_OK;
+	return !upgrade->paused || ctl_succeeded(ctl_query(connection, "SELECT pgraft_pause()", 0, NULL, NULL));
 }
 
 static bool
@@ -331,12 +327,11 @@ check_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *conn
 	char	   *its;
 	bool		upgraded;
 	bool		same;
-	int			code;
 
 	if (!ctl_find_source(options, options->timeout_seconds, false, &source))
 		return false;
-	own = ctl_query_text(connection, identifier, 0, NULL, &code);
-	its = ctl_ask_text(source.connection, identifier, ANSWER_SECONDS);
+	own = ctl_value(ctl_query(connection, identifier, 0, NULL, NULL));
+	its = ctl_value(ctl_try_query(source.connection, identifier, 0, NULL, CTL_LONG_SECONDS));
 	upgraded = own != NULL && its != NULL && strcmp(its, own) != 0;
 	same = PQserverVersion(source.connection) / 10000 == strtol(upgrade->major, NULL, 10);
 	if (!upgraded)
@@ -453,7 +448,7 @@ static bool
 resume_cluster(const CtlOptions *options)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_running_place(options));
-	bool		done = connection != NULL && ctl_execute(connection, "SELECT pgraft_resume()", 0, NULL) == CTL_OK;
+	bool		done = connection != NULL && ctl_succeeded(ctl_query(connection, "SELECT pgraft_resume()", 0, NULL, NULL));
 
 	PQfinish(connection);
 	return done;
@@ -526,7 +521,7 @@ ctl_await_upgrade(const CtlOptions *options)
 			undo_if_abandoned(&upgrade);
 		else
 			supervise_new_server(options, &upgrade);
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(CTL_POLL_MS);
 	}
 	return false;
 }

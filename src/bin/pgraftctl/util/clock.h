@@ -19,8 +19,17 @@ extern void ctl_end_on_signals(void);
 /* A wait looks at ctl_end_requested this often, because the signal may come just before it. */
 #define CTL_SLICE_MS 100
 
+/* The pauses between two rounds of a loop that waits for something */
+#define CTL_TIGHT_POLL_MS 20
+#define CTL_FAST_POLL_MS 50
+#define CTL_POLL_MS 100
+#define CTL_SLOW_POLL_MS 200
+
 /* Returns monotonic milliseconds.  Deadlines use this clock. */
 extern int64 ctl_now_ms(void);
+
+/* Returns what ctl_now_ms() will be after so many seconds. */
+#define ctl_deadline(seconds) (ctl_now_ms() + (int64) (seconds) * 1000)
 
 /* Like ctl_now_ms(), but counts while the machine is suspended.  Leases use this clock. */
 extern int64 ctl_uptime_ms(void);

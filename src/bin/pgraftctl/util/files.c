@@ -22,8 +22,6 @@
 
 #include "common/file_utils.h"
 
-#include "util/files.h"
-
 /* An administrator may have a file of the same name with ".tmp". */
 #define TEMPORARY ".pgraft-tmp"
 

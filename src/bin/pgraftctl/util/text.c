@@ -14,8 +14,6 @@
 
 #include "fe_utils/string_utils.h"
 
-#include "util/text.h"
-
 char *
 ctl_shell_word(const char *text)
 {
