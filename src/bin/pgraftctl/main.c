@@ -163,7 +163,6 @@ main(int argc, char **argv)
 static int
 run(const CtlCommand *command, CtlOptions *options)
 {
-	PGconn	   *connection;
 	int			code;
 
 	if ((command->server != CTL_NO_SERVER && !ctl_locate_server(options, false)) ||
@@ -174,10 +173,8 @@ run(const CtlCommand *command, CtlOptions *options)
 	ctl_allow_statements(options->timeout_seconds);
 	if (command->run != NULL)
 		return command->run(options);
-	connection = ctl_connect_to_cluster(options);
-	code = connection != NULL ? command->run_connected(connection, options) : CTL_FAILED;
-	PQfinish(connection);
-	return code;
+	command->run_connected(ctl_connect_to_cluster(options), options);
+	return CTL_OK;
 }
 
 /* Reports a word that is not in the list, which may be NULL.  Returns the exit code. */

@@ -116,10 +116,10 @@ typedef struct CtlCommand
 	/*
 	 * A command has either one handler, which returns the exit code, or
 	 * subcommands up to a NULL.  The second kind of handler gets the
-	 * connection of ctl_connect_to_cluster().
+	 * connection of ctl_connect_to_cluster(), and exits if it fails.
 	 */
 	int			(*run) (struct CtlOptions *options);
-	int			(*run_connected) (PGconn *connection, const struct CtlOptions *options);
+	void		(*run_connected) (PGconn *connection, const struct CtlOptions *options);
 	const struct CtlCommand *const *subcommands;
 } CtlCommand;
 

@@ -18,6 +18,10 @@
 #include "util/environment.h"
 #include "util/spawn.h"
 
+static void name_edited_file(void);
+
+static const char *edited_file = NULL;
+
 /* The variable can have arguments, so a shell runs it. */
 char *
 ctl_edit_text(const char *topic, const char *text)
@@ -34,23 +38,27 @@ ctl_edit_text(const char *topic, const char *text)
 	int			fd = mkstemps(path, strlen(".conf"));
 
 	if (fd < 0 || write(fd, text, strlen(text)) != (ssize_t) strlen(text) || close(fd) != 0)
-	{
-		pg_log_error("could not write file \"%s\": %m", path);
-		return NULL;
-	}
+		pg_fatal("could not write file \"%s\": %m", path);
+	edited_file = path;
+	(void) atexit(name_edited_file);
 	if (ctl_run_child(&child, argv) == 0)
 		return path;
 	pg_log_error("the editor failed");
-	pg_log_error_hint("Set another editor in the environment variable EDITOR.");
-	ctl_finish_edit(path, false);
-	return NULL;
+	pg_log_error_hint("Name another one in the environment variable EDITOR.");
+	exit(CTL_FAILED);
 }
 
 void
-ctl_finish_edit(const char *path, bool succeeded)
+ctl_discard_edit(void)
 {
-	if (succeeded)
-		(void) unlink(path);
-	else
-		pg_log_info("your text is in \"%s\"", path);
+	if (edited_file != NULL)
+		(void) unlink(edited_file);
+	edited_file = NULL;
+}
+
+static void
+name_edited_file(void)
+{
+	if (edited_file != NULL)
+		pg_log_info("your text is in \"%s\"", edited_file);
 }

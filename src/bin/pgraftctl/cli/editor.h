@@ -12,11 +12,11 @@
 
 /*
  * Writes the text to a temporary file with `topic` in its name, and runs the editor on it.  Returns
- * the path of the file, or NULL after an error message.
+ * the path of the file, and exits after an error.  The program names that path when it exits.
  */
 extern char *ctl_edit_text(const char *topic, const char *text);
 
-/* Removes that file if the command has succeeded.  Otherwise tells the user where it is. */
-extern void ctl_finish_edit(const char *path, bool succeeded);
+/* Removes that file, if there is one, because its text was applied. */
+extern void ctl_discard_edit(void);
 
 #endif							/* PGRAFTCTL_CLI_EDITOR_H */

@@ -222,10 +222,8 @@ forget_problems(CtlAnyMember *any)
 void
 ctl_report_any_member(const CtlAnyMember *any, PGresult *result)
 {
-	int			code;
-
 	if (result != NULL)
-		ctl_report(any->connection, result, &code);
+		(void) ctl_report(any->connection, result);
 	else
 	{
 		pg_log_error("no member of the cluster could serve the request in time");

@@ -23,6 +23,7 @@
 #include "cluster/deadline.h"
 #include "cluster/members.h"
 #include "cluster/query.h"
+#include "cluster/session.h"
 
 static PGconn *connect_to(const CtlMember *member, const char *login, const char *place);
 static bool is_member(PGconn *connection, const CtlMember *member);
@@ -65,6 +66,7 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 			else
 				PQfinish(other);
 		}
+		ctl_close_at_exit(member->connection);
 		member->answers = PQstatus(member->connection) == CONNECTION_OK;
 		if (!member->answers)
 		{
@@ -100,40 +102,21 @@ is_member(PGconn *connection, const CtlMember *member)
 	return id != NULL && strcmp(id, member->id) == 0;
 }
 
-void
-ctl_close_members(CtlMember *members, int n)
-{
-	int			i;
-
-	for (i = 0; i < n; i++)
-		PQfinish(members[i].connection);
-}
-
-/* As a literal for a query on that connection. */
 char *
 ctl_ask_everybody(PGconn *connection, CtlMember *members, int n, const char *sql)
 {
 	PQExpBuffer answers = createPQExpBuffer();
-	char	   *literal;
-	int			i;
 
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		char	   *answer;
 
 		if (!members[i].answers)
 			continue;
 		answer = ctl_value(ctl_query(members[i].connection, sql, 0, NULL, NULL));
-		if (answer == NULL)
-		{
-			destroyPQExpBuffer(answers);
-			return NULL;
-		}
+		ctl_exit_unless(answer != NULL);
 		appendPQExpBuffer(answers, "%s%s", answers->len > 0 ? "," : "[", answer);
-		pg_free(answer);
 	}
 	appendPQExpBufferStr(answers, answers->len > 0 ? "]" : "[]");
-	literal = PQescapeLiteral(connection, answers->data, answers->len);
-	destroyPQExpBuffer(answers);
-	return literal;
+	return PQescapeLiteral(connection, answers->data, answers->len);
 }

@@ -20,11 +20,16 @@ typedef struct CtlMember
 	bool		answers;
 } CtlMember;
 
-/* How many there are; -1 after a message.  One that does not answer is reported. */
+/*
+ * Connects to each member that can become the primary, and warns of those that do not answer.  Returns
+ * their number, or -1 after an error message.  The connections are closed at exit.
+ */
 extern int	ctl_connect_members(PGconn *connection, CtlMember **members);
-extern void ctl_close_members(CtlMember *members, int n);
 
-/* Each answer is a JSON object.  Returns a literal with an array of them; NULL after a message. */
+/*
+ * Runs a query whose value is a JSON object on each member that answers.  Returns the JSON array of these
+ * objects, as a literal for a query on `connection`.  Exits if one of the queries fails.
+ */
 extern char *ctl_ask_everybody(PGconn *connection, CtlMember *members, int n, const char *sql);
 
 #endif							/* PGRAFTCTL_CLUSTER_COMPARISON_H */

@@ -33,21 +33,21 @@ static const char *describe_server(const char *name, const void *arg);
 static char *value_of(PGconn *connection, const char *sql, const char *parameter);
 
 /* A connection of our own is closed before the question: the user may think for long. */
-bool
+void
 ctl_confirm_change(const CtlOptions *options, PGconn *connection, const char *member, const char *question)
 {
 	Subject		subject = {connection, NULL};
-	const char *text = NULL;
 
 	if (options->yes)
-		return true;
-	if (connection == NULL && (subject.connection = ctl_connect_to_cluster(options)) == NULL)
-		return false;
-	if (member == NULL || (subject.id = ctl_find_member(subject.connection, member)) != NULL)
-		text = ctl_fill_in(question, describe, &subject);
+		return;
+	if (connection == NULL)
+		subject.connection = ctl_connect_to_cluster(options);
+	if (member != NULL)
+		subject.id = ctl_find_member(subject.connection, member);
+	question = ctl_fill_in(question, describe, &subject);
 	if (connection == NULL)
 		PQfinish(subject.connection);
-	return text != NULL && ctl_confirm(options, text);
+	ctl_exit_unless(ctl_confirm(options, question));
 }
 
 bool
@@ -113,11 +113,5 @@ describe_server(const char *name, const void *arg)
 static char *
 value_of(PGconn *connection, const char *sql, const char *parameter)
 {
-	PGresult   *result = ctl_try_query(connection, sql, parameter != NULL ? 1 : 0, &parameter,
-									   CTL_USER_TIMEOUT);
-	char	   *value = PQntuples(result) == 1 && !PQgetisnull(result, 0, 0) ?
-		pg_strdup(PQgetvalue(result, 0, 0)) : NULL;
-
-	PQclear(result);
-	return value;
+	return ctl_value(ctl_try_query(connection, sql, parameter != NULL ? 1 : 0, &parameter, CTL_USER_TIMEOUT));
 }

@@ -13,16 +13,16 @@
 #include "cli/options.h"
 
 /*
- * Like ctl_confirm(), for a command that works through a connection.  Refuses an unknown member before it
- * asks.  `member` is a number or a name, or NULL.  If `connection` is NULL, opens one for the question.
- * The question has placeholders:
+ * Like ctl_confirm(), for a command that works through a connection.  Exits unless the user confirms, and
+ * if the member is unknown.  `member` is a number or a name, or NULL.  If `connection` is NULL, opens one
+ * for the question.  The question has placeholders:
  *
  *		{cluster}	the cluster
  *		{member}	that member
  *		{self}		the member that we are connected to
  *		{primary}	the primary, or else the last one
  */
-extern bool ctl_confirm_change(const CtlOptions *options, PGconn *connection, const char *member,
+extern void ctl_confirm_change(const CtlOptions *options, PGconn *connection, const char *member,
 							   const char *question);
 
 /*

@@ -92,16 +92,13 @@ ctl_warn_of_slots(PGconn *connection, CtlSlotRisk risk, const char *member)
 	PQclear(members);
 }
 
-bool
+void
 ctl_connect_and_warn_of_slots(const CtlOptions *options, CtlSlotRisk risk, const char *member)
 {
 	PGconn	   *connection = ctl_connect_to_cluster(options);
 
-	if (connection == NULL)
-		return false;
 	ctl_warn_of_slots(connection, risk, member);
 	PQfinish(connection);
-	return true;
 }
 
 /* Warns of the primary's slots that the target lacks.  With -1, each standby that answers must have them. */

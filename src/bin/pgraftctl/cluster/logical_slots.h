@@ -25,8 +25,8 @@ typedef enum CtlSlotRisk
 /* Warns of the logical slots that this will lose.  The connection is to any member. */
 extern void ctl_warn_of_slots(PGconn *connection, CtlSlotRisk risk, const char *member);
 
-/* Like ctl_warn_of_slots(), in a session of its own.  Returns false after an error message. */
-extern bool ctl_connect_and_warn_of_slots(const CtlOptions *options, CtlSlotRisk risk, const char *member);
+/* Like ctl_warn_of_slots(), in a session of its own.  Exits if it cannot connect. */
+extern void ctl_connect_and_warn_of_slots(const CtlOptions *options, CtlSlotRisk risk, const char *member);
 
 /* These are for a local server: before it stops, gets other data, or replaces the primary's. */
 extern void ctl_warn_of_slots_at_stop(const char *data_directory);

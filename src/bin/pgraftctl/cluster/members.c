@@ -16,27 +16,23 @@
 #include "cluster/deadline.h"
 #include "cluster/members.h"
 #include "cluster/query.h"
+#include "cluster/session.h"
 
 PGconn *
 ctl_connect_to_cluster(const CtlOptions *options)
 {
 	PGconn	   *connection = ctl_connect(options);
-	PGresult   *name;
-	int			code;
+	char	   *name;
 
-	if (connection == NULL || options->cluster_name == NULL)
+	ctl_exit_unless(connection != NULL);
+	ctl_close_at_exit(connection);
+	if (options->cluster_name == NULL)
 		return connection;
-	name = ctl_read(connection, "SELECT current_setting('pgraft.cluster_id')", 0, NULL, &code);
-	if (name != NULL && strcmp(PQgetvalue(name, 0, 0), options->cluster_name) != 0)
-	{
-		pg_log_error("the server belongs to cluster \"%s\", not to \"%s\"", PQgetvalue(name, 0, 0), options->cluster_name);
-		code = CTL_FAILED;
-	}
-	PQclear(name);
-	if (code == CTL_OK)
-		return connection;
-	PQfinish(connection);
-	return NULL;
+	name = ctl_value(ctl_read(connection, "SELECT current_setting('pgraft.cluster_id')", 0, NULL, NULL));
+	ctl_exit_unless(name != NULL);
+	if (strcmp(name, options->cluster_name) != 0)
+		pg_fatal("the server belongs to cluster \"%s\", not to \"%s\"", name, options->cluster_name);
+	return connection;
 }
 
 char *
@@ -47,22 +43,16 @@ ctl_find_member(PGconn *connection, const char *id_or_name)
 								 " min(node_id) FILTER (WHERE name = $1),"
 								 " string_agg(format('%s (%s)', node_id, name), ', ' ORDER BY node_id),"
 								 " current_setting('pgraft.cluster_id') FROM pgraft_get_nodes()", 1, &id_or_name, NULL);
-	char	   *id = NULL;
 
-	if (found == NULL)
-		return NULL;
+	ctl_exit_unless(found != NULL);
 	if (!PQgetisnull(found, 0, 0) || !PQgetisnull(found, 0, 1))
-		id = pg_strdup(PQgetvalue(found, 0, PQgetisnull(found, 0, 0) ? 1 : 0));
-	else
-	{
-		pg_log_error("there is no member \"%s\" in cluster \"%s\"", id_or_name, PQgetvalue(found, 0, 3));
-		if (!PQgetisnull(found, 0, 2))
-			pg_log_error_detail("The members are: %s.", PQgetvalue(found, 0, 2));
-		if (strcmp(id_or_name, PQgetvalue(found, 0, 3)) == 0)
-			pg_log_error_hint("That is the name of the cluster.  Omit it: the connection chooses the cluster.");
-	}
-	PQclear(found);
-	return id;
+		return PQgetvalue(found, 0, PQgetisnull(found, 0, 0) ? 1 : 0);
+	pg_log_error("there is no member \"%s\" in cluster \"%s\"", id_or_name, PQgetvalue(found, 0, 3));
+	if (!PQgetisnull(found, 0, 2))
+		pg_log_error_detail("The members are: %s.", PQgetvalue(found, 0, 2));
+	if (strcmp(id_or_name, PQgetvalue(found, 0, 3)) == 0)
+		pg_log_error_hint("That is the name of the cluster.  Omit it: the connection chooses the cluster.");
+	exit(CTL_FAILED);
 }
 
 /* A server that has just started accepts sessions before it has the cluster document. */
@@ -79,9 +69,12 @@ ctl_read_members(PGconn *connection, const char *columns, int *code)
 		if (ctl_now_ms() >= end || ctl_end_requested ||
 			ctl_value(ctl_try_query(connection, "SELECT 1 WHERE current_setting('pgraft.mode') <> 'ha'", 0, NULL, CTL_ANSWER_SECONDS)) != NULL)
 		{
-			pg_log_error("the server does not know of any members that can become the primary");
-			pg_log_error_hint("This command needs HA mode.  If the cluster is in HA mode, connect to another member.");
-			*code = CTL_FAILED;
+			pg_log_error("the server knows no members that can become the primary");
+			pg_log_error_hint("This command needs HA mode.  If the server has it, connect to another member.");
+			if (code == CTL_OR_EXIT)
+				exit(CTL_FAILED);
+			if (code != NULL)
+				*code = CTL_FAILED;
 			return NULL;
 		}
 		ctl_pause(CTL_FAST_POLL_MS);

@@ -12,18 +12,21 @@
 
 #include "cli/options.h"
 
-/* Like ctl_connect(), and also fails if the argument CLUSTER names another cluster. */
+/*
+ * Like ctl_connect(), but exits if that fails, or if the argument CLUSTER names another cluster.  The
+ * connection is closed at exit, unless the caller has closed it.
+ */
 extern PGconn *ctl_connect_to_cluster(const CtlOptions *options);
 
-/* The number of a member; NULL after a message. */
+/* Returns the number of the member with this number or name.  Exits if there is none. */
 extern char *ctl_find_member(PGconn *connection, const char *id_or_name);
 
 /* Warns of WAL files that the archive has refused, of which a member that is about to go keeps copies. */
 extern void ctl_warn_of_refused_wal(PGconn *connection, const char *id_or_name);
 
 /*
- * Returns these columns of pgraft_ha_member_list(), ordered by id, or NULL after an error message.
- * There is at least one row.  *code is set to the exit code.
+ * Returns these columns of pgraft_ha_member_list(), ordered by id.  There is at least one row.  Reports
+ * errors as ctl_read() does.
  */
 extern PGresult *ctl_read_members(PGconn *connection, const char *columns, int *code);
 

@@ -34,7 +34,7 @@ ctl_query(PGconn *connection, const char *sql, int n_params, const char *const *
 	int			outcome = CTL_OK;
 
 	if (PQresultStatus(result) != PGRES_TUPLES_OK && PQresultStatus(result) != PGRES_COMMAND_OK)
-		ctl_report(connection, result, &outcome);
+		outcome = ctl_report(connection, result);
 	return deliver(result, outcome, code);
 }
 
@@ -111,46 +111,36 @@ may_ask_again(PGconn *connection, int64 end)
 	return true;
 }
 
-/* Returns the exit code. */
+/* Prints why ctl_read() has no rows, and returns the exit code. */
 static int
 report_unread(PGconn *connection, const PGresult *result)
 {
-	int			code = CTL_FAILED;
-
 	if (result != NULL && PQstatus(connection) == CONNECTION_OK)
-		ctl_report(connection, result, &code);
-	else
-	{
-		pg_log_error("the server did not answer: %s", ctl_reason(connection));
-		pg_log_error_hint("Connect to another member.");
-	}
-	return code;
+		return ctl_report(connection, result);
+	pg_log_error("the server did not answer: %s", ctl_reason(connection));
+	pg_log_error_hint("Connect to another member.");
+	return CTL_FAILED;
 }
 
-void
-ctl_report(PGconn *connection, const PGresult *result, int *code)
+int
+ctl_report(PGconn *connection, const PGresult *result)
 {
 	const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
 	const char *primary = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
 	const char *detail = PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL);
 	const char *hint = ctl_hint_of(connection, result);
 
-	*code = CTL_FAILED;
 	if (state == NULL)
 	{
 		/*
 		 * the connection broke or is silent: nobody knows what became of the
 		 * statement
 		 */
-		*code = CTL_UNKNOWN;
 		pg_log_error("%s", ctl_is_silent(connection) ? "the server did not answer" : PQerrorMessage(connection));
 		pg_log_error_detail("The outcome of the command is unknown.");
-		return;
+		return CTL_UNKNOWN;
 	}
 
-	/* also what was only waited for in vain: it goes on */
-	if (strcmp(state, "40003") == 0 || strcmp(state, "57014") == 0)
-		*code = CTL_UNKNOWN;
 	pg_log_error("%s", primary != NULL ? primary : PQerrorMessage(connection));
 	if (detail != NULL)
 		pg_log_error_detail("%s", detail);
@@ -160,6 +150,9 @@ ctl_report(PGconn *connection, const PGresult *result, int *code)
 		pg_log_error_hint("%s", hint);
 	else if (strcmp(state, "42883") == 0 || strcmp(state, "42703") == 0 || strcmp(state, "42P01") == 0)
 		hint_at_extension(connection);
+
+	/* a request whose wait has timed out can still take effect */
+	return strcmp(state, "40003") == 0 || strcmp(state, "57014") == 0 ? CTL_UNKNOWN : CTL_FAILED;
 }
 
 bool
@@ -205,52 +198,34 @@ ctl_check_superuser(PGconn *connection)
 }
 
 int
-ctl_print_query(PGconn *connection, const char *sql, CtlFormat format)
+ctl_print_query(PGconn *connection, const char *sql, CtlFormat format, const char *nothing)
 {
-	int			n;
-
-	return ctl_print_found(connection, sql, format, NULL, &n);
-}
-
-int
-ctl_print_found(PGconn *connection, const char *sql, CtlFormat format, const char *nothing, int *n)
-{
-	bool		json = format == CTL_JSON || format == CTL_YAML;
 	PGresult   *result;
-	int			code;
 
-	if (json)
+	if (format == CTL_JSON || format == CTL_YAML)
+	{
 		sql = psprintf("SELECT coalesce(pg_catalog.json_agg(pg_catalog.row_to_json(rows)), '[]'), count(*) FROM (%s) rows", sql);
-	result = ctl_read(connection, sql, 0, NULL, &code);
-	if (result == NULL)
-		return code;
-	*n = json ? (int) strtol(PQgetvalue(result, 0, 1), NULL, 10) : PQntuples(result);
-	if (json)
+		result = ctl_read(connection, sql, 0, NULL, CTL_OR_EXIT);
 		ctl_print_json(PQgetvalue(result, 0, 0), format);
-	else if (*n == 0 && format == CTL_PRETTY && nothing != NULL)
+		return (int) strtol(PQgetvalue(result, 0, 1), NULL, 10);
+	}
+	result = ctl_read(connection, sql, 0, NULL, CTL_OR_EXIT);
+	if (PQntuples(result) == 0 && format == CTL_PRETTY && nothing != NULL)
 		printf("%s\n", nothing);
 	else
 		ctl_print_rows(connection, result, format, NULL);
-	PQclear(result);
-	return CTL_OK;
+	return PQntuples(result);
 }
 
-int
-ctl_run_function(PGconn *connection, const char *sql, int n_params, const char *const *params,
-				 const char *done)
+void
+ctl_print_outcome(PGresult *result, const char *done)
 {
-	int			code;
-	char	   *text = ctl_value(ctl_query(connection, sql, n_params, params, &code));
+	const char *text;
 
-	if (code != CTL_OK)
-		return code;
-	if (text != NULL && strcmp(text, "f") == 0)
-		printf("Nothing to do.\n");
-	else if (done != NULL)
-		printf("%s\n", done);
-	else
-		printf("%s\n", text != NULL ? text : "");
-	return CTL_OK;
+	if (result == NULL)
+		return;
+	text = ctl_value_or_empty(result);
+	printf("%s\n", strcmp(text, "f") == 0 ? "Nothing to do." : done != NULL ? done : text);
 }
 
 bool
@@ -263,10 +238,9 @@ ctl_wait_until(PGconn *connection, const char *sql, int seconds, const char *wai
 		PGresult   *result = ctl_try_query(connection, sql, 0, NULL, (int) ((end - ctl_now_ms()) / 1000) + 1);
 		bool		answered = PQresultStatus(result) == PGRES_TUPLES_OK;
 		bool		is_true = answered && PQntuples(result) > 0 && PQgetvalue(result, 0, 0)[0] == 't';
-		int			code;
 
 		if (!answered && !ctl_end_requested && ctl_now_ms() < end)
-			ctl_report(connection, result, &code);
+			(void) ctl_report(connection, result);
 		else if (!is_true && !ctl_end_requested && ctl_now_ms() >= end)
 			pg_log_error("gave up waiting for %s", waiting_for);
 		PQclear(result);

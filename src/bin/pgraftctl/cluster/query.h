@@ -32,26 +32,27 @@ extern PGresult *ctl_read(PGconn *connection, const char *sql, int n_params,
 /* Like ctl_read(), for n queries in one session.  Returns the exit code, and no answers after an error. */
 extern int	ctl_read_batch(PGconn *connection, const char *const *questions, int n, PGresult **answers);
 
-/* Reads rows and prints them; as JSON and YAML they are an array of objects.  Returns the exit code. */
-extern int	ctl_print_query(PGconn *connection, const char *sql, CtlFormat format);
-
-/* Like ctl_print_query(), with what is said when there are no rows; *n: how many there are. */
-extern int	ctl_print_found(PGconn *connection, const char *sql, CtlFormat format,
-							const char *nothing, int *n);
+/*
+ * Reads rows and prints them; as JSON and YAML they are an array of objects.  The text `nothing`, which may
+ * be NULL, replaces an empty table.  Returns the number of rows.  Exits if the query fails.
+ */
+extern int	ctl_print_query(PGconn *connection, const char *sql, CtlFormat format, const char *nothing);
 
 /* Returns false after an error message if the role of the session is no superuser. */
 extern bool ctl_check_superuser(PGconn *connection);
 
-/* Runs a statement, and prints `done` or else its only value.  Returns the exit code. */
-extern int	ctl_run_function(PGconn *connection, const char *sql, int n_params,
-							 const char *const *params, const char *done);
+/*
+ * Frees the result of a call, and prints "Nothing to do" if its value is false.  Otherwise prints `done`, or
+ * the value if that is NULL.  Prints nothing for a NULL result.
+ */
+extern void ctl_print_outcome(PGresult *result, const char *done);
 
 /* Repeats a query until its only value is true.  Returns false after an error message. */
 extern bool ctl_wait_until(PGconn *connection, const char *sql, int seconds,
 						   const char *waiting_for);
 
-/* Prints the error of a result, and sets *code to the exit code. */
-extern void ctl_report(PGconn *connection, const PGresult *result, int *code);
+/* Prints the error of a result, which may be NULL.  Returns the exit code that its SQLSTATE calls for. */
+extern int	ctl_report(PGconn *connection, const PGresult *result);
 
 /* Returns true if the result is an error whose SQLSTATE begins with this text. */
 extern bool ctl_has_state(const PGresult *result, const char *beginning);

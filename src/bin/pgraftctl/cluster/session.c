@@ -18,6 +18,9 @@
  */
 #include "pgraftctl.h"
 
+#include "fe_utils/simple_list.h"
+#include "libpq-events.h"
+
 #include "cluster/deadline.h"
 #include "cluster/schema.h"
 #include "cluster/session.h"
@@ -51,10 +54,15 @@
 static void find_schema(PGconn *connection, int seconds);
 static void print_notice(void *arg, const PGresult *notice);
 static bool is_for_replication(PGconn *connection);
+static int	notice_close(PGEventId event, void *info, void *cell);
+static void close_all(void);
 
 static bool allows_poolers = false;
 static bool fails_at_denied_prefix = false;
 static bool prefix_was_denied = false;
+
+/* The connections of ctl_close_at_exit().  A cell is NULL once its connection is closed. */
+static SimplePtrList to_close = {NULL, NULL};
 
 void
 ctl_fail_at_denied_prefix(void)
@@ -162,4 +170,31 @@ static bool
 is_for_replication(PGconn *connection)
 {
 	return ctl_option_of(ctl_login(PQconninfo(connection), false), "replication") != NULL;
+}
+
+/* A server logs a TLS connection that ends without a proper shutdown. */
+void
+ctl_close_at_exit(PGconn *connection)
+{
+	if (to_close.head == NULL)
+		(void) atexit(close_all);
+	simple_ptr_list_append(&to_close, NULL);
+	if (PQregisterEventProc(connection, notice_close, "close at exit", to_close.tail))
+		to_close.tail->ptr = connection;
+}
+
+static int
+notice_close(PGEventId event, void *info, void *cell)
+{
+	(void) info;
+	if (event == PGEVT_CONNDESTROY)
+		((SimplePtrListCell *) cell)->ptr = NULL;
+	return 1;
+}
+
+static void
+close_all(void)
+{
+	for (SimplePtrListCell *cell = to_close.head; cell != NULL; cell = cell->next)
+		PQfinish(cell->ptr);
 }

@@ -29,6 +29,9 @@ extern bool ctl_prefix_was_denied(void);
 /* Returns true if a connection pooler is in between, or the server does not answer. */
 extern bool ctl_is_pooled(PGconn *connection, int seconds);
 
+/* Closes the connection, which may be NULL, when the program exits.  The caller may close it earlier. */
+extern void ctl_close_at_exit(PGconn *connection);
+
 /* Looks up the schema of the extension again, after CREATE EXTENSION. */
 extern void ctl_find_schema(PGconn *connection);
 

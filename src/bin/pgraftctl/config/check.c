@@ -19,9 +19,9 @@
 #include "cluster/query.h"
 #include "config/config.h"
 
-static int	run(PGconn *connection, const CtlOptions *options);
+static void run(PGconn *connection, const CtlOptions *options);
 static void name_witnesses(PGconn *connection);
-static int	compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
+static bool compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
 static char *add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n);
 
 /*
@@ -88,17 +88,18 @@ const CtlCommand ctl_cmd_check = {
 	.run_connected = run
 };
 
-static int
+static void
 run(PGconn *connection, const CtlOptions *options)
 {
 	CtlMember  *members = NULL;
 	int			n = ctl_check_superuser(connection) ? ctl_connect_members(connection, &members) : -1;
-	int			code = n > 0 ? compare(connection, options, members, n) : CTL_FAILED;
+	bool		alike;
 
-	if (n > 0 && options->format == CTL_PRETTY)
+	ctl_exit_unless(n > 0);
+	alike = compare(connection, options, members, n);
+	if (options->format == CTL_PRETTY)
 		name_witnesses(connection);
-	ctl_close_members(members, n);
-	return code;
+	ctl_exit_unless(alike);
 }
 
 /* A witness has no data, and none of the roles with which this command could log in. */
@@ -114,25 +115,19 @@ name_witnesses(PGconn *connection)
 	PQclear(rows);
 }
 
-/* Exit code 0 = all members answer, and are alike. */
-static int
+/* Prints the differences.  Returns true if there are none, and all members answer. */
+static bool
 compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n)
 {
 	char	   *answers = ctl_ask_everybody(connection, members, n, psprintf("%s%s", hba_query, facts_query));
 	char	   *command = ctl_command(options, "config set");
-	char	   *sql;
-	int			differences = 0;
-	int			code;
-	int			i;
+	char	   *sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
+	int			differences = ctl_print_query(connection, add_shared_rules(connection, sql, members, n),
+											  options->format, "The members that answer are alike.");
 
-	if (answers == NULL)
-		return CTL_FAILED;
-	sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
-	code = ctl_print_found(connection, add_shared_rules(connection, sql, members, n),
-						   options->format, "No differences were found between the members that answer.", &differences);
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 		differences += !members[i].answers;
-	return code != CTL_OK ? code : differences > 0 ? CTL_FAILED : CTL_OK;
+	return differences == 0;
 }
 
 /* Returns the query with one more row for each member on which the shared rules are not in force. */

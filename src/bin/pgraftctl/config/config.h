@@ -21,13 +21,13 @@ extern const CtlCommand ctl_cmd_check;
 /* ---- settings.c ---- */
 
 /* Shows the settings that the arguments name, or else those that are shared or differ. */
-extern int	ctl_config_show(PGconn *connection, const CtlOptions *options);
+extern void ctl_config_show(PGconn *connection, const CtlOptions *options);
 
 /* Applies the arguments NAME=VALUE.  With reset, the arguments are names. */
 extern int	ctl_config_set(const CtlOptions *options, bool reset);
 
 /* Lets the user change the shared settings in an editor, or replaces them with the file in the argument. */
-extern int	ctl_config_edit(PGconn *connection, const CtlOptions *options);
+extern void ctl_config_edit(PGconn *connection, const CtlOptions *options);
 
 /* ---- login_trial.c ---- */
 
@@ -41,23 +41,14 @@ typedef struct CtlLoginTrial
 
 /*
  * Logs in to each member that answers, with those new values that a session can have alone.
- * `arrays` has the names and the values as SQL arrays.  Returns false after an error message.
+ * `arrays` has the names and the values as SQL arrays.  Exits if the values prevent a login.
  */
-extern bool ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginTrial *trial);
+extern void ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginTrial *trial);
 
 /* Logs in again after the members have read all values.  Returns false after an error message. */
 extern bool ctl_verify_logins(const CtlLoginTrial *trial);
 
 /* ---- shared_rules.c ---- */
-
-/* A result of ctl_replace_rules() that is no exit code. */
-#define CTL_RULES_OUTDATED (-1)
-
-typedef struct CtlRules
-{
-	char	   *text;
-	char	   *revision;
-} CtlRules;
 
 /* Returns for each member why the shared rules are not in force there, or NULL if they are. */
 extern char **ctl_find_rules_not_in_force(const CtlMember *members, int n);

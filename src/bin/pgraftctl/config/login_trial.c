@@ -33,15 +33,15 @@
 
 static int	log_in(const CtlMember *member, const char *options, char **reason);
 
-bool
+void
 ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginTrial *trial)
 {
 	PQExpBuffer options = createPQExpBuffer();
-	int			code;
-	PGresult   *rows = ctl_query(connection, KINDS_QUERY, 2, arrays, &code);
+	PGresult   *rows = ctl_query(connection, KINDS_QUERY, 2, arrays, NULL);
 	int			n = PQntuples(rows);
 	int			i;
 
+	ctl_exit_unless(rows != NULL);
 	for (i = 0; i < n; i++)
 	{
 		if (PQgetvalue(rows, i, 2)[0] == 't')
@@ -66,10 +66,9 @@ ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginTrial *tri
 		{
 			pg_log_error("with these values nobody could log in to member %s, so no member was changed", member->id);
 			pg_log_error_detail("%s", reason);
-			return false;
+			exit(CTL_FAILED);
 		}
 	}
-	return code == CTL_OK;
 }
 
 bool

@@ -31,9 +31,9 @@
 #include "cli/parser.h"
 #include "cli/streams.h"
 #include "cluster/confirmation.h"
-#include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/logical_slots.h"
+#include "cluster/members.h"
 #include "cluster/query.h"
 #include "cluster/setting_names.h"
 #include "conf/syntax.h"
@@ -50,14 +50,14 @@ typedef enum OwnStatement
 
 static const char *const *arrays_of(const CtlSettings *changes);
 static char *array_of(char *const *texts, int n);
-static int	change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
+static void change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 				   const char *text);
 static int	check_values(PGconn *connection, const CtlSettings *changes, const char *text);
 static const char *find_refused(PGconn *connection, const CtlSettings *changes, const PGresult *error);
 static bool cause_error(PGconn *connection, const CtlSettings *changes, const PGresult *error);
-static bool confirm_risks(PGconn *connection, const CtlOptions *options, const CtlSettings *changes);
+static void confirm_risks(PGconn *connection, const CtlOptions *options, const CtlSettings *changes);
 static int	read_common(PGconn *connection, CtlSettings *present);
-static int	apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
+static void apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 				  CtlMember *members, int n);
 static int	store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 				  const CtlMember *members, int n);
@@ -67,7 +67,7 @@ static void alter_own_values(const CtlMember *member, const PGresult *own, OwnSt
 static bool report_overruled(const CtlMember *member, const CtlSettings *changes);
 static bool report_later_lines(const CtlMember *member, const CtlSettings *changes);
 static bool report_witnesses(PGconn *connection, const CtlSettings *changes);
-static int	finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
+static void finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
 				   bool has_witness);
 static char *edit_in_editor(const CtlSettings *present);
 static char *read_settings(const char *path, bool may_be_blank, CtlSettings *wanted);
@@ -104,38 +104,35 @@ static const char *const show_query =
 " WHERE CASE WHEN cardinality(%s::text[]) > 0 THEN lower(s.name) = ANY (lower(%s)::text[])"
 " ELSE c.name IS NOT NULL OR s.differs END ORDER BY lower(s.name) COLLATE \"C\"";
 
-int
+void
 ctl_config_show(PGconn *connection, const CtlOptions *options)
 {
 	CtlMember  *members = NULL;
-	char	   *answers = NULL;
+	char	   *answers;
 	char	   *names;
-	int			found = 0;
-	int			code = CTL_FAILED;
+	int			found;
 	bool		all_exist = true;
 	int			n = ctl_connect_members(connection, &members);
 
+	ctl_exit_unless(n > 0);
 	names = array_of(options->arguments, options->n_arguments);
 	names = PQescapeLiteral(connection, names, strlen(names));
-	if (n > 0)
-		answers = ctl_ask_everybody(connection, members, n, facts_query);
-	if (answers != NULL)
-		code = ctl_print_found(connection, psprintf(show_query, answers, names, names), options->format,
-							   options->n_arguments > 0 ? "There is no such setting." :
-							   "No setting is set for all members, and none differs.", &found);
-	if (code == CTL_OK && options->format == CTL_PRETTY &&
+	answers = ctl_ask_everybody(connection, members, n, facts_query);
+	found = ctl_print_query(connection, psprintf(show_query, answers, names, names), options->format,
+							options->n_arguments > 0 ? "There is no such setting." :
+							"No setting is set for all members, and none differs.");
+	if (options->format == CTL_PRETTY &&
 		(names = ctl_value(ctl_query(connection, "SELECT string_agg(node_id::text, ', ' ORDER BY node_id)"
-									 " FROM pg_stat_pgraft_members WHERE role = 'witness'", 0, NULL, &code))) != NULL)
+									 " FROM pg_stat_pgraft_members WHERE role = 'witness'", 0, NULL, CTL_OR_EXIT))) != NULL)
 		printf("Witnesses keep their own settings, and are not shown: %s\n", names);
 	fflush(stdout);
-	for (int i = 0; code == CTL_OK && found < options->n_arguments && i < options->n_arguments; i++)
+	for (int i = 0; found < options->n_arguments && i < options->n_arguments; i++)
 		if (!ctl_has_setting(connection, options->arguments[i]))
 		{
 			ctl_report_unknown_setting(connection, options->arguments[i]);
 			all_exist = false;
 		}
-	ctl_close_members(members, n);
-	return all_exist ? code : CTL_FAILED;
+	ctl_exit_unless(all_exist);
 }
 
 /* ----------------------------------------------------------------
@@ -149,8 +146,6 @@ int
 ctl_config_set(const CtlOptions *options, bool reset)
 {
 	CtlSettings changes = {0};
-	PGconn	   *connection;
-	int			code;
 	int			i;
 
 	for (i = 0; i < options->n_arguments; i++)
@@ -170,18 +165,14 @@ ctl_config_set(const CtlOptions *options, bool reset)
 			return CTL_USAGE;
 		}
 	}
-	if (options->restart && !ctl_connect_and_warn_of_slots(options, CTL_RISK_SWITCHOVER, NULL))
-		return CTL_FAILED;
-	if (options->restart &&
-		!ctl_confirm_change(options, NULL, NULL,
-							"This restarts the members of {cluster} that need it, one at a time, and can switch over.  Continue?"))
-		return CTL_FAILED;
-	connection = ctl_connect(options);
-	if (connection == NULL)
-		return CTL_FAILED;
-	code = change(connection, options, &changes, NULL);
-	PQfinish(connection);
-	return code;
+	if (options->restart)
+	{
+		ctl_connect_and_warn_of_slots(options, CTL_RISK_SWITCHOVER, NULL);
+		ctl_confirm_change(options, NULL, NULL,
+						   "This restarts the members of {cluster} that need it, one after the other, and can switch over.  Continue?");
+	}
+	change(ctl_connect_to_cluster(options), options, &changes, NULL);
+	return CTL_OK;
 }
 
 /* Returns the names and the values as two arrays of SQL. */
@@ -215,8 +206,8 @@ array_of(char *const *texts, int n)
 	return text->data;
 }
 
-/* `text` is the edited file, or NULL.  Returns the exit code. */
-static int
+/* Checks and applies the changes, and prints the outcome.  `text` is the edited file, or NULL. */
+static void
 change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes, const char *text)
 {
 	CtlMember  *members = NULL;
@@ -227,25 +218,22 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 	/* first here, where an error needs no explanation */
 	code = check_values(connection, changes, text);
 	if (code != CTL_OK)
-		return code;
-	if (!confirm_risks(connection, options, changes))
-		return CTL_FAILED;
+		exit(code);
+	confirm_risks(connection, options, changes);
 	n = ctl_connect_members(connection, &members);
-	if (n < 0)
-		return CTL_FAILED;
+	ctl_exit_unless(n >= 0);
 	for (i = 0; i < n && code == CTL_OK; i++)
 		if (members[i].answers)
 			code = check_values(members[i].connection, changes, text);
 	if (code != CTL_OK)
+	{
 		pg_log_error("member %s refused the change, and no member was changed", members[i - 1].id);
-	else
-		code = apply(connection, options, changes, members, n);
-	for (i = 0; i < n && code == CTL_OK; i++)
+		exit(code);
+	}
+	apply(connection, options, changes, members, n);
+	for (i = 0; i < n; i++)
 		alter_own_values(&members[i], find_own_values(&members[i], changes, false), OWN_RESET);
-	if (code == CTL_OK)
-		code = finish(options, changes, members, n, report_witnesses(connection, changes));
-	ctl_close_members(members, n);
-	return code;
+	finish(options, changes, members, n, report_witnesses(connection, changes));
 }
 
 /* Lets the server check the changes, and reports its error.  Returns the exit code. */
@@ -263,7 +251,7 @@ check_values(PGconn *connection, const CtlSettings *changes, const char *text)
 	if (is_undefined && name != NULL && !ctl_has_setting(connection, name))
 		ctl_report_unknown_setting(connection, name);
 	else if (is_refused)
-		ctl_report(connection, result, &code);
+		code = ctl_report(connection, result);
 	if (line > 0)
 		pg_log_error_hint("See line %d.", line);
 	PQclear(result);
@@ -297,7 +285,7 @@ cause_error(PGconn *connection, const CtlSettings *changes, const PGresult *erro
 }
 
 /* The server has accepted the values, so their beginnings tell them apart. */
-static bool
+static void
 confirm_risks(PGconn *connection, const CtlOptions *options, const CtlSettings *changes)
 {
 	static const char loses[] = "Acknowledged commits can be lost with this change.  Apply it to {cluster}?";
@@ -334,10 +322,11 @@ confirm_risks(PGconn *connection, const CtlOptions *options, const CtlSettings *
 			question = risks[risk].question;
 		}
 	}
-	return question == NULL || ctl_confirm_change(options, connection, NULL, question);
+	if (question != NULL)
+		ctl_confirm_change(options, connection, NULL, question);
 }
 
-/* Adds the settings that all members have now.  Returns the exit code. */
+/* Adds the settings that all members have now.  Returns the exit code of the query. */
 static int
 read_common(PGconn *connection, CtlSettings *present)
 {
@@ -352,8 +341,8 @@ read_common(PGconn *connection, CtlSettings *present)
 	return code;
 }
 
-/* Takes the change back if it locks clients out.  Returns the exit code. */
-static int
+/* Takes the change back if it locks clients out. */
+static void
 apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes, CtlMember *members, int n)
 {
 	CtlLoginTrial trial = {.members = members, .n = n};
@@ -363,12 +352,11 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	int			code = CTL_OK;
 	int			i;
 
-	if (!ctl_try_logins(connection, arrays_of(changes), &trial))
-		return CTL_FAILED;
+	ctl_try_logins(connection, arrays_of(changes), &trial);
 
 	/* a role that cannot read the old values cannot restore them */
 	trial.incomplete = trial.incomplete &&
-		ctl_value(ctl_query(connection, "SELECT 1 WHERE pg_has_role('pg_read_all_settings', 'USAGE')", 0, NULL, &code)) != NULL;
+		ctl_value(ctl_query(connection, "SELECT 1 WHERE pg_has_role('pg_read_all_settings', 'USAGE')", 0, NULL, CTL_OR_EXIT)) != NULL;
 	if (trial.incomplete)
 		code = read_common(connection, &present);
 	for (i = 0; i < n && code == CTL_OK; i++)
@@ -377,14 +365,14 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	if (code == CTL_OK)
 		code = store(connection, options, changes, members, n);
 	if (code != CTL_OK)
-		return code;
+		exit(code);
 	for (i = 0; i < n; i++)
 	{
 		own[i] = find_own_values(&members[i], changes, true);
 		alter_own_values(&members[i], own[i], OWN_RESET);
 	}
 	if (ctl_verify_logins(&trial))
-		return CTL_OK;
+		return;
 	for (i = 0; i < n; i++)
 		alter_own_values(&members[i], own[i], OWN_RESTORE);
 	for (i = 0; i < changes->n; i++)
@@ -395,11 +383,11 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	}
 	if (store(connection, options, &back, members, n) != CTL_OK)
 	{
-		pg_log_error("could not roll back the change on all members");
-		return CTL_UNKNOWN;
+		pg_log_error("could not take the change back on all members");
+		exit(CTL_UNKNOWN);
 	}
-	pg_log_info("the change was rolled back, and all members have their old values");
-	return CTL_FAILED;
+	pg_log_info("the change was taken back, and all members have their old values");
+	exit(CTL_FAILED);
 }
 
 /* Waits until the members that answer have read the values.  Returns the exit code. */
@@ -553,7 +541,7 @@ report_witnesses(PGconn *connection, const CtlSettings *changes)
 }
 
 /* Says what waits for a restart, or restarts these members. */
-static int
+static void
 finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
 	   bool has_witness)
 {
@@ -587,11 +575,10 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
 	else if (!waits)
 		printf("Done: the change is in effect%s.\n", all ? "" : " on the members that answer");
 	else if (options->restart)
-		return ctl_restart_all(options, true);
+		ctl_restart_all(options, true);
 	else
 		printf("To restart these members one at a time, run \"%s\".\n",
 			   ctl_command(options, "restart --rolling --pending"));
-	return CTL_OK;
 }
 
 /* ----------------------------------------------------------------
@@ -600,39 +587,32 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
  */
 
 /* The file stays if what somebody has typed was not applied. */
-int
+void
 ctl_config_edit(PGconn *connection, const CtlOptions *options)
 {
 	CtlSettings present = {0};
 	CtlSettings wanted = {0};
 	CtlSettings changes = {0};
-	int			code = read_common(connection, &present);
 	const char *path = options->arguments[0];
 	const char *text;
 
-	if (code != CTL_OK)
-		return CTL_FAILED;
+	ctl_exit_unless(read_common(connection, &present) == CTL_OK);
 	if (options->n_arguments == 0)
 		path = edit_in_editor(&present);
-	if (path == NULL)
-		return CTL_FAILED;
 	if (options->restart)
 		ctl_warn_of_slots(connection, CTL_RISK_SWITCHOVER, NULL);
 	text = read_settings(path, options->n_arguments == 0 || present.n == 0, &wanted);
-	if (text == NULL)
-		code = CTL_FAILED;
-	else if (!find_differences(&present, &wanted, &changes))
+	if (!find_differences(&present, &wanted, &changes))
 		printf("Nothing was changed.\n");
-	else if (!ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?"))
-		code = CTL_FAILED;
 	else
-		code = change(connection, options, &changes, text);
-	if (options->n_arguments == 0)
-		ctl_finish_edit(path, code == CTL_OK);
-	return code;
+	{
+		ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?");
+		change(connection, options, &changes, text);
+	}
+	ctl_discard_edit();
 }
 
-/* Returns the path of the edited file, or NULL after an error message. */
+/* Lets the user edit the present settings, and returns the path of the file. */
 static char *
 edit_in_editor(const CtlSettings *present)
 {
@@ -645,7 +625,7 @@ edit_in_editor(const CtlSettings *present)
 	return ctl_edit_text("settings", text->data);
 }
 
-/* Returns the text, or NULL after an error message. */
+/* Adds the settings of a file to `wanted`, and returns its text.  Exits if it is not valid. */
 static char *
 read_settings(const char *path, bool may_be_blank, CtlSettings *wanted)
 {
@@ -653,14 +633,13 @@ read_settings(const char *path, bool may_be_blank, CtlSettings *wanted)
 	const char *error;
 	int			number = 0;
 
-	if (text == NULL || (!may_be_blank && !ctl_check_not_blank(text, path, "shared settings")))
-		return NULL;
+	ctl_exit_unless(text != NULL && (may_be_blank || ctl_check_not_blank(text, path, "shared settings")));
 	error = ctl_read_edited(text, wanted, &number);
 	if (error == NULL)
 		return text;
 	pg_log_error("line %d is not a setting: %s", number, error);
 	pg_log_error_hint("Write: name = 'value'");
-	return NULL;
+	exit(CTL_FAILED);
 }
 
 /* Prints them as "diff" does, and adds them to `changes`.  Returns false if there are none. */

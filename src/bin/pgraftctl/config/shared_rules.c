@@ -29,8 +29,8 @@
 #include "cli/streams.h"
 #include "cli/values.h"
 #include "cluster/confirmation.h"
-#include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/members.h"
 #include "cluster/query.h"
 #include "cluster/schema.h"
 #include "conf/hba.h"
@@ -40,7 +40,7 @@
 #define TEMPLATE "# Rules for all members, as in pg_hba.conf.  The first rule that matches decides.\n" \
 	"# TYPE  DATABASE  USER  ADDRESS  METHOD  [OPTIONS]\n"
 
-/* Returns the new text, or NULL after an error message. */
+/* Returns the new text.  Exits if the change does not fit the old one. */
 typedef char *(*Change) (const CtlOptions *options, const char *text, const char *rule);
 
 typedef struct Notices
@@ -49,25 +49,30 @@ typedef struct Notices
 	SimpleStringList printed;
 } Notices;
 
+typedef struct Rules
+{
+	char	   *text;
+	char	   *revision;
+} Rules;
+
 static int	run_show(CtlOptions *options);
-static int	run_edit(PGconn *connection, const CtlOptions *options);
-static int	edit(PGconn *connection, const CtlOptions *options, const CtlRules *present);
+static void run_edit(PGconn *connection, const CtlOptions *options);
 static int	run_add(CtlOptions *options);
 static int	run_remove(CtlOptions *options);
 static char *rule_argument(const CtlOptions *options);
 static int	change_rule(const CtlOptions *options, Change change, const char *rule);
 static char *with_rule(const CtlOptions *options, const char *text, const char *rule);
 static char *without_rule(const CtlOptions *options, const char *text, const char *rule);
-static bool require_line(const CtlOptions *options, const char *text);
+static void require_line(const CtlOptions *options, const char *text);
 static int	refuse_outdated(void);
-static bool read_rules(PGconn *connection, CtlRules *rules);
-static int	print_rules(PGconn *connection, const char *text, CtlFormat format);
-static int	replace_rules(PGconn *connection, const CtlOptions *options, const CtlRules *present,
+static Rules read_rules(PGconn *connection);
+static void print_rules(PGconn *connection, const char *text, CtlFormat format);
+static bool replace_rules(PGconn *connection, const CtlOptions *options, const Rules *present,
 						  const char *wanted, bool ask);
-static int	check_everywhere(const CtlMember *members, int n, const char *rules);
+static void check_everywhere(const CtlMember *members, int n, const char *rules);
 static void print_once(void *arg, const PGresult *notice);
 static void report_unchecked(PGconn *connection, const CtlMember *members, int n);
-static int	store(PGconn *connection, const CtlOptions *options, const char *const *parameters,
+static bool store(PGconn *connection, const CtlOptions *options, const char *const *parameters,
 				  const CtlMember *members, int n);
 
 static bool as_text = false;
@@ -154,62 +159,43 @@ static int
 run_show(CtlOptions *options)
 {
 	PGconn	   *connection;
-	CtlRules	rules;
-	int			code = CTL_OK;
 
 	if (as_text && options->format != CTL_PRETTY)
 	{
 		pg_log_error("options --text and --format cannot be used together");
 		return CTL_USAGE;
 	}
-	connection = ctl_connect(options);
-	if (connection == NULL || !read_rules(connection, &rules))
-		code = CTL_FAILED;
-	else if (as_text)
-		printf("%s", rules.text);
+	connection = ctl_connect_to_cluster(options);
+	if (as_text)
+		printf("%s", read_rules(connection).text);
 	else
-		code = print_rules(connection, rules.text, options->format);
-	PQfinish(connection);
-	return code;
+		print_rules(connection, read_rules(connection).text, options->format);
+	return CTL_OK;
 }
 
-static int
+static void
 run_edit(PGconn *connection, const CtlOptions *options)
 {
-	CtlRules	present;
-
-	return read_rules(connection, &present) ? edit(connection, options, &present) : CTL_FAILED;
-}
-
-static int
-edit(PGconn *connection, const CtlOptions *options, const CtlRules *present)
-{
+	Rules		present = read_rules(connection);
 	bool		in_editor = options->n_arguments == 0;
-	const char *offered = present->text[0] != '\0' ? present->text : TEMPLATE;
+	const char *offered = present.text[0] != '\0' ? present.text : TEMPLATE;
 	const char *path = in_editor ? ctl_edit_text("hba", offered) : options->arguments[0];
-	const char *wanted;
-	int			code = CTL_FAILED;
+	const char *wanted = ctl_read_input(path);
 
-	if (path == NULL)
-		return CTL_FAILED;
-	wanted = ctl_read_input(path);
-	if (wanted != NULL && in_editor && strcmp(wanted, offered) == 0)
-		wanted = present->text;
-	if (wanted != NULL && (in_editor || present->text[0] == '\0' || ctl_check_not_blank(wanted, path, "shared rules")))
-		code = replace_rules(connection, options, present, wanted, true);
-	if (code == CTL_RULES_OUTDATED)
-		code = refuse_outdated();
-	if (in_editor)
-		ctl_finish_edit(path, code == CTL_OK && !options->check);
-	return code;
+	ctl_exit_unless(wanted != NULL &&
+					(in_editor || present.text[0] == '\0' || ctl_check_not_blank(wanted, path, "shared rules")));
+	if (in_editor && strcmp(wanted, offered) == 0)
+		wanted = present.text;
+	if (!replace_rules(connection, options, &present, wanted, true))
+		exit(refuse_outdated());
+	if (!options->check)
+		ctl_discard_edit();
 }
 
 static int
 run_add(CtlOptions *options)
 {
-	char	   *rule = rule_argument(options);
-
-	return rule != NULL ? change_rule(options, with_rule, rule) : CTL_USAGE;
+	return change_rule(options, with_rule, rule_argument(options));
 }
 
 static int
@@ -218,13 +204,13 @@ run_remove(CtlOptions *options)
 	const char *first = options->arguments[0];
 	char	   *rule = rule_argument(options);
 
-	if (rule == NULL || (options->n_arguments == 1 && first[strspn(first, "0123456789")] == '\0' &&
-						 !ctl_read_number("LINE", first, PG_INT32_MAX, &line_number)))
+	if (options->n_arguments == 1 && first[strspn(first, "0123456789")] == '\0' &&
+		!ctl_read_number("LINE", first, PG_INT32_MAX, &line_number))
 		return CTL_USAGE;
 	return change_rule(options, without_rule, rule);
 }
 
-/* Returns the arguments as one clean line, or NULL after an error message. */
+/* Returns the arguments as one clean line.  Exits if they are not exactly one rule. */
 static char *
 rule_argument(const CtlOptions *options)
 {
@@ -239,28 +225,23 @@ rule_argument(const CtlOptions *options)
 		return rule;
 	pg_log_error("the arguments must be exactly one rule");
 	pg_log_error_hint("To change several rules at once, run \"%s\".", ctl_command(options, "hba edit"));
-	return NULL;
+	exit(CTL_USAGE);
 }
 
 /* After somebody else's change it starts again, unless the user has named a line of the old text. */
 static int
 change_rule(const CtlOptions *options, Change change, const char *rule)
 {
-	PGconn	   *connection = ctl_connect(options);
-	int			attempts = line_number != 0 ? 1 : ATTEMPTS;
-	int			code = connection != NULL ? CTL_RULES_OUTDATED : CTL_FAILED;
+	PGconn	   *connection = ctl_connect_to_cluster(options);
 
-	while (code == CTL_RULES_OUTDATED && attempts-- > 0)
+	for (int attempts = line_number != 0 ? 1 : ATTEMPTS; attempts > 0; attempts--)
 	{
-		CtlRules	present;
-		char	   *wanted = NULL;
+		Rules		present = read_rules(connection);
 
-		if (read_rules(connection, &present))
-			wanted = change(options, present.text, rule);
-		code = wanted != NULL ? replace_rules(connection, options, &present, wanted, false) : CTL_FAILED;
+		if (replace_rules(connection, options, &present, change(options, present.text, rule), false))
+			return CTL_OK;
 	}
-	PQfinish(connection);
-	return code == CTL_RULES_OUTDATED ? refuse_outdated() : code;
+	return refuse_outdated();
 }
 
 /*
@@ -273,8 +254,8 @@ with_rule(const CtlOptions *options, const char *text, const char *rule)
 	int			found = ctl_hba_find(text, rule);
 	int			place = line_number != 0 ? line_number : ctl_hba_find(text, "host all all all reject");
 
-	if (line_number != 0 && !require_line(options, text))
-		return NULL;
+	if (line_number != 0)
+		require_line(options, text);
 	if (found != 0 && (place == 0 || found <= place))
 		return pg_strdup(text);
 	return ctl_hba_insert(ctl_hba_remove(text, found), rule, place);
@@ -288,26 +269,28 @@ without_rule(const CtlOptions *options, const char *text, const char *rule)
 	int			found;
 
 	if (line_number != 0)
-		return require_line(options, text) ? ctl_hba_remove(text, line_number) : NULL;
+	{
+		require_line(options, text);
+		return ctl_hba_remove(text, line_number);
+	}
 	while ((found = ctl_hba_find(text, rule)) != 0)
 		text = rest = ctl_hba_remove(text, found);
-	if (rest == NULL)
-	{
-		pg_log_error("the members do not share this rule");
-		pg_log_error_hint("\"%s\" shows the shared rules.  A member's own rules are in its \"pg_hba.conf\".",
-						  ctl_command(options, "hba show"));
-	}
-	return rest;
+	if (rest != NULL)
+		return rest;
+	pg_log_error("the members do not share this rule");
+	pg_log_error_hint("\"%s\" shows the shared rules.  A member's own rules are in its \"pg_hba.conf\".",
+					  ctl_command(options, "hba show"));
+	exit(CTL_FAILED);
 }
 
-static bool
+static void
 require_line(const CtlOptions *options, const char *text)
 {
 	if (ctl_hba_has_rule_at(text, line_number))
-		return true;
-	pg_log_error("no shared rule begins on line %d", line_number);
+		return;
+	pg_log_error("no shared rule begins in line %d", line_number);
 	pg_log_error_hint("\"%s\" shows the lines.", ctl_command(options, "hba show"));
-	return false;
+	exit(CTL_FAILED);
 }
 
 static int
@@ -318,33 +301,27 @@ refuse_outdated(void)
 	return CTL_FAILED;
 }
 
-/* Reads the newest rules.  Returns false after an error message. */
-static bool
-read_rules(PGconn *connection, CtlRules *rules)
+/* Reads the newest rules.  Exits if that fails. */
+static Rules
+read_rules(PGconn *connection)
 {
 	PGresult   *row = ctl_read(connection, "SELECT rules, revision FROM pgraft_hba()", 0, NULL, NULL);
 	unsigned char *bytes;
 	size_t		length;
 
-	if (row == NULL)
-		return false;
+	ctl_exit_unless(row != NULL);
 	bytes = PQunescapeBytea((const unsigned char *) PQgetvalue(row, 0, 0), &length);
 	if (bytes == NULL)
 		pg_fatal("out of memory");
-	rules->text = psprintf("%.*s", (int) length, (const char *) bytes);
-	rules->revision = pg_strdup(PQgetvalue(row, 0, 1));
-	PQfreemem(bytes);
-	PQclear(row);
-	return true;
+	return (Rules) {psprintf("%.*s", (int) length, (const char *) bytes), PQgetvalue(row, 0, 1)};
 }
 
-/* Prints one row for each rule of the text.  Returns the exit code. */
-static int
+/* Prints one row for each rule of the text. */
+static void
 print_rules(PGconn *connection, const char *text, CtlFormat format)
 {
 	PQExpBuffer sql = createPQExpBuffer();
 	PgraftHbaLine line = {0};
-	int			n;
 
 	appendPQExpBufferStr(sql, "SELECT * FROM (VALUES (0, '', '', '', '', '', '')");
 	while (pgraft_hba_next_line(text, &line))
@@ -362,7 +339,7 @@ print_rules(PGconn *connection, const char *text, CtlFormat format)
 			{
 				pg_log_error("line %d is not in the encoding of this terminal", line.number);
 				pg_log_error_hint("Use --text.");
-				return CTL_FAILED;
+				exit(CTL_FAILED);
 			}
 			appendPQExpBuffer(sql, ", nullif(%s, '')", literal);
 			PQfreemem(literal);
@@ -371,29 +348,28 @@ print_rules(PGconn *connection, const char *text, CtlFormat format)
 	}
 	appendPQExpBufferStr(sql, ") rule (\"Line\", \"Type\", \"Database\", \"User\", \"Address\", \"Method\", \"Options\")"
 						 " WHERE \"Type\" <> '' ORDER BY 1");
-	return ctl_print_found(connection, sql->data, format, "The members share no rules.", &n);
+	(void) ctl_print_query(connection, sql->data, format, "The members share no rules.");
 }
 
 /*
  * Prints the difference, has each member check the wanted text, and puts it into force.  With
- * `ask`, the user must confirm first.  With options->check, nothing is changed.  Returns the exit
- * code, or CTL_RULES_OUTDATED without a message if the rules are no longer the present ones.
+ * `ask`, the user must confirm first.  With options->check, nothing is changed.  Returns false,
+ * without a message, if the rules are no longer the present ones.  Exits after any other failure.
  */
-static int
-replace_rules(PGconn *connection, const CtlOptions *options, const CtlRules *present,
+static bool
+replace_rules(PGconn *connection, const CtlOptions *options, const Rules *present,
 			  const char *wanted, bool ask)
 {
 	PQExpBuffer bytes = createPQExpBuffer();
 	const char *parameters[2];
 	CtlMember  *members = NULL;
-	int			code;
 	int			n;
 
 	wanted = pgraft_hba_clean(wanted);
 	if (strcmp(wanted, present->text) == 0)
 	{
 		printf("Nothing was changed.\n");
-		return CTL_OK;
+		return true;
 	}
 	printf("%s", ctl_hba_diff(present->text, wanted));
 	fflush(stdout);
@@ -403,21 +379,20 @@ replace_rules(PGconn *connection, const CtlOptions *options, const CtlRules *pre
 	parameters[0] = bytes->data;
 	parameters[1] = present->revision;
 	n = ctl_connect_members(connection, &members);
-	if (n < 0)
-		return CTL_FAILED;
-	code = check_everywhere(members, n, parameters[0]);
-	if (code == CTL_OK)
-		report_unchecked(connection, members, n);
-	if (code == CTL_OK && options->check)
+	ctl_exit_unless(n >= 0);
+	check_everywhere(members, n, parameters[0]);
+	report_unchecked(connection, members, n);
+	if (options->check)
+	{
 		printf("Dry run: the members that answer accept the change.  Nothing was changed.\n");
-	else if (code == CTL_OK)
-		code = ask && !ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?") ? CTL_FAILED :
-			store(connection, options, parameters, members, n);
-	ctl_close_members(members, n);
-	return code;
+		return true;
+	}
+	if (ask)
+		ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?");
+	return store(connection, options, parameters, members, n);
 }
 
-static int
+static void
 check_everywhere(const CtlMember *members, int n, const char *rules)
 {
 	Notices		notices = {0};
@@ -431,10 +406,8 @@ check_everywhere(const CtlMember *members, int n, const char *rules)
 			PQclear(ctl_read(members[i].connection, "SELECT pgraft_check_hba($1::bytea)", 1, &rules, &code));
 			(void) PQsetNoticeReceiver(members[i].connection, notices.print, NULL);
 		}
-	if (code == CTL_OK)
-		return CTL_OK;
-	pg_log_error("member %s refused the change, and no member was changed", members[i - 1].id);
-	return CTL_FAILED;
+	if (code != CTL_OK)
+		pg_fatal("member %s refused the change, and no member was changed", members[i - 1].id);
 }
 
 /* Prints a server's warning, unless another member has given the same one. */
@@ -467,18 +440,18 @@ report_unchecked(PGconn *connection, const CtlMember *members, int n)
 	fflush(stdout);
 }
 
-static int
+/* Stores the rules, and waits until they are in force.  Returns false if somebody else has changed them. */
+static bool
 store(PGconn *connection, const CtlOptions *options, const char *const *parameters,
 	  const CtlMember *members, int n)
 {
-	int			code;
 	char	   *revision = ctl_value(ctl_query(connection, "SELECT pgraft_set_hba($1::bytea, $2::bigint)", 2, parameters,
-											   &code));
+											   CTL_OR_EXIT));
 	bool		all = true;
 	int			i;
 
 	if (revision == NULL)
-		return code == CTL_OK ? CTL_RULES_OUTDATED : code;
+		return false;
 	for (i = 0; i < n; i++)
 	{
 		all = all && members[i].answers;
@@ -488,10 +461,10 @@ store(PGconn *connection, const CtlOptions *options, const char *const *paramete
 			continue;
 		pg_log_error_detail("The cluster has stored the change.  The member applies it as soon as it can.");
 		pg_log_error_hint("\"%s\" shows the cause.", ctl_command(options, "check"));
-		return CTL_UNKNOWN;
+		exit(CTL_UNKNOWN);
 	}
-	printf("Done: the change is in effect%s.\n", all ? "" : " on the members that answer");
-	return CTL_OK;
+	printf("Done: the change is in force%s.\n", all ? "" : " on the members that answer");
+	return true;
 }
 
 /* The query fails on a member of an older release.  Such a cluster has no shared rules. */

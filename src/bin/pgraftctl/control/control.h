@@ -24,23 +24,14 @@ extern const CtlCommand ctl_cmd_maintenance;
 /* ---- switchover.c ---- */
 
 /*
- * Switches over to the member with this number, or with NULL to the best one.  Returns the exit code.
- * With is_step, the command continues afterwards, so the output does not say "Done".
+ * Switches over to the member with this number, or with NULL to the best one.  Exits if that fails.  With
+ * is_step, the command continues afterwards, so the output does not say "Done".
  */
-extern int	ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target,
-							bool is_step);
+extern void ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target, bool is_step);
 
 /* ---- restart.c ---- */
 
-typedef enum CtlRequest
-{
-	CTL_REQUEST_RESTART,
-	CTL_REQUEST_REINIT,
-	CTL_REQUEST_MAINTENANCE_ON,
-	CTL_REQUEST_MAINTENANCE_OFF
-} CtlRequest;
-
-/* Restarts all members in turn, or only those with a pending restart.  Returns the exit code. */
-extern int	ctl_restart_all(const CtlOptions *options, bool only_pending);
+/* Restarts all members in turn, or only those with a pending restart.  Exits if one does not come back. */
+extern void ctl_restart_all(const CtlOptions *options, bool only_pending);
 
 #endif							/* PGRAFTCTL_CONTROL_H */

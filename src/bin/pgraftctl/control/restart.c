@@ -42,19 +42,27 @@ typedef struct Member
 	bool		done;
 } Member;
 
+typedef enum Request
+{
+	REQUEST_RESTART,
+	REQUEST_REINIT,
+	REQUEST_MAINTENANCE_ON,
+	REQUEST_MAINTENANCE_OFF
+} Request;
+
 static int	run_restart(CtlOptions *options);
 static int	run_reinit(CtlOptions *options);
 static int	run_maintenance(CtlOptions *options);
-static int	request_task(const CtlOptions *options, CtlRequest request, const char *member, char **id);
-static int	give_task(PGconn *connection, const CtlOptions *options, CtlRequest request, const char *id,
+static char *request_task(const CtlOptions *options, Request request);
+static void give_task(PGconn *connection, const CtlOptions *options, Request request, const char *id,
 					  const char *synchronous);
-static int	wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
+static void wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
 							const char *task, const char *synchronous);
 static char *ask_progress(PGconn *connection, const char *id);
 static int	give_up(const CtlOptions *options, const char *id, const char *task, const char *progress);
-static int	restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
+static void restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
 							bool only_pending);
-static int	switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
+static void switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
 static Member *choose_next(Member *members, int n, const char *primary);
 static char *read_text(PGconn *connection, const char *sql, const char *parameter);
 
@@ -131,54 +139,42 @@ const CtlCommand ctl_cmd_maintenance = {
 
 /* $1 is the member, and $2 is the option --force. */
 static const char *const task_queries[] = {
-	[CTL_REQUEST_RESTART] = "SELECT pgraft_restart_node($1::int, $2::boolean)",
-	[CTL_REQUEST_REINIT] = "SELECT pgraft_reinit_node($1::int) WHERE $2::boolean IS NOT NULL",
-	[CTL_REQUEST_MAINTENANCE_ON] = "SELECT pgraft_maintain_node($1::int, true) WHERE $2::boolean IS NOT NULL",
-	[CTL_REQUEST_MAINTENANCE_OFF] = "SELECT pgraft_maintain_node($1::int, false) WHERE $2::boolean IS NOT NULL"
+	[REQUEST_RESTART] = "SELECT pgraft_restart_node($1::int, $2::boolean)",
+	[REQUEST_REINIT] = "SELECT pgraft_reinit_node($1::int) WHERE $2::boolean IS NOT NULL",
+	[REQUEST_MAINTENANCE_ON] = "SELECT pgraft_maintain_node($1::int, true) WHERE $2::boolean IS NOT NULL",
+	[REQUEST_MAINTENANCE_OFF] = "SELECT pgraft_maintain_node($1::int, false) WHERE $2::boolean IS NOT NULL"
 };
 
 static int
 run_restart(CtlOptions *options)
 {
-	char	   *id;
-	int			code;
-
 	if (pending_only && !rolling)
 		return ctl_wrong_usage("option --pending needs --rolling");
 	if (rolling && (options->force || options->n_arguments > 0))
 		return ctl_wrong_usage("option --rolling cannot be used together with --force or a member");
 	if (!rolling && options->n_arguments == 0)
 		return ctl_wrong_usage("wrong number of arguments: \"pgraftctl restart ID\", or --rolling for all members");
-	if (!ctl_connect_and_warn_of_slots(options, rolling ? CTL_RISK_SWITCHOVER : CTL_RISK_STOP,
-									   options->arguments[0]))
-		return CTL_FAILED;
-	if (!ctl_confirm_change(options, NULL, options->arguments[0],
-							rolling ? "This restarts all members of {cluster}, one at a time, and switches over.  Continue?" :
-							"This terminates all sessions on {member} of {cluster}, and restarts it.  Continue?"))
-		return CTL_FAILED;
+	ctl_connect_and_warn_of_slots(options, rolling ? CTL_RISK_SWITCHOVER : CTL_RISK_STOP,
+								  options->arguments[0]);
+	ctl_confirm_change(options, NULL, options->arguments[0],
+					   rolling ? "This restarts all members of {cluster}, one after the other, and switches over.  Continue?" :
+					   "This ends all sessions on {member} of {cluster}, and restarts it.  Continue?");
 	if (rolling)
-		return ctl_restart_all(options, pending_only);
-	code = request_task(options, CTL_REQUEST_RESTART, options->arguments[0], &id);
-	if (code == CTL_OK)
-		printf("Done: member %s was restarted.\n", id);
-	return code;
+		ctl_restart_all(options, pending_only);
+	else
+		printf("Done: member %s was restarted.\n", request_task(options, REQUEST_RESTART));
+	return CTL_OK;
 }
 
 static int
 run_reinit(CtlOptions *options)
 {
-	char	   *id;
-	int			code;
-
-	if (!ctl_connect_and_warn_of_slots(options, CTL_RISK_CLONE, options->arguments[0]))
-		return CTL_FAILED;
-	if (!ctl_confirm_change(options, NULL, options->arguments[0],
-							"This replaces all data of {member} of {cluster} with a copy of the primary's.  Continue?"))
-		return CTL_FAILED;
-	code = request_task(options, CTL_REQUEST_REINIT, options->arguments[0], &id);
-	if (code == CTL_OK)
-		printf("Done: member %s has a new copy of the primary's data, and streams from the primary.\n", id);
-	return code;
+	ctl_connect_and_warn_of_slots(options, CTL_RISK_CLONE, options->arguments[0]);
+	ctl_confirm_change(options, NULL, options->arguments[0],
+					   "This replaces all data of {member} of {cluster} with a copy of the primary's.  Continue?");
+	printf("Done: member %s has a new copy of the primary's data, and follows the primary.\n",
+		   request_task(options, REQUEST_REINIT));
+	return CTL_OK;
 }
 
 static int
@@ -187,54 +183,47 @@ run_maintenance(CtlOptions *options)
 	const char *state = ctl_read_choice("maintenance state", options->arguments[1], "on|off");
 	bool		begins = state != NULL && strcmp(state, "on") == 0;
 	char	   *id;
-	int			code;
 
 	if (state == NULL)
 		return CTL_USAGE;
-	code = request_task(options, begins ? CTL_REQUEST_MAINTENANCE_ON : CTL_REQUEST_MAINTENANCE_OFF,
-						options->arguments[0], &id);
-	if (code == CTL_OK && begins)
+	id = request_task(options, begins ? REQUEST_MAINTENANCE_ON : REQUEST_MAINTENANCE_OFF);
+	if (begins)
 		printf("Member %s is in maintenance until \"%s\".\n", id,
 			   ctl_command(options, psprintf("maintenance %s off", id)));
-	else if (code == CTL_OK)
+	else
 		printf("The maintenance of member %s has ended.\n", id);
-	return code;
+	return CTL_OK;
 }
 
-/*
- * Passes a request to the member with that number or name, and waits for the result.  Returns the
- * exit code, and on success the member's number in *id.
- */
-static int
-request_task(const CtlOptions *options, CtlRequest request, const char *member, char **id)
+/* Passes a request to the member in the first argument, and waits for the result.  Returns its number. */
+static char *
+request_task(const CtlOptions *options, Request request)
 {
-	bool		stops = request == CTL_REQUEST_RESTART || request == CTL_REQUEST_REINIT;
+	bool		stops = request == REQUEST_RESTART || request == REQUEST_REINIT;
 	PGconn	   *connection = ctl_connect_to_cluster(options);
-	int			code = CTL_FAILED;
+	char	   *id = ctl_find_member(connection, options->arguments[0]);
 
-	if (connection != NULL && (*id = ctl_find_member(connection, member)) != NULL)
-		code = give_task(connection, options, request, *id, stops ? "f" : NULL);
-	PQfinish(connection);
-	return code;
+	give_task(connection, options, request, id, stops ? "f" : NULL);
+	return id;
 }
 
 /*
  * Waits until the member works again, and with synchronous = "t" until commits count it.  NULL means
  * that the task stops nothing, and only has to be done.
  */
-static int
-give_task(PGconn *connection, const CtlOptions *options, CtlRequest request, const char *id,
+static void
+give_task(PGconn *connection, const CtlOptions *options, Request request, const char *id,
 		  const char *synchronous)
 {
 	const char *parameters[2] = {id, options->force ? "t" : "f"};
-	int			code;
-	char	   *task = ctl_value(ctl_query(connection, task_queries[request], 2, parameters, &code));
+	char	   *task = ctl_value(ctl_query(connection, task_queries[request], 2, parameters, CTL_OR_EXIT));
 
-	return task != NULL ? wait_for_member(connection, options, id, task, synchronous) : code;
+	if (task != NULL)
+		wait_for_member(connection, options, id, task, synchronous);
 }
 
 /* task: NULL = there is none, and the member should only work. */
-static int
+static void
 wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, const char *task,
 				const char *synchronous)
 {
@@ -252,28 +241,18 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 										   " CASE WHEN t.task = $2::bigint AND t.state = 'failed' THEN coalesce(t.reason, 'see its server log') END"
 										   " FROM pgraft_node_task($1::int) t, pgraft_ha_member_list() m WHERE m.node_id = $1::int",
 										   3, parameters, CTL_ANSWER_SECONDS);
-		const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
 		bool		works = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't';
 		char	   *reason = PQntuples(result) == 1 && !PQgetisnull(result, 0, 1) ?
 			pg_strdup(PQgetvalue(result, 0, 1)) : NULL;
 
 		/* the SQL objects are of an older release */
-		if (state != NULL && strcmp(state, "42883") == 0)
-		{
-			int			code;
-
-			ctl_report(connection, result, &code);
-			PQclear(result);
-			return code;
-		}
+		if (ctl_has_state(result, "42883"))
+			exit(ctl_report(connection, result));
 		PQclear(result);
 		if (works)
-			return CTL_OK;
+			return;
 		if (reason != NULL)
-		{
-			pg_log_error("member %s could not perform the task: %s", id, reason);
-			return CTL_FAILED;
-		}
+			pg_fatal("member %s could not do it: %s", id, reason);
 		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
 			ctl_reset(connection);
 		progress = ask_progress(connection, id);
@@ -281,7 +260,7 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 						psprintf("member %s to work", id), NULL, options->timeout_seconds);
 		ctl_pause(CTL_FAST_POLL_MS);
 	} while (ctl_now_ms() < end && !ctl_end_requested);
-	return give_up(options, id, task, progress);
+	exit(give_up(options, id, task, progress));
 }
 
 /* Returns the progress of the copy that the primary sends to a member, or NULL if there is none. */
@@ -324,34 +303,22 @@ give_up(const CtlOptions *options, const char *id, const char *task, const char 
  * ----------------------------------------------------------------
  */
 
-int
+void
 ctl_restart_all(const CtlOptions *options, bool only_pending)
 {
-	PGconn	   *connection = ctl_connect(options);
-	PGresult   *rows;
-	Member	   *members;
-	int			code;
-	int			i;
+	PGconn	   *connection = ctl_connect_to_cluster(options);
+	PGresult   *rows = ctl_read_members(connection, "node_id, synchronous", CTL_OR_EXIT);
+	Member	   *members = pg_malloc0(sizeof(Member) * PQntuples(rows));
 
-	if (connection == NULL)
-		return CTL_FAILED;
-	rows = ctl_read_members(connection, "node_id, synchronous", &code);
-	if (rows != NULL)
+	for (int i = 0; i < PQntuples(rows); i++)
 	{
-		members = pg_malloc0(sizeof(Member) * PQntuples(rows));
-		for (i = 0; i < PQntuples(rows); i++)
-		{
-			members[i].id = PQgetvalue(rows, i, 0);
-			members[i].synchronous = PQgetvalue(rows, i, 1);
-		}
-		code = restart_members(connection, options, members, PQntuples(rows), only_pending);
+		members[i].id = PQgetvalue(rows, i, 0);
+		members[i].synchronous = PQgetvalue(rows, i, 1);
 	}
-	PQclear(rows);
-	PQfinish(connection);
-	return code;
+	restart_members(connection, options, members, PQntuples(rows), only_pending);
 }
 
-static int
+static void
 restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n, bool only_pending)
 {
 	for (;;)
@@ -359,16 +326,11 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		char	   *primary;
 		char	   *pending;
 		Member	   *next;
-		int			code = CTL_OK;
 		int			i;
 
-		for (i = 0; i < n && code == CTL_OK; i++)
-			code = wait_for_member(connection, options, members[i].id, NULL, members[i].synchronous);
-		if (code != CTL_OK)
-			return code;
+		for (i = 0; i < n; i++)
+			wait_for_member(connection, options, members[i].id, NULL, members[i].synchronous);
 		primary = read_text(connection, "SELECT coalesce(pgraft_get_primary(), 0) WHERE $1::int IS NULL", NULL);
-		if (primary == NULL)
-			return CTL_FAILED;
 		if (strcmp(primary, "0") == 0)
 			continue;			/* a failover began after the last look */
 		next = choose_next(members, n, primary);
@@ -376,32 +338,27 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 			break;
 		pending = only_pending ?
 			read_text(connection, "SELECT pending_restart FROM pgraft_node_task($1::int)", next->id) : "t";
-		if (pending == NULL)
-			return CTL_FAILED;
 		next->done = pending[0] != 't';
 		if (next->done)
 			printf("Member %s needs no restart.\n", next->id);
 		else if (strcmp(next->id, primary) == 0)
-			code = switch_over(connection, options, members, n);
+			switch_over(connection, options, members, n);
 		else
 		{
 			printf("Restarting member %s ...\n", next->id);
 			fflush(stdout);
-			code = give_task(connection, options, CTL_REQUEST_RESTART, next->id, next->synchronous);
+			give_task(connection, options, REQUEST_RESTART, next->id, next->synchronous);
 			next->done = true;
 		}
-		if (code != CTL_OK)
-			return code;
 	}
 	printf("Done: no member is left to restart.\n");
-	return CTL_OK;
 }
 
 /*
  * Whether commits count a member with a site or another tag depends on who is the primary.  So
  * such a member only has to work from here on.  Older releases have no column for tags.
  */
-static int
+static void
 switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n)
 {
 	int			i;
@@ -411,14 +368,12 @@ switch_over(PGconn *connection, const CtlOptions *options, Member *members, int 
 		char	   *tags = read_text(connection, "SELECT pg_catalog.to_jsonb(m) ->> 'tags' FROM pgraft_ha_members() m"
 									 " WHERE node_id = $1::int", members[i].id);
 
-		if (tags == NULL)
-			return CTL_FAILED;
 		if (tags[0] != '\0')
 			members[i].synchronous = "f";
 	}
 	printf("Switching over, so that the primary can be restarted ...\n");
 	fflush(stdout);
-	return ctl_switch_over(connection, options, NULL, true);
+	ctl_switch_over(connection, options, NULL, true);
 }
 
 /* A standby, or the primary if that is the last one; NULL = none. */
@@ -439,13 +394,12 @@ choose_next(Member *members, int n, const char *primary)
 	return last;
 }
 
-/* In a new session if the last one has ended; NULL after a message. */
+/* Returns the only value of a query, or "" for a null.  Exits if there is no row. */
 static char *
 read_text(PGconn *connection, const char *sql, const char *parameter)
 {
 	PGresult   *result = ctl_read(connection, sql, 1, &parameter, NULL);
-	char	   *text = PQntuples(result) == 1 ? pg_strdup(PQgetvalue(result, 0, 0)) : NULL;
 
-	PQclear(result);
-	return text;
+	ctl_exit_unless(PQntuples(result) == 1);
+	return ctl_value_or_empty(result);
 }

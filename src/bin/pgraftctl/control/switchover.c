@@ -47,16 +47,16 @@ typedef struct Change
 } Change;
 
 static int	run_switchover(CtlOptions *options);
-static bool choose_date_order(PGconn *connection);
-static int	schedule(PGconn *connection, const char *target);
+static void choose_date_order(PGconn *connection);
+static void schedule(PGconn *connection, const char *target);
 static int	refuse_time(PGconn *connection, const PGresult *error);
 static int	run_failover(CtlOptions *options);
-static int	run_pause(PGconn *connection, const CtlOptions *options);
-static int	run_resume(PGconn *connection, const CtlOptions *options);
-static int	fail_over(PGconn *connection, const CtlOptions *options, const char *target);
-static int	change_primary(PGconn *connection, Change *change);
-static int	find_out(PGconn *lost, const Change *change);
-static int	judge(const Change *change, const char *primary);
+static void run_pause(PGconn *connection, const CtlOptions *options);
+static void run_resume(PGconn *connection, const CtlOptions *options);
+static void fail_over(PGconn *connection, const CtlOptions *options, const char *target);
+static void change_primary(PGconn *connection, Change *change);
+static void find_out(PGconn *lost, const Change *change);
+static void judge(const Change *change, const char *primary);
 
 static const char *at = NULL;
 static bool cancel = false;
@@ -140,37 +140,32 @@ run_switchover(CtlOptions *options)
 {
 	const char *target = options->arguments[0];
 	PGconn	   *connection;
-	int			code;
 
 	if (cancel && (at != NULL || target != NULL))
 		return ctl_wrong_usage("option --cancel cannot be used together with %s", at != NULL ? "--at" : "a member");
 	if (at != NULL && pgraft_has_posix_offset(at))
 		return ctl_wrong_usage("the sign of the offset in \"%s\" is ambiguous: write it like \"+02\", or name a zone",
 							   at);
-	if (!cancel && !ctl_connect_and_warn_of_slots(options, CTL_RISK_SWITCHOVER, target))
-		return CTL_FAILED;
-	if (!cancel && at == NULL &&
-		!ctl_confirm_change(options, NULL, target, target != NULL ?
-							"This terminates all sessions on the primary of {cluster}, {primary}, and promotes {member}.  Continue?" :
-							"This terminates all sessions on the primary of {cluster}, {primary}, and promotes a standby.  Continue?"))
-		return CTL_FAILED;
-	connection = ctl_connect(options);
-	if (connection == NULL)
-		return CTL_FAILED;
-	if (target != NULL && (target = ctl_find_member(connection, target)) == NULL)
-		code = CTL_FAILED;
-	else if (cancel)
-		code = ctl_run_function(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, "Cancelled.");
+	if (!cancel)
+		ctl_connect_and_warn_of_slots(options, CTL_RISK_SWITCHOVER, target);
+	if (!cancel && at == NULL)
+		ctl_confirm_change(options, NULL, target, target != NULL ?
+						   "This ends all sessions on the primary of {cluster}, {primary}, and promotes {member}.  Continue?" :
+						   "This ends all sessions on the primary of {cluster}, {primary}, and promotes a standby.  Continue?");
+	connection = ctl_connect_to_cluster(options);
+	if (target != NULL)
+		target = ctl_find_member(connection, target);
+	if (cancel)
+		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, CTL_OR_EXIT), "Cancelled.");
 	else if (at != NULL)
-		code = choose_date_order(connection) ? schedule(connection, target) : CTL_USAGE;
+		schedule(connection, target);
 	else
-		code = ctl_switch_over(connection, options, target, false);
-	PQfinish(connection);
-	return code;
+		ctl_switch_over(connection, options, target, false);
+	return CTL_OK;
 }
 
-/* Lets the session read the date in an order that fits.  Returns false after an error if two disagree. */
-static bool
+/* Lets the session read the date in an order that fits.  Exits if two orders disagree. */
+static void
 choose_date_order(PGconn *connection)
 {
 	static const char *const styles[] = {"SET DateStyle = YMD", "SET DateStyle = MDY", "SET DateStyle = DMY"};
@@ -189,49 +184,46 @@ choose_date_order(PGconn *connection)
 		{
 			pg_log_error("the date in \"%s\" is ambiguous: it can mean %s or %s", at, date, PQgetvalue(read, 0, 0));
 			pg_log_error_hint("Write the date as YYYY-MM-DD.");
-			return false;
+			exit(CTL_USAGE);
 		}
 		date = PQgetvalue(read, 0, 0);
 		fitting = styles[i];
 	}
 	PQclear(ctl_try_query(connection, fitting, 0, NULL, CTL_USER_TIMEOUT));
-	return true;
 }
 
 /* Says which moment the server has understood, because its time zone need not be the user's. */
-static int
+static void
 schedule(PGconn *connection, const char *target)
 {
-	int			code;
-	PGresult   *moment = ctl_try_query(connection, "SELECT t, current_setting('TimeZone'), extract(epoch FROM t)"
-									   " FROM (SELECT $1::timestamptz) AS moment (t)", 1, &at, CTL_USER_TIMEOUT);
+	PGresult   *moment;
 	const char *parameters[2] = {target, NULL};
 	char		local[64];
 	time_t		seconds;
 	struct tm	fields;
 
+	choose_date_order(connection);
+	moment = ctl_try_query(connection, "SELECT t, current_setting('TimeZone'), extract(epoch FROM t)"
+						   " FROM (SELECT $1::timestamptz) AS moment (t)", 1, &at, CTL_USER_TIMEOUT);
 	if (PQresultStatus(moment) != PGRES_TUPLES_OK)
-		return refuse_time(connection, moment);
+		exit(refuse_time(connection, moment));
 	parameters[1] = PQgetvalue(moment, 0, 0);
 	seconds = (time_t) strtoll(PQgetvalue(moment, 0, 2), NULL, 10);
 	tzset();
 	if (localtime_r(&seconds, &fields) == NULL || strftime(local, sizeof(local), "%Y-%m-%d %H:%M:%S %Z", &fields) == 0)
 		strlcpy(local, "an unknown time", sizeof(local));
-	code = ctl_run_function(connection, "SELECT pgraft_switchover($1::int, $2::timestamptz)", 2, parameters,
-							psprintf("Scheduled for %s (time zone %s).  On this machine that is %s.",
-									 parameters[1], PQgetvalue(moment, 0, 1), local));
-	PQclear(moment);
-	return code;
+	ctl_print_outcome(ctl_query(connection, "SELECT pgraft_switchover($1::int, $2::timestamptz)", 2, parameters, CTL_OR_EXIT),
+					  psprintf("Scheduled for %s (time zone %s).  On this machine that is %s.",
+							   parameters[1], PQgetvalue(moment, 0, 1), local));
 }
 
 /* Reports why the server could not read the time, with an example that it accepts.  Returns the exit code. */
 static int
 refuse_time(PGconn *connection, const PGresult *error)
 {
-	int			code;
+	int			code = ctl_report(connection, error);
 	const char *example;
 
-	ctl_report(connection, error, &code);
 	if (ctl_has_state(error, "22") &&
 		(example = ctl_value(ctl_query(connection, "SELECT date_trunc('minute', now() + interval '1 hour')", 0, NULL, NULL))) != NULL)
 		pg_log_error_hint("Give a date and a time.  For example, --at '%s' is in one hour.", example);
@@ -243,7 +235,6 @@ run_failover(CtlOptions *options)
 {
 	const char *target = options->arguments[0];
 	PGconn	   *connection;
-	int			code = CTL_FAILED;
 
 	if (allow_data_loss && target == NULL)
 		return ctl_wrong_usage("option --allow-data-loss needs the member that will become the primary");
@@ -257,85 +248,78 @@ run_failover(CtlOptions *options)
 	}
 
 	/* with --yes one connection does for both, which saves time in an outage */
-	if (!options->yes && !ctl_connect_and_warn_of_slots(options, CTL_RISK_FAILOVER, target))
-		return CTL_FAILED;
-	if (target == NULL &&
-		!ctl_confirm_change(options, NULL, NULL, "The old primary of {cluster}, {primary}, may still be alive.  Choose a new one?"))
-		return CTL_FAILED;
-	connection = ctl_connect(options);
-	if (connection == NULL)
-		return CTL_FAILED;
+	if (!options->yes)
+		ctl_connect_and_warn_of_slots(options, CTL_RISK_FAILOVER, target);
+	if (target == NULL)
+		ctl_confirm_change(options, NULL, NULL, "The old primary of {cluster}, {primary}, may still be alive.  Choose a new one?");
+	connection = ctl_connect_to_cluster(options);
 	if (options->yes)
 		ctl_warn_of_slots(connection, CTL_RISK_FAILOVER, target);
-	if (target == NULL || (target = ctl_find_member(connection, target)) != NULL)
-		code = fail_over(connection, options, target);
-	PQfinish(connection);
-	return code;
+	fail_over(connection, options, target != NULL ? ctl_find_member(connection, target) : NULL);
+	return CTL_OK;
 }
 
-static int
+static void
 run_pause(PGconn *connection, const CtlOptions *options)
 {
-	return ctl_run_function(connection, "SELECT pgraft_pause()", 0, NULL,
-							psprintf("Paused.  No automatic failover happens until \"%s\".", ctl_command(options, "resume")));
+	ctl_print_outcome(ctl_query(connection, "SELECT pgraft_pause()", 0, NULL, CTL_OR_EXIT),
+					  psprintf("Paused.  No automatic failover happens until \"%s\".", ctl_command(options, "resume")));
 }
 
-static int
+static void
 run_resume(PGconn *connection, const CtlOptions *options)
 {
 	(void) options;
-	return ctl_run_function(connection, "SELECT pgraft_resume()", 0, NULL, "Resumed.");
+	ctl_print_outcome(ctl_query(connection, "SELECT pgraft_resume()", 0, NULL, CTL_OR_EXIT), "Resumed.");
 }
 
-int
+void
 ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target, bool is_step)
 {
 	Change		change = {options, "SELECT pgraft_switchover($1::int)", target, true, NULL, is_step};
 
-	return change_primary(connection, &change);
+	change_primary(connection, &change);
 }
 
 /*
  * Fails over to the member with the newest data.  With a target, it promotes that member after a
- * confirmation, even if data is lost.  Returns the exit code.
+ * confirmation, even if data is lost.
  */
-static int
+static void
 fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 {
 	Change		change = {options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", target, false, NULL, false};
 
 	if (target != NULL && ctl_has_lost_majority(connection, target))
-		return ctl_recover(connection, options);
-	if (target != NULL &&
-		(!ctl_compare_positions(connection, target) ||
-		 !ctl_confirm_change(options, connection, target,
-							 "This promotes {member} of {cluster}.  Data that it lacks is permanently lost, except in the copies that other members keep.  Continue?")))
-		return CTL_FAILED;
-	return change_primary(connection, &change);
+	{
+		ctl_recover(connection, options);
+		return;
+	}
+	if (target != NULL)
+	{
+		ctl_compare_positions(connection, target);
+		ctl_confirm_change(options, connection, target,
+						   "This promotes {member} of {cluster}.  Data that it lacks is permanently lost, except in the copies that other members keep.  Continue?");
+	}
+	change_primary(connection, &change);
 }
 
-static int
+static void
 change_primary(PGconn *connection, Change *change)
 {
 	PGresult   *result;
-	int			code;
 
 	change->before = ctl_query(connection,
 							   "SELECT h.epoch, h.primary_id, m.host, m.port"
-							   " FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m", 0, NULL, &code);
-	if (change->before == NULL)
-		return code;
+							   " FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m", 0, NULL, CTL_OR_EXIT);
 	result = ctl_try_query(connection, change->sql, 1, &change->target, CTL_COMMAND_SECONDS);
 	if (PQresultStatus(result) == PGRES_TUPLES_OK)
-		code = judge(change, PQgetvalue(result, 0, 0));
+		judge(change, PQgetvalue(result, 0, 0));
 	else if ((result == NULL || PQstatus(connection) != CONNECTION_OK) &&
 			 PQntuples(change->before) > 0)
-		code = find_out(connection, change);
+		find_out(connection, change);
 	else
-		ctl_report(connection, result, &code);
-	PQclear(result);
-	PQclear(change->before);
-	return code;
+		exit(ctl_report(connection, result));
 }
 
 /*
@@ -343,7 +327,7 @@ change_primary(PGconn *connection, Change *change)
  * another member: the primary, once that is settled in a newer epoch.  In the old one the
  * command may still take effect.
  */
-static int
+static void
 find_out(PGconn *lost, const Change *change)
 {
 	int64		end = ctl_now_ms() + OUTCOME_MS;
@@ -360,16 +344,19 @@ find_out(PGconn *lost, const Change *change)
 			primary = ctl_ask_member(login, PQgetvalue(change->before, i, 2),
 									 PQgetvalue(change->before, i, 3), outcome);
 		if (primary != NULL)
-			return judge(change, primary);
+		{
+			judge(change, primary);
+			return;
+		}
 		ctl_pause(CTL_SLOW_POLL_MS);
 	} while (ctl_now_ms() < end);
 	pg_log_error("the connection was lost, and no member knows of a new primary");
 	pg_log_error_detail("The outcome of the command is unknown.");
 	pg_log_error_hint("Check the cluster with \"%s\".", ctl_command(change->options, "status"));
-	return CTL_UNKNOWN;
+	exit(CTL_UNKNOWN);
 }
 
-static int
+static void
 judge(const Change *change, const char *primary)
 {
 	bool		same = PQntuples(change->before) > 0 &&
@@ -377,13 +364,13 @@ judge(const Change *change, const char *primary)
 
 	if (change->target != NULL ? atol(change->target) == atol(primary) : !same || !change->another)
 	{
-		printf(change->is_step ? "Member %s is now the primary.\n" : "Done: member %s is the primary.\n", primary);
-		return CTL_OK;
+		printf(change->is_step ? "Member %s is the primary now.\n" : "Done: member %s is the primary.\n", primary);
+		return;
 	}
 	if (change->target != NULL)
 		pg_log_error("member %s did not become the primary", change->target);
 	else
 		pg_log_error("the switchover was aborted");
 	pg_log_error_detail("Member %s is the primary.", primary);
-	return CTL_FAILED;
+	exit(CTL_FAILED);
 }

@@ -29,8 +29,8 @@
 #include "common/file_utils.h"
 
 #include "cli/streams.h"
-#include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/members.h"
 #include "cluster/query.h"
 #include "cluster/schema.h"
 #include "cluster/session.h"
@@ -90,8 +90,9 @@ ctl_bytea_parameter(const char *data, size_t length)
 }
 
 int
-ctl_kv_dump(const CtlOptions *options, const char *path)
+ctl_kv_dump(CtlOptions *options)
 {
+	const char *path = options->arguments[0];
 	struct stat status;
 	struct stat output;
 	bool		exists = !ctl_is_stream(path) && stat(path, &status) == 0;
@@ -105,9 +106,7 @@ ctl_kv_dump(const CtlOptions *options, const char *path)
 
 	if (exists && !is_stream && !ctl_confirm(options, psprintf("File \"%s\" exists.  Overwrite it?", path)))
 		return CTL_FAILED;
-	connection = ctl_connect(options);
-	if (connection == NULL)
-		return CTL_FAILED;
+	connection = ctl_connect_to_cluster(options);
 	ctl_fail_at_denied_prefix();
 	if (is_stream)
 		code = write_stream(connection, options, to_stdout ? fdopen(dup(STDOUT_FILENO), "w") : fopen(path, "w"), path, &end);
@@ -115,7 +114,6 @@ ctl_kv_dump(const CtlOptions *options, const char *path)
 		code = replace_file(connection, options, path, &end);
 	if (code == CTL_OK)
 		fprintf(to_stdout ? stderr : stdout, "Wrote %lld keys at revision %s.\n", end.keys, end.revision);
-	PQfinish(connection);
 	return code;
 }
 
@@ -156,7 +154,7 @@ write_stream(PGconn *connection, const CtlOptions *options, FILE *file, const ch
 		!PQsendQueryParams(connection, ctl_full_names(connection, access == CTL_KV_BYTES ? DUMP_BYTES :
 													  DUMP_TEXT),
 						   2, NULL, parameters, NULL, NULL, 1))
-		ctl_report(connection, NULL, &code);
+		code = ctl_report(connection, NULL);
 	if (code == CTL_OK)
 	{
 		PQExpBuffer quoted = createPQExpBuffer();
@@ -206,7 +204,7 @@ write_keys(PGconn *connection, int seconds, FILE *file, DumpEnd *end)
 	else if (PQresultStatus(row) == PGRES_TUPLES_OK)
 		fprintf(file, "{\"keys\":%lld,\"revision\":%s}\n", end->keys, end->revision);
 	else
-		ctl_report(connection, row, &code);
+		code = ctl_report(connection, row);
 	PQclear(row);
 	destroyPQExpBuffer(line);
 	return code;

@@ -13,7 +13,8 @@
 #include "pgraftctl.h"
 
 #include "cli/values.h"
-#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/members.h"
 #include "cluster/query.h"
 #include "cluster/session.h"
 #include "kv/kv.h"
@@ -24,10 +25,8 @@ static int	run_put(CtlOptions *options);
 static int	run_del(CtlOptions *options);
 static int	run_ls(CtlOptions *options);
 static int	run_watch(CtlOptions *options);
-static int	run_dump(CtlOptions *options);
-static int	run_restore(CtlOptions *options);
 static int	change(const CtlOptions *options, const char *sql, const char *done);
-static PGresult *look_up(const CtlOptions *options, const char *sql, int *code);
+static PGresult *look_up(const CtlOptions *options, const char *sql);
 static PGconn *connect_to_store(const CtlOptions *options);
 
 static const CtlOption prefix = {
@@ -117,7 +116,7 @@ static const CtlCommand ctl_cmd_kv_dump = {
 	"existing file is overwritten only after a confirmation or with `--yes`.  `-` is standard output.",
 	.example = "kv dump -h db1 keys.json",
 	.options = {CTL_OPTS_CONNECTION, &prefix, &ctl_opt_timeout, &ctl_opt_yes},
-	.run = run_dump
+	.run = ctl_kv_dump
 };
 
 static const CtlCommand ctl_cmd_kv_restore = {
@@ -129,7 +128,7 @@ static const CtlCommand ctl_cmd_kv_restore = {
 	"so a bad one changes nothing.  Watchers must start over.  `-` is standard input.",
 	.example = "kv restore -h db1 keys.json",
 	.options = {CTL_OPTS_CONNECTION, &prefix, &ctl_opt_yes},
-	.run = run_restore
+	.run = ctl_kv_restore
 };
 
 static const CtlCommand *const subcommands[] = {
@@ -163,18 +162,15 @@ take_after(CtlOptions *options, const char *value)
 static int
 run_get(CtlOptions *options)
 {
-	int			code;
-	PGresult   *value = look_up(options, "SELECT pgraft_kv_get($1)", &code);
+	char	   *value = ctl_value(look_up(options, "SELECT pgraft_kv_get($1)"));
 
-	if (value != NULL && PQgetisnull(value, 0, 0))
+	if (value == NULL)
 	{
 		pg_log_error("there is no key \"%s\"", options->arguments[0]);
-		code = CTL_MISSING;
+		return CTL_MISSING;
 	}
-	else if (value != NULL)
-		puts(PQgetvalue(value, 0, 0));
-	PQclear(value);
-	return code;
+	puts(value);
+	return CTL_OK;
 }
 
 static int
@@ -192,14 +188,12 @@ run_del(CtlOptions *options)
 static int
 run_ls(CtlOptions *options)
 {
-	int			code;
-	PGresult   *keys = look_up(options, "SELECT pgraft_kv_list_keys(coalesce($1, ''))", &code);
+	PGresult   *keys = look_up(options, "SELECT pgraft_kv_list_keys(coalesce($1, ''))");
 	int			i;
 
 	for (i = 0; i < PQntuples(keys); i++)
 		puts(PQgetvalue(keys, i, 0));
-	PQclear(keys);
-	return code;
+	return CTL_OK;
 }
 
 static int
@@ -208,44 +202,20 @@ run_watch(CtlOptions *options)
 	return ctl_kv_watch(options, options->n_arguments > 0 ? options->arguments[0] : "", after_revision);
 }
 
-static int
-run_dump(CtlOptions *options)
-{
-	return ctl_kv_dump(options, options->arguments[0]);
-}
-
-static int
-run_restore(CtlOptions *options)
-{
-	return ctl_kv_restore(options, options->arguments[0]);
-}
-
 /* Runs a function whose parameters are the arguments.  Prints `done`, or else the result. */
 static int
 change(const CtlOptions *options, const char *sql, const char *done)
 {
-	PGconn	   *connection = connect_to_store(options);
-	int			code = CTL_FAILED;
-
-	if (connection != NULL)
-		code = ctl_run_function(connection, sql, options->n_arguments,
-								(const char *const *) options->arguments, done);
-	PQfinish(connection);
-	return code;
+	ctl_print_outcome(ctl_query(connect_to_store(options), sql, options->n_arguments,
+								(const char *const *) options->arguments, CTL_OR_EXIT), done);
+	return CTL_OK;
 }
 
-/* Runs a query whose parameter is the first argument, or null.  Returns NULL after an error. */
+/* Runs a query whose parameter is the first argument, or null.  Exits if it fails. */
 static PGresult *
-look_up(const CtlOptions *options, const char *sql, int *code)
+look_up(const CtlOptions *options, const char *sql)
 {
-	PGconn	   *connection = connect_to_store(options);
-	PGresult   *rows = NULL;
-
-	*code = CTL_FAILED;
-	if (connection != NULL)
-		rows = ctl_read(connection, sql, 1, (const char *const *) options->arguments, code);
-	PQfinish(connection);
-	return rows;
+	return ctl_read(connect_to_store(options), sql, 1, (const char *const *) options->arguments, CTL_OR_EXIT);
 }
 
 /* These short queries need no session of their own. */
@@ -253,5 +223,5 @@ static PGconn *
 connect_to_store(const CtlOptions *options)
 {
 	ctl_allow_poolers();
-	return ctl_connect(options);
+	return ctl_connect_to_cluster(options);
 }

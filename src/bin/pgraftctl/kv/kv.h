@@ -19,24 +19,6 @@
 extern const CtlCommand ctl_cmd_kv;
 extern const CtlCommand ctl_cmd_lock;
 
-/* ---- lock.c ---- */
-
-/* Exit codes that few commands use themselves.  The first is EX_TEMPFAIL of sysexits.h. */
-#define CTL_LOCK_TAKEN 75
-#define CTL_LOCK_LOST 76
-
-typedef struct CtlLockOptions
-{
-	const char *holder;			/* the key's value; NULL = a text of this
-								 * process */
-	int			ttl_ms;
-	bool		no_wait;
-	int			timeout_ms;		/* 0 = wait for ever */
-	int			period_ms;		/* run once in this time; 0 = always */
-	int			conflict_code;	/* the exit code if the lock is taken, or the
-								 * command has run */
-} CtlLockOptions;
-
 /* ---- dump.c ---- */
 
 /* How the key-value store is reached through the database of a connection. */
@@ -54,8 +36,8 @@ extern int	ctl_find_kv_access(PGconn *connection, CtlKvAccess *access);
 /* Returns the bytes as a parameter of type bytea, in allocated memory. */
 extern char *ctl_bytea_parameter(const char *data, size_t length);
 
-/* Writes the keys with options->prefix to a file; "-" is the standard output.  Returns an exit code. */
-extern int	ctl_kv_dump(const CtlOptions *options, const char *path);
+/* Writes the keys with options->prefix to the file in the argument, or with "-" to stdout.  Returns an exit code. */
+extern int	ctl_kv_dump(CtlOptions *options);
 
 /* ---- dump_file.c ---- */
 
@@ -97,10 +79,10 @@ extern void ctl_close_dump(CtlDumpFile *file);
 /* ---- restore.c ---- */
 
 /*
- * Checks the whole dump, and then writes its keys with options->prefix.  The path "-" is the
+ * Checks the whole dump, and then writes its keys with options->prefix.  The argument "-" is the
  * standard input.  Returns an exit code.
  */
-extern int	ctl_kv_restore(const CtlOptions *options, const char *path);
+extern int	ctl_kv_restore(CtlOptions *options);
 
 /* ---- watch.c ---- */
 

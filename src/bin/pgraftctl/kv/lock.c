@@ -74,19 +74,35 @@ typedef struct Lock
 	int64		started;		/* this process, by wall_clock_ms() */
 } Lock;
 
+/* Exit codes that few commands use themselves.  The first is EX_TEMPFAIL of sysexits.h. */
+#define CTL_LOCK_TAKEN 75
+#define CTL_LOCK_LOST 76
+
+typedef struct LockOptions
+{
+	const char *holder;			/* the key's value; NULL = a text of this
+								 * process */
+	int			ttl_ms;
+	bool		no_wait;
+	int			timeout_ms;		/* 0 = wait for ever */
+	int			period_ms;		/* run once in this time; 0 = always */
+	int			conflict_code;	/* the exit code if the lock is taken, or the
+								 * command has run */
+} LockOptions;
+
 static bool take_ttl(CtlOptions *options, const char *value);
 static bool take_timeout(CtlOptions *options, const char *value);
 static bool take_period(CtlOptions *options, const char *value);
 static bool take_conflict_code(CtlOptions *options, const char *value);
 static int	run_lock(CtlOptions *options);
-static int	run_locked(const CtlOptions *options, const CtlLockOptions *wishes, const char *key,
+static int	run_locked(const CtlOptions *options, const LockOptions *wishes, const char *key,
 					   char *const *command);
-static bool acquire(Lock *lock, const CtlLockOptions *wishes);
+static bool acquire(Lock *lock, const LockOptions *wishes);
 static bool await_change(Lock *lock, char **position, int64 end);
 static void report_taken(const Lock *lock);
 static char *own_holder(const char *label);
-static bool prepare_run(Lock *lock, const CtlLockOptions *wishes, int *code);
-static bool is_due(Lock *lock, const CtlLockOptions *wishes, const char *start_key, int *code);
+static bool prepare_run(Lock *lock, const LockOptions *wishes, int *code);
+static bool is_due(Lock *lock, const LockOptions *wishes, const char *start_key, int *code);
 static PGresult *put_fenced(Lock *lock, const char *key, const char *value, int64 give_up);
 static int	run_command(Lock *lock, char *const *command);
 static const char *keep_renewing(Lock *lock);
@@ -95,7 +111,7 @@ static bool release(Lock *lock);
 static int64 end_of_lease(const Lock *lock);
 static int64 wall_clock_ms(void);
 
-static CtlLockOptions requested = {.ttl_ms = 15000, .conflict_code = CTL_LOCK_TAKEN};
+static LockOptions requested = {.ttl_ms = 15000, .conflict_code = CTL_LOCK_TAKEN};
 
 static const CtlOption ttl_option = {
 	.name = "ttl", .argument = "SECONDS",
@@ -208,7 +224,7 @@ run_lock(CtlOptions *options)
 
 /* Takes the lock, runs the command, and releases the lock.  Returns an exit code. */
 static int
-run_locked(const CtlOptions *options, const CtlLockOptions *wishes, const char *key, char *const *command)
+run_locked(const CtlOptions *options, const LockOptions *wishes, const char *key, char *const *command)
 {
 	Lock		lock = {.key = key, .ttl_ms = wishes->ttl_ms, .started = wall_clock_ms()};
 	int			code = wishes->conflict_code;
@@ -233,7 +249,7 @@ run_locked(const CtlOptions *options, const CtlLockOptions *wishes, const char *
  * an unknown outcome is repeated like any other, because the same holder gets the same lease.
  */
 static bool
-acquire(Lock *lock, const CtlLockOptions *wishes)
+acquire(Lock *lock, const LockOptions *wishes)
 {
 	int64		end = wishes->timeout_ms > 0 ? ctl_uptime_ms() + wishes->timeout_ms : 0;
 	CtlQuestion question = {LOCK,
@@ -338,7 +354,7 @@ own_holder(const char *label)
 
 /* Prepares the command under the lock.  If it must not run, sets *code and returns false. */
 static bool
-prepare_run(Lock *lock, const CtlLockOptions *wishes, int *code)
+prepare_run(Lock *lock, const LockOptions *wishes, int *code)
 {
 	char	   *start_key = psprintf("%s" LAST_START_SUFFIX, lock->key);
 	const char *problem = NULL;
@@ -383,7 +399,7 @@ prepare_run(Lock *lock, const CtlLockOptions *wishes, int *code)
  * started after this process, which has waited for the lock.
  */
 static bool
-is_due(Lock *lock, const CtlLockOptions *wishes, const char *start_key, int *code)
+is_due(Lock *lock, const LockOptions *wishes, const char *start_key, int *code)
 {
 	CtlQuestion question = {GET, 1, {start_key}, .seconds = lock->seconds, .give_up = end_of_lease(lock)};
 	PGresult   *row = ctl_ask_any_member(&lock->any, &question);

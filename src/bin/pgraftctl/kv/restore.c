@@ -37,8 +37,8 @@
 #include "pgraft/version.h"
 
 #include "cluster/confirmation.h"
-#include "cluster/connection.h"
 #include "cluster/deadline.h"
+#include "cluster/members.h"
 #include "cluster/query.h"
 #include "kv/kv.h"
 
@@ -131,19 +131,18 @@ static bool is_wanted(const Restore *restore, const CtlDumpEntry *entry);
 static int64 memory_of(size_t bytes);
 
 int
-ctl_kv_restore(const CtlOptions *options, const char *path)
+ctl_kv_restore(CtlOptions *options)
 {
+	const char *path = options->arguments[0];
 	Restore		restore = {.prefix = options->prefix != NULL ? options->prefix : ""};
-	int			code = CTL_FAILED;
+	int			code;
 
-	if (!ctl_open_dump(path, &restore.file))
-		return CTL_FAILED;
-	if (ctl_scan_dump(&restore.file, measure_entry, &restore) &&
-		ctl_confirm_change(options, NULL, NULL, "This overwrites the keys of {cluster} that are in the dump.  Continue?") &&
-		(restore.connection = ctl_connect(options)) != NULL && check_store(&restore) &&
-		check_locks(&restore))
-		code = write_all(&restore);
-	PQfinish(restore.connection);
+	ctl_exit_unless(ctl_open_dump(path, &restore.file) &&
+					ctl_scan_dump(&restore.file, measure_entry, &restore));
+	ctl_confirm_change(options, NULL, NULL, "This overwrites the keys of {cluster} that are in the dump.  Continue?");
+	restore.connection = ctl_connect_to_cluster(options);
+	ctl_exit_unless(check_store(&restore) && check_locks(&restore));
+	code = write_all(&restore);
 	ctl_close_dump(&restore.file);
 	return code;
 }
@@ -264,7 +263,7 @@ check_locks(Restore *restore)
 	restore->leased = ctl_try_query(restore->connection, LEASED_KEYS, 0, NULL, CTL_COMMAND_SECONDS);
 	is_free = PQresultStatus(restore->leased) == PGRES_TUPLES_OK || ctl_has_state(restore->leased, "42");
 	if (!is_free)
-		ctl_report(restore->connection, restore->leased, &restore->code);
+		restore->code = ctl_report(restore->connection, restore->leased);
 	else if (PQntuples(restore->leased) > 0)
 		is_free = ctl_scan_dump(&restore->file, try_lock, restore);
 	PQclear(restore->leased);
@@ -468,7 +467,7 @@ report(Restore *restore, const PGresult *result)
 {
 	if (result != NULL || !ctl_end_requested)
 	{
-		ctl_report(restore->connection, result, &restore->code);
+		restore->code = ctl_report(restore->connection, result);
 		return;
 	}
 	pg_log_error("the restore was interrupted");

@@ -116,9 +116,8 @@ adopt_or_undo(CtlOptions *options)
 		pg_log_error_hint("To create a new database, use \"pgraftctl init\".");
 		return CTL_FAILED;
 	}
-	if (!ctl_read_record(options->data_directory, &record) ||
-		!ctl_read_identity(options->data_directory, &past))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_read_record(options->data_directory, &record) &&
+					ctl_read_identity(options->data_directory, &past));
 
 	/* others have joined, and this server need not be the primary any more */
 	if (record.exists && !record.finished && past.node_id != 0 && !ctl_is_alone(&past) &&
@@ -137,13 +136,12 @@ adopt_or_undo(CtlOptions *options)
 		pg_log_info("an earlier adoption of this server was interrupted");
 		if (ctl_has_includes(options->data_directory))
 			return finish(options, &record);
-		if (undo(options, &record) != CTL_OK || !ctl_read_record(options->data_directory, &record))
-			return CTL_FAILED;
+		ctl_exit_unless(undo(options, &record) == CTL_OK &&
+						ctl_read_record(options->data_directory, &record));
 	}
 	else if (past.node_id != 0)
 		return refuse_member(options, &past) ? CTL_OK : CTL_FAILED;
-	if (!ctl_check_new_name(options->data_directory, ctl_member_name(options)))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_check_new_name(options->data_directory, ctl_member_name(options)));
 	return adopt(options, ctl_member_name(options), &record);
 }
 
@@ -179,12 +177,10 @@ adopt(CtlOptions *options, const char *name, CtlRecord *record)
 	}
 	record->unit = ctl_find_unit(directory);
 	restart = ctl_manager_command(directory, record->unit, "restart");
-	if (!ctl_plan_adoption(options, name, record, restart, &changes))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_plan_adoption(options, name, record, restart, &changes));
 	if (options->check || !changes.possible)
 		return changes.possible ? CTL_OK : CTL_FAILED;
-	if (!ctl_confirm_local(options, "Change the settings of {server}, and restart the server now?"))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_confirm_local(options, "Change the settings of {server}, and restart the server now?"));
 	prepared = prepare(options, name, record, &changes);
 	PQfinish(changes.connection);
 	if (prepared)
@@ -270,8 +266,7 @@ finish(CtlOptions *options, CtlRecord *record)
 		(void) undo(options, record);
 		return CTL_FAILED;
 	}
-	if (!ctl_finish_record(record))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_finish_record(record));
 	port = ctl_read_setting(directory, "port");
 	options->postgres_port = port != NULL ? (int) strtol(port, NULL, 10) : options->postgres_port;
 	printf("Member %s of cluster \"%s\" is the primary, on port %d.\n", ctl_read_member_id(directory),

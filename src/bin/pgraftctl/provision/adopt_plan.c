@@ -55,6 +55,7 @@
 	" WHERE s.context = 'postmaster' AND s.source NOT IN ('command line', 'override')" \
 	" AND (f.error IS NOT NULL OR f.name IS NULL AND s.source = 'configuration file' AND s.setting <> s.boot_val)) s"
 
+static void obstruct(CtlChanges *changes, const char *what, const char *hint);
 static void check_server(const CtlOptions *options, const char *name, CtlRecord *record,
 						 CtlChanges *changes);
 static void check_files(const CtlOptions *options, const CtlRecord *record, CtlChanges *changes);
@@ -72,7 +73,6 @@ static void print_plan(const CtlOptions *options, const CtlRecord *record, const
 static void print_waiting(const CtlChanges *changes);
 static void print_kept(const CtlChanges *changes);
 static void print_tls(const CtlOptions *options, const CtlChanges *changes);
-static void obstruct(CtlChanges *changes, const char *what, const char *hint);
 static char *ask(const CtlChanges *changes, const char *sql, const char *parameter);
 static char *next_setting(const CtlChanges *changes, const char *name);
 static char *setting(const CtlChanges *changes, const char *name);
@@ -242,8 +242,7 @@ tls_options(const CtlChanges *changes)
 	PGresult   *rows = ctl_query(changes->connection, "SELECT name, setting FROM pg_catalog.pg_settings"
 								 " WHERE source = 'command line' AND name ~ '^ssl'", 0, NULL, NULL);
 
-	if (rows == NULL)
-		exit(CTL_FAILED);
+	ctl_exit_unless(rows != NULL);
 	for (int i = 0; i < PQntuples(rows); i++)
 		lines = psprintf("%s%s", lines, ctl_conf_entry(PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1)));
 	PQclear(rows);
@@ -428,8 +427,7 @@ ask(const CtlChanges *changes, const char *sql, const char *parameter)
 	int			code;
 	char	   *value = ctl_value(ctl_query(changes->connection, sql, 1, &parameter, &code));
 
-	if (code != CTL_OK)
-		exit(CTL_FAILED);
+	ctl_exit_unless(code == CTL_OK);
 	return value;
 }
 

@@ -52,12 +52,23 @@
 #define DEBIAN_DATA "/var/lib/postgresql/"
 #define DEBIAN_CONFIGURATION "/etc/postgresql/"
 
+/* What initdb is told about a new database.  NULL and false leave its defaults. */
+typedef struct NewDatabase
+{
+	const char *encoding;
+	const char *locale;
+	const char *locale_provider;
+	const char *icu_locale;
+	bool		checksums;
+	bool		no_checksums;
+} NewDatabase;
+
 static int	run_init(CtlOptions *options);
 static bool take_networks(CtlOptions *options, const char *value);
 static bool take_members(CtlOptions *options, const char *value);
-static int	init_member(CtlOptions *options, const CtlNewDatabase *database);
+static int	init_member(CtlOptions *options, const NewDatabase *database);
 static bool check_administrator(const CtlOptions *options);
-static bool prepare(const CtlOptions *options, const CtlNewDatabase *database, const char *name,
+static bool prepare(const CtlOptions *options, const NewDatabase *database, const char *name,
 					const CtlPast *past);
 static bool ask_for_majority(const char *directory);
 static bool check_configuration(const char *directory);
@@ -65,16 +76,16 @@ static bool provide_member_file(const char *directory);
 static bool check_directory(const CtlOptions *options);
 static bool make_way_for_init(const CtlOptions *options, const char *name, CtlPast *past);
 static int	make_cluster(const CtlOptions *options, const char *name);
-static bool make_cluster_directory(const CtlOptions *options, const CtlNewDatabase *database);
-static bool run_initdb(const CtlOptions *options, const CtlNewDatabase *database, char *directory);
-static int	add_database_options(char **argv, int n, const CtlNewDatabase *database);
+static bool make_cluster_directory(const CtlOptions *options, const NewDatabase *database);
+static bool run_initdb(const CtlOptions *options, const NewDatabase *database, char *directory);
+static int	add_database_options(char **argv, int n, const NewDatabase *database);
 static int	largest_wal(const char *data_directory);
 static char *administrator_passfile(const CtlOptions *options);
 static char *administrator_login(const CtlOptions *options);
 static bool prepare_database(const CtlOptions *options, const char *name, const CtlPast *past);
 static PGconn *wait_for_server(const CtlOptions *options, const char *conninfo);
 
-static CtlNewDatabase new_database;
+static NewDatabase new_database;
 
 static const CtlOption encoding_option = {
 	.name = "encoding", .letter = 'E', .argument = "ENCODING",
@@ -190,7 +201,7 @@ take_members(CtlOptions *options, const char *value)
 
 /* Creates the first member of a new cluster, or completes an earlier attempt.  Returns the exit code. */
 static int
-init_member(CtlOptions *options, const CtlNewDatabase *database)
+init_member(CtlOptions *options, const NewDatabase *database)
 {
 	CtlServerTls tls = ctl_find_server_tls(options, false, "");
 	CtlPast		past;
@@ -207,8 +218,7 @@ init_member(CtlOptions *options, const CtlNewDatabase *database)
 		!ctl_check_place(options, name) || !make_way_for_init(options, name, &past) ||
 		(!past.is_complete && !prepare(options, database, name, &past)))
 		return CTL_FAILED;
-	if (!ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds));
 	code = past.is_complete ? CTL_OK : make_cluster(options, name);
 	if (code == CTL_FAILED && ctl_stop_server(options->data_directory) == CTL_OK)
 		pg_log_info("the server in \"%s\" was stopped; to continue, retry the command, with the same or other options",
@@ -242,7 +252,7 @@ check_administrator(const CtlOptions *options)
  * leaves the directory alone until this process has ended.
  */
 static bool
-prepare(const CtlOptions *options, const CtlNewDatabase *database, const char *name, const CtlPast *past)
+prepare(const CtlOptions *options, const NewDatabase *database, const char *name, const CtlPast *past)
 {
 	if (!ctl_make_parent(options->data_directory) || !ctl_lock_supervisor(options->data_directory) ||
 		!ctl_check_no_member_runs(options->members))
@@ -389,7 +399,7 @@ make_cluster(const CtlOptions *options, const char *name)
  * an interruption leaves is either nothing or whole, and a mount point will do.
  */
 static bool
-make_cluster_directory(const CtlOptions *options, const CtlNewDatabase *database)
+make_cluster_directory(const CtlOptions *options, const NewDatabase *database)
 {
 	const char *directory = options->data_directory;
 	char	   *half = ctl_half_copy(directory);
@@ -417,7 +427,7 @@ make_cluster_directory(const CtlOptions *options, const CtlNewDatabase *database
 }
 
 static bool
-run_initdb(const CtlOptions *options, const CtlNewDatabase *database, char *directory)
+run_initdb(const CtlOptions *options, const NewDatabase *database, char *directory)
 {
 	char	   *argv[24];
 	char	   *password = psprintf("%s.password", options->data_directory);
@@ -450,7 +460,7 @@ run_initdb(const CtlOptions *options, const CtlNewDatabase *database, char *dire
 }
 
 static int
-add_database_options(char **argv, int n, const CtlNewDatabase *database)
+add_database_options(char **argv, int n, const NewDatabase *database)
 {
 	if (database->encoding != NULL && database->encoding[0] != '\0')
 		argv[n++] = psprintf("--encoding=%s", database->encoding);

@@ -91,10 +91,9 @@ run_leave(CtlOptions *options)
 	CtlLeaving	leaving;
 	int			code;
 
-	if (!ctl_read_leaving(options->data_directory, &leaving) ||
-		!ctl_read_record(options->data_directory, &record) ||
-		!ctl_read_identity(options->data_directory, &past))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_read_leaving(options->data_directory, &leaving) &&
+					ctl_read_record(options->data_directory, &record) &&
+					ctl_read_identity(options->data_directory, &past));
 
 	/*
 	 * also if "adopt" was killed right before it could say so: its keys are
@@ -108,8 +107,8 @@ run_leave(CtlOptions *options)
 			printf("The server in \"%s\" is not a member of a cluster.\n", options->data_directory);
 			return CTL_OK;
 		}
-		if (!can_change_files(options->data_directory, &record) || !leave_cluster(options, &past, &leaving))
-			return CTL_FAILED;
+		ctl_exit_unless(can_change_files(options->data_directory, &record) &&
+						leave_cluster(options, &past, &leaving));
 	}
 	if (leaving == CTL_LEAVING_STANDBY && !keep_supervisor_away(options->data_directory))
 		return CTL_FAILED;

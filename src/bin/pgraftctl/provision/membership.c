@@ -15,7 +15,6 @@
 
 #include "cluster/comparison.h"
 #include "cluster/confirmation.h"
-#include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/logical_slots.h"
 #include "cluster/members.h"
@@ -24,9 +23,8 @@
 
 #define LEASE_MS 3000			/* for the primary to get its lease back */
 
-static int	run_add(PGconn *connection, const CtlOptions *options);
+static void run_add(PGconn *connection, const CtlOptions *options);
 static int	run_remove(CtlOptions *options);
-static int	expel_member(PGconn *connection, const char *id);
 static void end_sessions(PGconn *connection, const char *role);
 
 const CtlCommand ctl_cmd_add = {
@@ -65,14 +63,14 @@ const CtlCommand ctl_cmd_remove = {
 
 static const char *const drop_role = "SELECT pg_catalog.format('DROP ROLE %I', r.rolname)" FROM_LOGIN_ROLE;
 
-static int
+static void
 run_add(PGconn *connection, const CtlOptions *options)
 {
 	const char *parameters[] = {
 		options->arguments[0], options->arguments[1], options->arguments[2], options->role
 	};
 
-	return ctl_run_function(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $4)", 4, parameters, "Added.");
+	ctl_print_outcome(ctl_query(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $4)", 4, parameters, CTL_OR_EXIT), "Added.");
 }
 
 static int
@@ -80,31 +78,17 @@ run_remove(CtlOptions *options)
 {
 	PGconn	   *connection = ctl_connect_to_cluster(options);
 	const char *id;
+	char	   *role;
 	int			code;
 
-	if (connection == NULL)
-		return CTL_FAILED;
 	ctl_warn_of_slots(connection, CTL_RISK_REMOVAL, options->arguments[0]);
 	ctl_warn_of_refused_wal(connection, options->arguments[0]);
 	PQfinish(connection);
-	if (!ctl_confirm_change(options, NULL, options->arguments[0], "Remove {member} from {cluster}?") ||
-		(connection = ctl_connect(options)) == NULL)
-		return CTL_FAILED;
+	ctl_confirm_change(options, NULL, options->arguments[0], "Remove {member} from {cluster}?");
+	connection = ctl_connect_to_cluster(options);
 	id = ctl_find_member(connection, options->arguments[0]);
-	code = id != NULL ? expel_member(connection, id) : CTL_FAILED;
-	PQfinish(connection);
-	return code;
-}
-
-/* Does the same, and then terminates the sessions of that role on all members. */
-static int
-expel_member(PGconn *connection, const char *id)
-{
-	int			code;
-	char	   *role = ctl_value(ctl_query(connection, "SELECT r.oid" FROM_LOGIN_ROLE, 1, &id, &code));
-
-	if (code == CTL_OK)
-		code = ctl_remove_member(connection, id, "Removed.");
+	role = ctl_value(ctl_query(connection, "SELECT r.oid" FROM_LOGIN_ROLE, 1, &id, CTL_OR_EXIT));
+	code = ctl_remove_member(connection, id, "Removed.");
 	if (code == CTL_OK && role != NULL)
 		end_sessions(connection, role);
 	return code;
@@ -132,7 +116,6 @@ end_sessions(PGconn *connection, const char *role)
 		}
 		PQclear(result);
 	}
-	ctl_close_members(members, n);
 }
 
 int
@@ -142,7 +125,7 @@ ctl_remove_member(PGconn *connection, const char *id, const char *done)
 	char	   *drop = ctl_value(ctl_query(connection, drop_role, 1, &id, &code));
 
 	if (code == CTL_OK)
-		code = ctl_run_function(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, done);
+		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, &code), done);
 	if (code == CTL_OK && drop != NULL)
 		ctl_drop_role(connection, drop);
 	return code;

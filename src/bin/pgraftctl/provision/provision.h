@@ -25,19 +25,6 @@ extern const CtlCommand ctl_cmd_add;
 extern const CtlCommand ctl_cmd_remove;
 extern const CtlCommand ctl_cmd_tls;
 
-/* ---- init.c ---- */
-
-/* What initdb is told about a new database.  NULL and false leave its defaults. */
-typedef struct CtlNewDatabase
-{
-	const char *encoding;
-	const char *locale;
-	const char *locale_provider;
-	const char *icu_locale;
-	bool		checksums;
-	bool		no_checksums;
-} CtlNewDatabase;
-
 /* ---- join.c ---- */
 
 /* pgraftctl join, after the options; exit code. */
@@ -54,8 +41,6 @@ extern int	ctl_move_member(const CtlOptions *options, const char *name, PGconn *
 /* False after a message. */
 extern bool ctl_wait_until_primary(const CtlOptions *options);
 
-/* ---- leave.c ---- */
-
 /* ---- membership.c ---- */
 
 /* Removes a member and the role that join created for it, and prints `done`.  Returns the exit code. */
@@ -63,8 +48,6 @@ extern int	ctl_remove_member(PGconn *connection, const char *id, const char *don
 
 /* Runs the statement that drops a member's login role.  A failure is only a warning. */
 extern void ctl_drop_role(PGconn *connection, const char *drop);
-
-/* ---- certificates.c ---- */
 
 /* ---- adopt_plan.c ---- */
 

@@ -55,8 +55,7 @@ run(CtlOptions *options)
 	char	   *directory;
 	bool		was_removed = false;
 
-	if (!ctl_check_not_root())
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_check_not_root());
 	directory = ctl_consensus_directory(options->data_directory);
 	memset(&error, 0, sizeof(error));
 	pgraft_io_posix(&io);
@@ -68,8 +67,7 @@ run(CtlOptions *options)
 	}
 	if (code == PGRAFT_OK || code == PGRAFT_ERR_CLONE)
 	{
-		if (!confirm(options, &identity, code == PGRAFT_ERR_CLONE ? directory : NULL))
-			return CTL_FAILED;
+		ctl_exit_unless(confirm(options, &identity, code == PGRAFT_ERR_CLONE ? directory : NULL));
 		was_removed = identity.removed;
 		identity.replaced_by = 0;
 		identity.removed = false;

@@ -98,16 +98,12 @@ run_retry(CtlOptions *options)
 	archive.archive_command = ctl_read_setting(options->data_directory, "archive_command");
 	archive.restore_command = ctl_read_setting(options->data_directory, "restore_command");
 	if (archive.archive_command == NULL || archive.restore_command == NULL)
-	{
-		pg_log_error("could not read the settings of the server in \"%s\"", options->data_directory);
-		return CTL_FAILED;
-	}
+		pg_fatal("could not read the settings of the server in \"%s\"", options->data_directory);
 
 	/* PostgreSQL shows this while it has not read archive_mode = on */
 	if (strcmp(archive.archive_command, "(disabled)") == 0)
 		archive.archive_command = "";
-	if (!ctl_make_directory(work, 0700))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_make_directory(work, 0700));
 	for (char **name = names; *name != NULL; name++)
 	{
 		char	   *copy = psprintf("%s/%s", directory, *name);
@@ -135,11 +131,10 @@ run_discard(CtlOptions *options)
 		return names == NULL ? CTL_FAILED : CTL_OK;
 	for (char **name = names; *name != NULL; name++)
 		printf("%s\n", *name);
-	if (!ctl_confirm(options,
-					 psprintf("If the archive lacks one of these files, older backups cannot be recovered beyond it.  Delete the copies that member %s of cluster \"%s\" keeps in \"%s\"?",
-							  ctl_read_member_id(options->data_directory),
-							  ctl_read_setting(options->data_directory, "pgraft.cluster_id"), directory)))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_confirm(options,
+								psprintf("If the archive lacks one of these files, older backups cannot be recovered beyond it.  Delete the copies that member %s of cluster \"%s\" keeps in \"%s\"?",
+										 ctl_read_member_id(options->data_directory),
+										 ctl_read_setting(options->data_directory, "pgraft.cluster_id"), directory)));
 	for (char **name = names; *name != NULL; name++)
 		removed &= ctl_remove_file(psprintf("%s/%s", directory, *name));
 	if (removed)

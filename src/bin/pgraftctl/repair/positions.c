@@ -92,7 +92,7 @@ static const char *const members_query =
 	" FROM pgraft_ha_member_list() o WHERE h.phase = 'sealing' AND NOT o.reported), '')" \
 	" FROM pg_stat_pgraft_ha h"
 
-bool
+void
 ctl_compare_positions(PGconn *connection, const char *target)
 {
 	int64		end = ctl_now_ms() + CONTACT_MS;
@@ -106,8 +106,7 @@ ctl_compare_positions(PGconn *connection, const char *target)
 						 " AND pgraft_majority() = 'awaited' LIMIT 1") != NULL)
 		ctl_pause(CTL_POLL_MS);
 	members = ctl_read(connection, members_query, 0, NULL, NULL);
-	if (members == NULL)
-		return false;
+	ctl_exit_unless(members != NULL);
 	positions = pg_malloc0(sizeof(Position) * PQntuples(members));
 	for (int i = 0; i < PQntuples(members); i++)
 	{
@@ -119,9 +118,6 @@ ctl_compare_positions(PGconn *connection, const char *target)
 	if (chosen != NULL)
 		print_positions(connection, positions, PQntuples(members), chosen,
 						PQgetvalue(members, 0, MEMBER_HAS_WAL)[0] == 't');
-	pg_free(positions);
-	PQclear(members);
-	return true;
 }
 
 /* Fills the position of the member in that row, as far as it can be found out. */

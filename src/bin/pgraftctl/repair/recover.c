@@ -30,6 +30,7 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "cluster/query.h"
+#include "cluster/session.h"
 #include "repair/repair.h"
 #include "server/postmaster.h"
 #include "server/service.h"
@@ -39,8 +40,8 @@
 								 * ended by then */
 
 static int	run_recover(CtlOptions *options);
-static int	make_cluster(PGconn *connection, const CtlOptions *options);
-static int	become_primary(PGconn *connection, const CtlOptions *options);
+static void make_cluster(PGconn *connection, const CtlOptions *options);
+static void become_primary(PGconn *connection, const CtlOptions *options);
 
 const CtlCommand ctl_cmd_recover = {
 	.name = "recover",
@@ -64,19 +65,14 @@ static int
 run_recover(CtlOptions *options)
 {
 	PGconn	   *connection;
-	int			code;
 
-	if (!ctl_require_data(options->data_directory))
-		return CTL_FAILED;
-	if (!ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_require_data(options->data_directory));
+	ctl_exit_unless(ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds));
 	connection = ctl_wait_for_own(options);
-	if (connection == NULL)
-		return CTL_FAILED;
-	code = ctl_has_reached_target(connection, options) ? ctl_recover(connection, options) : CTL_FAILED;
-	PQfinish(connection);
-	if (code != CTL_OK)
-		return code;
+	ctl_exit_unless(connection != NULL);
+	ctl_close_at_exit(connection);
+	ctl_exit_unless(ctl_has_reached_target(connection, options));
+	ctl_recover(connection, options);
 
 	/* in mode consensus a standby still stops at its target */
 	if (!ctl_exists(options->data_directory, "standby.signal"))
@@ -178,44 +174,37 @@ ctl_has_lost_majority(PGconn *connection, const char *target)
 	return false;
 }
 
-int
+void
 ctl_recover(PGconn *connection, const CtlOptions *options)
 {
-	int			code;
 	char	   *lost;
 
-	if (!ctl_wait_until(connection, "SELECT pgraft_get_worker_state() NOT IN ('starting', 'stopped')",
-						options->timeout_seconds, "the consensus worker to start"))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_wait_until(connection, "SELECT pgraft_get_worker_state() NOT IN ('starting', 'stopped')",
+								   options->timeout_seconds, "the consensus worker to start"));
 	lost = ctl_value(ctl_query(connection,
 							   "SELECT string_agg(format('%s (%s:%s)', node_id, address, port), ', ' ORDER BY node_id)"
 							   " FROM pgraft_get_nodes() WHERE node_id <> current_setting('pgraft.node_id')::int",
-							   0, NULL, &code));
-	if (code != CTL_OK)
-		return code;
-	if (!ctl_compare_positions(connection, NULL))
-		return CTL_FAILED;
+							   0, NULL, CTL_OR_EXIT));
+	ctl_compare_positions(connection, NULL);
 	pg_log_warning("this member will continue alone, as a new cluster with its own data");
 	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.",
 						  lost != NULL ? lost : "all others");
-	if (!ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost?"))
-		return CTL_FAILED;
-	code = make_cluster(connection, options);
-	return code == CTL_OK ? become_primary(connection, options) : code;
+	ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost?");
+	make_cluster(connection, options);
+	become_primary(connection, options);
 }
 
 /*
  * A primary that has lost the others ends all sessions, ours as well, and it may have
  * done what we asked for.
  */
-static int
+static void
 make_cluster(PGconn *connection, const CtlOptions *options)
 {
 	static const char *const recover =
 		"SELECT pgraft_is_leader() AND (SELECT count(*) FROM pgraft_get_nodes()) = 1 OR pgraft_recover()";
 	int64		end = ctl_deadline(options->timeout_seconds);
 	PGresult   *result = ctl_try_query(connection, recover, 0, NULL, CTL_COMMAND_SECONDS);
-	int			code = CTL_OK;
 
 	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested)
 	{
@@ -225,16 +214,15 @@ make_cluster(PGconn *connection, const CtlOptions *options)
 		result = ctl_try_query(connection, recover, 0, NULL, CTL_COMMAND_SECONDS);
 	}
 	if (PQresultStatus(result) != PGRES_TUPLES_OK)
-		ctl_report(connection, result, &code);
+		exit(ctl_report(connection, result));
 	PQclear(result);
-	return code;
 }
 
 /*
  * Nothing to do without HA mode.  Sessions may end while the server changes its role.  One
  * that was the primary is it again by itself, and its data need no other epoch.
  */
-static int
+static void
 become_primary(PGconn *connection, const CtlOptions *options)
 {
 	static const char *const state =
@@ -256,7 +244,7 @@ become_primary(PGconn *connection, const CtlOptions *options)
 		if (PQresultStatus(result) == PGRES_TUPLES_OK)
 			answer = PQntuples(result) == 0 ? "done" : PQgetvalue(result, 0, 0);
 		if (strcmp(answer, "done") == 0)
-			return CTL_OK;
+			return;
 		if (strcmp(answer, "force") == 0)
 		{
 			PQclear(result);
@@ -270,5 +258,5 @@ become_primary(PGconn *connection, const CtlOptions *options)
 	pg_log_error("the new cluster was created, but this server did not become its primary in time: %s", reason);
 	pg_log_error_hint("See \"%s\", and retry the command.",
 					  options->data_directory != NULL ? ctl_own_command(options->data_directory, "status") : ctl_command(options, "status"));
-	return CTL_FAILED;
+	exit(CTL_FAILED);
 }

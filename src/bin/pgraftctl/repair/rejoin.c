@@ -89,8 +89,8 @@ run_rejoin(CtlOptions *options)
 	bool		completed;
 	int			code;
 
-	if (!ctl_require_data(options->data_directory) || !ctl_check_not_leaving(options->data_directory))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_require_data(options->data_directory) &&
+					ctl_check_not_leaving(options->data_directory));
 	if (!ctl_lock_supervisor(options->data_directory))
 	{
 		pg_log_error_hint("That command repairs the server.");

@@ -63,8 +63,11 @@ extern bool ctl_recovery_has_died(const char *data_directory);
 /* Whether the cluster can do nothing, as far as this server knows. */
 extern bool ctl_has_lost_majority(PGconn *connection, const char *target);
 
-/* After asking: the server is a cluster of its own, and in HA mode the primary. */
-extern int	ctl_recover(PGconn *connection, const CtlOptions *options);
+/*
+ * After a confirmation, makes the connected member a cluster of its own, and in HA mode its primary.  Exits
+ * if that fails.
+ */
+extern void ctl_recover(PGconn *connection, const CtlOptions *options);
 
 /* ---- restore.c ---- */
 
@@ -251,9 +254,9 @@ extern void ctl_look_for_restore(const char *data_directory);
 
 /*
  * Asks each member how much data it has, and prints a warning that compares them with the member
- * that is to continue.  target is the number of that member, or NULL for the connected one.  Returns
- * false after an error message.
+ * that is to continue.  target is the number of that member, or NULL for the connected one.  Exits
+ * if it cannot read the list of members.
  */
-extern bool ctl_compare_positions(PGconn *connection, const char *target);
+extern void ctl_compare_positions(PGconn *connection, const char *target);
 
 #endif							/* PGRAFTCTL_REPAIR_H */

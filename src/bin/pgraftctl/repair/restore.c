@@ -70,8 +70,7 @@ run_restore(CtlOptions *options)
 	CtlPast		past;
 	uint32		timeline;
 
-	if (!ctl_require_data(directory))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_require_data(directory));
 	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) ||
 		!ctl_read_identity(directory, &past))
 		return CTL_FAILED;
@@ -91,9 +90,8 @@ run_restore(CtlOptions *options)
 	if (timeline == 0)
 		print_target(directory);
 	ctl_warn_of_slots_at_restore(directory);
-	if (!ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") ||
-		!ctl_wish_restored(directory, true, timeline))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") &&
+					ctl_wish_restored(directory, true, timeline));
 	if (recover_to_target(options))
 	{
 		ctl_forget_target(directory);

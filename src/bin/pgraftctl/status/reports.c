@@ -16,12 +16,12 @@
 #include "pgraft/ha_document.h"
 
 #include "cli/values.h"
-#include "cluster/connection.h"
+#include "cluster/members.h"
 #include "cluster/query.h"
 #include "status/status.h"
 
-static int	run_history(CtlOptions *options);
-static int	run_settings(CtlOptions *options);
+static void run_history(PGconn *connection, const CtlOptions *options);
+static void run_settings(PGconn *connection, const CtlOptions *options);
 static int	run_log(CtlOptions *options);
 
 /* A member that was removed has no name any more. */
@@ -57,7 +57,7 @@ const CtlCommand ctl_cmd_history = {
 	.example = "history -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
 	.only_prints = true,
-	.run = run_history
+	.run_connected = run_history
 };
 
 /* The primary's values apply, and "pgraftctl settings" shows their defaults, too. */
@@ -65,7 +65,7 @@ const CtlCommand ctl_cmd_history = {
 	"'pgraft.synchronous_standbys', 'pgraft.synchronous_mode', 'pgraft.failover_timeout', 'pgraft.stall_timeout'"
 
 /* Files and ALTER SYSTEM are a member's own, and stay when its data is copied. */
-static const char *const query =
+static const char *const settings_query =
 "SELECT name AS \"Setting\", current_setting(name) AS \"Value\","
 " CASE WHEN name IN (" PRIMARY_SETTINGS ", 'pgraft.maximum_lag_on_failover',"
 " 'pgraft.synchronous_site') THEN 'cluster: the primary''s value applies'"
@@ -92,7 +92,7 @@ const CtlCommand ctl_cmd_settings = {
 	.example = "settings -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
 	.only_prints = true,
-	.run = run_settings
+	.run_connected = run_settings
 };
 
 const CtlCommand ctl_cmd_log = {
@@ -108,34 +108,31 @@ const CtlCommand ctl_cmd_log = {
 	.run = run_log
 };
 
-static int
-run_history(CtlOptions *options)
+static void
+run_history(PGconn *connection, const CtlOptions *options)
 {
-	return ctl_show_rows(options, options->format == CTL_PRETTY ? table_query : data_query);
+	(void) ctl_print_query(connection, options->format == CTL_PRETTY ? table_query : data_query,
+						   options->format, NULL);
 }
 
-static int
-run_settings(CtlOptions *options)
+static void
+run_settings(PGconn *connection, const CtlOptions *options)
 {
-	return ctl_show_rows(options, query);
+	(void) ctl_print_query(connection, settings_query, options->format, NULL);
 }
 
 static int
 run_log(CtlOptions *options)
 {
 	int64		range[2] = {1, PG_INT32_MAX};
-	PGconn	   *connection;
-	int			code;
 	int			i;
 
 	for (i = 0; i < options->n_arguments; i++)
 		if (!ctl_read_int64("a log position", options->arguments[i], 1, PG_INT64_MAX, &range[i]))
 			return CTL_USAGE;
-	connection = ctl_connect(options);
-	if (connection == NULL)
-		return CTL_FAILED;
-	code = ctl_print_query(connection, psprintf("SELECT * FROM pgraft_log_entries(%lld, %lld)",
-												(long long) range[0], (long long) range[1]), options->format);
-	PQfinish(connection);
-	return code;
+	(void) ctl_print_query(ctl_connect_to_cluster(options),
+						   psprintf("SELECT * FROM pgraft_log_entries(%lld, %lld)",
+									(long long) range[0],
+									(long long) range[1]), options->format, NULL);
+	return CTL_OK;
 }

@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "cli/output.h"
-#include "cluster/members.h"
 #include "cluster/query.h"
 #include "status/status.h"
 
@@ -68,11 +67,11 @@ typedef struct View
 	bool		fixed_columns;	/* also while the cluster is not found */
 } View;
 
-static int	run_status(CtlOptions *options);
-static int	run_list(CtlOptions *options);
-static int	run_topology(CtlOptions *options);
-static int	run_members(CtlOptions *options);
-static int	show_status(const CtlOptions *options, CtlTable table);
+static void run_status(PGconn *connection, const CtlOptions *options);
+static void run_list(PGconn *connection, const CtlOptions *options);
+static void run_topology(PGconn *connection, const CtlOptions *options);
+static void run_members(PGconn *connection, const CtlOptions *options);
+static void show_status(PGconn *connection, const CtlOptions *options, const View *view);
 static int	show(PGconn *connection, const CtlOptions *options, const View *view);
 static int	read_state(PGconn *connection, const CtlOptions *options, const View *view,
 					   PGresult **parts);
@@ -95,7 +94,7 @@ const CtlCommand ctl_cmd_status = {
 	.example = "status -h db1 --watch 5",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
 	.only_prints = true,
-	.run = run_status
+	.run_connected = run_status
 };
 
 const CtlCommand ctl_cmd_list = {
@@ -113,7 +112,7 @@ const CtlCommand ctl_cmd_list = {
 	.example = "list -h db1 --format json",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
 	.only_prints = true,
-	.run = run_list
+	.run_connected = run_list
 };
 
 const CtlCommand ctl_cmd_topology = {
@@ -126,7 +125,7 @@ const CtlCommand ctl_cmd_topology = {
 	.example = "topology -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
 	.only_prints = true,
-	.run = run_topology
+	.run_connected = run_topology
 };
 
 const CtlCommand ctl_cmd_members = {
@@ -138,7 +137,7 @@ const CtlCommand ctl_cmd_members = {
 	.example = "members -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
 	.only_prints = true,
-	.run = run_members
+	.run_connected = run_members
 };
 
 /* A witness has a database of its own.  Older libraries lack the setting. */
@@ -309,68 +308,50 @@ static const View topology_view = {
 	.fixed_columns = true
 };
 
-static const View *const views[] = {
-	[CTL_TABLE_STATUS] = &status_view,[CTL_TABLE_LIST] = &list_view,[CTL_TABLE_TOPOLOGY] = &topology_view
-};
-
-static int
-run_status(CtlOptions *options)
+static void
+run_status(PGconn *connection, const CtlOptions *options)
 {
-	return show_status(options, CTL_TABLE_STATUS);
+	show_status(connection, options, &status_view);
 }
 
-static int
-run_list(CtlOptions *options)
+static void
+run_list(PGconn *connection, const CtlOptions *options)
 {
-	return show_status(options, CTL_TABLE_LIST);
+	show_status(connection, options, &list_view);
 }
 
-static int
-run_topology(CtlOptions *options)
+static void
+run_topology(PGconn *connection, const CtlOptions *options)
 {
-	return show_status(options, CTL_TABLE_TOPOLOGY);
+	show_status(connection, options, &topology_view);
 }
 
 /* Prints the members of the consensus. */
-static int
-run_members(CtlOptions *options)
+static void
+run_members(PGconn *connection, const CtlOptions *options)
 {
-	return ctl_show_rows(options, CONSENSUS_MEMBERS);
-}
-
-int
-ctl_show_rows(const CtlOptions *options, const char *sql)
-{
-	PGconn	   *connection = ctl_connect_to_cluster(options);
-	int			code = connection != NULL ? ctl_print_query(connection, sql, options->format) : CTL_FAILED;
-
-	PQfinish(connection);
-	return code;
+	(void) ctl_print_query(connection, CONSENSUS_MEMBERS, options->format, NULL);
 }
 
 /* Prints the members.  With --watch, it repeats that until the program is interrupted. */
-static int
-show_status(const CtlOptions *options, CtlTable table)
+static void
+show_status(PGconn *connection, const CtlOptions *options, const View *view)
 {
-	PGconn	   *connection;
 	int			code;
 
-	connection = ctl_connect_to_cluster(options);
-	if (connection == NULL)
-		return CTL_FAILED;
 	for (;;)
 	{
 		if (options->watch_ms > 0 && options->format == CTL_PRETTY && isatty(fileno(stdout)))
 			printf("\033[H\033[2J");
-		code = show(connection, options, views[table]);
+		code = show(connection, options, view);
 		if (options->watch_ms == 0)
 			break;
 		fflush(stdout);
 		ctl_end_error();
 		ctl_pause(options->watch_ms);
 	}
-	PQfinish(connection);
-	return code;
+	if (code != CTL_OK)
+		exit(code);
 }
 
 static int

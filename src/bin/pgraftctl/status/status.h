@@ -21,16 +21,4 @@ extern const CtlCommand ctl_cmd_settings;
 extern const CtlCommand ctl_cmd_log;
 extern const CtlCommand ctl_cmd_history;
 
-/* ---- status.c ---- */
-
-typedef enum CtlTable
-{
-	CTL_TABLE_STATUS,
-	CTL_TABLE_LIST,
-	CTL_TABLE_TOPOLOGY
-} CtlTable;
-
-/* Prints the rows of a query. */
-extern int	ctl_show_rows(const CtlOptions *options, const char *sql);
-
 #endif							/* PGRAFTCTL_STATUS_H */

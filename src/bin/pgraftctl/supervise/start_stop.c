@@ -150,8 +150,7 @@ start_unmanaged(const CtlOptions *options)
 	const char *directory = options->data_directory;
 	CtlUpgrade	upgrade;
 
-	if (!ctl_require_data(directory))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_require_data(directory));
 	if (is_disabled(directory) || !ctl_lock_supervisor(directory) || !ctl_read_upgrade(directory, &upgrade))
 		return CTL_FAILED;
 	if (upgrade.exists && upgrade.state != CTL_UPGRADE_NONE)
@@ -160,16 +159,15 @@ start_unmanaged(const CtlOptions *options)
 		pg_log_error_hint("\"%s upgrade -D %s\" completes the upgrade.", ctl_program(), ctl_shell_word(directory));
 		return CTL_FAILED;
 	}
-	if (!ctl_check_not_leaving(directory) || !ctl_finish_copy(directory, ctl_consensus_directory(directory)))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_check_not_leaving(directory) &&
+					ctl_finish_copy(directory, ctl_consensus_directory(directory)));
 	if (ctl_mending_was_interrupted(directory))
 	{
 		pg_log_error("a repair of the data in \"%s\" was interrupted", directory);
 		pg_log_error_hint("Run \"%s rejoin -D %s\".", ctl_program(), ctl_shell_word(directory));
 		return CTL_FAILED;
 	}
-	if (!ctl_regain_settings(directory) || !ctl_check_claim(directory))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_regain_settings(directory) && ctl_check_claim(directory));
 	return ctl_start_server(directory, NULL, options->timeout_seconds);
 }
 
@@ -228,10 +226,7 @@ run_stop(CtlOptions *options)
 	if (supervisor == 0)
 		return stop_unmanaged(options);
 	if (kill(supervisor, SIGTERM) != 0 && errno != ESRCH)
-	{
-		pg_log_error("could not signal \"pgraftctl run\", process %d: %m", (int) supervisor);
-		return CTL_FAILED;
-	}
+		pg_fatal("could not signal \"pgraftctl run\", process %d: %m", (int) supervisor);
 	printf("Stopping \"pgraftctl run\", process %d, with its server ...\n", (int) supervisor);
 	return await_stop(options);
 }
@@ -243,12 +238,8 @@ stop_unmanaged(const CtlOptions *options)
 	const char *directory = options->data_directory;
 
 	if (!ctl_has_data(directory))
-	{
-		pg_log_error("\"%s\" is not a data directory", directory);
-		return CTL_FAILED;
-	}
-	if (!ctl_lock_supervisor(directory))
-		return CTL_FAILED;
+		pg_fatal("\"%s\" is not a data directory", directory);
+	ctl_exit_unless(ctl_lock_supervisor(directory));
 	(void) setenv("PGCTLTIMEOUT", psprintf("%d", options->timeout_seconds), 1);
 	if (ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK)
 		return CTL_FAILED;

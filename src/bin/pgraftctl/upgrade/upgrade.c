@@ -131,10 +131,9 @@ run_upgrade(CtlOptions *options)
 	CtlOwn		own;
 	int			code;
 
-	if (!ctl_require_data(options->data_directory))
-		return CTL_FAILED;
-	if (!lock_upgrade(options->data_directory) || !ctl_read_upgrade(options->data_directory, &upgrade))
-		return CTL_FAILED;
+	ctl_exit_unless(ctl_require_data(options->data_directory));
+	ctl_exit_unless(lock_upgrade(options->data_directory) &&
+					ctl_read_upgrade(options->data_directory, &upgrade));
 	if (upgrade.exists && go_on(options, &upgrade, &code))
 		return code;
 	if (options->undo)
@@ -144,9 +143,9 @@ run_upgrade(CtlOptions *options)
 	}
 	if (options->to == NULL)
 		return ctl_wrong_usage("option --to is required");
-	if (!check_own_files(options->data_directory) || !ctl_require_role(options->data_directory, &own) ||
-		!ctl_plan_places(options, &upgrade))
-		return CTL_FAILED;
+	ctl_exit_unless(check_own_files(options->data_directory) &&
+					ctl_require_role(options->data_directory, &own) &&
+					ctl_plan_places(options, &upgrade));
 	upgrade.follows = !own.is_primary;
 	return own.is_primary ? upgrade_primary(options, &upgrade) : upgrade_standby(options, &upgrade);
 }
