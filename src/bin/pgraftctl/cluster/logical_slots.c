@@ -24,6 +24,7 @@
 #include "cluster/logical_slots.h"
 #include "cluster/members.h"
 #include "cluster/session.h"
+#include "datadir/paths.h"
 #include "datadir/wal_notes.h"
 #include "util/trees.h"
 
@@ -210,7 +211,7 @@ ctl_warn_of_slots_at_restore(const char *data_directory)
 static char *
 slots_on_disk(const char *data_directory)
 {
-	char	  **names = ctl_list_directory(psprintf("%s/pg_replslot", data_directory));
+	char	  **names = ctl_list_directory(ctl_paths(data_directory)->slots);
 	PQExpBuffer list = createPQExpBuffer();
 
 	for (char **name = names; *name != NULL; name++)

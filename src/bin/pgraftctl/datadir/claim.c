@@ -76,7 +76,7 @@ ctl_libraries(const char *data_directory)
 bool
 ctl_check_libraries(const char *data_directory)
 {
-	char	   *path = psprintf("%s/postgresql.auto.conf", data_directory);
+	const char *path = ctl_paths(data_directory)->auto_conf;
 	char	   *libraries = ctl_conf_get(ctl_read_or_empty(path), LIBRARIES);
 
 	if (libraries == NULL || ctl_names_pgraft(libraries))

@@ -30,7 +30,6 @@
 #include "util/spawn.h"
 #include "util/trees.h"
 
-#define AUTOMATIC "postgresql.auto.conf"
 #define MAX_DEPTH 10			/* as in PostgreSQL */
 
 typedef struct Reader
@@ -38,8 +37,8 @@ typedef struct Reader
 	CtlConfiguration *result;
 	PQExpBuffer settings;
 	char	   *member_file;
-	char	   *auto_file;
-	char	   *common_file;
+	const char *auto_file;
+	const char *common_file;
 } Reader;
 
 static void read_file(Reader *reader, const char *path, int depth);
@@ -61,10 +60,10 @@ static bool write_scratch(const char *path, const char *text);
 void
 ctl_read_configuration(const char *data_directory, CtlConfiguration *configuration)
 {
-	char	   *automatic = psprintf("%s/" AUTOMATIC, data_directory);
+	const char *automatic = ctl_paths(data_directory)->auto_conf;
 	Reader		reader = {
 		configuration, createPQExpBuffer(), ctl_member_file(data_directory),
-		psprintf("%s/" PGRAFT_AUTO_CONF, data_directory), psprintf("%s/" PGRAFT_CLUSTER_CONF, data_directory)
+		ctl_paths(data_directory)->pgraft_auto_conf, ctl_paths(data_directory)->cluster_conf
 	};
 
 	simple_string_list_append(&configuration->files, reader.member_file);
@@ -203,8 +202,8 @@ char *
 ctl_with_includes(const char *text, const char *data_directory)
 {
 	CtlConfiguration present = {0};
-	char	   *auto_file = ctl_is_configured_outside(data_directory) ?
-		psprintf("%s/" PGRAFT_AUTO_CONF, data_directory) : PGRAFT_AUTO_CONF;
+	const char *auto_file = ctl_is_configured_outside(data_directory) ?
+		ctl_paths(data_directory)->pgraft_auto_conf : PGRAFT_AUTO_CONF;
 
 	ctl_read_configuration(data_directory, &present);
 	text = ctl_conf_append(text, present.includes_member ? "" : ctl_conf_entry("include", "pgraft.conf"));
@@ -246,7 +245,7 @@ ctl_add_settings(const char *path, const char *entries)
 bool
 ctl_forget_settings(const char *data_directory, const char *const *patterns)
 {
-	char	   *path = psprintf("%s/" AUTOMATIC, data_directory);
+	const char *path = ctl_paths(data_directory)->auto_conf;
 	char	   *text;
 
 	return access(path, F_OK) != 0 ||
@@ -411,7 +410,7 @@ ctl_try_start(const char *data_directory, char *const *command, const char *sett
 			NULL : child.text.data;
 	}
 	if (settings != NULL && (!write_scratch(psprintf("%s/postgresql.conf", directory), settings) ||
-							 !write_scratch(psprintf("%s/" AUTOMATIC, directory), "")))
+							 !write_scratch(ctl_paths(directory)->auto_conf, "")))
 		fault = psprintf("could not write a file in \"%s\": %m\n", directory);
 	names = ctl_list_directory(data_directory);
 	for (char **name = names; *name != NULL && fault == NULL; name++)

@@ -189,7 +189,7 @@ ctl_begin_rewind(const char *data_directory)
 	char	  **names = ctl_list_directory(data_directory);
 	char	  **name;
 	bool		done = mkdir(place, pg_dir_create_mode) == 0 &&
-		symlink(psprintf("%s/pg_wal", data_directory), psprintf("%s/pg_wal", place)) == 0;
+		symlink(ctl_paths(data_directory)->wal, ctl_paths(place)->wal) == 0;
 
 	if (!done)
 		pg_log_error("could not create directory \"%s\": %m", place);
@@ -229,7 +229,7 @@ static void
 discard_copy(const char *data_directory)
 {
 	char	   *copy = psprintf("%s/" HALF, data_directory);
-	char	   *spaces = psprintf("%s/pg_tblspc", copy);
+	const char *spaces = ctl_paths(copy)->tablespaces;
 	char	  **names = ctl_list_directory(spaces);
 	char	  **name;
 
@@ -258,10 +258,10 @@ remove_data(const char *data_directory, const char *log_directory)
 	char	  **names;
 	char	  **name;
 
-	if (unlink(psprintf("%s/global/pg_control", data_directory)) == 0)
+	if (unlink(ctl_paths(data_directory)->control_file) == 0)
 		(void) fsync_fname(psprintf("%s/global", data_directory), true);
-	remove_tablespaces(psprintf("%s/pg_tblspc", data_directory));
-	ctl_empty_directory(psprintf("%s/pg_wal", data_directory), PART);
+	remove_tablespaces(ctl_paths(data_directory)->tablespaces);
+	ctl_empty_directory(ctl_paths(data_directory)->wal, PART);
 	names = ctl_list_directory(data_directory);
 	for (name = names; *name != NULL; name++)
 		if (ctl_is_data(*name, log_directory) && strcmp(*name, "PG_VERSION") != 0 &&
@@ -296,18 +296,18 @@ remove_tablespaces(const char *directory)
 static bool
 move_up(const char *data_directory, const char *copy, const char *log_directory)
 {
-	char	   *spaces = psprintf("%s/pg_tblspc", copy);
+	const char *spaces = ctl_paths(copy)->tablespaces;
 	char	  **names = ctl_list_directory(spaces);
 	char	  **name;
 	bool		outside = ctl_is_configured_outside(data_directory);
-	bool		moved = move_part(psprintf("%s/pg_wal", copy), false);
+	bool		moved = move_part(ctl_paths(copy)->wal, false);
 
 	/*
 	 * that of a rewind has stayed where it was, and the link to it may name a
 	 * place from which the data directory was moved since; a directory stays
 	 */
 	if (moved)
-		(void) unlink(psprintf("%s/pg_wal", copy));
+		(void) unlink(ctl_paths(copy)->wal);
 	for (name = names; *name != NULL && moved; name++)
 		moved = move_part(psprintf("%s/%s", spaces, *name), true);
 	ctl_free_list(names);

@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #include "datadir/damage.h"
+#include "datadir/paths.h"
 #include "util/trees.h"
 
 #define COPIES_FILE "%s/damage_copies"
@@ -38,7 +39,7 @@ static bool is_unmounted(const char *directory, const char *name);
 CtlControlState
 ctl_read_control(const char *data_directory, ControlFileData *control)
 {
-	char	   *path = psprintf("%s/global/pg_control", data_directory);
+	const char *path = ctl_paths(data_directory)->control_file;
 	int			fd = open(path, O_RDONLY | O_CLOEXEC);
 	ssize_t		length = fd >= 0 ? read(fd, control, sizeof(*control)) : -1;
 	bool		unreadable = length < 0 && errno != ENOENT;
@@ -46,7 +47,6 @@ ctl_read_control(const char *data_directory, ControlFileData *control)
 
 	if (fd >= 0)
 		close(fd);
-	pg_free(path);
 	if (length != (ssize_t) sizeof(*control))
 		return unreadable ? CTL_CONTROL_UNREADABLE : CTL_CONTROL_DAMAGED;
 	INIT_CRC32C(crc);
@@ -71,7 +71,8 @@ ctl_find_damage(const char *data_directory, const char *consensus_directory)
 		return pg_strdup("the file \"PG_VERSION\" is missing or damaged");
 
 	/* the control file of another major version has its checksum elsewhere */
-	if (!ctl_read_file(psprintf("%s/PG_VERSION", data_directory), &text) || strtol(text, NULL, 10) != PG_MAJORVERSION_NUM)
+	if (!ctl_read_file(ctl_paths(data_directory)->version_file, &text) ||
+		strtol(text, NULL, 10) != PG_MAJORVERSION_NUM)
 		return NULL;
 	if (ctl_read_control(data_directory, &control) == CTL_CONTROL_DAMAGED)
 		return pg_strdup("the file \"global/pg_control\" is missing or damaged");
@@ -84,7 +85,7 @@ ctl_find_damage(const char *data_directory, const char *consensus_directory)
 static bool
 has_damaged_version(const char *data_directory)
 {
-	char	   *path = psprintf("%s/PG_VERSION", data_directory);
+	const char *path = ctl_paths(data_directory)->version_file;
 	char	   *text;
 
 	return is_missing(data_directory, "PG_VERSION") ||
@@ -100,7 +101,7 @@ is_missing(const char *data_directory, const char *name)
 bool
 ctl_lacks_disk(const char *data_directory)
 {
-	char	   *spaces = psprintf("%s/pg_tblspc", data_directory);
+	const char *spaces = ctl_paths(data_directory)->tablespaces;
 	char	  **names = ctl_list_directory(spaces);
 	bool		lacks = is_unmounted(data_directory, "base") || is_unmounted(data_directory, "global") ||
 		is_unmounted(data_directory, "pg_wal");

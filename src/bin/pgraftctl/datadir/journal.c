@@ -34,6 +34,7 @@
 #include "common/file_utils.h"
 
 #include "datadir/journal.h"
+#include "datadir/paths.h"
 #include "util/spawn.h"
 #include "util/trees.h"
 
@@ -512,7 +513,7 @@ ctl_read_record(const char *data_directory, CtlRecord *record)
 bool
 ctl_begin_record(const char *data_directory, CtlRecord *record, const char *settings)
 {
-	char	   *automatic = psprintf("%s/postgresql.auto.conf", data_directory);
+	const char *automatic = ctl_paths(data_directory)->auto_conf;
 	char	   *fresh = psprintf("%s.new", record->directory);
 
 	(void) ctl_remove_tree(fresh);

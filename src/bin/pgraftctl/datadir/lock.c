@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "datadir/lock.h"
+#include "datadir/paths.h"
 
 static bool has_open(int pid, const char *file);
 static bool is_supervisor(int pid);
@@ -36,12 +37,11 @@ ctl_lock_supervisor(const char *data_directory)
 bool
 ctl_try_lock_supervisor(const char *data_directory)
 {
-	char	   *path = psprintf("%s.lock", data_directory);
+	const char *path = ctl_paths(data_directory)->lock;
 
 	supervisor_lock = open(path, O_CREAT | O_RDWR | O_CLOEXEC, 0600);
 	if (supervisor_lock < 0)
 		pg_fatal("could not open file \"%s\": %m", path);
-	pg_free(path);
 	if (flock(supervisor_lock, LOCK_EX | LOCK_NB) == 0)
 		return true;
 	ctl_unlock_supervisor();
@@ -59,7 +59,7 @@ ctl_unlock_supervisor(void)
 pid_t
 ctl_supervisor_pid(const char *data_directory)
 {
-	char	   *lock = psprintf("%s.lock", data_directory);
+	const char *lock = ctl_paths(data_directory)->lock;
 	FILE	   *locks = access(lock, F_OK) == 0 ? fopen("/proc/locks", "r") : NULL;
 	char		line[256];
 	pid_t		found = 0;

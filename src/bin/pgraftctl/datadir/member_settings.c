@@ -247,7 +247,7 @@ is_own(const CtlOptions *options)
 bool
 ctl_write_auto(const char *data_directory)
 {
-	return ctl_write_file(psprintf("%s/" PGRAFT_AUTO_CONF, data_directory), PGRAFT_AUTO_CONF_TEXT, 0600);
+	return ctl_write_file(ctl_paths(data_directory)->pgraft_auto_conf, PGRAFT_AUTO_CONF_TEXT, 0600);
 }
 
 /*

@@ -83,7 +83,7 @@ ctl_postgres_command(const char *data_directory)
 static char *
 file_of_last_start(const char *data_directory)
 {
-	char	   *text = ctl_read_optional(psprintf("%s/postmaster.opts", data_directory));
+	char	   *text = ctl_read_optional(ctl_paths(data_directory)->start_options);
 	char	   *found;
 
 	if (text == NULL ||

@@ -198,7 +198,7 @@ prepare(const CtlOptions *options, const char *name, CtlRecord *record, const Ct
 		ctl_forget_options(directory, changes->redundant) &&
 		ctl_make_objects(changes->connection, ctl_running_place(options), directory, name) &&
 		ctl_note_progress(options, name, login(options), true) &&
-		ctl_write_file(psprintf("%s/" PGRAFT_MEMBER_FILE, directory),
+		ctl_write_file(ctl_paths(directory)->member_marker,
 					   psprintf(PGRAFT_FOUNDS_LINE, options->node_id, options->cluster_id), 0600) &&
 		write_settings(options, record, changes->settings);
 }
@@ -223,7 +223,7 @@ static bool
 edit_automatic(const char *data_directory, const char *settings,
 			   char *(*edit) (const char *automatic, const char *settings))
 {
-	char	   *path = psprintf("%s/postgresql.auto.conf", data_directory);
+	const char *path = ctl_paths(data_directory)->auto_conf;
 	char	   *text;
 	char	   *edited;
 

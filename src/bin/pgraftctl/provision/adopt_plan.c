@@ -164,9 +164,9 @@ check_files(const CtlOptions *options, const CtlRecord *record, CtlChanges *chan
 static void
 check_configuration(const char *directory, const CtlRecord *record, CtlChanges *changes)
 {
-	char	   *own[] = {
-		ctl_member_file(directory), psprintf("%s/" PGRAFT_AUTO_CONF, directory),
-		psprintf("%s/" PGRAFT_CLUSTER_CONF, directory), ctl_passfile(directory), pgraft_own_path(directory, "join")
+	const char *own[] = {
+		ctl_member_file(directory), ctl_paths(directory)->pgraft_auto_conf,
+		ctl_paths(directory)->cluster_conf, ctl_passfile(directory), pgraft_own_path(directory, "join")
 	};
 	CtlConfiguration configuration = {0};
 	struct stat status;
@@ -341,7 +341,7 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 		   const CtlChanges *changes)
 {
 	CtlConfLine line = {0};
-	char	   *auto_file = psprintf("%s/postgresql.auto.conf", options->data_directory);
+	const char *auto_file = ctl_paths(options->data_directory)->auto_conf;
 	char	   *automatic = ctl_read_or_empty(auto_file);
 	char	   *standbys = ask(changes, "SELECT string_agg(application_name, ', ') FROM pg_catalog.pg_stat_replication"
 							   " WHERE $1 <> ''", "now");

@@ -82,7 +82,7 @@ bool
 ctl_make_packaged(const CtlOptions *options, PGconn *primary)
 {
 	char	   *directory = pg_strdup(options->data_directory);
-	char	   *version = psprintf("%s/PG_VERSION", directory);
+	const char *version = ctl_paths(directory)->version_file;
 	char	   *argv[] = {
 		CREATE_CLUSTER, "--quiet", "--createclusterconf=/dev/null", "-o", "include_dir=conf.d", "-o", "cluster_name=%v/%c",
 		"-p", psprintf("%d", options->postgres_port), "-d", directory, PG_MAJORVERSION,

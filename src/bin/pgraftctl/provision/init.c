@@ -259,7 +259,7 @@ prepare(const CtlOptions *options, const NewDatabase *database, const char *name
 		return false;
 
 	/* of the cluster that a restored backup comes from */
-	(void) unlink(psprintf("%s/" PGRAFT_DATA_ENDPOINTS_FILE, options->data_directory));
+	(void) unlink(ctl_paths(options->data_directory)->endpoints);
 	return
 		ctl_note_progress(options, name, administrator_login(options), false) &&
 		make_cluster_directory(options, database) &&

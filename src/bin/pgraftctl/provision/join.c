@@ -123,7 +123,7 @@ run_join(CtlOptions *options)
 
 	/* a supervisor that waits for a primary would fill the directory, too */
 	if (!ctl_has_data(options->data_directory) &&
-		access(psprintf("%s.lock", options->data_directory), F_OK) == 0 &&
+		access(ctl_paths(options->data_directory)->lock, F_OK) == 0 &&
 		!ctl_lock_supervisor(options->data_directory))
 		return CTL_FAILED;
 	return ctl_join(options);
@@ -406,7 +406,7 @@ note_cluster(const CtlOptions *options, const CtlPast *past)
 {
 	if (past->is_complete || past->node_id != 0 || past->wanted_uid == NULL)
 		return true;
-	return ctl_write_file(psprintf("%s/" PGRAFT_MEMBER_FILE, options->data_directory),
+	return ctl_write_file(ctl_paths(options->data_directory)->member_marker,
 						  psprintf(PGRAFT_JOINS_LINE "%s\n", options->node_id, options->cluster_id,
 								   past->wanted_uid), 0600);
 }

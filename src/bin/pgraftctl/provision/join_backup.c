@@ -34,6 +34,7 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "datadir/copy.h"
+#include "datadir/paths.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
 #include "util/environment.h"
@@ -87,7 +88,7 @@ ctl_fill_with(const CtlOptions *options, const CtlSource *source)
 	if (code == 0 && check_database(directory, source->conninfo))
 	{
 		/* a copy knows by that list that it is none of the members */
-		(void) unlink(psprintf("%s/" PGRAFT_DATA_ENDPOINTS_FILE, directory));
+		(void) unlink(ctl_paths(directory)->endpoints);
 		return unlink(marker) == 0;
 	}
 	ctl_let_wal_go(source->conninfo, slot);

@@ -30,6 +30,7 @@
 #include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "datadir/member_settings.h"
+#include "datadir/paths.h"
 #include "provision/provision.h"
 #include "server/postmaster.h"
 #include "server/start.h"
@@ -194,7 +195,7 @@ check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past)
 static char *
 noted_cluster(const char *data_directory)
 {
-	char	   *text = ctl_read_or_empty(psprintf("%s/" PGRAFT_MEMBER_FILE, data_directory));
+	char	   *text = ctl_read_or_empty(ctl_paths(data_directory)->member_marker);
 	char		noted[32];
 
 	return sscanf(text, "%*[^\n] %31[0-9a-f]", noted) == 1 ? pg_strdup(noted) : NULL;

@@ -22,13 +22,12 @@
 #include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
+#include "datadir/paths.h"
 #include "provision/provision.h"
 #include "server/postmaster.h"
 #include "util/processes.h"
 
 #define LONG_OPTION " \"--"
-
-static char *options_file(const char *data_directory);
 
 /*
  * Patroni and repmgrd keep a session open, also during a pause.  pg_autoctl is the parent of
@@ -56,18 +55,11 @@ ctl_check_no_manager(const char *data_directory, PGconn *connection)
 	return false;
 }
 
-/* "pg_ctl restart" takes the options from there.  Each stands in quotes. */
-static char *
-options_file(const char *data_directory)
-{
-	return psprintf("%s/postmaster.opts", data_directory);
-}
-
-/* The options that say where the files are stay. */
+/* "pg_ctl restart" repeats the quoted options in postmaster.opts.  Those that say where the files are stay. */
 char *
 ctl_redundant_options(const char *data_directory)
 {
-	const char *option = ctl_read_or_empty(options_file(data_directory));
+	const char *option = ctl_read_or_empty(ctl_paths(data_directory)->start_options);
 	PQExpBuffer found = createPQExpBuffer();
 
 	while ((option = strstr(option, LONG_OPTION)) != NULL)
@@ -95,7 +87,7 @@ ctl_forget_options(const char *data_directory, const char *redundant)
 
 	if (*redundant == '\0')
 		return true;
-	if (!ctl_read_file(options_file(data_directory), &text))
+	if (!ctl_read_file(ctl_paths(data_directory)->start_options, &text))
 		return false;
 	while (ctl_conf_next(redundant, &line))
 	{
@@ -105,5 +97,5 @@ ctl_forget_options(const char *data_directory, const char *redundant)
 		if (found != NULL)
 			text = psprintf("%.*s%s", (int) (found - text), text, found + strlen(option));
 	}
-	return ctl_replace_file(options_file(data_directory), text);
+	return ctl_replace_file(ctl_paths(data_directory)->start_options, text);
 }

@@ -42,8 +42,6 @@
 #include "provision/provision.h"
 #include "util/trees.h"
 
-#define AUTOMATIC "postgresql.auto.conf"
-
 static bool open_data(const char *data_directory, bool follows);
 static CtlConfiguration plan_files(const char *data_directory, const CtlRecord *record);
 static CtlConfiguration plan_without(const char *data_directory, const CtlRecord *record,
@@ -72,9 +70,9 @@ ctl_make_plain(const char *data_directory, const CtlRecord *record, bool follows
 	 */
 	if (!ctl_read_identity(data_directory, &past) ||
 		!open_data(data_directory, follows) || !restore_files(data_directory, record, hba_file) ||
-		!ctl_remove_file(psprintf("%s/" PGRAFT_MEMBER_FILE, data_directory)) ||
-		!ctl_remove_file(psprintf("%s/" PGRAFT_AUTO_CONF, data_directory)) ||
-		!ctl_remove_file(psprintf("%s/" PGRAFT_CLUSTER_CONF, data_directory)) ||
+		!ctl_remove_file(ctl_paths(data_directory)->member_marker) ||
+		!ctl_remove_file(ctl_paths(data_directory)->pgraft_auto_conf) ||
+		!ctl_remove_file(ctl_paths(data_directory)->cluster_conf) ||
 		!ctl_remove_file(ctl_passfile(data_directory)) ||
 		!ctl_remove_member_note(data_directory))
 		return false;
@@ -95,7 +93,7 @@ open_data(const char *data_directory, bool follows)
 	if (ctl_is_claimed(data_directory) &&
 		!ctl_remove_file(psprintf("%s/" PGRAFT_CLAIM_FILE, data_directory)))
 		return false;
-	return follows || ctl_remove_file(psprintf("%s/standby.signal", data_directory));
+	return follows || ctl_remove_file(ctl_paths(data_directory)->standby_signal);
 }
 
 /*
@@ -121,8 +119,8 @@ plan_without(const char *data_directory, const CtlRecord *record, const char *wr
 	CtlConfiguration plain = {0};
 
 	plain.for_member = ctl_settings_to_keep(ctl_read_or_empty(ctl_member_file(data_directory)), written);
-	plain.for_common = ctl_settings_to_keep(ctl_read_or_empty(psprintf("%s/" PGRAFT_CLUSTER_CONF, data_directory)), "");
-	plain.automatic = ctl_read_or_empty(psprintf("%s/" AUTOMATIC, data_directory));
+	plain.for_common = ctl_settings_to_keep(ctl_read_or_empty(ctl_paths(data_directory)->cluster_conf), "");
+	plain.automatic = ctl_read_or_empty(ctl_paths(data_directory)->auto_conf);
 	if (original != NULL)
 		plain.automatic = ctl_with_settings_back(plain.automatic, original, written);
 	ctl_read_configuration(data_directory, &plain);
@@ -135,7 +133,7 @@ needs_replication(const char *data_directory, const char *settings)
 {
 	const char *all = psprintf("wal_level = replica\narchive_mode = off\nmax_wal_senders = 10\n"
 							   "max_replication_slots = 10\n%s", settings);
-	char	  **names = ctl_list_directory(psprintf("%s/pg_replslot", data_directory));
+	char	  **names = ctl_list_directory(ctl_paths(data_directory)->slots);
 	char	  **name;
 	long		slots = 0;
 
@@ -214,7 +212,7 @@ static bool
 restore_files(const char *data_directory, const CtlRecord *record, const char *hba_file)
 {
 	CtlConfiguration plain = plan_files(data_directory, record);
-	char	   *auto_file = psprintf("%s/" AUTOMATIC, data_directory);
+	const char *auto_file = ctl_paths(data_directory)->auto_conf;
 	const SimpleStringListCell *path;
 	const SimpleStringListCell *text = plain.texts.head;
 	char	   *hba;

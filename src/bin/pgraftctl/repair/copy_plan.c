@@ -30,6 +30,7 @@
 #include "cluster/connection.h"
 #include "cluster/deadline.h"
 #include "datadir/own_files.h"
+#include "datadir/paths.h"
 #include "repair/repair.h"
 #include "util/trees.h"
 
@@ -58,7 +59,7 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 			  bool *remove_old)
 {
 	Disk	   *disks;
-	char	   *wal = psprintf("%s/pg_wal", data_directory);
+	const char *wal = ctl_paths(data_directory)->wal;
 	CtlTransfer asked = CTL_TRANSFER_STALLED;
 	uint64		segments;
 	int			n = 0;
@@ -179,7 +180,7 @@ take_spaces(const PGresult *result, CtlPlan *plan)
 static bool
 choose_directories(const char *data_directory, CtlPlan *plan)
 {
-	char	   *wal = psprintf("%s/pg_wal", data_directory);
+	const char *wal = ctl_paths(data_directory)->wal;
 	struct stat status;
 	int			i;
 

@@ -28,6 +28,7 @@
 #include "common/relpath.h"
 
 #include "datadir/config_files.h"
+#include "datadir/paths.h"
 #include "datadir/wal_notes.h"
 #include "repair/repair.h"
 #include "util/spawn.h"
@@ -116,8 +117,8 @@ static bool
 check_space(const char *data_directory, const char *copy)
 {
 	char	   *parent = ctl_parent(copy);
-	char	   *wal = psprintf("%s/pg_wal", data_directory);
-	char	  **names = ctl_list_directory(psprintf("%s/pg_tblspc", data_directory));
+	const char *wal = ctl_paths(data_directory)->wal;
+	char	  **names = ctl_list_directory(ctl_paths(data_directory)->tablespaces);
 	char	  **name;
 	uint64		size;
 	uint64		free_bytes;
@@ -142,7 +143,7 @@ copy_data(const char *from, const char *to)
 {
 	char	   *flush[] = {"sync", "--file-system", unconstify(char *, to), NULL};
 
-	return copy_entries(from, to) && copy_entries(psprintf("%s/pg_wal", from), psprintf("%s/pg_wal", to)) &&
+	return copy_entries(from, to) && copy_entries(ctl_paths(from)->wal, ctl_paths(to)->wal) &&
 		copy_tablespaces(from, to) && ctl_run(flush) == 0;
 }
 
@@ -150,9 +151,9 @@ copy_data(const char *from, const char *to)
 static bool
 copy_tablespaces(const char *from, const char *to)
 {
-	char	  **names = ctl_list_directory(psprintf("%s/pg_tblspc", from));
+	char	  **names = ctl_list_directory(ctl_paths(from)->tablespaces);
 	char	  **name;
-	bool		copied = mkdir(psprintf("%s/pg_tblspc", to), S_IRWXU) == 0;
+	bool		copied = mkdir(ctl_paths(to)->tablespaces, S_IRWXU) == 0;
 
 	for (name = names; *name != NULL && copied; name++)
 		copied = copy_entries(psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, from, *name),

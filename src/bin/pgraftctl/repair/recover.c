@@ -31,6 +31,7 @@
 #include "cluster/deadline.h"
 #include "cluster/query.h"
 #include "cluster/session.h"
+#include "datadir/paths.h"
 #include "repair/repair.h"
 #include "server/postmaster.h"
 #include "server/service.h"
@@ -112,7 +113,7 @@ bool
 ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 {
 	char	   *recovers = psprintf("%s/recovery.signal", options->data_directory);
-	char	   *follows = psprintf("%s/standby.signal", options->data_directory);
+	const char *follows = ctl_paths(options->data_directory)->standby_signal;
 	int64		end = ctl_deadline(options->timeout_seconds);
 	bool		paused = false;
 

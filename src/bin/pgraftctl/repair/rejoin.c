@@ -29,6 +29,7 @@
 #include "datadir/identity.h"
 #include "datadir/journal.h"
 #include "datadir/lock.h"
+#include "datadir/paths.h"
 #include "datadir/wal_notes.h"
 #include "repair/repair.h"
 #include "server/leftovers.h"
@@ -441,7 +442,7 @@ void
 ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
 {
 	char	   *path = ctl_verdict_file(data_directory);
-	char	   *options = psprintf("%s/postmaster.opts", data_directory);
+	const char *options = ctl_paths(data_directory)->start_options;
 	struct stat recorded;
 	struct stat started;
 	CtlVerdict	verdict;
@@ -454,7 +455,6 @@ ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
 		own->role = "reclone";
 		own->timeline = verdict.timeline;
 	}
-	pg_free(options);
 	pg_free(path);
 }
 

@@ -85,7 +85,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 			 * by that list it would be taken for a copy if it is at a new
 			 * place
 			 */
-			(void) unlink(psprintf("%s/" PGRAFT_DATA_ENDPOINTS_FILE, place));
+			(void) unlink(ctl_paths(place)->endpoints);
 			return ctl_end_rewind(data_directory, true) &&
 				ctl_finish_copy(data_directory, consensus_directory) ?
 				CTL_REWIND_DONE : CTL_REWIND_FAILED;
@@ -128,7 +128,7 @@ rewind_in(const char *place, const char *database, CtlSource *source, int second
 static uint64
 fingerprint(const char *place)
 {
-	char	  **names = ctl_list_directory(psprintf("%s/pg_tblspc", place));
+	char	  **names = ctl_list_directory(ctl_paths(place)->tablespaces);
 	uint64		sum = ctl_tree_fingerprint(place) + ctl_tree_fingerprint(psprintf("%s/pg_wal/.", place));
 
 	for (char **name = names; *name != NULL; name++)
@@ -212,7 +212,7 @@ end_recovery(const char *data_directory)
 	char	  **argv = ctl_more_arguments(single, ctl_postgres_command(data_directory) + 1);
 
 	/* a single-user server refuses to be a standby */
-	return ctl_remove_file(psprintf("%s/standby.signal", data_directory)) &&
+	return ctl_remove_file(ctl_paths(data_directory)->standby_signal) &&
 		ctl_run_quietly(ctl_more_arguments(argv, (char *[]) {"template1", NULL})) == 0;
 }
 
@@ -244,7 +244,7 @@ has_first_segment(const char *copy, const char *label)
 		return false;
 
 	/* of any timeline: the label names that of the checkpoint record */
-	names = ctl_list_directory(psprintf("%s/pg_wal", copy));
+	names = ctl_list_directory(ctl_paths(copy)->wal);
 	for (name = names; *name != NULL && !found; name++)
 		found = strlen(*name) == 24 && strcmp(*name + 8, first + 8) == 0;
 	ctl_free_list(names);
@@ -260,7 +260,7 @@ has_first_segment(const char *copy, const char *label)
 static bool
 check_tablespaces(const char *copy)
 {
-	char	   *spaces = psprintf("%s/pg_tblspc", copy);
+	const char *spaces = ctl_paths(copy)->tablespaces;
 	char	  **names = ctl_list_directory(spaces);
 	char	  **name;
 	bool		complete = true;

@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #include "datadir/config_files.h"
+#include "datadir/paths.h"
 #include "server/leftovers.h"
 #include "util/processes.h"
 
@@ -130,7 +131,7 @@ works_in(pid_t pid, const struct stat *directory)
 void
 ctl_clear_leftovers(const char *data_directory)
 {
-	char	   *path = psprintf("%s/postmaster.pid", data_directory);
+	const char *path = ctl_paths(data_directory)->pid_file;
 
 	/*
 	 * A server enters its directory before it creates the file, so the file
@@ -145,7 +146,6 @@ ctl_clear_leftovers(const char *data_directory)
 			remove_lock(path);
 		clear_socket_locks(data_directory);
 	}
-	pg_free(path);
 }
 
 /* Other servers use these directories, too. */

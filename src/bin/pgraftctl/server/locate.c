@@ -100,7 +100,7 @@ major_of_server(const CtlOptions *options)
 	size_t		digits;
 
 	if (text == NULL && options->data_directory != NULL)
-		text = ctl_read_or_empty(psprintf("%s/PG_VERSION", options->data_directory));
+		text = ctl_read_or_empty(ctl_paths(options->data_directory)->version_file);
 	digits = text != NULL ? strspn(text, "0123456789") : 0;
 	return digits > 0 ? pnstrdup(text, digits) : NULL;
 }
@@ -128,7 +128,7 @@ static char *
 program_of_last_start(const char *data_directory)
 {
 	char	   *text = data_directory != NULL ?
-		ctl_read_or_empty(psprintf("%s/postmaster.opts", data_directory)) : "";
+		ctl_read_or_empty(ctl_paths(data_directory)->start_options) : "";
 	char	   *arguments;
 
 	if (text[0] == '\0')

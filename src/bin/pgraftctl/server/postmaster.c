@@ -17,6 +17,7 @@
 
 #include "utils/pidfile.h"
 
+#include "datadir/paths.h"
 #include "server/leftovers.h"
 #include "server/postmaster.h"
 
@@ -25,7 +26,7 @@ static char *excuse_old_lock(const char *data_directory);
 char *
 ctl_lock_file_line(const char *data_directory, int number)
 {
-	char	   *contents = ctl_read_optional(psprintf("%s/postmaster.pid", data_directory));
+	char	   *contents = ctl_read_optional(ctl_paths(data_directory)->pid_file);
 	const char *line;
 
 	if (contents == NULL)

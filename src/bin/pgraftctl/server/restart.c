@@ -13,6 +13,7 @@
 #include "pgraftctl.h"
 
 #include "datadir/member_settings.h"
+#include "datadir/paths.h"
 #include "server/postmaster.h"
 #include "server/restart.h"
 #include "server/service.h"
@@ -54,14 +55,14 @@ ctl_restart_managed(const char *data_directory, const char *unit, int timeout_se
 static void
 restart_unmanaged(const char *data_directory, pid_t old, int timeout_seconds)
 {
-	char	   *log = ctl_open_log(data_directory);
+	const char *log = ctl_open_log(data_directory);
 	char	   *argv[] = {
 		ctl_find_program("pg_ctl"), "stop", "-s", "-w", "-t", psprintf("%d", timeout_seconds),
 		"-D", unconstify(char *, data_directory), NULL
 	};
 
 	if (log == NULL)
-		log = psprintf("%s.log", data_directory);
+		log = ctl_paths(data_directory)->log;
 
 	/* its port may come from PGPORT */
 	if (old != 0)

@@ -251,7 +251,7 @@ ctl_packaged_cluster(const char *data_directory, char **version, char **name)
 }
 
 /* The log file of a server that we start.  A packaged cluster has its own, or a link to it. */
-char *
+const char *
 ctl_server_log(const char *data_directory)
 {
 	char	   *version;
@@ -266,7 +266,7 @@ ctl_server_log(const char *data_directory)
 		if (access(PACKAGED_LOGS, W_OK) == 0)
 			return psprintf(PACKAGED_LOGS "/postgresql-%s-%s.log", version, name);
 	}
-	return psprintf("%s.log", data_directory);
+	return ctl_paths(data_directory)->log;
 }
 
 /* For people.  action: "start" or "restart". */
@@ -284,6 +284,6 @@ ctl_manager_command(const char *data_directory, const char *unit, const char *ac
 	text = createPQExpBuffer();
 	appendPQExpBuffer(text, "pg_ctl %s", action);
 	ctl_append_argument(text, "pgdata", data_directory);
-	ctl_append_argument(text, "log", psprintf("%s.log", data_directory));
+	ctl_append_argument(text, "log", ctl_paths(data_directory)->log);
 	return text->data;
 }

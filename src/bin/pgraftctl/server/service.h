@@ -20,7 +20,7 @@ extern void ctl_wait_for_unit(const char *unit, pid_t ended);
  */
 extern char *ctl_start_in_service(const char *data_directory, int timeout_seconds);
 extern void ctl_wait_for_job(const char *unit, int timeout_seconds);
-extern char *ctl_server_log(const char *data_directory);
+extern const char *ctl_server_log(const char *data_directory);
 extern char *ctl_find_unit(const char *data_directory);
 extern char *ctl_manager_command(const char *data_directory, const char *unit,
 								 const char *action);

@@ -137,7 +137,7 @@ ctl_why_no_restart(const char *data_directory)
 int
 ctl_start_server(const char *data_directory, const char *const *settings, int timeout_seconds)
 {
-	char	   *log_file = remembered_log != NULL ? remembered_log : ctl_server_log(data_directory);
+	const char *log_file = remembered_log != NULL ? remembered_log : ctl_server_log(data_directory);
 	bool		is_usual = settings == NULL && remembered_argv == NULL && !shares_output;
 	char	  **argv = ctl_postgres_command(data_directory);
 	char	   *unit;
@@ -232,7 +232,7 @@ last_arguments(const char *data_directory)
 	size_t		length = strlen(data_directory);
 	char	   *text;
 
-	if (!ctl_read_file(psprintf("%s/postmaster.opts", data_directory), &text))
+	if (!ctl_read_file(ctl_paths(data_directory)->start_options, &text))
 		return NULL;
 	while (*text != '\0' && strcmp(text, "\n") != 0 && strcmp(text, "\"\n") != 0)
 	{

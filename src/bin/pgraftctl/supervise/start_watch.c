@@ -20,6 +20,7 @@
 #include "cluster/deadline.h"
 #include "cluster/local_member.h"
 #include "cluster/member_state.h"
+#include "datadir/paths.h"
 #include "server/postmaster.h"
 #include "supervise/supervise.h"
 
@@ -33,7 +34,7 @@ static bool works(const char *data_directory, PGconn **connection, char **goal);
 bool
 ctl_warn_of_full_disk(const char *data_directory)
 {
-	const char *const paths[] = {data_directory, psprintf("%s/pg_wal", data_directory)};
+	const char *const paths[] = {data_directory, ctl_paths(data_directory)->wal};
 
 	for (size_t i = 0; i < lengthof(paths); i++)
 	{

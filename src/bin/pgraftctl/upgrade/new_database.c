@@ -30,6 +30,7 @@
 #include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
+#include "datadir/paths.h"
 #include "upgrade/upgrade.h"
 #include "util/trees.h"
 
@@ -80,10 +81,10 @@ ctl_empty_new_database(const CtlUpgrade *upgrade)
 {
 	char	   *data = psprintf("%s/data", upgrade->work);
 
-	ctl_empty_directory(psprintf("%s/pg_wal", data), NULL);
+	ctl_empty_directory(ctl_paths(data)->wal, NULL);
 	ctl_empty_directory(data, "pg_wal");
-	return link_tablespaces(psprintf("%s/pg_tblspc", upgrade->directory), psprintf("%s/pg_tblspc", data)) &&
-		ctl_write_file(psprintf("%s/PG_VERSION", data), psprintf("%s\n", upgrade->major), 0600) &&
+	return link_tablespaces(ctl_paths(upgrade->directory)->tablespaces, ctl_paths(data)->tablespaces) &&
+		ctl_write_file(ctl_paths(data)->version_file, psprintf("%s\n", upgrade->major), 0600) &&
 		ctl_sync_tree(data);
 }
 

@@ -63,7 +63,7 @@ ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade)
 		return false;
 	}
 	get_parent_directory(upgrade->old_bindir);
-	if (!ctl_read_file(psprintf("%s/PG_VERSION", upgrade->directory), &version))
+	if (!ctl_read_file(ctl_paths(upgrade->directory)->version_file, &version))
 		return false;
 	upgrade->old_major = pnstrdup(version, strcspn(version, "\n"));
 	upgrade->mode = pg_strdup(options->transfer != NULL ? options->transfer : "link");
@@ -164,7 +164,7 @@ choose_places(const CtlOptions *options, CtlUpgrade *upgrade)
 static bool
 choose_wal(CtlUpgrade *upgrade)
 {
-	char	   *link = psprintf("%s/pg_wal", upgrade->directory);
+	const char *link = ctl_paths(upgrade->directory)->wal;
 	char		wal[PATH_MAX];
 	char		data[PATH_MAX];
 	struct stat old;

@@ -31,6 +31,7 @@
 #include "conf/syntax.h"
 #include "datadir/member_settings.h"
 #include "datadir/own_files.h"
+#include "datadir/paths.h"
 #include "upgrade/upgrade.h"
 #include "util/trees.h"
 
@@ -91,7 +92,7 @@ ctl_carry_settings(const CtlUpgrade *upgrade)
 static bool
 carry_common_settings(const CtlUpgrade *upgrade, const char *to)
 {
-	char	   *path = psprintf("%s/" PGRAFT_CLUSTER_CONF, upgrade->directory);
+	const char *path = ctl_paths(upgrade->directory)->cluster_conf;
 	char	   *argv[] = {
 		ctl_program_of(upgrade->bindir, "postgres"), "-C", "port", "-D", psprintf("%s/data", upgrade->work),
 		"-c", psprintf("config_file=%s", path), NULL
@@ -107,7 +108,7 @@ carry_common_settings(const CtlUpgrade *upgrade, const char *to)
 		return false;
 	}
 	return ctl_read_file(path, &text) && ctl_write_auto(to) &&
-		ctl_write_file(psprintf("%s/" PGRAFT_CLUSTER_CONF, to), text, ctl_file_mode(path));
+		ctl_write_file(ctl_paths(to)->cluster_conf, text, ctl_file_mode(path));
 }
 
 /* All that is not data (datadir/own_files.c), but not what the server writes there. */

@@ -25,6 +25,7 @@
 #include "common/file_utils.h"
 #include "pgraft/restored.h"
 
+#include "datadir/paths.h"
 #include "datadir/wal_notes.h"
 #include "server/postmaster.h"
 #include "server/start.h"
@@ -54,7 +55,7 @@ ctl_keep_start_options(const CtlUpgrade *upgrade)
 {
 	char	   *text;
 
-	return ctl_read_file(psprintf("%s/" START_OPTIONS, upgrade->directory), &text) &&
+	return ctl_read_file(ctl_paths(upgrade->directory)->start_options, &text) &&
 		ctl_write_file(psprintf("%s/" START_OPTIONS, upgrade->work), text, 0600);
 }
 
@@ -66,14 +67,14 @@ put_start_options_back(const CtlUpgrade *upgrade)
 
 	return access(kept, F_OK) != 0 ||
 		(ctl_read_file(kept, &text) &&
-		 ctl_write_file(psprintf("%s/" START_OPTIONS, upgrade->directory), text, 0600));
+		 ctl_write_file(ctl_paths(upgrade->directory)->start_options, text, 0600));
 }
 
 bool
 ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 {
 	char	   *data = psprintf("%s/data", upgrade->work);
-	char	   *control = psprintf("%s/" CTL_CONTROL_FILE, upgrade->directory);
+	const char *control = ctl_paths(upgrade->directory)->control_file;
 
 	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_member_note(upgrade) ||
 		!copy_record(upgrade) ||
@@ -86,7 +87,7 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 		return false;
 
 	/* of the server that pg_upgrade has started: a restart would repeat them */
-	(void) unlink(psprintf("%s/" START_OPTIONS, data));
+	(void) unlink(ctl_paths(data)->start_options);
 	return move(control, psprintf("%s.old", control)) && move(data, upgrade->new_directory);
 }
 
@@ -204,7 +205,7 @@ move(const char *from, const char *to)
 bool
 ctl_switch_back(CtlUpgrade *upgrade)
 {
-	char	   *control = psprintf("%s/" CTL_CONTROL_FILE, upgrade->directory);
+	const char *control = ctl_paths(upgrade->directory)->control_file;
 	size_t		i;
 
 	if (!end_server_of_upgrade(upgrade->directory) ||
@@ -247,7 +248,7 @@ ctl_forget_old_notes(const CtlUpgrade *upgrade)
 static bool
 end_server_of_upgrade(const char *data_directory)
 {
-	char	   *path = psprintf("%s/" START_OPTIONS, data_directory);
+	const char *path = ctl_paths(data_directory)->start_options;
 	char	   *text;
 
 	return !ctl_server_is_running(data_directory) || !ctl_read_file(path, &text) ||
@@ -271,7 +272,7 @@ put_back(const char *directory)
 static bool
 remove_tablespaces(const CtlUpgrade *upgrade)
 {
-	char	   *links = psprintf("%s/pg_tblspc", upgrade->directory);
+	const char *links = ctl_paths(upgrade->directory)->tablespaces;
 	char	   *beginning = psprintf("PG_%s_", upgrade->major);
 	char	  **names = ctl_list_directory(links);
 	char	  **name;

@@ -41,6 +41,7 @@
 #include "cluster/local_member.h"
 #include "cluster/primary.h"
 #include "cluster/query.h"
+#include "datadir/paths.h"
 #include "datadir/wal_notes.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
@@ -274,7 +275,7 @@ convert(CtlUpgrade *upgrade, int seconds)
 		return false;
 
 	/* a server that has served since its last start does not have it */
-	if (unlink(psprintf("%s/standby.signal", upgrade->directory)) != 0 && errno != ENOENT)
+	if (unlink(ctl_paths(upgrade->directory)->standby_signal) != 0 && errno != ENOENT)
 		return false;
 	return ctl_read_replication(upgrade, seconds, &replication) &&
 		ctl_begin_new_timeline(upgrade, &timeline) && ctl_run_pg_upgrade(upgrade, false) &&
@@ -497,7 +498,7 @@ undo(const CtlOptions *options, CtlUpgrade *upgrade)
 static bool
 is_supervised(const char *data_directory)
 {
-	int			fd = open(psprintf("%s.lock", data_directory), O_RDWR | O_CLOEXEC);
+	int			fd = open(ctl_paths(data_directory)->lock, O_RDWR | O_CLOEXEC);
 	bool		used = fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 
 	if (fd >= 0)
