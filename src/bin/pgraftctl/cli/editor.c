@@ -44,7 +44,7 @@ ctl_edit_text(const char *topic, const char *text)
 	if (ctl_run_child(&child, argv) == 0)
 		return path;
 	pg_log_error("the editor failed");
-	pg_log_error_hint("Name another one in the environment variable EDITOR.");
+	pg_log_error_hint("Set another editor in the environment variable EDITOR.");
 	exit(CTL_FAILED);
 }
 

@@ -69,8 +69,8 @@ ctl_read_members(PGconn *connection, const char *columns, int *code)
 		if (ctl_now_ms() >= end || ctl_end_requested ||
 			ctl_value(ctl_try_query(connection, "SELECT 1 WHERE current_setting('pgraft.mode') <> 'ha'", 0, NULL, CTL_ANSWER_SECONDS)) != NULL)
 		{
-			pg_log_error("the server knows no members that can become the primary");
-			pg_log_error_hint("This command needs HA mode.  If the server has it, connect to another member.");
+			pg_log_error("the server does not know of any members that can become the primary");
+			pg_log_error_hint("This command needs HA mode.  If the cluster is in HA mode, connect to another member.");
 			if (code == CTL_OR_EXIT)
 				exit(CTL_FAILED);
 			if (code != NULL)

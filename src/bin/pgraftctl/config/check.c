@@ -123,7 +123,7 @@ compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n
 	char	   *command = ctl_command(options, "config set");
 	char	   *sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
 	int			differences = ctl_print_query(connection, add_shared_rules(connection, sql, members, n),
-											  options->format, "The members that answer are alike.");
+											  options->format, "No differences were found between the members that answer.");
 
 	for (int i = 0; i < n; i++)
 		differences += !members[i].answers;

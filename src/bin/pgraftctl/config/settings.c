@@ -169,7 +169,7 @@ ctl_config_set(const CtlOptions *options, bool reset)
 	{
 		ctl_connect_and_warn_of_slots(options, CTL_RISK_SWITCHOVER, NULL);
 		ctl_confirm_change(options, NULL, NULL,
-						   "This restarts the members of {cluster} that need it, one after the other, and can switch over.  Continue?");
+						   "This restarts the members of {cluster} that need it, one at a time, and can switch over.  Continue?");
 	}
 	change(ctl_connect_to_cluster(options), options, &changes, NULL);
 	return CTL_OK;
@@ -383,10 +383,10 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	}
 	if (store(connection, options, &back, members, n) != CTL_OK)
 	{
-		pg_log_error("could not take the change back on all members");
+		pg_log_error("could not roll back the change on all members");
 		exit(CTL_UNKNOWN);
 	}
-	pg_log_info("the change was taken back, and all members have their old values");
+	pg_log_info("the change was rolled back, and all members have their old values");
 	exit(CTL_FAILED);
 }
 

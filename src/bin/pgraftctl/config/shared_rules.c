@@ -288,7 +288,7 @@ require_line(const CtlOptions *options, const char *text)
 {
 	if (ctl_hba_has_rule_at(text, line_number))
 		return;
-	pg_log_error("no shared rule begins in line %d", line_number);
+	pg_log_error("no shared rule begins on line %d", line_number);
 	pg_log_error_hint("\"%s\" shows the lines.", ctl_command(options, "hba show"));
 	exit(CTL_FAILED);
 }

@@ -157,8 +157,8 @@ run_restart(CtlOptions *options)
 	ctl_connect_and_warn_of_slots(options, rolling ? CTL_RISK_SWITCHOVER : CTL_RISK_STOP,
 								  options->arguments[0]);
 	ctl_confirm_change(options, NULL, options->arguments[0],
-					   rolling ? "This restarts all members of {cluster}, one after the other, and switches over.  Continue?" :
-					   "This ends all sessions on {member} of {cluster}, and restarts it.  Continue?");
+					   rolling ? "This restarts all members of {cluster}, one at a time, and switches over.  Continue?" :
+					   "This terminates all sessions on {member} of {cluster}, and restarts it.  Continue?");
 	if (rolling)
 		ctl_restart_all(options, pending_only);
 	else
@@ -172,7 +172,7 @@ run_reinit(CtlOptions *options)
 	ctl_connect_and_warn_of_slots(options, CTL_RISK_CLONE, options->arguments[0]);
 	ctl_confirm_change(options, NULL, options->arguments[0],
 					   "This replaces all data of {member} of {cluster} with a copy of the primary's.  Continue?");
-	printf("Done: member %s has a new copy of the primary's data, and follows the primary.\n",
+	printf("Done: member %s has a new copy of the primary's data, and streams from the primary.\n",
 		   request_task(options, REQUEST_REINIT));
 	return CTL_OK;
 }
@@ -252,12 +252,12 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 		if (works)
 			return;
 		if (reason != NULL)
-			pg_fatal("member %s could not do it: %s", id, reason);
+			pg_fatal("member %s could not perform the task: %s", id, reason);
 		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
 			ctl_reset(connection);
 		progress = ask_progress(connection, id);
 		ctl_say_waiting(&wait, progress != NULL ? psprintf("the copy for member %s (%s)", id, progress) :
-						psprintf("member %s to work", id), NULL, options->timeout_seconds);
+						psprintf("member %s to be ready", id), NULL, options->timeout_seconds);
 		ctl_pause(CTL_FAST_POLL_MS);
 	} while (ctl_now_ms() < end && !ctl_end_requested);
 	exit(give_up(options, id, task, progress));

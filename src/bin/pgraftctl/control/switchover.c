@@ -150,8 +150,8 @@ run_switchover(CtlOptions *options)
 		ctl_connect_and_warn_of_slots(options, CTL_RISK_SWITCHOVER, target);
 	if (!cancel && at == NULL)
 		ctl_confirm_change(options, NULL, target, target != NULL ?
-						   "This ends all sessions on the primary of {cluster}, {primary}, and promotes {member}.  Continue?" :
-						   "This ends all sessions on the primary of {cluster}, {primary}, and promotes a standby.  Continue?");
+						   "This terminates all sessions on the primary of {cluster}, {primary}, and promotes {member}.  Continue?" :
+						   "This terminates all sessions on the primary of {cluster}, {primary}, and promotes a standby.  Continue?");
 	connection = ctl_connect_to_cluster(options);
 	if (target != NULL)
 		target = ctl_find_member(connection, target);
@@ -364,7 +364,7 @@ judge(const Change *change, const char *primary)
 
 	if (change->target != NULL ? atol(change->target) == atol(primary) : !same || !change->another)
 	{
-		printf(change->is_step ? "Member %s is the primary now.\n" : "Done: member %s is the primary.\n", primary);
+		printf(change->is_step ? "Member %s is now the primary.\n" : "Done: member %s is the primary.\n", primary);
 		return;
 	}
 	if (change->target != NULL)

@@ -366,8 +366,8 @@ print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 	if (others[0] != '\0')
 		printf("Afterwards, run this command for each of the other members, which re-clones them from the primary: %s\n", others);
 	printf("\npg_upgrade does not carry over:\n\n  %s, which this command collects afterwards\n",
-		   ctl_keeps_statistics(upgrade) ? "extended statistics for the planner" : "statistics for the planner");
-	printf("  the counters in the views pg_stat_*, which begin at zero\n");
+		   ctl_keeps_statistics(upgrade) ? "extended planner statistics" : "planner statistics");
+	printf("  the counters in the views pg_stat_*, which start at zero\n");
 	if (strcmp(ctl_value_or_empty(ctl_query(connection, "SHOW track_commit_timestamp", 0, NULL, NULL)), "on") == 0)
 		printf("  the commit timestamps of earlier transactions\n");
 	printf("  files that were added to the old programs, such as dictionaries for text search\n\n");
