@@ -463,7 +463,7 @@ store(PGconn *connection, const CtlOptions *options, const char *const *paramete
 		pg_log_error_hint("\"%s\" shows the cause.", ctl_command(options, "check"));
 		exit(CTL_UNKNOWN);
 	}
-	printf("Done: the change is in force%s.\n", all ? "" : " on the members that answer");
+	printf("Done: the change is in effect%s.\n", all ? "" : " on the members that answer");
 	return true;
 }
 

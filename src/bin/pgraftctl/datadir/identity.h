@@ -23,11 +23,10 @@ typedef struct CtlPast
 	uint64		member_uid;
 	char	   *cluster_uid;
 	char	   *cluster_id;
-	/* filled in by ctl_check_join() */
+	/* filled in by ctl_begin_join() */
 	bool		is_member;		/* the cluster counts that one */
 	bool		is_foreign;		/* an unfinished call copied another database */
-	/* by the commands */
-	char	   *wanted_uid;		/* join: the cluster's number */
+	/* filled in by init and join */
 	bool		is_complete;	/* it is the member that it is to be, and
 								 * whole */
 } CtlPast;

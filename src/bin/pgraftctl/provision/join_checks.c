@@ -3,8 +3,8 @@
  * join_checks.c
  *	  Checks what a cluster knows of a server that wants to join, and whether that fits.
  *
- * ctl_check_join() checks everything before any change and any copy.  Then ctl_make_room()
- * undoes the parts of an earlier call that do not fit.
+ * ctl_check_joining_server() checks what is on this machine.  ctl_begin_join() checks the rest with the
+ * primary, before any change and any copy.  Then it undoes the parts of an earlier call that do not fit.
  *
  * A server that has its consensus directory is still the same member.  Without this
  * directory, the old member must be dead.  Then its membership ends here, and the server
@@ -28,7 +28,10 @@
 #include "pgraft/claim.h"
 
 #include "cluster/deadline.h"
+#include "cluster/local_member.h"
 #include "cluster/query.h"
+#include "datadir/config_files.h"
+#include "datadir/copy.h"
 #include "datadir/member_settings.h"
 #include "datadir/paths.h"
 #include "provision/provision.h"
@@ -39,29 +42,148 @@
 								 * so long */
 #define ITSELF "itself"
 
+static void keep_addresses(CtlOptions *options, const CtlPast *past);
+static bool brings_data(const CtlJoin *join);
+static bool check_with_cluster(CtlJoin *join, PGconn *connection);
+static bool choose_role(CtlJoin *join, PGconn *primary);
 static bool check_cluster(CtlOptions *options, PGconn *connection);
-static bool check_data(const CtlOptions *options, PGconn *connection, CtlPast *past);
+static bool check_past(const CtlOptions *options, PGconn *connection, CtlPast *past);
+static bool check_data(CtlJoin *join, PGconn *connection);
 static bool check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past);
 static char *noted_cluster(const char *data_directory);
-static bool check_past(const CtlOptions *options, PGconn *connection, CtlPast *past);
 static bool check_place(const CtlOptions *options, const char *name, PGconn *connection,
 						const CtlPast *past);
 static bool find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast *past);
 static char *free_id(PGconn *connection);
 static char *received(PGconn *connection, const char *id);
 static bool is_true(PGconn *connection, const char *sql, int n_params, const char *const *params);
+static bool end_old_memberships(const CtlOptions *options, const char *name, PGconn *connection,
+								CtlPast *past);
 
-/* False after a message.  Fills in what the options leave to the cluster. */
 bool
-ctl_check_join(CtlOptions *options, const char *name, PGconn *connection, CtlPast *past)
+ctl_check_joining_server(CtlJoin *join)
 {
-	return check_cluster(options, connection) &&
-		(options->certificates == NULL || ctl_check_trust(options, name, connection)) &&
-		check_past(options, connection, past) &&
-		ctl_settle_role(options, connection, past) &&
-		check_data(options, connection, past) &&
-		check_place(options, name, connection, past) &&
-		!find_living_member(options, connection, past);
+	const char *directory = join->directory;
+
+	if (!ctl_has_data(directory) && !ctl_is_free(directory) && !ctl_has_old_join_marker(directory))
+		return ctl_fail("directory \"%s\" is neither empty nor a data directory", directory);
+	if (!ctl_check_new_name(directory, join->name) || !ctl_read_past(directory, &join->past))
+		return false;
+	if (join->past.node_id == 0 && !join->past.unfinished)
+		ctl_keep_port(join->options);
+	keep_addresses(join->options, &join->past);
+	join->had_data = brings_data(join);
+	return ctl_check_place(join->options, join->name);
+}
+
+/*
+ * Keeps the addresses on which a database listens, because clients may use each.  A moved member gets
+ * new ones.
+ */
+static void
+keep_addresses(CtlOptions *options, const CtlPast *past)
+{
+	const char *directory = options->data_directory;
+	char	   *present = ctl_has_data(directory) && (!past->unfinished || past->keeps_data) ?
+		ctl_read_setting(directory, "listen_addresses") : NULL;
+	char	   *wanted;
+
+	if (present == NULL || present[0] == '\0')
+		return;
+	wanted = ctl_with_address(present, options->postgres_address != NULL ?
+							  options->postgres_address : options->address);
+	if (strcmp(wanted, present) == 0 || (past->node_id == 0 && ctl_server_is_running(directory)))
+		options->listen_addresses = wanted;
+}
+
+/* Returns whether the server had a database before its first attempt to join. */
+static bool
+brings_data(const CtlJoin *join)
+{
+	const CtlPast *past = &join->past;
+
+	return past->unfinished ? past->keeps_data :
+		past->node_id == 0 && ctl_exists(join->directory, CTL_CONTROL_FILE);
+}
+
+bool
+ctl_begin_join(CtlJoin *join)
+{
+	PGconn	   *connection;
+	bool		good;
+
+	if (!ctl_server_is_running(join->directory) && !ctl_finish_copy(join->directory, join->past.directory))
+		return false;
+	connection = ctl_connect_to_source(&join->source);
+	good = connection != NULL && check_with_cluster(join, connection) &&
+		ctl_make_parent(join->directory) && ctl_make_packaged(join->options, connection) &&
+		(join->past.is_complete || ctl_note_progress(join->options, join->name, join->login, false)) &&
+		end_old_memberships(join->options, join->name, connection, &join->past);
+	PQfinish(connection);
+	return good;
+}
+
+/* Makes all checks that need the primary, and fills in what the options leave to the cluster. */
+static bool
+check_with_cluster(CtlJoin *join, PGconn *connection)
+{
+	CtlOptions *options = join->options;
+	CtlPast    *past = &join->past;
+	bool		has_tls = options->certificates != NULL;
+
+	if (!check_cluster(options, connection) ||
+		(has_tls && !ctl_check_trust(options, join->name, connection)) ||
+		!check_past(options, connection, past) || !choose_role(join, connection) ||
+		!check_data(join, connection) || !check_place(options, join->name, connection, past) ||
+		find_living_member(options, connection, past) ||
+		(has_tls && !ctl_check_server_certificate(options, connection, brings_data(join), &join->tls)))
+		return false;
+	if (brings_data(join))
+		ctl_report_former_standby(options, join->name, connection);
+	join->cluster_uid = ctl_value(ctl_query(connection, "SELECT cluster_uid FROM pgraft_stat()", 0, NULL, NULL));
+	past->is_complete = past->is_member && past->node_id == options->node_id && !past->unfinished &&
+		ctl_exists(join->directory, CTL_CONTROL_FILE);
+	if (!past->is_complete || strcmp(join->source.node, join->id) != 0)
+		return true;
+	pg_log_error("the server in \"%s\" is the primary of this cluster", join->directory);
+	pg_log_error_hint("Its settings are in \"%s\".", ctl_member_file(join->directory));
+	return false;
+}
+
+/*
+ * Sets the role of the member.  A witness whose data or machine was lost stays one, unless --role is
+ * given.
+ */
+static bool
+choose_role(CtlJoin *join, PGconn *primary)
+{
+	CtlOptions *options = join->options;
+	const CtlPast *past = &join->past;
+	const char *id = join->id;
+	int			code;
+	char	   *role = ctl_value(ctl_query(primary, "SELECT role FROM pgraft_get_nodes() WHERE node_id = $1::int", 1, &id, &code));
+	bool		is_witness = role != NULL && strcmp(role, "witness") == 0;
+
+	if (is_witness && !options->role_given)
+		options->role = role;
+	join->is_witness = strcmp(options->role, "witness") == 0;
+
+	/* a learner may be a witness that has not caught up yet */
+	if (role != NULL && past->is_member && past->node_id == options->node_id &&
+		strcmp(role, "learner") != 0 && is_witness != join->is_witness)
+	{
+		pg_log_error("member %s is a %s, and cannot join as a %s", id, role, options->role);
+		pg_log_error_hint("Remove the member with \"pgraftctl remove %s\", empty \"%s\", and retry the command.",
+						  id, join->directory);
+		return false;
+	}
+	if (join->is_witness && options->with != NULL)
+	{
+		pg_log_error("a witness has no data, so no backup is restored to it");
+		pg_log_error_hint("Omit --with.");
+		return false;
+	}
+	return code == CTL_OK;
 }
 
 static bool
@@ -138,9 +260,11 @@ check_past(const CtlOptions *options, PGconn *connection, CtlPast *past)
  * database.  Started, they would go on with that one.
  */
 static bool
-check_data(const CtlOptions *options, PGconn *connection, CtlPast *past)
+check_data(CtlJoin *join, PGconn *connection)
 {
-	const char *directory = options->data_directory;
+	const CtlOptions *options = join->options;
+	CtlPast    *past = &join->past;
+	const char *directory = join->directory;
 	const char *parameters[2];
 	ControlFileData *control;
 	bool		good;
@@ -153,7 +277,7 @@ check_data(const CtlOptions *options, PGconn *connection, CtlPast *past)
 	parameters[1] = noted_cluster(directory);
 	same_database = is_true(connection, "SELECT system_identifier = $1::numeric FROM pg_catalog.pg_control_system()",
 							1, parameters);
-	if (ctl_joins_as_witness(options))
+	if (join->is_witness)
 		return check_witness_data(options, same_database, past);
 	if (same_database &&
 		is_true(connection, "SELECT $2::text IS NULL OR cluster_uid = $2 FROM pgraft_stat() WHERE $1::text IS NOT NULL",
@@ -296,11 +420,11 @@ is_true(PGconn *connection, const char *sql, int n_params, const char *const *pa
  */
 
 /*
- * After ctl_check_join(): ends the memberships that this server does not go on with, and
- * stops a server whose state or data are not those of the member to be.
+ * Ends the memberships that this server does not continue, and stops a server whose state or data are
+ * not those of the future member.
  */
-bool
-ctl_make_room(const CtlOptions *options, const char *name, PGconn *connection, CtlPast *past)
+static bool
+end_old_memberships(const CtlOptions *options, const char *name, PGconn *connection, CtlPast *past)
 {
 	bool		goes_on = past->is_member && past->node_id == options->node_id;
 	const char *id = psprintf("%d", options->node_id);

@@ -23,7 +23,6 @@
 #include "cluster/query.h"
 #include "conf/syntax.h"
 #include "datadir/config_files.h"
-#include "datadir/copy.h"
 #include "provision/provision.h"
 #include "server/postmaster.h"
 
@@ -41,31 +40,15 @@ static void report_slots(PGconn *connection, const char *server);
 static void report_copied_slots(PGconn *connection);
 static char *drop_calls(PGconn *connection, const char *from);
 
-/* Clients may use each of these addresses.  A member that has moved gets new ones. */
-void
-ctl_keep_addresses(CtlOptions *options, const CtlPast *past)
-{
-	const char *directory = options->data_directory;
-	char	   *present = ctl_has_data(directory) && (!past->unfinished || past->keeps_data) ?
-		ctl_read_setting(directory, "listen_addresses") : NULL;
-	char	   *wanted;
-
-	if (present == NULL || present[0] == '\0')
-		return;
-	wanted = ctl_with_address(present, options->postgres_address != NULL ?
-							  options->postgres_address : options->address);
-	if (strcmp(wanted, present) == 0 || (past->node_id == 0 && ctl_server_is_running(directory)))
-		options->listen_addresses = wanted;
-}
-
 bool
-ctl_look_at_standby(CtlOptions *options, const CtlSource *source, CtlStandby *standby)
+ctl_inspect_standby(CtlJoin *join)
 {
-	const char *directory = options->data_directory;
+	const char *directory = join->directory;
+	const CtlSource *source = &join->source;
+	CtlStandby *standby = &join->standby;
 	PGconn	   *own;
 	bool		unmanaged;
 
-	memset(standby, 0, sizeof(*standby));
 	if (!ctl_server_is_running(directory) || ctl_has_includes(directory))
 		return true;
 	own = connect_as_superuser(source->login, ctl_own_place(directory));
@@ -79,7 +62,7 @@ ctl_look_at_standby(CtlOptions *options, const CtlSource *source, CtlStandby *st
 	standby->lines = ctl_query(own, "SELECT sourcefile, sourceline, name FROM pg_catalog.pg_file_settings"
 							   " WHERE lower(name) IN ('primary_conninfo', 'primary_slot_name', 'synchronous_standby_names')"
 							   " AND sourcefile !~ '/postgresql[.]auto[.]conf$'", 0, NULL, NULL);
-	options->limits = limits_of_primary(own, source);
+	join->options->limits = limits_of_primary(own, source);
 	PQfinish(own);
 	return unmanaged;
 }
@@ -137,8 +120,10 @@ ctl_forget_old_primary(const CtlStandby *standby)
 }
 
 void
-ctl_drop_old_slot(const char *data_directory, const CtlSource *source, const CtlStandby *standby)
+ctl_drop_old_slot(const CtlJoin *join)
 {
+	const CtlSource *source = &join->source;
+	const CtlStandby *standby = &join->standby;
 	PGconn	   *connection = connect_as_superuser(source->login, source->address);
 
 	if (connection != NULL && standby->slot != NULL &&
@@ -147,7 +132,7 @@ ctl_drop_old_slot(const char *data_directory, const CtlSource *source, const Ctl
 		printf("Dropped the replication slot \"%s\", which this standby used before.\n", standby->slot);
 	report_slots(connection, "the primary");
 	PQfinish(connection);
-	connection = connect_as_superuser(source->login, ctl_own_place(data_directory));
+	connection = connect_as_superuser(source->login, ctl_own_place(join->directory));
 	report_slots(connection, "this server");
 	report_copied_slots(connection);
 	PQfinish(connection);

@@ -161,3 +161,17 @@ ctl_drop_role(PGconn *connection, const char *drop)
 	}
 	PQclear(result);
 }
+
+int
+ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection)
+{
+	const char *parameters[] = {
+		psprintf("%d", options->node_id), options->address, psprintf("%d", options->consensus_port), name
+	};
+	int			code;
+
+	PQclear(ctl_query(connection, "SELECT pgraft_update_node($1::int, $2, $3::int, $4)"
+					  " FROM pgraft_get_nodes() WHERE node_id = $1::int"
+					  " AND (address, port) IS DISTINCT FROM ($2, $3::int)", 4, parameters, &code));
+	return code;
+}

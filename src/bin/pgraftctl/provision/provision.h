@@ -27,14 +27,42 @@ extern const CtlCommand ctl_cmd_tls;
 
 /* ---- join.c ---- */
 
+/* What a running standby had before it joins. */
+typedef struct CtlStandby
+{
+	const char *slot;			/* from which it streams; NULL = none */
+	PGresult   *lines;			/* file, number and name; NULL = not asked */
+} CtlStandby;
+
+/* Whether the primary's PostgreSQL uses other files than those of the member. */
+typedef struct CtlPrimaryTls
+{
+	bool		has_own_certificate;
+	bool		has_own_authority;
+} CtlPrimaryTls;
+
+/* One call of "join".  Each stage adds what it has found out. */
+typedef struct CtlJoin
+{
+	CtlOptions *options;
+	const char *directory;		/* the data directory */
+	const char *id;				/* of the member */
+	const char *name;
+	CtlPast		past;
+	bool		had_data;		/* before its first attempt to join */
+	CtlSource	source;			/* the primary */
+	const char *login;			/* of --from, without a password */
+	CtlStandby	standby;
+	bool		is_witness;
+	CtlPrimaryTls tls;
+	const char *cluster_uid;
+} CtlJoin;
+
 /* pgraftctl join, after the options; exit code. */
 extern int	ctl_join(CtlOptions *options);
 
 /* --from, with the superuser's password as far as it is known. */
 extern const char *ctl_from_with_password(const CtlOptions *options);
-
-/* Tells the cluster the address and port that the member has now.  Returns an exit code. */
-extern int	ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection);
 
 /* ---- adopt.c ---- */
 
@@ -48,6 +76,9 @@ extern int	ctl_remove_member(PGconn *connection, const char *id, const char *don
 
 /* Runs the statement that drops a member's login role.  A failure is only a warning. */
 extern void ctl_drop_role(PGconn *connection, const char *drop);
+
+/* Gives the cluster the address and port that the member has now.  Returns an exit code. */
+extern int	ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection);
 
 /* ---- adopt_plan.c ---- */
 
@@ -77,13 +108,6 @@ struct PgraftNetOptions;
 extern bool ctl_check_certificates(const CtlOptions *options, const char *name,
 								   struct PgraftNetOptions *wanted);
 extern bool ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection);
-
-/* Whether the primary's PostgreSQL uses other files than those of the member. */
-typedef struct CtlPrimaryTls
-{
-	bool		has_own_certificate;
-	bool		has_own_authority;
-} CtlPrimaryTls;
 
 /*
  * Asks the primary how the members verify it, and puts that into the options.  Returns false after an
@@ -125,16 +149,27 @@ extern int	ctl_free_port(int port);
 extern bool ctl_make_packaged(const CtlOptions *options, PGconn *primary);
 extern bool ctl_inherit_configuration(const char *data_directory, PGconn *primary);
 
-/* ---- join_backup.c ---- */
+/* ---- join_data.c ---- */
 
-extern void ctl_discard_half_restore(const char *data_directory);
-extern bool ctl_fill_with(const CtlOptions *options, const CtlSource *source);
+/* Gives the joining server its data, its login role and a configuration, as far as it lacks them. */
+extern bool ctl_fill_member(CtlJoin *join);
+
+/*
+ * Connects to the database of the source that has the extension, and creates the extension if none has it.
+ * Returns NULL after an error message.
+ */
+extern PGconn *ctl_connect_to_source(const CtlSource *source);
 
 /* ---- join_checks.c ---- */
 
-extern bool ctl_check_join(CtlOptions *options, const char *name, PGconn *connection, CtlPast *past);
-extern bool ctl_make_room(const CtlOptions *options, const char *name, PGconn *connection,
-						  CtlPast *past);
+/* Checks the directory, name, ports and certificates of a joining server, and reads its past. */
+extern bool ctl_check_joining_server(CtlJoin *join);
+
+/*
+ * Checks with the primary that the server can join, and completes the options.  Then writes the journal,
+ * and ends the memberships that the server does not continue.
+ */
+extern bool ctl_begin_join(CtlJoin *join);
 
 /* Returns false after an error message if a new member would log in with one of pgraft's own roles. */
 extern bool ctl_check_new_name(const char *data_directory, const char *name);
@@ -148,18 +183,15 @@ extern void ctl_print_next(const CtlOptions *options, const char *login);
 
 /* ---- join_standby.c ---- */
 
-typedef struct CtlStandby
-{
-	const char *slot;			/* from which it streams; NULL = none */
-	PGresult   *lines;			/* file, number and name; NULL = not asked */
-} CtlStandby;
-
-extern void ctl_keep_addresses(CtlOptions *options, const CtlPast *past);
-
-/* Changes only the options.  False after a message: the server cannot join. */
-extern bool ctl_look_at_standby(CtlOptions *options, const CtlSource *source, CtlStandby *standby);
+/*
+ * Reads the slot and settings of a running server that is not a member yet.  Fails if another tool still
+ * manages it.
+ */
+extern bool ctl_inspect_standby(CtlJoin *join);
 extern bool ctl_forget_old_primary(const CtlStandby *standby);
-extern void ctl_drop_old_slot(const char *data_directory, const CtlSource *source, const CtlStandby *standby);
+
+/* Drops the slot from which the standby used to stream, and warns of other unused slots. */
+extern void ctl_drop_old_slot(const CtlJoin *join);
 
 /* ---- other_managers.c ---- */
 
@@ -195,12 +227,8 @@ extern bool ctl_can_replace(const char *path);
 
 /* ---- witness.c ---- */
 
-extern bool ctl_joins_as_witness(const CtlOptions *options);
-
 /* Each of these returns false after a message. */
-extern bool ctl_settle_role(CtlOptions *options, PGconn *primary, const CtlPast *past);
 extern bool ctl_make_witness(const char *data_directory, const char *consensus_directory, PGconn *primary);
 extern bool ctl_prepare_witness(const char *postgres, const char *data_directory);
-extern bool ctl_wait_until_witness(const CtlOptions *options, PGconn *primary);
 
 #endif							/* PGRAFTCTL_PROVISION_H */

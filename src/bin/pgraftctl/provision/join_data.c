@@ -1,0 +1,297 @@
+/*-------------------------------------------------------------------------
+ *
+ * join_data.c
+ *	  Fills the data directory of a server that joins: with a copy of the primary, from a backup, or
+ *	  with the empty database of a witness.
+ *
+ * The command of --with restores a backup, for example with pgBackRest.  It runs in a shell, with
+ * these variables:
+ *
+ *		PGDATA				the data directory, which is empty
+ *		PGRAFT_CLUSTER		the name of the cluster
+ *		PGRAFT_MEMBER		the number of the new member
+ *		PGRAFT_PRIMARY		connection string of the primary, as of the member's own role
+ *
+ * It works in the data directory itself, because backup tools write its path into the
+ * settings that they restore.  So the file DIR.filling says that what is there may be half a
+ * restore.  The next call removes it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/provision/join_data.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "catalog/pg_control.h"
+#include "common/controldata_utils.h"
+#include "common/file_perm.h"
+#include "pgraft/claim.h"
+#include "pgraft/copy.h"
+
+#include "cluster/connection.h"
+#include "cluster/deadline.h"
+#include "cluster/objects.h"
+#include "cluster/query.h"
+#include "cluster/session.h"
+#include "conf/member_text.h"
+#include "datadir/config_files.h"
+#include "datadir/copy.h"
+#include "datadir/member_settings.h"
+#include "datadir/paths.h"
+#include "datadir/wal_notes.h"
+#include "provision/provision.h"
+#include "repair/repair.h"
+#include "server/postmaster.h"
+#include "util/environment.h"
+#include "util/spawn.h"
+#include "util/trees.h"
+
+static bool make_extension(PGconn *connection);
+static bool fill_data_directory(CtlJoin *join);
+static bool fill_witness(const CtlJoin *join);
+static bool inherit_configuration(const CtlJoin *join);
+static bool make_role(const CtlJoin *join);
+static void discard_half_restore(const char *data_directory);
+static bool restore_backup(const CtlJoin *join);
+static bool check_database(const char *data_directory, const char *conninfo);
+
+/* The settings that a standby loses when it becomes a member with its own data. */
+static const char *const followed[] = {"primary_*", "synchronous_standby_names", NULL};
+
+bool
+ctl_fill_member(CtlJoin *join)
+{
+	return (join->is_witness ? fill_witness(join) : fill_data_directory(join)) && inherit_configuration(join);
+}
+
+PGconn *
+ctl_connect_to_source(const CtlSource *source)
+{
+	PGconn	   *connection = ctl_connect_to_extension(psprintf("%s %s", source->login, source->address));
+
+	if (connection == NULL || make_extension(connection))
+		return connection;
+	PQfinish(connection);
+	return NULL;
+}
+
+/* Another cluster's databases may have been loaded over it. */
+static bool
+make_extension(PGconn *connection)
+{
+	int			code;
+	char	   *there = ctl_value(ctl_query(connection, "SELECT extname FROM pg_catalog.pg_extension"
+											" WHERE extname OPERATOR(pg_catalog.=) 'pgraft'", 0, NULL, &code));
+
+	if (there != NULL || code != CTL_OK)
+		return code == CTL_OK;
+	if (!ctl_succeeded(ctl_query(connection, "CREATE SCHEMA IF NOT EXISTS pgraft", 0, NULL, NULL)) ||
+		!ctl_succeeded(ctl_query(connection, "CREATE EXTENSION pgraft SCHEMA pgraft", 0, NULL, NULL)))
+		return false;
+	ctl_find_schema(connection);
+	return true;
+}
+
+/* Copies the primary or restores a backup, unless the directory has that data.  The source may change. */
+static bool
+fill_data_directory(CtlJoin *join)
+{
+	const CtlOptions *options = join->options;
+	const CtlPast *past = &join->past;
+	CtlSource  *source = &join->source;
+	const char *directory = join->directory;
+	bool		filled;
+
+	/* a restore may have taken the role away, or the password file is lost */
+	if (past->is_complete)
+		return (access(ctl_passfile(directory), F_OK) == 0 && !ctl_has_role(directory, join->name)) ||
+			make_role(join);
+	if (!ctl_server_is_running(directory))
+		discard_half_restore(directory);
+	filled = ctl_exists(directory, CTL_CONTROL_FILE) && !past->is_foreign;
+	if (filled && !make_role(join))
+		return false;
+	if (filled && (!past->unfinished || past->keeps_data))
+		return ctl_forget_settings(directory, followed);
+	if (!ctl_make_directory(directory, pg_dir_create_mode))
+		return false;
+	while (!filled)
+	{
+		bool		ready = make_role(join);
+
+		if (ready)
+		{
+			/*
+			 * --from may go through a socket, where the member's role cannot
+			 * log in
+			 */
+			source->conninfo = psprintf("%s %s", ctl_member_conninfo(options, join->name), source->tcp_address);
+			printf(options->with != NULL ? "Restoring a backup, to stream from %s ...\n" : "Cloning %s ...\n",
+				   source->tcp_address);
+			fflush(stdout);
+			filled = options->with != NULL ?
+				restore_backup(join) && ctl_forget_wal(past->directory) :
+				ctl_clone(directory, past->directory, join->id, source,
+						  options->timeout_seconds);
+		}
+		if (!filled && (!ready || !source->deposed))
+		{
+			(void) rmdir(directory);
+			return false;
+		}
+		if (!filled)
+		{
+			ctl_forget_source(source);
+			if (!ctl_find_primary(options->from, "", options->timeout_seconds,
+								  ctl_confirmed_epoch(past->directory), NULL, source))
+				return false;
+		}
+	}
+	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_forget_settings(directory, ctl_places);
+}
+
+/* Creates the empty database of a witness, unless it has one. */
+static bool
+fill_witness(const CtlJoin *join)
+{
+	PGconn	   *connection;
+	bool		made;
+
+	if (ctl_exists(join->directory, CTL_CONTROL_FILE) && !join->past.is_foreign)
+		return true;
+	connection = ctl_connect_to_source(&join->source);
+	made = connection != NULL && ctl_make_witness(join->directory, join->past.directory, connection);
+	PQfinish(connection);
+	return made;
+}
+
+/* Gives the server the primary's configuration, unless it has one. */
+static bool
+inherit_configuration(const CtlJoin *join)
+{
+	PGconn	   *connection;
+	bool		done;
+
+	if (access(ctl_main_file(join->directory), F_OK) == 0)
+		return true;
+	connection = ctl_connect_to_source(&join->source);
+	done = connection != NULL && ctl_inherit_configuration(join->directory, connection);
+	PQfinish(connection);
+	return done;
+}
+
+/*
+ * Creates the member's login role, unless it can log in already.  A primary whose only standby is being
+ * copied could not commit that change.
+ */
+static bool
+make_role(const CtlJoin *join)
+{
+	PGconn	   *connection;
+	bool		made = false;
+
+	if (ctl_has_role(join->directory, join->name))
+	{
+		connection = ctl_connect_within(psprintf("%s %s replication=true", ctl_member_conninfo(join->options, join->name),
+												 join->source.tcp_address), CTL_ANSWER_SECONDS);
+		made = PQstatus(connection) == CONNECTION_OK;
+		PQfinish(connection);
+	}
+	if (made)
+		return true;
+
+	/* a switchover need not wait for this connection while the data is copied */
+	connection = ctl_connect_to_source(&join->source);
+	made = connection != NULL && ctl_make_role(connection, join->directory, join->name);
+
+	PQfinish(connection);
+	if (made && ctl_exists(join->directory, CTL_CONTROL_FILE))
+		printf("Stored a new password for the member's role in \"%s\".\n",
+			   ctl_passfile(join->directory));
+	return made;
+}
+
+/* Removes what an unfinished command of --with has left. */
+static void
+discard_half_restore(const char *data_directory)
+{
+	char	   *marker = psprintf("%s.filling", data_directory);
+
+	if (access(marker, F_OK) != 0)
+		return;
+	pg_log_info("removing what an unfinished restore has left in \"%s\"", data_directory);
+	ctl_empty_directory(data_directory, "lost+found");
+	(void) unlink(marker);
+}
+
+/* Runs the command of --with.  Returns false after an error message, and leaves the directory empty then. */
+static bool
+restore_backup(const CtlJoin *join)
+{
+	const CtlOptions *options = join->options;
+	const CtlSource *source = &join->source;
+	const char *directory = join->directory;
+	char	   *marker = psprintf("%s.filling", directory);
+	char	   *argv[] = {"/bin/sh", "-c", unconstify(char *, options->with), NULL};
+	CtlChild	child = {.environment = CTL_USER_ENVIRONMENT};
+	char	   *slot;
+	int			code;
+
+	if (!ctl_is_free(directory))
+		return ctl_fail("directory \"%s\" is not empty", directory);
+	if (!ctl_write_file(marker, "", 0600))
+		return false;
+	ctl_pass_variable(&child, "PGDATA", directory);
+	ctl_pass_variable(&child, "PGRAFT_CLUSTER", options->cluster_id);
+	ctl_pass_variable(&child, "PGRAFT_MEMBER", join->id);
+	ctl_pass_variable(&child, "PGRAFT_PRIMARY", ctl_complete_conninfo(source->conninfo));
+
+	/*
+	 * the backup's own WAL is in the archive, and what comes now on the
+	 * primary
+	 */
+	slot = ctl_hold_wal(source->conninfo, join->id);
+	code = ctl_run_child(&child, argv);
+	if (code != 0)
+		pg_log_error("the --with command failed with exit code %d: %s", code, options->with);
+	if (code == 0 && check_database(directory, source->conninfo))
+	{
+		/* a copy knows by that list that it is none of the members */
+		(void) unlink(ctl_paths(directory)->endpoints);
+		return unlink(marker) == 0;
+	}
+	ctl_let_wal_go(source->conninfo, slot);
+	discard_half_restore(directory);
+	return false;
+}
+
+static bool
+check_database(const char *data_directory, const char *conninfo)
+{
+	PGconn	   *connection;
+	char	   *wanted;
+	char	   *restored;
+	bool		good;
+
+	if (!ctl_exists(data_directory, CTL_CONTROL_FILE))
+		return ctl_fail("the --with command succeeded, but there is no database in \"%s\"", data_directory);
+	restored = psprintf("%llu", (unsigned long long) get_controlfile(data_directory, &good)->system_identifier);
+	connection = ctl_connect_within(psprintf("%s replication=true", conninfo), CTL_LONG_SECONDS);
+	wanted = ctl_value(ctl_try_query(connection, "IDENTIFY_SYSTEM", 0, NULL, CTL_LONG_SECONDS));
+	good = wanted != NULL && strcmp(wanted, restored) == 0;
+	if (wanted == NULL)
+		pg_log_error("could not query the system identifier of the primary: %s", ctl_reason(connection));
+	else if (!good)
+	{
+		pg_log_error("the --with command restored a database that is not the cluster's");
+		pg_log_error_detail("Its system identifier is %s, and the cluster's is %s.", restored, wanted);
+	}
+	PQfinish(connection);
+	return good;
+}
