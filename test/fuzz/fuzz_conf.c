@@ -14,9 +14,7 @@
  */
 #include "pgraftctl.h"
 
-#include "conf/member_text.h"
-#include "conf/syntax.h"
-#include "conf/typed_settings.h"
+#include "conf/conf.h"
 
 #include "input.h"
 

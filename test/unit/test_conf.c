@@ -12,10 +12,7 @@
  */
 #include "pgraftctl.h"
 
-#include "conf/member_text.h"
-#include "conf/passfile.h"
-#include "conf/syntax.h"
-#include "conf/typed_settings.h"
+#include "conf/conf.h"
 
 #include "tap.h"
 

@@ -18,7 +18,7 @@
 
 #include "common/pg_prng.h"
 
-#include "conf/syntax.h"
+#include "conf/conf.h"
 
 #include "tap.h"
 

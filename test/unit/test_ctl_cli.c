@@ -14,13 +14,8 @@
 
 #include <unistd.h>
 
-#include "cli/output.h"
-#include "cli/parser.h"
-#include "cli/streams.h"
-#include "cli/suggestions.h"
-#include "cli/values.h"
+#include "cli/cli.h"
 #include "tap.h"
-#include "util/conninfo.h"
 
 static const CtlCommand put = {
 	.name = "store put", .arguments = "KEY VALUE", .ends_with_value = true, .takes_keys = true,

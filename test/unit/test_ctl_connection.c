@@ -20,9 +20,8 @@
 #include <unistd.h>
 
 #include "cli/options.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "util/environment.h"
+#include "cluster/cluster.h"
+#include "util/spawn.h"
 
 #include "tap.h"
 

@@ -15,7 +15,7 @@
 
 #include "pgraft/hba_text.h"
 
-#include "conf/hba.h"
+#include "conf/conf.h"
 #include "tap.h"
 
 #define MEMBERS "host replication +pgraft_replication all scram-sha-256\nhost all +pgraft_replication all scram-sha-256\n"

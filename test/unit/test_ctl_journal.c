@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "datadir/journal.h"
-#include "util/trees.h"
 
 #include "messages.h"
 #include "tap.h"

@@ -15,10 +15,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "datadir/damage.h"
+#include "datadir/datadir.h"
 #include "repair/repair.h"
 #include "tap.h"
-#include "util/trees.h"
 
 static void
 test_remedies(void)

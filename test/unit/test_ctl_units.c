@@ -12,7 +12,7 @@
  */
 #include "pgraftctl.h"
 
-#include "server/units.h"
+#include "server/server.h"
 #include "tap.h"
 
 static const char *const services =

@@ -17,29 +17,21 @@
 
 #include "pgraft/version.h"
 
+#include "cli/cli.h"
 #include "cli/command.h"
-#include "cli/completion.h"
-#include "cli/help.h"
 #include "cli/options.h"
-#include "cli/parser.h"
-#include "cli/reference.h"
-#include "cli/streams.h"
-#include "cli/suggestions.h"
-#include "cli/values.h"
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
-#include "cluster/members.h"
+#include "cluster/cluster.h"
 #include "config/config.h"
 #include "control/control.h"
 #include "kv/kv.h"
 #include "provision/provision.h"
 #include "proxy/proxy.h"
 #include "repair/repair.h"
-#include "server/locate.h"
+#include "server/server.h"
 #include "status/status.h"
 #include "supervise/supervise.h"
 #include "upgrade/upgrade.h"
-#include "util/environment.h"
+#include "util/spawn.h"
 
 static int	run(const CtlCommand *command, CtlOptions *options);
 static int	refuse_command(const CtlCommand *const *list, const CtlCommand *parent, const char *word);

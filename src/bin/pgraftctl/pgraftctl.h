@@ -3,10 +3,10 @@
  * pgraftctl.h
  *	  What each file of pgraftctl includes first: exit codes, and the basics of util/.
  *
- * ARCHITECTURE.md describes the folders.  Each calls only those below it.
+ * README.md describes the folders.  Each calls only those below it.
  *
  * A front end: palloc here is that of libpgcommon and ends the program when
- * memory is short.  Commands return an exit code.
+ * memory is short.  A command returns its exit code, or exits.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -25,11 +25,7 @@
 #include "pgraft/units.h"
 #include "pqexpbuffer.h"
 
-#include "util/clock.h"
-#include "util/conninfo.h"
-#include "util/files.h"
-#include "util/log.h"
-#include "util/text.h"
+#include "util/util.h"
 
 /* exit codes, documented in --help */
 #define CTL_OK 0

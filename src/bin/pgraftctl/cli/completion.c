@@ -15,8 +15,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/completion.h"
-#include "cli/help.h"
+#include "cli/cli.h"
 
 static void print_bash_case(FILE *out, const CtlCommand *command, const CtlCommand *const *all);
 static void print_zsh_function(FILE *out, const CtlCommand *command, const CtlCommand *const *all);

@@ -14,8 +14,7 @@
 
 #include <unistd.h>
 
-#include "cli/editor.h"
-#include "util/environment.h"
+#include "cli/cli.h"
 #include "util/spawn.h"
 
 static void name_edited_file(void);

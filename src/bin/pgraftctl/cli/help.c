@@ -12,8 +12,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/help.h"
-#include "cli/options.h"
+#include "cli/cli.h"
 
 #define WIDTH 90
 #define OPTION_COLUMNS 29

@@ -19,9 +19,7 @@
 #include "common/string.h"
 #include "pgraft/raft.h"
 
-#include "cli/options.h"
-#include "cli/streams.h"
-#include "cli/values.h"
+#include "cli/cli.h"
 
 #define MAX_PORT 65535
 

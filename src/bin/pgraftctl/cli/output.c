@@ -19,7 +19,7 @@
 
 #include "fe_utils/print.h"
 
-#include "cli/output.h"
+#include "cli/cli.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 

@@ -19,10 +19,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/help.h"
-#include "cli/parser.h"
-#include "cli/suggestions.h"
-#include "cli/values.h"
+#include "cli/cli.h"
 
 #define CLUSTER_ARGUMENT "[CLUSTER]"
 

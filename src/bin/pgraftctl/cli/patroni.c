@@ -14,7 +14,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/patroni.h"
+#include "cli/cli.h"
 
 typedef struct Translation
 {

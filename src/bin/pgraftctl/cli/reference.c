@@ -14,9 +14,7 @@
 
 #include "pgraft/version.h"
 
-#include "cli/help.h"
-#include "cli/options.h"
-#include "cli/reference.h"
+#include "cli/cli.h"
 
 static void print_section(FILE *out, const CtlCommand *command, const char *heading);
 static void print_option_table(FILE *out, const CtlCommand *command);

@@ -14,7 +14,7 @@
 
 #include <sys/stat.h>
 
-#include "cli/streams.h"
+#include "cli/cli.h"
 
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 

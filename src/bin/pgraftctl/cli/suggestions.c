@@ -12,10 +12,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/help.h"
-#include "cli/options.h"
-#include "cli/patroni.h"
-#include "cli/suggestions.h"
+#include "cli/cli.h"
 
 #define MAX_LENGTH 80			/* no name is longer */
 #define MAX_SHOWN 4

@@ -14,7 +14,7 @@
 
 #include <math.h>
 
-#include "cli/values.h"
+#include "cli/cli.h"
 
 #define BLANKS " \t\r\n"
 #define DAY_MS (24 * 3600 * 1000)

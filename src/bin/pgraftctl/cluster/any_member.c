@@ -18,11 +18,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/any_member.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/query.h"
-#include "cluster/session.h"
+#include "cluster/cluster.h"
 
 #define MEMBERS \
 	"SELECT pgraft_connection_string('read-write'::pg_catalog.text), system_identifier" \

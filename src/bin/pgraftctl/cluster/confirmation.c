@@ -14,12 +14,8 @@
 
 #include "pgraft/storage.h"
 
-#include "cluster/confirmation.h"
-#include "cluster/deadline.h"
-#include "cluster/members.h"
-#include "datadir/config_files.h"
-#include "datadir/wal_notes.h"
-#include "util/template.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
 
 typedef struct Subject
 {

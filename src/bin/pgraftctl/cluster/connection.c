@@ -23,19 +23,13 @@
 
 #include "pgraft/net.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/schema.h"
-#include "cluster/session.h"
-#include "util/environment.h"
+#include "cluster/cluster.h"
+#include "util/spawn.h"
 
 #define INVALID_PASSWORD "28P01"
 #define TOO_MANY_CONNECTIONS "53300"
 #define CANNOT_CONNECT_NOW "57P03"
-#define BUSY_SECONDS 5
-#define ANSWER_SECONDS 5
 #define CONNECT_SECONDS 30		/* for the only server that can help */
-#define RETRY_MS 100
 #define PROBE_MS 2000
 
 typedef struct HeldOutput
@@ -135,7 +129,7 @@ open_patiently(const char *conninfo, const char *first_database)
 			break;
 		has_spare_try = changes;
 		PQfinish(connection);
-		ctl_pause(RETRY_MS);
+		ctl_pause(CTL_POLL_MS);
 		connection = open_anywhere(conninfo, first_database);
 	}
 	if (PQstatus(connection) != CONNECTION_OK)
@@ -168,8 +162,8 @@ open_anywhere(const char *conninfo, const char *first_database)
 	if (has_extension(best))
 		return best;
 	template = open_blocking(ctl_with_option(conninfo, "dbname", "template1"));
-	names = ctl_ask(template, "SELECT datname FROM pg_catalog.pg_database"
-					" WHERE datallowconn AND NOT datistemplate", ANSWER_SECONDS);
+	names = ctl_try_query(template, "SELECT datname FROM pg_catalog.pg_database"
+						  " WHERE datallowconn AND NOT datistemplate", 0, NULL, CTL_ANSWER_SECONDS);
 	PQfinish(template);
 	for (int i = 0; i < PQntuples(names); i++)
 		try_database(&best, conninfo, PQgetvalue(names, i, 0));
@@ -211,7 +205,7 @@ open_blocking(const char *conninfo)
 
 	if (connection == NULL)
 		pg_fatal("out of memory");
-	ctl_settle_session(connection, ANSWER_SECONDS);
+	ctl_settle_session(connection, CTL_ANSWER_SECONDS);
 	if (PQstatus(connection) == CONNECTION_OK)
 		fputs(printed, stderr);
 	else
@@ -277,7 +271,7 @@ ctl_connect_within(const char *conninfo, int seconds)
 bool
 ctl_is_busy(const char *conninfo)
 {
-	PGconn	   *connection = open_connection(conninfo, BUSY_SECONDS, PQERRORS_SQLSTATE);
+	PGconn	   *connection = open_connection(conninfo, CTL_ANSWER_SECONDS, PQERRORS_SQLSTATE);
 	bool		busy = PQstatus(connection) == CONNECTION_OK ||
 		strstr(PQerrorMessage(connection), " " TOO_MANY_CONNECTIONS "\n") != NULL ||
 		strstr(PQerrorMessage(connection), " " CANNOT_CONNECT_NOW "\n") != NULL;
@@ -295,7 +289,7 @@ ctl_is_wrong_password(const PGconn *connection)
 static PGconn *
 open_connection(const char *conninfo, int seconds, PGVerbosity verbosity)
 {
-	int64		deadline = ctl_now_ms() + (int64) seconds * 1000;
+	int64		deadline = ctl_deadline(seconds);
 	PGconn	   *connection = ctl_begin_connection(ctl_complete_conninfo(conninfo));
 
 	(void) PQsetErrorVerbosity(connection, verbosity);
@@ -319,7 +313,7 @@ ctl_connect_to_console(const char *complete, int seconds)
 {
 	PGconn	   *connection = ctl_begin_connection(complete);
 
-	await_login(connection, ctl_now_ms() + (int64) seconds * 1000);
+	await_login(connection, ctl_deadline(seconds));
 	return connection;
 }
 
@@ -378,7 +372,7 @@ void
 ctl_reset(PGconn *connection)
 {
 	PQreset(connection);
-	ctl_settle_session(connection, ANSWER_SECONDS);
+	ctl_settle_session(connection, CTL_ANSWER_SECONDS);
 }
 
 /* The server refuses before it looks at the database, but logs one that does not exist. */

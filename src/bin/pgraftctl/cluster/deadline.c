@@ -19,8 +19,7 @@
 
 #include <poll.h>
 
-#include "cluster/deadline.h"
-#include "cluster/schema.h"
+#include "cluster/cluster.h"
 
 #define SERVER_SECONDS 30		/* for the server's own timeouts, which name a
 								 * cause */

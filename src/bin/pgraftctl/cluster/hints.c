@@ -14,9 +14,7 @@
 
 #include "pgraft/remedies.h"
 
-#include "cli/options.h"
-#include "cluster/hints.h"
-#include "util/template.h"
+#include "cluster/cluster.h"
 
 static const char *quoted_command(const char *command, const void *arg);
 

@@ -20,14 +20,10 @@
 
 #include "utils/pidfile.h"
 
-#include "cli/parser.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
-#include "cluster/member_state.h"
-#include "datadir/config_files.h"
-#include "server/locate.h"
-#include "server/postmaster.h"
+#include "cli/cli.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
+#include "server/server.h"
 
 #define LOGIN "application_name='pgraftctl run' target_session_attrs=any"
 

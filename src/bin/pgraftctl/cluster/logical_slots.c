@@ -18,15 +18,8 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
-#include "cluster/logical_slots.h"
-#include "cluster/members.h"
-#include "cluster/session.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
-#include "util/trees.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
 
 /* The column "synced" exists from PostgreSQL 17 on.  Each query returns a list, "" if it is empty. */
 #define SLOTS \

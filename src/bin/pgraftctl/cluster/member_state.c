@@ -17,9 +17,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/member_state.h"
+#include "cluster/cluster.h"
 
 #define CONNECT_SECONDS 5
 #define MAX_PATIENCE 4

@@ -23,11 +23,8 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/objects.h"
-#include "cluster/query.h"
-#include "datadir/member_settings.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
 
 #define GRANT_FILES \
 	"GRANT EXECUTE ON FUNCTION pg_catalog.pg_ls_dir(text, boolean, boolean)," \

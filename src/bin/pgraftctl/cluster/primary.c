@@ -27,10 +27,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/member_state.h"
-#include "cluster/primary.h"
+#include "cluster/cluster.h"
 #include "util/spawn.h"
 
 #define MAX_CANDIDATES 64

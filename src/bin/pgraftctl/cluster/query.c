@@ -15,12 +15,8 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/output.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/hints.h"
-#include "cluster/query.h"
-#include "cluster/schema.h"
+#include "cli/cli.h"
+#include "cluster/cluster.h"
 
 static PGresult *deliver(PGresult *result, int outcome, int *code);
 static bool may_ask_again(PGconn *connection, int64 end);

@@ -22,7 +22,7 @@
 
 #include "libpq-events.h"
 
-#include "cluster/schema.h"
+#include "cluster/cluster.h"
 
 static int	keep_schema(PGEventId event, void *info, void *pass_through);
 static bool is_ours(const char *sql, const char *name, size_t length);

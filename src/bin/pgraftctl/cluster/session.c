@@ -21,9 +21,7 @@
 #include "fe_utils/simple_list.h"
 #include "libpq-events.h"
 
-#include "cluster/deadline.h"
-#include "cluster/schema.h"
-#include "cluster/session.h"
+#include "cluster/cluster.h"
 
 #define SETTINGS \
 	"SET search_path = pg_catalog, pg_temp;" \

@@ -18,7 +18,7 @@
 
 #include "pgraft/hba_text.h"
 
-#include "conf/hba.h"
+#include "conf/conf.h"
 
 static bool find_line(const char *text, int number, PgraftHbaLine *line);
 static void append_line(PQExpBuffer text, const char *prefix, const PgraftHbaLine *line);

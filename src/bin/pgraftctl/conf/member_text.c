@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * member_text.c
- *	  Changes configuration text for a member, and changes it back.
+ *	  Changes configuration text for a member and changes it back, and writes the line of a password
+ *	  file.
  *
  * pgraftctl sets what makes a server this member: its number, names, addresses and files.  All
  * that administrators have written stays.  Each change has an exact way back: a text that nobody
@@ -16,8 +17,7 @@
  */
 #include "pgraftctl.h"
 
-#include "conf/member_text.h"
-#include "conf/syntax.h"
+#include "conf/conf.h"
 
 #define LIBRARIES "shared_preload_libraries"
 #define HEADING "# Written by pgraftctl"
@@ -26,9 +26,9 @@ static bool is_pgraft(const char *item, size_t length);
 static char *value_in(const char *text, const CtlConfLine *line);
 static bool is_set_in(const char *text, const CtlConfLine *line);
 static bool is_same_in(const char *text, const CtlConfLine *line);
+static void append_line(PQExpBuffer text, const CtlConfLine *line);
 static bool is_outdated(const CtlConfLine *line);
 static bool is_managed(const char *settings, const CtlConfLine *line);
-static void append_line(PQExpBuffer text, const CtlConfLine *line);
 
 const char *const ctl_places[] = {
 	"port", "listen_addresses", "unix_socket_directories", "primary_*", "ssl_*", "pgraft.*",
@@ -296,4 +296,16 @@ ctl_with_settings_back(const char *automatic, const char *original, const char *
 	pg_free(without);
 	pg_free(with);
 	return text;
+}
+
+char *
+ctl_passfile_line(const char *user, const char *password)
+{
+	char	   *escaped_user = ctl_escape(user, ":\\*");
+	char	   *escaped_password = ctl_escape(password, ":\\");
+	char	   *line = psprintf("*:*:*:%s:%s\n", escaped_user, escaped_password);
+
+	pg_free(escaped_user);
+	pg_free(escaped_password);
+	return line;
 }

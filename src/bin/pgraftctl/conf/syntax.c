@@ -17,7 +17,7 @@
  */
 #include "pgraftctl.h"
 
-#include "conf/syntax.h"
+#include "conf/conf.h"
 
 #define MARK "\xEF\xBB\xBF"
 #define BLANKS " \t\r"

@@ -15,8 +15,7 @@
  */
 #include "pgraftctl.h"
 
-#include "conf/syntax.h"
-#include "conf/typed_settings.h"
+#include "conf/conf.h"
 
 #define BLANKS " \t\r\n"
 

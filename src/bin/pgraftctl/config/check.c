@@ -16,7 +16,6 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/query.h"
 #include "config/config.h"
 
 static void run(PGconn *connection, const CtlOptions *options);

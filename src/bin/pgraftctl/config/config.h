@@ -12,7 +12,7 @@
 
 #include "cli/command.h"
 #include "cli/options.h"
-#include "cluster/comparison.h"
+#include "cluster/cluster.h"
 
 extern const CtlCommand ctl_cmd_config;
 extern const CtlCommand ctl_cmd_hba;
@@ -52,5 +52,13 @@ extern bool ctl_verify_logins(const CtlLoginTrial *trial);
 
 /* Returns for each member why the shared rules are not in force there, or NULL if they are. */
 extern char **ctl_find_rules_not_in_force(const CtlMember *members, int n);
+
+/* ---- setting_names.c ---- */
+
+/* Returns whether this role sees a setting of that name, in any case, in pg_settings. */
+extern bool ctl_has_setting(PGconn *connection, const char *name);
+
+/* Prints the error for an unknown setting, with a hint at what the user may have meant. */
+extern void ctl_report_unknown_setting(PGconn *connection, const char *name);
 
 #endif							/* PGRAFTCTL_CONFIG_H */

@@ -17,9 +17,6 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/query.h"
 #include "config/config.h"
 
 #define NO_LOGIN (-1)

@@ -27,17 +27,8 @@
 
 #include "pgraft/cluster_settings.h"
 
-#include "cli/editor.h"
-#include "cli/parser.h"
-#include "cli/streams.h"
-#include "cluster/confirmation.h"
-#include "cluster/deadline.h"
-#include "cluster/logical_slots.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
-#include "cluster/setting_names.h"
-#include "conf/syntax.h"
-#include "conf/typed_settings.h"
+#include "cli/cli.h"
+#include "conf/conf.h"
 #include "config/config.h"
 #include "control/control.h"
 

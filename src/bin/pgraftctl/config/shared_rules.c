@@ -25,15 +25,8 @@
 #include "fe_utils/simple_list.h"
 #include "pgraft/hba_text.h"
 
-#include "cli/editor.h"
-#include "cli/streams.h"
-#include "cli/values.h"
-#include "cluster/confirmation.h"
-#include "cluster/deadline.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
-#include "cluster/schema.h"
-#include "conf/hba.h"
+#include "cli/cli.h"
+#include "conf/conf.h"
 #include "config/config.h"
 
 #define ATTEMPTS 10

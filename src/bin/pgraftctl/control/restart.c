@@ -20,14 +20,8 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/parser.h"
-#include "cli/values.h"
-#include "cluster/confirmation.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/logical_slots.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
+#include "cli/cli.h"
+#include "cluster/cluster.h"
 #include "control/control.h"
 
 /* A restarted member withdraws this report a moment after it works. */

@@ -21,13 +21,8 @@
 
 #include "pgraft/setting_syntax.h"
 
-#include "cli/parser.h"
-#include "cluster/confirmation.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/logical_slots.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
+#include "cli/cli.h"
+#include "cluster/cluster.h"
 #include "control/control.h"
 #include "repair/repair.h"
 

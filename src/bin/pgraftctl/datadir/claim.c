@@ -18,11 +18,8 @@
 
 #include "pgraft/claim.h"
 
-#include "conf/member_text.h"
-#include "conf/syntax.h"
-#include "datadir/claim.h"
-#include "datadir/config_files.h"
-#include "datadir/paths.h"
+#include "conf/conf.h"
+#include "datadir/datadir.h"
 
 #define LIBRARIES "shared_preload_libraries"
 

@@ -22,13 +22,9 @@
 #include "pgraft/cluster_settings.h"
 #include "pgraft/setting_syntax.h"
 
-#include "conf/member_text.h"
-#include "conf/syntax.h"
-#include "datadir/config_files.h"
-#include "datadir/paths.h"
-#include "util/environment.h"
+#include "conf/conf.h"
+#include "datadir/datadir.h"
 #include "util/spawn.h"
-#include "util/trees.h"
 
 #define MAX_DEPTH 10			/* as in PostgreSQL */
 

@@ -46,12 +46,7 @@
 #include "pgraft/claim.h"
 #include "pgraft/copy.h"
 
-#include "datadir/copy.h"
-#include "datadir/member_settings.h"
-#include "datadir/own_files.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
-#include "util/trees.h"
+#include "datadir/datadir.h"
 
 #define HALF "pgsql_tmp.half"
 #define WHOLE "pgsql_tmp.whole"

@@ -25,9 +25,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "datadir/damage.h"
-#include "datadir/paths.h"
-#include "util/trees.h"
+#include "datadir/datadir.h"
 
 #define COPIES_FILE "%s/damage_copies"
 #define FORGET_SECONDS (24 * 3600)

@@ -14,9 +14,8 @@
 
 #include "common/username.h"
 
-#include "conf/hba.h"
-#include "datadir/config_files.h"
-#include "datadir/hba_file.h"
+#include "conf/conf.h"
+#include "datadir/datadir.h"
 
 static const char *host_type(const CtlOptions *options);
 

@@ -19,10 +19,8 @@
 
 #include "pgraft/storage.h"
 
-#include "datadir/identity.h"
+#include "datadir/datadir.h"
 #include "datadir/journal.h"
-#include "datadir/wal_notes.h"
-#include "util/trees.h"
 
 bool
 ctl_read_past(const char *data_directory, CtlPast *past)

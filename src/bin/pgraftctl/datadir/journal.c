@@ -33,10 +33,9 @@
 
 #include "common/file_utils.h"
 
+#include "datadir/datadir.h"
 #include "datadir/journal.h"
-#include "datadir/paths.h"
 #include "util/spawn.h"
-#include "util/trees.h"
 
 #define BLANKS " \t"
 #define ABOUT "about"

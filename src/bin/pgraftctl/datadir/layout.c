@@ -19,7 +19,7 @@
 #include "pgraft/cluster_settings.h"
 #include "pgraft/copy.h"
 
-#include "datadir/paths.h"
+#include "datadir/datadir.h"
 
 const CtlPaths *
 ctl_paths(const char *data_directory)

@@ -17,8 +17,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "datadir/lock.h"
-#include "datadir/paths.h"
+#include "datadir/datadir.h"
 
 static bool has_open(int pid, const char *file);
 static bool is_supervisor(int pid);

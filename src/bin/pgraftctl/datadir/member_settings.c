@@ -24,15 +24,8 @@
 #include "common/username.h"
 #include "pgraft/cluster_settings.h"
 
-#include "conf/member_text.h"
-#include "conf/passfile.h"
-#include "conf/syntax.h"
-#include "datadir/claim.h"
-#include "datadir/config_files.h"
-#include "datadir/hba_file.h"
-#include "datadir/identity.h"
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
+#include "conf/conf.h"
+#include "datadir/datadir.h"
 
 #define PASSWORD_BYTES 24
 

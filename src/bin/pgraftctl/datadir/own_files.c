@@ -23,8 +23,7 @@
  */
 #include "pgraftctl.h"
 
-#include "datadir/config_files.h"
-#include "datadir/own_files.h"
+#include "datadir/datadir.h"
 
 static bool begins_with(const char *name, const char *const *beginnings, size_t n);
 

@@ -23,10 +23,9 @@
 
 #include <unistd.h>
 
+#include "datadir/datadir.h"
 #include "datadir/journal.h"
-#include "datadir/paths.h"
 #include "util/spawn.h"
-#include "util/trees.h"
 
 #define MAIN_FILE "postgresql.conf"
 #define PACKAGED "/etc/postgresql"

@@ -22,10 +22,8 @@
 
 #include "pgraft/tls.h"
 
-#include "conf/syntax.h"
-#include "datadir/config_files.h"
-#include "datadir/paths.h"
-#include "datadir/server_tls.h"
+#include "conf/conf.h"
+#include "datadir/datadir.h"
 
 /* Debian turns TLS on in each new cluster, with this self-signed placeholder. */
 #define PLACEHOLDER "/etc/ssl/certs/ssl-cert-snakeoil.pem"

@@ -21,8 +21,7 @@
 #include "pgraft/copy.h"
 #include "pgraft/restored.h"
 
-#include "datadir/config_files.h"
-#include "datadir/wal_notes.h"
+#include "datadir/datadir.h"
 
 #define BEGUN "begun\n"
 

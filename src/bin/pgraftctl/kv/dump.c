@@ -28,12 +28,7 @@
 
 #include "common/file_utils.h"
 
-#include "cli/streams.h"
-#include "cluster/deadline.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
-#include "cluster/schema.h"
-#include "cluster/session.h"
+#include "cli/cli.h"
 #include "kv/kv.h"
 
 #define DUMP_BYTES \

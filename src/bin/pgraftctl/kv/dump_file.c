@@ -24,7 +24,7 @@
 #include "mb/pg_wchar.h"
 #include "pgraft/command.h"
 
-#include "cli/streams.h"
+#include "cli/cli.h"
 #include "kv/kv.h"
 #include "util/json_lexer.h"
 

@@ -12,11 +12,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cli/values.h"
-#include "cluster/deadline.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
-#include "cluster/session.h"
+#include "cli/cli.h"
 #include "kv/kv.h"
 
 static bool take_after(CtlOptions *options, const char *value);

@@ -14,7 +14,7 @@
 
 #include "cli/command.h"
 #include "cli/options.h"
-#include "cluster/any_member.h"
+#include "cluster/cluster.h"
 
 extern const CtlCommand ctl_cmd_kv;
 extern const CtlCommand ctl_cmd_lock;

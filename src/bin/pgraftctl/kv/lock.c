@@ -27,15 +27,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/parser.h"
-#include "cli/values.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/query.h"
-#include "cluster/session.h"
+#include "cli/cli.h"
 #include "kv/kv.h"
-#include "util/environment.h"
-#include "util/guard.h"
 #include "util/spawn.h"
 
 #define LOCK \

@@ -36,10 +36,6 @@
 #include "pgraft/kv_size.h"
 #include "pgraft/version.h"
 
-#include "cluster/confirmation.h"
-#include "cluster/deadline.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
 #include "kv/kv.h"
 
 #define AS_TEXT(parameter) "convert_from(" parameter "::bytea, 'UTF8')"

@@ -21,9 +21,7 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "cli/output.h"
-#include "cluster/query.h"
-#include "cluster/session.h"
+#include "cli/cli.h"
 #include "kv/kv.h"
 #include "util/json_lexer.h"
 

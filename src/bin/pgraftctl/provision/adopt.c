@@ -33,22 +33,10 @@
 
 #include "pgraft/claim.h"
 
-#include "cli/parser.h"
-#include "cluster/confirmation.h"
-#include "cluster/connection.h"
-#include "cluster/local_member.h"
-#include "cluster/objects.h"
-#include "conf/member_text.h"
-#include "datadir/config_files.h"
-#include "datadir/copy.h"
-#include "datadir/hba_file.h"
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
+#include "cli/cli.h"
+#include "conf/conf.h"
 #include "provision/provision.h"
-#include "server/postmaster.h"
-#include "server/restart.h"
-#include "server/service.h"
-#include "server/start.h"
+#include "server/server.h"
 #include "util/spawn.h"
 
 static int	run_adopt(CtlOptions *options);

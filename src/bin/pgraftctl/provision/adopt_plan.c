@@ -25,16 +25,9 @@
 #include "catalog/catversion.h"
 #include "pgraft/cluster_settings.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/query.h"
-#include "conf/member_text.h"
-#include "conf/syntax.h"
-#include "datadir/config_files.h"
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
+#include "conf/conf.h"
 #include "provision/provision.h"
-#include "util/processes.h"
+#include "util/spawn.h"
 
 /*
  * PostgreSQL's defaults, which are enough for five members.  More would make standbys that are

@@ -18,10 +18,6 @@
 
 #include "pgraft/tls.h"
 
-#include "cluster/deadline.h"
-#include "cluster/query.h"
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
 #include "provision/provision.h"
 
 #define READ_FILE(setting) \

@@ -19,14 +19,8 @@
 
 #include "pgraft/net.h"
 
-#include "datadir/copy.h"
-#include "datadir/lock.h"
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
 #include "provision/provision.h"
-#include "server/postmaster.h"
-#include "server/start.h"
+#include "server/server.h"
 
 #define ANSWER_MS 2000
 #define LOOK_AGAIN_MS 1000

@@ -18,8 +18,6 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/deadline.h"
-#include "datadir/config_files.h"
 #include "provision/provision.h"
 
 #define PATRONI_FILE "patroni.dynamic.json"

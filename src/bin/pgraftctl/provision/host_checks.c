@@ -23,10 +23,8 @@
 #include "libpq/pqcomm.h"
 #include "pgraft/net.h"
 
-#include "datadir/config_files.h"
 #include "provision/provision.h"
-#include "server/postmaster.h"
-#include "util/processes.h"
+#include "server/server.h"
 
 #define MAX_FRAME_BYTES 65536	/* nobody is greeted */
 #define LAST_RESORT "/tmp"		/* as PostgreSQL has it where no packager

@@ -24,11 +24,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cluster/deadline.h"
-#include "cluster/query.h"
-#include "conf/syntax.h"
-#include "datadir/copy.h"
-#include "datadir/paths.h"
+#include "conf/conf.h"
 #include "provision/provision.h"
 #include "util/spawn.h"
 

@@ -27,16 +27,8 @@
 #include "common/controldata_utils.h"
 #include "pgraft/claim.h"
 
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
-#include "cluster/query.h"
-#include "datadir/config_files.h"
-#include "datadir/copy.h"
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
 #include "provision/provision.h"
-#include "server/postmaster.h"
-#include "server/start.h"
+#include "server/server.h"
 
 #define SILENT_MS 8000			/* a machine that lost power is connected for
 								 * so long */

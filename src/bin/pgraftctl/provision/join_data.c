@@ -34,23 +34,11 @@
 #include "pgraft/claim.h"
 #include "pgraft/copy.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/objects.h"
-#include "cluster/query.h"
-#include "cluster/session.h"
-#include "conf/member_text.h"
-#include "datadir/config_files.h"
-#include "datadir/copy.h"
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
+#include "conf/conf.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
-#include "server/postmaster.h"
-#include "util/environment.h"
+#include "server/server.h"
 #include "util/spawn.h"
-#include "util/trees.h"
 
 static bool make_extension(PGconn *connection);
 static bool fill_data_directory(CtlJoin *join);

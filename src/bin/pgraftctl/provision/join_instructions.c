@@ -19,9 +19,6 @@
 
 #include <unistd.h>
 
-#include "cluster/local_member.h"
-#include "datadir/copy.h"
-#include "datadir/hba_file.h"
 #include "provision/provision.h"
 #include "util/spawn.h"
 

@@ -17,14 +17,9 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
-#include "cluster/query.h"
-#include "conf/syntax.h"
-#include "datadir/config_files.h"
+#include "conf/conf.h"
 #include "provision/provision.h"
-#include "server/postmaster.h"
+#include "server/server.h"
 
 #define OLD_SLOTS \
 	" FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND slot_name !~ '^pgraft_'"

@@ -24,22 +24,9 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/confirmation.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
-#include "cluster/members.h"
-#include "cluster/objects.h"
-#include "cluster/query.h"
-#include "datadir/hba_file.h"
-#include "datadir/lock.h"
-#include "datadir/paths.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
-#include "server/postmaster.h"
-#include "server/restart.h"
-#include "server/service.h"
-#include "server/start.h"
+#include "server/server.h"
 #include "util/spawn.h"
 
 static int	run_leave(CtlOptions *options);

@@ -13,12 +13,6 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/comparison.h"
-#include "cluster/confirmation.h"
-#include "cluster/deadline.h"
-#include "cluster/logical_slots.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
 #include "provision/provision.h"
 
 #define LEASE_MS 3000			/* for the primary to get its lease back */

@@ -18,14 +18,10 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/deadline.h"
-#include "cluster/query.h"
-#include "conf/syntax.h"
-#include "datadir/config_files.h"
-#include "datadir/paths.h"
+#include "conf/conf.h"
 #include "provision/provision.h"
-#include "server/postmaster.h"
-#include "util/processes.h"
+#include "server/server.h"
+#include "util/spawn.h"
 
 #define LONG_OPTION " \"--"
 

@@ -27,20 +27,8 @@
 #include "pgraft/claim.h"
 #include "pgraft/cluster_settings.h"
 
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
-#include "cluster/query.h"
-#include "conf/hba.h"
-#include "conf/member_text.h"
-#include "conf/syntax.h"
-#include "datadir/claim.h"
-#include "datadir/config_files.h"
-#include "datadir/hba_file.h"
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
+#include "conf/conf.h"
 #include "provision/provision.h"
-#include "util/trees.h"
 
 static bool open_data(const char *data_directory, bool follows);
 static CtlConfiguration plan_files(const char *data_directory, const CtlRecord *record);

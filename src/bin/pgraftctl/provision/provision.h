@@ -12,10 +12,9 @@
 
 #include "cli/command.h"
 #include "cli/options.h"
-#include "cluster/primary.h"
-#include "datadir/identity.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
 #include "datadir/journal.h"
-#include "datadir/server_tls.h"
 
 extern const CtlCommand ctl_cmd_init;
 extern const CtlCommand ctl_cmd_join;

@@ -20,15 +20,8 @@
 #include "common/file_perm.h"
 #include "pgraft/witness.h"
 
-#include "cluster/deadline.h"
-#include "cluster/query.h"
-#include "datadir/config_files.h"
-#include "datadir/copy.h"
-#include "datadir/wal_notes.h"
 #include "provision/provision.h"
-#include "util/environment.h"
 #include "util/spawn.h"
-#include "util/trees.h"
 
 static bool inherit_numbers(const char *directory, PGconn *primary);
 

@@ -15,8 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/parser.h"
-#include "cli/values.h"
+#include "cli/cli.h"
 #include "proxy/proxy.h"
 
 #define MAX_PORT 65535

@@ -18,9 +18,8 @@
 
 #include <poll.h>
 
-#include "cluster/connection.h"
+#include "cluster/cluster.h"
 #include "internal.h"
-#include "util/clock.h"
 
 /* A login that has no result after this time begins again. */
 #define LOGIN_TIMEOUT_MS 5000

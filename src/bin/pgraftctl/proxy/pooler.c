@@ -19,8 +19,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
+#include "cluster/cluster.h"
 #include "internal.h"
 
 #define START_POLL_MS 2

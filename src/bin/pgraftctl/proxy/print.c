@@ -17,10 +17,8 @@
 
 #include <sys/stat.h>
 
-#include "cli/streams.h"
-#include "cluster/connection.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
+#include "cli/cli.h"
+#include "cluster/cluster.h"
 #include "internal.h"
 
 #define PRINTED_DIRECTORY "/etc/pgraft-proxy"

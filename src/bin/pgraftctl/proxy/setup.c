@@ -16,11 +16,10 @@
 
 #include <openssl/ssl.h>
 
-#include "cli/parser.h"
-#include "cli/streams.h"
-#include "cluster/connection.h"
+#include "cli/cli.h"
+#include "cluster/cluster.h"
 #include "internal.h"
-#include "util/processes.h"
+#include "util/spawn.h"
 
 #define LONGEST_DIRECTORY 88	/* leaves room for the name of a socket */
 

@@ -21,9 +21,7 @@
 
 #include <poll.h>
 
-#include "cluster/connection.h"
-#include "cluster/schema.h"
-#include "cluster/session.h"
+#include "cluster/cluster.h"
 #include "internal.h"
 
 #define WAIT_MS 500

@@ -22,9 +22,8 @@
 
 #include "pgraft/storage.h"
 
-#include "datadir/wal_notes.h"
 #include "repair/repair.h"
-#include "server/locate.h"
+#include "server/server.h"
 
 static int	run(CtlOptions *options);
 static bool confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_to);

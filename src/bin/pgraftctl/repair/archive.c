@@ -20,12 +20,9 @@
 
 #include "pgraft/archive_files.h"
 
-#include "datadir/config_files.h"
-#include "datadir/wal_notes.h"
 #include "repair/repair.h"
-#include "server/locate.h"
+#include "server/server.h"
 #include "util/spawn.h"
-#include "util/trees.h"
 
 /* In the data directory, where the commands run.  They seldom quote %p, so they get no other path. */
 #define WORK_DIRECTORY "pgsql_tmp.archive"

@@ -22,9 +22,6 @@
 #include "pgraft/claim.h"
 #include "pgraft/copy.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "datadir/wal_notes.h"
 #include "repair/repair.h"
 #include "util/spawn.h"
 

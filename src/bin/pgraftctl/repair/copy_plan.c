@@ -27,12 +27,7 @@
 #include "common/file_perm.h"
 #include "common/relpath.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "datadir/own_files.h"
-#include "datadir/paths.h"
 #include "repair/repair.h"
-#include "util/trees.h"
 
 #define SEGMENTS 3				/* WAL of the copy, at least */
 

@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * lost_data.c
- *	  Helps a member whose data directory was lost, or replaced by a backup.
+ *	  Helps a member whose data directory was lost or replaced with a backup, or whose membership has
+ *	  ended.
  *
  * The configuration is lost with the data directory, and a backup may bring that of another member.
  * The journal of "init" or "join" still has the member's options (datadir/journal.c).  The current
@@ -9,6 +10,11 @@
  *
  * pgraftctl only prints the command that copies the data again, because a disk that is not mounted
  * looks like lost data.
+ *
+ * Such a server can still log in to a primary and copy it.  Then it would follow the
+ * primary, but no commit would count it.  So pgraftctl compares the server's identity
+ * with the primary's list of members before a repair, and names the command that makes
+ * the server a member again.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -25,15 +31,10 @@
 #include "pgraft/storage.h"
 #include "pgraft/witness.h"
 
-#include "conf/member_text.h"
-#include "datadir/config_files.h"
+#include "conf/conf.h"
 #include "datadir/journal.h"
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
 #include "repair/repair.h"
-#include "server/postmaster.h"
-#include "server/restart.h"
+#include "server/server.h"
 #include "util/spawn.h"
 
 static bool check_own_configuration(const char *data_directory);
@@ -130,4 +131,47 @@ ctl_refuse_witness(const char *data_directory)
 	pg_log_error_hint("To create its database again, stop the server, empty the directory, and run: %s",
 					  ctl_join_command(data_directory, NULL));
 	return true;
+}
+
+bool
+ctl_check_counted(const char *data_directory, const CtlSource *source)
+{
+	CtlPast		past;
+
+	if (!ctl_read_identity(data_directory, &past))
+		return false;
+	if (past.node_id == 0 || source->ids == NULL || source->ids[0] == '\0')
+		return true;
+
+	/* the cluster may not have noted the latest membership yet */
+	for (int i = 0; i < ctl_count_items(source->ids); i++)
+		if (strtol(ctl_item_of(source->ids, i), NULL, 10) == past.node_id &&
+			strtou64(ctl_item_of(source->incarnations, i), NULL, 10) <= past.incarnation)
+			return true;
+	ctl_report_removed(data_directory);
+	return false;
+}
+
+void
+ctl_report_removed(const char *data_directory)
+{
+	pg_log_error("the server in \"%s\" is no longer a member of its cluster", data_directory);
+	pg_log_error_hint("To make it a member again, run: %s", ctl_join_command(data_directory, NULL));
+}
+
+/* After "recover" each of the two clusters takes itself for the one of that name. */
+void
+ctl_report_rival(const char *data_directory, const char *place)
+{
+	pg_log_warning("another cluster has the same name, and its primary is at %s", place);
+	pg_log_warning_hint("If you have abandoned the cluster of this server, stop the server, empty \"%s\", and run: %s",
+						data_directory, ctl_join_command(data_directory, place));
+}
+
+/* Only a superuser can make the role, and "join" comes as one. */
+void
+ctl_report_lost_login(const char *data_directory)
+{
+	pg_log_error_hint("The role of this member may be missing or have an older password, as after a restore.  To create it again, run: %s",
+					  ctl_join_command(data_directory, NULL));
 }

@@ -27,12 +27,8 @@
 #include "common/file_utils.h"
 #include "common/relpath.h"
 
-#include "datadir/config_files.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
 #include "repair/repair.h"
 #include "util/spawn.h"
-#include "util/trees.h"
 
 static char *wanted_copy(const char *data_directory);
 static bool check_space(const char *data_directory, const char *copy);

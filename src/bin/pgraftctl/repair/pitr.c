@@ -29,12 +29,7 @@
 #include "pgraft/net.h"
 #include "pgraft/restored.h"
 
-#include "cluster/connection.h"
-#include "cluster/objects.h"
-#include "conf/syntax.h"
-#include "datadir/config_files.h"
-#include "datadir/member_settings.h"
-#include "datadir/wal_notes.h"
+#include "conf/conf.h"
 #include "repair/repair.h"
 #include "util/spawn.h"
 

@@ -16,10 +16,6 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
 #include "repair/repair.h"
 
 #define CONTACT_MS 3000			/* for a server that has just started */

@@ -26,16 +26,8 @@
 
 #include <unistd.h>
 
-#include "cluster/confirmation.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/query.h"
-#include "cluster/session.h"
-#include "datadir/paths.h"
 #include "repair/repair.h"
-#include "server/postmaster.h"
-#include "server/service.h"
-#include "server/start.h"
+#include "server/server.h"
 
 #define NOTICE_LOSS_MS 10000	/* connections to a machine without power have
 								 * ended by then */

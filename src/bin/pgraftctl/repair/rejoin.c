@@ -21,20 +21,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cluster/confirmation.h"
-#include "cluster/deadline.h"
-#include "cluster/logical_slots.h"
-#include "cluster/member_state.h"
-#include "datadir/config_files.h"
-#include "datadir/identity.h"
 #include "datadir/journal.h"
-#include "datadir/lock.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
 #include "repair/repair.h"
-#include "server/leftovers.h"
-#include "server/postmaster.h"
-#include "server/start.h"
+#include "server/server.h"
 
 #define RIVAL_MS 5000			/* in which a cluster with a majority has a
 								 * primary */

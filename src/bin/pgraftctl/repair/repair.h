@@ -12,10 +12,8 @@
 
 #include "cli/command.h"
 #include "cli/options.h"
-#include "cluster/local_member.h"
-#include "cluster/primary.h"
-#include "datadir/copy.h"
-#include "datadir/damage.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
 
 extern const CtlCommand ctl_cmd_rejoin;
 extern const CtlCommand ctl_cmd_recover;
@@ -196,6 +194,12 @@ extern bool ctl_lacks_session(const char *conninfo);
 
 /* ---- lost_data.c ---- */
 
+/* Whether the cluster of that primary counts this server; a message when it does not. */
+extern bool ctl_check_counted(const char *data_directory, const CtlSource *source);
+extern void ctl_report_removed(const char *data_directory);
+extern void ctl_report_lost_login(const char *data_directory);
+extern void ctl_report_rival(const char *data_directory, const char *place);
+
 /* Returns false after an error message if the directory has no data, or the configuration of another one. */
 extern bool ctl_require_data(const char *data_directory);
 
@@ -213,14 +217,6 @@ extern bool ctl_is_witness(const char *data_directory);
 
 /* Like ctl_is_witness(), and prints an error if it is one. */
 extern bool ctl_refuse_witness(const char *data_directory);
-
-/* ---- ended_membership.c ---- */
-
-/* Whether the cluster of that primary counts this server; a message when it does not. */
-extern bool ctl_check_counted(const char *data_directory, const CtlSource *source);
-extern void ctl_report_removed(const char *data_directory);
-extern void ctl_report_lost_login(const char *data_directory);
-extern void ctl_report_rival(const char *data_directory, const char *place);
 
 /* ---- lost_transactions.c ---- */
 

@@ -26,14 +26,8 @@
 #include "common/controldata_utils.h"
 #include "pgraft/restored.h"
 
-#include "cluster/confirmation.h"
-#include "cluster/deadline.h"
-#include "cluster/logical_slots.h"
-#include "datadir/identity.h"
-#include "datadir/wal_notes.h"
 #include "repair/repair.h"
-#include "server/postmaster.h"
-#include "server/start.h"
+#include "server/server.h"
 #include "util/spawn.h"
 
 #define ALONE_MS 3000			/* without a leader, until the others count as

@@ -19,15 +19,8 @@
 
 #include "pgraft/copy.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "datadir/config_files.h"
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
 #include "repair/repair.h"
 #include "util/spawn.h"
-#include "util/trees.h"
 
 typedef enum Access
 {

@@ -19,10 +19,7 @@
 
 #include <unistd.h>
 
-#include "cluster/deadline.h"
-#include "cluster/member_state.h"
 #include "repair/repair.h"
-#include "util/processes.h"
 #include "util/spawn.h"
 
 #define LOOK_SECONDS 1

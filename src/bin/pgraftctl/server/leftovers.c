@@ -26,10 +26,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "datadir/config_files.h"
-#include "datadir/paths.h"
-#include "server/leftovers.h"
-#include "util/processes.h"
+#include "datadir/datadir.h"
+#include "server/server.h"
 
 #define QUIT_MS 1000			/* between SIGQUIT and SIGKILL */
 #define GIVE_UP_MS 10000		/* a hung disk holds even a killed process */

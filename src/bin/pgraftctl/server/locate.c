@@ -20,11 +20,9 @@
 
 #include <unistd.h>
 
-#include "cli/parser.h"
-#include "cli/values.h"
-#include "datadir/paths.h"
-#include "server/locate.h"
-#include "util/spawn.h"
+#include "cli/cli.h"
+#include "datadir/datadir.h"
+#include "server/server.h"
 
 #define PACKAGED_DATA "/var/lib/postgresql"
 

@@ -17,9 +17,8 @@
 
 #include "utils/pidfile.h"
 
-#include "datadir/paths.h"
-#include "server/leftovers.h"
-#include "server/postmaster.h"
+#include "datadir/datadir.h"
+#include "server/server.h"
 
 static char *excuse_old_lock(const char *data_directory);
 

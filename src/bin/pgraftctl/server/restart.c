@@ -12,12 +12,8 @@
  */
 #include "pgraftctl.h"
 
-#include "datadir/member_settings.h"
-#include "datadir/paths.h"
-#include "server/postmaster.h"
-#include "server/restart.h"
-#include "server/service.h"
-#include "server/start.h"
+#include "datadir/datadir.h"
+#include "server/server.h"
 
 static void restart_unmanaged(const char *data_directory, pid_t old, int timeout_seconds);
 static bool wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds);

@@ -21,10 +21,8 @@
 
 #include <unistd.h>
 
-#include "datadir/paths.h"
-#include "server/postmaster.h"
-#include "server/service.h"
-#include "util/processes.h"
+#include "datadir/datadir.h"
+#include "server/server.h"
 
 #define SYSTEMD_RUNS "/run/systemd/system"
 #define PACKAGED_LOGS "/var/log/postgresql"

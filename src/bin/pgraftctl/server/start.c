@@ -24,15 +24,9 @@
 
 #include "utils/pidfile.h"
 
-#include "conf/member_text.h"
-#include "conf/syntax.h"
-#include "datadir/config_files.h"
-#include "datadir/paths.h"
-#include "server/leftovers.h"
-#include "server/postmaster.h"
-#include "server/service.h"
-#include "server/start.h"
-#include "util/processes.h"
+#include "conf/conf.h"
+#include "datadir/datadir.h"
+#include "server/server.h"
 
 #define MAX_ARGUMENTS_SIZE 65536
 #define SHOWN_LINES 12			/* of the log of a start that has failed */

@@ -14,9 +14,7 @@
 
 #include <unistd.h>
 
-#include "server/units.h"
-#include "util/processes.h"
-#include "util/spawn.h"
+#include "server/server.h"
 
 static bool runs_server(const char *service, const char *data_directory, const char *packaged);
 static bool has_value(const char *text, const char *option, const char *value);

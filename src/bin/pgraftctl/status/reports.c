@@ -15,9 +15,8 @@
 #include "pgraft/cluster_settings.h"
 #include "pgraft/ha_document.h"
 
-#include "cli/values.h"
-#include "cluster/members.h"
-#include "cluster/query.h"
+#include "cli/cli.h"
+#include "cluster/cluster.h"
 #include "status/status.h"
 
 static void run_history(PGconn *connection, const CtlOptions *options);

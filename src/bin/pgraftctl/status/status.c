@@ -19,8 +19,8 @@
 
 #include <unistd.h>
 
-#include "cli/output.h"
-#include "cluster/query.h"
+#include "cli/cli.h"
+#include "cluster/cluster.h"
 #include "status/status.h"
 
 #define LOAD_MS 3000

@@ -22,14 +22,10 @@
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
-#include "cluster/member_state.h"
-#include "datadir/config_files.h"
-#include "datadir/wal_notes.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
 #include "supervise/supervise.h"
-#include "util/processes.h"
+#include "util/spawn.h"
 
 static bool is_newer_primary(const char *conninfo, const char *own_node, uint64 own_epoch);
 

@@ -20,6 +20,9 @@
  *
  * The output goes to a file beside that of the task.
  *
+ * "pgraft ha" of the server writes a new task there.  "pgraftctl run" or "pgraftctl
+ * perform" takes the task and notes how it ended.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -32,16 +35,12 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "cli/cli.h"
 #include "cli/options.h"
-#include "cli/parser.h"
-#include "datadir/lock.h"
-#include "datadir/task.h"
+#include "datadir/datadir.h"
 #include "repair/repair.h"
-#include "server/postmaster.h"
-#include "server/service.h"
-#include "server/start.h"
+#include "server/server.h"
 #include "supervise/supervise.h"
-#include "util/processes.h"
 #include "util/spawn.h"
 
 #define START_SECONDS 60		/* without any progress */
@@ -56,6 +55,8 @@ static char *find_obstacle(const char *data_directory, const PgraftTask *task);
 static bool begin_restart_of(const char *unit);
 static int	restart(const CtlOptions *options);
 static char *first_error(const char *log);
+static bool read_task(const char *path, PgraftTask *task);
+static bool task_waits(const char *path);
 
 const CtlCommand ctl_cmd_perform = {
 	.name = "perform",
@@ -88,7 +89,7 @@ perform_task(CtlOptions *options, const char *file)
 	bool		locked;
 	int			code;
 
-	if (!ctl_task_waits(file))
+	if (!task_waits(file))
 	{
 		pg_log_error("no task was requested for the server in \"%s\"", options->data_directory);
 		return CTL_FAILED;
@@ -146,11 +147,11 @@ lock_or_leave(const char *data_directory, const char *path, bool *locked)
 
 	while (!(*locked = ctl_try_lock_supervisor(data_directory)) && ctl_now_ms() < end)
 	{
-		if (!ctl_task_waits(path))
+		if (!task_waits(path))
 			return false;
 		ctl_pause(CTL_TIGHT_POLL_MS);
 	}
-	return *locked || ctl_task_waits(path);
+	return *locked || task_waits(path);
 }
 
 /* Why the server must not be stopped from here; NULL = it may be. */
@@ -224,4 +225,51 @@ first_error(const char *log)
 		return psprintf("see \"%s\" on that machine", log);
 	found += strlen(ERROR_WORD);
 	return pnstrdup(found, strcspn(found, "\n"));
+}
+
+static bool
+read_task(const char *path, PgraftTask *task)
+{
+	char	   *line;
+	bool		good;
+
+	memset(task, 0, sizeof(*task));
+	if (access(path, F_OK) != 0 || !ctl_read_file(path, &line))
+		return false;
+	good = pgraft_task_parse(task, line);
+	pg_free(line);
+	return good;
+}
+
+/* Whether the server was asked for something that nobody has begun. */
+static bool
+task_waits(const char *path)
+{
+	PgraftTask	task;
+
+	return read_task(path, &task) && task.state == PGRAFT_TASK_REQUESTED &&
+		pgraft_task_is_open(&task, ctl_unix_us());
+}
+
+bool
+ctl_take_task(const char *path, PgraftTask *task)
+{
+	if (!task_waits(path) || !read_task(path, task))
+		return false;
+	task->pid = getpid();
+	ctl_note_task(path, task, PGRAFT_TASK_BEGUN, "");
+	return true;
+}
+
+void
+ctl_note_task(const char *path, PgraftTask *task, PgraftTaskState state, const char *reason)
+{
+	char		line[PGRAFT_TASK_LINE_SIZE];
+
+	task->state = state;
+	strlcpy(task->reason, reason, sizeof(task->reason));
+	pgraft_task_format(task, line);
+	(void) ctl_write_file(path, line, 0600);
+	if (state == PGRAFT_TASK_FAILED)
+		pg_log_warning("could not perform the task \"%s\": %s", pgraft_task_kind_name(task->kind), reason);
 }

@@ -7,6 +7,11 @@
  * that is started there is out of their control.  So the request goes to the outermost
  * manager: the service, else the supervisor, else the postmaster.
  *
+ * A member accepts connections before it has done anything that can fail.  Only then does a standby
+ * get and replay the WAL that it has missed, and a primary get promoted.  So the watch lasts until
+ * that is done.  A member that finds no primary is watched only briefly: the operator may be about
+ * to start the others.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -17,20 +22,18 @@
 #include "pgraftctl.h"
 
 #include "cli/options.h"
-#include "cluster/logical_slots.h"
-#include "datadir/claim.h"
-#include "datadir/copy.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
 #include "datadir/journal.h"
-#include "datadir/lock.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
 #include "repair/repair.h"
-#include "server/postmaster.h"
-#include "server/service.h"
-#include "server/start.h"
-#include "server/units.h"
+#include "server/server.h"
 #include "supervise/supervise.h"
 #include "util/spawn.h"
+
+#define IDLE_MS 1000			/* for a server that gets no WAL */
+#define LONGEST_MS 5000
+#define MEGABYTE (1024 * 1024)
+#define LEAST_FREE_BYTES (16 * MEGABYTE)	/* a WAL segment of the usual size */
 
 static int	run_start(CtlOptions *options);
 static int	await_start(const CtlOptions *options, bool managed, bool in_doubt);
@@ -42,6 +45,9 @@ static int	await_stop(const CtlOptions *options);
 static int	give_up(const CtlOptions *options, const char *state);
 static bool is_up(const char *directory);
 static bool is_down(const char *directory);
+static bool warn_of_full_disk(const char *data_directory);
+static bool survives_start(const char *data_directory, bool in_doubt);
+static bool works(const char *data_directory, PGconn **connection, char **goal);
 
 const CtlCommand ctl_cmd_start = {
 	.name = "start",
@@ -95,7 +101,7 @@ run_start(CtlOptions *options)
 		printf("The server in \"%s\" is already running.\n", directory);
 		return CTL_OK;
 	}
-	in_doubt = ctl_warn_of_full_disk(directory);
+	in_doubt = warn_of_full_disk(directory);
 	if (ctl_server_is_running(directory) || ctl_supervisor_pid(directory) != 0)
 		return await_start(options, true, in_doubt);
 	if (packaged == NULL && ctl_packaged_cluster(directory, &version, &name))
@@ -132,7 +138,7 @@ await_start(const CtlOptions *options, bool managed, bool in_doubt)
 	{
 		if (managed && !ctl_await_server(directory, is_up, Max(end - ctl_now_ms(), 1)))
 			return give_up(options, "running");
-		if (ctl_survives_start(directory, in_doubt))
+		if (survives_start(directory, in_doubt))
 		{
 			printf("The server in \"%s\" is running.\n", directory);
 			return CTL_OK;
@@ -276,4 +282,81 @@ static bool
 is_down(const char *directory)
 {
 	return ctl_supervisor_pid(directory) == 0 && !ctl_server_is_running(directory);
+}
+
+/* Warns if a disk of the server is nearly full.  Returns whether one is. */
+static bool
+warn_of_full_disk(const char *data_directory)
+{
+	const char *const paths[] = {data_directory, ctl_paths(data_directory)->wal};
+
+	for (size_t i = 0; i < lengthof(paths); i++)
+	{
+		uint64		bytes;
+
+		if (!ctl_free_space(paths[i], &bytes) || bytes >= LEAST_FREE_BYTES)
+			continue;
+		pg_log_warning("the disk of \"%s\" has only %d MB of free space", paths[i], (int) (bytes / MEGABYTE));
+		pg_log_warning_hint("Free some disk space, or enlarge the disk.  A full disk stops the server.");
+		return true;
+	}
+	return false;
+}
+
+/*
+ * Watches a server that has just started, until it works or for a few seconds.  With `in_doubt` it
+ * watches for the whole time.  Returns false, without a message, if the server has stopped.
+ */
+static bool
+survives_start(const char *data_directory, bool in_doubt)
+{
+	pid_t		postmaster = ctl_server_pid(data_directory);
+	int64		began = ctl_now_ms();
+	PGconn	   *connection = NULL;
+	char	   *goal = NULL;
+	bool		alive;
+
+	for (;;)
+	{
+		bool		done = works(data_directory, &connection, &goal);
+
+		/* a server that admits no session may be going down */
+		int64		limit = in_doubt || connection == NULL || goal != NULL ? LONGEST_MS : IDLE_MS;
+
+		alive = ctl_server_pid(data_directory) == postmaster && ctl_server_is_running(data_directory);
+		if (!alive || (done && !in_doubt) || ctl_now_ms() - began >= limit || ctl_end_requested)
+			break;
+		ctl_pause(connection != NULL ? CTL_TIGHT_POLL_MS : 10 * CTL_TIGHT_POLL_MS);
+	}
+	PQfinish(connection);
+	return alive && ctl_has_started(data_directory);
+}
+
+/*
+ * Returns whether the server has taken up its role.  Keeps the session in *connection.  *goal
+ * becomes the position that the primary had when it first sent WAL.
+ */
+static bool
+works(const char *data_directory, PGconn **connection, char **goal)
+{
+	CtlState	state;
+
+	if (*connection == NULL)
+		*connection = ctl_connect_to_own(data_directory);
+	if (PQstatus(*connection) != CONNECTION_OK || !ctl_ask_state(*connection, CTL_PROBE_SECONDS, &state))
+	{
+		/* a server outside HA mode has nothing left to do */
+		if (PQstatus(*connection) == CONNECTION_OK && !ctl_is_silent(*connection))
+			return true;
+		PQfinish(*connection);
+		*connection = NULL;
+		return false;
+	}
+	if (state.writes || strcmp(state.role, "witness") == 0)
+		return true;
+	if (state.follows && *goal == NULL)
+		*goal = ctl_value(ctl_try_query(*connection, "SELECT latest_end_lsn FROM pg_catalog.pg_stat_wal_receiver", 0, NULL, CTL_PROBE_SECONDS));
+	return *goal != NULL &&
+		ctl_value(ctl_try_query(*connection, psprintf("SELECT 1 WHERE pg_catalog.pg_last_wal_replay_lsn() >= '%s'", *goal), 0, NULL,
+								CTL_PROBE_SECONDS)) != NULL;
 }

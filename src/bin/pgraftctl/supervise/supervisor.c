@@ -24,7 +24,7 @@
  * It does not repair a server that an administrator restored to a point in time.  That data
  * is older than the cluster's on purpose, and a repair would throw it away.
  *
- * It restarts the server, or copies its data anew, when the cluster asks for that (datadir/task.c).
+ * It restarts the server, or copies its data anew, when the cluster asks for that (supervise/perform.c).
  *
  * The supervisor kills a frozen primary after another server has taken its place.
  * Otherwise clients would wait for the frozen server as long as it keeps their
@@ -46,26 +46,16 @@
 
 #include "pgraft/restored.h"
 
+#include "cli/cli.h"
 #include "cli/options.h"
-#include "cli/parser.h"
-#include "cluster/local_member.h"
-#include "cluster/primary.h"
-#include "datadir/claim.h"
-#include "datadir/copy.h"
-#include "datadir/damage.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
 #include "datadir/journal.h"
-#include "datadir/lock.h"
-#include "datadir/paths.h"
-#include "datadir/task.h"
-#include "datadir/wal_notes.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
-#include "server/locate.h"
-#include "server/postmaster.h"
-#include "server/start.h"
+#include "server/server.h"
 #include "supervise/supervise.h"
 #include "upgrade/upgrade.h"
-#include "util/environment.h"
 #include "util/spawn.h"
 
 #define LOOK_INTERVAL_MS 1000

@@ -18,10 +18,9 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/query.h"
+#include "cluster/cluster.h"
 #include "provision/provision.h"
 #include "upgrade/upgrade.h"
-#include "util/trees.h"
 
 typedef struct Trial
 {

@@ -26,13 +26,10 @@
 
 #include "common/file_perm.h"
 
-#include "cluster/deadline.h"
-#include "cluster/query.h"
-#include "conf/syntax.h"
-#include "datadir/config_files.h"
-#include "datadir/paths.h"
+#include "cluster/cluster.h"
+#include "conf/conf.h"
+#include "datadir/datadir.h"
 #include "upgrade/upgrade.h"
-#include "util/trees.h"
 
 #define WORK_MARK "of-pgraftctl"	/* a file in a work directory */
 

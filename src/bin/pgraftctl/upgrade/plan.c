@@ -21,14 +21,10 @@
 
 #include "pgraft/version.h"
 
-#include "cluster/deadline.h"
-#include "cluster/query.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
-#include "server/locate.h"
-#include "server/service.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
+#include "server/server.h"
 #include "upgrade/upgrade.h"
-#include "util/trees.h"
 
 #define CATALOG_MB 16			/* of each database, at least */
 #define SPARE_MB 64

@@ -18,8 +18,8 @@
 
 #include <unistd.h>
 
-#include "cluster/connection.h"
-#include "server/postmaster.h"
+#include "cluster/cluster.h"
+#include "server/server.h"
 #include "upgrade/upgrade.h"
 
 #define PORT "5432"				/* only names the socket */

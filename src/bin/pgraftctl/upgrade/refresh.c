@@ -14,9 +14,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
-#include "cluster/local_member.h"
-#include "cluster/query.h"
+#include "cluster/cluster.h"
 #include "upgrade/upgrade.h"
 
 static char *place_without_standbys(const CtlUpgrade *upgrade);

@@ -22,9 +22,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/query.h"
+#include "cluster/cluster.h"
 #include "upgrade/upgrade.h"
 
 #define OF_THIS_DATABASE "subdbid = (SELECT oid FROM pg_database WHERE datname = current_database())"

@@ -28,12 +28,9 @@
 #include "common/file_utils.h"
 #include "pgraft/cluster_settings.h"
 
-#include "conf/syntax.h"
-#include "datadir/member_settings.h"
-#include "datadir/own_files.h"
-#include "datadir/paths.h"
+#include "conf/conf.h"
+#include "datadir/datadir.h"
 #include "upgrade/upgrade.h"
-#include "util/trees.h"
 
 #define MAX_LOOKS 5
 #define UNKNOWN "unrecognized configuration parameter \""

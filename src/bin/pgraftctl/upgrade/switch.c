@@ -25,12 +25,9 @@
 #include "common/file_utils.h"
 #include "pgraft/restored.h"
 
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
-#include "server/postmaster.h"
-#include "server/start.h"
+#include "datadir/datadir.h"
+#include "server/server.h"
 #include "upgrade/upgrade.h"
-#include "util/trees.h"
 
 #define ASIDE ".before-upgrade"
 #define START_OPTIONS "postmaster.opts"

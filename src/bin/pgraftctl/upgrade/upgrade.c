@@ -34,21 +34,12 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "cli/parser.h"
-#include "cluster/confirmation.h"
-#include "cluster/connection.h"
-#include "cluster/deadline.h"
-#include "cluster/local_member.h"
-#include "cluster/primary.h"
-#include "cluster/query.h"
-#include "datadir/paths.h"
-#include "datadir/wal_notes.h"
+#include "cli/cli.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
-#include "server/postmaster.h"
-#include "server/restart.h"
-#include "server/service.h"
-#include "server/start.h"
+#include "server/server.h"
 #include "upgrade/upgrade.h"
 
 static int	run_upgrade(CtlOptions *options);

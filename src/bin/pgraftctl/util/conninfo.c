@@ -12,7 +12,7 @@
  */
 #include "pgraftctl.h"
 
-#include "util/environment.h"
+#include "util/spawn.h"
 
 /*
  * A peer that has vanished is given up after 15 seconds, also if nothing is being sent.  A

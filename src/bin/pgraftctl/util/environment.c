@@ -19,7 +19,7 @@
 
 #include "pgraft/client_variables.h"
 
-#include "util/environment.h"
+#include "util/spawn.h"
 
 static int	find_variable(const char *name);
 static bool suits_server(const char *name, const char *value);

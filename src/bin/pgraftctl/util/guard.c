@@ -30,8 +30,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "util/guard.h"
-#include "util/processes.h"
+#include "util/spawn.h"
 
 #define SWEEP_MS 5
 

@@ -16,8 +16,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "util/processes.h"
-
 int
 ctl_try_port(const char *host, int port)
 {

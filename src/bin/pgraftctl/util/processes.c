@@ -12,8 +12,7 @@
  */
 #include "pgraftctl.h"
 
-#include "util/processes.h"
-#include "util/trees.h"
+#include "util/spawn.h"
 
 #define PF_FORKNOEXEC 0x40		/* a flag of the kernel, see ps(1) */
 

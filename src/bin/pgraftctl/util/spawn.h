@@ -10,7 +10,42 @@
 #ifndef PGRAFTCTL_UTIL_SPAWN_H
 #define PGRAFTCTL_UTIL_SPAWN_H
 
-#include "util/environment.h"
+/* ---- environment.c ---- */
+
+/* Which of the variables that were set aside a child gets. */
+typedef enum CtlEnvironment
+{
+	CTL_PLAIN_ENVIRONMENT = 0,	/* none, and no PGDATA */
+	CTL_USER_ENVIRONMENT,		/* all: the user has written the command */
+	CTL_ORIGINAL_ENVIRONMENT,	/* exactly what pgraftctl was started with */
+	CTL_SERVER_ENVIRONMENT		/* none, unless they are the server's own */
+} CtlEnvironment;
+
+/* Removes the variables from the environment and remembers them.  main() calls this first. */
+extern void ctl_set_environment_aside(void);
+
+/* Returns a variable that was set aside.  Returns NULL if it was not set or empty. */
+extern const char *ctl_user_variable(const char *name);
+
+/* Gives servers that are started from now on the variables of this running one. */
+extern void ctl_keep_server_environment(pid_t postmaster);
+
+/* Returns the PGDATA of that server, or NULL. */
+extern const char *ctl_server_pgdata(void);
+
+/* Gives servers the user's variables: a supervisor's environment is meant for its server. */
+extern void ctl_share_environment(void);
+
+/* Sets the variables again, just before another program is executed. */
+extern void ctl_restore_environment(CtlEnvironment environment);
+
+/*
+ * Returns true if initdb would choose SQL_ASCII for this locale, or without one for ours, as in a service
+ * without LANG.  Such a database accepts any bytes as text, and nobody can convert it later.
+ */
+extern bool ctl_implies_sql_ascii(const char *locale);
+
+/* ---- spawn.c ---- */
 
 /* The exit code of a child whose program could not be executed. */
 #define CTL_NOT_EXECUTED 127
@@ -109,5 +144,63 @@ extern void ctl_exec(char *const *argv);
 
 /* Returns a new list with the words of both.  Each list ends with NULL. */
 extern char **ctl_more_arguments(char *const *argv, char *const *more);
+
+/* ---- guard.c ---- */
+
+/* How a guarded program has ended. */
+typedef struct CtlGuardResult
+{
+	bool		by_itself;		/* and not by the guard */
+	int			status;			/* as from waitpid(), if by itself */
+	pid_t		survivor;		/* a process that we may not kill, or 0 */
+} CtlGuardResult;
+
+/*
+ * Starts a program.  It and its descendants get SIGTERM, and grace_ms later SIGKILL, so that they are gone at
+ * the deadline (by ctl_uptime_ms()).  They get the same at once if the program or pgraftctl ends.
+ *
+ * Until ctl_finish_guard(), signals for pgraftctl go to the program.  ctl_end_requested is set when it has
+ * ended.  There is one guard at a time.
+ */
+extern void ctl_start_guard(CtlChild *child, char *const *argv, int64 deadline, int grace_ms);
+
+/* Sets a later deadline.  That does not save a program that has got SIGTERM. */
+extern void ctl_extend_guard(int64 deadline);
+
+/* Ends the program if it still runs, and waits until its descendants are gone.  Clears ctl_end_requested. */
+extern CtlGuardResult ctl_finish_guard(void);
+
+/* ---- processes.c ---- */
+
+typedef struct CtlProcess
+{
+	char		state;			/* as ps(1) shows it; 'S' = it sleeps */
+	pid_t		parent;
+	bool		only_forked;	/* it has executed no program since its fork */
+} CtlProcess;
+
+/* Returns the ids of all processes, in an allocated array that ends with 0. */
+extern pid_t *ctl_all_processes(void);
+
+/* Like ctl_all_processes(), for the children of one process. */
+extern pid_t *ctl_children(pid_t parent);
+
+/* Returns true if the process is a child of the other one, or a child of such a child, and so on. */
+extern bool ctl_descends_from(pid_t pid, pid_t ancestor);
+
+/* Reads the state of a process.  Returns false if there is no such process. */
+extern bool ctl_read_process(pid_t pid, CtlProcess *process);
+
+/* Returns true if the process is attached to System V shared memory. */
+extern bool ctl_has_shared_memory(pid_t pid);
+
+/* Returns a counter from the file /proc/PID/name, or 0 if it cannot be read. */
+extern uint64 ctl_process_counter(pid_t pid, const char *name, const char *counter);
+
+/* Returns the lines of /proc/PID/cgroup, or "". */
+extern char *ctl_control_groups(pid_t pid);
+
+/* Returns whether the kernel knows the process by this name. */
+extern bool ctl_is_program(pid_t pid, const char *program);
 
 #endif							/* PGRAFTCTL_UTIL_SPAWN_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * text.c
- *	  Quotes words for the shell, and reads comma-separated lists.
+ *	  Quotes words for the shell, reads comma-separated lists, and fills in placeholders.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -122,4 +122,21 @@ ctl_has_line(const char *text, const char *line)
 		found += length;
 	}
 	return false;
+}
+
+char *
+ctl_fill_in(const char *text, CtlPlaceholder replacement, const void *arg)
+{
+	PQExpBuffer filled = createPQExpBuffer();
+	const char *begin;
+	const char *end;
+
+	while ((begin = strchr(text, '{')) != NULL && (end = strchr(begin, '}')) != NULL)
+	{
+		appendBinaryPQExpBuffer(filled, text, (size_t) (begin - text));
+		appendPQExpBufferStr(filled, replacement(pnstrdup(begin + 1, (size_t) (end - begin - 1)), arg));
+		text = end + 1;
+	}
+	appendPQExpBufferStr(filled, text);
+	return filled->data;
 }

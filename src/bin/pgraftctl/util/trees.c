@@ -22,8 +22,6 @@
 
 #include "common/file_utils.h"
 
-#include "util/trees.h"
-
 static bool is_directory(const char *path);
 static uint64 sum_tree(const char *path, uint64 (*number) (const struct stat *status));
 static uint64 bytes_on_disk(const struct stat *status);

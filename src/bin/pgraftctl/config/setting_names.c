@@ -6,15 +6,14 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/bin/pgraftctl/cluster/setting_names.c
+ *	  src/bin/pgraftctl/config/setting_names.c
  *
  *-------------------------------------------------------------------------
  */
 #include "pgraftctl.h"
 
-#include "cli/suggestions.h"
-#include "cluster/deadline.h"
-#include "cluster/setting_names.h"
+#include "cli/cli.h"
+#include "config/config.h"
 
 /* After a failed query the answer is true, so that the caller's own query reports the failure. */
 bool

@@ -1,0 +1,491 @@
+/*-------------------------------------------------------------------------
+ *
+ * cluster.h
+ *	  Connections and queries, and what they find out about the members and the primary.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_CLUSTER_H
+#define PGRAFTCTL_CLUSTER_H
+
+#include "cli/options.h"
+
+/* ---- connection.c ---- */
+
+/* Lost sessions are opened again for so long.  A server that changes its role is back within a second. */
+#define CTL_RECONNECT_MS 10000
+
+/*
+ * Opens the user's first connection, which the options and the PG* variables choose.  If they
+ * name no database, it finds one with the extension.  Returns NULL after an error message.
+ */
+extern PGconn *ctl_connect(const CtlOptions *options);
+
+/* Like ctl_connect(), to the server of a connection string alone. */
+extern PGconn *ctl_connect_to_extension(const char *conninfo);
+
+/*
+ * Tries once to connect to one server, and prints no message.  Never returns NULL: see PQstatus(),
+ * ctl_is_silent() and ctl_reason().  Returns early if ctl_end_requested is set.
+ */
+extern PGconn *ctl_connect_within(const char *conninfo, int seconds);
+
+/*
+ * Begins a connection that the caller continues with PQconnectPoll(), and gives its own deadline and
+ * session settings.  The string is the result of ctl_complete_conninfo().  Never returns NULL.
+ */
+extern PGconn *ctl_begin_connection(const char *complete);
+
+/* Like ctl_connect_within(), for the console of PgBouncer, which takes no session settings. */
+extern PGconn *ctl_connect_to_console(const char *complete, int seconds);
+
+/*
+ * Call it after a refused connection.  It tries again, and returns true if waiting helps: the
+ * server has no free connection, is starting, or accepts this one.
+ */
+extern bool ctl_is_busy(const char *conninfo);
+
+/* Returns whether a login with PQERRORS_SQLSTATE has failed because of its password. */
+extern bool ctl_is_wrong_password(const PGconn *connection);
+
+/* Like ctl_connect_within(), with a long deadline.  Returns NULL after an error message. */
+extern PGconn *ctl_connect_string(const char *conninfo);
+
+/* Call it after the error for a failed connection.  Adds a hint if another service has that host and port. */
+extern void ctl_hint_at_port(const char *place);
+
+/* Closes the connection and opens it again. */
+extern void ctl_reset(PGconn *connection);
+
+/* Returns whether a server accepts connections, within a few seconds. */
+extern PGPing ctl_ping(const char *conninfo);
+
+/* Returns the options with which the user of a connection can log in to other members. */
+extern char *ctl_login_of(PGconn *connection);
+
+/* Returns the options that lead to the same server again. */
+extern char *ctl_place_of(PGconn *connection);
+
+/* Returns the name of a database of that server that has the extension, or NULL. */
+extern char *ctl_find_extension(PGconn *connection);
+
+/* ---- session.c ---- */
+
+/* Overrides the defaults of the role and the database in a new session, and finds the extension. */
+extern void ctl_settle_session(PGconn *connection, int seconds);
+
+/*
+ * From now on, a session behind a connection pooler gets no settings, because its other clients would get
+ * them, too.  The caller's queries must then work with any search path.
+ */
+extern void ctl_allow_poolers(void);
+
+/*
+ * From now on, the server's warning that the role may read no key of a prefix is printed as an error.  The
+ * query still succeeds, so the caller must ask ctl_prefix_was_denied() before it uses the result.
+ */
+extern void ctl_fail_at_denied_prefix(void);
+extern bool ctl_prefix_was_denied(void);
+
+/* Returns true if a connection pooler is in between, or the server does not answer. */
+extern bool ctl_is_pooled(PGconn *connection, int seconds);
+
+/* Closes the connection, which may be NULL, when the program exits.  The caller may close it earlier. */
+extern void ctl_close_at_exit(PGconn *connection);
+
+/* Looks up the schema of the extension again, after CREATE EXTENSION. */
+extern void ctl_find_schema(PGconn *connection);
+
+/*
+ * Sends the settings for a session that is never idle for long, and returns at once.  The last result
+ * has the schema for ctl_note_schema(), or no row.
+ */
+extern bool ctl_begin_settling(PGconn *connection);
+
+/* ---- schema.c ---- */
+
+/* Notes where the extension is. */
+extern bool ctl_knows_schema(PGconn *connection);
+
+/* The query with the schema before the extension's functions and views. */
+extern char *ctl_full_names(PGconn *connection, const char *sql);
+
+/* Stores the quoted name of the extension's schema with the connection. */
+extern void ctl_note_schema(PGconn *connection, const char *schema);
+
+/* ---- deadline.c ---- */
+
+/* How long a server gets for a login or an answer */
+#define CTL_PROBE_SECONDS 2		/* to notice a frozen server soon */
+#define CTL_ANSWER_SECONDS 5	/* the usual limit */
+#define CTL_SLOW_SECONDS 10		/* for a server that may be under load */
+#define CTL_LONG_SECONDS 30		/* where a failure would waste much work */
+#define CTL_COMMAND_SECONDS 60	/* longer than the server's own timeouts */
+
+/*
+ * The limit for a statement that the command cannot do without: the time given to
+ * ctl_allow_statements() and 30 s more, or a few seconds after a signal.
+ */
+#define CTL_USER_TIMEOUT PG_INT32_MIN
+
+/* Sets the user's part of CTL_USER_TIMEOUT. */
+extern void ctl_allow_statements(int seconds);
+
+/*
+ * The silent query: sends it and returns its last result, which may be an error.  Returns NULL if none
+ * comes in time, and the connection is of no use then.  Prints no message.
+ */
+extern PGresult *ctl_try_query(PGconn *connection, const char *sql, int n_params,
+							   const char *const *params, int seconds);
+
+/* Like ctl_try_query(), for n statements in one string.  Returns the number of results that came. */
+extern int	ctl_try_batch(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers);
+
+/*
+ * These free a result, which may be NULL or an error.  They return a copy of its first value or else NULL,
+ * the same with "" in place of NULL, and whether the statement has succeeded.
+ */
+extern char *ctl_value(PGresult *result);
+extern char *ctl_value_or_empty(PGresult *result);
+extern bool ctl_succeeded(PGresult *result);
+
+/* Returns the next result of a query that was sent, or NULL if none comes in time. */
+extern PGresult *ctl_next_result(PGconn *connection, int seconds);
+
+/* Waits for these events of poll().  Returns false at the deadline, or if ctl_end_requested is set. */
+extern bool ctl_await_socket(PGconn *connection, int events, int64 deadline);
+
+/* Returns true if the server has neither answered nor refused in time. */
+extern bool ctl_is_silent(PGconn *connection);
+
+/* Returns why the connection is not open, or a query has no answer. */
+extern const char *ctl_reason(PGconn *connection);
+
+/* ---- query.c ---- */
+
+/* As the argument `code` of a query: if the query fails, the program exits with its exit code. */
+#define CTL_OR_EXIT ((int *) -1)
+
+/*
+ * The strict query: runs a statement once, with CTL_USER_TIMEOUT.  Returns its result, or NULL after an
+ * error message.  Stores the exit code in *code, unless that is NULL or CTL_OR_EXIT.
+ */
+extern PGresult *ctl_query(PGconn *connection, const char *sql, int n_params,
+						   const char *const *params, int *code);
+
+/*
+ * The retrying query: like ctl_query(), for a query that changes nothing.  If the session ends, as
+ * all do when a server's role changes, the query is retried in a new one.
+ */
+extern PGresult *ctl_read(PGconn *connection, const char *sql, int n_params,
+						  const char *const *params, int *code);
+
+/* Like ctl_read(), for n queries in one session.  Returns the exit code, and no answers after an error. */
+extern int	ctl_read_batch(PGconn *connection, const char *const *questions, int n, PGresult **answers);
+
+/*
+ * Reads rows and prints them; as JSON and YAML they are an array of objects.  The text `nothing`, which may
+ * be NULL, replaces an empty table.  Returns the number of rows.  Exits if the query fails.
+ */
+extern int	ctl_print_query(PGconn *connection, const char *sql, CtlFormat format, const char *nothing);
+
+/* Returns false after an error message if the role of the session is no superuser. */
+extern bool ctl_check_superuser(PGconn *connection);
+
+/*
+ * Frees the result of a call, and prints "Nothing to do" if its value is false.  Otherwise prints `done`, or
+ * the value if that is NULL.  Prints nothing for a NULL result.
+ */
+extern void ctl_print_outcome(PGresult *result, const char *done);
+
+/* Repeats a query until its only value is true.  Returns false after an error message. */
+extern bool ctl_wait_until(PGconn *connection, const char *sql, int seconds,
+						   const char *waiting_for);
+
+/* Prints the error of a result, which may be NULL.  Returns the exit code that its SQLSTATE calls for. */
+extern int	ctl_report(PGconn *connection, const PGresult *result);
+
+/* Returns true if the result is an error whose SQLSTATE begins with this text. */
+extern bool ctl_has_state(const PGresult *result, const char *beginning);
+
+/* ---- hints.c ---- */
+
+/* Returns the hint for an error of the server, or NULL.  Its commands connect as this connection does. */
+extern const char *ctl_hint_of(PGconn *connection, const PGresult *error);
+
+/* ---- member_state.c ---- */
+
+typedef struct CtlState			/* see src/sql/member_state.c */
+{
+	char	   *reason;			/* why it does not say, and nothing else is
+								 * set */
+	char	   *node;
+	char	   *role;
+	bool		writes;
+	bool		follows;
+	uint64		primary_of;
+	uint32		timeline;
+	uint32		checkpoint_timeline;
+	char	   *cluster;		/* its number */
+	bool		removed;		/* it was told that it is no member any more */
+	bool		rival;			/* there is another cluster of this name */
+	char	   *ids;			/* of the members, their memberships, where
+								 * they are */
+	char	   *incarnations;
+	char	   *hosts;
+	char	   *ports;
+	char	   *losses;
+	char	   *working;		/* "" = it runs an older release */
+} CtlState;
+
+extern PGconn *ctl_connect_to_member(const char *conninfo);
+
+/* Like ctl_is_busy(), after ctl_connect_to_member() was refused. */
+extern bool ctl_member_is_busy(const char *conninfo);
+extern void ctl_adapt_patience(bool found, bool somebody_silent);
+extern bool ctl_ask_state(PGconn *connection, int seconds, CtlState *state);
+
+/* ---- local_member.c ---- */
+
+typedef struct CtlOwn
+{
+	bool		answers;		/* it accepts connections, perhaps not ours */
+	bool		silent;			/* it takes one and says nothing */
+	char	   *role;			/* as of pg_stat_pgraft_ha; NULL = it does not
+								 * say */
+	char	   *reason;			/* why not; NULL = it starts, ends or is about
+								 * to */
+	uint32		timeline;		/* of its WAL */
+	bool		is_primary;		/* with a lease */
+	bool		follows;		/* receives WAL */
+	bool		removed;		/* see CtlState */
+	bool		rival;
+} CtlOwn;
+
+extern PGconn *ctl_connect_to_own(const char *data_directory);
+extern char *ctl_own_place(const char *data_directory);
+
+/* Sets host and port to those of the server that --pgdata or --cluster names.  Returns the exit code. */
+extern int	ctl_choose_local_server(CtlOptions *options);
+
+/* Like ctl_command(). */
+extern char *ctl_own_command(const char *data_directory, const char *command);
+extern void ctl_look_at_own(const char *data_directory, CtlOwn *own);
+
+/* Returns primary_conninfo without the options that choose a server, or "". */
+extern char *ctl_read_login(const char *data_directory);
+
+/* Returns the socket directory and port of the member's own server, as a connection string. */
+extern char *ctl_local_place(const CtlOptions *options);
+
+/* Returns the same with database and role, for a superuser's connection. */
+extern char *ctl_local_conninfo(const CtlOptions *options);
+
+/* Takes the port of an existing database unless --pg-port was given, so that clients find it. */
+extern void ctl_keep_port(CtlOptions *options);
+
+/* Like ctl_look_at_own().  Returns false after an error message if the server does not tell its role. */
+extern bool ctl_require_role(const char *data_directory, CtlOwn *own);
+
+/* ---- members.c ---- */
+
+/*
+ * Like ctl_connect(), but exits if that fails, or if the argument CLUSTER names another cluster.  The
+ * connection is closed at exit, unless the caller has closed it.
+ */
+extern PGconn *ctl_connect_to_cluster(const CtlOptions *options);
+
+/* Returns the number of the member with this number or name.  Exits if there is none. */
+extern char *ctl_find_member(PGconn *connection, const char *id_or_name);
+
+/* Warns of WAL files that the archive has refused, of which a member that is about to go keeps copies. */
+extern void ctl_warn_of_refused_wal(PGconn *connection, const char *id_or_name);
+
+/*
+ * Returns these columns of pgraft_ha_member_list(), ordered by id.  There is at least one row.  Reports
+ * errors as ctl_read() does.
+ */
+extern PGresult *ctl_read_members(PGconn *connection, const char *columns, int *code);
+
+/* The only value that a member answers; NULL when it does not answer, or with none. */
+extern char *ctl_ask_member(const char *login, const char *host, const char *port,
+							const char *sql);
+
+/* One that can become the primary. */
+typedef struct CtlMember
+{
+	char	   *id;
+	PGconn	   *connection;
+	bool		answers;
+} CtlMember;
+
+/*
+ * Connects to each member that can become the primary, and warns of those that do not answer.  Returns
+ * their number, or -1 after an error message.  The connections are closed at exit.
+ */
+extern int	ctl_connect_members(PGconn *connection, CtlMember **members);
+
+/*
+ * Runs a query whose value is a JSON object on each member that answers.  Returns the JSON array of these
+ * objects, as a literal for a query on `connection`.  Exits if one of the queries fails.
+ */
+extern char *ctl_ask_everybody(PGconn *connection, CtlMember *members, int n, const char *sql);
+
+/* ---- any_member.c ---- */
+
+#define CTL_MAX_PLACES 64
+
+typedef struct CtlAnyMember
+{
+	PGconn	   *connection;		/* NULL between two members */
+	char	   *problem;		/* a line for each member that has failed, or
+								 * NULL */
+	bool		is_pooled;		/* the first connection went to a pooler */
+
+	/* private */
+	char	   *login;
+	char	   *places[CTL_MAX_PLACES]; /* those of the user come first */
+	char	   *problems[CTL_MAX_PLACES];	/* since the last answer */
+	int			n_places;
+	int			n_given;
+	int			current;
+	char	   *system_identifier;
+	bool		has_answered;
+} CtlAnyMember;
+
+/* A query that may be repeated.  It must work with any search path, because a pooler may be in between. */
+typedef struct CtlQuestion
+{
+	const char *sql;
+	int			n_params;
+	const char *params[3];
+	int			seconds;		/* after which a member counts as silent */
+	int			waits_ms;		/* what the query itself may wait beyond that */
+	bool		takes_timeout;	/* in one more parameter, for
+								 * pgraft.request_timeout */
+	bool		is_optional;	/* a missing function is an answer */
+	int64		give_up;		/* by ctl_uptime_ms(); 0 = never */
+	int64		sent;			/* set to the time before the last attempt */
+	int			n_sent;			/* counts the attempts that may have reached a
+								 * server */
+} CtlQuestion;
+
+/* Opens the first connection as ctl_connect() does.  Returns false after an error message. */
+extern bool ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options);
+
+/*
+ * Asks until a member answers, at least once.  Returns the rows, or an error that no other member would
+ * avoid.  Returns NULL if it is time to give up, or ctl_end_requested is set.
+ */
+extern PGresult *ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question);
+
+/* Prints why the result of ctl_ask_any_member() has no rows, and frees it. */
+extern void ctl_report_any_member(const CtlAnyMember *any, PGresult *result);
+
+/* ---- primary.c ---- */
+
+/* A server that was the primary when it was asked; strings are palloc'd. */
+typedef struct CtlSource
+{
+	PGconn	   *connection;		/* NULL once it is not needed any more */
+	char	   *from;			/* the connection string that it was found by */
+	char	   *login;			/* that without the address */
+	char	   *address;		/* "host=... port=..." */
+	char	   *tcp_address;	/* the same as members know it */
+	uint64		epoch;			/* of which it is the primary */
+	char	   *node;			/* its id */
+	uint32		timeline;		/* of its last checkpoint */
+	char	   *conninfo;		/* to copy it, filled in by the caller */
+	uint64		confirmed;		/* newest epoch whose WAL the member to be
+								 * filled has confirmed; 0 = not known */
+	bool		deposed;		/* it was the primary no longer after the copy */
+	bool		busy;			/* it had no free connection for a repair */
+	char	   *losses;			/* epochs that gave up transactions */
+	char	   *cluster;		/* number of its cluster */
+	char	   *ids;			/* of its members, and their memberships */
+	char	   *incarnations;
+	char	   *rival;			/* where another cluster's primary was found;
+								 * or NULL */
+	bool		refuses_login;	/* none was found, and a server has refused
+								 * the password */
+	bool		ended;			/* the cluster does not count the server to be
+								 * mended */
+} CtlSource;
+
+/*
+ * Asks the hosts of the connection string `from` in turn, then the members that
+ * those name, for up to `seconds` while one of them answers.  `credentials` hold
+ * where `from` says nothing else; "" = none.  Then, with `confirmed`, a primary of
+ * that or a newer epoch that has no lease.  Only of the cluster of this number, NULL =
+ * any.  False after a message, and source->rival may be set.
+ */
+extern bool ctl_find_primary(const char *from, const char *credentials, int seconds,
+							 uint64 confirmed, const char *cluster, CtlSource *source);
+extern char *ctl_find_rival(const char *from, const char *credentials, const char *cluster);
+
+/*
+ * Whether it is, after a copy, the primary of the same epoch still or again; or
+ * fenced, of an epoch not older than `confirmed`, while nobody else is the primary.
+ */
+extern bool ctl_confirm_primary(const CtlSource *source);
+extern void ctl_forget_source(CtlSource *source);
+
+/* False after a message: the source runs another PostgreSQL than ours, as after an upgrade. */
+extern bool ctl_check_major(const char *data_directory, const CtlSource *source);
+
+/* ---- confirmation.c ---- */
+
+/*
+ * Like ctl_confirm(), for a command that works through a connection.  Exits unless the user confirms, and
+ * if the member is unknown.  `member` is a number or a name, or NULL.  If `connection` is NULL, opens one
+ * for the question.  The question has placeholders:
+ *
+ *		{cluster}	the cluster
+ *		{member}	that member
+ *		{self}		the member that we are connected to
+ *		{primary}	the primary, or else the last one
+ */
+extern void ctl_confirm_change(const CtlOptions *options, PGconn *connection, const char *member,
+							   const char *question);
+
+/*
+ * Like ctl_confirm(), for a command that works on a data directory.  The placeholder {server} names its
+ * member, the cluster and the directory.  The server need not run.
+ */
+extern bool ctl_confirm_local(const CtlOptions *options, const char *question);
+
+/* ---- logical_slots.c ---- */
+
+/* What a command is about to do.  The member is a number or a name. */
+typedef enum CtlSlotRisk
+{
+	CTL_RISK_SWITCHOVER,		/* to the member, or with NULL to any standby */
+	CTL_RISK_FAILOVER,			/* the same, and the primary may not answer */
+	CTL_RISK_STOP,				/* of the member, or with NULL of this server */
+	CTL_RISK_REMOVAL,			/* of the member */
+	CTL_RISK_CLONE				/* of the member */
+} CtlSlotRisk;
+
+/* Warns of the logical slots that this will lose.  The connection is to any member. */
+extern void ctl_warn_of_slots(PGconn *connection, CtlSlotRisk risk, const char *member);
+
+/* Like ctl_warn_of_slots(), in a session of its own.  Exits if it cannot connect. */
+extern void ctl_connect_and_warn_of_slots(const CtlOptions *options, CtlSlotRisk risk, const char *member);
+
+/* These are for a local server: before it stops, gets other data, or replaces the primary's. */
+extern void ctl_warn_of_slots_at_stop(const char *data_directory);
+extern void ctl_warn_of_slots_at_repair(const char *data_directory);
+extern void ctl_warn_of_slots_at_restore(const char *data_directory);
+
+/* ---- objects.c ---- */
+
+extern bool ctl_make_objects(PGconn *connection, const char *place, const char *data_directory,
+							 const char *name);
+extern void ctl_drop_objects(PGconn *connection, const char *place, bool with_extension);
+
+/* Creates a member's login role, or gives it a new password.  Returns false after an error. */
+extern bool ctl_make_role(PGconn *connection, const char *data_directory, const char *name);
+
+#endif							/* PGRAFTCTL_CLUSTER_H */

@@ -1,0 +1,383 @@
+/*-------------------------------------------------------------------------
+ *
+ * datadir.h
+ *	  A member's files: paths, configuration, identity, copies of the data, and the supervisor's lock.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_DATADIR_H
+#define PGRAFTCTL_DATADIR_H
+
+#include "catalog/pg_control.h"
+#include "fe_utils/simple_list.h"
+
+#include "cli/options.h"
+
+/* ---- layout.c ---- */
+
+/* The files in and beside a data directory whose names never change.  They need not exist. */
+typedef struct CtlPaths
+{
+	const char *directory;
+	const char *auto_conf;		/* what ALTER SYSTEM has set */
+	const char *pgraft_auto_conf;	/* includes cluster_conf */
+	const char *cluster_conf;	/* settings of all members */
+	const char *control_file;
+	const char *version_file;
+	const char *pid_file;
+	const char *start_options;
+	const char *standby_signal;
+	const char *wal;
+	const char *tablespaces;
+	const char *slots;
+	const char *member_marker;	/* whose data this is */
+	const char *endpoints;
+	const char *lock;			/* of the supervisor */
+	const char *log;			/* of a server that we start */
+	struct CtlPaths *next;		/* private */
+} CtlPaths;
+
+/* Returns the paths of a data directory.  They are built once, and stay valid until the program exits. */
+extern const CtlPaths *ctl_paths(const char *data_directory);
+
+/* ---- paths.c ---- */
+
+extern char *ctl_main_file(const char *data_directory);
+extern bool ctl_is_configured_outside(const char *data_directory);
+extern char *ctl_member_file(const char *data_directory);
+
+/* Returns the program "postgres" with the options that name this data directory and its configuration. */
+extern char **ctl_postgres_command(const char *data_directory);
+extern char *ctl_packaged_directory(void);
+extern char *ctl_packaged_data(const char *directory);
+extern bool ctl_is_packaged(const char *cluster);
+
+/* Creates the parent of the data directory.  Returns false after an error. */
+extern bool ctl_make_parent(const char *data_directory);
+
+/* ---- config_files.c ---- */
+
+/* The files of a server as they would be without pgraft's files. */
+typedef struct CtlConfiguration
+{
+	/* The caller sets these three, or leaves them NULL. */
+	const char *for_member;		/* entries that replace pgraft.conf */
+	const char *for_common;		/* entries that replace pgraft.auto.conf */
+	const char *automatic;		/* a new text of postgresql.auto.conf */
+
+	char	   *settings;		/* all entries, in the order of reading */
+	bool		includes_member;	/* a file includes pgraft.conf */
+	bool		includes_auto;	/* a file includes pgraft.auto.conf */
+	SimpleStringList paths;		/* these files */
+	SimpleStringList texts;		/* their texts without such lines */
+	char	   *other_way;		/* a path that still leads to pgraft's files */
+	SimpleStringList files;		/* all files that the server reads */
+} CtlConfiguration;
+
+/* Reads postgresql.conf, all that it includes, and postgresql.auto.conf.  Changes nothing. */
+extern void ctl_read_configuration(const char *data_directory, CtlConfiguration *configuration);
+
+/* Asks PostgreSQL whether it can read the present files.  Returns false after an error message. */
+extern bool ctl_check_readable(const char *data_directory);
+
+/* Like ctl_check_readable(), and asks whether it would start with these settings.  The server may run. */
+extern bool ctl_check_configuration(const char *data_directory, const CtlConfiguration *configuration);
+
+/* Returns whether the configuration includes a pgraft.conf with the settings of a member. */
+extern bool ctl_has_includes(const char *data_directory);
+
+/* Returns the text of postgresql.conf with those include lines of a member that are missing. */
+extern char *ctl_with_includes(const char *text, const char *data_directory);
+
+/* Appends entries to a file unless they are in force there.  Returns false after an error message. */
+extern bool ctl_add_settings(const char *path, const char *entries);
+
+/* Removes entries from postgresql.auto.conf, by patterns.  Returns false after an error message. */
+extern bool ctl_forget_settings(const char *data_directory, const char *const *patterns);
+
+/*
+ * Comments out each entry that matches the pattern, in all files that the server reads.
+ * Returns false after an error message.
+ */
+extern bool ctl_comment_out_settings(const char *data_directory, const char *pattern);
+
+/* Returns the value with which the server of that directory would start, or NULL. */
+extern char *ctl_read_setting(const char *data_directory, const char *name);
+
+/* Returns the member's id, also one that follows from pgraft.initial_cluster, or NULL. */
+extern char *ctl_read_member_id(const char *data_directory);
+
+/* Returns the host at which the others reach this member's PostgreSQL server. */
+extern char *ctl_read_postgres_host(const char *data_directory);
+
+/*
+ * Lets this command of "postgres" try a start, also beside the running server.  It reads `settings` instead
+ * of its files, unless that is NULL.  Returns what it says against the start, or NULL.
+ */
+extern char *ctl_try_start(const char *data_directory, char *const *command, const char *settings);
+
+/* ---- server_tls.c ---- */
+
+/* The TLS files of a server's own that stay in use when it becomes a member. */
+typedef struct CtlServerTls
+{
+	char	   *certificate;	/* NULL = the server shows the member's */
+	char	   *authority;		/* verifies clients; NULL = none of its own */
+	bool		is_trusted;		/* the members' CA file verifies the
+								 * certificate */
+} CtlServerTls;
+
+/*
+ * Reads the configuration files, and returns what the server keeps.  `overrides` has entries that
+ * count more than the files.  With is_own = false, the pgraft.conf there is another member's.
+ */
+extern CtlServerTls ctl_find_server_tls(const CtlOptions *options, bool is_own, const char *overrides);
+
+/* Returns whether a cluster that begins with this server needs channel binding to identify its primary. */
+extern bool ctl_needs_binding(const CtlOptions *options, const CtlServerTls *tls);
+
+/* Returns whether a member's primary_conninfo identifies the primary by channel binding.  It may be NULL. */
+extern bool ctl_binds_channel(const char *conninfo);
+
+/* Returns the lines of pgraft.conf for --certificates. */
+extern char *ctl_certificate_settings(const CtlOptions *options, const char *name, const CtlServerTls *tls);
+
+/* ---- member_settings.c ---- */
+
+extern bool ctl_write_auto(const char *data_directory);
+extern char *ctl_random_password(void);
+
+extern char *ctl_member_conninfo(const CtlOptions *options, const char *name);
+extern bool ctl_write_configuration(const CtlOptions *options, const char *name);
+extern bool ctl_is_configured(const CtlOptions *options, const char *name);
+extern char *ctl_passfile(const char *data_directory);
+
+extern bool ctl_write_passfile(const char *data_directory, const char *user,
+							   const char *password);
+
+/* Returns the name of the member whose login role is in the password file, or NULL. */
+extern char *ctl_role_of_passfile(const char *data_directory);
+
+/* Returns whether that is the member with this name. */
+extern bool ctl_has_role(const char *data_directory, const char *name);
+
+extern char *ctl_member_name(const CtlOptions *options);
+
+/* Returns --username, or else the name of the user who runs this program, as initdb and libpq do. */
+extern const char *ctl_superuser(const CtlOptions *options);
+
+/* Returns the lines of pgraft.conf that say which member a server is. */
+extern char *ctl_identity_settings(const CtlOptions *options, const char *name);
+
+/* Returns the TLS files that the server keeps: no certificate that the other members would refuse. */
+extern CtlServerTls ctl_member_tls(const CtlOptions *options);
+
+/* ---- hba_file.c ---- */
+
+/* Returns the path of the file that the server reads, wherever it is. */
+extern char *ctl_hba_file(const char *data_directory);
+
+/* Lets the members log in to the server in options->data_directory. */
+extern bool ctl_admit_members(const CtlOptions *options);
+
+/* Checks the value of --networks, because a server does not start with an invalid rule. */
+extern bool ctl_check_networks(const char *networks);
+
+/*
+ * Completes the files that initdb has written to a directory.  The superuser may log in from the
+ * machine's own networks, and as this program's user through the socket.  Clients may log in from
+ * options->networks.  With certificates, all rules for TCP require TLS.
+ */
+extern bool ctl_admit_clients(const CtlOptions *options, const char *directory, const char *superuser);
+
+/* ---- claim.c ---- */
+
+/* False, reported: the data belongs to a member in HA mode, and the settings do not. */
+extern bool ctl_check_claim(const char *data_directory);
+extern char *ctl_libraries(const char *data_directory);
+extern bool ctl_check_libraries(const char *data_directory);
+
+/* Returns whether the directory has the claim of a member (pgraft/claim.h). */
+extern bool ctl_is_claimed(const char *data_directory);
+
+/* ---- identity.c ---- */
+
+typedef struct CtlPast
+{
+	bool		unfinished;		/* init or join began and did not come to its
+								 * end */
+	bool		keeps_data;		/* and found a database that it did not make */
+	char	   *directory;		/* consensus directory */
+	int			node_id;		/* whose state is in there; 0 = nobody's */
+	uint64		incarnation;
+	uint64		member_uid;
+	char	   *cluster_uid;
+	char	   *cluster_id;
+	/* filled in by ctl_begin_join() */
+	bool		is_member;		/* the cluster counts that one */
+	bool		is_foreign;		/* an unfinished call copied another database */
+	/* filled in by init and join */
+	bool		is_complete;	/* it is the member that it is to be, and
+								 * whole */
+} CtlPast;
+
+/*
+ * Reads the consensus directory.  node_id is 0 if that has no member's state.  Returns false
+ * after an error message.
+ */
+extern bool ctl_read_identity(const char *data_directory, CtlPast *past);
+
+/* Like ctl_read_identity(), and also reads from the journal whether "init" or "join" is unfinished. */
+extern bool ctl_read_past(const char *data_directory, CtlPast *past);
+
+/* Renames the consensus directory of a membership that has ended.  Returns false after an error message. */
+extern bool ctl_set_aside(CtlPast *past);
+
+/* Returns true if the member of that state has noted no other member. */
+extern bool ctl_is_alone(const CtlPast *past);
+
+/* ---- wal_notes.c ---- */
+
+/* What a server has recorded when it could not follow.  A damaged file, or that of a repair, only exists. */
+typedef struct CtlVerdict
+{
+	bool		exists;
+	char		role[8];		/* "rewind" or "reclone" */
+	unsigned long long epoch;	/* of the primary that it could not follow */
+	uint32		timeline;		/* on which its own WAL ends */
+} CtlVerdict;
+
+/* The names of the notes.  NULL ends the list. */
+extern const char *const ctl_wal_notes[];
+
+/* Returns pgraft.data_dir, or its default. */
+extern char *ctl_consensus_directory(const char *data_directory);
+
+/* Removes the notes after the data was replaced.  Returns false after an error message. */
+extern bool ctl_forget_wal(const char *consensus_directory);
+
+/* Returns the newest epoch whose WAL the server has confirmed, or 0 if no intact note says so. */
+extern uint64 ctl_confirmed_epoch(const char *consensus_directory);
+
+/* Returns the path of the file in which the server records that it must be rewound or cloned. */
+extern char *ctl_verdict_file(const char *data_directory);
+extern CtlVerdict ctl_read_verdict(const char *data_directory);
+
+/* Records that the data cannot be used until a repair has ended.  Returns false after an error message. */
+extern bool ctl_note_mending(const char *data_directory);
+
+/* Returns true if a repair has left data that only a new copy can replace. */
+extern bool ctl_mending_was_interrupted(const char *data_directory);
+
+/* Returns the members that the server knew last, as a connection string.  Returns NULL without that note. */
+extern char *ctl_noted_hosts(const char *consensus_directory);
+
+/* ---- own_files.c ---- */
+
+extern char *ctl_log_directory(const char *data_directory);
+extern bool ctl_is_data(const char *name, const char *log_directory);
+
+/* ---- copy.c ---- */
+
+/* A tablespace of the source. */
+typedef struct CtlSpace
+{
+	char	   *oid;
+	char	   *location;		/* there; NULL = the data directory */
+	char	   *directory;		/* here */
+	uint64		size;
+} CtlSpace;
+
+typedef struct CtlPlan
+{
+	int			n;
+	CtlSpace   *spaces;
+	uint64		segment_size;
+} CtlPlan;
+
+/*
+ * Makes room for a copy beside the old data, or removes that data first.  Returns the options that
+ * tell pg_basebackup where to write.  NULL ends the list.
+ */
+extern char **ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old);
+
+/* Returns the directory of the copy until it is accepted. */
+extern char *ctl_half_copy(const char *data_directory);
+
+/* Replaces the old data by the copy.  Returns false after an error message. */
+extern bool ctl_accept_copy(const char *data_directory, const char *consensus_directory);
+
+/* Removes a copy that was not accepted, with its tablespaces. */
+extern void ctl_discard_copy(const char *data_directory, const CtlPlan *plan);
+
+/* Removes half a copy, or moves a complete one into place.  Returns false after an error message. */
+extern bool ctl_finish_copy(const char *data_directory, const char *consensus_directory);
+
+/* Returns true if an interruption has left a copy that only has to be moved into place. */
+extern bool ctl_copy_is_complete(const char *data_directory);
+
+/*
+ * Moves the data to where pg_rewind finds nothing else.  Returns that directory, or NULL after an
+ * error message.
+ */
+extern char *ctl_begin_rewind(const char *data_directory);
+
+/*
+ * Moves the data back, or leaves that to ctl_finish_copy() if it was rewound.  Returns false
+ * after an error message.
+ */
+extern bool ctl_end_rewind(const char *data_directory, bool rewound);
+
+/* Returns true if the directory has a database, or a copy that ctl_finish_copy() completes. */
+extern bool ctl_has_data(const char *data_directory);
+
+/* Returns true if the directory is missing, or has only lost+found and temporary files. */
+extern bool ctl_is_free(const char *data_directory);
+
+/* ---- damage.c ---- */
+
+typedef enum CtlControlState
+{
+	CTL_CONTROL_GOOD,
+	CTL_CONTROL_DAMAGED,		/* missing, too short, or a wrong checksum */
+	CTL_CONTROL_UNREADABLE		/* as after a change of permissions */
+} CtlControlState;
+
+/* The copies that replaced damaged data. */
+typedef struct CtlCopies
+{
+	int			n;				/* with less than a day between them */
+	bool		in_vain;		/* the server has not followed the primary
+								 * since the last one */
+} CtlCopies;
+
+/* Reads pg_control of a stopped server.  Unlike get_controlfile(), it never exits. */
+extern CtlControlState ctl_read_control(const char *data_directory, ControlFileData *control);
+
+/* Call it once after a server has failed.  Returns the damage for a message, or NULL if none is known. */
+extern char *ctl_find_damage(const char *data_directory, const char *consensus_directory);
+
+/* Returns true if pg_wal or a tablespace is a link to a missing or empty directory. */
+extern bool ctl_lacks_disk(const char *data_directory);
+
+/* Read and write the count of copies.  Without the file it is zero. */
+extern CtlCopies ctl_read_copies(const char *consensus_directory);
+extern void ctl_write_copies(const char *consensus_directory, CtlCopies copies);
+
+/* ---- lock.c ---- */
+
+/* Takes the lock until this process exits.  Returns false after an error message if another one has it. */
+extern bool ctl_lock_supervisor(const char *data_directory);
+
+/* Like ctl_lock_supervisor(), without the message. */
+extern bool ctl_try_lock_supervisor(const char *data_directory);
+
+/* Releases the lock. */
+extern void ctl_unlock_supervisor(void);
+
+/* Returns the process of "pgraftctl run" that has the lock, or 0. */
+extern pid_t ctl_supervisor_pid(const char *data_directory);
+
+#endif							/* PGRAFTCTL_DATADIR_H */

@@ -1,0 +1,159 @@
+/*-------------------------------------------------------------------------
+ *
+ * server.h
+ *	  Finds, starts and stops the server on this machine.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_SERVER_H
+#define PGRAFTCTL_SERVER_H
+
+#include "cli/options.h"
+#include "util/spawn.h"
+
+/* ---- locate.c ---- */
+
+/*
+ * Finds the data directory that --pgdata, --cluster or else PGDATA names.  With may_be_new, the packaged
+ * cluster need not exist yet.  Does not return if the pgraftctl of another PostgreSQL version takes
+ * over.  Returns false after an error of usage.
+ */
+extern bool ctl_locate_server(CtlOptions *options, bool may_be_new);
+
+/* Takes the data directory from PGDATA unless --pgdata was given.  Returns false after an error of usage. */
+extern bool ctl_require_directory(CtlOptions *options);
+
+/* Returns false after an error if the user is root, as whom PostgreSQL does not run. */
+extern bool ctl_check_not_root(void);
+
+/* A path or a unit's name with another major version, where the old one stands alone. */
+extern char *ctl_with_major(const char *path, const char *old_major, const char *major);
+
+/* ---- postmaster.c ---- */
+
+/* Returns a line of the lock file, see utils/pidfile.h.  Returns "" if the file or the line is missing. */
+extern char *ctl_lock_file_line(const char *data_directory, int number);
+
+/* Returns the process id in the lock file, or 0.  The process may have exited. */
+extern pid_t ctl_server_pid(const char *data_directory);
+
+/* Returns true if the process is the postmaster of this data directory. */
+extern bool ctl_is_server(pid_t pid, const char *data_directory);
+
+/* Returns true if that is so for the process in the lock file. */
+extern bool ctl_server_is_running(const char *data_directory);
+
+/* Returns true if the lock file says that the server accepts connections. */
+extern bool ctl_is_ready(const char *data_directory);
+
+/* Like ctl_is_ready(), and also true for a standby that accepts no connections. */
+extern bool ctl_has_started(const char *data_directory);
+
+/* Like ctl_spawn(), for a postmaster.  A stale lock file does not stop it.  Returns the process id. */
+extern pid_t ctl_spawn_postmaster(CtlChild *child, char *const *argv, const char *data_directory);
+
+/* Returns the file to which the running server writes its stderr, or NULL if that is no file. */
+extern char *ctl_open_log(const char *data_directory);
+
+/* Waits for a condition.  Returns false, without a message, after ms or if ctl_end_requested is set. */
+extern bool ctl_await_server(const char *data_directory, bool (*condition) (const char *data_directory),
+							 int64 ms);
+
+/* ---- start.c ---- */
+
+/* Settings are "name=value", with a NULL behind the last one; or NULL. */
+extern int	ctl_start_server(const char *data_directory, const char *const *settings,
+							 int timeout_seconds);
+
+/* Adds the end of the server log to an error message about the last start. */
+extern void ctl_explain_failed_start(const char *data_directory);
+
+/* Like ctl_start_server(), unless the server runs.  Returns false after an error message. */
+extern bool ctl_ensure_running(const char *data_directory, const char *const *settings, int timeout_seconds);
+
+/* The server runs.  From now on it is started again as it was started before. */
+extern void ctl_remember_start(const char *data_directory);
+
+/* Returns why the running server would not start again with its present settings, or NULL. */
+extern char *ctl_why_no_restart(const char *data_directory);
+
+/* Starts a stopped server with the options in postmaster.opts.  The caller checks that it runs. */
+extern void ctl_repeat_last_start(const char *data_directory, const char *log_file,
+								  int timeout_seconds);
+
+/* Servers that are started from now on write their log where we write ours. */
+extern void ctl_share_output(void);
+
+/* Stops a server with a fast shutdown and waits for it.  Returns an exit code. */
+extern int	ctl_stop_server(const char *data_directory);
+
+/* ---- restart.c ---- */
+
+/* Like ctl_write_configuration(), but first stops a running server if its settings change. */
+extern bool ctl_configure_server(const CtlOptions *options, const char *name);
+
+/*
+ * Restarts or starts a server through its systemd unit, through pg_ctlcluster, or with its last
+ * options.  The unit may be "".  Returns false after an error message.
+ */
+extern bool ctl_restart_managed(const char *data_directory, const char *unit, int timeout_seconds);
+
+/* ---- leftovers.c ---- */
+
+/* Terminates the children of a dead postmaster.  Returns true if no process of a server is left. */
+extern bool ctl_end_orphans(const char *data_directory);
+
+/* Waits briefly for the logging collector, which writes the last lines after its postmaster has exited. */
+extern void ctl_await_collector(const char *data_directory);
+
+/* Calls ctl_end_orphans(), and then removes the lock files that PostgreSQL would refuse to replace. */
+extern void ctl_clear_leftovers(const char *data_directory);
+
+/* ---- service.c ---- */
+
+/* The service of systemd whose main process this is; NULL = none. */
+extern char *ctl_unit_led_by(pid_t postmaster);
+extern void ctl_wait_for_unit(const char *unit, pid_t ended);
+
+/*
+ * Starts Debian's service for a stopped server, and returns the unit when there is a postmaster.
+ * NULL: the caller must start the server itself.  Ends the program at the timeout.
+ */
+extern char *ctl_start_in_service(const char *data_directory, int timeout_seconds);
+extern void ctl_wait_for_job(const char *unit, int timeout_seconds);
+extern const char *ctl_server_log(const char *data_directory);
+extern char *ctl_find_unit(const char *data_directory);
+extern char *ctl_manager_command(const char *data_directory, const char *unit,
+								 const char *action);
+
+/* A packaged cluster no longer starts with the machine.  False after a message. */
+extern bool ctl_keep_stopped(const char *data_directory);
+
+#define CTL_PACKAGED_TOOL "/usr/bin/pg_ctlcluster"
+
+/* Returns true, with version and name, if the server is a cluster of Debian's postgresql-common. */
+extern bool ctl_packaged_cluster(const char *data_directory, char **version, char **name);
+
+/* ---- units.c ---- */
+
+/*
+ * Returns the service whose command runs this data directory, also if it is stopped.  Returns NULL if
+ * systemd has loaded none.  `packaged` is the VERSION/NAME of a Debian cluster, or NULL.
+ */
+extern char *ctl_configured_unit(const char *data_directory, const char *packaged);
+
+/* Does the same with the output of "systemctl show --property=Id,ExecStart,Environment". */
+extern char *ctl_unit_in(const char *properties, const char *data_directory, const char *packaged);
+
+/* Returns true if this process belongs to the service, for example as its ExecStop. */
+extern bool ctl_runs_in_unit(const char *unit);
+
+/*
+ * Queues the action "start" or "stop".  `leader` is the main process of the service, or 0.  Returns
+ * NULL, or if that is not permitted, the command that the user must run.
+ */
+extern char *ctl_ask_systemd(const char *action, const char *unit, pid_t leader);
+
+#endif							/* PGRAFTCTL_SERVER_H */

@@ -1,0 +1,218 @@
+/*-------------------------------------------------------------------------
+ *
+ * util.h
+ *	  Clocks, connection strings, files, messages and text.  pgraftctl.h includes this file.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_UTIL_H
+#define PGRAFTCTL_UTIL_H
+
+#include "common/logging.h"
+
+/* ---- clock.c ---- */
+
+/* A signal handler sets this.  Each wait and each retry loop then ends. */
+extern volatile sig_atomic_t ctl_end_requested;
+
+/* Lets the first SIGINT or SIGTERM set that.  The same signal again ends the program. */
+extern void ctl_end_on_signals(void);
+
+/* A wait looks at ctl_end_requested this often, because the signal may come just before it. */
+#define CTL_SLICE_MS 100
+
+/* The pauses between two rounds of a loop that waits for something */
+#define CTL_TIGHT_POLL_MS 20
+#define CTL_FAST_POLL_MS 50
+#define CTL_POLL_MS 100
+#define CTL_SLOW_POLL_MS 200
+
+/* Returns monotonic milliseconds.  Deadlines use this clock. */
+extern int64 ctl_now_ms(void);
+
+/* Returns what ctl_now_ms() will be after so many seconds. */
+#define ctl_deadline(seconds) (ctl_now_ms() + (int64) (seconds) * 1000)
+
+/* Like ctl_now_ms(), but counts while the machine is suspended.  Leases use this clock. */
+extern int64 ctl_uptime_ms(void);
+
+/* Returns microseconds since the Unix epoch. */
+extern int64 ctl_unix_us(void);
+
+/* Sleeps for ms milliseconds.  Returns early if a signal arrives. */
+extern void ctl_pause(int ms);
+
+typedef struct CtlWait			/* zeroed before the first call */
+{
+	int64		began;
+	int64		said;
+} CtlWait;
+
+/*
+ * Tells the user every few seconds what a loop waits for.  The loop calls it in each round.
+ * The reason for the delay may be NULL.
+ */
+extern void ctl_say_waiting(CtlWait *wait, const char *what, const char *reason, int seconds);
+
+/* ---- conninfo.c ---- */
+
+/* Appends an option, quoted if necessary.  NULL is left out, and so is "", except as a password. */
+extern void ctl_append_option(PQExpBuffer text, const char *keyword, const char *value);
+
+/* Returns a copy of a string in keyword/value form with one more option, which overrides an earlier one. */
+extern char *ctl_with_option(const char *place, const char *name, const char *value);
+
+/* Returns "host=... port=...". */
+extern char *ctl_place(const char *host, const char *port);
+
+/* Returns whether the host is this machine's loopback interface. */
+extern bool ctl_is_loopback(const char *host);
+
+/* Returns true if libpq can read the text as a connection string or URI. */
+extern bool ctl_is_conninfo(const char *text);
+
+/* Returns an option of either.  Returns NULL if it is not set, or the string is invalid. */
+extern char *ctl_option_of(const char *conninfo, const char *keyword);
+
+/* Returns all options but those that choose the server, in keyword/value form.  Frees the options. */
+extern char *ctl_login(PQconninfoOption *options, bool with_password);
+
+/* Returns the string in keyword/value form, without that option.  An invalid one is returned as it is. */
+extern char *ctl_without_option(const char *conninfo, const char *keyword);
+
+/*
+ * Adds the server that the user's PG* variables and service choose.  This is only for the
+ * connection string that the user has typed, which may be empty.
+ */
+extern char *ctl_choose_server(const char *conninfo);
+
+/*
+ * Returns the string that libpq or a child gets.  It has a deadline and TCP keepalives, unless
+ * the string sets its own.  A service is replaced by its options, except those that choose a
+ * server: the string must name that.
+ */
+extern char *ctl_complete_conninfo(const char *conninfo);
+
+/* ---- files.c ---- */
+
+/* Reads a text file into an allocated string.  Returns false after an error message. */
+extern bool ctl_read_file(const char *path, char **contents);
+
+/* Returns the text of a file, or NULL: silently if there is none, and else after an error message. */
+extern char *ctl_read_optional(const char *path);
+
+/* Returns the text of a file.  Returns "" without a message if there is none that we may read. */
+extern char *ctl_read_or_empty(const char *path);
+
+/* Returns the target of a symbolic link, or NULL if the path is none. */
+extern char *ctl_read_link(const char *path);
+
+/* Creates or replaces a file durably; a link becomes a file.  Returns false after an error message. */
+extern bool ctl_write_file(const char *path, const char *contents, int mode);
+
+/* Like ctl_write_file(), for an existing file that keeps its permissions and its place behind a link. */
+extern bool ctl_replace_file(const char *path, const char *contents);
+
+/* Removes a file durably, if it exists.  Returns false after an error message. */
+extern bool ctl_remove_file(const char *path);
+
+/* Returns the permissions of a file, or 0600 if it does not exist. */
+extern int	ctl_file_mode(const char *path);
+
+/* Returns true if the directory is empty or does not exist. */
+extern bool ctl_directory_is_empty(const char *path);
+
+/* Returns the path as a canonical absolute path.  Links are not resolved. */
+extern char *ctl_absolute_path(const char *path);
+
+/* Returns whether both paths lead to one existing file or directory. */
+extern bool ctl_is_same_file(const char *path, const char *other);
+
+/* Returns whether the directory has this entry.  A link must lead somewhere. */
+extern bool ctl_exists(const char *directory, const char *name);
+
+/* Creates a directory unless it exists.  Returns false after an error message. */
+extern bool ctl_make_directory(const char *path, int mode);
+
+/* Returns a copy of the path without its last part. */
+extern char *ctl_parent(const char *path);
+
+/* Reads how much this user may still write to a file system.  Returns false with errno. */
+extern bool ctl_free_space(const char *path, uint64 *bytes);
+
+/* ---- log.c ---- */
+
+/* pg_log_error() and its relatives end here. */
+extern void ctl_log(enum pg_log_level level, enum pg_log_part part, const char *format,...)
+			__attribute__((format(printf, 3, 4)));
+#define pg_log_generic ctl_log
+
+/* Prints an error, and has the value false. */
+#define ctl_fail(...) (pg_log_error(__VA_ARGS__), false)
+
+/*
+ * Exits with CTL_FAILED if the condition is false.  Whoever has made it false has printed the error.
+ * This is only for a command that has nothing to undo: see "Errors" in README.md.
+ */
+#define ctl_exit_unless(condition) ((condition) ? (void) 0 : exit(CTL_FAILED))
+
+/* From now on each error, warning or remark is a line with one JSON object, on stderr. */
+extern void ctl_say_errors_as_json(void);
+
+/* Prints the JSON object of the last message now, instead of before the next one or at exit. */
+extern void ctl_end_error(void);
+
+/* ---- ports.c ---- */
+
+/* Returns 0 if a server could listen there, or else errno.  A NULL host means all addresses. */
+extern int	ctl_try_port(const char *host, int port);
+
+/* ---- text.c ---- */
+
+/* Returns the text as one word of a shell command that is printed for the user. */
+extern char *ctl_shell_word(const char *text);
+
+/* Appends " --name value" to such a command.  Appends nothing if the value is NULL. */
+extern void ctl_append_argument(PQExpBuffer text, const char *name, const char *value);
+
+/* Appends the value as a JSON string, with its quotes. */
+extern void ctl_append_json_string(PQExpBuffer text, const char *value);
+
+/* Returns the text with a backslash before each of these characters. */
+extern char *ctl_escape(const char *text, const char *characters);
+
+/* Returns the positive number at the beginning of a text that a program has written, or 0. */
+extern int	ctl_number_of(const char *text);
+
+/* Counts the items of a comma-separated list.  An empty list has one empty item. */
+extern int	ctl_count_items(const char *list);
+
+/* Returns an item, counting from 0.  A single item stands for all positions, as in libpq's list of ports. */
+extern char *ctl_item_of(const char *list, int position);
+
+/* Returns whether the text has exactly this line. */
+extern bool ctl_has_line(const char *text, const char *line);
+
+/* Returns the text for the placeholder with this name. */
+typedef const char *(*CtlPlaceholder) (const char *name, const void *arg);
+
+/* Returns the text with each "{name}" replaced.  Braces in a replacement stay as they are. */
+extern char *ctl_fill_in(const char *text, CtlPlaceholder replacement, const void *arg);
+
+/* ---- trees.c ---- */
+
+extern char **ctl_list_directory(const char *path);
+extern void ctl_free_list(char **names);
+extern bool ctl_remove_tree(const char *path);
+extern void ctl_empty_directory(const char *path, const char *except);
+extern bool ctl_move_tree(const char *from, const char *to);
+extern bool ctl_move_contents(const char *from, const char *to);
+extern bool ctl_sync_tree(const char *path);
+extern uint64 ctl_tree_size(const char *path);
+
+/* Returns a number that changes when a file of the tree is created, changed or removed. */
+extern uint64 ctl_tree_fingerprint(const char *path);
+
+#endif							/* PGRAFTCTL_UTIL_H */
