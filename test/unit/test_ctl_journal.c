@@ -231,7 +231,7 @@ test_damage(void)
 		put(paths[i], "", 0);
 		is_refused(paths[i], "is missing");
 		put(paths[i], "\0\0\0\0", 4);
-		is_refused(paths[i], "zero bytes");
+		is_refused(paths[i], "null bytes");
 		if (unlink(paths[i]) != 0 || symlink("nowhere", paths[i]) != 0)
 			pg_fatal("could not create a link: %m");
 		is_refused(paths[i], "could not open");
