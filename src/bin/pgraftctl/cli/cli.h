@@ -49,25 +49,33 @@ extern char *ctl_read_path(const char *what, const char *text);
 /* ---- suggestions.c ---- */
 
 /*
- * Each function returns a hint for a word that was refused, or NULL if nothing is similar.
- * `parent` is the command that the list of commands belongs to, or NULL.
+ * Returns a hint for a command that was refused, or NULL if none is similar.  `parent` is the command that
+ * the list belongs to, or NULL.
  */
 extern const char *ctl_suggest_command(const CtlCommand *const *commands, const CtlCommand *parent,
 									   const char *word);
 
-/* `word` has its dashes, and may have a value.  For an ambiguous abbreviation, the hint lists the options. */
+/*
+ * Does the same for an option, which has its dashes and may have a value.  For an ambiguous abbreviation,
+ * the hint lists the options.
+ */
 extern const char *ctl_suggest_option(const CtlCommand *command, const char *word);
 
-/* `names` has the settings that exist, up to a NULL. */
+/* Does the same for a setting.  `names` has those that exist, up to a NULL. */
 extern const char *ctl_suggest_setting(const char *const *names, const char *word);
 
 /* ---- patroni.c ---- */
 
-/* Each function returns a hint, or NULL if the word is not one of Patroni's. */
+/* Returns a hint at what replaces a command of Patroni, or NULL if the word is not one. */
 extern const char *ctl_translate_command(const char *word);
 
-/* `option` has its dashes and no value.  `command` is "" for an option before the command. */
+/*
+ * Does the same for an option, with its dashes and without a value.  `command` is "" for an option before
+ * the command.
+ */
 extern const char *ctl_translate_option(const char *command, const char *option);
+
+/* Does the same for a setting. */
 extern const char *ctl_translate_setting(const char *name);
 
 /* ---- help.c ---- */
@@ -134,7 +142,9 @@ extern FILE *ctl_open_input(const char *path);
  */
 extern char *ctl_read_input(const char *path);
 
-/* For an input that would replace all of `what`.  Returns false after an error message if it is blank. */
+/*
+ * Checks an input that would replace all of `what`.  Returns false after an error message if it is blank.
+ */
 extern bool ctl_check_not_blank(const char *text, const char *path, const char *what);
 
 /* Returns the first line of the file without its line end, or NULL after an error. */

@@ -42,8 +42,8 @@ extern PGconn *ctl_begin_connection(const char *complete);
 extern PGconn *ctl_connect_to_console(const char *complete, int seconds);
 
 /*
- * Call it after a refused connection.  It tries again, and returns true if waiting helps: the
- * server has no free connection, is starting, or accepts this one.
+ * Retries a connection that was refused.  Returns true if waiting helps: the server has no free
+ * connection, is starting, or accepts this one.
  */
 extern bool ctl_is_busy(const char *conninfo);
 
@@ -53,7 +53,7 @@ extern bool ctl_is_wrong_password(const PGconn *connection);
 /* Like ctl_connect_within(), with a long deadline.  Returns NULL after an error message. */
 extern PGconn *ctl_connect_string(const char *conninfo);
 
-/* Call it after the error for a failed connection.  Adds a hint if another service has that host and port. */
+/* Adds a hint to the error for a failed connection, if another service has that host and port. */
 extern void ctl_hint_at_port(const char *place);
 
 /* Closes the connection and opens it again. */
@@ -77,16 +77,18 @@ extern char *ctl_find_extension(PGconn *connection);
 extern void ctl_settle_session(PGconn *connection, int seconds);
 
 /*
- * From now on, a session behind a connection pooler gets no settings, because its other clients would get
- * them, too.  The caller's queries must then work with any search path.
+ * Stops sending settings to a session behind a connection pooler, because its other clients would get them
+ * too.  The caller's queries must then work with any search path.
  */
 extern void ctl_allow_poolers(void);
 
 /*
- * From now on, the server's warning that the role may read no key of a prefix is printed as an error.  The
- * query still succeeds, so the caller must ask ctl_prefix_was_denied() before it uses the result.
+ * Turns the server's warning that the role may read no key of a prefix into an error message.  The query
+ * still succeeds, so the caller must call ctl_prefix_was_denied() before it uses the result.
  */
 extern void ctl_fail_at_denied_prefix(void);
+
+/* Returns whether that error message was printed. */
 extern bool ctl_prefix_was_denied(void);
 
 /* Returns true if a connection pooler is in between, or the server does not answer. */
@@ -106,10 +108,10 @@ extern bool ctl_begin_settling(PGconn *connection);
 
 /* ---- schema.c ---- */
 
-/* Notes where the extension is. */
+/* Returns whether the schema of the extension is stored with the connection. */
 extern bool ctl_knows_schema(PGconn *connection);
 
-/* The query with the schema before the extension's functions and views. */
+/* Returns the query with that schema before the names of the extension's functions and views. */
 extern char *ctl_full_names(PGconn *connection, const char *sql);
 
 /* Stores the quoted name of the extension's schema with the connection. */
@@ -240,11 +242,22 @@ typedef struct CtlState			/* see src/sql/member_state.c */
 	char	   *working;		/* "" = it runs an older release */
 } CtlState;
 
+/*
+ * Connects to a database if one admits us, and otherwise for replication.  `conninfo` may name another
+ * database than "postgres".  Prints no message, and never returns NULL: see PQstatus().
+ */
 extern PGconn *ctl_connect_to_member(const char *conninfo);
 
 /* Like ctl_is_busy(), after ctl_connect_to_member() was refused. */
 extern bool ctl_member_is_busy(const char *conninfo);
+
+/*
+ * Adjusts the time limit of ctl_connect_to_member() after a search for the primary.  It doubles, up to a
+ * maximum, if none was found and a server was silent.  Success resets it.
+ */
 extern void ctl_adapt_patience(bool found, bool somebody_silent);
+
+/* Reads the server's state.  Returns false, with state->reason, if the server does not report it. */
 extern bool ctl_ask_state(PGconn *connection, int seconds, CtlState *state);
 
 /* ---- local_member.c ---- */
@@ -264,14 +277,22 @@ typedef struct CtlOwn
 	bool		rival;
 } CtlOwn;
 
+/*
+ * Connects to the server of a data directory: as our own user through its socket, or else as the member's
+ * role.  Returns NULL while it accepts no connections, and otherwise a connection that may have failed.
+ */
 extern PGconn *ctl_connect_to_own(const char *data_directory);
+
+/* Returns the host and port of the running server, as a connection string. */
 extern char *ctl_own_place(const char *data_directory);
 
 /* Sets host and port to those of the server that --pgdata or --cluster names.  Returns the exit code. */
 extern int	ctl_choose_local_server(CtlOptions *options);
 
-/* Like ctl_command(). */
+/* Like ctl_command(), with the options that connect to the running server of this data directory. */
 extern char *ctl_own_command(const char *data_directory, const char *command);
+
+/* Polls the server of a data directory for its role.  The connection stays open for the next call. */
 extern void ctl_look_at_own(const char *data_directory, CtlOwn *own);
 
 /* Returns primary_conninfo without the options that choose a server, or "". */
@@ -286,7 +307,7 @@ extern char *ctl_local_conninfo(const CtlOptions *options);
 /* Takes the port of an existing database unless --pg-port was given, so that clients find it. */
 extern void ctl_keep_port(CtlOptions *options);
 
-/* Like ctl_look_at_own().  Returns false after an error message if the server does not tell its role. */
+/* Like ctl_look_at_own().  Returns false after an error message if the server does not report its role. */
 extern bool ctl_require_role(const char *data_directory, CtlOwn *own);
 
 /* ---- members.c ---- */
@@ -309,7 +330,9 @@ extern void ctl_warn_of_refused_wal(PGconn *connection, const char *id_or_name);
  */
 extern PGresult *ctl_read_members(PGconn *connection, const char *columns, int *code);
 
-/* The only value that a member answers; NULL when it does not answer, or with none. */
+/*
+ * Runs a query on a member, in a session of its own.  Returns the first value, or NULL without a message.
+ */
 extern char *ctl_ask_member(const char *login, const char *host, const char *port,
 							const char *sql);
 
@@ -415,24 +438,28 @@ typedef struct CtlSource
 } CtlSource;
 
 /*
- * Asks the hosts of the connection string `from` in turn, then the members that
- * those name, for up to `seconds` while one of them answers.  `credentials` hold
- * where `from` says nothing else; "" = none.  Then, with `confirmed`, a primary of
- * that or a newer epoch that has no lease.  Only of the cluster of this number, NULL =
- * any.  False after a message, and source->rival may be set.
+ * Searches for the primary among the hosts of `from`, and then among the members that those name.  Retries
+ * for up to `seconds` while a server answers.  `credentials`, which may be "", fill in what `from` lacks.
+ * If `confirmed` is not 0, a primary of that or a newer epoch is accepted even without a lease.  `cluster`
+ * is the number of the wanted cluster, or NULL for any.  Returns false if there is none, after an error
+ * message unless that would only repeat the last one.  source->rival may be set in either case.
  */
 extern bool ctl_find_primary(const char *from, const char *credentials, int seconds,
 							 uint64 confirmed, const char *cluster, CtlSource *source);
+
+/* Returns the host and port of the primary of another cluster than this one, or NULL if none answers. */
 extern char *ctl_find_rival(const char *from, const char *credentials, const char *cluster);
 
 /*
- * Whether it is, after a copy, the primary of the same epoch still or again; or
- * fenced, of an epoch not older than `confirmed`, while nobody else is the primary.
+ * Returns whether the source is, after a copy, still the primary of the same epoch.  Without a lease it
+ * counts if its epoch is not older than source->confirmed, and no other server is the primary.
  */
 extern bool ctl_confirm_primary(const CtlSource *source);
+
+/* Closes the connection of the source, and zeroes it. */
 extern void ctl_forget_source(CtlSource *source);
 
-/* False after a message: the source runs another PostgreSQL than ours, as after an upgrade. */
+/* Returns false after an error message if the source runs another major version, as after an upgrade. */
 extern bool ctl_check_major(const char *data_directory, const CtlSource *source);
 
 /* ---- confirmation.c ---- */
@@ -481,8 +508,17 @@ extern void ctl_warn_of_slots_at_restore(const char *data_directory);
 
 /* ---- objects.c ---- */
 
+/*
+ * Creates the extension, the roles and the grants that members need, with the login role of this member.
+ * `place` leads to the same server.  Returns false after an error message.
+ */
 extern bool ctl_make_objects(PGconn *connection, const char *place, const char *data_directory,
 							 const char *name);
+
+/*
+ * Drops the members' slots and roles in a server that has left its cluster, and on request the extension.
+ * A failure is only a warning.
+ */
 extern void ctl_drop_objects(PGconn *connection, const char *place, bool with_extension);
 
 /* Creates a member's login role, or gives it a new password.  Returns false after an error. */

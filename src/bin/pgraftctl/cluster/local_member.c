@@ -27,7 +27,6 @@
 
 #define LOGIN "application_name='pgraftctl run' target_session_attrs=any"
 
-/* The connection is kept for the next time. */
 void
 ctl_look_at_own(const char *data_directory, CtlOwn *own)
 {
@@ -75,10 +74,6 @@ ctl_look_at_own(const char *data_directory, CtlOwn *own)
 	connection = NULL;
 }
 
-/*
- * As the user who runs us, through the first socket directory; else as the
- * member's own role.  Open or not; NULL while it accepts no connections.
- */
 PGconn *
 ctl_connect_to_own(const char *data_directory)
 {
@@ -98,7 +93,6 @@ ctl_connect_to_own(const char *data_directory)
 	return ctl_connect_to_member(psprintf("%s host=localhost port=%s " LOGIN, credentials, port));
 }
 
-/* Where the running server listens, as a part of a connection string. */
 char *
 ctl_own_place(const char *data_directory)
 {

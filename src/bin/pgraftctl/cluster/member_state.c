@@ -27,9 +27,8 @@ static int	patience = 1;
 static char *value_of(const char *text, const char *name);
 
 /*
- * After a search in which nobody was found and somebody said nothing, the next one waits
- * longer for each server.  Where a busy server needs long for a login, the same limit
- * would fail for ever, and each attempt would make the server busier.
+ * A busy server may need long for a login.  With a fixed limit each attempt would fail, and make it
+ * busier.
  */
 void
 ctl_adapt_patience(bool found, bool somebody_silent)
@@ -40,10 +39,6 @@ ctl_adapt_patience(bool found, bool somebody_silent)
 		patience = Min(patience * 2, MAX_PATIENCE);
 }
 
-/*
- * To a database if there is one for us, or else for replication.  Open or not, without
- * a message; never NULL.  `conninfo` may name another database than "postgres".
- */
 PGconn *
 ctl_connect_to_member(const char *conninfo)
 {
@@ -72,7 +67,6 @@ ctl_member_is_busy(const char *conninfo)
 		ctl_is_busy(psprintf("%s replication=true", conninfo));
 }
 
-/* False when it does not say; the reason is then state->reason. */
 bool
 ctl_ask_state(PGconn *connection, int seconds, CtlState *state)
 {

@@ -48,7 +48,6 @@ static const char *const preparation[] = {
 
 static void run_each(PGconn *connection, const char *query);
 
-/* place: the connection string without a database.  False after a message. */
 bool
 ctl_make_objects(PGconn *connection, const char *place, const char *data_directory,
 				 const char *name)
@@ -73,10 +72,6 @@ ctl_make_objects(PGconn *connection, const char *place, const char *data_directo
 	return code == CTL_OK;
 }
 
-/*
- * Of a server that belongs to no cluster any more.  Slots of members would keep WAL for
- * ever.  What cannot be dropped is reported, and hurts nobody.
- */
 void
 ctl_drop_objects(PGconn *connection, const char *place, bool with_extension)
 {

@@ -68,7 +68,7 @@ static bool ask_candidate(Candidates *candidates, const char *address, const cha
 static void take_source(CtlSource *source, PGconn *connection, const char *login,
 						const char *address, const CtlState *state);
 
-/* Once more only while somebody answers: else nobody is about to be promoted. */
+/* Retries only while a server answers: otherwise none is about to be promoted. */
 bool
 ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 confirmed,
 				 const char *cluster, CtlSource *source)
@@ -138,7 +138,6 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 	}
 }
 
-/* Where the primary of another cluster than this one is; NULL when none answers. */
 char *
 ctl_find_rival(const char *from, const char *credentials, const char *cluster)
 {
@@ -187,10 +186,7 @@ ctl_forget_source(CtlSource *source)
 	memset(source, 0, sizeof(*source));
 }
 
-/*
- * New connections, since the one of before may have gone with the server's role,
- * or be to another server than who listens there now.
- */
+/* Opens new connections: the old one may have ended with the server's role, or lead to a former server. */
 bool
 ctl_confirm_primary(const CtlSource *source)
 {

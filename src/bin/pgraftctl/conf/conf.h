@@ -124,6 +124,8 @@ extern void ctl_put_setting(CtlSettings *settings, const char *name, const char 
 
 /* Returns the position of a name in any case, or -1. */
 extern int	ctl_find_setting(const CtlSettings *settings, const char *name);
+
+/* Frees the names and values. */
 extern void ctl_free_settings(CtlSettings *settings);
 
 /*

@@ -55,10 +55,7 @@ ctl_is_claimed(const char *data_directory)
 	return text != NULL && strncmp(text, PGRAFT_CLAIM_WORDS, strlen(PGRAFT_CLAIM_WORDS)) == 0;
 }
 
-/*
- * What pgraft.conf is to preload: the same as before, or first all that the database has.
- * It may not work without those libraries.
- */
+/* The database may not work without the libraries that it has preloaded so far. */
 char *
 ctl_libraries(const char *data_directory)
 {
@@ -69,7 +66,6 @@ ctl_libraries(const char *data_directory)
 	return ctl_with_pgraft(libraries != NULL ? libraries : "");
 }
 
-/* False after a message: what ALTER SYSTEM has set wins over pgraft.conf. */
 bool
 ctl_check_libraries(const char *data_directory)
 {

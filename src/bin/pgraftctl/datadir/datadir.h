@@ -44,14 +44,25 @@ extern const CtlPaths *ctl_paths(const char *data_directory);
 
 /* ---- paths.c ---- */
 
+/* Returns the path of postgresql.conf.  If none is found, that is the path inside the data directory. */
 extern char *ctl_main_file(const char *data_directory);
+
+/* Returns whether that file lies outside the data directory. */
 extern bool ctl_is_configured_outside(const char *data_directory);
+
+/* Returns the path of pgraft.conf, which has the member's own settings and lies next to postgresql.conf. */
 extern char *ctl_member_file(const char *data_directory);
 
 /* Returns the program "postgres" with the options that name this data directory and its configuration. */
 extern char **ctl_postgres_command(const char *data_directory);
+
+/* Returns the directory in which postgresql-common keeps the configuration of its clusters. */
 extern char *ctl_packaged_directory(void);
+
+/* Returns the data directory that the configuration in `directory` names, or NULL. */
 extern char *ctl_packaged_data(const char *directory);
+
+/* Returns whether postgresql-common has the cluster VERSION/NAME. */
 extern bool ctl_is_packaged(const char *cluster);
 
 /* Creates the parent of the data directory.  Returns false after an error. */
@@ -146,14 +157,30 @@ extern char *ctl_certificate_settings(const CtlOptions *options, const char *nam
 
 /* ---- member_settings.c ---- */
 
+/*
+ * Writes the standard pgraft.auto.conf into a copy of the primary.  Returns false after an error message.
+ */
 extern bool ctl_write_auto(const char *data_directory);
+
+/* Returns a new random password in hexadecimal digits. */
 extern char *ctl_random_password(void);
 
+/* Returns the options with which this member logs in to the PostgreSQL server of any other. */
 extern char *ctl_member_conninfo(const CtlOptions *options, const char *name);
+
+/*
+ * Writes the member's pgraft.conf, the lines that make postgresql.conf read it, and the members' rules in
+ * pg_hba.conf.  Returns false after an error message.
+ */
 extern bool ctl_write_configuration(const CtlOptions *options, const char *name);
+
+/* Returns whether pgraft.conf has the settings that these options call for. */
 extern bool ctl_is_configured(const CtlOptions *options, const char *name);
+
+/* Returns the path of the password file of the member's login role. */
 extern char *ctl_passfile(const char *data_directory);
 
+/* Replaces that file.  Returns false after an error message. */
 extern bool ctl_write_passfile(const char *data_directory, const char *user,
 							   const char *password);
 
@@ -163,6 +190,7 @@ extern char *ctl_role_of_passfile(const char *data_directory);
 /* Returns whether that is the member with this name. */
 extern bool ctl_has_role(const char *data_directory, const char *name);
 
+/* Returns --name, or else "node" with the member's number. */
 extern char *ctl_member_name(const CtlOptions *options);
 
 /* Returns --username, or else the name of the user who runs this program, as initdb and libpq do. */
@@ -194,9 +222,19 @@ extern bool ctl_admit_clients(const CtlOptions *options, const char *directory, 
 
 /* ---- claim.c ---- */
 
-/* False, reported: the data belongs to a member in HA mode, and the settings do not. */
+/*
+ * Returns false after an error message if the data belongs to an HA member, but the server would start
+ * without HA mode.
+ */
 extern bool ctl_check_claim(const char *data_directory);
+
+/* Returns the value of shared_preload_libraries for pgraft.conf: the present libraries, and pgraft. */
 extern char *ctl_libraries(const char *data_directory);
+
+/*
+ * Returns false after an error message if ALTER SYSTEM has set libraries without pgraft.  That would
+ * override pgraft.conf.
+ */
 extern bool ctl_check_libraries(const char *data_directory);
 
 /* Returns whether the directory has the claim of a member (pgraft/claim.h). */
@@ -263,6 +301,8 @@ extern uint64 ctl_confirmed_epoch(const char *consensus_directory);
 
 /* Returns the path of the file in which the server records that it must be rewound or cloned. */
 extern char *ctl_verdict_file(const char *data_directory);
+
+/* Reads that file.  If there is none, the result is zeroed. */
 extern CtlVerdict ctl_read_verdict(const char *data_directory);
 
 /* Records that the data cannot be used until a repair has ended.  Returns false after an error message. */
@@ -276,7 +316,10 @@ extern char *ctl_noted_hosts(const char *consensus_directory);
 
 /* ---- own_files.c ---- */
 
+/* Returns the first component of log_directory if that lies in the data directory, and otherwise "". */
 extern char *ctl_log_directory(const char *data_directory);
+
+/* Returns whether an entry of a data directory is data, which a copy of the primary replaces. */
 extern bool ctl_is_data(const char *name, const char *log_directory);
 
 /* ---- copy.c ---- */
@@ -356,14 +399,19 @@ typedef struct CtlCopies
 /* Reads pg_control of a stopped server.  Unlike get_controlfile(), it never exits. */
 extern CtlControlState ctl_read_control(const char *data_directory, ControlFileData *control);
 
-/* Call it once after a server has failed.  Returns the damage for a message, or NULL if none is known. */
+/*
+ * Returns the damage that has made the server fail, as text for a message, or NULL if none is known.  It
+ * consumes the server's report, so call it once after each failure.
+ */
 extern char *ctl_find_damage(const char *data_directory, const char *consensus_directory);
 
 /* Returns true if pg_wal or a tablespace is a link to a missing or empty directory. */
 extern bool ctl_lacks_disk(const char *data_directory);
 
-/* Read and write the count of copies.  Without the file it is zero. */
+/* Returns the count of copies, which is zero without the file. */
 extern CtlCopies ctl_read_copies(const char *consensus_directory);
+
+/* Stores that count.  A failure is only reported. */
 extern void ctl_write_copies(const char *consensus_directory, CtlCopies copies);
 
 /* ---- lock.c ---- */

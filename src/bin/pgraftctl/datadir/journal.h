@@ -27,8 +27,13 @@ typedef struct CtlMemberNote
 	const char *login;			/* the rest of --from, without a password */
 } CtlMemberNote;
 
+/* Reads the journal of init and join. */
 extern bool ctl_read_member_note(const char *data_directory, CtlMemberNote *note);
+
+/* Replaces that journal. */
 extern bool ctl_write_member_note(const char *data_directory, const CtlMemberNote *note);
+
+/* Removes it, if it exists. */
 extern bool ctl_remove_member_note(const char *data_directory);
 
 /* Records the options of a command, before its first change and again when it has finished. */
@@ -53,7 +58,10 @@ typedef struct CtlRecord
 	char	   *unit;			/* of systemd; "" = none */
 } CtlRecord;
 
+/* Returns the path of the directory that has the journal and the saved files. */
 extern char *ctl_record_directory(const char *data_directory);
+
+/* Reads the journal of adopt. */
 extern bool ctl_read_record(const char *data_directory, CtlRecord *record);
 
 /*
@@ -61,7 +69,11 @@ extern bool ctl_read_record(const char *data_directory, CtlRecord *record);
  * failure leaves none.
  */
 extern bool ctl_begin_record(const char *data_directory, CtlRecord *record, const char *settings);
+
+/* Writes the journal again, and marks the adoption as finished. */
 extern bool ctl_finish_record(CtlRecord *record);
+
+/* Removes the journal and the saved files, if they exist. */
 extern bool ctl_remove_record(CtlRecord *record);
 
 /*
@@ -109,7 +121,11 @@ typedef struct CtlUpgrade
 
 /* Reads the journal.  Removes that of a finished upgrade if the directory has a database again. */
 extern bool ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade);
+
+/* Writes the journal with this state.  After a failure, upgrade->state keeps its old value. */
 extern bool ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state);
+
+/* Removes the journal. */
 extern bool ctl_forget_upgrade(CtlUpgrade *upgrade);
 
 /* ---- leave: DIR.leave ---- */
@@ -122,9 +138,16 @@ typedef enum CtlLeaving
 	CTL_LEAVING_PRIMARY
 } CtlLeaving;
 
+/* Returns the path of the journal of leave. */
 extern char *ctl_leave_journal(const char *data_directory);
+
+/* Reads that journal. */
 extern bool ctl_read_leaving(const char *data_directory, CtlLeaving *leaving);
+
+/* Writes it. */
 extern bool ctl_note_leaving(const char *data_directory, CtlLeaving leaving);
+
+/* Removes it, if it exists. */
 extern bool ctl_forget_leaving(const char *data_directory);
 
 /* Returns false after an error message if a standby has begun to leave: it may be promoted already. */

@@ -83,8 +83,6 @@ ctl_write_passfile(const char *data_directory, const char *user, const char *pas
 }
 
 /*
- * Returns how a member logs in to another's PostgreSQL, wherever that is.
- *
  * A standby must know that it talks to a member.  The members' CA proves that, unless servers
  * show certificates of their own.  Then SCRAM with channel binding does: the server proves that
  * it has the role's verifier, and that it is the other end of this TLS session.  libpq also
@@ -234,8 +232,8 @@ is_own(const CtlOptions *options)
 }
 
 /*
- * In a copy of the primary's data.  An earlier release had the primary's list of synchronous
- * standbys there.  The settings that all members have in common count from the first start on.
+ * An earlier release had the primary's synchronous standbys there.  The shared settings apply from the
+ * first start.
  */
 bool
 ctl_write_auto(const char *data_directory)
@@ -243,10 +241,7 @@ ctl_write_auto(const char *data_directory)
 	return ctl_write_file(ctl_paths(data_directory)->pgraft_auto_conf, PGRAFT_AUTO_CONF_TEXT, 0600);
 }
 
-/*
- * pgraft.conf of this member, and the lines that make postgresql.conf read it.
- * pgraft.auto.conf comes last: the server itself writes it.
- */
+/* The line for pgraft.auto.conf comes last, because the server itself writes that file. */
 bool
 ctl_write_configuration(const CtlOptions *options, const char *name)
 {

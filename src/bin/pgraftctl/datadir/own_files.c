@@ -27,7 +27,6 @@
 
 static bool begins_with(const char *name, const char *const *beginnings, size_t n);
 
-/* The first part of log_directory if that is in the data directory, else "". */
 char *
 ctl_log_directory(const char *data_directory)
 {
@@ -42,7 +41,6 @@ ctl_log_directory(const char *data_directory)
 	return is_absolute_path(path) ? pg_strdup("") : pnstrdup(path, strcspn(path, "/"));
 }
 
-/* Whether a name in a data directory is that of data, which the primary replaces. */
 bool
 ctl_is_data(const char *name, const char *log_directory)
 {

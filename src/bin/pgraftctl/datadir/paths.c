@@ -36,7 +36,6 @@ static char *file_of_last_start(const char *data_directory);
 static char *recorded_file(const char *data_directory);
 static char *packaged_file(const char *data_directory);
 
-/* The path that it has, or would have inside the data directory. */
 char *
 ctl_main_file(const char *data_directory)
 {
@@ -59,7 +58,6 @@ ctl_is_configured_outside(const char *data_directory)
 	return strcmp(ctl_main_file(data_directory), psprintf("%s/" MAIN_FILE, data_directory)) != 0;
 }
 
-/* The file of the member's own settings, beside the main one. */
 char *
 ctl_member_file(const char *data_directory)
 {
@@ -111,7 +109,6 @@ ctl_packaged_directory(void)
 	return pg_strdup(root != NULL && root[0] != '\0' ? root : PACKAGED);
 }
 
-/* Whether postgresql-common has the cluster VERSION/NAME. */
 bool
 ctl_is_packaged(const char *cluster)
 {
@@ -146,7 +143,6 @@ packaged_file(const char *data_directory)
 	return found;
 }
 
-/* The data directory that the configuration in `directory` names; NULL = none. */
 char *
 ctl_packaged_data(const char *directory)
 {

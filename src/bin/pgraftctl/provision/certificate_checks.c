@@ -28,7 +28,6 @@ static void take_remote(const PGresult *result, int column, PgraftTlsText *text)
 static bool accepts(const CtlOptions *options, const PgraftTlsText *shown, const PgraftTlsText *verifier,
 					const char *refusal);
 
-/* Puts the paths into `wanted`, which has the member's name.  False after a message. */
 bool
 ctl_check_certificates(const CtlOptions *options, const char *name, PgraftNetOptions *wanted)
 {
@@ -54,7 +53,6 @@ ctl_check_certificates(const CtlOptions *options, const char *name, PgraftNetOpt
 	return false;
 }
 
-/* False after a message. */
 bool
 ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection)
 {

@@ -35,7 +35,6 @@ static bool uses_already(const CtlOptions *options, const char *setting, int por
 static bool choose_socket_directory(CtlOptions *options);
 static bool is_used_by_another(const CtlOptions *options, const char *lock_file);
 
-/* False after a message.  May choose the socket directory. */
 bool
 ctl_check_place(CtlOptions *options, const char *name)
 {
@@ -43,7 +42,6 @@ ctl_check_place(CtlOptions *options, const char *name)
 		choose_socket_directory(options);
 }
 
-/* With its certificate; false after a message. */
 bool
 ctl_check_members_port(const CtlOptions *options, const char *name)
 {
@@ -100,7 +98,6 @@ check_postgres_port(const CtlOptions *options)
 	return false;
 }
 
-/* The first from there on that nobody uses on this machine. */
 int
 ctl_free_port(int port)
 {

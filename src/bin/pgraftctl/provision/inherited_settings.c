@@ -32,7 +32,6 @@
 
 static bool copy_text(PGconn *primary, const char *setting, const char *path);
 
-/* primary: a superuser's connection.  False after a message. */
 bool
 ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 {
@@ -68,11 +67,8 @@ ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 }
 
 /*
- * Makes the cluster that --cluster names, unless it exists.  It gets the primary's
- * configuration and no data.  False after a message.
- *
- * pg_createcluster takes over a directory with PG_VERSION, and moves its configuration.  If it
- * fails, it deletes that directory.  So this happens before there is any data.
+ * pg_createcluster takes over a directory with PG_VERSION, and moves its configuration.  If it fails, it
+ * deletes that directory.  So this happens before there is any data.
  */
 bool
 ctl_make_packaged(const CtlOptions *options, PGconn *primary)

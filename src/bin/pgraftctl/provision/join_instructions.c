@@ -31,7 +31,6 @@ static char *next_directory(const CtlOptions *options);
 static void print_command(const CtlOptions *options, const char *directory, const char *address,
 						  int port, int postgres_port, const char *from);
 
-/* login: of the superuser, a part of a connection string */
 void
 ctl_print_next(const CtlOptions *options, const char *login)
 {

@@ -57,15 +57,18 @@ typedef struct CtlJoin
 	const char *cluster_uid;
 } CtlJoin;
 
-/* pgraftctl join, after the options; exit code. */
+/*
+ * Makes a server a member, or completes an earlier attempt.  Returns the exit code.  The supervisor calls
+ * it too, so it does not exit at a failure.
+ */
 extern int	ctl_join(CtlOptions *options);
 
-/* --from, with the superuser's password as far as it is known. */
+/* Returns --from with the superuser's password or password file, as far as one is known. */
 extern const char *ctl_from_with_password(const CtlOptions *options);
 
 /* ---- adopt.c ---- */
 
-/* False after a message. */
+/* Waits until the server in the data directory is the primary.  Returns false after an error message. */
 extern bool ctl_wait_until_primary(const CtlOptions *options);
 
 /* ---- membership.c ---- */
@@ -92,20 +95,31 @@ typedef struct CtlChanges
 } CtlChanges;
 
 /*
- * Asks the running server, and prints what would happen.  Changes nothing.  Fills in the port
- * and the addresses of the options.  False after a message when the server cannot be asked.
+ * Queries the running server, and prints what an adoption would change.  Changes nothing but the options,
+ * whose port and addresses it fills in.  Returns false after an error message if it cannot log in as a
+ * superuser.
  */
 extern bool ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record,
 							  const char *restart, CtlChanges *changes);
 
-/* A value of listen_addresses, with that address unless it is covered. */
+/* Returns a value of listen_addresses with that address added, unless the value covers it. */
 extern char *ctl_with_address(const char *present, const char *address);
 
 /* ---- certificate_checks.c ---- */
 
 struct PgraftNetOptions;
+
+/*
+ * Loads the member's certificate, key and CA as the server will, and stores their paths in `wanted`, which
+ * has the member's name.  Returns false after an error message.
+ */
 extern bool ctl_check_certificates(const CtlOptions *options, const char *name,
 								   struct PgraftNetOptions *wanted);
+
+/*
+ * Returns false after an error message if the primary or the new member would refuse the other's
+ * certificate.
+ */
 extern bool ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection);
 
 /*
@@ -120,7 +134,10 @@ extern void ctl_report_server_tls(const CtlOptions *options, const CtlPrimaryTls
 
 /* ---- empty_directory.c ---- */
 
-/* False after a message: a server runs at one of these hosts, or may do so. */
+/*
+ * Returns false after an error message if a server runs at one of these hosts, or may do so.  `members`
+ * may be NULL.
+ */
 extern bool ctl_check_no_member_runs(const char *members);
 
 /*
@@ -139,18 +156,38 @@ extern void ctl_report_former_standby(const CtlOptions *options, const char *nam
 
 /* ---- host_checks.c ---- */
 
+/*
+ * Checks that a server can use the addresses, ports and socket directory of the options.  May choose
+ * another socket directory.  Returns false after an error message.
+ */
 extern bool ctl_check_place(CtlOptions *options, const char *name);
+
+/* Does the same for the consensus port and its certificate alone. */
 extern bool ctl_check_members_port(const CtlOptions *options, const char *name);
+
+/* Returns the first port from this one on that is free on this machine. */
 extern int	ctl_free_port(int port);
 
 /* ---- inherited_settings.c ---- */
 
+/*
+ * Creates the Debian cluster that --cluster names, unless it exists.  It gets the primary's configuration,
+ * and no data.  Returns false after an error message.
+ */
 extern bool ctl_make_packaged(const CtlOptions *options, PGconn *primary);
+
+/*
+ * Writes the primary's settings and login rules into a data directory that has no configuration.
+ * `primary` is a superuser's connection.  Returns false after an error message.
+ */
 extern bool ctl_inherit_configuration(const char *data_directory, PGconn *primary);
 
 /* ---- join_data.c ---- */
 
-/* Gives the joining server its data, its login role and a configuration, as far as it lacks them. */
+/*
+ * Gives the joining server its data, its login role and a configuration, as far as it lacks them.
+ * Returns false after an error message.
+ */
 extern bool ctl_fill_member(CtlJoin *join);
 
 /*
@@ -161,32 +198,38 @@ extern PGconn *ctl_connect_to_source(const CtlSource *source);
 
 /* ---- join_checks.c ---- */
 
-/* Checks the directory, name, ports and certificates of a joining server, and reads its past. */
+/*
+ * Checks the directory, name, ports and certificates of a joining server, and reads its past.  Returns
+ * false after an error message.
+ */
 extern bool ctl_check_joining_server(CtlJoin *join);
 
 /*
  * Checks with the primary that the server can join, and completes the options.  Then writes the journal,
- * and ends the memberships that the server does not continue.
+ * and ends the memberships that the server does not continue.  Returns false after an error message.
  */
 extern bool ctl_begin_join(CtlJoin *join);
 
 /* Returns false after an error message if a new member would log in with one of pgraft's own roles. */
 extern bool ctl_check_new_name(const char *data_directory, const char *name);
 
-/* Drops that of an unfinished call, for a member of another name. */
+/* Drops the login role that an unfinished call has created for a member of another name. */
 extern void ctl_forget_old_role(const CtlOptions *options, const char *name, PGconn *connection);
 
 /* ---- join_instructions.c ---- */
 
+/* Prints how to add the next member.  `login` has the superuser's options of a connection string. */
 extern void ctl_print_next(const CtlOptions *options, const char *login);
 
 /* ---- join_standby.c ---- */
 
 /*
- * Reads the slot and settings of a running server that is not a member yet.  Fails if another tool still
- * manages it.
+ * Reads the slot and settings of a running server that is not a member yet.  Returns false after an
+ * error message if another tool still manages it.
  */
 extern bool ctl_inspect_standby(CtlJoin *join);
+
+/* Comments out the settings that name the standby's old primary.  Returns false after an error message. */
 extern bool ctl_forget_old_primary(const CtlStandby *standby);
 
 /* Drops the slot from which the standby used to stream, and warns of other unused slots. */
@@ -194,21 +237,27 @@ extern void ctl_drop_old_slot(const CtlJoin *join);
 
 /* ---- other_managers.c ---- */
 
-/* False after a message: another tool still manages the running server. */
+/*
+ * Returns false after an error message if another HA tool still manages the running server.  `connection`
+ * may be NULL.
+ */
 extern bool ctl_check_no_manager(const char *data_directory, PGconn *connection);
 
-/* The options of the last start that only repeat the files, as lines "name=value". */
+/* Returns the options of the last start that only repeat the files, as entries of a configuration file. */
 extern char *ctl_redundant_options(const char *data_directory);
+
+/* Removes these options from postmaster.opts.  Returns false after an error message. */
 extern bool ctl_forget_options(const char *data_directory, const char *redundant);
 
 /* ---- plain_server.c ---- */
 
-/* Whether the server has been started as a member since its files were changed. */
+/* Returns whether the server has been started as a member since its files were changed. */
 extern bool ctl_was_member(const char *data_directory);
 
 /*
- * Of a server that is stopped if it was a member.  Can be repeated after an interruption.
- * follows: it stays a standby, to be promoted.  False after a message.
+ * Removes a member's settings and files from a server, which must be stopped if it was a member.  With
+ * `follows`, it stays a standby until the caller promotes it.  Can be repeated after an interruption.
+ * Returns false after an error message.
  */
 extern bool ctl_make_plain(const char *data_directory, const CtlRecord *record, bool follows);
 
@@ -226,8 +275,16 @@ extern bool ctl_can_replace(const char *path);
 
 /* ---- witness.c ---- */
 
-/* Each of these returns false after a message. */
+/*
+ * Creates the empty database of a witness, with the primary's numeric settings of pgraft.  Returns false
+ * after an error message.
+ */
 extern bool ctl_make_witness(const char *data_directory, const char *consensus_directory, PGconn *primary);
+
+/*
+ * Creates the extension in such a database, with this program "postgres".  Returns false after an error
+ * message.
+ */
 extern bool ctl_prepare_witness(const char *postgres, const char *data_directory);
 
 #endif							/* PGRAFTCTL_PROVISION_H */

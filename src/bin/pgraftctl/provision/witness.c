@@ -25,7 +25,7 @@
 
 static bool inherit_numbers(const char *directory, PGconn *primary);
 
-/* It is made beside its place, as a copy is (datadir/copy.c).  False after a message. */
+/* It is built in a subdirectory and then moved up, as a copy is (datadir/copy.c). */
 bool
 ctl_make_witness(const char *data_directory, const char *consensus_directory, PGconn *primary)
 {

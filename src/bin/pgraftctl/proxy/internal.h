@@ -180,6 +180,7 @@ extern const char *const ctl_tunable_names[CTL_N_TUNABLES];
 /* Returns whether a configuration file can have the text as a value. */
 extern bool ctl_is_one_line(const char *text);
 
+/* Returns whether a client of that port keeps its server connection for the whole session. */
 extern bool ctl_has_session_mode(const CtlProxy *proxy, CtlPort port);
 
 /* Sets the tunables to the values that the user has chosen, or to the defaults. */
@@ -232,6 +233,8 @@ extern void ctl_tell_pooler(CtlPooler *pooler, const char *format,...)
 
 /* Runs PAUSE and returns when it has taken effect, without waiting for transactions. */
 extern void ctl_pause_pooler(CtlPooler *pooler);
+
+/* Runs RESUME. */
 extern void ctl_resume_pooler(CtlPooler *pooler);
 
 /* Returns a value of a console's result, or "" if this version of PgBouncer lacks the column. */
@@ -280,6 +283,7 @@ extern bool ctl_is_logged_in(void);
 
 /* ---- password.c ---- */
 
+/* Lets a later call of ctl_check_proxy_password() begin a login. */
 extern void ctl_schedule_password_check(void);
 
 /* Begins or continues a login at the primary, if a check is scheduled.  Never blocks. */
@@ -292,6 +296,8 @@ extern bool ctl_proxy_password_is_refused(void);
 
 /* Watches the servers of --from, and those that an earlier run with the same --from has remembered. */
 extern void ctl_watch_first_servers(const CtlProxy *proxy, const char *from);
+
+/* Stores the present members and the cluster's identity for the next run. */
 extern void ctl_remember_members(const CtlProxy *proxy, const char *from);
 
 /* ---- lookups.c ---- */

@@ -48,7 +48,6 @@ static bool check_writable(const char *directory, const char *what);
 static bool add_to_disk(Disk *disks, int *n, const char *directory, uint64 needed, uint64 old);
 static uint64 old_size(const char *data_directory);
 
-/* False after a message.  *remove_old: there is no space for two. */
 bool
 ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node_id, CtlPlan *plan,
 			  bool *remove_old)

@@ -159,7 +159,7 @@ ctl_report_removed(const char *data_directory)
 	pg_log_error_hint("To make it a member again, run: %s", ctl_join_command(data_directory, NULL));
 }
 
-/* After "recover" each of the two clusters takes itself for the one of that name. */
+/* After "recover", each of the two clusters claims the name. */
 void
 ctl_report_rival(const char *data_directory, const char *place)
 {
@@ -168,7 +168,7 @@ ctl_report_rival(const char *data_directory, const char *place)
 						data_directory, ctl_join_command(data_directory, place));
 }
 
-/* Only a superuser can make the role, and "join" comes as one. */
+/* Only a superuser can create the role, and "join" logs in as one. */
 void
 ctl_report_lost_login(const char *data_directory)
 {

@@ -80,10 +80,6 @@ ctl_report_restored(const char *data_directory)
 						ctl_program(), ctl_shell_word(data_directory));
 }
 
-/*
- * For src/ha/restored.c.  always: whatever the other members do.  timeline: on which the data
- * was restored, 0 = recovery is still to come.  False after a message.
- */
 bool
 ctl_wish_restored(const char *data_directory, bool always, uint32 timeline)
 {
@@ -127,7 +123,6 @@ ctl_renew_login(const char *data_directory)
 	return done;
 }
 
-/* Before "pgraftctl run" starts a server. */
 void
 ctl_look_for_restore(const char *data_directory)
 {

@@ -74,7 +74,6 @@ run_recover(CtlOptions *options)
 	return CTL_OK;
 }
 
-/* NULL after a message. */
 PGconn *
 ctl_wait_for_own(const CtlOptions *options)
 {
@@ -141,9 +140,8 @@ ctl_recovery_has_died(const char *data_directory)
 }
 
 /*
- * Whether the target is this member, and has no majority.  A member believes in the others for a
- * while after their end, and has no leader during each election.
- * Only a linearizable read proves that they are there.
+ * A member counts on the others for a while after their end, and has no leader during each election.  Only
+ * a linearizable read proves that a majority exists.
  */
 bool
 ctl_has_lost_majority(PGconn *connection, const char *target)

@@ -426,7 +426,7 @@ prepare_for_source(const CtlOptions *options, const CtlSource *source)
 	return ctl_check_major(options->data_directory, source) && ctl_keep_given_up(options);
 }
 
-/* The postmaster writes postmaster.opts when it starts.  An older verdict may be outdated. */
+/* postmaster.opts has the time of the last start.  A repair request from before then may be outdated. */
 void
 ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
 {

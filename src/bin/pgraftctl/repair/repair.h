@@ -50,15 +50,22 @@ extern void ctl_read_own_verdict(const char *data_directory, CtlOwn *own);
 
 /* ---- recover.c ---- */
 
+/*
+ * Connects to the server in the data directory as soon as it allows that.  Returns NULL after an error
+ * message.
+ */
 extern PGconn *ctl_wait_for_own(const CtlOptions *options);
 
-/* False after a message, for example when recovery pauses there. */
+/*
+ * Waits until a recovery to a target has ended.  Returns false after an error message, for example if
+ * recovery pauses at the target.
+ */
 extern bool ctl_has_reached_target(PGconn *connection, const CtlOptions *options);
 
-/* Whether a server that was started has ended before its recovery did. */
+/* Returns whether a server that was started has exited before the end of its recovery. */
 extern bool ctl_recovery_has_died(const char *data_directory);
 
-/* Whether the cluster can do nothing, as far as this server knows. */
+/* Returns whether the target is the connected member, and that has lost its majority. */
 extern bool ctl_has_lost_majority(PGconn *connection, const char *target);
 
 /*
@@ -66,8 +73,6 @@ extern bool ctl_has_lost_majority(PGconn *connection, const char *target);
  * if that fails.
  */
 extern void ctl_recover(PGconn *connection, const CtlOptions *options);
-
-/* ---- restore.c ---- */
 
 /* ---- rules.c ---- */
 
@@ -136,6 +141,10 @@ extern void ctl_let_wal_go(const char *conninfo, const char *slot);
 
 /* ---- copy_plan.c ---- */
 
+/*
+ * Finds the size of the source, and the directory for each of its tablespaces.  Sets *remove_old if the
+ * copy fits only without the old data.  Returns false after an error message.
+ */
 extern bool ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node_id,
 						  CtlPlan *plan, bool *remove_old);
 
@@ -154,7 +163,10 @@ typedef enum CtlTransfer
 /* Returns the connection string with a new application_name, by which the source knows one transfer. */
 extern char *ctl_name_transfer(const char *conninfo);
 
-/* The same for a base backup, which then shows as a clone of that member.  node_id may be NULL. */
+/*
+ * Like ctl_name_transfer(), for a base backup, which then shows as a clone of that member.  node_id may be
+ * NULL.
+ */
 extern char *ctl_name_clone(const char *conninfo, const char *node_id);
 
 /*
@@ -170,7 +182,7 @@ extern CtlTransfer ctl_run_transfer(char **argv, const char *option, const char 
 extern PGresult *ctl_await_transfer(PGconn *connection, const char *conninfo);
 
 /*
- * Closes source->connection, and waits until is_busy() denies.  Returns false, with source->busy,
+ * Closes source->connection, and waits until is_busy() returns false.  Returns false, with source->busy,
  * when the time is over.  That is an error with a message, unless seconds is 0.
  */
 extern bool ctl_wait_while_busy(CtlSource *source, bool (*is_busy) (const char *conninfo), int seconds);
@@ -194,10 +206,16 @@ extern bool ctl_lacks_session(const char *conninfo);
 
 /* ---- lost_data.c ---- */
 
-/* Whether the cluster of that primary counts this server; a message when it does not. */
+/* Returns whether the source's cluster counts this server as a member.  Otherwise prints an error. */
 extern bool ctl_check_counted(const char *data_directory, const CtlSource *source);
+
+/* Prints the error for a server that is no longer a member, with the command that adds it again. */
 extern void ctl_report_removed(const char *data_directory);
+
+/* Adds a hint at how to create the member's login role again. */
 extern void ctl_report_lost_login(const char *data_directory);
+
+/* Warns that a foreign cluster with the same name has its primary at that host and port. */
 extern void ctl_report_rival(const char *data_directory, const char *place);
 
 /* Returns false after an error message if the directory has no data, or the configuration of another one. */
@@ -220,20 +238,34 @@ extern bool ctl_refuse_witness(const char *data_directory);
 
 /* ---- lost_transactions.c ---- */
 
-/* Notes a loss that the server has not seen: one after its last epoch, and after its last verdict. */
+/*
+ * Records that the data must be kept, if a failover that this server has not seen has discarded
+ * transactions.  Exits if it cannot write that.
+ */
 extern void ctl_note_given_up(const char *data_directory, const CtlSource *source);
 
+/* Returns whether a repair would first copy the old data aside. */
 extern bool ctl_will_keep_given_up(const CtlOptions *options);
 
-/* True also if there is nothing to keep, false after a message.  Keeping needs a stopped server. */
+/* Returns false after an error message if that copy is needed, but does not fit. */
 extern bool ctl_can_keep_given_up(const CtlOptions *options);
+
+/* Makes that copy of a stopped server, if it is needed.  Returns false after an error message. */
 extern bool ctl_keep_given_up(const CtlOptions *options);
 
 /* ---- pitr.c ---- */
 
-/* Whether that timeline began where an administrator wanted recovery to end. */
+/* Returns whether that timeline began at a recovery target. */
 extern bool ctl_was_restored(const char *data_directory, uint32 timeline);
+
+/* Warns that the cluster does not continue with the restored data, and names the ways out. */
 extern void ctl_report_restored(const char *data_directory);
+
+/*
+ * Writes the request that the cluster continue with the restored data (src/ha/restored.c).  With `always`,
+ * it holds whatever the other members do.  `timeline` is that of the restored data, or 0 before its
+ * recovery.  Returns false after an error message.
+ */
 extern bool ctl_wish_restored(const char *data_directory, bool always, uint32 timeline);
 
 /* Returns the recovery target as a line of postgresql.conf, or NULL if there is none. */
@@ -244,6 +276,11 @@ extern void ctl_forget_target(const char *data_directory);
 
 /* Lets the restored primary's role log in again.  Returns false if that must be retried. */
 extern bool ctl_renew_login(const char *data_directory);
+
+/*
+ * Writes that request before the supervisor starts a restored server, if no other member runs.  Otherwise
+ * warns.
+ */
 extern void ctl_look_for_restore(const char *data_directory);
 
 /* ---- positions.c ---- */

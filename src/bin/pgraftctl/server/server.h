@@ -28,7 +28,7 @@ extern bool ctl_require_directory(CtlOptions *options);
 /* Returns false after an error if the user is root, as whom PostgreSQL does not run. */
 extern bool ctl_check_not_root(void);
 
-/* A path or a unit's name with another major version, where the old one stands alone. */
+/* Returns a path or the name of a unit with the new major version, wherever the old one stands alone. */
 extern char *ctl_with_major(const char *path, const char *old_major, const char *major);
 
 /* ---- postmaster.c ---- */
@@ -63,7 +63,10 @@ extern bool ctl_await_server(const char *data_directory, bool (*condition) (cons
 
 /* ---- start.c ---- */
 
-/* Settings are "name=value", with a NULL behind the last one; or NULL. */
+/*
+ * Starts the server, and waits for it.  `settings` is NULL, or a list of "name=value" that ends with NULL.
+ * Returns an exit code.
+ */
 extern int	ctl_start_server(const char *data_directory, const char *const *settings,
 							 int timeout_seconds);
 
@@ -73,7 +76,7 @@ extern void ctl_explain_failed_start(const char *data_directory);
 /* Like ctl_start_server(), unless the server runs.  Returns false after an error message. */
 extern bool ctl_ensure_running(const char *data_directory, const char *const *settings, int timeout_seconds);
 
-/* The server runs.  From now on it is started again as it was started before. */
+/* Remembers how the running server was started, so that later starts repeat that. */
 extern void ctl_remember_start(const char *data_directory);
 
 /* Returns why the running server would not start again with its present settings, or NULL. */
@@ -83,7 +86,7 @@ extern char *ctl_why_no_restart(const char *data_directory);
 extern void ctl_repeat_last_start(const char *data_directory, const char *log_file,
 								  int timeout_seconds);
 
-/* Servers that are started from now on write their log where we write ours. */
+/* Makes servers that are started from now on write their log where we write ours. */
 extern void ctl_share_output(void);
 
 /* Stops a server with a fast shutdown and waits for it.  Returns an exit code. */
@@ -113,22 +116,32 @@ extern void ctl_clear_leftovers(const char *data_directory);
 
 /* ---- service.c ---- */
 
-/* The service of systemd whose main process this is; NULL = none. */
+/* Returns the systemd service whose main process this is, or NULL. */
 extern char *ctl_unit_led_by(pid_t postmaster);
+
+/* Waits until systemd has finished stopping a service whose main process has ended. */
 extern void ctl_wait_for_unit(const char *unit, pid_t ended);
 
 /*
- * Starts Debian's service for a stopped server, and returns the unit when there is a postmaster.
- * NULL: the caller must start the server itself.  Ends the program at the timeout.
+ * Starts Debian's service for a stopped server, and returns the unit once there is a postmaster.  Returns
+ * NULL if the caller must start the server itself.  Exits at the timeout.
  */
 extern char *ctl_start_in_service(const char *data_directory, int timeout_seconds);
+
+/* Waits until systemd has no pending job for the service, or until the timeout. */
 extern void ctl_wait_for_job(const char *unit, int timeout_seconds);
+
+/* Returns the log file for a server that we start.  A Debian cluster has its own, or a link to it. */
 extern const char *ctl_server_log(const char *data_directory);
+
+/* Returns the systemd service that has started the running postmaster, or "". */
 extern char *ctl_find_unit(const char *data_directory);
+
+/* Returns the command with which the user would "start" or "restart" the server.  The unit may be "". */
 extern char *ctl_manager_command(const char *data_directory, const char *unit,
 								 const char *action);
 
-/* A packaged cluster no longer starts with the machine.  False after a message. */
+/* Keeps a Debian cluster from starting with the machine.  Returns false after an error message. */
 extern bool ctl_keep_stopped(const char *data_directory);
 
 #define CTL_PACKAGED_TOOL "/usr/bin/pg_ctlcluster"

@@ -35,7 +35,6 @@ static bool is_data_of(const char *data_directory, const char *version, const ch
 static bool wait_for_postmaster(const char *data_directory, const char *unit, int timeout_seconds);
 static long pending_job(const char *unit);
 
-/* The service whose control group the running postmaster is in; "" = none. */
 char *
 ctl_find_unit(const char *data_directory)
 {
@@ -248,7 +247,6 @@ ctl_packaged_cluster(const char *data_directory, char **version, char **name)
 	return is_data_of(data_directory, *version, *name);
 }
 
-/* The log file of a server that we start.  A packaged cluster has its own, or a link to it. */
 const char *
 ctl_server_log(const char *data_directory)
 {
@@ -267,7 +265,6 @@ ctl_server_log(const char *data_directory)
 	return ctl_paths(data_directory)->log;
 }
 
-/* For people.  action: "start" or "restart". */
 char *
 ctl_manager_command(const char *data_directory, const char *unit, const char *action)
 {

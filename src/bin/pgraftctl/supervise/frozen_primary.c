@@ -69,7 +69,7 @@ is_newer_primary(const char *conninfo, const char *own_node, uint64 own_epoch)
 	return newer;
 }
 
-/* Stopped first, so that it starts no more processes; they do not outlive it. */
+/* The postmaster is stopped first, so that it starts no more processes. */
 void
 ctl_end_frozen(pid_t postmaster)
 {

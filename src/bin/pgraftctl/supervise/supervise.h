@@ -17,22 +17,20 @@ extern const CtlCommand ctl_cmd_perform;
 extern const CtlCommand ctl_cmd_start;
 extern const CtlCommand ctl_cmd_stop;
 
-/* ---- supervisor.c ---- */
-
-/* ---- perform.c ---- */
-
-/* ---- start_stop.c ---- */
-
 /* ---- frozen_primary.c ---- */
 
-/* Whether a server that says nothing was the primary, and another one is now. */
+/* Returns whether a silent server was the primary, and another member is the primary of a newer epoch. */
 extern bool ctl_is_replaced(const char *data_directory);
+
+/* Kills a postmaster and its children. */
 extern void ctl_end_frozen(pid_t postmaster);
 
 /* ---- perform.c ---- */
 
-/* The same, and this process begins it. */
+/* Reads the task in this file, and marks it as begun by this process.  Returns false if none is waiting. */
 extern bool ctl_take_task(const char *path, PgraftTask *task);
+
+/* Writes the new state of a task to its file, and warns if that is a failure. */
 extern void ctl_note_task(const char *path, PgraftTask *task, PgraftTaskState state, const char *reason);
 
 #endif							/* PGRAFTCTL_SUPERVISE_H */

@@ -199,7 +199,6 @@ ctl_check_new_programs(const CtlUpgrade *upgrade)
 	return false;
 }
 
-/* With its own settings and libraries, at its own place.  This starts no server. */
 bool
 ctl_new_server_can_start(const CtlUpgrade *upgrade)
 {
@@ -214,7 +213,6 @@ ctl_new_server_can_start(const CtlUpgrade *upgrade)
 	return ctl_fail("the new server would not start");
 }
 
-/* check: also while the old server runs.  False after a message. */
 bool
 ctl_run_pg_upgrade(const CtlUpgrade *upgrade, bool check)
 {
@@ -266,10 +264,8 @@ keep_reports(const CtlUpgrade *upgrade)
 }
 
 /*
- * Before pg_upgrade, with both servers stopped.  The new database would begin with timeline 1,
- * whose files an archive may have.  pgraft would mistake that timeline for the beginning of its
- * own history.  So it begins with a number that the cluster has not used, and pg_upgrade keeps
- * the number.
+ * An archive may have the files of timeline 1, and pgraft would mistake that timeline for the beginning of
+ * its own history.  pg_upgrade keeps the number that it finds.
  */
 bool
 ctl_begin_new_timeline(const CtlUpgrade *upgrade, uint32 *timeline)

@@ -296,7 +296,7 @@ comment_out(const char *path, int number, const char *major)
  * ----------------------------------------------------------------
  */
 
-/* Again after an interruption.  initdb has made files of the same names. */
+/* Replaces the files of the same names that initdb has written.  Can be repeated after an interruption. */
 bool
 ctl_lay_settings(const CtlUpgrade *upgrade, const char *data_directory)
 {

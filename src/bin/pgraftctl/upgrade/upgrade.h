@@ -20,46 +20,65 @@ extern const CtlCommand ctl_cmd_upgrade;
 /* ---- upgrade.c ---- */
 
 /*
- * Before a supervisor starts the server.  Waits for an upgrade that is under way.  Does not
- * return if the server is in a new data directory: then the supervisor there takes over.
- * Returns false if the end is requested while the server belongs to an upgrade, and after an error
- * message if the journal cannot be read.
+ * Lets a supervisor wait for an upgrade that is under way, before it starts the server.  Does not return
+ * if the server is in a new data directory, because the supervisor there takes over.  Returns false if the
+ * end is requested during an upgrade, and after an error message if the journal cannot be read.
  */
 extern bool ctl_await_upgrade(const CtlOptions *options);
 
 /* ---- plan.c ---- */
 
-/* Programs, versions and places; fills in the fields above.  False after a message. */
+/*
+ * Chooses and checks the programs, versions and directories of an upgrade.  Returns false after an error
+ * message.
+ */
 extern bool ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade);
 
-/* The same for what only the primary can say.  Prints the plan. */
+/* Checks what only the primary knows, and prints the plan.  Returns false after an error message. */
 extern bool ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection);
 
-/* For a standby.  Returns false after an error message if a copy of the primary would not fit. */
+/* Returns false after an error message if a standby has no space for a copy of the primary. */
 extern bool ctl_check_space_for_copy(const CtlUpgrade *upgrade);
 
 /* ---- new_database.c ---- */
 
+/* Returns the path of a program in that directory. */
 extern char *ctl_program_of(const char *bindir, const char *name);
 
-/* Makes the work directory anew.  False after a message. */
+/* Creates an empty work directory, in place of an earlier one.  Returns false after an error message. */
 extern bool ctl_make_work(const CtlUpgrade *upgrade);
 
 /* Removes it, unless somebody else has made it.  False if something of ours is left. */
 extern bool ctl_remove_work(const CtlUpgrade *upgrade);
 
-/* For a standby: leaves of the new database only what says where a copy belongs. */
+/*
+ * Empties the new database of a standby, except for what says where a copy belongs.  Returns false after
+ * an error message.
+ */
 extern bool ctl_empty_new_database(const CtlUpgrade *upgrade);
 
-/* An empty database like that of the connection.  False after a message. */
+/*
+ * Creates an empty database with the encoding, locale and WAL settings of the connected one.  Returns
+ * false after an error message.
+ */
 extern bool ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection);
 
-/* The same as only the new programs can say it: libraries, the extension. */
+/* Returns false after an error message if the new PostgreSQL lacks a preloaded library or the extension. */
 extern bool ctl_check_new_programs(const CtlUpgrade *upgrade);
+
+/*
+ * Returns false after an error message if the new server would refuse its settings or libraries.  This
+ * starts no server.
+ */
 extern bool ctl_new_server_can_start(const CtlUpgrade *upgrade);
+
+/* Runs pg_upgrade.  With `check`, the old server may still run.  Returns false after an error message. */
 extern bool ctl_run_pg_upgrade(const CtlUpgrade *upgrade, bool check);
 
-/* Before pg_upgrade: no WAL file of the new database gets a name that the old one used. */
+/*
+ * Gives the new database a timeline that the cluster has not used, and stores it in *timeline.  Call it
+ * before pg_upgrade, with both servers stopped.  Returns false after an error message.
+ */
 extern bool ctl_begin_new_timeline(const CtlUpgrade *upgrade, uint32 *timeline);
 
 /* ---- private_server.c ---- */
@@ -71,11 +90,14 @@ typedef struct CtlPrivateServer
 	bool		durable;		/* false = its data is thrown away */
 } CtlPrivateServer;
 
-/* directory: of the configuration.  False after a message. */
+/*
+ * Starts a server that only this command can reach.  `directory` has its configuration.  Returns false
+ * after an error message.
+ */
 extern bool ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *directory,
 							  bool durable, int seconds, CtlPrivateServer *server);
 
-/* False if it did not end well. */
+/* Stops that server.  Returns whether it has exited with status 0. */
 extern bool ctl_stop_private(CtlPrivateServer *server);
 
 /* ---- settings.c ---- */
@@ -92,10 +114,13 @@ extern bool ctl_carry_settings(const CtlUpgrade *upgrade);
 /* Appends a line to the copy of postgresql.conf. */
 extern bool ctl_add_setting(const CtlUpgrade *upgrade, const char *line);
 
-/* The text of a configuration file, with the paths and names of the new server. */
+/* Returns the text of a configuration file with the paths and names of the new server. */
 extern char *ctl_adapt_settings(const CtlUpgrade *upgrade, const char *text);
 
-/* From there to where the new server has them. */
+/*
+ * Moves the copies from the work directory to where the new server reads them.  Returns false after an
+ * error message.
+ */
 extern bool ctl_lay_settings(const CtlUpgrade *upgrade, const char *data_directory);
 
 /* ---- switch.c ---- */
@@ -120,31 +145,48 @@ extern void ctl_forget_old_notes(const CtlUpgrade *upgrade);
 
 /* ---- dry_run.c ---- */
 
-/* Needs the empty new database.  False after a message. */
+/*
+ * Restores the roles and all schemas in a scratch copy of the empty new database.  Returns false after an
+ * error message.
+ */
 extern bool ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection);
 
 /* ---- replication.c ---- */
 
 typedef struct CtlReplication CtlReplication;
 
-/* Prints what becomes of the running primary's.  False after a message. */
+/*
+ * Prints what becomes of the subscriptions, origins and slots of the running primary.  Returns false after
+ * an error message.
+ */
 extern bool ctl_plan_replication(const char *place, PGconn *connection);
+
+/* Warns of the replication slots that a standby loses. */
 extern void ctl_plan_standby_slots(PGconn *connection);
 
-/* Gives the new server room for the replication origins.  After ctl_carry_settings(). */
+/*
+ * Raises the new server's limit of replication origins if necessary.  Call it after ctl_carry_settings().
+ */
 extern bool ctl_carry_origin_limit(const CtlUpgrade *upgrade, PGconn *connection);
 
-/* Before and after pg_upgrade, with both servers stopped.  False after a message. */
+/*
+ * Reads subscriptions, origins and physical slots from the stopped old server, before pg_upgrade.  Returns
+ * false after an error message.
+ */
 extern bool ctl_read_replication(const CtlUpgrade *upgrade, int seconds, CtlReplication **state);
+
+/* Writes them to the stopped new server, after pg_upgrade.  Returns false after an error message. */
 extern bool ctl_write_replication(const CtlUpgrade *upgrade, int seconds, const CtlReplication *state);
 
 /* ---- refresh.c ---- */
 
-/* False after a message about each one that failed. */
+/* Updates the extensions in all databases.  Returns false after a message for each one that has failed. */
 extern bool ctl_update_extensions(const CtlUpgrade *upgrade);
 
-/* Whether the new pg_upgrade brings the planner's statistics along. */
+/* Returns whether the new pg_upgrade carries over the planner statistics. */
 extern bool ctl_keeps_statistics(const CtlUpgrade *upgrade);
+
+/* Collects the planner statistics that are missing.  A failure is only a warning. */
 extern void ctl_analyze(const CtlUpgrade *upgrade);
 
 #endif							/* PGRAFTCTL_UPGRADE_H */

@@ -27,7 +27,6 @@ static uint64 sum_tree(const char *path, uint64 (*number) (const struct stat *st
 static uint64 bytes_on_disk(const struct stat *status);
 static uint64 fingerprint(const struct stat *status);
 
-/* Names of the entries, the last one NULL; none when it is no directory. */
 char	  **
 ctl_list_directory(const char *path)
 {
@@ -69,7 +68,6 @@ is_directory(const char *path)
 	return lstat(path, &status) == 0 && S_ISDIR(status.st_mode);
 }
 
-/* False when something of it is still there. */
 bool
 ctl_remove_tree(const char *path)
 {
@@ -79,7 +77,6 @@ ctl_remove_tree(const char *path)
 	return rmdir(path) == 0;
 }
 
-/* All but the entry `except`. */
 void
 ctl_empty_directory(const char *path, const char *except)
 {
@@ -97,10 +94,6 @@ ctl_empty_directory(const char *path, const char *except)
 	ctl_free_list(names);
 }
 
-/*
- * Where `to` could not be removed before, `from` is merged into it.  Can be done again
- * after an interruption.  False after a message.
- */
 bool
 ctl_move_tree(const char *from, const char *to)
 {
@@ -113,7 +106,6 @@ ctl_move_tree(const char *from, const char *to)
 	return ctl_move_contents(from, to);
 }
 
-/* Everything in one directory into another one; the first is removed. */
 bool
 ctl_move_contents(const char *from, const char *to)
 {
@@ -136,7 +128,6 @@ ctl_move_contents(const char *from, const char *to)
 	return moved;
 }
 
-/* Flushes files and directories to the disk.  False after a message. */
 bool
 ctl_sync_tree(const char *path)
 {

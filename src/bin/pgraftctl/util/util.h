@@ -144,7 +144,7 @@ extern bool ctl_free_space(const char *path, uint64 *bytes);
 
 /* ---- log.c ---- */
 
-/* pg_log_error() and its relatives end here. */
+/* Prints a message as text or JSON.  pg_log_error() and its relatives call this. */
 extern void ctl_log(enum pg_log_level level, enum pg_log_part part, const char *format,...)
 			__attribute__((format(printf, 3, 4)));
 #define pg_log_generic ctl_log
@@ -158,7 +158,7 @@ extern void ctl_log(enum pg_log_level level, enum pg_log_part part, const char *
  */
 #define ctl_exit_unless(condition) ((condition) ? (void) 0 : exit(CTL_FAILED))
 
-/* From now on each error, warning or remark is a line with one JSON object, on stderr. */
+/* Makes each later error, warning or remark a line with one JSON object, on stderr. */
 extern void ctl_say_errors_as_json(void);
 
 /* Prints the JSON object of the last message now, instead of before the next one or at exit. */
@@ -203,13 +203,37 @@ extern char *ctl_fill_in(const char *text, CtlPlaceholder replacement, const voi
 
 /* ---- trees.c ---- */
 
+/*
+ * Returns the names in a directory, in a list that ends with NULL.  It is empty if the directory cannot be
+ * read.
+ */
 extern char **ctl_list_directory(const char *path);
+
+/* Frees such a list. */
 extern void ctl_free_list(char **names);
+
+/* Removes a file or a tree.  Returns false, without a message, if something is left. */
 extern bool ctl_remove_tree(const char *path);
+
+/* Removes all entries of a directory but `except`, which may be NULL.  Failures are ignored. */
 extern void ctl_empty_directory(const char *path, const char *except);
+
+/*
+ * Renames a file or a tree, or merges it into a directory that is in the way.  Can be repeated after an
+ * interruption.  Returns false after an error message.
+ */
 extern bool ctl_move_tree(const char *from, const char *to);
+
+/*
+ * Moves all entries into another directory, and removes the first one.  Returns false after an error
+ * message.
+ */
 extern bool ctl_move_contents(const char *from, const char *to);
+
+/* Flushes a file or a tree to the disk.  Returns false after an error message. */
 extern bool ctl_sync_tree(const char *path);
+
+/* Returns the bytes that a file or a tree takes on the disk. */
 extern uint64 ctl_tree_size(const char *path);
 
 /* Returns a number that changes when a file of the tree is created, changed or removed. */
