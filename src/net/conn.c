@@ -30,7 +30,6 @@
  * ----------------------------------------------------------------
  */
 
-/* Takes the descriptor over, also when it fails (NULL). */
 PgraftConn *
 pgraft_conn_new(PgraftNet *net, int fd, PgraftConnKind kind, PgraftPeer *peer, uint32 interest)
 {
@@ -60,7 +59,6 @@ pgraft_conn_new(PgraftNet *net, int fd, PgraftConnKind kind, PgraftPeer *peer, u
 	return conn;
 }
 
-/* Closes the socket without reporting it.  pgraft_conn_end() also reports. */
 void
 pgraft_conn_close(PgraftConn *conn)
 {
@@ -106,7 +104,6 @@ pgraft_conn_reap(PgraftNet *net)
 	}
 }
 
-/* It has work that epoll will not report: the next poll comes at once. */
 void
 pgraft_conn_mark_ready(PgraftConn *conn)
 {
@@ -175,7 +172,6 @@ pgraft_conn_continue_closing(PgraftConn *conn)
  * ----------------------------------------------------------------
  */
 
-/* False: the connection is broken, which the next poll deals with. */
 bool
 pgraft_conn_write(PgraftConn *conn)
 {
@@ -212,7 +208,6 @@ pgraft_conn_fill_header(const PgraftConn *conn, PgraftFrameType type, size_t len
 	header->type = type;
 }
 
-/* Queues a frame; false = out of memory. */
 bool
 pgraft_conn_send(PgraftConn *conn, PgraftFrameType type, const unsigned char *payload,
 				 size_t length)
@@ -243,7 +238,6 @@ pgraft_conn_send_hello(PgraftConn *conn, PgraftFrameType type, bool invite,
 	return pgraft_conn_send(conn, type, payload, pgraft_wire_encode_hello(payload, &hello));
 }
 
-/* The handshake is over, the identity fields are filled. */
 void
 pgraft_conn_open(PgraftConn *conn)
 {

@@ -50,7 +50,6 @@ pgraft_net_find_duplicate(PgraftNet *net, const PgraftFrameHeader *header, const
 	return PGRAFT_HELLO_OK;
 }
 
-/* The process at the member's address has answered a ping. */
 void
 pgraft_duplicate_answered(PgraftPeer *peer, const PgraftConn *conn)
 {
@@ -60,7 +59,6 @@ pgraft_duplicate_answered(PgraftPeer *peer, const PgraftConn *conn)
 		pgraft_duplicate_end(peer);
 }
 
-/* The member has answered at its address: another process was let in too early. */
 void
 pgraft_duplicate_end(PgraftPeer *peer)
 {

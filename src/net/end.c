@@ -20,11 +20,6 @@
 static void accepted_ended(PgraftConn *conn, PgraftConnState state, PgraftEnd why,
 						   const char *reason);
 
-/*
- * Ends a connection of any kind, and reports the reason.  The other side of a refused
- * connection is given a moment to read why, because closing a socket with unread data discards
- * what was sent last.
- */
 void
 pgraft_conn_end(PgraftConn *conn, PgraftEnd why, const char *format,...)
 {

@@ -42,7 +42,6 @@ static void received_on_accepted(PgraftConn *conn, const PgraftFrameHeader *head
 								 const unsigned char *payload);
 static raft_time silence_limit(const PgraftNet *net);
 
-/* events 0: called because it was marked ready. */
 void
 pgraft_conn_handle(PgraftConn *conn, uint32 events)
 {
@@ -302,10 +301,6 @@ silence_limit(const PgraftNet *net)
 	return Max(3 * net->options.ping_interval_ms, MIN_DEAD_MS);
 }
 
-/*
- * Runs after the events of a poll: what arrived while this process did not run
- * counts before anybody is found silent.
- */
 void
 pgraft_conn_run_deadlines(PgraftConn *conn)
 {

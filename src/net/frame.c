@@ -48,7 +48,6 @@ pgraft_buffer_length(const PgraftBuffer *buffer)
 	return buffer->end - buffer->start;
 }
 
-/* Reserves `space` bytes after the last one; false = out of memory. */
 bool
 pgraft_buffer_reserve(PgraftBuffer *buffer, size_t space)
 {
@@ -81,7 +80,6 @@ pgraft_buffer_reserve(PgraftBuffer *buffer, size_t space)
 	return true;
 }
 
-/* Moves everything from one to the end of another; false = out of memory. */
 bool
 pgraft_buffer_append(PgraftBuffer *to, PgraftBuffer *from)
 {
@@ -123,7 +121,6 @@ give_back(PgraftBuffer *buffer)
  * ----------------------------------------------------------------
  */
 
-/* Reads once.  Invalidates the payload of the last frame. */
 PgraftIo
 pgraft_conn_fill(PgraftConn *conn, size_t *n_read)
 {
@@ -167,10 +164,6 @@ make_space(PgraftConn *conn)
 	return pgraft_buffer_reserve(in, space);
 }
 
-/*
- * Writes as much as the socket takes, within the budget of one poll.  IO_DONE:
- * everything is written.
- */
 PgraftIo
 pgraft_conn_drain(PgraftConn *conn)
 {
@@ -242,10 +235,6 @@ plain_write(PgraftConn *conn, const unsigned char *data, size_t length, size_t *
  * ----------------------------------------------------------------
  */
 
-/*
- * Cuts the next frame out of what has arrived.  *payload is valid until the
- * next pgraft_conn_fill().  FRAME_BROKEN: *why and conn->reason are set.
- */
 PgraftFrameState
 pgraft_conn_next_frame(PgraftConn *conn, size_t max_length, PgraftFrameHeader *header,
 					   const unsigned char **payload, PgraftEnd *why)
@@ -292,10 +281,6 @@ pgraft_conn_next_frame(PgraftConn *conn, size_t max_length, PgraftFrameHeader *h
 	return FRAME_BROKEN;
 }
 
-/*
- * Returns where the payload of a new frame at the end of the buffer is to be
- * written, NULL when there is no memory.  pgraft_frame_finish() follows.
- */
 unsigned char *
 pgraft_frame_begin(PgraftBuffer *buffer, size_t length)
 {

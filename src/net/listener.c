@@ -352,10 +352,6 @@ evict_oldest(PgraftNet *net, bool pending)
 						"too many connections");
 }
 
-/*
- * The first byte of a connection to a TLS port, left in the socket for OpenSSL
- * when it may begin a handshake.
- */
 void
 pgraft_listener_sniff(PgraftConn *conn)
 {

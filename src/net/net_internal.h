@@ -298,12 +298,20 @@ struct PgraftNet
 };
 
 /* frame.c */
+/* Reserves `space` bytes after the last one; false = out of memory. */
 extern bool pgraft_buffer_reserve(PgraftBuffer *buffer, size_t space);
+
+/* Moves all bytes of `from` to the end of `to`.  Returns false if out of memory. */
 extern bool pgraft_buffer_append(PgraftBuffer *to, PgraftBuffer *from);
+
 extern void pgraft_buffer_consume(PgraftBuffer *buffer, size_t length);
 extern void pgraft_buffer_free(PgraftBuffer *buffer);
 extern size_t pgraft_buffer_length(const PgraftBuffer *buffer);
+
+/* Reads once.  Invalidates the payload of the last frame. */
 extern PgraftIo pgraft_conn_fill(PgraftConn *conn, size_t *n_read);
+
+/* Writes as much as the socket takes, within the budget of one poll.  IO_DONE: everything is written. */
 extern PgraftIo pgraft_conn_drain(PgraftConn *conn);
 
 typedef enum PgraftFrameState
@@ -312,28 +320,58 @@ typedef enum PgraftFrameState
 	FRAME_PARTIAL,
 	FRAME_BROKEN
 } PgraftFrameState;
+
+/*
+ * Cuts the next frame out of what has arrived.  *payload is valid until the next
+ * pgraft_conn_fill().  FRAME_BROKEN: *why and conn->reason are set.
+ */
 extern PgraftFrameState pgraft_conn_next_frame(PgraftConn *conn, size_t max_length,
 											   PgraftFrameHeader *header,
 											   const unsigned char **payload,
 											   PgraftEnd *why);
+
+/*
+ * Returns where the payload of a new frame at the end of the buffer is to be written, NULL when
+ * there is no memory.  pgraft_frame_finish() follows.
+ */
 extern unsigned char *pgraft_frame_begin(PgraftBuffer *buffer, size_t length);
+
 extern void pgraft_frame_finish(PgraftConn *conn, PgraftBuffer *buffer,
 								const PgraftFrameHeader *header);
 
 /* conn.c */
+/* Creates a connection that owns the descriptor.  On failure it closes that, and returns NULL. */
 extern PgraftConn *pgraft_conn_new(PgraftNet *net, int fd, PgraftConnKind kind, PgraftPeer *peer,
 								   uint32 interest);
+
+/* Closes the socket without reporting it.  pgraft_conn_end() also reports. */
 extern void pgraft_conn_close(PgraftConn *conn);
+
+/* Frees the connections that are closed. */
 extern void pgraft_conn_reap(PgraftNet *net);
+
+/* Writes what is queued.  Returns false if the connection is broken; the next poll ends it. */
 extern bool pgraft_conn_write(PgraftConn *conn);
+
+/* Queues a frame.  Returns false if out of memory. */
 extern bool pgraft_conn_send(PgraftConn *conn, PgraftFrameType type,
 							 const unsigned char *payload, size_t length);
+
+/* Queues HELLO or HELLO_REPLY.  Returns false if out of memory. */
 extern bool pgraft_conn_send_hello(PgraftConn *conn, PgraftFrameType type, bool invite,
 								   PgraftHelloStatus status);
+
+/* Fills the header of a frame for this connection. */
 extern void pgraft_conn_fill_header(const PgraftConn *conn, PgraftFrameType type, size_t length,
 									PgraftFrameHeader *header);
+
+/* Marks the handshake as complete.  The identity fields must be filled. */
 extern void pgraft_conn_open(PgraftConn *conn);
+
+/* Sends a ping, and remembers its token and time. */
 extern void pgraft_conn_send_ping(PgraftConn *conn);
+
+/* Makes the next poll come at once, for work that epoll will not report. */
 extern void pgraft_conn_mark_ready(PgraftConn *conn);
 
 /* Makes epoll report the events that the connection waits for. */
@@ -343,15 +381,28 @@ extern void pgraft_conn_update_interest(PgraftConn *conn);
 extern void pgraft_conn_continue_closing(PgraftConn *conn);
 
 /* end.c */
+/*
+ * Ends a connection of any kind, and reports the reason.  The other side of a refused connection
+ * is given a moment to read why, because closing a socket with unread data discards what was sent
+ * last.
+ */
 extern void pgraft_conn_end(PgraftConn *conn, PgraftEnd why, const char *format,...)
 			__attribute__((format(printf, 3, 4)));
 
 /* event.c */
+/* Does what the connection's state and the epoll events allow.  `events` is 0 if it was marked ready. */
 extern void pgraft_conn_handle(PgraftConn *conn, uint32 events);
+
+/*
+ * Ends a connection that has timed out, or sends a ping that is due.  It runs after the events of
+ * a poll, so data that arrived while this process was stopped counts first.
+ */
 extern void pgraft_conn_run_deadlines(PgraftConn *conn);
 
 /* tls.c */
+/* Prepares TLS on the connection.  Returns false if out of memory. */
 extern bool pgraft_tls_start(PgraftConn *conn, bool is_server);
+
 extern PgraftIo pgraft_tls_handshake(PgraftConn *conn);
 extern PgraftIo pgraft_tls_read(PgraftConn *conn, unsigned char *data, size_t size, size_t *n_read);
 extern PgraftIo pgraft_tls_write(PgraftConn *conn, const unsigned char *data, size_t length,
@@ -360,22 +411,52 @@ extern PgraftIo pgraft_tls_write(PgraftConn *conn, const unsigned char *data, si
 /* Whether the other side's certificate would be accepted today; reason: why not. */
 extern bool pgraft_tls_is_still_valid(PgraftTls *tls, PgraftConn *conn, char *reason,
 									  size_t reason_size);
+
+/*
+ * Returns whether a DNS name in the subjectAltName of the other side's certificate, or its common
+ * name, is exactly `name`.  `found` gets the certificate's first name, fit to be logged.
+ */
 extern bool pgraft_tls_peer_is(PgraftConn *conn, const char *name, char *found, size_t found_size);
 
 /* peer.c */
+/* Adds a peer, which the next poll dials.  Returns NULL if out of memory. */
 extern PgraftPeer *pgraft_peer_add(PgraftNet *net, const PgraftNetPeer *config);
+
+/* Applies a peer's new configuration.  Its connections stay unless its endpoint or identity changed. */
 extern void pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config);
+
+/* Closes the connections that we dialed.  The host is told in the next poll. */
 extern void pgraft_peer_drop(PgraftPeer *peer);
+
+/* The same, and marks the peer to be freed. */
 extern void pgraft_peer_remove(PgraftPeer *peer);
+
+/* Frees the peers that were removed. */
 extern void pgraft_peer_reap(PgraftNet *net);
+
+/* Dials in the next poll, unless a connection is there or being made. */
 extern void pgraft_peer_redial(PgraftPeer *peer);
+
+/* Reports a dropped connection to the host, and starts a round of dialing if one is due. */
 extern void pgraft_peer_run_deadlines(PgraftPeer *peer);
+
+/* Checks the peer's name, and sends HELLO.  Called when TCP and any TLS are established. */
 extern void pgraft_peer_secured(PgraftConn *conn);
+
+/* Handles HELLO_REPLY: opens the connection, or ends it. */
 extern void pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 									const unsigned char *payload);
+
+/* Pings or dials a peer whose own connection to us was just accepted. */
 extern void pgraft_peer_handshake_done(PgraftPeer *peer);
+
+/* Finds out whether a peer's process is alive, after its connection to us has ended. */
 extern void pgraft_peer_inbound_broke(PgraftPeer *peer);
+
+/* Takes the resolver's answers, and starts the rounds that waited for them. */
 extern void pgraft_peer_resolved(PgraftNet *net);
+
+/* Returns the connection for snapshot chunks, which it dials if needed, or NULL if it cannot now. */
 extern PgraftConn *pgraft_peer_bulk(PgraftPeer *peer);
 
 /* Closes a dialed connection, and lets its peer react: report, dial again, or tell the host. */
@@ -383,31 +464,58 @@ extern void pgraft_peer_end_conn(PgraftConn *conn, PgraftEnd why, const char *fo
 			__attribute__((format(printf, 3, 4)));
 
 /* revocation.c */
+/* Keeps the chain that the peer has shown on this connection, and checks it if it is new. */
 extern void pgraft_revocation_record(PgraftPeer *peer, PgraftConn *conn);
+
 extern void pgraft_revocation_forget(PgraftPeer *peer);
+
+/* Checks the kept chains of all peers against the revocation lists in use. */
 extern void pgraft_revocation_check_all(PgraftNet *net);
 
 /* duplicate.c */
+/* Closes the accepted connections of other processes than the one at the member's address. */
 extern void pgraft_duplicate_end(PgraftPeer *peer);
+
+/* Does that if the answer to a ping proves that a suspected process is a duplicate. */
 extern void pgraft_duplicate_answered(PgraftPeer *peer, const PgraftConn *conn);
 
 /* listener.c */
 extern PgraftErrorCode pgraft_listener_open(PgraftNet *net, PgraftError *error);
 extern void pgraft_listener_close(PgraftNet *net);
+
+/* Accepts waiting connections, up to the budget of one poll. */
 extern void pgraft_listener_accept(PgraftNet *net, PgraftListener *listener);
+
+/* Resumes accepting after a pause for lack of descriptors or memory. */
 extern void pgraft_listener_run_deadlines(PgraftNet *net);
+
+/* Peeks at the first byte of a connection to a TLS port.  Starts TLS, or refuses the connection. */
 extern void pgraft_listener_sniff(PgraftConn *conn);
+
+/* Handles HELLO: checks the sender, answers, and opens or refuses the connection. */
 extern void pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 								  const unsigned char *payload);
 
 /* support.c */
+/* Makes the next poll come at that time at the latest. */
 extern void pgraft_net_due(PgraftNet *net, raft_time when);
+
+/* Returns a pseudorandom number, good only for jitter and the tokens of pings. */
 extern raft_u64 pgraft_net_random(PgraftNet *net);
+
+/* Returns monotonic microseconds, for timing pings.  Everything else uses the host's time. */
 extern raft_u64 pgraft_net_clock_us(void);
+
+/* Returns the peer with that id, or NULL. */
 extern PgraftPeer *pgraft_peer_find(PgraftNet *net, raft_id id);
+
 extern bool pgraft_is_loopback(const struct sockaddr *addr);
+
+/* Writes an address in numeric form, without the port. */
 extern void pgraft_address_text(const struct sockaddr *addr, socklen_t length,
 								char *text, size_t size);
+
+/* Sets the TCP options.  Failures are ignored, because the connection works without them. */
 extern void pgraft_set_socket_options(PgraftNet *net, int fd);
 
 /* resolve.c */
@@ -421,19 +529,34 @@ typedef struct PgraftResolution
 
 extern PgraftResolver *pgraft_resolver_create(void);
 extern int	pgraft_resolver_fd(PgraftResolver *resolver);
+
+/* Returns a ticket that the answer will bear, 0 when that is impossible now. */
 extern raft_u64 pgraft_resolver_query(PgraftResolver *resolver, const char *host, unsigned int port);
+
+/* Takes the next answer.  Returns false if there is none now. */
 extern bool pgraft_resolver_take(PgraftResolver *resolver, PgraftResolution *resolution);
+
 extern void pgraft_resolver_destroy(PgraftResolver *resolver);
+
+/*
+ * Resolves a host in the calling thread.  Returns 0 or an EAI_* code.  It blocks unless `flags`
+ * has AI_NUMERICHOST.  A NULL host with AI_PASSIVE means all addresses of this machine.
+ */
 extern int	pgraft_resolve_now(const char *host, unsigned int port, int flags,
 							   PgraftAddress *addresses, int max, int *n_addresses);
 
 /* report.c */
 extern PgraftReport *pgraft_report_create(void);
 extern void pgraft_report_destroy(PgraftReport *report);
+
+/* Logs that a connection was refused, with a rate limit. */
 extern void pgraft_report_refusal(PgraftNet *net, const char *remote, PgraftEnd why,
 								  const char *reason);
+
+/* Logs another problem that others can cause.  Lines with the same `key` count as repetitions. */
 extern void pgraft_report_problem(PgraftNet *net, const char *key, PgraftEnd why,
 								  const char *sentence);
+
 extern void pgraft_net_log(PgraftNet *net, PgraftNetLogLevel level, const char *format,...)
 			__attribute__((format(printf, 3, 4)));
 extern const char *pgraft_hello_status_text(PgraftHelloStatus status);

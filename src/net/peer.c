@@ -65,7 +65,6 @@ static void record_error(PgraftPeer *peer, PgraftEnd why, const char *reason);
  * ----------------------------------------------------------------
  */
 
-/* NULL: out of memory. */
 PgraftPeer *
 pgraft_peer_add(PgraftNet *net, const PgraftNetPeer *config)
 {
@@ -86,7 +85,6 @@ pgraft_peer_add(PgraftNet *net, const PgraftNetPeer *config)
 	return peer;
 }
 
-/* What did not change stays connected. */
 void
 pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config)
 {
@@ -119,7 +117,6 @@ pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config)
 	pgraft_peer_redial(peer);
 }
 
-/* Closes what we dialed; the host hears of it in the next poll. */
 void
 pgraft_peer_drop(PgraftPeer *peer)
 {
@@ -169,7 +166,6 @@ pgraft_peer_reap(PgraftNet *net)
  * ----------------------------------------------------------------
  */
 
-/* Answers of the resolver are there. */
 void
 pgraft_peer_resolved(PgraftNet *net)
 {
@@ -216,7 +212,6 @@ pgraft_peer_resolved(PgraftNet *net)
  * ----------------------------------------------------------------
  */
 
-/* Dials in the next poll, unless a connection is there or being made. */
 void
 pgraft_peer_redial(PgraftPeer *peer)
 {
@@ -341,7 +336,6 @@ dial(PgraftPeer *peer, const PgraftAddress *address, PgraftConnKind kind, int *e
 	return true;
 }
 
-/* A connection that takes snapshot chunks, made when needed; NULL = not now. */
 PgraftConn *
 pgraft_peer_bulk(PgraftPeer *peer)
 {
@@ -365,7 +359,6 @@ pgraft_peer_bulk(PgraftPeer *peer)
  * ----------------------------------------------------------------
  */
 
-/* Called when TCP and any TLS are established.  Checks the peer's name, and sends HELLO. */
 void
 pgraft_peer_secured(PgraftConn *conn)
 {
@@ -453,7 +446,6 @@ pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 	net->callbacks.peer_up(net->callbacks.context, peer->config.id);
 }
 
-/* The peer dialed us and was let in, so it is there. */
 void
 pgraft_peer_handshake_done(PgraftPeer *peer)
 {
@@ -483,7 +475,6 @@ pgraft_peer_handshake_done(PgraftPeer *peer)
  * ----------------------------------------------------------------
  */
 
-/* The peer's connection to us ended: does its process live? */
 void
 pgraft_peer_inbound_broke(PgraftPeer *peer)
 {

@@ -60,7 +60,6 @@ pgraft_report_destroy(PgraftReport *report)
 	free(report);
 }
 
-/* Somebody was not let in. */
 void
 pgraft_report_refusal(PgraftNet *net, const char *remote, PgraftEnd why, const char *reason)
 {
@@ -75,7 +74,6 @@ pgraft_report_refusal(PgraftNet *net, const char *remote, PgraftEnd why, const c
 	report_throttled(net, remote, why, reason_counts ? reason : "", sentence);
 }
 
-/* Something else that others cause; key: what must be the same to be repetition. */
 void
 pgraft_report_problem(PgraftNet *net, const char *key, PgraftEnd why, const char *sentence)
 {

@@ -84,7 +84,6 @@ pgraft_resolver_fd(PgraftResolver *resolver)
 	return resolver->fd;
 }
 
-/* Returns a ticket that the answer will bear, 0 when that is impossible now. */
 raft_u64
 pgraft_resolver_query(PgraftResolver *resolver, const char *host, unsigned int port)
 {
@@ -114,7 +113,6 @@ pgraft_resolver_query(PgraftResolver *resolver, const char *host, unsigned int p
 	return ticket;
 }
 
-/* False: no more answers for now. */
 bool
 pgraft_resolver_take(PgraftResolver *resolver, PgraftResolution *resolution)
 {
@@ -250,10 +248,6 @@ append(Question **list, Question *question)
 	*list = question;
 }
 
-/*
- * Blocks unless flags has AI_NUMERICHOST.  host NULL with AI_PASSIVE: all
- * addresses of this machine.  Returns 0 or an EAI_* code.
- */
 int
 pgraft_resolve_now(const char *host, unsigned int port, int flags,
 				   PgraftAddress *addresses, int max, int *n_addresses)

@@ -29,7 +29,6 @@ pgraft_net_due(PgraftNet *net, raft_time when)
 	net->next_deadline = Min(net->next_deadline, when);
 }
 
-/* Only for jitter and tokens of pings. */
 raft_u64
 pgraft_net_random(PgraftNet *net)
 {
@@ -42,7 +41,6 @@ pgraft_net_random(PgraftNet *net)
 	return value ^ (value >> 31);
 }
 
-/* For round-trip times only; everything else runs on the host's time. */
 raft_u64
 pgraft_net_clock_us(void)
 {
@@ -82,7 +80,6 @@ pgraft_is_loopback(const struct sockaddr *addr)
 	return false;
 }
 
-/* Numeric and without the port. */
 void
 pgraft_address_text(const struct sockaddr *addr, socklen_t length, char *text, size_t size)
 {
@@ -90,7 +87,6 @@ pgraft_address_text(const struct sockaddr *addr, socklen_t length, char *text, s
 		strlcpy(text, "???", size);
 }
 
-/* Sets the TCP options.  Failures are ignored, because the connection works without them. */
 void
 pgraft_set_socket_options(PgraftNet *net, int fd)
 {

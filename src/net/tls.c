@@ -294,7 +294,6 @@ refuse_everything(const SSL *ssl, const SSL_CTX *context, int operation, int bit
  * ----------------------------------------------------------------
  */
 
-/* False: out of memory. */
 bool
 pgraft_tls_start(PgraftConn *conn, bool is_server)
 {
@@ -420,11 +419,6 @@ failed(PgraftConn *conn, int result, const char *what)
  * ----------------------------------------------------------------
  */
 
-/*
- * Whether the other side's certificate is made out to `name`: a DNS name of
- * its subjectAltName or its common name is that very string.  found gets the
- * first name that it bears, fit to be logged.
- */
 bool
 pgraft_tls_peer_is(PgraftConn *conn, const char *name, char *found, size_t found_size)
 {

@@ -43,7 +43,6 @@
 static size_t encode(const PgraftNode *node, unsigned char *buffer);
 static void inherit_store_size(PgraftNode *node, uint32 limit, uint32 by_default);
 
-/* Sends the announcement to one member. */
 void
 pgraft_announce(PgraftNode *node, raft_id peer)
 {
@@ -64,7 +63,6 @@ pgraft_announce(PgraftNode *node, raft_id peer)
 								 pgraft_wire_request_bytes(&request));
 }
 
-/* Sends it to all connected members, after a change of the settings. */
 void
 pgraft_announce_to_all(PgraftNode *node)
 {
@@ -92,7 +90,6 @@ encode(const PgraftNode *node, unsigned char *buffer)
 	return 4 + sizeof(PGRAFT_VERSION) + 12;
 }
 
-/* Records the data of another member's announcement in its contact. */
 void
 pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest *request)
 {

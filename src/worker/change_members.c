@@ -62,7 +62,6 @@ static struct raft_change scratch[RAFT_MAX_MEMBERS];
  * ----------------------------------------------------------------
  */
 
-/* The copy is freed with the operation. */
 void
 pgraft_changes_keep(PgraftOperation *op, const struct raft_change *changes, int n)
 {
@@ -430,7 +429,6 @@ begin_undo(PgraftOperation *op, PgraftResult result, const char *detail)
 	strlcpy(op->undo_detail, detail, sizeof(op->undo_detail));
 }
 
-/* Takes out again all members that were to be added. */
 void
 pgraft_changes_undo(PgraftNode *node, PgraftOperation *op)
 {

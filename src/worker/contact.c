@@ -16,7 +16,6 @@
 
 #include "internal.h"
 
-/* Makes an entry for a member that has none. */
 PgraftPeerContact *
 pgraft_contact(PgraftNode *node, raft_id id)
 {
@@ -50,7 +49,6 @@ pgraft_is_member(const PgraftNode *node, raft_id id)
 		raft_config_find(raft_get_config(node->raft), id) != NULL;
 }
 
-/* After "recover" the old members may have a primary, too.  pgraft_health says so. */
 void
 pgraft_record_foreign_cluster(void)
 {

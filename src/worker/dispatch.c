@@ -28,7 +28,6 @@ static bool is_readable(const void *data, size_t length);
 static void propose_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 static void begin_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 
-/* A frame from another member that takes us for the leader, or asks who somebody is. */
 int
 pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 					   const unsigned char *payload)

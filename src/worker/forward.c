@@ -26,7 +26,6 @@
 
 static bool removes_us(const PgraftNode *node, const PgraftOperation *op);
 
-/* Sends an operation to the leader; false when there is none to send it to. */
 bool
 pgraft_forward(PgraftNode *node, PgraftOperation *op)
 {
@@ -92,7 +91,6 @@ pgraft_forward(PgraftNode *node, PgraftOperation *op)
 	return true;
 }
 
-/* Sends an operation to one member, which need not lead.  False if that is not connected. */
 bool
 pgraft_query_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument, raft_time max_wait)
 {
@@ -152,10 +150,6 @@ pgraft_forward_answered(PgraftNode *node, PgraftOperation *op, const PgraftWireR
 	}
 }
 
-/*
- * A member that asks for its own removal may first hear from others that it is
- * no longer a member.  One that led without a successor carried its removal out itself.
- */
 bool
 pgraft_is_own_removal(const PgraftNode *node, const PgraftOperation *op)
 {
@@ -172,7 +166,6 @@ removes_us(const PgraftNode *node, const PgraftOperation *op)
 		op->argument == node->identity.node_id;
 }
 
-/* Operations that were with the old leader, or in our own log, are sent again at once. */
 void
 pgraft_service_leader_changed(PgraftNode *node)
 {
@@ -196,7 +189,6 @@ pgraft_service_leader_changed(PgraftNode *node)
 	}
 }
 
-/* The connection to a peer came up or broke: requests that it had may be lost. */
 void
 pgraft_service_peer_changed(PgraftNode *node, raft_id peer)
 {

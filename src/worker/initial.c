@@ -111,10 +111,6 @@ parse_initial_member(char *item, int number, struct raft_member *member, PgraftE
 	return true;
 }
 
-/*
- * Adds a second address for a member, next to the one in the configuration.  An address that
- * the member has given itself counts more.
- */
 void
 pgraft_use_initial_endpoint(PgraftNetPeer *peer)
 {

@@ -144,34 +144,81 @@ typedef struct PgraftNode
 } PgraftNode;
 
 /* ---- moved.c ---- */
+/*
+ * Marks the directory as moved.  Returns whether the member may open its log: this is the first
+ * attempt, or another member has found it.
+ */
 extern bool pgraft_moved_begin(PgraftNode *node, const PgraftError *error);
+
+/* Makes the member count as failed until another one finds it, or the identity file changes. */
 extern void pgraft_moved_wait(PgraftNode *node, const PgraftError *error);
+
+/* Returns whether this member is the only one in its configuration. */
 extern bool pgraft_moved_is_alone(const PgraftNode *node);
+
+/* Records a handshake that addresses this membership, or a later one that this member may join. */
 extern void pgraft_moved_on_handshake(PgraftNode *node, const PgraftFrameHeader *header);
+
+/* Records the commit index in a leader's message.  A moved member must reach it before it votes. */
 extern void pgraft_moved_record_commit(PgraftNode *node, const struct raft_message *message);
+
+/*
+ * Returns whether a member that may have forgotten votes or entries must drop this message, be it
+ * its own or another member's.
+ */
 extern bool pgraft_moved_ignores(const PgraftNode *node, const struct raft_message *message);
+
+/* Records the new directory in the identity file once that is safe.  Called once per turn. */
 extern void pgraft_moved_watch(PgraftNode *node);
 
 /* ---- lost.c ---- */
+/* Records that this data directory belongs to a member. */
 extern void pgraft_lost_record_member(PgraftNode *node);
+
 extern bool pgraft_lost_find(PgraftNode *node);
+
+/* Returns whether a blank server is to create its cluster now. */
 extern bool pgraft_lost_is_founder(void);
 
 /* ---- revision.c ---- */
+/* Records the store's revision in the data directory, unless the file is recent enough. */
 extern void pgraft_revision_step(const PgraftNode *node);
+
+/*
+ * Returns the revision with which a new cluster begins, or 0 if the data was never a member's.
+ * Members of older releases have left only the other two files.
+ */
 extern uint64 pgraft_first_revision(void);
 
 /* ---- initial.c ---- */
 extern bool pgraft_initial_config(struct raft_config *config, PgraftError *error);
+
+/*
+ * Adds a second address for a member, next to the one in the configuration.  An address that the
+ * member has given itself counts more.
+ */
 extern void pgraft_use_initial_endpoint(PgraftNetPeer *peer);
 
 /* ---- node.c ---- */
+/*
+ * Logs the error, closes the member's state, and leaves it failed until a restart.  This is for
+ * state that cannot be trusted, a disk that failed, or a broken invariant.
+ */
 extern void pgraft_node_fail(PgraftNode *node, const PgraftError *error, const char *what);
+
+/* Writes the identity file.  A moved directory does not become the original by this. */
 extern bool pgraft_node_save_identity(PgraftNode *node, PgraftError *error);
+
+/*
+ * Marks the member as removed, also in its identity file.  The log may not have the removal, and
+ * the others may be unreachable at the next start.
+ */
 extern void pgraft_node_record_removal(PgraftNode *node);
 
 /* False: the disk does not answer, and keeps the storage open. */
 extern bool pgraft_node_close(PgraftNode *node);
+
+/* Closes the network and the member's state, at the end of the process. */
 extern void pgraft_node_end(PgraftNode *node);
 
 /* Instead of pgraft_node_fail() when the log needs space to be opened. */
@@ -181,8 +228,12 @@ extern void pgraft_node_open_later(PgraftNode *node, const PgraftError *error);
 extern void pgraft_node_join_later(PgraftNode *node, const PgraftError *error);
 
 /* ---- open.c ---- */
+/* Creates the engine, restores it and the state machine, and starts both.  Returns false on failure. */
 extern bool pgraft_node_open(PgraftNode *node, PgraftError *error);
+
+/* Fills the state machine from the newest snapshot, if there is one. */
 extern bool pgraft_node_load_snapshot(PgraftNode *node, PgraftError *error);
+
 extern int	pgraft_read_entries_callback(void *context, raft_index first, size_t max_entries,
 										 size_t max_bytes, struct raft_entry *entries,
 										 size_t *n_read);
@@ -191,17 +242,38 @@ extern int	pgraft_read_snapshot_callback(void *context, raft_index index, raft_u
 										  size_t *n_read, raft_u64 *total);
 
 /* ---- start.c ---- */
+/*
+ * Reads the consensus directory, and leaves the member blank, running or failed.  If recovery
+ * lacks disk space, disk.c calls this again.
+ */
 extern void pgraft_node_begin(PgraftNode *node);
+
+/*
+ * Opens the log for "recover", although nobody has looked for this member.  The caller must close
+ * it in the same turn: once a copy has dialed the others, they take it for the member.
+ */
 extern void pgraft_node_begin_moved(PgraftNode *node);
 
 /* Marks the directory as a copy and reads it again, after another member has found the original. */
 extern void pgraft_node_restart_as_copy(PgraftNode *node);
 
 /* ---- replaced.c ---- */
+/*
+ * Resets this file's state when the member opens its log.  A new worker of a server that has run
+ * for long does not count as returning: each switchover restarts the processes of the old primary.
+ */
 extern void pgraft_replaced_begin(void);
+
+/* Records that `peer` has refused us as a member of the cluster that it has replaced. */
 extern void pgraft_replaced_reported(PgraftNode *node, raft_id peer);
+
+/* Returns whether this message must be dropped, be it our own or another member's. */
 extern bool pgraft_replaced_ignores(const struct raft_message *message);
+
+/* Stops a member whose cluster was replaced, or forgets such a report.  Called once per turn. */
 extern void pgraft_replaced_watch(PgraftNode *node);
+
+/* Makes the member count as failed until the identity file changes. */
 extern void pgraft_replaced_wait(PgraftNode *node);
 
 /* ---- removed.c ---- */
@@ -218,25 +290,47 @@ extern void pgraft_node_watch_disk(PgraftNode *node);
 extern PgraftResult pgraft_node_admit_command(PgraftNode *node);
 
 /* ---- turn.c ---- */
+/* Carries out all updates that the engine has: sends, writes and applies. */
 extern void pgraft_turn_updates(PgraftNode *node);
+
+/* Completes the jobs and snapshots that the threads have finished since the last turn. */
 extern void pgraft_turn_take_flushed(PgraftNode *node);
+
+/* Checks the disk and the member's state, trims the log, and starts a snapshot if one is due. */
 extern void pgraft_turn_housekeeping(PgraftNode *node);
 
 /* ---- snapshot.c ---- */
+/*
+ * Starts a snapshot at the applied index, and sets *index to that.  Returns false on failure.  The
+ * next turns serialize the store, and a thread writes it.  If nothing new was applied, or a
+ * snapshot is under way, only *index is set.
+ */
 extern bool pgraft_start_snapshot(PgraftNode *node, raft_index *index, PgraftError *error);
+
+/* Serializes a little more of the snapshot, unless the disk is still busy with earlier data. */
 extern void pgraft_turn_snapshot(PgraftNode *node);
+
+/* Returns whether the snapshot can continue at once, so that the loop must not sleep. */
 extern bool pgraft_turn_snapshot_goes_on(PgraftNode *node);
 
 /* Discards the snapshot that is being serialized, because the leader's is newer. */
 extern void pgraft_cancel_snapshot(PgraftNode *node);
 
 /* ---- peers.c ---- */
+/* Opens the listener if it is not open.  After a failure it retries every second. */
 extern void pgraft_peers_open(PgraftNode *node);
+
+/* Returns whether to listen.  A failed member does not, unless it waits to be found (moved.c). */
 extern bool pgraft_peers_should_listen(const PgraftNode *node);
+
+/* Gives the network layer the configuration's members and the newcomers, if they have changed. */
 extern void pgraft_peers_refresh(PgraftNode *node);
+
+/* Applies reloaded settings and certificates. */
 extern void pgraft_peers_reload(PgraftNode *node);
 
 /* ---- self.c ---- */
+/* Restores the inviter from the identity that the member has opened, and tells the network that identity. */
 extern void pgraft_self_changed(PgraftNode *node);
 
 /* Fills in what this member says of itself in handshakes. */
@@ -246,7 +340,10 @@ extern void pgraft_self_fill(const PgraftNode *node, PgraftNetSelf *self);
 extern PgraftAdmission pgraft_self_admission(PgraftNode *node);
 
 /* ---- sponsor.c ---- */
+/* Asks all proven members who that newcomer is. */
 extern void pgraft_query_who_is(PgraftNode *node, raft_id newcomer);
+
+/* Answers with the member's committed entry in the configuration, or not at all. */
 extern void pgraft_answer_who_is(PgraftNode *node, raft_id requester, const PgraftWireRequest *request);
 
 /* Whether that reply told of a newcomer, who may speak from now on. */
@@ -254,9 +351,15 @@ extern bool pgraft_admit_newcomer(PgraftNode *node, raft_id from,
 								  const PgraftWireReply *reply);
 
 /* ---- service.c ---- */
+/* Takes new requests in, and proposes commands that wait for it. */
 extern void pgraft_service_propose(PgraftNode *node);
+
+/* Takes every request one step further.  The status must have been published. */
 extern void pgraft_service_step(PgraftNode *node);
+
+/* Returns until when the loop may sleep, as far as requests are concerned. */
 extern raft_time pgraft_service_deadline(PgraftNode *node);
+
 extern void pgraft_service_applied(PgraftNode *node, const struct raft_entry *entry,
 								   const PgraftApplyResult *result);
 extern void pgraft_service_read_ready(PgraftNode *node, const struct raft_read_result *read);
@@ -266,18 +369,35 @@ extern void pgraft_service_snapshot_done(PgraftNode *node, raft_index index,
 										 const PgraftError *error);
 
 /* ---- store_quota.c ---- */
+/* Refuses a command that does not even fit into this member's store, before it is forwarded. */
 extern PgraftResult pgraft_store_quota_check_own(const void *data, size_t length);
+
+/*
+ * Reserves space for a command, on the leader.  With PGRAFT_RESULT_OK, *reserved is kept until the
+ * command is applied.  A caller that does not propose the command must release it.
+ */
 extern PgraftResult pgraft_store_quota_reserve(PgraftNode *node, const void *data, size_t length,
 											   uint64 *reserved);
+
 extern void pgraft_store_quota_release(uint64 reserved);
+
+/* Releases the reservation of a command that was applied, whichever member proposed it. */
 extern void pgraft_store_quota_applied(const PgraftCommand *command);
+
+/* Records the capacity that another member has announced. */
 extern void pgraft_store_quota_record(PgraftNode *node, raft_id peer, uint64 bytes);
+
+/* Finds the members' smallest store again, after an announcement or a change of the members. */
 extern void pgraft_store_quota_find_smallest(PgraftNode *node);
 
 /* ---- announce.c ---- */
+/* Sends the announcement to one member. */
 extern void pgraft_announce(PgraftNode *node, raft_id peer);
+
+/* Sends it to all connected members, after a change of the settings. */
 extern void pgraft_announce_to_all(PgraftNode *node);
 
+/* Records the data of another member's announcement in its contact. */
 extern void pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 
 /* A process of that member connects, which may be of another release than the last one. */
@@ -369,10 +489,19 @@ typedef struct PgraftOperation
 	uint32		generation;		/* tells uses of one table entry apart */
 } PgraftOperation;
 
+/* Returns the number of operations in progress. */
 extern int	pgraft_operation_count(void);
+
+/* Returns one of them.  Answering an operation moves the last one into its position. */
 extern PgraftOperation *pgraft_operation_active(int i);
+
+/* Returns the entry that belongs to a slot of the request queue. */
 extern PgraftOperation *pgraft_operation_of_slot(int slot);
+
+/* Returns an unused entry for another member's request or an orphan, or NULL. */
 extern PgraftOperation *pgraft_operation_find_free(void);
+
+/* Initializes an entry and makes it active.  `slot` is -1 if it has none. */
 extern void pgraft_operation_begin(PgraftNode *node, PgraftOperation *op, int slot);
 
 /* NULL for requests of other members, and for orphans. */
@@ -405,27 +534,55 @@ extern uint64 pgraft_operation_token(const PgraftOperation *op);
 
 /* NULL when the operation is over. */
 extern PgraftOperation *pgraft_operation_of_token(uint64 token);
+
+/* Answers "unknown" if the request may have had an effect, else "failed". */
 extern void pgraft_operation_fail(PgraftNode *node, PgraftOperation *op, const char *detail);
+
 extern bool pgraft_is_leader_here(const PgraftNode *node);
+
+/* Returns the leader that this member knows, or 0. */
 extern raft_id pgraft_current_leader(const PgraftNode *node);
+
+/* Allocates the table, and draws the number of this worker's client sessions. */
 extern void pgraft_service_begin(PgraftNode *node);
+
+/* Fails all operations, as pgraft_operation_fail() does. */
 extern void pgraft_service_fail_all(PgraftNode *node, const char *detail);
+
+/* Sends the result to the session or member that asked, and ends the operation. */
 extern void pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 									PgraftResult result, const char *detail);
+
+/* Sends the kept answer to a repeated request.  Returns false if none was kept. */
 extern bool pgraft_operation_repeat_answer(PgraftNode *node, raft_id peer, raft_u64 request);
+
+/* Makes the operation wait for `delay` ms, or until the leader changes. */
 extern void pgraft_operation_wait(PgraftNode *node, PgraftOperation *op, raft_time delay);
+
+/* Translates an error code of the engine. */
 extern PgraftResult pgraft_result_of_raft(int error);
 
 /* ---- forward.c ---- */
+/*
+ * Returns whether the operation removes this member and may have taken effect.  Such a member may
+ * first hear from others that it was removed.  A leader without a successor removes itself.
+ */
 extern bool pgraft_is_own_removal(const PgraftNode *node, const PgraftOperation *op);
+
+/* Sends an operation to the leader.  Returns false if it was not sent. */
 extern bool pgraft_forward(PgraftNode *node, PgraftOperation *op);
 
+/* Sends an operation to one member, which need not lead.  False if that is not connected. */
 extern bool pgraft_query_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument,
 								raft_time max_wait);
 
 /* In PgraftWireRequest.kind: the sender has sent this request before. */
 #define PGRAFT_FORWARD_AGAIN 0x100
+
+/* Makes the operations retry at once that were with the old leader, or in our own log. */
 extern void pgraft_service_leader_changed(PgraftNode *node);
+
+/* Retries what was sent to a peer whose connection came up or broke, because it may be lost. */
 extern void pgraft_service_peer_changed(PgraftNode *node, raft_id peer);
 
 /* Handles the leader's reply to a forwarded operation. */
@@ -433,8 +590,11 @@ extern void pgraft_forward_answered(PgraftNode *node, PgraftOperation *op, const
 									const char *detail);
 
 /* ---- dispatch.c ---- */
+/* Handles a request frame of another member.  Returns nonzero if it is malformed. */
 extern int	pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 								   const unsigned char *payload);
+
+/* Handles a reply frame of another member.  Returns nonzero if it is malformed. */
 extern int	pgraft_service_reply(PgraftNode *node, const PgraftFrameHeader *header,
 								 const unsigned char *payload);
 
@@ -442,6 +602,8 @@ extern int	pgraft_service_reply(PgraftNode *node, const PgraftFrameHeader *heade
 /* Sends a request that belongs to no operation; its token is a question's (question.h). */
 extern bool pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data,
 								size_t length);
+
+/* Sends a reply.  It may be lost, and the other member then asks again. */
 extern void pgraft_send_reply(PgraftNode *node, raft_id peer, raft_u64 request,
 							  PgraftResult result, raft_index index, const char *detail);
 
@@ -452,13 +614,19 @@ extern unsigned char *pgraft_send_buffer(size_t length);
 extern bool pgraft_send_wire_request(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 
 /* ---- change_members.c ---- */
+/* Copies the changes into the operation, with which they are freed. */
 extern void pgraft_changes_keep(PgraftOperation *op, const struct raft_change *changes, int n);
+
+/* Returns whether the operation's changes remove that member. */
 extern bool pgraft_changes_include_removal(const PgraftOperation *op, raft_id id);
+
 extern void pgraft_changes_begin(PgraftNode *node, PgraftOperation *op);
 extern void pgraft_changes_watch(PgraftNode *node, PgraftOperation *op,
 								 const struct raft_status *status);
 extern void pgraft_changes_commit(PgraftNode *node, PgraftOperation *op,
 								  const struct raft_status *status);
+
+/* Removes all members again that were to be added. */
 extern void pgraft_changes_undo(PgraftNode *node, PgraftOperation *op);
 
 /* Asks the engine for n changes as one; op->index is their entry. */
@@ -490,36 +658,64 @@ extern void pgraft_recover_step(PgraftNode *node, PgraftOperation *op);
 /* ---- join.c ---- */
 /* If the disk is full, this is false and leaves a member that is blank, or tries again. */
 extern bool pgraft_node_bootstrap(PgraftNode *node, PgraftError *error);
+
+/*
+ * Makes a blank server a member after an invitation, with an empty log under the incarnation that
+ * the cluster gave it.  Everything else comes from the leader.
+ */
 extern bool pgraft_node_adopt(PgraftNode *node, raft_u64 cluster_uid, raft_u64 incarnation,
 							  const struct raft_member *inviter, PgraftError *error);
+
+/*
+ * Closes the state of an ended membership, and moves it aside rather than deleting it.  Called
+ * when the cluster invites a removed member under a new incarnation.
+ */
 extern bool pgraft_node_retire(PgraftNode *node, PgraftError *error);
 
 /* ---- report.c ---- */
 extern raft_u64 pgraft_random_u64(void);
+
+/* Writes an error of that form to the server log, with its SQLSTATE. */
 extern void pgraft_report(int elevel, const PgraftError *error);
 
 /* ---- contact.c ---- */
+/* Returns the entry of that member, which it creates if there is none. */
 extern PgraftPeerContact *pgraft_contact(PgraftNode *node, raft_id id);
+
+/* Returns whether the configuration has that id. */
 extern bool pgraft_is_member(const PgraftNode *node, raft_id id);
+
+/*
+ * Records contact with another cluster of the same name, for pgraft_health.  After "recover" the
+ * old members may have a primary, too.
+ */
 extern void pgraft_record_foreign_cluster(void);
 
 /* ---- members.c ---- */
+/* Takes an operation that changes the members or the leader one step further. */
 extern void pgraft_member_step(PgraftNode *node, PgraftOperation *op);
 
 /* ---- member_codec.c ---- */
+/* Encodes a member as a configuration with nobody else in it.  Returns the length. */
 extern size_t pgraft_member_encode(const struct raft_member *member, unsigned char *buffer);
+
 extern bool pgraft_member_decode(struct raft_member *member, const unsigned char *data,
 								 size_t length);
 extern size_t pgraft_changes_bytes(const struct raft_change *changes, int n);
 extern void pgraft_changes_encode(const struct raft_change *changes, int n,
 								  unsigned char *buffer);
+
+/* Decodes at most RAFT_MAX_MEMBERS changes.  Returns their number, or 0 if the data is invalid. */
 extern int	pgraft_changes_decode(struct raft_change *changes, const unsigned char *data,
 								  size_t length);
 
 /* ---- policy_host.c ---- */
 /* Once per turn, after the updates: leader's decisions, lease. */
 extern void pgraft_ha_step(PgraftNode *node);
+
+/* Returns until when the loop may sleep, as far as HA mode is concerned. */
 extern raft_time pgraft_ha_deadline(void);
+
 extern void pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft_index index);
 
 /* Returns whether this leader may answer a question of HA mode from that member. */

@@ -107,10 +107,6 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 	return true;
 }
 
-/*
- * A blank member follows an invitation: an empty log under the incarnation
- * that the cluster gave it.  Everything else comes from the leader.
- */
 bool
 pgraft_node_adopt(PgraftNode *node, raft_u64 cluster_uid, raft_u64 incarnation,
 				  const struct raft_member *inviter, PgraftError *error)
@@ -140,10 +136,6 @@ pgraft_node_adopt(PgraftNode *node, raft_u64 cluster_uid, raft_u64 incarnation,
 	return true;
 }
 
-/*
- * The cluster removed this member and now invites it under a new incarnation:
- * the old state has no value any more, but is moved aside rather than deleted.
- */
 bool
 pgraft_node_retire(PgraftNode *node, PgraftError *error)
 {

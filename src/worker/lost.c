@@ -47,7 +47,6 @@
 
 #define MAX_LINE 128
 
-/* Records that this data directory belongs to a member. */
 void
 pgraft_lost_record_member(PgraftNode *node)
 {
@@ -71,7 +70,6 @@ pgraft_lost_record_member(PgraftNode *node)
 		close(fd);
 }
 
-/* Whether a server without a state is to make its cluster now. */
 bool
 pgraft_lost_is_founder(void)
 {

@@ -28,7 +28,6 @@
 
 #define CHANGE_HEADER_BYTES 12
 
-/* A member on the wire: a configuration with nobody else in it. */
 size_t
 pgraft_member_encode(const struct raft_member *member, unsigned char *buffer)
 {
@@ -99,7 +98,6 @@ pgraft_changes_encode(const struct raft_change *changes, int n, unsigned char *b
 	}
 }
 
-/* The number of changes, at most RAFT_MAX_MEMBERS; 0 when the bytes are none. */
 int
 pgraft_changes_decode(struct raft_change *changes, const unsigned char *data, size_t length)
 {

@@ -44,7 +44,6 @@
 static bool was_accepted(PgraftNode *node);
 static bool is_one_of_two(const PgraftNode *node);
 
-/* Whether the member may open its log: it was found, or it has not looked inside yet. */
 bool
 pgraft_moved_begin(PgraftNode *node, const PgraftError *error)
 {
@@ -64,7 +63,6 @@ pgraft_moved_begin(PgraftNode *node, const PgraftError *error)
 	return first || node->moved_found;
 }
 
-/* The member counts as failed until another one finds it, or the identity file changes. */
 void
 pgraft_moved_wait(PgraftNode *node, const PgraftError *error)
 {
@@ -81,7 +79,6 @@ pgraft_moved_is_alone(const PgraftNode *node)
 	return config->n_members == 1 && config->members[0].id == node->identity.node_id;
 }
 
-/* Records a handshake that addresses this membership, or a later one that this member may join. */
 void
 pgraft_moved_on_handshake(PgraftNode *node, const PgraftFrameHeader *header)
 {
@@ -105,7 +102,6 @@ is_one_of_two(const PgraftNode *node)
 	return !config->joint && voters == 2;
 }
 
-/* A leader's message says what is committed, which this member needs before it votes. */
 void
 pgraft_moved_record_commit(PgraftNode *node, const struct raft_message *message)
 {
@@ -114,10 +110,6 @@ pgraft_moved_record_commit(PgraftNode *node, const struct raft_message *message)
 		node->moved_commit = Max(node->moved_commit, message->commit);
 }
 
-/*
- * Whether a member that may have forgotten votes or entries must drop this message,
- * its own or another member's.
- */
 bool
 pgraft_moved_ignores(const PgraftNode *node, const struct raft_message *message)
 {
@@ -140,7 +132,6 @@ pgraft_moved_ignores(const PgraftNode *node, const struct raft_message *message)
 	}
 }
 
-/* Once per turn. */
 void
 pgraft_moved_watch(PgraftNode *node)
 {

@@ -25,10 +25,6 @@
 
 #define STOP_TIMEOUT_MS 1000	/* for a write that is under way */
 
-/*
- * The end of this member's activity until somebody restarts the server: state
- * that cannot be trusted, a disk that failed, a broken invariant.
- */
 void
 pgraft_node_fail(PgraftNode *node, const PgraftError *error, const char *what)
 {
@@ -43,7 +39,6 @@ pgraft_node_fail(PgraftNode *node, const PgraftError *error, const char *what)
 	(void) pgraft_node_close(node);
 }
 
-/* Writes the identity file.  A moved directory does not become the original by this. */
 bool
 pgraft_node_save_identity(PgraftNode *node, PgraftError *error)
 {
@@ -52,10 +47,6 @@ pgraft_node_save_identity(PgraftNode *node, PgraftError *error)
 	return pgraft_storage_write_identity(&node->io, node->directory, &node->identity, error) == PGRAFT_OK;
 }
 
-/*
- * The membership has ended.  The log may not say so, and the others may be out of reach at the
- * next start.  So the identity file records it.
- */
 void
 pgraft_node_record_removal(PgraftNode *node)
 {

@@ -145,7 +145,6 @@ create_engine(PgraftNode *node, PgraftError *error)
 	return true;
 }
 
-/* Fills the state machine from the newest snapshot, if there is one. */
 bool
 pgraft_node_load_snapshot(PgraftNode *node, PgraftError *error)
 {

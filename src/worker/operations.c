@@ -77,7 +77,6 @@ pgraft_operation_active(int i)
 	return &operations[active[i]];
 }
 
-/* The entry that belongs to a slot of the request queue. */
 PgraftOperation *
 pgraft_operation_of_slot(int slot)
 {
@@ -312,7 +311,6 @@ keep_answer(const PgraftOperation *op, PgraftResult result, const char *detail)
 	next_kept = (next_kept + 1) % KEPT_ANSWERS;
 }
 
-/* False when that request has not been answered lately. */
 bool
 pgraft_operation_repeat_answer(PgraftNode *node, raft_id peer, raft_u64 request)
 {
@@ -327,7 +325,6 @@ pgraft_operation_repeat_answer(PgraftNode *node, raft_id peer, raft_u64 request)
 	return false;
 }
 
-/* The operation is to be tried again after `delay` ms, or after a change of leader. */
 void
 pgraft_operation_wait(PgraftNode *node, PgraftOperation *op, raft_time delay)
 {
@@ -344,7 +341,6 @@ pgraft_service_fail_all(PgraftNode *node, const char *detail)
 	}
 }
 
-/* Answers "unknown" if the request may have had an effect, else "failed". */
 void
 pgraft_operation_fail(PgraftNode *node, PgraftOperation *op, const char *detail)
 {

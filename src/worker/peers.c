@@ -105,14 +105,12 @@ publish_certificates(PgraftNode *node, const PgraftNetOptions *options, bool rel
 	pgraft_publish_certificates(&status);
 }
 
-/* A member that has stopped does not, unless it waits to be found (moved.c). */
 bool
 pgraft_peers_should_listen(const PgraftNode *node)
 {
 	return pgraft_node_id != 0 && (node->state != PGRAFT_WORKER_FAILED || node->moved);
 }
 
-/* Tries again every second when the port is taken or a certificate is wrong. */
 void
 pgraft_peers_open(PgraftNode *node)
 {
@@ -158,7 +156,6 @@ pgraft_peers_open(PgraftNode *node)
 	pfree(options);
 }
 
-/* After a SIGHUP. */
 void
 pgraft_peers_reload(PgraftNode *node)
 {
@@ -185,7 +182,6 @@ pgraft_peers_reload(PgraftNode *node)
 	pfree(options);
 }
 
-/* Hands the network everybody of the configuration, and the newcomers. */
 void
 pgraft_peers_refresh(PgraftNode *node)
 {

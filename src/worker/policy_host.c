@@ -65,7 +65,6 @@ pgraft_ha_step(PgraftNode *node)
 	next_poll = Min(next_poll, actions.next_step);
 }
 
-/* Until then the loop may sleep, as far as HA mode is concerned. */
 raft_time
 pgraft_ha_deadline(void)
 {

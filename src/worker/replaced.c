@@ -51,10 +51,6 @@ static raft_time returning_until = 0;
 static raft_id told_by = 0;		/* 0 = nobody, or it is forgotten */
 static raft_time published_at = 0;
 
-/*
- * The member opens its log.  A new worker of a server that has run for long does not return from
- * anywhere: each switchover restarts the processes of the old primary.
- */
 void
 pgraft_replaced_begin(void)
 {
@@ -68,7 +64,6 @@ pgraft_replaced_begin(void)
 	told_by = 0;
 }
 
-/* `peer` has refused us as a member of the cluster that it has replaced. */
 void
 pgraft_replaced_reported(PgraftNode *node, raft_id peer)
 {
@@ -79,7 +74,6 @@ pgraft_replaced_reported(PgraftNode *node, raft_id peer)
 	published_at = node->now;
 }
 
-/* Whether this message must be dropped, be it our own or another member's. */
 bool
 pgraft_replaced_ignores(const struct raft_message *message)
 {
@@ -88,7 +82,6 @@ pgraft_replaced_ignores(const struct raft_message *message)
 		 message->type == RAFT_MSG_TIMEOUT_NOW);
 }
 
-/* Once per turn. */
 void
 pgraft_replaced_watch(PgraftNode *node)
 {
@@ -108,7 +101,6 @@ pgraft_replaced_watch(PgraftNode *node)
 		stop_member(node);
 }
 
-/* The member counts as failed until the identity file changes. */
 void
 pgraft_replaced_wait(PgraftNode *node)
 {

@@ -31,7 +31,6 @@ pgraft_random_u64(void)
 	return value;
 }
 
-/* Writes an error of that form to the server log, with its SQLSTATE. */
 void
 pgraft_report(int elevel, const PgraftError *error)
 {

@@ -51,7 +51,6 @@
 static bool read_revision(uint64 *revision);
 static void write_revision(uint64 revision);
 
-/* Records the store's revision in the data directory, unless the file is recent enough. */
 void
 pgraft_revision_step(const PgraftNode *node)
 {
@@ -69,10 +68,6 @@ pgraft_revision_step(const PgraftNode *node)
 	due = recorded + PGRAFT_REVISIONS_SKIPPED;
 }
 
-/*
- * Returns the revision with which a new cluster begins, or 0 if the data was never a member's.  Members of
- * older releases have left only the other two files.
- */
 uint64
 pgraft_first_revision(void)
 {

@@ -55,7 +55,6 @@ pgraft_self_admission(PgraftNode *node)
 	return own;
 }
 
-/* Restores the inviter from the identity that the member has opened, and tells the network that identity. */
 void
 pgraft_self_changed(PgraftNode *node)
 {

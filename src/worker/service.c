@@ -62,7 +62,6 @@ static raft_time next_sweep = 0;
  * ----------------------------------------------------------------
  */
 
-/* Takes new requests in, and proposes commands that wait for it. */
 void
 pgraft_service_propose(PgraftNode *node)
 {
@@ -75,7 +74,6 @@ pgraft_service_propose(PgraftNode *node)
 	propose_waiting(node);
 }
 
-/* Takes every request one step further.  The status must have been published. */
 void
 pgraft_service_step(PgraftNode *node)
 {
@@ -88,7 +86,6 @@ pgraft_service_step(PgraftNode *node)
 	node->status.queue_depth = pgraft_operation_count();
 }
 
-/* The loop may sleep until then as far as this file is concerned. */
 raft_time
 pgraft_service_deadline(PgraftNode *node)
 {

@@ -25,11 +25,6 @@
 
 static void snapshot_piece(void *arg, const void *data, size_t length);
 
-/*
- * Begins one at the applied index; the turns that follow serialise the store
- * (pgraft_turn_snapshot), a thread writes and finishes it.  *index is where it
- * will be.  With nothing new applied, or one under way, only *index is set.
- */
 bool
 pgraft_start_snapshot(PgraftNode *node, raft_index *index, PgraftError *error)
 {
@@ -77,7 +72,6 @@ snapshot_piece(void *arg, const void *data, size_t length)
 	pgraft_flush_snapshot_data(node->flush, node->snapshot, data, length);
 }
 
-/* Serialises a little more, unless the disk has enough to do with the rest. */
 void
 pgraft_turn_snapshot(PgraftNode *node)
 {
@@ -89,7 +83,6 @@ pgraft_turn_snapshot(PgraftNode *node)
 	pgraft_flush_submit_snapshot(node->flush, node->snapshot);
 }
 
-/* Whether the loop must continue at once, because the snapshot can. */
 bool
 pgraft_turn_snapshot_goes_on(PgraftNode *node)
 {

@@ -32,7 +32,6 @@ static uint64 token_base = 0;
 static raft_id asked_for = 0;
 static raft_time queried_at = 0;
 
-/* Asks all proven members who that newcomer is. */
 void
 pgraft_query_who_is(PgraftNode *node, raft_id newcomer)
 {
@@ -68,7 +67,6 @@ send_query(PgraftNode *node, raft_id member, raft_id newcomer)
 								 pgraft_wire_request_bytes(&request));
 }
 
-/* Answers with the member's committed entry in the configuration, or not at all. */
 void
 pgraft_answer_who_is(PgraftNode *node, raft_id requester, const PgraftWireRequest *request)
 {

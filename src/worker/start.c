@@ -30,10 +30,6 @@ static void found_cluster(PgraftNode *node);
 static bool check_identity(PgraftNode *node, const PgraftIdentity *identity,
 						   PgraftError *error);
 
-/*
- * Reads what is there.  Leaves the node blank, running or failed.  A disk
- * without space for what recovery has to write is tried again: see disk.c.
- */
 void
 pgraft_node_begin(PgraftNode *node)
 {
@@ -157,10 +153,6 @@ check_identity(PgraftNode *node, const PgraftIdentity *identity, PgraftError *er
 	return true;
 }
 
-/*
- * Opens the log for "recover", although nobody has looked for this member.  The caller must
- * close it in the same turn: once a copy has dialed the others, they take it for the member.
- */
 void
 pgraft_node_begin_moved(PgraftNode *node)
 {

@@ -104,7 +104,6 @@ needs_exchange(const PgraftStoreCommand *change, uint64 growth, uint64 on_the_wa
 		pgraft_store_freed(&pgraft_kv_store, change) >= growth;
 }
 
-/* Spares the way to the leader if the command does not even fit into this member's store. */
 PgraftResult
 pgraft_store_quota_check_own(const void *data, size_t length)
 {
@@ -116,10 +115,6 @@ pgraft_store_quota_check_own(const void *data, size_t length)
 		!needs_exchange(&change, growth, 0) ? PGRAFT_RESULT_STORE_FULL : PGRAFT_RESULT_OK;
 }
 
-/*
- * On the leader.  With PGRAFT_RESULT_OK, *reserved is kept until the command is
- * applied; whoever does not propose it gives that back.
- */
 PgraftResult
 pgraft_store_quota_reserve(PgraftNode *node, const void *data, size_t length, uint64 *reserved)
 {
@@ -159,7 +154,6 @@ pgraft_store_quota_release(uint64 reserved)
 	pgraft_quota_give_back(&quota, reserved);
 }
 
-/* A command was applied, whichever member proposed it: its reservation is given back. */
 void
 pgraft_store_quota_applied(const PgraftCommand *command)
 {
@@ -176,7 +170,6 @@ pgraft_store_quota_record(PgraftNode *node, raft_id peer, uint64 bytes)
 	pgraft_store_quota_find_smallest(node);
 }
 
-/* After a member's word, and after a change of the members. */
 void
 pgraft_store_quota_find_smallest(PgraftNode *node)
 {

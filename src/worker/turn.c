@@ -192,7 +192,6 @@ report_durable(PgraftNode *node, raft_u64 epoch)
 		raft_persisted(node->raft, epoch);
 }
 
-/* What the flush thread has finished since the last turn. */
 void
 pgraft_turn_take_flushed(PgraftNode *node)
 {
@@ -506,7 +505,6 @@ watch_leader(PgraftNode *node, const struct raft_status *status)
 			 pgraft_hint_no_leader()));
 }
 
-/* Once per turn: what depends on amounts and on the passing of time. */
 void
 pgraft_turn_housekeeping(PgraftNode *node)
 {
