@@ -41,7 +41,7 @@ like($log, qr/the setting "port" in "\Q$main\E", line $line, has no effect.*Chan
 like($log, qr/sets "hot_standby" to on instead of off/, 'the log says which setting pgraft needs');
 like($cluster->query(1, $health), qr/^warning .*port in "\Q$main\E", line $line, has no effect/, 'pgraft_health names a line without effect');
 
-succeeds([ 'init', member_options(1) ], qr/exists/, 'init once more');
+succeeds([ 'init', member_options(1) ], qr/already exists/, 'init once more');
 is($cluster->query(1, 'SHOW log_min_duration_statement'), '12345ms', 'a setting that was added to pgraft.conf stays');
 rewrite($main, $text =~ s/^port = 1$/port = 1\nport = $port{1}/mr);
 is($cluster->query(1, 'SELECT count(*) FROM pgraft_overruled_settings()'), 0, 'a line that the administrator overrules is not reported');

@@ -325,7 +325,7 @@ sub lowered
 		$cluster->query($id, 'SELECT pg_reload_conf()');
 	}
 	succeeds([ 'config', 'set', '--yes', '--restart', at(1), 'max_connections=40', 'pgraft.max_store_size=1MB' ],
-		qr/Restarting member \d .*Restarting member \d .*is the primary.*Restarting member/s, 'config set --restart of a lower value');
+		qr/Restarting member \d .*Restarting member \d .*is now the primary.*Restarting member/s, 'config set --restart of a lower value');
 	is_deeply([ everywhere('max_connections') ], [ (40) x 3 ], 'the lower value is in force everywhere');
 	for my $id (1 .. 3)
 	{

@@ -81,7 +81,7 @@ sub what_runs_out
 	$cluster->query($standby, "SELECT pg_create_physical_replication_slot('forgotten', true)");
 	$cluster->query($primary, "SELECT pg_switch_wal() FROM pg_logical_emit_message(true, 'fill', 'x')") for 1 .. 3;
 	health($other, 'certificates', 'critical', qr/^Member $standby has a server certificate .* that expires/);
-	health($other, 'held WAL', 'warning', qr/^Member $standby keeps \d+ MB of WAL for replication slots/);
+	health($other, 'held WAL', 'warning', qr/^Member $standby retains \d+ MB of WAL for replication slots/);
 	$cluster->query($standby, "SELECT pg_drop_replication_slot('forgotten')");
 	$node->append_conf('postgresql.conf', "ssl = off\n");
 	return;

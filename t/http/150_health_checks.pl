@@ -83,7 +83,7 @@ sub page
 	my $page;
 
 	$cluster->wait_until('the standby knows that the cluster is complete',
-		sub { ($page = page_of($standby))->{text} !~ /does not stream from a primary/ && $page->{text} =~ /failure of 1 more member.*No problems were found/s });
+		sub { ($page = page_of($standby))->{text} !~ /is not streaming/ && $page->{text} =~ /failure of 1 more member.*No problems were found/s });
 	like($page->{head}, qr{^Content-Type: text/html}m, 'a browser gets the status page');
 	like($page->{text}, qr{<html lang="en">.*<title>\S+ works</title>}s, 'the status page has a language and a title');
 	like($page->{text}, qr/Member $primary is the primary of epoch \d+\.  The cluster tolerates the failure of 1 more member\.</,

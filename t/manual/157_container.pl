@@ -109,7 +109,7 @@ sub logins_to_other_members
 	my $started = ask(1, 'SELECT pg_postmaster_start_time()');
 
 	is_deeply([ inside(2, qw(pgraftctl check)) ], [ 0, "No differences were found between the members that answer.\n" ], 'check logs in to the other members');
-	like((inside(1, qw(pgraft init)))[1], qr/exists/, 'a second "pgraft init" finds the cluster');
+	like((inside(1, qw(pgraft init)))[1], qr/already exists/, 'a second "pgraft init" finds the cluster');
 	is(ask(1, 'SELECT pg_postmaster_start_time()'), $started, 'and does not stop its server');
 	return;
 }

@@ -91,7 +91,7 @@ sub first_start
 	  for @members, @proxies;
 
 	my $started = sql($members[0], 'SELECT pg_postmaster_start_time()');
-	like(in($members[0], qw(pgraft init)), qr/exists/, 'a second "pgraft init" finds the cluster');
+	like(in($members[0], qw(pgraft init)), qr/already exists/, 'a second "pgraft init" finds the cluster');
 	is(sql($members[0], "SELECT pg_postmaster_start_time() = '$started'"), 't', 'and does not stop its server');
 	return;
 }
