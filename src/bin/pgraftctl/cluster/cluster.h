@@ -434,7 +434,7 @@ typedef struct CtlSource
 	bool		refuses_login;	/* none was found, and a server has refused
 								 * the password */
 	bool		ended;			/* the cluster does not count the server to be
-								 * mended */
+								 * repaired */
 } CtlSource;
 
 /*

@@ -306,10 +306,10 @@ extern char *ctl_verdict_file(const char *data_directory);
 extern CtlVerdict ctl_read_verdict(const char *data_directory);
 
 /* Records that the data cannot be used until a repair has ended.  Returns false after an error message. */
-extern bool ctl_note_mending(const char *data_directory);
+extern bool ctl_mark_repair_begun(const char *data_directory);
 
 /* Returns true if a repair has left data that only a new copy can replace. */
-extern bool ctl_mending_was_interrupted(const char *data_directory);
+extern bool ctl_repair_was_interrupted(const char *data_directory);
 
 /* Returns the members that the server knew last, as a connection string.  Returns NULL without that note. */
 extern char *ctl_noted_hosts(const char *consensus_directory);

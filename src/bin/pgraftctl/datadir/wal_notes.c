@@ -25,7 +25,7 @@
 
 #define BEGUN "begun\n"
 
-/* "rejoin" is last: until it is removed, a mending counts as interrupted. */
+/* "rejoin" is last: until it is removed, a repair counts as interrupted. */
 const char *const ctl_wal_notes[] = {
 	PGRAFT_ENDPOINTS_FILE, PGRAFT_RESTORED, PGRAFT_WAL_STATE_FILE, PGRAFT_DISCARDED_WAL_FILE, "promotion", "position", "rejoin", NULL
 };
@@ -65,13 +65,13 @@ ctl_verdict_file(const char *data_directory)
 }
 
 bool
-ctl_note_mending(const char *data_directory)
+ctl_mark_repair_begun(const char *data_directory)
 {
 	return ctl_write_file(ctl_verdict_file(data_directory), BEGUN, 0600);
 }
 
 bool
-ctl_mending_was_interrupted(const char *data_directory)
+ctl_repair_was_interrupted(const char *data_directory)
 {
 	const char *verdict = ctl_read_optional(ctl_verdict_file(data_directory));
 

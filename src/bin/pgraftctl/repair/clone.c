@@ -63,7 +63,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 
 	/* half of the old data must not pass for damaged data */
 	if (remove_old && ctl_exists(data_directory, "base"))
-		(void) ctl_note_mending(data_directory);
+		(void) ctl_mark_repair_begun(data_directory);
 	slot = ctl_hold_wal(source->conninfo, node_id);
 	outcome = run_base_backup(data_directory, &plan, remove_old, source->conninfo, slot, node_id);
 	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);

@@ -102,7 +102,7 @@ wanted_copy(const char *data_directory)
 												   ctl_consensus_directory(data_directory)));
 	char	   *copy;
 
-	if (epoch == NULL || ctl_mending_was_interrupted(data_directory))
+	if (epoch == NULL || ctl_repair_was_interrupted(data_directory))
 		return NULL;
 	copy = pgraft_own_path(data_directory, psprintf("before-epoch-%lu", strtoul(epoch, NULL, 10)));
 	return access(copy, F_OK) == 0 ? NULL : copy;

@@ -136,14 +136,14 @@ ctl_rejoin(const CtlOptions *options, bool running)
 		return CTL_FAILED;
 	if (running && !decide_to_copy(options, &code))
 		return code;
-	if (running && (!ctl_can_mend(options, &source, options->timeout_seconds) ||
+	if (running && (!ctl_can_repair(options, &source, options->timeout_seconds) ||
 					ctl_stop_server(options->data_directory) != CTL_OK))
 		return CTL_FAILED;
-	if (ctl_mend(options, &source) == CTL_OK)
+	if (ctl_repair(options, &source) == CTL_OK)
 		return start(options);
 
 	/* with its old data it can still be read */
-	if (running && !options->no_start && !ctl_mending_was_interrupted(options->data_directory))
+	if (running && !options->no_start && !ctl_repair_was_interrupted(options->data_directory))
 		(void) ctl_start_server(options->data_directory, NULL, options->timeout_seconds);
 	return CTL_FAILED;
 }
@@ -154,7 +154,7 @@ rejoin_witness(const CtlOptions *options, bool running)
 {
 	CtlOwn		own;
 
-	if ((options->force || ctl_mending_was_interrupted(options->data_directory)) &&
+	if ((options->force || ctl_repair_was_interrupted(options->data_directory)) &&
 		ctl_refuse_witness(options->data_directory))
 		return CTL_FAILED;
 	if (!running)
@@ -178,7 +178,7 @@ may_follow(const CtlOptions *options)
 {
 	return !options->force && !options->no_start &&
 		access(ctl_verdict_file(options->data_directory), F_OK) != 0 &&
-		!ctl_mending_was_interrupted(options->data_directory);
+		!ctl_repair_was_interrupted(options->data_directory);
 }
 
 /* Whether it runs afterwards, also when it does not accept connections yet. */
@@ -349,7 +349,7 @@ refuse_primary(const CtlOptions *options)
 }
 
 bool
-ctl_can_mend(const CtlOptions *options, CtlSource *source, int seconds)
+ctl_can_repair(const CtlOptions *options, CtlSource *source, int seconds)
 {
 	CtlPlan		plan;
 	bool		remove_old;
@@ -365,13 +365,13 @@ ctl_can_mend(const CtlOptions *options, CtlSource *source, int seconds)
 }
 
 int
-ctl_mend(const CtlOptions *options, CtlSource *source)
+ctl_repair(const CtlOptions *options, CtlSource *source)
 {
 	const char *directory = options->data_directory;
 	char	   *consensus_directory = ctl_consensus_directory(directory);
 	char	   *id = ctl_read_member_id(directory);
 	const char *refusal;
-	bool		mended = false;
+	bool		repaired = false;
 	bool		again = true;
 
 	if (id == NULL)
@@ -391,21 +391,21 @@ ctl_mend(const CtlOptions *options, CtlSource *source)
 
 		printf("Rewinding \"%s\" ...\n", directory);
 		outcome = ctl_rewind(directory, consensus_directory, id, source, options->timeout_seconds);
-		mended = outcome == CTL_REWIND_DONE;
+		repaired = outcome == CTL_REWIND_DONE;
 		again = outcome == CTL_REWIND_FAILED;
 		if (again)
 			pg_log_info("the rewind failed, cloning instead");
-		else if (!mended && !ctl_end_requested)
+		else if (!repaired && !ctl_end_requested)
 			pg_log_error("could not rewind from the primary now; the data is unchanged");
 	}
-	while (!mended && again && !ctl_end_requested)
+	while (!repaired && again && !ctl_end_requested)
 	{
 		if (!source->deposed)
 		{
 			printf("Cloning \"%s\" ...\n", directory);
-			mended = ctl_clone(directory, consensus_directory, id, source, options->timeout_seconds);
+			repaired = ctl_clone(directory, consensus_directory, id, source, options->timeout_seconds);
 		}
-		again = !mended && source->deposed;
+		again = !repaired && source->deposed;
 		if (again)
 		{
 			ctl_forget_source(source);
@@ -415,7 +415,7 @@ ctl_mend(const CtlOptions *options, CtlSource *source)
 		}
 	}
 	ctl_forget_source(source);
-	return mended ? CTL_OK : CTL_FAILED;
+	return repaired ? CTL_OK : CTL_FAILED;
 }
 
 /* Keeps the old data if the source may lack some of its commits.  Returns false after an error message. */

@@ -37,13 +37,13 @@ extern int	ctl_rejoin(const CtlOptions *options, bool running);
  * Rewinds or clones a stopped server; --force always clones.  Forgets the source, and returns the
  * exit code.
  */
-extern int	ctl_mend(const CtlOptions *options, CtlSource *source);
+extern int	ctl_repair(const CtlOptions *options, CtlSource *source);
 
 /*
- * Checks that ctl_mend() can work, while the server still serves reads.  It waits up to `seconds`
+ * Checks that ctl_repair() can work, while the server still serves reads.  It waits up to `seconds`
  * for a busy source.  Returns false with source->busy, or after an error message.
  */
-extern bool ctl_can_mend(const CtlOptions *options, CtlSource *source, int seconds);
+extern bool ctl_can_repair(const CtlOptions *options, CtlSource *source, int seconds);
 
 /* Sets the role of a server that accepts no connections, if it has recorded that it must be cloned. */
 extern void ctl_read_own_verdict(const char *data_directory, CtlOwn *own);

@@ -60,7 +60,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 		pg_log_info("the role of this member may not read the primary's files in any database");
 		return CTL_REWIND_FAILED;
 	}
-	if (database == NULL || !ctl_read_file(verdict_file, &verdict) || !ctl_note_mending(data_directory))
+	if (database == NULL || !ctl_read_file(verdict_file, &verdict) || !ctl_mark_repair_begun(data_directory))
 		return CTL_REWIND_LATER;
 	if ((!was_shut_down && !end_recovery(data_directory)) ||
 		(place = ctl_begin_rewind(data_directory)) == NULL)

@@ -167,7 +167,7 @@ start_unmanaged(const CtlOptions *options)
 	}
 	ctl_exit_unless(ctl_check_not_leaving(directory) &&
 					ctl_finish_copy(directory, ctl_consensus_directory(directory)));
-	if (ctl_mending_was_interrupted(directory))
+	if (ctl_repair_was_interrupted(directory))
 	{
 		pg_log_error("a repair of the data in \"%s\" was interrupted", directory);
 		pg_log_error_hint("Run \"%s rejoin -D %s\".", ctl_program(), ctl_shell_word(directory));

@@ -63,7 +63,7 @@
 								 * ended */
 #define FIRST_BACKOFF_MS 100
 #define MAX_BACKOFF_MS 30000
-#define MAX_MEND_BACKOFF_MS 600000	/* each attempt may copy the database */
+#define MAX_REPAIR_BACKOFF_MS 600000	/* each attempt may copy the database */
 #define HOPELESS_MS 60000		/* between two looks for space */
 #define RESTART_MS 1500			/* in which "pg_ctl restart" starts a server
 								 * that it ended */
@@ -74,7 +74,7 @@ typedef struct Life
 	bool		taken_over;		/* it is not our child */
 	bool		ready;			/* it accepted connections */
 	bool		followed;		/* it received WAL, or was the primary */
-	bool		mend;			/* stopped for that */
+	bool		repair;			/* stopped for that */
 	bool		damaged;		/* it needs that because it cannot start */
 	CtlSource	source;			/* from there */
 	bool		restart;		/* stopped to be started again at once */
@@ -90,7 +90,7 @@ static int	check(const CtlOptions *options);
 static bool take_turn(const CtlOptions *options, Life *life);
 static void examine_failure(const CtlOptions *options, Life *life);
 static void advise(const char *data_directory, CtlRemedy remedy, const char *damage);
-static bool mend(const CtlOptions *options, Life *life);
+static bool repair(const CtlOptions *options, Life *life);
 static void live(const CtlOptions *options, Life *life);
 static bool collect_children(const CtlOptions *options, pid_t postmaster, Life *life);
 static void look(const CtlOptions *options, pid_t postmaster, Life *life);
@@ -126,9 +126,9 @@ const CtlCommand ctl_cmd_run = {
 	.run = run_supervisor
 };
 
-/* No mending before then, and how long the next failure puts it off. */
-static int64 next_mending = 0;
-static int	mend_backoff = LOOK_INTERVAL_MS;
+/* No repair before then, and how long the next failure puts it off. */
+static int64 next_repair = 0;
+static int	repair_backoff = LOOK_INTERVAL_MS;
 
 static char *consensus_directory;
 static char *task_file;
@@ -185,12 +185,12 @@ supervise(CtlOptions *options)
 			backoff = FIRST_BACKOFF_MS;
 		if (life.restart)
 			continue;
-		if (!life.mend)
+		if (!life.repair)
 			examine_failure(options, &life);
-		if (life.mend)
+		if (life.repair)
 		{
 			notify_systemd("STATUS=repairing the server with the primary's data");
-			if (mend(options, &life))
+			if (repair(options, &life))
 				continue;
 		}
 		else if (WIFEXITED(life.status) && WEXITSTATUS(life.status) == CTL_NOT_EXECUTED)
@@ -236,9 +236,9 @@ take_turn(const CtlOptions *options, Life *life)
 			return true;
 
 		/* half a rewind is nothing to start from */
-		if (ctl_mending_was_interrupted(directory))
+		if (ctl_repair_was_interrupted(directory))
 		{
-			life->mend = ctl_now_ms() >= next_mending && ctl_find_source(options, 0, true, &life->source);
+			life->repair = ctl_now_ms() >= next_repair && ctl_find_source(options, 0, true, &life->source);
 			return true;
 		}
 		if (!ctl_regain_settings(directory) || !ctl_check_claim(directory))
@@ -271,13 +271,13 @@ examine_failure(const CtlOptions *options, Life *life)
 	if (remedy != said && remedy != CTL_REMEDY_RESTART)
 		advise(directory, remedy, damage);
 	said = remedy;
-	if (remedy != CTL_REMEDY_COPY || ctl_now_ms() < next_mending || ctl_server_is_running(directory))
+	if (remedy != CTL_REMEDY_COPY || ctl_now_ms() < next_repair || ctl_server_is_running(directory))
 		return;
 
 	/* no rewind cures damage, whatever the server has recorded */
 	(void) unlink(ctl_verdict_file(directory));
-	life->mend = life->damaged = find_source(options, &life->source);
-	if (life->mend)
+	life->repair = life->damaged = find_source(options, &life->source);
+	if (life->repair)
 	{
 		failure.damaged_starts = 0;
 		said = CTL_REMEDY_RESTART;
@@ -302,25 +302,25 @@ advise(const char *data_directory, CtlRemedy remedy, const char *damage)
 }
 
 static bool
-mend(const CtlOptions *options, Life *life)
+repair(const CtlOptions *options, Life *life)
 {
 	CtlOptions	how = *options;
-	bool		mended;
+	bool		repaired;
 
 	how.force = life->task.id != 0;
-	mended = ctl_mend(&how, &life->source) == CTL_OK;
+	repaired = ctl_repair(&how, &life->source) == CTL_OK;
 	if (life->task.id != 0)
-		ctl_note_task(task_file, &life->task, mended ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED,
-					  mended ? "" : "the copy failed: see the output of \"pgraftctl run\" on that machine");
-	if (mended && life->damaged)
+		ctl_note_task(task_file, &life->task, repaired ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED,
+					  repaired ? "" : "the copy failed: see the output of \"pgraftctl run\" on that machine");
+	if (repaired && life->damaged)
 		ctl_write_copies(consensus_directory, (CtlCopies) {ctl_read_copies(consensus_directory).n + 1, true});
-	if (mended)
+	if (repaired)
 	{
-		mend_backoff = LOOK_INTERVAL_MS;
+		repair_backoff = LOOK_INTERVAL_MS;
 		return true;
 	}
-	next_mending = ctl_now_ms() + mend_backoff;
-	mend_backoff = Min(mend_backoff * 2, MAX_MEND_BACKOFF_MS);
+	next_repair = ctl_now_ms() + repair_backoff;
+	repair_backoff = Min(repair_backoff * 2, MAX_REPAIR_BACKOFF_MS);
 	return false;
 }
 
@@ -340,7 +340,7 @@ live(const CtlOptions *options, Life *life)
 		postmaster = start_postmaster(options->data_directory);
 	while (!collect_children(options, postmaster, life))
 	{
-		if (ctl_end_requested || life->mend || life->restart)
+		if (ctl_end_requested || life->repair || life->restart)
 		{
 			if (ctl_end_requested)
 				notify_systemd("STOPPING=1");
@@ -358,10 +358,10 @@ live(const CtlOptions *options, Life *life)
 		if (ctl_server_pid(options->data_directory) == postmaster)
 		{
 			look(options, postmaster, life);
-			if (!life->mend)
+			if (!life->repair)
 				look_for_task(options, life);
 		}
-		if (!life->mend && !life->restart)
+		if (!life->repair && !life->restart)
 			ctl_pause(LOOK_INTERVAL_MS);
 	}
 	if (life->restart)
@@ -430,8 +430,8 @@ look(const CtlOptions *options, pid_t postmaster, Life *life)
 		ctl_forget_target(options->data_directory);
 		life->restores = false;
 	}
-	if (stuck && !restored && ctl_now_ms() >= next_mending)
-		life->mend = find_source(options, &life->source);
+	if (stuck && !restored && ctl_now_ms() >= next_repair)
+		life->repair = find_source(options, &life->source);
 	if (own.silent && ctl_is_replaced(options->data_directory))
 	{
 		pg_log_warning("the server in \"%s\" does not answer and was replaced as the primary, killing it",
@@ -476,13 +476,13 @@ find_source(const CtlOptions *options, CtlSource *source)
 
 	if (!ctl_find_source(options, 0, false, source))
 		return false;
-	possible = ctl_can_mend(options, source, 0);
+	possible = ctl_can_repair(options, source, 0);
 	if (source->busy && !was_busy)
 		pg_log_info("waiting for a free connection to the primary");
 	was_busy = source->busy;
 	if (possible)
 		return true;
-	next_mending = ctl_now_ms() + (source->busy ? LOOK_INTERVAL_MS : HOPELESS_MS);
+	next_repair = ctl_now_ms() + (source->busy ? LOOK_INTERVAL_MS : HOPELESS_MS);
 	ctl_forget_source(source);
 	return false;
 }
@@ -504,11 +504,11 @@ look_for_task(const CtlOptions *options, Life *life)
 		life->restart = (obstacle = ctl_why_no_restart(options->data_directory)) == NULL;
 	else if (ctl_find_source(&how, 0, false, &life->source))
 	{
-		life->mend = ctl_can_mend(&how, &life->source, options->timeout_seconds);
-		if (!life->mend)
+		life->repair = ctl_can_repair(&how, &life->source, options->timeout_seconds);
+		if (!life->repair)
 			ctl_forget_source(&life->source);
 	}
-	if (life->restart || life->mend)
+	if (life->restart || life->repair)
 		return;
 	ctl_note_task(task_file, task, PGRAFT_TASK_FAILED, obstacle);
 	memset(task, 0, sizeof(*task));

@@ -407,7 +407,7 @@ start_new_server(const CtlOptions *options, const CtlUpgrade *upgrade)
 		return true;
 	if (is_supervised(upgrade->directory) || is_supervised(directory))
 		return wait_until(options, ctl_server_is_running, "start");
-	if (upgrade->follows && ctl_mending_was_interrupted(directory) && ctl_run(copy) != 0)
+	if (upgrade->follows && ctl_repair_was_interrupted(directory) && ctl_run(copy) != 0)
 		return false;
 	printf("Starting PostgreSQL %s ...\n", upgrade->major);
 	fflush(stdout);
