@@ -232,7 +232,7 @@ typedef struct CtlState			/* see src/sql/member_state.c */
 	uint32		checkpoint_timeline;
 	char	   *cluster;		/* its number */
 	bool		removed;		/* it was told that it is no member any more */
-	bool		rival;			/* there is another cluster of this name */
+	bool		foreign_cluster;	/* there is another cluster of this name */
 	char	   *ids;			/* of the members, their memberships, where
 								 * they are */
 	char	   *incarnations;
@@ -274,7 +274,7 @@ typedef struct CtlOwn
 	bool		is_primary;		/* with a lease */
 	bool		follows;		/* receives WAL */
 	bool		removed;		/* see CtlState */
-	bool		rival;
+	bool		foreign_cluster;
 } CtlOwn;
 
 /*
@@ -429,8 +429,8 @@ typedef struct CtlSource
 	char	   *cluster;		/* number of its cluster */
 	char	   *ids;			/* of its members, and their memberships */
 	char	   *incarnations;
-	char	   *rival;			/* where another cluster's primary was found;
-								 * or NULL */
+	char	   *foreign_cluster;	/* where another cluster's primary was
+									 * found; or NULL */
 	bool		refuses_login;	/* none was found, and a server has refused
 								 * the password */
 	bool		ended;			/* the cluster does not count the server to be
@@ -442,13 +442,13 @@ typedef struct CtlSource
  * for up to `seconds` while a server answers.  `credentials`, which may be "", fill in what `from` lacks.
  * If `confirmed` is not 0, a primary of that or a newer epoch is accepted even without a lease.  `cluster`
  * is the number of the wanted cluster, or NULL for any.  Returns false if there is none, after an error
- * message unless that would only repeat the last one.  source->rival may be set in either case.
+ * message unless that would only repeat the last one.  source->foreign_cluster may be set in either case.
  */
 extern bool ctl_find_primary(const char *from, const char *credentials, int seconds,
 							 uint64 confirmed, const char *cluster, CtlSource *source);
 
 /* Returns the host and port of the primary of another cluster than this one, or NULL if none answers. */
-extern char *ctl_find_rival(const char *from, const char *credentials, const char *cluster);
+extern char *ctl_find_foreign_primary(const char *from, const char *credentials, const char *cluster);
 
 /*
  * Returns whether the source is, after a copy, still the primary of the same epoch.  Without a lease it

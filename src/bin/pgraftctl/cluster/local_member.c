@@ -51,7 +51,7 @@ ctl_look_at_own(const char *data_directory, CtlOwn *own)
 			own->is_primary = state.writes;
 			own->follows = state.follows && strcmp(state.role, "standby") == 0;
 			own->removed = state.removed;
-			own->rival = state.rival;
+			own->foreign_cluster = state.foreign_cluster;
 		}
 		else if (own->answers || own->silent)
 			own->reason = state.reason;

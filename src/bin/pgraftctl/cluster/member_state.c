@@ -89,7 +89,7 @@ ctl_ask_state(PGconn *connection, int seconds, CtlState *state)
 		state->checkpoint_timeline = (uint32) strtoul(value_of(text, "checkpoint_timeline"), NULL, 10);
 		state->cluster = value_of(text, "cluster");
 		state->removed = strcmp(value_of(text, "worker"), "removed") == 0;
-		state->rival = strcmp(value_of(text, "rival"), "on") == 0;
+		state->foreign_cluster = strcmp(value_of(text, "rival"), "on") == 0;
 		state->ids = value_of(text, "ids");
 		state->incarnations = value_of(text, "incarnations");
 		state->losses = value_of(text, "losses");

@@ -51,7 +51,7 @@ typedef struct Candidates
 	PQExpBuffer reasons;		/* why none will do */
 	uint64		confirmed;		/* see CtlSource */
 	const char *cluster;		/* whose primary is wanted; NULL = any */
-	char	   *rival;
+	char	   *foreign_cluster;
 	char	   *login;			/* what the string has besides them */
 	CtlSource	fenced;			/* the best without a lease, if there is one */
 } Candidates;
@@ -123,7 +123,7 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 		}
 		source->refuses_login = !found && was_password_refused(&candidates);
 		destroyPQExpBuffer(candidates.reasons);
-		source->rival = candidates.rival;
+		source->foreign_cluster = candidates.foreign_cluster;
 		if (found)
 		{
 			source->from = pg_strdup(from);
@@ -139,18 +139,18 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 }
 
 char *
-ctl_find_rival(const char *from, const char *credentials, const char *cluster)
+ctl_find_foreign_primary(const char *from, const char *credentials, const char *cluster)
 {
 	Candidates	candidates = first_candidates(from, 0, cluster);
 	CtlSource	own;
 	int			i;
 
-	for (i = 0; i < candidates.n && candidates.rival == NULL && !ctl_end_requested; i++)
+	for (i = 0; i < candidates.n && candidates.foreign_cluster == NULL && !ctl_end_requested; i++)
 		if (ask_candidate(&candidates, candidates.address[i],
 						  psprintf("%s %s", credentials, candidates.login), &own))
 			ctl_forget_source(&own);
 	destroyPQExpBuffer(candidates.reasons);
-	return candidates.rival;
+	return candidates.foreign_cluster;
 }
 
 /*
@@ -347,7 +347,7 @@ ask_candidate(Candidates *candidates, const char *address, const char *login,
 		candidates->cluster != NULL && strcmp(candidates->cluster, state.cluster) != 0)
 	{
 		append_reason(candidates, address, "it is the primary of another cluster with the same name");
-		candidates->rival = pg_strdup(address);
+		candidates->foreign_cluster = pg_strdup(address);
 		PQfinish(connection);
 		return false;
 	}

@@ -161,7 +161,7 @@ ctl_report_removed(const char *data_directory)
 
 /* After "recover", each of the two clusters claims the name. */
 void
-ctl_report_rival(const char *data_directory, const char *place)
+ctl_report_foreign_cluster(const char *data_directory, const char *place)
 {
 	pg_log_warning("another cluster has the same name, and its primary is at %s", place);
 	pg_log_warning_hint("If you have abandoned the cluster of this server, stop the server, empty \"%s\", and run: %s",

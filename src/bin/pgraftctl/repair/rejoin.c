@@ -25,7 +25,7 @@
 #include "repair/repair.h"
 #include "server/server.h"
 
-#define RIVAL_MS 5000			/* in which a cluster with a majority has a
+#define FOREIGN_CLUSTER_MS 5000 /* in which a cluster with a majority has a
 								 * primary */
 
 static int	run_rejoin(CtlOptions *options);
@@ -36,7 +36,7 @@ static int	start(const CtlOptions *options);
 static bool decide_to_copy(const CtlOptions *options, int *code);
 static bool wait_until_settled(const CtlOptions *options, CtlOwn *own);
 static bool examine_follower(const CtlOptions *options, CtlOwn *own, int *code);
-static bool look_for_rival(const CtlOptions *options);
+static bool report_foreign_primary(const CtlOptions *options);
 static bool is_settled(const CtlOwn *own);
 static bool refuse_itself(const CtlOptions *options, const CtlSource *source);
 static void refuse_primary(const CtlOptions *options);
@@ -121,15 +121,15 @@ ctl_rejoin(const CtlOptions *options, bool running)
 	/* a server that runs goes on until there is somebody to copy */
 	if (!ctl_find_source(options, options->timeout_seconds, !running, &source))
 	{
-		if (source.rival != NULL)
-			ctl_report_rival(options->data_directory, source.rival);
+		if (source.foreign_cluster != NULL)
+			ctl_report_foreign_cluster(options->data_directory, source.foreign_cluster);
 		else if (!source.ended && !source.refuses_login)
 			pg_log_error_hint("Name the primary with --from, for example --from 'host=10.0.0.2 port=5432'.");
 		return CTL_FAILED;
 	}
 
-	if (source.rival != NULL)
-		ctl_report_rival(options->data_directory, source.rival);
+	if (source.foreign_cluster != NULL)
+		ctl_report_foreign_cluster(options->data_directory, source.foreign_cluster);
 
 	/* there may have been no primary before, and this server be it now */
 	if (running && refuse_itself(options, &source))
@@ -217,8 +217,8 @@ decide_to_copy(const CtlOptions *options, int *code)
 	if (own.is_primary)
 	{
 		refuse_primary(options);
-		if (own.rival)
-			(void) look_for_rival(options);
+		if (own.foreign_cluster)
+			(void) report_foreign_primary(options);
 	}
 	else if (own.removed)
 		ctl_report_removed(options->data_directory);
@@ -232,7 +232,7 @@ decide_to_copy(const CtlOptions *options, int *code)
 			 access(ctl_verdict_file(options->data_directory), F_OK) == 0)
 		return true;			/* it takes no connections, but has recorded
 								 * that it cannot follow */
-	else if (own.rival && look_for_rival(options))
+	else if (own.foreign_cluster && report_foreign_primary(options))
 		pg_log_error("the cluster of the server in \"%s\" has no primary", options->data_directory);
 	else
 	{
@@ -261,7 +261,7 @@ wait_until_settled(const CtlOptions *options, CtlOwn *own)
 		 * what is left of a cluster that was given up has no majority, and
 		 * never will
 		 */
-		if (is_settled(own) || ctl_end_requested || (own->rival && waited >= RIVAL_MS) ||
+		if (is_settled(own) || ctl_end_requested || (own->foreign_cluster && waited >= FOREIGN_CLUSTER_MS) ||
 			waited >= (int64) options->timeout_seconds * 1000)
 			return is_settled(own);
 		ctl_say_waiting(&wait, "this server to report whether it streams from the primary",
@@ -281,8 +281,8 @@ examine_follower(const CtlOptions *options, CtlOwn *own, int *code)
 	CtlSource	source;
 	bool		found = find_primary(options, options->timeout_seconds, false, &source);
 
-	if (!found && source.rival != NULL)
-		ctl_report_rival(options->data_directory, source.rival);
+	if (!found && source.foreign_cluster != NULL)
+		ctl_report_foreign_cluster(options->data_directory, source.foreign_cluster);
 	if (!found)
 		return false;
 	ctl_forget_source(&source);
@@ -291,15 +291,15 @@ examine_follower(const CtlOptions *options, CtlOwn *own, int *code)
 		return true;
 	printf("Nothing to do: this server streams from the primary.\n");
 	fflush(stdout);
-	if (own->rival)
-		(void) look_for_rival(options);
+	if (own->foreign_cluster)
+		(void) report_foreign_primary(options);
 	*code = CTL_OK;
 	return false;
 }
 
 /* False when there is none that answers, else after a message. */
 static bool
-look_for_rival(const CtlOptions *options)
+report_foreign_primary(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	char	   *hosts = ctl_noted_hosts(ctl_consensus_directory(directory));
@@ -309,9 +309,9 @@ look_for_rival(const CtlOptions *options)
 
 	if (hosts == NULL || !ctl_read_identity(directory, &past) || past.node_id == 0)
 		return false;
-	place = ctl_find_rival(hosts, credentials, past.cluster_uid);
+	place = ctl_find_foreign_primary(hosts, credentials, past.cluster_uid);
 	if (place != NULL)
-		ctl_report_rival(directory, place);
+		ctl_report_foreign_cluster(directory, place);
 	return place != NULL;
 }
 

@@ -216,7 +216,7 @@ extern void ctl_report_removed(const char *data_directory);
 extern void ctl_report_lost_login(const char *data_directory);
 
 /* Warns that a foreign cluster with the same name has its primary at that host and port. */
-extern void ctl_report_rival(const char *data_directory, const char *place);
+extern void ctl_report_foreign_cluster(const char *data_directory, const char *place);
 
 /* Returns false after an error message if the directory has no data, or the configuration of another one. */
 extern bool ctl_require_data(const char *data_directory);
