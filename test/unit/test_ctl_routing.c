@@ -621,7 +621,7 @@ test_identity(void)
 		CtlClusterIdentity seen;
 		bool		is_seed;
 		CtlClusterContact contact;
-		CtlIdentityVerdict verdict;
+		CtlIdentityResult verdict;
 		const char *name;
 	}			cases[] = {
 		{{own.uid, 200}, false, CTL_HAS_PRIMARY, CTL_IDENTITY_OWN, "an upgraded member is accepted"},
@@ -637,7 +637,7 @@ test_identity(void)
 	};
 
 	for (size_t i = 0; i < lengthof(cases); i++)
-		is_u64(ctl_judge_identity(own, cases[i].seen, cases[i].is_seed, cases[i].contact), cases[i].verdict,
+		is_u64(ctl_check_identity(own, cases[i].seen, cases[i].is_seed, cases[i].contact), cases[i].verdict,
 			   cases[i].name);
 }
 

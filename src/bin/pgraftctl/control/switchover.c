@@ -51,7 +51,7 @@ static void run_resume(PGconn *connection, const CtlOptions *options);
 static void fail_over(PGconn *connection, const CtlOptions *options, const char *target);
 static void change_primary(PGconn *connection, Change *change);
 static void find_out(PGconn *lost, const Change *change);
-static void judge(const Change *change, const char *primary);
+static void report_outcome(const Change *change, const char *primary);
 
 static const char *at = NULL;
 static bool cancel = false;
@@ -309,7 +309,7 @@ change_primary(PGconn *connection, Change *change)
 							   " FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m", 0, NULL, CTL_OR_EXIT);
 	result = ctl_try_query(connection, change->sql, 1, &change->target, CTL_COMMAND_SECONDS);
 	if (PQresultStatus(result) == PGRES_TUPLES_OK)
-		judge(change, PQgetvalue(result, 0, 0));
+		report_outcome(change, PQgetvalue(result, 0, 0));
 	else if ((result == NULL || PQstatus(connection) != CONNECTION_OK) &&
 			 PQntuples(change->before) > 0)
 		find_out(connection, change);
@@ -340,7 +340,7 @@ find_out(PGconn *lost, const Change *change)
 									 PQgetvalue(change->before, i, 3), outcome);
 		if (primary != NULL)
 		{
-			judge(change, primary);
+			report_outcome(change, primary);
 			return;
 		}
 		ctl_pause(CTL_SLOW_POLL_MS);
@@ -352,7 +352,7 @@ find_out(PGconn *lost, const Change *change)
 }
 
 static void
-judge(const Change *change, const char *primary)
+report_outcome(const Change *change, const char *primary)
 {
 	bool		same = PQntuples(change->before) > 0 &&
 		strcmp(primary, PQgetvalue(change->before, 0, 1)) == 0;

@@ -279,13 +279,13 @@ extern bool ctl_is_alone(const CtlPast *past);
 /* ---- wal_notes.c ---- */
 
 /* What a server has recorded when it could not follow.  A damaged file, or that of a repair, only exists. */
-typedef struct CtlVerdict
+typedef struct CtlRepairRequest
 {
 	bool		exists;
 	char		role[8];		/* "rewind" or "reclone" */
 	unsigned long long epoch;	/* of the primary that it could not follow */
 	uint32		timeline;		/* on which its own WAL ends */
-} CtlVerdict;
+} CtlRepairRequest;
 
 /* The names of the notes.  NULL ends the list. */
 extern const char *const ctl_wal_notes[];
@@ -300,10 +300,10 @@ extern bool ctl_forget_wal(const char *consensus_directory);
 extern uint64 ctl_confirmed_epoch(const char *consensus_directory);
 
 /* Returns the path of the file in which the server records that it must be rewound or cloned. */
-extern char *ctl_verdict_file(const char *data_directory);
+extern char *ctl_repair_request_file(const char *data_directory);
 
 /* Reads that file.  If there is none, the result is zeroed. */
-extern CtlVerdict ctl_read_verdict(const char *data_directory);
+extern CtlRepairRequest ctl_read_repair_request(const char *data_directory);
 
 /* Records that the data cannot be used until a repair has ended.  Returns false after an error message. */
 extern bool ctl_mark_repair_begun(const char *data_directory);

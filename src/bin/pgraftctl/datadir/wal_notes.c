@@ -5,7 +5,7 @@
  *
  * The server writes them, and src/shared/local_state.c has their formats.  They are removed with
  * the data.  A rewind can be interrupted at any point, and then leaves data that cannot be used.
- * So the file of the server's verdict contains "begun" during a rewind.
+ * So the file of the server's repair request contains "begun" during a rewind.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -59,7 +59,7 @@ ctl_confirmed_epoch(const char *consensus_directory)
 }
 
 char *
-ctl_verdict_file(const char *data_directory)
+ctl_repair_request_file(const char *data_directory)
 {
 	return psprintf("%s/rejoin", ctl_consensus_directory(data_directory));
 }
@@ -67,32 +67,32 @@ ctl_verdict_file(const char *data_directory)
 bool
 ctl_mark_repair_begun(const char *data_directory)
 {
-	return ctl_write_file(ctl_verdict_file(data_directory), BEGUN, 0600);
+	return ctl_write_file(ctl_repair_request_file(data_directory), BEGUN, 0600);
 }
 
 bool
 ctl_repair_was_interrupted(const char *data_directory)
 {
-	const char *verdict = ctl_read_optional(ctl_verdict_file(data_directory));
+	const char *request = ctl_read_optional(ctl_repair_request_file(data_directory));
 
 	/* or the old data was removed for a copy that did not come */
 	return (!ctl_exists(data_directory, CTL_CONTROL_FILE) && !ctl_exists(data_directory, "base")) ||
-		(verdict != NULL && strcmp(verdict, BEGUN) == 0);
+		(request != NULL && strcmp(request, BEGUN) == 0);
 }
 
-CtlVerdict
-ctl_read_verdict(const char *data_directory)
+CtlRepairRequest
+ctl_read_repair_request(const char *data_directory)
 {
-	char	   *path = ctl_verdict_file(data_directory);
-	CtlVerdict	verdict = {.exists = access(path, F_OK) == 0};
+	char	   *path = ctl_repair_request_file(data_directory);
+	CtlRepairRequest request = {.exists = access(path, F_OK) == 0};
 	char	   *text = NULL;
 
-	if (verdict.exists && ctl_read_file(path, &text) &&
-		sscanf(text, "%7s epoch %llu timeline %u", verdict.role, &verdict.epoch, &verdict.timeline) != 3)
-		verdict = (CtlVerdict) {.exists = true};
+	if (request.exists && ctl_read_file(path, &text) &&
+		sscanf(text, "%7s epoch %llu timeline %u", request.role, &request.epoch, &request.timeline) != 3)
+		request = (CtlRepairRequest) {.exists = true};
 	pg_free(text);
 	pg_free(path);
-	return verdict;
+	return request;
 }
 
 char *

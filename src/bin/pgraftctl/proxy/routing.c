@@ -275,8 +275,8 @@ ctl_fit_pool_size(const CtlServerState *server, int size_before, int size_now)
  * for a server that the user has named, while the old cluster is gone.  A member whose consensus directory
  * has failed knows no number.
  */
-CtlIdentityVerdict
-ctl_judge_identity(CtlClusterIdentity own, CtlClusterIdentity seen, bool is_seed, CtlClusterContact contact)
+CtlIdentityResult
+ctl_check_identity(CtlClusterIdentity own, CtlClusterIdentity seen, bool is_seed, CtlClusterContact contact)
 {
 	bool		has_same_data = seen.system_identifier == own.system_identifier;
 

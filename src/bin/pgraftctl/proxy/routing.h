@@ -109,13 +109,13 @@ typedef enum CtlClusterContact
 	CTL_HAS_PRIMARY
 } CtlClusterContact;
 
-typedef enum CtlIdentityVerdict
+typedef enum CtlIdentityResult
 {
 	CTL_IDENTITY_OWN = 0,
 	CTL_IDENTITY_SUCCESSOR,		/* the proxy follows that cluster from now on */
 	CTL_IDENTITY_FOREIGN,
 	CTL_IDENTITY_UNKNOWN		/* ask again */
-} CtlIdentityVerdict;
+} CtlIdentityResult;
 
 /* Returns the index of the primary, or CTL_NO_SERVER. */
 extern int	ctl_choose_primary(const CtlServerState *servers);
@@ -150,7 +150,7 @@ extern bool ctl_route_is_settled(const CtlRoute *route, int64 now);
 extern int	ctl_fit_pool_size(const CtlServerState *server, int size_before, int size_now);
 
 /* Decides whether a server belongs to the proxy's cluster.  A seed is a server of --from. */
-extern CtlIdentityVerdict ctl_judge_identity(CtlClusterIdentity own, CtlClusterIdentity seen, bool is_seed,
-											 CtlClusterContact contact);
+extern CtlIdentityResult ctl_check_identity(CtlClusterIdentity own, CtlClusterIdentity seen, bool is_seed,
+											CtlClusterContact contact);
 
 #endif							/* PGRAFTCTL_PROXY_ROUTING_H */

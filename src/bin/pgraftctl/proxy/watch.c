@@ -183,7 +183,7 @@ ctl_members_have_changed(void)
 	return changed;
 }
 
-/* Silence is judged after reading, because it may be this process that was held up. */
+/* Silence is checked after reading, because it may be this process that was held up. */
 void
 ctl_await_news(int ms)
 {
@@ -374,18 +374,18 @@ verify(CtlWatch *watch, const char *uid, int64 now)
 	static uint32 last_serial = 0;
 	const char *address = PQhostaddr(watch->connection);
 	char		reason[256];
-	CtlIdentityVerdict verdict;
+	CtlIdentityResult match;
 
 	watch->identity.uid = strtou64(uid, NULL, 16);
-	verdict = ctl_judge_identity(ctl_cluster_identity, watch->identity, watch->is_seed, find_contact(watch));
-	if (verdict == CTL_IDENTITY_UNKNOWN || verdict == CTL_IDENTITY_FOREIGN)
+	match = ctl_check_identity(ctl_cluster_identity, watch->identity, watch->is_seed, find_contact(watch));
+	if (match == CTL_IDENTITY_UNKNOWN || match == CTL_IDENTITY_FOREIGN)
 	{
 		snprintf(reason, sizeof(reason), "it belongs to another cluster; to use that one, change --from, "
 				 "or remove the file \"%s/members\" and restart the proxy", proxy->directory);
-		lose(watch, verdict == CTL_IDENTITY_FOREIGN ? reason : "it does not belong to a cluster yet", now);
+		lose(watch, match == CTL_IDENTITY_FOREIGN ? reason : "it does not belong to a cluster yet", now);
 		return false;
 	}
-	if (verdict == CTL_IDENTITY_SUCCESSOR)
+	if (match == CTL_IDENTITY_SUCCESSOR)
 	{
 		pg_log_info("following cluster %s, which server %s:%d belongs to", uid, watch->host, watch->port);
 		for (CtlWatch *other = ctl_watches; other < ctl_watches + CTL_PROXY_SLOTS; other++)

@@ -40,7 +40,7 @@ void
 ctl_note_given_up(const char *data_directory, const CtlSource *source)
 {
 	char	   *note = psprintf("%s/" PGRAFT_DISCARDED_WAL_FILE, ctl_consensus_directory(data_directory));
-	uint64		judged = ctl_read_verdict(data_directory).epoch;
+	uint64		requested_in = ctl_read_repair_request(data_directory).epoch;
 
 	if (access(note, F_OK) == 0)
 		return;
@@ -48,7 +48,7 @@ ctl_note_given_up(const char *data_directory, const CtlSource *source)
 	{
 		char	   *epoch = ctl_item_of(source->losses, i);
 
-		if (strtou64(epoch, NULL, 10) <= Max(source->confirmed, judged))
+		if (strtou64(epoch, NULL, 10) <= Max(source->confirmed, requested_in))
 			continue;
 		if (!ctl_write_file(note, psprintf("%s\n", epoch), 0600))
 			pg_fatal("could not record that the data in \"%s\" must be kept", data_directory);

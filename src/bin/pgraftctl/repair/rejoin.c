@@ -177,7 +177,7 @@ static bool
 may_follow(const CtlOptions *options)
 {
 	return !options->force && !options->no_start &&
-		access(ctl_verdict_file(options->data_directory), F_OK) != 0 &&
+		access(ctl_repair_request_file(options->data_directory), F_OK) != 0 &&
 		!ctl_repair_was_interrupted(options->data_directory);
 }
 
@@ -229,7 +229,7 @@ decide_to_copy(const CtlOptions *options, int *code)
 	else if (known && own.role != NULL)
 		return true;
 	else if (!own.answers && own.reason == NULL &&
-			 access(ctl_verdict_file(options->data_directory), F_OK) == 0)
+			 access(ctl_repair_request_file(options->data_directory), F_OK) == 0)
 		return true;			/* it takes no connections, but has recorded
 								 * that it cannot follow */
 	else if (own.foreign_cluster && report_foreign_primary(options))
@@ -428,21 +428,21 @@ prepare_for_source(const CtlOptions *options, const CtlSource *source)
 
 /* postmaster.opts has the time of the last start.  A repair request from before then may be outdated. */
 void
-ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
+ctl_apply_repair_request(const char *data_directory, CtlOwn *own)
 {
-	char	   *path = ctl_verdict_file(data_directory);
+	char	   *path = ctl_repair_request_file(data_directory);
 	const char *options = ctl_paths(data_directory)->start_options;
 	struct stat recorded;
 	struct stat started;
-	CtlVerdict	verdict;
+	CtlRepairRequest request;
 
 	if (stat(path, &recorded) == 0 && stat(options, &started) == 0 &&
 		(recorded.st_mtime != started.st_mtime ? recorded.st_mtime > started.st_mtime :
 		 recorded.st_mtim.tv_nsec > started.st_mtim.tv_nsec) &&
-		strcmp((verdict = ctl_read_verdict(data_directory)).role, "reclone") == 0)
+		strcmp((request = ctl_read_repair_request(data_directory)).role, "reclone") == 0)
 	{
 		own->role = "reclone";
-		own->timeline = verdict.timeline;
+		own->timeline = request.timeline;
 	}
 	pg_free(path);
 }
@@ -454,18 +454,18 @@ ctl_read_own_verdict(const char *data_directory, CtlOwn *own)
 static char *
 refuse_rewind(const char *data_directory, const CtlSource *source)
 {
-	CtlVerdict	verdict = ctl_read_verdict(data_directory);
+	CtlRepairRequest request = ctl_read_repair_request(data_directory);
 	TimeLineID	timeline = source->timeline;
 	ControlFileData control;
 
-	if (!verdict.exists)
+	if (!request.exists)
 		return pg_strdup("this server has not recorded whether a rewind is possible");
-	if (strcmp(verdict.role, "rewind") != 0 || ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
+	if (strcmp(request.role, "rewind") != 0 || ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
 		return pg_strdup("");
-	if (verdict.epoch != source->epoch)
+	if (request.epoch != source->epoch)
 		return psprintf("a rewind was possible in epoch %llu, but the primary is in epoch %llu: cloning instead",
-						verdict.epoch, (unsigned long long) source->epoch);
-	if (timeline == verdict.timeline || timeline == control.checkPointCopy.ThisTimeLineID ||
+						request.epoch, (unsigned long long) source->epoch);
+	if (timeline == request.timeline || timeline == control.checkPointCopy.ThisTimeLineID ||
 		timeline == control.minRecoveryPointTLI)
 		return psprintf("this server and the primary have different timelines with the same number, %u: cloning instead",
 						timeline);

@@ -46,7 +46,7 @@ extern int	ctl_repair(const CtlOptions *options, CtlSource *source);
 extern bool ctl_can_repair(const CtlOptions *options, CtlSource *source, int seconds);
 
 /* Sets the role of a server that accepts no connections, if it has recorded that it must be cloned. */
-extern void ctl_read_own_verdict(const char *data_directory, CtlOwn *own);
+extern void ctl_apply_repair_request(const char *data_directory, CtlOwn *own);
 
 /* ---- recover.c ---- */
 

@@ -43,13 +43,13 @@ CtlRewind
 ctl_rewind(const char *data_directory, const char *consensus_directory, const char *node_id,
 		   CtlSource *source, int seconds)
 {
-	char	   *verdict_file = ctl_verdict_file(data_directory);
+	char	   *request_file = ctl_repair_request_file(data_directory);
 	ControlFileData control;
 	bool		was_shut_down = ctl_read_control(data_directory, &control) == CTL_CONTROL_GOOD &&
 		(control.state == DB_SHUTDOWNED || control.state == DB_SHUTDOWNED_IN_RECOVERY);
 	CtlRewind	outcome;
 	char	   *database;
-	char	   *verdict;
+	char	   *request;
 	char	   *place;
 	char	   *slot;
 
@@ -60,7 +60,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 		pg_log_info("the role of this member may not read the primary's files in any database");
 		return CTL_REWIND_FAILED;
 	}
-	if (database == NULL || !ctl_read_file(verdict_file, &verdict) || !ctl_mark_repair_begun(data_directory))
+	if (database == NULL || !ctl_read_file(request_file, &request) || !ctl_mark_repair_begun(data_directory))
 		return CTL_REWIND_LATER;
 	if ((!was_shut_down && !end_recovery(data_directory)) ||
 		(place = ctl_begin_rewind(data_directory)) == NULL)
@@ -88,7 +88,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 
 	/* a single-user run has written WAL that is not the cluster's */
 	return ctl_end_rewind(data_directory, false) && outcome == CTL_REWIND_LATER && was_shut_down &&
-		ctl_write_file(verdict_file, verdict, 0600) ? CTL_REWIND_LATER : CTL_REWIND_FAILED;
+		ctl_write_file(request_file, request, 0600) ? CTL_REWIND_LATER : CTL_REWIND_FAILED;
 }
 
 /* pg_rewind has one exit code for all failures.  One that recurs with a free source is the data's. */

@@ -261,9 +261,9 @@ examine_failure(const CtlOptions *options, Life *life)
 	failure.damaged_starts = damage != NULL ? failure.damaged_starts + 1 : 0;
 	if (damage != NULL)
 	{
-		/* restored data that met another cluster has left a verdict */
+		/* restored data that met another cluster has left a repair request */
 		failure.is_restored = life->restores ||
-			ctl_was_restored(directory, ctl_read_verdict(directory).timeline);
+			ctl_was_restored(directory, ctl_read_repair_request(directory).timeline);
 		failure.lacks_disk = ctl_lacks_disk(directory);
 		failure.copies = ctl_read_copies(consensus_directory);
 	}
@@ -275,7 +275,7 @@ examine_failure(const CtlOptions *options, Life *life)
 		return;
 
 	/* no rewind cures damage, whatever the server has recorded */
-	(void) unlink(ctl_verdict_file(directory));
+	(void) unlink(ctl_repair_request_file(directory));
 	life->repair = life->damaged = find_source(options, &life->source);
 	if (life->repair)
 	{
@@ -408,7 +408,7 @@ look(const CtlOptions *options, pid_t postmaster, Life *life)
 
 	/* a server that has lost WAL may never become consistent */
 	if (!own.answers && own.reason == NULL)
-		ctl_read_own_verdict(options->data_directory, &own);
+		ctl_apply_repair_request(options->data_directory, &own);
 	if (ctl_end_requested || (!own.answers && own.reason == NULL && own.role == NULL))
 		return;
 	if (own.answers && !life->ready)
