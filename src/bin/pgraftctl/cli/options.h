@@ -69,7 +69,7 @@ typedef struct CtlOptions
 	const char *to;				/* programs of the new PostgreSQL */
 	const char *new_data;
 	const char *transfer;		/* link, clone or copy */
-	bool		no_trial;
+	bool		no_dry_run;
 	const char *prefix;			/* of keys; NULL = all */
 	bool		restart;		/* after a change of settings */
 	int			timeout_seconds;

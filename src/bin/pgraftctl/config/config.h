@@ -29,24 +29,24 @@ extern int	ctl_config_set(const CtlOptions *options, bool reset);
 /* Lets the user change the shared settings in an editor, or replaces them with the file in the argument. */
 extern void ctl_config_edit(PGconn *connection, const CtlOptions *options);
 
-/* ---- login_trial.c ---- */
+/* ---- login_check.c ---- */
 
-typedef struct CtlLoginTrial
+typedef struct CtlLoginCheck
 {
 	const CtlMember *members;
 	int			n;
 	int		   *dead_rules;		/* of each member before the change */
 	bool		incomplete;		/* only a reload can try some of the values */
-} CtlLoginTrial;
+} CtlLoginCheck;
 
 /*
  * Logs in to each member that answers, with those new values that a session can have alone.
  * `arrays` has the names and the values as SQL arrays.  Exits if the values prevent a login.
  */
-extern void ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginTrial *trial);
+extern void ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginCheck *check);
 
 /* Logs in again after the members have read all values.  Returns false after an error message. */
-extern bool ctl_verify_logins(const CtlLoginTrial *trial);
+extern bool ctl_verify_logins(const CtlLoginCheck *check);
 
 /* ---- shared_rules.c ---- */
 

@@ -6,7 +6,7 @@
  * A change goes this way:
  *
  *		each member that answers checks the new values, and nothing is changed if one refuses
- *		a login with the new values must succeed (config/login_trial.c)
+ *		a login with the new values must succeed (config/login_check.c)
  *		the cluster stores them, from where each member takes them, also one that we cannot ask
  *		we wait until the members that answer have read them
  *		an older value of ALTER SYSTEM would win over them, so it is removed
@@ -53,7 +53,7 @@ static void apply(PGconn *connection, const CtlOptions *options, const CtlSettin
 static int	store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 				  const CtlMember *members, int n);
 static bool wait_for_settings(const CtlMember *member, const CtlOptions *options, const char *revision);
-static PGresult *find_own_values(const CtlMember *member, const CtlSettings *changes, bool on_trial);
+static PGresult *find_own_values(const CtlMember *member, const CtlSettings *changes, bool checked_by_login);
 static void alter_own_values(const CtlMember *member, const PGresult *own, OwnStatement statement);
 static bool report_overruled(const CtlMember *member, const CtlSettings *changes);
 static bool report_later_lines(const CtlMember *member, const CtlSettings *changes);
@@ -336,19 +336,19 @@ read_common(PGconn *connection, CtlSettings *present)
 static void
 apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes, CtlMember *members, int n)
 {
-	CtlLoginTrial trial = {.members = members, .n = n};
+	CtlLoginCheck check = {.members = members, .n = n};
 	CtlSettings present = {0};
 	CtlSettings back = {0};
 	PGresult  **own = pg_malloc(sizeof(PGresult *) * n);
 	int			code = CTL_OK;
 	int			i;
 
-	ctl_try_logins(connection, arrays_of(changes), &trial);
+	ctl_try_logins(connection, arrays_of(changes), &check);
 
 	/* a role that cannot read the old values cannot restore them */
-	trial.incomplete = trial.incomplete &&
+	check.incomplete = check.incomplete &&
 		ctl_value(ctl_query(connection, "SELECT 1 WHERE pg_has_role('pg_read_all_settings', 'USAGE')", 0, NULL, CTL_OR_EXIT)) != NULL;
-	if (trial.incomplete)
+	if (check.incomplete)
 		code = read_common(connection, &present);
 	for (i = 0; i < n && code == CTL_OK; i++)
 		if (!members[i].answers)
@@ -362,7 +362,7 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 		own[i] = find_own_values(&members[i], changes, true);
 		alter_own_values(&members[i], own[i], OWN_RESET);
 	}
-	if (ctl_verify_logins(&trial))
+	if (ctl_verify_logins(&check))
 		return;
 	for (i = 0; i < n; i++)
 		alter_own_values(&members[i], own[i], OWN_RESTORE);
@@ -414,11 +414,12 @@ wait_for_settings(const CtlMember *member, const CtlOptions *options, const char
 
 /*
  * What ALTER SYSTEM has set on the member wins over what is set for all of them.  Returns a row for each
- * such value.  on_trial: only those that ctl_verify_logins() tries.  That leaves out the lists of quoted
+ * such value.  checked_by_login: only those that ctl_verify_logins() tries.  That leaves out the lists
+ * of quoted
  * names, which ALTER SYSTEM cannot restore from one literal.
  */
 static PGresult *
-find_own_values(const CtlMember *member, const CtlSettings *changes, bool on_trial)
+find_own_values(const CtlMember *member, const CtlSettings *changes, bool checked_by_login)
 {
 	return !member->answers ? NULL :
 		ctl_try_query(member->connection,
@@ -428,7 +429,7 @@ find_own_values(const CtlMember *member, const CtlSettings *changes, bool on_tri
 							   " WHERE sourcefile LIKE '%%/postgresql.auto.conf') s"
 							   " JOIN unnest($1::text[], $2::text[]) c (name, value) ON lower(c.name) = s.name"
 							   " WHERE c.value IS NOT NULL AND %s = (s.name IN (SELECT lower(name) FROM pg_settings WHERE context = 'sighup' AND name !~ '_libraries$'))"
-							   " ORDER BY s.name, s.seqno DESC", on_trial ? "true" : "false"),
+							   " ORDER BY s.name, s.seqno DESC", checked_by_login ? "true" : "false"),
 					  2, arrays_of(changes), CTL_SLOW_SECONDS);
 }
 

@@ -4,7 +4,7 @@
  *	  Prints the instructions at the end of "pgraftctl init": how the next member joins,
  *	  step by step, with all values that are known.
  *
- * On the same machine, for a trial, one command is enough.  On another machine the files
+ * On the same machine, for a test, one command is enough.  On another machine the files
  * must be there first.  The instructions put them in the same places as on this machine,
  * so that the command finds them.
  *

@@ -64,16 +64,16 @@ complete_login(const CtlOptions *options, CtlProxy *proxy, const char *password)
 {
 	char	   *login = psprintf("dbname=postgres application_name='pgraftctl proxy' sslmode=%s %s", proxy->sslmode,
 								 ctl_login(PQconninfoParse(options->from, NULL), true));
-	PGconn	   *trial;
+	PGconn	   *dry_run;
 
 	login = ctl_with_option(login, "user", proxy->user);
 	if (proxy->authority != NULL)
 		login = ctl_with_option(login, "sslrootcert", proxy->authority);
 	if (password != NULL)
 		login = ctl_with_option(login, "password", password);
-	trial = ctl_begin_connection(ctl_complete_conninfo(psprintf("%s %s", ctl_without_option(options->from, ""), login)));
-	proxy->password = pg_strdup(PQpass(trial));
-	PQfinish(trial);
+	dry_run = ctl_begin_connection(ctl_complete_conninfo(psprintf("%s %s", ctl_without_option(options->from, ""), login)));
+	proxy->password = pg_strdup(PQpass(dry_run));
+	PQfinish(dry_run);
 	if (proxy->password[0] != '\0')
 		return ctl_with_option(login, "password", proxy->password);
 	pg_log_error("there is no password for role \"%s\"", proxy->user);

@@ -107,7 +107,7 @@ split_arguments(const char *text, size_t length, const char *data_directory)
 	return argv;
 }
 
-/* pgraft is not loaded for the trial, because it would write the files of the running member. */
+/* pgraft is not loaded for the dry run, because it would write the files of the running member. */
 char *
 ctl_why_no_restart(const char *data_directory)
 {

@@ -4,7 +4,7 @@
  *	  Restores the schema in a scratch server of the new PostgreSQL, while the old server runs.
  *
  * "pg_upgrade --check" knows a fixed list of obstacles.  pg_upgrade finds all others only
- * when it restores the schema, and then the primary is stopped.  The trial dumps and restores
+ * when it restores the schema, and then the primary is stopped.  The dry run dumps and restores
  * as pg_upgrade does, but leaves out tablespaces, large objects and passwords.
  *
  * The scratch server is a copy of the empty new database, in WORK/trial.
@@ -22,25 +22,25 @@
 #include "provision/provision.h"
 #include "upgrade/upgrade.h"
 
-typedef struct Trial
+typedef struct DryRun
 {
 	const CtlUpgrade *upgrade;
 	int			timeout_seconds;
 	char	   *dump;
 	char	   *from;			/* connection string of the old server */
 	char	   *to;				/* the same for the scratch server */
-} Trial;
+} DryRun;
 
-static bool try_roles(const Trial *trial);
-static bool try_databases(const Trial *trial, PGconn *connection);
-static bool try_database(const Trial *trial, const char *name);
-static bool transfer(const Trial *trial, char *const *dump, char *const *restore, const char *what);
+static bool try_roles(const DryRun *dry_run);
+static bool try_databases(const DryRun *dry_run, PGconn *connection);
+static bool try_database(const DryRun *dry_run, const char *name);
+static bool transfer(const DryRun *dry_run, char *const *dump, char *const *restore, const char *what);
 
 bool
 ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection)
 {
 	char	   *directory = psprintf("%s/trial", upgrade->work);
-	Trial		trial = {
+	DryRun		dry_run = {
 		.upgrade = upgrade,
 		.timeout_seconds = options->timeout_seconds,
 		.dump = psprintf("%s/schema.dump", directory),
@@ -58,30 +58,30 @@ ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *con
 		pg_log_error_hint("To upgrade without a test restore of the schema, use --no-trial.");
 		return false;
 	}
-	trial.to = server.place;
-	restored = try_roles(&trial) && try_databases(&trial, connection);
+	dry_run.to = server.place;
+	restored = try_roles(&dry_run) && try_databases(&dry_run, connection);
 	(void) ctl_stop_private(&server);
 	(void) ctl_remove_tree(directory);
 	return restored;
 }
 
 static bool
-try_roles(const Trial *trial)
+try_roles(const DryRun *dry_run)
 {
 	char	   *dump[] = {
-		ctl_program_of(trial->upgrade->bindir, "pg_dumpall"), "--roles-only", "--no-role-passwords", "--binary-upgrade",
-		"--quote-all-identifiers", "--no-sync", "-w", "-f", trial->dump, "-d", trial->from, NULL
+		ctl_program_of(dry_run->upgrade->bindir, "pg_dumpall"), "--roles-only", "--no-role-passwords", "--binary-upgrade",
+		"--quote-all-identifiers", "--no-sync", "-w", "-f", dry_run->dump, "-d", dry_run->from, NULL
 	};
 	char	   *restore[] = {
-		ctl_program_of(trial->upgrade->bindir, "psql"), "-Xq", "--set=ON_ERROR_STOP=on", "--output=/dev/null",
-		"-f", trial->dump, "-d", trial->to, NULL
+		ctl_program_of(dry_run->upgrade->bindir, "psql"), "-Xq", "--set=ON_ERROR_STOP=on", "--output=/dev/null",
+		"-f", dry_run->dump, "-d", dry_run->to, NULL
 	};
 
-	return transfer(trial, dump, restore, "the roles");
+	return transfer(dry_run, dump, restore, "the roles");
 }
 
 static bool
-try_databases(const Trial *trial, PGconn *connection)
+try_databases(const DryRun *dry_run, PGconn *connection)
 {
 	int			code;
 	PGresult   *rows = ctl_query(connection, "SELECT datname FROM pg_catalog.pg_database WHERE datallowconn"
@@ -90,35 +90,35 @@ try_databases(const Trial *trial, PGconn *connection)
 	int			i;
 
 	for (i = 0; i < PQntuples(rows) && restored; i++)
-		restored = try_database(trial, PQgetvalue(rows, i, 0));
+		restored = try_database(dry_run, PQgetvalue(rows, i, 0));
 	PQclear(rows);
 	return restored;
 }
 
 /* The two databases that initdb has made are replaced, each from a session in the other one. */
 static bool
-try_database(const Trial *trial, const char *name)
+try_database(const DryRun *dry_run, const char *name)
 {
 	bool		is_template = strcmp(name, "template1") == 0;
 	char	   *dump[] = {
-		ctl_program_of(trial->upgrade->bindir, "pg_dump"), "--schema-only", "--no-blobs", "--no-tablespaces",
+		ctl_program_of(dry_run->upgrade->bindir, "pg_dump"), "--schema-only", "--no-blobs", "--no-tablespaces",
 		"--binary-upgrade", "--quote-all-identifiers", "--format=custom", "--no-sync", "-w",
-		psprintf("--lock-wait-timeout=%d000", trial->timeout_seconds),
-		"-f", trial->dump, "-d", ctl_with_option(trial->from, "dbname", name), NULL
+		psprintf("--lock-wait-timeout=%d000", dry_run->timeout_seconds),
+		"-f", dry_run->dump, "-d", ctl_with_option(dry_run->from, "dbname", name), NULL
 	};
 	char	   *restore[] = {
-		ctl_program_of(trial->upgrade->bindir, "pg_restore"), "--exit-on-error", "--no-tablespaces",
+		ctl_program_of(dry_run->upgrade->bindir, "pg_restore"), "--exit-on-error", "--no-tablespaces",
 		is_template || strcmp(name, "postgres") == 0 ? "-cC" : "-C",
-		"-d", is_template ? ctl_with_option(trial->to, "dbname", "postgres") : trial->to, trial->dump, NULL
+		"-d", is_template ? ctl_with_option(dry_run->to, "dbname", "postgres") : dry_run->to, dry_run->dump, NULL
 	};
 
-	return transfer(trial, dump, restore, psprintf("the schema of database \"%s\"", name));
+	return transfer(dry_run, dump, restore, psprintf("the schema of database \"%s\"", name));
 }
 
 static bool
-transfer(const Trial *trial, char *const *dump, char *const *restore, const char *what)
+transfer(const DryRun *dry_run, char *const *dump, char *const *restore, const char *what)
 {
-	const CtlUpgrade *upgrade = trial->upgrade;
+	const CtlUpgrade *upgrade = dry_run->upgrade;
 
 	if (ctl_run_quietly(dump) != 0)
 	{

@@ -83,10 +83,10 @@ static const CtlOption transfer_option = {
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, transfer), .choices = "link|clone|copy"
 };
 
-static const CtlOption no_trial_option = {
+static const CtlOption no_dry_run_option = {
 	.name = "no-trial",
 	.text = "do not restore the schema in a scratch server first",
-	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, no_trial)
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, no_dry_run)
 };
 
 static const CtlOption undo_option = {
@@ -107,7 +107,7 @@ const CtlCommand ctl_cmd_upgrade = {
 	.example = "upgrade --cluster 15/main --to /usr/lib/postgresql/17/bin --check",
 	.see = "[upgrades](../operate/upgrade-postgresql.md#a-major-version-of-postgresql)",
 	.options = {
-		CTL_OPTS_SERVER, &to_option, &new_data_option, &transfer_option, &no_trial_option,
+		CTL_OPTS_SERVER, &to_option, &new_data_option, &transfer_option, &no_dry_run_option,
 		&ctl_opt_username, &ctl_opt_check,
 		&undo_option, &ctl_opt_timeout, &ctl_opt_yes
 	},
@@ -216,7 +216,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 	bool		possible = connection != NULL && ctl_plan_upgrade(upgrade, connection) &&
 		ctl_plan_replication(ctl_running_place(options), connection) &&
 		prepare(upgrade, connection) && ctl_run_pg_upgrade(upgrade, true) &&
-		(options->no_trial || ctl_try_schema(options, upgrade, connection));
+		(options->no_dry_run || ctl_try_schema(options, upgrade, connection));
 	bool		begun = false;
 
 	if (possible)

@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * login_trial.c
+ * login_check.c
  *	  Finds out whether clients can log in with new settings.
  *
  * No list can name each value that locks clients out, so the values are tried.  Most can be options
@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/bin/pgraftctl/config/login_trial.c
+ *	  src/bin/pgraftctl/config/login_check.c
  *
  *-------------------------------------------------------------------------
  */
@@ -31,7 +31,7 @@
 static int	log_in(const CtlMember *member, const char *options, char **reason);
 
 void
-ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginTrial *trial)
+ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginCheck *check)
 {
 	PQExpBuffer options = createPQExpBuffer();
 	PGresult   *rows = ctl_query(connection, KINDS_QUERY, 2, arrays, NULL);
@@ -44,16 +44,16 @@ ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginTrial *tri
 		if (PQgetvalue(rows, i, 2)[0] == 't')
 			appendPQExpBuffer(options, " -c %s=%s", PQgetvalue(rows, i, 0), ctl_escape(PQgetvalue(rows, i, 1), " \t\r\f\v\\"));
 		else
-			trial->incomplete = true;
+			check->incomplete = true;
 	}
 	PQclear(rows);
-	trial->dead_rules = pg_malloc(sizeof(int) * trial->n);
-	for (i = 0; i < trial->n; i++)
+	check->dead_rules = pg_malloc(sizeof(int) * check->n);
+	for (i = 0; i < check->n; i++)
 	{
-		const CtlMember *member = &trial->members[i];
+		const CtlMember *member = &check->members[i];
 		char	   *reason = NULL;
 
-		trial->dead_rules[i] = n > 0 && member->answers ? log_in(member, options->data, &reason) : NO_LOGIN;
+		check->dead_rules[i] = n > 0 && member->answers ? log_in(member, options->data, &reason) : NO_LOGIN;
 
 		/*
 		 * The values are not to blame if a login with a harmless option
@@ -69,17 +69,17 @@ ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginTrial *tri
 }
 
 bool
-ctl_verify_logins(const CtlLoginTrial *trial)
+ctl_verify_logins(const CtlLoginCheck *check)
 {
 	int			i;
 
-	for (i = 0; i < trial->n && trial->incomplete; i++)
+	for (i = 0; i < check->n && check->incomplete; i++)
 	{
-		const CtlMember *member = &trial->members[i];
+		const CtlMember *member = &check->members[i];
 		char	   *reason = NULL;
 		int			dead_rules;
 
-		if (trial->dead_rules[i] == NO_LOGIN)
+		if (check->dead_rules[i] == NO_LOGIN)
 			continue;
 		dead_rules = log_in(member, "", &reason);
 
@@ -87,7 +87,7 @@ ctl_verify_logins(const CtlLoginTrial *trial)
 		if (dead_rules == NO_LOGIN && (ctl_value(ctl_try_query(member->connection, "SELECT 1", 0, NULL, CTL_SLOW_SECONDS)) == NULL ||
 									   (dead_rules = log_in(member, "", &reason)) != NO_LOGIN))
 			reason = NULL;
-		if (dead_rules > trial->dead_rules[i])
+		if (dead_rules > check->dead_rules[i])
 			reason = "Rules of \"pg_hba.conf\" cannot match any more, such as \"hostssl\" without SSL.  Change them first.";
 		if (reason != NULL)
 		{
