@@ -65,7 +65,7 @@ replace(const char *text, const char *from, const char *to)
 static char *
 rewritten(const char *path)
 {
-	CtlMemberNote note;
+	CtlJoinJournal note;
 	CtlRecord	record;
 	CtlUpgrade	upgrade;
 	CtlLeaving	leaving;
@@ -73,14 +73,14 @@ rewritten(const char *path)
 	bool		done;
 
 	if (strcmp(path, JOIN) == 0)
-		done = ctl_read_member_note("data", &note) && (!note.exists || ctl_write_member_note("data", &note));
+		done = ctl_read_join_journal("data", &note) && (!note.exists || ctl_write_join_journal("data", &note));
 	else if (strcmp(path, ADOPT) == 0)
 		done = ctl_read_record("data", &record) && (!record.exists || ctl_finish_record(&record));
 	else if (strcmp(path, LEAVE) == 0)
 		done = ctl_read_leaving("data", &leaving) &&
-			(leaving == CTL_LEAVING_NONE || ctl_note_leaving("data", leaving));
+			(leaving == CTL_LEAVING_NONE || ctl_record_leaving("data", leaving));
 	else
-		done = ctl_read_upgrade("data", &upgrade) && (!upgrade.exists || ctl_note_upgrade(&upgrade, upgrade.state));
+		done = ctl_read_upgrade("data", &upgrade) && (!upgrade.exists || ctl_record_upgrade(&upgrade, upgrade.state));
 	return done && ctl_read_file(path, &text) ? text : NULL;
 }
 
@@ -113,21 +113,21 @@ opens_whole(const char *what, const char *path, const char *text, const char *wa
 static void
 test_releases(void)
 {
-	CtlMemberNote note;
+	CtlJoinJournal note;
 	CtlRecord	record;
 	CtlUpgrade	upgrade;
 
 	opens_whole("a member of 2d40b9f", JOIN, OPTIONS_2D40B9F "\n" LOGIN "\n", OPTIONS_2D40B9F "\n" LOGIN "\n");
-	ok(ctl_read_member_note("data", &note) && strcmp(note.options.data_directory, "/srv/it's data") == 0 &&
+	ok(ctl_read_join_journal("data", &note) && strcmp(note.options.data_directory, "/srv/it's data") == 0 &&
 	   note.options.node_id == 2 && note.options.consensus_port == 7002 &&
 	   note.options.postgres_port == 5433 &&
 	   note.options.certificates == NULL && !note.unfinished,
 	   "the options of a member's state file have their values");
 	put("data.joining", "", 0);
-	ok(ctl_read_member_note("data", &note) && note.unfinished && !note.keeps_data, "a half copy of 2d40b9f is unfinished");
+	ok(ctl_read_join_journal("data", &note) && note.unfinished && !note.keeps_data, "a half copy of 2d40b9f is unfinished");
 	put("data/postmaster.opts", "", 0);
-	ok(ctl_read_member_note("data", &note) && !note.unfinished, "a server that was started is no half copy");
-	ok(ctl_write_member_note("data", &note) && access("data.joining", F_OK) != 0, "a finished join removes the old marker");
+	ok(ctl_read_join_journal("data", &note) && !note.unfinished, "a server that was started is no half copy");
+	ok(ctl_write_join_journal("data", &note) && access("data.joining", F_OK) != 0, "a finished join removes the old marker");
 
 	opens_whole("a member without a login", JOIN, OPTIONS_37AEA99 "\n\n", OPTIONS_37AEA99 "\n\n");
 	opens_whole("an unfinished join of 37aea99", JOIN, OPTIONS_37AEA99 "\n\nunfinished\n\n", OPTIONS_37AEA99 "\n\nunfinished\n");
@@ -166,18 +166,18 @@ test_any_value(void)
 		CtlOptions	options = {.data_directory = "data", .node_id = 1, .address = value, .certificates = value, .role = "learner"};
 		const char *login = ctl_with_option("user=a", "passfile", value);
 		CtlUpgrade	upgrade = {.directory = "data", .new_directory = value, .new_consensus = value};
-		CtlMemberNote note;
+		CtlJoinJournal note;
 
-		ok(ctl_note_progress(&options, value, login, true) && ctl_read_member_note("data", &note) && !note.unfinished &&
+		ok(ctl_record_progress(&options, value, login, true) && ctl_read_join_journal("data", &note) && !note.unfinished &&
 		   strcmp(note.options.name, value) == 0 && strcmp(note.options.certificates, value) == 0 &&
 		   strcmp(note.login, login) == 0 && note.options.role == NULL, "an option keeps value %zu", i);
-		ok(ctl_note_upgrade(&upgrade, CTL_UPGRADE_STARTED) && ctl_read_upgrade("data", &upgrade) &&
+		ok(ctl_record_upgrade(&upgrade, CTL_UPGRADE_STARTED) && ctl_read_upgrade("data", &upgrade) &&
 		   strcmp(upgrade.new_directory, value) == 0 && strcmp(upgrade.new_consensus, value) == 0, "a field keeps value %zu", i);
 	}
 	{
 		CtlUpgrade	upgrade = {.directory = "nowhere/data", .state = CTL_UPGRADE_BEGUN};
 
-		ok(!ctl_note_upgrade(&upgrade, CTL_UPGRADE_STARTED) && upgrade.state == CTL_UPGRADE_BEGUN,
+		ok(!ctl_record_upgrade(&upgrade, CTL_UPGRADE_STARTED) && upgrade.state == CTL_UPGRADE_BEGUN,
 		   "an upgrade whose next state cannot be written is still undone");
 	}
 }
@@ -246,22 +246,22 @@ static void
 test_progress(void)
 {
 	CtlOptions	options = {.data_directory = "data", .node_id = 1, .address = "a"};
-	CtlMemberNote note;
+	CtlJoinJournal note;
 	CtlRecord	record;
 	CtlUpgrade	upgrade;
 
-	ok(ctl_read_member_note("data", &note) && !note.exists && ctl_read_record("data", &record) && !record.exists &&
+	ok(ctl_read_join_journal("data", &note) && !note.exists && ctl_read_record("data", &record) && !record.exists &&
 	   ctl_read_upgrade("data", &upgrade) && !upgrade.exists, "an absent journal is no error");
-	(void) ctl_note_progress(&options, "a", "", false);
+	(void) ctl_record_progress(&options, "a", "", false);
 	(void) mkdir("data/global", 0700);
 	put("data/global/pg_control", "", 0);
-	ok(ctl_note_progress(&options, "a", "", false) && ctl_read_member_note("data", &note) && note.unfinished &&
+	ok(ctl_record_progress(&options, "a", "", false) && ctl_read_join_journal("data", &note) && note.unfinished &&
 	   !note.keeps_data, "a database that an unfinished call created may be replaced");
-	(void) ctl_note_progress(&options, "a", "", true);
-	(void) ctl_note_progress(&options, "a", "", false);
-	ok(ctl_note_progress(&options, "a", "", false) && ctl_read_member_note("data", &note) && note.keeps_data,
+	(void) ctl_record_progress(&options, "a", "", true);
+	(void) ctl_record_progress(&options, "a", "", false);
+	ok(ctl_record_progress(&options, "a", "", false) && ctl_read_join_journal("data", &note) && note.keeps_data,
 	   "a database that the first call found is kept");
-	ok(ctl_note_leaving("data", CTL_LEAVING_STANDBY) && ctl_note_progress(&options, "a", "", true) &&
+	ok(ctl_record_leaving("data", CTL_LEAVING_STANDBY) && ctl_record_progress(&options, "a", "", true) &&
 	   access(LEAVE, F_OK) != 0, "a new membership ends an interrupted leave");
 	put(NOTE, UPGRADE("3"), strlen(UPGRADE("3")));
 	ok(ctl_read_upgrade("data", &upgrade) && !upgrade.exists && upgrade.state == CTL_UPGRADE_NONE && access(NOTE, F_OK) != 0,

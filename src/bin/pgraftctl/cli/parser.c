@@ -49,7 +49,7 @@ static void add_argument(Line *line, char *word, CtlOptions *options);
 static void read_long(Line *line, const char *word);
 static void read_letters(Line *line, const char *word);
 static void add_option(Line *line, const CtlOption *option, const char *value, const char *word);
-static void note_error(Line *line, char *error, const char *suggestion);
+static void record_error(Line *line, char *error, const char *suggestion);
 static void check_arguments(Line *line, CtlOptions *options);
 static const CtlOption *find_long(const CtlCommand *command, const char *word, int *matches);
 static const CtlOption *find_letter(const CtlCommand *command, char letter);
@@ -95,7 +95,7 @@ ctl_parse(const CtlCommand *command, char *const *words, CtlOptions *options)
 	return NULL;
 }
 
-/* Notes an error if their number is wrong.  Takes the name of the cluster out of them. */
+/* Records an error if their number is wrong.  Takes the name of the cluster out of them. */
 static void
 check_arguments(Line *line, CtlOptions *options)
 {
@@ -105,14 +105,14 @@ check_arguments(Line *line, CtlOptions *options)
 
 	count_arguments(command, &least, &most);
 	if (command->subcommands != NULL)
-		note_error(line, psprintf("\"pgraftctl %s\" needs one of %s", command->name,
-								  ctl_subcommand_names(command, ", ")), NULL);
+		record_error(line, psprintf("\"pgraftctl %s\" needs one of %s", command->name,
+									ctl_subcommand_names(command, ", ")), NULL);
 	else if (most == 0 && options->n_arguments > 0)
-		note_error(line, psprintf("unexpected argument \"%s\": \"pgraftctl %s\" takes no arguments",
-								  options->arguments[0], parsed_command), NULL);
+		record_error(line, psprintf("unexpected argument \"%s\": \"pgraftctl %s\" takes no arguments",
+									options->arguments[0], parsed_command), NULL);
 	else if (options->n_arguments < least || options->n_arguments > most)
-		note_error(line, psprintf("wrong number of arguments: \"pgraftctl %s %s\"",
-								  parsed_command, command->arguments), NULL);
+		record_error(line, psprintf("wrong number of arguments: \"pgraftctl %s %s\"",
+									parsed_command, command->arguments), NULL);
 	else if (most > 0 && options->n_arguments == most &&
 			 strncmp(command->arguments, CLUSTER_ARGUMENT, strlen(CLUSTER_ARGUMENT)) == 0)
 	{
@@ -209,9 +209,9 @@ add_argument(Line *line, char *word, CtlOptions *options)
 	const CtlCommand *subcommand = subcommands != NULL ? ctl_find_command(subcommands, word) : NULL;
 
 	if (subcommands != NULL && subcommand == NULL)
-		note_error(line, psprintf("unrecognized command \"%s\": \"pgraftctl %s\" needs one of %s", word,
-								  line->command->name, ctl_subcommand_names(line->command, ", ")),
-				   ctl_suggest_command(subcommands, line->command, word));
+		record_error(line, psprintf("unrecognized command \"%s\": \"pgraftctl %s\" needs one of %s", word,
+									line->command->name, ctl_subcommand_names(line->command, ", ")),
+					 ctl_suggest_command(subcommands, line->command, word));
 	if (subcommand != NULL)
 		line->command = subcommand;
 	else
@@ -226,10 +226,10 @@ read_long(Line *line, const char *word)
 	const CtlOption *option = find_long(line->command, word, &matches);
 
 	if (matches != 1)
-		note_error(line, psprintf(matches == 0 ? "unrecognized option \"%.*s\"" : "option \"%.*s\" is ambiguous",
-								  (int) strcspn(word, "="), word), ctl_suggest_option(line->command, word));
+		record_error(line, psprintf(matches == 0 ? "unrecognized option \"%.*s\"" : "option \"%.*s\" is ambiguous",
+									(int) strcspn(word, "="), word), ctl_suggest_option(line->command, word));
 	else if (option->argument == NULL && equals != NULL)
-		note_error(line, psprintf("option \"--%s\" takes no value", option->name), NULL);
+		record_error(line, psprintf("option \"--%s\" takes no value", option->name), NULL);
 	else
 		add_option(line, option, equals != NULL ? equals + 1 : NULL, word);
 }
@@ -246,7 +246,7 @@ read_letters(Line *line, const char *word)
 
 		if (option == NULL)
 		{
-			note_error(line, psprintf("unrecognized option \"%s\"", word), ctl_suggest_option(line->command, word));
+			record_error(line, psprintf("unrecognized option \"%s\"", word), ctl_suggest_option(line->command, word));
 			return;
 		}
 		add_option(line, option, option->argument != NULL && p[1] != '\0' ? p + 1 : NULL, word);
@@ -265,7 +265,7 @@ add_option(Line *line, const CtlOption *option, const char *value, const char *w
 	{
 		if (*line->rest == NULL)
 		{
-			note_error(line, psprintf("option \"%s\" needs a value", word), NULL);
+			record_error(line, psprintf("option \"%s\" needs a value", word), NULL);
 			return;
 		}
 		value = *line->rest++;
@@ -279,7 +279,7 @@ add_option(Line *line, const CtlOption *option, const char *value, const char *w
 }
 
 static void
-note_error(Line *line, char *error, const char *suggestion)
+record_error(Line *line, char *error, const char *suggestion)
 {
 	if (line->error != NULL)
 		return;

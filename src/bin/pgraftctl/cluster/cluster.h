@@ -102,7 +102,7 @@ extern void ctl_find_schema(PGconn *connection);
 
 /*
  * Sends the settings for a session that is never idle for long, and returns at once.  The last result
- * has the schema for ctl_note_schema(), or no row.
+ * has the schema for ctl_store_schema(), or no row.
  */
 extern bool ctl_begin_settling(PGconn *connection);
 
@@ -115,7 +115,7 @@ extern bool ctl_knows_schema(PGconn *connection);
 extern char *ctl_full_names(PGconn *connection, const char *sql);
 
 /* Stores the quoted name of the extension's schema with the connection. */
-extern void ctl_note_schema(PGconn *connection, const char *schema);
+extern void ctl_store_schema(PGconn *connection, const char *schema);
 
 /* ---- deadline.c ---- */
 

@@ -190,7 +190,7 @@ ctl_warn_of_slots_at_repair(const char *data_directory)
 void
 ctl_warn_of_slots_at_restore(const char *data_directory)
 {
-	char	   *hosts = ctl_noted_hosts(ctl_consensus_directory(data_directory));
+	char	   *hosts = ctl_recorded_hosts(ctl_consensus_directory(data_directory));
 	PGconn	   *primary = hosts == NULL ? NULL :
 		ctl_connect_within(psprintf("dbname=postgres %s %s target_session_attrs=primary", ctl_read_login(data_directory), hosts),
 						   CTL_ANSWER_SECONDS);

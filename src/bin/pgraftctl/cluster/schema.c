@@ -29,7 +29,7 @@ static bool is_ours(const char *sql, const char *name, size_t length);
 static bool is_part(char c);
 
 void
-ctl_note_schema(PGconn *connection, const char *schema)
+ctl_store_schema(PGconn *connection, const char *schema)
 {
 	(void) PQregisterEventProc(connection, keep_schema, "schema of pgraft", NULL);
 	pg_free(PQinstanceData(connection, keep_schema));

@@ -133,7 +133,7 @@ find_schema(PGconn *connection, int seconds)
 	PGresult   *result = ctl_try_query(connection, SCHEMA, 0, NULL, seconds);
 
 	if (PQntuples(result) == 1)
-		ctl_note_schema(connection, PQgetvalue(result, 0, 0));
+		ctl_store_schema(connection, PQgetvalue(result, 0, 0));
 	PQclear(result);
 }
 

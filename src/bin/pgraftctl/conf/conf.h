@@ -68,8 +68,8 @@ extern char *ctl_conf_replace(const char *text, const char *name, const char *va
 /* Removes the entries that match one of the patterns. */
 extern char *ctl_conf_remove(const char *text, const char *const *patterns);
 
-/* Puts "#" and the note before the line with that number. */
-extern char *ctl_conf_comment_out(const char *text, int number, const char *note);
+/* Puts "#" and the remark before the line with that number. */
+extern char *ctl_conf_comment_out(const char *text, int number, const char *remark);
 
 /* ---- member_text.c ---- */
 

@@ -382,12 +382,12 @@ ctl_conf_remove(const char *text, const char *const *patterns)
 }
 
 char *
-ctl_conf_comment_out(const char *text, int number, const char *note)
+ctl_conf_comment_out(const char *text, int number, const char *remark)
 {
 	CtlConfLine line = {0};
 
 	while (ctl_conf_next(text, &line))
 		if (line.number == number)
-			return psprintf("%.*s#%s%s", (int) (line.start - text), text, note, line.start);
+			return psprintf("%.*s#%s%s", (int) (line.start - text), text, remark, line.start);
 	return pg_strdup(text);
 }

@@ -59,11 +59,11 @@ ctl_find_damage(const char *data_directory, const char *consensus_directory)
 	static const char *const needed[] = {
 		"base", "pg_dynshmem", "pg_notify", "pg_replslot", "pg_tblspc", "pg_twophase", "pg_wal"
 	};
-	char	   *note = psprintf("%s/" PGRAFT_DAMAGE_FILE, consensus_directory);
+	char	   *state_file = psprintf("%s/" PGRAFT_DAMAGE_FILE, consensus_directory);
 	char	   *text;
 	ControlFileData control;
 
-	if (access(note, F_OK) == 0 && ctl_read_file(note, &text) && unlink(note) == 0)
+	if (access(state_file, F_OK) == 0 && ctl_read_file(state_file, &text) && unlink(state_file) == 0)
 		return psprintf("its recovery fails with SQLSTATE %.5s", text);
 	if (has_damaged_version(data_directory))
 		return pg_strdup("the file \"PG_VERSION\" is missing or damaged");

@@ -273,10 +273,10 @@ extern bool ctl_read_past(const char *data_directory, CtlPast *past);
 /* Renames the consensus directory of a membership that has ended.  Returns false after an error message. */
 extern bool ctl_set_aside(CtlPast *past);
 
-/* Returns true if the member of that state has noted no other member. */
+/* Returns true if the member of that state has recorded no other member. */
 extern bool ctl_is_alone(const CtlPast *past);
 
-/* ---- wal_notes.c ---- */
+/* ---- wal_state.c ---- */
 
 /* What a server has recorded when it could not follow.  A damaged file, or that of a repair, only exists. */
 typedef struct CtlRepairRequest
@@ -287,16 +287,16 @@ typedef struct CtlRepairRequest
 	uint32		timeline;		/* on which its own WAL ends */
 } CtlRepairRequest;
 
-/* The names of the notes.  NULL ends the list. */
-extern const char *const ctl_wal_notes[];
+/* The names of the state files.  NULL ends the list. */
+extern const char *const ctl_wal_state_files[];
 
 /* Returns pgraft.data_dir, or its default. */
 extern char *ctl_consensus_directory(const char *data_directory);
 
-/* Removes the notes after the data was replaced.  Returns false after an error message. */
+/* Removes the state files after the data was replaced.  Returns false after an error message. */
 extern bool ctl_forget_wal(const char *consensus_directory);
 
-/* Returns the newest epoch whose WAL the server has confirmed, or 0 if no intact note says so. */
+/* Returns the newest epoch whose WAL the server has confirmed, or 0 if no intact state file says so. */
 extern uint64 ctl_confirmed_epoch(const char *consensus_directory);
 
 /* Returns the path of the file in which the server records that it must be rewound or cloned. */
@@ -311,8 +311,11 @@ extern bool ctl_mark_repair_begun(const char *data_directory);
 /* Returns true if a repair has left data that only a new copy can replace. */
 extern bool ctl_repair_was_interrupted(const char *data_directory);
 
-/* Returns the members that the server knew last, as a connection string.  Returns NULL without that note. */
-extern char *ctl_noted_hosts(const char *consensus_directory);
+/*
+ * Returns the members that the server knew last, as a connection string.  Returns NULL without that
+ * state file.
+ */
+extern char *ctl_recorded_hosts(const char *consensus_directory);
 
 /* ---- own_files.c ---- */
 

@@ -25,12 +25,12 @@
 bool
 ctl_read_past(const char *data_directory, CtlPast *past)
 {
-	CtlMemberNote note;
+	CtlJoinJournal journal;
 
-	if (!ctl_read_identity(data_directory, past) || !ctl_read_member_note(data_directory, &note))
+	if (!ctl_read_identity(data_directory, past) || !ctl_read_join_journal(data_directory, &journal))
 		return false;
-	past->unfinished = note.unfinished;
-	past->keeps_data = note.keeps_data;
+	past->unfinished = journal.unfinished;
+	past->keeps_data = journal.keeps_data;
 	return true;
 }
 
@@ -92,7 +92,7 @@ ctl_set_aside(CtlPast *past)
 bool
 ctl_is_alone(const CtlPast *past)
 {
-	char	   *hosts = ctl_noted_hosts(past->directory);
+	char	   *hosts = ctl_recorded_hosts(past->directory);
 
 	return hosts != NULL ? strchr(hosts, ',') == NULL : !ctl_exists(past->directory, "hosts");
 }

@@ -71,7 +71,7 @@ typedef struct Reader
 	uint32		seen;			/* a bit for each field */
 } Reader;
 
-#define OPTION(member) offsetof(CtlMemberNote, options.member)
+#define OPTION(member) offsetof(CtlJoinJournal, options.member)
 
 static const Field member_fields[] = {
 	{"pgdata", TEXT, OPTION(data_directory)},
@@ -213,17 +213,17 @@ read_field_line(Reader *reader, char *line)
 static bool
 read_member_line(Reader *reader, char *line)
 {
-	CtlMemberNote *note = reader->record;
+	CtlJoinJournal *journal = reader->record;
 	char	   *end = line + strlen(line);
 
 	while (end[-1] == ' ' || end[-1] == '\t')
 		*--end = '\0';
 	if (strcmp(line, UNFINISHED) == 0)
-		note->unfinished = true;
-	else if (strcmp(line, KEEPS_DATA) == 0 && note->unfinished)
-		note->keeps_data = true;
-	else if (line[0] != '-' && strchr(line, '=') != NULL && note->login[0] == '\0')
-		return (note->login = line[0] == '$' ? take_word(reader, &line) : pg_strdup(line)) != NULL;
+		journal->unfinished = true;
+	else if (strcmp(line, KEEPS_DATA) == 0 && journal->unfinished)
+		journal->keeps_data = true;
+	else if (line[0] != '-' && strchr(line, '=') != NULL && journal->login[0] == '\0')
+		return (journal->login = line[0] == '$' ? take_word(reader, &line) : pg_strdup(line)) != NULL;
 	else
 		return read_options(reader, line);
 	return true;
@@ -399,21 +399,21 @@ write_journal(const char *path, const Field *fields, const void *record)
  */
 
 bool
-ctl_read_member_note(const char *data_directory, CtlMemberNote *note)
+ctl_read_join_journal(const char *data_directory, CtlJoinJournal *journal)
 {
 	Reader		reader = {
 		.path = pgraft_own_path(data_directory, "join"),
 		.fields = member_fields,
-		.record = note,
+		.record = journal,
 		.read_line = read_member_line,
 		.hint = "If the last \"init\" or \"join\" here has finished, you can remove it instead."
 	};
 
-	memset(note, 0, sizeof(*note));
-	note->login = "";
-	if (!read_journal(&reader, &note->exists))
+	memset(journal, 0, sizeof(*journal));
+	journal->login = "";
+	if (!read_journal(&reader, &journal->exists))
 		return false;
-	note->unfinished = note->unfinished || ctl_has_old_join_marker(data_directory);
+	journal->unfinished = journal->unfinished || ctl_has_old_join_marker(data_directory);
 	return true;
 }
 
@@ -425,28 +425,28 @@ ctl_has_old_join_marker(const char *data_directory)
 }
 
 char *
-ctl_noted_arguments(const CtlMemberNote *note)
+ctl_recorded_arguments(const CtlJoinJournal *journal)
 {
 	PQExpBuffer text = createPQExpBuffer();
 
 	for (const Field *field = member_fields; field->name != NULL; field++)
-		ctl_append_argument(text, field->name, field_value(field, note));
+		ctl_append_argument(text, field->name, field_value(field, journal));
 	return text->data;
 }
 
 bool
-ctl_write_member_note(const char *data_directory, const CtlMemberNote *note)
+ctl_write_join_journal(const char *data_directory, const CtlJoinJournal *journal)
 {
-	char	   *text = psprintf("%s\n%s\n%s%s", ctl_noted_arguments(note),
-								strpbrk(note->login, "\r\n") != NULL ? ctl_shell_word(note->login) : note->login,
-								note->unfinished ? UNFINISHED "\n" : "", note->keeps_data ? KEEPS_DATA "\n" : "");
+	char	   *text = psprintf("%s\n%s\n%s%s", ctl_recorded_arguments(journal),
+								strpbrk(journal->login, "\r\n") != NULL ? ctl_shell_word(journal->login) : journal->login,
+								journal->unfinished ? UNFINISHED "\n" : "", journal->keeps_data ? KEEPS_DATA "\n" : "");
 
 	return ctl_write_file(pgraft_own_path(data_directory, "join"), text, 0600) &&
-		(note->unfinished || ctl_remove_file(psprintf("%s.joining", data_directory)));
+		(journal->unfinished || ctl_remove_file(psprintf("%s.joining", data_directory)));
 }
 
 bool
-ctl_remove_member_note(const char *data_directory)
+ctl_remove_join_journal(const char *data_directory)
 {
 	return ctl_remove_file(pgraft_own_path(data_directory, "join"));
 }
@@ -456,29 +456,29 @@ ctl_remove_member_note(const char *data_directory)
  * call finds may be the work of an earlier one.
  */
 bool
-ctl_note_progress(const CtlOptions *options, const char *name, const char *login, bool finished)
+ctl_record_progress(const CtlOptions *options, const char *name, const char *login, bool finished)
 {
 	const char *directory = options->data_directory;
-	CtlMemberNote note = {.options = *options, .login = login, .unfinished = !finished};
-	CtlMemberNote before;
+	CtlJoinJournal journal = {.options = *options, .login = login, .unfinished = !finished};
+	CtlJoinJournal before;
 
 	if (!finished)
 	{
-		if (!ctl_read_member_note(directory, &before))
+		if (!ctl_read_join_journal(directory, &before))
 			return false;
-		note.keeps_data = before.unfinished ? before.keeps_data : ctl_exists(directory, CTL_CONTROL_FILE);
+		journal.keeps_data = before.unfinished ? before.keeps_data : ctl_exists(directory, CTL_CONTROL_FILE);
 	}
-	note.options.name = name;
+	journal.options.name = name;
 
 	/*
-	 * the cluster knows any other role, which may have changed when the note
-	 * is needed
+	 * the cluster knows any other role, which may have changed when the
+	 * journal is needed
 	 */
 	if (options->role != NULL && strcmp(options->role, "witness") != 0)
-		note.options.role = NULL;
+		journal.options.role = NULL;
 
 	/* an interrupted "leave" was about an earlier membership */
-	return (!finished || ctl_forget_leaving(directory)) && ctl_write_member_note(directory, &note);
+	return (!finished || ctl_forget_leaving(directory)) && ctl_write_join_journal(directory, &journal);
 }
 
 /* ----------------------------------------------------------------
@@ -605,7 +605,7 @@ ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade)
 }
 
 bool
-ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state)
+ctl_record_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state)
 {
 	CtlUpgradeState former = upgrade->state;
 
@@ -655,7 +655,7 @@ ctl_read_leaving(const char *data_directory, CtlLeaving *leaving)
 }
 
 bool
-ctl_note_leaving(const char *data_directory, CtlLeaving leaving)
+ctl_record_leaving(const char *data_directory, CtlLeaving leaving)
 {
 	return ctl_write_file(ctl_leave_journal(data_directory),
 						  leaving == CTL_LEAVING_STANDBY ? "standby\n" : "primary\n", 0600);

@@ -17,7 +17,7 @@
 
 /* ---- init and join: DIR.join ---- */
 
-typedef struct CtlMemberNote
+typedef struct CtlJoinJournal
 {
 	bool		exists;
 	bool		unfinished;		/* the command began and did not finish */
@@ -25,22 +25,23 @@ typedef struct CtlMemberNote
 	CtlOptions	options;		/* those that "join" needs to create the
 								 * member again */
 	const char *login;			/* the rest of --from, without a password */
-} CtlMemberNote;
+} CtlJoinJournal;
 
 /* Reads the journal of init and join. */
-extern bool ctl_read_member_note(const char *data_directory, CtlMemberNote *note);
+extern bool ctl_read_join_journal(const char *data_directory, CtlJoinJournal *journal);
 
 /* Replaces that journal. */
-extern bool ctl_write_member_note(const char *data_directory, const CtlMemberNote *note);
+extern bool ctl_write_join_journal(const char *data_directory, const CtlJoinJournal *journal);
 
 /* Removes it, if it exists. */
-extern bool ctl_remove_member_note(const char *data_directory);
+extern bool ctl_remove_join_journal(const char *data_directory);
 
 /* Records the options of a command, before its first change and again when it has finished. */
-extern bool ctl_note_progress(const CtlOptions *options, const char *name, const char *login, bool finished);
+extern bool ctl_record_progress(const CtlOptions *options, const char *name, const char *login,
+								bool finished);
 
-/* Returns the noted options as they stand in a command line, with a space before each. */
-extern char *ctl_noted_arguments(const CtlMemberNote *note);
+/* Returns the recorded options as they stand in a command line, with a space before each. */
+extern char *ctl_recorded_arguments(const CtlJoinJournal *journal);
 
 /* Returns true if a "join" of the first release was interrupted before it started its copy. */
 extern bool ctl_has_old_join_marker(const char *data_directory);
@@ -87,7 +88,7 @@ extern char *ctl_recorded_file(const CtlRecord *record, const char *name);
 /* The journal stores these numbers. */
 typedef enum CtlUpgradeState
 {
-	CTL_UPGRADE_NONE = 0,		/* nothing but the note has changed */
+	CTL_UPGRADE_NONE = 0,		/* nothing but the journal has changed */
 	CTL_UPGRADE_BEGUN,			/* can be undone */
 	CTL_UPGRADE_STARTED,		/* the new server was started, or is about to
 								 * be */
@@ -97,7 +98,7 @@ typedef enum CtlUpgradeState
 typedef struct CtlUpgrade
 {
 	CtlUpgradeState state;
-	bool		exists;			/* there is a note */
+	bool		exists;			/* there is a journal */
 	bool		follows;		/* the server is a standby */
 	bool		paused;			/* the cluster was paused by this command */
 	char	   *directory;		/* the old data */
@@ -123,7 +124,7 @@ typedef struct CtlUpgrade
 extern bool ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade);
 
 /* Writes the journal with this state.  After a failure, upgrade->state keeps its old value. */
-extern bool ctl_note_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state);
+extern bool ctl_record_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state);
 
 /* Removes the journal. */
 extern bool ctl_forget_upgrade(CtlUpgrade *upgrade);
@@ -145,7 +146,7 @@ extern char *ctl_leave_journal(const char *data_directory);
 extern bool ctl_read_leaving(const char *data_directory, CtlLeaving *leaving);
 
 /* Writes it. */
-extern bool ctl_note_leaving(const char *data_directory, CtlLeaving leaving);
+extern bool ctl_record_leaving(const char *data_directory, CtlLeaving leaving);
 
 /* Removes it, if it exists. */
 extern bool ctl_forget_leaving(const char *data_directory);

@@ -207,7 +207,7 @@ init_member(CtlOptions *options, const NewDatabase *database)
 		pg_log_info("the server in \"%s\" was stopped; to continue, retry the command, with the same or other options",
 					options->data_directory);
 	if (code != CTL_OK ||
-		!ctl_note_progress(options, name, administrator_login(options), true) ||
+		!ctl_record_progress(options, name, administrator_login(options), true) ||
 		(options->no_start && ctl_stop_server(options->data_directory) != CTL_OK))
 		return CTL_FAILED;
 	printf(past.is_complete ? "Member %d (\"%s\") of cluster \"%s\" already exists, on port %d.\n" :
@@ -244,7 +244,7 @@ prepare(const CtlOptions *options, const NewDatabase *database, const char *name
 	/* of the cluster that a restored backup comes from */
 	(void) unlink(ctl_paths(options->data_directory)->endpoints);
 	return
-		ctl_note_progress(options, name, administrator_login(options), false) &&
+		ctl_record_progress(options, name, administrator_login(options), false) &&
 		make_cluster_directory(options, database) &&
 		ask_for_majority(options->data_directory) &&
 		ctl_configure_server(options, name) &&

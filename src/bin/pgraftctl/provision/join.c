@@ -124,7 +124,7 @@ ctl_join(CtlOptions *options)
 	join.login = ctl_login(PQconninfoParse(options->from, NULL), false);
 	joined = ctl_inspect_standby(&join) && ctl_begin_join(&join) && ctl_fill_member(&join) &&
 		configure_member(&join) && start_member(&join) &&
-		ctl_note_progress(options, join.name, join.login, true);
+		ctl_record_progress(options, join.name, join.login, true);
 	if (joined && join.had_data)
 		ctl_drop_old_slot(&join);
 	ctl_forget_source(&join.source);

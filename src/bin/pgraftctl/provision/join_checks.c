@@ -42,7 +42,7 @@ static bool check_cluster(CtlOptions *options, PGconn *connection);
 static bool check_past(const CtlOptions *options, PGconn *connection, CtlPast *past);
 static bool check_data(CtlJoin *join, PGconn *connection);
 static bool check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past);
-static char *noted_cluster(const char *data_directory);
+static char *recorded_cluster(const char *data_directory);
 static bool check_place(const CtlOptions *options, const char *name, PGconn *connection,
 						const CtlPast *past);
 static bool find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast *past);
@@ -109,7 +109,7 @@ ctl_begin_join(CtlJoin *join)
 	connection = ctl_connect_to_source(&join->source);
 	good = connection != NULL && check_with_cluster(join, connection) &&
 		ctl_make_parent(join->directory) && ctl_make_packaged(join->options, connection) &&
-		(join->past.is_complete || ctl_note_progress(join->options, join->name, join->login, false)) &&
+		(join->past.is_complete || ctl_record_progress(join->options, join->name, join->login, false)) &&
 		end_old_memberships(join->options, join->name, connection, &join->past);
 	PQfinish(connection);
 	return good;
@@ -266,7 +266,7 @@ check_data(CtlJoin *join, PGconn *connection)
 		return true;
 	control = get_controlfile(directory, &good);
 	parameters[0] = psprintf("%llu", (unsigned long long) control->system_identifier);
-	parameters[1] = noted_cluster(directory);
+	parameters[1] = recorded_cluster(directory);
 	same_database = is_true(connection, "SELECT system_identifier = $1::numeric FROM pg_catalog.pg_control_system()",
 							1, parameters);
 	if (join->is_witness)
@@ -309,12 +309,12 @@ check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past)
 
 /* The number of the cluster that a data directory belongs to; NULL = none. */
 static char *
-noted_cluster(const char *data_directory)
+recorded_cluster(const char *data_directory)
 {
 	char	   *text = ctl_read_or_empty(ctl_paths(data_directory)->member_marker);
-	char		noted[32];
+	char		recorded[32];
 
-	return sscanf(text, "%*[^\n] %31[0-9a-f]", noted) == 1 ? pg_strdup(noted) : NULL;
+	return sscanf(text, "%*[^\n] %31[0-9a-f]", recorded) == 1 ? pg_strdup(recorded) : NULL;
 }
 
 /* Name and address: no other member has them, but one that this server is no longer to be. */

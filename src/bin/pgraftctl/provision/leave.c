@@ -137,7 +137,7 @@ leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leavin
 		 leave_as_standby(options, past, &own, connection));
 	PQfinish(connection);
 	*leaving = own.is_primary ? CTL_LEAVING_PRIMARY : CTL_LEAVING_STANDBY;
-	return left && ctl_note_leaving(directory, *leaving);
+	return left && ctl_record_leaving(directory, *leaving);
 }
 
 /* members: the others; NULL = none */

@@ -62,7 +62,7 @@ ctl_make_plain(const char *data_directory, const CtlRecord *record, bool follows
 		!ctl_remove_file(ctl_paths(data_directory)->pgraft_auto_conf) ||
 		!ctl_remove_file(ctl_paths(data_directory)->cluster_conf) ||
 		!ctl_remove_file(ctl_passfile(data_directory)) ||
-		!ctl_remove_member_note(data_directory))
+		!ctl_remove_join_journal(data_directory))
 		return false;
 
 	/*

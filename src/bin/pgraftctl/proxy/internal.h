@@ -310,11 +310,11 @@ extern void ctl_forget_unused_database(CtlPooler *pooler, const PGresult *pools,
 
 /* ---- lockout.c ---- */
 
-/* Notes the present clients of a role whose password has changed. */
-extern void ctl_note_old_clients(CtlPooler *pooler, const char *role);
+/* Records the present clients of a role whose password has changed. */
+extern void ctl_record_old_clients(CtlPooler *pooler, const char *role);
 
-/* Notes that an administrator has terminated a session of the role. */
-extern void ctl_note_termination(CtlPooler *pooler, const char *role);
+/* Records that an administrator has terminated a session of the role. */
+extern void ctl_record_termination(CtlPooler *pooler, const char *role);
 
 /* Disconnects the clients with an old password whose time has come. */
 extern void ctl_lock_out_old_clients(const CtlProxy *proxy, CtlPooler *pooler, int64 now);

@@ -35,7 +35,7 @@ static bool has_empty_pool(const PGresult *sockets, int row);
 
 /* SHOW SOCKETS also lists a client that has begun to log in, and may complete that with the old password. */
 void
-ctl_note_old_clients(CtlPooler *pooler, const char *role)
+ctl_record_old_clients(CtlPooler *pooler, const char *role)
 {
 	PGresult   *sockets = ctl_ask_pooler(pooler, "SHOW SOCKETS");
 	int			n = pooler->n_old_clients;
@@ -59,7 +59,7 @@ ctl_note_old_clients(CtlPooler *pooler, const char *role)
 }
 
 void
-ctl_note_termination(CtlPooler *pooler, const char *role)
+ctl_record_termination(CtlPooler *pooler, const char *role)
 {
 	for (int i = 0; i < pooler->n_old_clients; i++)
 		if (strcmp(pooler->old_clients[i].role, role) == 0)

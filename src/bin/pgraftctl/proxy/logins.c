@@ -125,9 +125,9 @@ follow_object(CtlPooler *pooler, int server, const PGresult *pools, const CtlLog
 	if ((follows || ctl_servers[server].service == CTL_SERVES_WRITERS) && before != NULL && before->is_role &&
 		(after == NULL || after->password != before->password) &&
 		has_pool(pools, object))
-		ctl_note_old_clients(pooler, object->name);
+		ctl_record_old_clients(pooler, object->name);
 	if (before != NULL && after != NULL && after->terminations > before->terminations)
-		ctl_note_termination(pooler, object->name);
+		ctl_record_termination(pooler, object->name);
 	if (!follows ||
 		(before != NULL && after != NULL && after->settings == before->settings &&
 		 after->changes <= before->changes) || !has_pool(pools, object))

@@ -177,7 +177,7 @@ has_lost_server(const CtlRoute *route, const CtlServerState *servers, int wanted
 }
 
 /*
- * Notes the effect of a command.  RECONNECT follows each PAUSE, because server_fast_close ends only marked
+ * Records the effect of a command.  RECONNECT follows each PAUSE, because server_fast_close ends only marked
  * sessions, and because new clients then wait for a login of their pool instead of being refused.
  */
 static void

@@ -29,7 +29,7 @@ static void reload(const CtlOptions *options, CtlProxy *proxy);
 static void adapt_to_old_member(const CtlProxy *proxy);
 static bool claim_directory(const char *directory);
 static void clean_up(void);
-static void note_signal(int signal_number);
+static void record_signal(int signal_number);
 
 static volatile sig_atomic_t reload_requested = 0;
 static const char *own_directory = NULL;
@@ -75,9 +75,9 @@ start(CtlProxy *proxy)
 		pg_log_error_hint("On Debian and Ubuntu, run \"apt-get install pgbouncer\".  Other systems have a package of the same name.");
 		return false;
 	}
-	(void) signal(SIGTERM, note_signal);
-	(void) signal(SIGINT, note_signal);
-	(void) signal(SIGHUP, note_signal);
+	(void) signal(SIGTERM, record_signal);
+	(void) signal(SIGINT, record_signal);
+	(void) signal(SIGHUP, record_signal);
 	if (!claim_directory(proxy->directory))
 		return false;
 	proxy->directory = own_directory;
@@ -199,7 +199,7 @@ clean_up(void)
 }
 
 static void
-note_signal(int signal_number)
+record_signal(int signal_number)
 {
 	if (signal_number == SIGHUP)
 		reload_requested = 1;

@@ -4,7 +4,7 @@
  *	  Fills or repairs a data directory with a copy of the primary, by pg_basebackup.
  *
  * The member's own files stay (datadir/own_files.c).  The consensus directory lies outside the data
- * directory and is not changed, except for its notes about the replaced WAL.
+ * directory and is not changed, except for its state files about the replaced WAL.
  *
  * A replication slot on the source keeps the WAL for this member from before the copy
  * until the member follows.  Then the source drops the slot itself

@@ -69,13 +69,13 @@ check_own_configuration(const char *data_directory)
 char *
 ctl_join_command(const char *data_directory, const char *place)
 {
-	char	   *hosts = ctl_noted_hosts(psprintf("%s.pgraft", data_directory));
-	CtlMemberNote note;
+	char	   *hosts = ctl_recorded_hosts(psprintf("%s.pgraft", data_directory));
+	CtlJoinJournal journal;
 
-	if (!ctl_read_member_note(data_directory, &note) || !note.exists || hosts == NULL)
+	if (!ctl_read_join_journal(data_directory, &journal) || !journal.exists || hosts == NULL)
 		return pg_strdup("pgraftctl join, with the same options as before");
-	return psprintf("%s join%s --from %s", ctl_program(), ctl_noted_arguments(&note),
-					ctl_shell_word(psprintf("%s %s", place != NULL ? place : hosts, note.login)));
+	return psprintf("%s join%s --from %s", ctl_program(), ctl_recorded_arguments(&journal),
+					ctl_shell_word(psprintf("%s %s", place != NULL ? place : hosts, journal.login)));
 }
 
 bool
@@ -87,7 +87,7 @@ ctl_regain_settings(const char *data_directory)
 	PgraftIdentity identity;
 	PgraftError error;
 	PgraftErrorCode code;
-	CtlMemberNote note;
+	CtlJoinJournal journal;
 
 	if (!ctl_exists(data_directory, "recovery.signal") || access(settings, F_OK) != 0 ||
 		ctl_server_is_running(data_directory))
@@ -101,19 +101,19 @@ ctl_regain_settings(const char *data_directory)
 		return false;
 	if (ctl_has_settings(text, psprintf("pgraft.node_id = %u", identity.node_id)))
 		return true;
-	if (!ctl_read_member_note(data_directory, &note))
+	if (!ctl_read_join_journal(data_directory, &journal))
 		return false;
-	if (note.options.node_id != (int) identity.node_id)
+	if (journal.options.node_id != (int) identity.node_id)
 		return true;
-	note.options.data_directory = data_directory;
-	if (note.options.role == NULL)
-		note.options.role = "voter";
-	if (note.options.cluster_id == NULL)
-		note.options.cluster_id = pg_strdup(identity.cluster_id);
+	journal.options.data_directory = data_directory;
+	if (journal.options.role == NULL)
+		journal.options.role = "voter";
+	if (journal.options.cluster_id == NULL)
+		journal.options.cluster_id = pg_strdup(identity.cluster_id);
 	pg_log_info("the restored backup has the settings of another member, writing those of member %d again",
-				note.options.node_id);
+				journal.options.node_id);
 	return ctl_forget_settings(data_directory, ctl_places) &&
-		ctl_configure_server(&note.options, ctl_member_name(&note.options));
+		ctl_configure_server(&journal.options, ctl_member_name(&journal.options));
 }
 
 bool
@@ -143,7 +143,7 @@ ctl_check_counted(const char *data_directory, const CtlSource *source)
 	if (past.node_id == 0 || source->ids == NULL || source->ids[0] == '\0')
 		return true;
 
-	/* the cluster may not have noted the latest membership yet */
+	/* the cluster may not have recorded the latest membership yet */
 	for (int i = 0; i < ctl_count_items(source->ids); i++)
 		if (strtol(ctl_item_of(source->ids, i), NULL, 10) == past.node_id &&
 			strtou64(ctl_item_of(source->incarnations, i), NULL, 10) <= past.incarnation)

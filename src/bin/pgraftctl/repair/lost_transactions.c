@@ -4,7 +4,7 @@
  *	  Keeps a member's data before a repair, if a failover with --allow-data-loss has given up
  *	  transactions that this member has.
  *
- * The server notes the epoch of that failover (src/shared/local_state.c).  Its data is then
+ * The server records the epoch of that failover (src/shared/local_state.c).  Its data is then
  * copied to DIR.before-epoch-N, and only an operator deletes that copy.  It has its own WAL and
  * tablespaces, so a server that is started there touches nothing of the member.  The copy gets
  * its name when it is complete and on disk.
@@ -37,12 +37,12 @@ static bool copy_tablespaces(const char *from, const char *to);
 static bool copy_entries(const char *from, const char *to);
 
 void
-ctl_note_given_up(const char *data_directory, const CtlSource *source)
+ctl_record_given_up(const char *data_directory, const CtlSource *source)
 {
-	char	   *note = psprintf("%s/" PGRAFT_DISCARDED_WAL_FILE, ctl_consensus_directory(data_directory));
+	char	   *state_file = psprintf("%s/" PGRAFT_DISCARDED_WAL_FILE, ctl_consensus_directory(data_directory));
 	uint64		requested_in = ctl_read_repair_request(data_directory).epoch;
 
-	if (access(note, F_OK) == 0)
+	if (access(state_file, F_OK) == 0)
 		return;
 	for (int i = 0; i < ctl_count_items(source->losses); i++)
 	{
@@ -50,7 +50,7 @@ ctl_note_given_up(const char *data_directory, const CtlSource *source)
 
 		if (strtou64(epoch, NULL, 10) <= Max(source->confirmed, requested_in))
 			continue;
-		if (!ctl_write_file(note, psprintf("%s\n", epoch), 0600))
+		if (!ctl_write_file(state_file, psprintf("%s\n", epoch), 0600))
 			pg_fatal("could not record that the data in \"%s\" must be kept", data_directory);
 		return;
 	}

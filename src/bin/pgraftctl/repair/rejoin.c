@@ -302,7 +302,7 @@ static bool
 report_foreign_primary(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
-	char	   *hosts = ctl_noted_hosts(ctl_consensus_directory(directory));
+	char	   *hosts = ctl_recorded_hosts(ctl_consensus_directory(directory));
 	char	   *credentials = ctl_read_login(directory);
 	char	   *place;
 	CtlPast		past;
@@ -354,7 +354,7 @@ ctl_can_repair(const CtlOptions *options, CtlSource *source, int seconds)
 	CtlPlan		plan;
 	bool		remove_old;
 
-	ctl_note_given_up(options->data_directory, source);
+	ctl_record_given_up(options->data_directory, source);
 	if (!ctl_check_major(options->data_directory, source) || !ctl_can_keep_given_up(options))
 		return false;
 	if (!options->force && refuse_rewind(options->data_directory, source) == NULL)
@@ -422,7 +422,7 @@ ctl_repair(const CtlOptions *options, CtlSource *source)
 static bool
 prepare_for_source(const CtlOptions *options, const CtlSource *source)
 {
-	ctl_note_given_up(options->data_directory, source);
+	ctl_record_given_up(options->data_directory, source);
 	return ctl_check_major(options->data_directory, source) && ctl_keep_given_up(options);
 }
 
@@ -485,7 +485,7 @@ ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource 
 }
 
 /*
- * --from, or the hosts that this server noted last: the one among them that is
+ * --from, or the hosts that this server recorded last: the one among them that is
  * the primary.  User and password of the copy are those of primary_conninfo.
  */
 static bool
@@ -500,7 +500,8 @@ find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *so
 	memset(source, 0, sizeof(*source));
 	if (!ctl_read_identity(options->data_directory, &past))
 		return false;
-	hosts = options->from != NULL ? ctl_choose_server(options->from) : ctl_noted_hosts(consensus_directory);
+	hosts = options->from != NULL ? ctl_choose_server(options->from) :
+		ctl_recorded_hosts(consensus_directory);
 	if (hosts == NULL)
 		return ctl_fail("could not find a running primary");
 	if (!ctl_find_primary(hosts, credentials, seconds,

@@ -221,7 +221,10 @@ extern void ctl_report_foreign_cluster(const char *data_directory, const char *p
 /* Returns false after an error message if the directory has no data, or the configuration of another one. */
 extern bool ctl_require_data(const char *data_directory);
 
-/* Returns the command that makes the server a member again.  place is that of a primary; NULL = as noted. */
+/*
+ * Returns the command that makes the server a member again.  place is that of a primary; NULL = as
+ * recorded.
+ */
 extern char *ctl_join_command(const char *data_directory, const char *place);
 
 /*
@@ -242,7 +245,7 @@ extern bool ctl_refuse_witness(const char *data_directory);
  * Records that the data must be kept, if a failover that this server has not seen has discarded
  * transactions.  Exits if it cannot write that.
  */
-extern void ctl_note_given_up(const char *data_directory, const CtlSource *source);
+extern void ctl_record_given_up(const char *data_directory, const CtlSource *source);
 
 /* Returns whether a repair would first copy the old data aside. */
 extern bool ctl_will_keep_given_up(const CtlOptions *options);

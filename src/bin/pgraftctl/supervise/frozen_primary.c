@@ -33,9 +33,9 @@ bool
 ctl_is_replaced(const char *data_directory)
 {
 	char	   *consensus_directory = ctl_consensus_directory(data_directory);
-	char	   *noted = ctl_noted_hosts(consensus_directory);
-	char	   *hosts = ctl_option_of(noted, "host");
-	char	   *ports = ctl_option_of(noted, "port");
+	char	   *recorded = ctl_recorded_hosts(consensus_directory);
+	char	   *hosts = ctl_option_of(recorded, "host");
+	char	   *ports = ctl_option_of(recorded, "port");
 	char	   *id = ctl_read_member_id(data_directory);
 	char	   *credentials = ctl_read_login(data_directory);
 	char	   *own_place = ctl_place(ctl_read_postgres_host(data_directory),

@@ -12,8 +12,8 @@
  * its main process ends, and a container ends with its first process.  Such a task is
  * refused while the server still runs, and the reason says what to do.  If sudo allows it,
  * systemd is asked for the restart instead.  systemd starts the next server only after this
- * program has ended, so the task is noted as done when the old server is gone.  No member
- * learns that too early: only the next server can report the note.
+ * program has ended, so the task is recorded as done when the old server is gone.  No member
+ * learns that too early: only the next server can report the result.
  *
  * The server is started again as it was: with the same arguments, which may name a
  * configuration file elsewhere, and the same log file.
@@ -21,7 +21,7 @@
  * The output goes to a file beside that of the task.
  *
  * "pgraft ha" of the server writes a new task there.  "pgraftctl run" or "pgraftctl
- * perform" takes the task and notes how it ended.
+ * perform" takes the task and records how it ended.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -79,7 +79,7 @@ run_perform(CtlOptions *options)
 	return perform_task(options, options->arguments[0]);
 }
 
-/* Restarts or clones the server as the file says, and notes the result there.  Returns the exit code. */
+/* Restarts or clones the server as the file says, and records the result there.  Returns the exit code. */
 static int
 perform_task(CtlOptions *options, const char *file)
 {
@@ -106,7 +106,7 @@ perform_task(CtlOptions *options, const char *file)
 		pg_strdup("another \"pgraftctl\" is working on that server, and does not perform this task");
 	if (obstacle != NULL)
 	{
-		ctl_note_task(file, &task, PGRAFT_TASK_FAILED, obstacle);
+		ctl_record_task(file, &task, PGRAFT_TASK_FAILED, obstacle);
 		return CTL_FAILED;
 	}
 	ctl_remember_start(options->data_directory);
@@ -115,9 +115,9 @@ perform_task(CtlOptions *options, const char *file)
 	(void) setenv("PGCTLTIMEOUT", STOP_SECONDS, 1);
 	code = task.kind == PGRAFT_TASK_RESTART ? restart(options) : ctl_rejoin(options, true);
 	if (code == CTL_OK)
-		ctl_note_task(file, &task, PGRAFT_TASK_DONE, "");
+		ctl_record_task(file, &task, PGRAFT_TASK_DONE, "");
 	else
-		ctl_note_task(file, &task, PGRAFT_TASK_FAILED, first_error(log));
+		ctl_record_task(file, &task, PGRAFT_TASK_FAILED, first_error(log));
 	return code;
 }
 
@@ -172,7 +172,7 @@ find_obstacle(const char *data_directory, const PgraftTask *task)
 	return NULL;
 }
 
-/* systemd sends us SIGTERM after the server has ended, and waits until we have noted the outcome. */
+/* systemd sends us SIGTERM after the server has ended, and waits until we have recorded the outcome. */
 static bool
 begin_restart_of(const char *unit)
 {
@@ -257,12 +257,12 @@ ctl_take_task(const char *path, PgraftTask *task)
 	if (!task_waits(path) || !read_task(path, task))
 		return false;
 	task->pid = getpid();
-	ctl_note_task(path, task, PGRAFT_TASK_BEGUN, "");
+	ctl_record_task(path, task, PGRAFT_TASK_BEGUN, "");
 	return true;
 }
 
 void
-ctl_note_task(const char *path, PgraftTask *task, PgraftTaskState state, const char *reason)
+ctl_record_task(const char *path, PgraftTask *task, PgraftTaskState state, const char *reason)
 {
 	char		line[PGRAFT_TASK_LINE_SIZE];
 

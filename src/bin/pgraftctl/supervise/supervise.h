@@ -31,6 +31,6 @@ extern void ctl_end_frozen(pid_t postmaster);
 extern bool ctl_take_task(const char *path, PgraftTask *task);
 
 /* Writes the new state of a task to its file, and warns if that is a failure. */
-extern void ctl_note_task(const char *path, PgraftTask *task, PgraftTaskState state, const char *reason);
+extern void ctl_record_task(const char *path, PgraftTask *task, PgraftTaskState state, const char *reason);
 
 #endif							/* PGRAFTCTL_SUPERVISE_H */

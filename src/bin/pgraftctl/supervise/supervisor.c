@@ -310,8 +310,8 @@ repair(const CtlOptions *options, Life *life)
 	how.force = life->task.id != 0;
 	repaired = ctl_repair(&how, &life->source) == CTL_OK;
 	if (life->task.id != 0)
-		ctl_note_task(task_file, &life->task, repaired ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED,
-					  repaired ? "" : "the copy failed: see the output of \"pgraftctl run\" on that machine");
+		ctl_record_task(task_file, &life->task, repaired ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED,
+						repaired ? "" : "the copy failed: see the output of \"pgraftctl run\" on that machine");
 	if (repaired && life->damaged)
 		ctl_write_copies(consensus_directory, (CtlCopies) {ctl_read_copies(consensus_directory).n + 1, true});
 	if (repaired)
@@ -365,7 +365,7 @@ live(const CtlOptions *options, Life *life)
 			ctl_pause(LOOK_INTERVAL_MS);
 	}
 	if (life->restart)
-		ctl_note_task(task_file, &life->task, PGRAFT_TASK_DONE, "");
+		ctl_record_task(task_file, &life->task, PGRAFT_TASK_DONE, "");
 	pg_free(life->said);
 }
 
@@ -510,7 +510,7 @@ look_for_task(const CtlOptions *options, Life *life)
 	}
 	if (life->restart || life->repair)
 		return;
-	ctl_note_task(task_file, task, PGRAFT_TASK_FAILED, obstacle);
+	ctl_record_task(task_file, task, PGRAFT_TASK_FAILED, obstacle);
 	memset(task, 0, sizeof(*task));
 }
 

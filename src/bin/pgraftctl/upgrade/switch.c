@@ -37,7 +37,7 @@ static bool set_aside(const char *directory, bool follows);
 static bool put_back(const char *directory);
 static bool end_server_of_upgrade(const char *data_directory);
 static bool copy_files_beside(const CtlUpgrade *upgrade);
-static bool copy_member_note(const CtlUpgrade *upgrade);
+static bool copy_join_journal(const CtlUpgrade *upgrade);
 static bool copy_record(const CtlUpgrade *upgrade);
 static bool move(const char *from, const char *to);
 static bool remove_tablespaces(const CtlUpgrade *upgrade);
@@ -73,7 +73,7 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 	char	   *data = psprintf("%s/data", upgrade->work);
 	const char *control = ctl_paths(upgrade->directory)->control_file;
 
-	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_member_note(upgrade) ||
+	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_join_journal(upgrade) ||
 		!copy_record(upgrade) ||
 		!move(upgrade->consensus, upgrade->new_consensus) ||
 		!set_aside(upgrade->new_consensus, upgrade->follows))
@@ -97,10 +97,10 @@ set_aside(const char *directory, bool follows)
 {
 	size_t		i;
 
-	for (i = 0; ctl_wal_notes[i] != NULL; i++)
-		if (!(follows && strcmp(ctl_wal_notes[i], PGRAFT_WAL_STATE_FILE) == 0) &&
-			!move(psprintf("%s/%s", directory, ctl_wal_notes[i]),
-				  psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i])))
+	for (i = 0; ctl_wal_state_files[i] != NULL; i++)
+		if (!(follows && strcmp(ctl_wal_state_files[i], PGRAFT_WAL_STATE_FILE) == 0) &&
+			!move(psprintf("%s/%s", directory, ctl_wal_state_files[i]),
+				  psprintf("%s/%s" ASIDE, directory, ctl_wal_state_files[i])))
 			return false;
 	return true;
 }
@@ -125,23 +125,23 @@ copy_files_beside(const CtlUpgrade *upgrade)
 }
 
 static bool
-copy_member_note(const CtlUpgrade *upgrade)
+copy_join_journal(const CtlUpgrade *upgrade)
 {
-	CtlMemberNote note;
+	CtlJoinJournal journal;
 	const char *passfile;
 
-	if (!ctl_read_member_note(upgrade->directory, &note))
+	if (!ctl_read_join_journal(upgrade->directory, &journal))
 		return false;
-	if (!note.exists)
+	if (!journal.exists)
 		return true;
-	note.options.data_directory = upgrade->new_directory;
-	if (note.options.certificates != NULL)
-		note.options.certificates = ctl_at_new_place(upgrade, note.options.certificates);
-	if (note.options.socket_directory != NULL)
-		note.options.socket_directory = ctl_at_new_place(upgrade, note.options.socket_directory);
-	if ((passfile = ctl_option_of(note.login, "passfile")) != NULL)
-		note.login = ctl_with_option(note.login, "passfile", ctl_at_new_place(upgrade, passfile));
-	return ctl_write_member_note(upgrade->new_directory, &note);
+	journal.options.data_directory = upgrade->new_directory;
+	if (journal.options.certificates != NULL)
+		journal.options.certificates = ctl_at_new_place(upgrade, journal.options.certificates);
+	if (journal.options.socket_directory != NULL)
+		journal.options.socket_directory = ctl_at_new_place(upgrade, journal.options.socket_directory);
+	if ((passfile = ctl_option_of(journal.login, "passfile")) != NULL)
+		journal.login = ctl_with_option(journal.login, "passfile", ctl_at_new_place(upgrade, passfile));
+	return ctl_write_join_journal(upgrade->new_directory, &journal);
 }
 
 /*
@@ -221,7 +221,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 		return false;
 	for (i = 0; i < lengthof(ctl_password_files); i++)
 		(void) unlink(psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]));
-	(void) ctl_remove_member_note(upgrade->new_directory);
+	(void) ctl_remove_join_journal(upgrade->new_directory);
 	(void) ctl_remove_tree(ctl_record_directory(upgrade->new_directory));
 	if (upgrade->new_configuration[0] != '\0')
 		(void) ctl_remove_tree(upgrade->new_configuration);
@@ -232,12 +232,12 @@ ctl_switch_back(CtlUpgrade *upgrade)
 
 /* The new server has its own by now. */
 void
-ctl_forget_old_notes(const CtlUpgrade *upgrade)
+ctl_remove_old_state_files(const CtlUpgrade *upgrade)
 {
 	size_t		i;
 
-	for (i = 0; ctl_wal_notes[i] != NULL; i++)
-		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, ctl_wal_notes[i]));
+	for (i = 0; ctl_wal_state_files[i] != NULL; i++)
+		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, ctl_wal_state_files[i]));
 	(void) ctl_remove_tree(ctl_record_directory(upgrade->directory));
 }
 
@@ -258,9 +258,9 @@ put_back(const char *directory)
 	size_t		i;
 
 	(void) unlink(psprintf("%s/" PGRAFT_RESTORED, directory));
-	for (i = 0; ctl_wal_notes[i] != NULL; i++)
-		if (!move(psprintf("%s/%s" ASIDE, directory, ctl_wal_notes[i]),
-				  psprintf("%s/%s", directory, ctl_wal_notes[i])))
+	for (i = 0; ctl_wal_state_files[i] != NULL; i++)
+		if (!move(psprintf("%s/%s" ASIDE, directory, ctl_wal_state_files[i]),
+				  psprintf("%s/%s", directory, ctl_wal_state_files[i])))
 			return false;
 	return true;
 }

@@ -12,7 +12,7 @@
  *		5. the first start of the new server				no way back from here on
  *		6. extensions, end of the pause, statistics
  *
- * A failure before step 5 is undone.  A call that finds the note of an interrupted one undoes
+ * A failure before step 5 is undone.  A call that finds the journal of an interrupted one undoes
  * that one first, or finishes it after step 5.
  *
  * The new server has the consensus directory of the old one, so it is the same member.  It
@@ -146,10 +146,10 @@ run_upgrade(CtlOptions *options)
 static bool
 check_own_files(const char *data_directory)
 {
-	CtlMemberNote note;
+	CtlJoinJournal journal;
 	CtlRecord	record;
 
-	if (!ctl_read_member_note(data_directory, &note) || !ctl_read_record(data_directory, &record))
+	if (!ctl_read_join_journal(data_directory, &journal) || !ctl_read_record(data_directory, &record))
 		return false;
 	if (!path_is_prefix_of_path(data_directory, pgraft_own_path(data_directory, "pgraft")))
 		return true;
@@ -240,7 +240,7 @@ prepare(const CtlUpgrade *upgrade, PGconn *connection)
 		ctl_check_new_programs(upgrade);
 }
 
-/* From the note on, a call that does not come to its end is undone. */
+/* From the journal on, a call that does not come to its end is undone. */
 static bool
 pause_cluster(CtlUpgrade *upgrade, PGconn *connection)
 {
@@ -249,7 +249,7 @@ pause_cluster(CtlUpgrade *upgrade, PGconn *connection)
 	if (paused == NULL)
 		return false;
 	upgrade->paused = strcmp(paused, "f") == 0;
-	if (!ctl_note_upgrade(upgrade, CTL_UPGRADE_BEGUN))
+	if (!ctl_record_upgrade(upgrade, CTL_UPGRADE_BEGUN))
 		return false;
 	return !upgrade->paused || ctl_succeeded(ctl_query(connection, "SELECT pgraft_pause()", 0, NULL, NULL));
 }
@@ -272,7 +272,7 @@ convert(CtlUpgrade *upgrade, int seconds)
 		ctl_begin_new_timeline(upgrade, &timeline) && ctl_run_pg_upgrade(upgrade, false) &&
 		ctl_write_replication(upgrade, seconds, replication) &&
 		ctl_switch_databases(upgrade, timeline) && ctl_new_server_can_start(upgrade) &&
-		ctl_note_upgrade(upgrade, CTL_UPGRADE_STARTED);
+		ctl_record_upgrade(upgrade, CTL_UPGRADE_STARTED);
 }
 
 /* ----------------------------------------------------------------
@@ -303,7 +303,7 @@ upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 	if (possible && !options->check &&
 		ctl_confirm_local(options, is_witness ? "Restart the witness, {server}, now?" :
 						  "Stop the standby, {server}, and copy the primary now?") &&
-		ctl_note_upgrade(upgrade, CTL_UPGRADE_BEGUN) && leave_old_data(upgrade))
+		ctl_record_upgrade(upgrade, CTL_UPGRADE_BEGUN) && leave_old_data(upgrade))
 		return finish(options, upgrade);
 	return give_up(options, upgrade, possible);
 }
@@ -344,7 +344,7 @@ leave_old_data(CtlUpgrade *upgrade)
 			ctl_prepare_witness(ctl_program_of(upgrade->bindir, "postgres"), psprintf("%s/data", upgrade->work)) :
 			ctl_empty_new_database(upgrade)) &&
 		ctl_stop_server(upgrade->directory) == CTL_OK && ctl_switch_databases(upgrade, 0) &&
-		ctl_note_upgrade(upgrade, CTL_UPGRADE_STARTED);
+		ctl_record_upgrade(upgrade, CTL_UPGRADE_STARTED);
 }
 
 /* ----------------------------------------------------------------
@@ -368,9 +368,9 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 		return CTL_FAILED;
 	}
 	updated = upgrade->follows || ctl_update_extensions(upgrade);
-	if ((upgrade->paused && !resume_cluster(&there)) || !ctl_note_upgrade(upgrade, CTL_UPGRADE_DONE))
+	if ((upgrade->paused && !resume_cluster(&there)) || !ctl_record_upgrade(upgrade, CTL_UPGRADE_DONE))
 		return CTL_FAILED;
-	ctl_forget_old_notes(upgrade);
+	ctl_remove_old_state_files(upgrade);
 	printf("Done.  This server runs PostgreSQL %s, with its data in \"%s\", and %s.\n", upgrade->major,
 		   upgrade->new_directory, !upgrade->follows ? "is the primary" :
 		   ctl_is_witness(upgrade->new_directory) ? "is a witness" : "streams from the primary");
@@ -470,9 +470,9 @@ undo(const CtlOptions *options, CtlUpgrade *upgrade)
 	printf("Undoing all changes ...\n");
 	fflush(stdout);
 
-	/* a supervisor starts the server as soon as the note allows it */
+	/* a supervisor starts the server as soon as the journal allows it */
 	if ((upgrade->state == CTL_UPGRADE_BEGUN && !ctl_switch_back(upgrade)) ||
-		!ctl_note_upgrade(upgrade, CTL_UPGRADE_NONE) ||
+		!ctl_record_upgrade(upgrade, CTL_UPGRADE_NONE) ||
 		(!ctl_server_is_running(directory) && !is_supervised(directory) &&
 		 !ctl_restart_managed(directory, upgrade->old_unit, options->timeout_seconds)) ||
 		!wait_until(options, ctl_has_started, "start") ||
@@ -529,7 +529,7 @@ undo_if_abandoned(CtlUpgrade *upgrade)
 		pg_log_warning_hint("To end the pause of the cluster, run \"%s upgrade --undo -D %s\".", ctl_program(),
 							ctl_shell_word(upgrade->directory));
 		if (ctl_switch_back(upgrade))
-			(void) ctl_note_upgrade(upgrade, CTL_UPGRADE_NONE);
+			(void) ctl_record_upgrade(upgrade, CTL_UPGRADE_NONE);
 	}
 	if (fd >= 0)
 		close(fd);				/* and the lock is gone */

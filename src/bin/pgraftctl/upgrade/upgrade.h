@@ -141,7 +141,7 @@ extern bool ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline);
 extern bool ctl_switch_back(CtlUpgrade *upgrade);
 
 /* Removes what only a rollback needs. */
-extern void ctl_forget_old_notes(const CtlUpgrade *upgrade);
+extern void ctl_remove_old_state_files(const CtlUpgrade *upgrade);
 
 /* ---- dry_run.c ---- */
 

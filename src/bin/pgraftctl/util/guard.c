@@ -243,7 +243,7 @@ kill_group_at_exit(pid_t group)
 
 /*
  * Signals a process group, unless it is 0, and all other descendants.  Returns false if none lives that we
- * may signal.  One that we may not signal is noted in the result.
+ * may signal.  One that we may not signal is recorded in the result.
  */
 static bool
 signal_descendants(pid_t group, int signal_number)

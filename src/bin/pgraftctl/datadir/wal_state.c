@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * wal_notes.c
+ * wal_state.c
  *	  The files of the consensus directory that describe a member's present data.
  *
  * The server writes them, and src/shared/local_state.c has their formats.  They are removed with
@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/bin/pgraftctl/datadir/wal_notes.c
+ *	  src/bin/pgraftctl/datadir/wal_state.c
  *
  *-------------------------------------------------------------------------
  */
@@ -26,7 +26,7 @@
 #define BEGUN "begun\n"
 
 /* "rejoin" is last: until it is removed, a repair counts as interrupted. */
-const char *const ctl_wal_notes[] = {
+const char *const ctl_wal_state_files[] = {
 	PGRAFT_ENDPOINTS_FILE, PGRAFT_RESTORED, PGRAFT_WAL_STATE_FILE, PGRAFT_DISCARDED_WAL_FILE, "promotion", "position", "rejoin", NULL
 };
 
@@ -43,8 +43,8 @@ ctl_consensus_directory(const char *data_directory)
 bool
 ctl_forget_wal(const char *directory)
 {
-	for (size_t i = 0; ctl_wal_notes[i] != NULL; i++)
-		if (!ctl_remove_file(psprintf("%s/%s", directory, ctl_wal_notes[i])))
+	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
+		if (!ctl_remove_file(psprintf("%s/%s", directory, ctl_wal_state_files[i])))
 			return false;
 	return true;
 }
@@ -96,7 +96,7 @@ ctl_read_repair_request(const char *data_directory)
 }
 
 char *
-ctl_noted_hosts(const char *consensus_directory)
+ctl_recorded_hosts(const char *consensus_directory)
 {
 	char	   *hosts = ctl_read_optional(psprintf("%s/hosts", consensus_directory));
 
