@@ -115,7 +115,7 @@ ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question)
 		PGresult   *result = attempt(any, question, seconds);
 
 		if (result != NULL || ctl_end_requested ||
-			(question->give_up != 0 && ctl_uptime_ms() >= question->give_up))
+			(question->deadline != 0 && ctl_uptime_ms() >= question->deadline))
 			return result;
 		silences += ctl_uptime_ms() - began >= seconds * SERVER_MS_PER_SECOND;
 		if (rounds > 0 && ctl_uptime_ms() >= warn_at)

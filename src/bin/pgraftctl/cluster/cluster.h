@@ -389,7 +389,7 @@ typedef struct CtlQuestion
 	bool		takes_timeout;	/* in one more parameter, for
 								 * pgraft.request_timeout */
 	bool		is_optional;	/* a missing function is an answer */
-	int64		give_up;		/* by ctl_uptime_ms(); 0 = never */
+	int64		deadline;		/* by ctl_uptime_ms(); 0 = never */
 	int64		sent;			/* set to the time before the last attempt */
 	int			n_sent;			/* counts the attempts that may have reached a
 								 * server */
@@ -400,7 +400,7 @@ extern bool ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
 
 /*
  * Asks until a member answers, at least once.  Returns the rows, or an error that no other member would
- * avoid.  Returns NULL if it is time to give up, or ctl_end_requested is set.
+ * avoid.  Returns NULL if the deadline has passed, or ctl_end_requested is set.
  */
 extern PGresult *ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question);
 
@@ -425,7 +425,7 @@ typedef struct CtlSource
 								 * filled has confirmed; 0 = not known */
 	bool		deposed;		/* it was the primary no longer after the copy */
 	bool		busy;			/* it had no free connection for a repair */
-	char	   *losses;			/* epochs that gave up transactions */
+	char	   *losses;			/* epochs that discarded transactions */
 	char	   *cluster;		/* number of its cluster */
 	char	   *ids;			/* of its members, and their memberships */
 	char	   *incarnations;

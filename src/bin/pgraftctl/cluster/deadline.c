@@ -81,7 +81,7 @@ ctl_allow_statements(int seconds)
 static PGresult *
 run_statement(PGconn *connection, const char *sql, int n_params, const char *const *params)
 {
-	static const PGconn *given_up = NULL;
+	static const PGconn *timed_out = NULL;
 	PGresult   *result = NULL;
 
 	/*
@@ -89,10 +89,10 @@ run_statement(PGconn *connection, const char *sql, int n_params, const char *con
 	 * time twice
 	 */
 	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE && PQconsumeInput(connection))
-		PQclear(take_answer(connection, connection == given_up ? 0 : statement_seconds, CLEAN_UP_MS));
+		PQclear(take_answer(connection, connection == timed_out ? 0 : statement_seconds, CLEAN_UP_MS));
 	if (send_query(connection, sql, n_params, params))
 		result = take_answer(connection, statement_seconds, CLEAN_UP_MS);
-	given_up = ctl_is_silent(connection) ? connection : NULL;
+	timed_out = ctl_is_silent(connection) ? connection : NULL;
 	return result;
 }
 
@@ -171,7 +171,7 @@ ctl_next_result(PGconn *connection, int seconds)
 	return await_result(connection, deadline, 0) ? PQgetResult(connection) : NULL;
 }
 
-/* Whether PQgetResult() would not wait; false when it is time to give up. */
+/* Whether PQgetResult() would not wait; false when the deadline has passed. */
 static bool
 await_result(PGconn *connection, int64 deadline, int grace_ms)
 {

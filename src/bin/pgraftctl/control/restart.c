@@ -53,7 +53,8 @@ static void give_task(PGconn *connection, const CtlOptions *options, Request req
 static void wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
 							const char *task, const char *synchronous);
 static char *ask_progress(PGconn *connection, const char *id);
-static int	give_up(const CtlOptions *options, const char *id, const char *task, const char *progress);
+static int	report_timeout(const CtlOptions *options, const char *id, const char *task,
+						   const char *progress);
 static void restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
 							bool only_pending);
 static void switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
@@ -254,7 +255,7 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 						psprintf("member %s to be ready", id), NULL, options->timeout_seconds);
 		ctl_pause(CTL_FAST_POLL_MS);
 	} while (ctl_now_ms() < end && !ctl_end_requested);
-	exit(give_up(options, id, task, progress));
+	exit(report_timeout(options, id, task, progress));
 }
 
 /* Returns the progress of the copy that the primary sends to a member, or NULL if there is none. */
@@ -269,7 +270,7 @@ ask_progress(PGconn *connection, const char *id)
 }
 
 static int
-give_up(const CtlOptions *options, const char *id, const char *task, const char *progress)
+report_timeout(const CtlOptions *options, const char *id, const char *task, const char *progress)
 {
 	if (task != NULL && progress != NULL)
 	{

@@ -26,8 +26,7 @@
 #include "control/control.h"
 #include "repair/repair.h"
 
-#define OUTCOME_MS 60000		/* the cluster gives a switchover up after 30
-								 * s */
+#define OUTCOME_MS 60000		/* the cluster aborts a switchover after 30 s */
 
 /* What was asked for, and of whom. */
 typedef struct Change

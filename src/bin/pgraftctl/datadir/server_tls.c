@@ -7,7 +7,7 @@
  * clients may depend on both.  Other servers use the member's files.
  *
  * pgraft.conf records the decision: a server whose "ssl_cert_file" there is the member's has
- * given up its own.  So a repeated command decides alike, and a copy follows its source.
+ * dropped its own.  So a repeated command decides alike, and a copy follows its source.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -96,10 +96,10 @@ static void report_taken(const Lock *lock);
 static char *own_holder(const char *label);
 static bool prepare_run(Lock *lock, const LockOptions *wishes, int *code);
 static bool is_due(Lock *lock, const LockOptions *wishes, const char *start_key, int *code);
-static PGresult *put_fenced(Lock *lock, const char *key, const char *value, int64 give_up);
+static PGresult *put_fenced(Lock *lock, const char *key, const char *value, int64 deadline);
 static int	run_command(Lock *lock, char *const *command);
 static const char *keep_renewing(Lock *lock);
-static bool renew(Lock *lock, int64 give_up, const char **problem);
+static bool renew(Lock *lock, int64 deadline, const char **problem);
 static bool release(Lock *lock);
 static int64 end_of_lease(const Lock *lock);
 static int64 wall_clock_ms(void);
@@ -249,7 +249,7 @@ acquire(Lock *lock, const LockOptions *wishes)
 		3,
 		{lock->key, own_holder(wishes->holder), psprintf("%d ms", lock->ttl_ms)},
 		.seconds = lock->seconds, .takes_timeout = true,
-	.give_up = wishes->no_wait ? ctl_uptime_ms() + CTL_RECONNECT_MS : end};
+	.deadline = wishes->no_wait ? ctl_uptime_ms() + CTL_RECONNECT_MS : end};
 	char	   *position = NULL;
 
 	for (;;)
@@ -285,7 +285,7 @@ acquire(Lock *lock, const LockOptions *wishes)
 static bool
 await_change(Lock *lock, char **position, int64 end)
 {
-	CtlQuestion question = {.seconds = lock->seconds, .give_up = end};
+	CtlQuestion question = {.seconds = lock->seconds, .deadline = end};
 
 	for (;;)
 	{
@@ -394,7 +394,7 @@ prepare_run(Lock *lock, const LockOptions *wishes, int *code)
 static bool
 is_due(Lock *lock, const LockOptions *wishes, const char *start_key, int *code)
 {
-	CtlQuestion question = {GET, 1, {start_key}, .seconds = lock->seconds, .give_up = end_of_lease(lock)};
+	CtlQuestion question = {GET, 1, {start_key}, .seconds = lock->seconds, .deadline = end_of_lease(lock)};
 	PGresult   *row = ctl_ask_any_member(&lock->any, &question);
 	int64		period = wishes->period_ms;
 	int64		last;
@@ -433,10 +433,10 @@ is_due(Lock *lock, const LockOptions *wishes, const char *start_key, int *code)
 
 /* Sets a key while the lease lives.  Returns the result of ctl_ask_any_member(). */
 static PGresult *
-put_fenced(Lock *lock, const char *key, const char *value, int64 give_up)
+put_fenced(Lock *lock, const char *key, const char *value, int64 deadline)
 {
 	CtlQuestion question = {FENCED_PUT, 3, {key, value, lock->lease},
-	.seconds = lock->seconds, .give_up = give_up};
+	.seconds = lock->seconds, .deadline = deadline};
 
 	return ctl_ask_any_member(&lock->any, &question);
 }
@@ -503,9 +503,9 @@ keep_renewing(Lock *lock)
 
 /* Renews the lease.  Otherwise returns false, and sets *problem to what went wrong last, or to NULL. */
 static bool
-renew(Lock *lock, int64 give_up, const char **problem)
+renew(Lock *lock, int64 deadline, const char **problem)
 {
-	CtlQuestion question = {RENEW, 1, {lock->lease}, .seconds = lock->seconds, .give_up = give_up};
+	CtlQuestion question = {RENEW, 1, {lock->lease}, .seconds = lock->seconds, .deadline = deadline};
 	PGresult   *row = ctl_ask_any_member(&lock->any, &question);
 
 	if (row == NULL)
@@ -531,7 +531,7 @@ static bool
 release(Lock *lock)
 {
 	CtlQuestion question = {RELEASE, 1, {lock->lease}, .seconds = lock->seconds,
-	.give_up = Min(end_of_lease(lock), ctl_uptime_ms() + CTL_RECONNECT_MS)};
+	.deadline = Min(end_of_lease(lock), ctl_uptime_ms() + CTL_RECONNECT_MS)};
 	PGresult   *row = ctl_ask_any_member(&lock->any, &question);
 	bool		was_gone = PQntuples(row) == 1 && PQgetvalue(row, 0, 0)[0] == 'f';
 

@@ -3,7 +3,7 @@
  * plain_server.c
  *	  Takes everything of a member away from a server, which is an ordinary PostgreSQL then.
  *
- * "pgraftctl leave" does this, and "pgraftctl adopt" if it has to give up.  After a kill at
+ * "pgraftctl leave" does this, and "pgraftctl adopt" if it fails.  After a kill at
  * any point the server starts as the member that it was, or as an ordinary server:
  *
  *		the claim, standby.signal	a member makes them anew when it starts

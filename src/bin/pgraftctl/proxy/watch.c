@@ -26,8 +26,8 @@
 
 #define WAIT_MS 500
 #define SILENT_MS 1500			/* then a server gets no new work */
-#define GIVE_UP_MS 5000			/* then its session is opened again */
-#define EAGER_RETRY_MS 50		/* within GIVE_UP_MS of its last answer */
+#define ABANDON_MS 5000			/* then its session is opened again */
+#define EAGER_RETRY_MS 50		/* within ABANDON_MS of its last answer */
 #define RETRY_MS 1000
 
 #define WAIT "SELECT pgraft_proxy_wait($1, $2, $3, $4)"
@@ -212,7 +212,7 @@ ctl_await_news(int ms)
 			continue;
 		if (sockets[i].revents != 0)
 			hear(watch, now);
-		else if (watch->step != STEP_NONE && now - watch->asked_at >= GIVE_UP_MS)
+		else if (watch->step != STEP_NONE && now - watch->asked_at >= ABANDON_MS)
 			lose(watch, "it does not answer", now);
 		else if (watch->step != STEP_NONE && now - watch->asked_at >= SILENT_MS)
 			state_of(watch)->service = CTL_SERVES_NOBODY;
@@ -222,7 +222,7 @@ ctl_await_news(int ms)
 static bool
 was_heard_lately(const CtlWatch *watch, int64 now)
 {
-	return state_of(watch)->heard_at != 0 && now - state_of(watch)->heard_at < GIVE_UP_MS;
+	return state_of(watch)->heard_at != 0 && now - state_of(watch)->heard_at < ABANDON_MS;
 }
 
 /* Begins the next step if it is due.  A server that is leaving hears of its release at once. */

@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * lost_transactions.c
- *	  Keeps a member's data before a repair, if a failover with --allow-data-loss has given up
- *	  transactions that this member has.
+ *	  Keeps a member's data before a repair, if a failover with --allow-data-loss has discarded transactions
+ *	   that this member has.
  *
  * The server records the epoch of that failover (src/shared/local_state.c).  Its data is then
  * copied to DIR.before-epoch-N, and only an operator deletes that copy.  It has its own WAL and
@@ -37,7 +37,7 @@ static bool copy_tablespaces(const char *from, const char *to);
 static bool copy_entries(const char *from, const char *to);
 
 void
-ctl_record_given_up(const char *data_directory, const CtlSource *source)
+ctl_record_discarded_wal(const char *data_directory, const CtlSource *source)
 {
 	char	   *state_file = psprintf("%s/" PGRAFT_DISCARDED_WAL_FILE, ctl_consensus_directory(data_directory));
 	uint64		requested_in = ctl_read_repair_request(data_directory).epoch;
@@ -57,20 +57,20 @@ ctl_record_given_up(const char *data_directory, const CtlSource *source)
 }
 
 bool
-ctl_will_keep_given_up(const CtlOptions *options)
+ctl_will_keep_old_data(const CtlOptions *options)
 {
 	return !options->force && wanted_copy(options->data_directory) != NULL;
 }
 
 bool
-ctl_can_keep_given_up(const CtlOptions *options)
+ctl_can_keep_old_data(const CtlOptions *options)
 {
-	return !ctl_will_keep_given_up(options) ||
+	return !ctl_will_keep_old_data(options) ||
 		check_space(options->data_directory, wanted_copy(options->data_directory));
 }
 
 bool
-ctl_keep_given_up(const CtlOptions *options)
+ctl_keep_old_data(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	char	   *copy = wanted_copy(directory);

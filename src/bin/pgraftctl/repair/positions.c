@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * positions.c
- *	  Shows what each member has, before an operator gives up data.
+ *	  Shows what each member has, before an operator discards data.
  *
  * The connected member asks the others through their consensus port.  That needs no majority, and no
  * login there.  A member that does not answer so, or runs an older release, is asked through its

@@ -113,7 +113,7 @@ ctl_rejoin(const CtlOptions *options, bool running)
 	if (running && !decide_to_copy(options, &code))
 		return code;
 	ctl_warn_of_slots_at_repair(options->data_directory);
-	if (!ctl_confirm_local(options, ctl_will_keep_given_up(options) ?
+	if (!ctl_confirm_local(options, ctl_will_keep_old_data(options) ?
 						   "This replaces the data of {server} with the primary's, and keeps a copy of the old data.  Continue?" :
 						   "This repairs {server}.  Data that only this server has will be lost.  Continue?"))
 		return CTL_FAILED;
@@ -258,7 +258,7 @@ wait_until_settled(const CtlOptions *options, CtlOwn *own)
 		ctl_look_at_own(options->data_directory, own);
 
 		/*
-		 * what is left of a cluster that was given up has no majority, and
+		 * what is left of a cluster that was abandoned has no majority, and
 		 * never will
 		 */
 		if (is_settled(own) || ctl_end_requested || (own->foreign_cluster && waited >= FOREIGN_CLUSTER_MS) ||
@@ -354,8 +354,8 @@ ctl_can_repair(const CtlOptions *options, CtlSource *source, int seconds)
 	CtlPlan		plan;
 	bool		remove_old;
 
-	ctl_record_given_up(options->data_directory, source);
-	if (!ctl_check_major(options->data_directory, source) || !ctl_can_keep_given_up(options))
+	ctl_record_discarded_wal(options->data_directory, source);
+	if (!ctl_check_major(options->data_directory, source) || !ctl_can_keep_old_data(options))
 		return false;
 	if (!options->force && refuse_rewind(options->data_directory, source) == NULL)
 		return ctl_wait_while_busy(source, ctl_lacks_session, seconds);
@@ -422,8 +422,8 @@ ctl_repair(const CtlOptions *options, CtlSource *source)
 static bool
 prepare_for_source(const CtlOptions *options, const CtlSource *source)
 {
-	ctl_record_given_up(options->data_directory, source);
-	return ctl_check_major(options->data_directory, source) && ctl_keep_given_up(options);
+	ctl_record_discarded_wal(options->data_directory, source);
+	return ctl_check_major(options->data_directory, source) && ctl_keep_old_data(options);
 }
 
 /* postmaster.opts has the time of the last start.  A repair request from before then may be outdated. */

@@ -245,16 +245,16 @@ extern bool ctl_refuse_witness(const char *data_directory);
  * Records that the data must be kept, if a failover that this server has not seen has discarded
  * transactions.  Exits if it cannot write that.
  */
-extern void ctl_record_given_up(const char *data_directory, const CtlSource *source);
+extern void ctl_record_discarded_wal(const char *data_directory, const CtlSource *source);
 
 /* Returns whether a repair would first copy the old data aside. */
-extern bool ctl_will_keep_given_up(const CtlOptions *options);
+extern bool ctl_will_keep_old_data(const CtlOptions *options);
 
 /* Returns false after an error message if that copy is needed, but does not fit. */
-extern bool ctl_can_keep_given_up(const CtlOptions *options);
+extern bool ctl_can_keep_old_data(const CtlOptions *options);
 
 /* Makes that copy of a stopped server, if it is needed.  Returns false after an error message. */
-extern bool ctl_keep_given_up(const CtlOptions *options);
+extern bool ctl_keep_old_data(const CtlOptions *options);
 
 /* ---- pitr.c ---- */
 

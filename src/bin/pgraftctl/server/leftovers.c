@@ -30,7 +30,7 @@
 #include "server/server.h"
 
 #define QUIT_MS 1000			/* between SIGQUIT and SIGKILL */
-#define GIVE_UP_MS 10000		/* a hung disk holds even a killed process */
+#define ABANDON_MS 10000		/* a hung disk holds even a killed process */
 #define COLLECTOR_MS 3000
 #define WRITING_MS 200			/* in which a starting server fills its lock
 								 * file */
@@ -56,7 +56,7 @@ ctl_end_orphans(const char *data_directory)
 	if (n > 0)
 		pg_log_info("terminating what is left of the server in \"%s\": %d %s",
 					data_directory, n, n == 1 ? "process" : "processes");
-	while (n > 0 && ctl_now_ms() - began < GIVE_UP_MS)
+	while (n > 0 && ctl_now_ms() - began < ABANDON_MS)
 	{
 		pg_usleep(CTL_TIGHT_POLL_MS * 1000L);
 		n = signal_orphans(&directory, ctl_now_ms() - began < QUIT_MS ? 0 : SIGKILL);

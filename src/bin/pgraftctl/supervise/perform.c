@@ -111,7 +111,7 @@ perform_task(CtlOptions *options, const char *file)
 	}
 	ctl_remember_start(options->data_directory);
 
-	/* if pg_ctl gave up after a minute, nobody would start the server again */
+	/* if pg_ctl timed out after a minute, nobody would start the server again */
 	(void) setenv("PGCTLTIMEOUT", STOP_SECONDS, 1);
 	code = task.kind == PGRAFT_TASK_RESTART ? restart(options) : ctl_rejoin(options, true);
 	if (code == CTL_OK)

@@ -42,7 +42,7 @@ static bool is_disabled(const char *directory);
 static int	run_stop(CtlOptions *options);
 static int	stop_unmanaged(const CtlOptions *options);
 static int	await_stop(const CtlOptions *options);
-static int	give_up(const CtlOptions *options, const char *state);
+static int	report_timeout(const CtlOptions *options, const char *state);
 static bool is_up(const char *directory);
 static bool is_down(const char *directory);
 static bool warn_of_full_disk(const char *data_directory);
@@ -137,7 +137,7 @@ await_start(const CtlOptions *options, bool managed, bool in_doubt)
 	do
 	{
 		if (managed && !ctl_await_server(directory, is_up, Max(end - ctl_now_ms(), 1)))
-			return give_up(options, "running");
+			return report_timeout(options, "running");
 		if (survives_start(directory, in_doubt))
 		{
 			printf("The server in \"%s\" is running.\n", directory);
@@ -257,14 +257,14 @@ static int
 await_stop(const CtlOptions *options)
 {
 	if (!ctl_await_server(options->data_directory, is_down, options->timeout_seconds * 1000L))
-		return give_up(options, "stopped");
+		return report_timeout(options, "stopped");
 	printf("The server in \"%s\" is stopped.\n", options->data_directory);
 	return CTL_OK;
 }
 
 /* Reports that the server has not reached a state in time.  Returns the exit code. */
 static int
-give_up(const CtlOptions *options, const char *state)
+report_timeout(const CtlOptions *options, const char *state)
 {
 	pg_log_error("the server in \"%s\" is not %s after %d s", options->data_directory, state, options->timeout_seconds);
 	pg_log_error_detail("The outcome is unknown.  The request is not cancelled.");

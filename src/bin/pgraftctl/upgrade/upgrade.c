@@ -59,7 +59,7 @@ static bool wait_until(const CtlOptions *options, bool (*condition) (const char 
 					   const char *what);
 static bool follows(const char *data_directory);
 static bool resume_cluster(const CtlOptions *options);
-static int	give_up(const CtlOptions *options, CtlUpgrade *upgrade, bool possible);
+static int	abort_upgrade(const CtlOptions *options, CtlUpgrade *upgrade, bool possible);
 static int	undo(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool is_supervised(const char *data_directory);
 static void undo_if_abandoned(CtlUpgrade *upgrade);
@@ -226,7 +226,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 	PQfinish(connection);
 	if (begun && convert(upgrade, options->timeout_seconds))
 		return finish(options, upgrade);
-	return give_up(options, upgrade, possible);
+	return abort_upgrade(options, upgrade, possible);
 }
 
 /* In the work directory.  What an earlier call left there goes. */
@@ -305,7 +305,7 @@ upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 						  "Stop the standby, {server}, and copy the primary now?") &&
 		ctl_record_upgrade(upgrade, CTL_UPGRADE_BEGUN) && leave_old_data(upgrade))
 		return finish(options, upgrade);
-	return give_up(options, upgrade, possible);
+	return abort_upgrade(options, upgrade, possible);
 }
 
 /* pg_upgrade makes a database with another system identifier, of whatever version it is. */
@@ -452,7 +452,7 @@ resume_cluster(const CtlOptions *options)
 
 /* Ends a command that has started no new server.  Only a successful --check is no failure. */
 static int
-give_up(const CtlOptions *options, CtlUpgrade *upgrade, bool possible)
+abort_upgrade(const CtlOptions *options, CtlUpgrade *upgrade, bool possible)
 {
 	if (upgrade->exists)
 		(void) undo(options, upgrade);

@@ -15,7 +15,7 @@
 #include "util/spawn.h"
 
 /*
- * A peer that has vanished is given up after 15 seconds, also if nothing is being sent.  A
+ * A peer that has vanished is disconnected after 15 seconds, also if nothing is being sent.  A
  * busy server does not run into that: its kernel answers the probes.
  */
 #define DEFAULTS "connect_timeout=5 keepalives=1 keepalives_idle=5 keepalives_interval=2" \
