@@ -150,7 +150,7 @@ is_at(PGconn *connection, const char *port)
 static PGconn *
 connect_with(const char *login, const char *port, int seconds)
 {
-	return ctl_connect_within(psprintf("%s %s", login, ctl_place("127.0.0.1", port)), seconds);
+	return ctl_connect_within(psprintf("%s %s", login, ctl_endpoint("127.0.0.1", port)), seconds);
 }
 
 static void
@@ -203,7 +203,7 @@ test_variables(void)
 	connection = ctl_connect(&options);
 	ok(is_at(connection, first) && same(PQdb(connection), "shop") && same(PQoptions(connection), "-c a=b"),
 	   "the variables choose the first connection");
-	ok(is_at(ctl_connect_within(ctl_place_of(connection), PATIENCE), first),
+	ok(is_at(ctl_connect_within(ctl_endpoint_of(connection), PATIENCE), first),
 	   "the server of a connection is found again by its endpoint");
 	connection = connect_with(ctl_login_of(connection), second, PATIENCE);
 	ok(is_at(connection, second) && same(PQuser(connection), "ann") && same(PQoptions(connection), ""),

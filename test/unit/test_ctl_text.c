@@ -29,7 +29,7 @@ main(void)
 	for (size_t i = 0; i < lengthof(values); i++)
 		ok(same(ctl_option_of(ctl_with_option("user=ann port=1", "user", values[i]), "user"), values[i]),
 		   "libpq reads back the value \"%s\"", values[i]);
-	ok(same(ctl_place("/run/my sockets", ""), "host='/run/my sockets'"), "an empty port is left out");
+	ok(same(ctl_endpoint("/run/my sockets", ""), "host='/run/my sockets'"), "an empty port is left out");
 	ok(same(ctl_option_of(uri, "port"), "1,2"), "a URI is read");
 	ok(ctl_option_of("user=ann", "host") == NULL, "an option that is not set has no value");
 	ok(ctl_option_of("shop", "dbname") == NULL, "an invalid string has no options");

@@ -419,7 +419,7 @@ ctl_host_conninfo(const char *value)
 		hosts = psprintf("%s%s%s", hosts, i > 0 ? "," : "", host);
 		ports = is_alone ? port : psprintf("%s,%s", ports, port);
 	}
-	return *ports != '\0' ? ctl_place(hosts, ports) : ctl_with_option("", "host", hosts);
+	return *ports != '\0' ? ctl_endpoint(hosts, ports) : ctl_with_option("", "host", hosts);
 }
 
 /* Changes the text, and returns the host in it.  The port is empty if there is none. */

@@ -29,7 +29,7 @@
 #define MOST_ROUNDS 10			/* that make pauses and deadlines longer */
 #define QUIET_MS 3000			/* a shorter outage needs no warning */
 
-static void add_places(CtlAnyMember *any, const char *hosts, const char *addresses, const char *ports);
+static void add_endpoints(CtlAnyMember *any, const char *hosts, const char *addresses, const char *ports);
 static bool learn_members(CtlAnyMember *any, int seconds);
 static PGresult *attempt(CtlAnyMember *any, CtlQuestion *question, int seconds);
 static bool is_final(const CtlAnyMember *any, const PGresult *result);
@@ -52,10 +52,10 @@ ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
 		for (size_t i = 0; i < lengthof(keywords); i++)
 			if (option->val != NULL && strcmp(option->keyword, keywords[i]) == 0)
 				lists[i] = option->val;
-	add_places(any, lists[0], lists[1], lists[2]);
-	any->n_given = any->n_places;
+	add_endpoints(any, lists[0], lists[1], lists[2]);
+	any->n_given = any->n_endpoints;
 	for (int i = 0; i < any->n_given; i++)
-		if (strcmp(any->places[i], ctl_place(PQhost(any->connection), PQport(any->connection))) == 0)
+		if (strcmp(any->endpoints[i], ctl_endpoint(PQhost(any->connection), PQport(any->connection))) == 0)
 			any->current = i;
 	any->login = ctl_login(all, true);
 	any->is_pooled = ctl_is_pooled(any->connection, CTL_ANSWER_SECONDS);
@@ -65,18 +65,18 @@ ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
 
 /* Takes libpq's lists. */
 static void
-add_places(CtlAnyMember *any, const char *hosts, const char *addresses, const char *ports)
+add_endpoints(CtlAnyMember *any, const char *hosts, const char *addresses, const char *ports)
 {
 	for (int i = 0; i < Max(ctl_count_items(hosts), ctl_count_items(addresses)); i++)
 	{
-		char	   *place = ctl_with_option(ctl_place(ctl_item_of(hosts, i), ctl_item_of(ports, i)),
-											"hostaddr", ctl_item_of(addresses, i));
+		char	   *endpoint = ctl_with_option(ctl_endpoint(ctl_item_of(hosts, i), ctl_item_of(ports, i)),
+											   "hostaddr", ctl_item_of(addresses, i));
 		int			known = 0;
 
-		while (known < any->n_places && strcmp(any->places[known], place) != 0)
+		while (known < any->n_endpoints && strcmp(any->endpoints[known], endpoint) != 0)
 			known++;
-		if (known == any->n_places && known < CTL_MAX_PLACES)
-			any->places[any->n_places++] = place;
+		if (known == any->n_endpoints && known < CTL_MAX_ENDPOINTS)
+			any->endpoints[any->n_endpoints++] = endpoint;
 	}
 }
 
@@ -93,8 +93,8 @@ learn_members(CtlAnyMember *any, int seconds)
 			any->system_identifier = pg_strdup(PQgetvalue(row, 0, 1));
 		is_ours = strcmp(any->system_identifier, PQgetvalue(row, 0, 1)) == 0;
 		if (is_ours)
-			add_places(any, ctl_option_of(PQgetvalue(row, 0, 0), "host"), "",
-					   ctl_option_of(PQgetvalue(row, 0, 0), "port"));
+			add_endpoints(any, ctl_option_of(PQgetvalue(row, 0, 0), "host"), "",
+						  ctl_option_of(PQgetvalue(row, 0, 0), "port"));
 	}
 	PQclear(row);
 	return is_ours;
@@ -109,8 +109,8 @@ ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question)
 
 	for (int failures = 0;; failures++)
 	{
-		int			rounds = Min(failures / any->n_places, MOST_ROUNDS);
-		int			seconds = question->seconds + Min(silences / any->n_places, MOST_ROUNDS);
+		int			rounds = Min(failures / any->n_endpoints, MOST_ROUNDS);
+		int			seconds = question->seconds + Min(silences / any->n_endpoints, MOST_ROUNDS);
 		int64		began = ctl_uptime_ms();
 		PGresult   *result = attempt(any, question, seconds);
 
@@ -139,7 +139,7 @@ attempt(CtlAnyMember *any, CtlQuestion *question, int seconds)
 
 	if (any->connection == NULL)
 	{
-		char	   *conninfo = psprintf("%s %s", any->login, any->places[any->current]);
+		char	   *conninfo = psprintf("%s %s", any->login, any->endpoints[any->current]);
 
 		any->connection = ctl_connect_within(conninfo, seconds);
 		pg_free(conninfo);
@@ -190,14 +190,14 @@ leave_member(CtlAnyMember *any, const char *problem)
 		pg_free(any->problems[any->current]);
 		any->problems[any->current] = pnstrdup(problem, strcspn(problem, "\n"));
 		initPQExpBuffer(&all);
-		for (int i = 0; i < any->n_places; i++)
+		for (int i = 0; i < any->n_endpoints; i++)
 			if (any->problems[i] != NULL)
-				appendPQExpBuffer(&all, "%sAt \"%s\": %s", all.len > 0 ? "\n" : "", any->places[i],
+				appendPQExpBuffer(&all, "%sAt \"%s\": %s", all.len > 0 ? "\n" : "", any->endpoints[i],
 								  any->problems[i]);
 		pg_free(any->problem);
 		any->problem = pg_strdup(all.data);
 		termPQExpBuffer(&all);
-		any->current = (any->current + 1) % any->n_places;
+		any->current = (any->current + 1) % any->n_endpoints;
 	}
 	PQfinish(any->connection);
 	any->connection = NULL;
@@ -206,7 +206,7 @@ leave_member(CtlAnyMember *any, const char *problem)
 static void
 forget_problems(CtlAnyMember *any)
 {
-	for (int i = 0; i < any->n_places; i++)
+	for (int i = 0; i < any->n_endpoints; i++)
 	{
 		pg_free(any->problems[i]);
 		any->problems[i] = NULL;

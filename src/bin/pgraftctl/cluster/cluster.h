@@ -54,7 +54,7 @@ extern bool ctl_is_wrong_password(const PGconn *connection);
 extern PGconn *ctl_connect_string(const char *conninfo);
 
 /* Adds a hint to the error for a failed connection, if another service has that host and port. */
-extern void ctl_hint_at_port(const char *place);
+extern void ctl_hint_at_port(const char *endpoint);
 
 /* Closes the connection and opens it again. */
 extern void ctl_reset(PGconn *connection);
@@ -66,7 +66,7 @@ extern PGPing ctl_ping(const char *conninfo);
 extern char *ctl_login_of(PGconn *connection);
 
 /* Returns the options that lead to the same server again. */
-extern char *ctl_place_of(PGconn *connection);
+extern char *ctl_endpoint_of(PGconn *connection);
 
 /* Returns the name of a database of that server that has the extension, or NULL. */
 extern char *ctl_find_extension(PGconn *connection);
@@ -284,7 +284,7 @@ typedef struct CtlOwn
 extern PGconn *ctl_connect_to_own(const char *data_directory);
 
 /* Returns the host and port of the running server, as a connection string. */
-extern char *ctl_own_place(const char *data_directory);
+extern char *ctl_own_endpoint(const char *data_directory);
 
 /* Sets host and port to those of the server that --pgdata or --cluster names.  Returns the exit code. */
 extern int	ctl_choose_local_server(CtlOptions *options);
@@ -299,7 +299,7 @@ extern void ctl_look_at_own(const char *data_directory, CtlOwn *own);
 extern char *ctl_read_login(const char *data_directory);
 
 /* Returns the socket directory and port of the member's own server, as a connection string. */
-extern char *ctl_local_place(const CtlOptions *options);
+extern char *ctl_local_endpoint(const CtlOptions *options);
 
 /* Returns the same with database and role, for a superuser's connection. */
 extern char *ctl_local_conninfo(const CtlOptions *options);
@@ -358,7 +358,7 @@ extern char *ctl_ask_everybody(PGconn *connection, CtlMember *members, int n, co
 
 /* ---- any_member.c ---- */
 
-#define CTL_MAX_PLACES 64
+#define CTL_MAX_ENDPOINTS 64
 
 typedef struct CtlAnyMember
 {
@@ -369,9 +369,10 @@ typedef struct CtlAnyMember
 
 	/* private */
 	char	   *login;
-	char	   *places[CTL_MAX_PLACES]; /* those of the user come first */
-	char	   *problems[CTL_MAX_PLACES];	/* since the last answer */
-	int			n_places;
+	char	   *endpoints[CTL_MAX_ENDPOINTS];	/* those of the user come
+												 * first */
+	char	   *problems[CTL_MAX_ENDPOINTS];	/* since the last answer */
+	int			n_endpoints;
 	int			n_given;
 	int			current;
 	char	   *system_identifier;
@@ -510,16 +511,16 @@ extern void ctl_warn_of_slots_at_restore(const char *data_directory);
 
 /*
  * Creates the extension, the roles and the grants that members need, with the login role of this member.
- * `place` leads to the same server.  Returns false after an error message.
+ * `endpoint` leads to the same server.  Returns false after an error message.
  */
-extern bool ctl_make_objects(PGconn *connection, const char *place, const char *data_directory,
+extern bool ctl_make_objects(PGconn *connection, const char *endpoint, const char *data_directory,
 							 const char *name);
 
 /*
  * Drops the members' slots and roles in a server that has left its cluster, and on request the extension.
  * A failure is only a warning.
  */
-extern void ctl_drop_objects(PGconn *connection, const char *place, bool with_extension);
+extern void ctl_drop_objects(PGconn *connection, const char *endpoint, bool with_extension);
 
 /* Creates a member's login role, or gives it a new password.  Returns false after an error. */
 extern bool ctl_make_role(PGconn *connection, const char *data_directory, const char *name);

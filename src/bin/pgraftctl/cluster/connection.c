@@ -113,7 +113,7 @@ open_patiently(const char *conninfo, const char *first_database)
 	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
 	PGconn	   *connection = open_anywhere(conninfo, first_database);
 	bool		has_spare_try = true;
-	const char *place = NULL;
+	const char *endpoint = NULL;
 
 	/*
 	 * A change of the role can end a session during or right after its login.
@@ -136,10 +136,10 @@ open_patiently(const char *conninfo, const char *first_database)
 		fputs(printed_by_failure, stderr);
 	if (PQstatus(connection) != CONNECTION_OK && !PQconnectionNeedsPassword(connection) &&
 		!PQconnectionUsedPassword(connection) && ctl_now_ms() < end)
-		place = ctl_place_of(connection);
+		endpoint = ctl_endpoint_of(connection);
 	connection = report_failure(connection);
-	if (place != NULL)
-		ctl_hint_at_port(place);
+	if (endpoint != NULL)
+		ctl_hint_at_port(endpoint);
 	return connection;
 }
 
@@ -254,7 +254,7 @@ char *
 ctl_find_extension(PGconn *connection)
 {
 	char	   *login = ctl_without_option(ctl_login_of(connection), "dbname");
-	PGconn	   *other = open_anywhere(psprintf("%s %s", login, ctl_place_of(connection)), NULL);
+	PGconn	   *other = open_anywhere(psprintf("%s %s", login, ctl_endpoint_of(connection)), NULL);
 	char	   *database = has_extension(other) ? pg_strdup(PQdb(other)) : NULL;
 
 	PQfinish(other);
@@ -352,17 +352,17 @@ report_failure(PGconn *connection)
 
 /* libpq has no code for a connection that was closed without an answer.  A hung server closes nothing. */
 void
-ctl_hint_at_port(const char *place)
+ctl_hint_at_port(const char *endpoint)
 {
-	const char *address = ctl_option_of(place, "hostaddr");
-	const char *host = address != NULL ? address : ctl_option_of(place, "host");
-	const char *port = ctl_option_of(place, "port");
+	const char *address = ctl_option_of(endpoint, "hostaddr");
+	const char *host = address != NULL ? address : ctl_option_of(endpoint, "host");
+	const char *port = ctl_option_of(endpoint, "port");
 	int64		end = ctl_now_ms() + PROBE_MS;
 
 	if (host == NULL || port == NULL || is_absolute_path(host) ||
 		pgraft_probe_postgres(host, (unsigned int) ctl_number_of(port), PROBE_MS) != PGRAFT_PROBE_LISTENS)
 		return;
-	if (ctl_ping(psprintf("%s sslmode=disable connect_timeout=%d", place, PROBE_MS / 1000 + 1)) == PQPING_NO_RESPONSE &&
+	if (ctl_ping(psprintf("%s sslmode=disable connect_timeout=%d", endpoint, PROBE_MS / 1000 + 1)) == PQPING_NO_RESPONSE &&
 		ctl_now_ms() < end)
 		pg_log_error_hint("Port %s is open, but PostgreSQL does not answer there.  If it is the consensus port (\"pgraft.port\"), use the port of PostgreSQL instead, which is 5432 by default.",
 						  port);
@@ -398,8 +398,8 @@ ctl_login_of(PGconn *connection)
 }
 
 char *
-ctl_place_of(PGconn *connection)
+ctl_endpoint_of(PGconn *connection)
 {
-	return ctl_with_option(ctl_place(PQhost(connection), PQport(connection)), "hostaddr",
+	return ctl_with_option(ctl_endpoint(PQhost(connection), PQport(connection)), "hostaddr",
 						   PQhostaddr(connection));
 }

@@ -66,7 +66,7 @@ ctl_look_at_own(const char *data_directory, CtlOwn *own)
 
 		/* it may be there and refuse us, or only start anew */
 		own->answers = PQconnectionNeedsPassword(connection) ||
-			(!own->silent && ctl_ping(psprintf("%s connect_timeout=2", ctl_place_of(connection))) == PQPING_OK);
+			(!own->silent && ctl_ping(psprintf("%s connect_timeout=2", ctl_endpoint_of(connection))) == PQPING_OK);
 		if (own->answers || own->silent)
 			own->reason = pg_strdup(ctl_reason(connection));
 	}
@@ -83,7 +83,7 @@ ctl_connect_to_own(const char *data_directory)
 
 	if (!ctl_is_ready(data_directory))
 		return NULL;
-	connection = ctl_connect_to_member(psprintf("%s " LOGIN, ctl_own_place(data_directory)));
+	connection = ctl_connect_to_member(psprintf("%s " LOGIN, ctl_own_endpoint(data_directory)));
 	if (PQstatus(connection) == CONNECTION_OK || ctl_is_silent(connection))
 		return connection;
 	credentials = ctl_read_login(data_directory);
@@ -94,19 +94,19 @@ ctl_connect_to_own(const char *data_directory)
 }
 
 char *
-ctl_own_place(const char *data_directory)
+ctl_own_endpoint(const char *data_directory)
 {
 	char	   *sockets = ctl_lock_file_line(data_directory, LOCK_FILE_LINE_SOCKET_DIR);
 
-	return ctl_place(sockets[0] != '\0' ? sockets : "localhost",
-					 ctl_lock_file_line(data_directory, LOCK_FILE_LINE_PORT));
+	return ctl_endpoint(sockets[0] != '\0' ? sockets : "localhost",
+						ctl_lock_file_line(data_directory, LOCK_FILE_LINE_PORT));
 }
 
 int
 ctl_choose_local_server(CtlOptions *options)
 {
 	const char *typed = options->conninfo != NULL ? options->conninfo : "";
-	const char *place;
+	const char *endpoint;
 
 	if (options->host != NULL || options->port != NULL || ctl_option_of(typed, "host") != NULL ||
 		ctl_option_of(typed, "hostaddr") != NULL || ctl_option_of(typed, "port") != NULL ||
@@ -127,9 +127,9 @@ ctl_choose_local_server(CtlOptions *options)
 						  ctl_shell_word(options->data_directory));
 		return CTL_FAILED;
 	}
-	place = ctl_own_place(options->data_directory);
-	options->host = ctl_option_of(place, "host");
-	options->port = ctl_option_of(place, "port");
+	endpoint = ctl_own_endpoint(options->data_directory);
+	options->host = ctl_option_of(endpoint, "host");
+	options->port = ctl_option_of(endpoint, "port");
 	return CTL_OK;
 }
 
@@ -162,20 +162,20 @@ ctl_read_login(const char *data_directory)
 }
 
 char *
-ctl_local_place(const CtlOptions *options)
+ctl_local_endpoint(const CtlOptions *options)
 {
 	char	   *directories = ctl_read_setting(options->data_directory, "unix_socket_directories");
 
 	if (directories == NULL || directories[0] == '\0')
 		directories = pg_strdup("localhost");
 	directories[strcspn(directories, ",")] = '\0';
-	return ctl_place(directories, psprintf("%d", options->postgres_port));
+	return ctl_endpoint(directories, psprintf("%d", options->postgres_port));
 }
 
 char *
 ctl_local_conninfo(const CtlOptions *options)
 {
-	return ctl_with_option(psprintf("%s dbname=postgres", ctl_local_place(options)), "user", options->user);
+	return ctl_with_option(psprintf("%s dbname=postgres", ctl_local_endpoint(options)), "user", options->user);
 }
 
 void

@@ -20,7 +20,7 @@
 
 #include "cluster/cluster.h"
 
-static PGconn *connect_to(const CtlMember *member, const char *login, const char *place);
+static PGconn *connect_to(const CtlMember *member, const char *login, const char *endpoint);
 static bool is_member(PGconn *connection, const CtlMember *member);
 
 PGconn *
@@ -90,7 +90,7 @@ ctl_read_members(PGconn *connection, const char *columns, int *code)
 char *
 ctl_ask_member(const char *login, const char *host, const char *port, const char *sql)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, ctl_place(host, port)), CTL_ANSWER_SECONDS);
+	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, ctl_endpoint(host, port)), CTL_ANSWER_SECONDS);
 	char	   *answer = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_ANSWER_SECONDS));
 
 	PQfinish(connection);
@@ -138,11 +138,11 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 		 * the way that we know is the best one; members on one machine have
 		 * one socket directory
 		 */
-		member->connection = own ? connect_to(member, login, ctl_place_of(connection)) :
-			connect_to(member, login, ctl_place(PQgetvalue(rows, i, 2), port));
+		member->connection = own ? connect_to(member, login, ctl_endpoint_of(connection)) :
+			connect_to(member, login, ctl_endpoint(PQgetvalue(rows, i, 2), port));
 		if (!own && PQstatus(member->connection) != CONNECTION_OK && PQhost(connection)[0] == '/')
 		{
-			PGconn	   *other = connect_to(member, login, ctl_place(PQhost(connection), port));
+			PGconn	   *other = connect_to(member, login, ctl_endpoint(PQhost(connection), port));
 
 			if (PQstatus(other) == CONNECTION_OK)
 			{
@@ -168,9 +168,9 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 
 /* NULL if there is another server than that member's. */
 static PGconn *
-connect_to(const CtlMember *member, const char *login, const char *place)
+connect_to(const CtlMember *member, const char *login, const char *endpoint)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, place), CTL_SLOW_SECONDS);
+	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, endpoint), CTL_SLOW_SECONDS);
 
 	if (PQstatus(connection) == CONNECTION_OK && !is_member(connection, member))
 	{

@@ -49,7 +49,7 @@ static const char *const preparation[] = {
 static void run_each(PGconn *connection, const char *query);
 
 bool
-ctl_make_objects(PGconn *connection, const char *place, const char *data_directory,
+ctl_make_objects(PGconn *connection, const char *endpoint, const char *data_directory,
 				 const char *name)
 {
 	PGconn	   *template;
@@ -64,7 +64,7 @@ ctl_make_objects(PGconn *connection, const char *place, const char *data_directo
 	}
 	if (!good || !ctl_make_role(connection, data_directory, name))
 		return false;
-	template = ctl_connect_string(psprintf("%s dbname=template1", place));
+	template = ctl_connect_string(psprintf("%s dbname=template1", endpoint));
 	if (template == NULL)
 		return false;
 	PQclear(ctl_query(template, GRANT_FILES, 0, NULL, &code));
@@ -73,9 +73,9 @@ ctl_make_objects(PGconn *connection, const char *place, const char *data_directo
 }
 
 void
-ctl_drop_objects(PGconn *connection, const char *place, bool with_extension)
+ctl_drop_objects(PGconn *connection, const char *endpoint, bool with_extension)
 {
-	PGconn	   *template = ctl_connect_within(psprintf("%s dbname=template1", place), 5);
+	PGconn	   *template = ctl_connect_within(psprintf("%s dbname=template1", endpoint), 5);
 
 	if (PQstatus(template) == CONNECTION_OK)
 		run_each(template, "SELECT 'DROP OWNED BY pgraft_replication' FROM pg_catalog.pg_roles"

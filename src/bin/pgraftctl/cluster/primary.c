@@ -388,5 +388,5 @@ take_source(CtlSource *source, PGconn *connection, const char *login, const char
 	source->incarnations = state->incarnations;
 	for (i = 0; i < ctl_count_items(state->ids); i++)
 		if (strcmp(ctl_item_of(state->ids, i), state->node) == 0)
-			source->tcp_address = ctl_place(ctl_item_of(state->hosts, i), ctl_item_of(state->ports, i));
+			source->tcp_address = ctl_endpoint(ctl_item_of(state->hosts, i), ctl_item_of(state->ports, i));
 }

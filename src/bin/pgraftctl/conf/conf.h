@@ -74,7 +74,7 @@ extern char *ctl_conf_comment_out(const char *text, int number, const char *rema
 /* ---- member_text.c ---- */
 
 /* The patterns of settings that say where a server is and which primary it streams from. */
-extern const char *const ctl_places[];
+extern const char *const ctl_endpoint_settings[];
 
 /* These take a value of shared_preload_libraries.  pgraft may have a path, quotes or a suffix. */
 extern bool ctl_names_pgraft(const char *libraries);
@@ -85,7 +85,7 @@ extern char *ctl_without_pgraft(const char *libraries);
 extern bool ctl_has_settings(const char *text, const char *wanted);
 
 /*
- * Returns a new pgraft.conf: `wanted`, and the other lines of `old`.  The places are left out
+ * Returns a new pgraft.conf: `wanted`, and the other lines of `old`.  The endpoint settings are left out
  * unless `old` is this member's own file.
  */
 extern char *ctl_merge_settings(const char *wanted, const char *old, bool is_own);

@@ -30,7 +30,7 @@ static void append_line(PQExpBuffer text, const CtlConfLine *line);
 static bool is_outdated(const CtlConfLine *line);
 static bool is_managed(const char *settings, const CtlConfLine *line);
 
-const char *const ctl_places[] = {
+const char *const ctl_endpoint_settings[] = {
 	"port", "listen_addresses", "unix_socket_directories", "primary_*", "ssl_*", "pgraft.*",
 	"cluster_name", "synchronous_standby_names", NULL
 };
@@ -178,7 +178,7 @@ ctl_merge_settings(const char *wanted, const char *old, bool is_own)
 	appendPQExpBufferStr(&text, wanted);
 	while (ctl_conf_next(old, &line))
 		if (!is_outdated(&line) && !is_set_in(wanted, &line) &&
-			(is_own || !ctl_conf_is_any(&line, ctl_places)))
+			(is_own || !ctl_conf_is_any(&line, ctl_endpoint_settings)))
 			append_line(&text, &line);
 	return text.data;
 }

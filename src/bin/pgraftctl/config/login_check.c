@@ -107,7 +107,7 @@ static int
 log_in(const CtlMember *member, const char *options, char **reason)
 {
 	PGconn	   *open = member->connection;
-	char	   *conninfo = psprintf("%s %s", ctl_login_of(open), ctl_place_of(open));
+	char	   *conninfo = psprintf("%s %s", ctl_login_of(open), ctl_endpoint_of(open));
 	PGconn	   *connection;
 	int			dead_rules = NO_LOGIN;
 

@@ -238,20 +238,20 @@ change_rule(const CtlOptions *options, Change change, const char *rule)
 }
 
 /*
- * A rule that comes only after the wanted place may never match, so it is moved there.  The default
- * place is the end, but before a rule that rejects all other connections.
+ * A rule that comes only after the wanted line may never match, so it is moved there.  The default
+ * position is the end, but before a rule that rejects all other connections.
  */
 static char *
 with_rule(const CtlOptions *options, const char *text, const char *rule)
 {
 	int			found = ctl_hba_find(text, rule);
-	int			place = line_number != 0 ? line_number : ctl_hba_find(text, "host all all all reject");
+	int			position = line_number != 0 ? line_number : ctl_hba_find(text, "host all all all reject");
 
 	if (line_number != 0)
 		require_line(options, text);
-	if (found != 0 && (place == 0 || found <= place))
+	if (found != 0 && (position == 0 || found <= position))
 		return pg_strdup(text);
-	return ctl_hba_insert(ctl_hba_remove(text, found), rule, place);
+	return ctl_hba_insert(ctl_hba_remove(text, found), rule, position);
 }
 
 /* A rule that is given as text is removed from each line that has it. */

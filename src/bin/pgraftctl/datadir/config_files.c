@@ -384,7 +384,7 @@ refuse_files(const char *data_directory)
  * For "-C shared_memory_size", PostgreSQL goes through its start until it would create shared
  * memory: it compares settings, and loads libraries and certificates.  It locks the data
  * directory for that, so it gets a directory of links, in which relative paths still work.
- * A container may have no place for that directory.  Then PostgreSQL only reads its files.
+ * A container may have nowhere to put that directory.  Then PostgreSQL only reads its files.
  */
 char *
 ctl_try_start(const char *data_directory, char *const *command, const char *settings)

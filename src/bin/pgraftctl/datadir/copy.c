@@ -66,22 +66,22 @@ static bool exists(const char *directory, const char *name);
 char	  **
 ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old)
 {
-	char	  **places = pg_malloc0(sizeof(char *) * (plan->n + 3));
+	char	  **arguments = pg_malloc0(sizeof(char *) * (plan->n + 3));
 	int			n = 0;
 	int			i;
 
 	ctl_discard_copy(data_directory, plan);
 	if (remove_old)
 		remove_data(data_directory, ctl_log_directory(data_directory));
-	places[n++] = psprintf("--pgdata=%s/" HALF, data_directory);
+	arguments[n++] = psprintf("--pgdata=%s/" HALF, data_directory);
 	if (exists(data_directory, "pg_wal"))
-		places[n++] = psprintf("--waldir=%s/pg_wal/" PART, data_directory);
+		arguments[n++] = psprintf("--waldir=%s/pg_wal/" PART, data_directory);
 	for (i = 0; i < plan->n; i++)
 		if (plan->spaces[i].location != NULL)
-			places[n++] = psprintf("--tablespace-mapping=%s=%s",
-								   ctl_escape(plan->spaces[i].location, "="),
-								   ctl_escape(psprintf("%s/" PART, plan->spaces[i].directory), "="));
-	return places;
+			arguments[n++] = psprintf("--tablespace-mapping=%s=%s",
+									  ctl_escape(plan->spaces[i].location, "="),
+									  ctl_escape(psprintf("%s/" PART, plan->spaces[i].directory), "="));
+	return arguments;
 }
 
 char *
@@ -96,7 +96,7 @@ ctl_accept_copy(const char *data_directory, const char *consensus_directory)
 	if (!ctl_write_auto(psprintf("%s/" HALF, data_directory)))
 		return false;
 
-	/* by that list it would be taken for a copy if it is at a new place */
+	/* by that list it would be taken for a copy if it is in a new directory */
 	(void) unlink(psprintf("%s/" HALF "/" PGRAFT_DATA_ENDPOINTS_FILE, data_directory));
 	if (!rename_copy(data_directory, HALF, WHOLE))
 		return false;
@@ -179,23 +179,23 @@ rename_copy(const char *data_directory, const char *from, const char *to)
 char *
 ctl_begin_rewind(const char *data_directory)
 {
-	char	   *place = psprintf("%s/" REWIND, data_directory);
+	char	   *rewind_directory = psprintf("%s/" REWIND, data_directory);
 	char	   *log_directory = ctl_log_directory(data_directory);
 	char	  **names = ctl_list_directory(data_directory);
 	char	  **name;
-	bool		done = mkdir(place, pg_dir_create_mode) == 0 &&
-		symlink(ctl_paths(data_directory)->wal, ctl_paths(place)->wal) == 0;
+	bool		done = mkdir(rewind_directory, pg_dir_create_mode) == 0 &&
+		symlink(ctl_paths(data_directory)->wal, ctl_paths(rewind_directory)->wal) == 0;
 
 	if (!done)
-		pg_log_error("could not create directory \"%s\": %m", place);
+		pg_log_error("could not create directory \"%s\": %m", rewind_directory);
 	for (name = names; *name != NULL && done; name++)
 		if (ctl_is_data(*name, log_directory) && strcmp(*name, "pg_wal") != 0 &&
 			strncmp(*name, "pgsql_tmp", 9) != 0)
 			done = ctl_move_tree(psprintf("%s/%s", data_directory, *name),
-								 psprintf("%s/%s", place, *name));
+								 psprintf("%s/%s", rewind_directory, *name));
 	ctl_free_list(names);
 	if (done)
-		return place;
+		return rewind_directory;
 	(void) ctl_end_rewind(data_directory, false);
 	return NULL;
 }
@@ -203,14 +203,14 @@ ctl_begin_rewind(const char *data_directory)
 bool
 ctl_end_rewind(const char *data_directory, bool rewound)
 {
-	char	   *place = psprintf("%s/" REWIND, data_directory);
+	char	   *rewind_directory = psprintf("%s/" REWIND, data_directory);
 
 	/* from here on it only has to be moved, also after an interruption */
 	if (rewound)
 		return rename_copy(data_directory, REWIND, MOVING);
-	if (!move_up(data_directory, place, ctl_log_directory(data_directory)))
+	if (!move_up(data_directory, rewind_directory, ctl_log_directory(data_directory)))
 		return false;
-	(void) ctl_remove_tree(place);
+	(void) ctl_remove_tree(rewind_directory);
 	return true;
 }
 
@@ -299,7 +299,7 @@ move_up(const char *data_directory, const char *copy, const char *log_directory)
 
 	/*
 	 * that of a rewind has stayed where it was, and the link to it may name a
-	 * place from which the data directory was moved since; a directory stays
+	 * path from which the data directory was moved since; a directory stays
 	 */
 	if (moved)
 		(void) unlink(ctl_paths(copy)->wal);

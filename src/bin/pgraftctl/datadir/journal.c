@@ -10,7 +10,7 @@
  *						because the configuration is lost with the data directory.
  *		DIR.adopt/		the journal "about", the server's three configuration files as they were,
  *						and pgraft.conf as it was written.  It stays until the server leaves.
- *		DIR.upgrade		the step, and the old and new places.  It stays to say where the server is.
+ *		DIR.upgrade		the step, and the old and new paths.  It stays to say where the server is.
  *		DIR.leave		one word, "standby" or "primary": what the server was when it left.
  *
  * FORMAT: a table of fields describes each journal.  Each field has a line "name value".  A value
@@ -276,7 +276,7 @@ static bool
 set_field(Reader *reader, const char *name, const char *value)
 {
 	const Field *field = reader->fields;
-	void	   *place;
+	void	   *target;
 	uint32		bit;
 	char	   *end;
 	long		number = strtol(value, &end, 10);
@@ -289,18 +289,18 @@ set_field(Reader *reader, const char *name, const char *value)
 	if ((reader->seen & bit) != 0 && reader->fields != member_fields)
 		return damaged(reader, psprintf("\"%s\" appears twice", name));
 	reader->seen |= bit;
-	place = (char *) reader->record + field->offset;
+	target = (char *) reader->record + field->offset;
 	if (field->type == TEXT || field->type == OPTIONAL_TEXT)
-		*(char **) place = pg_strdup(value);
+		*(char **) target = pg_strdup(value);
 	else if (field->type == FLAG && (strcmp(value, "yes") == 0 || strcmp(value, "no") == 0))
-		*(bool *) place = value[0] == 'y';
+		*(bool *) target = value[0] == 'y';
 	else if (field->type == FLAG || end == value || *end != '\0' || number < 0 ||
 			 number > (field->type == STEP ? CTL_UPGRADE_DONE : PG_INT32_MAX))
 		return damaged(reader, psprintf("\"%s\" has the invalid value \"%.40s\"", name, value));
 	else if (field->type == STEP)
-		*(CtlUpgradeState *) place = (CtlUpgradeState) number;
+		*(CtlUpgradeState *) target = (CtlUpgradeState) number;
 	else
-		*(int *) place = (int) number;
+		*(int *) target = (int) number;
 	return true;
 }
 
@@ -363,13 +363,13 @@ damaged(const Reader *reader, const char *cause)
 static const char *
 field_value(const Field *field, const void *record)
 {
-	const void *place = (const char *) record + field->offset;
+	const void *target = (const char *) record + field->offset;
 
 	if (field->type == FLAG)
-		return *(const bool *) place ? "yes" : "no";
+		return *(const bool *) target ? "yes" : "no";
 	if (field->type == NUMBER || field->type == STEP)
-		return psprintf("%d", field->type == STEP ? (int) *(const CtlUpgradeState *) place : *(const int *) place);
-	return *(char *const *) place == NULL && field->type == TEXT ? "" : *(char *const *) place;
+		return psprintf("%d", field->type == STEP ? (int) *(const CtlUpgradeState *) target : *(const int *) target);
+	return *(char *const *) target == NULL && field->type == TEXT ? "" : *(char *const *) target;
 }
 
 static bool

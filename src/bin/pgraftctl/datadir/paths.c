@@ -3,7 +3,7 @@
  * paths.c
  *	  Finds the configuration of a server.
  *
- * PostgreSQL's own place is the data directory.  Debian and Ubuntu keep the files in
+ * PostgreSQL's own location is the data directory.  Debian and Ubuntu keep the files in
  * /etc/postgresql/VERSION/NAME, and others name them on the server's command line.  So a
  * data directory without "postgresql.conf" is looked up in the options of its last start,
  * which are lost when its data is replaced, then in the record of its adoption, and then among

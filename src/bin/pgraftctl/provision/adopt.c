@@ -184,7 +184,7 @@ prepare(const CtlOptions *options, const char *name, CtlRecord *record, const Ct
 
 	return ctl_begin_record(directory, record, changes->settings) &&
 		ctl_forget_options(directory, changes->redundant) &&
-		ctl_make_objects(changes->connection, ctl_running_place(options), directory, name) &&
+		ctl_make_objects(changes->connection, ctl_running_conninfo(options), directory, name) &&
 		ctl_record_progress(options, name, login(options), true) &&
 		ctl_write_file(ctl_paths(directory)->member_marker,
 					   psprintf(PGRAFT_FOUNDS_LINE, options->node_id, options->cluster_id), 0600) &&
@@ -309,10 +309,10 @@ undo(const CtlOptions *options, CtlRecord *record)
 		pg_log_error_hint("To try again, run \"%s adopt --undo -D %s\".", ctl_program(), ctl_shell_word(directory));
 		return CTL_FAILED;
 	}
-	connection = ctl_connect_string(ctl_running_place(options));
+	connection = ctl_connect_string(ctl_running_conninfo(options));
 	if (connection == NULL)
 		return CTL_FAILED;
-	ctl_drop_objects(connection, ctl_running_place(options), !record->had_extension);
+	ctl_drop_objects(connection, ctl_running_conninfo(options), !record->had_extension);
 	PQfinish(connection);
 	if (!ctl_remove_record(record))
 		return CTL_FAILED;

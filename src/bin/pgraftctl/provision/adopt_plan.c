@@ -77,7 +77,7 @@ ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record, cons
 	memset(changes, 0, sizeof(*changes));
 	changes->possible = true;
 	changes->repeats_options = strncmp(restart, "pg_ctl ", 7) == 0;
-	changes->connection = ctl_connect_string(ctl_running_place(options));
+	changes->connection = ctl_connect_string(ctl_running_conninfo(options));
 	if (changes->connection == NULL || !ctl_check_superuser(changes->connection))
 		return false;
 	options->user = pg_strdup(PQuser(changes->connection));

@@ -28,37 +28,37 @@
 #define PATIENCE_MS 30000		/* in which a cluster with a majority has a
 								 * primary */
 
-static PgraftProbe probe_hosts(const char *conninfo, char **place);
+static PgraftProbe probe_hosts(const char *conninfo, char **endpoint);
 static bool is_whole(const CtlOptions *options);
 static bool find_primary(const CtlOptions *options);
 
 bool
 ctl_check_no_member_runs(const char *members)
 {
-	char	   *place = NULL;
-	PgraftProbe found = members != NULL ? probe_hosts(members, &place) : PGRAFT_PROBE_REFUSES;
+	char	   *endpoint = NULL;
+	PgraftProbe found = members != NULL ? probe_hosts(members, &endpoint) : PGRAFT_PROBE_REFUSES;
 
 	if (found == PGRAFT_PROBE_REFUSES)
 		return true;
 	if (found == PGRAFT_PROBE_LISTENS)
 	{
-		pg_log_error("a server is running at %s, so the cluster already exists", place);
+		pg_log_error("a server is running at %s, so the cluster already exists", endpoint);
 		pg_log_error_hint("\"pgraftctl run\" makes this server a member as soon as the cluster has a primary.  If a majority of the members is permanently lost, run \"pgraftctl recover\" on the member with the newest data.");
 	}
 	else
 	{
-		pg_log_error("could not determine whether a server is running at %s", place);
+		pg_log_error("could not determine whether a server is running at %s", endpoint);
 		pg_log_error_hint("Start that machine or container first.");
 	}
 	return false;
 }
 
 /*
- * Whether a server listens at any of these hosts.  The place is that one, or one that does
+ * Whether a server listens at any of these hosts.  The endpoint is that one, or one that does
  * not answer.
  */
 static PgraftProbe
-probe_hosts(const char *conninfo, char **place)
+probe_hosts(const char *conninfo, char **endpoint)
 {
 	const char *hosts = ctl_option_of(conninfo, "host");
 	const char *ports = ctl_option_of(conninfo, "port");
@@ -78,8 +78,8 @@ probe_hosts(const char *conninfo, char **place)
 		if (answer != PGRAFT_PROBE_REFUSES)
 		{
 			found = answer;
-			pg_free(*place);
-			*place = psprintf("%s, port %s", host, port);
+			pg_free(*endpoint);
+			*endpoint = psprintf("%s, port %s", host, port);
 		}
 		pg_free(host);
 		pg_free(port);
@@ -142,12 +142,12 @@ find_primary(const CtlOptions *options)
 	static bool said_empty = false;
 	static int64 servers_since = 0;
 	static bool said_stuck = false;
-	char	   *place = NULL;
+	char	   *endpoint = NULL;
 	CtlSource	source;
 
-	if (probe_hosts(options->from, &place) != PGRAFT_PROBE_LISTENS)
+	if (probe_hosts(options->from, &endpoint) != PGRAFT_PROBE_LISTENS)
 	{
-		pg_free(place);
+		pg_free(endpoint);
 		servers_since = 0;
 		if (!said_empty)
 		{
@@ -157,7 +157,7 @@ find_primary(const CtlOptions *options)
 		said_empty = true;
 		return false;
 	}
-	pg_free(place);
+	pg_free(endpoint);
 	if (ctl_find_primary(ctl_from_with_password(options), "", 0,
 						 ctl_confirmed_epoch(ctl_consensus_directory(options->data_directory)),
 						 NULL, &source))

@@ -36,7 +36,7 @@ static bool choose_socket_directory(CtlOptions *options);
 static bool is_used_by_another(const CtlOptions *options, const char *lock_file);
 
 bool
-ctl_check_place(CtlOptions *options, const char *name)
+ctl_check_host(CtlOptions *options, const char *name)
 {
 	return ctl_check_members_port(options, name) && check_postgres_port(options) &&
 		choose_socket_directory(options);

@@ -5,7 +5,7 @@
  *
  * The configuration comes with the data if it is in the data directory.  Debian's primaries
  * keep it in /etc/postgresql.  Then the new member gets the values that the primary's files
- * set, and its rules for who may connect.  Places stay out: they are each server's own.
+ * set, and its rules for who may connect.  Paths and addresses stay out: they are each server's own.
  *
  * A configuration that is there already is not touched.
  *

@@ -198,7 +198,7 @@ init_member(CtlOptions *options, const NewDatabase *database)
 	options->binds_channel = ctl_needs_binding(options, &tls);
 	if (!ctl_check_new_name(options->data_directory, name) ||
 		!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
-		!ctl_check_place(options, name) || !make_way_for_init(options, name, &past) ||
+		!ctl_check_host(options, name) || !make_way_for_init(options, name, &past) ||
 		(!past.is_complete && !prepare(options, database, name, &past)))
 		return CTL_FAILED;
 	ctl_exit_unless(ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds));
@@ -378,7 +378,7 @@ make_cluster(const CtlOptions *options, const char *name)
 }
 
 /*
- * Unless there is a database.  It is made beside its place, as a copy is (datadir/copy.c): so what
+ * Unless there is a database.  It is made in a subdirectory, as a copy is (datadir/copy.c): so what
  * an interruption leaves is either nothing or whole, and a mount point will do.
  */
 static bool

@@ -43,8 +43,8 @@ static bool check_past(const CtlOptions *options, PGconn *connection, CtlPast *p
 static bool check_data(CtlJoin *join, PGconn *connection);
 static bool check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past);
 static char *recorded_cluster(const char *data_directory);
-static bool check_place(const CtlOptions *options, const char *name, PGconn *connection,
-						const CtlPast *past);
+static bool check_name_and_address(const CtlOptions *options, const char *name, PGconn *connection,
+								   const CtlPast *past);
 static bool find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast *past);
 static char *free_id(PGconn *connection);
 static char *received(PGconn *connection, const char *id);
@@ -65,7 +65,7 @@ ctl_check_joining_server(CtlJoin *join)
 		ctl_keep_port(join->options);
 	keep_addresses(join->options, &join->past);
 	join->had_data = brings_data(join);
-	return ctl_check_place(join->options, join->name);
+	return ctl_check_host(join->options, join->name);
 }
 
 /*
@@ -126,7 +126,7 @@ check_with_cluster(CtlJoin *join, PGconn *connection)
 	if (!check_cluster(options, connection) ||
 		(has_tls && !ctl_check_trust(options, join->name, connection)) ||
 		!check_past(options, connection, past) || !choose_role(join, connection) ||
-		!check_data(join, connection) || !check_place(options, join->name, connection, past) ||
+		!check_data(join, connection) || !check_name_and_address(options, join->name, connection, past) ||
 		find_living_member(options, connection, past) ||
 		(has_tls && !ctl_check_server_certificate(options, connection, brings_data(join), &join->tls)))
 		return false;
@@ -319,7 +319,7 @@ recorded_cluster(const char *data_directory)
 
 /* Name and address: no other member has them, but one that this server is no longer to be. */
 static bool
-check_place(const CtlOptions *options, const char *name, PGconn *connection, const CtlPast *past)
+check_name_and_address(const CtlOptions *options, const char *name, PGconn *connection, const CtlPast *past)
 {
 	const char *parameters[5];
 	char	   *other;
@@ -347,27 +347,27 @@ find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast 
 {
 	const char *id = psprintf("%d", options->node_id);
 	int64		end = ctl_now_ms() + SILENT_MS;
-	char	   *place;
+	char	   *endpoint;
 	char	   *first;
 	char	   *now;
 	int			code;
 
-	place = ctl_value(ctl_query(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
-								" WHERE node_id = $1::int", 1, &id, &code));
-	if (place == NULL)
+	endpoint = ctl_value(ctl_query(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
+								   " WHERE node_id = $1::int", 1, &id, &code));
+	if (endpoint == NULL)
 		return code != CTL_OK;
 
 	/* this member itself; with other addresses it must have gone where it was */
 	if (past->is_member && past->node_id == options->node_id &&
 		(ctl_server_is_running(options->data_directory) ||
-		 strcmp(place, psprintf("%s:%d", options->address, options->consensus_port)) == 0))
+		 strcmp(endpoint, psprintf("%s:%d", options->address, options->consensus_port)) == 0))
 		return false;
 	first = received(connection, id);
 	for (now = first; now != NULL; now = received(connection, id))
 	{
 		if (strcmp(now, first) != 0 || strcmp(now, ITSELF) == 0 || ctl_now_ms() >= end || ctl_end_requested)
 		{
-			pg_log_error("member %s is alive, at %s", id, place);
+			pg_log_error("member %s is alive, at %s", id, endpoint);
 			pg_log_error_hint("Choose a free --node-id, for example %s.  To replace that server, stop it first.",
 							  free_id(connection));
 			return true;
@@ -420,7 +420,7 @@ end_old_memberships(const CtlOptions *options, const char *name, PGconn *connect
 {
 	bool		goes_on = past->is_member && past->node_id == options->node_id;
 	const char *id = psprintf("%d", options->node_id);
-	char	   *place;
+	char	   *endpoint;
 	int			code;
 
 	if (ctl_server_is_running(options->data_directory) &&
@@ -437,11 +437,11 @@ end_old_memberships(const CtlOptions *options, const char *name, PGconn *connect
 		return true;
 	if (past->node_id != 0 && !ctl_set_aside(past))
 		return false;
-	place = ctl_value(ctl_query(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
-								" WHERE node_id = $1::int", 1, &id, &code));
-	if (place == NULL)
+	endpoint = ctl_value(ctl_query(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
+								   " WHERE node_id = $1::int", 1, &id, &code));
+	if (endpoint == NULL)
 		return code == CTL_OK;
-	printf("Member %s at %s does not answer: this server replaces it.\n", id, place);
+	printf("Member %s at %s does not answer: this server replaces it.\n", id, endpoint);
 	fflush(stdout);
 	return ctl_succeeded(ctl_query(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, NULL));
 }

@@ -141,7 +141,7 @@ fill_data_directory(CtlJoin *join)
 				return false;
 		}
 	}
-	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_forget_settings(directory, ctl_places);
+	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_forget_settings(directory, ctl_endpoint_settings);
 }
 
 /* Creates the empty database of a witness, unless it has one. */

@@ -5,7 +5,7 @@
  *	  step by step, with all values that are known.
  *
  * On the same machine, for a test, one command is enough.  On another machine the files
- * must be there first.  The instructions put them in the same places as on this machine,
+ * must be there first.  The instructions put them in the same paths as on this machine,
  * so that the command finds them.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -53,7 +53,7 @@ print_local(const CtlOptions *options, const char *login)
 	printf("\nTo add a member on this machine, run:\n");
 	print_command(options, directory, NULL, ctl_free_port(options->consensus_port + 1),
 				  ctl_has_data(directory) ? DEFAULT_POSTGRES_PORT : ctl_free_port(options->postgres_port + 1),
-				  psprintf("%s %s", ctl_local_place(options), login));
+				  psprintf("%s %s", ctl_local_endpoint(options), login));
 	if (options->certificates == NULL)
 		printf("\nIn a cluster on several machines each member, also this one, needs certificates and an --address that\n"
 			   "the others can reach.  \"pgraftctl tls\" creates test certificates.\n");

@@ -29,7 +29,7 @@
 	" FROM pg_catalog.pg_replication_slots s WHERE slot_type = 'logical' AND NOT active" \
 	" AND pg_catalog.to_jsonb(s) ->> 'synced' IS DISTINCT FROM 'true'"
 
-static PGconn *connect_as_superuser(const char *login, const char *place);
+static PGconn *connect_as_superuser(const char *login, const char *endpoint);
 static char *limits_of_primary(PGconn *own, const CtlSource *source);
 static void report_slots(PGconn *connection, const char *server);
 static void report_copied_slots(PGconn *connection);
@@ -46,7 +46,7 @@ ctl_inspect_standby(CtlJoin *join)
 
 	if (!ctl_server_is_running(directory) || ctl_has_includes(directory))
 		return true;
-	own = connect_as_superuser(source->login, ctl_own_place(directory));
+	own = connect_as_superuser(source->login, ctl_own_endpoint(directory));
 	unmanaged = ctl_check_no_manager(directory, own);
 	if (own == NULL)
 		return unmanaged;
@@ -64,9 +64,9 @@ ctl_inspect_standby(CtlJoin *join)
 
 /* NULL after a warning. */
 static PGconn *
-connect_as_superuser(const char *login, const char *place)
+connect_as_superuser(const char *login, const char *endpoint)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("dbname=postgres %s %s target_session_attrs=any", login, place),
+	PGconn	   *connection = ctl_connect_within(psprintf("dbname=postgres %s %s target_session_attrs=any", login, endpoint),
 												CTL_SLOW_SECONDS);
 
 	if (PQstatus(connection) == CONNECTION_OK)
@@ -127,7 +127,7 @@ ctl_drop_old_slot(const CtlJoin *join)
 		printf("Dropped the replication slot \"%s\", which this standby used before.\n", standby->slot);
 	report_slots(connection, "the primary");
 	PQfinish(connection);
-	connection = connect_as_superuser(source->login, ctl_own_place(join->directory));
+	connection = connect_as_superuser(source->login, ctl_own_endpoint(join->directory));
 	report_slots(connection, "this server");
 	report_copied_slots(connection);
 	PQfinish(connection);

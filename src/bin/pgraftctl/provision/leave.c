@@ -39,7 +39,7 @@ static bool keep_supervisor_away(const char *data_directory);
 static PGconn *connect_to_primary(const CtlOptions *options);
 static int	go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows);
 static bool promote_apart(const CtlOptions *options);
-static bool detach_subscriptions(PGconn *connection, const char *place);
+static bool detach_subscriptions(PGconn *connection, const char *endpoint);
 static bool wait_until_ready(const CtlOptions *options);
 static void report(const CtlOptions *options, const char *start, bool follows);
 
@@ -127,7 +127,7 @@ leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leavin
 
 	if (!ctl_require_role(directory, &own))
 		return false;
-	connection = ctl_connect_string(ctl_running_place(options));
+	connection = ctl_connect_string(ctl_running_conninfo(options));
 	if (connection == NULL)
 		return false;
 	members = ctl_value(ctl_query(connection, "SELECT pg_catalog.string_agg(node_id::text, ', ') FROM pgraft_get_nodes()"
@@ -199,13 +199,13 @@ connect_to_primary(const CtlOptions *options)
 {
 	CtlSource	source;
 	PGconn	   *connection;
-	char	   *place;
+	char	   *endpoint;
 
 	if (!ctl_find_source(options, options->timeout_seconds, false, &source))
 		return NULL;
-	place = psprintf("%s %s dbname=postgres", options->from != NULL ? source.login : "", source.address);
+	endpoint = psprintf("%s %s dbname=postgres", options->from != NULL ? source.login : "", source.address);
 	ctl_forget_source(&source);
-	connection = ctl_connect_within(ctl_with_option(place, "user", options->user), CTL_LONG_SECONDS);
+	connection = ctl_connect_within(ctl_with_option(endpoint, "user", options->user), CTL_LONG_SECONDS);
 	if (PQstatus(connection) == CONNECTION_OK)
 		return connection;
 	PQfinish(connection);
@@ -231,11 +231,11 @@ go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows)
 		!ctl_server_is_running(directory) &&
 		!ctl_restart_managed(directory, unit, options->timeout_seconds))
 		return CTL_FAILED;
-	connection = ctl_connect_string(ctl_running_place(options));
+	connection = ctl_connect_string(ctl_running_conninfo(options));
 	if (connection == NULL)
 		return CTL_FAILED;
-	detached = !follows || detach_subscriptions(connection, ctl_running_place(options));
-	ctl_drop_objects(connection, ctl_running_place(options), options->drop_extension);
+	detached = !follows || detach_subscriptions(connection, ctl_running_conninfo(options));
+	ctl_drop_objects(connection, ctl_running_conninfo(options), options->drop_extension);
 	PQfinish(connection);
 	if ((follows && ctl_stop_server(directory) != CTL_OK) || !detached || !ctl_remove_record(record))
 		return CTL_FAILED;
@@ -268,7 +268,7 @@ promote_apart(const CtlOptions *options)
  * the cluster then never gets, and its DROP SUBSCRIPTION would drop them.  False after a message.
  */
 static bool
-detach_subscriptions(PGconn *connection, const char *place)
+detach_subscriptions(PGconn *connection, const char *endpoint)
 {
 	int			code;
 	PGresult   *rows = ctl_query(connection, "SELECT d.datname, pg_catalog.quote_ident(s.subname)"
@@ -279,7 +279,7 @@ detach_subscriptions(PGconn *connection, const char *place)
 	for (i = 0; i < PQntuples(rows) && code == CTL_OK; i++)
 	{
 		const char *name = PQgetvalue(rows, i, 1);
-		PGconn	   *database = ctl_connect_within(ctl_with_option(place, "dbname", PQgetvalue(rows, i, 0)),
+		PGconn	   *database = ctl_connect_within(ctl_with_option(endpoint, "dbname", PQgetvalue(rows, i, 0)),
 												  CTL_LONG_SECONDS);
 		PGresult   *result;
 

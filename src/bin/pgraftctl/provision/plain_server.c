@@ -222,8 +222,8 @@ change_file(const char *path, const char *from, const char *to)
 }
 
 char *
-ctl_running_place(const CtlOptions *options)
+ctl_running_conninfo(const CtlOptions *options)
 {
-	return ctl_with_option(psprintf("%s dbname=postgres", ctl_own_place(options->data_directory)),
+	return ctl_with_option(psprintf("%s dbname=postgres", ctl_own_endpoint(options->data_directory)),
 						   "user", options->user);
 }

@@ -160,7 +160,7 @@ extern void ctl_report_former_standby(const CtlOptions *options, const char *nam
  * Checks that a server can use the addresses, ports and socket directory of the options.  May choose
  * another socket directory.  Returns false after an error message.
  */
-extern bool ctl_check_place(CtlOptions *options, const char *name);
+extern bool ctl_check_host(CtlOptions *options, const char *name);
 
 /* Does the same for the consensus port and its certificate alone. */
 extern bool ctl_check_members_port(const CtlOptions *options, const char *name);
@@ -262,7 +262,7 @@ extern bool ctl_was_member(const char *data_directory);
 extern bool ctl_make_plain(const char *data_directory, const CtlRecord *record, bool follows);
 
 /* Returns a connection string for the running server of --pgdata, as the role of --username. */
-extern char *ctl_running_place(const CtlOptions *options);
+extern char *ctl_running_conninfo(const CtlOptions *options);
 
 /*
  * These change nothing, and return false after an error message.  They check that the server

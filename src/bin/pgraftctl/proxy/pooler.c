@@ -79,7 +79,7 @@ ctl_add_pooler(const CtlProxy *proxy, CtlPort port)
 	sockets = ctl_socket_directory(proxy, number);
 	(void) ctl_make_directory(sockets, 0700);
 	pooler->conninfo = psprintf("user=pgbouncer dbname=pgbouncer sslmode=disable gssencmode=disable %s",
-								ctl_place(sockets, psprintf("%d", proxy->ports[port])));
+								ctl_endpoint(sockets, psprintf("%d", proxy->ports[port])));
 	return pooler;
 }
 

@@ -107,7 +107,7 @@ ctl_print_proxy(const CtlOptions *options, CtlProxy *proxy)
 static bool
 read_checked_member(CtlProxy *proxy, const char *login, CheckedMember *member)
 {
-	PGconn	   *connection = ctl_connect_string(psprintf("%s %s", login, ctl_place(member->host, member->port)));
+	PGconn	   *connection = ctl_connect_string(psprintf("%s %s", login, ctl_endpoint(member->host, member->port)));
 	PGresult   *row = connection == NULL ? NULL :
 		ctl_read(connection, "SELECT current_setting('pgraft.http_port'), current_setting('pgraft.http_ssl')::boolean,"
 				 " current_setting('pgraft.proxy_pool_mode', true) IS NULL",

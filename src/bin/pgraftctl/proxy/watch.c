@@ -120,7 +120,7 @@ const char *
 ctl_watch_conninfo(CtlWatch *watch)
 {
 	if (watch->conninfo == NULL)
-		watch->conninfo = ctl_complete_conninfo(psprintf("%s %s", login, ctl_place(watch->host, psprintf("%d", watch->port))));
+		watch->conninfo = ctl_complete_conninfo(psprintf("%s %s", login, ctl_endpoint(watch->host, psprintf("%d", watch->port))));
 	return watch->conninfo;
 }
 

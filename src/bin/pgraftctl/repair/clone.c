@@ -92,8 +92,8 @@ run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old
 
 	/* if no slot was free for the copy, none is free for a temporary one */
 	argv[n++] = slot != NULL ? psprintf("--slot=%s", slot) : "--no-slot";
-	for (char **place = ctl_begin_copy(data_directory, plan, remove_old); *place != NULL; place++)
-		argv[n++] = *place;
+	for (char **argument = ctl_begin_copy(data_directory, plan, remove_old); *argument != NULL; argument++)
+		argv[n++] = *argument;
 	return ctl_run_transfer(argv, "--dbname", conninfo,
 							psprintf("%s/backup_manifest.tmp", ctl_half_copy(data_directory)), node_id);
 }

@@ -8,7 +8,7 @@
  * begins with the tablespaces and their sizes.  It needs no database, and only the
  * privilege that the copy itself needs.  Then pgraftctl closes the connection.
  *
- * A tablespace goes to the place that it has on this member.  A new tablespace goes to
+ * A tablespace goes to the directory that it has on this member.  A new tablespace goes to
  * the same path as on the primary, as when PostgreSQL replays its creation.
  *
  * Copyright (c) 2026, pgraft contributors

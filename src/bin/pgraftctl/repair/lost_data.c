@@ -67,7 +67,7 @@ check_own_configuration(const char *data_directory)
 }
 
 char *
-ctl_join_command(const char *data_directory, const char *place)
+ctl_join_command(const char *data_directory, const char *endpoint)
 {
 	char	   *hosts = ctl_recorded_hosts(psprintf("%s.pgraft", data_directory));
 	CtlJoinJournal journal;
@@ -75,7 +75,7 @@ ctl_join_command(const char *data_directory, const char *place)
 	if (!ctl_read_join_journal(data_directory, &journal) || !journal.exists || hosts == NULL)
 		return pg_strdup("pgraftctl join, with the same options as before");
 	return psprintf("%s join%s --from %s", ctl_program(), ctl_recorded_arguments(&journal),
-					ctl_shell_word(psprintf("%s %s", place != NULL ? place : hosts, journal.login)));
+					ctl_shell_word(psprintf("%s %s", endpoint != NULL ? endpoint : hosts, journal.login)));
 }
 
 bool
@@ -112,7 +112,7 @@ ctl_regain_settings(const char *data_directory)
 		journal.options.cluster_id = pg_strdup(identity.cluster_id);
 	pg_log_info("the restored backup has the settings of another member, writing those of member %d again",
 				journal.options.node_id);
-	return ctl_forget_settings(data_directory, ctl_places) &&
+	return ctl_forget_settings(data_directory, ctl_endpoint_settings) &&
 		ctl_configure_server(&journal.options, ctl_member_name(&journal.options));
 }
 
@@ -161,11 +161,11 @@ ctl_report_removed(const char *data_directory)
 
 /* After "recover", each of the two clusters claims the name. */
 void
-ctl_report_foreign_cluster(const char *data_directory, const char *place)
+ctl_report_foreign_cluster(const char *data_directory, const char *endpoint)
 {
-	pg_log_warning("another cluster has the same name, and its primary is at %s", place);
+	pg_log_warning("another cluster has the same name, and its primary is at %s", endpoint);
 	pg_log_warning_hint("If you have abandoned the cluster of this server, stop the server, empty \"%s\", and run: %s",
-						data_directory, ctl_join_command(data_directory, place));
+						data_directory, ctl_join_command(data_directory, endpoint));
 }
 
 /* Only a superuser can create the role, and "join" logs in as one. */

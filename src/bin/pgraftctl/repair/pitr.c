@@ -113,7 +113,7 @@ ctl_renew_login(const char *data_directory)
 	if (done && name != NULL && ctl_has_role(data_directory, name))
 	{
 		PGconn	   *member = ctl_connect_within(psprintf("%s %s replication=true", ctl_read_login(data_directory),
-														 ctl_place(host, PQport(own))),
+														 ctl_endpoint(host, PQport(own))),
 												ANSWER_MS / 1000);
 
 		done = PQstatus(member) == CONNECTION_OK || ctl_make_role(own, data_directory, name);

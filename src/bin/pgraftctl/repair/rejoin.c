@@ -304,15 +304,15 @@ report_foreign_primary(const CtlOptions *options)
 	const char *directory = options->data_directory;
 	char	   *hosts = ctl_recorded_hosts(ctl_consensus_directory(directory));
 	char	   *credentials = ctl_read_login(directory);
-	char	   *place;
+	char	   *endpoint;
 	CtlPast		past;
 
 	if (hosts == NULL || !ctl_read_identity(directory, &past) || past.node_id == 0)
 		return false;
-	place = ctl_find_foreign_primary(hosts, credentials, past.cluster_uid);
-	if (place != NULL)
-		ctl_report_foreign_cluster(directory, place);
-	return place != NULL;
+	endpoint = ctl_find_foreign_primary(hosts, credentials, past.cluster_uid);
+	if (endpoint != NULL)
+		ctl_report_foreign_cluster(directory, endpoint);
+	return endpoint != NULL;
 }
 
 /* Waiting would not change what it is. */

@@ -30,8 +30,8 @@ typedef enum Access
 	ACCESS_NO_ANSWER
 } Access;
 
-static CtlRewind rewind_in(const char *place, const char *database, CtlSource *source, int seconds);
-static uint64 fingerprint(const char *place);
+static CtlRewind rewind_in(const char *directory, const char *database, CtlSource *source, int seconds);
+static uint64 fingerprint(const char *directory);
 static Access find_database(const char *conninfo, char **database);
 static Access try_database(const char *conninfo, PGresult **names);
 static bool end_recovery(const char *data_directory);
@@ -50,7 +50,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	CtlRewind	outcome;
 	char	   *database;
 	char	   *request;
-	char	   *place;
+	char	   *directory;
 	char	   *slot;
 
 	if (!ctl_wait_while_busy(source, ctl_lacks_session, seconds))
@@ -63,22 +63,22 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	if (database == NULL || !ctl_read_file(request_file, &request) || !ctl_mark_repair_begun(data_directory))
 		return CTL_REWIND_LATER;
 	if ((!was_shut_down && !end_recovery(data_directory)) ||
-		(place = ctl_begin_rewind(data_directory)) == NULL)
+		(directory = ctl_begin_rewind(data_directory)) == NULL)
 		return CTL_REWIND_FAILED;
 	slot = ctl_hold_wal(source->conninfo, node_id);
-	outcome = rewind_in(place, database, source, seconds);
+	outcome = rewind_in(directory, database, source, seconds);
 	if (outcome == CTL_REWIND_DONE)
 	{
-		bool		usable = was_rewound(place, data_directory) && check_tablespaces(place);
+		bool		usable = was_rewound(directory, data_directory) && check_tablespaces(directory);
 
 		source->deposed = usable && !ctl_confirm_primary(source);
-		if (usable && !source->deposed && ctl_write_auto(place))
+		if (usable && !source->deposed && ctl_write_auto(directory))
 		{
 			/*
-			 * by that list it would be taken for a copy if it is at a new
-			 * place
+			 * by that list it would be taken for a copy if it is in a new
+			 * directory
 			 */
-			(void) unlink(ctl_paths(place)->endpoints);
+			(void) unlink(ctl_paths(directory)->endpoints);
 			return ctl_end_rewind(data_directory, true) &&
 				ctl_finish_copy(data_directory, consensus_directory) ?
 				CTL_REWIND_DONE : CTL_REWIND_FAILED;
@@ -93,21 +93,21 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 
 /* pg_rewind has one exit code for all failures.  One that recurs with a free source is the data's. */
 static CtlRewind
-rewind_in(const char *place, const char *database, CtlSource *source, int seconds)
+rewind_in(const char *directory, const char *database, CtlSource *source, int seconds)
 {
 	char	   *conninfo = ctl_with_option(source->conninfo, "dbname", database);
-	uint64		before = fingerprint(place);
+	uint64		before = fingerprint(directory);
 	int			failures = 0;
 	int			postponed = 0;
 
 	while (failures < CTL_ATTEMPTS)
 	{
-		char	   *argv[7] = {ctl_find_program("pg_rewind"), "--no-ensure-shutdown", "-D", unconstify(char *, place)};
+		char	   *argv[7] = {ctl_find_program("pg_rewind"), "--no-ensure-shutdown", "-D", unconstify(char *, directory)};
 		CtlTransfer outcome = ctl_run_transfer(argv, "--source-server", conninfo, NULL, NULL);
 
 		if (outcome == CTL_TRANSFER_DONE)
 			return CTL_REWIND_DONE;
-		if (fingerprint(place) != before)
+		if (fingerprint(directory) != before)
 			break;
 		if (outcome == CTL_TRANSFER_FAILED && try_database(conninfo, NULL) <= ACCESS_DENIED)
 			failures++;
@@ -119,13 +119,13 @@ rewind_in(const char *place, const char *database, CtlSource *source, int second
 
 /* Behind "/." is what a link leads to. */
 static uint64
-fingerprint(const char *place)
+fingerprint(const char *directory)
 {
-	char	  **names = ctl_list_directory(ctl_paths(place)->tablespaces);
-	uint64		sum = ctl_tree_fingerprint(place) + ctl_tree_fingerprint(psprintf("%s/pg_wal/.", place));
+	char	  **names = ctl_list_directory(ctl_paths(directory)->tablespaces);
+	uint64		sum = ctl_tree_fingerprint(directory) + ctl_tree_fingerprint(psprintf("%s/pg_wal/.", directory));
 
 	for (char **name = names; *name != NULL; name++)
-		sum += ctl_tree_fingerprint(psprintf("%s/pg_tblspc/%s/.", place, *name));
+		sum += ctl_tree_fingerprint(psprintf("%s/pg_tblspc/%s/.", directory, *name));
 	ctl_free_list(names);
 	return sum;
 }

@@ -170,7 +170,10 @@ ctl_wait_while_busy(CtlSource *source, bool (*is_busy) (const char *conninfo), i
 	int64		end = ctl_deadline(seconds);
 	CtlWait		wait = {0};
 
-	/* it may take the last free place, and a switchover need not wait for it */
+	/*
+	 * it may take the last free connection, and a switchover need not wait
+	 * for it
+	 */
 	PQfinish(source->connection);
 	source->connection = NULL;
 	while ((source->busy = is_busy(source->conninfo)) && !ctl_end_requested && ctl_now_ms() < end)

@@ -150,22 +150,22 @@ ctl_clear_leftovers(const char *data_directory)
 static void
 clear_socket_locks(const char *data_directory)
 {
-	char	   *places = ctl_read_setting(data_directory, "unix_socket_directories");
-	char	   *port = places != NULL ? ctl_read_setting(data_directory, "port") : NULL;
+	char	   *directories = ctl_read_setting(data_directory, "unix_socket_directories");
+	char	   *port = directories != NULL ? ctl_read_setting(data_directory, "port") : NULL;
 
-	for (char *next = places; port != NULL && *(next += strspn(next, ", \t")) != '\0';)
+	for (char *next = directories; port != NULL && *(next += strspn(next, ", \t")) != '\0';)
 	{
 		bool		quoted = *next == '"';
 		int			length = (int) strcspn(next + quoted, quoted ? "\"" : ",");
-		char	   *place = pnstrdup(next + quoted, length);
+		char	   *directory = pnstrdup(next + quoted, length);
 		char	   *socket_path;
 		char	   *lock;
 
 		next += quoted + length + (quoted && next[quoted + length] == '"');
-		while (!quoted && length > 0 && (place[length - 1] == ' ' || place[length - 1] == '\t'))
-			place[--length] = '\0';
-		socket_path = is_absolute_path(place) ? psprintf("%s/.s.PGSQL.%s", place, port) :
-			psprintf("%s/%s/.s.PGSQL.%s", data_directory, place, port);
+		while (!quoted && length > 0 && (directory[length - 1] == ' ' || directory[length - 1] == '\t'))
+			directory[--length] = '\0';
+		socket_path = is_absolute_path(directory) ? psprintf("%s/.s.PGSQL.%s", directory, port) :
+			psprintf("%s/%s/.s.PGSQL.%s", data_directory, directory, port);
 		lock = psprintf("%s.lock", socket_path);
 		if (is_stale(lock, data_directory) && !is_listened_to(socket_path))
 			remove_lock(lock);

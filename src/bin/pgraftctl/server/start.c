@@ -93,9 +93,9 @@ split_arguments(const char *text, size_t length, const char *data_directory)
 
 	for (; text < end; text += strlen(text) + 1)
 	{
-		bool		is_place = n > 0 && strcmp(argv[n - 1], "-D") == 0;
+		bool		is_directory = n > 0 && strcmp(argv[n - 1], "-D") == 0;
 
-		if (is_place && !is_absolute_path(text))
+		if (is_directory && !is_absolute_path(text))
 			argv[n++] = pg_strdup(data_directory);
 		else if (strncmp(text, "-D", 2) == 0 && text[2] != '\0' && !is_absolute_path(text + 2))
 			argv[n++] = psprintf("-D%s", data_directory);

@@ -38,8 +38,8 @@ ctl_is_replaced(const char *data_directory)
 	char	   *ports = ctl_option_of(recorded, "port");
 	char	   *id = ctl_read_member_id(data_directory);
 	char	   *credentials = ctl_read_login(data_directory);
-	char	   *own_place = ctl_place(ctl_read_postgres_host(data_directory),
-									  ctl_read_setting(data_directory, "port"));
+	char	   *own_endpoint = ctl_endpoint(ctl_read_postgres_host(data_directory),
+											ctl_read_setting(data_directory, "port"));
 	bool		good;
 
 	if (id == NULL || hosts == NULL || ports == NULL ||
@@ -47,11 +47,11 @@ ctl_is_replaced(const char *data_directory)
 		return false;
 	for (int i = 0; i < ctl_count_items(hosts) && !ctl_end_requested; i++)
 	{
-		char	   *place = ctl_place(ctl_item_of(hosts, i), ctl_item_of(ports, i));
+		char	   *endpoint = ctl_endpoint(ctl_item_of(hosts, i), ctl_item_of(ports, i));
 
 		/* it would only cost time to ask the frozen one */
-		if (strcmp(place, own_place) != 0 &&
-			is_newer_primary(psprintf("%s %s", credentials, place), id, ctl_confirmed_epoch(consensus_directory)))
+		if (strcmp(endpoint, own_endpoint) != 0 &&
+			is_newer_primary(psprintf("%s %s", credentials, endpoint), id, ctl_confirmed_epoch(consensus_directory)))
 			return true;
 	}
 	return false;

@@ -44,7 +44,7 @@ ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *con
 		.upgrade = upgrade,
 		.timeout_seconds = options->timeout_seconds,
 		.dump = psprintf("%s/schema.dump", directory),
-		.from = ctl_running_place(options)
+		.from = ctl_running_conninfo(options)
 	};
 	char	   *copy[] = {"cp", "-RLp", "--", psprintf("%s/data", upgrade->work), directory, NULL};
 	CtlPrivateServer server;
@@ -58,7 +58,7 @@ ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *con
 		pg_log_error_hint("To upgrade without a test restore of the schema, use --no-trial.");
 		return false;
 	}
-	dry_run.to = server.place;
+	dry_run.to = server.endpoint;
 	restored = try_roles(&dry_run) && try_databases(&dry_run, connection);
 	(void) ctl_stop_private(&server);
 	(void) ctl_remove_tree(directory);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * new_database.c
- *	  Makes the new database in the work directory, beside the place that it will have, and
+ *	  Makes the new database in the work directory, next to the path that it will have, and
  *	  runs pg_upgrade.
  *
  *		WORK/data		the new database

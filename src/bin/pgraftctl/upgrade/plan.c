@@ -34,11 +34,11 @@
 
 static bool check_programs(CtlUpgrade *upgrade);
 static char *major_of(const char *bindir);
-static bool choose_places(const CtlOptions *options, CtlUpgrade *upgrade);
+static bool choose_directories(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool choose_wal(CtlUpgrade *upgrade);
 static char *beside(const CtlUpgrade *upgrade, const char *directory);
 static char *with_major(const CtlUpgrade *upgrade, const char *path);
-static bool check_place(const CtlUpgrade *upgrade);
+static bool check_directories(const CtlUpgrade *upgrade);
 static bool check_names(const CtlUpgrade *upgrade);
 static bool check_members(PGconn *connection);
 static bool check_space(const CtlUpgrade *upgrade, PGconn *connection);
@@ -46,7 +46,7 @@ static bool check_free_space(const CtlUpgrade *upgrade, uint64 megabytes);
 static void print_plan(const CtlUpgrade *upgrade, PGconn *connection);
 
 bool
-ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade)
+ctl_plan_directories(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	char	   *version;
 
@@ -63,8 +63,8 @@ ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade)
 		return false;
 	upgrade->old_major = pnstrdup(version, strcspn(version, "\n"));
 	upgrade->mode = pg_strdup(options->transfer != NULL ? options->transfer : "link");
-	return check_programs(upgrade) && choose_places(options, upgrade) &&
-		choose_wal(upgrade) && check_place(upgrade);
+	return check_programs(upgrade) && choose_directories(options, upgrade) &&
+		choose_wal(upgrade) && check_directories(upgrade);
 }
 
 /* ----------------------------------------------------------------
@@ -119,12 +119,12 @@ major_of(const char *bindir)
 }
 
 /* ----------------------------------------------------------------
- * Places
+ * Directories
  * ----------------------------------------------------------------
  */
 
 static bool
-choose_places(const CtlOptions *options, CtlUpgrade *upgrade)
+choose_directories(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	char	   *configuration = ctl_parent(ctl_main_file(upgrade->directory));
 	char	   *packaged = ctl_packaged_directory();
@@ -146,7 +146,7 @@ choose_places(const CtlOptions *options, CtlUpgrade *upgrade)
 		}
 	}
 	upgrade->consensus = ctl_consensus_directory(upgrade->directory);
-	upgrade->new_consensus = ctl_at_new_place(upgrade, upgrade->consensus);
+	upgrade->new_consensus = ctl_with_new_paths(upgrade, upgrade->consensus);
 
 	/* a unit without the version in its name would start the old server */
 	upgrade->old_unit = ctl_find_unit(upgrade->directory);
@@ -156,7 +156,7 @@ choose_places(const CtlOptions *options, CtlUpgrade *upgrade)
 	return true;
 }
 
-/* WAL that has a place of its own stays on that disk. */
+/* WAL that has a directory of its own stays on that disk. */
 static bool
 choose_wal(CtlUpgrade *upgrade)
 {
@@ -165,7 +165,7 @@ choose_wal(CtlUpgrade *upgrade)
 	char		data[PATH_MAX];
 	struct stat old;
 	struct stat status;
-	char	   *place;
+	char	   *ancestor;
 
 	if (realpath(link, wal) == NULL || realpath(upgrade->directory, data) == NULL ||
 		stat(wal, &old) != 0 || stat(data, &status) != 0)
@@ -173,9 +173,9 @@ choose_wal(CtlUpgrade *upgrade)
 	if (!path_is_prefix_of_path(data, wal))
 	{
 		upgrade->new_wal = beside(upgrade, wal);
-		place = pg_strdup(upgrade->new_wal);
-		while (stat(place, &status) != 0 && strlen(place) > 1)
-			get_parent_directory(place);
+		ancestor = pg_strdup(upgrade->new_wal);
+		while (stat(ancestor, &status) != 0 && strlen(ancestor) > 1)
+			get_parent_directory(ancestor);
 	}
 	if (status.st_dev == old.st_dev)
 		return true;
@@ -201,7 +201,7 @@ with_major(const CtlUpgrade *upgrade, const char *path)
 
 /* The consensus directory and the data are moved by renaming them. */
 static bool
-check_place(const CtlUpgrade *upgrade)
+check_directories(const CtlUpgrade *upgrade)
 {
 	char	   *parent = ctl_parent(upgrade->new_directory);
 	struct stat status;

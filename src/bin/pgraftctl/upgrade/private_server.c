@@ -50,9 +50,9 @@ ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *dir
 	server->durable = durable;
 
 	/* the directory's own path can be too long for a socket */
-	server->place = ctl_with_option(psprintf("host=/proc/%d/cwd port=" PORT " dbname=template1",
-											 (int) server->postmaster.pid), "user", upgrade->user);
-	server->place = ctl_with_option(server->place, "options", "-c default_transaction_read_only=off");
+	server->endpoint = ctl_with_option(psprintf("host=/proc/%d/cwd port=" PORT " dbname=template1",
+												(int) server->postmaster.pid), "user", upgrade->user);
+	server->endpoint = ctl_with_option(server->endpoint, "options", "-c default_transaction_read_only=off");
 	if (wait_until_ready(server, seconds))
 		return true;
 	(void) ctl_stop_private(server);
@@ -69,7 +69,7 @@ wait_until_ready(CtlPrivateServer *server, int seconds)
 
 	while (ctl_now_ms() < end && !ctl_end_requested &&
 		   !ctl_await_child(&server->postmaster, CTL_TIGHT_POLL_MS))
-		if (ctl_ping(server->place) == PQPING_OK)
+		if (ctl_ping(server->endpoint) == PQPING_OK)
 			return true;
 	return false;
 }

@@ -17,22 +17,22 @@
 #include "cluster/cluster.h"
 #include "upgrade/upgrade.h"
 
-static char *place_without_standbys(const CtlUpgrade *upgrade);
-static bool update_in_database(const char *place, const char *name);
+static char *conninfo_without_standbys(const CtlUpgrade *upgrade);
+static bool update_in_database(const char *endpoint, const char *name);
 
 /* No standby follows the new primary yet.  In mode strict a commit would wait for one. */
 static char *
-place_without_standbys(const CtlUpgrade *upgrade)
+conninfo_without_standbys(const CtlUpgrade *upgrade)
 {
 	return ctl_with_option(psprintf("%s dbname=postgres options='-c synchronous_commit=local'",
-									ctl_own_place(upgrade->new_directory)), "user", upgrade->user);
+									ctl_own_endpoint(upgrade->new_directory)), "user", upgrade->user);
 }
 
 bool
 ctl_update_extensions(const CtlUpgrade *upgrade)
 {
-	char	   *place = place_without_standbys(upgrade);
-	PGconn	   *connection = ctl_connect_string(place);
+	char	   *endpoint = conninfo_without_standbys(upgrade);
+	PGconn	   *connection = ctl_connect_string(endpoint);
 	int			code = CTL_FAILED;
 	PGresult   *names = connection == NULL ? NULL :
 		ctl_query(connection, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY oid", 0, NULL, &code);
@@ -41,16 +41,16 @@ ctl_update_extensions(const CtlUpgrade *upgrade)
 
 	PQfinish(connection);
 	for (i = 0; i < PQntuples(names); i++)
-		done = update_in_database(place, PQgetvalue(names, i, 0)) && done;
+		done = update_in_database(endpoint, PQgetvalue(names, i, 0)) && done;
 	PQclear(names);
 	return done;
 }
 
 /* The oldest extension comes first, because the others may depend on it. */
 static bool
-update_in_database(const char *place, const char *name)
+update_in_database(const char *endpoint, const char *name)
 {
-	PGconn	   *connection = ctl_connect_string(ctl_with_option(place, "dbname", name));
+	PGconn	   *connection = ctl_connect_string(ctl_with_option(endpoint, "dbname", name));
 	int			code = CTL_FAILED;
 	PGresult   *rows = connection == NULL ? NULL :
 		ctl_query(connection, "SELECT extname, format('ALTER EXTENSION %I UPDATE', extname) FROM pg_extension"
@@ -97,7 +97,7 @@ ctl_analyze(const CtlUpgrade *upgrade)
 	bool		kept = ctl_keeps_statistics(upgrade);
 	char	   *argv[] = {
 		ctl_find_program("vacuumdb"), "--all", "--quiet",
-		psprintf("--maintenance-db=%s", place_without_standbys(upgrade)),
+		psprintf("--maintenance-db=%s", conninfo_without_standbys(upgrade)),
 		kept ? "--analyze-only" : "--analyze-in-stages", kept ? "--missing-stats-only" : NULL, NULL
 	};
 

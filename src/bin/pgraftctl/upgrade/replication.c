@@ -87,10 +87,10 @@ struct CtlReplication
 };
 
 static char *list_of(PGconn *connection, const char *column, const char *from);
-static bool read_databases(const char *place, CtlReplication **state);
-static bool read_database(const char *place, const char *name, CtlReplication **state);
+static bool read_databases(const char *endpoint, CtlReplication **state);
+static bool read_database(const char *endpoint, const char *name, CtlReplication **state);
 static bool check_tables(PGconn *connection);
-static bool write_database(const char *place, const CtlReplication *state);
+static bool write_database(const char *endpoint, const CtlReplication *state);
 
 /* ----------------------------------------------------------------
  * The plan
@@ -106,7 +106,7 @@ list_of(PGconn *connection, const char *column, const char *from)
 }
 
 bool
-ctl_plan_replication(const char *place, PGconn *connection)
+ctl_plan_replication(const char *endpoint, PGconn *connection)
 {
 	char	   *subscriptions = list_of(connection, "subname", " FROM pg_subscription");
 	char	   *origins = list_of(connection, "roname", OTHER_ORIGINS);
@@ -126,7 +126,7 @@ ctl_plan_replication(const char *place, PGconn *connection)
 	}
 	if (logical != NULL && PQserverVersion(connection) < 170000)
 		pg_log_warning("these logical replication slots will be lost, because PostgreSQL keeps them only in version 17 and later: %s", logical);
-	return read_databases(place, &unused);
+	return read_databases(endpoint, &unused);
 }
 
 void
@@ -172,7 +172,7 @@ ctl_read_replication(const CtlUpgrade *upgrade, int seconds, CtlReplication **st
 						   upgrade->configuration[0] != '\0' ? upgrade->configuration : upgrade->directory,
 						   true, seconds, &server))
 		return false;
-	done = read_databases(server.place, state);
+	done = read_databases(server.endpoint, state);
 
 	/* pg_upgrade refuses data that was not shut down cleanly */
 	(void) ctl_stop_private(&server);
@@ -181,9 +181,9 @@ ctl_read_replication(const CtlUpgrade *upgrade, int seconds, CtlReplication **st
 
 /* What is shared is read in template1, which pg_upgrade needs, too. */
 static bool
-read_databases(const char *place, CtlReplication **state)
+read_databases(const char *endpoint, CtlReplication **state)
 {
-	PGconn	   *connection = ctl_connect_string(place);
+	PGconn	   *connection = ctl_connect_string(endpoint);
 	int			code = CTL_FAILED;
 	PGresult   *names = connection == NULL ? NULL :
 		ctl_query(connection, "SELECT datname FROM pg_database"
@@ -193,16 +193,16 @@ read_databases(const char *place, CtlReplication **state)
 
 	PQfinish(connection);
 	for (i = 0; i < PQntuples(names) && done; i++)
-		done = read_database(place, PQgetvalue(names, i, 0), state);
+		done = read_database(endpoint, PQgetvalue(names, i, 0), state);
 	PQclear(names);
 	return done;
 }
 
 /* Adds the database to the list, unless there is nothing to carry over. */
 static bool
-read_database(const char *place, const char *name, CtlReplication **state)
+read_database(const char *endpoint, const char *name, CtlReplication **state)
 {
-	PGconn	   *connection = ctl_connect_string(ctl_with_option(place, "dbname", name));
+	PGconn	   *connection = ctl_connect_string(ctl_with_option(endpoint, "dbname", name));
 	CtlReplication *one = pg_malloc0(sizeof(CtlReplication));
 	int			code = connection != NULL && check_tables(connection) ? CTL_OK : CTL_FAILED;
 	bool		found = false;
@@ -262,16 +262,16 @@ ctl_write_replication(const CtlUpgrade *upgrade, int seconds, const CtlReplicati
 	if (!ctl_start_private(upgrade, upgrade->bindir, psprintf("%s/data", upgrade->work), true, seconds, &server))
 		return false;
 	for (; state != NULL && done; state = state->next)
-		done = write_database(server.place, state);
+		done = write_database(server.endpoint, state);
 	if (ctl_stop_private(&server) && done)
 		return true;
 	return ctl_fail("could not carry subscriptions, replication origins and slots over to the new server");
 }
 
 static bool
-write_database(const char *place, const CtlReplication *state)
+write_database(const char *endpoint, const CtlReplication *state)
 {
-	PGconn	   *connection = ctl_connect_string(ctl_with_option(place, "dbname", state->database));
+	PGconn	   *connection = ctl_connect_string(ctl_with_option(endpoint, "dbname", state->database));
 	bool		done = connection != NULL && ctl_succeeded(ctl_query(connection, "BEGIN", 0, NULL, NULL));
 	size_t		i;
 	int			row;

@@ -198,7 +198,7 @@ ctl_add_setting(const CtlUpgrade *upgrade, const char *line)
 char *
 ctl_adapt_settings(const CtlUpgrade *upgrade, const char *text)
 {
-	char	   *changed = ctl_at_new_place(upgrade, text);
+	char	   *changed = ctl_with_new_paths(upgrade, text);
 
 	return upgrade->configuration[0] != '\0' ? rename_cluster(upgrade, changed) : changed;
 }
@@ -292,7 +292,7 @@ comment_out(const char *path, int number, const char *major)
 }
 
 /* ----------------------------------------------------------------
- * To their place
+ * Installing the copies
  * ----------------------------------------------------------------
  */
 
@@ -337,7 +337,7 @@ ctl_lay_settings(const CtlUpgrade *upgrade, const char *data_directory)
 }
 
 char *
-ctl_at_new_place(const CtlUpgrade *upgrade, const char *text)
+ctl_with_new_paths(const CtlUpgrade *upgrade, const char *text)
 {
 	char	   *changed = replace_path(text, upgrade->directory, upgrade->new_directory);
 	size_t		i;

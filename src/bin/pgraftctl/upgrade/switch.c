@@ -118,7 +118,7 @@ copy_files_beside(const CtlUpgrade *upgrade)
 		if (access(path, F_OK) == 0 &&
 			(!ctl_read_file(path, &text) ||
 			 !ctl_write_file(psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]),
-							 ctl_at_new_place(upgrade, text), 0600)))
+							 ctl_with_new_paths(upgrade, text), 0600)))
 			return false;
 	}
 	return true;
@@ -136,11 +136,11 @@ copy_join_journal(const CtlUpgrade *upgrade)
 		return true;
 	journal.options.data_directory = upgrade->new_directory;
 	if (journal.options.certificates != NULL)
-		journal.options.certificates = ctl_at_new_place(upgrade, journal.options.certificates);
+		journal.options.certificates = ctl_with_new_paths(upgrade, journal.options.certificates);
 	if (journal.options.socket_directory != NULL)
-		journal.options.socket_directory = ctl_at_new_place(upgrade, journal.options.socket_directory);
+		journal.options.socket_directory = ctl_with_new_paths(upgrade, journal.options.socket_directory);
 	if ((passfile = ctl_option_of(journal.login, "passfile")) != NULL)
-		journal.login = ctl_with_option(journal.login, "passfile", ctl_at_new_place(upgrade, passfile));
+		journal.login = ctl_with_option(journal.login, "passfile", ctl_with_new_paths(upgrade, passfile));
 	return ctl_write_join_journal(upgrade->new_directory, &journal);
 }
 
@@ -163,8 +163,8 @@ copy_record(const CtlUpgrade *upgrade)
 		return true;
 	copy = old;
 	copy.directory = ctl_record_directory(upgrade->new_directory);
-	copy.main_file = ctl_at_new_place(upgrade, old.main_file);
-	copy.hba_file = ctl_at_new_place(upgrade, old.hba_file);
+	copy.main_file = ctl_with_new_paths(upgrade, old.main_file);
+	copy.hba_file = ctl_with_new_paths(upgrade, old.hba_file);
 	copy.unit = upgrade->unit;
 	if (!ctl_make_directory(copy.directory, S_IRWXU))
 		return false;

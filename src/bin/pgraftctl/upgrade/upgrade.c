@@ -137,7 +137,7 @@ run_upgrade(CtlOptions *options)
 		return ctl_wrong_usage("option --to is required");
 	ctl_exit_unless(check_own_files(options->data_directory) &&
 					ctl_require_role(options->data_directory, &own) &&
-					ctl_plan_places(options, &upgrade));
+					ctl_plan_directories(options, &upgrade));
 	upgrade.follows = !own.is_primary;
 	return own.is_primary ? upgrade_primary(options, &upgrade) : upgrade_standby(options, &upgrade);
 }
@@ -212,9 +212,9 @@ go_on(const CtlOptions *options, CtlUpgrade *upgrade, int *code)
 static int
 upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 {
-	PGconn	   *connection = ctl_connect_string(ctl_running_place(options));
+	PGconn	   *connection = ctl_connect_string(ctl_running_conninfo(options));
 	bool		possible = connection != NULL && ctl_plan_upgrade(upgrade, connection) &&
-		ctl_plan_replication(ctl_running_place(options), connection) &&
+		ctl_plan_replication(ctl_running_conninfo(options), connection) &&
 		prepare(upgrade, connection) && ctl_run_pg_upgrade(upgrade, true) &&
 		(options->no_dry_run || ctl_try_schema(options, upgrade, connection));
 	bool		begun = false;
@@ -283,7 +283,7 @@ convert(CtlUpgrade *upgrade, int seconds)
 static int
 upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 {
-	PGconn	   *connection = ctl_connect_string(ctl_running_place(options));
+	PGconn	   *connection = ctl_connect_string(ctl_running_conninfo(options));
 	bool		is_witness = ctl_is_witness(options->data_directory);
 	bool		possible;
 
@@ -438,7 +438,7 @@ follows(const char *data_directory)
 static bool
 resume_cluster(const CtlOptions *options)
 {
-	PGconn	   *connection = ctl_connect_string(ctl_running_place(options));
+	PGconn	   *connection = ctl_connect_string(ctl_running_conninfo(options));
 	bool		done = connection != NULL && ctl_succeeded(ctl_query(connection, "SELECT pgraft_resume()", 0, NULL, NULL));
 
 	PQfinish(connection);

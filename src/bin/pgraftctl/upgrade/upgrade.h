@@ -32,7 +32,7 @@ extern bool ctl_await_upgrade(const CtlOptions *options);
  * Chooses and checks the programs, versions and directories of an upgrade.  Returns false after an error
  * message.
  */
-extern bool ctl_plan_places(const CtlOptions *options, CtlUpgrade *upgrade);
+extern bool ctl_plan_directories(const CtlOptions *options, CtlUpgrade *upgrade);
 
 /* Checks what only the primary knows, and prints the plan.  Returns false after an error message. */
 extern bool ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection);
@@ -86,7 +86,7 @@ extern bool ctl_begin_new_timeline(const CtlUpgrade *upgrade, uint32 *timeline);
 typedef struct CtlPrivateServer
 {
 	CtlChild	postmaster;
-	char	   *place;			/* connection string */
+	char	   *endpoint;		/* connection string */
 	bool		durable;		/* false = its data is thrown away */
 } CtlPrivateServer;
 
@@ -106,7 +106,7 @@ extern bool ctl_stop_private(CtlPrivateServer *server);
 extern const char *const ctl_password_files[2];
 
 /* Returns the text with the new paths of what moves.  All other paths stay. */
-extern char *ctl_at_new_place(const CtlUpgrade *upgrade, const char *text);
+extern char *ctl_with_new_paths(const CtlUpgrade *upgrade, const char *text);
 
 /* Copies the member's own files into the work directory.  Prints what is left out. */
 extern bool ctl_carry_settings(const CtlUpgrade *upgrade);
@@ -159,7 +159,7 @@ typedef struct CtlReplication CtlReplication;
  * Prints what becomes of the subscriptions, origins and slots of the running primary.  Returns false after
  * an error message.
  */
-extern bool ctl_plan_replication(const char *place, PGconn *connection);
+extern bool ctl_plan_replication(const char *endpoint, PGconn *connection);
 
 /* Warns of the replication slots that a standby loses. */
 extern void ctl_plan_standby_slots(PGconn *connection);

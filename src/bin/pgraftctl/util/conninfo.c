@@ -46,17 +46,17 @@ ctl_append_option(PQExpBuffer text, const char *keyword, const char *value)
 }
 
 char *
-ctl_with_option(const char *place, const char *name, const char *value)
+ctl_with_option(const char *conninfo, const char *name, const char *value)
 {
 	PQExpBuffer text = createPQExpBuffer();
 
-	appendPQExpBufferStr(text, place);
+	appendPQExpBufferStr(text, conninfo);
 	ctl_append_option(text, name, value);
 	return text->data;
 }
 
 char *
-ctl_place(const char *host, const char *port)
+ctl_endpoint(const char *host, const char *port)
 {
 	return ctl_with_option(ctl_with_option("", "host", host), "port", port);
 }

@@ -62,10 +62,10 @@ extern void ctl_say_waiting(CtlWait *wait, const char *what, const char *reason,
 extern void ctl_append_option(PQExpBuffer text, const char *keyword, const char *value);
 
 /* Returns a copy of a string in keyword/value form with one more option, which overrides an earlier one. */
-extern char *ctl_with_option(const char *place, const char *name, const char *value);
+extern char *ctl_with_option(const char *conninfo, const char *name, const char *value);
 
 /* Returns "host=... port=...". */
-extern char *ctl_place(const char *host, const char *port);
+extern char *ctl_endpoint(const char *host, const char *port);
 
 /* Returns whether the host is this machine's loopback interface. */
 extern bool ctl_is_loopback(const char *host);
@@ -112,7 +112,7 @@ extern char *ctl_read_link(const char *path);
 /* Creates or replaces a file durably; a link becomes a file.  Returns false after an error message. */
 extern bool ctl_write_file(const char *path, const char *contents, int mode);
 
-/* Like ctl_write_file(), for an existing file that keeps its permissions and its place behind a link. */
+/* Like ctl_write_file(), for an existing file that keeps its permissions and its location behind a link. */
 extern bool ctl_replace_file(const char *path, const char *contents);
 
 /* Removes a file durably, if it exists.  Returns false after an error message. */
