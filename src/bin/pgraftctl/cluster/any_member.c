@@ -31,7 +31,7 @@
 
 static void add_endpoints(CtlAnyMember *any, const char *hosts, const char *addresses, const char *ports);
 static bool learn_members(CtlAnyMember *any, int seconds);
-static PGresult *attempt(CtlAnyMember *any, CtlQuestion *question, int seconds);
+static PGresult *attempt(CtlAnyMember *any, CtlQuery *question, int seconds);
 static bool is_final(const CtlAnyMember *any, const PGresult *result);
 static void leave_member(CtlAnyMember *any, const char *problem);
 static void forget_problems(CtlAnyMember *any);
@@ -102,7 +102,7 @@ learn_members(CtlAnyMember *any, int seconds)
 
 /* Members that are silent again and again get more time, because they may only be slow. */
 PGresult *
-ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question)
+ctl_query_any_member(CtlAnyMember *any, CtlQuery *question)
 {
 	int64		warn_at = ctl_uptime_ms() + QUIET_MS;
 	int			silences = 0;
@@ -131,7 +131,7 @@ ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question)
 
 /* Returns NULL if the next member must be asked. */
 static PGresult *
-attempt(CtlAnyMember *any, CtlQuestion *question, int seconds)
+attempt(CtlAnyMember *any, CtlQuery *question, int seconds)
 {
 	PGresult   *result;
 	const char *params[lengthof(question->params) + 1];

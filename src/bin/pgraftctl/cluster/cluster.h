@@ -231,7 +231,8 @@ typedef struct CtlState			/* see src/sql/member_state.c */
 	uint32		timeline;
 	uint32		checkpoint_timeline;
 	char	   *cluster;		/* its number */
-	bool		removed;		/* it was told that it is no member any more */
+	bool		removed;		/* it has learned that it is no member any
+								 * more */
 	bool		foreign_cluster;	/* there is another cluster of this name */
 	char	   *ids;			/* of the members, their memberships, where
 								 * they are */
@@ -258,7 +259,7 @@ extern bool ctl_member_is_busy(const char *conninfo);
 extern void ctl_adapt_patience(bool found, bool somebody_silent);
 
 /* Reads the server's state.  Returns false, with state->reason, if the server does not report it. */
-extern bool ctl_ask_state(PGconn *connection, int seconds, CtlState *state);
+extern bool ctl_query_state(PGconn *connection, int seconds, CtlState *state);
 
 /* ---- local_member.c ---- */
 
@@ -293,7 +294,7 @@ extern int	ctl_choose_local_server(CtlOptions *options);
 extern char *ctl_own_command(const char *data_directory, const char *command);
 
 /* Polls the server of a data directory for its role.  The connection stays open for the next call. */
-extern void ctl_look_at_own(const char *data_directory, CtlOwn *own);
+extern void ctl_poll_own(const char *data_directory, CtlOwn *own);
 
 /* Returns primary_conninfo without the options that choose a server, or "". */
 extern char *ctl_read_login(const char *data_directory);
@@ -307,7 +308,7 @@ extern char *ctl_local_conninfo(const CtlOptions *options);
 /* Takes the port of an existing database unless --pg-port was given, so that clients find it. */
 extern void ctl_keep_port(CtlOptions *options);
 
-/* Like ctl_look_at_own().  Returns false after an error message if the server does not report its role. */
+/* Like ctl_poll_own().  Returns false after an error message if the server does not report its role. */
 extern bool ctl_require_role(const char *data_directory, CtlOwn *own);
 
 /* ---- members.c ---- */
@@ -333,8 +334,8 @@ extern PGresult *ctl_read_members(PGconn *connection, const char *columns, int *
 /*
  * Runs a query on a member, in a session of its own.  Returns the first value, or NULL without a message.
  */
-extern char *ctl_ask_member(const char *login, const char *host, const char *port,
-							const char *sql);
+extern char *ctl_query_member(const char *login, const char *host, const char *port,
+							  const char *sql);
 
 /* One that can become the primary. */
 typedef struct CtlMember
@@ -354,7 +355,7 @@ extern int	ctl_connect_members(PGconn *connection, CtlMember **members);
  * Runs a query whose value is a JSON object on each member that answers.  Returns the JSON array of these
  * objects, as a literal for a query on `connection`.  Exits if one of the queries fails.
  */
-extern char *ctl_ask_everybody(PGconn *connection, CtlMember *members, int n, const char *sql);
+extern char *ctl_query_all_members(PGconn *connection, CtlMember *members, int n, const char *sql);
 
 /* ---- any_member.c ---- */
 
@@ -380,7 +381,7 @@ typedef struct CtlAnyMember
 } CtlAnyMember;
 
 /* A query that may be repeated.  It must work with any search path, because a pooler may be in between. */
-typedef struct CtlQuestion
+typedef struct CtlQuery
 {
 	const char *sql;
 	int			n_params;
@@ -394,7 +395,7 @@ typedef struct CtlQuestion
 	int64		sent;			/* set to the time before the last attempt */
 	int			n_sent;			/* counts the attempts that may have reached a
 								 * server */
-} CtlQuestion;
+} CtlQuery;
 
 /* Opens the first connection as ctl_connect() does.  Returns false after an error message. */
 extern bool ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options);
@@ -403,9 +404,9 @@ extern bool ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
  * Asks until a member answers, at least once.  Returns the rows, or an error that no other member would
  * avoid.  Returns NULL if the deadline has passed, or ctl_end_requested is set.
  */
-extern PGresult *ctl_ask_any_member(CtlAnyMember *any, CtlQuestion *question);
+extern PGresult *ctl_query_any_member(CtlAnyMember *any, CtlQuery *question);
 
-/* Prints why the result of ctl_ask_any_member() has no rows, and frees it. */
+/* Prints why the result of ctl_query_any_member() has no rows, and frees it. */
 extern void ctl_report_any_member(const CtlAnyMember *any, PGresult *result);
 
 /* ---- primary.c ---- */

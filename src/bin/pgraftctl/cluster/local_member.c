@@ -28,7 +28,7 @@
 #define LOGIN "application_name='pgraftctl run' target_session_attrs=any"
 
 void
-ctl_look_at_own(const char *data_directory, CtlOwn *own)
+ctl_poll_own(const char *data_directory, CtlOwn *own)
 {
 	static PGconn *connection = NULL;
 	CtlState	state;
@@ -40,7 +40,7 @@ ctl_look_at_own(const char *data_directory, CtlOwn *own)
 		return;
 	if (PQstatus(connection) == CONNECTION_OK)
 	{
-		bool		said = ctl_ask_state(connection, CTL_PROBE_SECONDS, &state);
+		bool		said = ctl_query_state(connection, CTL_PROBE_SECONDS, &state);
 
 		own->silent = !said && ctl_is_silent(connection);
 		own->answers = PQstatus(connection) == CONNECTION_OK && !own->silent;
@@ -190,7 +190,7 @@ ctl_keep_port(CtlOptions *options)
 bool
 ctl_require_role(const char *data_directory, CtlOwn *own)
 {
-	ctl_look_at_own(data_directory, own);
+	ctl_poll_own(data_directory, own);
 	if (own->role != NULL)
 		return true;
 	pg_log_error("the server in \"%s\" does not report its state: %s", data_directory,

@@ -47,7 +47,7 @@ typedef struct SlotFile
 } SlotFile;
 
 static void warn_of_primary(PGconn *connection, const PGresult *members, int primary, int target);
-static char *ask(PGconn *connection, const PGresult *members, int row, const char *sql);
+static char *query_member(PGconn *connection, const PGresult *members, int row, const char *sql);
 static bool has_logical_wal(PGconn *connection);
 static int	find_row(const PGresult *members, int column);
 static char *slots_on_disk(const char *data_directory);
@@ -80,7 +80,7 @@ ctl_warn_of_slots(PGconn *connection, CtlSlotRisk risk, const char *member)
 		case CTL_RISK_CLONE:
 			if (named >= 0 && named != primary)
 				warn(psprintf("a new copy for member %s", PQgetvalue(members, named, MEMBER_ID)),
-					 ask(connection, members, named, SLOTS " AND NOT " IS_SYNCED));
+					 query_member(connection, members, named, SLOTS " AND NOT " IS_SYNCED));
 			break;
 	}
 	PQclear(members);
@@ -99,7 +99,7 @@ ctl_connect_and_warn_of_slots(const CtlOptions *options, CtlSlotRisk risk, const
 static void
 warn_of_primary(PGconn *connection, const PGresult *members, int primary, int target)
 {
-	char	   *slots = ask(connection, members, primary, SLOTS " AND NOT " IS_SYNCED);
+	char	   *slots = query_member(connection, members, primary, SLOTS " AND NOT " IS_SYNCED);
 	char	   *lost = NULL;
 
 	if (slots == NULL && has_logical_wal(connection))
@@ -115,10 +115,10 @@ warn_of_primary(PGconn *connection, const PGresult *members, int primary, int ta
 	for (int i = 0; i < PQntuples(members); i++)
 	{
 		char	   *lacking = i == primary || (target >= 0 && i != target) ? NULL :
-			ask(connection, members, i, psprintf("SELECT coalesce(pg_catalog.string_agg(n, ', ' ORDER BY n), '')"
-												 " FROM pg_catalog.unnest('{%s}'::text[]) n WHERE n = ANY ('{%s}') OR NOT EXISTS"
-												 " (SELECT FROM pg_catalog.pg_replication_slots s WHERE slot_name = n"
-												 " AND NOT temporary AND " IS_SYNCED ")", slots, lost != NULL ? lost : ""));
+			query_member(connection, members, i, psprintf("SELECT coalesce(pg_catalog.string_agg(n, ', ' ORDER BY n), '')"
+														  " FROM pg_catalog.unnest('{%s}'::text[]) n WHERE n = ANY ('{%s}') OR NOT EXISTS"
+														  " (SELECT FROM pg_catalog.pg_replication_slots s WHERE slot_name = n"
+														  " AND NOT temporary AND " IS_SYNCED ")", slots, lost != NULL ? lost : ""));
 
 		lost = lacking != NULL ? lacking : lost;
 		if (lost != NULL && strcmp(lost, slots) == 0)
@@ -129,18 +129,18 @@ warn_of_primary(PGconn *connection, const PGresult *members, int primary, int ta
 
 /* Returns the only value that a member answers, or NULL.  Members on one machine share a socket directory. */
 static char *
-ask(PGconn *connection, const PGresult *members, int row, const char *sql)
+query_member(PGconn *connection, const PGresult *members, int row, const char *sql)
 {
 	const char *port = PQgetvalue(members, row, MEMBER_PORT);
 	char	   *answer;
 
 	if (PQgetvalue(members, row, MEMBER_IS_SELF)[0] == 't')
 		return ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_ANSWER_SECONDS));
-	answer = ctl_ask_member(ctl_login_of(connection), PQgetvalue(members, row, MEMBER_HOST), port, sql);
+	answer = ctl_query_member(ctl_login_of(connection), PQgetvalue(members, row, MEMBER_HOST), port, sql);
 	if (answer == NULL && PQhost(connection)[0] == '/')
-		answer = ctl_ask_member(ctl_login_of(connection), PQhost(connection), port,
-								psprintf("SELECT (%s) WHERE pg_catalog.current_setting('pgraft.node_id') = '%s'", sql,
-										 PQgetvalue(members, row, MEMBER_ID)));
+		answer = ctl_query_member(ctl_login_of(connection), PQhost(connection), port,
+								  psprintf("SELECT (%s) WHERE pg_catalog.current_setting('pgraft.node_id') = '%s'", sql,
+										   PQgetvalue(members, row, MEMBER_ID)));
 	return answer;
 }
 

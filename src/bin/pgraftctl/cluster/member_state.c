@@ -68,7 +68,7 @@ ctl_member_is_busy(const char *conninfo)
 }
 
 bool
-ctl_ask_state(PGconn *connection, int seconds, CtlState *state)
+ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 {
 	PGresult   *result = ctl_try_query(connection, "SHOW pgraft.member_state", 0, NULL, seconds);
 	const char *text;

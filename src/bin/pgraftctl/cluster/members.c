@@ -88,7 +88,7 @@ ctl_read_members(PGconn *connection, const char *columns, int *code)
 }
 
 char *
-ctl_ask_member(const char *login, const char *host, const char *port, const char *sql)
+ctl_query_member(const char *login, const char *host, const char *port, const char *sql)
 {
 	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, ctl_endpoint(host, port)), CTL_ANSWER_SECONDS);
 	char	   *answer = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_ANSWER_SECONDS));
@@ -189,7 +189,7 @@ is_member(PGconn *connection, const CtlMember *member)
 }
 
 char *
-ctl_ask_everybody(PGconn *connection, CtlMember *members, int n, const char *sql)
+ctl_query_all_members(PGconn *connection, CtlMember *members, int n, const char *sql)
 {
 	PQExpBuffer answers = createPQExpBuffer();
 

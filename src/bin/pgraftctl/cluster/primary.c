@@ -63,8 +63,8 @@ static char *merge_logins(const char *own, const char *given);
 static void add_candidates(Candidates *candidates, const char *hosts, const char *addresses,
 						   const char *ports);
 static void append_reason(Candidates *candidates, const char *address, const char *reason);
-static bool ask_candidate(Candidates *candidates, const char *address, const char *login,
-						  CtlSource *source);
+static bool query_candidate(Candidates *candidates, const char *address, const char *login,
+							CtlSource *source);
 static void take_source(CtlSource *source, PGconn *connection, const char *login,
 						const char *address, const CtlState *state);
 
@@ -92,8 +92,8 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 		 * knows
 		 */
 		for (i = 0; i < candidates.n && !found && !ctl_end_requested; i++)
-			found = ask_candidate(&candidates, candidates.address[i],
-								  merge_logins(credentials, candidates.login), source);
+			found = query_candidate(&candidates, candidates.address[i],
+									merge_logins(credentials, candidates.login), source);
 		if (candidates.fenced.connection == NULL)
 			fenced_since = 0;
 		else if (fenced_since == 0)
@@ -146,8 +146,8 @@ ctl_find_foreign_primary(const char *from, const char *credentials, const char *
 	int			i;
 
 	for (i = 0; i < candidates.n && candidates.foreign_cluster == NULL && !ctl_end_requested; i++)
-		if (ask_candidate(&candidates, candidates.address[i],
-						  psprintf("%s %s", credentials, candidates.login), &own))
+		if (query_candidate(&candidates, candidates.address[i],
+							psprintf("%s %s", credentials, candidates.login), &own))
 			ctl_forget_source(&own);
 	destroyPQExpBuffer(candidates.reasons);
 	return candidates.foreign_cluster;
@@ -199,7 +199,7 @@ ctl_confirm_primary(const CtlSource *source)
 	{
 		PGconn	   *connection = ctl_connect_to_member(conninfo);
 		CtlState	state;
-		bool		said = ctl_ask_state(connection, CTL_ANSWER_SECONDS, &state);
+		bool		said = ctl_query_state(connection, CTL_ANSWER_SECONDS, &state);
 		bool		primary = said && state.writes && state.primary_of != 0;
 		bool		same = said && state.primary_of == source->epoch;
 
@@ -324,8 +324,8 @@ append_reason(Candidates *candidates, const char *address, const char *reason)
 }
 
 static bool
-ask_candidate(Candidates *candidates, const char *address, const char *login,
-			  CtlSource *source)
+query_candidate(Candidates *candidates, const char *address, const char *login,
+				CtlSource *source)
 {
 	PGconn	   *connection = ctl_connect_to_member(psprintf("%s %s " CONNECT_OPTIONS, login, address));
 	CtlState	state;
@@ -343,7 +343,7 @@ ask_candidate(Candidates *candidates, const char *address, const char *login,
 		return false;
 	}
 	candidates->answered = true;
-	if (ctl_ask_state(connection, CTL_ANSWER_SECONDS, &state) && state.writes && state.primary_of != 0 &&
+	if (ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) && state.writes && state.primary_of != 0 &&
 		candidates->cluster != NULL && strcmp(candidates->cluster, state.cluster) != 0)
 	{
 		append_reason(candidates, address, "it is the primary of another cluster with the same name");

@@ -19,7 +19,7 @@
 #include "cluster/cluster.h"
 
 static PGresult *deliver(PGresult *result, int outcome, int *code);
-static bool may_ask_again(PGconn *connection, int64 end);
+static bool reconnect_for_retry(PGconn *connection, int64 end);
 static int	report_unread(PGconn *connection, const PGresult *result);
 static void hint_at_extension(PGconn *connection);
 
@@ -58,7 +58,7 @@ ctl_read(PGconn *connection, const char *sql, int n_params, const char *const *p
 	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE)
 		ctl_reset(connection);
 	result = ctl_try_query(connection, sql, n_params, params, CTL_COMMAND_SECONDS);
-	while (may_ask_again(connection, end))
+	while (reconnect_for_retry(connection, end))
 	{
 		PQclear(result);
 		result = ctl_try_query(connection, sql, n_params, params, CTL_COMMAND_SECONDS);
@@ -81,7 +81,7 @@ ctl_read_batch(PGconn *connection, const char *const *questions, int n, PGresult
 	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE)
 		ctl_reset(connection);
 	i = ctl_try_batch(connection, sql->data, CTL_COMMAND_SECONDS, n, answers);
-	while (may_ask_again(connection, end))
+	while (reconnect_for_retry(connection, end))
 		i = ctl_try_batch(connection, sql->data, CTL_COMMAND_SECONDS, n, answers);
 	if (i < n || PQresultStatus(answers[n - 1]) != PGRES_TUPLES_OK)
 	{
@@ -98,7 +98,7 @@ ctl_read_batch(PGconn *connection, const char *const *questions, int n, PGresult
 
 /* Connects again if the session has ended, until the time is over. */
 static bool
-may_ask_again(PGconn *connection, int64 end)
+reconnect_for_retry(PGconn *connection, int64 end)
 {
 	if (PQstatus(connection) == CONNECTION_OK || ctl_now_ms() >= end || ctl_end_requested)
 		return false;

@@ -118,7 +118,7 @@ name_witnesses(PGconn *connection)
 static bool
 compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n)
 {
-	char	   *answers = ctl_ask_everybody(connection, members, n, psprintf("%s%s", hba_query, facts_query));
+	char	   *answers = ctl_query_all_members(connection, members, n, psprintf("%s%s", hba_query, facts_query));
 	char	   *command = ctl_command(options, "config set");
 	char	   *sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
 	int			differences = ctl_print_query(connection, add_shared_rules(connection, sql, members, n),

@@ -108,7 +108,7 @@ ctl_config_show(PGconn *connection, const CtlOptions *options)
 	ctl_exit_unless(n > 0);
 	names = array_of(options->arguments, options->n_arguments);
 	names = PQescapeLiteral(connection, names, strlen(names));
-	answers = ctl_ask_everybody(connection, members, n, facts_query);
+	answers = ctl_query_all_members(connection, members, n, facts_query);
 	found = ctl_print_query(connection, psprintf(show_query, answers, names, names), options->format,
 							options->n_arguments > 0 ? "There is no such setting." :
 							"No setting is set for all members, and none differs.");

@@ -61,7 +61,7 @@ static int	refuse_outdated(void);
 static Rules read_rules(PGconn *connection);
 static void print_rules(PGconn *connection, const char *text, CtlFormat format);
 static bool replace_rules(PGconn *connection, const CtlOptions *options, const Rules *present,
-						  const char *wanted, bool ask);
+						  const char *wanted, bool confirms);
 static void check_everywhere(const CtlMember *members, int n, const char *rules);
 static void print_once(void *arg, const PGresult *notice);
 static void report_unchecked(PGconn *connection, const CtlMember *members, int n);
@@ -346,12 +346,12 @@ print_rules(PGconn *connection, const char *text, CtlFormat format)
 
 /*
  * Prints the difference, has each member check the wanted text, and puts it into force.  With
- * `ask`, the user must confirm first.  With options->check, nothing is changed.  Returns false,
+ * `confirms`, the user must confirm first.  With options->check, nothing is changed.  Returns false,
  * without a message, if the rules are no longer the present ones.  Exits after any other failure.
  */
 static bool
 replace_rules(PGconn *connection, const CtlOptions *options, const Rules *present,
-			  const char *wanted, bool ask)
+			  const char *wanted, bool confirms)
 {
 	PQExpBuffer bytes = createPQExpBuffer();
 	const char *parameters[2];
@@ -380,7 +380,7 @@ replace_rules(PGconn *connection, const CtlOptions *options, const Rules *presen
 		printf("Dry run: the members that answer accept the change.  Nothing was changed.\n");
 		return true;
 	}
-	if (ask)
+	if (confirms)
 		ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?");
 	return store(connection, options, parameters, members, n);
 }

@@ -52,7 +52,7 @@ static void give_task(PGconn *connection, const CtlOptions *options, Request req
 					  const char *synchronous);
 static void wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
 							const char *task, const char *synchronous);
-static char *ask_progress(PGconn *connection, const char *id);
+static char *query_progress(PGconn *connection, const char *id);
 static int	report_timeout(const CtlOptions *options, const char *id, const char *task,
 						   const char *progress);
 static void restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
@@ -250,7 +250,7 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 			pg_fatal("member %s could not perform the task: %s", id, reason);
 		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
 			ctl_reset(connection);
-		progress = ask_progress(connection, id);
+		progress = query_progress(connection, id);
 		ctl_say_waiting(&wait, progress != NULL ? psprintf("the copy for member %s (%s)", id, progress) :
 						psprintf("member %s to be ready", id), NULL, options->timeout_seconds);
 		ctl_pause(CTL_FAST_POLL_MS);
@@ -260,7 +260,7 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 
 /* Returns the progress of the copy that the primary sends to a member, or NULL if there is none. */
 static char *
-ask_progress(PGconn *connection, const char *id)
+query_progress(PGconn *connection, const char *id)
 {
 	char	   *sql = psprintf("SELECT current_setting('pgraft.member_clones', true)::json ->> '%s'", id);
 	char	   *progress = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_ANSWER_SECONDS));
@@ -327,7 +327,7 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 			wait_for_member(connection, options, members[i].id, NULL, members[i].synchronous);
 		primary = read_text(connection, "SELECT coalesce(pgraft_get_primary(), 0) WHERE $1::int IS NULL", NULL);
 		if (strcmp(primary, "0") == 0)
-			continue;			/* a failover began after the last look */
+			continue;			/* a failover began after the last poll */
 		next = choose_next(members, n, primary);
 		if (next == NULL)
 			break;

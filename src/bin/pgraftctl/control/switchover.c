@@ -333,10 +333,10 @@ find_out(PGconn *lost, const Change *change)
 
 	do
 	{
-		primary = ctl_ask_member(login, PQhost(lost), PQport(lost), outcome);
+		primary = ctl_query_member(login, PQhost(lost), PQport(lost), outcome);
 		for (i = 0; i < PQntuples(change->before) && primary == NULL; i++)
-			primary = ctl_ask_member(login, PQgetvalue(change->before, i, 2),
-									 PQgetvalue(change->before, i, 3), outcome);
+			primary = ctl_query_member(login, PQgetvalue(change->before, i, 2),
+									   PQgetvalue(change->before, i, 3), outcome);
 		if (primary != NULL)
 		{
 			report_outcome(change, primary);

@@ -344,8 +344,8 @@ typedef struct CtlPlan
 } CtlPlan;
 
 /*
- * Makes room for a copy beside the old data, or removes that data first.  Returns the options that
- * tell pg_basebackup where to write.  NULL ends the list.
+ * Makes room for a copy beside the old data, or removes that data first.  Returns the options with
+ * the target directories for pg_basebackup.  NULL ends the list.
  */
 extern char **ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old);
 

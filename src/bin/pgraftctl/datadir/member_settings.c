@@ -111,7 +111,7 @@ ctl_member_conninfo(const CtlOptions *options, const char *name)
 	return text->data;
 }
 
-/* All members do alike, so the file of any of them tells. */
+/* All members do alike, so the file of any of them will do. */
 static bool
 binds_channel(const CtlOptions *options)
 {

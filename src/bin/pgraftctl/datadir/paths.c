@@ -9,7 +9,7 @@
  * which are lost when its data is replaced, then in the record of its adoption, and then among
  * the clusters of postgresql-common.
  *
- * This file only looks.  Whoever starts "postgres" for such a directory takes its options
+ * This file changes nothing.  Whoever starts "postgres" for such a directory takes its options
  * from here.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -30,7 +30,7 @@
 
 static char *read_settings(const char *data_directory, bool with_member_file);
 static bool is_on(const char *value);
-static bool is_asked_for(const CtlOptions *options, const char *action);
+static bool is_requested(const CtlOptions *options, const char *action);
 static char *readable_file(const CtlOptions *options, const char *settings, const char *name,
 						   const char *fallback);
 static bool is_members_file(const char *member_settings, const char *name);
@@ -52,11 +52,11 @@ ctl_find_server_tls(const CtlOptions *options, bool is_own, const char *override
 		return tls;
 	if (!is_members_file(member, "ssl_ca_file"))
 		tls.authority = readable_file(options, settings, "ssl_ca_file", "");
-	if (!is_members_file(member, "ssl_cert_file") && !is_asked_for(options, "replace") &&
+	if (!is_members_file(member, "ssl_cert_file") && !is_requested(options, "replace") &&
 		readable_file(options, settings, "ssl_key_file", "server.key") != NULL)
 		tls.certificate = readable_file(options, settings, "ssl_cert_file", "server.crt");
 	if (tls.certificate != NULL && strcmp(tls.certificate, PLACEHOLDER) == 0 &&
-		!is_asked_for(options, "keep") && ctl_conf_get(member, "pgraft.ssl_cert_file") == NULL)
+		!is_requested(options, "keep") && ctl_conf_get(member, "pgraft.ssl_cert_file") == NULL)
 		tls.certificate = NULL;
 	tls.is_trusted = tls.certificate == NULL || is_trusted(options, &tls);
 	return tls;
@@ -65,7 +65,7 @@ ctl_find_server_tls(const CtlOptions *options, bool is_own, const char *override
 bool
 ctl_needs_binding(const CtlOptions *options, const CtlServerTls *tls)
 {
-	return is_asked_for(options, "keep") || (tls->certificate != NULL && !tls->is_trusted);
+	return is_requested(options, "keep") || (tls->certificate != NULL && !tls->is_trusted);
 }
 
 bool
@@ -118,7 +118,7 @@ is_on(const char *value)
 }
 
 static bool
-is_asked_for(const CtlOptions *options, const char *action)
+is_requested(const CtlOptions *options, const char *action)
 {
 	return options->server_certificate != NULL && strcmp(options->server_certificate, action) == 0;
 }

@@ -93,10 +93,10 @@ extern int	ctl_kv_watch(const CtlOptions *options, const char *prefix, const cha
 #define CTL_KV_WAIT_MS 5000
 
 /*
- * Calls pgraft_kv_wait(), as ctl_ask_any_member() does.  The caller sets seconds, waits_ms and
+ * Calls pgraft_kv_wait(), as ctl_query_any_member() does.  The caller sets seconds, waits_ms and
  * deadline of the
  * question.  The row has the next position, and whether there is a change.
  */
-extern PGresult *ctl_kv_wait(CtlAnyMember *any, CtlQuestion question, const char *prefix, const char *after);
+extern PGresult *ctl_kv_wait(CtlAnyMember *any, CtlQuery question, const char *prefix, const char *after);
 
 #endif							/* PGRAFTCTL_KV_H */

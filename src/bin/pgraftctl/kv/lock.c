@@ -245,7 +245,7 @@ static bool
 acquire(Lock *lock, const LockOptions *wishes)
 {
 	int64		end = wishes->timeout_ms > 0 ? ctl_uptime_ms() + wishes->timeout_ms : 0;
-	CtlQuestion question = {LOCK,
+	CtlQuery	question = {LOCK,
 		3,
 		{lock->key, own_holder(wishes->holder), psprintf("%d ms", lock->ttl_ms)},
 		.seconds = lock->seconds, .takes_timeout = true,
@@ -254,7 +254,7 @@ acquire(Lock *lock, const LockOptions *wishes)
 
 	for (;;)
 	{
-		PGresult   *row = ctl_ask_any_member(&lock->any, &question);
+		PGresult   *row = ctl_query_any_member(&lock->any, &question);
 		bool		is_taken;
 
 		if (PQresultStatus(row) != PGRES_TUPLES_OK)
@@ -285,7 +285,7 @@ acquire(Lock *lock, const LockOptions *wishes)
 static bool
 await_change(Lock *lock, char **position, int64 end)
 {
-	CtlQuestion question = {.seconds = lock->seconds, .deadline = end};
+	CtlQuery	question = {.seconds = lock->seconds, .deadline = end};
 
 	for (;;)
 	{
@@ -394,8 +394,8 @@ prepare_run(Lock *lock, const LockOptions *wishes, int *code)
 static bool
 is_due(Lock *lock, const LockOptions *wishes, const char *start_key, int *code)
 {
-	CtlQuestion question = {GET, 1, {start_key}, .seconds = lock->seconds, .deadline = end_of_lease(lock)};
-	PGresult   *row = ctl_ask_any_member(&lock->any, &question);
+	CtlQuery	question = {GET, 1, {start_key}, .seconds = lock->seconds, .deadline = end_of_lease(lock)};
+	PGresult   *row = ctl_query_any_member(&lock->any, &question);
 	int64		period = wishes->period_ms;
 	int64		last;
 	char	   *end;
@@ -431,14 +431,14 @@ is_due(Lock *lock, const LockOptions *wishes, const char *start_key, int *code)
 	return due;
 }
 
-/* Sets a key while the lease lives.  Returns the result of ctl_ask_any_member(). */
+/* Sets a key while the lease lives.  Returns the result of ctl_query_any_member(). */
 static PGresult *
 put_fenced(Lock *lock, const char *key, const char *value, int64 deadline)
 {
-	CtlQuestion question = {FENCED_PUT, 3, {key, value, lock->lease},
+	CtlQuery	question = {FENCED_PUT, 3, {key, value, lock->lease},
 	.seconds = lock->seconds, .deadline = deadline};
 
-	return ctl_ask_any_member(&lock->any, &question);
+	return ctl_query_any_member(&lock->any, &question);
 }
 
 static int
@@ -505,8 +505,8 @@ keep_renewing(Lock *lock)
 static bool
 renew(Lock *lock, int64 deadline, const char **problem)
 {
-	CtlQuestion question = {RENEW, 1, {lock->lease}, .seconds = lock->seconds, .deadline = deadline};
-	PGresult   *row = ctl_ask_any_member(&lock->any, &question);
+	CtlQuery	question = {RENEW, 1, {lock->lease}, .seconds = lock->seconds, .deadline = deadline};
+	PGresult   *row = ctl_query_any_member(&lock->any, &question);
 
 	if (row == NULL)
 		*problem = lock->any.problem;
@@ -530,9 +530,9 @@ renew(Lock *lock, int64 deadline, const char **problem)
 static bool
 release(Lock *lock)
 {
-	CtlQuestion question = {RELEASE, 1, {lock->lease}, .seconds = lock->seconds,
+	CtlQuery	question = {RELEASE, 1, {lock->lease}, .seconds = lock->seconds,
 	.deadline = Min(end_of_lease(lock), ctl_uptime_ms() + CTL_RECONNECT_MS)};
-	PGresult   *row = ctl_ask_any_member(&lock->any, &question);
+	PGresult   *row = ctl_query_any_member(&lock->any, &question);
 	bool		was_gone = PQntuples(row) == 1 && PQgetvalue(row, 0, 0)[0] == 'f';
 
 	if (PQntuples(row) != 1)

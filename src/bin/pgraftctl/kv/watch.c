@@ -56,12 +56,12 @@ static PGresult *fetch_changes(Watch *watch);
 static PGresult *parse_changes(const PGresult *answer);
 static void set_value(PGresult *rows, int row, int column, const char *value, size_t length);
 static PGresult *await_change(Watch *watch);
-static PGresult *call_with_timeout(CtlAnyMember *any, CtlQuestion question, const char *prefix,
+static PGresult *call_with_timeout(CtlAnyMember *any, CtlQuery question, const char *prefix,
 								   const char *after);
 static void print_reset(const Watch *watch, const PGresult *rows);
 static void print_row(const PGresult *rows, int row, CtlFormat format);
 static bool goes_on(void);
-static void look_at_output(int signal_number);
+static void poll_output(int signal_number);
 
 int
 ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
@@ -81,7 +81,7 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 	ctl_fail_at_denied_prefix();
 	ctl_end_on_signals();
 	(void) signal(SIGPIPE, SIG_IGN);
-	(void) signal(SIGALRM, look_at_output);
+	(void) signal(SIGALRM, poll_output);
 	(void) alarm(1);
 	while (code == CTL_OK && goes_on())
 	{
@@ -152,12 +152,12 @@ static PGresult *
 fetch_changes(Watch *watch)
 {
 	bool		all_keys = watch->position[0] == '\0';
-	CtlQuestion question = {CHANGES, 2, {watch->prefix, all_keys ? NULL : watch->position},
+	CtlQuery	question = {CHANGES, 2, {watch->prefix, all_keys ? NULL : watch->position},
 	.seconds = MEMBER_SECONDS, .waits_ms = all_keys ? ALL_KEYS_MS : CTL_KV_WAIT_MS};
 
 	if (!all_keys && !watch->waits_separately)
 	{
-		CtlQuestion call = {WATCH, .seconds = MEMBER_SECONDS, .is_optional = true,
+		CtlQuery	call = {WATCH, .seconds = MEMBER_SECONDS, .is_optional = true,
 		.waits_ms = watch->has_begun ? CTL_KV_WAIT_MS : 0};
 		PGresult   *answer = call_with_timeout(&watch->any, call, watch->prefix, watch->position);
 
@@ -178,7 +178,7 @@ fetch_changes(Watch *watch)
 		PQclear(answer);
 		watch->waits_separately = true;
 	}
-	return ctl_ask_any_member(&watch->any, &question);
+	return ctl_query_any_member(&watch->any, &question);
 }
 
 /* Turns an answer of pgraft_kv_watch() into a row for each change, and a last one with the position. */
@@ -224,7 +224,7 @@ set_value(PGresult *rows, int row, int column, const char *value, size_t length)
 static PGresult *
 await_change(Watch *watch)
 {
-	CtlQuestion question = {.seconds = MEMBER_SECONDS, .waits_ms = CTL_KV_WAIT_MS};
+	CtlQuery	question = {.seconds = MEMBER_SECONDS, .waits_ms = CTL_KV_WAIT_MS};
 	bool		changed = false;
 
 	while (!changed && goes_on())
@@ -241,7 +241,7 @@ await_change(Watch *watch)
 }
 
 PGresult *
-ctl_kv_wait(CtlAnyMember *any, CtlQuestion question, const char *prefix, const char *after)
+ctl_kv_wait(CtlAnyMember *any, CtlQuery question, const char *prefix, const char *after)
 {
 	question.sql = WAIT;
 	return call_with_timeout(any, question, prefix, after);
@@ -249,7 +249,7 @@ ctl_kv_wait(CtlAnyMember *any, CtlQuestion question, const char *prefix, const c
 
 /* Asks a question whose parameters are a prefix, a position, and its own waits_ms. */
 static PGresult *
-call_with_timeout(CtlAnyMember *any, CtlQuestion question, const char *prefix, const char *after)
+call_with_timeout(CtlAnyMember *any, CtlQuery question, const char *prefix, const char *after)
 {
 	char		timeout[32];
 
@@ -260,7 +260,7 @@ call_with_timeout(CtlAnyMember *any, CtlQuestion question, const char *prefix, c
 	question.params[0] = prefix;
 	question.params[1] = after;
 	question.params[2] = timeout;
-	return ctl_ask_any_member(any, &question);
+	return ctl_query_any_member(any, &question);
 }
 
 /* Tells the reader to forget the keys that it knows. */
@@ -313,7 +313,7 @@ goes_on(void)
 
 /* Notices a closed pipe without a write, so that "| head -1" ends also if nothing more changes. */
 static void
-look_at_output(int signal_number)
+poll_output(int signal_number)
 {
 	struct pollfd output = {.fd = STDOUT_FILENO};
 	int			save_errno = errno;

@@ -237,7 +237,7 @@ finish(CtlOptions *options, CtlRecord *record)
 		return CTL_FAILED;
 
 	/* somebody may have restarted it */
-	ctl_look_at_own(directory, &own);
+	ctl_poll_own(directory, &own);
 	if (!ctl_server_is_running(directory) || !ctl_was_member(directory) ||
 		(own.answers && own.role == NULL))
 	{
@@ -263,7 +263,7 @@ finish(CtlOptions *options, CtlRecord *record)
 	return CTL_OK;
 }
 
-/* Of the superuser, whose password nobody told us. */
+/* Of the superuser, whose password we do not know. */
 static char *
 login(const CtlOptions *options)
 {
@@ -278,7 +278,7 @@ ctl_wait_until_primary(const CtlOptions *options)
 
 	for (;;)
 	{
-		ctl_look_at_own(options->data_directory, &own);
+		ctl_poll_own(options->data_directory, &own);
 		if (own.is_primary)
 			return true;
 		if (ctl_now_ms() >= end || ctl_end_requested)

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * adopt_plan.c
- *	  Looks at a running server that is to become the first member of a cluster: which
+ *	  Inspects a running server that is to become the first member of a cluster: which
  *	  settings must change, and what stands in the way.
  *
  * The running server is asked, not its files: it may have options on its command line, and
@@ -66,7 +66,7 @@ static void print_plan(const CtlOptions *options, const CtlRecord *record, const
 static void print_waiting(const CtlChanges *changes);
 static void print_kept(const CtlChanges *changes);
 static void print_tls(const CtlOptions *options, const CtlChanges *changes);
-static char *ask(const CtlChanges *changes, const char *sql, const char *parameter);
+static char *query_value(const CtlChanges *changes, const char *sql, const char *parameter);
 static char *next_setting(const CtlChanges *changes, const char *name);
 static char *setting(const CtlChanges *changes, const char *name);
 
@@ -118,17 +118,17 @@ obstruct(CtlChanges *changes, const char *what, const char *hint)
 static void
 check_server(const CtlOptions *options, const char *name, CtlRecord *record, CtlChanges *changes)
 {
-	char	   *format = ask(changes, "SELECT catalog_version_no::text FROM pg_catalog.pg_control_system() WHERE $1 <> ''", "now");
+	char	   *format = query_value(changes, "SELECT catalog_version_no::text FROM pg_catalog.pg_control_system() WHERE $1 <> ''", "now");
 
-	record->had_extension = ask(changes, "SELECT extname FROM pg_catalog.pg_extension WHERE extname = $1", "pgraft") != NULL;
+	record->had_extension = query_value(changes, "SELECT extname FROM pg_catalog.pg_extension WHERE extname = $1", "pgraft") != NULL;
 	if (format == NULL || strtol(format, NULL, 10) != CATALOG_VERSION_NO)
 		obstruct(changes, psprintf("this pgraftctl was not built for PostgreSQL %s, which the server runs",
 								   setting(changes, "server_version")),
 				 "Install pgraft for the server's version, and use the pgraftctl from there.");
-	else if (ask(changes, "SELECT name FROM pg_catalog.pg_available_extensions WHERE name = $1", "pgraft") == NULL)
+	else if (query_value(changes, "SELECT name FROM pg_catalog.pg_available_extensions WHERE name = $1", "pgraft") == NULL)
 		obstruct(changes, "pgraft is not installed where this server looks for extensions",
 				 "Install the package, or run \"make install\" with PG_CONFIG set to the pg_config of this server.");
-	if (strcmp(ask(changes, "SELECT pg_catalog.pg_is_in_recovery()::text WHERE $1 <> ''", "now"), "true") == 0)
+	if (strcmp(query_value(changes, "SELECT pg_catalog.pg_is_in_recovery()::text WHERE $1 <> ''", "now"), "true") == 0)
 		obstruct(changes, "this server is a standby",
 				 "First run this command on the primary's machine.  Then \"pgraftctl join\" makes this server a member without a new copy.");
 	if (strcmp(next_setting(changes, "port"), setting(changes, "port")) != 0)
@@ -271,8 +271,8 @@ ctl_with_address(const char *present, const char *address)
 static void
 change(CtlChanges *changes, const char *name, const char *value)
 {
-	char	   *present = ask(changes, "SELECT setting FROM pg_catalog.pg_settings WHERE name = $1", name);
-	char	   *source = ask(changes, "SELECT source FROM pg_catalog.pg_settings WHERE name = $1", name);
+	char	   *present = query_value(changes, "SELECT setting FROM pg_catalog.pg_settings WHERE name = $1", name);
+	char	   *source = query_value(changes, "SELECT source FROM pg_catalog.pg_settings WHERE name = $1", name);
 
 	if (present != NULL && strcmp(present, value) == 0 && strncmp(name, "pgraft.", 7) != 0 &&
 		strcmp(next_setting(changes, name), value) == 0)
@@ -317,8 +317,8 @@ raise_setting(CtlChanges *changes, const char *name, long least)
 static void
 keep_limit(CtlChanges *changes, const char *name)
 {
-	char	   *value = ask(changes, "SELECT setting FROM pg_catalog.pg_settings WHERE name = $1 AND source = 'default'"
-							" AND EXISTS (SELECT FROM pg_catalog.pg_stat_replication)", name);
+	char	   *value = query_value(changes, "SELECT setting FROM pg_catalog.pg_settings WHERE name = $1 AND source = 'default'"
+									" AND EXISTS (SELECT FROM pg_catalog.pg_stat_replication)", name);
 
 	if (value != NULL && ctl_conf_get(changes->settings, name) == NULL)
 		changes->settings = psprintf("%s%s", changes->settings, ctl_conf_entry(name, next_setting(changes, name)));
@@ -336,8 +336,8 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 	CtlConfLine line = {0};
 	const char *auto_file = ctl_paths(options->data_directory)->auto_conf;
 	char	   *automatic = ctl_read_or_empty(auto_file);
-	char	   *standbys = ask(changes, "SELECT string_agg(application_name, ', ') FROM pg_catalog.pg_stat_replication"
-							   " WHERE $1 <> ''", "now");
+	char	   *standbys = query_value(changes, "SELECT string_agg(application_name, ', ') FROM pg_catalog.pg_stat_replication"
+									   " WHERE $1 <> ''", "now");
 
 	printf("The server in \"%s\" runs PostgreSQL %s on port %d.\n", options->data_directory,
 		   setting(changes, "server_version"), options->postgres_port);
@@ -345,7 +345,7 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 	while (ctl_conf_next(changes->settings, &line))
 	{
 		char	   *name = ctl_conf_name(&line);
-		char	   *present = ask(changes, "SELECT pg_catalog.current_setting($1, true)", name);
+		char	   *present = query_value(changes, "SELECT pg_catalog.current_setting($1, true)", name);
 
 		printf("  %s = %.*s", name, line.value_length, line.value);
 		if (present != NULL && present[0] != '\0' && strncmp(name, "pgraft.", 7) != 0)
@@ -370,8 +370,8 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 static void
 print_waiting(const CtlChanges *changes)
 {
-	char	   *lines = ask(changes, "SELECT string_agg(format('  %s = %L    (now %L)', s.name, s.value,"
-							" pg_catalog.current_setting(s.name)), $1 ORDER BY s.name)" WAITING, "\n");
+	char	   *lines = query_value(changes, "SELECT string_agg(format('  %s = %L    (now %L)', s.name, s.value,"
+									" pg_catalog.current_setting(s.name)), $1 ORDER BY s.name)" WAITING, "\n");
 
 	if (lines != NULL)
 		printf("\nThese earlier changes are pending restart, and take effect with this one:\n\n%s\n", lines);
@@ -415,7 +415,7 @@ print_tls(const CtlOptions *options, const CtlChanges *changes)
 
 /* One value; NULL when there is none.  An error ends the program, which has changed nothing yet. */
 static char *
-ask(const CtlChanges *changes, const char *sql, const char *parameter)
+query_value(const CtlChanges *changes, const char *sql, const char *parameter)
 {
 	int			code;
 	char	   *value = ctl_value(ctl_query(changes->connection, sql, 1, &parameter, &code));
@@ -428,7 +428,7 @@ ask(const CtlChanges *changes, const char *sql, const char *parameter)
 static char *
 next_setting(const CtlChanges *changes, const char *name)
 {
-	char	   *value = ask(changes, "SELECT s.value" WAITING " WHERE s.name = $1", name);
+	char	   *value = query_value(changes, "SELECT s.value" WAITING " WHERE s.name = $1", name);
 
 	return value != NULL ? value : setting(changes, name);
 }
@@ -436,7 +436,7 @@ next_setting(const CtlChanges *changes, const char *name)
 static char *
 setting(const CtlChanges *changes, const char *name)
 {
-	char	   *value = ask(changes, "SELECT pg_catalog.current_setting($1)", name);
+	char	   *value = query_value(changes, "SELECT pg_catalog.current_setting($1)", name);
 
 	return value != NULL ? value : pg_strdup("");
 }

@@ -23,7 +23,7 @@
 #include "server/server.h"
 
 #define ANSWER_MS 2000
-#define LOOK_AGAIN_MS 1000
+#define POLL_INTERVAL_MS 1000
 #define MAX_BACKOFF_MS 60000	/* each attempt may copy the database */
 #define PATIENCE_MS 30000		/* in which a cluster with a majority has a
 								 * primary */
@@ -92,7 +92,7 @@ ctl_wait_for_member(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	int64		next_attempt = 0;
-	int			backoff = LOOK_AGAIN_MS;
+	int			backoff = POLL_INTERVAL_MS;
 
 	ctl_share_output();
 	if (!ctl_make_parent(options->data_directory))
@@ -111,7 +111,7 @@ ctl_wait_for_member(const CtlOptions *options)
 			next_attempt = ctl_now_ms() + backoff;
 			backoff = Min(backoff * 2, MAX_BACKOFF_MS);
 		}
-		ctl_pause(LOOK_AGAIN_MS);
+		ctl_pause(POLL_INTERVAL_MS);
 	}
 	return false;
 }

@@ -35,7 +35,7 @@
 #define DEBIAN_DATA "/var/lib/postgresql/"
 #define DEBIAN_CONFIGURATION "/etc/postgresql/"
 
-/* What initdb is told about a new database.  NULL and false leave its defaults. */
+/* What initdb gets for a new database.  NULL and false leave its defaults. */
 typedef struct NewDatabase
 {
 	const char *encoding;
@@ -53,7 +53,7 @@ static int	init_member(CtlOptions *options, const NewDatabase *database);
 static bool check_administrator(const CtlOptions *options);
 static bool prepare(const CtlOptions *options, const NewDatabase *database, const char *name,
 					const CtlPast *past);
-static bool ask_for_majority(const char *directory);
+static bool default_to_majority(const char *directory);
 static bool check_configuration(const char *directory);
 static bool provide_member_file(const char *directory);
 static bool check_directory(const CtlOptions *options);
@@ -246,7 +246,7 @@ prepare(const CtlOptions *options, const NewDatabase *database, const char *name
 	return
 		ctl_record_progress(options, name, administrator_login(options), false) &&
 		make_cluster_directory(options, database) &&
-		ask_for_majority(options->data_directory) &&
+		default_to_majority(options->data_directory) &&
 		ctl_configure_server(options, name) &&
 		prepare_database(options, name, past);
 }
@@ -256,7 +256,7 @@ prepare(const CtlOptions *options, const NewDatabase *database, const char *name
  * postgresql.conf, and each other way to set the value overrides this line.
  */
 static bool
-ask_for_majority(const char *directory)
+default_to_majority(const char *directory)
 {
 	return ctl_read_setting(directory, "pgraft.synchronous_standbys") != NULL ||
 		ctl_add_settings(ctl_main_file(directory), "pgraft.synchronous_standbys = majority");
@@ -484,7 +484,7 @@ administrator_passfile(const CtlOptions *options)
 	return pgraft_own_path(options->data_directory, "superuser.pgpass");
 }
 
-/* A part of a connection string.  Of an existing database nobody told us the password. */
+/* A part of a connection string.  Of an existing database we do not know the password. */
 static char *
 administrator_login(const CtlOptions *options)
 {

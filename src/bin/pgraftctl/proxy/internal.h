@@ -71,7 +71,7 @@ typedef struct CtlWatch
 	short		events;
 	PGresult   *answer;
 	int64		due;			/* of the next step, if none is under way */
-	int64		asked_at;
+	int64		queried_at;
 	CtlClusterIdentity identity;
 	bool		is_verified;	/* the session leads to the proxy's cluster */
 	bool		has_failed_logins;	/* the last call of pgraft_proxy_logins() */
@@ -225,10 +225,10 @@ extern void ctl_kill_pooler(CtlPooler *pooler);
 extern void ctl_stop_poolers(void);
 
 /* Runs a command in its console.  Returns NULL, and kills a PgBouncer that does not answer. */
-extern PGresult *ctl_ask_pooler(CtlPooler *pooler, const char *command);
+extern PGresult *ctl_query_pooler(CtlPooler *pooler, const char *command);
 
-/* Like ctl_ask_pooler(), for a command without rows.  Warns if it is refused. */
-extern void ctl_tell_pooler(CtlPooler *pooler, const char *format,...)
+/* Like ctl_query_pooler(), for a command without rows.  Warns if it is refused. */
+extern void ctl_command_pooler(CtlPooler *pooler, const char *format,...)
 			__attribute__((format(printf, 2, 3)));
 
 /* Runs PAUSE and returns when it has taken effect, without waiting for transactions. */

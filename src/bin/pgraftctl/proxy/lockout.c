@@ -37,7 +37,7 @@ static bool has_empty_pool(const PGresult *sockets, int row);
 void
 ctl_record_old_clients(CtlPooler *pooler, const char *role)
 {
-	PGresult   *sockets = ctl_ask_pooler(pooler, "SHOW SOCKETS");
+	PGresult   *sockets = ctl_query_pooler(pooler, "SHOW SOCKETS");
 	int			n = pooler->n_old_clients;
 
 	pooler->old_clients = pg_realloc(pooler->old_clients, sizeof(CtlOldClient) * (n + PQntuples(sockets)));
@@ -70,7 +70,7 @@ ctl_record_termination(CtlPooler *pooler, const char *role)
 void
 ctl_lock_out_old_clients(const CtlProxy *proxy, CtlPooler *pooler, int64 now)
 {
-	PGresult   *sockets = pooler->n_old_clients > 0 ? ctl_ask_pooler(pooler, "SHOW SOCKETS") : NULL;
+	PGresult   *sockets = pooler->n_old_clients > 0 ? ctl_query_pooler(pooler, "SHOW SOCKETS") : NULL;
 	bool	   *chosen = pg_malloc0(PQntuples(sockets));
 	int			n_chosen = 0;
 	int			n = 0;

@@ -93,7 +93,7 @@ has_new_password(const char *role, CtlLoginList before, CtlLoginList after)
 static void
 follow_list(CtlPooler *pooler, int server, CtlLoginList before, CtlLoginList after)
 {
-	PGresult   *pools = ctl_ask_pooler(pooler, "SHOW POOLS");
+	PGresult   *pools = ctl_query_pooler(pooler, "SHOW POOLS");
 	int			i = 0;
 	int			j = 0;
 

@@ -54,7 +54,7 @@ ctl_reject_stranded_clients(const CtlProxy *proxy, CtlPooler *pooler, PGresult *
 		if (ctl_count_field(pools, row, "sv_login") > 0)
 		{
 			if (sockets == NULL)
-				sockets = ctl_ask_pooler(pooler, "SHOW SOCKETS");
+				sockets = ctl_query_pooler(pooler, "SHOW SOCKETS");
 			if (!has_retried(pooler->sockets, sockets, database))
 				continue;
 		}
@@ -140,7 +140,7 @@ kill_database(CtlPooler *pooler, const char *database)
 	PQExpBuffer name = createPQExpBuffer();
 
 	ctl_append_quoted(name, database, '"', "\"\"");
-	ctl_tell_pooler(pooler, "KILL %s", name->data);
-	ctl_tell_pooler(pooler, "RESUME %s", name->data);
+	ctl_command_pooler(pooler, "KILL %s", name->data);
+	ctl_command_pooler(pooler, "RESUME %s", name->data);
 	destroyPQExpBuffer(name);
 }

@@ -186,7 +186,7 @@ ctl_stop_poolers(void)
 }
 
 PGresult *
-ctl_ask_pooler(CtlPooler *pooler, const char *command)
+ctl_query_pooler(CtlPooler *pooler, const char *command)
 {
 	PGresult   *result = pooler->is_running ?
 		ctl_try_query(pooler->console, command, 0, NULL, CTL_SLOW_SECONDS) : NULL;
@@ -197,7 +197,7 @@ ctl_ask_pooler(CtlPooler *pooler, const char *command)
 }
 
 void
-ctl_tell_pooler(CtlPooler *pooler, const char *format,...)
+ctl_command_pooler(CtlPooler *pooler, const char *format,...)
 {
 	char		command[4 * NAMEDATALEN];
 	PGresult   *result;
@@ -206,7 +206,7 @@ ctl_tell_pooler(CtlPooler *pooler, const char *format,...)
 	va_start(arguments, format);
 	vsnprintf(command, sizeof(command), format, arguments);
 	va_end(arguments);
-	result = ctl_ask_pooler(pooler, command);
+	result = ctl_query_pooler(pooler, command);
 	if (result != NULL && PQresultStatus(result) == PGRES_FATAL_ERROR)
 		pg_log_warning("PgBouncer refuses \"%s\": %s", command, PQresultErrorMessage(result));
 	PQclear(result);
@@ -218,14 +218,14 @@ ctl_pause_pooler(CtlPooler *pooler)
 {
 	if (!PQsendQuery(pooler->pause_console, "PAUSE"))
 		ctl_kill_pooler(pooler);
-	ctl_tell_pooler(pooler, "SHOW VERSION");
+	ctl_command_pooler(pooler, "SHOW VERSION");
 }
 
 /* A PAUSE that RESUME has overtaken gets no answer, so its connection is replaced. */
 void
 ctl_resume_pooler(CtlPooler *pooler)
 {
-	ctl_tell_pooler(pooler, "RESUME");
+	ctl_command_pooler(pooler, "RESUME");
 	if (pooler->is_running && !open_console(pooler, &pooler->pause_console))
 		ctl_kill_pooler(pooler);
 }

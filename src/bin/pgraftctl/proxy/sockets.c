@@ -174,6 +174,6 @@ kill_client(CtlPooler *pooler, const PGresult *sockets, int row)
 		if (strcmp(PQgetvalue(sockets, i, pointers), client) != 0)
 			continue;
 		snprintf(command, sizeof(command), "KILL_CLIENT %s", ctl_field(sockets, i, "id"));
-		PQclear(ctl_ask_pooler(pooler, command));
+		PQclear(ctl_query_pooler(pooler, command));
 	}
 }

@@ -96,7 +96,7 @@ ctl_steer(void)
 static bool
 check_pools(CtlPooler *pooler, int64 now)
 {
-	PGresult   *pools = ctl_ask_pooler(pooler, "SHOW POOLS");
+	PGresult   *pools = ctl_query_pooler(pooler, "SHOW POOLS");
 
 	pooler->earlier_largest_pool = pooler->load.largest_pool;
 	pooler->load = measure_load(pools, pooler->config.tunables[CTL_POOL_SIZE]);
@@ -201,10 +201,10 @@ follow_route(CtlPooler *pooler, int wanted)
 				configure(pooler);
 				if (!ctl_write_pooler_config(proxy, pooler))
 					ctl_kill_pooler(pooler);
-				ctl_tell_pooler(pooler, "RELOAD");
+				ctl_command_pooler(pooler, "RELOAD");
 				break;
 			case CTL_ROUTE_RECONNECT:
-				ctl_tell_pooler(pooler, "RECONNECT");
+				ctl_command_pooler(pooler, "RECONNECT");
 				break;
 			case CTL_ROUTE_RESUME:
 				ctl_resume_pooler(pooler);
@@ -267,7 +267,7 @@ apply_tunables(CtlPooler *pooler)
 	for (int i = 0; i < CTL_N_TUNABLES; i++)
 	{
 		if (tunables[i] != pooler->config.tunables[i])
-			ctl_tell_pooler(pooler, "SET %s = %d", ctl_tunable_names[i], tunables[i]);
+			ctl_command_pooler(pooler, "SET %s = %d", ctl_tunable_names[i], tunables[i]);
 		pooler->config.tunables[i] = tunables[i];
 	}
 }
@@ -275,7 +275,7 @@ apply_tunables(CtlPooler *pooler)
 static void
 inspect(CtlPooler *pooler, CtlPoolState *pools)
 {
-	PGresult   *servers = ctl_ask_pooler(pooler, "SHOW SERVERS");
+	PGresult   *servers = ctl_query_pooler(pooler, "SHOW SERVERS");
 
 	memset(pools, 0, sizeof(*pools));
 	for (int row = 0; row < PQntuples(servers); row++)
@@ -294,7 +294,7 @@ inspect(CtlPooler *pooler, CtlPoolState *pools)
 static void
 cut(CtlPooler *pooler)
 {
-	PGresult   *sockets = ctl_ask_pooler(pooler, "SHOW SOCKETS");
+	PGresult   *sockets = ctl_query_pooler(pooler, "SHOW SOCKETS");
 	bool	   *chosen = pg_malloc0(PQntuples(sockets));
 
 	for (int row = 0; row < PQntuples(sockets); row++)

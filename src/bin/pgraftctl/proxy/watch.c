@@ -212,9 +212,9 @@ ctl_await_news(int ms)
 			continue;
 		if (sockets[i].revents != 0)
 			hear(watch, now);
-		else if (watch->step != STEP_NONE && now - watch->asked_at >= ABANDON_MS)
+		else if (watch->step != STEP_NONE && now - watch->queried_at >= ABANDON_MS)
 			lose(watch, "it does not answer", now);
-		else if (watch->step != STEP_NONE && now - watch->asked_at >= SILENT_MS)
+		else if (watch->step != STEP_NONE && now - watch->queried_at >= SILENT_MS)
 			state_of(watch)->service = CTL_SERVES_NOBODY;
 	}
 }
@@ -247,7 +247,7 @@ begin_login(CtlWatch *watch, int64 now)
 	watch->connection = ctl_begin_connection(ctl_watch_conninfo(watch));
 	watch->step = STEP_LOGIN;
 	watch->events = POLLOUT;
-	watch->asked_at = now;
+	watch->queried_at = now;
 	address = PQhostaddr(watch->connection);
 	if (PQstatus(watch->connection) == CONNECTION_BAD)
 		lose(watch, PQerrorMessage(watch->connection), now);
@@ -297,7 +297,7 @@ ask(CtlWatch *watch, Step step, int64 now)
 
 	pg_free(sql);
 	watch->step = step;
-	watch->asked_at = now;
+	watch->queried_at = now;
 	if (!is_sent)
 		lose(watch, PQerrorMessage(watch->connection), now);
 }

@@ -41,7 +41,7 @@ typedef struct Disk
 	uint64		old;			/* of data that the copy replaces */
 } Disk;
 
-static CtlTransfer ask_source(const char *conninfo, CtlPlan *plan);
+static CtlTransfer query_source(const char *conninfo, CtlPlan *plan);
 static bool take_spaces(const PGresult *result, CtlPlan *plan);
 static bool choose_directories(const char *data_directory, CtlPlan *plan);
 static bool check_writable(const char *directory, const char *what);
@@ -61,7 +61,7 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 
 	*remove_old = false;
 	for (i = 0; i < CTL_ATTEMPTS && asked == CTL_TRANSFER_STALLED && !ctl_end_requested; i++)
-		asked = ask_source(ctl_name_clone(conninfo, node_id), plan);
+		asked = query_source(ctl_name_clone(conninfo, node_id), plan);
 	if (asked != CTL_TRANSFER_DONE || !choose_directories(data_directory, plan))
 		return false;
 	disks = pg_malloc0(sizeof(Disk) * (plan->n + 2));
@@ -101,7 +101,7 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 }
 
 static CtlTransfer
-ask_source(const char *conninfo, CtlPlan *plan)
+query_source(const char *conninfo, CtlPlan *plan)
 {
 	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), CTL_SLOW_SECONDS);
 	char	   *size = ctl_value(ctl_try_query(connection, "SHOW wal_segment_size", 0, NULL, CTL_SLOW_SECONDS));

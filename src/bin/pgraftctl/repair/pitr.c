@@ -124,7 +124,7 @@ ctl_renew_login(const char *data_directory)
 }
 
 void
-ctl_look_for_restore(const char *data_directory)
+ctl_detect_restore(const char *data_directory)
 {
 	char	   *directory;
 	char	   *wish;

@@ -43,8 +43,8 @@ typedef struct Position
 	const char *name;
 } Position;
 
-static void ask_member(PGconn *connection, const PGresult *members, int row, Position *position);
-static char *ask_connected(PGconn *connection, const char *sql);
+static void query_position(PGconn *connection, const PGresult *members, int row, Position *position);
+static char *query_connected(PGconn *connection, const char *sql);
 static void print_positions(PGconn *connection, const Position *positions, int n, const Position *target,
 							bool has_wal);
 static char *describe(const Position *position, bool has_wal);
@@ -98,15 +98,15 @@ ctl_compare_positions(PGconn *connection, const char *target)
 
 	/* a server that has just started has no connections to the others yet */
 	while (ctl_now_ms() < end && !ctl_end_requested &&
-		   ask_connected(connection, "SELECT 1 FROM pg_stat_pgraft_members WHERE health = 'unreachable'"
-						 " AND pgraft_majority() = 'awaited' LIMIT 1") != NULL)
+		   query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_members WHERE health = 'unreachable'"
+						   " AND pgraft_majority() = 'awaited' LIMIT 1") != NULL)
 		ctl_pause(CTL_POLL_MS);
 	members = ctl_read(connection, members_query, 0, NULL, NULL);
 	ctl_exit_unless(members != NULL);
 	positions = pg_malloc0(sizeof(Position) * PQntuples(members));
 	for (int i = 0; i < PQntuples(members); i++)
 	{
-		ask_member(connection, members, i, &positions[i]);
+		query_position(connection, members, i, &positions[i]);
 		if (target != NULL ? strcmp(positions[i].id, target) == 0 :
 			PQgetvalue(members, i, MEMBER_IS_SELF)[0] == 't')
 			chosen = &positions[i];
@@ -118,18 +118,18 @@ ctl_compare_positions(PGconn *connection, const char *target)
 
 /* Fills the position of the member in that row, as far as it can be found out. */
 static void
-ask_member(PGconn *connection, const PGresult *members, int row, Position *position)
+query_position(PGconn *connection, const PGresult *members, int row, Position *position)
 {
 	char	   *answer;
 
 	position->id = PQgetvalue(members, row, MEMBER_ID);
 	position->name = PQgetvalue(members, row, MEMBER_NAME);
-	answer = ask_connected(connection, psprintf(NODE_QUERY, position->id));
+	answer = query_connected(connection, psprintf(NODE_QUERY, position->id));
 	if (answer == NULL && PQgetvalue(members, row, MEMBER_IS_SELF)[0] == 't')
-		answer = ask_connected(connection, psprintf(LOGIN_QUERY, position->id));
+		answer = query_connected(connection, psprintf(LOGIN_QUERY, position->id));
 	else if (answer == NULL && !PQgetisnull(members, row, MEMBER_HOST))
-		answer = ctl_ask_member(ctl_login_of(connection), PQgetvalue(members, row, MEMBER_HOST),
-								PQgetvalue(members, row, MEMBER_PORT), psprintf(LOGIN_QUERY, position->id));
+		answer = ctl_query_member(ctl_login_of(connection), PQgetvalue(members, row, MEMBER_HOST),
+								  PQgetvalue(members, row, MEMBER_PORT), psprintf(LOGIN_QUERY, position->id));
 	position->answers = answer != NULL;
 	if (sscanf(answer != NULL ? answer : PQgetvalue(members, row, MEMBER_LAST_KNOWN), "%llu %llu",
 			   &position->epoch, &position->end) != 2)
@@ -138,7 +138,7 @@ ask_member(PGconn *connection, const PGresult *members, int row, Position *posit
 
 /* Like ctl_try_query(), but reconnects: a primary without a majority may end its sessions. */
 static char *
-ask_connected(PGconn *connection, const char *sql)
+query_connected(PGconn *connection, const char *sql)
 {
 	char	   *answer = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_SLOW_SECONDS));
 
@@ -151,7 +151,7 @@ ask_connected(PGconn *connection, const char *sql)
 static void
 print_positions(PGconn *connection, const Position *positions, int n, const Position *target, bool has_wal)
 {
-	const char *primary = has_wal ? ask_connected(connection, psprintf(PRIMARY_QUERY, target->end)) : NULL;
+	const char *primary = has_wal ? query_connected(connection, psprintf(PRIMARY_QUERY, target->end)) : NULL;
 	const Position *best = target;
 
 	pg_log_warning("member %s %s%s", target->id, describe(target, has_wal), primary != NULL ? primary : "");

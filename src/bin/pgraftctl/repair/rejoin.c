@@ -159,7 +159,7 @@ rejoin_witness(const CtlOptions *options, bool running)
 		return CTL_FAILED;
 	if (!running)
 		return start(options);
-	ctl_look_at_own(options->data_directory, &own);
+	ctl_poll_own(options->data_directory, &own);
 	if (own.removed)
 	{
 		ctl_report_removed(options->data_directory);
@@ -213,7 +213,7 @@ decide_to_copy(const CtlOptions *options, int *code)
 
 	*code = CTL_FAILED;
 	if (options->force)
-		ctl_look_at_own(options->data_directory, &own);
+		ctl_poll_own(options->data_directory, &own);
 	if (own.is_primary)
 	{
 		refuse_primary(options);
@@ -255,7 +255,7 @@ wait_until_settled(const CtlOptions *options, CtlOwn *own)
 	{
 		int64		waited = ctl_now_ms() - begin;
 
-		ctl_look_at_own(options->data_directory, own);
+		ctl_poll_own(options->data_directory, own);
 
 		/*
 		 * what is left of a cluster that was abandoned has no majority, and
@@ -286,7 +286,7 @@ examine_follower(const CtlOptions *options, CtlOwn *own, int *code)
 	if (!found)
 		return false;
 	ctl_forget_source(&source);
-	ctl_look_at_own(options->data_directory, own);
+	ctl_poll_own(options->data_directory, own);
 	if (own->role != NULL && !own->follows && !own->is_primary && is_settled(own))
 		return true;
 	printf("Nothing to do: this server streams from the primary.\n");
@@ -327,7 +327,7 @@ is_settled(const CtlOwn *own)
 
 /*
  * True, after a message, when the source is this server itself: its address is in every
- * list, and it need not have told us what it is.
+ * list, and it need not have reported what it is.
  */
 static bool
 refuse_itself(const CtlOptions *options, const CtlSource *source)
@@ -538,7 +538,7 @@ wait_for_checkpoint(CtlSource *source, int seconds)
 	CtlState	state;
 	CtlWait		wait = {0};
 
-	while (ctl_ask_state(source->connection, CTL_ANSWER_SECONDS, &state) && !ctl_end_requested)
+	while (ctl_query_state(source->connection, CTL_ANSWER_SECONDS, &state) && !ctl_end_requested)
 	{
 		source->timeline = state.checkpoint_timeline;
 		if (state.checkpoint_timeline == state.timeline)

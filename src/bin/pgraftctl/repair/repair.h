@@ -284,7 +284,7 @@ extern bool ctl_renew_login(const char *data_directory);
  * Writes that request before the supervisor starts a restored server, if no other member runs.  Otherwise
  * warns.
  */
-extern void ctl_look_for_restore(const char *data_directory);
+extern void ctl_detect_restore(const char *data_directory);
 
 /* ---- positions.c ---- */
 

@@ -146,7 +146,7 @@ find_restored(const char *data_directory, uint32 *timeline)
 		return true;
 	memset(&own, 0, sizeof(own));
 	if (running)
-		ctl_look_at_own(data_directory, &own);
+		ctl_poll_own(data_directory, &own);
 	*timeline = own.timeline != 0 ? own.timeline :
 		get_controlfile(data_directory, &good)->checkPointCopy.ThisTimeLineID;
 	return ctl_was_restored(data_directory, *timeline);
@@ -162,7 +162,7 @@ wait_for_role(const CtlOptions *options)
 
 	while (!ctl_end_requested && ctl_now_ms() < end)
 	{
-		ctl_look_at_own(directory, &own);
+		ctl_poll_own(directory, &own);
 		if (own.is_primary && ctl_renew_login(directory))
 		{
 			printf("Done.  This server is the primary, with the restored data.\n");

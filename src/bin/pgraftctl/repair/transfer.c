@@ -22,7 +22,7 @@
 #include "repair/repair.h"
 #include "util/spawn.h"
 
-#define LOOK_SECONDS 1
+#define POLL_SECONDS 1
 
 typedef struct Watch
 {
@@ -34,7 +34,7 @@ typedef struct Watch
 
 static bool has_moved(pid_t program, const char *last_file, uint64 *activity);
 static bool has_stalled(Watch *watch);
-static CtlPeer ask_peer(const char *conninfo);
+static CtlPeer query_peer(const char *conninfo);
 static void report_stall(const Watch *watch);
 
 /*
@@ -73,7 +73,7 @@ ctl_run_transfer(char **argv, const char *option, const char *conninfo, const ch
 	argv[n] = NULL;
 	ctl_spawn(&child, argv);
 	watch.moved = watch.began;
-	while (!ctl_end_requested && !ctl_await_child(&child, LOOK_SECONDS * 1000))
+	while (!ctl_end_requested && !ctl_await_child(&child, POLL_SECONDS * 1000))
 	{
 		if (has_moved(child.pid, last_file, &activity))
 		{
@@ -123,7 +123,7 @@ ctl_await_transfer(PGconn *connection, const char *conninfo)
 	PGresult   *result;
 
 	watch.moved = watch.began;
-	while ((result = ctl_next_result(connection, LOOK_SECONDS)) == NULL && !ctl_end_requested &&
+	while ((result = ctl_next_result(connection, POLL_SECONDS)) == NULL && !ctl_end_requested &&
 		   PQstatus(connection) == CONNECTION_OK && ctl_is_silent(connection))
 		if (has_stalled(&watch))
 		{
@@ -138,17 +138,17 @@ has_stalled(Watch *watch)
 {
 	watch->silence.moving_ms = watch->moved - watch->began;
 	watch->silence.quiet_ms = ctl_now_ms() - watch->moved;
-	return ctl_is_overdue(&watch->silence) && ctl_is_stalled(&watch->silence, ask_peer(watch->conninfo));
+	return ctl_is_overdue(&watch->silence) && ctl_is_stalled(&watch->silence, query_peer(watch->conninfo));
 }
 
 static CtlPeer
-ask_peer(const char *conninfo)
+query_peer(const char *conninfo)
 {
 	PGconn	   *connection = ctl_connect_to_member(conninfo);
 	CtlPeer		answer = CTL_PEER_IDLE;
 	CtlState	state;
 
-	if (ctl_ask_state(connection, CTL_ANSWER_SECONDS, &state))
+	if (ctl_query_state(connection, CTL_ANSWER_SECONDS, &state))
 		answer = state.working[0] == '\0' ? CTL_PEER_UNKNOWN :
 			strcmp(state.working, "on") == 0 ? CTL_PEER_WORKS : CTL_PEER_IDLE;
 	else if (!ctl_is_silent(connection) && ctl_member_is_busy(conninfo))
@@ -179,7 +179,7 @@ ctl_wait_while_busy(CtlSource *source, bool (*is_busy) (const char *conninfo), i
 	while ((source->busy = is_busy(source->conninfo)) && !ctl_end_requested && ctl_now_ms() < end)
 	{
 		ctl_say_waiting(&wait, "a free connection to the primary", NULL, seconds);
-		ctl_pause(LOOK_SECONDS * 1000);
+		ctl_pause(POLL_SECONDS * 1000);
 	}
 	if (source->busy && seconds > 0 && !ctl_end_requested)
 	{

@@ -167,6 +167,6 @@ extern bool ctl_runs_in_unit(const char *unit);
  * Queues the action "start" or "stop".  `leader` is the main process of the service, or 0.  Returns
  * NULL, or if that is not permitted, the command that the user must run.
  */
-extern char *ctl_ask_systemd(const char *action, const char *unit, pid_t leader);
+extern char *ctl_request_systemd_job(const char *action, const char *unit, pid_t leader);
 
 #endif							/* PGRAFTCTL_SERVER_H */

@@ -87,7 +87,7 @@ ctl_runs_in_unit(const char *unit)
 
 /* deploy/systemd/sudoers permits the name of a service without its suffix. */
 char *
-ctl_ask_systemd(const char *action, const char *unit, pid_t leader)
+ctl_request_systemd_job(const char *action, const char *unit, pid_t leader)
 {
 	const char *suffix = strrchr(unit, '.');
 	char	   *name = suffix != NULL && strcmp(suffix, ".service") == 0 ? pnstrdup(unit, suffix - unit) : pg_strdup(unit);

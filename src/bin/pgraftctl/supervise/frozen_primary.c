@@ -62,7 +62,7 @@ is_newer_primary(const char *conninfo, const char *own_node, uint64 own_epoch)
 {
 	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", conninfo), CTL_PROBE_SECONDS);
 	CtlState	state;
-	bool		newer = ctl_ask_state(connection, CTL_PROBE_SECONDS, &state) && state.writes &&
+	bool		newer = ctl_query_state(connection, CTL_PROBE_SECONDS, &state) && state.writes &&
 		strcmp(state.node, own_node) != 0 && state.primary_of > own_epoch;
 
 	PQfinish(connection);

@@ -109,7 +109,7 @@ run_start(CtlOptions *options)
 	unit = ctl_configured_unit(directory, packaged);
 	if (unit == NULL || ctl_runs_in_unit(unit))
 		return start_unmanaged(options) == CTL_OK ? await_start(options, false, in_doubt) : CTL_FAILED;
-	command = ctl_ask_systemd("start", unit, 0);
+	command = ctl_request_systemd_job("start", unit, 0);
 	if (command == NULL)
 	{
 		int			code = await_start(options, true, in_doubt);
@@ -216,7 +216,7 @@ run_stop(CtlOptions *options)
 	ctl_warn_of_slots_at_stop(directory);
 	if (unit != NULL && !ctl_runs_in_unit(unit))
 	{
-		char	   *command = ctl_ask_systemd("stop", unit, leader);
+		char	   *command = ctl_request_systemd_job("stop", unit, leader);
 
 		if (command == NULL)
 			return await_stop(options);
@@ -343,7 +343,7 @@ works(const char *data_directory, PGconn **connection, char **goal)
 
 	if (*connection == NULL)
 		*connection = ctl_connect_to_own(data_directory);
-	if (PQstatus(*connection) != CONNECTION_OK || !ctl_ask_state(*connection, CTL_PROBE_SECONDS, &state))
+	if (PQstatus(*connection) != CONNECTION_OK || !ctl_query_state(*connection, CTL_PROBE_SECONDS, &state))
 	{
 		/* a server outside HA mode has nothing left to do */
 		if (PQstatus(*connection) == CONNECTION_OK && !ctl_is_silent(*connection))

@@ -58,13 +58,13 @@
 #include "upgrade/upgrade.h"
 #include "util/spawn.h"
 
-#define LOOK_INTERVAL_MS 1000
-#define TAKEN_OVER_MS 50		/* between two looks whether such a server has
-								 * ended */
+#define POLL_INTERVAL_MS 1000
+#define TAKEN_OVER_MS 50		/* between two checks whether such a server
+								 * has ended */
 #define FIRST_BACKOFF_MS 100
 #define MAX_BACKOFF_MS 30000
 #define MAX_REPAIR_BACKOFF_MS 600000	/* each attempt may copy the database */
-#define HOPELESS_MS 60000		/* between two looks for space */
+#define HOPELESS_MS 60000		/* between two checks for space */
 #define RESTART_MS 1500			/* in which "pg_ctl restart" starts a server
 								 * that it ended */
 
@@ -93,10 +93,11 @@ static void advise(const char *data_directory, CtlRemedy remedy, const char *dam
 static bool repair(const CtlOptions *options, Life *life);
 static void live(const CtlOptions *options, Life *life);
 static bool collect_children(const CtlOptions *options, pid_t postmaster, Life *life);
-static void look(const CtlOptions *options, pid_t postmaster, Life *life);
-static void tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Life *life);
+static void poll_server(const CtlOptions *options, pid_t postmaster, Life *life);
+static void publish_status(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored,
+						   Life *life);
 static bool find_source(const CtlOptions *options, CtlSource *source);
-static void look_for_task(const CtlOptions *options, Life *life);
+static void poll_task(const CtlOptions *options, Life *life);
 static pid_t start_postmaster(const char *data_directory);
 static void install_handlers(void);
 static void take_signal(int signal_number);
@@ -128,7 +129,7 @@ const CtlCommand ctl_cmd_run = {
 
 /* No repair before then, and how long the next failure puts it off. */
 static int64 next_repair = 0;
-static int	repair_backoff = LOOK_INTERVAL_MS;
+static int	repair_backoff = POLL_INTERVAL_MS;
 
 static char *consensus_directory;
 static char *task_file;
@@ -316,7 +317,7 @@ repair(const CtlOptions *options, Life *life)
 		ctl_write_copies(consensus_directory, (CtlCopies) {ctl_read_copies(consensus_directory).n + 1, true});
 	if (repaired)
 	{
-		repair_backoff = LOOK_INTERVAL_MS;
+		repair_backoff = POLL_INTERVAL_MS;
 		return true;
 	}
 	next_repair = ctl_now_ms() + repair_backoff;
@@ -347,7 +348,7 @@ live(const CtlOptions *options, Life *life)
 			kill(postmaster, SIGINT);
 
 			/* the end of a child ends this pause */
-			pg_usleep((life->taken_over ? TAKEN_OVER_MS : LOOK_INTERVAL_MS) * 1000);
+			pg_usleep((life->taken_over ? TAKEN_OVER_MS : POLL_INTERVAL_MS) * 1000);
 			continue;
 		}
 		if (reload_requested)
@@ -357,12 +358,12 @@ live(const CtlOptions *options, Life *life)
 		}
 		if (ctl_server_pid(options->data_directory) == postmaster)
 		{
-			look(options, postmaster, life);
+			poll_server(options, postmaster, life);
 			if (!life->repair)
-				look_for_task(options, life);
+				poll_task(options, life);
 		}
 		if (!life->repair && !life->restart)
-			ctl_pause(LOOK_INTERVAL_MS);
+			ctl_pause(POLL_INTERVAL_MS);
 	}
 	if (life->restart)
 		ctl_record_task(task_file, &life->task, PGRAFT_TASK_DONE, "");
@@ -398,13 +399,13 @@ collect_children(const CtlOptions *options, pid_t postmaster, Life *life)
  * the log says that we do not look after it.
  */
 static void
-look(const CtlOptions *options, pid_t postmaster, Life *life)
+poll_server(const CtlOptions *options, pid_t postmaster, Life *life)
 {
 	CtlOwn		own;
 	bool		stuck;
 	bool		restored;
 
-	ctl_look_at_own(options->data_directory, &own);
+	ctl_poll_own(options->data_directory, &own);
 
 	/* a server that has lost WAL may never become consistent */
 	if (!own.answers && own.reason == NULL)
@@ -424,7 +425,7 @@ look(const CtlOptions *options, pid_t postmaster, Life *life)
 	}
 	stuck = own.role != NULL && (strcmp(own.role, "reclone") == 0 || strcmp(own.role, "rewind") == 0);
 	restored = stuck && ctl_was_restored(options->data_directory, own.timeline);
-	tell(options, &own, stuck, restored, life);
+	publish_status(options, &own, stuck, restored, life);
 	if (life->restores && own.is_primary && ctl_renew_login(options->data_directory))
 	{
 		ctl_forget_target(options->data_directory);
@@ -441,7 +442,7 @@ look(const CtlOptions *options, pid_t postmaster, Life *life)
 }
 
 static void
-tell(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Life *life)
+publish_status(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored, Life *life)
 {
 	char	   *status = own->role != NULL ? own->role :
 		psprintf("its role is not known: %.*s", (int) strcspn(own->reason, "\n"), own->reason);
@@ -482,14 +483,14 @@ find_source(const CtlOptions *options, CtlSource *source)
 	was_busy = source->busy;
 	if (possible)
 		return true;
-	next_repair = ctl_now_ms() + (source->busy ? LOOK_INTERVAL_MS : HOPELESS_MS);
+	next_repair = ctl_now_ms() + (source->busy ? POLL_INTERVAL_MS : HOPELESS_MS);
 	ctl_forget_source(source);
 	return false;
 }
 
 /* What cannot work is refused while the server still serves. */
 static void
-look_for_task(const CtlOptions *options, Life *life)
+poll_task(const CtlOptions *options, Life *life)
 {
 	CtlOptions	how = *options;
 	PgraftTask *task = &life->task;
@@ -519,7 +520,7 @@ start_postmaster(const char *data_directory)
 {
 	CtlChild	child = {.lifetime = CTL_OUTLIVES_US};
 
-	ctl_look_for_restore(data_directory);
+	ctl_detect_restore(data_directory);
 	pg_log_info("starting the server in \"%s\"", data_directory);
 	return ctl_spawn_postmaster(&child, ctl_postgres_command(data_directory), data_directory);
 }
@@ -535,7 +536,7 @@ install_handlers(void)
 	sigaction(SIGINT, &action, NULL);
 	sigaction(SIGHUP, &action, NULL);
 
-	/* a child's end ends the pause between two looks, and nothing else */
+	/* a child's end ends the pause between two polls, and nothing else */
 	action.sa_flags = SA_RESTART;
 	sigaction(SIGCHLD, &action, NULL);
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * plan.c
- *	  Looks whether a server can be upgraded, and prints what will happen.
+ *	  Checks whether a server can be upgraded, and prints what will happen.
  *
  * What the new programs must say is asked in upgrade_new.c and upgrade_settings.c, with a new
  * database in the work directory.  Nothing else changes.

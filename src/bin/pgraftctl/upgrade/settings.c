@@ -32,7 +32,7 @@
 #include "datadir/datadir.h"
 #include "upgrade/upgrade.h"
 
-#define MAX_LOOKS 5
+#define MAX_CHECKS 5
 #define UNKNOWN "unrecognized configuration parameter \""
 
 const char *const ctl_password_files[2] = {"pgpass", "superuser.pgpass"};
@@ -46,7 +46,7 @@ static bool is_settings_file(const char *name);
 static bool adapt_file(const CtlUpgrade *upgrade, const char *path);
 static bool write_copy(const CtlUpgrade *upgrade, const char *path, const char *text);
 static char *rename_cluster(const CtlUpgrade *upgrade, char *text);
-static char *look(const CtlUpgrade *upgrade);
+static char *check_copies(const CtlUpgrade *upgrade);
 static int	leave_unknown_out(const CtlUpgrade *upgrade, char *answer);
 static bool is_copy(const CtlUpgrade *upgrade, const char *path);
 static bool comment_out(const char *path, int number, const char *major);
@@ -57,7 +57,7 @@ ctl_carry_settings(const CtlUpgrade *upgrade)
 	char	   *own = psprintf("%s/own", upgrade->work);
 	char	   *outside = psprintf("%s/etc", upgrade->work);
 	char	   *answer;
-	int			looks;
+	int			attempts;
 
 	if (mkdir(own, pg_dir_create_mode) != 0 || mkdir(outside, pg_dir_create_mode) != 0)
 		return ctl_fail("could not create a directory in \"%s\": %m", upgrade->work);
@@ -68,11 +68,11 @@ ctl_carry_settings(const CtlUpgrade *upgrade)
 		return false;
 
 	/*
-	 * a setting in a file that is included is named by the next look, if at
+	 * a setting in a file that is included is named by the next check, if at
 	 * all
 	 */
-	for (looks = 0; (answer = look(upgrade)) != NULL; looks++)
-		if (looks == MAX_LOOKS || leave_unknown_out(upgrade, pg_strdup(answer)) == 0)
+	for (attempts = 0; (answer = check_copies(upgrade)) != NULL; attempts++)
+		if (attempts == MAX_CHECKS || leave_unknown_out(upgrade, pg_strdup(answer)) == 0)
 		{
 			pg_log_error("PostgreSQL %s cannot use the settings of this server", upgrade->major);
 			pg_log_error_detail("%s", answer);
@@ -227,7 +227,7 @@ rename_cluster(const CtlUpgrade *upgrade, char *text)
 
 /* NULL when it can read them. */
 static char *
-look(const CtlUpgrade *upgrade)
+check_copies(const CtlUpgrade *upgrade)
 {
 	char	   *directory = psprintf("%s/%s", upgrade->work, upgrade->configuration[0] != '\0' ? "etc" : "own");
 	char	   *argv[] = {

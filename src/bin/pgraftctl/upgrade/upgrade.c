@@ -5,7 +5,7 @@
  *
  * On the primary:
  *
- *		1. look, with a new database in a work directory	nothing has changed
+ *		1. check, with a new database in a work directory	nothing has changed
  *		2. the journal (datadir/journal.c), and the cluster is paused
  *		3. stop the server, run pg_upgrade, and add what it leaves behind
  *		4. settings and consensus directory move to the new database
@@ -164,10 +164,10 @@ static bool
 lock_upgrade(const char *data_directory)
 {
 	int			fd = open(data_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int			looks = 10;
+	int			attempts = 10;
 
-	/* a supervisor looks whether it is locked */
-	for (; fd >= 0 && looks > 0; looks--)
+	/* a supervisor checks whether it is locked */
+	for (; fd >= 0 && attempts > 0; attempts--)
 	{
 		if (flock(fd, LOCK_EX | LOCK_NB) == 0)
 			return true;
@@ -431,7 +431,7 @@ follows(const char *data_directory)
 {
 	CtlOwn		own;
 
-	ctl_look_at_own(data_directory, &own);
+	ctl_poll_own(data_directory, &own);
 	return own.follows || (own.role != NULL && strcmp(own.role, "witness") == 0);
 }
 

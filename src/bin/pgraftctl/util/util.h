@@ -20,7 +20,7 @@ extern volatile sig_atomic_t ctl_end_requested;
 /* Lets the first SIGINT or SIGTERM set that.  The same signal again ends the program. */
 extern void ctl_end_on_signals(void);
 
-/* A wait looks at ctl_end_requested this often, because the signal may come just before it. */
+/* A wait checks ctl_end_requested this often, because the signal may come just before it. */
 #define CTL_SLICE_MS 100
 
 /* The pauses between two rounds of a loop that waits for something */
