@@ -256,7 +256,7 @@ extern bool ctl_member_is_busy(const char *conninfo);
  * Adjusts the time limit of ctl_connect_to_member() after a search for the primary.  It doubles, up to a
  * maximum, if none was found and a server was silent.  Success resets it.
  */
-extern void ctl_adapt_patience(bool found, bool somebody_silent);
+extern void ctl_adapt_connect_timeout(bool found, bool somebody_silent);
 
 /* Reads the server's state.  Returns false, with state->reason, if the server does not report it. */
 extern bool ctl_query_state(PGconn *connection, int seconds, CtlState *state);

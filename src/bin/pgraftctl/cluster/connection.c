@@ -41,7 +41,7 @@ typedef struct HeldOutput
 static PGconn *open_connection(const char *conninfo, int seconds, PGVerbosity verbosity);
 static void await_login(PGconn *connection, int64 deadline);
 static char *chosen_conninfo(const CtlOptions *options);
-static PGconn *open_patiently(const char *conninfo, const char *first_database);
+static PGconn *open_with_retries(const char *conninfo, const char *first_database);
 static PGconn *open_anywhere(const char *conninfo, const char *first_database);
 static void try_database(PGconn **best, const char *conninfo, const char *database);
 static PGconn *open_blocking(const char *conninfo);
@@ -58,7 +58,7 @@ ctl_connect(const CtlOptions *options)
 	char	   *conninfo = chosen_conninfo(options);
 	const char *database = ctl_option_of(ctl_complete_conninfo(conninfo), "dbname");
 
-	return open_patiently(conninfo, database != NULL ? database : ctl_user_variable("PGDATABASE"));
+	return open_with_retries(conninfo, database != NULL ? database : ctl_user_variable("PGDATABASE"));
 }
 
 /* The options override the string.  That overrides the service, and the service the variables. */
@@ -103,12 +103,12 @@ chosen_conninfo(const CtlOptions *options)
 PGconn *
 ctl_connect_to_extension(const char *conninfo)
 {
-	return open_patiently(conninfo, NULL);
+	return open_with_retries(conninfo, NULL);
 }
 
 /* A server that changes its role, or starts, lets nobody in for a moment. */
 static PGconn *
-open_patiently(const char *conninfo, const char *first_database)
+open_with_retries(const char *conninfo, const char *first_database)
 {
 	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
 	PGconn	   *connection = open_anywhere(conninfo, first_database);

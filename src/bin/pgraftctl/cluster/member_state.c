@@ -20,9 +20,9 @@
 #include "cluster/cluster.h"
 
 #define CONNECT_SECONDS 5
-#define MAX_PATIENCE 4
+#define MAX_TIMEOUT_FACTOR 4
 
-static int	patience = 1;
+static int	timeout_factor = 1;
 
 static char *value_of(const char *text, const char *name);
 
@@ -31,26 +31,26 @@ static char *value_of(const char *text, const char *name);
  * busier.
  */
 void
-ctl_adapt_patience(bool found, bool somebody_silent)
+ctl_adapt_connect_timeout(bool found, bool somebody_silent)
 {
 	if (found)
-		patience = 1;
+		timeout_factor = 1;
 	else if (somebody_silent)
-		patience = Min(patience * 2, MAX_PATIENCE);
+		timeout_factor = Min(timeout_factor * 2, MAX_TIMEOUT_FACTOR);
 }
 
 PGconn *
 ctl_connect_to_member(const char *conninfo)
 {
 	PGconn	   *connection = ctl_connect_within(psprintf("dbname=postgres %s", conninfo),
-												CONNECT_SECONDS * patience);
+												CONNECT_SECONDS * timeout_factor);
 	PGconn	   *other;
 
 	/* one that says nothing would say nothing once more */
 	if (PQstatus(connection) == CONNECTION_OK || ctl_is_silent(connection) ||
 		ctl_end_requested)
 		return connection;
-	other = ctl_connect_within(psprintf("%s replication=true", conninfo), CONNECT_SECONDS * patience);
+	other = ctl_connect_within(psprintf("%s replication=true", conninfo), CONNECT_SECONDS * timeout_factor);
 	if (PQstatus(other) == CONNECTION_OK)
 	{
 		PQfinish(connection);

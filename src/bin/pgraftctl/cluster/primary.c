@@ -131,7 +131,7 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 		}
 		if (!again)
 		{
-			ctl_adapt_patience(found, candidates.silent);
+			ctl_adapt_connect_timeout(found, candidates.silent);
 			return found;
 		}
 		ctl_pause(CTL_SLOW_POLL_MS);

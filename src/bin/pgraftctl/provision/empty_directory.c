@@ -25,8 +25,8 @@
 #define ANSWER_MS 2000
 #define POLL_INTERVAL_MS 1000
 #define MAX_BACKOFF_MS 60000	/* each attempt may copy the database */
-#define PATIENCE_MS 30000		/* in which a cluster with a majority has a
-								 * primary */
+#define PRIMARY_TIMEOUT_MS 30000	/* in which a cluster with a majority has
+									 * a primary */
 
 static PgraftProbe probe_hosts(const char *conninfo, char **endpoint);
 static bool is_whole(const CtlOptions *options);
@@ -167,7 +167,7 @@ find_primary(const CtlOptions *options)
 	}
 	if (servers_since == 0)
 		servers_since = ctl_now_ms();
-	if (!said_stuck && ctl_now_ms() >= servers_since + PATIENCE_MS)
+	if (!said_stuck && ctl_now_ms() >= servers_since + PRIMARY_TIMEOUT_MS)
 	{
 		pg_log_warning("the cluster has no primary, so this member cannot join");
 		pg_log_warning_hint("If a majority of the members is permanently lost, run \"pgraftctl recover\" on the member with the newest data.");

@@ -18,9 +18,9 @@
 
 #define DAMAGED_STARTS 2		/* one failure may be an accident */
 #define MAX_COPIES 5
-#define FIRST_PATIENCE_MS 8000
-#define MAX_PATIENCE_MS 60000
-#define BLIND_PATIENCE_MS 600000
+#define FIRST_TIMEOUT_MS 8000
+#define MAX_TIMEOUT_MS 60000
+#define BLIND_TIMEOUT_MS 600000
 
 CtlRemedy
 ctl_choose_remedy(const CtlFailure *failure)
@@ -40,7 +40,7 @@ ctl_choose_remedy(const CtlFailure *failure)
 bool
 ctl_is_overdue(const CtlSilence *silence)
 {
-	return silence->quiet_ms >= Min(FIRST_PATIENCE_MS + silence->moving_ms / 20, MAX_PATIENCE_MS);
+	return silence->quiet_ms >= Min(FIRST_TIMEOUT_MS + silence->moving_ms / 20, MAX_TIMEOUT_MS);
 }
 
 /* After a single denial the data may just be on its way. */
@@ -48,5 +48,5 @@ bool
 ctl_is_stalled(CtlSilence *silence, CtlPeer answer)
 {
 	silence->denials = answer == CTL_PEER_IDLE ? silence->denials + 1 : 0;
-	return silence->denials >= 2 || (answer == CTL_PEER_UNKNOWN && silence->quiet_ms >= BLIND_PATIENCE_MS);
+	return silence->denials >= 2 || (answer == CTL_PEER_UNKNOWN && silence->quiet_ms >= BLIND_TIMEOUT_MS);
 }
