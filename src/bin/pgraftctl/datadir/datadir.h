@@ -135,7 +135,7 @@ extern char *ctl_try_start(const char *data_directory, char *const *command, con
 typedef struct CtlServerTls
 {
 	char	   *certificate;	/* NULL = the server shows the member's */
-	char	   *authority;		/* verifies clients; NULL = none of its own */
+	char	   *ca_file;		/* verifies clients; NULL = none of its own */
 	bool		is_trusted;		/* the members' CA file verifies the
 								 * certificate */
 } CtlServerTls;

@@ -51,7 +51,7 @@ ctl_find_server_tls(const CtlOptions *options, bool is_own, const char *override
 	if (!is_on(ctl_conf_get(settings, "ssl")))
 		return tls;
 	if (!is_members_file(member, "ssl_ca_file"))
-		tls.authority = readable_file(options, settings, "ssl_ca_file", "");
+		tls.ca_file = readable_file(options, settings, "ssl_ca_file", "");
 	if (!is_members_file(member, "ssl_cert_file") && !is_requested(options, "replace") &&
 		readable_file(options, settings, "ssl_key_file", "server.key") != NULL)
 		tls.certificate = readable_file(options, settings, "ssl_cert_file", "server.crt");
@@ -84,18 +84,18 @@ ctl_certificate_settings(const CtlOptions *options, const char *name, const CtlS
 	const char *directory = options->certificates;
 	char	   *certificate;
 	char	   *key;
-	char	   *authority;
+	char	   *ca_file;
 	char	   *lines;
 
 	if (directory == NULL)
 		return pg_strdup("");
 	certificate = ctl_conf_entry("ssl_cert_file", psprintf("%s/%s.crt", directory, name));
 	key = ctl_conf_entry("ssl_key_file", psprintf("%s/%s.key", directory, name));
-	authority = ctl_conf_entry("ssl_ca_file", psprintf("%s/ca.crt", directory));
-	lines = psprintf("pgraft.%spgraft.%spgraft.%sssl = 'on'\n", certificate, key, authority);
+	ca_file = ctl_conf_entry("ssl_ca_file", psprintf("%s/ca.crt", directory));
+	lines = psprintf("pgraft.%spgraft.%spgraft.%sssl = 'on'\n", certificate, key, ca_file);
 	if (tls->certificate != NULL)
 		return lines;
-	return psprintf("%s%s%s%s", lines, certificate, key, tls->authority == NULL ? authority : "");
+	return psprintf("%s%s%s%s", lines, certificate, key, tls->ca_file == NULL ? ca_file : "");
 }
 
 /* Returns the entries of all configuration files, with or without those of pgraft.conf. */
@@ -159,7 +159,7 @@ is_trusted(const CtlOptions *options, const CtlServerTls *tls)
 	PgraftTlsFault fault;
 
 	shown[PGRAFT_TLS_CERTIFICATE] = verifier[PGRAFT_TLS_CERTIFICATE] = text_of(tls->certificate);
-	shown[PGRAFT_TLS_CA] = text_of(tls->authority != NULL ? tls->authority : tls->certificate);
+	shown[PGRAFT_TLS_CA] = text_of(tls->ca_file != NULL ? tls->ca_file : tls->certificate);
 	verifier[PGRAFT_TLS_CA] = text_of(psprintf("%s/ca.crt", options->certificates));
 	fault = pgraft_tls_check_peer(shown, verifier, &error);
 	return fault == PGRAFT_TLS_FINE || fault == PGRAFT_TLS_PURPOSE;

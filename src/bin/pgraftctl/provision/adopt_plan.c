@@ -406,8 +406,8 @@ print_tls(const CtlOptions *options, const CtlChanges *changes)
 	else
 		printf("\nThe member's certificate replaces \"%s\".  Clients that verify that one will refuse the server.\n"
 			   "To avoid that, use --server-certificate keep.\n", setting(changes, "ssl_cert_file"));
-	if (tls->authority != NULL)
-		printf("It keeps the CA that verifies its clients, \"%s\".\n", tls->authority);
+	if (tls->ca_file != NULL)
+		printf("It keeps the CA that verifies its clients, \"%s\".\n", tls->ca_file);
 	if (tls->certificate != NULL && !tls->is_trusted)
 		printf("The members' CA has not issued that certificate.  So standbys identify the primary by SCRAM channel binding,\n"
 			   "and \"pgraftctl proxy\" needs the CA of that certificate.\n");

@@ -97,7 +97,7 @@ ctl_check_server_certificate(CtlOptions *options, PGconn *connection, bool is_ne
 		return false;
 	options->binds_channel = ctl_binds_channel(PQgetvalue(row, 0, 0));
 	primary->has_own_certificate = PQgetvalue(row, 0, 1)[0] == 't';
-	primary->has_own_authority = PQgetvalue(row, 0, 2)[0] == 't';
+	primary->has_own_ca = PQgetvalue(row, 0, 2)[0] == 't';
 	PQclear(row);
 	if (!is_new || own.certificate == NULL || own.is_trusted || options->binds_channel)
 		return true;
@@ -122,7 +122,7 @@ ctl_report_server_tls(const CtlOptions *options, const CtlPrimaryTls *primary)
 		pg_log_warning_hint("Set \"ssl_cert_file\" and \"ssl_key_file\" in \"%s\", and reload the server.",
 							ctl_member_file(options->data_directory));
 	}
-	if (own.authority == NULL && primary->has_own_authority)
+	if (own.ca_file == NULL && primary->has_own_ca)
 	{
 		pg_log_warning("the primary verifies the certificates of clients with a CA that this server does not have");
 		pg_log_warning_hint("Copy the primary's \"ssl_ca_file\" to this machine, set it in \"%s\", and reload the server.",

@@ -37,7 +37,7 @@ typedef struct CtlStandby
 typedef struct CtlPrimaryTls
 {
 	bool		has_own_certificate;
-	bool		has_own_authority;
+	bool		has_own_ca;
 } CtlPrimaryTls;
 
 /* One call of "join".  Each stage adds what it has found out. */

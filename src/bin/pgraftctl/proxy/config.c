@@ -217,14 +217,14 @@ append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *
 	appendPQExpBuffer(text, "server_login_retry = 0.%03d\n", CTL_LOGIN_RETRY_MS);
 	appendPQExpBuffer(text, "log_connections = %d\nlog_disconnections = 0\nlog_stats = 0\n", proxy->logs_logins);
 	appendPQExpBuffer(text, "server_tls_sslmode = %s\n", proxy->sslmode);
-	if (proxy->authority != NULL)
-		appendPQExpBuffer(text, "server_tls_ca_file = %s\n", proxy->authority);
+	if (proxy->ca_file != NULL)
+		appendPQExpBuffer(text, "server_tls_ca_file = %s\n", proxy->ca_file);
 
 	/* without a CA for clients, PgBouncer needs the system's list of CAs */
 	if (proxy->certificate != NULL)
 		appendPQExpBuffer(text, "client_tls_sslmode = require\nclient_tls_cert_file = %s\n"
 						  "client_tls_key_file = %s\nclient_tls_ca_file = %s\n",
-						  proxy->certificate, proxy->key, proxy->authority);
+						  proxy->certificate, proxy->key, proxy->ca_file);
 	for (const SimpleStringListCell *cell = proxy->settings.head; cell != NULL; cell = cell->next)
 		appendPQExpBuffer(text, "%s\n", cell->val);
 	for (int i = 0; i < CTL_N_TUNABLES; i++)

@@ -160,10 +160,10 @@ append_checked_servers(PQExpBuffer text, const CtlProxy *proxy, const CheckedMem
 		appendPQExpBuffer(text, "    server m%d ", i + 1);
 		append_haproxy_word(text, psprintf("%s:%s", members[i].host, members[i].port));
 		appendPQExpBuffer(text, " check port %d", ctl_number_of(members[i].http_port));
-		if (members[i].https && proxy->authority != NULL)
+		if (members[i].https && proxy->ca_file != NULL)
 		{
 			appendPQExpBufferStr(text, " check-ssl verify required ca-file ");
-			append_haproxy_word(text, proxy->authority);
+			append_haproxy_word(text, proxy->ca_file);
 		}
 		else if (members[i].https)
 			appendPQExpBufferStr(text, " check-ssl verify none");

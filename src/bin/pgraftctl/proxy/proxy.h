@@ -46,7 +46,7 @@ typedef struct CtlProxy
 	/* Derived from them. */
 	const char *user;			/* the proxy's own role */
 	const char *password;
-	const char *authority;		/* the CA that verifies servers; NULL = none */
+	const char *ca_file;		/* the CA that verifies servers; NULL = none */
 	const char *sslmode;		/* towards servers */
 	const char *certificate;	/* shown to clients, needs a CA; NULL = no TLS */
 	const char *key;

@@ -44,7 +44,7 @@ ctl_run_proxy(const CtlOptions *options, CtlProxy *proxy)
 		return CTL_USAGE;
 	if (!start(proxy))
 		return ctl_end_requested ? CTL_OK : CTL_FAILED;
-	ctl_begin_watching(proxy, proxy->authority != NULL || ctl_option_of(options->from, "sslmode") != NULL);
+	ctl_begin_watching(proxy, proxy->ca_file != NULL || ctl_option_of(options->from, "sslmode") != NULL);
 	ctl_set_watch_login(login);
 	ctl_watch_first_servers(proxy, options->from);
 	while (!ctl_end_requested)

@@ -67,8 +67,8 @@ complete_login(const CtlOptions *options, CtlProxy *proxy, const char *password)
 	PGconn	   *dry_run;
 
 	login = ctl_with_option(login, "user", proxy->user);
-	if (proxy->authority != NULL)
-		login = ctl_with_option(login, "sslrootcert", proxy->authority);
+	if (proxy->ca_file != NULL)
+		login = ctl_with_option(login, "sslrootcert", proxy->ca_file);
 	if (password != NULL)
 		login = ctl_with_option(login, "password", password);
 	dry_run = ctl_begin_connection(ctl_complete_conninfo(psprintf("%s %s", ctl_without_option(options->from, ""), login)));
@@ -88,12 +88,12 @@ choose_tls(const CtlOptions *options, CtlProxy *proxy)
 	const char *mode = ctl_option_of(options->from, "sslmode");
 	const char *root = ctl_option_of(options->from, "sslrootcert");
 
-	proxy->authority = root != NULL ? ctl_absolute_path(root) :
+	proxy->ca_file = root != NULL ? ctl_absolute_path(root) :
 		options->certificates != NULL ? psprintf("%s/ca.crt", options->certificates) : NULL;
-	proxy->sslmode = proxy->authority != NULL ? "verify-ca" : mode != NULL ? mode : "prefer";
-	if (proxy->authority == NULL && strncmp(proxy->sslmode, "verify", strlen("verify")) == 0)
+	proxy->sslmode = proxy->ca_file != NULL ? "verify-ca" : mode != NULL ? mode : "prefer";
+	if (proxy->ca_file == NULL && strncmp(proxy->sslmode, "verify", strlen("verify")) == 0)
 		return ctl_wrong_usage("sslmode \"%s\" needs --certificates or sslrootcert", mode) == CTL_OK;
-	if (proxy->authority != NULL && mode != NULL && strncmp(mode, "verify", strlen("verify")) != 0)
+	if (proxy->ca_file != NULL && mode != NULL && strncmp(mode, "verify", strlen("verify")) != 0)
 		return ctl_wrong_usage("sslmode \"%s\" cannot be used together with a CA", mode) == CTL_OK;
 	if (options->certificates != NULL && proxy->tls_name != NULL)
 	{
@@ -116,7 +116,7 @@ ctl_check_proxy_texts(const CtlProxy *proxy)
 {
 	const char *const texts[][2] = {
 		{"the role", proxy->user}, {"the password", proxy->password}, {"the directory", proxy->directory},
-		{"the address", proxy->listen}, {"the sslmode", proxy->sslmode}, {"the path of the CA", proxy->authority},
+		{"the address", proxy->listen}, {"the sslmode", proxy->sslmode}, {"the path of the CA", proxy->ca_file},
 		{"the path of the certificate", proxy->certificate}
 	};
 
@@ -146,16 +146,16 @@ check_tls_files(const CtlProxy *proxy)
 {
 	const char *const own[] = {proxy->certificate, proxy->key};
 	SSL_CTX    *context = SSL_CTX_new(TLS_client_method());
-	bool		has_authority = proxy->authority == NULL ||
-		(context != NULL && SSL_CTX_load_verify_locations(context, proxy->authority, NULL) == 1);
+	bool		has_ca = proxy->ca_file == NULL ||
+		(context != NULL && SSL_CTX_load_verify_locations(context, proxy->ca_file, NULL) == 1);
 
 	SSL_CTX_free(context);
-	if (!has_authority)
+	if (!has_ca)
 	{
-		if (access(proxy->authority, R_OK) != 0)
-			pg_log_error("could not read file \"%s\": %m", proxy->authority);
+		if (access(proxy->ca_file, R_OK) != 0)
+			pg_log_error("could not read file \"%s\": %m", proxy->ca_file);
 		else
-			pg_log_error("file \"%s\" has no certificate in PEM format", proxy->authority);
+			pg_log_error("file \"%s\" has no certificate in PEM format", proxy->ca_file);
 		pg_log_error_hint("Copy \"ca.crt\" of the members there.");
 		return false;
 	}
