@@ -231,7 +231,7 @@ typedef struct CtlState			/* see src/sql/member_state.c */
 	uint32		timeline;
 	uint32		checkpoint_timeline;
 	char	   *cluster;		/* its number */
-	bool		removed;		/* it has learned that it is no member any
+	bool		removed;		/* it has learned that it is not a member any
 								 * more */
 	bool		foreign_cluster;	/* there is another cluster of this name */
 	char	   *ids;			/* of the members, their memberships, where

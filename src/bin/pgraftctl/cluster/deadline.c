@@ -134,7 +134,7 @@ take_answer(PGconn *connection, int seconds, int grace_ms)
 	return NULL;
 }
 
-/* An answer that is no set of rows is the last one. */
+/* An answer that is not a set of rows is the last one. */
 int
 ctl_try_batch(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers)
 {

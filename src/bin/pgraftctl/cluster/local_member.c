@@ -56,7 +56,7 @@ ctl_poll_own(const char *data_directory, CtlOwn *own)
 		else if (own->answers || own->silent)
 			own->reason = state.reason;
 
-		/* a connection that broke is made anew; a server's role ends it, too */
+		/* a connection that broke is made again; a server's role ends it, too */
 		if (said || own->answers)
 			return;
 	}
@@ -64,7 +64,7 @@ ctl_poll_own(const char *data_directory, CtlOwn *own)
 	{
 		own->silent = ctl_is_silent(connection);
 
-		/* it may be there and refuse us, or only start anew */
+		/* it may be there and refuse us, or only start again */
 		own->answers = PQconnectionNeedsPassword(connection) ||
 			(!own->silent && ctl_ping(psprintf("%s connect_timeout=2", ctl_endpoint_of(connection))) == PQPING_OK);
 		if (own->answers || own->silent)

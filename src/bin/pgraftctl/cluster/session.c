@@ -7,7 +7,7 @@
  * statements, the isolation level, the format of dates.  A standby even refuses all
  * queries of a session whose isolation level is serializable.  So every new session begins
  * with the values that pgraftctl expects, whoever logs in.  Only time limits that the
- * connection string itself sets ("options") are the user's wish for this command.
+ * connection string itself sets ("options") are the user's choice for this command.
  *
  * Copyright (c) 2026, pgraft contributors
  *

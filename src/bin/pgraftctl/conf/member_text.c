@@ -103,7 +103,7 @@ is_pgraft(const char *item, size_t length)
  * ----------------------------------------------------------------
  */
 
-/* Returns NULL if the line is no setting, or if the text does not set its name. */
+/* Returns NULL if the line is not a setting, or if the text does not set its name. */
 static char *
 value_in(const char *text, const CtlConfLine *line)
 {

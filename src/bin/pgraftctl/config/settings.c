@@ -14,7 +14,8 @@
  *		members that need a restart are restarted one after the other, if that is wanted
  *
  * In which order members are restarted does not matter for values that standbys need to have,
- * such as max_connections: pgraft makes the room that a standby needs (src/hooks/recovery_shmem.c).
+ * such as max_connections: pgraft reserves the shared memory that a standby needs
+ * (src/hooks/recovery_shmem.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *

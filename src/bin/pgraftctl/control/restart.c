@@ -2,14 +2,14 @@
  *
  * restart.c
  *	  pgraftctl restart, reinit and maintenance: restart the server of any member, copy its
- *	  data anew, or keep it from becoming the primary, from anywhere.
+ *	  data again, or keep it from becoming the primary, from anywhere.
  *
  * The member that we are connected to passes the request on, and answers how far that is.
- * It may be the one that restarts: then the questions go on in a new session.
+ * It may be the one that restarts: then the questions continue in a new session.
  *
  * A rolling restart takes the standbys first.  Each member must work again, and count for
  * commits as before, before the next one is stopped.  The primary comes last, after a
- * switchover.  Which member is the primary is asked anew each time.
+ * switchover.  Which member is the primary is asked again each time.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -245,7 +245,7 @@ discard_copy(const char *data_directory)
  * All that is data, the control file first.  The version stays: without it nobody
  * would take the directory for one that is to be filled.  Until there is a copy the links to
  * tablespaces stay, too: only they say where this member has them, and an interrupted copy
- * begins anew.
+ * begins again.
  */
 static void
 remove_data(const char *data_directory, const char *log_directory)
@@ -342,7 +342,7 @@ move_part(const char *link, bool keep_link)
 	return ctl_fail("could not create symbolic link \"%s\": %m", link);
 }
 
-/* NULL when the target of a link is no part of a copy. */
+/* NULL when the target of a link is not a part of a copy. */
 static char *
 parent_of_part(const char *target)
 {

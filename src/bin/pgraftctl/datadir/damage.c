@@ -8,7 +8,7 @@
  * postmaster needs before that.
  *
  * The file "damage_copies" in the consensus directory has two numbers: the copies, and 1 if the
- * server has followed the primary since the last one.  It outlives the supervisor, which a service
+ * server has streamed from the primary since the last one.  It outlives the supervisor, which a service
  * manager may restart again and again.
  *
  * Copyright (c) 2026, pgraft contributors

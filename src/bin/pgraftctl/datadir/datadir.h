@@ -278,12 +278,16 @@ extern bool ctl_is_alone(const CtlPast *past);
 
 /* ---- wal_state.c ---- */
 
-/* What a server has recorded when it could not follow.  A damaged file, or that of a repair, only exists. */
+/*
+ * What a server has recorded when it could not stream from.  A damaged file, or that of a repair, only
+ * exists.
+ */
 typedef struct CtlRepairRequest
 {
 	bool		exists;
 	char		role[8];		/* "rewind" or "reclone" */
-	unsigned long long epoch;	/* of the primary that it could not follow */
+	unsigned long long epoch;	/* of the primary that it could not stream
+								 * from */
 	uint32		timeline;		/* on which its own WAL ends */
 } CtlRepairRequest;
 
@@ -344,7 +348,7 @@ typedef struct CtlPlan
 } CtlPlan;
 
 /*
- * Makes room for a copy beside the old data, or removes that data first.  Returns the options with
+ * Prepares for a copy beside the old data, or removes that data first.  Returns the options with
  * the target directories for pg_basebackup.  NULL ends the list.
  */
 extern char **ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old);
@@ -395,8 +399,8 @@ typedef enum CtlControlState
 typedef struct CtlCopies
 {
 	int			n;				/* with less than a day between them */
-	bool		in_vain;		/* the server has not followed the primary
-								 * since the last one */
+	bool		in_vain;		/* the server has not streamed from the
+								 * primary since the last one */
 } CtlCopies;
 
 /* Reads pg_control of a stopped server.  Unlike get_controlfile(), it never exits. */

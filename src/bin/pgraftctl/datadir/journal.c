@@ -271,7 +271,7 @@ read_options(Reader *reader, char *line)
 	return true;
 }
 
-/* An option may be repeated, as in a command.  Any other field that appears twice is in doubt. */
+/* An option may be repeated, as in a command.  Any other field that appears twice is ambiguous. */
 static bool
 set_field(Reader *reader, const char *name, const char *value)
 {

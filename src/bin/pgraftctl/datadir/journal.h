@@ -4,7 +4,7 @@
  *	  The journals of init, join, adopt, upgrade and leave: what a command has begun, and how far it is.
  *
  * Each function that returns bool returns false after an error message.  A journal that does not
- * exist is no error for a reader: the field "exists" says so.  A damaged one is.
+ * exist is not an error for a reader: the field "exists" says so.  A damaged one is.
  *
  * Copyright (c) 2026, pgraft contributors
  *

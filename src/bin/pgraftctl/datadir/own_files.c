@@ -2,7 +2,7 @@
  *
  * own_files.c
  *	  Decides which files in a data directory belong to the member and stay when the data
- *	  is replaced by the primary's.
+ *	  is replaced with the primary's.
  *
  * The names of PostgreSQL's data files are known.  All other files belong to the member:
  * postgresql.conf, the file of ALTER SYSTEM, pg_hba.conf, files that these include,

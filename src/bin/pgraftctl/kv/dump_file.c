@@ -342,7 +342,7 @@ static bool
 frame_object(Scan *scan)
 {
 	int			c = skip_blanks(scan);
-	int			room = scan->is_dump ? MAX_OBJECT_BYTES : MAX_HEADER_BYTES;
+	int			capacity = scan->is_dump ? MAX_OBJECT_BYTES : MAX_HEADER_BYTES;
 	int			escape_left = 0;
 	bool		in_string = false;
 
@@ -365,7 +365,7 @@ frame_object(Scan *scan)
 		 */
 		if (escape_left != 0)
 			escape_left = escape_left > 0 ? escape_left - 1 : c == 'u' ? 4 : 0;
-		else if (--room < 0)
+		else if (--capacity < 0)
 			return refuse(scan, scan->first_line, "the object is larger than any that a dump can have");
 		else if (c == '\\' && in_string)
 			escape_left = -1;
@@ -517,7 +517,7 @@ peek(Scan *scan)
 	return scan->at < scan->filled && !scan->failed ? (unsigned char) scan->block[scan->at] : EOF;
 }
 
-/* Returns the first byte that is no white space, without taking it. */
+/* Returns the first byte that is not white space, without taking it. */
 static int
 skip_blanks(Scan *scan)
 {

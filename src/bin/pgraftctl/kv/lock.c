@@ -88,14 +88,14 @@ static bool take_timeout(CtlOptions *options, const char *value);
 static bool take_period(CtlOptions *options, const char *value);
 static bool take_conflict_code(CtlOptions *options, const char *value);
 static int	run_lock(CtlOptions *options);
-static int	run_locked(const CtlOptions *options, const LockOptions *wishes, const char *key,
+static int	run_locked(const CtlOptions *options, const LockOptions *choices, const char *key,
 					   char *const *command);
-static bool acquire(Lock *lock, const LockOptions *wishes);
+static bool acquire(Lock *lock, const LockOptions *choices);
 static bool await_change(Lock *lock, char **position, int64 end);
 static void report_taken(const Lock *lock);
 static char *own_holder(const char *label);
-static bool prepare_run(Lock *lock, const LockOptions *wishes, int *code);
-static bool is_due(Lock *lock, const LockOptions *wishes, const char *start_key, int *code);
+static bool prepare_run(Lock *lock, const LockOptions *choices, int *code);
+static bool is_due(Lock *lock, const LockOptions *choices, const char *start_key, int *code);
 static PGresult *put_fenced(Lock *lock, const char *key, const char *value, int64 deadline);
 static int	run_command(Lock *lock, char *const *command);
 static const char *keep_renewing(Lock *lock);
@@ -217,17 +217,17 @@ run_lock(CtlOptions *options)
 
 /* Takes the lock, runs the command, and releases the lock.  Returns an exit code. */
 static int
-run_locked(const CtlOptions *options, const LockOptions *wishes, const char *key, char *const *command)
+run_locked(const CtlOptions *options, const LockOptions *choices, const char *key, char *const *command)
 {
-	Lock		lock = {.key = key, .ttl_ms = wishes->ttl_ms, .started = wall_clock_ms()};
-	int			code = wishes->conflict_code;
+	Lock		lock = {.key = key, .ttl_ms = choices->ttl_ms, .started = wall_clock_ms()};
+	int			code = choices->conflict_code;
 
 	/* several members can be tried between a renewal and SIGTERM */
 	lock.seconds = Max(Min(lock.ttl_ms / 6000, LONGEST_ANSWER_SECONDS), 1);
 	ctl_fail_at_denied_prefix();
-	if (!ctl_connect_any_member(&lock.any, options) || !acquire(&lock, wishes))
+	if (!ctl_connect_any_member(&lock.any, options) || !acquire(&lock, choices))
 		code = CTL_FAILED;
-	else if (lock.lease != NULL && prepare_run(&lock, wishes, &code))
+	else if (lock.lease != NULL && prepare_run(&lock, choices, &code))
 		code = run_command(&lock, command);
 	else if (lock.lease != NULL)
 		(void) release(&lock);
@@ -242,14 +242,14 @@ run_locked(const CtlOptions *options, const LockOptions *wishes, const char *key
  * an unknown outcome is repeated like any other, because the same holder gets the same lease.
  */
 static bool
-acquire(Lock *lock, const LockOptions *wishes)
+acquire(Lock *lock, const LockOptions *choices)
 {
-	int64		end = wishes->timeout_ms > 0 ? ctl_uptime_ms() + wishes->timeout_ms : 0;
+	int64		end = choices->timeout_ms > 0 ? ctl_uptime_ms() + choices->timeout_ms : 0;
 	CtlQuery	question = {LOCK,
 		3,
-		{lock->key, own_holder(wishes->holder), psprintf("%d ms", lock->ttl_ms)},
+		{lock->key, own_holder(choices->holder), psprintf("%d ms", lock->ttl_ms)},
 		.seconds = lock->seconds, .takes_timeout = true,
-	.deadline = wishes->no_wait ? ctl_uptime_ms() + CTL_RECONNECT_MS : end};
+	.deadline = choices->no_wait ? ctl_uptime_ms() + CTL_RECONNECT_MS : end};
 	char	   *position = NULL;
 
 	for (;;)
@@ -269,7 +269,7 @@ acquire(Lock *lock, const LockOptions *wishes)
 		if (!is_taken && ctl_uptime_ms() < lock->renewed + lock->ttl_ms / 2)
 			lock->lease = pg_strdup(PQgetvalue(row, 0, 0));
 		PQclear(row);
-		if (lock->lease != NULL || (is_taken && (wishes->no_wait || (end != 0 && ctl_uptime_ms() >= end))))
+		if (lock->lease != NULL || (is_taken && (choices->no_wait || (end != 0 && ctl_uptime_ms() >= end))))
 			return true;
 		if (is_taken && position == NULL && isatty(STDERR_FILENO))
 			pg_log_info("waiting for lock \"%s\"", lock->key);
@@ -347,22 +347,22 @@ own_holder(const char *label)
 
 /* Prepares the command under the lock.  If it must not run, sets *code and returns false. */
 static bool
-prepare_run(Lock *lock, const LockOptions *wishes, int *code)
+prepare_run(Lock *lock, const LockOptions *choices, int *code)
 {
 	char	   *start_key = psprintf("%s" LAST_START_SUFFIX, lock->key);
 	const char *problem = NULL;
 	PGresult   *row;
 
-	if (wishes->period_ms > 0 && !is_due(lock, wishes, start_key, code))
+	if (choices->period_ms > 0 && !is_due(lock, choices, start_key, code))
 		return false;
-	if (wishes->holder != NULL)
+	if (choices->holder != NULL)
 	{
-		row = put_fenced(lock, lock->key, wishes->holder, lock->renewed + lock->ttl_ms / 3);
+		row = put_fenced(lock, lock->key, choices->holder, lock->renewed + lock->ttl_ms / 3);
 		if (PQntuples(row) != 1)
-			pg_log_warning("could not set the value of lock \"%s\" to \"%s\"", lock->key, wishes->holder);
+			pg_log_warning("could not set the value of lock \"%s\" to \"%s\"", lock->key, choices->holder);
 		PQclear(row);
 	}
-	if (wishes->period_ms > 0)
+	if (choices->period_ms > 0)
 	{
 		row = put_fenced(lock, start_key, psprintf(INT64_FORMAT, lock->started), end_of_lease(lock));
 		if (PQntuples(row) != 1)
@@ -392,11 +392,11 @@ prepare_run(Lock *lock, const LockOptions *wishes, int *code)
  * started after this process, which has waited for the lock.
  */
 static bool
-is_due(Lock *lock, const LockOptions *wishes, const char *start_key, int *code)
+is_due(Lock *lock, const LockOptions *choices, const char *start_key, int *code)
 {
 	CtlQuery	question = {GET, 1, {start_key}, .seconds = lock->seconds, .deadline = end_of_lease(lock)};
 	PGresult   *row = ctl_query_any_member(&lock->any, &question);
-	int64		period = wishes->period_ms;
+	int64		period = choices->period_ms;
 	int64		last;
 	char	   *end;
 	bool		due = false;
@@ -422,7 +422,7 @@ is_due(Lock *lock, const LockOptions *wishes, const char *start_key, int *code)
 	}
 	else if (lock->started - last >= period - period * EARLY_PERCENT / 100)
 		due = true;
-	else if ((*code = wishes->conflict_code) != CTL_OK)
+	else if ((*code = choices->conflict_code) != CTL_OK)
 	{
 		pg_log_error("the command of lock \"%s\" has already run in this period", lock->key);
 		pg_log_error_detail("It was started %lld s ago.", (long long) (Max(wall_clock_ms() - last, 0) / 1000));

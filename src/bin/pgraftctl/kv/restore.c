@@ -20,7 +20,7 @@
  * Keys that are not in the dump stay.  The others are written in batches, so an interrupted restore
  * must be repeated from the beginning.  A batch that the server refuses has changed nothing, and its keys
  * are then put one by one.  That covers a key that appears twice, a character that the database lacks, a
- * store that has room only after the batch has shrunk a value, and older releases.
+ * store that has space only after the batch has shrunk a value, and older releases.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -103,7 +103,7 @@ typedef struct Restore
 
 	/* step 3 */
 	long long	restored;
-	int			in_doubt;		/* keys of a command with an unknown outcome */
+	int			n_unknown;		/* keys of a command with an unknown outcome */
 	size_t		batch_limit;	/* in bytes; 0 = the server takes no batches */
 	size_t		batch_bytes;
 	int			n_batched;
@@ -337,8 +337,8 @@ write_all(Restore *restore)
 		return CTL_OK;
 	}
 	pg_log_error_detail("%lld keys were restored before the error.", restore->restored);
-	if (restore->in_doubt > 1)
-		pg_log_error_detail("Of the next %d keys, either all or none were restored.", restore->in_doubt);
+	if (restore->n_unknown > 1)
+		pg_log_error_detail("Of the next %d keys, either all or none were restored.", restore->n_unknown);
 	return restore->code != CTL_OK ? restore->code : CTL_FAILED;
 }
 
@@ -423,7 +423,7 @@ write_batch(Restore *restore)
 
 		/* a session can also be ended after its write */
 		if (restore->code == CTL_UNKNOWN || ctl_has_state(result, "57P01"))
-			restore->in_doubt = restore->n_batched;
+			restore->n_unknown = restore->n_batched;
 	}
 	PQclear(result);
 	pg_free(bytes);

@@ -3,7 +3,8 @@
  * watch.c
  *	  Prints the changes of the key-value store as they happen.
  *
- * The position moves only with a whole answer, and any member can go on from it.  So each change is printed
+ * The position moves only with a whole answer, and any member can continue from it.  So each change is
+ * printed
  * once, however often the connection is lost.
  *
  * pgraft_kv_changes() gives the present keys, because it has no limit on their size.  pgraft_kv_watch() gives
@@ -60,7 +61,7 @@ static PGresult *call_with_timeout(CtlAnyMember *any, CtlQuery question, const c
 								   const char *after);
 static void print_reset(const Watch *watch, const PGresult *rows);
 static void print_row(const PGresult *rows, int row, CtlFormat format);
-static bool goes_on(void);
+static bool continues(void);
 static void poll_output(int signal_number);
 
 int
@@ -83,7 +84,7 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 	(void) signal(SIGPIPE, SIG_IGN);
 	(void) signal(SIGALRM, poll_output);
 	(void) alarm(1);
-	while (code == CTL_OK && goes_on())
+	while (code == CTL_OK && continues())
 	{
 		PGresult   *error = print_changes(&watch);
 
@@ -227,7 +228,7 @@ await_change(Watch *watch)
 	CtlQuery	question = {.seconds = MEMBER_SECONDS, .waits_ms = CTL_KV_WAIT_MS};
 	bool		changed = false;
 
-	while (!changed && goes_on())
+	while (!changed && continues())
 	{
 		PGresult   *row = ctl_kv_wait(&watch->any, question, watch->prefix, watch->position);
 
@@ -306,7 +307,7 @@ print_row(const PGresult *rows, int row, CtlFormat format)
 }
 
 static bool
-goes_on(void)
+continues(void)
 {
 	return !ctl_end_requested && !ferror(stdout) && !ctl_prefix_was_denied();
 }

@@ -17,7 +17,7 @@
  * cluster by itself (PGRAFT_FOUNDS_LINE).  After step 3 an ordinary server may load pgraft,
  * which does nothing there.
  *
- * A call that finds the record of an unfinished one goes on after step 4, and begins anew
+ * A call that finds the record of an unfinished one continues after step 4, and begins again
  * before it.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -26,7 +26,7 @@
 #include "provision/provision.h"
 #include "server/server.h"
 
-#define MAX_FRAME_BYTES 65536	/* nobody is greeted */
+#define MAX_FRAME_BYTES 65536	/* nobody gets a handshake */
 #define LAST_RESORT "/tmp"		/* as PostgreSQL has it where no packager
 								 * chose another */
 
@@ -106,7 +106,7 @@ ctl_free_port(int port)
 	return port;
 }
 
-/* The server of this directory has the port: it is stopped before it is started anew. */
+/* The server of this directory has the port: it is stopped before it is started again. */
 static bool
 uses_already(const CtlOptions *options, const char *setting, int port)
 {

@@ -57,7 +57,7 @@ static bool default_to_majority(const char *directory);
 static bool check_configuration(const char *directory);
 static bool provide_member_file(const char *directory);
 static bool check_directory(const CtlOptions *options);
-static bool make_way_for_init(const CtlOptions *options, const char *name, CtlPast *past);
+static bool check_earlier_attempts(const CtlOptions *options, const char *name, CtlPast *past);
 static int	make_cluster(const CtlOptions *options, const char *name);
 static bool make_cluster_directory(const CtlOptions *options, const NewDatabase *database);
 static bool run_initdb(const CtlOptions *options, const NewDatabase *database, char *directory);
@@ -198,7 +198,7 @@ init_member(CtlOptions *options, const NewDatabase *database)
 	options->binds_channel = ctl_needs_binding(options, &tls);
 	if (!ctl_check_new_name(options->data_directory, name) ||
 		!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
-		!ctl_check_host(options, name) || !make_way_for_init(options, name, &past) ||
+		!ctl_check_host(options, name) || !check_earlier_attempts(options, name, &past) ||
 		(!past.is_complete && !prepare(options, database, name, &past)))
 		return CTL_FAILED;
 	ctl_exit_unless(ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds));
@@ -308,7 +308,7 @@ check_directory(const CtlOptions *options)
  * set aside when it does not fit; a member that others may count on is left alone.
  */
 static bool
-make_way_for_init(const CtlOptions *options, const char *name, CtlPast *past)
+check_earlier_attempts(const CtlOptions *options, const char *name, CtlPast *past)
 {
 	const char *directory = options->data_directory;
 	bool		has_data = ctl_has_data(directory);
@@ -425,9 +425,9 @@ run_initdb(const CtlOptions *options, const NewDatabase *database, char *directo
 	argv[n++] = "--auth-local=peer";
 
 	/*
-	 * A promotion copies the last segment, and each standby receives it anew,
-	 * before the next commit can be acknowledged: with segments of 16 MB that
-	 * is the longest part of a failover.
+	 * A promotion copies the last segment, and each standby receives it
+	 * again, before the next commit can be acknowledged: with segments of 16
+	 * MB that is the longest part of a failover.
 	 */
 	argv[n++] = "--wal-segsize=4";
 	n = add_database_options(argv, n, database);

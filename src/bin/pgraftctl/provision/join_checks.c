@@ -247,9 +247,9 @@ check_past(const CtlOptions *options, PGconn *connection, CtlPast *past)
 }
 
 /*
- * What an unfinished call copied from elsewhere is copied anew; nobody else's data is.  After
+ * What an unfinished call copied from elsewhere is copied again; nobody else's data is.  After
  * "recover" there may be members of the cluster that was before, with data of the same
- * database.  Started, they would go on with that one.
+ * database.  Started, they would continue with that one.
  */
 static bool
 check_data(CtlJoin *join, PGconn *connection)
@@ -293,11 +293,11 @@ check_data(CtlJoin *join, PGconn *connection)
 static bool
 check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past)
 {
-	bool		goes_on = past->is_member && past->node_id == options->node_id;
+	bool		continues = past->is_member && past->node_id == options->node_id;
 
 	if (past->unfinished && !past->keeps_data)
-		past->is_foreign = same_database || !goes_on;
-	else if (!goes_on)
+		past->is_foreign = same_database || !continues;
+	else if (!continues)
 	{
 		pg_log_error("directory \"%s\" has a database, but a witness begins without data", options->data_directory);
 		pg_log_error_hint("To create a witness here, stop that server, empty \"%s\" and remove \"%s\" first.",
@@ -418,22 +418,22 @@ is_true(PGconn *connection, const char *sql, int n_params, const char *const *pa
 static bool
 end_old_memberships(const CtlOptions *options, const char *name, PGconn *connection, CtlPast *past)
 {
-	bool		goes_on = past->is_member && past->node_id == options->node_id;
+	bool		continues = past->is_member && past->node_id == options->node_id;
 	const char *id = psprintf("%d", options->node_id);
 	char	   *endpoint;
 	int			code;
 
 	if (ctl_server_is_running(options->data_directory) &&
-		((past->node_id != 0 && !goes_on) || past->is_foreign) &&
+		((past->node_id != 0 && !continues) || past->is_foreign) &&
 		ctl_stop_server(options->data_directory) != CTL_OK)
 		return false;
-	if (past->is_member && !goes_on &&
+	if (past->is_member && !continues &&
 		ctl_remove_member(connection, psprintf("%d", past->node_id),
 						  psprintf("Member %d, an earlier attempt of this server to join, was removed.", past->node_id)) != CTL_OK)
 		return false;
 	if (past->unfinished)
 		ctl_forget_old_role(options, name, connection);
-	if (goes_on)
+	if (continues)
 		return true;
 	if (past->node_id != 0 && !ctl_set_aside(past))
 		return false;

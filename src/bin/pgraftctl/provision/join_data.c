@@ -244,7 +244,7 @@ restore_backup(const CtlJoin *join)
 	 * the backup's own WAL is in the archive, and what comes now on the
 	 * primary
 	 */
-	slot = ctl_hold_wal(source->conninfo, join->id);
+	slot = ctl_create_copy_slot(source->conninfo, join->id);
 	code = ctl_run_child(&child, argv);
 	if (code != 0)
 		pg_log_error("the --with command failed with exit code %d: %s", code, options->with);
@@ -254,7 +254,7 @@ restore_backup(const CtlJoin *join)
 		(void) unlink(ctl_paths(directory)->endpoints);
 		return unlink(marker) == 0;
 	}
-	ctl_let_wal_go(source->conninfo, slot);
+	ctl_drop_copy_slot(source->conninfo, slot);
 	discard_half_restore(directory);
 	return false;
 }

@@ -3,9 +3,9 @@
  * join_standby.c
  *	  Takes over a running standby that becomes a member with its own data.
  *
- * The standby is asked before "pgraftctl join" restarts it.  The lines that say whom it follows
+ * The standby is asked before "pgraftctl join" restarts it.  The lines that say from where it streams
  * become comments, in whichever file they are.  Its old replication slot keeps the WAL until
- * it follows as a member, and is dropped then.  Other unused slots are only reported, because
+ * it streams as a member, and is dropped then.  Other unused slots are only reported, because
  * their owners may come back.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -3,7 +3,7 @@
  * leave.c
  *	  pgraftctl leave: a member becomes an ordinary PostgreSQL server again.
  *
- *		the last member		goes on as the primary that it is, after one restart
+ *		the last member		continues as the primary that it is, after one restart
  *		a standby			leaves the cluster, is promoted apart from all clients, and stays
  *							stopped: clients that look for a primary among all servers would
  *							find two
@@ -37,7 +37,7 @@ static bool leave_as_standby(const CtlOptions *options, const CtlPast *past, con
 							 PGconn *connection);
 static bool keep_supervisor_away(const char *data_directory);
 static PGconn *connect_to_primary(const CtlOptions *options);
-static int	go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows);
+static int	continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows);
 static bool promote_apart(const CtlOptions *options);
 static bool detach_subscriptions(PGconn *connection, const char *endpoint);
 static bool wait_until_ready(const CtlOptions *options);
@@ -99,7 +99,7 @@ run_leave(CtlOptions *options)
 	}
 	if (leaving == CTL_LEAVING_STANDBY && !keep_supervisor_away(options->data_directory))
 		return CTL_FAILED;
-	code = go_on_alone(options, &record, leaving == CTL_LEAVING_STANDBY);
+	code = continue_standalone(options, &record, leaving == CTL_LEAVING_STANDBY);
 	if (code == CTL_OK && !ctl_forget_leaving(options->data_directory))
 		return CTL_FAILED;
 	return code;
@@ -214,7 +214,7 @@ connect_to_primary(const CtlOptions *options)
 
 /* Each step can be repeated.  Exit code. */
 static int
-go_on_alone(const CtlOptions *options, CtlRecord *record, bool follows)
+continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 {
 	const char *directory = options->data_directory;
 	char	   *unit = record->exists && record->unit[0] != '\0' ? record->unit : ctl_find_unit(directory);

@@ -88,7 +88,7 @@ run_remove(CtlOptions *options)
 	return code;
 }
 
-/* Sessions outlive their role.  On a stolen machine they would go on reading WAL and files. */
+/* Sessions outlive their role.  On a stolen machine they would keep reading WAL and files. */
 static void
 end_sessions(PGconn *connection, const char *role)
 {

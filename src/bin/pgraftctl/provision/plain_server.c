@@ -6,7 +6,7 @@
  * "pgraftctl leave" does this, and "pgraftctl adopt" if it fails.  After a kill at
  * any point the server starts as the member that it was, or as an ordinary server:
  *
- *		the claim, standby.signal	a member makes them anew when it starts
+ *		the claim, standby.signal	a member makes them again when it starts
  *		postgresql.conf				from here on the server is an ordinary one
  *		all other files				nothing reads them any more
  *

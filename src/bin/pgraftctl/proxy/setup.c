@@ -21,7 +21,7 @@
 #include "internal.h"
 #include "util/spawn.h"
 
-#define LONGEST_DIRECTORY 88	/* leaves room for the name of a socket */
+#define LONGEST_DIRECTORY 88	/* leaves space for the name of a socket */
 
 static char *complete_login(const CtlOptions *options, CtlProxy *proxy, const char *password);
 static bool choose_tls(const CtlOptions *options, CtlProxy *proxy);

@@ -465,7 +465,7 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 		source->has_reloaded = true;
 	strlcpy(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT), sizeof(source->loaded_at));
 
-	/* at the start, the server that the user has named is no member yet */
+	/* at the start, the server that the user has named is not a member yet */
 	if (primary < 0 && state_of(source)->service == CTL_SERVES_WRITERS)
 		primary = (int) (source - ctl_watches);
 	if (primary >= 0 && source != &ctl_watches[primary])

@@ -8,7 +8,7 @@
  * can do that.  Then an operator must confirm that no other server uses them.  The
  * server may run: it reads the identity file every second.
  *
- * The same command lets a member go on whose cluster "recover" has replaced by mistake
+ * The same command lets a member continue whose cluster "recover" has replaced by mistake
  * (src/worker/replaced.c), or that was told of a removal by somebody with a stolen key.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -7,7 +7,7 @@
  * directory and is not changed, except for its state files about the replaced WAL.
  *
  * A replication slot on the source keeps the WAL for this member from before the copy
- * until the member follows.  Then the source drops the slot itself
+ * until the member streams.  Then the source drops the slot itself
  * (src/ha/reservations.c).
  *
  * Copyright (c) 2026, pgraft contributors
@@ -64,7 +64,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 	/* half of the old data must not pass for damaged data */
 	if (remove_old && ctl_exists(data_directory, "base"))
 		(void) ctl_mark_repair_begun(data_directory);
-	slot = ctl_hold_wal(source->conninfo, node_id);
+	slot = ctl_create_copy_slot(source->conninfo, node_id);
 	outcome = run_base_backup(data_directory, &plan, remove_old, source->conninfo, slot, node_id);
 	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
 	if (source->deposed || ctl_end_requested)
@@ -72,7 +72,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 	if (outcome != CTL_TRANSFER_DONE)
 	{
 		ctl_discard_copy(data_directory, &plan);
-		ctl_let_wal_go(source->conninfo, slot);
+		ctl_drop_copy_slot(source->conninfo, slot);
 	}
 	return outcome;
 }
@@ -114,7 +114,7 @@ ctl_lacks_senders(const char *conninfo)
 }
 
 char *
-ctl_hold_wal(const char *conninfo, const char *node_id)
+ctl_create_copy_slot(const char *conninfo, const char *node_id)
 {
 	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
 	char	   *slot = psprintf("pgraft_copy%s", node_id);
@@ -133,7 +133,7 @@ ctl_hold_wal(const char *conninfo, const char *node_id)
 }
 
 void
-ctl_let_wal_go(const char *conninfo, const char *slot)
+ctl_drop_copy_slot(const char *conninfo, const char *slot)
 {
 	PGconn	   *connection;
 

@@ -11,7 +11,7 @@
  * pgraftctl only prints the command that copies the data again, because a disk that is not mounted
  * looks like lost data.
  *
- * Such a server can still log in to a primary and copy it.  Then it would follow the
+ * Such a server can still log in to a primary and copy it.  Then it would stream from the
  * primary, but no commit would count it.  So pgraftctl compares the server's identity
  * with the primary's list of members before a repair, and names the command that makes
  * the server a member again.
@@ -96,7 +96,8 @@ ctl_regain_settings(const char *data_directory)
 	pgraft_io_posix(&io);
 	code = pgraft_storage_read_identity(&io, pgraft_own_path(data_directory, "pgraft"), &identity, &error);
 	if (code != PGRAFT_OK && code != PGRAFT_ERR_CLONE)
-		return true;			/* it is no member's, or the server says more */
+		return true;			/* it is not a member's, or the server says
+								 * more */
 	if (!ctl_read_file(settings, &text))
 		return false;
 	if (ctl_has_settings(text, psprintf("pgraft.node_id = %u", identity.node_id)))

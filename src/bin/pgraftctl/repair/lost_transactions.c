@@ -108,7 +108,7 @@ wanted_copy(const char *data_directory)
 	return access(copy, F_OK) == 0 ? NULL : copy;
 }
 
-/* A tenth more than the copy needs, because the member must go on working. */
+/* A tenth more than the copy needs, because the member must keep working. */
 static bool
 check_space(const char *data_directory, const char *copy)
 {

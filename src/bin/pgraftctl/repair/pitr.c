@@ -81,7 +81,7 @@ ctl_report_restored(const char *data_directory)
 }
 
 bool
-ctl_wish_restored(const char *data_directory, bool always, uint32 timeline)
+ctl_request_restore(const char *data_directory, bool always, uint32 timeline)
 {
 	return ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(data_directory)),
 						  psprintf(PGRAFT_RESTORED_LINE,
@@ -127,24 +127,24 @@ void
 ctl_detect_restore(const char *data_directory)
 {
 	char	   *directory;
-	char	   *wish;
+	char	   *request_file;
 	char	   *text;
 
 	if (!ctl_exists(data_directory, "recovery.signal") || ctl_read_target(data_directory) == NULL)
 		return;
 	directory = ctl_consensus_directory(data_directory);
-	wish = psprintf("%s/" PGRAFT_RESTORED, directory);
+	request_file = psprintf("%s/" PGRAFT_RESTORED, directory);
 	if (!ctl_exists(directory, PGRAFT_ENDPOINTS_FILE))
 		return;
 
 	/* one with a timeline is about data that was restored before */
-	if (access(wish, F_OK) == 0 && (!ctl_read_file(wish, &text) || strstr(text, " timeline 0\n") != NULL))
+	if (access(request_file, F_OK) == 0 && (!ctl_read_file(request_file, &text) || strstr(text, " timeline 0\n") != NULL))
 		return;
 	if (all_are_down(directory))
 	{
 		pg_log_info("the data in \"%s\" is restored to a point in time, and no other member is running: the cluster will continue with this data",
 					data_directory);
-		(void) ctl_wish_restored(data_directory, false, 0);
+		(void) ctl_request_restore(data_directory, false, 0);
 		return;
 	}
 	pg_log_warning("the data in \"%s\" is restored to a point in time, but other members may be running with newer data",

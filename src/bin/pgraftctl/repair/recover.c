@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * recover.c
- *	  pgraftctl recover: makes a new cluster from one member when a majority is lost for
- *	  good.
+ *	  pgraftctl recover: makes a new cluster from one member when a majority is lost permanently
+ *	  .
  *
  * The server makes the cluster itself (src/worker/recover.c), and refuses to while it
  * has a majority.  It cannot tell a dead machine from one that it cannot reach, so the

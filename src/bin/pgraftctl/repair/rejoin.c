@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * rejoin.c
- *	  pgraftctl rejoin: repairs a server that cannot follow the primary.  "pgraftctl run"
+ *	  pgraftctl rejoin: repairs a server that cannot stream from the primary.  "pgraftctl run"
  *	  (supervise/supervisor.c) uses some of these functions.
  *
  * If two different timelines have the same number, pg_rewind takes them for one
@@ -118,7 +118,7 @@ ctl_rejoin(const CtlOptions *options, bool running)
 						   "This repairs {server}.  Data that only this server has will be lost.  Continue?"))
 		return CTL_FAILED;
 
-	/* a server that runs goes on until there is somebody to copy */
+	/* a server that runs continues until there is somebody to copy */
 	if (!ctl_find_source(options, options->timeout_seconds, !running, &source))
 	{
 		if (source.foreign_cluster != NULL)
@@ -170,7 +170,7 @@ rejoin_witness(const CtlOptions *options, bool running)
 }
 
 /*
- * Nothing says that a stopped server cannot follow.  It says so itself once it runs; a copy
+ * Nothing says that a stopped server cannot stream.  It says so itself once it runs; a copy
  * for nothing takes hours.
  */
 static bool
@@ -231,7 +231,7 @@ decide_to_copy(const CtlOptions *options, int *code)
 	else if (!own.answers && own.reason == NULL &&
 			 access(ctl_repair_request_file(options->data_directory), F_OK) == 0)
 		return true;			/* it takes no connections, but has recorded
-								 * that it cannot follow */
+								 * that it cannot stream */
 	else if (own.foreign_cluster && report_foreign_primary(options))
 		pg_log_error("the cluster of the server in \"%s\" has no primary", options->data_directory);
 	else
@@ -273,7 +273,7 @@ wait_until_settled(const CtlOptions *options, CtlOwn *own)
 
 /*
  * A server may receive WAL from a primary that does not count it, or that died just now.
- * False with a code, or true: the next primary is one that it cannot follow.
+ * False with a code, or true: the next primary is one that it cannot stream from.
  */
 static bool
 examine_follower(const CtlOptions *options, CtlOwn *own, int *code)

@@ -134,10 +134,10 @@ extern bool ctl_clone(const char *data_directory, const char *consensus_director
 extern bool ctl_lacks_senders(const char *conninfo);
 
 /* Creates a replication slot on the source, and returns its name.  Returns NULL after a warning. */
-extern char *ctl_hold_wal(const char *conninfo, const char *node_id);
+extern char *ctl_create_copy_slot(const char *conninfo, const char *node_id);
 
 /* Drops that slot, which may be NULL. */
-extern void ctl_let_wal_go(const char *conninfo, const char *slot);
+extern void ctl_drop_copy_slot(const char *conninfo, const char *slot);
 
 /* ---- copy_plan.c ---- */
 
@@ -171,7 +171,7 @@ extern char *ctl_name_clone(const char *conninfo, const char *node_id);
 
 /*
  * Runs the program until it exits or stalls, and shows its progress on a terminal.  argv ends with
- * NULL and has room for two more.  The program gets conninfo in that option.  It creates last_file,
+ * NULL and has space for two more.  The program gets conninfo in that option.  It creates last_file,
  * which may be NULL, when only its children still have to receive something.  node_id is
  * that of ctl_name_clone().
  */
@@ -269,7 +269,7 @@ extern void ctl_report_restored(const char *data_directory);
  * it holds whatever the other members do.  `timeline` is that of the restored data, or 0 before its
  * recovery.  Returns false after an error message.
  */
-extern bool ctl_wish_restored(const char *data_directory, bool always, uint32 timeline);
+extern bool ctl_request_restore(const char *data_directory, bool always, uint32 timeline);
 
 /* Returns the recovery target as a line of postgresql.conf, or NULL if there is none. */
 extern char *ctl_read_target(const char *data_directory);

@@ -5,7 +5,7 @@
  *	  restored to a point in time.
  *
  * The administrator, or a backup tool, has restored a backup into the member's data directory
- * and made recovery.signal.  This command leaves a wish in the consensus directory, starts
+ * and made recovery.signal.  This command leaves a request in the consensus directory, starts
  * the server and waits until recovery has ended.  The server does the rest
  * (src/ha/restored.c): it becomes the primary as soon as there is a majority.
  *
@@ -85,7 +85,7 @@ run_restore(CtlOptions *options)
 		print_target(directory);
 	ctl_warn_of_slots_at_restore(directory);
 	ctl_exit_unless(ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") &&
-					ctl_wish_restored(directory, true, timeline));
+					ctl_request_restore(directory, true, timeline));
 	if (recover_to_target(options))
 	{
 		ctl_forget_target(directory);

@@ -65,7 +65,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	if ((!was_shut_down && !end_recovery(data_directory)) ||
 		(directory = ctl_begin_rewind(data_directory)) == NULL)
 		return CTL_REWIND_FAILED;
-	slot = ctl_hold_wal(source->conninfo, node_id);
+	slot = ctl_create_copy_slot(source->conninfo, node_id);
 	outcome = rewind_in(directory, database, source, seconds);
 	if (outcome == CTL_REWIND_DONE)
 	{
@@ -84,7 +84,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 				CTL_REWIND_DONE : CTL_REWIND_FAILED;
 		}
 	}
-	ctl_let_wal_go(source->conninfo, slot);
+	ctl_drop_copy_slot(source->conninfo, slot);
 
 	/* a single-user run has written WAL that is not the cluster's */
 	return ctl_end_rewind(data_directory, false) && outcome == CTL_REWIND_LATER && was_shut_down &&

@@ -200,7 +200,7 @@ is_stale(const char *path, const char *data_directory)
 	return true;
 }
 
-/* In doubt it returns true. */
+/* If that is unknown, it returns true. */
 static bool
 is_listened_to(const char *path)
 {

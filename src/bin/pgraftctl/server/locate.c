@@ -5,7 +5,7 @@
  *
  * Each PostgreSQL version has its own pgraftctl, and the search path leads to that of the
  * newest version.  Before a major upgrade that is not the one of the running server.  So a
- * command that works on a data directory goes on as the pgraftctl of that directory's version.
+ * command that works on a data directory continues as the pgraftctl of that directory's version.
  *
  * This file changes nothing on the disk.
  *

@@ -99,7 +99,7 @@ ctl_spawn_postmaster(CtlChild *child, char *const *argv, const char *data_direct
 /*
  * PostgreSQL takes any process of the number in an old lock file for a server, and does not
  * start: as after the restart of a container, where the same numbers come again.  Only its
- * parents it knows better.  So the one that is no server is called a grandparent.  The lock
+ * parents it knows better.  So the one that is not a server is called a grandparent.  The lock
  * file stays: it leads to shared memory that processes of the old server may still use.
  */
 static char *

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * perform.c
- *	  pgraftctl perform: restarts a server, or copies its data anew, because the cluster
+ *	  pgraftctl perform: restarts a server, or copies its data again, because the cluster
  *	  asked for that.
  *
  * "pgraft ha" starts this program (src/ha/task.c), which outlives the server.  If

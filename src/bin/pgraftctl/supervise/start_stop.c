@@ -36,7 +36,7 @@
 #define LEAST_FREE_BYTES (16 * MEGABYTE)	/* a WAL segment of the usual size */
 
 static int	run_start(CtlOptions *options);
-static int	await_start(const CtlOptions *options, bool managed, bool in_doubt);
+static int	await_start(const CtlOptions *options, bool managed, bool disk_is_full);
 static int	start_unmanaged(const CtlOptions *options);
 static bool is_disabled(const char *directory);
 static int	run_stop(CtlOptions *options);
@@ -46,7 +46,7 @@ static int	report_timeout(const CtlOptions *options, const char *state);
 static bool is_up(const char *directory);
 static bool is_down(const char *directory);
 static bool warn_of_full_disk(const char *data_directory);
-static bool survives_start(const char *data_directory, bool in_doubt);
+static bool survives_start(const char *data_directory, bool disk_is_full);
 static bool works(const char *data_directory, PGconn **connection, char **goal);
 
 const CtlCommand ctl_cmd_start = {
@@ -84,7 +84,7 @@ const CtlCommand ctl_cmd_stop = {
 	.run = run_stop
 };
 
-/* Starts the server, and waits until it has started.  A server that runs is no error. */
+/* Starts the server, and waits until it has started.  A server that runs is not an error. */
 static int
 run_start(CtlOptions *options)
 {
@@ -94,25 +94,25 @@ run_start(CtlOptions *options)
 	char	   *name;
 	char	   *unit;
 	char	   *command;
-	bool		in_doubt;
+	bool		disk_is_full;
 
 	if (is_up(directory))
 	{
 		printf("The server in \"%s\" is already running.\n", directory);
 		return CTL_OK;
 	}
-	in_doubt = warn_of_full_disk(directory);
+	disk_is_full = warn_of_full_disk(directory);
 	if (ctl_server_is_running(directory) || ctl_supervisor_pid(directory) != 0)
-		return await_start(options, true, in_doubt);
+		return await_start(options, true, disk_is_full);
 	if (packaged == NULL && ctl_packaged_cluster(directory, &version, &name))
 		packaged = psprintf("%s/%s", version, name);
 	unit = ctl_configured_unit(directory, packaged);
 	if (unit == NULL || ctl_runs_in_unit(unit))
-		return start_unmanaged(options) == CTL_OK ? await_start(options, false, in_doubt) : CTL_FAILED;
+		return start_unmanaged(options) == CTL_OK ? await_start(options, false, disk_is_full) : CTL_FAILED;
 	command = ctl_request_systemd_job("start", unit, 0);
 	if (command == NULL)
 	{
-		int			code = await_start(options, true, in_doubt);
+		int			code = await_start(options, true, disk_is_full);
 
 		if (code == CTL_OK)
 			ctl_wait_for_job(unit, options->timeout_seconds);
@@ -129,7 +129,7 @@ run_start(CtlOptions *options)
  * repair it, so its next start counts.
  */
 static int
-await_start(const CtlOptions *options, bool managed, bool in_doubt)
+await_start(const CtlOptions *options, bool managed, bool disk_is_full)
 {
 	const char *directory = options->data_directory;
 	int64		end = ctl_now_ms() + options->timeout_seconds * 1000L;
@@ -138,7 +138,7 @@ await_start(const CtlOptions *options, bool managed, bool in_doubt)
 	{
 		if (managed && !ctl_await_server(directory, is_up, Max(end - ctl_now_ms(), 1)))
 			return report_timeout(options, "running");
-		if (survives_start(directory, in_doubt))
+		if (survives_start(directory, disk_is_full))
 		{
 			printf("The server in \"%s\" is running.\n", directory);
 			return CTL_OK;
@@ -195,7 +195,7 @@ is_disabled(const char *directory)
 	return false;
 }
 
-/* Stops the server and its supervisor, and waits for both.  A stopped server is no error. */
+/* Stops the server and its supervisor, and waits for both.  A stopped server is not an error. */
 static int
 run_stop(CtlOptions *options)
 {
@@ -304,11 +304,11 @@ warn_of_full_disk(const char *data_directory)
 }
 
 /*
- * Watches a server that has just started, until it works or for a few seconds.  With `in_doubt` it
+ * Watches a server that has just started, until it works or for a few seconds.  With `disk_is_full` it
  * watches for the whole time.  Returns false, without a message, if the server has stopped.
  */
 static bool
-survives_start(const char *data_directory, bool in_doubt)
+survives_start(const char *data_directory, bool disk_is_full)
 {
 	pid_t		postmaster = ctl_server_pid(data_directory);
 	int64		began = ctl_now_ms();
@@ -321,10 +321,10 @@ survives_start(const char *data_directory, bool in_doubt)
 		bool		done = works(data_directory, &connection, &goal);
 
 		/* a server that admits no session may be going down */
-		int64		limit = in_doubt || connection == NULL || goal != NULL ? LONGEST_MS : IDLE_MS;
+		int64		limit = disk_is_full || connection == NULL || goal != NULL ? LONGEST_MS : IDLE_MS;
 
 		alive = ctl_server_pid(data_directory) == postmaster && ctl_server_is_running(data_directory);
-		if (!alive || (done && !in_doubt) || ctl_now_ms() - began >= limit || ctl_end_requested)
+		if (!alive || (done && !disk_is_full) || ctl_now_ms() - began >= limit || ctl_end_requested)
 			break;
 		ctl_pause(connection != NULL ? CTL_TIGHT_POLL_MS : 10 * CTL_TIGHT_POLL_MS);
 	}

@@ -24,7 +24,7 @@
  * It does not repair a server that an administrator restored to a point in time.  That data
  * is older than the cluster's on purpose, and a repair would throw it away.
  *
- * It restarts the server, or copies its data anew, when the cluster asks for that (supervise/perform.c).
+ * It restarts the server, or copies its data again, when the cluster asks for that (supervise/perform.c).
  *
  * The supervisor kills a frozen primary after another server has taken its place.
  * Otherwise clients would wait for the frozen server as long as it keeps their
@@ -392,7 +392,7 @@ collect_children(const CtlOptions *options, pid_t postmaster, Life *life)
 }
 
 /*
- * Asks the server for its role, and for a source of its data when it cannot follow.
+ * Asks the server for its role, and for a source of its data when it cannot stream.
  *
  * systemd is told that it is ready when it accepts connections, even if not ours:
  * clients can work then, and to end a good server for that would help nobody.  But

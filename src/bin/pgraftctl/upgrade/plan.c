@@ -304,7 +304,7 @@ check_members(PGconn *connection)
 	return false;
 }
 
-/* With links the new database needs room for its catalogs only. */
+/* With links the new database needs space for its catalogs only. */
 static bool
 check_space(const CtlUpgrade *upgrade, PGconn *connection)
 {

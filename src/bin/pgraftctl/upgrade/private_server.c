@@ -4,7 +4,7 @@
  *	  Runs a server that only this command can reach, in pg_upgrade's mode.
  *
  * Such a server trusts each client, so its only socket is in its data directory.  It has no
- * background workers, because a subscription would go on reading from its publisher.  pgraft
+ * background workers, because a subscription would keep reading from its publisher.  pgraft
  * does nothing in it (src/init.c).  It ends when this process ends.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -3,7 +3,7 @@
  * refresh.c
  *	  Updates the extensions and the planner's statistics of the upgraded primary.
  *
- * The new server serves clients already.  So a failure here is reported, and the upgrade goes on.
+ * The new server serves clients already.  So a failure here is reported, and the upgrade continues.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,7 +20,7 @@
 static char *conninfo_without_standbys(const CtlUpgrade *upgrade);
 static bool update_in_database(const char *endpoint, const char *name);
 
-/* No standby follows the new primary yet.  In mode strict a commit would wait for one. */
+/* No standby streams from the new primary yet.  In mode strict a commit would wait for one. */
 static char *
 conninfo_without_standbys(const CtlUpgrade *upgrade)
 {

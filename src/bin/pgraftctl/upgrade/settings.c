@@ -8,7 +8,7 @@
  * outside, as on Debian).  The paths in them are changed.  The new PostgreSQL reads the copies,
  * and names each setting that it does not know.  Such a setting becomes a comment.
  *
- * Nothing outside the work directory changes before ctl_lay_settings().
+ * Nothing outside the work directory changes before ctl_install_settings().
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -298,7 +298,7 @@ comment_out(const char *path, int number, const char *major)
 
 /* Replaces the files of the same names that initdb has written.  Can be repeated after an interruption. */
 bool
-ctl_lay_settings(const CtlUpgrade *upgrade, const char *data_directory)
+ctl_install_settings(const CtlUpgrade *upgrade, const char *data_directory)
 {
 	char	   *own = psprintf("%s/own", upgrade->work);
 	char	  **names = ctl_list_directory(own);
@@ -351,7 +351,7 @@ ctl_with_new_paths(const CtlUpgrade *upgrade, const char *text)
 		replace_path(changed, upgrade->configuration, upgrade->new_configuration);
 }
 
-/* Not where a longer name goes on, or has begun. */
+/* Not where a longer name continues, or has begun. */
 static char *
 replace_path(const char *text, const char *from, const char *to)
 {

@@ -73,7 +73,7 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 	char	   *data = psprintf("%s/data", upgrade->work);
 	const char *control = ctl_paths(upgrade->directory)->control_file;
 
-	if (!ctl_lay_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_join_journal(upgrade) ||
+	if (!ctl_install_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_join_journal(upgrade) ||
 		!copy_record(upgrade) ||
 		!move(upgrade->consensus, upgrade->new_consensus) ||
 		!set_aside(upgrade->new_consensus, upgrade->follows))

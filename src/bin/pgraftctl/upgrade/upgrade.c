@@ -16,9 +16,9 @@
  * that one first, or finishes it after step 5.
  *
  * The new server has the consensus directory of the old one, so it is the same member.  It
- * asks the cluster to go on with its data (src/ha/restored.c).  The other members keep their
+ * asks the cluster to continue with its data (src/ha/restored.c).  The other members keep their
  * old server until this command comes to them: they vote, and can be read, but can neither
- * follow nor become the primary.  On such a server the command takes the member's settings and
+ * stream nor become the primary.  On such a server the command takes the member's settings and
  * consensus directory to a new data directory, and copies the primary.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -45,7 +45,7 @@
 static int	run_upgrade(CtlOptions *options);
 static bool check_own_files(const char *data_directory);
 static bool lock_upgrade(const char *data_directory);
-static bool go_on(const CtlOptions *options, CtlUpgrade *upgrade, int *code);
+static bool resume_upgrade(const CtlOptions *options, CtlUpgrade *upgrade, int *code);
 static int	upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool prepare(const CtlUpgrade *upgrade, PGconn *connection);
 static bool pause_cluster(CtlUpgrade *upgrade, PGconn *connection);
@@ -126,7 +126,7 @@ run_upgrade(CtlOptions *options)
 	ctl_exit_unless(ctl_require_data(options->data_directory));
 	ctl_exit_unless(lock_upgrade(options->data_directory) &&
 					ctl_read_upgrade(options->data_directory, &upgrade));
-	if (upgrade.exists && go_on(options, &upgrade, &code))
+	if (upgrade.exists && resume_upgrade(options, &upgrade, &code))
 		return code;
 	if (options->undo)
 	{
@@ -178,7 +178,7 @@ lock_upgrade(const char *data_directory)
 
 /* What an earlier call left.  False when there is still an upgrade to do. */
 static bool
-go_on(const CtlOptions *options, CtlUpgrade *upgrade, int *code)
+resume_upgrade(const CtlOptions *options, CtlUpgrade *upgrade, int *code)
 {
 	if (upgrade->state == CTL_UPGRADE_DONE)
 	{
@@ -386,7 +386,7 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 
 	/*
 	 * an extension's old SQL may not work with its new library, so a script
-	 * must not go on unaware
+	 * must not continue unaware
 	 */
 	pg_log_error("the server was upgraded and accepts writes, but not all extensions could be updated");
 	pg_log_error_hint("Update them as the messages above say.  Then run \"pgraftctl upgrade\" on the other members.");
@@ -450,7 +450,7 @@ resume_cluster(const CtlOptions *options)
  * ----------------------------------------------------------------
  */
 
-/* Ends a command that has started no new server.  Only a successful --check is no failure. */
+/* Ends a command that has started no new server.  Only a successful --check is not a failure. */
 static int
 abort_upgrade(const CtlOptions *options, CtlUpgrade *upgrade, bool possible)
 {
@@ -535,7 +535,7 @@ undo_if_abandoned(CtlUpgrade *upgrade)
 		close(fd);				/* and the lock is gone */
 }
 
-/* As this process, so that its service goes on. */
+/* As this process, so that its service continues. */
 static void
 supervise_new_server(const CtlOptions *options, const CtlUpgrade *upgrade)
 {

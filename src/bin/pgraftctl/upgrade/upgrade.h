@@ -121,7 +121,7 @@ extern char *ctl_adapt_settings(const CtlUpgrade *upgrade, const char *text);
  * Moves the copies from the work directory to where the new server reads them.  Returns false after an
  * error message.
  */
-extern bool ctl_lay_settings(const CtlUpgrade *upgrade, const char *data_directory);
+extern bool ctl_install_settings(const CtlUpgrade *upgrade, const char *data_directory);
 
 /* ---- switch.c ---- */
 

@@ -4,7 +4,7 @@
  *	  Keeps the user's PG* variables away from all but the first connection.
  *
  * libpq and PostgreSQL's programs fill each gap in their arguments from the environment.  But
- * the user's variables describe one server, and pgraftctl goes on to others.  So it removes
+ * the user's variables describe one server, and pgraftctl continues with others.  So it removes
  * those of pgraft/client_variables.h from its own environment.  Nothing that it calls or
  * starts can then see them by accident.  PGTZ stays, because all times must be in one zone.
  *

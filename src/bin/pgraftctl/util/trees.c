@@ -33,15 +33,15 @@ ctl_list_directory(const char *path)
 	DIR		   *directory = opendir(path);
 	struct dirent *entry;
 	int			n = 0;
-	int			room = 64;
-	char	  **names = pg_malloc(sizeof(char *) * room);
+	int			capacity = 64;
+	char	  **names = pg_malloc(sizeof(char *) * capacity);
 
 	while (directory != NULL && (entry = readdir(directory)) != NULL)
 	{
 		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
 			continue;
-		if (n + 1 == room)
-			names = pg_realloc(names, sizeof(char *) * (room *= 2));
+		if (n + 1 == capacity)
+			names = pg_realloc(names, sizeof(char *) * (capacity *= 2));
 		names[n++] = pg_strdup(entry->d_name);
 	}
 	if (directory != NULL)
