@@ -202,11 +202,10 @@ run_help(CtlOptions *options)
 {
 	const CtlCommand *const *list = commands;
 	const CtlCommand *command = NULL;
-	int			i;
 
 	if (document != NULL && options->n_arguments > 0)
 		return ctl_wrong_usage("option --as cannot be used together with a command");
-	for (i = 0; i < options->n_arguments; i++)
+	for (int i = 0; i < options->n_arguments; i++)
 	{
 		const CtlCommand *parent = command;
 

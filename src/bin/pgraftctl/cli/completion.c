@@ -89,14 +89,13 @@ print_bash_case(FILE *out, const CtlCommand *command, const CtlCommand *const *a
 	const CtlOption *option;
 	char	   *arguments = arguments_of(command, all);
 	char	   *argument;
-	int			i;
 
 	fprintf(out, "\t\t'%s')\n\t\t\tcommands='%s'\n\t\t\toptions='%s", command->name,
 			subcommand != NULL ? ctl_subcommand_names(command, " ") : "", subcommand == all ? "--version " : "");
-	for (i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
+	for (int i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
 		fprintf(out, "--%s ", option->name);
 	fputs("'\n\t\t\tvalues='", out);
-	for (i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
+	for (int i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
 	{
 		if (option->argument != NULL)
 			fprintf(out, "--%s=%s ", option->name, value_of(option));
@@ -129,13 +128,12 @@ print_zsh_function(FILE *out, const CtlCommand *command, const CtlCommand *const
 	const CtlOption *option;
 	char	   *arguments = arguments_of(command, all);
 	char	   *argument;
-	int			i;
 
 	fprintf(out, "%s() {\n\tlocal curcontext=$curcontext state line\n\t_arguments -C -s -S",
 			zsh_function_name(command));
 	if (subcommand == all)
 		fputs(" '--version[output version information, then exit]'", out);
-	for (i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
+	for (int i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
 	{
 		bool		has_value = option->argument != NULL;
 		char	   *rest = psprintf("[%s]%s", zsh_text(option->text), !has_value ? "" :

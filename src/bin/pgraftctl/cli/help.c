@@ -36,11 +36,10 @@ void
 ctl_print_overview(FILE *out, const CtlCommand *const *commands)
 {
 	const CtlCommand *const *command;
-	int			group;
 
 	fprintf(out, "pgraftctl administers a pgraft cluster.\n\n");
 	fprintf(out, "Usage:\n  pgraftctl COMMAND [OPTION]... [ARGUMENT]...\n");
-	for (group = 0; group < CTL_N_GROUPS; group++)
+	for (int group = 0; group < CTL_N_GROUPS; group++)
 	{
 		fprintf(out, "\n%s:\n", ctl_group_titles[group]);
 		for (command = commands; *command != NULL; command++)
@@ -59,7 +58,6 @@ ctl_print_help(FILE *out, const CtlCommand *command)
 {
 	const CtlCommand *const *subcommand = command->subcommands;
 	const CtlOption *option;
-	int			i;
 
 	fprintf(out, "Usage:\n  %s\n\n", ctl_usage(command));
 	print_wrapped(out, command->details, 0);
@@ -70,7 +68,7 @@ ctl_print_help(FILE *out, const CtlCommand *command)
 				psprintf("%s %s", ctl_last_word((*subcommand)->name), synopsis(*subcommand)),
 				with_quotes((*subcommand)->summary));
 	fprintf(out, "\nOptions:\n");
-	for (i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
+	for (int i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
 		print_option(out, option);
 	fprintf(out, "\nExample:\n  pgraftctl %s\n", command->example);
 }

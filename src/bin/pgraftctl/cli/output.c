@@ -122,9 +122,8 @@ print_key(const char *key, int length, int indent)
 	bool		is_long = length > LONGEST_SIMPLE_KEY;
 	bool		is_plain = strspn(name, LETTERS) > 0 && name[strspn(name, LETTERS "0123456789_ ")] == '\0' &&
 		key[length - 2] != ' ';
-	size_t		i;
 
-	for (i = 0; i < lengthof(reserved); i++)
+	for (size_t i = 0; i < lengthof(reserved); i++)
 		is_plain = is_plain && pg_strcasecmp(name, reserved[i]) != 0;
 	if (is_long)
 		fputs("? ", stdout);
@@ -259,18 +258,16 @@ ctl_drop_empty_column(PGresult *rows, const char *name)
 	int			empty = 0;
 	PGresAttDesc *columns;
 	PGresult   *copy;
-	int			i;
-	int			j;
 
 	while (empty <= kept && strcmp(PQfname(rows, empty), name) != 0)
 		empty++;
 	if (kept < 1 || empty > kept)
 		return rows;
-	for (i = 0; i < PQntuples(rows); i++)
+	for (int i = 0; i < PQntuples(rows); i++)
 		if (!PQgetisnull(rows, i, empty))
 			return rows;
 	columns = pg_malloc0(sizeof(PGresAttDesc) * kept);
-	for (j = 0; j < kept; j++)
+	for (int j = 0; j < kept; j++)
 	{
 		int			from = j < empty ? j : j + 1;
 
@@ -280,8 +277,8 @@ ctl_drop_empty_column(PGresult *rows, const char *name)
 	copy = PQcopyResult(rows, 0);
 	if (copy == NULL || !PQsetResultAttrs(copy, kept, columns))
 		pg_fatal("out of memory");
-	for (i = 0; i < PQntuples(rows); i++)
-		for (j = 0; j < kept; j++)
+	for (int i = 0; i < PQntuples(rows); i++)
+		for (int j = 0; j < kept; j++)
 		{
 			int			from = j < empty ? j : j + 1;
 

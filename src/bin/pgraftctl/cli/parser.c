@@ -296,9 +296,8 @@ find_long(const CtlCommand *command, const char *word, int *matches)
 	const CtlOption *found[2] = {NULL, NULL};
 	int			n[2] = {0, 0};
 	const CtlOption *option;
-	int			i;
 
-	for (i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
+	for (int i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
 	{
 		if (length == 0 || strncmp(option->name, name, length) != 0)
 			continue;

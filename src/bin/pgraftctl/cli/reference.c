@@ -26,9 +26,8 @@ void
 ctl_print_markdown(FILE *out, const CtlCommand *const *commands)
 {
 	const CtlCommand *const *command;
-	int			group;
 
-	for (group = 0; group < CTL_N_GROUPS; group++)
+	for (int group = 0; group < CTL_N_GROUPS; group++)
 	{
 		fprintf(out, "## %s\n\n", ctl_group_titles[group]);
 		for (command = commands; *command != NULL; command++)
@@ -102,7 +101,6 @@ void
 ctl_print_man_page(FILE *out, const CtlCommand *const *commands)
 {
 	const CtlCommand *const *command;
-	int			group;
 
 	fputs(".TH PGRAFTCTL 1 \"\" \"pgraft " PGRAFT_VERSION "\" \"pgraft manual\"\n.nh\n.ad l\n"
 		  ".SH NAME\npgraftctl \\- administer a pgraft cluster\n"
@@ -112,7 +110,7 @@ ctl_print_man_page(FILE *out, const CtlCommand *const *commands)
 			   "environment variables of libpq, such as `PGHOST`.\n"
 			   "A duration is a number of seconds, or has a unit, as in `500ms` or `1.5min`.  All words "
 			   "after `--` are arguments.");
-	for (group = 0; group < CTL_N_GROUPS; group++)
+	for (int group = 0; group < CTL_N_GROUPS; group++)
 	{
 		const char *p;
 

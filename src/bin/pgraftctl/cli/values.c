@@ -89,9 +89,8 @@ unit_in_ms(const char *text)
 		{"m", 60000}, {"min", 60000}, {"minute", 60000}, {"minutes", 60000},
 		{"h", 3600000}, {"hour", 3600000}, {"hours", 3600000}, {"d", DAY_MS}, {"day", DAY_MS}
 	};
-	size_t		i;
 
-	for (i = 0; i < lengthof(units); i++)
+	for (size_t i = 0; i < lengthof(units); i++)
 		if (pg_strcasecmp(units[i].name, text) == 0)
 			return units[i].ms;
 	return 0;

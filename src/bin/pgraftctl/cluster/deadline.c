@@ -140,9 +140,8 @@ ctl_try_batch(PGconn *connection, const char *sql, int seconds, int n, PGresult 
 {
 	int64		deadline = ctl_deadline(seconds);
 	int			found = 0;
-	int			i;
 
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		PQclear(answers[i]);
 		answers[i] = NULL;

@@ -121,12 +121,11 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 										" node_id = current_setting('pgraft.node_id')::int", NULL);
 	char	   *login = ctl_login_of(connection);
 	int			n = PQntuples(rows);
-	int			i;
 
 	if (rows == NULL)
 		return -1;
 	*members = pg_malloc0(sizeof(CtlMember) * (size_t) (n + 1));
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		CtlMember  *member = &(*members)[i];
 		const char *port = PQgetvalue(rows, i, 3);

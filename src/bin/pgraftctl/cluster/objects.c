@@ -54,10 +54,9 @@ ctl_make_objects(PGconn *connection, const char *endpoint, const char *data_dire
 {
 	PGconn	   *template;
 	bool		good = true;
-	size_t		i;
 	int			code;
 
-	for (i = 0; good && i < lengthof(preparation); i++)
+	for (size_t i = 0; good && i < lengthof(preparation); i++)
 	{
 		PQclear(ctl_query(connection, preparation[i], 0, NULL, &code));
 		good = code == CTL_OK;
@@ -102,9 +101,8 @@ static void
 run_each(PGconn *connection, const char *query)
 {
 	PGresult   *statements = ctl_try_query(connection, query, 0, NULL, CTL_USER_TIMEOUT);
-	int			i;
 
-	for (i = 0; i < PQntuples(statements); i++)
+	for (int i = 0; i < PQntuples(statements); i++)
 	{
 		const char *statement = PQgetvalue(statements, i, 0);
 		PGresult   *result = ctl_try_query(connection, statement, 0, NULL, CTL_USER_TIMEOUT);

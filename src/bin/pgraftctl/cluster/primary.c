@@ -143,9 +143,8 @@ ctl_find_foreign_primary(const char *from, const char *credentials, const char *
 {
 	Candidates	candidates = first_candidates(from, 0, cluster);
 	CtlSource	own;
-	int			i;
 
-	for (i = 0; i < candidates.n && candidates.foreign_cluster == NULL && !ctl_end_requested; i++)
+	for (int i = 0; i < candidates.n && candidates.foreign_cluster == NULL && !ctl_end_requested; i++)
 		if (query_candidate(&candidates, candidates.address[i],
 							psprintf("%s %s", credentials, candidates.login), &own))
 			ctl_forget_source(&own);
@@ -297,9 +296,8 @@ add_candidates(Candidates *candidates, const char *hosts, const char *addresses,
 {
 	int			n = Max(ctl_count_items(ports),
 						Max(ctl_count_items(hosts), ctl_count_items(addresses)));
-	int			i;
 
-	for (i = 0; i < n && candidates->n < MAX_CANDIDATES; i++)
+	for (int i = 0; i < n && candidates->n < MAX_CANDIDATES; i++)
 	{
 		PQExpBuffer text = createPQExpBuffer();
 		int			known = 0;
@@ -374,8 +372,6 @@ static void
 take_source(CtlSource *source, PGconn *connection, const char *login, const char *address,
 			const CtlState *state)
 {
-	int			i;
-
 	source->connection = connection;
 	source->login = pg_strdup(login);
 	source->address = pg_strdup(address);
@@ -386,7 +382,7 @@ take_source(CtlSource *source, PGconn *connection, const char *login, const char
 	source->losses = state->losses;
 	source->ids = state->ids;
 	source->incarnations = state->incarnations;
-	for (i = 0; i < ctl_count_items(state->ids); i++)
+	for (int i = 0; i < ctl_count_items(state->ids); i++)
 		if (strcmp(ctl_item_of(state->ids, i), state->node) == 0)
 			source->tcp_address = ctl_endpoint(ctl_item_of(state->hosts, i), ctl_item_of(state->ports, i));
 }

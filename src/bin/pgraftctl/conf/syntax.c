@@ -169,9 +169,7 @@ number_length(const char *at)
 static size_t
 quoted_length(const char *at)
 {
-	size_t		n;
-
-	for (n = 1; at[n] != '\0' && at[n] != '\n'; n++)
+	for (size_t n = 1; at[n] != '\0' && at[n] != '\n'; n++)
 	{
 		if (at[n] == '\'' && at[n + 1] != '\'')
 			return n + 1;

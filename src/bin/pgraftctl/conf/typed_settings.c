@@ -133,9 +133,7 @@ check_literal(const char *name, const char *value)
 static bool
 has_typography(const char *text, size_t length)
 {
-	size_t		i;
-
-	for (i = 0; i < length; i++)
+	for (size_t i = 0; i < length; i++)
 		if (strncmp(text + i, "\xC2\xA0", 2) == 0 ||
 			(strncmp(text + i, "\xE2\x80", 2) == 0 && ((unsigned char) text[i + 2] & 0xF8) == 0x98))
 			return true;

@@ -107,9 +107,8 @@ name_witnesses(PGconn *connection)
 {
 	PGresult   *rows = ctl_read(connection, "SELECT node_id, name FROM pg_stat_pgraft_members"
 								" WHERE role = 'witness' ORDER BY node_id", 0, NULL, NULL);
-	int			i;
 
-	for (i = 0; i < PQntuples(rows); i++)
+	for (int i = 0; i < PQntuples(rows); i++)
 		printf("Member %s (%s) is a witness, and is not compared.\n", PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1));
 	PQclear(rows);
 }
@@ -134,9 +133,8 @@ static char *
 add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n)
 {
 	char	  **causes = ctl_find_rules_not_in_force(members, n);
-	int			i;
 
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		char	   *cause;
 

@@ -36,10 +36,9 @@ ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginCheck *che
 	PQExpBuffer options = createPQExpBuffer();
 	PGresult   *rows = ctl_query(connection, KINDS_QUERY, 2, arrays, NULL);
 	int			n = PQntuples(rows);
-	int			i;
 
 	ctl_exit_unless(rows != NULL);
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		if (PQgetvalue(rows, i, 2)[0] == 't')
 			appendPQExpBuffer(options, " -c %s=%s", PQgetvalue(rows, i, 0), ctl_escape(PQgetvalue(rows, i, 1), " \t\r\f\v\\"));
@@ -48,7 +47,7 @@ ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginCheck *che
 	}
 	PQclear(rows);
 	check->dead_rules = pg_malloc(sizeof(int) * check->n);
-	for (i = 0; i < check->n; i++)
+	for (int i = 0; i < check->n; i++)
 	{
 		const CtlMember *member = &check->members[i];
 		char	   *reason = NULL;
@@ -71,9 +70,7 @@ ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginCheck *che
 bool
 ctl_verify_logins(const CtlLoginCheck *check)
 {
-	int			i;
-
-	for (i = 0; i < check->n && check->incomplete; i++)
+	for (int i = 0; i < check->n && check->incomplete; i++)
 	{
 		const CtlMember *member = &check->members[i];
 		char	   *reason = NULL;

@@ -138,9 +138,8 @@ int
 ctl_config_set(const CtlOptions *options, bool reset)
 {
 	CtlSettings changes = {0};
-	int			i;
 
-	for (i = 0; i < options->n_arguments; i++)
+	for (int i = 0; i < options->n_arguments; i++)
 	{
 		const char *argument = options->arguments[i];
 		const char *error = NULL;
@@ -183,10 +182,9 @@ static char *
 array_of(char *const *texts, int n)
 {
 	PQExpBuffer text = createPQExpBuffer();
-	int			i;
 
 	appendPQExpBufferChar(text, '{');
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		appendPQExpBufferStr(text, i > 0 ? "," : "");
 		if (texts[i] != NULL)
@@ -298,9 +296,8 @@ confirm_risks(PGconn *connection, const CtlOptions *options, const CtlSettings *
 		{"full_page_writes", off, "a power loss can corrupt data, and pg_rewind does not work", loses}
 	};
 	const char *question = NULL;
-	size_t		risk;
 
-	for (risk = 0; risk < lengthof(risks); risk++)
+	for (size_t risk = 0; risk < lengthof(risks); risk++)
 	{
 		int			i = ctl_find_setting(changes, risks[risk].name);
 		const char *value = i >= 0 ? changes->values[i] : NULL;
@@ -325,9 +322,8 @@ read_common(PGconn *connection, CtlSettings *present)
 	int			code;
 	PGresult   *rows = ctl_read(connection, "SELECT name, value FROM pgraft_common_settings() ORDER BY lower(name)",
 								0, NULL, &code);
-	int			i;
 
-	for (i = 0; i < PQntuples(rows); i++)
+	for (int i = 0; i < PQntuples(rows); i++)
 		ctl_put_setting(present, PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1));
 	PQclear(rows);
 	return code;
@@ -342,7 +338,6 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	CtlSettings back = {0};
 	PGresult  **own = pg_malloc(sizeof(PGresult *) * n);
 	int			code = CTL_OK;
-	int			i;
 
 	ctl_try_logins(connection, arrays_of(changes), &check);
 
@@ -351,23 +346,23 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 		ctl_value(ctl_query(connection, "SELECT 1 WHERE pg_has_role('pg_read_all_settings', 'USAGE')", 0, NULL, CTL_OR_EXIT)) != NULL;
 	if (check.incomplete)
 		code = read_common(connection, &present);
-	for (i = 0; i < n && code == CTL_OK; i++)
+	for (int i = 0; i < n && code == CTL_OK; i++)
 		if (!members[i].answers)
 			pg_log_warning("member %s applies the change as soon as it can, without checking it first", members[i].id);
 	if (code == CTL_OK)
 		code = store(connection, options, changes, members, n);
 	if (code != CTL_OK)
 		exit(code);
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		own[i] = find_own_values(&members[i], changes, true);
 		alter_own_values(&members[i], own[i], OWN_RESET);
 	}
 	if (ctl_verify_logins(&check))
 		return;
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 		alter_own_values(&members[i], own[i], OWN_RESTORE);
-	for (i = 0; i < changes->n; i++)
+	for (int i = 0; i < changes->n; i++)
 	{
 		int			j = ctl_find_setting(&present, changes->names[i]);
 
@@ -390,9 +385,8 @@ store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	int			code;
 	char	   *revision = ctl_value(ctl_query(connection, "SELECT pgraft_set_settings($1::text[], $2::text[])", 2,
 											   arrays_of(changes), &code));
-	int			i;
 
-	for (i = 0; i < n && revision != NULL; i++)
+	for (int i = 0; i < n && revision != NULL; i++)
 		if (members[i].answers && !wait_for_settings(&members[i], options, revision))
 			return CTL_UNKNOWN;
 	return code;
@@ -512,9 +506,8 @@ report_witnesses(PGconn *connection, const CtlSettings *changes)
 	PGresult   *witnesses = ctl_read(connection, "SELECT node_id, name FROM pg_stat_pgraft_members"
 									 " WHERE role = 'witness' ORDER BY node_id", 0, NULL, NULL);
 	int			n = PQntuples(witnesses);
-	int			i;
 
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 		printf("Member %s is a witness (%s), and does not get this change.\n", PQgetvalue(witnesses, i, 0),
 			   PQgetvalue(witnesses, i, 1));
 	PQclear(witnesses);
@@ -522,7 +515,7 @@ report_witnesses(PGconn *connection, const CtlSettings *changes)
 		return false;
 	printf("A witness needs pgraft's timeouts, limits and certificate settings, but no tuning for data.\n"
 		   "If it needs this change, edit \"pgraft.conf\" in its data directory to have:\n");
-	for (i = 0; i < changes->n; i++)
+	for (int i = 0; i < changes->n; i++)
 	{
 		if (changes->values[i] != NULL)
 			printf("    %s", ctl_conf_entry(changes->names[i], changes->values[i]));
@@ -541,9 +534,8 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
 	bool		waits = false;
 	bool		overruled = false;
 	bool		all = true;
-	int			i;
 
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		char	   *names = !members[i].answers ? NULL :
 			ctl_value(ctl_try_query(members[i].connection, "SELECT string_agg(name, ', ' ORDER BY name) FROM pg_settings"
@@ -639,9 +631,7 @@ read_settings(const char *path, bool may_be_blank, CtlSettings *wanted)
 static bool
 find_differences(const CtlSettings *present, const CtlSettings *wanted, CtlSettings *changes)
 {
-	int			i;
-
-	for (i = 0; i < present->n; i++)
+	for (int i = 0; i < present->n; i++)
 	{
 		int			j = ctl_find_setting(wanted, present->names[i]);
 
@@ -650,7 +640,7 @@ find_differences(const CtlSettings *present, const CtlSettings *wanted, CtlSetti
 		if (j < 0)
 			ctl_put_setting(changes, present->names[i], NULL);
 	}
-	for (i = 0; i < wanted->n; i++)
+	for (int i = 0; i < wanted->n; i++)
 	{
 		int			j = ctl_find_setting(present, wanted->names[i]);
 

@@ -209,9 +209,8 @@ rule_argument(const CtlOptions *options)
 {
 	PgraftHbaLine line = {0};
 	char	   *rule = options->arguments[0];
-	int			i;
 
-	for (i = 1; i < options->n_arguments; i++)
+	for (int i = 1; i < options->n_arguments; i++)
 		rule = psprintf("%s %s", rule, options->arguments[i]);
 	rule = pgraft_hba_clean(rule);
 	if (ctl_hba_has_rule_at(rule, 1) && pgraft_hba_next_line(rule, &line) && *line.end == '\0')
@@ -364,8 +363,7 @@ replace_rules(PGconn *connection, const CtlOptions *options, const Rules *presen
 		printf("Nothing was changed.\n");
 		return true;
 	}
-	printf("%s", ctl_hba_diff(present->text, wanted));
-	fflush(stdout);
+	ctl_progress("%s", ctl_hba_diff(present->text, wanted));
 	appendPQExpBufferStr(bytes, "\\x");
 	for (; *wanted != '\0'; wanted++)
 		appendPQExpBuffer(bytes, "%02x", (unsigned char) *wanted);
@@ -421,13 +419,12 @@ report_unchecked(PGconn *connection, const CtlMember *members, int n)
 {
 	PGresult   *witnesses = ctl_read(connection, "SELECT node_id FROM pgraft_get_nodes()"
 									 " WHERE role = 'witness' ORDER BY node_id", 0, NULL, NULL);
-	int			i;
 
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 		if (!members[i].answers)
 			pg_log_warning("member %s checks the change only when it gets it, and keeps its rules if it cannot load the new ones",
 						   members[i].id);
-	for (i = 0; i < PQntuples(witnesses); i++)
+	for (int i = 0; i < PQntuples(witnesses); i++)
 		printf("Member %s is a witness.  It checks the change when it gets it.\n", PQgetvalue(witnesses, i, 0));
 	PQclear(witnesses);
 	fflush(stdout);
@@ -441,11 +438,10 @@ store(PGconn *connection, const CtlOptions *options, const char *const *paramete
 	char	   *revision = ctl_value(ctl_query(connection, "SELECT pgraft_set_hba($1::bytea, $2::bigint)", 2, parameters,
 											   CTL_OR_EXIT));
 	bool		all = true;
-	int			i;
 
 	if (revision == NULL)
 		return false;
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		all = all && members[i].answers;
 		if (!members[i].answers ||
@@ -467,9 +463,8 @@ ctl_find_rules_not_in_force(const CtlMember *members, int n)
 	char	  **causes = pg_malloc0(sizeof(char *) * (size_t) n);
 	int64	   *revisions = pg_malloc0(sizeof(int64) * (size_t) n);
 	int64		newest = 0;
-	int			i;
 
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		PGconn	   *connection = members[i].connection;
 		PGresult   *status = !members[i].answers ? NULL :
@@ -481,7 +476,7 @@ ctl_find_rules_not_in_force(const CtlMember *members, int n)
 			causes[i] = pg_strdup(PQgetvalue(status, 0, 1));
 		PQclear(status);
 	}
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 		if (causes[i] == NULL && revisions[i] >= 0 && revisions[i] < newest)
 			causes[i] = "it has not loaded the latest ones yet";
 	return causes;

@@ -340,8 +340,7 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 			switch_over(connection, options, members, n);
 		else
 		{
-			printf("Restarting member %s ...\n", next->id);
-			fflush(stdout);
+			ctl_progress("Restarting member %s ...\n", next->id);
 			give_task(connection, options, REQUEST_RESTART, next->id, next->synchronous);
 			next->done = true;
 		}
@@ -356,9 +355,7 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 static void
 switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n)
 {
-	int			i;
-
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		char	   *tags = read_text(connection, "SELECT pg_catalog.to_jsonb(m) ->> 'tags' FROM pgraft_ha_members() m"
 									 " WHERE node_id = $1::int", members[i].id);
@@ -366,8 +363,7 @@ switch_over(PGconn *connection, const CtlOptions *options, Member *members, int 
 		if (tags[0] != '\0')
 			members[i].synchronous = "f";
 	}
-	printf("Switching over, so that the primary can be restarted ...\n");
-	fflush(stdout);
+	ctl_progress("Switching over, so that the primary can be restarted ...\n");
 	ctl_switch_over(connection, options, NULL, true);
 }
 
@@ -376,9 +372,8 @@ static Member *
 choose_next(Member *members, int n, const char *primary)
 {
 	Member	   *last = NULL;
-	int			i;
 
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		if (members[i].done)
 			continue;

@@ -329,12 +329,11 @@ find_out(PGconn *lost, const Change *change)
 	char	   *outcome = psprintf("SELECT primary_id FROM pg_stat_pgraft_ha WHERE phase = 'steady'"
 								   " AND epoch > %s", PQgetvalue(change->before, 0, 0));
 	char	   *primary;
-	int			i;
 
 	do
 	{
 		primary = ctl_query_member(login, PQhost(lost), PQport(lost), outcome);
-		for (i = 0; i < PQntuples(change->before) && primary == NULL; i++)
+		for (int i = 0; i < PQntuples(change->before) && primary == NULL; i++)
 			primary = ctl_query_member(login, PQgetvalue(change->before, i, 2),
 									   PQgetvalue(change->before, i, 3), outcome);
 		if (primary != NULL)

@@ -144,12 +144,11 @@ read_directory(Reader *reader, const char *directory, int depth)
 {
 	char	  **names = ctl_list_directory(directory);
 	size_t		n = 0;
-	size_t		i;
 
 	while (names[n] != NULL)
 		n++;
 	qsort(names, n, sizeof(char *), pg_qsort_strcmp);
-	for (i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++)
 	{
 		const char *suffix = strrchr(names[i], '.');
 

@@ -68,7 +68,6 @@ ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old)
 {
 	char	  **arguments = pg_malloc0(sizeof(char *) * (plan->n + 3));
 	int			n = 0;
-	int			i;
 
 	ctl_discard_copy(data_directory, plan);
 	if (remove_old)
@@ -76,7 +75,7 @@ ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old)
 	arguments[n++] = psprintf("--pgdata=%s/" HALF, data_directory);
 	if (exists(data_directory, "pg_wal"))
 		arguments[n++] = psprintf("--waldir=%s/pg_wal/" PART, data_directory);
-	for (i = 0; i < plan->n; i++)
+	for (int i = 0; i < plan->n; i++)
 		if (plan->spaces[i].location != NULL)
 			arguments[n++] = psprintf("--tablespace-mapping=%s=%s",
 									  ctl_escape(plan->spaces[i].location, "="),
@@ -107,9 +106,7 @@ ctl_accept_copy(const char *data_directory, const char *consensus_directory)
 void
 ctl_discard_copy(const char *data_directory, const CtlPlan *plan)
 {
-	int			i;
-
-	for (i = 0; i < plan->n; i++)
+	for (int i = 0; i < plan->n; i++)
 		if (plan->spaces[i].location != NULL)
 			(void) ctl_remove_tree(psprintf("%s/" PART, plan->spaces[i].directory));
 	discard_copy(data_directory);
@@ -149,10 +146,9 @@ bool
 ctl_is_free(const char *data_directory)
 {
 	char	  **names = ctl_list_directory(data_directory);
-	char	  **name;
 	bool		empty = true;
 
-	for (name = names; *name != NULL; name++)
+	for (char **name = names; *name != NULL; name++)
 		empty = empty && (strcmp(*name, "lost+found") == 0 || strncmp(*name, "pgsql_tmp.", 10) == 0);
 	ctl_free_list(names);
 	return empty;
@@ -182,13 +178,12 @@ ctl_begin_rewind(const char *data_directory)
 	char	   *rewind_directory = psprintf("%s/" REWIND, data_directory);
 	char	   *log_directory = ctl_log_directory(data_directory);
 	char	  **names = ctl_list_directory(data_directory);
-	char	  **name;
 	bool		done = mkdir(rewind_directory, pg_dir_create_mode) == 0 &&
 		symlink(ctl_paths(data_directory)->wal, ctl_paths(rewind_directory)->wal) == 0;
 
 	if (!done)
 		pg_log_error("could not create directory \"%s\": %m", rewind_directory);
-	for (name = names; *name != NULL && done; name++)
+	for (char **name = names; *name != NULL && done; name++)
 		if (ctl_is_data(*name, log_directory) && strcmp(*name, "pg_wal") != 0 &&
 			strncmp(*name, "pgsql_tmp", 9) != 0)
 			done = ctl_move_tree(psprintf("%s/%s", data_directory, *name),
@@ -226,9 +221,8 @@ discard_copy(const char *data_directory)
 	char	   *copy = psprintf("%s/" HALF, data_directory);
 	const char *spaces = ctl_paths(copy)->tablespaces;
 	char	  **names = ctl_list_directory(spaces);
-	char	  **name;
 
-	for (name = names; *name != NULL; name++)
+	for (char **name = names; *name != NULL; name++)
 	{
 		char	   *target = ctl_read_link(psprintf("%s/%s", spaces, *name));
 
@@ -251,14 +245,13 @@ static void
 remove_data(const char *data_directory, const char *log_directory)
 {
 	char	  **names;
-	char	  **name;
 
 	if (unlink(ctl_paths(data_directory)->control_file) == 0)
 		(void) fsync_fname(psprintf("%s/global", data_directory), true);
 	remove_tablespaces(ctl_paths(data_directory)->tablespaces);
 	ctl_empty_directory(ctl_paths(data_directory)->wal, PART);
 	names = ctl_list_directory(data_directory);
-	for (name = names; *name != NULL; name++)
+	for (char **name = names; *name != NULL; name++)
 		if (ctl_is_data(*name, log_directory) && strcmp(*name, "PG_VERSION") != 0 &&
 			strcmp(*name, "pg_wal") != 0 && strcmp(*name, HALF) != 0 && strcmp(*name, WHOLE) != 0 &&
 			(strcmp(*name, "pg_tblspc") != 0 || exists(data_directory, WHOLE)))
@@ -271,9 +264,8 @@ static void
 remove_tablespaces(const char *directory)
 {
 	char	  **names = ctl_list_directory(directory);
-	char	  **name;
 
-	for (name = names; *name != NULL; name++)
+	for (char **name = names; *name != NULL; name++)
 	{
 		char	   *target = ctl_read_link(psprintf("%s/%s", directory, *name));
 
@@ -293,7 +285,6 @@ move_up(const char *data_directory, const char *copy, const char *log_directory)
 {
 	const char *spaces = ctl_paths(copy)->tablespaces;
 	char	  **names = ctl_list_directory(spaces);
-	char	  **name;
 	bool		outside = ctl_is_configured_outside(data_directory);
 	bool		moved = move_part(ctl_paths(copy)->wal, false);
 
@@ -303,11 +294,11 @@ move_up(const char *data_directory, const char *copy, const char *log_directory)
 	 */
 	if (moved)
 		(void) unlink(ctl_paths(copy)->wal);
-	for (name = names; *name != NULL && moved; name++)
+	for (char **name = names; *name != NULL && moved; name++)
 		moved = move_part(psprintf("%s/%s", spaces, *name), true);
 	ctl_free_list(names);
 	names = ctl_list_directory(copy);
-	for (name = names; *name != NULL && moved; name++)
+	for (char **name = names; *name != NULL && moved; name++)
 		if (strcmp(*name, "global") != 0 && strcmp(*name, log_directory) != 0 &&
 			(ctl_is_data(*name, log_directory) ||
 			 ((!outside || strcmp(*name, "postgresql.auto.conf") == 0) && !exists(data_directory, *name))))

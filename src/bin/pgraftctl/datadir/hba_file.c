@@ -50,9 +50,7 @@ ctl_admit_members(const CtlOptions *options)
 bool
 ctl_check_networks(const char *networks)
 {
-	int			i;
-
-	for (i = 0; i < ctl_count_items(networks); i++)
+	for (int i = 0; i < ctl_count_items(networks); i++)
 		if (!ctl_hba_is_network(ctl_item_of(networks, i)))
 		{
 			pg_log_error("not a network: \"%s\"", ctl_item_of(networks, i));
@@ -72,7 +70,6 @@ ctl_admit_clients(const CtlOptions *options, const char *directory, const char *
 	char	   *role = ctl_quote_name(superuser);
 	char	   *hba;
 	char	   *ident;
-	int			i;
 
 	if (!ctl_read_file(hba_path, &hba) || !ctl_read_file(ident_path, &ident))
 		return false;
@@ -84,7 +81,7 @@ ctl_admit_clients(const CtlOptions *options, const char *directory, const char *
 	if (options->certificates != NULL)
 		hba = ctl_hba_with_tls(hba);
 	hba = ctl_hba_append(hba, psprintf("%s postgres %s samenet scram-sha-256", type, role));
-	for (i = 0; options->networks != NULL && i < ctl_count_items(options->networks); i++)
+	for (int i = 0; options->networks != NULL && i < ctl_count_items(options->networks); i++)
 		hba = ctl_hba_append(hba, psprintf("%s all all %s scram-sha-256", type, ctl_item_of(options->networks, i)));
 	return ctl_write_file(ident_path, ident, ctl_file_mode(ident_path)) &&
 		ctl_write_file(hba_path, hba, ctl_file_mode(hba_path));

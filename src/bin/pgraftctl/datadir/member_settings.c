@@ -41,11 +41,10 @@ ctl_random_password(void)
 {
 	unsigned char bytes[PASSWORD_BYTES];
 	char	   *text = pg_malloc(PASSWORD_BYTES * 2 + 1);
-	int			i;
 
 	if (!pg_strong_random(bytes, sizeof(bytes)))
 		pg_fatal("could not generate a random password");
-	for (i = 0; i < PASSWORD_BYTES; i++)
+	for (int i = 0; i < PASSWORD_BYTES; i++)
 		snprintf(text + i * 2, 3, "%02x", bytes[i]);
 	return text;
 }

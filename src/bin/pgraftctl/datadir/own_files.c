@@ -52,10 +52,9 @@ ctl_is_data(const char *name, const char *log_directory)
 		"base", "global", "PG_VERSION", "current_logfiles", "postmaster.opts", "postmaster.pid",
 		"standby.signal", "recovery.signal", "pg_logical"
 	};
-	size_t		i;
 
 	/* first, because "pg_logical" begins like a directory of the server log */
-	for (i = 0; i < lengthof(whole); i++)
+	for (size_t i = 0; i < lengthof(whole); i++)
 		if (strcmp(name, whole[i]) == 0)
 			return true;
 	if (strcmp(name, log_directory) == 0 || begins_with(name, own, lengthof(own)))
@@ -66,9 +65,7 @@ ctl_is_data(const char *name, const char *log_directory)
 static bool
 begins_with(const char *name, const char *const *beginnings, size_t n)
 {
-	size_t		i;
-
-	for (i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++)
 		if (strncmp(name, beginnings[i], strlen(beginnings[i])) == 0)
 			return true;
 	return false;

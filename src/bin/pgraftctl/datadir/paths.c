@@ -121,10 +121,9 @@ packaged_file(const char *data_directory)
 {
 	char	   *root = ctl_packaged_directory();
 	char	  **versions = ctl_list_directory(root);
-	char	  **version;
 	char	   *found = NULL;
 
-	for (version = versions; *version != NULL && found == NULL; version++)
+	for (char **version = versions; *version != NULL && found == NULL; version++)
 	{
 		char	  **names = ctl_list_directory(psprintf("%s/%s", root, *version));
 		char	  **name;

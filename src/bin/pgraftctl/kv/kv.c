@@ -185,9 +185,8 @@ static int
 run_ls(CtlOptions *options)
 {
 	PGresult   *keys = look_up(options, "SELECT pgraft_kv_list_keys(coalesce($1, ''))");
-	int			i;
 
-	for (i = 0; i < PQntuples(keys); i++)
+	for (int i = 0; i < PQntuples(keys); i++)
 		puts(PQgetvalue(keys, i, 0));
 	return CTL_OK;
 }

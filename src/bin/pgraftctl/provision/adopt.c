@@ -241,8 +241,7 @@ finish(CtlOptions *options, CtlRecord *record)
 	if (!ctl_server_is_running(directory) || !ctl_was_member(directory) ||
 		(own.answers && own.role == NULL))
 	{
-		printf("Restarting the server ...\n");
-		fflush(stdout);
+		ctl_progress("Restarting the server ...\n");
 		if (!ctl_restart_managed(directory, record->unit, options->timeout_seconds))
 		{
 			(void) undo(options, record);

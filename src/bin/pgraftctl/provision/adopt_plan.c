@@ -163,10 +163,9 @@ check_configuration(const char *directory, const CtlRecord *record, CtlChanges *
 	};
 	CtlConfiguration configuration = {0};
 	struct stat status;
-	size_t		i;
 
 	/* what an interrupted adoption has left is ours */
-	for (i = 0; i < lengthof(own) && !record->exists; i++)
+	for (size_t i = 0; i < lengthof(own) && !record->exists; i++)
 		if (lstat(own[i], &status) == 0)
 			obstruct(changes, psprintf("file \"%s\" exists, and a member needs that name for a file of its own", own[i]),
 					 "Rename the file, also in each line that includes it, and retry the command.");
@@ -293,12 +292,11 @@ keep_options(CtlChanges *changes)
 {
 	const char *of_packager = changes->repeats_options ? "" : "unix_socket_directories";
 	PGresult   *rows;
-	int			i;
 
 	rows = ctl_query(changes->connection, "SELECT name, setting FROM pg_catalog.pg_settings"
 					 " WHERE source = 'command line' AND context <> 'internal'"
 					 " AND (name !~ '_file$' OR name ~ '^ssl_') AND name NOT IN ('data_directory', $1)", 1, &of_packager, NULL);
-	for (i = 0; i < PQntuples(rows); i++)
+	for (int i = 0; i < PQntuples(rows); i++)
 		if (ctl_conf_get(changes->settings, PQgetvalue(rows, i, 0)) == NULL &&
 			ctl_conf_get(changes->redundant, PQgetvalue(rows, i, 0)) == NULL)
 			changes->settings = psprintf("%s%s", changes->settings,
@@ -385,10 +383,9 @@ print_kept(const CtlChanges *changes)
 		"port", "unix_socket_directories", "listen_addresses", "wal_level", "max_connections",
 		"archive_mode", "archive_command"
 	};
-	size_t		i;
 
 	printf("\nAll other settings stay as they are, for example:\n\n");
-	for (i = 0; i < lengthof(names); i++)
+	for (size_t i = 0; i < lengthof(names); i++)
 		if (ctl_conf_get(changes->settings, names[i]) == NULL)
 			printf("  %s", ctl_conf_entry(names[i], next_setting(changes, names[i])));
 }

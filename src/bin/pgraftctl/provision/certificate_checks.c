@@ -61,7 +61,6 @@ ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection)
 	PgraftTlsText own[PGRAFT_TLS_FILES] = {{0}};
 	PgraftTlsText primary[PGRAFT_TLS_FILES] = {{0}};
 	bool		trusted = true;
-	int			i;
 
 	if (PQresultStatus(result) == PGRES_TUPLES_OK)
 	{
@@ -78,7 +77,7 @@ ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection)
 		pg_log_warning("the primary has revocation lists in \"%s\", which are not copied", primary[PGRAFT_TLS_CRL].path);
 		pg_log_warning_hint("Copy the file to this machine, set \"pgraft.ssl_crl_file\" on the new member, and reload it.");
 	}
-	for (i = 0; i < PGRAFT_TLS_FILES; i++)
+	for (int i = 0; i < PGRAFT_TLS_FILES; i++)
 		PQfreemem(primary[i].data);
 	PQclear(result);
 	return trusted;

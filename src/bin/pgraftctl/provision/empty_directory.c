@@ -63,13 +63,12 @@ probe_hosts(const char *conninfo, char **endpoint)
 	const char *hosts = ctl_option_of(conninfo, "host");
 	const char *ports = ctl_option_of(conninfo, "port");
 	PgraftProbe found = PGRAFT_PROBE_REFUSES;
-	int			i;
 
 	if (hosts == NULL)
 		hosts = "localhost";
 	if (ports == NULL)
 		ports = DEF_PGPORT_STR;
-	for (i = 0; i < ctl_count_items(hosts) && found != PGRAFT_PROBE_LISTENS; i++)
+	for (int i = 0; i < ctl_count_items(hosts) && found != PGRAFT_PROBE_LISTENS; i++)
 	{
 		char	   *host = ctl_item_of(hosts, i);
 		char	   *port = ctl_item_of(ports, i);

@@ -38,7 +38,6 @@ ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 	char	   *main_file = ctl_main_file(data_directory);
 	PQExpBuffer text = createPQExpBuffer();
 	PGresult   *rows;
-	int			i;
 
 	if (access(main_file, F_OK) == 0)
 		return true;
@@ -56,7 +55,7 @@ ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 	if (rows == NULL)
 		return false;
 	appendPQExpBufferStr(text, "# Values of the primary from which this server was copied.  You may change them.\n");
-	for (i = 0; i < PQntuples(rows); i++)
+	for (int i = 0; i < PQntuples(rows); i++)
 		appendPQExpBufferStr(text, ctl_conf_entry(PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1)));
 	PQclear(rows);
 

@@ -441,8 +441,7 @@ end_old_memberships(const CtlOptions *options, const char *name, PGconn *connect
 								   " WHERE node_id = $1::int", 1, &id, &code));
 	if (endpoint == NULL)
 		return code == CTL_OK;
-	printf("Member %s at %s does not answer: this server replaces it.\n", id, endpoint);
-	fflush(stdout);
+	ctl_progress("Member %s at %s does not answer: this server replaces it.\n", id, endpoint);
 	return ctl_succeeded(ctl_query(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, NULL));
 }
 

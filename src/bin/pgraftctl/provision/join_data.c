@@ -120,9 +120,8 @@ fill_data_directory(CtlJoin *join)
 			 * log in
 			 */
 			source->conninfo = psprintf("%s %s", ctl_member_conninfo(options, join->name), source->tcp_address);
-			printf(options->with != NULL ? "Restoring a backup, to stream from %s ...\n" : "Cloning %s ...\n",
-				   source->tcp_address);
-			fflush(stdout);
+			ctl_progress(options->with != NULL ? "Restoring a backup, to stream from %s ...\n" : "Cloning %s ...\n",
+						 source->tcp_address);
 			filled = options->with != NULL ?
 				restore_backup(join) && ctl_forget_wal(past->directory) :
 				ctl_clone(directory, past->directory, join->id, source,

@@ -96,9 +96,7 @@ limits_of_primary(PGconn *own, const CtlSource *source)
 bool
 ctl_forget_old_primary(const CtlStandby *standby)
 {
-	int			i;
-
-	for (i = 0; i < PQntuples(standby->lines); i++)
+	for (int i = 0; i < PQntuples(standby->lines); i++)
 	{
 		const char *path = PQgetvalue(standby->lines, i, 0);
 		int			number = (int) strtol(PQgetvalue(standby->lines, i, 1), NULL, 10);

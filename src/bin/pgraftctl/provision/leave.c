@@ -274,9 +274,8 @@ detach_subscriptions(PGconn *connection, const char *endpoint)
 	PGresult   *rows = ctl_query(connection, "SELECT d.datname, pg_catalog.quote_ident(s.subname)"
 								 " FROM pg_catalog.pg_subscription s JOIN pg_catalog.pg_database d ON d.oid = s.subdbid"
 								 " WHERE s.subslotname IS NOT NULL", 0, NULL, &code);
-	int			i;
 
-	for (i = 0; i < PQntuples(rows) && code == CTL_OK; i++)
+	for (int i = 0; i < PQntuples(rows) && code == CTL_OK; i++)
 	{
 		const char *name = PQgetvalue(rows, i, 1);
 		PGconn	   *database = ctl_connect_within(ctl_with_option(endpoint, "dbname", PQgetvalue(rows, i, 0)),

@@ -96,9 +96,8 @@ end_sessions(PGconn *connection, const char *role)
 							   " WHERE usesysid = %s AND pid <> pg_backend_pid()", role);
 	CtlMember  *members;
 	int			n = ctl_connect_members(connection, &members);
-	int			i;
 
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		PGresult   *result = members[i].answers ?
 			ctl_try_query(members[i].connection, end, 0, NULL, CTL_LONG_SECONDS) : NULL;

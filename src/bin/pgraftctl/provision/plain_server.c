@@ -122,11 +122,10 @@ needs_replication(const char *data_directory, const char *settings)
 	const char *all = psprintf("wal_level = replica\narchive_mode = off\nmax_wal_senders = 10\n"
 							   "max_replication_slots = 10\n%s", settings);
 	char	  **names = ctl_list_directory(ctl_paths(data_directory)->slots);
-	char	  **name;
 	long		slots = 0;
 
 	/* the names of other files there have a dot */
-	for (name = names; *name != NULL; name++)
+	for (char **name = names; *name != NULL; name++)
 		slots += strchr(*name, '.') == NULL;
 	ctl_free_list(names);
 	if (slots > strtol(ctl_conf_get(all, "max_replication_slots"), NULL, 0))

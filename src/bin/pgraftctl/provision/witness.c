@@ -37,8 +37,7 @@ ctl_make_witness(const char *data_directory, const char *consensus_directory, PG
 
 	if (!ctl_make_directory(data_directory, pg_dir_create_mode))
 		return false;
-	printf("Creating an empty database for the witness in \"%s\" ...\n", data_directory);
-	fflush(stdout);
+	ctl_progress("Creating an empty database for the witness in \"%s\" ...\n", data_directory);
 	return ctl_run_quietly(argv) == 0 && ctl_prepare_witness(ctl_find_program("postgres"), half) &&
 		inherit_numbers(half, primary) && ctl_accept_copy(data_directory, consensus_directory) &&
 		ctl_forget_wal(consensus_directory) && chmod(data_directory, PG_DIR_MODE_OWNER) == 0;

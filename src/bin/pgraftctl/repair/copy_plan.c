@@ -57,10 +57,9 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 	CtlTransfer asked = CTL_TRANSFER_STALLED;
 	uint64		segments;
 	int			n = 0;
-	int			i;
 
 	*remove_old = false;
-	for (i = 0; i < CTL_ATTEMPTS && asked == CTL_TRANSFER_STALLED && !ctl_end_requested; i++)
+	for (int i = 0; i < CTL_ATTEMPTS && asked == CTL_TRANSFER_STALLED && !ctl_end_requested; i++)
 		asked = query_source(ctl_name_clone(conninfo, node_id), plan);
 	if (asked != CTL_TRANSFER_DONE || !choose_directories(data_directory, plan))
 		return false;
@@ -70,7 +69,7 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 		!add_to_disk(disks, &n, access(wal, F_OK) == 0 ? wal : data_directory, segments,
 					 ctl_tree_size(psprintf("%s/.", wal))))
 		return false;
-	for (i = 0; i < plan->n; i++)
+	for (int i = 0; i < plan->n; i++)
 	{
 		const CtlSpace *space = &plan->spaces[i];
 		char	   *old = psprintf("%s/" TABLESPACE_VERSION_DIRECTORY, space->directory);
@@ -79,7 +78,7 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 						 space->location != NULL ? ctl_tree_size(old) : old_size(data_directory)))
 			return false;
 	}
-	for (i = 0; i < n; i++)
+	for (int i = 0; i < n; i++)
 	{
 		const Disk *disk = &disks[i];
 
@@ -142,10 +141,9 @@ static bool
 take_spaces(const PGresult *result, CtlPlan *plan)
 {
 	uint64		inner = 0;
-	int			i;
 
 	plan->spaces = pg_malloc0(sizeof(CtlSpace) * (PQntuples(result) + 1));
-	for (i = 0; i < PQntuples(result); i++)
+	for (int i = 0; i < PQntuples(result); i++)
 	{
 		CtlSpace   *space = &plan->spaces[plan->n];
 
@@ -176,7 +174,6 @@ choose_directories(const char *data_directory, CtlPlan *plan)
 {
 	const char *wal = ctl_paths(data_directory)->wal;
 	struct stat status;
-	int			i;
 
 	if (!check_writable(data_directory, "data directory"))
 		return false;
@@ -186,7 +183,7 @@ choose_directories(const char *data_directory, CtlPlan *plan)
 		pg_log_error_hint("Mount or create the directory, or remove the link.");
 		return false;
 	}
-	for (i = 0; i < plan->n; i++)
+	for (int i = 0; i < plan->n; i++)
 	{
 		CtlSpace   *space = &plan->spaces[i];
 		char	   *own;
@@ -253,10 +250,9 @@ old_size(const char *data_directory)
 {
 	char	   *log_directory = ctl_log_directory(data_directory);
 	char	  **names = ctl_list_directory(data_directory);
-	char	  **name;
 	uint64		size = 0;
 
-	for (name = names; *name != NULL; name++)
+	for (char **name = names; *name != NULL; name++)
 		if (strcmp(*name, "pg_wal") != 0 && ctl_is_data(*name, log_directory))
 			size += ctl_tree_size(psprintf("%s/%s", data_directory, *name));
 	ctl_free_list(names);

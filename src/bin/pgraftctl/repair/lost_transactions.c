@@ -81,8 +81,7 @@ ctl_keep_old_data(const CtlOptions *options)
 	half = psprintf("%s.half", copy);
 	if (!check_space(directory, copy))
 		return false;
-	printf("A failover has discarded transactions that this server has.  Keeping its data in \"%s\" ...\n", copy);
-	fflush(stdout);
+	ctl_progress("A failover has discarded transactions that this server has.  Keeping its data in \"%s\" ...\n", copy);
 	(void) ctl_remove_tree(half);
 	if (!copy_data(directory, half) || !ctl_move_tree(half, copy) || fsync_parent_path(copy) != 0)
 	{
@@ -115,13 +114,12 @@ check_space(const char *data_directory, const char *copy)
 	char	   *parent = ctl_parent(copy);
 	const char *wal = ctl_paths(data_directory)->wal;
 	char	  **names = ctl_list_directory(ctl_paths(data_directory)->tablespaces);
-	char	  **name;
 	uint64		size;
 	uint64		free_bytes;
 
 	/* behind "/." is what a link leads to */
 	size = ctl_tree_size(psprintf("%s/.", data_directory)) + ctl_tree_size(psprintf("%s/.", wal)) - ctl_tree_size(wal);
-	for (name = names; *name != NULL; name++)
+	for (char **name = names; *name != NULL; name++)
 		size += ctl_tree_size(psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, data_directory, *name));
 	ctl_free_list(names);
 	size += size / 10;
@@ -148,10 +146,9 @@ static bool
 copy_tablespaces(const char *from, const char *to)
 {
 	char	  **names = ctl_list_directory(ctl_paths(from)->tablespaces);
-	char	  **name;
 	bool		copied = mkdir(ctl_paths(to)->tablespaces, S_IRWXU) == 0;
 
-	for (name = names; *name != NULL && copied; name++)
+	for (char **name = names; *name != NULL && copied; name++)
 		copied = copy_entries(psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, from, *name),
 							  psprintf("%s/tablespaces/%s/" TABLESPACE_VERSION_DIRECTORY, to, *name)) &&
 			symlink(psprintf("../tablespaces/%s", *name), psprintf("%s/pg_tblspc/%s", to, *name)) == 0;
@@ -164,10 +161,9 @@ static bool
 copy_entries(const char *from, const char *to)
 {
 	char	  **names = ctl_list_directory(from);
-	char	  **name;
 	bool		copied = pg_mkdir_p(pg_strdup(to), S_IRWXU) == 0;
 
-	for (name = names; *name != NULL && copied; name++)
+	for (char **name = names; *name != NULL && copied; name++)
 	{
 		char	   *path = psprintf("%s/%s", from, *name);
 		char	   *argv[] = {"cp", "-RH", "--reflink=auto", "--", path, unconstify(char *, to), NULL};

@@ -185,8 +185,7 @@ may_follow(const CtlOptions *options)
 static bool
 try_to_start(const CtlOptions *options)
 {
-	printf("Starting the server in \"%s\", to check whether it can stream from the primary ...\n", options->data_directory);
-	fflush(stdout);
+	ctl_progress("Starting the server in \"%s\", to check whether it can stream from the primary ...\n", options->data_directory);
 	return ctl_start_server(options->data_directory, NULL, options->timeout_seconds) == CTL_OK ||
 		ctl_server_is_running(options->data_directory);
 }
@@ -289,8 +288,7 @@ examine_follower(const CtlOptions *options, CtlOwn *own, int *code)
 	ctl_poll_own(options->data_directory, own);
 	if (own->role != NULL && !own->follows && !own->is_primary && is_settled(own))
 		return true;
-	printf("Nothing to do: this server streams from the primary.\n");
-	fflush(stdout);
+	ctl_progress("Nothing to do: this server streams from the primary.\n");
 	if (own->foreign_cluster)
 		(void) report_foreign_primary(options);
 	*code = CTL_OK;

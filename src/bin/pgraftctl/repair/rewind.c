@@ -230,7 +230,6 @@ has_first_segment(const char *copy, const char *label)
 {
 	char		first[25];
 	char	  **names;
-	char	  **name;
 	bool		found = false;
 
 	if (sscanf(label, "START WAL LOCATION: %*X/%*X (file %24s", first) != 1)
@@ -238,7 +237,7 @@ has_first_segment(const char *copy, const char *label)
 
 	/* of any timeline: the label names that of the checkpoint record */
 	names = ctl_list_directory(ctl_paths(copy)->wal);
-	for (name = names; *name != NULL && !found; name++)
+	for (char **name = names; *name != NULL && !found; name++)
 		found = strlen(*name) == 24 && strcmp(*name + 8, first + 8) == 0;
 	ctl_free_list(names);
 	if (!found)
@@ -255,10 +254,9 @@ check_tablespaces(const char *copy)
 {
 	const char *spaces = ctl_paths(copy)->tablespaces;
 	char	  **names = ctl_list_directory(spaces);
-	char	  **name;
 	bool		complete = true;
 
-	for (name = names; *name != NULL && complete; name++)
+	for (char **name = names; *name != NULL && complete; name++)
 	{
 		complete = access(psprintf("%s/%s", spaces, *name), F_OK) == 0;
 		if (!complete)

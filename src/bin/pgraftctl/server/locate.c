@@ -111,9 +111,8 @@ exec_program_of(const char *major, const char *data_directory, char **argv)
 	char	   *programs[] = {
 		ctl_with_major(own, PG_MAJORVERSION, major), program_of_last_start(data_directory)
 	};
-	size_t		i;
 
-	for (i = 0; i < lengthof(programs); i++)
+	for (size_t i = 0; i < lengthof(programs); i++)
 		if (programs[i] != NULL && strcmp(programs[i], own) != 0)
 		{
 			argv[0] = programs[i];

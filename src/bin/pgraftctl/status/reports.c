@@ -124,9 +124,8 @@ static int
 run_log(CtlOptions *options)
 {
 	int64		range[2] = {1, PG_INT32_MAX};
-	int			i;
 
-	for (i = 0; i < options->n_arguments; i++)
+	for (int i = 0; i < options->n_arguments; i++)
 		if (!ctl_read_int64("a log position", options->arguments[i], 1, PG_INT64_MAX, &range[i]))
 			return CTL_USAGE;
 	(void) ctl_print_query(ctl_connect_to_cluster(options),

@@ -361,7 +361,6 @@ show(PGconn *connection, const CtlOptions *options, const View *view)
 	int			code = read_state(connection, options, view, parts);
 	const PGresult *state = parts[PART_STATE];
 	bool		json = options->format == CTL_JSON || options->format == CTL_YAML;
-	int			i;
 
 	if (code == CTL_OK)
 	{
@@ -388,7 +387,7 @@ show(PGconn *connection, const CtlOptions *options, const View *view)
 				print_problems(parts[PART_PROBLEMS]);
 		}
 	}
-	for (i = 0; i < N_PARTS; i++)
+	for (int i = 0; i < N_PARTS; i++)
 		PQclear(parts[i]);
 	return code;
 }
@@ -444,9 +443,7 @@ read_state(PGconn *connection, const CtlOptions *options, const View *view, PGre
 static void
 print_notes(const CtlOptions *options, const PGresult *notes)
 {
-	int			i;
-
-	for (i = 0; i < PQntuples(notes); i++)
+	for (int i = 0; i < PQntuples(notes); i++)
 	{
 		if (PQgetisnull(notes, i, 1))
 			printf("%s\n", PQgetvalue(notes, i, 0));
@@ -463,9 +460,7 @@ print_notes(const CtlOptions *options, const PGresult *notes)
 static void
 print_problems(const PGresult *problems)
 {
-	int			i;
-
-	for (i = 0; i < PQntuples(problems); i++)
+	for (int i = 0; i < PQntuples(problems); i++)
 	{
 		const char *hint = PQgetvalue(problems, i, PROBLEM_HINT);
 

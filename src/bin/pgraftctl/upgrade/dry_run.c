@@ -87,9 +87,8 @@ try_databases(const DryRun *dry_run, PGconn *connection)
 	PGresult   *rows = ctl_query(connection, "SELECT datname FROM pg_catalog.pg_database WHERE datallowconn"
 								 " ORDER BY datname <> 'template1', oid", 0, NULL, &code);
 	bool		restored = code == CTL_OK;
-	int			i;
 
-	for (i = 0; i < PQntuples(rows) && restored; i++)
+	for (int i = 0; i < PQntuples(rows) && restored; i++)
 		restored = try_database(dry_run, PQgetvalue(rows, i, 0));
 	PQclear(rows);
 	return restored;

@@ -90,10 +90,9 @@ static bool
 link_tablespaces(const char *from, const char *to)
 {
 	char	  **names = ctl_list_directory(from);
-	char	  **name;
 	bool		done = mkdir(to, pg_dir_create_mode) == 0;
 
-	for (name = names; *name != NULL && done; name++)
+	for (char **name = names; *name != NULL && done; name++)
 	{
 		char	   *target = ctl_read_link(psprintf("%s/%s", from, *name));
 

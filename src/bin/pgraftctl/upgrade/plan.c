@@ -79,9 +79,8 @@ check_programs(CtlUpgrade *upgrade)
 	char	   *version[] = {NULL, "--version", NULL};
 	char	   *own = psprintf("pgraftctl (pgraft) %s\n", PGRAFT_VERSION);
 	char	   *found;
-	size_t		i;
 
-	for (i = 0; i < lengthof(names); i++)
+	for (size_t i = 0; i < lengthof(names); i++)
 		if (access(ctl_program_of(upgrade->bindir, names[i]), X_OK) != 0)
 		{
 			pg_log_error("there is no program \"%s\" in \"%s\"", names[i], upgrade->bindir);
@@ -269,9 +268,8 @@ check_names(const CtlUpgrade *upgrade)
 		upgrade->directory, upgrade->configuration, upgrade->new_directory,
 		upgrade->old_bindir, upgrade->bindir
 	};
-	size_t		i;
 
-	for (i = 0; i < lengthof(paths); i++)
+	for (size_t i = 0; i < lengthof(paths); i++)
 		if (strpbrk(paths[i], SHELL_CHARACTERS) != NULL)
 		{
 			pg_log_error("pg_upgrade would let a shell interpret the name \"%s\"", paths[i]);
@@ -366,6 +364,5 @@ print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 	printf("  the counters in the views pg_stat_*, which start at zero\n");
 	if (strcmp(ctl_value_or_empty(ctl_query(connection, "SHOW track_commit_timestamp", 0, NULL, NULL)), "on") == 0)
 		printf("  the commit timestamps of earlier transactions\n");
-	printf("  files that were added to the old programs, such as dictionaries for text search\n\n");
-	fflush(stdout);
+	ctl_progress("  files that were added to the old programs, such as dictionaries for text search\n\n");
 }

@@ -37,10 +37,9 @@ ctl_update_extensions(const CtlUpgrade *upgrade)
 	PGresult   *names = connection == NULL ? NULL :
 		ctl_query(connection, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY oid", 0, NULL, &code);
 	bool		done = code == CTL_OK;
-	int			i;
 
 	PQfinish(connection);
-	for (i = 0; i < PQntuples(names); i++)
+	for (int i = 0; i < PQntuples(names); i++)
 		done = update_in_database(endpoint, PQgetvalue(names, i, 0)) && done;
 	PQclear(names);
 	return done;
@@ -57,16 +56,14 @@ update_in_database(const char *endpoint, const char *name)
 				  " JOIN pg_available_extensions ON name = extname WHERE extversion <> default_version ORDER BY oid",
 				  0, NULL, &code);
 	bool		done = code == CTL_OK;
-	int			i;
 
 	if (!done)
 		pg_log_warning("could not update the extensions in database \"%s\"", name);
-	for (i = 0; i < PQntuples(rows); i++)
+	for (int i = 0; i < PQntuples(rows); i++)
 	{
 		PGresult   *result;
 
-		printf("Updating extension \"%s\" in database \"%s\" ...\n", PQgetvalue(rows, i, 0), name);
-		fflush(stdout);
+		ctl_progress("Updating extension \"%s\" in database \"%s\" ...\n", PQgetvalue(rows, i, 0), name);
 
 		/* without a deadline, because an update may rewrite large tables */
 		result = PQexec(connection, PQgetvalue(rows, i, 1));
@@ -101,8 +98,7 @@ ctl_analyze(const CtlUpgrade *upgrade)
 		kept ? "--analyze-only" : "--analyze-in-stages", kept ? "--missing-stats-only" : NULL, NULL
 	};
 
-	printf("Collecting %splanner statistics.  The server can be used in the meantime ...\n", kept ? "missing " : "");
-	fflush(stdout);
+	ctl_progress("Collecting %splanner statistics.  The server can be used in the meantime ...\n", kept ? "missing " : "");
 	if (ctl_run(argv) != 0)
 		pg_log_warning("could not collect all statistics; run \"vacuumdb --all %s\"",
 					   kept ? "--analyze-only --missing-stats-only" : "--analyze-in-stages");

@@ -189,10 +189,9 @@ read_databases(const char *endpoint, CtlReplication **state)
 		ctl_query(connection, "SELECT datname FROM pg_database"
 				  " WHERE datname = 'template1' OR oid IN (SELECT subdbid FROM pg_subscription)", 0, NULL, &code);
 	bool		done = code == CTL_OK;
-	int			i;
 
 	PQfinish(connection);
-	for (i = 0; i < PQntuples(names) && done; i++)
+	for (int i = 0; i < PQntuples(names) && done; i++)
 		done = read_database(endpoint, PQgetvalue(names, i, 0), state);
 	PQclear(names);
 	return done;
@@ -206,9 +205,8 @@ read_database(const char *endpoint, const char *name, CtlReplication **state)
 	CtlReplication *one = pg_malloc0(sizeof(CtlReplication));
 	int			code = connection != NULL && check_tables(connection) ? CTL_OK : CTL_FAILED;
 	bool		found = false;
-	size_t		i;
 
-	for (i = 0; i < lengthof(parts) && code == CTL_OK; i++)
+	for (size_t i = 0; i < lengthof(parts) && code == CTL_OK; i++)
 		if (!parts[i].is_shared || strcmp(name, "template1") == 0)
 		{
 			one->rows[i] = ctl_query(connection, parts[i].read, 0, NULL, &code);
@@ -273,17 +271,14 @@ write_database(const char *endpoint, const CtlReplication *state)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_with_option(endpoint, "dbname", state->database));
 	bool		done = connection != NULL && ctl_succeeded(ctl_query(connection, "BEGIN", 0, NULL, NULL));
-	size_t		i;
-	int			row;
-	int			column;
 
-	for (i = 0; i < lengthof(parts); i++)
-		for (row = 0; row < PQntuples(state->rows[i]) && done; row++)
+	for (size_t i = 0; i < lengthof(parts); i++)
+		for (int row = 0; row < PQntuples(state->rows[i]) && done; row++)
 		{
 			const PGresult *rows = state->rows[i];
 			const char *values[MAX_COLUMNS] = {NULL};
 
-			for (column = 0; column < PQnfields(rows); column++)
+			for (int column = 0; column < PQnfields(rows); column++)
 				values[column] = PQgetisnull(rows, row, column) ? NULL : PQgetvalue(rows, row, column);
 			done = ctl_succeeded(ctl_query(connection, parts[i].write, PQnfields(rows), values, NULL));
 		}

@@ -57,7 +57,6 @@ ctl_carry_settings(const CtlUpgrade *upgrade)
 	char	   *own = psprintf("%s/own", upgrade->work);
 	char	   *outside = psprintf("%s/etc", upgrade->work);
 	char	   *answer;
-	int			attempts;
 
 	if (mkdir(own, pg_dir_create_mode) != 0 || mkdir(outside, pg_dir_create_mode) != 0)
 		return ctl_fail("could not create a directory in \"%s\": %m", upgrade->work);
@@ -71,7 +70,7 @@ ctl_carry_settings(const CtlUpgrade *upgrade)
 	 * a setting in a file that is included is named by the next check, if at
 	 * all
 	 */
-	for (attempts = 0; (answer = check_copies(upgrade)) != NULL; attempts++)
+	for (int attempts = 0; (answer = check_copies(upgrade)) != NULL; attempts++)
 		if (attempts == MAX_CHECKS || leave_unknown_out(upgrade, pg_strdup(answer)) == 0)
 		{
 			pg_log_error("PostgreSQL %s cannot use the settings of this server", upgrade->major);
@@ -115,10 +114,9 @@ copy_own_files(const CtlUpgrade *upgrade, const char *from, const char *to)
 	bool		is_data_directory = strcmp(from, upgrade->directory) == 0;
 	char	   *log_directory = is_data_directory ? ctl_log_directory(from) : pg_strdup("");
 	char	  **names = ctl_list_directory(from);
-	char	  **name;
 	bool		copied = true;
 
-	for (name = names; *name != NULL && copied; name++)
+	for (char **name = names; *name != NULL && copied; name++)
 	{
 		char	   *file = psprintf("%s/%s", from, *name);
 		char	   *argv[] = {"cp", "-a", "--", file, unconstify(char *, to), NULL};
@@ -139,10 +137,9 @@ static bool
 adapt_tree(const CtlUpgrade *upgrade, const char *directory)
 {
 	char	  **names = ctl_list_directory(directory);
-	char	  **name;
 	bool		done = true;
 
-	for (name = names; *name != NULL && done; name++)
+	for (char **name = names; *name != NULL && done; name++)
 	{
 		char	   *path = psprintf("%s/%s", directory, *name);
 		struct stat status;
@@ -302,7 +299,6 @@ ctl_install_settings(const CtlUpgrade *upgrade, const char *data_directory)
 {
 	char	   *own = psprintf("%s/own", upgrade->work);
 	char	  **names = ctl_list_directory(own);
-	char	  **name;
 	bool		done = true;
 
 	if (upgrade->configuration[0] != '\0')
@@ -322,7 +318,7 @@ ctl_install_settings(const CtlUpgrade *upgrade, const char *data_directory)
 		(void) unlink(psprintf("%s/pg_hba.conf", data_directory));
 		(void) unlink(psprintf("%s/pg_ident.conf", data_directory));
 	}
-	for (name = names; *name != NULL && done; name++)
+	for (char **name = names; *name != NULL && done; name++)
 	{
 		char	   *target = psprintf("%s/%s", data_directory, *name);
 
@@ -340,11 +336,10 @@ char *
 ctl_with_new_paths(const CtlUpgrade *upgrade, const char *text)
 {
 	char	   *changed = replace_path(text, upgrade->directory, upgrade->new_directory);
-	size_t		i;
 
 	changed = replace_path(changed, psprintf("%s.pgraft", upgrade->directory),
 						   psprintf("%s.pgraft", upgrade->new_directory));
-	for (i = 0; i < lengthof(ctl_password_files); i++)
+	for (size_t i = 0; i < lengthof(ctl_password_files); i++)
 		changed = replace_path(changed, psprintf("%s.%s", upgrade->directory, ctl_password_files[i]),
 							   psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]));
 	return upgrade->configuration[0] == '\0' ? changed :

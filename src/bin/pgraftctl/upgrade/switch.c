@@ -95,9 +95,7 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 static bool
 set_aside(const char *directory, bool follows)
 {
-	size_t		i;
-
-	for (i = 0; ctl_wal_state_files[i] != NULL; i++)
+	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
 		if (!(follows && strcmp(ctl_wal_state_files[i], PGRAFT_WAL_STATE_FILE) == 0) &&
 			!move(psprintf("%s/%s", directory, ctl_wal_state_files[i]),
 				  psprintf("%s/%s" ASIDE, directory, ctl_wal_state_files[i])))
@@ -108,9 +106,7 @@ set_aside(const char *directory, bool follows)
 static bool
 copy_files_beside(const CtlUpgrade *upgrade)
 {
-	size_t		i;
-
-	for (i = 0; i < lengthof(ctl_password_files); i++)
+	for (size_t i = 0; i < lengthof(ctl_password_files); i++)
 	{
 		char	   *path = psprintf("%s.%s", upgrade->directory, ctl_password_files[i]);
 		char	   *text;
@@ -154,7 +150,6 @@ copy_record(const CtlUpgrade *upgrade)
 	CtlRecord	old;
 	CtlRecord	copy;
 	char	  **names;
-	char	  **name;
 	bool		done = true;
 
 	if (!ctl_read_record(upgrade->directory, &old))
@@ -169,7 +164,7 @@ copy_record(const CtlUpgrade *upgrade)
 	if (!ctl_make_directory(copy.directory, S_IRWXU))
 		return false;
 	names = ctl_list_directory(old.directory);
-	for (name = names; *name != NULL && done; name++)
+	for (char **name = names; *name != NULL && done; name++)
 	{
 		char	   *text = ctl_recorded_file(&old, *name);
 
@@ -203,7 +198,6 @@ bool
 ctl_switch_back(CtlUpgrade *upgrade)
 {
 	const char *control = ctl_paths(upgrade->directory)->control_file;
-	size_t		i;
 
 	if (!end_server_of_upgrade(upgrade->directory) ||
 		!end_server_of_upgrade(psprintf("%s/data", upgrade->work)))
@@ -219,7 +213,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 	if (!put_back(upgrade->consensus) || !move(psprintf("%s.old", control), control) ||
 		!put_start_options_back(upgrade) || !remove_tablespaces(upgrade))
 		return false;
-	for (i = 0; i < lengthof(ctl_password_files); i++)
+	for (size_t i = 0; i < lengthof(ctl_password_files); i++)
 		(void) unlink(psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]));
 	(void) ctl_remove_join_journal(upgrade->new_directory);
 	(void) ctl_remove_tree(ctl_record_directory(upgrade->new_directory));
@@ -234,9 +228,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 void
 ctl_remove_old_state_files(const CtlUpgrade *upgrade)
 {
-	size_t		i;
-
-	for (i = 0; ctl_wal_state_files[i] != NULL; i++)
+	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
 		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, ctl_wal_state_files[i]));
 	(void) ctl_remove_tree(ctl_record_directory(upgrade->directory));
 }
@@ -255,10 +247,8 @@ end_server_of_upgrade(const char *data_directory)
 static bool
 put_back(const char *directory)
 {
-	size_t		i;
-
 	(void) unlink(psprintf("%s/" PGRAFT_RESTORED, directory));
-	for (i = 0; ctl_wal_state_files[i] != NULL; i++)
+	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
 		if (!move(psprintf("%s/%s" ASIDE, directory, ctl_wal_state_files[i]),
 				  psprintf("%s/%s", directory, ctl_wal_state_files[i])))
 			return false;
@@ -272,12 +262,11 @@ remove_tablespaces(const CtlUpgrade *upgrade)
 	const char *links = ctl_paths(upgrade->directory)->tablespaces;
 	char	   *beginning = psprintf("PG_%s_", upgrade->major);
 	char	  **names = ctl_list_directory(links);
-	char	  **name;
 	bool		removed = true;
 
 	if (strcmp(upgrade->major, upgrade->old_major) == 0)
 		return true;
-	for (name = names; *name != NULL; name++)
+	for (char **name = names; *name != NULL; name++)
 	{
 		char	   *space = psprintf("%s/%s", links, *name);
 		char	  **versions = ctl_list_directory(space);

@@ -233,8 +233,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 static bool
 prepare(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	printf("\nChecking the new PostgreSQL ...\n");
-	fflush(stdout);
+	ctl_progress("\nChecking the new PostgreSQL ...\n");
 	return ctl_make_work(upgrade) && ctl_make_new_database(upgrade, connection) &&
 		ctl_carry_settings(upgrade) && ctl_carry_origin_limit(upgrade, connection) &&
 		ctl_check_new_programs(upgrade);
@@ -260,8 +259,7 @@ convert(CtlUpgrade *upgrade, int seconds)
 	CtlReplication *replication;
 	uint32		timeline;
 
-	printf("Stopping the server, and running pg_upgrade ...\n");
-	fflush(stdout);
+	ctl_progress("Stopping the server, and running pg_upgrade ...\n");
 	if (!ctl_keep_start_options(upgrade) || ctl_stop_server(upgrade->directory) != CTL_OK)
 		return false;
 
@@ -376,8 +374,7 @@ finish(const CtlOptions *options, CtlUpgrade *upgrade)
 		   ctl_is_witness(upgrade->new_directory) ? "is a witness" : "streams from the primary");
 	if (upgrade->old_unit[0] != '\0' && upgrade->unit[0] == '\0')
 		printf("Change the service \"%s\": it must start PostgreSQL %s with this directory.\n", upgrade->old_unit, upgrade->major);
-	printf("When you no longer need the old data, remove \"%s\".\n", upgrade->directory);
-	fflush(stdout);
+	ctl_progress("When you no longer need the old data, remove \"%s\".\n", upgrade->directory);
 	if (!upgrade->follows)
 		ctl_analyze(upgrade);
 	(void) ctl_remove_work(upgrade);
@@ -409,8 +406,7 @@ start_new_server(const CtlOptions *options, const CtlUpgrade *upgrade)
 		return wait_until(options, ctl_server_is_running, "start");
 	if (upgrade->follows && ctl_repair_was_interrupted(directory) && ctl_run(copy) != 0)
 		return false;
-	printf("Starting PostgreSQL %s ...\n", upgrade->major);
-	fflush(stdout);
+	ctl_progress("Starting PostgreSQL %s ...\n", upgrade->major);
 
 	/* "pg_ctl restart" needs the options of a start before */
 	return strncmp(ctl_manager_command(directory, upgrade->unit, "start"), "pg_ctl ", 7) == 0 ?
@@ -467,8 +463,7 @@ undo(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	const char *directory = upgrade->directory;
 
-	printf("Undoing all changes ...\n");
-	fflush(stdout);
+	ctl_progress("Undoing all changes ...\n");
 
 	/* a supervisor starts the server as soon as the journal allows it */
 	if ((upgrade->state == CTL_UPGRADE_BEGUN && !ctl_switch_back(upgrade)) ||

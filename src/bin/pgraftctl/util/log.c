@@ -94,3 +94,14 @@ append_part(const char *key, char **text)
 	pg_free(*text);
 	*text = NULL;
 }
+
+void
+ctl_progress(const char *format,...)
+{
+	va_list		arguments;
+
+	va_start(arguments, format);
+	(void) vprintf(format, arguments);
+	va_end(arguments);
+	fflush(stdout);
+}

@@ -53,9 +53,7 @@ ctl_list_directory(const char *path)
 void
 ctl_free_list(char **names)
 {
-	char	  **name;
-
-	for (name = names; *name != NULL; name++)
+	for (char **name = names; *name != NULL; name++)
 		pg_free(*name);
 	pg_free(names);
 }
@@ -81,9 +79,8 @@ void
 ctl_empty_directory(const char *path, const char *except)
 {
 	char	  **names = ctl_list_directory(path);
-	char	  **name;
 
-	for (name = names; *name != NULL; name++)
+	for (char **name = names; *name != NULL; name++)
 	{
 		char	   *inner = psprintf("%s/%s", path, *name);
 
@@ -110,10 +107,9 @@ bool
 ctl_move_contents(const char *from, const char *to)
 {
 	char	  **names = ctl_list_directory(from);
-	char	  **name;
 	bool		moved = true;
 
-	for (name = names; *name != NULL && moved; name++)
+	for (char **name = names; *name != NULL && moved; name++)
 	{
 		char	   *inner = psprintf("%s/%s", from, *name);
 		char	   *target = psprintf("%s/%s", to, *name);
@@ -133,7 +129,6 @@ ctl_sync_tree(const char *path)
 {
 	struct stat status;
 	char	  **names;
-	char	  **name;
 	bool		done = true;
 
 	if (lstat(path, &status) == 0 && !S_ISDIR(status.st_mode))
@@ -142,7 +137,7 @@ ctl_sync_tree(const char *path)
 		return !S_ISREG(status.st_mode) || fsync_fname(path, true) == 0;
 	}
 	names = ctl_list_directory(path);
-	for (name = names; *name != NULL && done; name++)
+	for (char **name = names; *name != NULL && done; name++)
 		done = ctl_sync_tree(psprintf("%s/%s", path, *name));
 	ctl_free_list(names);
 	return done && fsync_fname(path, true) == 0;

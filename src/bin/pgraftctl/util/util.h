@@ -158,6 +158,9 @@ extern void ctl_log(enum pg_log_level level, enum pg_log_part part, const char *
  */
 #define ctl_exit_unless(condition) ((condition) ? (void) 0 : exit(CTL_FAILED))
 
+/* Like printf(), and flushes stdout, so that the text appears before a long step or a warning. */
+extern void ctl_progress(const char *format,...) __attribute__((format(printf, 1, 2)));
+
 /* Makes each later error, warning or remark a line with one JSON object, on stderr. */
 extern void ctl_say_errors_as_json(void);
 
