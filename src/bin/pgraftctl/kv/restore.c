@@ -5,7 +5,7 @@
  *
  * A restore has three steps, and only the last one changes the store:
  *
- *		1. check the whole file, without a connection (kv_dump_file.c)
+ *		1. check the whole file, without a connection (dump_file.c)
  *		2. check that the store would accept each key
  *		3. raise the revision, and write the keys
  *
