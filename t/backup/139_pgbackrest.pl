@@ -77,6 +77,6 @@ sub pgbackrest
 	my ($id, @arguments) = @_;
 
 	command_ok([ 'pgbackrest', "--config=$conf", '--stanza=main', "--pg1-path=$data{$id}", ($arguments[-1] eq 'restore' ? () : "--pg1-port=$port{$id}"), @arguments ],
-		"pgbackrest $arguments[-1]");
+		"pgbackrest $arguments[-1] succeeds");
 	return;
 }

@@ -51,7 +51,7 @@ barman('check', 'main');
 $cluster->stop_run($_, 'TERM') for 2, 3;
 done_testing();
 
-sub barman { return command_ok([ 'barman', @_ ], "barman $_[0]"); }
+sub barman { return command_ok([ 'barman', @_ ], "barman $_[0] succeeds"); }
 
 sub configure_barman
 {

@@ -128,7 +128,8 @@ sub recovery
 	$cluster->kill_all($_) for $survivor, grep { $_ != $survivor } $cluster->ids;
 	add_history($archive, $own + $_, $own) for 1 .. 2;
 	$cluster->start_node($survivor);
-	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $cluster->node($survivor)->data_dir ], 'recover');
+	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $cluster->node($survivor)->data_dir ],
+		'pgraftctl recover succeeds while the archive is down');
 	$primary = $cluster->wait_primary;
 	cmp_ok(timeline(), '>', $own + 2, 'recover skips the timelines of the lost members while the archive is down');
 	unlink("$archive/down") or die "could not remove the file: $!";

@@ -165,7 +165,7 @@ sub system_identifier
 	return $out =~ /system identifier: +(\d+)/ ? $1 : die "no system identifier: $out";
 }
 
-# Killed when all was done but the last note.
+# Killed when all was done but the last journal entry.
 sub join_that_became_another_member
 {
 	my @other = (member_options(2), '--from', $from, '--node-id', 3);

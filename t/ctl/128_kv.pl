@@ -147,7 +147,7 @@ sub restore_into_a_full_store
 		generate_series(2, (max_memory_bytes - memory_bytes) / (808 * 128)) i});
 	changes_nothing(dump_of([ 'n/1', $large ], [ 'n/2', $large ]), qr/do not fit into the store.*at least 65MB/s, 'a dump that does not fit');
 	like(kv('restore', '--yes', @at, dump_of([ 'm/1', $large ], [ 'm/2', '' ], [ 'n/1', $large ], [ 'n/2', $large ])),
-		qr/^Restored 4 keys/, 'a dump fits if the keys that it replaces make room');
+		qr/^Restored 4 keys/, 'a dump fits if the keys that it replaces free enough space');
 	return;
 }
 

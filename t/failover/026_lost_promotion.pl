@@ -74,7 +74,7 @@ sub same_number
 	$cluster->wait_writes($writers[0], 20);
 
 
-	# or its state from before would be taken for the verdict
+	# or its state from before would be mistaken for the result
 	$cluster->wait_until("$what: the first one is missed",
 		sub { ($cluster->ask($new, "SELECT state <> 'streaming' FROM pgraft_ha_member_list() WHERE node_id = $lost") // '') eq 't' });
 	$cluster->pause_at($lost);

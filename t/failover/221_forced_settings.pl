@@ -75,7 +75,7 @@ pass('primary_conninfo follows a reload, and may become empty');
 $cluster->disk(1, no_space => 0);
 reload_with(1, 'wal_retrieve_retry_interval = 1s');
 $cluster->wait_streaming(1);
-pass('the standby follows when its disk has room again');
+pass('the standby follows when its disk has space again');
 done_testing();
 
 sub reload_with

@@ -94,7 +94,7 @@ sub room_for_clients
 		like($row, qr/"pgraftctl config set max_connections=120"/, "server $id advises one value for all members");
 	}
 
-	# a standby may begin its recovery again, with more room, at this moment
+	# a standby may begin its recovery again, with more shared memory, at this moment
 	$cluster->wait_until('the cluster takes the value', sub { defined $cluster->ask($primary, "SELECT pgraft_set_settings('{max_connections}', '{120}')") });
 	for my $id ($standby, $other)
 	{

@@ -47,7 +47,7 @@ sub has_codes
 	for my $method (qw(GET HEAD OPTIONS))
 	{
 		$found{$_} = $cluster->status_of($id, $_, method => $method) for @paths;
-		is_deeply(\%found, \%expected, "$what: $method");
+		is_deeply(\%found, \%expected, "$what: each path answers $method with the expected status");
 	}
 	return;
 }

@@ -248,7 +248,7 @@ sub shut_down
 # ----------------------------------------------------------------
 
 # Replay is paused, so the damage lies in WAL that the standby needs.  $lab->{damages} tells the
-# verdict where the server's log must name the loss.
+# final checks where the server's log must name the loss.
 sub lose_wal
 {
 	my ($lab, @forms) = @_;
@@ -532,7 +532,7 @@ sub restart
 	my $id = victim($lab);
 	my $postmaster = $lab->up($id);
 
-	# A standby waits for its clients, as in PostgreSQL, and ours may stay.  Its operator loses patience.
+	# A standby waits for its clients, as in PostgreSQL, and ours may stay.  Its operator then asks for a fast shutdown.
 	my $impatient = $mode eq 'smart' && on($lab, $id) =~ /standby/;
 	restart_aside($lab, $id, $mode, sub { kill('INT', $postmaster) if $impatient && $lab->up($id) == $postmaster; }) if $postmaster;
 	return on($lab, $id) . " -m $mode";

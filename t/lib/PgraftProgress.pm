@@ -1,6 +1,6 @@
 # PgraftProgress.pm
 #
-# The torture test's verdict on stalls: while commits could proceed, a new connection must
+# The torture test's check for stalls: while commits could proceed, a new connection must
 # get a commit acknowledged within the bound.  It knows no server; PgraftTorture observes.
 
 package PgraftProgress;

@@ -85,7 +85,7 @@ sub copy_beside
 	$copy->start;
 	$cluster->wait_voters(3);
 	my $seen = sub { $copy->safe_psql('postgres', "SELECT worker_state || ': ' || failure FROM pg_stat_pgraft") };
-	eventually($seen, qr/^failed: .*was moved or copied/, 'a copy beside its original takes no part in the cluster');
+	eventually($seen, qr/^failed: .*was moved or copied/, 'a copy alongside its original takes no part in the cluster');
 	ok(reads(2), 'the original of a copied member continues');
 	$copy->stop('immediate');
 	return;

@@ -200,7 +200,7 @@ sub copy_stays_apart
 	append_to_file($settings, "pgraft.data_dir = '$directory.copy'\npgraft.port = " . free_port() . "\n");
 	$cluster->start_node(2);
 	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $node->data_dir ], 'a copy at another address becomes a cluster of its own');
-	isnt($cluster->query(2, 'SELECT cluster_uid FROM pg_stat_pgraft'), $identity, 'the copy is no member of the old cluster');
+	isnt($cluster->query(2, 'SELECT cluster_uid FROM pg_stat_pgraft'), $identity, 'the copy is not a member of the old cluster');
 
 	$node->stop;
 	unlink($settings) or die "could not remove \"$settings\": $!";

@@ -35,7 +35,7 @@ age_extension();
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 50);
 
-# the older release raises the cluster to its own level first
+# the older release raises the cluster to its own format version first
 if ($older)
 {
 	$cluster->wait_until("server $_ has the older level", sub { log_of($_) =~ $raised }) for 1 .. 3;

@@ -153,7 +153,7 @@ sub lose_during_copy
 	return;
 }
 
-# The verdict of member 1 is older than the loss, and so says nothing about it.
+# The repair request of member 1 is older than the loss, and so says nothing about it.
 sub lose_after_repair_request
 {
 	my $epoch = $cluster->query(2, 'SELECT epoch FROM pg_stat_pgraft_ha');

@@ -93,7 +93,7 @@ sub raised_on_the_primary
 	$cluster->query($id, 'SELECT pgraft_resume()');
 	wait_replayed($id, @others);
 
-	# it may begin its recovery again, with more room, at this moment
+	# it may begin its recovery again, with more shared memory, at this moment
 	$cluster->wait_until('a standby says that it has less than the primary',
 		sub { ($cluster->ask($others[0], "SELECT status FROM pgraft_health WHERE check_name = 'settings'") // '') eq 'warning' });
 	$cluster->query($id, "BEGIN; INSERT INTO writes VALUES ('prepared $_', $_); PREPARE TRANSACTION 'p$_'") for 1 .. 10;

@@ -88,8 +88,8 @@ append_to_file("$data{2}/recovery.signal", '');
 edit("$data{2}/pgraft.conf", sub { s/node_id = 2/node_id = 1/ });
 edit("$data{2}.join", sub { s/--name node2/--name node2 --pgdata \$(pgraft_trap)/ });
 pgraftctl('restore', '-D', $data{2});
-like(slurp_file("$data{2}/pgraft.conf"), qr/node_id = 2/, 'restore reads the options that join has noted');
-ok(!-e $mark, 'restore does not run commands in the noted options');
+like(slurp_file("$data{2}/pgraft.conf"), qr/node_id = 2/, 'restore reads the options that join has recorded');
+ok(!-e $mark, 'restore does not run commands in the recorded options');
 
 $cluster->query(3, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE query LIKE 'SELECT pgraft_add_node%'");
 $cluster->wait_until('the stranger is alone', sub { $cluster->ask(3, 'SELECT pgraft_remove_node(2)'); $cluster->query(3, 'SELECT count(*) FROM pgraft_get_nodes()') == 1 });

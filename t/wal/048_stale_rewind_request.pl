@@ -46,7 +46,7 @@ my $settings = slurp_file($conf);
 my $out = '';
 my $error = '';
 IPC::Run::run([ 'pgraftctl', 'rejoin', '--yes', '--no-start', '-D', $node->data_dir ], '>', \$out, '2>', \$error);
-is($?, 0, 'rejoin succeeds') or diag($error);
+is($?, 0, 'rejoin succeeds with a stale repair request') or diag($error);
 like($out, qr/^Cloning/m, 'rejoin clones the server');
 unlike($out, qr/Rewinding/, 'rejoin does not use pg_rewind');
 like($error, qr/epoch $epoch\b.*cloning/s, 'rejoin gives the reason for the clone');

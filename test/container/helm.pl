@@ -74,8 +74,8 @@ sub pod_security
 	my ($status, $said) = attempt(qw(helm install pgraft), CHART, qw(-n shop --set members.antiAffinity=required));
 
 	is($status, 0, 'the chart is installed') or BAIL_OUT($said);
-	unlike($said, qr/warning|violate/i, 'without a warning');
-	like($said, qr/^ +kubectl exec -n shop pgraft-0 -- pgraft init$/m, 'it names the next command');
+	unlike($said, qr/warning|violate/i, 'the chart is installed without a warning');
+	like($said, qr/^ +kubectl exec -n shop pgraft-0 -- pgraft init$/m, "the chart's installation names the next command");
 	eventually(sub { pod_names('shop') }, qr/^pgraft-0 pgraft-1 pgraft-2 pgraft-proxy-\S+ pgraft-proxy-\S+$/,
 		'the level "restricted" admits the pods of three members and two proxies');
 
@@ -107,13 +107,13 @@ sub placement_and_eviction
 	eventually($nodes, 'a b', 'two nodes get one member each');
 	eventually($refused, qr/anti-affinity/, 'the third member waits, because of the anti-affinity');
 	add_node('c');
-	eventually($nodes, 'a b c', 'and gets the third node');
+	eventually($nodes, 'a b c', 'the third member gets the third node');
 
 	kubectl(qw(shop patch pod), "pgraft-$_", qw(--subresource=status -p),
 		'{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}') for 0 .. 2;
 	wait_until('the budget is known', sub { get(qw(shop pdb pgraft))->{status}{currentHealthy} == 3 });
 	is((evict('pgraft-0'))[0], 0, 'a drain may evict one member');
-	like((evict('pgraft-1'))[1], qr/disruption budget/, 'but not a second one');
+	like((evict('pgraft-1'))[1], qr/disruption budget/, 'a drain may not evict a second member');
 	return;
 }
 
@@ -141,7 +141,7 @@ sub secrets
 	must(qw(helm uninstall pgraft -n shop));
 	is(get(qw(shop pvc data-pgraft-0))->{metadata}{ownerReferences}, undef, 'the volumes outlive the release');
 	must(qw(helm install pgraft), CHART, qw(-n shop));
-	is_deeply($all->()->{pgraft}, $more->{pgraft}, 'and a new release has their Secret');
+	is_deeply($all->()->{pgraft}, $more->{pgraft}, 'a new release has the Secret that belongs to the kept volumes');
 	return;
 }
 
@@ -170,7 +170,7 @@ sub all_values
 		is_deeply([ @$container{qw(image imagePullPolicy)}, $container->{resources}{limits}, @$spec{qw(imagePullSecrets nodeSelector priorityClassName)},
 				$spec->{tolerations}[0], $pod->{metadata}{annotations} ],
 			[ @values{qw(image imagePullPolicy)}, $pods{resources}{limits}, $values{imagePullSecrets}, @pods{qw(nodeSelector priorityClassName)},
-				$pods{tolerations}[0], $pods{podAnnotations} ], "the container $container->{name} has them");
+				$pods{tolerations}[0], $pods{podAnnotations} ], "the container $container->{name} has the configured values");
 	}
 	my $proxy = get(qw(values deployments))->{items}[0]{spec}{template}{spec}{containers}[0];
 
@@ -179,7 +179,7 @@ sub all_values
 		'the proxy has its options, and its probe asks the HTTP port');
 	is_deeply([ map { $_->{port} } @{ get('values', 'service', 'a' x 52 . '-primary')->{spec}{ports} } ], [ 5432, 6434 ],
 		'the Service for the primary has the session port');
-	is(get(qw(values pvc))->{items}[0]{spec}{storageClassName}, 'fast', 'so has the claim');
+	is(get(qw(values pvc))->{items}[0]{spec}{storageClassName}, 'fast', 'the volume claim has the configured storage class');
 	is_deeply(get(qw(values secrets -l app.kubernetes.io/name=pgraft))->{items}, [], 'with existing Secrets, none is generated');
 
 	must(qw(helm upgrade other), CHART, qw(-n values --reuse-values --set proxy.enabled=false));
@@ -205,16 +205,20 @@ sub from_last_release
 	my ($status, $said) = attempt(qw(kubectl apply -n plain -f deploy/kubernetes));
 	is($status, 0, 'the plain manifests can be applied over those of the last release') or diag($said);
 	kubectl(qw(plain label --overwrite namespace plain pod-security.kubernetes.io/enforce=restricted));
-	eventually(sub { pod_names('plain') }, qr/^pgraft-0 pgraft-1 pgraft-2 pgraft-proxy-\S+ pgraft-proxy-\S+$/, 'their pods exist');
+	eventually(sub { pod_names('plain') }, qr/^pgraft-0 pgraft-1 pgraft-2 pgraft-proxy-\S+ pgraft-proxy-\S+$/,
+		'the pods of the plain manifests exist');
 	kubectl(qw(plain delete pods --all --force));
-	eventually(sub { pod_names('plain') }, qr/^pgraft-0 pgraft-1 pgraft-2 pgraft-proxy-\S+ pgraft-proxy-\S+$/, 'and new ones meet the level "restricted"');
+	eventually(sub { pod_names('plain') }, qr/^pgraft-0 pgraft-1 pgraft-2 pgraft-proxy-\S+ pgraft-proxy-\S+$/,
+		"new pods of the plain manifests meet the level \"restricted\"");
 
 	like((attempt(@adopt))[1], qr/--set members.existingSecret=pgraft/, 'the chart does not replace a Secret that it has not generated');
 	($status, $said) = attempt(@adopt, qw(--set members.existingSecret=pgraft));
 	is($status, 0, 'with that hint, it takes over the objects of the last release') or diag($said);
-	ok(get(qw(adopted statefulset pgraft))->{spec}{template}{spec}{containers}[0]{securityContext}{readOnlyRootFilesystem}, 'and updates them');
+	ok(get(qw(adopted statefulset pgraft))->{spec}{template}{spec}{containers}[0]{securityContext}{readOnlyRootFilesystem},
+		'the chart updates the objects that it takes over');
 	is_deeply([ map { $uid->($_) } qw(plain adopted) ], \@before, 'no StatefulSet was replaced');
-	is(decode_base64(get(qw(adopted secret pgraft))->{data}{password}), 'mine', 'nor the password');
+	is(decode_base64(get(qw(adopted secret pgraft))->{data}{password}), 'mine',
+		'the chart does not replace the password of the objects that it takes over');
 	return;
 }
 

@@ -68,8 +68,8 @@ sub contents
 	$runc->connect_host('client', 'client');
 	$runc->start('client', command => [qw(sleep infinity)]);
 	is(in('client', qw(id -u)), 999, 'the image does not run as root');
-	like(in('client', qw(pgraftctl --version)), qr/ \Q$chart->{appVersion}\E\b/, 'it has the version that the chart names');
-	is_deeply([ glob("$ARGV[0]/rootfs/etc/ssl/private/*") ], [], 'it has no private key');
+	like(in('client', qw(pgraftctl --version)), qr/ \Q$chart->{appVersion}\E\b/, 'the image has the version that the chart names');
+	is_deeply([ glob("$ARGV[0]/rootfs/etc/ssl/private/*") ], [], 'the image has no private key');
 	return;
 }
 
@@ -92,7 +92,7 @@ sub first_start
 
 	my $started = sql($members[0], 'SELECT pg_postmaster_start_time()');
 	like(in($members[0], qw(pgraft init)), qr/already exists/, 'a second "pgraft init" finds the cluster');
-	is(sql($members[0], "SELECT pg_postmaster_start_time() = '$started'"), 't', 'and does not stop its server');
+	is(sql($members[0], "SELECT pg_postmaster_start_time() = '$started'"), 't', "a second \"pgraft init\" does not stop its server");
 	return;
 }
 
@@ -103,7 +103,7 @@ sub restricted
 
 	is("@status{qw(Uid CapEff CapBnd NoNewPrivs Seccomp)}", "999 @{[ '0' x 16, '0' x 16 ]} 1 2",
 		"$pod runs without root, capabilities and new privileges, and with seccomp");
-	like(in($pod, qw(cat /proc/1/mounts)), qr{^overlay / overlay ro,}m, 'its root file system is read-only');
+	like(in($pod, qw(cat /proc/1/mounts)), qr{^overlay / overlay ro,}m, 'the root file system of the pod is read-only');
 	return;
 }
 
@@ -114,7 +114,7 @@ sub logins_to_other_members
 	my ($status, $said) = try_in((standbys())[0], qw(pgraftctl config set --yes --restart shared_buffers=24MB pgraft.pooler_timeout=10s));
 
 	is($status, 0, 'config set works in a standby, with a rolling restart') or diag($said);
-	unlike($said, qr/could not connect/, 'it logs in to all members');
+	unlike($said, qr/could not connect/, "config set in a standby's pod logs in to all members");
 	settle();
 	is(sql($_, 'SHOW shared_buffers'), '24MB', "$_ has the value") for @members;
 
@@ -132,11 +132,13 @@ sub proxies
 	for my $proxy (@proxies)
 	{
 		eventually(sub { $kubelet->passes($proxy, 'readiness') }, 1, "$proxy is ready");
-		is(through($proxy, 'primary', 'INSERT INTO orders VALUES (0)'), 'INSERT 0 1', 'it leads the Service for the primary there, with verify-full');
-		eventually(sub { through($proxy, 'readers', 'SELECT pg_is_in_recovery()') }, 't', 'and the Service for readers to a standby');
+		is(through($proxy, 'primary', 'INSERT INTO orders VALUES (0)'), 'INSERT 0 1',
+			'the proxy routes the Service for the primary to the primary, with verify-full');
+		eventually(sub { through($proxy, 'readers', 'SELECT pg_is_in_recovery()') }, 't', 'the proxy routes the Service for readers to a standby');
 	}
 	is(in($proxies[0], qw(ls /run/secrets/pgraft)), "ca.crt\nfront.crt\nfront.key\npassword", 'a proxy has no key of a member');
-	isnt(in($proxies[0], qw(cat /run/secrets/pgraft/password)), $kubelet->secret('pgraft', 'password'), "nor the superuser's password");
+	isnt(in($proxies[0], qw(cat /run/secrets/pgraft/password)), $kubelet->secret('pgraft', 'password'),
+		"a proxy does not have the superuser's password");
 	return;
 }
 
@@ -251,7 +253,7 @@ sub more_and_fewer_members
 	settle();
 	is(sql('pgraft-3', 'SELECT count(*) FROM orders'), 1, 'a fourth pod joins');
 	in($members[0], qw(pgraftctl remove --yes 4));
-	is_deeply([ $kubelet->remove(pop @members) ], [ 0, 0 ], 'and exits in order after its removal');
+	is_deeply([ $kubelet->remove(pop @members) ], [ 0, 0 ], 'the fourth pod exits cleanly after its removal');
 	settle();
 	is(sql(primary(), 'SELECT count(*) FROM pgraft_get_nodes()'), 3, 'three members are left');
 	return;
@@ -282,7 +284,7 @@ sub compose
 	is((try_in($members[1], qw(pgraftctl check)))[0], 0, 'three members run, and check reaches them');
 	is(sql($members[1], 'SHOW data_checksums'), 'on', '"pgraft init" takes the options of pgraftctl');
 	is(sql($members[1], q{SELECT string_agg(address, ' ') FROM pg_hba_file_rules WHERE database = '{all}' AND user_name = '{all}'}
-			  . q{ AND address NOT IN ('127.0.0.1', '::1')}), '10.77.0.0', 'its --networks replaces "all"');
+			  . q{ AND address NOT IN ('127.0.0.1', '::1')}), '10.77.0.0', "--networks of \"pgraft init\" replaces \"all\"");
 	stop_all();
 	return;
 }

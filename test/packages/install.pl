@@ -225,7 +225,7 @@ sub pgxn
 {
 	my ($install) = commands('PGXN');
 
-	return ok(machine('pgxn', $prerequisites, $checkers)->build("$unpack${install}prefix=/usr/local\n$on_the_path"), 'pgxn install');
+	return ok(machine('pgxn', $prerequisites, $checkers)->build("$unpack${install}prefix=/usr/local\n$on_the_path"), 'pgxn install succeeds');
 }
 
 # Debian's PostgreSQL stands in for that of PGDG, so the names of the required packages are not tested.
@@ -263,6 +263,6 @@ sub readme
 	my ($first) = slurp_file('README.md') =~ /^```sh\n(.*\n)/m;
 
 	ok($machine->build("test -z \"\$(command -v make gcc psql)\"\n$first"), "README's first line works on a machine without make") or return;
-	ok($machine->build("${unpack}make demo"), 'make demo');
+	ok($machine->build("${unpack}make demo"), 'make demo succeeds');
 	return ok($machine->build("cd $name\nmake test SEEDS=1 TAP='t/consensus/001* t/packages'"), 'make test, with one seed and few clusters');
 }
