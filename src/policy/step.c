@@ -62,8 +62,8 @@ notice_own_pause(Step *step)
 	PgraftPolicy *policy = step->policy;
 	raft_time	interval = step->in->election_timeout * 2 / 5;
 
-	if (policy->last_step == 0 || step->now - policy->last_step >
-		interval + Max(interval / 4, HEALTH_MESSAGE_MS))
+	if (policy->last_step == 0 ||
+		step->now - policy->last_step > interval + Max(interval / 4, HEALTH_MESSAGE_MS))
 		policy->awake_since = step->now;
 	policy->last_step = step->now;
 	step->out->next_step = step->now + Min(interval, 2 * HEALTH_MESSAGE_MS);
