@@ -142,9 +142,7 @@ extern FILE *ctl_open_input(const char *path);
  */
 extern char *ctl_read_input(const char *path);
 
-/*
- * Checks an input that would replace all of `what`.  Returns false after an error message if it is blank.
- */
+/* Checks an input that would replace all of `what`.  Returns false after an error message if it is blank. */
 extern bool ctl_check_not_blank(const char *text, const char *path, const char *what);
 
 /* Returns the first line of the file without its line end, or NULL after an error. */

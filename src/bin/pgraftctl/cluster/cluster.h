@@ -331,9 +331,7 @@ extern void ctl_warn_of_refused_wal(PGconn *connection, const char *id_or_name);
  */
 extern PGresult *ctl_read_members(PGconn *connection, const char *columns, int *code);
 
-/*
- * Runs a query on a member, in a session of its own.  Returns the first value, or NULL without a message.
- */
+/* Runs a query on a member, in a session of its own.  Returns the first value, or NULL without a message. */
 extern char *ctl_query_member(const char *login, const char *host, const char *port,
 							  const char *sql);
 

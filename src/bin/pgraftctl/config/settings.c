@@ -409,9 +409,8 @@ wait_for_settings(const CtlMember *member, const CtlOptions *options, const char
 
 /*
  * What ALTER SYSTEM has set on the member wins over what is set for all of them.  Returns a row for each
- * such value.  checked_by_login: only those that ctl_verify_logins() tries.  That leaves out the lists
- * of quoted
- * names, which ALTER SYSTEM cannot restore from one literal.
+ * such value.  checked_by_login: only those that ctl_verify_logins() tries.  That leaves out the lists of
+ * quoted names, which ALTER SYSTEM cannot restore from one literal.
  */
 static PGresult *
 find_own_values(const CtlMember *member, const CtlSettings *changes, bool checked_by_login)

@@ -157,9 +157,7 @@ extern char *ctl_certificate_settings(const CtlOptions *options, const char *nam
 
 /* ---- member_settings.c ---- */
 
-/*
- * Writes the standard pgraft.auto.conf into a copy of the primary.  Returns false after an error message.
- */
+/* Writes the standard pgraft.auto.conf into a copy of the primary.  Returns false after an error message. */
 extern bool ctl_write_auto(const char *data_directory);
 
 /* Returns a new random password in hexadecimal digits. */

@@ -93,9 +93,8 @@ extern int	ctl_kv_watch(const CtlOptions *options, const char *prefix, const cha
 #define CTL_KV_WAIT_MS 5000
 
 /*
- * Calls pgraft_kv_wait(), as ctl_query_any_member() does.  The caller sets seconds, waits_ms and
- * deadline of the
- * question.  The row has the next position, and whether there is a change.
+ * Calls pgraft_kv_wait(), as ctl_query_any_member() does.  The caller sets seconds, waits_ms and deadline
+ * of the question.  The row has the next position, and whether there is a change.
  */
 extern PGresult *ctl_kv_wait(CtlAnyMember *any, CtlQuery question, const char *prefix, const char *after);
 

@@ -4,8 +4,7 @@
  *	  Prints the changes of the key-value store as they happen.
  *
  * The position moves only with a whole answer, and any member can continue from it.  So each change is
- * printed
- * once, however often the connection is lost.
+ * printed once, however often the connection is lost.
  *
  * pgraft_kv_changes() gives the present keys, because it has no limit on their size.  pgraft_kv_watch() gives
  * the changes.  Where that procedure cannot be used, pgraft_kv_wait() and pgraft_kv_changes() take its place.

@@ -53,10 +53,7 @@ ctl_check_no_member_runs(const char *members)
 	return false;
 }
 
-/*
- * Whether a server listens at any of these hosts.  The endpoint is that one, or one that does
- * not answer.
- */
+/* Whether a server listens at any of these hosts.  The endpoint is that one, or one that does not answer. */
 static PgraftProbe
 probe_hosts(const char *conninfo, char **endpoint)
 {

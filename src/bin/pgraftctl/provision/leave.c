@@ -30,14 +30,13 @@
 #include "util/spawn.h"
 
 static int	run_leave(CtlOptions *options);
-static bool can_change_files(const char *data_directory, const CtlRecord *record);
-static bool leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leaving);
-static bool leave_as_last(const CtlOptions *options, const char *members);
-static bool leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
+static CtlLeaving leave_cluster(const CtlOptions *options, const CtlPast *past);
+static void leave_as_last(const CtlOptions *options, const char *members);
+static void leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
 							 PGconn *connection);
-static bool keep_supervisor_away(const char *data_directory);
+static void keep_supervisor_away(const char *data_directory);
 static PGconn *connect_to_primary(const CtlOptions *options);
-static int	continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows);
+static void continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows);
 static bool promote_apart(const CtlOptions *options);
 static bool detach_subscriptions(PGconn *connection, const char *endpoint);
 static bool wait_until_ready(const CtlOptions *options);
@@ -73,14 +72,14 @@ const CtlCommand ctl_cmd_leave = {
 static int
 run_leave(CtlOptions *options)
 {
+	const char *directory = options->data_directory;
 	CtlRecord	record;
 	CtlPast		past;
 	CtlLeaving	leaving;
-	int			code;
 
-	ctl_exit_unless(ctl_read_leaving(options->data_directory, &leaving) &&
-					ctl_read_record(options->data_directory, &record) &&
-					ctl_read_identity(options->data_directory, &past));
+	ctl_exit_unless(ctl_read_leaving(directory, &leaving) &&
+					ctl_read_record(directory, &record) &&
+					ctl_read_identity(directory, &past));
 
 	/*
 	 * also if "adopt" was killed right before it could say so: its keys are
@@ -91,69 +90,72 @@ run_leave(CtlOptions *options)
 	{
 		if (past.node_id == 0)
 		{
-			printf("The server in \"%s\" is not a member of a cluster.\n", options->data_directory);
+			printf("The server in \"%s\" is not a member of a cluster.\n", directory);
 			return CTL_OK;
 		}
-		ctl_exit_unless(can_change_files(options->data_directory, &record) &&
-						leave_cluster(options, &past, &leaving));
+
+		/*
+		 * Debian's start.conf lies next to the main file, and the journal
+		 * next to the data directory
+		 */
+		ctl_exit_unless(ctl_can_replace(ctl_member_file(directory)) &&
+						ctl_can_replace(ctl_leave_journal(directory)) &&
+						ctl_check_plain(directory, &record) && ctl_can_replace(ctl_hba_file(directory)));
+		leaving = leave_cluster(options, &past);
 	}
-	if (leaving == CTL_LEAVING_STANDBY && !keep_supervisor_away(options->data_directory))
-		return CTL_FAILED;
-	code = continue_standalone(options, &record, leaving == CTL_LEAVING_STANDBY);
-	if (code == CTL_OK && !ctl_forget_leaving(options->data_directory))
-		return CTL_FAILED;
-	return code;
+	if (leaving == CTL_LEAVING_STANDBY)
+		keep_supervisor_away(directory);
+	continue_standalone(options, &record, leaving == CTL_LEAVING_STANDBY);
+	return ctl_forget_leaving(directory) ? CTL_OK : CTL_FAILED;
 }
 
-/* Debian's start.conf lies beside the main file, and the journal beside the data directory. */
-static bool
-can_change_files(const char *data_directory, const CtlRecord *record)
-{
-	return ctl_can_replace(ctl_member_file(data_directory)) &&
-		ctl_can_replace(ctl_leave_journal(data_directory)) &&
-		ctl_check_plain(data_directory, record) && ctl_can_replace(ctl_hba_file(data_directory));
-}
-
-/* Changes nothing on this server but the journal. */
-static bool
-leave_cluster(const CtlOptions *options, const CtlPast *past, CtlLeaving *leaving)
+/* Ends the membership, and returns what the server was.  Changes nothing on this server but the journal. */
+static CtlLeaving
+leave_cluster(const CtlOptions *options, const CtlPast *past)
 {
 	const char *directory = options->data_directory;
 	PGconn	   *connection;
 	CtlOwn		own;
 	char	   *members;
-	bool		left;
+	CtlLeaving	leaving;
 	int			code;
 
-	if (!ctl_require_role(directory, &own))
-		return false;
+	ctl_exit_unless(ctl_require_role(directory, &own));
 	connection = ctl_connect_string(ctl_running_conninfo(options));
-	if (connection == NULL)
-		return false;
+	ctl_exit_unless(connection != NULL);
+	ctl_close_at_exit(connection);
 	members = ctl_value(ctl_query(connection, "SELECT pg_catalog.string_agg(node_id::text, ', ') FROM pgraft_get_nodes()"
 								  " WHERE node_id <> pg_catalog.current_setting('pgraft.node_id')::int", 0, NULL, &code));
-	left = code == CTL_OK && ctl_check_login_rules(connection) &&
-		(own.is_primary ? leave_as_last(options, members) :
-		 leave_as_standby(options, past, &own, connection));
+	ctl_exit_unless(code == CTL_OK && ctl_check_login_rules(connection));
+	if (own.is_primary)
+		leave_as_last(options, members);
+	else
+		leave_as_standby(options, past, &own, connection);
 	PQfinish(connection);
-	*leaving = own.is_primary ? CTL_LEAVING_PRIMARY : CTL_LEAVING_STANDBY;
-	return left && ctl_record_leaving(directory, *leaving);
+	leaving = own.is_primary ? CTL_LEAVING_PRIMARY : CTL_LEAVING_STANDBY;
+	ctl_exit_unless(ctl_record_leaving(directory, leaving));
+	return leaving;
 }
 
-/* members: the others; NULL = none */
-static bool
+/*
+ * Exits unless the primary is the last member, and the user confirms.  `members` has the others, or is
+ * NULL.
+ */
+static void
 leave_as_last(const CtlOptions *options, const char *members)
 {
-	if (members == NULL)
-		return ctl_confirm_local(options, "Restart {server} as an ordinary PostgreSQL server, without a cluster?");
-	pg_log_error("the server in \"%s\" is the primary of a cluster that has other members: %s",
-				 options->data_directory, members);
-	pg_log_error_hint("Make another server the primary with \"%s\", and retry the command.  To dissolve the cluster, let the other members leave first.",
-					  ctl_own_command(options->data_directory, "switchover"));
-	return false;
+	if (members != NULL)
+	{
+		pg_log_error("the server in \"%s\" is the primary of a cluster that has other members: %s",
+					 options->data_directory, members);
+		pg_log_error_hint("Make another server the primary with \"%s\", and retry the command.  To dissolve the cluster, let the other members leave first.",
+						  ctl_own_command(options->data_directory, "switchover"));
+		exit(CTL_FAILED);
+	}
+	ctl_exit_unless(ctl_confirm_local(options, "Restart {server} as an ordinary PostgreSQL server, without a cluster?"));
 }
 
-static bool
+static void
 leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
 				 PGconn *connection)
 {
@@ -162,32 +164,34 @@ leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *o
 	int			code;
 
 	ctl_warn_of_refused_wal(connection, id);
-	if (!keep_supervisor_away(options->data_directory) ||
-		!ctl_confirm_local(options, "Remove {server} from its cluster, and stop its server?"))
-		return false;
+	keep_supervisor_away(options->data_directory);
+	ctl_exit_unless(ctl_confirm_local(options, "Remove {server} from its cluster, and stop its server?"));
 	if (own->removed)
-		return true;
+		return;
 	primary = connect_to_primary(options);
 	code = ctl_remove_member(primary != NULL ? primary : connection, id,
 							 psprintf("Member %s has left the cluster.", id));
 	PQfinish(primary);
-	return code == CTL_OK;
+	ctl_exit_unless(code == CTL_OK);
 }
 
-/* A supervisor would start the promoted server, and clients would find two primaries. */
-static bool
+/*
+ * Takes the supervisor's lock, or exits.  A supervisor would start the promoted server, and clients would
+ * find two primaries.
+ */
+static void
 keep_supervisor_away(const char *data_directory)
 {
 	static bool locked = false;
 
 	locked = locked || ctl_try_lock_supervisor(data_directory);
 	if (locked)
-		return true;
+		return;
 	pg_log_error("\"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\", and would start the server again",
 				 data_directory);
 	pg_log_error_hint("Stop and disable that service, and retry the command.  A server that is still a member must run for that: start it with \"%s\".",
 					  ctl_manager_command(data_directory, "", "start"));
-	return false;
+	exit(CTL_FAILED);
 }
 
 /*
@@ -212,8 +216,8 @@ connect_to_primary(const CtlOptions *options)
 	return NULL;
 }
 
-/* Each step can be repeated.  Exit code. */
-static int
+/* Makes the server an ordinary one, and drops pgraft's objects.  Each step can be repeated. */
+static void
 continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 {
 	const char *directory = options->data_directory;
@@ -221,26 +225,22 @@ continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 	PGconn	   *connection;
 	bool		detached;
 
-	if (follows && !ctl_keep_stopped(directory))
-		return CTL_FAILED;
-	if ((ctl_was_member(directory) && ctl_server_is_running(directory) &&
-		 ctl_stop_server(directory) != CTL_OK) ||
-		!ctl_make_plain(directory, record, follows))
-		return CTL_FAILED;
-	if (follows ? !promote_apart(options) :
-		!ctl_server_is_running(directory) &&
-		!ctl_restart_managed(directory, unit, options->timeout_seconds))
-		return CTL_FAILED;
+	ctl_exit_unless(!follows || ctl_keep_stopped(directory));
+	if (ctl_was_member(directory) && ctl_server_is_running(directory))
+		ctl_exit_unless(ctl_stop_server(directory) == CTL_OK);
+	ctl_exit_unless(ctl_make_plain(directory, record, follows));
+	if (follows)
+		ctl_exit_unless(promote_apart(options));
+	else if (!ctl_server_is_running(directory))
+		ctl_exit_unless(ctl_restart_managed(directory, unit, options->timeout_seconds));
 	connection = ctl_connect_string(ctl_running_conninfo(options));
-	if (connection == NULL)
-		return CTL_FAILED;
+	ctl_exit_unless(connection != NULL);
 	detached = !follows || detach_subscriptions(connection, ctl_running_conninfo(options));
 	ctl_drop_objects(connection, ctl_running_conninfo(options), options->drop_extension);
 	PQfinish(connection);
-	if ((follows && ctl_stop_server(directory) != CTL_OK) || !detached || !ctl_remove_record(record))
-		return CTL_FAILED;
+	ctl_exit_unless((!follows || ctl_stop_server(directory) == CTL_OK) && detached &&
+					ctl_remove_record(record));
 	report(options, ctl_manager_command(directory, unit, "start"), follows);
-	return CTL_OK;
 }
 
 /* Reachable through its socket only, and without an effect on the cluster's archive and subscriptions. */

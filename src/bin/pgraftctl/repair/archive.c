@@ -90,8 +90,8 @@ run_retry(CtlOptions *options)
 	char	  **names = list_copies(options, &directory);
 	int			left = 0;
 
-	if (names == NULL || names[0] == NULL)
-		return names == NULL ? CTL_FAILED : CTL_OK;
+	if (names[0] == NULL)
+		return CTL_OK;
 	archive.archive_command = ctl_read_setting(options->data_directory, "archive_command");
 	archive.restore_command = ctl_read_setting(options->data_directory, "restore_command");
 	if (archive.archive_command == NULL || archive.restore_command == NULL)
@@ -124,8 +124,8 @@ run_discard(CtlOptions *options)
 	char	  **names = list_copies(options, &directory);
 	bool		removed = true;
 
-	if (names == NULL || names[0] == NULL)
-		return names == NULL ? CTL_FAILED : CTL_OK;
+	if (names[0] == NULL)
+		return CTL_OK;
 	for (char **name = names; *name != NULL; name++)
 		printf("%s\n", *name);
 	ctl_exit_unless(ctl_confirm(options,
@@ -139,21 +139,17 @@ run_discard(CtlOptions *options)
 	return removed ? CTL_OK : CTL_FAILED;
 }
 
-/* Returns the names of the copies, and says so if there are none.  Returns NULL after an error message. */
+/* Returns the names of the copies, and says so if there are none.  Exits after an error. */
 static char **
 list_copies(const CtlOptions *options, char **directory)
 {
 	char	  **names;
 	size_t		n = 0;
 
-	if (!ctl_check_not_root() || !ctl_check_readable(options->data_directory))
-		return NULL;
+	ctl_exit_unless(ctl_check_not_root() && ctl_check_readable(options->data_directory));
 	*directory = psprintf("%s/" PGRAFT_REFUSED_DIRECTORY, ctl_consensus_directory(options->data_directory));
 	if (access(*directory, R_OK | X_OK) != 0 && errno != ENOENT)
-	{
-		pg_log_error("could not open directory \"%s\": %m", *directory);
-		return NULL;
-	}
+		pg_fatal("could not open directory \"%s\": %m", *directory);
 	names = ctl_list_directory(*directory);
 	while (names[n] != NULL)
 		n++;

@@ -32,20 +32,20 @@
 /* what a shell interprets between double quotes */
 #define SHELL_CHARACTERS "$`\"\\"
 
-static bool check_programs(CtlUpgrade *upgrade);
+static void check_programs(CtlUpgrade *upgrade);
 static char *major_of(const char *bindir);
-static bool choose_directories(const CtlOptions *options, CtlUpgrade *upgrade);
-static bool choose_wal(CtlUpgrade *upgrade);
+static void choose_directories(const CtlOptions *options, CtlUpgrade *upgrade);
+static void choose_wal(CtlUpgrade *upgrade);
 static char *beside(const CtlUpgrade *upgrade, const char *directory);
 static char *with_major(const CtlUpgrade *upgrade, const char *path);
-static bool check_directories(const CtlUpgrade *upgrade);
+static void check_directories(const CtlUpgrade *upgrade);
 static bool check_names(const CtlUpgrade *upgrade);
 static bool check_members(PGconn *connection);
 static bool check_space(const CtlUpgrade *upgrade, PGconn *connection);
 static bool check_free_space(const CtlUpgrade *upgrade, uint64 megabytes);
 static void print_plan(const CtlUpgrade *upgrade, PGconn *connection);
 
-bool
+void
 ctl_plan_directories(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	char	   *version;
@@ -56,15 +56,16 @@ ctl_plan_directories(const CtlOptions *options, CtlUpgrade *upgrade)
 	{
 		pg_log_error("could not find the programs of the current PostgreSQL");
 		pg_log_error_hint("Use the pgraftctl from the same directory.");
-		return false;
+		exit(CTL_FAILED);
 	}
 	get_parent_directory(upgrade->old_bindir);
-	if (!ctl_read_file(ctl_paths(upgrade->directory)->version_file, &version))
-		return false;
+	ctl_exit_unless(ctl_read_file(ctl_paths(upgrade->directory)->version_file, &version));
 	upgrade->old_major = pnstrdup(version, strcspn(version, "\n"));
 	upgrade->mode = pg_strdup(options->transfer != NULL ? options->transfer : "link");
-	return check_programs(upgrade) && choose_directories(options, upgrade) &&
-		choose_wal(upgrade) && check_directories(upgrade);
+	check_programs(upgrade);
+	choose_directories(options, upgrade);
+	choose_wal(upgrade);
+	check_directories(upgrade);
 }
 
 /* ----------------------------------------------------------------
@@ -72,7 +73,7 @@ ctl_plan_directories(const CtlOptions *options, CtlUpgrade *upgrade)
  * ----------------------------------------------------------------
  */
 
-static bool
+static void
 check_programs(CtlUpgrade *upgrade)
 {
 	static const char *const names[] = {"postgres", "initdb", "pg_upgrade", "pg_resetwal", "pgraftctl"};
@@ -87,20 +88,20 @@ check_programs(CtlUpgrade *upgrade)
 			pg_log_error_hint(strcmp(names[i], "pgraftctl") != 0 ?
 							  "Name the directory with the programs of the new PostgreSQL, for example --to /usr/lib/postgresql/17/bin." :
 							  "Install pgraft for the new PostgreSQL: install its package, or run \"make install\" with PG_CONFIG set to its pg_config.");
-			return false;
+			exit(CTL_FAILED);
 		}
 	upgrade->major = major_of(upgrade->bindir);
 	if (upgrade->major == NULL || strtol(upgrade->major, NULL, 10) < strtol(upgrade->old_major, NULL, 10))
-		return ctl_fail("the server in \"%s\" runs PostgreSQL %s, and \"%s\" has PostgreSQL %s", upgrade->directory,
-						upgrade->old_major, upgrade->bindir, upgrade->major != NULL ? upgrade->major : "of an unknown version");
+		pg_fatal("the server in \"%s\" runs PostgreSQL %s, and \"%s\" has PostgreSQL %s", upgrade->directory,
+				 upgrade->old_major, upgrade->bindir, upgrade->major != NULL ? upgrade->major : "of an unknown version");
 	version[0] = ctl_program_of(upgrade->bindir, "pgraftctl");
 	found = ctl_capture(version);
 	if (found != NULL && strcmp(found, own) == 0)
-		return true;
+		return;
 	pg_log_error("pgraft for PostgreSQL %s has a different version than this pgraftctl: %s", upgrade->major,
 				 found != NULL ? found : "unknown");
 	pg_log_error_hint("Install pgraft " PGRAFT_VERSION " for both.  Upgrade pgraft itself before or after PostgreSQL.");
-	return false;
+	exit(CTL_FAILED);
 }
 
 /* postgres (PostgreSQL) 17.5 (Debian 17.5-1) */
@@ -122,7 +123,7 @@ major_of(const char *bindir)
  * ----------------------------------------------------------------
  */
 
-static bool
+static void
 choose_directories(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	char	   *configuration = ctl_parent(ctl_main_file(upgrade->directory));
@@ -141,7 +142,7 @@ choose_directories(const CtlOptions *options, CtlUpgrade *upgrade)
 		{
 			pg_log_error("the configuration of this server is in \"%s\"", configuration);
 			pg_log_error_hint("Move its files to \"%s\", and restart the server without options that name them.", upgrade->directory);
-			return false;
+			exit(CTL_FAILED);
 		}
 	}
 	upgrade->consensus = ctl_consensus_directory(upgrade->directory);
@@ -152,11 +153,10 @@ choose_directories(const CtlOptions *options, CtlUpgrade *upgrade)
 	upgrade->unit = with_major(upgrade, upgrade->old_unit);
 	if (strcmp(upgrade->unit, upgrade->old_unit) == 0)
 		upgrade->unit = pg_strdup("");
-	return true;
 }
 
 /* WAL that has a directory of its own stays on that disk. */
-static bool
+static void
 choose_wal(CtlUpgrade *upgrade)
 {
 	const char *link = ctl_paths(upgrade->directory)->wal;
@@ -168,7 +168,7 @@ choose_wal(CtlUpgrade *upgrade)
 
 	if (realpath(link, wal) == NULL || realpath(upgrade->directory, data) == NULL ||
 		stat(wal, &old) != 0 || stat(data, &status) != 0)
-		return ctl_fail("could not open directory \"%s\": %m", link);
+		pg_fatal("could not open directory \"%s\": %m", link);
 	if (!path_is_prefix_of_path(data, wal))
 	{
 		upgrade->new_wal = beside(upgrade, wal);
@@ -177,10 +177,10 @@ choose_wal(CtlUpgrade *upgrade)
 			get_parent_directory(ancestor);
 	}
 	if (status.st_dev == old.st_dev)
-		return true;
+		return;
 	pg_log_error("there is no place for the new WAL next to \"%s\" on the same file system", wal);
 	pg_log_error_hint("Stop the server, move its WAL into a subdirectory of that file system, and make \"%s\" a link to it.", link);
-	return false;
+	exit(CTL_FAILED);
 }
 
 /* /var/lib/postgresql/15/main -> /var/lib/postgresql/17/main, and /srv/data -> /srv/data-17 */
@@ -199,7 +199,7 @@ with_major(const CtlUpgrade *upgrade, const char *path)
 }
 
 /* The consensus directory and the data are moved by renaming them. */
-static bool
+static void
 check_directories(const CtlUpgrade *upgrade)
 {
 	char	   *parent = ctl_parent(upgrade->new_directory);
@@ -212,7 +212,7 @@ check_directories(const CtlUpgrade *upgrade)
 		{
 			pg_log_error("the path \"%s\" cannot replace the old one in the settings", upgrade->new_directory);
 			pg_log_error_hint("Give --new-data a path without spaces, single quotes, backslashes and \"#\".");
-			return false;
+			exit(CTL_FAILED);
 		}
 	if (!ctl_directory_is_empty(upgrade->new_directory) ||
 		(upgrade->new_configuration[0] != '\0' && !ctl_directory_is_empty(upgrade->new_configuration)))
@@ -223,18 +223,17 @@ check_directories(const CtlUpgrade *upgrade)
 						  "If this is the empty cluster that Debian's package has created, remove it with \"pg_dropcluster --stop %s %s\"." :
 						  "Name another directory for PostgreSQL %s with --new-data.",
 						  upgrade->major, last_dir_separator(upgrade->new_directory) + 1);
-		return false;
+		exit(CTL_FAILED);
 	}
-	if (!ctl_make_parent(upgrade->new_directory))
-		return false;
+	ctl_exit_unless(ctl_make_parent(upgrade->new_directory));
 	if (stat(parent, &status) != 0 || access(parent, W_OK | X_OK) != 0)
-		return ctl_fail("cannot write to directory \"%s\": %m", parent);
+		pg_fatal("cannot write to directory \"%s\": %m", parent);
 	if (strcmp(upgrade->consensus, upgrade->new_consensus) == 0 || stat(upgrade->consensus, &state) != 0 ||
 		state.st_dev == status.st_dev)
-		return true;
+		return;
 	pg_log_error("\"%s\" is on a different file system than \"%s\"", parent, upgrade->consensus);
 	pg_log_error_hint("Name a directory on the same file system with --new-data.");
-	return false;
+	exit(CTL_FAILED);
 }
 
 /* ----------------------------------------------------------------

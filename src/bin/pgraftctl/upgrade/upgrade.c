@@ -43,8 +43,8 @@
 #include "upgrade/upgrade.h"
 
 static int	run_upgrade(CtlOptions *options);
-static bool check_own_files(const char *data_directory);
-static bool lock_upgrade(const char *data_directory);
+static void check_own_files(const char *data_directory);
+static void lock_upgrade(const char *data_directory);
 static bool resume_upgrade(const CtlOptions *options, CtlUpgrade *upgrade, int *code);
 static int	upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool prepare(const CtlUpgrade *upgrade, PGconn *connection);
@@ -124,8 +124,8 @@ run_upgrade(CtlOptions *options)
 	int			code;
 
 	ctl_exit_unless(ctl_require_data(options->data_directory));
-	ctl_exit_unless(lock_upgrade(options->data_directory) &&
-					ctl_read_upgrade(options->data_directory, &upgrade));
+	lock_upgrade(options->data_directory);
+	ctl_exit_unless(ctl_read_upgrade(options->data_directory, &upgrade));
 	if (upgrade.exists && resume_upgrade(options, &upgrade, &code))
 		return code;
 	if (options->undo)
@@ -135,32 +135,35 @@ run_upgrade(CtlOptions *options)
 	}
 	if (options->to == NULL)
 		return ctl_wrong_usage("option --to is required");
-	ctl_exit_unless(check_own_files(options->data_directory) &&
-					ctl_require_role(options->data_directory, &own) &&
-					ctl_plan_directories(options, &upgrade));
+	check_own_files(options->data_directory);
+	ctl_exit_unless(ctl_require_role(options->data_directory, &own));
+	ctl_plan_directories(options, &upgrade);
 	upgrade.follows = !own.is_primary;
 	return own.is_primary ? upgrade_primary(options, &upgrade) : upgrade_standby(options, &upgrade);
 }
 
-/* They move to the new data directory while the server is stopped, which is too late to find a fault. */
-static bool
+/*
+ * Exits unless the member's own files can move.  They move while the server is stopped, too late for a
+ * check.
+ */
+static void
 check_own_files(const char *data_directory)
 {
 	CtlJoinJournal journal;
 	CtlRecord	record;
 
-	if (!ctl_read_join_journal(data_directory, &journal) || !ctl_read_record(data_directory, &record))
-		return false;
+	ctl_exit_unless(ctl_read_join_journal(data_directory, &journal) &&
+					ctl_read_record(data_directory, &record));
 	if (!path_is_prefix_of_path(data_directory, pgraft_own_path(data_directory, "pgraft")))
-		return true;
+		return;
 	pg_log_error("cannot upgrade a member whose own files are inside its data directory \"%s\"", data_directory);
 	pg_log_error_detail("The new data would be next to that directory, where a container loses it.");
 	pg_log_error_hint("Replace each member with one whose data directory is a subdirectory of its volume, and retry the command.");
-	return false;
+	exit(CTL_FAILED);
 }
 
-/* One at a time, for as long as this process lives.  The directory itself is the lock. */
-static bool
+/* Locks the data directory against a second upgrade until this process ends, or exits. */
+static void
 lock_upgrade(const char *data_directory)
 {
 	int			fd = open(data_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -170,10 +173,10 @@ lock_upgrade(const char *data_directory)
 	for (; fd >= 0 && attempts > 0; attempts--)
 	{
 		if (flock(fd, LOCK_EX | LOCK_NB) == 0)
-			return true;
+			return;
 		ctl_pause(CTL_POLL_MS);
 	}
-	return ctl_fail("another \"pgraftctl upgrade\" is working on \"%s\"", data_directory);
+	pg_fatal("another \"pgraftctl upgrade\" is working on \"%s\"", data_directory);
 }
 
 /* What an earlier call left.  False when there is still an upgrade to do. */

@@ -28,11 +28,8 @@ extern bool ctl_await_upgrade(const CtlOptions *options);
 
 /* ---- plan.c ---- */
 
-/*
- * Chooses and checks the programs, versions and directories of an upgrade.  Returns false after an error
- * message.
- */
-extern bool ctl_plan_directories(const CtlOptions *options, CtlUpgrade *upgrade);
+/* Chooses and checks the programs, versions and directories of an upgrade.  Exits if they will not do. */
+extern void ctl_plan_directories(const CtlOptions *options, CtlUpgrade *upgrade);
 
 /* Checks what only the primary knows, and prints the plan.  Returns false after an error message. */
 extern bool ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection);
@@ -164,9 +161,7 @@ extern bool ctl_plan_replication(const char *endpoint, PGconn *connection);
 /* Warns of the replication slots that a standby loses. */
 extern void ctl_plan_standby_slots(PGconn *connection);
 
-/*
- * Raises the new server's limit of replication origins if necessary.  Call it after ctl_carry_settings().
- */
+/* Raises the new server's limit of replication origins if necessary.  Call it after ctl_carry_settings(). */
 extern bool ctl_carry_origin_limit(const CtlUpgrade *upgrade, PGconn *connection);
 
 /*
