@@ -55,7 +55,8 @@ typedef enum PgraftAdmissionStep
 	PGRAFT_ADMISSION_NOTHING,
 	PGRAFT_ADMISSION_FOREIGN_CLUSTER,	/* refused: another cluster of this
 										 * name */
-	PGRAFT_ADMISSION_QUERY_MEMBERS, /* refused: ask the members who that is */
+	PGRAFT_ADMISSION_QUERY_MEMBERS, /* refused: query the members for the
+									 * peer's identity */
 	PGRAFT_ADMISSION_RETIRE,	/* become blank, then check again */
 	PGRAFT_ADMISSION_JOIN		/* admitted: take the offered membership */
 } PgraftAdmissionStep;

@@ -217,7 +217,7 @@ pgraft_wait_event(void)
 
 /*
  * A setting's own entry, and its value as a check hook replaces it.  16 made the
- * look-up public and gave such values memory of their own.  For those who include
+ * lookup public and gave such values memory of their own.  For those who include
  * guc_tables.h first.
  */
 #ifdef GUC_TABLES_H
@@ -356,7 +356,7 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define PGRAFT_EXECUTOR_RUN_ARGUMENTS query, direction, count, execute_once
 #endif
 
-/* 17 can also ask for stronger modes.  The includer includes lock.h. */
+/* 17 can also check for stronger modes.  The includer includes lock.h. */
 #if PG_VERSION_NUM >= 170000
 #define pgraft_holds_lock(tag, mode) LockHeldByMe((tag), (mode), false)
 #else
@@ -400,7 +400,7 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define PG_SIG_IGN SIG_IGN
 #endif
 
-/* 19 also asks for the sender's position.  The includer includes walreceiver.h. */
+/* 19 also requests the sender's position.  The includer includes walreceiver.h. */
 #if PG_VERSION_NUM >= 190000
 #define PGRAFT_IDENTIFY_SYSTEM_PARAMETERS \
 	WalReceiverConn *connection, TimeLineID *timeline, XLogRecPtr *position

@@ -2,7 +2,7 @@
  *
  * flush.h
  *	  The contract of the flush thread (src/storage/flush.c) and of the thread
- *	  for snapshots: the only places that wait for the disk.
+ *	  for snapshots: the only threads that wait for the disk.
  *
  * Everything here is called by the owner's loop and returns at once, whatever
  * the disk does, except pgraft_flush_stop(), whose wait is bounded.  malloc/free
@@ -66,10 +66,10 @@ extern bool pgraft_flush_reap(PgraftFlush *flush, PgraftFlushDone *done, PgraftE
 extern void pgraft_flush_snapshot_data(PgraftFlush *flush, PgraftSnapshotWriter *writer,
 									   const void *data, size_t length);
 
-/* Tells the snapshot thread that the data is complete, so that it finishes the file. */
+/* Notifies the snapshot thread that the data is complete, so that it finishes the file. */
 extern void pgraft_flush_submit_snapshot(PgraftFlush *flush, PgraftSnapshotWriter *writer);
 
-/* Tells the snapshot thread to abandon the snapshot. */
+/* Cancels the snapshot that the snapshot thread is writing. */
 extern void pgraft_flush_cancel_snapshot(PgraftFlush *flush, PgraftSnapshotWriter *writer);
 
 /* Returns whether to queue more snapshot data.  It is false while the disk has a backlog. */

@@ -187,9 +187,9 @@ typedef struct PgraftHaShared
 
 	/*
 	 * The fence.  A server that is not in recovery may write, and read
-	 * tables, while CLOCK_BOOTTIME in microseconds is below fence_until.
-	 * Only the consensus worker raises that value.  Any process may lower it
-	 * to the current time.  fence_epoch is the epoch of the lease.
+	 * tables, while CLOCK_BOOTTIME in microseconds is below fence_until. Only
+	 * the consensus worker raises that value.  Any process may lower it to
+	 * the current time.  fence_epoch is the epoch of the lease.
 	 */
 	pg_atomic_uint64 fence_until;
 	pg_atomic_uint64 fence_epoch;
@@ -317,8 +317,8 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 replay_hurries;	/* boolean: replay waits for no query
 										 * (replay.c); written by "pgraft ha" */
 	pg_atomic_uint32 archives;	/* PgraftHaArchives; written by "pgraft ha" */
-	pg_atomic_uint32 segment_wanted;	/* boolean: the archiver asks "pgraft
-										 * ha" to complete a WAL segment */
+	pg_atomic_uint32 segment_wanted;	/* boolean: the archiver requests that
+										 * "pgraft ha" complete a WAL segment */
 
 	/*
 	 * recovery_shmem.c: the true settings of pg_control, while its copy in
@@ -530,7 +530,7 @@ extern int	pgraft_ha_count_waiting(void);
 /* Returns the palloc'd path of a file in the consensus directory. */
 extern char *pgraft_ha_path(const char *name);
 
-/* Returns whether the postmaster has been asked to shut down.  Safe in a signal handler. */
+/* Returns whether the postmaster has received a shutdown request.  Safe in a signal handler. */
 extern bool pgraft_is_stopping(void);
 
 /* Returns the data directory, quoted for a shell if necessary, for commands in hints. */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * hba_text.h
- *	  The syntax of pg_hba.conf, and the place of the shared rules in it.
+ *	  The syntax of pg_hba.conf, and the position of the shared rules in it.
  *
  * PostgreSQL 15 cannot include a file in pg_hba.conf.  So the rules that all members share are
  * in the file itself, between two comment lines.  All other lines belong to the member.

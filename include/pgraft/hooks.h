@@ -631,7 +631,7 @@ extern void pgraft_ha_record_confirmed(const char *status);
 /* ---- half_record.c ---- */
 /*
  * Exits the walreceiver if it was asked to start after the beginning of an incomplete
- * record, whose rest may never come.  The next walreceiver is then asked for that
+ * record, whose rest may never come.  The next walreceiver then starts at that
  * beginning.  Called before it connects, and before each timeline that it requests.
  */
 extern void pgraft_ha_refuse_half_record(void);

@@ -111,7 +111,7 @@ typedef struct PgraftHttpRequest
 	char		replication_state[PGRAFT_HTTP_NAME_SIZE];	/* "" = not given */
 	int			n_tags;
 	PgraftHttpTag tags[PGRAFT_HTTP_MAX_TAGS];	/* tag_NAME=VALUE */
-	/* who asks */
+	/* the client */
 	char		address[PGRAFT_HTTP_NAME_SIZE]; /* "" if it only reads */
 	bool		encrypted;
 	bool		local;			/* from an address of the loopback interface */

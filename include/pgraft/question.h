@@ -4,7 +4,7 @@
  *	  A question to one member that has no operation of its own, and which answer
  *	  is one to it.
  *
- * An answer counts when it comes from the member that was asked, over a
+ * An answer counts when it comes from the member that was queried, over a
  * connection on which that member has identified itself, and carries the token
  * of this very question.  Tokens share their space with those of operations
  * (src/worker/internal.h), whose lower half is the number of a table entry;

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * restored.h
- *	  The file by which pgraftctl tells a member that its restored or upgraded data is to
+ *	  The file by which pgraftctl notifies a member that its restored or upgraded data is to
  *	  become the cluster's: see src/ha/restored.c.
  *
  * Copyright (c) 2026, pgraft contributors

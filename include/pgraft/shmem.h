@@ -190,7 +190,7 @@ extern bool pgraft_wake_worker(void);
 /* Publishes the format version of the cluster. */
 extern void pgraft_set_cluster_format_version(int format_version);
 
-/* Asks the worker to reset its counters to zero, and reset_at to the current time. */
+/* Requests that the worker reset its counters to zero, and reset_at to the current time. */
 extern void pgraft_reset_statistics(void);
 
 /* Raises error 55000 unless the library was preloaded. */
@@ -227,7 +227,7 @@ typedef enum PgraftRequestKind
 	PGRAFT_REQUEST_WHO_IS,		/* between members only (sponsor.c); argument
 								 * = id */
 	PGRAFT_REQUEST_RECOVER,		/* local: a new cluster of this member alone */
-	PGRAFT_REQUEST_TASK,		/* argument = id of the member that is asked,
+	PGRAFT_REQUEST_TASK,		/* argument = id of the target member,
 								 * argument2 = PgraftTaskKind (task.h); index
 								 * out = id of the task */
 	PGRAFT_REQUEST_STORE_QUOTA, /* between members only (store_quota.c);
@@ -237,8 +237,8 @@ typedef enum PgraftRequestKind
 	PGRAFT_REQUEST_QUERY_CONFIRMED, /* between members only
 									 * (standby_decoding.c) */
 	PGRAFT_REQUEST_CONFIRMED,	/* the answer */
-	PGRAFT_REQUEST_LAST_COMMIT	/* asks the primary (last_commit.c); index out
-								 * = position in its WAL */
+	PGRAFT_REQUEST_LAST_COMMIT	/* queries the primary (last_commit.c); index
+								 * out = position in its WAL */
 } PgraftRequestKind;
 
 /* These numbers are sent between members, so they are never reused. */
@@ -272,8 +272,7 @@ typedef enum PgraftResult
 	PGRAFT_RESULT_NOT_ALONE,	/* 55000 recovery of a cluster that works */
 	PGRAFT_RESULT_REFUSED,		/* 55000 a member does not do its task, detail
 								 * says why */
-	PGRAFT_RESULT_AWAY			/* 57P03 the member that is asked does not
-								 * answer */
+	PGRAFT_RESULT_AWAY			/* 57P03 the target member does not answer */
 } PgraftResult;
 
 typedef struct PgraftCall

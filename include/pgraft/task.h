@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * task.h
- *	  A task: what a member is asked to do with its own server, by any other member.
+ *	  A task: an action on a member's own server, which any other member can request.
  *
  * PostgreSQL cannot restart itself.  So "pgraft ha" writes the task to the file "task" of
  * the consensus directory.  "pgraftctl run" carries it out if it supervises the server, or

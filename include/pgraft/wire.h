@@ -96,8 +96,8 @@ typedef enum PgraftHelloStatus
 									 * committed configuration that is newer
 									 * does not have it */
 	PGRAFT_HELLO_BUSY,
-	PGRAFT_HELLO_UNPROVEN,		/* who the sender is has to be found out: to
-								 * be asked again soon */
+	PGRAFT_HELLO_UNPROVEN,		/* the sender's identity is not yet verified:
+								 * retry soon */
 	PGRAFT_HELLO_DUPLICATE,		/* another server runs with the sender's
 								 * identity */
 	PGRAFT_HELLO_REPLACED		/* "recover" has replaced the sender's

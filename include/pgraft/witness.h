@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * witness.h
- *	  The file by which a server tells pgraftctl that it is a witness: see src/ha/witness.c.
+ *	  The file by which a server notifies pgraftctl that it is a witness: see src/ha/witness.c.
  *
  * Copyright (c) 2026, pgraft contributors
  *

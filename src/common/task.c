@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * task.c
- *	  The file that says what this server was asked to do, and how far that is.
+ *	  The file that records the task requested of this server, and its progress.
  *
  * Text in and out of a struct; task.h describes the line.  No file is opened here: the
  * server and pgraftctl do that in their own ways.

@@ -7,7 +7,7 @@
  *
  * The archive can have timelines that the cluster does not know: that of a test restore, or
  * those of members that "pgraftctl recover" has left out.  A promotion cannot wait for the
- * archive.  So each data member asks restore_command for the next history file in the
+ * archive.  So each data member polls restore_command for the next history file in the
  * background, at intervals and when a change of the primary begins.  It reports a timeline
  * that it finds as one of its problems, so the next primary knows of it even if its own
  * archive does not answer.

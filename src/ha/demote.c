@@ -177,7 +177,7 @@ restart_recovery(void)
 {
 	pgraft_ha_end_sessions();
 
-	/* remaining sessions then tell their clients of a demotion (clients.c) */
+	/* remaining sessions then notify their clients of a demotion (clients.c) */
 	pg_atomic_write_u32(&pgraft_ha_shared->demotes, 1);
 
 	/*

@@ -509,7 +509,7 @@ announce(void)
 
 /*
  * Writes the members' addresses to files when they change.  "pgraftctl rejoin" reads them,
- * since it has no server to ask.  So do copies of the data, to find out that they are not
+ * since it has no server to query.  So do copies of the data, to find out that they are not
  * members (src/shared/copy.c).
  */
 static void

@@ -135,7 +135,7 @@ complete_wal_state(void)
 	here->wal = complete;
 }
 
-/* Tells the consensus worker that this server was promoted for the epoch. */
+/* Notifies the consensus worker that this server was promoted for the epoch. */
 static void
 claim_epoch(const PgraftRoleInput *input)
 {
@@ -165,7 +165,10 @@ serve(const PgraftRoleAction *action)
 	pgraft_ha_release_wal();
 	if (here->local.promoted_epoch != here->document.epoch)
 	{
-		/* after a crash, nothing else tells what this server has acknowledged */
+		/*
+		 * after a crash, nothing else records what this server has
+		 * acknowledged
+		 */
 		pgraft_ha_record_acknowledged(GetFlushRecPtr(NULL));
 		here->local.promoted_epoch = here->document.epoch;
 		pgraft_ha_publish();

@@ -166,7 +166,7 @@ extern void pgraft_ha_begin_handover(const PgraftHaDocument *document);
 extern bool pgraft_ha_handover_is_checkpointed(void);
 
 /*
- * Asks poolers and proxies to pause their clients.  Returns true when they have, or have
+ * Requests that poolers and proxies pause their clients.  Returns true when they have, or have
  * taken too long.
  */
 extern bool pgraft_ha_pause_clients(const PgraftHaDocument *document, raft_time since);
@@ -185,7 +185,7 @@ extern void pgraft_ha_release_wal(void);
 
 /* ---- proxies.c ---- */
 /*
- * Asks the proxies to release this server.  Returns true when all that answer have done so,
+ * Requests that the proxies release this server.  Returns true when all that answer have done so,
  * or limit_ms after the first call.
  */
 extern bool pgraft_ha_leave_proxies(int limit_ms);
@@ -204,7 +204,7 @@ extern void pgraft_ha_watch_proxies(const PgraftHaDocument *document, bool task_
 extern void pgraft_ha_watch_poolers(void);
 
 /*
- * Asks the poolers to pause for the switchover of this primary, which has been ready since
+ * Requests that the poolers pause for the switchover of this primary, which has been ready since
  * `since`.  Returns true when it need not wait for them any longer.
  */
 extern bool pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since);

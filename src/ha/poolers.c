@@ -75,8 +75,8 @@ has_poolers(void)
 bool
 pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 {
-	static uint64 timed_out = 0;	/* the switchover asks again while it
-									 * waits for proxies */
+	static uint64 timed_out = 0;	/* the switchover repeats its request
+									 * while it waits for proxies */
 	uint64		serial = document->switchover_serial;
 	uint32		working = pg_atomic_read_u32(&pgraft_ha_shared->poolers_working);
 

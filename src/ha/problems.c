@@ -46,8 +46,8 @@
 
 #include "executor_internal.h"
 
-#define DUPLICATE_MS 600000		/* a duplicate stops connecting once it was
-								 * told */
+#define DUPLICATE_MS 600000		/* a duplicate stops connecting once it has
+								 * been notified */
 #define POLL_MS 1000
 #define FILE_POLL_MS 3000
 #define PROPOSE_MS 100			/* a report of problems must hold up nothing */

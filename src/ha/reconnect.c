@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * reconnect.c
- *	  Decides how soon a standby asks its primary for WAL again.
+ *	  Decides how soon a standby requests WAL from its primary again.
  *
  * After a failed attempt, recovery sleeps for wal_retrieve_retry_interval.  That is too long for
  * a failover.  But the setting also paces subscriptions, so it stays the administrator's, and

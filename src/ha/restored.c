@@ -19,7 +19,7 @@
  * before the recovery, the timeline is 0, and this process adds it when recovery has ended.
  * The request applies only to that data: it ends with the promotion, which begins another
  * timeline.  A member that was the primary with its restored data and lost that role must
- * not ask again, nor must one whose restore was abandoned for another.
+ * not repeat the request, nor must one whose restore was abandoned for another.
  *
  * "always" is an operator's command.  "alone" is what "pgraftctl run" concludes when no
  * other member ran at the start of the recovery.  It does not count if the others had been

@@ -84,7 +84,7 @@ pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
 		(waiting != receiver || (upstream_epoch != 0 && upstream_epoch != epoch)))
 		(void) kill(receiver, SIGTERM);
 
-	/* the startup process would sleep before it asks for the next walreceiver */
+	/* the startup process would sleep before it requests the next walreceiver */
 	if (receiver == 0)
 		WakeupRecovery();
 	return (receiver == 0 || waiting == receiver) && pgraft_ha_find_end(lsn, timeline);

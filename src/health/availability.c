@@ -86,7 +86,7 @@ pgraft_check_fence(HealthContext *context)
 		context->fine = "This server refuses writes.";
 }
 
-/* While the set changes, a commit may have only as many copies as the weaker set asks for. */
+/* While the set changes, a commit may have only as many copies as the weaker set requires. */
 void
 pgraft_check_sync_standbys(HealthContext *context)
 {

@@ -3,7 +3,7 @@
  * rules.c
  *	  The table of everything that a check can find: code, check, severity, detail and hint.
  *
- * This file has what the server that is asked concludes, and reported_rules.c has the rest.  Codes are
+ * This file has what the queried server concludes, and reported_rules.c has the rest.  Codes are
  * stable, because alert rules and scripts use them.  "make reference" writes all rules into
  * docs/reference/health-checks.md.  A command in a hint can be pasted.  health.h explains the
  * placeholders.

@@ -5,8 +5,8 @@
  *
  * Called by the archiver and by "pgraft ha".  Neither may hang with the archive, so the
  * command runs in the background, with a deadline.  It stays in the caller's process group,
- * which the postmaster signals at a shutdown.  Its output is discarded: most files that are
- * asked for do not exist.
+ * which the postmaster signals at a shutdown.  Its output is discarded: most requested
+ * files do not exist.
  *
  * Copyright (c) 2026, pgraft contributors
  *

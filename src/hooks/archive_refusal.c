@@ -92,7 +92,7 @@ static void postpone(Backoff *backoff);
 static Failure failure;
 static Backoff next_retry;
 
-/* The names of later segments that the archive has accepted, and that PostgreSQL has yet to ask for. */
+/* The names of later segments that the archive has accepted, and that PostgreSQL has yet to request. */
 static List *accepted = NIL;
 
 bool

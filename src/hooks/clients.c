@@ -19,7 +19,7 @@
  * backup of such a server is possible.
  *
  * The demotion ends the server's processes as a crash does (demote.c).  Sessions that have
- * not ended by then tell their client of the demotion, not of a crash.
+ * not ended by then notify their client of the demotion, not of a crash.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -190,7 +190,7 @@ may_inspect(const char *user)
 
 /*
  * Handles SIGQUIT, with which the postmaster ends all processes.  During a demotion it
- * tells the client so.  That is as risky as PostgreSQL's own message, which it replaces.
+ * reports the demotion to the client.  That is as risky as PostgreSQL's own message, which it replaces.
  */
 static void
 end_at_once(SIGNAL_ARGS)

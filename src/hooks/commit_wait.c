@@ -21,7 +21,7 @@
  * Processes:
  *	"pgraft ha"		names the set, and releases what the new set has
  *	walsender		releases what its member has confirmed
- *	every backend	asks whether its commit is confirmed (guard.c)
+ *	every backend	checks whether its commit is confirmed (guard.c)
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -4,7 +4,7 @@
  *	  Finds the last whole record that the walreceiver has confirmed, for the position file.
  *
  * The flush position that a standby confirms may lie within a record whose rest never comes.  No
- * commit relies on such a part, so it must not count as lost later.  On disk it could not be told
+ * commit relies on such a part, so it must not count as lost later.  On disk it could not be distinguished
  * from a damaged record.  So the ends of records are taken from the messages as they arrive.
  *
  * Copyright (c) 2026, pgraft contributors

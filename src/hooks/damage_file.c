@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * damage_file.c
- *	  Tells "pgraftctl run" that recovery has failed because of this server's data.
+ *	  Notifies "pgraftctl run" that recovery has failed because of this server's data.
  *
  * PostgreSQL exits with the same code whatever kept it from starting, and its log may be in any
  * language.  So the process that fails writes the error's SQLSTATE into the file "damage" of the

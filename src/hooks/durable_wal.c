@@ -5,7 +5,7 @@
  *	  standby.
  *
  * Only that WAL may leave the cluster, because a failover can lose the rest.  The primary knows
- * it from its walsenders (commit_wait.c).  A standby asks the primary
+ * it from its walsenders (commit_wait.c).  A standby queries the primary
  * (src/worker/standby_decoding.c).
  *
  * Runs in walsenders, and in sessions that decode WAL.

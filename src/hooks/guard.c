@@ -12,7 +12,7 @@
  * PostgreSQL waits only for a transaction that has an id and wrote WAL before its
  * commit record.  NOTIFY, txid_current() and writes to temporary or unlogged tables
  * lose nothing with the commit record, which is not even flushed for them.  The guard
- * asks the same question (wrote_wal), or it would end healthy sessions.
+ * makes the same check (wrote_wal), or it would end healthy sessions.
  *
  * Runs in the committing backend, at the events COMMIT and PREPARE and after COMMIT
  * PREPARED and ROLLBACK PREPARED.  By then the transaction is on disk: no error may be

@@ -5,15 +5,15 @@
  *
  * A primary that dies under load has often sent the first part of a record up to the end of
  * a segment, and the rest will never come.  The startup process of its standby holds that
- * part and asks for the next segment.  The promoted server continued where the last
+ * part and requests the next segment.  The promoted server continued where the last
  * complete record ends, one segment before: there the standby has none of its WAL, and
  * PostgreSQL ends the server with PANIC ("could not open file", "there is no contrecord
- * flag").  After a restart it would ask for the right segment.
+ * flag").  After a restart it would request the right segment.
  *
- * So the walreceiver checks whether the startup process asks for a segment after the one in
+ * So the walreceiver checks whether the startup process requests a segment after the one in
  * which the last complete record ends.  If so, it makes that segment an empty one: its
  * first page continues no record.  The startup process then discards the incomplete record,
- * looks for it again from its beginning, and asks for the segment in which that lies.
+ * looks for it again from its beginning, and requests the segment in which that lies.
  *
  * The empty segment is as large as every other.  WAL that comes later is written over it.
  *

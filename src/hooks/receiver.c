@@ -138,7 +138,7 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 	uint32		port;
 
 	/*
-	 * the worker that synchronises logical slots asks the same server, but
+	 * the worker that synchronises logical slots queries the same server, but
 	 * receives no WAL
 	 */
 	if (pgraft_ha_shared == NULL || (!pgraft_am_walreceiver() && conninfo != PrimaryConnInfo))

@@ -121,7 +121,7 @@ pgraft_ha_install_replay(void)
 /*
  * Turns a shutdown into an immediate one if redo has not yet begun after a crash.
  *
- * In that interval PostgreSQL has started a checkpointer that it does not tell to exit in a
+ * In that interval PostgreSQL has started a checkpointer that it does not signal to exit in a
  * shutdown, and for which it waits forever.  A demotion is such a restart, so a server that
  * is stopped right after a switchover would hang.  An immediate shutdown loses nothing,
  * because the next start begins with the same recovery.
@@ -288,7 +288,7 @@ pgraft_ha_end_session(pid_t pid)
 }
 
 /*
- * Returns whether a session holds up replay.  PostgreSQL marks a session that it has asked
+ * Returns whether a session holds up replay.  PostgreSQL marks a session that it has signalled
  * to cancel its query.  It does not know whose buffer pin or barrier replay waits for, but
  * by now only a session that is blocked on its client can still owe one.
  */

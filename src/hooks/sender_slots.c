@@ -66,7 +66,8 @@ typedef struct SenderSlot
 	Rank		rank;
 	uint32		member;			/* by its secret or its role; 0 = none */
 	raft_time	since;
-	raft_time	ended_at;		/* when it was told to end; 0 = it was not */
+	raft_time	ended_at;		/* when it was signalled to exit; 0 = it was
+								 * not */
 	uint32		client;			/* hash of its role, host and application */
 	bool		sent_backup;	/* it has begun a base backup */
 } SenderSlot;

@@ -16,7 +16,7 @@
  * Processes:
  *	walreceiver		names itself
  *	walsender		registers itself when it has authenticated its client
- *	"pgraft ha"		asks how far a member is
+ *	"pgraft ha"		reads a member's position
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -75,7 +75,7 @@ pgraft_ha_await_sequences(void)
 
 /*
  * Returns the OIDs of all sequences in this database, from a cache.  The caller needs them
- * because a session can only ask whether it holds a given lock.  Copying the list of all
+ * because a session can only check whether it holds a given lock.  Copying the list of all
  * locks would block the other sessions.
  */
 static const List *

@@ -5,7 +5,7 @@
  *
  * PostgreSQL gives a new timeline the first number that has no history file.  Standbys and
  * restores look for the newest timeline in the same way, and stop at the first gap.  A standby
- * also asks its primary for the history file of every number up to the primary's.
+ * also requests from its primary the history file of every number up to the primary's.
  *
  * So each skipped number gets a placeholder: a history file whose timeline descends from
  * timeline 0, which no server has.  No server can switch to it.  It has an entry because

@@ -11,7 +11,7 @@
  * Such a client continues after its last complete segment.  So the end of a segment is held until
  * the sync set has all of the record that crosses it: a promotion drops half a record.
  *
- * The client may then ask for a timeline exactly at its end.  PostgreSQL answers that without a
+ * The client may then request a timeline exactly at its end.  PostgreSQL answers that without a
  * stream, which pg_receivewal takes for an error at each attempt.  So it gets an empty stream.
  *
  * Two kinds of clients get all WAL, because the sync set may consist of servers that they are to

@@ -110,7 +110,7 @@ pgraft_http_create_shmem(void)
 }
 
 /* ----------------------------------------------------------------
- * What is asked for
+ * Requests
  * ----------------------------------------------------------------
  */
 
@@ -174,7 +174,7 @@ reload(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpA
 
 /*
  * A failover to a member of choice is a switchover while there is a primary.  Without one the
- * cluster takes whoever has every acknowledged transaction, and asks nobody.
+ * cluster takes whoever has every acknowledged transaction, and needs no operator.
  */
 static void
 change_primary(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpAnswer *answer,

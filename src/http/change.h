@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * change.h
- *	  A change that was asked for by HTTP, between the worker that heard of it and the
- *	  process that does it.
+ *	  A change that was requested over HTTP, between the worker that received it and the
+ *	  process that performs it.
  *
  * Copyright (c) 2026, pgraft contributors
  *

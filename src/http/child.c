@@ -10,7 +10,7 @@
  * shared page, which has the count of role changes and nothing else.
  *
  * The postmaster signals whole process groups, so it has a session of its own; it ends when
- * the worker's end of the socket pair is closed, and the kernel tells it, too.
+ * the worker's end of the socket pair is closed, and the kernel signals it, too.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -56,7 +56,7 @@ static const PgraftTls *certificates = NULL;
 
 /*
  * Returns the worker's end of the connection to it; -1, after a message, if there is none.
- * When that is closed, the child tells its clients what it can, and ends.
+ * When that is closed, the child sends its clients what responses it can, and exits.
  */
 int
 pgraft_http_start_child(const int *listeners, int n_listeners, const PgraftTls *tls)

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * health.c
- *	  Health checks: 200 or 503, on the paths that load balancers and probes ask Patroni.
+ *	  Health checks: 200 or 503, on the paths that load balancers and probes use with Patroni.
  *
  * The paths and what each means are Patroni's 4.1.  The primary is the server that accepts
  * writes at this moment: one without a lease does not count, whatever the cluster has agreed on.
@@ -47,7 +47,7 @@ pgraft_http_check(const PgraftHttpRequest *request, const PgraftHttpView *view)
 
 /*
  * Nobody counts a new lease, the end of a start or the end of recovery.  So a server that waits
- * for one of these is asked each time.
+ * for one of these is queried each time.
  */
 int64
 pgraft_http_check_holds_until(const PgraftHttpView *view)

@@ -130,7 +130,7 @@ extern int	pgraft_http_check_readiness(const PgraftHttpRequest *request,
 extern int64 pgraft_http_check_holds_until(const PgraftHttpView *view);
 
 /* ---- tags.c ---- */
-/* Returns whether this member has the tag that a check asks for.  One without a value is "true". */
+/* Returns whether this member has the tag that a check requires.  One without a value is "true". */
 extern bool pgraft_http_has_tag(const PgraftHttpView *view, const PgraftHttpTag *tag);
 
 /* Returns false if this member has the tag "noloadbalance". */

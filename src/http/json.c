@@ -3,7 +3,7 @@
  * json.c
  *	  Names and values of JSON objects, appended one after the other.
  *
- * A comma goes before each but the first, as the text's end tells.
+ * A comma goes before each but the first, as the text's end shows.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * metrics_patroni.c
- *	  Metrics under the names that existing alerts and dashboards ask Patroni for.
+ *	  Metrics under the names that existing alerts and dashboards expect from Patroni.
  *
  * Positions are gauges, since a server that is rewound goes back.  Of what pgraft does not
  * have, a cluster that follows another one and a mode without consensus, the metrics say 0,

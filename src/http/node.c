@@ -152,7 +152,7 @@ append_sender(StringInfo text, const PgraftHttpView *view, const PgraftWalsender
 	appendStringInfoChar(text, '}');
 }
 
-/* Without a database nobody can tell the name of its role. */
+/* Without a database the name of its role cannot be looked up. */
 static void
 append_client(StringInfo text, pid_t pid)
 {

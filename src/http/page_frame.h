@@ -4,7 +4,7 @@
  *	  What the status page has around its contents: style and script.
  *
  * Nothing is loaded from anywhere.  The script fetches the page again and exchanges those parts
- * of <main> that differ.  So readers keep their place, and screen readers say what is new.
+ * of <main> that differ.  So readers keep their position, and screen readers say what is new.
  * Without scripts the page is complete, too.
  *
  * Copyright (c) 2026, pgraft contributors

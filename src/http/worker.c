@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * worker.c
- *	  The background worker "pgraft http": answers what the process that talks to clients
- *	  asks.
+ *	  The background worker "pgraft http": answers the requests of the process that talks
+ *	  to clients.
  *
  * It has shared memory and no database, runs from the postmaster's start on, and holds the
  * listening sockets.  A request takes some microseconds; what might take longer is done by
@@ -102,7 +102,7 @@ set_up(void)
 {
 	pqsignal(SIGTERM, SignalHandlerForShutdownRequest);
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
-	pqsignal(SIGCHLD, PG_SIG_IGN);	/* nobody asks how the child ended */
+	pqsignal(SIGCHLD, PG_SIG_IGN);	/* the child's exit status is not needed */
 	BackgroundWorkerUnblockSignals();
 	SetDatabaseEncoding(PG_UTF8);	/* for Unicode escapes in JSON */
 	request_timeout = RegisterTimeout(USER_TIMEOUT, abandon_request);

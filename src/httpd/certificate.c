@@ -3,7 +3,7 @@
  * certificate.c
  *	  Finds the names in a client's certificate.
  *
- * libmicrohttpd asks clients for a certificate, takes any, and none as well.  The code that
+ * libmicrohttpd requests a client certificate, but accepts any or none.  The code that
  * verifies members then verifies the chain, in this process.  The worker decides what the names
  * may do.
  *

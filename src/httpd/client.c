@@ -540,7 +540,7 @@ settle_with(PgraftClient *client, int status, int type, const char *text, size_t
 	client->type = type;
 }
 
-/* Its answer is settled; libmicrohttpd asks for it. */
+/* Its answer is settled; libmicrohttpd fetches it. */
 static void
 release(PgraftClient *client)
 {

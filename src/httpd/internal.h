@@ -28,7 +28,7 @@ typedef enum PgraftClientState
 {
 	PGRAFT_CLIENT_FREE = 0,
 	PGRAFT_CLIENT_SPEAKS,		/* its request is not complete */
-	PGRAFT_CLIENT_TO_FORWARD,	/* the worker has not been asked yet */
+	PGRAFT_CLIENT_TO_FORWARD,	/* not yet forwarded to the worker */
 	PGRAFT_CLIENT_FORWARDED,
 	PGRAFT_CLIENT_ANSWERED,		/* until it has taken the answer */
 	PGRAFT_CLIENT_DROPPED		/* until libmicrohttpd lets go of it */
@@ -54,7 +54,7 @@ typedef struct PgraftClient
 	PgraftHttpRequest request;
 	bool		too_large;		/* it has its answer, and its body is
 								 * discarded */
-	/* what it is told */
+	/* the response */
 	int			status;			/* 0 = not known yet */
 	int			type;			/* PgraftHttpType */
 	char	   *text;			/* malloc'd */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * parse.c
- *	  What a client asked for: the target of its request and two headers.
+ *	  Parses a client's request: its target and two headers.
  *
  * Pure: no I/O, no allocation, no PostgreSQL.  Every byte may be an attacker's.  What is
  * too long or cannot be read is never cut short, which would make something else of it: a
@@ -272,7 +272,7 @@ base64_value(char digit)
 	return found != NULL ? (int) (found - digits) : -1;
 }
 
-/* A type that only a wildcard covers was not asked for. */
+/* A type that only a wildcard covers was not requested. */
 bool
 pgraft_http_prefers_page(const char *accept)
 {

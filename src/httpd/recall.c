@@ -12,7 +12,7 @@
  * file parses nothing: it compares a request with those that libmicrohttpd has read before.
  * Encrypted requests do not enter; their handshake costs far more than the worker.
  *
- * A query may ask for the lag, so its answer is never repeated.  The text for GET has WAL
+ * A query may request the lag, so its answer is never repeated.  The text for GET has WAL
  * positions.  It is repeated only briefly, and only for HTTP/1.0, which load balancers speak.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -52,7 +52,7 @@ static Remembered remembered[N_SLOTS];
 
 const volatile unsigned int *pgraft_httpd_role_changes = NULL;
 
-/* While all slots hold valid answers, the worker is asked for further requests. */
+/* While all slots hold valid answers, further requests are forwarded to the worker. */
 void
 pgraft_httpd_remember(const PgraftClient *client, const PgraftHttpAnswer *answer)
 {

@@ -4,13 +4,13 @@
  *	  The process that talks to HTTP clients.
  *
  * A child of the worker "pgraft http" runs this.  It has none of the server's memory, files
- * and signal handlers; it asks the worker what a client wants to know, or repeats an answer
+ * and signal handlers; it forwards a client's request to the worker, or repeats an answer
  * (recall.c).  A fault in libmicrohttpd or GnuTLS ends this process alone, and the worker
  * makes another.
  *
- * It ends with the worker.  Who still waits for an answer then gets what the worker has
+ * It ends with the worker.  A client that still waits for an answer then gets what the worker has
  * left for that case: a server that hands over its role ends all of its processes, and
- * whoever asked for that wants to hear of it.
+ * the client that requested this needs a response.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -9,7 +9,7 @@
  * A member that was away has an old configuration, and the leader may have been added
  * meanwhile.  The leader's handshake proves nothing: whoever has a certificate of the same
  * CA could say the same.  So the handshake is refused for the moment, and the
- * members of the own configuration are asked who that is, with whoever was vouched for
+ * members of the own configuration are queried for the peer's identity, with whoever was vouched for
  * before or has invited this member.  Their connections are proven, and they answer only
  * with what is committed.  The newcomer repeats its handshake within a second.
  *
@@ -20,16 +20,16 @@
  * the same sponsor.  A true newcomer repeats its handshake, and another member vouches for it.
  *
  * A new member replays configurations from before its own addition.  There the leader's id
- * may have another name.  So until it reaches its addition, it prefers what it was told.
+ * may have another name.  So until it reaches its addition, it prefers what its sponsors reported.
  *
- * A member that has no configuration yet has nobody to ask.  While it hears no leader, it
+ * A member that has no configuration yet has nobody to query.  While it hears no leader, it
  * believes an invitation as it did when it was blank.  It has no entries that it could lose.
  *
  * A member learns of its removal when a peer that it dials refuses it.  While it replays, its
  * configuration may name no present member.  So its identity file records its inviter: the
  * leader that invited it, or a later one.
  *
- * A removed member cannot ask, because the others refuse its connections.  But when it is
+ * A removed member cannot query, because the others refuse its connections.  But when it is
  * added again, all members connect to it under its new incarnation.  If a member that it knows
  * has done so, it accepts an invitation to that incarnation from a leader that it does not know.
  *
@@ -581,7 +581,7 @@ is_replaying(const PgraftAdmission *own)
 	return raft_get_config(own->raft)->index < own->incarnation;
 }
 
-/* Returns the configuration's entry, unless this member replays and was told something newer. */
+/* Returns the configuration's entry, unless this member replays and has received a newer one. */
 static const struct raft_member *
 find_member(const PgraftAdmission *own, raft_id id)
 {

@@ -274,7 +274,7 @@ parse_certificates(PgraftCredentials *credentials, const PgraftTlsText *texts, P
 		return refuse_text(texts, file, error);
 	ERR_clear_error();
 
-	/* OpenSSL skips a mark in some places only */
+	/* OpenSSL skips a mark in some positions only */
 	while ((rest = memmem(rest, left, hidden + MARK_LENGTH, strlen(hidden) - MARK_LENGTH)) != NULL)
 	{
 		left = text->length - (size_t) (++rest - text->data);

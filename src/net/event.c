@@ -276,7 +276,7 @@ received_on_accepted(PgraftConn *conn, const PgraftFrameHeader *header,
 			if (header->length != PING_BYTES)
 				break;
 
-			/* who does not read what it asks for gets no more of it */
+			/* a peer that does not read its replies gets no more of them */
 			if (pgraft_buffer_length(&conn->out) < INBOUND_QUEUE_BYTES)
 				(void) pgraft_conn_send(conn, PGRAFT_FRAME_PONG, payload, header->length);
 			return;

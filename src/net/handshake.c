@@ -31,7 +31,7 @@ pgraft_admission_is_possible(raft_id own_id, const PgraftFrameHeader *header,
  *
  * The name that is expected comes from our configuration, which may be older
  * than the sender's: a member that was away while another one was renamed would
- * refuse the very leader who could tell it.  So a sender may call itself
+ * refuse the very leader who could inform it.  So a sender may call itself
  * otherwise when its certificate bears both names; that it is the member is
  * shown by the expected one alone.
  */

@@ -53,7 +53,7 @@
 #define IDLE_BULK_MS 30000
 #define BULK_RETRY_MS 100
 #define REFUSED_RETRY_MS 1000	/* after a HELLO_REPLY that was not OK */
-#define UNPROVEN_RETRY_MS 100	/* after one that asks others for us */
+#define UNPROVEN_RETRY_MS 100	/* after one that queries others about us */
 #define CLOSING_MS 1000			/* to deliver a refusal */
 #define ACCEPT_PAUSE_MS 100		/* when descriptors ran out */
 
@@ -153,7 +153,7 @@ typedef struct PgraftConn
 	PgraftConnKind kind;
 	PgraftConnState state;
 	int			fd;
-	uint32		interest;		/* epoll events asked for */
+	uint32		interest;		/* epoll events requested */
 	PgraftPeer *peer;			/* dialed: never NULL; accepted: NULL */
 	PgraftAddress address;		/* dialed: which one */
 	char		remote[REMOTE_TEXT_SIZE];
@@ -168,7 +168,7 @@ typedef struct PgraftConn
 	raft_u64	to_incarnation;
 	bool		bulk;
 	bool		is_stranger;	/* accepted: not proven to be a member, and
-								 * told nothing */
+								 * sent no information */
 	PgraftHelloStatus refusal;	/* dialed: the HELLO_REPLY that was not OK */
 
 	SSL		   *ssl;
@@ -425,7 +425,7 @@ extern PgraftPeer *pgraft_peer_add(PgraftNet *net, const PgraftNetPeer *config);
 /* Applies a peer's new configuration.  Its connections stay unless its endpoint or identity changed. */
 extern void pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config);
 
-/* Closes the connections that we dialed.  The host is told in the next poll. */
+/* Closes the connections that we dialed.  The host is notified in the next poll. */
 extern void pgraft_peer_drop(PgraftPeer *peer);
 
 /* The same, and marks the peer to be freed. */
@@ -459,7 +459,7 @@ extern void pgraft_peer_resolved(PgraftNet *net);
 /* Returns the connection for snapshot chunks, which it dials if needed, or NULL if it cannot now. */
 extern PgraftConn *pgraft_peer_bulk(PgraftPeer *peer);
 
-/* Closes a dialed connection, and lets its peer react: report, dial again, or tell the host. */
+/* Closes a dialed connection, and lets its peer react: report, dial again, or notify the host. */
 extern void pgraft_peer_end_conn(PgraftConn *conn, PgraftEnd why, const char *format,...)
 			__attribute__((format(printf, 3, 4)));
 

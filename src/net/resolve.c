@@ -29,7 +29,7 @@
 
 #include "net_internal.h"
 
-#define MAX_QUESTIONS 128		/* a bound; peers ask one at a time */
+#define MAX_QUESTIONS 128		/* a bound; a peer has one lookup at a time */
 
 typedef struct Question
 {

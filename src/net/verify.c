@@ -274,7 +274,7 @@ check_purpose(Verification *verification, bool as_client, PgraftError *error)
 	return fault;
 }
 
-/* check_dates() looks at them later. */
+/* check_dates() checks them later. */
 static int
 tolerate_dates(int valid, X509_STORE_CTX *check)
 {

@@ -396,7 +396,7 @@ choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftH
 	return confirming >= next->k && next->k >= fewest_standbys(input);
 }
 
-/* Proposes SYNC_END once the next set has caught up.  If it cannot, proposes another set in its place. */
+/* Proposes SYNC_END once the next set has caught up.  If it cannot, proposes another set instead. */
 static void
 continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions)
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * console.c
- *	  One connection to the administration console of a pooler, and what is asked there.
+ *	  One connection to the administration console of a pooler, and the commands sent on it.
  *
  * The console is PgBouncer's: the database "pgbouncer", which knows simple queries only.
  * PAUSE lets running transactions end, makes clients wait from then on, and is answered when
@@ -12,7 +12,7 @@
  * bring it the old primary's PAUSE after the new primary's RESUME.
  *
  * PgBouncer does not say which process it is.  But SHOW CLIENTS lists the connections of that
- * process only, with the one that asks.  So two connections have one process if their lists share
+ * process only, including the querying one.  So two connections have one process if their lists share
  * a row.  That also holds behind a proxy, and for processes with equal configurations.
  *
  * Each function returns at once, unless a host name must be looked up.

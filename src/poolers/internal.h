@@ -7,7 +7,7 @@
  *	- One process without a database connection.  It alone speaks to poolers, through libpq.
  *	- Nobody waits for this process without a bound of its own, so a pooler that hangs
  *	  holds up nothing else.  Only the lookup of a host name can block it.
- *	- Nothing in here decides when poolers pause: "pgraft ha" asks for it in shared memory.
+ *	- Nothing in here decides when poolers pause: "pgraft ha" requests it in shared memory.
  *	  A server that serves as the primary always resumes them.  So does each other server
  *	  after a switchover that it has seen.
  *
@@ -57,7 +57,7 @@ typedef struct PgraftConsole
 	int			failure;		/* PgraftPoolerHealth; UNKNOWN = there was
 								 * none */
 	char		reason[256];	/* of the failure */
-	bool		connected;		/* it can be asked */
+	bool		connected;		/* it accepts commands */
 	bool		identified;
 	char	   *clients;		/* of the console at the login; NULL = the
 								 * pooler does not say */
@@ -102,7 +102,7 @@ extern raft_time pgraft_console_tend(PgraftConsole *console, const PgraftPoolerG
 extern void pgraft_console_receive(PgraftConsole *console, raft_time now);
 extern bool pgraft_console_has(const PgraftConsole *console, const PgraftPoolerGoal *goal);
 
-/* Both are identified, and `older` was open when `newer` asked. */
+/* Both are identified, and `older` was open when `newer` sent its query. */
 extern bool pgraft_console_is_same_process(const PgraftConsole *older, const PgraftConsole *newer);
 
 /* ---- pooler.c ---- */

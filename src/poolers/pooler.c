@@ -8,7 +8,7 @@
  * connects again and again.  Its connection is kept if it leads to a new process.
  *
  * The search is fast until so many scouts in a row have found nothing new that another process is
- * most unlikely: each known process asks for ten more.  It continues slowly for processes that start
+ * most unlikely: each known process requires ten more.  It continues slowly for processes that start
  * later, and begins again when a connection ends.  A process that was not found is not paused.
  *
  * Copyright (c) 2026, pgraft contributors

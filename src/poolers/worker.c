@@ -9,11 +9,11 @@
  *
  * What is wanted follows from the cluster document, so nothing is lost with this process:
  *
- *	the primary, when "pgraft ha" asks for it		PAUSE
+ *	the primary, when "pgraft ha" requests it		PAUSE
  *	the primary, as soon as it accepts writes		RESUME, whoever has paused them
  *	all others, a moment after a switchover			RESUME, in case the primary could not
  *
- * An error ends this process, and another one takes its place.
+ * An error ends this process, and another one replaces it.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -211,7 +211,7 @@ find_standby_goal(const PgraftHaDocument *document, PgraftPoolerGoal *goal, raft
 	return now + CALM_MS;
 }
 
-/* What "pgraft ha" waits for, and what it tells the cluster. */
+/* What "pgraft ha" waits for, and what it publishes to the cluster. */
 static void
 publish(const PgraftPoolerGoal *goal)
 {

@@ -6,8 +6,8 @@
  * A follower that hears nothing for a random time in [T/2, T] first asks
  * whether it would be elected (PreVote); terms grow only when it would.  A
  * member refuses both questions while it hears from a leader (within T/2), so
- * a member that is cut off cannot unseat anybody.  Two exceptions: a vote asked
- * for by the old leader itself (transfer), and the hint: candidate and voter
+ * a member that is cut off cannot unseat anybody.  Two exceptions: a vote requested
+ * by the old leader itself (transfer), and the hint: candidate and voter
  * both saw the leader's process go.
  *
  * A VOTE leaves only after the candidate's own vote is durable.  By the order
@@ -149,7 +149,7 @@ raft_start_election(struct raft *raft, int flags)
 	raft->notices |= RAFT_NOTICE_STATE;
 	raft->campaign_flags = flags;
 
-	/* nobody is asked before our own vote is durable: see split_delay() */
+	/* no vote is requested before our own vote is durable: see split_delay() */
 	raft->campaign_started = raft->now;
 	raft->election_deadline = raft->now + raft->params.election_timeout_ms;
 	reset_votes(raft);
@@ -241,7 +241,7 @@ raft_handle_vote_reply(struct raft *raft, const struct raft_message *message)
 	if (peer == NULL || raft->state != wanted)
 		return;
 
-	/* a grant names the term that was asked for, a refusal the voter's own */
+	/* a grant names the requested term, a refusal the voter's own */
 	if (message->type == RAFT_MSG_PREVOTE_REPLY && !message->reject &&
 		message->term != raft->term + 1)
 		return;

@@ -4,7 +4,7 @@
  *	  Terms of the whole log, and a cache of its end.
  *
  * The log proper lives in the host's storage; this file remembers what the
- * engine asks about on every message.  It knows entries, nothing of members,
+ * engine looks up on every message.  It knows entries, nothing of members,
  * messages or roles, and it writes nothing: what is in here is gone after a
  * crash and comes back through raft_log_restore().  Only src/raft calls it.
  *
@@ -316,7 +316,7 @@ raft_log_find_at_most(const struct raft_log *log, raft_index index,
 	if (index <= log->base_index)
 		return log->base_index;
 
-	/* number of runs whose term is at most the one asked for */
+	/* number of runs whose term is at most the requested one */
 	while (low < high)
 	{
 		size_t		middle = low + (high - low) / 2;
@@ -566,7 +566,7 @@ read_cache(const struct raft_log *log, raft_index first, size_t max_entries,
 }
 
 /*
- * Asks for nothing that is cached: a cached entry may not be on disk yet, and
+ * Requests nothing that is cached: a cached entry may not be on disk yet, and
  * the disk may still hold at its index what a truncation has dropped.  What
  * comes back must be the entries whose terms are remembered here.
  */

@@ -185,7 +185,7 @@ raft_membership_ended(const struct raft *raft, raft_id id, raft_u64 incarnation)
 		(member == NULL || member->incarnation > incarnation);
 }
 
-/* What we know to be committed may tell us that we are out: nobody else has to. */
+/* What we know to be committed may show that we were removed: no notification is needed. */
 void
 raft_check_own_membership(struct raft *raft)
 {

@@ -145,7 +145,7 @@ check_message(struct raft *raft, const struct raft_message *message)
 }
 
 /*
- * True when the message counts for nothing.  A leader tells a sender that asks for votes
+ * True when the message counts for nothing.  A leader notifies a sender that requests votes
  * that its membership has ended.
  */
 static int
@@ -170,11 +170,11 @@ handle_higher_term(struct raft *raft, const struct raft_message *message)
 	switch (message->type)
 	{
 		case RAFT_MSG_PREVOTE:
-			break;				/* only asks; its term is not in force
+			break;				/* only a poll; its term is not in force
 								 * anywhere */
 		case RAFT_MSG_PREVOTE_REPLY:
 			if (!message->reject)
-				break;			/* the term that we asked for */
+				break;			/* the term that we requested */
 			raft_become_follower(raft, message->term, 0);
 			return RAFT_OK;
 		case RAFT_MSG_VOTE:
@@ -206,7 +206,7 @@ handle_lower_term(struct raft *raft, const struct raft_message *message)
 		case RAFT_MSG_SNAPSHOT:
 
 			/*
-			 * Tells a leader of the past that it is over; without this a
+			 * Notifies a stale leader that its term is over; without this a
 			 * member with a higher term could never come back under a leader
 			 * that others still follow.
 			 */
@@ -338,7 +338,7 @@ raft_peer_lost(struct raft *raft, raft_id id)
 		raft_time	spread = raft->params.election_timeout_ms / 50 + 1;
 		raft_time	delay = raft_random(raft, spread);
 
-		/* the most wanted leader asks first */
+		/* the preferred leader campaigns first */
 		if (self != NULL)
 			delay = delay * (raft_time) (100 - (self->priority > 100 ? 100 : self->priority)) / 100;
 		if (raft->now + delay < raft->election_deadline)

@@ -205,7 +205,7 @@ raft_handle_heartbeat_reply(struct raft *raft, const struct raft_message *messag
 	if (message->context > peer->acked_round)
 		peer->acked_round = message->context;
 
-	/* what was on its disk before we asked is not there any more */
+	/* what was on its disk before our request is not there any more */
 	if (message->context >= peer->match_round && message->index < peer->match_then &&
 		peer->progress != RAFT_PROGRESS_SNAPSHOT)
 	{

@@ -147,9 +147,9 @@ raft_take_update(struct raft *raft, struct raft_update *update)
 	move_queue(raft, &raft->now_queue, &raft->out);
 
 	/*
-	 * The others are told of the removal with this update.  The reads that
-	 * fail by it belong into this update too: their memory is shared with the
-	 * next.
+	 * The others are notified of the removal with this update.  The reads
+	 * that fail by it belong in this update too: their memory is shared with
+	 * the next.
 	 */
 	if (raft->leave_when_sent)
 	{

@@ -5,7 +5,7 @@
  *	  and whether this server could work with a value.
  *
  * cluster_settings.h says where the text is and who reads it.  Here nothing is changed: a value
- * is checked as ALTER SYSTEM does it, and then by what pgraft needs.  PostgreSQL looks at some
+ * is checked as ALTER SYSTEM does it, and then by what pgraft needs.  PostgreSQL checks some
  * values only when it starts, for example whether there is memory for shared_buffers.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -314,7 +314,7 @@ pgraft_check_together(const char *text)
 }
 
 /*
- * Makes the checks of pgraft's next start.  The present values do not tell: a setting may have
+ * Makes the checks of pgraft's next start.  The present values are not enough: a setting may have
  * been reset, or wait for a restart.
  */
 static void

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * copy.c
- *	  Tells a copy of a member's data, which somebody starts alongside the cluster, from the
+ *	  Distinguishes a copy of a member's data, which somebody starts alongside the cluster, from the
  *	  member itself.
  *
  * A backup of a member has the member's settings.  Whoever restores it elsewhere to get

@@ -249,7 +249,7 @@ assign_standbys(const char *newval, void *extra)
 
 /*
  * A majority leaves out members whose site never counts for commits: the loss of one of the
- * others would stop mode strict.  It asks for no member that counts only in need, such as a
+ * others would stop mode strict.  It requires no member that counts only in need, such as a
  * delayed one.  It is at least one standby, so mode strict never commits alone by it.
  */
 int
@@ -449,7 +449,7 @@ is_turned_off(const char *name)
 		strcmp(GetConfigOption(name, false, false), "off") == 0;
 }
 
-/* For what no administrator can choose otherwise, who is told. */
+/* Forces a setting that the administrator cannot override, and reports that. */
 static void
 force(const char *name, const char *value)
 {

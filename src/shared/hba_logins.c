@@ -5,7 +5,7 @@
  *	  that changes them.
  *
  * The first rule that matches a login decides, in the present file and in the new one.  The new
- * rule must ask for the same credentials as the present one, or for none: nobody knows whether the
+ * rule must require the same credentials as the present one, or none: nobody knows whether the
  * client has others.  PostgreSQL can only match the rules that it has loaded, so this file does it.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -211,7 +211,7 @@ accepts_same_credentials(const HbaLine *before, const HbaLine *after, const char
 	char	   *secret;
 
 	/*
-	 * these methods have only options that ask for a certificate, which may
+	 * these methods have only options that require a certificate, which may
 	 * be dropped
 	 */
 	bool		asks_less = options[0] == '\0' && (after->auth_method == uaTrust || asks_for_password(after));

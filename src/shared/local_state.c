@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * local_state.c
- *	  Files that tell a member after a crash which primary wrote its WAL: the primary's
+ *	  Files that record, across a crash, which primary wrote this member's WAL: the primary's
  *	  epoch and tag.
  *
  * A timeline number is not enough, because two servers that were promoted without
@@ -26,7 +26,7 @@
  *
  *		<rewind or reclone> epoch <n> timeline <n>
  *
- * for pgraftctl, which cannot ask a stopped server.  It says how to repair the server so
+ * for pgraftctl, which cannot query a stopped server.  It says how to repair the server so
  * that it can follow the primary of that epoch, and on which timeline this server's WAL
  * ends.  It is not valid for the primary of another epoch, which may have a timeline
  * with the same number.  Without this file pgraftctl must not rewind, because pg_rewind
@@ -329,7 +329,7 @@ sync_directory_of(const char *path)
 }
 
 /*
- * The postmaster tells nobody in shared memory that it is stopping.  It says so in
+ * The postmaster does not publish in shared memory that it is stopping.  It says so in
  * postmaster.pid, for pg_ctl.  Safe in a signal handler.
  */
 bool

@@ -70,7 +70,7 @@ raise_to_present(const PgraftHaLocal *local, PgraftHaWalEnd *end)
 
 /*
  * The walreceiver's figure alone is too low on a slow link: messages wait behind older WAL, and a
- * keepalive message tells only what was sent.  So the position in the cluster document counts, too.
+ * keepalive message reports only what was sent.  So the position in the cluster document counts, too.
  */
 XLogRecPtr
 pgraft_primary_wal_end(const PgraftHaDocument *document)

@@ -30,7 +30,7 @@
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 
-/* What the user is told of each result, see PgraftResult. */
+/* The error reported for each result, see PgraftResult. */
 static const struct
 {
 	PgraftResult result;

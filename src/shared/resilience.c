@@ -4,7 +4,7 @@
  *	  Whether what this server knows of the cluster is true now, who answers, how many
  *	  members may still fail, and who waits for them.
  *
- * Asked in any process, from copies of the status; by pgraft_health and by HTTP clients.
+ * Computed in any process, from copies of the status; by pgraft_health and by HTTP clients.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -24,7 +24,7 @@
 
 /*
  * In election timeouts.  Elections are short: a member that starts finds the leader within
- * two.  If there is none for ten, a person must look.
+ * two.  If there is none for ten, an operator must investigate.
  */
 #define AWAITED_TIMEOUTS 3
 #define LOST_TIMEOUTS 10

@@ -4,7 +4,7 @@
  *	  Settings by which a member says what it is not for, and where it stands; and the tags
  *	  that show this to people and to load balancers.
  *
- * Each member says so for itself.  "pgraft ha" tells the cluster (src/policy/announce.c), and the
+ * Each member says so for itself.  "pgraft ha" publishes this to the cluster (src/policy/announce.c), and the
  * cluster document decides by it (src/document/role_flags.c).
  *
  * Copyright (c) 2026, pgraft contributors

@@ -431,7 +431,7 @@ pgraft_no_member_hint(void)
 	return "Set \"pgraft.name\" to the name of this server in \"pgraft.initial_cluster\", or set \"pgraft.node_id\" and \"pgraft.port\".  Then restart the server.";
 }
 
-/* A zero in a file asks for the default.  On the command line, it keeps the server out of its cluster. */
+/* A zero in a file selects the default.  On the command line, it keeps the server out of its cluster. */
 static bool
 check_node_id(int *newval, void **extra, GucSource source)
 {

@@ -257,7 +257,7 @@ pgraft_read_members(PgraftMembers *members)
 
 	pgraft_require_preloaded();
 
-	/* the first copy only tells how many there are */
+	/* the first copy only shows how many there are */
 	for (;;)
 	{
 		pgraft_read_block(&pgraft_shared->members_version, &pgraft_shared->members,

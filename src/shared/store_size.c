@@ -13,7 +13,7 @@
  * a member got by joining: a server that started with its pool of huge pages must start with it
  * again.  What does not fit into the main segment goes to the overflow (src/state/kv_overflow.c).
  *
- * The postmaster looks at the machine once.  The limit of a container can be changed later, but
+ * The postmaster inspects the machine once.  The limit of a container can be changed later, but
  * after a crash the store is created again in memory of the first size.
  *
  * Copyright (c) 2026, pgraft contributors

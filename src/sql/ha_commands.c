@@ -78,8 +78,8 @@ require_member(PgraftHaDocument *document, uint32 id)
 }
 
 /*
- * Whoever is forced must report first: nothing is demoted for a member that cannot.  One
- * that is lost after this, the leader gives up (failover.c).  A member that must be
+ * Whoever is forced must report first: nothing is demoted for a member that cannot.  If
+ * it is lost after this, the leader stops waiting for it (failover.c).  A member that must be
  * rewound or cloned is a last resort where there is no other primary.
  */
 static void
@@ -128,7 +128,7 @@ is_connected(uint32 id)
 
 /*
  * The result comes without a reason: the same command applied to a copy of
- * the same document tells it.
+ * the same document yields it.
  */
 static void
 propose_or_fail(const PgraftHaDocument *document, const PgraftHaCommand *command)
@@ -152,7 +152,7 @@ propose_or_fail(const PgraftHaDocument *document, const PgraftHaCommand *command
 }
 
 /*
- * ERROR when there is none in time, or another than was asked for; what was begun continues
+ * ERROR when there is none in time, or it is not the requested one; what was begun continues
  * regardless.
  */
 static uint32

@@ -7,7 +7,7 @@
  * this member has applied the command, so a session reads its own writes even with
  * "local" consistency.  Writes are not transactional: ROLLBACK does not undo them.
  *
- * Reads use shared memory.  With "linearizable" consistency, a read first asks the
+ * Reads use shared memory.  With "linearizable" consistency, a read first queries the
  * leader for the commit index and waits until this member has applied the log up to it.
  * With "local" consistency, a read uses the present state of this member.
  *

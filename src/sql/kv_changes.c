@@ -5,7 +5,7 @@
  *
  * They read this member's history (src/state/kv_history.c).  A change that is there was committed, so
  * it needs no confirmation.  That there is none does: a member that is cut off must not look quiet.
- * A role that depends on grants always asks the leader first, because they may have been revoked.
+ * A role that depends on grants always queries the leader first, because they may have been revoked.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -283,7 +283,7 @@ pgraft_sql_kv_watch(PG_FUNCTION_ARGS)
  * Waits until there are changes, and adds them to the output.  Returns false if there are none at the
  * deadline.
  *
- * The watch begins before the look at the history, so no change falls between them.  Each look uses the
+ * The watch begins before the history is read, so no change falls between them.  Each poll uses the
  * roles and grants of that moment.  It is repeated if the grants change meanwhile, because it may have found
  * a change that came after a revoke.
  */

@@ -7,8 +7,8 @@
  * or if nobody changes them meanwhile.  Otherwise the dump reads a snapshot of this member,
  * which the worker takes in small steps (src/state/kv_image.c).
  *
- * A snapshot writes the whole store, and any reader may ask for a dump.  So there is a pause
- * between the snapshots that dumps ask for, and all waiting dumps share the next one.  The
+ * A snapshot writes the whole store, and any reader may request a dump.  So there is a pause
+ * between the snapshots that dumps request, and all waiting dumps share the next one.  The
  * function closes the file before it returns, so a slow client keeps no old snapshot on disk.
  *
  * Copyright (c) 2026, pgraft contributors

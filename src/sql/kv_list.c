@@ -5,7 +5,7 @@
  *
  * Called in backends.  Rows go into the function's tuple store as they are read, and
  * PostgreSQL moves that to a temporary file beyond work_mem.  So a large list takes little
- * memory.  kv.c describes the levels of consistency.
+ * memory.  kv.c describes the consistency levels.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -34,7 +34,7 @@ pgraft_text_datum(PgraftText utf8)
 /* A revision, lease or limit: ERROR if it is null or negative. */
 extern uint64 pgraft_argument_count(FunctionCallInfo fcinfo, int n, const char *name);
 
-/* Before a function that changes the store looks at it: ERROR if this session or cluster cannot. */
+/* Before a function that changes the store reads it: ERROR if this session or cluster cannot. */
 extern void pgraft_prepare_change(const char *function);
 
 /* Proposes the command.  False for PGRAFT_STORE_FAILED; other refusals are an ERROR. */
@@ -78,7 +78,7 @@ extern Oid	pgraft_query_starter(FunctionCallInfo fcinfo);
 
 /* ---- kv_access.c ---- */
 
-/* The keys that pgraft_query_starter() may use through a function.  Valid until the next one is asked for. */
+/* The keys that pgraft_query_starter() may use through a function.  Valid until the next one is requested. */
 typedef struct PgraftAccess
 {
 	bool		by_grants;		/* else the ACL gives all keys */
@@ -120,7 +120,7 @@ extern bool pgraft_has_privileges_of(const char *role);
 
 /* ---- kv_lease.c ---- */
 
-/* False if the lease has ended.  Asks the leader only if this member lacks it. */
+/* False if the lease has ended.  Queries the leader only if this member lacks it. */
 extern bool pgraft_await_lease(uint64 number, PgraftLease *lease);
 
 /* The same.  ERROR if it is another role's. */

@@ -35,7 +35,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_log_get_replication_status);
 PG_FUNCTION_INFO_V1(pgraft_sql_get_applied_index);
 PG_FUNCTION_INFO_V1(pgraft_sql_snapshot);
 
-/* Entries asked for at once; the worker may give fewer. */
+/* Entries requested at once; the worker may return fewer. */
 #define READ_CHUNK 64
 
 static Datum append(PgraftBytes data);

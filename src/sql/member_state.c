@@ -5,7 +5,7 @@
  *
  * Runs in any backend, and reads shared memory only.  The state is a setting, not a
  * function, because SHOW needs no database, no schema, no privilege and no extension,
- * and also works on a replication connection.  So pgraftctl can ask a member before it
+ * and also works on a replication connection.  So pgraftctl can query a member before it
  * copies or repairs the data, even if the member's databases were hardened, dropped or
  * loaded from elsewhere.
  *

@@ -4,10 +4,10 @@
  *	  Procedures that wait until this standby has replayed what the primary has acknowledged.
  *
  * A position in the WAL means nothing without its history: a standby that missed a failover may have
- * other WAL at the same position.  So each call asks the primary of this standby's open epoch
+ * other WAL at the same position.  So each call queries the primary of this standby's open epoch
  * (src/worker/last_commit.c), and its answer counts only while that epoch stays open here.
  *
- * PostgreSQL 15 to 18 tell no session when replay advances, so the procedures poll again after
+ * PostgreSQL 15 to 18 notify no session when replay advances, so the procedures poll again after
  * short pauses.
  *
  * Copyright (c) 2026, pgraft contributors

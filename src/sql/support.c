@@ -459,10 +459,10 @@ pgraft_await_committed(void)
 }
 
 /*
- * Whether somebody has asked for a read-only transaction.  On a standby each transaction is
+ * Whether somebody has requested a read-only transaction.  On a standby each transaction is
  * one.  A session that came during a fence has a default from src/hooks/clients.c, which hides
  * the session's own.  Neither keeps the cluster's state from being changed, so there the
- * settings must tell.  A setting has a stack only if the present transaction has set it.
+ * settings decide.  A setting has a stack only if the present transaction has set it.
  */
 static bool
 wants_read_only(void)

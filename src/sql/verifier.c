@@ -3,7 +3,7 @@
  * verifier.c
  *	  The password lookup of proxies.
  *
- * PgBouncer asks in the database that its client names, and most databases lack the extension.  A
+ * PgBouncer runs its query in the database that its client names, and most databases lack the extension.  A
  * setting exists in all of them.  So the proxy sets "pgraft.scram_verifier" to the name of a role,
  * and the setting shows that role's verifier.
  *

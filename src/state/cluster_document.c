@@ -104,7 +104,7 @@ pgraft_ha_state_set_format_version(int format_version)
 	publish();
 }
 
-/* The times in commands are other machines' and tell nothing of how long a step took. */
+/* The times in commands are other machines' and do not show how long a step took. */
 static void
 record_begin(void)
 {

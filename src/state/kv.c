@@ -63,7 +63,7 @@ typedef struct KvShared
 								 * store */
 	pg_atomic_uint32 smallest_id;	/* whose that is */
 	pg_atomic_uint64 next_dump; /* pgraft_monotonic_ms() from when a dump may
-								 * ask for a snapshot */
+								 * request a snapshot */
 	KvRoot		root;
 } KvShared;
 

@@ -129,7 +129,7 @@ pgraft_session_count(void)
 }
 
 /*
- * A sum over the sessions; the order needs no place of its own in it because
+ * A sum over the sessions; the order need not be included because
  * it is the order of the results' indexes.
  */
 uint64

@@ -456,7 +456,7 @@ load_session(const unsigned char *data)
 	return true;
 }
 
-/* Of a key's record, before the key itself.  KEY_BYTES of it tell. */
+/* Of a key's record, before the key itself.  Its first KEY_BYTES determine the size. */
 static size_t
 fixed_bytes(const unsigned char *data)
 {

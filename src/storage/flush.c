@@ -23,7 +23,7 @@
  * the same job is tried again every second.
  *
  * What survives a crash: all jobs that were returned with PGRAFT_OK.  Of the other jobs,
- * any number of the first ones may survive, but no one was told about them.
+ * any number of the first ones may survive, but none was reported as complete.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -11,7 +11,7 @@
  * refused and never overwritten.
  *
  * The identity contains inode and birth time of the directory.  A copy or a restored
- * backup has other values, and is opened only if the caller asks for it.  Otherwise
+ * backup has other values, and is opened only if the caller requests it.  Otherwise
  * two members could have one identity, or a member could have forgotten its promises,
  * and both would break consensus (src/worker/moved.c).  The identity does not contain
  * the device number, because the same disk can have another one after a reboot.

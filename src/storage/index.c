@@ -156,7 +156,7 @@ pgraft_terms_truncate(PgraftStorage *storage, raft_index from)
 		storage->n_terms--;
 }
 
-/* Entries up to `start` will not be asked for. */
+/* Entries up to `start` will not be requested. */
 void
 pgraft_terms_forget(PgraftStorage *storage, raft_index start)
 {

@@ -248,7 +248,7 @@ struct PgraftStorage
 	size_t		terms_allocated;
 
 	/* loop: reading */
-	raft_index	first_index;	/* oldest entry that may be asked for */
+	raft_index	first_index;	/* oldest entry that may be requested */
 	raft_index	completed_last;
 	PgraftIndexPoint *points;
 	size_t		n_points;
@@ -267,7 +267,7 @@ struct PgraftStorage
 
 	/* loop: snapshots */
 	PgraftSnapshotReader snapshot;	/* the newest; index 0 = none */
-	PgraftSnapshotReader sending;	/* the one that was asked for last */
+	PgraftSnapshotReader sending;	/* the one that was requested last */
 	raft_index	recorded_snapshot;	/* the one the durable log relies on */
 	raft_term	recorded_snapshot_term;
 	unsigned long snapshot_counter; /* names temporary files */

@@ -140,7 +140,7 @@ flush_block(PgraftIo *io, PgraftSnapshotFile *file, PgraftError *error)
 
 /*
  * A block is written before the next byte would not fit, so after a failure
- * file->length tells exactly which bytes of data were taken, and the caller
+ * file->length shows exactly which bytes of data were taken, and the caller
  * may continue with the rest later.
  */
 PgraftErrorCode

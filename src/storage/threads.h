@@ -45,7 +45,7 @@ typedef struct PgraftSaver PgraftSaver;
 /* event_fd is rung when there is space for data again and at the end. */
 extern PgraftSaver *pgraft_saver_start(int event_fd, PgraftError *error);
 
-/* Two steps, so that both threads are asked before either is waited for. */
+/* Two steps, so that both threads are signalled before either is waited for. */
 extern void pgraft_saver_request_stop(PgraftSaver *saver);
 
 /*

@@ -104,7 +104,7 @@ pgraft_walk_next(PgraftWalk *walk, PgraftBatchHeader *batch,
 }
 
 /*
- * Looks at everything from walk->offset on, where no valid next batch is, for
+ * Scans everything from walk->offset on, where no valid next batch is, for
  * headers of this segment's life: proof of what was durable, and remains that
  * have to be cut.
  */

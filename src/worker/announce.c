@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * announce.c
- *	  What a member tells every other in the first request on each connection.
+ *	  What a member announces to every other in the first request on each connection.
  *
  * The request's argument is the capacity of the sender's store (store_quota.c).  Its data
  * is:

@@ -10,8 +10,8 @@
  * (document_loaded), the leader says up to where the log is committed, and that much has
  * been applied here.
  *
- * Runs in the consensus worker.  The question is the linearizable read of the
- * request queue, with a token that belongs to no operation; it is asked until
+ * Runs in the consensus worker.  The query is the linearizable read of the
+ * request queue, with a token that belongs to no operation; it is retried until
  * it is answered.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -30,7 +30,7 @@
 #include "internal.h"
 
 static bool caught_up = false;
-static raft_index wanted = 0;	/* 0 = not told yet */
+static raft_index wanted = 0;	/* 0 = not known yet */
 static raft_time queried_at = 0;	/* 0 = not under way */
 static PgraftQuestion question; /* to the leader, which may be this member */
 

@@ -15,10 +15,10 @@
  *
  * No majority ever depends on a server that has not caught up, and there is no set of
  * voters between the old one and the new one.  A leader that is to leave hands over before
- * the second step (MOVING), to a voter that stays.  The new leader is asked again, and skips
- * what has been done already.  The member that a client asked does the asking, also when the
- * client has gone.  Only if that member's worker ends before, learners may be left.  If no
- * present voter stays, the leader goes when the change is complete.
+ * the second step (MOVING), to a voter that stays.  The request is resent to the new leader, which skips
+ * what has been done already.  The member that received the client's request sends these requests, even if
+ * the client has gone.  Only if that member's worker ends before, learners may be left.  If no present voter
+ * stays, the leader goes when the change is complete.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -3,7 +3,7 @@
  * format_version.c
  *	  What all members can read: the cluster's format version (include/pgraft/version.h).
  *
- * During an upgrade members of two releases work together.  Each member tells every other the
+ * During an upgrade members of two releases work together.  Each member announces to every other the
  * greatest format version that its library can read, in the first message on each connection (announce.c).
  * Members of the first release say nothing, which is format version 0 (first_release.c).
  *

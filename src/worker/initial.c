@@ -5,7 +5,7 @@
  *	  their addresses after they have moved.
  *
  * The addresses are for members that have all moved at once.  Then no leader can be elected
- * that would tell where the others are.  A reload is enough.
+ * that would announce the others' addresses.  A reload is enough.
  *
  * Event loop only.
  *

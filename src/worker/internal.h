@@ -98,8 +98,8 @@ typedef struct PgraftNode
 	bool		waited_for_space;	/* what is being written */
 	bool		handing_over;	/* because of it: reported in the server log */
 	raft_time	hand_over_at;	/* disk full: not tried again before */
-	raft_time	disk_probed;	/* disk full: since when we ask whether others
-								 * can write; 0 = not yet */
+	raft_time	disk_probed;	/* disk full: since when we probe whether
+								 * others can write; 0 = not yet */
 
 	/* engine */
 	struct raft *raft;			/* NULL = blank */
@@ -330,7 +330,10 @@ extern void pgraft_peers_refresh(PgraftNode *node);
 extern void pgraft_peers_reload(PgraftNode *node);
 
 /* ---- self.c ---- */
-/* Restores the inviter from the identity that the member has opened, and tells the network that identity. */
+/*
+ * Restores the inviter from the identity that the member has opened, and passes that identity to the network
+ * layer.
+ */
 extern void pgraft_self_changed(PgraftNode *node);
 
 /* Fills in what this member says of itself in handshakes. */
@@ -340,13 +343,13 @@ extern void pgraft_self_fill(const PgraftNode *node, PgraftNetSelf *self);
 extern PgraftAdmission pgraft_self_admission(PgraftNode *node);
 
 /* ---- sponsor.c ---- */
-/* Asks all proven members who that newcomer is. */
+/* Queries all proven members for that newcomer's identity. */
 extern void pgraft_query_who_is(PgraftNode *node, raft_id newcomer);
 
 /* Answers with the member's committed entry in the configuration, or not at all. */
 extern void pgraft_answer_who_is(PgraftNode *node, raft_id requester, const PgraftWireRequest *request);
 
-/* Whether that reply told of a newcomer, who may speak from now on. */
+/* Whether that reply identified a newcomer, who may speak from now on. */
 extern bool pgraft_admit_newcomer(PgraftNode *node, raft_id from,
 								  const PgraftWireReply *reply);
 
@@ -466,7 +469,7 @@ typedef struct PgraftOperation
 	int			kind;			/* PgraftRequestKind */
 	uint64		argument;
 	uint64		argument2;
-	raft_time	timeout;		/* ms that whoever asked waits */
+	raft_time	timeout;		/* ms that the requester waits */
 	struct raft_member member;	/* ADD, UPDATE */
 	struct raft_change *changes;	/* CHANGE_MEMBERS: n_changes of them */
 	int			n_changes;
@@ -514,7 +517,7 @@ extern PgraftSlot *pgraft_operation_slot(const PgraftOperation *op);
  */
 extern bool pgraft_operation_orphan(PgraftNode *node, PgraftOperation *op);
 
-/* Whether another member sent the operation.  That member asks the next leader itself. */
+/* Whether another member sent the operation.  That member retries with the next leader itself. */
 extern bool pgraft_operation_is_remote(const PgraftOperation *op);
 
 /*
@@ -549,7 +552,7 @@ extern void pgraft_service_begin(PgraftNode *node);
 /* Fails all operations, as pgraft_operation_fail() does. */
 extern void pgraft_service_fail_all(PgraftNode *node, const char *detail);
 
-/* Sends the result to the session or member that asked, and ends the operation. */
+/* Sends the result to the requesting session or member, and ends the operation. */
 extern void pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 									PgraftResult result, const char *detail);
 
@@ -603,7 +606,7 @@ extern int	pgraft_service_reply(PgraftNode *node, const PgraftFrameHeader *heade
 extern bool pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data,
 								size_t length);
 
-/* Sends a reply.  It may be lost, and the other member then asks again. */
+/* Sends a reply.  It may be lost, and the other member then retries. */
 extern void pgraft_send_reply(PgraftNode *node, raft_id peer, raft_u64 request,
 							  PgraftResult result, raft_index index, const char *detail);
 
@@ -629,7 +632,7 @@ extern void pgraft_changes_commit(PgraftNode *node, PgraftOperation *op,
 /* Removes all members again that were to be added. */
 extern void pgraft_changes_undo(PgraftNode *node, PgraftOperation *op);
 
-/* Asks the engine for n changes as one; op->index is their entry. */
+/* Submits n changes to the engine as one; op->index is their entry. */
 extern int	pgraft_member_change(PgraftNode *node, PgraftOperation *op,
 								 const struct raft_change *changes, int n);
 
@@ -645,7 +648,7 @@ extern void pgraft_last_commit_step(PgraftNode *node, PgraftOperation *op);
 extern void pgraft_last_commit_answered(PgraftNode *node, PgraftOperation *op, const PgraftWireReply *reply);
 extern void pgraft_last_commit_requested(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
-/* ---- task.c: what one member asks of another ---- */
+/* ---- task.c: what one member requests of another ---- */
 extern void pgraft_task_step(PgraftNode *node, PgraftOperation *op);
 extern void pgraft_task_answered(PgraftNode *node, PgraftOperation *op,
 								 const PgraftWireReply *reply, const char *detail);
@@ -734,7 +737,7 @@ extern void pgraft_receive_confirmed(PgraftNode *node, raft_id from, const Pgraf
 
 /* ---- catchup.c ---- */
 /*
- * Asks the leader up to where the log is committed.  Answers with the token of a question
+ * Queries the leader for the commit index.  Answers with the token of a question
  * (question.h) go to pgraft_ha_catch_up_answered() and pgraft_ha_lease_answered(), with the
  * member that the connection belongs to.
  */

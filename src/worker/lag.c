@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * lag.c
- *	  When the leader's log grew, and by how many bytes.  That tells how far behind a
+ *	  When the leader's log grew, and by how many bytes.  That shows how far behind a
  *	  member is.
  *
  * Called by publish.c, once per turn; nothing here outlives a term of the leader.

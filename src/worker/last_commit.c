@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * last_commit.c
- *	  A standby asks the primary where its last acknowledged commit ends (src/sql/replay_wait.c).
+ *	  A standby queries the primary for where its last acknowledged commit ends (src/sql/replay_wait.c).
  *
  * The question names the standby's open epoch.  The primary answers only for that epoch, and only
  * while it has a lease.  So no other server has acknowledged a commit before the question was sent.
- * The answer 0 means that the position is not known; the session asks again.
+ * The answer 0 means that the position is not known; the session retries.
  *
  * Event loop only.
  *

@@ -18,7 +18,7 @@
  * makes the cluster, whoever starts it: no command has to come after that start.
  *
  * The file is in a directory that no copy includes: base backups, and pg_rewind, leave out
- * what is in pg_replslot, where PostgreSQL itself looks at directories only.  A backup
+ * what is in pg_replslot, where PostgreSQL itself reads directories only.  A backup
  * belongs to nobody, and whoever restores one may make a cluster of it.
  *
  * The line is written once the log is open, and need not be durable: the next start writes

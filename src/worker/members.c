@@ -5,15 +5,15 @@
  *
  * An operation is here while its phase is WAITING (not yet begun), COMMITTING,
  * JOINING, UNDOING or MOVING.  When this member stops leading, the operation
- * of another member is answered "not leader" and its sender asks the new
+ * of another member is answered "not leader" and its sender retries with the new
  * leader; an operation of our own backend is forwarded.  Both then carry the
  * mark "again", which makes an effect that is there already a success.
  *
  * Adding (JOINING): the new member enters as a learner, which cannot hurt the
  * quorum; the leader contacts it; the engine promotes it when it has caught
  * up.  Only then the command ends.  A server that does not answer is taken out
- * again (UNDOING) and the command fails.  When whoever asked goes away meanwhile,
- * the member that was asked sees it through all the same (pgraft_operation_orphan).
+ * again (UNDOING) and the command fails.  When the requester goes away meanwhile,
+ * the member that received the request still completes it (pgraft_operation_orphan).
  *
  * Several changes at once are in change_members.c.
  *
@@ -232,7 +232,7 @@ begin_remove(PgraftNode *node, PgraftOperation *op, const struct raft_status *st
 	member.id = (raft_id) op->argument;
 	if (raft_config_find(config, member.id) == NULL)
 	{
-		/* asked before: that attempt has removed it */
+		/* a retry: the earlier attempt has removed it */
 		pgraft_operation_answer(node, op, op->again ?
 								PGRAFT_RESULT_OK : PGRAFT_RESULT_UNKNOWN_MEMBER, NULL);
 		return;

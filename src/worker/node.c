@@ -60,7 +60,8 @@ pgraft_node_record_removal(PgraftNode *node)
 	node->identity.removed = true;
 	memset(&error, 0, sizeof(error));
 	if (!pgraft_node_save_identity(node, &error))
-		pgraft_report(LOG, &error); /* the others tell it again after a start */
+		pgraft_report(LOG, &error); /* the others report it again after a
+									 * start */
 }
 
 /*

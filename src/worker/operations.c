@@ -6,7 +6,7 @@
  * Event loop only.  The first entries belong to the slots of the request queue, one each.
  * The others belong to requests of other members, and to orphans.  Used entries are
  * listed densely, so a turn costs nothing for the unused ones; finishing an entry moves
- * the last of the list into its place, hence loops that may finish entries run backwards.
+ * the last of the list into its slot, hence loops that may finish entries run backwards.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -22,7 +22,7 @@
 #define REMOTE_OPERATIONS 256	/* requests of other members in progress */
 #define KEPT_ANSWERS 16
 
-/* The last word on a change of members, or of the leader, that another member asked for. */
+/* The final result of a change of members, or of the leader, that another member requested. */
 typedef struct KeptAnswer
 {
 	raft_id		peer;
@@ -348,7 +348,8 @@ pgraft_operation_fail(PgraftNode *node, PgraftOperation *op, const char *detail)
 	PgraftResult result;
 
 	if (slot == NULL)
-		result = PGRAFT_RESULT_NOT_LEADER;	/* its sender asks the next leader */
+		result = PGRAFT_RESULT_NOT_LEADER;	/* its sender retries with the
+											 * next leader */
 	else if (pgraft_slot_proposed(slot))
 		result = PGRAFT_RESULT_UNKNOWN;
 	else if (ShutdownRequestPending)

@@ -244,8 +244,8 @@ make_cluster(PgraftNode *node, PgraftError *error)
 }
 
 /*
- * Tells the next promotion that the lost members may have used more timelines (src/ha/archive_timelines.c).
- * The file becomes durable with the new identity.
+ * Records for the next promotion that the lost members may have used more timelines
+ * (src/ha/archive_timelines.c).  The file becomes durable with the new identity.
  */
 static void
 record_recovery(const PgraftNode *node)

@@ -4,7 +4,7 @@
  *	  A member that returns after "pgraftctl recover" has replaced its cluster.
  *
  * A majority of such members could elect a second primary.  So each member of the new cluster
- * tells them in its refusal.  The answer comes on a connection that was dialed to a member of
+ * notifies them in its refusal.  The answer comes on a connection that was dialed to a member of
  * the own configuration, whose certificate was checked.
  *
  * A cluster that has worked all the time must continue.  Somebody may have cut off one member, and
@@ -12,8 +12,8 @@
  *
  *	1. Only a member that has just returned listens.  It has started lately, or has lately been
  *	   without a leader for longer than an election takes.
- *	2. It then neither votes nor stands for election.  It may follow a leader, and forgets what
- *	   it was told if it still hears one when it no longer counts as just returned.
+ *	2. It then neither votes nor stands for election.  It may follow a leader, and forgets that
+ *	   notification if it still hears one when it no longer counts as just returned.
  *	3. It stops if it finds no leader, or if it is the leader itself.  The identity file records
  *	   that, because the new cluster may be out of reach at the next start.
  *
@@ -129,7 +129,7 @@ election_span(void)
 	return 4 * (raft_time) pgraft_election_timeout + PGRAFT_RECONNECT_MS;
 }
 
-/* The engine's clock stands still while the machine is suspended, so another one is asked, too. */
+/* The engine's clock stands still while the machine is suspended, so another one is read, too. */
 static void
 record_absence(const PgraftNode *node)
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * revoked.c
- *	  Tells this server's other processes which members have a revoked certificate.
+ *	  Publishes to this server's other processes which members have a revoked certificate.
  *
  * The network layer checks the chain that each member has last shown (src/net/revocation.c).  A
  * stolen machine need not show it again after a restart of this server.  So the chain is kept in the

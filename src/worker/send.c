@@ -76,6 +76,6 @@ pgraft_send_reply(PgraftNode *node, raft_id peer, raft_u64 request, PgraftResult
 	buffer = pgraft_send_buffer(length);
 	pgraft_wire_encode_reply(buffer, &reply);
 
-	/* lost replies are asked for again */
+	/* lost replies are requested again */
 	(void) pgraft_net_send_frame(node->net, peer, PGRAFT_FRAME_REPLY, buffer, length);
 }

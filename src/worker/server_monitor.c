@@ -228,7 +228,7 @@ count_calls(int pid)
 
 /*
  * Returns since when the postmaster has left a signal unserved; 0 = it has not.  It clears the
- * flag of a signal when it serves it.  This signal only has it look at its state once more.
+ * flag of a signal when it serves it.  This signal only has it check its state once more.
  * That also makes it restart the archiver and the slot sync worker after a change of role.
  */
 static raft_time

@@ -7,7 +7,7 @@
  * Event loop only; the table of operations is in operations.c.  Rules:
  *
  *	- A command is answered when it has been applied on the member whose
- *	  backend asked, so that the next read there sees it.
+ *	  backend sent it, so that the next read there sees it.
  *	- Commands are stamped with (session, sequence) before they enter any log.
  *	  Whenever it is unclear whether an attempt reached the log, the same
  *	  command is sent again; the state machine applies it once.  So a change of
@@ -79,7 +79,7 @@ pgraft_service_step(PgraftNode *node)
 {
 	int			i;
 
-	/* answering moves the last entry into the answered one's place */
+	/* answering moves the last entry into the answered one's slot */
 	for (i = pgraft_operation_count() - 1; i >= 0; i--)
 		if (i < pgraft_operation_count())
 			step_operation(node, pgraft_operation_active(i));
@@ -104,8 +104,8 @@ pgraft_service_deadline(PgraftNode *node)
 			deadline = op->retry_at;
 
 		/*
-		 * a lone voter confirms a read in the step that asks, after the
-		 * answers
+		 * a lone voter confirms a read in the step that requests it, after
+		 * the answers
 		 */
 		if (op->phase == PGRAFT_PHASE_APPLYING && op->index <= node->status.raft.applied_index)
 			deadline = node->now;
@@ -219,7 +219,7 @@ step_operation(PgraftNode *node, PgraftOperation *op)
 		if (op->phase == PGRAFT_PHASE_COMMITTING)
 			op->index = raft_get_config(node->raft)->index;
 
-		/* other members have not been removed; they ask who leads now */
+		/* other members have not been removed; they retry with the new leader */
 		pgraft_operation_answer(node, op,
 								pgraft_is_own_removal(node, op) ? PGRAFT_RESULT_OK :
 								pgraft_operation_is_remote(op) ? PGRAFT_RESULT_NOT_LEADER :

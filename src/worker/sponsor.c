@@ -3,7 +3,7 @@
  * sponsor.c
  *	  Newcomers that this member has not heard of: other members vouch for them.
  *
- * This file sends the questions and the answers.  src/net/admission.c decides when to ask,
+ * This file sends the questions and the answers.  src/net/admission.c decides when to query,
  * what to answer and whom to believe.
  *
  * The question is a forwarded request of kind PGRAFT_REQUEST_WHO_IS whose argument is the
@@ -108,7 +108,7 @@ decode_answer(const PgraftWireReply *reply, struct raft_member *member)
 	return reply->request == (token_base | member->id);
 }
 
-/* A newcomer may speak from now on, if the reply of a member tells who it is. */
+/* A newcomer may speak from now on, if the reply of a member identifies it. */
 bool
 pgraft_admit_newcomer(PgraftNode *node, raft_id from, const PgraftWireReply *reply)
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * standby_decoding.c
- *	  A standby asks the primary how much of its WAL the sync set has.
+ *	  A standby queries the primary for how much of its WAL the sync set has.
  *
  * A standby can serve replication clients from outside the cluster (src/hooks/durable_wal.c).
  * It may have WAL that the next primary lacks, and only the primary knows which.  A question

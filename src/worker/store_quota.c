@@ -8,7 +8,7 @@
  * (kv_memory.c), and the leader knows what is on its way: it lets a command in only
  * if it fits alongside all of that.  One that frees as much as it adds always fits (src/store/cost.c).
  *
- * Members can have different settings and memory.  So each member tells every other how
+ * Members can have different settings and memory.  So each member announces to every other how
  * large its store can get, as the first message on each connection (announce.c), and none lets in more
  * than the smallest store can hold.  A member that is away counts, too, because it must
  * apply the log when it returns.  The identity file remembers it across restarts.  Older members

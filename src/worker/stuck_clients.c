@@ -121,7 +121,7 @@ is_client_socket(int fd)
 	if (own.ss_family == AF_UNIX)
 		return strstr(((struct sockaddr_un *) &own)->sun_path + 1, ".s.PGSQL.") != NULL;
 
-	/* the port is at the same place in both families */
+	/* the port is at the same offset in both families */
 	return (own.ss_family == AF_INET || own.ss_family == AF_INET6) &&
 		ntohs(((struct sockaddr_in *) &own)->sin_port) == PostPortNumber;
 }

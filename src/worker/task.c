@@ -4,7 +4,7 @@
  *	  Requests that one member sends to another: to restart its server, to copy its data
  *	  again, or to say how far that is.
  *
- * Event loop only.  A backend on any member asks, and its worker sends the request straight
+ * Event loop only.  A backend on any member makes the request, and its worker sends it straight
  * to the member that it is about, by the connection that also carries the engine's
  * messages.  So the request needs no leader and no majority, and reaches a server that
  * takes no clients.  The request is a frame of kind PGRAFT_REQUEST_TASK whose argument is
@@ -55,7 +55,7 @@ static void describe_position(char *text, size_t size);
 static bool works(const PgraftHaLocal *local);
 static bool follows_closely(void);
 
-/* argument: the member; argument2: what is asked of it. */
+/* argument: the member; argument2: the requested task. */
 void
 pgraft_task_step(PgraftNode *node, PgraftOperation *op)
 {
@@ -122,7 +122,7 @@ pgraft_task_requested(PgraftNode *node, raft_id from, const PgraftWireRequest *r
 }
 
 /* ----------------------------------------------------------------
- * On the member that is asked
+ * On the target member
  * ----------------------------------------------------------------
  */
 
@@ -167,7 +167,7 @@ take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size)
 	return PGRAFT_RESULT_OK;
 }
 
-/* NULL = none.  The session that asks has looked, too, but the cluster may have changed. */
+/* NULL = none.  The requesting session has checked, too, but the cluster may have changed. */
 static const char *
 find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local)
 {

@@ -8,7 +8,7 @@
  * the engine's next deadline needs it.  It never waits for a disk or a peer.
  * Errors inside a turn end the worker with status 1: the postmaster starts it
  * again after a second and it continues from what is durable.  A state that
- * cannot be trusted does not end it: it stays, as "failed", and tells why.
+ * cannot be trusted does not end it: it stays, as "failed", and reports why.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -6,7 +6,7 @@
  * What a command shows comes from a query, and lies here only for the time of printing.
  * The server makes the JSON.  YAML is the same text in another layout, with some more escapes.
  *
- * No file here asks a server anything, and no command formats its output elsewhere.
+ * No file here queries a server, and no command formats its output elsewhere.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -306,7 +306,7 @@ ctl_print_line(const PGresult *rows, int row, CtlFormat format)
 	}
 }
 
-/* As in COPY, quotes tell an empty string from NULL. */
+/* As in COPY, quotes distinguish an empty string from NULL. */
 static void
 print_csv_value(const char *value, bool is_null)
 {

@@ -8,7 +8,7 @@
  * there, a negative number is an argument, and a new option leaves old abbreviations valid.
  *
  * The line is split first and evaluated afterwards, so that even its first error has the
- * format that a later option asks for.
+ * format that a later option selects.
  *
  * Copyright (c) 2026, pgraft contributors
  *

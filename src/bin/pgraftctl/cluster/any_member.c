@@ -129,7 +129,7 @@ ctl_query_any_member(CtlAnyMember *any, CtlQuery *question)
 	}
 }
 
-/* Returns NULL if the next member must be asked. */
+/* Returns NULL if the next member must be queried. */
 static PGresult *
 attempt(CtlAnyMember *any, CtlQuery *question, int seconds)
 {

@@ -399,8 +399,8 @@ typedef struct CtlQuery
 extern bool ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options);
 
 /*
- * Asks until a member answers, at least once.  Returns the rows, or an error that no other member would
- * avoid.  Returns NULL if the deadline has passed, or ctl_end_requested is set.
+ * Retries the query until a member answers, at least once.  Returns the rows, or an error that no other
+ * member would avoid.  Returns NULL if the deadline has passed, or ctl_end_requested is set.
  */
 extern PGresult *ctl_query_any_member(CtlAnyMember *any, CtlQuery *question);
 
@@ -409,7 +409,7 @@ extern void ctl_report_any_member(const CtlAnyMember *any, PGresult *result);
 
 /* ---- primary.c ---- */
 
-/* A server that was the primary when it was asked; strings are palloc'd. */
+/* A server that was the primary when it was queried; strings are palloc'd. */
 typedef struct CtlSource
 {
 	PGconn	   *connection;		/* NULL once it is not needed any more */

@@ -117,7 +117,7 @@ open_with_retries(const char *conninfo, const char *first_database)
 
 	/*
 	 * A change of the role can end a session during or right after its login.
-	 * The change can be over before we ask about it, so one failure proves
+	 * The change can be over before we query the role, so one failure proves
 	 * nothing.
 	 */
 	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested)
@@ -375,7 +375,7 @@ ctl_reset(PGconn *connection)
 	ctl_settle_session(connection, CTL_ANSWER_SECONDS);
 }
 
-/* The server refuses before it looks at the database, but logs one that does not exist. */
+/* The server refuses before it checks the database, but logs one that does not exist. */
 PGPing
 ctl_ping(const char *conninfo)
 {

@@ -4,8 +4,8 @@
  *	  Waits for the answers of a server, with a deadline.
  *
  * A frozen server, or one whose machine is gone, accepts a connection and leaves it
- * open.  No function here waits for such a server for ever, or long after somebody asked
- * pgraftctl to end.  So a supervisor can always be stopped.  Deadlines use the monotonic
+ * open.  No function here waits for such a server for ever, or long after pgraftctl has
+ * received a request to exit.  So a supervisor can always be stopped.  Deadlines use the monotonic
  * clock.
  *
  * Copyright (c) 2026, pgraft contributors

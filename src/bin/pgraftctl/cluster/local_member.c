@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * local_member.c
- *	  Asks the server of a data directory for its role, for "pgraftctl run" and "pgraftctl
+ *	  Queries the server of a data directory for its role, for "pgraftctl run" and "pgraftctl
  *	  rejoin".
  *
  * The address comes from the server's lock file, because the configuration may have

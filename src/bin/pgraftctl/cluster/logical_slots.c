@@ -166,7 +166,7 @@ find_row(const PGresult *members, int column)
  * ----------------------------------------------------------------
  */
 
-/* The server may hang, so it is asked only if it has logical slots. */
+/* The server may hang, so it is queried only if it has logical slots. */
 void
 ctl_warn_of_slots_at_stop(const char *data_directory)
 {

@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * member_state.c
- *	  Asks a server for its state (SHOW pgraft.member_state, src/sql/member_state.c).
+ *	  Queries a server for its state (SHOW pgraft.member_state, src/sql/member_state.c).
  *
  * SHOW needs no extension, no schema and no privilege.  It also works on a replication
  * connection if the database "postgres" is missing or nobody may connect to it.  So
- * pgraftctl can ask servers with hardened databases, and with databases that were loaded
+ * pgraftctl can query servers with hardened databases, and with databases that were loaded
  * from another cluster.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -7,8 +7,8 @@
  * A server that is out of recovery and accepts connections need not be the primary.  A
  * deposed primary stays like that, fenced, until it hears of the new one.  A copy of
  * such a server could lack acknowledged commits, but would count in elections under the
- * old membership.  So pgraftctl asks each host whether it may write now, which needs a
- * lease.  The answer is true only for that moment, so pgraftctl asks again after the
+ * old membership.  So pgraftctl checks with each host whether it may write now, which needs a
+ * lease.  The answer is true only for that moment, so pgraftctl checks again after the
  * copy.  If the server is then the primary of the same epoch, it was the primary all the
  * time.
  *
@@ -40,7 +40,7 @@
 #define BUSY_SECONDS 600		/* before a complete copy is discarded */
 #define CONNECT_OPTIONS "target_session_attrs=any"
 
-/* Servers to be asked: "host=... port=..." each. */
+/* Servers to be queried: "host=... port=..." each. */
 typedef struct Candidates
 {
 	int			n;

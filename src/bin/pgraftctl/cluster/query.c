@@ -4,7 +4,7 @@
  *	  Runs queries and reports their errors.
  *
  * Errors are reported with the server's detail and hint.  The SQLSTATE determines the exit
- * code, so that a script can tell "failed" from "unknown".
+ * code, so that a script can distinguish "failed" from "unknown".
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -139,7 +139,7 @@ find_schema(PGconn *connection, int seconds)
 
 /*
  * A server that changes its role ends idle sessions, which libpq would print at once.  The
- * next question finds that out, and asks again or says so.
+ * next query detects that, and retries or reports it.
  */
 static void
 print_notice(void *arg, const PGresult *notice)

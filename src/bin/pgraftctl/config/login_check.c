@@ -115,7 +115,7 @@ log_in(const CtlMember *member, const char *options, char **reason)
 	{
 		char	   *count = ctl_value(ctl_try_query(connection, "SELECT count(error) FROM pg_hba_file_rules", 0, NULL, CTL_SLOW_SECONDS));
 
-		/* only a superuser may look */
+		/* only a superuser may read this */
 		dead_rules = count != NULL ? (int) strtol(count, NULL, 10) : 0;
 	}
 	else if (reason != NULL)

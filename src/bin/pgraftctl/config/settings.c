@@ -7,7 +7,7 @@
  *
  *		each member that answers checks the new values, and nothing is changed if one refuses
  *		a login with the new values must succeed (config/login_check.c)
- *		the cluster stores them, from where each member takes them, also one that we cannot ask
+ *		the cluster stores them, from where each member takes them, also one that we cannot reach
  *		we wait until the members that answer have read them
  *		an older value of ALTER SYSTEM would win over them, so it is removed
  *		if a login fails now, both are taken back
@@ -392,7 +392,7 @@ store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	return code;
 }
 
-/* The session reads the files again with the next question after the server has been told to. */
+/* The session reads the files again with the next query after the server has been signalled to reload. */
 static bool
 wait_for_settings(const CtlMember *member, const CtlOptions *options, const char *revision)
 {

@@ -7,10 +7,10 @@
  *
  *		each member that answers checks the new rules, and nothing is changed if one refuses
  *		the cluster stores them, unless somebody else has changed them meanwhile
- *		each member writes them to its file, also one that we cannot ask (src/ha/cluster_hba.c)
+ *		each member writes them to its file, also one that we cannot reach (src/ha/cluster_hba.c)
  *		we wait until they are in force on the members that answer
  *
- * A member checks that the login of our session still works.  So each is asked through the
+ * A member checks that the login of our session still works.  So each is queried through the
  * connection that the next change would use, too.
  *
  * Copyright (c) 2026, pgraft contributors

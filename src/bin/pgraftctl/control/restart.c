@@ -9,7 +9,7 @@
  *
  * A rolling restart takes the standbys first.  Each member must work again, and count for
  * commits as before, before the next one is stopped.  The primary comes last, after a
- * switchover.  Which member is the primary is asked again each time.
+ * switchover.  The primary is looked up again each time.
  *
  * Copyright (c) 2026, pgraft contributors
  *

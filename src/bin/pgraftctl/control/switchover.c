@@ -5,7 +5,7 @@
  *	  one, and suspend automatic failovers.
  *
  * If pgraftctl is connected to the old primary, its session ends with the primary's
- * role.  So pgraftctl reads the list of members first, and asks them afterwards for the
+ * role.  So pgraftctl reads the list of members first, and queries them afterwards for the
  * outcome.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -28,7 +28,7 @@
 
 #define OUTCOME_MS 60000		/* the cluster aborts a switchover after 30 s */
 
-/* What was asked for, and of whom. */
+/* The requested change, and the member that received the request. */
 typedef struct Change
 {
 	const CtlOptions *options;

@@ -90,10 +90,10 @@ typedef struct CtlConfiguration
 /* Reads postgresql.conf, all that it includes, and postgresql.auto.conf.  Changes nothing. */
 extern void ctl_read_configuration(const char *data_directory, CtlConfiguration *configuration);
 
-/* Asks PostgreSQL whether it can read the present files.  Returns false after an error message. */
+/* Checks whether PostgreSQL can read the present files.  Returns false after an error message. */
 extern bool ctl_check_readable(const char *data_directory);
 
-/* Like ctl_check_readable(), and asks whether it would start with these settings.  The server may run. */
+/* Like ctl_check_readable(), and checks whether it would start with these settings.  The server may run. */
 extern bool ctl_check_configuration(const char *data_directory, const CtlConfiguration *configuration);
 
 /* Returns whether the configuration includes a pgraft.conf with the settings of a member. */

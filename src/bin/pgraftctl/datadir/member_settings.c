@@ -85,7 +85,7 @@ ctl_write_passfile(const char *data_directory, const char *user, const char *pas
  * A standby must know that it talks to a member.  The members' CA proves that, unless servers
  * show certificates of their own.  Then SCRAM with channel binding does: the server proves that
  * it has the role's verifier, and that it is the other end of this TLS session.  libpq also
- * verifies the certificate if "server-ca.crt" exists, and does not look into ~/.postgresql.
+ * verifies the certificate if "server-ca.crt" exists, and does not search ~/.postgresql.
  */
 char *
 ctl_member_conninfo(const CtlOptions *options, const char *name)

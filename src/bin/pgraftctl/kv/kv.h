@@ -30,7 +30,7 @@ typedef enum CtlKvAccess
 								 * extension is older than those functions */
 } CtlKvAccess;
 
-/* Asks the database for that.  Returns an exit code. */
+/* Queries the database for that.  Returns an exit code. */
 extern int	ctl_find_kv_access(PGconn *connection, CtlKvAccess *access);
 
 /* Returns the bytes as a parameter of type bytea, in allocated memory. */

@@ -265,7 +265,7 @@ acquire(Lock *lock, const LockOptions *choices)
 		is_taken = PQgetisnull(row, 0, 0);
 		lock->renewed = question.sent;
 
-		/* a late grant leaves no time for a renewal, so we ask again */
+		/* a late grant leaves no time for a renewal, so we retry */
 		if (!is_taken && ctl_uptime_ms() < lock->renewed + lock->ttl_ms / 2)
 			lock->lease = pg_strdup(PQgetvalue(row, 0, 0));
 		PQclear(row);

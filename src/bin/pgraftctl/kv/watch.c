@@ -247,7 +247,7 @@ ctl_kv_wait(CtlAnyMember *any, CtlQuery question, const char *prefix, const char
 	return call_with_timeout(any, question, prefix, after);
 }
 
-/* Asks a question whose parameters are a prefix, a position, and its own waits_ms. */
+/* Runs a query whose parameters are a prefix, a position, and its own waits_ms. */
 static PGresult *
 call_with_timeout(CtlAnyMember *any, CtlQuery question, const char *prefix, const char *after)
 {

@@ -4,7 +4,7 @@
  *	  Inspects a running server that is to become the first member of a cluster: which
  *	  settings must change, and what stands in the way.
  *
- * The running server is asked, not its files: it may have options on its command line, and
+ * The running server is queried, not its files: it may have options on its command line, and
  * files may have changed since it started.  Everything that a member does not need otherwise
  * keeps its value.  Numbers are only raised.
  *

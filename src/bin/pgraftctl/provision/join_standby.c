@@ -3,7 +3,7 @@
  * join_standby.c
  *	  Takes over a running standby that becomes a member with its own data.
  *
- * The standby is asked before "pgraftctl join" restarts it.  The lines that say from where it streams
+ * The standby is queried before "pgraftctl join" restarts it.  The lines that say from where it streams
  * become comments, in whichever file they are.  Its old replication slot keeps the WAL until
  * it streams as a member, and is dropped then.  Other unused slots are only reported, because
  * their owners may come back.

@@ -297,7 +297,7 @@ detach_subscriptions(PGconn *connection, const char *endpoint)
 	return code == CTL_OK;
 }
 
-/* pg_ctl looks at the control file, which is a moment ahead. */
+/* pg_ctl reads the control file, which is a moment ahead. */
 static bool
 wait_until_ready(const CtlOptions *options)
 {

@@ -30,7 +30,7 @@ extern const CtlCommand ctl_cmd_tls;
 typedef struct CtlStandby
 {
 	const char *slot;			/* from which it streams; NULL = none */
-	PGresult   *lines;			/* file, number and name; NULL = not asked */
+	PGresult   *lines;			/* file, number and name; NULL = not queried */
 } CtlStandby;
 
 /* Whether the primary's PostgreSQL uses other files than those of the member. */
@@ -123,7 +123,7 @@ extern bool ctl_check_certificates(const CtlOptions *options, const char *name,
 extern bool ctl_check_trust(const CtlOptions *options, const char *name, PGconn *connection);
 
 /*
- * Asks the primary how the members verify it, and puts that into the options.  Returns false after an
+ * Queries the primary for how the members verify it, and puts that into the options.  Returns false after an
  * error message if a server that is new to the cluster has a certificate which they would refuse.
  */
 extern bool ctl_check_server_certificate(CtlOptions *options, PGconn *connection, bool is_new,

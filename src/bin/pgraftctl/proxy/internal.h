@@ -266,7 +266,7 @@ extern void ctl_begin_watching(CtlProxy *proxy, bool may_be_remote);
 /* Sets the connection string, without a server, for all later logins. */
 extern void ctl_set_watch_login(const char *login);
 
-/* Adds a server, which is first asked at that time.  A seed is asked again whenever no member answers. */
+/* Adds a server, which is first polled at that time.  A seed is polled again whenever no member answers. */
 extern void ctl_watch_server(const char *host, int port, bool is_seed, int64 due);
 
 /* Returns the connection string for a server. */

@@ -114,7 +114,7 @@ typedef enum CtlIdentityResult
 	CTL_IDENTITY_OWN = 0,
 	CTL_IDENTITY_SUCCESSOR,		/* the proxy follows that cluster from now on */
 	CTL_IDENTITY_FOREIGN,
-	CTL_IDENTITY_UNKNOWN		/* ask again */
+	CTL_IDENTITY_UNKNOWN		/* retry */
 } CtlIdentityResult;
 
 /* Returns the index of the primary, or CTL_NO_SERVER. */

@@ -3,8 +3,8 @@
  * run.c
  *	  The main loop of a proxy, its directory and its signals.
  *
- * This process sees no query of a client.  It watches the members (watch.c), and tells its PgBouncers
- * (pooler.c) what follows from that (routing.c, steer.c).
+ * This process sees no query of a client.  It watches the members (watch.c), and sends its PgBouncers
+ * (pooler.c) the resulting commands (routing.c, steer.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -57,7 +57,7 @@ ctl_reload_proxy_password(const CtlOptions *options, CtlProxy *proxy)
 
 /*
  * Sets the proxy's password, and returns the connection string for all members, or NULL after an error
- * message.  PgBouncer needs the password, too, and only libpq knows all places for it.
+ * message.  PgBouncer needs the password, too, and only libpq knows all of its sources.
  */
 static char *
 complete_login(const CtlOptions *options, CtlProxy *proxy, const char *password)

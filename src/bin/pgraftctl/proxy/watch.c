@@ -3,9 +3,9 @@
  * watch.c
  *	  The sessions in which a proxy watches all members at once.
  *
- * A session first asks which cluster its server belongs to.  Then it repeats three queries.  The first waits
- * in the server until its service changes, for at most half a second.  So a new primary is known at once,
- * and a silent one soon.  The others read the members with their lag, and the roles and databases.
+ * A session first checks which cluster its server belongs to.  Then it repeats three queries.  The first
+ * waits in the server until its service changes, for at most half a second.  So a new primary is known at
+ * once, and a silent one soon.  The others read the members with their lag, and the roles and databases.
  * Nothing here waits for one server, except for the lookup of a host name.
  *
  * A proxy runs for years, so a turn must leave no memory behind.

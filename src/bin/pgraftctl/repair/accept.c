@@ -9,7 +9,7 @@
  * server may run: it reads the identity file every second.
  *
  * The same command lets a member continue whose cluster "recover" has replaced by mistake
- * (src/worker/replaced.c), or that was told of a removal by somebody with a stolen key.
+ * (src/worker/replaced.c), or that was notified of a removal by somebody with a stolen key.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -4,7 +4,7 @@
  *	  Plans a copy: the size of the source, the target directories, and whether the copy
  *	  fits.
  *
- * pgraftctl asks the source through the replication protocol.  The answer to BASE_BACKUP
+ * pgraftctl queries the source through the replication protocol.  The answer to BASE_BACKUP
  * begins with the tablespaces and their sizes.  It needs no database, and only the
  * privilege that the copy itself needs.  Then pgraftctl closes the connection.
  *

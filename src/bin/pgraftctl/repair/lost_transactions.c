@@ -9,7 +9,7 @@
  * tablespaces, so a server that is started there touches nothing of the member.  The copy gets
  * its name when it is complete and on disk.
  *
- * Without space for the copy there is no repair, unless the operator asks for one with --force.
+ * Without space for the copy there is no repair, unless the operator requests one with --force.
  *
  * Copyright (c) 2026, pgraft contributors
  *

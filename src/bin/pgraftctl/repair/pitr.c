@@ -6,7 +6,7 @@
  *
  * PostgreSQL ends such a recovery with a new timeline, and writes into the timeline's
  * history why it ended there.  No promotion by pgraft has a recovery target.  So the
- * history tells a deliberate restore from an old copy, whoever started the server.
+ * history distinguishes a deliberate restore from an old copy, whoever started the server.
  *
  * Somebody who stops the whole cluster, restores one member as PostgreSQL's manual says, and
  * starts it first, wants the others to follow it.  So "pgraftctl run" sees to that, but only

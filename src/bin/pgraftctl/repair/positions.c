@@ -3,8 +3,8 @@
  * positions.c
  *	  Shows what each member has, before an operator discards data.
  *
- * The connected member asks the others through their consensus port.  That needs no majority, and no
- * login there.  A member that does not answer so, or runs an older release, is asked through its
+ * The connected member queries the others through their consensus port.  That needs no majority, and no
+ * login there.  A member that does not answer so, or runs an older release, is queried through its
  * PostgreSQL port.  If that fails too, its last known position is shown as such, or none.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -98,7 +98,7 @@ ctl_wait_for_own(const CtlOptions *options)
 
 /*
  * PostgreSQL removes the signal file at the end of such a recovery.  It pauses at the target
- * unless it was told otherwise, so that somebody can look at the data.
+ * unless it is configured otherwise, so that somebody can inspect the data.
  */
 bool
 ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
@@ -187,7 +187,7 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 
 /*
  * A primary that has lost the others ends all sessions, ours as well, and it may have
- * done what we asked for.
+ * done what we requested.
  */
 static void
 make_cluster(PGconn *connection, const CtlOptions *options)

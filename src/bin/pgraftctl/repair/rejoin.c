@@ -489,7 +489,7 @@ ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource 
 static bool
 find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
 {
-	static bool was_refused = false;	/* a supervisor asks again and again */
+	static bool was_refused = false;	/* a supervisor retries repeatedly */
 	char	   *consensus_directory = ctl_consensus_directory(options->data_directory);
 	char	   *credentials = ctl_read_login(options->data_directory);
 	char	   *hosts;

@@ -114,7 +114,7 @@ typedef enum CtlPeer
 /* Returns what the supervisor does about a failed server. */
 extern CtlRemedy ctl_choose_remedy(const CtlFailure *failure);
 
-/* Returns true if it is time to ask the source. */
+/* Returns true if it is time to query the source. */
 extern bool ctl_is_overdue(const CtlSilence *silence);
 
 /* Records the source's answer.  Returns true if the transfer is to be aborted. */
@@ -289,7 +289,7 @@ extern void ctl_detect_restore(const char *data_directory);
 /* ---- positions.c ---- */
 
 /*
- * Asks each member how much data it has, and prints a warning that compares them with the member
+ * Queries each member for how much data it has, and prints a warning that compares them with the member
  * that is to continue.  target is the number of that member, or NULL for the connected one.  Exits
  * if it cannot read the list of members.
  */

@@ -210,9 +210,9 @@ end_recovery(const char *data_directory)
 }
 
 /*
- * pg_rewind looks at what a standby has replayed.  If the WAL behind the fork was only
+ * pg_rewind considers what a standby has replayed.  If the WAL behind the fork was only
  * received, it changes nothing and reports success.  After a rewind there is a backup label.
- * A server with an archive looks for its first segment there, and asks for a copy if that fails.
+ * A server with an archive looks for its first segment there, and requests a copy if that fails.
  */
 static bool
 was_rewound(const char *copy, const char *data_directory)

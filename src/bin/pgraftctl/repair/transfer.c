@@ -5,7 +5,7 @@
  *
  * Neither program has a timeout, and TCP keepalives do not notice a stuck proxy or server process.
  * So pgraftctl watches the program: each packet wakes it up.  But a source is also silent during
- * a checkpoint, and while it lists its files.  So after some seconds pgraftctl asks it, through a
+ * a checkpoint, and while it lists its files.  So after some seconds pgraftctl checks with it, through a
  * new connection, whether it works for the transfer (src/sql/member_state.c).
  *
  * Copyright (c) 2026, pgraft contributors

@@ -5,7 +5,7 @@
  *	  problems.
  *
  * A session ends when the role of its server changes, and the server then knows nothing of
- * the cluster for a moment.  So all questions are asked together, in one session, until the
+ * the cluster for a moment.  So all queries are run together, in one session, until the
  * server has found the cluster.  Only then is anything printed.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -25,7 +25,7 @@
 
 #define LOAD_MS 3000
 
-/* What is asked, in this order */
+/* The queries, in this order */
 enum
 {
 	PART_STATE,
@@ -153,7 +153,7 @@ const CtlCommand ctl_cmd_members = {
 	" CASE WHEN " health " = 'unreachable' THEN date_trunc('second', " last_contact ") END AS \"No answer since\""
 
 /*
- * A timeline where it is known: of the server that is asked, of the primary, and there
+ * A timeline where it is known: of the queried server, of the primary, and there
  * of those that stream from it.
  */
 #define TIMELINE \

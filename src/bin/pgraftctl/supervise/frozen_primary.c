@@ -49,7 +49,7 @@ ctl_is_replaced(const char *data_directory)
 	{
 		char	   *endpoint = ctl_endpoint(ctl_item_of(hosts, i), ctl_item_of(ports, i));
 
-		/* it would only cost time to ask the frozen one */
+		/* it would only cost time to query the frozen one */
 		if (strcmp(endpoint, own_endpoint) != 0 &&
 			is_newer_primary(psprintf("%s %s", credentials, endpoint), id, ctl_confirmed_epoch(consensus_directory)))
 			return true;

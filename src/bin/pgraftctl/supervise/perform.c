@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * perform.c
- *	  pgraftctl perform: restarts a server, or copies its data again, because the cluster
- *	  asked for that.
+ *	  pgraftctl perform: restarts a server, or copies its data again, at the cluster's
+ *	  request.
  *
  * "pgraft ha" starts this program (src/ha/task.c), which outlives the server.  If
  * "pgraftctl run" supervises the server, that takes the task within a second, and this
@@ -11,7 +11,7 @@
  * Some servers cannot be restarted from inside: systemd ends all processes of a unit when
  * its main process ends, and a container ends with its first process.  Such a task is
  * refused while the server still runs, and the reason says what to do.  If sudo allows it,
- * systemd is asked for the restart instead.  systemd starts the next server only after this
+ * the restart is requested from systemd instead.  systemd starts the next server only after this
  * program has ended, so the task is recorded as done when the old server is gone.  No member
  * learns that too early: only the next server can report the result.
  *
@@ -214,7 +214,7 @@ restart(const CtlOptions *options)
 	return unit != NULL ? CTL_OK : ctl_start_server(options->data_directory, NULL, START_SECONDS);
 }
 
-/* What went wrong, for whoever asked. */
+/* What went wrong, for the requester. */
 static char *
 first_error(const char *log)
 {
@@ -241,7 +241,7 @@ read_task(const char *path, PgraftTask *task)
 	return good;
 }
 
-/* Whether the server was asked for something that nobody has begun. */
+/* Returns whether the server has a requested task that has not been started. */
 static bool
 task_waits(const char *path)
 {

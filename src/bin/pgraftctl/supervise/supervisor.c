@@ -5,7 +5,7 @@
  *
  * This process is the parent of the postmaster, in a container (also as its first
  * process) or in a systemd unit of Type=notify.  It starts the server and restarts it
- * after it has ended.  Once a second it asks the server for its role.  If the role is
+ * after it has ended.  Once a second it polls the server for its role.  If the role is
  * "rewind" or "reclone", it waits for a primary, stops the server, repairs the data and
  * starts the server again.  SIGTERM and SIGINT end the server (fast shutdown) and the
  * supervisor.  SIGHUP is passed on to the server.
@@ -24,9 +24,9 @@
  * It does not repair a server that an administrator restored to a point in time.  That data
  * is older than the cluster's on purpose, and a repair would throw it away.
  *
- * It restarts the server, or copies its data again, when the cluster asks for that (supervise/perform.c).
+ * It restarts the server, or copies its data again, when the cluster requests that (supervise/perform.c).
  *
- * The supervisor kills a frozen primary after another server has taken its place.
+ * The supervisor kills a frozen primary after another server has replaced it.
  * Otherwise clients would wait for the frozen server as long as it keeps their
  * connections.
  *
@@ -392,11 +392,11 @@ collect_children(const CtlOptions *options, pid_t postmaster, Life *life)
 }
 
 /*
- * Asks the server for its role, and for a source of its data when it cannot stream.
+ * Polls the server for its role, and for a source of its data when it cannot stream.
  *
- * systemd is told that it is ready when it accepts connections, even if not ours:
+ * systemd is notified that it is ready when it accepts connections, even if not ours:
  * clients can work then, and to end a good server for that would help nobody.  But
- * the log says that we do not look after it.
+ * the log says that we do not supervise it.
  */
 static void
 poll_server(const CtlOptions *options, pid_t postmaster, Life *life)

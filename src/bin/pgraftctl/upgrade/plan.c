@@ -3,7 +3,7 @@
  * plan.c
  *	  Checks whether a server can be upgraded, and prints what will happen.
  *
- * What the new programs must say is asked in new_database.c and settings.c, with a new
+ * The checks that need the new programs are in new_database.c and settings.c, with a new
  * database in the work directory.  Nothing else changes.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -16,7 +16,7 @@
  * that one first, or finishes it after step 5.
  *
  * The new server has the consensus directory of the old one, so it is the same member.  It
- * asks the cluster to continue with its data (src/ha/restored.c).  The other members keep their
+ * requests that the cluster continue with its data (src/ha/restored.c).  The other members keep their
  * old server until this command comes to them: they vote, and can be read, but can neither
  * stream nor become the primary.  On such a server the command takes the member's settings and
  * consensus directory to a new data directory, and copies the primary.

@@ -3,7 +3,7 @@
  * guard.c
  *	  Runs a program that must not outlive a deadline, whatever happens to pgraftctl.
  *
- * pgraftctl can hang in a name look-up, be stopped or be killed.  So a process of its own, the guard, is the
+ * pgraftctl can hang in a name lookup, be stopped or be killed.  So a process of its own, the guard, is the
  * program's parent.  It only reads the clock and sends signals.  It adopts orphans, so it also finds
  * descendants that have left the program's process group.
  *

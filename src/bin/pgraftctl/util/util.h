@@ -51,7 +51,7 @@ typedef struct CtlWait			/* zeroed before the first call */
 } CtlWait;
 
 /*
- * Tells the user every few seconds what a loop waits for.  The loop calls it in each round.
+ * Reports every few seconds what a loop waits for.  The loop calls it in each round.
  * The reason for the delay may be NULL.
  */
 extern void ctl_say_waiting(CtlWait *wait, const char *what, const char *reason, int seconds);
