@@ -70,7 +70,7 @@ sub of_roles
 		my ($value, $name) = @{ $cases{$object} };
 
 		$cluster->query($primary, "ALTER $object SET synchronous_commit = $value");
-		$cluster->eventually_is($standby, "SELECT status, code, starts_with(detail, 'Commits of $name wait') $sync", 'warning|local_default|t',
+		$cluster->eventually_is($standby, "SELECT status, code, starts_with(detail, 'Commits of $name do not wait') $sync", 'warning|local_default|t',
 			"health names the synchronous_commit of $name");
 		my ($command) = $cluster->query($primary, "SELECT hint $sync") =~ /"(ALTER .* synchronous_commit)"/;
 		$cluster->query($primary, $command);
