@@ -21,7 +21,7 @@ static void name_edited_file(void);
 
 static const char *edited_file = NULL;
 
-/* The variable can have arguments, so a shell runs it. */
+/* The variable EDITOR can have arguments, so a shell runs it. */
 char *
 ctl_edit_text(const char *topic, const char *text)
 {

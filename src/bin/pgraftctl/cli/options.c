@@ -399,7 +399,7 @@ looks_like_conninfo(const char *value)
 	return strchr(value, '=') != NULL || strstr(value, "://") != NULL;
 }
 
-/* A port after the last host alone is that of all. */
+/* If only the last host has a port, that port applies to all hosts. */
 const char *
 ctl_host_conninfo(const char *value)
 {

@@ -24,7 +24,7 @@ typedef enum CtlFormat
 typedef struct CtlOptions
 {
 	char	  **command_line;	/* argv of main() */
-	char	  **arguments;		/* the words that are no options; NULL follows */
+	char	  **arguments;		/* the words other than options; NULL follows */
 	int			n_arguments;
 	const char *conninfo;		/* -d */
 	const char *host;

@@ -219,7 +219,8 @@ extern const char *ctl_hint_of(PGconn *connection, const PGresult *error);
 
 /* ---- member_state.c ---- */
 
-typedef struct CtlState			/* see src/sql/member_state.c */
+/* What a server reports in pgraft.member_state (src/sql/member_state.c). */
+typedef struct CtlState
 {
 	char	   *reason;			/* why it does not say, and nothing else is
 								 * set */
@@ -263,10 +264,11 @@ extern bool ctl_query_state(PGconn *connection, int seconds, CtlState *state);
 
 /* ---- local_member.c ---- */
 
+/* What a poll of the local server has found. */
 typedef struct CtlOwn
 {
 	bool		answers;		/* it accepts connections, perhaps not ours */
-	bool		silent;			/* it takes one and says nothing */
+	bool		silent;			/* it accepts a connection, but hangs */
 	char	   *role;			/* as of pg_stat_pgraft_ha; NULL = it does not
 								 * say */
 	char	   *reason;			/* why not; NULL = it starts, ends or is about
@@ -335,7 +337,7 @@ extern PGresult *ctl_read_members(PGconn *connection, const char *columns, int *
 extern char *ctl_query_member(const char *login, const char *host, const char *port,
 							  const char *sql);
 
-/* One that can become the primary. */
+/* A connection to a member that can become the primary. */
 typedef struct CtlMember
 {
 	char	   *id;
@@ -423,7 +425,7 @@ typedef struct CtlSource
 	char	   *conninfo;		/* to copy it, filled in by the caller */
 	uint64		confirmed;		/* newest epoch whose WAL the member to be
 								 * filled has confirmed; 0 = not known */
-	bool		deposed;		/* it was the primary no longer after the copy */
+	bool		deposed;		/* it lost its role during the copy */
 	bool		busy;			/* it had no free connection for a repair */
 	char	   *losses;			/* epochs that discarded transactions */
 	char	   *cluster;		/* number of its cluster */

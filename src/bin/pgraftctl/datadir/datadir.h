@@ -240,6 +240,7 @@ extern bool ctl_is_claimed(const char *data_directory);
 
 /* ---- identity.c ---- */
 
+/* Which member a server has been so far, by its consensus directory and its journal. */
 typedef struct CtlPast
 {
 	bool		unfinished;		/* init or join began and did not come to its

@@ -84,6 +84,7 @@ extern int	ctl_move_member(const CtlOptions *options, const char *name, PGconn *
 
 /* ---- adopt_plan.c ---- */
 
+/* The plan of an adoption. */
 typedef struct CtlChanges
 {
 	PGconn	   *connection;		/* of a superuser */

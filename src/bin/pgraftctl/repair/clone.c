@@ -98,7 +98,7 @@ run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old
 							psprintf("%s/backup_manifest.tmp", ctl_half_copy(data_directory)), node_id);
 }
 
-/* pg_basebackup needs one for the files and one for the WAL. */
+/* pg_basebackup needs one WAL sender for the files, and a second one for the WAL. */
 bool
 ctl_lacks_senders(const char *conninfo)
 {

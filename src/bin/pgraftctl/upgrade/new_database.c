@@ -53,7 +53,7 @@ ctl_make_work(const CtlUpgrade *upgrade)
 	return ctl_fail("could not create directory \"%s\": %m", upgrade->work);
 }
 
-/* The mark goes last, so that this can be repeated. */
+/* The marker file is removed last, so that this can be repeated. */
 bool
 ctl_remove_work(const CtlUpgrade *upgrade)
 {

@@ -224,7 +224,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 	return ctl_fail("could not remove directory \"%s\": %m", upgrade->work);
 }
 
-/* The new server has its own by now. */
+/* The new server has written its own state files by now. */
 void
 ctl_remove_old_state_files(const CtlUpgrade *upgrade)
 {
