@@ -18,6 +18,8 @@
  */
 #include "pgraftctl.h"
 
+#include <openssl/ssl.h>
+
 #include "fe_utils/simple_list.h"
 #include "libpq-events.h"
 
@@ -175,7 +177,14 @@ void
 ctl_close_at_exit(PGconn *connection)
 {
 	if (to_close.head == NULL)
+	{
+		/*
+		 * exit handlers run in reverse order, and OpenSSL's must be the later
+		 * one
+		 */
+		(void) OPENSSL_init_ssl(0, NULL);
 		(void) atexit(close_all);
+	}
 	simple_ptr_list_append(&to_close, NULL);
 	if (PQregisterEventProc(connection, notice_close, "close at exit", to_close.tail))
 		to_close.tail->ptr = connection;
