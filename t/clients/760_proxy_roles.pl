@@ -329,5 +329,14 @@ sub own_password
 	is($proxy->get('/readiness')->{status}, 503, 'a password check without an answer does not make the proxy ready');
 	kill('CONT', $postmaster);
 	eventually(sub { substr($proxy->said, $size) }, qr/refuses the password/, 'the password check ends when the postmaster continues');
+
+	# pg_hba.conf is checked before the password
+	my $rules = slurp("$data{1}/pg_hba.conf");
+	unlink("$data{1}/pg_hba.conf");
+	append("$data{1}/pg_hba.conf", "host all pgraft_proxy all reject\n$rules");
+	$cluster->query(1, 'SELECT pg_reload_conf()');
+	my $logged = -s "$data{1}.log";
+	eventually(sub { kill('HUP', $proxy->{pid}); substr(slurp("$data{1}.log"), $logged) }, qr/rejects connection.*pgraft_proxy/, 'a password check fails for another reason');
+	is($proxy->get('/readiness')->{status}, 503, 'a check that never reached the password does not make the proxy ready');
 	return;
 }

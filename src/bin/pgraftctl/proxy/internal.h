@@ -286,7 +286,7 @@ extern bool ctl_is_logged_in(void);
 /* Lets a later call of ctl_check_proxy_password() begin a login. */
 extern void ctl_schedule_password_check(void);
 
-/* Begins or continues a login at the primary, if a check is scheduled.  Never blocks. */
+/* Begins or continues a login at the primary, if a check is scheduled.  Does not wait for the server. */
 extern void ctl_check_proxy_password(const CtlProxy *proxy);
 
 /* Returns the result of the last check. */

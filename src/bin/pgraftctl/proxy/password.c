@@ -21,7 +21,7 @@
 #include "cluster/cluster.h"
 #include "internal.h"
 
-/* A login that has no result after this time begins again. */
+/* A login that has neither succeeded nor been refused for its password is retried after this time. */
 #define LOGIN_TIMEOUT_MS 5000
 
 static void continue_login(const CtlProxy *proxy);
@@ -74,7 +74,9 @@ continue_login(const CtlProxy *proxy)
 			return;
 		login_events = PQconnectPoll(login) == PGRES_POLLING_WRITING ? POLLOUT : POLLIN;
 	}
-	is_refused = ctl_is_wrong_password(login);
+	if (PQstatus(login) == CONNECTION_BAD && !ctl_is_wrong_password(login))
+		return;
+	is_refused = PQstatus(login) == CONNECTION_BAD;
 	PQfinish(login);
 	login = NULL;
 	if (!is_refused)
