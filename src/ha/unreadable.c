@@ -53,6 +53,7 @@ static void record_unreadable(const char *path);
 static char found[MAX_NAMED][MAXPGPATH];	/* "" = free */
 static List *pending = NIL;		/* directories, in TopMemoryContext */
 static DIR *reading = NULL;		/* the first of them; stays open between calls */
+static raft_time due_at = 0;	/* of the next sweep */
 
 void
 pgraft_ha_find_unreadable(char *names, size_t size)
@@ -61,7 +62,11 @@ pgraft_ha_find_unreadable(char *names, size_t size)
 
 	for (int i = 0; i < MAX_NAMED; i++)
 		if (found[i][0] != '\0' && !is_unreadable(found[i]))
+		{
+			/* there may be more files than names */
 			found[i][0] = '\0';
+			due_at = 0;
+		}
 	read_top(begin_sweep_if_due());
 	while (continue_sweep() && pgraft_monotonic_ms() < end)
 		;
@@ -80,7 +85,6 @@ pgraft_ha_find_unreadable(char *names, size_t size)
 static bool
 begin_sweep_if_due(void)
 {
-	static raft_time due_at = 0;
 	static TimestampTz reloaded_at = 0;
 	raft_time	now = pgraft_monotonic_ms();
 
