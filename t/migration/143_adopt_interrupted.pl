@@ -177,7 +177,7 @@ sub killed_until_it_is_a_member
 
 	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
 	$cluster->wait_primary;
-	pass('a restart manually makes the server a member and the primary');
+	pass('a manual restart makes the server a member and the primary');
 	succeeds([@adopt], qr/was interrupted|is the primary/, 'adopt after an interrupted adopt');
 	is($cluster->query(1, "SELECT name FROM pg_settings WHERE source = 'command line'"), 'work_mem', 'only the option that repeated the files is gone');
 	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the adopted server accepts writes');

@@ -161,7 +161,7 @@ const CtlCommand ctl_cmd_proxy = {
 	"remembers them for its next start with the same `--from`.  SIGTERM stops it.  SIGHUP reloads its password and its certificate.\n"
 	"With `--print` and `--directory`, the files are written into `DIR`.",
 	.example = "proxy --from 10.0.0.1 --certificates /etc/pgraft --password-file /etc/pgraft/proxy.password",
-	.see = "[one address for applications](../connect/proxy.md)",
+	.see = "[one address with the proxy](../connect/proxy.md)",
 	.options = {
 		CTL_OPTS_FROM, &ctl_opt_from_port, &username, &password_file, &certificates, &name, &tls_name,
 		&listen_addresses, &write_port, &read_port, &session_port, &http_port, &max_lag, &pool_mode,

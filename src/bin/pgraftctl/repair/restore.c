@@ -47,7 +47,7 @@ const CtlCommand ctl_cmd_restore = {
 	.summary = "continue with data that was restored to a point in time",
 	.details = "Makes the server in `DIR` the primary, after a backup was restored into `DIR` with "
 	"`recovery.signal` and a recovery target (PITR).  Starts the server if it is not running."
-	"  The other members take over its data, and lose what is newer.  They may be running, or"
+	"  The other members get its data, and lose anything newer.  They may be running, or"
 	" you can start them afterwards.  When recovery has ended, it comments out the `recovery_target` settings.",
 	.example = "restore -D /srv/pg/data --timeout 1h",
 	.see = "[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
@@ -173,7 +173,7 @@ wait_for_role(const CtlOptions *options)
 		else if (own.role != NULL && strcmp(own.role, "sealed") == 0 && ctl_now_ms() - led_at >= ALONE_MS)
 		{
 			printf("The data is restored.  Start the other members now, with \"pgraftctl run\" or \"pgraftctl rejoin\".\n"
-				   "This server becomes the primary when a majority is running, and the others take over its data.\n");
+				   "This server becomes the primary when a majority is running, and the others get its data.\n");
 			return CTL_OK;
 		}
 		ctl_pause(CTL_SLOW_POLL_MS);

@@ -217,7 +217,7 @@ check_directories(const CtlUpgrade *upgrade)
 	if (!ctl_directory_is_empty(upgrade->new_directory) ||
 		(upgrade->new_configuration[0] != '\0' && !ctl_directory_is_empty(upgrade->new_configuration)))
 	{
-		pg_log_error("\"%s\" exists already", ctl_directory_is_empty(upgrade->new_directory) ?
+		pg_log_error("\"%s\" already exists", ctl_directory_is_empty(upgrade->new_directory) ?
 					 upgrade->new_configuration : upgrade->new_directory);
 		pg_log_error_hint(upgrade->new_configuration[0] != '\0' ?
 						  "If this is the empty cluster that Debian's package has created, remove it with \"pg_dropcluster --stop %s %s\"." :
