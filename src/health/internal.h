@@ -63,7 +63,8 @@ typedef struct HealthContext
 #define SECONDS(ms) psprintf("%.1f s", (double) (ms) / 1000)
 
 /* ---- rules.c ---- */
-/* Returns NULL if there is no such code. */
+
+/* Returns the rule with this code, or NULL. */
 extern const PgraftHealthRule *pgraft_health_rule(const char *code);
 
 /* Returns the rules one by one from position 0, and then NULL. */
@@ -74,11 +75,17 @@ extern const PgraftHealthRule pgraft_reported_rules[];
 extern const size_t pgraft_n_reported_rules;
 
 /* ---- findings.c ---- */
+
+/* Returns whether a member answers this server. */
 extern bool pgraft_health_answers(const HealthContext *context, uint32 member);
+
+/* Returns the name of a member, or its default name if the member is unknown. */
 extern const char *pgraft_health_name(const HealthContext *context, uint32 member);
 
 /* Returns the value of a word in a member's report, 0 if it has none. */
 extern uint64 pgraft_health_reported_value(const HealthContext *context, uint32 member, const char *word);
+
+/* Adds a finding to the current check, and returns it.  Raises an error for an unknown code. */
 extern PgraftFinding *pgraft_health_find(HealthContext *context, const char *code, uint32 member,
 										 const char *const *arguments);
 
@@ -86,46 +93,96 @@ extern PgraftFinding *pgraft_health_find(HealthContext *context, const char *cod
 extern bool pgraft_health_take(HealthContext *context, const char *code, uint32 member);
 
 /* ---- consensus.c ---- */
+
+/* Checks that the consensus worker is running and making progress. */
 extern void pgraft_check_worker(HealthContext *context);
+
+/* Checks that there is a leader with a majority. */
 extern void pgraft_check_leader(HealthContext *context);
+
+/* Checks how full the key-value store is. */
 extern void pgraft_check_store(HealthContext *context);
+
+/* Checks that all members answer, and that standbys stream. */
 extern void pgraft_check_members(HealthContext *context);
+
+/* Checks how many more members may fail. */
 extern void pgraft_check_tolerance(HealthContext *context);
 
-/* Whether a standby streams from the primary, as far as this server knows. */
+/* Returns whether a standby streams from the primary, as far as this server knows. */
 extern bool pgraft_health_streams(const HealthContext *context, const PgraftHaMember *member);
 
-/* Whether a member becomes the primary only if an operator names it. */
+/* Returns whether a member becomes the primary only if an operator names it. */
 extern bool pgraft_health_is_manual(const PgraftHaDocument *document, const PgraftHaMember *member);
 
 /* ---- availability.c ---- */
+
+/* Checks that the cluster has a working primary. */
 extern void pgraft_check_primary(HealthContext *context);
+
+/* Checks that this server has a lease if it is the primary. */
 extern void pgraft_check_fence(HealthContext *context);
+
+/* Checks that commits wait for the configured number of standbys. */
 extern void pgraft_check_sync_standbys(HealthContext *context);
+
+/* Checks whether commits are stuck waiting for standbys. */
 extern void pgraft_check_commits(HealthContext *context);
+
+/* Checks, on the primary, whether a standby is far behind in receiving WAL. */
 extern void pgraft_check_receive_lag(HealthContext *context);
+
+/* Checks whether a member has a fault that makes it unhealthy. */
 extern void pgraft_check_member_faults(HealthContext *context);
+
+/* Estimates how long a failover would take, and checks whether replay would delay it. */
 extern void pgraft_check_failover_time(HealthContext *context);
+
+/* Checks whether repeated failovers have raised the timeouts. */
 extern void pgraft_check_flapping(HealthContext *context);
+
+/* Checks whether the cluster is paused, and shows a scheduled switchover. */
 extern void pgraft_check_maintenance(HealthContext *context);
 
 /* ---- server.c ---- */
+
+/* Checks this server's own role and state. */
 extern void pgraft_check_own_server(HealthContext *context);
+
+/* Checks that this server has a usable replication slot for each other data member. */
 extern void pgraft_check_slots(HealthContext *context);
+
+/* Checks, on the primary, for login roles of servers that are not members. */
 extern void pgraft_check_login_roles(HealthContext *context);
 
 /* ---- proxies.c ---- */
+
+/* Checks for proxies that have fallen silent.  There is no row without proxies. */
 extern void pgraft_check_proxies(HealthContext *context);
 
 /* ---- certificates.c ---- */
+
+/* Adds this server's paths and error messages to its own certificate findings. */
 extern void pgraft_check_certificates(HealthContext *context);
+
+/* Returns the description of a PgraftTlsFault. */
 extern const char *pgraft_tls_fault_text(int64 fault);
+
+/* Returns a list of the files in a bit mask, as names of settings or as this server's paths. */
 extern const char *pgraft_tls_files_text(int64 files, bool as_paths);
 
 /* ---- settings.c ---- */
+
+/* Checks for settings that differ from the primary's, are pending restart or have no effect. */
 extern void pgraft_check_settings(HealthContext *context);
+
+/* Checks for errors that block a reload, and for unreadable files in the data directory. */
 extern void pgraft_check_config_files(HealthContext *context);
+
+/* Checks that all members that answer have the same election timeout. */
 extern void pgraft_check_election_timeouts(HealthContext *context);
+
+/* Checks that pgraft.developer_disable is not set. */
 extern void pgraft_check_developer_settings(HealthContext *context);
 
 /* Adds the settings with which commits wait for no standby to the present check. */

@@ -90,42 +90,55 @@ typedef struct PgraftHttpView
 } PgraftHttpView;
 
 /* ---- view.c ---- */
-/* Static; valid until the next call. */
+
+/* Reads the current state from shared memory.  The result is static, and valid until the next call. */
 extern PgraftHttpView *pgraft_http_read_view(void);
+
+/* Returns whether a member is an asynchronous, quorum or synchronous standby. */
 extern PgraftHttpSync pgraft_http_sync_of(const PgraftHttpView *view, uint32 member);
+
+/* Returns the name of a member, or its default name if the member is unknown. */
 extern const char *pgraft_http_name_of(const PgraftHttpView *view, uint32 member);
 
-/* Whether a member can be reached, as far as this server knows. */
+/* Returns whether a member is reachable, as far as this server knows. */
 extern bool pgraft_http_answers(const PgraftHttpView *view, uint32 member);
 
-/* NULL = there is no such member */
+/* Returns the status of a member, or NULL if there is no such member. */
 extern const PgraftMemberStatus *pgraft_http_status_of(const PgraftHttpView *view, uint32 member);
 
 /* Finds a member by its name, or else by its id.  Returns 0 if there is none. */
 extern uint32 pgraft_http_member_of(const PgraftHttpView *view, const char *name);
 
-/* After the configuration files were read. */
+/* Records whether a setting is pending restart.  Call it after the configuration files were read. */
 extern void pgraft_http_record_settings(void);
 
-/* Microseconds since the Unix epoch. */
+/* Converts a timestamp to microseconds since the Unix epoch. */
 extern int64 pgraft_http_unix_us(TimestampTz moment);
 
-/* When this server last heard that a majority agrees; seconds since the Unix epoch, 0 = never. */
+/* Returns when this server last heard from a majority, in seconds since the Unix epoch, or 0 for never. */
 extern int64 pgraft_http_last_confirmed(const PgraftHttpView *view);
 
-/* For how long this server has known of no primary that works; 0 only while there is one. */
+/* Returns how long this server has been without a working primary.  It is 0 only while there is one. */
 extern int64 pgraft_http_vacancy_ms(const PgraftHttpView *view);
 
 /* ---- health.c ---- */
-/* HTTP status of a health check. */
+
+/* Returns the HTTP status of a health check. */
 extern int	pgraft_http_check(const PgraftHttpRequest *request, const PgraftHttpView *view);
+
+/* Returns the HTTP status of /liveness, which fails only if a restart could help. */
 extern int	pgraft_http_check_liveness(const PgraftHttpView *view);
+
+/*
+ * Returns the HTTP status of /readiness: 200 for the primary, and for a streaming standby within the
+ * allowed lag.
+ */
 extern int	pgraft_http_check_readiness(const PgraftHttpRequest *request,
 										const PgraftHttpView *view);
 
 /*
- * Until when pgraft_http_check() says the same to a request without a query, unless a role
- * change is counted.  By pgraft_boottime_us(); 0 = it may change at any time.
+ * Returns until when the result of pgraft_http_check() may be cached for a request without a query,
+ * unless a role change is counted.  The clock is pgraft_boottime_us(), and 0 forbids caching.
  */
 extern int64 pgraft_http_check_holds_until(const PgraftHttpView *view);
 
@@ -136,25 +149,47 @@ extern bool pgraft_http_has_tag(const PgraftHttpView *view, const PgraftHttpTag 
 /* Returns false if this member has the tag "noloadbalance". */
 extern bool pgraft_http_wants_readers(const PgraftHttpView *view);
 
-/* As an object with the name "tags"; nothing if there are none.  NULL = this member's. */
+/* Appends a member's tags as the object "tags", or nothing if it has none.  NULL means this member. */
 extern void pgraft_http_append_tags(StringInfo text, const PgraftHttpView *view,
 									const PgraftHaMember *member);
 
 /* ---- json.c: each appends; a name and a value of an object, unless it says otherwise ---- */
-extern void pgraft_json_next(StringInfo text);	/* the comma before an element */
-extern void pgraft_json_name(StringInfo text, const char *name);	/* without the value */
-extern void pgraft_json_text(StringInfo text, const char *value);	/* a value alone */
+
+/* Appends the comma before an element, unless it is the first. */
+extern void pgraft_json_next(StringInfo text);
+
+/* Appends a name without its value. */
+extern void pgraft_json_name(StringInfo text, const char *name);
+
+/* Appends a string value without a name. */
+extern void pgraft_json_text(StringInfo text, const char *value);
+
+/* Appends a name and a string. */
 extern void pgraft_json_string(StringInfo text, const char *name, const char *value);
+
+/* Appends a name and a number. */
 extern void pgraft_json_number(StringInfo text, const char *name, uint64 value);
+
+/* Appends a name and a boolean. */
 extern void pgraft_json_bool(StringInfo text, const char *name, bool value);
-extern void pgraft_json_true(StringInfo text, const char *name, bool value);	/* if it is */
+
+/* Appends a name and true, or nothing if the value is false. */
+extern void pgraft_json_true(StringInfo text, const char *name, bool value);
+
+/* Appends a name and a time. */
 extern void pgraft_json_time(StringInfo text, const char *name, int64 unix_us, char separator);
+
+/* Appends a time without a name, in UTC and in Python's format. */
 extern void pgraft_json_time_value(StringInfo text, int64 unix_us, char separator);
 
 /* ---- node.c ---- */
 /* Whose API this is; tools look for it. */
 #define PGRAFT_HTTP_PATRONI_VERSION "4.1.4"
+
+/* Returns Patroni's name for the state of a server. */
 extern const char *pgraft_http_state_name(PgraftHttpState state);
+
+/* Appends the JSON object of /patroni. */
 extern void pgraft_http_append_node(StringInfo text, const PgraftHttpView *view);
 
 /* ---- cluster.c ---- */
@@ -165,72 +200,111 @@ typedef struct PgraftHttpPosition
 	XLogRecPtr	end;			/* of the primary's WAL */
 } PgraftHttpPosition;
 
-/* Of a standby. */
+/* Returns a standby's WAL positions, as far as this server knows them. */
 extern PgraftHttpPosition pgraft_http_position_of(const PgraftHttpView *view, uint32 member);
+
+/* Appends the JSON object of /cluster. */
 extern void pgraft_http_append_cluster(StringInfo text, const PgraftHttpView *view);
+
+/* Appends the JSON array of /history. */
 extern void pgraft_http_append_history(StringInfo text, const PgraftHttpView *view);
+
+/* Appends the JSON object of /config. */
 extern void pgraft_http_append_config(StringInfo text, const PgraftHttpView *view);
 
 /* ---- page.c ---- */
+
+/* Appends the HTML status page. */
 extern void pgraft_http_append_page(StringInfo text, PgraftHttpView *view);
 
 /* ---- metrics.c ---- */
+
+/* Appends the text of /metrics. */
 extern void pgraft_http_append_metrics(StringInfo text, PgraftHttpView *view);
 
 /* ---- metrics_format.c ---- */
-/* A header, and then its samples.  The last three functions write both. */
+
+/* Appends the HELP and TYPE lines of a metric.  Its samples must follow. */
 extern void pgraft_metric_head(StringInfo text, const char *name, const char *type,
 							   const char *help);
+
+/* Appends a sample with one extra label, or with none if `label` is NULL. */
 extern void pgraft_metric_sample(StringInfo text, const char *name, const char *label,
 								 const char *value, int64 number);
 
-/* labels: names and values in turn, and then NULL. */
+/* Appends a sample.  `labels` alternates names and values, and ends with NULL. */
 extern void pgraft_metric_labelled(StringInfo text, const char *name, const char *const *labels,
 								   int64 number);
+
+/* Appends a sample in seconds, from microseconds. */
 extern void pgraft_metric_seconds(StringInfo text, const char *name, const char *label,
 								  const char *value, int64 microseconds);
+
+/* Appends the header and the only sample of a gauge. */
 extern void pgraft_metric_gauge(StringInfo text, const char *name, const char *help, int64 number);
+
+/* Appends the header and the only sample of a counter. */
 extern void pgraft_metric_counter(StringInfo text, const char *name, const char *help,
 								  uint64 number);
+
+/* Appends a whole histogram, from PGRAFT_FSYNC_BUCKETS counts that are not cumulative. */
 extern void pgraft_metric_histogram(StringInfo text, const char *name, const char *help,
 									const uint64 *counts, uint64 sum_us);
 
 /* ---- metrics_patroni.c, metrics_consensus.c, metrics_ha.c, metrics_health.c ---- */
+
+/* Appends the results of the health checks. */
 extern void pgraft_http_append_health_metrics(StringInfo text, const PgraftHttpView *view);
+
+/* Appends the metrics that have Patroni's names. */
 extern void pgraft_http_append_patroni_metrics(StringInfo text, const PgraftHttpView *view);
+
+/* Appends the metrics of both modes. */
 extern void pgraft_http_append_consensus_metrics(StringInfo text, PgraftHttpView *view);
+
+/* Appends pgraft's own metrics of HA mode. */
 extern void pgraft_http_append_ha_metrics(StringInfo text, const PgraftHttpView *view);
 
 /* ---- answer.c ---- */
-/* Fills status, type and text; for a request that reads. */
+
+/* Answers a request that only reads: fills in status, type and text. */
 extern void pgraft_http_answer(const PgraftHttpRequest *request, PgraftHttpAnswer *answer,
 							   StringInfo text);
 
 /* ---- access.c ---- */
-/* Whether the client may change something.  If not, fills status and text. */
+
+/* Returns whether the client may make changes.  If not, fills in status and text. */
 extern bool pgraft_http_admit(const PgraftHttpRequest *request, PgraftHttpAnswer *answer,
 							  StringInfo text);
 
 /* ---- change.c ---- */
-/* The same for one that changes something.  Status 0: the answer comes later. */
+
+/* Authenticates and begins a request for a change.  A status of 0 means that the answer comes later. */
 extern void pgraft_http_change(const PgraftHttpRequest *request, PgraftHttpAnswer *answer,
 							   StringInfo text);
 
-/* Returns true when the change that is under way has ended.  It then fills *answer and a new *text. */
+/* Returns true when the change in progress has ended.  It then fills *answer and a new *text. */
 extern bool pgraft_http_watch_change(PgraftHttpAnswer *answer, StringInfo text);
 
-/* In how many milliseconds to do that next; -1 = nothing is under way. */
+/* Returns the milliseconds until the next pgraft_http_watch_change(), or -1 if no change is in progress. */
 extern long pgraft_http_change_pause(void);
+
+/* Discards the result of a change that a previous worker began. */
 extern void pgraft_http_forget_change(void);
 
 /* ---- listen.c ---- */
 #define PGRAFT_HTTP_LISTEN_AGAIN_MS 50
+
+/* Opens up to PGRAFT_HTTP_MAX_LISTEN listening sockets, and returns their number. */
 extern int	pgraft_http_listen(int *listeners);
 
 /* ---- child.c ---- */
 struct PgraftTls;
 
-/* tls: NULL = no encryption */
+/*
+ * Starts the process that talks to clients, without encryption if tls is NULL.  Returns the worker's
+ * end of the socket pair, or logs an error and returns -1.
+ */
 extern int	pgraft_http_start_child(const int *listeners, int n_listeners, const struct PgraftTls *tls);
 
 #endif							/* PGRAFT_HTTP_INTERNAL_H */

@@ -63,33 +63,53 @@ typedef struct PgraftClient
 } PgraftClient;
 
 /* ---- client.c ---- */
-/* NULL: pgraft_httpd_error says why. */
+
+/* Starts libmicrohttpd.  Returns NULL on failure, with the reason in pgraft_httpd_error. */
 extern struct MHD_Daemon *pgraft_httpd_start(const PgraftHttpOptions *options);
 extern char pgraft_httpd_error[PGRAFT_HTTP_MESSAGE_SIZE];
+
+/* Accepts one client, and answers it from the cache or passes it to libmicrohttpd. */
 extern void pgraft_httpd_accept(struct MHD_Daemon *daemon, int listener);
 
-/* The next one whose request is complete and was not passed on; NULL = none. */
+/* Returns the next client whose request is complete but not yet sent to the worker, or NULL. */
 extern PgraftClient *pgraft_httpd_next_to_forward(void);
+
+/* Delivers the worker's answer to its client.  A provisional answer is only stored. */
 extern void pgraft_httpd_answer(const PgraftHttpAnswer *answer, const char *text, size_t length);
 
-/* There will be no other answers than those that are there. */
+/* Answers all waiting clients with their provisional answer, or else with 503. */
 extern void pgraft_httpd_answer_all(void);
 
-/* Drops those who take too long; returns in how many ms the next one would, -1 = no clients. */
+/*
+ * Drops clients that have timed out.  Returns the milliseconds until the next deadline, or -1 without
+ * clients.
+ */
 extern long long pgraft_httpd_watch_deadlines(void);
+
+/* Returns the number of clients. */
 extern int	pgraft_httpd_count_clients(void);
-extern long long pgraft_httpd_now(void);	/* monotonic ms */
+
+/* Returns the monotonic clock in milliseconds. */
+extern long long pgraft_httpd_now(void);
 
 /* ---- recall.c ---- */
 extern const volatile unsigned int *pgraft_httpd_role_changes;	/* NULL = repeat nothing */
 
-/* The client has the status and the text of this answer. */
+/*
+ * Caches the answer to a health check, if it may be repeated.  The client must already have its status
+ * and text.
+ */
 extern void pgraft_httpd_remember(const PgraftClient *client, const PgraftHttpAnswer *answer);
 
-/* Fills *opening.  True: the client is answered.  False: the socket is as it was. */
+/*
+ * Answers a new connection from the cache if possible, and fills in *opening.  If it returns false,
+ * nothing was consumed from the socket.
+ */
 extern bool pgraft_httpd_repeat_answer(int fd, PgraftOpening *opening);
 
 /* ---- certificate.c ---- */
+
+/* Sets the function that verifies clients' certificates. */
 extern void pgraft_httpd_trust(PgraftHttpIdentify function);
 
 /* Writes the names of a trusted client into PGRAFT_HTTP_MAX_CHAIN bytes.  Returns their length. */

@@ -298,20 +298,29 @@ struct PgraftNet
 };
 
 /* frame.c */
-/* Reserves `space` bytes after the last one; false = out of memory. */
+
+/* Ensures `space` free bytes at the end of the buffer.  Returns false if out of memory. */
 extern bool pgraft_buffer_reserve(PgraftBuffer *buffer, size_t space);
 
-/* Moves all bytes of `from` to the end of `to`.  Returns false if out of memory. */
+/* Moves all data of `from` to the end of `to`.  Returns false if out of memory. */
 extern bool pgraft_buffer_append(PgraftBuffer *to, PgraftBuffer *from);
 
+/* Drops `length` bytes from the start of the buffer. */
 extern void pgraft_buffer_consume(PgraftBuffer *buffer, size_t length);
+
+/* Frees the buffer's memory, and leaves it empty. */
 extern void pgraft_buffer_free(PgraftBuffer *buffer);
+
+/* Returns the number of bytes in the buffer. */
 extern size_t pgraft_buffer_length(const PgraftBuffer *buffer);
 
-/* Reads once.  Invalidates the payload of the last frame. */
+/* Reads once from the connection into its input buffer.  Invalidates the payload of the last frame. */
 extern PgraftIo pgraft_conn_fill(PgraftConn *conn, size_t *n_read);
 
-/* Writes as much as the socket takes, within the budget of one poll.  IO_DONE: everything is written. */
+/*
+ * Writes as much output as the socket accepts, within the budget of one poll.  Returns PGRAFT_IO_DONE
+ * if nothing is left.
+ */
 extern PgraftIo pgraft_conn_drain(PgraftConn *conn);
 
 typedef enum PgraftFrameState
@@ -322,8 +331,8 @@ typedef enum PgraftFrameState
 } PgraftFrameState;
 
 /*
- * Cuts the next frame out of what has arrived.  *payload is valid until the next
- * pgraft_conn_fill().  FRAME_BROKEN: *why and conn->reason are set.
+ * Extracts the next frame from the input buffer.  *payload is valid until the next pgraft_conn_fill().
+ * For a broken frame it sets *why and conn->reason.
  */
 extern PgraftFrameState pgraft_conn_next_frame(PgraftConn *conn, size_t max_length,
 											   PgraftFrameHeader *header,
@@ -331,47 +340,49 @@ extern PgraftFrameState pgraft_conn_next_frame(PgraftConn *conn, size_t max_leng
 											   PgraftEnd *why);
 
 /*
- * Returns where the payload of a new frame at the end of the buffer is to be written, NULL when
- * there is no memory.  pgraft_frame_finish() follows.
+ * Reserves a frame at the end of the buffer.  Returns where to write its payload, or NULL if out of
+ * memory.
  */
 extern unsigned char *pgraft_frame_begin(PgraftBuffer *buffer, size_t length);
 
+/* Writes the header of that frame, and adds the frame to the buffer. */
 extern void pgraft_frame_finish(PgraftConn *conn, PgraftBuffer *buffer,
 								const PgraftFrameHeader *header);
 
 /* conn.c */
-/* Creates a connection that owns the descriptor.  On failure it closes that, and returns NULL. */
+
+/* Creates a connection for a socket.  Returns NULL on failure, and owns the descriptor in either case. */
 extern PgraftConn *pgraft_conn_new(PgraftNet *net, int fd, PgraftConnKind kind, PgraftPeer *peer,
 								   uint32 interest);
 
-/* Closes the socket without reporting it.  pgraft_conn_end() also reports. */
+/* Closes the socket without reporting it.  See also pgraft_conn_end(). */
 extern void pgraft_conn_close(PgraftConn *conn);
 
-/* Frees the connections that are closed. */
+/* Frees the connections that were closed. */
 extern void pgraft_conn_reap(PgraftNet *net);
 
-/* Writes what is queued.  Returns false if the connection is broken; the next poll ends it. */
+/* Writes pending output.  Returns false if the connection is broken, which the next poll handles. */
 extern bool pgraft_conn_write(PgraftConn *conn);
 
 /* Queues a frame.  Returns false if out of memory. */
 extern bool pgraft_conn_send(PgraftConn *conn, PgraftFrameType type,
 							 const unsigned char *payload, size_t length);
 
-/* Queues HELLO or HELLO_REPLY.  Returns false if out of memory. */
+/* Queues a handshake or its answer.  Returns false if out of memory. */
 extern bool pgraft_conn_send_hello(PgraftConn *conn, PgraftFrameType type, bool invite,
 								   PgraftHelloStatus status);
 
-/* Fills the header of a frame for this connection. */
+/* Fills in the header of a frame for this connection. */
 extern void pgraft_conn_fill_header(const PgraftConn *conn, PgraftFrameType type, size_t length,
 									PgraftFrameHeader *header);
 
-/* Marks the handshake as complete.  The identity fields must be filled. */
+/* Marks the connection as open after its handshake.  Its identity fields must be filled in. */
 extern void pgraft_conn_open(PgraftConn *conn);
 
-/* Sends a ping, and remembers its token and time. */
+/* Sends a ping, and records when. */
 extern void pgraft_conn_send_ping(PgraftConn *conn);
 
-/* Makes the next poll come at once, for work that epoll will not report. */
+/* Makes the next poll handle the connection at once, for work that epoll would not report. */
 extern void pgraft_conn_mark_ready(PgraftConn *conn);
 
 /* Makes epoll report the events that the connection waits for. */
@@ -381,82 +392,90 @@ extern void pgraft_conn_update_interest(PgraftConn *conn);
 extern void pgraft_conn_continue_closing(PgraftConn *conn);
 
 /* end.c */
-/*
- * Ends a connection of any kind, and reports the reason.  The other side of a refused connection
- * is given a moment to read why, because closing a socket with unread data discards what was sent
- * last.
- */
+
+/* Ends a connection of any kind, and reports the reason. */
 extern void pgraft_conn_end(PgraftConn *conn, PgraftEnd why, const char *format,...)
 			__attribute__((format(printf, 3, 4)));
 
 /* event.c */
-/* Does what the connection's state and the epoll events allow.  `events` is 0 if it was marked ready. */
+
+/* Handles the epoll events of a connection.  `events` is 0 if it was only marked ready. */
 extern void pgraft_conn_handle(PgraftConn *conn, uint32 events);
 
-/*
- * Ends a connection that has timed out, or sends a ping that is due.  It runs after the events of
- * a poll, so data that arrived while this process was stopped counts first.
- */
+/* Handles the connection's timeouts and pings.  Call it after the events of a poll. */
 extern void pgraft_conn_run_deadlines(PgraftConn *conn);
 
 /* tls.c */
-/* Prepares TLS on the connection.  Returns false if out of memory. */
+
+/* Sets up TLS on a connection, as server or client.  Returns false if out of memory. */
 extern bool pgraft_tls_start(PgraftConn *conn, bool is_server);
 
+/* Continues the TLS handshake.  Returns PGRAFT_IO_DONE when it is complete. */
 extern PgraftIo pgraft_tls_handshake(PgraftConn *conn);
+
+/* Reads up to `size` decrypted bytes without blocking. */
 extern PgraftIo pgraft_tls_read(PgraftConn *conn, unsigned char *data, size_t size, size_t *n_read);
+
+/* Writes up to `length` bytes without blocking. */
 extern PgraftIo pgraft_tls_write(PgraftConn *conn, const unsigned char *data, size_t length,
 								 size_t *n_written);
 
-/* Whether the other side's certificate would be accepted today; reason: why not. */
+/*
+ * Returns whether the peer's certificate would still be accepted, ignoring expiry.  If not, `reason`
+ * says why.
+ */
 extern bool pgraft_tls_is_still_valid(PgraftTls *tls, PgraftConn *conn, char *reason,
 									  size_t reason_size);
 
 /*
- * Returns whether a DNS name in the subjectAltName of the other side's certificate, or its common
- * name, is exactly `name`.  `found` gets the certificate's first name, fit to be logged.
+ * Returns whether the peer's certificate contains `name`.  `found` receives its first name, safe for
+ * logging.
  */
 extern bool pgraft_tls_peer_is(PgraftConn *conn, const char *name, char *found, size_t found_size);
 
 /* peer.c */
-/* Adds a peer, which the next poll dials.  Returns NULL if out of memory. */
+
+/* Adds a peer, and schedules its first dial.  Returns NULL if out of memory. */
 extern PgraftPeer *pgraft_peer_add(PgraftNet *net, const PgraftNetPeer *config);
 
-/* Applies a peer's new configuration.  Its connections stay unless its endpoint or identity changed. */
+/* Applies a peer's new configuration.  Its connections stay unless the change affects them. */
 extern void pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config);
 
-/* Closes the connections that we dialed.  The host is notified in the next poll. */
+/* Closes the connections dialed to a peer.  The host is notified in the next poll. */
 extern void pgraft_peer_drop(PgraftPeer *peer);
 
-/* The same, and marks the peer to be freed. */
+/* Drops a peer's connections, and marks it for pgraft_peer_reap(). */
 extern void pgraft_peer_remove(PgraftPeer *peer);
 
 /* Frees the peers that were removed. */
 extern void pgraft_peer_reap(PgraftNet *net);
 
-/* Dials in the next poll, unless a connection is there or being made. */
+/* Schedules a dial for the next poll, unless a connection exists or is being made. */
 extern void pgraft_peer_redial(PgraftPeer *peer);
 
-/* Reports a dropped connection to the host, and starts a round of dialing if one is due. */
+/* Reports a pending loss of the peer to the host, and dials if that is due. */
 extern void pgraft_peer_run_deadlines(PgraftPeer *peer);
 
-/* Checks the peer's name, and sends HELLO.  Called when TCP and any TLS are established. */
+/* Verifies the peer's name and sends the handshake, once TCP and any TLS are established. */
 extern void pgraft_peer_secured(PgraftConn *conn);
 
-/* Handles HELLO_REPLY: opens the connection, or ends it. */
+/* Handles the answer to this member's handshake. */
 extern void pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 									const unsigned char *payload);
 
-/* Pings or dials a peer whose own connection to us was just accepted. */
+/* Reacts to an accepted connection from the peer, which shows that it is up, by pinging or dialing it. */
 extern void pgraft_peer_handshake_done(PgraftPeer *peer);
 
-/* Finds out whether a peer's process is alive, after its connection to us has ended. */
+/* Checks whether the peer's process still exists, after its connection to this member has ended. */
 extern void pgraft_peer_inbound_broke(PgraftPeer *peer);
 
-/* Takes the resolver's answers, and starts the rounds that waited for them. */
+/* Takes the resolver's answers, and continues dialing the peers that waited for them. */
 extern void pgraft_peer_resolved(PgraftNet *net);
 
-/* Returns the connection for snapshot chunks, which it dials if needed, or NULL if it cannot now. */
+/*
+ * Returns the connection for snapshot chunks, and dials it if needed.  Returns NULL if that is not
+ * possible now.
+ */
 extern PgraftConn *pgraft_peer_bulk(PgraftPeer *peer);
 
 /* Closes a dialed connection, and lets its peer react: report, dial again, or notify the host. */
@@ -464,58 +483,70 @@ extern void pgraft_peer_end_conn(PgraftConn *conn, PgraftEnd why, const char *fo
 			__attribute__((format(printf, 3, 4)));
 
 /* revocation.c */
-/* Keeps the chain that the peer has shown on this connection, and checks it if it is new. */
+
+/* Records the certificate chain that a peer has presented, and checks whether it is revoked. */
 extern void pgraft_revocation_record(PgraftPeer *peer, PgraftConn *conn);
 
+/* Forgets the peer's chain. */
 extern void pgraft_revocation_forget(PgraftPeer *peer);
 
-/* Checks the kept chains of all peers against the revocation lists in use. */
+/* Checks the recorded chains of all peers against the current revocation lists. */
 extern void pgraft_revocation_check_all(PgraftNet *net);
 
 /* duplicate.c */
-/* Closes the accepted connections of other processes than the one at the member's address. */
+
+/*
+ * Closes accepted connections that claim to be this peer but come from another process than the one at
+ * its address.
+ */
 extern void pgraft_duplicate_end(PgraftPeer *peer);
 
-/* Does that if the answer to a ping proves that a suspected process is a duplicate. */
+/* Handles the answer to a ping from the peer's address, which may prove that a suspect is a duplicate. */
 extern void pgraft_duplicate_answered(PgraftPeer *peer, const PgraftConn *conn);
 
 /* listener.c */
+
+/* Opens a listening socket for each configured address. */
 extern PgraftErrorCode pgraft_listener_open(PgraftNet *net, PgraftError *error);
+
+/* Closes all listening sockets. */
 extern void pgraft_listener_close(PgraftNet *net);
 
-/* Accepts waiting connections, up to the budget of one poll. */
+/* Accepts a bounded number of pending connections. */
 extern void pgraft_listener_accept(PgraftNet *net, PgraftListener *listener);
 
-/* Resumes accepting after a pause for lack of descriptors or memory. */
+/* Resumes accepting after a pause for lack of resources. */
 extern void pgraft_listener_run_deadlines(PgraftNet *net);
 
-/* Peeks at the first byte of a connection to a TLS port.  Starts TLS, or refuses the connection. */
+/* Peeks at the first bytes on a TLS port, and starts TLS or refuses the connection. */
 extern void pgraft_listener_sniff(PgraftConn *conn);
 
-/* Handles HELLO: checks the sender, answers, and opens or refuses the connection. */
+/* Checks the handshake of an accepted connection, and admits or refuses the sender. */
 extern void pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 								  const unsigned char *payload);
 
 /* support.c */
-/* Makes the next poll come at that time at the latest. */
+
+/* Ensures that the next poll is due no later than `when`. */
 extern void pgraft_net_due(PgraftNet *net, raft_time when);
 
-/* Returns a pseudorandom number, good only for jitter and the tokens of pings. */
+/* Returns a pseudo-random number, for jitter and ping tokens only. */
 extern raft_u64 pgraft_net_random(PgraftNet *net);
 
-/* Returns monotonic microseconds, for timing pings.  Everything else uses the host's time. */
+/* Returns the monotonic clock in microseconds.  Timers use the host's time instead. */
 extern raft_u64 pgraft_net_clock_us(void);
 
-/* Returns the peer with that id, or NULL. */
+/* Returns the peer with this id, or NULL. */
 extern PgraftPeer *pgraft_peer_find(PgraftNet *net, raft_id id);
 
+/* Returns whether this is an IPv4 or IPv6 loopback address. */
 extern bool pgraft_is_loopback(const struct sockaddr *addr);
 
-/* Writes an address in numeric form, without the port. */
+/* Formats an address numerically, without its port. */
 extern void pgraft_address_text(const struct sockaddr *addr, socklen_t length,
 								char *text, size_t size);
 
-/* Sets the TCP options.  Failures are ignored, because the connection works without them. */
+/* Sets TCP_NODELAY, keepalives and the user timeout.  Failures are ignored. */
 extern void pgraft_set_socket_options(PgraftNet *net, int fd);
 
 /* resolve.c */
@@ -527,44 +558,56 @@ typedef struct PgraftResolution
 	PgraftAddress addresses[MAX_ADDRESSES];
 } PgraftResolution;
 
+/* Creates a resolver, whose thread starts with the first query.  Returns NULL on failure. */
 extern PgraftResolver *pgraft_resolver_create(void);
+
+/* Returns a descriptor that is readable when there are answers. */
 extern int	pgraft_resolver_fd(PgraftResolver *resolver);
 
-/* Returns a ticket that the answer will bear, 0 when that is impossible now. */
+/* Queues a host name for resolution.  Returns the ticket that its answer will have, or 0 on failure. */
 extern raft_u64 pgraft_resolver_query(PgraftResolver *resolver, const char *host, unsigned int port);
 
-/* Takes the next answer.  Returns false if there is none now. */
+/* Takes the next answer.  Returns false if there is none. */
 extern bool pgraft_resolver_take(PgraftResolver *resolver, PgraftResolution *resolution);
 
+/* Stops and frees the resolver, without waiting for a lookup in progress.  Accepts NULL. */
 extern void pgraft_resolver_destroy(PgraftResolver *resolver);
 
-/*
- * Resolves a host in the calling thread.  Returns 0 or an EAI_* code.  It blocks unless `flags`
- * has AI_NUMERICHOST.  A NULL host with AI_PASSIVE means all addresses of this machine.
- */
+/* Resolves a host, and returns 0 or an EAI_* code.  Blocks unless flags has AI_NUMERICHOST. */
 extern int	pgraft_resolve_now(const char *host, unsigned int port, int flags,
 							   PgraftAddress *addresses, int max, int *n_addresses);
 
 /* report.c */
+
+/* Allocates the state for throttling log messages.  Returns NULL if out of memory. */
 extern PgraftReport *pgraft_report_create(void);
+
+/* Frees that state. */
 extern void pgraft_report_destroy(PgraftReport *report);
 
-/* Logs that a connection was refused, with a rate limit. */
+/* Logs that a connection was refused, unless the message is throttled. */
 extern void pgraft_report_refusal(PgraftNet *net, const char *remote, PgraftEnd why,
 								  const char *reason);
 
-/* Logs another problem that others can cause.  Lines with the same `key` count as repetitions. */
+/* Logs another problem that a remote side has caused.  Messages with the same key are throttled. */
 extern void pgraft_report_problem(PgraftNet *net, const char *key, PgraftEnd why,
 								  const char *sentence);
 
+/* Formats a message, and passes it to the host's log callback. */
 extern void pgraft_net_log(PgraftNet *net, PgraftNetLogLevel level, const char *format,...)
 			__attribute__((format(printf, 3, 4)));
+
+/* Returns the text for the status of a handshake. */
 extern const char *pgraft_hello_status_text(PgraftHelloStatus status);
 
 /* endpoint.c */
 /* Returns the host of the endpoint in use, and sets *port. */
 extern const char *pgraft_endpoint_host(const PgraftPeer *peer, unsigned int *port);
+
+/* Returns whether the peer has a second endpoint. */
 extern bool pgraft_endpoint_has_other(const PgraftPeer *peer);
+
+/* Switches to the peer's other endpoint. */
 extern void pgraft_endpoint_switch(PgraftPeer *peer);
 
 /* Forgets the addresses, and finds out whether the host is a name that must be resolved. */
@@ -573,7 +616,7 @@ extern void pgraft_endpoint_reset(PgraftPeer *peer);
 /* Makes each round begin with this address, as long as the host name has it. */
 extern void pgraft_endpoint_prefer(PgraftPeer *peer, const PgraftAddress *address);
 
-/* Starts a lookup of the host name, unless one is under way. */
+/* Starts a lookup of the host name, unless one is in progress. */
 extern void pgraft_endpoint_resolve(PgraftPeer *peer);
 
 #endif							/* PGRAFT_NET_INTERNAL_H */

@@ -49,11 +49,19 @@ struct PgraftTls
 #define TLS_FAULT(error, fault, ...) (pgraft_error(error, PGRAFT_ERR_CONFIG, __VA_ARGS__), (fault))
 
 /* ---- credentials.c ---- */
-/* Both leave something to free, also after a fault. */
+
+/*
+ * Reads and parses the TLS files, and returns the first fault.  The caller must free the credentials
+ * even then.
+ */
 extern PgraftTlsFault pgraft_credentials_read(PgraftCredentials *credentials, const PgraftNetOptions *options,
 											  uint64 *fingerprints, PgraftError *error);
+
+/* Parses the contents of those files in the same way.  The key and the revocation list may be absent. */
 extern PgraftTlsFault pgraft_credentials_parse(PgraftCredentials *credentials, const PgraftTlsText *texts,
 											   PgraftError *error);
+
+/* Frees the contents of the credentials. */
 extern void pgraft_credentials_free(PgraftCredentials *credentials);
 
 /* Returns the text of OpenSSL's oldest queued error, which names the cause.  Empties the queue. */
@@ -63,7 +71,8 @@ extern const char *pgraft_tls_queued_error(void);
 extern int64 pgraft_expiry_time(const ASN1_TIME *time);
 
 /* ---- verify.c ---- */
-/* Returns false if memory is short. */
+
+/* Adds the CAs and the revocation lists to an OpenSSL store.  Returns false if out of memory. */
 extern bool pgraft_verify_fill_store(X509_STORE *store, const PgraftCredentials *credentials);
 
 /*
@@ -73,16 +82,16 @@ extern bool pgraft_verify_fill_store(X509_STORE *store, const PgraftCredentials 
 extern PgraftTlsFault pgraft_verify_own(const PgraftTls *tls, uint32 ignored, PgraftCertificates **chain,
 										PgraftError *error);
 
-/* Whether a list revokes a certificate of this chain in PEM. */
+/* Returns whether a revocation list names a certificate of this PEM chain. */
 extern bool pgraft_verify_is_revoked(const PgraftTls *tls, const char *chain);
 
-/* Whether one of the lists is from the CA that issued the chain's first certificate. */
+/* Returns whether one of the lists is from the CA that issued the chain's first certificate. */
 extern bool pgraft_verify_has_list(const PgraftLists *lists, const PgraftCertificates *chain);
 
 /* Writes a name as messages show it, into PGRAFT_TLS_LABEL_SIZE bytes.  Returns the label. */
 extern const char *pgraft_verify_label(const X509_NAME *name, char *label);
 
-/* found gets the certificate's first name, fit to be logged. */
+/* Returns whether the certificate contains the name.  `found` receives its first name, safe for logging. */
 extern bool pgraft_verify_name(X509 *certificate, const char *name, char *found, size_t found_size);
 
 /* ---- expiry.c ---- */

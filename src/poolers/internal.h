@@ -87,50 +87,69 @@ typedef struct PgraftPooler
 } PgraftPooler;
 
 /* ---- console.c ---- */
-/* In TopMemoryContext.  It may have failed already. */
+
+/*
+ * Begins to connect to a pooler's console.  The result is in TopMemoryContext, and may already have
+ * failed.
+ */
 extern PgraftConsole *pgraft_console_open(const char *conninfo, const char *name, raft_time now);
+
+/* Closes the connection and frees the console. */
 extern void pgraft_console_free(PgraftConsole *console);
 
 /*
- * Takes the next step that is due towards the goal.  Returns when to call this again, unless
- * the socket says something before.
+ * Takes the next step toward the requested state.  Returns when to call it again, unless the socket is
+ * ready earlier.
  */
 extern raft_time pgraft_console_tend(PgraftConsole *console, const PgraftPoolerGoal *goal,
 									 raft_time now);
 
-/* The socket is ready. */
+/* Continues connecting, or reads results, when the socket is ready. */
 extern void pgraft_console_receive(PgraftConsole *console, raft_time now);
+
+/* Returns whether the console has reached the requested state. */
 extern bool pgraft_console_has(const PgraftConsole *console, const PgraftPoolerGoal *goal);
 
-/* Both are identified, and `older` was open when `newer` sent its query. */
+/*
+ * Returns whether two consoles lead to the same process.  Both must be identified, and `older` must
+ * have been open when `newer` was queried.
+ */
 extern bool pgraft_console_is_same_process(const PgraftConsole *older, const PgraftConsole *newer);
 
 /* ---- pooler.c ---- */
-/* In TopMemoryContext. */
+
+/* Creates a pooler in TopMemoryContext, without connecting. */
 extern PgraftPooler *pgraft_pooler_create(const char *conninfo);
+
+/* Closes all connections of a pooler, and frees it. */
 extern void pgraft_pooler_free(PgraftPooler *pooler);
 
-/* As pgraft_console_tend(), for all its processes. */
+/* Does pgraft_console_tend() for all processes of a pooler, and searches for more. */
 extern raft_time pgraft_pooler_tend(PgraftPooler *pooler, const PgraftPoolerGoal *goal,
 									raft_time now);
 
-/* Returns whether each process that answers has reached the goal. */
+/* Returns whether each connected process has reached the requested state. */
 extern bool pgraft_pooler_has(const PgraftPooler *pooler, const PgraftPoolerGoal *goal);
 
-/* All its processes answer, and it is most unlikely that there is another one. */
+/* Returns whether all its processes answer, and another one is very unlikely to exist. */
 extern bool pgraft_pooler_is_known(const PgraftPooler *pooler);
 
 /* ---- list.c ---- */
 extern List *pgraft_pooler_list;	/* of PgraftPooler */
 
-/* At the start of the process: adds the poolers that an earlier one may have left paused. */
+/* Adds the poolers that a previous worker may have left paused.  Called at startup. */
 extern void pgraft_poolers_recall(void);
+
+/* Updates the list from pgraft.poolers.  Unchanged poolers keep their connections. */
 extern void pgraft_poolers_read_settings(raft_time now);
 
-/* Records that all that answer may be paused from now on.  durably: this server pauses them. */
+/*
+ * Records that all poolers that answer may be paused from now on.  Set `durably` if this server pauses
+ * them.
+ */
 extern void pgraft_poolers_expect_pause(bool durably);
 
-/* Forgets what needs no RESUME any more.  `goal` is the present one. */
+/* Forgets the poolers that no longer need a RESUME.  `wish` is the currently requested state. */
 extern void pgraft_poolers_settle(const PgraftPoolerGoal *goal, raft_time now);
 
 #endif							/* PGRAFT_POOLERS_INTERNAL_H */

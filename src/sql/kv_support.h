@@ -17,12 +17,14 @@
 #define ERRCODE_PGRAFT_LEASE_ENDED MAKE_SQLSTATE('R', 'F', '0', '0', '1')
 #define ERRCODE_PGRAFT_HISTORY_LOST MAKE_SQLSTATE('R', 'F', '0', '0', '2')
 
+/* Converts PgraftBytes to PgraftText without copying. */
 static inline PgraftText
 pgraft_text_of(PgraftBytes bytes)
 {
 	return pgraft_text(bytes.data, bytes.length);
 }
 
+/* Converts UTF-8 to a text datum in the database's encoding. */
 static inline Datum
 pgraft_text_datum(PgraftText utf8)
 {
@@ -31,17 +33,19 @@ pgraft_text_datum(PgraftText utf8)
 
 /* ---- kv_change.c ---- */
 
-/* A revision, lease or limit: ERROR if it is null or negative. */
+/* Returns a revision, lease or limit.  Raises an error if it is null or negative. */
 extern uint64 pgraft_argument_count(FunctionCallInfo fcinfo, int n, const char *name);
 
-/* Before a function that changes the store reads it: ERROR if this session or cluster cannot. */
+/* Raises an error unless this session may change the store and the cluster's format version has leases. */
 extern void pgraft_prepare_change(const char *function);
 
-/* Proposes the command.  False for PGRAFT_STORE_FAILED; other refusals are an ERROR. */
+/* Proposes the command.  Returns false for PGRAFT_STORE_FAILED, and raises an error for other refusals. */
 extern bool pgraft_change_store(const PgraftStoreCommand *change, uint64 *number);
 
-/* ERROR 55P03 for a key that is a lock, or for a prefix that has one. */
+/* Raises error 55P03 for a key that is a lock, or for a prefix that contains one. */
 extern void pgraft_raise_locked(PgraftText key, bool is_prefix);
+
+/* Raises the error for a lease that has ended or does not exist. */
 extern void pgraft_raise_lease_ended(uint64 lease);
 
 /* ---- kv_grants.c ---- */
@@ -60,20 +64,27 @@ typedef struct PgraftGrants
 	List	   *list;			/* of PgraftGrant */
 } PgraftGrants;
 
+/* Returns all grants by prefix, with the requested consistency. */
 extern PgraftGrants pgraft_read_grants(bool linearizable);
 
-/* The revision alone, from this member's copy. */
+/* Returns the revision of the grants in this member's copy, or 0 if there never were any. */
 extern uint64 pgraft_grants_revision(void);
 
-/* Add a column, which is null if the encoding of this database cannot show the text. */
+/* Adds a prefix as a column, or null if this database's encoding cannot represent it. */
 extern void pgraft_row_prefix(PgraftRow *row, PgraftText prefix);
+
+/* Adds the name of a role as a column, or null if it is invalid in this database's encoding. */
 extern void pgraft_row_role(PgraftRow *row, const char *role);
 
 /* ---- kv_cursor.c ---- */
 
+/* Installs the executor hook that records which user has started a query. */
 extern void pgraft_record_query_starters(void);
 
-/* The owner of a SECURITY DEFINER function that has started the calling query, or else the current user. */
+/*
+ * Returns the owner of a SECURITY DEFINER function that started the calling query, or else the current
+ * user.
+ */
 extern Oid	pgraft_query_starter(FunctionCallInfo fcinfo);
 
 /* ---- kv_access.c ---- */
@@ -88,19 +99,22 @@ typedef struct PgraftAccess
 } PgraftAccess;
 
 /*
- * Each function that the SQL scripts open to PUBLIC must call one of these three.  They raise an ERROR for
- * a user without a grant.  Only a user who needs grants waits for the leader here.
+ * Returns which keys the caller may use, and raises an error for a user without any grant.  Each
+ * function that the SQL scripts open to PUBLIC must call this function or one of the next two.  Only a
+ * user who depends on grants waits for the leader here.
  */
 extern const PgraftAccess *pgraft_access(FunctionCallInfo fcinfo, bool linearizable);
+
+/* Does the same for a function that writes.  Raises an error if the user may write no key. */
 extern const PgraftAccess *pgraft_access_to_write(FunctionCallInfo fcinfo);
 
-/* Includes pgraft_prepare_read() for all users. */
+/* Does the same for a function that reads, and includes pgraft_prepare_read() for all users. */
 extern const PgraftAccess *pgraft_access_to_read(FunctionCallInfo fcinfo, bool linearizable);
 
 /* Returns false if this member has applied a change of the grants since it gave that access. */
 extern bool pgraft_access_is_current(const PgraftAccess *access);
 
-/* ERROR unless the user has this key, and so all keys that begin with it. */
+/* Raises an error unless the user may read or write this key, and thus all keys that begin with it. */
 extern void pgraft_require_key(const PgraftAccess *access, PgraftText key, bool to_write);
 
 /*
@@ -109,24 +123,29 @@ extern void pgraft_require_key(const PgraftAccess *access, PgraftText key, bool 
  */
 extern bool pgraft_report_hidden_prefix(const PgraftAccess *access, PgraftText prefix, int elevel);
 
-/* The same for one key. */
+/* Does the same for one key. */
 extern bool pgraft_report_hidden_key(const PgraftAccess *access, PgraftText key, int elevel);
 
-/* False if there is no such role. */
+/* Returns whether the user has the privileges of the role.  Returns false if the role does not exist. */
 extern bool pgraft_user_has_privileges_of(Oid user, const char *role);
 
-/* The same for the current user. */
+/* Does the same for the current user. */
 extern bool pgraft_has_privileges_of(const char *role);
 
 /* ---- kv_lease.c ---- */
 
-/* False if the lease has ended.  Queries the leader only if this member lacks it. */
+/*
+ * Finds a lease, and returns false if it has ended.  Queries the leader only if this member does not
+ * have it.
+ */
 extern bool pgraft_await_lease(uint64 number, PgraftLease *lease);
 
-/* The same.  ERROR if it is another role's. */
+/* Returns whether the lease exists.  Raises an error if it belongs to another role. */
 extern bool pgraft_require_own_lease(uint64 number);
 
 /* ---- kv_dump.c: reads a range at exactly one revision, after all earlier committed writes ---- */
+
+/* Scans the store, or a snapshot if concurrent writes disturb the scan. */
 extern void pgraft_scan_one_revision(const PgraftKvRange *range, PgraftKvReader *reader, int timeout_ms);
 
 #endif							/* PGRAFT_SQL_KV_SUPPORT_H */

@@ -39,71 +39,101 @@ pgraft_has_argument(FunctionCallInfo fcinfo, int n)
 	return n < PG_NARGS() && !PG_ARGISNULL(n);
 }
 
-/* ERROR 22004 when argument n is NULL; name is its SQL name. */
+/* Raises error 22004 if argument n is null.  `name` is its name in SQL. */
 extern void pgraft_argument_required(FunctionCallInfo fcinfo, int n, const char *name);
 
+/* Returns a node id.  Raises an error unless it is positive. */
 extern raft_id pgraft_argument_node_id(FunctionCallInfo fcinfo, int n);
+
+/* Returns a port.  Raises an error unless it is from 1 to 65535. */
 extern unsigned int pgraft_argument_port(FunctionCallInfo fcinfo, int n);
+
+/* Returns a member's role, as pgraft_role_of_text() does. */
 extern int	pgraft_argument_role(FunctionCallInfo fcinfo, int n);
+
+/* Checks an address, and copies it into RAFT_ADDRESS_SIZE bytes. */
 extern void pgraft_argument_address(FunctionCallInfo fcinfo, int n, char *address);
+
+/* Returns the role for "voter", "learner" or "witness".  Raises an error for any other text. */
 extern int	pgraft_role_of_text(const char *role);
 
-/* ERROR 22023 unless it can be an address or a name of less than `size` bytes. */
+/* Raises error 22023 unless the value is a valid address or name of less than `size` bytes. */
 extern void pgraft_check_plain_text(const char *value, const char *name, size_t size);
 
-/* NULL gives "", the host's default. */
+/*
+ * Checks a member's name, and copies it into RAFT_NAME_SIZE bytes.  Null gives "", which means the
+ * default.
+ */
 extern void pgraft_argument_name(FunctionCallInfo fcinfo, int n, char *name);
 
-/* NULL gives pgraft.request_timeout. */
+/* Returns a timeout in milliseconds.  Null gives pgraft.request_timeout. */
 extern int	pgraft_argument_timeout(FunctionCallInfo fcinfo, int n);
 
+/* Returns an interval, which must not be null. */
 extern const Interval *pgraft_argument_interval(FunctionCallInfo fcinfo, int n, const char *name);
 
-/* Rounded up. */
+/* Returns an interval in milliseconds, rounded up. */
 extern double pgraft_milliseconds(const Interval *span);
 
-/* When the interval "timeout" is over, by pgraft_monotonic_ms(). */
+/* Returns when the interval "timeout" will have passed, by pgraft_monotonic_ms(). */
 extern raft_time pgraft_argument_deadline(FunctionCallInfo fcinfo, int n);
 
+/* Returns a key or a prefix in UTF-8.  Raises an error if its length is invalid. */
 extern PgraftBytes pgraft_argument_key(FunctionCallInfo fcinfo, int n, const char *name,
 									   bool may_be_empty);
+
+/* Returns a text in UTF-8.  Raises an error if it is null or too large for a command. */
 extern PgraftBytes pgraft_argument_text(FunctionCallInfo fcinfo, int n, const char *name);
+
+/* Returns a bytea.  Raises an error if it is null or too large for a command. */
 extern PgraftBytes pgraft_argument_bytea(FunctionCallInfo fcinfo, int n, const char *name);
 
-/* ERROR unless it can be the key of a client, or unless a command can have so many bytes. */
+/* Raises an error unless this can be a client's key. */
 extern void pgraft_check_key(PgraftText key, const char *name);
+
+/* Raises an error if an argument of this length cannot fit into a command. */
 extern void pgraft_check_size(size_t length, const char *name);
 
-/* A bytea that holds UTF-8 text, whatever the database's encoding is.  Other bytes are an ERROR. */
+/*
+ * Returns a bytea, and raises an error unless it is valid UTF-8.  The database's encoding does not
+ * matter.
+ */
 extern PgraftBytes pgraft_argument_utf8(FunctionCallInfo fcinfo, int n, const char *name);
+
+/* Does the same for a key, and also checks its length. */
 extern PgraftBytes pgraft_argument_utf8_key(FunctionCallInfo fcinfo, int n, const char *name);
 
-/* true = linearizable, false = local; anything else is an ERROR */
+/* Returns true for "linearizable" and false for "local".  Raises an error for anything else. */
 extern bool pgraft_argument_consistency(FunctionCallInfo fcinfo, int n);
 
-/* UTF-8 to text in the database's encoding; ERROR when it has no such character. */
+/* Converts UTF-8 to text in the database's encoding.  Raises an error for a character that it lacks. */
 extern text *pgraft_utf8_to_text(const char *data, size_t length);
 
-/* The same, NULL instead of the ERROR, and for bytes that are not text at all. */
+/* Does the same, but returns NULL if the bytes are not valid UTF-8 or cannot be converted. */
 extern text *pgraft_bytes_to_text_or_null(const char *data, size_t length);
 
-/* Refused in parallel workers: a plan may run a worker's part twice. */
+/* Raises an error in a parallel worker, because a plan may run a worker's part twice. */
 extern void pgraft_refuse_parallel(void);
 
-/* ERROR unless this member's store can be read; first, when linearizable, waits
- * until it has everything that was committed before the call. */
+/*
+ * Raises an error unless this member's store can be read.  A linearizable read first waits until the
+ * store has everything that was committed before the call.
+ */
 extern void pgraft_prepare_read(bool linearizable);
 
-/* Like a linearizable pgraft_prepare_read().  Returns the applied index that it has waited for. */
+/* Does what a linearizable pgraft_prepare_read() does, and returns the applied index. */
 extern uint64 pgraft_await_committed(void);
 
-/* ERROR in a transaction that is read-only.  The function's name is without "pgraft_". */
+/* Raises an error in a read-only transaction.  `function` is the name without "pgraft_". */
 extern void pgraft_refuse_read_only(const char *function);
 
-/* Before a change of members or roles: ERROR without preloading, in parallel, or if read-only. */
+/*
+ * Raises an error unless this session may change the cluster: the library is preloaded, and the
+ * session is neither parallel nor read-only.
+ */
 extern void pgraft_require_may_change(void);
 
-/* Proposes; the worker answers once this member has applied it. */
+/* Proposes a command, and returns the answer once this member has applied it. */
 extern PgraftCall pgraft_propose(const PgraftCommand *command);
 
 /* ----------------------------------------------------------------
@@ -120,40 +150,52 @@ typedef struct PgraftRow
 	bool		nulls[PGRAFT_MAX_COLUMNS];
 } PgraftRow;
 
+/* Begins an empty row. */
 extern void pgraft_row_begin(PgraftRow *row);
+
+/* Adds a null. */
 extern void pgraft_row_null(PgraftRow *row);
+
+/* Adds a boolean. */
 extern void pgraft_row_bool(PgraftRow *row, bool value);
+
+/* Adds an integer. */
 extern void pgraft_row_int(PgraftRow *row, int value);
+
+/* Adds a bigint. */
 extern void pgraft_row_u64(PgraftRow *row, uint64 value);
 
-/* NULL for zero, where zero means unknown or none */
+/* Adds a bigint, or null for 0. */
 extern void pgraft_row_id(PgraftRow *row, uint64 value);
+
+/* Adds a pg_lsn, or null for an invalid one. */
 extern void pgraft_row_lsn(PgraftRow *row, uint64 lsn);
+
+/* Adds a double precision value. */
 extern void pgraft_row_float(PgraftRow *row, double value);
 
-/* NULL for NULL and for "" */
+/* Adds a text, or null for NULL and "". */
 extern void pgraft_row_string(PgraftRow *row, const char *value);
+
+/* Adds a datum of any type. */
 extern void pgraft_row_datum(PgraftRow *row, Datum value);
 
-/* NULL for 0 */
+/* Adds a timestamptz, or null for 0. */
 extern void pgraft_row_timestamp(PgraftRow *row, TimestampTz value);
 
-/* Of a set-returning function that called InitMaterializedSRF(). */
+/* Adds the row to the result of a set-returning function that has called InitMaterializedSRF(). */
 extern void pgraft_row_store(PgraftRow *row, FunctionCallInfo fcinfo);
 
-/* Of a function that returns one row. */
+/* Returns the row as the result of a function with a composite type. */
 extern Datum pgraft_row_result(PgraftRow *row, FunctionCallInfo fcinfo);
 
-/*
- * ---- snapshot.c: the statement's snapshot no longer holds up replay, if this call is the whole
- * statement.  The caller must read no table afterwards. ----
- */
+/* Stops advertising the session's xmin on a standby, if that is safe. */
 extern void pgraft_release_snapshot(FunctionCallInfo fcinfo);
 
-/* In a procedure: commits, or raises an ERROR inside a transaction block. */
+/* Commits within a procedure.  Raises an error inside a transaction block. */
 extern void pgraft_commit_before_wait(FunctionCallInfo fcinfo, const char *procedure);
 
-/* The same, but it also works in a transaction block that has no snapshot besides that of the CALL. */
+/* Does the same, but also works in a transaction block whose only snapshot is that of the CALL. */
 extern void pgraft_drop_snapshots_before_wait(FunctionCallInfo fcinfo, const char *procedure);
 
 /* ---- privileges.c ---- */
@@ -165,8 +207,8 @@ extern bool pgraft_has_all_keys(Oid function, Oid user);
 extern bool pgraft_may_act_as(FunctionCallInfo fcinfo, const char *role);
 
 /*
- * Raises an ERROR otherwise.  Each function of pgraft_admin, pgraft_writer and pgraft_proxy begins with this,
- * unless it calls pgraft_access_to_write().
+ * Raises an error unless pgraft_may_act_as() is true.  Each function of pgraft_admin, pgraft_writer
+ * and pgraft_proxy begins with this, unless it calls pgraft_access_to_write().
  */
 extern void pgraft_require_role(FunctionCallInfo fcinfo, const char *role);
 
@@ -174,13 +216,17 @@ extern void pgraft_require_role(FunctionCallInfo fcinfo, const char *role);
 extern uint64 pgraft_catalog_changes(void);
 
 /* ---- kv_list.c: makes entries the rows of a function that called InitMaterializedSRF() ---- */
+
+/* Returns a reader that stores each entry as a row. */
 extern PgraftKvReader pgraft_row_reader(FunctionCallInfo fcinfo, bool want_values);
 
-/* The same with keys and values as bytea, in UTF-8. */
+/* Returns such a reader with keys and values as bytea, in UTF-8. */
 extern PgraftKvReader pgraft_bytes_reader(FunctionCallInfo fcinfo);
 
 /* ---- health.c: what each other member that is there says is out of order with it ---- */
 typedef void (*PgraftReportReader) (FunctionCallInfo fcinfo, uint32 id, const char *text);
+
+/* Calls the reader with the problem report of each other member that answers. */
 extern void pgraft_each_report(FunctionCallInfo fcinfo, PgraftReportReader reader);
 
 /* ---- ha.c ---- */
@@ -191,7 +237,7 @@ extern void pgraft_each_report(FunctionCallInfo fcinfo, PgraftReportReader reade
 /* Returns a palloc'd copy of the cluster document. */
 extern PgraftHaDocument *pgraft_copy_document(void);
 
-/* The same, but raises an ERROR outside HA mode, and before the cluster's first primary. */
+/* Returns such a copy, but raises an error outside HA mode and before the cluster's first primary. */
 extern PgraftHaDocument *pgraft_require_document(void);
 
 /* Returns whether this server is a primary that accepts writes now. */

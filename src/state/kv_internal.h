@@ -104,6 +104,7 @@ extern KvRoot *pgraft_kv_root;
 /* Where this process has mapped the overflow; NULL = nowhere yet. */
 extern KvBlock *pgraft_kv_overflow;
 
+/* Returns the address of a block, in the main segment or in the overflow. */
 static inline KvBlock *
 pgraft_kv_block(KvRef ref)
 {
@@ -113,13 +114,17 @@ pgraft_kv_block(KvRef ref)
 	return ref <= root->n_blocks ? &root->blocks[ref - 1] : &pgraft_kv_overflow[ref - 1 - root->n_blocks];
 }
 
+/* Returns the tree node in a block. */
 static inline KvNode *
 pgraft_kv_node(KvRef ref)
 {
 	return &pgraft_kv_block(ref)->node;
 }
 
-/* Inline, because a search needs it at each format version of the tree. */
+/*
+ * Returns the first piece of an entry's bytes.  It is inline because a search needs it at each level
+ * of the tree.
+ */
 static inline KvPiece
 pgraft_kv_first_piece(const KvNode *node)
 {
@@ -133,16 +138,18 @@ pgraft_kv_first_piece(const KvNode *node)
 
 /* ---- kv.c ---- */
 
-/* Around reading, in any process: not for longer than some milliseconds. */
+/* Takes the store's lock in shared mode.  Hold it for a few milliseconds at most. */
 extern void pgraft_kv_read_lock(void);
+
+/* Releases that lock. */
 extern void pgraft_kv_read_unlock(void);
 
-/* A consistent copy of the published counters, without a lock. */
+/* Copies the published counters consistently, without a lock. */
 extern void pgraft_kv_read_stats(PgraftKvStats *stats);
 
 /* ---- kv_history.c ---- */
 
-/* In the worker, with the store's lock. */
+/* Appends a change to the history, and marks its watchers.  The worker holds the store's lock. */
 extern void pgraft_kv_history_add(const PgraftChange *change);
 
 /* Marks the sessions that wait for such a change, for pgraft_kv_wake_watchers(). */
@@ -150,20 +157,27 @@ extern void pgraft_kv_history_notify(const PgraftChange *change);
 
 /* ---- kv_memory.c ---- */
 
+/* Empties the tree, and makes all blocks free. */
 extern void pgraft_kv_memory_reset(void);
 
 /* Returns a block without successor; there is one as long as the sums say so. */
 extern KvRef pgraft_kv_take_block(void);
+
+/* Returns a chain of blocks to the free list. */
 extern void pgraft_kv_give_blocks(KvRef first);
 
 /* Gives the blocks of a tree back little by little, as they are needed. */
 extern void pgraft_kv_discard(KvRef tree);
 
-/* Makes the node that of the record, with as many blocks as that takes. */
+/* Stores the record in the node, with as many blocks as it needs. */
 extern void pgraft_kv_write(KvNode *node, const PgraftKvRecord *record);
 
 /* ---- kv_entry.c ---- */
+
+/* Advances to the entry's next piece.  Returns false after the last one. */
 extern bool pgraft_kv_next_piece(KvPiece *piece);
+
+/* Copies `length` bytes of an entry's key and value, starting at `offset`. */
 extern void pgraft_kv_copy(const KvNode *node, uint32 offset, char *to, uint32 length);
 
 /* Fills all but key and value. */
@@ -171,53 +185,71 @@ extern void pgraft_kv_describe(const KvNode *node, PgraftKvRecord *record);
 
 /* ---- kv_overflow.c ---- */
 
-/* In the postmaster, whenever it creates shared memory. */
+/* Creates the overflow file, or empties it.  The postmaster calls it whenever it creates shared memory. */
 extern void pgraft_kv_overflow_create(void);
+
+/* Returns whether the overflow file could be created. */
 extern bool pgraft_kv_overflow_exists(void);
 
-/* With the store's lock.  Both raise an error if the system has no memory. */
+/* Maps the overflow into this process, or raises an error.  The caller holds the store's lock. */
 extern void pgraft_kv_overflow_attach(void);
+
+/* Extends the overflow to at least n_blocks, or raises an error.  The caller holds the store's lock. */
 extern void pgraft_kv_overflow_grow(uint32 n_blocks);
 
-/* Returns all of its memory to the system. */
+/* Releases all memory of the overflow to the system. */
 extern void pgraft_kv_overflow_empty(void);
 
 /* ---- kv_tree.c ---- */
 
+/* Returns the node with this key, or 0. */
 extern KvRef pgraft_kv_find(const char *key, uint32 key_length);
 
-/* The first key that is not before the given one; or, with after, behind it. */
+/*
+ * Returns the first node whose key is at least the given one, or greater if `after` is set.  Returns 0
+ * if there is none.
+ */
 extern KvRef pgraft_kv_seek(const char *key, uint32 key_length, bool after);
+
+/* Returns the next node in key order, or 0. */
 extern KvRef pgraft_kv_next(KvRef ref);
+
+/* Returns whether the node's key begins with the prefix. */
 extern bool pgraft_kv_begins_with(const KvNode *node, const char *prefix, uint32 prefix_length);
+
+/* Returns the sums of a node without those of its subtrees. */
 extern KvSums pgraft_kv_own_sums(const KvNode *node);
 
-/* Of all keys that begin with the prefix. */
+/* Returns the sums of all keys that begin with the prefix. */
 extern KvSums pgraft_kv_prefix_sums(const char *prefix, uint32 prefix_length);
 
-/* The node's own sums become these. */
+/* Replaces a node's own sums, and updates its ancestors. */
 extern void pgraft_kv_set_sums(KvRef ref, KvSums sums);
+
+/* Inserts a new node, whose own sums are set.  The key must not be in the tree. */
 extern void pgraft_kv_insert(KvRef ref, const char *key, uint32 key_length);
+
+/* Unlinks a node from the tree without freeing it. */
 extern void pgraft_kv_remove(KvRef ref);
 
-/* Takes all keys that begin with prefix out, as a tree of their own. */
+/* Cuts all keys with the prefix out of the tree, and returns them as a tree of their own. */
 extern KvRef pgraft_kv_cut(const char *prefix, uint32 prefix_length);
 
 /* ---- kv_image.c ---- */
 
-/* The image that is being read, or 0. */
+/* Returns the number of the image that is being read, or 0. */
 extern uint32 pgraft_kv_image_number(void);
 
-/* A new node is not a part of it. */
+/* Marks a new node as not part of the current image. */
 extern void pgraft_kv_image_add(KvNode *node);
 
-/* Before a node is changed, removed or given back. */
+/* Visits a node that is about to be changed or freed, if the current image still needs it. */
 extern void pgraft_kv_image_changing(KvNode *node);
 
-/* The walk continues after a node that is about to be removed... */
+/* Moves the image's cursor past a node that is about to be removed. */
 extern void pgraft_kv_image_leave(KvRef ref);
 
-/* ...or behind keys that were cut out, and are not discarded yet. */
+/* Moves the cursor past keys that were cut out.  Call it before they are discarded. */
 extern void pgraft_kv_image_leave_prefix(const char *prefix, uint32 prefix_length);
 
 /* Advances the walk through the tree by one step.  Returns false if it had nothing left to visit. */

@@ -23,21 +23,22 @@ typedef struct StateNumbers
 	int			format_version; /* of the cluster (version.h) */
 } StateNumbers;
 
+/* Returns the counters of the replicated state. */
 extern StateNumbers pgraft_state_numbers(void);
 
-/* Empties the state.  No snapshot may be under way: see pgraft_state_reset(). */
+/* Empties the state.  No snapshot may be in progress: see pgraft_state_reset(). */
 extern void pgraft_state_clear(void);
 
 /*
- * The last step of loading, when store, sessions and document are there.  False
- * when the state then has another hash than it should.
+ * Completes the loading of a snapshot, after the store, the sessions and the document.  Returns false
+ * if the state does not have the expected hash.
  */
 extern bool pgraft_state_adopt(const StateNumbers *numbers, uint64 hash);
 
-/* What is being loaded was written by a newer release. */
+/* Records that the data being loaded was written by a newer release. */
 extern void pgraft_state_record_newer(void);
 
-/* In a PG_CATCH block of the worker: reports, releases what was locked. */
+/* Logs the current error and releases all LWLocks, in a PG_CATCH block of the worker. */
 extern void pgraft_state_report_caught(MemoryContext context);
 
 #endif							/* PGRAFT_STATE_INTERNAL_H */

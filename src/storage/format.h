@@ -128,40 +128,84 @@ typedef struct PgraftTail
 	size_t		torn_bytes;
 } PgraftTail;
 
+/* Stores a 32-bit integer in little-endian order. */
 extern void pgraft_put32(unsigned char *p, uint32 value);
+
+/* Stores a 64-bit integer in little-endian order. */
 extern void pgraft_put64(unsigned char *p, raft_u64 value);
+
+/* Reads a little-endian 32-bit integer. */
 extern uint32 pgraft_get32(const unsigned char *p);
+
+/* Reads a little-endian 64-bit integer. */
 extern raft_u64 pgraft_get64(const unsigned char *p);
+
+/* Returns the CRC-32C of the data. */
 extern uint32 pgraft_crc32c(const void *data, size_t length);
 
+/* Returns the salt for a new segment.  It is never 0. */
 extern raft_u64 pgraft_segment_salt(raft_u64 member_uid, raft_u64 sequence,
 									raft_u64 now_us);
+
+/* Encodes a segment header, with its checksum. */
 extern void pgraft_segment_encode(unsigned char *buffer,
 								  const PgraftSegmentHeader *header);
+
+/*
+ * Decodes a segment header, and returns its kind, such as valid, blank or damaged.  *reason explains a
+ * fault.
+ */
 extern PgraftHeaderKind pgraft_segment_decode(const unsigned char *buffer,
 											  PgraftSegmentHeader *header,
 											  const char **reason);
 
+/* Encodes a batch header, and stores its checksum in header->crc. */
 extern void pgraft_batch_encode(unsigned char *buffer, PgraftBatchHeader *header);
+
+/* Decodes a batch header.  Returns false and sets *reason if it is invalid. */
 extern bool pgraft_batch_decode(const unsigned char *buffer,
 								PgraftBatchHeader *header, const char **reason);
 
+/* Returns the size of a record on disk, including padding. */
 extern size_t pgraft_record_bytes(const PgraftRecord *record);
+
+/* Encodes a record, and returns that size. */
 extern size_t pgraft_record_encode(unsigned char *buffer,
 								   const PgraftRecord *record);
+
+/*
+ * Reads the record at *offset, and advances *offset.  Returns 1, or 0 at the end of the payload, or -1
+ * with *reason set.
+ */
 extern int	pgraft_record_next(const unsigned char *payload, size_t length,
 							   size_t *offset, PgraftRecord *record,
 							   const char **reason);
+
+/*
+ * Applies a record to the state of the log.  Returns false with *reason set, and changes nothing, if
+ * the record contradicts the state.
+ */
 extern bool pgraft_scan_state_apply(PgraftLogState *state, const PgraftRecord *record,
 									const char **reason);
+
+/* Returns whether two states of the log are equal. */
 extern bool pgraft_state_equal(const PgraftLogState *a, const PgraftLogState *b);
 
 /* walk.c */
+
+/* Begins a walk over the batches of a segment in memory. */
 extern void pgraft_walk_begin(PgraftWalk *walk, const unsigned char *data,
 							  size_t bytes, const PgraftSegmentHeader *header);
+
+/*
+ * Verifies the next batch, applies its records to walk->state and advances.  Without a valid batch it
+ * stays where it is.
+ */
 extern PgraftWalkResult pgraft_walk_next(PgraftWalk *walk,
 										 PgraftBatchHeader *batch,
 										 const unsigned char **payload);
+
+/* Searches the rest of the segment for proof of what was durable, and for remains that must be cut off. */
 extern void pgraft_walk_tail(const PgraftWalk *walk, PgraftTail *tail);
 
 #endif							/* PGRAFT_STORAGE_FORMAT_H */

@@ -26,27 +26,49 @@
  * files.c
  * ----------------------------------------------------------------
  */
+
+/* Sets an error from errno, and returns its code.  `action` completes "could not ...". */
 extern PgraftErrorCode pgraft_io_error(PgraftError *error, const char *action,
 									   const char *path);
+
+/* Sets the error for a failed flush.  It is always PGRAFT_ERR_IO, because a flush must not be retried. */
 extern PgraftErrorCode pgraft_flush_error(PgraftError *error, const char *action,
 										  const char *path);
+
+/* Joins a directory and a name.  The caller has checked that the result fits. */
 extern void pgraft_path(char *path, const char *directory, const char *name);
+
+/* Reads exactly n bytes.  A file that ends too early counts as corrupt. */
 extern PgraftErrorCode pgraft_read_at(PgraftIo *io, int fd, const char *path,
 									  void *buffer, size_t n, off_t offset,
 									  PgraftError *error);
+
+/* Writes exactly n bytes. */
 extern PgraftErrorCode pgraft_write_at(PgraftIo *io, int fd, const char *path,
 									   const void *buffer, size_t n, off_t offset,
 									   PgraftError *error);
+
+/* Fills the range [from, to) with zeros. */
 extern PgraftErrorCode pgraft_write_zeros(PgraftIo *io, int fd, const char *path,
 										  off_t from, off_t to, PgraftError *error);
+
+/* Flushes a directory. */
 extern PgraftErrorCode pgraft_sync_directory(PgraftIo *io, const char *directory,
 											 PgraftError *error);
+
+/* Flushes the parent of a directory. */
 extern PgraftErrorCode pgraft_sync_parent(PgraftIo *io, const char *directory,
 										  PgraftError *error);
+
+/* Removes a file.  A missing file is not an error. */
 extern PgraftErrorCode pgraft_remove(PgraftIo *io, const char *directory,
 									 const char *name, PgraftError *error);
+
+/* Sets and returns PGRAFT_ERR_CORRUPT, with file, offset and reason. */
 extern PgraftErrorCode pgraft_corrupt(PgraftError *error, const char *file,
 									  raft_u64 offset, const char *reason);
+
+/* Enlarges an array to at least `wanted` elements.  Returns false if out of memory. */
 extern bool pgraft_grow(void **array, size_t *allocated, size_t wanted,
 						size_t element);
 
@@ -67,13 +89,24 @@ typedef struct PgraftFileList
 	bool		out_of_memory;
 } PgraftFileList;
 
+/* Lists a directory.  The caller frees list->names, even after an error. */
 extern PgraftErrorCode pgraft_list_files(PgraftIo *io, const char *directory,
 										 PgraftFileList *list, PgraftError *error);
+
+/* Returns whether this is the name of a segment file, and if so sets *slot. */
 extern bool pgraft_parse_segment_name(const char *name, uint32 *slot);
+
+/* Returns whether this is the name of a snapshot file, and if so sets *index and *term. */
 extern bool pgraft_parse_snapshot_name(const char *name, raft_index *index,
 									   raft_term *term);
+
+/* Returns whether the name ends with ".tmp". */
 extern bool pgraft_is_temporary_name(const char *name);
+
+/* Formats the name of a segment file. */
 extern void pgraft_segment_name(char *name, uint32 slot);
+
+/* Formats the name of a snapshot file. */
 extern void pgraft_snapshot_name(char *name, raft_index index, raft_term term);
 
 typedef struct PgraftSegment
@@ -99,26 +132,43 @@ typedef struct PgraftSegmentList
 	uint32		max_slot;
 } PgraftSegmentList;
 
+/*
+ * Reads the headers of all segment files, and sorts the live ones.  A member_uid of 0 matches any.
+ * The caller frees the list, even after an error.
+ */
 extern PgraftErrorCode pgraft_find_segments(PgraftIo *io, const char *directory,
 											raft_u64 member_uid,
 											const PgraftFileList *files,
 											PgraftSegmentList *list,
 											PgraftError *error);
+
+/* Frees the contents of that list. */
 extern void pgraft_free_segments(PgraftSegmentList *list);
+
+/* Reads a whole segment into *data, which grows as needed. */
 extern PgraftErrorCode pgraft_load_segment(PgraftIo *io, const char *directory,
 										   const PgraftSegment *segment,
 										   unsigned char **data, size_t *allocated,
 										   PgraftError *error);
+
+/*
+ * Checks the point where the walk over the newest segment has ended.  Returns PGRAFT_OK if it is the
+ * end of the log; *tail then says whether remains must be cut off.
+ */
 extern PgraftErrorCode pgraft_check_tail(const PgraftWalk *walk,
 										 PgraftWalkResult result,
 										 const PgraftBatchHeader *batch,
 										 const PgraftSegment *segment,
 										 PgraftTail *tail, PgraftError *error);
+
+/* Checks that the walk over an older segment has ended where the next segment's header says. */
 extern PgraftErrorCode pgraft_check_inner_end(const PgraftWalk *walk,
 											  PgraftWalkResult result,
 											  const PgraftSegment *segment,
 											  const PgraftSegment *next,
 											  PgraftError *error);
+
+/* Checks that the oldest segment reaches back to the start of the log. */
 extern PgraftErrorCode pgraft_check_connected(const PgraftSegment *oldest,
 											  const PgraftLogState *final,
 											  PgraftError *error);
@@ -127,6 +177,8 @@ extern PgraftErrorCode pgraft_check_connected(const PgraftSegment *oldest,
  * identity.c
  * ----------------------------------------------------------------
  */
+
+/* Locks the directory.  The lock is tied to *fd, so a crash leaves no stale lock. */
 extern PgraftErrorCode pgraft_lock_directory(PgraftIo *io, const char *directory,
 											 int *fd, PgraftError *error);
 
@@ -167,24 +219,46 @@ typedef struct PgraftSnapshotReader
 	size_t		buffer_allocated;
 } PgraftSnapshotReader;
 
+/*
+ * Creates the temporary file of a snapshot.  The caller has set index, term, config_index and
+ * member_uid.
+ */
 extern PgraftErrorCode pgraft_snapshot_file_begin(PgraftIo *io, const char *directory,
 												  PgraftSnapshotFile *file,
 												  const char *temporary,
 												  const unsigned char *config,
 												  size_t config_length,
 												  PgraftError *error);
+
+/*
+ * Appends data.  After a failure, file->length says how much was taken, and the caller may retry the
+ * rest.
+ */
 extern PgraftErrorCode pgraft_snapshot_file_append(PgraftIo *io,
 												   PgraftSnapshotFile *file,
 												   const unsigned char *data,
 												   size_t length, PgraftError *error);
+
+/* Makes the file durable under its final name.  It may be retried after PGRAFT_ERR_NO_SPACE. */
 extern PgraftErrorCode pgraft_snapshot_file_finish(PgraftIo *io, const char *directory,
 												   PgraftSnapshotFile *file,
 												   PgraftError *error);
+
+/* Closes the file and frees its buffers. */
 extern void pgraft_snapshot_file_free(PgraftIo *io, PgraftSnapshotFile *file);
+
+/*
+ * Opens the snapshot that reader->index and reader->term name, verifies all but its data, and fills in
+ * reader->meta.
+ */
 extern PgraftErrorCode pgraft_snapshot_reader_open(PgraftIo *io, const char *directory,
 												   PgraftSnapshotReader *reader,
 												   PgraftError *error);
+
+/* Closes the reader.  It keeps index and term, so it can be opened again. */
 extern void pgraft_snapshot_reader_close(PgraftIo *io, PgraftSnapshotReader *reader);
+
+/* Verifies all data of an open snapshot against its block table. */
 extern PgraftErrorCode pgraft_snapshot_verify(PgraftIo *io, const char *directory,
 											  PgraftSnapshotReader *reader,
 											  PgraftError *error);
@@ -351,44 +425,88 @@ struct PgraftJob
 	bool		executed;
 };
 
-/* segment.c: flush half */
+/* Continues the log in a new segment that has space for a batch of `space` bytes. */
 extern PgraftErrorCode pgraft_activate_segment(PgraftStorage *storage,
 											   size_t space, PgraftJob *job,
 											   PgraftError *error);
+
+/* Switches to a new segment, unless `bytes` and a mark fit into the current one. */
 extern PgraftErrorCode pgraft_ensure_space(PgraftStorage *storage, size_t bytes,
 										   PgraftJob *job, PgraftError *error);
+
+/* Flushes everything written so far.  A failure is final. */
 extern PgraftErrorCode pgraft_sync_log(PgraftStorage *storage, PgraftJob *job,
 									   PgraftError *error);
+
+/* Flushes the last mark of the previous segment, if that is outstanding. */
 extern PgraftErrorCode pgraft_sync_last_mark(PgraftStorage *storage,
 											 PgraftError *error);
+
+/*
+ * Writes a mark after the last batch, as evidence that the batch is durable.  It is not flushed, and
+ * failures are ignored.
+ */
 extern void pgraft_write_mark(PgraftStorage *storage);
+
+/* Retires all segments that the log no longer needs.  Call it after a flush. */
 extern PgraftErrorCode pgraft_retire_segments(PgraftStorage *storage,
 											  PgraftError *error);
+
+/* Blanks a segment's header durably, and then keeps the file as a spare or removes it. */
 extern PgraftErrorCode pgraft_retire_file(PgraftStorage *storage,
 										  const PgraftSegment *segment,
 										  PgraftError *error);
+
+/* Creates spare files up to the configured number.  A full disk is not an error. */
 extern PgraftErrorCode pgraft_add_spares(PgraftStorage *storage, PgraftError *error);
 
-/* index.c: loop half */
+/* Reserves memory for one more job, so that completing it cannot fail.  Returns false if out of memory. */
 extern bool pgraft_index_reserve(PgraftStorage *storage);
+
+/* Empties the index.  The log continues after `index`. */
 extern void pgraft_index_restart(PgraftStorage *storage, raft_index index);
+
+/* Removes the entries from `from` on. */
 extern void pgraft_index_truncate(PgraftStorage *storage, raft_index from);
+
+/*
+ * Records a batch at [offset, end) of a segment, with the entries first to last.  `first` is 0 if it
+ * has none.
+ */
 extern void pgraft_index_add(PgraftStorage *storage, const PgraftSegment *segment,
 							 size_t offset, size_t end,
 							 raft_index first, raft_index last);
+
+/* Removes the segments before `first_live` from the index. */
 extern void pgraft_index_forget(PgraftStorage *storage, raft_u64 first_live);
+
+/* Reserves memory for `more` changes of term.  Returns false if out of memory. */
 extern bool pgraft_terms_reserve(PgraftStorage *storage, size_t more);
+
+/* Records the term of an entry, which replaces all entries from its index on.  Memory must be reserved. */
 extern void pgraft_terms_add(PgraftStorage *storage, raft_index index,
 							 raft_term term);
+
+/* Forgets the terms of the entries from `from` on. */
 extern void pgraft_terms_truncate(PgraftStorage *storage, raft_index from);
+
+/* Forgets the terms of the entries up to `start`. */
 extern void pgraft_terms_forget(PgraftStorage *storage, raft_index start);
+
+/* Returns the term of an entry as of the last prepared job, or 0 if it is unknown. */
 extern raft_term pgraft_terms_find(PgraftStorage *storage, raft_index index);
 
 /* storage.c */
+
+/* Allocates a storage without touching any file.  Returns NULL if out of memory. */
 extern PgraftStorage *pgraft_storage_allocate(PgraftIo *io, const char *directory,
 											  const PgraftStorageOptions *options,
 											  const PgraftIdentity *identity);
+
+/* Closes all files and frees the storage, without writing. */
 extern void pgraft_storage_release(PgraftStorage *storage);
+
+/* Removes a snapshot file, and ignores errors. */
 extern void pgraft_storage_unlink_snapshot(PgraftStorage *storage,
 										   raft_index index, raft_term term);
 

@@ -144,113 +144,131 @@ typedef struct PgraftNode
 } PgraftNode;
 
 /* ---- moved.c ---- */
-/*
- * Marks the directory as moved.  Returns whether the member may open its log: this is the first
- * attempt, or another member has found it.
- */
+
+/* Marks the member's directory as moved or copied.  Returns whether it may open its log now. */
 extern bool pgraft_moved_begin(PgraftNode *node, const PgraftError *error);
 
-/* Makes the member count as failed until another one finds it, or the identity file changes. */
+/* Puts the member into the failed state until another member finds it, or its identity file changes. */
 extern void pgraft_moved_wait(PgraftNode *node, const PgraftError *error);
 
-/* Returns whether this member is the only one in its configuration. */
+/* Returns whether this is the only member of its configuration. */
 extern bool pgraft_moved_is_alone(const PgraftNode *node);
 
-/* Records a handshake that addresses this membership, or a later one that this member may join. */
+/* Records that a member of this cluster has contacted this one, so the log may be opened. */
 extern void pgraft_moved_on_handshake(PgraftNode *node, const PgraftFrameHeader *header);
 
-/* Records the commit index in a leader's message.  A moved member must reach it before it votes. */
+/* Records the commit index from a leader's message.  A moved member must reach it before it votes. */
 extern void pgraft_moved_record_commit(PgraftNode *node, const struct raft_message *message);
 
 /*
- * Returns whether a member that may have forgotten votes or entries must drop this message, be it
- * its own or another member's.
+ * Returns whether a moved member must drop this incoming or outgoing message, because it may have
+ * forgotten votes or entries.
  */
 extern bool pgraft_moved_ignores(const PgraftNode *node, const struct raft_message *message);
 
-/* Records the new directory in the identity file once that is safe.  Called once per turn. */
+/*
+ * Accepts the new location once the member has caught up, is alone, or was accepted by an operator.
+ * Called in each turn.
+ */
 extern void pgraft_moved_watch(PgraftNode *node);
 
 /* ---- lost.c ---- */
-/* Records that this data directory belongs to a member. */
+
+/* Records in the data directory that it belongs to a member. */
 extern void pgraft_lost_record_member(PgraftNode *node);
 
+/* Returns whether this server was a member and has lost its consensus directory, and logs that. */
 extern bool pgraft_lost_find(PgraftNode *node);
 
-/* Returns whether a blank server is to create its cluster now. */
+/* Returns whether this blank server is marked to create its cluster. */
 extern bool pgraft_lost_is_founder(void);
 
 /* ---- revision.c ---- */
-/* Records the store's revision in the data directory, unless the file is recent enough. */
+
+/* Records the store's revision in the data directory, unless the recorded one is recent enough. */
 extern void pgraft_revision_step(const PgraftNode *node);
 
-/*
- * Returns the revision with which a new cluster begins, or 0 if the data was never a member's.
- * Members of older releases have left only the other two files.
- */
+/* Returns the revision with which a new cluster begins, or 0 if the data never belonged to a member. */
 extern uint64 pgraft_first_revision(void);
 
 /* ---- initial.c ---- */
-extern bool pgraft_initial_config(struct raft_config *config, PgraftError *error);
 
 /*
- * Adds a second address for a member, next to the one in the configuration.  An address that the
- * member has given itself counts more.
+ * Builds the first configuration, from this member alone or from pgraft.initial_cluster.  Returns
+ * false and sets *error on failure.
  */
+extern bool pgraft_initial_config(struct raft_config *config, PgraftError *error);
+
+/* Gives a peer its address from pgraft.initial_cluster as a second endpoint, unless it has one. */
 extern void pgraft_use_initial_endpoint(PgraftNetPeer *peer);
 
 /* ---- node.c ---- */
-/*
- * Logs the error, closes the member's state, and leaves it failed until a restart.  This is for
- * state that cannot be trusted, a disk that failed, or a broken invariant.
- */
+
+/* Logs the error, closes the log, and stops taking part in the cluster until the server restarts. */
 extern void pgraft_node_fail(PgraftNode *node, const PgraftError *error, const char *what);
 
-/* Writes the identity file.  A moved directory does not become the original by this. */
+/* Writes the identity file, and returns false on failure.  A moved directory stays marked as a copy. */
 extern bool pgraft_node_save_identity(PgraftNode *node, PgraftError *error);
 
-/*
- * Marks the member as removed, also in its identity file.  The log may not have the removal, and
- * the others may be unreachable at the next start.
- */
+/* Puts the member into the removed state, and records that in its identity file. */
 extern void pgraft_node_record_removal(PgraftNode *node);
 
-/* False: the disk does not answer, and keeps the storage open. */
+/*
+ * Closes the engine and the storage.  Returns false if the disk does not answer; the storage then
+ * stays open until the process ends.
+ */
 extern bool pgraft_node_close(PgraftNode *node);
 
-/* Closes the network and the member's state, at the end of the process. */
+/* Closes the network and the member's state. */
 extern void pgraft_node_end(PgraftNode *node);
 
-/* Instead of pgraft_node_fail() when the log needs space to be opened. */
+/*
+ * Puts the member into the failed state and schedules a retry, because its log needs free space to be
+ * opened.
+ */
 extern void pgraft_node_open_later(PgraftNode *node, const PgraftError *error);
 
-/* Instead of pgraft_node_fail() when a new member's log needs space. */
+/*
+ * Handles a full disk while a new member creates its log.  The member stays blank, or retries the open
+ * if it has an identity.
+ */
 extern void pgraft_node_join_later(PgraftNode *node, const PgraftError *error);
 
 /* ---- open.c ---- */
-/* Creates the engine, restores it and the state machine, and starts both.  Returns false on failure. */
+
+/*
+ * Opens the log, and restores the engine and the state from it.  Returns false and sets *error on
+ * failure.
+ */
 extern bool pgraft_node_open(PgraftNode *node, PgraftError *error);
 
-/* Fills the state machine from the newest snapshot, if there is one. */
+/*
+ * Loads the newest snapshot, if there is one, into the state machine.  Returns false and sets *error
+ * on failure.
+ */
 extern bool pgraft_node_load_snapshot(PgraftNode *node, PgraftError *error);
 
+/* Reads log entries for the engine.  The context is the node. */
 extern int	pgraft_read_entries_callback(void *context, raft_index first, size_t max_entries,
 										 size_t max_bytes, struct raft_entry *entries,
 										 size_t *n_read);
+
+/* Reads a piece of a snapshot for the engine. */
 extern int	pgraft_read_snapshot_callback(void *context, raft_index index, raft_u64 offset,
 										  size_t max_bytes, const unsigned char **data,
 										  size_t *n_read, raft_u64 *total);
 
 /* ---- start.c ---- */
+
 /*
- * Reads the consensus directory, and leaves the member blank, running or failed.  If recovery
- * lacks disk space, disk.c calls this again.
+ * Reads the consensus directory, and starts the member if it has one.  Otherwise the node stays blank,
+ * or fails.
  */
 extern void pgraft_node_begin(PgraftNode *node);
 
 /*
- * Opens the log for "recover", although nobody has looked for this member.  The caller must close
- * it in the same turn: once a copy has dialed the others, they take it for the member.
+ * Opens the log of a moved directory for "recover".  The caller must close it in the same turn, before
+ * the member dials others.
  */
 extern void pgraft_node_begin_moved(PgraftNode *node);
 
@@ -258,82 +276,95 @@ extern void pgraft_node_begin_moved(PgraftNode *node);
 extern void pgraft_node_restart_as_copy(PgraftNode *node);
 
 /* ---- replaced.c ---- */
-/*
- * Resets this file's state when the member opens its log.  A new worker of a server that has run
- * for long does not count as returning: each switchover restarts the processes of the old primary.
- */
+
+/* Resets the detection of a replaced cluster.  Called when the member opens its log. */
 extern void pgraft_replaced_begin(void);
 
-/* Records that `peer` has refused us as a member of the cluster that it has replaced. */
+/* Records that `peer` has refused this member because "recover" replaced its cluster. */
 extern void pgraft_replaced_reported(PgraftNode *node, raft_id peer);
 
-/* Returns whether this message must be dropped, be it our own or another member's. */
+/*
+ * Returns whether this incoming or outgoing message must be dropped, because it could start an
+ * election in a replaced cluster.
+ */
 extern bool pgraft_replaced_ignores(const struct raft_message *message);
 
-/* Stops a member whose cluster was replaced, or forgets such a report.  Called once per turn. */
+/*
+ * Stops the member if its cluster was reported as replaced and no other leader appears.  Called in
+ * each turn.
+ */
 extern void pgraft_replaced_watch(PgraftNode *node);
 
-/* Makes the member count as failed until the identity file changes. */
+/* Puts the member of a replaced cluster into the failed state until its identity file changes. */
 extern void pgraft_replaced_wait(PgraftNode *node);
 
 /* ---- removed.c ---- */
+
+/* Removes the directories of ended memberships, except the latest. */
 extern void pgraft_remove_old_memberships(PgraftNode *node);
 
 /* ---- disk.c ---- */
-/* Once per turn: says what is wrong with the disk, and hands over when the disk is full. */
+
+/*
+ * Logs a full or stalled disk, hands over leadership if it is full, and retries a deferred open.
+ * Called in each turn.
+ */
 extern void pgraft_node_watch_disk(PgraftNode *node);
 
 /*
- * Says whether a command may enter the log here: OK, BUSY (soon: leadership moves, or much
- * waits for the disk), or NO_SPACE.
+ * Returns whether a command may enter the log here: OK, NO_SPACE, or BUSY while leadership moves or
+ * the disk has a backlog.
  */
 extern PgraftResult pgraft_node_admit_command(PgraftNode *node);
 
 /* ---- turn.c ---- */
-/* Carries out all updates that the engine has: sends, writes and applies. */
+
+/* Takes the engine's updates, and sends, writes and applies what they contain. */
 extern void pgraft_turn_updates(PgraftNode *node);
 
-/* Completes the jobs and snapshots that the threads have finished since the last turn. */
+/* Completes the jobs and snapshots that the threads have finished. */
 extern void pgraft_turn_take_flushed(PgraftNode *node);
 
-/* Checks the disk and the member's state, trims the log, and starts a snapshot if one is due. */
+/*
+ * Does the periodic work: watches the disk and the leader, trims the log and starts snapshots.  Called
+ * in each turn.
+ */
 extern void pgraft_turn_housekeeping(PgraftNode *node);
 
 /* ---- snapshot.c ---- */
+
 /*
- * Starts a snapshot at the applied index, and sets *index to that.  Returns false on failure.  The
- * next turns serialize the store, and a thread writes it.  If nothing new was applied, or a
- * snapshot is under way, only *index is set.
+ * Begins a snapshot at the applied index, and sets *index to where it will be.  If one is in progress
+ * or nothing new was applied, it only sets *index.  Returns false and sets *error on failure.
  */
 extern bool pgraft_start_snapshot(PgraftNode *node, raft_index *index, PgraftError *error);
 
-/* Serializes a little more of the snapshot, unless the disk is still busy with earlier data. */
+/* Serializes the next step of a snapshot, unless the disk has a backlog. */
 extern void pgraft_turn_snapshot(PgraftNode *node);
 
-/* Returns whether the snapshot can continue at once, so that the loop must not sleep. */
+/* Returns whether a snapshot can make progress, so that the loop must not sleep. */
 extern bool pgraft_turn_snapshot_goes_on(PgraftNode *node);
 
 /* Discards the snapshot that is being serialized, because the leader's is newer. */
 extern void pgraft_cancel_snapshot(PgraftNode *node);
 
 /* ---- peers.c ---- */
-/* Opens the listener if it is not open.  After a failure it retries every second. */
+
+/* Creates the network layer, if it should listen.  After a failure it retries every second. */
 extern void pgraft_peers_open(PgraftNode *node);
 
-/* Returns whether to listen.  A failed member does not, unless it waits to be found (moved.c). */
+/* Returns whether this server should listen for members.  A failed member does only if it was moved. */
 extern bool pgraft_peers_should_listen(const PgraftNode *node);
 
-/* Gives the network layer the configuration's members and the newcomers, if they have changed. */
+/* Passes the current members and newcomers to the network layer, if they have changed. */
 extern void pgraft_peers_refresh(PgraftNode *node);
 
-/* Applies reloaded settings and certificates. */
+/* Applies reloaded settings and certificates to the network layer. */
 extern void pgraft_peers_reload(PgraftNode *node);
 
 /* ---- self.c ---- */
-/*
- * Restores the inviter from the identity that the member has opened, and passes that identity to the network
- * layer.
- */
+
+/* Passes the member's new identity to the network layer, and restores its inviter. */
 extern void pgraft_self_changed(PgraftNode *node);
 
 /* Fills in what this member says of itself in handshakes. */
@@ -343,67 +374,81 @@ extern void pgraft_self_fill(const PgraftNode *node, PgraftNetSelf *self);
 extern PgraftAdmission pgraft_self_admission(PgraftNode *node);
 
 /* ---- sponsor.c ---- */
-/* Queries all proven members for that newcomer's identity. */
+
+/* Asks the known members whether the newcomer is a member. */
 extern void pgraft_query_who_is(PgraftNode *node, raft_id newcomer);
 
-/* Answers with the member's committed entry in the configuration, or not at all. */
+/* Answers that query with the member's committed entry in the configuration, or not at all. */
 extern void pgraft_answer_who_is(PgraftNode *node, raft_id requester, const PgraftWireRequest *request);
 
-/* Whether that reply identified a newcomer, who may speak from now on. */
+/*
+ * Admits the newcomer that a reply describes.  Returns false if the reply is not a valid answer to
+ * that query.
+ */
 extern bool pgraft_admit_newcomer(PgraftNode *node, raft_id from,
 								  const PgraftWireReply *reply);
 
 /* ---- service.c ---- */
-/* Takes new requests in, and proposes commands that wait for it. */
+
+/* Accepts new requests from backends, and proposes the commands that are waiting. */
 extern void pgraft_service_propose(PgraftNode *node);
 
-/* Takes every request one step further.  The status must have been published. */
+/* Advances every operation by one step.  The status must have been published. */
 extern void pgraft_service_step(PgraftNode *node);
 
-/* Returns until when the loop may sleep, as far as requests are concerned. */
+/* Returns the time until which the operations need no attention. */
 extern raft_time pgraft_service_deadline(PgraftNode *node);
 
+/* Handles an applied entry, and stores its result if a backend of this server is waiting for it. */
 extern void pgraft_service_applied(PgraftNode *node, const struct raft_entry *entry,
 								   const PgraftApplyResult *result);
+
+/* Handles the engine's result for a linearizable read. */
 extern void pgraft_service_read_ready(PgraftNode *node, const struct raft_read_result *read);
 
-/* error: why there is none; NULL = there is one */
+/* Answers the operations that waited for this snapshot.  `error` is NULL if it has succeeded. */
 extern void pgraft_service_snapshot_done(PgraftNode *node, raft_index index,
 										 const PgraftError *error);
 
 /* ---- store_quota.c ---- */
-/* Refuses a command that does not even fit into this member's store, before it is forwarded. */
+
+/*
+ * Returns PGRAFT_RESULT_STORE_FULL if a command does not even fit this member's store, which saves
+ * asking the leader.
+ */
 extern PgraftResult pgraft_store_quota_check_own(const void *data, size_t length);
 
 /*
- * Reserves space for a command, on the leader.  With PGRAFT_RESULT_OK, *reserved is kept until the
- * command is applied.  A caller that does not propose the command must release it.
+ * Reserves space for a command on the leader.  After PGRAFT_RESULT_OK, a caller that does not propose
+ * it must release *reserved.
  */
 extern PgraftResult pgraft_store_quota_reserve(PgraftNode *node, const void *data, size_t length,
 											   uint64 *reserved);
 
+/* Releases a reservation. */
 extern void pgraft_store_quota_release(uint64 reserved);
 
-/* Releases the reservation of a command that was applied, whichever member proposed it. */
+/* Releases the reservation of an applied command, whichever member proposed it. */
 extern void pgraft_store_quota_applied(const PgraftCommand *command);
 
-/* Records the capacity that another member has announced. */
+/* Records the capacity that a peer has announced. */
 extern void pgraft_store_quota_record(PgraftNode *node, raft_id peer, uint64 bytes);
 
-/* Finds the members' smallest store again, after an announcement or a change of the members. */
+/* Recomputes the smallest capacity of the members, after an announcement or a membership change. */
 extern void pgraft_store_quota_find_smallest(PgraftNode *node);
 
 /* ---- announce.c ---- */
-/* Sends the announcement to one member. */
+
+/* Sends this member's announcement, with its release and capacity, to one peer. */
 extern void pgraft_announce(PgraftNode *node, raft_id peer);
 
-/* Sends it to all connected members, after a change of the settings. */
+/* Sends the announcement to all connected peers. */
 extern void pgraft_announce_to_all(PgraftNode *node);
 
-/* Records the data of another member's announcement in its contact. */
+/* Records the data of a peer's announcement. */
 extern void pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 
-/* A process of that member connects, which may be of another release than the last one. */
+/* Forgets a peer's announcement if a new process has connected, which may run a different release. */
 extern void pgraft_announce_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process);
 
 /* The token of the request in which a member names its release.  It is the token of no question. */
@@ -423,21 +468,35 @@ extern void pgraft_release_trouble(PgraftNode *node, char *text, size_t size);
 
 /* ---- format_version.c ---- */
 
-/* Once per turn: records the cluster's format version, and raises it when all members can read more. */
+/*
+ * Records the cluster's format version, and on the leader raises it once all members can read more.
+ * Called in each turn.
+ */
 extern void pgraft_format_version_step(PgraftNode *node);
 
-/* Why an entry or a snapshot cannot be used that a newer release wrote. */
+/* Sets the error for an entry or a snapshot that a newer release wrote. */
 extern void pgraft_format_version_error(PgraftError *error, const char *what, raft_index index);
 
 /* ---- expire.c ---- */
+
+/* Proposes the expiry of leases that are due, if this member is the leader. */
 extern void pgraft_expire_step(PgraftNode *node);
 
 /* ---- lag.c ---- */
+
+/* Records the time and the size of the leader's log at its current end. */
 extern void pgraft_lag_sample(PgraftNode *node, const struct raft_status *status,
 							  uint64 bytes);
+
+/*
+ * Estimates the lag of a member that has the log up to `index`.  *bytes is -1 if it is unknown, and
+ * *since is 0 if there is no lag.
+ */
 extern void pgraft_lag_of(raft_index index, int64 *bytes, raft_time *since);
 
 /* ---- publish.c ---- */
+
+/* Publishes the status in shared memory, and the list of members when that is due or forced. */
 extern void pgraft_publish(PgraftNode *node, bool force);
 
 /* ---- operations.c: the table of requests on their way ---- */
@@ -492,100 +551,98 @@ typedef struct PgraftOperation
 	uint32		generation;		/* tells uses of one table entry apart */
 } PgraftOperation;
 
-/* Returns the number of operations in progress. */
+/* Returns the number of active operations. */
 extern int	pgraft_operation_count(void);
 
-/* Returns one of them.  Answering an operation moves the last one into its position. */
+/* Returns the active operation at position i. */
 extern PgraftOperation *pgraft_operation_active(int i);
 
-/* Returns the entry that belongs to a slot of the request queue. */
+/* Returns the table entry that belongs to a slot of the request queue. */
 extern PgraftOperation *pgraft_operation_of_slot(int slot);
 
-/* Returns an unused entry for another member's request or an orphan, or NULL. */
+/* Returns a free entry for an operation without a slot, or NULL. */
 extern PgraftOperation *pgraft_operation_find_free(void);
 
-/* Initializes an entry and makes it active.  `slot` is -1 if it has none. */
+/* Initializes an entry, and makes it active.  `slot` is -1 if it has none. */
 extern void pgraft_operation_begin(PgraftNode *node, PgraftOperation *op, int slot);
 
-/* NULL for requests of other members, and for orphans. */
+/* Returns the operation's request slot, or NULL for an orphan or another member's request. */
 extern PgraftSlot *pgraft_operation_slot(const PgraftOperation *op);
 
 /*
- * The backend has gone, but the operation may have begun and must not be left half done.  So
- * the slot is given back, and the operation continues without it.  False when the table is
- * full.
+ * Frees the slot of an operation whose backend is gone, and continues it as an orphan, so that it is
+ * not left half done.  Returns false if the table is full.
  */
 extern bool pgraft_operation_orphan(PgraftNode *node, PgraftOperation *op);
 
-/* Whether another member sent the operation.  That member retries with the next leader itself. */
+/* Returns whether another member sent the operation.  That member retries with the next leader itself. */
 extern bool pgraft_operation_is_remote(const PgraftOperation *op);
 
 /*
- * Called before an attempt that may have an effect.  False when the backend has gone: it was
- * told that nothing happened, so nothing may.
+ * Marks the operation before an attempt that may have an effect.  Returns false if the backend is
+ * gone: it was told that nothing happened, so the attempt must not be made.
  */
 extern bool pgraft_operation_set_proposed(const PgraftOperation *op);
 
-/* The attempt had no effect.  An earlier one may have had some, and that is not denied. */
+/* Removes that mark after an attempt without effect, unless an earlier attempt may have had one. */
 extern void pgraft_operation_clear_proposed(const PgraftOperation *op);
 
-/* A command of this server was applied: how long it took is counted. */
+/* Adds the latency of an applied command to the statistics. */
 extern void pgraft_operation_count_commit(PgraftNode *node, const PgraftOperation *op);
 
-/* The token names this use of the table's entry, for answers that come later. */
+/* Returns a token that identifies this use of the entry, for answers that arrive later. */
 extern uint64 pgraft_operation_token(const PgraftOperation *op);
 
-/* NULL when the operation is over. */
+/* Returns the operation for a token, or NULL if it has ended. */
 extern PgraftOperation *pgraft_operation_of_token(uint64 token);
 
-/* Answers "unknown" if the request may have had an effect, else "failed". */
+/* Ends an operation with an error, which is "outcome unknown" if it may have had an effect. */
 extern void pgraft_operation_fail(PgraftNode *node, PgraftOperation *op, const char *detail);
 
+/* Returns whether this member is the leader. */
 extern bool pgraft_is_leader_here(const PgraftNode *node);
 
-/* Returns the leader that this member knows, or 0. */
+/* Returns the id of the leader, or 0 if none is known. */
 extern raft_id pgraft_current_leader(const PgraftNode *node);
 
-/* Allocates the table, and draws the number of this worker's client sessions. */
+/* Allocates the table of operations, and chooses this worker's client session. */
 extern void pgraft_service_begin(PgraftNode *node);
 
-/* Fails all operations, as pgraft_operation_fail() does. */
+/* Fails all active operations. */
 extern void pgraft_service_fail_all(PgraftNode *node, const char *detail);
 
-/* Sends the result to the requesting session or member, and ends the operation. */
+/* Sends the result to the backend or member that requested the operation, and ends it. */
 extern void pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 									PgraftResult result, const char *detail);
 
-/* Sends the kept answer to a repeated request.  Returns false if none was kept. */
+/* Resends the answer to a peer's request.  Returns false if that request was not answered recently. */
 extern bool pgraft_operation_repeat_answer(PgraftNode *node, raft_id peer, raft_u64 request);
 
-/* Makes the operation wait for `delay` ms, or until the leader changes. */
+/* Schedules a retry after `delay` ms, or at the next change of leader. */
 extern void pgraft_operation_wait(PgraftNode *node, PgraftOperation *op, raft_time delay);
 
-/* Translates an error code of the engine. */
+/* Translates an error code of the engine into a result. */
 extern PgraftResult pgraft_result_of_raft(int error);
 
 /* ---- forward.c ---- */
-/*
- * Returns whether the operation removes this member and may have taken effect.  Such a member may
- * first hear from others that it was removed.  A leader without a successor removes itself.
- */
+
+/* Returns whether the operation removes this member, and may already have taken effect. */
 extern bool pgraft_is_own_removal(const PgraftNode *node, const PgraftOperation *op);
 
-/* Sends an operation to the leader.  Returns false if it was not sent. */
+/* Sends an operation to the leader.  Returns false if that is not possible now. */
 extern bool pgraft_forward(PgraftNode *node, PgraftOperation *op);
 
-/* Sends an operation to one member, which need not lead.  False if that is not connected. */
+/* Sends an operation to one member, which need not be the leader.  Returns false if it is not connected. */
 extern bool pgraft_query_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument,
 								raft_time max_wait);
 
 /* In PgraftWireRequest.kind: the sender has sent this request before. */
 #define PGRAFT_FORWARD_AGAIN 0x100
 
-/* Makes the operations retry at once that were with the old leader, or in our own log. */
+/* Retries the operations that were with the old leader, or were waiting for one. */
 extern void pgraft_service_leader_changed(PgraftNode *node);
 
-/* Retries what was sent to a peer whose connection came up or broke, because it may be lost. */
+/* Retries the operations that were with a peer whose connection has come up or broken. */
 extern void pgraft_service_peer_changed(PgraftNode *node, raft_id peer);
 
 /* Handles the leader's reply to a forwarded operation. */
@@ -593,11 +650,12 @@ extern void pgraft_forward_answered(PgraftNode *node, PgraftOperation *op, const
 									const char *detail);
 
 /* ---- dispatch.c ---- */
-/* Handles a request frame of another member.  Returns nonzero if it is malformed. */
+
+/* Handles a request frame from another member.  Returns nonzero if it violates the protocol. */
 extern int	pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 								   const unsigned char *payload);
 
-/* Handles a reply frame of another member.  Returns nonzero if it is malformed. */
+/* Handles a reply frame in the same way. */
 extern int	pgraft_service_reply(PgraftNode *node, const PgraftFrameHeader *header,
 								 const unsigned char *payload);
 
@@ -606,7 +664,7 @@ extern int	pgraft_service_reply(PgraftNode *node, const PgraftFrameHeader *heade
 extern bool pgraft_send_request(PgraftNode *node, raft_id peer, int kind, uint64 token, const void *data,
 								size_t length);
 
-/* Sends a reply.  It may be lost, and the other member then retries. */
+/* Sends a reply to a peer's request.  It is dropped if there is no connection. */
 extern void pgraft_send_reply(PgraftNode *node, raft_id peer, raft_u64 request,
 							  PgraftResult result, raft_index index, const char *detail);
 
@@ -617,19 +675,28 @@ extern unsigned char *pgraft_send_buffer(size_t length);
 extern bool pgraft_send_wire_request(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 
 /* ---- change_members.c ---- */
-/* Copies the changes into the operation, with which they are freed. */
+
+/* Copies a list of membership changes into the operation, which frees it. */
 extern void pgraft_changes_keep(PgraftOperation *op, const struct raft_change *changes, int n);
 
-/* Returns whether the operation's changes remove that member. */
+/* Returns whether the operation's changes remove this member. */
 extern bool pgraft_changes_include_removal(const PgraftOperation *op, raft_id id);
 
+/* Checks the changes, and begins by adding the new members as learners. */
 extern void pgraft_changes_begin(PgraftNode *node, PgraftOperation *op);
+
+/*
+ * Waits for the new members to catch up, and then makes the final change.  Starts the undo if they
+ * take too long.
+ */
 extern void pgraft_changes_watch(PgraftNode *node, PgraftOperation *op,
 								 const struct raft_status *status);
+
+/* Answers the operation once the final configuration is committed and applied. */
 extern void pgraft_changes_commit(PgraftNode *node, PgraftOperation *op,
 								  const struct raft_status *status);
 
-/* Removes all members again that were to be added. */
+/* Removes the members that were added for the operation, and answers it with its error. */
 extern void pgraft_changes_undo(PgraftNode *node, PgraftOperation *op);
 
 /* Submits n changes to the engine as one; op->index is their entry. */
@@ -641,98 +708,154 @@ extern void pgraft_member_advance(PgraftNode *node, PgraftOperation *op, int res
 								  PgraftPhase phase);
 
 /* ---- log_read.c ---- */
+
+/*
+ * Reads the entries from argument to argument2 for a backend, as far as they are applied and durable
+ * here.
+ */
 extern void pgraft_log_read_step(PgraftNode *node, PgraftOperation *op);
 
 /* ---- last_commit.c ---- */
+
+/*
+ * Queries the primary for its last acknowledged commit.  argument is the epoch, and argument2 the
+ * timeout in milliseconds.
+ */
 extern void pgraft_last_commit_step(PgraftNode *node, PgraftOperation *op);
+
+/* Answers the operation with the position in the reply, or with 0 if there is none. */
 extern void pgraft_last_commit_answered(PgraftNode *node, PgraftOperation *op, const PgraftWireReply *reply);
+
+/*
+ * Replies with the position of the last acknowledged commit, or with 0 if this is not the working
+ * primary of that epoch.
+ */
 extern void pgraft_last_commit_requested(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
 /* ---- task.c: what one member requests of another ---- */
+
+/*
+ * Sends a task or a query to a member, or takes it here.  argument is the member, and argument2 the
+ * request.
+ */
 extern void pgraft_task_step(PgraftNode *node, PgraftOperation *op);
+
+/* Answers the operation with that member's reply. */
 extern void pgraft_task_answered(PgraftNode *node, PgraftOperation *op,
 								 const PgraftWireReply *reply, const char *detail);
+
+/* Handles a task or a query from another member, and replies. */
 extern void pgraft_task_requested(PgraftNode *node, raft_id from,
 								  const PgraftWireRequest *request);
 
 /* ---- recover.c ---- */
+
+/*
+ * Advances a request to create a new cluster from this member.  It is answered once the member leads
+ * that cluster.
+ */
 extern void pgraft_recover_step(PgraftNode *node, PgraftOperation *op);
 
 /* ---- join.c ---- */
-/* If the disk is full, this is false and leaves a member that is blank, or tries again. */
+
+/*
+ * Creates a new cluster with this member as its first voter.  Returns false and sets *error on
+ * failure.  After a full disk the member is blank, or retries.
+ */
 extern bool pgraft_node_bootstrap(PgraftNode *node, PgraftError *error);
 
 /*
- * Makes a blank server a member after an invitation, with an empty log under the incarnation that
- * the cluster gave it.  Everything else comes from the leader.
+ * Makes a blank server a member after an invitation, with an empty log.  Returns false and sets *error
+ * on failure.
  */
 extern bool pgraft_node_adopt(PgraftNode *node, raft_u64 cluster_uid, raft_u64 incarnation,
 							  const struct raft_member *inviter, PgraftError *error);
 
 /*
- * Closes the state of an ended membership, and moves it aside rather than deleting it.  Called
- * when the cluster invites a removed member under a new incarnation.
+ * Moves the state of an ended membership aside, so that the server can join again.  Returns false and
+ * sets *error on failure.
  */
 extern bool pgraft_node_retire(PgraftNode *node, PgraftError *error);
 
 /* ---- report.c ---- */
+
+/* Returns a strong random number other than 0. */
 extern raft_u64 pgraft_random_u64(void);
 
-/* Writes an error of that form to the server log, with its SQLSTATE. */
+/* Reports a PgraftError at this level, with its SQLSTATE. */
 extern void pgraft_report(int elevel, const PgraftError *error);
 
 /* ---- contact.c ---- */
-/* Returns the entry of that member, which it creates if there is none. */
+
+/* Returns what is known about a peer, and creates the entry if there is none. */
 extern PgraftPeerContact *pgraft_contact(PgraftNode *node, raft_id id);
 
-/* Returns whether the configuration has that id. */
+/* Returns whether the id is in the current configuration. */
 extern bool pgraft_is_member(const PgraftNode *node, raft_id id);
 
-/*
- * Records contact with another cluster of the same name, for pgraft_health.  After "recover" the
- * old members may have a primary, too.
- */
+/* Records contact with a foreign cluster of the same name, for pgraft_health. */
 extern void pgraft_record_foreign_cluster(void);
 
 /* ---- members.c ---- */
-/* Takes an operation that changes the members or the leader one step further. */
+
+/* Advances an operation that changes the membership or transfers leadership. */
 extern void pgraft_member_step(PgraftNode *node, PgraftOperation *op);
 
 /* ---- member_codec.c ---- */
-/* Encodes a member as a configuration with nobody else in it.  Returns the length. */
+
+/* Encodes a member as a configuration of one, and returns the length. */
 extern size_t pgraft_member_encode(const struct raft_member *member, unsigned char *buffer);
 
+/* Decodes such a member.  Returns false if it is malformed. */
 extern bool pgraft_member_decode(struct raft_member *member, const unsigned char *data,
 								 size_t length);
+
+/* Returns the encoded size of a list of changes. */
 extern size_t pgraft_changes_bytes(const struct raft_change *changes, int n);
+
+/* Encodes the list into a buffer of that size. */
 extern void pgraft_changes_encode(const struct raft_change *changes, int n,
 								  unsigned char *buffer);
 
-/* Decodes at most RAFT_MAX_MEMBERS changes.  Returns their number, or 0 if the data is invalid. */
+/* Decodes at most RAFT_MAX_MEMBERS changes.  Returns their number, or 0 if the data is malformed. */
 extern int	pgraft_changes_decode(struct raft_change *changes, const unsigned char *data,
 								  size_t length);
 
 /* ---- policy_host.c ---- */
-/* Once per turn, after the updates: leader's decisions, lease. */
+
+/* Runs the HA policy, and carries out its actions.  Called in each turn, after the updates. */
 extern void pgraft_ha_step(PgraftNode *node);
 
-/* Returns until when the loop may sleep, as far as HA mode is concerned. */
+/* Returns when pgraft_ha_step() must run next. */
 extern raft_time pgraft_ha_deadline(void);
 
+/* Passes the leader's answer about the lease to the policy, if it belongs to the open question. */
 extern void pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft_index index);
 
 /* Returns whether this leader may answer a question of HA mode from that member. */
 extern bool pgraft_ha_may_answer(PgraftNode *node, raft_id from);
+
+/* Decodes a peer's health message, and passes it to the policy. */
 extern void pgraft_ha_receive_health_message(PgraftNode *node, raft_id from,
 											 const PgraftWireRequest *request);
 
 /* ---- revoked.c ---- */
-extern void pgraft_revoked_restore(PgraftNode *node);	/* after the network got
-														 * its peers */
-extern void pgraft_revoked_step(PgraftNode *node);	/* once per turn */
+
+/* Loads the members' saved certificate chains.  Call it after the network layer has its peers. */
+extern void pgraft_revoked_restore(PgraftNode *node);
+
+/* Publishes which members are revoked, and saves new chains.  Called in each turn. */
+extern void pgraft_revoked_step(PgraftNode *node);
 
 /* ---- standby_decoding.c ---- */
-extern void pgraft_query_confirmed(PgraftNode *node);	/* once per turn */
+
+/*
+ * Asks the primary how much WAL is confirmed, if logical decoding on this standby is waiting for that.
+ * Called in each turn.
+ */
+extern void pgraft_query_confirmed(PgraftNode *node);
+
+/* Handles that query on the primary, or its answer on the standby. */
 extern void pgraft_receive_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
 /* ---- catchup.c ---- */
@@ -743,15 +866,31 @@ extern void pgraft_receive_confirmed(PgraftNode *node, raft_id from, const Pgraf
  */
 extern bool pgraft_ha_query_leader(PgraftNode *node, const struct raft_status *status,
 								   uint64 token);
+
+/*
+ * Determines whether this member has caught up with the leader's log, and queries the leader if
+ * needed.  Returns when to call it again.
+ */
 extern raft_time pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status);
+
+/* Marks the member as not caught up, because it is about to replay its log again. */
 extern void pgraft_ha_restart_catch_up(void);
+
+/* Returns whether the member has caught up, so that its cluster document is current. */
 extern bool pgraft_ha_is_caught_up(void);
+
+/* Records the commit index that this member must reach, if the answer belongs to the open question. */
 extern void pgraft_ha_catch_up_answered(raft_id from, uint64 token, bool good,
 										raft_index index);
 
 /* ---- server_monitor.c ---- */
 /* Updates *server, which the caller keeps between turns. */
 extern void pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed);
+
+/*
+ * Makes the walreceiver request a reply, which shows that the primary runs even if its consensus
+ * worker does not.
+ */
 extern void pgraft_request_keepalive(void);
 
 /* ---- session_check.c ---- */
@@ -765,9 +904,16 @@ extern raft_time pgraft_watch_log_pipe(void);
 /* ---- prober.c ---- */
 /* Aims the probes at the input's peers, and adds the results to the input. */
 extern void pgraft_prober_observe(PgraftPolicyInput *input);
+
+/* Switches the prober to its faster rate, or back. */
 extern void pgraft_prober_hurry(bool hurry);
 
 /* ---- stuck_clients.c ---- */
+
+/*
+ * Disconnects clients whose sessions are stuck on a hung disk or a blocked server log, once this
+ * server must dismiss them.
+ */
 extern void pgraft_disconnect_stuck_clients(raft_time now);
 
 #endif							/* PGRAFT_WORKER_INTERNAL_H */
