@@ -307,7 +307,7 @@ static const PgraftHealthRule rules[] = {
 	{.code = "restart_pending", .check = "settings", .severity = PGRAFT_WARNING,
 		.meaning = "A setting of this server is pending restart.",
 		.detail = "$1 is still $2 on this server$3.",
-		.hint = "Restart this server.",
+		.hint = "Restart this server.  In HA mode, use \"pgraftctl restart --rolling --pending\".",
 	},
 	{.code = "setting_overridden", .check = "settings", .severity = PGRAFT_WARNING,
 		.meaning = "A line in this server's configuration files has no effect.",

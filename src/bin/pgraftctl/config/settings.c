@@ -112,7 +112,7 @@ ctl_config_show(PGconn *connection, const CtlOptions *options)
 	answers = ctl_query_all_members(connection, members, n, facts_query);
 	found = ctl_print_query(connection, psprintf(show_query, answers, names, names), options->format,
 							options->n_arguments > 0 ? "There is no such setting." :
-							"No setting is set for all members, and none differs.");
+							"There are no shared settings, and no differences.");
 	if (options->format == CTL_PRETTY &&
 		(names = ctl_value(ctl_query(connection, "SELECT string_agg(node_id::text, ', ' ORDER BY node_id)"
 									 " FROM pg_stat_pgraft_members WHERE role = 'witness'", 0, NULL, CTL_OR_EXIT))) != NULL)

@@ -345,7 +345,7 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 			next->done = true;
 		}
 	}
-	printf("Done: no member is left to restart.\n");
+	printf("Done: there are no more members to restart.\n");
 }
 
 /*
