@@ -14,7 +14,6 @@
 #include "postgres.h"
 
 #include <limits.h>
-#include <unistd.h>
 
 #include "miscadmin.h"
 #include "utils/guc.h"
@@ -408,17 +407,9 @@ pgraft_own_name(char *buffer)
 char *
 pgraft_storage_directory(void)
 {
-	static char found[MAXPGPATH];	/* the default, once it exists */
-	char	   *directory;
-
 	if (pgraft_data_dir[0] != '\0')
 		return pstrdup(pgraft_data_dir);
-	if (found[0] != '\0')
-		return pstrdup(found);
-	directory = pgraft_own_path(DataDir, "pgraft");
-	if (strlen(directory) < sizeof(found) && access(directory, F_OK) == 0)
-		strlcpy(found, directory, sizeof(found));
-	return directory;
+	return pgraft_own_path(DataDir, "pgraft");
 }
 
 const char *
