@@ -9,7 +9,7 @@
  * Called by "pgraft ha", which must not be held up.  Each call reads the top directory, where
  * people leave most files, and continues a sweep through the others for a few milliseconds.  Like
  * a base backup, it follows only the links to tablespaces, and leaves out pg_wal, the slots and
- * temporary files.  A sweep begins once a minute, and after a reload of the configuration.
+ * temporary files.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -29,7 +29,6 @@
 #include "nodes/pg_list.h"
 #include "storage/fd.h"
 #include "utils/memutils.h"
-#include "utils/timestamp.h"
 
 #include "pgraft/ha_problems.h"
 
@@ -37,12 +36,10 @@
 
 #define MAX_NAMED 4
 #define SWEEP_MS 5
-#define SWEEP_INTERVAL_MS 60000
 #define ENTRIES_AT_ONCE 64		/* between two reads of the clock */
 #define SPACES "pg_tblspc"
 #define MAX_TAR_NAME 99			/* see tarCreateHeader() */
 
-static bool begin_sweep_if_due(void);
 static void read_top(bool begins_sweep);
 static bool continue_sweep(void);
 static void examine(const char *directory, const struct dirent *entry, bool descend);
@@ -53,7 +50,6 @@ static void record_unreadable(const char *path);
 static char found[MAX_NAMED][MAXPGPATH];	/* "" = free */
 static List *pending = NIL;		/* directories, in TopMemoryContext */
 static DIR *reading = NULL;		/* the first of them; stays open between calls */
-static raft_time due_at = 0;	/* of the next sweep */
 
 void
 pgraft_ha_find_unreadable(char *names, size_t size)
@@ -62,12 +58,8 @@ pgraft_ha_find_unreadable(char *names, size_t size)
 
 	for (int i = 0; i < MAX_NAMED; i++)
 		if (found[i][0] != '\0' && !is_unreadable(found[i]))
-		{
-			/* there may be more files than names */
 			found[i][0] = '\0';
-			due_at = 0;
-		}
-	read_top(begin_sweep_if_due());
+	read_top(pending == NIL);
 	while (continue_sweep() && pgraft_monotonic_ms() < end)
 		;
 	names[0] = '\0';
@@ -79,20 +71,6 @@ pgraft_ha_find_unreadable(char *names, size_t size)
 	for (char *p = names; *p != '\0'; p++)
 		if (*p < ' ' || *p > '~')
 			*p = '?';
-}
-
-/* Returns true if a sweep begins now, and then schedules the next one. */
-static bool
-begin_sweep_if_due(void)
-{
-	static TimestampTz reloaded_at = 0;
-	raft_time	now = pgraft_monotonic_ms();
-
-	if (pending != NIL || (now < due_at && reloaded_at == PgReloadTime))
-		return false;
-	due_at = now + SWEEP_INTERVAL_MS;
-	reloaded_at = PgReloadTime;
-	return true;
 }
 
 /*
