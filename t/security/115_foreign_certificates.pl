@@ -154,8 +154,7 @@ sub unknown_leader
 	$cluster->start(4);
 	$cluster->add($leader, 4);
 	$cluster->query(4, 'CREATE EXTENSION pgraft');
-	$cluster->wait_until('member 4 leads',
-		sub { $cluster->ask($leader, 'SELECT pgraft_transfer_leadership(4)'); ($cluster->ask(4, 'SELECT pgraft_is_leader()') // '') eq 't' });
+	$cluster->let_lead(4, $leader);
 
 	$cluster->start($target);
 	ok(eval { $cluster->wait_until('the member follows', sub { ($cluster->ask($target, 'SELECT pgraft_get_leader()') // '') eq '4' }, 20) },

@@ -129,16 +129,16 @@ sub members_differ
 	$cluster->node($leader)->append_conf('postgresql.conf', "pgraft.max_entry_size = 6MB\npgraft.cache_size = 16MB\npgraft.max_store_size = 32MB\n");
 	$cluster->node($leader)->restart;
 	$cluster->wait_voters(3);
-	$cluster->wait_until('the old leader leads again', sub { $cluster->ask($leader, "SELECT pgraft_transfer_leadership($leader)"); ($cluster->ask($leader, 'SELECT pgraft_is_leader()') // '') eq 't' });
+	$cluster->let_lead($leader);
 	is($cluster->query($leader, "SELECT pgraft_kv_reset() > 0"), 't', 'pgraft_kv_reset() empties the store');
 	$cluster->kill9($late);
 	is($cluster->query($leader, "SELECT pgraft_kv_put('large', repeat('l', 5000000)) > 0"), 't', 'a member with a larger store accepts a value that the others would refuse');
-	$cluster->wait_until("member $next leads", sub { $cluster->ask($leader, "SELECT pgraft_transfer_leadership($next)"); ($cluster->ask($next, 'SELECT pgraft_is_leader()') // '') eq 't' });
+	$cluster->let_lead($next, $leader);
 	$cluster->start($late);
 	$cluster->wait_voters(3);
 	is($cluster->query($_, "SELECT length(pgraft_kv_get('large'))"), 5000000, "member $_ has the large value") for 1 .. 3;
 	like(error($next, "SELECT pgraft_kv_put('large', repeat('m', 5000000))"), qr/54000/, 'another leader refuses such a large value');
-	$cluster->wait_until("member $leader leads", sub { $cluster->ask($next, "SELECT pgraft_transfer_leadership($leader)"); ($cluster->ask($leader, 'SELECT pgraft_is_leader()') // '') eq 't' });
+	$cluster->let_lead($leader, $next);
 	is($cluster->query($leader, "SELECT count(pgraft_kv_put('more' || i, repeat('m', 100000))) FROM generate_series(1, 100) i"), 100,
 		'a leader with a larger store accepts more than the others would');
 	like(error($next, "SELECT pgraft_kv_put('new', 'x')"), qr/53400/, 'another leader with a smaller store accepts no more values');
@@ -169,7 +169,7 @@ sub smallest_counts
 	$cluster->node($small)->stop;
 	$cluster->start_node($small);
 	$cluster->wait_voters(3);
-	$cluster->wait_until("member $large leads", sub { $cluster->ask($large, "SELECT pgraft_transfer_leadership($large)"); ($cluster->ask($large, 'SELECT pgraft_is_leader()') // '') eq 't' });
+	$cluster->let_lead($large);
 	$cluster->wait_until('the small member is connected', sub { ($cluster->ask($large, "SELECT connected FROM pgraft_stat_network() WHERE node_id = $small") // '') eq 't' });
 	like(error($large, "SELECT count(pgraft_kv_put('fill' || i, repeat('f', 100000))) FROM generate_series(1, 200) i"), qr/53400/,
 		'a leader with a larger store accepts no more than the smallest member has room for');

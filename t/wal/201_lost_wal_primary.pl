@@ -56,13 +56,7 @@ sub damaged_after_choice
 	$cluster->wait_paused('promote', $chosen);
 
 	# The chosen server will restart.  If it were the leader, its successor could take it for silent.
-	$cluster->wait_until(
-		'the other member leads',
-		sub {
-			return 1 if ($cluster->ask($chosen, 'SELECT pgraft_get_leader()') // '') eq $behind;
-			$cluster->ask($chosen, "SELECT pgraft_transfer_leadership($behind)");
-			return 0;
-		});
+	$cluster->let_lead($behind, $chosen);
 	$cluster->damage($chosen, $place, 'garbage');
 	$cluster->pause_at($chosen);
 	$cluster->cluster_waits($chosen, $behind, 'a promotion that ends early');

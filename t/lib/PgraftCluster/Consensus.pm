@@ -90,6 +90,20 @@ sub wait_leader
 		$options{seconds});
 }
 
+# Transfers the leadership to a member, and waits until it leads.  The request goes to $through, or to that member.
+sub let_lead
+{
+	my ($self, $id, $through) = @_;
+
+	$self->wait_until(
+		"member $id leads",
+		sub {
+			$self->ask($through // $id, "SELECT pgraft_transfer_leadership($id)");
+			return ($self->ask($id, 'SELECT pgraft_is_leader()') // '') eq 't';
+		});
+	return;
+}
+
 # Until these servers name the same leader in the same term and that one alone
 # says that it leads; returns its id.
 sub wait_one_leader
