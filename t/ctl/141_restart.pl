@@ -100,7 +100,7 @@ sub rolling
 	my @record = $writer->stop;
 
 	is($status, 0, 'a rolling restart exits with code 0') or diag($error);
-	like($said, qr/\ARestarting member 2 .*Restarting member 3 .*\nMember [23] is now the primary.*Restarting member 1 .*Done: no member is left/s,
+	like($said, qr/\ARestarting member 2 .*Restarting member 3 .*\nMember [23] is now the primary.*Restarting member 1 .*Done: there are no more members to restart/s,
 		'the standbys are restarted first, and the primary after a switchover') or diag($said);
 	is_deeply([ grep { $cluster->postmaster($_) == $before{$_} } 1 .. 3 ], [], 'each server was restarted');
 	$cluster->wait_until('list marks no member', sub { (pgraftctl('list', at(3)))[1] =~ /\A(?!.*Pending restart).*Leader/s });
