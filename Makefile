@@ -94,6 +94,7 @@ HA_SIM_OBJS = $(patsubst test/ha_sim/%.c,$(BUILD)/ha_sim/%.o,$(call sources,test
 HA_SIM = $(if $(HA_SIM_OBJS),$(BUILD)/sim/pgraft_ha_sim)
 # a client that tests, demo and benchmarks share, and that of the torture test
 WRITER = $(BUILD)/bench/writer
+LINK_DELAY = $(BUILD)/bench/link_delay
 SESSION = $(BUILD)/bench/session
 TORTURE_CLIENT = $(BUILD)/torture/torture_client
 # prints the table of health rules for the reference
@@ -531,7 +532,7 @@ $(BUILD)/fuzz/fuzz_%: $(BUILD)/fuzz/fuzz_%.o $(FUZZ_LINK)
 .SECONDARY: $(UNIT_TESTS:=.o) $(FUZZ_OBJS)
 
 .PHONY: build-tests unit fuzz-replay sim installcheck tap torture test-run demo-run bench bench-programs
-build-tests: all examples $(LAYOUTS) $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(HEALTH_RULES)
+build-tests: all examples $(LAYOUTS) $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(HEALTH_RULES)
 
 RUN_TESTS = PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" REGRESS="$(REGRESS)" TAP="$(TAP)" \
 	$(SRC)scripts/run-tests $(if $(SEEDS),--seeds $(SEEDS)) --first $(FIRST)
@@ -584,10 +585,10 @@ security-mutants: all
 installcheck:
 	@DESTDIR='$(abspath $(DESTDIR))' $(RUN_TESTS) --installed regress
 
-tap: all $(LAYOUTS) $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(HEALTH_RULES)
+tap: all $(LAYOUTS) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(HEALTH_RULES)
 	@$(RUN_TESTS) tap
 
-torture: all $(WRITER) $(SESSION) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
+torture: all $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
 	@exec env PG_CONFIG="$(PG_CONFIG)" MINUTES="$(MINUTES)" scripts/torture
 
 test-run:

@@ -11,7 +11,7 @@ package PgraftCluster;
 use strict;
 use warnings FATAL => 'all';
 
-use parent map { "PgraftCluster::$_" } qw(Certificates Consensus Ctl Failovers Faults Ha Http Network Plain Timers Writers);
+use parent map { "PgraftCluster::$_" } qw(Certificates Consensus Ctl Failovers Faults Ha Http Network Plain Sites Timers Writers);
 use Carp qw(croak);
 use File::Temp ();
 use List::Util qw(min);
@@ -36,6 +36,7 @@ my @clusters;
 #	plain		no pgraft, to compare with.
 # Additions:
 #	network		a network namespace for each server: 1, or a PgraftNamespaces.  Implies tls.
+#	sites		two sites in that network, with a slow link (PgraftCluster/Sites.pm).
 #	http		the HTTP service, on ports of its own.
 #	tls			certificates for the members.
 #	disk_faults	disks that disk() can make fail.

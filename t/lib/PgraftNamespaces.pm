@@ -15,6 +15,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use constant CLIENTS => 254;
+use constant CLIENTS_MAC => '02:00:00:00:00:fe';
 
 my @unshare = qw(unshare --user --map-current-user --keep-caps --net --mount);
 
@@ -52,7 +53,7 @@ sub new
 	run(qw(mount -t tmpfs tmpfs /run));
 	run(qw(ip link set lo up));
 	# without an address of its own, it would lose that of a port that is unplugged
-	run(qw(ip link add bridge0 address 02:00:00:00:00:fe type bridge));
+	run(qw(ip link add bridge0 address), CLIENTS_MAC, qw(type bridge));
 	run(qw(ip address add), address(CLIENTS) . '/24', qw(dev bridge0));
 	run(qw(ip link set bridge0 up));
 	# what a server that was taken off the bridge still sends
@@ -70,15 +71,18 @@ sub run
 
 sub address { my ($number) = @_; return "10.77.0.$number"; }
 
-# A place for a server with that number (1 to 253); nothing when there is one.
+# Creates the namespace for a server with that number (1 to 253), unless it exists.  $site is 1 for a
+# server behind a PgraftLink.
 sub add
 {
-	my ($self, $number) = @_;
+	my ($self, $number, $site) = @_;
 
-	return if $self->{members}{$number}++;
+	return if $self->{members}{$number};
+	$self->{members}{$number} = $site ? 'bridge1' : 'bridge0';
+	run(qw(ip route add), address($number), qw(dev bridge1)) if $site;
 	run('ip', 'netns', 'add', "member$number");
 	run('ip', 'link', 'add', "member$number", 'type', 'veth', 'peer', 'name', 'eth0', 'netns', "member$number");
-	run('ip', 'link', 'set', "member$number", 'master', 'bridge0', 'up');
+	run('ip', 'link', 'set', "member$number", 'master', $self->{members}{$number}, 'up');
 	run(inside($number, qw(ip link set lo up)));
 	run(inside($number, qw(ip address add), address($number) . '/24', qw(dev eth0)));
 	run(inside($number, qw(ip link set eth0 up)));
@@ -155,7 +159,7 @@ sub heal
 
 	for my $number (@numbers)
 	{
-		run('ip', 'link', 'set', "member$number", 'master', 'bridge0');
+		run('ip', 'link', 'set', "member$number", 'master', $self->{members}{$number});
 		run(inside($number, qw(iptables -w -F INPUT)));
 	}
 	return;

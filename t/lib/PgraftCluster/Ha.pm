@@ -310,11 +310,12 @@ sub instability
 {
 	my ($self, $primary, @standbys) = @_;
 	my $standbys = "'{" . join(',', @standbys) . "}'::int[]";
+	my $near = "'{" . join(',', $self->near_members($primary, @standbys)) . "}'::int[]";
 	my $view = <<"SQL";
 SELECT epoch, sync_generation FROM pg_stat_pgraft_ha
 WHERE phase = 'steady' AND primary_id = $primary AND switchover_from IS NULL
-	AND next_sync_members IS NULL AND $standbys <@ coalesce(sync_members, '{}')
-	AND $standbys <@ ARRAY(SELECT node_id FROM pgraft_get_nodes() WHERE role = 'voter')
+	AND next_sync_members IS NULL AND $near <@ coalesce(sync_members, '{}')
+	AND $near <@ ARRAY(SELECT node_id FROM pgraft_get_nodes() WHERE role = 'voter')
 	AND $standbys <@ ARRAY(SELECT node_id FROM pgraft_ha_member_list() WHERE state = 'streaming')
 SQL
 

@@ -30,7 +30,7 @@ sub connect_to_network
 {
 	my ($self, $id, $node) = @_;
 
-	$self->{network}->add($self->number($id));
+	$self->{network}->add($self->number($id), $self->bridge_of($self->site_of($id)));
 	$node->{address} = $self->address($id);
 	$self->{ports}{$id} = MEMBERS_PORT;
 	return;
