@@ -142,7 +142,9 @@ extern bool pgraft_ha_is_fault(int cause);
 /* Role flags, the bits of PgraftHaMember.role_flags. */
 #define PGRAFT_HA_NEVER_PRIMARY 0x01	/* unless an operator forces it */
 #define PGRAFT_HA_NO_READERS 0x02	/* read-only clients are not sent here */
-#define PGRAFT_HA_ALL_ROLE_FLAGS 0x03
+#define PGRAFT_HA_STANDBY_SITES 0x04	/* while it is the primary, all other
+										 * sites are standby sites */
+#define PGRAFT_HA_ALL_ROLE_FLAGS 0x07
 
 /* The sites from which a primary takes its synchronous standbys. */
 typedef enum PgraftHaSites
@@ -742,6 +744,12 @@ extern int	pgraft_ha_compare_preference(const PgraftHaDocument *document, const 
  * the cluster had no better candidate.
  */
 extern bool pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *member);
+
+/* Returns whether pgraft.standby_sites is on at the current or last primary. */
+extern bool pgraft_ha_has_standby_sites(const PgraftHaDocument *document);
+
+/* Returns whether standby sites are on, and the member is at another site than the current or last primary. */
+extern bool pgraft_ha_is_at_standby_site(const PgraftHaDocument *document, const PgraftHaMember *member);
 
 /* Whether a member may be a synchronous standby. */
 typedef enum PgraftHaSyncEligibility

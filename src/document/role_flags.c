@@ -41,6 +41,20 @@ is_elsewhere(const PgraftHaMember *a, const PgraftHaMember *b)
 }
 
 bool
+pgraft_ha_has_standby_sites(const PgraftHaDocument *document)
+{
+	const PgraftHaMember *primary = last_primary(document);
+
+	return primary != NULL && (primary->role_flags & PGRAFT_HA_STANDBY_SITES) != 0;
+}
+
+bool
+pgraft_ha_is_at_standby_site(const PgraftHaDocument *document, const PgraftHaMember *member)
+{
+	return pgraft_ha_has_standby_sites(document) && is_elsewhere(member, last_primary(document));
+}
+
+bool
 pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
 	const PgraftHaMember *primary = last_primary(document);

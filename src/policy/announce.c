@@ -28,7 +28,10 @@ pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, con
 					 PgraftHaCommand *command)
 {
 	const PgraftHaMember *known = pgraft_ha_known_member(input->document, input->id);
+	uint32		role_flags = own->role_flags.role_flags;
 
+	if (input->document->format_version < PGRAFT_SINCE_SITES)
+		role_flags &= ~(uint32) PGRAFT_HA_STANDBY_SITES;
 	memset(command, 0, sizeof(*command));
 	command->epoch = input->document->epoch;
 	command->member = input->id;
@@ -38,12 +41,13 @@ pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, con
 		command->as.member = own->member;
 	}
 	else if (known != NULL && input->document->format_version >= PGRAFT_SINCE_ROLE_FLAGS &&
-			 (known->role_flags != own->role_flags.role_flags || known->sites != own->role_flags.sites ||
+			 (known->role_flags != role_flags || known->sites != own->role_flags.sites ||
 			  strcmp(known->site, own->role_flags.site) != 0) &&
 			 pgraft_policy_may_repeat(&policy->role_flags_at, input->now))
 	{
 		command->kind = PGRAFT_HA_ROLE_FLAGS;
 		command->as.role_flags = own->role_flags;
+		command->as.role_flags.role_flags = role_flags;
 	}
 	return command->kind != 0;
 }

@@ -27,6 +27,7 @@ static void add_tag(StringInfo text, const char *tag);
 static bool primary_candidate = true;
 static bool readers = true;
 static char *site = NULL;
+static bool standby_sites = false;
 static int	synchronous_site = PGRAFT_HA_SITES_ANY;
 
 static const struct config_enum_entry synchronous_sites[] = {
@@ -67,6 +68,13 @@ pgraft_define_limit_settings(void)
 							 PGRAFT_HA_SITES_ANY, synchronous_sites,
 							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
+	DefineCustomBoolVariable("pgraft.standby_sites",
+							 "Sets whether all sites other than the primary's are standby sites.",
+							 "Their members do not vote, commits do not wait for them, and they are excluded from automatic failover.  This overrides pgraft.synchronous_site.  The primary's setting applies.",
+							 &standby_sites,
+							 false,
+							 PGC_SIGHUP, 0,
+							 NULL, NULL, NULL);
 }
 
 /* The name is part of lists and of HTTP requests. */
@@ -90,8 +98,9 @@ pgraft_read_own_role_flags(PgraftHaRoleFlagsCommand *own)
 {
 	memset(own, 0, sizeof(*own));
 	own->role_flags = (primary_candidate ? 0 : PGRAFT_HA_NEVER_PRIMARY) |
-		(readers ? 0 : PGRAFT_HA_NO_READERS);
-	own->sites = synchronous_site;
+		(readers ? 0 : PGRAFT_HA_NO_READERS) |
+		(standby_sites ? PGRAFT_HA_STANDBY_SITES : 0);
+	own->sites = standby_sites ? PGRAFT_HA_SITES_SAME : synchronous_site;
 	strlcpy(own->site, site, sizeof(own->site));
 }
 
