@@ -24,6 +24,8 @@
  *				last recorded position.
  *	report		a sealed member's statement that it has the WAL of epoch `wal_epoch` up to
  *				`lsn`, and will never again confirm WAL of an older epoch.
+ *	relay		the member of a standby site from which the others there stream.  Those are
+ *				cascaded, and are in no sync set.
  *	fault		the reason why a responsive member could not work as the primary.  Such a
  *				member is chosen last, and such a primary resigns.
  *	backoff		the number of recent failovers for silence or a fault.  Each one doubles
@@ -180,6 +182,8 @@ typedef struct PgraftHaMember
 	int			sites;			/* PgraftHaSites, while it is the primary */
 	char		site[PGRAFT_HA_SITE_SIZE];	/* "" = not set */
 	int			fault;			/* PgraftHaCause, recorded by the leader */
+	uint32		upstream;		/* the relay from which it streams in this
+								 * epoch; 0 = the primary */
 	/* its report for document.epoch */
 	bool		reported;
 	int64		replay_time;	/* estimated microseconds to replay its WAL */
@@ -326,10 +330,12 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_FORGIVE,
 	PGRAFT_HA_FAULT,
 	PGRAFT_HA_RESIGN,
-	PGRAFT_HA_OUTAGE
+	PGRAFT_HA_OUTAGE,
+	/* since format version PGRAFT_SINCE_SITES */
+	PGRAFT_HA_UPSTREAM
 } PgraftHaCommandKind;
 
-#define PGRAFT_HA_LAST_KIND PGRAFT_HA_OUTAGE
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_UPSTREAM
 
 /* The reason of an epoch for a dead primary.  pgraft_ha_last_wal_may_come() compares this text. */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
@@ -561,6 +567,15 @@ typedef struct PgraftHaOutageCommand
 	int64		duration;		/* microseconds */
 } PgraftHaOutageCommand;
 
+/*
+ * Names the server from which `member` streams.  Relays never form a chain: the new relay streams
+ * from the primary from now on, and takes over the members that streamed from `member`.
+ */
+typedef struct PgraftHaUpstreamCommand
+{
+	uint32		relay;			/* 0 = the primary */
+} PgraftHaUpstreamCommand;
+
 typedef struct PgraftHaCommand
 {
 	int			kind;			/* PgraftHaCommandKind */
@@ -595,6 +610,7 @@ typedef struct PgraftHaCommand
 		PgraftHaFaultCommand fault;
 		PgraftHaResignCommand resign;
 		PgraftHaOutageCommand outage;
+		PgraftHaUpstreamCommand upstream;
 	}			as;				/* selected by `kind` */
 } PgraftHaCommand;
 
@@ -777,6 +793,12 @@ extern const PgraftHaEpoch *pgraft_ha_find_epoch(const PgraftHaDocument *documen
 
 /* Returns whether `id` is a member of the set. */
 extern bool pgraft_ha_set_contains(const PgraftHaSyncSet *set, uint32 id);
+
+/* Returns whether `id` is a member of a sync set in force. */
+extern bool pgraft_ha_is_in_sync_set(const PgraftHaDocument *document, uint32 id);
+
+/* Returns the relay from which member `id` streams; 0 if it streams from the primary, or is no data member. */
+extern uint32 pgraft_ha_relay_of(const PgraftHaDocument *document, uint32 id);
 
 /* Checks the invariants.  Returns the text of the first one that is violated, or NULL. */
 extern const char *pgraft_ha_document_check(const PgraftHaDocument *document);

@@ -112,7 +112,8 @@ static const Transition transitions[] = {
 	{"forgive", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_forgive},
 	{"ailment", AFTER_FIRST, false, true, false, pgraft_ha_apply_fault},
 	{"resign", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_resign},
-	{"outage", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_outage}
+	{"outage", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_outage},
+	{"upstream", IN(PGRAFT_HA_STEADY), true, true, false, pgraft_ha_apply_upstream}
 };
 
 #define N_KINDS ((int) lengthof(transitions))
@@ -165,7 +166,8 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 		*why = "this release does not know the command";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (command->kind >= PGRAFT_HA_TIMEOUTS && document->format_version < PGRAFT_SINCE_TIMEOUTS)
+	if ((command->kind >= PGRAFT_HA_TIMEOUTS && document->format_version < PGRAFT_SINCE_TIMEOUTS) ||
+		(command->kind >= PGRAFT_HA_UPSTREAM && document->format_version < PGRAFT_SINCE_SITES))
 	{
 		*why = "the cluster does not have the format version of the command";
 		return PGRAFT_HA_REFUSED;
@@ -308,9 +310,9 @@ apply_forget(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 }
 
 /*
- * Marks a member as gone in the sync sets, and drops it from any switchover, schedule or pending
- * choice.  Its id may belong to another server from now on, whose report says nothing about the WAL
- * that this member confirmed.
+ * Marks a member as gone in the sync sets, drops it from any switchover, schedule or pending
+ * choice, and ends its role as a relay.  Its id may belong to another server from now on, whose
+ * report says nothing about the WAL that this member confirmed.
  */
 static void
 mark_member_gone(PgraftHaDocument *document, uint32 id)
@@ -339,6 +341,7 @@ mark_member_gone(PgraftHaDocument *document, uint32 id)
 		document->successor = 0;
 	if (document->scheduled_target == id)
 		pgraft_ha_end_schedule(document);
+	pgraft_ha_replace_relay(document, id, 0);
 }
 
 /* Applies MEMBER_STATE: records whether a member streams, lags or needs a repair. */

@@ -89,5 +89,5 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 		return "a successor is awaited only after a resignation";
 	if (document->resigned ? document->primary_epoch == document->epoch : document->acknowledged_lsn != 0)
 		return "a resignation ends with the next promotion";
-	return NULL;
+	return pgraft_ha_check_relays(document);
 }

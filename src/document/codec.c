@@ -89,6 +89,9 @@
  * Then, since PGRAFT_SINCE_LEASE_BOUND
  *	4	election_timeout
  *
+ * Then, since PGRAFT_SINCE_SITES
+ *	4	upstream of each member
+ *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
  *
@@ -117,7 +120,7 @@
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					   8 * PGRAFT_HA_MAX_MEMBERS)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 1)
+					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 1 + 4)
 #define EPOCH_BYTES (87 + 2 + PGRAFT_HA_REASON_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
 						PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
@@ -219,7 +222,8 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_RESIGN, resign.successor, timeline)},
 	{FIELD(PGRAFT_HA_RESIGN, resign.acknowledged_lsn, lsn)},
 	{FIELD(PGRAFT_HA_RESIGN, resign.unhealthy_for, timeout)},
-	{FIELD(PGRAFT_HA_OUTAGE, outage.duration, timeout)}
+	{FIELD(PGRAFT_HA_OUTAGE, outage.duration, timeout)},
+	{FIELD(PGRAFT_HA_UPSTREAM, upstream.relay, port)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
@@ -406,6 +410,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_timeouts(out, document);
 	if (document->format_version >= PGRAFT_SINCE_LEASE_BOUND)
 		out = put_u32(out, document->election_timeout);
+	for (i = 0; document->format_version >= PGRAFT_SINCE_SITES && i < document->n_members; i++)
+		out = put_u32(out, document->members[i].upstream);
 	return (size_t) (out - buffer);
 }
 
@@ -465,6 +471,8 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		take_timeouts(&reader, document);
 	if (document->format_version >= PGRAFT_SINCE_LEASE_BOUND)
 		document->election_timeout = take_u32(&reader);
+	for (i = 0; document->format_version >= PGRAFT_SINCE_SITES && i < document->n_members; i++)
+		document->members[i].upstream = take_u32(&reader);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 

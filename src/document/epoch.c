@@ -70,6 +70,7 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 		member->timeline = 0;
 		member->lsn = 0;
 		member->replay_time = 0;
+		member->upstream = 0;
 		if (member->state == PGRAFT_HA_MEMBER_STREAMING)
 			member->state = PGRAFT_HA_MEMBER_LAGGING;
 	}
@@ -202,10 +203,7 @@ choose_successor(const PgraftHaDocument *document)
 static bool
 is_delayed_outside_sets(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
-	bool		is_in_set = pgraft_ha_set_contains(&document->sync, member->id) ||
-		pgraft_ha_set_contains(&document->next_sync, member->id);
-
-	return member->delayed && !is_in_set;
+	return member->delayed && !pgraft_ha_is_in_sync_set(document, member->id);
 }
 
 bool

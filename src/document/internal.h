@@ -215,6 +215,18 @@ extern void pgraft_ha_end_schedule(PgraftHaDocument *document);
 /* Advances the primary's recorded position.  A lower one is ignored: commands can arrive out of order. */
 extern void pgraft_ha_record_primary_lsn(PgraftHaDocument *document, uint64 lsn, int64 time);
 
+/* ---- relays.c ---- */
+
+/* Applies UPSTREAM: lets a member stream from a relay, or from the primary again. */
+extern PgraftHaResult pgraft_ha_apply_upstream(PgraftHaDocument *document, const PgraftHaCommand *command,
+											   const char **why);
+
+/* Lets all members that stream from `old_relay` stream from `new_relay`; 0 = the primary. */
+extern void pgraft_ha_replace_relay(PgraftHaDocument *document, uint32 old_relay, uint32 new_relay);
+
+/* Checks the invariants of relays.  Returns like pgraft_ha_document_check(). */
+extern const char *pgraft_ha_check_relays(const PgraftHaDocument *document);
+
 /* ---- sets.c ---- */
 
 /*

@@ -133,3 +133,9 @@ pgraft_ha_compare_reports(const PgraftHaMember *a, const PgraftHaMember *b)
 		return a->lsn > b->lsn ? 1 : -1;
 	return 0;
 }
+
+bool
+pgraft_ha_is_in_sync_set(const PgraftHaDocument *document, uint32 id)
+{
+	return pgraft_ha_set_contains(&document->sync, id) || pgraft_ha_set_contains(&document->next_sync, id);
+}

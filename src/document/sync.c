@@ -73,6 +73,11 @@ pgraft_ha_apply_sync_begin(PgraftHaDocument *document, const PgraftHaCommand *co
 			*why = "the sync set has a member that is not a data member";
 			return PGRAFT_HA_REFUSED;
 		}
+		if (pgraft_ha_relay_of(document, next.members[i]) != 0)
+		{
+			*why = "the sync set has a member that streams from a relay";
+			return PGRAFT_HA_REFUSED;
+		}
 	}
 
 	/*

@@ -99,7 +99,8 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_RESIGN, resign, successor, U32),
 	FIELD(PGRAFT_HA_RESIGN, resign, acknowledged_lsn, U64),
 	FIELD(PGRAFT_HA_RESIGN, resign, unhealthy_for, I64),
-	FIELD(PGRAFT_HA_OUTAGE, outage, duration, I64)
+	FIELD(PGRAFT_HA_OUTAGE, outage, duration, I64),
+	FIELD(PGRAFT_HA_UPSTREAM, upstream, relay, U32)
 };
 
 static int	find_kind(const char *name);

@@ -211,6 +211,9 @@ list_members(const PgraftHaDocument *document, Items *items)
 		snprintf(name, sizeof(name), "%u is", member->id);
 		add_text(items, name, "%s", pgraft_ha_member_state_name(member->state));
 		items->items[items->n - 1].of_member = true;
+		snprintf(name, sizeof(name), "%u streams from", member->id);
+		if (member->upstream != 0)
+			add_text(items, name, "%u", member->upstream);
 		snprintf(name, sizeof(name), "%u needs", member->id);
 		add_text(items, name, "%llu", (unsigned long long) member->kept_lsn);
 		items->items[items->n - 1].of_member = true;
