@@ -175,6 +175,10 @@ typedef struct PgraftPolicyActions
 	raft_id		transfer_target;	/* 0 = any, because this leader has no
 									 * lease */
 
+	/* call raft_change_membership(); it is repeated while it is still due */
+	int			n_vote_changes;
+	const struct raft_change *vote_changes;
+
 	/* the lease of this server, in this order */
 	int			resignation;	/* PgraftResignation to enter */
 	bool		ends_lease;		/* make it expire now */
@@ -230,6 +234,9 @@ typedef struct PgraftPolicyLeadership
 	raft_time	transferred_at;
 	raft_index	deposing_index; /* its BEGIN_EPOCH may be in the log up to
 								 * this index */
+	raft_time	round_since;	/* it has observed the future voters since
+								 * then; 0 = it does not */
+	raft_index	round_index;	/* its commit index at that time */
 } PgraftPolicyLeadership;
 
 typedef struct PgraftPolicyLease
@@ -268,6 +275,7 @@ typedef struct PgraftPolicy
 	PgraftPolicyLeadership leading;
 	PgraftPolicyLease lease;
 	PgraftPolicyProposal proposed;
+	struct raft_change vote_changes[RAFT_MAX_MEMBERS];	/* of the last step */
 
 	/* health messages */
 	PgraftPolicyHeard heard[RAFT_MAX_MEMBERS];
@@ -317,6 +325,12 @@ extern void pgraft_policy_lease_answered(PgraftPolicy *policy, bool good, raft_i
  */
 extern void pgraft_policy_not_sent(PgraftPolicy *policy, const PgraftPolicyInput *input,
 								   PgraftPolicyActions *actions);
+
+/*
+ * Returns the role that standby sites give a member: RAFT_VOTER at the primary's site, and
+ * RAFT_LEARNER elsewhere.  Returns RAFT_ROLE_NONE if the member keeps whatever role it has.
+ */
+extern int	pgraft_policy_site_role(const PgraftHaDocument *document, const struct raft_member *member);
 
 /* ----------------------------------------------------------------
  * Decisions that other processes make, on a server that is out of recovery

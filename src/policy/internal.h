@@ -66,6 +66,14 @@ extern void pgraft_policy_watch_leadership(Step *step);
 /* On the leader: requests a leadership transfer to the primary, or away from a primary without a lease. */
 extern void pgraft_policy_move_leadership(Step *step);
 
+/* ---- votes.c ---- */
+
+/*
+ * On the leader: requests the change of roles, or the leadership transfer, that moves the votes to
+ * the primary's site.  Returns whether it did.
+ */
+extern bool pgraft_policy_move_votes(Step *step);
+
 /* ---- resign.c ---- */
 
 /* On the primary: sets out->resignation, and proposes RESIGN once the resignation is final. */

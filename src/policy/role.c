@@ -105,13 +105,16 @@ step_primary(RoleStep *step)
 /*
  * Returns true while a primary that has handed over postpones its demotion.  The next primary does
  * not serve yet, and may get its lease from this server's consensus worker.  Until then, that
- * worker is more useful than a standby in crash recovery.
+ * worker is more useful than a standby in crash recovery.  At a standby site it is also needed to
+ * move the votes, so the server waits for the full time.
  */
 static bool
 awaits_successor(RoleStep *step)
 {
 	PgraftRolePolicy *policy = step->policy;
 	const PgraftHaDocument *document = step->document;
+	const PgraftHaMember *me = pgraft_ha_known_member(document, step->in->id);
+	bool		is_remote = me != NULL && pgraft_ha_is_at_standby_site(document, me);
 	int			i;
 
 	if (document->primary == step->in->id || pgraft_role_successor_needs_standby(step))
@@ -124,7 +127,7 @@ awaits_successor(RoleStep *step)
 	}
 	if (document->phase != PGRAFT_HA_STEADY || document->epoch != policy->successor_epoch)
 		return false;
-	for (i = 0; i < document->n_members; i++)
+	for (i = 0; i < document->n_members && !is_remote; i++)
 		if (document->members[i].id != document->primary &&
 			document->members[i].state == PGRAFT_HA_MEMBER_STREAMING)
 			return false;

@@ -3,7 +3,7 @@
  * step.c
  *	  One step of the cluster policy on one member.
  *
- * A step proposes at most one command, and changes nothing else in the cluster.  The choice of the
+ * A step proposes at most one command, or moves the leadership or the votes.  The choice of the
  * primary follows from the document, identically on every member.  So a leader that is deposed
  * during a failover leaves nothing unfinished, and a proposal that arrives too late changes
  * nothing.
@@ -44,7 +44,7 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 	pgraft_policy_watch_outage(&step);
 	if (decide(&step))
 		actions->proposes = !is_repetition(&step);
-	else if (policy->leading.term != 0)
+	else if (policy->leading.term != 0 && !pgraft_policy_move_votes(&step))
 		pgraft_policy_move_leadership(&step);
 	pgraft_policy_renew_lease(&step);
 	pgraft_policy_check_sessions(&step);

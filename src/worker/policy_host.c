@@ -29,6 +29,7 @@ static void publish_conclusions(void);
 static bool propose(PgraftNode *node, const struct raft_status *status);
 static void log_command(PgraftNode *node, const PgraftHaCommand *command);
 static bool transfer(PgraftNode *node);
+static void move_votes(PgraftNode *node);
 static void send_health_message(PgraftNode *node);
 
 static PgraftPolicy policy;
@@ -59,6 +60,8 @@ pgraft_ha_step(PgraftNode *node)
 	}
 	if ((actions.proposes && !propose(node, &status)) || (actions.transfers && !transfer(node)))
 		pgraft_policy_not_sent(&policy, &input, &actions);
+	if (actions.n_vote_changes > 0)
+		move_votes(node);
 	pgraft_prober_hurry(actions.alarmed);
 	if (actions.sends_health_message)
 		send_health_message(node);
@@ -258,6 +261,24 @@ transfer(PgraftNode *node)
 				(errmsg_internal("pgraft transfers leadership to the primary, member %u",
 								 actions.transfer_target)));
 	return true;
+}
+
+/* Begins the change of roles that the policy has requested, and logs it. */
+static void
+move_votes(PgraftNode *node)
+{
+	const PgraftHaMember *primary = pgraft_ha_known_member(input.document, input.document->primary);
+	raft_index	index;
+
+	if (raft_change_membership(node->raft, actions.vote_changes, (size_t) actions.n_vote_changes,
+							   &index) != RAFT_OK)
+		return;
+	for (int i = 0; i < actions.n_vote_changes; i++)
+		ereport(LOG,
+				(errmsg("pgraft makes member %u a %s, because the primary is at site \"%s\"",
+						actions.vote_changes[i].member.id,
+						actions.vote_changes[i].type == RAFT_CHANGE_PROMOTE ? "voter" : "learner",
+						primary->site)));
 }
 
 /* Members of an older release get none. */

@@ -15,6 +15,7 @@
 #include "pgraft/version.h"
 
 #define MAX_SERVERS 7
+#define N_SITES 2
 #define MAX_ENTRIES 4096
 #define MAX_COMMANDS 8192
 #define MAX_BRANCHES 512
@@ -62,7 +63,8 @@ typedef enum Plan
 	PLAN_CALM,					/* lone disturbances that must begin no epoch */
 	PLAN_LOSS,					/* lone faults that must replace the primary */
 	PLAN_OPERATOR,				/* lone operations with known outcomes */
-	PLAN_LONG					/* what takes minutes, or many epochs */
+	PLAN_LONG,					/* what takes minutes, or many epochs */
+	PLAN_SITES					/* lone operations and faults of two sites */
 } Plan;
 
 typedef enum Statistic
@@ -82,6 +84,8 @@ typedef enum Statistic
 	STAT_SNAPSHOTS,				/* that a member received */
 	STAT_JOINS,
 	STAT_ASYNC_LOSSES,
+	STAT_SITE_FAULTS,
+	STAT_VOTE_MOVES,
 	N_STATISTICS
 } Statistic;
 
@@ -118,6 +122,7 @@ typedef enum PacketKind
 typedef struct Packet
 {
 	PacketKind	kind;
+	raft_time	arrives_at;
 	uint64		number;			/* command, token, or length of the health
 								 * message */
 	raft_index	index;			/* of an answer; 0 = it is an error */
@@ -270,6 +275,7 @@ typedef struct Server
 	uint64		incarnation;
 	uint64		next_incarnation;	/* in the committed configuration */
 	bool		is_witness;
+	int			site;			/* 0 in a world without sites */
 	bool		knows_removal;
 	int			c_library;		/* its version */
 	PgraftAnnouncement settings;
@@ -366,6 +372,13 @@ typedef struct World
 	const Trap *trap;			/* NULL = none */
 	Data		backup;			/* for the replacement of a member */
 	int			stage;			/* of PLAN_LONG */
+
+	/* sites */
+	bool		has_sites;
+	bool		has_standby_sites;	/* the setting */
+	raft_time	link_delay;		/* of packets between the sites, each way */
+	raft_time	next_site_operation;
+	const Server *keeps_votes;	/* this voter must stay one; NULL = any */
 
 	/* for the checks of safety */
 	PgraftHaDocument document;	/* the newest that any server has */
@@ -591,6 +604,21 @@ extern void admit_servers(World *world);
 
 /* ---- ha_sim_operator.c ---- */
 extern void operate(World *world);
+
+/* ---- ha_sim_sites.c ---- */
+
+/* Puts each server at a site.  Both sites get some of the first n_data servers. */
+extern void form_sites(World *world, int n_data);
+
+/* Returns a bit for each server of the site. */
+extern unsigned int servers_at(const World *world, int site);
+
+/* Begins the fault on all servers of the site.  FAULT_LINK cuts only the link between the sites. */
+extern void fail_site(World *world, int site, Fault fault, raft_time length);
+
+/* Returns what is wrong with the roles of a healthy cluster at rest, or NULL. */
+extern const char *check_votes(World *world, const Server *primary);
+extern void run_sites(World *world);
 
 /* ---- ha_sim_safety.c ---- */
 

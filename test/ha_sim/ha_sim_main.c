@@ -13,19 +13,21 @@
 
 #define SEEDS_FOR_STATISTICS 400	/* so many must exercise everything */
 #define LONG_SEEDS 100
+#define SITE_SEEDS 5			/* one seed of so many has two sites */
 
 unsigned long statistics[N_STATISTICS];
 unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
 
 static const char *const statistic_names[N_STATISTICS] = {
 	"commits", "epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
-	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses"
+	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses", "site_faults", "vote_moves"
 };
 
 /* The plan of a seed, unless it is a multiple of LONG_SEEDS. */
 static const Plan plans[] = {
 	PLAN_RANDOM, PLAN_AIMED, PLAN_CALM, PLAN_LOSS, PLAN_OPERATOR, PLAN_CHAOS, PLAN_CHAOS
 };
+static const Plan site_plans[] = {PLAN_SITES, PLAN_CHAOS, PLAN_SITES, PLAN_RANDOM, PLAN_SITES, PLAN_CHAOS, PLAN_AIMED};
 static unsigned long passed = 0;
 
 uint64
@@ -73,7 +75,7 @@ draw_world(World *world, int n_data)
 	world->failover_timeout = one_in(world, 3) ? 0 : 3000;
 	world->stall_timeout = one_in(world, 2) ? 5000 : 10000;
 	pgraft_ha_document_init(&world->document);
-	world->document.format_version = !is_measured && one_in(world, 3) ?
+	world->document.format_version = !is_measured && !world->has_sites && one_in(world, 3) ?
 		older_format_versions[draw(world, 0, 2)] : PGRAFT_MAX_FORMAT_VERSION;
 }
 
@@ -89,6 +91,8 @@ form_cluster(World *world)
 	raft_time	uniform = one_in(world, 2) ? 1000 : 0;
 
 	draw_world(world, n_data);
+	if (world->has_sites)
+		form_sites(world, n_data);
 	if (world->plan == PLAN_CHAOS && world->document.format_version == PGRAFT_MAX_FORMAT_VERSION &&
 		one_in(world, 4))
 		uniform = 8000;
@@ -122,7 +126,7 @@ form_cluster(World *world)
 		world->servers[i].log.snapshot = make_snapshot(&first, &world->document);
 	world->warm_at = Max(SETTLE_MS, 3 * world->longest_election);
 	world->heal_at = world->warm_at + (world->plan == PLAN_LONG ? 1000000 :
-									   world->plan == PLAN_OPERATOR ? 100000 : 62000);
+									   world->plan >= PLAN_OPERATOR ? 100000 : 62000);
 	world->end_at = world->heal_at + (world->plan <= PLAN_CHAOS ? 20000 + 8 * world->longest_election :
 									  2 * SETTLE_MS);
 }
@@ -132,6 +136,8 @@ run_tick(World *world)
 {
 	inject_faults(world);
 	operate(world);
+	if (world->has_sites)
+		run_sites(world);
 	foreach_server(server, world)
 	{
 		if (!server->suspends || !suffers(world, server, FAULT_PAUSE))
@@ -165,6 +171,8 @@ describe_failure(World *world, unsigned long seed)
 				   server->election_timeout, server->executor.input.role, server->data.wal_state.epoch,
 				   server->data.wal.lsn, world->branches[server->data.wal.branch].timeline);
 	}
+	if (world->has_sites)
+		printf("servers at the first site: 0x%x, delay %lu ms\n", servers_at(world, 0), world->link_delay);
 	printf("plan %d, mode %s, %d wanted, level %d, failover timeout %lu, stall timeout %lu, %s at %lu ms\n",
 		   world->plan, pgraft_ha_mode_name(world->mode), world->wanted, world->document.format_version,
 		   world->failover_timeout, world->stall_timeout, pgraft_ha_phase_name(world->document.phase),
@@ -180,6 +188,9 @@ run_seed(unsigned long seed)
 	memset(&world, 0, sizeof(world));
 	world.random_state = seed * UINT64CONST(0x9e3779b97f4a7c15);
 	world.plan = seed % LONG_SEEDS == 0 ? PLAN_LONG : plans[seed % lengthof(plans)];
+	world.has_sites = seed % SITE_SEEDS == SITE_SEEDS - 1;
+	if (world.has_sites)
+		world.plan = site_plans[seed % lengthof(site_plans)];
 	reset_network();
 	reset_logs();
 	form_cluster(&world);

@@ -4,7 +4,7 @@
  *	  Models the connections between members.
  *
  * Packets keep their order, as with TCP.  They wait while a link is cut or the receiver is paused,
- * and are lost when too many wait or either end crashes.
+ * and are lost when too many wait or either end crashes.  The link between sites delays them.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -71,6 +71,7 @@ send_packet(World *world, const Server *from, raft_id to, PacketKind kind)
 		append(&links[from->id - 1][to - 1]);
 
 	packet->kind = kind;
+	packet->arrives_at = world->now + (from->site != server_of(world, to)->site ? world->link_delay : 0);
 	return packet;
 }
 
@@ -102,8 +103,10 @@ release_messages(World *world, const Server *from)
 	while (queue->head != queue->tail)
 	{
 		const Packet *packet = &queue->packets[queue->head++ % QUEUE_PACKETS];
+		Packet	   *sent = send_packet(world, from, packet->message.to, PACKET_RAFT);
 
-		*send_packet(world, from, packet->message.to, PACKET_RAFT) = *packet;
+		sent->message = packet->message;
+		sent->as = packet->as;
 	}
 }
 
@@ -113,7 +116,7 @@ receive_packet(World *world, const Server *from, const Server *to)
 	Queue	   *queue = &links[from->id - 1][to->id - 1];
 	const Packet *packet = &queue->packets[queue->head % QUEUE_PACKETS];
 
-	if (queue->head == queue->tail || !link_is_open(world, from, to))
+	if (queue->head == queue->tail || packet->arrives_at > world->now || !link_is_open(world, from, to))
 		return NULL;
 
 	/* starting over keeps few packets in the processor's cache */

@@ -263,7 +263,7 @@ could_have_primary(World *world, unsigned int faulty)
 		/* it may be a learner, or have a commit that no candidate has */
 		if (!server->is_witness && (member == NULL || !pgraft_ha_may_lead(document, member)))
 			return false;
-		if (server->incarnation != 1 && faulty != 0)
+		if ((server->incarnation != 1 || world->has_sites) && faulty != 0)
 			return false;
 		majority += is_sound ? 1 : -1;
 		if (is_sound && can_report(world, server))
@@ -431,6 +431,8 @@ check_rest(World *world, unsigned int faulty)
 	}
 	if (!is_healthy)
 		return;
+	if (check_votes(world, primary) != NULL)
+		world->violation = check_votes(world, primary);
 	if (document->mode != world->mode || document->wanted_k != world->wanted ||
 		(is_within_timeout && document->stall_timeout != world->stall_timeout))
 		world->violation = "truth: the document lacks the primary's settings";

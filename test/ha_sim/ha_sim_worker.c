@@ -391,6 +391,7 @@ step_policy(World *world, Server *server)
 	PgraftPolicyActions *actions = &worker->actions;
 	raft_time  *lease_until = &server->postgres.lease_until;
 	struct raft_status status;
+	raft_index	index;
 
 	raft_status(worker->raft, &status);
 	obey_document(world, server);
@@ -417,6 +418,13 @@ step_policy(World *world, Server *server)
 	if ((actions->proposes && !send_command(world, server, register_command(world, &actions->command))) ||
 		(actions->transfers && raft_transfer(worker->raft, actions->transfer_target) != RAFT_OK))
 		pgraft_policy_not_sent(&worker->policy, input, actions);
+	if (actions->n_vote_changes > 0 &&
+		raft_change_membership(worker->raft, actions->vote_changes, (size_t) actions->n_vote_changes,
+							   &index) == RAFT_OK)
+	{
+		trace(world, "server %u changes %d roles", server->id, actions->n_vote_changes);
+		statistics[STAT_VOTE_MOVES]++;
+	}
 	if (actions->sends_health_message)
 		send_health_message(world, server);
 }
