@@ -32,6 +32,7 @@
 #include "lib/stringinfo.h"
 #include "pgraft/ha_document.h"
 #include "pgraft/member_files.h"
+#include "pgraft/relay_policy.h"
 #include "pgraft/role_policy.h"
 #include "pgraft/task.h"
 #include "port/atomics.h"
@@ -165,6 +166,14 @@ typedef struct PgraftSessionProbe
 	char		error[256];		/* with FAILED */
 } PgraftSessionProbe;
 
+/* The newest position report of each member that has sent one to this server. */
+typedef struct PgraftPositionReports
+{
+	slock_t		lock;
+	uint32		members[PGRAFT_HA_MAX_MEMBERS]; /* 0 = free */
+	PgraftPositionReport of[PGRAFT_HA_MAX_MEMBERS];
+} PgraftPositionReports;
+
 typedef struct PgraftHaShared
 {
 	/*
@@ -244,9 +253,10 @@ typedef struct PgraftHaShared
 	pg_atomic_uint64 upstream_epoch;
 	pg_atomic_uint32 waiting_receiver;	/* pid of the walreceiver that waits
 										 * for an open epoch; 0 = none */
-	slock_t		upstream_lock;	/* protects the next four fields */
+	slock_t		upstream_lock;	/* protects the next five fields */
 	char		upstream_host[PGRAFT_HA_HOST_SIZE];
 	uint32		upstream_port;
+	uint32		upstream_relay; /* the member there; 0 = it is the primary */
 	uint32		open_timeline;	/* of the promotion that began open_epoch, */
 	uint64		open_tag;		/* and its tag */
 
@@ -372,6 +382,7 @@ typedef struct PgraftHaShared
 								 * refused */
 
 	PgraftLoginRolesCopy login_roles;
+	PgraftPositionReports position_reports;
 } PgraftHaShared;
 
 extern PgraftHaShared *pgraft_ha_shared;	/* NULL: not in HA mode */
@@ -510,6 +521,13 @@ extern bool pgraft_ha_hears_foreign_cluster(void);
 
 /* Creates and initializes PgraftHaShared.  Called in shmem_startup_hook. */
 extern void pgraft_ha_create_shmem(void);
+
+/* ---- position_reports.c ---- */
+/* Stores a member's position report.  Only the consensus worker calls this. */
+extern void pgraft_ha_publish_position_report(uint32 member, const PgraftPositionReport *report);
+
+/* Copies a member's newest position report, however old it is.  Fills *report with zeros if there is none. */
+extern void pgraft_ha_read_position_report(uint32 member, PgraftPositionReport *report);
 
 /* ---- resilience.c ---- */
 struct PgraftStatus;

@@ -761,6 +761,9 @@ extern int	pgraft_ha_compare_preference(const PgraftHaDocument *document, const 
  */
 extern bool pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *member);
 
+/* Returns whether two members are at different sites.  A member without a site matches every site. */
+extern bool pgraft_ha_are_at_different_sites(const PgraftHaMember *a, const PgraftHaMember *b);
+
 /* Returns whether pgraft.standby_sites is on at the current or last primary. */
 extern bool pgraft_ha_has_standby_sites(const PgraftHaDocument *document);
 

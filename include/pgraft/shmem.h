@@ -237,8 +237,10 @@ typedef enum PgraftRequestKind
 	PGRAFT_REQUEST_QUERY_CONFIRMED, /* between members only
 									 * (standby_decoding.c) */
 	PGRAFT_REQUEST_CONFIRMED,	/* the answer */
-	PGRAFT_REQUEST_LAST_COMMIT	/* queries the primary (last_commit.c); index
+	PGRAFT_REQUEST_LAST_COMMIT, /* queries the primary (last_commit.c); index
 								 * out = position in its WAL */
+	PGRAFT_REQUEST_POSITION_REPORT	/* between members only
+									 * (position_report.c) */
 } PgraftRequestKind;
 
 /* These numbers are sent between members, so they are never reused. */

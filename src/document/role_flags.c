@@ -22,7 +22,6 @@
 #include "internal.h"
 
 static const PgraftHaMember *last_primary(const PgraftHaDocument *document);
-static bool is_elsewhere(const PgraftHaMember *a, const PgraftHaMember *b);
 
 /* Returns the promoted primary, or the last one while there is none.  NULL if that is not a member. */
 static const PgraftHaMember *
@@ -33,9 +32,8 @@ last_primary(const PgraftHaDocument *document)
 	return pgraft_ha_known_member(document, works ? document->primary : document->old_primary);
 }
 
-/* Returns whether two members are at different sites.  A member without a site matches every site. */
-static bool
-is_elsewhere(const PgraftHaMember *a, const PgraftHaMember *b)
+bool
+pgraft_ha_are_at_different_sites(const PgraftHaMember *a, const PgraftHaMember *b)
 {
 	return a->site[0] != '\0' && b->site[0] != '\0' && strcmp(a->site, b->site) != 0;
 }
@@ -51,7 +49,7 @@ pgraft_ha_has_standby_sites(const PgraftHaDocument *document)
 bool
 pgraft_ha_is_at_standby_site(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
-	return pgraft_ha_has_standby_sites(document) && is_elsewhere(member, last_primary(document));
+	return pgraft_ha_has_standby_sites(document) && pgraft_ha_are_at_different_sites(member, last_primary(document));
 }
 
 bool
@@ -62,7 +60,7 @@ pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *membe
 	if (member == primary)
 		return true;
 	return (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) == 0 &&
-		(primary == NULL || primary->sites != PGRAFT_HA_SITES_SAME || !is_elsewhere(member, primary));
+		(primary == NULL || primary->sites != PGRAFT_HA_SITES_SAME || !pgraft_ha_are_at_different_sites(member, primary));
 }
 
 PgraftHaSyncEligibility
@@ -70,7 +68,7 @@ pgraft_ha_sync_eligibility(const PgraftHaDocument *document, const PgraftHaMembe
 {
 	const PgraftHaMember *primary = last_primary(document);
 	int			sites = primary != NULL ? primary->sites : PGRAFT_HA_SITES_ANY;
-	bool		elsewhere = primary != NULL && is_elsewhere(member, primary);
+	bool		elsewhere = primary != NULL && pgraft_ha_are_at_different_sites(member, primary);
 
 	if (sites == PGRAFT_HA_SITES_SAME && elsewhere)
 		return PGRAFT_HA_SYNC_INELIGIBLE;

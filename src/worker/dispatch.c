@@ -88,6 +88,9 @@ serve_without_leading(PgraftNode *node, raft_id peer, const PgraftWireRequest *r
 		case PGRAFT_REQUEST_CONFIRMED:
 			pgraft_receive_confirmed(node, peer, request);
 			return true;
+		case PGRAFT_REQUEST_POSITION_REPORT:
+			pgraft_receive_position_report(node, peer, request);
+			return true;
 		case PGRAFT_REQUEST_TASK:
 			pgraft_task_requested(node, peer, request);
 			return true;

@@ -858,6 +858,17 @@ extern void pgraft_query_confirmed(PgraftNode *node);
 /* Handles that query on the primary, or its answer on the standby. */
 extern void pgraft_receive_confirmed(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
+/* ---- position_report.c ---- */
+
+/* Sends this standby's position report to a primary at another site, if one is due.  Called in each turn. */
+extern void pgraft_report_position(PgraftNode *node);
+
+/* Returns when the next report is due, or `latest` if that is earlier. */
+extern raft_time pgraft_position_report_deadline(raft_time latest);
+
+/* Publishes another member's position report in shared memory. */
+extern void pgraft_receive_position_report(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
+
 /* ---- catchup.c ---- */
 /*
  * Queries the leader for the commit index.  Answers with the token of a question

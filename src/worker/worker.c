@@ -184,6 +184,7 @@ run_turn(void)
 		/* a new leader whose primary is lost acts in the turn that elected it */
 		pgraft_ha_step(&node);
 		pgraft_query_confirmed(&node);
+		pgraft_report_position(&node);
 		pgraft_format_version_step(&node);
 		pgraft_revision_step(&node);
 		pgraft_turn_updates(&node);
@@ -240,6 +241,7 @@ sleep_time(void)
 		deadline = Min(deadline, node.net_retry_at);
 	deadline = Min(deadline, pgraft_service_deadline(&node));
 	deadline = Min(deadline, pgraft_ha_deadline());
+	deadline = pgraft_position_report_deadline(deadline);
 	deadline = Min(deadline, pgraft_expiry_deadline(&pgraft_kv_expiry));
 	return deadline > now ? (long) (deadline - now) : 0;
 }
