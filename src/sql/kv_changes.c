@@ -16,6 +16,8 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
+#include "catalog/pg_type.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
 #include "utils/inval.h"
@@ -85,6 +87,7 @@ static uint64 read_present_keys(const PgraftPrefixes *keys, Output *output);
 static void add_entry(void *arg, const PgraftKvEntry *entry);
 static void clear_output(void *arg);
 static bool read_changes(const PgraftPrefixes *keys, uint64 *position, const Output *output);
+static TupleDesc watch_result_type(void);
 static bool wait_for_changes(FunctionCallInfo fcinfo, Wait *wait, const Output *output);
 static void add_row(void *arg, const PgraftChange *change);
 static void clear_rows(void *arg);
@@ -276,7 +279,29 @@ pgraft_sql_kv_watch(PG_FUNCTION_ARGS)
 	pgraft_row_begin(&row);
 	pgraft_row_u64(&row, batch.has_ended_early ? batch.revision : wait.read_until);
 	pgraft_row_datum(&row, PointerGetDatum(cstring_to_text_with_len(batch.json.data, batch.json.len)));
-	return pgraft_row_result(&row, fcinfo);
+	return HeapTupleGetDatum(heap_form_tuple(watch_result_type(), row.values, row.nulls));
+}
+
+/*
+ * Returns the row type of pgraft_kv_watch().  It is built once, because deriving it from the catalog would
+ * take a twentieth of each call.
+ */
+static TupleDesc
+watch_result_type(void)
+{
+	static TupleDesc type;
+
+	if (type == NULL)
+	{
+		MemoryContext old_context = MemoryContextSwitchTo(TopMemoryContext);
+		TupleDesc	built = CreateTemplateTupleDesc(2);
+
+		TupleDescInitEntry(built, 1, "after", INT8OID, -1, 0);
+		TupleDescInitEntry(built, 2, "changes", JSONOID, -1, 0);
+		type = BlessTupleDesc(built);
+		MemoryContextSwitchTo(old_context);
+	}
+	return type;
 }
 
 /*
