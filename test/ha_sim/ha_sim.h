@@ -379,6 +379,7 @@ typedef struct World
 	raft_time	link_delay;		/* of packets between the sites, each way */
 	raft_time	next_site_operation;
 	const Server *keeps_votes;	/* this voter must stay one; NULL = any */
+	const Server *loses_vote;	/* and this one must become a learner in time */
 
 	/* for the checks of safety */
 	PgraftHaDocument document;	/* the newest that any server has */

@@ -191,7 +191,7 @@ switch_sites(World *world, Server *primary)
 	return target;
 }
 
-/* The rest of the target's site cannot vote.  The votes must not move to where no majority responds. */
+/* Others at the target's site cannot vote.  The votes must move if a majority responds there, and only then. */
 static void
 switch_to_weak_site(World *world, Server *primary)
 {
@@ -207,7 +207,7 @@ switch_to_weak_site(World *world, Server *primary)
 	world->outcome.may_diverge = true;
 	foreach_server(server, world)
 	{
-		if (server != target && is_data_member(server) && server->site == target->site)
+		if (server != target && is_data_member(server) && server->site == target->site && !one_in(world, 3))
 		{
 			begin_fault(world, server, faults[draw(world, 0, lengthof(faults) - 1)], NEVER);
 			sound &= ~bit_of(server->id);
@@ -215,6 +215,8 @@ switch_to_weak_site(World *world, Server *primary)
 	}
 	if (count_surplus(world, target->site, sound) <= 0)
 		world->keeps_votes = primary;
+	else
+		world->loses_vote = primary;
 }
 
 /* The target does not replay, so the switchover is aborted, and the votes stay. */
@@ -286,7 +288,7 @@ draw_site_operation(World *world)
 	Server	   *primary = serving_primary(world);
 	uint64		choice = draw(world, 0, 9);
 
-	world->keeps_votes = NULL;
+	world->keeps_votes = world->loses_vote = NULL;
 	if (primary == NULL || find_leader(world) == NULL)
 	{
 		world->violation = "progress: a healthy cluster has no primary";
@@ -328,6 +330,9 @@ watch_votes(World *world)
 	if (config != NULL && world->keeps_votes != NULL && world->outcome.deadline != 0 &&
 		raft_config_find(config, world->keeps_votes->id)->role != RAFT_VOTER)
 		world->violation = "safety: the votes move to a site that cannot use them";
+	if (config != NULL && world->loses_vote != NULL && world->now + TICK_MS == world->outcome.deadline &&
+		raft_config_find(config, world->loses_vote->id)->role == RAFT_VOTER)
+		world->violation = "progress: the votes wait for a minority of the primary's site";
 	if (primary != NULL && world->outcome.longest_pause != 0 && world->document.sync.n > world->document.sync.k + 1 &&
 		primary->worker.input.server.leased_epoch == world->document.epoch &&
 		world->now > primary->postgres.lease_until + LEASE_GAP_MS + 2 * world->link_delay)
