@@ -26,6 +26,8 @@
  *				`lsn`, and will never again confirm WAL of an older epoch.
  *	relay		the member of a standby site from which the others there stream.  Those are
  *				cascaded, and are in no sync set.
+ *	source		the servers or the archive outside pgraft that a standby cluster follows.
+ *				Such a cluster has no primary, and its relay streams from there.
  *	fault		the reason why a responsive member could not work as the primary.  Such a
  *				member is chosen last, and such a primary resigns.
  *	backoff		the number of recent failovers for silence or a fault.  Each one doubles
@@ -53,6 +55,7 @@
 #define PGRAFT_HA_REASON_SIZE 128
 #define PGRAFT_HA_SECRET_SIZE 65	/* 32 bytes as hex digits */
 #define PGRAFT_HA_SITE_SIZE 64
+#define PGRAFT_HA_SOURCE_SIZE 768
 #define PGRAFT_HA_COMMAND_MAX 2048	/* encoded bytes */
 #define PGRAFT_HA_DOCUMENT_MAX 65536	/* encoded bytes */
 
@@ -62,11 +65,12 @@ typedef enum PgraftHaPhase
 	PGRAFT_HA_SEALING,			/* reports are being collected */
 	PGRAFT_HA_ASSIGNED,			/* document.primary must promote itself */
 	PGRAFT_HA_STEADY,			/* document.primary is primary of the epoch */
-	PGRAFT_HA_DRAINING			/* switchover: the primary is still in charge,
+	PGRAFT_HA_DRAINING,			/* switchover: the primary is still in charge,
 								 * and hands over */
+	PGRAFT_HA_FOLLOWING			/* a standby cluster: it follows its source */
 } PgraftHaPhase;
 
-/* Returns "none", "sealing", "assigned", "steady" or "draining"; "?" for an unknown value. */
+/* Returns "none", "sealing", "assigned", "steady", "draining" or "following"; "?" for an unknown value. */
 extern const char *pgraft_ha_phase_name(int phase);
 
 typedef enum PgraftHaSyncMode
@@ -224,6 +228,9 @@ typedef struct PgraftHaEpoch
 /* The default timeout of a switchover, in microseconds. */
 #define PGRAFT_HA_SWITCHOVER_TIMEOUT INT64CONST(30000000)
 
+/* The source of a standby cluster that reads only an archive. */
+#define PGRAFT_HA_ARCHIVE_SOURCE "archive"
+
 typedef struct PgraftHaDocument
 {
 	int			format_version; /* the cluster's format version (version.h) */
@@ -273,6 +280,12 @@ typedef struct PgraftHaDocument
 	uint32		backoff_steps;
 	uint32		election_timeout;	/* milliseconds, at least twice the
 									 * primary's lease; 0 = not recorded */
+	/* a standby cluster */
+	char		source[PGRAFT_HA_SOURCE_SIZE];	/* its hosts as a connection
+												 * string; outside FOLLOWING
+												 * the former or next ones */
+	uint32		relay;			/* streams from the source; 0 = none */
+	bool		demotes;		/* DRAINING: FOLLOWING comes next */
 	int			n_members;
 	PgraftHaMember members[PGRAFT_HA_MAX_MEMBERS];	/* ascending id */
 	int			n_history;
@@ -332,10 +345,15 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_RESIGN,
 	PGRAFT_HA_OUTAGE,
 	/* since format version PGRAFT_SINCE_SITES */
-	PGRAFT_HA_UPSTREAM
+	PGRAFT_HA_UPSTREAM,
+	PGRAFT_HA_SOURCE,
+	PGRAFT_HA_FORKED,
+	/* `member` becomes the relay of a standby cluster. */
+	PGRAFT_HA_RELAY,
+	PGRAFT_HA_LEAVE_SOURCE
 } PgraftHaCommandKind;
 
-#define PGRAFT_HA_LAST_KIND PGRAFT_HA_UPSTREAM
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_LEAVE_SOURCE
 
 /* The reason of an epoch for a dead primary.  pgraft_ha_last_wal_may_come() compares this text. */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
@@ -576,6 +594,38 @@ typedef struct PgraftHaUpstreamCommand
 	uint32		relay;			/* 0 = the primary */
 } PgraftHaUpstreamCommand;
 
+/* A timeline, and the position where it begins. */
+typedef struct PgraftHaFork
+{
+	uint32		timeline;
+	uint64		lsn;
+} PgraftHaFork;
+
+/*
+ * Names the source.  In phase NONE the cluster begins as a standby cluster, and in STEADY a switchover
+ * begins that makes it one.  An empty `conninfo` forgets a former source.
+ */
+typedef struct PgraftHaSourceCommand
+{
+	char		conninfo[PGRAFT_HA_SOURCE_SIZE];
+	uint64		serial;			/* switchover_serial of the document */
+	PgraftHaFork first;			/* NONE: the first member's timeline */
+} PgraftHaSourceCommand;
+
+/* The source has a new timeline.  Begins epoch + 1, which counts as promoted at once. */
+typedef struct PgraftHaForkedCommand
+{
+	PgraftHaFork fork;
+	uint64		base_epoch;		/* of its parent timeline; 0 = none is known */
+} PgraftHaForkedCommand;
+
+/* The relay, `member`, ends the phase FOLLOWING.  Begins epoch + 1, which chooses a primary by reports. */
+typedef struct PgraftHaLeaveSourceCommand
+{
+	uint64		lsn;			/* end of the relay's WAL */
+	bool		accepts_loss;	/* the source may have more, or still write */
+} PgraftHaLeaveSourceCommand;
+
 typedef struct PgraftHaCommand
 {
 	int			kind;			/* PgraftHaCommandKind */
@@ -611,6 +661,9 @@ typedef struct PgraftHaCommand
 		PgraftHaResignCommand resign;
 		PgraftHaOutageCommand outage;
 		PgraftHaUpstreamCommand upstream;
+		PgraftHaSourceCommand source;
+		PgraftHaForkedCommand forked;
+		PgraftHaLeaveSourceCommand leave_source;
 	}			as;				/* selected by `kind` */
 } PgraftHaCommand;
 
@@ -802,6 +855,21 @@ extern bool pgraft_ha_is_in_sync_set(const PgraftHaDocument *document, uint32 id
 
 /* Returns the relay from which member `id` streams; 0 if it streams from the primary, or is no data member. */
 extern uint32 pgraft_ha_relay_of(const PgraftHaDocument *document, uint32 id);
+
+/* Returns whether the cluster has a promoted primary and no switchover, or follows a source. */
+extern bool pgraft_ha_is_settled(const PgraftHaDocument *document);
+
+/* Returns the member from which the others get their WAL: the primary, or the relay of a standby cluster. */
+extern uint32 pgraft_ha_root_member(const PgraftHaDocument *document);
+
+/* Returns whether this is a standby cluster whose source is an archive. */
+extern bool pgraft_ha_follows_archive(const PgraftHaDocument *document);
+
+/* Returns the tag of a timeline of the source.  It is never 0. */
+extern uint64 pgraft_ha_tag_of_fork(const PgraftHaFork *fork);
+
+/* Returns the epoch in the newest lineage that has this timeline and fork position, or 0. */
+extern uint64 pgraft_ha_epoch_of_fork(const PgraftHaDocument *document, const PgraftHaFork *fork);
 
 /* Checks the invariants.  Returns the text of the first one that is violated, or NULL. */
 extern const char *pgraft_ha_document_check(const PgraftHaDocument *document);

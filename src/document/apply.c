@@ -52,15 +52,17 @@ typedef struct Transition
 	unsigned int phases;		/* 1 << PgraftHaPhase */
 	bool		checks_epoch;	/* must be for the current epoch */
 	bool		needs_member;	/* names a data member */
-	bool		from_primary;	/* which must be the primary */
+	bool		from_primary;	/* which must be the primary, or the relay of
+								 * a standby cluster */
 	ApplyFunction apply;
 } Transition;
 
 #define IN(phase) (1u << (phase))
 #define ANY_PHASE (IN(PGRAFT_HA_NONE) | IN(PGRAFT_HA_SEALING) | \
 				   IN(PGRAFT_HA_ASSIGNED) | IN(PGRAFT_HA_STEADY) | \
-				   IN(PGRAFT_HA_DRAINING))
+				   IN(PGRAFT_HA_DRAINING) | IN(PGRAFT_HA_FOLLOWING))
 #define AFTER_FIRST (ANY_PHASE & ~IN(PGRAFT_HA_NONE))
+#define NO_SOURCE (~IN(PGRAFT_HA_FOLLOWING))
 
 static PgraftHaResult apply_member(PgraftHaDocument *document,
 								   const PgraftHaCommand *command, const char **why);
@@ -87,7 +89,7 @@ static const Transition transitions[] = {
 	{NULL, 0, false, false, false, NULL},
 	{"member", ANY_PHASE, false, false, false, apply_member},
 	{"forget", ANY_PHASE, false, true, false, apply_forget},
-	{"begin_epoch", ANY_PHASE, true, false, false, apply_begin},
+	{"begin_epoch", ANY_PHASE & NO_SOURCE, true, false, false, apply_begin},
 	{"report", IN(PGRAFT_HA_SEALING), true, true, false, apply_report},
 	{"promoted", IN(PGRAFT_HA_ASSIGNED), true, true, true, apply_promoted},
 	{"sync_begin", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_sync_begin},
@@ -98,9 +100,9 @@ static const Transition transitions[] = {
 	{"switchover_abort", IN(PGRAFT_HA_SEALING) | IN(PGRAFT_HA_DRAINING), true, false, false, pgraft_ha_apply_abort},
 	{"pause", ANY_PHASE, false, false, false, apply_pause},
 	{"resume", ANY_PHASE, false, false, false, apply_pause},
-	{"force", AFTER_FIRST, true, true, false, apply_force},
+	{"force", AFTER_FIRST & NO_SOURCE, true, true, false, apply_force},
 	{"drained", IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_drained},
-	{"positions", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_positions},
+	{"positions", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING) | IN(PGRAFT_HA_FOLLOWING), true, true, true, pgraft_ha_apply_positions},
 	{"mode", IN(PGRAFT_HA_STEADY), true, true, true, pgraft_ha_apply_mode},
 	{"accept_lag", IN(PGRAFT_HA_SEALING), true, false, false, pgraft_ha_apply_accept_lag},
 	{"schedule", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_schedule},
@@ -113,7 +115,11 @@ static const Transition transitions[] = {
 	{"ailment", AFTER_FIRST, false, true, false, pgraft_ha_apply_fault},
 	{"resign", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_resign},
 	{"outage", IN(PGRAFT_HA_STEADY), true, false, false, pgraft_ha_apply_outage},
-	{"upstream", IN(PGRAFT_HA_STEADY), true, true, false, pgraft_ha_apply_upstream}
+	{"upstream", IN(PGRAFT_HA_STEADY), true, true, false, pgraft_ha_apply_upstream},
+	{"source", IN(PGRAFT_HA_NONE) | IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_FOLLOWING), true, false, false, pgraft_ha_apply_source},
+	{"forked", IN(PGRAFT_HA_FOLLOWING), true, true, true, pgraft_ha_apply_forked},
+	{"relay", IN(PGRAFT_HA_FOLLOWING), true, true, false, pgraft_ha_apply_relay},
+	{"leave_source", IN(PGRAFT_HA_FOLLOWING), true, true, true, pgraft_ha_apply_leave_source}
 };
 
 #define N_KINDS ((int) lengthof(transitions))
@@ -196,7 +202,7 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 		*why = "it is about another incarnation of the member";
 		return PGRAFT_HA_STALE;
 	}
-	if (transition->from_primary && command->member != document->primary)
+	if (transition->from_primary && command->member != pgraft_ha_root_member(document))
 	{
 		*why = "the member is not the primary of the epoch";
 		return PGRAFT_HA_STALE;
@@ -339,6 +345,8 @@ mark_member_gone(PgraftHaDocument *document, uint32 id)
 		document->force_target = 0;
 	if (document->successor == id)
 		document->successor = 0;
+	if (document->relay == id)
+		document->relay = 0;
 	if (document->scheduled_target == id)
 		pgraft_ha_end_schedule(document);
 	pgraft_ha_replace_relay(document, id, 0);

@@ -21,7 +21,7 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 		document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING;
 	int			i;
 
-	if (document->phase < PGRAFT_HA_NONE || document->phase > PGRAFT_HA_DRAINING)
+	if (document->phase < PGRAFT_HA_NONE || document->phase > PGRAFT_HA_FOLLOWING)
 		return "the phase is known";
 	if ((document->phase == PGRAFT_HA_NONE) != (document->epoch == 0))
 		return "there is an epoch from the first primary on";
@@ -66,7 +66,7 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 	if ((document->sync.n != 0 && !pgraft_ha_set_is_proper(&document->sync)) ||
 		(document->next_sync.n != 0 && !pgraft_ha_set_is_proper(&document->next_sync)))
 		return "the sync sets are proper";
-	if ((document->epoch > 0) != (document->sync.n > 0))
+	if ((document->epoch > 0 && document->phase != PGRAFT_HA_FOLLOWING) != (document->sync.n > 0))
 		return "there is a sync set from the first primary on";
 	if (document->force_target != 0 && document->phase != PGRAFT_HA_SEALING &&
 		document->phase != PGRAFT_HA_ASSIGNED)
@@ -89,5 +89,6 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 		return "a successor is awaited only after a resignation";
 	if (document->resigned ? document->primary_epoch == document->epoch : document->acknowledged_lsn != 0)
 		return "a resignation ends with the next promotion";
-	return pgraft_ha_check_relays(document);
+	return pgraft_ha_check_relays(document) != NULL ? pgraft_ha_check_relays(document) :
+		pgraft_ha_check_source(document);
 }

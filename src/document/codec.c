@@ -36,7 +36,7 @@
  *	as format 1, then 8 bytes for each member of the sync set
  *
  * Command, format 2 + L: any kind, in a cluster of format version L > 0
- *	as format 2 for POSITIONS, as format 1 for the others
+ *	as format 2 for POSITIONS, as format 1 for the others; SOURCE ends with text conninfo
  *
  * So a command has the same slots whatever its kind.  The table field_slots maps each field
  * of a kind to its slot.  The other slots are written as zero and ignored when read, because
@@ -91,6 +91,8 @@
  *
  * Then, since PGRAFT_SINCE_SITES
  *	4	upstream of each member
+ *	4	relay					1	demotes, 0 or 1
+ *	text source
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -118,12 +120,12 @@
 /* The largest encodings must fit into the callers' buffers. */
 #define SET_BYTES (2 + 4 * PGRAFT_HA_MAX_MEMBERS)
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					   8 * PGRAFT_HA_MAX_MEMBERS)
+					   8 * PGRAFT_HA_MAX_MEMBERS + 2 + PGRAFT_HA_SOURCE_SIZE)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 1 + 4)
 #define EPOCH_BYTES (87 + 2 + PGRAFT_HA_REASON_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
-						PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
+						7 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES)
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
 StaticAssertDecl(DOCUMENT_BYTES <= PGRAFT_HA_DOCUMENT_MAX, "document buffers are too small");
@@ -223,7 +225,15 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_RESIGN, resign.acknowledged_lsn, lsn)},
 	{FIELD(PGRAFT_HA_RESIGN, resign.unhealthy_for, timeout)},
 	{FIELD(PGRAFT_HA_OUTAGE, outage.duration, timeout)},
-	{FIELD(PGRAFT_HA_UPSTREAM, upstream.relay, port)}
+	{FIELD(PGRAFT_HA_UPSTREAM, upstream.relay, port)},
+	{FIELD(PGRAFT_HA_SOURCE, source.serial, generation)},
+	{FIELD(PGRAFT_HA_SOURCE, source.first.timeline, timeline)},
+	{FIELD(PGRAFT_HA_SOURCE, source.first.lsn, lsn)},
+	{FIELD(PGRAFT_HA_FORKED, forked.fork.timeline, timeline)},
+	{FIELD(PGRAFT_HA_FORKED, forked.fork.lsn, lsn)},
+	{FIELD(PGRAFT_HA_FORKED, forked.base_epoch, wal_epoch)},
+	{FIELD(PGRAFT_HA_LEAVE_SOURCE, leave_source.lsn, lsn)},
+	{FIELD(PGRAFT_HA_LEAVE_SOURCE, leave_source.accepts_loss, forced)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
@@ -315,6 +325,8 @@ pgraft_ha_command_encode(const PgraftHaCommand *command, unsigned char *buffer)
 	out = put_text(out, slots.reason);
 	for (i = 0; command->kind == PGRAFT_HA_POSITIONS && i < slots.sync.n; i++)
 		out = put_u64(out, command->as.positions.kept_lsn[i]);
+	if (command->kind == PGRAFT_HA_SOURCE)
+		out = put_text(out, command->as.source.conninfo);
 	return (size_t) (out - buffer);
 }
 
@@ -354,6 +366,8 @@ pgraft_ha_command_decode(PgraftHaCommand *command, const unsigned char *data, si
 	slots_to_fields(&slots, command);
 	for (i = 0; command->kind == PGRAFT_HA_POSITIONS && i < slots.sync.n; i++)
 		command->as.positions.kept_lsn[i] = take_u64(&reader);
+	if (command->kind == PGRAFT_HA_SOURCE)
+		take_text(&reader, command->as.source.conninfo, sizeof(command->as.source.conninfo));
 	return reader.good && reader.left == 0 && command->kind >= PGRAFT_HA_MEMBER;
 }
 
@@ -412,6 +426,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_u32(out, document->election_timeout);
 	for (i = 0; document->format_version >= PGRAFT_SINCE_SITES && i < document->n_members; i++)
 		out = put_u32(out, document->members[i].upstream);
+	if (document->format_version >= PGRAFT_SINCE_SITES)
+		out = put_text(put_u8(put_u32(out, document->relay), document->demotes ? 1 : 0), document->source);
 	return (size_t) (out - buffer);
 }
 
@@ -427,7 +443,7 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	if (format < DOCUMENT_FORMAT_FIRST)
 		return false;
 	document->format_version = (int) Max(format, DOCUMENT_FORMAT) - DOCUMENT_FORMAT;
-	document->phase = (int) take_u8(&reader, PGRAFT_HA_DRAINING);
+	document->phase = (int) take_u8(&reader, PGRAFT_HA_FOLLOWING);
 	document->paused = take_u8(&reader, 1) != 0;
 	document->mode = (int) take_u8(&reader, PGRAFT_HA_ASYNC);
 	document->system_identifier = take_u64(&reader);
@@ -473,6 +489,12 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		document->election_timeout = take_u32(&reader);
 	for (i = 0; document->format_version >= PGRAFT_SINCE_SITES && i < document->n_members; i++)
 		document->members[i].upstream = take_u32(&reader);
+	if (document->format_version >= PGRAFT_SINCE_SITES)
+	{
+		document->relay = take_u32(&reader);
+		document->demotes = take_u8(&reader, 1) != 0;
+		take_text(&reader, document->source, sizeof(document->source));
+	}
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 

@@ -57,6 +57,7 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 
 	document->phase = PGRAFT_HA_SEALING;
 	document->primary = 0;
+	document->relay = 0;
 	document->force_target = 0;
 	document->successor = 0;
 	pgraft_ha_end_switchover(document);
@@ -293,6 +294,32 @@ pgraft_ha_end_schedule(PgraftHaDocument *document)
 	document->scheduled_target = 0;
 }
 
+bool
+pgraft_ha_has_successor(const PgraftHaDocument *document)
+{
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		if (document->members[i].id != document->primary &&
+			pgraft_ha_may_lead(document, &document->members[i]))
+			return true;
+	}
+	return false;
+}
+
+void
+pgraft_ha_begin_switchover(PgraftHaDocument *document, uint32 target, int64 timeout)
+{
+	pgraft_ha_end_schedule(document);
+	document->phase = PGRAFT_HA_DRAINING;
+	document->switchover_target = target;
+	document->switchover_from = document->primary;
+	document->switchover_timeout = timeout;
+	document->switchover_serial++;
+	memset(document->abort_reason, 0, sizeof(document->abort_reason));
+}
+
 void
 pgraft_ha_end_switchover(PgraftHaDocument *document)
 {
@@ -300,4 +327,5 @@ pgraft_ha_end_switchover(PgraftHaDocument *document)
 	document->switchover_from = 0;
 	document->switchover_timeout = 0;
 	document->switchover_lsn = 0;
+	document->demotes = false;
 }

@@ -48,8 +48,8 @@ pgraft_ha_spare_members(const PgraftHaDocument *document, const uint32 *alive, i
 
 		spare += member != NULL && pgraft_ha_may_lead(document, member);
 	}
-	if (document->mode == PGRAFT_HA_ASYNC && document->sync.k == 0 &&
-		document->next_sync.k == 0)
+	if (document->phase == PGRAFT_HA_FOLLOWING ||
+		(document->mode == PGRAFT_HA_ASYNC && document->sync.k == 0 && document->next_sync.k == 0))
 		return spare;
 	spare = Min(spare, spare_in_set(&document->sync, alive, n));
 	if (document->next_sync.n > 0)

@@ -56,6 +56,30 @@ extern PgraftHaResult pgraft_ha_apply_cancel_schedule(PgraftHaDocument *document
 													  const PgraftHaCommand *command,
 													  const char **why);
 
+/* ---- source.c ---- */
+
+/* Applies SOURCE: records or forgets the source, and begins the first epoch or a demotion. */
+extern PgraftHaResult pgraft_ha_apply_source(PgraftHaDocument *document, const PgraftHaCommand *command,
+											 const char **why);
+
+/* Applies FORKED: begins the epoch of the source's next timeline. */
+extern PgraftHaResult pgraft_ha_apply_forked(PgraftHaDocument *document, const PgraftHaCommand *command,
+											 const char **why);
+
+/* Applies RELAY. */
+extern PgraftHaResult pgraft_ha_apply_relay(PgraftHaDocument *document, const PgraftHaCommand *command,
+											const char **why);
+
+/* Applies LEAVE_SOURCE: begins an ordinary epoch, which waits for the relay's report. */
+extern PgraftHaResult pgraft_ha_apply_leave_source(PgraftHaDocument *document, const PgraftHaCommand *command,
+												   const char **why);
+
+/* Enters phase FOLLOWING for the DRAINED of a demotion.  The target of the switchover becomes the relay. */
+extern void pgraft_ha_complete_demotion(PgraftHaDocument *document, const PgraftHaCommand *command);
+
+/* Checks the invariants of a standby cluster.  Returns like pgraft_ha_document_check(). */
+extern const char *pgraft_ha_check_source(const PgraftHaDocument *document);
+
 /* ---- mode.c ---- */
 
 /* Applies POSITIONS: records the primary's position and each member's kept_lsn. */
@@ -203,6 +227,12 @@ extern void pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaComm
 
 /* Assigns the primary if the phase is SEALING and the reports determine it.  Returns whether it did. */
 extern bool pgraft_ha_settle(PgraftHaDocument *document);
+
+/* Returns whether any member other than the primary may be chosen automatically. */
+extern bool pgraft_ha_has_successor(const PgraftHaDocument *document);
+
+/* Enters phase DRAINING, and cancels any schedule.  `target` is 0 for the best member. */
+extern void pgraft_ha_begin_switchover(PgraftHaDocument *document, uint32 target, int64 timeout);
 
 /* Clears the fields of the running switchover. */
 extern void pgraft_ha_end_switchover(PgraftHaDocument *document);

@@ -33,6 +33,18 @@ pgraft_ha_find_member(PgraftHaDocument *document, uint32 id)
 	return (PgraftHaMember *) pgraft_ha_known_member(document, id);
 }
 
+bool
+pgraft_ha_is_settled(const PgraftHaDocument *document)
+{
+	return document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_FOLLOWING;
+}
+
+uint32
+pgraft_ha_root_member(const PgraftHaDocument *document)
+{
+	return document->phase == PGRAFT_HA_FOLLOWING ? document->relay : document->primary;
+}
+
 uint64
 pgraft_reported_value(const PgraftHaMember *member, const char *word)
 {
@@ -56,7 +68,7 @@ pgraft_reported_value(const PgraftHaMember *member, const char *word)
 const char *
 pgraft_ha_phase_name(int phase)
 {
-	static const char *const names[] = {"none", "sealing", "assigned", "steady", "draining"};
+	static const char *const names[] = {"none", "sealing", "assigned", "steady", "draining", "following"};
 
 	return phase >= 0 && phase < (int) lengthof(names) ? names[phase] : "?";
 }

@@ -16,7 +16,6 @@
 
 static PgraftHaResult check_target(const PgraftHaDocument *document, uint32 target,
 								   const char **why);
-static bool has_successor(const PgraftHaDocument *document);
 static void demote(PgraftHaDocument *document, const PgraftHaCommand *command,
 				   const PgraftHaWalEnd *wal, const char *reason, int64 stopped_for,
 				   const char **why);
@@ -35,13 +34,7 @@ pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *co
 	result = check_target(document, command->member, why);
 	if (result != PGRAFT_HA_DONE)
 		return result;
-	pgraft_ha_end_schedule(document);
-	document->phase = PGRAFT_HA_DRAINING;
-	document->switchover_target = command->member;
-	document->switchover_from = document->primary;
-	document->switchover_timeout = command->as.switchover.timeout;
-	document->switchover_serial++;
-	memset(document->abort_reason, 0, sizeof(document->abort_reason));
+	pgraft_ha_begin_switchover(document, command->member, command->as.switchover.timeout);
 	*why = "a switchover begins: the primary prepares it";
 	return PGRAFT_HA_DONE;
 }
@@ -111,27 +104,12 @@ check_target(const PgraftHaDocument *document, uint32 target, const char **why)
 		*why = "the target must never become the primary (pgraft.primary_candidate is off there)";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (target == 0 && !has_successor(document))
+	if (target == 0 && !pgraft_ha_has_successor(document))
 	{
 		*why = "no other member becomes the primary unless it is named";
 		return PGRAFT_HA_REFUSED;
 	}
 	return PGRAFT_HA_DONE;
-}
-
-/* Returns whether any member other than the primary may be chosen automatically. */
-static bool
-has_successor(const PgraftHaDocument *document)
-{
-	int			i;
-
-	for (i = 0; i < document->n_members; i++)
-	{
-		if (document->members[i].id != document->primary &&
-			pgraft_ha_may_lead(document, &document->members[i]))
-			return true;
-	}
-	return false;
 }
 
 PgraftHaResult
@@ -229,6 +207,12 @@ pgraft_ha_apply_drained(PgraftHaDocument *document, const PgraftHaCommand *comma
 	{
 		*why = "it is for another switchover";
 		return PGRAFT_HA_STALE;
+	}
+	if (document->demotes)
+	{
+		pgraft_ha_complete_demotion(document, command);
+		*why = "the primary has stopped, and the cluster follows its source";
+		return PGRAFT_HA_DONE;
 	}
 	demote(document, command, &args->wal, "", args->stopped_for, why);
 	if (document->phase == PGRAFT_HA_SEALING)

@@ -100,7 +100,16 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_RESIGN, resign, acknowledged_lsn, U64),
 	FIELD(PGRAFT_HA_RESIGN, resign, unhealthy_for, I64),
 	FIELD(PGRAFT_HA_OUTAGE, outage, duration, I64),
-	FIELD(PGRAFT_HA_UPSTREAM, upstream, relay, U32)
+	FIELD(PGRAFT_HA_UPSTREAM, upstream, relay, U32),
+	FIELD(PGRAFT_HA_SOURCE, source, conninfo, HOST),
+	FIELD(PGRAFT_HA_SOURCE, source, serial, U64),
+	FIELD(PGRAFT_HA_SOURCE, source.first, timeline, U32),
+	FIELD(PGRAFT_HA_SOURCE, source.first, lsn, U64),
+	FIELD(PGRAFT_HA_FORKED, forked.fork, timeline, U32),
+	FIELD(PGRAFT_HA_FORKED, forked.fork, lsn, U64),
+	FIELD(PGRAFT_HA_FORKED, forked, base_epoch, U64),
+	FIELD(PGRAFT_HA_LEAVE_SOURCE, leave_source, lsn, U64),
+	FIELD(PGRAFT_HA_LEAVE_SOURCE, leave_source, accepts_loss, FLAG)
 };
 
 static int	find_kind(const char *name);
@@ -208,6 +217,9 @@ fill_defaults(PgraftHaCommand *command)
 			break;
 		case PGRAFT_HA_SWITCHOVER:
 			command->as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
+			break;
+		case PGRAFT_HA_SOURCE:
+			command->as.source.serial = document.switchover_serial;
 			break;
 		case PGRAFT_HA_POSITIONS:
 			command->as.positions.primary_lsn = document.primary_lsn;

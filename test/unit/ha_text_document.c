@@ -125,6 +125,10 @@ list_items(const PgraftHaDocument *document, Items *items)
 	list_switchover(document, items);
 	if (document->force_target != 0)
 		add_text(items, "forced choice", "%u", document->force_target);
+	if (document->source[0] != '\0')
+		add_text(items, "source", "%s", document->source);
+	if (document->relay != 0)
+		add_text(items, "relay", "%u", document->relay);
 	if (document->paused)
 		add_text(items, "pause", "%s", "");
 	add_text(items, "mode", "%s wanted_k=%d maximum_lag=%llu", pgraft_ha_mode_name(document->mode),
