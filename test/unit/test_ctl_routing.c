@@ -611,6 +611,24 @@ test_readers(void)
 }
 
 static void
+test_readers_with_site(void)
+{
+	CtlServerState servers[CTL_PROXY_SLOTS] = {{.is_member = true, .service = CTL_SERVES_WRITERS}};
+	int			chosen[2] = {2, 3};
+
+	for (int i = 1; i <= 3; i++)
+		servers[i] = (CtlServerState) {.is_member = true, .is_remote = i > 1, .service = CTL_SERVES_READERS, .current_at = 1};
+	ctl_choose_readers(servers, chosen, 2, 1);
+	ok(chosen[0] == 1 && chosen[1] == 1 && ctl_count_readable(servers, 1) == 1, "readers use the standby of their own site");
+	servers[1].current_at = 0;
+	ctl_choose_readers(servers, chosen, 2, 1);
+	ok(chosen[0] == 0 && chosen[1] == 0, "readers prefer a primary at their site to standbys elsewhere");
+	servers[0].is_remote = true;
+	ctl_choose_readers(servers, chosen, 2, 1);
+	ok(chosen[0] == 2 && chosen[1] == 3, "readers use another site if their own has no usable server");
+}
+
+static void
 test_identity(void)
 {
 	const uint64 family = UINT64CONST(0xabcdef) << 40;
@@ -664,6 +682,7 @@ main(int argc, char **argv)
 	test_hanging_login();
 	test_failover();
 	test_readers();
+	test_readers_with_site();
 	test_identity();
 	test_pool_size();
 	return tap_done();

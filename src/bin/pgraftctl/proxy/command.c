@@ -101,6 +101,12 @@ static const CtlOption max_lag = {
 	.kind = CTL_VALUE_NUMBER, .maximum = PG_INT32_MAX, .variable = &proxy.max_lag_mb
 };
 
+static const CtlOption site = {
+	.name = "site", .argument = "NAME",
+	.text = "send readers to the servers of this site while one of them can serve them",
+	.kind = CTL_VALUE_TEXT, .variable = &proxy.site, .is_newer = true
+};
+
 static const CtlOption pool_mode = {
 	.name = "pool-mode", .argument = "MODE",
 	.text = "assign a server connection to a client for a `transaction` (default) or its `session`",
@@ -164,7 +170,7 @@ const CtlCommand ctl_cmd_proxy = {
 	.see = "[one address with the proxy](../connect/proxy.md)",
 	.options = {
 		CTL_OPTS_FROM, &ctl_opt_from_port, &username, &password_file, &certificates, &name, &tls_name,
-		&listen_addresses, &write_port, &read_port, &session_port, &http_port, &max_lag, &pool_mode,
+		&listen_addresses, &write_port, &read_port, &session_port, &http_port, &max_lag, &site, &pool_mode,
 		&pool_size, &timeout, &directory, &log_logins, &pgbouncer_setting, &print, &haproxy_port
 	},
 	.run = run
@@ -185,6 +191,10 @@ run(CtlOptions *options)
 		return CTL_USAGE;
 	if (options->name != NULL && !is_name(options->name))
 		return ctl_wrong_usage("option --name takes up to 63 letters, digits and the characters \"._-:\"");
+	if (proxy.site != NULL && !is_name(proxy.site))
+		return ctl_wrong_usage("option --site takes the name of a site, as in pgraft.site");
+	if (proxy.site != NULL && prints)
+		return ctl_wrong_usage("options --site and --print cannot be used together");
 	if (proxy.tls_name != NULL && options->certificates == NULL)
 		return ctl_wrong_usage("option --tls-name needs --certificates");
 	if (proxy.tls_name == NULL)

@@ -39,6 +39,7 @@ typedef struct CtlProxy
 	int			pool_size;		/* 0 = the default of each port's mode */
 	int			wait_seconds;
 	int			max_lag_mb;
+	const char *site;			/* whose servers readers prefer; NULL = none */
 	bool		logs_logins;
 	const char *password_file;	/* NULL = none that can be read again */
 	SimpleStringList settings;	/* more lines for PgBouncer, as "name=value" */

@@ -30,6 +30,7 @@
 #define LOST_MS 5000			/* then the readers of a silent server are cut */
 #define SPARE_CONNECTIONS 2		/* for password lookups */
 
+static bool gets_readers(const CtlServerState *servers, int server, int64 now);
 static bool is_readable(const CtlServerState *server, int64 now);
 static CtlRouteAction next_change(const CtlRoute *route, const CtlServerState *servers, int wanted,
 								  int64 now);
@@ -59,8 +60,21 @@ ctl_count_readable(const CtlServerState *servers, int64 now)
 	int			n = 0;
 
 	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
-		n += is_readable(&servers[i], now);
+		n += gets_readers(servers, i, now);
 	return n;
+}
+
+/* Returns whether a standby gets readers.  One at another site does only if no server at the proxy's site can. */
+static bool
+gets_readers(const CtlServerState *servers, int server, int64 now)
+{
+	if (!is_readable(&servers[server], now))
+		return false;
+	for (int i = 0; i < CTL_PROXY_SLOTS && servers[server].is_remote; i++)
+		if (servers[i].is_member && !servers[i].is_remote &&
+			(servers[i].service == CTL_SERVES_WRITERS || is_readable(&servers[i], now)))
+			return false;
+	return true;
 }
 
 static bool
@@ -79,7 +93,7 @@ ctl_choose_readers(const CtlServerState *servers, int *chosen, int n, int64 now)
 
 	for (int i = 0; i < n; i++)
 	{
-		stays[i] = chosen[i] != CTL_NO_SERVER && is_readable(&servers[chosen[i]], now) &&
+		stays[i] = chosen[i] != CTL_NO_SERVER && gets_readers(servers, chosen[i], now) &&
 			load[chosen[i]] == 0;
 		if (stays[i])
 			load[chosen[i]]++;
@@ -91,7 +105,7 @@ ctl_choose_readers(const CtlServerState *servers, int *chosen, int n, int64 now)
 		if (stays[i])
 			continue;
 		for (int server = 0; server < CTL_PROXY_SLOTS; server++)
-			if (is_readable(&servers[server], now) &&
+			if (gets_readers(servers, server, now) &&
 				(best == CTL_NO_SERVER || load[server] < load[best] ||
 				 (load[server] == load[best] && server == chosen[i])))
 				best = server;

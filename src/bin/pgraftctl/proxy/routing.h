@@ -32,6 +32,7 @@ typedef enum CtlService
 typedef struct CtlServerState
 {
 	bool		is_member;		/* else only the user has named it */
+	bool		is_remote;		/* it is not at the site of --site */
 	CtlService	service;
 	int64		epoch;			/* of a primary */
 	int64		heard_at;
@@ -120,7 +121,7 @@ typedef enum CtlIdentityResult
 /* Returns the index of the primary, or CTL_NO_SERVER. */
 extern int	ctl_choose_primary(const CtlServerState *servers);
 
-/* Returns the number of standbys that can take readers. */
+/* Returns the number of standbys that get readers. */
 extern int	ctl_count_readable(const CtlServerState *servers, int64 now);
 
 /* Spreads the n PgBouncers of the readers' port over the standbys.  "chosen" has their present servers at first. */

@@ -39,7 +39,7 @@
 	" (SELECT cluster_uid FROM pgraft_stat()), (SELECT extversion <> '1.2' FROM pg_extension WHERE extname = 'pgraft')," \
 	" (SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
 	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
-	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL)" \
+	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL), substring(tags FROM '(?:^|,)site=([^,]*)')" \
 	" FROM pgraft_ha_members()"
 #define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
 
@@ -53,7 +53,8 @@ enum
 	MEMBER_LOADED_AT,
 	MEMBER_CLUSTER,
 	MEMBER_LISTS_LOGINS,
-	MEMBER_FREE_CONNECTIONS
+	MEMBER_FREE_CONNECTIONS,
+	MEMBER_SITE
 };
 
 typedef enum Step
@@ -457,8 +458,10 @@ take_service(CtlWatch *watch, const char *row, int64 now)
 static void
 take_members(CtlWatch *source, const PGresult *rows, int64 now)
 {
+	static bool had_site = true;
 	int			primary = ctl_choose_primary(ctl_servers);
 	bool		is_listed[CTL_PROXY_SLOTS] = {false};
+	bool		has_site = false;
 
 	state_of(source)->free_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_FREE_CONNECTIONS));
 	if (source->loaded_at[0] != '\0' && strcmp(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT)) != 0)
@@ -479,9 +482,17 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 			continue;
 		members_changed = members_changed || !state_of(watch)->is_member;
 		state_of(watch)->is_member = is_listed[watch - ctl_watches] = true;
+		state_of(watch)->is_remote = proxy->site != NULL && strcmp(PQgetvalue(rows, row, MEMBER_SITE), proxy->site) != 0;
+		has_site = has_site || !state_of(watch)->is_remote;
 		if (primary >= 0)
 			take_lag(watch, rows, row, now);
 	}
+	if (had_site && !has_site && proxy->site != NULL)
+	{
+		pg_log_warning("no member is at site \"%s\", so readers use all sites", proxy->site);
+		pg_log_warning_hint("\"pgraftctl status\" shows the site of each member.");
+	}
+	had_site = has_site;
 	for (int i = 0; i < CTL_PROXY_SLOTS && primary >= 0; i++)
 		if (ctl_servers[i].is_member && !is_listed[i])
 			drop_member(&ctl_watches[i]);
