@@ -31,6 +31,7 @@
 #include "datatype/timestamp.h"
 #include "lib/stringinfo.h"
 #include "pgraft/ha_document.h"
+#include "pgraft/lag.h"
 #include "pgraft/member_files.h"
 #include "pgraft/relay_policy.h"
 #include "pgraft/role_policy.h"
@@ -383,6 +384,8 @@ typedef struct PgraftHaShared
 
 	PgraftLoginRolesCopy login_roles;
 	PgraftPositionReports position_reports;
+	pg_atomic_uint32 lag_version;	/* for pgraft_read_block() */
+	PgraftLagTable lag;			/* written by the consensus worker */
 } PgraftHaShared;
 
 extern PgraftHaShared *pgraft_ha_shared;	/* NULL: not in HA mode */
@@ -528,6 +531,9 @@ extern void pgraft_ha_publish_position_report(uint32 member, const PgraftPositio
 
 /* Copies a member's newest position report, however old it is.  Fills *report with zeros if there is none. */
 extern void pgraft_ha_read_position_report(uint32 member, PgraftPositionReport *report);
+
+/* Calls pgraft_summarize_sites() with what this server knows now. */
+extern int	pgraft_ha_read_sites(const PgraftHaDocument *document, PgraftSite *sites);
 
 /* ---- resilience.c ---- */
 struct PgraftStatus;

@@ -239,8 +239,9 @@ typedef enum PgraftRequestKind
 	PGRAFT_REQUEST_CONFIRMED,	/* the answer */
 	PGRAFT_REQUEST_LAST_COMMIT, /* queries the primary (last_commit.c); index
 								 * out = position in its WAL */
-	PGRAFT_REQUEST_POSITION_REPORT	/* between members only
+	PGRAFT_REQUEST_POSITION_REPORT, /* between members only
 									 * (position_report.c) */
+	PGRAFT_REQUEST_SITE_LAG		/* between members only (site_lag.c) */
 } PgraftRequestKind;
 
 /* These numbers are sent between members, so they are never reused. */

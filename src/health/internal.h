@@ -11,6 +11,7 @@
  *		availability.c	checks of the primary, of commits and of the next failover
  *		server.c		checks of this server's role, slots and login roles
  *		slots.c			finds slots that hold much WAL, or have lost it
+ *		sites.c			checks of standby sites
  *		settings.c		checks of settings
  *		certificates.c	describes problems with certificates
  *		proxies.c		names proxies, and finds silent ones
@@ -154,6 +155,11 @@ extern void pgraft_check_slots(HealthContext *context);
 
 /* Checks, on the primary, for login roles of servers that are not members. */
 extern void pgraft_check_login_roles(HealthContext *context);
+
+/* ---- sites.c ---- */
+
+/* Checks that each standby site reaches the primary and keeps up.  There is no row without standby sites. */
+extern void pgraft_check_site_lag(HealthContext *context);
 
 /* ---- proxies.c ---- */
 

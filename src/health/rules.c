@@ -373,6 +373,18 @@ static const PgraftHealthRule rules[] = {
 		.hint = "\"pgraftctl list\" on the primary shows the "
 		"lag.  Look for paused replay, long queries and a slow disk on $N.",
 	},
+	{.code = "site_cut_off", .check = "standby sites", .severity = PGRAFT_WARNING,
+		.meaning = "The primary has not heard from any member of a standby site for five seconds.",
+		.detail = "Site $1 has had no contact with the primary$2, so its lag is unknown.",
+		.hint = "Check the link between the sites, and whether the members of that site are running.  "
+		"A takeover by that site would lose all commits since the last contact.",
+	},
+	{.code = "site_behind", .check = "standby sites", .severity = PGRAFT_WARNING,
+		.meaning = "A standby site is at least 10 seconds or 256 MB behind the primary.",
+		.detail = "$1",
+		.hint = "A takeover by that site would lose this WAL.  Check the bandwidth of the link between the sites.  "
+		"\"pgraftctl config set wal_compression=on\" can reduce the amount of WAL.",
+	},
 	{.code = "flapping", .check = "flapping", .severity = PGRAFT_WARNING,
 		.meaning = "Two or more recent failovers of a silent or unhealthy primary have raised the timeouts.",
 		.detail = "A silent or unhealthy primary was replaced recently, so the "

@@ -21,6 +21,7 @@ static void append_failover(StringInfo text, const PgraftHaDocument *document);
 static void append_standbys(StringInfo text, const PgraftHttpView *view);
 static void append_lag(StringInfo text, const PgraftHttpView *view, const char *name,
 					   const char *help, bool replayed);
+static void append_sites(StringInfo text, const PgraftHaDocument *document);
 static void append_timeouts(StringInfo text, const PgraftHaDocument *document);
 
 void
@@ -40,7 +41,33 @@ pgraft_http_append_ha_metrics(StringInfo text, const PgraftHttpView *view)
 	}
 	append_failover(text, document);
 	append_standbys(text, view);
+	append_sites(text, document);
 	append_timeouts(text, document);
+}
+
+/* Appends the lag of each site.  An unknown value has no sample. */
+static void
+append_sites(StringInfo text, const PgraftHaDocument *document)
+{
+	PgraftSite	sites[PGRAFT_HA_MAX_MEMBERS];
+	int			n = pgraft_ha_read_sites(document, sites);
+
+	pgraft_metric_head(text, "pgraft_site_lag_bytes", "gauge",
+					   "WAL of the primary that no member at a site has on disk yet.  Absent while it is unknown.");
+	for (int i = 0; i < n; i++)
+		if (sites[i].lag_bytes >= 0)
+			pgraft_metric_sample(text, "pgraft_site_lag_bytes", "site", sites[i].name, sites[i].lag_bytes);
+	pgraft_metric_head(text, "pgraft_site_lag_seconds", "gauge",
+					   "Age of the oldest WAL that a site lacks; 0 if it lacks none.  Absent while it is unknown.");
+	for (int i = 0; i < n; i++)
+		if (sites[i].lag_ms >= 0)
+			pgraft_metric_seconds(text, "pgraft_site_lag_seconds", "site", sites[i].name, sites[i].lag_ms * 1000);
+	pgraft_metric_head(text, "pgraft_site_last_contact_seconds", "gauge",
+					   "Time since the primary last heard from a site, as far as this server knows.");
+	for (int i = 0; i < n; i++)
+		if (sites[i].heard_at != 0)
+			pgraft_metric_seconds(text, "pgraft_site_last_contact_seconds", "site", sites[i].name,
+								  (int64) (pgraft_monotonic_ms() - sites[i].heard_at) * 1000);
 }
 
 static void

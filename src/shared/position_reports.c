@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * position_reports.c
- *	  Keeps the newest position report of each member in shared memory.
+ *	  Keeps the newest position report of each member in shared memory, and the lag computed from it.
  *
  * The consensus worker writes them (src/worker/position_report.c), and any process may read them.
  *
@@ -15,6 +15,7 @@
 #include "postgres.h"
 
 #include "pgraft/ha.h"
+#include "pgraft/request.h"
 
 /* A new member takes a free entry, or that with the oldest report, whose member was removed. */
 void
@@ -45,4 +46,13 @@ pgraft_ha_read_position_report(uint32 member, PgraftPositionReport *report)
 		if (reports->members[i] == member)
 			*report = reports->of[i];
 	SpinLockRelease(&reports->lock);
+}
+
+int
+pgraft_ha_read_sites(const PgraftHaDocument *document, PgraftSite *sites)
+{
+	PgraftLagTable table;
+
+	pgraft_read_block(&pgraft_ha_shared->lag_version, &pgraft_ha_shared->lag, &table, sizeof(table));
+	return pgraft_summarize_sites(document, &table, pgraft_monotonic_ms(), sites);
 }

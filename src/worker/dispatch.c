@@ -91,6 +91,9 @@ serve_without_leading(PgraftNode *node, raft_id peer, const PgraftWireRequest *r
 		case PGRAFT_REQUEST_POSITION_REPORT:
 			pgraft_receive_position_report(node, peer, request);
 			return true;
+		case PGRAFT_REQUEST_SITE_LAG:
+			pgraft_receive_site_lag(node, peer, request);
+			return true;
 		case PGRAFT_REQUEST_TASK:
 			pgraft_task_requested(node, peer, request);
 			return true;

@@ -869,6 +869,18 @@ extern raft_time pgraft_position_report_deadline(raft_time latest);
 /* Publishes another member's position report in shared memory. */
 extern void pgraft_receive_position_report(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
+/* ---- site_lag.c ---- */
+struct PgraftPositionReport;
+
+/* Samples the primary's WAL, and sends the lag of all sites to the other members when that is due.  Called in each turn. */
+extern void pgraft_site_lag_step(PgraftNode *node);
+
+/* Computes and publishes a member's lag from its report, if this server is the primary. */
+extern void pgraft_site_lag_measure(PgraftNode *node, raft_id member, const struct PgraftPositionReport *report);
+
+/* Publishes the lag that the primary has sent. */
+extern void pgraft_receive_site_lag(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
+
 /* ---- catchup.c ---- */
 /*
  * Queries the leader for the commit index.  Answers with the token of a question

@@ -118,6 +118,8 @@ pgraft_receive_position_report(PgraftNode *node, raft_id from, const PgraftWireR
 	report.relay = take_u32(&reader);
 	report.streams = take_u8(&reader, 1) != 0;
 	report.replay_paused = take_u8(&reader, 1) != 0;
-	if (pgraft_ha_shared != NULL && reader.good)
-		pgraft_ha_publish_position_report(from, &report);
+	if (pgraft_ha_shared == NULL || !reader.good)
+		return;
+	pgraft_ha_publish_position_report(from, &report);
+	pgraft_site_lag_measure(node, from, &report);
 }

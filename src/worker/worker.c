@@ -185,6 +185,7 @@ run_turn(void)
 		pgraft_ha_step(&node);
 		pgraft_query_confirmed(&node);
 		pgraft_report_position(&node);
+		pgraft_site_lag_step(&node);
 		pgraft_format_version_step(&node);
 		pgraft_revision_step(&node);
 		pgraft_turn_updates(&node);

@@ -104,6 +104,8 @@ sub scrape
 	my %found;
 
 	$cluster->query(2, 'SELECT pgraft_maintain_node(3, true)');
+	set_site(2, 'east');
+	set_site(3, 'west');
 
 	# the caller names what is still missing
 	eval {
@@ -114,9 +116,19 @@ sub scrape
 				  && grep { $_ eq 'member' } @{ $found{pgraft_health_finding}{labels} };
 			});
 	} or diag($@);
+	set_site($_, '') for 2, 3;
+	$cluster->wait_until('no member has a site', sub { !grep { $cluster->query($_, 'SHOW pgraft.member_tags') =~ /site=/ } $cluster->ids });
 	$cluster->query(2, 'SELECT pgraft_maintain_node(3, false)');
 	$cluster->wait_stable;
 	return %found;
+}
+
+sub set_site
+{
+	my ($id, $site) = @_;
+
+	$cluster->query($id, $_) for "ALTER SYSTEM SET pgraft.site = '$site'", 'SELECT pg_reload_conf()';
+	return;
 }
 
 sub metrics_of_deploy

@@ -26,7 +26,7 @@ sub http_conf
 {
 	my ($self, $id) = @_;
 
-	return "pgraft.http_port = @{[ $self->http_port($id) ]}\npgraft.http_listen_addresses = '127.0.0.1'\n";
+	return "pgraft.http_port = @{[ $self->http_port($id) ]}\npgraft.http_listen_addresses = '@{[ $self->address($id) ]}'\n";
 }
 
 # As on servers that pgraftctl makes with certificates, $user logs in by TCP only with TLS.
@@ -72,7 +72,7 @@ sub http_connect
 {
 	my ($self, $id) = @_;
 
-	return IO::Socket::INET->new(PeerAddr => $self->{http_address} || '127.0.0.1', PeerPort => $self->http_port($id), Timeout => ANSWER_SECONDS);
+	return IO::Socket::INET->new(PeerAddr => $self->{http_address} || $self->address($id), PeerPort => $self->http_port($id), Timeout => ANSWER_SECONDS);
 }
 
 # Sends a request and returns { status, head, text }; status 0: there was no answer.

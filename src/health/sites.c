@@ -1,0 +1,52 @@
+/*-------------------------------------------------------------------------
+ *
+ * sites.c
+ *	  Checks whether the standby sites are in contact with the primary, and keep up with it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/health/sites.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "pgraft/ha.h"
+#include "pgraft/positions.h"
+
+#include "internal.h"
+
+#define SITE_BEHIND_MS 10000
+
+static char *describe_lag(const PgraftSite *site);
+
+void
+pgraft_check_site_lag(HealthContext *context)
+{
+	PgraftSite	sites[PGRAFT_HA_MAX_MEMBERS];
+	int			n = pgraft_ha_has_standby_sites(&context->document) ? pgraft_ha_read_sites(&context->document, sites) : 0;
+
+	for (const PgraftSite *site = sites; site < sites + n; site++)
+	{
+		if (site->has_primary)
+			continue;
+		if (site->is_cut_off)
+			FIND(context, "site_cut_off", site->first_member, site->name,
+				 site->heard_at == 0 ? "" : psprintf(" for %s", SECONDS(pgraft_monotonic_ms() - site->heard_at)));
+		else if (site->lag_ms >= SITE_BEHIND_MS || site->lag_bytes >= (int64) PGRAFT_FAR_BEHIND)
+			FIND(context, "site_behind", site->first_member, describe_lag(site));
+		else
+			context->fine = context->fine == NULL ? describe_lag(site) : psprintf("%s  %s", context->fine, describe_lag(site));
+	}
+}
+
+/* Returns a sentence with the lag of a site. */
+static char *
+describe_lag(const PgraftSite *site)
+{
+	if (site->lag_bytes < 0)
+		return psprintf("The lag of site %s is unknown.", site->name);
+	return psprintf("Site %s is %s kB%s behind the primary.", site->name, NUMBER((site->lag_bytes + 1023) / 1024),
+					site->lag_ms < 0 ? "" : psprintf(" and %s", SECONDS(site->lag_ms)));
+}

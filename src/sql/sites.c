@@ -1,0 +1,68 @@
+/*-------------------------------------------------------------------------
+ *
+ * sites.c
+ *	  The view pg_stat_pgraft_sites.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/sites.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "utils/timestamp.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/ha.h"
+
+#include "support.h"
+
+PG_FUNCTION_INFO_V1(pgraft_sql_stat_sites);
+
+static void store_site(FunctionCallInfo fcinfo, const PgraftSite *site);
+
+Datum
+pgraft_sql_stat_sites(PG_FUNCTION_ARGS)
+{
+	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
+	PgraftSite	sites[PGRAFT_HA_MAX_MEMBERS];
+	int			n;
+
+	InitMaterializedSRF(fcinfo, 0);
+	if (pgraft_ha_shared == NULL)
+		return (Datum) 0;
+	pgraft_ha_read_document(document);
+	n = pgraft_ha_read_sites(document, sites);
+	for (int i = 0; i < n; i++)
+		store_site(fcinfo, &sites[i]);
+	return (Datum) 0;
+}
+
+static void
+store_site(FunctionCallInfo fcinfo, const PgraftSite *site)
+{
+	Interval	lag = {.time = site->lag_ms * 1000};
+	int64		silent_ms = (int64) (pgraft_monotonic_ms() - site->heard_at);
+	PgraftRow	row;
+
+	pgraft_row_begin(&row);
+	pgraft_row_string(&row, site->name);
+	pgraft_row_string(&row, site->has_primary ? "primary" : "standby");
+	pgraft_row_int(&row, site->n_members);
+	if (site->relay != 0)
+		pgraft_row_int(&row, (int) site->relay);
+	else
+		pgraft_row_null(&row);
+	if (site->lag_bytes >= 0)
+		pgraft_row_u64(&row, (uint64) site->lag_bytes);
+	else
+		pgraft_row_null(&row);
+	if (site->lag_ms >= 0)
+		pgraft_row_datum(&row, IntervalPGetDatum(&lag));
+	else
+		pgraft_row_null(&row);
+	pgraft_row_timestamp(&row, site->heard_at != 0 ? GetCurrentTimestamp() - silent_ms * 1000 : 0);
+	pgraft_row_store(&row, fcinfo);
+}
