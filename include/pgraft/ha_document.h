@@ -188,6 +188,8 @@ typedef struct PgraftHaMember
 	int			fault;			/* PgraftHaCause, recorded by the leader */
 	uint32		upstream;		/* the relay from which it streams in this
 								 * epoch; 0 = the primary */
+	bool		is_held;		/* it has returned after a takeover, and only
+								 * an operator may discard its data */
 	/* its report for document.epoch */
 	bool		reported;
 	int64		replay_time;	/* estimated microseconds to replay its WAL */
@@ -222,6 +224,10 @@ typedef struct PgraftHaEpoch
 								 * mode or by an operator */
 	uint64		lag;			/* if so, bytes behind the old primary's last
 								 * known position */
+	bool		is_takeover;	/* a standby site took over without a majority */
+	bool		is_counted;		/* a returned member has counted `lag` and
+								 * `lost_commits` */
+	uint64		lost_commits;
 	char		reason[PGRAFT_HA_REASON_SIZE];
 } PgraftHaEpoch;
 
@@ -350,10 +356,12 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_FORKED,
 	/* `member` becomes the relay of a standby cluster. */
 	PGRAFT_HA_RELAY,
-	PGRAFT_HA_LEAVE_SOURCE
+	PGRAFT_HA_LEAVE_SOURCE,
+	PGRAFT_HA_TAKEOVER,
+	PGRAFT_HA_LOSS
 } PgraftHaCommandKind;
 
-#define PGRAFT_HA_LAST_KIND PGRAFT_HA_LEAVE_SOURCE
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_LOSS
 
 /* The reason of an epoch for a dead primary.  pgraft_ha_last_wal_may_come() compares this text. */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
@@ -626,6 +634,25 @@ typedef struct PgraftHaLeaveSourceCommand
 	bool		accepts_loss;	/* the source may have more, or still write */
 } PgraftHaLeaveSourceCommand;
 
+/*
+ * `member` takes over without a majority.  Like FORCE, but it skips epochs and timelines, and is
+ * valid in any epoch.  The other members stay, under a new incarnation.
+ */
+typedef struct PgraftHaTakeoverCommand
+{
+	uint32		steps;			/* see takeover.h */
+	uint64		incarnation;	/* of the other members */
+} PgraftHaTakeoverCommand;
+
+/* `member` has returned after a takeover, and reports the WAL that only it has. */
+typedef struct PgraftHaLossCommand
+{
+	uint64		loss_epoch;		/* which has discarded that WAL; 0 = unknown */
+	int64		commits;		/* -1 = unknown */
+	uint64		bytes;
+	bool		is_held;		/* see PgraftHaMember */
+} PgraftHaLossCommand;
+
 typedef struct PgraftHaCommand
 {
 	int			kind;			/* PgraftHaCommandKind */
@@ -664,6 +691,8 @@ typedef struct PgraftHaCommand
 		PgraftHaSourceCommand source;
 		PgraftHaForkedCommand forked;
 		PgraftHaLeaveSourceCommand leave_source;
+		PgraftHaTakeoverCommand takeover;
+		PgraftHaLossCommand loss;
 	}			as;				/* selected by `kind` */
 } PgraftHaCommand;
 

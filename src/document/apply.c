@@ -119,7 +119,9 @@ static const Transition transitions[] = {
 	{"source", IN(PGRAFT_HA_NONE) | IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_FOLLOWING), true, false, false, pgraft_ha_apply_source},
 	{"forked", IN(PGRAFT_HA_FOLLOWING), true, true, true, pgraft_ha_apply_forked},
 	{"relay", IN(PGRAFT_HA_FOLLOWING), true, true, false, pgraft_ha_apply_relay},
-	{"leave_source", IN(PGRAFT_HA_FOLLOWING), true, true, true, pgraft_ha_apply_leave_source}
+	{"leave_source", IN(PGRAFT_HA_FOLLOWING), true, true, true, pgraft_ha_apply_leave_source},
+	{"takeover", AFTER_FIRST & NO_SOURCE, false, true, false, pgraft_ha_apply_takeover},
+	{"loss", AFTER_FIRST, false, true, false, pgraft_ha_apply_loss}
 };
 
 #define N_KINDS ((int) lengthof(transitions))
@@ -368,6 +370,7 @@ apply_member_state(PgraftHaDocument *document, const PgraftHaCommand *command,
 	if (member->state == state)
 		return PGRAFT_HA_UNCHANGED;
 	member->state = state;
+	member->is_held = member->is_held && state != PGRAFT_HA_MEMBER_STREAMING;
 	switch (state)
 	{
 		case PGRAFT_HA_MEMBER_STREAMING:
@@ -532,6 +535,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	if (promotion->system_identifier != 0)
 		document->system_identifier = promotion->system_identifier;
 	member->state = PGRAFT_HA_MEMBER_STREAMING;
+	member->is_held = false;
 	if (document->force_target == document->primary)
 	{
 		memset(&document->sync, 0, sizeof(document->sync));

@@ -88,11 +88,11 @@
  *
  * Then, since PGRAFT_SINCE_LEASE_BOUND
  *	4	election_timeout
- *
- * Then, since PGRAFT_SINCE_SITES
- *	4	upstream of each member
+ * and, since PGRAFT_SINCE_SITES
+ *	4	upstream and 1 is_held (0 or 1) of each member
  *	4	relay					1	demotes, 0 or 1
  *	text source
+ *	1	is_takeover, 1 is_counted (both 0 or 1) and 8 lost_commits of each epoch
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -122,8 +122,8 @@
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					   8 * PGRAFT_HA_MAX_MEMBERS + 2 + PGRAFT_HA_SOURCE_SIZE)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 1 + 4)
-#define EPOCH_BYTES (87 + 2 + PGRAFT_HA_REASON_SIZE)
+					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4)
+#define EPOCH_BYTES (97 + 2 + PGRAFT_HA_REASON_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
 						7 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES)
@@ -233,7 +233,13 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_FORKED, forked.fork.lsn, lsn)},
 	{FIELD(PGRAFT_HA_FORKED, forked.base_epoch, wal_epoch)},
 	{FIELD(PGRAFT_HA_LEAVE_SOURCE, leave_source.lsn, lsn)},
-	{FIELD(PGRAFT_HA_LEAVE_SOURCE, leave_source.accepts_loss, forced)}
+	{FIELD(PGRAFT_HA_LEAVE_SOURCE, leave_source.accepts_loss, forced)},
+	{FIELD(PGRAFT_HA_TAKEOVER, takeover.steps, port)},
+	{FIELD(PGRAFT_HA_TAKEOVER, takeover.incarnation, generation)},
+	{FIELD(PGRAFT_HA_LOSS, loss.loss_epoch, wal_epoch)},
+	{FIELD(PGRAFT_HA_LOSS, loss.commits, timeout)},
+	{FIELD(PGRAFT_HA_LOSS, loss.bytes, lsn)},
+	{FIELD(PGRAFT_HA_LOSS, loss.is_held, forced)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
@@ -241,6 +247,8 @@ static unsigned char *put_member(unsigned char *out, const PgraftHaMember *membe
 static unsigned char *put_epoch(unsigned char *out, const PgraftHaEpoch *entry);
 static unsigned char *put_timeouts(unsigned char *out, const PgraftHaDocument *document);
 static void take_timeouts(Reader *reader, PgraftHaDocument *document);
+static unsigned char *put_sites(unsigned char *out, const PgraftHaDocument *document);
+static void take_sites(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
 static void take_epoch(Reader *reader, PgraftHaEpoch *entry);
@@ -424,10 +432,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_timeouts(out, document);
 	if (document->format_version >= PGRAFT_SINCE_LEASE_BOUND)
 		out = put_u32(out, document->election_timeout);
-	for (i = 0; document->format_version >= PGRAFT_SINCE_SITES && i < document->n_members; i++)
-		out = put_u32(out, document->members[i].upstream);
 	if (document->format_version >= PGRAFT_SINCE_SITES)
-		out = put_text(put_u8(put_u32(out, document->relay), document->demotes ? 1 : 0), document->source);
+		out = put_sites(out, document);
 	return (size_t) (out - buffer);
 }
 
@@ -487,14 +493,8 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		take_timeouts(&reader, document);
 	if (document->format_version >= PGRAFT_SINCE_LEASE_BOUND)
 		document->election_timeout = take_u32(&reader);
-	for (i = 0; document->format_version >= PGRAFT_SINCE_SITES && i < document->n_members; i++)
-		document->members[i].upstream = take_u32(&reader);
 	if (document->format_version >= PGRAFT_SINCE_SITES)
-	{
-		document->relay = take_u32(&reader);
-		document->demotes = take_u8(&reader, 1) != 0;
-		take_text(&reader, document->source, sizeof(document->source));
-	}
+		take_sites(&reader, document);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 
@@ -627,6 +627,43 @@ take_timeouts(Reader *reader, PgraftHaDocument *document)
 		document->members[i].fault = (int) take_u8(reader, PGRAFT_HA_LAST_CAUSE);
 	for (i = 0; i < document->n_history; i++)
 		document->history[i].cause = (int) take_u8(reader, PGRAFT_HA_LAST_CAUSE);
+}
+
+/* Encodes the fields added by PGRAFT_SINCE_SITES.  Returns the end of the output. */
+static unsigned char *
+put_sites(unsigned char *out, const PgraftHaDocument *document)
+{
+	const PgraftHaEpoch *history = document->history;
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		out = put_u8(put_u32(out, document->members[i].upstream), document->members[i].is_held ? 1 : 0);
+	out = put_text(put_u8(put_u32(out, document->relay), document->demotes ? 1 : 0), document->source);
+	for (i = 0; i < document->n_history; i++)
+		out = put_u64(put_u8(put_u8(out, history[i].is_takeover), history[i].is_counted), history[i].lost_commits);
+	return out;
+}
+
+/* Decodes what put_sites() writes. */
+static void
+take_sites(Reader *reader, PgraftHaDocument *document)
+{
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		document->members[i].upstream = take_u32(reader);
+		document->members[i].is_held = take_u8(reader, 1) != 0;
+	}
+	document->relay = take_u32(reader);
+	document->demotes = take_u8(reader, 1) != 0;
+	take_text(reader, document->source, sizeof(document->source));
+	for (i = 0; i < document->n_history; i++)
+	{
+		document->history[i].is_takeover = take_u8(reader, 1) != 0;
+		document->history[i].is_counted = take_u8(reader, 1) != 0;
+		document->history[i].lost_commits = take_u64(reader);
+	}
 }
 
 /* Encodes a sync set.  Returns the end of the output. */

@@ -51,6 +51,8 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 	entry.epoch = ++document->epoch;
 	entry.began_at = command->time;
 	entry.old_primary = document->old_primary;
+	entry.is_takeover = document->n_history > 0 && pgraft_ha_current_entry(document)->is_takeover &&
+		!pgraft_ha_current_entry(document)->promoted;
 	strlcpy(entry.reason, reason, sizeof(entry.reason));
 	pgraft_ha_push_history(document, &entry);
 	pgraft_ha_record_cause(document, cause);

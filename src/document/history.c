@@ -13,6 +13,7 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/takeover.h"
 #include "pgraft/version.h"
 
 #include "internal.h"
@@ -174,6 +175,9 @@ pgraft_ha_epoch_of_timeline(const PgraftHaDocument *document, uint32 timeline)
  * Two different timelines with the same number would mislead pg_rewind, so that case needs a clone.
  * So does the case in which an operator chose WAL of no known epoch, and the member may have no WAL
  * past the fork for pg_rewind to act on.
+ *
+ * After a takeover the history lacks the epochs that the other site began by itself.  A walk that
+ * steps over the member's epoch has then found the fork, however old the cluster is.
  */
 int
 pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 tag,
@@ -184,6 +188,7 @@ pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 t
 	bool		number_clashes = false;
 	bool		forked_before = false;
 	bool		has_surplus = false;
+	bool		has_passed = false;
 
 	/* ignore the tag of a promotion that did not happen */
 	wal_epoch = pgraft_ha_epoch_of_wal(document, recorded, timeline, lsn);
@@ -193,6 +198,8 @@ pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 t
 	{
 		const PgraftHaEpoch *entry = pgraft_ha_find_epoch(document, ancestor);
 
+		if (entry == NULL && has_passed && !number_clashes && pgraft_ha_takeover_after(document, 0) != NULL)
+			return PGRAFT_HA_MEMBER_REWIND;
 		if (entry == NULL)
 			return ancestor == 0 && document->epoch <= PGRAFT_HA_HISTORY && !number_clashes &&
 				has_surplus ? PGRAFT_HA_MEMBER_REWIND : PGRAFT_HA_MEMBER_RECLONE;
@@ -204,6 +211,8 @@ pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 t
 		ancestor = entry->base_epoch;
 		if (ancestor < wal_epoch)
 			forked_before = true;
+		if (ancestor < wal_epoch && ancestor != 0)
+			has_passed = true;
 	}
 	if (ancestor > 0)
 	{
@@ -274,6 +283,36 @@ pgraft_ha_shared_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 
 		entry->timeline != timeline)
 		return 0;
 	return lsn;
+}
+
+uint64
+pgraft_ha_fork_from(const PgraftHaDocument *document, uint64 wal_epoch, uint32 *timeline)
+{
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(document, document->primary_epoch);
+	uint64		fork = 0;
+
+	while (entry != NULL && entry->epoch > wal_epoch)
+	{
+		fork = fork == 0 ? shared_until(entry) : Min(fork, shared_until(entry));
+		entry = pgraft_ha_find_epoch(document, entry->base_epoch);
+	}
+	if (entry == NULL || !entry->promoted)
+		return 0;
+	*timeline = entry->timeline;
+	return fork;
+}
+
+const PgraftHaEpoch *
+pgraft_ha_takeover_after(const PgraftHaDocument *document, uint64 wal_epoch)
+{
+	int			i;
+
+	for (i = 0; i < document->n_history; i++)
+	{
+		if (document->history[i].is_takeover && document->history[i].epoch > wal_epoch)
+			return &document->history[i];
+	}
+	return NULL;
 }
 
 bool

@@ -245,6 +245,16 @@ extern void pgraft_ha_end_schedule(PgraftHaDocument *document);
 /* Advances the primary's recorded position.  A lower one is ignored: commands can arrive out of order. */
 extern void pgraft_ha_record_primary_lsn(PgraftHaDocument *document, uint64 lsn, int64 time);
 
+/* ---- takeover.c ---- */
+
+/* Applies TAKEOVER: skips epochs and timelines, and begins an epoch in which one member's report counts. */
+extern PgraftHaResult pgraft_ha_apply_takeover(PgraftHaDocument *document, const PgraftHaCommand *command,
+											   const char **why);
+
+/* Applies LOSS: corrects the history by what a returned member has counted. */
+extern PgraftHaResult pgraft_ha_apply_loss(PgraftHaDocument *document, const PgraftHaCommand *command,
+										   const char **why);
+
 /* ---- relays.c ---- */
 
 /* Applies UPSTREAM: lets a member stream from a relay, or from the primary again. */

@@ -109,7 +109,13 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_FORKED, forked.fork, lsn, U64),
 	FIELD(PGRAFT_HA_FORKED, forked, base_epoch, U64),
 	FIELD(PGRAFT_HA_LEAVE_SOURCE, leave_source, lsn, U64),
-	FIELD(PGRAFT_HA_LEAVE_SOURCE, leave_source, accepts_loss, FLAG)
+	FIELD(PGRAFT_HA_LEAVE_SOURCE, leave_source, accepts_loss, FLAG),
+	FIELD(PGRAFT_HA_TAKEOVER, takeover, steps, U32),
+	{PGRAFT_HA_TAKEOVER, "others", offsetof(PgraftHaCommand, as.takeover.incarnation), U64},
+	FIELD(PGRAFT_HA_LOSS, loss, loss_epoch, U64),
+	FIELD(PGRAFT_HA_LOSS, loss, commits, I64),
+	FIELD(PGRAFT_HA_LOSS, loss, bytes, U64),
+	FIELD(PGRAFT_HA_LOSS, loss, is_held, FLAG)
 };
 
 static int	find_kind(const char *name);

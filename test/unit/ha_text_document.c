@@ -101,6 +101,10 @@ ha_text_of_history(const PgraftHaEpoch *entry, char *text)
 			   (unsigned long long) entry->base_lsn);
 	if (entry->lagged)
 		append(text, " lacking %llu", (unsigned long long) entry->lag);
+	if (entry->is_counted)
+		append(text, " in %llu commits", (unsigned long long) entry->lost_commits);
+	if (entry->is_takeover)
+		append(text, ", a takeover");
 	if (entry->promoted)
 		append(text, ", promoted at %llu@%u", (unsigned long long) entry->fork_lsn, entry->timeline);
 	if (entry->duration != 0)
@@ -215,6 +219,9 @@ list_members(const PgraftHaDocument *document, Items *items)
 		snprintf(name, sizeof(name), "%u is", member->id);
 		add_text(items, name, "%s", pgraft_ha_member_state_name(member->state));
 		items->items[items->n - 1].of_member = true;
+		snprintf(name, sizeof(name), "%u is", member->id);
+		if (member->is_held)
+			add_text(items, name, "%s", "held");
 		snprintf(name, sizeof(name), "%u streams from", member->id);
 		if (member->upstream != 0)
 			add_text(items, name, "%u", member->upstream);

@@ -1,0 +1,100 @@
+/*-------------------------------------------------------------------------
+ *
+ * takeover.c
+ *	  Applies the commands of a takeover: TAKEOVER, and the LOSS of each member that returns.
+ *
+ * The old site may continue without knowing of the takeover.  Each of its restarts and failovers takes
+ * the next epoch and the next timeline.  pg_rewind and archives cannot tell apart two timelines with one
+ * number, so a takeover leaves a gap in both sequences.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/document/takeover.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/takeover.h"
+
+#include "internal.h"
+
+static bool adds_to_history(const PgraftHaEpoch *entry, uint32 id, const PgraftHaLossCommand *loss);
+
+/*
+ * The epoch's timeline is the last skipped one until the promotion.  So the gap remains if the promotion
+ * needs another epoch (pgraft_ha_taken_timeline).
+ */
+PgraftHaResult
+pgraft_ha_apply_takeover(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
+{
+	const PgraftHaTakeoverCommand *args = &command->as.takeover;
+	uint32		taken = pgraft_ha_taken_timeline(document);
+	PgraftHaEpoch *entry;
+	int			i;
+
+	if (args->steps == 0 || args->steps >= PGRAFT_GENERATIONS)
+	{
+		*why = "the number of steps is out of range";
+		return PGRAFT_HA_REFUSED;
+	}
+	document->epoch += (uint64) args->steps * PGRAFT_EPOCHS_PER_STEP;
+	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, PGRAFT_HA_LOSS_ACCEPTED);
+	document->force_target = command->member;
+	entry = pgraft_ha_current_entry(document);
+	entry->is_takeover = true;
+	entry->timeline = taken + args->steps * PGRAFT_TIMELINES_PER_STEP;
+
+	/* the entries stay, and with them the sites and the slots */
+	for (i = 0; i < document->n_members; i++)
+	{
+		PgraftHaMember *member = &document->members[i];
+
+		if (member->id != command->member)
+			member->incarnation = Max(member->incarnation, args->incarnation);
+	}
+	*why = "a new epoch begins: a standby site takes over";
+	return PGRAFT_HA_DONE;
+}
+
+PgraftHaResult
+pgraft_ha_apply_loss(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
+{
+	const PgraftHaLossCommand *loss = &command->as.loss;
+	PgraftHaEpoch *entry = (PgraftHaEpoch *) pgraft_ha_find_epoch(document, loss->loss_epoch);
+
+	if (pgraft_ha_knows_loss(document, command->member, loss))
+		return PGRAFT_HA_UNCHANGED;
+	pgraft_ha_find_member(document, command->member)->is_held = loss->is_held;
+	if (adds_to_history(entry, command->member, loss))
+	{
+		entry->lost_commits = Max(entry->lost_commits, (uint64) loss->commits);
+		entry->lag = Max(entry->lag, loss->bytes);
+		entry->is_counted = true;
+	}
+	*why = loss->is_held ? "a member has returned, and only an operator may discard its data" :
+		"a member has returned, and has counted what the takeover lost";
+	return PGRAFT_HA_DONE;
+}
+
+bool
+pgraft_ha_knows_loss(const PgraftHaDocument *document, uint32 id, const PgraftHaLossCommand *loss)
+{
+	const PgraftHaMember *member = pgraft_ha_known_member(document, id);
+
+	return member != NULL && member->is_held == loss->is_held &&
+		!adds_to_history(pgraft_ha_find_epoch(document, loss->loss_epoch), id, loss);
+}
+
+/*
+ * Returns whether a member's count changes the entry, which may be NULL.  Only the old primary can tell
+ * that no commit was lost.
+ */
+static bool
+adds_to_history(const PgraftHaEpoch *entry, uint32 id, const PgraftHaLossCommand *loss)
+{
+	if (entry == NULL || !entry->lagged || loss->commits < 0 || (loss->commits == 0 && id != entry->old_primary))
+		return false;
+	return !entry->is_counted || (uint64) loss->commits > entry->lost_commits || loss->bytes > entry->lag;
+}

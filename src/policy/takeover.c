@@ -1,0 +1,131 @@
+/*-------------------------------------------------------------------------
+ *
+ * takeover.c
+ *	  Decides which member takes over, which of two clusters wins, and whether a member stops.
+ *
+ * Two members may take over without knowing of each other.  So each member has its own number of steps.
+ * The cluster that has advanced further wins, and it also has the greater epochs, timelines and revisions.
+ *
+ * The mark of a takeover is part of the cluster's number, because a member knows that number before it has
+ * any log.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/takeover.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/takeover.h"
+#include "pgraft/version.h"
+
+/* The upper half of the drawn bits is this mark. */
+#define MARK 0x544BU
+#define MARK_SHIFT 16
+#define BELOW_MARK 0xFFFFU
+
+static bool is_better(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b);
+static uint32 generations_ahead(uint64 cluster, uint64 other);
+
+int
+pgraft_takeover_choose(const PgraftTakeoverCandidate *candidates, int n)
+{
+	int			best = -1;
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		if (candidates[i].lsn != 0 && (best < 0 || is_better(&candidates[i], &candidates[best])))
+			best = i;
+	}
+	return best;
+}
+
+/* Returns whether `a` comes first.  The id breaks the last tie, so that two operators choose alike. */
+static bool
+is_better(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b)
+{
+	if (a->wal_epoch != b->wal_epoch)
+		return a->wal_epoch > b->wal_epoch;
+	if (a->lsn != b->lsn)
+		return a->lsn > b->lsn;
+	if (a->is_delayed != b->is_delayed)
+		return b->is_delayed;
+	return a->priority != b->priority ? a->priority > b->priority : a->id < b->id;
+}
+
+/* The document of a stopped member is outdated: the primary may be at any site by now. */
+const char *
+pgraft_takeover_obstacle(const PgraftHaDocument *document, uint32 id, bool is_stopped)
+{
+	const PgraftHaMember *member = pgraft_ha_known_member(document, id);
+
+	if (document->format_version < PGRAFT_SINCE_SITES)
+		return "not all members were upgraded to a release that has takeovers";
+	if (member == NULL)
+		return "it has no PostgreSQL server that can become the primary";
+	if (document->phase == PGRAFT_HA_FOLLOWING)
+		return "it belongs to a standby cluster, which has no primary";
+	if (!pgraft_ha_has_standby_sites(document))
+		return "\"pgraft.standby_sites\" is off on the last primary";
+	if (!is_stopped && !pgraft_ha_is_at_standby_site(document, member))
+		return "it is not at a standby site";
+	return NULL;
+}
+
+/* Only members on the same side count, because each step costs history files in the archive. */
+uint32
+pgraft_takeover_steps(const PgraftHaDocument *document, uint32 id, uint64 own, uint64 successor)
+{
+	bool		is_far = pgraft_ha_is_at_standby_site(document, pgraft_ha_known_member(document, id));
+	uint32		steps = successor != 0 ? generations_ahead(successor, own) : 0;
+	int			i;
+
+	for (i = 0; i < document->n_members && document->members[i].id <= id; i++)
+		steps += pgraft_ha_is_at_standby_site(document, &document->members[i]) == is_far;
+	return steps;
+}
+
+uint64
+pgraft_takeover_cluster(uint64 own, uint32 steps, uint64 chance)
+{
+	uint64		family = own >> PGRAFT_FAMILY_SHIFT;
+	uint64		generation = ((own >> PGRAFT_GENERATION_SHIFT) + steps) % PGRAFT_GENERATIONS;
+
+	return family << PGRAFT_FAMILY_SHIFT | generation << PGRAFT_GENERATION_SHIFT |
+		MARK << MARK_SHIFT | (chance & BELOW_MARK);
+}
+
+bool
+pgraft_is_takeover(uint64 cluster)
+{
+	return (uint32) cluster >> MARK_SHIFT == MARK;
+}
+
+/* Generations wrap around, so half of them count as earlier. */
+bool
+pgraft_takeover_wins(uint64 cluster, uint64 other)
+{
+	uint32		ahead = generations_ahead(cluster, other);
+
+	if (!pgraft_is_takeover(cluster) || cluster >> PGRAFT_FAMILY_SHIFT != other >> PGRAFT_FAMILY_SHIFT)
+		return false;
+	return ahead == 0 ? pgraft_is_takeover(other) && cluster > other : ahead < PGRAFT_GENERATIONS / 2;
+}
+
+bool
+pgraft_takeover_stops(bool has_standby_sites, uint64 own, uint64 successor, uint64 heard)
+{
+	if (successor != 0)
+		return pgraft_takeover_wins(heard, successor);
+	return has_standby_sites && pgraft_takeover_wins(heard, own);
+}
+
+/* Returns how many generations `cluster` is after `other`, modulo their number. */
+static uint32
+generations_ahead(uint64 cluster, uint64 other)
+{
+	return (uint32) (((cluster >> PGRAFT_GENERATION_SHIFT) - (other >> PGRAFT_GENERATION_SHIFT)) % PGRAFT_GENERATIONS);
+}
