@@ -199,9 +199,11 @@ counter.  Each database has a row of the kind database: "settings" changes with 
 REVOKE EXECUTE ON FUNCTION pgraft_proxy_logins(bigint) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_proxy_logins(bigint) TO pgraft_proxy;
 
-CREATE FUNCTION pgraft_stat_sites(OUT site text, OUT role text, OUT members integer, OUT relay integer,
-	OUT lag_bytes bigint, OUT lag interval, OUT last_contact timestamptz)
-RETURNS SETOF record
+CREATE TYPE pgraft_stat_sites_row AS (
+	site text, role text, members integer, relay integer, lag_bytes bigint, lag interval,
+	last_contact timestamptz);
+CREATE FUNCTION pgraft_stat_sites()
+RETURNS SETOF pgraft_stat_sites_row
 AS 'MODULE_PATHNAME', 'pgraft_sql_stat_sites'
 LANGUAGE C VOLATILE PARALLEL SAFE ROWS 2;
 COMMENT ON FUNCTION pgraft_stat_sites() IS
