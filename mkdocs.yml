@@ -69,6 +69,7 @@ nav:
       - Adopt an existing database: deploy/existing-database.md
       - Migrate from another HA tool: deploy/migration.md
       - Member roles and sites: deploy/member-roles.md
+      - A second site: deploy/second-site.md
       - Certificates: deploy/certificates.md
   - Operate:
       - Switchover and maintenance: operate/maintenance.md

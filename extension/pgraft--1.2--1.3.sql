@@ -170,6 +170,19 @@ SQLSTATE 55000: the member runs an older release, or not preloaded
 REVOKE EXECUTE ON FUNCTION pgraft_node_position(integer) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_node_position(integer) TO pgraft_admin;
 
+CREATE FUNCTION pgraft_site_candidate(site text)
+RETURNS integer
+AS 'MODULE_PATHNAME', 'pgraft_sql_site_candidate'
+LANGUAGE C STRICT VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_site_candidate(text) IS
+'Returns the node id of the best target for pgraft_switchover() at a site.
+That is the streaming, healthy member with the highest pgraft.failover_priority that is neither
+delayed nor excluded by pgraft.primary_candidate.  If the primary is at that site, returns the primary.
+SQLSTATE 55000: not in HA mode, or no member of the site can become the primary
+         42704: no such site.';
+REVOKE EXECUTE ON FUNCTION pgraft_site_candidate(text) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_site_candidate(text) TO pgraft_monitor;
+
 CREATE FUNCTION pgraft_health_findings(
 	OUT check_name text, OUT status text, OUT code text, OUT node_id integer, OUT detail text, OUT hint text)
 RETURNS SETOF record

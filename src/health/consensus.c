@@ -240,6 +240,8 @@ pgraft_check_tolerance(HealthContext *context)
 
 	if (!context->ha && context->members.n_members <= 1)
 		return;
+	if (context->ha && context->confirmed)
+		pgraft_find_remote_votes(context);
 	if (context->majority == PGRAFT_MAJORITY_AWAITED)
 		FIND(context, "members_awaited", 0, NULL);
 	else if (context->local.role == PGRAFT_HA_ROLE_FAILED ||

@@ -8,6 +8,7 @@
  *		engine.c		the table of checks; joins findings to rows
  *		findings.c		creates findings from rules
  *		consensus.c		checks of both modes
+ *		votes.c			finds a primary that depends on another site's votes
  *		availability.c	checks of the primary, of commits and of the next failover
  *		server.c		checks of this server's role, slots and login roles
  *		slots.c			finds slots that hold much WAL, or have lost it
@@ -115,6 +116,11 @@ extern bool pgraft_health_streams(const HealthContext *context, const PgraftHaMe
 
 /* Returns whether a member becomes the primary only if an operator names it. */
 extern bool pgraft_health_is_manual(const PgraftHaDocument *document, const PgraftHaMember *member);
+
+/* ---- votes.c ---- */
+
+/* Adds findings if the primary needs the votes of another site, or a member lacks a site. */
+extern void pgraft_find_remote_votes(HealthContext *context);
 
 /* ---- availability.c ---- */
 

@@ -19,6 +19,7 @@
 
 #include "miscadmin.h"
 #include "storage/latch.h"
+#include "utils/builtins.h"
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
@@ -29,6 +30,7 @@
 #include "support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_switchover);
+PG_FUNCTION_INFO_V1(pgraft_sql_site_candidate);
 PG_FUNCTION_INFO_V1(pgraft_sql_cancel_switchover);
 PG_FUNCTION_INFO_V1(pgraft_sql_failover);
 PG_FUNCTION_INFO_V1(pgraft_sql_fence);
@@ -49,6 +51,10 @@ static uint32 wait_for_primary(const PgraftHaDocument *before, const PgraftHaCom
 							   int seconds);
 static void check_outcome(const PgraftHaDocument *document, const PgraftHaDocument *before,
 						  const PgraftHaCommand *command);
+static bool can_take_over(const PgraftHaMember *member);
+static bool is_better_target(const PgraftHaDocument *document, const PgraftHaMember *a,
+							 const PgraftHaMember *b);
+static char *list_sites(const PgraftHaDocument *document);
 static int64 unix_of_timestamp(TimestampTz moment);
 
 /* Initializes a command of that kind for the current epoch.  Returns a copy of the document. */
@@ -248,6 +254,77 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 
 	/* on the old primary the session ends here, with its server's demotion */
 	PG_RETURN_INT32((int32) wait_for_primary(document, &command, SWITCHOVER_SECONDS + 10));
+}
+
+/* Returns the best target of a switchover at a site, or the primary if it is there. */
+Datum
+pgraft_sql_site_candidate(PG_FUNCTION_ARGS)
+{
+	const char *site = text_to_cstring(PG_GETARG_TEXT_PP(0));
+	const PgraftHaDocument *document = pgraft_require_document();
+	const PgraftHaMember *best = NULL;
+	bool		exists = false;
+
+	for (int i = 0; i < document->n_members && site[0] != '\0'; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+
+		if (strcmp(member->site, site) != 0)
+			continue;
+		if (member->id == document->primary)
+			PG_RETURN_INT32((int32) member->id);
+		exists = true;
+		if (can_take_over(member) && (best == NULL || is_better_target(document, member, best)))
+			best = member;
+	}
+	if (!exists)
+		ereport(ERROR,
+				(errcode(ERRCODE_UNDEFINED_OBJECT),
+				 errmsg("there is no site \"%s\"", site),
+				 errdetail("The sites are: %s.", list_sites(document))));
+	if (best == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("no member at site \"%s\" can become the primary", site),
+				 errdetail("A candidate must be streaming, healthy, not delayed or in maintenance, and have \"pgraft.primary_candidate\" on."),
+				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
+				 errhint("See pgraft_ha_members().")));
+	PG_RETURN_INT32((int32) best->id);
+}
+
+static bool
+can_take_over(const PgraftHaMember *member)
+{
+	return member->state == PGRAFT_HA_MEMBER_STREAMING && member->fault == PGRAFT_HA_CAUSE_NONE &&
+		!member->delayed && (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) == 0 && is_connected(member->id);
+}
+
+/* Returns whether a is preferred to b.  Among equals the site's relay wins, because it gets WAL first. */
+static bool
+is_better_target(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b)
+{
+	int			order = pgraft_ha_compare_preference(document, a, b);
+
+	return order > 0 || (order == 0 && a->upstream == 0 && b->upstream != 0);
+}
+
+/* Returns the names of all sites, separated by commas. */
+static char *
+list_sites(const PgraftHaDocument *document)
+{
+	char	   *names = NULL;
+
+	for (int i = 0; i < document->n_members; i++)
+	{
+		const char *site = document->members[i].site;
+		int			first = 0;
+
+		while (strcmp(document->members[first].site, site) != 0)
+			first++;
+		if (first == i && site[0] != '\0')
+			names = names == NULL ? pstrdup(site) : psprintf("%s, %s", names, site);
+	}
+	return names != NULL ? names : "none, because no member has set \"pgraft.site\"";
 }
 
 /* True when there was one. */

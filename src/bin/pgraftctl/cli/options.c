@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "common/string.h"
+#include "pgraft/ha_document.h"
 #include "pgraft/raft.h"
 
 #include "cli/cli.h"
@@ -35,6 +36,7 @@ static bool check_member_name(CtlOptions *options, const char *value);
 static bool check_cluster_id(CtlOptions *options, const char *value);
 static bool take_password(CtlOptions *options, const char *value);
 static bool take_role(CtlOptions *options, const char *value);
+static bool check_site(CtlOptions *options, const char *value);
 static bool take_from(CtlOptions *options, const char *value);
 static bool take_from_host(CtlOptions *options, const char *value);
 static bool take_from_port(CtlOptions *options, const char *value);
@@ -208,6 +210,13 @@ const CtlOption ctl_opt_role = {
 	.choices = "voter|learner|witness", .take = take_role
 };
 
+const CtlOption ctl_opt_site = {
+	.name = "site", .argument = "NAME",
+	.text = "site of the member, such as its region (`pgraft.site`)",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, site),
+	.take = check_site, .is_newer = true
+};
+
 const CtlOption ctl_opt_from = {
 	.name = "from", .letter = 'f', .argument = "HOST",
 	.text = "a running member: `HOST`, `HOST:PORT` or a connection string",
@@ -344,6 +353,20 @@ take_role(CtlOptions *options, const char *value)
 {
 	options->role_given = value != NULL;
 	return true;
+}
+
+static bool
+check_site(CtlOptions *options, const char *value)
+{
+	size_t		length = strlen(value);
+
+	(void) options;
+	if (length > 0 && length < PGRAFT_HA_SITE_SIZE &&
+		strspn(value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") == length)
+		return true;
+	pg_log_error("invalid site name \"%s\"", value);
+	pg_log_error_detail("The name of a site has 1 to %d letters, digits, \"-\", \"_\" and \".\".", PGRAFT_HA_SITE_SIZE - 1);
+	return false;
 }
 
 static bool

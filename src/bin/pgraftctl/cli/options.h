@@ -55,6 +55,7 @@ typedef struct CtlOptions
 								 * copy the primary */
 	const char *role;
 	bool		role_given;
+	const char *site;			/* NULL = not given */
 	const char *password;		/* of the superuser; NULL = not given */
 	const char *networks;		/* whose clients may log in; NULL = none */
 	const char *members;		/* conninfo of all members to be; NULL = not
@@ -101,6 +102,7 @@ extern const CtlOption ctl_opt_certificates;
 extern const CtlOption ctl_opt_server_certificate;
 extern const CtlOption ctl_opt_password_file;
 extern const CtlOption ctl_opt_role;
+extern const CtlOption ctl_opt_site;
 extern const CtlOption ctl_opt_from;
 extern const CtlOption ctl_opt_from_host;
 extern const CtlOption ctl_opt_from_port;

@@ -12,6 +12,7 @@
 
 #include "cli/command.h"
 #include "cli/options.h"
+#include "cluster/cluster.h"
 
 extern const CtlCommand ctl_cmd_switchover;
 extern const CtlCommand ctl_cmd_failover;
@@ -28,6 +29,26 @@ extern const CtlCommand ctl_cmd_maintenance;
  * is_step, the command continues afterwards, so the output does not say "Done".
  */
 extern void ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target, bool is_step);
+
+/* ---- sites.c ---- */
+
+/*
+ * Returns the number of the best member of the site for a switchover, or the primary's if it is there.
+ * Exits if there is none.
+ */
+extern char *ctl_find_site_candidate(PGconn *connection, const char *site);
+
+/*
+ * Returns whether the member, a number or a name, is at another site than the primary.  If so, warns if that
+ * site could not work on its own, or not after the loss of a member.
+ */
+extern bool ctl_warn_of_site(PGconn *connection, const char *member);
+
+/*
+ * Waits until the primary with this number does not depend on standby sites any more, and exits if that takes
+ * too long.  Without standby sites, only warns of the votes that stay behind.
+ */
+extern void ctl_await_votes(CtlAnyMember *any, const char *primary);
 
 /* ---- restart.c ---- */
 

@@ -41,6 +41,7 @@ typedef struct Change
 } Change;
 
 static int	run_switchover(CtlOptions *options);
+static void switch_sites(PGconn *connection, const CtlOptions *options, const char *target);
 static void choose_date_order(PGconn *connection);
 static void schedule(PGconn *connection, const char *target);
 static int	refuse_time(PGconn *connection, const PGresult *error);
@@ -61,6 +62,12 @@ static const CtlOption at_option = {
 	.kind = CTL_VALUE_TEXT, .variable = &at
 };
 
+static const CtlOption site_option = {
+	.name = "site", .argument = "NAME",
+	.text = "promote the best member of this site",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, site), .is_newer = true
+};
+
 static const CtlOption cancel_option = {
 	.name = "cancel",
 	.text = "cancel the scheduled switchover",
@@ -75,10 +82,13 @@ const CtlCommand ctl_cmd_switchover = {
 	.details = "Makes another server the primary, and the old primary a standby, without loss of data.  "
 	"Sessions on the old primary are terminated.  Without `ID`, the cluster chooses among the standbys"
 	" that have caught up, first by `pgraft.failover_priority` and then by the amount of WAL.\n"
+	"With `pgraft.standby_sites`, a switchover to another site returns once the votes have followed the "
+	"primary.  If the primary is at that site already, `--site` only waits for the votes.\n"
 	"Any other change of the primary cancels a scheduled switchover.\n"
 	"`ID` is the number or the name of a member.",
 	.example = "switchover -h db1 node2 --at '2030-01-31 23:00 Europe/Berlin'",
-	.options = {CTL_OPTS_CONNECTION, &at_option, &cancel_option, &ctl_opt_yes},
+	.see = "[a second site](../deploy/second-site.md)",
+	.options = {CTL_OPTS_CONNECTION, &site_option, &at_option, &cancel_option, &ctl_opt_yes},
 	.run = run_switchover
 };
 
@@ -134,14 +144,31 @@ run_switchover(CtlOptions *options)
 {
 	const char *target = options->arguments[0];
 	PGconn	   *connection;
+	bool		changes_site = false;
 
+	if (options->site != NULL && (cancel || target != NULL))
+		return ctl_wrong_usage("option --site cannot be used together with %s", cancel ? "--cancel" : "a member");
 	if (cancel && (at != NULL || target != NULL))
 		return ctl_wrong_usage("option --cancel cannot be used together with %s", at != NULL ? "--at" : "a member");
 	if (at != NULL && pgraft_has_posix_offset(at))
 		return ctl_wrong_usage("the sign of the offset in \"%s\" is ambiguous: write it like \"+02\", or name a zone",
 							   at);
 	if (!cancel)
-		ctl_connect_and_warn_of_slots(options, CTL_RISK_SWITCHOVER, target);
+	{
+		connection = ctl_connect_to_cluster(options);
+		if (options->site != NULL)
+			target = ctl_find_site_candidate(connection, options->site);
+		if (options->site != NULL && at == NULL &&
+			strcmp(target, ctl_value_or_empty(ctl_read(connection, "SELECT primary_id FROM pg_stat_pgraft_ha", 0, NULL, CTL_OR_EXIT))) == 0)
+		{
+			printf("Member %s is already the primary.\n", target);
+			switch_sites(NULL, options, target);
+			return CTL_OK;
+		}
+		changes_site = target != NULL && ctl_warn_of_site(connection, target);
+		ctl_warn_of_slots(connection, CTL_RISK_SWITCHOVER, target);
+		PQfinish(connection);
+	}
 	if (!cancel && at == NULL)
 		ctl_confirm_change(options, NULL, target, target != NULL ?
 						   "This terminates all sessions on the primary of {cluster}, {primary}, and promotes {member}.  Continue?" :
@@ -153,9 +180,25 @@ run_switchover(CtlOptions *options)
 		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, CTL_OR_EXIT), "Cancelled.");
 	else if (at != NULL)
 		schedule(connection, target);
+	else if (changes_site)
+		switch_sites(connection, options, target);
 	else
 		ctl_switch_over(connection, options, target, false);
 	return CTL_OK;
+}
+
+/* Switches over to a member of another site, unless `connection` is NULL, and waits for the votes. */
+static void
+switch_sites(PGconn *connection, const CtlOptions *options, const char *target)
+{
+	CtlAnyMember any;
+
+	/* first, because this server may be the old primary, which restarts */
+	ctl_exit_unless(ctl_connect_any_member(&any, options));
+	if (connection != NULL)
+		ctl_switch_over(connection, options, target, true);
+	ctl_await_votes(&any, target);
+	PQfinish(any.connection);
 }
 
 /* Lets the session read the date in an order that fits.  Exits if two orders disagree. */

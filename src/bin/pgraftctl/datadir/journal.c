@@ -85,6 +85,7 @@ static const Field member_fields[] = {
 	{"cluster-id", OPTIONAL_TEXT, OPTION(cluster_id)},
 	{"certificates", OPTIONAL_TEXT, OPTION(certificates)},
 	{"role", OPTIONAL_TEXT, OPTION(role)},
+	{"site", OPTIONAL_TEXT, OPTION(site)},
 	{NULL, TEXT, 0}
 };
 

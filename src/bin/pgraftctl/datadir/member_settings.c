@@ -184,6 +184,8 @@ member_settings(const CtlOptions *options, const char *name)
 						 "# You can change the values, and add other settings.\n");
 	append_setting(text, "shared_preload_libraries", ctl_libraries(options->data_directory));
 	appendPQExpBufferStr(text, ctl_identity_settings(options, name));
+	if (options->site != NULL)
+		append_setting(text, "pgraft.site", options->site);
 	append_setting(text, "listen_addresses", options->listen_addresses != NULL ?
 				   options->listen_addresses : listen_addresses(postgres_address));
 	appendPQExpBuffer(text, "port = %d\n", options->postgres_port);
@@ -245,6 +247,7 @@ bool
 ctl_write_configuration(const CtlOptions *options, const char *name)
 {
 	static const char *const replaced[] = {"ssl_cert_file", "ssl_key_file", NULL};
+	static const char *const site[] = {"pgraft.site", NULL};
 	char	   *own = ctl_member_file(options->data_directory);
 	char	   *main_file = ctl_main_file(options->data_directory);
 	char	   *text = member_settings(options, name);
@@ -260,7 +263,9 @@ ctl_write_configuration(const CtlOptions *options, const char *name)
 	if (!ctl_write_file(own, text, 0600) || !ctl_read_file(main_file, &old))
 		return false;
 
-	/* ALTER SYSTEM's file would override the member's certificate */
+	/* ALTER SYSTEM's file would override the member's site and certificate */
+	if (options->site != NULL && !ctl_forget_settings(options->data_directory, site))
+		return false;
 	if (options->certificates != NULL && options->server_certificate != NULL &&
 		strcmp(options->server_certificate, "replace") == 0 && !ctl_forget_settings(options->data_directory, replaced))
 		return false;

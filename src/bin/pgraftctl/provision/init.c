@@ -140,7 +140,7 @@ const CtlCommand ctl_cmd_init = {
 	.example = "init -D /srv/pg/data --address 10.0.0.1 --certificates /etc/pgraft",
 	.see = "[what is checked of certificates](../deploy/certificates.md#what-is-checked)",
 	.options = {
-		&ctl_opt_pgdata, CTL_OPTS_MEMBER, &ctl_opt_server_certificate,
+		&ctl_opt_pgdata, CTL_OPTS_MEMBER, &ctl_opt_site, &ctl_opt_server_certificate,
 		&ctl_opt_pg_port, &ctl_opt_socket_directory, &superuser_option,
 		&ctl_opt_password_file, &networks_option, &members_option, &encoding_option, &locale_option,
 		&locale_provider_option, &icu_locale_option,

@@ -71,14 +71,16 @@ const CtlCommand ctl_cmd_join = {
 	"member, use its `--node-id`.  You can retry the command after a failure.\n"
 	"With `--with`, the shell command fills the data directory `\"$PGDATA\"` from a backup, and"
 	" the member gets the rest of the WAL from the archive and the primary.  With "
-	"`--cluster`, the command creates that Debian cluster if it does not exist.",
+	"`--cluster`, the command creates that Debian cluster if it does not exist.\n"
+	"With `pgraft.standby_sites`, a new data member needs `--site`, and votes only while the primary is at that site.",
 	.example = "join -D /srv/pg/data --node-id 2 --address 10.0.0.2 --from 10.0.0.1",
 	.see = "[a new member from a backup](../operate/backups.md#a-new-member-from-a-backup), [standbys on "
-	"Debian](../deploy/debian.md#add-two-standbys), [witnesses](../deploy/member-roles.md#witness)",
+	"Debian](../deploy/debian.md#add-two-standbys), [witnesses](../deploy/member-roles.md#witness), "
+	"[a second site](../deploy/second-site.md)",
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_username, &ctl_opt_password_file,
 		CTL_OPTS_MEMBER, &ctl_opt_server_certificate,
-		&ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &with_option,
+		&ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &ctl_opt_site, &with_option,
 		&ctl_opt_timeout
 	},
 	.run = run_join
@@ -232,7 +234,7 @@ add_member(const CtlJoin *join, PGconn *connection)
 	const CtlOptions *options = join->options;
 	const char *parameters[] = {
 		join->id, options->address, psprintf("%d", options->consensus_port), join->name,
-		options->role
+		join->votes_by_site ? "learner" : options->role
 	};
 	int			code = ctl_move_member(options, join->name, connection);
 

@@ -53,6 +53,7 @@ typedef struct CtlJoin
 	const char *login;			/* of --from, without a password */
 	CtlStandby	standby;
 	bool		is_witness;
+	bool		votes_by_site;	/* the leader decides whether it votes */
 	CtlPrimaryTls tls;
 	const char *cluster_uid;
 } CtlJoin;
@@ -221,6 +222,14 @@ extern void ctl_forget_old_role(const CtlOptions *options, const char *name, PGc
 
 /* Prints how to add the next member.  `login` has the superuser's options of a connection string. */
 extern void ctl_print_next(const CtlOptions *options, const char *login);
+
+/* ---- join_site.c ---- */
+
+/*
+ * Checks the member's site against the cluster's settings, and fills in that of a member which it replaces.
+ * Returns false after an error message.
+ */
+extern bool ctl_choose_site(CtlJoin *join, PGconn *primary);
 
 /* ---- join_standby.c ---- */
 

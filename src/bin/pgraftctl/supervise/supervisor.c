@@ -121,7 +121,8 @@ const CtlCommand ctl_cmd_run = {
 	"[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_username, &ctl_opt_password_file,
-		CTL_OPTS_MEMBER, &ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &ctl_opt_timeout
+		CTL_OPTS_MEMBER, &ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &ctl_opt_site,
+		&ctl_opt_timeout
 	},
 	.server = CTL_FINDS_SERVER,
 	.run = run_supervisor

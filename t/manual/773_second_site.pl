@@ -1,0 +1,35 @@
+# Copyright (c) 2026, pgraft contributors
+
+# The page "A second site" works as printed, on five machines: from the cluster of "Multi-host
+# setup" to two sites, through a drill, to the other site and back.
+# Takes 60 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftNetwork;
+use PgraftManual;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+# each machine's user may change its firewall
+make_machines(sub { return qq{sudo() { "\$@"; }; export -f sudo\n}; });
+for my $page (qw(deploy/multi-host deploy/second-site))
+{
+	my @blocks = blocks(slurp_file("$ENV{PGRAFT_SOURCE}/docs/$page.md"));
+
+	ok(@blocks > 0, "$page.md has commands");
+	step($page, $_) for @blocks;
+}
+is(ask('shop', 'SELECT count(*) FROM orders'), "1\n", 'the row that was written at the second site is back at the first');
+is(ask('postgres', "SELECT to_regclass('drill') IS NULL"), "t\n", 'the drill has left nothing in the production database');
+is(ask('postgres', "SELECT string_agg(cause, ' ') FROM pgraft_history WHERE epoch > 1"), "switchover switchover\n", 'only the two switchovers have changed the primary');
+done_testing();
+
+sub ask
+{
+	my ($database, $sql) = @_;
+	my $login = $database eq 'shop' ? 'user=shop password=change-me' : '';
+
+	return (run_in('server 1', qq{psql -At "host=10.77.0.1,10.77.0.2,10.77.0.3 dbname=$database $login target_session_attrs=read-write" -c "$sql"\n}))[1];
+}
