@@ -633,6 +633,7 @@ test_identity(void)
 {
 	const uint64 family = UINT64CONST(0xabcdef) << 40;
 	const uint64 generation = UINT64CONST(1) << 32;
+	const uint64 takeover_mark = UINT64CONST(0x544B) << 16;
 	const CtlClusterIdentity own = {family + generation + 7, 100};
 	const struct
 	{
@@ -645,6 +646,7 @@ test_identity(void)
 		{{own.uid, 200}, false, CTL_HAS_PRIMARY, CTL_IDENTITY_OWN, "an upgraded member is accepted"},
 		{{own.uid + generation + 1, 100}, false, CTL_HAS_NO_PRIMARY, CTL_IDENTITY_SUCCESSOR, "a recovered cluster is followed"},
 		{{own.uid + generation + 1, 100}, true, CTL_HAS_PRIMARY, CTL_IDENTITY_FOREIGN, "a recovered copy does not replace a working cluster"},
+		{{own.uid + generation + takeover_mark, 100}, false, CTL_HAS_PRIMARY, CTL_IDENTITY_SUCCESSOR, "a takeover replaces a working cluster"},
 		{{family + 9, 100}, true, CTL_HAS_NO_CONTACT, CTL_IDENTITY_FOREIGN, "the cluster before a recovery is refused"},
 		{{12345, 300}, true, CTL_HAS_NO_CONTACT, CTL_IDENTITY_FOREIGN, "another cluster at a known address is refused"},
 		{{12345, 100}, true, CTL_HAS_NO_CONTACT, CTL_IDENTITY_SUCCESSOR, "a cluster that was rebuilt from a backup is followed"},

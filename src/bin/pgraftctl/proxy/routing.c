@@ -17,6 +17,7 @@
 #include "pgraftctl.h"
 
 #include "pgraft/admission.h"
+#include "pgraft/takeover.h"
 #include "proxy/routing.h"
 
 #define LOGINS_MS 700			/* the longest wait for a moment without
@@ -287,7 +288,7 @@ ctl_fit_pool_size(const CtlServerState *server, int size_before, int size_now)
  * "upgrade" and a PITR keep the cluster's number, and "recover" derives the next one from it.  "init" on
  * restored data keeps only the system identifier.  So does each copy for tests, and therefore it counts only
  * for a server that the user has named, while the old cluster is gone.  A member whose consensus directory
- * has failed knows no number.
+ * has failed knows no number.  After a takeover the old primary may still accept writes, which would be lost.
  */
 CtlIdentityResult
 ctl_check_identity(CtlClusterIdentity own, CtlClusterIdentity seen, bool is_seed, CtlClusterContact contact)
@@ -300,6 +301,10 @@ ctl_check_identity(CtlClusterIdentity own, CtlClusterIdentity seen, bool is_seed
 		return CTL_IDENTITY_SUCCESSOR;
 	if (seen.uid == own.uid)
 		return CTL_IDENTITY_OWN;
+	if (pgraft_takeover_wins(seen.uid, own.uid))
+		return CTL_IDENTITY_SUCCESSOR;
+	if (pgraft_takeover_wins(own.uid, seen.uid))
+		return CTL_IDENTITY_FOREIGN;
 	if (pgraft_admission_has_replaced(seen.uid, own.uid))
 		return contact != CTL_HAS_PRIMARY ? CTL_IDENTITY_SUCCESSOR : CTL_IDENTITY_FOREIGN;
 	if (pgraft_admission_has_replaced(own.uid, seen.uid))
