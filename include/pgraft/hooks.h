@@ -578,12 +578,15 @@ extern void pgraft_ha_standby_positions(uint32 member, XLogRecPtr *positions);
 /* Returns the position that a member has flushed, or Invalid if it is not streaming. */
 extern XLogRecPtr pgraft_ha_standby_flush(uint32 member);
 
-/* Returns the position that a member has replayed, or Invalid if it is not streaming. */
-extern XLogRecPtr pgraft_ha_standby_apply(uint32 member);
+/*
+ * Returns the positions of a member that streams from this server, or from one of its relays.  Those of
+ * a cascaded member are up to a few seconds old, and no commit may rely on them.
+ */
+extern PgraftStandbyProgress pgraft_ha_member_progress(uint32 member);
 
 /*
  * Terminates the walsenders of servers that are no longer members.  Returns true if there
- * was one.  The primary calls this once a second.
+ * was one.  The primary, and any server that may be a relay, calls this once a second.
  */
 extern bool pgraft_ha_end_nonmember_senders(PgraftHaDocument *document);
 
@@ -592,7 +595,8 @@ extern char *pgraft_ha_own_options(void);
 
 /*
  * Terminates the walsenders of members that connected before the primary knew their secret,
- * so that they reconnect and count.  The primary calls this in each turn.
+ * so that they reconnect and count.  The primary, and any server that may be a relay, calls this in
+ * each turn.
  */
 extern void pgraft_ha_admit_members(PgraftHaDocument *document);
 

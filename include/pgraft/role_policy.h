@@ -117,7 +117,9 @@ typedef struct PgraftRoleAction
 	/* used only by some kinds */
 	bool		tries_archive;	/* SEAL: for a first record that is missing */
 	const PgraftHaMember *upstream;
-	const PgraftHaEpoch *promotion; /* FOLLOW: that of `upstream` */
+	uint32		relay;			/* FOLLOW: the id of `upstream`, or 0 if that
+								 * is the primary */
+	const PgraftHaEpoch *promotion; /* FOLLOW: that of the primary */
 	PgraftRepairReason repair;
 	int			needed_repair;	/* AWAIT_REPAIR: PGRAFT_HA_MEMBER_REWIND or
 								 * RECLONE */
@@ -154,6 +156,7 @@ typedef struct PgraftStandbyInput
 	uint64		open_epoch;		/* of the seal; 0 = closed */
 	char		upstream_host[PGRAFT_HA_HOST_SIZE];
 	uint32		upstream_port;
+	uint32		relay;			/* the member there; 0 = it is the primary */
 	bool		meets_damage;	/* replay cannot read a confirmed record */
 	bool		has_archive;
 	uint32		refusals;		/* consecutive requests that the primary

@@ -16,6 +16,7 @@
 
 static PgraftHaResult check_target(const PgraftHaDocument *document, uint32 target,
 								   const char **why);
+static void make_relay(PgraftHaDocument *document, uint32 target);
 static void demote(PgraftHaDocument *document, const PgraftHaCommand *command,
 				   const PgraftHaWalEnd *wal, const char *reason, int64 stopped_for,
 				   const char **why);
@@ -35,6 +36,7 @@ pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *co
 	if (result != PGRAFT_HA_DONE)
 		return result;
 	pgraft_ha_begin_switchover(document, command->member, command->as.switchover.timeout);
+	make_relay(document, command->member);
 	*why = "a switchover begins: the primary prepares it";
 	return PGRAFT_HA_DONE;
 }
@@ -55,6 +57,7 @@ pgraft_ha_apply_switchover_target(PgraftHaDocument *document, const PgraftHaComm
 	if (result != PGRAFT_HA_DONE)
 		return result;
 	document->switchover_target = command->member;
+	make_relay(document, command->member);
 	*why = "the primary has chosen its successor";
 	return PGRAFT_HA_DONE;
 }
@@ -244,4 +247,21 @@ pgraft_ha_apply_abort(PgraftHaDocument *document, const PgraftHaCommand *command
 		"the switchover was aborted: a primary with all WAL is assigned" :
 		"the switchover was aborted: any member with all WAL can be chosen";
 	return PGRAFT_HA_DONE;
+}
+
+/*
+ * Lets the target of a switchover change places with its relay, if it has one.  It must confirm the last
+ * WAL to the primary itself.
+ */
+static void
+make_relay(PgraftHaDocument *document, uint32 target)
+{
+	PgraftHaMember *relay = pgraft_ha_find_member(document, pgraft_ha_relay_of(document, target));
+
+	if (relay == NULL)
+		return;
+	pgraft_ha_replace_relay(document, relay->id, target);
+	pgraft_ha_find_member(document, target)->upstream = 0;
+	if (!pgraft_ha_is_in_sync_set(document, relay->id))
+		relay->upstream = target;
 }

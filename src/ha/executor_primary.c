@@ -154,7 +154,7 @@ claim_epoch(const PgraftRoleInput *input)
 
 /*
  * Does the work of a serving primary in one turn: the archive, the promotion's checkpoint,
- * the sync set and the slots.
+ * the sync set, the relays and the slots.
  */
 static void
 serve(const PgraftRoleAction *action)
@@ -184,6 +184,7 @@ serve(const PgraftRoleAction *action)
 		(void) pgraft_ha_finish_promotion(false);
 	pgraft_ha_admit_members(&here->document);
 	pgraft_ha_watch_sync(&here->document);
+	pgraft_ha_watch_relays(&here->document);
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_serve_archiver();
 	pgraft_ha_record_primary_position();

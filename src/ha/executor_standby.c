@@ -67,6 +67,7 @@ pgraft_ha_observe_standby(PgraftRoleInput *input)
 	SpinLockAcquire(&shared->upstream_lock);
 	strlcpy(standby->upstream_host, shared->upstream_host, sizeof(standby->upstream_host));
 	standby->upstream_port = shared->upstream_port;
+	standby->relay = shared->upstream_relay;
 	SpinLockRelease(&shared->upstream_lock);
 	standby->meets_damage = standby->open_epoch != 0 && standby->open_epoch == here->document.epoch &&
 		pgraft_ha_replay_meets_damage();
@@ -289,7 +290,7 @@ hurry_replay(void)
  * ----------------------------------------------------------------
  */
 
-/* Opens the seal, so that this server streams from the primary that the action names. */
+/* Opens the seal, so that this server streams from the primary or relay that the action names. */
 static void
 follow(const PgraftRoleAction *action)
 {
@@ -299,7 +300,7 @@ follow(const PgraftRoleAction *action)
 	promotion.epoch = action->promotion->epoch;
 	promotion.tag = action->promotion->tag;
 	promotion.timeline = action->promotion->timeline;
-	pgraft_ha_open_seal(&promotion, action->upstream->host, action->upstream->port);
+	pgraft_ha_open_seal(&promotion, action->upstream->host, action->upstream->port, action->relay);
 	pgraft_ha_publish();
 	pgraft_ha_set_role(action->role, action->activity);
 	ereport(LOG,
@@ -317,6 +318,8 @@ keep_following(const PgraftRoleAction *action)
 		remove_repair_request();
 	pgraft_ha_set_role(action->role, action->activity);
 	pgraft_ha_open_own_archive(PGRAFT_HA_ARCHIVES_RECEIVED);
+	if (pgraft_ha_has_standby_sites(&here->document))
+		pgraft_ha_admit_members(&here->document);
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_record_position(GetXLogReplayRecPtr(NULL));
 	pgraft_ha_flush_position(false);

@@ -68,8 +68,11 @@ extern void pgraft_ha_let_connect(uint64 epoch, const char *host, uint32 port);
  */
 extern uint32 pgraft_ha_count_refusals(uint64 epoch);
 
-/* Lets the walreceiver stream from this server address, which is the primary by the given promotion. */
-extern void pgraft_ha_open_seal(const PgraftHaWal *promotion, const char *host, uint32 port);
+/*
+ * Lets the walreceiver stream the WAL of the given promotion from this server address.  `relay` is the
+ * member there, or 0 if that is the primary.
+ */
+extern void pgraft_ha_open_seal(const PgraftHaWal *promotion, const char *host, uint32 port, uint32 relay);
 
 /* ---- reconnect.c ---- */
 /*
@@ -253,6 +256,10 @@ extern uint64 pgraft_ha_wal_size(void);
  * primary.
  */
 extern void pgraft_ha_watch_space(const PgraftHaDocument *document);
+
+/* ---- relays.c ---- */
+/* Runs one step of the relay policy on the primary, and proposes its command. */
+extern void pgraft_ha_watch_relays(const PgraftHaDocument *document);
 
 /* ---- sync_quorum.c ---- */
 /* Runs one step of the sync policy on the primary, and proposes its commands. */

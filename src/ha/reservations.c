@@ -104,7 +104,7 @@ watch_idle_slot(PgraftHaDocument *document, uint32 id)
 		return false;
 	}
 	unused = pgraft_monotonic_ms() - known->since;
-	if (pgraft_ha_standby_flush(id) != InvalidXLogRecPtr)
+	if (pgraft_ha_member_progress(id).flushed_lsn != InvalidXLogRecPtr)
 		return unused >= SETTLED_MS;
 	return unused >= ABANDONED_MS && pgraft_ha_find_member(document, id) == NULL;
 }

@@ -27,7 +27,7 @@
 #include "internal.h"
 
 static pid_t walreceiver_pid(void);
-static void set_upstream(uint64 epoch, const char *host, uint32 port);
+static void set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay);
 
 /* Returns the pid of the walreceiver, or 0 if there is none. */
 static pid_t
@@ -95,7 +95,7 @@ pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
  * walreceiver that uses another address.
  */
 static void
-set_upstream(uint64 epoch, const char *host, uint32 port)
+set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay)
 {
 	bool		moved;
 	pid_t		receiver;
@@ -105,7 +105,12 @@ set_upstream(uint64 epoch, const char *host, uint32 port)
 		strcmp(pgraft_ha_shared->upstream_host, host) != 0;
 	strlcpy(pgraft_ha_shared->upstream_host, host, PGRAFT_HA_HOST_SIZE);
 	pgraft_ha_shared->upstream_port = port;
+	pgraft_ha_shared->upstream_relay = relay;
 	SpinLockRelease(&pgraft_ha_shared->upstream_lock);
+
+	/* this server may have WAL that the last one had removed */
+	if (moved)
+		pg_atomic_write_u32(&pgraft_ha_shared->removed_times, 0);
 	pg_memory_barrier();
 	moved = pg_atomic_exchange_u64(&pgraft_ha_shared->upstream_epoch, epoch) != 0 && moved;
 	receiver = walreceiver_pid();
@@ -117,7 +122,7 @@ void
 pgraft_ha_let_connect(uint64 epoch, const char *host, uint32 port)
 {
 	if (pg_atomic_read_u64(&pgraft_ha_shared->upstream_epoch) != epoch)
-		set_upstream(epoch, host, port);
+		set_upstream(epoch, host, port, 0);
 }
 
 uint32
@@ -129,10 +134,10 @@ pgraft_ha_count_refusals(uint64 epoch)
 }
 
 void
-pgraft_ha_open_seal(const PgraftHaWal *promotion, const char *host, uint32 port)
+pgraft_ha_open_seal(const PgraftHaWal *promotion, const char *host, uint32 port, uint32 relay)
 {
 	pgraft_ha_forget_end();
-	set_upstream(promotion->epoch, host, port);
+	set_upstream(promotion->epoch, host, port, relay);
 	SpinLockAcquire(&pgraft_ha_shared->upstream_lock);
 	pgraft_ha_shared->open_timeline = promotion->timeline;
 	pgraft_ha_shared->open_tag = promotion->tag;

@@ -16,6 +16,9 @@
  * which is why a promoted standby has everything that the others lack.  The slot for the
  * primary itself retains what is not archived yet (archive.c).
  *
+ * A cascaded member uses its slot on the relay.  Its slot on the primary is unused, and follows
+ * its position reports.
+ *
  * A slot is saved before WAL is released for it, so a crash cannot bring back a position
  * whose WAL is gone.
  *
@@ -70,7 +73,8 @@ pgraft_ha_watch_slots(PgraftHaDocument *document)
 		if (document->members[i].id != (uint32) pgraft_node_id)
 			maintain_slot(&document->members[i], document->members[i].id == document->primary);
 	}
-	drop_orphans(document, !RecoveryInProgress() && pgraft_ha_end_nonmember_senders(document));
+	drop_orphans(document, (!RecoveryInProgress() || pgraft_ha_has_standby_sites(document)) &&
+				 pgraft_ha_end_nonmember_senders(document));
 	pgraft_ha_drop_left_slots(document);
 	pgraft_ha_watch_failover_slots(document);
 	pgraft_ha_watch_reservations(document);
@@ -87,7 +91,7 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 {
 	bool		standby = RecoveryInProgress();
 	XLogRecPtr	replayed = standby ? GetXLogReplayRecPtr(NULL) : InvalidXLogRecPtr;
-	XLogRecPtr	confirmed = standby ? InvalidXLogRecPtr : pgraft_ha_standby_flush(member->id);
+	XLogRecPtr	confirmed = standby ? InvalidXLogRecPtr : pgraft_ha_member_progress(member->id).flushed_lsn;
 	XLogRecPtr	position;
 	char		name[NAMEDATALEN];
 	PgraftHaSlotState slot;
@@ -119,7 +123,7 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 		return;
 	}
 
-	/* the member streams without its slot, or this server is a standby */
+	/* the member streams without this slot, or this server is a standby */
 	position = standby ? Min((XLogRecPtr) member->kept_lsn, replayed) : confirmed;
 	if (slot.restart_lsn == InvalidXLogRecPtr || position == InvalidXLogRecPtr)
 		return;

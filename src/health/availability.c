@@ -137,7 +137,7 @@ pgraft_check_receive_lag(HealthContext *context)
 	for (i = 0; context->accepts_writes && i < context->document.n_members; i++)
 	{
 		uint32		id = context->document.members[i].id;
-		XLogRecPtr	received = pgraft_ha_standby_flush(id);
+		XLogRecPtr	received = pgraft_ha_member_progress(id).flushed_lsn;
 		XLogRecPtr	flushed = GetFlushRecPtr(NULL);
 
 		if (received == InvalidXLogRecPtr)

@@ -24,6 +24,10 @@
  * open epoch's, and acknowledged.  So the walreceiver requests no timeline newer than that
  * of the open epoch, and waits instead.
  *
+ * A relay passes on whatever WAL it has.  Until it has replayed the open epoch's promotion,
+ * that may be WAL from behind the fork, which the primary lacks.  So the walreceiver accepts
+ * a relay only on that epoch's timeline.
+ *
  * A standby connects to the next primary while that is being promoted, and waits before its
  * first command until the epoch is open: TLS and authentication take longer than anything
  * else that comes after a promotion.
@@ -90,6 +94,7 @@ static void record_refusal(void);
 static bool says_removed(const char *message, uint64 segment);
 static void send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes);
 static uint64 wait_for_upstream(void);
+static void check_relay(TimeLineID timeline);
 static void wait_until_open(void);
 static void wait_a_moment(long milliseconds);
 static void check_open(void);
@@ -103,6 +108,9 @@ static const WalReceiverFunctionsType *const original = &replaced;
 /* in the walreceiver: the epoch for which it connected, and the position that it requested */
 static uint64 connected_epoch = 0;
 static XLogRecPtr requested_lsn = InvalidXLogRecPtr;
+
+/* the member to which it connected; 0 = the primary */
+static uint32 connected_relay = 0;
 
 /* its last status update, changed to request a reply; empty before the first */
 static char reply_request[STATUS_BYTES];
@@ -151,6 +159,7 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 	SpinLockAcquire(&pgraft_ha_shared->upstream_lock);
 	strlcpy(host, pgraft_ha_shared->upstream_host, sizeof(host));
 	port = pgraft_ha_shared->upstream_port;
+	connected_relay = pgraft_ha_shared->upstream_relay;
 	SpinLockRelease(&pgraft_ha_shared->upstream_lock);
 
 	pgraft_forget_client_variables();
@@ -199,12 +208,30 @@ wait_for_upstream(void)
 static char *
 identify_system(PGRAFT_IDENTIFY_SYSTEM_PARAMETERS)
 {
-	if (pgraft_am_walreceiver() && pgraft_ha_shared != NULL)
-	{
-		pgraft_ha_refuse_half_record();
-		wait_until_open();
-	}
-	return (original->walrcv_identify_system) (PGRAFT_IDENTIFY_SYSTEM_ARGUMENTS);
+	char	   *system_identifier;
+
+	if (!pgraft_am_walreceiver() || pgraft_ha_shared == NULL)
+		return (original->walrcv_identify_system) (PGRAFT_IDENTIFY_SYSTEM_ARGUMENTS);
+	pgraft_ha_refuse_half_record();
+	wait_until_open();
+	system_identifier = (original->walrcv_identify_system) (PGRAFT_IDENTIFY_SYSTEM_ARGUMENTS);
+	if (connected_relay != 0)
+		check_relay(*timeline);
+	return system_identifier;
+}
+
+/* Raises FATAL unless the timeline that the relay replays is the open epoch's. */
+static void
+check_relay(TimeLineID timeline)
+{
+	PgraftHaWal promotion;
+
+	read_promotion(&promotion);
+	if (timeline != promotion.timeline)
+		ereport(FATAL,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("walreceiver ends: the relay, member %u, is on timeline %u, but the primary on timeline %u",
+						connected_relay, timeline, promotion.timeline)));
 }
 
 /* Waits until the epoch of this connection is open.  Exits if it is superseded first. */
@@ -502,7 +529,8 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	}
 	PG_END_TRY();
 
-	if (length > 0)
+	/* a relay also answers when the primary is lost */
+	if (length > 0 && connected_relay == 0)
 		pg_atomic_write_u64(&pgraft_ha_shared->primary_heard, pgraft_monotonic_ms());
 
 	pgraft_ha_record_received(*buffer, length);

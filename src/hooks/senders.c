@@ -344,11 +344,17 @@ pgraft_ha_standby_flush(uint32 member)
 	return positions[SYNC_REP_WAIT_FLUSH];
 }
 
-XLogRecPtr
-pgraft_ha_standby_apply(uint32 member)
+PgraftStandbyProgress
+pgraft_ha_member_progress(uint32 member)
 {
 	XLogRecPtr	positions[NUM_SYNC_REP_WAIT_MODE];
+	PgraftPositionReport report;
 
 	pgraft_ha_standby_positions(member, positions);
-	return positions[SYNC_REP_WAIT_APPLY];
+	pgraft_ha_read_position_report(member, &report);
+	if (positions[SYNC_REP_WAIT_FLUSH] == InvalidXLogRecPtr && report.streams && report.relay != 0 &&
+		pgraft_report_is_fresh(&report, pgraft_monotonic_ms()) &&
+		report.wal_epoch == pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch))
+		return (PgraftStandbyProgress) {report.flushed_lsn, report.replayed_lsn};
+	return (PgraftStandbyProgress) {positions[SYNC_REP_WAIT_FLUSH], positions[SYNC_REP_WAIT_APPLY]};
 }

@@ -134,8 +134,10 @@ pgraft_http_position_of(const PgraftHttpView *view, uint32 member)
 
 	if (view->role == PGRAFT_HTTP_PRIMARY)
 	{
-		position.received = pgraft_ha_standby_flush(member);
-		position.replayed = pgraft_ha_standby_apply(member);
+		PgraftStandbyProgress progress = pgraft_ha_member_progress(member);
+
+		position.received = progress.flushed_lsn;
+		position.replayed = progress.replayed_lsn;
 		position.end = view->flushed;
 	}
 	else if (member == (uint32) pgraft_node_id && view->recovers)

@@ -176,8 +176,9 @@ state_of(const PgraftHttpView *view, const PgraftHaMember *data, bool answers)
 		return view->has_leader ? "accepts writes" : "does not accept writes";
 	if (data->state == PGRAFT_HA_MEMBER_REWIND || data->state == PGRAFT_HA_MEMBER_RECLONE)
 		return "cannot stream from the primary";
-	return data->state == PGRAFT_HA_MEMBER_STREAMING && view->has_leader ? "streams from the primary" :
-		"is not streaming";
+	if (data->state != PGRAFT_HA_MEMBER_STREAMING || !view->has_leader)
+		return "is not streaming";
+	return data->upstream != 0 ? "streams from the relay of its site" : "streams from the primary";
 }
 
 /* Returns the severity of the worst finding about a member. */

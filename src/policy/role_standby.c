@@ -161,7 +161,7 @@ report(RoleStep *step)
 	const PgraftHaMember *me = pgraft_ha_known_member(step->document, in->id);
 	PgraftHaReportCommand *command;
 
-	if (in->standby.receives && pgraft_ha_last_wal_may_come(step->document, in->id))
+	if (in->standby.receives && in->standby.relay == 0 && pgraft_ha_last_wal_may_come(step->document, in->id))
 	{
 		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "receiving the last WAL of the old primary");
 		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
@@ -279,24 +279,27 @@ await_primary(RoleStep *step)
 
 /*
  * Chooses the action of a standby while there is a primary.  Checks its WAL again if the epoch or
- * the primary's address has changed, or replay has hit a damaged record.  Otherwise it keeps
- * streaming, unless the primary has removed WAL that it needs.
+ * its upstream has changed, or replay has hit a damaged record.  Otherwise it keeps streaming, unless
+ * the primary has removed WAL that it needs.  WAL that a relay has removed may still be on the
+ * primary, to which the relay policy sends this server back.
  */
 static void
 follow(RoleStep *step)
 {
 	const PgraftHaDocument *document = step->document;
 	const PgraftStandbyInput *standby = &step->in->standby;
-	const PgraftHaMember *primary = pgraft_ha_known_member(document, document->primary);
+	uint32		relay = pgraft_ha_relay_of(document, step->in->id);
+	const PgraftHaMember *upstream = pgraft_ha_known_member(document, relay != 0 ? relay : document->primary);
 
-	step->out->upstream = primary;
-	if (standby->open_epoch != document->epoch || standby->upstream_port != primary->port ||
-		strcmp(standby->upstream_host, primary->host) != 0 || standby->meets_damage)
+	step->out->upstream = upstream;
+	step->out->relay = relay;
+	if (standby->open_epoch != document->epoch || standby->upstream_port != upstream->port ||
+		strcmp(standby->upstream_host, upstream->host) != 0 || standby->meets_damage)
 	{
 		if (!seals(step, true))
 			check_lineage(step);
 	}
-	else if (wal_is_removed(step))
+	else if (relay == 0 && wal_is_removed(step))
 		await_repair(step, PGRAFT_REPAIR_REMOVED_WAL, PGRAFT_HA_MEMBER_RECLONE);
 	else
 	{

@@ -110,7 +110,10 @@ record_mode(const PgraftSyncInput *input, PgraftSyncActions *actions)
 	return true;
 }
 
-/* Proposes MEMBER_STATE for at most one standby that has started or stopped streaming. */
+/*
+ * Proposes MEMBER_STATE for at most one standby that has started or stopped streaming.  The state of
+ * a cascaded member is left to relay.c.
+ */
 static void
 publish_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSyncActions *actions)
 {
@@ -122,7 +125,8 @@ publish_state(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSync
 		const PgraftHaMember *member = &document->members[i];
 		bool		streams = confirms(policy, input, i);
 
-		if (member->id == document->primary || streams == (member->state == PGRAFT_HA_MEMBER_STREAMING) ||
+		if (member->id == document->primary || member->upstream != 0 ||
+			streams == (member->state == PGRAFT_HA_MEMBER_STREAMING) ||
 			!pgraft_policy_may_repeat(&policy->standbys[i].published_at, input->now))
 			continue;
 		actions->publishes_state = true;
@@ -342,7 +346,7 @@ rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int member
 	PgraftHaSyncEligibility eligibility = pgraft_ha_sync_eligibility(document, &document->members[member_no]);
 
 	if (standby->id == document->primary || eligibility == PGRAFT_HA_SYNC_INELIGIBLE ||
-		!confirms(policy, input, member_no))
+		document->members[member_no].upstream != 0 || !confirms(policy, input, member_no))
 		return RANK_NONE;
 	if (!is_standby_in(document, awaited_set(document), member_no))
 	{

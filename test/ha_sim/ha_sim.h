@@ -10,6 +10,7 @@
 #ifndef HA_SIM_H
 #define HA_SIM_H
 
+#include "pgraft/relay_policy.h"
 #include "pgraft/role_policy.h"
 #include "pgraft/sync_policy.h"
 #include "pgraft/version.h"
@@ -116,7 +117,8 @@ typedef enum PacketKind
 	PACKET_PROPOSAL,
 	PACKET_QUESTION,
 	PACKET_ANSWER,
-	PACKET_HEALTH_MESSAGE
+	PACKET_HEALTH_MESSAGE,
+	PACKET_POSITION_REPORT
 } PacketKind;
 
 typedef struct Packet
@@ -131,6 +133,7 @@ typedef struct Packet
 	{
 		struct raft_entry entries[PACKET_ENTRIES];
 		unsigned char health_message[PGRAFT_HEALTH_MESSAGE_MAX_BYTES];
+		PgraftPositionReport position_report;
 	}			as;
 } Packet;
 
@@ -156,6 +159,7 @@ typedef struct Worker
 	PgraftPolicyInput input;	/* its `server` is shared with PostgreSQL */
 	PgraftPolicyActions actions;
 	Contact		contacts[MAX_SERVERS];
+	PgraftPositionReport position_reports[MAX_SERVERS];
 	raft_time	next_turn;
 	uint64		unflushed;		/* the engine's newest batch; 0 = none */
 	uint64		lease_token;
@@ -216,6 +220,9 @@ typedef struct Postgres
 	PgraftHaWalEnd open_promotion;
 	uint32		upstream;
 	uint32		upstream_port;
+	uint32		relay;			/* `upstream`, unless that is the primary */
+	PgraftPositionReport last_report;
+	raft_time	next_report;
 	bool		receives;
 	uint32		refusals;
 	raft_time	flushed_at;
@@ -247,6 +254,7 @@ typedef struct Executor
 	PgraftRolePolicy policy;
 	PgraftRoleInput input;
 	PgraftSyncPolicy sync;
+	PgraftRelayPolicy relays;
 	raft_time	positions_at;
 	raft_time	positions_looked;
 	uint64		promotion_tag;
@@ -288,6 +296,11 @@ typedef struct Server
 	unsigned int mute_to;
 	raft_time	last_wal_at;	/* a shutdown sends it then; 0 = none does */
 	raft_time	stuck_for;		/* it confirms nothing to a working primary */
+	raft_time	refused_until;	/* relays lack the WAL that it needs */
+	uint64		faulty_epoch;	/* the last in which it had a fault at a
+								 * standby site */
+	raft_time	returned_at;	/* from a relay to the primary, */
+	uint64		returned_epoch; /* and in which epoch */
 	Data		data;
 	Log			log;
 	Log			durable;		/* while a batch is unflushed */
@@ -378,6 +391,7 @@ typedef struct World
 	bool		has_standby_sites;	/* the setting */
 	raft_time	link_delay;		/* of packets between the sites, each way */
 	raft_time	next_site_operation;
+	raft_time	crowded_for;	/* while a site has more streams than needed */
 	const Server *keeps_votes;	/* this voter must stay one; NULL = any */
 	const Server *loses_vote;	/* and this one must become a learner in time */
 
@@ -558,6 +572,12 @@ extern PgraftHaWalEnd recognize_wal(const World *world, const PgraftHaDocument *
 									const Server *server);
 extern bool can_receive(const World *world, const Server *primary, const Server *standby);
 
+/* May start the standby's walreceiver, if it can reach that primary or relay. */
+extern void connect_standby(World *world, Server *upstream, Server *standby);
+
+/* Gives the standby the next part of the WAL: up to the fork, then its WAL state, then the rest. */
+extern void receive_wal(World *world, const Server *upstream, Server *standby);
+
 /* Returns the primary of the newest epoch if it runs and has a lease. */
 extern Server *serving_primary(World *world);
 
@@ -620,6 +640,20 @@ extern void fail_site(World *world, int site, Fault fault, raft_time length);
 /* Returns what is wrong with the roles of a healthy cluster at rest, or NULL. */
 extern const char *check_votes(World *world, const Server *primary);
 extern void run_sites(World *world);
+
+/* ---- ha_sim_relays.c ---- */
+
+/* Lets a standby report its position, and pass WAL on to the members that stream from it. */
+extern void run_relay(World *world, Server *server);
+
+/* Runs the relay policy.  Returns true if *command is to be proposed. */
+extern bool watch_relays(World *world, Server *primary, PgraftHaCommand *command);
+
+/* Begins a lone fault of a relay or a cascaded member, if there is one. */
+extern void disturb_relay(World *world);
+
+/* Checks the streams of the standby site in PLAN_SITES. */
+extern void check_relays(World *world);
 
 /* ---- ha_sim_safety.c ---- */
 

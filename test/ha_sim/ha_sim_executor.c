@@ -139,6 +139,7 @@ observe_standby(World *world, Server *server)
 		strlcpy(standby->upstream_host, server_of(world, postgres->upstream)->settings.member.host,
 				PGRAFT_HA_HOST_SIZE);
 	standby->upstream_port = postgres->upstream_port;
+	standby->relay = postgres->relay;
 	standby->meets_damage = suffers(world, server, FAULT_DAMAGE);
 	standby->has_archive = world->has_archive;
 	standby->refusals = postgres->refusals;
@@ -246,6 +247,7 @@ follow(World *world, Server *server, const PgraftRoleAction *action)
 	check_following(world, server, action->promotion);
 	postgres->upstream = action->upstream->id;
 	postgres->upstream_port = action->upstream->port;
+	postgres->relay = action->relay;
 	postgres->open_epoch = postgres->open_promotion.epoch = action->promotion->epoch;
 	postgres->open_promotion.tag = action->promotion->tag;
 	postgres->open_promotion.timeline = action->promotion->timeline;
@@ -288,6 +290,7 @@ static void
 serve(World *world, Server *server)
 {
 	PgraftPolicyServer *observed = &server->worker.input.server;
+	PgraftHaCommand command;
 
 	release_wal(server);
 	if (observed->promoted_epoch != server->worker.document.epoch)
@@ -295,6 +298,8 @@ serve(World *world, Server *server)
 	observed->promoted_epoch = server->worker.document.epoch;
 	(void) finish_promotion(world, server);
 	watch_sync(world, server);
+	if (watch_relays(world, server, &command))
+		propose(world, server, &command);
 	if (server->clock - server->executor.positions_looked >= POSITIONS_MS)
 	{
 		server->executor.positions_looked = server->clock;

@@ -191,23 +191,23 @@ is_open_for(const World *world, const Server *primary, const Server *standby)
 		postgres->open_promotion.tag == world->branches[primary->data.wal.branch].tag;
 }
 
-/* Gives the standby the next part of the WAL: up to the fork, then its WAL state, then the rest. */
-static void
-receive_wal(World *world, const Server *primary, Server *standby)
+void
+receive_wal(World *world, const Server *upstream, Server *standby)
 {
 	Data	   *data = &standby->data;
-	uint64		fork_lsn = world->branches[primary->data.wal.branch].fork_lsn;
+	uint64		fork_lsn = world->branches[upstream->data.wal.branch].fork_lsn;
 
-	if (!contains_wal(world, primary->data.wal, data->wal))
+	if (!contains_wal(world, upstream->data.wal, data->wal))
 		world->violation = "safety: a member streams onto diverged WAL";
 	if (data->wal.lsn < fork_lsn)
-		data->wal = wal_up_to(world, primary->data.wal, fork_lsn);
+		data->wal = wal_up_to(world, upstream->data.wal, fork_lsn);
 	else if (data->wal_state.epoch != standby->postgres.open_epoch)
 		data->wal_state = standby->postgres.open_promotion;
 	else
-		data->wal = primary->data.wal;
+		data->wal = upstream->data.wal;
 	standby->postgres.flushed_at = world->now;
-	standby->worker.input.server.primary_heard = standby->clock;
+	if (standby->postgres.relay == 0)
+		standby->worker.input.server.primary_heard = standby->clock;
 }
 
 void
@@ -225,20 +225,20 @@ send_last_wal(World *world, Server *server)
 	}
 }
 
-/* Only a member that the primary knows by its present incarnation can prove who it is. */
-static void
-connect_standby(World *world, Server *primary, Server *standby)
+/* Only a member that the upstream knows by its present incarnation can prove who it is. */
+void
+connect_standby(World *world, Server *upstream, Server *standby)
 {
-	const PgraftHaMember *known = pgraft_ha_known_member(&primary->worker.document, standby->id);
+	const PgraftHaMember *known = pgraft_ha_known_member(&upstream->worker.document, standby->id);
 
 	if (known == NULL || known->incarnation != standby->incarnation || !runs(world, standby) ||
 		standby->postgres.promoted_at != 0 ||
-		standby->postgres.upstream_port != primary->settings.member.port ||
-		!port_answers(world, standby, primary) || !one_in(world, 3))
+		standby->postgres.upstream_port != upstream->settings.member.port ||
+		!port_answers(world, standby, upstream) || !one_in(world, 3))
 		return;
 	if (suffers(world, standby, FAULT_REMOVED_WAL))
 		standby->postgres.refusals++;
-	else if (can_receive(world, primary, standby))
+	else if (can_receive(world, upstream, standby))
 	{
 		standby->postgres.receives = true;
 		standby->postgres.refusals = 0;
@@ -288,7 +288,7 @@ recover(World *world, Server *server)
 	{
 		const Server *upstream = server_of(world, postgres->upstream);
 		bool		is_gone = upstream->last_wal_at == 0 &&
-			(!upstream->postgres.is_started || upstream->postgres.in_recovery);
+			(!upstream->postgres.is_started || upstream->postgres.in_recovery != (postgres->relay != 0));
 
 		/* a walreceiver takes a moment to end */
 		postgres->receives = (postgres->open_epoch != 0 || one_in(world, 2)) &&
@@ -437,6 +437,8 @@ run_postgres(World *world, Server *server)
 		repair(world, server);
 		if (!is_down(world, server))
 			recover(world, server);
+		if (!is_down(world, server) && server->postgres.in_recovery)
+			run_relay(world, server);
 		return;
 	}
 	foreach_server(standby, world)

@@ -286,7 +286,7 @@ static void
 draw_site_operation(World *world)
 {
 	Server	   *primary = serving_primary(world);
-	uint64		choice = draw(world, 0, 9);
+	uint64		choice = draw(world, 0, 12);
 
 	world->keeps_votes = world->loses_vote = NULL;
 	if (primary == NULL || find_leader(world) == NULL)
@@ -312,6 +312,8 @@ draw_site_operation(World *world)
 		lose_primary_too(world, primary);
 	else if (choice == 8)
 		add_voter(world, primary);
+	else if (choice <= 11)
+		disturb_relay(world);
 	else
 		submit(world, primary, world->document.paused ? PGRAFT_HA_RESUME : PGRAFT_HA_PAUSE, 0);
 	world->faults_changed = world->now;
@@ -348,6 +350,8 @@ run_sites(World *world)
 	configure_sites(world);
 	if (world->now < world->warm_at || world->now >= world->heal_at)
 		return;
+	if (world->plan == PLAN_SITES)
+		check_relays(world);
 	if (world->plan != PLAN_SITES)
 		inject_site_faults(world);
 	else if (world->now >= world->next_site_operation && world->now + 3 * SETTLE_MS < world->heal_at)

@@ -125,6 +125,11 @@ handle_packet(World *world, Server *server, raft_id from, const Packet *packet)
 			raft_read(worker->raft, number) != RAFT_OK)
 			answer(world, server, number, 0);
 	}
+	else if (packet->kind == PACKET_POSITION_REPORT)
+	{
+		worker->position_reports[from - 1] = packet->as.position_report;
+		worker->position_reports[from - 1].arrived_at = server->clock;
+	}
 	else if (packet->kind == PACKET_HEALTH_MESSAGE)
 	{
 		PgraftHealthMessage health_message;

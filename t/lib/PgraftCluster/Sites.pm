@@ -57,6 +57,25 @@ sub near_members
 	return grep { !$self->{standby_sites} || $self->site_of($_) eq $self->site_of($primary) } @ids;
 }
 
+# Waits until one of these members of a standby site streams from the primary, and the others from that one.
+# Returns the relay, and then the others.
+sub wait_relay
+{
+	my ($self, @ids) = @_;
+	my $streaming = sub {
+		my $names = $self->ask($_[0], "SELECT application_name FROM pg_stat_replication WHERE state = 'streaming'") // '';
+		return grep { $names =~ /^node$_$/m } @ids;
+	};
+	my $relay = $self->wait_until(
+		"one of the servers (@ids) is the relay of the others",
+		sub {
+			my @direct = $streaming->($self->wait_primary);
+			return @direct == 1 && $streaming->($direct[0]) == @ids - 1 ? $direct[0] : 0;
+		});
+
+	return ($relay, grep { $_ != $relay } @ids);
+}
+
 sub cut_link { my ($self) = @_; return $self->{network}{link}->cut; }
 sub heal_link { my ($self) = @_; return $self->{network}{link}->heal; }
 

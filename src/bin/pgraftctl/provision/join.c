@@ -244,13 +244,19 @@ add_member(const CtlJoin *join, PGconn *connection)
 	return code;
 }
 
-/* Waits until the member streams from the primary.  The timeout starts again whenever it replays WAL. */
+/*
+ * Waits until the member streams from the primary or from a relay.  The timeout starts again whenever it
+ * replays WAL.
+ */
 static bool
 wait_until_it_follows(const CtlJoin *join, PGconn *connection)
 {
 	const CtlOptions *options = join->options;
 	char	   *question = psprintf("SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_stat_replication"
-									" WHERE application_name = '%s' AND state = 'streaming')", join->name);
+									" WHERE application_name = '%s' AND state = 'streaming')"
+									" OR EXISTS (SELECT 1 FROM pgraft_ha_member_list() WHERE node_id = %s AND state = 'streaming'"
+									" AND current_setting('pgraft.member_tags', true)::json ->> node_id::text ~ 'relay=')",
+									join->name, join->id);
 	PGconn	   *own = ctl_connect_within(psprintf("%s %s", join->source.login, ctl_local_conninfo(options)), CTL_ANSWER_SECONDS);
 	int64		end = ctl_deadline(options->timeout_seconds);
 	char	   *before = pg_strdup("");
