@@ -145,6 +145,16 @@ SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_majority() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_majority() TO pgraft_monitor;
 
+CREATE FUNCTION pgraft_cascaded_standbys(OUT node_id integer, OUT flush_lsn pg_lsn, OUT replay_lsn pg_lsn)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_cascaded_standbys'
+LANGUAGE C VOLATILE PARALLEL SAFE ROWS 2;
+COMMENT ON FUNCTION pgraft_cascaded_standbys() IS
+'Returns the members that stream from a relay, with the positions that they have last reported.
+They report once a second, and only to the primary.  The view pg_stat_pgraft_ha_members includes these rows.';
+REVOKE EXECUTE ON FUNCTION pgraft_cascaded_standbys() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_cascaded_standbys() TO pgraft_monitor;
+
 -- SECURITY DEFINER, because pg_stat_replication would hide its columns from roles that
 -- may call this function.
 CREATE TYPE pgraft_ha_members_row AS (
@@ -178,6 +188,11 @@ BEGIN ATOMIC
 			WHERE NOT pg_catalog.pg_is_in_recovery()
 				AND s.pid OPERATOR(pg_catalog.=) m.sender_pid)
 			UNION ALL
+			SELECT pg_catalog.pg_current_wal_flush_lsn(), k.flush_lsn, k.replay_lsn, NULL::interval, NULL::text
+			FROM pgraft_cascaded_standbys() k
+			WHERE NOT pg_catalog.pg_is_in_recovery() AND m.sender_pid IS NULL
+				AND k.node_id OPERATOR(pg_catalog.=) m.node_id
+			UNION ALL
 			-- on a slow link the walreceiver hears late of new WAL, and without a majority nobody may tell it
 			SELECT CASE WHEN c.confirmed THEN greatest(w.latest_end_lsn, h.recorded_lsn) END,
 				w.flushed_lsn, pg_catalog.pg_last_wal_replay_lsn(), NULL, w.status
@@ -200,8 +215,9 @@ own, without replay_lag.  Null means unknown on this server.
 The state is "unknown" while this server has no contact with a majority, "unreachable" for a member
 that does not answer this server, and "fenced" for a primary that does not accept writes.
 The tags say what a member is not for: "nofailover" (it becomes the primary only manually), "nosync"
-(no commit waits for it) and "noloadbalance" (no readers).  Other tags are "delayed", "maintenance"
-and "site=NAME".';
+(no commit waits for it) and "noloadbalance" (no readers).  Other tags are "delayed", "maintenance",
+"site=NAME" and "relay=ID".  A member with the last one streams from that member, and its positions
+are up to a second old.';
 COMMENT ON COLUMN pg_stat_pgraft_ha_members.node_id IS 'Id of the member.';
 COMMENT ON COLUMN pg_stat_pgraft_ha_members.name IS 'Name of the member.';
 COMMENT ON COLUMN pg_stat_pgraft_ha_members.host IS 'Host name or address of its PostgreSQL server.';

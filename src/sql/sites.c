@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * sites.c
- *	  The view pg_stat_pgraft_sites.
+ *	  The view pg_stat_pgraft_sites, and the positions of cascaded members.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,14 +12,18 @@
  */
 #include "postgres.h"
 
+#include "access/xlog.h"
+#include "utils/pg_lsn.h"
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
+#include "pgraft/hooks.h"
 
 #include "support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_stat_sites);
+PG_FUNCTION_INFO_V1(pgraft_sql_cascaded_standbys);
 
 static void store_site(FunctionCallInfo fcinfo, const PgraftSite *site);
 
@@ -65,4 +69,31 @@ store_site(FunctionCallInfo fcinfo, const PgraftSite *site)
 		pgraft_row_null(&row);
 	pgraft_row_timestamp(&row, site->heard_at != 0 ? GetCurrentTimestamp() - silent_ms * 1000 : 0);
 	pgraft_row_store(&row, fcinfo);
+}
+
+Datum
+pgraft_sql_cascaded_standbys(PG_FUNCTION_ARGS)
+{
+	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
+
+	InitMaterializedSRF(fcinfo, 0);
+	if (pgraft_ha_shared == NULL)
+		return (Datum) 0;
+	pgraft_ha_read_document(document);
+	for (int i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		PgraftStandbyProgress progress = pgraft_ha_member_progress(member->id);
+		PgraftRow	row;
+
+		if (member->upstream == 0 || progress.flushed_lsn == InvalidXLogRecPtr || RecoveryInProgress())
+			continue;
+		pgraft_row_begin(&row);
+		pgraft_row_int(&row, (int) member->id);
+		pgraft_row_datum(&row, LSNGetDatum(progress.flushed_lsn));
+		pgraft_row_datum(&row, LSNGetDatum(progress.replayed_lsn));
+		pgraft_row_store(&row, fcinfo);
+	}
+	pfree(document);
+	return (Datum) 0;
 }
