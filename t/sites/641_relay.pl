@@ -2,7 +2,7 @@
 
 # With a relay, WAL crosses the link to a standby site once.  The relay is replaced without an epoch,
 # and neither its loss nor a failover leaves a member or a slot behind.
-# Takes 40 s.
+# Takes 45 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -33,6 +33,8 @@ cmp_ok($ratio, '<=', 1.2, 'the link carries at most 1.2 times the WAL for three 
 is($cluster->query($primary, 'SELECT sync_members FROM pg_stat_pgraft_ha'), '{1,2,3}', 'no commit waits for a far member');
 is($cluster->query($primary, "SELECT state, tags FROM pg_stat_pgraft_ha_members WHERE node_id = $cascaded[0]"),
 	"streaming|nofailover,nosync,relay=$relay,site=west", 'the primary shows the state and the relay of a cascaded member');
+$cluster->eventually_is($primary, "SELECT replay_lsn > '$lsn', replay_lag_bytes < 1000000 FROM pg_stat_pgraft_ha_members WHERE node_id = $cascaded[0]",
+	't|t', 'the primary shows the position and the lag of a cascaded member');
 is($cluster->status_of($cascaded[0], '/replica?lag=1MB'), 200, 'a cascaded member serves readers');
 my ($shown) = grep { $_->{name} eq "node$cascaded[0]" } @{ $cluster->json_of($primary, '/cluster')->{members} };
 like("$shown->{state} $shown->{lag}", qr/^streaming \d+$/, '/cluster shows the state and the lag of a cascaded member');
@@ -64,8 +66,9 @@ $cluster->eventually_is($_, $slots, $_ == $primary ? 5 : 4, "no slot stays behin
 
 # A member cannot reach its relay.
 $cluster->cut($cascaded[0], $relay);
-$cluster->wait_streaming($cascaded[0]);
-is(($cluster->wait_relay($relay, $cascaded[1]))[0], $relay, 'a member that cannot reach its relay streams from the primary, and the relay stays');
+$cluster->eventually_is($primary, "SELECT state FROM pg_stat_replication WHERE application_name = 'node$cascaded[0]'",
+	'streaming', 'a member that cannot reach its relay streams from the primary');
+is(($cluster->wait_relay($relay, $cascaded[1]))[0], $relay, 'the relay stays');
 $cluster->heal;
 
 # A switchover to a cascaded member

@@ -185,17 +185,20 @@ sub wait_replayed_from
 	return;
 }
 
+# Returns whether a server streams from the primary, or from the relay of its standby site.
+sub streams
+{
+	my ($self, $id) = @_;
+	my $cascaded = $self->{standby_sites} ? " UNION SELECT 1 FROM pgraft_cascaded_standbys() WHERE node_id = $id" : '';
+
+	return $self->ask($self->wait_primary, "SELECT 1 FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'$cascaded");
+}
+
 sub wait_streaming
 {
 	my ($self, $id) = @_;
 
-	$self->wait_until(
-		"server $id follows the primary",
-		sub {
-			my $primary = $self->wait_primary;
-			return ($self->ask($primary, "SELECT count(*) FROM pg_stat_replication
-				WHERE application_name = 'node$id' AND state = 'streaming'") // 0) > 0;
-		});
+	$self->wait_until("server $id follows the primary", sub { $self->streams($id) });
 
 	# a server that was demoted receives WAL before it lets clients in
 	$self->wait_until("server $id accepts connections", sub { ($self->try_query($id, 'SELECT 1', 10))[2] !~ /the database system is/ })
@@ -356,9 +359,7 @@ sub follows_or_rewound
 			$role = $self->ask($id, "SELECT own_role FROM pg_stat_pgraft_ha") // '';
 			return 1 if $role eq 'rewind' || $role eq 'reclone';
 			return 0 if $role ne 'standby';
-			my $now = $self->wait_primary;
-			return ($self->ask($now, "SELECT count(*) FROM pg_stat_replication
-				WHERE application_name = 'node$id' AND state = 'streaming'") // 0) > 0;
+			return $self->streams($id);
 		});
 	return $role if $role eq 'standby';
 	note("server $id has WAL that nobody else has: $role");

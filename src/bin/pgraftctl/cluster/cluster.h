@@ -423,6 +423,8 @@ typedef struct CtlSource
 	char	   *node;			/* its id */
 	uint32		timeline;		/* of its last checkpoint */
 	char	   *conninfo;		/* to copy it, filled in by the caller */
+	char	   *relay_conninfo; /* to copy a standby of its epoch instead; or
+								 * NULL */
 	uint64		confirmed;		/* newest epoch whose WAL the member to be
 								 * filled has confirmed; 0 = not known */
 	bool		deposed;		/* it lost its role during the copy */

@@ -42,6 +42,7 @@
 
 static bool make_extension(PGconn *connection);
 static bool fill_data_directory(CtlJoin *join);
+static char *find_relay(const CtlJoin *join);
 static bool fill_witness(const CtlJoin *join);
 static bool inherit_configuration(const CtlJoin *join);
 static bool make_role(const CtlJoin *join);
@@ -112,6 +113,7 @@ fill_data_directory(CtlJoin *join)
 	while (!filled)
 	{
 		bool		ready = make_role(join);
+		char	   *relay;
 
 		if (ready)
 		{
@@ -120,8 +122,10 @@ fill_data_directory(CtlJoin *join)
 			 * log in
 			 */
 			source->conninfo = psprintf("%s %s", ctl_member_conninfo(options, join->name), source->tcp_address);
+			relay = options->with == NULL && options->site != NULL ? find_relay(join) : NULL;
+			source->relay_conninfo = relay != NULL ? psprintf("%s %s", ctl_member_conninfo(options, join->name), relay) : NULL;
 			ctl_progress(options->with != NULL ? "Restoring a backup, to stream from %s ...\n" : "Cloning %s ...\n",
-						 source->tcp_address);
+						 relay != NULL ? relay : source->tcp_address);
 			filled = options->with != NULL ?
 				restore_backup(join) && ctl_forget_wal(past->directory) :
 				ctl_clone(directory, past->directory, join->id, source,
@@ -141,6 +145,41 @@ fill_data_directory(CtlJoin *join)
 		}
 	}
 	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_forget_settings(directory, ctl_endpoint_settings);
+}
+
+/*
+ * Returns the address of the member that streams from the primary at the new member's standby site, or
+ * NULL if there is none.  It must have replayed all that the primary has written so far: the new
+ * member's role, and the fork of this epoch.
+ */
+static char *
+find_relay(const CtlJoin *join)
+{
+	PGconn	   *primary = ctl_connect_to_source(&join->source);
+	char	   *lsn = ctl_value(ctl_try_query(primary, "SELECT pg_catalog.pg_current_wal_flush_lsn()", 0, NULL, CTL_ANSWER_SECONDS));
+	const char *parameters[] = {join->options->site, join->id, lsn};
+	int64		end = ctl_deadline(CTL_ANSWER_SECONDS);
+	char	   *address = NULL;
+	bool		exists = lsn != NULL;
+
+	while (exists && address == NULL && !ctl_end_requested && ctl_now_ms() < end)
+	{
+		PGresult   *result = ctl_try_query(primary,
+										   "SELECT host, port, replay_lsn >= $3::pg_lsn FROM pgraft_ha_members()"
+										   " WHERE state = 'streaming' AND node_id <> $2::int AND tags !~ 'relay=|delayed|maintenance'"
+										   " AND string_to_array(tags, ',') @> ARRAY['nosync', 'site=' || $1]"
+										   " AND current_setting('pgraft.standby_sites', true)::bool ORDER BY 3 DESC NULLS LAST",
+										   3, parameters, CTL_ANSWER_SECONDS);
+
+		exists = PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) > 0;
+		if (exists && PQgetvalue(result, 0, 2)[0] == 't')
+			address = ctl_endpoint(PQgetvalue(result, 0, 0), PQgetvalue(result, 0, 1));
+		else if (exists)
+			ctl_pause(CTL_POLL_MS);
+		PQclear(result);
+	}
+	PQfinish(primary);
+	return address;
 }
 
 /* Creates the empty database of a witness, unless it has one. */

@@ -10,6 +10,9 @@
  * until the member streams.  Then the source drops the slot itself
  * (src/ha/reservations.c).
  *
+ * The files may come from a relay instead.  The slot is still on the primary, because a new member
+ * first streams from there.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -27,7 +30,7 @@
 
 static CtlTransfer try_copy(const char *data_directory, const char *node_id, CtlSource *source);
 static CtlTransfer run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
-								   const char *conninfo, const char *slot, const char *node_id);
+								   const CtlSource *source, const char *slot, const char *node_id);
 
 bool
 ctl_clone(const char *data_directory, const char *consensus_directory, const char *node_id,
@@ -39,8 +42,14 @@ ctl_clone(const char *data_directory, const char *consensus_directory, const cha
 
 		if (outcome == CTL_TRANSFER_DONE)
 			return ctl_accept_copy(data_directory, consensus_directory);
-		if (source->deposed || ctl_end_requested ||
-			(outcome == CTL_TRANSFER_FAILED && !ctl_lacks_senders(source->conninfo)))
+		if (source->deposed || ctl_end_requested)
+			break;
+		if (source->relay_conninfo != NULL)
+		{
+			pg_log_info("could not copy the relay, copying the primary instead");
+			source->relay_conninfo = NULL;
+		}
+		else if (outcome == CTL_TRANSFER_FAILED && !ctl_lacks_senders(source->conninfo))
 			break;
 	}
 	return false;
@@ -65,7 +74,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 	if (remove_old && ctl_exists(data_directory, "base"))
 		(void) ctl_mark_repair_begun(data_directory);
 	slot = ctl_create_copy_slot(source->conninfo, node_id);
-	outcome = run_base_backup(data_directory, &plan, remove_old, source->conninfo, slot, node_id);
+	outcome = run_base_backup(data_directory, &plan, remove_old, source, slot, node_id);
 	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
 	if (source->deposed || ctl_end_requested)
 		outcome = CTL_TRANSFER_FAILED;
@@ -79,7 +88,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 
 static CtlTransfer
 run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
-				const char *conninfo, const char *slot, const char *node_id)
+				const CtlSource *source, const char *slot, const char *node_id)
 {
 	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 11));
 	int			n = 0;
@@ -90,11 +99,15 @@ run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old
 	argv[n++] = "--label=" PGRAFT_COPY_LABEL;
 	argv[n++] = "--wal-method=stream";
 
-	/* if no slot was free for the copy, none is free for a temporary one */
-	argv[n++] = slot != NULL ? psprintf("--slot=%s", slot) : "--no-slot";
+	/*
+	 * if no slot was free for the copy, none is free for a temporary one,
+	 * which is what a relay uses
+	 */
+	if (source->relay_conninfo == NULL)
+		argv[n++] = slot != NULL ? psprintf("--slot=%s", slot) : "--no-slot";
 	for (char **argument = ctl_begin_copy(data_directory, plan, remove_old); *argument != NULL; argument++)
 		argv[n++] = *argument;
-	return ctl_run_transfer(argv, "--dbname", conninfo,
+	return ctl_run_transfer(argv, "--dbname", source->relay_conninfo != NULL ? source->relay_conninfo : source->conninfo,
 							psprintf("%s/backup_manifest.tmp", ctl_half_copy(data_directory)), node_id);
 }
 
