@@ -38,6 +38,7 @@ typedef struct PgraftAdmission
 	raft_u64	incarnation;
 	const char *failure;		/* why it has stopped; NULL = it works */
 	bool		removed;
+	raft_u64	successor;		/* the cluster whose takeover has stopped it */
 	bool		has_data;		/* it may join only data_cluster */
 	raft_u64	data_cluster;
 	raft_time	now;
@@ -58,6 +59,8 @@ typedef enum PgraftAdmissionStep
 	PGRAFT_ADMISSION_QUERY_MEMBERS, /* refused: query the members for the
 									 * peer's identity */
 	PGRAFT_ADMISSION_RETIRE,	/* become blank, then check again */
+	PGRAFT_ADMISSION_RETURN,	/* the same, but keep the files that describe
+								 * the data */
 	PGRAFT_ADMISSION_JOIN		/* admitted: take the offered membership */
 } PgraftAdmissionStep;
 

@@ -25,6 +25,9 @@ extern char *pgraft_expand_archive_command(const char *command, const char *name
 /* The history file of a timeline number that a promotion has skipped (src/hooks/timeline_skip.c). */
 #define PGRAFT_PLACEHOLDER "0\t0/0\tskipped by pgraft\n"
 
+/* The same for a number that a takeover has left to the old site. */
+#define PGRAFT_RESERVED_PLACEHOLDER "0\t0/0\tleft to another site by pgraft\n"
+
 /* Returns whether the file is a placeholder history file, or empty. */
 extern bool pgraft_is_placeholder(const char *path);
 

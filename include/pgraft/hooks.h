@@ -105,8 +105,8 @@ extern void pgraft_ha_keep_brief_timelines(TimeLineID timeline, XLogRecPtr fork)
 extern void pgraft_ha_keep_replayed_timeline(XLogReaderState *record);
 
 /* ---- timeline_skip.c; `own` is the timeline that this server replays ---- */
-/* Makes the next promotion choose a number above `taken`. */
-extern void pgraft_ha_skip_timelines(TimeLineID own, TimeLineID taken);
+/* Makes the next promotion choose a number above `taken`.  The skipped ones get `placeholder`. */
+extern void pgraft_ha_skip_timelines(TimeLineID own, TimeLineID taken, const char *placeholder);
 
 /* Returns the newest timeline as findNewestTimeLine() does, but never a skipped number. */
 extern TimeLineID pgraft_ha_newest_timeline(TimeLineID own);

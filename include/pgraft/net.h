@@ -125,8 +125,11 @@ typedef struct PgraftNetCallbacks
 	 */
 	void		(*peer_down) (void *context, raft_id peer, int refused);
 
-	/* HELLO_REPLY was not OK. */
-	void		(*peer_refused) (void *context, raft_id peer, PgraftHelloStatus status);
+	/*
+	 * HELLO_REPLY was not OK.  cluster_uid is the peer's, or 0 if it hides
+	 * it.
+	 */
+	void		(*peer_refused) (void *context, raft_id peer, PgraftHelloStatus status, raft_u64 cluster_uid);
 
 	void		(*log) (void *context, PgraftNetLogLevel level, const char *message);
 } PgraftNetCallbacks;

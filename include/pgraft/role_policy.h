@@ -78,6 +78,7 @@ typedef enum PgraftRoleActionKind
 	PGRAFT_ROLE_SEAL,			/* and search for the end of the WAL */
 	PGRAFT_ROLE_CUT_WAL,		/* at `lsn`, by a restart; or do nothing, if a
 								 * data file has later changes */
+	PGRAFT_ROLE_COUNT_SURPLUS,	/* from `lsn` of `timeline` on */
 	PGRAFT_ROLE_SHUT_DOWN_FAST,
 	PGRAFT_ROLE_BEGIN_HANDOVER, /* release the WAL, and request a checkpoint */
 	PGRAFT_ROLE_CHECKPOINT,		/* continue that one, and the one after the
@@ -125,7 +126,9 @@ typedef struct PgraftRoleAction
 								 * RECLONE */
 	uint64		loss_epoch;		/* AWAIT_REPAIR: it may have commits that an
 								 * operator discarded in this epoch; 0 = none */
+	bool		is_held;		/* AWAIT_REPAIR: only an operator may order it */
 	uint64		lsn;
+	uint32		timeline;
 	raft_time	since;
 } PgraftRoleAction;
 
@@ -141,6 +144,15 @@ typedef enum PgraftWalSearch
 	PGRAFT_SEARCH_FOUND,
 	PGRAFT_SEARCH_NO_START		/* the first record of recovery is missing */
 } PgraftWalSearch;
+
+/* The result of PGRAFT_ROLE_COUNT_SURPLUS: the WAL that a server has beyond the fork of a takeover. */
+typedef struct PgraftSurplus
+{
+	bool		is_known;		/* all of it could be read */
+	uint64		bytes;
+	uint64		commits;
+	int64		last_commit_at; /* microseconds since the Unix epoch; 0 = none */
+} PgraftSurplus;
 
 /* Observations of a server in recovery. */
 typedef struct PgraftStandbyInput
@@ -162,6 +174,7 @@ typedef struct PgraftStandbyInput
 	uint32		refusals;		/* consecutive requests that the primary
 								 * refused because it has removed the WAL */
 	uint64		refused_segment;
+	PgraftSurplus surplus;
 } PgraftStandbyInput;
 
 /* What a primary knows of one standby.  Zeros unless it streams. */
@@ -203,6 +216,9 @@ typedef struct PgraftRoleInput
 	const PgraftHaDocument *document;
 	bool		loaded;			/* as in PgraftPolicyInput */
 	bool		removed;		/* from the cluster */
+	bool		is_taken_over;	/* if so: it has only stopped for a takeover */
+	bool		has_returned;	/* after a takeover, and has no WAL of the new
+								 * cluster yet */
 	bool		in_recovery;
 	int			role;			/* PgraftHaRole */
 	unsigned int performed;		/* 1 << kind, for each action of this turn */
@@ -257,6 +273,7 @@ typedef struct PgraftRolePolicy
 	raft_time	member_at;
 	raft_time	role_flags_at;
 	raft_time	repair_proposed_at;
+	raft_time	loss_at;
 } PgraftRolePolicy;
 
 /* Runs one step of the role policy for a data member, and fills *action with what to do next. */

@@ -48,6 +48,7 @@ typedef struct PgraftStatus
 {
 	int			worker_state;	/* PgraftWorkerState */
 	int			worker_pid;		/* 0 = none */
+	bool		is_taken_over;	/* it has stopped for another site's takeover */
 	bool		replaced;		/* "recover" has made another cluster of this
 								 * one */
 	char		failure[512];	/* worker_state FAILED, or the last refusal to

@@ -98,6 +98,8 @@ typedef struct PgraftIdentity
 								 * applied the log (version.h) */
 	raft_id		replaced_by;	/* who has said that "recover" has replaced
 								 * this cluster; 0 = nobody */
+	raft_u64	successor;		/* the cluster whose takeover has stopped this
+								 * member; 0 = none */
 	bool		removed;		/* the member knows that its membership has
 								 * ended */
 	raft_id		smaller_id;		/* the member with the smallest store, if that
@@ -180,6 +182,12 @@ extern PgraftErrorCode pgraft_storage_disown(PgraftIo *io, const char *directory
 extern PgraftErrorCode pgraft_storage_set_aside(PgraftIo *io, const char *directory,
 												char *aside, size_t aside_size,
 												PgraftError *error);
+
+/*
+ * Moves the identity, the log and the snapshots into the subdirectory "before-takeover".  The directory
+ * is then blank, and keeps its other files.
+ */
+extern PgraftErrorCode pgraft_storage_set_log_aside(PgraftIo *io, const char *directory, PgraftError *error);
 
 /*
  * Makes a fresh, durable storage directory for `identity` (temp + rename +

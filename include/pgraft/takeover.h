@@ -39,7 +39,8 @@
 /* ---- src/document/takeover.c ---- */
 
 /* Returns whether member `id` has nothing to add to the document with this LOSS command. */
-extern bool pgraft_ha_knows_loss(const PgraftHaDocument *document, uint32 id, const PgraftHaLossCommand *loss);
+extern bool pgraft_ha_knows_loss(const PgraftHaDocument *document, uint32 id,
+								 const PgraftHaLossCommand *loss);
 
 /* ---- src/document/history.c ---- */
 
@@ -77,7 +78,8 @@ extern const char *pgraft_takeover_obstacle(const PgraftHaDocument *document, ui
  * Returns by how many steps a takeover of member `id` advances cluster `own`.  `successor` is the cluster
  * that has stopped the member, or 0.
  */
-extern uint32 pgraft_takeover_steps(const PgraftHaDocument *document, uint32 id, uint64 own, uint64 successor);
+extern uint32 pgraft_takeover_steps(const PgraftHaDocument *document, uint32 id, uint64 own,
+									uint64 successor);
 
 /* Returns the number of the cluster that such a takeover creates. */
 extern uint64 pgraft_takeover_cluster(uint64 own, uint32 steps, uint64 chance);

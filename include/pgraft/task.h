@@ -61,6 +61,9 @@ typedef enum PgraftTaskKind
 /* In place of a kind, in a request: only queries how much WAL and consensus log the member has. */
 #define PGRAFT_TASK_POSITION 0x200
 
+/* In place of a kind, too: the member is to take over (takeover.h). */
+#define PGRAFT_TASK_TAKE_OVER 0x400
+
 typedef enum PgraftTaskState
 {
 	PGRAFT_TASK_REQUESTED = 0,

@@ -633,14 +633,14 @@ take_timeouts(Reader *reader, PgraftHaDocument *document)
 static unsigned char *
 put_sites(unsigned char *out, const PgraftHaDocument *document)
 {
-	const PgraftHaEpoch *history = document->history;
+	const PgraftHaEpoch *past = document->history;
 	int			i;
 
 	for (i = 0; i < document->n_members; i++)
 		out = put_u8(put_u32(out, document->members[i].upstream), document->members[i].is_held ? 1 : 0);
 	out = put_text(put_u8(put_u32(out, document->relay), document->demotes ? 1 : 0), document->source);
 	for (i = 0; i < document->n_history; i++)
-		out = put_u64(put_u8(put_u8(out, history[i].is_takeover), history[i].is_counted), history[i].lost_commits);
+		out = put_u64(put_u8(put_u8(out, past[i].is_takeover), past[i].is_counted), past[i].lost_commits);
 	return out;
 }
 

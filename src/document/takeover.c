@@ -94,7 +94,8 @@ pgraft_ha_knows_loss(const PgraftHaDocument *document, uint32 id, const PgraftHa
 static bool
 adds_to_history(const PgraftHaEpoch *entry, uint32 id, const PgraftHaLossCommand *loss)
 {
-	if (entry == NULL || !entry->lagged || loss->commits < 0 || (loss->commits == 0 && id != entry->old_primary))
+	if (entry == NULL || !entry->lagged || loss->commits < 0 ||
+		(loss->commits == 0 && id != entry->old_primary))
 		return false;
 	return !entry->is_counted || (uint64) loss->commits > entry->lost_commits || loss->bytes > entry->lag;
 }

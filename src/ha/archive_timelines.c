@@ -16,6 +16,9 @@
  * So a number that was found is never forgotten.  And "pgraftctl recover" does not rely on
  * the answer: the disaster may have hit the archive, too.
  *
+ * A number that a takeover has skipped counts as free.  The old site then stays below the new
+ * site's timeline, and a restore to the latest timeline gets the new site's data.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -25,6 +28,7 @@
  */
 #include "postgres.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include "access/xlog.h"
@@ -32,6 +36,7 @@
 #include "access/xlogrecovery.h"
 
 #include "pgraft/archive_files.h"
+#include "pgraft/takeover.h"
 
 #include "executor_internal.h"
 
@@ -45,7 +50,8 @@
 #define RECOVERY_MARGIN 16		/* promotions that the lost members may have
 								 * made unseen */
 
-static void finish_fetch(PgraftFetchState state);
+static void finish_fetch(const PgraftHaDocument *document, PgraftFetchState state);
+static bool fetched_reserved_number(void);
 static void fetch_next_history(const PgraftHaDocument *document);
 static TimeLineID own_timeline(void);
 
@@ -64,7 +70,7 @@ pgraft_ha_watch_archive_timelines(const PgraftHaDocument *document)
 	bool		drains = document->phase == PGRAFT_HA_DRAINING;
 
 	if (fetching != 0)
-		finish_fetch(pgraft_ha_poll_fetch(&fetch));
+		finish_fetch(document, pgraft_ha_poll_fetch(&fetch));
 	if (fetching == 0)
 	{
 		if (document->epoch != epoch || (drains && !was_draining))
@@ -92,7 +98,8 @@ pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own)
 
 	if (pgraft_ha_is_set_to_archive() && access(pgraft_ha_path(PGRAFT_RECOVERED_FILE), F_OK) == 0)
 		taken += RECOVERY_MARGIN;
-	pgraft_ha_skip_timelines(own, taken);
+	pgraft_ha_skip_timelines(own, taken, pgraft_ha_takeover_after(document, document->primary_epoch) != NULL ?
+							 PGRAFT_RESERVED_PLACEHOLDER : PGRAFT_PLACEHOLDER);
 }
 
 /*
@@ -100,18 +107,31 @@ pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own)
  * next attempt.
  */
 static void
-finish_fetch(PgraftFetchState state)
+finish_fetch(const PgraftHaDocument *document, PgraftFetchState state)
 {
 	raft_time	now = pgraft_monotonic_ms();
 
 	if (state == PGRAFT_FETCH_RUNNING)
 		return;
-	(void) unlink(fetch.path);
-	if (state == PGRAFT_FETCH_DONE)
+	if (state == PGRAFT_FETCH_DONE && !(pgraft_ha_has_standby_sites(document) && fetched_reserved_number()))
 		found = Max(found, fetching);
 	else
 		due = now + Min(Max(PAUSE_FACTOR * (now - fetch.begun_at), SHORTEST_PAUSE_MS), LONGEST_PAUSE_MS);
+	(void) unlink(fetch.path);
 	fetching = 0;
+}
+
+/* Returns whether the fetched file is the placeholder of a takeover. */
+static bool
+fetched_reserved_number(void)
+{
+	char		text[sizeof(PGRAFT_RESERVED_PLACEHOLDER)] = "";
+	int			fd = open(fetch.path, O_RDONLY | O_CLOEXEC);
+	bool		is_read = fd >= 0 && read(fd, text, sizeof(text) - 1) > 0;
+
+	if (fd >= 0)
+		close(fd);
+	return is_read && strcmp(text, PGRAFT_RESERVED_PLACEHOLDER) == 0;
 }
 
 /* Starts fetching the history file of the first number that is not known to be taken. */

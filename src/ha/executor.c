@@ -63,7 +63,7 @@ static void report_error(void);
 static long run_turn(void);
 static long take_step(void);
 static void observe(void);
-static bool is_removed(void);
+static void observe_membership(void);
 static void obey_document(void);
 static long run_policy(void);
 static bool pauses_before(const PgraftRoleAction *action);
@@ -192,6 +192,8 @@ report_error(void)
 static long
 run_turn(void)
 {
+	/* before the document, so that a loaded one is the new cluster's */
+	bool		had_returned = pgraft_ha_has_returned();
 	long		pause;
 
 	if (ConfigReloadPending)
@@ -228,7 +230,11 @@ run_turn(void)
 	pause = take_step();
 	if (here->document.phase == PGRAFT_HA_STEADY && here->wal.epoch == here->document.epoch &&
 		(here->local.role == PGRAFT_HA_ROLE_PRIMARY || here->local.role == PGRAFT_HA_ROLE_STANDBY))
+	{
 		pgraft_ha_mark_data(&here->wal);
+		if (had_returned && input.loaded)
+			pgraft_ha_end_return();
+	}
 	pgraft_ha_notify_role_change(&here->local, &here->document);
 	if (input.loaded)
 	{
@@ -295,7 +301,7 @@ reread_wal_state(void)
 static long
 take_step(void)
 {
-	input.removed = is_removed();
+	observe_membership();
 	observe();
 	if (!pgraft_role_obeys_document(&input))
 		return run_policy();
@@ -340,11 +346,11 @@ observe(void)
 }
 
 /*
- * Returns whether this member was removed from the cluster.  Clears the published failure
- * if it is a member again.
+ * Observes whether this member was removed from the cluster, or has met a takeover.  Clears
+ * the published failure if it is a member again.
  */
-static bool
-is_removed(void)
+static void
+observe_membership(void)
 {
 	PgraftStatus status;
 
@@ -356,7 +362,9 @@ is_removed(void)
 		here->local.failure[0] = '\0';
 		pgraft_ha_publish();
 	}
-	return status.worker_state == PGRAFT_WORKER_REMOVED;
+	input.removed = status.worker_state == PGRAFT_WORKER_REMOVED;
+	input.is_taken_over = status.is_taken_over;
+	input.has_returned = pgraft_ha_has_returned();
 }
 
 /* Applies the cluster's sync set and settings, and reports this member's problems and settings. */

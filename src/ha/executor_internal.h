@@ -72,6 +72,19 @@ extern bool pgraft_ha_demand_restored(void);
 /* Removes the request, because this server has become the primary. */
 extern void pgraft_ha_end_restore(void);
 
+/* ---- returned.c ---- */
+/* Returns whether this member has returned after a takeover, and has no WAL of the new cluster yet. */
+extern bool pgraft_ha_has_returned(void);
+
+/* Ends that state, because the member works with its data. */
+extern void pgraft_ha_end_return(void);
+
+/* Records for the supervisor whether a returned member is held, and logs what an operator can do. */
+extern void pgraft_ha_record_hold(bool is_held);
+
+/* Counts the commits of this sealed server beyond position `fork` of `timeline`. */
+extern PgraftSurplus pgraft_ha_count_surplus(TimeLineID timeline, XLogRecPtr fork);
+
 /* ---- role.c ---- */
 /* Publishes the role and what the server is doing.  Does nothing if `action` is NULL. */
 extern void pgraft_ha_set_role(int role, const char *action);

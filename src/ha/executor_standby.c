@@ -43,7 +43,7 @@ static void cut_wal(XLogRecPtr end);
 static void await_repair(const PgraftRoleAction *action);
 static void log_repair(PgraftRepairReason reason);
 static void remove_repair_request(void);
-static void leave_cluster(void);
+static void leave_cluster(bool is_final);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
@@ -106,11 +106,14 @@ pgraft_ha_act_as_standby(const PgraftRoleAction *action, PgraftStandbyInput *sta
 		case PGRAFT_ROLE_CUT_WAL:
 			cut_wal(action->lsn);
 			break;
+		case PGRAFT_ROLE_COUNT_SURPLUS:
+			standby->surplus = pgraft_ha_count_surplus(action->timeline, action->lsn);
+			break;
 		case PGRAFT_ROLE_AWAIT_REPAIR:
 			await_repair(action);
 			break;
 		case PGRAFT_ROLE_LEAVE:
-			leave_cluster();
+			leave_cluster(action->role == PGRAFT_HA_ROLE_FAILED);
 			break;
 		default:
 			break;
@@ -384,7 +387,8 @@ await_repair(const PgraftRoleAction *action)
 		let_replay_wait();
 	if (action->loss_epoch != 0)
 		pgraft_ha_record_discarded_wal(action->loss_epoch);
-	if (here->local.role != PGRAFT_HA_ROLE_REWIND)
+	pgraft_ha_record_hold(action->is_held);
+	if (here->local.role != PGRAFT_HA_ROLE_REWIND && !action->is_held)
 		log_repair(action->repair);
 	if (checked_epoch != here->document.epoch || here->local.failure[0] == '\0' ||
 		here->local.needed_repair != action->needed_repair || here->local.needs_upgrade != needs_upgrade)
@@ -440,14 +444,14 @@ remove_repair_request(void)
 	here->local.failure[0] = '\0';
 }
 
-/* Seals a server that was removed from the cluster, because the other members keep no WAL for it. */
+/* Seals a server that was removed from the cluster, or has stopped for a takeover. */
 static void
-leave_cluster(void)
+leave_cluster(bool is_final)
 {
 	XLogRecPtr	lsn;
 	TimeLineID	timeline;
 
-	if (!here->local.has_left)
+	if (is_final && !here->local.has_left)
 	{
 		here->local.has_left = true;
 		strlcpy(here->local.failure, "removed from the cluster", sizeof(here->local.failure));

@@ -44,6 +44,8 @@ pgraft_check_worker(HealthContext *context)
 	context->fine = "The worker is running.";
 	if (status->replaced)
 		FIND(context, "cluster_replaced", context->self, detail);
+	else if (status->is_taken_over)
+		FIND(context, "taken_over", context->self, NULL);
 	else if (status->worker_state != PGRAFT_WORKER_RUNNING)
 		FIND(context, starts ? "worker_starting" : "worker_stopped", context->self, detail);
 	else if (status->failure[0] != '\0')
@@ -214,7 +216,7 @@ find_standby(HealthContext *context, const PgraftHaMember *member)
 	const char *state = pgraft_ha_member_state_name(member->state);
 
 	if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE)
-		FIND(context, "member_needs_repair", member->id, state);
+		FIND(context, member->is_held ? "member_held" : "member_needs_repair", member->id, state);
 	else if (!context->primary_works)
 		FIND(context, "member_without_primary", member->id, NULL);
 	else if (!pgraft_health_streams(context, member))

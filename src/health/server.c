@@ -34,10 +34,13 @@ pgraft_check_own_server(HealthContext *context)
 	const char *more = psprintf("%s%s%s%s", local->action[0] != '\0' ? "; " : "", local->action,
 								local->failure[0] != '\0' ? "; " : "", local->failure);
 	const char *role = psprintf("%s%s", pgraft_ha_own_role(&context->document, local), more);
+	const PgraftHaMember *own = pgraft_ha_known_member(&context->document, context->self);
 
-	if (local->role == PGRAFT_HA_ROLE_REWIND)
+	if (local->role == PGRAFT_HA_ROLE_REWIND && own != NULL && own->is_held)
+		FIND(context, "needs_decision", context->self, role);
+	else if (local->role == PGRAFT_HA_ROLE_REWIND)
 		FIND(context, local->needs_upgrade ? "needs_upgrade" : "needs_rejoin", context->self, role);
-	else if (context->status.worker_state == PGRAFT_WORKER_REMOVED)
+	else if (context->status.worker_state == PGRAFT_WORKER_REMOVED && !context->status.is_taken_over)
 		FIND(context, "server_removed", context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_FAILED || local->failure[0] != '\0')
 		FIND(context, "server_failed", context->self, role);

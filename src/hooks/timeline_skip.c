@@ -39,14 +39,14 @@
 #include "pgraft/hooks.h"
 
 static bool is_skipped(TimeLineID timeline);
-static bool write_placeholder(TimeLineID timeline);
+static bool write_placeholder(TimeLineID timeline, const char *text);
 
 /*
  * Also writes placeholders for the numbers that earlier promotions have skipped, because a
  * clone lacks those.
  */
 void
-pgraft_ha_skip_timelines(TimeLineID own, TimeLineID taken)
+pgraft_ha_skip_timelines(TimeLineID own, TimeLineID taken, const char *placeholder)
 {
 	List	   *history = readTimeLineHistory(own);
 	TimeLineID	oldest = ((TimeLineHistoryEntry *) llast(history))->tli;
@@ -56,7 +56,7 @@ pgraft_ha_skip_timelines(TimeLineID own, TimeLineID taken)
 		char		name[MAXFNAMELEN];
 
 		if (tliInHistory(timeline, history) || existsTimeLineHistory(timeline) ||
-			!write_placeholder(timeline) || !XLogArchivingActive())
+			!write_placeholder(timeline, placeholder) || !XLogArchivingActive())
 			continue;
 		TLHistoryFileName(name, timeline);
 		if (timeline > own)
@@ -88,7 +88,7 @@ pgraft_ha_replace_skipped_timelines(TimeLineID own, TimeLineID followed)
 	history = readTimeLineHistory(followed);
 	for (TimeLineID timeline = own + 1; timeline < followed; timeline++)
 		if (!tliInHistory(timeline, history) && existsTimeLineHistory(timeline) && !is_skipped(timeline))
-			replaced |= write_placeholder(timeline);
+			replaced |= write_placeholder(timeline, PGRAFT_PLACEHOLDER);
 	list_free_deep(history);
 	return replaced;
 }
@@ -108,14 +108,14 @@ is_skipped(TimeLineID timeline)
  * logged, because it must not prevent a failover.
  */
 static bool
-write_placeholder(TimeLineID timeline)
+write_placeholder(TimeLineID timeline, const char *text)
 {
 	char		path[MAXPGPATH];
 	int			fd;
 
 	TLHistoryFilePath(path, timeline);
 	fd = open(path, O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
-	if (fd < 0 || write(fd, PGRAFT_PLACEHOLDER, strlen(PGRAFT_PLACEHOLDER)) < 0)
+	if (fd < 0 || write(fd, text, strlen(text)) < 0)
 		ereport(LOG,
 				(errcode_for_file_access(),
 				 errmsg("could not write file \"%s\": %m", path)));

@@ -50,10 +50,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/admission.h"
-
-#define FAMILY_SHIFT 40
-#define GENERATION_SHIFT 32
-#define GENERATIONS 256
+#include "pgraft/takeover.h"
 
 /* One handshake while it is checked. */
 typedef struct Handshake
@@ -178,6 +175,11 @@ check_as_member(const PgraftAdmission *own, Handshake *handshake)
 {
 	const PgraftFrameHeader *header = handshake->header;
 
+	if (own->successor != 0 && header->cluster_uid == own->successor && handshake->hello->invite)
+	{
+		handshake->step = PGRAFT_ADMISSION_RETURN;
+		return PGRAFT_HELLO_BUSY;
+	}
 	if (header->cluster_uid != own->cluster_uid)
 	{
 		snprintf(handshake->text, handshake->text_size,
@@ -227,10 +229,10 @@ check_as_member(const PgraftAdmission *own, Handshake *handshake)
 raft_u64
 pgraft_admission_next_cluster(raft_u64 cluster_uid, raft_u64 chance)
 {
-	raft_u64	family = cluster_uid >> FAMILY_SHIFT;
-	raft_u64	generation = ((cluster_uid >> GENERATION_SHIFT) + 1) % GENERATIONS;
+	raft_u64	family = cluster_uid >> PGRAFT_FAMILY_SHIFT;
+	raft_u64	generation = ((cluster_uid >> PGRAFT_GENERATION_SHIFT) + 1) % PGRAFT_GENERATIONS;
 
-	return family << FAMILY_SHIFT | generation << GENERATION_SHIFT | Max((uint32) chance, 1);
+	return family << PGRAFT_FAMILY_SHIFT | generation << PGRAFT_GENERATION_SHIFT | Max((uint32) chance, 1);
 }
 
 /*
@@ -240,10 +242,11 @@ pgraft_admission_next_cluster(raft_u64 cluster_uid, raft_u64 chance)
 bool
 pgraft_admission_has_replaced(raft_u64 cluster_uid, raft_u64 other)
 {
-	raft_u64	distance = ((cluster_uid >> GENERATION_SHIFT) - (other >> GENERATION_SHIFT)) % GENERATIONS;
+	raft_u64	distance = ((cluster_uid >> PGRAFT_GENERATION_SHIFT) - (other >> PGRAFT_GENERATION_SHIFT)) %
+		PGRAFT_GENERATIONS;
 
-	return cluster_uid >> FAMILY_SHIFT == other >> FAMILY_SHIFT &&
-		distance > 0 && distance < GENERATIONS / 2;
+	return cluster_uid >> PGRAFT_FAMILY_SHIFT == other >> PGRAFT_FAMILY_SHIFT &&
+		distance > 0 && distance < PGRAFT_GENERATIONS / 2;
 }
 
 /* Returns whether the sender is proven, and records the incarnation that it announces. */

@@ -170,6 +170,7 @@ typedef struct PgraftConn
 	bool		is_stranger;	/* accepted: not proven to be a member, and
 								 * sent no information */
 	PgraftHelloStatus refusal;	/* dialed: the HELLO_REPLY that was not OK */
+	raft_u64	refusing_cluster;	/* in the header of that reply */
 
 	SSL		   *ssl;
 	bool		tls_established;

@@ -410,6 +410,7 @@ pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 	if (reply.status != PGRAFT_HELLO_OK)
 	{
 		conn->refusal = (PgraftHelloStatus) reply.status;
+		conn->refusing_cluster = header->cluster_uid;
 		pgraft_peer_end_conn(conn, END_HANDSHAKE, "%s",
 							 pgraft_hello_status_text((PgraftHelloStatus) reply.status));
 		return;
@@ -562,7 +563,8 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 		peer->failures = 0;
 		peer->dial_at = net->now + retry / 2 + pgraft_net_random(net) % (retry / 2 + 1);
 		pgraft_net_due(net, peer->dial_at);
-		net->callbacks.peer_refused(net->callbacks.context, peer->config.id, conn->refusal);
+		net->callbacks.peer_refused(net->callbacks.context, peer->config.id, conn->refusal,
+									conn->refusing_cluster);
 	}
 }
 

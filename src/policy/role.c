@@ -45,11 +45,14 @@ pgraft_role_step(PgraftRolePolicy *policy, const PgraftRoleInput *input, PgraftR
 	step.document = input->document;
 	if (input->removed && input->in_recovery)
 	{
-		pgraft_role_show(&step, PGRAFT_HA_ROLE_FAILED, "");
+		if (input->is_taken_over)
+			pgraft_role_show(&step, PGRAFT_HA_ROLE_SEALED, "waiting for the site that has taken over");
+		else
+			pgraft_role_show(&step, PGRAFT_HA_ROLE_FAILED, "");
 		pgraft_role_act(&step, PGRAFT_ROLE_LEAVE, PGRAFT_CALM_MS);
 	}
 	else if (input->removed)
-		demote(&step, "it was removed from the cluster");
+		demote(&step, input->is_taken_over ? "another site has taken over" : "it was removed from the cluster");
 	else if (!input->loaded)
 	{
 		if (input->role != PGRAFT_HA_ROLE_PRIMARY)

@@ -26,6 +26,14 @@ typedef struct RoleStep
 /* Chooses the action of a server in recovery. */
 extern void pgraft_role_step_standby(RoleStep *step);
 
+/* ---- role_return.c ---- */
+
+/*
+ * Has the loss of a returned member counted and recorded, and decides whether the member is held.
+ * Returns false if it has chosen an action for that.
+ */
+extern bool pgraft_role_account_for_return(RoleStep *step, bool end_counts);
+
 /* ---- role_handover.c ---- */
 
 /* Chooses the primary's action in phase DRAINING, and advances the stages of the switchover. */

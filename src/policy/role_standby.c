@@ -176,6 +176,8 @@ report(RoleStep *step)
 		wait_sealed(step, "not counted: its copy of the data is not complete", PGRAFT_CALM_MS);
 	else if (has_unknown_wal(step) && step->document->force_target != in->id)
 		wait_sealed(step, "not counted: the timeline of its data is not known", PGRAFT_CALM_MS);
+	else if (in->has_returned && step->document->force_target != in->id)
+		wait_sealed(step, "not counted: its data is from before the takeover", PGRAFT_CALM_MS);
 	else if (me == NULL || me->reported || delays_report(step, me))
 		wait_sealed(step, "waiting for the choice of a primary", PGRAFT_NEAR_MS);
 	else
@@ -328,6 +330,8 @@ check_lineage(RoleStep *step)
 		return;
 	}
 	out->loss_epoch = pgraft_ha_epoch_of_loss(document, wal->epoch);
+	if (step->in->has_returned && !pgraft_role_account_for_return(step, end_counts(step)))
+		return;
 	if (!end_counts(step))
 	{
 		await_repair(step, PGRAFT_REPAIR_LOST_WAL, PGRAFT_HA_MEMBER_RECLONE);
@@ -402,6 +406,7 @@ await_repair(RoleStep *step, PgraftRepairReason reason, int needed_repair)
 								 step->in->now))
 		pgraft_role_propose(step, PGRAFT_HA_MEMBER_STATE)->as.member_state.state = needed_repair;
 	pgraft_role_show(step, PGRAFT_HA_ROLE_REWIND, reason == PGRAFT_REPAIR_OLD_DATABASE ?
-					 "waiting for pgraftctl upgrade" : "waiting for pgraftctl rejoin");
+					 "waiting for pgraftctl upgrade" :
+					 step->out->is_held ? "waiting for an operator's decision" : "waiting for pgraftctl rejoin");
 	pgraft_role_act(step, PGRAFT_ROLE_AWAIT_REPAIR, PGRAFT_CALM_MS);
 }

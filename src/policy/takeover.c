@@ -127,5 +127,6 @@ pgraft_takeover_stops(bool has_standby_sites, uint64 own, uint64 successor, uint
 static uint32
 generations_ahead(uint64 cluster, uint64 other)
 {
-	return (uint32) (((cluster >> PGRAFT_GENERATION_SHIFT) - (other >> PGRAFT_GENERATION_SHIFT)) % PGRAFT_GENERATIONS);
+	return (uint32) (((cluster >> PGRAFT_GENERATION_SHIFT) - (other >> PGRAFT_GENERATION_SHIFT)) %
+					 PGRAFT_GENERATIONS);
 }

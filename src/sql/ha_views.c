@@ -232,12 +232,17 @@ pgraft_sql_ha_history(PG_FUNCTION_ARGS)
 		else
 			pgraft_row_null(&row);
 		/* that no WAL is known to be missing does not mean that none is */
-		if (entry->lagged && entry->lag > 0)
+		if (entry->lagged && (entry->lag > 0 || entry->is_counted))
 			pgraft_row_u64(&row, entry->lag);
 		else
 			pgraft_row_null(&row);
 		pgraft_row_string(&row, pgraft_ha_cause_name(entry->cause));
 		pgraft_row_bool(&row, entry->lagged || strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) == 0);
+		pgraft_row_bool(&row, entry->is_takeover);
+		if (entry->is_counted)
+			pgraft_row_u64(&row, entry->lost_commits);
+		else
+			pgraft_row_null(&row);
 		pgraft_row_store(&row, fcinfo);
 	}
 	return (Datum) 0;

@@ -257,7 +257,8 @@ show_member_state(void)
 	append_members(&text, document);
 	pgraft_read_status(&status);
 	appendStringInfo(&text, " cluster=%016lx worker=%s rival=%s", status.cluster_uid,
-					 pgraft_worker_state_name(status.worker_state),
+					 pgraft_worker_state_name(status.is_taken_over ? PGRAFT_WORKER_STOPPED :
+											  status.worker_state),
 					 pgraft_ha_hears_foreign_cluster() ? "on" : "off");
 	append_losses(&text, document);
 	if (strncmp(application_name, PGRAFT_COPY_SESSION, strlen(PGRAFT_COPY_SESSION)) == 0)

@@ -31,6 +31,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_reinit_node);
 PG_FUNCTION_INFO_V1(pgraft_sql_maintain_node);
 PG_FUNCTION_INFO_V1(pgraft_sql_node_task);
 PG_FUNCTION_INFO_V1(pgraft_sql_node_position);
+PG_FUNCTION_INFO_V1(pgraft_sql_take_over);
 
 static void require_ha(void);
 static PgraftHaDocument *require_data_member(uint32 id);
@@ -270,4 +271,16 @@ pgraft_sql_node_position(PG_FUNCTION_ARGS)
 	pgraft_row_lsn(&row, lsn);
 	pgraft_row_id(&row, last_index);
 	return pgraft_row_result(&row, fcinfo);
+}
+
+Datum
+pgraft_sql_take_over(PG_FUNCTION_ARGS)
+{
+	uint32		id;
+
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	id = pgraft_argument_node_id(fcinfo, 0);
+	require_ha();
+	pgraft_require_may_change();
+	PG_RETURN_BOOL(give_task(id, PGRAFT_TASK_TAKE_OVER).index != 0);
 }

@@ -34,7 +34,8 @@
  *	140	 4	member whose key-value store is the smallest, and smaller than this one's; or 0
  *	144	 8	capacity of that store in bytes
  *	152	 4	default of pgraft.max_store_size in MB; 0 = that of older releases, all ones = unknown
- *	156	.	zeros
+ *	156	8	cluster whose takeover has stopped this member, or 0
+ *	164	.	zeros
  *	252	 4	CRC of bytes 0 to 251
  *
  * The inviter of a member that has joined follows.  Releases up to 1.2 do not read that far, and
@@ -146,6 +147,7 @@ decode_identity(const unsigned char *buffer, const char *path,
 	identity->smaller_id = pgraft_get32(buffer + 140);
 	identity->smaller_bytes = pgraft_get64(buffer + 144);
 	identity->store_size = pgraft_get32(buffer + 152);
+	identity->successor = pgraft_get64(buffer + 156);
 	identity->node_id = pgraft_get32(buffer + 12);
 	identity->cluster_uid = pgraft_get64(buffer + 16);
 	identity->incarnation = pgraft_get64(buffer + 24);
@@ -328,6 +330,7 @@ write_identity(PgraftIo *io, const char *directory, const PgraftIdentity *identi
 	pgraft_put32(buffer + 140, identity->smaller_id);
 	pgraft_put64(buffer + 144, identity->smaller_bytes);
 	pgraft_put32(buffer + 152, identity->store_size);
+	pgraft_put64(buffer + 156, identity->successor);
 	pgraft_put32(buffer + 252, pgraft_crc32c(buffer, 252));
 	encode_inviter(buffer + PGRAFT_IDENTITY_BYTES, &identity->inviter);
 

@@ -27,10 +27,13 @@
 #include "internal.h"
 
 #define INSIDE "removed"
+#define BEFORE_TAKEOVER "before-takeover"
 
+static PgraftErrorCode move_inside(PgraftIo *io, const char *directory, const char *target, bool only_log,
+								   PgraftError *error);
 static PgraftErrorCode make_target(PgraftIo *io, const char *directory, const char *target,
 								   PgraftError *error);
-static PgraftErrorCode move_files(PgraftIo *io, const char *directory, const char *target,
+static PgraftErrorCode move_files(PgraftIo *io, const char *directory, const char *target, bool only_log,
 								  PgraftError *error);
 static PgraftErrorCode move_file(PgraftIo *io, const char *directory, const char *target,
 								 const char *name, PgraftError *error);
@@ -40,7 +43,6 @@ pgraft_storage_set_aside(PgraftIo *io, const char *directory, char *aside, size_
 						 PgraftError *error)
 {
 	char		whole[PGRAFT_PATH_BYTES];
-	PgraftErrorCode code;
 
 	if (strlen(directory) + 2 * PGRAFT_NAME_BYTES >= PGRAFT_PATH_BYTES)
 		return pgraft_error(error, PGRAFT_ERR_CONFIG,
@@ -52,15 +54,35 @@ pgraft_storage_set_aside(PgraftIo *io, const char *directory, char *aside, size_
 		return pgraft_sync_parent(io, directory, error);
 
 	snprintf(aside, aside_size, "%s/" INSIDE, directory);
-	code = make_target(io, directory, aside, error);
+	return move_inside(io, directory, aside, false, error);
+}
+
+PgraftErrorCode
+pgraft_storage_set_log_aside(PgraftIo *io, const char *directory, PgraftError *error)
+{
+	char		target[PGRAFT_PATH_BYTES];
+
+	if (strlen(directory) + 2 * PGRAFT_NAME_BYTES >= PGRAFT_PATH_BYTES)
+		return pgraft_error(error, PGRAFT_ERR_CONFIG,
+							"consensus directory path \"%s\" is too long", directory);
+	pgraft_path(target, directory, BEFORE_TAKEOVER);
+	return move_inside(io, directory, target, true, error);
+}
+
+/* Moves the identity, and then all files or only those of the log, into the subdirectory `target`. */
+static PgraftErrorCode
+move_inside(PgraftIo *io, const char *directory, const char *target, bool only_log, PgraftError *error)
+{
+	PgraftErrorCode code = make_target(io, directory, target, error);
+
 	if (code == PGRAFT_OK)
-		code = move_file(io, directory, aside, "identity", error);
+		code = move_file(io, directory, target, "identity", error);
 	if (code == PGRAFT_OK)
 		code = pgraft_sync_directory(io, directory, error);
 	if (code == PGRAFT_OK)
-		code = move_files(io, directory, aside, error);
+		code = move_files(io, directory, target, only_log, error);
 	if (code == PGRAFT_OK)
-		code = pgraft_sync_directory(io, aside, error);
+		code = pgraft_sync_directory(io, target, error);
 	if (code == PGRAFT_OK)
 		code = pgraft_sync_directory(io, directory, error);
 	return code;
@@ -94,7 +116,7 @@ make_target(PgraftIo *io, const char *directory, const char *target, PgraftError
 
 /* Directories are not ours: "lost+found", and whatever people keep on the same disk. */
 static PgraftErrorCode
-move_files(PgraftIo *io, const char *directory, const char *target, PgraftError *error)
+move_files(PgraftIo *io, const char *directory, const char *target, bool only_log, PgraftError *error)
 {
 	PgraftFileList files;
 	PgraftErrorCode code = pgraft_list_files(io, directory, &files, error);
@@ -104,9 +126,14 @@ move_files(PgraftIo *io, const char *directory, const char *target, PgraftError 
 	{
 		const char *name = files.names[i].name;
 		char		path[PGRAFT_PATH_BYTES];
+		raft_index	index;
+		raft_term	term;
+		uint32		slot;
 		int			fd;
 
-		if (strcmp(name, "creating") == 0)
+		if (strcmp(name, "creating") == 0 ||
+			(only_log && !pgraft_parse_segment_name(name, &slot) &&
+			 !pgraft_parse_snapshot_name(name, &index, &term)))
 			continue;
 		pgraft_path(path, directory, name);
 		fd = io->open(io, path, O_RDONLY | O_DIRECTORY);

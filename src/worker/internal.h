@@ -748,7 +748,30 @@ extern void pgraft_task_answered(PgraftNode *node, PgraftOperation *op,
 extern void pgraft_task_requested(PgraftNode *node, raft_id from,
 								  const PgraftWireRequest *request);
 
+/* ---- takeover.c ---- */
+
+/*
+ * Answers a request to take over.  *is_accepted stays 0 if the member has a majority, and an ordinary
+ * failover will do.
+ */
+extern PgraftResult pgraft_takeover_request(PgraftNode *node, uint64 *is_accepted, char *detail, size_t size);
+
+/* Carries out an accepted request when it is due.  Called in each turn. */
+extern void pgraft_takeover_step(PgraftNode *node);
+
+/* Stops this member if a peer belongs to a takeover that wins.  Returns whether it is stopped now. */
+extern bool pgraft_takeover_heard(PgraftNode *node, raft_id peer, raft_u64 cluster_uid);
+
+/* Makes a stopped member blank, so that it can accept its successor's invitation.  Returns whether it did. */
+extern bool pgraft_takeover_return(PgraftNode *node);
+
 /* ---- recover.c ---- */
+
+/* Returns whether a leader or a majority has spoken after that time. */
+extern bool pgraft_has_heard_majority(PgraftNode *node, const struct raft_status *status, raft_time since);
+
+/* Makes a new cluster of this member: by a takeover with that many steps, or for 0 by a recovery. */
+extern bool pgraft_make_cluster(PgraftNode *node, uint32 steps, PgraftError *error);
 
 /*
  * Advances a request to create a new cluster from this member.  It is answered once the member leads

@@ -53,8 +53,13 @@ pgraft_node_record_removal(PgraftNode *node)
 	PgraftError error;
 
 	node->state = PGRAFT_WORKER_REMOVED;
-	ereport(LOG,
-			(errmsg("pgraft member %u was removed from its cluster", node->identity.node_id)));
+	if (node->identity.successor != 0)
+		ereport(LOG,
+				(errmsg("pgraft member %u has stopped, because another site has taken over", node->identity.node_id),
+				 errdetail("Its data is unchanged.  It joins the new cluster when that invites it.")));
+	else
+		ereport(LOG,
+				(errmsg("pgraft member %u was removed from its cluster", node->identity.node_id)));
 	if (node->identity.removed)
 		return;
 	node->identity.removed = true;

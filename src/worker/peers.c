@@ -53,7 +53,7 @@ static int	on_frame(void *context, const PgraftFrameHeader *header,
 					 const unsigned char *payload);
 static void on_peer_up(void *context, raft_id peer);
 static void on_peer_down(void *context, raft_id peer, int refused);
-static void on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status);
+static void on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status, raft_u64 cluster_uid);
 static void on_log(void *context, PgraftNetLogLevel level, const char *message);
 
 /* ----------------------------------------------------------------
@@ -251,7 +251,8 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 	(void) remote;
 	if (result.is_addressed && node->moved && node->raft == NULL)
 		pgraft_moved_on_handshake(node, header);
-	if (result.step == PGRAFT_ADMISSION_RETIRE && retire(node))
+	if ((result.step == PGRAFT_ADMISSION_RETIRE && retire(node)) ||
+		(result.step == PGRAFT_ADMISSION_RETURN && pgraft_takeover_return(node)))
 	{
 		own = pgraft_self_admission(node);
 		result = pgraft_admission_check(&own, header, hello, text, text_size);
@@ -443,14 +444,14 @@ on_peer_down(void *context, raft_id peer, int refused)
 }
 
 static void
-on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
+on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status, raft_u64 cluster_uid)
 {
 	static const char *const reasons[] = {
 		"", "it belongs to another cluster", "it is another member",
 		"it has no state and is inactive", "this member was removed from the cluster",
 		"it is not able to take part now", "it must first check the identity of this member",
 		"another server runs with this member's identity",
-		"it belongs to another cluster, which \"pgraftctl recover\" created from this one"
+		"it belongs to another cluster, which \"pgraftctl recover\" or a takeover created from this one"
 	};
 	PgraftNode *node = context;
 	PgraftPeerContact *contact = pgraft_contact(node, peer);
@@ -463,6 +464,9 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
 				 errhint("If it lost its state, remove it and add it again.") : 0));
 	contact->up = false;
 	contact->refused = true;
+	if ((status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED) &&
+		pgraft_takeover_heard(node, peer, cluster_uid))
+		return;
 	if (status == PGRAFT_HELLO_REPLACED)
 		pgraft_replaced_reported(node, peer);
 	if (status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED)

@@ -57,6 +57,7 @@ pgraft_publish(PgraftNode *node, bool force)
 	if (node->failure[0] == '\0')
 		pgraft_release_trouble(node, status->failure, sizeof(status->failure));
 	status->cluster_uid = node->storage != NULL ? node->identity.cluster_uid : 0;
+	status->is_taken_over = node->identity.successor != 0;
 	pgraft_own_name(status->name);
 	if (node->raft != NULL)
 	{

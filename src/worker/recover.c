@@ -15,6 +15,9 @@
  *
  * What was in the log without a majority's confirmation becomes part of the store.
  *
+ * A takeover (takeover.c) makes its cluster in the same way.  Its configuration keeps the other
+ * members as learners, and a third entry has the command TAKEOVER.
+ *
  * Event loop only.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -38,6 +41,7 @@
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
+#include "pgraft/takeover.h"
 #include "pgraft/version.h"
 
 #include "internal.h"
@@ -52,15 +56,17 @@ typedef struct LogEnd
 static void recover_moved(PgraftNode *node, PgraftOperation *op);
 static void carry_out(PgraftNode *node, PgraftOperation *op);
 static raft_time time_to_listen(const PgraftOperation *op);
-static bool has_heard_majority(PgraftNode *node, const struct raft_status *status, raft_time since);
 static bool believes_in_majority(PgraftNode *node, const struct raft_status *status);
 static bool listens_longer(PgraftNode *node, const struct raft_status *status,
 						   const PgraftOperation *op);
 static bool can_elect(PgraftNode *node, raft_time heard_since);
-static bool make_cluster(PgraftNode *node, PgraftError *error);
+static void change_configuration(struct raft_config *config, raft_id self, bool keeps_others);
+static raft_u64 draw_cluster(raft_u64 own, uint32 steps);
 static void record_recovery(const PgraftNode *node);
-static bool append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revision,
-							 PgraftError *error);
+static bool append_beginning(PgraftNode *node, struct raft_config *config, uint32 steps, PgraftError *error);
+static int	make_entries(const PgraftNode *node, struct raft_config *config, uint32 steps,
+						 struct raft_entry *entries);
+static struct raft_entry entry_of(const StringInfoData *buffer);
 static int	record_snapshot(void *context, const struct raft_snapshot_meta *meta);
 static int	record_log_start(void *context, raft_index index, raft_term term);
 static int	record_hard_state(void *context, const struct raft_hard_state *state);
@@ -88,9 +94,9 @@ pgraft_recover_step(PgraftNode *node, PgraftOperation *op)
 			pgraft_operation_answer(node, op, PGRAFT_RESULT_OK, NULL);
 		return;
 	}
-	if (!has_heard_majority(node, &status, op->started) && listens_longer(node, &status, op))
+	if (!pgraft_has_heard_majority(node, &status, op->started) && listens_longer(node, &status, op))
 		return;
-	if (has_heard_majority(node, &status, op->started) || believes_in_majority(node, &status))
+	if (pgraft_has_heard_majority(node, &status, op->started) || believes_in_majority(node, &status))
 	{
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_NOT_ALONE, node->moved ?
 								"This member's directory was moved or copied.  If those of the others were, too, \"pgraftctl accept\" on each lets them elect a leader." : NULL);
@@ -132,7 +138,7 @@ carry_out(PgraftNode *node, PgraftOperation *op)
 		return;
 	}
 	memset(&error, 0, sizeof(error));
-	if (make_cluster(node, &error))
+	if (pgraft_make_cluster(node, 0, &error))
 		op->phase = PGRAFT_PHASE_LEADING;
 	else
 	{
@@ -141,9 +147,8 @@ carry_out(PgraftNode *node, PgraftOperation *op)
 	}
 }
 
-/* Whether a leader or a majority has spoken after that time. */
-static bool
-has_heard_majority(PgraftNode *node, const struct raft_status *status, raft_time since)
+bool
+pgraft_has_heard_majority(PgraftNode *node, const struct raft_status *status, raft_time since)
 {
 	return (status->leader != 0 && status->leader != status->id && status->leader_contact > since) ||
 		can_elect(node, since + 1);
@@ -194,36 +199,29 @@ can_elect(PgraftNode *node, raft_time heard_since)
 	return raft_vote_result(config, votes) == RAFT_VOTE_WON;
 }
 
-static bool
-make_cluster(PgraftNode *node, PgraftError *error)
+bool
+pgraft_make_cluster(PgraftNode *node, uint32 steps, PgraftError *error)
 {
-	const struct raft_member *known = raft_config_find(raft_get_config(node->raft),
-													   node->identity.node_id);
-	struct raft_member self;
+	struct raft_config config = *raft_get_config(node->raft);
 	PgraftIdentity identity = node->identity;
-	PgraftKvStats stats;
 
-	if (known == NULL)
+	if (raft_config_find(&config, identity.node_id) == NULL)
 	{
 		pgraft_error(error, PGRAFT_ERR_MISMATCH, "this server is not a member of its cluster");
 		return false;
 	}
-	self = *known;
-	self.role = RAFT_VOTER;
-	self.target_role = RAFT_VOTER;
-	self.old_role = RAFT_ROLE_NONE;
-	pgraft_kv_get_stats(&stats);
 	if (!pgraft_node_close(node))
 	{
 		pgraft_error(error, PGRAFT_ERR_IO, "the disk does not answer");
 		return false;
 	}
-	identity.cluster_uid = pgraft_admission_next_cluster(identity.cluster_uid, pgraft_random_u64());
+	identity.cluster_uid = draw_cluster(identity.cluster_uid, steps);
 	identity.removed = false;
-	if (pgraft_ha_mode)
+	identity.successor = 0;
+	if (pgraft_ha_mode && steps == 0)
 		record_recovery(node);
 	if (pgraft_storage_write_identity(&node->io, node->directory, &identity, error) != PGRAFT_OK ||
-		!append_beginning(node, &self, stats.revision + PGRAFT_REVISIONS_SKIPPED, error))
+		!append_beginning(node, &config, steps, error))
 	{
 		pgraft_node_fail(node, error, "its new cluster could not be created");
 		return false;
@@ -239,8 +237,24 @@ make_cluster(PgraftNode *node, PgraftError *error)
 	ereport(LOG,
 			(errmsg("pgraft member %u now forms a new cluster \"%s\", as an operator has requested",
 					identity.node_id, identity.cluster_id),
-			 errdetail("Members of the old cluster are refused.  Data that this member did not have is lost.")));
+			 steps == 0 ?
+			 errdetail("Members of the old cluster are refused.  Data that this member did not have is lost.") :
+			 errdetail("Its site takes over.  The other members stop and join it when they are reached.")));
 	return true;
+}
+
+/* Returns the number of the new cluster.  That of a recovery must not look like a takeover's. */
+static raft_u64
+draw_cluster(raft_u64 own, uint32 steps)
+{
+	raft_u64	number;
+
+	if (steps > 0)
+		return pgraft_takeover_cluster(own, steps, pgraft_random_u64());
+	do
+		number = pgraft_admission_next_cluster(own, pgraft_random_u64());
+	while (pgraft_is_takeover(number));
+	return number;
 }
 
 /*
@@ -265,16 +279,10 @@ record_recovery(const PgraftNode *node)
 
 /* In one batch: all of it is there after a crash, or nothing. */
 static bool
-append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revision,
-				 PgraftError *error)
+append_beginning(PgraftNode *node, struct raft_config *config, uint32 steps, PgraftError *error)
 {
-	struct raft_config *config = palloc0(sizeof(struct raft_config));
-	unsigned char *payload = palloc(RAFT_CONFIG_MAX_BYTES);
-	struct raft_entry entries[2];
+	struct raft_entry entries[3] = {0};
 	struct raft_update update;
-	PgraftStoreCommand recover = {.kind = PGRAFT_STORE_RECOVER, .number = revision};
-	PgraftCommand command;
-	StringInfoData raise;
 	PgraftRecovery recovery;
 	PgraftStorage *storage;
 	PgraftJob  *job = NULL;
@@ -296,34 +304,19 @@ append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revisi
 	end.hard_state.term++;
 	end.hard_state.vote = 0;
 	config->index = end.index + 1;
-	config->n_members = 1;
-	config->members[0] = *self;
-	memset(&command, 0, sizeof(command));
-	command.kind = PGRAFT_COMMAND_KV_RAISE;
-	command.expected = revision;
-	if (node->identity.format_version >= PGRAFT_SINCE_LEASES)
-		command = pgraft_command_of_store(&recover);
-	initStringInfo(&raise);
-	pgraft_command_encode(&raise, &command);
-
-	memset(entries, 0, sizeof(entries));
-	entries[0].index = end.index + 1;
-	entries[0].term = end.hard_state.term;
-	entries[0].type = RAFT_ENTRY_CONFIG;
-	entries[0].data = payload;
-	entries[0].length = raft_config_encode(config, payload, RAFT_CONFIG_MAX_BYTES);
-	entries[1].index = end.index + 2;
-	entries[1].term = end.hard_state.term;
-	entries[1].type = RAFT_ENTRY_NORMAL;
-	entries[1].data = (unsigned char *) raise.data;
-	entries[1].length = (size_t) raise.len;
+	change_configuration(config, node->identity.node_id, steps > 0);
 
 	memset(&update, 0, sizeof(update));
 	update.must_sync = 1;
 	update.hard_state_changed = 1;
 	update.hard_state = end.hard_state;
-	update.n_entries = lengthof(entries);
+	update.n_entries = make_entries(node, config, steps, entries);
 	update.entries = entries;
+	for (size_t i = 0; i < update.n_entries; i++)
+	{
+		entries[i].index = config->index + i;
+		entries[i].term = end.hard_state.term;
+	}
 	code = pgraft_storage_prepare(storage, &update, &job, error);
 	if (code == PGRAFT_OK)
 	{
@@ -331,10 +324,81 @@ append_beginning(PgraftNode *node, const struct raft_member *self, uint64 revisi
 		pgraft_storage_complete(storage, job);
 	}
 	pgraft_storage_close(storage);
-	pfree(config);
-	pfree(payload);
-	pfree(raise.data);
+	for (size_t i = 0; i < update.n_entries; i++)
+		pfree(unconstify(unsigned char *, entries[i].data));
 	return code == PGRAFT_OK;
+}
+
+/* Fills the first entries of the new cluster, except for index and term.  Returns their number. */
+static int
+make_entries(const PgraftNode *node, struct raft_config *config, uint32 steps, struct raft_entry *entries)
+{
+	unsigned char *payload = palloc(RAFT_CONFIG_MAX_BYTES);
+	PgraftStoreCommand recover = {.kind = PGRAFT_STORE_RECOVER};
+	PgraftCommand command = {.kind = PGRAFT_COMMAND_KV_RAISE};
+	PgraftHaCommand takeover = {.kind = PGRAFT_HA_TAKEOVER, .member = node->identity.node_id};
+	PgraftKvStats stats;
+	StringInfoData buffer;
+
+	entries[0].type = RAFT_ENTRY_CONFIG;
+	entries[0].data = payload;
+	entries[0].length = raft_config_encode(config, payload, RAFT_CONFIG_MAX_BYTES);
+
+	pgraft_kv_get_stats(&stats);
+	recover.number = command.expected = stats.revision + (uint64) Max(steps, 1) * PGRAFT_REVISIONS_SKIPPED;
+	if (node->identity.format_version >= PGRAFT_SINCE_LEASES)
+		command = pgraft_command_of_store(&recover);
+	initStringInfo(&buffer);
+	pgraft_command_encode(&buffer, &command);
+	entries[1] = entry_of(&buffer);
+	if (steps == 0)
+		return 2;
+
+	takeover.time = pgraft_unix_us();
+	takeover.as.takeover.steps = steps;
+	takeover.as.takeover.incarnation = config->index;
+	initStringInfo(&buffer);
+	pgraft_ha_encode_entry(&buffer, &takeover);
+	entries[2] = entry_of(&buffer);
+	return 3;
+}
+
+/* Returns an entry with the encoded command in `buffer`. */
+static struct raft_entry
+entry_of(const StringInfoData *buffer)
+{
+	struct raft_entry entry = {.type = RAFT_ENTRY_NORMAL};
+
+	entry.data = (unsigned char *) buffer->data;
+	entry.length = (size_t) buffer->len;
+	return entry;
+}
+
+/* Makes `self` the only voter.  The others are dropped, or are added again as learners. */
+static void
+change_configuration(struct raft_config *config, raft_id self, bool keeps_others)
+{
+	int			n = 0;
+
+	for (int i = 0; i < config->n_members; i++)
+	{
+		struct raft_member member = config->members[i];
+
+		if (member.id == self)
+			member.role = member.target_role = RAFT_VOTER;
+		else if (!keeps_others || member.role == RAFT_ROLE_NONE)
+			continue;
+		else
+		{
+			member.role = RAFT_LEARNER;
+			member.target_role = member.target_role == RAFT_WITNESS ? RAFT_WITNESS : RAFT_LEARNER;
+			member.incarnation = config->index;
+		}
+		member.old_role = RAFT_ROLE_NONE;
+		config->members[n++] = member;
+	}
+	config->n_members = n;
+	config->joint = 0;
 }
 
 /* ----------------------------------------------------------------

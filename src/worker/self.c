@@ -43,6 +43,7 @@ pgraft_self_admission(PgraftNode *node)
 		.incarnation = node->identity.incarnation,
 		.failure = node->state == PGRAFT_WORKER_FAILED ? node->failure : NULL,
 		.removed = node->state == PGRAFT_WORKER_REMOVED,
+		.successor = node->identity.successor,
 		.has_data = (node->lost || node->lost_cluster != 0) && pgraft_ha_mode,
 		.data_cluster = node->lost_cluster,
 		.now = node->now,

@@ -214,7 +214,14 @@ step_operation(PgraftNode *node, PgraftOperation *op)
 								node->failure);
 		return;
 	}
-	if (node->state == PGRAFT_WORKER_REMOVED && op->kind != PGRAFT_REQUEST_LOG_READ)
+	if (node->identity.successor != 0 && op->kind != PGRAFT_REQUEST_LOG_READ &&
+		op->kind != PGRAFT_REQUEST_TASK)
+	{
+		pgraft_operation_fail(node, op, "Another site has taken over.");
+		return;
+	}
+	if (node->state == PGRAFT_WORKER_REMOVED && node->identity.successor == 0 &&
+		op->kind != PGRAFT_REQUEST_LOG_READ)
 	{
 		if (op->phase == PGRAFT_PHASE_COMMITTING)
 			op->index = raft_get_config(node->raft)->index;

@@ -18,7 +18,8 @@
  * text: whether the server works as a member should, whether a setting waits for a
  * restart (both 0 or 1), and the last task as task.h describes it.  That to PGRAFT_TASK_POSITION
  * has three numbers: the epoch and the end of the WAL, and the last index of the consensus log.
- * Each is 0 if it is unknown.
+ * Each is 0 if it is unknown.  The index of the answer to PGRAFT_TASK_TAKE_OVER is 1 if the member
+ * accepts (takeover.c).
  *
  * A member of an older release answers that it is not the leader, or that it does not
  * understand.
@@ -48,7 +49,8 @@
 
 static bool is_question(uint64 wanted);
 static void give_up(PgraftNode *node, PgraftOperation *op);
-static PgraftResult take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size);
+static PgraftResult take_task(PgraftNode *node, raft_id from, uint64 wanted, uint64 *id,
+							  char *detail, size_t size);
 static const char *find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local);
 static void describe(const PgraftHaLocal *local, char *text, size_t size);
 static void describe_position(char *text, size_t size);
@@ -71,7 +73,7 @@ pgraft_task_step(PgraftNode *node, PgraftOperation *op)
 		return;					/* its backend has gone */
 	else if (op->argument == node->identity.node_id)
 	{
-		PgraftResult result = take_task(node->identity.node_id, op->argument2, &id, detail,
+		PgraftResult result = take_task(node, node->identity.node_id, op->argument2, &id, detail,
 										sizeof(detail));
 
 		op->index = id;
@@ -116,7 +118,7 @@ pgraft_task_requested(PgraftNode *node, raft_id from, const PgraftWireRequest *r
 {
 	char		detail[PGRAFT_TASK_LINE_SIZE] = "";
 	uint64		id = 0;
-	PgraftResult result = take_task(from, request->argument, &id, detail, sizeof(detail));
+	PgraftResult result = take_task(node, from, request->argument, &id, detail, sizeof(detail));
 
 	pgraft_send_reply(node, from, request->request, result, id, detail);
 }
@@ -127,7 +129,7 @@ pgraft_task_requested(PgraftNode *node, raft_id from, const PgraftWireRequest *r
  */
 
 static PgraftResult
-take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size)
+take_task(PgraftNode *node, raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size)
 {
 	int			kind = (int) (wanted & ~(uint64) PGRAFT_TASK_FORCE);
 	PgraftHaLocal local;
@@ -144,6 +146,8 @@ take_task(raft_id from, uint64 wanted, uint64 *id, char *detail, size_t size)
 		strlcpy(detail, "That server does not run in HA mode.", size);
 		return PGRAFT_RESULT_REFUSED;
 	}
+	if (wanted == PGRAFT_TASK_TAKE_OVER)
+		return pgraft_takeover_request(node, id, detail, size);
 	pgraft_ha_read_local(&local);
 	if (kind == PGRAFT_TASK_NONE)
 	{

@@ -515,6 +515,7 @@ pgraft_turn_housekeeping(PgraftNode *node)
 		pgraft_node_restart_as_copy(node);
 	pgraft_moved_watch(node);
 	pgraft_replaced_watch(node);
+	pgraft_takeover_step(node);
 	if (node->raft == NULL || node->installing)
 		return;
 	raft_status(node->raft, &status);

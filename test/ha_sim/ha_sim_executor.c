@@ -355,6 +355,7 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 		case PGRAFT_ROLE_OPEN_ARCHIVE:
 		case PGRAFT_ROLE_CONNECT:
 		case PGRAFT_ROLE_KEEP_FOLLOWING:
+		case PGRAFT_ROLE_COUNT_SURPLUS:
 			break;
 		case PGRAFT_ROLE_REPORT:
 			check_report(world, server, &action->command);

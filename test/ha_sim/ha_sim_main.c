@@ -221,7 +221,8 @@ print_statistics(void)
 	for (int kind = PGRAFT_HA_MEMBER; kind <= PGRAFT_HA_LAST_KIND; kind++)
 	{
 		printf(" %s=%lu", pgraft_ha_command_name(kind), applied_commands[kind]);
-		missing += applied_commands[kind] == 0 && kind < PGRAFT_HA_TAKEOVER && (kind < PGRAFT_HA_SOURCE || kind > PGRAFT_HA_LEAVE_SOURCE);
+		missing += applied_commands[kind] == 0 && kind < PGRAFT_HA_TAKEOVER &&
+			(kind < PGRAFT_HA_SOURCE || kind > PGRAFT_HA_LEAVE_SOURCE);
 	}
 	putchar('\n');
 	return missing;

@@ -218,8 +218,9 @@ on_peer_down(void *context, raft_id peer, int refused)
 }
 
 static inline void
-on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status)
+on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status, raft_u64 cluster_uid)
 {
+	(void) cluster_uid;
 	((Member *) context)->n_hello_refused[peer]++;
 	((Member *) context)->hello_refused_status = status;
 }

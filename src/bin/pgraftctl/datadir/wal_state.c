@@ -20,6 +20,7 @@
 
 #include "pgraft/copy.h"
 #include "pgraft/restored.h"
+#include "pgraft/takeover.h"
 
 #include "datadir/datadir.h"
 
@@ -27,7 +28,8 @@
 
 /* "rejoin" is last: until it is removed, a repair counts as interrupted. */
 const char *const ctl_wal_state_files[] = {
-	PGRAFT_ENDPOINTS_FILE, PGRAFT_RESTORED, PGRAFT_WAL_STATE_FILE, PGRAFT_DISCARDED_WAL_FILE, "promotion", "position", "rejoin", NULL
+	PGRAFT_ENDPOINTS_FILE, PGRAFT_RESTORED, PGRAFT_WAL_STATE_FILE, PGRAFT_DISCARDED_WAL_FILE,
+	PGRAFT_RETURNED_FILE, "promotion", "position", "rejoin", NULL
 };
 
 char *

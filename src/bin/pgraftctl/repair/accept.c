@@ -70,6 +70,7 @@ run(CtlOptions *options)
 		was_removed = identity.removed;
 		identity.replaced_by = 0;
 		identity.removed = false;
+		identity.successor = 0;
 		memset(&error, 0, sizeof(error));
 		code = pgraft_storage_write_identity(&io, directory, &identity, &error);
 	}
@@ -96,7 +97,12 @@ confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_t
 					 psprintf("\"pgraftctl recover\" has replaced cluster \"%s\" of member %u, and member %u belongs to the new one.  The old cluster lacks the data written to the new one.  If a member of the new cluster starts again, it is a second primary and can stop the old cluster.  Are they all stopped, and their directories emptied?",
 							  identity->cluster_id, identity->node_id, identity->replaced_by)))
 		return false;
-	if (identity->removed &&
+	if (identity->successor != 0 &&
+		!ctl_confirm(options,
+					 psprintf("Another site has taken over cluster \"%s\" of member %u.  If that site still works, it will stop this member again.  Should the member forget the takeover?",
+							  identity->cluster_id, identity->node_id)))
+		return false;
+	if (identity->removed && identity->successor == 0 &&
 		!ctl_confirm(options,
 					 psprintf("Member %u was told that it was removed from cluster \"%s\".  If that is true, the other members will tell it again.  Should it forget its removal?",
 							  identity->node_id, identity->cluster_id)))

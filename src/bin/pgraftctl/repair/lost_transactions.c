@@ -27,6 +27,8 @@
 #include "common/file_utils.h"
 #include "common/relpath.h"
 
+#include "pgraft/takeover.h"
+
 #include "repair/repair.h"
 #include "util/spawn.h"
 
@@ -54,6 +56,15 @@ ctl_record_discarded_wal(const char *data_directory, const CtlSource *source)
 			pg_fatal("could not record that the data in \"%s\" must be kept", data_directory);
 		return;
 	}
+}
+
+bool
+ctl_is_held(const char *data_directory)
+{
+	struct stat status;
+
+	return stat(psprintf("%s/" PGRAFT_RETURNED_FILE, ctl_consensus_directory(data_directory)), &status) == 0 &&
+		status.st_size == 0;
 }
 
 bool

@@ -112,6 +112,8 @@ ctl_rejoin(const CtlOptions *options, bool running)
 
 	if (running && !decide_to_copy(options, &code))
 		return code;
+	if (ctl_is_held(options->data_directory))
+		pg_log_warning("this server may have acknowledged commits after another site had taken over");
 	ctl_warn_of_slots_at_repair(options->data_directory);
 	if (!ctl_confirm_local(options, ctl_will_keep_old_data(options) ?
 						   "This replaces the data of {server} with the primary's, and keeps a copy of the old data.  Continue?" :

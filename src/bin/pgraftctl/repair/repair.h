@@ -247,6 +247,9 @@ extern bool ctl_refuse_witness(const char *data_directory);
  */
 extern void ctl_record_discarded_wal(const char *data_directory, const CtlSource *source);
 
+/* Returns whether the server has returned after a takeover, and only an operator may have it repaired. */
+extern bool ctl_is_held(const char *data_directory);
+
 /* Returns whether a repair would first copy the old data aside. */
 extern bool ctl_will_keep_old_data(const CtlOptions *options);
 

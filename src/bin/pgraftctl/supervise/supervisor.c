@@ -23,6 +23,7 @@
  *
  * It does not repair a server that an administrator restored to a point in time.  That data
  * is older than the cluster's on purpose, and a repair would throw it away.
+ * Nor does it repair one that may have acknowledged commits after another site's takeover.
  *
  * It restarts the server, or copies its data again, when the cluster requests that (supervise/perform.c).
  *
@@ -453,6 +454,13 @@ publish_status(const CtlOptions *options, const CtlOwn *own, bool stuck, bool re
 	notify_systemd(psprintf("STATUS=%s", status));
 	if (restored)
 		ctl_report_restored(options->data_directory);
+	else if (stuck && ctl_is_held(options->data_directory))
+	{
+		pg_log_warning("the server in \"%s\" may have commits from after a takeover, and is not repaired automatically",
+					   options->data_directory);
+		pg_log_warning_hint("To discard them and keep a copy, stop this supervisor and run: %s rejoin -D %s",
+							ctl_program(), ctl_shell_word(options->data_directory));
+	}
 	else if (stuck)
 		pg_log_info("the server in \"%s\" cannot stream from the primary, repairing it with the primary's data",
 					options->data_directory);
@@ -476,7 +484,7 @@ find_source(const CtlOptions *options, CtlSource *source)
 	static bool was_busy = false;
 	bool		possible;
 
-	if (!ctl_find_source(options, 0, false, source))
+	if (ctl_is_held(options->data_directory) || !ctl_find_source(options, 0, false, source))
 		return false;
 	possible = ctl_can_repair(options, source, 0);
 	if (source->busy && !was_busy)

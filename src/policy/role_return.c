@@ -1,0 +1,79 @@
+/*-------------------------------------------------------------------------
+ *
+ * role_return.c
+ *	  The decisions of a member that returns after a takeover: what it has lost, and whether it may be
+ *	  repaired without an operator.
+ *
+ * The operator who ordered the takeover has accepted the loss of the commits up to that moment, but not of
+ * later ones.  Only clocks can tell the two apart, because the sites had no contact.  So a commit shortly
+ * before the takeover counts as a later one, and so does WAL that cannot be read.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/role_return.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/takeover.h"
+
+#include "role_internal.h"
+
+static bool needs_operator(const RoleStep *step, const PgraftSurplus *surplus);
+
+/* The count goes into the history first, because a repair destroys what was counted. */
+bool
+pgraft_role_account_for_return(RoleStep *step, bool end_counts)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaWalEnd *wal = &step->in->wal;
+	PgraftRoleAction *out = step->out;
+	PgraftSurplus surplus;
+	PgraftHaLossCommand loss;
+
+	memset(&surplus, 0, sizeof(surplus));
+	surplus.is_known = end_counts &&
+		pgraft_ha_check_wal(document, wal->epoch, wal->tag, wal->timeline, wal->lsn) ==
+		PGRAFT_HA_MEMBER_STREAMING;
+	if (end_counts && !surplus.is_known)
+	{
+		out->lsn = pgraft_ha_fork_from(document, wal->epoch, &out->timeline);
+		if (out->lsn != 0 && pgraft_role_first(step, PGRAFT_ROLE_COUNT_SURPLUS))
+			return false;
+		if (out->lsn != 0)
+			surplus = step->in->standby.surplus;
+		out->lsn = 0;
+	}
+	memset(&loss, 0, sizeof(loss));
+	loss.loss_epoch = out->loss_epoch;
+	loss.commits = surplus.is_known ? (int64) surplus.commits : -1;
+	loss.bytes = surplus.bytes;
+	loss.is_held = out->is_held = needs_operator(step, &surplus);
+	if (!pgraft_ha_knows_loss(document, step->in->id, &loss))
+	{
+		if (pgraft_policy_may_repeat(&step->policy->loss_at, step->in->now))
+			pgraft_role_propose(step, PGRAFT_HA_LOSS)->as.loss = loss;
+		pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "reporting what the takeover has lost");
+		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_NEAR_MS);
+		return false;
+	}
+
+	/* a copy is kept even if the history no longer has the takeover */
+	if (out->loss_epoch == 0)
+		out->loss_epoch = document->epoch;
+	return true;
+}
+
+/* Returns whether this member may have commits whose loss no operator has accepted. */
+static bool
+needs_operator(const RoleStep *step, const PgraftSurplus *surplus)
+{
+	const PgraftHaEpoch *takeover = pgraft_ha_takeover_after(step->document, step->in->wal.epoch);
+
+	if (!surplus->is_known)
+		return true;
+	return surplus->last_commit_at != 0 &&
+		(takeover == NULL || surplus->last_commit_at >= takeover->began_at - PGRAFT_TAKEOVER_CLOCK_MARGIN);
+}

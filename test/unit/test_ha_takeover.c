@@ -1,0 +1,324 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_ha_takeover.c
+ *	  The decisions of a takeover: who takes over, which cluster wins, who stops, and who waits for an
+ *	  operator.
+ *
+ * The seeded test splits one cluster into several.  Each part has a document of its own, and has failovers
+ * without knowing of the others.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/role_policy.h"
+#include "pgraft/takeover.h"
+#include "pgraft/version.h"
+
+#include "ha_fixture.h"
+#include "tap.h"
+
+#define OLD_CLUSTER UINT64CONST(0xABCDEF0512345678)
+#define TAKEOVER_AT INT64CONST(100000000)
+#define N_MEMBERS 6				/* 1 and 2 are at the primary's site */
+#define SEEDS 2000
+
+/* One side of a split. */
+typedef struct Part
+{
+	PgraftHaDocument document;
+	uint64		number;
+	uint32		primary;
+	uint64		first_epoch;	/* of its own */
+	uint32		first_timeline;
+} Part;
+
+static uint64 random_state;
+
+static uint32
+draw(uint32 below)
+{
+	random_state = random_state * UINT64CONST(6364136223846793005) + UINT64CONST(1442695040888963407);
+	return (uint32) (random_state >> 33) % below;
+}
+
+static void
+begin_sites(void)
+{
+	begin_alone(N_MEMBERS);
+	document.format_version = PGRAFT_SINCE_SITES;
+	for (uint32 id = 1; id <= N_MEMBERS; id++)
+	{
+		PgraftHaCommand command = make(PGRAFT_HA_ROLE_FLAGS, id);
+
+		command.as.role_flags.role_flags = PGRAFT_HA_STANDBY_SITES;
+		strcpy(command.as.role_flags.site, id <= 2 ? "east" : id <= 4 ? "west" : "north");
+		(void) apply(command);
+	}
+}
+
+/* Lets the chosen member report the last primary's WAL up to `lsn`, and promotes it. */
+static void
+complete_epoch(uint32 id, uint64 lsn)
+{
+	const PgraftHaEpoch *last = pgraft_ha_find_epoch(&document, document.primary_epoch);
+	PgraftHaCommand command = make(PGRAFT_HA_REPORT, id);
+
+	command.as.report.wal = (PgraftHaWalEnd) {last->epoch, last->tag, last->timeline, lsn};
+	(void) apply(command);
+	(void) promoted(id, pgraft_ha_taken_timeline(&document) + 1, lsn, 1 + draw(1000000));
+}
+
+static void
+take_over(uint32 id, uint32 steps, uint64 lsn)
+{
+	PgraftHaCommand command = make(PGRAFT_HA_TAKEOVER, id);
+
+	command.time = TAKEOVER_AT;
+	command.as.takeover.steps = steps;
+	(void) apply(command);
+	complete_epoch(id, lsn);
+}
+
+/*
+ * Runs the turns of a member that has returned, and applies what it proposes.  Returns its last action,
+ * and sets *counted_from if it was to count its surplus.
+ */
+static PgraftRoleAction
+run_returned(uint32 id, PgraftHaWalEnd wal, PgraftSurplus surplus, uint64 confirmed, uint64 *counted_from)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = {.id = id, .document = &document, .loaded = true,
+		.in_recovery = true, .has_returned = true,
+	.system_identifier = FIXTURE_SYSTEM_IDENTIFIER, .wal = wal, .confirmed_lsn = confirmed};
+	PgraftRoleAction action;
+
+	input.standby.search = PGRAFT_SEARCH_FOUND;
+	input.standby.end_is_known = input.standby.is_consistent = true;
+	for (input.now = 1000; input.now <= 3000; input.now += 1000)
+	{
+		input.performed = 0;
+		do
+		{
+			pgraft_role_step(&policy, &input, &action);
+			input.performed |= 1u << action.kind;
+			if (action.kind == PGRAFT_ROLE_COUNT_SURPLUS)
+			{
+				input.standby.surplus = surplus;
+				*counted_from = action.lsn;
+			}
+		} while (pgraft_role_is_partial(action.kind) && action.kind != PGRAFT_ROLE_CUT_WAL);
+		if (action.kind != PGRAFT_ROLE_WAIT)
+			break;
+		action.command.incarnation = id;
+		if (action.proposes)
+			(void) apply(action.command);
+	}
+	return action;
+}
+
+static uint32
+choose(PgraftTakeoverCandidate a, PgraftTakeoverCandidate b)
+{
+	PgraftTakeoverCandidate forward[] = {a, b};
+	PgraftTakeoverCandidate backward[] = {b, a};
+	int			first = pgraft_takeover_choose(forward, 2);
+
+	return first >= 0 && pgraft_takeover_choose(backward, 2) == 1 - first ? forward[first].id : 0;
+}
+
+#define HAS(...) ((PgraftTakeoverCandidate) {__VA_ARGS__})
+
+static void
+test_choice(void)
+{
+	is_u64(choose(HAS(3, 1, 900, false, 50), HAS(4, 2, 500, false, 50)), 4, "the newer epoch takes over");
+	is_u64(choose(HAS(3, 1, 500, false, 99), HAS(4, 1, 501, true, 0)), 4, "more WAL counts more than priority and delay");
+	is_u64(choose(HAS(3, 1, 500, true, 99), HAS(4, 1, 500, false, 0)), 4, "a delayed member comes last among equals");
+	is_u64(choose(HAS(3, 1, 500, false, 1), HAS(4, 1, 500, false, 2)), 4, "the priority decides among equals");
+	is_u64(choose(HAS(3, 1, 500, false, 1), HAS(4, 1, 500, false, 1)), 3, "the id breaks the last tie");
+	is_u64(choose(HAS(3, 9, 0, false, 99), HAS(4, 1, 500, false, 1)), 4, "a member without a position is not chosen");
+	ok(pgraft_takeover_choose(&HAS(3, 9, 0, false, 99), 1) < 0, "nobody takes over if nobody answers");
+}
+
+static void
+test_obstacles(void)
+{
+	begin_sites();
+	ok(pgraft_takeover_obstacle(&document, 3, false) == NULL, "a member of a standby site may take over");
+	ok(pgraft_takeover_obstacle(&document, 2, false) != NULL, "a member of the primary's site may not take over");
+	ok(pgraft_takeover_obstacle(&document, 2, true) == NULL, "a member that a takeover has stopped may take over");
+	ok(pgraft_takeover_obstacle(&document, 9, true) != NULL, "a witness may not take over");
+	document.format_version--;
+	ok(pgraft_takeover_obstacle(&document, 3, false) != NULL, "no takeover while older members would misread it");
+	document.format_version++;
+	document.members[0].role_flags = 0;
+	ok(pgraft_takeover_obstacle(&document, 3, true) != NULL, "no takeover without standby sites");
+}
+
+static void
+test_stops(void)
+{
+	uint64		first = pgraft_takeover_cluster(OLD_CLUSTER, 1, 7);
+	uint64		second = pgraft_takeover_cluster(OLD_CLUSTER, 2, 5);
+	uint64		equal = pgraft_takeover_cluster(OLD_CLUSTER, 1, 8);
+	uint64		drill = OLD_CLUSTER + (UINT64CONST(1) << PGRAFT_GENERATION_SHIFT);
+	uint32		steps;
+
+	ok(pgraft_takeover_stops(true, OLD_CLUSTER, 0, first), "a member stops for a takeover");
+	ok(!pgraft_takeover_stops(false, OLD_CLUSTER, 0, first), "nothing stops a cluster without standby sites");
+	ok(!pgraft_takeover_stops(true, OLD_CLUSTER, 0, drill), "a drill by \"recover\" stops nobody");
+	ok(!pgraft_takeover_stops(true, OLD_CLUSTER, 0, first ^ UINT64CONST(1) << 63), "a takeover of another cluster stops nobody");
+	ok(!pgraft_takeover_stops(true, first, 0, first), "a takeover does not stop itself");
+	ok(!pgraft_takeover_stops(true, drill & ~UINT64CONST(0xFFFFFF00), 0, first), "a takeover does not stop a drill of its generation");
+	ok(pgraft_takeover_wins(equal, first) && !pgraft_takeover_wins(first, equal), "one of two takeovers with equal steps wins");
+	ok(pgraft_takeover_stops(false, OLD_CLUSTER, first, second) &&
+	   !pgraft_takeover_stops(true, OLD_CLUSTER, second, first),
+	   "a stopped member waits for the better of two takeovers");
+	begin_sites();
+	steps = pgraft_takeover_steps(&document, 1, OLD_CLUSTER, second);
+	ok(pgraft_takeover_wins(pgraft_takeover_cluster(OLD_CLUSTER, steps, 0), second),
+	   "a stopped member that takes over wins over its successor");
+}
+
+static void
+test_return(void)
+{
+	PgraftHaWalEnd wal = {1, 11, 2, 900};
+	PgraftSurplus earlier = {true, 600, 4, TAKEOVER_AT - PGRAFT_TAKEOVER_CLOCK_MARGIN - 1};
+	PgraftSurplus doubtful = {true, 600, 4, TAKEOVER_AT - PGRAFT_TAKEOVER_CLOCK_MARGIN};
+	uint64		from = 0;
+	PgraftRoleAction action;
+	PgraftHaEpoch *entry;
+
+	begin_sites();
+	take_over(3, 1, 300);
+	entry = &document.history[document.n_history - 1];
+	action = run_returned(4, (PgraftHaWalEnd) {1, 11, 2, 300}, earlier, 300, &from);
+	ok(action.kind == PGRAFT_ROLE_FOLLOW && from == 0 && !entry->is_counted, "a member with no surplus follows");
+	action = run_returned(1, wal, earlier, 900, &from);
+	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && !action.is_held && action.loss_epoch == entry->epoch,
+	   "commits from before the takeover are discarded automatically, with a copy");
+	ok(from == 300 && entry->lost_commits == 4 && entry->lag == 600, "the history has the loss before the repair");
+	ok(run_returned(1, wal, doubtful, 900, &from).is_held && document.members[0].is_held,
+	   "a commit within the margin of the clocks holds the member");
+	ok(!run_returned(1, wal, (PgraftSurplus) {true, 600, 0, 0}, 900, &from).is_held, "WAL without commits holds nobody");
+	ok(run_returned(1, wal, (PgraftSurplus) {false, 10, 9, 0}, 900, &from).is_held &&
+	   entry->lost_commits == 4,
+	   "WAL that cannot be read holds the member, and is not counted");
+	ok(run_returned(1, wal, earlier, 950, &from).is_held, "a member that has lost WAL is held");
+	ok(run_returned(1, (PgraftHaWalEnd) {5000, 3, 70, 900}, earlier, 900, &from).is_held,
+	   "a member with a newer epoch than the cluster's is held");
+	entry->is_takeover = false;
+	entry->reason[0] = '\0';
+	action = run_returned(1, wal, earlier, 900, &from);
+	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && action.is_held && action.loss_epoch != 0,
+	   "a member is held and keeps a copy if the history lacks the takeover");
+	(void) plain(PGRAFT_HA_FORCE, 2);
+	ok(run_returned(1, wal, earlier, 900, &from).kind == PGRAFT_ROLE_WAIT, "a member that has returned does not report");
+	ok(run_returned(2, wal, earlier, 900, &from).kind == PGRAFT_ROLE_REPORT, "it reports if an operator has chosen it");
+}
+
+/* Splits the cluster into the old site and up to four takeovers.  Returns the number of parts. */
+static int
+split(Part *parts)
+{
+	static PgraftHaDocument common;
+	uint64		number = OLD_CLUSTER + ((uint64) draw(PGRAFT_GENERATIONS - 6) << PGRAFT_GENERATION_SHIFT);
+	int			n = 0;
+
+	begin_sites();
+	common = document;
+	for (uint32 id = 2; id <= N_MEMBERS; id++)
+	{
+		uint32		steps = pgraft_takeover_steps(&common, id, number, 0);
+		Part	   *part = &parts[n];
+
+		if (id > 2 && draw(2) == 0)
+			continue;
+		document = common;
+		part->primary = id;
+		part->number = id > 2 ? pgraft_takeover_cluster(number, steps, draw(1000000)) : number;
+		if (id > 2)
+			take_over(id, steps, 200 + draw(100));
+		part->first_epoch = document.epoch;
+		part->first_timeline = pgraft_ha_last_timeline(&document);
+		for (uint32 failovers = draw(PGRAFT_TIMELINES_PER_STEP); failovers > 0; failovers--)
+		{
+			(void) plain(PGRAFT_HA_FORCE, id);
+			complete_epoch(id, document.primary_lsn + 200);
+		}
+		part->document = document;
+		n++;
+	}
+	return n;
+}
+
+/* Lets a part meet the winner, which is the fixture's document.  Returns what is wrong, or NULL. */
+static const char *
+meet(const Part *loser)
+{
+	const PgraftHaEpoch *last = pgraft_ha_find_epoch(&loser->document, loser->document.epoch);
+	PgraftHaWalEnd wal = {last->epoch, last->tag, last->timeline, last->fork_lsn + 1000};
+	PgraftSurplus surplus = {true, 1000, 1 + draw(9), TAKEOVER_AT - 10000000 + draw(20000000)};
+	uint64		from = 0;
+	PgraftRoleAction action = run_returned(loser->primary, wal, surplus, wal.lsn, &from);
+
+	if (action.kind != PGRAFT_ROLE_AWAIT_REPAIR || action.needed_repair != PGRAFT_HA_MEMBER_REWIND ||
+		action.loss_epoch == 0)
+		return "the loser is not rewound with a copy";
+	if (surplus.last_commit_at >= TAKEOVER_AT && !action.is_held)
+		return "a commit from after the takeover is discarded without an operator";
+	if (from != pgraft_ha_takeover_after(&document, 0)->fork_lsn)
+		return "the count does not begin at the fork";
+	return pgraft_ha_takeover_after(&document, 0)->lost_commits < surplus.commits ? "the history lacks the loss" : NULL;
+}
+
+/* Returns what is wrong after one split, or NULL. */
+static const char *
+run_seed(void)
+{
+	static Part parts[N_MEMBERS];
+	int			n = split(parts);
+
+	document = parts[n - 1].document;
+	for (int a = 0; a < n - 1; a++)
+	{
+		const char *wrong = meet(&parts[a]);
+
+		if (wrong != NULL)
+			return wrong;
+		for (int b = a + 1; b < n; b++)
+		{
+			if (!pgraft_takeover_stops(true, parts[a].number, 0, parts[b].number) ||
+				pgraft_takeover_stops(true, parts[b].number, 0, parts[a].number))
+				return "not exactly one of two clusters stops";
+			if (pgraft_ha_last_timeline(&parts[a].document) >= parts[b].first_timeline ||
+				parts[a].document.epoch >= parts[b].first_epoch)
+				return "the winner's epochs and timelines are not above the loser's";
+		}
+	}
+	return NULL;
+}
+
+int
+main(void)
+{
+	const char *wrong = NULL;
+	int			seed;
+
+	test_choice();
+	test_obstacles();
+	test_stops();
+	test_return();
+	for (seed = 1; seed <= SEEDS && wrong == NULL; seed++)
+	{
+		random_state = (uint64) seed;
+		wrong = run_seed();
+	}
+	if (!ok(wrong == NULL, "split clusters share no number, exactly one wins, and the others return safely"))
+		printf("#   seed %d: %s\n", seed - 1, wrong);
+	return tap_done();
+}
