@@ -218,7 +218,7 @@ drivers:
 .PHONY: test-neighbours
 test-neighbours: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps neighbours
-	@PGRAFT_NEIGHBOURS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/migration/17* t/backup/173* t/clients/174*)" JOBS=$(or $(JOBS),1) tap
+	@PGRAFT_NEIGHBOURS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/migration/17* t/backup/173* t/clients/174* t/sites/396*)" JOBS=$(or $(JOBS),1) tap
 
 .PHONY: test-etcd-clients
 test-etcd-clients: deps

@@ -9,17 +9,22 @@
 -- must use no operator, and call only its own functions, until it has set the search_path.
 -- Replace views, so that the views and privileges of users stay.
 
-ALTER TYPE pgraft_ha_history_row ADD ATTRIBUTE loss_accepted boolean;
+ALTER TYPE pgraft_ha_history_row ADD ATTRIBUTE loss_accepted boolean, ADD ATTRIBUTE takeover boolean,
+	ADD ATTRIBUTE lost_commits bigint;
 CREATE OR REPLACE VIEW pgraft_history AS
 	SELECT * FROM pgraft_ha_history();
 COMMENT ON VIEW pgraft_history IS
 'The newest 64 epochs, oldest first: each failover and switchover with its cause.
 began_at and ended_at come from the clocks of different servers.
 If loss_accepted is true, possible_loss is a lower bound, and null means that the loss is unknown.  It
-refers to recorded_at of pg_stat_pgraft_ha.  WAL that the old primary wrote later is lost, too.';
+refers to recorded_at of pg_stat_pgraft_ha.  WAL that the old primary wrote later is lost, too.
+After a takeover, the members that return correct possible_loss, and set lost_commits.';
 COMMENT ON COLUMN pgraft_history.possible_loss IS 'Bytes of WAL that the new primary is known to lack, or null.';
 COMMENT ON COLUMN pgraft_history.loss_accepted IS
 'Whether the primary was chosen although it may lack acknowledged commits: in async mode, or with allow_data_loss.';
+COMMENT ON COLUMN pgraft_history.takeover IS 'Whether a standby site took over without a majority.';
+COMMENT ON COLUMN pgraft_history.lost_commits IS
+'Commits that a takeover has lost: the most that any returned member has counted.  Null if unknown.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.lsn IS 'End of the WAL on this server''s disk, or null if it is unknown.';
 
 COMMENT ON FUNCTION pgraft_switchover(integer, timestamptz) IS
@@ -197,6 +202,24 @@ SQLSTATE 55000: not in HA mode, or no member of the site can become the primary
          42704: no such site.';
 REVOKE EXECUTE ON FUNCTION pgraft_site_candidate(text) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_site_candidate(text) TO pgraft_monitor;
+
+CREATE FUNCTION pgraft_take_over(node_id integer)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_take_over'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_take_over(integer) IS
+'Asks a member of a standby site to take over without a majority.  Data that it lacks is lost.
+Returns true if the member accepts or is the primary already, and does not wait for the promotion.
+Returns false and changes nothing if the member has a majority: use pgraft_failover() then.
+The old site may accept writes until it is reached.  ROLLBACK does not undo this command.
+SQLSTATE 55000: not in HA mode, or the member cannot take over
+         22023: invalid node id
+         42704: no such member
+         57P03: the member does not answer
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_take_over(integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_take_over(integer) TO pgraft_admin;
 
 CREATE FUNCTION pgraft_health_findings(
 	OUT check_name text, OUT status text, OUT code text, OUT node_id integer, OUT detail text, OUT hint text)

@@ -183,6 +183,24 @@ SQLSTATE 55000: the member runs an older release, or not preloaded
 REVOKE EXECUTE ON FUNCTION pgraft_node_position(integer) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_node_position(integer) TO pgraft_admin;
 
+CREATE FUNCTION pgraft_take_over(node_id integer)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_take_over'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_take_over(integer) IS
+'Asks a member of a standby site to take over without a majority.  Data that it lacks is lost.
+Returns true if the member accepts or is the primary already, and does not wait for the promotion.
+Returns false and changes nothing if the member has a majority: use pgraft_failover() then.
+The old site may accept writes until it is reached.  ROLLBACK does not undo this command.
+SQLSTATE 55000: not in HA mode, or the member cannot take over
+         22023: invalid node id
+         42704: no such member
+         57P03: the member does not answer
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_take_over(integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_take_over(integer) TO pgraft_admin;
+
 CREATE FUNCTION pgraft_is_primary()
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'pgraft_sql_is_primary'

@@ -242,7 +242,8 @@ GRANT SELECT ON pg_stat_pgraft_ha_members TO pgraft_monitor;
 CREATE TYPE pgraft_ha_history_row AS (
 	epoch bigint, reason text, old_primary integer, new_primary integer, promoted boolean,
 	began_at timestamptz, ended_at timestamptz, duration double precision, timeline bigint,
-	fork_lsn pg_lsn, possible_loss bigint, cause text, loss_accepted boolean);
+	fork_lsn pg_lsn, possible_loss bigint, cause text, loss_accepted boolean, takeover boolean,
+	lost_commits bigint);
 CREATE FUNCTION pgraft_ha_history()
 RETURNS SETOF pgraft_ha_history_row
 AS 'MODULE_PATHNAME', 'pgraft_sql_ha_history'
@@ -259,7 +260,8 @@ COMMENT ON VIEW pgraft_history IS
 'The newest 64 epochs, oldest first: each failover and switchover with its cause.
 began_at and ended_at come from the clocks of different servers.
 If loss_accepted is true, possible_loss is a lower bound, and null means that the loss is unknown.  It
-refers to recorded_at of pg_stat_pgraft_ha.  WAL that the old primary wrote later is lost, too.';
+refers to recorded_at of pg_stat_pgraft_ha.  WAL that the old primary wrote later is lost, too.
+After a takeover, the members that return correct possible_loss, and set lost_commits.';
 COMMENT ON COLUMN pgraft_history.epoch IS 'Number of the epoch.';
 COMMENT ON COLUMN pgraft_history.reason IS 'Why the epoch began, as text for people.';
 COMMENT ON COLUMN pgraft_history.old_primary IS 'Id of the primary before the epoch.';
@@ -276,4 +278,7 @@ COMMENT ON COLUMN pgraft_history.cause IS
 'Why the epoch began, as a stable code.  It is unknown if an older release began the epoch.';
 COMMENT ON COLUMN pgraft_history.loss_accepted IS
 'Whether the primary was chosen although it may lack acknowledged commits: in async mode, or with allow_data_loss.';
+COMMENT ON COLUMN pgraft_history.takeover IS 'Whether a standby site took over without a majority.';
+COMMENT ON COLUMN pgraft_history.lost_commits IS
+'Commits that a takeover has lost: the most that any returned member has counted.  Null if unknown.';
 GRANT SELECT ON pgraft_history TO pgraft_monitor;

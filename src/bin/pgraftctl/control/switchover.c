@@ -100,6 +100,14 @@ static const CtlOption loss_option = {
 	.kind = CTL_VALUE_FLAG, .variable = &allow_data_loss
 };
 
+static const char *takeover_site = NULL;
+
+static const CtlOption takeover_option = {
+	.name = "site", .argument = "NAME",
+	.text = "promote the best member of this standby site, also without a majority",
+	.kind = CTL_VALUE_TEXT, .variable = &takeover_site
+};
+
 const CtlCommand ctl_cmd_failover = {
 	.name = "failover",
 	.group = CTL_GROUP_PRIMARY,
@@ -109,9 +117,13 @@ const CtlCommand ctl_cmd_failover = {
 	"acknowledged transaction is lost.  With `--allow-data-loss`, member `ID` becomes the "
 	"primary even if it lacks acknowledged transactions.  The command first shows how much WAL "
 	"each member has.\n"
+	"With `--site` and `--allow-data-loss`, a standby site takes over: its member with the most WAL becomes "
+	"the primary.  The old site may accept writes until it is reached or switched off.  If the command is "
+	"interrupted, repeat it.\n"
 	"`ID` is the number or the name of a member.",
 	.example = "failover -h db2",
-	.options = {CTL_OPTS_CONNECTION, &loss_option, &ctl_opt_yes},
+	.see = "[disaster recovery](../operate/disaster-recovery.md)",
+	.options = {CTL_OPTS_CONNECTION, &takeover_option, &loss_option, &ctl_opt_yes},
 	.run = run_failover
 };
 
@@ -273,6 +285,15 @@ run_failover(CtlOptions *options)
 	const char *target = options->arguments[0];
 	PGconn	   *connection;
 
+	if (takeover_site != NULL && target != NULL)
+		return ctl_wrong_usage("option --site cannot be used together with a member");
+	if (takeover_site != NULL && !allow_data_loss)
+		return ctl_wrong_usage("option --site needs --allow-data-loss, because a standby site may lack acknowledged transactions");
+	if (takeover_site != NULL)
+	{
+		ctl_take_over(ctl_connect_to_cluster(options), options, takeover_site);
+		return CTL_OK;
+	}
 	if (allow_data_loss && target == NULL)
 		return ctl_wrong_usage("option --allow-data-loss needs the member that will become the primary");
 	if (!allow_data_loss && target != NULL)

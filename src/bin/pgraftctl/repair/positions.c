@@ -16,6 +16,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/takeover.h"
+
 #include "repair/repair.h"
 
 #define CONTACT_MS 3000			/* for a server that has just started */
@@ -43,6 +45,7 @@ typedef struct Position
 	const char *name;
 } Position;
 
+static PGresult *read_members(PGconn *connection);
 static void query_position(PGconn *connection, const PGresult *members, int row, Position *position);
 static char *query_connected(PGconn *connection, const char *sql);
 static void print_positions(PGconn *connection, const Position *positions, int n, const Position *target,
@@ -91,19 +94,10 @@ static const char *const members_query =
 void
 ctl_compare_positions(PGconn *connection, const char *target)
 {
-	int64		end = ctl_now_ms() + CONTACT_MS;
 	const Position *chosen = NULL;
-	Position   *positions;
-	PGresult   *members;
+	PGresult   *members = read_members(connection);
+	Position   *positions = pg_malloc0(sizeof(Position) * PQntuples(members));
 
-	/* a server that has just started has no connections to the others yet */
-	while (ctl_now_ms() < end && !ctl_end_requested &&
-		   query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_members WHERE health = 'unreachable'"
-						   " AND pgraft_majority() = 'awaited' LIMIT 1") != NULL)
-		ctl_pause(CTL_POLL_MS);
-	members = ctl_read(connection, members_query, 0, NULL, NULL);
-	ctl_exit_unless(members != NULL);
-	positions = pg_malloc0(sizeof(Position) * PQntuples(members));
 	for (int i = 0; i < PQntuples(members); i++)
 	{
 		query_position(connection, members, i, &positions[i]);
@@ -114,6 +108,51 @@ ctl_compare_positions(PGconn *connection, const char *target)
 	if (chosen != NULL)
 		print_positions(connection, positions, PQntuples(members), chosen,
 						PQgetvalue(members, 0, MEMBER_HAS_WAL)[0] == 't');
+}
+
+const char *
+ctl_compare_site(PGconn *connection, const PGresult *site)
+{
+	PGresult   *members = read_members(connection);
+	Position	positions[PGRAFT_HA_MAX_MEMBERS] = {0};
+	PgraftTakeoverCandidate candidates[PGRAFT_HA_MAX_MEMBERS];
+	int			n = 0;
+	int			best;
+
+	for (int i = 0; i < PQntuples(members); i++)
+		for (int row = 0; row < PQntuples(site) && n < PGRAFT_HA_MAX_MEMBERS; row++)
+		{
+			if (strcmp(PQgetvalue(site, row, 0), PQgetvalue(members, i, MEMBER_ID)) != 0)
+				continue;
+			query_position(connection, members, i, &positions[n]);
+			candidates[n].id = (uint32) strtoul(positions[n].id, NULL, 10);
+			candidates[n].wal_epoch = positions[n].epoch;
+			candidates[n].lsn = positions[n].answers ? positions[n].end : 0;
+			candidates[n].is_delayed = PQgetvalue(site, row, 1)[0] == 't';
+			candidates[n++].priority = (int) strtol(PQgetvalue(site, row, 2), NULL, 10);
+		}
+	best = pgraft_takeover_choose(candidates, n);
+	if (best < 0)
+		return NULL;
+	print_positions(connection, positions, n, &positions[best], true);
+	return positions[best].id;
+}
+
+/* Returns the rows of members_query, or exits. */
+static PGresult *
+read_members(PGconn *connection)
+{
+	int64		end = ctl_now_ms() + CONTACT_MS;
+	PGresult   *members;
+
+	/* a server that has just started has no connections to the others yet */
+	while (ctl_now_ms() < end && !ctl_end_requested &&
+		   query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_members WHERE health = 'unreachable'"
+						   " AND pgraft_majority() = 'awaited' LIMIT 1") != NULL)
+		ctl_pause(CTL_POLL_MS);
+	members = ctl_read(connection, members_query, 0, NULL, NULL);
+	ctl_exit_unless(members != NULL);
+	return members;
 }
 
 /* Fills the position of the member in that row, as far as it can be found out. */

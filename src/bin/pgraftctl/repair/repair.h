@@ -298,4 +298,15 @@ extern void ctl_detect_restore(const char *data_directory);
  */
 extern void ctl_compare_positions(PGconn *connection, const char *target);
 
+/*
+ * Compares the members of a site.  Each row of `site` has a member's number, delay and priority.
+ * Returns the number of the best one, with which the others are compared, or NULL if none answers.
+ */
+extern const char *ctl_compare_site(PGconn *connection, const PGresult *site);
+
+/* ---- takeover.c ---- */
+
+/* After a confirmation, makes the best member of a standby site the primary.  Exits if that fails. */
+extern void ctl_take_over(PGconn *connection, const CtlOptions *options, const char *site);
+
 #endif							/* PGRAFTCTL_REPAIR_H */

@@ -36,7 +36,9 @@ static const char *const data_query = "SELECT *, " NEW_PRIMARY_NAME " FROM pgraf
 static const char *const table_query =
 "SELECT epoch, reason, old_primary, new_primary, " NEW_PRIMARY_NAME ", promoted, began_at, ended_at,"
 " round(duration)::text || ' ms' AS duration, timeline, fork_lsn,"
-" CASE WHEN coalesce((row_to_json(h) ->> 'loss_accepted')::boolean,"
+" CASE WHEN row_to_json(h) ->> 'lost_commits' IS NOT NULL"
+" THEN format('%s commits, %s bytes', row_to_json(h) ->> 'lost_commits', possible_loss)"
+" WHEN coalesce((row_to_json(h) ->> 'loss_accepted')::boolean,"
 " reason = '" PGRAFT_HA_LOSS_ACCEPTED "' OR possible_loss IS NOT NULL)"
 " THEN coalesce('at least ' || nullif(possible_loss, 0)::text || ' bytes', 'unknown') END AS possible_loss,"
 " row_to_json(h) ->> 'cause' AS cause FROM pgraft_history h";
@@ -51,7 +53,8 @@ const CtlCommand ctl_cmd_history = {
 	"`old_primary` and `new_primary` are numbers of members.  `new_primary_name` is empty if "
 	"that member was removed.  `possible_loss` is empty unless acknowledged transactions may "
 	"have been lost: in async mode, or with `--allow-data-loss`.  It counts the WAL that is "
-	"known to be missing, or says `unknown`.  The old primary may have written more.\n"
+	"known to be missing, or says `unknown`.  The old primary may have written more.  "
+	"After a takeover it shows the lost commits once the old site has returned.\n"
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "history -h db1",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},

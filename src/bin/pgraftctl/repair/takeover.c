@@ -1,0 +1,161 @@
+/*-------------------------------------------------------------------------
+ *
+ * takeover.c
+ *	  pgraftctl failover --site: makes the best member of a standby site the primary.
+ *
+ * The command talks to one member, which reaches the others through their consensus ports.  It keeps no
+ * state, and repeats its request until the site has the primary.  So it can be killed and repeated at any
+ * point.
+ *
+ * The chosen member decides how.  Without a majority it takes over (src/worker/takeover.c).  With one, the
+ * command orders an ordinary failover with loss of data.  That is also how a takeover is undone.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/takeover.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "repair/repair.h"
+
+#define TAKEOVER_SECONDS 120	/* includes the replay of received WAL */
+
+static PGresult *read_site(PGconn *connection, const char *site);
+static bool is_done(PGconn *connection, const char *site);
+static char *wait_for_site(PGconn *connection, const CtlOptions *options, const char *site,
+						   const char *member);
+static PGresult *request(PGconn *connection, const char *member);
+
+#define SITE_OF_MEMBER "substring(current_setting('pgraft.member_tags')::json ->> m.node_id::text FROM 'site=([^ ,]+)')"
+
+/*
+ * Has a row if the primary is at site $1.  A member without a leader, or one that still replays the log,
+ * may have an outdated document.
+ */
+#define FROM_PRIMARY_AT_SITE \
+	" FROM pg_stat_pgraft_ha h JOIN pgraft_ha_member_list() m ON m.node_id = h.primary_id" \
+	" WHERE " SITE_OF_MEMBER " = $1 AND h.phase = 'steady' AND h.own_role <> 'starting'" \
+	" AND pgraft_get_leader() IS NOT NULL AND (h.primary_id <> h.node_id OR pgraft_is_primary())"
+
+void
+ctl_take_over(PGconn *connection, const CtlOptions *options, const char *site)
+{
+	PGresult   *members = read_site(connection, site);
+	const char *best;
+
+	if (is_done(connection, site))
+		return;
+	best = ctl_compare_site(connection, members);
+	if (best == NULL)
+	{
+		pg_log_error("no member of site \"%s\" answers with its WAL position", site);
+		pg_log_error_hint("Connect to a running member of that site.");
+		exit(CTL_FAILED);
+	}
+	pg_log_warning("the old site may still accept writes until it is reached or switched off");
+	pg_log_warning_detail("Its members stop at their first contact with this site, and keep a copy of what only they have.");
+	ctl_confirm_change(options, connection, best,
+					   "This promotes {member} of {cluster}.  Data that it lacks is lost, except in those copies.  Continue?");
+	printf("Done: site \"%s\" has taken over, and member %s is the primary.\n", site,
+		   wait_for_site(connection, options, site, best));
+}
+
+/* Returns the number, delay and priority of each member of the site.  Exits if it has none. */
+static PGresult *
+read_site(PGconn *connection, const char *site)
+{
+	PGresult   *members;
+	char	   *sites;
+
+	ctl_exit_unless(ctl_wait_until(connection, "SELECT pgraft_get_worker_state() NOT IN ('starting', 'stopped')",
+								   CTL_SLOW_SECONDS, "the consensus worker to start"));
+	members = ctl_read(connection, "SELECT node_id, delayed, priority FROM pgraft_ha_member_list() m"
+					   " WHERE " SITE_OF_MEMBER " = $1", 1, &site, CTL_OR_EXIT);
+	if (PQntuples(members) > 0)
+		return members;
+	sites = ctl_value(ctl_read(connection, "SELECT string_agg(DISTINCT " SITE_OF_MEMBER ", ', ')"
+							   " FROM pgraft_ha_member_list() m", 0, NULL, CTL_OR_EXIT));
+	pg_log_error("no member is at site \"%s\"", site);
+	if (sites != NULL)
+		pg_log_error_hint("The sites are: %s.", sites);
+	else
+		pg_log_error_hint("No member has set \"pgraft.site\".");
+	exit(CTL_FAILED);
+}
+
+/* Returns true after a message if the site has taken over already.  Exits if it has the primary anyway. */
+static bool
+is_done(PGconn *connection, const char *site)
+{
+	PGresult   *primary = ctl_read(connection, "SELECT h.primary_id, (SELECT e.loss_accepted FROM pgraft_history e"
+								   " WHERE e.epoch = h.epoch)" FROM_PRIMARY_AT_SITE, 1, &site, CTL_OR_EXIT);
+
+	if (PQntuples(primary) == 0)
+		return false;
+	if (PQgetvalue(primary, 0, 1)[0] != 't')
+	{
+		pg_log_error("site \"%s\" is the site of the primary, member %s", site, PQgetvalue(primary, 0, 0));
+		pg_log_error_hint("To choose another member of this site, name it instead of the site.");
+		exit(CTL_FAILED);
+	}
+	printf("Nothing to do: site \"%s\" has taken over, and member %s is the primary.\n", site, PQgetvalue(primary, 0, 0));
+	return true;
+}
+
+/*
+ * Repeats the request until the site has the primary, and returns its number.  Sessions end and requests
+ * fail while the members change their cluster, so only a refusal is final.
+ */
+static char *
+wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, const char *member)
+{
+	int64		end = ctl_deadline(TAKEOVER_SECONDS);
+	char	   *reason = "the promotion has not ended";
+
+	while (ctl_now_ms() < end && !ctl_end_requested)
+	{
+		PGresult   *result;
+		char	   *primary;
+
+		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
+			ctl_reset(connection);
+		primary = ctl_value(ctl_try_query(connection, "SELECT h.primary_id" FROM_PRIMARY_AT_SITE, 1, &site, CTL_ANSWER_SECONDS));
+		if (primary != NULL)
+			return primary;
+		result = request(connection, member);
+		if (ctl_has_state(result, "55000") || ctl_has_state(result, "42501") || ctl_has_state(result, "42883"))
+			exit(ctl_report(connection, result));
+		if (PQresultStatus(result) != PGRES_TUPLES_OK)
+			reason = pg_strdup(ctl_reason(connection));
+		PQclear(result);
+		ctl_pause(CTL_POLL_MS);
+	}
+	pg_log_error("member %s did not become the primary in time: %s", member, reason);
+	pg_log_error_hint("See \"%s\", and retry the command.", ctl_command(options, "status"));
+	exit(CTL_UNKNOWN);
+}
+
+/* Asks the member to take over, or orders a failover to it if it has a majority.  Returns the last result. */
+static PGresult *
+request(PGconn *connection, const char *member)
+{
+	PGresult   *result = ctl_try_query(connection, "SELECT pgraft_take_over($1::int)", 1, &member, CTL_COMMAND_SECONDS);
+
+	if (PQntuples(result) != 1 || PQgetvalue(result, 0, 0)[0] == 't')
+		return result;
+	PQclear(result);
+
+	/*
+	 * the majority may have been lost just now, and a failover would wait
+	 * long
+	 */
+	result = ctl_try_query(connection, "SELECT pgraft_kv_exists('any') FROM set_config('pgraft.request_timeout', '2s', true)",
+						   0, NULL, CTL_COMMAND_SECONDS);
+	if (PQresultStatus(result) != PGRES_TUPLES_OK)
+		return result;
+	PQclear(result);
+	return ctl_try_query(connection, "SELECT pgraft_failover($1::int, true)", 1, &member, CTL_COMMAND_SECONDS);
+}
