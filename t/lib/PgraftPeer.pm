@@ -63,27 +63,27 @@ sub conf
 	return join '', map { "$_ = '$self->{parameters}{$_}'\n" } sort keys %{ $self->{parameters} || {} };
 }
 
-# Returns a connection string for all servers.  The primary is the first host, so after a fault each new
+# Returns a connection string for these servers, or for all.  The primary is the first host, so after a fault each new
 # connection tries the failed server first.
 sub connection
 {
-	my ($self, $primary) = @_;
-	my @servers = map { $self->{lab}->node($_) } $primary, grep { $_ != $primary } SERVERS;
+	my ($self, $primary, @ids) = @_;
+	my @servers = map { $self->{lab}->node($_) } $primary, grep { $_ != $primary } @ids ? @ids : SERVERS;
 
 	return sprintf 'host=%s port=%s dbname=postgres user=client sslmode=disable target_session_attrs=read-write %s',
 	  join(',', map { $_->{address} } @servers), join(',', map { $_->port } @servers), TIMEOUTS;
 }
 
-# Starts a client that repeats a statement, with a pause in milliseconds.
+# Starts a client that repeats a statement, with a pause in milliseconds.  It uses these servers, or all.
 sub start_client
 {
-	my ($self, $primary, $pause, $statement) = @_;
+	my ($self, $primary, $pause, $statement, @ids) = @_;
 	my $lab = $self->{lab};
 
 	return $lab->launch_writer(
 		'writer',
 		program => PgraftBench::program($lab->{area}, 'session'), options => [ $pause, $statement ],
-		string => $self->connection($primary), servers => [], ports => { map { $lab->node($_)->port => $_ } SERVERS });
+		string => $self->connection($primary, @ids), servers => [], ports => { map { $lab->node($_)->port => $_ } $lab->ids });
 }
 
 # Returns how many of one client's acknowledged INSERTs the primary lacks.  A row holds the time of its
