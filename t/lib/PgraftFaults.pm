@@ -15,7 +15,7 @@ use PgraftTortureChecks;
 use Time::HiRes qw(time usleep);
 
 # Name, what it is, how likely, who does it.  'network' needs PgraftNamespaces;
-# 'alone' is never the second fault.
+# 'alone' is never the second fault; 'sites' needs two sites, and 'one site' forbids them.
 my @faults = (
 	[ 'kill', 'kill -9 of a postmaster', 4, \&kill_postmaster ],
 	[ 'power', 'kill -9 of all processes of a server at once', 4, \&power_off ],
@@ -44,16 +44,20 @@ my @faults = (
 	[ 'paused', 'the primary dies while the cluster is paused', 1, \&die_while_paused, 'alone' ],
 	[ 'anew', 'a standby is removed, loses its data and joins anew', 1, \&lose_data, 'alone' ],
 	[ 'damaged', 'WAL that only one standby has confirmed is damaged there, then the primary may lose power', 2,
-		sub { return lose_wal(@_, grep { $_ ne 'deleted' } PgraftDamage::forms()); }, 'alone' ],
-	[ 'deleted', 'the same with a deleted WAL segment', 1, sub { return lose_wal(@_, 'deleted'); }, 'alone' ],
+		sub { return lose_wal(@_, grep { $_ ne 'deleted' } PgraftDamage::forms()); }, 'alone', 'one site' ],
+	[ 'deleted', 'the same with a deleted WAL segment', 1, sub { return lose_wal(@_, 'deleted'); }, 'alone', 'one site' ],
 	[ 'blackout', 'all servers lose power during a failover', 2, \&blackout, 'alone' ],
-	[ 'size', 'two more members join, or two leave for good', 1, \&change_size, 'alone' ],
+	[ 'size', 'two more members join, or two leave for good', 1, \&change_size, 'alone', 'one site' ],
 	[ 'restart', 'pg_ctl restart, fast or immediate', 2, sub { return restart(@_, rand() < 0.5 ? 'fast' : 'immediate'); } ],
 	[ 'smart', 'pg_ctl restart -m smart, while clients stay connected', 1, sub { return restart(@_, 'smart'); } ],
 	[ 'settings', 'max_connections and its like are raised and lowered, with a restart', 2, \&change_settings, 'alone' ],
 	[ 'archive', 'the archive fails, hangs, or stalls in the middle of a segment, and another fault comes', 2, \&break_archive, 'alone' ],
 	[ 'calm', 'nothing for a while', 1, sub { usleep(3_000_000); return ''; } ],
-	[ 'syncset', 'pgraft.synchronous_standbys changes, and another fault comes', 2, \&change_standbys, 'alone' ],
+	[ 'syncset', 'pgraft.synchronous_standbys changes, and another fault comes', 2, \&change_standbys, 'alone', 'one site' ],
+	[ 'wan', 'the link between the sites is cut', 16, \&cut_sites, 'network', 'sites' ],
+	[ 'throttle', 'the link between the sites is throttled', 4, \&throttle_sites, 'network', 'sites' ],
+	[ 'region', 'all servers of the standby site lose power', 6, \&lose_site, 'network', 'sites' ],
+	[ 'move', 'pgraftctl switchover to the other site', 20, \&move_primary, 'network', 'sites' ],
 );
 
 # [name, what it is] of all
@@ -82,6 +86,7 @@ sub one_of
 {
 	my ($lab, @choice) = @_;
 
+	@choice = grep { ($_->[5] // '') ne ($lab->{sites} ? 'one site' : 'sites') } @choice;
 	@choice = grep { $lab->{network} || ($_->[4] // '') ne 'network' } @choice or die "none of these faults is possible here\n";
 	my $total = 0;
 	$total += $_->[2] for @choice;
@@ -358,6 +363,58 @@ sub cut_one_way
 		$lab->deafen($_, $id) for @others;
 	}
 	return on($lab, $id) . ($deaf ? ' is deaf' : ' is mute');
+}
+
+# ----------------------------------------------------------------
+# Sites
+# ----------------------------------------------------------------
+
+sub standby_site
+{
+	my ($lab) = @_;
+
+	return (grep { $_ ne $lab->site_of($lab->{primary}) } keys %{ $lab->{sites} })[0];
+}
+
+sub cut_sites
+{
+	my ($lab) = @_;
+
+	harm($lab, 'impaired', $lab->members_at(standby_site($lab)));
+	$lab->cut_link;
+	return 'to ' . standby_site($lab);
+}
+
+sub throttle_sites
+{
+	my ($lab) = @_;
+	my $kilobytes = 20 + int(rand(200));
+
+	harm($lab, 'impaired', $lab->members_at(standby_site($lab)));
+	$lab->throttle_link(1000 * $kilobytes);
+	return "to $kilobytes kB/s";
+}
+
+sub lose_site
+{
+	my ($lab) = @_;
+	my @ids = $lab->members_at(standby_site($lab));
+
+	harm($lab, 'impaired', @ids);
+	$lab->kill_all($_) for grep { $lab->up($_) } @ids;
+	return standby_site($lab);
+}
+
+# Another fault may make the command fail, so its exit code is ignored.
+sub move_primary
+{
+	my ($lab) = @_;
+	my ($id, $site) = (standby($lab), standby_site($lab));
+	my $node = $lab->node($id);
+	my $pid = $lab->launch($id, $node->program('pgraftctl'), qw(switchover --yes --site), $site, '-D', $node->data_dir);
+
+	push @{ $lab->{undo} }, sub { waitpid($pid, 0); };
+	return "to $site";
 }
 
 # ----------------------------------------------------------------

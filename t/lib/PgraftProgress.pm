@@ -32,7 +32,8 @@ sub bound
 # $states has each member as "healthy" (no fault touches it), "unreplicated" (it votes and
 # serves, but WAL does not pass) or "impaired" (nothing is expected of it).  $document has
 # primary (or the old one while there is none), steady, and sets: for the sync set and a pending
-# one, [standbys that a commit waits for, members with the primary].
+# one, [standbys that a commit waits for, members with the primary].  With standby sites it also has
+# voters; otherwise all members vote.
 #
 # Commits could proceed if a majority votes, and either the primary works or each commit
 # has waited for at least one healthy member.
@@ -40,8 +41,9 @@ sub could_proceed
 {
 	my ($states, $document) = @_;
 	my $primary = $states->{ $document->{primary} } // 'impaired';
+	my @voters = @{ $document->{voters} // [ keys %$states ] };
 
-	return 0 if 2 * grep({ $_ ne 'impaired' } values %$states) <= keys %$states;
+	return 0 if 2 * grep({ ($states->{$_} // 'impaired') ne 'impaired' } @voters) <= @voters;
 	return 1 if $primary eq 'healthy' || ($primary eq 'unreplicated' && $document->{steady});
 	for my $set (@{ $document->{sets} })
 	{

@@ -74,16 +74,16 @@ sub choose
 }
 
 # Options: area, network, programs (the build directory), minutes, check_minutes,
-# seed, servers, only (names of faults), life (names of parts), disable
+# seed, servers, sites (as in PgraftCluster; they are standby sites), only (names of faults), life (names of parts), disable
 sub new
 {
 	my ($class, %options) = @_;
 
 	srand($options{seed});
-	my @later = ($options{servers} + 1 .. MOST_SERVERS);
+	my @later = $options{sites} ? () : ($options{servers} + 1 .. MOST_SERVERS);
 	my $self = $class->SUPER::new(
 		%options, ctl => 1, nodes => $options{servers}, later => \@later, name => 'torture', disk_faults => 1,
-		prepare => "$prepare;$PgraftWorkload::prepare");
+		standby_sites => !!$options{sites}, prepare => "$prepare;$PgraftWorkload::prepare");
 	my $same = $self;
 
 	# a signal, or the end of who reads what we print, ends the servers, too
@@ -122,7 +122,15 @@ sub prepare_first_member
 	}
 	$self->{conf} = "max_prepared_transactions = 50\nwal_keep_size = '256MB'\n"
 	  . join('', PgraftWorkload::configuration($self)) . "pgraft.developer_disable = '$self->{disable}'\n";
+	$self->{conf} .= "pgraft.standby_sites = on\n" if $self->{sites};
 	return $self->SUPER::prepare_first_member;
+}
+
+sub make_member
+{
+	my ($self, $id, $from) = @_;
+
+	return $self->SUPER::make_member($id, $from, $self->{sites} ? ('--site', $self->site_of($id)) : ());
 }
 
 # A standby that has much to replay cancels queries, so these are retried.
@@ -144,7 +152,8 @@ sub run_all
 	my ($self) = @_;
 	my $disabled = $self->{disable} ne '' ? ", without $self->{disable}" : '';
 
-	printf "torture: seed %d, %d servers, %g minutes%s\n", $self->{seed}, scalar $self->ids, $self->{minutes}, $disabled;
+	printf "torture: seed %d, %d servers%s, %g minutes%s\n", $self->{seed}, scalar $self->ids, $self->{sites} ? ' at two sites' : '',
+	  $self->{minutes}, $disabled;
 	my $passed = eval { $self->run_segments; 1; };
 	if (!$passed)
 	{
@@ -300,7 +309,7 @@ sub one_round
 	printf "%7.1f s  %-62s no row for %5.0f ms, settled after %4.1f s%s\n", $start - $self->{started},
 	  $faults, $outage, time() - $undone, @rewound ? ", @rewound rewound" : '';
 	die "server @rewound had to be rewound, although nothing was done but to move the primary\n"
-	  if @rewound && !grep { $_->[0] !~ /^(switchover|calm)$/ } @what;
+	  if @rewound && !grep { $_->[0] !~ /^(switchover|move|calm)$/ } @what;
 	return;
 }
 
@@ -335,11 +344,12 @@ sub document
 	for my $id (grep { $self->states->{$_} ne 'impaired' } $self->ids)
 	{
 		my $row = $self->ask($id, "SELECT epoch, sync_generation, coalesce(primary_id, old_primary_id, 0), phase = 'steady',
+			ARRAY(SELECT n.node_id FROM pgraft_get_nodes() n WHERE role = 'voter'),
 			sync_standbys || sync_members, next_sync_standbys || next_sync_members FROM pg_stat_pgraft_ha") or next;
-		my ($epoch, $generation, $primary, $steady, @sets) = split /\|/, $row;
+		my ($epoch, $generation, $primary, $steady, $voters, @sets) = split /\|/, $row;
 
 		return { epoch => $epoch, generation => $generation, primary => $primary, steady => $steady eq 't',
-			sets => [ grep { @$_ } map { [/(\d+)/g] } @sets ] };
+			voters => $self->{sites} && [ $voters =~ /(\d+)/g ], sets => [ grep { @$_ } map { [/(\d+)/g] } @sets ] };
 	}
 	return;
 }
@@ -484,6 +494,11 @@ sub repair
 	my ($self) = @_;
 
 	$self->heal if $self->{network};
+	if ($self->{sites})
+	{
+		$self->heal_link;
+		$self->throttle_link(undef);
+	}
 	$self->disk_state($_, 'healthy') for $self->ids;
 	for my $pid (keys %{ $self->{stopped} })
 	{

@@ -191,7 +191,7 @@ switch_sites(World *world, Server *primary)
 	return target;
 }
 
-/* Others at the target's site cannot vote.  The votes must move if a majority responds there, and only then. */
+/* Others at the target's site fail.  The votes must move if a majority responds there, and only then. */
 static void
 switch_to_weak_site(World *world, Server *primary)
 {
@@ -335,7 +335,8 @@ watch_votes(World *world)
 	if (config != NULL && world->loses_vote != NULL && world->now + TICK_MS == world->outcome.deadline &&
 		raft_config_find(config, world->loses_vote->id)->role == RAFT_VOTER)
 		world->violation = "progress: the votes wait for a minority of the primary's site";
-	if (primary != NULL && world->outcome.longest_pause != 0 && world->document.sync.n > world->document.sync.k + 1 &&
+	if (primary != NULL && world->outcome.longest_pause != 0 &&
+		world->document.sync.n > world->document.sync.k + 1 &&
 		primary->worker.input.server.leased_epoch == world->document.epoch &&
 		world->now > primary->postgres.lease_until + LEASE_GAP_MS + 2 * world->link_delay)
 		world->violation = "calm: the primary loses its lease while the votes move";

@@ -80,7 +80,9 @@ ctl_warn_of_site(PGconn *connection, const char *member)
 void
 ctl_await_votes(CtlAnyMember *any, const char *primary)
 {
-	CtlQuery	query = {.sql = INDEPENDENCE, .n_params = 1, .params = {primary}, .seconds = CTL_ANSWER_SECONDS};
+	CtlQuery	query = {
+		.sql = INDEPENDENCE, .n_params = 1, .params = {primary}, .seconds = CTL_ANSWER_SECONDS
+	};
 	PGresult   *row;
 
 	query.deadline = ctl_uptime_ms() + VOTES_MS;
