@@ -623,6 +623,10 @@ test_readers_with_site(void)
 	servers[1].current_at = 0;
 	ctl_choose_readers(servers, chosen, 2, 1);
 	ok(chosen[0] == 0 && chosen[1] == 0, "readers prefer a primary at their site to standbys elsewhere");
+	servers[0].shuns_readers = true;
+	ctl_choose_readers(servers, chosen, 2, 1);
+	ok(chosen[0] == 2 && chosen[1] == 3, "readers prefer another site to a primary that wants none");
+	servers[0].shuns_readers = false;
 	servers[0].is_remote = true;
 	ctl_choose_readers(servers, chosen, 2, 1);
 	ok(chosen[0] == 2 && chosen[1] == 3, "readers use another site if their own has no usable server");

@@ -72,7 +72,7 @@ gets_readers(const CtlServerState *servers, int server, int64 now)
 	if (!is_readable(&servers[server], now))
 		return false;
 	for (int i = 0; i < CTL_PROXY_SLOTS && servers[server].is_remote; i++)
-		if (servers[i].is_member && !servers[i].is_remote &&
+		if (servers[i].is_member && !servers[i].is_remote && !servers[i].shuns_readers &&
 			(servers[i].service == CTL_SERVES_WRITERS || is_readable(&servers[i], now)))
 			return false;
 	return true;

@@ -33,6 +33,7 @@ typedef struct CtlServerState
 {
 	bool		is_member;		/* else only the user has named it */
 	bool		is_remote;		/* it is not at the site of --site */
+	bool		shuns_readers;	/* by its tags */
 	CtlService	service;
 	int64		epoch;			/* of a primary */
 	int64		heard_at;

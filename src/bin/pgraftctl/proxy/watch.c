@@ -504,7 +504,8 @@ take_lag(CtlWatch *watch, const PGresult *rows, int row, int64 now)
 {
 	int64		limit = (int64) proxy->max_lag_mb * 1024 * 1024;
 
-	if (PQgetvalue(rows, row, MEMBER_SHUNS_READERS)[0] == 't')
+	state_of(watch)->shuns_readers = PQgetvalue(rows, row, MEMBER_SHUNS_READERS)[0] == 't';
+	if (state_of(watch)->shuns_readers)
 		state_of(watch)->current_at = 0;
 	else if (!PQgetisnull(rows, row, MEMBER_LAG))
 		state_of(watch)->current_at = strtoll(PQgetvalue(rows, row, MEMBER_LAG), NULL, 10) <=
