@@ -95,4 +95,7 @@ extern void pgraft_measure_lag(PgraftLagTable *table, const PgraftHaDocument *do
 extern int	pgraft_summarize_sites(const PgraftHaDocument *document, const PgraftLagTable *table, raft_time now,
 								   PgraftSite *sites);
 
+/* Returns whether a site lacks WAL of ten seconds ago, or may lack it because its lag is still unknown in this epoch. */
+extern bool pgraft_site_is_behind(const PgraftSite *site, raft_time epoch_age);
+
 #endif							/* PGRAFT_LAG_H */

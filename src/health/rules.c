@@ -409,9 +409,9 @@ static const PgraftHealthRule rules[] = {
 		"A takeover by that site would lose all commits since the last contact.",
 	},
 	{.code = "site_behind", .check = "standby sites", .severity = PGRAFT_WARNING,
-		.meaning = "A standby site is at least 10 seconds or 256 MB behind the primary.",
+		.meaning = "A standby site is at least 10 seconds or 256 MB behind the primary, or has not followed a new primary for 10 seconds.",
 		.detail = "$1",
-		.hint = "A takeover by that site would lose this WAL.  Check the bandwidth of the link between the sites.  "
+		.hint = "A takeover by that site would lose the WAL that it lacks.  Check that its members stream, and the bandwidth of the link.  "
 		"\"pgraftctl config set wal_compression=on\" can reduce the amount of WAL.",
 	},
 	{.code = "flapping", .check = "flapping", .severity = PGRAFT_WARNING,

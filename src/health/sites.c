@@ -17,8 +17,6 @@
 
 #include "internal.h"
 
-#define SITE_BEHIND_MS 10000
-
 static char *describe_lag(const PgraftSite *site);
 
 void
@@ -34,7 +32,8 @@ pgraft_check_site_lag(HealthContext *context)
 		if (site->is_cut_off)
 			FIND(context, "site_cut_off", site->first_member, site->name,
 				 site->heard_at == 0 ? "" : psprintf(" for %s", SECONDS(pgraft_monotonic_ms() - site->heard_at)));
-		else if (site->lag_ms >= SITE_BEHIND_MS || site->lag_bytes >= (int64) PGRAFT_FAR_BEHIND)
+		else if (context->primary_works &&
+				 (pgraft_site_is_behind(site, (raft_time) pgraft_ha_elapsed_ms()) || site->lag_bytes >= (int64) PGRAFT_FAR_BEHIND))
 			FIND(context, "site_behind", site->first_member, describe_lag(site));
 		else
 			context->fine = context->fine == NULL ? describe_lag(site) : psprintf("%s  %s", context->fine, describe_lag(site));

@@ -17,6 +17,8 @@
 
 #include "pgraft/lag.h"
 
+#define BEHIND_MS 10000
+
 static void add_member(PgraftSite *site, const PgraftLagTable *table, uint32 member, raft_time now);
 
 bool
@@ -103,6 +105,12 @@ pgraft_summarize_sites(const PgraftHaDocument *document, const PgraftLagTable *t
 		sites[i].is_cut_off = has_primary && !sites[i].has_primary && table->begun_at != 0 &&
 			now >= Max(sites[i].heard_at, table->begun_at) + PGRAFT_LAG_EXPIRY_MS;
 	return n > 1 ? n : 0;
+}
+
+bool
+pgraft_site_is_behind(const PgraftSite *site, raft_time epoch_age)
+{
+	return site->lag_ms >= 0 ? site->lag_ms >= BEHIND_MS : epoch_age >= BEHIND_MS;
 }
 
 /* Includes a member's last measurement in the figures of its site. */

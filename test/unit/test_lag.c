@@ -89,6 +89,11 @@ test_lag(void)
 	ok(WEST->lag_bytes == 250 && WEST->lag_ms == -1, "the age of WAL from before the first sample is unknown");
 	report(2, EPOCH - 1, 300, 62000);
 	ok(WEST->lag_bytes == -1 && !WEST->is_cut_off, "a position of another epoch gives an unknown lag");
+	ok(!pgraft_site_is_behind(WEST, 9999) && pgraft_site_is_behind(WEST, 10000), "a site that does not follow a new epoch is soon behind");
+	report(2, EPOCH, 200, 63000);
+	ok(pgraft_site_is_behind(WEST, 0), "a site that lacks WAL of a minute ago is behind");
+	report(2, EPOCH, 300, 64000);
+	ok(!pgraft_site_is_behind(WEST, 64000), "a site that has everything is not behind");
 }
 
 static void
