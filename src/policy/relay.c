@@ -4,7 +4,7 @@
  *	  Decides which member of each standby site is its relay, and which members stream from it.
  *
  * Each epoch begins with all members streaming from the primary.  Once two members of a standby
- * site report WAL of that epoch, one of them becomes the relay of the other.  So the relay has
+ * site report WAL of that epoch, the one with more WAL becomes the relay of the other.  So the relay has
  * passed the fork, and has no WAL that the primary lacks.
  *
  * A relay acknowledges nothing for others, so it is replaced by one command and without an epoch.
@@ -44,7 +44,7 @@ static bool has_failed(const RelayStep *step, const PgraftRelayStandby *standby,
 static raft_time grace_of(const PgraftRelayStandby *standby);
 static uint32 choose_upstream(const RelayStep *step, int member_no);
 static int	find_relay(const RelayStep *step, int member_no);
-static int	choose_relay(const RelayStep *step, int member_no);
+static int	choose_relay(const RelayStep *step, int member_no, raft_time heard_since);
 static bool is_fit(const RelayStep *step, int member_no);
 static bool is_served(const RelayStep *step, int member_no);
 static bool are_neighbours(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b);
@@ -190,15 +190,23 @@ choose_upstream(const RelayStep *step, int member_no)
 	relay_no = find_relay(step, member_no);
 	if (relay_no == member_no)
 	{
+		/* if the link has stalled, the others fell silent with the relay */
+		raft_time	heard_since = failed ? step->in->now - standby->starved_for / 2 : 0;
+
 		/* the command makes the chosen member the relay of all */
 		relay_no = failed || member->delayed || member->fault != PGRAFT_HA_CAUSE_NONE ?
-			choose_relay(step, member_no) : -1;
+			choose_relay(step, member_no, heard_since) : -1;
 		return relay_no >= 0 ? document->members[relay_no].id : 0;
 	}
 	if (!is_fit(step, member_no) || !is_served(step, member_no))
 		return 0;
 	if (relay_no < 0)
-		relay_no = choose_relay(step, member_no);
+	{
+		/* if this member has the most WAL, the others choose it */
+		relay_no = choose_relay(step, member_no, 0);
+		if (relay_no >= 0 && step->standbys[relay_no].flushed < standby->flushed)
+			return 0;
+	}
 	return relay_no >= 0 && is_served(step, relay_no) ? document->members[relay_no].id : 0;
 }
 
@@ -221,10 +229,10 @@ find_relay(const RelayStep *step, int member_no)
 
 /*
  * Returns the index of the fit member with the most WAL at the site of the member at this index,
- * other than that one.  Returns -1 if there is none.
+ * other than that one.  It must have reported at or after heard_since.  Returns -1 if there is none.
  */
 static int
-choose_relay(const RelayStep *step, int member_no)
+choose_relay(const RelayStep *step, int member_no, raft_time heard_since)
 {
 	const PgraftHaDocument *document = step->document;
 	int			best = -1;
@@ -234,6 +242,7 @@ choose_relay(const RelayStep *step, int member_no)
 	{
 		if (i != member_no && are_neighbours(document, &document->members[member_no], &document->members[i]) &&
 			is_fit(step, i) && (document->members[i].upstream != 0 || is_served(step, i)) &&
+			step->in->links[i].report.arrived_at >= heard_since &&
 			(best < 0 || step->standbys[i].flushed > step->standbys[best].flushed))
 			best = i;
 	}

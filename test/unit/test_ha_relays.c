@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * test_ha_relays.c
- *	  Tests what the simulator does not reach of src/policy/relay.c: three sites, and changed settings.
+ *	  Tests what the simulator does not reach of src/policy/relay.c: three sites, changed settings,
+ *	  a member with a backlog, and a stalled link.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,6 +21,7 @@
 static PgraftHaDocument document;
 static PgraftRelayPolicy policy;
 static PgraftRelayInput input;
+static uint64 backlog[PGRAFT_HA_MAX_MEMBERS];	/* like document.members */
 
 /* Member 1 is the primary at east, members 2, 3 and 4 are at west, and 5 and 6 at north. */
 static void
@@ -29,6 +31,7 @@ set_up(void)
 
 	memset(&policy, 0, sizeof(policy));
 	memset(&input, 0, sizeof(input));
+	memset(backlog, 0, sizeof(backlog));
 	pgraft_ha_document_init(&document);
 	document.format_version = PGRAFT_SINCE_SITES;
 	document.epoch = document.primary_epoch = document.history[0].epoch = EPOCH;
@@ -48,21 +51,26 @@ set_up(void)
 	input.flushed = END;
 }
 
-/* Runs the policy for five seconds, in which all standbys stream.  Returns their upstreams, a digit each. */
+/*
+ * Runs the policy while the primary writes, and the first n_heard members stream and report.  Returns the
+ * upstreams of the standbys, a digit each.
+ */
 static uint64
-settle(void)
+run(int milliseconds, int n_heard)
 {
 	uint64		upstreams = 0;
 
-	for (int step = 0; step < 50; step++)
+	for (int step = 0; step < milliseconds / 100; step++)
 	{
 		PgraftHaCommand command;
 		const char *why;
 
 		input.now += 100;
-		for (int i = 1; i < document.n_members; i++)
+		input.flushed++;
+		for (int i = 1; i < n_heard; i++)
 		{
-			PgraftPositionReport report = {input.now, EPOCH, END, END, true, document.members[i].upstream,
+			uint64		end = input.flushed - backlog[i];
+			PgraftPositionReport report = {input.now, EPOCH, end, end, true, document.members[i].upstream,
 			input.links[i].report.replay_paused};
 
 			input.links[i].has_sender = report.relay == 0;
@@ -74,6 +82,13 @@ settle(void)
 	for (int i = 1; i < document.n_members; i++)
 		upstreams = 10 * upstreams + document.members[i].upstream;
 	return upstreams;
+}
+
+/* Runs the policy for five seconds, in which all standbys stream. */
+static uint64
+settle(void)
+{
+	return run(5000, document.n_members);
 }
 
 int
@@ -92,5 +107,20 @@ main(void)
 	input.links[2].report.replay_paused = true;
 	document.members[5].delayed = true;
 	is_u64(settle(), 40000, "paused and delayed members keep streaming from the primary, and are no relays");
+
+	set_up();
+	backlog[2] = backlog[3] = backlog[5] = END / 2;
+	is_u64(settle(), 2205, "the member with the most WAL becomes the first relay");
+
+	set_up();
+	backlog[1] = END / 2;
+	backlog[2] = END / 4;
+	is_u64(settle(), 44060, "a member chooses the neighbour with the most WAL");
+
+	set_up();
+	(void) settle();
+	is_u64(run(2900, 0), 30360, "a stall of the link replaces no relay");
+	is_u64(settle(), 30360, "the relays stay after the stall");
+	is_u64(run(2100, 5), 30305, "a silent relay is replaced by a member that still reports");
 	return tap_done();
 }
