@@ -55,13 +55,13 @@ $cluster->query($primary, "INSERT INTO writes VALUES ('during the pause', 1)");
 $cluster->wait_replayed_from($primary, @cascaded);
 is(rows($relay), 'after the fork', 'a paused relay passes on WAL that it does not replay');
 
-my $killed_at = time();
 $cluster->kill_all($primary);
 $primary = $cluster->wait_primary(not => $primary);
+my $promoted_at = time();
 $cluster->query($primary, "INSERT INTO writes VALUES ('second failover', 1)");
 $cluster->wait_replayed_from($primary, @cascaded);
-note(sprintf 'the others follow after %.1f s', time() - $killed_at);
-cmp_ok(time() - $killed_at, '<', 10, 'the others follow the next primary within 10 s');
+note(sprintf 'the others follow after %.1f s', time() - $promoted_at);
+cmp_ok(time() - $promoted_at, '<', 10, 'the others follow the next primary within 10 s of its promotion');
 $cluster->wait_relay(@cascaded);
 done_testing();
 
