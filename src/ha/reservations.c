@@ -12,8 +12,8 @@
  *
  *	- when the member streams: its own slot holds what it needs from then on;
  *	- on a standby, at once: a copy of a server that was deposed is thrown away;
- *	- when nobody has used it for hours and no member has the id: pgraftctl was
- *	  killed.
+ *	- when nobody has used or advanced it for hours and no member has the id: pgraftctl
+ *	  was killed.  During a copy from a relay the slot is inactive, but pgraftctl advances it.
  *
  * As for every slot, max_slot_wal_keep_size is the limit of what it holds.
  *
@@ -44,9 +44,10 @@ typedef struct Idle
 {
 	uint32		id;				/* 0 = free */
 	raft_time	since;
+	XLogRecPtr	restart_lsn;	/* unchanged since then */
 } Idle;
 
-static bool watch_idle_slot(PgraftHaDocument *document, uint32 id);
+static bool watch_idle_slot(PgraftHaDocument *document, uint32 id, XLogRecPtr restart_lsn);
 static Idle *find_idle(uint32 id);
 
 static Idle idle[PGRAFT_HA_MAX_MEMBERS];
@@ -64,11 +65,15 @@ pgraft_ha_watch_reservations(PgraftHaDocument *document)
 	{
 		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
 		uint32		id;
+		XLogRecPtr	restart_lsn;
 
 		if (!slot->in_use ||
 			strncmp(NameStr(slot->data.name), PGRAFT_HA_COPY_SLOT_PREFIX, prefix) != 0)
 			continue;
 		id = (uint32) strtoul(NameStr(slot->data.name) + prefix, NULL, 10);
+		SpinLockAcquire(&slot->mutex);
+		restart_lsn = slot->data.restart_lsn;
+		SpinLockRelease(&slot->mutex);
 		if (pgraft_slot_is_active(slot))
 		{
 			Idle	   *known = find_idle(id);
@@ -76,7 +81,7 @@ pgraft_ha_watch_reservations(PgraftHaDocument *document)
 			if (known != NULL)
 				known->id = 0;
 		}
-		else if (watch_idle_slot(document, id))
+		else if (watch_idle_slot(document, id, restart_lsn))
 			over[n++] = id;
 	}
 	LWLockRelease(ReplicationSlotControlLock);
@@ -86,20 +91,22 @@ pgraft_ha_watch_reservations(PgraftHaDocument *document)
 
 /* Tracks how long a slot has been unused.  Returns true if it should be dropped. */
 static bool
-watch_idle_slot(PgraftHaDocument *document, uint32 id)
+watch_idle_slot(PgraftHaDocument *document, uint32 id, XLogRecPtr restart_lsn)
 {
 	Idle	   *known = find_idle(id);
 	raft_time	unused;
 
 	if (RecoveryInProgress())
 		return true;
-	if (known == NULL)
+	if (known == NULL || known->restart_lsn != restart_lsn)
 	{
-		known = find_idle(0);
+		if (known == NULL)
+			known = find_idle(0);
 		if (known != NULL)
 		{
 			known->id = id;
 			known->since = pgraft_monotonic_ms();
+			known->restart_lsn = restart_lsn;
 		}
 		return false;
 	}

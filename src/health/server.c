@@ -18,6 +18,7 @@
 #include "storage/lwlock.h"
 #include "utils/builtins.h"
 
+#include "pgraft/clones.h"
 #include "pgraft/compat.h"
 
 #include "internal.h"
@@ -123,7 +124,8 @@ pgraft_check_login_roles(HealthContext *context)
 	StringInfoData strangers;
 	int			i;
 
-	if (!context->accepts_writes || is_being_copied())
+	if (!context->accepts_writes || is_being_copied() ||
+		pgraft_read_clones(&context->document, &context->local) != NIL)
 		return;
 	if (context->has_database)
 		pgraft_read_login_roles(&roles);

@@ -19,6 +19,8 @@
 #include "pgraft/ha_problems.h"
 #include "pgraft/settings.h"
 
+static List *append_clones(List *clones, const char *problems);
+
 /* A word that does not fit is left out: half of one would mean something else. */
 void
 pgraft_add_problem(StringInfo text, const char *name, uint64 value)
@@ -41,20 +43,31 @@ pgraft_round_for_report(uint64 value)
 	return value / unit * unit;
 }
 
+/* A relay serves copies, too.  The report of a standby that does not stream may be outdated. */
 List *
 pgraft_read_clones(const PgraftHaDocument *document, const PgraftHaLocal *local)
 {
-	const PgraftHaMember *known = pgraft_ha_known_member(document, document->primary);
-	PgraftHaMember primary;
 	List	   *clones = NIL;
-	char	   *rest;
+
+	for (int i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+
+		if (member->id == document->primary || member->state == PGRAFT_HA_MEMBER_STREAMING)
+			clones = append_clones(clones, member->id == (uint32) pgraft_node_id ? local->problems : member->problems);
+	}
+	return clones;
+}
+
+/* Appends the copies in one member's report to a list of PgraftClone, and returns the list. */
+static List *
+append_clones(List *clones, const char *problems)
+{
+	PgraftHaMember source;
+	char	   *rest = pstrdup(problems);
 	char	   *word;
 
-	if (known == NULL)
-		return NIL;
-	strlcpy(primary.problems, known->id == (uint32) pgraft_node_id ? local->problems : known->problems,
-			sizeof(primary.problems));
-	rest = pstrdup(primary.problems);
+	strlcpy(source.problems, problems, sizeof(source.problems));
 	while ((word = strsep(&rest, " ")) != NULL)
 	{
 		PgraftClone *clone;
@@ -64,7 +77,7 @@ pgraft_read_clones(const PgraftHaDocument *document, const PgraftHaLocal *local)
 
 		if (sscanf(word, PGRAFT_CLONE_PERCENT "%u=%u", &member, &percent) != 2)
 			continue;
-		size = pgraft_reported_value(&primary, psprintf(PGRAFT_CLONE_SIZE "%u", member));
+		size = pgraft_reported_value(&source, psprintf(PGRAFT_CLONE_SIZE "%u", member));
 		clone = palloc(sizeof(PgraftClone));
 		clone->member = member;
 		clone->progress = size > 0 ? psprintf("%u %% of " UINT64_FORMAT " MB", percent, size) :

@@ -11,7 +11,7 @@
  * (src/ha/reservations.c).
  *
  * The files may come from a relay instead.  The slot is still on the primary, because a new member
- * first streams from there.
+ * first streams from there.  pg_basebackup cannot advance it then, so ctl_run_transfer() does.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -91,6 +91,7 @@ run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old
 				const CtlSource *source, const char *slot, const char *node_id)
 {
 	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 11));
+	CtlCopySlot on_primary = {source->conninfo, slot};
 	int			n = 0;
 
 	argv[n++] = ctl_find_program("pg_basebackup");
@@ -108,7 +109,8 @@ run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old
 	for (char **argument = ctl_begin_copy(data_directory, plan, remove_old); *argument != NULL; argument++)
 		argv[n++] = *argument;
 	return ctl_run_transfer(argv, "--dbname", source->relay_conninfo != NULL ? source->relay_conninfo : source->conninfo,
-							psprintf("%s/backup_manifest.tmp", ctl_half_copy(data_directory)), node_id);
+							psprintf("%s/backup_manifest.tmp", ctl_half_copy(data_directory)), node_id,
+							source->relay_conninfo != NULL && slot != NULL ? &on_primary : NULL);
 }
 
 /* pg_basebackup needs one WAL sender for the files, and a second one for the WAL. */

@@ -169,14 +169,21 @@ extern char *ctl_name_transfer(const char *conninfo);
  */
 extern char *ctl_name_clone(const char *conninfo, const char *node_id);
 
+/* The slot that the primary keeps for a copy from a relay. */
+typedef struct CtlCopySlot
+{
+	const char *conninfo;		/* of the primary */
+	const char *name;
+} CtlCopySlot;
+
 /*
  * Runs the program until it exits or stalls, and shows its progress on a terminal.  argv ends with
  * NULL and has space for two more.  The program gets conninfo in that option.  It creates last_file,
  * which may be NULL, when only its children still have to receive something.  node_id is
- * that of ctl_name_clone().
+ * that of ctl_name_clone().  slot, which may be NULL, is advanced as the program receives WAL.
  */
 extern CtlTransfer ctl_run_transfer(char **argv, const char *option, const char *conninfo,
-									const char *last_file, const char *node_id);
+									const char *last_file, const char *node_id, const CtlCopySlot *slot);
 
 /* Like ctl_next_result(), for as long as the source works.  conninfo comes from ctl_name_transfer(). */
 extern PGresult *ctl_await_transfer(PGconn *connection, const char *conninfo);

@@ -23,6 +23,17 @@
 #include "util/spawn.h"
 
 #define POLL_SECONDS 1
+#define ADVANCE_MS 10000
+
+/* How far the transfer with this session's name has received WAL, according to its temporary slot. */
+#define RECEIVED_LSN \
+	"SELECT min(s.restart_lsn) FROM pg_catalog.pg_replication_slots s" \
+	" JOIN pg_catalog.pg_stat_replication r ON r.pid = s.active_pid" \
+	" WHERE r.application_name = pg_catalog.current_setting('application_name')"
+
+#define ADVANCE_SLOT \
+	"SELECT pg_catalog.pg_replication_slot_advance(slot_name, $2::pg_lsn) FROM pg_catalog.pg_replication_slots" \
+	" WHERE slot_name = $1 AND restart_lsn < $2::pg_lsn"
 
 typedef struct Watch
 {
@@ -32,6 +43,7 @@ typedef struct Watch
 	CtlSilence	silence;
 } Watch;
 
+static void advance_slot(const CtlCopySlot *slot, const char *conninfo);
 static bool has_moved(pid_t program, const char *last_file, uint64 *activity);
 static bool has_stalled(Watch *watch);
 static CtlPeer query_peer(const char *conninfo);
@@ -58,11 +70,12 @@ ctl_name_clone(const char *conninfo, const char *node_id)
 
 CtlTransfer
 ctl_run_transfer(char **argv, const char *option, const char *conninfo, const char *last_file,
-				 const char *node_id)
+				 const char *node_id, const CtlCopySlot *slot)
 {
 	/* the child that streams WAL would outlive a kill -9, and keep the slot */
 	CtlChild	child = {.lifetime = CTL_TREE_DIES_WITH_US};
 	Watch		watch = {.conninfo = ctl_name_clone(conninfo, node_id), .began = ctl_now_ms()};
+	int64		advanced = watch.began;
 	uint64		activity = 0;
 	int			n = 0;
 
@@ -75,6 +88,11 @@ ctl_run_transfer(char **argv, const char *option, const char *conninfo, const ch
 	watch.moved = watch.began;
 	while (!ctl_end_requested && !ctl_await_child(&child, POLL_SECONDS * 1000))
 	{
+		if (slot != NULL && ctl_now_ms() >= advanced + ADVANCE_MS)
+		{
+			advance_slot(slot, watch.conninfo);
+			advanced = ctl_now_ms();
+		}
 		if (has_moved(child.pid, last_file, &activity))
 		{
 			watch.moved = ctl_now_ms();
@@ -88,6 +106,26 @@ ctl_run_transfer(char **argv, const char *option, const char *conninfo, const ch
 		}
 	}
 	return ctl_wait_for_child(&child) == 0 ? CTL_TRANSFER_DONE : CTL_TRANSFER_FAILED;
+}
+
+/*
+ * Advances the primary's slot to the WAL that the transfer with this conninfo has received.  After a
+ * failure the slot only keeps more WAL until the next call.
+ */
+static void
+advance_slot(const CtlCopySlot *slot, const char *conninfo)
+{
+	PGconn	   *connection = ctl_connect_to_member(conninfo);
+	char	   *lsn = ctl_value(ctl_try_query(connection, RECEIVED_LSN, 0, NULL, CTL_ANSWER_SECONDS));
+	const char *params[] = {slot->name, lsn};
+
+	PQfinish(connection);
+	if (lsn == NULL)
+		return;
+	connection = ctl_connect_to_member(slot->conninfo);
+	PQclear(ctl_try_query(connection, ADVANCE_SLOT, lengthof(params), params, CTL_ANSWER_SECONDS));
+	PQfinish(connection);
+	pg_free(lsn);
 }
 
 /*
