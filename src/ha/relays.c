@@ -20,6 +20,7 @@
 
 #include "executor_internal.h"
 
+static bool may_have_relays(const PgraftHaDocument *document);
 static void log_upstream(const PgraftHaCommand *command);
 
 void
@@ -30,6 +31,8 @@ pgraft_ha_watch_relays(const PgraftHaDocument *document)
 	PgraftHaCommand command;
 	int			i;
 
+	if (!may_have_relays(document))
+		return;
 	input.now = pgraft_monotonic_ms();
 	input.document = document;
 	input.silence_timeout = (raft_time) pgraft_silence_timeout;
@@ -45,6 +48,16 @@ pgraft_ha_watch_relays(const PgraftHaDocument *document)
 	if (pgraft_relay_step(&policy, &input, &command) && pgraft_ha_try_propose(&command) &&
 		command.kind == PGRAFT_HA_UPSTREAM)
 		log_upstream(&command);
+}
+
+/* Returns whether standby sites are on, or a member still has a relay from when they were. */
+static bool
+may_have_relays(const PgraftHaDocument *document)
+{
+	for (int i = 0; i < document->n_members; i++)
+		if (document->members[i].upstream != 0)
+			return true;
+	return pgraft_ha_has_standby_sites(document);
 }
 
 /* Logs from where a member is to stream. */
