@@ -20,6 +20,7 @@
 
 #include "pgraft/ha_problems.h"
 #include "pgraft/role_flags.h"
+#include "pgraft/site_name.h"
 
 static bool check_site(char **newval, void **extra, GucSource source);
 static void add_tag(StringInfo text, const char *tag);
@@ -81,12 +82,9 @@ pgraft_define_limit_settings(void)
 static bool
 check_site(char **newval, void **extra, GucSource source)
 {
-	size_t		length = strlen(*newval);
-
 	(void) extra;
 	(void) source;
-	if (length < PGRAFT_HA_SITE_SIZE &&
-		strspn(*newval, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") == length)
+	if (**newval == '\0' || pgraft_is_site_name(*newval))
 		return true;
 	GUC_check_errdetail("The name of a site has at most %d letters, digits, \"-\", \"_\" and \".\".",
 						PGRAFT_HA_SITE_SIZE - 1);

@@ -38,7 +38,7 @@ configure(2, 'readers', 'on');
 configure(3, 'readers', 'off');
 reads_at('west', [2], 'readers use another site if their own cannot serve them');
 
-my ($status, undef, $error) = pgraftctl('proxy', '--from', '127.0.0.1', '--site', 'a b');
+my ($status, undef, $error) = pgraftctl('proxy', '--from', '127.0.0.1', '--site', 'a:b');
 like("$status $error", qr/^2 .*option --site takes the name of a site/s, 'an invalid site is refused');
 done_testing();
 

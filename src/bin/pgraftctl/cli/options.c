@@ -19,6 +19,7 @@
 #include "common/string.h"
 #include "pgraft/ha_document.h"
 #include "pgraft/raft.h"
+#include "pgraft/site_name.h"
 
 #include "cli/cli.h"
 
@@ -358,11 +359,8 @@ take_role(CtlOptions *options, const char *value)
 static bool
 check_site(CtlOptions *options, const char *value)
 {
-	size_t		length = strlen(value);
-
 	(void) options;
-	if (length > 0 && length < PGRAFT_HA_SITE_SIZE &&
-		strspn(value, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") == length)
+	if (pgraft_is_site_name(value))
 		return true;
 	pg_log_error("invalid site name \"%s\"", value);
 	pg_log_error_detail("The name of a site has 1 to %d letters, digits, \"-\", \"_\" and \".\".", PGRAFT_HA_SITE_SIZE - 1);

@@ -15,6 +15,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pgraft/site_name.h"
+
 #include "cli/cli.h"
 #include "proxy/proxy.h"
 
@@ -191,7 +193,7 @@ run(CtlOptions *options)
 		return CTL_USAGE;
 	if (options->name != NULL && !is_name(options->name))
 		return ctl_wrong_usage("option --name takes up to 63 letters, digits and the characters \"._-:\"");
-	if (proxy.site != NULL && !is_name(proxy.site))
+	if (proxy.site != NULL && !pgraft_is_site_name(proxy.site))
 		return ctl_wrong_usage("option --site takes the name of a site, as in pgraft.site");
 	if (proxy.site != NULL && prints)
 		return ctl_wrong_usage("options --site and --print cannot be used together");
