@@ -45,7 +45,7 @@ MODULE_big = pgraft
 EXTENSION = pgraft
 # The first two parts of PGRAFT_VERSION.  CONTRIBUTING.md says how the SQL objects change.
 SQL_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" $(SRC)pgraft.control)
-SQL_TOPICS = begin roles membership cluster log kv kv_write kv_lease kv_changes kv_grants kv_usage statistics ha replay_wait settings ha_views sites proxies health end
+SQL_TOPICS = begin roles membership cluster log kv kv_write kv_lease kv_changes kv_grants kv_usage statistics ha replay_wait settings ha_views sites proxies source health end
 DATA = $(call sources,extension/released/pgraft--*.sql extension/pgraft--*.sql)
 DATA_built = $(if $(filter %/pgraft--$(SQL_VERSION).sql,$(DATA)),,$(BUILD)/sql/pgraft--$(SQL_VERSION).sql)
 PGFILEDESC = "pgraft - Raft consensus inside PostgreSQL"
@@ -218,7 +218,7 @@ drivers:
 .PHONY: test-neighbours
 test-neighbours: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps neighbours
-	@PGRAFT_NEIGHBOURS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/migration/17* t/backup/173* t/clients/174* t/sites/396*)" JOBS=$(or $(JOBS),1) tap
+	@PGRAFT_NEIGHBOURS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/migration/17* t/backup/173* t/clients/174* t/sites/396* t/sites/913*)" JOBS=$(or $(JOBS),1) tap
 
 .PHONY: test-etcd-clients
 test-etcd-clients: deps

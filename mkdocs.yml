@@ -70,6 +70,7 @@ nav:
       - Migrate from another HA tool: deploy/migration.md
       - Member roles and sites: deploy/member-roles.md
       - A second site: deploy/second-site.md
+      - Standby cluster: deploy/standby-cluster.md
       - Certificates: deploy/certificates.md
   - Operate:
       - Switchover and maintenance: operate/maintenance.md

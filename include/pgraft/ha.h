@@ -175,6 +175,16 @@ typedef struct PgraftPositionReports
 	PgraftPositionReport of[PGRAFT_HA_MAX_MEMBERS];
 } PgraftPositionReports;
 
+/* What the worker "pgraft source" has found in its last round.  A mask has a bit for each host. */
+typedef struct PgraftSourceState
+{
+	PgraftSourceView view;
+	bool		is_fresh;		/* the view is of that round */
+	uint32		is_silent;
+	uint32		lacks_slot;
+	uint32		is_rival;		/* a primary, although the cluster has one */
+} PgraftSourceState;
+
 typedef struct PgraftHaShared
 {
 	/*
@@ -381,6 +391,11 @@ typedef struct PgraftHaShared
 								 * prevented */
 	pg_atomic_uint64 refused;	/* statements and commits that the fence
 								 * refused */
+
+	/* written by "pgraft source" */
+	pg_atomic_uint32 source_worker; /* its pid; 0 = it is not running */
+	pg_atomic_uint32 source_version;
+	PgraftSourceState source;
 
 	PgraftLoginRolesCopy login_roles;
 	PgraftPositionReports position_reports;

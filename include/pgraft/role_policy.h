@@ -24,6 +24,7 @@
 #define PGRAFT_ROLE_POLICY_H
 
 #include "pgraft/policy.h"
+#include "pgraft/source_policy.h"
 
 /* Milliseconds until the next turn, unless the document changes first. */
 #define PGRAFT_SOON_MS 2		/* while waiting for something fast */
@@ -175,6 +176,12 @@ typedef struct PgraftStandbyInput
 								 * refused because it has removed the WAL */
 	uint64		refused_segment;
 	PgraftSurplus surplus;
+
+	/* on the relay of a standby cluster */
+	PgraftSourceView source;
+	uint64		followers[PGRAFT_HA_MAX_MEMBERS];	/* what each member has
+													 * flushed; 0 = it does
+													 * not stream from here */
 } PgraftStandbyInput;
 
 /* What a primary knows of one standby.  Zeros unless it streams. */
@@ -257,6 +264,7 @@ typedef struct PgraftHandover
 	uint64		held_lsn;
 	raft_time	held_at;
 	int			other_standbys; /* streaming, other than the target */
+	PgraftStandbyProgress own;
 } PgraftHandover;
 
 typedef struct PgraftRolePolicy
@@ -268,6 +276,8 @@ typedef struct PgraftRolePolicy
 	uint64		refused_epoch;	/* 0 = no WAL is refused */
 	uint64		refused_segment;
 	raft_time	refused_at;		/* when that began */
+	PgraftHaMember outsider;	/* a host of the source as an upstream, with
+								 * id 0; port 0 = none */
 
 	/* when each command was last proposed */
 	raft_time	member_at;
@@ -308,11 +318,14 @@ typedef struct PgraftAnnouncement
 	uint64		incarnation;
 	PgraftHaMemberCommand member;
 	PgraftHaRoleFlagsCommand role_flags;
+	PgraftHaSourceCommand source;	/* on the first member of a standby
+									 * cluster; timeline 0 = not known yet */
 } PgraftAnnouncement;
 
 /*
  * Fills *command with MEMBER or ROLE_FLAGS and returns true, if the document lacks one of this member's
- * settings.  Each command is repeated at most once a second.
+ * settings.  Each command is repeated at most once a second.  The first member of a standby cluster
+ * proposes SOURCE first, because as a data member it would become the first primary.
  *
  * Role flags are announced only once the cluster's format version has them.  Older members would
  * ignore them in their choice, and two servers could consider themselves the primary of one epoch.

@@ -19,10 +19,9 @@
  */
 #include "pgraft/platform.h"
 
-#include "internal.h"
+#include "pgraft/takeover.h"
 
-#define SKIPPED_TIMELINES 16	/* promotions that an unreachable source may
-								 * make */
+#include "internal.h"
 
 static PgraftHaResult begin_demotion(PgraftHaDocument *document, const PgraftHaCommand *command,
 									 const char **why);
@@ -177,7 +176,7 @@ pgraft_ha_apply_leave_source(PgraftHaDocument *document, const PgraftHaCommand *
 	if (args->accepts_loss)
 	{
 		entry = pgraft_ha_current_entry(document);
-		entry->timeline = taken + SKIPPED_TIMELINES;
+		entry->timeline = taken + PGRAFT_TIMELINES_PER_STEP;
 		entry->lagged = true;
 		entry->lag = document->primary_lsn - Min(document->primary_lsn, args->lsn);
 	}

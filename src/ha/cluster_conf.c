@@ -59,7 +59,7 @@ pgraft_ha_watch_settings(const PgraftHaDocument *document)
 			return;
 		seen = stats.revision;
 	}
-	else if (document->primary == (uint32) pgraft_node_id && document->phase == PGRAFT_HA_STEADY &&
+	else if (pgraft_ha_root_member(document) == (uint32) pgraft_node_id && pgraft_ha_is_settled(document) &&
 			 pgraft_ha_may_propose_again(&proposed_at) && !put_back())
 		seen = stats.revision;
 }

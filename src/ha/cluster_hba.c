@@ -78,7 +78,7 @@ pgraft_ha_watch_hba(void)
 	 * a failover must not wait for this, nor for the name service in the
 	 * parser
 	 */
-	if (!status.store_loaded || here->document.phase != PGRAFT_HA_STEADY || written_at == PgReloadTime ||
+	if (!status.store_loaded || !pgraft_ha_is_settled(&here->document) || written_at == PgReloadTime ||
 		(!pgraft_ha_may_propose_again(&polled_at) && stats.revision == seen_revision &&
 		 done.reloaded == PgReloadTime))
 		return;

@@ -228,7 +228,7 @@ run_turn(void)
 	pgraft_ha_watch_poolers();
 	pgraft_ha_watch_proxies(&here->document, pgraft_ha_task_stops_server(&here->local));
 	pause = take_step();
-	if (here->document.phase == PGRAFT_HA_STEADY && here->wal.epoch == here->document.epoch &&
+	if (pgraft_ha_is_settled(&here->document) && here->wal.epoch == here->document.epoch &&
 		(here->local.role == PGRAFT_HA_ROLE_PRIMARY || here->local.role == PGRAFT_HA_ROLE_STANDBY))
 	{
 		pgraft_ha_mark_data(&here->wal);
@@ -242,6 +242,7 @@ run_turn(void)
 
 		pause = Min(pause, until_answer);
 		pgraft_ha_log_wait(&here->document, &here->local);
+		pgraft_ha_watch_source(&here->document);
 	}
 	return pause;
 }
@@ -511,6 +512,8 @@ announce(void)
 	pgraft_ha_own_secret(secret);
 	pgraft_ha_fingerprint(secret, own.member.fingerprint);
 	pgraft_read_own_role_flags(&own.role_flags);
+	if (here->document.phase == PGRAFT_HA_NONE)
+		pgraft_ha_read_first_source(&own.source);
 	if (pgraft_role_announce(&policy, &input, &own, &command))
 		(void) pgraft_ha_try_propose(&command);
 }

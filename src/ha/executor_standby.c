@@ -74,6 +74,7 @@ pgraft_ha_observe_standby(PgraftRoleInput *input)
 	standby->has_archive = recoveryRestoreCommand != NULL && recoveryRestoreCommand[0] != '\0';
 	standby->refusals = pgraft_ha_count_refusals(here->document.epoch);
 	standby->refused_segment = pg_atomic_read_u64(&shared->removed_segment);
+	pgraft_ha_observe_source(standby);
 }
 
 void
@@ -306,9 +307,15 @@ follow(const PgraftRoleAction *action)
 	pgraft_ha_open_seal(&promotion, action->upstream->host, action->upstream->port, action->relay);
 	pgraft_ha_publish();
 	pgraft_ha_set_role(action->role, action->activity);
-	ereport(LOG,
-			(errmsg("pgraft: this server streams from member %u, epoch %llu, after %lld ms", action->upstream->id,
-					(unsigned long long) here->document.epoch, pgraft_ha_elapsed_ms())));
+	if (action->relay != PGRAFT_FROM_SOURCE)
+		ereport(LOG,
+				(errmsg("pgraft: this server streams from member %u, epoch %llu, after %lld ms", action->upstream->id,
+						(unsigned long long) here->document.epoch, pgraft_ha_elapsed_ms())));
+	else if (action->upstream->port != 0)
+		ereport(LOG,
+				(errmsg("pgraft: this server streams from the source at host \"%s\", port %u, epoch %llu",
+						action->upstream->host, action->upstream->port,
+						(unsigned long long) here->document.epoch)));
 }
 
 /* Does the work of a streaming standby in one turn: the archive, the slots and the position file. */
@@ -321,8 +328,10 @@ keep_following(const PgraftRoleAction *action)
 		remove_repair_request();
 	pgraft_ha_set_role(action->role, action->activity);
 	pgraft_ha_open_own_archive(PGRAFT_HA_ARCHIVES_RECEIVED);
-	if (pgraft_ha_has_standby_sites(&here->document))
+	if (pgraft_ha_has_standby_sites(&here->document) || here->document.relay == (uint32) pgraft_node_id)
 		pgraft_ha_admit_members(&here->document);
+	if (here->document.relay == (uint32) pgraft_node_id && pgraft_ha_follows_archive(&here->document))
+		pgraft_ha_read_source_archive();
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_record_position(GetXLogReplayRecPtr(NULL));
 	pgraft_ha_flush_position(false);

@@ -180,7 +180,7 @@ role_to_notify(const PgraftHaLocal *local, const PgraftHaDocument *document)
 			return HOOK_REWIND;
 		case PGRAFT_HA_ROLE_STANDBY:
 			/* there is no standby before the first primary */
-			return document->primary != 0 ? HOOK_STANDBY : HOOK_NONE;
+			return pgraft_ha_root_member(document) != 0 ? HOOK_STANDBY : HOOK_NONE;
 		default:
 			return HOOK_NONE;
 	}

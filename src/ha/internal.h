@@ -212,6 +212,29 @@ extern void pgraft_ha_watch_poolers(void);
  */
 extern bool pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since);
 
+/* ---- source.c ---- */
+/* Starts "pgraft source" if it should run, and records the source for pgraftctl.  Called in each turn. */
+extern void pgraft_ha_watch_source(const PgraftHaDocument *document);
+
+/* Fills the command if "pgraftctl init" has prepared this server as the first of a standby cluster. */
+extern void pgraft_ha_read_first_source(PgraftHaSourceCommand *source);
+
+/* Adds what the relay of a standby cluster knows to the role policy's input. */
+extern void pgraft_ha_observe_source(PgraftStandbyInput *standby);
+
+/* Keeps the recovery of this relay reading the archive that is the source.  Called in each turn. */
+extern void pgraft_ha_read_source_archive(void);
+
+/* Returns the newest position of the source that this relay knows in the epoch, or Invalid. */
+extern XLogRecPtr pgraft_ha_source_position(const PgraftHaDocument *document);
+
+/* Adds the problems of the source to this member's report, if it watches the source. */
+extern void pgraft_ha_find_source_problems(const PgraftHaDocument *document, StringInfo text);
+
+/* ---- source_worker.c ---- */
+/* Returns whether this server polls the hosts of the cluster's source, or of its former one. */
+extern bool pgraft_ha_watches_source(const PgraftHaDocument *of);
+
 /* ---- auto_conf.c ---- */
 /* Changes a setting of pgraft.auto.conf in memory.  A NULL value removes it. */
 extern void pgraft_ha_set_auto(const char *name, const char *value);

@@ -106,7 +106,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	had_lost = local->lost_lsn;
 
 	/* while clients wait for a primary, report only what explains the wait */
-	if ((document->phase != PGRAFT_HA_STEADY && local->lost_lsn <=
+	if ((!pgraft_ha_is_settled(document) && local->lost_lsn <=
 		 pgraft_reported_value(me, PGRAFT_LOST_WAL)) ||
 		pgraft_monotonic_ms() - polled_at < POLL_MS)
 		return;
@@ -151,6 +151,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		pgraft_add_problem(text, "rival", 1);
 	if (duplicate != 0 && pgraft_monotonic_ms() - (raft_time) duplicate < DUPLICATE_MS)
 		pgraft_add_problem(text, "twin", pg_atomic_read_u32(&pgraft_ha_shared->duplicate_of));
+	pgraft_ha_find_source_problems(document, text);
 	find_receive_lag(document, text);
 	pgraft_ha_find_clones(text);
 	find_archiver(document, text);

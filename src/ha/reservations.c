@@ -33,6 +33,7 @@
 #include "internal.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
 #define SETTLED_MS 10000		/* the connection may predate the copy */
@@ -96,7 +97,7 @@ watch_idle_slot(PgraftHaDocument *document, uint32 id, XLogRecPtr restart_lsn)
 	Idle	   *known = find_idle(id);
 	raft_time	unused;
 
-	if (RecoveryInProgress())
+	if (RecoveryInProgress() && document->relay != (uint32) pgraft_node_id)
 		return true;
 	if (known == NULL || known->restart_lsn != restart_lsn)
 	{

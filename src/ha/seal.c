@@ -92,7 +92,7 @@ pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
 
 /*
  * Publishes the server to which the walreceiver may connect for this epoch.  Terminates a
- * walreceiver that uses another address.
+ * walreceiver that uses another address.  Port 0 names no server.
  */
 static void
 set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay)
@@ -112,7 +112,7 @@ set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay)
 	if (moved)
 		pg_atomic_write_u32(&pgraft_ha_shared->removed_times, 0);
 	pg_memory_barrier();
-	moved = pg_atomic_exchange_u64(&pgraft_ha_shared->upstream_epoch, epoch) != 0 && moved;
+	moved = pg_atomic_exchange_u64(&pgraft_ha_shared->upstream_epoch, port != 0 ? epoch : 0) != 0 && moved;
 	receiver = walreceiver_pid();
 	if (moved && receiver != 0)
 		(void) kill(receiver, SIGTERM);

@@ -57,7 +57,7 @@ pgraft_ha_watch_slots(PgraftHaDocument *document)
 	raft_time	now = pgraft_monotonic_ms();
 	int			i;
 
-	if (document->phase != PGRAFT_HA_STEADY ||
+	if (!pgraft_ha_is_settled(document) ||
 		(now - polled_at < POLL_MS && members == document->n_members) ||
 		pgraft_ha_find_member(document, (uint32) pgraft_node_id) == NULL)
 		return;
@@ -78,7 +78,7 @@ pgraft_ha_watch_slots(PgraftHaDocument *document)
 	pgraft_ha_drop_left_slots(document);
 	pgraft_ha_watch_failover_slots(document);
 	pgraft_ha_watch_reservations(document);
-	if (!RecoveryInProgress())
+	if (!RecoveryInProgress() || document->relay == (uint32) pgraft_node_id)
 		pgraft_ha_publish_positions(document, false);
 }
 
@@ -216,7 +216,7 @@ pgraft_ha_publish_positions(const PgraftHaDocument *document, bool before_handov
 	input.now = pgraft_monotonic_ms();
 	input.document = document;
 	input.segment_size = (uint64) wal_segment_size;
-	input.flushed_lsn = GetFlushRecPtr(NULL);
+	input.flushed_lsn = RecoveryInProgress() ? pgraft_ha_source_position(document) : GetFlushRecPtr(NULL);
 	input.archives_alone = XLogArchivingActive() && !XLogArchivingAlways();
 	input.hands_over = before_handover;
 	for (i = 0; i < document->n_members; i++)
@@ -224,8 +224,9 @@ pgraft_ha_publish_positions(const PgraftHaDocument *document, bool before_handov
 		char		name[NAMEDATALEN];
 
 		pgraft_ha_slot_name(document->members[i].id, name);
-		input.kept_lsn[i] = document->members[i].id == (uint32) pgraft_node_id ?
-			pgraft_ha_archived_until() : pgraft_ha_slot_state(name).restart_lsn;
+		input.kept_lsn[i] = document->members[i].id != (uint32) pgraft_node_id ?
+			pgraft_ha_slot_state(name).restart_lsn :
+			RecoveryInProgress() ? GetXLogReplayRecPtr(NULL) : pgraft_ha_archived_until();
 	}
 	if (pgraft_role_positions(&published_at, &input, &command))
 		(void) pgraft_ha_try_propose(&command);

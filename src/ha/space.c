@@ -61,7 +61,7 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 	uint64		bound;			/* MB; 0 = none is set */
 	uint64		wanted;
 
-	if (document->phase != PGRAFT_HA_STEADY || (polled_at != 0 && now - polled_at < POLL_MS))
+	if (!pgraft_ha_is_settled(document) || (polled_at != 0 && now - polled_at < POLL_MS))
 		return;
 	polled_at = now;
 	present = pgraft_ha_get_auto(SETTING);

@@ -24,6 +24,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "access/timeline.h"
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "access/xlogreader.h"
@@ -39,6 +40,7 @@
  */
 #define RECORDS_TO_READ 8
 
+static uint64 tag_of_source(TimeLineID timeline);
 static int	read_page(XLogReaderState *reader, XLogRecPtr page, int length, XLogRecPtr target,
 					  char *buffer);
 
@@ -124,7 +126,8 @@ pgraft_ha_recognize_timeline(const PgraftHaDocument *document, TimeLineID timeli
 		const PgraftHaEpoch *entry = &document->history[i];
 
 		if (!entry->promoted || entry->timeline != timeline || entry->tag == 0 ||
-			pgraft_ha_timeline_tag(timeline, entry->fork_lsn) != entry->tag)
+			(entry->new_primary == 0 ? tag_of_source(timeline) :
+			 pgraft_ha_timeline_tag(timeline, entry->fork_lsn)) != entry->tag)
 			continue;
 		recognized.epoch = entry->epoch;
 		recognized.tag = entry->tag;
@@ -134,4 +137,13 @@ pgraft_ha_recognize_timeline(const PgraftHaDocument *document, TimeLineID timeli
 		return false;
 	*wal = recognized;
 	return true;
+}
+
+/* Returns the tag that a timeline on this server has if the source of a standby cluster began it. */
+static uint64
+tag_of_source(TimeLineID timeline)
+{
+	PgraftHaFork fork = {timeline, ((TimeLineHistoryEntry *) linitial(readTimeLineHistory(timeline)))->begin};
+
+	return pgraft_ha_tag_of_fork(&fork);
 }

@@ -33,7 +33,9 @@ pgraft_check_primary(HealthContext *context)
 	const PgraftHaDocument *document = &context->document;
 	const char *epoch = NUMBER(document->epoch);
 
-	if (context->primary_works && document->phase == PGRAFT_HA_DRAINING)
+	if (document->phase == PGRAFT_HA_FOLLOWING)
+		pgraft_check_relay(context);
+	else if (context->primary_works && document->phase == PGRAFT_HA_DRAINING)
 		FIND(context, "primary_hands_over", document->primary, epoch);
 	else if (context->primary_works)
 		context->fine = psprintf("Member %u is the primary of epoch %s.", document->primary, epoch);
@@ -96,6 +98,8 @@ pgraft_check_sync_standbys(HealthContext *context)
 	int			present = 0;
 	int			i;
 
+	if (document->phase == PGRAFT_HA_FOLLOWING)
+		return;
 	for (i = 0; i < set->n; i++)
 		present += (set->members[i] & PGRAFT_HA_GONE) == 0;
 	context->fine = psprintf("Commits wait for %d of %d standbys, %smode %s.", set->k, Max(present - 1, 0),

@@ -44,6 +44,7 @@ static const Check checks[] = {
 	{"leader", BOTH_MODES, pgraft_check_leader, NULL, NULL},
 	{"key-value store", BOTH_MODES, pgraft_check_store, NULL, NULL},
 	{"primary", HA_ONLY, pgraft_check_primary, NULL, NULL},
+	{"source", HA_ONLY, pgraft_check_source, NULL, NULL},
 	{"own server", HA_ONLY, pgraft_check_own_server, NULL, NULL},
 	{"fence", HA_ONLY, pgraft_check_fence, NULL, NULL},
 	{"synchronous standbys", HA_ONLY, pgraft_check_sync_standbys, NULL, NULL},
@@ -54,7 +55,7 @@ static const Check checks[] = {
 	{"fault tolerance", BOTH_MODES, pgraft_check_tolerance, NULL, NULL},
 	{"failover time", HA_ONLY, pgraft_check_failover_time, NULL, NULL},
 	{"flapping", HA_ONLY, pgraft_check_flapping, NULL, NULL},
-	{"cluster identity", HA_ONLY, NULL, "No member has contact with another cluster of the same name.", NULL},
+	{"cluster identity", HA_ONLY, pgraft_check_former_source, "No member has contact with another cluster of the same name.", NULL},
 	{"replication lag", HA_ONLY, pgraft_check_receive_lag, "No standby is known to be 256 MB or more behind the primary.", NULL},
 	{"standby sites", HA_ONLY, pgraft_check_site_lag, NULL, NULL},
 	{"replay", HA_ONLY, NULL, "All standbys replay the WAL that they receive.", NULL},
@@ -147,6 +148,9 @@ read_facts(void)
 	context->primary_works = (document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING) &&
 		(document->primary == context->self ? context->accepts_writes :
 		 pgraft_health_answers(context, document->primary));
+	if (document->relay != 0)
+		context->primary_works = document->relay == context->self ||
+			pgraft_health_answers(context, document->relay);
 	context->reported = pgraft_read_problems(context->self, context->local.problems);
 	for (i = 0; i < document->n_members; i++)
 	{

@@ -10,6 +10,7 @@
  *		consensus.c		checks of both modes
  *		votes.c			finds a primary that depends on another site's votes
  *		availability.c	checks of the primary, of commits and of the next failover
+ *		source.c		checks of a standby cluster and of its source
  *		server.c		checks of this server's role, slots and login roles
  *		slots.c			finds slots that hold much WAL, or have lost it
  *		sites.c			checks of standby sites
@@ -43,7 +44,8 @@ typedef struct HealthContext
 	bool		confirmed;		/* a majority has been heard lately */
 	PgraftMajority majority;
 	bool		accepts_writes;
-	bool		primary_works;	/* as far as this server knows */
+	bool		primary_works;	/* as far as this server knows; in a standby
+								 * cluster, its relay */
 	List	   *reported;		/* findings of all members that answer */
 
 	/* of the present check */
@@ -150,6 +152,17 @@ extern void pgraft_check_flapping(HealthContext *context);
 
 /* Checks whether the cluster is paused, and shows a scheduled switchover. */
 extern void pgraft_check_maintenance(HealthContext *context);
+
+/* ---- source.c ---- */
+
+/* Checks that a standby cluster has a relay, in place of a primary. */
+extern void pgraft_check_relay(HealthContext *context);
+
+/* Checks the source of a standby cluster.  There is no row in another cluster. */
+extern void pgraft_check_source(HealthContext *context);
+
+/* Checks that no host of a promoted cluster's former source is a primary. */
+extern void pgraft_check_former_source(HealthContext *context);
 
 /* ---- server.c ---- */
 

@@ -45,7 +45,8 @@ pgraft_check_own_server(HealthContext *context)
 		FIND(context, "server_removed", context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_FAILED || local->failure[0] != '\0')
 		FIND(context, "server_failed", context->self, role);
-	else if (local->role == PGRAFT_HA_ROLE_STANDBY && !receives_wal())
+	else if (local->role == PGRAFT_HA_ROLE_STANDBY && !receives_wal() &&
+			 !(pgraft_ha_follows_archive(&context->document) && context->document.relay == context->self))
 		FIND(context, why_no_wal(context), context->self, more);
 	else if (local->role != PGRAFT_HA_ROLE_STANDBY && local->role != PGRAFT_HA_ROLE_PRIMARY &&
 			 local->role != PGRAFT_HA_ROLE_WITNESS)

@@ -67,6 +67,7 @@
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/source_address.h"
 
 #define WAIT_MS 5				/* between two polls of upstream_epoch */
 #define WAIT_CONNECTED_MS 1		/* and of open_epoch, which is about to be set */
@@ -77,6 +78,7 @@
 #define STATUS_SECONDS 10		/* PostgreSQL's default */
 
 static WalReceiverConn *connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS);
+static char *source_conninfo(const char *login, const char *host, uint32 port);
 static char *get_conninfo(WalReceiverConn *connection);
 static char *identify_system(PGRAFT_IDENTIFY_SYSTEM_PARAMETERS);
 static bool start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options);
@@ -109,7 +111,7 @@ static const WalReceiverFunctionsType *const original = &replaced;
 static uint64 connected_epoch = 0;
 static XLogRecPtr requested_lsn = InvalidXLogRecPtr;
 
-/* the member to which it connected; 0 = the primary */
+/* the member to which it connected; 0 = the primary, or PGRAFT_FROM_SOURCE */
 static uint32 connected_relay = 0;
 
 /* its last status update, changed to request a reply; empty before the first */
@@ -164,9 +166,19 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 
 	pgraft_forget_client_variables();
 	pgraft_own_name(name);
-	full = pgraft_ha_complete_conninfo(conninfo, host, port,
-									   pgraft_am_walreceiver() ? name : NULL);
+	full = connected_relay == PGRAFT_FROM_SOURCE ? source_conninfo(conninfo, host, port) :
+		pgraft_ha_complete_conninfo(conninfo, host, port, pgraft_am_walreceiver() ? name : NULL);
 	return (original->walrcv_connect) (PGRAFT_WALRCV_CONNECT_ARGUMENTS(full));
+}
+
+/* Returns the string that connects to a host of the source.  It lacks the members' secret. */
+static char *
+source_conninfo(const char *login, const char *host, uint32 port)
+{
+	PgraftHaDocument *document = palloc(sizeof(*document));
+
+	pgraft_ha_read_document(document);
+	return pgraft_source_conninfo(document->source, host, port, login, pgraft_cluster_id);
 }
 
 /* Wraps walrcv_get_conninfo: returns the connection string with the secret masked. */
@@ -227,6 +239,11 @@ check_relay(TimeLineID timeline)
 	PgraftHaWal promotion;
 
 	read_promotion(&promotion);
+	if (timeline != promotion.timeline && connected_relay == PGRAFT_FROM_SOURCE)
+		ereport(FATAL,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("walreceiver ends: the source is on timeline %u, but the cluster follows timeline %u",
+						timeline, promotion.timeline)));
 	if (timeline != promotion.timeline)
 		ereport(FATAL,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
@@ -328,6 +345,15 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	reply_request[0] = '\0';
 	if (timeline == promotion.timeline)
 		record_epoch(&promotion);
+
+	/* "pgraft source" maintains the slot there */
+	if (connected_relay == PGRAFT_FROM_SOURCE)
+	{
+		WalRcvStreamOptions plain = *options;
+
+		plain.slotname = NULL;
+		return (original->walrcv_startstreaming) (connection, &plain);
+	}
 
 	/*
 	 * an administrator's slot is tried first, but the name may be left over

@@ -75,7 +75,7 @@ static void
 append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *member)
 {
 	static const char *const roles[] = {"replica", "quorum_standby", "sync_standby"};
-	bool		leads = view->has_leader && member->id == view->document.primary;
+	bool		leads = view->has_leader && member->id == pgraft_ha_root_member(&view->document);
 	PgraftHttpPosition position = pgraft_http_position_of(view, member->id);
 	const char *state = state_of(view, member, leads, &position);
 	const PgraftHaEpoch *epoch = pgraft_ha_find_epoch(&view->document, view->document.primary_epoch);
@@ -84,7 +84,8 @@ append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember 
 	appendStringInfoChar(text, '{');
 	pgraft_json_string(text, "name", pgraft_http_name_of(view, member->id));
 	pgraft_json_string(text, "role",
-					   leads ? "leader" : roles[pgraft_http_sync_of(view, member->id)]);
+					   !leads ? roles[pgraft_http_sync_of(view, member->id)] :
+					   view->document.relay != 0 ? "standby_leader" : "leader");
 	pgraft_json_string(text, "state", state);
 	pgraft_json_string(text, "api_url",
 					   psprintf("%s://%s:%d/patroni", pgraft_http_ssl ? "https" : "http",

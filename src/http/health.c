@@ -71,19 +71,21 @@ is_healthy(const PgraftHttpRequest *request, const PgraftHttpView *view, bool *t
 {
 	const char *path = request->path;
 	bool		is_primary = view->role == PGRAFT_HTTP_PRIMARY;
+	bool		is_relay = view->role == PGRAFT_HTTP_STANDBY_LEADER;
 
 	*tags_count = false;
 
-	/* there is no cluster that follows another one */
 	if (strstr(path, "standby_leader") != NULL || strstr(path, "standby-leader") != NULL)
-		return false;
+		return is_relay;
+	if (strstr(path, "leader") != NULL && is_relay)
+		return true;
 	if (strcmp(path, "/") == 0 || strstr(path, "leader") != NULL || strstr(path, "master") != NULL ||
 		strstr(path, "primary") != NULL || strstr(path, "read-write") != NULL)
 		return is_primary;
 	*tags_count = true;
 	if (strstr(path, "replica") != NULL)
 		return is_replica(request, view);
-	if (strstr(path, "read-only") != NULL && is_primary)
+	if (strstr(path, "read-only") != NULL && (is_primary || is_relay))
 		return true;
 	if (strstr(path, "read-only") != NULL && strstr(path, "sync") == NULL &&
 		strstr(path, "quorum") == NULL)
@@ -155,7 +157,7 @@ pgraft_http_check_readiness(const PgraftHttpRequest *request, const PgraftHttpVi
 	uint64		limit = request->lag_given ? request->lag :
 		view->document.maximum_lag != 0 ? view->document.maximum_lag : (uint64) pgraft_maximum_lag;
 
-	if (view->role == PGRAFT_HTTP_PRIMARY)
+	if (view->role == PGRAFT_HTTP_PRIMARY || view->role == PGRAFT_HTTP_STANDBY_LEADER)
 		return HTTP_OK;
 	return view->state == PGRAFT_HTTP_RUNNING && view->streams && request->query_fault[0] == '\0' &&
 		is_within(view, request->write_mode ? view->received : view->replayed, limit) ?

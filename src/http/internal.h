@@ -45,7 +45,8 @@ typedef enum PgraftHttpRole
 	PGRAFT_HTTP_UNINITIALIZED = 0,	/* there is no cluster with a primary yet */
 	PGRAFT_HTTP_PRIMARY,		/* accepts writes now */
 	PGRAFT_HTTP_REPLICA,
-	PGRAFT_HTTP_DEMOTED			/* was the primary, and accepts no writes */
+	PGRAFT_HTTP_DEMOTED,		/* was the primary, and accepts no writes */
+	PGRAFT_HTTP_STANDBY_LEADER	/* the relay of a standby cluster */
 } PgraftHttpRole;
 
 /* How commits wait for a standby. */

@@ -62,7 +62,7 @@ append_role(StringInfo text, const PgraftHttpView *view)
 	pgraft_metric_gauge(text, "patroni_primary", "Whether this server is the primary and accepts writes.",
 						view->role == PGRAFT_HTTP_PRIMARY);
 	pgraft_metric_gauge(text, "patroni_standby_leader",
-						"Whether this server leads a standby cluster.  Always 0.", 0);
+						"Whether this server is the relay of a standby cluster.", view->role == PGRAFT_HTTP_STANDBY_LEADER);
 	pgraft_metric_gauge(text, "patroni_replica", "Whether this server is a standby.", replica);
 	pgraft_metric_gauge(text, "patroni_sync_standby",
 						"Whether each commit waits for this standby.",

@@ -45,7 +45,7 @@ pgraft_http_state_name(PgraftHttpState state)
 void
 pgraft_http_append_node(StringInfo text, const PgraftHttpView *view)
 {
-	static const char *const roles[] = {"uninitialized", "primary", "replica", "demoted"};
+	static const char *const roles[] = {"uninitialized", "primary", "replica", "demoted", "standby_leader"};
 	char		name[RAFT_NAME_SIZE];
 	int64		seen = pgraft_http_last_confirmed(view);
 

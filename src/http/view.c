@@ -86,6 +86,9 @@ find_role(const PgraftHttpView *view)
 	if (!view->manages || view->local.role == PGRAFT_HA_ROLE_WITNESS ||
 		(view->document.phase == PGRAFT_HA_NONE && pgraft_ha_shared->document_loaded))
 		return PGRAFT_HTTP_UNINITIALIZED;
+	if (view->document.relay == (uint32) pgraft_node_id && view->confirmed && view->recovers &&
+		view->state == PGRAFT_HTTP_RUNNING)
+		return PGRAFT_HTTP_STANDBY_LEADER;
 	if (view->recovers || view->local.role == PGRAFT_HA_ROLE_PROMOTING)
 		return PGRAFT_HTTP_REPLICA;
 	return pgraft_ha_fenced() ? PGRAFT_HTTP_DEMOTED : PGRAFT_HTTP_PRIMARY;
@@ -95,6 +98,8 @@ find_role(const PgraftHttpView *view)
 static bool
 knows_leader(const PgraftHttpView *view)
 {
+	if (view->document.relay != 0)
+		return view->confirmed && pgraft_http_answers(view, view->document.relay);
 	return view->confirmed &&
 		(view->document.phase == PGRAFT_HA_STEADY || view->document.phase == PGRAFT_HA_DRAINING) &&
 		(view->document.primary == (uint32) pgraft_node_id ? view->role == PGRAFT_HTTP_PRIMARY :

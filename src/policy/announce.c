@@ -35,7 +35,15 @@ pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, con
 	memset(command, 0, sizeof(*command));
 	command->epoch = input->document->epoch;
 	command->member = input->id;
-	if (!is_announced(known, own) && pgraft_policy_may_repeat(&policy->member_at, input->now))
+	if (input->document->phase == PGRAFT_HA_NONE && own->source.conninfo[0] != '\0')
+	{
+		if (own->source.first.timeline == 0 || input->document->format_version < PGRAFT_SINCE_SITES ||
+			!pgraft_policy_may_repeat(&policy->role_flags_at, input->now))
+			return false;
+		command->kind = PGRAFT_HA_SOURCE;
+		command->as.source = own->source;
+	}
+	else if (!is_announced(known, own) && pgraft_policy_may_repeat(&policy->member_at, input->now))
 	{
 		command->kind = PGRAFT_HA_MEMBER;
 		command->as.member = own->member;
@@ -76,7 +84,7 @@ pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input
 	memset(command, 0, sizeof(*command));
 	command->kind = PGRAFT_HA_POSITIONS;
 	command->epoch = document->epoch;
-	command->member = document->primary;
+	command->member = pgraft_ha_root_member(document);
 	positions->primary_lsn = input->flushed_lsn;
 	positions->n = document->n_members;
 	for (i = 0; i < document->n_members; i++)

@@ -60,7 +60,7 @@ pgraft_policy_send_health_message(Step *step)
 /*
  * Returns whether this member has its own reason to be alarmed: there is no primary, it has a
  * fault, its standbys are late, a port probe fails, or the leader is silent (on the leader: the
- * primary).
+ * primary).  In a standby cluster the relay takes the place of the primary.
  */
 static bool
 suspects_problem(const Step *step)
@@ -72,7 +72,8 @@ suspects_problem(const Step *step)
 
 	if (step->document->phase == PGRAFT_HA_NONE)
 		return false;
-	if (!pgraft_policy_has_primary(step) || step->observed.cause != PGRAFT_HA_CAUSE_NONE ||
+	if ((!pgraft_policy_has_primary(step) && step->document->relay == 0) ||
+		step->observed.cause != PGRAFT_HA_CAUSE_NONE ||
 		in->server.standbys_late)
 		return true;
 	for (i = 0; in->server.managed && i < in->n_peers; i++)
@@ -80,7 +81,7 @@ suspects_problem(const Step *step)
 		if (in->peers[i].up && in->peers[i].port_missed_since != 0)
 			return true;
 	}
-	if (raft_peer_status(in->raft, step->document->primary, &primary) == RAFT_OK)
+	if (raft_peer_status(in->raft, pgraft_ha_root_member(step->document), &primary) == RAFT_OK)
 		contact = primary.last_contact;
 	return step->now > contact + in->election_timeout / 2;
 }

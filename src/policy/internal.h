@@ -58,6 +58,11 @@ extern bool pgraft_policy_decide_timeouts(Step *step);
  */
 extern bool pgraft_policy_decide_planned(Step *step);
 
+/* ---- source_relay.c ---- */
+
+/* On the leader of a standby cluster: proposes RELAY if there is none, or if it is silent or unfit. */
+extern bool pgraft_policy_decide_source_relay(Step *step);
+
 /* ---- leadership.c ---- */
 
 /* Tracks who leads.  On the leader, also records when the phase, switchover or backoff last changed. */

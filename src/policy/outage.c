@@ -35,6 +35,13 @@ pgraft_policy_watch_outage(Step *step)
 	if (!step->in->loaded || entry == NULL)
 		return;
 
+	/* the time as a standby cluster is no outage */
+	if (step->document->phase == PGRAFT_HA_FOLLOWING)
+	{
+		policy->worked_at = policy->contact_at = step->now;
+		return;
+	}
+
 	/* lost soon after this member started: no better time is known */
 	if (policy->worked_at == 0 && step->now > policy->contact_at + GAP(step))
 		policy->worked_at = policy->contact_at;

@@ -196,7 +196,11 @@ is_close(const RoleStep *step, uint64 lsn)
 static const PgraftStandbyProgress *
 progress_of(const RoleStep *step, const PgraftHaMember *member)
 {
-	return &step->in->primary.standbys[member - step->document->members];
+	PgraftStandbyProgress *own = &step->policy->handover.own;
+
+	/* in a demotion the primary may be its own target */
+	own->flushed_lsn = own->replayed_lsn = step->in->primary.flushed_lsn;
+	return member->id == step->in->id ? own : &step->in->primary.standbys[member - step->document->members];
 }
 
 /*

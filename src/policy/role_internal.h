@@ -34,6 +34,17 @@ extern void pgraft_role_step_standby(RoleStep *step);
  */
 extern bool pgraft_role_account_for_return(RoleStep *step, bool end_counts);
 
+/* ---- role_source.c ---- */
+
+/* Sets the upstream of a member of a standby cluster: the relay, a host of the source, or none. */
+extern void pgraft_role_choose_source_upstream(RoleStep *step);
+
+/* Returns whether this server's WAL is on a timeline of the source that the document does not have yet. */
+extern bool pgraft_role_precedes_source(const RoleStep *step);
+
+/* Adds FORKED or MEMBER_STATE to the action of a member of a standby cluster, if one is due. */
+extern void pgraft_role_record_source(RoleStep *step);
+
 /* ---- role_handover.c ---- */
 
 /* Chooses the primary's action in phase DRAINING, and advances the stages of the switchover. */

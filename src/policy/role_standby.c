@@ -60,6 +60,11 @@ pgraft_role_step_standby(RoleStep *step)
 		promote(step);
 	else if (document->phase == PGRAFT_HA_ASSIGNED)
 		await_primary(step);
+	else if (document->phase == PGRAFT_HA_FOLLOWING)
+	{
+		follow(step);
+		pgraft_role_record_source(step);
+	}
 	else if (is_chosen)
 		report_demotion(step);
 	else
@@ -290,18 +295,19 @@ follow(RoleStep *step)
 {
 	const PgraftHaDocument *document = step->document;
 	const PgraftStandbyInput *standby = &step->in->standby;
-	uint32		relay = pgraft_ha_relay_of(document, step->in->id);
-	const PgraftHaMember *upstream = pgraft_ha_known_member(document, relay != 0 ? relay : document->primary);
+	PgraftRoleAction *out = step->out;
 
-	step->out->upstream = upstream;
-	step->out->relay = relay;
-	if (standby->open_epoch != document->epoch || standby->upstream_port != upstream->port ||
-		strcmp(standby->upstream_host, upstream->host) != 0 || standby->meets_damage)
+	out->relay = pgraft_ha_relay_of(document, step->in->id);
+	out->upstream = pgraft_ha_known_member(document, out->relay != 0 ? out->relay : document->primary);
+	if (document->phase == PGRAFT_HA_FOLLOWING)
+		pgraft_role_choose_source_upstream(step);
+	if (standby->open_epoch != document->epoch || standby->upstream_port != out->upstream->port ||
+		strcmp(standby->upstream_host, out->upstream->host) != 0 || standby->meets_damage)
 	{
 		if (!seals(step, true))
 			check_lineage(step);
 	}
-	else if (relay == 0 && wal_is_removed(step))
+	else if ((out->relay == 0 || document->phase == PGRAFT_HA_FOLLOWING) && wal_is_removed(step))
 		await_repair(step, PGRAFT_REPAIR_REMOVED_WAL, PGRAFT_HA_MEMBER_RECLONE);
 	else
 	{
@@ -327,6 +333,11 @@ check_lineage(RoleStep *step)
 	if (step->in->standby.search == PGRAFT_SEARCH_PENDING)
 	{
 		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
+		return;
+	}
+	if (pgraft_role_precedes_source(step))
+	{
+		wait_sealed(step, "waiting until the cluster knows the timeline of its source", PGRAFT_NEAR_MS);
 		return;
 	}
 	out->loss_epoch = pgraft_ha_epoch_of_loss(document, wal->epoch);

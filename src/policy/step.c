@@ -79,6 +79,8 @@ decide(Step *step)
 		return true;
 	if (leads && (pgraft_policy_decide_failover(step) || pgraft_policy_decide_planned(step)))
 		return true;
+	if (leads && pgraft_policy_decide_source_relay(step))
+		return true;
 	if (step->document->format_version < PGRAFT_SINCE_TIMEOUTS)
 		return false;
 	if (leads && (pgraft_policy_decide_fault(step) || pgraft_policy_decide_outage(step) ||

@@ -200,7 +200,7 @@ find_standby_goal(const PgraftHaDocument *document, PgraftPoolerGoal *goal, raft
 	static PgraftPoolerGoal seen;
 	static raft_time due = 0;
 
-	if (document->phase != PGRAFT_HA_STEADY)
+	if (!pgraft_ha_is_settled(document))
 		return now + CALM_MS;
 	if (due == 0 || seen.epoch != goal->epoch || seen.serial != goal->serial)
 		due = now + PRIMARY_FIRST_MS;

@@ -42,11 +42,9 @@ PG_FUNCTION_INFO_V1(pgraft_sql_resume);
 #define SWITCHOVER_SECONDS ((int) (PGRAFT_HA_SWITCHOVER_TIMEOUT / 1000000))
 #define FAILOVER_SECONDS 30		/* that the caller waits for a new primary */
 
-static PgraftHaDocument *begin_command(PgraftHaCommand *command, PgraftHaCommandKind kind);
 static void require_member(PgraftHaDocument *document, uint32 id);
 static void require_report(PgraftHaDocument *document, uint32 id);
 static bool is_connected(uint32 id);
-static void propose_or_fail(const PgraftHaDocument *document, const PgraftHaCommand *command);
 static uint32 wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command,
 							   int seconds);
 static void check_outcome(const PgraftHaDocument *document, const PgraftHaDocument *before,
@@ -57,14 +55,19 @@ static bool is_better_target(const PgraftHaDocument *document, const PgraftHaMem
 static char *list_sites(const PgraftHaDocument *document);
 static int64 unix_of_timestamp(TimestampTz moment);
 
-/* Initializes a command of that kind for the current epoch.  Returns a copy of the document. */
-static PgraftHaDocument *
-begin_command(PgraftHaCommand *command, PgraftHaCommandKind kind)
+PgraftHaDocument *
+pgraft_begin_ha_command(PgraftHaCommand *command, PgraftHaCommandKind kind)
 {
 	PgraftHaDocument *document;
 
 	pgraft_require_may_change();
 	document = pgraft_require_document();
+	if (document->phase == PGRAFT_HA_FOLLOWING &&
+		(kind == PGRAFT_HA_SWITCHOVER || kind == PGRAFT_HA_BEGIN_EPOCH))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("a standby cluster has no primary to replace"),
+				 errhint("\"pgraftctl promote\" makes it an ordinary cluster.")));
 	memset(command, 0, sizeof(*command));
 	command->kind = kind;
 	command->epoch = document->epoch;
@@ -136,8 +139,8 @@ is_connected(uint32 id)
  * The result comes without a reason: the same command applied to a copy of
  * the same document yields it.
  */
-static void
-propose_or_fail(const PgraftHaDocument *document, const PgraftHaCommand *command)
+void
+pgraft_propose_ha_command(const PgraftHaDocument *document, const PgraftHaCommand *command)
 {
 	PgraftHaDocument *copy = palloc(sizeof(PgraftHaDocument));
 	int			result = pgraft_ha_propose(command, 0);
@@ -226,7 +229,7 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 	PgraftHaDocument *document;
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
-	document = begin_command(&command, PGRAFT_HA_SWITCHOVER);
+	document = pgraft_begin_ha_command(&command, PGRAFT_HA_SWITCHOVER);
 	if (pgraft_has_argument(fcinfo, 0))
 	{
 		command.member = pgraft_argument_node_id(fcinfo, 0);
@@ -244,13 +247,13 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 					 errhint("To switch over now, omit \"at\".")));
 		command.kind = PGRAFT_HA_SCHEDULE;
 		command.as.schedule.delay = unix_of_timestamp(at) - command.time;
-		propose_or_fail(document, &command);
+		pgraft_propose_ha_command(document, &command);
 		PG_RETURN_NULL();
 	}
 	command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	command.as.switchover.serial = document->switchover_serial;
 	pgraft_release_snapshot(fcinfo);
-	propose_or_fail(document, &command);
+	pgraft_propose_ha_command(document, &command);
 
 	/* on the old primary the session ends here, with its server's demotion */
 	PG_RETURN_INT32((int32) wait_for_primary(document, &command, SWITCHOVER_SECONDS + 10));
@@ -335,8 +338,8 @@ pgraft_sql_cancel_switchover(PG_FUNCTION_ARGS)
 	PgraftHaDocument *document;
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
-	document = begin_command(&command, PGRAFT_HA_CANCEL_SCHEDULE);
-	propose_or_fail(document, &command);
+	document = pgraft_begin_ha_command(&command, PGRAFT_HA_CANCEL_SCHEDULE);
+	pgraft_propose_ha_command(document, &command);
 	PG_RETURN_BOOL(document->scheduled_at != 0);
 }
 
@@ -347,7 +350,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 	PgraftHaDocument *document;
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
-	document = begin_command(&command, PGRAFT_HA_BEGIN_EPOCH);
+	document = pgraft_begin_ha_command(&command, PGRAFT_HA_BEGIN_EPOCH);
 	if (pgraft_has_argument(fcinfo, 1) && PG_GETARG_BOOL(1))
 	{
 		pgraft_argument_required(fcinfo, 0, "target");
@@ -370,7 +373,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 				sizeof(command.as.begin_epoch.reason));
 	}
 	pgraft_release_snapshot(fcinfo);
-	propose_or_fail(document, &command);
+	pgraft_propose_ha_command(document, &command);
 	PG_RETURN_INT32((int32) wait_for_primary(document, &command, FAILOVER_SECONDS));
 }
 
@@ -382,13 +385,13 @@ pgraft_sql_fence(PG_FUNCTION_ARGS)
 	PgraftHaDocument *document;
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
-	document = begin_command(&command, PGRAFT_HA_BEGIN_EPOCH);
+	document = pgraft_begin_ha_command(&command, PGRAFT_HA_BEGIN_EPOCH);
 	command.as.begin_epoch.forced = true;
 	strlcpy(command.as.begin_epoch.reason, "fenced by an operator",
 			sizeof(command.as.begin_epoch.reason));
 	if (document->primary == (uint32) pgraft_node_id)
 		pgraft_ha_fence_now();
-	propose_or_fail(document, &command);
+	pgraft_propose_ha_command(document, &command);
 	PG_RETURN_BOOL(true);
 }
 
@@ -396,9 +399,9 @@ static bool
 set_paused(PgraftHaCommandKind kind)
 {
 	PgraftHaCommand command;
-	PgraftHaDocument *document = begin_command(&command, kind);
+	PgraftHaDocument *document = pgraft_begin_ha_command(&command, kind);
 
-	propose_or_fail(document, &command);
+	pgraft_propose_ha_command(document, &command);
 	return document->paused != (kind == PGRAFT_HA_PAUSE);
 }
 

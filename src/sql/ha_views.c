@@ -157,7 +157,9 @@ pgraft_sql_ha_member_list(PG_FUNCTION_ARGS)
 		pgraft_row_string(&row, member->host);
 		pgraft_row_int(&row, (int) member->port);
 		pgraft_row_string(&row, is_primary ? "primary" : "standby");
-		pgraft_row_string(&row, is_primary ? pgraft_ha_phase_name(document->phase) :
+		pgraft_row_string(&row, is_primary || (member->id == document->relay &&
+											   member->state == PGRAFT_HA_MEMBER_STREAMING) ?
+						  pgraft_ha_phase_name(document->phase) :
 						  pgraft_ha_member_state_name(member->state));
 		pgraft_row_bool(&row, pgraft_ha_set_contains(&document->sync, member->id) ||
 						pgraft_ha_set_contains(&document->next_sync, member->id));
@@ -236,7 +238,7 @@ pgraft_sql_ha_history(PG_FUNCTION_ARGS)
 			pgraft_row_u64(&row, entry->lag);
 		else
 			pgraft_row_null(&row);
-		pgraft_row_string(&row, pgraft_ha_cause_name(entry->cause));
+		pgraft_row_string(&row, entry->promoted && entry->new_primary == 0 ? "source" : pgraft_ha_cause_name(entry->cause));
 		pgraft_row_bool(&row, entry->lagged || strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) == 0);
 		pgraft_row_bool(&row, entry->is_takeover);
 		if (entry->is_counted)

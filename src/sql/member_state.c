@@ -19,6 +19,7 @@
  *		timeline			timeline at the end of its WAL
  *		checkpoint_timeline	timeline of its last checkpoint, the only one that pg_rewind reads
  *		primary				id of the primary; 0 = there is none now
+ *		relay_of			epoch in which this server follows the source as the relay; 0 = it does not
  *		hosts, ports		addresses of the members' PostgreSQL servers, in the order of ids
  *		ids, incarnations	of the members and their memberships
  *		cluster				number of the cluster; another cluster of the same name has another one
@@ -254,6 +255,8 @@ show_member_state(void)
 	appendStringInfo(&text, " primary=%u",
 					 document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING ?
 					 document->primary : 0);
+	if (document->relay == (uint32) pgraft_node_id && local.role == PGRAFT_HA_ROLE_STANDBY)
+		appendStringInfo(&text, " relay_of=%llu", (unsigned long long) pg_atomic_read_u64(&pgraft_ha_shared->open_epoch));
 	append_members(&text, document);
 	pgraft_read_status(&status);
 	appendStringInfo(&text, " cluster=%016lx worker=%s rival=%s", status.cluster_uid,

@@ -19,6 +19,8 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/proxies.h"
+#include "pgraft/settings.h"
+#include "pgraft/source_policy.h"
 
 #include "support.h"
 
@@ -29,6 +31,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_proxy_wait);
 PG_FUNCTION_INFO_V1(pgraft_sql_stat_proxies);
 
 static const char *find_service(void);
+static bool is_relay(void);
 
 Datum
 pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
@@ -78,10 +81,22 @@ find_service(void)
 
 	if (pgraft_is_leaving())
 		return "leaving";
-	if (!RecoveryInProgress() && !pgraft_ha_fenced())
+	if (RecoveryInProgress() ? is_relay() : !pgraft_ha_fenced())
 		return "primary";
 	pgraft_ha_read_local(&local);
 	return local.role == PGRAFT_HA_ROLE_STANDBY || local.role == PGRAFT_HA_ROLE_SEALED ? "standby" : "none";
+}
+
+/* The relay of a standby cluster takes the writers, so that a write fails at once and does not wait. */
+static bool
+is_relay(void)
+{
+	static PgraftHaDocument document;
+
+	if (pgraft_ha_shared->upstream_relay != PGRAFT_FROM_SOURCE)
+		return false;
+	pgraft_ha_read_document(&document);
+	return document.relay == (uint32) pgraft_node_id;
 }
 
 Datum

@@ -243,4 +243,12 @@ extern PgraftHaDocument *pgraft_require_document(void);
 /* Returns whether this server is a primary that accepts writes now. */
 extern bool pgraft_is_working_primary(void);
 
+/* ---- ha_commands.c ---- */
+
+/* Initializes a command of that kind for the current epoch.  Returns a copy of the document. */
+extern PgraftHaDocument *pgraft_begin_ha_command(PgraftHaCommand *command, PgraftHaCommandKind kind);
+
+/* Proposes the command, and raises ERROR with the reason if the document refuses it. */
+extern void pgraft_propose_ha_command(const PgraftHaDocument *document, const PgraftHaCommand *command);
+
 #endif							/* PGRAFT_SQL_SUPPORT_H */

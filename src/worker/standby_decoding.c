@@ -43,9 +43,14 @@ pgraft_query_confirmed(PgraftNode *node)
 	if (pgraft_ha_shared == NULL || pg_atomic_read_u64(&pgraft_ha_shared->decoding_wants) == 0)
 		return;
 	wanted = pg_atomic_exchange_u64(&pgraft_ha_shared->decoding_wants, 0);
-	if (pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == document->epoch &&
-		document->primary != node->identity.node_id &&
-		pgraft_cluster_format_version() >= PGRAFT_SINCE_TIMEOUTS)
+	if (pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) != document->epoch)
+		return;
+
+	/* no member of a standby cluster can tell what its source will keep */
+	if (document->phase == PGRAFT_HA_FOLLOWING)
+		pg_atomic_write_u64(&pgraft_ha_shared->decoding_may, wanted);
+	else if (document->primary != node->identity.node_id &&
+			 pgraft_cluster_format_version() >= PGRAFT_SINCE_TIMEOUTS)
 		send_position(node, document->primary, PGRAFT_REQUEST_QUERY_CONFIRMED, document->epoch, wanted);
 }
 

@@ -65,7 +65,8 @@ typedef enum Plan
 	PLAN_LOSS,					/* lone faults that must replace the primary */
 	PLAN_OPERATOR,				/* lone operations with known outcomes */
 	PLAN_LONG,					/* what takes minutes, or many epochs */
-	PLAN_SITES					/* lone operations and faults of two sites */
+	PLAN_SITES,					/* lone operations and faults of two sites */
+	PLAN_SOURCE					/* a standby cluster, and forks of its source */
 } Plan;
 
 typedef enum Statistic
@@ -87,6 +88,7 @@ typedef enum Statistic
 	STAT_ASYNC_LOSSES,
 	STAT_SITE_FAULTS,
 	STAT_VOTE_MOVES,
+	STAT_FORKS,					/* of a source */
 	N_STATISTICS
 } Statistic;
 
@@ -654,6 +656,17 @@ extern void disturb_relay(World *world);
 
 /* Checks the streams of the standby site in PLAN_SITES. */
 extern void check_relays(World *world);
+
+/* ---- ha_sim_source.c ---- */
+
+/* Makes the new cluster a standby cluster. */
+extern void form_source(World *world);
+
+/* Streams, replays and repairs.  Returns false once the cluster is promoted. */
+extern bool follow_source(World *world, Server *server);
+
+/* Runs the hosts of the source, the faults and the operator of PLAN_SOURCE, and checks the progress. */
+extern void run_source(World *world);
 
 /* ---- ha_sim_safety.c ---- */
 

@@ -14,13 +14,15 @@
 #define SEEDS_FOR_STATISTICS 400	/* so many must exercise everything */
 #define LONG_SEEDS 100
 #define SITE_SEEDS 5			/* one seed of so many has two sites */
+#define SOURCE_SEEDS 23			/* and one of so many a standby cluster */
 
 unsigned long statistics[N_STATISTICS];
 unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
 
 static const char *const statistic_names[N_STATISTICS] = {
 	"commits", "epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
-	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses", "site_faults", "vote_moves"
+	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses", "site_faults", "vote_moves",
+	"forks"
 };
 
 /* The plan of a seed, unless it is a multiple of LONG_SEEDS. */
@@ -75,7 +77,8 @@ draw_world(World *world, int n_data)
 	world->failover_timeout = one_in(world, 3) ? 0 : 3000;
 	world->stall_timeout = one_in(world, 2) ? 5000 : 10000;
 	pgraft_ha_document_init(&world->document);
-	world->document.format_version = !is_measured && !world->has_sites && one_in(world, 3) ?
+	world->document.format_version = !is_measured && !world->has_sites && world->plan != PLAN_SOURCE &&
+		one_in(world, 3) ?
 		older_format_versions[draw(world, 0, 2)] : PGRAFT_MAX_FORMAT_VERSION;
 }
 
@@ -134,8 +137,13 @@ form_cluster(World *world)
 static void
 run_tick(World *world)
 {
-	inject_faults(world);
-	operate(world);
+	if (world->plan == PLAN_SOURCE)
+		run_source(world);
+	else
+	{
+		inject_faults(world);
+		operate(world);
+	}
 	if (world->has_sites)
 		run_sites(world);
 	foreach_server(server, world)
@@ -154,7 +162,8 @@ run_tick(World *world)
 			run_executor(world, server);
 	}
 	check_safety(world);
-	check_progress(world);
+	if (world->plan != PLAN_SOURCE)
+		check_progress(world);
 }
 
 static void
@@ -191,9 +200,13 @@ run_seed(unsigned long seed)
 	world.has_sites = seed % SITE_SEEDS == SITE_SEEDS - 1;
 	if (world.has_sites)
 		world.plan = site_plans[seed % lengthof(site_plans)];
+	else if (seed % SOURCE_SEEDS == 11 && world.plan != PLAN_LONG)
+		world.plan = PLAN_SOURCE;
 	reset_network();
 	reset_logs();
 	form_cluster(&world);
+	if (world.plan == PLAN_SOURCE)
+		form_source(&world);
 	for (world.now = TICK_MS; world.now < world.end_at && world.violation == NULL; world.now += TICK_MS)
 		run_tick(&world);
 	if (world.violation != NULL)
@@ -221,8 +234,7 @@ print_statistics(void)
 	for (int kind = PGRAFT_HA_MEMBER; kind <= PGRAFT_HA_LAST_KIND; kind++)
 	{
 		printf(" %s=%lu", pgraft_ha_command_name(kind), applied_commands[kind]);
-		missing += applied_commands[kind] == 0 && kind < PGRAFT_HA_TAKEOVER &&
-			(kind < PGRAFT_HA_SOURCE || kind > PGRAFT_HA_LEAVE_SOURCE);
+		missing += applied_commands[kind] == 0 && kind < PGRAFT_HA_TAKEOVER;
 	}
 	putchar('\n');
 	return missing;

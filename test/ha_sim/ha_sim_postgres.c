@@ -432,6 +432,8 @@ run_postgres(World *world, Server *server)
 	observed->wal_epoch = server->executor.input.role == PGRAFT_HA_ROLE_STANDBY ?
 		server->data.wal_state.epoch : 0;
 	observed->wal_lsn = server->data.wal.lsn;
+	if (world->plan == PLAN_SOURCE && follow_source(world, server))
+		return;
 	if (server->postgres.in_recovery)
 	{
 		repair(world, server);

@@ -188,6 +188,8 @@ record_position(World *world, const PgraftHaCommand *command)
 {
 	if (command->kind == PGRAFT_HA_PROMOTED)
 		world->recorded_lsn = command->as.promoted.fork_lsn;
+	else if (command->kind == PGRAFT_HA_FORKED)
+		world->recorded_lsn = command->as.forked.fork.lsn;
 	else if (command->kind == PGRAFT_HA_POSITIONS)
 		world->recorded_lsn = Max(world->recorded_lsn, command->as.positions.primary_lsn);
 	else if (command->kind == PGRAFT_HA_MODE)
@@ -252,7 +254,7 @@ check_command(World *world, const PgraftHaCommand *command)
 	if (document->phase == PGRAFT_HA_ASSIGNED && (before.phase != PGRAFT_HA_ASSIGNED ||
 												  before.epoch != document->epoch))
 		check_choice(world, &before, command);
-	if (document->epoch == before.epoch || before.epoch == 0)
+	if (document->epoch == before.epoch || before.epoch == 0 || before.phase == PGRAFT_HA_FOLLOWING)
 		return;
 	cause = command->kind == PGRAFT_HA_BEGIN_EPOCH ? command->as.begin_epoch.cause : -1;
 	if (command->kind == PGRAFT_HA_FORCE || cause == PGRAFT_HA_CAUSE_NONE || cause == PGRAFT_HA_CAUSE_REMOVED)

@@ -91,6 +91,8 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_remove,
 	&ctl_cmd_switchover,
 	&ctl_cmd_failover,
+	&ctl_cmd_promote,
+	&ctl_cmd_demote,
 	&ctl_cmd_pause,
 	&ctl_cmd_resume,
 	&ctl_cmd_restart,

@@ -93,6 +93,7 @@ typedef enum CtlServerUse
 typedef struct CtlCommand
 {
 	const char *name;			/* "kv put" for a subcommand */
+	const char *alias;			/* another name; NULL = none */
 	CtlGroup	group;
 	const char *required;		/* options for the synopsis, as "-D DIR" */
 

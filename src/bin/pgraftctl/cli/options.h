@@ -53,6 +53,8 @@ typedef struct CtlOptions
 	const char *from;			/* conninfo of a running member */
 	const char *with;			/* a command that restores a backup; NULL =
 								 * copy the primary */
+	const char *source;			/* of a standby cluster, as it was typed; NULL
+								 * = none */
 	const char *role;
 	bool		role_given;
 	const char *site;			/* NULL = not given */

@@ -124,7 +124,8 @@ check_arguments(Line *line, CtlOptions *options)
 const CtlCommand *
 ctl_find_command(const CtlCommand *const *commands, const char *word)
 {
-	while (*commands != NULL && strcmp(ctl_last_word((*commands)->name), word) != 0)
+	while (*commands != NULL && strcmp(ctl_last_word((*commands)->name), word) != 0 &&
+		   ((*commands)->alias == NULL || strcmp((*commands)->alias, word) != 0))
 		commands++;
 	return *commands;
 }

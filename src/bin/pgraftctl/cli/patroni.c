@@ -40,10 +40,7 @@ static const Translation commands[] = {
 	},
 	{.words = "query", .hint = "Use \"psql\".  \"pgraftctl list\" shows the hosts and ports."},
 	{.words = "version", .hint = "Use \"pgraftctl --version\".  \"pgraftctl check\" compares the versions of the members."},
-	{.words = "reinitialize", .hint = "Use \"pgraftctl reinit\"."},
-	{.words = "demote-cluster|promote-cluster",
-		.hint = "pgraft has no standby clusters.  \"pgraftctl switchover\" moves the primary, also to another site."
-	}
+	{.words = "reinitialize", .hint = "Use \"pgraftctl reinit\"."}
 };
 
 /* The first entry that fits applies. */

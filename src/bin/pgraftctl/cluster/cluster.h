@@ -229,6 +229,7 @@ typedef struct CtlState
 	bool		writes;
 	bool		follows;
 	uint64		primary_of;
+	uint64		relay_of;
 	uint32		timeline;
 	uint32		checkpoint_timeline;
 	char	   *cluster;		/* its number */
@@ -275,6 +276,7 @@ typedef struct CtlOwn
 								 * to */
 	uint32		timeline;		/* of its WAL */
 	bool		is_primary;		/* with a lease */
+	bool		is_relay;		/* of a standby cluster */
 	bool		follows;		/* receives WAL */
 	bool		removed;		/* see CtlState */
 	bool		foreign_cluster;
@@ -427,6 +429,8 @@ typedef struct CtlSource
 								 * NULL */
 	uint64		confirmed;		/* newest epoch whose WAL the member to be
 								 * filled has confirmed; 0 = not known */
+	bool		is_relay;		/* of a standby cluster, and no primary */
+	bool		is_outside;		/* a host of a standby cluster's source */
 	bool		deposed;		/* it lost its role during the copy */
 	bool		busy;			/* it had no free connection for a repair */
 	char	   *losses;			/* epochs that discarded transactions */
@@ -442,7 +446,8 @@ typedef struct CtlSource
 } CtlSource;
 
 /*
- * Searches for the primary among the hosts of `from`, and then among the members that those name.  Retries
+ * Searches for the primary, or the relay of a standby cluster, among the hosts of `from`, and then among the
+ * members that those name.  Retries
  * for up to `seconds` while a server answers.  `credentials`, which may be "", fill in what `from` lacks.
  * If `confirmed` is not 0, a primary of that or a newer epoch is accepted even without a lease.  `cluster`
  * is the number of the wanted cluster, or NULL for any.  Returns false if there is none, after an error
@@ -527,5 +532,13 @@ extern void ctl_drop_objects(PGconn *connection, const char *endpoint, bool with
 
 /* Creates a member's login role, or gives it a new password.  Returns false after an error. */
 extern bool ctl_make_role(PGconn *connection, const char *data_directory, const char *name);
+
+/*
+ * Prints an error, and the SQL with which a superuser creates a member's login role on the source of a
+ * standby cluster.  With `shared`, that begins with what all members need.  The connection may have
+ * failed.  Returns false.
+ */
+extern bool ctl_request_objects(PGconn *connection, const char *data_directory, const char *name,
+								bool shared);
 
 #endif							/* PGRAFTCTL_CLUSTER_H */

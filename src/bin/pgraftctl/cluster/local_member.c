@@ -49,6 +49,7 @@ ctl_poll_own(const char *data_directory, CtlOwn *own)
 			own->role = state.role;
 			own->timeline = state.timeline;
 			own->is_primary = state.writes;
+			own->is_relay = state.relay_of != 0;
 			own->follows = state.follows && strcmp(state.role, "standby") == 0;
 			own->removed = state.removed;
 			own->foreign_cluster = state.foreign_cluster;

@@ -153,3 +153,29 @@ ctl_make_role(PGconn *connection, const char *data_directory, const char *name)
 	PQfreemem(literal);
 	return code == CTL_OK && ctl_write_passfile(data_directory, role, password);
 }
+
+/* A retry keeps the password, because the SQL of an earlier call may be on its way. */
+bool
+ctl_request_objects(PGconn *connection, const char *data_directory, const char *name, bool shared)
+{
+	char	   *role = psprintf("pgraft_%s", name);
+	char	   *password = ctl_random_password();
+	char	   *encrypted;
+
+	if (ctl_has_role(data_directory, name))
+	{
+		password = strrchr(ctl_read_or_empty(ctl_passfile(data_directory)), ':') + 1;
+		password[strcspn(password, "\n")] = '\0';
+	}
+	encrypted = PQencryptPasswordConn(connection, password, role, "scram-sha-256");
+	if (encrypted == NULL)
+		return ctl_fail("could not encrypt the password of the member's role");
+	if (!ctl_write_passfile(data_directory, role, password))
+		return false;
+	for (size_t i = 0; shared && i < lengthof(preparation); i++)
+		printf("%s;\n", preparation[i]);
+	ctl_progress("CREATE ROLE \"%s\" LOGIN REPLICATION IN ROLE pgraft_replication PASSWORD '%s';\n", role, encrypted);
+	pg_log_error("this member cannot log in as \"%s\", and the command has no superuser on a primary of the source", role);
+	pg_log_error_hint("Run the SQL above in the database \"postgres\" of the source, and retry the command when the change has arrived.  \"pg_hba.conf\" there must admit the role, also for replication.");
+	return false;
+}

@@ -18,6 +18,9 @@
  * counted for.  A former primary that was alone for so long that it is a standby now is
  * good enough, too, if it knows of no other primary.
  *
+ * In a standby cluster the relay takes the place of the primary.  No commit counts on its members, and each
+ * checks its WAL against the history, so a copy is good whatever happens to the relay.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -194,6 +197,8 @@ ctl_confirm_primary(const CtlSource *source)
 	int64		busy_end = ctl_now_ms() + BUSY_SECONDS * 1000;
 	CtlWait		wait = {0};
 
+	if (source->is_relay || source->is_outside)
+		return true;
 	for (;;)
 	{
 		PGconn	   *connection = ctl_connect_to_member(conninfo);
@@ -327,6 +332,7 @@ query_candidate(Candidates *candidates, const char *address, const char *login,
 {
 	PGconn	   *connection = ctl_connect_to_member(psprintf("%s %s " CONNECT_OPTIONS, login, address));
 	CtlState	state;
+	bool		leads;
 
 	if (PQstatus(connection) != CONNECTION_OK)
 	{
@@ -341,15 +347,16 @@ query_candidate(Candidates *candidates, const char *address, const char *login,
 		return false;
 	}
 	candidates->answered = true;
-	if (ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) && state.writes && state.primary_of != 0 &&
-		candidates->cluster != NULL && strcmp(candidates->cluster, state.cluster) != 0)
+	leads = ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) &&
+		((state.writes && state.primary_of != 0) || state.relay_of != 0);
+	if (leads && candidates->cluster != NULL && strcmp(candidates->cluster, state.cluster) != 0)
 	{
 		append_reason(candidates, address, "it is the primary of another cluster with the same name");
 		candidates->foreign_cluster = pg_strdup(address);
 		PQfinish(connection);
 		return false;
 	}
-	if (state.reason == NULL && state.writes && state.primary_of != 0)
+	if (leads)
 	{
 		take_source(source, connection, login, address, &state);
 		return true;
@@ -376,7 +383,8 @@ take_source(CtlSource *source, PGconn *connection, const char *login, const char
 	source->login = pg_strdup(login);
 	source->address = pg_strdup(address);
 	source->tcp_address = source->address;
-	source->epoch = state->primary_of;
+	source->is_relay = state->relay_of != 0;
+	source->epoch = source->is_relay ? state->relay_of : state->primary_of;
 	source->node = state->node;
 	source->cluster = state->cluster;
 	source->losses = state->losses;

@@ -16,6 +16,8 @@
 
 extern const CtlCommand ctl_cmd_switchover;
 extern const CtlCommand ctl_cmd_failover;
+extern const CtlCommand ctl_cmd_promote;
+extern const CtlCommand ctl_cmd_demote;
 extern const CtlCommand ctl_cmd_pause;
 extern const CtlCommand ctl_cmd_resume;
 extern const CtlCommand ctl_cmd_restart;

@@ -127,6 +127,18 @@ static const CtlOption members_option = {
 	.take = take_members
 };
 
+static const CtlOption source_option = {
+	.name = "source", .argument = "CONNINFO",
+	.text = "create a standby cluster that follows these hosts, such as `host=a,b,c user=postgres`, or `archive`",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, source), .is_newer = true
+};
+
+static const CtlOption with_option = {
+	.name = "with", .argument = "COMMAND",
+	.text = "with --source, restore a backup with a shell command instead of copying the source",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, with), .is_newer = true
+};
+
 const CtlCommand ctl_cmd_init = {
 	.name = "init",
 	.group = CTL_GROUP_MEMBERS,
@@ -136,15 +148,19 @@ const CtlCommand ctl_cmd_init = {
 	"the first member and the primary.  Then prints the command that adds another member.  "
 	"You can retry the command after a failure.\n"
 	"The member has the number 1 by default.  Without `--password-file`, the superuser gets a"
-	" random password.",
+	" random password.\n"
+	"With `--source`, the member copies a database outside the cluster and follows it.  The cluster has no primary "
+	"until `pgraftctl promote`.  `--password-file` then has the password of the user in `CONNINFO`.",
 	.example = "init -D /srv/pg/data --address 10.0.0.1 --certificates /etc/pgraft",
-	.see = "[what is checked of certificates](../deploy/certificates.md#what-is-checked)",
+	.see = "[what is checked of certificates](../deploy/certificates.md#what-is-checked), "
+	"[standby clusters](../deploy/standby-cluster.md)",
 	.options = {
 		&ctl_opt_pgdata, CTL_OPTS_MEMBER, &ctl_opt_site, &ctl_opt_server_certificate,
 		&ctl_opt_pg_port, &ctl_opt_socket_directory, &superuser_option,
 		&ctl_opt_password_file, &networks_option, &members_option, &encoding_option, &locale_option,
 		&locale_provider_option, &icu_locale_option,
-		&checksums_option, &no_checksums_option, &ctl_opt_no_start, &ctl_opt_timeout
+		&checksums_option, &no_checksums_option, &source_option, &with_option, &ctl_opt_no_start,
+		&ctl_opt_timeout
 	},
 	.run = run_init
 };
@@ -152,14 +168,19 @@ const CtlCommand ctl_cmd_init = {
 static int
 run_init(CtlOptions *options)
 {
+	bool		describes_database = new_database.encoding != NULL || new_database.locale != NULL ||
+		new_database.locale_provider != NULL || new_database.icu_locale != NULL || new_database.checksums ||
+		new_database.no_checksums;
+
 	if (!ctl_require_directory(options))
 		return CTL_USAGE;
 	if (new_database.checksums && new_database.no_checksums)
 		return ctl_wrong_usage("options --data-checksums and --no-data-checksums cannot be used together");
-	if (ctl_has_data(options->data_directory) &&
-		(new_database.encoding != NULL || new_database.locale != NULL ||
-		 new_database.locale_provider != NULL ||
-		 new_database.icu_locale != NULL || new_database.checksums || new_database.no_checksums))
+	if (options->with != NULL && options->source == NULL)
+		return ctl_wrong_usage("option --with needs --source");
+	if (options->source != NULL && (describes_database || options->networks != NULL))
+		return ctl_wrong_usage("a standby cluster has the encoding, locale, checksums and login rules of its source");
+	if (ctl_has_data(options->data_directory) && describes_database)
 		pg_log_warning("the existing database in \"%s\" keeps its encoding, locale and checksums", options->data_directory);
 	if (options->node_id == 0)
 		options->node_id = 1;
@@ -199,10 +220,12 @@ init_member(CtlOptions *options, const NewDatabase *database)
 	if (!ctl_check_new_name(options->data_directory, name) ||
 		!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
 		!ctl_check_host(options, name) || !check_earlier_attempts(options, name, &past) ||
+		(!past.is_complete && options->source != NULL && !ctl_check_outside(options, name, &past)) ||
 		(!past.is_complete && !prepare(options, database, name, &past)))
 		return CTL_FAILED;
 	ctl_exit_unless(ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds));
-	code = past.is_complete ? CTL_OK : make_cluster(options, name);
+	code = past.is_complete ? CTL_OK : options->source == NULL ? make_cluster(options, name) :
+		ctl_wait_until_relay(options, name) ? CTL_OK : CTL_FAILED;
 	if (code == CTL_FAILED && ctl_stop_server(options->data_directory) == CTL_OK)
 		pg_log_info("the server in \"%s\" was stopped; to continue, retry the command, with the same or other options",
 					options->data_directory);
@@ -211,6 +234,7 @@ init_member(CtlOptions *options, const NewDatabase *database)
 		(options->no_start && ctl_stop_server(options->data_directory) != CTL_OK))
 		return CTL_FAILED;
 	printf(past.is_complete ? "Member %d (\"%s\") of cluster \"%s\" already exists, on port %d.\n" :
+		   options->source != NULL ? "Member %d (\"%s\") is the relay of standby cluster \"%s\", on port %d.\n" :
 		   "Member %d (\"%s\") is the primary of cluster \"%s\", on port %d.\n",
 		   options->node_id, name, options->cluster_id, options->postgres_port);
 	if (options->members == NULL)
@@ -245,10 +269,11 @@ prepare(const CtlOptions *options, const NewDatabase *database, const char *name
 	(void) unlink(ctl_paths(options->data_directory)->endpoints);
 	return
 		ctl_record_progress(options, name, administrator_login(options), false) &&
-		make_cluster_directory(options, database) &&
+		(options->source != NULL ? ctl_prepare_standby_cluster(options, name, past) :
+		 make_cluster_directory(options, database)) &&
 		default_to_majority(options->data_directory) &&
 		ctl_configure_server(options, name) &&
-		prepare_database(options, name, past);
+		(options->source != NULL || prepare_database(options, name, past));
 }
 
 /*
@@ -489,9 +514,11 @@ static char *
 administrator_login(const CtlOptions *options)
 {
 	PQExpBuffer login = createPQExpBuffer();
+	const char *user = options->source != NULL && options->user == NULL ? ctl_option_of(options->source, "user") : NULL;
 
-	ctl_append_option(login, "user", ctl_superuser(options));
-	if (!ctl_has_data(options->data_directory) || access(administrator_passfile(options), F_OK) == 0)
+	ctl_append_option(login, "user", user != NULL ? user : ctl_superuser(options));
+	if ((!ctl_has_data(options->data_directory) && options->source == NULL) ||
+		access(administrator_passfile(options), F_OK) == 0)
 		ctl_append_option(login, "passfile", administrator_passfile(options));
 	return login->data;
 }

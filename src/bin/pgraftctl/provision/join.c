@@ -116,6 +116,7 @@ ctl_join(CtlOptions *options)
 		.options = options, .directory = options->data_directory,
 		.id = psprintf("%d", options->node_id), .name = ctl_member_name(options)
 	};
+	bool		is_standby_cluster;
 	bool		joined;
 
 	options->from = ctl_from_with_password(options);
@@ -129,13 +130,14 @@ ctl_join(CtlOptions *options)
 		ctl_record_progress(options, join.name, join.login, true);
 	if (joined && join.had_data)
 		ctl_drop_old_slot(&join);
+	is_standby_cluster = join.source.is_relay;
 	ctl_forget_source(&join.source);
 	if (!joined)
 		return CTL_FAILED;
 	if (options->certificates != NULL && !join.is_witness)
 		ctl_report_server_tls(options, &join.tls);
 	printf("Member %d (\"%s\") %s, on port %d.\n", options->node_id, join.name,
-		   join.is_witness ? "is a witness" : "streams from the primary", options->postgres_port);
+		   join.is_witness ? "is a witness" : is_standby_cluster ? "streams from the relay" : "streams from the primary", options->postgres_port);
 	return CTL_OK;
 }
 

@@ -128,6 +128,7 @@ check_with_cluster(CtlJoin *join, PGconn *connection)
 		!check_past(options, connection, past) || !choose_role(join, connection) ||
 		!check_data(join, connection) || !check_name_and_address(options, join->name, connection, past) ||
 		find_living_member(options, connection, past) || !ctl_choose_site(join, connection) ||
+		(join->source.is_relay && !join->is_witness && !ctl_check_standby_role(join, connection)) ||
 		(has_tls && !ctl_check_server_certificate(options, connection, brings_data(join), &join->tls)))
 		return false;
 	if (brings_data(join))

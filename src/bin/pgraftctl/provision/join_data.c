@@ -46,7 +46,6 @@ static char *find_relay(const CtlJoin *join);
 static bool fill_witness(const CtlJoin *join);
 static bool inherit_configuration(const CtlJoin *join);
 static bool make_role(const CtlJoin *join);
-static void discard_half_restore(const char *data_directory);
 static bool restore_backup(const CtlJoin *join);
 static bool check_database(const char *data_directory, const char *conninfo);
 
@@ -102,7 +101,7 @@ fill_data_directory(CtlJoin *join)
 		return (access(ctl_passfile(directory), F_OK) == 0 && !ctl_has_role(directory, join->name)) ||
 			make_role(join);
 	if (!ctl_server_is_running(directory))
-		discard_half_restore(directory);
+		ctl_discard_half_restore(directory);
 	filled = ctl_exists(directory, CTL_CONTROL_FILE) && !past->is_foreign;
 	if (filled && !make_role(join))
 		return false;
@@ -234,7 +233,8 @@ make_role(const CtlJoin *join)
 
 	/* a switchover need not wait for this connection while the data is copied */
 	connection = ctl_connect_to_source(&join->source);
-	made = connection != NULL && ctl_make_role(connection, join->directory, join->name);
+	made = connection != NULL && (join->source.is_relay ? ctl_make_standby_role(join, connection) :
+								  ctl_make_role(connection, join->directory, join->name));
 
 	PQfinish(connection);
 	if (made && ctl_exists(join->directory, CTL_CONTROL_FILE))
@@ -243,9 +243,8 @@ make_role(const CtlJoin *join)
 	return made;
 }
 
-/* Removes what an unfinished command of --with has left. */
-static void
-discard_half_restore(const char *data_directory)
+void
+ctl_discard_half_restore(const char *data_directory)
 {
 	char	   *marker = psprintf("%s.filling", data_directory);
 
@@ -260,41 +259,59 @@ discard_half_restore(const char *data_directory)
 static bool
 restore_backup(const CtlJoin *join)
 {
-	const CtlOptions *options = join->options;
-	const CtlSource *source = &join->source;
-	const char *directory = join->directory;
-	char	   *marker = psprintf("%s.filling", directory);
-	char	   *argv[] = {"/bin/sh", "-c", unconstify(char *, options->with), NULL};
-	CtlChild	child = {.environment = CTL_USER_ENVIRONMENT};
-	char	   *slot;
-	int			code;
-
-	if (!ctl_is_free(directory))
-		return ctl_fail("directory \"%s\" is not empty", directory);
-	if (!ctl_write_file(marker, "", 0600))
-		return false;
-	ctl_pass_variable(&child, "PGDATA", directory);
-	ctl_pass_variable(&child, "PGRAFT_CLUSTER", options->cluster_id);
-	ctl_pass_variable(&child, "PGRAFT_MEMBER", join->id);
-	ctl_pass_variable(&child, "PGRAFT_PRIMARY", ctl_complete_conninfo(source->conninfo));
+	const char *conninfo = join->source.conninfo;
 
 	/*
 	 * the backup's own WAL is in the archive, and what comes now on the
 	 * primary
 	 */
-	slot = ctl_create_copy_slot(source->conninfo, join->id);
+	char	   *slot = ctl_create_copy_slot(conninfo, join->id);
+
+	if (ctl_run_restore(join->options, conninfo) &&
+		ctl_end_restore(join->directory, check_database(join->directory, conninfo)))
+		return true;
+	ctl_drop_copy_slot(conninfo, slot);
+	return false;
+}
+
+bool
+ctl_run_restore(const CtlOptions *options, const char *conninfo)
+{
+	const char *directory = options->data_directory;
+	char	   *argv[] = {"/bin/sh", "-c", unconstify(char *, options->with), NULL};
+	CtlChild	child = {.environment = CTL_USER_ENVIRONMENT};
+	int			code;
+
+	if (!ctl_is_free(directory))
+		return ctl_fail("directory \"%s\" is not empty", directory);
+	if (!ctl_write_file(psprintf("%s.filling", directory), "", 0600))
+		return false;
+	ctl_pass_variable(&child, "PGDATA", directory);
+	ctl_pass_variable(&child, "PGRAFT_CLUSTER", options->cluster_id);
+	ctl_pass_variable(&child, "PGRAFT_MEMBER", psprintf("%d", options->node_id));
+	ctl_pass_variable(&child, "PGRAFT_PRIMARY", conninfo != NULL ? ctl_complete_conninfo(conninfo) : "");
 	code = ctl_run_child(&child, argv);
 	if (code != 0)
 		pg_log_error("the --with command failed with exit code %d: %s", code, options->with);
-	if (code == 0 && check_database(directory, source->conninfo))
+	else if (!ctl_exists(directory, CTL_CONTROL_FILE))
+		pg_log_error("the --with command succeeded, but there is no database in \"%s\"", directory);
+	else
+		return true;
+	return ctl_end_restore(directory, false);
+}
+
+bool
+ctl_end_restore(const char *data_directory, bool is_good)
+{
+	if (!is_good)
 	{
-		/* a copy knows by that list that it is none of the members */
-		(void) unlink(ctl_paths(directory)->endpoints);
-		return unlink(marker) == 0;
+		ctl_discard_half_restore(data_directory);
+		return false;
 	}
-	ctl_drop_copy_slot(source->conninfo, slot);
-	discard_half_restore(directory);
-	return false;
+
+	/* a copy knows by that list that it is none of the members */
+	(void) unlink(ctl_paths(data_directory)->endpoints);
+	return unlink(psprintf("%s.filling", data_directory)) == 0;
 }
 
 static bool
@@ -305,8 +322,6 @@ check_database(const char *data_directory, const char *conninfo)
 	char	   *restored;
 	bool		good;
 
-	if (!ctl_exists(data_directory, CTL_CONTROL_FILE))
-		return ctl_fail("the --with command succeeded, but there is no database in \"%s\"", data_directory);
 	restored = psprintf("%llu", (unsigned long long) get_controlfile(data_directory, &good)->system_identifier);
 	connection = ctl_connect_within(psprintf("%s replication=true", conninfo), CTL_LONG_SECONDS);
 	wanted = ctl_value(ctl_try_query(connection, "IDENTIFY_SYSTEM", 0, NULL, CTL_LONG_SECONDS));

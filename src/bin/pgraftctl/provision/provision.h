@@ -198,6 +198,19 @@ extern bool ctl_fill_member(CtlJoin *join);
  */
 extern PGconn *ctl_connect_to_source(const CtlSource *source);
 
+/*
+ * Runs the command of --with in the empty data directory.  `conninfo` is that of the primary, or NULL.
+ * Returns false after an error message, and leaves the directory empty then.  Otherwise call
+ * ctl_end_restore().
+ */
+extern bool ctl_run_restore(const CtlOptions *options, const char *conninfo);
+
+/* Keeps the restored backup if it is good, and otherwise removes it.  Returns whether it was kept. */
+extern bool ctl_end_restore(const char *data_directory, bool is_good);
+
+/* Removes what an unfinished command of --with has left. */
+extern void ctl_discard_half_restore(const char *data_directory);
+
 /* ---- join_checks.c ---- */
 
 /*
@@ -282,6 +295,34 @@ extern char *ctl_running_conninfo(const CtlOptions *options);
 extern bool ctl_check_plain(const char *data_directory, const CtlRecord *record);
 extern bool ctl_check_login_rules(PGconn *connection);
 extern bool ctl_can_replace(const char *path);
+
+/* ---- standby_cluster.c ---- */
+
+/* Checks the source of "init --source", and changes nothing.  Returns false after an error message. */
+extern bool ctl_check_outside(const CtlOptions *options, const char *name, const CtlPast *past);
+
+/* Then prepares the source, and fills the data directory from it.  Returns false after an error message. */
+extern bool ctl_prepare_standby_cluster(const CtlOptions *options, const char *name, const CtlPast *past);
+
+/* Waits until the first member follows the source.  Returns false after an error message. */
+extern bool ctl_wait_until_relay(const CtlOptions *options, const char *name);
+
+/* ---- standby_roles.c ---- */
+
+/* Returns false after an error message if a new member would take the role of another cluster's member. */
+extern bool ctl_check_role_name(PGconn *connection, const char *directory, const char *name);
+
+/* Returns whether the session is a superuser's on a primary.  `connection` may be NULL. */
+extern bool ctl_is_writable(PGconn *connection);
+
+/* Like ctl_check_role_name(), for a server that joins a standby cluster and may replace a member. */
+extern bool ctl_check_standby_role(const CtlJoin *join, PGconn *relay);
+
+/*
+ * Creates that server's role on the source, and waits until the relay has it.  Returns false after an
+ * error message.
+ */
+extern bool ctl_make_standby_role(const CtlJoin *join, PGconn *relay);
 
 /* ---- witness.c ---- */
 

@@ -21,6 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cluster/outside.h"
 #include "datadir/journal.h"
 #include "repair/repair.h"
 #include "server/server.h"
@@ -43,6 +44,7 @@ static void refuse_primary(const CtlOptions *options);
 static bool prepare_for_source(const CtlOptions *options, const CtlSource *source);
 static char *refuse_rewind(const char *data_directory, const CtlSource *source);
 static bool find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
+static bool find_outside(const CtlOptions *options, CtlSource *source);
 static bool wait_for_checkpoint(CtlSource *source, int seconds);
 
 static const CtlOption force_option = {
@@ -476,12 +478,57 @@ bool
 ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
 {
 	memset(source, 0, sizeof(*source));
-	if (ctl_refuse_witness(options->data_directory) || !find_primary(options, seconds, stopped, source))
+	if (ctl_refuse_witness(options->data_directory))
+		return false;
+	if (find_outside(options, source))
+		return true;
+	if (!find_primary(options, seconds, stopped, source))
 		return false;
 	if (wait_for_checkpoint(source, options->timeout_seconds))
 		return true;
 	ctl_forget_source(source);
 	return false;
+}
+
+/*
+ * Finds the primary of a standby cluster's source, and waits for its first checkpoint.  Returns false,
+ * without a message, if there is none.  The relay may need a repair itself, and pg_rewind cannot use a
+ * standby before its next restartpoint.
+ */
+static bool
+find_outside(const CtlOptions *options, CtlSource *source)
+{
+	const char *directory = options->data_directory;
+	char	   *login = ctl_read_login(directory);
+	CtlOutside	outside = {.source = ctl_read_or_empty(psprintf("%s/" PGRAFT_SOURCE_FILE, ctl_consensus_directory(directory)))};
+	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = {0};
+	ControlFileData control;
+	CtlPast		past;
+	int			host;
+
+	if (options->from != NULL || outside.source[0] == '\0' || !ctl_read_identity(directory, &past))
+		return false;
+	outside.cluster = past.cluster_id;
+	for (;;)
+	{
+		ctl_query_outside(&outside, login);
+		host = ctl_choose_outside(&outside, ctl_read_control(directory, &control) == CTL_CONTROL_GOOD ?
+								  control.system_identifier : 0);
+		if (host < 0 || !outside.hosts[host].is_primary)
+		{
+			ctl_close_outside(&outside);
+			return false;
+		}
+		if (outside.checkpoint_timelines[host] == outside.hosts[host].timeline || ctl_now_ms() >= end ||
+			ctl_end_requested)
+			break;
+		ctl_say_waiting(&wait, "the first checkpoint of the source's new primary", NULL, options->timeout_seconds);
+		ctl_pause(CTL_SLOW_POLL_MS);
+	}
+	ctl_take_outside(&outside, host, login, source);
+	source->epoch = ctl_read_repair_request(directory).epoch;
+	return true;
 }
 
 /*
@@ -541,7 +588,7 @@ wait_for_checkpoint(CtlSource *source, int seconds)
 	while (ctl_query_state(source->connection, CTL_ANSWER_SECONDS, &state) && !ctl_end_requested)
 	{
 		source->timeline = state.checkpoint_timeline;
-		if (state.checkpoint_timeline == state.timeline)
+		if (state.checkpoint_timeline == state.timeline || source->is_relay)
 			return true;
 		if (ctl_now_ms() >= end)
 			break;

@@ -213,10 +213,12 @@ const CtlCommand ctl_cmd_members = {
 #define LISTED(cluster, member, lag, order) \
 	"SELECT " cluster member " AS \"Member\"," \
 	" m.host || CASE WHEN m.port <> 5432 OR count(*) OVER (PARTITION BY m.host) > 1 THEN ':' || m.port ELSE '' END AS \"Host\"," \
-	" CASE WHEN m.state IN ('steady', 'draining') THEN 'Leader' WHEN m.role = 'primary' OR NOT m.synchronous THEN 'Replica'" \
+	" CASE WHEN m.state IN ('steady', 'draining') THEN 'Leader' WHEN m.state = 'following' THEN 'Standby Leader'" \
+	" WHEN m.role = 'primary' OR NOT m.synchronous THEN 'Replica'" \
 	" WHEN h.sync_standbys >= cardinality(h.sync_members) - 1 THEN 'Sync Standby' ELSE 'Quorum Standby' END AS \"Role\"," \
 	" CASE WHEN " IS_CLONED " THEN 'creating replica'" \
 	" WHEN m.state IN ('steady', 'draining', 'lagging') THEN 'running' WHEN m.state = 'assigned' THEN 'starting'" \
+	" WHEN m.state = 'following' THEN 'streaming'" \
 	" WHEN m.state IN ('rewind', 'reclone') THEN 'start failed' ELSE m.state END AS \"State\"," TIMELINE \
 	" CASE WHEN m.role = 'standby' THEN coalesce(m.receive_lsn::text, 'unknown') END AS \"Receive LSN\"," \
 	lag("m.lag_bytes", "Receive Lag") "," \

@@ -352,7 +352,7 @@ works(const char *data_directory, PGconn **connection, char **goal)
 		*connection = NULL;
 		return false;
 	}
-	if (state.writes || strcmp(state.role, "witness") == 0)
+	if (state.writes || state.relay_of != 0 || strcmp(state.role, "witness") == 0)
 		return true;
 	if (state.follows && *goal == NULL)
 		*goal = ctl_value(ctl_try_query(*connection, "SELECT latest_end_lsn FROM pg_catalog.pg_stat_wal_receiver", 0, NULL, CTL_PROBE_SECONDS));

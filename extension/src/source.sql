@@ -1,0 +1,68 @@
+-- ----------------------------------------------------------------
+-- Standby clusters
+-- ----------------------------------------------------------------
+CREATE FUNCTION pgraft_promote(allow_data_loss boolean DEFAULT false)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_promote'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_promote(boolean) IS
+'Makes a standby cluster an ordinary cluster, which then chooses a primary.  Call it on the relay.
+It refuses while a host of the source is a primary or has more WAL.  allow_data_loss is needed if a host
+does not answer, or the source is an archive.  Returns false if this is not a standby cluster.
+SQLSTATE 55000: not in HA mode, not the relay, or refused
+         57P03: no leader
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_promote(boolean) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_promote(boolean) TO pgraft_admin;
+
+CREATE FUNCTION pgraft_demote(source text)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_demote'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_demote(text) IS
+'Starts a switchover after which the cluster follows the hosts of the connection string source.
+They must be standbys of this cluster.  In a standby cluster it only changes the hosts, and returns false.
+SQLSTATE 22023: invalid source, or one with another database
+         42501: not a superuser
+         55000: not in HA mode, no host answers, or refused
+         57P03: no leader
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_demote(text) FROM PUBLIC;
+
+CREATE FUNCTION pgraft_forget_source()
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_forget_source'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_forget_source() IS
+'Stops watching the former source of a cluster that was promoted.  Returns false if there is none.
+SQLSTATE 55000: not in HA mode, or the cluster has no primary
+         57P03: no leader
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_forget_source() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_forget_source() TO pgraft_admin;
+
+CREATE FUNCTION pgraft_stat_source(OUT host text, OUT port integer, OUT role text, OUT timeline bigint,
+	OUT lsn pg_lsn, OUT lag_bytes bigint, OUT slot_lsn pg_lsn, OUT error text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_stat_source'
+LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 3;
+COMMENT ON FUNCTION pgraft_stat_source() IS
+'Returns the rows of the view pg_stat_pgraft_source.
+SQLSTATE 55000: not preloaded.';
+REVOKE EXECUTE ON FUNCTION pgraft_stat_source() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_stat_source() TO pgraft_monitor;
+
+CREATE VIEW pg_stat_pgraft_source AS
+	SELECT * FROM pgraft_stat_source();
+COMMENT ON VIEW pg_stat_pgraft_source IS
+'The hosts of a standby cluster''s source or former source, one row for each.  Each read queries them,
+and waits a few seconds for a host that does not answer.';
+COMMENT ON COLUMN pg_stat_pgraft_source.host IS 'Name or address of the host.';
+COMMENT ON COLUMN pg_stat_pgraft_source.port IS 'Port of its PostgreSQL server.';
+COMMENT ON COLUMN pg_stat_pgraft_source.role IS 'primary or standby; null if it does not answer.';
+COMMENT ON COLUMN pg_stat_pgraft_source.timeline IS 'Timeline of its WAL.';
+COMMENT ON COLUMN pg_stat_pgraft_source.lsn IS 'End of its WAL.';
+COMMENT ON COLUMN pg_stat_pgraft_source.lag_bytes IS 'WAL that it has and this server lacks; null if unknown.';
+COMMENT ON COLUMN pg_stat_pgraft_source.slot_lsn IS 'Position from which it keeps WAL for this cluster; null if it keeps none.';
+COMMENT ON COLUMN pg_stat_pgraft_source.error IS 'Why it does not answer; null if it does.';
+GRANT SELECT ON pg_stat_pgraft_source TO pgraft_monitor;

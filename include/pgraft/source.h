@@ -1,0 +1,59 @@
+/*-------------------------------------------------------------------------
+ *
+ * source.h
+ *	  How the server of a standby cluster queries its source, and what it has learned of it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_SOURCE_H
+#define PGRAFT_SOURCE_H
+
+#include "access/xlogdefs.h"
+#include "libpq-fe.h"
+#include "pgraft/ha.h"
+#include "pgraft/source_address.h"
+
+/*
+ * Keys in the problems of the member that watches the source.  The first three have a bit for each host.
+ * The health checks turn them into findings that name the hosts.
+ */
+#define PGRAFT_SOURCE_LACKS_SLOT "src_slot"
+#define PGRAFT_SOURCE_IS_SILENT "src_mute"
+#define PGRAFT_SOURCE_IS_PRIMARY "src_rival"	/* after the cluster was
+												 * promoted */
+#define PGRAFT_SOURCE_IS_OLDER "src_old"	/* the timeline that is not
+											 * followed */
+
+/* The connection to one host of the source. */
+typedef struct PgraftSourceLink
+{
+	PGconn	   *connection;		/* NULL = none */
+	bool		has_slot;
+	bool		is_paused;		/* its replay */
+	XLogRecPtr	slot_lsn;		/* Invalid = the slot has lost its WAL */
+	char		error[256];		/* of the last query; "" = none */
+} PgraftSourceLink;
+
+/* ---- src/shared/source_link.c ---- */
+
+/*
+ * Queries a host as this member, and fills in its answer.  Opens the connection if necessary.  Blocks for a
+ * few seconds at most.  Returns false, with link->error, if the host does not answer.
+ */
+extern bool pgraft_source_poll(PgraftSourceLink *link, const char *source, PgraftSourceHost *host);
+
+/* Runs a command on an open link.  Returns its rows, or NULL with link->error. */
+extern PGresult *pgraft_source_query(PgraftSourceLink *link, const char *command);
+
+/* Closes the connection, if there is one. */
+extern void pgraft_source_close(PgraftSourceLink *link);
+
+/* Copies what the worker "pgraft source" has published. */
+extern void pgraft_source_read_state(PgraftSourceState *state);
+
+/* Returns the end of this standby's WAL if that is on the timeline of the epoch, and otherwise Invalid. */
+extern XLogRecPtr pgraft_source_own_position(const PgraftHaDocument *document);
+
+#endif							/* PGRAFT_SOURCE_H */

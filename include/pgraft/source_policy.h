@@ -1,0 +1,84 @@
+/*-------------------------------------------------------------------------
+ *
+ * source_policy.h
+ *	  The decisions of a standby cluster about its source: which host it follows, which timelines it
+ *	  records, and when it may be promoted.  See src/policy/README.md.
+ *
+ * These functions only decide.  They use no file, clock or global variable.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_SOURCE_POLICY_H
+#define PGRAFT_SOURCE_POLICY_H
+
+#include "pgraft/ha_document.h"
+
+#define PGRAFT_SOURCE_HOSTS 8
+#define PGRAFT_SOURCE_FORKS 32
+
+/* In place of a relay's id: the upstream is a host of the source, and no member. */
+#define PGRAFT_FROM_SOURCE 0xFFFFFFFFu
+
+/* One host of the source, and its answer. */
+typedef struct PgraftSourceHost
+{
+	char		host[PGRAFT_HA_HOST_SIZE];
+	uint32		port;
+	uint64		system_identifier;	/* 0 = it does not answer */
+	bool		is_primary;
+	uint32		timeline;
+	uint64		lsn;			/* end of its WAL */
+} PgraftSourceHost;
+
+/* What the relay last learned of the source. */
+typedef struct PgraftSourceView
+{
+	PgraftSourceHost followed;	/* port 0 = none, or an archive */
+	int			n_forks;		/* 0 = nothing is known */
+	PgraftHaFork forks[PGRAFT_SOURCE_FORKS];	/* its newest timelines,
+												 * oldest first */
+} PgraftSourceView;
+
+/*
+ * Returns the index of the host to follow, or -1 if none answers with the cluster's database.  `followed`
+ * is the previous answer of the host that was followed so far.
+ */
+extern int	pgraft_source_choose(const PgraftSourceHost *hosts, int n, uint64 system_identifier,
+								 const PgraftSourceHost *followed);
+
+/* Appends a timeline to the view.  Drops the oldest one if the view is full. */
+extern void pgraft_source_add_fork(PgraftSourceView *view, uint32 timeline, uint64 lsn);
+
+/*
+ * Fills *forked with the next timeline of the source that the document lacks.  Returns false if there
+ * is none.
+ */
+extern bool pgraft_source_next_fork(const PgraftHaDocument *document, const PgraftSourceView *view,
+									PgraftHaForkedCommand *forked);
+
+/* Returns whether the newest timeline in the view is that of the document's epoch. */
+extern bool pgraft_source_is_current(const PgraftHaDocument *document, const PgraftSourceView *view);
+
+/* Why a standby cluster is not promoted, in ascending order of weight. */
+typedef enum PgraftSourceObstacle
+{
+	PGRAFT_SOURCE_STOPPED = 0,	/* nothing stands in the way */
+	PGRAFT_SOURCE_HAD_MORE,		/* it had WAL that no host has now */
+	PGRAFT_SOURCE_SILENT,		/* a host does not answer, and may be a
+								 * primary */
+	/* an operator cannot override these */
+	PGRAFT_SOURCE_AHEAD,		/* a host has more WAL */
+	PGRAFT_SOURCE_WRITES		/* a host is a primary */
+} PgraftSourceObstacle;
+
+/*
+ * Returns the weightiest obstacle to a promotion.  `lsn` is the end of the relay's WAL on the timeline of
+ * the epoch.  Sets *culprit to the index of the host that is the obstacle, or to -1.
+ */
+extern PgraftSourceObstacle pgraft_source_obstacle(const PgraftHaDocument *document,
+												   const PgraftSourceHost *hosts,
+												   int n, uint64 lsn, int *culprit);
+
+#endif							/* PGRAFT_SOURCE_POLICY_H */

@@ -1,0 +1,172 @@
+/*-------------------------------------------------------------------------
+ *
+ * promote.c
+ *	  pgraftctl promote and demote: turn a standby cluster into an ordinary one, and back.
+ *
+ * The server makes all checks (src/sql/source.c).  These commands find the right member, and wait for the
+ * outcome.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/control/promote.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/cli.h"
+#include "cluster/cluster.h"
+#include "control/control.h"
+
+static int	run_promote(CtlOptions *options);
+static int	run_demote(CtlOptions *options);
+static char *await_value(PGconn *connection, const char *sql, int seconds);
+
+static bool allow_data_loss = false;
+static bool forget_source = false;
+
+static const CtlOption loss_option = {
+	.name = "allow-data-loss",
+	.text = "promote although a host of the source does not answer, or the source is an archive",
+	.kind = CTL_VALUE_FLAG, .variable = &allow_data_loss
+};
+
+static const CtlOption forget_option = {
+	.name = "forget-source",
+	.text = "in a cluster that was promoted, stop watching the hosts of the former source",
+	.kind = CTL_VALUE_FLAG, .variable = &forget_source
+};
+
+static const CtlOption source_option = {
+	.name = "source", .argument = "CONNINFO",
+	.text = "all hosts of the source, such as `host=a,b,c`",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, source)
+};
+
+const CtlCommand ctl_cmd_promote = {
+	.name = "promote",
+	.alias = "promote-cluster",
+	.group = CTL_GROUP_PRIMARY,
+	.arguments = "[CLUSTER]",
+	.summary = "turn a standby cluster into an ordinary cluster",
+	.details = "Stops following the source, and chooses a primary.  The command refuses while a host of the source is a "
+	"primary, or has WAL that the cluster lacks.  pgraft cannot stop the source, so make sure that it is stopped "
+	"before you use `--allow-data-loss`.\n"
+	"As in `patronictl`, the command is also called `promote-cluster`, and accepts the name of the cluster.",
+	.example = "promote -h db1",
+	.see = "[standby clusters](../deploy/standby-cluster.md#promote-the-cluster)",
+	.options = {CTL_OPTS_CONNECTION, &loss_option, &forget_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.run = run_promote
+};
+
+const CtlCommand ctl_cmd_demote = {
+	.name = "demote",
+	.alias = "demote-cluster",
+	.group = CTL_GROUP_PRIMARY,
+	.required = "--source CONNINFO",
+	.arguments = "[CLUSTER]",
+	.summary = "turn the cluster into a standby cluster",
+	.details = "Stops the primary as a switchover does, and lets the cluster follow a source.  The source must be a "
+	"standby of this cluster.  The command returns when it has all WAL, and you can then promote it.  In a standby "
+	"cluster, the command changes the hosts of the source.\n"
+	"As in `patronictl`, the command is also called `demote-cluster`, and accepts the name of the cluster.",
+	.example = "demote -h db1 --source host=old1,old2,old3",
+	.see = "[standby clusters](../deploy/standby-cluster.md#go-back)",
+	.options = {CTL_OPTS_CONNECTION, &source_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.run = run_demote
+};
+
+static int
+run_promote(CtlOptions *options)
+{
+	PGconn	   *connection = ctl_connect_to_cluster(options);
+	const char *allows = allow_data_loss ? "true" : "false";
+	CtlSource	relay;
+	char	   *primary;
+
+	if (forget_source)
+	{
+		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_forget_source()", 0, NULL, CTL_OR_EXIT),
+						  "The cluster no longer watches its former source.");
+		return CTL_OK;
+	}
+	if (strcmp(ctl_value_or_empty(ctl_read(connection, "SELECT phase FROM pg_stat_pgraft_ha", 0, NULL, CTL_OR_EXIT)),
+			   "following") != 0)
+	{
+		printf("Nothing to do: this is not a standby cluster.\n");
+		return CTL_OK;
+	}
+	ctl_confirm_change(options, connection, NULL, allow_data_loss ?
+					   "This promotes {cluster}.  Transactions that only its source has will be lost.  Continue?" :
+					   "This promotes {cluster}, which then no longer follows its source.  Continue?");
+	ctl_exit_unless(ctl_find_primary(ctl_endpoint_of(connection), ctl_login_of(connection),
+									 options->timeout_seconds,
+									 0, NULL, &relay));
+	connection = ctl_connect_to_extension(psprintf("%s %s", relay.login, relay.address));
+	ctl_forget_source(&relay);
+	ctl_exit_unless(connection != NULL);
+	ctl_close_at_exit(connection);
+	ctl_allow_statements(options->timeout_seconds);
+	PQclear(ctl_query(connection, "SELECT pgraft_promote($1::bool)", 1, &allows, CTL_OR_EXIT));
+	primary = await_value(connection, "SELECT pgraft_get_primary()", options->timeout_seconds);
+	if (primary == NULL)
+	{
+		pg_log_error("gave up waiting for a primary; the cluster keeps trying");
+		return CTL_UNKNOWN;
+	}
+	printf("Member %s is the primary.\n", primary);
+	return CTL_OK;
+}
+
+static int
+run_demote(CtlOptions *options)
+{
+	PGconn	   *connection;
+	char	   *phase;
+
+	if (options->source == NULL)
+		return ctl_wrong_usage("option --source is required: name all hosts of the source");
+	connection = ctl_connect_to_cluster(options);
+	ctl_confirm_change(options, connection, NULL, "This lets {cluster} follow that source.  It will accept no writes.  Continue?");
+	if (ctl_value_or_empty(ctl_query(connection, "SELECT pgraft_demote($1)", 1, &options->source, CTL_OR_EXIT))[0] == 'f')
+	{
+		printf("The cluster follows these hosts now.\n");
+		return CTL_OK;
+	}
+	phase = await_value(connection, "SELECT phase FROM pg_stat_pgraft_ha WHERE phase <> 'draining' AND loaded",
+						CTL_COMMAND_SECONDS);
+	if (phase == NULL || strcmp(phase, "following") != 0)
+	{
+		pg_log_error("the cluster was not demoted");
+		pg_log_error_hint("The server log of the primary says why its switchover was aborted.");
+		return phase == NULL ? CTL_UNKNOWN : CTL_FAILED;
+	}
+	if (await_value(connection, "SELECT 1 FROM pg_stat_pgraft_source s, pg_stat_pgraft_ha h WHERE s.lsn >= h.recorded_lsn",
+					options->timeout_seconds) == NULL)
+	{
+		pg_log_error("the cluster is a standby cluster, but no host of the source has all of its WAL yet");
+		pg_log_error_hint("Do not promote the source before it has caught up.  \"%s\" lets this cluster write again.",
+						  ctl_command(options, "promote"));
+		return CTL_FAILED;
+	}
+	printf("The cluster is a standby cluster.  The source has all of its WAL, and can be promoted.\n");
+	return CTL_OK;
+}
+
+/* Repeats a query, also in new sessions, until it has a value.  Returns NULL after so many seconds. */
+static char *
+await_value(PGconn *connection, const char *sql, int seconds)
+{
+	int64		end = ctl_deadline(seconds);
+	char	   *value;
+
+	while ((value = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_LONG_SECONDS))) == NULL &&
+		   ctl_now_ms() < end && !ctl_end_requested)
+	{
+		ctl_pause(CTL_TIGHT_POLL_MS);
+		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
+			ctl_reset(connection);
+	}
+	return value;
+}

@@ -1,0 +1,291 @@
+/*-------------------------------------------------------------------------
+ *
+ * standby_cluster.c
+ *	  What "init --source" and "join" do for a standby cluster.
+ *
+ * No member can write, so the extension and the members' roles are created on the source, and arrive with
+ * its WAL.  Without a superuser on a primary there, the commands print the SQL and can be retried.
+ *
+ * "init" checks the source before it changes anything.  The first start then creates the cluster by itself,
+ * as after "adopt", so the command needs no login on the new server.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/provision/standby_cluster.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/file_perm.h"
+#include "pgraft/claim.h"
+#include "pgraft/copy.h"
+
+#include "cluster/outside.h"
+#include "conf/conf.h"
+#include "provision/provision.h"
+#include "repair/repair.h"
+#include "server/server.h"
+
+static bool check_hosts(void);
+static bool check_database(const char *directory);
+static bool prepare_source(const CtlOptions *options, const char *name);
+static bool can_log_in(const char *conninfo, bool explains);
+static bool fill(const CtlOptions *options, const char *name, const CtlPast *past);
+static bool take_over_configuration(const char *directory);
+
+/* The source of "init", its login as the user gave it, and the host that is copied. */
+static CtlOutside outside;
+static const char *login;
+static int	chosen = -1;
+
+bool
+ctl_check_outside(const CtlOptions *options, const char *name, const CtlPast *past)
+{
+	const char *slot = pgraft_source_slot(options->cluster_id);
+	const char *why;
+
+	outside.cluster = options->cluster_id;
+	outside.source = PGRAFT_HA_ARCHIVE_SOURCE;
+	if (strcmp(options->source, PGRAFT_HA_ARCHIVE_SOURCE) == 0)
+		return options->with != NULL || ctl_has_data(options->data_directory) ||
+			ctl_fail("an archive as the source needs --with, or a restored backup in \"%s\"", options->data_directory);
+	outside.source = pgraft_source_normalize(options->source, &why);
+	if (outside.source == NULL)
+		return ctl_fail("invalid source: %s", why);
+	login = ctl_login(PQconninfoParse(options->source, NULL), true);
+	if (options->password != NULL)
+		login = ctl_with_option(login, "password", options->password);
+	ctl_query_outside(&outside, login);
+	if (!check_hosts() || !check_database(options->data_directory))
+		return false;
+	if (!past->unfinished &&
+		ctl_value(ctl_try_query(outside.connections[chosen], "SELECT 1 FROM pg_replication_slots WHERE slot_name = $1",
+								1, &slot, CTL_ANSWER_SECONDS)) != NULL)
+	{
+		pg_log_error("the source has the replication slot \"%s\" of another standby cluster", slot);
+		pg_log_error_hint("Choose another --cluster-id, or drop the slot if that cluster is gone.");
+		return false;
+	}
+	return ctl_check_role_name(outside.connections[chosen], options->data_directory, name);
+}
+
+/*
+ * Chooses the host to copy.  Returns false after an error message unless all that answer have one
+ * database.
+ */
+static bool
+check_hosts(void)
+{
+	int			first = -1;
+
+	for (int i = 0; i < outside.n; i++)
+	{
+		const PgraftSourceHost *host = &outside.hosts[i];
+
+		if (host->system_identifier == 0)
+			pg_log_warning("could not query host \"%s\", port %u of the source: %s", host->host, host->port,
+						   ctl_reason(outside.connections[i]));
+		else if (PQserverVersion(outside.connections[i]) / 10000 != PG_VERSION_NUM / 10000)
+			return ctl_fail("the source runs PostgreSQL %d, and this server PostgreSQL " PG_MAJORVERSION,
+							PQserverVersion(outside.connections[i]) / 10000);
+		else if (first < 0)
+			first = i;
+		else if (host->system_identifier != outside.hosts[first].system_identifier)
+			return ctl_fail("host \"%s\", port %u of the source has another system identifier than host \"%s\", port %u",
+							host->host, host->port, outside.hosts[first].host, outside.hosts[first].port);
+	}
+	if (first < 0)
+		return ctl_fail("no host of the source answers");
+	chosen = ctl_choose_outside(&outside, outside.hosts[first].system_identifier);
+	return true;
+}
+
+/* Returns false after an error message if the directory has another database than the source. */
+static bool
+check_database(const char *directory)
+{
+	ControlFileData control;
+
+	if (chosen < 0 || ctl_read_control(directory, &control) != CTL_CONTROL_GOOD ||
+		control.system_identifier == outside.hosts[chosen].system_identifier)
+		return true;
+	pg_log_error("the database in \"%s\" is not a copy of the source", directory);
+	pg_log_error_detail("Its system identifier is " UINT64_FORMAT ", and the source's is " UINT64_FORMAT ".",
+						control.system_identifier, outside.hosts[chosen].system_identifier);
+	return false;
+}
+
+bool
+ctl_prepare_standby_cluster(const CtlOptions *options, const char *name, const CtlPast *past)
+{
+	const char *directory = options->data_directory;
+	const char *command;
+
+	if ((chosen >= 0 && !prepare_source(options, name)) || !fill(options, name, past) ||
+		!ctl_check_libraries(directory))
+		return false;
+	if (chosen < 0 && (command = ctl_read_setting(directory, "restore_command")) != NULL && command[0] == '\0')
+	{
+		pg_log_error("the database in \"%s\" has no \"restore_command\"", directory);
+		pg_log_error_hint("Add it to \"%s\", and retry the command.", ctl_main_file(directory));
+		return false;
+	}
+	return past->node_id != 0 ||
+		(ctl_write_file(psprintf("%s/" PGRAFT_FIRST_SOURCE_FILE, directory), outside.source, 0600) &&
+		 ctl_write_file(ctl_paths(directory)->member_marker,
+						psprintf(PGRAFT_FOUNDS_LINE, options->node_id, options->cluster_id), 0600));
+}
+
+/* Creates the member's role on the source, and the slot that keeps WAL from before the copy on. */
+static bool
+prepare_source(const CtlOptions *options, const char *name)
+{
+	const char *directory = options->data_directory;
+	const char *slot = pgraft_source_slot(options->cluster_id);
+	char	   *own = ctl_outside_conninfo(&outside, chosen, ctl_member_conninfo(options, name));
+	PGconn	   *connection = outside.connections[chosen];
+
+	if (!ctl_is_writable(connection))
+	{
+		if (!ctl_has_role(directory, name) || !can_log_in(own, false))
+			return ctl_request_objects(connection, directory, name, true);
+	}
+	else if (!ctl_make_objects(connection, ctl_outside_conninfo(&outside, chosen, login), directory, name))
+		return false;
+	if (!can_log_in(own, true))
+		return false;
+	ctl_query_outside(&outside, ctl_member_conninfo(options, name));
+	for (int i = 0; i < outside.n; i++)
+		PQclear(ctl_try_query(outside.connections[i], "SELECT pg_create_physical_replication_slot($1, true)"
+							  " WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1)", 1, &slot,
+							  CTL_ANSWER_SECONDS));
+	ctl_progress("The source keeps WAL for this cluster in the slot \"%s\".  If Patroni manages it, run:\n"
+				 "  patronictl edit-config --set 'ignore_slots=[{name: %s, type: physical}]'\n", slot, slot);
+	return true;
+}
+
+/*
+ * Returns whether a member may connect to the database and for replication.  If not, it prints the error
+ * on request, and the rules that a server needs.
+ */
+static bool
+can_log_in(const char *conninfo, bool explains)
+{
+	PGconn	   *connection = ctl_connect_within(conninfo, CTL_ANSWER_SECONDS);
+	bool		can = PQstatus(connection) == CONNECTION_OK;
+
+	if (can && explains)
+	{
+		PQfinish(connection);
+		connection = ctl_connect_within(psprintf("%s replication=true", conninfo), CTL_ANSWER_SECONDS);
+		can = PQstatus(connection) == CONNECTION_OK;
+	}
+	if (!can && explains)
+	{
+		pg_log_error("this member cannot log in to the source: %s", ctl_reason(connection));
+		pg_log_error_hint("Add this line to \"pg_hba.conf\" on each host of the source, with the network of this cluster, and retry the command:\n"
+						  "  host replication,%s +pgraft_replication NETWORK scram-sha-256", PQdb(connection));
+	}
+	PQfinish(connection);
+	return can;
+}
+
+/* Copies the source or restores a backup, unless the directory has data. */
+static bool
+fill(const CtlOptions *options, const char *name, const CtlPast *past)
+{
+	const char *directory = options->data_directory;
+	CtlSource	source = {0};
+
+	if (!ctl_finish_copy(directory, past->directory))
+		return false;
+	ctl_discard_half_restore(directory);
+	if (!ctl_has_data(directory))
+	{
+		if (chosen >= 0)
+			ctl_take_outside(&outside, chosen, ctl_member_conninfo(options, name), &source);
+		ctl_progress(options->with != NULL ? "Restoring a backup ...\n" : "Cloning %s ...\n", source.address);
+		if (!ctl_make_directory(directory, pg_dir_create_mode) ||
+			(options->with != NULL ? !ctl_run_restore(options, source.conninfo) :
+			 !ctl_clone(directory, past->directory, NULL, &source, options->timeout_seconds)))
+			return false;
+		if (options->with != NULL && !ctl_end_restore(directory, check_database(directory)))
+			return false;
+	}
+	ctl_close_outside(&outside);
+	return chmod(directory, PG_DIR_MODE_OWNER) == 0 &&
+		(past->node_id != 0 || take_over_configuration(directory));
+}
+
+/*
+ * Removes from the copied configuration what belongs to the source's machines, to its manager or to its
+ * archive.  Debian keeps the files outside the data directory, so a copy may have none.
+ */
+static bool
+take_over_configuration(const char *directory)
+{
+	static const char *const files[] = {"postgresql.conf", "postgresql.base.conf", "postgresql.auto.conf"};
+	static const char *const gone[] = {
+		"pgraft.conf", "pgraft.auto.conf", "recovery.signal", "patroni.dynamic.json", PGRAFT_DATA_ENDPOINTS_FILE
+	};
+	const char *foreign[] = {
+		"data_directory", "hba_file", "ident_file", "external_pid_file", "listen_addresses", "port", "unix_socket_*",
+		"cluster_name", "ssl*", "primary_*", "recovery_*", "synchronous_standby_names", "archive_*", "pgraft.*",
+		chosen >= 0 ? "restore_command" : NULL, NULL
+	};
+	bool		done = true;
+
+	if (!ctl_exists(directory, "pg_hba.conf"))
+		done = ctl_write_file(psprintf("%s/pg_hba.conf", directory), "local all all peer\n", 0600) &&
+			ctl_write_file(psprintf("%s/pg_ident.conf", directory), "", 0600);
+	for (size_t i = 0; i < lengthof(files) && done; i++)
+	{
+		char	   *path = psprintf("%s/%s", directory, files[i]);
+
+		if (i == 0 || ctl_exists(directory, files[i]))
+			done = ctl_write_file(path, ctl_conf_remove(ctl_read_or_empty(path), foreign),
+								  ctl_file_mode(path));
+	}
+	for (size_t i = 0; i < lengthof(gone) && done; i++)
+		if (ctl_exists(directory, gone[i]))
+			done = i < 2 ? ctl_write_file(psprintf("%s/%s", directory, gone[i]), "", 0600) :
+				ctl_remove_file(psprintf("%s/%s", directory, gone[i]));
+	return done;
+}
+
+/* With an archive, the member's role can only arrive after the server has started. */
+bool
+ctl_wait_until_relay(const CtlOptions *options, const char *name)
+{
+	const char *directory = options->data_directory;
+	int64		end = ctl_deadline(options->timeout_seconds);
+	char	   *conninfo;
+	CtlOwn		own;
+
+	for (ctl_poll_own(directory, &own); !own.is_relay || (chosen >= 0 && !own.follows);
+		 ctl_poll_own(directory, &own))
+	{
+		if (ctl_now_ms() >= end || ctl_end_requested)
+		{
+			pg_log_error("the server in \"%s\" does not follow the source%s%s", directory,
+						 own.reason != NULL ? ": " : "", own.reason != NULL ? own.reason : "");
+			pg_log_error_hint("See the server log \"%s\".", ctl_server_log(directory));
+			return false;
+		}
+		ctl_pause(CTL_POLL_MS);
+	}
+	conninfo = psprintf("%s host=localhost port=%d dbname=postgres", ctl_member_conninfo(options, name), options->postgres_port);
+	for (end = ctl_deadline(CTL_LONG_SECONDS);
+		 chosen < 0 && ctl_has_role(directory, name) && ctl_now_ms() < end && !ctl_end_requested;)
+	{
+		if (can_log_in(conninfo, false))
+			return true;
+		ctl_pause(CTL_POLL_MS);
+	}
+	return chosen >= 0 || ctl_request_objects(ctl_connect_to_own(directory), directory, name, true);
+}

@@ -1,0 +1,251 @@
+/*-------------------------------------------------------------------------
+ *
+ * source_worker.c
+ *	  The background worker "pgraft source": polls the hosts of the source, and maintains the cluster's
+ *	  replication slot on each.
+ *
+ * It runs on the relay of a standby cluster.  After a promotion it runs on the primary, drops the slots,
+ * and watches for a host that is a primary too.  It has its own process because a host can block it for
+ * seconds.  It only publishes what it sees: the role policy decides.
+ *
+ * No walreceiver uses the slot.  This worker advances it on every host in the same way, so it needs no
+ * handover when the source or the relay changes.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/ha/source_worker.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "miscadmin.h"
+#include "postmaster/bgworker.h"
+#include "postmaster/interrupt.h"
+#include "storage/ipc.h"
+#include "tcop/tcopprot.h"
+#include "utils/guc.h"
+#include "utils/memutils.h"
+
+#include "pgraft/client_variables.h"
+#include "pgraft/request.h"
+#include "pgraft/settings.h"
+#include "pgraft/source.h"
+
+#include "internal.h"
+
+#define POLL_MS 500
+#define FORMER_POLL_MS 2000
+#define DROPPED_MS 20000		/* a slot that was dropped is reported for so
+								 * long; Patroni may drop it every 10 s */
+
+PGDLLEXPORT void pgraft_source_main(Datum main_arg);
+
+static void at_exit(int code, Datum arg);
+static void publish(void);
+static void poll_host(int i, const char *source);
+static void keep_slot(int i);
+static XLogRecPtr oldest_needed(void);
+static void change_slot(int i, const char *function, const char *arguments);
+static void follow_best(int n);
+static bool read_history(PgraftSourceLink *link, TimeLineID timeline, PgraftSourceView *view);
+
+static PgraftHaDocument document;
+static PgraftSourceState state;
+static PgraftSourceHost hosts[PGRAFT_SOURCE_HOSTS];
+static PgraftSourceLink links[PGRAFT_SOURCE_HOSTS];
+
+bool
+pgraft_ha_watches_source(const PgraftHaDocument *of)
+{
+	return (of->phase == PGRAFT_HA_STEADY ? of->primary : of->relay) == (uint32) pgraft_node_id &&
+		of->source[0] != '\0' && strcmp(of->source, PGRAFT_HA_ARCHIVE_SOURCE) != 0;
+}
+
+/* Polls until this server has another role, or the cluster another source. */
+void
+pgraft_source_main(Datum main_arg)
+{
+	MemoryContext context = AllocSetContextCreate(TopMemoryContext, "pgraft source", ALLOCSET_DEFAULT_SIZES);
+	uint32		none = 0;
+	char	   *source;
+	int			n;
+
+	(void) main_arg;
+	pqsignal(SIGTERM, die);
+	pqsignal(SIGHUP, SignalHandlerForConfigReload);
+	BackgroundWorkerUnblockSignals();
+	pgraft_forget_client_variables();
+	if (!pg_atomic_compare_exchange_u32(&pgraft_ha_shared->source_worker, &none, (uint32) MyProcPid))
+		return;
+	before_shmem_exit(at_exit, (Datum) 0);
+	pgraft_ha_read_document(&document);
+	source = pstrdup(document.source);
+	n = pgraft_source_list(source, hosts);
+	MemoryContextSwitchTo(context);
+	while (pgraft_ha_watches_source(&document) && strcmp(document.source, source) == 0)
+	{
+		state.lacks_slot = state.is_silent = state.is_rival = 0;
+		for (int i = 0; i < n; i++)
+			poll_host(i, source);
+		follow_best(n);
+		publish();
+		MemoryContextReset(context);
+		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
+						 document.phase == PGRAFT_HA_FOLLOWING ? POLL_MS :
+						 FORMER_POLL_MS, pgraft_wait_event());
+		ResetLatch(MyLatch);
+		CHECK_FOR_INTERRUPTS();
+		if (ConfigReloadPending)
+		{
+			ConfigReloadPending = false;
+			ProcessConfigFile(PGC_SIGHUP);
+		}
+		pgraft_ha_read_document(&document);
+	}
+}
+
+/* Withdraws what this process has published, and closes its connections. */
+static void
+at_exit(int code, Datum arg)
+{
+	(void) code;
+	(void) arg;
+	memset(&state, 0, sizeof(state));
+	publish();
+	pg_atomic_write_u32(&pgraft_ha_shared->source_worker, 0);
+	for (int i = 0; i < PGRAFT_SOURCE_HOSTS; i++)
+		pgraft_source_close(&links[i]);
+}
+
+/* Copies the state to shared memory, and wakes "pgraft ha". */
+static void
+publish(void)
+{
+	pgraft_write_block(&pgraft_ha_shared->source_version, &pgraft_ha_shared->source, &state, sizeof(state));
+	pgraft_ha_wake_executor();
+}
+
+/* Queries one host, and keeps or drops the slot there.  Logs the beginning of a silence. */
+static void
+poll_host(int i, const char *source)
+{
+	static uint32 logged = 0;
+	bool		answers = pgraft_source_poll(&links[i], source, &hosts[i]);
+
+	if (hosts[i].system_identifier != document.system_identifier)
+	{
+		if ((logged & 1u << i) == 0 && document.phase == PGRAFT_HA_FOLLOWING)
+			ereport(LOG,
+					(errmsg("pgraft cannot follow host \"%s\", port %u of the source: %s", hosts[i].host, hosts[i].port,
+							answers ? "it has another system identifier" : links[i].error)));
+		logged |= 1u << i;
+		state.is_silent |= 1u << i;
+		return;
+	}
+	logged &= ~(1u << i);
+	if (document.phase == PGRAFT_HA_FOLLOWING)
+	{
+		keep_slot(i);
+		return;
+	}
+	state.is_rival |= (uint32) hosts[i].is_primary << i;
+	if (links[i].has_slot)
+		change_slot(i, "pg_drop_replication_slot", "");
+}
+
+/* Creates or advances the slot on a host.  Records it as missing if it cannot be created or does not stay. */
+static void
+keep_slot(int i)
+{
+	static bool was_polled[PGRAFT_SOURCE_HOSTS];
+	static raft_time dropped_at[PGRAFT_SOURCE_HOSTS];
+	PgraftSourceLink *link = &links[i];
+	XLogRecPtr	needed = Min(oldest_needed(), hosts[i].lsn);
+
+	if (!link->has_slot)
+	{
+		if (was_polled[i])
+			dropped_at[i] = pgraft_monotonic_ms();
+		change_slot(i, "pg_create_physical_replication_slot", ", true");
+	}
+	else if (link->slot_lsn == InvalidXLogRecPtr)
+		change_slot(i, "pg_drop_replication_slot", "");
+	else if (needed / wal_segment_size > link->slot_lsn / wal_segment_size)
+		change_slot(i, "pg_replication_slot_advance", psprintf(", '%X/%X'", LSN_FORMAT_ARGS(needed)));
+	was_polled[i] = true;
+	if (dropped_at[i] != 0 && pgraft_monotonic_ms() - dropped_at[i] < DROPPED_MS)
+		state.lacks_slot |= 1u << i;
+}
+
+/*
+ * Returns the position from which the source must keep WAL.  A rewound member replays from its last
+ * restartpoint, and any member that streams may be the next relay.
+ */
+static XLogRecPtr
+oldest_needed(void)
+{
+	XLogRecPtr	needed = GetRedoRecPtr();
+
+	for (int i = 0; i < document.n_members; i++)
+	{
+		XLogRecPtr	flushed = pgraft_ha_standby_flush(document.members[i].id);
+
+		if (flushed != InvalidXLogRecPtr)
+			needed = Min(needed, flushed);
+	}
+	return needed;
+}
+
+/* Calls a function for the slot on a host.  The next poll shows whether it worked. */
+static void
+change_slot(int i, const char *function, const char *arguments)
+{
+	PQclear(pgraft_source_query(&links[i], psprintf("SELECT %s('%s'%s)", function,
+													pgraft_source_slot(pgraft_cluster_id), arguments)));
+}
+
+/* Puts the host to follow and its timelines into the view.  The view stays if no host answers. */
+static void
+follow_best(int n)
+{
+	int			best = pgraft_source_choose(hosts, n, document.system_identifier, &state.view.followed);
+	PgraftSourceView view = {0};
+
+	state.is_fresh = best >= 0 && document.phase == PGRAFT_HA_FOLLOWING &&
+		read_history(&links[best], hosts[best].timeline, &view);
+	if (!state.is_fresh)
+		return;
+	view.followed = hosts[best];
+	state.view = view;
+}
+
+/*
+ * Fills the view with the timelines that lead to a host's.  Each line of a history file has a timeline and
+ * the position where the next one begins.  Returns false if the file cannot be read.
+ */
+static bool
+read_history(PgraftSourceLink *link, TimeLineID timeline, PgraftSourceView *view)
+{
+	PGresult   *file = timeline > 1 ? pgraft_source_query(link, psprintf("TIMELINE_HISTORY %u", timeline)) : NULL;
+	char	   *rest = PQnfields(file) == 2 ? PQgetvalue(file, 0, 1) : NULL;
+	XLogRecPtr	begin = InvalidXLogRecPtr;
+	char	   *line;
+
+	while ((line = strsep(&rest, "\n")) != NULL)
+	{
+		TimeLineID	parent;
+		uint32		high;
+		uint32		low;
+
+		if (sscanf(line, "%u %X/%X", &parent, &high, &low) != 3)
+			continue;
+		pgraft_source_add_fork(view, parent, begin);
+		begin = (XLogRecPtr) high << 32 | low;
+	}
+	PQclear(file);
+	pgraft_source_add_fork(view, timeline, begin);
+	return timeline == 1 || view->n_forks > 1;
+}

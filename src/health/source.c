@@ -1,0 +1,114 @@
+/*-------------------------------------------------------------------------
+ *
+ * source.c
+ *	  Checks of a standby cluster: its relay, and the source as the relay sees it.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/health/source.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "pgraft/source.h"
+
+#include "internal.h"
+
+static char *reported_hosts(const HealthContext *context, const char *word);
+static const char *describe_lag(const HealthContext *context);
+static bool has_diverged_member(const PgraftHaDocument *document);
+
+void
+pgraft_check_relay(HealthContext *context)
+{
+	if (context->primary_works)
+		context->fine = psprintf("This is a standby cluster, and has no primary.  Member %u is its relay.",
+								 context->document.relay);
+	else if (context->majority == PGRAFT_MAJORITY_AWAITED)
+		FIND(context, "primary_awaited", 0, NULL);
+	else
+		FIND(context, "no_relay", 0, NULL);
+}
+
+void
+pgraft_check_source(HealthContext *context)
+{
+	const PgraftHaDocument *document = &context->document;
+	uint64		older = pgraft_health_reported_value(context, document->relay, PGRAFT_SOURCE_IS_OLDER);
+	char	   *hosts;
+
+	if (document->phase != PGRAFT_HA_FOLLOWING)
+		return;
+	context->summary = describe_lag(context);
+	if (!context->primary_works)
+		return;
+	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_IS_SILENT)) != NULL)
+		FIND(context, "source_silent", 0, hosts);
+	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_LACKS_SLOT)) != NULL)
+		FIND(context, "source_slot", 0, hosts, pgraft_source_slot(pgraft_cluster_id));
+	if (older != 0)
+		FIND(context, "source_forked", 0, psprintf("is on timeline %s, which is older than the cluster's", NUMBER(older)));
+	else if (has_diverged_member(document))
+		FIND(context, "source_forked", 0, "has discarded WAL that members of this cluster have replayed");
+}
+
+void
+pgraft_check_former_source(HealthContext *context)
+{
+	char	   *hosts = context->primary_works ? reported_hosts(context, PGRAFT_SOURCE_IS_PRIMARY) : NULL;
+	PgraftFinding *finding;
+
+	if (hosts == NULL)
+		return;
+	finding = FIND(context, "rival", context->document.primary, NULL);
+	finding->severity = PGRAFT_CRITICAL;
+	finding->detail = psprintf("finds another primary of this database in the former source, at %s (split brain)", hosts);
+	finding->hint = "Stop that server.  It may have transactions that this cluster lacks.";
+}
+
+/* Returns the hosts that the relay or the primary reports under a key, or NULL if there is none. */
+static char *
+reported_hosts(const HealthContext *context, const char *word)
+{
+	uint64		mask = pgraft_health_reported_value(context, pgraft_ha_root_member(&context->document),
+													word);
+	PgraftSourceHost hosts[PGRAFT_SOURCE_HOSTS];
+	int			n = mask != 0 ? pgraft_source_list(context->document.source, hosts) : 0;
+	char	   *text = NULL;
+
+	for (int i = 0; i < n; i++)
+		if ((mask & 1u << i) != 0)
+			text = psprintf("%s%s%s:%u", text != NULL ? text : "", text != NULL ? ", " : "", hosts[i].host, hosts[i].port);
+	return text;
+}
+
+/* Returns a sentence about the lag behind the source.  Only the relay polls it. */
+static const char *
+describe_lag(const HealthContext *context)
+{
+	const PgraftHaDocument *document = &context->document;
+	XLogRecPtr	own = pgraft_source_own_position(document);
+	PgraftSourceState state;
+
+	if (pgraft_ha_follows_archive(document))
+		return "The source is an archive, so the lag is unknown.";
+	if (document->relay != context->self)
+		return "pg_stat_pgraft_source shows the lag behind the source.";
+	pgraft_source_read_state(&state);
+	if (!state.is_fresh || own == InvalidXLogRecPtr || !pgraft_source_is_current(document, &state.view))
+		return "The lag behind the source is unknown.";
+	return psprintf("This server is %s bytes behind %s:%u.", NUMBER(state.view.followed.lsn - Min(own, state.view.followed.lsn)),
+					state.view.followed.host, state.view.followed.port);
+}
+
+/* Returns whether a member must be rewound. */
+static bool
+has_diverged_member(const PgraftHaDocument *document)
+{
+	for (int i = 0; i < document->n_members; i++)
+		if (document->members[i].state == PGRAFT_HA_MEMBER_REWIND)
+			return true;
+	return false;
+}

@@ -1,0 +1,133 @@
+/*-------------------------------------------------------------------------
+ *
+ * source.c
+ *	  Decides which host of its source a standby cluster follows, which timelines it records, and when
+ *	  it may be promoted.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/source.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/source_policy.h"
+
+static int	compare_hosts(const PgraftSourceHost *a, const PgraftSourceHost *b);
+static PgraftSourceObstacle obstacle_of(const PgraftHaDocument *document, const PgraftSourceHost *host,
+										uint64 lsn);
+
+/*
+ * A source without a primary may still have WAL that the cluster lacks, so its standbys count too.  They
+ * overtake each other all the time, so the followed one is left only once it stands still.
+ */
+int
+pgraft_source_choose(const PgraftSourceHost *hosts, int n, uint64 system_identifier,
+					 const PgraftSourceHost *followed)
+{
+	int			best = -1;
+	int			same = -1;
+	int			i;
+
+	for (i = 0; i < n; i++)
+	{
+		if (hosts[i].system_identifier != system_identifier)
+			continue;
+		if (hosts[i].port == followed->port && strcmp(hosts[i].host, followed->host) == 0)
+			same = i;
+		if (best < 0 || compare_hosts(&hosts[i], &hosts[best]) > 0 ||
+			(compare_hosts(&hosts[i], &hosts[best]) == 0 && hosts[i].lsn > hosts[best].lsn))
+			best = i;
+	}
+	if (same >= 0 && compare_hosts(&hosts[same], &hosts[best]) == 0 &&
+		(hosts[same].is_primary || hosts[same].lsn > followed->lsn || hosts[same].lsn == hosts[best].lsn))
+		return same;
+	return best;
+}
+
+/* Compares two hosts by timeline, then by role.  Returns more than 0 if `a` comes first, and 0 for a tie. */
+static int
+compare_hosts(const PgraftSourceHost *a, const PgraftSourceHost *b)
+{
+	if (a->timeline != b->timeline)
+		return a->timeline > b->timeline ? 1 : -1;
+	return (int) a->is_primary - (int) b->is_primary;
+}
+
+void
+pgraft_source_add_fork(PgraftSourceView *view, uint32 timeline, uint64 lsn)
+{
+	if (view->n_forks == PGRAFT_SOURCE_FORKS)
+		memmove(view->forks, view->forks + 1, (size_t) --view->n_forks * sizeof(view->forks[0]));
+	view->forks[view->n_forks].timeline = timeline;
+	view->forks[view->n_forks++].lsn = lsn;
+}
+
+/*
+ * A host on an older timeline is ignored: it is a deposed primary, or a standby that lags.  Timelines are
+ * recorded one by one, because a member may have WAL of any of them.
+ */
+bool
+pgraft_source_next_fork(const PgraftHaDocument *document, const PgraftSourceView *view,
+						PgraftHaForkedCommand *forked)
+{
+	int			newest = view->n_forks - 1;
+	int			i;
+
+	if (newest < 0 || view->forks[newest].timeline < pgraft_ha_find_epoch(document,
+																		  document->epoch)->timeline)
+		return false;
+	for (i = newest; i >= 0 && pgraft_ha_epoch_of_fork(document, &view->forks[i]) == 0; i--)
+		;
+	if (i == newest)
+		return false;
+	forked->fork = view->forks[i >= 0 ? i + 1 : newest];
+	forked->base_epoch = i >= 0 ? pgraft_ha_epoch_of_fork(document, &view->forks[i]) : 0;
+	return true;
+}
+
+bool
+pgraft_source_is_current(const PgraftHaDocument *document, const PgraftSourceView *view)
+{
+	return view->n_forks > 0 &&
+		pgraft_ha_epoch_of_fork(document, &view->forks[view->n_forks - 1]) == document->epoch;
+}
+
+PgraftSourceObstacle
+pgraft_source_obstacle(const PgraftHaDocument *document, const PgraftSourceHost *hosts, int n, uint64 lsn,
+					   int *culprit)
+{
+	PgraftSourceObstacle worst = n == 0 ? PGRAFT_SOURCE_SILENT :
+		lsn < document->primary_lsn ? PGRAFT_SOURCE_HAD_MORE : PGRAFT_SOURCE_STOPPED;
+	int			i;
+
+	*culprit = -1;
+	for (i = 0; i < n; i++)
+	{
+		PgraftSourceObstacle obstacle = obstacle_of(document, &hosts[i], lsn);
+
+		if (obstacle > worst)
+		{
+			worst = obstacle;
+			*culprit = i;
+		}
+	}
+	return worst;
+}
+
+/* Returns the obstacle that one host is.  If another database answers there, the source's host does not. */
+static PgraftSourceObstacle
+obstacle_of(const PgraftHaDocument *document, const PgraftSourceHost *host, uint64 lsn)
+{
+	uint32		timeline = pgraft_ha_find_epoch(document, document->epoch)->timeline;
+
+	if (host->system_identifier != document->system_identifier)
+		return PGRAFT_SOURCE_SILENT;
+	if (host->is_primary)
+		return PGRAFT_SOURCE_WRITES;
+	if (host->timeline > timeline || (host->timeline == timeline && host->lsn > lsn))
+		return PGRAFT_SOURCE_AHEAD;
+	return PGRAFT_SOURCE_STOPPED;
+}

@@ -1,0 +1,328 @@
+/*-------------------------------------------------------------------------
+ *
+ * source.c
+ *	  SQL functions of a standby cluster: its promotion and demotion, and the hosts of its source.
+ *
+ * Each function queries the hosts itself, so that it never acts on an old answer.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/sql/source.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "access/xlog.h"
+#include "access/xlogrecovery.h"
+#include "miscadmin.h"
+#include "utils/builtins.h"
+
+#include "pgraft/compat.h"
+#include "pgraft/settings.h"
+#include "pgraft/source.h"
+
+#include "support.h"
+
+PG_FUNCTION_INFO_V1(pgraft_sql_promote);
+PG_FUNCTION_INFO_V1(pgraft_sql_demote);
+PG_FUNCTION_INFO_V1(pgraft_sql_forget_source);
+PG_FUNCTION_INFO_V1(pgraft_sql_stat_source);
+
+#define POLL_MS 50
+#define STANDSTILL_MS 3000		/* without new WAL, while a host has more */
+
+/* The answers of all hosts of a source. */
+typedef struct Answers
+{
+	int			n;
+	PgraftSourceHost hosts[PGRAFT_SOURCE_HOSTS];
+	PgraftSourceLink links[PGRAFT_SOURCE_HOSTS];
+} Answers;
+
+static Answers *poll_hosts(const char *source);
+static void read_archive_to_end(const PgraftHaDocument *document);
+static void await_wal(const PgraftHaDocument *document, const Answers *answers);
+static void pause_in_epoch(const PgraftHaDocument *document);
+static void refuse_promotion(PgraftSourceObstacle obstacle, const Answers *answers, int culprit);
+static void check_new_source(const PgraftHaDocument *document, const Answers *answers);
+static char *name_of(const PgraftSourceHost *host);
+
+/* Queries each host once.  An archive has none. */
+static Answers *
+poll_hosts(const char *source)
+{
+	Answers    *answers = palloc0(sizeof(Answers));
+
+	answers->n = pgraft_source_list(source, answers->hosts);
+	for (volatile int i = 0; i < answers->n; i++)
+	{
+		PG_TRY();
+		{
+			(void) pgraft_source_poll(&answers->links[i], source, &answers->hosts[i]);
+		}
+		PG_FINALLY();
+		{
+			pgraft_source_close(&answers->links[i]);
+		}
+		PG_END_TRY();
+	}
+	return answers;
+}
+
+/* The hosts are queried again after the wait, because one may have been promoted meanwhile. */
+Datum
+pgraft_sql_promote(PG_FUNCTION_ARGS)
+{
+	bool		allows_loss = pgraft_has_argument(fcinfo, 0) && PG_GETARG_BOOL(0);
+	PgraftHaLeaveSourceCommand *leave;
+	PgraftSourceObstacle obstacle;
+	PgraftHaDocument *document;
+	PgraftHaCommand command;
+	Answers    *answers;
+	int			culprit;
+
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = pgraft_begin_ha_command(&command, PGRAFT_HA_LEAVE_SOURCE);
+	if (document->phase != PGRAFT_HA_FOLLOWING)
+		PG_RETURN_BOOL(false);
+	if (document->relay != (uint32) pgraft_node_id)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("only the relay can promote a standby cluster"),
+				 errhint("Call this function on member %u, or run \"pgraftctl promote\".", document->relay)));
+	pgraft_release_snapshot(fcinfo);
+	if (pgraft_ha_follows_archive(document) && allows_loss)
+		read_archive_to_end(document);
+	leave = &command.as.leave_source;
+	for (int attempt = 0;; attempt++)
+	{
+		answers = poll_hosts(document->source);
+		leave->lsn = pgraft_source_own_position(document);
+		obstacle = pgraft_source_obstacle(document, answers->hosts, answers->n, leave->lsn, &culprit);
+		if (obstacle != PGRAFT_SOURCE_AHEAD || attempt > 0)
+			break;
+		await_wal(document, answers);
+	}
+	if (obstacle >= (allows_loss ? PGRAFT_SOURCE_AHEAD : PGRAFT_SOURCE_HAD_MORE))
+		refuse_promotion(obstacle, answers, culprit);
+	leave->accepts_loss = obstacle != PGRAFT_SOURCE_STOPPED;
+	command.member = document->relay;
+	pgraft_propose_ha_command(document, &command);
+	PG_RETURN_BOOL(true);
+}
+
+/*
+ * Waits until recovery has twice found no more WAL in the archive.  It starts a walreceiver each time.  The
+ * first attempt may have begun before this call.
+ */
+static void
+read_archive_to_end(const PgraftHaDocument *document)
+{
+	uint32		seen = pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver);
+
+	for (int attempts = 0; attempts < 2;)
+	{
+		uint32		receiver = pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver);
+
+		attempts += receiver != 0 && receiver != seen;
+		seen = receiver != 0 ? receiver : seen;
+		pause_in_epoch(document);
+	}
+}
+
+/* Waits until this server has the WAL of the hosts, for as long as it receives any. */
+static void
+await_wal(const PgraftHaDocument *document, const Answers *answers)
+{
+	raft_time	moved_at = pgraft_monotonic_ms();
+	XLogRecPtr	seen = InvalidXLogRecPtr;
+	int			culprit;
+
+	while (pgraft_monotonic_ms() - moved_at < STANDSTILL_MS &&
+		   pgraft_source_obstacle(document, answers->hosts, answers->n, seen,
+								  &culprit) == PGRAFT_SOURCE_AHEAD)
+	{
+		pause_in_epoch(document);
+		if (pgraft_source_own_position(document) > seen)
+			moved_at = pgraft_monotonic_ms();
+		seen = pgraft_source_own_position(document);
+	}
+}
+
+/* Sleeps briefly.  Raises ERROR if this server no longer follows the source in the document's epoch. */
+static void
+pause_in_epoch(const PgraftHaDocument *document)
+{
+	PgraftHaDocument *now = pgraft_copy_document();
+
+	if (now->epoch != document->epoch || now->relay != document->relay ||
+		pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) != document->epoch)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("this server does not follow the newest timeline of the source"),
+				 errhint("Retry when \"pgraftctl status\" shows that it does.")));
+	pfree(now);
+	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS, pgraft_wait_event());
+	ResetLatch(MyLatch);
+	CHECK_FOR_INTERRUPTS();
+}
+
+/* Raises the error for an obstacle. */
+static void
+refuse_promotion(PgraftSourceObstacle obstacle, const Answers *answers, int culprit)
+{
+	const char *host = culprit >= 0 ? name_of(&answers->hosts[culprit]) : NULL;
+	const char *reason = obstacle == PGRAFT_SOURCE_WRITES ? psprintf("%s of the source is still a primary", host) :
+		obstacle == PGRAFT_SOURCE_AHEAD ? psprintf("%s of the source has WAL that this cluster lacks", host) :
+		obstacle == PGRAFT_SOURCE_HAD_MORE ? "the source had WAL that none of its hosts has now" :
+		host != NULL ? psprintf("%s of the source does not answer, and may be a primary", host) :
+		"an archive does not tell whether the source still writes";
+
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("cannot promote the cluster: %s", reason),
+			 host != NULL && answers->links[culprit].error[0] != '\0' ?
+			 errdetail_internal("%s", answers->links[culprit].error) : 0,
+			 errhint("%s", obstacle == PGRAFT_SOURCE_WRITES ?
+					 "Make the source a standby first, for example with \"patronictl demote-cluster\"." :
+					 obstacle == PGRAFT_SOURCE_AHEAD ? "Wait until the relay has that WAL, and retry." :
+					 "Make sure that the source is stopped.  Then use \"pgraftctl promote --allow-data-loss\", or pgraft_promote(true).")));
+}
+
+/* Only a superuser may name a source: the members send it their passwords, and replay its WAL. */
+Datum
+pgraft_sql_demote(PG_FUNCTION_ARGS)
+{
+	PgraftHaDocument *document;
+	PgraftHaCommand command;
+	const char *why;
+	char	   *source;
+
+	if (!superuser())
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
+				 errmsg("permission denied for function pgraft_demote"),
+				 errdetail("Only a superuser may name a source.")));
+	pgraft_argument_required(fcinfo, 0, "source");
+	document = pgraft_begin_ha_command(&command, PGRAFT_HA_SOURCE);
+	source = pgraft_source_normalize(text_to_cstring(PG_GETARG_TEXT_PP(0)), &why);
+	if (source == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("invalid source: %s", why)));
+	check_new_source(document, poll_hosts(source));
+	command.as.source.serial = document->switchover_serial;
+	strlcpy(command.as.source.conninfo, source, sizeof(command.as.source.conninfo));
+	pgraft_propose_ha_command(document, &command);
+	PG_RETURN_BOOL(document->phase != PGRAFT_HA_FOLLOWING);
+}
+
+/*
+ * Raises ERROR unless a host answers, and all that answer have the cluster's database.  While the cluster
+ * has a primary, they must be its standbys: following another primary would discard the cluster's commits.
+ */
+static void
+check_new_source(const PgraftHaDocument *document, const Answers *answers)
+{
+	TimeLineID	timeline = pgraft_ha_find_epoch(document, document->epoch)->timeline;
+	bool		is_answered = false;
+
+	for (int i = 0; i < answers->n; i++)
+	{
+		const PgraftSourceHost *host = &answers->hosts[i];
+
+		if (host->system_identifier == 0)
+			continue;
+		is_answered = true;
+		if (host->system_identifier != document->system_identifier)
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("%s has another database than this cluster", name_of(host)),
+					 errdetail("Its system identifier is " UINT64_FORMAT ", and the cluster's is " UINT64_FORMAT ".",
+							   host->system_identifier, document->system_identifier)));
+		if (document->phase == PGRAFT_HA_STEADY && (host->is_primary || host->timeline != timeline))
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("%s is not a standby on this cluster's timeline", name_of(host)),
+					 errhint("Let the source follow this cluster first, and promote it after the demotion.")));
+		if (document->phase == PGRAFT_HA_STEADY && answers->links[i].is_paused)
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("%s has paused its replay", name_of(host)),
+					 errhint("Its server log says whether it needs a higher setting, such as \"max_worker_processes\".")));
+		for (int j = 0; j < document->n_members; j++)
+			if (document->members[j].port == host->port && strcmp(document->members[j].host, host->host) == 0)
+				ereport(ERROR,
+						(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+						 errmsg("%s is member %u of this cluster", name_of(host), document->members[j].id)));
+	}
+	if (!is_answered)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("no host of the source answers"),
+				 errdetail_internal("%s", answers->links[0].error)));
+}
+
+Datum
+pgraft_sql_forget_source(PG_FUNCTION_ARGS)
+{
+	PgraftHaDocument *document;
+	PgraftHaCommand command;
+
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = pgraft_begin_ha_command(&command, PGRAFT_HA_SOURCE);
+	if (document->source[0] == '\0')
+		PG_RETURN_BOOL(false);
+	command.as.source.serial = document->switchover_serial;
+	pgraft_propose_ha_command(document, &command);
+	PG_RETURN_BOOL(true);
+}
+
+/* Positions on different timelines cannot be compared, so the lag is then unknown. */
+Datum
+pgraft_sql_stat_source(PG_FUNCTION_ARGS)
+{
+	PgraftHaDocument *document;
+	Answers    *answers;
+
+	pgraft_require_preloaded();
+	InitMaterializedSRF(fcinfo, 0);
+	if (pgraft_ha_shared == NULL)
+		return (Datum) 0;
+	document = pgraft_copy_document();
+	answers = poll_hosts(document->source);
+	for (int i = 0; i < answers->n; i++)
+	{
+		const PgraftSourceHost *host = &answers->hosts[i];
+		bool		is_known = host->system_identifier == document->system_identifier;
+		XLogRecPtr	own = is_known && document->phase == PGRAFT_HA_FOLLOWING &&
+			host->timeline == pgraft_ha_find_epoch(document, document->epoch)->timeline ?
+			pgraft_source_own_position(document) : InvalidXLogRecPtr;
+		PgraftRow	row;
+
+		pgraft_row_begin(&row);
+		pgraft_row_string(&row, host->host);
+		pgraft_row_int(&row, (int) host->port);
+		pgraft_row_string(&row, !is_known ? "" : host->is_primary ? "primary" : "standby");
+		pgraft_row_id(&row, is_known ? host->timeline : 0);
+		pgraft_row_lsn(&row, is_known ? host->lsn : InvalidXLogRecPtr);
+		if (own != InvalidXLogRecPtr)
+			pgraft_row_u64(&row, host->lsn - Min(host->lsn, own));
+		else
+			pgraft_row_null(&row);
+		pgraft_row_lsn(&row, is_known ? answers->links[i].slot_lsn : InvalidXLogRecPtr);
+		pgraft_row_string(&row, is_known ? "" : host->system_identifier != 0 ? "it has another system identifier" :
+						  answers->links[i].error);
+		pgraft_row_store(&row, fcinfo);
+	}
+	return (Datum) 0;
+}
+
+/* Returns how messages name a host. */
+static char *
+name_of(const PgraftSourceHost *host)
+{
+	return psprintf("host \"%s\", port %u", host->host, host->port);
+}

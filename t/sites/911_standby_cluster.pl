@@ -1,0 +1,215 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A standby cluster follows a plain primary and its standby: through the loss of the relay, and through a
+# failover of the source that loses WAL.  It is promoted and demoted again.  Bad input changes nothing.
+# Takes 55 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftCtl;
+use PgraftPoolers;
+use PgraftProxy;
+use PgraftSource;
+use PgraftSystem qw(append free_port);
+use Test::More;
+
+use constant SLOTS => "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft_cluster_%'";
+use constant FAILURES => 'primary|relay|source|rival|standby|rewind|lag';
+
+set_up('standby');
+$cluster->expect_failovers(source => 2, operator => 2);
+my $first = plain_primary('first');
+my $second = plain_standby('second', $first);
+my $stranger = PgraftServer->new('stranger');
+my $source = address_of($first->port, $second->port);
+my $relay = 1;
+
+bad_sources();
+create();
+clients();
+proxy() if !PgraftPoolers::missing();
+lose_relay();
+lossy_failover();
+new_copy();
+refusals();
+promote_and_demote();
+promote_by_force();
+done_testing();
+
+sub at { my ($id, @command) = @_; return [ @command, '--yes', '-D', $data{$id} ]; }
+sub insert { my ($server, $value) = @_; return $server->safe_psql('postgres', "INSERT INTO t VALUES ('$value')"); }
+
+sub bad_sources
+{
+	my @init = ('init', member_options(1), '--source');
+
+	$stranger->run('initdb', '--no-sync', '-A', 'trust', '-D', $stranger->data_dir);
+	$stranger->configure_socket("listen_addresses = '127.0.0.1'");
+	$stranger->start;
+	refused([ @init, 'no such string' ], 1, qr/invalid source/, 'init with a malformed source');
+	refused([ @init, address_of(free_port()) ], 1, qr/no host of the source answers/, 'init with a silent source');
+	refused([ @init, address_of($first->port, $stranger->port) ], 1, qr/another system identifier/, 'init with two databases');
+	refused([ @init, 'archive' ], 1, qr/needs --with/, 'init with an archive and no backup');
+	refused([ @init, $source, '--locale', 'C' ], 2, qr/locale.* of its source/, 'init with a source and a locale');
+	ok(!-e $data{1}, 'the refusals create no directory');
+	is($first->safe_psql('postgres', SLOTS), 0, 'the refusals create no slot');
+	return;
+}
+
+sub create
+{
+	succeeds([ 'init', member_options(1), '--source', $source ], qr/is the relay of standby cluster/, 'init with a source');
+	join_member($_) for 2, 3;
+	for my $id (1 .. 3)
+	{
+		append("$data{$id}/postgresql.auto.conf", $cluster->http_conf($id));
+		succeeds([ 'stop', '-D', $data{$id} ], qr//, "stop of member $id");
+		$cluster->start_run($id);
+		$cluster->wait_until("member $id answers", sub { $cluster->ask($id, 'SELECT 1') });
+	}
+	insert($first, 'b');
+	all_have('ab', 'WAL of the source arrives');
+	$relay = relay(1);
+	$cluster->eventually_is($relay, 'SELECT count(*) FROM pg_stat_replication', 2, 'the other members stream from the relay');
+	is($first->safe_psql('postgres', "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'pgraft_cluster_pgraft' AND state = 'streaming'"), 1, 'one stream leaves the source');
+	$cluster->eventually_is($relay, 'SELECT string_agg(role || lag_bytes, \' \') FROM pg_stat_pgraft_source WHERE slot_lsn IS NOT NULL',
+		'primary0 standby0', 'the view shows both hosts with their slot and no lag');
+	findings_are($_, FAILURES, '', "member $_ raises no false alarm") for 1 .. 3;
+	succeeds([ 'status', '-D', $data{2} ], qr/following/, 'status');
+	succeeds([ 'list', '-D', $data{2} ], qr/Standby Leader/, 'list');
+	return;
+}
+
+sub clients
+{
+	my @paths = qw(/primary /leader /standby-leader /replica /read-only);
+	my $other = $relay % 3 + 1;
+
+	is(join(' ', map { $cluster->status_of($relay, $_) } @paths), '503 200 200 503 200', 'the REST API of the relay');
+	is(join(' ', map { $cluster->status_of($other, $_) } @paths), '503 503 503 200 200', 'the REST API of another member');
+	is($cluster->json_of($relay, '/patroni')->{role}, 'standby_leader', 'the relay has the role that Patroni shows');
+	is(join(' ', map { $cluster->status_of($relay, $_) } qw(/cluster /history /metrics)), '200 200 200', 'the other pages answer');
+	return;
+}
+
+sub proxy
+{
+	$first->safe_psql('postgres', PgraftProxy::ROLE . "; CREATE ROLE shop LOGIN PASSWORD 'one'; GRANT ALL ON t TO shop");
+	$cluster->wait_until("member $_ has the roles", sub { $cluster->ask($_, "SELECT 1 FROM pg_roles WHERE rolname = 'shop'") }) for 1 .. 3;
+	my $proxy = PgraftProxy->new(from => "host=127.0.0.1 port=$port{1}", log => "$directory/proxy.log");
+
+	$cluster->wait_until('the proxy has a server for each port', sub { $proxy->leads_to('primary') && $proxy->leads_to('readers') });
+	like($proxy->ask('write', 'user=shop password=one', "INSERT INTO t VALUES ('x')"), qr/read-only transaction/, 'the write port refuses a write at once');
+	is($proxy->ask('read', 'user=shop password=one', 'SELECT count(*) FROM t'), 2, 'the read port serves readers');
+	return;
+}
+
+sub lose_relay
+{
+	my $former = $relay;
+	my @others = grep { $_ != $former } 1 .. 3;
+
+	$cluster->kill_run($former);
+	$cluster->kill9($former);
+	insert($first, 'c');
+	$relay = relay($others[0], $former);
+	all_have('abc', 'another relay takes over', @others);
+	$cluster->start_run($former);
+	all_have('abc', 'the former relay returns', $former);
+	unlike($cluster->said($_), qr/^pgraftctl: .*(clon|rewind|rewound)/im, "member $_ needed no repair") for 1 .. 3;
+	return;
+}
+
+# The members have replayed a row that the source's standby never got.  Two have written it to their data files.
+sub lossy_failover
+{
+	$second->stop;
+	$first->safe_psql('postgres', "INSERT INTO t VALUES ('x'); CHECKPOINT; INSERT INTO t VALUES ('y')");
+	all_have('abcxy', 'the members are ahead of the standby');
+	$cluster->query($_, 'CHECKPOINT') for $relay, $relay % 3 + 1;
+	$first->stop('immediate');
+	findings_are($relay, 'source', 'source_silent', 'health reports the silent source');
+	is($cluster->query($relay, 'SELECT count(lag_bytes) FROM pg_stat_pgraft_source'), 0, 'the lag is unknown');
+	$second->start;
+	$second->promote;
+	insert($second, 'd');
+	all_have('abcd', 'the members discard what the source has lost');
+	like($cluster->said($relay), qr/pg_rewind|^(pgraftctl: )?rewinding/im, 'the relay is rewound');
+	is($cluster->query(1, 'SELECT cause, timeline FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 'source|2', 'the history has the new timeline');
+	$relay = relay(1);
+	findings_are($relay, 'source_forked', '', 'no member is left behind');
+	$cluster->wait_until('the relay watches the source', sub { $cluster->ask($relay, "SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'") });
+	$second->safe_psql('postgres', "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft%'");
+	findings_are($relay, 'source_slot', 'source_slot', 'health reports a slot that was dropped');
+	return;
+}
+
+sub new_copy
+{
+	my $id = $relay % 3 + 1;
+
+	$cluster->stop_run($id, 'INT');
+	succeeds(at($id, 'rejoin', '--force'), qr/Cloning/, 'rejoin --force');
+	all_have('abcd', 'a new copy follows', $id);
+	succeeds([ 'stop', '-D', $data{$id} ], qr//, "stop of member $id");
+	$cluster->start_run($id);
+	$cluster->wait_until("member $id answers", sub { $cluster->ask($id, 'SELECT 1') });
+	return;
+}
+
+sub refusals
+{
+	my $only = address_of($second->port);
+
+	refused(at(1, 'promote', '--allow-data-loss'), 1, qr/is still a primary/, 'promote while the source writes');
+	refused(at(1, 'demote', '--source', address_of($stranger->port)), 1, qr/no host of the source answers|another database/, 'demote to a stranger');
+	refused(at(1, 'demote', '--source', address_of($port{2})), 1, qr/is member 2|no host of the source answers/, 'demote to a member');
+	refused(at(1, 'demote'), 2, qr/--source is required/, 'demote without a source');
+	refused(at(1, 'switchover'), 1, qr/standby cluster|no primary/, 'switchover');
+	$second->stop;
+	let_follow($second, free_port());
+	refused(at(1, 'promote'), 1, qr/does not answer, and may be a primary/, 'promote while a host is silent');
+	succeeds(at(1, 'demote', '--source', $only), qr/follows these hosts now/, 'the silent host is taken off the list');
+	return;
+}
+
+sub promote_and_demote
+{
+	succeeds(at(2, 'promote-cluster'), qr/Member \d is the primary/, 'promote after the source has stopped writing');
+	my $primary = $cluster->query(2, 'SELECT pgraft_get_primary()');
+
+	$cluster->wait_until('the primary accepts a write', sub { ($cluster->try_query($primary, "INSERT INTO t VALUES ('e')"))[0] });
+	all_have('abcde', 'the promoted cluster has every row');
+	ok($second->poll_query_until('postgres', 'SELECT (' . SLOTS . ') = 0'), 'the slot on the former source is dropped');
+	succeeds(at(2, 'promote'), qr/Nothing to do/, 'a second promote');
+	refused(at(2, 'demote', '--source', address_of($second->port)), 1, qr/not a standby on this cluster's timeline/, 'demote to a source that does not follow');
+
+	$second->stop;
+	let_follow($second, $port{$primary});
+	$second->poll_query_until('postgres', 'SELECT pg_is_wal_replay_paused()');
+	refused(at(2, 'demote', '--source', address_of($second->port)), 1, qr/has paused its replay/, 'demote to a source with too few workers');
+	$second->append_conf('postgresql.conf', 'max_worker_processes = 16');
+	$second->restart;
+	ok($second->poll_query_until('postgres', "SELECT count(*) = 5 FROM t"), 'the former source follows without a copy');
+	succeeds(at(2, 'demote-cluster', '--source', address_of($second->port)), qr/can be promoted/, 'demote');
+	$second->promote;
+	insert($second, 'f');
+	all_have('abcdef', 'the cluster follows the source again');
+	return;
+}
+
+sub promote_by_force
+{
+	relay(1);
+	$second->stop;
+	refused(at(1, 'promote'), 1, qr/--allow-data-loss/, 'promote while no host answers');
+	succeeds(at(1, 'promote', '--allow-data-loss'), qr/Member \d is the primary/, 'promote by force');
+	my $primary = $cluster->query(1, 'SELECT pgraft_get_primary()');
+
+	$second->start;
+	findings_are($primary, 'rival', 'rival', 'health reports a source that writes again');
+	succeeds(at(1, 'promote', '--forget-source'), qr/no longer watches/, 'forget the source');
+	findings_are($primary, 'rival', '', 'the finding ends');
+	return;
+}

@@ -1,0 +1,69 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A standby cluster whose only source is an archive: it follows a new timeline there, shows its lag as
+# unknown, and is promoted only with --allow-data-loss, after it has read the whole archive.
+# Takes 35 s.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftCtl;
+use PgraftSource;
+use PgraftSystem qw(free_port);
+use Test::More;
+
+set_up('archive');
+$cluster->expect_failovers(source => 1, operator => 1);
+my $archive = "$directory/archive";
+
+mkdir($archive);
+my $source = plain_primary('source',
+	"archive_mode = on\narchive_command = 'cp %p $archive/%f.new && mv $archive/%f.new $archive/%f'\nrestore_command = 'cp $archive/%f %p'");
+
+$source->backup('base');
+with_roles([ 'init', member_options(1), '--source', 'archive', '--with', 'cp -a ' . $source->backup_dir . '/base/. "$PGDATA"' ], 'init');
+with_roles([ 'join', member_options($_), '--from', "host=$sockets port=$port{1} user=$user" ], "join of member $_") for 2, 3;
+archive('b');
+all_have('ab', 'WAL of the archive arrives');
+findings_are(1, 'primary|relay|source|standby', '', 'there is no false alarm');
+like($cluster->query(1, "SELECT h::text FROM pgraft_health h WHERE h::text ~ 'archive, so'"), qr/lag is unknown/, 'the lag is unknown');
+
+$source->stop;
+let_follow($source, free_port());
+$source->promote;
+archive('c');
+all_have('abc', 'the cluster follows a new timeline');
+
+relay(1);
+refused([ 'promote', '--yes', '-D', $data{1} ], 1, qr/an archive does not tell/, 'promote');
+archive('d');
+$source->stop;
+succeeds([ 'promote', '--yes', '--allow-data-loss', '-D', $data{1} ], qr/Member \d is the primary/, 'promote with --allow-data-loss');
+all_have('abcd', 'the cluster has all that was archived');
+done_testing();
+
+# Runs SQL on the source, and waits until its WAL is in the archive.
+sub send_through_archive
+{
+	my ($sql) = @_;
+
+	$source->safe_psql('postgres', $sql);
+	my $file = $source->safe_psql('postgres', 'SELECT pg_walfile_name(pg_switch_wal())');
+
+	return $cluster->wait_until('the WAL is archived', sub { -e "$archive/$file" });
+}
+
+sub archive { my ($value) = @_; return send_through_archive("INSERT INTO t VALUES ('$value')"); }
+
+# The command prints SQL for the source, and succeeds once that has arrived.
+sub with_roles
+{
+	my ($command, $name) = @_;
+	my ($status, $sql, $errors) = pgraftctl(@$command);
+
+	is($status, 1, "$name stops at first");
+	like($sql, qr/ROLE/, "$name prints the SQL for the source") or diag($errors);
+	send_through_archive($sql =~ s/^(Restoring|Cloning|Starting).*\n//mgr);
+	$cluster->wait_until('the role arrives', sub { $cluster->ask(1, "SELECT count(*) FROM pg_roles WHERE rolcanlogin AND rolreplication AND rolname ~ '^pgraft_'") >= $command->[4] }) if $command->[0] eq 'join';
+	return succeeds($command, qr/Member \d/, "$name again");
+}
