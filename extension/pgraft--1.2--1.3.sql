@@ -94,6 +94,18 @@ They report once a second, and only to the primary.  The view pg_stat_pgraft_ha_
 REVOKE EXECUTE ON FUNCTION pgraft_cascaded_standbys() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_cascaded_standbys() TO pgraft_monitor;
 
+CREATE FUNCTION pgraft_primary_facts(OUT wal_lsn pg_lsn, OUT standby_sites boolean)
+RETURNS record
+AS 'MODULE_PATHNAME', 'pgraft_sql_primary_facts'
+LANGUAGE C VOLATILE PARALLEL SAFE;
+COMMENT ON FUNCTION pgraft_primary_facts() IS
+'Returns what this server knows about the primary.
+wal_lsn is the end of the primary''s WAL.  On a standby it is an estimate, which includes the lag of its relay.
+standby_sites is true if standby sites are in effect, whatever pgraft.standby_sites is on this server.
+Both are null outside HA mode.';
+REVOKE EXECUTE ON FUNCTION pgraft_primary_facts() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_primary_facts() TO pgraft_monitor;
+
 -- Its operators are named in full.  NULLIF finds an exact match in pg_catalog, which is searched first.
 CREATE OR REPLACE FUNCTION pgraft_ha_members()
 RETURNS SETOF pgraft_ha_members_row
@@ -128,7 +140,7 @@ BEGIN ATOMIC
 				AND k.node_id OPERATOR(pg_catalog.=) m.node_id
 			UNION ALL
 			-- on a slow link the walreceiver hears late of new WAL, and without a majority nobody may tell it
-			SELECT CASE WHEN c.confirmed THEN greatest(w.latest_end_lsn, h.recorded_lsn) END,
+			SELECT CASE WHEN c.confirmed THEN greatest(w.latest_end_lsn, (pgraft_primary_facts()).wal_lsn) END,
 				w.flushed_lsn, pg_catalog.pg_last_wal_replay_lsn(), NULL, w.status
 			FROM pg_catalog.pg_stat_wal_receiver w
 			WHERE w.latest_end_lsn IS NOT NULL

@@ -149,7 +149,9 @@ pgraft_check_members(HealthContext *context)
 		}
 	}
 	context->summary = psprintf("%d of %d %s", well, counted,
-								context->ha ? "standbys stream from the primary" : "members answer");
+								!context->ha ? "members answer" :
+								pgraft_ha_has_standby_sites(&context->document) ? "standbys stream from the primary or a relay" :
+								"standbys stream from the primary");
 }
 
 /* Adds a finding for each server that is being cloned, also for one that joins.  Returns their ids. */

@@ -19,8 +19,11 @@
 #include "replication/walreceiver.h"
 
 #include "pgraft/positions.h"
+#include "pgraft/request.h"
+#include "pgraft/settings.h"
 
 static void raise_to_present(const PgraftHaLocal *local, PgraftHaWalEnd *end);
+static uint64 lag_of_relay(const PgraftHaDocument *document);
 
 /* WAL of an unknown epoch cannot be compared with another member's.  A witness has only such WAL. */
 PgraftHaWalEnd
@@ -71,6 +74,7 @@ raise_to_present(const PgraftHaLocal *local, PgraftHaWalEnd *end)
 /*
  * The walreceiver's figure alone is too low on a slow link: messages wait behind older WAL, and a
  * keepalive message reports only what was sent.  So the position in the cluster document counts, too.
+ * A relay reports only its own position, so its lag is added.
  */
 XLogRecPtr
 pgraft_primary_wal_end(const PgraftHaDocument *document)
@@ -80,5 +84,27 @@ pgraft_primary_wal_end(const PgraftHaDocument *document)
 	SpinLockAcquire(&WalRcv->mutex);
 	heard = WalRcv->latestWalEnd;
 	SpinLockRelease(&WalRcv->mutex);
+	if (heard != InvalidXLogRecPtr)
+		heard += lag_of_relay(document);
 	return Max(heard, document->primary_lsn);
+}
+
+/*
+ * Returns how many bytes this server's relay lacked when the primary last measured that, or 0 if there is no
+ * relay or no recent figure.  A lag of less than a report's interval is WAL in transit, which has arrived by now.
+ */
+static uint64
+lag_of_relay(const PgraftHaDocument *document)
+{
+	const PgraftHaMember *self = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
+	PgraftLagTable table;
+
+	if (self == NULL || self->upstream == 0)
+		return 0;
+	pgraft_read_block(&pgraft_ha_shared->lag_version, &pgraft_ha_shared->lag, &table, sizeof(table));
+	for (const PgraftMemberLag *lag = table.of; lag < table.of + table.n; lag++)
+		if (lag->member == self->upstream && lag->bytes > 0 && (lag->ms < 0 || lag->ms >= PGRAFT_POSITION_REPORT_MS) &&
+			pgraft_monotonic_ms() < lag->heard_at + PGRAFT_LAG_EXPIRY_MS)
+			return (uint64) lag->bytes;
+	return 0;
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * sites.c
- *	  The view pg_stat_pgraft_sites, and the positions of cascaded members.
+ *	  The view pg_stat_pgraft_sites, and the positions of cascaded members and of the primary.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -19,11 +19,13 @@
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/hooks.h"
+#include "pgraft/positions.h"
 
 #include "support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_stat_sites);
 PG_FUNCTION_INFO_V1(pgraft_sql_cascaded_standbys);
+PG_FUNCTION_INFO_V1(pgraft_sql_primary_facts);
 
 static void store_site(FunctionCallInfo fcinfo, const PgraftSite *site);
 
@@ -96,4 +98,21 @@ pgraft_sql_cascaded_standbys(PG_FUNCTION_ARGS)
 	}
 	pfree(document);
 	return (Datum) 0;
+}
+
+Datum
+pgraft_sql_primary_facts(PG_FUNCTION_ARGS)
+{
+	PgraftHaDocument *document;
+	PgraftRow	row;
+
+	if (pgraft_ha_shared == NULL)
+		PG_RETURN_NULL();
+	document = palloc(sizeof(PgraftHaDocument));
+	pgraft_ha_read_document(document);
+	pgraft_row_begin(&row);
+	pgraft_row_lsn(&row, RecoveryInProgress() ? pgraft_primary_wal_end(document) : GetFlushRecPtr(NULL));
+	pgraft_row_bool(&row, pgraft_ha_has_standby_sites(document));
+	pfree(document);
+	return pgraft_row_result(&row, fcinfo);
 }
