@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * site_name.h
- *	  The rule for the name of a site, which the server and pgraftctl share.
+ *	  The name of a site: its rule, and how to find it in a member's tags.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -11,6 +11,9 @@
 #define PGRAFT_SITE_NAME_H
 
 #include "pgraft/ha_document.h"
+
+/* An SQL expression for the site in a member's tags, which are an SQL expression too.  Null if there is none. */
+#define PGRAFT_SITE_IN_TAGS(tags) "substring(" tags ", '(?:^|,)site=([^,]+)')"
 
 /* Returns whether a text can be the name of a site.  An empty one cannot. */
 static inline bool

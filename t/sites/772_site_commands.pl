@@ -119,10 +119,16 @@ sub votes_left_behind
 	$cluster->eventually_is(3, 'SHOW pgraft.standby_sites', 'off', 'the next primary has no standby sites');
 	$cluster->eventually_is(1, "SELECT pgraft_site_candidate('west')", 3, 'member 3 is a candidate again');
 
+	# only the primary's value counts
+	set_own(1, 'standby_sites = on');
+	$cluster->eventually_is(1, 'SHOW pgraft.standby_sites', 'on', 'only the member that answers has standby sites');
+
 	my ($status, undef, $errors) = pgraftctl(@{ at(1, qw(switchover --site west)) });
 	is($status, 0, 'a switchover to another site works without standby sites');
 	like($errors, qr/warning: the votes do not follow the primary/, 'without standby sites, switchover warns of the votes');
 	is($cluster->query(3, VOTERS), '{1}', 'without standby sites the votes stay');
+	$cluster->wait_until('member 1 answers', sub { $cluster->ask(1, 'SELECT pg_is_in_recovery()') });
+	$cluster->query(1, $_) for 'ALTER SYSTEM RESET pgraft.standby_sites', 'SELECT pg_reload_conf()';
 
 	my ($setting, $way_back) = $cluster->query(3, "SELECT hint FROM pgraft_health_findings() WHERE code = 'votes_elsewhere'") =~ /"pgraftctl (.*?)"/g;
 	succeeds(at(3, split ' ', $setting), qr/is in effect/, "the hint's first command");

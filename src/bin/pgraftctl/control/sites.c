@@ -12,19 +12,21 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/site_name.h"
+
 #include "control/control.h"
 
 #define VOTES_MS 20000			/* the votes move in a few round trips */
 
 /* The data members, with their sites and their roles in the consensus. */
 #define WITH_MEMBERS \
-	"WITH m AS (SELECT h.*, substring(h.tags, 'site=([^,]+)') AS site, n.role AS vote" \
+	"WITH m AS (SELECT h.*, " PGRAFT_SITE_IN_TAGS("h.tags") " AS site, n.role AS vote" \
 	" FROM pg_stat_pgraft_ha_members h JOIN pgraft_get_nodes() n USING (node_id)) "
 
 /* The site of member $1 if the primary is elsewhere: its name, its votes, those that respond, and more. */
 #define TARGET_SITE \
 	WITH_MEMBERS "SELECT t.site, s.members + w.members, s.up + w.up," \
-	" current_setting('pgraft.standby_sites', true) = 'on', h.sync_mode = 'strict' AND s.members <=" \
+	" (pgraft_primary_facts()).standby_sites, h.sync_mode = 'strict' AND s.members <=" \
 	" coalesce(substring(current_setting('pgraft.synchronous_standbys'), '^[0-9]+$')::int, 1)" \
 	" FROM pg_stat_pgraft_ha h, m p, m t," \
 	" LATERAL (SELECT count(*), count(*) FILTER (WHERE state <> 'unreachable') FROM m WHERE site = t.site) s (members, up)," \
@@ -37,7 +39,7 @@
  * health's finding.  Mode strict keeps standbys of other sites in the sync set if its own site has too few.
  */
 #define INDEPENDENCE \
-	WITH_MEMBERS "SELECT p.site, current_setting('pgraft.standby_sites', true) = 'on'," \
+	WITH_MEMBERS "SELECT p.site, (pgraft_primary_facts()).standby_sites," \
 	" f.code IS NULL AND h.next_sync_members IS NULL AND NOT EXISTS (SELECT FROM m WHERE site <> p.site AND (vote = 'voter' OR synchronous" \
 	" AND (h.sync_mode <> 'strict' OR h.wanted_sync_standbys < (SELECT count(*) FROM m WHERE site = p.site AND state <> 'unreachable'))))," \
 	" f.detail, f.hint FROM pg_stat_pgraft_ha h, m p LEFT JOIN pgraft_health_findings() f ON f.code = 'votes_elsewhere'" \

@@ -16,11 +16,13 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/site_name.h"
+
 #include "provision/provision.h"
 
 #define SITES \
 	"SELECT current_setting('pgraft.standby_sites', true) = 'on', current_setting('pgraft.site', true)," \
-	" substring(nullif(current_setting('pgraft.member_tags', true), '')::json ->> $1::text, 'site=([^,]+)')"
+	" " PGRAFT_SITE_IN_TAGS("nullif(current_setting('pgraft.member_tags', true), '')::json ->> $1::text")
 
 static bool require_site(CtlJoin *join, const char *primary_site, const char *known_site);
 

@@ -21,6 +21,8 @@
 
 #include <poll.h>
 
+#include "pgraft/site_name.h"
+
 #include "cluster/cluster.h"
 #include "internal.h"
 
@@ -39,7 +41,7 @@
 	" (SELECT cluster_uid FROM pgraft_stat()), (SELECT extversion <> '1.2' FROM pg_extension WHERE extname = 'pgraft')," \
 	" (SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
 	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
-	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL), substring(tags FROM '(?:^|,)site=([^,]*)')" \
+	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL), " PGRAFT_SITE_IN_TAGS("tags") \
 	" FROM pgraft_ha_members()"
 #define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
 

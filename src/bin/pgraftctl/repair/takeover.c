@@ -19,6 +19,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/site_name.h"
+
 #include "repair/repair.h"
 
 #define TAKEOVER_SECONDS 120	/* includes the replay of received WAL */
@@ -29,7 +31,7 @@ static char *wait_for_site(PGconn *connection, const CtlOptions *options, const 
 						   const char *member);
 static PGresult *request(PGconn *connection, const char *member);
 
-#define SITE_OF_MEMBER "substring(current_setting('pgraft.member_tags')::json ->> m.node_id::text FROM 'site=([^ ,]+)')"
+#define SITE_OF_MEMBER PGRAFT_SITE_IN_TAGS("current_setting('pgraft.member_tags')::json ->> m.node_id::text")
 
 /*
  * Has a row if the primary is at site $1.  A member without a leader, or one that still replays the log,
