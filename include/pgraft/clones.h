@@ -25,7 +25,7 @@ typedef struct PgraftClone
 } PgraftClone;
 
 /* ---- src/shared/report.c ---- */
-/* Returns a list of PgraftClone from the reports of the primary and the streaming standbys.  It is palloc'd. */
+/* Returns a palloc'd list of PgraftClone from the reports of the primary and the streaming standbys. */
 extern struct List *pgraft_read_clones(const PgraftHaDocument *document, const PgraftHaLocal *local);
 
 /* ---- src/ha/clones.c ---- */

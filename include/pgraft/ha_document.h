@@ -849,7 +849,7 @@ extern bool pgraft_ha_are_at_different_sites(const PgraftHaMember *a, const Pgra
 /* Returns whether pgraft.standby_sites is on at the current or last primary. */
 extern bool pgraft_ha_has_standby_sites(const PgraftHaDocument *document);
 
-/* Returns whether standby sites are on, and the member is at another site than the current or last primary. */
+/* Returns whether standby sites are on, and the member is not at the current or last primary's site. */
 extern bool pgraft_ha_is_at_standby_site(const PgraftHaDocument *document, const PgraftHaMember *member);
 
 /* Whether a member may be a synchronous standby. */
@@ -882,7 +882,7 @@ extern bool pgraft_ha_set_contains(const PgraftHaSyncSet *set, uint32 id);
 /* Returns whether `id` is a member of a sync set in force. */
 extern bool pgraft_ha_is_in_sync_set(const PgraftHaDocument *document, uint32 id);
 
-/* Returns the relay from which member `id` streams; 0 if it streams from the primary, or is no data member. */
+/* Returns the relay from which member `id` streams; 0 if it has none, or is no data member. */
 extern uint32 pgraft_ha_relay_of(const PgraftHaDocument *document, uint32 id);
 
 /* Returns whether the cluster has a promoted primary and no switchover, or follows a source. */

@@ -86,16 +86,17 @@ extern bool pgraft_has_several_sites(const PgraftHaDocument *document);
  * the last one is the end of its WAL.  Members that have left are dropped.
  */
 extern void pgraft_measure_lag(PgraftLagTable *table, const PgraftHaDocument *document,
-							   const PgraftLagSamples *samples, uint32 member, const PgraftPositionReport *report);
+							   const PgraftLagSamples *samples, uint32 member,
+							   const PgraftPositionReport *report);
 
 /*
  * Fills `sites`, which has room for PGRAFT_HA_MAX_MEMBERS, in the order of their first members.  Returns
  * their number, or 0 if there are not several.
  */
-extern int	pgraft_summarize_sites(const PgraftHaDocument *document, const PgraftLagTable *table, raft_time now,
-								   PgraftSite *sites);
+extern int	pgraft_summarize_sites(const PgraftHaDocument *document, const PgraftLagTable *table,
+								   raft_time now, PgraftSite *sites);
 
-/* Returns whether a site lacks WAL of ten seconds ago, or may lack it because its lag is still unknown in this epoch. */
+/* Returns whether a site's lag is ten seconds or more, or is still unknown that long into an epoch. */
 extern bool pgraft_site_is_behind(const PgraftSite *site, raft_time epoch_age);
 
 #endif							/* PGRAFT_LAG_H */

@@ -49,7 +49,8 @@ pgraft_ha_has_standby_sites(const PgraftHaDocument *document)
 bool
 pgraft_ha_is_at_standby_site(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
-	return pgraft_ha_has_standby_sites(document) && pgraft_ha_are_at_different_sites(member, last_primary(document));
+	return pgraft_ha_has_standby_sites(document) &&
+		pgraft_ha_are_at_different_sites(member, last_primary(document));
 }
 
 bool
@@ -60,7 +61,8 @@ pgraft_ha_may_lead(const PgraftHaDocument *document, const PgraftHaMember *membe
 	if (member == primary)
 		return true;
 	return (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) == 0 &&
-		(primary == NULL || primary->sites != PGRAFT_HA_SITES_SAME || !pgraft_ha_are_at_different_sites(member, primary));
+		(primary == NULL || primary->sites != PGRAFT_HA_SITES_SAME ||
+		 !pgraft_ha_are_at_different_sites(member, primary));
 }
 
 PgraftHaSyncEligibility

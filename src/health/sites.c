@@ -23,8 +23,10 @@ void
 pgraft_check_site_lag(HealthContext *context)
 {
 	PgraftSite	sites[PGRAFT_HA_MAX_MEMBERS];
-	int			n = pgraft_ha_has_standby_sites(&context->document) ? pgraft_ha_read_sites(&context->document, sites) : 0;
+	int			n = 0;
 
+	if (pgraft_ha_has_standby_sites(&context->document))
+		n = pgraft_ha_read_sites(&context->document, sites);
 	for (const PgraftSite *site = sites; site < sites + n; site++)
 	{
 		if (site->has_primary)
@@ -33,7 +35,8 @@ pgraft_check_site_lag(HealthContext *context)
 			FIND(context, "site_cut_off", site->first_member, site->name,
 				 site->heard_at == 0 ? "" : psprintf(" for %s", SECONDS(pgraft_monotonic_ms() - site->heard_at)));
 		else if (context->primary_works &&
-				 (pgraft_site_is_behind(site, (raft_time) pgraft_ha_elapsed_ms()) || site->lag_bytes >= (int64) PGRAFT_FAR_BEHIND))
+				 (pgraft_site_is_behind(site, (raft_time) pgraft_ha_elapsed_ms()) ||
+				  site->lag_bytes >= (int64) PGRAFT_FAR_BEHIND))
 			FIND(context, "site_behind", site->first_member, describe_lag(site));
 		else
 			context->fine = context->fine == NULL ? describe_lag(site) : psprintf("%s  %s", context->fine, describe_lag(site));

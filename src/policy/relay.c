@@ -47,7 +47,8 @@ static int	find_relay(const RelayStep *step, int member_no);
 static int	choose_relay(const RelayStep *step, int member_no, raft_time heard_since);
 static bool is_fit(const RelayStep *step, int member_no);
 static bool is_served(const RelayStep *step, int member_no);
-static bool are_neighbours(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b);
+static bool are_neighbours(const PgraftHaDocument *document, const PgraftHaMember *a,
+						   const PgraftHaMember *b);
 static int	choose_state(const RelayStep *step, int member_no);
 
 bool
@@ -183,7 +184,8 @@ choose_upstream(const RelayStep *step, int member_no)
 	int			relay_no;
 
 	if (member->upstream != 0)
-		return !failed && are_neighbours(document, member, pgraft_ha_known_member(document, member->upstream)) ?
+		return !failed &&
+			are_neighbours(document, member, pgraft_ha_known_member(document, member->upstream)) ?
 			member->upstream : 0;
 	if (pgraft_ha_is_in_sync_set(document, member->id))
 		return 0;
@@ -240,7 +242,8 @@ choose_relay(const RelayStep *step, int member_no, raft_time heard_since)
 
 	for (i = 0; i < document->n_members; i++)
 	{
-		if (i != member_no && are_neighbours(document, &document->members[member_no], &document->members[i]) &&
+		if (i != member_no &&
+			are_neighbours(document, &document->members[member_no], &document->members[i]) &&
 			is_fit(step, i) && (document->members[i].upstream != 0 || is_served(step, i)) &&
 			step->in->links[i].report.arrived_at >= heard_since &&
 			(best < 0 || step->standbys[i].flushed > step->standbys[best].flushed))

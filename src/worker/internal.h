@@ -895,11 +895,12 @@ extern void pgraft_receive_position_report(PgraftNode *node, raft_id from, const
 /* ---- site_lag.c ---- */
 struct PgraftPositionReport;
 
-/* Samples the primary's WAL, and sends the lag of all sites to the other members when that is due.  Called in each turn. */
+/* Samples the primary's WAL, and sends the lag of all sites when that is due.  Called in each turn. */
 extern void pgraft_site_lag_step(PgraftNode *node);
 
 /* Computes and publishes a member's lag from its report, if this server is the primary. */
-extern void pgraft_site_lag_measure(PgraftNode *node, raft_id member, const struct PgraftPositionReport *report);
+extern void pgraft_site_lag_measure(PgraftNode *node, raft_id member,
+									const struct PgraftPositionReport *report);
 
 /* Publishes the lag that the primary has sent. */
 extern void pgraft_receive_site_lag(PgraftNode *node, raft_id from, const PgraftWireRequest *request);

@@ -50,7 +50,9 @@ pgraft_site_lag_step(PgraftNode *node)
 	}
 	if (sample_wal(node, document) && node->now >= next_send)
 	{
-		PgraftPositionReport own = {.arrived_at = node->now, .wal_epoch = document->epoch, .flushed_lsn = PG_UINT64_MAX};
+		PgraftPositionReport own = {
+			.arrived_at = node->now, .wal_epoch = document->epoch, .flushed_lsn = PG_UINT64_MAX
+		};
 
 		next_send = node->now + PGRAFT_POSITION_REPORT_MS;
 		pgraft_site_lag_measure(node, document->primary, &own);
@@ -58,7 +60,7 @@ pgraft_site_lag_step(PgraftNode *node)
 	}
 }
 
-/* Records the end of this server's WAL.  Returns false unless it is the primary of a cluster with several sites. */
+/* Records the end of this server's WAL.  Returns false unless it is the primary of several sites. */
 static bool
 sample_wal(const PgraftNode *node, const PgraftHaDocument *document)
 {
@@ -102,8 +104,8 @@ send_table(PgraftNode *node)
 	}
 	for (int i = 0; i < (int) config->n_members; i++)
 		if (config->members[i].id != node->identity.node_id)
-			(void) pgraft_send_request(node, config->members[i].id, PGRAFT_REQUEST_SITE_LAG, PGRAFT_NO_QUESTION,
-									   bytes, (size_t) (out - bytes));
+			(void) pgraft_send_request(node, config->members[i].id, PGRAFT_REQUEST_SITE_LAG,
+									   PGRAFT_NO_QUESTION, bytes, (size_t) (out - bytes));
 }
 
 void

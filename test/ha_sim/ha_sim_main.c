@@ -29,7 +29,9 @@ static const char *const statistic_names[N_STATISTICS] = {
 static const Plan plans[] = {
 	PLAN_RANDOM, PLAN_AIMED, PLAN_CALM, PLAN_LOSS, PLAN_OPERATOR, PLAN_CHAOS, PLAN_CHAOS
 };
-static const Plan site_plans[] = {PLAN_SITES, PLAN_CHAOS, PLAN_SITES, PLAN_RANDOM, PLAN_SITES, PLAN_CHAOS, PLAN_AIMED};
+static const Plan site_plans[] = {
+	PLAN_SITES, PLAN_CHAOS, PLAN_SITES, PLAN_RANDOM, PLAN_SITES, PLAN_CHAOS, PLAN_AIMED
+};
 static unsigned long passed = 0;
 
 uint64

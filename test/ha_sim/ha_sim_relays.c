@@ -183,7 +183,8 @@ check_stream(World *world, Server *server, const PgraftHaMember *member)
 	if (!has_fault(world, server) &&
 		world->now > since + (server->faulty_epoch == world->document.epoch ? RETURNED_MS : REPLACED_MS))
 		world->violation = "progress: a healthy member of the standby site gets no WAL";
-	if (member->upstream != 0 && member->state == PGRAFT_HA_MEMBER_STREAMING && world->now > since + REPLACED_MS)
+	if (member->upstream != 0 && member->state == PGRAFT_HA_MEMBER_STREAMING &&
+		world->now > since + REPLACED_MS)
 		world->violation = "truth: a cascaded member without WAL is called streaming";
 	if (server->refused_until > world->now && server->executor.input.role == PGRAFT_HA_ROLE_REWIND)
 		world->violation = "calm: a member is cloned for WAL that only its relay lacks";

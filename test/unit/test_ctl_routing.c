@@ -617,7 +617,8 @@ test_readers_with_site(void)
 	int			chosen[2] = {2, 3};
 
 	for (int i = 1; i <= 3; i++)
-		servers[i] = (CtlServerState) {.is_member = true, .is_remote = i > 1, .service = CTL_SERVES_READERS, .current_at = 1};
+		servers[i] = (CtlServerState) {.is_member = true, .service = CTL_SERVES_READERS, .current_at = 1};
+	servers[2].is_remote = servers[3].is_remote = true;
 	ctl_choose_readers(servers, chosen, 2, 1);
 	ok(chosen[0] == 1 && chosen[1] == 1 && ctl_count_readable(servers, 1) == 1, "readers use the standby of their own site");
 	servers[1].current_at = 0;

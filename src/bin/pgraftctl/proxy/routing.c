@@ -65,7 +65,7 @@ ctl_count_readable(const CtlServerState *servers, int64 now)
 	return n;
 }
 
-/* Returns whether a standby gets readers.  One at another site does only if no server at the proxy's site can. */
+/* Returns whether a standby gets readers.  A remote one does only if no local server can serve them. */
 static bool
 gets_readers(const CtlServerState *servers, int server, int64 now)
 {

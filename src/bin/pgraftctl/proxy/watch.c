@@ -484,7 +484,8 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 			continue;
 		members_changed = members_changed || !state_of(watch)->is_member;
 		state_of(watch)->is_member = is_listed[watch - ctl_watches] = true;
-		state_of(watch)->is_remote = proxy->site != NULL && strcmp(PQgetvalue(rows, row, MEMBER_SITE), proxy->site) != 0;
+		state_of(watch)->is_remote = proxy->site != NULL &&
+			strcmp(PQgetvalue(rows, row, MEMBER_SITE), proxy->site) != 0;
 		has_site = has_site || !state_of(watch)->is_remote;
 		if (primary >= 0)
 			take_lag(watch, rows, row, now);
