@@ -26,7 +26,7 @@ GRANT EXECUTE ON FUNCTION pgraft_switchover(integer, timestamptz) TO pgraft_admi
 CREATE FUNCTION pgraft_site_candidate(site text)
 RETURNS integer
 AS 'MODULE_PATHNAME', 'pgraft_sql_site_candidate'
-LANGUAGE C STRICT VOLATILE PARALLEL UNSAFE;
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_site_candidate(text) IS
 'Returns the node id of the best target for pgraft_switchover() at a site.
 That is the streaming, healthy member with the highest pgraft.failover_priority that is neither

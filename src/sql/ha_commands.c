@@ -263,11 +263,13 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_site_candidate(PG_FUNCTION_ARGS)
 {
-	const char *site = text_to_cstring(PG_GETARG_TEXT_PP(0));
 	const PgraftHaDocument *document = pgraft_require_document();
 	const PgraftHaMember *best = NULL;
+	const char *site;
 	bool		exists = false;
 
+	pgraft_argument_required(fcinfo, 0, "site");
+	site = text_to_cstring(PG_GETARG_TEXT_PP(0));
 	for (int i = 0; i < document->n_members && site[0] != '\0'; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];

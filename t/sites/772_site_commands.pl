@@ -73,6 +73,7 @@ sub refusals
 	my $epoch = $cluster->query(1, 'SELECT epoch FROM pg_stat_pgraft_ha');
 
 	refused(at(1, qw(switchover --site north)), 1, qr/there is no site "north".*The sites are: east, west\./s, 'switchover to an unknown site');
+	like(($cluster->try_query(1, 'SELECT pgraft_site_candidate(NULL)'))[2], qr/site.* null/i, 'a null site is refused');
 	refused(at(1, qw(switchover --site west 2)), 2, qr/--site cannot be used together with a member/, 'switchover to a site and a member');
 	succeeds(at(2, qw(switchover --site east)), qr/Member 1 is already the primary.*the votes are at site "east"/s, "switchover to the primary's site");
 
