@@ -105,7 +105,7 @@ sub restart_old_primary
 	cmp_ok(timeline_of(4), '>', $old_timeline + 16, "the takeover leaves a gap after the old site's timeline");
 	$cluster->wait_until('the new site has archived its history', sub { -e "$archive/$history" });
 	$cluster->wait_until('the old site has asked the archive for the next timeline',
-		sub { -e "$archive.fetched/" . sprintf('%08X.history', $old_timeline + 1) });
+		sub { -e sprintf('%s.fetched/%08X.history', $archive, $old_timeline + 1) });
 	$cluster->stop(1, 'immediate');
 	$cluster->start_node(1);
 	my $primary = $cluster->wait_primary(not => 4);
