@@ -12,7 +12,7 @@
 
 #include "pgraft/ha_document.h"
 
-/* An SQL expression for the site in a member's tags, which are an SQL expression too.  Null if there is none. */
+/* Turns an SQL expression for a member's tags into one for its site, which is null if it has none. */
 #define PGRAFT_SITE_IN_TAGS(tags) "substring(" tags ", '(?:^|,)site=([^,]+)')"
 
 /* Returns whether a text can be the name of a site.  An empty one cannot. */

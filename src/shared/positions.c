@@ -90,8 +90,9 @@ pgraft_primary_wal_end(const PgraftHaDocument *document)
 }
 
 /*
- * Returns how many bytes this server's relay lacked when the primary last measured that, or 0 if there is no
- * relay or no recent figure.  A lag of less than a report's interval is WAL in transit, which has arrived by now.
+ * Returns how many bytes this server's relay lacked when the primary last measured that, or 0 if there is
+ * no relay or no recent figure.  A lag of less than a report's interval is WAL in transit, which has
+ * arrived by now.
  */
 static uint64
 lag_of_relay(const PgraftHaDocument *document)
@@ -103,7 +104,8 @@ lag_of_relay(const PgraftHaDocument *document)
 		return 0;
 	pgraft_read_block(&pgraft_ha_shared->lag_version, &pgraft_ha_shared->lag, &table, sizeof(table));
 	for (const PgraftMemberLag *lag = table.of; lag < table.of + table.n; lag++)
-		if (lag->member == self->upstream && lag->bytes > 0 && (lag->ms < 0 || lag->ms >= PGRAFT_POSITION_REPORT_MS) &&
+		if (lag->member == self->upstream && lag->bytes > 0 &&
+			(lag->ms < 0 || lag->ms >= PGRAFT_POSITION_REPORT_MS) &&
 			pgraft_monotonic_ms() < lag->heard_at + PGRAFT_LAG_EXPIRY_MS)
 			return (uint64) lag->bytes;
 	return 0;
