@@ -220,8 +220,8 @@ pgraft_sql_demote(PG_FUNCTION_ARGS)
 }
 
 /*
- * Raises ERROR unless a host answers, and all that answer have the cluster's database.  While the cluster
- * has a primary, they must be its standbys: following another primary would discard the cluster's commits.
+ * Raises ERROR unless a host answers, and all that answer have the cluster's database.  Unless the cluster
+ * follows a source, they must be its standbys: following another primary would discard the cluster's commits.
  */
 static void
 check_new_source(const PgraftHaDocument *document, const Answers *answers)
@@ -242,12 +242,12 @@ check_new_source(const PgraftHaDocument *document, const Answers *answers)
 					 errmsg("%s has another database than this cluster", name_of(host)),
 					 errdetail("Its system identifier is " UINT64_FORMAT ", and the cluster's is " UINT64_FORMAT ".",
 							   host->system_identifier, document->system_identifier)));
-		if (document->phase == PGRAFT_HA_STEADY && (host->is_primary || host->timeline != timeline))
+		if (document->phase != PGRAFT_HA_FOLLOWING && (host->is_primary || host->timeline != timeline))
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("%s is not a standby on this cluster's timeline", name_of(host)),
 					 errhint("Let the source follow this cluster first, and promote it after the demotion.")));
-		if (document->phase == PGRAFT_HA_STEADY && answers->links[i].is_paused)
+		if (document->phase != PGRAFT_HA_FOLLOWING && answers->links[i].is_paused)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("%s has paused its replay", name_of(host)),

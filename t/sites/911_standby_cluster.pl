@@ -34,6 +34,7 @@ lossy_failover();
 new_copy();
 refusals();
 promote_and_demote();
+leave();
 promote_by_force();
 done_testing();
 
@@ -196,6 +197,17 @@ sub promote_and_demote
 	$second->promote;
 	insert($second, 'f');
 	all_have('abcdef', 'the cluster follows the source again');
+	return;
+}
+
+# The source's primary must not be asked to remove the member.
+sub leave
+{
+	$cluster->stop_run(3, 'INT');
+	succeeds([ 'start', '-D', $data{3} ], qr//, 'start of member 3 without its supervisor');
+	succeeds(at(3, 'leave'), qr/Member 3 has left/, 'leave');
+	$cluster->eventually_is(1, 'SELECT count(*) FROM pgraft_get_nodes()', 2, 'the standby cluster has removed the member');
+	is($second->safe_psql('postgres', "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'pgraft%node3'"), 1, 'the source is unchanged');
 	return;
 }
 

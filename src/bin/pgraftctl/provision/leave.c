@@ -196,7 +196,7 @@ keep_supervisor_away(const char *data_directory)
 
 /*
  * Only there can the member's login role be dropped.  NULL when it does not let us in.  --from
- * can say how to log in.
+ * can say how to log in.  A standby cluster has no primary, and that of its source must not be changed.
  */
 static PGconn *
 connect_to_primary(const CtlOptions *options)
@@ -205,7 +205,8 @@ connect_to_primary(const CtlOptions *options)
 	PGconn	   *connection;
 	char	   *endpoint;
 
-	if (!ctl_find_source(options, options->timeout_seconds, false, &source))
+	if (ctl_follows_source(options->data_directory) ||
+		!ctl_find_source(options, options->timeout_seconds, false, &source))
 		return NULL;
 	endpoint = psprintf("%s %s dbname=postgres", options->from != NULL ? source.login : "", source.address);
 	ctl_forget_source(&source);

@@ -164,8 +164,9 @@ prepare_source(const CtlOptions *options, const char *name)
 		PQclear(ctl_try_query(outside.connections[i], "SELECT pg_create_physical_replication_slot($1, true)"
 							  " WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1)", 1, &slot,
 							  CTL_ANSWER_SECONDS));
-	ctl_progress("The source keeps WAL for this cluster in the slot \"%s\".  If Patroni manages it, run:\n"
-				 "  patronictl edit-config --set 'ignore_slots=[{name: %s, type: physical}]'\n", slot, slot);
+	ctl_progress("The source keeps WAL for this cluster in the slot \"%s\".  If Patroni manages it, run\n"
+				 "\"patronictl edit-config\", and add this entry to the list ignore_slots:\n"
+				 "  - {name: %s, type: physical}\n", slot, slot);
 	return true;
 }
 

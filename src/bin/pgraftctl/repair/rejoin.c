@@ -475,6 +475,12 @@ refuse_rewind(const char *data_directory, const CtlSource *source)
 }
 
 bool
+ctl_follows_source(const char *data_directory)
+{
+	return access(psprintf("%s/" PGRAFT_SOURCE_FILE, ctl_consensus_directory(data_directory)), F_OK) == 0;
+}
+
+bool
 ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
 {
 	memset(source, 0, sizeof(*source));

@@ -23,9 +23,13 @@ extern const CtlCommand ctl_cmd_archive;
 
 /* ---- rejoin.c ---- */
 
+/* Returns whether this member belongs to a standby cluster. */
+extern bool ctl_follows_source(const char *data_directory);
+
 /*
  * Finds the primary within `seconds`, and sets source->conninfo.  If our server is `stopped`, a
- * primary without a lease may do.  Returns false after an error message.
+ * primary without a lease may do.  In a standby cluster it is the source's primary, which only a repair
+ * may use.  Returns false after an error message.
  */
 extern bool ctl_find_source(const CtlOptions *options, int seconds, bool stopped,
 							CtlSource *source);

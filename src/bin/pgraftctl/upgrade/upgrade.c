@@ -320,6 +320,12 @@ check_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *conn
 	bool		upgraded;
 	bool		same;
 
+	if (ctl_follows_source(options->data_directory))
+	{
+		pg_log_error("a standby cluster must have the major version of its source");
+		pg_log_error_hint("Promote the cluster first, or create it again after the source was upgraded.");
+		return false;
+	}
 	if (!ctl_find_source(options, options->timeout_seconds, false, &source))
 		return false;
 	own = ctl_value(ctl_query(connection, identifier, 0, NULL, NULL));
