@@ -23,9 +23,15 @@
 #define PGRAFT_GENERATION_SHIFT 32
 #define PGRAFT_GENERATIONS 256
 
-/* What one step skips.  The old site may use as many before it hears of the takeover. */
+/* Timelines that "recover" skips, for promotions that the lost members may have made unseen. */
+#define PGRAFT_RECOVERY_MARGIN 16
+
+/*
+ * What one step skips.  The old site may use as many before it hears of the takeover.  Its timelines must
+ * have room for a "recover" and for the promotions around it.
+ */
 #define PGRAFT_EPOCHS_PER_STEP 1000
-#define PGRAFT_TIMELINES_PER_STEP 16
+#define PGRAFT_TIMELINES_PER_STEP (2 * PGRAFT_RECOVERY_MARGIN)
 
 /* Microseconds by which the clocks of two sites may differ. */
 #define PGRAFT_TAKEOVER_CLOCK_MARGIN INT64CONST(5000000)

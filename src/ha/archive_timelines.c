@@ -47,8 +47,6 @@
 #define SHORTEST_PAUSE_MS 2000
 #define LONGEST_PAUSE_MS 60000
 #define MAX_AHEAD 1024			/* some commands "find" every file */
-#define RECOVERY_MARGIN 16		/* promotions that the lost members may have
-								 * made unseen */
 
 static void finish_fetch(const PgraftHaDocument *document, PgraftFetchState state);
 static bool fetched_reserved_number(void);
@@ -97,7 +95,7 @@ pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own)
 	TimeLineID	taken = Max(own, Max(found, pgraft_ha_taken_timeline(document)));
 
 	if (pgraft_ha_is_set_to_archive() && access(pgraft_ha_path(PGRAFT_RECOVERED_FILE), F_OK) == 0)
-		taken += RECOVERY_MARGIN;
+		taken += PGRAFT_RECOVERY_MARGIN;
 	pgraft_ha_skip_timelines(own, taken, pgraft_ha_takeover_after(document, document->primary_epoch) != NULL ?
 							 PGRAFT_RESERVED_PLACEHOLDER : PGRAFT_PLACEHOLDER);
 }

@@ -33,6 +33,7 @@ typedef struct Part
 	uint32		primary;
 	uint64		first_epoch;	/* of its own */
 	uint32		first_timeline;
+	uint32		failovers;
 } Part;
 
 static uint64 random_state;
@@ -245,7 +246,8 @@ split(Part *parts)
 			take_over(id, steps, 200 + draw(100));
 		part->first_epoch = document.epoch;
 		part->first_timeline = pgraft_ha_last_timeline(&document);
-		for (uint32 failovers = draw(PGRAFT_TIMELINES_PER_STEP); failovers > 0; failovers--)
+		part->failovers = draw(PGRAFT_TIMELINES_PER_STEP);
+		for (uint32 i = 0; i < part->failovers; i++)
 		{
 			(void) plain(PGRAFT_HA_FORCE, id);
 			complete_epoch(id, document.primary_lsn + 200);
@@ -298,6 +300,10 @@ run_seed(void)
 			if (pgraft_ha_last_timeline(&parts[a].document) >= parts[b].first_timeline ||
 				parts[a].document.epoch >= parts[b].first_epoch)
 				return "the winner's epochs and timelines are not above the loser's";
+			if (parts[a].failovers < PGRAFT_RECOVERY_MARGIN - 1 &&
+				pgraft_ha_last_timeline(&parts[a].document) + PGRAFT_RECOVERY_MARGIN + 1 >=
+				parts[b].first_timeline)
+				return "a recovery of the loser reaches the winner's timelines";
 		}
 	}
 	return NULL;
