@@ -190,6 +190,8 @@ typedef struct PgraftHaMember
 								 * epoch; 0 = the primary */
 	bool		is_held;		/* it has returned after a takeover, and only
 								 * an operator may discard its data */
+	bool		is_uncounted;	/* it may have commits that the last takeover
+								 * has lost, and has not counted them */
 	/* its report for document.epoch */
 	bool		reported;
 	int64		replay_time;	/* estimated microseconds to replay its WAL */
@@ -225,8 +227,9 @@ typedef struct PgraftHaEpoch
 	uint64		lag;			/* if so, bytes behind the old primary's last
 								 * known position */
 	bool		is_takeover;	/* a standby site took over without a majority */
-	bool		is_counted;		/* a returned member has counted `lag` and
-								 * `lost_commits` */
+	bool		is_counted;		/* the whole old site has counted `lag` and
+								 * `lost_commits`, which are lower bounds
+								 * until then */
 	uint64		lost_commits;
 	char		reason[PGRAFT_HA_REASON_SIZE];
 } PgraftHaEpoch;
@@ -271,6 +274,8 @@ typedef struct PgraftHaDocument
 	uint32		scheduled_target;	/* 0 = best */
 	uint32		force_target;	/* becomes the primary once it has reported,
 								 * whatever WAL others have; 0 = none */
+	int			n_uncounted;	/* members with is_uncounted, including
+								 * removed ones */
 	/* set by a resignation, until the next promotion */
 	bool		resigned;
 	uint64		acknowledged_lsn;	/* end of its last acknowledged commit; 0

@@ -3,19 +3,17 @@
  * codec.c
  *	  Encodes and decodes the cluster document and its commands.
  *
- * Commands are stored in the log and the document in snapshots, and members of different
- * releases read both.  So an existing format never changes, and a new field needs a new
- * format version of the cluster (version.h), from which the format byte is derived.  A field
- * that was added in version N is written and read under one condition,
+ * Commands are stored in the log and the document in snapshots, and members of different releases read both.
+ * So an existing format never changes, and a new field needs a new format version of the cluster (version.h),
+ * from which the format byte is derived.  A field added in version N is written and read under one condition,
  *
  *		if (document->format_version >= N)	or	if (command->format_version >= N)
  *
  * and comes last in its part.  A document or command of a newer version than this library
  * knows is refused, and the member stops (state_machine.c).
  *
- * The functions allocate nothing.  Each value has one encoding: the decoders accept
- * exactly what the encoders write, except for slots that a kind of command does not use,
- * and for document format 2.
+ * The functions allocate nothing.  Each value has one encoding: the decoders accept exactly what the
+ * encoders write, except for slots that a kind of command does not use, and for document format 2.
  *
  * Integers and texts are as in fields.h.  A sync set is k and n in 1 byte each, then n ids in
  * 4 bytes each, ascending; one with the bit PGRAFT_HA_GONE may occur twice.
@@ -89,9 +87,8 @@
  * Then, since PGRAFT_SINCE_LEASE_BOUND
  *	4	election_timeout
  * and, since PGRAFT_SINCE_SITES
- *	4	upstream and 1 is_held (0 or 1) of each member
- *	4	relay					1	demotes, 0 or 1
- *	text source
+ *	4	upstream, 1 is_held and 1 is_uncounted (both 0 or 1) of each member
+ *	4	relay					1	demotes, 0 or 1; then text source, and 1 for n_uncounted
  *	1	is_takeover, 1 is_counted (both 0 or 1) and 8 lost_commits of each epoch
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
@@ -633,14 +630,15 @@ take_timeouts(Reader *reader, PgraftHaDocument *document)
 static unsigned char *
 put_sites(unsigned char *out, const PgraftHaDocument *document)
 {
-	const PgraftHaEpoch *past = document->history;
-	int			i;
+	const PgraftHaMember *member;
+	const PgraftHaEpoch *past;
 
-	for (i = 0; i < document->n_members; i++)
-		out = put_u8(put_u32(out, document->members[i].upstream), document->members[i].is_held ? 1 : 0);
-	out = put_text(put_u8(put_u32(out, document->relay), document->demotes ? 1 : 0), document->source);
-	for (i = 0; i < document->n_history; i++)
-		out = put_u64(put_u8(put_u8(out, past[i].is_takeover), past[i].is_counted), past[i].lost_commits);
+	for (member = document->members; member < document->members + document->n_members; member++)
+		out = put_u8(put_u8(put_u32(out, member->upstream), member->is_held), member->is_uncounted);
+	out = put_u8(put_u32(out, document->relay), document->demotes);
+	out = put_u8(put_text(out, document->source), (uint32) document->n_uncounted);
+	for (past = document->history; past < document->history + document->n_history; past++)
+		out = put_u64(put_u8(put_u8(out, past->is_takeover), past->is_counted), past->lost_commits);
 	return out;
 }
 
@@ -654,10 +652,12 @@ take_sites(Reader *reader, PgraftHaDocument *document)
 	{
 		document->members[i].upstream = take_u32(reader);
 		document->members[i].is_held = take_u8(reader, 1) != 0;
+		document->members[i].is_uncounted = take_u8(reader, 1) != 0;
 	}
 	document->relay = take_u32(reader);
 	document->demotes = take_u8(reader, 1) != 0;
 	take_text(reader, document->source, sizeof(document->source));
+	document->n_uncounted = (int) take_u8(reader, PGRAFT_HA_MAX_MEMBERS);
 	for (i = 0; i < document->n_history; i++)
 	{
 		document->history[i].is_takeover = take_u8(reader, 1) != 0;

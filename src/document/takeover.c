@@ -7,6 +7,8 @@
  * the next epoch and the next timeline.  pg_rewind and archives cannot tell apart two timelines with one
  * number, so a takeover leaves a gap in both sequences.
  *
+ * It may also fail over, so no single member knows the whole loss.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -20,7 +22,10 @@
 
 #include "internal.h"
 
-static bool adds_to_history(const PgraftHaEpoch *entry, uint32 id, const PgraftHaLossCommand *loss);
+static void await_counts(PgraftHaDocument *document, const PgraftHaEpoch *entry, uint32 id);
+static bool is_awaited_count(const PgraftHaDocument *document, const PgraftHaMember *member,
+							 const PgraftHaLossCommand *loss);
+static bool adds_to_history(const PgraftHaEpoch *entry, const PgraftHaLossCommand *loss);
 
 /*
  * The epoch's timeline is the last skipped one until the promotion.  So the gap remains if the promotion
@@ -54,8 +59,32 @@ pgraft_ha_apply_takeover(PgraftHaDocument *document, const PgraftHaCommand *comm
 		if (member->id != command->member)
 			member->incarnation = Max(member->incarnation, args->incarnation);
 	}
+	await_counts(document, entry, command->member);
 	*why = "a new epoch begins: a standby site takes over";
 	return PGRAFT_HA_DONE;
+}
+
+/*
+ * Marks the members whose counts make the loss exact.  Any member of the old primary's site may have
+ * succeeded it.  If member `id` takes over at that site itself, the primary may have been anywhere.
+ */
+static void
+await_counts(PgraftHaDocument *document, const PgraftHaEpoch *entry, uint32 id)
+{
+	const PgraftHaMember *old = pgraft_ha_known_member(document, entry->old_primary);
+	bool		awaits_all = old == NULL ||
+		!pgraft_ha_are_at_different_sites(old, pgraft_ha_known_member(document, id));
+	int			i;
+
+	document->n_uncounted = 0;
+	for (i = 0; i < document->n_members; i++)
+	{
+		PgraftHaMember *member = &document->members[i];
+
+		member->is_uncounted = member->id != id &&
+			(awaits_all || !pgraft_ha_are_at_different_sites(old, member));
+		document->n_uncounted += member->is_uncounted;
+	}
 }
 
 PgraftHaResult
@@ -63,15 +92,20 @@ pgraft_ha_apply_loss(PgraftHaDocument *document, const PgraftHaCommand *command,
 {
 	const PgraftHaLossCommand *loss = &command->as.loss;
 	PgraftHaEpoch *entry = (PgraftHaEpoch *) pgraft_ha_find_epoch(document, loss->loss_epoch);
+	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
 
 	if (pgraft_ha_knows_loss(document, command->member, loss))
 		return PGRAFT_HA_UNCHANGED;
-	pgraft_ha_find_member(document, command->member)->is_held = loss->is_held;
-	if (adds_to_history(entry, command->member, loss))
+	member->is_held = loss->is_held;
+	if (adds_to_history(entry, loss))
 	{
 		entry->lost_commits = Max(entry->lost_commits, (uint64) loss->commits);
 		entry->lag = Max(entry->lag, loss->bytes);
-		entry->is_counted = true;
+	}
+	if (is_awaited_count(document, member, loss))
+	{
+		member->is_uncounted = false;
+		entry->is_counted = --document->n_uncounted == 0;
 	}
 	*why = loss->is_held ? "a member has returned, and only an operator may discard its data" :
 		"a member has returned, and has counted what the takeover lost";
@@ -83,19 +117,32 @@ pgraft_ha_knows_loss(const PgraftHaDocument *document, uint32 id, const PgraftHa
 {
 	const PgraftHaMember *member = pgraft_ha_known_member(document, id);
 
-	return member != NULL && member->is_held == loss->is_held &&
-		!adds_to_history(pgraft_ha_find_epoch(document, loss->loss_epoch), id, loss);
+	return member != NULL && member->is_held == loss->is_held && !is_awaited_count(document, member, loss) &&
+		!adds_to_history(pgraft_ha_find_epoch(document, loss->loss_epoch), loss);
 }
 
 /*
- * Returns whether a member's count changes the entry, which may be NULL.  Only the old primary can tell
- * that no commit was lost.
+ * Returns whether the last takeover awaits this count.  The count names a later epoch if the promotion
+ * needed one.  It is about another loss if there was a promotion in between, as after an undo.
  */
 static bool
-adds_to_history(const PgraftHaEpoch *entry, uint32 id, const PgraftHaLossCommand *loss)
+is_awaited_count(const PgraftHaDocument *document, const PgraftHaMember *member,
+				 const PgraftHaLossCommand *loss)
 {
-	if (entry == NULL || !entry->lagged || loss->commits < 0 ||
-		(loss->commits == 0 && id != entry->old_primary))
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(document, loss->loss_epoch);
+
+	if (!member->is_uncounted || document->n_uncounted == 0 || loss->commits < 0 || entry == NULL ||
+		!entry->lagged || pgraft_ha_takeover_after(document, entry->epoch) != NULL)
 		return false;
-	return !entry->is_counted || (uint64) loss->commits > entry->lost_commits || loss->bytes > entry->lag;
+	while (!entry->is_takeover && entry > document->history && !entry[-1].promoted)
+		entry--;
+	return entry->is_takeover;
+}
+
+/* Returns whether a count raises the loss of the entry, which may be NULL. */
+static bool
+adds_to_history(const PgraftHaEpoch *entry, const PgraftHaLossCommand *loss)
+{
+	return entry != NULL && entry->lagged && loss->commits >= 0 &&
+		((uint64) loss->commits > entry->lost_commits || loss->bytes > entry->lag);
 }

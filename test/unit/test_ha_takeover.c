@@ -185,6 +185,22 @@ test_stops(void)
 }
 
 static void
+test_exact_loss(void)
+{
+	PgraftSurplus surplus = {true, 600, 4, 1};
+	uint64		from;
+	const PgraftHaEpoch *entry;
+
+	begin_sites();
+	take_over(3, 1, 300);
+	entry = pgraft_ha_takeover_after(&document, 0);
+	(void) run_returned(1, (PgraftHaWalEnd) {1, 11, 2, 300}, surplus, 300, &from);
+	ok(!entry->is_counted, "the old primary alone cannot tell that nothing was lost");
+	(void) run_returned(2, (PgraftHaWalEnd) {2, 12, 3, 900}, surplus, 900, &from);
+	ok(entry->is_counted && entry->lost_commits == 4, "the loss is exact once the whole old site has counted");
+}
+
+static void
 test_return(void)
 {
 	PgraftHaWalEnd wal = {1, 11, 2, 900};
@@ -318,6 +334,7 @@ main(void)
 	test_choice();
 	test_obstacles();
 	test_stops();
+	test_exact_loss();
 	test_return();
 	for (seed = 1; seed <= SEEDS && wrong == NULL; seed++)
 	{
