@@ -32,6 +32,7 @@
  * A removed member cannot query, because the others refuse its connections.  But when it is
  * added again, all members connect to it under its new incarnation.  If a member that it knows
  * has done so, it accepts an invitation to that incarnation from a leader that it does not know.
+ * The same holds for a member that a takeover has stopped.
  *
  * If nobody of the old configuration is left, nobody can vouch: such a member must be
  * removed, and added again without its consensus directory.
@@ -66,6 +67,7 @@ static PgraftHelloStatus check_address(const PgraftAdmission *own, Handshake *ha
 static PgraftHelloStatus check_as_blank(const PgraftAdmission *own, Handshake *handshake);
 static PgraftHelloStatus check_as_member(const PgraftAdmission *own, Handshake *handshake);
 static bool check_sender(const PgraftAdmission *own, Handshake *handshake);
+static bool check_invitation_to_return(const PgraftAdmission *own, const Handshake *handshake);
 static bool is_known(const PgraftAdmission *own, const PgraftFrameHeader *header);
 static bool has_leader(const PgraftAdmission *own);
 static bool is_replaying(const PgraftAdmission *own);
@@ -175,7 +177,8 @@ check_as_member(const PgraftAdmission *own, Handshake *handshake)
 {
 	const PgraftFrameHeader *header = handshake->header;
 
-	if (own->successor != 0 && header->cluster_uid == own->successor && handshake->hello->invite)
+	if (own->successor != 0 && header->cluster_uid == own->successor &&
+		check_invitation_to_return(own, handshake))
 	{
 		handshake->step = PGRAFT_ADMISSION_RETURN;
 		return PGRAFT_HELLO_BUSY;
@@ -272,6 +275,20 @@ check_sender(const PgraftAdmission *own, Handshake *handshake)
 				 "no known member confirms its invitation; if none is left, start this server without its consensus directory");
 	}
 	return false;
+}
+
+/*
+ * Returns whether a handshake from the successor is a proven invitation.  Records the incarnation that a
+ * known member announces.
+ */
+static bool
+check_invitation_to_return(const PgraftAdmission *own, const Handshake *handshake)
+{
+	raft_u64	incarnation = handshake->header->to_incarnation;
+
+	if (is_known(own, handshake->header))
+		*own->announced = incarnation;
+	return handshake->hello->invite && incarnation != 0 && incarnation == *own->announced;
 }
 
 /* Members are known, and newcomers for whom a member has vouched. */

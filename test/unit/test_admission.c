@@ -234,6 +234,37 @@ test_replaced_cluster(void)
 	ok(pgraft_admission_next_cluster(0xFF00000001, 0) != 0, "no cluster gets the number of a blank member");
 }
 
+/* Returns whether this handshake from the successor makes the member return. */
+static bool
+returns_for(raft_id from, raft_u64 incarnation, bool invites)
+{
+	PgraftFrameHeader header = {.from = from, .to = 1, .to_incarnation = incarnation};
+	PgraftHello hello = {.invite = invites};
+	char		text[128];
+
+	header.cluster_uid = own.successor;
+	return pgraft_admission_check(&own, &header, &hello, text, sizeof(text)).step == PGRAFT_ADMISSION_RETURN;
+}
+
+static void
+test_return(void)
+{
+	static raft_u64 announced;
+
+	begin(1);
+	reach(1, "111", 0);
+	own.cluster_id = "";
+	own.cluster_uid = 1;
+	own.successor = 2;
+	own.removed = true;
+	own.announced = &announced;
+	ok(!returns_for(9, 40, false) && !returns_for(9, 40, true), "a stopped member refuses the invitation of a stranger");
+	ok(!returns_for(2, 40, false), "a stopped member returns only when it is invited");
+	ok(!returns_for(9, 41, true), "a stranger cannot invite it to another incarnation than the announced one");
+	ok(returns_for(9, 40, true), "an unknown leader can invite it after a known member has announced the incarnation");
+	ok(returns_for(3, 50, true), "a known member can invite it");
+}
+
 int
 main(void)
 {
@@ -242,6 +273,7 @@ main(void)
 	test_replay();
 	test_inviter();
 	test_replaced_cluster();
+	test_return();
 	raft_destroy(engine);
 	return tap_done();
 }
