@@ -259,7 +259,8 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 	}
 	if (result.step == PGRAFT_ADMISSION_JOIN)
 		return accept_invitation(node, header, hello, text, text_size);
-	if (result.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER)
+	if (result.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER &&
+		!pgraft_takeover_heard(node, header->from, header->cluster_uid))
 		pgraft_record_foreign_cluster();
 	if (result.step == PGRAFT_ADMISSION_QUERY_MEMBERS)
 		pgraft_query_who_is(node, header->from);

@@ -7,8 +7,8 @@
  * A request is accepted at once, and is carried out when the member has heard no majority for a while.
  * recover.c then makes the cluster.  The request is not durable: pgraftctl repeats it.
  *
- * Each other member learns the new cluster's number from a refusal.  That comes on a connection which it
- * has dialed to a member of its own configuration, whose certificate was checked.
+ * Each other member learns the new cluster's number from a handshake or a refusal, whichever side has
+ * dialed.  The peer must be a member of its own configuration, so its certificate was checked.
  *
  * 1. It stops at once, in the way of a removed member, and records the successor in its identity file.  Its
  *    log stays open, so that it can still take over itself if the successor is lost.
@@ -42,7 +42,7 @@
 #include "internal.h"
 
 static raft_time time_to_listen(void);
-static bool has_standby_sites(void);
+static bool may_have_standby_sites(void);
 static bool mark_return(PgraftNode *node, PgraftError *error);
 
 static bool is_requested = false;
@@ -120,7 +120,7 @@ pgraft_takeover_heard(PgraftNode *node, raft_id peer, raft_u64 cluster_uid)
 
 	if (pgraft_ha_shared == NULL || !pgraft_is_member(node, peer))
 		return false;
-	if (!pgraft_takeover_stops(has_standby_sites(), node->identity.cluster_uid, node->identity.successor,
+	if (!pgraft_takeover_stops(may_have_standby_sites(), node->identity.cluster_uid, node->identity.successor,
 							   cluster_uid))
 		return node->identity.successor != 0;
 	pgraft_ha_fence_now();
@@ -138,15 +138,23 @@ pgraft_takeover_heard(PgraftNode *node, raft_id peer, raft_u64 cluster_uid)
 	return true;
 }
 
-/* The own setting counts too, because a member that has just started may not have the document yet. */
+/*
+ * Returns whether a site may believe that it is a standby site.  Any two sites count, because the setting may
+ * have been turned off without contact.  The own setting counts too, because a member that has just started
+ * may not have the document yet.
+ */
 static bool
-has_standby_sites(void)
+may_have_standby_sites(void)
 {
+	const PgraftHaDocument *document = pgraft_ha_state_document();
 	PgraftHaRoleFlagsCommand own;
 
+	for (int i = 0; i < document->n_members; i++)
+		for (int j = 0; j < i; j++)
+			if (pgraft_ha_are_at_different_sites(&document->members[i], &document->members[j]))
+				return true;
 	pgraft_read_own_role_flags(&own);
-	return (own.role_flags & PGRAFT_HA_STANDBY_SITES) != 0 ||
-		pgraft_ha_has_standby_sites(pgraft_ha_state_document());
+	return (own.role_flags & PGRAFT_HA_STANDBY_SITES) != 0 || pgraft_ha_has_standby_sites(document);
 }
 
 bool
