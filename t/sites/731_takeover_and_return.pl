@@ -122,8 +122,8 @@ sub old_site_returns
 
 	$cluster->start_run($_) for 1, 2;
 	$cluster->heal_link;
-	$cluster->wait_until('the old primary stops', sub { ($cluster->ask($old, 'SELECT pgraft_is_primary()') // 'f') eq 'f' }, 10);
-	$cluster->eventually_logs($old, qr/has stopped, because another site has taken over/, 'the old site stops at its first contact');
+	$cluster->wait_until('the old primary stops', sub { $cluster->node($old)->log_content =~ /has stopped, because another site has taken over/ }, 10);
+	is($cluster->ask($old, 'INSERT INTO marks VALUES (99) RETURNING n') // '', '', 'the old site acknowledges no write after its first contact');
 	$cluster->wait_stable(primary => 4);
 	for my $id (1, 2)
 	{
