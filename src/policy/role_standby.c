@@ -38,6 +38,7 @@ static void follow(RoleStep *step);
 static void check_lineage(RoleStep *step);
 static bool wal_is_removed(RoleStep *step);
 static bool has_older_database(const RoleStep *step);
+static void await_upgrade(RoleStep *step);
 static void await_repair(RoleStep *step, PgraftRepairReason reason, int needed_repair);
 
 void
@@ -48,7 +49,7 @@ pgraft_role_step_standby(RoleStep *step)
 
 	/* it does not report either, so it is never chosen */
 	if (has_older_database(step))
-		await_repair(step, PGRAFT_REPAIR_OLD_DATABASE, PGRAFT_HA_MEMBER_RECLONE);
+		await_upgrade(step);
 	else if (document->phase == PGRAFT_HA_NONE)
 	{
 		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "waiting for the first primary");
@@ -402,6 +403,18 @@ has_older_database(const RoleStep *step)
 }
 
 /*
+ * Waits for the upgrade of this server.  One that has returned after a takeover is held, because its WAL
+ * cannot be compared with that of another database.
+ */
+static void
+await_upgrade(RoleStep *step)
+{
+	if (step->in->has_returned && !pgraft_role_account_for_return(step, false))
+		return;
+	await_repair(step, PGRAFT_REPAIR_OLD_DATABASE, PGRAFT_HA_MEMBER_RECLONE);
+}
+
+/*
  * Chooses the action AWAIT_REPAIR, and proposes the member state REWIND or RECLONE if the document
  * lacks it.
  */
@@ -416,8 +429,7 @@ await_repair(RoleStep *step, PgraftRepairReason reason, int needed_repair)
 		pgraft_policy_may_repeat(&step->policy->repair_proposed_at,
 								 step->in->now))
 		pgraft_role_propose(step, PGRAFT_HA_MEMBER_STATE)->as.member_state.state = needed_repair;
-	pgraft_role_show(step, PGRAFT_HA_ROLE_REWIND, reason == PGRAFT_REPAIR_OLD_DATABASE ?
-					 "waiting for pgraftctl upgrade" :
-					 step->out->is_held ? "waiting for an operator's decision" : "waiting for pgraftctl rejoin");
+	pgraft_role_show(step, PGRAFT_HA_ROLE_REWIND, step->out->is_held ? "waiting for an operator's decision" :
+					 reason == PGRAFT_REPAIR_OLD_DATABASE ? "waiting for pgraftctl upgrade" : "waiting for pgraftctl rejoin");
 	pgraft_role_act(step, PGRAFT_ROLE_AWAIT_REPAIR, PGRAFT_CALM_MS);
 }

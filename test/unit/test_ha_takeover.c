@@ -238,6 +238,21 @@ test_return(void)
 	ok(run_returned(2, wal, earlier, 900, &from).kind == PGRAFT_ROLE_REPORT, "it reports if an operator has chosen it");
 }
 
+static void
+test_return_after_upgrade(void)
+{
+	uint64		from;
+	PgraftRoleAction action;
+
+	begin_sites();
+	take_over(3, 1, 300);
+	document.system_identifier = FIXTURE_SYSTEM_IDENTIFIER + 1;
+	action = run_returned(1, (PgraftHaWalEnd) {1, 11, 2, 900}, (PgraftSurplus) {0}, 900, &from);
+	ok(action.repair == PGRAFT_REPAIR_OLD_DATABASE && action.is_held && action.loss_epoch != 0 &&
+	   document.members[0].is_held,
+	   "a member that returns after a major upgrade is held");
+}
+
 /* Splits the cluster into the old site and up to four takeovers.  Returns the number of parts. */
 static int
 split(Part *parts)
@@ -336,6 +351,7 @@ main(void)
 	test_stops();
 	test_exact_loss();
 	test_return();
+	test_return_after_upgrade();
 	for (seed = 1; seed <= SEEDS && wrong == NULL; seed++)
 	{
 		random_state = (uint64) seed;
