@@ -9,6 +9,9 @@
 -- must use no operator, and call only its own functions, until it has set the search_path.
 -- Replace views, so that the views and privileges of users stay.
 
+ALTER TYPE pgraft_ha_member_list_row ADD ATTRIBUTE held boolean;
+COMMENT ON COLUMN pgraft_ha_member_list_row.held IS
+'Whether the member may have commits from after a takeover, and waits for an operator.';
 ALTER TYPE pgraft_ha_history_row ADD ATTRIBUTE loss_accepted boolean, ADD ATTRIBUTE takeover boolean,
 	ADD ATTRIBUTE lost_commits bigint;
 CREATE OR REPLACE VIEW pgraft_history AS

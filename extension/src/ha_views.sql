@@ -86,7 +86,7 @@ GRANT SELECT ON pg_stat_pgraft_ha TO pgraft_monitor;
 CREATE TYPE pgraft_ha_member_list_row AS (
 	node_id integer, name text, host text, port integer, role text, state text,
 	synchronous boolean, priority integer, reported boolean, wal_epoch bigint, timeline bigint,
-	lsn pg_lsn, delayed boolean, sender_pid integer);
+	lsn pg_lsn, delayed boolean, sender_pid integer, held boolean);
 COMMENT ON COLUMN pgraft_ha_member_list_row.node_id IS 'Id of the member.';
 COMMENT ON COLUMN pgraft_ha_member_list_row.name IS 'Name of the member.';
 COMMENT ON COLUMN pgraft_ha_member_list_row.host IS 'Host name or address of its PostgreSQL server.';
@@ -105,6 +105,8 @@ COMMENT ON COLUMN pgraft_ha_member_list_row.delayed IS
 'Whether the member has recovery_min_apply_delay, or is in maintenance.';
 COMMENT ON COLUMN pgraft_ha_member_list_row.sender_pid IS
 'Process in this server''s pg_stat_replication that serves the member, or null.';
+COMMENT ON COLUMN pgraft_ha_member_list_row.held IS
+'Whether the member may have commits from after a takeover, and waits for an operator.';
 CREATE FUNCTION pgraft_ha_member_list()
 RETURNS SETOF pgraft_ha_member_list_row
 AS 'MODULE_PATHNAME', 'pgraft_sql_ha_member_list'

@@ -69,9 +69,14 @@ typedef struct PgraftTakeoverCandidate
 	uint64		lsn;			/* 0 = it does not answer, or does not know */
 	bool		is_delayed;		/* or in maintenance */
 	int			priority;
+	bool		is_held;		/* it may have commits from after an earlier
+								 * takeover */
 } PgraftTakeoverCandidate;
 
-/* Returns the index of the candidate that takes over, or -1 if none has a known position. */
+/*
+ * Returns the index of the candidate that takes over, or -1 if none has a known position.  If some are held,
+ * only those count: the others may have the data of the takeover that is to be undone.
+ */
 extern int	pgraft_takeover_choose(const PgraftTakeoverCandidate *candidates, int n);
 
 /*

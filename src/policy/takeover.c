@@ -32,12 +32,16 @@ static uint32 generations_ahead(uint64 cluster, uint64 other);
 int
 pgraft_takeover_choose(const PgraftTakeoverCandidate *candidates, int n)
 {
+	bool		undoes = false;
 	int			best = -1;
 	int			i;
 
 	for (i = 0; i < n; i++)
+		undoes = undoes || candidates[i].is_held;
+	for (i = 0; i < n; i++)
 	{
-		if (candidates[i].lsn != 0 && (best < 0 || is_better(&candidates[i], &candidates[best])))
+		if (candidates[i].lsn != 0 && candidates[i].is_held == undoes &&
+			(best < 0 || is_better(&candidates[i], &candidates[best])))
 			best = i;
 	}
 	return best;

@@ -182,6 +182,7 @@ pgraft_sql_ha_member_list(PG_FUNCTION_ARGS)
 			pgraft_row_int(&row, (int) sender);
 		else
 			pgraft_row_null(&row);
+		pgraft_row_bool(&row, member->is_held);
 		pgraft_row_store(&row, fcinfo);
 	}
 	return (Datum) 0;

@@ -1,7 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A takeover is killed at each step, and repeated.  The old site acknowledges commits after it, so its
-# supervisors do not rewind it.  The operator chooses the old site, and so undoes the takeover.
+# supervisors do not rewind it.  The operator chooses the old site, and so undoes the takeover.  Member 4 has
+# missed those commits and follows the new site, so it must not be chosen.
 # Takes 70 s.
 
 use strict;
@@ -11,10 +12,14 @@ use PgraftNetwork;
 use PgraftTakeover;
 use Test::More;
 
-form_sites([ 1, 2 ], [3]);
+form_sites([ 1, 2, 4 ], [3]);
 $cluster->expect_failovers(crash => 'any', not_promoted => 'any', operator => 'any');
 mark(1, 1);
 $cluster->wait_stable;
+$cluster->stop(4, 'fast');
+$cluster->query(1, "SELECT pg_create_restore_point('WAL that member 4 lacks')");
+$cluster->query(1, 'CHECKPOINT');
+$cluster->wait_replayed_from(1, 2, 3);
 $cluster->cut_link;
 
 interrupt_takeover();
@@ -77,6 +82,8 @@ sub old_site_waits
 	$cluster->start_run($_) for 1 .. 3;
 	$cluster->heal_link;
 	wait_role('rewind', 1, 2);
+	$cluster->start_node(4);
+	$cluster->wait_until('member 4 follows the new site', sub { marks(4) eq '1 3' });
 	for my $id (1, 2)
 	{
 		$cluster->eventually_logs($id, qr/may have commits from after the takeover.*\n.*failover $id --allow-data-loss/, "member $id logs how to continue");
@@ -102,11 +109,13 @@ sub undo
 	my ($status, $output) = ctl_at(3, failover_command(3, 'east'));
 
 	is($status, 0, 'a failover to the old site succeeds');
+	like($output, qr/held after a takeover: 1, 2\b.*member [12] is the primary/s, 'the undo chooses among the held members') or die 'no undo';
+	$cluster->start_run(4);
 	my $primary = $cluster->wait_stable;
 	my ($copy) = glob($cluster->node(3)->data_dir . '.before-epoch-*');
 
 	is($cluster->site_of($primary), 'east', 'the old site has the primary again');
-	is(marks($_), '1 2', "member $_ has the old site's rows") for 1 .. 3;
+	is(marks($_), '1 2', "member $_ has the old site's rows") for 1 .. 4;
 	unlike($cluster->said($_), qr/Cloning/, "member $_ is not cloned") for 1 .. 3;
 	is(marks_in_copy($copy), '1 3', 'the site that had taken over keeps a copy of its rows');
 	$cluster->query($primary, "SELECT pgraft_kv_put('fence', 'east')");

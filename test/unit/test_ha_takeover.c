@@ -130,7 +130,8 @@ choose(PgraftTakeoverCandidate a, PgraftTakeoverCandidate b)
 	return first >= 0 && pgraft_takeover_choose(backward, 2) == 1 - first ? forward[first].id : 0;
 }
 
-#define HAS(...) ((PgraftTakeoverCandidate) {__VA_ARGS__})
+#define HAS(...) ((PgraftTakeoverCandidate) {__VA_ARGS__, false})
+#define HELD(...) ((PgraftTakeoverCandidate) {__VA_ARGS__, true})
 
 static void
 test_choice(void)
@@ -141,6 +142,8 @@ test_choice(void)
 	is_u64(choose(HAS(3, 1, 500, false, 1), HAS(4, 1, 500, false, 2)), 4, "the priority decides among equals");
 	is_u64(choose(HAS(3, 1, 500, false, 1), HAS(4, 1, 500, false, 1)), 3, "the id breaks the last tie");
 	is_u64(choose(HAS(3, 9, 0, false, 99), HAS(4, 1, 500, false, 1)), 4, "a member without a position is not chosen");
+	is_u64(choose(HAS(3, 1002, 900, false, 1), HELD(4, 1, 500, false, 1)), 4, "an undo chooses a held member");
+	is_u64(choose(HAS(3, 1002, 900, false, 1), HELD(4, 0, 0, false, 1)), 0, "an undo needs a held member that answers");
 	ok(pgraft_takeover_choose(&HAS(3, 9, 0, false, 99), 1) < 0, "nobody takes over if nobody answers");
 }
 

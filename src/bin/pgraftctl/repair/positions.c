@@ -49,7 +49,7 @@ static PGresult *read_members(PGconn *connection);
 static void query_position(PGconn *connection, const PGresult *members, int row, Position *position);
 static char *query_connected(PGconn *connection, const char *sql);
 static void print_positions(PGconn *connection, const Position *positions, int n, const Position *target,
-							bool has_wal);
+							bool has_wal, bool suggests);
 static char *describe(const Position *position, bool has_wal);
 static char *describe_difference(const Position *position, const Position *target, bool has_wal);
 static bool has_more(const Position *a, const Position *b);
@@ -107,7 +107,7 @@ ctl_compare_positions(PGconn *connection, const char *target)
 	}
 	if (chosen != NULL)
 		print_positions(connection, positions, PQntuples(members), chosen,
-						PQgetvalue(members, 0, MEMBER_HAS_WAL)[0] == 't');
+						PQgetvalue(members, 0, MEMBER_HAS_WAL)[0] == 't', true);
 }
 
 const char *
@@ -129,12 +129,13 @@ ctl_compare_site(PGconn *connection, const PGresult *site)
 			candidates[n].wal_epoch = positions[n].epoch;
 			candidates[n].lsn = positions[n].answers ? positions[n].end : 0;
 			candidates[n].is_delayed = PQgetvalue(site, row, 1)[0] == 't';
+			candidates[n].is_held = PQgetvalue(site, row, 3)[0] == 't';
 			candidates[n++].priority = (int) strtol(PQgetvalue(site, row, 2), NULL, 10);
 		}
 	best = pgraft_takeover_choose(candidates, n);
 	if (best < 0)
 		return NULL;
-	print_positions(connection, positions, n, &positions[best], true);
+	print_positions(connection, positions, n, &positions[best], true, !candidates[best].is_held);
 	return positions[best].id;
 }
 
@@ -187,8 +188,10 @@ query_connected(PGconn *connection, const char *sql)
 	return ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_SLOW_SECONDS));
 }
 
+/* Compares the members with the target.  If `suggests`, it also names a member that has more data. */
 static void
-print_positions(PGconn *connection, const Position *positions, int n, const Position *target, bool has_wal)
+print_positions(PGconn *connection, const Position *positions, int n, const Position *target, bool has_wal,
+				bool suggests)
 {
 	const char *primary = has_wal ? query_connected(connection, psprintf(PRIMARY_QUERY, target->end)) : NULL;
 	const Position *best = target;
@@ -205,7 +208,7 @@ print_positions(PGconn *connection, const Position *positions, int n, const Posi
 		if (has_more(other, best))
 			best = other;
 	}
-	if (best != target && target->end != 0)
+	if (suggests && best != target && target->end != 0)
 		pg_log_warning_hint("Member %s has more data than member %s.  You lose less if you choose member %s.",
 							best->id, target->id, best->id);
 }

@@ -310,7 +310,7 @@ extern void ctl_detect_restore(const char *data_directory);
 extern void ctl_compare_positions(PGconn *connection, const char *target);
 
 /*
- * Compares the members of a site.  Each row of `site` has a member's number, delay and priority.
+ * Compares the members of a site.  Each row of `site` has a member's number, delay, priority and hold.
  * Returns the number of the best one, with which the others are compared, or NULL if none answers.
  */
 extern const char *ctl_compare_site(PGconn *connection, const PGresult *site);

@@ -26,6 +26,7 @@
 #define TAKEOVER_SECONDS 120	/* includes the replay of received WAL */
 
 static PGresult *read_site(PGconn *connection, const char *site);
+static char *list_held(const PGresult *members);
 static bool is_done(PGconn *connection, const char *site);
 static char *wait_for_site(PGconn *connection, const CtlOptions *options, const char *site,
 						   const char *member);
@@ -46,15 +47,23 @@ void
 ctl_take_over(PGconn *connection, const CtlOptions *options, const char *site)
 {
 	PGresult   *members = read_site(connection, site);
+	const char *held = list_held(members);
 	const char *best;
 
+	if (held != NULL)
+	{
+		pg_log_warning("site \"%s\" has members that are held after a takeover: %s", site, held);
+		pg_log_warning_detail("Only a failover to one of them undoes that takeover, so no other member is chosen.");
+	}
 	if (is_done(connection, site))
 		return;
 	best = ctl_compare_site(connection, members);
 	if (best == NULL)
 	{
-		pg_log_error("no member of site \"%s\" answers with its WAL position", site);
-		pg_log_error_hint("Connect to a running member of that site.");
+		pg_log_error(held != NULL ? "no held member of site \"%s\" answers with its WAL position" :
+					 "no member of site \"%s\" answers with its WAL position", site);
+		pg_log_error_hint(held != NULL ? "Start a held member, or name another member instead of the site." :
+						  "Connect to a running member of that site.");
 		exit(CTL_FAILED);
 	}
 	pg_log_warning("the old site may still accept writes until it is reached or switched off");
@@ -65,7 +74,7 @@ ctl_take_over(PGconn *connection, const CtlOptions *options, const char *site)
 		   wait_for_site(connection, options, site, best));
 }
 
-/* Returns the number, delay and priority of each member of the site.  Exits if it has none. */
+/* Returns the number, delay, priority and hold of each member of the site.  Exits if it has none. */
 static PGresult *
 read_site(PGconn *connection, const char *site)
 {
@@ -74,7 +83,7 @@ read_site(PGconn *connection, const char *site)
 
 	ctl_exit_unless(ctl_wait_until(connection, "SELECT pgraft_get_worker_state() NOT IN ('starting', 'stopped')",
 								   CTL_SLOW_SECONDS, "the consensus worker to start"));
-	members = ctl_read(connection, "SELECT node_id, delayed, priority FROM pgraft_ha_member_list() m"
+	members = ctl_read(connection, "SELECT node_id, delayed, priority, row_to_json(m) ->> 'held' FROM pgraft_ha_member_list() m"
 					   " WHERE " SITE_OF_MEMBER " = $1", 1, &site, CTL_OR_EXIT);
 	if (PQntuples(members) > 0)
 		return members;
@@ -86,6 +95,18 @@ read_site(PGconn *connection, const char *site)
 	else
 		pg_log_error_hint("No member has set \"pgraft.site\".");
 	exit(CTL_FAILED);
+}
+
+/* Returns the numbers of the held members as a list for a message, or NULL. */
+static char *
+list_held(const PGresult *members)
+{
+	char	   *list = NULL;
+
+	for (int i = 0; i < PQntuples(members); i++)
+		if (PQgetvalue(members, i, 3)[0] == 't')
+			list = list == NULL ? PQgetvalue(members, i, 0) : psprintf("%s, %s", list, PQgetvalue(members, i, 0));
+	return list;
 }
 
 /* Returns true after a message if the site has taken over already.  Exits if it has the primary anyway. */
