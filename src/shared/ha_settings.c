@@ -107,7 +107,7 @@ static const char *const mechanisms[] = {"seal", "fence", "guard", "standby", "s
 static const char *const pauses[] = {
 	"report", "follow", "promote", "promoted", "checkpoint",
 	"drain", "drained", "demote", "demoted",
-	"sync_begin", "sync_barrier", "sync_end"
+	"sync_begin", "sync_barrier", "sync_end", "takeover"
 };
 
 static void

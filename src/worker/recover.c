@@ -289,6 +289,11 @@ append_beginning(PgraftNode *node, struct raft_config *config, uint32 steps, Pgr
 	PgraftErrorCode code;
 	LogEnd		end;
 
+	if (steps > 0 && pgraft_ha_pauses_at("takeover"))
+	{
+		pgraft_error(error, PGRAFT_ERR_IO, "\"pgraft.developer_pause_at\" has interrupted the takeover");
+		return false;
+	}
 	memset(&end, 0, sizeof(end));
 	memset(&recovery, 0, sizeof(recovery));
 	recovery.context = &end;

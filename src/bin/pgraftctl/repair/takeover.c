@@ -31,6 +31,7 @@ static bool is_done(PGconn *connection, const char *site);
 static char *wait_for_site(PGconn *connection, const CtlOptions *options, const char *site,
 						   const char *member);
 static PGresult *request(PGconn *connection, const char *member);
+static void request_directly(PGconn *connection, const char *member);
 
 #define SITE_OF_MEMBER PGRAFT_SITE_IN_TAGS("current_setting('pgraft.member_tags')::json ->> m.node_id::text")
 
@@ -153,11 +154,13 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 			exit(ctl_report(connection, result));
 		if (PQresultStatus(result) != PGRES_TUPLES_OK)
 			reason = pg_strdup(ctl_reason(connection));
+		if (ctl_has_state(result, "57P03"))
+			request_directly(connection, member);
 		PQclear(result);
 		ctl_pause(CTL_POLL_MS);
 	}
 	pg_log_error("member %s did not become the primary in time: %s", member, reason);
-	pg_log_error_hint("See \"%s\", and retry the command.", ctl_command(options, "status"));
+	pg_log_error_hint("See \"%s\", and retry the command while connected to member %s.", ctl_command(options, "status"), member);
 	exit(CTL_UNKNOWN);
 }
 
@@ -181,4 +184,20 @@ request(PGconn *connection, const char *member)
 		return result;
 	PQclear(result);
 	return ctl_try_query(connection, "SELECT pgraft_failover($1::int, true)", 1, &member, CTL_COMMAND_SECONDS);
+}
+
+/*
+ * Sends the request to the member's PostgreSQL port.  A member whose takeover was interrupted has a new
+ * cluster's number already, and refuses the others on its consensus port.
+ */
+static void
+request_directly(PGconn *connection, const char *member)
+{
+	PGresult   *address = ctl_try_query(connection, "SELECT host, port FROM pgraft_ha_member_list() WHERE node_id = $1::int",
+										1, &member, CTL_ANSWER_SECONDS);
+
+	if (PQntuples(address) == 1)
+		(void) ctl_query_member(ctl_login_of(connection), PQgetvalue(address, 0, 0),
+								PQgetvalue(address, 0, 1), psprintf("SELECT pgraft_take_over(%s)", member));
+	PQclear(address);
 }
