@@ -2,7 +2,7 @@
 
 # The chosen member dies after it has written its new cluster's number, and before the first log entries.
 # It then refuses the member to which the command is connected.  Repeating that command still completes the
-# takeover.
+# takeover.  The command later recognises the takeover, although the primary has restarted.
 # Takes 45 s.
 
 use strict;
@@ -38,4 +38,12 @@ like($output, qr/member 3 is the primary/, 'the member with the most WAL takes o
 wait_votes(3, 2, 3);
 $cluster->wait_stable(primary => 3, standbys => [2]);
 is(marks(2), '1', 'the other member follows it');
+
+$cluster->stop(3, 'immediate');
+$cluster->start_node(3);
+my $primary = $cluster->wait_primary(not => 1);
+
+($status, $output) = ctl_at($primary, failover_command($primary, 'west'));
+is($status, 0, 'repeating the command succeeds after a restart of the primary');
+like($output, qr/Nothing to do: site "west" has taken over/, 'the command recognises the earlier takeover');
 done_testing();

@@ -21,6 +21,8 @@
 
 #include "pgraft/site_name.h"
 
+#include "pgraft/ha_document.h"
+
 #include "repair/repair.h"
 
 #define TAKEOVER_SECONDS 120	/* includes the replay of received WAL */
@@ -43,6 +45,14 @@ static void request_directly(PGconn *connection, const char *member);
 	" FROM pg_stat_pgraft_ha h JOIN pgraft_ha_member_list() m ON m.node_id = h.primary_id" \
 	" WHERE " SITE_OF_MEMBER " = $1 AND h.phase = 'steady' AND h.own_role <> 'starting'" \
 	" AND pgraft_get_leader() IS NOT NULL AND (h.primary_id <> h.node_id OR pgraft_is_primary())"
+
+#define MEMBERS_ELSEWHERE "(SELECT m.node_id FROM pgraft_ha_member_list() m WHERE " SITE_OF_MEMBER " IS DISTINCT FROM $1)"
+
+/* Is true if site $1 got the primary by a takeover or a forced failover, and has kept it since. */
+#define SITE_HAS_TAKEN_OVER \
+	"EXISTS (SELECT FROM pgraft_history e WHERE (e.takeover OR" \
+	" e.reason = '" PGRAFT_HA_LOSS_ACCEPTED "' AND e.old_primary IN " MEMBERS_ELSEWHERE ")" \
+	" AND e.epoch > ALL (SELECT epoch FROM pgraft_history WHERE promoted AND new_primary IN " MEMBERS_ELSEWHERE "))"
 
 void
 ctl_take_over(PGconn *connection, const CtlOptions *options, const char *site)
@@ -114,8 +124,7 @@ list_held(const PGresult *members)
 static bool
 is_done(PGconn *connection, const char *site)
 {
-	PGresult   *primary = ctl_read(connection, "SELECT h.primary_id, (SELECT e.loss_accepted FROM pgraft_history e"
-								   " WHERE e.epoch = h.epoch)" FROM_PRIMARY_AT_SITE, 1, &site, CTL_OR_EXIT);
+	PGresult   *primary = ctl_read(connection, "SELECT h.primary_id, " SITE_HAS_TAKEN_OVER FROM_PRIMARY_AT_SITE, 1, &site, CTL_OR_EXIT);
 
 	if (PQntuples(primary) == 0)
 		return false;
