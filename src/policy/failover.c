@@ -137,6 +137,14 @@ detect_silence(Step *step, const struct raft_peer_status *peer)
 		counted = Max(heard, counted - Min(counted, election));
 	}
 	counted = Max(counted, policy->awake_since);
+
+	/*
+	 * over a slow link, a new leader may still be connecting to the member
+	 * that it has assigned
+	 */
+	if (step->document->phase == PGRAFT_HA_ASSIGNED && peer->last_contact <= policy->leading.since &&
+		peer->id != policy->leading.silent_leader)
+		lost_at = Max(lost_at, policy->leading.phase_since + election);
 	if (timeout == 0)
 		lost_at = Max(lost_at, policy->awake_since + election / 2);
 	else

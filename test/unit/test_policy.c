@@ -240,6 +240,21 @@ test_silence_across_election(void)
 	   "a leader that was cut off counts only the silence that its election proves");
 }
 
+static void
+test_silence_after_assignment(void)
+{
+	begin(3, FAILOVER_MS, PGRAFT_HA_BEGIN_EPOCH);
+	document.phase = PGRAFT_HA_SEALING;
+	document.primary = 0;
+	cluster_isolate(cluster, PRIMARY);
+	transfer(3, 2);
+	run(ELECTION_MS - 100);
+	document.phase = PGRAFT_HA_ASSIGNED;
+	document.primary = PRIMARY;
+	ok(cluster_leader(cluster) == 2 && is_about(time_to_proposal(2), ELECTION_MS),
+	   "a new leader gives the member that it has assigned an election timeout to answer");
+}
+
 /* Returns how long after its election a new leader gives up a primary that led and fell silent. */
 static raft_time
 time_after_election(uint32 primary_timeout, bool voter_restarts)
@@ -609,6 +624,7 @@ main(void)
 	test_own_pause();
 	test_suspension();
 	test_silence_across_election();
+	test_silence_after_assignment();
 	test_end_of_lease();
 	test_repetition();
 	test_successor();
