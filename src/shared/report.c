@@ -54,8 +54,8 @@ pgraft_read_clones(const PgraftHaDocument *document, const PgraftHaLocal *local)
 		const PgraftHaMember *member = &document->members[i];
 
 		if (member->id == document->primary || member->state == PGRAFT_HA_MEMBER_STREAMING)
-			clones = append_clones(clones,
-								   member->id == (uint32) pgraft_node_id ? local->problems : member->problems);
+			clones = append_clones(clones, member->id == (uint32) pgraft_node_id ?
+								   local->problems : member->problems);
 	}
 	return clones;
 }
