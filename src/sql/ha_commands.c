@@ -282,19 +282,20 @@ pgraft_sql_site_candidate(PG_FUNCTION_ARGS)
 		if (can_take_over(member) && (best == NULL || is_better_target(document, member, best)))
 			best = member;
 	}
+	if (best != NULL)
+		PG_RETURN_INT32((int32) best->id);
 	if (!exists)
 		ereport(ERROR,
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("there is no site \"%s\"", site),
 				 errdetail("The sites are: %s.", list_sites(document))));
-	if (best == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("no member at site \"%s\" can become the primary", site),
-				 errdetail("A candidate must be streaming, healthy, not delayed or in maintenance, and have \"pgraft.primary_candidate\" on."),
-				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
-				 errhint("See pgraft_ha_members().")));
-	PG_RETURN_INT32((int32) best->id);
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 errmsg("no member at site \"%s\" can become the primary", site),
+			 errdetail("A candidate must be streaming, healthy, not delayed or in maintenance, and have \"pgraft.primary_candidate\" on."),
+			 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
+			 errhint("See pgraft_ha_members().")));
+	PG_RETURN_NULL();
 }
 
 static bool
