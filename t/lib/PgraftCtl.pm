@@ -80,14 +80,16 @@ sub member_options
 }
 
 # Runs pgraftctl, and returns its exit code, output and errors.  A new cluster gets the timers of the tests.
+# In a network, the command runs where the member of its option -D lives.
 sub pgraftctl
 {
 	my @command = @_;
 	my ($out, $err) = ('', '');
-
-	IPC::Run::run([ 'pgraftctl', @command ], '<', \'', '>', \$out, '2>', \$err, IPC::Run::timeout(300));
-	my $status = exit_code($?);
 	my ($last) = grep { $command[ $_ - 1 ] eq '-D' } reverse 1 .. $#command;
+	my ($id) = $cluster->{network} && $last ? grep { $data{$_} eq $command[$last] } keys %data : ();
+
+	IPC::Run::run([ $id ? $cluster->at($id) : (), 'pgraftctl', @command ], '<', \'', '>', \$out, '2>', \$err, IPC::Run::timeout(300));
+	my $status = exit_code($?);
 
 	$cluster->install_timers($command[$last]) if $status == 0 && $last && $command[0] eq 'init';
 	return ($status, $out, $err);
