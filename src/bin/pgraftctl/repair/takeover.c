@@ -26,13 +26,14 @@
 #include "repair/repair.h"
 
 #define TAKEOVER_SECONDS 120	/* includes the replay of received WAL */
+#define FAILOVER_SECONDS 30		/* includes a restart of the old primary */
 
 static PGresult *read_site(PGconn *connection, const char *site);
 static char *list_held(const PGresult *members);
 static bool is_done(PGconn *connection, const char *site);
 static char *wait_for_site(PGconn *connection, const CtlOptions *options, const char *site,
 						   const char *member);
-static PGresult *request(PGconn *connection, const char *member);
+static PGresult *request(PGconn *connection, const char *member, int64 *failover_end);
 static void request_directly(PGconn *connection, const char *member);
 
 #define SITE_OF_MEMBER PGRAFT_SITE_IN_TAGS("current_setting('pgraft.member_tags')::json ->> m.node_id::text")
@@ -45,6 +46,9 @@ static void request_directly(PGconn *connection, const char *member);
 	" FROM pg_stat_pgraft_ha h JOIN pgraft_ha_member_list() m ON m.node_id = h.primary_id" \
 	" WHERE " SITE_OF_MEMBER " = $1 AND h.phase = 'steady' AND h.own_role <> 'starting'" \
 	" AND pgraft_get_leader() IS NOT NULL AND (h.primary_id <> h.node_id OR pgraft_is_primary())"
+
+#define IS_SETTLED \
+	"SELECT 1 FROM pg_stat_pgraft_ha WHERE phase = 'steady' AND own_role <> 'starting' AND pgraft_get_leader() IS NOT NULL"
 
 #define MEMBERS_ELSEWHERE "(SELECT m.node_id FROM pgraft_ha_member_list() m WHERE " SITE_OF_MEMBER " IS DISTINCT FROM $1)"
 
@@ -141,11 +145,15 @@ is_done(PGconn *connection, const char *site)
 /*
  * Repeats the request until the site has the primary, and returns its number.  Sessions end and requests
  * fail while the members change their cluster, so only a refusal is final.
+ *
+ * A failover that was ordered gets time to end.  It restarts the old primary, which may be the only voter.
+ * A request in that moment would find no majority, and would turn the failover into a takeover.
  */
 static char *
 wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, const char *member)
 {
 	int64		end = ctl_deadline(TAKEOVER_SECONDS);
+	int64		failover_end = 0;
 	char	   *reason = "the promotion has not ended";
 
 	while (ctl_now_ms() < end && !ctl_end_requested)
@@ -158,7 +166,13 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 		primary = ctl_value(ctl_try_query(connection, "SELECT h.primary_id" FROM_PRIMARY_AT_SITE, 1, &site, CTL_ANSWER_SECONDS));
 		if (primary != NULL)
 			return primary;
-		result = request(connection, member);
+		if (ctl_now_ms() < failover_end &&
+			ctl_value(ctl_try_query(connection, IS_SETTLED, 0, NULL, CTL_ANSWER_SECONDS)) == NULL)
+		{
+			ctl_pause(CTL_POLL_MS);
+			continue;
+		}
+		result = request(connection, member, &failover_end);
 		if (ctl_has_state(result, "55000") || ctl_has_state(result, "42501") || ctl_has_state(result, "42883"))
 			exit(ctl_report(connection, result));
 		if (PQresultStatus(result) != PGRES_TUPLES_OK)
@@ -173,9 +187,12 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 	exit(CTL_UNKNOWN);
 }
 
-/* Asks the member to take over, or orders a failover to it if it has a majority.  Returns the last result. */
+/*
+ * Asks the member to take over.  If it has a majority, orders a failover to it instead, and sets
+ * *failover_end.  Returns the last result.
+ */
 static PGresult *
-request(PGconn *connection, const char *member)
+request(PGconn *connection, const char *member, int64 *failover_end)
 {
 	PGresult   *result = ctl_try_query(connection, "SELECT pgraft_take_over($1::int)", 1, &member, CTL_COMMAND_SECONDS);
 
@@ -192,6 +209,7 @@ request(PGconn *connection, const char *member)
 	if (PQresultStatus(result) != PGRES_TUPLES_OK)
 		return result;
 	PQclear(result);
+	*failover_end = ctl_deadline(FAILOVER_SECONDS);
 	return ctl_try_query(connection, "SELECT pgraft_failover($1::int, true)", 1, &member, CTL_COMMAND_SECONDS);
 }
 
