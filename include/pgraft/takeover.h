@@ -107,4 +107,19 @@ extern bool pgraft_takeover_wins(uint64 cluster, uint64 other);
  */
 extern bool pgraft_takeover_stops(bool has_standby_sites, uint64 own, uint64 successor, uint64 heard);
 
+/* A checkpoint in this server's WAL. */
+typedef struct PgraftCheckpoint
+{
+	uint64		redo;
+	uint64		end;			/* its record ends at or before this; 0 = none */
+} PgraftCheckpoint;
+
+/*
+ * Returns from where this server must keep its WAL for a rewind after a takeover, or 0 if that has not
+ * changed.  All members at other sites have the WAL before `received`.  *awaited is the caller's state,
+ * initially zero.
+ */
+extern uint64 pgraft_takeover_rewind_start(PgraftCheckpoint *awaited, const PgraftCheckpoint *latest,
+										   uint64 received);
+
 #endif							/* PGRAFT_TAKEOVER_H */

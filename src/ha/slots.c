@@ -19,6 +19,9 @@
  * A cascaded member uses its slot on the relay.  Its slot on the primary is unused, and follows
  * its position reports.
  *
+ * With standby sites, a server also has a slot for itself.  It retains the WAL that pg_rewind needs
+ * here if another site takes over.
+ *
  * A slot is saved before WAL is released for it, so a crash cannot bring back a position
  * whose WAL is gone.
  *
@@ -33,6 +36,7 @@
 
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
+#include "common/controldata_utils.h"
 #include "miscadmin.h"
 #include "replication/slot.h"
 #include "storage/lwlock.h"
@@ -40,6 +44,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/takeover.h"
 
 #include "internal.h"
 
@@ -47,6 +52,8 @@
 #define FREE_MS 100				/* for a walsender to end */
 
 static void maintain_slot(const PgraftHaMember *member, bool is_primary);
+static void maintain_own_slot(const PgraftHaDocument *document);
+static XLogRecPtr received_at_other_sites(const PgraftHaDocument *document);
 static void drop_orphans(PgraftHaDocument *document, bool being_freed);
 
 void
@@ -73,6 +80,8 @@ pgraft_ha_watch_slots(PgraftHaDocument *document)
 		if (document->members[i].id != (uint32) pgraft_node_id)
 			maintain_slot(&document->members[i], document->members[i].id == document->primary);
 	}
+	if (pgraft_ha_has_standby_sites(document))
+		maintain_own_slot(document);
 	drop_orphans(document, (!RecoveryInProgress() || pgraft_ha_has_standby_sites(document)) &&
 				 pgraft_ha_end_nonmember_senders(document));
 	pgraft_ha_drop_left_slots(document);
@@ -140,6 +149,60 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 		pgraft_ha_move_slot(name, position);
 }
 
+/* Keeps this server's own slot at the last checkpoint that all members at other sites have received. */
+static void
+maintain_own_slot(const PgraftHaDocument *document)
+{
+	static PgraftCheckpoint awaited = {0, 0};
+	PgraftCheckpoint latest;
+	PgraftHaSlotState slot;
+	ControlFileData *control;
+	XLogRecPtr	start;
+	char		name[NAMEDATALEN];
+	bool		good;
+
+	pgraft_ha_slot_name((uint32) pgraft_node_id, name);
+	slot = pgraft_ha_slot_state(name);
+	if (slot.restart_lsn == InvalidXLogRecPtr)
+	{
+		if (slot.exists)
+			pgraft_ha_drop_slot(name);
+		pgraft_ha_create_slot(name);
+		return;
+	}
+	if (slot.restart_lsn >= GetRedoRecPtr())
+		return;
+	LWLockAcquire(ControlFileLock, LW_SHARED);
+	control = get_controlfile(DataDir, &good);
+	LWLockRelease(ControlFileLock);
+	latest.redo = control->checkPointCopy.redo;
+	latest.end = control->checkPoint + XLOG_BLCKSZ;
+	pfree(control);
+	start = good ? pgraft_takeover_rewind_start(&awaited, &latest, received_at_other_sites(document)) : 0;
+	if (start > slot.restart_lsn)
+		pgraft_ha_move_slot(name, start);
+}
+
+/* Returns the least position of the valid slots for members at other sites, or the greatest LSN. */
+static XLogRecPtr
+received_at_other_sites(const PgraftHaDocument *document)
+{
+	const PgraftHaMember *me = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
+	XLogRecPtr	least = PG_UINT64_MAX;
+
+	for (int i = 0; i < document->n_members; i++)
+	{
+		char		name[NAMEDATALEN];
+		XLogRecPtr	position;
+
+		pgraft_ha_slot_name(document->members[i].id, name);
+		position = pgraft_ha_slot_state(name).restart_lsn;
+		if (position != InvalidXLogRecPtr && pgraft_ha_are_at_different_sites(me, &document->members[i]))
+			least = Min(least, position);
+	}
+	return least;
+}
+
 void
 pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document)
 {
@@ -181,7 +244,8 @@ drop_orphans(PgraftHaDocument *document, bool being_freed)
 		if (!slot->in_use || strncmp(name, PGRAFT_HA_SLOT_PREFIX, prefix) != 0)
 			continue;
 		id = (uint32) strtoul(name + prefix, NULL, 10);
-		if (id == (uint32) pgraft_node_id || pgraft_ha_find_member(document, id) == NULL)
+		if (id == (uint32) pgraft_node_id ? !pgraft_ha_has_standby_sites(document) :
+			pgraft_ha_find_member(document, id) == NULL)
 			strlcpy(names[n++], name, NAMEDATALEN);
 	}
 	LWLockRelease(ReplicationSlotControlLock);

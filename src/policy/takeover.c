@@ -127,6 +127,24 @@ pgraft_takeover_stops(bool has_standby_sites, uint64 own, uint64 successor, uint
 	return has_standby_sites && pgraft_takeover_wins(heard, own);
 }
 
+/*
+ * pg_rewind reads from the last checkpoint before the fork, and the fork is at `received` or later.  A site
+ * that always lags by a checkpoint never has the latest one, so an older one is awaited until it arrives.
+ */
+uint64
+pgraft_takeover_rewind_start(PgraftCheckpoint *awaited, const PgraftCheckpoint *latest, uint64 received)
+{
+	uint64		start;
+
+	if (awaited->end == 0 || latest->end <= received)
+		*awaited = *latest;
+	if (awaited->end > received)
+		return 0;
+	start = awaited->redo;
+	*awaited = *latest;
+	return start;
+}
+
 /* Returns how many generations `cluster` is after `other`, modulo their number. */
 static uint32
 generations_ahead(uint64 cluster, uint64 other)

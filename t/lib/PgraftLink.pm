@@ -14,6 +14,8 @@ use Carp qw(croak);
 use JSON::PP qw(decode_json);
 use PgraftNamespaces;
 
+use constant ORDINARY_RATE => 12_500_000;	# 100 Mbit/s
+
 my @between = qw(nsenter --net=/run/netns/link);
 
 sub run { my @command = @_; return PgraftNamespaces::run(@command); }

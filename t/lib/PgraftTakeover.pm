@@ -33,8 +33,7 @@ END
 	$cluster->shut_down if $cluster && $cluster->{owner} == $$;
 }
 
-# Creates the cluster with these members and settings.  Only the test commits.  The old site keeps the WAL
-# for its rewind, as the manual advises.
+# Creates the cluster with these members and settings.  Only the test commits.
 sub form_sites
 {
 	my ($east, $west, $conf) = @_;
@@ -43,7 +42,7 @@ sub form_sites
 	$cluster = PgraftCluster->new(
 		ctl => 1, initdb => 1, network => 1, nodes => 0, sites => { east => $east, west => $west }, directory => $directory,
 		timers => { election => '1s' }, prepare => 'CREATE TABLE marks (n int)',
-		conf => "autovacuum = off\nshared_buffers = 16MB\nwal_keep_size = 256MB\n" . ($conf // ''));
+		conf => "autovacuum = off\nshared_buffers = 16MB\n" . ($conf // ''));
 	for my $id (@$east, @$west)
 	{
 		$cluster->{nodes}{$id} = PgraftServer->at(data => "$directory/server$id", host => $sockets, port => free_port(), foreign => 1);
@@ -54,6 +53,7 @@ sub form_sites
 	$cluster->enable_standby_sites;
 	wait_votes(1, @$east);
 	$cluster->wait_stable(primary => 1);
+	$cluster->throttle_link(PgraftLink::ORDINARY_RATE);
 	return;
 }
 

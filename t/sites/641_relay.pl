@@ -16,6 +16,7 @@ my $cluster = PgraftCluster->new(ha => 1, small => 1, http => 1, network => 1, n
 $cluster->expect_failovers(crash => 1, switchover => 1);
 $cluster->form;
 $cluster->enable_standby_sites;
+$cluster->throttle_link(PgraftLink::ORDINARY_RATE);
 my ($relay, @cascaded) = $cluster->wait_relay(@west);
 my $primary = $cluster->wait_stable;
 my $writer = $cluster->start_sql_writer('w', pause => 20, answer_timeout => 5000, servers => [ 1, 2, 3 ]);
@@ -70,9 +71,11 @@ $cluster->wait_stable(repair => 1);
 unlike($cluster->node($_)->log_content, qr/cannot stream from/, "server $_ needs no repair") for @west;
 
 $lsn = $cluster->query($primary, 'SELECT pg_current_wal_lsn()');
-$cluster->query($primary, "SELECT pg_logical_emit_message(true, 'filler', ''), pg_switch_wal()") for 1 .. 2;
-my $slots = "SELECT count(*) FROM pg_replication_slots WHERE restart_lsn > '$lsn' AND slot_name <> 'pgraft_node$primary'";
-$cluster->eventually_is($_, $slots, $_ == $primary ? 5 : 4, "no slot stays behind on server $_") or die 'slots stay behind' for $cluster->ids;
+$cluster->query($primary, $_) for 'CHECKPOINT', ("SELECT pg_logical_emit_message(true, 'filler', ''), pg_switch_wal()") x 2;
+$cluster->wait_replayed;
+$cluster->query($_, 'CHECKPOINT') for grep { $_ != $primary } $cluster->ids;
+my $slots = "SELECT count(*) FILTER (WHERE restart_lsn > '$lsn'), count(*) FROM pg_replication_slots";
+$cluster->eventually_is($_, $slots, '6|6', "no slot stays behind on server $_") or die 'slots stay behind' for $cluster->ids;
 
 # A member cannot reach its relay.
 $cluster->cut($cascaded[0], $relay);

@@ -17,6 +17,7 @@ my $cluster = PgraftCluster->new(ha => 1, small => 1, network => 1, nodes => 6, 
 $cluster->expect_failovers(crash => 2);
 $cluster->form;
 $cluster->enable_standby_sites;
+$cluster->throttle_link(PgraftLink::ORDINARY_RATE);
 
 # Only the relay gets the last row, and writes it to its data files.
 my ($relay, @cascaded) = $cluster->wait_relay(@west);

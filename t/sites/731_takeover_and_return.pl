@@ -56,10 +56,14 @@ sub bad_input
 	return;
 }
 
-# Member 3 lacks row 2, and both members of west lack rows 3 to 5.
+# Member 3 lacks row 2, and both members of west lack rows 3 to 5.  The last checkpoint before the fork is in a
+# segment that no other member needs, and the old site has checkpoints afterwards.
 sub lose_link
 {
 	mark(1, 1);
+	$cluster->query(1, 'CHECKPOINT');
+	archive_wal(1) for 1, 2;
+	$cluster->wait_replayed;
 	$cluster->wait_stable;
 	$cluster->stop(3, 'fast');
 	mark(1, 2);
@@ -69,6 +73,7 @@ sub lose_link
 	mark(1, 3 .. 5);
 	my $last_commit = time();
 
+	$cluster->query($_, 'CHECKPOINT') for 1, 2;
 	$cluster->query(1, "SELECT pgraft_kv_put('fence', '$_')") for 1 .. 3;
 	my $revision = $cluster->query(1, "SELECT mod_revision FROM pgraft_kv_list('fence')");
 

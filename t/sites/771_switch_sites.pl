@@ -21,6 +21,7 @@ my $cluster = PgraftCluster->new(
 	timers => { election => ELECTION_SECONDS . 's' });
 $cluster->form;
 $cluster->enable_standby_sites;
+$cluster->throttle_link(PgraftLink::ORDINARY_RATE);
 $cluster->wait_stable;
 $cluster->expect_failovers(switchover => SWITCHOVERS);
 

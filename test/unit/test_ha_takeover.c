@@ -343,6 +343,20 @@ run_seed(void)
 	return NULL;
 }
 
+static void
+test_rewind_start(void)
+{
+	PgraftCheckpoint awaited = {0, 0};
+	const PgraftCheckpoint first = {100, 190};
+	const PgraftCheckpoint second = {200, 290};
+	const PgraftCheckpoint third = {300, 390};
+
+	ok(pgraft_takeover_rewind_start(&awaited, &first, 189) == 0, "a checkpoint that another site lacks releases no WAL");
+	ok(pgraft_takeover_rewind_start(&awaited, &second, 190) == 100, "a site that lags by a checkpoint still releases WAL");
+	ok(pgraft_takeover_rewind_start(&awaited, &second, 289) == 0, "the WAL stays until the next checkpoint has arrived");
+	ok(pgraft_takeover_rewind_start(&awaited, &third, 390) == 300, "a site that has caught up needs only the latest checkpoint");
+}
+
 int
 main(void)
 {
@@ -355,6 +369,7 @@ main(void)
 	test_exact_loss();
 	test_return();
 	test_return_after_upgrade();
+	test_rewind_start();
 	for (seed = 1; seed <= SEEDS && wrong == NULL; seed++)
 	{
 		random_state = (uint64) seed;
