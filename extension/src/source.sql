@@ -7,8 +7,9 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_promote'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_promote(boolean) IS
 'Makes a standby cluster an ordinary cluster, which then chooses a primary.  Call it on the relay.
-It refuses while a host of the source is a primary or has more WAL.  allow_data_loss is needed if a host
-does not answer, or the source is an archive.  Returns false if this is not a standby cluster.
+It refuses while a host of the source is a primary, has more WAL, or streams from an unknown server.
+allow_data_loss is needed unless all hosts answer, and one streams from this cluster.
+Returns false if this is not a standby cluster.
 SQLSTATE 55000: not in HA mode, not the relay, or refused
          57P03: no leader
          25006: READ ONLY transaction.';
@@ -42,7 +43,7 @@ REVOKE EXECUTE ON FUNCTION pgraft_forget_source() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_forget_source() TO pgraft_admin;
 
 CREATE FUNCTION pgraft_stat_source(OUT host text, OUT port integer, OUT role text, OUT timeline bigint,
-	OUT lsn pg_lsn, OUT lag_bytes bigint, OUT slot_lsn pg_lsn, OUT error text)
+	OUT lsn pg_lsn, OUT lag_bytes bigint, OUT slot_lsn pg_lsn, OUT error text, OUT source text)
 RETURNS SETOF record
 AS 'MODULE_PATHNAME', 'pgraft_sql_stat_source'
 LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 3;
@@ -65,4 +66,5 @@ COMMENT ON COLUMN pg_stat_pgraft_source.lsn IS 'End of its WAL.';
 COMMENT ON COLUMN pg_stat_pgraft_source.lag_bytes IS 'WAL that it has and this server lacks; null if unknown.';
 COMMENT ON COLUMN pg_stat_pgraft_source.slot_lsn IS 'Position from which it keeps WAL for this cluster; null if it keeps none.';
 COMMENT ON COLUMN pg_stat_pgraft_source.error IS 'Why it does not answer; null if it does.';
+COMMENT ON COLUMN pg_stat_pgraft_source.source IS 'Connection string of the source, with all hosts and its TLS options.';
 GRANT SELECT ON pg_stat_pgraft_source TO pgraft_monitor;

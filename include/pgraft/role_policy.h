@@ -276,7 +276,7 @@ typedef struct PgraftRolePolicy
 	uint64		refused_epoch;	/* 0 = no WAL is refused */
 	uint64		refused_segment;
 	raft_time	refused_at;		/* when that began */
-	PgraftHaMember outsider;	/* a host of the source as an upstream, with
+	PgraftHaMember source_host; /* a host of the source as an upstream, with
 								 * id 0; port 0 = none */
 
 	/* when each command was last proposed */

@@ -33,6 +33,8 @@ typedef struct PgraftSourceLink
 	bool		has_slot;
 	bool		is_paused;		/* its replay */
 	XLogRecPtr	slot_lsn;		/* Invalid = the slot has lost its WAL */
+	char		sender_host[PGRAFT_HA_HOST_SIZE];	/* of its walreceiver */
+	uint32		sender_port;	/* 0 = none, or it does not tell */
 	char		error[256];		/* of the last query; "" = none */
 } PgraftSourceLink;
 
@@ -49,6 +51,12 @@ extern PGresult *pgraft_source_query(PgraftSourceLink *link, const char *command
 
 /* Closes the connection, if there is one. */
 extern void pgraft_source_close(PgraftSourceLink *link);
+
+/* Returns whether two addresses are those of one server.  Resolves both names if they differ. */
+extern bool pgraft_source_is_at(const char *host, uint32 port, const char *other_host, uint32 other_port);
+
+/* Returns whether the source has this host, under any name. */
+extern bool pgraft_source_has_host(const char *source, const char *host, uint32 port);
 
 /* Copies what the worker "pgraft source" has published. */
 extern void pgraft_source_read_state(PgraftSourceState *state);

@@ -21,6 +21,15 @@
 /* In place of a relay's id: the upstream is a host of the source, and no member. */
 #define PGRAFT_FROM_SOURCE 0xFFFFFFFFu
 
+/* From where a host of the source streams. */
+typedef enum PgraftSourceUpstream
+{
+	PGRAFT_UPSTREAM_NONE = 0,	/* or it does not tell */
+	PGRAFT_UPSTREAM_MEMBER,		/* of this cluster */
+	PGRAFT_UPSTREAM_LISTED,		/* another host of the source */
+	PGRAFT_UPSTREAM_UNLISTED
+} PgraftSourceUpstream;
+
 /* One host of the source, and its answer. */
 typedef struct PgraftSourceHost
 {
@@ -30,6 +39,7 @@ typedef struct PgraftSourceHost
 	bool		is_primary;
 	uint32		timeline;
 	uint64		lsn;			/* end of its WAL */
+	PgraftSourceUpstream upstream;	/* determined only for a promotion */
 } PgraftSourceHost;
 
 /* What the relay last learned of the source. */
@@ -66,10 +76,12 @@ typedef enum PgraftSourceObstacle
 {
 	PGRAFT_SOURCE_STOPPED = 0,	/* nothing stands in the way */
 	PGRAFT_SOURCE_HAD_MORE,		/* it had WAL that no host has now */
+	PGRAFT_SOURCE_NOT_DEMOTED,	/* no host streams from this cluster */
 	PGRAFT_SOURCE_SILENT,		/* a host does not answer, and may be a
 								 * primary */
 	/* an operator cannot override these */
 	PGRAFT_SOURCE_AHEAD,		/* a host has more WAL */
+	PGRAFT_SOURCE_UNLISTED,		/* a host streams from an unknown server */
 	PGRAFT_SOURCE_WRITES		/* a host is a primary */
 } PgraftSourceObstacle;
 

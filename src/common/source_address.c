@@ -19,29 +19,45 @@
 
 #define DEFAULT_PORT 5432
 
+static bool is_among(const char *keyword, const char *const *keywords);
 static const char *value_of(const PQconninfoOption *options, const char *keyword);
 static int	list_hosts(const PQconninfoOption *options, PgraftSourceHost *hosts);
 static char *with_options(char *text, const PQconninfoOption *options, const char *const *keywords);
 static char *with_option(char *text, const char *keyword, const char *value);
 
+/* An option in none of these lists is refused, because it may be meant to protect the connection. */
+static const char *const kept[] = {
+	"host", "port", "sslmode", "sslrootcert", "sslcrl", "sslcrldir", "channel_binding", "gssencmode", NULL
+};
+static const char *const credentials[] = {"user", "password", "passfile", "sslcert", "sslkey", NULL};
+static const char *const ignored[] = {"dbname", "application_name", "connect_timeout", "target_session_attrs", NULL};
+
 char *
 pgraft_source_normalize(const char *conninfo, const char **why)
 {
-	static const char *const kept[] = {
-		"host", "port", "dbname", "sslmode", "sslrootcert", "sslcrl", "sslcrldir", "channel_binding", "gssencmode", NULL
-	};
 	PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
 	PgraftSourceHost hosts[PGRAFT_SOURCE_HOSTS];
 	char	   *source = with_options(pstrdup(""), options, kept);
 
 	*why = options == NULL ? "it is not a connection string" :
-		value_of(options, "hostaddr") != NULL || value_of(options, "service") != NULL ?
-		"\"hostaddr\" and \"service\" are not supported" :
 		list_hosts(options, hosts) == 0 ?
 		"it must name 1 to " CppAsString2(PGRAFT_SOURCE_HOSTS) " hosts, with one valid port for all or one for each" :
 		strlen(source) >= PGRAFT_HA_SOURCE_SIZE ? "it is too long" : NULL;
+	for (const PQconninfoOption *option = options; option != NULL && option->keyword != NULL; option++)
+		if (option->val != NULL && !is_among(option->keyword, kept) &&
+			!is_among(option->keyword, credentials) && !is_among(option->keyword, ignored))
+			*why = psprintf("the option \"%s\" is not supported", option->keyword);
 	PQconninfoFree(options);
 	return *why == NULL ? source : NULL;
+}
+
+/* Returns whether the keyword is in the list, which ends with NULL. */
+static bool
+is_among(const char *keyword, const char *const *keywords)
+{
+	while (*keywords != NULL && strcmp(*keywords, keyword) != 0)
+		keywords++;
+	return *keywords != NULL;
 }
 
 int
@@ -101,7 +117,6 @@ char *
 pgraft_source_conninfo(const char *source, const char *host, uint32 port, const char *login,
 					   const char *cluster)
 {
-	static const char *const credentials[] = {"user", "password", "passfile", "sslcert", "sslkey", NULL};
 	PQconninfoOption *options = PQconninfoParse(login, NULL);
 	char	   *text = with_options(psprintf("dbname=postgres %s port=%u", source, port), options, credentials);
 

@@ -159,9 +159,11 @@ pgraft_ha_apply_relay(PgraftHaDocument *document, const PgraftHaCommand *command
 
 /*
  * The relay has checked that it has all WAL of the source.  So it alone is the sync set, and its report
- * makes sure that the chosen member has that WAL too.
+ * makes sure that the chosen member has that WAL too.  The others stop streaming now, so the relay itself
+ * must be a candidate.
  *
- * The epoch's timeline is the last skipped one until the promotion (pgraft_ha_taken_timeline).
+ * Nothing keeps the source from taking the next timelines, so they are skipped.  The epoch's timeline is the
+ * last skipped one until the promotion (pgraft_ha_taken_timeline).
  */
 PgraftHaResult
 pgraft_ha_apply_leave_source(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
@@ -170,13 +172,18 @@ pgraft_ha_apply_leave_source(PgraftHaDocument *document, const PgraftHaCommand *
 	uint32		taken = pgraft_ha_taken_timeline(document);
 	PgraftHaEpoch *entry;
 
+	if (!pgraft_ha_may_lead(document, pgraft_ha_known_member(document, command->member)))
+	{
+		*why = "the relay may not become the primary, and no candidate has replaced it";
+		return PGRAFT_HA_REFUSED;
+	}
 	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, args->accepts_loss ?
 						  "the standby cluster was promoted, loss accepted" : "the standby cluster was promoted");
 	pgraft_ha_include_primary(document, &document->sync, command->member);
+	entry = pgraft_ha_current_entry(document);
+	entry->timeline = taken + PGRAFT_TIMELINES_PER_STEP;
 	if (args->accepts_loss)
 	{
-		entry = pgraft_ha_current_entry(document);
-		entry->timeline = taken + PGRAFT_TIMELINES_PER_STEP;
 		entry->lagged = true;
 		entry->lag = document->primary_lsn - Min(document->primary_lsn, args->lsn);
 	}

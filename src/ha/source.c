@@ -36,11 +36,13 @@ static PgraftHaTurn *const here = &pgraft_ha_turn;
 void
 pgraft_ha_watch_source(const PgraftHaDocument *document)
 {
-	static char recorded[PGRAFT_HA_SOURCE_SIZE] = "?";
+	static char recorded[PGRAFT_HA_SOURCE_SIZE + 16] = "?";
 	static raft_time started_at = 0;
-	const char *hosts = document->phase == PGRAFT_HA_FOLLOWING && !pgraft_ha_follows_archive(document) ?
-		document->source : "";
+	char		hosts[sizeof(recorded)] = "";
 
+	if (document->phase == PGRAFT_HA_FOLLOWING && !pgraft_ha_follows_archive(document))
+		snprintf(hosts, sizeof(hosts), "%u %s", pgraft_ha_find_epoch(document, document->epoch)->timeline,
+				 document->source);
 	if (pgraft_ha_watches_source(document) && pg_atomic_read_u32(&pgraft_ha_shared->source_worker) == 0 &&
 		pgraft_ha_may_propose_again(&started_at))
 		start_worker();

@@ -64,7 +64,10 @@ pgraft_ha_watches_source(const PgraftHaDocument *of)
 		of->source[0] != '\0' && strcmp(of->source, PGRAFT_HA_ARCHIVE_SOURCE) != 0;
 }
 
-/* Polls until this server has another role, or the cluster another source. */
+/*
+ * Polls until this server has another role, or the cluster another source.  Then drops the slot on the hosts
+ * that were removed.  If a session did that, this process could create the slot again.
+ */
 void
 pgraft_source_main(Datum main_arg)
 {
@@ -105,6 +108,11 @@ pgraft_source_main(Datum main_arg)
 		}
 		pgraft_ha_read_document(&document);
 	}
+	for (int i = 0; i < n; i++)
+		if (!pgraft_source_has_host(document.source, hosts[i].host, hosts[i].port) &&
+			pgraft_source_poll(&links[i], source, &hosts[i]) &&
+			hosts[i].system_identifier == document.system_identifier && links[i].has_slot)
+			change_slot(i, "pg_drop_replication_slot", "");
 }
 
 /* Withdraws what this process has published, and closes its connections. */

@@ -24,19 +24,19 @@ pgraft_role_choose_source_upstream(RoleStep *step)
 {
 	const PgraftHaDocument *document = step->document;
 	const PgraftSourceView *view = &step->in->standby.source;
-	PgraftHaMember *outsider = &step->policy->outsider;
+	PgraftHaMember *source_host = &step->policy->source_host;
 
 	step->out->upstream = pgraft_ha_known_member(document, document->relay);
 	step->out->relay = document->relay;
 	if (document->relay != step->in->id && document->relay != 0)
 		return;
-	memset(outsider, 0, sizeof(*outsider));
+	memset(source_host, 0, sizeof(*source_host));
 	if (document->relay != 0 && pgraft_source_is_current(document, view))
 	{
-		strlcpy(outsider->host, view->followed.host, sizeof(outsider->host));
-		outsider->port = view->followed.port;
+		strlcpy(source_host->host, view->followed.host, sizeof(source_host->host));
+		source_host->port = view->followed.port;
 	}
-	step->out->upstream = outsider;
+	step->out->upstream = source_host;
 	step->out->relay = PGRAFT_FROM_SOURCE;
 }
 

@@ -95,12 +95,17 @@ pgraft_source_is_current(const PgraftHaDocument *document, const PgraftSourceVie
 		pgraft_ha_epoch_of_fork(document, &view->forks[view->n_forks - 1]) == document->epoch;
 }
 
+/*
+ * Hosts that are all standbys prove nothing: their primary may not be listed, or one of them may be about to
+ * be promoted.  A source has stepped down only if it streams from this cluster.
+ */
 PgraftSourceObstacle
 pgraft_source_obstacle(const PgraftHaDocument *document, const PgraftSourceHost *hosts, int n, uint64 lsn,
 					   int *culprit)
 {
 	PgraftSourceObstacle worst = n == 0 ? PGRAFT_SOURCE_SILENT :
 		lsn < document->primary_lsn ? PGRAFT_SOURCE_HAD_MORE : PGRAFT_SOURCE_STOPPED;
+	bool		is_demoted = false;
 	int			i;
 
 	*culprit = -1;
@@ -108,13 +113,14 @@ pgraft_source_obstacle(const PgraftHaDocument *document, const PgraftSourceHost 
 	{
 		PgraftSourceObstacle obstacle = obstacle_of(document, &hosts[i], lsn);
 
+		is_demoted = is_demoted || hosts[i].upstream == PGRAFT_UPSTREAM_MEMBER;
 		if (obstacle > worst)
 		{
 			worst = obstacle;
 			*culprit = i;
 		}
 	}
-	return worst;
+	return is_demoted ? worst : Max(worst, PGRAFT_SOURCE_NOT_DEMOTED);
 }
 
 /* Returns the obstacle that one host is.  If another database answers there, the source's host does not. */
@@ -127,6 +133,8 @@ obstacle_of(const PgraftHaDocument *document, const PgraftSourceHost *host, uint
 		return PGRAFT_SOURCE_SILENT;
 	if (host->is_primary)
 		return PGRAFT_SOURCE_WRITES;
+	if (host->upstream == PGRAFT_UPSTREAM_UNLISTED)
+		return PGRAFT_SOURCE_UNLISTED;
 	if (host->timeline > timeline || (host->timeline == timeline && host->lsn > lsn))
 		return PGRAFT_SOURCE_AHEAD;
 	return PGRAFT_SOURCE_STOPPED;

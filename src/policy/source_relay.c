@@ -20,7 +20,7 @@
 #define RELAY_SILENCE_MS 2000	/* a restart of its recovery takes less */
 
 static bool is_lost(Step *step, uint32 relay);
-static int	fitness(const PgraftHaMember *member);
+static int	fitness(const PgraftHaDocument *document, const PgraftHaMember *member);
 static uint64 position_of(const Step *step, uint32 id);
 
 bool
@@ -38,13 +38,13 @@ pgraft_policy_decide_source_relay(Step *step)
 		const PgraftHaMember *member = &document->members[i];
 
 		if (pgraft_policy_answers(step, member->id) &&
-			(best == NULL || fitness(member) > fitness(best) ||
-			 (fitness(member) == fitness(best) &&
+			(best == NULL || fitness(document, member) > fitness(document, best) ||
+			 (fitness(document, member) == fitness(document, best) &&
 			  position_of(step, member->id) > position_of(step, best->id))))
 			best = member;
 	}
 	if (best == NULL || best == relay ||
-		(relay != NULL && fitness(relay) >= fitness(best) && !is_lost(step, relay->id)))
+		(relay != NULL && fitness(document, relay) >= fitness(document, best) && !is_lost(step, relay->id)))
 		return false;
 	step->out->command.kind = PGRAFT_HA_RELAY;
 	step->out->command.member = best->id;
@@ -65,14 +65,16 @@ is_lost(Step *step, uint32 relay)
 		pgraft_policy_is_due(step, Max(heard, peer.last_contact) + RELAY_SILENCE_MS);
 }
 
-/* Returns a greater number for a member that makes a better relay. */
+/* Returns a greater number for a member that makes a better relay.  A promotion needs a candidate. */
 static int
-fitness(const PgraftHaMember *member)
+fitness(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
 	if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE ||
 		member->fault != PGRAFT_HA_CAUSE_NONE)
 		return 0;
-	return member->delayed || pgraft_reported_value(member, "paused") != 0 ? 1 : 2;
+	if (member->delayed || pgraft_reported_value(member, "paused") != 0)
+		return 1;
+	return pgraft_ha_may_lead(document, member) ? 3 : 2;
 }
 
 /* Returns the end of a member's WAL in this epoch, or 0 if that is not known. */

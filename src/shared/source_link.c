@@ -16,6 +16,8 @@
  */
 #include "postgres.h"
 
+#include <netdb.h>
+
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
 #include "replication/walreceiver.h"
@@ -44,17 +46,20 @@ pgraft_source_poll(PgraftSourceLink *link, const char *source, PgraftSourceHost 
 	if (link->connection != NULL ||
 		open_link(link, pgraft_source_conninfo(source, host->host, host->port, PrimaryConnInfo,
 											   pgraft_cluster_id)))
-		role = pgraft_source_query(link, psprintf("SELECT pg_is_in_recovery(), slot_name, restart_lsn, CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END FROM (SELECT) one"
-												  " LEFT JOIN pg_replication_slots ON slot_name = '%s'",
+		role = pgraft_source_query(link, psprintf("SELECT pg_is_in_recovery(), s.slot_name, restart_lsn, CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END,"
+												  " sender_host, sender_port FROM (SELECT) one LEFT JOIN pg_stat_wal_receiver ON true"
+												  " LEFT JOIN pg_replication_slots s ON s.slot_name = '%s'",
 												  pgraft_source_slot(pgraft_cluster_id)));
 	if (role != NULL)
 		system = pgraft_source_query(link, "IDENTIFY_SYSTEM");
-	if (PQnfields(role) == 4 && PQnfields(system) >= 3)
+	if (PQnfields(role) == 6 && PQnfields(system) >= 3)
 	{
 		host->is_primary = PQgetvalue(role, 0, 0)[0] == 'f';
 		link->has_slot = !PQgetisnull(role, 0, 1);
 		link->is_paused = PQgetvalue(role, 0, 3)[0] == 't';
 		link->slot_lsn = parse_lsn(PQgetvalue(role, 0, 2));
+		strlcpy(link->sender_host, PQgetvalue(role, 0, 4), sizeof(link->sender_host));
+		link->sender_port = (uint32) strtoul(PQgetvalue(role, 0, 5), NULL, 10);
 		host->system_identifier = strtou64(PQgetvalue(system, 0, 0), NULL, 10);
 		host->timeline = (uint32) strtoul(PQgetvalue(system, 0, 1), NULL, 10);
 		host->lsn = parse_lsn(PQgetvalue(system, 0, 2));
@@ -159,6 +164,38 @@ pgraft_source_close(PgraftSourceLink *link)
 {
 	PQfinish(link->connection);
 	link->connection = NULL;
+}
+
+bool
+pgraft_source_is_at(const char *host, uint32 port, const char *other_host, uint32 other_port)
+{
+	struct addrinfo *ones = NULL;
+	struct addrinfo *others = NULL;
+	bool		is_same = port == other_port && strcmp(host, other_host) == 0;
+
+	if (is_same || port != other_port || getaddrinfo(host, NULL, NULL, &ones) != 0)
+		return is_same;
+	if (getaddrinfo(other_host, NULL, NULL, &others) == 0)
+	{
+		for (struct addrinfo *a = ones; a != NULL; a = a->ai_next)
+			for (struct addrinfo *b = others; b != NULL; b = b->ai_next)
+				is_same |= a->ai_addrlen == b->ai_addrlen &&
+					memcmp(a->ai_addr, b->ai_addr, a->ai_addrlen) == 0;
+		freeaddrinfo(others);
+	}
+	freeaddrinfo(ones);
+	return is_same;
+}
+
+bool
+pgraft_source_has_host(const char *source, const char *host, uint32 port)
+{
+	PgraftSourceHost hosts[PGRAFT_SOURCE_HOSTS];
+
+	for (int i = pgraft_source_list(source, hosts) - 1; i >= 0; i--)
+		if (pgraft_source_is_at(hosts[i].host, hosts[i].port, host, port))
+			return true;
+	return false;
 }
 
 void

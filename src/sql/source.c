@@ -31,7 +31,9 @@ PG_FUNCTION_INFO_V1(pgraft_sql_forget_source);
 PG_FUNCTION_INFO_V1(pgraft_sql_stat_source);
 
 #define POLL_MS 50
-#define STANDSTILL_MS 3000		/* without new WAL, while a host has more */
+#define STANDSTILL_MS 15000		/* without new WAL, while a host has more */
+#define RECONNECT_MS 6000		/* a walreceiver retries after 5 s by default */
+#define RECONNECT_POLL_MS 250
 
 /* The answers of all hosts of a source. */
 typedef struct Answers
@@ -43,10 +45,13 @@ typedef struct Answers
 
 static Answers *poll_hosts(const char *source);
 static void read_archive_to_end(const PgraftHaDocument *document);
-static void await_wal(const PgraftHaDocument *document, const Answers *answers);
-static void pause_in_epoch(const PgraftHaDocument *document);
+static void find_upstreams(const PgraftHaDocument *document, Answers *answers);
+static uint32 member_at(const PgraftHaDocument *document, const char *host, uint32 port);
+static XLogRecPtr await_wal(const PgraftHaDocument *document, const Answers *answers);
+static void pause_in_epoch(const PgraftHaDocument *document, long milliseconds);
 static void refuse_promotion(PgraftSourceObstacle obstacle, const Answers *answers, int culprit);
 static void check_new_source(const PgraftHaDocument *document, const Answers *answers);
+static void warn_of_slots(const PgraftHaDocument *document, const char *source);
 static char *name_of(const PgraftSourceHost *host);
 
 /* Queries each host once.  An archive has none. */
@@ -71,7 +76,7 @@ poll_hosts(const char *source)
 	return answers;
 }
 
-/* The hosts are queried again after the wait, because one may have been promoted meanwhile. */
+/* The hosts are queried again after each wait, because one may have been promoted meanwhile. */
 Datum
 pgraft_sql_promote(PG_FUNCTION_ARGS)
 {
@@ -81,6 +86,8 @@ pgraft_sql_promote(PG_FUNCTION_ARGS)
 	PgraftHaDocument *document;
 	PgraftHaCommand command;
 	Answers    *answers;
+	raft_time	began_at = pgraft_monotonic_ms();
+	bool		has_waited = false;
 	int			culprit;
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
@@ -96,14 +103,25 @@ pgraft_sql_promote(PG_FUNCTION_ARGS)
 	if (pgraft_ha_follows_archive(document) && allows_loss)
 		read_archive_to_end(document);
 	leave = &command.as.leave_source;
-	for (int attempt = 0;; attempt++)
+	for (;;)
 	{
+		XLogRecPtr	own;
+
 		answers = poll_hosts(document->source);
-		leave->lsn = pgraft_source_own_position(document);
+		find_upstreams(document, answers);
+		own = pgraft_source_own_position(document);
+		leave->lsn = Max(leave->lsn, own);
 		obstacle = pgraft_source_obstacle(document, answers->hosts, answers->n, leave->lsn, &culprit);
-		if (obstacle != PGRAFT_SOURCE_AHEAD || attempt > 0)
+		if (obstacle == PGRAFT_SOURCE_AHEAD && !has_waited)
+		{
+			leave->lsn = await_wal(document, answers);
+			has_waited = true;
+		}
+		else if (obstacle == PGRAFT_SOURCE_NOT_DEMOTED && !allows_loss &&
+				 pgraft_monotonic_ms() - began_at < RECONNECT_MS)
+			pause_in_epoch(document, RECONNECT_POLL_MS);
+		else
 			break;
-		await_wal(document, answers);
 	}
 	if (obstacle >= (allows_loss ? PGRAFT_SOURCE_AHEAD : PGRAFT_SOURCE_HAD_MORE))
 		refuse_promotion(obstacle, answers, culprit);
@@ -128,12 +146,40 @@ read_archive_to_end(const PgraftHaDocument *document)
 
 		attempts += receiver != 0 && receiver != seen;
 		seen = receiver != 0 ? receiver : seen;
-		pause_in_epoch(document);
+		pause_in_epoch(document, POLL_MS);
 	}
 }
 
-/* Waits until this server has the WAL of the hosts, for as long as it receives any. */
+/* Determines from where each host streams. */
 static void
+find_upstreams(const PgraftHaDocument *document, Answers *answers)
+{
+	for (int i = 0; i < answers->n; i++)
+	{
+		const PgraftSourceLink *link = &answers->links[i];
+
+		answers->hosts[i].upstream = link->sender_port == 0 ? PGRAFT_UPSTREAM_NONE :
+			member_at(document, link->sender_host, link->sender_port) != 0 ? PGRAFT_UPSTREAM_MEMBER :
+			pgraft_source_has_host(document->source, link->sender_host, link->sender_port) ?
+			PGRAFT_UPSTREAM_LISTED : PGRAFT_UPSTREAM_UNLISTED;
+	}
+}
+
+/* Returns the id of the member whose server has this address, or 0. */
+static uint32
+member_at(const PgraftHaDocument *document, const char *host, uint32 port)
+{
+	for (int i = 0; i < document->n_members; i++)
+		if (pgraft_source_is_at(document->members[i].host, document->members[i].port, host, port))
+			return document->members[i].id;
+	return 0;
+}
+
+/*
+ * Waits until this server has the WAL of the hosts, for as long as it receives any.  Returns the end of its
+ * WAL.  That is unknown while it changes to another host, so the greatest value counts.
+ */
+static XLogRecPtr
 await_wal(const PgraftHaDocument *document, const Answers *answers)
 {
 	raft_time	moved_at = pgraft_monotonic_ms();
@@ -144,27 +190,32 @@ await_wal(const PgraftHaDocument *document, const Answers *answers)
 		   pgraft_source_obstacle(document, answers->hosts, answers->n, seen,
 								  &culprit) == PGRAFT_SOURCE_AHEAD)
 	{
-		pause_in_epoch(document);
-		if (pgraft_source_own_position(document) > seen)
+		XLogRecPtr	own;
+
+		pause_in_epoch(document, POLL_MS);
+		own = pgraft_source_own_position(document);
+		if (own > seen)
 			moved_at = pgraft_monotonic_ms();
-		seen = pgraft_source_own_position(document);
+		seen = Max(seen, own);
 	}
+	return seen;
 }
 
-/* Sleeps briefly.  Raises ERROR if this server no longer follows the source in the document's epoch. */
+/* Sleeps.  Raises ERROR if this server is no longer the relay of the document's epoch, or needs a repair. */
 static void
-pause_in_epoch(const PgraftHaDocument *document)
+pause_in_epoch(const PgraftHaDocument *document, long milliseconds)
 {
 	PgraftHaDocument *now = pgraft_copy_document();
 
 	if (now->epoch != document->epoch || now->relay != document->relay ||
-		pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) != document->epoch)
+		pgraft_ha_known_member(now, now->relay)->state >= PGRAFT_HA_MEMBER_REWIND)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("this server does not follow the newest timeline of the source"),
 				 errhint("Retry when \"pgraftctl status\" shows that it does.")));
 	pfree(now);
-	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS, pgraft_wait_event());
+	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, milliseconds,
+					 pgraft_wait_event());
 	ResetLatch(MyLatch);
 	CHECK_FOR_INTERRUPTS();
 }
@@ -174,8 +225,12 @@ static void
 refuse_promotion(PgraftSourceObstacle obstacle, const Answers *answers, int culprit)
 {
 	const char *host = culprit >= 0 ? name_of(&answers->hosts[culprit]) : NULL;
+	const PgraftSourceLink *link = &answers->links[Max(culprit, 0)];
 	const char *reason = obstacle == PGRAFT_SOURCE_WRITES ? psprintf("%s of the source is still a primary", host) :
 		obstacle == PGRAFT_SOURCE_AHEAD ? psprintf("%s of the source has WAL that this cluster lacks", host) :
+		obstacle == PGRAFT_SOURCE_UNLISTED ?
+		psprintf("%s of the source streams from host \"%s\", port %u, which is neither listed nor a member", host, link->sender_host, link->sender_port) :
+		obstacle == PGRAFT_SOURCE_NOT_DEMOTED ? "no host of the source streams from this cluster, so it may get a primary again" :
 		obstacle == PGRAFT_SOURCE_HAD_MORE ? "the source had WAL that none of its hosts has now" :
 		host != NULL ? psprintf("%s of the source does not answer, and may be a primary", host) :
 		"an archive does not tell whether the source still writes";
@@ -183,11 +238,11 @@ refuse_promotion(PgraftSourceObstacle obstacle, const Answers *answers, int culp
 	ereport(ERROR,
 			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 			 errmsg("cannot promote the cluster: %s", reason),
-			 host != NULL && answers->links[culprit].error[0] != '\0' ?
-			 errdetail_internal("%s", answers->links[culprit].error) : 0,
-			 errhint("%s", obstacle == PGRAFT_SOURCE_WRITES ?
-					 "Make the source a standby first, for example with \"patronictl demote-cluster\"." :
+			 host != NULL && link->error[0] != '\0' ? errdetail_internal("%s", link->error) : 0,
+			 errhint("%s", obstacle == PGRAFT_SOURCE_WRITES || obstacle == PGRAFT_SOURCE_NOT_DEMOTED ?
+					 "Make the source a standby of this cluster first, for example with \"patronictl demote-cluster\"." :
 					 obstacle == PGRAFT_SOURCE_AHEAD ? "Wait until the relay has that WAL, and retry." :
+					 obstacle == PGRAFT_SOURCE_UNLISTED ? "List all hosts of the source with \"pgraftctl demote --source\".  Point the source at a member's own address." :
 					 "Make sure that the source is stopped.  Then use \"pgraftctl promote --allow-data-loss\", or pgraft_promote(true).")));
 }
 
@@ -216,6 +271,7 @@ pgraft_sql_demote(PG_FUNCTION_ARGS)
 	command.as.source.serial = document->switchover_serial;
 	strlcpy(command.as.source.conninfo, source, sizeof(command.as.source.conninfo));
 	pgraft_propose_ha_command(document, &command);
+	warn_of_slots(document, source);
 	PG_RETURN_BOOL(document->phase != PGRAFT_HA_FOLLOWING);
 }
 
@@ -232,7 +288,12 @@ check_new_source(const PgraftHaDocument *document, const Answers *answers)
 	for (int i = 0; i < answers->n; i++)
 	{
 		const PgraftSourceHost *host = &answers->hosts[i];
+		uint32		member = member_at(document, host->host, host->port);
 
+		if (member != 0)
+			ereport(ERROR,
+					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+					 errmsg("%s is member %u of this cluster", name_of(host), member)));
 		if (host->system_identifier == 0)
 			continue;
 		is_answered = true;
@@ -252,11 +313,6 @@ check_new_source(const PgraftHaDocument *document, const Answers *answers)
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("%s has paused its replay", name_of(host)),
 					 errhint("Its server log says whether it needs a higher setting, such as \"max_worker_processes\".")));
-		for (int j = 0; j < document->n_members; j++)
-			if (document->members[j].port == host->port && strcmp(document->members[j].host, host->host) == 0)
-				ereport(ERROR,
-						(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-						 errmsg("%s is member %u of this cluster", name_of(host), document->members[j].id)));
 	}
 	if (!is_answered)
 		ereport(ERROR,
@@ -277,7 +333,23 @@ pgraft_sql_forget_source(PG_FUNCTION_ARGS)
 		PG_RETURN_BOOL(false);
 	command.as.source.serial = document->switchover_serial;
 	pgraft_propose_ha_command(document, &command);
+	warn_of_slots(document, "");
 	PG_RETURN_BOOL(true);
+}
+
+/* Warns of each silent host that the new source lacks.  "pgraft source" drops the slot on the others. */
+static void
+warn_of_slots(const PgraftHaDocument *document, const char *source)
+{
+	Answers    *answers = poll_hosts(document->source);
+
+	for (int i = 0; i < answers->n; i++)
+		if (answers->hosts[i].system_identifier == 0 &&
+			!pgraft_source_has_host(source, answers->hosts[i].host, answers->hosts[i].port))
+			ereport(WARNING,
+					(errmsg("%s does not answer, and may keep WAL for this cluster", name_of(&answers->hosts[i])),
+					 errhint("If that server starts again, run \"SELECT pg_drop_replication_slot('%s')\" there.",
+							 pgraft_source_slot(pgraft_cluster_id))));
 }
 
 /* Positions on different timelines cannot be compared, so the lag is then unknown. */
@@ -315,6 +387,7 @@ pgraft_sql_stat_source(PG_FUNCTION_ARGS)
 		pgraft_row_lsn(&row, is_known ? answers->links[i].slot_lsn : InvalidXLogRecPtr);
 		pgraft_row_string(&row, is_known ? "" : host->system_identifier != 0 ? "it has another system identifier" :
 						  answers->links[i].error);
+		pgraft_row_string(&row, document->source);
 		pgraft_row_store(&row, fcinfo);
 	}
 	return (Datum) 0;

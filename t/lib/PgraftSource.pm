@@ -48,12 +48,12 @@ sub plain_standby
 	return $server;
 }
 
-# Starts a plain server as a standby of the server at a port.
+# Starts a plain server as a standby of the server at a port.  The host is not named as in address_of().
 sub let_follow
 {
 	my ($server, $upstream) = @_;
 
-	$server->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nprimary_conninfo = 'host=127.0.0.1 port=$upstream user=$user'");
+	$server->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nprimary_conninfo = 'host=localhost port=$upstream user=$user'\nwal_retrieve_retry_interval = 200ms");
 	$server->append_conf('standby.signal', '');
 	return $server->start;
 }
@@ -68,9 +68,9 @@ sub address_of
 
 sub join_member
 {
-	my ($id) = @_;
+	my ($id, @options) = @_;
 
-	return succeeds([ 'join', member_options($id), '--from', "host=$sockets port=$port{1} user=$user" ], qr/Member $id/, "join of member $id");
+	return succeeds([ 'join', member_options($id), '--from', "host=$sockets port=$port{1} user=$user @options" ], qr/Member $id/, "join of member $id");
 }
 
 # Returns the id of the relay, once it streams and differs from $former.

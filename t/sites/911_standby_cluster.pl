@@ -15,15 +15,19 @@ use PgraftSystem qw(append free_port);
 use Test::More;
 
 use constant SLOTS => "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft_cluster_%'";
+use constant NO_SLOT => '(' . SLOTS . ') = 0';
+use constant STREAMS => "EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')";
+use constant LAST_EPOCH => 'SELECT timeline, loss_accepted FROM pgraft_history ORDER BY epoch DESC LIMIT 1';
 use constant FAILURES => 'primary|relay|source|rival|standby|rewind|lag';
 
 set_up('standby');
-$cluster->expect_failovers(source => 2, operator => 2);
+$cluster->expect_failovers(source => 2, operator => 3);
 my $first = plain_primary('first');
 my $second = plain_standby('second', $first);
 my $stranger = PgraftServer->new('stranger');
 my $source = address_of($first->port, $second->port);
 my $relay = 1;
+my $third;
 
 bad_sources();
 create();
@@ -31,15 +35,34 @@ clients();
 proxy() if !PgraftPoolers::missing();
 lose_relay();
 lossy_failover();
-new_copy();
+deposed_primary();
 refusals();
-promote_and_demote();
+promote();
+demote();
 leave();
 promote_by_force();
 done_testing();
 
 sub at { my ($id, @command) = @_; return [ @command, '--yes', '-D', $data{$id} ]; }
 sub insert { my ($server, $value) = @_; return $server->safe_psql('postgres', "INSERT INTO t VALUES ('$value')"); }
+
+sub follow_hosts { my (@servers) = @_; return at(1, 'demote', '--source', address_of(map { $_->port } @servers)); }
+
+sub becomes_true
+{
+	my ($server, $condition, $name) = @_;
+	local $Test::Builder::Level = $Test::Builder::Level + 1;
+
+	return ok($server->poll_query_until('postgres', "SELECT $condition"), $name);
+}
+
+sub write_on_primary
+{
+	my ($value) = @_;
+
+	return $cluster->wait_until('the primary accepts a write',
+		sub { ($cluster->try_query($cluster->ask(1, 'SELECT pgraft_get_primary()') || 1, "INSERT INTO t VALUES ('$value')"))[0] });
+}
 
 sub bad_sources
 {
@@ -55,13 +78,17 @@ sub bad_sources
 	refused([ @init, $source, '--locale', 'C' ], 2, qr/locale.* of its source/, 'init with a source and a locale');
 	ok(!-e $data{1}, 'the refusals create no directory');
 	is($first->safe_psql('postgres', SLOTS), 0, 'the refusals create no slot');
+	refused([ @init, $source, '--with', 'false' ], 1, qr/pg_drop_replication_slot\('pgraft_cluster_pgraft'\)/, 'init that fails later names its slot');
 	return;
 }
 
 sub create
 {
 	succeeds([ 'init', member_options(1), '--source', $source ], qr/is the relay of standby cluster/, 'init with a source');
-	join_member($_) for 2, 3;
+	join_member(2);
+
+	# the source has no TLS, and the options for the cluster must not apply to it
+	join_member(3, 'sslmode=require');
 	for my $id (1 .. 3)
 	{
 		append("$data{$id}/postgresql.auto.conf", $cluster->http_conf($id));
@@ -119,6 +146,12 @@ sub lose_relay
 	$cluster->start_run($former);
 	all_have('abc', 'the former relay returns', $former);
 	unlike($cluster->said($_), qr/^pgraftctl: .*(clon|rewind|rewound)/im, "member $_ needed no repair") for 1 .. 3;
+
+	$former = $relay;
+	$cluster->query($former, $_) for 'ALTER SYSTEM SET pgraft.primary_candidate = off', 'SELECT pg_reload_conf()';
+	$relay = relay(1, $former);
+	isnt($relay, $former, 'a candidate replaces a relay that may not become the primary');
+	$cluster->query($former, $_) for 'ALTER SYSTEM RESET pgraft.primary_candidate', 'SELECT pg_reload_conf()';
 	return;
 }
 
@@ -146,13 +179,19 @@ sub lossy_failover
 	return;
 }
 
-sub new_copy
+# The source's old primary runs again, with rows that the cluster has discarded.  The new one is down.
+sub deposed_primary
 {
 	my $id = $relay % 3 + 1;
 
+	$second->stop;
+	$first->start;
+	findings_are($relay, 'source_forked', 'source_forked', 'health reports a source on an older timeline');
 	$cluster->stop_run($id, 'INT');
 	succeeds(at($id, 'rejoin', '--force'), qr/Cloning/, 'rejoin --force');
-	all_have('abcd', 'a new copy follows', $id);
+	all_have('abcd', 'a new copy does not come from the deposed primary', $id);
+	$first->stop;
+	$second->start;
 	succeeds([ 'stop', '-D', $data{$id} ], qr//, "stop of member $id");
 	$cluster->start_run($id);
 	$cluster->wait_until("member $id answers", sub { $cluster->ask($id, 'SELECT 1') });
@@ -161,42 +200,76 @@ sub new_copy
 
 sub refusals
 {
-	my $only = address_of($second->port);
-
+	$stranger->safe_psql('postgres', 'CREATE ROLE pgraft_node1 LOGIN REPLICATION');
 	refused(at(1, 'promote', '--allow-data-loss'), 1, qr/is still a primary/, 'promote while the source writes');
-	refused(at(1, 'demote', '--source', address_of($stranger->port)), 1, qr/no host of the source answers|another database/, 'demote to a stranger');
-	refused(at(1, 'demote', '--source', address_of($port{2})), 1, qr/is member 2|no host of the source answers/, 'demote to a member');
+	refused(follow_hosts($stranger), 1, qr/has another database/, 'demote to a stranger');
+	refused(at(1, 'demote', '--source', address_of($port{2})), 1, qr/is member 2/, 'demote to a member');
 	refused(at(1, 'demote'), 2, qr/--source is required/, 'demote without a source');
 	refused(at(1, 'switchover'), 1, qr/standby cluster|no primary/, 'switchover');
+
+	$third = plain_standby('third', $second);
+	becomes_true($third, STREAMS, 'the source has a new standby');
+	refused(follow_hosts($third), 0, qr/port ${\ $first->port} does not answer.*pg_drop_replication_slot/s, 'a silent host is taken off the list');
+	becomes_true($second, NO_SLOT, 'the slot is dropped on a host that is taken off the list');
+	refused(at(1, 'promote', '--allow-data-loss'), 1, qr/port ${\ $second->port}, which is neither listed nor a member/, 'promote while an unlisted primary writes');
+
+	succeeds(follow_hosts($first, $second, $third), qr/follows these hosts now/, 'all hosts are listed');
 	$second->stop;
 	let_follow($second, free_port());
 	refused(at(1, 'promote'), 1, qr/does not answer, and may be a primary/, 'promote while a host is silent');
-	succeeds(at(1, 'demote', '--source', $only), qr/follows these hosts now/, 'the silent host is taken off the list');
+	succeeds(follow_hosts($second, $third), qr/follows these hosts now/, 'only standbys are listed');
+	refused(at(1, 'promote'), 1, qr/no host of the source streams from this cluster/, 'promote while the source may be failing over');
 	return;
 }
 
-sub promote_and_demote
+# The new list makes the relay reconnect just before the promotion.
+sub promote
 {
-	succeeds(at(2, 'promote-cluster'), qr/Member \d is the primary/, 'promote after the source has stopped writing');
-	my $primary = $cluster->query(2, 'SELECT pgraft_get_primary()');
-
-	$cluster->wait_until('the primary accepts a write', sub { ($cluster->try_query($primary, "INSERT INTO t VALUES ('e')"))[0] });
-	all_have('abcde', 'the promoted cluster has every row');
-	ok($second->poll_query_until('postgres', 'SELECT (' . SLOTS . ') = 0'), 'the slot on the former source is dropped');
-	succeeds(at(2, 'promote'), qr/Nothing to do/, 'a second promote');
-	refused(at(2, 'demote', '--source', address_of($second->port)), 1, qr/not a standby on this cluster's timeline/, 'demote to a source that does not follow');
-
 	$second->stop;
-	let_follow($second, $port{$primary});
-	$second->poll_query_until('postgres', 'SELECT pg_is_wal_replay_paused()');
-	refused(at(2, 'demote', '--source', address_of($second->port)), 1, qr/has paused its replay/, 'demote to a source with too few workers');
-	$second->append_conf('postgresql.conf', 'max_worker_processes = 16');
-	$second->restart;
-	ok($second->poll_query_until('postgres', "SELECT count(*) = 5 FROM t"), 'the former source follows without a copy');
-	succeeds(at(2, 'demote-cluster', '--source', address_of($second->port)), qr/can be promoted/, 'demote');
+	let_follow($second, $port{2});
+	becomes_true($second, STREAMS, 'the source streams from a member');
+	succeeds(follow_hosts($third, $second), qr/follows these hosts now/, 'the list changes');
+	succeeds(at(2, 'promote-cluster'), qr/Member \d is the primary/, 'promote after the source has stepped down');
+	write_on_primary('e');
+	all_have('abcde', 'the promoted cluster has every row');
+	is($cluster->query(1, LAST_EPOCH), '35|f', 'the promotion skips timelines, and accepts no loss');
+	becomes_true($second, NO_SLOT, 'the slot on the former source is dropped');
+	succeeds(at(2, 'promote'), qr/Nothing to do/, 'a second promote');
+	return;
+}
+
+sub demote
+{
+	my ($ready, $behind) = map { '127.0.0.1:' . $_->port } $second, $third;
+
+	$first->start;
+	refused(follow_hosts($first), 1, qr/not a standby on this cluster's timeline/, 'demote to a source that does not follow');
+	$first->stop;
+	becomes_true($second, 'pg_is_wal_replay_paused()', 'a source with too few workers pauses');
+	refused(follow_hosts($second), 1, qr/has paused its replay/, 'demote to a source with too few workers');
+	for my $server ($second, $third)
+	{
+		$server->append_conf('postgresql.conf', 'max_worker_processes = 16');
+		$server->restart;
+		becomes_true($server, 'count(*) = 5 FROM t', 'the former source follows without a copy');
+	}
+
+	$third->stop;
+	let_follow($third, free_port());
+	refused([ @{ follow_hosts($second, $third) }, '--timeout', 2 ], 1, qr/may lack some of its WAL: .*\Q$behind\E/, 'demote while one host is behind');
+	$third->stop;
+	succeeds(follow_hosts($second), qr/follows these hosts now/, 'that host is taken off the list');
+	relay(1);
+	becomes_true($second, STREAMS, 'the source still streams from a member');
+	succeeds(at(2, 'promote'), qr/Member \d is the primary/, 'promote undoes the demotion');
+	write_on_primary('f');
+	all_have('abcdef', 'the members follow their primary again');
+	becomes_true($second, 'count(*) = 6 FROM t', 'the former source follows again');
+
+	succeeds(at(2, 'demote-cluster', '--source', address_of($second->port, $third->port)), qr/can be promoted: \Q$ready\E\nDo not promote.*: \Q$behind\E\n/, 'demote');
 	$second->promote;
-	insert($second, 'f');
-	all_have('abcdef', 'the cluster follows the source again');
+	insert($second, 'g');
+	all_have('abcdefg', 'the cluster follows the source again');
 	return;
 }
 
@@ -211,17 +284,19 @@ sub leave
 	return;
 }
 
+# The source and the majority are lost.
 sub promote_by_force
 {
-	relay(1);
 	$second->stop;
+	$cluster->stop_run(2, 'INT');
+	succeeds(at(1, 'recover'), qr/still a standby cluster.*promote/, 'recover');
+	relay(1);
 	refused(at(1, 'promote'), 1, qr/--allow-data-loss/, 'promote while no host answers');
 	succeeds(at(1, 'promote', '--allow-data-loss'), qr/Member \d is the primary/, 'promote by force');
-	my $primary = $cluster->query(1, 'SELECT pgraft_get_primary()');
-
+	is($cluster->query(1, LAST_EPOCH), '102|t', 'the forced promotion skips timelines, and accepts a loss');
 	$second->start;
-	findings_are($primary, 'rival', 'rival', 'health reports a source that writes again');
-	succeeds(at(1, 'promote', '--forget-source'), qr/no longer watches/, 'forget the source');
-	findings_are($primary, 'rival', '', 'the finding ends');
+	findings_are(1, 'rival', 'rival', 'health reports a source that writes again');
+	refused(at(1, 'promote', '--forget-source'), 0, qr/port ${\ $third->port} does not answer.*pg_drop_replication_slot/s, 'forget a source with a silent host');
+	findings_are(1, 'rival', '', 'the finding ends');
 	return;
 }

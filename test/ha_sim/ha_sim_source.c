@@ -131,6 +131,12 @@ poll_hosts(const World *world, PgraftSourceHost *answers)
 		answers[i].is_primary = !hosts[i].postgres.in_recovery;
 		answers[i].timeline = timeline_of(world, &hosts[i]);
 		answers[i].lsn = hosts[i].data.wal.lsn;
+
+		/*
+		 * the worst case: each standby claims that the source has stepped
+		 * down
+		 */
+		answers[i].upstream = answers[i].is_primary ? PGRAFT_UPSTREAM_NONE : PGRAFT_UPSTREAM_MEMBER;
 	}
 }
 

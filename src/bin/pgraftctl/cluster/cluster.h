@@ -430,7 +430,7 @@ typedef struct CtlSource
 	uint64		confirmed;		/* newest epoch whose WAL the member to be
 								 * filled has confirmed; 0 = not known */
 	bool		is_relay;		/* of a standby cluster, and no primary */
-	bool		is_outside;		/* a host of a standby cluster's source */
+	bool		is_source_host; /* a host of a standby cluster's source */
 	bool		deposed;		/* it lost its role during the copy */
 	bool		busy;			/* it had no free connection for a repair */
 	char	   *losses;			/* epochs that discarded transactions */
@@ -532,6 +532,12 @@ extern void ctl_drop_objects(PGconn *connection, const char *endpoint, bool with
 
 /* Creates a member's login role, or gives it a new password.  Returns false after an error. */
 extern bool ctl_make_role(PGconn *connection, const char *data_directory, const char *name);
+
+/*
+ * Lets the members of a standby cluster see from where the hosts of its source stream.  Returns false after
+ * an error message.
+ */
+extern bool ctl_grant_statistics(PGconn *primary);
 
 /*
  * Prints an error, and the SQL with which a superuser creates a member's login role on the source of a

@@ -31,6 +31,8 @@
 	" pg_catalog.pg_stat_file(text, boolean), pg_catalog.pg_read_binary_file(text)," \
 	" pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean) TO pgraft_replication"
 
+#define GRANT_STATISTICS "GRANT pg_read_all_stats TO pgraft_replication"
+
 /* Statements that drop a role, with what was granted to it in this database. */
 #define DROP_ROLES(names) \
 	"SELECT pg_catalog.format('DROP OWNED BY %1$I; DROP ROLE %1$I', rolname) FROM pg_catalog.pg_roles" \
@@ -154,6 +156,16 @@ ctl_make_role(PGconn *connection, const char *data_directory, const char *name)
 	return code == CTL_OK && ctl_write_passfile(data_directory, role, password);
 }
 
+bool
+ctl_grant_statistics(PGconn *primary)
+{
+	int			code;
+
+	PQclear(ctl_query(primary, "DO $$ BEGIN IF NOT pg_has_role(to_regrole('pgraft_replication'), 'pg_read_all_stats', 'USAGE')"
+					  " THEN " GRANT_STATISTICS "; END IF; END $$", 0, NULL, &code));
+	return code == CTL_OK;
+}
+
 /* A retry keeps the password, because the SQL of an earlier call may be on its way. */
 bool
 ctl_request_objects(PGconn *connection, const char *data_directory, const char *name, bool shared)
@@ -174,6 +186,8 @@ ctl_request_objects(PGconn *connection, const char *data_directory, const char *
 		return false;
 	for (size_t i = 0; shared && i < lengthof(preparation); i++)
 		printf("%s;\n", preparation[i]);
+	if (shared)
+		printf(GRANT_STATISTICS ";\n");
 	ctl_progress("CREATE ROLE \"%s\" LOGIN REPLICATION IN ROLE pgraft_replication PASSWORD '%s';\n", role, encrypted);
 	pg_log_error("this member cannot log in as \"%s\", and the command has no superuser on a primary of the source", role);
 	pg_log_error_hint("Run the SQL above in the database \"postgres\" of the source, and retry the command when the change has arrived.  \"pg_hba.conf\" there must admit the role, also for replication.");

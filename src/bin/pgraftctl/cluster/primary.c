@@ -197,7 +197,7 @@ ctl_confirm_primary(const CtlSource *source)
 	int64		busy_end = ctl_now_ms() + BUSY_SECONDS * 1000;
 	CtlWait		wait = {0};
 
-	if (source->is_relay || source->is_outside)
+	if (source->is_relay || source->is_source_host)
 		return true;
 	for (;;)
 	{

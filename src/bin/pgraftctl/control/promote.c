@@ -21,6 +21,8 @@
 
 static int	run_promote(CtlOptions *options);
 static int	run_demote(CtlOptions *options);
+static PGconn *connect_to_root(const CtlOptions *options, PGconn *connection);
+static int	await_source(const CtlOptions *options, PGconn *connection, const char *epoch);
 static char *await_value(PGconn *connection, const char *sql, int seconds);
 
 static bool allow_data_loss = false;
@@ -28,7 +30,7 @@ static bool forget_source = false;
 
 static const CtlOption loss_option = {
 	.name = "allow-data-loss",
-	.text = "promote although a host of the source does not answer, or the source is an archive",
+	.text = "promote without proof that the source has stopped writing",
 	.kind = CTL_VALUE_FLAG, .variable = &allow_data_loss
 };
 
@@ -51,7 +53,7 @@ const CtlCommand ctl_cmd_promote = {
 	.arguments = "[CLUSTER]",
 	.summary = "turn a standby cluster into an ordinary cluster",
 	.details = "Stops following the source, and chooses a primary.  The command refuses while a host of the source is a "
-	"primary, or has WAL that the cluster lacks.  pgraft cannot stop the source, so make sure that it is stopped "
+	"primary, streams from an unknown server, or has WAL that the cluster lacks.  First make the source a standby of this cluster.  pgraft cannot stop the source, so make sure that it is stopped "
 	"before you use `--allow-data-loss`.\n"
 	"As in `patronictl`, the command is also called `promote-cluster`, and accepts the name of the cluster.",
 	.example = "promote -h db1",
@@ -68,7 +70,7 @@ const CtlCommand ctl_cmd_demote = {
 	.arguments = "[CLUSTER]",
 	.summary = "turn the cluster into a standby cluster",
 	.details = "Stops the primary as a switchover does, and lets the cluster follow a source.  The source must be a "
-	"standby of this cluster.  The command returns when it has all WAL, and you can then promote it.  In a standby "
+	"standby of this cluster.  The command returns when its hosts have all WAL, and names those that you can promote.  In a standby "
 	"cluster, the command changes the hosts of the source.\n"
 	"As in `patronictl`, the command is also called `demote-cluster`, and accepts the name of the cluster.",
 	.example = "demote -h db1 --source host=old1,old2,old3",
@@ -82,7 +84,6 @@ run_promote(CtlOptions *options)
 {
 	PGconn	   *connection = ctl_connect_to_cluster(options);
 	const char *allows = allow_data_loss ? "true" : "false";
-	CtlSource	relay;
 	char	   *primary;
 
 	if (forget_source)
@@ -100,13 +101,7 @@ run_promote(CtlOptions *options)
 	ctl_confirm_change(options, connection, NULL, allow_data_loss ?
 					   "This promotes {cluster}.  Transactions that only its source has will be lost.  Continue?" :
 					   "This promotes {cluster}, which then no longer follows its source.  Continue?");
-	ctl_exit_unless(ctl_find_primary(ctl_endpoint_of(connection), ctl_login_of(connection),
-									 options->timeout_seconds,
-									 0, NULL, &relay));
-	connection = ctl_connect_to_extension(psprintf("%s %s", relay.login, relay.address));
-	ctl_forget_source(&relay);
-	ctl_exit_unless(connection != NULL);
-	ctl_close_at_exit(connection);
+	connection = connect_to_root(options, connection);
 	ctl_allow_statements(options->timeout_seconds);
 	PQclear(ctl_query(connection, "SELECT pgraft_promote($1::bool)", 1, &allows, CTL_OR_EXIT));
 	primary = await_value(connection, "SELECT pgraft_get_primary()", options->timeout_seconds);
@@ -124,11 +119,15 @@ run_demote(CtlOptions *options)
 {
 	PGconn	   *connection;
 	char	   *phase;
+	char	   *epoch;
 
 	if (options->source == NULL)
 		return ctl_wrong_usage("option --source is required: name all hosts of the source");
 	connection = ctl_connect_to_cluster(options);
 	ctl_confirm_change(options, connection, NULL, "This lets {cluster} follow that source.  It will accept no writes.  Continue?");
+	epoch = ctl_value(ctl_read(connection, "SELECT epoch FROM pg_stat_pgraft_ha WHERE phase <> 'following'", 0, NULL, CTL_OR_EXIT));
+	if (epoch != NULL)
+		ctl_exit_unless(ctl_grant_statistics(connect_to_root(options, connection)));
 	if (ctl_value_or_empty(ctl_query(connection, "SELECT pgraft_demote($1)", 1, &options->source, CTL_OR_EXIT))[0] == 'f')
 	{
 		printf("The cluster follows these hosts now.\n");
@@ -142,16 +141,50 @@ run_demote(CtlOptions *options)
 		pg_log_error_hint("The server log of the primary says why its switchover was aborted.");
 		return phase == NULL ? CTL_UNKNOWN : CTL_FAILED;
 	}
-	if (await_value(connection, "SELECT 1 FROM pg_stat_pgraft_source s, pg_stat_pgraft_ha h WHERE s.lsn >= h.recorded_lsn",
-					options->timeout_seconds) == NULL)
+	return await_source(options, connection, epoch != NULL ? epoch : "0");
+}
+
+/* Returns a session on the primary, or on the relay of a standby cluster.  Exits if there is none. */
+static PGconn *
+connect_to_root(const CtlOptions *options, PGconn *connection)
+{
+	CtlSource	root;
+
+	ctl_exit_unless(ctl_find_primary(ctl_endpoint_of(connection), ctl_login_of(connection),
+									 options->timeout_seconds, 0, NULL, &root));
+	connection = ctl_connect_to_extension(psprintf("%s %s", root.login, root.address));
+	ctl_forget_source(&root);
+	ctl_exit_unless(connection != NULL);
+	ctl_close_at_exit(connection);
+	return connection;
+}
+
+/*
+ * Waits until each host that answers has all WAL of the epoch, and names the hosts that may be promoted.
+ * Returns the exit code.  A host that was promoted too early begins another epoch.
+ */
+static int
+await_source(const CtlOptions *options, PGconn *connection, const char *epoch)
+{
+	char	   *hosts = psprintf("FROM (SELECT s.host || ':' || s.port AS name, h.epoch = y.epoch AND s.timeline = y.timeline AND"
+								 " s.lsn >= h.recorded_lsn AS has_all FROM pgraft_history y, pg_stat_pgraft_source s, pg_stat_pgraft_ha h"
+								 " WHERE y.epoch = %s) hosts", epoch);
+	char	   *outcome = await_value(connection, psprintf("SELECT 'These hosts of the source have all of its WAL, and can be promoted: ' ||"
+														   " string_agg(name, ', ') FILTER (WHERE has_all) || coalesce(E'\\nDo not promote these, which do not answer: ' ||"
+														   " string_agg(name, ', ') FILTER (WHERE has_all IS NULL), '') %s HAVING bool_and(has_all)", hosts),
+									  options->timeout_seconds);
+
+	if (outcome != NULL)
 	{
-		pg_log_error("the cluster is a standby cluster, but no host of the source has all of its WAL yet");
-		pg_log_error_hint("Do not promote the source before it has caught up.  \"%s\" lets this cluster write again.",
-						  ctl_command(options, "promote"));
-		return CTL_FAILED;
+		printf("The cluster is a standby cluster.\n%s\n", outcome);
+		return CTL_OK;
 	}
-	printf("The cluster is a standby cluster.  The source has all of its WAL, and can be promoted.\n");
-	return CTL_OK;
+	pg_log_error("the cluster is a standby cluster, but these hosts of the source may lack some of its WAL: %s",
+				 ctl_value_or_empty(ctl_try_query(connection, psprintf("SELECT string_agg(name, ', ') %s WHERE has_all IS NOT TRUE", hosts),
+												  0, NULL, CTL_LONG_SECONDS)));
+	pg_log_error_hint("Do not promote a host before it has caught up.  \"%s\" lets this cluster write again.",
+					  ctl_command(options, "promote"));
+	return CTL_FAILED;
 }
 
 /* Repeats a query, also in new sessions, until it has a value.  Returns NULL after so many seconds. */

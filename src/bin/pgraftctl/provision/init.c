@@ -220,7 +220,7 @@ init_member(CtlOptions *options, const NewDatabase *database)
 	if (!ctl_check_new_name(options->data_directory, name) ||
 		!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
 		!ctl_check_host(options, name) || !check_earlier_attempts(options, name, &past) ||
-		(!past.is_complete && options->source != NULL && !ctl_check_outside(options, name, &past)) ||
+		(!past.is_complete && options->source != NULL && !ctl_check_source_hosts(options, name, &past)) ||
 		(!past.is_complete && !prepare(options, database, name, &past)))
 		return CTL_FAILED;
 	ctl_exit_unless(ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds));

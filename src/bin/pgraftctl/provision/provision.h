@@ -299,7 +299,7 @@ extern bool ctl_can_replace(const char *path);
 /* ---- standby_cluster.c ---- */
 
 /* Checks the source of "init --source", and changes nothing.  Returns false after an error message. */
-extern bool ctl_check_outside(const CtlOptions *options, const char *name, const CtlPast *past);
+extern bool ctl_check_source_hosts(const CtlOptions *options, const char *name, const CtlPast *past);
 
 /* Then prepares the source, and fills the data directory from it.  Returns false after an error message. */
 extern bool ctl_prepare_standby_cluster(const CtlOptions *options, const char *name, const CtlPast *past);

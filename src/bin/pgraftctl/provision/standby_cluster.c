@@ -25,7 +25,7 @@
 #include "pgraft/claim.h"
 #include "pgraft/copy.h"
 
-#include "cluster/outside.h"
+#include "cluster/source_hosts.h"
 #include "conf/conf.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
@@ -34,44 +34,46 @@
 static bool check_hosts(void);
 static bool check_database(const char *directory);
 static bool prepare_source(const CtlOptions *options, const char *name);
+static void warn_of_slot(void);
 static bool can_log_in(const char *conninfo, bool explains);
 static bool fill(const CtlOptions *options, const char *name, const CtlPast *past);
 static bool take_over_configuration(const char *directory);
 
 /* The source of "init", its login as the user gave it, and the host that is copied. */
-static CtlOutside outside;
+static CtlSourceHosts list;
 static const char *login;
 static int	chosen = -1;
+static bool leaves_slot = false;
 
 bool
-ctl_check_outside(const CtlOptions *options, const char *name, const CtlPast *past)
+ctl_check_source_hosts(const CtlOptions *options, const char *name, const CtlPast *past)
 {
 	const char *slot = pgraft_source_slot(options->cluster_id);
 	const char *why;
 
-	outside.cluster = options->cluster_id;
-	outside.source = PGRAFT_HA_ARCHIVE_SOURCE;
+	list.cluster = options->cluster_id;
+	list.source = PGRAFT_HA_ARCHIVE_SOURCE;
 	if (strcmp(options->source, PGRAFT_HA_ARCHIVE_SOURCE) == 0)
 		return options->with != NULL || ctl_has_data(options->data_directory) ||
 			ctl_fail("an archive as the source needs --with, or a restored backup in \"%s\"", options->data_directory);
-	outside.source = pgraft_source_normalize(options->source, &why);
-	if (outside.source == NULL)
+	list.source = pgraft_source_normalize(options->source, &why);
+	if (list.source == NULL)
 		return ctl_fail("invalid source: %s", why);
 	login = ctl_login(PQconninfoParse(options->source, NULL), true);
 	if (options->password != NULL)
 		login = ctl_with_option(login, "password", options->password);
-	ctl_query_outside(&outside, login);
+	ctl_query_source_hosts(&list, login);
 	if (!check_hosts() || !check_database(options->data_directory))
 		return false;
 	if (!past->unfinished &&
-		ctl_value(ctl_try_query(outside.connections[chosen], "SELECT 1 FROM pg_replication_slots WHERE slot_name = $1",
+		ctl_value(ctl_try_query(list.connections[chosen], "SELECT 1 FROM pg_replication_slots WHERE slot_name = $1",
 								1, &slot, CTL_ANSWER_SECONDS)) != NULL)
 	{
 		pg_log_error("the source has the replication slot \"%s\" of another standby cluster", slot);
 		pg_log_error_hint("Choose another --cluster-id, or drop the slot if that cluster is gone.");
 		return false;
 	}
-	return ctl_check_role_name(outside.connections[chosen], options->data_directory, name);
+	return ctl_check_role_name(list.connections[chosen], options->data_directory, name);
 }
 
 /*
@@ -83,25 +85,25 @@ check_hosts(void)
 {
 	int			first = -1;
 
-	for (int i = 0; i < outside.n; i++)
+	for (int i = 0; i < list.n; i++)
 	{
-		const PgraftSourceHost *host = &outside.hosts[i];
+		const PgraftSourceHost *host = &list.hosts[i];
 
 		if (host->system_identifier == 0)
 			pg_log_warning("could not query host \"%s\", port %u of the source: %s", host->host, host->port,
-						   ctl_reason(outside.connections[i]));
-		else if (PQserverVersion(outside.connections[i]) / 10000 != PG_VERSION_NUM / 10000)
+						   ctl_reason(list.connections[i]));
+		else if (PQserverVersion(list.connections[i]) / 10000 != PG_VERSION_NUM / 10000)
 			return ctl_fail("the source runs PostgreSQL %d, and this server PostgreSQL " PG_MAJORVERSION,
-							PQserverVersion(outside.connections[i]) / 10000);
+							PQserverVersion(list.connections[i]) / 10000);
 		else if (first < 0)
 			first = i;
-		else if (host->system_identifier != outside.hosts[first].system_identifier)
+		else if (host->system_identifier != list.hosts[first].system_identifier)
 			return ctl_fail("host \"%s\", port %u of the source has another system identifier than host \"%s\", port %u",
-							host->host, host->port, outside.hosts[first].host, outside.hosts[first].port);
+							host->host, host->port, list.hosts[first].host, list.hosts[first].port);
 	}
 	if (first < 0)
 		return ctl_fail("no host of the source answers");
-	chosen = ctl_choose_outside(&outside, outside.hosts[first].system_identifier);
+	chosen = ctl_choose_source_host(&list, list.hosts[first].system_identifier);
 	return true;
 }
 
@@ -112,11 +114,11 @@ check_database(const char *directory)
 	ControlFileData control;
 
 	if (chosen < 0 || ctl_read_control(directory, &control) != CTL_CONTROL_GOOD ||
-		control.system_identifier == outside.hosts[chosen].system_identifier)
+		control.system_identifier == list.hosts[chosen].system_identifier)
 		return true;
 	pg_log_error("the database in \"%s\" is not a copy of the source", directory);
 	pg_log_error_detail("Its system identifier is " UINT64_FORMAT ", and the source's is " UINT64_FORMAT ".",
-						control.system_identifier, outside.hosts[chosen].system_identifier);
+						control.system_identifier, list.hosts[chosen].system_identifier);
 	return false;
 }
 
@@ -136,7 +138,7 @@ ctl_prepare_standby_cluster(const CtlOptions *options, const char *name, const C
 		return false;
 	}
 	return past->node_id != 0 ||
-		(ctl_write_file(psprintf("%s/" PGRAFT_FIRST_SOURCE_FILE, directory), outside.source, 0600) &&
+		(ctl_write_file(psprintf("%s/" PGRAFT_FIRST_SOURCE_FILE, directory), list.source, 0600) &&
 		 ctl_write_file(ctl_paths(directory)->member_marker,
 						psprintf(PGRAFT_FOUNDS_LINE, options->node_id, options->cluster_id), 0600));
 }
@@ -147,27 +149,40 @@ prepare_source(const CtlOptions *options, const char *name)
 {
 	const char *directory = options->data_directory;
 	const char *slot = pgraft_source_slot(options->cluster_id);
-	char	   *own = ctl_outside_conninfo(&outside, chosen, ctl_member_conninfo(options, name));
-	PGconn	   *connection = outside.connections[chosen];
+	char	   *own = ctl_source_host_conninfo(&list, chosen, ctl_member_conninfo(options, name));
+	PGconn	   *connection = list.connections[chosen];
 
 	if (!ctl_is_writable(connection))
 	{
 		if (!ctl_has_role(directory, name) || !can_log_in(own, false))
 			return ctl_request_objects(connection, directory, name, true);
 	}
-	else if (!ctl_make_objects(connection, ctl_outside_conninfo(&outside, chosen, login), directory, name))
+	else if (!ctl_make_objects(connection, ctl_source_host_conninfo(&list, chosen, login), directory, name) ||
+			 !ctl_grant_statistics(connection))
 		return false;
 	if (!can_log_in(own, true))
 		return false;
-	ctl_query_outside(&outside, ctl_member_conninfo(options, name));
-	for (int i = 0; i < outside.n; i++)
-		PQclear(ctl_try_query(outside.connections[i], "SELECT pg_create_physical_replication_slot($1, true)"
+	ctl_query_source_hosts(&list, ctl_member_conninfo(options, name));
+	for (int i = 0; i < list.n; i++)
+		PQclear(ctl_try_query(list.connections[i], "SELECT pg_create_physical_replication_slot($1, true)"
 							  " WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1)", 1, &slot,
 							  CTL_ANSWER_SECONDS));
 	ctl_progress("The source keeps WAL for this cluster in the slot \"%s\".  If Patroni manages it, run\n"
 				 "\"patronictl edit-config\", and add this entry to the list ignore_slots:\n"
 				 "  - {name: %s, type: physical}\n", slot, slot);
+	leaves_slot = atexit(warn_of_slot) == 0;
 	return true;
+}
+
+/* Runs at exit.  The slot stays after a failure, because a retry may need its WAL. */
+static void
+warn_of_slot(void)
+{
+	if (!leaves_slot)
+		return;
+	pg_log_warning("the source keeps WAL for this cluster, which is not complete");
+	pg_log_warning_hint("Unless you retry the command, run \"SELECT pg_drop_replication_slot('%s')\" on each host of the source.",
+						pgraft_source_slot(list.cluster));
 }
 
 /*
@@ -190,7 +205,7 @@ can_log_in(const char *conninfo, bool explains)
 	{
 		pg_log_error("this member cannot log in to the source: %s", ctl_reason(connection));
 		pg_log_error_hint("Add this line to \"pg_hba.conf\" on each host of the source, with the network of this cluster, and retry the command:\n"
-						  "  host replication,%s +pgraft_replication NETWORK scram-sha-256", PQdb(connection));
+						  "  host replication,postgres +pgraft_replication NETWORK scram-sha-256");
 	}
 	PQfinish(connection);
 	return can;
@@ -209,7 +224,7 @@ fill(const CtlOptions *options, const char *name, const CtlPast *past)
 	if (!ctl_has_data(directory))
 	{
 		if (chosen >= 0)
-			ctl_take_outside(&outside, chosen, ctl_member_conninfo(options, name), &source);
+			ctl_take_source_host(&list, chosen, ctl_member_conninfo(options, name), &source);
 		ctl_progress(options->with != NULL ? "Restoring a backup ...\n" : "Cloning %s ...\n", source.address);
 		if (!ctl_make_directory(directory, pg_dir_create_mode) ||
 			(options->with != NULL ? !ctl_run_restore(options, source.conninfo) :
@@ -218,7 +233,7 @@ fill(const CtlOptions *options, const char *name, const CtlPast *past)
 		if (options->with != NULL && !ctl_end_restore(directory, check_database(directory)))
 			return false;
 	}
-	ctl_close_outside(&outside);
+	ctl_close_source_hosts(&list);
 	return chmod(directory, PG_DIR_MODE_OWNER) == 0 &&
 		(past->node_id != 0 || take_over_configuration(directory));
 }
@@ -280,6 +295,7 @@ ctl_wait_until_relay(const CtlOptions *options, const char *name)
 		}
 		ctl_pause(CTL_POLL_MS);
 	}
+	leaves_slot = false;
 	conninfo = psprintf("%s host=localhost port=%d dbname=postgres", ctl_member_conninfo(options, name), options->postgres_port);
 	for (end = ctl_deadline(CTL_LONG_SECONDS);
 		 chosen < 0 && ctl_has_role(directory, name) && ctl_now_ms() < end && !ctl_end_requested;)

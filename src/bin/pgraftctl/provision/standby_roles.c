@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/source_address.h"
+
 #include "provision/provision.h"
 
 bool
@@ -46,11 +48,12 @@ bool
 ctl_make_standby_role(const CtlJoin *join, PGconn *relay)
 {
 	const CtlOptions *options = join->options;
-	PGresult   *row = ctl_try_query(relay, "SELECT host, port FROM pgraft_stat_source() WHERE role = 'primary'"
+	PGresult   *row = ctl_try_query(relay, "SELECT source, host, port FROM pgraft_stat_source() WHERE role = 'primary'"
 									" ORDER BY timeline DESC", 0, NULL, CTL_COMMAND_SECONDS);
 	PGconn	   *primary = PQntuples(row) == 0 ? NULL :
-		ctl_connect_within(psprintf("%s dbname=postgres %s", join->source.login,
-									ctl_endpoint(PQgetvalue(row, 0, 0), PQgetvalue(row, 0, 1))),
+		ctl_connect_within(pgraft_source_conninfo(PQgetvalue(row, 0, 0), PQgetvalue(row, 0, 1),
+												  (uint32) strtoul(PQgetvalue(row, 0, 2), NULL, 10),
+												  join->source.login, options->cluster_id),
 						   CTL_ANSWER_SECONDS);
 	bool		made = primary != NULL && ctl_is_writable(primary) ?
 		ctl_make_role(primary, join->directory, join->name) :

@@ -73,7 +73,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 	/* half of the old data must not pass for damaged data */
 	if (remove_old && ctl_exists(data_directory, "base"))
 		(void) ctl_mark_repair_begun(data_directory);
-	slot = source->is_outside ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
+	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
 	outcome = run_base_backup(data_directory, &plan, remove_old, source, slot, node_id);
 	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
 	if (source->deposed || ctl_end_requested)
@@ -104,7 +104,7 @@ run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old
 	 * if no slot was free for the copy, none is free for a temporary one,
 	 * which is what a relay or a server outside the cluster uses
 	 */
-	if (source->relay_conninfo == NULL && !source->is_outside)
+	if (source->relay_conninfo == NULL && !source->is_source_host)
 		argv[n++] = slot != NULL ? psprintf("--slot=%s", slot) : "--no-slot";
 	for (char **argument = ctl_begin_copy(data_directory, plan, remove_old); *argument != NULL; argument++)
 		argv[n++] = *argument;

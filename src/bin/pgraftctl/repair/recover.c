@@ -210,14 +210,15 @@ make_cluster(PGconn *connection, const CtlOptions *options)
 }
 
 /*
- * Nothing to do without HA mode.  Sessions may end while the server changes its role.  One
- * that was the primary is it again by itself, and its data need no other epoch.
+ * Nothing to do without HA mode, or in a standby cluster.  Sessions may end while the server changes
+ * its role.  One that was the primary is it again by itself, and its data need no other epoch.
  */
 static void
 become_primary(PGconn *connection, const CtlOptions *options)
 {
 	static const char *const state =
 		"SELECT CASE WHEN current_setting('pgraft.mode') <> 'ha' OR pgraft_is_primary() THEN 'done'"
+		" WHEN phase = 'following' THEN 'follows'"
 		" WHEN primary_id = node_id THEN 'wait' ELSE 'force' END FROM pg_stat_pgraft_ha";
 	static const char *const force =
 		"SELECT pgraft_failover(current_setting('pgraft.node_id')::int, true)";
@@ -234,7 +235,10 @@ become_primary(PGconn *connection, const CtlOptions *options)
 		result = ctl_try_query(connection, state, 0, NULL, CTL_ANSWER_SECONDS);
 		if (PQresultStatus(result) == PGRES_TUPLES_OK)
 			answer = PQntuples(result) == 0 ? "done" : PQgetvalue(result, 0, 0);
-		if (strcmp(answer, "done") == 0)
+		if (strcmp(answer, "follows") == 0)
+			printf("This is still a standby cluster.  \"%s\" lets it accept writes.\n",
+				   ctl_command(options, "promote"));
+		if (strcmp(answer, "done") == 0 || strcmp(answer, "follows") == 0)
 			return;
 		if (strcmp(answer, "force") == 0)
 		{

@@ -21,7 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cluster/outside.h"
+#include "cluster/source_hosts.h"
 #include "datadir/journal.h"
 #include "repair/repair.h"
 #include "server/server.h"
@@ -44,7 +44,7 @@ static void refuse_primary(const CtlOptions *options);
 static bool prepare_for_source(const CtlOptions *options, const CtlSource *source);
 static char *refuse_rewind(const char *data_directory, const CtlSource *source);
 static bool find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
-static bool find_outside(const CtlOptions *options, CtlSource *source);
+static bool find_source_host(const CtlOptions *options, CtlSource *source);
 static bool wait_for_checkpoint(CtlSource *source, int seconds);
 
 static const CtlOption force_option = {
@@ -486,7 +486,7 @@ ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource 
 	memset(source, 0, sizeof(*source));
 	if (ctl_refuse_witness(options->data_directory))
 		return false;
-	if (find_outside(options, source))
+	if (find_source_host(options, source))
 		return true;
 	if (!find_primary(options, seconds, stopped, source))
 		return false;
@@ -499,40 +499,42 @@ ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource 
 /*
  * Finds the primary of a standby cluster's source, and waits for its first checkpoint.  Returns false,
  * without a message, if there is none.  The relay may need a repair itself, and pg_rewind cannot use a
- * standby before its next restartpoint.
+ * standby before its next restartpoint.  A primary on an older timeline than the cluster's was deposed.
  */
 static bool
-find_outside(const CtlOptions *options, CtlSource *source)
+find_source_host(const CtlOptions *options, CtlSource *source)
 {
 	const char *directory = options->data_directory;
 	char	   *login = ctl_read_login(directory);
-	CtlOutside	outside = {.source = ctl_read_or_empty(psprintf("%s/" PGRAFT_SOURCE_FILE, ctl_consensus_directory(directory)))};
+	char	   *recorded = ctl_read_or_empty(psprintf("%s/" PGRAFT_SOURCE_FILE, ctl_consensus_directory(directory)));
+	TimeLineID	timeline = (TimeLineID) strtoul(recorded, &recorded, 10);
+	CtlSourceHosts list = {.source = recorded};
 	int64		end = ctl_deadline(options->timeout_seconds);
 	CtlWait		wait = {0};
 	ControlFileData control;
 	CtlPast		past;
 	int			host;
 
-	if (options->from != NULL || outside.source[0] == '\0' || !ctl_read_identity(directory, &past))
+	if (options->from != NULL || list.source[0] == '\0' || !ctl_read_identity(directory, &past))
 		return false;
-	outside.cluster = past.cluster_id;
+	list.cluster = past.cluster_id;
 	for (;;)
 	{
-		ctl_query_outside(&outside, login);
-		host = ctl_choose_outside(&outside, ctl_read_control(directory, &control) == CTL_CONTROL_GOOD ?
-								  control.system_identifier : 0);
-		if (host < 0 || !outside.hosts[host].is_primary)
+		ctl_query_source_hosts(&list, login);
+		host = ctl_choose_source_host(&list, ctl_read_control(directory, &control) == CTL_CONTROL_GOOD ?
+									  control.system_identifier : 0);
+		if (host < 0 || !list.hosts[host].is_primary || list.hosts[host].timeline < timeline)
 		{
-			ctl_close_outside(&outside);
+			ctl_close_source_hosts(&list);
 			return false;
 		}
-		if (outside.checkpoint_timelines[host] == outside.hosts[host].timeline || ctl_now_ms() >= end ||
+		if (list.checkpoint_timelines[host] == list.hosts[host].timeline || ctl_now_ms() >= end ||
 			ctl_end_requested)
 			break;
 		ctl_say_waiting(&wait, "the first checkpoint of the source's new primary", NULL, options->timeout_seconds);
 		ctl_pause(CTL_SLOW_POLL_MS);
 	}
-	ctl_take_outside(&outside, host, login, source);
+	ctl_take_source_host(&list, host, login, source);
 	source->epoch = ctl_read_repair_request(directory).epoch;
 	return true;
 }

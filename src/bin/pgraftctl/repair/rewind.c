@@ -65,7 +65,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	if ((!was_shut_down && !end_recovery(data_directory)) ||
 		(directory = ctl_begin_rewind(data_directory)) == NULL)
 		return CTL_REWIND_FAILED;
-	slot = source->is_outside ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
+	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
 	outcome = rewind_in(directory, database, source, seconds);
 	if (outcome == CTL_REWIND_DONE)
 	{
