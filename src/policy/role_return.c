@@ -21,6 +21,8 @@
 
 #include "role_internal.h"
 
+static bool has_failed_undo(const RoleStep *step);
+static bool has_followed_rival(const RoleStep *step);
 static bool needs_operator(const RoleStep *step, const PgraftSurplus *surplus);
 
 /* The count goes into the history first, because a repair destroys what was counted. */
@@ -37,7 +39,7 @@ pgraft_role_account_for_return(RoleStep *step, bool end_counts)
 	surplus.is_known = end_counts &&
 		pgraft_ha_check_wal(document, wal->epoch, wal->tag, wal->timeline, wal->lsn) ==
 		PGRAFT_HA_MEMBER_STREAMING;
-	if (end_counts && !surplus.is_known)
+	if (end_counts && !surplus.is_known && !has_failed_undo(step))
 	{
 		out->lsn = pgraft_ha_fork_from(document, wal->epoch, &out->timeline);
 		if (out->lsn != 0 && pgraft_role_first(step, PGRAFT_ROLE_COUNT_SURPLUS))
@@ -48,7 +50,7 @@ pgraft_role_account_for_return(RoleStep *step, bool end_counts)
 	}
 	memset(&loss, 0, sizeof(loss));
 	loss.loss_epoch = out->loss_epoch;
-	loss.commits = surplus.is_known ? (int64) surplus.commits : -1;
+	loss.commits = surplus.is_known && !has_followed_rival(step) ? (int64) surplus.commits : -1;
 	loss.bytes = surplus.bytes;
 	loss.is_held = out->is_held = needs_operator(step, &surplus);
 	if (!pgraft_ha_knows_loss(document, step->in->id, &loss))
@@ -64,6 +66,38 @@ pgraft_role_account_for_return(RoleStep *step, bool end_counts)
 	if (out->loss_epoch == 0)
 		out->loss_epoch = document->epoch;
 	return true;
+}
+
+/*
+ * Returns whether this member's WAL has an epoch from after the last takeover, as after an undo whose
+ * promotion was never recorded.  The next primary may have taken the same timeline number, so a count from
+ * that timeline would miss all commits of the old site.
+ */
+static bool
+has_failed_undo(const RoleStep *step)
+{
+	return pgraft_ha_takeover_after(step->document, 0) != NULL &&
+		pgraft_ha_takeover_after(step->document, step->in->wal.epoch) == NULL;
+}
+
+/*
+ * Returns whether this member of the old site has the WAL of a takeover that has lost to this one.  It may
+ * have been rewound for that, so its count says nothing about the old site's commits.  Such WAL is told by
+ * the gap before its epoch.
+ */
+static bool
+has_followed_rival(const RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaEpoch *takeover = pgraft_ha_takeover_after(document, step->in->wal.epoch);
+	const PgraftHaMember *me = pgraft_ha_known_member(document, step->in->id);
+	const PgraftHaMember *old;
+
+	if (takeover == NULL || takeover == document->history ||
+		step->in->wal.epoch <= takeover[-1].epoch + PGRAFT_EPOCHS_PER_STEP / 2)
+		return false;
+	old = pgraft_ha_known_member(document, takeover->old_primary);
+	return me != NULL && old != NULL && !pgraft_ha_are_at_different_sites(old, me);
 }
 
 /* Returns whether this member may have commits whose loss no operator has accepted. */
