@@ -100,6 +100,12 @@ extern void pgraft_admission_fill_hello(const PgraftNetSelf *self, bool is_stran
 extern bool pgraft_admission_expected_name(const PgraftAdmission *own, raft_id id, char *name);
 
 /*
+ * Returns whether this peer may end the membership, by a removal or a takeover.  A member may, and during
+ * the replay also a newcomer such as the inviter: the configuration may not name anybody yet.
+ */
+extern bool pgraft_admission_trusts(const PgraftAdmission *own, raft_id peer);
+
+/*
  * Decides whether to admit the sender of a handshake, and what the host must do next.  The certificate
  * must already be verified.  `text` may receive a reason for the log, which is never sent.
  */

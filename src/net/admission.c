@@ -286,7 +286,7 @@ check_invitation_to_return(const PgraftAdmission *own, const Handshake *handshak
 {
 	raft_u64	incarnation = handshake->header->to_incarnation;
 
-	if (is_known(own, handshake->header))
+	if (is_known(own, handshake->header) || pgraft_admission_trusts(own, handshake->header->from))
 		*own->announced = incarnation;
 	return handshake->hello->invite && incarnation != 0 && incarnation == *own->announced;
 }
@@ -542,7 +542,13 @@ use_advertised_address(const PgraftAdmission *own, PgraftNetPeer *peer)
 bool
 pgraft_admission_confirms_removal(const PgraftAdmission *own, raft_id peer, PgraftHelloStatus refusal)
 {
-	return refusal == PGRAFT_HELLO_UNKNOWN_MEMBER && own->raft != NULL &&
+	return refusal == PGRAFT_HELLO_UNKNOWN_MEMBER && pgraft_admission_trusts(own, peer);
+}
+
+bool
+pgraft_admission_trusts(const PgraftAdmission *own, raft_id peer)
+{
+	return own->raft != NULL &&
 		(find_member(own, peer) != NULL || (is_replaying(own) && find_entry(&own->newcomers, peer) != NULL));
 }
 

@@ -8,7 +8,7 @@
  * recover.c then makes the cluster.  The request is not durable: pgraftctl repeats it.
  *
  * Each other member learns the new cluster's number from a handshake or a refusal, whichever side has
- * dialed.  The peer must be a member of its own configuration, so its certificate was checked.
+ * dialed.  The peer must be a member of its own configuration or its inviter, so its certificate was checked.
  *
  * 1. It stops at once, in the way of a removed member, and records the successor in its identity file.  Its
  *    log stays open, so that it can still take over itself if the successor is lost.
@@ -116,9 +116,10 @@ time_to_listen(void)
 bool
 pgraft_takeover_heard(PgraftNode *node, raft_id peer, raft_u64 cluster_uid)
 {
+	PgraftAdmission own = pgraft_self_admission(node);
 	PgraftError error;
 
-	if (pgraft_ha_shared == NULL || !pgraft_is_member(node, peer))
+	if (pgraft_ha_shared == NULL || !pgraft_admission_trusts(&own, peer))
 		return false;
 	if (!pgraft_takeover_stops(may_have_standby_sites(), node->identity.cluster_uid, node->identity.successor,
 							   cluster_uid))

@@ -250,6 +250,7 @@ static void
 test_return(void)
 {
 	static raft_u64 announced;
+	struct raft_member inviter = {.id = 2, .incarnation = 5, .name = "second"};
 
 	begin(1);
 	reach(1, "111", 0);
@@ -263,6 +264,16 @@ test_return(void)
 	ok(!returns_for(9, 41, true), "a stranger cannot invite it to another incarnation than the announced one");
 	ok(returns_for(9, 40, true), "an unknown leader can invite it after a known member has announced the incarnation");
 	ok(returns_for(3, 50, true), "a known member can invite it");
+
+	/* the loser of two takeovers has invited it, and has sent no log */
+	begin(9);
+	reach(1, "--1", 0);
+	pgraft_admission_restore_inviter(&own, &inviter);
+	ok(pgraft_admission_trusts(&own, 2) && !pgraft_admission_trusts(&own, 4),
+	   "the inviter can stop a member that replays, and a stranger cannot");
+	ok(!returns_for(4, 60, true), "a stranger cannot invite a member that replays");
+	ok(!returns_for(2, 60, false) && returns_for(4, 60, true),
+	   "the inviter can announce the winner's invitation, although its own incarnation has changed");
 }
 
 int
