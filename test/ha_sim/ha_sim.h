@@ -10,422 +10,7 @@
 #ifndef HA_SIM_H
 #define HA_SIM_H
 
-#include "pgraft/relay_policy.h"
-#include "pgraft/role_policy.h"
-#include "pgraft/sync_policy.h"
-#include "pgraft/version.h"
-
-#define MAX_SERVERS 7
-#define N_SITES 2
-#define MAX_ENTRIES 4096
-#define MAX_COMMANDS 8192
-#define MAX_BRANCHES 512
-#define MAX_PROPOSALS 8			/* of one turn of "pgraft ha" */
-#define QUEUE_PACKETS 128
-#define PACKET_ENTRIES 8
-#define TICK_MS 20
-#define SETTLE_MS 8000			/* between two lone faults or operations */
-#define SLOW_FLUSH_MS 1500
-#define TRACE_LINES 80
-#define SYSTEM_IDENTIFIER 77
-#define NEVER ((raft_time) 1 << 40)
-
-typedef enum Fault
-{
-	FAULT_CRASH,
-	FAULT_PAUSE,				/* of the machine */
-	FAULT_WORKER,				/* the consensus worker is paused */
-	FAULT_LINK,					/* see deaf_to and mute_to */
-	FAULT_DISK,					/* hangs, with the consensus log */
-	FAULT_WAL,					/* only PostgreSQL's disk hangs */
-	FAULT_FULL,					/* PostgreSQL's disk has no space */
-	FAULT_POSTMASTER,			/* hangs; open connections work */
-	FAULT_SESSIONS,				/* no session starts; open ones work */
-	FAULT_LOG,					/* the server log is blocked */
-	FAULT_PORT,					/* PostgreSQL's port is blocked */
-	/* the rest only affects a standby */
-	FAULT_RECEIVER,				/* the walreceiver hangs */
-	FAULT_SLOW,					/* each flush takes SLOW_FLUSH_MS */
-	FAULT_CUT,					/* its replication connections are refused */
-	FAULT_REPLAY,				/* replay is paused */
-	FAULT_PROMOTION,			/* recovery does not end */
-	FAULT_CONSENSUS_FULL,		/* no space for a new file beside its log */
-	FAULT_NO_PROBE,				/* it cannot tell whether sessions start */
-	FAULT_REMOVED_WAL,			/* no primary has the WAL that it needs */
-	FAULT_DAMAGE,				/* its WAL is readable only up to `intact` */
-	N_FAULTS
-} Fault;
-
-typedef enum Plan
-{
-	PLAN_RANDOM,				/* faults overlap */
-	PLAN_AIMED,					/* and prefer changes of the sync set */
-	PLAN_CHAOS,					/* faults overlap with operations */
-	PLAN_CALM,					/* lone disturbances that must begin no epoch */
-	PLAN_LOSS,					/* lone faults that must replace the primary */
-	PLAN_OPERATOR,				/* lone operations with known outcomes */
-	PLAN_LONG,					/* what takes minutes, or many epochs */
-	PLAN_SITES,					/* lone operations and faults of two sites */
-	PLAN_SOURCE					/* a standby cluster, and forks of its source */
-} Plan;
-
-typedef enum Statistic
-{
-	STAT_COMMITS,
-	STAT_EPOCHS,
-	STAT_LOSSES,
-	STAT_DISTURBANCES,
-	STAT_OPERATIONS,
-	STAT_REPLACED_CHANGES,
-	STAT_LATE_TICKS,
-	STAT_HEALTH_MESSAGES,
-	STAT_DAMAGES,
-	STAT_CUTS,
-	STAT_REWINDS,
-	STAT_CLONES,
-	STAT_SNAPSHOTS,				/* that a member received */
-	STAT_JOINS,
-	STAT_ASYNC_LOSSES,
-	STAT_SITE_FAULTS,
-	STAT_VOTE_MOVES,
-	STAT_FORKS,					/* of a source */
-	N_STATISTICS
-} Statistic;
-
-/* ----------------------------------------------------------------
- * The consensus worker
- * ----------------------------------------------------------------
- */
-
-/* Payloads and snapshots are stored once for all servers, until the run ends. */
-typedef struct Snapshot
-{
-	struct raft_snapshot_meta meta;
-	size_t		length;
-	unsigned char bytes[];		/* the document */
-} Snapshot;
-
-typedef struct Log
-{
-	struct raft_hard_state hard_state;
-	const Snapshot *snapshot;	/* NULL = none */
-	raft_index	last;
-	struct raft_entry entries[MAX_ENTRIES];
-} Log;
-
-typedef enum PacketKind
-{
-	PACKET_RAFT,
-	PACKET_PROPOSAL,
-	PACKET_QUESTION,
-	PACKET_ANSWER,
-	PACKET_HEALTH_MESSAGE,
-	PACKET_POSITION_REPORT
-} PacketKind;
-
-typedef struct Packet
-{
-	PacketKind	kind;
-	raft_time	arrives_at;
-	uint64		number;			/* command, token, or length of the health
-								 * message */
-	raft_index	index;			/* of an answer; 0 = it is an error */
-	struct raft_message message;
-	union
-	{
-		struct raft_entry entries[PACKET_ENTRIES];
-		unsigned char health_message[PGRAFT_HEALTH_MESSAGE_MAX_BYTES];
-		PgraftPositionReport position_report;
-	}			as;
-} Packet;
-
-typedef struct Queue
-{
-	unsigned int head;
-	unsigned int tail;
-	Packet		packets[QUEUE_PACKETS];
-} Queue;
-
-typedef struct Contact
-{
-	PgraftPolicyPeer peer;
-	raft_time	probe_began;
-	bool		probe_waits;
-} Contact;
-
-typedef struct Worker
-{
-	struct raft *raft;
-	PgraftHaDocument document;
-	PgraftPolicy policy;
-	PgraftPolicyInput input;	/* its `server` is shared with PostgreSQL */
-	PgraftPolicyActions actions;
-	Contact		contacts[MAX_SERVERS];
-	PgraftPositionReport position_reports[MAX_SERVERS];
-	raft_time	next_turn;
-	uint64		unflushed;		/* the engine's newest batch; 0 = none */
-	uint64		lease_token;
-	uint64		load_token;
-	raft_time	load_asked_at;
-	raft_index	load_index;
-	uint64		begun_epoch;	/* the newest that it knows */
-	raft_time	begun_at;
-	raft_time	vacant_at;
-} Worker;
-
-/* ----------------------------------------------------------------
- * PostgreSQL and "pgraft ha"
- * ----------------------------------------------------------------
- */
-
-/* What one promotion has begun.  Branch 0 is the WAL of initdb, and a parent precedes its children. */
-typedef struct Branch
-{
-	int			parent;
-	uint64		fork_lsn;
-	uint32		timeline;		/* two branches can have one number */
-	uint64		tag;
-} Branch;
-
-/* All WAL of a branch and of its ancestors, up to a position. */
-typedef struct Wal
-{
-	int			branch;
-	uint64		lsn;
-} Wal;
-
-/* The files of a server. */
-typedef struct Data
-{
-	Wal			wal;			/* that it has confirmed */
-	PgraftHaWalEnd wal_state;	/* whose WAL that is; without a position */
-	uint64		needed_lsn;		/* the data files have changes up to there */
-	uint64		intact;			/* see FAULT_DAMAGE; 0 = the first record is
-								 * lost */
-	bool		overwritten;	/* it was promoted with that damage */
-	bool		is_promoted;	/* and has not seen the checkpoint after that */
-	raft_time	checkpoint_at;	/* when that completes */
-} Data;
-
-/* Times are by the world's clock. */
-typedef struct Postgres
-{
-	bool		is_started;
-	bool		in_recovery;
-	bool		is_stopping;	/* a smart shutdown waits */
-
-	/* as a standby */
-	uint64		replayed_lsn;
-	raft_time	promoted_at;	/* when its recovery ends; 0 = not asked */
-	uint32		taken_timeline; /* that promotion skips the numbers up to it */
-	uint64		open_epoch;		/* of the seal */
-	PgraftHaWalEnd open_promotion;
-	uint32		upstream;
-	uint32		upstream_port;
-	uint32		relay;			/* `upstream`, unless that is the primary */
-	PgraftPositionReport last_report;
-	raft_time	next_report;
-	bool		receives;
-	uint32		refusals;
-	raft_time	flushed_at;
-	raft_time	repair_at;		/* when its supervisor acts; 0 = not needed */
-	int			needed_repair;
-	uint64		repair_epoch;
-
-	/* as a primary */
-	PgraftStandbyProgress senders[MAX_SERVERS];
-	PgraftHaSyncSet awaited;
-	bool		has_awaited;
-	uint64		first_commit;	/* end of its first commit record; 0 = none */
-	uint64		last_commit;
-	uint64		last_answered;
-	raft_time	lease_until;
-	raft_time	missed_at;
-	raft_time	alone_at;
-
-	/* in a switchover */
-	raft_time	checkpoint_at;
-	raft_time	paused_at;		/* of poolers; 0 = not asked */
-	raft_time	stopped_at;		/* 0 = its sessions continue */
-	raft_time	sessions_until;
-	uint64		held_lsn;
-} Postgres;
-
-typedef struct Executor
-{
-	PgraftRolePolicy policy;
-	PgraftRoleInput input;
-	PgraftSyncPolicy sync;
-	PgraftRelayPolicy relays;
-	raft_time	positions_at;
-	raft_time	positions_looked;
-	uint64		promotion_tag;
-	raft_time	next_turn;
-	uint64		seen_changes;
-
-	/* it waits for the first of these commands */
-	uint32		proposals[MAX_PROPOSALS];
-	int			n_proposals;
-	bool		proposal_sent;
-	raft_time	proposed_at;
-} Executor;
-
-typedef enum Membership
-{
-	ABSENT = 0,
-	JOINING,					/* it has data, and waits for its addition */
-	MEMBER,
-	REMOVED						/* it still runs, and may not know */
-} Membership;
-
-typedef struct Server
-{
-	uint32		id;
-	Membership	membership;
-	uint64		incarnation;
-	uint64		next_incarnation;	/* in the committed configuration */
-	bool		is_witness;
-	int			site;			/* 0 in a world without sites */
-	bool		knows_removal;
-	int			c_library;		/* its version */
-	PgraftAnnouncement settings;
-	raft_time	election_timeout;
-	raft_time	next_election_timeout;	/* from its next start on */
-	raft_time	clock;			/* monotonic */
-	bool		suspends;		/* a pause stops that clock */
-	raft_time	until[N_FAULTS];	/* the end of each fault */
-	unsigned int deaf_to;		/* a bit for each server */
-	unsigned int mute_to;
-	raft_time	last_wal_at;	/* a shutdown sends it then; 0 = none does */
-	raft_time	stuck_for;		/* it confirms nothing to a working primary */
-	raft_time	refused_until;	/* relays lack the WAL that it needs */
-	uint64		faulty_epoch;	/* the last in which it had a fault at a
-								 * standby site */
-	raft_time	returned_at;	/* from a relay to the primary, */
-	uint64		returned_epoch; /* and in which epoch */
-	Data		data;
-	Log			log;
-	Log			durable;		/* while a batch is unflushed */
-
-	/* a crash erases these */
-	Worker		worker;
-	Postgres	postgres;
-	Executor	executor;
-} Server;
-
-/* ----------------------------------------------------------------
- * The world
- * ----------------------------------------------------------------
- */
-
-/* The lone fault of PLAN_LOSS. */
-typedef struct Loss
-{
-	Server	   *victim;			/* NULL = none */
-	Fault		fault;
-	uint64		epoch;
-	raft_time	began;
-	raft_time	timeout;		/* in force for that fault */
-	raft_time	replaced;
-} Loss;
-
-/* A fault that waits for a switchover. */
-typedef struct Trap
-{
-	int			phase;			/* DRAINING: once the primary has stopped */
-	Fault		fault;
-	bool		hits_primary;	/* or else the target */
-	raft_time	pause;			/* of commits that it may cause */
-} Trap;
-
-/* What must come of a lone operation. */
-typedef struct Outcome
-{
-	raft_time	deadline;		/* 0 = nothing is expected */
-	raft_time	not_before;		/* no epoch begins earlier */
-	uint64		epoch;			/* then; 0 = any */
-	unsigned int primaries;		/* a bit for each server that may be it */
-	raft_time	longest_pause;	/* between two commits; 0 = any */
-	bool		is_aborted;		/* the switchover has a reason for that */
-	bool		may_diverge;	/* a server may need a cut, a rewind or a
-								 * clone */
-} Outcome;
-
-typedef struct World
-{
-	uint64		random_state;
-	raft_time	now;
-	raft_time	warm_at;		/* the first fault */
-	raft_time	heal_at;		/* all faults end */
-	raft_time	end_at;
-	Plan		plan;
-	bool		damages;		/* members lose WAL during failovers */
-	bool		is_stormy;		/* faults and operations are frequent */
-	bool		ignores_leases; /* as if no clock could be trusted */
-	bool		has_archive;
-	uint64		commit_bytes;	/* of one tick */
-
-	/* settings that all servers share */
-	int			mode;
-	int			wanted;
-	uint64		maximum_lag;
-	raft_time	failover_timeout;
-	raft_time	stall_timeout;
-	raft_time	longest_election;	/* that any server has had */
-
-	Server		servers[MAX_SERVERS];
-	Branch		branches[MAX_BRANCHES];
-	int			n_branches;
-	uint32		n_commands;
-	uint64		n_tokens;
-	raft_time	next_fault;
-	raft_time	next_aim;		/* faults at each retry would hide a stall */
-	Server	   *flapping;		/* its link fails again at flap_at */
-	raft_time	flap_at;
-	raft_time	next_operation;
-	unsigned int restarts;		/* a bit for each server that awaits one */
-	const Trap *trap;			/* NULL = none */
-	Data		backup;			/* for the replacement of a member */
-	int			stage;			/* of PLAN_LONG */
-
-	/* sites */
-	bool		has_sites;
-	bool		has_standby_sites;	/* the setting */
-	raft_time	link_delay;		/* of packets between the sites, each way */
-	raft_time	next_site_operation;
-	raft_time	crowded_for;	/* while a site has more streams than needed */
-	const Server *keeps_votes;	/* this voter must stay one; NULL = any */
-	const Server *loses_vote;	/* and this one must become a learner in time */
-
-	/* for the checks of safety */
-	PgraftHaDocument document;	/* the newest that any server has */
-	raft_index	applied;
-	Wal			acknowledged;	/* the newest commit that must not be lost */
-	uint64		acknowledged_epoch;
-	Wal			chosen;			/* of the newest primary, when it was chosen */
-	uint64		chosen_epoch;
-	uint64		void_below;		/* a loss was accepted in that epoch */
-	uint64		recorded_lsn;	/* that the primary has told the cluster */
-	uint64		overridden_epoch;	/* the newest that an operator has ended */
-
-	/* for the checks of progress */
-	raft_time	committed_at;
-	bool		keeps_set;		/* the disturbance must not change the sync
-								 * set */
-	Loss		loss;
-	Outcome		outcome;
-	raft_time	faults_changed; /* or an operator acted */
-	raft_time	phase_since;
-	raft_time	stalled_for;	/* while commits could complete */
-	raft_time	vacant_for;		/* while some primary could work */
-	raft_time	hidden_for;		/* while commits wait and nothing shows it */
-	uint64		confirmed_sum;	/* of the standbys that commits wait for */
-	raft_time	alarmed_for;	/* without a fault */
-
-	const char *violation;
-	char		trace[TRACE_LINES][160];
-	unsigned long trace_lines;
-} World;
+#include "ha_sim_world.h"
 
 extern unsigned long statistics[N_STATISTICS];
 extern unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
@@ -468,6 +53,13 @@ static inline bool
 is_data_member(const Server *server)
 {
 	return server->membership == MEMBER && !server->is_witness;
+}
+
+/* Returns whether the world's document is that of the server's cluster. */
+static inline bool
+is_in_winner(const World *world, const Server *server)
+{
+	return server->cluster == world->winner;
 }
 
 static inline bool
@@ -537,10 +129,14 @@ extern const PgraftHaCommand *command_of(uint32 number);
 
 /* Returns a copy whose payload lasts until the run ends. */
 extern struct raft_entry keep_entry(const struct raft_entry *entry);
-extern const Snapshot *make_snapshot(const struct raft_snapshot_meta *meta, const PgraftHaDocument *document);
+extern const Snapshot *make_snapshot(int cluster, const struct raft_snapshot_meta *meta,
+									 const PgraftHaDocument *document);
 
-/* Returns the snapshot of that entry, which some server has made. */
-extern const Snapshot *find_snapshot(raft_index index);
+/* Returns the snapshot of that entry, which some server of the cluster has made. */
+extern const Snapshot *find_snapshot(int cluster, raft_index index);
+
+/* Appends the first entries of a takeover's cluster, to which the stopped server already belongs. */
+extern void append_takeover(World *world, Server *server, const struct raft_config *config, uint32 steps);
 
 /* Creates the engine from the server's log, and loads the document of its snapshot. */
 extern void restore_engine(World *world, Server *server);
@@ -549,7 +145,7 @@ extern void compact_log(World *world, Server *server);
 
 /* ---- ha_sim_worker.c ---- */
 
-/* Returns a leader whose worker runs, or NULL. */
+/* Returns a leader of the winning cluster whose worker runs, or NULL. */
 extern Server *find_leader(World *world);
 
 /* Proposes the command, or sends it to the leader.  Returns false if there is none. */
@@ -565,6 +161,9 @@ extern Wal	wal_up_to(const World *world, Wal wal, uint64 lsn);
 /* Returns up to where two WALs are the same. */
 extern uint64 common_wal(const World *world, Wal a, Wal b);
 extern bool contains_wal(const World *world, Wal whole, Wal part);
+
+/* Returns all WAL that the promotion with this tag has, or will ever write. */
+extern Wal	wal_of_promotion(const World *world, uint64 tag);
 
 /* Returns the WAL that the server can read. */
 extern Wal	readable_wal(const World *world, const Server *server);
@@ -667,6 +266,44 @@ extern bool follow_source(World *world, Server *server);
 
 /* Runs the hosts of the source, the faults and the operator of PLAN_SOURCE, and checks the progress. */
 extern void run_source(World *world);
+
+/* ---- ha_sim_clusters.c ---- */
+
+/* Lets the server create a cluster of its own, and returns true, unless it must wait. */
+extern bool take_over(World *world, Server *server);
+
+/* Lets members of different clusters meet, stop and return. */
+extern void connect_clusters(World *world);
+
+/* ---- ha_sim_takeover.c ---- */
+
+/* Draws the course of PLAN_TAKEOVER. */
+extern void form_takeover(World *world);
+
+/* Runs the link and the operators of PLAN_TAKEOVER, and checks the progress while the cluster is split. */
+extern void run_takeover(World *world);
+
+/* ---- ha_sim_lost_commits.c ---- */
+extern void reset_commits(void);
+
+/* Records the commit that the primary has just written. */
+extern void record_commit(World *world, const Server *primary);
+
+/* Records that the primary has acknowledged its commits up to `lsn`, and checks that it may. */
+extern void record_acknowledgment(World *world, const Server *primary, uint64 lsn);
+
+/* Performs COUNT_SURPLUS, as src/ha/returned.c does. */
+extern PgraftSurplus count_surplus_wal(const World *world, const Server *server, uint32 timeline,
+									   uint64 fork_lsn);
+
+/* Checks a command LOSS that the server is about to propose. */
+extern void check_count(World *world, const Server *server, const PgraftHaLossCommand *loss);
+
+/* Checks the history after a command LOSS. */
+extern void check_exact_loss(World *world, const PgraftHaDocument *before, const PgraftHaLossCommand *loss);
+
+/* Checks the repair of a returned member, before it gets the data of `source`. */
+extern void check_discard(World *world, const Server *server, const Server *source);
 
 /* ---- ha_sim_safety.c ---- */
 

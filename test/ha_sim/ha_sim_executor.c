@@ -188,6 +188,8 @@ observe(World *world, Server *server)
 	input->document = &server->worker.document;
 	input->loaded = server->worker.input.loaded;
 	input->removed = server->knows_removal;
+	input->is_taken_over = server->returning.successor != 0;
+	input->has_returned = server->returning.has_returned;
 	input->in_recovery = server->postgres.in_recovery;
 	input->wal.epoch = server->data.wal_state.epoch;
 	input->wal.tag = server->data.wal_state.tag;
@@ -265,6 +267,14 @@ cut_wal(World *world, Server *server, uint64 lsn)
 														server->worker.document.epoch));
 	statistics[STAT_CUTS]++;
 	begin_fault(world, server, FAULT_CRASH, draw(world, 100, 300));
+}
+
+static void
+await_repair(Server *server, const PgraftRoleAction *action)
+{
+	server->postgres.needed_repair = action->needed_repair;
+	server->postgres.repair_epoch = server->worker.document.epoch;
+	server->returning.is_held = action->is_held;
 }
 
 /* Returns whether the checkpoint after a promotion is complete. */
@@ -355,7 +365,10 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 		case PGRAFT_ROLE_OPEN_ARCHIVE:
 		case PGRAFT_ROLE_CONNECT:
 		case PGRAFT_ROLE_KEEP_FOLLOWING:
+			break;
 		case PGRAFT_ROLE_COUNT_SURPLUS:
+			server->executor.input.standby.surplus =
+				count_surplus_wal(world, server, action->timeline, action->lsn);
 			break;
 		case PGRAFT_ROLE_REPORT:
 			check_report(world, server, &action->command);
@@ -374,8 +387,7 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 			cut_wal(world, server, action->lsn);
 			break;
 		case PGRAFT_ROLE_AWAIT_REPAIR:
-			server->postgres.needed_repair = action->needed_repair;
-			server->postgres.repair_epoch = server->worker.document.epoch;
+			await_repair(server, action);
 			break;
 		case PGRAFT_ROLE_CLAIM:
 			server->data.overwritten = false;
@@ -458,4 +470,8 @@ run_executor(World *world, Server *server)
 			propose(world, server, &command);
 	}
 	run_policy(world, server);
+	if (server->returning.has_returned && executor->input.loaded && has_primary(document) &&
+		server->data.wal_state.epoch == document->epoch &&
+		(executor->input.role == PGRAFT_HA_ROLE_PRIMARY || executor->input.role == PGRAFT_HA_ROLE_STANDBY))
+		server->returning.has_returned = server->returning.is_held = false;
 }

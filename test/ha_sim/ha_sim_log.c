@@ -16,7 +16,7 @@
 
 static PgraftHaCommand commands[MAX_COMMANDS];
 static uint32 numbers[MAX_COMMANDS];	/* the payload of each command */
-static const Snapshot *snapshots[MAX_ENTRIES];
+static const Snapshot *snapshots[MAX_CLUSTERS][MAX_ENTRIES];
 static uint64 arena[ARENA_BYTES / sizeof(uint64)];
 static size_t arena_used;
 
@@ -82,26 +82,54 @@ keep_entry(const struct raft_entry *entry)
 }
 
 const Snapshot *
-make_snapshot(const struct raft_snapshot_meta *meta, const PgraftHaDocument *document)
+make_snapshot(int cluster, const struct raft_snapshot_meta *meta, const PgraftHaDocument *document)
 {
 	static unsigned char bytes[PGRAFT_HA_DOCUMENT_MAX];
 	size_t		length;
 	Snapshot   *snapshot;
 
-	if (snapshots[meta->index] != NULL)
-		return snapshots[meta->index];
+	if (snapshots[cluster][meta->index] != NULL)
+		return snapshots[cluster][meta->index];
 	length = pgraft_ha_document_encode(document, bytes);
 	snapshot = allocate(sizeof(Snapshot) + length);
 	snapshot->meta = *meta;
 	snapshot->length = length;
 	memcpy(snapshot->bytes, bytes, length);
-	return snapshots[meta->index] = snapshot;
+	return snapshots[cluster][meta->index] = snapshot;
 }
 
 const Snapshot *
-find_snapshot(raft_index index)
+find_snapshot(int cluster, raft_index index)
 {
-	return snapshots[index];
+	return snapshots[cluster][index];
+}
+
+static void
+append_entry(Log *log, int type, const void *data, size_t length)
+{
+	struct raft_entry entry = {.index = ++log->last, .term = log->hard_state.term, .type = type};
+
+	entry.data = data;
+	entry.length = length;
+	log->entries[log->last] = keep_entry(&entry);
+}
+
+void
+append_takeover(World *world, Server *server, const struct raft_config *config, uint32 steps)
+{
+	static unsigned char bytes[RAFT_CONFIG_MAX_BYTES];
+	PgraftHaCommand command = {.kind = PGRAFT_HA_TAKEOVER, .member = server->id};
+	Log		   *log = &server->log;
+	uint32		number;
+
+	command.as.takeover.steps = steps;
+	command.as.takeover.incarnation = config->index;
+	number = register_command(world, &command);
+	snapshots[server->cluster][log->snapshot->meta.index] = log->snapshot;
+	log->hard_state.term++;
+	log->hard_state.vote = 0;
+	append_entry(log, RAFT_ENTRY_CONFIG, bytes, raft_config_encode(config, bytes, sizeof(bytes)));
+	append_entry(log, RAFT_ENTRY_NORMAL, &number, sizeof(number));
 }
 
 static void
@@ -129,10 +157,11 @@ static int
 read_snapshot(void *context, raft_index index, raft_u64 offset, size_t max_bytes,
 			  const unsigned char **data, size_t *n_read, raft_u64 *total)
 {
-	(void) context;
+	const Snapshot *snapshot = snapshots[((Server *) context)->cluster][index];
+
 	(void) max_bytes;
-	*total = snapshots[index]->length;
-	*data = snapshots[index]->bytes + offset;
+	*total = snapshot->length;
+	*data = snapshot->bytes + offset;
 	*n_read = *total - offset;
 	return RAFT_OK;
 }
@@ -183,7 +212,7 @@ write_batch(World *world, Server *server, const struct raft_update *update)
 		log->last = update->truncate_from - 1;
 	if (update->install != NULL)
 	{
-		log->snapshot = snapshots[update->install->index];
+		log->snapshot = snapshots[server->cluster][update->install->index];
 		if (!update->install_keeps_log)
 			log->last = update->install->index;
 		load_snapshot(world, server);
@@ -210,7 +239,7 @@ compact_log(World *world, Server *server)
 	if (status.applied_index < status.snapshot_index + SNAPSHOT_ENTRIES || server->worker.unflushed != 0 ||
 		suffers(world, server, FAULT_DISK) || raft_snapshot_begin(raft, &meta) != RAFT_OK)
 		return;
-	server->log.snapshot = make_snapshot(&meta, &server->worker.document);
+	server->log.snapshot = make_snapshot(server->cluster, &meta, &server->worker.document);
 	if (raft_compact(raft, &meta, SNAPSHOT_ENTRIES / 2, &first_kept) != RAFT_OK)
 		abort();
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_main.c
- *	  pgraft_ha_sim [--list FILE] [--seeds N] [--first S]
+ *	  pgraft_ha_sim [--list FILE] [--seeds N] [--first S] [--step D]
  *
  * The same seed gives the same run.  The first failure prints its last events and ends the program.
  *
@@ -15,6 +15,7 @@
 #define LONG_SEEDS 100
 #define SITE_SEEDS 5			/* one seed of so many has two sites */
 #define SOURCE_SEEDS 23			/* and one of so many a standby cluster */
+#define TAKEOVER_SEEDS 20		/* and one of so many a takeover */
 
 unsigned long statistics[N_STATISTICS];
 unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
@@ -22,7 +23,7 @@ unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
 static const char *const statistic_names[N_STATISTICS] = {
 	"commits", "epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
 	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses", "site_faults", "vote_moves",
-	"forks"
+	"forks", "rivals", "holds", "exact_losses", "undos"
 };
 
 /* The plan of a seed, unless it is a multiple of LONG_SEEDS. */
@@ -128,7 +129,7 @@ form_cluster(World *world)
 		strlcpy(member->address, "host", sizeof(member->address));
 	}
 	for (int i = 0; i < n_servers; i++)
-		world->servers[i].log.snapshot = make_snapshot(&first, &world->document);
+		world->servers[i].log.snapshot = make_snapshot(0, &first, &world->document);
 	world->warm_at = Max(SETTLE_MS, 3 * world->longest_election);
 	world->heal_at = world->warm_at + (world->plan == PLAN_LONG ? 1000000 :
 									   world->plan >= PLAN_OPERATOR ? 100000 : 62000);
@@ -144,7 +145,10 @@ run_tick(World *world)
 	else
 	{
 		inject_faults(world);
-		operate(world);
+		if (world->plan == PLAN_TAKEOVER)
+			run_takeover(world);
+		if (!world->is_split)
+			operate(world);
 	}
 	if (world->has_sites)
 		run_sites(world);
@@ -204,11 +208,16 @@ run_seed(unsigned long seed)
 		world.plan = site_plans[seed % lengthof(site_plans)];
 	else if (seed % SOURCE_SEEDS == 11 && world.plan != PLAN_LONG)
 		world.plan = PLAN_SOURCE;
+	else if (seed % TAKEOVER_SEEDS == 7)
+		world.plan = PLAN_TAKEOVER;
+	world.has_sites |= world.plan == PLAN_TAKEOVER;
 	reset_network();
 	reset_logs();
 	form_cluster(&world);
 	if (world.plan == PLAN_SOURCE)
 		form_source(&world);
+	else if (world.plan == PLAN_TAKEOVER)
+		form_takeover(&world);
 	for (world.now = TICK_MS; world.now < world.end_at && world.violation == NULL; world.now += TICK_MS)
 		run_tick(&world);
 	if (world.violation != NULL)
@@ -236,7 +245,7 @@ print_statistics(void)
 	for (int kind = PGRAFT_HA_MEMBER; kind <= PGRAFT_HA_LAST_KIND; kind++)
 	{
 		printf(" %s=%lu", pgraft_ha_command_name(kind), applied_commands[kind]);
-		missing += applied_commands[kind] == 0 && kind < PGRAFT_HA_TAKEOVER;
+		missing += applied_commands[kind] == 0 && kind <= PGRAFT_HA_LOSS;
 	}
 	putchar('\n');
 	return missing;
@@ -264,6 +273,7 @@ main(int argc, char **argv)
 {
 	unsigned long seeds = 200;
 	unsigned long first = 1;
+	unsigned long step = 1;
 	int			missing;
 
 	for (int i = 1; i < argc; i += 2)
@@ -272,18 +282,20 @@ main(int argc, char **argv)
 			seeds = strtoul(argv[i + 1], NULL, 10);
 		else if (i + 1 < argc && strcmp(argv[i], "--first") == 0)
 			first = strtoul(argv[i + 1], NULL, 10);
+		else if (i + 1 < argc && strcmp(argv[i], "--step") == 0)
+			step = strtoul(argv[i + 1], NULL, 10);
 		else if (i + 1 < argc && strcmp(argv[i], "--list") == 0)
 			run_list(argv[i + 1]);
 		else
 		{
-			fprintf(stderr, "usage: pgraft_ha_sim [--list FILE] [--seeds N] [--first S]\n");
+			fprintf(stderr, "usage: pgraft_ha_sim [--list FILE] [--seeds N] [--first S] [--step D]\n");
 			return 2;
 		}
 	}
 	for (unsigned long i = 0; i < seeds; i++)
-		run_seed(first + i);
+		run_seed(first + i * step);
 	missing = print_statistics();
-	if (seeds < SEEDS_FOR_STATISTICS)
+	if (seeds < SEEDS_FOR_STATISTICS || step != 1)
 		missing = 0;
 	else if (missing > 0)
 		puts("what has the count 0 was not exercised");

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_members.c
- *	  Installs and starts new servers, and WAL states removed ones, as the committed configuration says.
+ *	  Installs and starts new servers, and marks removed ones, as the committed configuration says.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -47,6 +47,11 @@ install_server(World *world, Server *server, const Data *source)
 void
 follow_config(World *world, const struct raft_config *config)
 {
+	world->faults_changed = world->now;
+
+	/* a takeover changes incarnations, but replaces no server */
+	if (world->plan == PLAN_TAKEOVER)
+		return;
 	foreach_server(server, world)
 	{
 		const struct raft_member *member = raft_config_find(config, server->id);
@@ -58,7 +63,6 @@ follow_config(World *world, const struct raft_config *config)
 			server->membership = REMOVED;
 		}
 	}
-	world->faults_changed = world->now;
 }
 
 void

@@ -5,6 +5,7 @@
  *
  * Packets keep their order, as with TCP.  They wait while a link is cut or the receiver is paused,
  * and are lost when too many wait or either end crashes.  The link between sites delays them.
+ * Members of different clusters exchange none.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -47,7 +48,8 @@ close_connections(const Server *server)
 bool
 link_is_open(const World *world, const Server *from, const Server *to)
 {
-	return !(suffers(world, from, FAULT_LINK) && (from->mute_to >> (to->id - 1) & 1) != 0) &&
+	return from->partition == to->partition &&
+		!(suffers(world, from, FAULT_LINK) && (from->mute_to >> (to->id - 1) & 1) != 0) &&
 		!(suffers(world, to, FAULT_LINK) && (to->deaf_to >> (from->id - 1) & 1) != 0);
 }
 
@@ -67,11 +69,12 @@ port_answers(const World *world, const Server *from, const Server *to)
 Packet *
 send_packet(World *world, const Server *from, raft_id to, PacketKind kind)
 {
-	Packet	   *packet = is_down(world, server_of(world, to)) ? &lost :
+	const Server *receiver = server_of(world, to);
+	Packet	   *packet = is_down(world, receiver) || receiver->cluster != from->cluster ? &lost :
 		append(&links[from->id - 1][to - 1]);
 
 	packet->kind = kind;
-	packet->arrives_at = world->now + (from->site != server_of(world, to)->site ? world->link_delay : 0);
+	packet->arrives_at = world->now + (from->site != receiver->site ? world->link_delay : 0);
 	return packet;
 }
 
@@ -89,9 +92,10 @@ send_messages(World *world, const Server *from, const struct raft_message *messa
 		for (size_t j = 0; j < messages[i].n_entries; j++)
 			packet->as.entries[j] = keep_entry(&messages[i].entries[j]);
 		if (messages[i].snapshot != NULL)
-			packet->message.snapshot = &find_snapshot(messages[i].snapshot->index)->meta;
+			packet->message.snapshot = &find_snapshot(from->cluster, messages[i].snapshot->index)->meta;
 		if (messages[i].chunk != NULL)
-			packet->message.chunk = find_snapshot(messages[i].snapshot->index)->bytes + messages[i].offset;
+			packet->message.chunk = find_snapshot(from->cluster, messages[i].snapshot->index)->bytes +
+				messages[i].offset;
 	}
 }
 

@@ -48,6 +48,16 @@ contains_wal(const World *world, Wal whole, Wal part)
 }
 
 Wal
+wal_of_promotion(const World *world, uint64 tag)
+{
+	Wal			all = {world->n_branches - 1, PG_UINT64_MAX};
+
+	while (all.branch > 0 && world->branches[all.branch].tag != tag)
+		all.branch--;
+	return all;
+}
+
+Wal
 readable_wal(const World *world, const Server *server)
 {
 	return suffers(world, server, FAULT_DAMAGE) ? wal_up_to(world, server->data.wal, server->data.intact) :
@@ -104,6 +114,10 @@ promote_server(World *world, Server *server)
 	branch->timeline = Max(branch->timeline, server->postgres.taken_timeline) + 1;
 	server->postgres.taken_timeline = 0;
 	branch->tag = draw(world, 1, PG_INT32_MAX);
+	world->cluster_of_branch[world->n_branches] = server->cluster;
+	for (int i = 0; i < world->n_branches; i++)
+		if (world->branches[i].timeline == branch->timeline && world->cluster_of_branch[i] != server->cluster)
+			world->violation = "safety: two sites share a timeline number";
 	trace(world, "server %u is promoted at %lu, timeline %u", server->id, end.lsn, branch->timeline);
 	data->overwritten |= end.lsn < data->wal.lsn;
 	data->wal.branch = world->n_branches++;
@@ -132,12 +146,29 @@ copy_data(World *world, Server *server, const Data *source)
 		server->until[fault] = Min(server->until[fault], world->now);
 }
 
+/* Returns the primary from which the server can be repaired now, or NULL. */
+static const Server *
+find_repair_source(World *world, const Server *server)
+{
+	if (server->returning.is_held && !server->returning.may_discard)
+		return NULL;
+	if (is_in_winner(world, server))
+		return server->postgres.repair_epoch == world->document.epoch ? serving_primary(world) : NULL;
+	foreach_server(other, world)
+	{
+		if (other->cluster == server->cluster && has_lease(world, other) &&
+			promoted_epoch(other) == server->postgres.repair_epoch)
+			return other;
+	}
+	return NULL;
+}
+
 /* Does what "pgraftctl run" does with a result. */
 static void
 repair(World *world, Server *server)
 {
 	Postgres   *postgres = &server->postgres;
-	const Server *source = serving_primary(world);
+	const Server *source = find_repair_source(world, server);
 	bool		rewinds = postgres->needed_repair == PGRAFT_HA_MEMBER_REWIND;
 
 	if (server->executor.input.role != PGRAFT_HA_ROLE_REWIND)
@@ -145,11 +176,14 @@ repair(World *world, Server *server)
 	else if (postgres->repair_at == 0)
 		postgres->repair_at = world->now + draw(world, TICK_MS, 2000);
 	else if (world->now >= postgres->repair_at && source != NULL && can_write(world, server) &&
-			 port_answers(world, server, source) && postgres->repair_epoch == world->document.epoch)
+			 port_answers(world, server, source))
 	{
 		trace(world, "server %u is %s", server->id, rewinds ? "rewound" : "cloned");
 		if (rewinds)
 			check_rewind(world, server, source);
+		if (server->returning.has_returned)
+			check_discard(world, server, source);
+		server->returning.has_returned = server->returning.is_held = false;
 		statistics[rewinds ? STAT_REWINDS : STAT_CLONES]++;
 		begin_fault(world, server, FAULT_CRASH, draw(world, 100, 600));
 		copy_data(world, server, &source->data);
@@ -324,7 +358,7 @@ serving_primary(World *world)
 	if (!has_primary(&world->document))
 		return NULL;
 	primary = server_of(world, world->document.primary);
-	return runs(world, primary) && has_lease(world, primary) ? primary : NULL;
+	return runs(world, primary) && is_in_winner(world, primary) && has_lease(world, primary) ? primary : NULL;
 }
 
 /* Returns whether new transactions pass the fence. */
@@ -366,6 +400,8 @@ write_wal(World *world, Server *primary)
 		postgres->last_commit = data->wal.lsn += world->commit_bytes;
 	else if (one_in(world, 8))
 		data->wal.lsn += RECORD_BYTES;
+	if (commits && world->plan == PLAN_TAKEOVER)
+		record_commit(world, primary);
 	if (postgres->first_commit == 0)
 		postgres->first_commit = postgres->last_commit;
 	data->needed_lsn = data->wal.lsn;
@@ -399,7 +435,10 @@ answer_commits(World *world, Server *primary)
 		return;
 	postgres->last_answered = newest;
 	observed->acknowledged_lsn = Max(observed->acknowledged_lsn, newest);
-	check_commit(world, primary, newest);
+	if (world->plan == PLAN_TAKEOVER)
+		record_acknowledgment(world, primary, newest);
+	if (is_in_winner(world, primary))
+		check_commit(world, primary, newest);
 }
 
 static void

@@ -72,6 +72,8 @@ check_action(World *world, const Server *server, const PgraftRoleAction *action)
 
 	if ((server->executor.input.performed & 1u << action->kind) != 0)
 		world->violation = "progress: an action comes twice in one turn";
+	if (action->proposes && action->command.kind == PGRAFT_HA_LOSS)
+		check_count(world, server, &action->command.as.loss);
 	if (repairs && world->outcome.deadline != 0 && !world->outcome.may_diverge)
 		world->violation = "calm: a planned operation ends in a repair";
 	if (action->kind == PGRAFT_ROLE_CUT_WAL && pgraft_ha_epoch_of_loss(&server->worker.document,
@@ -178,8 +180,10 @@ count_healthy_standbys(World *world, const Server *primary)
 		const PgraftHaMember *member = &document->members[i];
 		Server	   *standby = server_of(world, member->id);
 		bool		receives = primary != NULL && can_receive(world, primary, standby);
+		bool		is_cascaded = member->upstream != 0 &&
+			can_receive(world, server_of(world, member->upstream), standby);
 
-		standby->stuck_for = primary == NULL || receives || standby == primary ? 0 :
+		standby->stuck_for = primary == NULL || receives || is_cascaded || standby == primary ? 0 :
 			standby->stuck_for + TICK_MS;
 		healthy += receives && standby->postgres.promoted_at == 0 &&
 			standby->postgres.open_epoch == document->epoch &&
@@ -396,6 +400,8 @@ check_member(World *world, const Server *server, const Server *primary)
 		return "truth: the document lacks the settings of a member";
 	if (member->fault != PGRAFT_HA_CAUSE_NONE)
 		return "truth: a healthy member has a fault";
+	if (member->is_held)
+		return "truth: a member is shown as held after its return has ended";
 	if (server != primary && !server->postgres.in_recovery)
 		return "progress: an old primary is not demoted";
 	if (member->state != PGRAFT_HA_MEMBER_STREAMING || (server != primary && !server->postgres.receives))
@@ -451,6 +457,8 @@ check_progress(World *world)
 {
 	unsigned int faulty = watch_faults(world);
 
+	if (world->is_split)
+		return;
 	check_standbys(world);
 	check_vacancy(world, faulty);
 	check_rest(world, faulty);

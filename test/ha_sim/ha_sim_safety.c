@@ -46,6 +46,7 @@ can_report(const World *world, const Server *server)
 	if (entry != NULL && !entry->promoted && server->data.wal.lsn < entry->base_lsn)
 		return false;
 	return known != NULL && known->incarnation == server->incarnation && !server->knows_removal &&
+		!server->returning.has_returned &&
 		server->membership >= MEMBER && !server->data.overwritten && !has_own_timeline &&
 		server->data.wal.lsn >= server->data.needed_lsn;
 }
@@ -248,6 +249,8 @@ check_command(World *world, const PgraftHaCommand *command)
 		check_resignation(world, command);
 	if (command->kind == PGRAFT_HA_PROMOTED)
 		check_timeline(world, &before, command->as.promoted.timeline);
+	if (command->kind == PGRAFT_HA_LOSS)
+		check_exact_loss(world, &before, &command->as.loss);
 	record_position(world, command);
 	if (document->phase != before.phase || document->epoch != before.epoch)
 		world->phase_since = world->now;
@@ -298,6 +301,8 @@ check_report(World *world, const Server *server, const PgraftHaCommand *command)
 		world->violation = "safety: a member reports before it is sealed";
 	if (document->force_target == server->id)
 		return;
+	if (server->returning.has_returned)
+		world->violation = "safety: a member reports WAL from before a takeover";
 	if (wal->lsn < complete_wal(server).lsn || server->data.overwritten)
 		world->violation = "safety: a member reports less WAL than it has confirmed or needs";
 	if (wal->epoch == 0 && pgraft_ha_epoch_of_clone(document, wal->timeline) == 0 &&
@@ -310,7 +315,7 @@ check_report(World *world, const Server *server, const PgraftHaCommand *command)
 void
 check_promotion(World *world, const Server *server)
 {
-	if (server->data.wal_state.epoch != world->document.epoch)
+	if (!is_in_winner(world, server) || server->data.wal_state.epoch != world->document.epoch)
 		return;
 	if (world->document.force_target == server->id)
 		accept_loss(world, readable_wal(world, server));
@@ -322,11 +327,7 @@ check_promotion(World *world, const Server *server)
 void
 check_following(World *world, const Server *server, const PgraftHaEpoch *promotion)
 {
-	Wal			all = {world->n_branches - 1, PG_UINT64_MAX};
-
-	while (all.branch > 0 && world->branches[all.branch].tag != promotion->tag)
-		all.branch--;
-	if (!contains_wal(world, all, complete_wal(server)))
+	if (!contains_wal(world, wal_of_promotion(world, promotion->tag), complete_wal(server)))
 		world->violation = "safety: a member follows with diverged WAL";
 	if (suffers(world, server, FAULT_DAMAGE) || server->data.overwritten)
 		world->violation = "safety: a member follows although it has lost WAL";
@@ -408,7 +409,8 @@ check_safety(World *world)
 
 	foreach_server(server, world)
 	{
-		if (!has_lease(world, server) || promoted_epoch(server) <= world->overridden_epoch)
+		if (!is_in_winner(world, server) || !has_lease(world, server) ||
+			promoted_epoch(server) <= world->overridden_epoch)
 			continue;
 		leases++;
 		if (promoted_epoch(server) < world->document.epoch)

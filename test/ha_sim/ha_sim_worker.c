@@ -51,6 +51,7 @@ find_leader(World *world)
 	foreach_server(server, world)
 	{
 		if (runs(world, server) && !suffers(world, server, FAULT_WORKER) && server->worker.input.loaded &&
+			is_in_winner(world, server) &&
 			server->worker.policy.leading.term > (leader != NULL ? leader->worker.policy.leading.term : 0))
 			leader = server;
 	}
@@ -215,7 +216,7 @@ static bool
 watch_connection(World *world, Server *server, const Server *other)
 {
 	PgraftPolicyPeer *peer = &server->worker.contacts[other->id - 1].peer;
-	bool		gone = is_down(world, other) || other->knows_removal;
+	bool		gone = is_down(world, other) || other->knows_removal || other->cluster != server->cluster;
 	bool		refused = refuses(other, server) && one_in(world, 10);
 
 	if (((gone ? peer->refused : peer->up) && !refused) || suffers(world, other, FAULT_PAUSE) ||
@@ -278,12 +279,13 @@ static void
 apply_entry(World *world, Server *server, const struct raft_entry *entry)
 {
 	static struct raft_config config;
-	bool		is_first = entry->index > world->applied;
+	bool		is_first = is_in_winner(world, server) && entry->index > world->applied;
 	const PgraftHaCommand *command;
 	const char *why;
 	uint32		number;
 
-	world->applied = Max(world->applied, entry->index);
+	if (is_first)
+		world->applied = entry->index;
 	if (entry->type == RAFT_ENTRY_CONFIG && is_first &&
 		raft_config_decode(&config, entry->data, entry->length) == RAFT_OK)
 		follow_config(world, &config);

@@ -6,13 +6,14 @@
 #	test/ha_sim/mutants.sh [NAME ...]
 #
 # Environment: LIST (default test/ha_sim/mutants.list), PG_CONFIG, CC (default gcc), SEEDS
-# (default 2000).  The work tree is only read.  Exit status 1 when one survives or its place in
+# (default 2000), UNIT=no (only the simulator), SIM_OPTIONS (such as "--first 7 --step 20").
+# The work tree is only read.  Exit status 1 when one survives or its place in
 # the source is no longer found.
 
 set -u
 cd "$(dirname "$0")/../.." || exit 2
 
-: "${PG_CONFIG:=pg_config}" "${CC:=gcc}" "${SEEDS:=2000}"
+: "${PG_CONFIG:=pg_config}" "${CC:=gcc}" "${SEEDS:=2000}" "${UNIT:=yes}" "${SIM_OPTIONS:=}"
 list=${LIST:-test/ha_sim/mutants.list}
 work=$(mktemp -d) || exit 2
 trap 'rm -rf "$work"' EXIT
@@ -45,6 +46,7 @@ catches()
 {
 	for test in "$work"/test_unit_test_*.o
 	do
+		[ "$UNIT" = no ] && break
 		link "$test"
 		if ! timeout 60 "$work/program" >"$work/out" 2>&1
 		then
@@ -54,7 +56,8 @@ catches()
 		fi
 	done
 	link "$work"/test_ha_sim_*.o
-	"$work/program" --list test/ha_sim/seeds.txt --seeds "$SEEDS" >"$work/out" 2>&1 && return 1
+	# shellcheck disable=SC2086 # a list of options
+	"$work/program" --list test/ha_sim/seeds.txt --seeds "$SEEDS" $SIM_OPTIONS >"$work/out" 2>&1 && return 1
 	caught_by=$(grep '^seed' "$work/out" || tail -n 2 "$work/out" | head -n 1)
 }
 
