@@ -303,7 +303,9 @@ The copy begins after this function has returned.  pgraft_node_task() says how f
 The primary is refused, and a member whose data may be needed for a failover.
 SQLSTATE: like pgraft_restart_node().';
 COMMENT ON COLUMN pg_stat_pgraft_ha.phase IS
-'Phase of the epoch: none, sealing (members report their WAL), assigned (a promotion is in progress), steady, or draining (a switchover has begun).';
+'Phase of the epoch: none, sealing (members report their WAL), assigned (a promotion is in progress), steady, draining (a switchover has begun), or following (a standby cluster).';
+COMMENT ON COLUMN pg_stat_pgraft_ha_members.state IS
+'For a standby: new, streaming, lagging, rewind or reclone.  For the primary: the phase of the epoch, or fenced.  For the relay of a standby cluster: following.  Also unknown and unreachable.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.own_sync_generation IS 'The sync_generation that is in effect on this server.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.failover_timeout IS
 'Milliseconds after which a silent primary is replaced: the primary''s setting, doubled for each recent failover (column strikes).';
@@ -371,7 +373,7 @@ REVOKE EXECUTE ON FUNCTION pgraft_forget_source() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_forget_source() TO pgraft_admin;
 
 CREATE FUNCTION pgraft_stat_source(OUT host text, OUT port integer, OUT role text, OUT timeline bigint,
-	OUT lsn pg_lsn, OUT lag_bytes bigint, OUT slot_lsn pg_lsn, OUT error text, OUT source text)
+	OUT lsn pg_lsn, OUT lag_bytes bigint, OUT lag interval, OUT slot_lsn pg_lsn, OUT error text, OUT source text)
 RETURNS SETOF record
 AS 'MODULE_PATHNAME', 'pgraft_sql_stat_source'
 LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 3;
@@ -392,6 +394,8 @@ COMMENT ON COLUMN pg_stat_pgraft_source.role IS 'primary or standby; null if it 
 COMMENT ON COLUMN pg_stat_pgraft_source.timeline IS 'Timeline of its WAL.';
 COMMENT ON COLUMN pg_stat_pgraft_source.lsn IS 'End of its WAL.';
 COMMENT ON COLUMN pg_stat_pgraft_source.lag_bytes IS 'WAL that it has and this server lacks; null if unknown.';
+COMMENT ON COLUMN pg_stat_pgraft_source.lag IS
+'Age of the oldest WAL that it has and this server lacks; 0 if there is none, and null if unknown.  Only the relay measures it.';
 COMMENT ON COLUMN pg_stat_pgraft_source.slot_lsn IS 'Position from which it keeps WAL for this cluster; null if it keeps none.';
 COMMENT ON COLUMN pg_stat_pgraft_source.error IS 'Why it does not answer; null if it does.';
 COMMENT ON COLUMN pg_stat_pgraft_source.source IS 'Connection string of the source, with all hosts and its TLS options.';

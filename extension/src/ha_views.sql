@@ -38,7 +38,7 @@ COMMENT ON COLUMN pg_stat_pgraft_ha.lease_remaining IS
 COMMENT ON COLUMN pg_stat_pgraft_ha.epoch IS
 'Epoch of the cluster.  It increases with each attempt to change the primary.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.phase IS
-'Phase of the epoch: none, sealing (members report their WAL), assigned (a promotion is in progress), steady, or draining (a switchover has begun).';
+'Phase of the epoch: none, sealing (members report their WAL), assigned (a promotion is in progress), steady, draining (a switchover has begun), or following (a standby cluster).';
 COMMENT ON COLUMN pg_stat_pgraft_ha.primary_id IS 'Id of the primary of the epoch, or null while none is chosen.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.old_primary_id IS 'Id of the primary before the present epoch.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.paused IS 'Whether automatic failover is paused.';
@@ -238,7 +238,7 @@ COMMENT ON COLUMN pg_stat_pgraft_ha_members.host IS 'Host name or address of its
 COMMENT ON COLUMN pg_stat_pgraft_ha_members.port IS 'Port of its PostgreSQL server.';
 COMMENT ON COLUMN pg_stat_pgraft_ha_members.role IS 'primary or standby.';
 COMMENT ON COLUMN pg_stat_pgraft_ha_members.state IS
-'For a standby: new, streaming, lagging, rewind or reclone.  For the primary: the phase of the epoch, or fenced.  Also unknown and unreachable.';
+'For a standby: new, streaming, lagging, rewind or reclone.  For the primary: the phase of the epoch, or fenced.  For the relay of a standby cluster: following.  Also unknown and unreachable.';
 COMMENT ON COLUMN pg_stat_pgraft_ha_members.synchronous IS 'Whether the member is in the sync set.';
 COMMENT ON COLUMN pg_stat_pgraft_ha_members.priority IS 'The member''s pgraft.failover_priority.';
 COMMENT ON COLUMN pg_stat_pgraft_ha_members.lag_bytes IS

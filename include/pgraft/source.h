@@ -25,6 +25,7 @@
 												 * promoted */
 #define PGRAFT_SOURCE_IS_OLDER "src_old"	/* the timeline that is not
 											 * followed */
+#define PGRAFT_SOURCE_HAS_LOST_WAL "src_lost"
 
 /* The connection to one host of the source. */
 typedef struct PgraftSourceLink
@@ -60,6 +61,9 @@ extern bool pgraft_source_has_host(const char *source, const char *host, uint32 
 
 /* Copies what the worker "pgraft source" has published. */
 extern void pgraft_source_read_state(PgraftSourceState *state);
+
+/* Returns the relay's lag behind the source.  It is unknown on any other server. */
+extern PgraftMemberLag pgraft_source_lag(void);
 
 /* Returns the end of this standby's WAL if that is on the timeline of the epoch, and otherwise Invalid. */
 extern XLogRecPtr pgraft_source_own_position(const PgraftHaDocument *document);

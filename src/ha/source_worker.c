@@ -21,6 +21,7 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "access/xlogrecovery.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "postmaster/interrupt.h"
@@ -50,6 +51,7 @@ static void keep_slot(int i);
 static XLogRecPtr oldest_needed(void);
 static void change_slot(int i, const char *function, const char *arguments);
 static void follow_best(int n);
+static void measure_lag(XLogRecPtr before);
 static bool read_history(PgraftSourceLink *link, TimeLineID timeline, PgraftSourceView *view);
 
 static PgraftHaDocument document;
@@ -90,10 +92,13 @@ pgraft_source_main(Datum main_arg)
 	MemoryContextSwitchTo(context);
 	while (pgraft_ha_watches_source(&document) && strcmp(document.source, source) == 0)
 	{
+		XLogRecPtr	before = pgraft_source_own_position(&document);
+
 		state.lacks_slot = state.is_silent = state.is_rival = 0;
 		for (int i = 0; i < n; i++)
 			poll_host(i, source);
 		follow_best(n);
+		measure_lag(before);
 		publish();
 		MemoryContextReset(context);
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
@@ -228,6 +233,44 @@ follow_best(int n)
 		return;
 	view.followed = hosts[best];
 	state.view = view;
+}
+
+/*
+ * Measures the lag behind the followed host.  `before` is this server's position before the poll.  A standby
+ * of the source says nothing about a silent primary, so the lag is then unknown.
+ *
+ * A primary that has less than `before` has lost WAL, as after a restore.  Its new WAL soon passes that
+ * position, so the loss counts until this server has replayed beyond it.
+ */
+static void
+measure_lag(XLogRecPtr before)
+{
+	static PgraftLagSamples samples;
+	static uint64 epoch = 0;
+	static XLogRecPtr lost = InvalidXLogRecPtr;
+	const PgraftSourceHost *host = &state.view.followed;
+	bool		is_current = state.is_fresh && pgraft_source_is_current(&document, &state.view);
+	PgraftPositionReport own = {
+		.arrived_at = pgraft_monotonic_ms(), .wal_epoch = document.epoch,
+		.flushed_lsn = pgraft_source_own_position(&document)
+	};
+	PgraftLagTable table = {0};
+
+	if (epoch != document.epoch)
+		samples.n = 0;
+	if (is_current && host->is_primary && host->lsn < before)
+		lost = before;
+	else if (epoch != document.epoch || host->lsn == lost || GetXLogReplayRecPtr(NULL) > lost)
+		lost = InvalidXLogRecPtr;
+	epoch = document.epoch;
+	state.has_lost_wal = lost != InvalidXLogRecPtr;
+	if (is_current && !state.has_lost_wal && own.flushed_lsn != InvalidXLogRecPtr &&
+		(host->is_primary || state.is_silent == 0))
+	{
+		pgraft_lag_add_sample(&samples, host->lsn, own.arrived_at, 0);
+		pgraft_measure_lag(&table, &document, &samples, (uint32) pgraft_node_id, &own);
+	}
+	state.lag = table.of[0];
 }
 
 /*

@@ -116,7 +116,7 @@ static const PgraftHealthRule rules[] = {
 		"\"max_replication_slots\" there.",
 	},
 	{.code = "source_forked", .check = "source", .severity = PGRAFT_WARNING,
-		.meaning = "The source of a standby cluster lacks WAL that members have, usually after its own failover.",
+		.meaning = "The source of a standby cluster lacks WAL that members have, after its own failover or a restore.",
 		.detail = "The source $1.",
 		.hint = "\"pgraftctl rejoin\" rewinds a member, and \"pgraftctl run\" does so automatically.  The cluster never "
 		"returns to an older timeline, so start the source's newest primary.",

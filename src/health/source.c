@@ -12,6 +12,9 @@
  */
 #include "postgres.h"
 
+#include "access/xlogrecovery.h"
+#include "utils/timestamp.h"
+
 #include "pgraft/source.h"
 
 #include "internal.h"
@@ -50,6 +53,9 @@ pgraft_check_source(HealthContext *context)
 		FIND(context, "source_slot", 0, hosts, pgraft_source_slot(pgraft_cluster_id));
 	if (older != 0)
 		FIND(context, "source_forked", 0, psprintf("is on timeline %s, which is older than the cluster's", NUMBER(older)));
+	else if (pgraft_health_reported_value(context, document->relay, PGRAFT_SOURCE_HAS_LOST_WAL) != 0)
+		FIND(context, "source_forked", 0, "has lost WAL of this cluster without beginning a new timeline")->hint =
+			"The source was probably restored from a backup or snapshot.  No rewind can repair that: promote this cluster, or create it again.";
 	else if (has_diverged_member(document))
 		FIND(context, "source_forked", 0, "has discarded WAL that members of this cluster have replayed");
 }
@@ -89,18 +95,20 @@ static const char *
 describe_lag(const HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
-	XLogRecPtr	own = pgraft_source_own_position(document);
-	PgraftSourceState state;
+	TimestampTz replayed_at = GetLatestXTime();
+	PgraftMemberLag lag = pgraft_source_lag();
 
 	if (pgraft_ha_follows_archive(document))
-		return "The source is an archive, so the lag is unknown.";
+		return psprintf("The source is an archive, so the lag is unknown.  %s", replayed_at == 0 ?
+						"No transaction has been replayed since the start." :
+						psprintf("The last replayed transaction is %s old.",
+								 SECONDS(TimestampDifferenceMilliseconds(replayed_at, GetCurrentTimestamp()))));
 	if (document->relay != context->self)
 		return "pg_stat_pgraft_source shows the lag behind the source.";
-	pgraft_source_read_state(&state);
-	if (!state.is_fresh || own == InvalidXLogRecPtr || !pgraft_source_is_current(document, &state.view))
+	if (lag.bytes < 0)
 		return "The lag behind the source is unknown.";
-	return psprintf("This server is %s bytes behind %s:%u.", NUMBER(state.view.followed.lsn - Min(own, state.view.followed.lsn)),
-					state.view.followed.host, state.view.followed.port);
+	return psprintf("This server is %s bytes%s behind the source.", NUMBER(lag.bytes),
+					lag.ms < 0 ? "" : psprintf(" and %s", SECONDS(lag.ms)));
 }
 
 /* Returns whether a member must be rewound. */

@@ -75,6 +75,7 @@
 								 * slot */
 #define SLOT_TRIES 20
 #define STATUS_BYTES 34			/* of a standby status update */
+#define STATUS_FLUSH 9			/* offset of its flush position */
 #define STATUS_SECONDS 10		/* PostgreSQL's default */
 
 static WalReceiverConn *connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS);
@@ -164,6 +165,10 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 	connected_relay = pgraft_ha_shared->upstream_relay;
 	SpinLockRelease(&pgraft_ha_shared->upstream_lock);
 
+	if (connected_relay == PGRAFT_FROM_SOURCE && !pgraft_am_walreceiver())
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("a standby cluster does not synchronize the replication slots of its source")));
 	pgraft_forget_client_variables();
 	pgraft_own_name(name);
 	full = connected_relay == PGRAFT_FROM_SOURCE ? source_conninfo(conninfo, host, port) :
@@ -620,21 +625,30 @@ says_removed(const char *message, uint64 segment)
  * A standby does not know its lag before the primary's first message, and an idle primary
  * may have nothing to send.  So until then each status update requests a reply, by its last
  * byte.
+ *
+ * A standby cluster must not affect its source.  So the source gets no hot standby feedback, and no flush
+ * position: without one, no "synchronous_standby_names" makes the relay a synchronous standby.
  */
 static void
 send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 {
 	bool		is_status = pgraft_am_walreceiver() && nbytes == STATUS_BYTES && buffer[0] == 'r';
+	bool		is_to_source = pgraft_am_walreceiver() && connected_relay == PGRAFT_FROM_SOURCE;
 
 	check_open();
-	if (is_status)
+	if (!is_status)
 	{
-		memcpy(reply_request, buffer, STATUS_BYTES);
-		reply_request[STATUS_BYTES - 1] = 1;
-		if (WalRcv->latestWalEnd == InvalidXLogRecPtr)
-			buffer = reply_request;
+		if (!is_to_source || buffer[0] != 'h')
+			(original->walrcv_send) (connection, buffer, nbytes);
+		return;
 	}
-	(original->walrcv_send) (connection, buffer, nbytes);
-	if (is_status && pgraft_ha_shared != NULL)
+	memcpy(reply_request, buffer, STATUS_BYTES);
+	if (is_to_source)
+		memset(reply_request + STATUS_FLUSH, 0, sizeof(XLogRecPtr));
+	if (WalRcv->latestWalEnd == InvalidXLogRecPtr)
+		reply_request[STATUS_BYTES - 1] = 1;
+	(original->walrcv_send) (connection, reply_request, STATUS_BYTES);
+	reply_request[STATUS_BYTES - 1] = 1;
+	if (pgraft_ha_shared != NULL)
 		pgraft_ha_record_confirmed(buffer);
 }

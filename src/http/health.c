@@ -84,15 +84,15 @@ is_healthy(const PgraftHttpRequest *request, const PgraftHttpView *view, bool *t
 		return is_primary;
 	*tags_count = true;
 	if (strstr(path, "replica") != NULL)
-		return is_replica(request, view);
-	if (strstr(path, "read-only") != NULL && (is_primary || is_relay))
+		return !is_relay && is_replica(request, view);
+	if (strstr(path, "read-only") != NULL && is_primary)
 		return true;
-	if (strstr(path, "read-only") != NULL && strstr(path, "sync") == NULL &&
-		strstr(path, "quorum") == NULL)
+	if (strstr(path, "read-only") != NULL &&
+		(is_relay || (strstr(path, "sync") == NULL && strstr(path, "quorum") == NULL)))
 		return is_replica(request, view);
 	if (strstr(path, "health") != NULL)
 		return view->state == PGRAFT_HTTP_RUNNING;
-	return is_synchronous(path, request, view);
+	return !is_relay && is_synchronous(path, request, view);
 }
 
 static bool
@@ -101,7 +101,8 @@ is_replica(const PgraftHttpRequest *request, const PgraftHttpView *view)
 	const char *state = view->streams ? "streaming" : view->from_archive ? "in archive recovery" : "";
 
 	/* a server that is being promoted is fenced once its recovery has ended */
-	return view->recovers && view->role == PGRAFT_HTTP_REPLICA && view->state == PGRAFT_HTTP_RUNNING &&
+	return view->recovers && view->state == PGRAFT_HTTP_RUNNING &&
+		(view->role == PGRAFT_HTTP_REPLICA || view->role == PGRAFT_HTTP_STANDBY_LEADER) &&
 		!view->local.maintenance && request->query_fault[0] == '\0' &&
 		pgraft_http_wants_readers(view) &&
 		(!request->lag_given || is_within(view, view->replayed, request->lag)) &&
@@ -157,8 +158,12 @@ pgraft_http_check_readiness(const PgraftHttpRequest *request, const PgraftHttpVi
 	uint64		limit = request->lag_given ? request->lag :
 		view->document.maximum_lag != 0 ? view->document.maximum_lag : (uint64) pgraft_maximum_lag;
 
-	if (view->role == PGRAFT_HTTP_PRIMARY || view->role == PGRAFT_HTTP_STANDBY_LEADER)
+	if (view->role == PGRAFT_HTTP_PRIMARY)
 		return HTTP_OK;
+
+	/* the relay of an archive never streams, and cannot know its lag */
+	if (view->role == PGRAFT_HTTP_STANDBY_LEADER && pgraft_ha_follows_archive(&view->document))
+		return request->lag_given ? HTTP_UNAVAILABLE : HTTP_OK;
 	return view->state == PGRAFT_HTTP_RUNNING && view->streams && request->query_fault[0] == '\0' &&
 		is_within(view, request->write_mode ? view->received : view->replayed, limit) ?
 		HTTP_OK : HTTP_UNAVAILABLE;

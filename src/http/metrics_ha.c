@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "pgraft/settings.h"
+#include "pgraft/source.h"
 
 #include "internal.h"
 
@@ -22,6 +23,7 @@ static void append_standbys(StringInfo text, const PgraftHttpView *view);
 static void append_lag(StringInfo text, const PgraftHttpView *view, const char *name,
 					   const char *help, bool replayed);
 static void append_sites(StringInfo text, const PgraftHaDocument *document);
+static void append_source(StringInfo text);
 static void append_timeouts(StringInfo text, const PgraftHaDocument *document);
 
 void
@@ -42,6 +44,7 @@ pgraft_http_append_ha_metrics(StringInfo text, const PgraftHttpView *view)
 	append_failover(text, document);
 	append_standbys(text, view);
 	append_sites(text, document);
+	append_source(text);
 	append_timeouts(text, document);
 }
 
@@ -68,6 +71,22 @@ append_sites(StringInfo text, const PgraftHaDocument *document)
 		if (sites[i].heard_at != 0)
 			pgraft_metric_seconds(text, "pgraft_site_last_contact_seconds", "site", sites[i].name,
 								  (int64) (pgraft_monotonic_ms() - sites[i].heard_at) * 1000);
+}
+
+/* Appends the lag behind the source of a standby cluster.  An unknown value has no sample. */
+static void
+append_source(StringInfo text)
+{
+	PgraftMemberLag lag = pgraft_source_lag();
+
+	pgraft_metric_head(text, "pgraft_source_lag_bytes", "gauge",
+					   "WAL of the source that a standby cluster lacks.  Only on the relay, and absent while it is unknown.");
+	if (lag.bytes >= 0)
+		pgraft_metric_sample(text, "pgraft_source_lag_bytes", NULL, NULL, lag.bytes);
+	pgraft_metric_head(text, "pgraft_source_lag_seconds", "gauge",
+					   "Age of the oldest WAL that a standby cluster lacks; 0 if it lacks none.  Only on the relay, and absent while it is unknown.");
+	if (lag.ms >= 0)
+		pgraft_metric_seconds(text, "pgraft_source_lag_seconds", NULL, NULL, lag.ms * 1000);
 }
 
 static void

@@ -27,6 +27,7 @@
 #include "pgraft/hooks.h"
 #include "pgraft/positions.h"
 #include "pgraft/settings.h"
+#include "pgraft/source.h"
 
 #include "internal.h"
 
@@ -165,6 +166,19 @@ view_standby(PgraftHttpView *view)
 	 */
 	if (end != InvalidXLogRecPtr && view->confirmed && (view->streams || !view->has_leader))
 		view->leader_end = Max(pgraft_primary_wal_end(&view->document), view->received);
+
+	/*
+	 * the relay polls the source, and so knows of WAL that its stream has not
+	 * announced
+	 */
+	if (view->role == PGRAFT_HTTP_STANDBY_LEADER && view->leader_end != InvalidXLogRecPtr)
+	{
+		PgraftSourceState source;
+
+		pgraft_source_read_state(&source);
+		view->leader_end = source.has_lost_wal ? InvalidXLogRecPtr :
+			Max(view->leader_end, source.lag.heard_at != 0 ? source.view.followed.lsn : InvalidXLogRecPtr);
+	}
 }
 
 /* ----------------------------------------------------------------

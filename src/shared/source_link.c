@@ -204,6 +204,17 @@ pgraft_source_read_state(PgraftSourceState *state)
 	pgraft_read_block(&pgraft_ha_shared->source_version, &pgraft_ha_shared->source, state, sizeof(*state));
 }
 
+PgraftMemberLag
+pgraft_source_lag(void)
+{
+	PgraftSourceState state;
+
+	pgraft_source_read_state(&state);
+	if (state.lag.heard_at == 0 || pgraft_monotonic_ms() - state.lag.heard_at > PGRAFT_LAG_EXPIRY_MS)
+		state.lag.bytes = state.lag.ms = -1;
+	return state.lag;
+}
+
 /* While the seal is closed, this server may have WAL from behind the fork. */
 XLogRecPtr
 pgraft_source_own_position(const PgraftHaDocument *document)

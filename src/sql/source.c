@@ -18,6 +18,7 @@
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
@@ -352,11 +353,16 @@ warn_of_slots(const PgraftHaDocument *document, const char *source)
 							 pgraft_source_slot(pgraft_cluster_id))));
 }
 
-/* Positions on different timelines cannot be compared, so the lag is then unknown. */
+/*
+ * Positions on different timelines cannot be compared, so the lag is then unknown.  The same holds for a
+ * primary that has less WAL than this server had before the poll.
+ */
 Datum
 pgraft_sql_stat_source(PG_FUNCTION_ARGS)
 {
 	PgraftHaDocument *document;
+	PgraftSourceState state;
+	XLogRecPtr	before;
 	Answers    *answers;
 
 	pgraft_require_preloaded();
@@ -364,14 +370,18 @@ pgraft_sql_stat_source(PG_FUNCTION_ARGS)
 	if (pgraft_ha_shared == NULL)
 		return (Datum) 0;
 	document = pgraft_copy_document();
+	before = document->phase == PGRAFT_HA_FOLLOWING ? pgraft_source_own_position(document) : InvalidXLogRecPtr;
 	answers = poll_hosts(document->source);
+	pgraft_source_read_state(&state);
 	for (int i = 0; i < answers->n; i++)
 	{
 		const PgraftSourceHost *host = &answers->hosts[i];
 		bool		is_known = host->system_identifier == document->system_identifier;
-		XLogRecPtr	own = is_known && document->phase == PGRAFT_HA_FOLLOWING &&
+		XLogRecPtr	own = is_known && before != InvalidXLogRecPtr && !state.has_lost_wal &&
+			(!host->is_primary || host->lsn >= before) &&
 			host->timeline == pgraft_ha_find_epoch(document, document->epoch)->timeline ?
 			pgraft_source_own_position(document) : InvalidXLogRecPtr;
+		Interval	lag = {.time = host->lsn <= own ? 0 : pgraft_source_lag().ms * 1000};
 		PgraftRow	row;
 
 		pgraft_row_begin(&row);
@@ -382,6 +392,10 @@ pgraft_sql_stat_source(PG_FUNCTION_ARGS)
 		pgraft_row_lsn(&row, is_known ? host->lsn : InvalidXLogRecPtr);
 		if (own != InvalidXLogRecPtr)
 			pgraft_row_u64(&row, host->lsn - Min(host->lsn, own));
+		else
+			pgraft_row_null(&row);
+		if (own != InvalidXLogRecPtr && lag.time >= 0)
+			pgraft_row_datum(&row, IntervalPGetDatum(&lag));
 		else
 			pgraft_row_null(&row);
 		pgraft_row_lsn(&row, is_known ? answers->links[i].slot_lsn : InvalidXLogRecPtr);

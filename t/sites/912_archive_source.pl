@@ -26,7 +26,8 @@ with_roles([ 'join', member_options($_), '--from', "host=$sockets port=$port{1} 
 archive('b');
 all_have('ab', 'WAL of the archive arrives');
 findings_are(1, 'primary|relay|source|standby', '', 'there is no false alarm');
-like($cluster->query(1, "SELECT h::text FROM pgraft_health h WHERE h::text ~ 'archive, so'"), qr/lag is unknown/, 'the lag is unknown');
+like($cluster->query(1, "SELECT h::text FROM pgraft_health h WHERE h::text ~ 'archive, so'"), qr/lag is unknown.  The last replayed transaction is [\d.]+ s old/,
+	'the lag is unknown, and health shows the age of the last transaction');
 
 $source->stop;
 let_follow($source, free_port());
