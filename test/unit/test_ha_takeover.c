@@ -203,6 +203,49 @@ test_exact_loss(void)
 	ok(entry->is_counted && entry->lost_commits == 4, "the loss is exact once the whole old site has counted");
 }
 
+/* The member's second promotion is lost too, and member 3 has taken the timeline number of its first. */
+static void
+test_failed_undo(void)
+{
+	PgraftSurplus on_own_timelines = {true, 100, 0, 0};
+	PgraftHaWalEnd wal = {0, 7, 0, 900};
+	uint64		from = 0;
+	PgraftRoleAction action;
+
+	begin_sites();
+	take_over(3, 1, 300);
+	for (uint64 lsn = 400; lsn <= 500; lsn += 100)
+	{
+		(void) plain(PGRAFT_HA_FORCE, 1);
+		wal.epoch = document.epoch;
+		wal.timeline = pgraft_ha_taken_timeline(&document) + 1;
+		(void) plain(PGRAFT_HA_FORCE, 3);
+		complete_epoch(3, lsn);
+	}
+	action = run_returned(1, wal, on_own_timelines, 900, &from);
+	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && action.is_held, "a member stays held after an undo has failed");
+}
+
+/* Member 4 has won over member 3, which had already rewound the old site. */
+static void
+test_follower_of_rival(void)
+{
+	PgraftHaWalEnd of_rival = {PGRAFT_EPOCHS_PER_STEP + 2, 9, PGRAFT_TIMELINES_PER_STEP + 3, 900};
+	PgraftSurplus surplus = {true, 600, 4, TAKEOVER_AT};
+	const PgraftHaEpoch *entry;
+	uint64		from = 0;
+
+	begin_sites();
+	take_over(4, 2, 300);
+	entry = pgraft_ha_find_epoch(&document, document.epoch);
+	(void) run_returned(1, of_rival, surplus, 900, &from);
+	(void) run_returned(2, of_rival, surplus, 900, &from);
+	ok(!entry->is_counted && document.members[0].is_held,
+	   "members that have followed the loser of two takeovers do not make the loss exact");
+	(void) run_returned(3, of_rival, surplus, 900, &from);
+	is_u64(entry->lost_commits, 4, "the loser's own count is recorded");
+}
+
 static void
 test_return(void)
 {
@@ -369,6 +412,8 @@ main(void)
 	test_exact_loss();
 	test_return();
 	test_return_after_upgrade();
+	test_failed_undo();
+	test_follower_of_rival();
 	test_rewind_start();
 	for (seed = 1; seed <= SEEDS && wrong == NULL; seed++)
 	{
