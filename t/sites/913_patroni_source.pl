@@ -164,9 +164,16 @@ sub promote
 	return;
 }
 
+# The primary may terminate the session of "demote" before it answers.  A wrapper makes that certain.
 sub hand_back
 {
-	succeeds([ 'demote', '--yes', '-D', $data{1}, '--source', $source ], qr/can be promoted/, 'demote');
+	my $primary = $cluster->query(1, 'SELECT pgraft_get_primary()');
+
+	$cluster->query($primary, <<'END');
+ALTER FUNCTION pgraft_demote(text) RENAME TO real_demote;
+CREATE FUNCTION pgraft_demote(text) RETURNS boolean LANGUAGE sql AS 'SELECT public.real_demote($1); SELECT pg_sleep(600); SELECT true'
+END
+	succeeds([ 'demote', '--yes', '-D', $data{$primary}, '--source', $source ], qr/can be promoted/, 'demote');
 	patronictl('promote-cluster', '--force');
 	write_old("INSERT INTO t VALUES ('e')");
 	all_have('abcde', 'the cluster follows Patroni again');

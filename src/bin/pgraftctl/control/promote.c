@@ -118,6 +118,7 @@ static int
 run_demote(CtlOptions *options)
 {
 	PGconn	   *connection;
+	PGresult   *result;
 	char	   *phase;
 	char	   *epoch;
 
@@ -128,7 +129,15 @@ run_demote(CtlOptions *options)
 	epoch = ctl_value(ctl_read(connection, "SELECT epoch FROM pg_stat_pgraft_ha WHERE phase <> 'following'", 0, NULL, CTL_OR_EXIT));
 	if (epoch != NULL)
 		ctl_exit_unless(ctl_grant_statistics(connect_to_root(options, connection)));
-	if (ctl_value_or_empty(ctl_query(connection, "SELECT pgraft_demote($1)", 1, &options->source, CTL_OR_EXIT))[0] == 'f')
+	result = ctl_try_query(connection, "SELECT pgraft_demote($1)", 1, &options->source, CTL_USER_TIMEOUT);
+
+	/*
+	 * the primary terminates its sessions, possibly before this one has
+	 * answered
+	 */
+	if (PQresultStatus(result) != PGRES_TUPLES_OK && (epoch == NULL || PQstatus(connection) == CONNECTION_OK))
+		return ctl_report(connection, result);
+	if (ctl_value_or_empty(result)[0] == 'f')
 	{
 		printf("The cluster follows these hosts now.\n");
 		return CTL_OK;
