@@ -400,3 +400,17 @@ COMMENT ON COLUMN pg_stat_pgraft_source.slot_lsn IS 'Position from which it keep
 COMMENT ON COLUMN pg_stat_pgraft_source.error IS 'Why it does not answer; null if it does.';
 COMMENT ON COLUMN pg_stat_pgraft_source.source IS 'Connection string of the source, with all hosts and its TLS options.';
 GRANT SELECT ON pg_stat_pgraft_source TO pgraft_monitor;
+
+CREATE FUNCTION pgraft_hold_clients()
+RETURNS void
+AS 'MODULE_PATHNAME', 'pgraft_sql_hold_clients'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_hold_clients() IS
+'Makes proxies and poolers stop using this server, so that its shutdown fails no transaction.
+It is meant for "pgraftctl upgrade".  It returns when their transactions have ended, or after
+pgraft.pooler_timeout.  Their clients wait or move until the session ends.  If the server is stopped
+first, they do so until it is back.  Poolers are paused only by the primary.
+SQLSTATE 55000: not in HA mode
+         55006: another session holds the clients.';
+REVOKE EXECUTE ON FUNCTION pgraft_hold_clients() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_hold_clients() TO pgraft_admin;

@@ -65,6 +65,20 @@ counter.  Each database has a row of the kind database: "settings" changes with 
 REVOKE EXECUTE ON FUNCTION pgraft_proxy_logins(bigint) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_proxy_logins(bigint) TO pgraft_proxy;
 
+CREATE FUNCTION pgraft_hold_clients()
+RETURNS void
+AS 'MODULE_PATHNAME', 'pgraft_sql_hold_clients'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_hold_clients() IS
+'Makes proxies and poolers stop using this server, so that its shutdown fails no transaction.
+It is meant for "pgraftctl upgrade".  It returns when their transactions have ended, or after
+pgraft.pooler_timeout.  Their clients wait or move until the session ends.  If the server is stopped
+first, they do so until it is back.  Poolers are paused only by the primary.
+SQLSTATE 55000: not in HA mode
+         55006: another session holds the clients.';
+REVOKE EXECUTE ON FUNCTION pgraft_hold_clients() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_hold_clients() TO pgraft_admin;
+
 CREATE FUNCTION pgraft_stat_proxies(OUT name text, OUT pid integer, OUT state text, OUT since timestamptz)
 RETURNS SETOF record
 AS 'MODULE_PATHNAME', 'pgraft_sql_stat_proxies'

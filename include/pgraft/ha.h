@@ -374,6 +374,14 @@ typedef struct PgraftHaShared
 	 */
 	pg_atomic_uint64 pause_requested;
 	pg_atomic_uint64 pause_done;
+
+	/*
+	 * The serial number of the pgraft_hold_clients() in effect, or 0.  It
+	 * differs from that of any switchover.  "pgraft ha" copies it to
+	 * hold_done when it need not wait for clients any longer.
+	 */
+	pg_atomic_uint64 hold_requested;
+	pg_atomic_uint64 hold_done;
 	pg_atomic_uint32 poolers_working;	/* processes; by "pgraft poolers" */
 	pg_atomic_uint32 poolers_silent;
 	pg_atomic_uint32 poolers_refusing;

@@ -197,8 +197,8 @@ extern bool pgraft_ha_leave_proxies(int limit_ms);
 extern void pgraft_ha_log_busy_proxies(void);
 
 /*
- * Withdraws that request, unless a switchover or a task is still about to stop this server.
- * Called in each turn.
+ * Serves pgraft_hold_clients().  Otherwise withdraws that request, unless a switchover or a task is still
+ * about to stop this server.  Called in each turn.
  */
 extern void pgraft_ha_watch_proxies(const PgraftHaDocument *document, bool task_stops_server);
 
@@ -207,10 +207,10 @@ extern void pgraft_ha_watch_proxies(const PgraftHaDocument *document, bool task_
 extern void pgraft_ha_watch_poolers(void);
 
 /*
- * Requests that the poolers pause for the switchover of this primary, which has been ready since
- * `since`.  Returns true when it need not wait for them any longer.
+ * Requests that the poolers pause for the switchover or the hold with this serial number.  This primary
+ * has been ready since `since`.  Returns true when it need not wait for them any longer.
  */
-extern bool pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since);
+extern bool pgraft_ha_pause_poolers(const PgraftHaDocument *document, uint64 serial, raft_time since);
 
 /* ---- source.c ---- */
 /* Starts "pgraft source" if it should run, and records the source for pgraftctl.  Called in each turn. */

@@ -73,19 +73,18 @@ has_poolers(void)
 }
 
 bool
-pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
+pgraft_ha_pause_poolers(const PgraftHaDocument *document, uint64 serial, raft_time since)
 {
 	static uint64 timed_out = 0;	/* the switchover repeats its request
 									 * while it waits for proxies */
-	uint64		serial = document->switchover_serial;
 	uint32		working = pg_atomic_read_u32(&pgraft_ha_shared->poolers_working);
 
 	if (working == 0 || timed_out == serial || pg_atomic_read_u64(&pgraft_ha_shared->pause_done) == serial)
 		return true;
 	if (pg_atomic_read_u64(&pgraft_ha_shared->pause_requested) != serial)
 	{
-		if (count_reached(pgraft_ha_find_member(unconstify(PgraftHaDocument *, document),
-												document->switchover_target)) < working)
+		if (document->phase == PGRAFT_HA_DRAINING &&
+			count_reached(pgraft_ha_known_member(document, document->switchover_target)) < working)
 		{
 			ereport(LOG,
 					(errmsg("connection poolers do not pause for this switchover, because member %u does not reach all of them",
@@ -100,8 +99,8 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, raft_time since)
 	if (pgraft_monotonic_ms() - since < (raft_time) pgraft_pooler_timeout)
 		return false;
 	ereport(LOG,
-			(errmsg("the switchover continues, although connection poolers have not paused within %d ms",
-					pgraft_pooler_timeout),
+			(errmsg("the %s continues, although connection poolers have not paused within %d ms",
+					document->phase == PGRAFT_HA_DRAINING ? "switchover" : "shutdown", pgraft_pooler_timeout),
 			 errhint("Transactions that last longer than \"pgraft.pooler_timeout\" are terminated by a switchover.  Poolers need the pool mode \"transaction\" or \"statement\".")));
 	timed_out = serial;
 	return true;

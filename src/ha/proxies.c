@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * proxies.c
- *	  Lets proxies end their transactions before this server stops for a switchover or a task.
+ *	  Lets proxies end their transactions before this server stops for a switchover, a task or an upgrade.
  *
  * The server only announces that it is leaving.  Each proxy waits for such news in a
  * session (src/sql/proxies.c), and answers when it has released the server.  Nobody has to
@@ -16,11 +16,14 @@
  */
 #include "postgres.h"
 
+#include "pgraft/pooler_settings.h"
 #include "pgraft/proxies.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
 #include "internal.h"
+
+static void hold_clients(const PgraftHaDocument *document, uint64 serial);
 
 static raft_time requested_at = 0;	/* 0 = this server is not leaving */
 
@@ -57,9 +60,30 @@ pgraft_ha_log_busy_proxies(void)
 void
 pgraft_ha_watch_proxies(const PgraftHaDocument *document, bool task_stops_server)
 {
-	if (task_stops_server ||
-		(document->phase == PGRAFT_HA_DRAINING && document->primary == (uint32) pgraft_node_id))
+	uint64		hold = pg_atomic_read_u64(&pgraft_ha_shared->hold_requested);
+
+	if (document->phase == PGRAFT_HA_DRAINING && document->primary == (uint32) pgraft_node_id)
 		return;
-	requested_at = 0;
-	pgraft_set_leaving(false);
+	if (hold != 0)
+		hold_clients(document, hold);
+	else if (!task_stops_server)
+	{
+		requested_at = 0;
+		pgraft_set_leaving(false);
+	}
+}
+
+/* Makes the proxies and, on the primary, the poolers hold their clients.  Tells the session when they do. */
+static void
+hold_clients(const PgraftHaDocument *document, uint64 serial)
+{
+	bool		released = pgraft_ha_leave_proxies(pgraft_pooler_timeout);
+
+	if (pg_atomic_read_u64(&pgraft_ha_shared->hold_done) == serial ||
+		(document->primary == (uint32) pgraft_node_id && !pgraft_ha_pause_poolers(document, serial, requested_at)) ||
+		!released)
+		return;
+	pgraft_ha_log_busy_proxies();
+	pg_atomic_write_u64(&pgraft_ha_shared->hold_done, serial);
+	ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
 }

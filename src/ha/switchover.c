@@ -94,7 +94,7 @@ pgraft_ha_pause_clients(const PgraftHaDocument *document, raft_time since)
 {
 	bool		released = pgraft_ha_leave_proxies(pgraft_pooler_timeout);
 
-	if (!pgraft_ha_pause_poolers(document, since) || !released)
+	if (!pgraft_ha_pause_poolers(document, document->switchover_serial, since) || !released)
 		return false;
 	pgraft_ha_log_busy_proxies();
 	return true;

@@ -152,7 +152,7 @@ take_turn(raft_time now)
 		next = find_goal(&document, asked, &goal, now);
 	else if (loaded)
 		next = find_standby_goal(&document, &goal, now);
-	if ((is_primary || loaded) && document.phase == PGRAFT_HA_DRAINING)
+	if (goal.what == PGRAFT_POOLER_PAUSE || ((is_primary || loaded) && document.phase == PGRAFT_HA_DRAINING))
 		pgraft_poolers_expect_pause(is_primary);
 	foreach(cell, pgraft_pooler_list)
 	{
@@ -178,9 +178,13 @@ find_goal(const PgraftHaDocument *document, uint64 asked, PgraftPoolerGoal *goal
 {
 	static raft_time fenced_since = 0;
 
-	if (document->phase == PGRAFT_HA_DRAINING && asked == document->switchover_serial)
+	if (document->phase == PGRAFT_HA_DRAINING ? asked == document->switchover_serial :
+		asked != 0 && asked == pg_atomic_read_u64(&pgraft_ha_shared->hold_requested))
+	{
 		goal->what = PGRAFT_POOLER_PAUSE;
-	if (document->phase != PGRAFT_HA_STEADY)
+		goal->serial = asked;
+	}
+	if (goal->what == PGRAFT_POOLER_PAUSE || document->phase != PGRAFT_HA_STEADY)
 		return now + CALM_MS;
 	if (!pgraft_ha_fenced())
 	{

@@ -101,6 +101,8 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u64(&pgraft_ha_shared->refused, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->pause_requested, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->pause_done, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->hold_requested, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->hold_done, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_working, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_silent, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_refusing, 0);

@@ -17,6 +17,8 @@
 #include "postmaster/interrupt.h"
 #include "utils/builtins.h"
 
+#include "storage/ipc.h"
+
 #include "pgraft/compat.h"
 #include "pgraft/proxies.h"
 #include "pgraft/settings.h"
@@ -27,11 +29,18 @@
 /* Nobody wakes the session when a lease ends, or for a reload. */
 #define POLL_MS 100
 
+/* Keeps the serial numbers of holds apart from those of switchovers. */
+#define HOLD_MARK (UINT64CONST(1) << 63)
+
 PG_FUNCTION_INFO_V1(pgraft_sql_proxy_wait);
+PG_FUNCTION_INFO_V1(pgraft_sql_hold_clients);
 PG_FUNCTION_INFO_V1(pgraft_sql_stat_proxies);
 
 static const char *find_service(void);
 static bool is_relay(void);
+static void end_hold(int code, Datum arg);
+
+static uint64 own_hold = 0;
 
 Datum
 pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
@@ -97,6 +106,48 @@ is_relay(void)
 		return false;
 	pgraft_ha_read_document(&document);
 	return document.relay == (uint32) pgraft_node_id;
+}
+
+Datum
+pgraft_sql_hold_clients(PG_FUNCTION_ARGS)
+{
+	uint64		serial = HOLD_MARK | pgraft_monotonic_ms();
+	uint64		none = 0;
+
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	if (pgraft_ha_shared == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("clients can be held only in HA mode")));
+	if (own_hold == 0)
+	{
+		if (!pg_atomic_compare_exchange_u64(&pgraft_ha_shared->hold_requested, &none, serial))
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_IN_USE),
+					 errmsg("another session already holds the clients of this server")));
+		own_hold = serial;
+		before_shmem_exit(end_hold, (Datum) 0);
+	}
+	ConditionVariablePrepareToSleep(&pgraft_ha_shared->lease_changed);
+	while (pg_atomic_read_u64(&pgraft_ha_shared->hold_done) != own_hold)
+	{
+		pgraft_ha_wake_executor();
+		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, POLL_MS, pgraft_wait_event());
+	}
+	ConditionVariableCancelSleep();
+	PG_RETURN_VOID();
+}
+
+/* Lets the clients continue when the session ends.  A shutdown ends it too, and then they must keep waiting. */
+static void
+end_hold(int code, Datum arg)
+{
+	(void) code;
+	(void) arg;
+	if (pgraft_is_stopping())
+		return;
+	pg_atomic_write_u64(&pgraft_ha_shared->hold_requested, 0);
+	pgraft_ha_wake_executor();
 }
 
 Datum

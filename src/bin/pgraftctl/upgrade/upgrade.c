@@ -7,7 +7,7 @@
  *
  *		1. check, with a new database in a work directory	nothing has changed
  *		2. the journal (datadir/journal.c), and the cluster is paused
- *		3. stop the server, run pg_upgrade, and add what it leaves behind
+ *		3. hold the clients, stop the server, run pg_upgrade, and add what it leaves behind
  *		4. settings and consensus directory move to the new database
  *		5. the first start of the new server				no way back from here on
  *		6. extensions, end of the pause, statistics
@@ -49,10 +49,11 @@ static bool resume_upgrade(const CtlOptions *options, CtlUpgrade *upgrade, int *
 static int	upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool prepare(const CtlUpgrade *upgrade, PGconn *connection);
 static bool pause_cluster(CtlUpgrade *upgrade, PGconn *connection);
-static bool convert(CtlUpgrade *upgrade, int seconds);
+static bool stop_old_server(const CtlOptions *options);
+static bool convert(const CtlOptions *options, CtlUpgrade *upgrade);
 static int	upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool check_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection);
-static bool leave_old_data(CtlUpgrade *upgrade);
+static bool leave_old_data(const CtlOptions *options, CtlUpgrade *upgrade);
 static int	finish(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool start_new_server(const CtlOptions *options, const CtlUpgrade *upgrade);
 static bool wait_until(const CtlOptions *options, bool (*condition) (const char *data_directory),
@@ -183,6 +184,13 @@ lock_upgrade(const char *data_directory)
 static bool
 resume_upgrade(const CtlOptions *options, CtlUpgrade *upgrade, int *code)
 {
+	if (upgrade->state == CTL_UPGRADE_DONE && options->undo)
+	{
+		pg_log_error("the upgrade of this server is finished, and cannot be undone");
+		pg_log_error_detail("Its data is in \"%s\".  Only a backup brings the old version back.", upgrade->new_directory);
+		*code = CTL_FAILED;
+		return true;
+	}
 	if (upgrade->state == CTL_UPGRADE_DONE)
 	{
 		printf("This server was upgraded.  Its data is in \"%s\".\n", upgrade->new_directory);
@@ -227,7 +235,7 @@ upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 	if (possible && !options->check && ctl_confirm_local(options, "Stop the primary, {server}, and upgrade it now?"))
 		begun = pause_cluster(upgrade, connection);
 	PQfinish(connection);
-	if (begun && convert(upgrade, options->timeout_seconds))
+	if (begun && convert(options, upgrade))
 		return finish(options, upgrade);
 	return abort_upgrade(options, upgrade, possible);
 }
@@ -256,14 +264,34 @@ pause_cluster(CtlUpgrade *upgrade, PGconn *connection)
 	return !upgrade->paused || ctl_succeeded(ctl_query(connection, "SELECT pgraft_pause()", 0, NULL, NULL));
 }
 
+/*
+ * Stops the server once its proxies and poolers hold their clients.  The hold ends with the session, also if
+ * this process is killed.  An extension that was not updated lacks the function.
+ */
 static bool
-convert(CtlUpgrade *upgrade, int seconds)
+stop_old_server(const CtlOptions *options)
 {
+	PGconn	   *connection = ctl_connect_string(ctl_running_conninfo(options));
+	PGresult   *result = ctl_try_query(connection, "SELECT pgraft_hold_clients()", 0, NULL, CTL_LONG_SECONDS);
+	bool		stopped;
+
+	if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_is_witness(options->data_directory))
+		pg_log_warning("could not hold the clients of proxies and poolers: %s", ctl_reason(connection));
+	PQclear(result);
+	stopped = ctl_stop_server(options->data_directory) == CTL_OK;
+	PQfinish(connection);
+	return stopped;
+}
+
+static bool
+convert(const CtlOptions *options, CtlUpgrade *upgrade)
+{
+	int			seconds = options->timeout_seconds;
 	CtlReplication *replication;
 	uint32		timeline;
 
 	ctl_progress("Stopping the server, and running pg_upgrade ...\n");
-	if (!ctl_keep_start_options(upgrade) || ctl_stop_server(upgrade->directory) != CTL_OK)
+	if (!ctl_keep_start_options(upgrade) || !stop_old_server(options))
 		return false;
 
 	/* a server that has served since its last start does not have it */
@@ -304,7 +332,7 @@ upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 	if (possible && !options->check &&
 		ctl_confirm_local(options, is_witness ? "Restart the witness, {server}, now?" :
 						  "Stop the standby, {server}, and copy the primary now?") &&
-		ctl_record_upgrade(upgrade, CTL_UPGRADE_BEGUN) && leave_old_data(upgrade))
+		ctl_record_upgrade(upgrade, CTL_UPGRADE_BEGUN) && leave_old_data(options, upgrade))
 		return finish(options, upgrade);
 	return abort_upgrade(options, upgrade, possible);
 }
@@ -345,12 +373,12 @@ check_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *conn
 }
 
 static bool
-leave_old_data(CtlUpgrade *upgrade)
+leave_old_data(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	return (ctl_is_witness(upgrade->directory) ?
 			ctl_prepare_witness(ctl_program_of(upgrade->bindir, "postgres"), psprintf("%s/data", upgrade->work)) :
 			ctl_empty_new_database(upgrade)) &&
-		ctl_stop_server(upgrade->directory) == CTL_OK && ctl_switch_databases(upgrade, 0) &&
+		stop_old_server(options) && ctl_switch_databases(upgrade, 0) &&
 		ctl_record_upgrade(upgrade, CTL_UPGRADE_STARTED);
 }
 
