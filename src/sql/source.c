@@ -271,8 +271,8 @@ pgraft_sql_demote(PG_FUNCTION_ARGS)
 	check_new_source(document, poll_hosts(source));
 	command.as.source.serial = document->switchover_serial;
 	strlcpy(command.as.source.conninfo, source, sizeof(command.as.source.conninfo));
-	pgraft_propose_ha_command(document, &command);
 	warn_of_slots(document, source);
+	pgraft_propose_ha_command(document, &command);
 	PG_RETURN_BOOL(document->phase != PGRAFT_HA_FOLLOWING);
 }
 

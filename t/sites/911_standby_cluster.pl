@@ -194,7 +194,7 @@ sub deposed_primary
 	$second->start;
 	succeeds([ 'stop', '-D', $data{$id} ], qr//, "stop of member $id");
 	$cluster->start_run($id);
-	$cluster->wait_until("member $id answers", sub { $cluster->ask($id, 'SELECT 1') });
+	$cluster->wait_until("member $id streams", sub { $cluster->ask($id, 'SELECT 1 WHERE ' . STREAMS) });
 	return;
 }
 
@@ -290,7 +290,6 @@ sub promote_by_force
 	$second->stop;
 	$cluster->stop_run(2, 'INT');
 	succeeds(at(1, 'recover'), qr/still a standby cluster.*promote/, 'recover');
-	relay(1);
 	refused(at(1, 'promote'), 1, qr/--allow-data-loss/, 'promote while no host answers');
 	succeeds(at(1, 'promote', '--allow-data-loss'), qr/Member \d is the primary/, 'promote by force');
 	is($cluster->query(1, LAST_EPOCH), '102|t', 'the forced promotion skips timelines, and accepts a loss');
