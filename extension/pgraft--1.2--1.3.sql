@@ -372,9 +372,9 @@ SQLSTATE 55000: not in HA mode, or the cluster has no primary
 REVOKE EXECUTE ON FUNCTION pgraft_forget_source() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_forget_source() TO pgraft_admin;
 
-CREATE FUNCTION pgraft_stat_source(OUT host text, OUT port integer, OUT role text, OUT timeline bigint,
-	OUT lsn pg_lsn, OUT lag_bytes bigint, OUT lag interval, OUT slot_lsn pg_lsn, OUT error text, OUT source text)
-RETURNS SETOF record
+CREATE FUNCTION pgraft_stat_source()
+RETURNS TABLE (host text, port integer, role text, timeline bigint, lsn pg_lsn, lag_bytes bigint,
+	lag interval, slot_lsn pg_lsn, error text, source text)
 AS 'MODULE_PATHNAME', 'pgraft_sql_stat_source'
 LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 3;
 COMMENT ON FUNCTION pgraft_stat_source() IS

@@ -102,7 +102,8 @@ describe_lag(const HealthContext *context)
 		return psprintf("The source is an archive, so the lag is unknown.  %s", replayed_at == 0 ?
 						"No transaction has been replayed since the start." :
 						psprintf("The last replayed transaction is %s old.",
-								 SECONDS(TimestampDifferenceMilliseconds(replayed_at, GetCurrentTimestamp()))));
+								 SECONDS(TimestampDifferenceMilliseconds(replayed_at,
+																		 GetCurrentTimestamp()))));
 	if (document->relay != context->self)
 		return "pg_stat_pgraft_source shows the lag behind the source.";
 	if (lag.bytes < 0)

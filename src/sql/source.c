@@ -370,7 +370,8 @@ pgraft_sql_stat_source(PG_FUNCTION_ARGS)
 	if (pgraft_ha_shared == NULL)
 		return (Datum) 0;
 	document = pgraft_copy_document();
-	before = document->phase == PGRAFT_HA_FOLLOWING ? pgraft_source_own_position(document) : InvalidXLogRecPtr;
+	before = document->phase == PGRAFT_HA_FOLLOWING ? pgraft_source_own_position(document) :
+		InvalidXLogRecPtr;
 	answers = poll_hosts(document->source);
 	pgraft_source_read_state(&state);
 	for (int i = 0; i < answers->n; i++)
