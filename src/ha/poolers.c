@@ -78,17 +78,22 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, uint64 serial, raft_ti
 	static uint64 timed_out = 0;	/* the switchover repeats its request
 									 * while it waits for proxies */
 	uint32		working = pg_atomic_read_u32(&pgraft_ha_shared->poolers_working);
+	bool		is_switchover = document->phase == PGRAFT_HA_DRAINING;
 
 	if (working == 0 || timed_out == serial || pg_atomic_read_u64(&pgraft_ha_shared->pause_done) == serial)
 		return true;
 	if (pg_atomic_read_u64(&pgraft_ha_shared->pause_requested) != serial)
 	{
-		if (document->phase == PGRAFT_HA_DRAINING &&
-			count_reached(pgraft_ha_known_member(document, document->switchover_target)) < working)
+		const PgraftHaMember *target = pgraft_ha_known_member(document, document->switchover_target);
+
+		if (is_switchover ? count_reached(target) < working :
+			document->n_members > 1 && most_reached_by_others(document) < working)
 		{
 			ereport(LOG,
-					(errmsg("connection poolers do not pause for this switchover, because member %u does not reach all of them",
-							document->switchover_target),
+					(is_switchover ?
+					 errmsg("connection poolers do not pause for this switchover, because member %u does not reach all of them",
+							document->switchover_target) :
+					 errmsg("connection poolers do not pause for this shutdown, because no other member reaches all of them"),
 					 errhint("Set \"pgraft.poolers\" for all members, with \"pgraftctl config set\".  The server log of that member says what is wrong with a pooler.")));
 			timed_out = serial;
 			return true;
@@ -100,7 +105,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, uint64 serial, raft_ti
 		return false;
 	ereport(LOG,
 			(errmsg("the %s continues, although connection poolers have not paused within %d ms",
-					document->phase == PGRAFT_HA_DRAINING ? "switchover" : "shutdown", pgraft_pooler_timeout),
+					is_switchover ? "switchover" : "shutdown", pgraft_pooler_timeout),
 			 errhint("Transactions that last longer than \"pgraft.pooler_timeout\" are terminated by a switchover.  Poolers need the pool mode \"transaction\" or \"statement\".")));
 	timed_out = serial;
 	return true;

@@ -78,10 +78,10 @@ static void
 hold_clients(const PgraftHaDocument *document, uint64 serial)
 {
 	bool		released = pgraft_ha_leave_proxies(pgraft_pooler_timeout);
+	bool		is_primary = document->primary == (uint32) pgraft_node_id;
 
 	if (pg_atomic_read_u64(&pgraft_ha_shared->hold_done) == serial ||
-		(document->primary == (uint32) pgraft_node_id && !pgraft_ha_pause_poolers(document, serial, requested_at)) ||
-		!released)
+		(is_primary && !pgraft_ha_pause_poolers(document, serial, requested_at)) || !released)
 		return;
 	pgraft_ha_log_busy_proxies();
 	pg_atomic_write_u64(&pgraft_ha_shared->hold_done, serial);

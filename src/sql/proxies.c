@@ -40,8 +40,6 @@ static const char *find_service(void);
 static bool is_relay(void);
 static void end_hold(int code, Datum arg);
 
-static uint64 own_hold = 0;
-
 Datum
 pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
 {
@@ -111,6 +109,7 @@ is_relay(void)
 Datum
 pgraft_sql_hold_clients(PG_FUNCTION_ARGS)
 {
+	static bool is_holding = false;
 	uint64		serial = HOLD_MARK | pgraft_monotonic_ms();
 	uint64		none = 0;
 
@@ -119,26 +118,30 @@ pgraft_sql_hold_clients(PG_FUNCTION_ARGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("clients can be held only in HA mode")));
-	if (own_hold == 0)
+	if (is_holding)
+		PG_RETURN_VOID();
+	if (!pg_atomic_compare_exchange_u64(&pgraft_ha_shared->hold_requested, &none, serial))
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_IN_USE),
+				 errmsg("another session already holds the clients of this server")));
+	PG_ENSURE_ERROR_CLEANUP(end_hold, (Datum) 0);
 	{
-		if (!pg_atomic_compare_exchange_u64(&pgraft_ha_shared->hold_requested, &none, serial))
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_IN_USE),
-					 errmsg("another session already holds the clients of this server")));
-		own_hold = serial;
-		before_shmem_exit(end_hold, (Datum) 0);
+		ConditionVariablePrepareToSleep(&pgraft_ha_shared->lease_changed);
+		while (pg_atomic_read_u64(&pgraft_ha_shared->hold_done) != serial)
+		{
+			pgraft_ha_wake_executor();
+			(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, POLL_MS,
+											   pgraft_wait_event());
+		}
+		ConditionVariableCancelSleep();
 	}
-	ConditionVariablePrepareToSleep(&pgraft_ha_shared->lease_changed);
-	while (pg_atomic_read_u64(&pgraft_ha_shared->hold_done) != own_hold)
-	{
-		pgraft_ha_wake_executor();
-		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, POLL_MS, pgraft_wait_event());
-	}
-	ConditionVariableCancelSleep();
+	PG_END_ENSURE_ERROR_CLEANUP(end_hold, (Datum) 0);
+	before_shmem_exit(end_hold, (Datum) 0);
+	is_holding = true;
 	PG_RETURN_VOID();
 }
 
-/* Lets the clients continue when the session ends.  A shutdown ends it too, and then they must keep waiting. */
+/* Lets the clients continue after an error or at the end of the session, except in a shutdown. */
 static void
 end_hold(int code, Datum arg)
 {

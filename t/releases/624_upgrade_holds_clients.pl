@@ -82,6 +82,23 @@ sub hold_ends_with_session
 	return;
 }
 
+# The open transaction keeps the call waiting.  Its session stays.
+sub cancelled_hold
+{
+	my ($input, $output) = ("\\set ON_ERROR_STOP off\nSELECT pgraft_hold_clients();\n\\echo returned\n", '');
+	my $holder = start_psql($cluster->connection(1), \$input, \$output);
+
+	$holder->pump_nb while length $input;
+	$cluster->wait_until('the pooler pauses', sub { pooler_commands() eq 'RESUME PAUSE RESUME PAUSE' });
+	$cluster->wait_until('the proxy pauses', sub { $proxy->leads_to('primary') eq '' });
+	$cluster->query(1, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query ~ '^SELECT pgraft_hold'");
+	$holder->pump until $output =~ /returned/;
+	eventually(\&pooler_commands, 'RESUME PAUSE RESUME PAUSE RESUME', 'a cancelled call holds no client');
+	$cluster->wait_until('the proxy resumes', sub { $proxy->leads_to('primary') ne '' });
+	$holder->finish;
+	return;
+}
+
 # One transaction is open when the command wants to stop the server.  The next one begins at once.
 sub upgrade
 {
@@ -90,6 +107,7 @@ sub upgrade
 	my $old = $data{1};
 
 	$client->pump until $output =~ /begun/;
+	cancelled_hold();
 	my $command = IPC::Run::start([ 'pgraftctl', 'upgrade', '--yes', '--no-trial', '-D', $old, '--to', $new_bin, '--new-data', "$directory/new" ],
 		'<', '/dev/null', '>&', \$said);
 
@@ -100,7 +118,7 @@ sub upgrade
 	$data{1} = "$directory/new";
 	ok($client->finish, 'the client of the proxy sees no error') or diag($output);
 	is($cluster->query(1, 'SELECT sum(n) FROM "Orders"'), 6, 'both transactions of that client have committed');
-	eventually(\&pooler_commands, 'RESUME PAUSE RESUME PAUSE RESUME', 'the old server pauses the pooler, and the new one resumes it');
+	eventually(\&pooler_commands, 'RESUME' . ' PAUSE RESUME' x 3, 'the old server pauses the pooler, and the new one resumes it');
 	refused([ 'upgrade', '--undo', '-D', $old ], 1, qr/is finished, and cannot be undone/, 'upgrade --undo after a finished upgrade');
 	return;
 }

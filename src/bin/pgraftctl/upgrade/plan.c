@@ -350,7 +350,7 @@ print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 		printf("  WAL               %s\n", upgrade->new_wal);
 	printf("  data files        pg_upgrade --%s\n\n", upgrade->mode);
 	printf("The server is stopped for as long as pg_upgrade takes.  The cluster is paused meanwhile: no standby takes over,\n"
-		   "and the standbys continue to answer queries.  Writers wait in proxies and poolers, until their timeouts.\n");
+		   "and the standbys continue to answer queries.  Writers of a proxy and all clients of a pooler wait, until their timeouts.\n");
 	if (strcmp(upgrade->mode, "copy") != 0)
 		printf("Until the new server starts, everything can be undone.%s\n", strcmp(upgrade->mode, "link") == 0 ?
 			   "  After its first start the old data directory can no longer be used." : "");
