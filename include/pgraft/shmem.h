@@ -200,6 +200,9 @@ extern void pgraft_require_preloaded(void);
 /* Adds a hint for a cluster without a leader.  Use it inside ereport(). */
 extern int	pgraft_hint_no_leader(void);
 
+/* Returns the hint for a lost majority if this member's site can take over, and NULL otherwise. */
+extern char *pgraft_takeover_hint(void);
+
 /* ----------------------------------------------------------------
  * Requests
  * ----------------------------------------------------------------

@@ -24,6 +24,7 @@
 
 #define STORE_PERCENT 80
 
+static void find_missing_majority(HealthContext *context, const char *lost, const char *missing);
 static bool is_majority_lost(const HealthContext *context);
 static bool hears_primary(const HealthContext *context);
 static List *find_clones(HealthContext *context);
@@ -68,7 +69,19 @@ pgraft_check_leader(HealthContext *context)
 	else if (leader != 0)
 		FIND(context, "leader_silent", leader, NULL);
 	else
-		FIND(context, is_majority_lost(context) ? "leader_lost" : "no_leader", 0, NULL);
+		find_missing_majority(context, "leader_lost", "no_leader");
+}
+
+/* Adds the finding with one of these codes.  At a standby site, a takeover replaces "pgraftctl recover". */
+static void
+find_missing_majority(HealthContext *context, const char *lost, const char *missing)
+{
+	bool		is_lost = is_majority_lost(context);
+	PgraftFinding *finding = FIND(context, is_lost ? lost : missing, 0, NULL);
+	char	   *takeover = is_lost ? pgraft_takeover_hint() : NULL;
+
+	if (takeover != NULL)
+		finding->hint = takeover;
 }
 
 /*
@@ -252,7 +265,7 @@ pgraft_check_tolerance(HealthContext *context)
 			 context->status.worker_state == PGRAFT_WORKER_FAILED)
 		FIND(context, "not_taking_part", 0, NULL);
 	else if (!context->confirmed)
-		FIND(context, is_majority_lost(context) ? "majority_lost" : "no_majority", 0, NULL);
+		find_missing_majority(context, "majority_lost", "no_majority");
 	else if (spare > 0)
 		context->fine = spare == 1 ? "The cluster tolerates the failure of 1 more member." :
 			psprintf("The cluster tolerates the failure of %d more members at the same time.", spare);

@@ -93,8 +93,8 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.unit = PGRAFT_UNIT_NONE, .critical = 1,
 		.meaning = "A member has contact with a foreign cluster of the same name: a split brain.",
 		.detail = "has contact with members of another cluster of the same name, which may have its own primary (split brain)",
-		.hint = "Decide which cluster is the right one.  Stop the servers of the other cluster, empty their "
-		"directories, and join them again.",
+		.hint = "Decide which cluster is the right one.  Stop the servers of the other cluster, save what only "
+		"they have, empty their directories, and join them again.",
 	},
 	{.code = "twin", .check = "cluster identity", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,

@@ -75,11 +75,16 @@ find_difference(HealthContext *context, const PgraftHaSetting *setting)
 	{
 		uint32		id = context->document.members[i].id;
 		int			value = value_of(context, setting, id);
+		PgraftFinding *finding;
 
 		(void) pgraft_health_take(context, setting->word, id);
-		if (value != setting->primary)
-			FIND(context, "setting_differs", id, psprintf("%s is %d", setting->name, value), NUMBER(setting->primary),
-				 advise_value(context, setting->name, most));
+		if (value == setting->primary)
+			continue;
+		finding = FIND(context, "setting_differs", id, psprintf("%s is %d", setting->name, value), NUMBER(setting->primary),
+					   advise_value(context, setting->name, most));
+		if (context->document.phase == PGRAFT_HA_FOLLOWING && value > setting->primary)
+			finding->hint = psprintf("Set %s = %d on the source, and restart it.  Otherwise it cannot follow this cluster after a promotion.",
+									 setting->name, most);
 	}
 }
 

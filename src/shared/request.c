@@ -29,6 +29,7 @@
 #include "pgraft/remedies.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
+#include "pgraft/takeover.h"
 
 /* The error reported for each result, see PgraftResult. */
 static const struct
@@ -544,6 +545,7 @@ int
 pgraft_hint_no_leader(void)
 {
 	PgraftStatus *status = palloc(sizeof(PgraftStatus));
+	const char *takeover = pgraft_takeover_hint();
 
 	pgraft_read_status(status);
 	if (status->num_nodes == 0 && pgraft_node_id > 1 && pgraft_initial_cluster[0] != '\0')
@@ -553,8 +555,28 @@ pgraft_hint_no_leader(void)
 		(void) pgraft_errremedy(PGRAFT_REMEDY_RESTORE_MAJORITY);
 		return errhint("A majority of the voters must be running and reach each other; see pg_stat_pgraft_network.");
 	}
+	if (takeover != NULL)
+		return errhint("%s", takeover);
 	return errhint("A majority of the voters must be running and reach each other.  If the majority is permanently lost, create a new cluster from the member with the most WAL: \"pgraftctl recover -D %s\" compares this member with the others before it asks.",
 				   pgraft_ha_data_argument());
+}
+
+char *
+pgraft_takeover_hint(void)
+{
+	uint32		id = (uint32) pgraft_node_id;
+	PgraftHaDocument *document;
+	char	   *hint = NULL;
+
+	if (pgraft_ha_shared == NULL)
+		return NULL;
+	document = palloc(sizeof(PgraftHaDocument));
+	pgraft_ha_read_document(document);
+	if (pgraft_takeover_obstacle(document, id, false) == NULL)
+		hint = psprintf("Restore the link to the primary's site, or start its members.  If that site is lost, take over: \"pgraftctl failover -D %s --site %s --allow-data-loss\".",
+						pgraft_ha_data_argument(), pgraft_ha_known_member(document, id)->site);
+	pfree(document);
+	return hint;
 }
 
 static void

@@ -14,7 +14,12 @@
  */
 #include "postgres.h"
 
+#include "pgraft/takeover.h"
+
 #include "internal.h"
+
+#define RETURN_MS 20000			/* from a member's first contact with a
+								 * takeover until it has joined */
 
 PgraftPeerContact *
 pgraft_contact(PgraftNode *node, raft_id id)
@@ -54,4 +59,20 @@ pgraft_record_foreign_cluster(void)
 {
 	if (pgraft_ha_mode)
 		pg_atomic_write_u64(&pgraft_ha_shared->foreign_cluster_heard, (uint64) pgraft_monotonic_ms());
+}
+
+/* An old site that has removed this member never stops, so the exception has a time limit. */
+void
+pgraft_record_foreign_peer(PgraftNode *node, raft_id peer, raft_u64 cluster_uid)
+{
+	if (pgraft_is_member(node, peer) && pgraft_takeover_wins(node->identity.cluster_uid, cluster_uid))
+	{
+		PgraftPeerContact *contact = pgraft_contact(node, peer);
+
+		if (contact->replaced_since <= contact->up_since)
+			contact->replaced_since = node->now;
+		if (node->now - contact->replaced_since < RETURN_MS)
+			return;
+	}
+	pgraft_record_foreign_cluster();
 }

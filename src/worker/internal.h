@@ -48,6 +48,8 @@ typedef struct PgraftPeerContact
 	raft_time	last_frame;		/* 0 = never */
 	raft_time	last_up;		/* when our connection to it broke; 0 = never */
 	raft_time	up_since;		/* when the newest one was made */
+	raft_time	replaced_since; /* first heard in a cluster that ours has
+								 * taken over */
 	bool		up;				/* our connection to it is usable */
 	bool		refused;		/* nobody listens there */
 	uint64		store_bytes;	/* capacity of its key-value store; 0 = it has
@@ -818,6 +820,9 @@ extern bool pgraft_is_member(const PgraftNode *node, raft_id id);
 
 /* Records contact with a foreign cluster of the same name, for pgraft_health. */
 extern void pgraft_record_foreign_cluster(void);
+
+/* Does the same for a peer of that cluster, unless it is about to stop for this cluster's takeover. */
+extern void pgraft_record_foreign_peer(PgraftNode *node, raft_id peer, raft_u64 cluster_uid);
 
 /* ---- members.c ---- */
 

@@ -261,7 +261,7 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 		return accept_invitation(node, header, hello, text, text_size);
 	if (result.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER &&
 		!pgraft_takeover_heard(node, header->from, header->cluster_uid))
-		pgraft_record_foreign_cluster();
+		pgraft_record_foreign_peer(node, header->from, header->cluster_uid);
 	if (result.step == PGRAFT_ADMISSION_QUERY_MEMBERS)
 		pgraft_query_who_is(node, header->from);
 	if (result.status != PGRAFT_HELLO_OK)
@@ -471,7 +471,7 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status, raft_u64 
 	if (status == PGRAFT_HELLO_REPLACED)
 		pgraft_replaced_reported(node, peer);
 	if (status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED)
-		pgraft_record_foreign_cluster();
+		pgraft_record_foreign_peer(node, peer, cluster_uid);
 	if (status == PGRAFT_HELLO_DUPLICATE && node->raft != NULL)
 		node->is_copy = true;
 	if (pgraft_admission_confirms_removal(&own, peer, status))

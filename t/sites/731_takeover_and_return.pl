@@ -83,6 +83,8 @@ sub lose_link
 
 sub take_over
 {
+	$cluster->eventually_is(4, "SELECT hint ~ 'failover -D \\S+ --site west --allow-data-loss' FROM pgraft_health_findings() WHERE code = 'majority_lost'",
+		't', 'health advises a takeover at the standby site');
 	my ($status, $output) = ctl_at(3, failover_command(3, 'west'));
 
 	is($status, 0, 'the takeover succeeds') or die 'no takeover';
@@ -95,6 +97,7 @@ sub take_over
 	mark(4, 6);
 	$cluster->wait_stable(primary => 4, standbys => [3]);
 	is(marks(3), '1 2 6', 'the other member of the site follows without a repair');
+	unlike($cluster->query(4, 'SHOW pgraft.member_state'), qr/rival=on/, 'the members that stop for the takeover are no split brain');
 	$cluster->query(4, "SELECT pgraft_kv_put('fence', 'west')");
 	cmp_ok($cluster->query(4, "SELECT mod_revision FROM pgraft_kv_list('fence')"), '>', $old_revision, "fencing numbers are above the old site's");
 	like((ctl_at(3, failover_command(3, 'west')))[1], qr/Nothing to do: site "west" has taken over/, 'a repeated command changes nothing');
