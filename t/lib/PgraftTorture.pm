@@ -428,8 +428,11 @@ sub settle
 	}
 	$self->{repaired_at} = time();
 	$self->add_again;
-	return $self->{primary} = $self->wait_stable(repair => 1, seconds => SETTLE_SECONDS);
+	return $self->{primary} = $self->wait_stable(repair => 1, seconds => $self->settle_seconds);
 }
+
+# With two sites, one failover can leave a whole site to be rewound across the link, one member at a time.
+sub settle_seconds { my ($self) = @_; return SETTLE_SECONDS * ($self->{sites} ? $self->ids / 2 : 1); }
 
 # Is the server's postmaster there?  Gives its pid.
 sub up
@@ -542,7 +545,7 @@ sub add_again
 
 	for my $id (sort keys %{ $self->{absent} || {} })
 	{
-		my $primary = $self->wait_stable(repair => 1, seconds => SETTLE_SECONDS);
+		my $primary = $self->wait_stable(repair => 1, seconds => $self->settle_seconds);
 
 		$self->{nodes}{$id} = delete $self->{absent}{$id};
 		$self->make_member($id, $primary);

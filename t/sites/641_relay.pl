@@ -71,7 +71,8 @@ $cluster->wait_stable(repair => 1);
 unlike($cluster->node($_)->log_content, qr/cannot stream from/, "server $_ needs no repair") for @west;
 
 $lsn = $cluster->query($primary, 'SELECT pg_current_wal_lsn()');
-$cluster->query($primary, $_) for 'CHECKPOINT', ("SELECT pg_logical_emit_message(true, 'filler', ''), pg_switch_wal()") x 2;
+my $switch = "SELECT pg_logical_emit_message(true, 'filler', ''), pg_switch_wal()";
+$cluster->query($primary, $_) for $switch, 'CHECKPOINT', $switch, $switch;
 $cluster->wait_replayed;
 $cluster->query($_, 'CHECKPOINT') for grep { $_ != $primary } $cluster->ids;
 my $slots = "SELECT count(*) FILTER (WHERE restart_lsn > '$lsn'), count(*) FROM pg_replication_slots";

@@ -16,7 +16,7 @@ use Test::More;
 form_sites([1], [2]);
 $cluster->expect_failovers(operator => 'any', not_promoted => 'any');
 stays_failover();
-proxy_follows();
+proxy_follows() if PgraftProxy::pgbouncer_version();
 done_testing();
 
 # The command loses its session, as it would on the old primary.  Member 2 would take over after 4 s
