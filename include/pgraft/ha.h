@@ -183,7 +183,6 @@ typedef struct PgraftSourceState
 	uint32		is_silent;
 	uint32		lacks_slot;
 	uint32		is_rival;		/* a primary, although the cluster has one */
-	bool		has_lost_wal;	/* within the cluster's timeline */
 	PgraftMemberLag lag;		/* of this server */
 } PgraftSourceState;
 

@@ -40,6 +40,8 @@ typedef struct PgraftSourceHost
 	uint32		timeline;
 	uint64		lsn;			/* end of its WAL */
 	PgraftSourceUpstream upstream;	/* determined only for a promotion */
+	bool		has_lost_wal;	/* within the cluster's timeline, as after a
+								 * restore */
 } PgraftSourceHost;
 
 /* What the relay last learned of the source. */

@@ -180,7 +180,7 @@ pgraft_ha_find_source_problems(const PgraftHaDocument *document, StringInfo text
 		pgraft_add_problem(text, PGRAFT_SOURCE_IS_SILENT, state.is_silent);
 	if (state.lacks_slot != 0)
 		pgraft_add_problem(text, PGRAFT_SOURCE_LACKS_SLOT, state.lacks_slot);
-	if (state.has_lost_wal)
+	if (state.view.followed.has_lost_wal)
 		pgraft_add_problem(text, PGRAFT_SOURCE_HAS_LOST_WAL, 1);
 	if (state.is_fresh && state.view.followed.timeline < pgraft_ha_find_epoch(document,
 																			  document->epoch)->timeline)

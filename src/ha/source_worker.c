@@ -263,8 +263,8 @@ measure_lag(XLogRecPtr before)
 	else if (epoch != document.epoch || host->lsn == lost || GetXLogReplayRecPtr(NULL) > lost)
 		lost = InvalidXLogRecPtr;
 	epoch = document.epoch;
-	state.has_lost_wal = lost != InvalidXLogRecPtr;
-	if (is_current && !state.has_lost_wal && own.flushed_lsn != InvalidXLogRecPtr &&
+	state.view.followed.has_lost_wal = lost != InvalidXLogRecPtr;
+	if (is_current && !state.view.followed.has_lost_wal && own.flushed_lsn != InvalidXLogRecPtr &&
 		(host->is_primary || state.is_silent == 0))
 	{
 		pgraft_lag_add_sample(&samples, host->lsn, own.arrived_at, 0);

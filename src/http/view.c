@@ -176,7 +176,7 @@ view_standby(PgraftHttpView *view)
 		PgraftSourceState source;
 
 		pgraft_source_read_state(&source);
-		view->leader_end = source.has_lost_wal ? InvalidXLogRecPtr :
+		view->leader_end = source.view.followed.has_lost_wal ? InvalidXLogRecPtr :
 			Max(view->leader_end, source.lag.heard_at != 0 ? source.view.followed.lsn : InvalidXLogRecPtr);
 	}
 }

@@ -19,6 +19,7 @@
 
 static bool record_state(RoleStep *step, const PgraftHaMember *member, bool streams);
 
+/* A source that has lost WAL is not followed: its new WAL would overwrite the relay's current segment. */
 void
 pgraft_role_choose_source_upstream(RoleStep *step)
 {
@@ -31,7 +32,7 @@ pgraft_role_choose_source_upstream(RoleStep *step)
 	if (document->relay != step->in->id && document->relay != 0)
 		return;
 	memset(source_host, 0, sizeof(*source_host));
-	if (document->relay != 0 && pgraft_source_is_current(document, view))
+	if (document->relay != 0 && pgraft_source_is_current(document, view) && !view->followed.has_lost_wal)
 	{
 		strlcpy(source_host->host, view->followed.host, sizeof(source_host->host));
 		source_host->port = view->followed.port;

@@ -135,6 +135,8 @@ obstacle_of(const PgraftHaDocument *document, const PgraftSourceHost *host, uint
 		return PGRAFT_SOURCE_WRITES;
 	if (host->upstream == PGRAFT_UPSTREAM_UNLISTED)
 		return PGRAFT_SOURCE_UNLISTED;
+	if (host->has_lost_wal && host->timeline == timeline)
+		return PGRAFT_SOURCE_HAD_MORE;
 	if (host->timeline > timeline || (host->timeline == timeline && host->lsn > lsn))
 		return PGRAFT_SOURCE_AHEAD;
 	return PGRAFT_SOURCE_STOPPED;

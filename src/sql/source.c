@@ -46,7 +46,7 @@ typedef struct Answers
 
 static Answers *poll_hosts(const char *source);
 static void read_archive_to_end(const PgraftHaDocument *document);
-static void find_upstreams(const PgraftHaDocument *document, Answers *answers);
+static void complete_answers(const PgraftHaDocument *document, Answers *answers);
 static uint32 member_at(const PgraftHaDocument *document, const char *host, uint32 port);
 static XLogRecPtr await_wal(const PgraftHaDocument *document, const Answers *answers);
 static void pause_in_epoch(const PgraftHaDocument *document, long milliseconds);
@@ -109,7 +109,7 @@ pgraft_sql_promote(PG_FUNCTION_ARGS)
 		XLogRecPtr	own;
 
 		answers = poll_hosts(document->source);
-		find_upstreams(document, answers);
+		complete_answers(document, answers);
 		own = pgraft_source_own_position(document);
 		leave->lsn = Max(leave->lsn, own);
 		obstacle = pgraft_source_obstacle(document, answers->hosts, answers->n, leave->lsn, &culprit);
@@ -117,6 +117,7 @@ pgraft_sql_promote(PG_FUNCTION_ARGS)
 		{
 			leave->lsn = await_wal(document, answers);
 			has_waited = true;
+			began_at = pgraft_monotonic_ms();
 		}
 		else if (obstacle == PGRAFT_SOURCE_NOT_DEMOTED && !allows_loss &&
 				 pgraft_monotonic_ms() - began_at < RECONNECT_MS)
@@ -151,14 +152,18 @@ read_archive_to_end(const PgraftHaDocument *document)
 	}
 }
 
-/* Determines from where each host streams. */
+/* Determines from where each host streams, and adds whether the relay has seen the source lose WAL. */
 static void
-find_upstreams(const PgraftHaDocument *document, Answers *answers)
+complete_answers(const PgraftHaDocument *document, Answers *answers)
 {
+	PgraftSourceState state;
+
+	pgraft_source_read_state(&state);
 	for (int i = 0; i < answers->n; i++)
 	{
 		const PgraftSourceLink *link = &answers->links[i];
 
+		answers->hosts[i].has_lost_wal = state.view.followed.has_lost_wal;
 		answers->hosts[i].upstream = link->sender_port == 0 ? PGRAFT_UPSTREAM_NONE :
 			member_at(document, link->sender_host, link->sender_port) != 0 ? PGRAFT_UPSTREAM_MEMBER :
 			pgraft_source_has_host(document->source, link->sender_host, link->sender_port) ?
@@ -241,10 +246,10 @@ refuse_promotion(PgraftSourceObstacle obstacle, const Answers *answers, int culp
 			 errmsg("cannot promote the cluster: %s", reason),
 			 host != NULL && link->error[0] != '\0' ? errdetail_internal("%s", link->error) : 0,
 			 errhint("%s", obstacle == PGRAFT_SOURCE_WRITES || obstacle == PGRAFT_SOURCE_NOT_DEMOTED ?
-					 "Make the source a standby of this cluster first, for example with \"patronictl demote-cluster\"." :
+					 "Make the source a standby of this cluster first, for example with \"patronictl demote-cluster\".  The members' \"pg_hba.conf\" must admit it." :
 					 obstacle == PGRAFT_SOURCE_AHEAD ? "Wait until the relay has that WAL, and retry." :
 					 obstacle == PGRAFT_SOURCE_UNLISTED ? "List all hosts of the source with \"pgraftctl demote --source\".  Point the source at a member's own address." :
-					 "Make sure that the source is stopped.  Then use \"pgraftctl promote --allow-data-loss\", or pgraft_promote(true).")));
+					 "Make sure that the source is stopped.  Then add --allow-data-loss to \"pgraftctl promote\", or call pgraft_promote(true).")));
 }
 
 /* Only a superuser may name a source: the members send it their passwords, and replay its WAL. */
@@ -313,13 +318,13 @@ check_new_source(const PgraftHaDocument *document, const Answers *answers)
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("%s has paused its replay", name_of(host)),
-					 errhint("Its server log says whether it needs a higher setting, such as \"max_worker_processes\".")));
+					 errhint("Its server log says whether it needs a higher setting, such as \"max_worker_processes\" or \"max_wal_senders\".")));
 	}
 	if (!is_answered)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("no host of the source answers"),
-				 errdetail_internal("%s", answers->links[0].error)));
+				 errmsg("could not query any host of the source"),
+				 answers->n > 0 ? errdetail("The error for %s is: %s", name_of(&answers->hosts[0]), answers->links[0].error) : 0));
 }
 
 Datum
@@ -332,6 +337,11 @@ pgraft_sql_forget_source(PG_FUNCTION_ARGS)
 	document = pgraft_begin_ha_command(&command, PGRAFT_HA_SOURCE);
 	if (document->source[0] == '\0')
 		PG_RETURN_BOOL(false);
+	if (document->phase == PGRAFT_HA_FOLLOWING)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the cluster still follows its source"),
+				 errhint("Promote it first.")));
 	command.as.source.serial = document->switchover_serial;
 	pgraft_propose_ha_command(document, &command);
 	warn_of_slots(document, "");
@@ -378,7 +388,7 @@ pgraft_sql_stat_source(PG_FUNCTION_ARGS)
 	{
 		const PgraftSourceHost *host = &answers->hosts[i];
 		bool		is_known = host->system_identifier == document->system_identifier;
-		XLogRecPtr	own = is_known && before != InvalidXLogRecPtr && !state.has_lost_wal &&
+		XLogRecPtr	own = is_known && before != InvalidXLogRecPtr && !state.view.followed.has_lost_wal &&
 			(!host->is_primary || host->lsn >= before) &&
 			host->timeline == pgraft_ha_find_epoch(document, document->epoch)->timeline ?
 			pgraft_source_own_position(document) : InvalidXLogRecPtr;

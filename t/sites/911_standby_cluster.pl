@@ -72,7 +72,7 @@ sub bad_sources
 	$stranger->configure_socket("listen_addresses = '127.0.0.1'");
 	$stranger->start;
 	refused([ @init, 'no such string' ], 1, qr/invalid source/, 'init with a malformed source');
-	refused([ @init, address_of(free_port()) ], 1, qr/no host of the source answers/, 'init with a silent source');
+	refused([ @init, address_of(free_port()) ], 1, qr/could not query any host of the source/, 'init with a silent source');
 	refused([ @init, address_of($first->port, $stranger->port) ], 1, qr/another system identifier/, 'init with two databases');
 	refused([ @init, 'archive' ], 1, qr/needs --with/, 'init with an archive and no backup');
 	refused([ @init, $source, '--locale', 'C' ], 2, qr/locale.* of its source/, 'init with a source and a locale');
@@ -112,11 +112,20 @@ sub create
 sub clients
 {
 	my @paths = qw(/primary /leader /standby-leader /replica /read-only);
-	my $other = $relay % 3 + 1;
+	my (@codes, $role);
 
-	is(join(' ', map { $cluster->status_of($relay, $_) } @paths), '503 200 200 503 200', 'the REST API of the relay');
-	is(join(' ', map { $cluster->status_of($other, $_) } @paths), '503 503 503 200 200', 'the REST API of another member');
-	is($cluster->json_of($relay, '/patroni')->{role}, 'standby_leader', 'the relay has the role that Patroni shows');
+	# a busy machine can starve the relay, and the leader then names another one
+	$cluster->wait_until(
+		'the relay stays while the members are queried',
+		sub {
+			$relay = relay(1);
+			@codes = map { my $id = $_; join(' ', map { $cluster->status_of($id, $_) } @paths) } $relay, $relay % 3 + 1;
+			$role = $cluster->json_of($relay, '/patroni')->{role};
+			return relay(1) == $relay;
+		});
+	is($codes[0], '503 200 200 503 200', 'the REST API of the relay');
+	is($codes[1], '503 503 503 200 200', 'the REST API of another member');
+	is($role, 'standby_leader', 'the relay has the role that Patroni shows');
 	is(join(' ', map { $cluster->status_of($relay, $_) } qw(/cluster /history /metrics)), '200 200 200', 'the other pages answer');
 	return;
 }
@@ -204,6 +213,7 @@ sub refusals
 	refused(at(1, 'promote', '--allow-data-loss'), 1, qr/is still a primary/, 'promote while the source writes');
 	refused(follow_hosts($stranger), 1, qr/has another database/, 'demote to a stranger');
 	refused(at(1, 'demote', '--source', address_of($port{2})), 1, qr/is member 2/, 'demote to a member');
+	refused(at(1, 'promote', '--forget-source'), 1, qr/still follows its source/, 'forgetting the source before the promotion');
 	refused(at(1, 'demote'), 2, qr/--source is required/, 'demote without a source');
 	refused(at(1, 'switchover'), 1, qr/standby cluster|no primary/, 'switchover');
 
@@ -243,7 +253,9 @@ sub demote
 	my ($ready, $behind) = map { '127.0.0.1:' . $_->port } $second, $third;
 
 	$first->start;
+	$cluster->query($cluster->wait_primary, 'REVOKE pg_read_all_stats FROM pgraft_replication');
 	refused(follow_hosts($first), 1, qr/not a standby on this cluster's timeline/, 'demote to a source that does not follow');
+	is($cluster->query($cluster->wait_primary, "SELECT pg_has_role('pgraft_replication', 'pg_read_all_stats', 'USAGE')"), 'f', 'a refused demotion grants nothing');
 	$first->stop;
 	becomes_true($second, 'pg_is_wal_replay_paused()', 'a source with too few workers pauses');
 	refused(follow_hosts($second), 1, qr/has paused its replay/, 'demote to a source with too few workers');

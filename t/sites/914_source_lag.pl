@@ -19,6 +19,7 @@ use constant SENDER => "FROM pg_stat_replication WHERE application_name = 'pgraf
 use constant FILLER => "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 1500000))";
 
 set_up('lag');
+$cluster->expect_failovers(operator => 1);
 my $source = plain_primary('source', "autovacuum = off\nwal_level = logical");
 my $frozen;
 
@@ -127,5 +128,10 @@ sub restored
 	}
 	is($cluster->query(1, LAG) . metrics(), '|absent absent', 'the lag stays unknown');
 	findings_are(1, 'source_forked', 'source_forked', 'health still reports the loss');
+	$cluster->eventually_is(1, 'SELECT count(*) FROM pg_stat_wal_receiver WHERE status = \'streaming\'', 0, 'the relay takes no WAL from that source');
+	append("$data/standby.signal", '');
+	$source->restart;
+	succeeds([ 'promote', '--allow-data-loss', '--yes', '-D', $data{1} ], qr/is the primary/, "promote although the source has more of its own WAL");
+	all_have('abcde', 'the promoted cluster has the rows that the source lost', 1);
 	return;
 }

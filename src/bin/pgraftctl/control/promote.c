@@ -19,6 +19,8 @@
 #include "cluster/cluster.h"
 #include "control/control.h"
 
+#define LACKS_STATISTICS "SELECT 1 WHERE NOT pg_has_role(to_regrole('pgraft_replication'), 'pg_read_all_stats', 'USAGE')"
+
 static int	run_promote(CtlOptions *options);
 static int	run_demote(CtlOptions *options);
 static PGconn *connect_to_root(const CtlOptions *options, PGconn *connection);
@@ -118,7 +120,9 @@ static int
 run_demote(CtlOptions *options)
 {
 	PGconn	   *connection;
+	PGconn	   *primary;
 	PGresult   *result;
+	bool		grants;
 	char	   *phase;
 	char	   *epoch;
 
@@ -127,8 +131,9 @@ run_demote(CtlOptions *options)
 	connection = ctl_connect_to_cluster(options);
 	ctl_confirm_change(options, connection, NULL, "This lets {cluster} follow that source.  It will accept no writes.  Continue?");
 	epoch = ctl_value(ctl_read(connection, "SELECT epoch FROM pg_stat_pgraft_ha WHERE phase <> 'following'", 0, NULL, CTL_OR_EXIT));
-	if (epoch != NULL)
-		ctl_exit_unless(ctl_grant_statistics(connect_to_root(options, connection)));
+	primary = epoch != NULL ? connect_to_root(options, connection) : NULL;
+	grants = primary != NULL && ctl_value(ctl_read(primary, LACKS_STATISTICS, 0, NULL, CTL_OR_EXIT)) != NULL;
+	ctl_exit_unless(!grants || ctl_grant_statistics(primary));
 	result = ctl_try_query(connection, "SELECT pgraft_demote($1)", 1, &options->source, CTL_USER_TIMEOUT);
 
 	/*
@@ -136,7 +141,13 @@ run_demote(CtlOptions *options)
 	 * answered
 	 */
 	if (PQresultStatus(result) != PGRES_TUPLES_OK && (epoch == NULL || PQstatus(connection) == CONNECTION_OK))
-		return ctl_report(connection, result);
+	{
+		int			code = ctl_report(connection, result);
+
+		if (grants && code != CTL_UNKNOWN)
+			PQclear(ctl_query(primary, "REVOKE pg_read_all_stats FROM \"pgraft_replication\"", 0, NULL, NULL));
+		return code;
+	}
 	if (ctl_value_or_empty(result)[0] == 'f')
 	{
 		printf("The cluster follows these hosts now.\n");

@@ -102,7 +102,7 @@ check_hosts(void)
 							host->host, host->port, list.hosts[first].host, list.hosts[first].port);
 	}
 	if (first < 0)
-		return ctl_fail("no host of the source answers");
+		return ctl_fail("could not query any host of the source");
 	chosen = ctl_choose_source_host(&list, list.hosts[first].system_identifier);
 	return true;
 }
