@@ -232,12 +232,19 @@ abort_switch(World *world, Server *primary)
 	world->keeps_votes = primary;
 }
 
+/* Returns whether commits wait for a member of the standby site, as mode strict may require. */
+static bool
+needs_standby_site(World *world, const Server *primary)
+{
+	return world->mode == PGRAFT_HA_STRICT && count_data_members(world, primary->site) <= world->wanted;
+}
+
 /* The standby site or the link is lost.  Clients must not notice. */
 static void
 lose_standby_site(World *world, Server *primary)
 {
 	if (count_surplus(world, primary->site, servers_at(world, primary->site)) <= 0 ||
-		(world->mode == PGRAFT_HA_STRICT && count_data_members(world, primary->site) <= world->wanted))
+		needs_standby_site(world, primary))
 		return;
 	fail_site(world, !primary->site, draw_site_fault(world), NEVER);
 	world->outcome.deadline += SETTLE_MS;
@@ -312,9 +319,9 @@ draw_site_operation(World *world)
 		lose_primary_too(world, primary);
 	else if (choice == 8)
 		add_voter(world, primary);
-	else if (choice <= 11)
+	else if (choice <= 11 && !needs_standby_site(world, primary))
 		disturb_relay(world);
-	else
+	else if (choice == 12)
 		submit(world, primary, world->document.paused ? PGRAFT_HA_RESUME : PGRAFT_HA_PAUSE, 0);
 	world->faults_changed = world->now;
 	world->next_site_operation = world->outcome.deadline + SETTLE_MS + 3 * world->longest_election;
