@@ -8,6 +8,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftNetwork;
+use PgraftEventually qw(poll);
 use PgraftManual;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -19,12 +20,26 @@ for my $page (qw(deploy/multi-host deploy/second-site))
 	my @blocks = blocks(slurp_file("$ENV{PGRAFT_SOURCE}/docs/$page.md"));
 
 	ok(@blocks > 0, "$page.md has commands");
-	step($page, $_) for @blocks;
+	for my $block (@blocks)
+	{
+		await_candidate($block->{where}, $1) if $block->{text} =~ /^pgraftctl switchover .*--site (\w+)/;
+		step($page, $block);
+	}
 }
 is(ask('shop', 'SELECT count(*) FROM orders'), "1\n", 'the row that was written at the second site is back at the first');
 is(ask('postgres', "SELECT to_regclass('drill') IS NULL"), "t\n", 'the drill has left nothing in the production database');
 is(ask('postgres', "SELECT string_agg(cause, ' ') FROM pgraft_history WHERE epoch > 1"), "switchover switchover\n", 'only the two switchovers have changed the primary');
 done_testing();
+
+# A reader is slower than the members, which stream again a moment after a switchover.
+sub await_candidate
+{
+	my ($where, $site) = @_;
+	my $command = qq{psql -h localhost postgres -Atc "SELECT pgraft_site_candidate('$site')"\n};
+
+	poll(sub { (run_in($where, $command))[1] =~ /^\d+$/ }) or die "site $site has no candidate";
+	return;
+}
 
 sub ask
 {

@@ -9,6 +9,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftNetwork;
+use PgraftEventually;
 use PgraftTakeover;
 use Test::More;
 
@@ -95,7 +96,7 @@ sub old_site_waits
 	wait_role('rewind', 2);
 	for my $id (1, 2)
 	{
-		like($cluster->said($id), qr/is not repaired automatically/, "the supervisor of member $id says why it waits");
+		eventually(sub { $cluster->said($id) }, qr/is not repaired automatically/, "the supervisor of member $id says why it waits");
 		unlike($cluster->said($id), qr/Rewinding|Cloning/, "the supervisor does not repair member $id");
 		is(marks($id), '1 2', "member $id still has the commit from after the takeover");
 	}

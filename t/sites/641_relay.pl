@@ -79,6 +79,7 @@ my $slots = "SELECT count(*) FILTER (WHERE restart_lsn > '$lsn'), count(*) FROM 
 $cluster->eventually_is($_, $slots, '6|6', "no slot stays behind on server $_") or die 'slots stay behind' for $cluster->ids;
 
 # A member cannot reach its relay.
+($relay, @cascaded) = $cluster->wait_relay(@west);
 $cluster->cut($cascaded[0], $relay);
 $cluster->eventually_is($primary, "SELECT state FROM pg_stat_replication WHERE application_name = 'node$cascaded[0]'",
 	'streaming', 'a member that cannot reach its relay streams from the primary');

@@ -20,8 +20,8 @@ $cluster->enable_standby_sites;
 $cluster->throttle_link(PgraftLink::ORDINARY_RATE);
 
 # Only the relay gets the last row, and writes it to its data files.
-my ($relay, @cascaded) = $cluster->wait_relay(@west);
 my $old = $cluster->wait_stable;
+my ($relay, @cascaded) = $cluster->wait_relay(@west);
 my @others = grep { $_ != $old && $_ != $relay } $cluster->ids;
 my $epoch = $cluster->query($old, 'SELECT epoch FROM pg_stat_pgraft_ha');
 my @receivers = map { $cluster->walreceiver($_) } @others;
@@ -49,8 +49,8 @@ $cluster->start_node($old);
 $cluster->wait_stable(repair => 1);
 
 # The relay's replay is paused.
-($relay, @cascaded) = $cluster->wait_relay(@west);
 $cluster->wait_stable;
+($relay, @cascaded) = $cluster->wait_relay(@west);
 $cluster->query($relay, 'SELECT pg_wal_replay_pause()');
 $cluster->query($primary, "INSERT INTO writes VALUES ('during the pause', 1)");
 $cluster->wait_replayed_from($primary, @cascaded);

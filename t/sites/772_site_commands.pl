@@ -128,10 +128,13 @@ sub votes_left_behind
 	is($status, 0, 'a switchover to another site works without standby sites');
 	like($errors, qr/warning: the votes do not follow the primary/, 'without standby sites, switchover warns of the votes');
 	is($cluster->query(3, VOTERS), '{1}', 'without standby sites the votes stay');
-	$cluster->wait_until('member 1 answers', sub { $cluster->ask(1, 'SELECT pg_is_in_recovery()') });
+	$cluster->wait_until('member 1 has restarted as a standby', sub { $cluster->ask(1, 'SELECT 1 WHERE pg_is_in_recovery()') });
 	$cluster->query(1, $_) for 'ALTER SYSTEM RESET pgraft.standby_sites', 'SELECT pg_reload_conf()';
 
-	my ($setting, $way_back) = $cluster->query(3, "SELECT hint FROM pgraft_health_findings() WHERE code = 'votes_elsewhere'") =~ /"pgraftctl (.*?)"/g;
+	$cluster->wait_until('member 1 streams again', sub { $cluster->ask(3, "SELECT pgraft_site_candidate('east')") });
+	my $hint = $cluster->wait_until('health reports the votes',
+		sub { $cluster->ask(3, "SELECT hint FROM pgraft_health_findings() WHERE code = 'votes_elsewhere'") });
+	my ($setting, $way_back) = $hint =~ /"pgraftctl (.*?)"/g;
 	succeeds(at(3, split ' ', $setting), qr/is in effect/, "the hint's first command");
 	$cluster->eventually_is(3, VOTERS, '{2,3}', "the hint's first command moves the votes");
 	$cluster->eventually_is(3, "SELECT pgraft_site_candidate('east')", 1, 'member 1 is a candidate again');

@@ -30,6 +30,7 @@ $cluster->start_run(1);
 $cluster->heal;
 $cluster->heal_link;
 wait_role('rewind', 2);
+$cluster->wait_until('member 1 follows the winner', sub { marks(1) eq '1 3' });
 wait_role('standby', 1);
 is(join(' ', grep { $cluster->query($_, 'SELECT pgraft_is_primary()') eq 't' } 1 .. 3), '3', 'of two takeovers exactly one wins');
 is(marks(2), '1 2', 'the member that has lost keeps its data until an operator decides');

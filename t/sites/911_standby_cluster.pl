@@ -183,7 +183,7 @@ sub lossy_failover
 	$relay = relay(1);
 	findings_are($relay, 'source_forked', '', 'no member is left behind');
 	$cluster->wait_until('the relay watches the source', sub { $cluster->ask($relay, "SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'") });
-	$second->safe_psql('postgres', "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft%'");
+	$cluster->wait_until('the slot is dropped', sub { ($second->execute("SELECT pg_drop_replication_slot('pgraft_cluster_pgraft')", seconds => 60))[0] });
 	findings_are($relay, 'source_slot', 'source_slot', 'health reports a slot that was dropped');
 	return;
 }
