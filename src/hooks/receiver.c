@@ -83,6 +83,7 @@ static char *source_conninfo(const char *login, const char *host, uint32 port);
 static char *get_conninfo(WalReceiverConn *connection);
 static char *identify_system(PGRAFT_IDENTIFY_SYSTEM_PARAMETERS);
 static bool start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options);
+static void end_streaming(WalReceiverConn *connection, TimeLineID *next_timeline);
 static void read_promotion(PgraftHaWal *promotion);
 static void wait_for_newer_epoch(TimeLineID timeline) pg_attribute_noreturn();
 static bool find_end(TimeLineID timeline, TimeLineID newest, XLogRecPtr *end);
@@ -127,6 +128,7 @@ pgraft_ha_install_seal(void)
 	WalReceiverFunctions->walrcv_get_conninfo = get_conninfo;
 	WalReceiverFunctions->walrcv_identify_system = identify_system;
 	WalReceiverFunctions->walrcv_startstreaming = start_streaming;
+	WalReceiverFunctions->walrcv_endstreaming = end_streaming;
 	WalReceiverFunctions->walrcv_receive = receive;
 	WalReceiverFunctions->walrcv_send = send_bytes;
 }
@@ -235,6 +237,24 @@ identify_system(PGRAFT_IDENTIFY_SYSTEM_PARAMETERS)
 	if (connected_relay != 0)
 		check_relay(*timeline);
 	return system_identifier;
+}
+
+/*
+ * Ends the stream.  Raises FATAL if the relay continues on a timeline that the cluster lacks, as after a
+ * manual promotion.  The walreceiver would fetch that history file next, and recovery never returns from a
+ * newer target timeline.
+ */
+static void
+end_streaming(WalReceiverConn *connection, TimeLineID *next_timeline)
+{
+	PgraftHaWal promotion;
+
+	(original->walrcv_endstreaming) (connection, next_timeline);
+	if (connected_relay == 0 || connected_relay == PGRAFT_FROM_SOURCE)
+		return;
+	read_promotion(&promotion);
+	if (*next_timeline > promotion.timeline)
+		check_relay(*next_timeline);
 }
 
 /* Raises FATAL unless the timeline that the relay replays is the open epoch's. */

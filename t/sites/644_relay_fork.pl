@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A relay does not pass on WAL that the next primary lacks, and one that does not replay holds nobody up
-# after a failover.
+# after a failover.  Neither does one that is promoted by hand.
 # Takes 25 s.
 
 use strict;
@@ -63,7 +63,13 @@ $cluster->query($primary, "INSERT INTO writes VALUES ('second failover', 1)");
 $cluster->wait_replayed_from($primary, @cascaded);
 note(sprintf 'the others follow after %.1f s', time() - $promoted_at);
 cmp_ok(time() - $promoted_at, '<', 10, 'the others follow the next primary within 10 s of its promotion');
-$cluster->wait_relay(@cascaded);
+
+# Somebody promotes the relay by hand.
+($relay, @cascaded) = $cluster->wait_relay(@cascaded);
+system('pg_ctl', 'promote', '-s', '-W', '-D', $cluster->node($relay)->data_dir) == 0 or die 'could not promote the relay';
+$cluster->eventually_is($relay, 'SELECT own_role FROM pg_stat_pgraft_ha', 'rewind', 'a relay that was promoted by hand must be rewound');
+$cluster->query($primary, "INSERT INTO writes VALUES ('after the promotion', 1)");
+$cluster->eventually_is($cascaded[0], "SELECT count(*) FROM writes WHERE name = 'after the promotion'", 1, "its member does not turn to that relay's timeline");
 done_testing();
 
 sub rows { my ($id) = @_; return $cluster->query($id, "SELECT string_agg(name, ', ' ORDER BY name) FROM writes"); }
