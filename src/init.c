@@ -31,6 +31,7 @@
 #include "pgraft/request.h"
 #include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
+#include "pgraft/slot_copies.h"
 #include "pgraft/state_machine.h"
 #include "pgraft/store_size.h"
 
@@ -66,6 +67,7 @@ _PG_init(void)
 
 	pgraft_ha_define_standby();
 	pgraft_ha_define_member_state();
+	pgraft_define_ready_slots();
 	pgraft_define_verifier_lookup();
 	pgraft_define_pooled_sessions();
 	define_settings();
@@ -223,8 +225,10 @@ start_shared_memory(void)
 	pgraft_proxies_create_shmem();
 
 	/* here, because it runs before each startup process and in no other mode */
-	if (!IsUnderPostmaster)
-		pgraft_ha_force_standby();
+	if (IsUnderPostmaster)
+		return;
+	pgraft_ha_force_standby();
+	pgraft_remove_unusable_copies();
 }
 
 static void
@@ -256,6 +260,7 @@ install_ha(void)
 	pgraft_ha_install_precommit();
 	pgraft_ha_install_guard();
 	pgraft_ha_install_decoding();
+	pgraft_ha_install_slot_replay();
 	pgraft_ha_install_commit_wait();
 	pgraft_ha_install_seal();
 	pgraft_ha_install_conninfo();

@@ -160,19 +160,20 @@ pgraft_wait_event(void)
 #endif
 
 /*
- * Physical slots that last: 17 added failover and synced, 19 repack.  18 lets one
+ * Slots without a database: 17 added failover and synced, 19 repack.  18 lets one
  * acquire an invalid slot; we do not.  The includer includes slot.h.
  */
 #if PG_VERSION_NUM >= 190000
-#define pgraft_create_physical_slot(name) \
-	ReplicationSlotCreate((name), false, RS_PERSISTENT, false, false, false, false)
+#define pgraft_create_slot(name, persistency) \
+	ReplicationSlotCreate((name), false, (persistency), false, false, false, false)
 #elif PG_VERSION_NUM >= 170000
-#define pgraft_create_physical_slot(name) \
-	ReplicationSlotCreate((name), false, RS_PERSISTENT, false, false, false)
+#define pgraft_create_slot(name, persistency) \
+	ReplicationSlotCreate((name), false, (persistency), false, false, false)
 #else
-#define pgraft_create_physical_slot(name) \
-	ReplicationSlotCreate((name), false, RS_PERSISTENT, false)
+#define pgraft_create_slot(name, persistency) \
+	ReplicationSlotCreate((name), false, (persistency), false)
 #endif
+#define pgraft_create_physical_slot(name) pgraft_create_slot((name), RS_PERSISTENT)
 #if PG_VERSION_NUM >= 180000
 #define pgraft_acquire_slot(name) ReplicationSlotAcquire((name), true, true)
 #else

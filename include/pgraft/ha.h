@@ -401,6 +401,12 @@ typedef struct PgraftHaShared
 	pg_atomic_uint64 refused;	/* statements and commits that the fence
 								 * refused */
 
+	/* Logical slots on PostgreSQL 15 and 16 (slot_replay.c). */
+	pg_atomic_uint32 owns_slots;	/* boolean: consumers may read the former
+									 * copies; by "pgraft ha" */
+	pg_atomic_uint32 missing_slot;	/* hashed name of a recorded slot without
+									 * a copy; 0 = none */
+
 	/* written by "pgraft source" */
 	pg_atomic_uint32 source_worker; /* its pid; 0 = it is not running */
 	pg_atomic_uint32 source_version;
@@ -434,6 +440,9 @@ extern void pgraft_ha_define_settings(void);
  * failover depends on.  Called once the values of all settings are known.
  */
 extern void pgraft_ha_apply_settings(void);
+
+/* Returns whether pgraft.local_slots names this slot. */
+extern bool pgraft_ha_is_local_slot(const char *name);
 
 /* Returns pgraft.synchronous_standbys as a number for the members of this document, in any mode. */
 extern int	pgraft_ha_wanted_standbys(const PgraftHaDocument *document);
@@ -615,6 +624,9 @@ extern void pgraft_ha_record_discarded_wal(uint64 epoch);
 
 /* Durably creates or replaces a file.  Raises ERROR on failure. */
 extern void pgraft_ha_create_file(const char *path, const char *contents);
+
+/* Does the same for contents that are not text. */
+extern void pgraft_ha_create_binary_file(const char *path, const char *contents, size_t length);
 
 /* Durably removes a file if it exists.  Raises ERROR on failure. */
 extern void pgraft_ha_remove_file(const char *path);

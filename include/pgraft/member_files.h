@@ -19,6 +19,12 @@
 /* A member's replication slot has this name and its id.  All such names are ours. */
 #define PGRAFT_HA_SLOT_PREFIX "pgraft_node"
 
+/* On PostgreSQL 15 and 16: the physical slot that retains catalog rows for the copies of logical slots. */
+#define PGRAFT_CATALOG_SLOT "pgraft_catalog"
+
+/* The file in the directory of a logical slot that says whether it fails over (src/hooks/slot_copies.c). */
+#define PGRAFT_SLOT_MARKER "pgraft"
+
 /* Files of the consensus directory; src/shared/local_state.c describes them. */
 #define PGRAFT_WAL_STATE_FILE "ha_state"
 #define PGRAFT_DISCARDED_WAL_FILE "given_up"

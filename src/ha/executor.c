@@ -126,6 +126,8 @@ pgraft_ha_main(Datum main_arg)
 		ResetLatch(MyLatch);
 		CHECK_FOR_INTERRUPTS();
 	}
+	if (here->local.promoted_epoch != 0 && ShutdownRequestPending)
+		pgraft_ha_record_slots(true);
 	proc_exit(1);
 }
 

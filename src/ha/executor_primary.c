@@ -96,6 +96,7 @@ pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleInput *input)
 			primary->has_sessions = !pgraft_ha_end_busy_sessions();
 			break;
 		case PGRAFT_ROLE_HOLD_WAL:
+			pgraft_ha_record_slots(true);
 			primary->held_lsn = pgraft_ha_hold_wal();
 			break;
 		case PGRAFT_ROLE_FENCE:
@@ -142,6 +143,7 @@ claim_epoch(const PgraftRoleInput *input)
 	XLogRecPtr	fork = input->primary.fork_lsn;
 
 	pgraft_ha_accept_loss(fork);
+	pgraft_ha_drop_unfit_copies(&here->document);
 	if (here->local.promoted_epoch != here->document.epoch)
 		pgraft_ha_keep_brief_timelines(input->wal.timeline, fork);
 
@@ -163,6 +165,7 @@ serve(const PgraftRoleAction *action)
 
 	here->promotion_tag = 0;
 	pgraft_ha_release_wal();
+	pgraft_ha_drop_unfit_copies(&here->document);
 	if (here->local.promoted_epoch != here->document.epoch)
 	{
 		/*
@@ -186,6 +189,7 @@ serve(const PgraftRoleAction *action)
 	pgraft_ha_watch_sync(&here->document);
 	pgraft_ha_watch_relays(&here->document);
 	pgraft_ha_watch_slots(&here->document);
+	pgraft_ha_record_slots(false);
 	pgraft_ha_serve_archiver();
 	pgraft_ha_record_primary_position();
 }

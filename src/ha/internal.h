@@ -366,6 +366,22 @@ extern void pgraft_ha_drop_left_slots(const PgraftHaDocument *document);
 /* Sets the standbys for which logical failover slots wait, from PostgreSQL 17 on. */
 extern void pgraft_ha_watch_failover_slots(const PgraftHaDocument *document);
 
+/* ---- slot_record.c ---- */
+/*
+ * Writes the primary's logical slots into the WAL if they have changed.  Mere confirmations wait for up
+ * to a second, except with at_once.  Raises no error.
+ */
+extern void pgraft_ha_record_slots(bool at_once);
+
+/*
+ * Drops the copies of logical slots from which a consumer could miss commits.  Out of recovery it acts
+ * once, and lets consumers read the others.  In a standby cluster it drops all.
+ */
+extern void pgraft_ha_drop_unfit_copies(const PgraftHaDocument *document);
+
+/* Adds to the report the logical slots that a failover would lose, and one that nobody reads. */
+extern void pgraft_ha_find_slot_problems(const PgraftHaDocument *document, StringInfo text);
+
 /* ---- archive.c, on the primary ---- */
 /*
  * Returns the position up to which all WAL is archived.  Without an archive, or with

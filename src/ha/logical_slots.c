@@ -8,7 +8,7 @@
  * the slot would retain all WAL from then on.  If the server becomes the primary again, the
  * primary in between has removed catalog rows that decoding needs, and has sent its
  * subscribers changes that this slot knows nothing about.  So the slot is dropped, and its
- * subscriber gets an error.
+ * subscriber gets an error.  A slot that fails over stays, and becomes a copy (slot_record.c).
  *
  * A physical slot stays for whoever streams from here again: within the limit of space.c
  * its WAL does no harm.  Its old xmin does, though.  With hot_standby_feedback this server
@@ -36,6 +36,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
+#include "pgraft/slot_copies.h"
 
 #include "internal.h"
 
@@ -50,10 +51,14 @@ pgraft_ha_drop_left_slots(const PgraftHaDocument *document)
 	XLogRecPtr	end = replaced_at(document);
 	char		name[NAMEDATALEN];
 	char		next[NAMEDATALEN];
-	bool		found = end != InvalidXLogRecPtr && find_left_slot(end, true, name);
+	bool		found;
 
-	if (end != InvalidXLogRecPtr)
-		forget_left_xmins(end);
+	if (end == InvalidXLogRecPtr)
+		return;
+	forget_left_xmins(end);
+
+	/* a former copy may be older, and become local on the primary */
+	found = (PGRAFT_SYNCS_SLOTS || RecoveryInProgress()) && find_left_slot(end, true, name);
 	while (found)
 	{
 		pgraft_ha_drop_slot(name);
@@ -119,7 +124,9 @@ find_left_slot(XLogRecPtr end, bool logical, char *name)
 	{
 		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
 
-		if (!slot->in_use || SlotIsLogical(slot) != logical || pgraft_slot_is_synced(slot))
+		if (!slot->in_use || SlotIsLogical(slot) != logical || pgraft_slot_is_synced(slot) ||
+			strcmp(NameStr(slot->data.name), PGRAFT_CATALOG_SLOT) == 0 ||
+			(logical && pgraft_read_slot_marker(&slot->data).kind != PGRAFT_SLOT_LOCAL))
 			continue;
 		SpinLockAcquire(&slot->mutex);
 		found = !pgraft_slot_is_active(slot) && slot->data.restart_lsn < end &&

@@ -26,7 +26,6 @@
 #include "pgstat.h"
 #include "postmaster/pgarch.h"
 #include "postmaster/postmaster.h"
-#include "replication/slot.h"
 #include "replication/walreceiver.h"
 #include "replication/walsender.h"
 #include "storage/fd.h"
@@ -75,7 +74,6 @@ static void find_receive_lag(const PgraftHaDocument *document, StringInfo text);
 static void find_replay(StringInfo text);
 static void find_archiver(const PgraftHaDocument *document, StringInfo text);
 static bool archiver_fails(void);
-static void find_logical_slots(StringInfo text);
 static void find_settings(StringInfo text);
 static void find_overruled(StringInfo text);
 static void find_unreadable(StringInfo text);
@@ -166,7 +164,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 	{
 		pgraft_ha_find_unsafe_settings(document, text);
 		find_replay(text);
-		find_logical_slots(text);
+		pgraft_ha_find_slot_problems(document, text);
 		find_in_files(text, false);
 	}
 	if (pgraft_ha_turn.local.hba_failure[0] != '\0')
@@ -378,7 +376,7 @@ fullest_tablespace(Disks *seen)
 }
 
 /* ----------------------------------------------------------------
- * Recovery, archive, logical replication
+ * Recovery and archive
  * ----------------------------------------------------------------
  */
 
@@ -464,28 +462,6 @@ archiver_fails(void)
 	pgstat_clear_snapshot();
 	archiver = pgstat_fetch_stat_archiver();
 	return archiver->last_failed_timestamp > archiver->last_archived_timestamp;
-}
-
-/* Reports the number of logical slots on the primary that would not survive a failover. */
-static void
-find_logical_slots(StringInfo text)
-{
-	uint64		n = 0;
-	int			i;
-
-	if (RecoveryInProgress())
-		return;
-	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
-	for (i = 0; i < max_replication_slots; i++)
-	{
-		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
-
-		n += slot->in_use && SlotIsLogical(slot) && slot->data.persistency == RS_PERSISTENT &&
-			!pgraft_slot_fails_over(slot);
-	}
-	LWLockRelease(ReplicationSlotControlLock);
-	if (n > 0)
-		pgraft_add_problem(text, "logical", n);
 }
 
 /* Reports the settings that size shared memory and differ between this standby and its primary. */

@@ -18,12 +18,15 @@
 
 #include "utils/timestamp.h"
 
+#include "pgraft/slot_copies.h"
+
 #include "internal.h"
 
 static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, const char *name,
 								   const char *const *arguments);
 static char *expand(const char *text, uint32 member, const char *name, const char *const *arguments);
 static const char *value_text(const PgraftHealthRule *rule, int64 value);
+static const char *slot_text(int64 hash);
 
 bool
 pgraft_health_answers(const HealthContext *context, uint32 member)
@@ -167,6 +170,8 @@ value_text(const PgraftHealthRule *rule, int64 value)
 		case PGRAFT_UNIT_TIME:
 			return psprintf("on %s%s", timestamptz_to_str(time_t_to_timestamptz((pg_time_t) value)),
 							value <= (int64) time(NULL) ? " (it has expired)" : "");
+		case PGRAFT_UNIT_SLOT:
+			return slot_text(value);
 		case PGRAFT_UNIT_TLS_FAULT:
 			return pgraft_tls_fault_text(value);
 		case PGRAFT_UNIT_TLS_FILES:
@@ -174,4 +179,21 @@ value_text(const PgraftHealthRule *rule, int64 value)
 		default:
 			return NUMBER(value);
 	}
+}
+
+/* Names a slot that a member has reported by its hash.  This server has the same slots. */
+static const char *
+slot_text(int64 hash)
+{
+	List	   *slots = pgraft_list_logical_slots();
+	ListCell   *cell;
+
+	foreach(cell, slots)
+	{
+		const char *name = NameStr(((PgraftLogicalSlot *) lfirst(cell))->data.name);
+
+		if (pgraft_hash_slot_name(name) == hash)
+			return psprintf("the logical slot \"%s\"", name);
+	}
+	return "a logical slot";
 }

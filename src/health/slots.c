@@ -20,6 +20,7 @@
 #include "storage/lwlock.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/slot_copies.h"
 #include "pgraft/units.h"
 
 #include "internal.h"
@@ -29,7 +30,8 @@
 
 /*
  * Returns from how many bytes on a slot holds much WAL.  The slot of a member goes back to a
- * checkpoint for pg_rewind.  Another slot that nobody reads will only grow.
+ * checkpoint for pg_rewind.  Another slot that nobody reads will only grow.  A standby's copy of a
+ * logical slot is read on the primary.
  */
 static uint64
 much_for(const ReplicationSlot *slot)
@@ -38,7 +40,8 @@ much_for(const ReplicationSlot *slot)
 
 	if (strncmp(NameStr(slot->data.name), PGRAFT_HA_SLOT_PREFIX, strlen(PGRAFT_HA_SLOT_PREFIX)) == 0)
 		megabytes = Max(4 * megabytes, MEMBER_SLOT_MB);
-	else if (!pgraft_slot_is_active(slot))
+	else if (!pgraft_slot_is_active(slot) &&
+			 !(RecoveryInProgress() && pgraft_read_slot_marker(&slot->data).kind != PGRAFT_SLOT_LOCAL))
 		megabytes = Min(megabytes, IDLE_SLOT_MB);
 	return megabytes * MEGABYTE;
 }

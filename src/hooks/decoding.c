@@ -28,6 +28,7 @@
 #include "libpq/libpq.h"
 #include "miscadmin.h"
 #include "replication/decode.h"
+#include "replication/message.h"
 #include "replication/walsender.h"
 
 #include "pgraft/hooks.h"
@@ -70,12 +71,13 @@ decode_transaction(LogicalDecodingContext *context, XLogRecordBuffer *record)
 
 /*
  * Waits for the sync set, and decodes a logical message.  A message that is not
- * transactional goes out without a commit.
+ * transactional goes out without a commit.  One without a database goes to no client.
  */
 static void
 decode_message(LogicalDecodingContext *context, XLogRecordBuffer *record)
 {
-	await_record(context, record);
+	if (OidIsValid(((xl_logical_message *) XLogRecGetData(record->record))->dbId))
+		await_record(context, record);
 	next_decode_message(context, record);
 }
 

@@ -17,6 +17,9 @@
  * Two kinds of clients get all WAL, because the sync set may consist of servers that they are to
  * restore: the walreceivers of members, also of one that joins, and the WAL stream of a base backup.
  *
+ * On PostgreSQL 15 and 16, a keepalive message to a logical client names only such WAL, too.  The client
+ * would confirm a later position to the next primary, whose slot would then skip commits.
+ *
  * Runs in walsenders, on the primary and on standbys.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -72,6 +75,8 @@ static int	put_message(char type, const char *data, size_t length);
 static bool names_next_timeline(const char *description, size_t length);
 static void put_empty_stream(void);
 static void put_stream_message(char type, const char *data, size_t length);
+static void put_keepalive(const char *data, XLogRecPtr position);
+static void await_named_position(void);
 static bool is_send_pending(void);
 static int	flush_if_writable(void);
 static bool is_holding(void);
@@ -85,6 +90,11 @@ static bool has_streamed = false;	/* in the current command */
 static bool is_physical = false;	/* the current stream */
 static bool is_gated = false;	/* the current stream, from some message on */
 static Held held;
+static bool caps_keepalives = false;	/* of the current stream, a logical
+										 * one */
+static XLogRecPtr safe_position;	/* the last one that a keepalive may name */
+static XLogRecPtr wanted_position;	/* that the last keepalive should have
+									 * named */
 
 void
 pgraft_ha_install_wal_gate(void)
@@ -137,6 +147,9 @@ put_message(char type, const char *data, size_t length)
 		has_streamed = true;
 		is_physical = MyReplicationSlot == NULL || SlotIsPhysical(MyReplicationSlot);
 		is_gated = false;
+		caps_keepalives = !is_physical && !PGRAFT_SYNCS_SLOTS && !RecoveryInProgress();
+		safe_position = is_physical ? InvalidXLogRecPtr : MyReplicationSlot->data.confirmed_flush;
+		wanted_position = safe_position;
 		held.start = held.end;
 	}
 	return original->putmessage(type, data, length);
@@ -172,6 +185,8 @@ put_empty_stream(void)
 static void
 put_stream_message(char type, const char *data, size_t length)
 {
+	bool		is_keepalive = type == COPY_DATA && length == KEEPALIVE_BYTES && data[0] == 'k';
+
 	/* a client that outlives the base backup has only had the same name */
 	if (is_physical && !is_gated)
 		is_gated = !pgraft_ha_belongs_to_base_backup();
@@ -180,13 +195,14 @@ put_stream_message(char type, const char *data, size_t length)
 		hold(data, length);
 		send_durable_part();
 	}
-	else if (is_holding() && type == COPY_DATA && length == KEEPALIVE_BYTES && data[0] == 'k')
+	else if (is_keepalive && is_holding())
+		put_keepalive(data, held.start);
+	else if (is_keepalive && caps_keepalives)
 	{
-		char		keepalive[KEEPALIVE_BYTES];
-
-		memcpy(keepalive, data, length);
-		pgraft_write_lsn(keepalive + 1, held.start);
-		original->putmessage_noblock(type, keepalive, length);
+		wanted_position = pgraft_read_lsn(data + 1);
+		if (wanted_position <= safe_position || pgraft_ha_rely_on_wal(wanted_position))
+			safe_position = wanted_position;
+		put_keepalive(data, safe_position);
 	}
 	else
 	{
@@ -195,6 +211,35 @@ put_stream_message(char type, const char *data, size_t length)
 			held.start = held.end;
 		original->putmessage_noblock(type, data, length);
 	}
+}
+
+/* Sends a keepalive message with another position. */
+static void
+put_keepalive(const char *data, XLogRecPtr position)
+{
+	char		keepalive[KEEPALIVE_BYTES];
+
+	memcpy(keepalive, data, sizeof(keepalive));
+	pgraft_write_lsn(keepalive + 1, position);
+	original->putmessage_noblock(COPY_DATA, keepalive, sizeof(keepalive));
+}
+
+/*
+ * Waits briefly until the sync set has the position that the last keepalive message could not name.
+ * The latch then makes the walsender send another one, which it would otherwise do only for new WAL.
+ */
+static void
+await_named_position(void)
+{
+	raft_time	until = pgraft_monotonic_ms() + SERVE_CLIENT_MS;
+	int			polls = 0;
+
+	while (!pgraft_ha_rely_on_wal(wanted_position) && pgraft_monotonic_ms() < until)
+		pgraft_ha_pause_between_polls(&polls);
+	if (pgraft_ha_rely_on_wal(wanted_position))
+		safe_position = wanted_position;
+	wanted_position = safe_position;
+	SetLatch(MyLatch);
 }
 
 /* Returns whether output is pending.  A held message counts as pending. */
@@ -230,6 +275,8 @@ flush_if_writable(void)
 	/* the wait may have consumed a wakeup for new WAL */
 	if (has_waited)
 		SetLatch(MyLatch);
+	if (result == 0 && wanted_position > safe_position)
+		await_named_position();
 	return result;
 }
 

@@ -51,6 +51,8 @@ typedef enum PgraftMode
 } PgraftMode;
 
 static void define_timeouts(void);
+static void define_local_slots(void);
+static bool check_local_slots(char **newval, void **extra, GucSource source);
 static bool parse_standbys(const char *text, int *number);
 static bool check_standbys(char **newval, void **extra, GucSource source);
 static void assign_standbys(const char *newval, void *extra);
@@ -84,6 +86,7 @@ static int	mode = PGRAFT_MODE_CONSENSUS;
 static char *standbys_text = NULL;
 static int	standbys = 1;
 static char *settings_revision = NULL;
+static char *local_slots = NULL;
 static char *developer_disable = NULL;
 static char *developer_pause_at = NULL;
 
@@ -129,10 +132,43 @@ define_timeouts(void)
 							NULL, NULL, NULL);
 }
 
+static void
+define_local_slots(void)
+{
+	DefineCustomStringVariable("pgraft.local_slots",
+							   "Lists the logical replication slots that do not move to the next primary.",
+							   "It has no effect in PostgreSQL 17 and later, where each slot has the option \"failover\".  The primary's setting applies.",
+							   &local_slots,
+							   "",
+							   PGC_SIGHUP, GUC_LIST_INPUT,
+							   check_local_slots, NULL, NULL);
+}
+
+static bool
+check_local_slots(char **newval, void **extra pg_attribute_unused(), GucSource source pg_attribute_unused())
+{
+	List	   *items;
+	ListCell   *cell;
+	bool		valid = SplitIdentifierString(pstrdup(*newval), ',', &items);
+
+	foreach(cell, items)
+		valid = valid && strspn(lfirst(cell), "abcdefghijklmnopqrstuvwxyz0123456789_") == strlen(lfirst(cell));
+	if (!valid)
+		GUC_check_errdetail("The value must be a list of slot names, separated by commas.");
+	return valid;
+}
+
+bool
+pgraft_ha_is_local_slot(const char *name)
+{
+	return names(local_slots, name);
+}
+
 void
 pgraft_ha_define_settings(void)
 {
 	define_timeouts();
+	define_local_slots();
 	DefineCustomEnumVariable("pgraft.mode",
 							 "Sets whether pgraft also decides which server is the PostgreSQL primary.",
 							 "With \"ha\", every start enters standby mode, and the cluster promotes one server.",

@@ -65,7 +65,7 @@
 static bool read_wal(const char *path, PgraftHaWal *wal);
 static bool is_in_history(const PgraftHaWal *wal);
 static void write_wal(const char *path, const PgraftHaWal *wal);
-static void write_durably(const char *path, const char *contents, const struct stat *like);
+static void write_durably(const char *path, const char *contents, size_t length, const struct stat *like);
 static void sync_directory_of(const char *path);
 
 char *
@@ -241,7 +241,13 @@ pgraft_ha_refuse_half_rewind(void)
 void
 pgraft_ha_create_file(const char *path, const char *contents)
 {
-	write_durably(path, contents, NULL);
+	write_durably(path, contents, strlen(contents), NULL);
+}
+
+void
+pgraft_ha_create_binary_file(const char *path, const char *contents, size_t length)
+{
+	write_durably(path, contents, length, NULL);
 }
 
 void
@@ -254,15 +260,14 @@ pgraft_ha_replace_file(const char *path, const char *contents)
 		ereport(ERROR,
 				(errcode_for_file_access(),
 				 errmsg("could not open file \"%s\": %m", path)));
-	write_durably(real, contents, &old);
+	write_durably(real, contents, strlen(contents), &old);
 }
 
 /* fsync itself, whatever "fsync" is set to: elections rely on it. */
 static void
-write_durably(const char *path, const char *contents, const struct stat *like)
+write_durably(const char *path, const char *contents, size_t length, const struct stat *like)
 {
 	char	   *temporary = psprintf("%s.tmp", path);
-	size_t		length = strlen(contents);
 	int			fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC | O_CLOEXEC, pg_file_create_mode);
 
 	/* another group than the file's gets no access */

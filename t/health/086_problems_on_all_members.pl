@@ -14,7 +14,7 @@ use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_level = logical\nhot_standby_feedback = off\nmax_standby_streaming_delay = -1\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_level = logical\npgraft.local_slots = capture\nhot_standby_feedback = off\nmax_standby_streaming_delay = -1\n");
 $cluster->expect_failovers(operator => 1, not_promoted => 1);
 $cluster->form;
 my $primary = $cluster->wait_primary;

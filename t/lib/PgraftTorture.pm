@@ -428,7 +428,9 @@ sub settle
 	}
 	$self->{repaired_at} = time();
 	$self->add_again;
-	return $self->{primary} = $self->wait_stable(repair => 1, seconds => $self->settle_seconds);
+	$self->{primary} = $self->wait_stable(repair => 1, seconds => $self->settle_seconds);
+	PgraftWorkload::await_copies($self);
+	return $self->{primary};
 }
 
 # With two sites, one failover can leave a whole site to be rewound across the link, one member at a time.

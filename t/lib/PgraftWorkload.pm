@@ -13,6 +13,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftArchive;
+use PgraftConsumers;
 
 use constant {
 	# VACUUM FULL and CREATE INDEX CONCURRENTLY wait for others; one that nobody waits
@@ -30,7 +31,7 @@ sub configuration
 {
 	my ($lab) = @_;
 
-	return "wal_level = logical\nallow_in_place_tablespaces = on\n" . PgraftArchive::configuration($lab);
+	return "wal_level = logical\npgraft.local_slots = life\nallow_in_place_tablespaces = on\n" . PgraftArchive::configuration($lab);
 }
 
 # Name, what it is, its acts: each line a statement, an empty line ends an act.
@@ -111,6 +112,7 @@ SQL
 push @parts,
   [ 'sequences', 'clients draw numbers in transactions that write nothing, and none gets one twice' ],
   [ 'consumer', 'a logical replication client streams the changes, and sees no row that is lost' ],
+  [ 'slots', 'before PostgreSQL 17, a subscriber and pg_recvlogical follow the primary, and get all rows' ],
   [ 'archiving', 'the archive has every segment, and a restore of the first base backup has every row' ],
   [ 'streaming', 'pg_receivewal follows the primary, and gets the segments that the archive has' ],
   [ 'subscription', 'the cluster subscribes to a server outside, and lacks none of its rows' ];
@@ -153,6 +155,7 @@ sub start
 	start_feed($lab) if grep { $_ eq 'subscription' } @names;
 	start_observer($lab, 'numbers', '', '--pause', 25) if grep { $_ eq 'sequences' } @names;
 	start_consumer($lab) if grep { $_ eq 'consumer' } @names;
+	start_followers($lab) if grep { $_ eq 'slots' } @names;
 	return;
 }
 
@@ -193,21 +196,67 @@ sub start_reports
 	return;
 }
 
-# The publisher is made when it is needed first.
+# Returns the server outside the cluster, which is created when it is needed first.
+sub outside_server
+{
+	my ($lab) = @_;
+
+	if (!$lab->{publisher})
+	{
+		$lab->{publisher} = PgraftCluster->new(area => $lab->{area}, network => $lab->{network}, name => 'publisher', plain => 1, nodes => 1);
+		$lab->{publisher}->start_plain("wal_level = logical\n" . PgraftConsumers::CONF);
+	}
+	return $lab->{publisher}->node(1);
+}
+
+# They use the sockets, so they still reach a primary that is cut off from the network.
+sub start_followers
+{
+	my ($lab) = @_;
+	my %places = (%{ $lab->{left} }, %{ $lab->{nodes} });
+
+	return if $lab->query($lab->wait_primary, 'SHOW server_version_num') >= 170000;
+	$lab->{followers} = PgraftConsumers->new(cluster => $lab, subscriber => outside_server($lab), file => "$lab->{directory}/recvlogical",
+		members => [ map { $places{$_} } sort keys %places ]);
+	$lab->{followers}{logged} = { map { $_ => -s $places{$_}->logfile || 0 } keys %places };
+	await_copies($lab);
+	return;
+}
+
+# Waits until all members have ready copies of the followers' slots.  On a clone that needs a later
+# restart position, which a checkpoint provides.
+sub await_copies
+{
+	my ($lab) = @_;
+	my $ready = "SELECT count(*) FROM unnest(string_to_array(current_setting('pgraft.ready_slots'), ',')) s WHERE s IN ('subscriber', 'recvlogical')";
+	my $exist = "SELECT count(*) FROM pg_replication_slots WHERE slot_name IN ('subscriber', 'recvlogical')";
+	my $prodded = time();
+
+	return if !$lab->{followers};
+	$lab->wait_until(
+		'all members have ready copies of the logical slots',
+		sub {
+			my $primary = $lab->wait_primary;
+			my $slots = $lab->ask($primary, $exist) // return 0;
+
+			return 1 if !grep { ($lab->ask($_, $ready) // -1) != $slots } $lab->ids;
+			($prodded) = (time(), $lab->ask($primary, 'CHECKPOINT')) if time() > $prodded + 2;
+			return 0;
+		});
+	return;
+}
+
 sub start_feed
 {
 	my ($lab) = @_;
 	my $table = 'CREATE TABLE feed (id bigserial PRIMARY KEY, text text)';
+	my $server = outside_server($lab);
 
-	if (!$lab->{publisher})
+	if (!$lab->{has_feed}++)
 	{
-		my $publisher = $lab->{publisher} = PgraftCluster->new(area => $lab->{area}, network => $lab->{network}, name => 'publisher', plain => 1, nodes => 1);
+		my $host = $lab->{network} ? $server->{address} : $lab->{publisher}{socket_directory};
 
-		$publisher->start_plain('wal_level = logical');
-		my $server = $publisher->node(1);
-		my $host = $lab->{network} ? $server->{address} : $publisher->{socket_directory};
-
-		$publisher->query(1, "$table; CREATE PUBLICATION feed FOR TABLE feed");
+		$lab->{publisher}->query(1, "$table; CREATE PUBLICATION feed FOR TABLE feed");
 		$lab->query($lab->wait_primary, $table);
 		$lab->query($lab->wait_primary, "CREATE SUBSCRIPTION feed CONNECTION 'host=$host port=$server->{port} dbname=postgres' PUBLICATION feed");
 	}
@@ -268,6 +317,33 @@ sub judge
 	push @figures, PgraftArchive::check_archive($lab) if $chosen{archiving};
 	push @figures, PgraftArchive::check_received($lab) if $chosen{streaming};
 	push @figures, whole_feed($lab) if $chosen{subscription};
+	push @figures, followed_rows($lab) if $lab->{followers};
+	return @figures;
+}
+
+# Each follower has all rows and no other, unless a new primary has dropped its slot and logged why.
+sub followed_rows
+{
+	my ($lab) = @_;
+	my $followers = delete $lab->{followers};
+	my %places = (%{ $lab->{left} }, %{ $lab->{nodes} });
+	my @figures;
+
+	for my $slot (PgraftConsumers::SLOTS)
+	{
+		if ($lab->query($lab->wait_primary, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = '$slot'"))
+		{
+			my $faults = $followers->faults($slot);
+
+			die "$faults\n" if $faults ne '';
+			push @figures, scalar(my @rows = $followers->rows($slot)) . " rows at $slot";
+			next;
+		}
+		my ($why) = map { $places{$_}->log_content($followers->{logged}{$_}) =~ /dropped the logical replication slot "$slot"\n.*DETAIL: +(.*)\./ }
+		  grep { -e $places{$_}->logfile } keys %places;
+		push @figures, "no slot for $slot (" . ($why // die "the slot \"$slot\" is gone, and no member has logged why\n") . ')';
+	}
+	$followers->remove;
 	return @figures;
 }
 

@@ -41,7 +41,7 @@ sub make_servers
 	succeeds([ 'tls', $members, qw(node1 node2 node3) ], qr/./, 'tls');
 	system_or_bail('initdb', '-D', $data{1}, '-A', 'trust', '--no-sync');
 	put_file("$data{1}/pg_hba.conf", "local all all trust\nlocal replication all trust\nhostssl all shop 127.0.0.1/32 cert\n");
-	append_to_file("$data{1}/postgresql.conf", "port = $port{1}\nunix_socket_directories = '$sockets'\nwal_level = logical\nfsync = off\n"
+	append_to_file("$data{1}/postgresql.conf", "port = $port{1}\nunix_socket_directories = '$sockets'\nwal_level = logical\npgraft.local_slots = cdc\nfsync = off\n"
 		  . "cluster_name = 'shop'\nssl = true\nssl_ca_file = '$directory/company.crt'\n");
 	append_to_file("$data{1}/postgresql.auto.conf", certificate('db1'));
 	put_file("$data{1}/patroni.dynamic.json", '{"ttl": 20, "synchronous_mode": true, "synchronous_mode_strict": "on", "synchronous_node_count": 2, "slots": {"cdc": {}}}');

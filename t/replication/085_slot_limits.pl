@@ -2,7 +2,7 @@
 
 # Replication slots do not harm the cluster.  The disk limits the WAL that they keep, and
 # an administrator's own limit is used.  Slots of absent members and slots on standbys
-# keep no old row versions.  Logical slots do not stay on a former primary.
+# keep no old row versions.  Logical slots that do not fail over do not stay on a former primary.
 # Takes 18 s.
 
 use strict;
@@ -15,6 +15,7 @@ use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<'CONF');
 wal_level = logical
+pgraft.local_slots = left
 hot_standby_feedback = on
 wal_receiver_status_interval = 1
 max_wal_size = 32MB

@@ -4,7 +4,7 @@
  *	  Names the logical replication slots that a command is about to lose.
  *
  * A former primary drops its logical slots (src/ha/logical_slots.c), and a repair replaces those of
- * any server.  Only a slot that PostgreSQL has synchronized to the next primary survives.
+ * any server.  A slot survives only if the next primary has a ready copy, from PostgreSQL or from pgraft.
  *
  * This file only warns, also with --yes, so that scripts continue.  A question that fails stops no
  * command.
@@ -18,6 +18,9 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/member_files.h"
+#include "pgraft/slot_policy.h"
+
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
 
@@ -25,7 +28,9 @@
 #define SLOTS \
 	"SELECT coalesce(pg_catalog.string_agg(slot_name::text, ', ' ORDER BY slot_name), '')" \
 	" FROM pg_catalog.pg_replication_slots s WHERE slot_type = 'logical' AND NOT temporary"
-#define IS_SYNCED "(pg_catalog.pg_is_in_recovery() AND pg_catalog.to_jsonb(s) ->> 'synced' IS NOT DISTINCT FROM 'true')"
+#define IS_SYNCED \
+	"(pg_catalog.pg_is_in_recovery() AND (pg_catalog.to_jsonb(s) ->> 'synced' = 'true' OR slot_name =" \
+	" ANY (pg_catalog.string_to_array(pg_catalog.current_setting('pgraft.ready_slots', true), ','))) IS TRUE)"
 
 /* The columns of members_query.  $1 is the member that the command names. */
 enum
@@ -46,11 +51,13 @@ typedef struct SlotFile
 	Oid			database;		/* InvalidOid for a physical slot */
 } SlotFile;
 
-static void warn_of_primary(PGconn *connection, const PGresult *members, int primary, int target);
+static void warn_of_primary(PGconn *connection, const PGresult *members, int primary, int target,
+							bool accepts_loss);
 static char *query_member(PGconn *connection, const PGresult *members, int row, const char *sql);
 static bool has_logical_wal(PGconn *connection);
 static int	find_row(const PGresult *members, int column);
-static char *slots_on_disk(const char *data_directory);
+static char *slots_on_disk(const char *data_directory, bool only_local);
+static bool fails_over(const char *data_directory, const char *slot);
 static void warn(const char *cause, const char *slots);
 
 void
@@ -69,13 +76,14 @@ ctl_warn_of_slots(PGconn *connection, CtlSlotRisk risk, const char *member)
 			/* a failover must not wait for a silent primary without a reason */
 			if (has_successor && named != primary &&
 				(risk == CTL_RISK_SWITCHOVER || has_logical_wal(connection)))
-				warn_of_primary(connection, members, primary, named);
+				warn_of_primary(connection, members, primary, named,
+								risk == CTL_RISK_FAILOVER && member != NULL);
 			break;
 		case CTL_RISK_STOP:
 		case CTL_RISK_REMOVAL:
 			if (has_successor && named == primary &&
 				(risk == CTL_RISK_REMOVAL || find_row(members, CLUSTER_IS_PAUSED) < 0))
-				warn_of_primary(connection, members, primary, -1);
+				warn_of_primary(connection, members, primary, -1, false);
 			break;
 		case CTL_RISK_CLONE:
 			if (named >= 0 && named != primary)
@@ -95,9 +103,12 @@ ctl_connect_and_warn_of_slots(const CtlOptions *options, CtlSlotRisk risk, const
 	PQfinish(connection);
 }
 
-/* Warns of the primary's slots that the target lacks.  With -1, each standby that answers must have them. */
+/*
+ * Warns of the primary's slots that the target lacks.  With -1, each standby that answers must have them.
+ * pgraft's copies do not survive a failover that accepts a loss.
+ */
 static void
-warn_of_primary(PGconn *connection, const PGresult *members, int primary, int target)
+warn_of_primary(PGconn *connection, const PGresult *members, int primary, int target, bool accepts_loss)
 {
 	char	   *slots = query_member(connection, members, primary, SLOTS " AND NOT " IS_SYNCED);
 	char	   *lost = NULL;
@@ -106,7 +117,7 @@ warn_of_primary(PGconn *connection, const PGresult *members, int primary, int ta
 	{
 		pg_log_warning("could not query the primary, member %s, for its logical replication slots",
 					   PQgetvalue(members, primary, MEMBER_ID));
-		pg_log_warning_detail("A change of the primary loses them, unless PostgreSQL has synchronized them to the standbys.");
+		pg_log_warning_detail("A change of the primary loses them, unless the next primary has ready copies.");
 	}
 	if (slots == NULL || slots[0] == '\0')
 		return;
@@ -118,7 +129,8 @@ warn_of_primary(PGconn *connection, const PGresult *members, int primary, int ta
 			query_member(connection, members, i, psprintf("SELECT coalesce(pg_catalog.string_agg(n, ', ' ORDER BY n), '')"
 														  " FROM pg_catalog.unnest('{%s}'::text[]) n WHERE n = ANY ('{%s}') OR NOT EXISTS"
 														  " (SELECT FROM pg_catalog.pg_replication_slots s WHERE slot_name = n"
-														  " AND NOT temporary AND " IS_SYNCED ")", slots, lost != NULL ? lost : ""));
+														  " AND NOT temporary AND " IS_SYNCED "%s)", slots, lost != NULL ? lost : "",
+														  accepts_loss ? " AND pg_catalog.to_jsonb(s) ? 'synced'" : ""));
 
 		lost = lacking != NULL ? lacking : lost;
 		if (lost != NULL && strcmp(lost, slots) == 0)
@@ -170,7 +182,7 @@ find_row(const PGresult *members, int column)
 void
 ctl_warn_of_slots_at_stop(const char *data_directory)
 {
-	PGconn	   *connection = slots_on_disk(data_directory)[0] != '\0' ?
+	PGconn	   *connection = slots_on_disk(data_directory, false)[0] != '\0' ?
 		ctl_connect_to_own(data_directory) : NULL;
 
 	if (PQstatus(connection) == CONNECTION_OK)
@@ -184,7 +196,7 @@ ctl_warn_of_slots_at_stop(const char *data_directory)
 void
 ctl_warn_of_slots_at_repair(const char *data_directory)
 {
-	warn("a repair of this server", slots_on_disk(data_directory));
+	warn("a repair of this server", slots_on_disk(data_directory, true));
 }
 
 void
@@ -200,9 +212,12 @@ ctl_warn_of_slots_at_restore(const char *data_directory)
 	PQfinish(primary);
 }
 
-/* Returns the list of the logical slots in a data directory, whose server need not run. */
+/*
+ * Returns the list of the logical slots in a data directory, whose server need not run.  only_local omits
+ * those that fail over.
+ */
 static char *
-slots_on_disk(const char *data_directory)
+slots_on_disk(const char *data_directory, bool only_local)
 {
 	char	  **names = ctl_list_directory(ctl_paths(data_directory)->slots);
 	PQExpBuffer list = createPQExpBuffer();
@@ -214,12 +229,25 @@ slots_on_disk(const char *data_directory)
 
 		if (file == NULL)
 			continue;
-		if (fread(&slot, sizeof(slot), 1, file) == 1 && slot.database != InvalidOid)
+		if (fread(&slot, sizeof(slot), 1, file) == 1 && slot.database != InvalidOid &&
+			!(only_local && fails_over(data_directory, *name)))
 			appendPQExpBuffer(list, "%s%s", list->len > 0 ? ", " : "", *name);
 		fclose(file);
 	}
 	ctl_free_list(names);
 	return list->data;
+}
+
+/* Returns whether the slot's marker says that other members have it too. */
+static bool
+fails_over(const char *data_directory, const char *slot)
+{
+	FILE	   *file = fopen(psprintf("%s/pg_replslot/%s/" PGRAFT_SLOT_MARKER, data_directory, slot), "r");
+	int			kind = file != NULL ? fgetc(file) : PGRAFT_SLOT_LOCAL;
+
+	if (file != NULL)
+		fclose(file);
+	return kind != PGRAFT_SLOT_LOCAL;
 }
 
 /* Prints the warning, unless the list is NULL or empty. */

@@ -1,0 +1,73 @@
+/*-------------------------------------------------------------------------
+ *
+ * slot_policy.h
+ *	  Decisions about the logical slots that fail over on PostgreSQL 15 and 16.
+ *
+ * The primary describes its slots in a WAL record, and standbys keep copies.  A slot's version is the
+ * flush position at which the primary saw it change in more than its confirmed position.  See
+ * src/hooks/README.md.
+ *
+ * These functions only decide.  They use no file, clock or global variable.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_SLOT_POLICY_H
+#define PGRAFT_SLOT_POLICY_H
+
+#include "pgraft/ha_document.h"
+
+/* These letters are stored in the marker files. */
+typedef enum PgraftSlotKind
+{
+	PGRAFT_SLOT_LOCAL = 'l',	/* does not fail over */
+	PGRAFT_SLOT_ORIGINAL = 'o', /* recorded by this server as the primary */
+	PGRAFT_SLOT_COPY = 'c',
+	PGRAFT_SLOT_INCOMPLETE = 'i'	/* a copy that may lack rewrite mappings */
+} PgraftSlotKind;
+
+/* What pgraft stores beside a logical slot. */
+typedef struct PgraftSlotMarker
+{
+	PgraftSlotKind kind;
+	uint64		version;
+	uint64		snapshot_lsn;	/* where its decoding resumes; 0 = it needs no
+								 * snapshot file */
+} PgraftSlotMarker;
+
+typedef enum PgraftCopyAction
+{
+	PGRAFT_COPY_SKIP,
+	PGRAFT_COPY_CONFIRM,		/* advance only its confirmed position */
+	PGRAFT_COPY_INSTALL,		/* replace its state with the recorded one */
+	PGRAFT_COPY_DROP
+} PgraftCopyAction;
+
+/* The newest stretch of WAL that has nothing but records of slots. */
+typedef struct PgraftQuietWal
+{
+	uint64		start;
+	uint64		end;
+} PgraftQuietWal;
+
+/* Adds a record of slots to the stretch, or begins a new one with it. */
+extern void pgraft_extend_quiet_wal(PgraftQuietWal *quiet, uint64 start, uint64 end);
+
+/* Returns whether a consumer has confirmed more than records of slots since `recorded`. */
+extern bool pgraft_slot_has_moved(const PgraftQuietWal *quiet, uint64 recorded, uint64 confirmed);
+
+/*
+ * Returns what replay of the record at record_lsn does to an existing slot.  `version` is the slot's
+ * version in the record, or 0 if the record lacks the slot.
+ */
+extern PgraftCopyAction pgraft_choose_copy_action(const PgraftSlotMarker *marker, bool is_intact,
+												  uint64 version, uint64 record_lsn);
+
+/* Returns whether the cluster has kept all commits that the consumer of this slot may have received. */
+extern bool pgraft_slot_fits_history(const PgraftHaDocument *document, const PgraftSlotMarker *marker);
+
+/* Returns whether to warn of a slot that has had no reader for so long, and is so many bytes behind. */
+extern bool pgraft_slot_is_forgotten(uint64 unread_ms, uint64 behind);
+
+#endif							/* PGRAFT_SLOT_POLICY_H */

@@ -1,0 +1,95 @@
+/*-------------------------------------------------------------------------
+ *
+ * logical_slots.c
+ *	  Decides when logical slots are recorded, what replay does to their copies, and which of them a
+ *	  new primary keeps.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/logical_slots.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/slot_policy.h"
+
+#define UNREAD_MS 60000
+#define UNREAD_FAR_BEHIND_MS 5000
+#define FAR_BEHIND (16 * 1024 * 1024)
+
+static bool may_have_lost_commits(const PgraftHaEpoch *entry);
+
+void
+pgraft_extend_quiet_wal(PgraftQuietWal *quiet, uint64 start, uint64 end)
+{
+	if (start != quiet->end)
+		quiet->start = start;
+	quiet->end = end;
+}
+
+/*
+ * Consumers confirm the records of slots too.  If that counted, an idle cluster would never stop
+ * writing them.  The last record alone is not enough, because consumers answer at different times.
+ */
+bool
+pgraft_slot_has_moved(const PgraftQuietWal *quiet, uint64 recorded, uint64 confirmed)
+{
+	return confirmed != recorded && (recorded < quiet->start || confirmed > quiet->end);
+}
+
+/*
+ * Each start replays records again, and a former primary replays its own.  Those must neither move a
+ * slot back to WAL that is gone, nor drop one that was created later.
+ */
+PgraftCopyAction
+pgraft_choose_copy_action(const PgraftSlotMarker *marker, bool is_intact, uint64 version, uint64 record_lsn)
+{
+	bool		is_local = marker->kind == PGRAFT_SLOT_LOCAL;
+
+	if (version == 0)
+		return !is_local && record_lsn >= marker->version ? PGRAFT_COPY_DROP : PGRAFT_COPY_SKIP;
+	if (version > marker->version)
+		return PGRAFT_COPY_INSTALL;
+	if (version < marker->version || is_local)
+		return PGRAFT_COPY_SKIP;
+	return is_intact || marker->kind == PGRAFT_SLOT_ORIGINAL ? PGRAFT_COPY_CONFIRM : PGRAFT_COPY_INSTALL;
+}
+
+/*
+ * Checks each epoch since the one in which the slot was recorded.  A consumer that has received a lost
+ * commit asks to continue after it, and would skip what the new timeline has up to that position.
+ */
+bool
+pgraft_slot_fits_history(const PgraftHaDocument *document, const PgraftSlotMarker *marker)
+{
+	int			i;
+
+	for (i = document->n_history - 1; i >= 0; i--)
+	{
+		const PgraftHaEpoch *entry = &document->history[i];
+		bool		stayed = marker->kind == PGRAFT_SLOT_ORIGINAL && entry->new_primary == entry->old_primary;
+
+		/* the cluster followed a source, whose consumers it knows nothing of */
+		if (entry->promoted && entry->new_primary == 0)
+			return false;
+		if (entry->promoted && entry->fork_lsn < marker->version)
+			break;
+		if (may_have_lost_commits(entry) && !stayed)
+			return false;
+	}
+	return true;
+}
+
+static bool
+may_have_lost_commits(const PgraftHaEpoch *entry)
+{
+	return entry->lagged || entry->is_takeover || strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) == 0;
+}
+
+bool
+pgraft_slot_is_forgotten(uint64 unread_ms, uint64 behind)
+{
+	return unread_ms >= (behind >= FAR_BEHIND ? UNREAD_FAR_BEHIND_MS : UNREAD_MS);
+}

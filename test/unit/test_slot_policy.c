@@ -1,0 +1,99 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_slot_policy.c
+ *	  The decisions about logical slots that fail over.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  test/unit/test_slot_policy.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/slot_policy.h"
+
+#include "tap.h"
+
+static const PgraftSlotMarker local = {PGRAFT_SLOT_LOCAL, 500, 0};
+static const PgraftSlotMarker original = {PGRAFT_SLOT_ORIGINAL, 500, 0};
+static const PgraftSlotMarker copy = {PGRAFT_SLOT_COPY, 500, 0};
+static PgraftHaDocument document;
+
+static void
+test_quiet_wal(void)
+{
+	PgraftQuietWal quiet = {0, 0};
+
+	pgraft_extend_quiet_wal(&quiet, 100, 200);
+	ok(!pgraft_slot_has_moved(&quiet, 50, 50), "a slot that stands still has not moved");
+	ok(pgraft_slot_has_moved(&quiet, 50, 200), "a slot that passes other WAL and the record has moved");
+	ok(!pgraft_slot_has_moved(&quiet, 100, 200), "a slot that passes only the record has not moved");
+	ok(pgraft_slot_has_moved(&quiet, 100, 208), "a slot that passes WAL after the record has moved");
+	pgraft_extend_quiet_wal(&quiet, 200, 300);
+	ok(!pgraft_slot_has_moved(&quiet, 100, 300), "a slot that passes two records in a row has not moved");
+	pgraft_extend_quiet_wal(&quiet, 400, 500);
+	ok(pgraft_slot_has_moved(&quiet, 300, 500), "other WAL between two records counts");
+}
+
+static void
+test_replay(void)
+{
+	is_u64(pgraft_choose_copy_action(&copy, true, 600, 700), PGRAFT_COPY_INSTALL, "a newer version is installed");
+	is_u64(pgraft_choose_copy_action(&copy, true, 500, 700), PGRAFT_COPY_CONFIRM, "the same version only confirms");
+	is_u64(pgraft_choose_copy_action(&copy, false, 500, 700), PGRAFT_COPY_INSTALL, "a damaged copy is installed again");
+	is_u64(pgraft_choose_copy_action(&original, false, 500, 700), PGRAFT_COPY_CONFIRM, "its own record does not revive a lost original");
+	is_u64(pgraft_choose_copy_action(&copy, true, 400, 450), PGRAFT_COPY_SKIP, "an older version is skipped");
+	is_u64(pgraft_choose_copy_action(&copy, true, 0, 500), PGRAFT_COPY_DROP, "a later record without the slot drops it");
+	is_u64(pgraft_choose_copy_action(&original, true, 0, 499), PGRAFT_COPY_SKIP, "an earlier record drops no slot");
+	is_u64(pgraft_choose_copy_action(&local, true, 0, 700), PGRAFT_COPY_SKIP, "no record drops a local slot");
+	is_u64(pgraft_choose_copy_action(&local, true, 500, 700), PGRAFT_COPY_SKIP, "a local slot of the same age stays");
+	is_u64(pgraft_choose_copy_action(&local, true, 600, 700), PGRAFT_COPY_INSTALL, "an older local slot gives up its name");
+}
+
+/* Member 1 recorded the slots after a lossy promotion.  Returns the epoch in which member 2 follows it. */
+static PgraftHaEpoch *
+fail_over(void)
+{
+	document.n_history = 2;
+	document.history[0] = (PgraftHaEpoch) {.new_primary = 1, .promoted = true, .fork_lsn = 100};
+	document.history[0].lagged = true;
+	document.history[1] = (PgraftHaEpoch) {.new_primary = 2, .old_primary = 1};
+	return &document.history[1];
+}
+
+static void
+test_history(void)
+{
+	PgraftHaEpoch *entry = fail_over();
+
+	ok(pgraft_slot_fits_history(&document, &copy), "a loss before the slot was recorded does not count");
+	entry->lagged = true;
+	ok(!pgraft_slot_fits_history(&document, &copy), "a failover in mode async drops the copies");
+	entry->promoted = true;
+	entry->fork_lsn = 500;
+	document.history[document.n_history++] = (PgraftHaEpoch) {.new_primary = 1, .old_primary = 2};
+	ok(!pgraft_slot_fits_history(&document, &original), "a loss counts although a later failover has none");
+	fail_over()->is_takeover = true;
+	ok(!pgraft_slot_fits_history(&document, &copy), "a takeover drops the copies");
+	strcpy(fail_over()->reason, PGRAFT_HA_LOSS_ACCEPTED);
+	ok(!pgraft_slot_fits_history(&document, &copy), "an accepted loss drops the copies");
+	entry->new_primary = 1;
+	ok(pgraft_slot_fits_history(&document, &original), "a primary that stays keeps its own slots");
+	ok(!pgraft_slot_fits_history(&document, &copy), "a primary that was restored drops the copies from its archive");
+	(void) fail_over();
+	document.history[0].new_primary = 0;
+	ok(!pgraft_slot_fits_history(&document, &copy), "a standby cluster keeps no slot of its source");
+}
+
+int
+main(void)
+{
+	test_quiet_wal();
+	test_replay();
+	test_history();
+	ok(!pgraft_slot_is_forgotten(59999, 1000) && pgraft_slot_is_forgotten(60000, 1000), "a slot is forgotten after a minute");
+	ok(!pgraft_slot_is_forgotten(4999, 1 << 24) && pgraft_slot_is_forgotten(5000, 1 << 24), "a slot that is far behind is forgotten sooner");
+	return tap_done();
+}
