@@ -172,7 +172,7 @@ help:
 #: make coverage        line coverage of unit tests and simulator
 #: make test-matrix     make test-full with PostgreSQL 15 to 19, and a table of the results; VERSIONS="17 18" DO="tap TAP=t/failover"
 #: make test-major MAJOR=17  make test-full with the PostgreSQL of another Debian release; DO="tap TAP=t/failover"
-#: make test-minor OLD=15.11  a build for that minor version on this PostgreSQL, or on NEW=15.18; TAP="t/failover"
+#: make test-minor OLD=15.11  a build for that older minor version on this PostgreSQL, or on NEW=15.18; TAP="t/failover"
 #: make test-packages   packages, sources and README on bare Debian 12 and 13 (as root); SUITES=trixie STEPS="deb upgrade"
 #: make test-systemd    follow the manual on four Debian machines with a real systemd (as root)
 #: make test-image      build the container image with buildah, and run clusters of it with runc (as root)

@@ -7,6 +7,9 @@
 %{!?_unitdir:%global _unitdir /usr/lib/systemd/system}
 %global sname pgraft
 
+# A build can use symbols that an older minor version of the server lacks.  "dnf builddep" reads this file before there is a pg_config.
+%global pgbuiltfor %((%{pginstdir}/bin/pg_config --version 2>/dev/null || echo %{pgmajorversion}) | grep -oE '[0-9][0-9.]*' | head -n 1)
+
 Name:		%{sname}_%{pgmajorversion}
 Version:	1.3.0
 Release:	1%{?dist}
@@ -16,7 +19,7 @@ Source0:	%{sname}-%{version}.tar.gz
 
 BuildRequires:	gcc make gnutls-devel libmicrohttpd-devel >= 0.9.72 openssl-devel
 BuildRequires:	postgresql%{pgmajorversion}-devel
-Requires:	postgresql%{pgmajorversion}-server
+Requires:	postgresql%{pgmajorversion}-server >= %{pgbuiltfor}
 Requires(post):	/usr/sbin/update-alternatives
 Requires(postun):	/usr/sbin/update-alternatives
 Suggests:	pgbouncer

@@ -3,7 +3,7 @@
 # The steps of scripts/test-packages, on one release of Debian.  The commands are those of README.md
 # and docs/start/installation.md.
 #
-#	deb		"make deb" builds packages from the tarball, without git.
+#	deb		"make deb" builds packages from the tarball, without git.  They need the minor version of their build.
 #	checks		lintian finds nothing, and autopkgtest passes.
 #	package		A bare machine installs them, follows the tutorial, and removes them.
 #	upgrade		Under load, they replace the files of the last release, and a later package replaces them.
@@ -102,13 +102,19 @@ sub follow_tutorial
 sub deb
 {
 	my $options = $ENV{DEB_BUILD_OPTIONS} // '';
+	my $machine = machine('deb', $prerequisites, $packager);
 
-	return ok(machine('deb', $prerequisites, $packager)->build(<<"SH"), 'make deb builds packages without git');
+	ok($machine->build(<<"SH"), 'make deb builds packages without git') or return;
 test -z "\$(command -v git)"
 export DEB_BUILD_OPTIONS='$options'
+sudo rm -f /etc/postgresql-common/minor_versions    # its minimum can happen to be the version of the build
 $unpack$make_deb
 rm -rf /shared/deb
 cp -R build/deb /shared
+SH
+	return ok($machine->run(<<'SH'), 'the package requires the minor version of PostgreSQL that it was built against');
+minor=$(pg_config --version | cut -d ' ' -f 2)
+dpkg-deb --field /shared/deb/postgresql-*.deb Depends | grep -F "postgresql-${minor%.*} (>= $minor)"
 SH
 }
 
@@ -252,6 +258,7 @@ prefix=/usr
 $on_the_path
 grep -x "ExecStart=\$top/bin/pgraftctl run -D /var/lib/pgsql/\$major/data" /usr/lib/systemd/system/pgraft-\$major.service
 grep "^ExecStart=\$top/bin/pgraftctl proxy " /usr/lib/systemd/system/pgraft-proxy-\$major.service
+rpm -qp --requires rpmbuild/RPMS/*/pgraft_\$major-$version-*.rpm | grep -Fx "postgresql\$major-server >= \$(pg_config --version | cut -d ' ' -f 2)"
 sudo rpm -e pgraft_\$major
 test -z "\$(sudo find /usr /etc -name '*pgraft*' | tee /dev/stderr)"
 SH
