@@ -31,6 +31,10 @@ sub judge
 	my @figures = judge_clients($lab, $primary);
 
 	resolve_prepared($lab, $primary);
+
+	# A standby keeps the locks of a transaction that a failover has ended while an older one is prepared, and
+	# until the primary next logs its running transactions.
+	$lab->query($primary, 'CHECKPOINT');
 	remember_pairs($lab, $primary);
 	$lab->wait_replayed($_) for $lab->ids;
 	push @figures, same_data($lab);
