@@ -276,6 +276,12 @@ typedef struct PgraftHaDocument
 								 * whatever WAL others have; 0 = none */
 	int			n_uncounted;	/* members with is_uncounted, including
 								 * removed ones */
+	bool		keeps_sync;		/* the promotion of force_target leaves the
+								 * sync sets in force */
+	uint64		old_identifier; /* the system identifier before the last major
+								 * upgrade; 0 = none */
+	uint64		upgraded_lsn;	/* where that database's WAL ends, until a
+								 * client writes; else 0 */
 	/* set by a resignation, until the next promotion */
 	bool		resigned;
 	uint64		acknowledged_lsn;	/* end of its last acknowledged commit; 0
@@ -363,10 +369,18 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_RELAY,
 	PGRAFT_HA_LEAVE_SOURCE,
 	PGRAFT_HA_TAKEOVER,
-	PGRAFT_HA_LOSS
+	PGRAFT_HA_LOSS,
+	PGRAFT_HA_UPGRADE,
+
+	/*
+	 * The primary, `member`, is about to commit the first write after an
+	 * upgrade.
+	 */
+	PGRAFT_HA_FIRST_WRITE,
+	PGRAFT_HA_GO_BACK
 } PgraftHaCommandKind;
 
-#define PGRAFT_HA_LAST_KIND PGRAFT_HA_LOSS
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_GO_BACK
 
 /* The reason of an epoch for a dead primary.  pgraft_ha_last_wal_may_come() compares this text. */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
@@ -658,6 +672,25 @@ typedef struct PgraftHaLossCommand
 	bool		is_held;		/* see PgraftHaMember */
 } PgraftHaLossCommand;
 
+/* Like FORCE, for the primary, `member`, whose data pg_upgrade has converted. */
+typedef struct PgraftHaUpgradeCommand
+{
+	char		reason[PGRAFT_HA_REASON_SIZE];
+	uint64		lsn;			/* end of the old database's WAL */
+	bool		has_standbys;	/* they are prepared, and will follow at once */
+} PgraftHaUpgradeCommand;
+
+/*
+ * Like FORCE, for a member with the data from before the upgrade.  It is refused if a commit would be
+ * lost.
+ */
+typedef struct PgraftHaGoBackCommand
+{
+	char		reason[PGRAFT_HA_REASON_SIZE];
+	uint64		system_identifier;	/* of that member */
+	uint64		lsn;			/* end of its WAL */
+} PgraftHaGoBackCommand;
+
 typedef struct PgraftHaCommand
 {
 	int			kind;			/* PgraftHaCommandKind */
@@ -698,6 +731,8 @@ typedef struct PgraftHaCommand
 		PgraftHaLeaveSourceCommand leave_source;
 		PgraftHaTakeoverCommand takeover;
 		PgraftHaLossCommand loss;
+		PgraftHaUpgradeCommand upgrade;
+		PgraftHaGoBackCommand go_back;
 	}			as;				/* selected by `kind` */
 } PgraftHaCommand;
 
@@ -708,6 +743,13 @@ typedef enum PgraftHaResult
 	PGRAFT_HA_STALE,			/* for another epoch, phase or generation */
 	PGRAFT_HA_REFUSED			/* violates a rule; see *why */
 } PgraftHaResult;
+
+/*
+ * Returns whether this is the database from before a major upgrade, and its WAL up to lsn has every
+ * commit.
+ */
+extern bool pgraft_ha_old_data_suffices(const PgraftHaDocument *document, uint64 system_identifier,
+										uint64 lsn);
 
 /* Initializes an empty document, in phase NONE. */
 extern void pgraft_ha_document_init(PgraftHaDocument *document);

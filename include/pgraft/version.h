@@ -50,6 +50,8 @@ enum PgraftFormatVersions
 #define PGRAFT_SINCE_COLLATION PGRAFT_SINCE_LEASE_BOUND /* the C library breaks
 														 * a tie of candidates */
 #define PGRAFT_SINCE_SITES PGRAFT_SINCE_LEASE_BOUND /* standby sites */
+#define PGRAFT_SINCE_UPGRADES PGRAFT_SINCE_LEASE_BOUND	/* the way back from a
+														 * major upgrade */
 
 /* The greatest that this library can read */
 #define PGRAFT_MAX_FORMAT_VERSION (PGRAFT_FORMAT_VERSIONS_END - 1)

@@ -121,7 +121,10 @@ static const Transition transitions[] = {
 	{"relay", IN(PGRAFT_HA_FOLLOWING), true, true, false, pgraft_ha_apply_relay},
 	{"leave_source", IN(PGRAFT_HA_FOLLOWING), true, true, true, pgraft_ha_apply_leave_source},
 	{"takeover", AFTER_FIRST & NO_SOURCE, false, true, false, pgraft_ha_apply_takeover},
-	{"loss", AFTER_FIRST, false, true, false, pgraft_ha_apply_loss}
+	{"loss", AFTER_FIRST, false, true, false, pgraft_ha_apply_loss},
+	{"upgrade", AFTER_FIRST & NO_SOURCE, true, true, true, pgraft_ha_apply_upgrade},
+	{"first_write", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_first_write},
+	{"go_back", AFTER_FIRST & NO_SOURCE, true, true, false, pgraft_ha_apply_go_back}
 };
 
 #define N_KINDS ((int) lengthof(transitions))
@@ -536,13 +539,14 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 		document->system_identifier = promotion->system_identifier;
 	member->state = PGRAFT_HA_MEMBER_STREAMING;
 	member->is_held = false;
-	if (document->force_target == document->primary)
+	if (document->force_target == document->primary && !document->keeps_sync)
 	{
 		memset(&document->sync, 0, sizeof(document->sync));
 		memset(&document->next_sync, 0, sizeof(document->next_sync));
 		document->sync_generation++;
 	}
 	document->force_target = 0;
+	document->keeps_sync = false;
 	document->resigned = false;
 	document->acknowledged_lsn = 0;
 	pgraft_ha_inherit_archive(document, member);

@@ -90,6 +90,9 @@
  *	4	upstream, 1 is_held and 1 is_uncounted (both 0 or 1) of each member
  *	4	relay					1	demotes, 0 or 1; then text source, and 1 for n_uncounted
  *	1	is_takeover, 1 is_counted (both 0 or 1) and 8 lost_commits of each epoch
+ * and, since PGRAFT_SINCE_UPGRADES
+ *	1	keeps_sync, 0 or 1		8	upgraded_lsn
+ *	8	old_identifier
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -122,7 +125,7 @@
 					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4)
 #define EPOCH_BYTES (97 + 2 + PGRAFT_HA_REASON_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
-						7 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
+						24 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES)
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
 StaticAssertDecl(DOCUMENT_BYTES <= PGRAFT_HA_DOCUMENT_MAX, "document buffers are too small");
@@ -236,7 +239,13 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_LOSS, loss.loss_epoch, wal_epoch)},
 	{FIELD(PGRAFT_HA_LOSS, loss.commits, timeout)},
 	{FIELD(PGRAFT_HA_LOSS, loss.bytes, lsn)},
-	{FIELD(PGRAFT_HA_LOSS, loss.is_held, forced)}
+	{FIELD(PGRAFT_HA_LOSS, loss.is_held, forced)},
+	{FIELD(PGRAFT_HA_UPGRADE, upgrade.reason, reason)},
+	{FIELD(PGRAFT_HA_UPGRADE, upgrade.lsn, lsn)},
+	{FIELD(PGRAFT_HA_UPGRADE, upgrade.has_standbys, forced)},
+	{FIELD(PGRAFT_HA_GO_BACK, go_back.reason, reason)},
+	{FIELD(PGRAFT_HA_GO_BACK, go_back.system_identifier, system_identifier)},
+	{FIELD(PGRAFT_HA_GO_BACK, go_back.lsn, lsn)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
@@ -431,6 +440,9 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_u32(out, document->election_timeout);
 	if (document->format_version >= PGRAFT_SINCE_SITES)
 		out = put_sites(out, document);
+	if (document->format_version >= PGRAFT_SINCE_UPGRADES)
+		out = put_u64(put_u64(put_u8(out, document->keeps_sync), document->upgraded_lsn),
+					  document->old_identifier);
 	return (size_t) (out - buffer);
 }
 
@@ -492,6 +504,12 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		document->election_timeout = take_u32(&reader);
 	if (document->format_version >= PGRAFT_SINCE_SITES)
 		take_sites(&reader, document);
+	if (document->format_version >= PGRAFT_SINCE_UPGRADES)
+	{
+		document->keeps_sync = take_u8(&reader, 1) != 0;
+		document->upgraded_lsn = take_u64(&reader);
+		document->old_identifier = take_u64(&reader);
+	}
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 

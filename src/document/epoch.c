@@ -61,6 +61,7 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 	document->primary = 0;
 	document->relay = 0;
 	document->force_target = 0;
+	document->keeps_sync = false;
 	document->successor = 0;
 	pgraft_ha_end_switchover(document);
 	pgraft_ha_end_schedule(document);

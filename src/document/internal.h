@@ -255,6 +255,20 @@ extern PgraftHaResult pgraft_ha_apply_takeover(PgraftHaDocument *document, const
 extern PgraftHaResult pgraft_ha_apply_loss(PgraftHaDocument *document, const PgraftHaCommand *command,
 										   const char **why);
 
+/* ---- upgrade.c ---- */
+
+/* Applies UPGRADE: begins an epoch for the converted data, and records where the old WAL ends. */
+extern PgraftHaResult pgraft_ha_apply_upgrade(PgraftHaDocument *document, const PgraftHaCommand *command,
+											  const char **why);
+
+/* Applies FIRST_WRITE: from now on the old data lacks commits. */
+extern PgraftHaResult pgraft_ha_apply_first_write(PgraftHaDocument *document, const PgraftHaCommand *command,
+												  const char **why);
+
+/* Applies GO_BACK: begins an epoch for a member with the old data, unless that loses a commit. */
+extern PgraftHaResult pgraft_ha_apply_go_back(PgraftHaDocument *document, const PgraftHaCommand *command,
+											  const char **why);
+
 /* ---- relays.c ---- */
 
 /* Applies UPSTREAM: lets a member stream from a relay, or from the primary again. */

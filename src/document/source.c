@@ -49,6 +49,9 @@ pgraft_ha_apply_source(PgraftHaDocument *document, const PgraftHaCommand *comman
 	{
 		if (begin_demotion(document, command, why) != PGRAFT_HA_DONE)
 			return PGRAFT_HA_REFUSED;
+
+		/* the source's writes are announced by no FIRST_WRITE */
+		document->upgraded_lsn = 0;
 	}
 	else if (strcmp(document->source, args->conninfo) == 0)
 		return PGRAFT_HA_UNCHANGED;

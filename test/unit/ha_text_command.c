@@ -115,7 +115,11 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_LOSS, loss, loss_epoch, U64),
 	FIELD(PGRAFT_HA_LOSS, loss, commits, I64),
 	FIELD(PGRAFT_HA_LOSS, loss, bytes, U64),
-	FIELD(PGRAFT_HA_LOSS, loss, is_held, FLAG)
+	FIELD(PGRAFT_HA_LOSS, loss, is_held, FLAG),
+	FIELD(PGRAFT_HA_UPGRADE, upgrade, lsn, U64),
+	FIELD(PGRAFT_HA_UPGRADE, upgrade, has_standbys, FLAG),
+	FIELD(PGRAFT_HA_GO_BACK, go_back, system_identifier, U64),
+	FIELD(PGRAFT_HA_GO_BACK, go_back, lsn, U64)
 };
 
 static int	find_kind(const char *name);
@@ -212,6 +216,9 @@ fill_defaults(PgraftHaCommand *command)
 			command->as.member.port = 5432;
 			command->as.member.priority = 50;
 			snprintf(command->as.member.host, PGRAFT_HA_HOST_SIZE, "host%u", command->member);
+			break;
+		case PGRAFT_HA_GO_BACK:
+			command->as.go_back.system_identifier = FIXTURE_SYSTEM_IDENTIFIER;
 			break;
 		case PGRAFT_HA_PROMOTED:
 			command->as.promoted.timeline = last != NULL ? last->timeline + 1 : 2;

@@ -129,6 +129,8 @@ list_items(const PgraftHaDocument *document, Items *items)
 	list_switchover(document, items);
 	if (document->force_target != 0)
 		add_text(items, "forced choice", "%u", document->force_target);
+	if (document->upgraded_lsn != 0)
+		add_text(items, "way back", "from %llu", (unsigned long long) document->upgraded_lsn);
 	if (document->source[0] != '\0')
 		add_text(items, "source", "%s", document->source);
 	if (document->relay != 0)
