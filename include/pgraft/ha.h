@@ -381,6 +381,13 @@ typedef struct PgraftHaShared
 	 */
 	pg_atomic_uint64 hold_requested;
 	pg_atomic_uint64 hold_done;
+
+	/* after a major upgrade (src/ha/upgrade.c); all are boolean */
+	pg_atomic_uint32 upgrade_holds; /* clients wait for "pgraftctl upgrade" */
+	pg_atomic_uint32 awaits_first_write;	/* the document has an
+											 * upgraded_lsn */
+	pg_atomic_uint32 wants_to_write;	/* a commit waits for FIRST_WRITE */
+
 	pg_atomic_uint32 poolers_working;	/* processes; by "pgraft poolers" */
 	pg_atomic_uint32 poolers_silent;
 	pg_atomic_uint32 poolers_refusing;

@@ -22,6 +22,7 @@ typedef struct PgraftProxy
 	int			pid;			/* of its session */
 	char		name[NAMEDATALEN];
 	TimestampTz since;
+	int			timeout;		/* seconds for which its clients wait */
 	raft_time	silent_for;		/* since its last call */
 	bool		released;		/* it runs no transaction here, and begins
 								 * none */

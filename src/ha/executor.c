@@ -196,6 +196,7 @@ run_turn(void)
 {
 	/* before the document, so that a loaded one is the new cluster's */
 	bool		had_returned = pgraft_ha_has_returned();
+	bool		is_held;
 	long		pause;
 
 	if (ConfigReloadPending)
@@ -229,6 +230,7 @@ run_turn(void)
 	pgraft_ha_end_revoked_senders();
 	pgraft_ha_watch_poolers();
 	pgraft_ha_watch_proxies(&here->document, pgraft_ha_task_stops_server(&here->local));
+	is_held = pgraft_ha_watch_upgrade(&here->document);
 	pause = take_step();
 	if (pgraft_ha_is_settled(&here->document) && here->wal.epoch == here->document.epoch &&
 		(here->local.role == PGRAFT_HA_ROLE_PRIMARY || here->local.role == PGRAFT_HA_ROLE_STANDBY))
@@ -246,7 +248,7 @@ run_turn(void)
 		pgraft_ha_log_wait(&here->document, &here->local);
 		pgraft_ha_watch_source(&here->document);
 	}
-	return pause;
+	return is_held ? Min(pause, PGRAFT_NEAR_MS) : pause;
 }
 
 /*

@@ -57,8 +57,9 @@ extern bool pgraft_ha_is_restoring(void);
 extern void pgraft_ha_watch_restore(void);
 
 /*
- * Adds the new timeline to the request once a restore has ended.  Called in each turn out
- * of recovery, and so before the server is demoted.
+ * Adds the new timeline to the request once a restore has ended, or drops the logical slots on the way
+ * back from an upgrade.  Called in each turn out of recovery, and so before the server serves or is
+ * demoted.
  */
 extern void pgraft_ha_record_restored(void);
 
@@ -71,6 +72,19 @@ extern bool pgraft_ha_demand_restored(void);
 
 /* Removes the request, because this server has become the primary. */
 extern void pgraft_ha_end_restore(void);
+
+/* ---- upgrade.c ---- */
+/*
+ * Does this server's part of a major upgrade.  Returns whether "pgraftctl upgrade" holds its clients.  Called
+ * in each turn, before the server can be promoted.
+ */
+extern bool pgraft_ha_watch_upgrade(const PgraftHaDocument *document);
+
+/*
+ * Drops all logical slots, on the way back from an upgrade.  A consumer may have a position in the new
+ * version's WAL, and would skip the old version's commits up to there.
+ */
+extern void pgraft_ha_drop_logical_slots(void);
 
 /* ---- returned.c ---- */
 /* Returns whether this member has returned after a takeover, and has no WAL of the new cluster yet. */

@@ -11,9 +11,9 @@
  * counts, as "pgraftctl failover ID --allow-data-loss" does.  The others must then be
  * rewound or cloned.
  *
- * Format: the file "restored", one line of text,
+ * Format: the file "restored" begins with the line
  *
- *		pgraft-restored 1 <always, alone or upgrade> timeline <n>
+ *		pgraft-restored 1 <always, alone, upgrade, back or discard> timeline <n>
  *
  * The timeline is the one that began where recovery ended.  If pgraftctl writes the file
  * before the recovery, the timeline is 0, and this process adds it when recovery has ended.
@@ -29,6 +29,10 @@
  * "upgrade" is left by "pgraftctl upgrade".  pg_upgrade has converted the data of the primary,
  * and the new database has another system identifier and no WAL in common with the old one.  It
  * does not count if another member has become the primary since the old server was stopped.
+ * A second line, "lsn <n> standbys <0 or 1>", has the fields of the command UPGRADE.
+ *
+ * "back" and "discard" are left by "pgraftctl upgrade --back", on a member with the data from before the
+ * upgrade.  The first counts only while no commit would be lost.
  *
  * Called by "pgraft ha" alone.
  *
@@ -50,6 +54,7 @@
 #include "pgraft/restored.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/version.h"
 
 #include "executor_internal.h"
 
@@ -60,10 +65,15 @@ typedef struct RestoreRequest
 	bool		exists;
 	bool		only_alone;
 	bool		upgraded;
+	bool		goes_back;
+	bool		discards;		/* goes back, whatever is lost */
 	unsigned int timeline;		/* 0 = recovery has not ended yet */
+	unsigned long long upgraded_lsn;	/* 0 = unknown */
+	int			has_standbys;
 } RestoreRequest;
 
 static RestoreRequest read_request(void);
+static void fill_command(const RestoreRequest *request, PgraftHaCommand *command);
 static bool others_are_working(void);
 static void cancel_request(const char *why);
 
@@ -95,10 +105,12 @@ pgraft_ha_record_restored(void)
 	static bool recorded = false;
 	RestoreRequest request;
 
-	if (recorded || !pgraft_ha_is_restoring())
+	if (recorded)
 		return;
 	request = read_request();
-	if (request.exists && request.timeline == 0)
+	if (request.goes_back)
+		pgraft_ha_drop_logical_slots();
+	if (pgraft_ha_is_restoring() && request.exists && request.timeline == 0)
 		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_RESTORED),
 							  psprintf(PGRAFT_RESTORED_LINE,
 									   request.only_alone ? PGRAFT_RESTORED_ALONE : PGRAFT_RESTORED_ALWAYS,
@@ -112,7 +124,7 @@ pgraft_ha_demand_restored(void)
 	const PgraftHaDocument *document = &here->document;
 	bool		chosen = document->force_target == (uint32) pgraft_node_id &&
 		(document->phase == PGRAFT_HA_SEALING || document->phase == PGRAFT_HA_ASSIGNED);
-	const char *version = GetConfigOption("server_version", false, false);
+	const char *data;
 	PgraftHaCommand command;
 	TimeLineID	timeline = 0;
 	RestoreRequest request;
@@ -132,21 +144,54 @@ pgraft_ha_demand_restored(void)
 		cancel_request("another member became the primary during the upgrade");
 		return false;
 	}
-	pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, request.upgraded ?
-					   "waiting for a majority, to make the upgraded data the cluster's" :
-					   "waiting for a majority, to make the restored data the cluster's");
-	memset(&command, 0, sizeof(command));
-	command.kind = PGRAFT_HA_FORCE;
-	snprintf(command.as.force.reason, sizeof(command.as.force.reason),
-			 request.upgraded ? "upgraded to PostgreSQL %.*s" : "restored to a point in time",
-			 (int) strcspn(version, " "), version);
+	fill_command(&request, &command);
+	if (request.discards ? document->old_identifier != GetSystemIdentifier() :
+		request.goes_back &&
+		!pgraft_ha_old_data_suffices(document, GetSystemIdentifier(), command.as.go_back.lsn))
+	{
+		/* "pgraftctl upgrade --back" says why */
+		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_RESTORED));
+		return false;
+	}
+	data = request.upgraded ? "upgraded" : request.goes_back ? "old" : "restored";
+	pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, psprintf("waiting for a majority, to make the %s data the cluster's", data));
 	if (pgraft_ha_try_propose(&command))
 		ereport(LOG,
-				(errmsg("pgraft: the cluster continues with the %s data of this server",
-						request.upgraded ? "upgraded" : "restored"),
-				 request.upgraded ? errdetail("On the other members, run \"pgraftctl upgrade\", too.") :
+				(errmsg("pgraft: the cluster continues with the %s data of this server", data),
+				 request.upgraded || request.goes_back ?
+				 errdetail("On the other members, run \"pgraftctl upgrade%s\", too.", request.goes_back ? " --back" : "") :
 				 errdetail("The other members must be rewound or cloned.  \"pgraftctl run\" does this automatically.")));
 	return true;
+}
+
+/* Fills in the command that begins an epoch for this member. */
+static void
+fill_command(const RestoreRequest *request, PgraftHaCommand *command)
+{
+	const char *version = GetConfigOption("server_version", false, false);
+	char	   *reason = command->as.force.reason;
+
+	memset(command, 0, sizeof(*command));
+	command->kind = PGRAFT_HA_FORCE;
+	if (request->upgraded && here->document.format_version >= PGRAFT_SINCE_UPGRADES)
+	{
+		command->kind = PGRAFT_HA_UPGRADE;
+		command->as.upgrade.lsn = request->upgraded_lsn;
+		command->as.upgrade.has_standbys = request->has_standbys != 0;
+		reason = command->as.upgrade.reason;
+	}
+	else if (request->goes_back && !request->discards)
+	{
+		command->kind = PGRAFT_HA_GO_BACK;
+		command->as.go_back.system_identifier = GetSystemIdentifier();
+		command->as.go_back.lsn = Max(here->local.lsn, GetXLogReplayRecPtr(NULL));
+		reason = command->as.go_back.reason;
+	}
+	if (request->upgraded || request->goes_back)
+		snprintf(reason, PGRAFT_HA_REASON_SIZE, "%s to PostgreSQL %.*s%s", request->upgraded ? "upgraded" : "went back",
+				 (int) strcspn(version, " "), version, request->discards ? ", loss accepted" : "");
+	else
+		strlcpy(reason, "restored to a point in time", PGRAFT_HA_REASON_SIZE);
 }
 
 void
@@ -171,9 +216,13 @@ read_request(void)
 	memset(&request, 0, sizeof(request));
 	if (file != NULL)
 	{
-		request.exists = fscanf(file, PGRAFT_RESTORED_BEGIN "%7s timeline %u", when, &request.timeline) == 2;
+		request.exists = fscanf(file, PGRAFT_RESTORED_BEGIN "%7s timeline %u " PGRAFT_UPGRADED_LINE, when, &request.timeline,
+								&request.upgraded_lsn, &request.has_standbys) >= 2;
 		request.upgraded = strcmp(when, PGRAFT_RESTORED_UPGRADE) == 0;
-		request.only_alone = !request.upgraded && strcmp(when, PGRAFT_RESTORED_ALWAYS) != 0;
+		request.discards = strcmp(when, PGRAFT_RESTORED_DISCARD) == 0;
+		request.goes_back = request.discards || strcmp(when, PGRAFT_RESTORED_BACK) == 0;
+		request.only_alone = !request.upgraded && !request.goes_back &&
+			strcmp(when, PGRAFT_RESTORED_ALWAYS) != 0;
 		fclose(file);
 	}
 	pfree(path);

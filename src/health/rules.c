@@ -181,10 +181,11 @@ static const PgraftHealthRule rules[] = {
 		"keeps a copy.  \"pgraftctl failover $M --allow-data-loss\" undoes the takeover instead.",
 	},
 	{.code = "needs_upgrade", .check = "own server", .severity = PGRAFT_CRITICAL,
-		.meaning = "This server has the data from before a major upgrade.",
+		.meaning = "This server has the data from before a major upgrade, or from an upgrade that the cluster has gone back from.",
 		.detail = "The role of this server is $1.",
 		.hint = "\"pgraftctl upgrade -D $D --to BINDIR\" makes this server stream from the upgraded "
-		"primary.  BINDIR is the bin directory of the new PostgreSQL.",
+		"primary.  BINDIR is the bin directory of the new PostgreSQL.  If the cluster has gone back, run "
+		"\"pgraftctl upgrade --back -D $D\" instead.",
 	},
 	{.code = "no_wal", .check = "own server", .severity = PGRAFT_WARNING,
 		.meaning = "This standby is not receiving WAL from a working primary.",

@@ -18,6 +18,8 @@
  * replication clients from outside the cluster are treated in the same way, so a base
  * backup of such a server is possible.
  *
+ * While "pgraftctl upgrade" holds the clients of a new primary, their logins wait (src/ha/upgrade.c).
+ *
  * The demotion ends the server's processes as a crash does (demote.c).  Sessions that have
  * not ended by then notify their client of the demotion, not of a crash.
  *
@@ -125,6 +127,11 @@ admit_client(Port *port, int status)
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errmsg("this standby cannot accept connections because its disk is full"),
 				 pgraft_ha_hint_primary()));
+	while (pg_atomic_read_u32(&pgraft_ha_shared->upgrade_holds) != 0 && !is_physical &&
+		   !may_inspect(port->user_name))
+		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, ADMIN_WAIT_MS,
+										   pgraft_wait_event());
+	ConditionVariableCancelSleep();
 	if (!pgraft_ha_fenced())
 		return;
 	is_admin = is_physical || may_inspect(port->user_name);

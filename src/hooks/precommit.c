@@ -12,6 +12,9 @@
  * One callback stays for the life of the process.  It is older than the others, so it can remove
  * them while PostgreSQL walks through the list.
  *
+ * After a major upgrade, a client's first commit also waits here until the cluster document records it
+ * (src/document/upgrade.c).
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -25,9 +28,15 @@
 #include "access/xlog.h"
 #include "catalog/pg_class.h"
 #include "executor/executor.h"
+#include "miscadmin.h"
 #include "tcop/utility.h"
+#include "utils/guc.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/restored.h"
+#include "pgraft/shmem.h"
+
+#define POLL_MS 100
 
 static void finish_executor(QueryDesc *query);
 static void process_utility(PlannedStmt *statement, const char *query_string,
@@ -37,6 +46,8 @@ static void process_utility(PlannedStmt *statement, const char *query_string,
 static bool uses_wrapper(const QueryDesc *query);
 static void register_newest_callback(void);
 static void check_first(XactEvent event, void *arg);
+static void await_upgrade(void);
+static bool is_upgrading(void);
 static void check_last(XactEvent event, void *arg);
 static bool is_before_commit(XactEvent event);
 
@@ -153,6 +164,35 @@ check_first(XactEvent event, void *arg)
 		pgraft_ha_await_sequences();
 	if (pgraft_ha_fenced() && (has_id || pgraft_ha_transaction_relies()))
 		pgraft_ha_require_lease();
+	if ((has_id || pgraft_ha_calls_sequences()) && event != XACT_EVENT_PARALLEL_PRE_COMMIT && is_upgrading())
+		await_upgrade();
+}
+
+/* Waits until the cluster knows that a client writes.  Autovacuum and the upgrade itself are no clients. */
+static void
+await_upgrade(void)
+{
+	if (MyBackendType == B_AUTOVAC_WORKER ||
+		(strcmp(application_name, PGRAFT_UPGRADE_SESSION) == 0 && superuser()))
+		return;
+	while (is_upgrading())
+	{
+		pg_atomic_write_u32(&pgraft_ha_shared->wants_to_write, 1);
+		if (pg_atomic_read_u32(&pgraft_ha_shared->upgrade_holds) == 0)
+			pgraft_ha_wake_executor();
+		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, POLL_MS, pgraft_wait_event());
+		if (pgraft_ha_fenced())
+			pgraft_ha_require_lease();
+	}
+	ConditionVariableCancelSleep();
+}
+
+/* Returns whether no client may commit yet. */
+static bool
+is_upgrading(void)
+{
+	return pgraft_ha_shared != NULL && (pg_atomic_read_u32(&pgraft_ha_shared->upgrade_holds) != 0 ||
+										pg_atomic_read_u32(&pgraft_ha_shared->awaits_first_write) != 0);
 }
 
 /*

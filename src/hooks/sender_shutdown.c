@@ -44,6 +44,7 @@
 
 #define POLL_MS 200
 #define FIRST_WAIT_MS (PGRAFT_HA_CLIENTS_STOP_MS - 2 * POLL_MS)
+#define UPGRADE_WAIT_MS 2000	/* instead, while all other clients are held */
 #define SECOND_WAIT_MS 1000
 
 static void install_in_walsender(Port *port, int status);
@@ -132,7 +133,8 @@ check_shutdown(void)
 		return;
 	}
 	if (deadline == 0)
-		deadline = now + FIRST_WAIT_MS;
+		deadline = now + (pg_atomic_read_u64(&pgraft_ha_shared->hold_requested) != 0 ? UPGRADE_WAIT_MS :
+						  FIRST_WAIT_MS);
 	if (!checkpoint_is_written && pgraft_read_own_walsender(&sender) && sender.is_stopping)
 		deadline = Max(deadline, now + SECOND_WAIT_MS);
 	if (now < deadline || has_disconnected)

@@ -378,7 +378,7 @@ continues_own_wal(TimeLineID timeline, const ControlFileData *control)
 
 /*
  * Closes the archive for this start, unless the data is a restored backup that was never a
- * member's, which may need it.  A copy or a rewind has the primary's WAL, and anything else
+ * member's, which may need it.  A copy, a rewind or an upgrade has the primary's WAL, and anything else
  * in the archive may belong to a timeline that somebody began manually.
  */
 static void
@@ -387,7 +387,7 @@ decide_on_archive(void)
 	char	   *known = pgraft_ha_path("ha_state");
 	struct stat status;
 
-	if (stat(known, &status) == 0 || came_from_primary())
+	if (stat(known, &status) == 0 || came_from_primary() || stat(PGRAFT_UPGRADE_KIT, &status) == 0)
 		(void) pgraft_ha_close_archive();
 	else
 		pgraft_ha_open_archive();

@@ -184,7 +184,8 @@ find_goal(const PgraftHaDocument *document, uint64 asked, PgraftPoolerGoal *goal
 		goal->what = PGRAFT_POOLER_PAUSE;
 		goal->serial = asked;
 	}
-	if (goal->what == PGRAFT_POOLER_PAUSE || document->phase != PGRAFT_HA_STEADY)
+	if (goal->what == PGRAFT_POOLER_PAUSE || document->phase != PGRAFT_HA_STEADY ||
+		pg_atomic_read_u32(&pgraft_ha_shared->upgrade_holds) != 0)
 		return now + CALM_MS;
 	if (!pgraft_ha_fenced())
 	{

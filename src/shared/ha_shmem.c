@@ -105,6 +105,9 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u64(&pgraft_ha_shared->pause_done, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->hold_requested, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->hold_done, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->upgrade_holds, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->awaits_first_write, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->wants_to_write, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_working, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_silent, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_refusing, 0);
@@ -177,6 +180,8 @@ pgraft_ha_publish_document(const PgraftHaDocument *document, bool loaded)
 					   document, sizeof(PgraftHaDocument));
 	pg_write_barrier();
 	pgraft_ha_shared->document_loaded = loaded;
+	if (pg_atomic_exchange_u32(&pgraft_ha_shared->awaits_first_write, document->upgraded_lsn != 0) != 0)
+		ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
 	pgraft_ha_count_role_change();
 }
 

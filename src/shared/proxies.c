@@ -19,11 +19,13 @@
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
+#include "utils/guc.h"
 #include "utils/timestamp.h"
 
 #include "pgraft/proxies.h"
 #include "pgraft/shmem.h"
 
+#define DEFAULT_TIMEOUT 60		/* a proxy of release 1.2 does not say its own */
 #define N_COUNTERS 1021			/* a prime, so that the first OID does not
 								 * share the counter of InvalidOid */
 
@@ -33,6 +35,7 @@ typedef struct Entry
 	pg_atomic_uint32 released;
 	pg_atomic_uint64 called_at; /* 0 = the fields below are not set yet */
 	TimestampTz since;
+	int			timeout;
 	char		name[NAMEDATALEN];
 } Entry;
 
@@ -96,6 +99,8 @@ pgraft_record_proxy(const char *name, bool released)
 static Entry *
 take_entry(const char *name)
 {
+	const char *timeout = GetConfigOption("pgraft_proxy.timeout", true, false);
+
 	for (int i = 0; i < n_entries; i++)
 	{
 		Entry	   *entry = &proxies->entries[i];
@@ -106,6 +111,8 @@ take_entry(const char *name)
 		before_shmem_exit(free_entry, PointerGetDatum(entry));
 		strlcpy(entry->name, name, sizeof(entry->name));
 		entry->since = GetCurrentTimestamp();
+		if (timeout == NULL || !parse_int(timeout, &entry->timeout, 0, NULL))
+			entry->timeout = DEFAULT_TIMEOUT;
 		pg_write_barrier();
 		return entry;
 	}
@@ -141,6 +148,7 @@ pgraft_next_proxy(int *position, PgraftProxy *proxy)
 		proxy->pid = (int) pg_atomic_read_u32(&entry->pid);
 		strlcpy(proxy->name, entry->name, sizeof(proxy->name));
 		proxy->since = entry->since;
+		proxy->timeout = entry->timeout;
 		proxy->silent_for = pgraft_monotonic_ms() - called_at;
 		proxy->released = pg_atomic_read_u32(&entry->released) != 0;
 		return true;

@@ -26,6 +26,10 @@
  *		worker				state of the consensus worker; "removed" if this is no longer a member
  *		rival				on: this server had contact with another cluster of the same name lately
  *		losses				epochs in which an operator discarded transactions, oldest first
+ *		kept				on: this server has the database from before the last major upgrade;
+ *							off: it has yet another one; absent if it has the cluster's
+ *		lossless			on: that database lacks no commit
+ *		proxy_timeout		the fewest seconds for which the clients of a proxy wait, if there is one
  *		working				on: another session of the asker's copy or rewind is at work; only such
  *							a session gets this answer
  *
@@ -52,6 +56,7 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "access/xlogrecovery.h"
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
@@ -68,6 +73,7 @@
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
+#include "pgraft/proxies.h"
 #include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -82,6 +88,7 @@ static bool receives_wal(void);
 static TimeLineID checkpoint_timeline(void);
 static void append_members(StringInfo text, const PgraftHaDocument *document);
 static void append_losses(StringInfo text, const PgraftHaDocument *document);
+static void append_upgrade(StringInfo text, const PgraftHaDocument *document, const PgraftHaLocal *local);
 static bool works_for_copy(void);
 static bool is_stopped(int pid);
 
@@ -264,6 +271,7 @@ show_member_state(void)
 											  status.worker_state),
 					 pgraft_ha_hears_foreign_cluster() ? "on" : "off");
 	append_losses(&text, document);
+	append_upgrade(&text, document, &local);
 	if (strncmp(application_name, PGRAFT_COPY_SESSION, strlen(PGRAFT_COPY_SESSION)) == 0)
 		appendStringInfo(&text, " working=%s", works_for_copy() ? "on" : "off");
 	pfree(document);
@@ -338,6 +346,23 @@ append_losses(StringInfo text, const PgraftHaDocument *document)
 		appendStringInfo(text, "%s%llu", separator, (unsigned long long) epoch);
 		separator = ",";
 	}
+}
+
+/* Appends what "pgraftctl upgrade" needs to know. */
+static void
+append_upgrade(StringInfo text, const PgraftHaDocument *document, const PgraftHaLocal *local)
+{
+	int			timeout = PG_INT32_MAX;
+	int			position = 0;
+	PgraftProxy proxy;
+
+	if (local->role == PGRAFT_HA_ROLE_REWIND && local->needs_upgrade)
+		appendStringInfo(text, " kept=%s lossless=%s", document->old_identifier == GetSystemIdentifier() ? "on" : "off",
+						 pgraft_ha_old_data_suffices(document, GetSystemIdentifier(), Max(local->lsn, GetXLogReplayRecPtr(NULL))) ? "on" : "off");
+	while (pgraft_next_proxy(&position, &proxy))
+		timeout = Min(timeout, proxy.timeout);
+	if (timeout != PG_INT32_MAX)
+		appendStringInfo(text, " proxy_timeout=%d", timeout);
 }
 
 /*

@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "access/xlogrecovery.h"
 #include "miscadmin.h"
 #include "postmaster/interrupt.h"
 #include "utils/builtins.h"
@@ -37,6 +38,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_hold_clients);
 PG_FUNCTION_INFO_V1(pgraft_sql_stat_proxies);
 
 static const char *find_service(void);
+static bool has_every_commit(void);
 static bool is_relay(void);
 static void end_hold(int code, Datum arg);
 
@@ -88,10 +90,23 @@ find_service(void)
 
 	if (pgraft_is_leaving())
 		return "leaving";
+	if (pg_atomic_read_u32(&pgraft_ha_shared->upgrade_holds) != 0)
+		return "none";
 	if (RecoveryInProgress() ? is_relay() : !pgraft_ha_fenced())
 		return "primary";
 	pgraft_ha_read_local(&local);
-	return local.role == PGRAFT_HA_ROLE_STANDBY || local.role == PGRAFT_HA_ROLE_SEALED ? "standby" : "none";
+	return local.role == PGRAFT_HA_ROLE_STANDBY || local.role == PGRAFT_HA_ROLE_SEALED ||
+		(local.role == PGRAFT_HA_ROLE_REWIND && local.needs_upgrade && has_every_commit()) ? "standby" : "none";
+}
+
+/* Returns whether this server's data from before an upgrade is still current. */
+static bool
+has_every_commit(void)
+{
+	static PgraftHaDocument document;
+
+	pgraft_ha_read_document(&document);
+	return pgraft_ha_old_data_suffices(&document, GetSystemIdentifier(), GetXLogReplayRecPtr(NULL));
 }
 
 /* The relay of a standby cluster takes the writers, so that a write fails at once and does not wait. */

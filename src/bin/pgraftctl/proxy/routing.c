@@ -55,6 +55,13 @@ ctl_choose_primary(const CtlServerState *servers)
 	return primary;
 }
 
+void
+ctl_keep_readers(CtlServerState *server, int64 now)
+{
+	if (is_readable(server, now))
+		server->current_at = now;
+}
+
 int
 ctl_count_readable(const CtlServerState *servers, int64 now)
 {

@@ -122,6 +122,12 @@ typedef enum CtlIdentityResult
 /* Returns the index of the primary, or CTL_NO_SERVER. */
 extern int	ctl_choose_primary(const CtlServerState *servers);
 
+/*
+ * Lets a standby keep its readers although its lag is unknown.  That is for a paused cluster whose primary
+ * has left, as during an upgrade: nobody writes, so the lag does not grow.
+ */
+extern void ctl_keep_readers(CtlServerState *server, int64 now);
+
 /* Returns the number of standbys that get readers. */
 extern int	ctl_count_readable(const CtlServerState *servers, int64 now);
 

@@ -34,15 +34,15 @@
 
 #define WAIT "SELECT pgraft_proxy_wait($1, $2, $3, $4)"
 #define IDENTITY \
-	"SELECT cluster_uid, system_identifier, current_setting('pgraft.proxy_pool_mode', true) IS NULL" \
-	" FROM pgraft_stat(), pg_control_system()"
+	"SELECT cluster_uid, system_identifier, current_setting('pgraft.proxy_pool_mode', true) IS NULL," \
+	" set_config('pgraft_proxy.timeout', $1, false) FROM pgraft_stat(), pg_control_system()"
 #define MEMBERS \
 	"SELECT host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', pg_conf_load_time()," \
 	" (SELECT cluster_uid FROM pgraft_stat()), (SELECT extversion <> '1.2' FROM pg_extension WHERE extname = 'pgraft')," \
 	" (SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
 	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
 	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL), " PGRAFT_SITE_IN_TAGS("tags") \
-	" FROM pgraft_ha_members()"
+	", pg_is_in_recovery() AND (SELECT paused FROM pg_stat_pgraft_ha) FROM pgraft_ha_members()"
 #define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
 
 /* Columns of MEMBERS */
@@ -56,7 +56,8 @@ enum
 	MEMBER_CLUSTER,
 	MEMBER_LISTS_LOGINS,
 	MEMBER_FREE_CONNECTIONS,
-	MEMBER_SITE
+	MEMBER_SITE,
+	MEMBER_IS_PAUSED
 };
 
 typedef enum Step
@@ -100,6 +101,8 @@ static const char *login;
 static bool may_be_remote;
 static bool members_changed = false;
 static bool has_logged_in = false;
+static bool primary_has_left = false;	/* in good order, and no other has
+										 * followed */
 
 void
 ctl_begin_watching(CtlProxy *own_proxy, bool remote)
@@ -289,15 +292,18 @@ ask(CtlWatch *watch, Step step, int64 now)
 		proxy->name, service_names[state_of(watch)->service], watch->is_released ? "t" : "f",
 		is_busy ? "0" : CppAsString2(WAIT_MS)
 	};
-	const char *known = watch->logins_hash[0] != '\0' ? watch->logins_hash : "0";
+	char		timeout[16];
+	const char *argument = step == STEP_IDENTITY ? timeout : watch->logins_hash[0] != '\0' ? watch->logins_hash : "0";
 	char	   *sql = ctl_full_names(watch->connection,
 									 step == STEP_WAIT ? WAIT : step == STEP_MEMBERS ? MEMBERS :
 									 step == STEP_LOGINS ? LOGINS : IDENTITY);
-	bool		is_sent = step == STEP_SETTLE ? ctl_begin_settling(watch->connection) :
-		PQsendQueryParams(watch->connection, sql,
-						  step == STEP_WAIT ? (int) lengthof(parameters) : step == STEP_LOGINS, NULL,
-						  step == STEP_WAIT ? parameters : &known, NULL, NULL, 0) != 0;
+	bool		is_sent;
 
+	snprintf(timeout, sizeof(timeout), "%d", proxy->wait_seconds);
+	is_sent = step == STEP_SETTLE ? ctl_begin_settling(watch->connection) :
+		PQsendQueryParams(watch->connection, sql,
+						  step == STEP_WAIT ? (int) lengthof(parameters) : step != STEP_MEMBERS, NULL,
+						  step == STEP_WAIT ? parameters : &argument, NULL, NULL, 0) != 0;
 	pg_free(sql);
 	watch->step = step;
 	watch->queried_at = now;
@@ -438,6 +444,8 @@ take_service(CtlWatch *watch, const char *row, int64 now)
 		for (int i = 0; i < (int) lengthof(service_names); i++)
 			if (strcmp(name, service_names[i]) == 0)
 				state_of(watch)->service = (CtlService) i;
+	if (state_of(watch)->service == CTL_SERVES_WRITERS || before == CTL_SERVES_WRITERS)
+		primary_has_left = state_of(watch)->service == CTL_IS_LEAVING;
 	state_of(watch)->epoch = epoch;
 	state_of(watch)->heard_at = now;
 	has_logged_in = true;
@@ -469,6 +477,9 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 	if (source->loaded_at[0] != '\0' && strcmp(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT)) != 0)
 		source->has_reloaded = true;
 	strlcpy(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT), sizeof(source->loaded_at));
+
+	if (primary_has_left && PQgetvalue(rows, 0, MEMBER_IS_PAUSED)[0] == 't')
+		ctl_keep_readers(state_of(source), now);
 
 	/* at the start, the server that the user has named is not a member yet */
 	if (primary < 0 && state_of(source)->service == CTL_SERVES_WRITERS)
