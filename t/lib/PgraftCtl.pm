@@ -62,6 +62,7 @@ sub upgrade_programs
 
 	if ($from)
 	{
+		return ("$from/bin", $tested) if -d "$from/bin";
 		$ENV{LD_LIBRARY_PATH} = "$from/libraries";
 		return ((glob("$from/usr/lib/postgresql/*/bin"))[0], $tested);
 	}

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # "pgraftctl upgrade" brings a cluster to a new major version of PostgreSQL: the primary by
-# pg_upgrade, the standbys by a new copy.  "--check" changes nothing.  After kill -9 the old
+# pg_upgrade, the standbys by a new copy or in place.  "--check" changes nothing.  After kill -9 the old
 # server can be had back.  A server with the old data never becomes the primary, and says what
 # it needs.
 #
@@ -172,9 +172,10 @@ sub killed_before
 sub killed_and_undone
 {
 	killed_before("$new_data{1}.pgraft");
-	is($cluster->ask(1, 'SELECT 1'), undef, 'the primary is stopped after the killed upgrade');
-	is($cluster->query(2, 'SELECT n FROM kept'), 1, 'a standby answers while the primary is stopped');
-	succeeds([ 'upgrade', '--undo', '-D', $data{1} ], qr/runs as before/, 'upgrade --undo');
+	is($cluster->query(2, 'SELECT n FROM kept'), 1, 'a standby answers after the killed upgrade');
+
+	# the watchdog does the same, and one of the two is first
+	succeeds([ 'upgrade', '--undo', '-D', $data{1} ], qr/runs as before|no unfinished upgrade/, 'upgrade --undo');
 	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the old server accepts writes again');
 	is($cluster->query(1, 'SELECT paused FROM pg_stat_pgraft_ha'), 'f', 'the cluster is no longer paused');
 	$cluster->wait_stable(primary => 1);
@@ -199,7 +200,7 @@ sub upgrade_primary
 	}
 	$cluster->query(1, $_) for 'ALTER SYSTEM RESET pgraft.synchronous_mode', 'SELECT pg_reload_conf()';
 	is($cluster->query(1, 'SHOW my.paths'), "$new_data{1}/moves $data{1}.stays", 'only the paths of what has moved are changed');
-	eventually(sub { $cluster->said(1) }, qr/was upgraded, and its data is in/, 'the supervisor says where the server is now');
+	eventually(sub { $cluster->said(1) }, qr/runs PostgreSQL $new_major now, and its data is in/, 'the supervisor says where the server is now');
 	is($cluster->query(1, "SELECT current_setting('server_version_num')::int / 10000"), $new_major, 'the server has the new version');
 	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'the upgraded server is the primary');
 	is($cluster->query(1, 'INSERT INTO kept SELECT 3 RETURNING (SELECT sum(n) FROM kept)'), 3,
@@ -249,12 +250,12 @@ sub upgrade_standbys
 		$cluster->make_disk('full', undef, $directory);
 		$cluster->disk('full', no_room => 1);
 		local %ENV = (%ENV, %{ $cluster->{environment}{full} });
-		refused([ 'upgrade', '--check', '-D', $data{2}, '--to', $new_bin ], 1, qr/does not fit/, 'upgrade of a standby without space');
+		refused([ 'upgrade', '--check', '--transfer=copy', '-D', $data{2}, '--to', $new_bin ], 1, qr/does not fit/, 'upgrade of a standby without space');
 	}
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{3});
 	for my $id (2, 3)
 	{
-		succeeds([ 'upgrade', '--yes', '-D', $data{$id}, '--to', $new_bin ], qr/streams from the primary/, "upgrade of standby $id");
+		succeeds([ 'upgrade', '--yes', $id == 2 ? '--transfer=copy' : (), '-D', $data{$id}, '--to', $new_bin ], qr/streams from the primary/, "upgrade of standby $id");
 		$data{$id} = $new_data{$id};
 		system_or_bail('pg_ctl', 'start', '-s', '-D', $data{3}, '-l', "$data{3}.log") if $id == 2;
 	}

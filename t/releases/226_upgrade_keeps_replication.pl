@@ -121,7 +121,7 @@ sub upgrade
 	like($said, qr/origins keep .*: tool 1, /, 'the plan names the origins');
 	like($said, qr/does not carry over:.*statistics.*pg_stat_.*commit timestamps/s, 'the plan names what is lost');
 	like($error, qr/physical replication slots will lose .*: archiver$/m, 'the plan names the physical slot');
-	like($error, qr/logical replication slots will be lost.*: capture$/m, 'the plan names the logical slot') if $old_major < 17;
+	like($error, qr/logical replication slots have no consumer now: capture\n.*will be lost/, 'the plan names the logical slot') if $old_major < 17;
   SKIP:
 	{
 		skip 'the test cannot install extensions', 3 if !$can_install;
@@ -142,7 +142,7 @@ sub goes_on
 	is(in_odd($rows), '1,2,3', 'the subscription neither skips nor repeats a row once it is enabled');
 	is($cluster->query(1, q{SELECT count(*) FROM generate_series(1, 12) i WHERE pg_replication_origin_progress('tool ' || i, false) = '1/0'::pg_lsn + i}),
 		12, 'origins keep their positions');
-	is($cluster->query(1, q{SELECT string_agg(slot_name || ' ' || (restart_lsn IS NULL), ',') FROM pg_replication_slots}), 'archiver true',
+	is($cluster->query(1, q{SELECT string_agg(slot_name || ' ' || (restart_lsn IS NULL), ',') FROM pg_replication_slots WHERE slot_name = 'archiver'}), 'archiver true',
 		'the physical slot exists and holds no WAL');
 	is($cluster->query(1, q{SELECT count(*) FROM pg_stats WHERE tablename IN ('analyzed', 'unseen')}), 2, 'all tables have statistics');
 	is($cluster->query(1, q{SELECT analyze_count FROM pg_stat_user_tables WHERE relname = 'analyzed'}), 0,

@@ -73,6 +73,10 @@ typedef struct CtlOptions
 	const char *new_data;
 	const char *transfer;		/* link, clone or copy */
 	bool		no_dry_run;
+	bool		prepare;		/* a standby waits for the primary's upgrade */
+	const char *keep;			/* the member that stays on the old version;
+								 * NULL = none */
+	bool		allow_data_loss;	/* of the way back */
 	const char *prefix;			/* of keys; NULL = all */
 	bool		restart;		/* after a change of settings */
 	int			timeout_seconds;

@@ -243,6 +243,10 @@ typedef struct CtlState
 	char	   *ports;
 	char	   *losses;
 	char	   *working;		/* "" = it runs an older release */
+	bool		has_other_database; /* than the cluster, as after an upgrade */
+	bool		is_kept;		/* it is the one from before that upgrade */
+	bool		is_lossless;	/* and lacks no commit */
+	int			proxy_timeout;	/* seconds; 0 = there is no proxy */
 } CtlState;
 
 /*

@@ -95,6 +95,10 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 		state->incarnations = value_of(text, "incarnations");
 		state->losses = value_of(text, "losses");
 		state->working = value_of(text, "working");
+		state->has_other_database = value_of(text, "kept")[0] != '\0';
+		state->is_kept = strcmp(value_of(text, "kept"), "on") == 0;
+		state->is_lossless = strcmp(value_of(text, "lossless"), "on") == 0;
+		state->proxy_timeout = ctl_number_of(value_of(text, "proxy_timeout"));
 		state->hosts = value_of(text, "hosts");
 		state->ports = value_of(text, "ports");
 	}

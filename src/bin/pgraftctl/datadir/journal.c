@@ -296,7 +296,7 @@ set_field(Reader *reader, const char *name, const char *value)
 	else if (field->type == FLAG && (strcmp(value, "yes") == 0 || strcmp(value, "no") == 0))
 		*(bool *) target = value[0] == 'y';
 	else if (field->type == FLAG || end == value || *end != '\0' || number < 0 ||
-			 number > (field->type == STEP ? CTL_UPGRADE_DONE : PG_INT32_MAX))
+			 number > (field->type == STEP ? CTL_UPGRADE_KEPT : PG_INT32_MAX))
 		return damaged(reader, psprintf("\"%s\" has the invalid value \"%.40s\"", name, value));
 	else if (field->type == STEP)
 		*(CtlUpgradeState *) target = (CtlUpgradeState) number;
@@ -599,7 +599,7 @@ ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade)
 		*upgrade = (CtlUpgrade) {.directory = upgrade->directory};
 		return ctl_forget_upgrade(upgrade);
 	}
-	upgrade->exists = exists;
+	upgrade->exists = exists && upgrade->state != CTL_UPGRADE_KEPT;
 	if (exists)
 		upgrade->work = psprintf("%s.upgrade-work", upgrade->new_directory);
 	return true;

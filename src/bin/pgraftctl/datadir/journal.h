@@ -92,7 +92,10 @@ typedef enum CtlUpgradeState
 	CTL_UPGRADE_BEGUN,			/* can be undone */
 	CTL_UPGRADE_STARTED,		/* the new server was started, or is about to
 								 * be */
-	CTL_UPGRADE_DONE
+	CTL_UPGRADE_DONE,
+	CTL_UPGRADE_RETURNING,		/* the member goes back to its old directory */
+	CTL_UPGRADE_KEPT			/* it was prepared, and stays on the old
+								 * version for now */
 } CtlUpgradeState;
 
 typedef struct CtlUpgrade
@@ -118,9 +121,16 @@ typedef struct CtlUpgrade
 	char	   *consensus;
 	char	   *new_consensus;	/* the same if "pgraft.data_dir" says so */
 	char	   *sockets;		/* where pg_upgrade can have its own */
+	bool		has_standbys;	/* the first commit waits for a prepared one */
+	bool		is_converted;	/* the standby has linked its old files */
+	uint64		old_end;		/* the old primary's shutdown checkpoint */
+	int64		stopped_at;		/* by ctl_now_ms(); 0 = by an earlier call */
 } CtlUpgrade;
 
-/* Reads the journal.  Removes that of a finished upgrade if the directory has a database again. */
+/*
+ * Reads the journal.  Removes that of a finished upgrade if the directory has a database again.  That of a
+ * kept member counts as absent, but its fields are filled in.
+ */
 extern bool ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade);
 
 /* Writes the journal with this state.  After a failure, upgrade->state keeps its old value. */

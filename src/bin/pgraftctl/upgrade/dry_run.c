@@ -22,6 +22,8 @@
 #include "provision/provision.h"
 #include "upgrade/upgrade.h"
 
+#define LARGE_OBJECTS_PER_MS 4
+
 typedef struct DryRun
 {
 	const CtlUpgrade *upgrade;
@@ -32,12 +34,12 @@ typedef struct DryRun
 } DryRun;
 
 static bool try_roles(const DryRun *dry_run);
-static bool try_databases(const DryRun *dry_run, PGconn *connection);
+static bool try_databases(const DryRun *dry_run, PGconn *connection, int64 *ms);
 static bool try_database(const DryRun *dry_run, const char *name);
 static bool transfer(const DryRun *dry_run, char *const *dump, char *const *restore, const char *what);
 
 bool
-ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection)
+ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection, int64 *ms)
 {
 	char	   *directory = psprintf("%s/trial", upgrade->work);
 	DryRun		dry_run = {
@@ -59,7 +61,9 @@ ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *con
 		return false;
 	}
 	dry_run.to = server.endpoint;
-	restored = try_roles(&dry_run) && try_databases(&dry_run, connection);
+	*ms = -ctl_now_ms();
+	restored = try_roles(&dry_run) && try_databases(&dry_run, connection, ms);
+	*ms += ctl_now_ms();
 	(void) ctl_stop_private(&server);
 	(void) ctl_remove_tree(directory);
 	return restored;
@@ -80,8 +84,9 @@ try_roles(const DryRun *dry_run)
 	return transfer(dry_run, dump, restore, "the roles");
 }
 
+/* Restores each database.  Adds to *ms what pg_upgrade will need for their large objects. */
 static bool
-try_databases(const DryRun *dry_run, PGconn *connection)
+try_databases(const DryRun *dry_run, PGconn *connection, int64 *ms)
 {
 	int			code;
 	PGresult   *rows = ctl_query(connection, "SELECT datname FROM pg_catalog.pg_database WHERE datallowconn"
@@ -89,7 +94,15 @@ try_databases(const DryRun *dry_run, PGconn *connection)
 	bool		restored = code == CTL_OK;
 
 	for (int i = 0; i < PQntuples(rows) && restored; i++)
-		restored = try_database(dry_run, PQgetvalue(rows, i, 0));
+	{
+		PGconn	   *database = ctl_connect_string(ctl_with_option(dry_run->from, "dbname", PQgetvalue(rows, i, 0)));
+		char	   *count = database == NULL ? NULL :
+			ctl_value(ctl_query(database, "SELECT count(*) FROM pg_catalog.pg_largeobject_metadata", 0, NULL, NULL));
+
+		PQfinish(database);
+		restored = count != NULL && try_database(dry_run, PQgetvalue(rows, i, 0));
+		*ms += restored ? strtoi64(count, NULL, 10) / LARGE_OBJECTS_PER_MS : 0;
+	}
 	PQclear(rows);
 	return restored;
 }

@@ -33,19 +33,25 @@
 
 #define WORK_MARK "of-pgraftctl"	/* a file in a work directory */
 
+static bool make_work(const CtlUpgrade *upgrade);
+static bool make_new_database(const CtlUpgrade *upgrade, PGconn *connection);
+static bool check_new_programs(const CtlUpgrade *upgrade);
 static bool link_tablespaces(const char *from, const char *to);
 static char *needed_settings(const CtlUpgrade *upgrade, PGconn *connection);
-static char *control_value(const char *bindir, const char *data_directory, const char *title);
 static void keep_reports(const CtlUpgrade *upgrade);
 
-char *
-ctl_program_of(const char *bindir, const char *name)
+bool
+ctl_prepare_work(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	return psprintf("%s/%s", bindir, name);
+	ctl_progress("\nChecking the new PostgreSQL ...\n");
+	return make_work(upgrade) && make_new_database(upgrade, connection) &&
+		ctl_carry_settings(upgrade, connection) &&
+		check_new_programs(upgrade);
 }
 
-bool
-ctl_make_work(const CtlUpgrade *upgrade)
+/* Creates an empty work directory, in place of an earlier one.  Returns false after an error message. */
+static bool
+make_work(const CtlUpgrade *upgrade)
 {
 	(void) ctl_remove_work(upgrade);
 	if (mkdir(upgrade->work, S_IRWXU) == 0)
@@ -104,8 +110,9 @@ link_tablespaces(const char *from, const char *to)
 	return done;
 }
 
-bool
-ctl_make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
+/* Creates an empty database with the encoding, locale and WAL settings of the connected one. */
+static bool
+make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 {
 	char	   *data = psprintf("%s/data", upgrade->work);
 	char	   *provider = ctl_value_or_empty(ctl_query(connection, "SELECT datlocprovider FROM pg_catalog.pg_database WHERE datname = 'template0'", 0, NULL, NULL));
@@ -171,8 +178,9 @@ needed_settings(const CtlUpgrade *upgrade, PGconn *connection)
 	return text->data;
 }
 
-bool
-ctl_check_new_programs(const CtlUpgrade *upgrade)
+/* Returns false after an error message if the new PostgreSQL lacks a preloaded library or the extension. */
+static bool
+check_new_programs(const CtlUpgrade *upgrade)
 {
 	char	   *data = psprintf("%s/data", upgrade->work);
 	char	   *preload[] = {
@@ -270,8 +278,8 @@ bool
 ctl_begin_new_timeline(const CtlUpgrade *upgrade, uint32 *timeline)
 {
 	char	   *data = psprintf("%s/data", upgrade->work);
-	char	   *segment = control_value(upgrade->bindir, data, "Latest checkpoint's REDO WAL file:");
-	char	   *last = control_value(upgrade->old_bindir, upgrade->directory, "Latest checkpoint's TimeLineID:");
+	char	   *segment = ctl_control_value(upgrade->bindir, data, "Latest checkpoint's REDO WAL file:");
+	char	   *last = ctl_control_value(upgrade->old_bindir, upgrade->directory, "Latest checkpoint's TimeLineID:");
 	char	   *argv[] = {ctl_program_of(upgrade->bindir, "pg_resetwal"), "-D", data, "-l", NULL, NULL};
 
 	if (segment == NULL || last == NULL || strlen(segment) != 24)
@@ -281,9 +289,8 @@ ctl_begin_new_timeline(const CtlUpgrade *upgrade, uint32 *timeline)
 	return ctl_run_quietly(argv) == 0;
 }
 
-/* NULL when there is none. */
-static char *
-control_value(const char *bindir, const char *data_directory, const char *title)
+char *
+ctl_control_value(const char *bindir, const char *data_directory, const char *title)
 {
 	char	   *argv[] = {
 		"env", "LC_ALL=C", ctl_program_of(bindir, "pg_controldata"), "-D", unconstify(char *, data_directory), NULL

@@ -305,11 +305,25 @@ check_members(PGconn *connection)
 static bool
 check_space(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	char	   *megabytes = ctl_value(ctl_query(connection, strcmp(upgrade->mode, "copy") == 0 ?
-												"SELECT sum(pg_catalog.pg_database_size(oid))::bigint / 1048576 FROM pg_catalog.pg_database" :
-												psprintf("SELECT count(*) * %d FROM pg_catalog.pg_database", CATALOG_MB), 0, NULL, NULL));
+	char	   *databases = ctl_value(ctl_query(connection, "SELECT count(*) FROM pg_catalog.pg_database", 0, NULL, NULL));
 
-	return megabytes != NULL && check_free_space(upgrade, strtou64(megabytes, NULL, 10));
+	/* the kit has the catalogs once more */
+	return databases != NULL &&
+		check_free_space(upgrade, strcmp(upgrade->mode, "copy") == 0 ? ctl_data_megabytes(connection) :
+						 strtou64(databases, NULL, 10) * CATALOG_MB * 2);
+}
+
+uint64
+ctl_data_megabytes(PGconn *connection)
+{
+	return strtou64(ctl_value_or_empty(ctl_query(connection, "SELECT sum(pg_catalog.pg_database_size(oid))::bigint / 1048576"
+												 " FROM pg_catalog.pg_database", 0, NULL, NULL)), NULL, 10);
+}
+
+uint64
+ctl_system_identifier(PGconn *connection)
+{
+	return strtou64(ctl_value_or_empty(ctl_try_query(connection, "SHOW pgraft.system_identifier", 0, NULL, CTL_LONG_SECONDS)), NULL, 10);
 }
 
 /* The old data stays until the operator removes it.  The copy will be about as large. */
@@ -339,8 +353,6 @@ check_free_space(const CtlUpgrade *upgrade, uint64 megabytes)
 static void
 print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 {
-	char	   *others = ctl_value_or_empty(ctl_query(connection, "SELECT pg_catalog.string_agg(name, ', ') FROM pgraft_ha_members() WHERE role <> 'primary'", 0, NULL, NULL));
-
 	printf("The server in \"%s\" runs PostgreSQL %s, and is the primary.\n", upgrade->directory, ctl_value_or_empty(ctl_query(connection, "SHOW server_version", 0, NULL, NULL)));
 	printf("It will run PostgreSQL %s, with the same port, settings, roles and membership:\n\n", upgrade->major);
 	printf("  programs          %s\n  data directory    %s\n", upgrade->bindir, upgrade->new_directory);
@@ -351,14 +363,9 @@ print_plan(const CtlUpgrade *upgrade, PGconn *connection)
 	printf("  data files        pg_upgrade --%s\n\n", upgrade->mode);
 	printf("The server is stopped for as long as pg_upgrade takes.  The cluster is paused meanwhile: no standby takes over,\n"
 		   "and the standbys continue to answer queries.  Writers of a proxy and all clients of a pooler wait, until their timeouts.\n");
-	if (strcmp(upgrade->mode, "copy") != 0)
-		printf("Until the new server starts, everything can be undone.%s\n", strcmp(upgrade->mode, "link") == 0 ?
-			   "  After its first start the old data directory can no longer be used." : "");
-	else
-		printf("Until the new server starts, everything can be undone.\n");
-	if (others[0] != '\0')
-		printf("Afterwards, run this command for each of the other members, which re-clones them from the primary: %s\n", others);
-	printf("\npg_upgrade does not carry over:\n\n  %s, which this command collects afterwards\n",
+	printf("Until the new server is the primary, everything can be undone.%s\n", strcmp(upgrade->mode, "link") == 0 ?
+		   "  After that the old data directory can no longer be used." : "");
+	printf("\npg_upgrade does not carry over:\n\n  %s, which this command collects again\n",
 		   ctl_keeps_statistics(upgrade) ? "extended planner statistics" : "planner statistics");
 	printf("  the counters in the views pg_stat_*, which start at zero\n");
 	if (strcmp(ctl_value_or_empty(ctl_query(connection, "SHOW track_commit_timestamp", 0, NULL, NULL)), "on") == 0)

@@ -3,7 +3,7 @@
  * refresh.c
  *	  Updates the extensions and the planner's statistics of the upgraded primary.
  *
- * The new server serves clients already.  So a failure here is reported, and the upgrade continues.
+ * The upgrade cannot be undone any more.  So a failure here is reported, and the upgrade continues.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -14,8 +14,15 @@
  */
 #include "pgraftctl.h"
 
+#include <signal.h>
+#include <unistd.h>
+
+#include "pgraft/restored.h"
+
 #include "cluster/cluster.h"
 #include "upgrade/upgrade.h"
+
+#define MAX_JOBS 8
 
 /* Statements for each database. */
 typedef struct Chore
@@ -35,33 +42,38 @@ static const Chore update_extensions = {
 /* Neither vacuumdb nor autovacuum analyzes a partitioned table.  The root's ANALYZE includes all levels. */
 static const Chore analyze_parents = {
 	"SELECT oid::regclass, format('ANALYZE %s', oid::regclass) FROM pg_class c WHERE relkind = 'p' AND NOT relispartition"
-	" AND NOT EXISTS (SELECT FROM pg_statistic WHERE starelid = c.oid) ORDER BY 1",
+	" AND (current_setting('server_version_num')::int < 180000 OR NOT EXISTS (SELECT FROM pg_statistic WHERE starelid = c.oid)) ORDER BY 1",
 	"analyze partitioned table", "Analyzing partitioned table"
 };
 
-static char *conninfo_without_standbys(const CtlUpgrade *upgrade);
-static bool run_in_all_databases(const CtlUpgrade *upgrade, const Chore *chore);
-static bool run_in_database(const char *endpoint, const char *name, const Chore *chore);
+static char *upgrade_conninfo(const CtlUpgrade *upgrade, const char *options);
+static bool run_in_all_databases(const char *endpoint, const Chore *chore, int64 deadline);
+static bool run_in_database(const char *endpoint, const char *name, const Chore *chore, int64 deadline);
 
-/* No standby streams from the new primary yet.  In mode strict a commit would wait for one. */
+/*
+ * Returns the connection string for a session that waits neither for the end of the hold nor for a
+ * standby.
+ */
 static char *
-conninfo_without_standbys(const CtlUpgrade *upgrade)
+upgrade_conninfo(const CtlUpgrade *upgrade, const char *options)
 {
-	return ctl_with_option(psprintf("%s dbname=postgres options='-c synchronous_commit=local'",
-									ctl_own_endpoint(upgrade->new_directory)), "user", upgrade->user);
+	return ctl_with_option(psprintf("%s dbname=postgres application_name='" PGRAFT_UPGRADE_SESSION "' options='%s'",
+									ctl_own_endpoint(upgrade->new_directory), options), "user", upgrade->user);
 }
 
 bool
 ctl_update_extensions(const CtlUpgrade *upgrade)
 {
-	return run_in_all_databases(upgrade, &update_extensions);
+	return run_in_all_databases(upgrade_conninfo(upgrade, "-c synchronous_commit=local"), &update_extensions, 0);
 }
 
-/* Runs the statements everywhere, also after a failure.  Returns whether all have succeeded. */
+/*
+ * Runs the statements everywhere, also after a failure.  Returns whether all have succeeded.  A deadline
+ * of 0 is none.
+ */
 static bool
-run_in_all_databases(const CtlUpgrade *upgrade, const Chore *chore)
+run_in_all_databases(const char *endpoint, const Chore *chore, int64 deadline)
 {
-	char	   *endpoint = conninfo_without_standbys(upgrade);
 	PGconn	   *connection = ctl_connect_string(endpoint);
 	int			code = CTL_FAILED;
 	PGresult   *names = connection == NULL ? NULL :
@@ -70,14 +82,15 @@ run_in_all_databases(const CtlUpgrade *upgrade, const Chore *chore)
 
 	PQfinish(connection);
 	for (int i = 0; i < PQntuples(names); i++)
-		done = run_in_database(endpoint, PQgetvalue(names, i, 0), chore) && done;
+		done = (deadline == 0 || ctl_now_ms() < deadline) &&
+			run_in_database(endpoint, PQgetvalue(names, i, 0), chore, deadline) && done;
 	PQclear(names);
 	return done;
 }
 
 /* Runs the statements of one database.  Returns false after a warning for each failure. */
 static bool
-run_in_database(const char *endpoint, const char *name, const Chore *chore)
+run_in_database(const char *endpoint, const char *name, const Chore *chore, int64 deadline)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_with_option(endpoint, "dbname", name));
 	int			code = CTL_FAILED;
@@ -90,6 +103,14 @@ run_in_database(const char *endpoint, const char *name, const Chore *chore)
 	{
 		PGresult   *result;
 
+		/* what fails now is reported when it is repeated */
+		if (deadline != 0)
+		{
+			done = done && ctl_now_ms() < deadline &&
+				ctl_succeeded(ctl_try_query(connection, PQgetvalue(rows, i, 1), 0, NULL,
+											(int) (deadline - ctl_now_ms()) / 1000 + 1));
+			continue;
+		}
 		ctl_progress("%s \"%s\" in database \"%s\" ...\n", chore->progress, PQgetvalue(rows, i, 0), name);
 
 		/* without a deadline, because it may read or rewrite large tables */
@@ -114,20 +135,48 @@ ctl_keeps_statistics(const CtlUpgrade *upgrade)
 	return strtol(upgrade->major, NULL, 10) >= 18;
 }
 
-/* The first stages of --analyze-in-stages would replace good statistics with rough ones. */
-void
-ctl_analyze(const CtlUpgrade *upgrade)
+/* As the first stage of "vacuumdb --analyze-in-stages", this samples 300 rows of each table. */
+bool
+ctl_analyze_quickly(const CtlUpgrade *upgrade, int64 deadline)
 {
 	bool		kept = ctl_keeps_statistics(upgrade);
+	char	   *endpoint = upgrade_conninfo(upgrade, kept ? "-c synchronous_commit=off" : "-c synchronous_commit=off -c default_statistics_target=1");
 	char	   *argv[] = {
-		ctl_find_program("vacuumdb"), "--all", "--quiet",
-		psprintf("--maintenance-db=%s", conninfo_without_standbys(upgrade)),
-		kept ? "--analyze-only" : "--analyze-in-stages", kept ? "--missing-stats-only" : NULL, NULL
+		ctl_find_program("vacuumdb"), "--all", "--quiet", "--analyze-only", psprintf("--maintenance-db=%s", endpoint),
+		psprintf("--jobs=%ld", Min(Max(sysconf(_SC_NPROCESSORS_ONLN), 1), MAX_JOBS)), kept ? "--missing-stats-only" : NULL, NULL
+	};
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
+
+	ctl_progress("Collecting first planner statistics ...\n");
+	ctl_spawn(&child, argv);
+	while (!ctl_await_child(&child, CTL_POLL_MS) && ctl_now_ms() < deadline)
+		;
+	if (!child.has_exited)
+		(void) ctl_end_child(&child, SIGINT);
+	if (child.code == 0 && run_in_all_databases(endpoint, &analyze_parents, deadline))
+		return true;
+	pg_log_warning("clients return before all tables have statistics");
+	if (child.text.len > 0 && ctl_now_ms() < deadline)
+		pg_log_warning_detail("%s", child.text.data);
+	return false;
+}
+
+/* The first stages of --analyze-in-stages would replace good statistics with rough ones. */
+void
+ctl_analyze(const CtlUpgrade *upgrade, bool has_statistics)
+{
+	bool		kept = ctl_keeps_statistics(upgrade);
+	char	   *endpoint = upgrade_conninfo(upgrade, "-c synchronous_commit=local");
+	char	   *argv[] = {
+		ctl_find_program("vacuumdb"), "--all", "--quiet", psprintf("--maintenance-db=%s", endpoint),
+		kept || has_statistics ? "--analyze-only" : "--analyze-in-stages", kept ? "--missing-stats-only" : NULL, NULL
 	};
 
-	ctl_progress("Collecting %splanner statistics.  The server can be used in the meantime ...\n", kept ? "missing " : "");
+	if (kept && has_statistics)
+		return;
+	ctl_progress("Completing the planner statistics.  The server can be used in the meantime ...\n");
 	if (ctl_run(argv) != 0)
 		pg_log_warning("could not collect all statistics; run \"vacuumdb --all %s\"",
 					   kept ? "--analyze-only --missing-stats-only" : "--analyze-in-stages");
-	(void) run_in_all_databases(upgrade, &analyze_parents);
+	(void) run_in_all_databases(endpoint, &analyze_parents, 0);
 }

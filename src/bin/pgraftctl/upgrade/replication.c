@@ -11,7 +11,7 @@
  * before the new server's first start, so a failure can be undone.  Each statement leaves alone
  * what pg_upgrade has brought, so the same ones serve all versions.
  *
- * A logical slot is not created again: its consumer would not notice the changes that it missed.
+ * slots.c does the same for logical slots.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -29,7 +29,8 @@
 #define SUBSCRIPTION_ID "(SELECT oid FROM pg_subscription WHERE subname = $1 AND " OF_THIS_DATABASE ")"
 #define OTHER_ORIGINS " FROM pg_replication_origin WHERE NOT starts_with(roname, 'pg_')"
 #define OTHER_SLOTS \
-	" FROM pg_replication_slots WHERE NOT temporary AND NOT starts_with(slot_name, '" PGRAFT_HA_SLOT_PREFIX "')"
+	" FROM pg_replication_slots WHERE NOT temporary AND NOT starts_with(slot_name, '" PGRAFT_HA_SLOT_PREFIX "')" \
+	" AND slot_name <> '" PGRAFT_CATALOG_SLOT "'"
 #define PHYSICAL_SLOTS OTHER_SLOTS " AND slot_type = 'physical'"
 
 #define MAX_COLUMNS 4
@@ -79,18 +80,24 @@ static const Part parts[] = {
 	}
 };
 
+typedef struct Database
+{
+	struct Database *next;
+	char	   *name;
+	PGresult   *rows[lengthof(parts)];
+} Database;
+
 struct CtlReplication
 {
-	CtlReplication *next;
-	char	   *database;
-	PGresult   *rows[lengthof(parts)];
+	Database   *databases;		/* only those with something to carry over */
+	SimplePtrList slots;
 };
 
 static char *list_of(PGconn *connection, const char *column, const char *from);
-static bool read_databases(const char *endpoint, CtlReplication **state);
-static bool read_database(const char *endpoint, const char *name, CtlReplication **state);
+static bool read_databases(const char *endpoint, Database **state);
+static bool read_database(const char *endpoint, const char *name, Database **state);
 static bool check_tables(PGconn *connection);
-static bool write_database(const char *endpoint, const CtlReplication *state);
+static bool write_database(const char *endpoint, const Database *state);
 
 /* ----------------------------------------------------------------
  * The plan
@@ -111,8 +118,7 @@ ctl_plan_replication(const char *endpoint, PGconn *connection)
 	char	   *subscriptions = list_of(connection, "subname", " FROM pg_subscription");
 	char	   *origins = list_of(connection, "roname", OTHER_ORIGINS);
 	char	   *physical = list_of(connection, "slot_name", PHYSICAL_SLOTS);
-	char	   *logical = list_of(connection, "slot_name", OTHER_SLOTS " AND slot_type = 'logical'");
-	CtlReplication *unused = NULL;
+	Database   *unused = NULL;
 
 	if (subscriptions != NULL)
 		printf("These subscriptions keep their tables and positions, and resume if they are enabled: %s\n", subscriptions);
@@ -124,36 +130,18 @@ ctl_plan_replication(const char *endpoint, PGconn *connection)
 		pg_log_warning("these physical replication slots will lose their positions and their WAL: %s", physical);
 		pg_log_warning_detail("They are created again, empty.  Their standbys and backup tools need a new base backup.");
 	}
-	if (logical != NULL && PQserverVersion(connection) < 170000)
-		pg_log_warning("these logical replication slots will be lost, because PostgreSQL keeps them only in version 17 and later: %s", logical);
+	ctl_plan_logical_slots(connection);
 	return read_databases(endpoint, &unused);
 }
 
 void
 ctl_plan_standby_slots(PGconn *connection)
 {
-	char	   *slots = list_of(connection, "slot_name", OTHER_SLOTS);
+	char	   *slots = list_of(connection, "slot_name", OTHER_SLOTS " AND to_jsonb(pg_replication_slots) ->> 'synced' IS DISTINCT FROM 'true'"
+								" AND slot_name <> ALL (string_to_array(coalesce(current_setting('pgraft.ready_slots', true), ''), ','))");
 
 	if (slots != NULL)
 		pg_log_warning("these replication slots of this standby will be lost: %s", slots);
-}
-
-/*
- * Before version 18 the limit was max_replication_slots.  The new setting has a default of 10,
- * and a server with more origins than that does not start.
- */
-bool
-ctl_carry_origin_limit(const CtlUpgrade *upgrade, PGconn *connection)
-{
-	char	   *limit;
-	int			code;
-
-	if (PQserverVersion(connection) >= 180000 || strtol(upgrade->major, NULL, 10) < 18)
-		return true;
-	limit = ctl_value(ctl_query(connection, "SELECT n FROM current_setting('max_replication_slots') n"
-								" WHERE n::int > 10 AND EXISTS (SELECT FROM pg_replication_origin)", 0, NULL, &code));
-	return limit == NULL ? code == CTL_OK :
-		ctl_add_setting(upgrade, psprintf("max_active_replication_origins = %s", limit));
 }
 
 /* ----------------------------------------------------------------
@@ -162,17 +150,18 @@ ctl_carry_origin_limit(const CtlUpgrade *upgrade, PGconn *connection)
  */
 
 bool
-ctl_read_replication(const CtlUpgrade *upgrade, int seconds, CtlReplication **state)
+ctl_read_replication(const CtlOptions *options, const CtlUpgrade *upgrade, CtlReplication **state)
 {
 	CtlPrivateServer server;
 	bool		done;
 
-	*state = NULL;
+	*state = pg_malloc0(sizeof(CtlReplication));
 	if (!ctl_start_private(upgrade, upgrade->old_bindir,
 						   upgrade->configuration[0] != '\0' ? upgrade->configuration : upgrade->directory,
-						   true, seconds, &server))
+						   true, options->timeout_seconds, &server))
 		return false;
-	done = read_databases(server.endpoint, state);
+	done = read_databases(server.endpoint, &(*state)->databases) &&
+		ctl_read_logical_slots(options, server.endpoint, &(*state)->slots);
 
 	/* pg_upgrade refuses data that was not shut down cleanly */
 	(void) ctl_stop_private(&server);
@@ -181,7 +170,7 @@ ctl_read_replication(const CtlUpgrade *upgrade, int seconds, CtlReplication **st
 
 /* What is shared is read in template1, which pg_upgrade needs, too. */
 static bool
-read_databases(const char *endpoint, CtlReplication **state)
+read_databases(const char *endpoint, Database **state)
 {
 	PGconn	   *connection = ctl_connect_string(endpoint);
 	int			code = CTL_FAILED;
@@ -199,10 +188,10 @@ read_databases(const char *endpoint, CtlReplication **state)
 
 /* Adds the database to the list, unless there is nothing to carry over. */
 static bool
-read_database(const char *endpoint, const char *name, CtlReplication **state)
+read_database(const char *endpoint, const char *name, Database **state)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_with_option(endpoint, "dbname", name));
-	CtlReplication *one = pg_malloc0(sizeof(CtlReplication));
+	Database   *one = pg_malloc0(sizeof(Database));
 	int			code = connection != NULL && check_tables(connection) ? CTL_OK : CTL_FAILED;
 	bool		found = false;
 
@@ -215,7 +204,7 @@ read_database(const char *endpoint, const char *name, CtlReplication **state)
 	PQfinish(connection);
 	if (found)
 	{
-		one->database = pg_strdup(name);
+		one->name = pg_strdup(name);
 		one->next = *state;
 		*state = one;
 	}
@@ -250,26 +239,27 @@ check_tables(PGconn *connection)
  */
 
 bool
-ctl_write_replication(const CtlUpgrade *upgrade, int seconds, const CtlReplication *state)
+ctl_write_replication(const CtlOptions *options, const CtlUpgrade *upgrade, const CtlReplication *state)
 {
 	CtlPrivateServer server;
 	bool		done = true;
 
-	if (state == NULL)
+	if (state->databases == NULL && state->slots.head == NULL)
 		return true;
-	if (!ctl_start_private(upgrade, upgrade->bindir, psprintf("%s/data", upgrade->work), true, seconds, &server))
+	if (!ctl_start_private(upgrade, upgrade->bindir, psprintf("%s/data", upgrade->work), true, options->timeout_seconds, &server))
 		return false;
-	for (; state != NULL && done; state = state->next)
-		done = write_database(server.endpoint, state);
+	for (const Database *database = state->databases; database != NULL && done; database = database->next)
+		done = write_database(server.endpoint, database);
+	done = done && ctl_create_logical_slots(options, server.endpoint, &state->slots);
 	if (ctl_stop_private(&server) && done)
 		return true;
 	return ctl_fail("could not carry subscriptions, replication origins and slots over to the new server");
 }
 
 static bool
-write_database(const char *endpoint, const CtlReplication *state)
+write_database(const char *endpoint, const Database *state)
 {
-	PGconn	   *connection = ctl_connect_string(ctl_with_option(endpoint, "dbname", state->database));
+	PGconn	   *connection = ctl_connect_string(ctl_with_option(endpoint, "dbname", state->name));
 	bool		done = connection != NULL && ctl_succeeded(ctl_query(connection, "BEGIN", 0, NULL, NULL));
 
 	for (size_t i = 0; i < lengthof(parts); i++)

@@ -28,6 +28,7 @@
 #include "common/file_utils.h"
 #include "pgraft/cluster_settings.h"
 
+#include "cluster/cluster.h"
 #include "conf/conf.h"
 #include "datadir/datadir.h"
 #include "upgrade/upgrade.h"
@@ -45,6 +46,8 @@ static bool adapt_tree(const CtlUpgrade *upgrade, const char *directory);
 static bool is_settings_file(const char *name);
 static bool adapt_file(const CtlUpgrade *upgrade, const char *path);
 static bool write_copy(const CtlUpgrade *upgrade, const char *path, const char *text);
+static bool carry_origin_limit(const CtlUpgrade *upgrade, PGconn *connection);
+static bool add_setting(const CtlUpgrade *upgrade, const char *line);
 static char *rename_cluster(const CtlUpgrade *upgrade, char *text);
 static char *check_copies(const CtlUpgrade *upgrade);
 static int	leave_unknown_out(const CtlUpgrade *upgrade, char *answer);
@@ -52,12 +55,14 @@ static bool is_copy(const CtlUpgrade *upgrade, const char *path);
 static bool comment_out(const char *path, int number, const char *major);
 
 bool
-ctl_carry_settings(const CtlUpgrade *upgrade)
+ctl_carry_settings(const CtlUpgrade *upgrade, PGconn *connection)
 {
 	char	   *own = psprintf("%s/own", upgrade->work);
 	char	   *outside = psprintf("%s/etc", upgrade->work);
 	char	   *answer;
 
+	(void) ctl_remove_tree(own);
+	(void) ctl_remove_tree(outside);
 	if (mkdir(own, pg_dir_create_mode) != 0 || mkdir(outside, pg_dir_create_mode) != 0)
 		return ctl_fail("could not create a directory in \"%s\": %m", upgrade->work);
 	if (!copy_own_files(upgrade, upgrade->directory, own) || !adapt_tree(upgrade, own) ||
@@ -78,7 +83,7 @@ ctl_carry_settings(const CtlUpgrade *upgrade)
 			pg_log_error_hint("Change or remove these settings, and retry the command.");
 			return false;
 		}
-	return true;
+	return carry_origin_limit(upgrade, connection);
 }
 
 /*
@@ -181,8 +186,28 @@ write_copy(const CtlUpgrade *upgrade, const char *path, const char *text)
 		ctl_write_file(path, text, ctl_file_mode(path));
 }
 
-bool
-ctl_add_setting(const CtlUpgrade *upgrade, const char *line)
+/*
+ * Raises the limit of replication origins if necessary.  Before version 18 the limit was
+ * max_replication_slots.  The new setting has a default of 10, and a server with more origins than that
+ * does not start.
+ */
+static bool
+carry_origin_limit(const CtlUpgrade *upgrade, PGconn *connection)
+{
+	char	   *limit;
+	int			code;
+
+	if (PQserverVersion(connection) >= 180000 || strtol(upgrade->major, NULL, 10) < 18)
+		return true;
+	limit = ctl_value(ctl_query(connection, "SELECT n FROM current_setting('max_replication_slots') n"
+								" WHERE n::int > 10 AND EXISTS (SELECT FROM pg_replication_origin)", 0, NULL, &code));
+	return limit == NULL ? code == CTL_OK :
+		add_setting(upgrade, psprintf("max_active_replication_origins = %s", limit));
+}
+
+/* Appends a line to the copy of postgresql.conf. */
+static bool
+add_setting(const CtlUpgrade *upgrade, const char *line)
 {
 	char	   *path = psprintf("%s/%s/postgresql.conf", upgrade->work,
 								upgrade->configuration[0] != '\0' ? "etc" : "own");

@@ -31,16 +31,19 @@
 
 #define ASIDE ".before-upgrade"
 #define START_OPTIONS "postmaster.opts"
+#define FORMER_DIRECTORY "%s/upgraded_from" /* in the consensus directory */
 
 static bool put_start_options_back(const CtlUpgrade *upgrade);
-static bool set_aside(const char *directory, bool follows);
+static bool move_member(const CtlUpgrade *upgrade);
+static bool disable_database(const char *data_directory);
+static bool set_aside(const char *directory, bool awaits_copy);
 static bool put_back(const char *directory);
+static bool starts_no_server(const char *work);
 static bool end_server_of_upgrade(const char *data_directory);
 static bool copy_files_beside(const CtlUpgrade *upgrade);
 static bool copy_join_journal(const CtlUpgrade *upgrade);
 static bool copy_record(const CtlUpgrade *upgrade);
 static bool move(const char *from, const char *to);
-static bool remove_tablespaces(const CtlUpgrade *upgrade);
 
 /* ----------------------------------------------------------------
  * There, with a stopped server
@@ -71,21 +74,43 @@ bool
 ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 {
 	char	   *data = psprintf("%s/data", upgrade->work);
-	const char *control = ctl_paths(upgrade->directory)->control_file;
 
-	if (!ctl_install_settings(upgrade, data) || !copy_files_beside(upgrade) || !copy_join_journal(upgrade) ||
-		!copy_record(upgrade) ||
-		!move(upgrade->consensus, upgrade->new_consensus) ||
-		!set_aside(upgrade->new_consensus, upgrade->follows))
+	if (!ctl_install_settings(upgrade, data) || !move_member(upgrade) ||
+		!set_aside(upgrade->new_consensus, upgrade->follows && !upgrade->is_converted) ||
+		!ctl_write_file(psprintf(FORMER_DIRECTORY, upgrade->new_consensus), upgrade->directory, 0600))
 		return false;
 	if (timeline != 0 &&
 		!ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, upgrade->new_consensus),
-						psprintf(PGRAFT_RESTORED_LINE, PGRAFT_RESTORED_UPGRADE, timeline), 0600))
+						psprintf(PGRAFT_RESTORED_LINE PGRAFT_UPGRADED_LINE, PGRAFT_RESTORED_UPGRADE, timeline,
+								 (unsigned long long) upgrade->old_end, upgrade->has_standbys), 0600))
 		return false;
 
 	/* of the server that pg_upgrade has started: a restart would repeat them */
 	(void) unlink(ctl_paths(data)->start_options);
-	return move(control, psprintf("%s.old", control)) && move(data, upgrade->new_directory);
+	return disable_database(upgrade->directory) && move(data, upgrade->new_directory);
+}
+
+/* Moves the consensus directory, and copies the member's other files next to the data directory. */
+static bool
+move_member(const CtlUpgrade *upgrade)
+{
+	return copy_files_beside(upgrade) && copy_join_journal(upgrade) && copy_record(upgrade) &&
+		move(upgrade->consensus, upgrade->new_consensus);
+}
+
+/* Renames the control file, so that no server starts with this data. */
+static bool
+disable_database(const char *data_directory)
+{
+	const char *control = ctl_paths(data_directory)->control_file;
+
+	return move(control, psprintf("%s.old", control));
+}
+
+char *
+ctl_former_directory(const char *data_directory)
+{
+	return ctl_read_optional(psprintf(FORMER_DIRECTORY, ctl_consensus_directory(data_directory)));
 }
 
 /*
@@ -93,10 +118,10 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
  * no lease while this member is away, and only that epoch allows a copy then (cluster/primary.c).
  */
 static bool
-set_aside(const char *directory, bool follows)
+set_aside(const char *directory, bool awaits_copy)
 {
 	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
-		if (!(follows && strcmp(ctl_wal_state_files[i], PGRAFT_WAL_STATE_FILE) == 0) &&
+		if (!(awaits_copy && strcmp(ctl_wal_state_files[i], PGRAFT_WAL_STATE_FILE) == 0) &&
 			!move(psprintf("%s/%s", directory, ctl_wal_state_files[i]),
 				  psprintf("%s/%s" ASIDE, directory, ctl_wal_state_files[i])))
 			return false;
@@ -199,6 +224,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 {
 	const char *control = ctl_paths(upgrade->directory)->control_file;
 
+	(void) ctl_await_server(upgrade->work, starts_no_server, CTL_SLOW_SECONDS * 1000L);
 	if (!end_server_of_upgrade(upgrade->directory) ||
 		!end_server_of_upgrade(psprintf("%s/data", upgrade->work)))
 		return false;
@@ -211,7 +237,7 @@ ctl_switch_back(CtlUpgrade *upgrade)
 	if (access(upgrade->consensus, F_OK) != 0 && !move(upgrade->new_consensus, upgrade->consensus))
 		return false;
 	if (!put_back(upgrade->consensus) || !move(psprintf("%s.old", control), control) ||
-		!put_start_options_back(upgrade) || !remove_tablespaces(upgrade))
+		!put_start_options_back(upgrade) || !ctl_remove_new_tablespaces(upgrade))
 		return false;
 	for (size_t i = 0; i < lengthof(ctl_password_files); i++)
 		(void) unlink(psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]));
@@ -224,6 +250,35 @@ ctl_switch_back(CtlUpgrade *upgrade)
 	return ctl_fail("could not remove directory \"%s\": %m", upgrade->work);
 }
 
+CtlUpgrade
+ctl_reverse_upgrade(const CtlUpgrade *upgrade)
+{
+	return (CtlUpgrade) {.follows = true, .mode = upgrade->mode, .user = upgrade->user, .work = upgrade->work,
+						 .directory = upgrade->new_directory, .new_directory = upgrade->directory,
+						 .old_bindir = upgrade->bindir, .bindir = upgrade->old_bindir,
+						 .old_major = upgrade->major, .major = upgrade->old_major,
+						 .old_unit = upgrade->unit, .unit = upgrade->old_unit,
+						 .configuration = upgrade->new_configuration,
+						 .new_configuration = upgrade->configuration,
+						 .consensus = upgrade->new_consensus, .new_consensus = upgrade->consensus};
+}
+
+/* The old data shares its files with the new one, so it is marked as unusable. */
+bool
+ctl_switch_to_old_directory(const CtlUpgrade *upgrade)
+{
+	CtlUpgrade	reverse = ctl_reverse_upgrade(upgrade);
+
+	(void) ctl_remove_work(upgrade);
+	(void) unlink(ctl_paths(upgrade->directory)->start_options);
+	if (!disable_database(upgrade->new_directory) || !move_member(&reverse) ||
+		!set_aside(upgrade->consensus, true))
+		return false;
+	ctl_remove_old_state_files(&reverse);
+	return ctl_remove_file(psprintf(FORMER_DIRECTORY, upgrade->consensus)) &&
+		ctl_mark_repair_begun(upgrade->directory);
+}
+
 /* The new server has written its own state files by now. */
 void
 ctl_remove_old_state_files(const CtlUpgrade *upgrade)
@@ -231,6 +286,20 @@ ctl_remove_old_state_files(const CtlUpgrade *upgrade)
 	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
 		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, ctl_wal_state_files[i]));
 	(void) ctl_remove_tree(ctl_record_directory(upgrade->directory));
+}
+
+/* Returns false while a pg_ctl of a killed pg_upgrade, or the shell before it, may still start a server. */
+static bool
+starts_no_server(const char *work)
+{
+	pid_t	   *pids = ctl_all_processes();
+	bool		found = false;
+
+	for (int i = 0; pids[i] != 0 && !found; i++)
+		found = (ctl_is_program(pids[i], "pg_ctl") || ctl_is_program(pids[i], "sh")) &&
+			ctl_is_same_file(psprintf("/proc/%d/cwd", (int) pids[i]), work);
+	pg_free(pids);
+	return !found;
 }
 
 /* pg_upgrade that was killed leaves a server that is for itself alone. */
@@ -248,6 +317,7 @@ static bool
 put_back(const char *directory)
 {
 	(void) unlink(psprintf("%s/" PGRAFT_RESTORED, directory));
+	(void) unlink(psprintf(FORMER_DIRECTORY, directory));
 	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
 		if (!move(psprintf("%s/%s" ASIDE, directory, ctl_wal_state_files[i]),
 				  psprintf("%s/%s", directory, ctl_wal_state_files[i])))
@@ -255,9 +325,8 @@ put_back(const char *directory)
 	return true;
 }
 
-/* The new server has made a directory of its own in each.  pg_upgrade refuses one that is there. */
-static bool
-remove_tablespaces(const CtlUpgrade *upgrade)
+bool
+ctl_remove_new_tablespaces(const CtlUpgrade *upgrade)
 {
 	const char *links = ctl_paths(upgrade->directory)->tablespaces;
 	char	   *beginning = psprintf("PG_%s_", upgrade->major);

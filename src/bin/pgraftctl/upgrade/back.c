@@ -1,0 +1,254 @@
+/*-------------------------------------------------------------------------
+ *
+ * back.c
+ *	  pgraftctl upgrade --back: the cluster returns to the old major version.
+ *
+ * First a member that still has the old data becomes the primary.  It requests that itself
+ * (src/ha/restored.c), and the cluster document decides whether a commit would be lost.  Then each
+ * upgraded member moves back to its old directory, which still has its configuration, and copies that
+ * primary.  The new data is not removed, because it may have commits that exist nowhere else.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/upgrade/back.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "pgraft/restored.h"
+
+#include "cli/cli.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
+#include "provision/provision.h"
+#include "repair/repair.h"
+#include "server/server.h"
+#include "upgrade/upgrade.h"
+
+static int	promote_kept_member(const CtlOptions *options, PGconn *connection, const CtlState *state);
+static bool confirm_loss(const CtlOptions *options, PGconn *connection, const CtlState *state);
+static int	await_promotion(const CtlOptions *options, const char *request);
+static int	follow_back(const CtlOptions *options, CtlUpgrade *upgrade);
+static bool primary_has_gone_back(const CtlOptions *options, const CtlUpgrade *upgrade);
+static uint64 old_identifier(const char *old_directory);
+
+int
+ctl_go_back(const CtlOptions *options, CtlUpgrade *upgrade)
+{
+	char	   *former;
+	PGconn	   *connection;
+	CtlState	state = {0};
+
+	/* the way back leaves a journal in the opposite direction */
+	if (upgrade->state == CTL_UPGRADE_DONE &&
+		strtol(upgrade->major, NULL, 10) <= strtol(upgrade->old_major, NULL, 10) &&
+		ctl_former_directory(upgrade->new_directory) == NULL)
+	{
+		printf("This member has gone back already.  Its data is in \"%s\".\n", upgrade->new_directory);
+		return CTL_OK;
+	}
+	if (upgrade->exists && upgrade->state >= CTL_UPGRADE_STARTED)
+		return follow_back(options, upgrade);
+	former = ctl_former_directory(options->data_directory);
+	connection = ctl_server_is_running(options->data_directory) ?
+		ctl_connect_string(ctl_running_conninfo(options)) : NULL;
+	if (connection != NULL && ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) && state.is_kept)
+		return promote_kept_member(options, connection, &state);
+	PQfinish(connection);
+	if (former != NULL && ctl_exists(former, "PG_VERSION"))
+	{
+		ctl_lock_upgrade(former, options->timeout_seconds);
+		ctl_exit_unless(ctl_read_upgrade(former, upgrade));
+		if (upgrade->exists && upgrade->state >= CTL_UPGRADE_STARTED)
+			return follow_back(options, upgrade);
+	}
+	if (former != NULL || state.has_other_database)
+	{
+		pg_log_error("this member has no data directory of the old version to go back to");
+		pg_log_error_hint("When the cluster has gone back, remove this member, and add it again with \"pgraftctl join\".");
+	}
+	else if (connection != NULL)
+		pg_log_error("the cluster has not been upgraded without this member, so there is nothing to go back from");
+	else
+		pg_log_error("the server in \"%s\" must run for the cluster to go back to it", options->data_directory);
+	return CTL_FAILED;
+}
+
+/* ----------------------------------------------------------------
+ * The kept member
+ * ----------------------------------------------------------------
+ */
+
+/* Makes the connected member, which has the old data, the primary.  Returns the exit code. */
+static int
+promote_kept_member(const CtlOptions *options, PGconn *connection, const CtlState *state)
+{
+	char	   *request = psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(options->data_directory));
+	CtlUpgrade	journal = {.directory = pg_strdup(options->data_directory)};
+	int			code;
+
+	if (!confirm_loss(options, connection, state))
+		return options->check && (state->is_lossless || options->allow_data_loss) ? CTL_OK : CTL_FAILED;
+
+	if (!ctl_write_file(request,
+						psprintf(PGRAFT_RESTORED_LINE, options->allow_data_loss ? PGRAFT_RESTORED_DISCARD :
+								 PGRAFT_RESTORED_BACK,
+								 state->timeline), 0600))
+		return CTL_FAILED;
+	code = await_promotion(options, request);
+	if (code != CTL_OK)
+		return code;
+	(void) ctl_forget_upgrade(&journal);
+	printf("Done.  This server is the primary, with PostgreSQL " PG_MAJORVERSION ".\n"
+		   "Run \"pgraftctl upgrade --back\" on each upgraded member.  Until one has copied this server, each commit has only one copy.\n");
+	if (ctl_value(ctl_try_query(connection, "SELECT 1 FROM pg_stat_pgraft_ha WHERE paused", 0, NULL, CTL_ANSWER_SECONDS)) != NULL)
+		printf("The cluster is paused.  To end that, run \"%s\".\n", ctl_own_command(options->data_directory, "resume"));
+	return CTL_OK;
+}
+
+/* Prints what the way back loses.  Returns whether the user accepts that. */
+static bool
+confirm_loss(const CtlOptions *options, PGconn *connection, const CtlState *state)
+{
+	char	   *slots = ctl_value_or_empty(ctl_query(connection, "SELECT pg_catalog.string_agg(slot_name, ', ' ORDER BY slot_name)"
+													 " FROM pg_catalog.pg_replication_slots WHERE slot_type = 'logical'", 0, NULL, NULL));
+	char	   *last = ctl_value_or_empty(ctl_query(connection, "SELECT pg_catalog.date_trunc('second', pg_catalog.pg_last_xact_replay_timestamp())", 0, NULL, NULL));
+
+	printf("This member has the data of PostgreSQL " PG_MAJORVERSION " from before the upgrade.  Going back to it loses:\n\n");
+	if (state->is_lossless)
+		printf("  no commit, because no client has written since\n");
+	else
+		printf("  all commits since the upgrade%s\n", last[0] != '\0' ? psprintf("; its last one is from %s", last) : "");
+	printf("  the rows of unlogged tables, as each failover does\n");
+	if (slots[0] != '\0')
+		printf("  these logical replication slots: %s\n", slots);
+	ctl_progress("\nThe key-value store stays as it is.  Each upgraded member needs a new copy.\n");
+	if (!state->is_lossless && !options->allow_data_loss)
+	{
+		pg_log_error("clients have written since the upgrade, or this member lacks commits from before it");
+		pg_log_error_hint("To lose those commits, run \"%s upgrade --back --allow-data-loss -D %s\".", ctl_program(),
+						  ctl_shell_word(options->data_directory));
+		return false;
+	}
+	return !options->check && ctl_confirm_local(options, "Make {server} the primary now?");
+}
+
+/*
+ * Waits until the server has acted on the request, and withdraws it at the timeout.  Returns the exit
+ * code.
+ */
+static int
+await_promotion(const CtlOptions *options, const char *request)
+{
+	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlOwn		own;
+
+	for (;;)
+	{
+		bool		is_pending = access(request, F_OK) == 0;
+
+		ctl_poll_own(options->data_directory, &own);
+		if (own.is_primary)
+			return CTL_OK;
+		if (!is_pending && own.role != NULL && strcmp(own.role, "reclone") == 0)
+		{
+			pg_log_error("the cluster has not gone back, because a client has written meanwhile");
+			return CTL_FAILED;
+		}
+		if (ctl_now_ms() >= end)
+			break;
+		ctl_pause(CTL_POLL_MS);
+	}
+	(void) ctl_remove_file(request);
+	pg_log_error("this server has not become the primary in time, but still may");
+	pg_log_error_hint("The way back needs a majority of the members.  See \"%s\".", ctl_own_command(options->data_directory, "status"));
+	return CTL_UNKNOWN;
+}
+
+/* ----------------------------------------------------------------
+ * The upgraded members
+ * ----------------------------------------------------------------
+ */
+
+/* Moves an upgraded member back to its old directory, and copies the primary.  Returns the exit code. */
+static int
+follow_back(const CtlOptions *options, CtlUpgrade *upgrade)
+{
+	CtlUpgrade	reverse = ctl_reverse_upgrade(upgrade);
+
+	if (upgrade->state != CTL_UPGRADE_RETURNING)
+	{
+		CtlOptions	there = *options;
+
+		there.data_directory = upgrade->new_directory;
+		if (!primary_has_gone_back(&there, upgrade))
+			return CTL_FAILED;
+		printf("This member will run PostgreSQL %s again, with a new copy of the primary in \"%s\",\n"
+			   "and with the configuration that it had there.\n", upgrade->old_major, upgrade->directory);
+		if (options->check)
+			return CTL_OK;
+		if (!ctl_confirm_local(&there, "Stop {server}, and copy the primary now?"))
+			return CTL_FAILED;
+	}
+	else if (options->check)
+		return CTL_OK;
+	if (!ctl_record_upgrade(upgrade, CTL_UPGRADE_RETURNING) ||
+		!ctl_leave_new_server(upgrade, options->timeout_seconds) ||
+		!ctl_switch_to_old_directory(upgrade) || !ctl_record_upgrade(&reverse, CTL_UPGRADE_DONE) ||
+		!ctl_forget_upgrade(upgrade))
+	{
+		pg_log_error_hint("To try again, run \"%s upgrade --back -D %s\".", ctl_program(), ctl_shell_word(upgrade->directory));
+		return CTL_FAILED;
+	}
+	if (!ctl_start_standby(options, &reverse))
+	{
+		pg_log_error_hint("Run \"%s rejoin -D %s\".", ctl_program_of(upgrade->old_bindir, "pgraftctl"), ctl_shell_word(upgrade->directory));
+		return CTL_FAILED;
+	}
+	printf("Done.  This server runs PostgreSQL %s, with its data in \"%s\", and streams from the primary.\n"
+		   "Remove \"%s\", and the directories PG_%s_* in its tablespaces, before the next upgrade.\n",
+		   upgrade->old_major, upgrade->directory, upgrade->new_directory, upgrade->major);
+	return CTL_OK;
+}
+
+/*
+ * Returns whether the primary has the database from which this member was upgraded.  Otherwise prints an
+ * error.
+ */
+static bool
+primary_has_gone_back(const CtlOptions *there, const CtlUpgrade *upgrade)
+{
+	CtlSource	source;
+	bool		is_found = ctl_find_source(there, there->timeout_seconds, false, &source);
+	uint64		identifier = is_found ? ctl_system_identifier(source.connection) : 0;
+
+	ctl_forget_source(&source);
+	if (identifier != 0 && identifier == old_identifier(upgrade->directory))
+		return true;
+	if (is_found)
+		pg_log_error("the primary does not have the data from before the upgrade");
+	pg_log_error_hint("First run \"pgraftctl upgrade --back\" on a member that still runs PostgreSQL %s.", upgrade->old_major);
+	return false;
+}
+
+/*
+ * Returns the system identifier of the database that an upgrade has left, or 0.  Every pg_control begins
+ * with it.
+ */
+static uint64
+old_identifier(const char *old_directory)
+{
+	FILE	   *file = fopen(psprintf("%s.old", ctl_paths(old_directory)->control_file), "rb");
+	uint64		identifier = 0;
+
+	if (file == NULL)
+		return 0;
+	if (fread(&identifier, sizeof(identifier), 1, file) != 1)
+		identifier = 0;
+	fclose(file);
+	return identifier;
+}

@@ -1,0 +1,223 @@
+/*-------------------------------------------------------------------------
+ *
+ * conversion.c
+ *	  Converts a standby in place: fetches the primary's kit and first WAL, and decides whether they fit.
+ *
+ * The standby's files equal the old primary's if it has replayed that server's shutdown checkpoint, and
+ * its own shutdown has flushed them.  The result is like a base backup from the moment before the new
+ * primary's promotion.  Files are read with the functions that pg_rewind uses, so members need no other
+ * privilege.
+ *
+ * The kit stays in the new data directory, so that a later primary can convert a kept member too.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/upgrade/conversion.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "common/file_perm.h"
+#include "pgraft/restored.h"
+
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
+#include "upgrade/upgrade.h"
+
+#define CHUNK_SIZE (4 * 1024 * 1024)
+
+/*
+ * Lists the history files, and the newest version of the segment with the kit's checkpoint, each with the
+ * number of its bytes that count.  $1 is the segment's name, $2 its position and $3 its size.
+ */
+#define WAL_FILES \
+	"SELECT name, least(pg_catalog.pg_current_wal_flush_lsn() - '0/0' - $2::numeric, $3::numeric)" \
+	" FROM (SELECT pg_catalog.max(name) FROM pg_catalog.pg_ls_dir('pg_wal', false, false) name" \
+	" WHERE name > $1 AND pg_catalog.substr(name, 9) = pg_catalog.substr($1, 9)) s(name) WHERE name IS NOT NULL" \
+	" UNION ALL SELECT name, NULL FROM pg_catalog.pg_ls_dir('pg_wal', false, false) name WHERE name LIKE '%.history'"
+
+static uint64 name_part(const CtlKit *kit, int part);
+static PGresult *read_chunk(PGconn *primary, const char *path, int64 offset, int64 length);
+static PGresult *list_wal(PGconn *primary, const CtlKit *kit);
+static bool fetch_file(PGconn *primary, const char *data, const char *path, int64 limit, off_t size);
+static bool flush_database(const char *data);
+static bool flush_file_system(const char *directory);
+
+bool
+ctl_can_convert(const CtlUpgrade *upgrade, PGconn *own, CtlSource *source, CtlKit *kit)
+{
+	ControlFileData control;
+	PGresult   *header;
+	const char *end;
+
+	if (strcmp(upgrade->mode, "link") != 0)
+		return false;
+	header = read_chunk(source->connection, PGRAFT_UPGRADE_KIT, 0, 128);
+
+	/*
+	 * members may read files in template1, and in the database of the
+	 * extension
+	 */
+	if (header == NULL)
+	{
+		PQfinish(source->connection);
+		source->connection = ctl_connect_within(ctl_with_option(source->conninfo, "dbname", "template1"), CTL_SLOW_SECONDS);
+		header = read_chunk(source->connection, PGRAFT_UPGRADE_KIT, 0, 128);
+	}
+	if (header == NULL)
+		return ctl_cannot_convert("could not read the primary's kit: %s", ctl_reason(source->connection));
+	if (!ctl_parse_kit(PQgetvalue(header, 0, 0), kit))
+		return ctl_cannot_convert("the primary has no kit");
+	if (ctl_read_control(upgrade->directory, &control) != CTL_CONTROL_GOOD ||
+		control.system_identifier != kit->old_identifier)
+		return ctl_cannot_convert("the primary's kit is for another database");
+	if (control.data_checksum_version != kit->checksum_version)
+		return ctl_cannot_convert("only one of it and the primary has data checksums");
+	kit->segment_size = (int) control.xlog_seg_size;
+	end = psprintf("%X/%X", LSN_FORMAT_ARGS((XLogRecPtr) kit->old_end));
+	if (ctl_value(ctl_query(own, "SELECT 1 WHERE pg_catalog.pg_last_wal_replay_lsn() > $1", 1, &end, NULL)) == NULL)
+		return ctl_cannot_convert("it has not replayed the old primary's WAL up to %s", end);
+	return list_wal(source->connection, kit) != NULL;
+}
+
+bool
+ctl_convert_standby(const CtlUpgrade *upgrade, const CtlSource *source, const CtlKit *kit)
+{
+	char	   *data = psprintf("%s/data", upgrade->work);
+	PGresult   *wal;
+	bool		done;
+
+	ctl_progress("Converting the standby in place ...\n");
+	if (!fetch_file(source->connection, data, PGRAFT_UPGRADE_KIT, PG_INT64_MAX, 0) ||
+		!ctl_unpack_kit(upgrade))
+		return false;
+	wal = list_wal(source->connection, kit);
+	done = wal != NULL;
+	for (int i = 0; i < PQntuples(wal) && done; i++)
+	{
+		char	   *path = psprintf("pg_wal/%s", PQgetvalue(wal, i, 0));
+
+		done = PQgetisnull(wal, i, 1) ? fetch_file(source->connection, data, path, PG_INT64_MAX, 0) :
+			fetch_file(source->connection, data, path, strtoi64(PQgetvalue(wal, i, 1), NULL, 10),
+					   kit->segment_size);
+	}
+	return done && ctl_write_auto(data) && flush_database(data) &&
+		(ctl_confirm_primary(source) || ctl_cannot_convert("the primary has changed"));
+}
+
+bool
+ctl_ends_with_kit(const CtlUpgrade *upgrade, const CtlKit *kit)
+{
+	ControlFileData control;
+
+	/* the new database begins with the next timeline (new_database.c) */
+	return (ctl_read_control(upgrade->directory, &control) == CTL_CONTROL_GOOD &&
+			control.state == DB_SHUTDOWNED_IN_RECOVERY &&
+			control.checkPoint == kit->old_end &&
+			control.checkPointCopy.ThisTimeLineID + 1 == name_part(kit, 0)) ||
+		ctl_cannot_convert("its last checkpoint is not the old primary's");
+}
+
+/* Returns one of the three numbers in the name of the kit's WAL file.  The first is the timeline. */
+static uint64
+name_part(const CtlKit *kit, int part)
+{
+	return strtou64(pnstrdup(kit->wal_file + 8 * part, 8), NULL, 16);
+}
+
+/* Reads a part of a file on the primary.  Returns NULL after a failure.  A missing file is empty. */
+static PGresult *
+read_chunk(PGconn *primary, const char *path, int64 offset, int64 length)
+{
+	const char *parameters[] = {path, psprintf(INT64_FORMAT, offset), psprintf(INT64_FORMAT, length)};
+	PGresult   *result = PQsendQueryParams(primary, "SELECT pg_catalog.pg_read_binary_file($1, $2, $3, true)", 3, NULL,
+										   parameters, NULL, NULL, 1) ?
+		ctl_next_result(primary, CTL_COMMAND_SECONDS) : NULL;
+
+	if (result != NULL)
+		PQclear(ctl_next_result(primary, CTL_COMMAND_SECONDS));
+	if (PQresultStatus(result) == PGRES_TUPLES_OK)
+		return result;
+	PQclear(result);
+	return NULL;
+}
+
+/* Returns the rows of WAL_FILES.  Returns NULL after a message if the segment is not among them. */
+static PGresult *
+list_wal(PGconn *primary, const CtlKit *kit)
+{
+	const char *parameters[3] = {kit->wal_file};
+	PGresult   *rows;
+
+	parameters[1] = psprintf(UINT64_FORMAT,
+							 (name_part(kit, 1) << 32) + name_part(kit, 2) * kit->segment_size);
+	parameters[2] = psprintf("%d", kit->segment_size);
+	rows = ctl_try_query(primary, WAL_FILES, 3, parameters, CTL_LONG_SECONDS);
+	for (int i = 0; i < PQntuples(rows); i++)
+		if (!PQgetisnull(rows, i, 1))
+			return rows;
+	(void) ctl_cannot_convert("%s", PQresultStatus(rows) == PGRES_TUPLES_OK ?
+							  "the primary no longer has all WAL since the upgrade" : ctl_reason(primary));
+	return NULL;
+}
+
+/*
+ * Copies at most `limit` bytes of a file of the primary, and pads it to `size`.  Returns false after a
+ * message.
+ */
+static bool
+fetch_file(PGconn *primary, const char *data, const char *path, int64 limit, off_t size)
+{
+	char	   *target = psprintf("%s/%s", data, path);
+	int			fd = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, pg_file_create_mode);
+	int			length = CHUNK_SIZE;
+	int64		offset = 0;
+	bool		is_written = fd >= 0 && (size == 0 || (errno = posix_fallocate(fd, 0, size)) == 0);
+
+	for (; is_written && length == CHUNK_SIZE; offset += length)
+	{
+		PGresult   *chunk = read_chunk(primary, path, offset, Min(limit - offset, CHUNK_SIZE));
+
+		if (chunk == NULL || PQgetisnull(chunk, 0, 0))
+		{
+			close(fd);
+			return ctl_cannot_convert("could not read file \"%s\" of the primary: %s", path,
+									  chunk == NULL ? ctl_reason(primary) : "it was removed");
+		}
+		length = PQgetlength(chunk, 0, 0);
+		errno = ENOSPC;			/* for a short write */
+		is_written = write(fd, PQgetvalue(chunk, 0, 0), length) == length;
+		PQclear(chunk);
+	}
+	return ((fd < 0 || close(fd) == 0) && is_written) || ctl_cannot_convert("could not write file \"%s\": %m", target);
+}
+
+/* Flushes the new database.  One call for each file system is much faster than one for each file. */
+static bool
+flush_database(const char *data)
+{
+	char	  **spaces = ctl_list_directory(ctl_paths(data)->tablespaces);
+	bool		done = flush_file_system(data) && flush_file_system(ctl_paths(data)->wal);
+
+	for (char **name = spaces; *name != NULL && done; name++)
+		done = flush_file_system(psprintf("%s/%s", ctl_paths(data)->tablespaces, *name));
+	ctl_free_list(spaces);
+	return done;
+}
+
+/* Flushes the file system of a directory.  Returns false after a message. */
+static bool
+flush_file_system(const char *directory)
+{
+	int			fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	bool		done = (fd >= 0 && syncfs(fd) == 0) || ctl_cannot_convert("could not flush \"%s\": %m", directory);
+
+	if (fd >= 0)
+		close(fd);
+	return done;
+}
