@@ -39,7 +39,7 @@ is(join(' ', sort(decoded('unread'))), $cluster->query($primary, "SELECT string_
 is($cluster->query($primary, 'SHOW hot_standby_feedback'), 'off', 'slots fail over without feedback');
 done_testing();
 
-# The slot "polled" restarts where a transaction is open, so it needs its snapshot file.
+# The slot "polled" restarts where a transaction is open, and has commits to deliver after the failover.
 sub one_round
 {
 	my ($round) = @_;

@@ -3,7 +3,7 @@
 # On PostgreSQL 15 and 16, a consumer gets an error instead of a gap.  A copy that lacks WAL, rewrite
 # mappings or a free slot is not ready, and health names it.  A promotion drops such a copy, and all copies
 # if it may have lost commits.  Vacuum spares the catalog rows of a copy that lags.
-# Takes 18 s.
+# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -17,13 +17,14 @@ my ($major) = `pg_config --version` =~ /(\d+)/;
 plan skip_all => 'PostgreSQL 17 and later synchronize logical slots themselves' if $major >= 17;
 
 my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 2, conf => "wal_level = logical\nautovacuum = off\nwal_keep_size = 0\nmax_prepared_transactions = 1\n");
-$cluster->expect_failovers(crash => 3, switchover => 1, operator => 1);
+$cluster->expect_failovers(crash => 3, switchover => 2, operator => 1);
 $cluster->form;
 my $primary = 1;
 my $ready = "SELECT string_agg(s, ',' ORDER BY s) FROM unnest(string_to_array(current_setting('pgraft.ready_slots'), ',')) s";
 
 restart_of_primary();
 fresh_clone();
+overlapping_transactions();
 vacuum_before_record();
 lost_mappings();
 too_few_slots();
@@ -100,6 +101,33 @@ sub fresh_clone
 	$cluster->eventually_logs(3, qr/dropped the logical replication slot "cdc".*\n.*not ready/, 'the new primary logs why it dropped the slot');
 	has_ready($_, 'read', "server $_ drops the slot that the new primary lacks") for 1, 2;
 	$cluster->query(3, "SELECT pg_drop_replication_slot('read')");
+	return;
+}
+
+# The slot restarts where a transaction is open.  No other slot may exist, because its decoding could write the snapshot file.
+sub overlapping_transactions
+{
+	my ($target) = standbys();
+	my $confirmed = "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'busy'";
+	my @sessions = map { $cluster->session($primary) } 0, 1;
+
+	create('busy');
+	for my $step (0 .. 6)
+	{
+		$cluster->query($primary, 'CHECKPOINT') if $step <= 3;
+		for ([ $step % 2, "BEGIN; INSERT INTO writes VALUES ('row$step', 1)" ], [ 1 - $step % 2, 'COMMIT' ])
+		{
+			$sessions[ $_->[0] ]->say("$_->[1];\nSELECT 'done'");
+			$sessions[ $_->[0] ]->heard(qr/^done/m, 30) or die "no answer to $_->[1]";
+		}
+		$cluster->query($primary, changes('busy')) if $step <= 3;
+	}
+	$cluster->eventually_is($target, $confirmed, $cluster->query($primary, $confirmed), 'the copy knows what was read');
+	$cluster->query($target, "SELECT pgraft_switchover($target)");
+	$primary = $cluster->wait_stable(primary => $target);
+	$_->end for @sessions;
+	is(join(' ', $cluster->query($primary, changes('busy')) =~ /'(row\d)'/g), 'row3 row4 row5', 'the next primary decodes overlapping transactions');
+	$cluster->query($primary, "SELECT pg_drop_replication_slot('busy')");
 	return;
 }
 
