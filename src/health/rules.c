@@ -184,8 +184,8 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "This server has the data from before a major upgrade, or from an upgrade that the cluster has gone back from.",
 		.detail = "The role of this server is $1.",
 		.hint = "\"pgraftctl upgrade -D $D --to BINDIR\" makes this server stream from the upgraded "
-		"primary.  BINDIR is the bin directory of the new PostgreSQL.  If the cluster has gone back, run "
-		"\"pgraftctl upgrade --back -D $D\" instead.",
+		"primary.  BINDIR is the bin directory of the new PostgreSQL.  Leave a kept member as it is while you need "
+		"the way back.  \"pgraftctl upgrade --back -D $D\" goes back to the old version.",
 	},
 	{.code = "no_wal", .check = "own server", .severity = PGRAFT_WARNING,
 		.meaning = "This standby is not receiving WAL from a working primary.",

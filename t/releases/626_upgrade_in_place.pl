@@ -68,7 +68,7 @@ sub look_first
 	like($said, qr/expected to pause for about \d+ s/, 'the plan has the expected pause');
 	like($error, qr/wait for only 2 s.*--timeout \d+/s, 'the plan warns of a proxy that would not wait so long');
 	$hasty->stop;
-	refused([ upgrade_command(1, '--keep', 1) ], 1, qr/cannot be kept, because it is no standby/, 'upgrade that keeps the primary');
+	refused([ upgrade_command(1, '--keep', 1) ], 1, qr/cannot be kept, because it is not a standby/, 'upgrade that keeps the primary');
 	refused([ upgrade_command(1, '--prepare') ], 1, qr/is the primary/, 'upgrade --prepare on the primary');
 	return;
 }
@@ -168,7 +168,11 @@ sub finish_kept_member
 	my $inode = (stat file_of(3, 'pgbench_accounts'))[1];
 
 	refused([ 'upgrade', '--back', '--yes', '-D', $data{3} ], 1, qr/clients have written.*--allow-data-loss/s, 'upgrade --back after a write');
-	succeeds([ 'upgrade', '--finish', '--yes', '-D', $data{3} ], qr/streams from the primary/, 'upgrade --finish');
+	local $ENV{PGPASSFILE} = "$data{1}.superuser.pgpass";
+	like((pgraftctl('check', '-h', '127.0.0.1', '-p', $port{1}, '--format', 'csv'))[1], qr/\A.*\n.*Complete the major upgrade.*\n\z/,
+		'check has one row for a kept member')
+	  if $old_major != $new_major;
+	succeeds([ 'upgrade', '--finish', '--yes', '-D', $data{3} ], qr/no longer a way back.*streams from the primary/s, 'upgrade --finish');
 	$data{3} = $new_data{3};
 	is((stat file_of(3, 'pgbench_accounts'))[1], $inode, 'the kept member is converted in place, too');
 	$cluster->wait_stable(primary => 1);

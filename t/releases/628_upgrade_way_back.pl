@@ -63,7 +63,7 @@ sub before_first_write
 		$cluster->wait_until('the supervisor has taken over the server', sub { $cluster->said(1) =~ /taking over/ });
 	}
 	refused([ back(2) ], 1, qr/on a member that still runs PostgreSQL $old_major/, 'upgrade --back on an upgraded member first');
-	succeeds([ back(3, '--check') ], qr/no commit, because no client has written/, 'upgrade --back --check');
+	succeeds([ back(3, '--check') ], qr/No commit is lost, because no client has written/, 'upgrade --back --check');
 	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'that changes nothing');
 	succeeds([ back(3) ], qr/is the primary, with PostgreSQL $old_major/, 'upgrade --back before the first write');
 	is($cluster->ask(1, 'INSERT INTO kept VALUES (2) RETURNING n'), undef, 'the upgraded server accepts no write');

@@ -118,11 +118,11 @@ confirm_loss(const CtlOptions *options, PGconn *connection, const CtlState *stat
 													 " FROM pg_catalog.pg_replication_slots WHERE slot_type = 'logical'", 0, NULL, NULL));
 	char	   *last = ctl_value_or_empty(ctl_query(connection, "SELECT pg_catalog.date_trunc('second', pg_catalog.pg_last_xact_replay_timestamp())", 0, NULL, NULL));
 
-	printf("This member has the data of PostgreSQL " PG_MAJORVERSION " from before the upgrade.  Going back to it loses:\n\n");
+	printf("This member has the data of PostgreSQL " PG_MAJORVERSION " from before the upgrade.\n");
 	if (state->is_lossless)
-		printf("  no commit, because no client has written since\n");
+		printf("No commit is lost, because no client has written since.  Going back loses:\n\n");
 	else
-		printf("  all commits since the upgrade%s\n", last[0] != '\0' ? psprintf("; its last one is from %s", last) : "");
+		printf("Going back loses:\n\n  all commits since the upgrade%s\n", last[0] != '\0' ? psprintf("; the last one that stays is from %s", last) : "");
 	printf("  the rows of unlogged tables, as each failover does\n");
 	if (slots[0] != '\0')
 		printf("  these logical replication slots: %s\n", slots);
@@ -230,8 +230,8 @@ primary_has_gone_back(const CtlOptions *there, const CtlUpgrade *upgrade)
 	if (identifier != 0 && identifier == old_identifier(upgrade->directory))
 		return true;
 	if (is_found)
-		pg_log_error("the primary does not have the data from before the upgrade");
-	pg_log_error_hint("First run \"pgraftctl upgrade --back\" on a member that still runs PostgreSQL %s.", upgrade->old_major);
+		pg_log_error("the cluster has not gone back to the old version");
+	pg_log_error_hint("First run \"pgraftctl upgrade --back\" on a member that still runs PostgreSQL %s.  Without one, restore a backup.", upgrade->old_major);
 	return false;
 }
 

@@ -31,6 +31,7 @@
 #include "datadir/datadir.h"
 #include "upgrade/upgrade.h"
 
+#define PRIVATE_PORTS 50000
 #define WORK_MARK "of-pgraftctl"	/* a file in a work directory */
 
 static bool make_work(const CtlUpgrade *upgrade);
@@ -241,6 +242,16 @@ ctl_run_pg_upgrade(const CtlUpgrade *upgrade, bool check)
 	/* before version 17, subscriptions would change the data while it is read */
 	argv[n++] = "--old-options=-c max_logical_replication_workers=0";
 	argv[n++] = psprintf("--socketdir=%s", upgrade->sockets);
+
+	/*
+	 * it only names a socket, in a directory that another cluster's upgrade
+	 * may use too
+	 */
+	if (!check)
+	{
+		argv[n++] = psprintf("--old-port=%d", PRIVATE_PORTS + getpid() % 10000);
+		argv[n++] = psprintf("--new-port=%d", PRIVATE_PORTS + getpid() % 10000);
+	}
 	argv[n++] = psprintf("--username=%s", upgrade->user);
 	argv[n++] = psprintf("--jobs=%ld", Max(sysconf(_SC_NPROCESSORS_ONLN), 1));
 	if (strcmp(upgrade->mode, "copy") != 0)

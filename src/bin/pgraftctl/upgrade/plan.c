@@ -94,6 +94,11 @@ check_programs(CtlUpgrade *upgrade)
 	if (upgrade->major == NULL || strtol(upgrade->major, NULL, 10) < strtol(upgrade->old_major, NULL, 10))
 		pg_fatal("the server in \"%s\" runs PostgreSQL %s, and \"%s\" has PostgreSQL %s", upgrade->directory,
 				 upgrade->old_major, upgrade->bindir, upgrade->major != NULL ? upgrade->major : "of an unknown version");
+	if (strcmp(upgrade->major, upgrade->old_major) == 0)
+	{
+		pg_log_warning("the server runs PostgreSQL %s already", upgrade->major);
+		pg_log_warning_hint("A minor upgrade needs only \"pgraftctl restart --rolling\".");
+	}
 	version[0] = ctl_program_of(upgrade->bindir, "pgraftctl");
 	found = ctl_capture(version);
 	if (found != NULL && strcmp(found, own) == 0)
@@ -219,6 +224,8 @@ check_directories(const CtlUpgrade *upgrade)
 	{
 		pg_log_error("\"%s\" already exists", ctl_directory_is_empty(upgrade->new_directory) ?
 					 upgrade->new_configuration : upgrade->new_directory);
+		if (access(psprintf("%s.old", ctl_paths(upgrade->new_directory)->control_file), F_OK) == 0)
+			pg_log_error_detail("An earlier upgrade has left it.  It can be removed if you no longer need its data.");
 		pg_log_error_hint(upgrade->new_configuration[0] != '\0' ?
 						  "If this is the empty cluster that Debian's package has created, remove it with \"pg_dropcluster --stop %s %s\"." :
 						  "Name another directory for PostgreSQL %s with --new-data.",

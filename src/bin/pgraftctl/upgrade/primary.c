@@ -40,6 +40,7 @@
 	"pg_catalog.pg_stat_activity a WHERE a.application_name = '" PGRAFT_UPGRADE_SESSION " ' || m.node_id || ' to ' || $1" \
 	" AND a.usesysid IN (SELECT oid FROM pg_catalog.pg_roles WHERE rolreplication)"
 
+static bool can_be_kept(const char *kept, PGconn *connection);
 static bool check(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connection, int64 *pause_ms);
 static bool plan_standbys(const char *kept, CtlUpgrade *upgrade, PGconn *connection);
 static bool confirm(const CtlOptions *options, PGconn *connection, int64 pause_ms);
@@ -53,8 +54,9 @@ ctl_upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 	PGconn	   *connection = ctl_connect_string(ctl_running_conninfo(options));
 	const char *kept = connection != NULL && options->keep != NULL ? ctl_find_member(connection, options->keep) : "0";
 	int64		pause_ms;
-	bool		possible = connection != NULL && ctl_plan_upgrade(upgrade, connection) &&
-		plan_standbys(kept, upgrade, connection) && check(options, upgrade, connection, &pause_ms);
+	bool		possible = connection != NULL && can_be_kept(kept, connection) &&
+		ctl_plan_upgrade(upgrade, connection) &&
+		check(options, upgrade, connection, &pause_ms) && plan_standbys(kept, upgrade, connection);
 	bool		begun = possible && confirm(options, connection, pause_ms) &&
 		dismiss_kept_member(kept, upgrade, connection) && pause_cluster(options, upgrade, connection);
 	bool		needs_kit = begun && strcmp(upgrade->mode, "link") == 0 &&
@@ -64,6 +66,16 @@ ctl_upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 	if (begun && convert(options, upgrade, needs_kit))
 		return ctl_finish_upgrade(options, upgrade);
 	return ctl_abort_upgrade(options, upgrade, possible && options->check);
+}
+
+/* Returns whether the member is a standby, or "0" for none.  Otherwise prints an error. */
+static bool
+can_be_kept(const char *kept, PGconn *connection)
+{
+	return strcmp(kept, "0") == 0 ||
+		ctl_value(ctl_query(connection, "SELECT 1 FROM pgraft_ha_members() WHERE node_id = $1::int AND role <> 'primary'",
+							1, &kept, NULL)) != NULL ||
+		ctl_fail("member %s cannot be kept, because it is not a standby", kept);
 }
 
 /* Makes the checks that need the new PostgreSQL.  Stores the expected pause, or 0 if it is unknown. */
@@ -91,7 +103,7 @@ check(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connection, int64 
 	return true;
 }
 
-/* Prints what becomes of each standby.  Returns false after an error message if the kept member is none. */
+/* Prints what becomes of each standby.  Returns false after an error message. */
 static bool
 plan_standbys(const char *kept, CtlUpgrade *upgrade, PGconn *connection)
 {
@@ -99,7 +111,6 @@ plan_standbys(const char *kept, CtlUpgrade *upgrade, PGconn *connection)
 	PGresult   *rows = ctl_query(connection, "SELECT node_id, name, EXISTS (SELECT FROM " PREPARED_SESSION "),"
 								 " pg_catalog.current_setting('synchronous_standby_names') <> '' AND coalesce(tags, '') !~ '(^|,)(nosync|relay=)'"
 								 " FROM pgraft_ha_members() m WHERE role <> 'primary' ORDER BY node_id", 1, parameters, NULL);
-	bool		is_found = strcmp(kept, "0") == 0;
 	bool		is_linked = strcmp(upgrade->mode, "link") == 0;
 
 	for (int i = 0; i < PQntuples(rows); i++)
@@ -111,12 +122,9 @@ plan_standbys(const char *kept, CtlUpgrade *upgrade, PGconn *connection)
 			   is_kept ? "is kept on the old version, for readers and as the way back" :
 			   is_prepared ? (is_linked ? "is prepared, and follows at once" : "is prepared, and will copy the primary") :
 			   "is not prepared: run this command there afterwards, or now with --prepare");
-		is_found = is_found || is_kept;
 		upgrade->has_standbys = upgrade->has_standbys ||
 			(is_prepared && is_linked && PQgetvalue(rows, i, 3)[0] == 't');
 	}
-	if (rows != NULL && !is_found)
-		return ctl_fail("member %s cannot be kept, because it is no standby", kept);
 	if (upgrade->has_standbys)
 		printf("The first commit waits for a prepared standby, for at most %d s.  After that \"pgraft.synchronous_mode\" decides.\n",
 			   PGRAFT_UPGRADE_HOLD_SECONDS);

@@ -30,7 +30,7 @@
 #define OTHER_ORIGINS " FROM pg_replication_origin WHERE NOT starts_with(roname, 'pg_')"
 #define OTHER_SLOTS \
 	" FROM pg_replication_slots WHERE NOT temporary AND NOT starts_with(slot_name, '" PGRAFT_HA_SLOT_PREFIX "')" \
-	" AND slot_name <> '" PGRAFT_CATALOG_SLOT "'"
+	" AND slot_name <> '" PGRAFT_CATALOG_SLOT "' AND slot_name !~ '^pgraft_copy[0-9]+$'"
 #define PHYSICAL_SLOTS OTHER_SLOTS " AND slot_type = 'physical'"
 
 #define MAX_COLUMNS 4

@@ -81,6 +81,7 @@ ctl_upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 		ctl_plan_standby_slots(connection);
 		printf("The standby will run PostgreSQL %s, with %s in \"%s\".\nAll checks passed.\n", upgrade->major,
 			   upgrade->is_converted ? "links to its own files" : "a new copy of the primary", upgrade->new_directory);
+		printf("It is then no longer a way back to PostgreSQL %s.\n", upgrade->old_major);
 	}
 	PQfinish(connection);
 	if (!options->check &&
@@ -227,7 +228,7 @@ find_upgraded_primary(const CtlOptions *options, const CtlUpgrade *upgrade, PGco
 	if (own == 0 || its == 0 || its == own)
 	{
 		pg_log_error("the primary has not been upgraded yet");
-		pg_log_error_hint("Run this command on member %s first (%s), or add --prepare.", source->node, source->address);
+		pg_log_error_hint("Run \"pgraftctl upgrade\" on member %s first (%s).  With --prepare, this command waits for that.", source->node, source->address);
 		return false;
 	}
 	return PQserverVersion(source->connection) / 10000 == strtol(upgrade->major, NULL, 10) ||

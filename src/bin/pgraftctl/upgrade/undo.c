@@ -40,6 +40,7 @@
 #define WATCHDOG_LOG "%s.upgrade.log"
 #define FIRST_CHECKPOINT "%s/first-checkpoint"	/* in the work directory */
 
+static void handle_interrupt(int signal_number);
 static void end_shutdown(const char *data_directory, int seconds);
 static bool has_stopped(const char *data_directory);
 static char *new_checkpoint(const CtlUpgrade *upgrade);
@@ -49,6 +50,7 @@ static void undo_if_abandoned(CtlUpgrade *upgrade, int seconds);
 static void supervise_new_server(const CtlOptions *options, const CtlUpgrade *upgrade);
 
 static int	watchdog = -1;		/* the pipe to it */
+static const char *farewell;
 
 /* ----------------------------------------------------------------
  * The beginning
@@ -91,7 +93,20 @@ ctl_begin_upgrade(const CtlOptions *options, CtlUpgrade *upgrade)
 	/* the other end stays open, so that the line raises no SIGPIPE */
 	(void) fcntl(ends[0], F_SETFD, FD_CLOEXEC);
 	watchdog = ends[1];
+	farewell = psprintf("\nThe upgrade is being undone or finished in the background.  See \"%s\".\n", argv[4]);
+	(void) signal(SIGINT, handle_interrupt);
 	return ctl_record_upgrade(upgrade, CTL_UPGRADE_BEGUN);
+}
+
+/* Handles SIGINT: says that the watchdog takes over, and ends this process. */
+static void
+handle_interrupt(int signal_number)
+{
+	ssize_t		written = write(STDERR_FILENO, farewell, strlen(farewell));
+
+	(void) written;
+	(void) signal(signal_number, SIG_DFL);
+	(void) raise(signal_number);
 }
 
 void

@@ -121,6 +121,8 @@ run_upgrade(CtlOptions *options)
 
 	if (options->undo + goes_back + finishes + options->prepare + (options->keep != NULL) > 1)
 		return ctl_wrong_usage("only one of --prepare, --keep, --finish, --undo and --back can be given");
+	if (goes_back && options->to != NULL)
+		return ctl_wrong_usage("option --back takes no --to");
 	if (options->allow_data_loss && !goes_back)
 		return ctl_wrong_usage("option --allow-data-loss needs --back");
 	ctl_exit_unless(ctl_require_data(options->data_directory));
