@@ -34,7 +34,7 @@ sub make_machines
 	$equip = shift // sub { return ''; };
 	$machines = "$ENV{TESTDIR}/machines";
 	$network = PgraftNamespaces->new;
-	make_scp();
+	make_ssh();
 	return;
 }
 
@@ -163,10 +163,15 @@ sub start_shell
 	return open_shell($where, @network, qw(unshare --mount --ipc --pid --fork --kill-child --mount-proc bash -c), $enter);
 }
 
-# "scp FILE... 10.77.0.2:DIRECTORY" between their homes
-sub make_scp
+# Provides "scp FILE... 10.77.0.2:DIRECTORY" and "ssh 10.77.0.2 COMMAND", which work in that machine's home.
+sub make_ssh
 {
 	make_path("$machines/bin");
+	append_to_file("$machines/bin/ssh", <<"SCRIPT");
+#!/bin/bash
+home="$machines/server\${1##*.}/home"
+mkdir -p "\$home" && cd "\$home" && exec bash -c "\$2"
+SCRIPT
 	append_to_file("$machines/bin/scp", <<"SCRIPT");
 #!/bin/bash
 to=\${!#}
@@ -174,7 +179,7 @@ number=\${to%%:*}
 mkdir -p "$machines/server\${number##*.}/home"
 exec cp "\${\@:1:\$#-1}" "$machines/server\${number##*.}/home/\${to#*:}"
 SCRIPT
-	chmod(0755, "$machines/bin/scp");
+	chmod(0755, "$machines/bin/scp", "$machines/bin/ssh");
 	return;
 }
 

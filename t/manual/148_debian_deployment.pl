@@ -33,7 +33,7 @@ my %orders;    # acknowledged, by name
 
 my %before = ('Replace a machine' => sub { lose_machine(3); @servers = (1, 2); });
 my %after = (
-	'Adopt the database' => sub { is(starts(), 3, 'adopt has restarted the server once'); },
+	'Adopt the database' => sub { is(starts(), 2, 'adopt has restarted the server once'); },
 	'Add two standbys' => \&check_standbys,
 	'Change a setting' => sub { is(ask($_, 'SHOW work_mem'), '16MB', "server $_ has the new setting") for @servers; },
 	'Replace a machine' => \&check_replacement,
@@ -80,26 +80,25 @@ END
 	system_or_bail('bash', '-ec', "/sbin/ldconfig -X -C $area/ld.so.cache $from/libraries && mount --bind $area/ld.so.cache /etc/ld.so.cache") if $from;
 
 	# these machines have no systemd: "make test-systemd" has it
-	append_to_file("$area/bin/sudo", qq{#!/bin/sh\n[ "\$1" = systemctl ] && exec pg_ctlcluster "\${3#*@}" "\$2"\n});
-	chmod(0755, "$area/bin/sudo");
+	system_or_bail('bash', '-ec', PgraftDebian::stand_in_for_sudo("$area/bin"));
 	$ENV{PATH} = "$area/bin:/usr/bin:/bin";
 	delete @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGAPPNAME)};
 	make_machines(\&equip);
 	return;
 }
 
-# A machine as the packages leave it.
+# A machine as the packages leave it.  Only server 3 has a cluster: on the others, "make deb" has installed PostgreSQL.
 sub equip
 {
 	my ($directory) = @_;
+	my $create = $directory =~ /3$/ ? "pg_createcluster --start $old main -- --no-sync >&2\n" : '';
 
-	return "set -e\n" . PgraftDebian::own_directories($directory, qw(/var/log/pgbackrest /var/spool/pgbackrest)) . <<"END";
+	return "set -e\n" . PgraftDebian::own_directories($directory, qw(/var/log/pgbackrest /var/spool/pgbackrest)) . <<"END" . $create . PgraftDebian::old_password_file();
 mount --bind $directory/home /var/lib/postgresql
 touch $directory/pgbackrest.conf
 mount --bind $directory/pgbackrest.conf /etc/pgbackrest.conf
 export HOME=/var/lib/postgresql USER=postgres LOGNAME=postgres
 cd
-pg_createcluster --start $old main -- --no-sync >&2
 END
 }
 
@@ -119,7 +118,7 @@ sub meant
 {
 	my ($title) = @_;
 
-	return $1 if $title =~ /^server (\d)$/;
+	return $title =~ /\d/g if $title =~ /^servers? \d/;
 	return @servers if $title eq 'each server';
 	my $primary = primary();
 	return $title eq 'the primary' ? $primary : grep { $_ != $primary } @servers;
@@ -177,6 +176,7 @@ sub under_load
 sub check_standbys
 {
 	@servers = (1, 2, 3);
+	is((run_in('server 2', "tail -n 1 ~/.pgpass\n"))[1], "*:*:*:postgres:stale\n", 'the password file keeps the line that it had');
 	is(ask(2, 'SHOW config_file'), "/etc/postgresql/$old/main/postgresql.conf", 'a new member has its configuration where Debian has it');
 	is(ask(2, "SELECT count(*) FROM pg_file_settings WHERE name = 'max_slot_wal_keep_size' AND sourcefile LIKE '/etc/%'"),
 		0, "the limit for the primary's disk does not become a setting of the new member");

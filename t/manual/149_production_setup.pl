@@ -36,7 +36,10 @@ my @servers = (3, 2, 1);    # the page asks for db-fra-01 last
 install();
 for my $block (blocks($page))
 {
-	step('production', { %$block, where => "server $_" }) for meant($block->{where});
+	# your own account has another shell, which begins in its home
+	my $text = $block->{where} =~ /yourself/ ? "cd\n$block->{text}" : $block->{text};
+
+	step('production', { %$block, where => "server $_", text => $text }) for meant($block->{where});
 }
 await_standbys();
 check_backup_job();
@@ -81,24 +84,28 @@ cp -RP /etc/{alternatives,hosts,ld.so.cache,nsswitch.conf,postgresql-common} etc
 for user in postgres pgraft-proxy nobody; do echo "\$user:x:$<:${group}::/var/lib/postgresql:/bin/bash"; done >etc/passwd
 printf '%s:x:$group:\\n' postgres adm >etc/group
 END
+	system_or_bail('bash', '-ec', PgraftDebian::stand_in_for_sudo("$area/bin"));
 	$ENV{PATH} = "$area/bin:/usr/bin:/bin:/usr/sbin:/sbin";
 	delete @ENV{qw(PGHOST PGPORT PGUSER PGDATABASE PGAPPNAME)};
 	make_machines(\&equip);
 	return;
 }
 
-# Returns the commands that set up a machine as the packages leave it, and start its shell.
+# Returns the commands that set up a machine as the packages leave it, and start its shell.  On the first
+# one, "make deb" has installed PostgreSQL, without a cluster.
 sub equip
 {
 	my ($directory) = @_;
 	my ($number) = $directory =~ /(\d)$/;
+	my $password_file = PgraftDebian::old_password_file();
 
 	return "set -e\ncp -RP $area/etc $directory/etc.own\nmount --bind $directory/etc.own /etc\n"
 	  . PgraftDebian::own_directories($directory, qw(/var/log/pgbackrest /var/spool/pgbackrest)) . <<"END";
 mount --bind $directory/home /var/lib/postgresql
 export HOME=/var/lib/postgresql USER=postgres LOGNAME=postgres
 cd
-pg_createcluster $major main -- --no-sync >&2
+$password_file
+[ $number = 1 ] || pg_createcluster $major main -- --no-sync >&2
 exec unshare --uts bash -c 'hostname db-fra-0$number && exec bash 2>&1'
 END
 }

@@ -16,26 +16,8 @@ use warnings FATAL => 'all';
 use PgraftDebian;
 use Test::More;
 
-# Everything that a test may not change outside is replaced, and pgraft is where Debian's
-# PostgreSQL looks for it.
-sub enter
-{
-	my $area = "$ENV{TESTDIR}/machine";
-	my $there = '/usr/lib/postgresql/' . PgraftDebian::major() . '/bin';
-	my $script = "set -e\n" . PgraftDebian::install($area) . PgraftDebian::own_directories($area);
-	my @unshare = qw(unshare --user --map-current-user --keep-caps --mount);
-
-	plan(skip_all => $_) for PgraftDebian::refusal();
-	my $said = qx(@unshare mount --bind /tmp /etc/postgresql 2>&1);
-	plan(skip_all => "this machine allows no mount namespace: $said") if $? != 0;
-	$ENV{PGRAFT_IN_NETWORK} = 1;
-	$ENV{PATH} = "$there:$ENV{PATH}";
-	exec(@unshare, 'bash', '-c', "$script\nexec \"\$\@\"", 'bash', $^X, (map { "-I$_" } @INC), $0, @ARGV)
-	  or die "could not run unshare: $!\n";
-}
-
 # Before PostgreSQL::Test::Utils redirects our output.
-BEGIN { enter() if !$ENV{PGRAFT_IN_NETWORK}; }
+BEGIN { PgraftDebian::enter() if !$ENV{PGRAFT_IN_NETWORK}; }
 
 use PgraftCtl;
 use PgraftWriter;

@@ -257,6 +257,7 @@ sudo rpm -i --nodeps rpmbuild/RPMS/*/pgraft_\$major-$version-*.rpm
 prefix=/usr
 $on_the_path
 grep -x "ExecStart=\$top/bin/pgraftctl run -D /var/lib/pgsql/\$major/data" /usr/lib/systemd/system/pgraft-\$major.service
+grep -x OOMScoreAdjust=-1000 /usr/lib/systemd/system/pgraft-\$major.service
 grep "^ExecStart=\$top/bin/pgraftctl proxy " /usr/lib/systemd/system/pgraft-proxy-\$major.service
 rpm -qp --requires rpmbuild/RPMS/*/pgraft_\$major-$version-*.rpm | grep -Fx "postgresql\$major-server >= \$(pg_config --version | cut -d ' ' -f 2)"
 sudo rpm -e pgraft_\$major

@@ -27,6 +27,7 @@
 #include "util/spawn.h"
 
 #define MAX_DEPTH 10			/* as in PostgreSQL */
+#define COMMON_ENVIRONMENT "/etc/postgresql-common/environment"
 
 typedef struct Reader
 {
@@ -35,6 +36,7 @@ typedef struct Reader
 	char	   *member_file;
 	const char *auto_file;
 	const char *common_file;
+	bool		warns;			/* of lines that it skips */
 } Reader;
 
 static void read_file(Reader *reader, const char *path, int depth);
@@ -43,6 +45,8 @@ static void read_entries(Reader *reader, const char *path, const char *text, int
 static void read_directory(Reader *reader, const char *directory, int depth);
 static char *included_path(const char *path, const CtlConfLine *line);
 static bool is_same_name(const char *path, const char *other);
+static void pass_cluster_variables(CtlChild *child, const char *data_directory, const char *path);
+static char *variable_value(const CtlConfLine *line);
 static bool check_text(const char *path, const char *text);
 static int	find_in_initial_cluster(const char *data_directory, PgraftListedMember *member);
 static bool refuse_files(const char *data_directory);
@@ -59,7 +63,7 @@ ctl_read_configuration(const char *data_directory, CtlConfiguration *configurati
 	const char *automatic = ctl_paths(data_directory)->auto_conf;
 	Reader		reader = {
 		configuration, createPQExpBuffer(), ctl_member_file(data_directory),
-		ctl_paths(data_directory)->pgraft_auto_conf, ctl_paths(data_directory)->cluster_conf
+		ctl_paths(data_directory)->pgraft_auto_conf, ctl_paths(data_directory)->cluster_conf, false
 	};
 
 	simple_string_list_append(&configuration->files, reader.member_file);
@@ -136,6 +140,8 @@ read_entries(Reader *reader, const char *path, const char *text, int depth)
 		else if (line.name != NULL)
 			appendPQExpBuffer(reader->settings, "%.*s = %.*s\n", line.name_length, line.name,
 							  line.value_length, line.value);
+		else if (line.error != NULL && reader->warns)
+			pg_log_warning("ignoring line %d of \"%s\": %s", line.number, path, line.error);
 	}
 }
 
@@ -203,6 +209,66 @@ ctl_with_includes(const char *text, const char *data_directory)
 	ctl_read_configuration(data_directory, &present);
 	text = ctl_conf_append(text, present.includes_member ? "" : ctl_conf_entry("include", "pgraft.conf"));
 	return ctl_conf_append(text, present.includes_auto ? "" : ctl_conf_entry("include_if_exists", auto_file));
+}
+
+/* ----------------------------------------------------------------
+ * The server's environment
+ * ----------------------------------------------------------------
+ */
+
+void
+ctl_pass_server_environment(CtlChild *child, const char *data_directory)
+{
+	char	   *directory = ctl_parent(ctl_main_file(data_directory));
+	char	   *path = psprintf("%s/environment", directory);
+
+	child->environment = CTL_SERVER_ENVIRONMENT;
+	if (ctl_is_same_file(ctl_parent(ctl_parent(directory)), ctl_packaged_directory()))
+		pass_cluster_variables(child, data_directory, access(path, F_OK) == 0 ? path : COMMON_ENVIRONMENT);
+
+	/* as pg_ctl does: the arguments need not name the directory */
+	ctl_pass_variable(child, "PGDATA", ctl_server_pgdata() != NULL ? ctl_server_pgdata() : data_directory);
+}
+
+/* Passes the variables that pg_ctlcluster gives a cluster whose environment file is `path`. */
+static void
+pass_cluster_variables(CtlChild *child, const char *data_directory, const char *path)
+{
+	CtlConfiguration configuration = {0};
+	Reader		reader = {&configuration, createPQExpBuffer(), "", "", "", true};
+	CtlConfLine line = {0};
+	const char *language;
+
+	ctl_read_configuration(data_directory, &configuration);
+	language = ctl_conf_get(configuration.settings, "lc_messages");
+	if (language != NULL && language[0] != '\0')
+		ctl_pass_variable(child, "LANG", language);
+
+	if (access(path, R_OK) != 0 && errno != ENOENT)
+		pg_log_warning("could not read file \"%s\": %m", path);
+	read_file(&reader, path, 0);
+	while (ctl_conf_next(reader.settings->data, &line))
+		ctl_pass_variable(child, ctl_conf_name(&line), variable_value(&line));
+	destroyPQExpBuffer(reader.settings);
+}
+
+/* Returns a value as postgresql-common reads it.  Unlike PostgreSQL, it takes "\n" for "n". */
+static char *
+variable_value(const CtlConfLine *line)
+{
+	char	   *value = pnstrdup(line->value, line->value_length);
+	char	   *to = value;
+
+	if (*value != '\'')
+		return value;
+	for (int i = 1; i < line->value_length - 1; i++)
+	{
+		if (line->value[i] == '\\' || line->value[i] == '\'')
+			i++;
+		*to++ = line->value[i];
+	}
+	*to = '\0';
+	return value;
 }
 
 /* ----------------------------------------------------------------
@@ -392,11 +458,11 @@ ctl_try_start(const char *data_directory, char *const *command, const char *sett
 	char	   *directory = psprintf("%s/pgraft-start-XXXXXX",
 									 temporary != NULL && temporary[0] == '/' && access(temporary, W_OK | X_OK) == 0 ? temporary : "/tmp");
 	char	   *more[] = {"-C", "shared_memory_size", "-c", NULL, settings != NULL ? "-D" : NULL, directory, NULL};
-	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .environment = CTL_SERVER_ENVIRONMENT};
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
 	char	   *fault = NULL;
 	char	  **names;
 
-	ctl_pass_variable(&child, "PGDATA", ctl_server_pgdata() != NULL ? ctl_server_pgdata() : data_directory);
+	ctl_pass_server_environment(&child, data_directory);
 	if (mkdtemp(directory) == NULL)
 	{
 		if (settings != NULL)

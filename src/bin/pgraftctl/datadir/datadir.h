@@ -14,6 +14,7 @@
 #include "fe_utils/simple_list.h"
 
 #include "cli/options.h"
+#include "util/spawn.h"
 
 /* ---- layout.c ---- */
 
@@ -101,6 +102,12 @@ extern bool ctl_has_includes(const char *data_directory);
 
 /* Returns the text of postgresql.conf with those include lines of a member that are missing. */
 extern char *ctl_with_includes(const char *text, const char *data_directory);
+
+/*
+ * Gives a child that will run "postgres" the environment of this server.  For a cluster of
+ * postgresql-common, that includes the variables of its file "environment".
+ */
+extern void ctl_pass_server_environment(CtlChild *child, const char *data_directory);
 
 /* Appends entries to a file unless they are in force there.  Returns false after an error message. */
 extern bool ctl_add_settings(const char *path, const char *entries);

@@ -19,6 +19,7 @@
 
 #include "pgraft/copy.h"
 
+#include "datadir/datadir.h"
 #include "repair/repair.h"
 #include "util/spawn.h"
 
@@ -203,10 +204,15 @@ end_recovery(const char *data_directory)
 {
 	char	   *single[] = {ctl_find_program("postgres"), "--single", "-F", NULL};
 	char	  **argv = ctl_more_arguments(single, ctl_postgres_command(data_directory) + 1);
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
 
 	/* a single-user server refuses to be a standby */
-	return ctl_remove_file(ctl_paths(data_directory)->standby_signal) &&
-		ctl_run_quietly(ctl_more_arguments(argv, (char *[]) {"template1", NULL})) == 0;
+	if (!ctl_remove_file(ctl_paths(data_directory)->standby_signal))
+		return false;
+	ctl_pass_server_environment(&child, data_directory);
+	if (ctl_run_child(&child, ctl_more_arguments(argv, (char *[]) {"template1", NULL})) != 0)
+		fputs(child.text.data, stderr);
+	return child.code == 0;
 }
 
 /*

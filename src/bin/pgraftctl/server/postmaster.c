@@ -87,11 +87,8 @@ pid_t
 ctl_spawn_postmaster(CtlChild *child, char *const *argv, const char *data_directory)
 {
 	ctl_clear_leftovers(data_directory);
-	child->environment = CTL_SERVER_ENVIRONMENT;
+	ctl_pass_server_environment(child, data_directory);
 	ctl_pass_variable(child, "PG_GRANDPARENT_PID", excuse_old_lock(data_directory));
-
-	/* as pg_ctl does: the arguments need not name the directory */
-	ctl_pass_variable(child, "PGDATA", ctl_server_pgdata() != NULL ? ctl_server_pgdata() : data_directory);
 	ctl_spawn(child, argv);
 	return child->pid;
 }

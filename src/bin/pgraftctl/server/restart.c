@@ -32,7 +32,7 @@ bool
 ctl_restart_managed(const char *data_directory, const char *unit, int timeout_seconds)
 {
 	pid_t		old = ctl_server_is_running(data_directory) ? ctl_server_pid(data_directory) : 0;
-	char	   *service[] = {"sudo", "-n", "systemctl", "restart", unconstify(char *, unit), NULL};
+	char	   *service[] = {"sudo", "-n", "systemctl", "restart", ctl_service_name(unit), NULL};
 	char	   *packaged[] = {CTL_PACKAGED_TOOL, NULL, NULL, "restart", NULL};
 	int			seconds = 1;	/* each way waits for the server itself */
 

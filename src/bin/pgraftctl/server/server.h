@@ -163,6 +163,9 @@ extern char *ctl_unit_in(const char *properties, const char *data_directory, con
 /* Returns true if this process belongs to the service, for example as its ExecStop. */
 extern bool ctl_runs_in_unit(const char *unit);
 
+/* Returns the name of a service without its suffix, as deploy/systemd/sudoers spells it. */
+extern char *ctl_service_name(const char *unit);
+
 /*
  * Queues the action "start" or "stop".  `leader` is the main process of the service, or 0.  Returns
  * NULL, or if that is not permitted, the command that the user must run.

@@ -273,7 +273,7 @@ ctl_manager_command(const char *data_directory, const char *unit, const char *ac
 	PQExpBuffer text;
 
 	if (unit[0] != '\0')
-		return psprintf("sudo systemctl %s %s", action, unit);
+		return psprintf("sudo systemctl %s %s", action, ctl_service_name(unit));
 	if (ctl_packaged_cluster(data_directory, &version, &name))
 		return psprintf("pg_ctlcluster %s %s %s", version, name, action);
 	text = createPQExpBuffer();

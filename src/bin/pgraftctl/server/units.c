@@ -85,12 +85,18 @@ ctl_runs_in_unit(const char *unit)
 	return strstr(ctl_control_groups(getpid()), psprintf("/%s\n", unit)) != NULL;
 }
 
-/* deploy/systemd/sudoers permits the name of a service without its suffix. */
+char *
+ctl_service_name(const char *unit)
+{
+	const char *suffix = strrchr(unit, '.');
+
+	return suffix != NULL && strcmp(suffix, ".service") == 0 ? pnstrdup(unit, suffix - unit) : pg_strdup(unit);
+}
+
 char *
 ctl_request_systemd_job(const char *action, const char *unit, pid_t leader)
 {
-	const char *suffix = strrchr(unit, '.');
-	char	   *name = suffix != NULL && strcmp(suffix, ".service") == 0 ? pnstrdup(unit, suffix - unit) : pg_strdup(unit);
+	char	   *name = ctl_service_name(unit);
 	char	   *of_system[] = {"sudo", "-n", "systemctl", unconstify(char *, action), "--no-block", name, NULL};
 	char	   *of_user[] = {"systemctl", "--user", unconstify(char *, action), "--no-block", name, NULL};
 	bool		is_users = leader != 0 && strstr(ctl_control_groups(leader), "/user@") != NULL;

@@ -176,7 +176,7 @@ find_obstacle(const char *data_directory, const PgraftTask *task)
 static bool
 begin_restart_of(const char *unit)
 {
-	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", "--no-block", unconstify(char *, unit), NULL};
+	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", "--no-block", ctl_service_name(unit), NULL};
 
 	/*
 	 * we are in the server's unit; sudo would restart the system's unit of

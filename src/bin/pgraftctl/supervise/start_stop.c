@@ -3,7 +3,7 @@
  * start_stop.c
  *	  pgraftctl start and stop: start and stop the server on this machine through whoever manages it.
  *
- * A server that is stopped behind the back of "pgraftctl run" or systemd starts again, and one
+ * A server that is stopped behind the back of "pgraftctl run" or systemd may start again, and one
  * that is started there is out of their control.  So the request goes to the outermost
  * manager: the service, else the supervisor, else the postmaster.
  *
@@ -45,6 +45,7 @@ static int	await_stop(const CtlOptions *options);
 static int	report_timeout(const CtlOptions *options, const char *state);
 static bool is_up(const char *directory);
 static bool is_down(const char *directory);
+static bool is_settled(const char *directory);
 static bool warn_of_full_disk(const char *data_directory);
 static bool survives_start(const char *data_directory, bool disk_is_full);
 static bool works(const char *data_directory, PGconn **connection, char **goal);
@@ -102,7 +103,11 @@ run_start(CtlOptions *options)
 		return CTL_OK;
 	}
 	disk_is_full = warn_of_full_disk(directory);
-	if (ctl_server_is_running(directory) || ctl_supervisor_pid(directory) != 0)
+
+	/* a supervisor without a server either starts one, or is about to exit */
+	if (!ctl_await_server(directory, is_settled, options->timeout_seconds * 1000L))
+		return report_timeout(options, "running");
+	if (!is_down(directory))
 		return await_start(options, true, disk_is_full);
 	if (packaged == NULL && ctl_packaged_cluster(directory, &version, &name))
 		packaged = psprintf("%s/%s", version, name);
@@ -282,6 +287,12 @@ static bool
 is_down(const char *directory)
 {
 	return ctl_supervisor_pid(directory) == 0 && !ctl_server_is_running(directory);
+}
+
+static bool
+is_settled(const char *directory)
+{
+	return ctl_server_is_running(directory) || ctl_supervisor_pid(directory) == 0;
 }
 
 /* Warns if a disk of the server is nearly full.  Returns whether one is. */

@@ -10,6 +10,9 @@
  * starts the server again.  SIGTERM and SIGINT end the server (fast shutdown) and the
  * supervisor.  SIGHUP is passed on to the server.
  *
+ * A service ends with a server that somebody has shut down, as the distribution's own service
+ * does.  Any other supervisor starts that server again, and logs how to stop it.
+ *
  * With --node-id it also fills an empty data directory, as soon as there is a primary to copy
  * (provision/empty_directory.c).
  *
@@ -74,6 +77,7 @@ typedef struct Life
 {
 	bool		taken_over;		/* it is not our child */
 	bool		ready;			/* it accepted connections */
+	bool		shut_down;		/* another program stopped it */
 	bool		followed;		/* it received WAL, or was the primary */
 	bool		repair;			/* stopped for that */
 	bool		damaged;		/* it needs that because it cannot start */
@@ -89,10 +93,13 @@ static int	run_supervisor(CtlOptions *options);
 static int	supervise(CtlOptions *options);
 static int	check(const CtlOptions *options);
 static bool take_turn(const CtlOptions *options, Life *life);
+static bool stays_stopped(const CtlOptions *options);
+static bool restart_is_over(const char *data_directory);
 static void examine_failure(const CtlOptions *options, Life *life);
 static void advise(const char *data_directory, CtlRemedy remedy, const char *damage);
 static bool repair(const CtlOptions *options, Life *life);
 static void live(const CtlOptions *options, Life *life);
+static bool was_shut_down(const char *data_directory, const Life *life, bool had_started);
 static bool collect_children(const CtlOptions *options, pid_t postmaster, Life *life);
 static void poll_server(const CtlOptions *options, pid_t postmaster, Life *life);
 static void publish_status(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored,
@@ -112,7 +119,7 @@ const CtlCommand ctl_cmd_run = {
 	.details = "Starts the server in `DIR`, restarts it after it has exited, and rewinds or clones it "
 	"when it cannot stream from the primary.  It is meant for systemd or a container.  "
 	"SIGTERM stops the server and this command.  It does not replace data that was restored "
-	"to a point in time.\n"
+	"to a point in time.  Under systemd or with `--cluster`, it exits if another program shuts the server down.\n"
 	"With `--node-id` and `--from`, it also fills an empty `DIR`: it waits until one of the "
 	"hosts in `--from` is a primary, and then does what `join` does.  It never creates a "
 	"cluster.  So a new member needs no other command, and a member whose disk was lost "
@@ -182,7 +189,7 @@ supervise(CtlOptions *options)
 			return ctl_end_requested ? CTL_OK : CTL_FAILED;
 		if (!ctl_check_not_leaving(options->data_directory) || !take_turn(options, &life))
 			return CTL_FAILED;
-		if (ctl_end_requested)
+		if (ctl_end_requested || (life.shut_down && stays_stopped(options)))
 			break;
 		if (life.ready)
 			backoff = FIRST_BACKOFF_MS;
@@ -206,6 +213,9 @@ supervise(CtlOptions *options)
 			continue;
 		pg_log_warning("the server in \"%s\" is not running, trying again in %.1f s",
 					   options->data_directory, backoff / 1000.0);
+		if (life.shut_down)
+			pg_log_warning_hint("To keep the server stopped, run: %s stop -D %s", ctl_program(),
+								ctl_shell_word(options->data_directory));
 		ctl_pause(backoff);
 		backoff = Min(backoff * 2, MAX_BACKOFF_MS);
 	}
@@ -249,6 +259,41 @@ take_turn(const CtlOptions *options, Life *life)
 	}
 	live(options, life);
 	return true;
+}
+
+/*
+ * Returns whether the supervisor must exit, after another program has shut its server down.  It decides
+ * at once, because systemd would drop a request to start a service that is still active.
+ */
+static bool
+stays_stopped(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	CtlUpgrade	upgrade;
+
+	if (notify_socket == NULL && options->packaged == NULL)
+		return false;
+	if (!ctl_read_upgrade(directory, &upgrade) || (upgrade.exists && upgrade.state != CTL_UPGRADE_NONE))
+		return false;
+	if (!ctl_await_server(directory, restart_is_over, options->timeout_seconds * 1000L) ||
+		ctl_server_is_running(directory))
+		return false;
+	pg_log_info("the server in \"%s\" was shut down by another program, and stays stopped", directory);
+	return true;
+}
+
+/* Returns false while a "pg_ctl restart" or "pg_ctlcluster restart" may still start the server. */
+static bool
+restart_is_over(const char *data_directory)
+{
+	pid_t	   *pids = ctl_all_processes();
+	bool		found = false;
+
+	for (int i = 0; pids[i] != 0 && !found; i++)
+		found = (ctl_is_program(pids[i], "pg_ctl") || ctl_is_program(pids[i], "pg_ctlcluster")) &&
+			ctl_has_argument(pids[i], "restart");
+	pg_free(pids);
+	return !found || ctl_server_is_running(data_directory);
 }
 
 /* After the server has exited by itself.  Only a primary with a lease has each acknowledged commit. */
@@ -332,6 +377,7 @@ static void
 live(const CtlOptions *options, Life *life)
 {
 	pid_t		postmaster = ctl_server_pid(options->data_directory);
+	bool		had_started = ctl_has_started(options->data_directory);
 
 	life->restores = ctl_exists(options->data_directory, "recovery.signal") ||
 		ctl_exists(consensus_directory, PGRAFT_RESTORED);
@@ -369,7 +415,26 @@ live(const CtlOptions *options, Life *life)
 	}
 	if (life->restart)
 		ctl_record_task(task_file, &life->task, PGRAFT_TASK_DONE, "");
+	life->shut_down = !life->repair && !life->restart &&
+		was_shut_down(options->data_directory, life, had_started);
 	pg_free(life->said);
+}
+
+/*
+ * Returns whether a server has exited on request.  Only the parent learns the exit code.  Of any other
+ * server, an immediate shutdown looks like a crash.
+ */
+static bool
+was_shut_down(const char *data_directory, const Life *life, bool had_started)
+{
+	ControlFileData control;
+
+	if (!life->taken_over)
+		return life->status == 0;
+
+	/* a start that fails early leaves the state of the last shutdown */
+	return (had_started || life->ready) && ctl_read_control(data_directory, &control) == CTL_CONTROL_GOOD &&
+		(control.state == DB_SHUTDOWNED || control.state == DB_SHUTDOWNED_IN_RECOVERY);
 }
 
 /*

@@ -125,6 +125,23 @@ ctl_is_program(pid_t pid, const char *program)
 	return same;
 }
 
+bool
+ctl_has_argument(pid_t pid, const char *word)
+{
+	FILE	   *file = open_file_of(pid, "cmdline");
+	char	   *argument = NULL;
+	size_t		size = 0;
+	bool		found = false;
+
+	if (file == NULL)
+		return false;
+	while (!found && getdelim(&argument, &size, '\0', file) > 0)
+		found = strcmp(argument, word) == 0;
+	free(argument);
+	fclose(file);
+	return found;
+}
+
 char *
 ctl_control_groups(pid_t pid)
 {

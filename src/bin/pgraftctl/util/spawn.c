@@ -91,8 +91,7 @@ ctl_program(void)
 void
 ctl_pass_variable(CtlChild *child, const char *name, const char *value)
 {
-	if (child->n_variables == (int) lengthof(child->variables))
-		pg_fatal("too many environment variables");
+	child->variables = pg_realloc(child->variables, sizeof(char *) * (child->n_variables + 1));
 	child->variables[child->n_variables++] = psprintf("%s=%s", name, value);
 }
 

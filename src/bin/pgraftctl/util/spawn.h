@@ -88,7 +88,7 @@ typedef struct CtlChild
 	int			pipe;
 	int			service_file;	/* 0 = none */
 	int			n_variables;
-	char	   *variables[8];
+	char	  **variables;
 } CtlChild;
 
 /* Returns the path of a program of PostgreSQL, or only its name if PATH must find it. */
@@ -100,7 +100,7 @@ extern void ctl_use_programs(const char *directory);
 /* Returns the name under which the user can call pgraftctl, for commands that are printed. */
 extern const char *ctl_program(void);
 
-/* Adds an environment variable for a child that is not started yet. */
+/* Adds an environment variable for a child that is not started yet.  The last value of a name counts. */
 extern void ctl_pass_variable(CtlChild *child, const char *name, const char *value);
 
 /*
@@ -202,5 +202,8 @@ extern char *ctl_control_groups(pid_t pid);
 
 /* Returns whether the kernel knows the process by this name. */
 extern bool ctl_is_program(pid_t pid, const char *program);
+
+/* Returns whether this word is one of the arguments of the process. */
+extern bool ctl_has_argument(pid_t pid, const char *word);
 
 #endif							/* PGRAFTCTL_UTIL_SPAWN_H */
