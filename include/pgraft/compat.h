@@ -198,10 +198,12 @@ pgraft_wait_event(void)
 /* 17 copies logical slots to standbys.  The includer includes slot.h. */
 #if PG_VERSION_NUM >= 170000
 #define PGRAFT_SYNCS_SLOTS true
+#define pgraft_reader_of_copy(slot) 0
 #define pgraft_slot_is_synced(slot) ((slot)->data.synced != 0)
 #define pgraft_slot_fails_over(slot) ((slot)->data.failover != 0)
 #else
 #define PGRAFT_SYNCS_SLOTS false
+#define pgraft_reader_of_copy(slot) ((slot)->active_pid)
 #define pgraft_slot_is_synced(slot) false
 #define pgraft_slot_fails_over(slot) false
 #endif

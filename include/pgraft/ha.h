@@ -411,6 +411,8 @@ typedef struct PgraftHaShared
 	/* Logical slots on PostgreSQL 15 and 16 (slot_replay.c). */
 	pg_atomic_uint32 owns_slots;	/* boolean: consumers may read the former
 									 * copies; by "pgraft ha" */
+	pg_atomic_uint64 copy_limit;	/* bytes of WAL that a copy may retain; 0
+									 * = any (space.c) */
 	pg_atomic_uint32 missing_slot;	/* hashed name of a recorded slot without
 									 * a copy; 0 = none */
 

@@ -203,6 +203,9 @@ typedef struct PgraftHaMember
 /* The reason of an epoch begun by "pgraft_failover(target, true)".  It is in the log: do not change it. */
 #define PGRAFT_HA_LOSS_ACCEPTED "failover by an operator, loss accepted"
 
+/* The reason of an epoch begun by a restore.  It is in the log too. */
+#define PGRAFT_HA_RESTORED "restored to a point in time"
+
 typedef struct PgraftHaEpoch
 {
 	uint64		epoch;

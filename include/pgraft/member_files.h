@@ -19,6 +19,9 @@
 /* A member's replication slot has this name and its id.  All such names are ours. */
 #define PGRAFT_HA_SLOT_PREFIX "pgraft_node"
 
+/* The slot of a member that is being copied has this name and its id. */
+#define PGRAFT_HA_COPY_SLOT_PREFIX "pgraft_copy"
+
 /* On PostgreSQL 15 and 16: the physical slot that retains catalog rows for the copies of logical slots. */
 #define PGRAFT_CATALOG_SLOT "pgraft_catalog"
 

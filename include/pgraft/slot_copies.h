@@ -59,7 +59,7 @@ extern bool pgraft_slot_is_ready(const PgraftLogicalSlot *slot, const PgraftSlot
 /* Returns a digest of the names and sizes of the rewrite mappings in this range of WAL. */
 extern uint64 pgraft_digest_mappings(XLogRecPtr start, XLogRecPtr end);
 
-/* Returns whether another slot can be created. */
+/* Returns whether a slot is free that no member needs. */
 extern bool pgraft_has_free_slot(void);
 
 /*
@@ -68,8 +68,11 @@ extern bool pgraft_has_free_slot(void);
  */
 extern void pgraft_set_slot(const ReplicationSlotPersistentData *data, bool durably);
 
-/* Drops a logical slot, as soon as no other process uses it. */
+/* Drops a logical slot, and terminates its reader.  A failure is logged, and leaves the slot unusable. */
 extern void pgraft_drop_logical_slot(const PgraftLogicalSlot *slot);
+
+/* Clears the error in a PG_CATCH() block, and releases the locks and the slot. */
+extern void pgraft_recover_from_slot_error(MemoryContext context, bool logs);
 
 /*
  * Makes the slot PGRAFT_CATALOG_SLOT retain the catalog rows of these PgraftRecordedSlot.  With `exactly`

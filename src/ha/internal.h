@@ -429,8 +429,6 @@ extern void pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, Tim
 extern void pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local);
 
 /* ---- reservations.c ---- */
-#define PGRAFT_HA_COPY_SLOT_PREFIX "pgraft_copy"	/* followed by the id of
-													 * the member */
 /* Drops the slots of copies that no longer need them.  Called from pgraft_ha_watch_slots(). */
 extern void pgraft_ha_watch_reservations(PgraftHaDocument *document);
 

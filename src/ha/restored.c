@@ -191,7 +191,7 @@ fill_command(const RestoreRequest *request, PgraftHaCommand *command)
 		snprintf(reason, PGRAFT_HA_REASON_SIZE, "%s to PostgreSQL %.*s%s", request->upgraded ? "upgraded" : "went back",
 				 (int) strcspn(version, " "), version, request->discards ? ", loss accepted" : "");
 	else
-		strlcpy(reason, "restored to a point in time", PGRAFT_HA_REASON_SIZE);
+		strlcpy(reason, PGRAFT_HA_RESTORED, PGRAFT_HA_REASON_SIZE);
 }
 
 void

@@ -78,13 +78,7 @@ pgraft_ha_record_slots(bool at_once)
 	}
 	PG_CATCH();
 	{
-		MemoryContextSwitchTo(context);
-		if (!has_failed)
-			EmitErrorReport();
-		FlushErrorState();
-		LWLockReleaseAll();
-		if (MyReplicationSlot != NULL)
-			ReplicationSlotRelease();
+		pgraft_recover_from_slot_error(context, !has_failed);
 		has_failed = true;
 	}
 	PG_END_TRY();

@@ -64,6 +64,13 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 	if (!pgraft_ha_is_settled(document) || (polled_at != 0 && now - polled_at < POLL_MS))
 		return;
 	polled_at = now;
+
+	/*
+	 * a slot without a limit may fill the primary's disk, but its copies not
+	 * those of all others
+	 */
+	pg_atomic_write_u64(&pgraft_ha_shared->copy_limit,
+						max_slot_wal_keep_size_mb < 0 ? bound_for_slots() * MEGABYTE : 0);
 	present = pgraft_ha_get_auto(SETTING);
 	bound = present != NULL ? strtoul(present, NULL, 10) : 0;
 	wanted = pgraft_ha_is_set_manually(SETTING) ? 0 : bound_for_slots();

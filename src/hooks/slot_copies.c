@@ -30,6 +30,7 @@
 #include "access/xlog_internal.h"
 #include "common/hashfn.h"
 #include "storage/fd.h"
+#include "storage/procarray.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 
@@ -39,9 +40,11 @@
 #define SLOT_DIR "pg_replslot"
 #define MARKER_PATH SLOT_DIR "/%s/" PGRAFT_SLOT_MARKER
 #define MAPPING_DIR "pg_logical/mappings"
+#define READER_MS 1000			/* for a terminated session to exit */
 #define NAME_HASHES 9999991		/* seven digits in a report */
 
 static bool has_wal_at(XLogRecPtr lsn);
+static void end_reader(const char *name);
 static TransactionId older_xid(TransactionId a, TransactionId b);
 static const char *show_ready_slots(void);
 
@@ -167,16 +170,28 @@ pgraft_digest_mappings(XLogRecPtr start, XLogRecPtr end)
 	return digest;
 }
 
+/* The slots of the other members, of a clone, and this server's own with standby sites have precedence. */
 bool
 pgraft_has_free_slot(void)
 {
-	bool		found = false;
+	const PgraftHaDocument *document = &pgraft_ha_shared->document;
+	int			reserved = document->n_members + (pgraft_ha_has_standby_sites(document) ? 1 : 0);
+	int			unused = 0;
 
 	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
-	for (int i = 0; i < max_replication_slots && !found; i++)
-		found = !ReplicationSlotCtl->replication_slots[i].in_use;
+	for (int i = 0; i < max_replication_slots; i++)
+	{
+		const ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
+		const char *name = NameStr(slot->data.name);
+
+		if (!slot->in_use)
+			unused++;
+		else if (strstr(name, PGRAFT_HA_SLOT_PREFIX) == name ||
+				 strstr(name, PGRAFT_HA_COPY_SLOT_PREFIX) == name)
+			reserved--;
+	}
 	LWLockRelease(ReplicationSlotControlLock);
-	return found;
+	return unused > Max(reserved, 0);
 }
 
 /* The allocation lock keeps the slot from being dropped, as it does in a checkpoint. */
@@ -219,10 +234,49 @@ void
 pgraft_drop_logical_slot(const PgraftLogicalSlot *slot)
 {
 	ReplicationSlotPersistentData data = slot->data;
+	MemoryContext context = CurrentMemoryContext;
 
 	data.restart_lsn = InvalidXLogRecPtr;
 	pgraft_set_slot(&data, false);
-	ReplicationSlotDrop(NameStr(data.name), false);
+	end_reader(NameStr(data.name));
+	PG_TRY();
+	{
+		ReplicationSlotDrop(NameStr(data.name), true);
+	}
+	PG_CATCH();
+	{
+		pgraft_recover_from_slot_error(context, true);
+	}
+	PG_END_TRY();
+}
+
+/* Terminates the session that owns a slot, as one may after a caught error, and waits briefly. */
+static void
+end_reader(const char *name)
+{
+	for (int waited = 0; waited < READER_MS; waited++)
+	{
+		ReplicationSlot *slot = SearchNamedReplicationSlot(name, true);
+		pid_t		pid = slot != NULL ? pgraft_reader_of_copy(slot) : 0;
+
+		if (pid == 0)
+			return;
+		if (waited == 0 && BackendPidGetProc(pid) != NULL)
+			pgraft_ha_end_session(pid);
+		pg_usleep(1000);
+	}
+}
+
+void
+pgraft_recover_from_slot_error(MemoryContext context, bool logs)
+{
+	MemoryContextSwitchTo(context);
+	if (logs)
+		EmitErrorReport();
+	FlushErrorState();
+	LWLockReleaseAll();
+	if (MyReplicationSlot != NULL)
+		ReplicationSlotRelease();
 }
 
 bool

@@ -117,6 +117,7 @@ parse_entries(const xl_logical_message *message)
 static void
 replay_entries(const List *entries, XLogRecPtr lsn)
 {
+	uint64		limit = pg_atomic_read_u64(&pgraft_ha_shared->copy_limit);
 	uint32		missing = 0;
 	bool		retains;
 	ListCell   *cell;
@@ -127,12 +128,13 @@ replay_entries(const List *entries, XLogRecPtr lsn)
 	{
 		const Entry *entry = lfirst(cell);
 		const char *name = NameStr(entry->slot.data.name);
+		bool		is_too_old = limit != 0 && lsn - entry->slot.data.restart_lsn > limit;
 
-		if (retains && wal_level >= WAL_LEVEL_LOGICAL && attempt(entries, entry, lsn))
+		if (retains && !is_too_old && wal_level >= WAL_LEVEL_LOGICAL && attempt(entries, entry, lsn))
 			continue;
 
 		/* a copy of this version is still valid */
-		drop_copies(NIL, name, entry->slot.version - 1);
+		drop_copies(NIL, name, is_too_old ? lsn : entry->slot.version - 1);
 		missing = pgraft_hash_slot_name(name);
 	}
 	pg_atomic_write_u32(&pgraft_ha_shared->missing_slot, missing);
@@ -154,12 +156,7 @@ attempt(const List *entries, const Entry *entry, XLogRecPtr lsn)
 	}
 	PG_CATCH();
 	{
-		MemoryContextSwitchTo(context);
-		EmitErrorReport();
-		FlushErrorState();
-		LWLockReleaseAll();
-		if (MyReplicationSlot != NULL)
-			ReplicationSlotRelease();
+		pgraft_recover_from_slot_error(context, true);
 	}
 	PG_END_TRY();
 	return succeeded;
@@ -213,12 +210,17 @@ update_copy(const Entry *entry, XLogRecPtr lsn)
 		marker = pgraft_read_slot_marker(&slot->data);
 		action = pgraft_choose_copy_action(&marker, pgraft_slot_is_intact(slot, &marker),
 										   entry->slot.version, lsn);
-		if (action == PGRAFT_COPY_SKIP || (marker.kind == PGRAFT_SLOT_LOCAL && slot->is_active))
+		if (action == PGRAFT_COPY_SKIP)
 			return marker.kind != PGRAFT_SLOT_LOCAL;
 	}
-	else if (SearchNamedReplicationSlot(name, true) != NULL || !pgraft_has_free_slot())
+	if (slot != NULL && marker.kind == PGRAFT_SLOT_LOCAL)
+	{
+		pgraft_drop_logical_slot(slot);
+		slot = NULL;
+	}
+	if (slot == NULL && (SearchNamedReplicationSlot(name, true) != NULL || !pgraft_has_free_slot()))
 		return false;
-	else
+	if (slot == NULL)
 		create_copy(data);
 	is_complete = (marker.kind == PGRAFT_SLOT_ORIGINAL || marker.kind == PGRAFT_SLOT_COPY) && slot != NULL &&
 		(action == PGRAFT_COPY_CONFIRM || (slot->is_valid && slot->data.restart_lsn <= data->restart_lsn));

@@ -46,13 +46,14 @@ pgraft_slot_has_moved(const PgraftQuietWal *quiet, uint64 recorded, uint64 confi
 PgraftCopyAction
 pgraft_choose_copy_action(const PgraftSlotMarker *marker, bool is_intact, uint64 version, uint64 record_lsn)
 {
-	bool		is_local = marker->kind == PGRAFT_SLOT_LOCAL;
-
+	/* a local slot must not pass for the primary's after a promotion */
+	if (marker->kind == PGRAFT_SLOT_LOCAL)
+		return version != 0 && record_lsn >= marker->version ? PGRAFT_COPY_INSTALL : PGRAFT_COPY_SKIP;
 	if (version == 0)
-		return !is_local && record_lsn >= marker->version ? PGRAFT_COPY_DROP : PGRAFT_COPY_SKIP;
+		return record_lsn >= marker->version ? PGRAFT_COPY_DROP : PGRAFT_COPY_SKIP;
 	if (version > marker->version)
 		return PGRAFT_COPY_INSTALL;
-	if (version < marker->version || is_local)
+	if (version < marker->version)
 		return PGRAFT_COPY_SKIP;
 	return is_intact || marker->kind == PGRAFT_SLOT_ORIGINAL ? PGRAFT_COPY_CONFIRM : PGRAFT_COPY_INSTALL;
 }
@@ -69,23 +70,26 @@ pgraft_slot_fits_history(const PgraftHaDocument *document, const PgraftSlotMarke
 	for (i = document->n_history - 1; i >= 0; i--)
 	{
 		const PgraftHaEpoch *entry = &document->history[i];
-		bool		stayed = marker->kind == PGRAFT_SLOT_ORIGINAL && entry->new_primary == entry->old_primary;
+		bool		stayed = marker->kind == PGRAFT_SLOT_ORIGINAL &&
+			(entry->new_primary == entry->old_primary || entry->cause == PGRAFT_HA_CAUSE_FIRST);
 
 		/* the cluster followed a source, whose consumers it knows nothing of */
 		if (entry->promoted && entry->new_primary == 0)
 			return false;
 		if (entry->promoted && entry->fork_lsn < marker->version)
 			break;
-		if (may_have_lost_commits(entry) && !stayed)
+		if (strcmp(entry->reason, PGRAFT_HA_RESTORED) == 0 || (may_have_lost_commits(entry) && !stayed))
 			return false;
 	}
 	return true;
 }
 
+/* A cluster may begin with a backup.  Several reasons end like PGRAFT_HA_LOSS_ACCEPTED. */
 static bool
 may_have_lost_commits(const PgraftHaEpoch *entry)
 {
-	return entry->lagged || entry->is_takeover || strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) == 0;
+	return entry->lagged || entry->is_takeover || entry->cause == PGRAFT_HA_CAUSE_FIRST ||
+		strstr(entry->reason, "loss accepted") != NULL;
 }
 
 bool

@@ -64,6 +64,7 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u32(&pgraft_ha_shared->local_version, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->lag_version, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->owns_slots, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->copy_limit, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->missing_slot, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->source_worker, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->source_version, 0);

@@ -20,7 +20,7 @@ my $archive = "$directory/archive";
 mkdir($archive) or die "could not make \"$archive\": $!";
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf",
-	"archive_mode = on\narchive_command = 'cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
+	"wal_level = logical\narchive_mode = on\narchive_command = 'cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
 $cluster->wait_primary;
 for my $id (2, 3)
@@ -57,6 +57,13 @@ like(slurp_file("$data{1}/postgresql.conf"), qr/^recovery_target_name = 'misspel
 restore_member('second');
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/ends at recovery_target_name = 'second'.*is the primary, with the restored data/s, 'restore while the other members work');
 everywhere('second');
+SKIP:
+{
+	skip('pgraft copies logical slots only before PostgreSQL 17', 2) if $cluster->query(1, 'SHOW server_version_num') >= 170000;
+	is($cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'second'"), 0, 'a restore keeps no logical slot');
+	like(slurp_file($cluster->node(1)->logfile) . $cluster->said(1), qr/dropped the logical replication slot "second".*\n.*may have received commits/,
+		'the restored primary logs why it dropped the copy that its archive brought');
+}
 ok(!-e "$data{1}.pgraft/restored", 'the restore request is removed when the restore is complete');
 before_the_roles();
 $cluster->stop_run(2, 'TERM');
@@ -98,6 +105,11 @@ sub drop_table
 
 	$cluster->query(1, "CREATE TABLE $table AS SELECT 1 AS n");
 	system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{1}, '-D', "$directory/$table", '-c', 'fast', '-X', 'none', '--no-sync');
+	if ($table eq 'second' && $cluster->query(1, 'SHOW server_version_num') < 170000)
+	{
+		$cluster->query(1, "SELECT pg_create_logical_replication_slot('second', 'pgoutput')");
+		$cluster->wait_until('the slot is in the WAL', sub { $cluster->ask(2, 'SHOW pgraft.ready_slots') });
+	}
 	$cluster->query(1, "SELECT pg_create_restore_point('$table')");
 	$cluster->query(1, "DROP TABLE $table");
 	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal())');

@@ -3,6 +3,7 @@
 # On PostgreSQL 15 and 16, standbys have copies of the primary's logical slots.  The copies follow what
 # is done to the slots, and nobody reads them.  They hold back no vacuum, cause no WAL in an idle cluster,
 # and fill no disk.  A keepalive message names only WAL that the standbys have.
+# Runs alone: it measures how soon a slot is ready.
 # Takes 25 s.
 
 use strict;
@@ -68,7 +69,8 @@ sub new_slot
 	$cluster->wait_replayed(2);
 	like(($cluster->try_query(2, "SELECT pg_replication_slot_advance('cdc', pg_last_wal_replay_lsn())"))[2],
 		qr/cannot use replication slot "cdc" on a server that is not the primary/, 'a copy cannot be advanced');
-	like(($cluster->try_query(2, "SELECT pg_logical_slot_get_changes('cdc', NULL, NULL)"))[2], qr/not the primary|while in recovery/, 'a copy cannot be read');
+	like(($cluster->try_query(2, "SELECT pg_logical_slot_get_changes('cdc', NULL, NULL)"))[2], $major >= 16 ? qr/not the primary/ : qr/while in recovery/,
+		'a copy cannot be read');
 
 	$cluster->query(1, "SELECT pg_logical_emit_message(true, 'pgraft slots 1', '')");
 	$cluster->wait_replayed(2);
@@ -80,6 +82,14 @@ sub changed_slots
 {
 	create("'other', 'pgoutput'");
 	copies_agree('a second slot is copied');
+	my $holder = $cluster->session(2);
+	$holder->say(q{DO $$ BEGIN PERFORM pg_replication_slot_advance('other', pg_last_wal_replay_lsn()); EXCEPTION WHEN OTHERS THEN NULL; END $$});
+	$cluster->eventually_is(2, "SELECT active FROM pg_replication_slots WHERE slot_name = 'other'", 't', 'a session that catches the error keeps a copy');
+	$cluster->query(1, "SELECT pg_drop_replication_slot('other')");
+	copies_agree('a copy is dropped although a session has it');
+	$holder->end;
+	create("'other', 'pgoutput'");
+	copies_agree('the second slot is copied again');
 	$cluster->query(1, "SELECT pg_drop_replication_slot('other'); SELECT pg_create_logical_replication_slot('other', 'test_decoding', twophase => true)");
 	copies_agree('a slot that is created again replaces its copy');
 	$cluster->query(1, "CHECKPOINT; SELECT pg_replication_slot_advance('other', pg_current_wal_lsn())") for 1, 2;
@@ -94,6 +104,7 @@ sub changed_slots
 	$cluster->start_node(2);
 	$cluster->wait_stable;
 	copies_agree('the copies are the same after a crash');
+	is(join(',', sort split /,/, $cluster->query(2, 'SHOW pgraft.ready_slots')), 'cdc,shop', 'the copies are ready after a crash');
 	$cluster->query(1, 'DROP DATABASE shop');
 	copies_agree('a copy goes with its database');
 	return;

@@ -48,8 +48,8 @@ test_replay(void)
 	is_u64(pgraft_choose_copy_action(&copy, true, 0, 500), PGRAFT_COPY_DROP, "a later record without the slot drops it");
 	is_u64(pgraft_choose_copy_action(&original, true, 0, 499), PGRAFT_COPY_SKIP, "an earlier record drops no slot");
 	is_u64(pgraft_choose_copy_action(&local, true, 0, 700), PGRAFT_COPY_SKIP, "no record drops a local slot");
-	is_u64(pgraft_choose_copy_action(&local, true, 500, 700), PGRAFT_COPY_SKIP, "a local slot of the same age stays");
-	is_u64(pgraft_choose_copy_action(&local, true, 600, 700), PGRAFT_COPY_INSTALL, "an older local slot gives up its name");
+	is_u64(pgraft_choose_copy_action(&local, true, 400, 450), PGRAFT_COPY_SKIP, "an earlier record spares a local slot");
+	is_u64(pgraft_choose_copy_action(&local, true, 400, 700), PGRAFT_COPY_INSTALL, "a later record replaces a local slot");
 }
 
 /* Member 1 recorded the slots after a lossy promotion.  Returns the epoch in which member 2 follows it. */
@@ -81,7 +81,12 @@ test_history(void)
 	ok(!pgraft_slot_fits_history(&document, &copy), "an accepted loss drops the copies");
 	entry->new_primary = 1;
 	ok(pgraft_slot_fits_history(&document, &original), "a primary that stays keeps its own slots");
-	ok(!pgraft_slot_fits_history(&document, &copy), "a primary that was restored drops the copies from its archive");
+	strcpy(entry->reason, PGRAFT_HA_RESTORED);
+	ok(!pgraft_slot_fits_history(&document, &copy), "a restore drops the copies that the archive has brought");
+	ok(!pgraft_slot_fits_history(&document, &original), "a restore drops the slots of a file system snapshot");
+	fail_over()->cause = PGRAFT_HA_CAUSE_FIRST;
+	ok(!pgraft_slot_fits_history(&document, &copy), "a new cluster drops the copies in its data");
+	ok(pgraft_slot_fits_history(&document, &original), "a new cluster keeps the slots of its first primary");
 	(void) fail_over();
 	document.history[0].new_primary = 0;
 	ok(!pgraft_slot_fits_history(&document, &copy), "a standby cluster keeps no slot of its source");
