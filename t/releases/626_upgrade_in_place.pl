@@ -167,6 +167,8 @@ sub finish_kept_member
 {
 	my $inode = (stat file_of(3, 'pgbench_accounts'))[1];
 
+	refused([ 'start', '-D', $old_data{1} ], 1, qr/has replaced the server.*start -D \S+-$new_major"/s, 'start of the old directory');
+	like((pgraftctl('stop', '-D', $old_data{1}))[2], qr/keeps running in/, 'stop of the old directory says that the member runs elsewhere');
 	refused([ 'upgrade', '--back', '--yes', '-D', $data{3} ], 1, qr/clients have written.*--allow-data-loss/s, 'upgrade --back after a write');
 	local $ENV{PGPASSFILE} = "$data{1}.superuser.pgpass";
 	like((pgraftctl('check', '-h', '127.0.0.1', '-p', $port{1}, '--format', 'csv'))[1], qr/\A.*\n.*Complete the major upgrade.*\n\z/,

@@ -164,6 +164,12 @@ start_unmanaged(const CtlOptions *options)
 	ctl_exit_unless(ctl_require_data(directory));
 	if (is_disabled(directory) || !ctl_lock_supervisor(directory) || !ctl_read_upgrade(directory, &upgrade))
 		return CTL_FAILED;
+	if (upgrade.state == CTL_UPGRADE_DONE)
+	{
+		pg_log_error("an upgrade has replaced the server in \"%s\"", directory);
+		pg_log_error_hint("Run \"%s/pgraftctl start -D %s\".", upgrade.bindir, ctl_shell_word(upgrade.new_directory));
+		return CTL_FAILED;
+	}
 	if (upgrade.exists && upgrade.state != CTL_UPGRADE_NONE)
 	{
 		pg_log_error("an upgrade of the server in \"%s\" has begun, or has replaced it", directory);
@@ -247,9 +253,13 @@ static int
 stop_unmanaged(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
+	CtlUpgrade	upgrade;
 
 	if (!ctl_has_data(directory))
 		pg_fatal("\"%s\" is not a data directory", directory);
+	if (ctl_read_upgrade(directory, &upgrade) && upgrade.state == CTL_UPGRADE_DONE &&
+		ctl_server_is_running(upgrade.new_directory))
+		pg_log_warning("this member was upgraded, and keeps running in \"%s\"", upgrade.new_directory);
 	ctl_exit_unless(ctl_lock_supervisor(directory));
 	(void) setenv("PGCTLTIMEOUT", psprintf("%d", options->timeout_seconds), 1);
 	if (ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK)
