@@ -45,8 +45,6 @@ static uint64 name_part(const CtlKit *kit, int part);
 static PGresult *read_chunk(PGconn *primary, const char *path, int64 offset, int64 length);
 static PGresult *list_wal(PGconn *primary, const CtlKit *kit);
 static bool fetch_file(PGconn *primary, const char *data, const char *path, int64 limit, off_t size);
-static bool flush_database(const char *data);
-static bool flush_file_system(const char *directory);
 
 bool
 ctl_can_convert(const CtlUpgrade *upgrade, PGconn *own, CtlSource *source, CtlKit *kit)
@@ -106,7 +104,7 @@ ctl_convert_standby(const CtlUpgrade *upgrade, const CtlSource *source, const Ct
 			fetch_file(source->connection, data, path, strtoi64(PQgetvalue(wal, i, 1), NULL, 10),
 					   kit->segment_size);
 	}
-	return done && ctl_write_auto(data) && flush_database(data) &&
+	return done && ctl_write_auto(data) && ctl_flush_new_database(upgrade) &&
 		(ctl_confirm_primary(source) || ctl_cannot_convert("the primary has changed"));
 }
 
@@ -195,29 +193,4 @@ fetch_file(PGconn *primary, const char *data, const char *path, int64 limit, off
 		PQclear(chunk);
 	}
 	return ((fd < 0 || close(fd) == 0) && is_written) || ctl_cannot_convert("could not write file \"%s\": %m", target);
-}
-
-/* Flushes the new database.  One call for each file system is much faster than one for each file. */
-static bool
-flush_database(const char *data)
-{
-	char	  **spaces = ctl_list_directory(ctl_paths(data)->tablespaces);
-	bool		done = flush_file_system(data) && flush_file_system(ctl_paths(data)->wal);
-
-	for (char **name = spaces; *name != NULL && done; name++)
-		done = flush_file_system(psprintf("%s/%s", ctl_paths(data)->tablespaces, *name));
-	ctl_free_list(spaces);
-	return done;
-}
-
-/* Flushes the file system of a directory.  Returns false after a message. */
-static bool
-flush_file_system(const char *directory)
-{
-	int			fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	bool		done = (fd >= 0 && syncfs(fd) == 0) || ctl_cannot_convert("could not flush \"%s\": %m", directory);
-
-	if (fd >= 0)
-		close(fd);
-	return done;
 }

@@ -20,6 +20,7 @@
  */
 #include "pgraftctl.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -39,6 +40,7 @@ static bool make_new_database(const CtlUpgrade *upgrade, PGconn *connection);
 static bool check_new_programs(const CtlUpgrade *upgrade);
 static bool link_tablespaces(const char *from, const char *to);
 static char *needed_settings(const CtlUpgrade *upgrade, PGconn *connection);
+static bool flush_file_system(const char *directory);
 static void keep_reports(const CtlUpgrade *upgrade);
 
 bool
@@ -127,7 +129,7 @@ make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 	argv[n++] = ctl_program_of(upgrade->bindir, "initdb");
 	argv[n++] = "-D";
 	argv[n++] = data;
-	argv[n++] = "--no-sync";	/* pg_upgrade does that */
+	argv[n++] = "--no-sync";	/* it is flushed after pg_upgrade */
 	argv[n++] = "--auth=trust";
 	if (upgrade->new_wal != NULL)
 		argv[n++] = psprintf("--waldir=%s", upgrade->new_wal);
@@ -256,13 +258,38 @@ ctl_run_pg_upgrade(const CtlUpgrade *upgrade, bool check)
 	argv[n++] = psprintf("--jobs=%ld", Max(sysconf(_SC_NPROCESSORS_ONLN), 1));
 	if (strcmp(upgrade->mode, "copy") != 0)
 		argv[n++] = psprintf("--%s", upgrade->mode);
-	if (check)
-		argv[n++] = "--check";
+	argv[n++] = check ? "--check" : "--no-sync";
 	argv[n] = NULL;
 	if (ctl_run_quietly(argv) == 0)
-		return true;
+		return check || ctl_flush_new_database(upgrade);
 	keep_reports(upgrade);
 	return false;
+}
+
+/* One call for each file system is much faster than pg_upgrade's one for each file. */
+bool
+ctl_flush_new_database(const CtlUpgrade *upgrade)
+{
+	const CtlPaths *paths = ctl_paths(psprintf("%s/data", upgrade->work));
+	char	  **spaces = ctl_list_directory(paths->tablespaces);
+	bool		done = flush_file_system(paths->directory) && flush_file_system(paths->wal);
+
+	for (char **name = spaces; *name != NULL && done; name++)
+		done = flush_file_system(psprintf("%s/%s", paths->tablespaces, *name));
+	ctl_free_list(spaces);
+	return done;
+}
+
+/* Flushes the file system of a directory.  Returns false after an error message. */
+static bool
+flush_file_system(const char *directory)
+{
+	int			fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	bool		done = (fd >= 0 && syncfs(fd) == 0) || ctl_fail("could not flush \"%s\": %m", directory);
+
+	if (fd >= 0)
+		close(fd);
+	return done;
 }
 
 /* The output names files that say more. */

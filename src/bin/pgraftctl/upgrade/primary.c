@@ -95,8 +95,8 @@ check(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connection, int64 
 	if (!options->no_dry_run && !ctl_try_schema(options, upgrade, connection, &schema_ms))
 		return false;
 
-	/* freezing the catalogs and ANALYZE take about half as long as the schema */
-	*pause_ms = options->no_dry_run ? 0 : *pause_ms + schema_ms * 3 / 2;
+	/* ANALYZE also takes longer with more tables */
+	*pause_ms = options->no_dry_run ? 0 : *pause_ms + schema_ms * 5 / 4;
 	if (*pause_ms != 0 && strcmp(upgrade->mode, "copy") == 0)
 		*pause_ms += (int64) (ctl_data_megabytes(connection) * 1000 / COPIED_MB_PER_S);
 	printf("\nAll checks passed.\n");
