@@ -24,6 +24,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/slot_policy.h"
+
 #include "provision/provision.h"
 #include "repair/repair.h"
 #include "server/server.h"
@@ -37,6 +39,7 @@ static void leave_as_standby(const CtlOptions *options, const CtlPast *past, con
 static void keep_supervisor_away(const char *data_directory);
 static PGconn *connect_to_primary(const CtlOptions *options);
 static void continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows);
+static bool remove_slot_copies(const char *data_directory);
 static bool promote_apart(const CtlOptions *options);
 static bool detach_subscriptions(PGconn *connection, const char *endpoint);
 static bool wait_until_ready(const CtlOptions *options);
@@ -229,7 +232,8 @@ continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 	ctl_exit_unless(!follows || ctl_keep_stopped(directory));
 	if (ctl_was_member(directory) && ctl_server_is_running(directory))
 		ctl_exit_unless(ctl_stop_server(directory) == CTL_OK);
-	ctl_exit_unless(ctl_make_plain(directory, record, follows));
+	ctl_exit_unless((!follows || remove_slot_copies(directory)) &&
+					ctl_make_plain(directory, record, follows));
 	if (follows)
 		ctl_exit_unless(promote_apart(options));
 	else if (!ctl_server_is_running(directory))
@@ -242,6 +246,29 @@ continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 	ctl_exit_unless((!follows || ctl_stop_server(directory) == CTL_OK) && detached &&
 					ctl_remove_record(record));
 	report(options, ctl_manager_command(directory, unit, "start"), follows);
+}
+
+/*
+ * Removes a stopped standby's copies of the primary's logical slots.  They would retain WAL and catalog rows
+ * forever.  Returns false after an error message.
+ */
+static bool
+remove_slot_copies(const char *data_directory)
+{
+	char	  **names = ctl_list_directory(ctl_paths(data_directory)->slots);
+	bool		done = true;
+
+	for (char **name = names; *name != NULL && done; name++)
+	{
+		char	   *slot = psprintf("%s/%s", ctl_paths(data_directory)->slots, *name);
+		char		kind = ctl_read_or_empty(psprintf("%s/" PGRAFT_SLOT_MARKER, slot))[0];
+
+		/* the server removes a directory with this ending when it starts */
+		if (kind != '\0' && kind != PGRAFT_SLOT_LOCAL && strchr(*name, '.') == NULL)
+			done = ctl_move_tree(slot, psprintf("%s.tmp", slot));
+	}
+	ctl_free_list(names);
+	return done;
 }
 
 /* Reachable through its socket only, and without an effect on the cluster's archive and subscriptions. */
