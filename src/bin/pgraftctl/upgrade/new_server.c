@@ -129,6 +129,7 @@ record_success(CtlUpgrade *upgrade, const char *role)
 {
 	if (!ctl_record_upgrade(upgrade, CTL_UPGRADE_DONE))
 		return false;
+	ctl_dismiss_watchdog();
 	ctl_remove_old_state_files(upgrade);
 	printf("Done.  This server runs PostgreSQL %s, with its data in \"%s\", and %s.\n", upgrade->major, upgrade->new_directory, role);
 	if (upgrade->old_unit[0] != '\0' && upgrade->unit[0] == '\0')

@@ -114,6 +114,8 @@ ctl_dismiss_watchdog(void)
 {
 	if (watchdog >= 0 && write(watchdog, "\n", 1) != 1)
 		pg_log_warning("could not dismiss the watchdog of the upgrade: %m");
+	watchdog = -1;
+	(void) signal(SIGINT, SIG_DFL);
 }
 
 /*

@@ -56,7 +56,7 @@ extern void ctl_lock_upgrade(const char *data_directory, int seconds);
 /* Starts the watchdog, and writes the journal.  Returns false after an error message. */
 extern bool ctl_begin_upgrade(const CtlOptions *options, CtlUpgrade *upgrade);
 
-/* Tells the watchdog, if there is one, that the command has come to its end. */
+/* Tells the watchdog, if there is one, that nothing is left for it to do. */
 extern void ctl_dismiss_watchdog(void);
 
 /* Stops the server once its proxies and poolers hold their clients.  Returns false after an error message. */
