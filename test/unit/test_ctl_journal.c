@@ -213,7 +213,7 @@ test_damage(void)
 		{JOIN, OPTIONS_37AEA99 "\n\nunfinished\nkeeps the", "line 4: expected"},
 		{ADOPT, ABOUT("ye"), "line 5: \"finished\" has the invalid value"},
 		{ADOPT, ABOUT("no") "finished yes\n", "line 6: \"finished\" appears twice"},
-		{NOTE, UPGRADE("4"), "line 1: \"state\" has the invalid value"},
+		{NOTE, UPGRADE("6"), "line 1: \"state\" has the invalid value"},
 		{NOTE, UPGRADE(""), "line 1: \"state\" has the invalid value"},
 		{NOTE, "state 1\nfollows no\n", "\"paused\" is missing"},
 		{NOTE, UPGRADE("1") "colour red\n", "line 17: \"colour\" is unknown"},
