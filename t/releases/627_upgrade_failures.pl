@@ -37,7 +37,9 @@ sub old_version_serves
 		"the old server runs, and the cluster is not paused $name");
 	$cluster->wait_stable(primary => 1);
 	is($cluster->query(1, 'INSERT INTO kept VALUES (1) RETURNING (SELECT count(*) FROM kept)'), $rows++, "it has all rows, and writes $name");
-	is(join(' ', glob("$new_data{1}*")), '', "nothing of the new server is left $name");
+
+	# the log of a server that was started stays, since it may say what went wrong
+	is(join(' ', grep { $_ ne "$new_data{1}.log" } glob("$new_data{1}*")), '', "nothing else of the new server is left $name");
 	return;
 }
 
@@ -80,6 +82,7 @@ sub killed_at_each_step
 			sub { slurp_file("/proc/$command->{pid}/stat") =~ /\) Z/ || slurp_file($command->{log}) =~ /Starting PostgreSQL/ }, 180);
 		my (undef, $said) = finish_job($command, 'KILL');
 
+		unlike($said, qr/pgraftctl: error/, "earlier kills do not hinder the upgrade up to step $step") or die $said;
 		append_to_file("$directory/last step", '') if $said =~ /Starting PostgreSQL/;
 
 		# an early kill leaves only the work directory, which the next call replaces

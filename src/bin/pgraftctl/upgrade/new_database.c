@@ -56,10 +56,21 @@ ctl_prepare_work(const CtlUpgrade *upgrade, PGconn *connection)
 static bool
 make_work(const CtlUpgrade *upgrade)
 {
+	char	   *mark = psprintf("%s/" WORK_MARK, upgrade->work);
+	int			fd;
+
 	(void) ctl_remove_work(upgrade);
-	if (mkdir(upgrade->work, S_IRWXU) == 0)
-		return ctl_write_file(psprintf("%s/" WORK_MARK, upgrade->work), "", 0600);
-	return ctl_fail("could not create directory \"%s\": %m", upgrade->work);
+	if (mkdir(upgrade->work, S_IRWXU) != 0)
+		return ctl_fail("could not create directory \"%s\": %m", upgrade->work);
+
+	/*
+	 * no temporary file: after a kill, the directory has to be either empty
+	 * or marked
+	 */
+	fd = open(mark, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0 || close(fd) != 0)
+		return ctl_fail("could not create file \"%s\": %m", mark);
+	return true;
 }
 
 /* The marker file is removed last, so that this can be repeated. */

@@ -240,8 +240,8 @@ ctl_switch_back(CtlUpgrade *upgrade)
 		!put_start_options_back(upgrade) || !ctl_remove_new_tablespaces(upgrade))
 		return false;
 	for (size_t i = 0; i < lengthof(ctl_password_files); i++)
-		(void) unlink(psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]));
-	(void) ctl_remove_join_journal(upgrade->new_directory);
+		ctl_discard_file(psprintf("%s.%s", upgrade->new_directory, ctl_password_files[i]));
+	ctl_discard_file(pgraft_own_path(upgrade->new_directory, "join"));
 	(void) ctl_remove_tree(ctl_record_directory(upgrade->new_directory));
 	if (upgrade->new_configuration[0] != '\0')
 		(void) ctl_remove_tree(upgrade->new_configuration);

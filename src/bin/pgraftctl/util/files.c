@@ -140,6 +140,13 @@ ctl_remove_file(const char *path)
 	return ctl_fail("could not remove file \"%s\": %m", path);
 }
 
+void
+ctl_discard_file(const char *path)
+{
+	(void) unlink(psprintf("%s" TEMPORARY, path));
+	(void) ctl_remove_file(path);
+}
+
 int
 ctl_file_mode(const char *path)
 {

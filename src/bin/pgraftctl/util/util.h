@@ -118,6 +118,9 @@ extern bool ctl_replace_file(const char *path, const char *contents);
 /* Removes a file durably, if it exists.  Returns false after an error message. */
 extern bool ctl_remove_file(const char *path);
 
+/* Removes a file, and the temporary file that a killed writer of it has left. */
+extern void ctl_discard_file(const char *path);
+
 /* Returns the permissions of a file, or 0600 if it does not exist. */
 extern int	ctl_file_mode(const char *path);
 
