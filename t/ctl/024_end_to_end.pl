@@ -59,7 +59,8 @@ my $connect = 'dbname host pg-port port username pgdata cluster';
 my %option = (
 	init => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates server-certificate username timeout password-file networks members no-start'
 	  . ' encoding locale locale-provider icu-locale data-checksums no-data-checksums site source with',
-	adopt => 'pgdata cluster node-id name address port pg-address cluster-id certificates server-certificate username timeout yes check undo',
+	adopt => 'pgdata cluster node-id name address port pg-address cluster-id certificates server-certificate username timeout yes check undo '
+	  . 'prepare keep finish back allow-data-loss',
 	leave => 'pgdata cluster from host port dbname username timeout yes drop-extension',
 	restore => 'pgdata cluster timeout yes',
 	join => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates server-certificate from host username dbname with role timeout cluster password-file site',
@@ -92,7 +93,8 @@ my %option = (
 	lock => "$connect ttl holder no-wait timeout once-per conflict-exit-code",
 	rejoin => 'pgdata cluster from host port username dbname timeout no-start yes force',
 	run => 'pgdata cluster from host username dbname timeout node-id name address port pg-address pg-port socket-directory cluster-id certificates password-file role site',
-	upgrade => 'pgdata cluster to new-data transfer no-trial username timeout yes check undo',
+	upgrade => 'pgdata cluster to new-data transfer no-trial username timeout yes check undo '
+	  . 'prepare keep finish back allow-data-loss',
 	check => "$connect format json",
 	config => $connect,
 	hba => $connect,
