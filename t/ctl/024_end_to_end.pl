@@ -59,8 +59,7 @@ my $connect = 'dbname host pg-port port username pgdata cluster';
 my %option = (
 	init => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates server-certificate username timeout password-file networks members no-start'
 	  . ' encoding locale locale-provider icu-locale data-checksums no-data-checksums site source with',
-	adopt => 'pgdata cluster node-id name address port pg-address cluster-id certificates server-certificate username timeout yes check undo '
-	  . 'prepare keep finish back allow-data-loss',
+	adopt => 'pgdata cluster node-id name address port pg-address cluster-id certificates server-certificate username timeout yes check undo',
 	leave => 'pgdata cluster from host port dbname username timeout yes drop-extension',
 	restore => 'pgdata cluster timeout yes',
 	join => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates server-certificate from host username dbname with role timeout cluster password-file site',
