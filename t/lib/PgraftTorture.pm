@@ -180,7 +180,8 @@ sub run_segments
 
 		$self->{segment}++;
 		$self->start_clients;
-		do { $self->one_round } while (time() < $segment_end);
+		PgraftWorkload::await_copies($self) if $self->{has_orphan};
+		do { $self->one_round } while (time() < $segment_end && !$self->{has_orphan});
 		$self->judge;
 	}
 	PgraftTortureChecks::check_everything_again($self);

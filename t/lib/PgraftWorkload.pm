@@ -224,14 +224,17 @@ sub start_followers
 }
 
 # Waits until all members have ready copies of the followers' slots.  On a clone that needs a later
-# restart position, which a checkpoint provides.
+# restart position, which a checkpoint provides.  An orphaned prepared transaction holds that position back
+# until the next comparison resolves it, so then this sets has_orphan instead.
 sub await_copies
 {
 	my ($lab) = @_;
 	my $ready = "SELECT count(*) FROM unnest(string_to_array(current_setting('pgraft.ready_slots'), ',')) s WHERE s IN ('subscriber', 'recvlogical')";
 	my $exist = "SELECT count(*) FROM pg_replication_slots WHERE slot_name IN ('subscriber', 'recvlogical')";
+	my $orphans = "SELECT count(*) FROM pg_prepared_xacts WHERE prepared < now() - interval '20 s'";
 	my $prodded = time();
 
+	$lab->{has_orphan} = 0;
 	return if !$lab->{followers};
 	$lab->wait_until(
 		'all members have ready copies of the logical slots',
@@ -240,6 +243,7 @@ sub await_copies
 			my $slots = $lab->ask($primary, $exist) // return 0;
 
 			return 1 if !grep { ($lab->ask($_, $ready) // -1) != $slots } $lab->ids;
+			return $lab->{has_orphan} = 1 if $lab->ask($primary, $orphans);
 			($prodded) = (time(), $lab->ask($primary, 'CHECKPOINT')) if time() > $prodded + 2;
 			return 0;
 		});
