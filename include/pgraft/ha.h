@@ -33,6 +33,7 @@
 #include "pgraft/ha_document.h"
 #include "pgraft/lag.h"
 #include "pgraft/member_files.h"
+#include "pgraft/net.h"
 #include "pgraft/relay_policy.h"
 #include "pgraft/role_policy.h"
 #include "pgraft/task.h"
@@ -425,6 +426,11 @@ typedef struct PgraftHaShared
 	PgraftPositionReports position_reports;
 	pg_atomic_uint32 lag_version;	/* for pgraft_read_block() */
 	PgraftLagTable lag;			/* written by the consensus worker */
+
+	/* upstream_address.c: protected by upstream_lock */
+	pid_t		connecting_receiver;	/* the last walreceiver to connect */
+	char		upstream_address[PGRAFT_NUMERIC_ADDRESS_SIZE];	/* as the consensus
+																 * worker knew it then */
 } PgraftHaShared;
 
 extern PgraftHaShared *pgraft_ha_shared;	/* NULL: not in HA mode */

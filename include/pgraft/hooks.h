@@ -274,12 +274,23 @@ extern void pgraft_ha_install_seal(void);
 extern void pgraft_ha_install_conninfo(void);
 
 /*
- * Returns the administrator's connection string with its host and port replaced.  The
+ * Returns the administrator's connection string with its host, address and port replaced.  The
  * walreceiver also passes `name`, which adds its application name and its member's secret.
  * Raises ERROR if the string is invalid.
  */
-extern char *pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
-										 const char *name);
+extern char *pgraft_ha_complete_conninfo(const char *conninfo, const char *host, const char *address,
+										 uint32 port, const char *name);
+
+/* ---- upstream_address.c ---- */
+
+/* Returns the numeric address to use for the upstream server's host, or "" if libpq is to look it up. */
+extern char *pgraft_ha_choose_upstream_address(const char *host);
+
+/*
+ * Returns whether the consensus worker has found this host at a new address since that walreceiver began to
+ * connect.  0 stands for the last one that did.
+ */
+extern bool pgraft_ha_upstream_has_moved(const char *host, pid_t receiver);
 
 /* ---- damage_file.c ---- */
 /* Removes the damage file, and installs the log hook that writes it. */

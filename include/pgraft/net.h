@@ -34,6 +34,9 @@
 #include "pgraft/raft.h"
 #include "pgraft/wire.h"
 
+#define PGRAFT_NUMERIC_ADDRESS_SIZE 64	/* as text, without a port */
+#define PGRAFT_HINTS_BYTES 4096
+
 typedef struct PgraftNet PgraftNet;
 
 typedef enum PgraftNetLogLevel
@@ -184,7 +187,7 @@ extern void pgraft_net_set_self(PgraftNet *net, const PgraftNetSelf *self);
 /*
  * Checks, for the hello callback, whether a member's handshake comes from a duplicate.  Returns
  * PGRAFT_HELLO_DUPLICATE if another process is that member, and otherwise PGRAFT_HELLO_OK, even while
- * that is still being determined.
+ * that is still being determined.  Returns PGRAFT_HELLO_BUSY if that process was found only by a hint.
  */
 extern PgraftHelloStatus pgraft_net_find_duplicate(PgraftNet *net, const PgraftFrameHeader *header,
 												   const PgraftHello *hello);
@@ -236,6 +239,10 @@ typedef struct PgraftNetPeerStats
 	char		tls_version[16];	/* "" = no TLS */
 	char		tls_cipher[64];
 	char		last_error[128];
+
+	/* where a peer with a host name is connected; "" = it is not */
+	char		address[PGRAFT_NUMERIC_ADDRESS_SIZE];
+	bool		is_hinted;		/* the resolver does not give that address */
 } PgraftNetPeerStats;
 
 /* Copies the statistics of up to `max` peers, and returns their number. */
@@ -250,6 +257,23 @@ typedef struct PgraftNetStats
 
 /* Copies the listener's counters. */
 extern void pgraft_net_stats(PgraftNet *net, PgraftNetStats *stats);
+
+/* ---- hint.c ---- */
+
+/*
+ * Writes the address hints for a connected peer, and returns their length, at most PGRAFT_HINTS_BYTES.
+ * Each hint is a host name and a numeric address, both ended by NUL.
+ */
+extern size_t pgraft_net_write_hints(PgraftNet *net, raft_id to, char *buffer);
+
+/* Takes the hints that a peer has sent, and ignores malformed ones.  Callbacks may call it. */
+extern void pgraft_net_take_hints(PgraftNet *net, raft_id from, const char *hints, size_t length);
+
+/*
+ * Returns the numeric address at which a peer with this host name is connected, if the resolver does not
+ * give that address.  Otherwise returns NULL.  The result is valid until the next poll.
+ */
+extern const char *pgraft_net_hinted_address(PgraftNet *net, raft_id id, const char *host);
 
 /* ---- revocation.c ---- */
 

@@ -59,6 +59,8 @@ typedef struct PgraftStatus
 	int			store_loaded;	/* boolean: the key-value store may be read */
 	int			num_nodes;		/* members of the current configuration */
 	int			num_voters;
+	bool		reaches_majority;	/* it is connected to a majority of the
+									 * voters, even without a leader */
 	uint64		config_index;
 	TimestampTz started_at;		/* of the worker */
 	raft_time	began;			/* pgraft_monotonic_ms() when the server or

@@ -324,6 +324,8 @@ keep_following(const PgraftRoleAction *action)
 {
 	leave_skipped_timeline();
 	let_replay_wait();
+	if (action->upstream != NULL)
+		pgraft_ha_redirect_receiver(action->upstream->host);
 	if (here->local.role == PGRAFT_HA_ROLE_REWIND)
 		remove_repair_request();
 	pgraft_ha_set_role(action->role, action->activity);

@@ -59,6 +59,9 @@ extern bool pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline);
 /* Returns whether the seal is open and a walreceiver is streaming. */
 extern bool pgraft_ha_receives(void);
 
+/* Replaces a walreceiver that may be waiting for an old address of this host.  TCP would try for minutes. */
+extern void pgraft_ha_redirect_receiver(const char *host);
+
 /* Lets the walreceiver connect to the server that is being promoted for this epoch. */
 extern void pgraft_ha_let_connect(uint64 epoch, const char *host, uint32 port);
 

@@ -119,6 +119,19 @@ set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay)
 }
 
 void
+pgraft_ha_redirect_receiver(const char *host)
+{
+	pid_t		receiver = walreceiver_pid();
+
+	if (pgraft_ha_receives() || !pgraft_ha_upstream_has_moved(host, receiver))
+		return;
+	if (receiver != 0)
+		(void) kill(receiver, SIGTERM);
+	else
+		WakeupRecovery();
+}
+
+void
 pgraft_ha_let_connect(uint64 epoch, const char *host, uint32 port)
 {
 	if (pg_atomic_read_u64(&pgraft_ha_shared->upstream_epoch) != epoch)

@@ -93,7 +93,7 @@ is_majority_lost(const HealthContext *context)
 {
 	int			i;
 
-	if (context->majority != PGRAFT_MAJORITY_LOST)
+	if (context->majority != PGRAFT_MAJORITY_LOST || context->status.reaches_majority)
 		return false;
 	for (i = 0; i < context->members.n_members; i++)
 		if (context->members.members[i].member.id == context->document.primary &&

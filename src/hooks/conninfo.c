@@ -104,8 +104,8 @@ find_parse_error(const char *conninfo)
 }
 
 char *
-pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
-							const char *name)
+pgraft_ha_complete_conninfo(const char *conninfo, const char *host, const char *address,
+							uint32 port, const char *name)
 {
 	PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
 	PQconninfoOption *option;
@@ -131,7 +131,7 @@ pgraft_ha_complete_conninfo(const char *conninfo, const char *host, uint32 port,
 
 	/* a service file would fill in any keyword that is merely omitted */
 	append_option(&text, "host", host);
-	append_option(&text, "hostaddr", "");
+	append_option(&text, "hostaddr", address);
 	append_option(&text, "port", psprintf("%u", port));
 	append_option(&text, "target_session_attrs", "any");
 	if (name != NULL)

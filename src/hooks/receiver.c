@@ -174,7 +174,8 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 	pgraft_forget_client_variables();
 	pgraft_own_name(name);
 	full = connected_relay == PGRAFT_FROM_SOURCE ? source_conninfo(conninfo, host, port) :
-		pgraft_ha_complete_conninfo(conninfo, host, port, pgraft_am_walreceiver() ? name : NULL);
+		pgraft_ha_complete_conninfo(conninfo, host, pgraft_ha_choose_upstream_address(host), port,
+									pgraft_am_walreceiver() ? name : NULL);
 	return (original->walrcv_connect) (PGRAFT_WALRCV_CONNECT_ARGUMENTS(full));
 }
 

@@ -17,6 +17,10 @@
  * can never be, because each of them locks the directory.  So the other process is a
  * copy: its connections are ended, and its next handshake is refused.
  *
+ * A process that was found by an address hint is not known to be the original.  It stays, and the other
+ * one must wait.  At each attempt of the other one, the member's name is looked up and probed again.  As
+ * soon as a server answers there, that one is the original.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -27,6 +31,8 @@
 #include "pgraft/platform.h"
 
 #include "net_internal.h"
+
+static void probe_name(PgraftPeer *peer);
 
 PgraftHelloStatus
 pgraft_net_find_duplicate(PgraftNet *net, const PgraftFrameHeader *header, const PgraftHello *hello)
@@ -44,10 +50,27 @@ pgraft_net_find_duplicate(PgraftNet *net, const PgraftFrameHeader *header, const
 		peer->suspected_us = pgraft_net_clock_us();
 	}
 	else if (main->answered_us > peer->suspected_us)
-		return PGRAFT_HELLO_DUPLICATE;
+	{
+		if (!pgraft_hint_is_in_use(peer))
+			return PGRAFT_HELLO_DUPLICATE;
+		probe_name(peer);
+		return PGRAFT_HELLO_BUSY;
+	}
 	if (!main->ping_outstanding)
 		pgraft_conn_send_ping(main);
 	return PGRAFT_HELLO_OK;
+}
+
+/* Probes an address of the peer's name.  If a server listens there, peer.c dials the name again. */
+static void
+probe_name(PgraftPeer *peer)
+{
+	int			error;
+
+	pgraft_endpoint_resolve(peer);
+	if (peer->probe == NULL && peer->n_addresses > 0)
+		(void) pgraft_dial(peer, &peer->addresses[pgraft_net_random(peer->net) % peer->n_addresses],
+						   CONN_PROBE, &error);
 }
 
 void
@@ -67,6 +90,9 @@ pgraft_duplicate_end(PgraftPeer *peer)
 
 	if (peer->at_other)
 		return;
+
+	/* a copy may have given a hint */
+	pgraft_hint_set(peer, &peer->main->address);
 	for (conn = net->conns; conn != NULL; conn = conn->next)
 		if (conn->kind == CONN_ACCEPTED && conn->state == CONN_OPEN &&
 			conn->id == peer->config.id && conn->process != peer->main->process)

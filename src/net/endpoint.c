@@ -28,14 +28,23 @@ pgraft_endpoint_host(const PgraftPeer *peer, unsigned int *port)
 }
 
 bool
-pgraft_endpoint_has_other(const PgraftPeer *peer)
+pgraft_endpoint_is_proven(const PgraftPeer *peer)
 {
-	return peer->config.other_address[0] != '\0';
+	if (peer->at_hint)
+		return peer->hint_stood;
+	if (peer->hint_stood && pgraft_hint_is_news(peer))
+		return false;
+	return peer->config.other_address[0] == '\0' || peer->stood;
 }
 
 void
-pgraft_endpoint_switch(PgraftPeer *peer)
+pgraft_endpoint_advance(PgraftPeer *peer)
 {
+	if (peer->hint_rounds > 0)
+		peer->hint_rounds--;
+	peer->at_hint = !peer->at_hint && pgraft_hint_is_news(peer);
+	if (peer->at_hint || peer->config.other_address[0] == '\0')
+		return;
 	peer->at_other = !peer->at_other;
 	pgraft_endpoint_reset(peer);
 }
@@ -62,27 +71,30 @@ pgraft_endpoint_prefer(PgraftPeer *peer, const PgraftAddress *address)
 
 	peer->first_address = 0;
 	for (i = 0; i < peer->n_addresses; i++)
-		if (peer->addresses[i].length == address->length &&
-			memcmp(&peer->addresses[i].addr, &address->addr, address->length) == 0)
+		if (pgraft_address_equal(&peer->addresses[i], address))
 			peer->first_address = i;
 }
 
 void
 pgraft_endpoint_resolve(PgraftPeer *peer)
 {
-	PgraftNet  *net = peer->net;
 	unsigned int port;
 	const char *address = pgraft_endpoint_host(peer, &port);
 
-	if (peer->ticket != 0)
-		return;
+	if (peer->ticket == 0)
+		peer->ticket = pgraft_endpoint_query(peer->net, address, port);
+}
+
+raft_u64
+pgraft_endpoint_query(PgraftNet *net, const char *host, unsigned int port)
+{
 	if (net->resolver == NULL)
 	{
 		struct epoll_event event;
 
 		net->resolver = pgraft_resolver_create();
 		if (net->resolver == NULL)
-			return;
+			return 0;
 		memset(&event, 0, sizeof(event));
 		event.events = EPOLLIN;
 		event.data.ptr = &net->resolver_source;
@@ -91,8 +103,8 @@ pgraft_endpoint_resolve(PgraftPeer *peer)
 		{
 			pgraft_resolver_destroy(net->resolver);
 			net->resolver = NULL;
-			return;
+			return 0;
 		}
 	}
-	peer->ticket = pgraft_resolver_query(net->resolver, address, port);
+	return pgraft_resolver_query(net->resolver, host, port);
 }

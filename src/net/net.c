@@ -18,6 +18,7 @@
 #include "pgraft/platform.h"
 
 #include <errno.h>
+#include <netdb.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
@@ -28,6 +29,7 @@ static bool wants_tls(const PgraftNetOptions *options);
 static PgraftErrorCode load_tls(PgraftNet *net, const PgraftNetOptions *options, bool is_reload,
 								PgraftError *error);
 static bool is_from_peer(PgraftConn *conn);
+static bool has_inbound(const PgraftPeer *peer);
 static void fill_peer_stats(PgraftPeer *peer, PgraftNetPeerStats *stats);
 
 /* ----------------------------------------------------------------
@@ -68,6 +70,8 @@ static PgraftErrorCode
 start(PgraftNet *net, PgraftError *error)
 {
 	PgraftErrorCode code;
+	PgraftAddress numeric;
+	int			n;
 
 	net->report = pgraft_report_create();
 	if (net->report == NULL)
@@ -79,7 +83,12 @@ start(PgraftNet *net, PgraftError *error)
 	code = load_tls(net, &net->options, false, error);
 	if (code != PGRAFT_OK)
 		return code;
-	return pgraft_listener_open(net, error);
+	code = pgraft_listener_open(net, error);
+
+	/* for hint.c; the answer comes before that for any peer */
+	if (code == PGRAFT_OK && pgraft_resolve_now(net->self.address, 0, AI_NUMERICHOST, &numeric, 1, &n) != 0)
+		net->own.ticket = pgraft_endpoint_query(net, net->self.address, 0);
+	return code;
 }
 
 static bool
@@ -254,6 +263,34 @@ is_from_peer(PgraftConn *conn)
 		(conn->ssl == NULL || pgraft_tls_peer_is(conn, peer->config.name, found, sizeof(found)));
 }
 
+/* A peer that is connected to this member speaks for itself.  What others know of it may be older. */
+void
+pgraft_net_take_hints(PgraftNet *net, raft_id from, const char *hints, size_t length)
+{
+	for (PgraftPeer *peer = net->peers; peer != NULL; peer = peer->next)
+	{
+		if (peer->removed || (peer->config.id != from && has_inbound(peer)) ||
+			!pgraft_hint_take(peer, hints, length))
+			continue;
+
+		/* the name server may take long to say that it knows nothing */
+		peer->at_hint = peer->at_hint || peer->wait_resolver;
+		peer->wait_resolver = false;
+		pgraft_peer_redial(peer);
+	}
+}
+
+/* Returns whether the peer's main connection to this member is open. */
+static bool
+has_inbound(const PgraftPeer *peer)
+{
+	for (const PgraftConn *conn = peer->net->conns; conn != NULL; conn = conn->next)
+		if (conn->kind == CONN_ACCEPTED && conn->state == CONN_OPEN && !conn->bulk &&
+			conn->id == peer->config.id)
+			return true;
+	return false;
+}
+
 /* ----------------------------------------------------------------
  * Statistics
  * ----------------------------------------------------------------
@@ -274,7 +311,7 @@ pgraft_net_peer_stats(PgraftNet *net, PgraftNetPeerStats *stats, int max)
 static void
 fill_peer_stats(PgraftPeer *peer, PgraftNetPeerStats *stats)
 {
-	PgraftConn *conn;
+	const char *address = pgraft_hint_address(peer);
 
 	*stats = peer->stats;
 	stats->connected = peer->main != NULL && peer->main->state == CONN_OPEN;
@@ -291,10 +328,9 @@ fill_peer_stats(PgraftPeer *peer, PgraftNetPeerStats *stats)
 				sizeof(stats->tls_version));
 		strlcpy(stats->tls_cipher, SSL_get_cipher(peer->main->ssl), sizeof(stats->tls_cipher));
 	}
-	for (conn = peer->net->conns; conn != NULL; conn = conn->next)
-		if (conn->kind == CONN_ACCEPTED && conn->state == CONN_OPEN && !conn->bulk &&
-			conn->id == peer->config.id)
-			stats->inbound = 1;
+	stats->inbound = has_inbound(peer);
+	strlcpy(stats->address, address != NULL ? address : "", sizeof(stats->address));
+	stats->is_hinted = pgraft_hint_is_in_use(peer);
 }
 
 void

@@ -29,7 +29,7 @@
 #include "pgraft/tls.h"
 
 #define NEVER (~(raft_time) 0)
-#define REMOTE_TEXT_SIZE 64		/* numeric address without port */
+#define REMOTE_TEXT_SIZE PGRAFT_NUMERIC_ADDRESS_SIZE
 #define REASON_SIZE 256
 #define MAX_ADDRESSES 8			/* kept of one host name */
 #define MAX_LISTENERS 16
@@ -141,6 +141,14 @@ typedef struct PgraftAddress
 	socklen_t	length;
 } PgraftAddress;
 
+typedef struct PgraftResolution
+{
+	raft_u64	ticket;
+	int			error;			/* EAI_* */
+	int			n_addresses;
+	PgraftAddress addresses[MAX_ADDRESSES];
+} PgraftResolution;
+
 typedef struct PgraftPeer PgraftPeer;
 typedef struct PgraftResolver PgraftResolver;
 typedef struct PgraftReport PgraftReport;
@@ -227,6 +235,12 @@ struct PgraftPeer
 	bool		is_name;		/* the host has to be resolved */
 	raft_u64	ticket;			/* question to the resolver; 0 = none */
 
+	/* hint.c: another address for the name in config.address */
+	PgraftAddress hint;
+	int			hint_rounds;	/* until it is dropped; 0 = there is none */
+	bool		at_hint;		/* this round dials it, and no other address */
+	bool		hint_stood;		/* the last connection was made that way */
+
 	/* one round = each address once */
 	int			tried;
 	int			n_refused;
@@ -291,6 +305,7 @@ struct PgraftNet
 	PgraftPeer *peers;
 	PgraftSource resolver_source;
 	PgraftResolver *resolver;	/* made when the first name comes */
+	PgraftResolution own;		/* of self.address, if that is a name */
 	PgraftReport *report;
 
 	int			n_pending;		/* accepted and not yet open */
@@ -391,6 +406,11 @@ extern void pgraft_conn_update_interest(PgraftConn *conn);
 
 /* Writes the rest of a refusal, discards received data, and closes the connection after that. */
 extern void pgraft_conn_continue_closing(PgraftConn *conn);
+
+/* dial.c */
+
+/* Starts the peer's connection of this kind.  Returns false and sets *error if that fails at once. */
+extern bool pgraft_dial(PgraftPeer *peer, const PgraftAddress *address, PgraftConnKind kind, int *error);
 
 /* end.c */
 
@@ -543,6 +563,9 @@ extern PgraftPeer *pgraft_peer_find(PgraftNet *net, raft_id id);
 /* Returns whether this is an IPv4 or IPv6 loopback address. */
 extern bool pgraft_is_loopback(const struct sockaddr *addr);
 
+/* Returns whether two addresses are equal, including their ports. */
+extern bool pgraft_address_equal(const PgraftAddress *one, const PgraftAddress *other);
+
 /* Formats an address numerically, without its port. */
 extern void pgraft_address_text(const struct sockaddr *addr, socklen_t length,
 								char *text, size_t size);
@@ -551,13 +574,6 @@ extern void pgraft_address_text(const struct sockaddr *addr, socklen_t length,
 extern void pgraft_set_socket_options(PgraftNet *net, int fd);
 
 /* resolve.c */
-typedef struct PgraftResolution
-{
-	raft_u64	ticket;
-	int			error;			/* EAI_* */
-	int			n_addresses;
-	PgraftAddress addresses[MAX_ADDRESSES];
-} PgraftResolution;
 
 /* Creates a resolver, whose thread starts with the first query.  Returns NULL on failure. */
 extern PgraftResolver *pgraft_resolver_create(void);
@@ -605,12 +621,6 @@ extern const char *pgraft_hello_status_text(PgraftHelloStatus status);
 /* Returns the host of the endpoint in use, and sets *port. */
 extern const char *pgraft_endpoint_host(const PgraftPeer *peer, unsigned int *port);
 
-/* Returns whether the peer has a second endpoint. */
-extern bool pgraft_endpoint_has_other(const PgraftPeer *peer);
-
-/* Switches to the peer's other endpoint. */
-extern void pgraft_endpoint_switch(PgraftPeer *peer);
-
 /* Forgets the addresses, and finds out whether the host is a name that must be resolved. */
 extern void pgraft_endpoint_reset(PgraftPeer *peer);
 
@@ -619,5 +629,31 @@ extern void pgraft_endpoint_prefer(PgraftPeer *peer, const PgraftAddress *addres
 
 /* Starts a lookup of the host name, unless one is in progress. */
 extern void pgraft_endpoint_resolve(PgraftPeer *peer);
+
+/* Starts a lookup of any host name.  Returns its ticket, or 0 on failure. */
+extern raft_u64 pgraft_endpoint_query(PgraftNet *net, const char *host, unsigned int port);
+
+/* Chooses what the round after a failed one dials: the hint, the other endpoint, or the same again. */
+extern void pgraft_endpoint_advance(PgraftPeer *peer);
+
+/* Returns whether the peer was last connected where this round dials, or has no other endpoint. */
+extern bool pgraft_endpoint_is_proven(const PgraftPeer *peer);
+
+/* hint.c */
+
+/* Replaces the peer's hint. */
+extern void pgraft_hint_set(PgraftPeer *peer, const PgraftAddress *address);
+
+/* Takes the hint for this peer's name from a list of hints.  Returns whether there is one that is news. */
+extern bool pgraft_hint_take(PgraftPeer *peer, const char *hints, size_t length);
+
+/* Returns whether the peer has a hint with an address that the resolver does not give. */
+extern bool pgraft_hint_is_news(const PgraftPeer *peer);
+
+/* Returns whether the peer is connected at an address that the resolver does not give. */
+extern bool pgraft_hint_is_in_use(const PgraftPeer *peer);
+
+/* Returns the numeric address at which the peer is connected under its configured host name, or NULL. */
+extern const char *pgraft_hint_address(const PgraftPeer *peer);
 
 #endif							/* PGRAFT_NET_INTERNAL_H */

@@ -5,8 +5,8 @@
  *
  * Each peer has one main connection, sometimes a bulk connection for snapshot chunks,
  * and sometimes a probe.  A round of dialing tries each address of the peer once.  If
- * two endpoints of the peer are known, the rounds use them in turn.  Between two rounds
- * there is a random pause that doubles from a few milliseconds to reconnect_max_ms.
+ * two endpoints of the peer or a hint are known, the rounds use them in turn.  Between two
+ * rounds there is a random pause that doubles from a few milliseconds to reconnect_max_ms.
  * When the peer itself connects to us, the next round begins at once.
  *
  * Fast dialing detects the death of a process.  When a process dies, the kernel closes
@@ -31,14 +31,11 @@
 
 #include <errno.h>
 #include <netdb.h>
-#include <sys/epoll.h>
-#include <unistd.h>
 
 #include "net_internal.h"
 
 #define FIRST_PAUSE_MS 2		/* after a first failed round */
 #define SECOND_PAUSE_MS 10		/* doubled from here on */
-#define MIN_CONNECT_MS 1000		/* for TCP to be established */
 #define LASTING_MS 1000			/* a connection that stood so long was no
 								 * accident */
 #define FREE_QUICK_BREAKS 3		/* so many shorter ones are dialed again at
@@ -47,9 +44,8 @@
 								 * the peer connects to us */
 
 static void begin_round(PgraftPeer *peer);
+static int	count_addresses(const PgraftPeer *peer);
 static void try_next_address(PgraftPeer *peer);
-static bool dial(PgraftPeer *peer, const PgraftAddress *address, PgraftConnKind kind,
-				 int *error);
 static void round_failed(PgraftPeer *peer, const char *reason);
 static void schedule(PgraftPeer *peer);
 static void main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
@@ -101,6 +97,8 @@ pgraft_peer_update(PgraftPeer *peer, const PgraftNetPeer *config)
 	bool		invite_changed = peer->config.invite != config->invite;
 	bool		is_up = peer->main != NULL && peer->main->state == CONN_OPEN;
 
+	if (strcmp(peer->config.address, config->address) != 0 || peer->config.port != config->port)
+		peer->hint_rounds = 0;
 	peer->config = *config;
 	peer->at_other = at_other && !at_first;
 	if (moved)
@@ -174,6 +172,8 @@ pgraft_peer_resolved(PgraftNet *net)
 
 	while (net->resolver != NULL && pgraft_resolver_take(net->resolver, &answer))
 	{
+		if (answer.ticket == net->own.ticket)
+			net->own = answer;
 		for (peer = net->peers; peer != NULL; peer = peer->next)
 			if (peer->ticket == answer.ticket && !peer->removed)
 				break;
@@ -249,9 +249,10 @@ begin_round(PgraftPeer *peer)
 	peer->tried = 0;
 	peer->n_refused = 0;
 	peer->n_failed = 0;
+	peer->at_hint = peer->at_hint && pgraft_hint_is_news(peer);
 	if (peer->is_name)
 		pgraft_endpoint_resolve(peer);
-	if (peer->n_addresses > 0)
+	if (count_addresses(peer) > 0)
 		try_next_address(peer);
 	else if (peer->ticket != 0)
 		peer->wait_resolver = true;
@@ -259,14 +260,21 @@ begin_round(PgraftPeer *peer)
 		round_failed(peer, "could not start resolving its address");
 }
 
+/* Returns how many addresses this round has. */
+static int
+count_addresses(const PgraftPeer *peer)
+{
+	return peer->at_hint ? 1 : peer->n_addresses;
+}
+
 static void
 try_next_address(PgraftPeer *peer)
 {
 	char		reason[REASON_SIZE] = "no address";
 
-	while (peer->tried < peer->n_addresses)
+	while (peer->tried < count_addresses(peer))
 	{
-		const PgraftAddress *address =
+		const PgraftAddress *address = peer->at_hint ? &peer->hint :
 			&peer->addresses[(peer->first_address + peer->tried) % peer->n_addresses];
 		int			error = 0;
 
@@ -278,62 +286,12 @@ try_next_address(PgraftPeer *peer)
 					sizeof(reason));
 			continue;
 		}
-		if (dial(peer, address, CONN_MAIN, &error))
+		if (pgraft_dial(peer, address, CONN_MAIN, &error))
 			return;
 		count_failed_address(peer, error == ECONNREFUSED ? END_REFUSED : END_NETWORK, error);
 		snprintf(reason, sizeof(reason), "%s", strerror(error));
 	}
 	round_failed(peer, reason);
-}
-
-/* Starts one connection; false and *error when that failed at once. */
-static bool
-dial(PgraftPeer *peer, const PgraftAddress *address, PgraftConnKind kind, int *error)
-{
-	PgraftNet  *net = peer->net;
-	PgraftConn *conn;
-	int			fd = socket(address->addr.ss_family,
-							SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-
-	if (fd < 0)
-	{
-		*error = errno;
-		return false;
-	}
-	pgraft_set_socket_options(net, fd);
-	if (connect(fd, (const struct sockaddr *) &address->addr, address->length) != 0 &&
-		errno != EINPROGRESS)
-	{
-		*error = errno;
-		close(fd);
-		return false;
-	}
-	conn = pgraft_conn_new(net, fd, kind, peer, EPOLLOUT);
-	if (conn == NULL)
-	{
-		*error = ENOMEM;
-		return false;
-	}
-	conn->state = CONN_CONNECTING;
-	conn->address = *address;
-	pgraft_address_text((const struct sockaddr *) &address->addr, address->length,
-						conn->remote, sizeof(conn->remote));
-	conn->bulk = kind == CONN_BULK;
-	conn->id = peer->config.id;
-	conn->incarnation = peer->config.incarnation;
-	conn->cluster_uid = net->self.cluster_uid;
-	conn->to = net->self.node_id;
-	conn->to_incarnation = net->self.incarnation;
-	conn->deadline = net->now + Min(net->options.handshake_timeout_ms,
-									Max(MIN_CONNECT_MS, net->options.reconnect_max_ms));
-	pgraft_net_due(net, conn->deadline);
-	if (kind == CONN_MAIN)
-		peer->main = conn;
-	else if (kind == CONN_BULK)
-		peer->bulk = conn;
-	else
-		peer->probe = conn;
-	return true;
 }
 
 PgraftConn *
@@ -346,7 +304,7 @@ pgraft_peer_bulk(PgraftPeer *peer)
 		return peer->bulk;
 	if (peer->main == NULL || peer->main->state != CONN_OPEN || net->now < peer->bulk_at)
 		return NULL;
-	if (!dial(peer, &peer->main->address, CONN_BULK, &error))
+	if (!pgraft_dial(peer, &peer->main->address, CONN_BULK, &error))
 	{
 		peer->bulk_at = net->now + BULK_RETRY_MS;
 		return NULL;
@@ -441,9 +399,10 @@ pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 	peer->stats.connects++;
 	peer->stats.last_error[0] = '\0';
 	pgraft_duplicate_end(peer);
+	peer->hint_stood = peer->at_hint;
 	address = pgraft_endpoint_host(peer, &port);
 	pgraft_net_log(net, PGRAFT_NET_LOG, "connected to member %u \"%s\" at %s port %u",
-				   peer->config.id, peer->config.name, address, port);
+				   peer->config.id, peer->config.name, peer->at_hint ? conn->remote : address, port);
 	net->callbacks.peer_up(net->callbacks.context, peer->config.id);
 }
 
@@ -468,6 +427,8 @@ pgraft_peer_handshake_done(PgraftPeer *peer)
 		peer->main = NULL;
 		pgraft_conn_close(main);
 	}
+	if (peer->main == NULL)
+		peer->at_hint = false;
 	pgraft_peer_redial(peer);
 }
 
@@ -488,7 +449,7 @@ pgraft_peer_inbound_broke(PgraftPeer *peer)
 	}
 	if (peer->main->state != CONN_OPEN || peer->probe != NULL)
 		return;
-	if (!dial(peer, &peer->main->address, CONN_PROBE, &error) &&
+	if (!pgraft_dial(peer, &peer->main->address, CONN_PROBE, &error) &&
 		error == ECONNREFUSED)
 		pgraft_peer_end_conn(peer->main, END_CLOSED, "the member's process is gone");
 }
@@ -511,8 +472,18 @@ pgraft_peer_end_conn(PgraftConn *conn, PgraftEnd why, const char *format,...)
 	if (peer->probe == conn)
 	{
 		peer->probe = NULL;
-		if (why == END_REFUSED && peer->main != NULL && peer->main->state == CONN_OPEN)
-			pgraft_peer_end_conn(peer->main, END_CLOSED, "the member's process is gone");
+		if (peer->main == NULL || peer->main->state != CONN_OPEN)
+			return;
+		if (pgraft_address_equal(&conn->address, &peer->main->address))
+		{
+			if (why == END_REFUSED)
+				pgraft_peer_end_conn(peer->main, END_CLOSED, "the member's process is gone");
+		}
+		else if (why == END_QUIET && pgraft_hint_is_in_use(peer))
+		{
+			peer->at_hint = false;
+			pgraft_peer_end_conn(peer->main, END_CLOSED, "another server listens at the address of its name");
+		}
 	}
 	else if (peer->bulk == conn)
 	{
@@ -535,7 +506,7 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 		   PgraftEnd why, const char *reason)
 {
 	PgraftNet  *net = peer->net;
-	bool		elsewhere = pgraft_endpoint_has_other(peer) && !peer->stood;
+	bool		elsewhere = !pgraft_endpoint_is_proven(peer);
 
 	record_error(peer, why, reason);
 	if (state == CONN_OPEN)
@@ -546,7 +517,7 @@ main_ended(PgraftPeer *peer, PgraftConn *conn, PgraftConnState state,
 	if (state == CONN_CONNECTING)
 	{
 		count_failed_address(peer, why, 0);
-		if (peer->tried < peer->n_addresses)
+		if (peer->tried < count_addresses(peer))
 			try_next_address(peer);
 		else
 			round_failed(peer, reason);
@@ -612,14 +583,14 @@ round_failed(PgraftPeer *peer, const char *reason)
 	bool		proves = peer->n_refused > 0 && peer->n_failed == 0;
 
 	/* where it never was, nobody need be */
-	if (pgraft_endpoint_has_other(peer) && !peer->stood)
+	if (!pgraft_endpoint_is_proven(peer))
 		proves = false;
 	peer->stats.connect_failures++;
 	strlcpy(peer->stats.last_error, reason, sizeof(peer->stats.last_error));
-	log_failure(peer, reason);
+	if (!peer->at_hint)
+		log_failure(peer, reason);
 	schedule(peer);
-	if (pgraft_endpoint_has_other(peer))
-		pgraft_endpoint_switch(peer);
+	pgraft_endpoint_advance(peer);
 	if (proves && !peer->reported_refused)
 	{
 		peer->reported_refused = true;

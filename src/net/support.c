@@ -80,6 +80,12 @@ pgraft_is_loopback(const struct sockaddr *addr)
 	return false;
 }
 
+bool
+pgraft_address_equal(const PgraftAddress *one, const PgraftAddress *other)
+{
+	return one->length == other->length && memcmp(&one->addr, &other->addr, one->length) == 0;
+}
+
 void
 pgraft_address_text(const struct sockaddr *addr, socklen_t length, char *text, size_t size)
 {

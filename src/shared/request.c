@@ -550,7 +550,7 @@ pgraft_hint_no_leader(void)
 	pgraft_read_status(status);
 	if (status->num_nodes == 0 && pgraft_node_id > 1 && pgraft_initial_cluster[0] != '\0')
 		return errhint("Call pgraft_init() on the first member of \"pgraft.initial_cluster\", which then invites this one.");
-	if (pgraft_find_majority(status) != PGRAFT_MAJORITY_LOST)
+	if (pgraft_find_majority(status) != PGRAFT_MAJORITY_LOST || status->reaches_majority)
 	{
 		(void) pgraft_errremedy(PGRAFT_REMEDY_RESTORE_MAJORITY);
 		return errhint("A majority of the voters must be running and reach each other; see pg_stat_pgraft_network.");

@@ -12,6 +12,8 @@
  *			4	its election timeout in milliseconds, which limits leases
  *			4	the limit of its store in MB, and
  *			4	its default for that limit, as in PgraftIdentity.store_size
+ *				address hints (src/net/hint.c), each a host name and an address with their NULs
+ *			1	NUL, which ends the hints
  *
  * A newer sender may add more data.  The request is sent again after a reload.  Only a
  * member of the first release answers it (first_release.c).
@@ -38,16 +40,17 @@
 
 #include "internal.h"
 
-#define DATA_BYTES (4 + PGRAFT_RELEASE_SIZE + 12)
+#define DATA_BYTES (4 + PGRAFT_RELEASE_SIZE + 12 + PGRAFT_HINTS_BYTES + 1)
 
-static size_t encode(const PgraftNode *node, unsigned char *buffer);
+static size_t encode(const PgraftNode *node, raft_id peer, unsigned char *buffer);
+static size_t measure_hints(const char *hints, size_t length);
 static void inherit_store_size(PgraftNode *node, uint32 limit, uint32 by_default);
 
 void
 pgraft_announce(PgraftNode *node, raft_id peer)
 {
 	PgraftWireRequest request;
-	unsigned char buffer[128];
+	unsigned char buffer[128 + DATA_BYTES];
 	unsigned char readable[DATA_BYTES];
 
 	memset(&request, 0, sizeof(request));
@@ -55,7 +58,7 @@ pgraft_announce(PgraftNode *node, raft_id peer)
 	Assert(pgraft_question_token(request.request));
 	request.kind = PGRAFT_REQUEST_STORE_QUOTA;
 	request.argument = pgraft_kv_store_capacity();
-	request.length = encode(node, readable);
+	request.length = encode(node, peer, readable);
 	request.data = readable;
 	Assert(pgraft_wire_request_bytes(&request) <= sizeof(buffer));
 	pgraft_wire_encode_request(buffer, &request);
@@ -77,9 +80,10 @@ pgraft_announce_to_all(PgraftNode *node)
 
 /* Writes the announcement's data, and returns its length. */
 static size_t
-encode(const PgraftNode *node, unsigned char *buffer)
+encode(const PgraftNode *node, raft_id peer, unsigned char *buffer)
 {
 	unsigned char *rest = buffer + 4 + sizeof(PGRAFT_VERSION);
+	size_t		hints = pgraft_net_write_hints(node->net, peer, (char *) rest + 12);
 
 	pgraft_put_u32(buffer, (uint32) (pgraft_hold_format_version ? pgraft_cluster_format_version() :
 									 pgraft_readable_format_version));
@@ -87,7 +91,19 @@ encode(const PgraftNode *node, unsigned char *buffer)
 	pgraft_put_u32(rest, (uint32) pgraft_election_timeout);
 	pgraft_put_u32(rest + 4, (uint32) pgraft_store_size());
 	pgraft_put_u32(rest + 8, node->identity.store_size);
-	return 4 + sizeof(PGRAFT_VERSION) + 12;
+	rest[12 + hints] = '\0';
+	return 4 + sizeof(PGRAFT_VERSION) + 12 + hints + 1;
+}
+
+/* Returns the length of the hints before the empty string that ends them, or 0 if there is none. */
+static size_t
+measure_hints(const char *hints, size_t length)
+{
+	size_t		at = 0;
+
+	while (at < length && hints[at] != '\0')
+		at += strnlen(hints + at, length - at) + 1;
+	return at < length ? at : 0;
 }
 
 void
@@ -105,6 +121,9 @@ pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest
 		inherit_store_size(node, PGRAFT_STORE_SIZE_FORMER, PGRAFT_STORE_SIZE_FORMER);
 	if (request->length < 4)
 		return;
+	if (rest > 12)
+		pgraft_net_take_hints(node->net, peer, (const char *) end + 13,
+							  measure_hints((const char *) end + 13, Min(rest - 12, PGRAFT_HINTS_BYTES + 1)));
 	if (rest >= 4)
 		contact->election_timeout = pgraft_get_u32(end + 1);
 	contact->format_version = (int) Min(pgraft_get_u32(request->data), PG_INT16_MAX);

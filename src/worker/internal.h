@@ -955,7 +955,7 @@ extern raft_time pgraft_watch_log_pipe(void);
 
 /* ---- prober.c ---- */
 /* Aims the probes at the input's peers, and adds the results to the input. */
-extern void pgraft_prober_observe(PgraftPolicyInput *input);
+extern void pgraft_prober_observe(PgraftNet *net, PgraftPolicyInput *input);
 
 /* Switches the prober to its faster rate, or back. */
 extern void pgraft_prober_hurry(bool hurry);

@@ -112,7 +112,7 @@ observe(PgraftNode *node)
 		peer->election_timeout = contact->election_timeout;
 		input.n_peers++;
 	}
-	pgraft_prober_observe(&input);
+	pgraft_prober_observe(node->net, &input);
 }
 
 /* ----------------------------------------------------------------

@@ -64,7 +64,7 @@ typedef struct Probe
 	bool		reached;
 } Probe;
 
-static void aim(Target *target, const PgraftHaMember *member);
+static void aim(Target *target, PgraftNet *net, const PgraftHaMember *member);
 static void *run(void *arg);
 static void run_round(Probe *probes, int wait_ms);
 static void resolve(Probe *probe, raft_time now);
@@ -89,7 +89,7 @@ static char consensus_directory[MAXPGPATH]; /* set before the thread starts */
 
 /* Only members whose consensus worker is connected are probed, so a restart is not a failure. */
 void
-pgraft_prober_observe(PgraftPolicyInput *input)
+pgraft_prober_observe(PgraftNet *net, PgraftPolicyInput *input)
 {
 	raft_time	fresh = 2 * CALM_MS + input->election_timeout;
 	pthread_t	thread;
@@ -110,7 +110,7 @@ pgraft_prober_observe(PgraftPolicyInput *input)
 		PgraftPolicyPeer *peer = &input->peers[i];
 		Target	   *target = &targets[i];
 
-		aim(target, i < input->n_peers && peer->up ?
+		aim(target, net, i < input->n_peers && peer->up ?
 			pgraft_ha_known_member(input->document, peer->id) : NULL);
 		peer->port_tried = target->tried_at != 0 && input->now < target->tried_at + fresh;
 		peer->port_missed_since = peer->port_tried ? target->missed_since : 0;
@@ -120,18 +120,27 @@ pgraft_prober_observe(PgraftPolicyInput *input)
 	pthread_mutex_unlock(&lock);
 }
 
-/* Under the lock.  member: NULL = at nobody. */
+/*
+ * Aims a target at a member, or at nobody if that is NULL.  Call it under the lock.  A hint that has led to
+ * the member's consensus port also leads to its PostgreSQL port.
+ */
 static void
-aim(Target *target, const PgraftHaMember *member)
+aim(Target *target, PgraftNet *net, const PgraftHaMember *member)
 {
+	const char *host = NULL;
+
 	if (member != NULL && (member->host[0] == '/' || member->host[0] == '@'))
 		member = NULL;
+	if (member != NULL && net != NULL)
+		host = pgraft_net_hinted_address(net, member->id, member->host);
+	if (host == NULL)
+		host = member != NULL ? member->host : "";
 	if (member == NULL ? target->id == 0 :
-		target->id == member->id && target->port == member->port && strcmp(target->host, member->host) == 0)
+		target->id == member->id && target->port == member->port && strcmp(target->host, host) == 0)
 		return;
 	target->id = member != NULL ? member->id : 0;
 	target->port = member != NULL ? member->port : 0;
-	strlcpy(target->host, member != NULL ? member->host : "", sizeof(target->host));
+	strlcpy(target->host, host, sizeof(target->host));
 	target->serial++;
 	target->tried_at = target->missed_since = 0;
 	pthread_cond_signal(&wake);

@@ -485,6 +485,19 @@ record_snapshot_failure(PgraftNode *node, const PgraftError *error)
 	snapshot_failure_logged = true;
 }
 
+/* Returns whether this member and those that answer on its connections are a majority of the voters. */
+static bool
+reaches_majority(PgraftNode *node)
+{
+	const struct raft_config *config = raft_get_config(node->raft);
+	raft_index	answers[RAFT_MAX_MEMBERS];
+
+	for (int i = 0; i < config->n_members; i++)
+		answers[i] = config->members[i].id == node->identity.node_id ||
+			pgraft_contact(node, config->members[i].id)->up;
+	return raft_quorum_index(config, answers) != 0;
+}
+
 static void
 watch_leader(PgraftNode *node, const struct raft_status *status)
 {
@@ -496,6 +509,7 @@ watch_leader(PgraftNode *node, const struct raft_status *status)
 		*missed_since = node->now;
 		logged = false;
 	}
+	node->status.reaches_majority = status->leader == 0 && reaches_majority(node);
 	if (logged || pgraft_find_majority(&node->status) != PGRAFT_MAJORITY_LOST)
 		return;
 	logged = true;
