@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_net_hints.c
- *	  Address hints: a member is found at a new address, and a copy gains nothing by them.
+ *	  Address hints: a member is found at a new address, and a copy does not displace the original.
  *
  * Member 1 knows member 2 as "localhost".  Member 3's place is taken by a second process of member 2.
  * Each process listens on the same port of one of the addresses 127.0.0.x.
@@ -87,6 +87,29 @@ test_new_address(void)
 	stop_all();
 }
 
+/* Each prefix has a buffer of its exact size, so that a sanitizer sees any read beyond it. */
+static void
+test_truncated_hints(void)
+{
+	static const char hints[] = "other\0" "127.0.0.4\0" "localhost\0" "127.0.0.256\0" "localhost\0" "127.0.0.2";
+	const PgraftPeer *peer;
+
+	start_both("127.0.0.2");
+	peer = pgraft_peer_find(members[1].net, 2);
+	for (size_t length = 1; length < sizeof(hints); length++)
+	{
+		char	   *prefix = malloc(length);
+
+		memcpy(prefix, hints, length);
+		pgraft_net_take_hints(members[1].net, 2, prefix, length);
+		free(prefix);
+	}
+	is_u64(peer->hint_rounds, 0, "hints that are truncated, invalid or for another name are ignored");
+	pgraft_net_take_hints(members[1].net, 2, hints, sizeof(hints));
+	ok(UNTIL(is_at("127.0.0.2")), "a valid hint is used after ones that are ignored");
+	stop_all();
+}
+
 static void
 test_own_hint(void)
 {
@@ -146,6 +169,7 @@ main(void)
 {
 	signal(SIGPIPE, SIG_IGN);
 	test_new_address();
+	test_truncated_hints();
 	test_own_hint();
 	test_copy_gives_hint();
 	test_second_process("127.0.0.1", true);
