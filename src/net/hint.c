@@ -8,7 +8,7 @@
  * round of its own, after a round with the name has failed.  TLS and the handshake are as everywhere.
  *
  * A member names its own address only if its own resolver gives that address for its name.  So a copy of
- * a machine, for which the name still means the original, is never dialed.
+ * a machine is not dialed if its resolver gives the original's address.  README.md describes the other case.
  *
  * Copyright (c) 2026, pgraft contributors
  *
