@@ -7,8 +7,8 @@
  * which it reaches another member.  If the receiver's resolver lacks that address, peer.c dials it in a
  * round of its own, after a round with the name has failed.  TLS and the handshake are as everywhere.
  *
- * A member names its own address only if its own resolver gives that address for its name.  So a copy of
- * a machine is not dialed if its resolver gives the original's address.  README.md describes the other case.
+ * A member names its own address only if its own resolver gives that address for its name, and cannot have
+ * made the answer up.  So a copy of a machine is not dialed unless somebody has pointed the name at it.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,6 +20,8 @@
 #include "pgraft/platform.h"
 
 #include <netdb.h>
+#include <strings.h>
+#include <unistd.h>
 
 #include "net_internal.h"
 
@@ -27,6 +29,7 @@
 
 static bool is_listed(const PgraftPeer *peer, const PgraftAddress *address);
 static bool is_own(const PgraftNet *net, const char *text);
+static bool is_machine_name(const char *name);
 static size_t put(char *buffer, size_t length, const char *host, const char *address);
 
 void
@@ -78,7 +81,7 @@ pgraft_net_write_hints(PgraftNet *net, raft_id to, char *buffer)
 		getsockname(receiver->main->fd, (struct sockaddr *) &local.addr, &local.length) == 0)
 	{
 		pgraft_address_text((struct sockaddr *) &local.addr, local.length, text, sizeof(text));
-		if (is_own(net, text))
+		if (is_own(net, text) && !is_machine_name(net->self.address))
 			length = put(buffer, length, net->self.address, text);
 	}
 	for (const PgraftPeer *peer = net->peers; peer != NULL; peer = peer->next)
@@ -137,6 +140,23 @@ is_own(const PgraftNet *net, const char *text)
 			return true;
 	}
 	return false;
+}
+
+/*
+ * Returns whether this is the machine's host name, its first label, or that with ".local".  systemd-resolved
+ * and nss-myhostname resolve those to the machine's own addresses, also on a copy of the machine.
+ */
+static bool
+is_machine_name(const char *name)
+{
+	char		machine[RAFT_ADDRESS_SIZE] = "";
+	size_t		label;
+
+	if (gethostname(machine, sizeof(machine) - 1) != 0)
+		return true;
+	label = strcspn(machine, ".");
+	return strncasecmp(name, machine, label) == 0 &&
+		(name[label] == '\0' || strcasecmp(name + label, ".local") == 0 || strcasecmp(name, machine) == 0);
 }
 
 /* Appends a hint to `length` bytes of hints, if it fits.  Returns their new length. */

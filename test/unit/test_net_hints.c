@@ -15,6 +15,15 @@
 #define HINT(address) pgraft_net_take_hints(members[1].net, 2, "localhost\0" address, sizeof("localhost\0" address))
 
 static const raft_id to_first[] = {1, 0};
+static const char *machine_name = "local";
+
+/* Replaces the function of the C library. */
+int
+gethostname(char *name, size_t length)
+{
+	strlcpy(name, machine_name, length);
+	return 0;
+}
 
 /* Starts a process of member 2 in this place, and lets it dial member 1. */
 static void
@@ -121,6 +130,11 @@ test_own_hint(void)
 	   memcmp(hints, expected, sizeof(expected)) == 0, "a member gives a hint for its own name");
 	ok(UNTIL(is_at("127.0.0.1")) && !stats_of(1, 2).is_hinted, "an address that the resolver gives is not marked as a hint");
 	is_u64(pgraft_net_write_hints(members[1].net, 2, hints), 0, "a member without a host name gives no hint for itself");
+	machine_name = "LocalHost";
+	is_u64(pgraft_net_write_hints(members[2].net, 1, hints), 0, "nor does one whose name is that of its machine, which a copy has, too");
+	machine_name = "localhost.example.com";
+	is_u64(pgraft_net_write_hints(members[2].net, 1, hints), 0, "nor one whose name is the first label of that");
+	machine_name = "local";
 	stop_all();
 }
 
