@@ -27,11 +27,15 @@ COPY src src
 RUN make -s -j"$(nproc)" && make -s install DESTDIR=/installed
 
 FROM postgresql
+# kubectl is for the Jobs of the Helm chart.
+RUN apt-get update && \
+	DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends pgbackrest ca-certificates kubectl && \
+	rm -rf /var/lib/apt/lists/*
 COPY --from=build /installed /
 # initdb begins each postgresql.conf with this file
 RUN echo 'pgraft.http_port = 8008' | tee -a /usr/share/postgresql/*/postgresql.conf.sample && \
 	install -d -o postgres -g postgres /run/postgresql /run/secrets/pgraft /var/lib/postgresql
-COPY deploy/container/pgraft /usr/local/bin/
+COPY deploy/container/pgraft* /usr/local/bin/
 ENV LANG=C.UTF-8
 USER 999
 CMD ["pgraft", "run"]
