@@ -18,6 +18,16 @@ spec:
     matchLabels: {app: "pgraft"}
 ---
 apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: "pgraft-members"
+  labels:
+    app.kubernetes.io/name: pgraft
+    app.kubernetes.io/instance: "pgraft"
+data:
+  hosts: "pgraft-0.pgraft,pgraft-1.pgraft,pgraft-2.pgraft"
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: "pgraft"
@@ -46,7 +56,7 @@ spec:
   replicas: 3
   # a member that waits for a primary is not ready, and must not hold up the next one
   podManagementPolicy: Parallel
-  # name servers may give the old address of a replaced pod for so long
+  # the proxies may get the old address of a replaced pod from the name server for so long
   minReadySeconds: 30
   selector:
     matchLabels: {app: "pgraft"}
@@ -81,7 +91,8 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app: "pgraft"}
-      terminationGracePeriodSeconds: 120
+      # "pgraft pre-stop" keeps a member running while another one is down
+      terminationGracePeriodSeconds: 2592000
       containers:
         - name: pgraft
           image: pgraft
@@ -89,8 +100,14 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+          resources:
+            requests:
+              cpu: 100m
+              memory: 256Mi
           env:
-            - {name: PGRAFT_MEMBERS, value: "pgraft-0.pgraft,pgraft-1.pgraft,pgraft-2.pgraft"}
+            - name: PGRAFT_MEMBERS
+              valueFrom:
+                configMapKeyRef: {name: "pgraft-members", key: hosts}
           ports:
             - {name: postgresql, containerPort: 5432}
             - {name: members, containerPort: 7001}
@@ -100,6 +117,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3
+            terminationGracePeriodSeconds: 120
           readinessProbe:
             httpGet: {path: /readiness, port: 8008, scheme: HTTP}
             periodSeconds: 2
@@ -107,7 +125,8 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              exec: {command: [pgraft, hand-over]}
+              # the image of release 1.2 has only the second command
+              exec: {command: [sh, -c, pgraft pre-stop || pgraft hand-over]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/postgresql}
             - {name: secrets, mountPath: /run/secrets/pgraft, readOnly: true}
@@ -137,4 +156,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum 871de1e01adace3e
+# checksum 906a071e22aa90de

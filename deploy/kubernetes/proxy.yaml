@@ -90,10 +90,14 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+          resources:
+            requests:
+              cpu: 50m
+              memory: 64Mi
           command:
             - pgraftctl
             - proxy
-            - --from=pgraft-0.pgraft,pgraft-1.pgraft,pgraft-2.pgraft
+            - --from=$(PGRAFT_MEMBERS)
             - --listen=*
             - --name=$(POD_NAME)
             - --certificates=/run/secrets/pgraft
@@ -101,6 +105,9 @@ spec:
             - --password-file=/run/secrets/pgraft/password
             - --http-port=8009
           env:
+            - name: PGRAFT_MEMBERS
+              valueFrom:
+                configMapKeyRef: {name: "pgraft-members", key: hosts}
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
@@ -139,4 +146,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum 03d5fe246e9a1804
+# checksum 50d660f65c643f48

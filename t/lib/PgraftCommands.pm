@@ -1,6 +1,6 @@
 # PgraftCommands.pm
 #
-# Runs the programs of the tests in test/container, and waits for conditions.
+# Runs the programs of the tests in test/container and test/kubernetes, and waits for conditions.
 
 package PgraftCommands;
 
@@ -13,7 +13,7 @@ use IPC::Run;
 use PgraftEventually qw(poll);
 use PgraftSystem qw(exit_code slurp);
 
-our @EXPORT = qw(attempt must released wait_until);
+our @EXPORT = qw(attempt last_release must released wait_until);
 
 use constant WAIT_SECONDS => 180;    # seconds
 
@@ -43,24 +43,25 @@ sub run
 	my $in = ref $command[0] ? shift @command : \'';
 	my ($out, $errors) = ('', '');
 
-	IPC::Run::run(\@command, '<', $in, '>', \$out, '2>', \$errors, IPC::Run::timeout(WAIT_SECONDS));
+	IPC::Run::run(\@command, '<', $in, '>', \$out, '2>', \$errors, IPC::Run::timeout(2 * WAIT_SECONDS));
 	return (exit_code($?), $out, $errors);
 }
 
 sub wait_until
 {
-	my ($what, $condition) = @_;
+	my ($what, $condition, $seconds) = @_;
 
-	return poll($condition, WAIT_SECONDS, 0.2) || croak "timed out while waiting until $what";
+	return poll($condition, $seconds // WAIT_SECONDS, 0.2) || croak "timed out while waiting until $what";
 }
+
+sub last_release { return (slurp('test/releases/list') =~ /^([0-9a-f]{40}) /mg)[-1]; }
 
 # Returns a file of the last release, from the git history.
 sub released
 {
 	my ($path) = @_;
-	my $commit = (slurp('test/releases/list') =~ /^([0-9a-f]{40}) /mg)[-1];
 
-	return must('git', 'show', "$commit:$path") . "\n";
+	return must('git', 'show', last_release() . ":$path") . "\n";
 }
 
 1;

@@ -40,7 +40,7 @@ my (%kind) = map { $_->{kind} => $_ } yaml_documents(slurp_file("$deploy/kuberne
 my ($compose) = yaml_documents(slurp_file("$deploy/container/compose.yaml"));
 my $pod = $kind{StatefulSet}{spec}{template}{spec}{containers}[0];
 my %mounted = map { $_->{name} => $_->{mountPath} } @{ $pod->{volumeMounts} };
-my %environment = (HOME => $mounted{data}, map { $_->{name} => $_->{value} } @{ $pod->{env} });
+my %environment = (HOME => $mounted{data}, map { $_->{name} => $kind{ConfigMap}{data}{ $_->{valueFrom}{configMapKeyRef}{key} } } @{ $pod->{env} });
 my @names = split /,/, $environment{PGRAFT_MEMBERS};
 my ($port, $members_port, $http_port) = map { $_->{port} } @{ $kind{Service}{spec}{ports} };
 my %container;

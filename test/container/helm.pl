@@ -10,13 +10,13 @@ use warnings FATAL => 'all';
 use PgraftNetwork;
 use PgraftCommands;
 use File::Temp qw(tempdir);
-use JSON::PP qw(decode_json encode_json);
+use JSON::PP qw(encode_json);
 use MIME::Base64 qw(decode_base64);
 use PgraftEventually;
+use PgraftKubernetes;
 use PgraftSystem qw(append slurp spawn);
+use PgraftYaml;
 use Test::More;
-
-use constant CHART => 'deploy/helm/pgraft';
 
 my $directory = tempdir(CLEANUP => 1);
 my @programs;
@@ -26,10 +26,10 @@ delete @ENV{ grep { /^(?:HELM_|KUBE|ETCD_)/ } keys %ENV };
 @ENV{qw(HOME KUBECONFIG)} = ($directory, "$directory/kubeconfig");
 
 without_cluster();
+monitoring();
 start_control_plane();
 pod_security();
 placement_and_eviction();
-secrets();
 all_values();
 from_last_release();
 done_testing();
@@ -52,19 +52,62 @@ sub without_cluster
 {
 	my @refusals = (
 		[ 'member.count=5', qr/member/ ], [ 'members.count=0', qr/count/ ], [ 'members.antiAffinity=hard', qr/antiAffinity/ ],
-		[ 'fullnameOverride=1st', qr/must begin with a letter/ ], [ 'fullnameOverride=' . 'a' x 53, qr/at most 52/ ]);
+		[ 'fullnameOverride=1st', qr/must begin with a letter/ ], [ 'fullnameOverride=' . 'a' x 53, qr/at most 52/ ],
+		[ 'application.role=postgres', qr/reserved/ ], [ 'application.database=shop', qr/set application.role/ ],
+		[ "hba[0]=one\ntwo", qr/hba/ ], [ "settings.work_mem=1\n2", qr/work_mem/ ],
+		[ 'backup.s3.bucket=b,backup.claimName=c', qr/cannot both be set/ ], [ 'backup.s3.bucket=b,backup.s3.endpoint=http://s3', qr/must use HTTPS/ ],
+		[ 'restore.targetTime=2030-01-31 14:30:00+00', qr/restore needs a repository/ ],
+		[ 'restore.claimName=c,restore.targetTime=2030-01-31 14:30:00', qr/time with a zone/ ],
+		[ 'restore.s3.bucket=b,backup.s3.bucket=b', qr/set another backup.path/ ]);
 
 	is((attempt(qw(helm lint --strict), CHART))[0], 0, 'helm lint finds nothing');
 	for my $refusal (@refusals)
 	{
 		my ($status, $said) = attempt(qw(helm template pgraft), CHART, '--set', $refusal->[0]);
 
-		ok($status != 0 && $said =~ $refusal->[1], "$refusal->[0] is refused") or diag($said);
+		ok($status != 0 && $said =~ $refusal->[1], ($refusal->[0] =~ tr/\n/ /r) . ' is refused') or diag($said);
 	}
+
+	my @template = (qw(helm template pgraft), CHART, qw(--set application.role=shop));
+	is(must(@template), must(@template), '"helm template" gives the same text each time');
 
 	must('cp', '-R', qw(deploy scripts), $directory);
 	must("$directory/scripts/update-manifests");
 	is_deeply([ attempt(qw(diff -r deploy/kubernetes), "$directory/deploy/kubernetes") ], [ 0, '' ], 'the plain manifests are what the chart gives');
+	return;
+}
+
+# promtool evaluates the alerts with the series of kube-state-metrics.
+sub monitoring
+{
+	my @template = (qw(helm template pgraft -n shop --set), 'monitoring.enabled=true,monitoring.labels.release=main,backup.claimName=backups', CHART);
+	my @objects = yaml_documents(must(@template));
+	my %kind = map { $_->{kind} => $_ } @objects;
+	my $labels = sprintf('{namespace="shop", cronjob="%s"}', $kind{CronJob}{metadata}{name});
+	my $series = sub { +{ series => "kube_cronjob_$_[0]$labels", values => $_[1] } };
+	my $expect = sub {
+		my ($hour, $alert, @input) = @_;
+		my $samples = $alert ? [ { labels => qq{{alertname="$alert"}}, value => 1 } ] : [];
+
+		return { interval => '1m', input_series => \@input, promql_expr_test => [
+				{ expr => 'count by (alertname) (ALERTS{alertstate="firing", scope="shop/pgraft"})', eval_time => "${hour}h", exp_samples => $samples } ] };
+	};
+	my ($created, $succeeded) = ($series->('created', '0x3000'), $series->('status_last_successful_time', '36000x3000'));
+
+	append("$directory/rules.yml", encode_json($kind{PrometheusRule}{spec}));
+	append("$directory/alerts.yml", encode_json({ rule_files => ['rules.yml'], tests => [
+					$expect->(25, '', $created), $expect->(27, 'PgraftBackupOverdue', $created),
+					$expect->(35, '', $created, $succeeded), $expect->(37, 'PgraftBackupOverdue', $created, $succeeded),
+					$expect->(1, 'PgraftBackupAgeUnknown') ] }));
+	my ($status, $said) = attempt(qw(promtool test rules), "$directory/alerts.yml");
+
+	is($status, 0, 'an alert fires 26 hours after the last backup, also if there was none, and another if its time is unknown') or diag($said);
+	is($kind{$_}{metadata}{labels}{release}, 'main', "the $_ has the label") for qw(PodMonitor PrometheusRule);
+
+	my @pods = map { $kind{$_}{spec}{template} } qw(StatefulSet Deployment);
+	is_deeply($kind{PodMonitor}{spec}{selector}{matchExpressions}[0]{values}, [ map { $_->{metadata}{labels}{app} } @pods ], 'the PodMonitor selects members and proxies');
+	is_deeply([ map { $_->{port} } @{ $kind{PodMonitor}{spec}{podMetricsEndpoints} } ],
+		[ map { $_->{name} } grep { $_->{containerPort} =~ /^800/ } map { @{ $_->{spec}{containers}[0]{ports} } } @pods ], 'and their ports for metrics');
 	return;
 }
 
@@ -75,9 +118,9 @@ sub pod_security
 
 	is($status, 0, 'the chart is installed') or BAIL_OUT($said);
 	unlike($said, qr/warning|violate/i, 'the chart is installed without a warning');
-	like($said, qr/^ +kubectl exec -n shop pgraft-0 -- pgraft init$/m, "the chart's installation names the next command");
-	eventually(sub { pod_names('shop') }, qr/^pgraft-0 pgraft-1 pgraft-2 pgraft-proxy-\S+ pgraft-proxy-\S+$/,
-		'the level "restricted" admits the pods of three members and two proxies');
+	like($said, qr{^ +kubectl logs -n shop -f job/@{[ get(qw(shop jobs))->{items}[0]{metadata}{name} ]}$}m, "the chart's installation names the next command");
+	eventually(sub { pod_names('shop') }, qr/^pgraft-0 pgraft-1 pgraft-2 pgraft-proxy-\S+ pgraft-proxy-\S+ pgraft-setup-\S+$/,
+		'the level "restricted" admits the pods of three members, two proxies and the setup');
 
 	for my $service ([ 'pgraft', 3 ], [ 'pgraft-primary', 2 ], [ 'pgraft-readers', 2 ])
 	{
@@ -117,34 +160,6 @@ sub placement_and_eviction
 	return;
 }
 
-sub secrets
-{
-	my $all = sub { +{ map { $_->{metadata}{name} => $_->{data} } @{ get(qw(shop secrets -l app.kubernetes.io/name=pgraft))->{items} } } };
-	my $first = $all->();
-	my @upgrade = (qw(helm upgrade pgraft), CHART, qw(-n shop --reuse-values));
-
-	is_deeply([ sort keys %$first ], [qw(pgraft pgraft-ca pgraft-proxy pgraft-proxy-ca)], 'the chart generates four Secrets');
-	unlike(encode_json([ map { $_->{spec}{volumes} } @{ get(qw(shop pods))->{items} } ]), qr/-ca"/, 'no pod mounts the key of a CA');
-	ok(!is_valid($first->{pgraft}{'ca.crt'}, $first->{'pgraft-proxy'}{'front.crt'}, 'pgraft-primary'), "a proxy's certificate is not of the members' CA");
-
-	must(@upgrade, qw(--set image=other:1));
-	is_deeply($all->(), $first, 'an upgrade changes no Secret');
-
-	must(@upgrade, '--set', 'members.count=5,proxy.hostNames={db.example.com}');
-	my $more = $all->();
-	my %kept = map { $_ => $more->{pgraft}{$_} } keys %{ $first->{pgraft} };
-
-	is_deeply(\%kept, $first->{pgraft}, 'more members change no password and no old certificate');
-	ok(is_valid($first->{pgraft}{'ca.crt'}, $more->{pgraft}{'node5.crt'}, $_), "the old CA has issued a certificate for $_") for qw(node5 pgraft-4.pgraft.shop);
-	ok(is_valid($first->{'pgraft-proxy'}{'ca.crt'}, $more->{'pgraft-proxy'}{'front.crt'}, 'db.example.com'), 'the proxies get a certificate with a new host name');
-
-	must(qw(helm uninstall pgraft -n shop));
-	is(get(qw(shop pvc data-pgraft-0))->{metadata}{ownerReferences}, undef, 'the volumes outlive the release');
-	must(qw(helm install pgraft), CHART, qw(-n shop));
-	is_deeply($all->()->{pgraft}, $more->{pgraft}, 'a new release has the Secret that belongs to the kept volumes');
-	return;
-}
-
 # The name is the longest one that the chart takes.
 sub all_values
 {
@@ -153,6 +168,8 @@ sub all_values
 		tolerations => [ { key => 'database', operator => 'Exists' } ], priorityClassName => 'high', podAnnotations => { note => 'a: "b"' });
 	my %values = (
 		image => 'registry.example.com/pgraft:1', imagePullPolicy => 'Always', imagePullSecrets => [ { name => 'login' } ], fullnameOverride => 'a' x 52,
+		jobs => { map { $_ => $pods{$_} } qw(resources priorityClassName podAnnotations) },
+		backup => { claimName => 'backups', incrementalSchedule => '0 * * * *', timeZone => 'Europe/Berlin' },
 		members => { %pods, count => 1, existingSecret => 'mine', probeScheme => 'HTTPS', storage => { size => '1Ti', className => 'fast' } },
 		proxy => { %pods, count => 1, existingSecret => 'theirs', options => ['--pool-mode=session'],
 			sessionPort => 6434, httpPort => 9000, logLogins => \1, pgbouncerSettings => { max_packet_size => 100_000_000 },
@@ -161,7 +178,8 @@ sub all_values
 	create_namespace('values', 'restricted');
 	must(qw(kubectl create priorityclass high --value 1000));
 	must(\encode_json(\%values), qw(helm install other), CHART, qw(-n values -f -));
-	eventually(sub { pod_names('values') }, qr/^a{52}-0 a{52}-\S+$/, 'pods with all values are admitted');
+	eventually(sub { pod_names('values') }, qr/^a{47}-setup-\S+ a{52}-0 a{52}-\S+$/, 'pods with all values are admitted');
+	is_deeply([ map { $_->{spec}{timeZone} } @{ get(qw(values cronjobs))->{items} } ], [ ('Europe/Berlin') x 2 ], 'and so are both schedules');
 	for my $pod (@{ get(qw(values pods))->{items} })
 	{
 		my $spec = $pod->{spec};
@@ -180,7 +198,8 @@ sub all_values
 	is_deeply([ map { $_->{port} } @{ get('values', 'service', 'a' x 52 . '-primary')->{spec}{ports} } ], [ 5432, 6434 ],
 		'the Service for the primary has the session port');
 	is(get(qw(values pvc))->{items}[0]{spec}{storageClassName}, 'fast', 'the volume claim has the configured storage class');
-	is_deeply(get(qw(values secrets -l app.kubernetes.io/name=pgraft))->{items}, [], 'with existing Secrets, none is generated');
+	is_deeply([ @{ get(qw(values configmaps -l app.kubernetes.io/name=pgraft))->{items}[0]{data} }{qw(member-certificates proxy-certificate)} ],
+		[ '', '' ], 'with existing Secrets, none is to be generated');
 
 	must(qw(helm upgrade other), CHART, qw(-n values --reuse-values --set proxy.enabled=false));
 	is(scalar @{ get(qw(values services))->{items} }, 1, "without proxies, only the members' Service is left");
@@ -211,9 +230,8 @@ sub from_last_release
 	eventually(sub { pod_names('plain') }, qr/^pgraft-0 pgraft-1 pgraft-2 pgraft-proxy-\S+ pgraft-proxy-\S+$/,
 		"new pods of the plain manifests meet the level \"restricted\"");
 
-	like((attempt(@adopt))[1], qr/--set members.existingSecret=pgraft/, 'the chart does not replace a Secret that it has not generated');
 	($status, $said) = attempt(@adopt, qw(--set members.existingSecret=pgraft));
-	is($status, 0, 'with that hint, it takes over the objects of the last release') or diag($said);
+	is($status, 0, 'the chart takes over the objects of the last release') or diag($said);
 	ok(get(qw(adopted statefulset pgraft))->{spec}{template}{spec}{containers}[0]{securityContext}{readOnlyRootFilesystem},
 		'the chart updates the objects that it takes over');
 	is_deeply([ map { $uid->($_) } qw(plain adopted) ], \@before, 'no StatefulSet was replaced');
@@ -250,26 +268,15 @@ sub start_control_plane
 		"--token-auth-file=$directory/tokens", "--tls-cert-file=$directory/certificate", '--service-account-issuer=https://127.0.0.1:6443',
 		map { "--$_-file=$directory/key" } qw(tls-private-key service-account-key service-account-signing-key));
 	wait_until('the API server is ready', sub { (attempt(qw(kubectl get --raw /readyz)))[0] == 0 });
-	$start->('kube-controller-manager', @client, '--controllers=statefulset,deployment,replicaset,serviceaccount,disruption,persistentvolume-binder',
+	$start->('kube-controller-manager', @client, '--controllers=job,statefulset,deployment,replicaset,serviceaccount,disruption,persistentvolume-binder',
 		'--pvclaimbinder-sync-period=1s', "--flex-volume-plugin-dir=$directory/plugins");
 	$start->('kube-scheduler', @client);
 	note(must(qw(kubectl version)), "\n", must(qw(helm version --short)));
 	return;
 }
 
-sub kubectl { my ($namespace, @words) = @_; return must('kubectl', '-n', $namespace, @words); }
-sub get { my ($namespace, @words) = @_; return decode_json(kubectl($namespace, 'get', @words, qw(-o json))); }
 sub create { my (%object) = @_; return must(\encode_json({ apiVersion => 'v1', %object }), qw(kubectl create -f -)); }
 sub pod_names { my ($namespace) = @_; return kubectl($namespace, qw(get pods -o jsonpath={.items[*].metadata.name})); }
-
-sub create_namespace
-{
-	my ($name, $level) = @_;
-
-	create(kind => 'Namespace', metadata => { name => $name, labels => { map { ("pod-security.kubernetes.io/$_" => $level) } qw(enforce warn) } });
-	wait_until('the namespace has its service account', sub { (attempt(qw(kubectl get serviceaccount default -n), $name))[0] == 0 });
-	return;
-}
 
 sub add_node
 {
@@ -293,14 +300,4 @@ sub evict
 
 	return attempt(\encode_json({ apiVersion => 'policy/v1', kind => 'Eviction', metadata => { name => $pod } }),
 		qw(kubectl create -f - --raw), "/api/v1/namespaces/shop/pods/$pod/eviction");
-}
-
-# Takes the certificates as a Secret has them.
-sub is_valid
-{
-	my ($authority, $certificate, $host) = @_;
-
-	unlink("$directory/ca.crt");
-	append("$directory/ca.crt", decode_base64($authority));
-	return (attempt(\decode_base64($certificate), qw(openssl verify -verify_hostname), $host, '-CAfile', "$directory/ca.crt"))[0] == 0;
 }

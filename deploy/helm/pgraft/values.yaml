@@ -10,11 +10,66 @@ fullnameOverride: ""
 # The DNS domain of the Kubernetes cluster, for generated certificates.
 clusterDomain: cluster.local
 
+# With false, the members wait for "pgraft init".
+createCluster: true
+
+# Options of "pgraftctl init" for a new cluster, such as --data-checksums or --networks=10.0.0.0/8.
+initOptions: []
+
+# Settings of PostgreSQL and pgraft for all members, such as shared_buffers: 2GB.
+settings: {}
+
+# Lines of pg_hba.conf.  They come before the rule that admits all roles with a password and TLS.
+hba: []
+
+# A role, and a database that it owns.
+application:
+  role: ""
+  # If empty, it has the name of the role.
+  database: ""
+  # A Secret with the role's password.  If empty, the chart generates one.
+  existingSecret: ""
+
+# Backups with pgBackRest.  They are on if s3.bucket or claimName is set.
+backup:
+  s3: {bucket: "", endpoint: "", region: ""}
+  # A PersistentVolumeClaim that all members can mount, instead of S3.
+  claimName: ""
+  # The directory in the bucket or volume.  If empty, it is /NAMESPACE/NAME.
+  path: ""
+  # A Secret with variables of pgBackRest, such as PGBACKREST_REPO1_S3_KEY and PGBACKREST_REPO1_S3_KEY_SECRET.
+  existingSecret: ""
+  # More options of pgBackRest, such as repo1-s3-uri-style: path.
+  options: {}
+  # When to take full and incremental backups, as in a CronJob.
+  schedule: "0 2 * * *"
+  incrementalSchedule: ""
+  timeZone: ""
+  # The number of full backups to keep.
+  retention: 7
+  # With monitoring.enabled, an alert fires when the newest backup is older.
+  maxAgeHours: 26
+
+# Creates a new cluster from the backups of another release, if s3.bucket or claimName is set.
+restore:
+  s3: {bucket: "", endpoint: "", region: ""}
+  claimName: ""
+  path: ""
+  existingSecret: ""
+  options: {}
+  # Such as "2030-01-31 14:30:00+00".  If empty, the whole archive is replayed.
+  targetTime: ""
+
+# A PodMonitor, and a PrometheusRule for overdue backups.  Needs the Prometheus Operator.
+monitoring:
+  enabled: false
+  # The labels by which your Prometheus selects them.
+  labels: {}
+  interval: 15s
+
 members:
-  # Before you lower the number, run "pgraftctl remove" for each member that goes.
   count: 3
   # A Secret with password, ca.crt, node1.crt, node1.key and so on.  If empty, the chart generates one.
-  # Argo CD and "helm template" would generate another one each time, so they need this value.
   existingSecret: ""
   # Kubernetes lets nobody change these two after the installation.
   storage:
@@ -24,11 +79,19 @@ members:
   probeScheme: HTTP
   # With "required", two members never share a node.
   antiAffinity: preferred
-  resources: {}
+  # How long a deleted pod may keep running while another member is down: 30 days.
+  terminationGracePeriodSeconds: 2592000
+  # For a cloud identity with access to the backups.  The members need no access to the Kubernetes API.
+  serviceAccountName: ""
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
   nodeSelector: {}
   tolerations: []
   priorityClassName: ""
   podAnnotations: {}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
 
 proxy:
   # Without proxies there is no Service for the primary, and clients list all members.
@@ -52,7 +115,21 @@ proxy:
     type: ClusterIP
     annotations: {}
   antiAffinity: preferred
-  resources: {}
+  resources:
+    requests: {cpu: 50m, memory: 64Mi}
+  nodeSelector: {}
+  tolerations: []
+  priorityClassName: ""
+  podAnnotations: {}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
+# The pods that set up the cluster and start backups.  By default they have the nodeSelector and the
+# tolerations of the members.
+jobs:
+  resources:
+    requests: {cpu: 10m, memory: 64Mi}
   nodeSelector: {}
   tolerations: []
   priorityClassName: ""

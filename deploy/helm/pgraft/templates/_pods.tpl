@@ -1,6 +1,6 @@
 {{/*
-What the pods of members and proxies have in common.  Each template takes a dict with "root", "app"
-(the label of the pods) and "values" (.Values.members or .Values.proxy).
+What the pods of members, proxies and Jobs have in common.  Each template takes a dict with "root", "app"
+(the label of the pods) and "values" (.Values.members, .Values.proxy or .Values.jobs).
 */}}
 
 {{- define "pgraft.podLabels" -}}
@@ -9,7 +9,7 @@ app: {{ .app | quote }}
 {{- end }}
 
 {{- define "pgraft.pod" -}}
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ .usesApi | default false }}
 enableServiceLinks: false
 securityContext:
   runAsNonRoot: true

@@ -1,5 +1,22 @@
 {{- $name := include "pgraft.name" . }}
-{{- $pods := dict "root" . "app" $name "values" .Values.members -}}
+{{- $pods := dict "root" . "app" $name "values" .Values.members }}
+{{- $backup := include "pgraft.repository" (list . "backup") | fromJson }}
+{{- $restore := include "pgraft.repository" (list . "restore") | fromJson }}
+{{- $claims := list $backup.claim $restore.claim | compact | uniq }}
+
+{{- /* The pods of an older chart stop although another member is down. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $ready := dig "status" "readyReplicas" 0 . | int }}
+{{- if and (not (contains "pre-stop" (toJson .spec.template.spec.containers))) (lt 0 $ready) (lt $ready (int .spec.replicas)) }}
+{{- fail (printf "only %d of %d members are ready, and this upgrade would stop another one: repair them first (see \"kubectl get pods -n %s -l app=%s\")" $ready (int .spec.replicas) $.Release.Namespace $name) }}
+{{- end }}
+{{- end -}}
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "pgraft.metadata" (list . "-members") | nindent 2 }}
+data:
+  hosts: {{ include "pgraft.members" . | quote }}
+---
 apiVersion: v1
 kind: Service
 metadata: {{- include "pgraft.metadata" (list . "") | nindent 2 }}
@@ -26,7 +43,7 @@ spec:
   replicas: {{ .Values.members.count }}
   # a member that waits for a primary is not ready, and must not hold up the next one
   podManagementPolicy: Parallel
-  # name servers may give the old address of a replaced pod for so long
+  # the proxies may get the old address of a replaced pod from the name server for so long
   minReadySeconds: 30
   selector:
     matchLabels: {app: {{ quote $name }}}
@@ -38,12 +55,23 @@ spec:
       {{- end }}
     spec:
       {{- include "pgraft.pod" $pods | nindent 6 }}
-      terminationGracePeriodSeconds: 120
+      {{- with .Values.members.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      # "pgraft pre-stop" keeps a member running while another one is down
+      terminationGracePeriodSeconds: {{ .Values.members.terminationGracePeriodSeconds | default 2592000 | int }}
       containers:
         - name: pgraft
           {{- include "pgraft.container" $pods | nindent 10 }}
           env:
-            - {name: PGRAFT_MEMBERS, value: {{ include "pgraft.members" . | quote }}}
+            - {{ include "pgraft.membersVariable" . | indent 14 | trim }}
+            {{- range concat ($backup.env | default list) (.Values.members.extraEnv | default list) }}
+            - {{ toJson . }}
+            {{- end }}
+          {{- with $backup.secret }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
           ports:
             - {name: postgresql, containerPort: 5432}
             - {name: members, containerPort: 7001}
@@ -53,6 +81,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3
+            terminationGracePeriodSeconds: 120
           readinessProbe:
             httpGet: {path: /readiness, port: 8008, scheme: {{ .Values.members.probeScheme }}}
             periodSeconds: 2
@@ -60,7 +89,8 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              exec: {command: [pgraft, hand-over]}
+              # the image of release 1.2 has only the second command
+              exec: {command: [sh, -c, pgraft pre-stop || pgraft hand-over]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/postgresql}
             - {name: secrets, mountPath: /run/secrets/pgraft, readOnly: true}
@@ -68,6 +98,12 @@ spec:
             - {name: memory, mountPath: /dev/shm}
             - {name: sockets, mountPath: /run/postgresql}
             - {name: tmp, mountPath: /tmp}
+            {{- range $i, $claim := $claims }}
+            - {name: repository-{{ $i }}, mountPath: {{ print "/var/lib/pgbackrest/" $claim | quote }}, readOnly: {{ ne $claim ($backup.claim | default "") }}}
+            {{- end }}
+            {{- range .Values.members.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         - name: secrets
           secret: {secretName: {{ include "pgraft.membersSecret" . | quote }}, defaultMode: 0440}
@@ -84,6 +120,13 @@ spec:
           emptyDir: {}
         - name: tmp
           emptyDir: {}
+        {{- range $i, $claim := $claims }}
+        - name: repository-{{ $i }}
+          persistentVolumeClaim: {claimName: {{ quote $claim }}}
+        {{- end }}
+        {{- range .Values.members.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -40,10 +40,7 @@ spec:
   template:
     metadata:
       labels: {{- include "pgraft.podLabels" $pods | nindent 8 }}
-      {{- $annotations := deepCopy .Values.proxy.podAnnotations }}
-      {{- /* other names give another certificate, and only a new pod loads that */}}
-      {{- with .Values.proxy.hostNames }}{{ $_ := set $annotations "pgraft/host-names" (join "," .) }}{{ end }}
-      {{- with $annotations }}
+      {{- with .Values.proxy.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
@@ -54,7 +51,7 @@ spec:
           command:
             - pgraftctl
             - proxy
-            - --from={{ include "pgraft.members" . }}
+            - --from=$(PGRAFT_MEMBERS)
             - --listen=*
             - --name=$(POD_NAME)
             - --certificates=/run/secrets/pgraft
@@ -69,17 +66,20 @@ spec:
             {{- if .Values.proxy.logLogins }}
             - --log-logins
             {{- end }}
-            {{- /* toJson keeps a large number from getting an exponent */}}
             {{- range $name, $value := .Values.proxy.pgbouncerSettings }}
-            - {{ printf "--pgbouncer-setting=%s=%s" $name (kindIs "string" $value | ternary $value (toJson $value)) | quote }}
+            - {{ printf "--pgbouncer-setting=%s=%s" $name (include "pgraft.text" $value) | quote }}
             {{- end }}
             {{- range .Values.proxy.options }}
             - {{ quote . }}
             {{- end }}
           env:
+            - {{ include "pgraft.membersVariable" . | indent 14 | trim }}
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            {{- range .Values.proxy.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
           ports:
             - {name: primary, containerPort: 6432}
             - {name: readers, containerPort: 6433}
@@ -106,6 +106,9 @@ spec:
           volumeMounts:
             - {name: secrets, mountPath: /run/secrets/pgraft, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- range .Values.proxy.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
       volumes:
         # of the members' Secret, a proxy gets only the certificate of the CA
         - name: secrets
@@ -118,10 +121,13 @@ spec:
               - secret:
                   name: {{ include "pgraft.proxySecret" . | quote }}
                   items:
-                    - {key: front.crt, path: front.crt}
-                    - {key: front.key, path: front.key}
+                    - {key: {{ include "pgraft.proxyCertificate" . }}.crt, path: front.crt}
+                    - {key: {{ include "pgraft.proxyCertificate" . }}.key, path: front.key}
                     - {key: password, path: password}
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
+        {{- range .Values.proxy.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
 {{- end }}

@@ -1,0 +1,56 @@
+{{/*
+A repository of pgBackRest as JSON, or {} if there is none.  Takes a list of the root and "backup" or "restore".
+
+"env" has the options as environment variables, "secret" names a Secret with more, "claim" is the volume,
+and "location" is the same for equal repositories.
+*/}}
+{{- define "pgraft.repository" -}}
+{{- $root := first . }}
+{{- $part := last . }}
+{{- $values := get $root.Values $part | default dict }}
+{{- $s3 := $values.s3 | default dict }}
+{{- $path := $values.path | default (printf "/%s/%s" $root.Release.Namespace (include "pgraft.name" $root)) | clean }}
+{{- $options := dict "stanza" "main" "pg1-path" "/var/lib/postgresql/data" "log-level-file" "off" }}
+{{- $location := "" }}
+{{- if and $s3.bucket $values.claimName }}
+{{- fail (printf "%s.s3.bucket and %s.claimName cannot both be set" $part $part) }}
+{{- else if $s3.bucket }}
+{{- $region := $s3.region | default "us-east-1" }}
+{{- $endpoint := $s3.endpoint | default (printf "s3.%s.amazonaws.com" $region) }}
+{{- if hasPrefix "http://" $endpoint }}{{ fail (printf "%s.s3.endpoint must use HTTPS, because pgBackRest requires it" $part) }}{{ end }}
+{{- $endpoint = trimPrefix "https://" $endpoint | trimSuffix "/" }}
+{{- $_ := merge $options (dict "repo1-type" "s3" "repo1-s3-bucket" $s3.bucket "repo1-s3-endpoint" $endpoint "repo1-s3-region" $region "repo1-path" $path) }}
+{{- $location = printf "%s/%s%s" $endpoint $s3.bucket $path }}
+{{- else if $values.claimName }}
+{{- $location = printf "/var/lib/pgbackrest/%s%s" $values.claimName $path | clean }}
+{{- $_ := set $options "repo1-path" $location }}
+{{- else if or $s3.endpoint $values.path $values.existingSecret $values.targetTime }}
+{{- fail (printf "%s needs a repository: set %s.s3.bucket or %s.claimName" $part $part $part) }}
+{{- end }}
+
+{{- if eq $part "backup" }}
+{{- $_ := merge $options (dict "repo1-retention-full" ($values.retention | default 7) "repo1-bundle" "y" "start-fast" "y" "compress-type" "zst") }}
+{{- else if $values.targetTime }}
+{{- /* pgBackRest wants a space before the time, and a number as the zone */}}
+{{- $target := regexReplaceAll "^([-0-9]+)T" $values.targetTime "${1} " | replace "Z" "+00" }}
+{{- if not (regexMatch "^[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?[-+][0-9]{2}(:?[0-9]{2})?$" $target) }}
+{{- fail (printf "restore.targetTime must be a time with a zone, such as \"2030-01-31 14:30:00+00\", not %q" $values.targetTime) }}
+{{- end }}
+{{- $_ := merge $options (dict "type" "time" "target" $target) }}
+{{- end }}
+{{- range $option, $value := $values.options }}
+{{- $_ := set $options $option (kindIs "bool" $value | ternary (eq (toJson $value) "true" | ternary "y" "n") $value) }}
+{{- end }}
+{{- if and (eq $part "restore") $options.type }}{{ $_ := set $options "target-action" "promote" }}{{ end }}
+
+{{- /* Kubernetes would expand $(NAME) */}}
+{{- $env := list }}
+{{- range $option, $value := $options }}
+{{- $env = append $env (dict "name" (print "PGBACKREST_" (upper $option | replace "-" "_")) "value" (include "pgraft.text" $value | replace "$" "$$")) }}
+{{- end }}
+{{- if $location }}
+{{- dict "env" $env "secret" ($values.existingSecret | default "") "claim" ($values.claimName | default "") "location" $location | toJson }}
+{{- else -}}
+{}
+{{- end }}
+{{- end }}

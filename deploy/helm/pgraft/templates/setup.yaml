@@ -1,0 +1,84 @@
+{{- /*
+The Job that creates the Secrets and the cluster, and applies the values (deploy/container/pgraft-job).
+It is not a hook of Helm: the pods wait for it, and "helm install --wait" runs hooks only when they are ready.
+
+"helm upgrade --reuse-values" lacks the defaults of values that an older chart did not have.
+*/}}
+{{- $name := include "pgraft.name" . }}
+{{- $setup := include "pgraft.setupName" . }}
+{{- $application := .Values.application | default dict }}
+{{- $applicationSecret := $application.existingSecret | default (print $name "-app") }}
+{{- $backup := include "pgraft.repository" (list . "backup") | fromJson }}
+{{- $restore := include "pgraft.repository" (list . "restore") | fromJson }}
+
+{{- if and $backup $restore (eq $backup.location $restore.location) }}
+{{- fail "a restored cluster must not write to the repository that it comes from: set another backup.path" }}
+{{- end }}
+{{- if regexMatch "^(postgres$|pg_|pgraft_)" ($application.role | default "") }}
+{{- fail (printf "application.role cannot be %q, which is reserved for PostgreSQL or pgraft" $application.role) }}
+{{- else if and (not $application.role) (or $application.database $application.existingSecret) }}
+{{- fail "application needs a role: set application.role" }}
+{{- end }}
+
+{{- $settings := dict }}
+{{- if $backup }}
+{{- $settings = dict "archive_mode" "on" "archive_timeout" "60s" "archive_command" "pgbackrest archive-push %p" "restore_command" "pgbackrest archive-get %f \"%p\"" }}
+{{- end }}
+{{- range $setting, $value := .Values.settings }}{{ $_ := set $settings $setting $value }}{{ end }}
+{{- $lines := list }}
+{{- range $setting, $value := $settings }}{{ $lines = append $lines (printf "%s=%s" $setting (include "pgraft.text" $value)) }}{{ end }}
+
+{{- /* Members that are added later find their certificates at once. */}}
+{{- $certificates := list }}
+{{- range $i := until (.Values.members.existingSecret | empty | ternary 15 0) }}
+{{- $certificates = append $certificates (printf "node%d=%s" (add1 $i) (include "pgraft.hostNames" (list $ (printf "%s-%d.%s" $name $i $name)))) }}
+{{- end }}
+
+{{- /* The proxies have another CA, because a certificate of the members' CA could pose as a server. */}}
+{{- $front := "" }}
+{{- if and .Values.proxy.enabled (not .Values.proxy.existingSecret) }}
+{{- $hosts := .Values.proxy.hostNames }}
+{{- range list "-primary" "-readers" }}{{ $hosts = append $hosts (include "pgraft.hostNames" (list $ (print $name .))) }}{{ end }}
+{{- $front = print (include "pgraft.proxyCertificate" .) "=" (join "," $hosts) }}
+{{- end -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $setup | quote }}
+  labels: {{- include "pgraft.labels" . | nindent 4 }}
+data:
+  create-cluster: {{ ne (toJson .Values.createCluster) "false" | quote }}
+  init-options: {{ join "\n" .Values.initOptions | toJson }}
+  member-certificates: {{ join "\n" $certificates | toJson }}
+  proxy-certificate: {{ toJson $front }}
+  proxy-secret: {{ .Values.proxy.enabled | ternary (include "pgraft.proxySecret" .) "" | toJson }}
+  settings: {{ join "\n" $lines | toJson }}
+  hba: {{ join "\n" .Values.hba | toJson }}
+  role: {{ $application.role | default "" | toJson }}
+  database: {{ $application.database | default $application.role | default "" | toJson }}
+  host: {{ .Values.proxy.enabled | ternary (print $name "-primary") (include "pgraft.members" .) | toJson }}
+  application-secret: {{ toJson $applicationSecret }}
+  generate-application-secret: {{ and (not (empty $application.role)) (empty $application.existingSecret) | quote }}
+  restores: {{ not (empty $restore) | quote }}
+  backups: {{ not (empty $backup) | quote }}
+---
+{{- $generated := list $name (print $name "-proxy") (print $name "-app") }}
+{{- $read := list (include "pgraft.proxySecret" .) $applicationSecret (print $name "-ca") (print $name "-proxy-ca") | concat $generated | uniq }}
+{{ include "pgraft.account" (dict "root" . "account" "-setup" "podVerbs" (list "get" "delete")) }}
+  # Kubernetes cannot limit this verb to names
+  - {apiGroups: [""], resources: [secrets, configmaps], verbs: [create]}
+  - {apiGroups: [""], resources: [secrets], verbs: [get], resourceNames: {{ toJson $read }}}
+  - {apiGroups: [""], resources: [secrets], verbs: [patch], resourceNames: {{ toJson $generated }}}
+  - {apiGroups: [""], resources: [configmaps], verbs: [get, patch], resourceNames: [{{ print $name "-state" | quote }}]}
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: [{{ quote $name }}]}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $setup | quote }}
+  labels: {{- include "pgraft.labels" . | nindent 4 }}
+  # Argo CD then repeats the Job in each sync, beside the other objects
+  annotations:
+    argocd.argoproj.io/hook: Sync
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
+spec: {{- include "pgraft.job" (dict "root" . "arguments" (list "setup") "account" "-setup" "values" $setup "repository" $restore) | nindent 2 }}
