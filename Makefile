@@ -177,6 +177,7 @@ help:
 #: make test-systemd    follow the manual on four Debian machines with a real systemd (as root)
 #: make test-image      build the container image with buildah, and run clusters of it with runc (as root)
 #: make test-helm       the Helm chart against a real Kubernetes API server
+#: make test-kubernetes the Helm chart and the manifests under a real kubelet, on one node (as root)
 #: make test-upgrade MAJOR=17  test pgraftctl upgrade from this PostgreSQL to that of another Debian release; FROM=17 MAJOR=18
 #: make bench           benchmarks (bench/README.md)
 #: make clean           remove everything that was built
@@ -272,15 +273,19 @@ test-upgrade:
 test-systemd: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-systemd
 
-.PHONY: test-image test-helm
-CONTAINER_TEST = tools=$$(scripts/get-kubernetes) && PATH=$$tools:$$PATH PERL5LIB=t/lib
+.PHONY: test-image test-helm test-kubernetes
 test-image:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps image
 	@scripts/build-image $(BUILD)/image
-	@$(CONTAINER_TEST) unshare --net --mount prove -v test/container/image.pl :: $(BUILD)/image/bundle
+	@PERL5LIB=t/lib unshare --net --mount prove -v test/container/image.pl :: $(BUILD)/image/bundle
 
 test-helm: deps
-	@$(CONTAINER_TEST) prove -v test/container/helm.pl
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http
+	@tools=$$(scripts/get-kubernetes) && PATH=$$tools:$$PATH PERL5LIB=t/lib prove -v test/container/helm.pl
+
+test-kubernetes: deps
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps image kubernetes
+	@PATH="$(bindir):$$PATH" scripts/test-kubernetes $(BUILD)/image $(TAP)
 
 .PHONY: test-minor
 test-minor:

@@ -1,0 +1,162 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A release takes backups into an S3 bucket on its schedule, and a new release is restored from them to a
+# point in time behind a failover.  The same works with a volume, and with "helm template" as Argo CD uses it.
+
+use strict;
+use warnings FATAL => 'all';
+
+use File::Temp qw(tempdir);
+use JSON::PP qw(decode_json encode_json);
+use PgraftCommands;
+use PgraftEventually;
+use PgraftKubernetes;
+use PgraftSystem qw(append spawn);
+use Test::More;
+
+my $directory = tempdir(CLEANUP => 1);
+my %s3 = (
+	s3 => { bucket => 'backups', endpoint => 'https://' . NODE . ':8333' },
+	existingSecret => 's3',
+	options => { 'repo1-s3-uri-style' => 'path', 'repo1-storage-ca-file' => '/s3/ca.crt' });
+my %common = (
+	image => IMAGE,
+	application => { role => 'shop' },
+	members => { extraVolumes => [ { name => 's3', configMap => { name => 's3' } } ], extraVolumeMounts => [ { name => 's3', mountPath => '/s3' } ] });
+my ($server, $source, $copy, $target);
+
+END
+{
+	local $?;
+	kill('KILL', $server) if $server;
+}
+
+start_s3();
+subtest 'backups into S3' => \&backups;
+subtest 'a restore to a point in time' => \&restore;
+subtest 'backups into a volume' => \&volume;
+done_testing();
+
+sub backups
+{
+	$source = with_s3('source');
+	$source->helm('install', { %common, backup => { %s3, incrementalSchedule => '* * * * *' } });
+	$source->await_setup;
+	is((backups_of($source))[0]{type}, 'full', 'the installation ends with a full backup');
+	is($source->ask('CREATE TABLE orders AS SELECT 1 AS n'), 'SELECT 1', 'a row is written');
+	ok(wait_until('the schedule takes a backup', sub { grep { $_->{type} eq 'incr' } backups_of($source) }), 'the schedule adds an incremental one');
+	eventually(sub { $source->object(qw(cronjob pgraft-backup-incr))->{status}{lastSuccessfulTime} }, qr/^\d{4}-/, 'Kubernetes records its time, for the alert');
+	$source->run(qw(patch cronjob pgraft-backup-incr -p), '{"spec": {"suspend": true}}');
+	wait_until('no backup runs', sub { !$source->object(qw(cronjob pgraft-backup-incr))->{status}{active} });
+
+	$source->run(qw(delete pod), $source->primary);
+	is($source->ask('INSERT INTO orders VALUES (2)'), 'INSERT 0 1', 'the next primary writes a row');
+	$target = $source->ask('SELECT now()');
+	is($source->ask('DROP TABLE orders'), 'DROP TABLE', 'then the table is dropped');
+	$source->settle;
+
+	my $count = backups_of($source);
+	$source->run(qw(create job manual --from cronjob/pgraft-backup-full));
+	$source->run(qw(wait --for condition=complete --timeout 3m job/manual));
+	is(scalar backups_of($source), $count + 1, 'a backup on demand finds the new primary');
+	return;
+}
+
+sub restore
+{
+	my %values = (%common, backup => \%s3, restore => { %s3, path => '/source/pgraft', targetTime => '2001-01-01T00:00:00Z' });
+	my $archive = sub { decode_json($source->in('pgraft-0', qw(pgbackrest repo-ls --recurse --output=json archive --filter [.]history$))) };
+	my $timelines = $archive->();
+
+	$copy = with_s3('copy');
+	$copy->helm('install', \%values);
+	like($copy->setup_failure, qr/unable to find backup set/, 'a target before the first backup is refused');
+	is($copy->in('pgraft-0', qw(pgraft volume)), 'empty', 'and gives no empty database');
+
+	$copy->upgrade({ restore => { targetTime => $target } });
+	$copy->await_setup;
+	is($copy->ask('SELECT array_agg(n ORDER BY n) FROM orders'), '{1,2}', 'the new release has the rows of the target, for the new password');
+	is($copy->ask('INSERT INTO orders VALUES (3)'), 'INSERT 0 1', 'it accepts writes');
+	is(scalar backups_of($copy), 1, 'it has a backup of its own');
+	is_deeply($archive->(), $timelines, "it has added no timeline to the source's archive");
+	eventually(sub { $copy->sql($copy->primary, q{SELECT string_agg(code || ': ' || detail, '; ') FROM pgraft_health WHERE status <> 'ok'}) },
+		'', 'it is healthy');
+	like($source->ask('TABLE orders'), qr/does not exist/, 'the source is unchanged');
+
+	$copy->upgrade({});
+	$copy->await_setup;
+	is($copy->ask('SELECT count(*) FROM orders'), 3, 'a further upgrade does not restore again');
+	must(qw(helm uninstall pgraft -n), $_) for qw(source copy);
+
+	my $again = with_s3('again');
+	$again->helm('install', { %common, backup => { %s3, path => '/source/pgraft' } });
+	like($again->setup_failure, qr/has the backups of another cluster/, 'without its marker, a lost release is not replaced by an empty one');
+	must(qw(helm uninstall pgraft -n again));
+	return;
+}
+
+sub volume
+{
+	my $shop = PgraftKubernetes->new('volume');
+	my %values = (image => IMAGE, application => { role => 'shop' }, members => { count => 1 }, proxy => { count => 1 }, backup => { claimName => 'backups' });
+	my $sync = sub { $shop->apply($shop->helm('template', \%values)) };
+	my %claim = (storageClassName => '', accessModes => ['ReadWriteMany']);
+
+	mkdir("$directory/repository");
+	$shop->apply(encode_json($_))
+	  for { apiVersion => 'v1', kind => 'PersistentVolume', metadata => { name => 'backups' },
+		spec => { %{ $shop->object(qw(pv v1))->{spec} }, %claim, claimRef => undef, local => { path => "$directory/repository" } } },
+	  { apiVersion => 'v1', kind => 'PersistentVolumeClaim', metadata => { name => 'backups' },
+		spec => { %claim, volumeName => 'backups', resources => { requests => { storage => '1Gi' } } } };
+	$sync->();
+	wait_until('the setup is complete', sub { $shop->setup_job->{status}{succeeded} });
+	eventually(sub { $shop->ask('CREATE TABLE orders AS SELECT 1 AS n') }, 'SELECT 1', '"helm template" and "kubectl apply" give a cluster');
+
+	my $secrets = $shop->secrets;
+	$shop->run(qw(delete job), $shop->setup_job->{metadata}{name});
+	$sync->();
+	wait_until('the setup is complete', sub { $shop->setup_job->{status}{succeeded} });
+	is_deeply($shop->secrets, $secrets, 'a second time, they change no Secret');
+	is($shop->ask('TABLE orders'), 1, 'nor the database');
+
+	$shop->in('pgraft-0', qw(pgbackrest check));
+	my %restored = (%values, fullnameOverride => 'restored', proxy => { enabled => \0 }, restore => { claimName => 'backups', path => '/volume/pgraft' });
+	must(\encode_json(\%restored), qw(helm install restored -n volume --wait --wait-for-jobs -f -), CHART);
+	is($shop->in('restored-0', qw(psql -XAt shop -c), 'TABLE orders'), 1, 'another release is restored from the same volume, to the end of the archive');
+	return;
+}
+
+sub backups_of
+{
+	my ($release) = @_;
+
+	return @{ decode_json($release->in('pgraft-0', qw(pgbackrest info --output=json)))->[0]{backup} };
+}
+
+# Returns a new namespace with the keys and the CA of the S3 server.
+sub with_s3
+{
+	my ($namespace) = @_;
+	my $release = PgraftKubernetes->new($namespace);
+
+	$release->run(qw(create secret generic s3), map { "--from-literal=PGBACKREST_REPO1_S3_$_" } qw(KEY=pgraft KEY_SECRET=secret));
+	$release->run(qw(create configmap s3), "--from-file=ca.crt=$directory/s3.crt");
+	return $release;
+}
+
+sub start_s3
+{
+	my %identity = (name => 'pgraft', credentials => [ { accessKey => 'pgraft', secretKey => 'secret' } ], actions => [qw(Admin Read Write List)]);
+
+	must(qw(openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=s3 -addext), 'subjectAltName=IP:' . NODE,
+		'-keyout', "$directory/s3.key", '-out', "$directory/s3.crt");
+	append("$directory/s3.json", encode_json({ identities => [ \%identity ] }));
+	mkdir("$directory/data");
+	$server = spawn("$directory/s3.log", qw(weed server -s3 -master.telemetry=false -master.volumeSizeLimitMB=256 -volume.max=16),
+		'-ip=' . NODE, "-dir=$directory/data", "-s3.config=$directory/s3.json", "-s3.cert.file=$directory/s3.crt", "-s3.key.file=$directory/s3.key");
+	wait_until('the S3 server has a bucket', sub {
+			(attempt(qw(curl -fsS -X PUT --aws-sigv4 aws:amz:us-east-1:s3 --user pgraft:secret -H), 'x-amz-content-sha256: UNSIGNED-PAYLOAD',
+					'--cacert', "$directory/s3.crt", "$s3{s3}{endpoint}/backups"))[0] == 0;
+		});
+	return;
+}
