@@ -66,6 +66,7 @@ nav:
       - Debian and Ubuntu: deploy/debian.md
       - Containers: deploy/containers.md
       - Kubernetes: deploy/kubernetes.md
+      - Backups on Kubernetes: deploy/kubernetes-backups.md
       - Adopt an existing database: deploy/existing-database.md
       - Migrate from another HA tool: deploy/migration.md
       - Member roles and sites: deploy/member-roles.md
@@ -122,7 +123,8 @@ nav:
       - Key-value store details: reference/key-value.md
       - Error codes: reference/error-codes.md
       - Files and ports: reference/files-and-ports.md
-      - Builds, image and Helm chart: reference/packaging.md
+      - Builds and image: reference/packaging.md
+      - Helm chart: reference/helm-chart.md
       - TLS and privileges: reference/security.md
       - Security: reference/threats.md
       - Compatibility and upgrades: reference/compatibility.md
