@@ -156,4 +156,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum 906a071e22aa90de
+# checksum d6bd5d0fbe98de37

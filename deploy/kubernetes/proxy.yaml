@@ -121,10 +121,10 @@ spec:
             # the proxy does not answer while it waits for the name server
             timeoutSeconds: 5
             periodSeconds: 2
-          # the Services send new clients for a moment after the pod was deleted
+          # the Services send new clients for a moment after the pod was deleted, and those may wait for a switchover
           lifecycle:
             preStop:
-              exec: {command: [sleep, "5"]}
+              exec: {command: [sleep, "15"]}
           volumeMounts:
             - {name: secrets, mountPath: /run/secrets/pgraft, readOnly: true}
             - {name: tmp, mountPath: /tmp}
@@ -146,4 +146,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum 50d660f65c643f48
+# checksum 13bf4817cc17bb19

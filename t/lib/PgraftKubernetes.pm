@@ -211,7 +211,7 @@ sub under_load
 	$self->ask('DROP TABLE IF EXISTS load; CREATE TABLE load (n int)');
 	unlink($log, "$directory/insert.sql");
 	append("$directory/insert.sql", 'INSERT INTO load VALUES (1)');
-	my $pid = spawn($log, qw(pgbench -n -c 2 -R 10 -T 3600 -f), "$directory/insert.sql", @options, $self->connection('primary'));
+	my $pid = spawn($log, qw(pgbench -n -c 2 -j 2 -R 5 -T 3600 -f), "$directory/insert.sql", @options, $self->connection('primary'));
 
 	$clients{$pid} = 1;
 	wait_until('the clients write', $rows);

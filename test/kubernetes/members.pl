@@ -29,6 +29,7 @@ subtest privileges => \&privileges;
 subtest 'changed values' => \&changed_values;
 subtest 'lost pods and volumes' => \&losses;
 subtest 'a rollout while a member is down' => \&member_down;
+subtest 'a rolling update' => \&rolling_update;
 subtest 'a proxy that cannot log in' => \&wrong_password;
 subtest 'from 3 members to 5 and back' => \&scaling;
 subtest 'a complete outage' => \&outage;
@@ -173,8 +174,21 @@ sub member_down
 			$shop->settle;
 		});
 
-	$shop->under_load('a rolling update of all members', sub { $shop->upgrade({ members => { podAnnotations => { note => 'new' } } }); $shop->await_setup });
 	$shop->under_load('the deletion of two pods at once', sub { $shop->run(qw(delete pod pgraft-1 pgraft-2)); $shop->settle });
+	return;
+}
+
+# A replaced proxy closes its connections, so only clients that connect for each transaction outlast it.
+sub rolling_update
+{
+	my $pods = sub { map { $_->{metadata}{uid} } map { $shop->pods($_) } qw(pgraft pgraft-proxy) };
+	my %old = map { $_ => 1 } $pods->();
+
+	$shop->under_load('the replacement of all members and proxies', sub {
+			$shop->upgrade({ map { $_ => { podAnnotations => { note => 'new' } } } qw(members proxy) });
+			$shop->await_setup;
+			wait_until('no old pod is left', sub { !grep { $old{$_} } $pods->() });
+		}, '--connect');
 	return;
 }
 

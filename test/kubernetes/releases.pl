@@ -20,7 +20,6 @@ subtest 'the plain manifests' => \&manifests;
 subtest 'a cluster that an operator creates' => \&manual_creation;
 done_testing();
 
-# A replaced proxy closes its connections, so these clients connect for each transaction.
 sub chart
 {
 	my $shop = PgraftKubernetes->new('older');
@@ -39,7 +38,11 @@ sub chart
 	must(qw(kubectl uncordon node1));
 	$shop->settle;
 
-	$shop->under_load('the upgrade of members and proxies', sub { $shop->upgrade({ image => IMAGE }); $shop->await_setup }, '--connect');
+	# a replaced proxy closes its connections
+	$shop->run(qw(rollout pause deployment/pgraft-proxy));
+	$shop->under_load('the upgrade of the members', sub { $shop->upgrade({ image => IMAGE }); $shop->settle });
+	$shop->run(qw(rollout resume deployment/pgraft-proxy));
+	$shop->await_setup;
 	is_deeply($shop->secrets, $secrets, 'the Secrets are the same');
 	ok($shop->object(qw(configmap pgraft-state))->{data}{created}, 'the existing cluster has its marker');
 	$shop->under_load('before ALTER EXTENSION, the deletion of two pods', sub { $shop->run(qw(delete pod pgraft-0 pgraft-1)); $shop->settle });
@@ -87,6 +90,7 @@ sub manifests
 	$shop->settle;
 	$shop->in(($shop->standbys)[0], qw(pgraft admit-proxy));
 	eventually(sub { $shop->ask('CREATE TABLE orders (n int)') }, 'CREATE TABLE', 'with the new manifests, the cluster gets proxies');
+	$shop->run(qw(delete statefulset,deployment --all));
 	return;
 }
 

@@ -99,10 +99,10 @@ spec:
             tcpSocket: {port: 6432}
             {{- end }}
             periodSeconds: 2
-          # the Services send new clients for a moment after the pod was deleted
+          # the Services send new clients for a moment after the pod was deleted, and those may wait for a switchover
           lifecycle:
             preStop:
-              exec: {command: [sleep, "5"]}
+              exec: {command: [sleep, "15"]}
           volumeMounts:
             - {name: secrets, mountPath: /run/secrets/pgraft, readOnly: true}
             - {name: tmp, mountPath: /tmp}
