@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # The files in deploy/systemd suit old and new distributions: the units need nothing that is newer
-# than systemd 239 of RHEL 8, and the sudo rule needs no pattern, which sudo-rs refuses.
+# than systemd 239 of RHEL 8, and sudoers-main needs no pattern, which sudo-rs refuses.
 # "make test-systemd" runs them.
 # Takes 1 s.
 
@@ -43,8 +43,11 @@ for my $major (split ' ', slurp_file("$source/debian/pgversions"))
 		push @wanted, map { "/usr/bin/systemctl $action $_\@$major-main" } qw(postgresql pgraft);
 	}
 }
-is_deeply([ sort(without_comments('sudoers') =~ m{(/[^,\n]+)}g) ], [ sort @wanted ],
-	'the sudo rule spells out the commands for each version of PostgreSQL, and permits no others');
+is_deeply([ sort(without_comments('sudoers-main') =~ m{(/[^,\n]+)}g) ], [ sort @wanted ],
+	'sudoers-main spells out the commands for each version of PostgreSQL, and permits no others');
+
+my ($pattern) = without_comments('sudoers') =~ m{ /usr/bin/systemctl (\^.*\$)$}m or die "sudoers has no regular expression\n";
+is_deeply([ grep { !/$pattern/ } map { s/^\S+ //r =~ s/main/my_shop/r } @wanted ], [], 'sudoers permits the same for a cluster of any name');
 done_testing();
 
 sub without_comments

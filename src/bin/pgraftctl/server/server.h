@@ -163,7 +163,7 @@ extern char *ctl_unit_in(const char *properties, const char *data_directory, con
 /* Returns true if this process belongs to the service, for example as its ExecStop. */
 extern bool ctl_runs_in_unit(const char *unit);
 
-/* Returns the name of a service without its suffix, as deploy/systemd/sudoers spells it. */
+/* Returns the name of a service without its suffix, as the sudo rules in deploy/systemd spell it. */
 extern char *ctl_service_name(const char *unit);
 
 /*
