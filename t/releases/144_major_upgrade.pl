@@ -13,6 +13,8 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Basename qw(basename dirname);
+use IO::Select;
+use IO::Socket::UNIX;
 use PgraftCtl qw(:DEFAULT %run upgrade_programs);
 use PgraftEventually;
 use PgraftSystem qw(free_port);
@@ -188,7 +190,7 @@ sub killed_and_undone
 sub upgrade_primary
 {
 	$cluster->query(1, $_) for "ALTER SYSTEM SET pgraft.synchronous_mode = 'strict'", 'SELECT pg_reload_conf()';
-	$cluster->start_run(1);
+	$cluster->start_run(1, NOTIFY_SOCKET => "$sockets/notify");
 	$cluster->wait_until('the supervisor has taken over the server', sub { $cluster->said(1) =~ /taking over/ });
 	killed_before($new_data{1});
 	$cluster->wait_until('the supervisor has started the old server again', sub { ($cluster->ask(1, 'SELECT pgraft_is_primary()') // '') eq 't' });
@@ -232,8 +234,10 @@ sub old_data_never_wins
 		$cluster->wait_until("server $id says what it needs",
 			sub { ($cluster->ask($id, "SELECT hint FROM pgraft_health WHERE check_name = 'own server'") // '') =~ /pgraftctl upgrade -D .* --to BINDIR/ });
 	}
+	my $notify = IO::Socket::UNIX->new(Type => SOCK_DGRAM, Local => "$sockets/notify") or die "could not create a socket: $!";
 	$cluster->stop_run(1, 'TERM');
 	ok(!-e "$data{1}/postmaster.pid", 'the supervisor looks after the new server');
+	ok(scalar IO::Select->new($notify)->can_read(0), 'the supervisor of the new server still reports to systemd');
 	$cluster->wait_until('the others look for another primary',
 		sub { ($cluster->ask(2, "SELECT epoch > $epoch AND phase = 'sealing' FROM pg_stat_pgraft_ha") // '') eq 't' });
 	refused([ 'failover', '-h', $sockets, '-p', $port{2} ], 1, qr/\S/, 'failover to a server with the old data');

@@ -60,6 +60,13 @@ system_or_bail('sed', '-i', '/^export/d', "$configuration/keys");
 comes_back('a killed server', sub { kill('KILL', $cluster->postmaster(1)); });
 comes_back('a server that pg_ctlcluster restarts', sub { pg_ctlcluster('restart'); });
 comes_back('a killed server that was taken over', sub { kill('KILL', $cluster->postmaster(1)); });
+
+# An upgrade can fail and be rolled back before the supervisor sees that it has stopped the server.
+append_to_file("$data{1}.upgrade", "state 0\nfollows no\npaused no\n" . join('', map { "$_ \n" }
+	qw(new_directory bindir old_bindir old_major major mode user old_unit unit configuration new_configuration consensus new_consensus)));
+comes_back('a server whose upgrade is being undone', sub { pg_ctlcluster('stop'); });
+unlink("$data{1}.upgrade") or die "could not remove the journal: $!\n";
+
 pg_ctlcluster('stop', '-m', 'immediate');
 stays_stopped('an immediate shutdown');
 

@@ -185,7 +185,7 @@ supervise(CtlOptions *options)
 	{
 		Life		life = {0};
 
-		if (!ctl_await_upgrade(options))
+		if (!ctl_await_upgrade(options, notify_socket))
 			return ctl_end_requested ? CTL_OK : CTL_FAILED;
 		if (!ctl_check_not_leaving(options->data_directory) || !take_turn(options, &life))
 			return CTL_FAILED;
@@ -273,7 +273,9 @@ stays_stopped(const CtlOptions *options)
 
 	if (notify_socket == NULL && options->packaged == NULL)
 		return false;
-	if (!ctl_read_upgrade(directory, &upgrade) || (upgrade.exists && upgrade.state != CTL_UPGRADE_NONE))
+
+	/* an upgrade that is already rolled back also waits for us to start it */
+	if (!ctl_read_upgrade(directory, &upgrade) || upgrade.exists)
 		return false;
 	if (!ctl_await_server(directory, restart_is_over, options->timeout_seconds * 1000L) ||
 		ctl_server_is_running(directory))

@@ -47,7 +47,8 @@ static char *new_checkpoint(const CtlUpgrade *upgrade);
 static bool has_a_role(const char *data_directory);
 static bool roll_back(CtlUpgrade *upgrade, int seconds);
 static void undo_if_abandoned(CtlUpgrade *upgrade, int seconds);
-static void supervise_new_server(const CtlOptions *options, const CtlUpgrade *upgrade);
+static void supervise_new_server(const CtlOptions *options, const CtlUpgrade *upgrade,
+								 const char *notify_socket);
 
 static int	watchdog = -1;		/* the pipe to it */
 static const char *farewell;
@@ -315,7 +316,7 @@ ctl_is_supervised(const char *data_directory)
 }
 
 bool
-ctl_await_upgrade(const CtlOptions *options)
+ctl_await_upgrade(const CtlOptions *options, const char *notify_socket)
 {
 	CtlUpgrade	upgrade;
 
@@ -328,7 +329,7 @@ ctl_await_upgrade(const CtlOptions *options)
 		if (upgrade.state == CTL_UPGRADE_BEGUN)
 			undo_if_abandoned(&upgrade, options->timeout_seconds);
 		else if (upgrade.state != CTL_UPGRADE_RETURNING)
-			supervise_new_server(options, &upgrade);
+			supervise_new_server(options, &upgrade, notify_socket);
 		ctl_pause(CTL_FAST_POLL_MS);
 	}
 	return false;
@@ -355,7 +356,7 @@ undo_if_abandoned(CtlUpgrade *upgrade, int seconds)
 
 /* Executes the supervisor of the new server in this process, so that its service continues. */
 static void
-supervise_new_server(const CtlOptions *options, const CtlUpgrade *upgrade)
+supervise_new_server(const CtlOptions *options, const CtlUpgrade *upgrade, const char *notify_socket)
 {
 	char	   *argv[] = {
 		ctl_program_of(upgrade->bindir, "pgraftctl"), "run", "-D", upgrade->new_directory,
@@ -364,6 +365,9 @@ supervise_new_server(const CtlOptions *options, const CtlUpgrade *upgrade)
 
 	pg_log_info("the server runs PostgreSQL %s now, and its data is in \"%s\"", upgrade->major, upgrade->new_directory);
 	pg_log_info("change the service that runs this command to \"%s run -D %s\"", argv[0], ctl_shell_word(upgrade->new_directory));
+	if (notify_socket != NULL)
+		(void) setenv("NOTIFY_SOCKET", notify_socket, 1);
 	ctl_exec(argv);
 	pg_log_error("could not execute \"%s\": %m", argv[0]);
+	(void) unsetenv("NOTIFY_SOCKET");
 }

@@ -90,8 +90,9 @@ extern bool ctl_is_supervised(const char *data_directory);
  * Lets a supervisor wait for an upgrade that is under way, before it starts the server.  Does not return
  * if the server is in a new data directory, because the supervisor there takes over.  Returns false if the
  * end is requested during an upgrade, and after an error message if the journal cannot be read.
+ * `notify_socket` is the socket of systemd, for that other supervisor, or NULL.
  */
-extern bool ctl_await_upgrade(const CtlOptions *options);
+extern bool ctl_await_upgrade(const CtlOptions *options, const char *notify_socket);
 
 /* ---- conversion.c ---- */
 
