@@ -180,6 +180,8 @@ sub check_standbys
 	is(ask(2, 'SHOW config_file'), "/etc/postgresql/$old/main/postgresql.conf", 'a new member has its configuration where Debian has it');
 	is(ask(2, "SELECT count(*) FROM pg_file_settings WHERE name = 'max_slot_wal_keep_size' AND sourcefile LIKE '/etc/%'"),
 		0, "the limit for the primary's disk does not become a setting of the new member");
+	is(ask(2, "SELECT count(*) FROM pg_file_settings WHERE name = 'shared_preload_libraries' AND setting ~ 'pgraft' AND sourcefile !~ '/pgraft.conf'"),
+		0, 'a new member preloads pgraft only through the file that leave removes');
 	return;
 }
 

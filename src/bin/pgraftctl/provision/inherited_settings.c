@@ -56,7 +56,15 @@ ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 		return false;
 	appendPQExpBufferStr(text, "# Values of the primary from which this server was copied.  You may change them.\n");
 	for (int i = 0; i < PQntuples(rows); i++)
-		appendPQExpBufferStr(text, ctl_conf_entry(PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1)));
+	{
+		const char *name = PQgetvalue(rows, i, 0);
+		const char *value = PQgetvalue(rows, i, 1);
+
+		/* only pgraft.conf names pgraft, because "leave" removes that file */
+		if (pg_strcasecmp(name, "shared_preload_libraries") == 0)
+			value = ctl_without_pgraft(value);
+		appendPQExpBufferStr(text, ctl_conf_entry(name, value));
+	}
 	PQclear(rows);
 
 	/* last, because it says that the others are there */
