@@ -58,7 +58,7 @@ sub without_cluster
 		[ 'backup.s3.bucket=b,backup.claimName=c', qr/cannot both be set/ ], [ 'backup.s3.bucket=b,backup.s3.endpoint=http://s3', qr/must use HTTPS/ ],
 		[ 'restore.targetTime=2030-01-31 14:30:00+00', qr/restore needs a repository/ ],
 		[ 'restore.claimName=c,restore.targetTime=2030-01-31 14:30:00', qr/time with a zone/ ],
-		[ 'restore.s3.bucket=b,backup.s3.bucket=b', qr/set another backup.path/ ]);
+		[ 'restore.s3.bucket=b,backup.s3.bucket=b', qr/backup.path to another/ ]);
 
 	is((attempt(qw(helm lint --strict), CHART))[0], 0, 'helm lint finds nothing');
 	for my $refusal (@refusals)
@@ -198,7 +198,7 @@ sub all_values
 	is_deeply([ map { $_->{port} } @{ get('values', 'service', 'a' x 52 . '-primary')->{spec}{ports} } ], [ 5432, 6434 ],
 		'the Service for the primary has the session port');
 	is(get(qw(values pvc))->{items}[0]{spec}{storageClassName}, 'fast', 'the volume claim has the configured storage class');
-	is_deeply([ @{ get(qw(values configmaps -l app.kubernetes.io/name=pgraft))->{items}[0]{data} }{qw(member-certificates proxy-certificate)} ],
+	is_deeply([ @{ get('values', 'configmap', get(qw(values jobs))->{items}[0]{metadata}{name})->{data} }{qw(member-certificates proxy-certificate)} ],
 		[ '', '' ], 'with existing Secrets, none is to be generated');
 
 	must(qw(helm upgrade other), CHART, qw(-n values --reuse-values --set proxy.enabled=false));

@@ -71,7 +71,9 @@ sub restore
 	$copy = with_s3('copy');
 	$copy->helm('install', \%values);
 	like($copy->setup_failure, qr/unable to find backup set/, 'a target before the first backup is refused');
-	is($copy->in('pgraft-0', qw(pgraft volume)), 'empty', 'and gives no empty database');
+	$copy->upgrade({ restore => { targetTime => '2999-01-01 00:00:00+00' } });
+	like($copy->setup_failure, qr/is in the future/, 'and so is one in the future');
+	is($copy->in('pgraft-0', qw(pgraft volume)), 'empty', 'neither gives an empty database');
 
 	$copy->upgrade({ restore => { targetTime => $target } });
 	$copy->await_setup;

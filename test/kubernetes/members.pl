@@ -105,6 +105,8 @@ sub changed_values
 	$shop->in('pgraft-1', qw(pgraftctl hba add --yes), 'hostssl all manual all reject');
 	$shop->upgrade({ settings => { work_mem => 'much' } });
 	like($shop->setup_failure, qr/work_mem/, 'the Job names an invalid setting');
+	ok(wait_until('the Job has failed', sub { grep { $_->{type} eq 'Failed' } @{ $shop->setup_job->{status}{conditions} // [] } })
+		  && $shop->setup_job->{status}{failed} == 1, 'it does not try again');
 	is($shop->ask('SHOW work_mem'), '5MB', 'the members keep the old value');
 
 	delete $values{settings}{work_mem};
@@ -156,7 +158,7 @@ sub lose_volumes
 sub member_down
 {
 	my %uid = map { $_ => $shop->uid($_) } $shop->members;
-	my $is_held = sub { $shop->log_of($_[0]) =~ /keeps running while these members are down or stopping: node1$/m };
+	my $is_held = sub { $shop->log_of($_[0]) =~ /keeps running while these members are down or stopping: pgraft-0$/m };
 
 	$shop->under_load('a rollout with a mistyped image while a member is down, and its correction', sub {
 			must(qw(kubectl cordon node1));
@@ -175,6 +177,15 @@ sub member_down
 		});
 
 	$shop->under_load('the deletion of two pods at once', sub { $shop->run(qw(delete pod pgraft-1 pgraft-2)); $shop->settle });
+
+	must(qw(kubectl cordon node1));
+	$shop->run(qw(delete pod pgraft-0));
+	$shop->run(qw(delete pod pgraft-1 --wait=false));
+	must(qw(sh -c), wait_until('pgraft-1 waits', sub { $shop->log_of('pgraft-1') =~ /To stop it anyway, run: (.*)/ && $1 }));
+	ok(wait_until('pgraft-1 is replaced', sub { $shop->uid('pgraft-1') && !$shop->object(qw(pod pgraft-1))->{spec}{nodeName} }), 'the hint stops a pod that waits');
+	must(qw(kubectl uncordon node1));
+	$shop->settle;
+	is($shop->ask('UPDATE orders SET n = n'), 'UPDATE 100', 'the cluster recovers from the loss of its majority');
 	return;
 }
 
@@ -264,11 +275,15 @@ sub all_volumes_lost
 	is_deeply([ grep { PgraftKubernetes::is_ready($_) } $shop->pods('pgraft') ], [], 'no member is ready');
 
 	$shop->in('pgraft-2', qw(install -D /dev/null /var/lib/postgresql/data.pgraft/log));
-	$shop->run(qw(delete job), $shop->setup_job->{metadata}{name});
 	must(qw(sh -c), $_) for ($log =~ /"(kubectl [^"]+)"/g)[ 0, 1 ];
 	$shop->upgrade({});
 	wait_until('the setup waits', sub { $shop->log_of('job/' . $shop->setup_job->{metadata}{name}) =~ /Waiting for a primary, or for all members/ });
 	is($shop->in('pgraft-0', qw(pgraft volume)), 'empty', 'without the marker, the setup still creates nothing beside a member with data');
+
+	my $job = $shop->setup_job->{metadata}{name};
+	$shop->run(qw(annotate job), $job, 'helm.sh/resource-policy=keep');
+	$shop->upgrade({});
+	eventually(sub { $shop->log_of("job/$job") }, qr/has newer values/, 'a Job that outlives its values ends');
 
 	$shop->in('pgraft-2', qw(rm -r /var/lib/postgresql/data.pgraft));
 	$shop->await_setup;

@@ -119,8 +119,8 @@ sub manual_creation
 	$shop->await_setup;
 	is($shop->ask('CREATE TABLE orders (n int)'), 'CREATE TABLE', 'after "pgraftctl remove", a single member continues');
 
-	$shop->try_in('pgraft-0', qw(pgraftctl stop -D /var/lib/postgresql/data));
-	eventually(sub { $shop->object(qw(pod pgraft-0))->{status}{containerStatuses}[0]{lastState}{terminated}{exitCode} }, 0, '"pgraftctl stop" ends its container in order');
+	$shop->try_in('pgraft-0', qw(bash -c), 'kill 1');
+	eventually(sub { $shop->object(qw(pod pgraft-0))->{status}{containerStatuses}[0]{lastState}{terminated}{exitCode} }, 0, 'SIGTERM ends its container in order');
 	return;
 }
 

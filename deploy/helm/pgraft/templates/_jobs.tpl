@@ -17,6 +17,10 @@ ServiceAccount's name), and for the setup "values" (its ConfigMap) and "reposito
 {{- $repository := .repository | default dict }}
 {{- $pods := dict "root" .root "app" (print $name "-jobs") "values" $values "usesApi" true -}}
 backoffLimit: 4
+# another attempt cannot mend wrong values
+podFailurePolicy:
+  rules:
+    - {action: FailJob, onExitCodes: {operator: In, values: [78]}}
 template:
   metadata:
     labels: {{- include "pgraft.podLabels" $pods | nindent 6 }}

@@ -12,7 +12,7 @@ It is not a hook of Helm: the pods wait for it, and "helm install --wait" runs h
 {{- $restore := include "pgraft.repository" (list . "restore") | fromJson }}
 
 {{- if and $backup $restore (eq $backup.location $restore.location) }}
-{{- fail "a restored cluster must not write to the repository that it comes from: set another backup.path" }}
+{{- fail "a restored cluster must not write to the repository that it comes from: set restore.path to that of the old release, and backup.path to another" }}
 {{- end }}
 {{- if regexMatch "^(postgres$|pg_|pgraft_)" ($application.role | default "") }}
 {{- fail (printf "application.role cannot be %q, which is reserved for PostgreSQL or pgraft" $application.role) }}
@@ -47,6 +47,7 @@ metadata:
   name: {{ $setup | quote }}
   labels: {{- include "pgraft.labels" . | nindent 4 }}
 data:
+  job: {{ quote $setup }}
   create-cluster: {{ ne (toJson .Values.createCluster) "false" | quote }}
   init-options: {{ join "\n" .Values.initOptions | toJson }}
   member-certificates: {{ join "\n" $certificates | toJson }}
@@ -62,6 +63,12 @@ data:
   restores: {{ not (empty $restore) | quote }}
   backups: {{ not (empty $backup) | quote }}
 ---
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "pgraft.metadata" (list . "-setup") | nindent 2 }}
+data:
+  job: {{ quote $setup }}
+---
 {{- $generated := list $name (print $name "-proxy") (print $name "-app") }}
 {{- $read := list (include "pgraft.proxySecret" .) $applicationSecret (print $name "-ca") (print $name "-proxy-ca") | concat $generated | uniq }}
 {{ include "pgraft.account" (dict "root" . "account" "-setup" "podVerbs" (list "get" "delete")) }}
@@ -70,6 +77,7 @@ data:
   - {apiGroups: [""], resources: [secrets], verbs: [get], resourceNames: {{ toJson $read }}}
   - {apiGroups: [""], resources: [secrets], verbs: [patch], resourceNames: {{ toJson $generated }}}
   - {apiGroups: [""], resources: [configmaps], verbs: [get, patch], resourceNames: [{{ print $name "-state" | quote }}]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [get], resourceNames: [{{ print $name "-setup" | quote }}]}
   - {apiGroups: [apps], resources: [statefulsets], verbs: [get], resourceNames: [{{ quote $name }}]}
 ---
 apiVersion: batch/v1
