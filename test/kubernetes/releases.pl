@@ -90,7 +90,7 @@ sub manifests
 	$shop->settle;
 	$shop->in(($shop->standbys)[0], qw(pgraft admit-proxy));
 	eventually(sub { $shop->ask('CREATE TABLE orders (n int)') }, 'CREATE TABLE', 'with the new manifests, the cluster gets proxies');
-	$shop->run(qw(delete statefulset,deployment --all));
+	$shop->run(qw(delete statefulset/pgraft deployment/pgraft-proxy));
 	return;
 }
 
