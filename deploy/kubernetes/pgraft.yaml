@@ -106,6 +106,7 @@ spec:
               memory: 256Mi
           env:
             - name: PGRAFT_MEMBERS
+              value: ""
               valueFrom:
                 configMapKeyRef: {name: "pgraft-members", key: hosts}
           ports:
@@ -156,4 +157,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum d6bd5d0fbe98de37
+# checksum 571fe21376689f90

@@ -106,6 +106,7 @@ spec:
             - --http-port=8009
           env:
             - name: PGRAFT_MEMBERS
+              value: ""
               valueFrom:
                 configMapKeyRef: {name: "pgraft-members", key: hosts}
             - name: POD_NAME
@@ -146,4 +147,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum 13bf4817cc17bb19
+# checksum 6ad31ef1263a198e

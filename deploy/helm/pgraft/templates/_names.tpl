@@ -29,9 +29,13 @@ proxies, and the new pods wait until the setup Job has issued it.
 front{{ if not .Values.proxy.existingSecret }}{{ with .Values.proxy.hostNames }}-{{ join "," . | sha256sum | trunc 8 }}{{ end }}{{ end }}
 {{- end }}
 
-{{/* The variable with the list of members.  It is not in the pod template, so that scaling replaces no pod. */}}
+{{/*
+The variable with the list of members.  The list is not in the pod template, so that scaling replaces no pod.
+The empty value overwrites that of an older manifest which Helm takes over.
+*/}}
 {{- define "pgraft.membersVariable" -}}
 name: PGRAFT_MEMBERS
+value: ""
 valueFrom:
   configMapKeyRef: {name: {{ print (include "pgraft.name" .) "-members" | quote }}, key: hosts}
 {{- end }}
