@@ -36,7 +36,6 @@
 
 static bool is_locked(void);
 static void remove_unused_kit(const PgraftHaDocument *document);
-static void save_slots_at_shutdown(void);
 
 bool
 pgraft_ha_watch_upgrade(const PgraftHaDocument *document)
@@ -52,8 +51,6 @@ pgraft_ha_watch_upgrade(const PgraftHaDocument *document)
 	if (!holds && document->upgraded_lsn != 0 &&
 		pg_atomic_exchange_u32(&pgraft_ha_shared->wants_to_write, 0) != 0)
 		(void) pgraft_ha_try_propose(&first_write);
-	if (pg_atomic_read_u64(&pgraft_ha_shared->hold_requested) != 0)
-		save_slots_at_shutdown();
 	remove_unused_kit(document);
 	return holds;
 }
@@ -117,25 +114,4 @@ pgraft_ha_drop_logical_slots(void)
 				(errmsg("pgraft drops the logical replication slot \"%s\", because the cluster has gone back from an upgrade", name)));
 		pgraft_ha_drop_slot(name);
 	}
-}
-
-/*
- * Makes the shutdown checkpoint save each logical slot.  Before version 17 it may leave out what a consumer
- * has confirmed last, and the upgrade would take those changes for undelivered.
- */
-static void
-save_slots_at_shutdown(void)
-{
-	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
-	for (int i = 0; i < max_replication_slots; i++)
-	{
-		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
-
-		if (!slot->in_use || !SlotIsLogical(slot))
-			continue;
-		SpinLockAcquire(&slot->mutex);
-		slot->dirty = slot->just_dirtied = true;
-		SpinLockRelease(&slot->mutex);
-	}
-	LWLockRelease(ReplicationSlotControlLock);
 }

@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * sender_shutdown.c
- *	  Disconnects replication clients from outside the cluster that hold up a shutdown.
+ *	  Disconnects replication clients from outside the cluster that hold up a shutdown,
+ *	  and saves the positions of their slots.
  *
  * PostgreSQL waits until each client has confirmed all that it was sent.  For one that
  * answers and confirms nothing, that is forever.  The shutdown waits twice: before its
@@ -33,6 +34,7 @@
 #include "libpq/auth.h"
 #include "libpq/libpq.h"
 #include "miscadmin.h"
+#include "replication/slot.h"
 #include "replication/walsender.h"
 #include "storage/ipc.h"
 #include "utils/guc.h"
@@ -52,6 +54,7 @@ static int	put_message(char type, const char *data, size_t length);
 static void record_checkpoint(int signal_number, siginfo_t *info, void *context);
 static void check_shutdown(void);
 static void report_disconnection(int code, Datum arg);
+static void mark_slots_dirty(int code, Datum arg);
 
 static ClientAuthentication_hook_type previous_authentication = NULL;
 static const PQcommMethods *original = NULL;
@@ -83,6 +86,8 @@ install_in_walsender(Port *port, int status)
 		return;
 	timer = RegisterTimeout(USER_TIMEOUT, check_shutdown);
 	on_shmem_exit(report_disconnection, (Datum) 0);
+	if (am_db_walsender)
+		before_shmem_exit(mark_slots_dirty, (Datum) 0);
 	(void) sigaction(SIGUSR2, NULL, &previous_action);
 	action = previous_action;
 	action.sa_sigaction = record_checkpoint;
@@ -157,4 +162,26 @@ report_disconnection(int code, Datum arg)
 				(errmsg("pgraft disconnected replication client \"%s\" because it delayed the shutdown",
 						application_name),
 				 errdetail("The client had not confirmed all data in time.")));
+}
+
+/*
+ * Makes the next checkpoint save each logical slot.  Before version 17 even a shutdown may leave out what
+ * a consumer has confirmed last, and a major upgrade would take those changes for undelivered.
+ *
+ * The shutdown checkpoint waits for this walsender, which may have released its own slot already.
+ */
+static void
+mark_slots_dirty(int code, Datum arg)
+{
+	(void) code;
+	(void) arg;
+	for (int i = 0; i < max_replication_slots; i++)
+	{
+		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
+
+		SpinLockAcquire(&slot->mutex);
+		if (slot->in_use && SlotIsLogical(slot))
+			slot->dirty = slot->just_dirtied = true;
+		SpinLockRelease(&slot->mutex);
+	}
 }

@@ -2,6 +2,7 @@
 
 # Replication clients that neither read nor confirm do not hold up a shutdown, of the primary or of
 # a standby.  Without wal_sender_timeout, PostgreSQL would wait for each of them forever.
+# A logical slot keeps what its consumer has confirmed last.
 # Takes 12 s.
 
 use strict;
@@ -19,6 +20,7 @@ END { $_->signal('KILL') for @clients; }
 
 $cluster->form;
 $cluster->query(1, "SELECT pg_create_logical_replication_slot('changes', 'test_decoding')");
+restart_keeps_position();
 
 # the sockets of these clients fill up
 stopped_client(1, 'logical', 'pg_recvlogical', qw(-S changes --start --no-loop -f /dev/null));
@@ -33,6 +35,30 @@ stopped_client(1, 'idle', receiver());
 stops(1, qw(logical full idle));
 stops(2);
 done_testing();
+
+sub restart_keeps_position
+{
+	my $confirmed = "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE slot_name = 'changes'";
+
+	$cluster->query(1, $_) for 'SELECT pgraft_pause()', 'CHECKPOINT';
+	for my $row ('first', 'second')
+	{
+		$cluster->query(1, "INSERT INTO writes VALUES ('$row', 1)");
+		my $end = $cluster->query(1, 'SELECT pg_current_wal_lsn()');
+
+		system_or_bail(qw(pg_recvlogical -S changes --start --no-loop -f /dev/null -E), $end, '-d', $cluster->connection(1));
+		$cluster->wait_until("the consumer has confirmed row \"$row\"",
+			sub { $cluster->ask(1, "$confirmed AND NOT active AND confirmed_flush_lsn >= '$end'") });
+	}
+	my $position = $cluster->query(1, $confirmed);
+
+	$cluster->expect_failovers(crash => 1);
+	$cluster->node(1)->restart;
+	$cluster->wait_stable(primary => 1);
+	is($cluster->query(1, $confirmed), $position, 'a slot keeps its last confirmed position in a restart');
+	$cluster->query(1, 'SELECT pgraft_resume()');
+	return;
+}
 
 sub receiver { return ('pg_receivewal', '--no-loop', '--no-sync', '-D', PostgreSQL::Test::Utils::tempdir()); }
 
