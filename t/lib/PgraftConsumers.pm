@@ -15,6 +15,10 @@ use constant SLOTS => qw(subscriber recvlogical);
 # For the subscriber, which would otherwise reconnect only after five seconds.
 use constant CONF => "wal_retrieve_retry_interval = 200ms\nwal_receiver_status_interval = 1\nwal_receiver_timeout = 5s\n";
 
+# Runs a command again and again, in a process group of its own.  The loop of pg_recvlogical is not
+# enough: it exits if the server stops while a connection is being set up.
+use constant SUPERVISOR => ('setsid', 'sh', '-c', 'while kill -0 $PPID; do "$@"; sleep 1; done', 'sh');
+
 my $names = 'SELECT name FROM writes';
 my %running;
 
@@ -32,8 +36,8 @@ sub new
 	$cluster->query($primary, "CREATE PUBLICATION consumed FOR TABLE writes (name) WITH (publish = 'insert')");
 	$cluster->query($primary, "SELECT pg_create_logical_replication_slot('recvlogical', 'pgoutput')");
 	$self->{earlier} = { map { $_ => 1 } split /\n/, $cluster->query($primary, $names) };
-	$self->{pid} = spawn("$self->{file}.log", $self->{subscriber}->program('pg_recvlogical'), '-d', $conninfo, '-f', $self->{file},
-		qw(-S recvlogical --start -s 1 -F 1 -o proto_version=1 -o publication_names=consumed));
+	$self->{pid} = spawn("$self->{file}.log", SUPERVISOR, $self->{subscriber}->program('pg_recvlogical'), '-d', $conninfo, '-f', $self->{file},
+		qw(-S recvlogical --start --no-loop -s 1 -F 1 -o proto_version=1 -o publication_names=consumed));
 	$running{ $self->{pid} } = $$;
 
 	# without a key, a row that comes twice is stored twice
@@ -83,7 +87,7 @@ sub remove
 	my $cluster = $self->{cluster};
 	my $slots = "FROM pg_replication_slots WHERE slot_name IN ('subscriber', 'recvlogical')";
 
-	kill('KILL', $self->{pid});
+	kill('-KILL', $self->{pid});
 	waitpid($self->{pid}, 0);
 	delete $running{ $self->{pid} };
 	unlink($self->{file});
@@ -94,6 +98,6 @@ sub remove
 	return;
 }
 
-END { kill('KILL', grep { $running{$_} == $$ } keys %running); }
+END { kill('-KILL', grep { $running{$_} == $$ } keys %running); }
 
 1;
