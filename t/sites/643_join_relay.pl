@@ -73,13 +73,15 @@ sub slow_join
 sub hold_copy
 {
 	my ($pgraftctl, $checkpointer) = @_;
-	my $sender_in = sub { my ($phase) = @_; $cluster->wait_until("the relay is $phase", sub { $cluster->ask(2, "SELECT pid FROM pg_stat_progress_basebackup WHERE phase = '$phase'") }) };
+	my $sender_with = sub { my ($condition) = @_; $cluster->wait_until("the relay has $condition", sub { $cluster->ask(2, "SELECT pid FROM pg_stat_progress_basebackup WHERE $condition") }) };
 
-	$sender_in->('waiting for checkpoint to finish');
+	$sender_with->("phase = 'waiting for checkpoint to finish'");
 	my ($copier) = grep { (readlink("/proc/$_/exe") // '') =~ m{/pg_basebackup$} } map { ($_, children($_)) } children($pgraftctl);
 	kill('STOP', $copier) or die 'could not stop pg_basebackup';
 	kill('CONT', $checkpointer);
-	my $sender = $sender_in->('streaming database files');
+
+	# pg_basebackup streams WAL once it has the start position, which the walsender sends with its first full buffer
+	my $sender = $sender_with->('backup_streamed > 65536');
 	kill('STOP', $sender) or die 'could not stop the walsender';
 	kill('CONT', $copier);
 	$cluster->wait_until('the copy streams WAL', sub { $cluster->ask(2, 'SELECT count(*) FROM pg_replication_slots WHERE temporary AND active') });
