@@ -37,7 +37,7 @@ sub new
 	$cluster->query($primary, "SELECT pg_create_logical_replication_slot('recvlogical', 'pgoutput')");
 	$self->{earlier} = { map { $_ => 1 } split /\n/, $cluster->query($primary, $names) };
 	$self->{pid} = spawn("$self->{file}.log", SUPERVISOR, $self->{subscriber}->program('pg_recvlogical'), '-d', $conninfo, '-f', $self->{file},
-		qw(-S recvlogical --start --no-loop -s 1 -F 1 -o proto_version=1 -o publication_names=consumed));
+		qw(-S recvlogical --start -s 1 -F 1 -o proto_version=1 -o publication_names=consumed));
 	$running{ $self->{pid} } = $$;
 
 	# without a key, a row that comes twice is stored twice

@@ -79,7 +79,7 @@ sub subscribe
 	($data{4}, $port{4}) = ("$directory/subscriber", free_port());
 	system_or_bail('initdb', '--no-sync', '--auth=trust', '-D', $data{4});
 	append_to_file("$data{4}/postgresql.conf",
-		"port = $port{4}\nlisten_addresses = ''\nunix_socket_directories = '$sockets'\nwal_retrieve_retry_interval = 200ms\n");
+		"port = $port{4}\nlisten_addresses = ''\nunix_socket_directories = '$sockets'\nwal_retrieve_retry_interval = 200ms\nfsync = off\n");
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{4}, '-l', "$data{4}.log");
 	$cluster->query(4, $_)
 	  for 'CREATE TABLE pgbench_history (tid int, bid int, aid int, delta int, mtime timestamp, filler char(22))',
@@ -130,10 +130,13 @@ sub upgrade_under_load
 	my $started = $cluster->query(1, 'SELECT pg_postmaster_start_time()');
 	await_output($writer, qr/\Q$started/);
 	eventually(sub { $proxy->ask('read', LOGIN, 'SELECT inet_server_port()') }, $port{2}, 'readers leave the kept member after the first write');
-	unlike((finish_job($reader, 'INT'))[1], qr/ERROR|FATAL|connection/, 'the reader sees no error');
-	unlike((finish_job($writer, 'INT'))[1] =~ s/.*canceling statement due to user request//r, qr/ERROR|FATAL|connection/, 'the writer sees no error');
+	unlike(interrupt($reader), qr/ERROR|FATAL|connection/, 'the reader sees no error');
+	unlike(interrupt($writer), qr/ERROR|FATAL|connection/, 'the writer sees no error');
 	return;
 }
+
+# Ends a psql, and returns its output without the error that this causes.
+sub interrupt { my ($job) = @_; return (finish_job($job, 'INT'))[1] =~ s/.*canceling statement due to user request//r; }
 
 # Stops the command until a proxy has long ceased to know the lag of the standbys, by the primary's clock of 10 s.
 sub readers_continue

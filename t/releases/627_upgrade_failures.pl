@@ -49,7 +49,7 @@ sub shutdown_hangs
 
 	await_output($session, qr/pid\|\d+\n/);
 	kill('STOP', slurp_file($session->{log}) =~ /pid\|(\d+)/);
-	local $ENV{PGCTLTIMEOUT} = 2;
+	local $ENV{PGCTLTIMEOUT} = 10;    # also for the servers of "pg_upgrade --check"
 	refused([ upgrade_command(1) ], 1, qr/hangs, making it an immediate one/, 'upgrade with a session that does not end');
 	finish_job($session, 'KILL');
 	old_version_serves('after a shutdown that hangs');

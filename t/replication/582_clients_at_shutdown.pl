@@ -78,10 +78,11 @@ sub stops
 {
 	my ($id, @names) = @_;
 	my $node = $cluster->node($id);
+	my $offset = -s $node->logfile;
 
 	ok($node->stop('fast', fail_ok => 1), "server $id stops");
 	like($node->log_content, qr/disconnected replication client "$_" because it delayed the shutdown/, "server $id names client \"$_\"") for @names;
-	like($node->log_content, qr/database system is shut down/, "the shutdown of server $id is complete");
+	like($node->log_content($offset), qr/database system is shut down/, "the shutdown of server $id is complete");
 	unlike($node->log_content, qr/abnormal database system shutdown/, "server $id has not crashed");
 	return;
 }

@@ -11,7 +11,7 @@ use warnings FATAL => 'all';
 
 use IPC::Run ();
 use PgraftCluster;
-use PgraftEventually qw(poll);
+use PgraftEventually qw(eventually poll);
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
@@ -136,7 +136,7 @@ sub idle_cluster
 		return time() - $since > 4;
 	};
 	ok(poll($rests, 30, 0.2), 'an idle cluster with a connected consumer stops writing WAL');
-	is(slot(1, 'cdc', 'confirmed_flush_lsn = pg_current_wal_lsn()'), 't', 'the consumer has confirmed the end of the WAL');
+	eventually(sub { slot(1, 'cdc', 'confirmed_flush_lsn = pg_current_wal_lsn()') }, 't', 'the consumer has confirmed the end of the WAL');
 	return;
 }
 

@@ -2,7 +2,7 @@
 
 # "pgraftctl join --site" copies from the relay of a standby site, and from the primary if that fails.
 # Meanwhile the primary's slot for the copy advances, and health shows the copy.
-# Takes 30 s.
+# Takes 40 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -21,6 +21,7 @@ $cluster->eventually_is(1, 'SHOW pgraft.standby_sites', 'on', 'standby sites are
 
 succeeds([ 'join', member_options(2), @west ], qr/Cloning .*port=\D?@{[ $port{1} ]}\b/, 'the first member of a site copies the primary');
 $cluster->eventually_is(1, 'SELECT state, tags FROM pg_stat_pgraft_ha_members WHERE node_id = 2', 'streaming|nofailover,nosync,site=west', 'it streams');
+$cluster->eventually_is(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgraft_copy2'", 0, 'the slot of its copy is dropped');
 append("$data{2}/only_here", "a file\n");
 like(slow_join(), qr/Cloning .*port=\D?@{[ $port{2} ]}\b/, 'the second member copies the first');
 ok(-e "$data{3}/only_here", 'it has the files of the first');
@@ -51,7 +52,7 @@ sub slow_join
 		'member_cloning', 'health shows a copy from the relay, and does not object to its role');
 
 	# The slot of a streaming member's copy is dropped after 10 s without use.
-	$cluster->query(1, "SELECT pg_create_physical_replication_slot('pgraft_copy2', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = 'pgraft_copy2')");
+	$cluster->query(1, "SELECT pg_create_physical_replication_slot('pgraft_copy2', true)");
 	my ($lsn, $end) = split /\|/, $cluster->query(1, "SELECT pg_current_wal_lsn(), now() + '14s'");
 	$cluster->query(1, "SELECT pg_logical_emit_message(true, 'filler', ''), pg_switch_wal()") for 1 .. 2;
 	my $kept = "FROM pg_replication_slots WHERE slot_name = 'pgraft_copy2'";
@@ -84,7 +85,8 @@ sub hold_copy
 	my $sender = $sender_with->('backup_streamed > 65536');
 	kill('STOP', $sender) or die 'could not stop the walsender';
 	kill('CONT', $copier);
-	$cluster->wait_until('the copy streams WAL', sub { $cluster->ask(2, 'SELECT count(*) FROM pg_replication_slots WHERE temporary AND active') });
+	$cluster->wait_until('the copy streams WAL',
+		sub { $cluster->ask(2, "SELECT count(*) FROM pg_replication_slots JOIN pg_stat_replication ON pid = active_pid WHERE temporary AND state = 'streaming'") });
 	kill('STOP', $copier);
 	kill('CONT', $sender);
 	return $copier;
