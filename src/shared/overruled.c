@@ -32,6 +32,7 @@
 #define MEMBER_CONF "pgraft.conf"
 #define AUTO_CONF "pgraft.auto.conf"
 #define LIBRARIES "shared_preload_libraries"
+#define PLACEHOLDER "/ssl-cert-snakeoil."	/* Debian's certificate and key */
 #define STANDBY_NAMES "synchronous_standby_names"
 
 static ConfigVariable *read_files(void);
@@ -124,7 +125,8 @@ is_set_again(const ConfigVariable *item)
 }
 
 /*
- * "pgraftctl" adds pgraft to the libraries that a database has, and keeps those.
+ * "pgraftctl" adds pgraft to the libraries that a database has, and keeps those.  It replaces
+ * Debian's placeholder certificate, whose lines the server needs again after "pgraftctl leave".
  *
  * An administrator who sets a name twice in other files sees that there.  The settings in
  * pgraft.auto.conf give way to the administrator's by themselves.
@@ -132,7 +134,7 @@ is_set_again(const ConfigVariable *item)
 static bool
 overrules(const ConfigVariable *later, const ConfigVariable *item)
 {
-	if (strcmp(later->value, item->value) == 0 ||
+	if (strcmp(later->value, item->value) == 0 || strstr(item->value, PLACEHOLDER) != NULL ||
 		(pg_strcasecmp(item->name, LIBRARIES) == 0 && strstr(later->value, item->value) != NULL))
 		return false;
 	return is_in(later, MEMBER_CONF);

@@ -50,6 +50,10 @@ rewrite($main, $text);
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{1});
 $cluster->wait_until('pgraft_health is content', sub { ($cluster->ask(1, $health) // '') =~ /^ok/ });
 pass('the problem ends when the line is removed');
+
+rewrite($main, "ssl_cert_file = '/etc/ssl/certs/ssl-cert-snakeoil.pem'\nssl_key_file = 'own.key'\n$text");
+append_to_file($own, "ssl_cert_file = 'node1.crt'\nssl_key_file = 'node1.key'\n");
+is($cluster->query(1, "SELECT string_agg(name, ' ') FROM pgraft_overruled_settings()"), 'ssl_key_file', "Debian's placeholder certificate is not reported");
 done_testing();
 
 sub rewrite
