@@ -17,6 +17,7 @@ use Test::More;
 BEGIN { PgraftDebian::enter() if !$ENV{PGRAFT_IN_NETWORK}; }
 
 use PgraftCtl qw(:DEFAULT %run);
+use PgraftEventually;
 use PostgreSQL::Test::Utils;
 
 my $version = PgraftDebian::major();
@@ -56,6 +57,11 @@ supervise(@shop);
 is_deeply(variables(), $wanted, 'pgraftctl run passes the same variables');
 like($cluster->said(1), qr/ignoring line 2 of ".*keys"/, 'pgraftctl run warns of a line that it cannot read');
 system_or_bail('sed', '-i', '/^export/d', "$configuration/keys");
+
+# as systemd does after a failed start of postgresql@.service
+unlink("/var/run/postgresql/$version-shop.pid") or die "could not remove the PID file: $!\n";
+eventually(sub { -e "/var/run/postgresql/$version-shop.pid" ? slurp_file("/var/run/postgresql/$version-shop.pid") : '' },
+	$cluster->postmaster(1) . "\n", 'the supervisor restores the PID file on which postgresql-common relies');
 
 comes_back('a killed server', sub { kill('KILL', $cluster->postmaster(1)); });
 comes_back('a server that pg_ctlcluster restarts', sub { pg_ctlcluster('restart'); });

@@ -106,7 +106,7 @@ run_join(CtlOptions *options)
 		access(ctl_paths(options->data_directory)->lock, F_OK) == 0 &&
 		!ctl_lock_supervisor(options->data_directory))
 		return CTL_FAILED;
-	return ctl_join(options);
+	return ctl_resume_supervision(options, ctl_join(options));
 }
 
 int

@@ -186,7 +186,15 @@ static void
 keep_supervisor_away(const char *data_directory)
 {
 	static bool locked = false;
+	char	   *unit = ctl_enabled_supervisor(data_directory);
 
+	if (unit != NULL)
+	{
+		pg_log_error("service %s is enabled, and would start the server again, as a second primary", unit);
+		pg_log_error_hint("As root, run \"systemctl disable --now %s\".  A server that is still a member must run: start it with \"%s\".  Then retry the command.",
+						  ctl_shell_word(unit), ctl_manager_command(data_directory, "", "start"));
+		exit(CTL_FAILED);
+	}
 	locked = locked || ctl_try_lock_supervisor(data_directory);
 	if (locked)
 		return;

@@ -71,7 +71,7 @@ run_recover(CtlOptions *options)
 	if (!ctl_exists(options->data_directory, "standby.signal"))
 		ctl_forget_target(options->data_directory);
 	printf("Done.  To add members, run \"pgraftctl join\" with empty directories.\n");
-	return CTL_OK;
+	return ctl_resume_supervision(options, CTL_OK);
 }
 
 PGconn *

@@ -90,20 +90,20 @@ run_rejoin(CtlOptions *options)
 	}
 	running = ctl_server_is_running(options->data_directory);
 	if (ctl_is_witness(options->data_directory))
-		return rejoin_witness(options, running);
+		return ctl_resume_supervision(options, rejoin_witness(options, running));
 	completed = !running && ctl_copy_is_complete(options->data_directory);
 	if (!running && !ctl_finish_copy(options->data_directory,
 									 ctl_consensus_directory(options->data_directory)))
 		return CTL_FAILED;
 	if (completed)
-		return start(options);
+		return ctl_resume_supervision(options, start(options));
 	started = !running && may_follow(options) && try_to_start(options);
 	code = ctl_rejoin(options, running || started);
 
 	/* what this command began for nothing does not stay */
 	if (started && code != CTL_OK && ctl_server_is_running(options->data_directory))
 		(void) ctl_stop_server(options->data_directory);
-	return code;
+	return ctl_resume_supervision(options, code);
 }
 
 int

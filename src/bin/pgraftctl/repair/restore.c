@@ -89,7 +89,7 @@ run_restore(CtlOptions *options)
 	if (recover_to_target(options))
 	{
 		ctl_forget_target(directory);
-		return wait_for_role(options);
+		return ctl_resume_supervision(options, wait_for_role(options));
 	}
 	if (ctl_recovery_has_died(directory))
 	{

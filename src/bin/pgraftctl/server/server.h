@@ -128,6 +128,15 @@ extern void ctl_wait_for_unit(const char *unit, pid_t ended);
  */
 extern char *ctl_start_in_service(const char *data_directory, int timeout_seconds);
 
+/* Returns the name of the enabled service that runs "pgraftctl run" for this directory, or NULL. */
+extern char *ctl_enabled_supervisor(const char *data_directory);
+
+/*
+ * Starts that service at the end of a command, if the command has succeeded and leaves a server running
+ * without it.  Releases the supervisor's lock for that.  Returns `code`, the command's exit code.
+ */
+extern int	ctl_resume_supervision(const CtlOptions *options, int code);
+
 /* Waits until systemd has no pending job for the service, or until the timeout. */
 extern void ctl_wait_for_job(const char *unit, int timeout_seconds);
 

@@ -181,6 +181,50 @@ ctl_start_in_service(const char *data_directory, int timeout_seconds)
 	return NULL;
 }
 
+char *
+ctl_enabled_supervisor(const char *data_directory)
+{
+	char	   *argv[] = {"systemctl", "show", "--property=UnitFileState,ExecStart", NULL, NULL};
+	char	   *version;
+	char	   *name;
+	char	   *answer;
+
+	argv[3] = ctl_configured_unit(data_directory, ctl_packaged_cluster(data_directory, &version, &name) ?
+								  psprintf("%s/%s", version, name) : NULL);
+	answer = argv[3] != NULL ? ctl_capture(argv) : NULL;
+	return answer != NULL && ctl_has_line(answer, "UnitFileState=enabled") &&
+		strstr(answer, "pgraftctl run ") != NULL ? ctl_service_name(argv[3]) : NULL;
+}
+
+/*
+ * The supervisor takes the server over.  It cannot start the server for these commands, because it would
+ * repair data that they are about to examine, and repeat a recovery that has failed.
+ */
+int
+ctl_resume_supervision(const CtlOptions *options, int code)
+{
+	const char *directory = options->data_directory;
+	char	   *unit = code == CTL_OK && ctl_server_is_running(directory) && ctl_supervisor_pid(directory) == 0 &&
+		ctl_find_unit(directory)[0] == '\0' ? ctl_enabled_supervisor(directory) : NULL;
+	char	   *command;
+
+	if (unit == NULL || ctl_runs_in_unit(psprintf("%s.service", unit)))
+		return code;
+	fflush(stdout);
+	ctl_unlock_supervisor();
+	command = ctl_request_systemd_job("start", unit, 0);
+	if (command == NULL)
+		ctl_wait_for_job(unit, options->timeout_seconds);
+	if (ctl_supervisor_pid(directory) != 0)
+		printf("Service %s has taken over the server.  Its log and its OOM protection apply from the next restart.\n", unit);
+	else
+	{
+		pg_log_warning("the server runs without its supervisor, because service %s has not started", unit);
+		pg_log_warning_hint("Run \"%s\".", command != NULL ? command : psprintf("systemctl status %s", ctl_shell_word(unit)));
+	}
+	return code;
+}
+
 /*
  * False when the service has failed.  At the timeout the program ends, because systemd may
  * still start the server, and a caller could change the data meanwhile.

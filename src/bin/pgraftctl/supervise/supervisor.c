@@ -87,6 +87,7 @@ typedef struct Life
 	int			status;			/* of waitpid() */
 	char	   *said;			/* the role, or why it is not known */
 	bool		restores;		/* its data is to become the cluster's */
+	char	   *pid_file;		/* external_pid_file; NULL = not read yet */
 } Life;
 
 static int	run_supervisor(CtlOptions *options);
@@ -104,6 +105,7 @@ static bool collect_children(const CtlOptions *options, pid_t postmaster, Life *
 static void poll_server(const CtlOptions *options, pid_t postmaster, Life *life);
 static void publish_status(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored,
 						   Life *life);
+static void restore_pid_file(const char *data_directory, pid_t postmaster, Life *life);
 static bool find_source(const CtlOptions *options, CtlSource *source);
 static void poll_task(const CtlOptions *options, Life *life);
 static pid_t start_postmaster(const char *data_directory);
@@ -409,6 +411,8 @@ live(const CtlOptions *options, Life *life)
 		if (ctl_server_pid(options->data_directory) == postmaster)
 		{
 			poll_server(options, postmaster, life);
+			if (life->ready && options->packaged != NULL)
+				restore_pid_file(options->data_directory, postmaster, life);
 			if (!life->repair)
 				poll_task(options, life);
 		}
@@ -420,6 +424,7 @@ live(const CtlOptions *options, Life *life)
 	life->shut_down = !life->repair && !life->restart &&
 		was_shut_down(options->data_directory, life, had_started);
 	pg_free(life->said);
+	pg_free(life->pid_file);
 }
 
 /*
@@ -542,6 +547,22 @@ publish_status(const CtlOptions *options, const CtlOwn *own, bool stuck, bool re
 		pg_log_info("the role of the server in \"%s\" is known now: %s", options->data_directory, status);
 	pg_free(life->said);
 	life->said = pg_strdup(status);
+}
+
+/*
+ * Writes external_pid_file again if it is missing.  systemd removes it when a start of Debian's own service
+ * fails, and pg_dropcluster would then take the server for stopped.
+ */
+static void
+restore_pid_file(const char *data_directory, pid_t postmaster, Life *life)
+{
+	if (life->pid_file == NULL)
+		life->pid_file = ctl_read_setting(data_directory, "external_pid_file");
+	if (life->pid_file == NULL || !is_absolute_path(life->pid_file) || access(life->pid_file, F_OK) == 0 ||
+		!ctl_has_started(data_directory))
+		return;
+	if (!ctl_write_file(life->pid_file, psprintf("%d\n", (int) postmaster), 0644))
+		life->pid_file[0] = '\0';	/* one error message is enough */
 }
 
 /* What cannot work is found out while the server still serves reads. */
