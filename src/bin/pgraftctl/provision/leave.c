@@ -36,7 +36,7 @@ static CtlLeaving leave_cluster(const CtlOptions *options, const CtlPast *past);
 static void leave_as_last(const CtlOptions *options, const char *members);
 static void leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
 							 PGconn *connection);
-static void keep_supervisor_away(const char *data_directory);
+static void keep_supervisor_away(const CtlOptions *options);
 static PGconn *connect_to_primary(const CtlOptions *options);
 static void continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows);
 static bool remove_slot_copies(const char *data_directory);
@@ -107,7 +107,7 @@ run_leave(CtlOptions *options)
 		leaving = leave_cluster(options, &past);
 	}
 	if (leaving == CTL_LEAVING_STANDBY)
-		keep_supervisor_away(directory);
+		keep_supervisor_away(options);
 	continue_standalone(options, &record, leaving == CTL_LEAVING_STANDBY);
 	return ctl_forget_leaving(directory) ? CTL_OK : CTL_FAILED;
 }
@@ -167,7 +167,7 @@ leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *o
 	int			code;
 
 	ctl_warn_of_refused_wal(connection, id);
-	keep_supervisor_away(options->data_directory);
+	keep_supervisor_away(options);
 	ctl_exit_unless(ctl_confirm_local(options, "Remove {server} from its cluster, and stop its server?"));
 	if (own->removed)
 		return;
@@ -179,20 +179,21 @@ leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *o
 }
 
 /*
- * Takes the supervisor's lock, or exits.  A supervisor would start the promoted server, and clients would
- * find two primaries.
+ * Takes the supervisor's lock.  Exits if a supervisor runs, or its service is enabled: it would start the
+ * promoted server, and clients would find two primaries.
  */
 static void
-keep_supervisor_away(const char *data_directory)
+keep_supervisor_away(const CtlOptions *options)
 {
 	static bool locked = false;
-	char	   *unit = ctl_enabled_supervisor(data_directory);
+	const char *data_directory = options->data_directory;
+	char	   *unit = ctl_unit_of(options, CTL_ENABLED_SUPERVISOR);
 
 	if (unit != NULL)
 	{
 		pg_log_error("service %s is enabled, and would start the server again, as a second primary", unit);
 		pg_log_error_hint("As root, run \"systemctl disable --now %s\".  A server that is still a member must run: start it with \"%s\".  Then retry the command.",
-						  ctl_shell_word(unit), ctl_manager_command(data_directory, "", "start"));
+						  ctl_shell_word(ctl_service_name(unit)), ctl_manager_command(data_directory, "", "start"));
 		exit(CTL_FAILED);
 	}
 	locked = locked || ctl_try_lock_supervisor(data_directory);

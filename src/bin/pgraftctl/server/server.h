@@ -114,6 +114,36 @@ extern void ctl_await_collector(const char *data_directory);
 /* Calls ctl_end_orphans(), and then removes the lock files that PostgreSQL would refuse to replace. */
 extern void ctl_clear_leftovers(const char *data_directory);
 
+/* ---- units.c ---- */
+
+typedef enum CtlUnitKind
+{
+	CTL_ANY_UNIT,
+	CTL_ENABLED_SUPERVISOR		/* runs "pgraftctl run" at boot */
+} CtlUnitKind;
+
+/*
+ * Returns the service whose command runs this data directory, also if it is stopped.  Returns NULL if
+ * systemd has loaded none.  `packaged` is the VERSION/NAME of a Debian cluster, or NULL.
+ */
+extern char *ctl_configured_unit(const char *data_directory, const char *packaged, CtlUnitKind kind);
+
+/* Does the same with the output of "systemctl show". */
+extern char *ctl_unit_in(const char *properties, const char *data_directory, const char *packaged,
+						 CtlUnitKind kind);
+
+/* Returns true if this process belongs to the service, for example as its ExecStop. */
+extern bool ctl_runs_in_unit(const char *unit);
+
+/* Returns the name of a service without its suffix, as the sudo rules in deploy/systemd spell it. */
+extern char *ctl_service_name(const char *unit);
+
+/*
+ * Queues the action "start" or "stop".  `leader` is the main process of the service, or 0.  Returns
+ * NULL, or if that is not permitted, the command that the user must run.
+ */
+extern char *ctl_request_systemd_job(const char *action, const char *unit, pid_t leader);
+
 /* ---- service.c ---- */
 
 /* Returns the systemd service whose main process this is, or NULL. */
@@ -128,12 +158,12 @@ extern void ctl_wait_for_unit(const char *unit, pid_t ended);
  */
 extern char *ctl_start_in_service(const char *data_directory, int timeout_seconds);
 
-/* Returns the name of the enabled service that runs "pgraftctl run" for this directory, or NULL. */
-extern char *ctl_enabled_supervisor(const char *data_directory);
+/* Like ctl_configured_unit(), for the server in the options.  Its Debian cluster need not exist yet. */
+extern char *ctl_unit_of(const CtlOptions *options, CtlUnitKind kind);
 
 /*
- * Starts that service at the end of a command, if the command has succeeded and leaves a server running
- * without it.  Releases the supervisor's lock for that.  Returns `code`, the command's exit code.
+ * Starts an enabled supervisor's service at the end of a command that has succeeded and leaves a server
+ * running without it.  Releases the supervisor's lock for that.  Returns `code`, the command's exit code.
  */
 extern int	ctl_resume_supervision(const CtlOptions *options, int code);
 
@@ -157,28 +187,5 @@ extern bool ctl_keep_stopped(const char *data_directory);
 
 /* Returns true, with version and name, if the server is a cluster of Debian's postgresql-common. */
 extern bool ctl_packaged_cluster(const char *data_directory, char **version, char **name);
-
-/* ---- units.c ---- */
-
-/*
- * Returns the service whose command runs this data directory, also if it is stopped.  Returns NULL if
- * systemd has loaded none.  `packaged` is the VERSION/NAME of a Debian cluster, or NULL.
- */
-extern char *ctl_configured_unit(const char *data_directory, const char *packaged);
-
-/* Does the same with the output of "systemctl show --property=Id,ExecStart,Environment". */
-extern char *ctl_unit_in(const char *properties, const char *data_directory, const char *packaged);
-
-/* Returns true if this process belongs to the service, for example as its ExecStop. */
-extern bool ctl_runs_in_unit(const char *unit);
-
-/* Returns the name of a service without its suffix, as the sudo rules in deploy/systemd spell it. */
-extern char *ctl_service_name(const char *unit);
-
-/*
- * Queues the action "start" or "stop".  `leader` is the main process of the service, or 0.  Returns
- * NULL, or if that is not permitted, the command that the user must run.
- */
-extern char *ctl_request_systemd_job(const char *action, const char *unit, pid_t leader);
 
 #endif							/* PGRAFTCTL_SERVER_H */

@@ -182,18 +182,15 @@ ctl_start_in_service(const char *data_directory, int timeout_seconds)
 }
 
 char *
-ctl_enabled_supervisor(const char *data_directory)
+ctl_unit_of(const CtlOptions *options, CtlUnitKind kind)
 {
-	char	   *argv[] = {"systemctl", "show", "--property=UnitFileState,ExecStart", NULL, NULL};
+	const char *packaged = options->packaged;
 	char	   *version;
 	char	   *name;
-	char	   *answer;
 
-	argv[3] = ctl_configured_unit(data_directory, ctl_packaged_cluster(data_directory, &version, &name) ?
-								  psprintf("%s/%s", version, name) : NULL);
-	answer = argv[3] != NULL ? ctl_capture(argv) : NULL;
-	return answer != NULL && ctl_has_line(answer, "UnitFileState=enabled") &&
-		strstr(answer, "pgraftctl run ") != NULL ? ctl_service_name(argv[3]) : NULL;
+	if (packaged == NULL && ctl_packaged_cluster(options->data_directory, &version, &name))
+		packaged = psprintf("%s/%s", version, name);
+	return ctl_configured_unit(options->data_directory, packaged, kind);
 }
 
 /*
@@ -204,12 +201,16 @@ int
 ctl_resume_supervision(const CtlOptions *options, int code)
 {
 	const char *directory = options->data_directory;
-	char	   *unit = code == CTL_OK && ctl_server_is_running(directory) && ctl_supervisor_pid(directory) == 0 &&
-		ctl_find_unit(directory)[0] == '\0' ? ctl_enabled_supervisor(directory) : NULL;
+	char	   *unit;
 	char	   *command;
 
-	if (unit == NULL || ctl_runs_in_unit(psprintf("%s.service", unit)))
+	if (code != CTL_OK || options->no_start || !ctl_server_is_running(directory) ||
+		ctl_supervisor_pid(directory) != 0 || ctl_find_unit(directory)[0] != '\0')
 		return code;
+	unit = ctl_unit_of(options, CTL_ENABLED_SUPERVISOR);
+	if (unit == NULL || ctl_runs_in_unit(unit))
+		return code;
+	unit = ctl_service_name(unit);
 	fflush(stdout);
 	ctl_unlock_supervisor();
 	command = ctl_request_systemd_job("start", unit, 0);

@@ -20,17 +20,17 @@ static bool runs_server(const char *service, const char *data_directory, const c
 static bool has_value(const char *text, const char *option, const char *value);
 
 char *
-ctl_configured_unit(const char *data_directory, const char *packaged)
+ctl_configured_unit(const char *data_directory, const char *packaged, CtlUnitKind kind)
 {
-	char	   *argv[] = {"systemctl", "show", "--all", "--property=Id,ExecStart,Environment", "*.service", NULL};
+	char	   *argv[] = {"systemctl", "show", "--all", "--property=Id,ExecStart,Environment,UnitFileState", "*.service", NULL};
 	char	   *properties = access("/run/systemd/system", F_OK) == 0 ? ctl_capture(argv) : NULL;
 
-	return properties != NULL ? ctl_unit_in(properties, data_directory, packaged) : NULL;
+	return properties != NULL ? ctl_unit_in(properties, data_directory, packaged, kind) : NULL;
 }
 
 /* An empty line separates the services. */
 char *
-ctl_unit_in(const char *properties, const char *data_directory, const char *packaged)
+ctl_unit_in(const char *properties, const char *data_directory, const char *packaged, CtlUnitKind kind)
 {
 	while (*properties != '\0')
 	{
@@ -39,7 +39,9 @@ ctl_unit_in(const char *properties, const char *data_directory, const char *pack
 		char	   *service = psprintf("\n%.*s\n", length, properties);
 		char	   *id = strstr(service, "\nId=");
 
-		if (id != NULL && runs_server(service, data_directory, packaged))
+		if (id != NULL && runs_server(service, data_directory, packaged) &&
+			(kind == CTL_ANY_UNIT ||
+			 (strstr(service, "pgraftctl run ") != NULL && ctl_has_line(service, "UnitFileState=enabled"))))
 			return pnstrdup(id + 4, strcspn(id + 4, "\n"));
 		properties += length + (end != NULL ? 2 : 0);
 	}

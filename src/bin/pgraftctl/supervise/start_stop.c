@@ -90,9 +90,6 @@ static int
 run_start(CtlOptions *options)
 {
 	const char *directory = options->data_directory;
-	const char *packaged = options->packaged;
-	char	   *version;
-	char	   *name;
 	char	   *unit;
 	char	   *command;
 	bool		disk_is_full;
@@ -109,9 +106,7 @@ run_start(CtlOptions *options)
 		return report_timeout(options, "running");
 	if (!is_down(directory))
 		return await_start(options, true, disk_is_full);
-	if (packaged == NULL && ctl_packaged_cluster(directory, &version, &name))
-		packaged = psprintf("%s/%s", version, name);
-	unit = ctl_configured_unit(directory, packaged);
+	unit = ctl_unit_of(options, CTL_ANY_UNIT);
 	if (unit == NULL || ctl_runs_in_unit(unit))
 		return start_unmanaged(options) == CTL_OK ? await_start(options, false, disk_is_full) : CTL_FAILED;
 	command = ctl_request_systemd_job("start", unit, 0);

@@ -411,7 +411,7 @@ live(const CtlOptions *options, Life *life)
 		if (ctl_server_pid(options->data_directory) == postmaster)
 		{
 			poll_server(options, postmaster, life);
-			if (life->ready && options->packaged != NULL)
+			if (life->ready)
 				restore_pid_file(options->data_directory, postmaster, life);
 			if (!life->repair)
 				poll_task(options, life);
@@ -556,9 +556,14 @@ publish_status(const CtlOptions *options, const CtlOwn *own, bool stuck, bool re
 static void
 restore_pid_file(const char *data_directory, pid_t postmaster, Life *life)
 {
-	if (life->pid_file == NULL)
+	char	   *version;
+	char	   *name;
+
+	if (life->pid_file == NULL && ctl_packaged_cluster(data_directory, &version, &name))
 		life->pid_file = ctl_read_setting(data_directory, "external_pid_file");
-	if (life->pid_file == NULL || !is_absolute_path(life->pid_file) || access(life->pid_file, F_OK) == 0 ||
+	if (life->pid_file == NULL)
+		life->pid_file = pg_strdup("");
+	if (!is_absolute_path(life->pid_file) || access(life->pid_file, F_OK) == 0 ||
 		!ctl_has_started(data_directory))
 		return;
 	if (!ctl_write_file(life->pid_file, psprintf("%d\n", (int) postmaster), 0644))
