@@ -437,6 +437,10 @@ extern void pgraft_ha_install_tablespaces(void);
  */
 extern int	pgraft_ha_count_kept_tablespaces(void);
 
+/* ---- membership_cache.c ---- */
+/* Installs the hook that discards the role memberships which a login has cached. */
+extern void pgraft_ha_install_membership_cache(void);
+
 /* ---- member_roles.c ---- */
 /* Installs the hooks that protect the members' roles and refuse revoked members. */
 extern void pgraft_ha_install_member_roles(void);

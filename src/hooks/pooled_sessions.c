@@ -131,8 +131,8 @@ assign_pool_mode(int mode, void *extra)
  * session that looks up its password, before the client has authenticated, and it does not quote
  * search_path (CVE-2025-12819).  It skips the settings that this session has never reported.
  *
- * ClientAuthentication_hook would be too early for this.  PostgreSQL would cache the role's
- * memberships before it knows the database, and so without pg_database_owner.
+ * ClientAuthentication_hook would be too early for this, because the session does not have its user
+ * and its settings yet.
  */
 static void
 before_commit(XactEvent event, void *arg)

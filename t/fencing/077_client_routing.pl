@@ -22,7 +22,9 @@ $cluster->query($cluster->wait_primary, q{
 	GRANT ALL ON writes TO app;
 	CREATE SEQUENCE numbers;
 	CREATE FUNCTION inserts(text) RETURNS void LANGUAGE plpgsql AS $$ BEGIN INSERT INTO writes VALUES ($1, 1); END $$});
+$cluster->query($cluster->wait_primary, 'CREATE DATABASE watched OWNER watcher');
 $cluster->check_rows('with a role for applications');
+owner_behind_group_rule();
 standby();
 lease_lost();
 nobody_else();
@@ -67,6 +69,28 @@ sub superuser { return $cluster->query($_[0], 'SELECT current_user'); }
 # ----------------------------------------------------------------
 # what a client sees
 # ----------------------------------------------------------------
+
+# A rule for a group, such as the members' own, makes PostgreSQL look up the memberships of each user.
+sub owner_behind_group_rule
+{
+	my $primary = $cluster->wait_primary;
+	my $node = $cluster->node($primary);
+	my $file = $node->data_dir . '/pg_hba.conf';
+	my $rules = "local all +pg_signal_backend reject\nhost all +pg_signal_backend all reject\n" . slurp_file($file);
+
+	unlink($file) or die "could not remove $file: $!";
+	append_to_file($file, $rules);
+	my $loaded = $cluster->query($primary, 'SELECT pg_conf_load_time()');
+	$node->reload;
+	$cluster->wait_until('the rules are loaded', sub { $cluster->query($primary, 'SELECT pg_conf_load_time()') ne $loaded });
+	my $owner = $cluster->session($primary, 'user=watcher dbname=watched');
+
+	$owner->say(q{SELECT current_user, pg_has_role('pg_database_owner', 'MEMBER')});
+	$owner->heard(qr/\|[tf]$/m, 10);
+	like($owner->{out}, qr/^watcher\|t$/m, 'the owner of a database is a member of pg_database_owner behind a rule for a group');
+	$owner->end;
+	return;
+}
 
 sub standby
 {
@@ -134,6 +158,7 @@ sub nobody_else
 	my $early = $cluster->session($primary);
 	$early->say('SHOW transaction_read_only');
 	ok($early->heard(qr/^on$/m, 10), 'a superuser is told that the server is read-only');
+	my $owner = $cluster->session($primary, 'user=watcher dbname=watched');
 
 	$cluster->start_node($_) for @others;
 	$cluster->wait_primary;
@@ -142,7 +167,10 @@ sub nobody_else
 	ok($early->heard(qr/^INSERT 0 1/m, 10), 'the session of the superuser can write when there is a majority') or diag($early->{out});
 	$session->say("INSERT INTO writes VALUES ('stayed', 1)");
 	ok($session->heard(qr/^INSERT 0 1/m, 10), 'a session stays while no other primary can exist') or diag($session->{out});
-	$_->end for $early, $session;
+	$owner->say(q{SELECT 'again'; CREATE TABLE public.owned (n int)});
+	$owner->heard(qr/^CREATE TABLE|ERROR/m, 10);
+	like($owner->{out}, qr/^CREATE TABLE/m, 'an owner that logged in without a lease has the privileges of pg_database_owner');
+	$_->end for $early, $session, $owner;
 	$cluster->wait_stable(repair => 1);
 	$cluster->set_timers(failover => 'never');
 	return;
