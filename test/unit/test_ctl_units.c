@@ -12,6 +12,9 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "server/server.h"
 #include "tap.h"
 
@@ -26,6 +29,46 @@ static const char *const services =
 "Environment=PGDATA=/var/lib/pgsql/17/data/ OLD_PGDATA=/srv/old\nId=postgresql-17.service\nUnitFileState=enabled\n\n"
 "ExecStart={ path=/bin/pgraftctl ; argv[]=/bin/pgraftctl run -D ${PGDATA} ; pid=0 }\n"
 "Environment=PGDATA=/var/lib/pgsql/17/data\nId=pgraft-17.service\nUnitFileState=enabled\n";
+
+static void
+enable(const char *name, const char *file, const char *text)
+{
+	if (!ctl_write_file(file, text, 0644) || symlink(psprintf("../%s", file), psprintf("multi-user.target.wants/%s", name)) != 0)
+		exit(1);
+}
+
+static void
+test_unit_files(void)
+{
+	static const char *const cases[][3] = {
+		{"/data", "17/main", "pgraft@17-main.service"}, {"/data", "17/my-shop", "pgraft@17-my\\x2dshop.service"},
+		{"/data", "17/other", "none"}, {"/srv/it is", NULL, "quoted.service"}, {"/srv/comment", NULL, "none"},
+		{"/srv/drop-in/b", NULL, "own@b.service"}, {"/srv/disabled", NULL, "none"}
+	};
+	const char *template = "[Unit]\n\n[Service]\nExecStart=pgraftctl run --cluster %I\n";
+	char		directory[] = "/tmp/pgraft-units.XXXXXX";
+
+	if (mkdtemp(directory) == NULL || chdir(directory) != 0)
+		exit(1);
+	ok(ctl_enabled_services(directory)[0] == '\0', "an empty directory has no services");
+	if (mkdir("multi-user.target.wants", 0700) != 0 || mkdir("own@.service.d", 0700) != 0 ||
+		!ctl_write_file("own@.service.d/override.conf", "[Service]\nEnvironment='PGDATA=/srv/drop-in/%i'", 0644) ||
+		!ctl_write_file("disabled.service", "[Service]\nExecStart=pgraftctl run -D /srv/disabled\n", 0644))
+		exit(1);
+	enable("pgraft@17-main.service", "pgraft@.service", template);
+	enable("pgraft@17-my\\x2dshop.service", "pgraft@.service", template);
+	enable("own@b.service", "own@.service", "[Service]\nExecStart=pgraftctl run -D ${PGDATA}\n");
+	enable("quoted.service", "quoted.service",
+		   "[Service]\r\n  # pgraftctl run -D /srv/comment\r\n \r\nExecStart=/bin/pgraftctl \\\r\n\trun  -D \\\r\n \"/srv/it is\"\r\n");
+	for (size_t i = 0; i < lengthof(cases); i++)
+	{
+		const char *unit = ctl_unit_in(ctl_enabled_services(directory), cases[i][0], cases[i][1], CTL_ENABLED_SUPERVISOR);
+
+		ok(strcmp(unit != NULL ? unit : "none", cases[i][2]) == 0, "by the files, %s has %s",
+		   cases[i][1] != NULL ? cases[i][1] : cases[i][0], cases[i][2]);
+	}
+	(void) rmtree(directory, true);
+}
 
 int
 main(void)
@@ -46,5 +89,6 @@ main(void)
 	supervisor = ctl_unit_in(services, "/var/lib/pgsql/17/data", NULL, CTL_ENABLED_SUPERVISOR);
 	ok(supervisor != NULL && strcmp(supervisor, "pgraft-17.service") == 0, "an enabled supervisor is found after another service");
 	ok(ctl_unit_in(services, "/srv/a", NULL, CTL_ENABLED_SUPERVISOR) == NULL, "a supervisor that is not enabled does not count");
+	test_unit_files();
 	return tap_done();
 }

@@ -114,6 +114,11 @@ extern void ctl_await_collector(const char *data_directory);
 /* Calls ctl_end_orphans(), and then removes the lock files that PostgreSQL would refuse to replace. */
 extern void ctl_clear_leftovers(const char *data_directory);
 
+/* ---- unit_files.c ---- */
+
+/* Returns the services that are enabled in a directory of units, in the format of "systemctl show". */
+extern char *ctl_enabled_services(const char *directory);
+
 /* ---- units.c ---- */
 
 typedef enum CtlUnitKind
@@ -124,7 +129,8 @@ typedef enum CtlUnitKind
 
 /*
  * Returns the service whose command runs this data directory, also if it is stopped.  Returns NULL if
- * systemd has loaded none.  `packaged` is the VERSION/NAME of a Debian cluster, or NULL.
+ * systemd has loaded none.  If systemd does not answer, finds only an enabled supervisor.  `packaged` is
+ * the VERSION/NAME of a Debian cluster, or NULL.
  */
 extern char *ctl_configured_unit(const char *data_directory, const char *packaged, CtlUnitKind kind);
 

@@ -32,6 +32,7 @@ static pid_t main_process(const char *unit, bool of_user);
 static bool is_started_by(const char *unit, pid_t postmaster);
 static char *start_file(const char *data_directory);
 static bool is_data_of(const char *data_directory, const char *version, const char *name);
+static bool has_supervisor(const char *data_directory);
 static bool wait_for_postmaster(const char *data_directory, const char *unit, int timeout_seconds);
 static long pending_job(const char *unit);
 
@@ -205,7 +206,7 @@ ctl_resume_supervision(const CtlOptions *options, int code)
 	char	   *command;
 
 	if (code != CTL_OK || options->no_start || !ctl_server_is_running(directory) ||
-		ctl_supervisor_pid(directory) != 0 || ctl_find_unit(directory)[0] != '\0')
+		has_supervisor(directory) || ctl_find_unit(directory)[0] != '\0')
 		return code;
 	unit = ctl_unit_of(options, CTL_ENABLED_SUPERVISOR);
 	if (unit == NULL || ctl_runs_in_unit(unit))
@@ -216,7 +217,9 @@ ctl_resume_supervision(const CtlOptions *options, int code)
 	command = ctl_request_systemd_job("start", unit, 0);
 	if (command == NULL)
 		ctl_wait_for_job(unit, options->timeout_seconds);
-	if (ctl_supervisor_pid(directory) != 0)
+	if (command == NULL && pending_job(unit) < 0)
+		(void) ctl_await_server(directory, has_supervisor, options->timeout_seconds * 1000L);
+	if (has_supervisor(directory))
 		printf("Service %s has taken over the server.  Its log and its OOM protection apply from the next restart.\n", unit);
 	else
 	{
@@ -224,6 +227,12 @@ ctl_resume_supervision(const CtlOptions *options, int code)
 		pg_log_warning_hint("Run \"%s\".", command != NULL ? command : psprintf("systemctl status %s", ctl_shell_word(unit)));
 	}
 	return code;
+}
+
+static bool
+has_supervisor(const char *data_directory)
+{
+	return ctl_supervisor_pid(data_directory) != 0;
 }
 
 /*

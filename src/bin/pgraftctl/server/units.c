@@ -23,9 +23,14 @@ char *
 ctl_configured_unit(const char *data_directory, const char *packaged, CtlUnitKind kind)
 {
 	char	   *argv[] = {"systemctl", "show", "--all", "--property=Id,ExecStart,Environment,UnitFileState", "*.service", NULL};
-	char	   *properties = access("/run/systemd/system", F_OK) == 0 ? ctl_capture(argv) : NULL;
+	char	   *properties;
 
-	return properties != NULL ? ctl_unit_in(properties, data_directory, packaged, kind) : NULL;
+	if (access("/run/systemd/system", F_OK) != 0)
+		return NULL;
+	properties = ctl_capture(argv);
+	if (properties == NULL)
+		properties = ctl_enabled_services("/etc/systemd/system");
+	return ctl_unit_in(properties, data_directory, packaged, kind);
 }
 
 /* An empty line separates the services. */
