@@ -36,6 +36,8 @@ use constant {
 	# of one statement of ours; a frozen server says nothing
 	WAIT_SECONDS => 10,
 	SETTLE_SECONDS => 120,
+	# a longer wait is reported
+	SLOW_SECONDS => 20,
 	MOST_SERVERS => 5,
 	# shorter than the defaults, for more faults a minute
 	FAILOVER_SECONDS => 2,
@@ -131,6 +133,24 @@ sub make_member
 	my ($self, $id, $from) = @_;
 
 	return $self->SUPER::make_member($id, $from, $self->{sites} ? ('--site', $self->site_of($id)) : ());
+}
+
+# Also prints each slow wait, which explains a round that settles late.
+sub wait_until
+{
+	my ($self, $what, $condition, $seconds) = @_;
+	my ($looked, %spent) = (time());
+	my $look = sub {
+		my $result = $condition->();
+
+		$spent{ ref $what ? $what->() : $what } += time() - $looked if !$result;
+		$looked = time();
+		return $result;
+	};
+	my $result = $self->SUPER::wait_until($what, $look, $seconds);
+
+	printf "           waited %.0f s until %s\n", $spent{$_}, $_ for grep { $spent{$_} > SLOW_SECONDS } sort keys %spent;
+	return $result;
 }
 
 # A standby that has much to replay cancels queries, so these are retried.
@@ -457,13 +477,15 @@ sub bring_back
 	{
 		$self->wait_until("server $id ends", sub { $self->up($id) != $ending });
 	}
-	# a supervisor that ends by itself is started again, as systemd would do it
+	# A supervisor that ends by itself is started again, as systemd would do it.  One that runs may be
+	# in the middle of a rewind.
 	$self->wait_until(
 		"server $id answers",
 		sub {
 			$self->start_somehow($id) if !$self->supervised($id) && !$self->up($id);
 			return defined $self->ask($id, 'SELECT 1');
-		});
+		},
+		$self->settle_seconds);
 	return;
 }
 

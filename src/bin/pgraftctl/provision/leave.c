@@ -187,11 +187,8 @@ keep_supervisor_away(const CtlOptions *options)
 {
 	static bool locked = false;
 	const char *data_directory = options->data_directory;
-	char	   *unit;
+	char	   *unit = ctl_unit_of(options, CTL_ENABLED_SUPERVISOR);
 
-	if (locked)
-		return;
-	unit = ctl_unit_of(options, CTL_ENABLED_SUPERVISOR);
 	if (unit != NULL)
 	{
 		pg_log_error("service %s is enabled, and would start the server again, as a second primary", unit);
@@ -199,7 +196,7 @@ keep_supervisor_away(const CtlOptions *options)
 						  ctl_shell_word(ctl_service_name(unit)), ctl_manager_command(data_directory, "", "start"));
 		exit(CTL_FAILED);
 	}
-	locked = ctl_try_lock_supervisor(data_directory);
+	locked = locked || ctl_try_lock_supervisor(data_directory);
 	if (locked)
 		return;
 	pg_log_error("\"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\", and would start the server again",
