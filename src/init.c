@@ -277,6 +277,6 @@ install_ha(void)
 	pgraft_ha_install_sender_shutdown();
 	pgraft_ha_install_session_probe();
 
-	/* after all other hooks of a login */
+	/* after pgraft's other hooks of a login */
 	pgraft_ha_install_membership_cache();
 }

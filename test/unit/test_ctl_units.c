@@ -43,7 +43,9 @@ test_unit_files(void)
 	static const char *const cases[][3] = {
 		{"/data", "17/main", "pgraft@17-main.service"}, {"/data", "17/my-shop", "pgraft@17-my\\x2dshop.service"},
 		{"/data", "17/other", "none"}, {"/srv/it is", NULL, "quoted.service"}, {"/srv/comment", NULL, "none"},
-		{"/srv/drop-in/b", NULL, "own@b.service"}, {"/srv/disabled", NULL, "none"}
+		{"/srv/drop-in/b", NULL, "own@b.service"}, {"/srv/disabled", NULL, "none"},
+		{"/srv/overridden", NULL, "none"}, {"/srv/described", NULL, "none"}, {"/srv/100%i", NULL, "unfinished.service"},
+		{"/srv/last", NULL, "z.service"}
 	};
 	const char *template = "[Unit]\n\n[Service]\nExecStart=pgraftctl run --cluster %I\n";
 	char		directory[] = "/tmp/pgraft-units.XXXXXX";
@@ -57,7 +59,10 @@ test_unit_files(void)
 		exit(1);
 	enable("pgraft@17-main.service", "pgraft@.service", template);
 	enable("pgraft@17-my\\x2dshop.service", "pgraft@.service", template);
-	enable("own@b.service", "own@.service", "[Service]\nExecStart=pgraftctl run -D ${PGDATA}\n");
+	enable("own@b.service", "own@.service",
+		   "Description=pgraftctl run -D /srv/described\nEnvironment=PGDATA=/srv/overridden\nExecStart=pgraftctl run -D ${PGDATA}\n");
+	enable("unfinished.service", "unfinished.service", "ExecStart=pgraftctl run -D /srv/100%%i \\\n");
+	enable("z.service", "z.service", "ExecStart=pgraftctl run -D /srv/overridden\nExecStart=\nExecStart = pgraftctl run -D /srv/last");
 	enable("quoted.service", "quoted.service",
 		   "[Service]\r\n  # pgraftctl run -D /srv/comment\r\n \r\nExecStart=/bin/pgraftctl \\\r\n\trun  -D \\\r\n \"/srv/it is\"\r\n");
 	for (size_t i = 0; i < lengthof(cases); i++)

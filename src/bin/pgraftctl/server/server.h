@@ -129,7 +129,7 @@ typedef enum CtlUnitKind
 
 /*
  * Returns the service whose command runs this data directory, also if it is stopped.  Returns NULL if
- * systemd has loaded none.  If systemd does not answer, finds only an enabled supervisor.  `packaged` is
+ * systemd has loaded none.  CTL_ENABLED_SUPERVISOR also works if systemd does not answer.  `packaged` is
  * the VERSION/NAME of a Debian cluster, or NULL.
  */
 extern char *ctl_configured_unit(const char *data_directory, const char *packaged, CtlUnitKind kind);

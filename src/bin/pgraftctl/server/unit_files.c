@@ -3,8 +3,8 @@
  * unit_files.c
  *	  Reads the enabled systemd services from their files.
  *
- * Only root can query systemd without D-Bus.  The files tell less than systemd does: a value
- * that a drop-in overrides is still listed, and so is a service that is masked.
+ * Only root can query systemd without D-Bus.  This file reads just what identifies a supervisor:
+ * the command and PGDATA, from the unit and from the administrator's drop-ins.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -16,12 +16,20 @@
 #include "pgraftctl.h"
 
 #include <glob.h>
+#include <unistd.h>
 
 #include "server/server.h"
 
-static void append_files(PQExpBuffer text, const char *pattern, const char *instance);
-static void append_setting(PQExpBuffer text, const char *line, const char *instance);
-static void append_unescaped(PQExpBuffer text, const char *instance);
+typedef struct Service
+{
+	const char *instance;
+	const char *command;		/* the last ExecStart line */
+	const char *environment;	/* the last Environment line with PGDATA */
+} Service;
+
+static void read_files(Service *service, const char *pattern);
+static char *next_line(const char **text, const char *instance);
+static void append_unescaped(PQExpBuffer line, const char *instance);
 
 char *
 ctl_enabled_services(const char *directory)
@@ -29,31 +37,32 @@ ctl_enabled_services(const char *directory)
 	PQExpBuffer text = createPQExpBuffer();
 	glob_t		links;
 
-	if (glob(psprintf("%s/*.wants/*.service", directory), 0, NULL, &links) != 0)
+	if (glob(psprintf("%s/*.*/*.service", directory), 0, NULL, &links) != 0)
 		return text->data;
 	for (size_t i = 0; i < links.gl_pathc; i++)
 	{
-		const char *name = strrchr(links.gl_pathv[i], '/') + 1;
+		const char *link = links.gl_pathv[i];
+		const char *name = strrchr(link, '/') + 1;
 		const char *at = strchr(name, '@');
-		const char *instance = at != NULL ? ctl_service_name(at + 1) : "";
-		const char *names[] = {name, at != NULL ? psprintf("%.*s@.service", (int) (at - name), name) : NULL, NULL};
+		const char *template = at != NULL ? psprintf("%.*s@.service", (int) (at - name), name) : name;
+		Service		service = {at != NULL ? ctl_service_name(at + 1) : "", "", ""};
 
-		appendPQExpBuffer(text, "Id=%s\nUnitFileState=enabled\n", name);
-		append_files(text, links.gl_pathv[i], instance);
-		for (int n = 0; names[n] != NULL; n++)
-		{
-			append_files(text, psprintf("%s/%s", directory, names[n]), instance);
-			append_files(text, psprintf("%s/%s.d/*.conf", directory, names[n]), instance);
-		}
-		appendPQExpBufferChar(text, '\n');
+		if (strstr(link, ".wants/") == NULL && strstr(link, ".requires/") == NULL)
+			continue;
+		read_files(&service, link);
+		read_files(&service, psprintf("%s/%s", directory, template));
+		read_files(&service, psprintf("%s/%s", directory, name));
+		read_files(&service, psprintf("%s/%s.d/*.conf", directory, template));
+		read_files(&service, psprintf("%s/%s.d/*.conf", directory, name));
+		appendPQExpBuffer(text, "Id=%s\n%s %s\nUnitFileState=enabled\n\n", name, service.command, service.environment);
 	}
 	globfree(&links);
 	return text->data;
 }
 
-/* Appends the lines of all matching files, except for comments and empty lines. */
+/* Applies the settings of all matching files.  Warns of a file that only root may read. */
 static void
-append_files(PQExpBuffer text, const char *pattern, const char *instance)
+read_files(Service *service, const char *pattern)
 {
 	glob_t		files;
 
@@ -61,44 +70,61 @@ append_files(PQExpBuffer text, const char *pattern, const char *instance)
 		return;
 	for (size_t i = 0; i < files.gl_pathc; i++)
 	{
-		char	   *rest;
+		const char *text = ctl_read_or_empty(files.gl_pathv[i]);
 
-		for (char *line = strtok_r(ctl_read_or_empty(files.gl_pathv[i]), "\r\n", &rest); line != NULL;
-			 line = strtok_r(NULL, "\r\n", &rest))
-			if (strchr("#;", line[strspn(line, " \t")]) == NULL)
-				append_setting(text, line, instance);
+		if (access(files.gl_pathv[i], R_OK) != 0 && errno == EACCES)
+			pg_log_warning("systemd does not answer, and \"%s\" is not readable, so it is unknown whether that service runs this server",
+						   files.gl_pathv[i]);
+		while (*text != '\0')
+		{
+			char	   *line = next_line(&text, service->instance);
+
+			if (strncmp(line, "ExecStart", 9) == 0 && strchr(" =", line[9]) != NULL)
+				service->command = line;
+			else if (strncmp(line, "Environment", 11) == 0 &&
+					 (strstr(line, "=PGDATA=") != NULL || strstr(line, " PGDATA=") != NULL))
+				service->environment = line;
+		}
 	}
 	globfree(&files);
 }
 
-/* Appends a line without its quotes and with single spaces.  Expands %i and %I, and joins a continued line. */
-static void
-append_setting(PQExpBuffer text, const char *line, const char *instance)
+/*
+ * Returns the next line with its continuations, and advances the text.  The line has single spaces, no
+ * quotes, and the instance in place of %i and %I.
+ */
+static char *
+next_line(const char **text, const char *instance)
 {
-	for (; *line != '\0'; line++)
+	PQExpBuffer line = createPQExpBuffer();
+	const char *c = *text + strspn(*text, " \t");
+	bool		is_comment = *c == '#' || *c == ';';
+
+	for (; *c != '\0' && *c != '\n'; c++)
 	{
-		if (*line == ' ' || *line == '\t' || strcmp(line, "\\") == 0)
+		bool		continues = !is_comment && (strncmp(c, "\\\n", 2) == 0 || strncmp(c, "\\\r\n", 3) == 0);
+
+		if (continues)
+			c = strchr(c, '\n');
+		if (strchr(" \t\r\n", *c) != NULL)
+			appendPQExpBufferStr(line, line->len > 0 && line->data[line->len - 1] != ' ' ? " " : "");
+		else if (c[0] == '%' && c[1] != '\0' && strchr("iI%", c[1]) != NULL)
 		{
-			if (text->data[text->len - 1] != ' ')
-				appendPQExpBufferChar(text, ' ');
-		}
-		else if (line[0] == '%' && (line[1] == 'i' || line[1] == 'I'))
-		{
-			if (*++line == 'i')
-				appendPQExpBufferStr(text, instance);
+			if (*++c == 'I')
+				append_unescaped(line, instance);
 			else
-				append_unescaped(text, instance);
+				appendPQExpBufferStr(line, *c == 'i' ? instance : "%");
 		}
-		else if (*line != '"' && *line != '\'')
-			appendPQExpBufferChar(text, *line);
+		else if (*c != '"' && *c != '\'')
+			appendPQExpBufferChar(line, *c);
 	}
-	if (line[-1] != '\\')
-		appendPQExpBufferChar(text, '\n');
+	*text = c + (*c == '\n');
+	return line->data;
 }
 
 /* Reverses systemd-escape(1). */
 static void
-append_unescaped(PQExpBuffer text, const char *instance)
+append_unescaped(PQExpBuffer line, const char *instance)
 {
 	while (*instance != '\0')
 	{
@@ -106,7 +132,7 @@ append_unescaped(PQExpBuffer text, const char *instance)
 		int			length = 1;
 
 		(void) sscanf(instance, "\\x%2x%n", &code, &length);
-		appendPQExpBufferChar(text, (char) code);
+		appendPQExpBufferChar(line, (char) code);
 		instance += length;
 	}
 }

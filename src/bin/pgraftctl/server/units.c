@@ -28,9 +28,9 @@ ctl_configured_unit(const char *data_directory, const char *packaged, CtlUnitKin
 	if (access("/run/systemd/system", F_OK) != 0)
 		return NULL;
 	properties = ctl_capture(argv);
-	if (properties == NULL)
+	if (properties == NULL && kind == CTL_ENABLED_SUPERVISOR)
 		properties = ctl_enabled_services("/etc/systemd/system");
-	return ctl_unit_in(properties, data_directory, packaged, kind);
+	return properties != NULL ? ctl_unit_in(properties, data_directory, packaged, kind) : NULL;
 }
 
 /* An empty line separates the services. */
