@@ -33,10 +33,10 @@ sub bound
 # serves, but WAL does not pass) or "impaired" (nothing is expected of it).  $document has
 # primary (or the old one while there is none), steady, and sets: for the sync set and a pending
 # one, [standbys that a commit waits for, members with the primary].  With standby sites it also has
-# voters; otherwise all members vote.
+# voters, and candidates: the members at the primary's site.  Otherwise all members are both.
 #
-# Commits could proceed if a majority votes, and either the primary works or each commit
-# has waited for at least one healthy member.
+# Commits could proceed if a majority votes, and either the primary works, or a candidate is healthy
+# and each commit has waited for at least one healthy member.
 sub could_proceed
 {
 	my ($states, $document) = @_;
@@ -45,6 +45,7 @@ sub could_proceed
 
 	return 0 if 2 * grep({ ($states->{$_} // 'impaired') ne 'impaired' } @voters) <= @voters;
 	return 1 if $primary eq 'healthy' || ($primary eq 'unreplicated' && $document->{steady});
+	return 0 if !grep { ($states->{$_} // 'impaired') eq 'healthy' } @{ $document->{candidates} // [ keys %$states ] };
 	for my $set (@{ $document->{sets} })
 	{
 		my ($waited_for, @members) = @$set;

@@ -370,7 +370,9 @@ sub document
 		my ($epoch, $generation, $primary, $steady, $voters, @sets) = split /\|/, $row;
 
 		return { epoch => $epoch, generation => $generation, primary => $primary, steady => $steady eq 't',
-			voters => $self->{sites} && [ $voters =~ /(\d+)/g ], sets => [ grep { @$_ } map { [/(\d+)/g] } @sets ] };
+			voters => $self->{sites} && [ $voters =~ /(\d+)/g ],
+			candidates => $self->{sites} && $primary ? [ $self->members_at($self->site_of($primary)) ] : undef,
+			sets => [ grep { @$_ } map { [/(\d+)/g] } @sets ] };
 	}
 	return;
 }

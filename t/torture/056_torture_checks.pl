@@ -171,6 +171,12 @@ for my $case (
 
 	is(PgraftProgress::could_proceed(\%members, { primary => 1, steady => $steady, sets => \@sets }), $expected, "could proceed: $what");
 }
+my %moved = (primary => 1, steady => 1, sets => [ [ 1, 1, 3, 4 ] ], voters => [ 3, 4 ], candidates => [ 1, 2 ]);
+for my $state (qw(healthy impaired))
+{
+	is(PgraftProgress::could_proceed({ 1 => 'impaired', 2 => $state, 3 => 'healthy', 4 => 'healthy' }, \%moved), $state eq 'healthy' ? 1 : 0,
+		"could proceed: the votes are at another site, and the only other candidate is $state");
+}
 is_deeply([ map { PgraftProgress::bound(4, @$_) } [ 0, 1 ], [ 0, 2 ], [ 1, 1 ], [ 5, 2 ] ], [ 18, 26, 22, 78 ],
 	'backoff steps double the timeout up to 8 times');
 is(PgraftProgress::judge(100, 130, 18, 10, 118, 200), 18, 'a stall counts only while commits could proceed');
