@@ -21,7 +21,8 @@ use constant WAIT_SECONDS => 60;    # seconds
 # Calls $look until it returns something true, and returns that.  Returns 0 after $seconds.
 #
 # A look takes the processor from the servers, so the pause after it is at least $pause seconds
-# longer than the look was, and grows with the time.
+# longer than the look was, and grows with the time.  A long look, such as one that repairs a
+# server, counts as one second.
 sub poll
 {
 	my ($look, $seconds, $pause) = @_;
@@ -35,7 +36,7 @@ sub poll
 		last if $result = $look->();
 		my $now = time();
 		last if $now > $began + ($seconds // WAIT_SECONDS);
-		sleep(($pause // 0.01) + ($now > $start ? $now - $start + min(0.02 * abs($now - $began), 0.1) : 0));
+		sleep(($pause // 0.01) + ($now > $start ? min($now - $start, 1) + min(0.02 * abs($now - $began), 0.1) : 0));
 	}
 	return $result || 0;
 }

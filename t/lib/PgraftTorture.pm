@@ -16,7 +16,7 @@ use warnings FATAL => 'all';
 
 use parent 'PgraftCluster';
 use Carp qw(croak);
-use List::Util qw(max min);
+use List::Util qw(max min sum);
 use Scalar::Util qw(weaken);
 use PgraftArchive;
 use PgraftFaults;
@@ -143,13 +143,14 @@ sub wait_until
 	my $look = sub {
 		my $result = $condition->();
 
-		$spent{ ref $what ? $what->() : $what } += time() - $looked if !$result;
+		$spent{ ref $what ? $what->() : $what } += time() - $looked;
 		$looked = time();
 		return $result;
 	};
 	my $result = $self->SUPER::wait_until($what, $look, $seconds);
 
-	printf "           waited %.0f s until %s\n", $spent{$_}, $_ for grep { $spent{$_} > SLOW_SECONDS } sort keys %spent;
+	return $result if sum(values %spent) < SLOW_SECONDS;
+	printf "           waited %.0f s until %s\n", $spent{$_}, $_ for grep { $spent{$_} > 1 } sort keys %spent;
 	return $result;
 }
 
