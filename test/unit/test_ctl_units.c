@@ -60,14 +60,16 @@ test_unit_files(void)
 	enable("pgraft@17-main.service", "pgraft@.service", template);
 	enable("pgraft@17-my\\x2dshop.service", "pgraft@.service", template);
 	enable("own@b.service", "own@.service",
-		   "Description=pgraftctl run -D /srv/described\nEnvironment=PGDATA=/srv/overridden\nExecStart=pgraftctl run -D ${PGDATA}\n");
+		   "Description=pgraftctl run -D /srv/described\n"
+		   "Environment=PGDATA=/srv/overridden\nExecStart=pgraftctl run -D ${PGDATA}\n");
 	enable("unfinished.service", "unfinished.service", "ExecStart=pgraftctl run -D /srv/100%%i \\\n");
 	enable("z.service", "z.service", "ExecStart=pgraftctl run -D /srv/overridden\nExecStart=\nExecStart = pgraftctl run -D /srv/last");
 	enable("quoted.service", "quoted.service",
 		   "[Service]\r\n  # pgraftctl run -D /srv/comment\r\n \r\nExecStart=/bin/pgraftctl \\\r\n\trun  -D \\\r\n \"/srv/it is\"\r\n");
 	for (size_t i = 0; i < lengthof(cases); i++)
 	{
-		const char *unit = ctl_unit_in(ctl_enabled_services(directory), cases[i][0], cases[i][1], CTL_ENABLED_SUPERVISOR);
+		const char *enabled = ctl_enabled_services(directory);
+		const char *unit = ctl_unit_in(enabled, cases[i][0], cases[i][1], CTL_ENABLED_SUPERVISOR);
 
 		ok(strcmp(unit != NULL ? unit : "none", cases[i][2]) == 0, "by the files, %s has %s",
 		   cases[i][1] != NULL ? cases[i][1] : cases[i][0], cases[i][2]);

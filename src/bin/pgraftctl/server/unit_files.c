@@ -45,7 +45,7 @@ ctl_enabled_services(const char *directory)
 		const char *name = strrchr(link, '/') + 1;
 		const char *at = strchr(name, '@');
 		const char *template = at != NULL ? psprintf("%.*s@.service", (int) (at - name), name) : name;
-		Service		service = {at != NULL ? ctl_service_name(at + 1) : "", "", ""};
+		Service		service = {at != NULL ? pnstrdup(at + 1, strlen(at + 1) - strlen(".service")) : "", "", ""};
 
 		if (strstr(link, ".wants/") == NULL && strstr(link, ".requires/") == NULL)
 			continue;
