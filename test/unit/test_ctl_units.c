@@ -54,6 +54,7 @@ test_unit_files(void)
 		exit(1);
 	ok(ctl_enabled_services(directory)[0] == '\0', "an empty directory has no services");
 	if (mkdir("multi-user.target.wants", 0700) != 0 || mkdir("own@.service.d", 0700) != 0 ||
+		mkfifo("own@.service.d/pipe.conf", 0600) != 0 ||
 		!ctl_write_file("own@.service.d/override.conf", "[Service]\nEnvironment='PGDATA=/srv/drop-in/%i'", 0644) ||
 		!ctl_write_file("disabled.service", "[Service]\nExecStart=pgraftctl run -D /srv/disabled\n", 0644))
 		exit(1);
@@ -66,6 +67,7 @@ test_unit_files(void)
 	enable("z.service", "z.service", "ExecStart=pgraftctl run -D /srv/overridden\nExecStart=\nExecStart = pgraftctl run -D /srv/last");
 	enable("quoted.service", "quoted.service",
 		   "[Service]\r\n  # pgraftctl run -D /srv/comment\r\n \r\nExecStart=/bin/pgraftctl \\\r\n\trun  -D \\\r\n \"/srv/it is\"\r\n");
+	alarm(60);					/* reading the pipe would block */
 	for (size_t i = 0; i < lengthof(cases); i++)
 	{
 		const char *enabled = ctl_enabled_services(directory);
@@ -74,6 +76,7 @@ test_unit_files(void)
 		ok(strcmp(unit != NULL ? unit : "none", cases[i][2]) == 0, "by the files, %s has %s",
 		   cases[i][1] != NULL ? cases[i][1] : cases[i][0], cases[i][2]);
 	}
+	alarm(0);
 	(void) rmtree(directory, true);
 }
 

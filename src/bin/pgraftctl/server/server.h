@@ -127,6 +127,9 @@ typedef enum CtlUnitKind
 	CTL_ENABLED_SUPERVISOR		/* runs "pgraftctl run" at boot */
 } CtlUnitKind;
 
+/* Returns the output of "systemctl show", or NULL if it fails, times out or is interrupted. */
+extern char *ctl_show_unit(const char *unit, const char *properties, bool of_user);
+
 /*
  * Returns the service whose command runs this data directory, also if it is stopped.  Returns NULL if
  * systemd has loaded none.  CTL_ENABLED_SUPERVISOR also works if systemd does not answer.  `packaged` is
@@ -173,8 +176,11 @@ extern char *ctl_unit_of(const CtlOptions *options, CtlUnitKind kind);
  */
 extern int	ctl_resume_supervision(const CtlOptions *options, int code);
 
-/* Waits until systemd has no pending job for the service, or until the timeout. */
-extern void ctl_wait_for_job(const char *unit, int timeout_seconds);
+/*
+ * Waits until the service has no pending job, or until the timeout.  Returns false only if systemd does not
+ * answer.
+ */
+extern bool ctl_wait_for_job(const char *unit, int timeout_seconds);
 
 /* Returns the log file for a server that we start.  A Debian cluster has its own, or a link to it. */
 extern const char *ctl_server_log(const char *data_directory);

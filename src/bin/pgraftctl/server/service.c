@@ -65,8 +65,7 @@ ctl_find_unit(const char *data_directory)
 static pid_t
 main_process(const char *unit, bool of_user)
 {
-	char	   *argv[] = {"systemctl", "show", "--property=MainPID", unconstify(char *, unit), of_user ? "--user" : NULL, NULL};
-	char	   *answer = ctl_capture(argv);
+	char	   *answer = ctl_show_unit(unit, "MainPID", of_user);
 
 	return answer != NULL && strncmp(answer, "MainPID=", 8) == 0 ? (pid_t) atol(answer + 8) : -1;
 }
@@ -113,12 +112,11 @@ ctl_unit_led_by(pid_t postmaster)
 void
 ctl_wait_for_unit(const char *unit, pid_t ended)
 {
-	char	   *argv[] = {"systemctl", "show", "--property=MainPID,ActiveState", unconstify(char *, unit), NULL};
 	char	   *unnoticed = psprintf("MainPID=%d", (int) ended);
 	int64		end = ctl_now_ms() + UNIT_END_MS;
 	char	   *answer;
 
-	while (ctl_now_ms() < end && (answer = ctl_capture(argv)) != NULL &&
+	while (ctl_now_ms() < end && (answer = ctl_show_unit(unit, "MainPID,ActiveState", false)) != NULL &&
 		   (ctl_has_line(answer, unnoticed) || ctl_has_line(answer, "ActiveState=deactivating")))
 		ctl_pause(CTL_POLL_MS);
 }
@@ -215,9 +213,7 @@ ctl_resume_supervision(const CtlOptions *options, int code)
 	fflush(stdout);
 	ctl_unlock_supervisor();
 	command = ctl_request_systemd_job("start", unit, 0);
-	if (command == NULL)
-		ctl_wait_for_job(unit, options->timeout_seconds);
-	if (command == NULL && pending_job(unit) < 0)
+	if (command == NULL && !ctl_wait_for_job(unit, options->timeout_seconds))
 		(void) ctl_await_server(directory, has_supervisor, options->timeout_seconds * 1000L);
 	if (has_supervisor(directory))
 		printf("Service %s has taken over the server.  Its log and its OOM protection apply from the next restart.\n", unit);
@@ -244,7 +240,8 @@ wait_for_postmaster(const char *data_directory, const char *unit, int timeout_se
 {
 	int64		end = ctl_deadline(timeout_seconds);
 
-	while (!ctl_server_is_running(data_directory) && pending_job(unit) != 0)
+	/* the query can be slow, so it comes first */
+	while (pending_job(unit) != 0 && !ctl_server_is_running(data_directory))
 	{
 		if (ctl_now_ms() >= end || ctl_end_requested)
 		{
@@ -259,21 +256,22 @@ wait_for_postmaster(const char *data_directory, const char *unit, int timeout_se
 }
 
 /* systemd knows the main process of a service only when the start is complete. */
-void
+bool
 ctl_wait_for_job(const char *unit, int timeout_seconds)
 {
 	int64		end = ctl_deadline(timeout_seconds);
+	long		job;
 
-	while (pending_job(unit) > 0 && ctl_now_ms() < end && !ctl_end_requested)
+	while ((job = pending_job(unit)) > 0 && ctl_now_ms() < end && !ctl_end_requested)
 		ctl_pause(CTL_POLL_MS);
+	return job >= 0;
 }
 
 /* The number of the job that starts or stops a unit; 0 = none, -1 = systemd does not say. */
 static long
 pending_job(const char *unit)
 {
-	char	   *argv[] = {"systemctl", "show", "--property=Job", unconstify(char *, unit), NULL};
-	char	   *answer = ctl_capture(argv);
+	char	   *answer = ctl_show_unit(unit, "Job", false);
 
 	return answer != NULL && strncmp(answer, "Job=", 4) == 0 ? atol(answer + 4) : -1;
 }

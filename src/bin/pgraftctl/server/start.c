@@ -151,7 +151,7 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 	if (wait_for_start(data_directory, postmaster, timeout_seconds))
 	{
 		if (unit != NULL)
-			ctl_wait_for_job(unit, timeout_seconds);
+			(void) ctl_wait_for_job(unit, timeout_seconds);
 		return CTL_OK;
 	}
 	pg_log_error("could not start the server in \"%s\"", data_directory);

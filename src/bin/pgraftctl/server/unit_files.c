@@ -25,6 +25,7 @@ typedef struct Service
 	const char *instance;
 	const char *command;		/* the last ExecStart line */
 	const char *environment;	/* the last Environment line with PGDATA */
+	const char *unreadable;		/* a file that only root may read, or NULL */
 } Service;
 
 static void read_files(Service *service, const char *pattern);
@@ -45,7 +46,7 @@ ctl_enabled_services(const char *directory)
 		const char *name = strrchr(link, '/') + 1;
 		const char *at = strchr(name, '@');
 		const char *template = at != NULL ? psprintf("%.*s@.service", (int) (at - name), name) : name;
-		Service		service = {at != NULL ? pnstrdup(at + 1, strlen(at + 1) - strlen(".service")) : "", "", ""};
+		Service		service = {at != NULL ? pnstrdup(at + 1, strlen(at + 1) - strlen(".service")) : "", "", "", NULL};
 
 		if (strstr(link, ".wants/") == NULL && strstr(link, ".requires/") == NULL)
 			continue;
@@ -54,13 +55,16 @@ ctl_enabled_services(const char *directory)
 		read_files(&service, psprintf("%s/%s", directory, name));
 		read_files(&service, psprintf("%s/%s.d/*.conf", directory, template));
 		read_files(&service, psprintf("%s/%s.d/*.conf", directory, name));
+		if (service.unreadable != NULL)
+			pg_log_warning("systemd does not answer, and \"%s\" is not readable, so it is unknown whether that service runs this server",
+						   service.unreadable);
 		appendPQExpBuffer(text, "Id=%s\n%s %s\nUnitFileState=enabled\n\n", name, service.command, service.environment);
 	}
 	globfree(&links);
 	return text->data;
 }
 
-/* Applies the settings of all matching files.  Warns of a file that only root may read. */
+/* Applies the settings of all matching files. */
 static void
 read_files(Service *service, const char *pattern)
 {
@@ -73,8 +77,7 @@ read_files(Service *service, const char *pattern)
 		const char *text = ctl_read_or_empty(files.gl_pathv[i]);
 
 		if (access(files.gl_pathv[i], R_OK) != 0 && errno == EACCES)
-			pg_log_warning("systemd does not answer, and \"%s\" is not readable, so it is unknown whether that service runs this server",
-						   files.gl_pathv[i]);
+			service->unreadable = pg_strdup(files.gl_pathv[i]);
 		while (*text != '\0')
 		{
 			char	   *line = next_line(&text, service->instance);

@@ -16,18 +16,41 @@
 
 #include "server/server.h"
 
+/* systemctl waits 25 seconds for a reply, but 90 for the D-Bus handshake. */
+#define QUERY_TIMEOUT_MS 25000
+
 static bool runs_server(const char *service, const char *data_directory, const char *packaged);
 static bool has_value(const char *text, const char *option, const char *value);
 
 char *
+ctl_show_unit(const char *unit, const char *properties, bool of_user)
+{
+	char	   *argv[] = {
+		"systemctl", "show", "--all", "--property", unconstify(char *, properties),
+		unconstify(char *, unit), of_user ? "--user" : NULL, NULL
+	};
+	CtlChild	child = {.output = CTL_OUTPUT_ANSWER};
+	int64		end = ctl_now_ms() + QUERY_TIMEOUT_MS;
+
+	ctl_spawn(&child, argv);
+	while (!ctl_end_requested && ctl_now_ms() < end && !ctl_await_child(&child, CTL_SLICE_MS))
+		continue;
+	if (ctl_end_child(&child, SIGTERM) == 0)
+		return child.text.data;
+	if (ctl_now_ms() >= end)
+		pg_log_warning("systemd did not answer within %d seconds", QUERY_TIMEOUT_MS / 1000);
+	termPQExpBuffer(&child.text);
+	return NULL;
+}
+
+char *
 ctl_configured_unit(const char *data_directory, const char *packaged, CtlUnitKind kind)
 {
-	char	   *argv[] = {"systemctl", "show", "--all", "--property=Id,ExecStart,Environment,UnitFileState", "*.service", NULL};
 	char	   *properties;
 
 	if (access("/run/systemd/system", F_OK) != 0)
 		return NULL;
-	properties = ctl_capture(argv);
+	properties = ctl_show_unit("*.service", "Id,ExecStart,Environment,UnitFileState", false);
 	if (properties == NULL && kind == CTL_ENABLED_SUPERVISOR)
 		properties = ctl_enabled_services("/etc/systemd/system");
 	return properties != NULL ? ctl_unit_in(properties, data_directory, packaged, kind) : NULL;

@@ -115,7 +115,7 @@ run_start(CtlOptions *options)
 		int			code = await_start(options, true, disk_is_full);
 
 		if (code == CTL_OK)
-			ctl_wait_for_job(unit, options->timeout_seconds);
+			(void) ctl_wait_for_job(unit, options->timeout_seconds);
 		return code;
 	}
 	pg_log_error("could not start service %s, which runs this server", unit);

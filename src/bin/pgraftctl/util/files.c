@@ -67,7 +67,7 @@ ctl_read_or_empty(const char *path)
 	struct stat status;
 	char	   *text;
 
-	return stat(path, &status) == 0 && !S_ISDIR(status.st_mode) && access(path, R_OK) == 0 &&
+	return stat(path, &status) == 0 && S_ISREG(status.st_mode) && access(path, R_OK) == 0 &&
 		ctl_read_file(path, &text) ? text : pg_strdup("");
 }
 

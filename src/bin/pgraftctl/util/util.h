@@ -103,7 +103,7 @@ extern bool ctl_read_file(const char *path, char **contents);
 /* Returns the text of a file, or NULL: silently if there is none, and else after an error message. */
 extern char *ctl_read_optional(const char *path);
 
-/* Returns the text of a file.  Returns "" without a message if there is none that we may read. */
+/* Returns the text of a regular file.  Returns "" without a message if there is none that we may read. */
 extern char *ctl_read_or_empty(const char *path);
 
 /* Returns the target of a symbolic link, or NULL if the path is none. */
