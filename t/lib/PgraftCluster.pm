@@ -24,6 +24,9 @@ use Time::HiRes qw(time);
 
 use constant DEFAULT_DEADLINE => PgraftEventually::WAIT_SECONDS;
 
+# A wait can include a supervisor's rewind across the slow link, which takes a minute on a busy machine.
+use constant SITES_DEADLINE => 3 * DEFAULT_DEADLINE;
+
 use constant SMALL => "pgraft.developer_segment_size = 1MB\n";
 
 my @clusters;
@@ -464,16 +467,18 @@ sub ask
 }
 
 # Calls $condition until it returns something true, and returns that.  Dies after $seconds, by default
-# {wait_seconds}.  $what is a text, or a function that returns one then.  The function {meanwhile} is
-# called before each look.
+# {wait_seconds}, or SITES_DEADLINE with two sites.  $what is a text, or a function that returns one then.
+# The function {meanwhile} is called before each look.
 sub wait_until
 {
 	my ($self, $what, $condition, $seconds) = @_;
 	local $PgraftSql::kept = $PgraftSql::kept || {};
 	my $look = sub { $self->{meanwhile}->() if $self->{meanwhile}; return $condition->(); };
 
+	$seconds ||= $self->{sites} ? SITES_DEADLINE : $self->{wait_seconds};
+
 	# the looks of the tests of pgraftctl often start a program
-	my $result = poll($look, $seconds || $self->{wait_seconds}, $self->{ctl} ? 0.05 : 0.01);
+	my $result = poll($look, $seconds, $self->{ctl} ? 0.05 : 0.01);
 
 	return $result if $result;
 	$self->describe if !$self->{area};
