@@ -29,15 +29,11 @@ ctl_show_unit(const char *unit, const char *properties, bool of_user)
 		"systemctl", "show", "--all", "--property", unconstify(char *, properties),
 		unconstify(char *, unit), of_user ? "--user" : NULL, NULL
 	};
-	CtlChild	child = {.output = CTL_OUTPUT_ANSWER};
-	int64		end = ctl_now_ms() + QUERY_TIMEOUT_MS;
+	CtlChild	child = {.output = CTL_OUTPUT_ANSWER, .timeout_ms = QUERY_TIMEOUT_MS};
 
-	ctl_spawn(&child, argv);
-	while (!ctl_end_requested && ctl_now_ms() < end && !ctl_await_child(&child, CTL_SLICE_MS))
-		continue;
-	if (ctl_end_child(&child, SIGTERM) == 0)
+	if (ctl_run_child(&child, argv) == 0)
 		return child.text.data;
-	if (ctl_now_ms() >= end)
+	if (child.timed_out)
 		pg_log_warning("systemd did not answer within %d seconds", QUERY_TIMEOUT_MS / 1000);
 	termPQExpBuffer(&child.text);
 	return NULL;

@@ -332,9 +332,15 @@ reap(CtlChild *child)
 int
 ctl_wait_for_child(CtlChild *child)
 {
-	while (!ctl_end_requested)
+	int64		end = ctl_now_ms() + child->timeout_ms;
+
+	child->timed_out = false;
+	while (!ctl_end_requested && !child->timed_out)
+	{
 		if (ctl_await_child(child, CTL_SLICE_MS))
 			return child->code;
+		child->timed_out = child->timeout_ms > 0 && ctl_now_ms() >= end;
+	}
 	return ctl_end_child(child, SIGTERM);
 }
 

@@ -77,10 +77,12 @@ typedef struct CtlChild
 	const char *log_file;
 	CtlLifetime lifetime;
 	CtlEnvironment environment;
+	int			timeout_ms;		/* for ctl_wait_for_child(); 0 = none */
 
 	/* The caller may read these. */
 	pid_t		pid;
 	bool		has_exited;
+	bool		timed_out;
 	int			code;			/* the exit code, or -1 after a signal */
 	PQExpBufferData text;		/* the output so far, if it is kept */
 
@@ -118,7 +120,7 @@ extern void ctl_spawn(CtlChild *child, char *const *argv);
 /* Reads the child's output for up to ms milliseconds.  Returns true as soon as it has exited. */
 extern bool ctl_await_child(CtlChild *child, int ms);
 
-/* Waits until the child exits, and returns its code.  Terminates it if ctl_end_requested is set. */
+/* Waits until the child exits, and returns its code.  Its timeout or ctl_end_requested terminates it. */
 extern int	ctl_wait_for_child(CtlChild *child);
 
 /*
