@@ -125,12 +125,6 @@ extern void pgraft_find_lost_slots(StringInfo text);
 /* Returns the name of this server's role as the views show it. */
 extern const char *pgraft_ha_own_role(PgraftHaDocument *document, const PgraftHaLocal *local);
 
-/* ---- settings.c ---- */
-struct config_generic;
-
-/* Returns whether a restart would change the value of the setting. */
-extern bool pgraft_setting_is_pending(const struct config_generic *setting);
-
 /* ---- config_files.c ---- */
 /* Returns the first error that makes PostgreSQL ignore a reload, or NULL.  The text is static. */
 extern const char *pgraft_find_config_error(void);

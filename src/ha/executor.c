@@ -150,7 +150,7 @@ set_up(void)
 	/* what an earlier process has known since the server started */
 	pgraft_ha_read_local(&here->local);
 	here->local.worker_pid = MyProcPid;
-	here->local.pending_restart = pgraft_ha_waits_for_restart();
+	here->local.pending_restart = pgraft_has_pending_restart();
 	(void) pgraft_ha_read_wal(&here->wal);
 	pgraft_ha_publish();
 
@@ -203,7 +203,7 @@ run_turn(void)
 	{
 		ConfigReloadPending = false;
 		ProcessConfigFile(PGC_SIGHUP);
-		here->local.pending_restart = pgraft_ha_waits_for_restart();
+		here->local.pending_restart = pgraft_has_pending_restart();
 		pgraft_ha_publish();
 		pgraft_log_overruled();
 	}

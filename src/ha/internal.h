@@ -456,9 +456,6 @@ extern bool pgraft_ha_watch_task(PgraftHaLocal *local);
  */
 extern bool pgraft_ha_task_stops_server(const PgraftHaLocal *local);
 
-/* Returns whether a changed setting needs a restart.  Call it after reading the configuration files. */
-extern bool pgraft_ha_waits_for_restart(void);
-
 /* ---- recovery_shmem_restart.c ---- */
 /*
  * Restarts recovery if it needs more shared memory, and does not return in that case.

@@ -28,11 +28,9 @@
 
 #include "access/xlog.h"
 #include "miscadmin.h"
-#include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/descriptors.h"
-#include "pgraft/health.h"
 #include "pgraft/ha.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/settings.h"
@@ -290,17 +288,4 @@ read_task(PgraftTask *task)
 		line[0] = '\0';
 	fclose(file);
 	return pgraft_task_parse(task, line);
-}
-
-bool
-pgraft_ha_waits_for_restart(void)
-{
-	int			n;
-	struct config_generic **settings = pgraft_all_settings(&n);
-	int			i;
-
-	for (i = 0; i < n; i++)
-		if (pgraft_setting_is_pending(settings[i]))
-			return true;
-	return false;
 }

@@ -312,10 +312,3 @@ pgraft_check_developer_settings(HealthContext *context)
 	if (disabled[0] != '\0')
 		FIND(context, "safety_disabled", context->self, disabled);
 }
-
-/* What pgraft has set stays as it is after a restart, too. */
-bool
-pgraft_setting_is_pending(const struct config_generic *setting)
-{
-	return (setting->status & GUC_PENDING_RESTART) != 0 && setting->source != PGC_S_OVERRIDE;
-}

@@ -21,7 +21,6 @@
 #include "miscadmin.h"
 #include "replication/walreceiver.h"
 #include "storage/spin.h"
-#include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
@@ -267,11 +266,5 @@ pgraft_http_unix_us(TimestampTz moment)
 void
 pgraft_http_record_settings(void)
 {
-	int			n;
-	struct config_generic **settings = pgraft_all_settings(&n);
-	int			i;
-
-	pending_restart = false;
-	for (i = 0; i < n; i++)
-		pending_restart = pending_restart || pgraft_setting_is_pending(settings[i]);
+	pending_restart = pgraft_has_pending_restart();
 }

@@ -191,13 +191,17 @@ find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local
 	return NULL;
 }
 
+/*
+ * Formats the answer to PGRAFT_TASK_NONE.  It does not use local->pending_restart: a busy "pgraft ha"
+ * reloads late, and a rolling restart would skip this server.
+ */
 static void
 describe(const PgraftHaLocal *local, char *text, size_t size)
 {
 	char		line[PGRAFT_TASK_LINE_SIZE];
 
 	pgraft_task_format(&local->task, line);
-	snprintf(text, size, "%d %d %s", works(local), local->pending_restart, line);
+	snprintf(text, size, "%d %d %s", works(local), pgraft_has_pending_restart(), line);
 }
 
 static void

@@ -33,6 +33,7 @@ $cluster->wait_stable;
 
 usage();
 just_started();
+busy_worker();
 rolling();
 supervised();
 broken_standby();
@@ -56,6 +57,32 @@ sub just_started
 	$cluster->query($primary, 'ALTER SEQUENCE looks RESTART');
 	succeeds([ 'config', 'show', at($primary), 'work_mem' ], qr/work_mem/, 'config show through that server');
 	$cluster->query($primary, 'DROP FUNCTION pgraft_ha_member_list; ALTER FUNCTION known_members RENAME TO pgraft_ha_member_list');
+	return;
+}
+
+# A rolling restart must not skip a member whose HA worker has not read the new settings yet.
+sub busy_worker
+{
+	my ($id) = standbys();
+	my $worker = $cluster->worker_pid($id, 'pgraft ha');
+	my $present = $cluster->query($id, 'SHOW max_files_per_process');
+
+	kill('STOP', $worker) == 1 or die "could not stop the worker: $!";
+	for my $step ([ $present + 1, 't', 'new' ], [ $present, 'f', 'withdrawn' ])
+	{
+		my ($value, $pending, $kind) = @$step;
+
+		$cluster->query($id, $_) for "ALTER SYSTEM SET max_files_per_process = $value", 'SELECT pg_reload_conf()';
+		$cluster->wait_until('sessions have read the change',
+			sub { $cluster->query($id, 'SELECT bool_or(pending_restart) FROM pg_settings') eq $pending });
+
+		# like pgraftctl, which first asks whether the member works
+		$cluster->query($id, "SELECT works FROM pgraft_node_task($id)");
+		is($cluster->query($_, "SELECT pending_restart FROM pgraft_node_task($id)"), $pending,
+			"member $_ knows of a $kind change while the HA worker of member $id is busy") for 1 .. 3;
+	}
+	kill('CONT', $worker);
+	$cluster->wait_stable;
 	return;
 }
 
