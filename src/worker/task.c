@@ -193,7 +193,8 @@ find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local
 
 /*
  * Formats the answer to PGRAFT_TASK_NONE.  It does not use local->pending_restart: a busy "pgraft ha"
- * reloads late, and a rolling restart would skip this server.
+ * reloads late, and a rolling restart would skip this server.  This worker reloads before each turn, so
+ * only the first answer after a reload can be outdated.
  */
 static void
 describe(const PgraftHaLocal *local, char *text, size_t size)

@@ -64,10 +64,14 @@ sub just_started
 sub busy_worker
 {
 	my ($id) = standbys();
-	my $worker = $cluster->worker_pid($id, 'pgraft ha');
 	my $present = $cluster->query($id, 'SHOW max_files_per_process');
+	my $answer = sub {
+		my ($via) = @_;
 
-	kill('STOP', $worker) == 1 or die "could not stop the worker: $!";
+		return $cluster->wait_until("member $id answers", sub { $cluster->ask($via, "SELECT pending_restart FROM pgraft_node_task($id)") });
+	};
+
+	$cluster->suspend($id, $cluster->worker_pid($id, 'pgraft ha'));
 	for my $step ([ $present + 1, 't', 'new' ], [ $present, 'f', 'withdrawn' ])
 	{
 		my ($value, $pending, $kind) = @$step;
@@ -77,11 +81,10 @@ sub busy_worker
 			sub { $cluster->query($id, 'SELECT bool_or(pending_restart) FROM pg_settings') eq $pending });
 
 		# like pgraftctl, which first asks whether the member works
-		$cluster->query($id, "SELECT works FROM pgraft_node_task($id)");
-		is($cluster->query($_, "SELECT pending_restart FROM pgraft_node_task($id)"), $pending,
-			"member $_ knows of a $kind change while the HA worker of member $id is busy") for 1 .. 3;
+		$answer->($id);
+		is($answer->($_), $pending, "member $_ knows of a $kind change while the HA worker of member $id is busy") for 1 .. 3;
 	}
-	kill('CONT', $worker);
+	$cluster->thaw($id);
 	$cluster->wait_stable;
 	return;
 }

@@ -331,6 +331,8 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		next = choose_next(members, n, primary);
 		if (next == NULL)
 			break;
+
+		/* it has answered once above, so it has processed any earlier reload */
 		pending = only_pending ?
 			read_text(connection, "SELECT pending_restart FROM pgraft_node_task($1::int)", next->id) : "t";
 		next->done = pending[0] != 't';
