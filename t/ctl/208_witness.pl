@@ -96,6 +96,7 @@ sub commands
 	rmtree([ $data{3}, "$data{3}.pgraft" ]);
 	succeeds([ 'join', member_options(3), @from ], qr/is a witness/, 'join without --role, after the loss of its machine');
 	$cluster->start_run(3);
+	$cluster->wait_until('the supervisor has taken over the server', sub { $cluster->said(3) =~ /taking over/ });
 	$cluster->wait_stable(primary => 1, standbys => [2]);
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{1});
 	is($cluster->wait_primary(not => 1), 2, 'the vote of a witness allows a failover');
