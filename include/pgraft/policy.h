@@ -256,6 +256,7 @@ typedef struct PgraftPolicyProposal
 {
 	int			kind;			/* of the last command; 0 = none */
 	uint32		member;
+	int			fault;			/* of a FAULT command */
 	int			phase;			/* of the document at that time */
 	uint64		epoch;
 	uint64		switchover;

@@ -29,6 +29,7 @@ static void consider_consensus_disk(Step *step);
 static void consider(Step *step, int cause, raft_time since);
 static raft_time unreachable_for(const Step *step, raft_id id);
 static int	confirmed(MemberFault fault);
+static bool answers_despite(const Step *step, raft_id id, MemberFault fault);
 
 void
 pgraft_policy_observe_self(Step *step)
@@ -186,6 +187,23 @@ confirmed(MemberFault fault)
 	return fault.lasted >= CONFIRMED_MS ? fault.cause : PGRAFT_HA_CAUSE_NONE;
 }
 
+/*
+ * Returns whether member `id` has answered the leader recently enough to record `fault`, which may
+ * be none.  Probes also fail when a whole machine is gone, which still counts as answering for an
+ * election timeout.  So an unreachable port needs an answer that came CONFIRMED_MS after both the
+ * first failed probe and the start of the connection.
+ */
+static bool
+answers_despite(const Step *step, raft_id id, MemberFault fault)
+{
+	raft_time	since = Max(step->now - fault.lasted, pgraft_policy_peer(step, id)->up_since);
+	struct raft_peer_status peer;
+
+	return pgraft_policy_answers(step, id) &&
+		(fault.cause != PGRAFT_HA_CAUSE_UNREACHABLE ||
+		 (raft_peer_status(step->in->raft, id, &peer) == RAFT_OK && peer.last_contact >= since + CONFIRMED_MS));
+}
+
 bool
 pgraft_policy_decide_fault(Step *step)
 {
@@ -201,7 +219,7 @@ pgraft_policy_decide_fault(Step *step)
 
 		if (fault.cause == member->fault || confirmed(fault) != fault.cause ||
 			(fault.cause == PGRAFT_HA_CAUSE_NONE && !has_listened) ||
-			!pgraft_policy_answers(step, member->id))
+			!answers_despite(step, member->id, fault))
 			continue;
 		step->out->command.kind = PGRAFT_HA_FAULT;
 		step->out->command.member = member->id;

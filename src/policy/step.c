@@ -95,7 +95,7 @@ decide(Step *step)
  * One proposal is enough for each phase, epoch, switchover and term, because the leader will apply
  * or refuse it.  Other changes of the document, such as the primary's position, are no reason to
  * repeat it.  It is repeated after a timeout, which is shorter on a follower, whose message may
- * have been lost.
+ * have been lost.  A command with another fault, or with none, is a new command.
  */
 static bool
 is_repetition(Step *step)
@@ -105,14 +105,16 @@ is_repetition(Step *step)
 	const PgraftHaDocument *document = step->document;
 	raft_time	timeout = step->status.state == RAFT_LEADER ? 2 * step->in->election_timeout :
 		step->in->election_timeout / 2;
+	int			fault = command->kind == PGRAFT_HA_FAULT ? command->as.fault.fault : PGRAFT_HA_CAUSE_NONE;
 
-	if (last->kind == command->kind && last->member == command->member &&
+	if (last->kind == command->kind && last->member == command->member && last->fault == fault &&
 		last->phase == document->phase && last->epoch == document->epoch &&
 		last->switchover == document->switchover_serial && last->term == step->status.term &&
 		!pgraft_policy_is_due(step, last->at + timeout))
 		return true;
 	last->kind = command->kind;
 	last->member = command->member;
+	last->fault = fault;
 	last->phase = document->phase;
 	last->epoch = document->epoch;
 	last->switchover = document->switchover_serial;

@@ -307,6 +307,45 @@ test_repetition(void)
 	is_u64(leader->proposals, 3, "a command that has had no effect is repeated");
 }
 
+/* The primary leads, and its probes of member 2 begin to fail.  Returns its view of that member. */
+static PgraftPolicyPeer *
+begin_failed_probes(void)
+{
+	PgraftPolicyPeer *peer = &primary->input.peers[0];
+
+	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_FAULT);
+	peer->port_tried = true;
+	peer->port_missed_since = cluster->now;
+	return peer;
+}
+
+static void
+test_unreachable_port(void)
+{
+	PgraftPolicyPeer *peer = begin_failed_probes();
+
+	ok(is_about(time_to_proposal(PRIMARY), 2000) && primary->proposal.as.fault.fault == PGRAFT_HA_CAUSE_UNREACHABLE,
+	   "the port of a member that answers is recorded as unreachable");
+	pgraft_ha_find_member(&document, 2)->fault = PGRAFT_HA_CAUSE_UNREACHABLE;
+	peer->port_missed_since = 0;
+	run(STEP_MS);
+	ok(primary->proposals == 2 && primary->proposal.as.fault.fault == PGRAFT_HA_CAUSE_NONE,
+	   "the end of a fault is proposed at once, also right after its start");
+
+	(void) begin_failed_probes();
+	primary->input.election_timeout = 3000;
+	cluster_isolate(cluster, 2);
+	run(STALL_MS);
+	is_u64(primary->proposals, 0, "a machine that vanishes has no fault, even with a long election timeout");
+
+	peer = begin_failed_probes();
+	cluster_isolate(cluster, 2);
+	run(STALL_MS);
+	cluster_heal(cluster);
+	peer->up_since = cluster->now;
+	ok(is_about(time_to_proposal(PRIMARY), 2000), "probes from before a member's return do not count");
+}
+
 /* Member 2 has more WAL than member 3. */
 static void
 begin_unhealthy_primary(void)
@@ -627,6 +666,7 @@ main(void)
 	test_silence_after_assignment();
 	test_end_of_lease();
 	test_repetition();
+	test_unreachable_port();
 	test_successor();
 	test_logins();
 	test_full_consensus_disk();
