@@ -24,6 +24,7 @@ for my $page (qw(deploy/multi-host deploy/second-site))
 	{
 		await_candidate($block->{where}, $1) if $block->{text} =~ /^pgraftctl switchover .*--site (\w+)/;
 		step($page, $block);
+		await_demotion('server 1') if $block->{text} =~ /^pgraftctl switchover .*--site west/;
 	}
 }
 is(ask('shop', 'SELECT count(*) FROM orders'), "1\n", 'the row that was written at the second site is back at the first');
@@ -38,6 +39,15 @@ sub await_candidate
 	my $command = qq{psql -h localhost postgres -Atc "SELECT pgraft_site_candidate('$site')"\n};
 
 	poll(sub { (run_in($where, $command))[1] =~ /^\d+$/ }) or die "site $site has no candidate";
+	return;
+}
+
+# The old primary restarts a moment after a switchover.  That breaks a login in progress, and psql does not retry.
+sub await_demotion
+{
+	my ($where) = @_;
+
+	poll(sub { (run_in($where, qq{psql -h localhost postgres -Atc "SELECT pg_is_in_recovery()"\n}))[1] eq "t\n" }) or die "$where is no standby";
 	return;
 }
 
