@@ -10,6 +10,7 @@ use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
 use PgraftCluster;
+use PgraftSystem qw(archive_command);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -17,7 +18,7 @@ my $archive = PostgreSQL::Test::Utils::tempdir();
 my $cluster = PgraftCluster->new(
 	ha => 1,
 	nodes => 1,
-	conf => "archive_mode = on\narchive_command = 'cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
+	conf => "archive_mode = on\narchive_command = '@{[ archive_command($archive) ]}'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
 $cluster->expect_failovers(crash => 2);
 $cluster->form;
 my $node = $cluster->node(1);

@@ -9,6 +9,7 @@ use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
 use PgraftCluster;
+use PgraftSystem qw(archive_command);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -17,7 +18,7 @@ my $cluster = PgraftCluster->new(
 	ha => 1,
 	nodes => 2,
 	conf => "wal_level = replica\nwal_log_hints = on\nwal_keep_size = 256MB\narchive_mode = on\n"
-	  . "archive_command = 'cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
+	  . "archive_command = '@{[ archive_command($archive) ]}'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
 $cluster->expect_failovers(crash => 'any', operator => 1);
 $cluster->form;
 my $witness = $cluster->add_witness(3);

@@ -9,6 +9,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCtl;
+use PgraftSystem qw(archive_command);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -18,7 +19,7 @@ my $archive = "$directory/archive";
 my $has_table = "SELECT to_regclass('precious') IS NOT NULL";
 mkdir($archive) or die "could not make \"$archive\": $!";
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
-append_to_file("$data{1}/postgresql.conf", "archive_mode = on\narchive_command = 'cp \"%p\" \"$archive/%f\"'\n");
+append_to_file("$data{1}/postgresql.conf", "archive_mode = on\narchive_command = '@{[ archive_command($archive) ]}'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
 $cluster->wait_primary;
 for my $id (2, 3)

@@ -10,7 +10,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCtl;
-use PgraftSystem qw(free_port);
+use PgraftSystem qw(archive_command free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -22,7 +22,7 @@ my @started;
 mkdir($archive) or die "could not make \"$archive\": $!";
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf",
-	"archive_mode = on\narchive_command = 'test ! -e \"$archive/%f\" && cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
+	"archive_mode = on\narchive_command = '@{[ archive_command($archive) ]}'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
 $cluster->wait_primary;
 my @join = ('--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass");
@@ -58,8 +58,7 @@ sub delete_rows
 	$cluster->query(1, "SELECT pg_create_restore_point('before')");
 	$cluster->query(1, 'DROP TABLE precious');
 	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal())');
-	my $size = $cluster->query(1, "SELECT pg_size_bytes(current_setting('wal_segment_size'))");
-	$cluster->wait_until("all of $file is archived", sub { ((-s "$archive/$file") || 0) == $size });
+	$cluster->wait_until("$file is archived", sub { -e "$archive/$file" });
 	return;
 }
 

@@ -9,6 +9,7 @@ use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
 use PgraftCtl;
+use PgraftSystem qw(archive_command);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -17,7 +18,7 @@ $cluster->expect_failovers(crash => 1, operator => 1, switchover => 1);
 my $archive = "$directory/archive";
 mkdir($archive) or die "could not make \"$archive\": $!";
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
-append_to_file("$data{1}/postgresql.conf", "archive_mode = on\narchive_command = 'cp \"%p\" \"$archive/%f\"'\n");
+append_to_file("$data{1}/postgresql.conf", "archive_mode = on\narchive_command = '@{[ archive_command($archive) ]}'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
 $cluster->wait_primary;
 succeeds([ 'join', member_options(2), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],

@@ -14,7 +14,7 @@ use IO::Socket::INET;
 use POSIX ();
 use Socket qw(AF_UNIX SOCK_STREAM pack_sockaddr_un);
 
-our @EXPORT_OK = qw(append children exit_code free_port slurp spawn succeeded);
+our @EXPORT_OK = qw(append archive_command children exit_code free_port slurp spawn succeeded);
 
 # The kernel gives higher ports to outgoing connections, and a killed server must get its port back.
 use constant { FIRST_PORT => 10_200, PORTS => 22_500 };
@@ -28,6 +28,16 @@ sub slurp
 	seek($in, $offset, 0) if $offset;
 	local $/ = undef;
 	return <$in> // '';
+}
+
+# Returns the manual's archive_command for a directory.  A plain "cp" would not do: a new primary archives
+# some files again, and a restore that reads one meanwhile fails.
+sub archive_command
+{
+	my ($directory) = @_;
+	my $file = "$directory/%f";
+
+	return "if test -e $file; then cmp %p $file; else cp %p $file.\$\$ && sync $file.\$\$ && mv $file.\$\$ $file && sync $directory; fi";
 }
 
 sub append

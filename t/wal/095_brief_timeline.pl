@@ -10,6 +10,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PgraftSystem qw(archive_command);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -17,7 +18,7 @@ my $archive = PostgreSQL::Test::Utils::tempdir();
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => <<"CONF");
 max_prepared_transactions = 5
 archive_mode = on
-archive_command = 'cp %p $archive/%f'
+archive_command = '@{[ archive_command($archive) ]}'
 restore_command = 'cp $archive/%f %p'
 CONF
 $cluster->expect_failovers(switchover => 4);
@@ -99,7 +100,7 @@ sub from_archive
 	my $logged = -s $cluster->node($away)->logfile;
 
 	$cluster->query($primary, 'SELECT pg_switch_wal()');
-	$cluster->wait_until('the segment is archived', sub { ((-s "$archive/$newest$segment") || 0) == 16 * 1024 * 1024 });
+	$cluster->wait_until('the segment is archived', sub { -e "$archive/$newest$segment" });
 	is(unlink(grep { m{/[0-9A-F]{8}$segment$} } glob("$wal/*")) > 0, 1, 'the primary loses the segment');
 	follows($away, 'archived');
 	like(slurp_file($cluster->node($away)->logfile, $logged), qr/restored log file "$newest$segment" from archive/, 'the archive had the segment');
