@@ -11,6 +11,7 @@ use warnings FATAL => 'all';
 use File::Path qw(rmtree);
 use IO::Socket::INET;
 use PgraftCtl qw(:DEFAULT %run);
+use PgraftSystem qw(archive_command);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -20,7 +21,7 @@ my $archive = "$directory/archive";
 mkdir($archive) or die "could not make \"$archive\": $!";
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf",
-	"wal_level = logical\narchive_mode = on\narchive_command = 'cp \"%p\" \"$archive/%f\"'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
+	"wal_level = logical\narchive_mode = on\narchive_command = '@{[ archive_command($archive) ]}'\nrestore_command = 'cp \"$archive/%f\" \"%p\"'\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
 $cluster->wait_primary;
 for my $id (2, 3)
@@ -50,10 +51,24 @@ drop_table('second');
 $cluster->stop_run(1, 'TERM');
 $cluster->wait_primary;
 restore_member('second');
-append_to_file("$data{1}/postgresql.conf", "recovery_target_name = 'misspelt'\n");
-refused([ 'restore', '--yes', '-D', $data{1} ], 1, qr/recovery has failed.*restore the backup again/s, 'restore to a target that the archive lacks');
+
+# The server is to die after a successful start, so restore_command reports a missing segment only once pgraftctl
+# has logged in.  Prefetching would ask for that segment before the server accepts connections.
+append_to_file("$data{1}/postgresql.conf", <<"CONF");
+recovery_target_name = 'misspelt'
+recovery_prefetch = off
+log_connections = on
+restore_command = 'cp $archive/%f %p || { echo %f | grep -q history || until grep -q "authorized.*pgraftctl" $data{1}.log; do sleep 0.1; done; false; }'
+CONF
+refused([ 'restore', '--yes', '-D', $data{1} ], 1, qr/has logged:.*startup process failure.*recovery has failed.*restore the backup again.*run: pgraftctl rejoin --force/s,
+	'restore to a target that the archive lacks');
 ok(!-e "$data{1}.pgraft/restored", 'a restore that failed leaves no restore request behind');
 like(slurp_file("$data{1}/postgresql.conf"), qr/^recovery_target_name = 'misspelt'/m, 'a restore that failed keeps its target');
+succeeds([ 'rejoin', '--force', '--yes', '-D', $data{1} ], qr/Done/, 'rejoin after a restore that failed');
+isnt($cluster->wait_stable, 1, 'the member is a standby again');
+system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
+announces("recovery_target_name = ''", qr/no recovery target, so recovery ends at the first WAL file that the archive lacks/, 'no target');
+announces("recovery_target_tme = '2030-01-31'", qr/recovery target is unknown/, 'an error in the configuration');
 restore_member('second');
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/ends at recovery_target_name = 'second'.*is the primary, with the restored data/s, 'restore while the other members work');
 everywhere('second');
@@ -90,6 +105,17 @@ sub before_the_roles
 	command_fails_like([ 'sh', '-c', ($error =~ $advice)[0] ], qr/can log in.*run: pgraftctl rejoin/s, 'join makes the role, and leaves the data alone');
 	succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Done/, 'rejoin with the new role');
 	everywhere('third');
+	return;
+}
+
+# Checks what restore says of the target before it asks for confirmation, which it does not get.
+sub announces
+{
+	my ($setting, $expected, $name) = @_;
+
+	restore_member('second');
+	append_to_file("$data{1}/postgresql.conf", "$setting\n");
+	like((pgraftctl('restore', '-D', $data{1}))[1], $expected, "restore announces $name");
 	return;
 }
 

@@ -35,6 +35,7 @@
 static int	run_recover(CtlOptions *options);
 static void make_cluster(PGconn *connection, const CtlOptions *options);
 static void become_primary(PGconn *connection, const CtlOptions *options);
+static bool report_dead_recovery(const char *data_directory);
 
 const CtlCommand ctl_cmd_recover = {
 	.name = "recover",
@@ -80,10 +81,11 @@ ctl_wait_for_own(const CtlOptions *options)
 	int64		end = ctl_deadline(options->timeout_seconds);
 	PGconn	   *connection = ctl_connect_to_own(options->data_directory);
 
-	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested &&
-		   !ctl_recovery_has_died(options->data_directory))
+	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested)
 	{
 		PQfinish(connection);
+		if (report_dead_recovery(options->data_directory))
+			return NULL;
 		ctl_pause(CTL_SLOW_POLL_MS);
 		connection = ctl_connect_to_own(options->data_directory);
 	}
@@ -114,12 +116,8 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 													" THEN pg_catalog.pg_get_wal_replay_pause_state() END", 0, NULL, CTL_ANSWER_SECONDS));
 
 		paused = state != NULL && strcmp(state, "paused") == 0;
-		if (ctl_recovery_has_died(options->data_directory))
-		{
-			pg_log_error("the server in \"%s\" has stopped before its recovery target", options->data_directory);
-			pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
+		if (report_dead_recovery(options->data_directory))
 			return false;
-		}
 		if (paused || ctl_end_requested || ctl_now_ms() >= end)
 		{
 			pg_log_error("the server in \"%s\" %s", options->data_directory,
@@ -130,6 +128,17 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 		}
 		ctl_pause(CTL_SLOW_POLL_MS);
 	}
+	return true;
+}
+
+/* Prints an error if the recovery has died.  Returns whether it has. */
+static bool
+report_dead_recovery(const char *data_directory)
+{
+	if (!ctl_recovery_has_died(data_directory))
+		return false;
+	pg_log_error("the server in \"%s\" has stopped before its recovery target", data_directory);
+	ctl_explain_failed_start(data_directory);
 	return true;
 }
 

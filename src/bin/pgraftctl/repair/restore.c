@@ -99,7 +99,8 @@ run_restore(CtlOptions *options)
 		 */
 		(void) unlink(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(directory)));
 		pg_log_error("recovery has failed, and the other members keep their data");
-		pg_log_error_hint("Check the recovery target and \"restore_command\", restore the backup again, and retry the command.");
+		pg_log_error_hint("Check the recovery target, \"restore_command\" and the files in the archive, restore the backup again, and retry the command.");
+		pg_log_error_hint("To make this server a standby instead, run: %s rejoin --force -D %s", ctl_program(), ctl_shell_word(directory));
 	}
 	return CTL_FAILED;
 }
@@ -112,8 +113,10 @@ print_target(const char *data_directory)
 
 	if (target != NULL)
 		printf("Recovery ends at %s", target);
+	else if (ctl_read_setting(data_directory, "recovery_target") == NULL)
+		printf("The recovery target is unknown, because PostgreSQL cannot read the configuration files.\n");
 	else
-		printf("There is no recovery target, so recovery replays the whole archive.\n");
+		printf("There is no recovery target, so recovery ends at the first WAL file that the archive lacks.\n");
 	fflush(stdout);
 }
 

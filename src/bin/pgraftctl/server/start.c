@@ -165,7 +165,7 @@ ctl_explain_failed_start(const char *data_directory)
 	if (!ctl_server_is_running(data_directory))
 		ctl_await_collector(data_directory);
 	if (last_start.log_file == NULL)
-		pg_log_error_hint("See the log of the server or of its supervisor.");
+		pg_log_error_hint("See the log of the server (by default \"%s\") or of its supervisor.", ctl_server_log(data_directory));
 	else if (!shares_output)
 		show_failure(data_directory, last_start.log_file, last_start.log_size, last_start.began);
 }
