@@ -127,7 +127,10 @@ check_admission(World *world, const Server *server, PgraftAdmit admit)
 	if (admit == PGRAFT_ADMIT_DISMISS && !worker->actions.superseded &&
 		world->now < server->postgres.alone_at + 1000)
 		world->violation = "calm: members that return end the sessions";
-	if (admit != PGRAFT_ADMIT_DISMISS && worker->document.epoch > promoted_epoch(server))
+
+	/* a sole voter applies its own proposal after the policy's step */
+	if (admit != PGRAFT_ADMIT_DISMISS && worker->document.epoch > promoted_epoch(server) &&
+		(admit == PGRAFT_ADMIT_SERVE || server->clock > worker->begun_at))
 		world->violation = "progress: a primary that knows of a newer epoch keeps its sessions";
 }
 
