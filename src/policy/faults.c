@@ -201,7 +201,8 @@ answers_despite(const Step *step, raft_id id, MemberFault fault)
 
 	return pgraft_policy_answers(step, id) &&
 		(fault.cause != PGRAFT_HA_CAUSE_UNREACHABLE ||
-		 (raft_peer_status(step->in->raft, id, &peer) == RAFT_OK && peer.last_contact >= since + CONFIRMED_MS));
+		 (raft_peer_status(step->in->raft, id, &peer) == RAFT_OK &&
+		  peer.last_contact >= since + CONFIRMED_MS));
 }
 
 bool

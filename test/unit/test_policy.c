@@ -324,7 +324,8 @@ test_unreachable_port(void)
 {
 	PgraftPolicyPeer *peer = begin_failed_probes();
 
-	ok(is_about(time_to_proposal(PRIMARY), 2000) && primary->proposal.as.fault.fault == PGRAFT_HA_CAUSE_UNREACHABLE,
+	ok(is_about(time_to_proposal(PRIMARY), 2000) &&
+	   primary->proposal.as.fault.fault == PGRAFT_HA_CAUSE_UNREACHABLE,
 	   "the port of a member that answers is recorded as unreachable");
 	pgraft_ha_find_member(&document, 2)->fault = PGRAFT_HA_CAUSE_UNREACHABLE;
 	peer->port_missed_since = 0;

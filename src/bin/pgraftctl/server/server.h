@@ -70,7 +70,7 @@ extern bool ctl_await_server(const char *data_directory, bool (*condition) (cons
 extern int	ctl_start_server(const char *data_directory, const char *const *settings,
 							 int timeout_seconds);
 
-/* Adds the end of the server log to an error message, or only a hint if this process has not started the server. */
+/* Adds the log of the last start to an error message; only a hint if another process made that start. */
 extern void ctl_explain_failed_start(const char *data_directory);
 
 /* Like ctl_start_server(), unless the server runs.  Returns false after an error message. */
