@@ -153,9 +153,9 @@ sub console
 	my ($command) = @_;
 	my $said;
 
-	IPC::Run::run([ 'psql', '-Xwc', $command, PgraftPoolers::conninfo($area, $port{pool}) . ' dbname=pgbouncer' ], '>&', \$said)
+	IPC::Run::run([ 'psql', '-XAtwc', $command, PgraftPoolers::conninfo($area, $port{pool}) . ' dbname=pgbouncer' ], '>&', \$said)
 	  or die "$command failed: $said\n";
-	return;
+	return $said;
 }
 
 # Whether a connection waits for accept() on a port.  0A is the state LISTEN.
@@ -284,19 +284,31 @@ sub killed_while_paused
 	return;
 }
 
-# No login may be under way.  So the pool has a connection for each writer, and the server is frozen first.
+# No login may be under way, and PgBouncer remembers whether the last one failed.  So the pool gets a new
+# connection for each writer, and the server is frozen first, at a moment when no connection is in the state "new".
 sub killed
 {
 	my $old = $cluster->wait_primary;
+	my $size = -s "$area/pgbouncer.log";
 
+	console($_) for 'RECONNECT', 'WAIT_CLOSE';
 	fill_pool(WRITERS);
 	my @writers = start_writers('killed');
 
+	$cluster->wait_until(
+		'the primary is frozen between two logins',
+		sub {
+			$cluster->freeze_all($old);
+			return 1 if console('SHOW SERVERS') !~ /\|new\|/;
+			$cluster->thaw($old);
+			return 0;
+		});
+
 	# A writer that has lost one connection can get another, but each is lost only once.
-	$cluster->freeze_all($old);
 	$cluster->kill_frozen($old);
 	$cluster->wait_writes($_, 10) for @writers;
-	cmp_ok(sum0(failures(@writers)), '<=', WRITERS, 'after the loss of the primary only statements under way fail');
+	cmp_ok(sum0(failures(@writers)), '<=', WRITERS, 'after the loss of the primary only statements under way fail')
+	  or diag(grep({ /\bS-0x/ } split(/^/, slurp_file("$area/pgbouncer.log", $size))), slurp_file("$area/haproxy.log"));
 	$cluster->start_node($old);
 	$cluster->wait_stable(repair => 1);
 	return;
