@@ -195,6 +195,9 @@ sub rolling_update
 	my $pods = sub { map { $_->{metadata}{uid} } map { $shop->pods($_) } qw(pgraft pgraft-proxy) };
 	my %old = map { $_ => 1 } $pods->();
 
+	# Until then the proxies may get the old address of a pod that was just replaced, and it could become the primary.
+	wait_until('all members have been ready for minReadySeconds',
+		sub { ($shop->object(qw(statefulset pgraft))->{status}{availableReplicas} // 0) == $shop->members });
 	$shop->under_load('the replacement of all members and proxies', sub {
 			$shop->upgrade({ map { $_ => { podAnnotations => { note => 'new' } } } qw(members proxy) });
 			$shop->await_setup;
