@@ -41,7 +41,7 @@ for my $block (blocks($page))
 
 	step('production', { %$block, where => "server $_", text => $text }) for meant($block->{where});
 }
-await_standbys();
+await_standbys('the setup');
 check_backup_job();
 check_monitoring();
 check_password_rotation();
@@ -146,9 +146,11 @@ sub primary
 
 sub await_standbys
 {
+	my ($after) = @_;
 	my $count = "SELECT count(*) FROM pgraft_ha_members() WHERE synchronous AND state = 'streaming'";
+	my $health = "SELECT detail FROM pgraft_health WHERE status <> 'ok'";
 
-	return $cluster->wait_until('both standbys stream', sub { ask(primary(), $count) eq '2' });
+	return $cluster->wait_until(sub { "both standbys stream after $after: " . ask(primary(), $health) }, sub { ask(primary(), $count) eq '2' });
 }
 
 # ----------------------------------------------------------------
@@ -177,7 +179,7 @@ sub check_monitoring
 	return;
 }
 
-# On the adopted member and on one that has joined.
+# On the adopted member and on one that has joined.  A restart would also end the member's supervisor.
 sub check_password_rotation
 {
 	my ($block) = blocks(page('operate/maintenance') =~ /^## Rotate passwords\n(.*?)^## /ms);
@@ -189,12 +191,15 @@ sub check_password_rotation
 		my $text = $block->{text} =~ s/(--node-id |db-fra-0|--address 10\.77\.0\.)2/$1$number/gr;
 
 		ok(defined output($number, 'pgraftctl switchover --yes'), "member $number becomes a standby") if primary() == $number;
-		await_standbys();
+		await_standbys('a switchover');
+		my $started = ask($number, 'SELECT pg_postmaster_start_time()') or die "member $number does not answer\n";
+
 		step('maintenance', { %$block, where => "server $number", text => $text });
 		isnt(ask(primary(), $verifier), $before, "member $number has a new password");
+		is(ask($number, 'SELECT pg_postmaster_start_time()'), $started, "member $number was not restarted");
 	}
 	ok(defined output(1, 'pgraftctl restart --rolling --yes'), 'the members log in with their new passwords');
-	await_standbys();
+	await_standbys('a rolling restart');
 	return;
 }
 
@@ -203,7 +208,7 @@ sub check_supervision
 	my $old = primary();
 
 	output($old, "kill -9 \$(head -n 1 /var/lib/postgresql/$major/main/postmaster.pid)");
-	await_standbys();
+	await_standbys("the crash of member $old");
 	is(ask($old, 'SELECT 1'), '1', 'the supervisor restarts a killed primary');
 	return;
 }
@@ -216,7 +221,7 @@ sub check_lost_machine
 	my ($holder) = grep { defined output($_, 'ip address show eth0 | grep -F 10.77.0.100') } @servers;
 
 	ok(defined output($holder, "pgraftctl switchover --yes $holder"), 'the primary moves to the virtual IP') if primary() != $holder;
-	await_standbys();
+	await_standbys('the switchover to the virtual IP');
 	@servers = grep { $_ != $holder } @servers;
 	eventually(sub { output($servers[0], $insert) }, 1, 'a client writes through the virtual IP');
 	lose_machine($holder);

@@ -33,6 +33,7 @@ static void append_setting(PQExpBuffer buffer, const char *name, const char *val
 static bool binds_channel(const CtlOptions *options);
 static char *listen_addresses(const char *address);
 static char *member_settings(const CtlOptions *options, const char *name);
+static bool is_set_elsewhere(const CtlOptions *options, const char *name, const char *value);
 static char *needed_settings(const char *data_directory);
 static bool is_own(const CtlOptions *options);
 
@@ -178,6 +179,8 @@ member_settings(const CtlOptions *options, const char *name)
 	PQExpBuffer text = createPQExpBuffer();
 	const char *postgres_address = options->postgres_address != NULL ?
 		options->postgres_address : options->address;
+	const char *addresses = options->listen_addresses != NULL ?
+		options->listen_addresses : listen_addresses(postgres_address);
 	CtlServerTls tls = ctl_member_tls(options);
 
 	appendPQExpBufferStr(text, "# Written by pgraftctl: what makes this server a member of its cluster.\n"
@@ -186,10 +189,12 @@ member_settings(const CtlOptions *options, const char *name)
 	appendPQExpBufferStr(text, ctl_identity_settings(options, name));
 	if (options->site != NULL)
 		append_setting(text, "pgraft.site", options->site);
-	append_setting(text, "listen_addresses", options->listen_addresses != NULL ?
-				   options->listen_addresses : listen_addresses(postgres_address));
-	appendPQExpBuffer(text, "port = %d\n", options->postgres_port);
-	if (options->socket_directory != NULL)
+	if (!is_set_elsewhere(options, "listen_addresses", addresses))
+		append_setting(text, "listen_addresses", addresses);
+	if (!is_set_elsewhere(options, "port", psprintf("%d", options->postgres_port)))
+		appendPQExpBuffer(text, "port = %d\n", options->postgres_port);
+	if (options->socket_directory != NULL &&
+		!is_set_elsewhere(options, "unix_socket_directories", options->socket_directory))
 		append_setting(text, "unix_socket_directories", options->socket_directory);
 
 	/*
@@ -200,6 +205,23 @@ member_settings(const CtlOptions *options, const char *name)
 				   psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
 	appendPQExpBufferStr(text, ctl_certificate_settings(options, name, &tls));
 	return text->data;
+}
+
+/*
+ * Returns whether this member has that value without a line in its pgraft.conf, as an adopted one does.
+ * A new line would restart the server for nothing, and would override the administrator's own file.
+ */
+static bool
+is_set_elsewhere(const CtlOptions *options, const char *name, const char *value)
+{
+	const char *text = ctl_read_or_empty(ctl_member_file(options->data_directory));
+	const char *present;
+
+	if (!ctl_has_settings(text, psprintf("pgraft.node_id = %d", options->node_id)) ||
+		ctl_conf_get(text, name) != NULL || !is_own(options))
+		return false;
+	present = ctl_read_setting(options->data_directory, name);
+	return present != NULL && strcmp(present, value) == 0;
 }
 
 /*
