@@ -2,6 +2,7 @@
 
 # "adopt" and "join" keep the certificate and the CA that clients rely on, and say what does not
 # carry over from Patroni.  Each command that would lose a logical slot names it first.
+# A password rotation does not restart the adopted member.
 # Takes 15 s.
 
 use strict;
@@ -26,6 +27,8 @@ standby_with_certificate();
 copy_without_certificate();
 slots_are_named();
 switch_over();
+rotate_password();
+stop_primary();
 done_testing();
 
 # The company's CA has issued the certificates of two servers, and that of a client.
@@ -153,6 +156,30 @@ sub switch_over
 	like($warnings, qr/slots: cdc\n/, 'a switchover names the logical slot that it loses');
 	$cluster->wait_stable(primary => 2);
 	client_works($_, 'after a switchover') for 1, 2;
+	return;
+}
+
+# The adopted member has its port and "ssl" in postgresql.conf.
+sub rotate_password
+{
+	my @join = ('join', member_options(1), '--certificates', $members, '--from', "host=$sockets port=$port{2} user=$user");
+	my $started = $cluster->query(1, 'SELECT pg_postmaster_start_time()');
+
+	unlink("$data{1}.pgpass") or die "could not remove the password file: $!";
+	succeeds(\@join, qr/Stored a new password/, 'join of the adopted member');
+	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $started, 'a new password needs no restart');
+	unlike(slurp_file("$data{1}/pgraft.conf"), qr/^(?:port|unix_socket_directories|ssl) /m, 'pgraft.conf does not override postgresql.conf');
+	client_works(1, 'after a new password');
+
+	mkdir("$sockets/new") or die "could not create a directory: $!";
+	succeeds([ @join, '--socket-directory', "$sockets,$sockets/new" ], qr/streams/, 'join with another value');
+	ok(-S "$sockets/new/.s.PGSQL.$port{1}", 'the other value is in force');
+	$cluster->wait_stable(primary => 2);
+	return;
+}
+
+sub stop_primary
+{
 	like((pgraftctl('stop', '-D', $data{2}))[2], qr/change of the primary loses .*: cdc\n/, 'stop of the primary names its slot');
 	$cluster->wait_primary(not => 2);
 	return;

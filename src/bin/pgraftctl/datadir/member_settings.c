@@ -33,7 +33,7 @@ static void append_setting(PQExpBuffer buffer, const char *name, const char *val
 static bool binds_channel(const CtlOptions *options);
 static char *listen_addresses(const char *address);
 static char *member_settings(const CtlOptions *options, const char *name);
-static bool is_set_elsewhere(const CtlOptions *options, const char *name, const char *value);
+static char *without_inherited(const CtlOptions *options, char *settings);
 static char *needed_settings(const char *data_directory);
 static bool is_own(const CtlOptions *options);
 
@@ -179,8 +179,6 @@ member_settings(const CtlOptions *options, const char *name)
 	PQExpBuffer text = createPQExpBuffer();
 	const char *postgres_address = options->postgres_address != NULL ?
 		options->postgres_address : options->address;
-	const char *addresses = options->listen_addresses != NULL ?
-		options->listen_addresses : listen_addresses(postgres_address);
 	CtlServerTls tls = ctl_member_tls(options);
 
 	appendPQExpBufferStr(text, "# Written by pgraftctl: what makes this server a member of its cluster.\n"
@@ -189,12 +187,10 @@ member_settings(const CtlOptions *options, const char *name)
 	appendPQExpBufferStr(text, ctl_identity_settings(options, name));
 	if (options->site != NULL)
 		append_setting(text, "pgraft.site", options->site);
-	if (!is_set_elsewhere(options, "listen_addresses", addresses))
-		append_setting(text, "listen_addresses", addresses);
-	if (!is_set_elsewhere(options, "port", psprintf("%d", options->postgres_port)))
-		appendPQExpBuffer(text, "port = %d\n", options->postgres_port);
-	if (options->socket_directory != NULL &&
-		!is_set_elsewhere(options, "unix_socket_directories", options->socket_directory))
+	append_setting(text, "listen_addresses", options->listen_addresses != NULL ?
+				   options->listen_addresses : listen_addresses(postgres_address));
+	appendPQExpBuffer(text, "port = %d\n", options->postgres_port);
+	if (options->socket_directory != NULL)
 		append_setting(text, "unix_socket_directories", options->socket_directory);
 
 	/*
@@ -204,24 +200,34 @@ member_settings(const CtlOptions *options, const char *name)
 	append_setting(text, "primary_conninfo",
 				   psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
 	appendPQExpBufferStr(text, ctl_certificate_settings(options, name, &tls));
-	return text->data;
+	return without_inherited(options, text->data);
 }
 
 /*
- * Returns whether this member has that value without a line in its pgraft.conf, as an adopted one does.
- * A new line would restart the server for nothing, and would override the administrator's own file.
+ * Removes the settings that an existing member already gets from another file, as an adopted one does.
+ * A new line in pgraft.conf would need a restart, and would override the administrator's own file.
  */
-static bool
-is_set_elsewhere(const CtlOptions *options, const char *name, const char *value)
+static char *
+without_inherited(const CtlOptions *options, char *settings)
 {
-	const char *text = ctl_read_or_empty(ctl_member_file(options->data_directory));
-	const char *present;
+	const char *old = ctl_read_or_empty(ctl_member_file(options->data_directory));
+	char	   *rest = settings;
+	CtlConfLine line = {0};
 
-	if (!ctl_has_settings(text, psprintf("pgraft.node_id = %d", options->node_id)) ||
-		ctl_conf_get(text, name) != NULL || !is_own(options))
-		return false;
-	present = ctl_read_setting(options->data_directory, name);
-	return present != NULL && strcmp(present, value) == 0;
+	if (!ctl_has_settings(old, psprintf("pgraft.node_id = %d", options->node_id)) || !is_own(options))
+		return settings;
+	while (ctl_conf_next(settings, &line))
+	{
+		const char *names[] = {line.name != NULL ? ctl_conf_name(&line) : NULL, NULL};
+		const char *value;
+
+		if (names[0] == NULL || ctl_conf_get(old, names[0]) != NULL)
+			continue;
+		value = ctl_read_setting(options->data_directory, names[0]);
+		if (value != NULL && strcmp(value, ctl_conf_value(&line)) == 0)
+			rest = ctl_conf_remove(rest, names);
+	}
+	return rest;
 }
 
 /*
