@@ -174,6 +174,7 @@ sub rotate_password
 	mkdir("$sockets/new") or die "could not create a directory: $!";
 	succeeds([ @join, '--socket-directory', "$sockets,$sockets/new" ], qr/streams/, 'join with another value');
 	ok(-S "$sockets/new/.s.PGSQL.$port{1}", 'the other value is in force');
+	unlike(slurp_file("$data{1}/pgraft.conf"), qr/^(#[^\n]*\n).*^\1/ms, 'pgraft.conf has no comment twice');
 	$cluster->wait_stable(primary => 2);
 	return;
 }

@@ -21,6 +21,7 @@
 
 #define LIBRARIES "shared_preload_libraries"
 #define HEADING "# Written by pgraftctl"
+#define SUBHEADING "# You can change the values, and add other settings."
 
 static bool is_pgraft(const char *item, size_t length);
 static char *value_in(const char *text, const CtlConfLine *line);
@@ -184,14 +185,15 @@ ctl_merge_settings(const char *wanted, const char *old, bool is_own)
 }
 
 /*
- * Earlier releases wrote these values, without quotes.  They overrode what administrators set in
- * postgresql.conf, and are defaults of the library now.
+ * Returns whether a line is part of the old heading, or a value that earlier releases wrote without
+ * quotes.  Those overrode postgresql.conf, and are defaults of the library now.
  */
 static bool
 is_outdated(const CtlConfLine *line)
 {
 	if (line->name == NULL)
-		return strncmp(line->start, HEADING, strlen(HEADING)) == 0;
+		return strncmp(line->start, HEADING, strlen(HEADING)) == 0 ||
+			strncmp(line->start, SUBHEADING, strlen(SUBHEADING)) == 0;
 	return line->value[0] != '\'' &&
 		is_same_in("wal_level = replica\nwal_log_hints = on\nmax_wal_senders = 16\n"
 				   "max_replication_slots = 16\nmax_worker_processes = 16\n", line);
