@@ -66,6 +66,10 @@ pgraft_tls_load(const PgraftNetOptions *options, const PgraftTls *in_use, Pgraft
 		PgraftError error;
 		PgraftTlsFault fault;
 
+		/* a handshake takes long, and the primary's lease runs meanwhile */
+		memcpy(tls->files, report->files, sizeof(tls->files));
+		tls->is_tested = in_use != NULL && in_use->is_tested &&
+			memcmp(tls->files, in_use->files, sizeof(tls->files)) == 0;
 		examine(tls, report);
 		fault = in_use != NULL ? find_new_fault(tls, in_use, &error) : PGRAFT_TLS_FINE;
 		if (fault == PGRAFT_TLS_FINE)
@@ -107,6 +111,8 @@ static void
 examine(PgraftTls *tls, PgraftTlsReport *report)
 {
 	report->fault = pgraft_verify_own(tls, 0, &tls->chain, &report->error);
+	if (report->fault == PGRAFT_TLS_FINE)
+		tls->is_tested = true;
 	pgraft_expiry_describe(tls, report);
 	report->lacks_list = tls->credentials.lists != NULL && report->fault != PGRAFT_TLS_UNTRUSTED &&
 		!pgraft_verify_has_list(tls->credentials.lists, tls->chain);

@@ -43,6 +43,8 @@ struct PgraftTls
 	PgraftCredentials credentials;
 	PgraftCertificates *chain;	/* as far as it could be built */
 	PgraftNetOptions options;
+	uint64		files[PGRAFT_TLS_FILES];	/* their fingerprints */
+	bool		is_tested;		/* these files have passed a test handshake */
 };
 
 /* Sets the error's message, and gives the fault. */

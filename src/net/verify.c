@@ -196,7 +196,8 @@ pgraft_verify_own(const PgraftTls *tls, uint32 ignored, PgraftCertificates **cha
 		fault = PGRAFT_TLS_NAME;
 
 	/* a handshake would fail for an ignored fault, too */
-	if (fault == PGRAFT_TLS_FINE && of_chain == PGRAFT_TLS_FINE && of_dates == PGRAFT_TLS_FINE)
+	if (fault == PGRAFT_TLS_FINE && of_chain == PGRAFT_TLS_FINE && of_dates == PGRAFT_TLS_FINE &&
+		!tls->is_tested)
 		fault = unless_ignored(check_handshake(tls, error), ignored);
 	if (fault == PGRAFT_TLS_FINE && options->binds_logins)
 		fault = unless_ignored(check_binding(&verification, error), ignored);

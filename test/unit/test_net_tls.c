@@ -12,6 +12,7 @@
 
 #include <sys/stat.h>
 
+#include "../../src/net/tls_internal.h"
 #include "test_net_certificates.h"
 
 static TestCa right;
@@ -634,6 +635,31 @@ test_files(void)
 	stop_all();
 }
 
+/* A reload blocks the consensus worker, and test handshakes take most of its time. */
+static void
+test_reload_cost(void)
+{
+	PgraftTlsReport report;
+	PgraftTls  *first;
+	PgraftTls  *same;
+	PgraftTls  *renewed;
+
+	member_defaults(2);
+	use_files(2, "node2", &right);
+	first = pgraft_tls_load(&members[2].options, NULL, &report);
+	same = pgraft_tls_load(&members[2].options, first, &report);
+	use_files(2, "cn2", &right);
+	renewed = pgraft_tls_load(&members[2].options, same, &report);
+	if (first == NULL || same == NULL || renewed == NULL)
+		exit(1);
+	ok(SSL_CTX_sess_connect(first->client) == 1, "the files in use are not tested again");
+	ok(SSL_CTX_sess_connect(same->client) == 0, "unchanged files need no test handshake");
+	ok(SSL_CTX_sess_connect(renewed->client) == 1, "new files get one test handshake");
+	pgraft_tls_free(first);
+	pgraft_tls_free(same);
+	pgraft_tls_free(renewed);
+}
+
 int
 main(void)
 {
@@ -647,6 +673,7 @@ main(void)
 	test_impostors();
 	test_mixed();
 	test_reload();
+	test_reload_cost();
 	test_outdated_list();
 	test_revoked_peers();
 	test_files();
