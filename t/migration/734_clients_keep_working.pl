@@ -172,7 +172,9 @@ sub rotate_password
 	client_works(1, 'after a new password');
 
 	mkdir("$sockets/new") or die "could not create a directory: $!";
-	succeeds([ @join, '--socket-directory', "$sockets,$sockets/new" ], qr/streams/, 'join with another value');
+	$cluster->query(1, "ALTER SYSTEM SET pgraft.site = 'east'");
+	succeeds([ @join, '--socket-directory', "$sockets,$sockets/new", '--site', 'east' ], qr/streams/, 'join with another value');
+	is($cluster->query(1, 'SHOW pgraft.site'), 'east', 'a site from ALTER SYSTEM stays');
 	ok(-S "$sockets/new/.s.PGSQL.$port{1}", 'the other value is in force');
 	unlike(slurp_file("$data{1}/pgraft.conf"), qr/^(#[^\n]*\n).*^\1/ms, 'pgraft.conf has no comment twice');
 	$cluster->wait_stable(primary => 2);

@@ -210,6 +210,8 @@ member_settings(const CtlOptions *options, const char *name)
 static char *
 without_inherited(const CtlOptions *options, char *settings)
 {
+	/* ctl_write_configuration() may remove these from ALTER SYSTEM's file */
+	static const char *const kept[] = {"pgraft.*", "ssl_cert_file", "ssl_key_file", NULL};
 	const char *old = ctl_read_or_empty(ctl_member_file(options->data_directory));
 	char	   *rest = settings;
 	CtlConfLine line = {0};
@@ -221,7 +223,7 @@ without_inherited(const CtlOptions *options, char *settings)
 		const char *names[] = {line.name != NULL ? ctl_conf_name(&line) : NULL, NULL};
 		const char *value;
 
-		if (names[0] == NULL || ctl_conf_get(old, names[0]) != NULL)
+		if (names[0] == NULL || ctl_conf_is_any(&line, kept) || ctl_conf_get(old, names[0]) != NULL)
 			continue;
 		value = ctl_read_setting(options->data_directory, names[0]);
 		if (value != NULL && strcmp(value, ctl_conf_value(&line)) == 0)
