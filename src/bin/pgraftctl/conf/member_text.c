@@ -20,8 +20,6 @@
 #include "conf/conf.h"
 
 #define LIBRARIES "shared_preload_libraries"
-#define HEADING "# Written by pgraftctl"
-#define SUBHEADING "# You can change the values, and add other settings."
 
 static bool is_pgraft(const char *item, size_t length);
 static char *value_in(const char *text, const CtlConfLine *line);
@@ -192,8 +190,8 @@ static bool
 is_outdated(const CtlConfLine *line)
 {
 	if (line->name == NULL)
-		return strncmp(line->start, HEADING, strlen(HEADING)) == 0 ||
-			strncmp(line->start, SUBHEADING, strlen(SUBHEADING)) == 0;
+		return strncmp(line->start, CTL_HEADING, strlen(CTL_HEADING)) == 0 ||
+			strncmp(line->start, CTL_SUBHEADING, strlen(CTL_SUBHEADING)) == 0;
 	return line->value[0] != '\'' &&
 		is_same_in("wal_level = replica\nwal_log_hints = on\nmax_wal_senders = 16\n"
 				   "max_replication_slots = 16\nmax_worker_processes = 16\n", line);
