@@ -66,7 +66,7 @@ pgraft_tls_load(const PgraftNetOptions *options, const PgraftTls *in_use, Pgraft
 		PgraftError error;
 		PgraftTlsFault fault;
 
-		/* a handshake takes long, and the primary's lease runs meanwhile */
+		/* skip the slow test handshake for files that have passed it */
 		memcpy(tls->files, report->files, sizeof(tls->files));
 		tls->is_tested = in_use != NULL && in_use->is_tested &&
 			memcmp(tls->files, in_use->files, sizeof(tls->files)) == 0;

@@ -43,7 +43,7 @@ struct PgraftTls
 	PgraftCredentials credentials;
 	PgraftCertificates *chain;	/* as far as it could be built */
 	PgraftNetOptions options;
-	uint64		files[PGRAFT_TLS_FILES];	/* their fingerprints */
+	uint64		files[PGRAFT_TLS_FILES];	/* fingerprints of the files */
 	bool		is_tested;		/* these files have passed a test handshake */
 };
 

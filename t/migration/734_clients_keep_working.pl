@@ -28,6 +28,7 @@ copy_without_certificate();
 slots_are_named();
 switch_over();
 rotate_password();
+inherited_files_and_libraries();
 stop_primary();
 done_testing();
 
@@ -176,7 +177,29 @@ sub rotate_password
 	succeeds([ @join, '--socket-directory', "$sockets,$sockets/new", '--site', 'east' ], qr/streams/, 'join with another value');
 	is($cluster->query(1, 'SHOW pgraft.site'), 'east', 'a site from ALTER SYSTEM stays');
 	ok(-S "$sockets/new/.s.PGSQL.$port{1}", 'the other value is in force');
-	unlike(slurp_file("$data{1}/pgraft.conf"), qr/^(#[^\n]*\n).*^\1/ms, 'pgraft.conf has no comment twice');
+	is(scalar(() = slurp_file("$data{1}/pgraft.conf") =~ /^#/mg), 2, 'pgraft.conf has one heading');
+	$cluster->wait_stable(primary => 2);
+	return;
+}
+
+# adopt leaves these settings out of pgraft.conf if they have their values already.
+sub inherited_files_and_libraries
+{
+	my @join = ('join', member_options(1), '--certificates', $members, '--from', "host=$sockets port=$port{2} user=$user",
+		'--socket-directory', "$sockets,$sockets/new", '--server-certificate', 'replace');
+	my $started = $cluster->query(1, 'SELECT pg_postmaster_start_time()');
+
+	put_file("$data{1}/pgraft.conf", slurp_file("$data{1}/pgraft.conf") =~ s/^shared_preload_libraries .*\n//mr);
+	$cluster->query(1, "ALTER SYSTEM SET $_")
+	  for 'shared_preload_libraries = pgraft', "ssl_cert_file = '$members/node1.crt'", "ssl_key_file = '$members/node1.key'";
+	succeeds(\@join, qr/streams/, 'join with a certificate from ALTER SYSTEM');
+	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $started, 'an inherited certificate needs no restart');
+
+	succeeds([ 'stop', '-D', $data{1} ], qr/./, 'stop of the adopted member');
+	unlink("$data{1}/global/pg_control") or die "could not remove pg_control: $!";
+	succeeds(\@join, qr/streams/, 'join after the loss of pg_control');
+	is($cluster->query(1, 'SHOW shared_preload_libraries'), 'pgraft', 'libraries from ALTER SYSTEM stay');
+	is($cluster->query(1, 'SHOW ssl_cert_file'), "$members/node1.crt", 'and so does the certificate');
 	$cluster->wait_stable(primary => 2);
 	return;
 }

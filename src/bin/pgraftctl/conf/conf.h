@@ -84,9 +84,8 @@ extern char *ctl_without_pgraft(const char *libraries);
 /* Returns whether each entry of `wanted` has the same value in the text. */
 extern bool ctl_has_settings(const char *text, const char *wanted);
 
-/* How the first two lines of pgraft.conf begin. */
-#define CTL_HEADING "# Written by pgraftctl"
-#define CTL_SUBHEADING "# You can change the values, and add other settings."
+/* The comment at the top of pgraft.conf. */
+extern const char ctl_member_heading[];
 
 /*
  * Returns a new pgraft.conf: `wanted`, and the other lines of `old`.  The endpoint settings are left out

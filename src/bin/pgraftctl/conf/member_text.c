@@ -20,6 +20,8 @@
 #include "conf/conf.h"
 
 #define LIBRARIES "shared_preload_libraries"
+#define HEADING "# Written by pgraftctl"
+#define SUBHEADING "# You can change the values, and add other settings."
 
 static bool is_pgraft(const char *item, size_t length);
 static char *value_in(const char *text, const CtlConfLine *line);
@@ -28,6 +30,8 @@ static bool is_same_in(const char *text, const CtlConfLine *line);
 static void append_line(PQExpBuffer text, const CtlConfLine *line);
 static bool is_outdated(const CtlConfLine *line);
 static bool is_managed(const char *settings, const CtlConfLine *line);
+
+const char	ctl_member_heading[] = HEADING ": what makes this server a member of its cluster.\n" SUBHEADING "\n";
 
 const char *const ctl_endpoint_settings[] = {
 	"port", "listen_addresses", "unix_socket_directories", "primary_*", "ssl_*", "pgraft.*",
@@ -183,15 +187,15 @@ ctl_merge_settings(const char *wanted, const char *old, bool is_own)
 }
 
 /*
- * Returns whether a line is part of the old heading, or a value that earlier releases wrote without
- * quotes.  Those overrode postgresql.conf, and are defaults of the library now.
+ * Returns whether a line is part of the heading, or a value that earlier releases wrote without
+ * quotes.  Such values overrode postgresql.conf, and are defaults of the library now.
  */
 static bool
 is_outdated(const CtlConfLine *line)
 {
 	if (line->name == NULL)
-		return strncmp(line->start, CTL_HEADING, strlen(CTL_HEADING)) == 0 ||
-			strncmp(line->start, CTL_SUBHEADING, strlen(CTL_SUBHEADING)) == 0;
+		return strncmp(line->start, HEADING, strlen(HEADING)) == 0 ||
+			strncmp(line->start, SUBHEADING, strlen(SUBHEADING)) == 0;
 	return line->value[0] != '\'' &&
 		is_same_in("wal_level = replica\nwal_log_hints = on\nmax_wal_senders = 16\n"
 				   "max_replication_slots = 16\nmax_worker_processes = 16\n", line);

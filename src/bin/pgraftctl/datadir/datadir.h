@@ -179,6 +179,9 @@ extern char *ctl_member_conninfo(const CtlOptions *options, const char *name);
  */
 extern bool ctl_write_configuration(const CtlOptions *options, const char *name);
 
+/* Removes those of the named settings that pgraft.conf has from ALTER SYSTEM's file, which overrides it. */
+extern bool ctl_remove_overrides(const char *data_directory, const char *const *names);
+
 /* Returns whether pgraft.conf has the settings that these options call for. */
 extern bool ctl_is_configured(const CtlOptions *options, const char *name);
 

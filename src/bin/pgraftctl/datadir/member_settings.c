@@ -37,8 +37,6 @@ static char *without_inherited(const CtlOptions *options, char *settings);
 static char *needed_settings(const char *data_directory);
 static bool is_own(const CtlOptions *options);
 
-static const char *const certificate_settings[] = {"ssl_cert_file", "ssl_key_file", NULL};
-
 char *
 ctl_random_password(void)
 {
@@ -183,8 +181,7 @@ member_settings(const CtlOptions *options, const char *name)
 		options->postgres_address : options->address;
 	CtlServerTls tls = ctl_member_tls(options);
 
-	appendPQExpBufferStr(text, CTL_HEADING ": what makes this server a member of its cluster.\n"
-						 CTL_SUBHEADING "\n");
+	appendPQExpBufferStr(text, ctl_member_heading);
 	append_setting(text, "shared_preload_libraries", ctl_libraries(options->data_directory));
 	appendPQExpBufferStr(text, ctl_identity_settings(options, name));
 	if (options->site != NULL)
@@ -224,11 +221,7 @@ without_inherited(const CtlOptions *options, char *settings)
 		const char *names[] = {line.name != NULL ? ctl_conf_name(&line) : NULL, NULL};
 		const char *value;
 
-		if (names[0] == NULL || ctl_conf_get(old, names[0]) != NULL)
-			continue;
-
-		/* ctl_write_configuration() may remove these from ALTER SYSTEM's file */
-		if (ctl_conf_is_any(&line, extension_settings) || ctl_conf_is_any(&line, certificate_settings))
+		if (names[0] == NULL || ctl_conf_is_any(&line, extension_settings) || ctl_conf_get(old, names[0]) != NULL)
 			continue;
 		value = ctl_read_setting(options->data_directory, names[0]);
 		if (value != NULL && strcmp(value, ctl_conf_value(&line)) == 0)
@@ -281,6 +274,7 @@ ctl_write_auto(const char *data_directory)
 bool
 ctl_write_configuration(const CtlOptions *options, const char *name)
 {
+	static const char *const replaced[] = {"ssl_cert_file", "ssl_key_file", NULL};
 	static const char *const site[] = {"pgraft.site", NULL};
 	char	   *own = ctl_member_file(options->data_directory);
 	char	   *main_file = ctl_main_file(options->data_directory);
@@ -297,16 +291,30 @@ ctl_write_configuration(const CtlOptions *options, const char *name)
 	if (!ctl_write_file(own, text, 0600) || !ctl_read_file(main_file, &old))
 		return false;
 
-	/* ALTER SYSTEM's file would override the member's site and certificate */
-	if (options->site != NULL && !ctl_forget_settings(options->data_directory, site))
+	if (options->site != NULL && !ctl_remove_overrides(options->data_directory, site))
 		return false;
 	if (options->certificates != NULL && options->server_certificate != NULL &&
-		strcmp(options->server_certificate, "replace") == 0 &&
-		!ctl_forget_settings(options->data_directory, certificate_settings))
+		strcmp(options->server_certificate, "replace") == 0 && !ctl_remove_overrides(options->data_directory, replaced))
 		return false;
 	text = ctl_with_includes(old, options->data_directory);
 	return (strcmp(text, old) == 0 || ctl_write_file(main_file, text, ctl_file_mode(main_file))) &&
 		ctl_admit_members(options);
+}
+
+bool
+ctl_remove_overrides(const char *data_directory, const char *const *names)
+{
+	const char *own = ctl_read_or_empty(ctl_member_file(data_directory));
+	const char **overridden;
+	int			count = 0;
+
+	while (names[count] != NULL)
+		count++;
+	overridden = pg_malloc0((count + 1) * sizeof(char *));
+	for (count = 0; *names != NULL; names++)
+		if (ctl_conf_get(own, *names) != NULL)
+			overridden[count++] = *names;
+	return ctl_forget_settings(data_directory, overridden);
 }
 
 const char *

@@ -198,9 +198,7 @@ write_settings(const CtlOptions *options, const CtlRecord *record, const char *s
 	const char *directory = options->data_directory;
 	char	   *text;
 
-	if (!ctl_write_file(ctl_member_file(directory),
-						psprintf("# Settings of this server as a member of its cluster.  You may change them.\n%s", settings),
-						0600) ||
+	if (!ctl_write_file(ctl_member_file(directory), psprintf("%s%s", ctl_member_heading, settings), 0600) ||
 		!ctl_admit_members(options) || !edit_automatic(directory, settings, ctl_with_settings) ||
 		!ctl_read_file(record->main_file, &text))
 		return false;

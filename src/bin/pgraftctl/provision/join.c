@@ -86,7 +86,7 @@ const CtlCommand ctl_cmd_join = {
 	.run = run_join
 };
 
-/* pgraft.conf has the whole list by then, with pgraft. */
+/* ALTER SYSTEM's list may lack pgraft.  pgraft.conf then has the whole list. */
 static const char *const moved[] = {"shared_preload_libraries", NULL};
 
 static int
@@ -171,7 +171,7 @@ static bool
 configure_member(const CtlJoin *join)
 {
 	if (!ctl_forget_old_primary(&join->standby) || !ctl_configure_server(join->options, join->name) ||
-		(!join->past.is_complete && !ctl_forget_settings(join->directory, moved)))
+		(!join->past.is_complete && !ctl_remove_overrides(join->directory, moved)))
 		return false;
 	if (join->past.is_complete || join->past.node_id != 0 || join->cluster_uid == NULL)
 		return true;
