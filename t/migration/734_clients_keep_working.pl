@@ -128,8 +128,12 @@ sub standby_with_certificate
 
 sub copy_without_certificate
 {
+	$cluster->query(1, 'ALTER SYSTEM SET shared_preload_libraries = pgraft, auto_explain');
 	like(join_member(3), qr/this server presents the member's.*may refuse this server/s, "join warns that a copy lacks the primary's certificate");
 	is($cluster->query(3, 'SHOW ssl_ca_file'), "$directory/company.crt", 'the copy verifies clients as the primary does');
+	is($cluster->query(3, 'SHOW shared_preload_libraries'), 'pgraft, auto_explain', 'the copy preloads the libraries from ALTER SYSTEM');
+	unlike(slurp_file("$data{3}/postgresql.auto.conf"), qr/^shared_preload_libraries/m, 'the list has moved to the file that leave removes');
+	$cluster->query(1, 'ALTER SYSTEM RESET shared_preload_libraries');
 	$cluster->wait_stable(primary => 1);
 	return;
 }
@@ -166,11 +170,14 @@ sub rotate_password
 	my @join = ('join', member_options(1), '--certificates', $members, '--from', "host=$sockets port=$port{2} user=$user");
 	my $started = $cluster->query(1, 'SELECT pg_postmaster_start_time()');
 
+	# ALTER SYSTEM puts the directory in double quotes
+	$cluster->query(1, "ALTER SYSTEM SET unix_socket_directories = '$sockets'");
 	unlink("$data{1}.pgpass") or die "could not remove the password file: $!";
 	succeeds(\@join, qr/Stored a new password/, 'join of the adopted member');
 	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $started, 'a new password needs no restart');
 	unlike(slurp_file("$data{1}/pgraft.conf"), qr/^(?:port|unix_socket_directories|ssl) /m, 'pgraft.conf does not override postgresql.conf');
 	client_works(1, 'after a new password');
+	$cluster->query(1, 'ALTER SYSTEM RESET unix_socket_directories');
 
 	mkdir("$sockets/new") or die "could not create a directory: $!";
 	$cluster->query(1, "ALTER SYSTEM SET pgraft.site = 'east'");
@@ -199,7 +206,7 @@ sub inherited_files_and_libraries
 	unlink("$data{1}/global/pg_control") or die "could not remove pg_control: $!";
 	succeeds(\@join, qr/streams/, 'join after the loss of pg_control');
 	is($cluster->query(1, 'SHOW shared_preload_libraries'), 'pgraft', 'libraries from ALTER SYSTEM stay');
-	is($cluster->query(1, 'SHOW ssl_cert_file'), "$members/node1.crt", 'and so does the certificate');
+	is($cluster->query(1, 'SHOW ssl_cert_file'), "$members/node1.crt", "the member's certificate is in force");
 	$cluster->wait_stable(primary => 2);
 	return;
 }

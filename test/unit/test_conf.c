@@ -107,6 +107,18 @@ test_editors(void)
 }
 
 static void
+test_directories(void)
+{
+	const char *list = " /a b ,\"/c, \"\"d\"\" \" , @e,\"/open";
+
+	is_text(ctl_conf_next_directory(&list), "/a b", "blanks around a directory are dropped");
+	is_text(ctl_conf_next_directory(&list), "/c, \"d\" ", "quotes protect commas, blanks and doubled quotes");
+	is_text(ctl_conf_next_directory(&list), "@e", "the item after a quoted one is found");
+	is_text(ctl_conf_next_directory(&list), "/open", "an unclosed quote ends with the list");
+	is_text(ctl_conf_next_directory(&list), "", "the end of the list is an empty item");
+}
+
+static void
 test_libraries(void)
 {
 	is_text(ctl_without_pgraft("a, pgraft, b"), "a, b", "pgraft leaves the middle of a list");
@@ -195,6 +207,7 @@ main(void)
 	test_values();
 	test_errors();
 	test_editors();
+	test_directories();
 	test_libraries();
 	test_member();
 	test_arguments();

@@ -22,6 +22,7 @@
 
 #include "cli/cli.h"
 #include "cluster/cluster.h"
+#include "conf/conf.h"
 #include "datadir/datadir.h"
 #include "server/server.h"
 
@@ -165,12 +166,10 @@ ctl_read_login(const char *data_directory)
 char *
 ctl_local_endpoint(const CtlOptions *options)
 {
-	char	   *directories = ctl_read_setting(options->data_directory, "unix_socket_directories");
+	const char *directories = ctl_read_setting(options->data_directory, "unix_socket_directories");
+	const char *first = directories != NULL ? ctl_conf_next_directory(&directories) : "";
 
-	if (directories == NULL || directories[0] == '\0')
-		directories = pg_strdup("localhost");
-	directories[strcspn(directories, ",")] = '\0';
-	return ctl_endpoint(directories, psprintf("%d", options->postgres_port));
+	return ctl_endpoint(first[0] != '\0' ? first : "localhost", psprintf("%d", options->postgres_port));
 }
 
 char *

@@ -71,6 +71,12 @@ extern char *ctl_conf_remove(const char *text, const char *const *patterns);
 /* Puts "#" and the remark before the line with that number. */
 extern char *ctl_conf_comment_out(const char *text, int number, const char *remark);
 
+/*
+ * Returns the first item of a list of directories, without quotes, and moves *list behind it.  Returns ""
+ * at the end of the list.
+ */
+extern char *ctl_conf_next_directory(const char **list);
+
 /* ---- member_text.c ---- */
 
 /* The patterns of settings that say where a server is and which primary it streams from. */

@@ -389,3 +389,29 @@ ctl_conf_comment_out(const char *text, int number, const char *remark)
 			return psprintf("%.*s#%s%s", (int) (line.start - text), text, remark, line.start);
 	return pg_strdup(text);
 }
+
+/* The server's SplitDirectoriesString() is the reference. */
+char *
+ctl_conf_next_directory(const char **list)
+{
+	const char *at = *list + strspn(*list, BLANKS);
+	char	   *item = pg_malloc0(strlen(at) + 1);
+	size_t		length = 0;
+
+	if (*at == '"')
+	{
+		/* two quotes stand for one */
+		for (at++; *at != '\0' && (*at != '"' || *++at == '"'); at++)
+			item[length++] = *at;
+	}
+	else
+	{
+		length = strcspn(at, ",");
+		while (length > 0 && strchr(BLANKS, at[length - 1]) != NULL)
+			length--;
+		memcpy(item, at, length);
+	}
+	at += strcspn(at, ",");
+	*list = *at == ',' ? at + 1 : at;
+	return item;
+}

@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * claim.c
- *	  Checks whether a server would start as the member that its data belongs to, and which
- *	  libraries it needs for that.
+ *	  Checks whether a server would start as the member that its data belongs to, and keeps
+ *	  the list of libraries that it needs for that.
  *
  * Otherwise PostgreSQL refuses to start (src/hooks/claim.c), but cannot explain the
  * reason.
@@ -78,4 +78,20 @@ ctl_check_libraries(const char *data_directory)
 	pg_log_error_detail("\"%s\" sets \"" LIBRARIES "\" to \"%s\".", path, libraries);
 	pg_log_error_hint("Add \"pgraft\" to that list, and retry the command.");
 	return false;
+}
+
+bool
+ctl_move_libraries(const char *data_directory)
+{
+	static const char *const names[] = {LIBRARIES, NULL};
+	const char *libraries = ctl_conf_get(ctl_read_or_empty(ctl_paths(data_directory)->auto_conf), LIBRARIES);
+	const char *path = ctl_member_file(data_directory);
+	char	   *text;
+
+	if (libraries == NULL)
+		return true;
+	return ctl_read_file(path, &text) &&
+		ctl_write_file(path, psprintf("%s%s", ctl_conf_remove(text, names),
+									  ctl_conf_entry(LIBRARIES, ctl_with_pgraft(libraries))), 0600) &&
+		ctl_forget_settings(data_directory, names);
 }

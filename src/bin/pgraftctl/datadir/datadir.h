@@ -179,9 +179,6 @@ extern char *ctl_member_conninfo(const CtlOptions *options, const char *name);
  */
 extern bool ctl_write_configuration(const CtlOptions *options, const char *name);
 
-/* Removes those of the named settings that pgraft.conf has from ALTER SYSTEM's file, which overrides it. */
-extern bool ctl_remove_overrides(const char *data_directory, const char *const *names);
-
 /* Returns whether pgraft.conf has the settings that these options call for. */
 extern bool ctl_is_configured(const CtlOptions *options, const char *name);
 
@@ -238,6 +235,9 @@ extern bool ctl_check_claim(const char *data_directory);
 
 /* Returns the value of shared_preload_libraries for pgraft.conf: the present libraries, and pgraft. */
 extern char *ctl_libraries(const char *data_directory);
+
+/* Moves the list of libraries from ALTER SYSTEM's file, if that has one, to pgraft.conf, and adds pgraft. */
+extern bool ctl_move_libraries(const char *data_directory);
 
 /*
  * Returns false after an error message if ALTER SYSTEM has set libraries without pgraft.  That would

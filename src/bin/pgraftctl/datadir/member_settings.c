@@ -34,8 +34,10 @@ static bool binds_channel(const CtlOptions *options);
 static char *listen_addresses(const char *address);
 static char *member_settings(const CtlOptions *options, const char *name);
 static char *without_inherited(const CtlOptions *options, char *settings);
+static bool has_value(const CtlConfLine *line, const char *value);
 static char *needed_settings(const char *data_directory);
 static bool is_own(const CtlOptions *options);
+static bool remove_other_certificate(const char *data_directory, const char *own);
 
 char *
 ctl_random_password(void)
@@ -221,13 +223,28 @@ without_inherited(const CtlOptions *options, char *settings)
 		const char *names[] = {line.name != NULL ? ctl_conf_name(&line) : NULL, NULL};
 		const char *value;
 
-		if (names[0] == NULL || ctl_conf_is_any(&line, extension_settings) || ctl_conf_get(old, names[0]) != NULL)
+		if (names[0] == NULL || ctl_conf_is_any(&line, extension_settings) ||
+			ctl_conf_get(old, names[0]) != NULL)
 			continue;
 		value = ctl_read_setting(options->data_directory, names[0]);
-		if (value != NULL && strcmp(value, ctl_conf_value(&line)) == 0)
+		if (value != NULL && has_value(&line, value))
 			rest = ctl_conf_remove(rest, names);
 	}
 	return rest;
+}
+
+/* Returns whether the entry has that value.  ALTER SYSTEM puts directories in double quotes. */
+static bool
+has_value(const CtlConfLine *line, const char *value)
+{
+	const char *own = ctl_conf_value(line);
+
+	if (!ctl_conf_is(line, "unix_socket_directories"))
+		return strcmp(own, value) == 0;
+	while (*own != '\0' || *value != '\0')
+		if (strcmp(ctl_conf_next_directory(&own), ctl_conf_next_directory(&value)) != 0)
+			return false;
+	return true;
 }
 
 /*
@@ -274,7 +291,6 @@ ctl_write_auto(const char *data_directory)
 bool
 ctl_write_configuration(const CtlOptions *options, const char *name)
 {
-	static const char *const replaced[] = {"ssl_cert_file", "ssl_key_file", NULL};
 	static const char *const site[] = {"pgraft.site", NULL};
 	char	   *own = ctl_member_file(options->data_directory);
 	char	   *main_file = ctl_main_file(options->data_directory);
@@ -291,30 +307,30 @@ ctl_write_configuration(const CtlOptions *options, const char *name)
 	if (!ctl_write_file(own, text, 0600) || !ctl_read_file(main_file, &old))
 		return false;
 
-	if (options->site != NULL && !ctl_remove_overrides(options->data_directory, site))
+	/* ALTER SYSTEM's file would override the member's site and certificate */
+	if (options->site != NULL && !ctl_forget_settings(options->data_directory, site))
 		return false;
 	if (options->certificates != NULL && options->server_certificate != NULL &&
-		strcmp(options->server_certificate, "replace") == 0 && !ctl_remove_overrides(options->data_directory, replaced))
+		strcmp(options->server_certificate, "replace") == 0 &&
+		!remove_other_certificate(options->data_directory, text))
 		return false;
 	text = ctl_with_includes(old, options->data_directory);
 	return (strcmp(text, old) == 0 || ctl_write_file(main_file, text, ctl_file_mode(main_file))) &&
 		ctl_admit_members(options);
 }
 
-bool
-ctl_remove_overrides(const char *data_directory, const char *const *names)
+/* Removes the certificate and key from ALTER SYSTEM's file, each only if the text of pgraft.conf sets it. */
+static bool
+remove_other_certificate(const char *data_directory, const char *own)
 {
-	const char *own = ctl_read_or_empty(ctl_member_file(data_directory));
-	const char **overridden;
+	const char *names[3] = {NULL};
 	int			count = 0;
 
-	while (names[count] != NULL)
-		count++;
-	overridden = pg_malloc0((count + 1) * sizeof(char *));
-	for (count = 0; *names != NULL; names++)
-		if (ctl_conf_get(own, *names) != NULL)
-			overridden[count++] = *names;
-	return ctl_forget_settings(data_directory, overridden);
+	if (ctl_conf_get(own, "ssl_cert_file") != NULL)
+		names[count++] = "ssl_cert_file";
+	if (ctl_conf_get(own, "ssl_key_file") != NULL)
+		names[count] = "ssl_key_file";
+	return ctl_forget_settings(data_directory, names);
 }
 
 const char *

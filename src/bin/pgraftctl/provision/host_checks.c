@@ -23,6 +23,7 @@
 #include "libpq/pqcomm.h"
 #include "pgraft/net.h"
 
+#include "conf/conf.h"
 #include "provision/provision.h"
 #include "server/server.h"
 
@@ -123,13 +124,11 @@ uses_already(const CtlOptions *options, const char *setting, int port)
 static bool
 choose_socket_directory(CtlOptions *options)
 {
-	char	   *set = options->socket_directory != NULL ? pg_strdup(options->socket_directory) :
+	const char *set = options->socket_directory != NULL ? options->socket_directory :
 		ctl_read_setting(options->data_directory, "unix_socket_directories");
 	char	   *path;
 
-	if (set == NULL)
-		set = pg_strdup(DEFAULT_PGSOCKET_DIR);
-	set[strcspn(set, ",")] = '\0';
+	set = set != NULL ? ctl_conf_next_directory(&set) : DEFAULT_PGSOCKET_DIR;
 	if (set[0] == '\0' || set[0] == '@')
 		return true;
 	if (access(set, W_OK | X_OK) != 0)

@@ -86,9 +86,6 @@ const CtlCommand ctl_cmd_join = {
 	.run = run_join
 };
 
-/* ALTER SYSTEM's list may lack pgraft.  pgraft.conf then has the whole list. */
-static const char *const moved[] = {"shared_preload_libraries", NULL};
-
 static int
 run_join(CtlOptions *options)
 {
@@ -171,7 +168,7 @@ static bool
 configure_member(const CtlJoin *join)
 {
 	if (!ctl_forget_old_primary(&join->standby) || !ctl_configure_server(join->options, join->name) ||
-		(!join->past.is_complete && !ctl_remove_overrides(join->directory, moved)))
+		(!join->past.is_complete && !ctl_move_libraries(join->directory)))
 		return false;
 	if (join->past.is_complete || join->past.node_id != 0 || join->cluster_uid == NULL)
 		return true;

@@ -26,6 +26,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "conf/conf.h"
 #include "datadir/datadir.h"
 #include "server/server.h"
 
@@ -150,20 +151,15 @@ ctl_clear_leftovers(const char *data_directory)
 static void
 clear_socket_locks(const char *data_directory)
 {
-	char	   *directories = ctl_read_setting(data_directory, "unix_socket_directories");
+	const char *directories = ctl_read_setting(data_directory, "unix_socket_directories");
 	char	   *port = directories != NULL ? ctl_read_setting(data_directory, "port") : NULL;
 
-	for (char *next = directories; port != NULL && *(next += strspn(next, ", \t")) != '\0';)
+	while (port != NULL && *directories != '\0')
 	{
-		bool		quoted = *next == '"';
-		int			length = (int) strcspn(next + quoted, quoted ? "\"" : ",");
-		char	   *directory = pnstrdup(next + quoted, length);
+		char	   *directory = ctl_conf_next_directory(&directories);
 		char	   *socket_path;
 		char	   *lock;
 
-		next += quoted + length + (quoted && next[quoted + length] == '"');
-		while (!quoted && length > 0 && (directory[length - 1] == ' ' || directory[length - 1] == '\t'))
-			directory[--length] = '\0';
 		socket_path = is_absolute_path(directory) ? psprintf("%s/.s.PGSQL.%s", directory, port) :
 			psprintf("%s/%s/.s.PGSQL.%s", data_directory, directory, port);
 		lock = psprintf("%s.lock", socket_path);

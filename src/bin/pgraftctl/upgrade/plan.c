@@ -22,6 +22,7 @@
 #include "pgraft/version.h"
 
 #include "cluster/cluster.h"
+#include "conf/conf.h"
 #include "datadir/datadir.h"
 #include "server/server.h"
 #include "upgrade/upgrade.h"
@@ -252,13 +253,14 @@ bool
 ctl_plan_upgrade(CtlUpgrade *upgrade, PGconn *connection)
 {
 	char	   *passwords = pgraft_own_path(upgrade->directory, "superuser.pgpass");
+	const char *directories;
 
 	if (!ctl_check_superuser(connection))
 		return false;
 	upgrade->user = ctl_value_or_empty(ctl_query(connection, "SELECT rolname FROM pg_catalog.pg_roles WHERE oid = 10", 0, NULL, NULL));
-	upgrade->sockets = ctl_value_or_empty(ctl_query(connection, "SHOW unix_socket_directories", 0, NULL, NULL));
-	upgrade->sockets[strcspn(upgrade->sockets, ", ")] = '\0';
-	if (upgrade->sockets[0] != '/' || strpbrk(upgrade->sockets, SHELL_CHARACTERS "'") != NULL)
+	directories = ctl_value_or_empty(ctl_query(connection, "SHOW unix_socket_directories", 0, NULL, NULL));
+	upgrade->sockets = ctl_conf_next_directory(&directories);
+	if (upgrade->sockets[0] != '/' || strpbrk(upgrade->sockets, SHELL_CHARACTERS "', ") != NULL)
 		upgrade->sockets = pg_strdup("/tmp");
 	if (access(passwords, R_OK) == 0)
 		(void) setenv("PGPASSFILE", passwords, 0);
