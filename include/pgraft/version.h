@@ -22,36 +22,38 @@
 #ifndef PGRAFT_VERSION_H
 #define PGRAFT_VERSION_H
 
-#define PGRAFT_VERSION "1.3.0"
+#define PGRAFT_VERSION "1.4.0"
 #define PGRAFT_RELEASE_SIZE 24	/* of such a text, with the terminating NUL */
 
 /* A store that is recovered or restored skips the revisions that a lost cluster may have given out. */
 #define PGRAFT_REVISIONS_SKIPPED 1000000000
 
-/* Format version 0 is what members had that knew of no format versions. */
+/*
+ * Format version 0 is what members had that knew of no format versions.  Those with a number are
+ * released (test/releases/list), and nothing may be added to them.
+ */
 enum PgraftFormatVersions
 {
-	PGRAFT_SINCE_FORMAT_VERSIONS = 1,	/* 1.0.0: a member stops at an entry
-										 * that it cannot read, and does not
-										 * skip it */
-	PGRAFT_SINCE_ROLE_FLAGS,	/* 1.0.0: members say what they are not for */
-	PGRAFT_SINCE_TIMEOUTS,		/* timeouts, faults and causes are in the
+	/* release 1.1 */
+	PGRAFT_SINCE_FORMAT_VERSIONS = 1,	/* a member stops at an entry that it
+										 * cannot read, and does not skip it */
+	PGRAFT_SINCE_ROLE_FLAGS = 2,	/* members say what they are not for */
+
+	/* release 1.2 */
+	PGRAFT_SINCE_TIMEOUTS = 3,	/* timeouts, faults and causes are in the
 								 * document; an unhealthy primary resigns */
-	PGRAFT_SINCE_LEASES,		/* commands of kind STORE; keys with leases */
-	PGRAFT_SINCE_LEASE_BOUND,	/* the primary's election timeout is in the
-								 * document, and bounds its lease */
+	PGRAFT_SINCE_LEASES = 4,	/* commands of kind STORE; keys with leases */
+
+	/* release 1.3 */
+	PGRAFT_SINCE_LEASE_BOUND = 5,	/* the primary's election timeout is in
+									 * the document, and bounds its lease */
+	PGRAFT_SINCE_LOGINS = 5,	/* the faults no_sessions and log_blocked */
+	PGRAFT_SINCE_COLLATION = 5, /* the C library breaks a tie of candidates */
+	PGRAFT_SINCE_SITES = 5,		/* standby sites */
+	PGRAFT_SINCE_UPGRADES = 5,	/* the way back from a major upgrade */
+
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };
-
-/* What else came with that format version */
-#define PGRAFT_SINCE_LOGINS PGRAFT_SINCE_LEASE_BOUND	/* the faults
-														 * no_sessions and
-														 * log_blocked */
-#define PGRAFT_SINCE_COLLATION PGRAFT_SINCE_LEASE_BOUND /* the C library breaks
-														 * a tie of candidates */
-#define PGRAFT_SINCE_SITES PGRAFT_SINCE_LEASE_BOUND /* standby sites */
-#define PGRAFT_SINCE_UPGRADES PGRAFT_SINCE_LEASE_BOUND	/* the way back from a
-														 * major upgrade */
 
 /* The greatest that this library can read */
 #define PGRAFT_MAX_FORMAT_VERSION (PGRAFT_FORMAT_VERSIONS_END - 1)

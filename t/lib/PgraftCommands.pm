@@ -13,7 +13,7 @@ use IPC::Run;
 use PgraftEventually qw(poll);
 use PgraftSystem qw(exit_code slurp);
 
-our @EXPORT = qw(attempt last_release must released wait_until);
+our @EXPORT = qw(attempt must old_release released wait_until);
 
 use constant WAIT_SECONDS => 180;    # seconds
 
@@ -54,14 +54,15 @@ sub wait_until
 	return poll($condition, $seconds // WAIT_SECONDS, 0.2) || croak "timed out while waiting until $what";
 }
 
-sub last_release { return (slurp('test/releases/list') =~ /^([0-9a-f]{40}) /mg)[-1]; }
+# Returns the commit of release 1.2, whose chart and manifests differ most from today's: they had no Jobs.
+sub old_release { return (slurp('test/releases/list') =~ /^([0-9a-f]{40}) +1\.2 /m)[0]; }
 
-# Returns a file of the last release, from the git history.
+# Returns a file of that release, from the git history.
 sub released
 {
 	my ($path) = @_;
 
-	return must('git', 'show', last_release() . ":$path") . "\n";
+	return must('git', 'show', old_release() . ":$path") . "\n";
 }
 
 1;

@@ -6,9 +6,8 @@
 # the log begin when all members can read them, and not while pgraft.hold_level is on.  From
 # then on the older release refuses the log and says why.
 #
-# "make test-older" runs this test with the library of the last release (test/releases/list).
+# "make test-older" runs this test with the library of each release from 1.2 on (test/releases/list).
 # Without it, the older members are of this release, but read only what an older one reads.
-# Takes 16 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -19,7 +18,7 @@ use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $older = $ENV{PGRAFT_OLDER} ? PgraftRelease::install((PgraftRelease::all())[-1]) : undef;
+my $older = $ENV{PGRAFT_OLDER} ? PgraftRelease::install(PgraftRelease::upgrade_source()) : undef;
 my $path = $ENV{PATH};
 
 # older releases say "level"
@@ -36,10 +35,11 @@ my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 50);
 
 # the older release raises the cluster to its own format version first
+my $level = 0;
 if ($older)
 {
 	$cluster->wait_until("server $_ has the older level", sub { log_of($_) =~ $raised }) for 1 .. 3;
-	my $level = $cluster->query(1, 'SELECT max(level) FROM pgraft_releases()');
+	$level = $cluster->query(1, 'SELECT max(level) FROM pgraft_releases()');
 	$raised = qr/the cluster has (?:level|format version) (?!$level )\d+ now/;
 }
 
@@ -47,6 +47,10 @@ if ($older)
 # A rolling upgrade
 # ----------------------------------------------------------------
 restart(3, 'new');
+
+# a release need not bring a format version
+my $has_new_format = !$older || $cluster->query(3, 'SELECT max(level) FROM pgraft_releases()') > $level;
+note('this release has ' . ($has_new_format ? 'a new' : 'the same') . ' format version');
 restart(3, 'old');
 restart(3, 'new');
 restart(2, 'new');
@@ -62,7 +66,7 @@ $cluster->wait_until('server 2 holds the level', sub { ($cluster->ask(2, 'SHOW p
 restart(1, 'new');
 unlike(log_of($_), $raised, "server $_: the format version of the cluster stays while one member holds it back") for 1 .. 3;
 
-# The SQL objects are still those of the older release.  The last real release knows shared rules.
+# The SQL objects are still those of the older release.  The real releases know shared rules.
 like(($cluster->try_query(2, q{CREATE FUNCTION pg_temp.check_hba(bytea) RETURNS void AS 'pgraft', 'pgraft_sql_check_hba' LANGUAGE C;
 	SELECT pg_temp.check_hba('')}))[2], qr/older release of pgraft would ignore shared rules/,
 	'pg_hba.conf is not shared before the new format version')
@@ -70,7 +74,7 @@ like(($cluster->try_query(2, q{CREATE FUNCTION pg_temp.check_hba(bytea) RETURNS 
 
 $cluster->query(2, 'ALTER SYSTEM RESET pgraft.hold_level');
 $cluster->query(2, 'SELECT pg_reload_conf()');
-for my $id (1 .. 3)
+for my $id ($has_new_format ? (1 .. 3) : ())
 {
 	$cluster->wait_until("server $id has the new level", sub { log_of($id) =~ $raised });
 }
@@ -105,7 +109,12 @@ $cluster->wait_converged;
 # Too late to go back
 # ----------------------------------------------------------------
 $cluster->query(3, 'SELECT pgraft_snapshot()');
-for my $id (1, 3)
+if (!$has_new_format)
+{
+	# the same format version must mean the same format
+	restart(3, $_) for qw(old new);
+}
+for my $id ($has_new_format ? (1, 3) : ())
 {
 	start_as($id, 'old');
 	$cluster->wait_until("the worker of server $id stops", sub { ($cluster->ask($id, 'SELECT pgraft_get_worker_state()') // '') eq 'failed' });

@@ -1,9 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A proxy of the last release and one of this release serve clients during a rolling upgrade of the
+# A proxy of an older release and one of this release serve clients during a rolling upgrade of the
 # members.  The new proxy then starts with the directory of the old one.  "make test-older" runs this.
 # Runs alone: the proxies must pause in time.
-# Takes 25 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -16,13 +15,14 @@ use PgraftRelease;
 use PgraftWriter;
 use Test::More;
 
-plan(skip_all => 'this test needs a build of the last release') if !$ENV{PGRAFT_OLDER};
+plan(skip_all => 'this test needs a build of an older release') if !$ENV{PGRAFT_OLDER};
 my @missing = PgraftPoolers::missing();
 plan(skip_all => "there is no @missing") if @missing;
 
 set_up('older_proxy');
 $cluster->expect_failovers(switchover => 2);
-my $older = PgraftRelease::install((PgraftRelease::all())[-1]);
+my $release = PgraftRelease::upgrade_source();
+my $older = PgraftRelease::install($release);
 my $login = 'user=client password=one';
 
 $cluster->run("$older/pgraftctl", 'init', member_options(1), '--networks', '127.0.0.0/8');
@@ -35,7 +35,7 @@ my %proxies = map {
 	$_ => PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/$_.log", options => [ '--name', $_, '--directory', "$sockets/$_" ],
 		program => $_ eq 'old' ? "$older/pgraftctl" : undef)
 } qw(old new);
-eventually(sub { $proxies{new}->said }, qr/a member runs release 1\.2/, 'the new proxy warns of old members');
+eventually(sub { $proxies{new}->said }, qr/a member runs release 1\.2/, 'the new proxy warns of old members') if $release->{sql_version} eq '1.2';
 eventually(sub { $proxies{$_}->ask('write', $login) }, 'client', "the $_ proxy serves a client") for qw(old new);
 my %writers = map {
 	$_ => PgraftWriter->new(program => $cluster->built('bench/writer'), file => "$directory/$_", prefix => $_,

@@ -31,7 +31,7 @@ start_control_plane();
 pod_security();
 placement_and_eviction();
 all_values();
-from_last_release();
+from_old_release();
 done_testing();
 
 END
@@ -207,7 +207,7 @@ sub all_values
 }
 
 # Kubernetes refuses a change of most fields of a StatefulSet.
-sub from_last_release
+sub from_old_release
 {
 	my $old = released('deploy/kubernetes/pgraft.yaml');
 	my $uid = sub { get($_[0], qw(statefulset pgraft))->{metadata}{uid} };
@@ -222,7 +222,7 @@ sub from_last_release
 	my @before = map { $uid->($_) } qw(plain adopted);
 
 	my ($status, $said) = attempt(qw(kubectl apply -n plain -f deploy/kubernetes));
-	is($status, 0, 'the plain manifests can be applied over those of the last release') or diag($said);
+	is($status, 0, 'the plain manifests can be applied over those of release 1.2') or diag($said);
 	kubectl(qw(plain label --overwrite namespace plain pod-security.kubernetes.io/enforce=restricted));
 	eventually(sub { pod_names('plain') }, qr/^pgraft-0 pgraft-1 pgraft-2 pgraft-proxy-\S+ pgraft-proxy-\S+$/,
 		'the pods of the plain manifests exist');
@@ -231,7 +231,7 @@ sub from_last_release
 		"new pods of the plain manifests meet the level \"restricted\"");
 
 	($status, $said) = attempt(@adopt, qw(--set members.existingSecret=pgraft));
-	is($status, 0, 'the chart takes over the objects of the last release') or diag($said);
+	is($status, 0, 'the chart takes over the objects of release 1.2') or diag($said);
 	ok(get(qw(adopted statefulset pgraft))->{spec}{template}{spec}{containers}[0]{securityContext}{readOnlyRootFilesystem},
 		'the chart updates the objects that it takes over');
 	is_deeply([ map { $uid->($_) } qw(plain adopted) ], \@before, 'no StatefulSet was replaced');

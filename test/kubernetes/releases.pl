@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# The last release's chart and image are upgraded under load, and so are its plain manifests.  Its
+# Release 1.2's chart and image are upgraded under load, and so are its plain manifests.  Its
 # procedures still work.
 
 use strict;
@@ -25,9 +25,9 @@ sub chart
 {
 	my $shop = PgraftKubernetes->new('older');
 
-	must('sh', '-c', "git archive @{[ last_release() ]} deploy/helm | tar -x -C $directory");
+	must('sh', '-c', "git archive @{[ old_release() ]} deploy/helm | tar -x -C $directory");
 	$shop->{chart} = "$directory/" . CHART;
-	$shop->helm('install', { image => 'localhost/pgraft:' . last_release() });
+	$shop->helm('install', { image => 'localhost/pgraft:' . old_release() });
 	delete $shop->{chart};
 	create_cluster($shop);
 	my $secrets = $shop->secrets;
@@ -83,7 +83,7 @@ sub manifests
 	$create_secret->('pgraft', "it's a:\\ \$ecret\r\n", qw(node1 node2 node3));
 	$apply->(released('deploy/kubernetes/pgraft.yaml'));
 	create_cluster($shop);
-	is(($shop->try_in('pgraft-2', qw(pgraftctl check)))[0], 0, "the last release's manifest runs this image, with any characters in the password");
+	is(($shop->try_in('pgraft-2', qw(pgraftctl check)))[0], 0, "release 1.2's manifest runs this image, with any characters in the password");
 	like(($shop->try_in('pgraft-0', qw(pgraft admit-proxy)))[1], qr/is missing or empty/, 'admit-proxy needs the Secret of the proxies');
 
 	$create_secret->('pgraft-proxy', qq{"it's" \\ `another`\n}, 'front=pgraft-primary,pgraft-readers');
