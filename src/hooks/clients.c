@@ -42,6 +42,7 @@
 
 #include "access/xact.h"
 #include "access/xlog.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_database.h"
 #include "commands/dbcommands.h"
 #include "libpq/auth.h"
@@ -150,9 +151,11 @@ admit_client(Port *port, int status)
 	/*
 	 * This source outranks those of the server, the role, the database and
 	 * the client, which PostgreSQL reads later and keeps as the reset value.
-	 * SET outranks it.
+	 * SET outranks it.  SetConfigOption() would ask for the current user,
+	 * whom the session does not have yet.
 	 */
-	SetConfigOption(READ_ONLY, "on", PGC_USERSET, PGC_S_INTERACTIVE);
+	(void) set_config_option_ext(READ_ONLY, "on", PGC_USERSET, PGC_S_INTERACTIVE, BOOTSTRAP_SUPERUSERID,
+								 GUC_ACTION_SET, true, 0, false);
 	forced_read_only = true;
 }
 
