@@ -4,7 +4,6 @@
 # in HA mode, the output of status, a planned switchover, a primary that returns with WAL
 # that no other server has, and wrong usage.  The members use TLS with certificates of
 # "pgraftctl tls".
-# Takes 52 s.
 
 use strict;
 use warnings FATAL => 'all';
@@ -54,62 +53,15 @@ refused([ 'failover', '--allow-data-loss' ], 2, qr/needs the member/, 'failover 
 refused([ 'rejoin', '--yes', '-D', "$directory/x" ], 1, qr/no data directory|not a data directory|does not exist/, 'rejoin without a data directory');
 refused([ 'status', '-h', $sockets, '-p', $port{1} ], 1, qr/connection to server/, 'status of a server that does not run');
 
-# what each command takes, by its long name
-my $connect = 'dbname host pg-port port username pgdata cluster';
-my %option = (
-	init => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates server-certificate username timeout password-file networks members no-start'
-	  . ' encoding locale locale-provider icu-locale data-checksums no-data-checksums site source with',
-	adopt => 'pgdata cluster node-id name address port pg-address cluster-id certificates server-certificate username timeout yes check undo',
-	leave => 'pgdata cluster from host port dbname username timeout yes drop-extension',
-	restore => 'pgdata cluster timeout yes',
-	join => 'pgdata node-id name address port pg-address pg-port socket-directory cluster-id certificates server-certificate from host username dbname with role timeout cluster password-file site',
-	tls => '',
-	help => 'as',
-	completion => '',
-	start => 'pgdata cluster timeout',
-	stop => 'pgdata cluster timeout',
-	status => "$connect watch repeat format json",
-	list => "$connect watch repeat format json",
-	topology => "$connect watch repeat format json",
-	members => "$connect format json",
-	history => "$connect format json",
-	log => "$connect format json",
-	settings => "$connect format json",
-	add => "$connect role",
-	remove => "$connect yes",
-	switchover => "$connect yes at cancel site",
-	failover => "$connect yes allow-data-loss site",
-	promote => "$connect allow-data-loss forget-source timeout yes",
-	demote => "$connect source timeout yes",
-	restart => "$connect force rolling pending timeout yes",
-	reinit => "$connect timeout yes",
-	maintenance => "$connect timeout",
-	perform => 'pgdata',
-	pause => $connect,
-	resume => $connect,
-	proxy => 'from host port dbname username password-file certificates name tls-name listen write-port read-port session-port http-port max-lag pool-mode pool-size timeout directory log-logins pgbouncer-setting print haproxy-port site',
-	kv => $connect,
-	lock => "$connect ttl holder no-wait timeout once-per conflict-exit-code",
-	rejoin => 'pgdata cluster from host port username dbname timeout no-start yes force',
-	run => 'pgdata cluster from host username dbname timeout node-id name address port pg-address pg-port socket-directory cluster-id certificates password-file role site',
-	upgrade => 'pgdata cluster to new-data transfer no-trial username timeout yes check undo '
-	  . 'prepare keep finish back allow-data-loss',
-	check => "$connect format json",
-	config => $connect,
-	hba => $connect,
-	accept => 'pgdata cluster yes',
-	archive => 'pgdata cluster',
-	recover => 'pgdata cluster timeout yes');
-$option{$_} .= ' no-password' for grep { !/^(?:init|proxy)$/ && $option{$_} =~ /username/ } keys %option;
+# t/manual/611 compares the options with the reference, and t/releases/218 with those of each release.
+my @commands = sort((pgraftctl('help', '--as=markdown'))[1] =~ /^### ([a-z]+)$/mg);
 my ($code, $out) = pgraftctl('--help');
-is_deeply([ sort $out =~ /^  (?!pgraftctl)([a-z]+) /mg ], [ sort keys %option ], '--help names every command');
-for my $command (sort keys %option)
+is_deeply([ sort $out =~ /^  (?!pgraftctl)([a-z]+) /mg ], \@commands, '--help names every command');
+for my $command (@commands)
 {
 	($code, $out) = pgraftctl($command, '--help');
 	is($code, 0, "$command --help exits with code 0");
 	like($out, qr/^Usage:\n  pgraftctl $command /, "$command --help prints the usage");
-	is_deeply([ sort $out =~ /^  (?:-.,|   ) --([a-z-]+)/mg ], [ sort 'help', split ' ', $option{$command} ],
-		"$command --help lists the options of the command");
 	refused([ $command, '--nonsense' ], 2, qr/--nonsense.*Try "pgraftctl $command --help"/s, "$command with an unknown option");
 }
 
