@@ -4,7 +4,6 @@
 # consensus directory beside the data shows that newer data existed.  Such a server is not
 # counted in an election and must be cloned.  If no newer data is left, the cluster waits
 # until an operator makes one of the servers the primary.
-# Takes 31 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -5,7 +5,6 @@
 # that archive, because it looks for the newest timeline, which does not belong to this
 # server.  With pgraft the server starts as a standby and reports what it needs: after its
 # demotion, after each restart, and if it was killed before it heard of the new primary.
-# Takes 27 s.
 
 use strict;
 use warnings FATAL => 'all';

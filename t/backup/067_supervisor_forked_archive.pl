@@ -3,7 +3,6 @@
 # A primary that is cut off writes a checkpoint after the others have a new timeline.  The
 # archive from which it restores has that timeline.  "pgraftctl run" makes it a standby
 # again without an operator.
-# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';

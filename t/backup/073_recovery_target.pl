@@ -3,7 +3,6 @@
 # A member's data is restored to a point in time, with recovery.signal and a target.
 # Recovery ends at the target, also after another restart.  The server can be read but
 # accepts no writes.
-# Takes 3 s.
 
 use strict;
 use warnings FATAL => 'all';

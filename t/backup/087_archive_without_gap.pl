@@ -5,7 +5,6 @@
 # and files that are already archived do not stop archiving.  If WAL is missing,
 # pgraft_health says so.  Every member shows a broken archive, and a member that would not
 # archive as the primary.
-# Takes 35 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # In HA mode the last remaining member becomes a cluster and its primary, whether it was
 # the primary or a standby.  Its commits do not wait for lost members.
-# Takes 24 s.
 
 use strict;
 use warnings FATAL => 'all';

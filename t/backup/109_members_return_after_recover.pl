@@ -2,7 +2,6 @@
 
 # Members that return after "pgraftctl recover" stop, and elect no second primary.  A cluster
 # that has worked all the time continues.
-# Takes 43 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # A member is restored to a point in time to get lost rows back, and an operator makes it
 # the primary.  The other member has more WAL.  It returns and follows after a rewind.
-# Takes 14 s.
 
 use strict;
 use warnings FATAL => 'all';

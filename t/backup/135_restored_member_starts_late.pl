@@ -3,7 +3,6 @@
 # A table was dropped, and an administrator restores one member to the moment before.  The
 # other members start too early and continue without the table: no supervisor replaces the
 # restored data.  Then the way in docs/operate/disaster-recovery.md makes a cluster of the restored data.
-# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # back: a backup with a recovery target, a backup without the library, and all files of a
 # standby.  The cluster notices nothing, and its archive gets no WAL of theirs.  A member
 # that lost its consensus directory accepts no writes.  A new member is made from a backup.
-# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';

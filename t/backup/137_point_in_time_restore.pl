@@ -3,7 +3,6 @@
 # A table was dropped.  The whole cluster is stopped, one member is restored to the moment
 # before, and started first: the others follow it, with nothing but "pgraftctl run".  Then
 # the same happens while the other members work, and "pgraftctl restore" decides.
-# Takes 59 s.
 
 use strict;
 use warnings FATAL => 'all';

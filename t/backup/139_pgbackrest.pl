@@ -3,7 +3,6 @@
 # pgBackRest archives the WAL of three members and takes a backup.  After a failover the new
 # primary continues with the same archive.  The lost primary is restored from the old backup
 # to a point after the failover, and the others take over its data.
-# Takes 30 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,7 @@
 # Barman, configured as docs/operate/backups.md says, takes a backup and gets the WAL of two primaries.
 # The lost primary is restored from the old backup to a time after the failover, and the
 # others take over its data.  A script that runs the command here takes the place of ssh.
-# Takes up to a few minutes, and runs only with "make test-neighbours".
+# Runs only with "make test-neighbours".
 
 use strict;
 use warnings FATAL => 'all';

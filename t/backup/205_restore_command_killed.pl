@@ -2,7 +2,6 @@
 
 # A member is restored to the end of the archive, and its restore_command is killed, or is
 # missing.  Recovery fails as in PostgreSQL, and the other member keeps its data.
-# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';

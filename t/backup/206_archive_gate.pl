@@ -3,7 +3,6 @@
 # The timeline of a standby that somebody promoted manually does not reach the archive, with
 # archive_library and with archive_mode = always.  In that mode standbys archive all else.
 # A reload changes between library and command, and the settings show what was set.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

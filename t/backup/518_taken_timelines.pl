@@ -3,7 +3,6 @@
 # A promotion skips the timeline numbers that the archive has, also while the archive hangs, and
 # after "pgraftctl recover" while it is down.  Standbys, pg_rewind and a restore of the first
 # backup cope with the skipped numbers.
-# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';

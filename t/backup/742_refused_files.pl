@@ -3,7 +3,6 @@
 # A file that the archive refuses is compared through restore_command, or a copy is kept.  Later
 # files are archived, and health warns until the copy is archived or discarded.  An archive
 # that is down refuses nothing.  The manual's archive_command leaves no part of a file.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

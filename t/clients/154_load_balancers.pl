@@ -5,7 +5,6 @@
 # a switchover, and nothing is lost.
 # Also with the configuration that everybody has for Patroni, and with pgraft.http_ssl.
 # Runs alone: HAProxy's checks time out after a fraction of a second.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -6,7 +6,6 @@
 # switchover for a bounded time, and whoever becomes the primary lets the poolers continue.
 # The recipe also works with TLS.
 # Runs alone: the poolers must pause in time.
-# Takes 34 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -7,7 +7,6 @@
 #
 # On the same servers keepalived, with the file in docs/connect/load-balancers.md, moves an address to
 # each new primary.
-# Takes 19 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,7 @@
 # Two programs that were written for Patroni's API work with pgraft through a switchover and a
 # kill -9: vip-manager with the configuration of docs/connect/load-balancers.md, and check_patroni.
 # Debian has both from release 13 on.
-# Takes up to a few minutes, and runs only with "make test-neighbours".
+# Runs only with "make test-neighbours".
 
 use strict;
 use warnings FATAL => 'all';

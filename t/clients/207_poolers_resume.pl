@@ -4,7 +4,6 @@
 # one port, members name different poolers, pgraft.poolers changes during the pause, and the
 # primary dies and is replaced by a member without poolers.
 # Runs alone: the poolers must pause in time.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # deploy/haproxy/primary.lua finds the primary although HAProxy was held up for longer than the
 # script's pause, as on a busy machine.  HAProxy 2.6 loses the timer of core.msleep() in that case.
 # The test itself plays the only member, which is down at first.
-# Takes 2 s.
 
 use strict;
 use warnings FATAL => 'all';

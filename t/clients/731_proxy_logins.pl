@@ -4,7 +4,6 @@
 # nobody whom the server would refuse.  The proxy starts while the cluster is down, and supervises
 # PgBouncer.  The configuration of --print works alone.
 # Runs alone: the proxy has timeouts of its own.
-# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -5,7 +5,6 @@
 # A proxy that hangs or dies holds up a switchover for a bounded time.  A member is replaced,
 # and another one removed.  Two proxies run at once.
 # Runs alone: the proxy must pause in time.
-# Takes 35 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # and passwords, with startup parameters, and at a connection limit.  Tools that need a session have
 # their port, and harm nobody on the other one.
 # Runs alone: the proxy has timeouts of its own.
-# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';

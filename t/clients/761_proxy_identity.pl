@@ -3,7 +3,6 @@
 # "pgraftctl proxy" follows its own cluster through recover, a PITR and an upgrade.  It does not use
 # another cluster at the same address, unless --from has changed.
 # Runs alone: the proxy has timeouts of its own.
-# Takes 30 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The first session of a new user.  Three servers have only the extension loaded, and
 # their node id, address and port set.  They become three members that list each other.
 # The second and third server need no SQL for that.
-# Takes 5 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -7,7 +7,6 @@
 #
 # PGRAFT_KILLS is the number of kills (20), PGRAFT_SEED repeats the random choices of a
 # run.
-# Takes 27 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The leader's server is frozen as by SIGSTOP.  This closes no connection, so only the
 # election timeout can detect it.  The others elect a new leader.  When the old leader
 # continues it follows the new one, and it has acknowledged nothing that the others lack.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

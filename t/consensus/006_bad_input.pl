@@ -2,7 +2,6 @@
 
 # Settings that cannot work are refused with a message that says what to do.  Calls that
 # cannot be carried out end in time, and say whether the outcome is known.
-# Takes 21 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -6,7 +6,6 @@
 # missing.  After each partition every member serves clients again.  The test prints how long
 # that takes.
 # Runs alone: the election timeout is 1 s.
-# Takes 41 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # Leadership is transferred thirty times while clients at every server write, to a named
 # member or to the best one.  Commands wait during a transfer and are not refused: no
 # client sees an error, and no write is lost.  The test prints the pauses.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # What a client is told when its timeout expires or its session ends.  If nothing was
 # proposed, the command has failed and is not carried out later.  Otherwise the outcome is
 # unknown.  No slot of the request queue is lost.
-# Takes 21 s.
 
 use strict;
 use warnings FATAL => 'all';

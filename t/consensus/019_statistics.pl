@@ -2,7 +2,6 @@
 
 # The leader shows how far followers lag, in entries, bytes and time.  A reset sets the
 # network counters to zero.
-# Takes 4 s.
 
 use strict;
 use warnings FATAL => 'all';

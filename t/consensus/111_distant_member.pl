@@ -3,7 +3,6 @@
 # A member whose answers take longer than a heartbeat joins a cluster that writes and
 # takes snapshots all the time.  It gets one of the snapshots, catches up, and votes.
 # Runs alone: the election timeout is 1 s.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

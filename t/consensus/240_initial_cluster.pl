@@ -2,7 +2,6 @@
 
 # Settings as people type them.  A name and pgraft.initial_cluster are enough for a cluster.
 # A wrong value is refused, but a server that had it before an upgrade still starts.
-# Takes 3 s.
 
 use strict;
 use warnings FATAL => 'all';

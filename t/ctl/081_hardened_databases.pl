@@ -3,7 +3,6 @@
 # Members can be repaired although their databases were hardened, dropped or loaded again.
 # One command replaces a dead machine under its old id.  A rewind does not change the
 # member's own files, and a server does not start after an interrupted rewind.
-# Takes 19 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # "pgraftctl init" and "join" leave no half-made server.  They report problems before they
 # change anything.  After a failed or killed call, the corrected command does everything
 # that it would have done at first.
-# Takes 36 s.
 
 use strict;
 use warnings FATAL => 'all';

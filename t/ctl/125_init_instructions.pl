@@ -5,7 +5,6 @@
 # who may connect.  A user who may not write to PostgreSQL's socket
 # directory needs no option for that.  "run" starts a server whose old lock file names
 # another process.
-# Takes 14 s.
 
 use strict;
 use warnings FATAL => 'all';

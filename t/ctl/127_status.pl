@@ -4,7 +4,6 @@
 # right after a switchover, with a dead server, and without HA mode.  It can be read by what
 # reads the output of patronictl, in each format.  Members can be given by number or name.
 # Defaults of the role that logs in do not matter.
-# Takes 34 s.
 
 use strict;
 use warnings FATAL => 'all';

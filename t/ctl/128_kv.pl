@@ -3,7 +3,6 @@
 # pgraftctl kv in shell scripts: exit codes, output that can be read back, and help.  A large store is
 # listed with little memory, and dumped at one revision while a client writes.
 # A restore applies a whole file or nothing, through a database of any encoding.
-# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';

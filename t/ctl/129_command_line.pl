@@ -2,7 +2,6 @@
 
 # What comes from the declarations of pgraftctl's commands: help, refusals, examples, the man
 # page, and completion in bash and zsh.  No server runs.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -1,7 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
 # pgraftctl start and stop, without and with a supervisor, and the database that init creates.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

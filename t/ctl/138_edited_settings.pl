@@ -3,7 +3,6 @@
 # An administrator changes settings of a member in postgresql.conf.  They count, or the
 # server log and pgraft_health say which line has no effect.  What was added to pgraft.conf
 # stays when pgraftctl writes that file again.
-# Takes 4 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # pgraftctl restart and reinit reach each member from any other one.  A rolling restart
 # loses no row that a client was told to have.  A broken standby gets a new copy of the
 # data.  HTTP clients can ask a server for the same.
-# Takes 47 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # pgraftctl config changes a setting on all members, or on none if one of them refuses it.  A
 # member that was away gets the value when it is back.  A rolling restart brings the values into
 # force that need one.  pgraftctl check shows what differs.
-# Takes 54 s.
 
 use strict;
 use warnings FATAL => 'all';

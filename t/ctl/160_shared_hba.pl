@@ -3,7 +3,6 @@
 # pgraftctl hba changes the shared rules of pg_hba.conf on all members, or on none if one of them
 # refuses.  Witnesses, new members and members that were down get the rules, too.  A member that
 # cannot load them keeps its file, and check and health say so.
-# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # A witness that pgraftctl makes votes, and has no copy of the data.  No command brings it one.
 # Its health has no false warning, and "config set" says that it is left out.
 # A standby that is made a witness receives no more WAL, and its copy can be removed.
-# Takes 32 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # A backend that is blocked or frozen still answers keepalives.  pgraftctl gives up 30 s after its
 # timeout, and says that the outcome is unknown.
-# Takes 36 s.
 
 use strict;
 use warnings FATAL => 'all';

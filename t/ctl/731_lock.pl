@@ -3,7 +3,6 @@
 # pgraftctl lock passes everything through to its command, and waits without polling.  The command and its
 # children end before the lease, whatever happens to pgraftctl or its server.
 # Runs alone: leases of a few seconds must be renewed in time.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # pgraftctl lock and kv watch continue through a switchover, and while their member freezes and dies.  Their role
 # is only a writer.  They are given one member, and learn the others.
-# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # pgraftctl kv watch prints what can be parsed, and ends cleanly.  kv restore writes in batches, finds locks
 # beforehand, and makes watchers begin again.  With older members or SQL objects it still works, and the new
 # commands say what to run.
-# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # What pgraftctl says to an operator: a question names the member and the cluster, a hint names a
 # command that works when it is pasted, and an unknown setting gets a suggestion.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

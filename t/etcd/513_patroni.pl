@@ -4,7 +4,6 @@
 # The primary stays when the store's leader dies.  When the primary dies, the standby takes over after
 # the lease has ended, also if the store's leader dies meanwhile.
 # Runs only with "make test-etcd-clients".
-# Takes 200 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The tests of Debian's python3-etcd3gw and python3-tooz run against etcd, and then against pgraft
 # behind the adapter of test/etcd.  Exactly those in test/etcd/left_out.txt do not pass.
 # Runs only with "make test-etcd-clients".
-# Takes 70 s.
 
 use strict;
 use warnings FATAL => 'all';

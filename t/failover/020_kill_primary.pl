@@ -7,7 +7,6 @@
 # checks only generous limits.
 #
 # PGRAFT_KILLS is the number of kills (5).
-# Takes 14 s.
 
 use strict;
 use warnings FATAL => 'all';

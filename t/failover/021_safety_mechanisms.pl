@@ -3,7 +3,6 @@
 # The mechanisms of high availability one by one: guard, fence, seal, standby and sync.
 # The test creates a situation in which each mechanism matters.  Then it switches the
 # mechanism off (pgraft.developer_disable) and shows that the failure happens.
-# Takes 37 s.
 
 use strict;
 use warnings FATAL => 'all';

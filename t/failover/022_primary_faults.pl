@@ -5,7 +5,6 @@
 # frozen, and all servers lose power at once.  Each time there is a primary again, the
 # other servers follow it, and clients continue.  In the end no acknowledged row is
 # missing.
-# Takes 16 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -8,7 +8,6 @@
 # A server that cannot be promoted gives way to another one with the same WAL.
 # In the end promoted servers die one after the other, without waiting for the previous
 # one to return.
-# Takes 43 s.
 
 use strict;
 use warnings FATAL => 'all';

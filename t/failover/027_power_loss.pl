@@ -3,7 +3,6 @@
 # All servers lose power at once in the middle of a failover or a switchover, at each step
 # in turn, while clients insert rows.  After a restart they find a primary, follow it, and
 # no acknowledged row is missing.
-# Takes 50 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -5,7 +5,6 @@
 # primary while its standbys still receive WAL, and a standby alone.  A primary that is
 # cut off acknowledges nothing, serves no table after another server has accepted a row,
 # and becomes a standby when it hears the others again.
-# Takes 76 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # servers.  The primary keeps its role, clients continue, and failover and switchover
 # work.  A wait for some seconds does not become a wait for an hour.  Only times that are
 # shown to people may depend on this clock.
-# Takes 28 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # Another server replaces it until there is space again.  Then the data directories of
 # killed servers are removed, once with the consensus directory. pgraftctl fills them
 # again under the same node id.
-# Takes 34 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # because its message may still arrive.  If this leader becomes the primary itself, it
 # must accept writes.
 # Runs alone: the leadership must stay where it is put, with an election timeout of 1 s.
-# Takes 4 s.
 
 use strict;
 use warnings FATAL => 'all';

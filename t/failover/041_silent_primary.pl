@@ -3,7 +3,6 @@
 # The primary, which is also the leader, falls silent.  The new leader was elected because
 # of that silence, so it begins the failover at once and does not wait for another
 # timeout.
-# Takes 22 s.
 
 use strict;
 use warnings FATAL => 'all';

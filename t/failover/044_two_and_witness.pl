@@ -4,7 +4,6 @@
 # good.  An operator makes the standby the primary, after a warning about the data loss.
 # Then clients disconnect while their commit waits for standbys.  Their transactions are
 # either complete or not there, never half.
-# Takes 25 s.
 
 use strict;
 use warnings FATAL => 'all';

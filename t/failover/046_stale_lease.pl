@@ -4,7 +4,6 @@
 # they continue, the old primary hears the new leader before it has that leader's log
 # entries.  If its disk does not answer, it never gets them.  Hearing the leader alone
 # gives no lease, so the server serves no table.
-# Takes 19 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # pgraft.failover_priority.  If standbys have the same WAL, the one with the higher
 # priority becomes the primary, in a failover and in a switchover without a target, even
 # if the other one reports first.  A changed setting takes effect without a restart.
-# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

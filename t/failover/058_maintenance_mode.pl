@@ -3,7 +3,6 @@
 # The cluster is paused, and its primary is restarted, shut down and killed.  It becomes
 # the primary again, although another member has a higher preference and the same WAL.  If
 # it stays away, no other server replaces it, and pgraft_health on the others says so.
-# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

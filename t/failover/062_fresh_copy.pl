@@ -3,7 +3,6 @@
 # A standby is copied again from the primary, and the primary dies before the copy has
 # followed it.  A server that was away for long returns.  Only the copy has all
 # acknowledged rows, so it must become the primary.
-# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # the other standby has never received the row.  The replayed position does not show what
 # was acknowledged, and an election does not wait for replay.  So the first standby is
 # chosen at once, its paused replay continues, and it has both rows.
-# Takes 5 s.
 
 use strict;
 use warnings FATAL => 'all';

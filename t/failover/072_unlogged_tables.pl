@@ -3,7 +3,6 @@
 # Unlogged tables keep their rows after an orderly restart of the primary.  They are empty
 # after a crash and on another primary, as in PostgreSQL.  Each time they can be used,
 # with all their indexes, and pgraft leaves no file behind.
-# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

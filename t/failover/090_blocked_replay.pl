@@ -4,7 +4,6 @@
 # replay, for an archive that does not answer, or for a configured replay delay.  The
 # promoted server cancels the queries that block it, and also gets rid of a session that
 # ignores SIGTERM.  Reports on the other standby continue.
-# Takes 19 s.
 
 use strict;
 use warnings FATAL => 'all';

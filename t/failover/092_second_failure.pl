@@ -2,7 +2,6 @@
 
 # Five servers.  One standby is away, and then the primary dies.  Three servers have all
 # rows, and one of them takes over, because the synchronous standbys had been adapted.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

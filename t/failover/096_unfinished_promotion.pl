@@ -4,7 +4,6 @@
 # has not yet begun to write WAL of the new timeline.  PostgreSQL alone would then continue with the
 # old timeline, and the other members could not follow.  Here the server starts as a standby
 # once more, is promoted again, and all follow without a rewind or a copy.
-# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # The consensus worker ends while PostgreSQL continues.  The other members take the broken
 # connections for the end of the server, so the fence must close before the lease ends.
-# Takes 2 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Roles of members: never the primary, no readers, another site.  Each shows as a tag, and
 # counts in a failover, a switchover, and for commits.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

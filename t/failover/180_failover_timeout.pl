@@ -4,7 +4,6 @@
 # and is bounded, and a primary that is alone is not demoted.  A silent primary is replaced after
 # the failover timeout, which then doubles.
 # Runs alone: the failover timeout is 1 s.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # nobody reaches its PostgreSQL port.  It stays while no other member has every acknowledged
 # commit.  An unreachable standby is named beforehand, and is chosen last.
 # Runs alone: the stall timeout is 2 s.
-# Takes 34 s.
 
 use strict;
 use warnings FATAL => 'all';

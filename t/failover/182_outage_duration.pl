@@ -2,7 +2,6 @@
 
 # The history counts an outage from its begin, also if the promoted server was down meanwhile.
 # A primary with a longer election timeout than the others has no longer lease.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

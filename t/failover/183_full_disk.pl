@@ -4,7 +4,6 @@
 # standby has space, and while the standbys lack more than pgraft.maximum_lag of the commits with
 # synchronous_commit = local or off.
 # Runs alone: the stall timeout is 1 s.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

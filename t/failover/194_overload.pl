@@ -3,7 +3,6 @@
 # Overload moves no primary: all its connection slots are in use, or its consensus worker gets no
 # processor while its standbys still hear from it.  Each lasts for longer than its timeout.
 # Runs alone: the failover and stall timeouts are 2 s.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # While the name of a member cannot be resolved, its PostgreSQL port is probed at its last
 # address.  So an outage of DNS makes no member unreachable.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

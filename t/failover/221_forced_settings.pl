@@ -3,7 +3,6 @@
 # What pgraft needs for failovers has no other effect.  wal_retrieve_retry_interval is an hour
 # here.  A failing subscription and a standby with a full disk wait for so long, but standbys
 # find a new primary, and one that refused them, without it.  primary_conninfo follows reloads.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

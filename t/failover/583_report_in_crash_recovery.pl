@@ -3,7 +3,6 @@
 # A primary that crashes before its first checkpoint recovers as a fenced primary.  It may report the
 # end of its WAL when the checkpoint that ends this recovery is already written.  Replay ends before
 # that record, and this must not count as lost WAL.
-# Takes 3 s.
 
 use strict;
 use warnings FATAL => 'all';

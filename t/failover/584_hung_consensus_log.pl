@@ -3,7 +3,6 @@
 # The one disk of a primary hangs during a write of the consensus log, so the primary cannot record
 # that it was replaced.  A client that waits for that disk still loses its connection.
 # Runs alone: the failover timeout is 0.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # A primary that cannot start sessions is replaced, but only by a standby that can.  The probe
 # logs its failure once.  A primary whose logging collector hangs is replaced, too.
-# Takes 25 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # A server with few worker slots works, and health says if the probe of sessions gets none.  A probe
 # that hangs is a failure, and one that is only slow is not.  Two members cannot fail over, so the
 # short stall timeout moves nothing.
-# Takes 22 s.
 
 use strict;
 use warnings FATAL => 'all';

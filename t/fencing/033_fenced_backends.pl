@@ -5,7 +5,6 @@
 # commit inside, COPY in both directions, functions that write, parallel queries, and a
 # logical subscription.  The fence also covers statements that touch no table and need no
 # transaction id: sequences, large objects, locks, notifications.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The data of a member starts only with pgraft in HA mode, whatever the settings say.
 # Copies of the data belong to no cluster.  Settings that a restore tool has left do not
 # keep a member from starting.
-# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # standbys have it, because the publisher would forget a row that a failover loses.  While
 # standbys confirm, the publisher learns of it at once, also with synchronous commits.  The
 # next primary continues with the first copy of a table.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

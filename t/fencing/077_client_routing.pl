@@ -3,7 +3,6 @@
 # Clients find the primary themselves.  A standby names the primary.  A server that lost
 # its lease refuses new clients with an error that makes libpq try the next host.  It ends
 # its existing sessions if another primary can exist.  No client mistakes a switchover for a crash.
-# Takes 30 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # pgraft respects the settings of administrators: read-only sessions after a gap in the
 # lease, the connection options of a standby, and the number of connections on the next
 # primary.
-# Takes 16 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # A clone of a machine starts beside the original, with the same files and the same
 # inodes.  The clone is told that it is a copy and takes no part in the cluster, and the
 # original continues.  A restart is not mistaken for a clone.
-# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # Nobody sees what a failover could lose.  While the only standby confirms nothing, logical
 # replication clients get no new commit, and no transaction commits a number of a sequence
 # whose WAL record the standby lacks.  Everything else is answered.
-# Takes 4 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # SQLSTATE 25006 means that nothing was done, also on foreign tables.  Transactions reach a
 # foreign table in different ways, and the lease ends before they commit.  A transaction that
 # waits for the WAL record of a sequence is refused then, too.
-# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # A test fails at its end if its cluster has had a failover that it did not declare, and the
 # failure names the epoch.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

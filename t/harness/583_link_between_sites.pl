@@ -2,7 +2,6 @@
 
 # The link between two sites delays, counts, throttles and drops packets, and commits with standby
 # sites do not wait for it.
-# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -1,7 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
 # The pause between two looks of a wait grows with the cost of a look, but only up to a limit.
-# Takes 1 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -5,7 +5,6 @@
 # same or another node id, a tablespace whose directory exists on the primary only, and a
 # changed replication password. pgraft reports each of them in plain words, and the cluster
 # loses no data.
-# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # What a failover and a switchover leave in pgraft_history and in the servers' logs.  The
 # test compares the history with its own measurement and with PostgreSQL's timelines.  The
 # wall clocks of the servers differ by hours, but no duration may show that.
-# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

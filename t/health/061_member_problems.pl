@@ -3,7 +3,6 @@
 # Each server shows its own problems and those of the cluster: a standby that cannot log
 # in to the primary or lags, a server that was promoted manually, and a primary without a
 # majority.  A role that may only monitor can see all of them.
-# Takes 31 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The views show the truth.  Each member's problems are visible on all others before they
 # do harm, and disappear when they are solved.  Without a majority no check of the cluster
 # is ok.  A failover to a member that cannot report does not replace a working primary.
-# Takes 29 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Health in mode consensus: a frozen or stopped member, a frozen worker, a forgotten slot and a typo
 # in a configuration file.  The view, the status page, the metrics and pgraftctl say the same.
-# Takes 16 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # Each member knows when commits wait on the primary, and when another member has a forgotten
 # slot, a typo in its configuration, few free WAL senders, or much WAL to replay.  The metrics name
 # a login role that is no member's.
-# Takes 22 s.
 
 use strict;
 use warnings FATAL => 'all';

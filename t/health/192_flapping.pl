@@ -3,7 +3,6 @@
 # Health names a standby whose postmaster hangs, and a primary that flaps.  History, page and
 # metrics have the cause of a failover, and the timeouts in force.
 # Runs alone: the failover timeout is 1 s.
-# Takes 12 s.
 
 use strict;
 use warnings FATAL => 'all';

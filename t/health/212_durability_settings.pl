@@ -3,7 +3,6 @@
 # Health names the settings with which acknowledged commits can be lost: of any member, and of
 # roles and databases.  Each hint ends its warning.  In mode strict an asynchronous commit is
 # critical, and in mode async it is no problem.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

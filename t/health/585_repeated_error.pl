@@ -1,7 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
 # An error that ends each turn of "pgraft ha", as a full disk does, is logged only every 10 s.
-# Takes 12 s.
 
 use strict;
 use warnings FATAL => 'all';

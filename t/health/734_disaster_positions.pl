@@ -3,7 +3,6 @@
 # Each member shows a running clone with its progress, and a standby that lacks much WAL.  After the
 # only voter is lost, the learners show their present positions.  "failover" and "recover" name the
 # one with more data, also after a restart, and the history does not take an unknown loss for none.
-# Takes 30 s.
 
 use strict;
 use warnings FATAL => 'all';

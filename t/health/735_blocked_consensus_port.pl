@@ -2,7 +2,6 @@
 
 # A firewall blocks the consensus port of a standby that still streams.  No member takes it for a
 # stopped server, and the standby does not advise a recovery beside the running primary.
-# Takes 25 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Health checks on Patroni's paths, with its codes: on a primary, on each kind of standby, on a
 # primary without a lease, on a server that starts, and on one that cannot follow.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

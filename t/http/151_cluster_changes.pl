@@ -2,7 +2,6 @@
 
 # Switchovers and the like by HTTP: who may, what is refused in which words, and what happens.
 # The certificates of the members encrypt it, and tell who asks.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Clients of the HTTP service that are slow, many, huge or hostile: health checks pass all the
 # same, and PostgreSQL takes no notice, not even when the process that talks to them dies.
-# Takes 17 s.
 
 use strict;
 use warnings FATAL => 'all';

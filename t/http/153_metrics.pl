@@ -2,7 +2,6 @@
 
 # What HTTP clients see of a failover: the new primary within milliseconds, never two of them,
 # and metrics from which Prometheus can tell the story.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # The alert rules of deploy/: promtool accepts them, and each alert fires when it should.  t/manual/611
 # checks that a server has each metric of the rules and of the dashboard.
-# Takes 4 s.
 
 use strict;
 use warnings FATAL => 'all';

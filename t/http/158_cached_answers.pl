@@ -2,7 +2,6 @@
 
 # The process that talks to HTTP clients repeats answers to health checks without the worker, but
 # never one that has become untrue.  GET in HTTP/1.1 always asks the worker, so it tells the truth here.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The status page and the metrics say what pgraft_health says.  The time without a primary
 # counts from the loss of the last one, whatever happens meanwhile.
 # Runs alone: it asserts on durations.
-# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';

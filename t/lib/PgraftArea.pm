@@ -20,6 +20,7 @@ use File::Copy ();
 use File::Path qw(make_path remove_tree);
 use File::Temp ();
 use PgraftNamespaces;
+use PgraftSystem qw(children);
 use POSIX ();
 
 use constant TEST_USER => 'pgraft-test';
@@ -234,7 +235,18 @@ sub adopt_orphans
 	return eval { require 'syscall.ph'; syscall(SYS_prctl(), PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0 };
 }
 
-# Does the same with this program itself, run again inside namespaces of its own
+# Kills what run_unprivileged() has left behind, such as the servers of a test that was terminated.
+sub kill_orphans
+{
+	while (my @orphans = children($$))
+	{
+		kill('KILL', @orphans);
+		waitpid($_, 0) for @orphans;
+	}
+	return;
+}
+
+# Like run_unprivileged(), with this program itself, run again inside namespaces of its own
 # (PgraftNamespaces): there inherited() gives the area.  $program is its name in
 # the source tree and was brought along.
 sub run_in_network

@@ -2,6 +2,7 @@
 #
 # The list of failures at the end of a run of scripts/run-tests.  A CI system may show only the
 # last 40 lines of the output, so the list names each failed file and its first failure within them.
+# Skipped files come before it, because they have shown nothing.
 
 package PgraftFailures;
 
@@ -12,7 +13,7 @@ use PgraftSystem qw(slurp);
 
 use constant { MOST_LINES => 32, MOST_COLUMNS => 400 };
 
-sub new { my ($class) = @_; return bless { failed => [], seen => {} }, $class; }
+sub new { my ($class) = @_; return bless { failed => [], skipped => [], seen => {} }, $class; }
 
 sub add
 {
@@ -42,9 +43,6 @@ sub watch
 				$seen->{first} .= $text =~ s/^#\s*(?:Failed test '.*)?/ /r;
 			}
 			$seen->{other} //= $text if $line->is_unknown && $text =~ /\S/;
-
-			# the harness ends without finishing this file
-			$self->add($file, $seen->{first}) if $line->is_bailout;
 		});
 	return;
 }
@@ -55,6 +53,7 @@ sub finish
 	my ($self, $file, $parser, $log) = @_;
 	my $seen = delete $self->{seen}{$file};
 
+	push @{ $self->{skipped} }, $file =~ s{^source/|(?<=\d)_\w+\.pl$}{}gr if $parser->skip_all;
 	return if !$parser->has_problems;
 	my $last_words = (grep { !/^(?:\[.*?\]\(.*?\) )?(?:#|ok |1\.\.|$)/ } split /\n/, defined $log ? slurp($log) : '')[-1];
 
@@ -66,10 +65,11 @@ sub finish
 sub summary
 {
 	my ($self) = @_;
-	my @failed = @{ $self->{failed} } or return;
+	my @lines = @{ $self->{skipped} } ? "\nSkipped: @{[ sort @{ $self->{skipped} } ]}\n" : ();
+	my @failed = @{ $self->{failed} } or return @lines;
 	my $per_line = 1 + int($#failed / MOST_LINES);
-	my @lines = ("\nFailed:\n");
 
+	push @lines, "\nFailed:\n";
 	push @lines, '  ' . join(' | ', splice(@failed, 0, $per_line)) . "\n" while @failed;
 	return @lines;
 }

@@ -3,7 +3,6 @@
 # Members join and leave.  A member that joins after the log was compacted gets a
 # snapshot.  A leader hands over before it is removed.  A removed member knows that it was
 # removed, and can return as a new server with the same id.  Learners do not vote.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

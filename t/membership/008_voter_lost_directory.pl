@@ -3,7 +3,6 @@
 # A voter lost its directory, and with it the memory of its votes and acknowledgements.
 # No member may accept it again under the same incarnation, not even a member that was
 # away and still knows it as a learner.
-# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -5,7 +5,6 @@
 # that moves to another port.  Meanwhile servers are killed.  No acknowledged write is
 # lost, the clients' results are linearizable, removed servers disturb nobody, the term
 # grows only slowly, and all members have the same state in the end.
-# Takes 28 s.
 
 use strict;
 use warnings FATAL => 'all';

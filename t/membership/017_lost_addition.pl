@@ -4,7 +4,6 @@
 # new server must not have joined under that membership, because the cluster never
 # accepted it.  A later membership may have a smaller incarnation, which the server would
 # refuse.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

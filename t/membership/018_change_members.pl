@@ -4,7 +4,6 @@
 # replaced at once while clients write.  The log shows a single joint configuration in
 # which the new voters take over, and nothing else changes the voters.  If one change of a
 # list is impossible, none is made.
-# Takes 14 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The client that asked for a change of members disconnects.  The member that was asked
 # completes the change, also if leadership moves meanwhile.  No server stays behind as a
 # learner.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

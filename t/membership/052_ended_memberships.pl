@@ -2,7 +2,6 @@
 
 # Ended memberships.  Only the directory of the latest one is kept.  If a removal could
 # not happen, the error says so.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The directory or the address of members has changed: a directory that was moved to
 # another disk, a copy beside its original, all directories restored from a cold copy, and
 # a cluster whose members all have other addresses.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

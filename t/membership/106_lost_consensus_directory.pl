@@ -3,7 +3,6 @@
 # A member without its consensus directory does not make a second cluster.  The last
 # member of a cluster without a majority can become a new cluster, and old members that
 # return do not disturb it.
-# Takes 45 s.
 
 use strict;
 use warnings FATAL => 'all';

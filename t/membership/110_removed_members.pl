@@ -3,7 +3,6 @@
 # A removed member learns that it was removed.  The test covers a learner, which asks for
 # no votes, and a leader that removed itself, also after a restart.  Both can be added
 # again.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # A new member reads the whole log.  It passes through configurations in which its
 # leader's id did not exist or belonged to an earlier membership with another name.  It must
 # still accept messages from that leader.
-# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

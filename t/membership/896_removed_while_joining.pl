@@ -2,7 +2,6 @@
 
 # A member that is removed before it has any configuration learns of its removal, while it
 # runs and after a restart.  So does a member that knows two addresses of its only peer.
-# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # Members restart at new addresses, as replaced pods do, while the others' name service keeps giving the
 # old ones.  They return all the same, and can become the primary.  A server whose own name service gives
 # another address may be a copy, so it has to wait.
-# Takes 25 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -8,7 +8,6 @@
 #
 # The test has its own /etc/postgresql and /var/lib/postgresql, in a mount namespace, and the
 # programs of the tested build where postgresql-common looks for them.
-# Takes 44 s.
 
 use strict;
 use warnings FATAL => 'all';

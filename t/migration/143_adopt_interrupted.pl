@@ -3,7 +3,6 @@
 # "pgraftctl adopt" that is killed at any step leaves an ordinary server, or one whose next
 # start makes it a member.  The next call finishes, or "--undo" takes everything back.  If
 # the server does not start as a member, the same happens by itself.
-# Takes 38 s.
 
 use strict;
 use warnings FATAL => 'all';

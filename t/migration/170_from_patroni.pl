@@ -2,7 +2,6 @@
 
 # Three servers of the real Patroni move to pgraft as docs/deploy/migration.md says, while a client
 # writes.  Patroni runs in synchronous mode, with slots and etcd.  The way back works, too.
-# Takes 72 s.
 
 use strict;
 use warnings FATAL => 'all';

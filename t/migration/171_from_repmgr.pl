@@ -2,7 +2,7 @@
 
 # Three servers of the real repmgr move to pgraft as docs/deploy/migration.md says, while a client
 # writes.  repmgrd runs with automatic failover and slots.
-# Takes up to a few minutes, and runs only with "make test-neighbours".
+# Runs only with "make test-neighbours".
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Runs t/migration/170 with clusters of postgresql-common, as Debian's Patroni makes them.  Their
 # configuration is in /etc/postgresql, which the test replaces in a mount namespace.
-# Takes 132 s.
 
 use strict;
 use warnings FATAL => 'all';

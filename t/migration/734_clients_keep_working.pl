@@ -3,7 +3,6 @@
 # "adopt" and "join" keep the certificate and the CA that clients rely on, and say what does not
 # carry over from Patroni.  Each command that would lose a logical slot names it first.
 # A password rotation does not restart the adopted member.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

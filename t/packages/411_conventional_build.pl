@@ -3,7 +3,6 @@
 # The Makefile does what packagers expect: VPATH, DESTDIR, their flags for every file, and a new
 # build for another PostgreSQL.  Two major versions share one search path.  A script that only
 # creates its output file stands in for the compiler; "make test-packages" uses the real one.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Library, extension, programs, man pages and packages have one version.  META.json is valid for
 # PGXN.  The tarball is the same for the same sources, whoever makes it and whatever was built.
-# Takes 2 s.
 
 use strict;
 use warnings FATAL => 'all';

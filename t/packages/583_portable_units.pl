@@ -3,7 +3,6 @@
 # The files in deploy/systemd suit old and new distributions: the units need nothing that is newer
 # than systemd 239 of RHEL 8, and sudoers-main needs no pattern, which sudo-rs refuses.
 # "make test-systemd" runs them.
-# Takes 1 s.
 
 use strict;
 use warnings FATAL => 'all';

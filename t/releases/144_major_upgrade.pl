@@ -7,7 +7,6 @@
 #
 # With one PostgreSQL on the machine the new version is another installation of the same one,
 # which pg_upgrade accepts.  "make test-upgrade" runs the test with two versions.
-# Takes 101 s.
 
 use strict;
 use warnings FATAL => 'all';

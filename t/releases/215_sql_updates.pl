@@ -2,7 +2,6 @@
 
 # An update from the SQL objects of each release gives what a new installation gives.  From
 # version 1.1 on, the views and privileges of users survive the update.
-# Takes 5 s.
 
 use strict;
 use warnings FATAL => 'all';

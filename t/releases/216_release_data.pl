@@ -2,7 +2,6 @@
 
 # The stored files of a member of each release open whole: identity, log, snapshot, local state and
 # settings.  The member becomes the primary again, and works with the SQL objects of that release.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -1,7 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
 # The SQL tests of each release pass with its SQL objects and the present library.
-# Takes 24 s.
 
 use strict;
 use warnings FATAL => 'all';

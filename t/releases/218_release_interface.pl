@@ -3,7 +3,6 @@
 # Nothing disappears that a release has offered: functions, columns, privileges, settings, commands, options,
 # exit codes, routes and metrics.  The structs of raft.h grow only at their end, and its constants and
 # functions stay.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

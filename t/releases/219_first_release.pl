@@ -4,7 +4,6 @@
 # once and does not work with it, and no server logs a member's secret.
 #
 # This script plays the old member.  "make test-older" also upgrades a cluster of the real release.
-# Takes 3 s.
 
 use strict;
 use warnings FATAL => 'all';

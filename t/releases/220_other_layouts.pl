@@ -3,7 +3,6 @@
 # A build of pgraft meets a server whose private structures differ, as after a minor update.
 # test/layouts changes PostgreSQL's headers for such builds.  The server refuses to start and
 # says what to do.  It starts if the change moves nothing that pgraft uses.
-# Takes 2 s.
 
 use strict;
 use warnings FATAL => 'all';

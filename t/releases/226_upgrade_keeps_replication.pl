@@ -5,7 +5,6 @@
 # the statistics that pg_upgrade has brought, and reports an extension that it cannot update.
 #
 # "make test-upgrade" runs the test with two versions of PostgreSQL.
-# Takes 27 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Proxies and poolers hold their clients while "pgraftctl upgrade" runs, and never for longer.  Partitioned
 # tables have statistics afterwards, and --undo does not claim to undo a finished upgrade.
-# Takes 25 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # statistics and a standby, standbys are converted in place, and a subscriber misses no row.
 #
 # "make test-upgrade" runs the test with two versions of PostgreSQL, and bench/upgrade measures the pause.
-# Takes 60 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # version until the new server is promoted, and the new one afterwards.  A doubtful standby is copied.
 #
 # PGRAFT_KILL_STEPS=1 also kills the command before each of its renames, which takes minutes.
-# Takes 80 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # A member that was kept on the old version is the way back from a major upgrade.  That loses nothing
 # before the first write, and needs --allow-data-loss afterwards.  The others follow, with an archive that has
 # the new version's timelines.  In mode strict, commits wait for a prepared standby beyond the hold.
-# Takes 80 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -5,7 +5,6 @@
 # impossible, without an operator.  The test also covers signals, systemd's socket and
 # refused calls.  If a server was started with an open standard input and is killed, no
 # process stays behind.
-# Takes 42 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # connections and is the first in each list of hosts. rejoin and join skip it.  If the
 # source is deposed during the copy, they discard the copy.  But if no server has a lease
 # because most members wait for a copy, the primary of the newest epoch is used.
-# Takes 75 s.
 
 use strict;
 use warnings FATAL => 'all';

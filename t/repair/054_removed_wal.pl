@@ -3,7 +3,6 @@
 # A standby was away for so long that no server has its WAL any more.  "pgraftctl run"
 # clones it without an operator.  A single refusal by the primary is not a reason to
 # clone.
-# Takes 17 s.
 
 use strict;
 use warnings FATAL => 'all';

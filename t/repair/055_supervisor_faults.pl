@@ -4,7 +4,6 @@
 # lost data directory.  The supervisor can still be stopped, reports what it cannot do,
 # and names the command that restores the member.  No deadline of pgraftctl depends on the
 # wall clock.
-# Takes 29 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # with a data directory that is a link, and with its own files, which stay unchanged.  The
 # test copies a second time, after an interruption at each step, and while the primary
 # removes old WAL.
-# Takes 33 s.
 
 use strict;
 use warnings FATAL => 'all';

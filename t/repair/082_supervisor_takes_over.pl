@@ -4,7 +4,6 @@
 # SIGKILL, and after a manual "pg_ctl restart".  It kills a frozen primary that was
 # replaced, so that the clients can continue elsewhere.  It does not kill a primary that
 # is only silent.
-# Takes 29 s.
 
 use strict;
 use warnings FATAL => 'all';

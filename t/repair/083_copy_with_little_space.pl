@@ -3,7 +3,6 @@
 # A member is copied with little more space than the database needs, so the old data is
 # removed first.  If the copy would not fit even then, pgraftctl reports the sizes and
 # changes nothing, and "pgraftctl run" keeps the server running for reads.
-# Takes 41 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # of their data before they are repaired, and the row can be read there.  A member whose
 # container has a volume at the data directory only stays a member in a new container.  So does
 # a member whose disk has another device number after a reboot.
-# Takes 45 s.
 
 use strict;
 use warnings FATAL => 'all';

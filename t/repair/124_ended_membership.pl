@@ -3,7 +3,6 @@
 # "pgraftctl rejoin" on servers that no cluster counts: a removed server, and servers of
 # an abandoned cluster.  It clones none of them, and names the command that makes them
 # members again.  While it waits, it says for what.
-# Takes 30 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Before version 17, pg_rewind does not support tablespaces inside the data directory.  It makes a link that
 # points to itself, and reports success.  Such a server could not start.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

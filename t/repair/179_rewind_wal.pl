@@ -2,7 +2,6 @@
 
 # A rewound server replays from the redo point of the last common checkpoint.  After a spread checkpoint that
 # lies in an earlier segment than the checkpoint's record, and pg_rewind keeps it only if the primary has it.
-# Takes 26 s.
 
 use strict;
 use warnings FATAL => 'all';

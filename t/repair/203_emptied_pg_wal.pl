@@ -3,7 +3,6 @@
 # "pgraftctl run" repairs a standby that cannot start: after pg_wal was emptied, after other damage,
 # and when a dead server has left sessions and lock files.  A busy primary is waited for, and a
 # silent copy is retried.  A mistake in the configuration leads to no copy.
-# Takes 42 s.
 
 use strict;
 use warnings FATAL => 'all';

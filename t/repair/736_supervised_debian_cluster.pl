@@ -5,7 +5,6 @@
 # still restarted after a crash.  Any other supervisor says that it undoes the shutdown.
 #
 # The test has its own /etc/postgresql and /var/lib/postgresql, in a mount namespace.
-# Takes 35 s.
 
 use strict;
 use warnings FATAL => 'all';

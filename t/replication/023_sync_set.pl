@@ -5,7 +5,6 @@
 # when its standby is lost, after a committed change.  The lost standby is not promoted
 # until it has caught up.  Without this mechanism (pgraft.developer_disable = 'sync') an
 # acknowledged row is lost.
-# Takes 24 s.
 
 use strict;
 use warnings FATAL => 'all';

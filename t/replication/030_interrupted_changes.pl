@@ -4,7 +4,6 @@
 # changes are a new setting, a standby that leaves, and members that are added and
 # removed.  At each step the primary or the Raft leader dies.  The next one finishes the
 # change, and no acknowledged row is missing.
-# Takes 51 s.
 
 use strict;
 use warnings FATAL => 'all';

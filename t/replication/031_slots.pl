@@ -5,7 +5,6 @@
 # before another server was promoted.  The slots of a removed member are dropped.  A
 # half-open connection that holds a slot does not keep the member from connecting.  A
 # server with too few slots reports that.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # enough standbys are connected.  With async, commits wait for no standby.  A failover
 # then takes a member that lacks at most a limit of the primary's last known WAL, and
 # reports how much it lacks.  It never takes a member that lacks more.
-# Takes 25 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # test overrides synchronous_standby_names on the running primary, and receives WAL with a
 # program that uses a member's name.  Such a program makes no commit visible, either.
 # A member that is away counts for an election timeout.
-# Takes 26 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # primary.  The test raises them on the primary first, and lowers them on a standby first.
 # Replay does not stop, every server starts, and the next primary has the prepared
 # transactions.
-# Takes 12 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -8,7 +8,6 @@
 # A read of a catalog page may set hint bits or prune the page.  That writes WAL, and then
 # PostgreSQL itself waits.  So these transactions run once more on the healthy primary,
 # and nothing touches the pages after that.
-# Takes 5 s.
 
 use strict;
 use warnings FATAL => 'all';

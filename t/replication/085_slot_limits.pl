@@ -3,7 +3,6 @@
 # Replication slots do not harm the cluster.  The disk limits the WAL that they keep, and
 # an administrator's own limit is used.  Slots of absent members and slots on standbys
 # keep no old row versions.  Logical slots that do not fail over do not stay on a former primary.
-# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # is on the next primary, and its subscriber continues there without missing changes.  A
 # missing standby does not delay a subscriber.  The former primary has a copy of the slot
 # again.
-# Takes 35 s.
 
 use strict;
 use warnings FATAL => 'all';

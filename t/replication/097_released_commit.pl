@@ -2,7 +2,6 @@
 
 # A commit that waits for a lost standby ends when the next sync set has it.  That must not
 # depend on a message of a standby: here no standby has a reason for one.
-# Takes 4 s.
 
 use strict;
 use warnings FATAL => 'all';

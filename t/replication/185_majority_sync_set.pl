@@ -2,7 +2,6 @@
 
 # With pgraft.synchronous_standbys = majority, the number of synchronous standbys follows the
 # number of data members.  Five servers then survive the loss of two at the same moment.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # PostgreSQL's synchronous wait follows the sync set without a reload.  The set changes in each
 # direction while the configuration has an error, the checkpointer is stopped, and pgraft cannot
 # write its settings.  A waiting commit stays invisible, and a failover does not wait either.
-# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';

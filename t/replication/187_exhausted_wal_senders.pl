@@ -2,7 +2,6 @@
 
 # Members get a WAL sender although other clients have taken all of max_wal_senders: to be
 # copied, to reconnect, and to follow a new primary.  The others keep what no member needs.
-# Takes 30 s.
 
 use strict;
 use warnings FATAL => 'all';

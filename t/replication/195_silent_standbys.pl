@@ -3,7 +3,6 @@
 # A standby whose walreceiver hangs keeps its connection.  It leaves the sync set, and
 # returns when it confirms WAL.  A pending change of the set that waits for such
 # a standby is replaced, also in mode strict.
-# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # Two servers and a witness, in mode quorum.  The walreceiver of the only standby hangs and keeps
 # its connection.  Commits continue without the standby, which is not shown as streaming.  It
 # joins the sync set again when it confirms WAL.
-# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

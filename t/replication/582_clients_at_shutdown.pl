@@ -3,7 +3,6 @@
 # Replication clients that neither read nor confirm do not hold up a shutdown, of the primary or of
 # a standby.  Without wal_sender_timeout, PostgreSQL would wait for each of them forever.
 # A logical slot keeps what its consumer has confirmed last.
-# Takes 12 s.
 
 use strict;
 use warnings FATAL => 'all';

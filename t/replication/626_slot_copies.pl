@@ -4,7 +4,6 @@
 # is done to the slots, and nobody reads them.  They hold back no vacuum, cause no WAL in an idle cluster,
 # and fill no disk.  A keepalive message names only WAL that the standbys have.
 # Runs alone: it measures how soon a slot is ready.
-# Takes 25 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -1,7 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A standby that leaves its cluster keeps no copy of a logical slot, which would retain WAL forever.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

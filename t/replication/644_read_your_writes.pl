@@ -2,7 +2,6 @@
 
 # pgraft_wait_replayed and pgraft_wait_lsn return only when this standby has the commits.  They hold
 # no snapshot, and are right across a failover and on a standby that is cut off.
-# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';

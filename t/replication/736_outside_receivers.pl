@@ -3,7 +3,6 @@
 # pg_receivewal gets only WAL that the sync set has, from the primary and from a standby, so it
 # continues after each failover.  A base backup does not wait for the sync set.  Commits wait for
 # both standbys here, so one of them can have WAL that is not confirmed.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

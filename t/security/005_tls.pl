@@ -3,7 +3,6 @@
 # Mutual TLS.  Three members with certificates form a cluster.  A server without a
 # certificate, with one from another CA, or with another name in it is refused.
 # The log names the reason, and the cluster is not disturbed.
-# Takes 23 s.
 
 use strict;
 use warnings FATAL => 'all';

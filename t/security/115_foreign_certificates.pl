@@ -2,7 +2,6 @@
 
 # Access to the members' port with a certificate that their CA has signed: an
 # application's certificate, and a lost member's.  SECURITY.md says what each can do.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

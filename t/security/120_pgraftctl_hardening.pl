@@ -3,7 +3,6 @@
 # pgraftctl does not run commands in file names, does not call functions that others put
 # beside the extension, and admits only the necessary clients in pg_hba.conf.  The
 # superuser and the user who runs the servers have different names.
-# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';

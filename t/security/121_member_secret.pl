@@ -3,7 +3,6 @@
 # Only a member can prove which member it is.  A program that receives WAL and claims to
 # be a member does not make commits count, and no user can read the secret that it would
 # need.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # A member verifies its certificate files at each load.  It takes what real CAs issue, keeps
 # its certificates if the new ones would fail, and health describes those in use.
-# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';

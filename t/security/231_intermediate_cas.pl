@@ -3,7 +3,6 @@
 # A cluster that pgraftctl makes with the certificates of two intermediate CAs.  init, adopt
 # and join name what is wrong with certificates.  A bad renewal harms neither the members nor the
 # standbys' logins, and revocation needs only the list of the issuing CA.
-# Takes 30 s.
 
 use strict;
 use warnings FATAL => 'all';

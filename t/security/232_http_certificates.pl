@@ -2,7 +2,6 @@
 
 # The HTTP service uses the certificates that the member has in use, and verifies clients as
 # the members' port does.  The metrics describe these certificates.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # "pgraftctl tls" creates all files or none, and never changes one.  Its certificates pass OpenSSL's strict
 # checks, also beside another CA, and from the CA of an older release.
-# Takes 1 s.
 
 use strict;
 use warnings FATAL => 'all';

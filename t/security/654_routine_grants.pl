@@ -2,7 +2,6 @@
 
 # A grant on all functions, or by default privileges, changes neither the cluster nor the store.  That holds for
 # each SQL version, and after an update.  A grant of one function works.
-# Takes 5 s.
 
 use strict;
 use warnings FATAL => 'all';

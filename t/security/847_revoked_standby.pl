@@ -2,7 +2,6 @@
 
 # A standby whose certificate is revoked gets no WAL and leaves the sync set, even if it never
 # shows that certificate again.  A new certificate brings it back.
-# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';

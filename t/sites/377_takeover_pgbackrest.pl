@@ -2,7 +2,6 @@
 
 # Both sites archive into one repository of pgBackRest, also after a takeover and a restart of the old
 # site.  A backup from before the takeover, restored to the latest timeline, has the new site's rows.
-# Takes 50 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,7 @@
 # Both sites archive to one Barman, also after a takeover and a restart of the old site.  A backup from
 # before the takeover, restored to the latest timeline, has the new site's rows.  A script that runs the
 # command here takes the place of ssh.
-# Takes up to a few minutes, and runs only with "make test-neighbours".
+# Runs only with "make test-neighbours".
 
 use strict;
 use warnings FATAL => 'all';

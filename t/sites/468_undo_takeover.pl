@@ -3,7 +3,6 @@
 # A takeover is killed at each step, and repeated.  The old site acknowledges commits after it, so its
 # supervisors do not rewind it.  The operator chooses the old site, and so undoes the takeover.  Member 4 has
 # missed those commits and follows the new site, so it must not be chosen.
-# Takes 70 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The chosen member dies after it has written its new cluster's number, and before the first log entries.
 # It then refuses the member to which the command is connected.  Repeating that command still completes the
 # takeover.  The command later recognises the takeover, although the primary has restarted.
-# Takes 45 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Both sites show the lag of the standby site: 0 when idle, bytes and seconds on a throttled link, and
 # unknown on a cut link.  Health warns of the last two.
-# Takes 35 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -1,7 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
 # "pgraftctl proxy --site" sends readers to the servers of its site, and to others only if those cannot serve.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

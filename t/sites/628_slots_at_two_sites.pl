@@ -2,7 +2,6 @@
 
 # On PostgreSQL 15 and 16, a cascaded member has copies of logical slots too.  A slot survives a
 # switchover to the other site.  A takeover drops it, because its consumer may have lost commits.
-# Takes 20 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # With a relay, WAL crosses the link to a standby site once.  The relay is replaced without an epoch,
 # and neither its loss nor a failover leaves a member or a slot behind.
-# Takes 45 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # "pgraftctl join --site" copies from the relay of a standby site, and from the primary if that fails.
 # Meanwhile the primary's slot for the copy advances, and health shows the copy.
-# Takes 40 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # A relay does not pass on WAL that the next primary lacks, and one that does not replay holds nobody up
 # after a failover.  Neither does one that is promoted by hand.
-# Takes 25 s.
 
 use strict;
 use warnings FATAL => 'all';

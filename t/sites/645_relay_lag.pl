@@ -1,7 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A cascaded member counts the lag of its relay as its own, although it has all WAL that the relay has.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The link is cut, the old site writes on, and the other site takes over with its best member.  The old
 # site stops when the link returns, and its supervisors rewind it.  The history then has the exact
 # loss, and a restore from the archive of both sites has the new site's rows.
-# Takes 90 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # The old site turns standby sites off during the cut, and its connections to the new site stay blocked.
 # It still stops when the new site connects to it.
-# Takes 30 s.
 
 use strict;
 use warnings FATAL => 'all';

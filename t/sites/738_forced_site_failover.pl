@@ -2,7 +2,6 @@
 
 # With a majority in reach, "failover --site" is an ordinary failover.  It stays one if the only voter is away
 # for a while, as in the restart that demotes it.  A proxy then follows a real takeover.
-# Takes 50 s.
 
 use strict;
 use warnings FATAL => 'all';

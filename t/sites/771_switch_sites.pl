@@ -2,7 +2,6 @@
 
 # Ten switchovers between two sites that are 80 ms apart, under load, lose no row and need no
 # repair.  The link is cut as soon as each one returns, and the primary's site continues to write.
-# Takes 60 s.
 
 use strict;
 use warnings FATAL => 'all';

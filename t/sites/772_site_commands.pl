@@ -2,7 +2,6 @@
 
 # The option --site of init, join and switchover: what it sets, what is refused, and the warnings
 # and health findings of a primary that depends on another site.
-# Takes 40 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # The link breaks after the primary has moved to the other site, and before the votes have followed.  Neither site
 # accepts writes then.  An operator moves the primary back, and the other site returns with the link.
-# Takes 50 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Two members take over without contact, and both write.  When they meet, exactly one remains the
 # primary.  The other one is rewound on an operator's command, and keeps a copy.
-# Takes 60 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # A standby cluster follows a plain primary and its standby: through the loss of the relay, and through a
 # failover of the source that loses WAL.  It is promoted and demoted again.  Bad input changes nothing.
-# Takes 55 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # A standby cluster whose only source is an archive: it follows a new timeline there, shows its lag as
 # unknown, and is promoted only with --allow-data-loss, after it has read the whole archive.
-# Takes 35 s.
 
 use strict;
 use warnings FATAL => 'all';

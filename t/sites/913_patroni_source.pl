@@ -3,7 +3,6 @@
 # A standby cluster follows two servers of the real Patroni 4 over a throttled link of 80 ms: through a
 # failover that loses WAL, and through a change of the relay.  No member is copied again.  It then takes over
 # under load and hands back, as docs/deploy/standby-cluster.md says, and no row is lost.
-# Takes 120 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # The relay of a standby cluster shows its lag: 0 when idle, bytes and seconds while it gets no WAL, and
 # unknown if the source is silent or has lost WAL.  It confirms no commit of the source, and delays no VACUUM.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

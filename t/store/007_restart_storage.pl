@@ -3,7 +3,6 @@
 # What the files of a member survive: restarts, and a write that a crash has interrupted.
 # A member refuses to start if its log is damaged in the middle or its directory was
 # copied.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # pgraft_waldump reads the log of a real server.  Its output is complete and can be
 # parsed, and for a damaged log it names the place of the damage.
-# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

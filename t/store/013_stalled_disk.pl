@@ -3,7 +3,6 @@
 # Disks that do not answer for a while, and slow disks.  They must not stop heartbeats,
 # cause an election by timeout, lose acknowledged writes, or keep a server from being
 # stopped.
-# Takes 37 s.
 
 use strict;
 use warnings FATAL => 'all';

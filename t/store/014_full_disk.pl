@@ -4,7 +4,6 @@
 # continues automatically when there is space again.  A full leader hands over if another
 # member can write.  No acknowledged command is lost, and no refused command is carried
 # out.
-# Takes 39 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # A flush fails.  The kernel may have dropped the data, so the member stops and never
 # flushes that file again.  The other members continue, and no acknowledged write is
 # missing.  Incomplete writes only make a member slower.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # A member writes snapshots of its own store.  A snapshot may take long, but no other
 # operation waits for it.  It shows the store as it was at one index, although the store
 # changes meanwhile.
-# Takes 35 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The key-value store has a size limit.  A put that does not fit is refused before any
 # member has to apply it, on each member.  Deletions, reads and everything else continue.
 # The cost of a command does not depend on the number of other keys.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

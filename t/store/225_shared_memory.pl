@@ -3,7 +3,6 @@
 # Shared memory follows pgraft.max_store_size, and is small by default.  A member of an older
 # release keeps its limit, and a member that joins gets the cluster's.  Each member holds what
 # is in the log, also if that is more than its own setting.
-# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';

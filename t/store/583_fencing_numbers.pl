@@ -2,7 +2,6 @@
 
 # Fencing numbers never go back: not in a cluster that is created on a member's data, not after the manual's
 # move by pg_dump, and not by an overflow.  A fresh cluster has small ones.
-# Takes 4 s.
 
 use strict;
 use warnings FATAL => 'all';

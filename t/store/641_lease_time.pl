@@ -3,7 +3,6 @@
 # The time of leases on real servers: none ends early, and each ends.  Leases survive elections,
 # restarts and snapshots.  A full store renews and releases them.  They need the cluster's format version.
 # Runs alone: leases last for 2 s.
-# Takes 14 s.
 
 use strict;
 use warnings FATAL => 'all';

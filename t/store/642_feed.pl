@@ -2,7 +2,6 @@
 
 # The change feed on several members: waiters, a short history, a change of the leader, and a
 # member that is cut off.  sql/kv_changes.sql has the rows themselves.
-# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # Grants by prefix hold on other members, also on one that lags, and a revoke works in a full store.  Ordinary
 # privileges keep their meaning through an update, a dump and pg_upgrade.  sql/kv_grants.sql has the rules.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

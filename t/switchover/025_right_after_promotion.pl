@@ -3,7 +3,6 @@
 # A switchover right after a promotion, before the first checkpoint of the promoted
 # server.  Such a server cannot start as a standby yet.  It must wait for that checkpoint
 # and then hand over.  It must not return as a primary that has to demote itself again.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

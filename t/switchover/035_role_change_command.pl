@@ -3,7 +3,6 @@
 # pgraft.on_role_change: which command each server runs at a switchover and at a failover,
 # and which environment the command gets.  A command that hangs delays neither the cluster
 # nor the next server in the same data directory.
-# Takes 12 s.
 
 use strict;
 use warnings FATAL => 'all';

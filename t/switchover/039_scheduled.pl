@@ -4,7 +4,6 @@
 # begins it at the scheduled time.  A later call replaces it.  An operator and any other
 # change of the primary cancel it.  It does not begin during a pause, and a past time is
 # refused.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # Switchovers that fail: the target does not follow, the target dies after the primary has
 # stopped, or the primary dies before it has handed over.  Each time there is a primary
 # again, and no acknowledged row is missing.
-# Takes 16 s.
 
 use strict;
 use warnings FATAL => 'all';

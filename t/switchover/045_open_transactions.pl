@@ -3,7 +3,6 @@
 # Open transactions that have written much.  Then the flushed WAL position is inside a
 # record.  A primary that is killed in this state is not mistaken for a restored backup,
 # and a switchover works.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # after its workers have ended, and the others wait for it.  So a server that is only
 # restarted follows the next primary without a rewind.  The cluster does not wait for a
 # checkpoint that takes long.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

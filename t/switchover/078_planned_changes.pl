@@ -3,7 +3,6 @@
 # Planned changes.  A smart shutdown of the primary hands over, unless the cluster is
 # paused.  A removed member stops following, even if it has not heard of its removal, and
 # its slots and its role are dropped.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

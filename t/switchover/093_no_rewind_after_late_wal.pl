@@ -4,7 +4,6 @@
 # after that: a record of the background writer, a checkpoint or a late session.  This WAL
 # never reaches the disk, so no server needs a rewind.  A standby that does not replay
 # cannot be the target.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

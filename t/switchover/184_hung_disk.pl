@@ -2,7 +2,6 @@
 
 # A switchover from a primary whose WAL disk hangs changes nothing, or ends at its target.  It
 # never ends at the member that a failover would choose.
-# Takes 19 s.
 
 use strict;
 use warnings FATAL => 'all';

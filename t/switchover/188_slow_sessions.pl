@@ -3,7 +3,6 @@
 # A switchover from a primary whose sessions do not end in time: one ignores the signal, or
 # commits wait for a slow disk.  The primary must not crash itself before it has handed over,
 # because the others would then fail over to any member.
-# Takes 12 s.
 
 use strict;
 use warnings FATAL => 'all';

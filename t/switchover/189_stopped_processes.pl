@@ -1,7 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A switchover from a primary whose checkpointer or postmaster is stopped ends at its target.
-# Takes 9 s.
 
 use strict;
 use warnings FATAL => 'all';

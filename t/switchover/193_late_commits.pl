@@ -3,7 +3,6 @@
 # A switchover loses no acknowledged commit, whatever synchronous_commit is.  A session that has
 # passed the fence and commits after the handover gets no answer.  Its wait for the lock that the
 # handover holds is no hung disk.  An idle session with an advisory lock ends before the handover.
-# Takes 31 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # pgraft_switchover() is called on its target, while the primary removes rows.  The call's
 # snapshot does not hold up the replay that the switchover waits for.  A statement that also
 # reads a table keeps its snapshot.
-# Takes 4 s.
 
 use strict;
 use warnings FATAL => 'all';

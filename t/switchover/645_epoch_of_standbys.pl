@@ -2,7 +2,6 @@
 
 # After a switchover each standby tells that it has the WAL of the new epoch.  An unhealthy primary
 # resigns only to such a member.
-# Takes 5 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # A standby with a full consensus disk is no target of a switchover.  If one with another C library takes
 # over, health names it, and then each later primary, until an operator ends that.
-# Takes 14 s.
 
 use strict;
 use warnings FATAL => 'all';

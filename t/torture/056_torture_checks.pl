@@ -3,7 +3,6 @@
 # Tests the checks of the torture test (t/lib/PgraftTortureChecks.pm) with handmade records.
 # Good records pass, and each kind of wrong answer is detected.  Two databases of one
 # server stand for two members.
-# Takes 15 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -5,7 +5,6 @@
 # fence is off, the test detects the failure.  If a run is ended from outside, no server
 # stays behind, not even a frozen one.
 # Runs alone: it has the product's timeouts.
-# Takes 95 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -4,7 +4,6 @@
 # segment ends before the timeline begins.  PostgreSQL alone would refuse to start.  With
 # pgraft the standby starts and follows.  The same holds if the parent timeline is empty,
 # so that the standby has none of its segment, or only a part.
-# Takes 6 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # A standby is promoted manually, records that it needs a rewind, and loses power.  Then
 # the cluster fails over to a timeline with the same number, so pg_rewind would do
 # nothing. pgraftctl rejoin cannot ask the stopped server, and clones it.
-# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

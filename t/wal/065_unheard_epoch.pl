@@ -4,7 +4,6 @@
 # that the standby follows then belongs to another standby, and later to a primary again.
 # The standby must receive no WAL that it would assign to the old epoch.  It cannot refuse
 # WAL from an archive, but it finds out which primary wrote that WAL, and needs no clone.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

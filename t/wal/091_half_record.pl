@@ -3,7 +3,6 @@
 # The primary dies after it has sent the first part of a record, up to the end of a WAL
 # segment.  The standbys drop this part and continue with the promoted server.  None of
 # them ends, and none needs a rewind.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

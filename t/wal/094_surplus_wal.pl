@@ -3,7 +3,6 @@
 # A commit needs both standbys, so the report of one standby is enough to choose the next
 # primary.  The other standby may have received more WAL, which was never acknowledged.
 # It drops that WAL and follows without a rewind.
-# Takes 13 s.
 
 use strict;
 use warnings FATAL => 'all';

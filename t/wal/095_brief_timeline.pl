@@ -4,7 +4,6 @@
 # gets the WAL of the timeline between them from the primary, and also from an archive, which
 # has that segment under the name of the newest timeline only.  There is a prepared
 # transaction, which the standby reads again at each checkpoint that it replays.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

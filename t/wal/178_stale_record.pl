@@ -2,7 +2,6 @@
 
 # An intact record from an earlier use of the file lies right behind the end of a standby's WAL.
 # PostgreSQL does not replay it, so the standby must not report it.
-# Takes 5 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # The only standby that has a commit loses its WAL, and the primary dies.  The standby does not
 # count, whatever the damage looks like, and whether or not it was restarted.  It counts again
 # when its files are put back.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # A server has lost WAL that it needs as the primary: it returns from a crash without its last
 # commit, or its WAL is damaged after it was chosen.  It does not become the primary, unless an
 # operator accepts the loss.  The history then records it.
-# Takes 12 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,7 +3,6 @@
 # A standby loses WAL while the primary works.  It does not take over in a switchover.  It also
 # finds the damage without any election, when its replay gets there.  After a new clone it counts
 # again.  A backup that is newer than all confirmed WAL is no loss.
-# Takes 11 s.
 
 use strict;
 use warnings FATAL => 'all';

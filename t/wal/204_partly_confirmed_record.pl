@@ -2,7 +2,6 @@
 
 # The standbys have confirmed the first part of a record, and then all servers crash.  They have
 # noted only the whole records before it.  So they count, and choose a primary by themselves.
-# Takes 8 s.
 
 use strict;
 use warnings FATAL => 'all';
