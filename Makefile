@@ -8,6 +8,7 @@
 #	SEEDS=N FIRST=S	simulator seeds (200 from 1, and 20 in "make test")
 #	FRESH=N	seeds that no run before has seen, in "make test-full"
 #	REST=1	"make test-full" leaves out what "make test" runs
+#	TAP=... SCHEDULE=... SHARD=1/2	which TAP files: see scripts/run-tests
 #	MINUTES=N	of "make torture"; SEED, SERVERS, FAULTS: see scripts/torture
 #	FUZZ_SECONDS=N FUZZ=...	how long, and which targets, in "make fuzz"
 #	COPT=-Werror	warnings are errors (lint and CI do this)
@@ -126,61 +127,79 @@ EXTRA_CLEAN = build pgraft_http*.so libpgraft_raft.a libpgraft_front.a tmp_check
 
 .PHONY: help deps docs test test-full model demo drivers lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd
 help:
-	@sed -n 's/^#: //p' $(SRC)Makefile
+	@sed -n 's/^#: \{0,1\}//p' $(SRC)Makefile
 
-#: make deps            install what the build and "make test" need
-#: make                 build the extension, pgraft_waldump and the libraries
-#: make install         install into the PostgreSQL of PG_CONFIG
-#: make installcheck    pg_regress on a temporary instance of that installation
-#: make deb             Debian packages for that PostgreSQL, into build/deb; VERSIONS="15 17"
-#: make dist            the sources as a tarball, into build
-#: make test            unit tests, simulators, SQL, release checks, and clusters for each main feature: 5 minutes
-#: make test-full       also all other clusters, timers, other programs, all seeds and the model (installs those programs)
-#: make demo            three servers, kill -9 of the primary, and what a client saw
-#: make unit            unit tests of engine, storage, network
-#: make sim SEEDS=N     N simulator seeds, beginning with FIRST
-#: make sim-coverage    what the simulator of HA mode reaches: commands of the document, and lines of each file
-#: make model           check the model of HA mode with spin (installs it)
-#: make sim-mutants     deliberate bugs, each of which the simulator must catch
-#: make policy-mutants  deliberate bugs in the decisions of HA mode that their tests must catch
-#: make fuzz-mutants    deliberate bugs that the inputs of test/fuzz/corpus must catch
-#: make raft-mutants    deliberate bugs that the engine's unit tests must catch
-#: make ha-mutants      deliberate bugs in the cluster document that its tests must catch
-#: make store-mutants   deliberate bugs in the rules of the key-value store that its unit tests must catch
-#: make routing-mutants  deliberate bugs in the routing of a proxy that its seeded test must catch
-#: make security-mutants  each check of SECURITY.md is taken out, and its test must fail
-#: make tap             only the TAP tests with clusters; TAP=t/ctl or TAP=lost_wal selects some
-#: make test-pgbouncer  the tests of the proxy with the PgBouncer of a newer Debian; part of "make test-full"
-#: make test-older      upgrades from the real builds of the releases in test/releases/list; needs the git history
-#: make fuzz            libFuzzer on each target of test/fuzz; FUZZ_SECONDS=60
-#: make fuzz-replay     only the inputs of test/fuzz/corpus, without libFuzzer
-#: make drivers         the manual's page about drivers, tried with all of them (installs Java, Node.js, PHP)
-#: make test-neighbours moves from Patroni, repmgr and pg_auto_failover; Barman, vip-manager, check_patroni (installs them)
-#: make test-etcd-clients  Patroni and the tests of etcd3gw and tooz, against etcd and against the store (installs them)
-#: make torture MINUTES=N  random faults on an HA cluster; nothing may be lost; SEED=N SERVERS=3
-#: make examples        the engine embedded in another program
-#: make lint            compilers with -Werror, cppcheck, style rules, layout
-#: make format          lay out the C code as PostgreSQL does (pgindent)
-#: make format-check    show what that would change, and fail if it is anything
-#: make hook            install a git hook that checks style and layout before each commit
-#: make compile_commands.json  options of each file, for editors and clang tools
-#: make graph           print which folder of src calls which
-#: make reference       write the generated parts of docs/reference; starts a temporary cluster
-#: make docs            the manual, into build/site
-#: make screenshots     take the manual's pictures of the status page again (installs Chromium)
-#: make test-sanitize   unit tests and simulator under ASan and UBSan
-#: make coverage        line coverage of unit tests and simulator
-#: make test-matrix     make test-full with PostgreSQL 15 to 19, and a table of the results; VERSIONS="17 18" DO="tap TAP=t/failover"
-#: make test-major MAJOR=17  make test-full with the PostgreSQL of another Debian release; DO="tap TAP=t/failover"
-#: make test-minor OLD=15.11  a build for that older minor version on this PostgreSQL, or on NEW=15.18; TAP="t/failover"
-#: make test-packages   packages, sources and README on bare Debian 12 and 13 (as root); SUITES=trixie STEPS="deb upgrade"
-#: make test-systemd    follow the manual on four Debian machines with a real systemd (as root)
-#: make test-image      build the container image with buildah, and run clusters of it with runc (as root)
-#: make test-helm       the Helm chart against a real Kubernetes API server
-#: make test-kubernetes the Helm chart and the manifests under a real kubelet, on one node (as root)
-#: make test-upgrade MAJOR=17  test pgraftctl upgrade from this PostgreSQL to that of another Debian release; FROM=17 MAJOR=18
-#: make bench           benchmarks (bench/README.md)
-#: make clean           remove everything that was built
+#: Every day
+#:   make                        build the extension, pgraftctl, pgraft_waldump and the libraries
+#:   make install                install into the PostgreSQL of PG_CONFIG
+#:   make test                   unit tests, simulators, SQL, release checks, and clusters for each main feature: 5 minutes
+#:   make unit                   unit tests of engine, storage, network
+#:   make tap                    only the TAP tests with clusters; TAP=t/ctl or TAP=lost_wal selects some
+#:   make lint                   compilers with -Werror, cppcheck, style rules, layout
+#:   make format                 lay out the C code as PostgreSQL does (pgindent)
+#:   make docs                   the manual, into build/site
+#:   .ci/run                     what a change must pass; ".ci/run --list" names its stages, which also run alone
+#:   make clean                  remove everything that was built
+#:
+#: Set up and package
+#:   make deps                   install what the build and "make test" need
+#:   make demo                   three servers, kill -9 of the primary, and what a client saw
+#:   make installcheck           pg_regress on a temporary instance of that installation
+#:   make deb                    Debian packages for that PostgreSQL, into build/deb; VERSIONS="15 17"
+#:   make dist                   the sources as a tarball, into build
+#:   make examples               the engine embedded in another program
+#:   make hook                   install a git hook that checks style and layout before each commit
+#:   make compile_commands.json  options of each file, for editors and clang tools
+#:
+#: Tests without servers
+#:   make sim SEEDS=N            N simulator seeds, beginning with FIRST
+#:   make model                  check the model of HA mode with spin (installs it)
+#:   make fuzz                   libFuzzer on each target of test/fuzz; FUZZ_SECONDS=60
+#:   make fuzz-replay            only the inputs of test/fuzz/corpus, without libFuzzer
+#:   make test-sanitize          unit tests and simulator under ASan and UBSan
+#:   make coverage               line coverage of unit tests and simulator
+#:   make sim-coverage           what the simulator of HA mode reaches: commands of the document, and lines of each file
+#:   make format-check           show what that would change, and fail if it is anything
+#:
+#: Long tests
+#:   make test-full              "make test", all other clusters, timers, other programs, all seeds and the model (installs those programs)
+#:   make test-release           what a release must pass besides CI (as root); PARTS=--list, PARTS="cassert older"
+#:   make torture MINUTES=N      random faults on an HA cluster; nothing may be lost; SEED=N SERVERS=3
+#:   make bench                  benchmarks (bench/README.md)
+#:
+#: Other versions of PostgreSQL and pgraft
+#:   make test-major MAJOR=17    make test-full with the PostgreSQL of another Debian release; DO="tap TAP=t/failover"
+#:   make test-matrix            make test-full with PostgreSQL 15 to 19, and a table of the results; VERSIONS="17 18" DO="tap TAP=t/failover"
+#:   make test-minor OLD=15.11   a build for that older minor version on this PostgreSQL, or on NEW=15.18; TAP="t/failover"
+#:   make test-cassert           "make test" and PostgreSQL's own suites, on a PostgreSQL built with assertions; MAJOR=18
+#:   make test-upgrade MAJOR=17  test pgraftctl upgrade from this PostgreSQL to that of another Debian release; FROM=17 MAJOR=18
+#:   make test-older             upgrades from the real builds of the releases in test/releases/list; needs the git history
+#:
+#: Other programs and platforms
+#:   make test-pgbouncer         the tests of the proxy with the PgBouncer of a newer Debian; part of "make test-full"
+#:   make drivers                the manual's page about drivers, tried with all of them (installs Java, Node.js, PHP)
+#:   make test-neighbours        moves from Patroni, repmgr and pg_auto_failover; Barman, vip-manager, check_patroni (installs them)
+#:   make test-etcd-clients      Patroni and the tests of etcd3gw and tooz, against etcd and against the store (installs them)
+#:   make test-packages          packages, sources and README on bare Debian 12 and 13 (as root); SUITES=trixie STEPS="deb upgrade"
+#:   make test-systemd           follow the manual on four Debian machines with a real systemd (as root)
+#:   make test-image             build the container image with buildah, and run clusters of it with runc (as root)
+#:   make test-helm              the Helm chart against a real Kubernetes API server
+#:   make test-kubernetes        the Helm chart and the manifests under a real kubelet, on one node (as root)
+#:
+#: Mutation tests
+#:   make sim-mutants            deliberate bugs, each of which the simulator must catch
+#:   make policy-mutants         deliberate bugs in the decisions of HA mode that their tests must catch
+#:   make fuzz-mutants           deliberate bugs that the inputs of test/fuzz/corpus must catch
+#:   make raft-mutants           deliberate bugs that the engine's unit tests must catch
+#:   make ha-mutants             deliberate bugs in the cluster document that its tests must catch
+#:   make store-mutants          deliberate bugs in the rules of the key-value store that its unit tests must catch
+#:   make routing-mutants        deliberate bugs in the routing of a proxy that its seeded test must catch
+#:   make security-mutants       each check of SECURITY.md is taken out, and its test must fail
+#:
+#: Documentation
+#:   make reference              write the generated parts of docs/reference; starts a temporary cluster
+#:   make screenshots            take the manual's pictures of the status page again (installs Chromium)
+#:   make graph                  print which folder of src calls which
 
 deps:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps
@@ -202,8 +221,15 @@ test: deps
 
 test-full:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http clients backup model
-	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" RUN="--fresh $(FRESH) $(if $(REST),--rest,unit regress) sim tap model" test-run
-	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" test-pgbouncer
+	@$(MAKE) --no-print-directory -k -j1 PG_CONFIG="$(PG_CONFIG)" RUN="--fresh $(FRESH) $(if $(REST),--rest,unit regress) sim tap model" \
+		test-run $(if $(filter-out 1/%,$(SHARD)),,test-pgbouncer)
+
+.PHONY: test-release test-cassert
+test-release:
+	@scripts/test-release $(PARTS)
+
+test-cassert:
+	@scripts/other-major $(or $(MAJOR),18)-cassert -k COPT=-Werror test postgres-suites
 
 model:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps model
@@ -254,15 +280,20 @@ screenshots:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/manual/screenshots
 
 .PHONY: test-older
-test-older: deps
+test-older:
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http
 	@PG_CONFIG="$(PG_CONFIG)" scripts/older-release "$(BUILD)/older"
-	@PGRAFT_OLDER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/releases/147* t/releases/219* t/releases/762*" tap
+	@status=0; for release in $$(awk '/^[0-9a-f]/ && $$2 != "1.0" && $$2 != "1.1" { print $$2 }' test/releases/list); do \
+		echo "from release $$release"; \
+		PGRAFT_OLDER=1 PGRAFT_RELEASE=$$release $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" \
+			TAP="t/releases/147* t/releases/219* t/releases/762*" tap || status=1; \
+	done; exit $$status
 
 .PHONY: test-pgbouncer
 test-pgbouncer: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http pgbouncer-source
 	@scripts/get-pgbouncer "$(BUILD)/pgbouncer"
-	@PGRAFT_PGBOUNCER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/clients/*_proxy_*)" tap
+	@PGRAFT_PGBOUNCER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/clients/*_proxy_*)" SHARD= tap
 
 test-matrix: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-matrix $(DO)
@@ -590,8 +621,17 @@ security-mutants: all
 installcheck:
 	@DESTDIR='$(abspath $(DESTDIR))' $(RUN_TESTS) --installed regress
 
-tap: all $(LAYOUTS) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(HEALTH_RULES)
+TAP_PROGRAMS = all $(LAYOUTS) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(HEALTH_RULES)
+tap: $(TAP_PROGRAMS)
 	@$(RUN_TESTS) tap
+
+.PHONY: regress-and-tap postgres-suites
+regress-and-tap: $(TAP_PROGRAMS)
+	@$(RUN_TESTS) regress tap
+
+postgres-suites: override TAP = test/postgres/suites.pl
+postgres-suites: all
+	@FILE_SECONDS=2400 $(RUN_TESTS) tap
 
 torture: all $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
 	@exec env PG_CONFIG="$(PG_CONFIG)" MINUTES="$(MINUTES)" scripts/torture
