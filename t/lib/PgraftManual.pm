@@ -18,7 +18,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
-our @EXPORT = qw(make_machines lose_machine directory_of blocks step run_in open_shell close_shell);
+our @EXPORT = qw(make_machines lose_machine directory_of blocks block_with step run_in open_shell close_shell);
 
 use constant WAIT_SECONDS => 120;
 
@@ -86,6 +86,16 @@ sub blocks
 	return @blocks;
 }
 
+# Returns the commands of the first block of a page that matches a pattern.
+sub block_with
+{
+	my ($page, $pattern) = @_;
+	my ($block) = grep { $_->{text} =~ $pattern } blocks($page);
+
+	die "no block matches $pattern\n" if !$block;
+	return $block->{text};
+}
+
 sub step
 {
 	my ($page, $block) = @_;
@@ -130,7 +140,8 @@ sub run_in
 	my ($in, $out) = @$shell;
 	my $said = '';
 
-	print $in "failed=0\ntrap failed=1 ERR\n{\n$text} </dev/null\necho \"done \$failed\"\n";
+	# the trap misses a chain of "&&" that ends early
+	print $in "failed=0\ntrap failed=1 ERR\n{\n$text} </dev/null\necho \"done \$((\$? || failed))\"\n";
 	local $SIG{ALRM} = sub { die "timed out while waiting for: $text" };
 	alarm(2 * WAIT_SECONDS);
 	while (my $line = <$out>)

@@ -31,19 +31,23 @@ my $area = $ENV{TESTDIR};
 my @servers = (1);
 my %orders;    # acknowledged, by name
 
-my %before = ('Replace a machine' => sub { lose_machine(3); @servers = (1, 2); });
+my %before = (
+	'Add two standbys' => \&delete_unused_cluster,
+	'Replace a machine' => sub { lose_machine(3); @servers = (1, 2); });
 my %after = (
 	'Adopt the database' => sub { is(starts(), 2, 'adopt has restarted the server once'); },
 	'Add two standbys' => \&check_standbys,
 	'Change a setting' => sub { is(ask($_, 'SHOW work_mem'), '16MB', "server $_ has the new setting") for @servers; },
 	'Replace a machine' => \&check_replacement,
-	'Restore one table' => sub { is(ask(primary(), 'TABLE prices'), 42, 'the dropped table is back'); },
+	'Restore one table' => \&check_restored_table,
 	'Restore the whole cluster' => \&check_restored,
 	'Upgrade to a major version' => sub { like(ask($_, 'SHOW server_version'), qr/^$new\D/, "server $_ runs PostgreSQL $new") for @servers; },
 	'Leave' => \&check_left);
 
 install();
-my (undef, @sections) = split /^## /m, slurp_file("$ENV{PGRAFT_SOURCE}/docs/deploy/debian.md") =~ s/\b(15|17)\b/$1 == 15 ? $old : $new/ger;
+my $page = slurp_file("$ENV{PGRAFT_SOURCE}/docs/deploy/debian.md") =~ s/\b(15|17)\b/$1 == 15 ? $old : $new/ger;
+my (undef, @sections) = split /^## /m, $page;
+my ($delete) = pop(@sections) =~ /^    (pg_dropcluster .*) VERSION NAME$/m or die "the last section deletes no cluster\n";
 follow(shift @sections);
 for my $section (@sections)
 {
@@ -87,7 +91,7 @@ END
 	return;
 }
 
-# A machine as the packages leave it.  Only server 3 has a cluster: on the others, "make deb" has installed PostgreSQL.
+# A machine as the packages leave it.  Only server 3 has a cluster: its PostgreSQL was installed earlier.
 sub equip
 {
 	my ($directory) = @_;
@@ -112,6 +116,24 @@ sub follow
 	}
 	return;
 }
+
+# Runs the block that matches a pattern, at a time or on a server for which it is not meant.
+sub misplace
+{
+	my ($number, $pattern) = @_;
+
+	print((run_in("server $number", block_with($page, $pattern)))[1]);    # into the log of the test
+	return;
+}
+
+sub succeed
+{
+	my ($number, $command) = @_;
+
+	return step('debian', { where => "server $number", text => "$command\n", wanted => [] });
+}
+
+sub delete_unused_cluster { return succeed(3, "$delete $old main"); }
 
 # numbers of the servers that a block's title means
 sub meant
@@ -176,6 +198,8 @@ sub under_load
 sub check_standbys
 {
 	@servers = (1, 2, 3);
+	misplace(2, qr/\Atouch ~\/.pgpass/);
+	is(ask(2, 'SELECT count(*) > 0 FROM orders'), 't', 'a member keeps its data when its preparation is repeated');
 	is((run_in('server 2', "tail -n 1 ~/.pgpass\n"))[1], "*:*:*:postgres:stale\n", 'the password file keeps the line that it had');
 	is(ask(2, 'SHOW config_file'), "/etc/postgresql/$old/main/postgresql.conf", 'a new member has its configuration where Debian has it');
 	is(ask(2, "SELECT count(*) FROM pg_file_settings WHERE name = 'max_slot_wal_keep_size' AND sourcefile LIKE '/etc/%'"),
@@ -193,6 +217,21 @@ sub check_replacement
 	return;
 }
 
+sub check_restored_table
+{
+	my $primary = primary();
+	my $scratch = "/var/lib/postgresql/$old/scratch";
+
+	is(ask($primary, 'TABLE prices'), 42, 'the dropped table is back');
+	misplace($primary, qr/DROP TABLE/);
+	is(ask($primary, 'TABLE prices'), 42, 'the example of an accident does not drop an existing table');
+	succeed($primary, "pg_createcluster $old scratch -- --no-sync && touch $scratch/mine");
+	misplace($primary, qr/scratch/);
+	is((run_in("server $primary", "test -e $scratch/mine\n"))[0], 0, 'the restore keeps an existing cluster named scratch');
+	succeed($primary, "$delete $old scratch");
+	return;
+}
+
 sub check_restored
 {
 	for my $number (@servers)
@@ -207,5 +246,10 @@ sub check_left
 {
 	is(ask(1, 'SHOW shared_preload_libraries'), '', 'the last server runs without pgraft');
 	is(ask(1, 'SHOW archive_mode'), 'on', 'the last server still archives');
+
+	succeed(1, "pg_ctlcluster $new main stop");
+	misplace(1, $_) for qr/pgraftctl leave/, qr/^conf=/m, qr/--address 10.77.0.4/;
+	succeed(1, "pg_ctlcluster $new main start");
+	is(ask(1, 'TABLE prices'), 42, 'the blocks for leaving, upgrading and replacing keep the data of a stopped server');
 	return;
 }

@@ -5,8 +5,8 @@
 # writes through the one address after the loss of a machine.  It also rotates the members' passwords as
 # docs/operate/maintenance.md says.
 #
-# One user is both root and postgres here.  apt-get and useradd do nothing, and programs/systemctl stands in
-# for systemd.
+# One user is both root and postgres here.  useradd does nothing, and apt-get and systemctl are the stand-ins
+# in programs/.
 # Takes 70 s.
 
 use strict;
@@ -42,6 +42,8 @@ for my $block (blocks($page))
 	step('production', { %$block, where => "server $_", text => $text }) for meant($block->{where});
 }
 await_standbys('the setup');
+check_repeated_secrets();
+check_repeated_installation();
 check_backup_job();
 check_monitoring();
 check_password_rotation();
@@ -68,8 +70,7 @@ sub install
 	system_or_bail('bash', '-ec', PgraftDebian::install($area) . <<"END");
 cd $area
 mkdir bin repository share
-ln -s /usr/lib/postgresql/$major/bin/pgraftctl $ENV{PGRAFT_SOURCE}/t/manual/programs/systemctl bin
-ln -s /bin/true bin/apt-get
+ln -s /usr/lib/postgresql/$major/bin/pgraftctl $ENV{PGRAFT_SOURCE}/t/manual/programs/{apt-get,systemctl} bin
 ln -s /bin/true bin/useradd
 mount --bind repository /var/lib/pgbackrest
 
@@ -81,6 +82,7 @@ mount --bind share /usr/share
 
 mkdir -p etc/{sudoers.d,cron.d,keepalived}
 cp -RP /etc/{alternatives,hosts,ld.so.cache,nsswitch.conf,postgresql-common} etc
+rm -rf etc/postgresql-common/createcluster.d
 for user in postgres pgraft-proxy nobody; do echo "\$user:x:$<:${group}::/var/lib/postgresql:/bin/bash"; done >etc/passwd
 printf '%s:x:$group:\\n' postgres adm >etc/group
 END
@@ -91,8 +93,7 @@ END
 	return;
 }
 
-# Returns the commands that set up a machine as the packages leave it, and start its shell.  On the first
-# one, "make deb" has installed PostgreSQL, without a cluster.
+# Returns the commands that set up a new machine, and start its shell.
 sub equip
 {
 	my ($directory) = @_;
@@ -105,7 +106,6 @@ mount --bind $directory/home /var/lib/postgresql
 export HOME=/var/lib/postgresql USER=postgres LOGNAME=postgres
 cd
 $password_file
-[ $number = 1 ] || pg_createcluster $major main -- --no-sync >&2
 exec unshare --uts bash -c 'hostname db-fra-0$number && exec bash 2>&1'
 END
 }
@@ -157,6 +157,39 @@ sub await_standbys
 # Checks
 # ----------------------------------------------------------------
 
+sub check_repeated_secrets
+{
+	my $create = block_with($page, qr/openssl rand/);
+	my $read = 'cat ~/setup/*.password ~/setup/*/ca.key ~/certs/* /etc/pgbackrest.conf | cksum';
+
+	output(1, 'sed -i s/retention-full=7/retention-full=30/ /etc/pgbackrest.conf');
+	my $before = output(1, $read) // die "could not read the secrets\n";
+
+	output(1, "cd ~/setup\n$create");
+	is(output(1, $read), $before, 'creating the secrets again keeps the passwords and CA keys');
+	output(1, "cd && mv setup setup.safe\n${create}cd\n" . block_with($page, qr/tar -c/) . block_with($page, qr/<certs.tar/));
+	output(1, 'rm -r ~/setup && mv ~/setup.safe ~/setup');
+	is(output(1, $read), $before, "files from a second CA do not replace a member's certificates and passwords");
+	output(1, block_with($page, qr/repo1-path/));
+	is(output(1, $read), $before, 'setting up backups again keeps a longer retention');
+	return;
+}
+
+sub check_repeated_installation
+{
+	my $install = block_with($page, qr/apt-get install/);
+
+	for my $number (@servers)
+	{
+		ok(defined output($number, $install), "the installation can be repeated on member $number");
+		is(output($number, "psql shop -XAtc 'SELECT count(*) FROM orders'"), 0, "member $number keeps its database");
+	}
+	output(4, "rm ~/.pgpass && pg_createcluster --start $major main -- --no-sync && psql -c 'CREATE TABLE mine AS SELECT 42'");
+	output(4, "${install}pg_ctlcluster $major main stop\n${install}pg_ctlcluster $major main start");
+	is(ask(4, 'TABLE mine'), 42, 'the installation keeps the data of an ordinary server, running or stopped');
+	return;
+}
+
 sub check_backup_job
 {
 	output($_, q{sh -c "$(cut -d ' ' -f 7- /etc/cron.d/pgbackrest)"}) for @servers;
@@ -184,6 +217,8 @@ sub check_password_rotation
 {
 	my ($block) = blocks(page('operate/maintenance') =~ /^## Rotate passwords\n(.*?)^## /ms);
 
+	output(3, $block->{text});
+	ok(defined output(3, "test -s ~/$major/main.pgpass"), "the rotation for another member keeps this member's password");
 	for my $number (1, 2)
 	{
 		my $verifier = "SELECT rolpassword FROM pg_authid WHERE rolname = 'pgraft_db-fra-0$number'";

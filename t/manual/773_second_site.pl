@@ -27,10 +27,27 @@ for my $page (qw(deploy/multi-host deploy/second-site))
 		await_demotion('server 1') if $block->{text} =~ /^pgraftctl switchover .*--site west/;
 	}
 }
+check_misplaced_deletions();
 is(ask('shop', 'SELECT count(*) FROM orders'), "1\n", 'the row that was written at the second site is back at the first');
 is(ask('postgres', "SELECT to_regclass('drill') IS NULL"), "t\n", 'the drill has left nothing in the production database');
 is(ask('postgres', "SELECT string_agg(cause, ' ') FROM pgraft_history WHERE epoch > 1"), "switchover switchover\n", 'only the two switchovers have changed the primary');
 done_testing();
+
+# The trial and the drill use the same directory as these members.
+sub check_misplaced_deletions
+{
+	for my $page (qw(deploy/second-site start/quick-start start/tutorial))
+	{
+		my $delete = block_with(slurp_file("$ENV{PGRAFT_SOURCE}/docs/$page.md"), qr/\brm -r/);
+
+		for my $where ('server 5', 'server 1')
+		{
+			run_in($where, "touch ~/ha/mine\n$delete");
+			is((run_in($where, "rm ~/ha/mine && pg_isready -h localhost\n"))[0], 0, "the cleanup of $page.md leaves the member on $where running, with its data");
+		}
+	}
+	return;
+}
 
 # A reader is slower than the members, which stream again a moment after a switchover.
 sub await_candidate
