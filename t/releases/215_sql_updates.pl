@@ -55,7 +55,7 @@ for my $version (grep { $_ ne '1.0' } @released)
 	$node->safe_psql($database, 'ALTER EXTENSION pgraft UPDATE');
 
 	# a grant on all functions gives none of pgraft_admin
-	$node->safe_psql($database, 'GRANT EXECUTE ON FUNCTION pgraft_kv_get_grants() TO auditor');
+	$node->safe_psql($database, 'GRANT EXECUTE ON FUNCTION pgraft_kv_get_grants(), pgraft_kv_get_usage() TO auditor');
 	is(($node->psql($database, "SET ROLE watcher; SELECT * FROM $_; SELECT * FROM my_$_"))[2], '',
 		"$version: a user's privilege on $_ and a view of it survive the update")
 	  for @views;
