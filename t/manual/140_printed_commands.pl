@@ -4,7 +4,6 @@
 # pages quick start, tutorial and three machines, in order, in the shell of the machine in
 # its title.  A "text" block after it shows lines that must appear in the output, with any
 # numbers.
-# Takes 39 s.
 
 use strict;
 use warnings FATAL => 'all';

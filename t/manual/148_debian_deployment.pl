@@ -6,7 +6,6 @@
 # client that writes, the loss of the machine, and a check after each section.
 #
 # The major upgrade needs two versions of PostgreSQL: "make test-upgrade" runs it.
-# Takes 87 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -7,7 +7,6 @@
 #
 # One user is both root and postgres here.  useradd does nothing, and apt-get and systemctl are the stand-ins
 # in programs/.
-# Takes 70 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -6,7 +6,6 @@
 # themselves.  One command makes it, and the others join.  A lost volume is filled again.  If all
 # volumes but one are lost, there is no second cluster.  Members can log in to each other, and start
 # after the kubelet has changed their permissions.  "make test-image" runs the real image.
-# Takes 29 s.
 
 use strict;
 use warnings FATAL => 'all';

@@ -2,7 +2,6 @@
 
 # README's commands for the trial cluster work as printed: they create it, open psql on the
 # primary, and stop it.  The quick start's commands then start the same cluster, and delete it.
-# Takes 7 s.
 
 use strict;
 use warnings FATAL => 'all';

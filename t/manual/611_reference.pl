@@ -4,7 +4,6 @@
 # parts are up to date, and its examples work.  Each metric in deploy/ exists.
 #
 # With PGRAFT_REWRITE the test writes the generated parts first.  "make reference" uses that.
-# Takes 10 s.
 
 use strict;
 use warnings FATAL => 'all';

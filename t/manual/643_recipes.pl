@@ -4,7 +4,6 @@
 # go through PgBouncer in transaction mode if it is installed.  The reader waits on a standby, and
 # does not hold up replay.  Leases and locks survive a switchover.  A client that is stopped, cut off or killed
 # blocks no other one.
-# Takes 18 s.
 
 use strict;
 use warnings FATAL => 'all';

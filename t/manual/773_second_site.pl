@@ -2,7 +2,6 @@
 
 # The page "A second site" works as printed, on five machines: from the cluster of "Multi-host
 # setup" to two sites, through a drill, to the other site and back.
-# Takes 60 s.
 
 use strict;
 use warnings FATAL => 'all';
