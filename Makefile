@@ -335,7 +335,7 @@ ifneq ($(and $(wildcard $(PGXS)),$(wildcard $(shell $(PG_CONFIG) --includedir-se
 # a directory given both ways counts as a system directory: our warning flags
 # are for our code, not for PostgreSQL's headers
 PG_CPPFLAGS = -I$(SRC)include -isystem $(shell $(PG_CONFIG) --includedir-server) \
-	-isystem $(shell $(PG_CONFIG) --includedir)/internal \
+	-isystem $(shell $(PG_CONFIG) --pkgincludedir)/internal \
 	-isystem $(shell $(PG_CONFIG) --includedir) -MMD -MP
 PG_CFLAGS = $(WARNINGS) $(ADDED_CFLAGS) $(EXTRA_CFLAGS)
 SHLIB_LINK = $(RAFT_LIB) $(libpq) -lssl -lcrypto -lpthread
