@@ -3,6 +3,7 @@
 # A logical slot on a standby gives out only commits that the sync set has.  Commits wait for
 # both standbys here, so the standby that decodes can have a commit that is not confirmed.  Its
 # shutdown does not wait for the confirmation.  Needs PostgreSQL 16.
+# Only for PostgreSQL 16 and later.
 
 use strict;
 use warnings FATAL => 'all';

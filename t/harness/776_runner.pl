@@ -19,7 +19,9 @@ my $tree = abs_path(PostgreSQL::Test::Utils::tempdir());
 make_path("$tree/t", "$tree/build/unit");
 system_or_bail('cp', '-R', "$source/scripts", $tree);
 system_or_bail('cp', '-R', "$source/t/lib", "$tree/t");
+delete $ENV{NO_SKIP};
 failures();
+skips();
 hang();
 selection();
 times_of_files();
@@ -56,6 +58,20 @@ sub failures
 	like($said, qr{^  build/unit/test_c_fails: not ok 1 - the sum}m, 'a failed assertion is listed');
 	like($said, qr{^Skipped: build/unit/test_d_skips$}m, 'a skipped file is listed');
 	like($said, qr/^2 passed, 3 failed$/m, 'all files have run, and each failure counts');
+	return;
+}
+
+sub skips
+{
+	local $ENV{NO_SKIP} = 1;
+	my ($status, $said) = run_units(
+		lacks_tool => 'echo "1..0 # SKIP no tool"',
+		other_version => "# Only for PostgreSQL 12.\n" . 'echo "1..0 # SKIP too new"',
+		passes => 'echo 1..1; echo ok 1');
+
+	is($status, 1, 'with NO_SKIP, a file that skips itself fails the run');
+	like($said, qr{^  build/unit/test_lacks_tool: skipped: no tool$}m, 'that file is listed with its reason');
+	like($said, qr/^1 passed, 1 failed$/m, 'a file for another version of PostgreSQL may skip itself');
 	return;
 }
 

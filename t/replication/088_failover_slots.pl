@@ -4,6 +4,7 @@
 # is on the next primary, and its subscriber continues there without missing changes.  A
 # missing standby does not delay a subscriber.  The former primary has a copy of the slot
 # again.
+# Only for PostgreSQL 17 and later.
 
 use strict;
 use warnings FATAL => 'all';

@@ -3,6 +3,7 @@
 # Logical slots survive ten failovers and switchovers on PostgreSQL 15 and 16, with overlapping
 # transactions and catalog vacuums.  A subscriber has each row once, and pg_recvlogical at least once.
 # A slot that nobody reads meanwhile has all rows, also on former primaries that were rewound.
+# Only for PostgreSQL 15 and 16.
 
 use strict;
 use warnings FATAL => 'all';

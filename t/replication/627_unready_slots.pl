@@ -3,6 +3,7 @@
 # On PostgreSQL 15 and 16, a consumer gets an error instead of a gap.  A copy that lacks WAL, rewrite
 # mappings or a free slot is not ready, and health names it.  A promotion drops such a copy, and all copies
 # if it may have lost commits.  Vacuum spares the catalog rows of a copy that lags.
+# Only for PostgreSQL 15 and 16.
 
 use strict;
 use warnings FATAL => 'all';
