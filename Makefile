@@ -159,7 +159,7 @@ help:
 #:   make test-sanitize          unit tests and simulator under ASan and UBSan
 #:   make coverage               line coverage of unit tests and simulator
 #:   make sim-coverage           what the simulator of HA mode reaches: commands of the document, and lines of each file
-#:   make format-check           show what that would change, and fail if it is anything
+#:   make format-check           show what "make format" would change, and fail if it is anything
 #:
 #: Long tests
 #:   make test-full              "make test", all other clusters, timers, other programs, all seeds and the model (installs those programs)

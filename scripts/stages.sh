@@ -127,7 +127,7 @@ run_stages() {
 	mapfile -t wanted_stages < <(printf '%s\n' "$@" | awk '!seen[$0]++')
 
 	# A stage always means the same tests, whatever the caller's shell or make has selected.
-	unset MAKEFLAGS MAKELEVEL MFLAGS TAP SCHEDULE SHARD REST SEEDS FIRST STEPS
+	unset MAKEFLAGS MAKELEVEL MFLAGS TAP SCHEDULE SHARD REST SEED SEEDS FIRST STEPS FUZZ LIST PART
 	umask 022
 	mkdir -p "$stage_logs" || return 1
 	choose_majors

@@ -21,6 +21,10 @@ jobs:
     container: debian:12
     timeout-minutes: 45
     steps:
+      - name: Install git, without which the checkout is no repository
+        run: |
+          apt-get update && apt-get install -y git ca-certificates
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
       - run: .ci/run build lint docs sim
 

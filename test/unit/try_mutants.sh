@@ -6,11 +6,14 @@
 # The script has defined: list, work (an empty directory), compile FILE OBJECT,
 # and catches FILE, which tries the mutated object of that file and, when a test
 # fails, succeeds with what is to be said of it in caught_by.  Ends with status 1
-# when one survives or its place in the source is no longer found.
+# when one survives or its place in the source is no longer found.  PART=2/3 tries
+# only every third bug, beginning with the second.
 
 tab=$(printf '\t')
 caught=0
 failed=0
+number=0
+: "${PART:=1/1}"
 
 wanted()
 {
@@ -27,6 +30,8 @@ wanted()
 while IFS=$tab read -r name file script
 do
 	case $name in '' | '#'*) continue ;; esac
+	number=$((number + 1))
+	[ $((number % ${PART#*/})) -eq $((${PART%/*} % ${PART#*/})) ] || continue
 	wanted "$name" "$@" || continue
 	copy=$work/$(basename "$file")
 	sed -E "$script" "$file" >"$copy"
