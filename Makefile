@@ -228,8 +228,9 @@ test-full:
 test-release:
 	@scripts/test-release $(PARTS)
 
+# with that PostgreSQL's -Og, gcc warns about a variable of PG_FINALLY()
 test-cassert:
-	@scripts/other-major $(or $(MAJOR),18)-cassert -k COPT=-Werror test postgres-suites
+	@scripts/other-major $(or $(MAJOR),18)-cassert -k COPT='-Werror -Wno-clobbered' test postgres-suites
 
 model:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps model
