@@ -247,7 +247,7 @@ sub check_left
 	is(ask(1, 'SHOW archive_mode'), 'on', 'the last server still archives');
 
 	succeed(1, "pg_ctlcluster $new main stop");
-	misplace(1, $_) for qr/pgraftctl leave/, qr/^conf=/m, qr/--address 10.77.0.4/;
+	misplace(1, $_) for qr/pgraftctl leave/, qr/pg_control\.old/, qr/--address 10.77.0.4/;
 	succeed(1, "pg_ctlcluster $new main start");
 	is(ask(1, 'TABLE prices'), 42, 'the blocks for leaving, upgrading and replacing keep the data of a stopped server');
 	return;

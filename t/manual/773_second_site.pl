@@ -27,6 +27,7 @@ for my $page (qw(deploy/multi-host deploy/second-site))
 	}
 }
 check_misplaced_deletions();
+check_misplaced_drill();
 is(ask('shop', 'SELECT count(*) FROM orders'), "1\n", 'the row that was written at the second site is back at the first');
 is(ask('postgres', "SELECT to_regclass('drill') IS NULL"), "t\n", 'the drill has left nothing in the production database');
 is(ask('postgres', "SELECT string_agg(cause, ' ') FROM pgraft_history WHERE epoch > 1"), "switchover switchover\n", 'only the two switchovers have changed the primary');
@@ -45,6 +46,14 @@ sub check_misplaced_deletions
 			is((run_in($where, "rm ~/ha/mine && pg_isready -h localhost\n"))[0], 0, "the cleanup of $page.md leaves the member on $where running, with its data");
 		}
 	}
+	return;
+}
+
+sub check_misplaced_drill
+{
+	run_in('server 1', block_with(slurp_file("$ENV{PGRAFT_SOURCE}/docs/deploy/second-site.md"), qr/iptables -I/));
+	unlike((run_in('server 1', "iptables -S; cat ~/ha/postgresql.auto.conf\n"))[1], qr/multiport|archive_command/,
+		'the first block of the drill changes nothing on the primary');
 	return;
 }
 
