@@ -37,10 +37,10 @@ current_commit() {
 
 duration() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
-# Prints "PASSED FAILED" of a stage.  A stage that has failed counts at least one failure.
+# Prints "PASSED FAILED" of a stage.  A stage that has failed counts at least one failure, and one without tests as one test.
 stage_counts() {
 	awk -v least="${stage_failed[$1]}" "/$sum_pattern/"' { passed += $1; failed += $3 }
-		END { print passed + 0, (failed ? failed : least) }' "$stage_logs/$1.log"
+		END { print (passed || failed || least ? passed + 0 : 1), (failed ? failed : least) }' "$stage_logs/$1.log"
 }
 
 run_stage() {
