@@ -637,10 +637,19 @@ extern void pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timel
  */
 extern void pgraft_ha_record_discarded_wal(uint64 epoch);
 
+/*
+ * Returns the text of a state file, or NULL only if there is no such file.  One that cannot be read is logged,
+ * and counts as damaged: its text is "".
+ */
+extern char *pgraft_ha_read_file(const char *path);
+
 /* Durably creates or replaces a file.  Raises ERROR on failure. */
 extern void pgraft_ha_create_file(const char *path, const char *contents);
 
-/* Does the same for contents that are not text. */
+/* Does the same, but logs a failure and returns false. */
+extern bool pgraft_ha_try_create_file(const char *path, const char *contents);
+
+/* Like pgraft_ha_create_file(), for contents that are not text. */
 extern void pgraft_ha_create_binary_file(const char *path, const char *contents, size_t length);
 
 /* Durably removes a file if it exists.  Raises ERROR on failure. */

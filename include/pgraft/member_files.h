@@ -31,6 +31,7 @@
 /* Files of the consensus directory; src/shared/local_state.c describes them. */
 #define PGRAFT_WAL_STATE_FILE "ha_state"
 #define PGRAFT_DISCARDED_WAL_FILE "given_up"
+#define PGRAFT_REPAIR_FILE "rejoin"
 #define PGRAFT_DAMAGE_FILE "damage" /* see src/hooks/damage_file.c */
 
 /* The sessions of one copy or rewind share an application_name that begins with this. */
@@ -59,6 +60,12 @@ typedef enum PgraftStateFileStatus
  * consensus directory.  The caller owns the result.
  */
 extern char *pgraft_own_path(const char *data_directory, const char *ending);
+
+/*
+ * Returns whether a repair may have left the data half replaced.  That is so if PGRAFT_REPAIR_FILE exists at
+ * this path, and has anything but an intact request of the server.
+ */
+extern bool pgraft_repair_has_begun(const char *path);
 
 /* Returns the line of the WAL state file, with its checksum and newline.  The caller owns the result. */
 extern char *pgraft_format_wal_state(const PgraftHaWal *wal);

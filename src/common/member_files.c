@@ -32,6 +32,8 @@
 
 #include "port/pg_crc32c.h"
 
+#include "pgraft/state_file.h"
+
 #define WAL_STATE_FORMAT "pgraft-wal 1 epoch %lu tag %lu timeline %u"
 #define CRC_WORD " crc "
 
@@ -68,6 +70,22 @@ is_volume_of_container(const char *directory)
 	get_parent_directory(parent);
 	return statfs(parent, &disk) == 0 && disk.f_type == OVERLAYFS_SUPER_MAGIC &&
 		statfs(directory, &disk) == 0 && disk.f_type != OVERLAYFS_SUPER_MAGIC;
+}
+
+/* A consensus directory that cannot be entered is the worker's to report, and no reason for a clone. */
+bool
+pgraft_repair_has_begun(const char *path)
+{
+	PgraftError error;
+	char	   *request = access(path, F_OK) == 0 ? pgraft_read_state_file(path, &error) : NULL;
+	bool		has_begun;
+
+	if (request == NULL)
+		return false;
+	has_begun = strncmp(request, "rewind", strlen("rewind")) != 0 &&
+		strncmp(request, "reclone", strlen("reclone")) != 0;
+	pfree(request);
+	return has_begun;
 }
 
 char *

@@ -89,22 +89,21 @@ pgraft_ha_archive_gap_segments(void)
 static bool
 read_gap(const char *path, int *segments, XLogRecPtr *end)
 {
-	FILE	   *file = fopen(path, "r");
+	const char *line = pgraft_ha_read_file(path);
 	unsigned long long lsn = 0;
 
-	if (file == NULL)
+	if (line == NULL)
 		return false;
 
 	/*
 	 * an unreadable file still means a gap, and no backup is known to follow
 	 * it
 	 */
-	if (fscanf(file, "%d until %llX", segments, &lsn) != 2)
+	if (sscanf(line, "%d until %llX", segments, &lsn) != 2)
 	{
 		*segments = 1;
 		lsn = PG_UINT64_MAX;
 	}
-	fclose(file);
 	*end = (XLogRecPtr) lsn;
 	return true;
 }

@@ -153,15 +153,9 @@ pgraft_ha_write_auto(void)
 static bool
 includes_values(void)
 {
-	char		found[sizeof(PGRAFT_AUTO_CONF_TEXT) + 1] = "";
-	FILE	   *file = fopen(PGRAFT_AUTO_CONF, "r");
+	const char *found = pgraft_ha_read_file(PGRAFT_AUTO_CONF);
 
-	if (file == NULL)
-		return false;
-	if (fread(found, 1, sizeof(found) - 1, file) == 0)
-		found[0] = '\0';
-	fclose(file);
-	return strcmp(found, PGRAFT_AUTO_CONF_TEXT) == 0;
+	return found != NULL && strcmp(found, PGRAFT_AUTO_CONF_TEXT) == 0;
 }
 
 bool

@@ -24,7 +24,6 @@
 #include <signal.h>
 
 #include "miscadmin.h"
-#include "storage/fd.h"
 
 #include "pgraft/cluster_settings.h"
 #include "pgraft/settings.h"
@@ -86,16 +85,9 @@ write_settings(const PgraftKvEntry *entry)
 static char *
 read_file(void)
 {
-	FILE	   *file = AllocateFile(PGRAFT_CLUSTER_CONF, "r");
-	StringInfoData text;
-	char		part[4096];
+	char	   *contents = pgraft_ha_read_file(PGRAFT_CLUSTER_CONF);
 
-	initStringInfo(&text);
-	while (file != NULL && fgets(part, sizeof(part), file) != NULL)
-		appendStringInfoString(&text, part);
-	if (file != NULL)
-		FreeFile(file);
-	return text.data;
+	return contents != NULL ? contents : "";
 }
 
 /* Proposes the file's settings as the value in the store.  Returns false if the file has none. */

@@ -209,21 +209,20 @@ static RestoreRequest
 read_request(void)
 {
 	char	   *path = pgraft_ha_path(PGRAFT_RESTORED);
-	FILE	   *file = fopen(path, "r");
+	const char *lines = pgraft_ha_read_file(path);
 	char		when[8] = "";
 	RestoreRequest request;
 
 	memset(&request, 0, sizeof(request));
-	if (file != NULL)
+	if (lines != NULL)
 	{
-		request.exists = fscanf(file, PGRAFT_RESTORED_BEGIN "%7s timeline %u " PGRAFT_UPGRADED_LINE, when, &request.timeline,
+		request.exists = sscanf(lines, PGRAFT_RESTORED_BEGIN "%7s timeline %u " PGRAFT_UPGRADED_LINE, when, &request.timeline,
 								&request.upgraded_lsn, &request.has_standbys) >= 2;
 		request.upgraded = strcmp(when, PGRAFT_RESTORED_UPGRADE) == 0;
 		request.discards = strcmp(when, PGRAFT_RESTORED_DISCARD) == 0;
 		request.goes_back = request.discards || strcmp(when, PGRAFT_RESTORED_BACK) == 0;
 		request.only_alone = !request.upgraded && !request.goes_back &&
 			strcmp(when, PGRAFT_RESTORED_ALWAYS) != 0;
-		fclose(file);
 	}
 	pfree(path);
 	return request;

@@ -277,15 +277,7 @@ path_of(const char *name)
 static bool
 read_task(PgraftTask *task)
 {
-	char	   *path = path_of(PGRAFT_TASK_FILE);
-	char		line[PGRAFT_TASK_LINE_SIZE] = "";
-	FILE	   *file = fopen(path, "r");
+	const char *line = pgraft_ha_read_file(path_of(PGRAFT_TASK_FILE));
 
-	pfree(path);
-	if (file == NULL)
-		return false;
-	if (fgets(line, sizeof(line), file) == NULL)
-		line[0] = '\0';
-	fclose(file);
-	return pgraft_task_parse(task, line);
+	return line != NULL && pgraft_task_parse(task, line);
 }

@@ -115,15 +115,11 @@ pgraft_ha_cut_wal(void)
 static bool
 read_plan(const char *path, TimeLineID *timeline, XLogRecPtr *end)
 {
-	FILE	   *file = fopen(path, "r");
+	const char *plan = pgraft_ha_read_file(path);
 	unsigned int hi;
 	unsigned int lo;
-	bool		good;
+	bool		good = plan != NULL && sscanf(plan, "pgraft-cut 1 timeline %u lsn %X/%X", timeline, &hi, &lo) == 3;
 
-	good = file != NULL &&
-		fscanf(file, "pgraft-cut 1 timeline %u lsn %X/%X", timeline, &hi, &lo) == 3;
-	if (file != NULL)
-		fclose(file);
 	if (good)
 		*end = (XLogRecPtr) hi << 32 | lo;
 	return good;

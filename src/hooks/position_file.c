@@ -51,27 +51,18 @@ void
 pgraft_ha_load_position(void)
 {
 	char	   *path = pgraft_ha_path(POSITION_FILE);
-	FILE	   *file = fopen(path, "r");
+	const char *line = pgraft_ha_read_file(path);
 	unsigned int hi = 0;
 	unsigned int lo = 0;
 	unsigned int overwritten = 0;
 
-	if (file == NULL && errno != ENOENT)
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not open file \"%s\": %m", path)));
-	if (file != NULL)
+	if (line != NULL && line[0] != '\0' &&
+		sscanf(line, "pgraft-position 1 lsn %X/%X overwritten %u", &hi, &lo, &overwritten) < 2)
 	{
-		int			found = fscanf(file, "pgraft-position 1 lsn %X/%X overwritten %u", &hi, &lo, &overwritten);
-
-		if (found != EOF && found < 2)
-		{
-			hi = 0;
-			ereport(LOG,
-					(errcode(ERRCODE_DATA_CORRUPTED),
-					 errmsg("file \"%s\" is damaged", path)));
-		}
-		fclose(file);
+		hi = 0;
+		ereport(LOG,
+				(errcode(ERRCODE_DATA_CORRUPTED),
+				 errmsg("file \"%s\" is damaged", path)));
 	}
 	pg_atomic_init_u64(&pgraft_ha_shared->recorded_lsn, (XLogRecPtr) hi << 32 | lo);
 	pg_atomic_init_u32(&pgraft_ha_shared->recorded_overwritten, overwritten != 0);

@@ -45,19 +45,12 @@ static char *written = NULL;
 void
 pgraft_poolers_recall(void)
 {
-	FILE	   *file = fopen(pgraft_ha_path(PGRAFT_PAUSED_POOLERS), "r");
-	StringInfoData text;
+	char	   *rest = pgraft_ha_read_file(pgraft_ha_path(PGRAFT_PAUSED_POOLERS));
 	char	   *conninfo;
-	char	   *rest;
 
-	if (file == NULL)
+	if (rest == NULL)
 		return;
-	initStringInfo(&text);
-	while (pg_get_line_append(file, &text, NULL))
-		continue;
-	fclose(file);
-	record_file(text.data);
-	rest = text.data;
+	record_file(rest);
 	while ((conninfo = pgraft_next_item(&rest)) != NULL)
 		find_or_add(conninfo)->may_be_paused = true;
 }

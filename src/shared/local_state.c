@@ -59,14 +59,14 @@
 #include "pgraft/copy.h"
 #include "pgraft/ha.h"
 #include "pgraft/settings.h"
-
-#define MAX_LINE 256
+#include "pgraft/state_file.h"
 
 static bool read_wal(const char *path, PgraftHaWal *wal);
 static bool is_in_history(const PgraftHaWal *wal);
 static void write_wal(const char *path, const PgraftHaWal *wal);
-static void write_durably(const char *path, const char *contents, size_t length, const struct stat *like);
-static void sync_directory_of(const char *path);
+static bool write_file(int elevel, const char *path, const char *contents, size_t length,
+					   const struct stat *like);
+static void report_file_error(int elevel, const PgraftError *error);
 
 char *
 pgraft_ha_path(const char *name)
@@ -103,7 +103,7 @@ pgraft_ha_read_wal(PgraftHaWal *wal)
 	char	   *path = pgraft_ha_path(PGRAFT_WAL_STATE_FILE);
 	bool		good;
 
-	if (access(path, F_OK) == 0)
+	if (access(path, F_OK) == 0 || errno != ENOENT)
 		good = read_wal(path, wal);
 	else
 	{
@@ -133,21 +133,14 @@ is_in_history(const PgraftHaWal *wal)
 static bool
 read_wal(const char *path, PgraftHaWal *wal)
 {
-	char		line[MAX_LINE];
-	FILE	   *file = fopen(path, "r");
+	char	   *line = pgraft_ha_read_file(path);
 	PgraftStateFileStatus state;
 
 	memset(wal, 0, sizeof(*wal));
-	if (file == NULL)
-	{
-		if (errno != ENOENT)
-			ereport(LOG,
-					(errcode_for_file_access(),
-					 errmsg("could not open file \"%s\": %m", path)));
+	if (line == NULL)
 		return false;
-	}
-	state = pgraft_parse_wal_state(fgets(line, sizeof(line), file) != NULL ? line : "", wal);
-	fclose(file);
+	state = pgraft_parse_wal_state(line, wal);
+	pfree(line);
 	if (state == PGRAFT_STATE_FILE_NEWER)
 		ereport(LOG,
 				(errcode(ERRCODE_DATA_CORRUPTED),
@@ -194,7 +187,7 @@ write_wal(const char *path, const PgraftHaWal *wal)
 void
 pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timeline)
 {
-	char	   *path = pgraft_ha_path("rejoin");
+	char	   *path = pgraft_ha_path(PGRAFT_REPAIR_FILE);
 
 	if (state == PGRAFT_HA_MEMBER_REWIND || state == PGRAFT_HA_MEMBER_RECLONE)
 		pgraft_ha_create_file(path, psprintf("%s epoch %llu timeline %u\n",
@@ -219,18 +212,7 @@ pgraft_ha_record_discarded_wal(uint64 epoch)
 void
 pgraft_ha_refuse_half_rewind(void)
 {
-	char	   *path = pgraft_ha_path("rejoin");
-	char		line[MAX_LINE] = "";
-	FILE	   *file = fopen(path, "r");
-
-	if (file != NULL)
-	{
-		if (fgets(line, sizeof(line), file) == NULL)
-			line[0] = '\0';
-		fclose(file);
-	}
-	pfree(path);
-	if (strcmp(line, "begun\n") == 0)
+	if (pgraft_repair_has_begun(pgraft_ha_path(PGRAFT_REPAIR_FILE)))
 		ereport(FATAL,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("a rewind of this data directory was interrupted"),
@@ -238,16 +220,33 @@ pgraft_ha_refuse_half_rewind(void)
 						 pgraft_ha_data_argument())));
 }
 
+char *
+pgraft_ha_read_file(const char *path)
+{
+	PgraftError error;
+	char	   *contents = pgraft_read_state_file(path, &error);
+
+	if (error.code != PGRAFT_OK)
+		report_file_error(LOG, &error);
+	return contents;
+}
+
 void
 pgraft_ha_create_file(const char *path, const char *contents)
 {
-	write_durably(path, contents, strlen(contents), NULL);
+	(void) write_file(ERROR, path, contents, strlen(contents), NULL);
+}
+
+bool
+pgraft_ha_try_create_file(const char *path, const char *contents)
+{
+	return write_file(LOG, path, contents, strlen(contents), NULL);
 }
 
 void
 pgraft_ha_create_binary_file(const char *path, const char *contents, size_t length)
 {
-	write_durably(path, contents, length, NULL);
+	(void) write_file(ERROR, path, contents, length, NULL);
 }
 
 void
@@ -260,77 +259,38 @@ pgraft_ha_replace_file(const char *path, const char *contents)
 		ereport(ERROR,
 				(errcode_for_file_access(),
 				 errmsg("could not open file \"%s\": %m", path)));
-	write_durably(real, contents, strlen(contents), &old);
+	(void) write_file(ERROR, real, contents, strlen(contents), &old);
 }
 
-/* fsync itself, whatever "fsync" is set to: elections rely on it. */
-static void
-write_durably(const char *path, const char *contents, size_t length, const struct stat *like)
+/* Writes a file durably.  Reports a failure at `elevel`, and returns false. */
+static bool
+write_file(int elevel, const char *path, const char *contents, size_t length, const struct stat *like)
 {
-	char	   *temporary = psprintf("%s.tmp", path);
-	int			fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC | O_CLOEXEC, pg_file_create_mode);
+	PgraftFileStyle style = {".tmp", pg_file_create_mode, like};
+	PgraftError error;
 
-	/* another group than the file's gets no access */
-	if (fd < 0 ||
-		(like != NULL &&
-		 fchmod(fd, like->st_mode & (fchown(fd, (uid_t) -1, like->st_gid) == 0 ? 0777 : 0707)) != 0) ||
-		write(fd, contents, length) != (ssize_t) length || fsync(fd) != 0)
-	{
-		int			save_errno = errno;
-
-		if (fd >= 0)
-			close(fd);
-		errno = save_errno != 0 ? save_errno : ENOSPC;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not write file \"%s\": %m", temporary)));
-	}
-	close(fd);
-	if (rename(temporary, path) != 0)
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not rename file \"%s\" to \"%s\": %m", temporary, path)));
-	sync_directory_of(path);
-	pfree(temporary);
+	if (pgraft_write_state_file(path, contents, length, &style, &error))
+		return true;
+	report_file_error(elevel, &error);
+	return false;
 }
 
 void
 pgraft_ha_remove_file(const char *path)
 {
-	if (unlink(path) != 0)
-	{
-		if (errno == ENOENT)
-			return;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not remove file \"%s\": %m", path)));
-	}
-	sync_directory_of(path);
+	PgraftError error;
+
+	if (!pgraft_remove_state_file(path, &error))
+		report_file_error(ERROR, &error);
 }
 
+/* Reports an error of state_file.h, with the SQLSTATE for errno. */
 static void
-sync_directory_of(const char *path)
+report_file_error(int elevel, const PgraftError *error)
 {
-	char		directory[MAXPGPATH];
-	int			fd;
-
-	strlcpy(directory, path, sizeof(directory));
-	get_parent_directory(directory);
-	if (directory[0] == '\0')
-		strlcpy(directory, ".", sizeof(directory));
-	fd = open(directory, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 || fsync(fd) != 0)
-	{
-		int			save_errno = errno;
-
-		if (fd >= 0)
-			close(fd);
-		errno = save_errno;
-		ereport(ERROR,
-				(errcode_for_file_access(),
-				 errmsg("could not fsync directory \"%s\": %m", directory)));
-	}
-	close(fd);
+	ereport(elevel,
+			(errcode_for_file_access(),
+			 errmsg_internal("%s", error->message)));
 }
 
 /*

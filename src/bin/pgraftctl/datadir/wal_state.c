@@ -29,7 +29,7 @@
 /* "rejoin" is last: until it is removed, a repair counts as interrupted. */
 const char *const ctl_wal_state_files[] = {
 	PGRAFT_ENDPOINTS_FILE, PGRAFT_RESTORED, PGRAFT_WAL_STATE_FILE, PGRAFT_DISCARDED_WAL_FILE,
-	PGRAFT_RETURNED_FILE, "promotion", "position", "rejoin", NULL
+	PGRAFT_RETURNED_FILE, "promotion", "position", PGRAFT_REPAIR_FILE, NULL
 };
 
 char *
@@ -63,7 +63,7 @@ ctl_confirmed_epoch(const char *consensus_directory)
 char *
 ctl_repair_request_file(const char *data_directory)
 {
-	return psprintf("%s/rejoin", ctl_consensus_directory(data_directory));
+	return psprintf("%s/" PGRAFT_REPAIR_FILE, ctl_consensus_directory(data_directory));
 }
 
 bool
@@ -75,11 +75,9 @@ ctl_mark_repair_begun(const char *data_directory)
 bool
 ctl_repair_was_interrupted(const char *data_directory)
 {
-	const char *request = ctl_read_optional(ctl_repair_request_file(data_directory));
-
 	/* or the old data was removed for a copy that did not come */
 	return (!ctl_exists(data_directory, CTL_CONTROL_FILE) && !ctl_exists(data_directory, "base")) ||
-		(request != NULL && strcmp(request, BEGUN) == 0);
+		pgraft_repair_has_begun(ctl_repair_request_file(data_directory));
 }
 
 CtlRepairRequest

@@ -15,17 +15,17 @@
  */
 #include "pgraftctl.h"
 
-#include <fcntl.h>
+#include <limits.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#include "common/file_utils.h"
+#include "pgraft/state_file.h"
 
 /* An administrator may have a file of the same name with ".tmp". */
 #define TEMPORARY ".pgraft-tmp"
 
-static bool write_durably(const char *path, const char *contents, int mode, bool exact);
+static bool write_durably(const char *path, const char *contents, int mode, const struct stat *like);
 
 bool
 ctl_read_file(const char *path, char **contents)
@@ -80,27 +80,15 @@ ctl_read_link(const char *path)
 	return length > 0 ? pnstrdup(target, length) : NULL;
 }
 
-/* The umask does not apply to an exact mode. */
+/* Writes a file with this mode, or like another file.  Returns false after an error message. */
 static bool
-write_durably(const char *path, const char *contents, int mode, bool exact)
+write_durably(const char *path, const char *contents, int mode, const struct stat *like)
 {
-	char	   *temporary = psprintf("%s" TEMPORARY, path);
-	size_t		length = strlen(contents);
-	int			fd;
+	PgraftFileStyle style = {TEMPORARY, mode, like};
+	PgraftError error;
 
-	errno = 0;
-	fd = open(temporary, O_CREAT | O_WRONLY | O_TRUNC, exact ? 0600 : mode);
-	if (fd < 0 || write(fd, contents, length) != (ssize_t) length ||
-		(exact && fchmod(fd, mode) != 0) || fsync(fd) != 0 || close(fd) != 0)
-	{
-		/* a short write sets no errno */
-		if (errno == 0)
-			errno = ENOSPC;
-		pg_log_error("could not write file \"%s\": %m", temporary);
-		(void) unlink(temporary);
-		return false;
-	}
-	return durable_rename(temporary, path) == 0;
+	return pgraft_write_state_file(path, contents, strlen(contents), &style, &error) ||
+		ctl_fail("%s", error.message);
 }
 
 /* A base backup leaves links out, so each member needs the file itself. */
@@ -109,7 +97,7 @@ ctl_write_file(const char *path, const char *contents, int mode)
 {
 	char	   *target = ctl_read_link(path);
 
-	if (!write_durably(path, contents, mode, false))
+	if (!write_durably(path, contents, mode, NULL))
 		return false;
 	if (target != NULL)
 	{
@@ -127,17 +115,15 @@ ctl_replace_file(const char *path, const char *contents)
 
 	if (realpath(path, real) == NULL || stat(real, &status) != 0)
 		return ctl_fail("could not open file \"%s\": %m", path);
-	return write_durably(real, contents, status.st_mode & 07777, true);
+	return write_durably(real, contents, 0, &status);
 }
 
 bool
 ctl_remove_file(const char *path)
 {
-	if (unlink(path) == 0)
-		return fsync_parent_path(path) == 0;
-	if (errno == ENOENT)
-		return true;
-	return ctl_fail("could not remove file \"%s\": %m", path);
+	PgraftError error;
+
+	return pgraft_remove_state_file(path, &error) || ctl_fail("%s", error.message);
 }
 
 void
