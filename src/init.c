@@ -267,6 +267,7 @@ install_ha(void)
 	pgraft_ha_install_replay();
 	pgraft_ha_install_damage_file();
 	pgraft_ha_install_tablespaces();
+	pgraft_ha_install_prepared_files();
 	pgraft_ha_install_archive_module();
 	pgraft_ha_install_recovery_shmem();
 	pgraft_ha_install_subscriber();

@@ -53,6 +53,20 @@ extern bool pgraft_ha_recovery_has_begun(void);
  */
 extern char *pgraft_ha_promotion_marker(void);
 
+/* ---- wal_reader.c ---- */
+/* Returns a palloc'd reader for the segments of *timeline only.  *timeline must outlive the reader. */
+extern XLogReaderState *pgraft_ha_open_wal(XLogReaderRoutine *routine, TimeLineID *timeline);
+
+/* ---- prepared_files.c ---- */
+/*
+ * Removes the state files of transactions that were prepared after the checkpoint at which recovery
+ * will begin.  Called by the postmaster before there is a startup process.
+ */
+extern void pgraft_ha_remove_future_prepared(void);
+
+/* Lets the startup process do the same, for a checkpoint that only the archive has. */
+extern void pgraft_ha_install_prepared_files(void);
+
 /* ---- cut.c ---- */
 /*
  * Truncates the WAL as pgraft_ha_plan_cut() has planned, if at all.  Called by the

@@ -91,9 +91,6 @@ extern long pgraft_ha_hasten_reconnect(void);
  */
 extern uint64 pgraft_ha_timeline_tag(TimeLineID timeline, XLogRecPtr fork);
 
-/* Returns a palloc'd reader for the segments of *timeline only.  *timeline must outlive the reader. */
-extern XLogReaderState *pgraft_ha_open_wal(XLogReaderRoutine *routine, TimeLineID *timeline);
-
 /* Returns where the next record begins if one ends at lsn, skipping any page header. */
 extern XLogRecPtr pgraft_ha_record_after(XLogRecPtr lsn);
 

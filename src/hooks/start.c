@@ -54,7 +54,6 @@
 #include "access/xlogrecovery.h"
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
-#include "common/file_perm.h"
 #include "common/string.h"
 #include "miscadmin.h"
 #include "storage/fd.h"
@@ -79,7 +78,6 @@ static bool undo_unfinished_promotion(const char *marker);
 static bool decide_on_target(void);
 static void pin_target(void);
 static bool standby_signal_wins(void);
-static void make_durable(const char *path);
 static void set_foreign_timelines_aside(void);
 static void forget_foreign_timelines(void);
 static void decide_on_archive(void);
@@ -104,6 +102,7 @@ pgraft_ha_force_standby(void)
 	enter_standby_mode();
 	as_standby = access(STANDBY_SIGNAL, F_OK) == 0;
 	pgraft_ha_replay_owes = as_standby ? PG_UINT64_MAX : pgraft_ha_recorded_position();
+	pgraft_ha_remove_future_prepared();
 	pgraft_ha_keep_unlogged(as_standby);
 	pgraft_ha_init_recovery_shmem(as_standby);
 	pgraft_ha_release_data();
@@ -158,7 +157,11 @@ enter_standby_mode(void)
 				(errmsg("pgraft starts this server as a fenced primary: it last ran with \"wal_level\" = \"minimal\"")));
 		return;
 	}
-	make_durable(STANDBY_SIGNAL);
+	if (!pgraft_ha_try_create_file(STANDBY_SIGNAL, ""))
+		ereport(FATAL,
+				(errcode(ERRCODE_IO_ERROR),
+				 errmsg("could not create file \"%s\"", STANDBY_SIGNAL),
+				 errhint("In HA mode a server must be able to start as a standby.")));
 	ereport(LOG,
 			(errmsg("pgraft starts this server as a standby")));
 }
@@ -274,29 +277,6 @@ standby_signal_wins(void)
 				(errcode_for_file_access(),
 				 errmsg("could not remove file \"%s\": %m", STANDBY_SIGNAL)));
 	return false;
-}
-
-/*
- * Creates an empty file in the data directory, and flushes it regardless of the setting
- * "fsync", because other servers rely on it.  Raises FATAL on failure.
- */
-static void
-make_durable(const char *path)
-{
-	int			fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
-	int			directory;
-
-	if (fd < 0 || fsync(fd) != 0 || close(fd) != 0)
-		ereport(FATAL,
-				(errcode_for_file_access(),
-				 errmsg("could not create file \"%s\": %m", path),
-				 errhint("In HA mode a server must be able to start as a standby.")));
-	directory = open(".", O_RDONLY | O_CLOEXEC);
-	if (directory < 0 || fsync(directory) != 0)
-		ereport(FATAL,
-				(errcode_for_file_access(),
-				 errmsg("could not fsync directory \"%s\": %m", DataDir)));
-	close(directory);
 }
 
 char *
