@@ -26,4 +26,7 @@
 /* Or is to make that cluster when it starts as its member ("pgraftctl adopt"). */
 #define PGRAFT_FOUNDS_LINE "pgraft-founds 1 node %d cluster %s\n"
 
+/* Or has run as a copy of that member's data (src/shared/copy.c). */
+#define PGRAFT_COPY_LINE "pgraft-copy 1 node %d cluster %s\n"
+
 #endif							/* PGRAFT_CLAIM_H */

@@ -27,7 +27,7 @@ extern bool pgraft_is_copy;
 
 /*
  * Detects whether this server is a copy, and if so makes it an ordinary server.  Runs in the
- * postmaster while the library is preloaded.
+ * postmaster while the library is preloaded.  Raises ERROR if a copy might act as the member.
  */
 extern void pgraft_detect_copy(void);
 
@@ -37,5 +37,8 @@ extern void pgraft_detect_copy(void);
  * if it has none.
  */
 extern bool pgraft_data_are_marked(const char *words, uint64 *cluster_uid);
+
+/* Durably records in that file that the data is this member's.  Logs a failure. */
+extern void pgraft_mark_data_as_member(uint64 cluster_uid);
 
 #endif							/* PGRAFT_COPY_H */

@@ -9,26 +9,19 @@
  * consensus directory must not become one: clients of the cluster would reach it and take it
  * for a primary.
  *
- * The endpoint tells the two apart, because clients know a member by its endpoint.  The data say at
- * which host and port each member is.  A server with the settings of member N at another
- * endpoint than member N's is a copy:
- *
- *		restored from a backup		another port, or pgraft.address is not of this machine
- *		copied with all files,		another port
- *			without the consensus directory
- *		the same, with it			another port, while a server answers at the member's own
- *									endpoint, or uses the consensus directory.  Otherwise it may
- *									be the member, moved to another disk and port.
+ * The data has the list of the members' endpoints, and a file that says whose data it is
+ * (src/worker/lost.c).  This file observes these and the consensus directory, and src/policy/start.c
+ * decides.
  *
  * What comes from a backup lacks the file PGRAFT_MEMBER_FILE, which backup tools leave out.
  * "pgraftctl" removes the list of endpoints from the data that it copies for a member, so no
  * member is taken for a copy at its first start.
  *
- * Such a server has neither workers nor hooks of pgraft.  It also must not write to the
+ * A copy has neither workers nor hooks of pgraft.  It also must not write to the
  * cluster's archive, wait for the cluster's standbys, or take changes from the publishers of
  * the cluster's subscriptions, which would miss them.
  *
- * Only the decision belongs here.  Runs in the postmaster while the library is preloaded.
+ * The detection runs in the postmaster while the library is preloaded.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -40,9 +33,8 @@
 #include "postgres.h"
 
 #include <fcntl.h>
-#include <netdb.h>
 #include <sys/file.h>
-#include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "access/xlogrecovery.h"
@@ -56,10 +48,11 @@
 #include "pgraft/ha.h"
 #include "pgraft/net.h"
 #include "pgraft/settings.h"
+#include "pgraft/start_policy.h"
 #include "pgraft/storage.h"
 
 #define ANSWER_MS 1000
-#define MAX_LINE 512
+#define LABEL_BEGIN "START WAL LOCATION:"
 
 typedef struct Endpoint
 {
@@ -67,10 +60,14 @@ typedef struct Endpoint
 	char		host[PGRAFT_HA_HOST_SIZE];
 } Endpoint;
 
-static bool is_copy(Endpoint *endpoint);
-static bool find_endpoint(const char *path, Endpoint *endpoint);
+static PgraftStartMarker observe_marker(void);
+static const char *after_line(const char *marker, const char *words);
+static char *inode_line(void);
+static PgraftStartPort observe_port(const char *path, Endpoint *endpoint);
+static PgraftStartDirectory observe_directory(const char *directory);
 static bool is_in_use(const char *directory);
-static bool is_own_address(const char *host);
+static bool has_backup_label(void);
+static void report_unknown(const PgraftStartInput *input, const Endpoint *endpoint, const char *directory);
 static void become_ordinary(void);
 static void adopt_member_limits(void);
 
@@ -79,9 +76,23 @@ bool		pgraft_is_copy = false;
 void
 pgraft_detect_copy(void)
 {
-	Endpoint	endpoint;
+	char	   *directory = pgraft_storage_directory();
+	PgraftStartInput input = {0};
+	PgraftStartKind kind;
+	Endpoint	endpoint = {0};
 
-	if (!is_copy(&endpoint))
+	input.marker = observe_marker();
+	input.port = observe_port(pgraft_ha_path(PGRAFT_ENDPOINTS_FILE), &endpoint);
+	if (input.port == PGRAFT_PORT_UNRECORDED)
+		input.port = observe_port(PGRAFT_DATA_ENDPOINTS_FILE, &endpoint);
+	input.directory = observe_directory(directory);
+	input.is_backup = has_backup_label();
+	input.member_answers = input.port == PGRAFT_PORT_OTHER &&
+		pgraft_probe_postgres(endpoint.host, endpoint.port, ANSWER_MS) == PGRAFT_PROBE_LISTENS;
+	kind = pgraft_classify_start(&input);
+	if (kind == PGRAFT_START_UNKNOWN)
+		report_unknown(&input, &endpoint, directory);
+	if (kind != PGRAFT_START_COPY)
 		return;
 	pgraft_is_copy = true;
 	ereport(LOG,
@@ -91,85 +102,166 @@ pgraft_detect_copy(void)
 					   endpoint.host, endpoint.port),
 			 errhint("To use this server permanently, remove \"pgraft\" from \"shared_preload_libraries\".  To create a member, run \"pgraftctl join\" with an empty directory.")));
 
-	/* from now on the port is enough to know it */
-	if (unlink(PGRAFT_MEMBER_FILE) != 0 && errno != ENOENT)
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not remove file \"%s\": %m", PGRAFT_MEMBER_FILE)));
+	/* at the next start the backup label is gone, and the member may be down */
+	if (input.marker != PGRAFT_MARKER_COPY)
+		(void) pgraft_ha_try_create_file(PGRAFT_MEMBER_FILE,
+										 psprintf(PGRAFT_COPY_LINE, pgraft_node_id, pgraft_cluster_id));
 	become_ordinary();
 }
 
-static bool
-is_copy(Endpoint *endpoint)
+/*
+ * Says that this server is neither known to be the member nor a copy, and names the way out.  Refuses the
+ * start if the server could act as the member.
+ */
+static void
+report_unknown(const PgraftStartInput *input, const Endpoint *endpoint, const char *directory)
 {
-	char	   *directory = pgraft_storage_directory();
-	bool		marked = pgraft_data_are_marked(PGRAFT_MEMBER_LINE, NULL);
-	PgraftIdentity identity;
-	PgraftError error;
-	PgraftErrorCode code;
-	PgraftIo	io;
+	if (input->directory == PGRAFT_DIRECTORY_CONFIGURED)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("cannot tell whether this server is member %d or a copy of its data", pgraft_node_id),
+				 errdetail("The server has another port than that member, and \"%s\" does not name the member.",
+						   PGRAFT_MEMBER_FILE),
+				 errhint("If this is the member, start it once on port %u.  If it is a copy, set \"pgraft.data_dir\" to a path that does not exist.",
+						 endpoint->port)));
+	ereport(LOG,
+			(errmsg("this server accepts no writes, because it may be member %d or a copy of its data",
+					pgraft_node_id),
+			 input->directory == PGRAFT_DIRECTORY_IN_USE ?
+			 errdetail("Another server uses the consensus directory \"%s\".", directory) :
+			 errdetail("The consensus directory \"%s\" is missing.", directory),
+			 input->port == PGRAFT_PORT_OF_MEMBER ?
+			 errhint("If this is the member, restore that directory or run \"pgraftctl join\".  If it is a copy, start it on a port that no member has.") :
+			 errhint("If this is the member, restore that directory or run \"pgraftctl join\".  If it is a copy, remove \"%s/%s\" and restart the server.",
+					 DataDir, PGRAFT_MEMBER_FILE)));
+}
 
-	if (pgraft_data_are_marked(PGRAFT_JOINS_LINE, NULL) ||
-		(!find_endpoint(psprintf("%s/" PGRAFT_ENDPOINTS_FILE, directory), endpoint) &&
-		 !find_endpoint(PGRAFT_DATA_ENDPOINTS_FILE, endpoint)))
-		return false;
-	if (!marked)
-		return endpoint->port != (unsigned int) PostPortNumber ||
-			(pgraft_listen_address[0] == '\0' && !is_own_address(pgraft_address));
-	if (endpoint->port == (unsigned int) PostPortNumber)
-		return false;
-	memset(&error, 0, sizeof(error));
-	pgraft_io_posix(&io);
-	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
-	return code == PGRAFT_ERR_NOT_FOUND || is_in_use(directory) ||
-		(code == PGRAFT_ERR_CLONE &&
-		 pgraft_probe_postgres(endpoint->host, endpoint->port, ANSWER_MS) == PGRAFT_PROBE_LISTENS);
+/* ----------------------------------------------------------------
+ * The member file
+ * ----------------------------------------------------------------
+ */
+
+static PgraftStartMarker
+observe_marker(void)
+{
+	const char *marker = pgraft_ha_read_file(PGRAFT_MEMBER_FILE);
+	const char *rest = after_line(marker, PGRAFT_MEMBER_LINE);
+	int			other;
+
+	if (marker == NULL)
+		return PGRAFT_MARKER_ABSENT;
+	if (rest != NULL)
+		return strstr(rest, inode_line()) != NULL ? PGRAFT_MARKER_ORIGINAL : PGRAFT_MARKER_MEMBER;
+	if (after_line(marker, PGRAFT_JOINS_LINE) != NULL || after_line(marker, PGRAFT_FOUNDS_LINE) != NULL)
+		return PGRAFT_MARKER_PREPARED;
+	if (after_line(marker, PGRAFT_COPY_LINE) != NULL)
+		return PGRAFT_MARKER_COPY;
+	return sscanf(marker, "pgraft-%*s 1 node %d", &other) == 1 && strchr(marker, '\n') != NULL ?
+		PGRAFT_MARKER_ABSENT : PGRAFT_MARKER_DAMAGED;
 }
 
 bool
 pgraft_data_are_marked(const char *words, uint64 *cluster_uid)
 {
-	char		line[MAX_LINE];
-	char		found[MAX_LINE] = "";
-	int			fd = open(PGRAFT_MEMBER_FILE, O_RDONLY | O_CLOEXEC);
-	ssize_t		n;
+	const char *rest = after_line(pgraft_ha_read_file(PGRAFT_MEMBER_FILE), words);
 
-	if (fd < 0)
-		return false;
-	n = read(fd, found, sizeof(found) - 1);
-	close(fd);
-	snprintf(line, sizeof(line), words, pgraft_node_id, pgraft_cluster_id);
-	if (n <= 0 || strncmp(found, line, strlen(line)) != 0)
-		return false;
-	if (cluster_uid != NULL)
-		*cluster_uid = strtoull(found + strlen(line), NULL, 16);
-	return true;
+	if (rest != NULL && cluster_uid != NULL)
+		*cluster_uid = strtoull(rest, NULL, 16);
+	return rest != NULL;
 }
 
-/* Of the member that the settings name.  A member that the data do not know is a new one. */
-static bool
-find_endpoint(const char *path, Endpoint *endpoint)
+void
+pgraft_mark_data_as_member(uint64 cluster_uid)
 {
-	FILE	   *file = fopen(path, "r");
-	char		line[MAX_LINE];
-	bool		found = false;
+	const char *present = pgraft_ha_read_file(PGRAFT_MEMBER_FILE);
+	const char *wanted = psprintf(PGRAFT_MEMBER_LINE "%016llx\n%s", pgraft_node_id, pgraft_cluster_id,
+								  (unsigned long long) cluster_uid, inode_line());
 
-	if (file == NULL)
-		return false;
-	if (fgets(line, sizeof(line), file) != NULL && strcmp(line, PGRAFT_ENDPOINTS_BEGIN) == 0)
-		while (!found && fgets(line, sizeof(line), file) != NULL)
-		{
-			unsigned int id;
-			int			at = 0;
+	if (present == NULL || strcmp(present, wanted) != 0)
+		(void) pgraft_ha_try_create_file(PGRAFT_MEMBER_FILE, wanted);
+}
 
-			found = sscanf(line, "%u %u %n", &id, &endpoint->port, &at) == 2 && at > 0 &&
-				id == (unsigned int) pgraft_node_id;
-			line[strcspn(line, "\n")] = '\0';
-			if (found)
-				strlcpy(endpoint->host, line + at, sizeof(endpoint->host));
-		}
-	fclose(file);
-	return found;
+/* Returns what follows the first line of the file if that is this line for this member, and otherwise NULL. */
+static const char *
+after_line(const char *marker, const char *words)
+{
+	const char *line = psprintf(words, pgraft_node_id, pgraft_cluster_id);
+
+	return marker != NULL && strncmp(marker, line, strlen(line)) == 0 ? marker + strlen(line) : NULL;
+}
+
+/* Returns the line that tells this data directory from a copy of its files. */
+static char *
+inode_line(void)
+{
+	struct stat status;
+
+	return psprintf("inode %llu\n", stat(DataDir, &status) == 0 ? (unsigned long long) status.st_ino : 0);
+}
+
+/* ----------------------------------------------------------------
+ * Other observations
+ * ----------------------------------------------------------------
+ */
+
+/* Compares this server's port with a list of endpoints, and finds that of the member in the settings. */
+static PgraftStartPort
+observe_port(const char *path, Endpoint *endpoint)
+{
+	char	   *list = pgraft_ha_read_file(path);
+	bool		is_recorded = false;
+	bool		is_of_member = false;
+	char	   *rest = NULL;
+
+	if (list == NULL || strncmp(list, PGRAFT_ENDPOINTS_BEGIN, strlen(PGRAFT_ENDPOINTS_BEGIN)) != 0 ||
+		list[strlen(list) - 1] != '\n')
+		return PGRAFT_PORT_UNRECORDED;
+	for (char *line = strtok_r(list + strlen(PGRAFT_ENDPOINTS_BEGIN), "\n", &rest); line != NULL;
+		 line = strtok_r(NULL, "\n", &rest))
+	{
+		unsigned int id;
+		unsigned int port;
+		int			at = 0;
+
+		if (sscanf(line, "%u %u %n", &id, &port, &at) != 2 || at == 0)
+			return PGRAFT_PORT_UNRECORDED;
+		is_of_member = is_of_member || port == (unsigned int) PostPortNumber;
+		if (id != (unsigned int) pgraft_node_id)
+			continue;
+		is_recorded = true;
+		endpoint->port = port;
+		strlcpy(endpoint->host, line + at, sizeof(endpoint->host));
+	}
+	return !is_recorded ? PGRAFT_PORT_UNRECORDED : is_of_member ? PGRAFT_PORT_OF_MEMBER : PGRAFT_PORT_OTHER;
+}
+
+static PgraftStartDirectory
+observe_directory(const char *directory)
+{
+	PgraftIdentity identity;
+	PgraftError error = {0};
+	PgraftErrorCode code;
+	PgraftIo	io;
+
+	pgraft_io_posix(&io);
+	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
+	if (code == PGRAFT_ERR_NOT_FOUND)
+		return PGRAFT_DIRECTORY_ABSENT;
+	if (is_in_use(directory))
+		return PGRAFT_DIRECTORY_IN_USE;
+	if (code != PGRAFT_OK)
+		return code == PGRAFT_ERR_CLONE ? PGRAFT_DIRECTORY_MOVED : PGRAFT_DIRECTORY_DAMAGED;
+	return strcmp(directory, pgraft_own_path(DataDir, "pgraft")) == 0 ?
+		PGRAFT_DIRECTORY_OWN : PGRAFT_DIRECTORY_CONFIGURED;
+}
+
+/* Returns whether the data has the label of a backup, and not the claim of a member. */
+static bool
+has_backup_label(void)
+{
+	const char *label = pgraft_ha_read_file(PGRAFT_CLAIM_FILE);
+
+	return label != NULL && strncmp(label, LABEL_BEGIN, strlen(LABEL_BEGIN)) == 0;
 }
 
 /* With an absolute path in "pgraft.data_dir", a copy finds the directory of the member. */
@@ -182,31 +274,6 @@ is_in_use(const char *directory)
 	if (fd >= 0)
 		close(fd);				/* and the lock is gone */
 	return used;
-}
-
-/* A member must be able to listen there.  A name that is not known now proves nothing. */
-static bool
-is_own_address(const char *host)
-{
-	struct addrinfo hints;
-	struct addrinfo *list = NULL;
-	struct addrinfo *one;
-	bool		own = false;
-
-	memset(&hints, 0, sizeof(hints));
-	hints.ai_socktype = SOCK_STREAM;
-	if (getaddrinfo(host, NULL, &hints, &list) != 0)
-		return true;
-	for (one = list; one != NULL && !own; one = one->ai_next)
-	{
-		int			fd = socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-		own = fd < 0 || bind(fd, one->ai_addr, one->ai_addrlen) == 0 || errno != EADDRNOTAVAIL;
-		if (fd >= 0)
-			close(fd);
-	}
-	freeaddrinfo(list);
-	return own;
 }
 
 static void

@@ -9,6 +9,7 @@
  *
  *		pgraft-member 1 node <n> cluster <name>
  *		<the cluster's number, 16 digits>
+ *		inode <that of the data directory, from release 1.4 on>
  *
  * A server that "pgraftctl join" prepares has such a file, too, with the word
  * "pgraft-joins".  Such a server has the cluster's data, and would follow anybody who
@@ -21,8 +22,7 @@
  * what is in pg_replslot, where PostgreSQL itself reads directories only.  A backup
  * belongs to nobody, and whoever restores one may make a cluster of it.
  *
- * The line is written once the log is open, and need not be durable: the next start writes
- * it again.
+ * The file is written durably once the log is open.  src/shared/copy.c reads and writes it.
  * Event loop only; the worker's working directory is the data directory.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -34,40 +34,18 @@
  */
 #include "postgres.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include "common/file_perm.h"
-
 #include "pgraft/claim.h"
 #include "pgraft/copy.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
 
-#define MAX_LINE 128
-
 void
 pgraft_lost_record_member(PgraftNode *node)
 {
-	char		line[MAX_LINE];
-	uint64		recorded;
-	int			fd;
-
 	node->lost = false;
 	node->lost_cluster = 0;
-	snprintf(line, MAX_LINE, PGRAFT_MEMBER_LINE, pgraft_node_id, pgraft_cluster_id);
-	if (pgraft_data_are_marked(PGRAFT_MEMBER_LINE, &recorded) && recorded == node->identity.cluster_uid)
-		return;
-	snprintf(line + strlen(line), MAX_LINE - strlen(line), "%016llx\n",
-			 (unsigned long long) node->identity.cluster_uid);
-	fd = open(PGRAFT_MEMBER_FILE, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, pg_file_create_mode);
-	if (fd < 0 || write(fd, line, strlen(line)) != (ssize_t) strlen(line))
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not write file \"%s\": %m", PGRAFT_MEMBER_FILE)));
-	if (fd >= 0)
-		close(fd);
+	pgraft_mark_data_as_member(node->identity.cluster_uid);
 }
 
 bool

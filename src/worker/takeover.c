@@ -26,14 +26,8 @@
  */
 #include "postgres.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
-#include "common/file_perm.h"
-#include "storage/fd.h"
-
-#include "pgraft/claim.h"
-#include "pgraft/copy.h"
 #include "pgraft/member_files.h"
 #include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
@@ -43,7 +37,7 @@
 
 static raft_time time_to_listen(void);
 static bool may_have_standby_sites(void);
-static bool mark_return(PgraftNode *node, PgraftError *error);
+static bool mark_return(void);
 
 static bool is_requested = false;
 static raft_time requested_at = 0;
@@ -166,16 +160,12 @@ pgraft_takeover_return(PgraftNode *node)
 	memset(&error, 0, sizeof(error));
 	is_requested = false;
 	pgraft_service_fail_all(node, "This member joins the cluster of the site that has taken over.");
-	if (!mark_return(node, &error))
-	{
-		pgraft_report(LOG, &error); /* the invitation comes again */
-		return false;
-	}
+	if (!mark_return())
+		return false;			/* the invitation comes again */
 
 	/* after a crash without a log, the data must name the new cluster */
 	node->identity.cluster_uid = node->identity.successor;
 	pgraft_lost_record_member(node);
-	(void) fsync_fname_ext(PGRAFT_MEMBER_FILE, false, false, LOG);
 	node->lost_cluster = node->identity.successor;
 	if (!pgraft_node_close(node))
 		pgraft_error(&error, PGRAFT_ERR_IO, "the disk does not answer");
@@ -193,24 +183,13 @@ pgraft_takeover_return(PgraftNode *node)
 
 /*
  * Creates the empty file that keeps a supervisor from repairing this member.  Also forgets an earlier
- * loss, whose copy of the data may exist and be outdated.
+ * loss, whose copy of the data may exist and be outdated.  Returns false after a line in the log.
  */
 static bool
-mark_return(PgraftNode *node, PgraftError *error)
+mark_return(void)
 {
-	char		path[MAXPGPATH];
-	int			fd;
-	bool		done;
-
-	join_path_components(path, node->directory, PGRAFT_RETURNED_FILE);
-	fd = open(path, O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
-	done = fd >= 0 && fsync(fd) == 0;
-	if (!done)
-		pgraft_error(error, PGRAFT_ERR_IO, "could not create file \"%s\": %s", path, strerror(errno));
-	if (fd >= 0)
-		close(fd);
-	join_path_components(path, node->directory, PGRAFT_DISCARDED_WAL_FILE);
-	if (done)
-		(void) unlink(path);
-	return done;
+	if (!pgraft_ha_try_create_file(pgraft_ha_path(PGRAFT_RETURNED_FILE), ""))
+		return false;
+	(void) unlink(pgraft_ha_path(PGRAFT_DISCARDED_WAL_FILE));
+	return true;
 }
