@@ -47,7 +47,8 @@ static bool
 write_new_file(const char *path, const char *contents, size_t length, const PgraftFileStyle *style)
 {
 	const struct stat *like = style->like;
-	int			fd = open(path, O_CREAT | O_WRONLY | O_TRUNC | O_CLOEXEC, like != NULL ? 0600 : style->mode);
+	int			mode = like != NULL ? 0600 : style->mode;
+	int			fd = open(path, O_CREAT | O_WRONLY | O_TRUNC | O_CLOEXEC, mode);
 
 	if (fd < 0)
 		return false;

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * prepared_files.c
- *	  Removes the state files of transactions that were prepared after the checkpoint at which recovery begins.
+ *	  Removes the state files of transactions that were prepared after recovery's starting checkpoint.
  *
  * A rewind, a base backup or a crash during a checkpoint leaves such "future" files in pg_twophase.
  * PostgreSQL means to remove them, and to take the transactions from the WAL.  But from version 17 on it
@@ -131,7 +131,8 @@ read_record(TimeLineID timeline, XLogRecPtr position, CheckPoint *checkpoint)
 
 	XLogBeginRead(reader, position);
 	record = XLogReadRecord(reader, &error);
-	found = record != NULL && record->xl_rmid == RM_XLOG_ID && XLogRecGetDataLen(reader) == sizeof(CheckPoint) &&
+	found = record != NULL && record->xl_rmid == RM_XLOG_ID &&
+		XLogRecGetDataLen(reader) == sizeof(CheckPoint) &&
 		((record->xl_info & ~XLR_INFO_MASK) == XLOG_CHECKPOINT_ONLINE ||
 		 (record->xl_info & ~XLR_INFO_MASK) == XLOG_CHECKPOINT_SHUTDOWN);
 	if (found)

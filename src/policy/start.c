@@ -14,6 +14,8 @@
  *
  *-------------------------------------------------------------------------
  */
+#include "pgraft/platform.h"
+
 #include "pgraft/start_policy.h"
 
 static PgraftStartKind classify_at_other_port(const PgraftStartInput *input);
@@ -34,7 +36,8 @@ static PgraftStartKind
 classify_at_other_port(const PgraftStartInput *input)
 {
 	bool		was_member = input->marker == PGRAFT_MARKER_ORIGINAL || input->marker == PGRAFT_MARKER_MEMBER;
-	bool		may_be_original = input->marker == PGRAFT_MARKER_ORIGINAL || input->marker == PGRAFT_MARKER_DAMAGED;
+	bool		may_be_original = input->marker == PGRAFT_MARKER_ORIGINAL ||
+		input->marker == PGRAFT_MARKER_DAMAGED;
 
 	if (input->marker == PGRAFT_MARKER_COPY || (input->is_backup && !was_member))
 		return PGRAFT_START_COPY;

@@ -181,7 +181,7 @@ pgraft_mark_data_as_member(uint64 cluster_uid)
 		(void) pgraft_ha_try_create_file(PGRAFT_MEMBER_FILE, wanted);
 }
 
-/* Returns what follows the first line of the file if that is this line for this member, and otherwise NULL. */
+/* Returns what follows the first line of the file if that is this line for this member, or NULL. */
 static const char *
 after_line(const char *marker, const char *words)
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_start_policy.c
- *	  What a starting server is (pgraft/start_policy.h): named situations, and rules that hold for all inputs.
+ *	  What a starting server is (pgraft/start_policy.h): named situations, and rules for all inputs.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -19,8 +19,10 @@
 #define DIRECTORIES (PGRAFT_DIRECTORY_CONFIGURED + 1)
 #define INPUTS (MARKERS * PORTS * DIRECTORIES * 2 * 2)
 
+#define FACTS(marker, port, directory) \
+	PGRAFT_MARKER_##marker, PGRAFT_PORT_##port, PGRAFT_DIRECTORY_##directory
 #define ROW(name, marker, port, directory, is_backup, answers, kind) \
-	{name, {PGRAFT_MARKER_##marker, PGRAFT_PORT_##port, PGRAFT_DIRECTORY_##directory, is_backup, answers}, PGRAFT_START_##kind}
+	{name, {FACTS(marker, port, directory), is_backup, answers}, PGRAFT_START_##kind}
 
 static const struct
 {
@@ -94,12 +96,16 @@ test_all_inputs(void)
 	for (int i = 0; i < INPUTS; i++)
 	{
 		PgraftStartInput input = input_of(i);
-		bool		is_intact = input.marker != PGRAFT_MARKER_ORIGINAL && input.marker != PGRAFT_MARKER_DAMAGED;
-		bool		is_restored = input.marker == PGRAFT_MARKER_COPY || (input.marker == PGRAFT_MARKER_ABSENT && input.is_backup);
+		bool		is_intact = input.marker != PGRAFT_MARKER_ORIGINAL &&
+			input.marker != PGRAFT_MARKER_DAMAGED;
+		bool		is_restored = input.marker == PGRAFT_MARKER_COPY ||
+			(input.marker == PGRAFT_MARKER_ABSENT && input.is_backup);
 
 		at_members_port += is_copy(input) && input.port != PGRAFT_PORT_OTHER;
-		prepared += input.marker == PGRAFT_MARKER_PREPARED && pgraft_classify_start(&input) != PGRAFT_START_MEMBER;
-		with_directory += is_copy(input) && !has_evidence(&input) && input.directory != PGRAFT_DIRECTORY_ABSENT;
+		prepared += input.marker == PGRAFT_MARKER_PREPARED &&
+			pgraft_classify_start(&input) != PGRAFT_START_MEMBER;
+		with_directory += is_copy(input) && !has_evidence(&input) &&
+			input.directory != PGRAFT_DIRECTORY_ABSENT;
 		originals += is_copy(input) && !has_evidence(&input) && !is_intact;
 		closed += !is_copy(input) && is_restored && input.port == PGRAFT_PORT_OTHER;
 		unknown_members += pgraft_classify_start(&input) == PGRAFT_START_UNKNOWN &&

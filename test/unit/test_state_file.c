@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_state_file.c
- *	  State files (pgraft/state_file.h): a failed write keeps the old text, and a damaged file is not absent.
+ *	  State files (pgraft/state_file.h): a failed write keeps the old text, and damaged is not absent.
  *
  * Copyright (c) 2026, pgraft contributors
  *
