@@ -86,6 +86,9 @@ extern const char *pgraft_admission_missing_name(const char *expected, const Pgr
 /* Returns whether the sender is a stranger: it was refused, and its id is unknown. */
 extern bool pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_known);
 
+/* Returns whether even a stranger from this cluster is told our cluster's number. */
+extern bool pgraft_admission_announces_takeover(const PgraftNetSelf *self, raft_u64 cluster_uid);
+
 /* Initializes the header of a frame.  For a stranger it is all zeros, so that it reveals nothing. */
 extern void pgraft_admission_fill_header(const PgraftNetSelf *self, bool is_stranger, raft_id to,
 										 raft_u64 to_incarnation, PgraftFrameHeader *header);

@@ -54,6 +54,7 @@ typedef struct PgraftNetSelf
 	raft_u64	cluster_uid;	/* 0 = blank */
 	raft_u64	process;		/* random, the same as long as the process
 								 * lives */
+	bool		has_taken_over; /* a takeover has created its cluster */
 	char		cluster_id[64];
 	char		name[RAFT_NAME_SIZE];
 	char		address[RAFT_ADDRESS_SIZE]; /* advertised */

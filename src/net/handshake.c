@@ -16,6 +16,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/admission.h"
+#include "pgraft/takeover.h"
 
 /* A handshake that no other member could have sent gets no answer. */
 bool
@@ -51,6 +52,14 @@ bool
 pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_known)
 {
 	return status != PGRAFT_HELLO_OK && !name_is_known;
+}
+
+/* The old site can learn of the takeover in no other way if its members were removed here. */
+bool
+pgraft_admission_announces_takeover(const PgraftNetSelf *self, raft_u64 cluster_uid)
+{
+	return self->has_taken_over && cluster_uid != self->cluster_uid &&
+		cluster_uid >> PGRAFT_FAMILY_SHIFT == self->cluster_uid >> PGRAFT_FAMILY_SHIFT;
 }
 
 /* Begins the header of a frame.  A stranger gets zeros. */

@@ -50,6 +50,7 @@ static void add_accepted(PgraftNet *net, int fd, const PgraftAddress *address);
 static void evict_oldest(PgraftNet *net, bool pending);
 static bool check_name(PgraftConn *conn, const PgraftFrameHeader *header,
 					   const PgraftHello *hello);
+static void refuse_old_site(PgraftConn *conn, const PgraftFrameHeader *header);
 static bool has_name(void *certificate, const char *name);
 static PgraftHelloStatus check(PgraftConn *conn, const PgraftFrameHeader *header,
 							   const PgraftHello *hello, char *text, size_t text_size);
@@ -463,7 +464,9 @@ check_name(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello 
 	if (conn->state == CONN_DEAD)
 		return false;
 	missing = pgraft_admission_missing_name(expected, hello, has_name, &certificate);
-	if (missing == expected)
+	if (missing != NULL && pgraft_admission_announces_takeover(&net->self, header->cluster_uid))
+		refuse_old_site(conn, header);
+	else if (missing == expected)
 		pgraft_conn_end(conn, END_NAME,
 						"certificate name \"%s\" does not match member name \"%s\"",
 						certificate.found, expected);
@@ -471,6 +474,19 @@ check_name(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello 
 		pgraft_conn_end(conn, END_NAME, "member %u is \"%s\" but calls itself \"%s\"",
 						header->from, expected, hello->name);
 	return missing == NULL;
+}
+
+/* Tells a member of the old site of the takeover, although another member has its id now. */
+static void
+refuse_old_site(PgraftConn *conn, const PgraftFrameHeader *header)
+{
+	bool		is_later = pgraft_admission_has_replaced(conn->net->self.cluster_uid, header->cluster_uid);
+	PgraftHelloStatus status = is_later ? PGRAFT_HELLO_REPLACED : PGRAFT_HELLO_WRONG_CLUSTER;
+
+	conn->is_stranger = true;
+	conn->cluster_uid = header->cluster_uid;
+	(void) pgraft_conn_send_hello(conn, PGRAFT_FRAME_HELLO_REPLY, false, status);
+	pgraft_conn_end(conn, END_HANDSHAKE, "%s", pgraft_hello_status_text(status));
 }
 
 static bool

@@ -15,6 +15,7 @@
 #include "postgres.h"
 
 #include "pgraft/settings.h"
+#include "pgraft/takeover.h"
 
 #include "internal.h"
 
@@ -25,6 +26,7 @@ pgraft_self_fill(const PgraftNode *node, PgraftNetSelf *self)
 	self->node_id = (raft_id) pgraft_node_id;
 	self->incarnation = node->storage != NULL ? node->identity.incarnation : 0;
 	self->cluster_uid = node->storage != NULL ? node->identity.cluster_uid : 0;
+	self->has_taken_over = pgraft_is_takeover(self->cluster_uid);
 	self->process = node->boot_session;
 	strlcpy(self->cluster_id, pgraft_cluster_id, sizeof(self->cluster_id));
 	pgraft_own_name(self->name);

@@ -68,6 +68,7 @@ typedef struct Member
 	int			n_refused[N_MEMBERS + 2];	/* peer_down(refused) */
 	int			n_hello_refused[N_MEMBERS + 2];
 	PgraftHelloStatus hello_refused_status;
+	raft_u64	refusing_cluster;
 	char		log[LOG_LINES][512];
 	int			n_log;
 
@@ -220,7 +221,7 @@ on_peer_down(void *context, raft_id peer, int refused)
 static inline void
 on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status, raft_u64 cluster_uid)
 {
-	(void) cluster_uid;
+	((Member *) context)->refusing_cluster = cluster_uid;
 	((Member *) context)->n_hello_refused[peer]++;
 	((Member *) context)->hello_refused_status = status;
 }

@@ -12,6 +12,8 @@
 
 #include <sys/stat.h>
 
+#include "pgraft/takeover.h"
+
 #include "../../src/net/tls_internal.h"
 #include "test_net_certificates.h"
 
@@ -336,6 +338,32 @@ test_impostors(void)
 	ok(UNTIL(members[1].n_hello >= 1),
 	   "the host is asked about a stranger whose name is in its certificate");
 	stop_all();
+}
+
+/* Member 1 has taken over, and its member 2 is now another server than the one that calls. */
+static void
+test_old_site(void)
+{
+	const raft_u64 successor = CLUSTER + ((raft_u64) 1 << PGRAFT_GENERATION_SHIFT);
+
+	for (int is_related = 0; is_related <= 1; is_related++)
+	{
+		start_with(1, "node1", &right, NULL);
+		members[1].options.self.cluster_uid = successor + ((raft_u64) !is_related << PGRAFT_FAMILY_SHIFT);
+		members[1].options.self.has_taken_over = true;
+		pgraft_net_set_self(members[1].net, &members[1].options.self);
+		start_with(2, "other", &right, NULL);
+		dial_peers(2, (const raft_id[]) {1, 0});
+		if (is_related)
+			ok(UNTIL(members[2].refusing_cluster == successor) &&
+			   members[2].hello_refused_status == PGRAFT_HELLO_REPLACED,
+			   "a member of the old site learns of the takeover, although its id has another name now");
+		else
+			ok(UNTIL(logged(&members[1], "does not match member name") == 1) && members[2].refusing_cluster == 0,
+			   "a caller from an unrelated cluster learns nothing");
+		is_u64(members[1].n_hello, 0, "the host is not asked about a caller with the wrong certificate");
+		stop_all();
+	}
 }
 
 /* ----------------------------------------------------------------
@@ -671,6 +699,7 @@ main(void)
 	test_versions();
 	test_refusals();
 	test_impostors();
+	test_old_site();
 	test_mixed();
 	test_reload();
 	test_reload_cost();
