@@ -8,7 +8,7 @@
  * fenced, and restarts as a standby) and rewind (it needs "pgraftctl rejoin").
  * Intermediate roles are not reported.  One command runs at a time.  If the role changes
  * several times meanwhile, only the newest is reported, and only if it differs from the
- * last one reported.
+ * last one reported since the machine or the container has booted.
  *
  * "pgraft ha" never waits for a command, and a command may outlive it: one is started just
  * before a demotion, which ends the worker, and a killed postmaster must not end it either.
@@ -20,7 +20,7 @@
  * The file role_change in the consensus directory is locked (flock) while a keeper lives.
  * It has the role that was last reported, in one line of fixed length:
  *
- *		pgraft-role 1 role <name> epoch <n> state <state> value <n> ms <n>
+ *		pgraft-role 1 role <name> epoch <n> state <state> value <n> ms <n> boot <n>
  *
  *	begun		the command was started; without a lock: its keeper was killed
  *	exit		it ended, value is its exit code (128 + signal as in a shell)
@@ -57,6 +57,7 @@
 #include <unistd.h>
 
 #include "common/file_perm.h"
+#include "common/hashfn.h"
 #include "miscadmin.h"
 #include "storage/pg_shmem.h"
 #include "utils/ps_status.h"
@@ -64,6 +65,7 @@
 #include "pgraft/descriptors.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/state_file.h"
 #include "pgraft/state_machine.h"
 
 #include "internal.h"
@@ -73,6 +75,7 @@
 #define LOCK_FD 3				/* the keeper's, the only one besides 0 to 2 */
 #define TRY_AGAIN_MS 1000		/* after a file that cannot be used, a failed
 								 * fork */
+#define START_TIME_FIELD 22		/* in /proc/PID/stat */
 #define NOT_STARTED 126			/* exit code, as that of a shell */
 
 typedef enum HookRole
@@ -99,9 +102,12 @@ typedef struct HookRecord
 	int			state;			/* HookState */
 	int			value;
 	int			ms;
+	uint32		boot;			/* 0 in files of releases before 1.4 */
 } HookRecord;
 
 static HookRole role_to_notify(const PgraftHaLocal *local, const PgraftHaDocument *document);
+static bool is_due(HookRole role);
+static uint32 current_boot(void);
 static int	open_record(HookRecord *record);
 static void read_record(int fd, HookRecord *record);
 static bool write_record(int fd, const HookRecord *record);
@@ -129,12 +135,11 @@ void
 pgraft_ha_notify_role_change(const PgraftHaLocal *local, const PgraftHaDocument *document)
 {
 	HookRole	role = role_to_notify(local, document);
-	HookRole	old_role;
 	int			fd;
 
 	if (last_keeper != 0 && waitpid(last_keeper, NULL, WNOHANG) != 0)
 		last_keeper = 0;
-	if (!must_poll && (role == HOOK_NONE || (int) role == last_record.role))
+	if (!must_poll && !is_due(role))
 		return;
 	if (failed_at != 0 && pgraft_monotonic_ms() - failed_at < TRY_AGAIN_MS)
 		return;
@@ -148,10 +153,10 @@ pgraft_ha_notify_role_change(const PgraftHaLocal *local, const PgraftHaDocument 
 		last_record.state = STATE_LOGGED;
 		(void) write_record(fd, &last_record);
 	}
-	old_role = (HookRole) last_record.role;
-	if (role != HOOK_NONE && role != old_role)
+	if (is_due(role))
 	{
-		HookRecord	record = {role, document->epoch, STATE_LOGGED, 0, 0};
+		HookRole	old_role = (int) role != last_record.role ? (HookRole) last_record.role : HOOK_NONE;
+		HookRecord	record = {role, document->epoch, STATE_LOGGED, 0, 0, current_boot()};
 
 		if (start_command(fd, old_role, &record, document))
 		{
@@ -184,6 +189,35 @@ role_to_notify(const PgraftHaLocal *local, const PgraftHaDocument *document)
 		default:
 			return HOOK_NONE;
 	}
+}
+
+/* Returns whether a role must be reported.  What a command has set up may not have survived a boot. */
+static bool
+is_due(HookRole role)
+{
+	return role != HOOK_NONE && ((int) role != last_record.role || last_record.boot != current_boot());
+}
+
+/* Returns a number other than 0 that identifies this boot of the machine, and of its container. */
+static uint32
+current_boot(void)
+{
+	static uint32 boot = 0;
+
+	if (boot == 0)
+	{
+		PgraftError ignored;
+		const char *kernel = pgraft_read_state_file("/proc/sys/kernel/random/boot_id", &ignored);
+		const char *init = pgraft_read_state_file("/proc/1/stat", &ignored);
+		const char *start_time = init != NULL ? strrchr(init, ')') : NULL;
+		const char *text;
+
+		for (int field = 2; field < START_TIME_FIELD && start_time != NULL; field++)
+			start_time = strchr(start_time + 1, ' ');
+		text = psprintf("%s %llu", kernel != NULL ? kernel : "", start_time != NULL ? strtoull(start_time, NULL, 10) : 0);
+		boot = hash_bytes((const unsigned char *) text, (int) strlen(text)) | 1;
+	}
+	return boot;
 }
 
 /* ----------------------------------------------------------------
@@ -235,8 +269,8 @@ read_record(int fd, HookRecord *record)
 
 	memset(record, 0, sizeof(*record));
 	line[n > 0 ? n : 0] = '\0';
-	if (sscanf(line, "pgraft-role 1 role %15s epoch %lu state %15s value %d ms %d",
-			   role, &epoch, state, &record->value, &record->ms) != 5)
+	if (sscanf(line, "pgraft-role 1 role %15s epoch %lu state %15s value %d ms %d boot %u",
+			   role, &epoch, state, &record->value, &record->ms, &record->boot) < 5)
 		return;
 	record->epoch = epoch;
 	for (i = 0; i < lengthof(role_names); i++)
@@ -257,9 +291,9 @@ write_record(int fd, const HookRecord *record)
 	char		line[RECORD_SIZE + 1];
 	int			n;
 
-	n = snprintf(line, sizeof(line), "pgraft-role 1 role %s epoch %lu state %s value %d ms %d",
+	n = snprintf(line, sizeof(line), "pgraft-role 1 role %s epoch %lu state %s value %d ms %d boot %u",
 				 role_names[record->role], (unsigned long) record->epoch,
-				 state_names[record->state], record->value, record->ms);
+				 state_names[record->state], record->value, record->ms, record->boot);
 	memset(line + n, ' ', RECORD_SIZE - n);
 	line[RECORD_SIZE - 1] = '\n';
 	return pwrite(fd, line, RECORD_SIZE, 0) == RECORD_SIZE;

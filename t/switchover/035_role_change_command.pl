@@ -157,6 +157,19 @@ $cluster->wait_stable;
 switchover($old, 'a switchover with a command after one without');
 wait_told($new, 'demoting>standby', $before);
 like((all_told($new))[$before], qr/^primary>demoting/, 'the previous role is known although no command ran for it');
+
+# ----------------------------------------------------------------
+# a reboot
+# ----------------------------------------------------------------
+
+wait_ended($new, 'standby');
+$cluster->wait_stable;
+$cluster->stop($new, 'fast');
+$before = () = all_told($new);
+system_or_bail('sed', '-i', '-E', 's/ boot [0-9]+/ boot 2/', $cluster->node($new)->data_dir . '.pgraft/role_change');
+$cluster->start_node($new);
+wait_told($new, '>standby', $before);
+like(told($new), qr/^>standby/, 'the command runs again after a boot, although the role is the same');
 done_testing();
 
 # ----------------------------------------------------------------
