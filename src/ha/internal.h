@@ -356,6 +356,12 @@ extern void pgraft_ha_publish_positions(const PgraftHaDocument *document, bool b
  */
 extern void pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document);
 
+/*
+ * Keeps the shutdown checkpoint of a primary from removing the WAL since the checkpoint before it.  pg_rewind
+ * reads that WAL if a standby takes over meanwhile.
+ */
+extern void pgraft_ha_keep_wal_for_own_rewind(void);
+
 /* ---- logical_slots.c ---- */
 /*
  * Drops the logical slots that remain from this server's time as the primary, and clears

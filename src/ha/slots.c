@@ -20,7 +20,7 @@
  * its position reports.
  *
  * With standby sites, a server also has a slot for itself.  It retains the WAL that pg_rewind needs
- * here if another site takes over.
+ * here if another site takes over.  So has a primary that was shut down, until it follows again.
  *
  * A slot is saved before WAL is released for it, so a crash cannot bring back a position
  * whose WAL is gone.
@@ -53,6 +53,7 @@
 
 static void maintain_slot(const PgraftHaMember *member, bool is_primary);
 static void maintain_own_slot(const PgraftHaDocument *document);
+static bool read_last_checkpoint(PgraftCheckpoint *checkpoint);
 static XLogRecPtr received_at_other_sites(const PgraftHaDocument *document);
 static void drop_orphans(PgraftHaDocument *document, bool being_freed);
 
@@ -158,10 +159,8 @@ maintain_own_slot(const PgraftHaDocument *document)
 	static PgraftCheckpoint awaited = {0, 0};
 	PgraftCheckpoint latest;
 	PgraftHaSlotState slot;
-	ControlFileData *control;
 	XLogRecPtr	start;
 	char		name[NAMEDATALEN];
-	bool		good;
 
 	pgraft_ha_slot_name((uint32) pgraft_node_id, name);
 	slot = pgraft_ha_slot_state(name);
@@ -174,15 +173,41 @@ maintain_own_slot(const PgraftHaDocument *document)
 	}
 	if (slot.restart_lsn >= GetRedoRecPtr())
 		return;
+	start = read_last_checkpoint(&latest) ?
+		pgraft_takeover_rewind_start(&awaited, &latest, received_at_other_sites(document)) : 0;
+	if (start > slot.restart_lsn)
+		pgraft_ha_move_slot(name, start);
+}
+
+/* Reads the last complete checkpoint from the control file.  Returns false if that is damaged. */
+static bool
+read_last_checkpoint(PgraftCheckpoint *checkpoint)
+{
+	ControlFileData *control;
+	bool		good;
+
 	LWLockAcquire(ControlFileLock, LW_SHARED);
 	control = get_controlfile(DataDir, &good);
 	LWLockRelease(ControlFileLock);
-	latest.redo = control->checkPointCopy.redo;
-	latest.end = control->checkPoint + XLOG_BLCKSZ;
+	checkpoint->redo = control->checkPointCopy.redo;
+	checkpoint->end = control->checkPoint + XLOG_BLCKSZ;
 	pfree(control);
-	start = good ? pgraft_takeover_rewind_start(&awaited, &latest, received_at_other_sites(document)) : 0;
-	if (start > slot.restart_lsn)
-		pgraft_ha_move_slot(name, start);
+	return good;
+}
+
+/* A new slot begins at a checkpoint that may still be running. */
+void
+pgraft_ha_keep_wal_for_own_rewind(void)
+{
+	PgraftCheckpoint latest;
+	char		name[NAMEDATALEN];
+
+	pgraft_ha_slot_name((uint32) pgraft_node_id, name);
+	if (RecoveryInProgress() || pgraft_ha_slot_state(name).exists || !read_last_checkpoint(&latest))
+		return;
+	pgraft_ha_create_slot(name);
+	if (pgraft_ha_slot_state(name).restart_lsn > latest.redo)
+		pgraft_ha_move_slot(name, latest.redo);
 }
 
 /* Returns the least position of the valid slots for members at other sites, or the greatest LSN. */
