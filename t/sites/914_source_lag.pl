@@ -26,8 +26,7 @@ END { kill('CONT', $frozen) if $frozen; }
 
 succeeds([ 'init', member_options(1), '--source', address_of($source->port) ], qr/is the relay/, 'init');
 append("$data{1}/postgresql.auto.conf", $cluster->http_conf(1) . "hot_standby_feedback = on\nwal_receiver_status_interval = 1\nwal_receiver_timeout = 0\n");
-succeeds([ 'stop', '-D', $data{1} ], qr//, 'stop');
-succeeds([ 'start', '-D', $data{1} ], qr//, 'start');
+succeeds([ 'restart', '--rolling', '--yes', '-D', $data{1} ], qr/no more members to restart/, 'a rolling restart without a primary');
 
 no_effect_on_source();
 is_idle('an idle source');

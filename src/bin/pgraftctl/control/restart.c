@@ -9,7 +9,7 @@
  *
  * A rolling restart takes the standbys first.  Each member must work again, and count for
  * commits as before, before the next one is stopped.  The primary comes last, after a
- * switchover.  The primary is looked up again each time.
+ * switchover.  The primary is looked up again each time.  A standby cluster has only standbys.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -57,6 +57,7 @@ static int	report_timeout(const CtlOptions *options, const char *id, const char 
 						   const char *progress);
 static void restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
 							bool only_pending);
+static char *wait_for_primary(PGconn *connection, const CtlOptions *options);
 static void switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
 static Member *choose_next(Member *members, int n, const char *primary);
 static char *read_text(PGconn *connection, const char *sql, const char *parameter);
@@ -325,9 +326,7 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 
 		for (i = 0; i < n; i++)
 			wait_for_member(connection, options, members[i].id, NULL, members[i].synchronous);
-		primary = read_text(connection, "SELECT coalesce(pgraft_get_primary(), 0) WHERE $1::int IS NULL", NULL);
-		if (strcmp(primary, "0") == 0)
-			continue;			/* a failover began after the last poll */
+		primary = wait_for_primary(connection, options);
 		next = choose_next(members, n, primary);
 		if (next == NULL)
 			break;
@@ -348,6 +347,32 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		}
 	}
 	printf("Done: there are no more members to restart.\n");
+}
+
+/*
+ * Returns the primary's number, or "0" in a standby cluster.  Waits for a failover that began after the last
+ * poll, and exits at the timeout.
+ */
+static char *
+wait_for_primary(PGconn *connection, const CtlOptions *options)
+{
+	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = {0};
+
+	while (ctl_now_ms() < end && !ctl_end_requested)
+	{
+		char	   *primary = read_text(connection, "SELECT coalesce(pgraft_get_primary(),"
+										" (SELECT 0 FROM pg_stat_pgraft_ha WHERE phase = 'following')) WHERE $1::int IS NULL", NULL);
+
+		if (primary[0] != '\0')
+			return primary;
+		ctl_say_waiting(&wait, "the cluster to have a primary", NULL, options->timeout_seconds);
+		ctl_pause(CTL_FAST_POLL_MS);
+	}
+	pg_log_error("the cluster has no primary");
+	pg_log_error_detail("No other member is restarted.");
+	pg_log_error_hint("See \"%s\".", ctl_command(options, "status"));
+	exit(CTL_FAILED);
 }
 
 /*
