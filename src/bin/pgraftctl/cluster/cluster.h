@@ -68,8 +68,11 @@ extern char *ctl_login_of(PGconn *connection);
 /* Returns the options that lead to the same server again. */
 extern char *ctl_endpoint_of(PGconn *connection);
 
-/* Returns the name of a database of that server that has the extension, or NULL. */
-extern char *ctl_find_extension(PGconn *connection);
+/*
+ * Returns the name of a database of that server that has the extension, or NULL.  Sets *refusal to the
+ * reason why a database could not be searched, or to NULL.
+ */
+extern char *ctl_find_extension(PGconn *connection, const char **refusal);
 
 /* ---- session.c ---- */
 

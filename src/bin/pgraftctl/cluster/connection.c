@@ -43,7 +43,7 @@ static void await_login(PGconn *connection, int64 deadline);
 static char *chosen_conninfo(const CtlOptions *options);
 static PGconn *open_with_retries(const char *conninfo, const char *first_database);
 static PGconn *open_anywhere(const char *conninfo, const char *first_database);
-static void try_database(PGconn **best, const char *conninfo, const char *database);
+static const char *try_database(PGconn **best, const char *conninfo, const char *database);
 static PGconn *open_blocking(const char *conninfo);
 static HeldOutput hold_stderr(const char *complete);
 static char *release_stderr(HeldOutput held);
@@ -51,6 +51,9 @@ static bool has_extension(PGconn *connection);
 static PGconn *report_failure(PGconn *connection);
 
 static const char *printed_by_failure = "";
+
+/* Why a database that exists could not be searched for the extension; NULL = all could. */
+static const char *refused_login = NULL;
 
 PGconn *
 ctl_connect(const CtlOptions *options)
@@ -156,30 +159,41 @@ open_anywhere(const char *conninfo, const char *first_database)
 
 	if (!ctl_is_conninfo(conninfo) || ctl_option_of(conninfo, "dbname") != NULL)
 		return open_blocking(conninfo);
+	refused_login = NULL;
 	if (first_database != NULL)
-		try_database(&best, conninfo, first_database);
-	try_database(&best, conninfo, "postgres");
+		(void) try_database(&best, conninfo, first_database);
+	(void) try_database(&best, conninfo, "postgres");
 	if (has_extension(best))
 		return best;
-	template = open_blocking(ctl_with_option(conninfo, "dbname", "template1"));
-	names = ctl_try_query(template, "SELECT datname FROM pg_catalog.pg_database"
+	template = PQstatus(best) == CONNECTION_OK ? NULL : open_blocking(ctl_with_option(conninfo, "dbname", "template1"));
+	names = ctl_try_query(template != NULL ? template : best, "SELECT datname FROM pg_catalog.pg_database"
 						  " WHERE datallowconn AND NOT datistemplate", 0, NULL, CTL_ANSWER_SECONDS);
 	PQfinish(template);
 	for (int i = 0; i < PQntuples(names); i++)
-		try_database(&best, conninfo, PQgetvalue(names, i, 0));
+	{
+		const char *failure = try_database(&best, conninfo, PQgetvalue(names, i, 0));
+
+		if (refused_login == NULL)
+			refused_login = failure;
+	}
 	PQclear(names);
 	return best;
 }
 
-/* A connection with the extension is better than an open one, and that than the first failure. */
-static void
+/*
+ * Connects to a database, unless *best has the extension.  Returns the reason of a failure, or NULL.
+ * A connection with the extension is better than an open one, and that than the first failure.
+ */
+static const char *
 try_database(PGconn **best, const char *conninfo, const char *database)
 {
 	PGconn	   *other;
+	const char *failure;
 
 	if (has_extension(*best))
-		return;
+		return NULL;
 	other = open_blocking(ctl_with_option(conninfo, "dbname", database));
+	failure = PQstatus(other) != CONNECTION_OK ? pg_strdup(PQerrorMessage(other)) : NULL;
 	if (*best == NULL || has_extension(other) ||
 		(PQstatus(*best) != CONNECTION_OK && PQstatus(other) == CONNECTION_OK))
 	{
@@ -188,6 +202,7 @@ try_database(PGconn **best, const char *conninfo, const char *database)
 	}
 	else
 		PQfinish(other);
+	return failure;
 }
 
 /*
@@ -251,13 +266,14 @@ has_extension(PGconn *connection)
 }
 
 char *
-ctl_find_extension(PGconn *connection)
+ctl_find_extension(PGconn *connection, const char **refusal)
 {
 	char	   *login = ctl_without_option(ctl_login_of(connection), "dbname");
 	PGconn	   *other = open_anywhere(psprintf("%s %s", login, ctl_endpoint_of(connection)), NULL);
 	char	   *database = has_extension(other) ? pg_strdup(PQdb(other)) : NULL;
 
 	PQfinish(other);
+	*refusal = refused_login;
 	return database;
 }
 

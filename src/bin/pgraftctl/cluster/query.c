@@ -163,6 +163,7 @@ ctl_has_state(const PGresult *result, const char *beginning)
 static void
 hint_at_extension(PGconn *connection)
 {
+	const char *refusal;
 	char	   *database;
 
 	if (ctl_knows_schema(connection))
@@ -172,10 +173,17 @@ hint_at_extension(PGconn *connection)
 						  PQdb(connection));
 		return;
 	}
-	database = ctl_find_extension(connection);
+	database = ctl_find_extension(connection, &refusal);
 	if (database != NULL && strcmp(database, PQdb(connection)) != 0)
 		pg_log_error_hint("The extension is not in database \"%s\".  Connect to the database that has it, with \"-d %s\".",
 						  PQdb(connection), ctl_shell_word(database));
+	else if (database == NULL && refusal != NULL)
+	{
+		pg_log_error_detail("The extension is not in database \"%s\", and the login to another database failed: %s",
+							PQdb(connection), refusal);
+		pg_log_error_hint("Allow role \"%s\" to connect to the database that has the extension, or name another role with --username.",
+						  PQuser(connection));
+	}
 	else
 		pg_log_error_hint("If the extension is missing, run \"CREATE EXTENSION pgraft\" in the database that you connect to.  "
 						  "If it is older than pgraftctl, restart all servers and run \"ALTER EXTENSION pgraft UPDATE\".");
