@@ -33,6 +33,8 @@
 #include "upgrade/upgrade.h"
 #include "util/spawn.h"
 
+#define PG_CTL_SECONDS 60		/* how long pg_ctl waits by default */
+
 static int	run(const CtlCommand *command, CtlOptions *options);
 static int	refuse_command(const CtlCommand *const *list, const CtlCommand *parent, const char *word);
 static int	refuse_option(const char *word);
@@ -165,6 +167,8 @@ run(const CtlCommand *command, CtlOptions *options)
 	if (options->connects_locally && (code = ctl_choose_local_server(options)) != CTL_OK)
 		return code;
 	ctl_allow_statements(options->timeout_seconds);
+	if (options->timeout_seconds > PG_CTL_SECONDS)
+		(void) setenv("PGCTLTIMEOUT", psprintf("%d", options->timeout_seconds), 0);
 	if (command->run != NULL)
 		return command->run(options);
 	command->run_connected(ctl_connect_to_cluster(options), options);
