@@ -68,6 +68,7 @@ typedef struct Control
 	/* written by the test, too */
 	int64_t		stall_wal;		/* as stall, for files in pg_wal alone */
 	int64_t		no_room;		/* statvfs() finds nothing free */
+	int64_t		fail_syncfs;	/* syncfs() fails with EIO */
 } Control;
 
 static void set_up(void) __attribute__((constructor));
@@ -317,6 +318,18 @@ fsync(int fd)
 	if (concerns(fd) && before_sync(fd) < 0)
 		return -1;
 	return real_fsync(fd);
+}
+
+int
+syncfs(int fd)
+{
+	int			(*real_syncfs) (int);
+
+	*(void **) &real_syncfs = next_function("syncfs");
+	if (!concerns(fd) || !control->fail_syncfs)
+		return real_syncfs(fd);
+	errno = EIO;
+	return -1;
 }
 
 ssize_t

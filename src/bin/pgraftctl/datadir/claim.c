@@ -16,6 +16,7 @@
  */
 #include "pgraftctl.h"
 
+#include "common/file_perm.h"
 #include "pgraft/claim.h"
 
 #include "conf/conf.h"
@@ -45,6 +46,12 @@ ctl_check_claim(const char *data_directory)
 	pg_log_error_hint("Add \"pgraft\" to \"shared_preload_libraries\" and set \"pgraft.mode\" to \"ha\", also in \"%s/postgresql.auto.conf\".",
 					  data_directory);
 	return false;
+}
+
+bool
+ctl_guard_data(const char *data_directory)
+{
+	return ctl_write_file(ctl_paths(data_directory)->standby_signal, "", pg_file_create_mode);
 }
 
 bool

@@ -200,6 +200,9 @@ ctl_end_rewind(const char *data_directory, bool rewound)
 {
 	char	   *rewind_directory = psprintf("%s/" REWIND, data_directory);
 
+	if (!ctl_guard_data(data_directory))
+		return false;
+
 	/* from here on it only has to be moved, also after an interruption */
 	if (rewound)
 		return rename_copy(data_directory, REWIND, MOVING);

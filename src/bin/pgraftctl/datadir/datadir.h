@@ -233,6 +233,12 @@ extern bool ctl_admit_clients(const CtlOptions *options, const char *directory, 
  */
 extern bool ctl_check_claim(const char *data_directory);
 
+/*
+ * Makes sure that this data starts as a standby, with or without pgraft.  Call it before copied data can be
+ * started, because a copy has no claim yet.  Returns false after an error message.
+ */
+extern bool ctl_guard_data(const char *data_directory);
+
 /* Returns the value of shared_preload_libraries for pgraft.conf: the present libraries, and pgraft. */
 extern char *ctl_libraries(const char *data_directory);
 
@@ -394,6 +400,11 @@ extern bool ctl_has_data(const char *data_directory);
 
 /* Returns true if the directory is missing, or has only lost+found and temporary files. */
 extern bool ctl_is_free(const char *data_directory);
+
+/* ---- flush.c ---- */
+
+/* Flushes a data directory with its WAL and its tablespaces.  Returns false after an error message. */
+extern bool ctl_flush_data(const char *data_directory);
 
 /* ---- damage.c ---- */
 

@@ -182,7 +182,7 @@ prepare(const CtlOptions *options, const char *name, CtlRecord *record, const Ct
 {
 	const char *directory = options->data_directory;
 
-	return ctl_begin_record(directory, record, changes->settings) &&
+	return ctl_flush_data(directory) && ctl_begin_record(directory, record, changes->settings) &&
 		ctl_forget_options(directory, changes->redundant) &&
 		ctl_make_objects(changes->connection, ctl_running_conninfo(options), directory, name) &&
 		ctl_record_progress(options, name, login(options), true) &&

@@ -134,7 +134,7 @@ check_server(const CtlOptions *options, const char *name, CtlRecord *record, Ctl
 	if (strcmp(next_setting(changes, "port"), setting(changes, "port")) != 0)
 		obstruct(changes, "a change of \"port\" is pending restart",
 				 "Restart the server first, or revert that change.");
-	if (!ctl_check_members_port(options, name))
+	if (!ctl_check_members_port(options, name, true))
 		changes->possible = false;
 }
 

@@ -22,12 +22,13 @@
 
 #include "libpq/pqcomm.h"
 #include "pgraft/net.h"
+#include "pgraft/ports.h"
 
 #include "conf/conf.h"
 #include "provision/provision.h"
 #include "server/server.h"
 
-#define MAX_FRAME_BYTES 65536	/* nobody gets a handshake */
+#define HANDSHAKE_MS 5000
 #define LAST_RESORT "/tmp"		/* as PostgreSQL has it where no packager
 								 * chose another */
 
@@ -37,14 +38,14 @@ static bool choose_socket_directory(CtlOptions *options);
 static bool is_used_by_another(const CtlOptions *options, const char *lock_file);
 
 bool
-ctl_check_host(CtlOptions *options, const char *name)
+ctl_check_host(CtlOptions *options, const char *name, bool founds_cluster)
 {
-	return ctl_check_members_port(options, name) && check_postgres_port(options) &&
+	return ctl_check_members_port(options, name, founds_cluster) && check_postgres_port(options) &&
 		choose_socket_directory(options);
 }
 
 bool
-ctl_check_members_port(const CtlOptions *options, const char *name)
+ctl_check_members_port(const CtlOptions *options, const char *name, bool founds_cluster)
 {
 	PgraftNetOptions wanted;
 	PgraftNetCallbacks callbacks;
@@ -58,17 +59,20 @@ ctl_check_members_port(const CtlOptions *options, const char *name)
 	strlcpy(wanted.self.name, name, sizeof(wanted.self.name));
 	strlcpy(wanted.self.address, options->address, sizeof(wanted.self.address));
 	wanted.listen_port = (unsigned int) options->consensus_port;
-	wanted.max_frame_bytes = MAX_FRAME_BYTES;
+	wanted.max_frame_bytes = PGRAFT_FRAME_MAX_BYTES;
+	wanted.max_pending = RAFT_MAX_MEMBERS;
+	wanted.handshake_timeout_ms = HANDSHAKE_MS;
 	if (options->certificates == NULL && options->server_certificate != NULL)
 		return ctl_fail("option --server-certificate needs --certificates");
 	if (options->certificates != NULL && !ctl_check_certificates(options, name, &wanted))
 		return false;
 	code = pgraft_net_create(&net, &wanted, &callbacks, 0, &error);
 	if (code == PGRAFT_OK)
+	{
 		pgraft_net_destroy(net);
+		return !founds_cluster || ctl_check_callers(options, &wanted);
+	}
 	if (code == PGRAFT_ERR_IN_USE && uses_already(options, "pgraft.port", options->consensus_port))
-		code = PGRAFT_OK;
-	if (code == PGRAFT_OK)
 		return true;
 	pg_log_error("%s", error.message);
 	if (code == PGRAFT_ERR_IN_USE)
@@ -85,7 +89,7 @@ static bool
 check_postgres_port(const CtlOptions *options)
 {
 	const char *address = options->postgres_address != NULL ? options->postgres_address : options->address;
-	int			result = ctl_try_port(address, options->postgres_port);
+	int			result = pgraft_try_port(address, options->postgres_port);
 
 	if (result == 0 ||
 		(result == EADDRINUSE && uses_already(options, "port", options->postgres_port)))
@@ -102,7 +106,7 @@ check_postgres_port(const CtlOptions *options)
 int
 ctl_free_port(int port)
 {
-	while (port < 65535 && ctl_try_port("localhost", port) != 0)
+	while (port < 65535 && pgraft_try_port("localhost", port) != 0)
 		port++;
 	return port;
 }

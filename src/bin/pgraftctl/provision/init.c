@@ -219,7 +219,7 @@ init_member(CtlOptions *options, const NewDatabase *database)
 	options->binds_channel = ctl_needs_binding(options, &tls);
 	if (!ctl_check_new_name(options->data_directory, name) ||
 		!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
-		!ctl_check_host(options, name) || !check_earlier_attempts(options, name, &past) ||
+		!ctl_check_host(options, name, past.node_id == 0) || !check_earlier_attempts(options, name, &past) ||
 		(!past.is_complete && options->source != NULL && !ctl_check_source_hosts(options, name, &past)) ||
 		(!past.is_complete && !prepare(options, database, name, &past)))
 		return CTL_FAILED;
@@ -271,7 +271,7 @@ prepare(const CtlOptions *options, const NewDatabase *database, const char *name
 		ctl_record_progress(options, name, administrator_login(options), false) &&
 		(options->source != NULL ? ctl_prepare_standby_cluster(options, name, past) :
 		 make_cluster_directory(options, database)) &&
-		default_to_majority(options->data_directory) &&
+		ctl_flush_data(options->data_directory) && default_to_majority(options->data_directory) &&
 		ctl_configure_server(options, name) &&
 		(options->source != NULL || prepare_database(options, name, past));
 }

@@ -122,9 +122,9 @@ ctl_join(CtlOptions *options)
 						  ctl_confirmed_epoch(join.past.directory), NULL, &join.source))
 		return CTL_FAILED;
 	join.login = ctl_login(PQconninfoParse(options->from, NULL), false);
-	joined = ctl_inspect_standby(&join) && ctl_begin_join(&join) && ctl_fill_member(&join) &&
-		configure_member(&join) && start_member(&join) &&
-		ctl_record_progress(options, join.name, join.login, true);
+	joined = ctl_inspect_standby(&join) && ctl_begin_join(&join) &&
+		(join.is_primary || (ctl_fill_member(&join) && configure_member(&join) && start_member(&join) &&
+							 ctl_record_progress(options, join.name, join.login, true)));
 	if (joined && join.had_data)
 		ctl_drop_old_slot(&join);
 	is_standby_cluster = join.source.is_relay;
@@ -134,6 +134,7 @@ ctl_join(CtlOptions *options)
 	if (options->certificates != NULL && !join.is_witness)
 		ctl_report_server_tls(options, &join.tls);
 	printf("Member %d (\"%s\") %s, on port %d.\n", options->node_id, join.name,
+		   join.is_primary ? (is_standby_cluster ? "is the relay" : "is the primary") :
 		   join.is_witness ? "is a witness" : is_standby_cluster ? "streams from the relay" : "streams from the primary", options->postgres_port);
 	return CTL_OK;
 }
@@ -168,7 +169,8 @@ static bool
 configure_member(const CtlJoin *join)
 {
 	if (!ctl_forget_old_primary(&join->standby) || !ctl_configure_server(join->options, join->name) ||
-		(!join->past.is_complete && !ctl_move_libraries(join->directory)))
+		(!join->past.is_complete &&
+		 (!ctl_move_libraries(join->directory) || !ctl_flush_data(join->directory))))
 		return false;
 	if (join->past.is_complete || join->past.node_id != 0 || join->cluster_uid == NULL)
 		return true;

@@ -65,7 +65,7 @@ ctl_check_joining_server(CtlJoin *join)
 		ctl_keep_port(join->options);
 	keep_addresses(join->options, &join->past);
 	join->had_data = brings_data(join);
-	return ctl_check_host(join->options, join->name);
+	return ctl_check_host(join->options, join->name, false);
 }
 
 /*
@@ -136,10 +136,12 @@ check_with_cluster(CtlJoin *join, PGconn *connection)
 	join->cluster_uid = ctl_value(ctl_query(connection, "SELECT cluster_uid FROM pgraft_stat()", 0, NULL, NULL));
 	past->is_complete = past->is_member && past->node_id == options->node_id && !past->unfinished &&
 		ctl_exists(join->directory, CTL_CONTROL_FILE);
-	if (!past->is_complete || strcmp(join->source.node, join->id) != 0)
+	join->is_primary = past->is_complete && strcmp(join->source.node, join->id) == 0;
+	if (!join->is_primary || ctl_is_configured(options, join->name))
 		return true;
-	pg_log_error("the server in \"%s\" is the primary of this cluster", join->directory);
-	pg_log_error_hint("Its settings are in \"%s\".", ctl_member_file(join->directory));
+	pg_log_error("the server in \"%s\" is the primary of this cluster, with other settings", join->directory);
+	pg_log_error_hint("Switch over to another member and retry the command, or change the settings in \"%s\".",
+					  ctl_member_file(join->directory));
 	return false;
 }
 

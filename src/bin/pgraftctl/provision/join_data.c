@@ -311,7 +311,8 @@ ctl_end_restore(const char *data_directory, bool is_good)
 
 	/* a copy knows by that list that it is none of the members */
 	(void) unlink(ctl_paths(data_directory)->endpoints);
-	return unlink(psprintf("%s.filling", data_directory)) == 0;
+	return ctl_guard_data(data_directory) && ctl_flush_data(data_directory) &&
+		ctl_remove_file(psprintf("%s.filling", data_directory));
 }
 
 static bool

@@ -11,6 +11,8 @@
 #define PGRAFTCTL_PROVISION_H
 
 #include "cli/command.h"
+#include "pgraft/net.h"
+
 #include "cli/options.h"
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
@@ -53,6 +55,7 @@ typedef struct CtlJoin
 	const char *login;			/* of --from, without a password */
 	CtlStandby	standby;
 	bool		is_witness;
+	bool		is_primary;		/* it has joined before, and is the source */
 	bool		votes_by_site;	/* the leader decides whether it votes */
 	CtlPrimaryTls tls;
 	const char *cluster_uid;
@@ -160,15 +163,24 @@ extern void ctl_report_former_standby(const CtlOptions *options, const char *nam
 
 /*
  * Checks that a server can use the addresses, ports and socket directory of the options.  May choose
- * another socket directory.  Returns false after an error message.
+ * another socket directory.  With `founds_cluster` it also calls ctl_check_callers().  Returns false after an
+ * error message.
  */
-extern bool ctl_check_host(CtlOptions *options, const char *name);
+extern bool ctl_check_host(CtlOptions *options, const char *name, bool founds_cluster);
 
 /* Does the same for the consensus port and its certificate alone. */
-extern bool ctl_check_members_port(const CtlOptions *options, const char *name);
+extern bool ctl_check_members_port(const CtlOptions *options, const char *name, bool founds_cluster);
 
 /* Returns the first port from this one on that is free on this machine. */
 extern int	ctl_free_port(int port);
+
+/* ---- callers.c ---- */
+
+/*
+ * Listens at the consensus port for less than 2 s.  Returns false after an error message if the leader of a
+ * cluster with the same name calls.
+ */
+extern bool ctl_check_callers(const CtlOptions *options, const PgraftNetOptions *wanted);
 
 /* ---- inherited_settings.c ---- */
 

@@ -16,6 +16,8 @@
 
 #include <openssl/ssl.h>
 
+#include "pgraft/ports.h"
+
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "internal.h"
@@ -179,7 +181,7 @@ check_ports(const CtlProxy *proxy)
 		const char *item = ctl_item_of(proxy->listen, i / CTL_N_PORTS);
 		const char *address = item + strspn(item, " ");
 		int			port = proxy->ports[i % CTL_N_PORTS];
-		int			error = port == 0 ? 0 : ctl_try_port(strcmp(address, "*") != 0 ? address : NULL, port);
+		int			error = port == 0 ? 0 : pgraft_try_port(strcmp(address, "*") != 0 ? address : NULL, port);
 
 		if (error == 0)
 			continue;

@@ -41,7 +41,8 @@ ctl_clone(const char *data_directory, const char *consensus_directory, const cha
 		CtlTransfer outcome = try_copy(data_directory, node_id, source);
 
 		if (outcome == CTL_TRANSFER_DONE)
-			return ctl_accept_copy(data_directory, consensus_directory);
+			return ctl_guard_data(ctl_half_copy(data_directory)) &&
+				ctl_accept_copy(data_directory, consensus_directory);
 		if (source->deposed || ctl_end_requested)
 			break;
 		if (source->relay_conninfo != NULL)

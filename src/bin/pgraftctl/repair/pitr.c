@@ -83,10 +83,11 @@ ctl_report_restored(const char *data_directory)
 bool
 ctl_request_restore(const char *data_directory, bool always, uint32 timeline)
 {
-	return ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(data_directory)),
-						  psprintf(PGRAFT_RESTORED_LINE,
-								   always ? PGRAFT_RESTORED_ALWAYS : PGRAFT_RESTORED_ALONE, timeline),
-						  0600);
+	return ctl_flush_data(data_directory) &&
+		ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(data_directory)),
+					   psprintf(PGRAFT_RESTORED_LINE,
+								always ? PGRAFT_RESTORED_ALWAYS : PGRAFT_RESTORED_ALONE, timeline),
+					   0600);
 }
 
 /* The server reports no pending restart for this (src/hooks/start.c). */

@@ -104,7 +104,7 @@ ctl_convert_standby(const CtlUpgrade *upgrade, const CtlSource *source, const Ct
 			fetch_file(source->connection, data, path, strtoi64(PQgetvalue(wal, i, 1), NULL, 10),
 					   kit->segment_size);
 	}
-	return done && ctl_write_auto(data) && ctl_flush_new_database(upgrade) &&
+	return done && ctl_write_auto(data) && ctl_guard_data(data) && ctl_flush_data(data) &&
 		(ctl_confirm_primary(source) || ctl_cannot_convert("the primary has changed"));
 }
 

@@ -40,7 +40,6 @@ static bool make_new_database(const CtlUpgrade *upgrade, PGconn *connection);
 static bool check_new_programs(const CtlUpgrade *upgrade);
 static bool link_tablespaces(const char *from, const char *to);
 static char *needed_settings(const CtlUpgrade *upgrade, PGconn *connection);
-static bool flush_file_system(const char *directory);
 static void keep_reports(const CtlUpgrade *upgrade);
 
 bool
@@ -272,35 +271,9 @@ ctl_run_pg_upgrade(const CtlUpgrade *upgrade, bool check)
 	argv[n++] = check ? "--check" : "--no-sync";
 	argv[n] = NULL;
 	if (ctl_run_quietly(argv) == 0)
-		return check || ctl_flush_new_database(upgrade);
+		return check || ctl_flush_data(psprintf("%s/data", upgrade->work));
 	keep_reports(upgrade);
 	return false;
-}
-
-/* One call for each file system is much faster than pg_upgrade's one for each file. */
-bool
-ctl_flush_new_database(const CtlUpgrade *upgrade)
-{
-	const CtlPaths *paths = ctl_paths(psprintf("%s/data", upgrade->work));
-	char	  **spaces = ctl_list_directory(paths->tablespaces);
-	bool		done = flush_file_system(paths->directory) && flush_file_system(paths->wal);
-
-	for (char **name = spaces; *name != NULL && done; name++)
-		done = flush_file_system(psprintf("%s/%s", paths->tablespaces, *name));
-	ctl_free_list(spaces);
-	return done;
-}
-
-/* Flushes the file system of a directory.  Returns false after an error message. */
-static bool
-flush_file_system(const char *directory)
-{
-	int			fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	bool		done = (fd >= 0 && syncfs(fd) == 0) || ctl_fail("could not flush \"%s\": %m", directory);
-
-	if (fd >= 0)
-		close(fd);
-	return done;
 }
 
 /* The output names files that say more. */

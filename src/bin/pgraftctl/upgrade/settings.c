@@ -83,7 +83,8 @@ ctl_carry_settings(const CtlUpgrade *upgrade, PGconn *connection)
 			pg_log_error_hint("Change or remove these settings, and retry the command.");
 			return false;
 		}
-	return carry_origin_limit(upgrade, connection);
+	return carry_origin_limit(upgrade, connection) && ctl_sync_tree(own) && ctl_sync_tree(outside) &&
+		fsync_fname(upgrade->work, true) == 0;
 }
 
 /*

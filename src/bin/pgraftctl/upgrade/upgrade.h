@@ -174,9 +174,6 @@ extern bool ctl_new_server_can_start(const CtlUpgrade *upgrade);
 /* Runs pg_upgrade.  With `check`, the old server may still run.  Returns false after an error message. */
 extern bool ctl_run_pg_upgrade(const CtlUpgrade *upgrade, bool check);
 
-/* Flushes the new database to its disks.  Returns false after an error message. */
-extern bool ctl_flush_new_database(const CtlUpgrade *upgrade);
-
 /*
  * Gives the new database a timeline that the cluster has not used, and stores it in *timeline.  Call it
  * before pg_upgrade, with both servers stopped.  Returns false after an error message.

@@ -170,11 +170,6 @@ extern void ctl_say_errors_as_json(void);
 /* Prints the JSON object of the last message now, instead of before the next one or at exit. */
 extern void ctl_end_error(void);
 
-/* ---- ports.c ---- */
-
-/* Returns 0 if a server could listen there, or else errno.  A NULL host means all addresses. */
-extern int	ctl_try_port(const char *host, int port);
-
 /* ---- text.c ---- */
 
 /* Returns the text as one word of a shell command that is printed for the user. */

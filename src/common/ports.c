@@ -6,22 +6,25 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/bin/pgraftctl/util/ports.c
+ *	  src/common/ports.c
  *
  *-------------------------------------------------------------------------
  */
-#include "pgraftctl.h"
+#include "pgraft/platform.h"
 
 #include <netdb.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "pgraft/ports.h"
+
 int
-ctl_try_port(const char *host, int port)
+pgraft_try_port(const char *host, int port)
 {
 	struct addrinfo hints;
 	struct addrinfo *list = NULL;
 	struct addrinfo *item;
+	char		service[16];
 	int			one = 1;
 	int			result = EADDRNOTAVAIL;
 
@@ -29,7 +32,8 @@ ctl_try_port(const char *host, int port)
 	hints.ai_family = AF_UNSPEC;
 	hints.ai_socktype = SOCK_STREAM;
 	hints.ai_flags = AI_PASSIVE;
-	if (getaddrinfo(host, psprintf("%d", port), &hints, &list) != 0)
+	snprintf(service, sizeof(service), "%d", port);
+	if (getaddrinfo(host, service, &hints, &list) != 0)
 		return EADDRNOTAVAIL;
 	for (item = list; item != NULL && result != EADDRINUSE; item = item->ai_next)
 	{

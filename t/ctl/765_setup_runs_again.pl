@@ -1,0 +1,74 @@
+# Copyright (c) 2026, pgraft contributors
+
+# The commands that have set up a cluster run again.  On its members they change nothing, whichever is the
+# primary.  On a machine that has lost everything they create no second cluster.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftCtl;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+set_up('again');
+$cluster->expect_failovers(switchover => 1);
+my @from = ('--from', join(' ', "host=$sockets,$sockets", "port=$port{1},$port{2}"));
+
+succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
+succeeds([ 'join', member_options($_), @from ], qr/Member $_/, "join of member $_") for 2, 3;
+$cluster->wait_stable(primary => 1);
+$cluster->query(2, 'SELECT pgraft_switchover(2)');
+$cluster->wait_stable(primary => 2);
+
+on_members();
+refused_login();
+on_a_new_machine();
+done_testing();
+
+sub postmasters { return join(' ', map { (split /\n/, slurp_file("$data{$_}/postmaster.pid"))[0] } 1 .. 3); }
+
+sub on_members
+{
+	my $before = postmasters();
+
+	succeeds([ 'init', member_options(1) ], qr/already exists/, 'init on a standby');
+	succeeds([ 'join', member_options(2), @from ], qr/Member 2 .* is the primary/, 'join on the primary');
+	succeeds([ 'join', member_options(3), @from ], qr/Member 3 .* streams/, 'join on a standby');
+	refused([ 'join', member_options(2), @from, '--name', 'other' ], 1, qr/is the primary of this cluster, with other settings/,
+		'join with other options on the primary');
+	is(postmasters(), $before, 'no server was restarted');
+	return;
+}
+
+sub refused_login
+{
+	$cluster->query(2, $_) for 'CREATE DATABASE shop', 'CREATE ROLE watcher LOGIN PASSWORD \'one\' IN ROLE pgraft_monitor',
+	  'REVOKE CONNECT ON DATABASE postgres FROM PUBLIC';
+	system_or_bail('sed', '-i', '1i local all watcher trust', "$data{2}/pg_hba.conf");
+	$cluster->query(2, 'SELECT pg_reload_conf()');
+	$cluster->wait_until('the role can log in',
+		sub { run_log([ 'psql', '-XqAt', '-h', $sockets, '-p', $port{2}, '-U', 'watcher', '-c', '', 'shop' ]) });
+	refused([ 'status', '-h', $sockets, '-p', $port{2}, '-U', 'watcher' ], 1, qr/permission denied for database "postgres"(?!.*CREATE EXTENSION)/s,
+		'status by a role that may not connect to the database with the extension');
+	return;
+}
+
+sub on_a_new_machine
+{
+	my $running = qr/a running cluster "pgraft" has member 1 at this address/;
+
+	succeeds([ 'stop', '-D', $data{1} ], qr/stopped/, 'stop');
+	system_or_bail('rm', '-r', glob("$data{1}*"));
+	refused([ 'init', member_options(1) ], 1, $running, 'init at the address of a lost member');
+	refused([ 'init', member_options(1), '--node-id', 2 ], 1, $running, 'init with the number of the leader');
+	ok(!-e $data{1}, 'init has created nothing');
+
+	system_or_bail('initdb', '--no-sync', '-A', 'trust', '-D', $data{1});
+	append_to_file("$data{1}/postgresql.conf", "port = $port{1}\nunix_socket_directories = '$sockets'\n");
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log");
+	refused([ 'adopt', '--yes', '-D', $data{1}, '--port', $consensus_port{1} ], 1, $running, 'adopt at the address of a lost member');
+	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
+	system_or_bail('rm', '-r', glob("$data{1}*"));
+	succeeds([ 'join', member_options(1), @from ], qr/Member 1 .* streams/, 'join in its place');
+	return;
+}
