@@ -100,6 +100,7 @@ _PG_init(void)
 		if (pgraft_ha_mode)
 		{
 			install_ha();
+			pgraft_ha_check_address();
 			register_worker("pgraft ha", "pgraft_ha_main");
 		}
 		if (pgraft_http_port != 0)

@@ -638,8 +638,8 @@ extern void pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timel
 extern void pgraft_ha_record_discarded_wal(uint64 epoch);
 
 /*
- * Returns the text of a state file, or NULL only if there is no such file.  One that cannot be read is logged,
- * and counts as damaged: its text is "".
+ * Returns the text of a state file, or NULL only if there is no such file.  One that cannot be read is
+ * logged, and counts as damaged: its text is "".
  */
 extern char *pgraft_ha_read_file(const char *path);
 
@@ -711,6 +711,14 @@ extern int	pgraft_ha_propose(const PgraftHaCommand *command, int timeout_ms);
 
 /* Appends the encoded log entry for a command to the buffer. */
 extern void pgraft_ha_encode_entry(StringInfo buffer, const PgraftHaCommand *command);
+
+/* ---- src/shared/late_address.c ---- */
+
+/* Notes whether the machine lacks the member's address.  Runs in the postmaster, before it listens. */
+extern void pgraft_ha_check_address(void);
+
+/* Requests a restart if that address was missing, and exists now.  Called by "pgraft ha". */
+extern void pgraft_ha_watch_address(void);
 
 /* ---- src/shared/login_roles.c ---- */
 /* Reads the members' login roles from the catalog.  Must be called in a transaction. */

@@ -127,7 +127,10 @@ pgraft_ha_main(Datum main_arg)
 		CHECK_FOR_INTERRUPTS();
 	}
 	if (here->local.promoted_epoch != 0 && ShutdownRequestPending)
+	{
 		pgraft_ha_record_slots(true);
+		pgraft_ha_keep_wal_for_own_rewind();
+	}
 	proc_exit(1);
 }
 
@@ -209,6 +212,7 @@ run_turn(void)
 	}
 
 	/* first, because a task may be the cure for a server whose turns fail */
+	pgraft_ha_watch_address();
 	if (pgraft_ha_watch_task(&here->local))
 		pgraft_ha_publish();
 

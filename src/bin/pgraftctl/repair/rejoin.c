@@ -43,7 +43,6 @@ static bool refuse_itself(const CtlOptions *options, const CtlSource *source);
 static void refuse_primary(const CtlOptions *options);
 static bool prepare_for_source(const CtlOptions *options, const CtlSource *source);
 static char *refuse_rewind(const char *data_directory, const CtlSource *source);
-static bool find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
 static bool find_source_host(const CtlOptions *options, CtlSource *source);
 static bool wait_for_checkpoint(CtlSource *source, int seconds);
 
@@ -82,7 +81,8 @@ run_rejoin(CtlOptions *options)
 	int			code;
 
 	ctl_exit_unless(ctl_require_data(options->data_directory) &&
-					ctl_check_not_leaving(options->data_directory));
+					ctl_check_not_leaving(options->data_directory) &&
+					ctl_check_claim(options->data_directory));
 	if (!ctl_lock_supervisor(options->data_directory))
 	{
 		pg_log_error_hint("That command repairs the server.");
@@ -282,7 +282,7 @@ static bool
 examine_follower(const CtlOptions *options, CtlOwn *own, int *code)
 {
 	CtlSource	source;
-	bool		found = find_primary(options, options->timeout_seconds, false, &source);
+	bool		found = ctl_find_own_primary(options, options->timeout_seconds, false, &source);
 
 	if (!found && source.foreign_cluster != NULL)
 		ctl_report_foreign_cluster(options->data_directory, source.foreign_cluster);
@@ -488,7 +488,7 @@ ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource 
 		return false;
 	if (find_source_host(options, source))
 		return true;
-	if (!find_primary(options, seconds, stopped, source))
+	if (!ctl_find_own_primary(options, seconds, stopped, source))
 		return false;
 	if (wait_for_checkpoint(source, options->timeout_seconds))
 		return true;
@@ -539,12 +539,8 @@ find_source_host(const CtlOptions *options, CtlSource *source)
 	return true;
 }
 
-/*
- * --from, or the hosts that this server recorded last: the one among them that is
- * the primary.  User and password of the copy are those of primary_conninfo.
- */
-static bool
-find_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
+bool
+ctl_find_own_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
 {
 	static bool was_refused = false;	/* a supervisor retries repeatedly */
 	char	   *consensus_directory = ctl_consensus_directory(options->data_directory);

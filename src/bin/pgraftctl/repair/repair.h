@@ -52,6 +52,17 @@ extern bool ctl_can_repair(const CtlOptions *options, CtlSource *source, int sec
 /* Sets the role of a server that accepts no connections, if it has recorded that it must be cloned. */
 extern void ctl_apply_repair_request(const char *data_directory, CtlOwn *own);
 
+/*
+ * Finds the primary or the relay among the hosts of --from, or among those that this server recorded last.
+ * The source gets the login of primary_conninfo.  Returns false after an error message.
+ */
+extern bool ctl_find_own_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
+
+/* ---- shared_settings.c ---- */
+
+/* Gives a stopped server the primary's shared settings.  Returns true if they were different. */
+extern bool ctl_fetch_shared_settings(const CtlOptions *options);
+
 /* ---- recover.c ---- */
 
 /*
@@ -214,6 +225,9 @@ extern CtlRewind ctl_rewind(const char *data_directory, const char *consensus_di
 
 /* Returns true if the source is too busy for a rewind now. */
 extern bool ctl_lacks_session(const char *conninfo);
+
+/* Adds a database in which this login may read the server's files.  Returns NULL if there is none. */
+extern char *ctl_find_file_access(const char *conninfo);
 
 /* ---- lost_data.c ---- */
 

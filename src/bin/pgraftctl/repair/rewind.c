@@ -139,6 +139,14 @@ ctl_lacks_session(const char *conninfo)
 	return find_database(conninfo, &database) == ACCESS_BUSY;
 }
 
+char *
+ctl_find_file_access(const char *conninfo)
+{
+	char	   *database;
+
+	return find_database(conninfo, &database) == ACCESS_GRANTED ? ctl_with_option(conninfo, "dbname", database) : NULL;
+}
+
 /*
  * pg_rewind reads the source's files by functions, through any database where the member's role may
  * call them.  *database is NULL unless access is granted.  It is denied only if each one denies it.

@@ -22,7 +22,7 @@
  * its process id.
  *
  * If damaged data keeps the server from starting, it copies the primary (datadir/damage.c).
- * repair/rules.c decides when.
+ * repair/rules.c decides when.  After any failed start it fetches the shared settings.
  *
  * It does not repair a server that an administrator restored to a point in time.  That data
  * is older than the cluster's on purpose, and a repair would throw it away.
@@ -195,7 +195,8 @@ supervise(CtlOptions *options)
 			break;
 		if (life.ready)
 			backoff = FIRST_BACKOFF_MS;
-		if (life.restart)
+		if (life.restart ||
+			(!life.ready && !life.repair && life.status != 0 && ctl_fetch_shared_settings(options)))
 			continue;
 		if (!life.repair)
 			examine_failure(options, &life);
