@@ -129,7 +129,7 @@ pgraft_ha_main(Datum main_arg)
 	if (here->local.promoted_epoch != 0 && ShutdownRequestPending)
 	{
 		pgraft_ha_record_slots(true);
-		pgraft_ha_keep_wal_for_own_rewind();
+		pgraft_ha_keep_wal_for_own_rewind(&here->document);
 	}
 	proc_exit(1);
 }

@@ -360,7 +360,7 @@ extern void pgraft_ha_keep_wal_for_rewinds(const PgraftHaDocument *document);
  * Keeps the shutdown checkpoint of a primary from removing the WAL since the checkpoint before it.  pg_rewind
  * reads that WAL if a standby takes over meanwhile.
  */
-extern void pgraft_ha_keep_wal_for_own_rewind(void);
+extern void pgraft_ha_keep_wal_for_own_rewind(const PgraftHaDocument *document);
 
 /* ---- logical_slots.c ---- */
 /*

@@ -197,13 +197,14 @@ read_last_checkpoint(PgraftCheckpoint *checkpoint)
 
 /* A new slot begins at a checkpoint that may still be running. */
 void
-pgraft_ha_keep_wal_for_own_rewind(void)
+pgraft_ha_keep_wal_for_own_rewind(const PgraftHaDocument *document)
 {
 	PgraftCheckpoint latest;
 	char		name[NAMEDATALEN];
 
 	pgraft_ha_slot_name((uint32) pgraft_node_id, name);
-	if (RecoveryInProgress() || pgraft_ha_slot_state(name).exists || !read_last_checkpoint(&latest))
+	if (RecoveryInProgress() || document->n_members < 2 || pgraft_ha_slot_state(name).exists ||
+		!read_last_checkpoint(&latest))
 		return;
 	pgraft_ha_create_slot(name);
 	if (pgraft_ha_slot_state(name).restart_lsn > latest.redo)

@@ -26,6 +26,7 @@
 #include "pgraft/shmem.h"
 
 #define POLL_MS 500
+#define RETRY_MS 60000			/* after a restart that has failed */
 
 static char *own_address(void);
 static bool is_listed(const char *address);
@@ -42,22 +43,25 @@ pgraft_ha_check_address(void)
 void
 pgraft_ha_watch_address(void)
 {
-	static raft_time polled_at = 0;
+	static raft_time poll_at = 0;
+	raft_time	begun = pgraft_monotonic_ms();
 	uint64		task = (uint64) pgraft_unix_us() << 8 | PGRAFT_TASK_RESTART | PGRAFT_WANTED_OF_PRIMARY;
 	uint64		none = 0;
 	int			result;
 
-	if (!is_missing || pgraft_monotonic_ms() - polled_at < POLL_MS)
+	if (!is_missing || begun < poll_at)
 		return;
-	polled_at = pgraft_monotonic_ms();
 	result = pgraft_try_port(own_address(), PostPortNumber);
+
+	/* a resolver that does not answer may take a tenth of the worker's time */
+	poll_at = begun + Max(POLL_MS, 10 * (pgraft_monotonic_ms() - begun));
 
 	/* it came before the postmaster opened its sockets */
 	if (result == EADDRINUSE)
 		is_missing = false;
 	if (result != 0 || !pg_atomic_compare_exchange_u64(&pgraft_ha_shared->wanted_task, &none, task))
 		return;
-	is_missing = false;
+	poll_at = begun + RETRY_MS;
 	ereport(LOG,
 			(errmsg("pgraft restarts this server so that it listens at address \"%s\"", own_address()),
 			 errdetail("The machine did not have this address when the server started.")));

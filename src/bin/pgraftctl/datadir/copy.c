@@ -200,7 +200,8 @@ ctl_end_rewind(const char *data_directory, bool rewound)
 {
 	char	   *rewind_directory = psprintf("%s/" REWIND, data_directory);
 
-	if (!ctl_guard_data(data_directory))
+	/* a full disk must not prevent the clone that follows a failed rewind */
+	if (!ctl_guard_data(data_directory) && rewound)
 		return false;
 
 	/* from here on it only has to be moved, also after an interruption */
