@@ -38,6 +38,9 @@ extern void pgraft_detect_copy(void);
  */
 extern bool pgraft_data_are_marked(const char *words, uint64 *cluster_uid);
 
+/* Returns whether that file exists, but does not say whose data this is. */
+extern bool pgraft_data_have_damaged_mark(void);
+
 /* Durably records in that file that the data is this member's.  Logs a failure. */
 extern void pgraft_mark_data_as_member(uint64 cluster_uid);
 

@@ -30,7 +30,8 @@ typedef enum PgraftStartMarker
 typedef enum PgraftStartPort
 {
 	PGRAFT_PORT_UNRECORDED,		/* no intact list has this member */
-	PGRAFT_PORT_OF_MEMBER,		/* this member or another one has that port */
+	PGRAFT_PORT_OF_MEMBER,
+	PGRAFT_PORT_OF_PEER,		/* only other members have that port */
 	PGRAFT_PORT_OTHER
 } PgraftStartPort;
 
@@ -59,8 +60,8 @@ typedef enum PgraftStartKind
 {
 	PGRAFT_START_MEMBER,		/* only its cluster can let it accept writes */
 	PGRAFT_START_COPY,			/* an ordinary server, which accepts writes */
-	PGRAFT_START_UNKNOWN		/* it accepts no writes, and must not act as
-								 * the member */
+	PGRAFT_START_UNKNOWN		/* it accepts no writes, and does not start if
+								 * it could use the member's directory */
 } PgraftStartKind;
 
 /* Returns what a server is that starts with a member's settings. */

@@ -23,12 +23,15 @@ static PgraftStartKind classify_at_other_port(const PgraftStartInput *input);
 PgraftStartKind
 pgraft_classify_start(const PgraftStartInput *input)
 {
+	PgraftStartKind kind;
+
 	if (input->marker == PGRAFT_MARKER_PREPARED || input->port == PGRAFT_PORT_UNRECORDED)
 		return PGRAFT_START_MEMBER;
-	if (input->port == PGRAFT_PORT_OTHER)
-		return classify_at_other_port(input);
-	return input->directory == PGRAFT_DIRECTORY_ABSENT || input->directory == PGRAFT_DIRECTORY_IN_USE ?
-		PGRAFT_START_UNKNOWN : PGRAFT_START_MEMBER;
+	if (input->port == PGRAFT_PORT_OF_MEMBER)
+		return input->directory == PGRAFT_DIRECTORY_ABSENT || input->directory == PGRAFT_DIRECTORY_IN_USE ?
+			PGRAFT_START_UNKNOWN : PGRAFT_START_MEMBER;
+	kind = classify_at_other_port(input);
+	return kind == PGRAFT_START_COPY && input->port == PGRAFT_PORT_OF_PEER ? PGRAFT_START_UNKNOWN : kind;
 }
 
 /* Tells a copy from a member whose port was changed. */
@@ -47,9 +50,12 @@ classify_at_other_port(const PgraftStartInput *input)
 			return PGRAFT_START_COPY;
 		case PGRAFT_DIRECTORY_ABSENT:
 			/* the member's second volume may not be mounted */
-			return may_be_original && !input->member_answers ? PGRAFT_START_UNKNOWN : PGRAFT_START_COPY;
+			return may_be_original ? PGRAFT_START_UNKNOWN : PGRAFT_START_COPY;
 		case PGRAFT_DIRECTORY_MOVED:
-			return input->member_answers ? PGRAFT_START_COPY : PGRAFT_START_MEMBER;
+			if (input->member_answers)
+				return PGRAFT_START_COPY;
+			/* release 1.3 removed the file from a copy that it opened */
+			return was_member ? PGRAFT_START_MEMBER : PGRAFT_START_UNKNOWN;
 		case PGRAFT_DIRECTORY_CONFIGURED:
 			/* a copy may have found the directory of a stopped member */
 			return was_member ? PGRAFT_START_MEMBER : PGRAFT_START_UNKNOWN;

@@ -33,6 +33,7 @@
 #include "postgres.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -87,7 +88,8 @@ pgraft_detect_copy(void)
 		input.port = observe_port(PGRAFT_DATA_ENDPOINTS_FILE, &endpoint);
 	input.directory = observe_directory(directory);
 	input.is_backup = has_backup_label();
-	input.member_answers = input.port == PGRAFT_PORT_OTHER &&
+	input.member_answers = input.directory == PGRAFT_DIRECTORY_MOVED &&
+		(input.port == PGRAFT_PORT_OTHER || input.port == PGRAFT_PORT_OF_PEER) &&
 		pgraft_probe_postgres(endpoint.host, endpoint.port, ANSWER_MS) == PGRAFT_PROBE_LISTENS;
 	kind = pgraft_classify_start(&input);
 	if (kind == PGRAFT_START_UNKNOWN)
@@ -116,13 +118,13 @@ pgraft_detect_copy(void)
 static void
 report_unknown(const PgraftStartInput *input, const Endpoint *endpoint, const char *directory)
 {
-	if (input->directory == PGRAFT_DIRECTORY_CONFIGURED)
+	if (input->directory != PGRAFT_DIRECTORY_ABSENT && input->port != PGRAFT_PORT_OF_MEMBER)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("cannot tell whether this server is member %d or a copy of its data", pgraft_node_id),
-				 errdetail("The server has another port than that member, and \"%s\" does not name the member.",
-						   PGRAFT_MEMBER_FILE),
-				 errhint("If this is the member, start it once on port %u.  If it is a copy, set \"pgraft.data_dir\" to a path that does not exist.",
+				 errdetail("The server does not have that member's port, but finds its consensus directory \"%s\".",
+						   directory),
+				 errhint("If this is the member, start it once on port %u.  If it is a copy, use a port that no member has, and set \"pgraft.data_dir\" to a path that does not exist.",
 						 endpoint->port)));
 	ereport(LOG,
 			(errmsg("this server accepts no writes, because it may be member %d or a copy of its data",
@@ -130,7 +132,7 @@ report_unknown(const PgraftStartInput *input, const Endpoint *endpoint, const ch
 			 input->directory == PGRAFT_DIRECTORY_IN_USE ?
 			 errdetail("Another server uses the consensus directory \"%s\".", directory) :
 			 errdetail("The consensus directory \"%s\" is missing.", directory),
-			 input->port == PGRAFT_PORT_OF_MEMBER ?
+			 input->port != PGRAFT_PORT_OTHER ?
 			 errhint("If this is the member, restore that directory or run \"pgraftctl join\".  If it is a copy, start it on a port that no member has.") :
 			 errhint("If this is the member, restore that directory or run \"pgraftctl join\".  If it is a copy, remove \"%s/%s\" and restart the server.",
 					 DataDir, PGRAFT_MEMBER_FILE)));
@@ -170,6 +172,12 @@ pgraft_data_are_marked(const char *words, uint64 *cluster_uid)
 	return rest != NULL;
 }
 
+bool
+pgraft_data_have_damaged_mark(void)
+{
+	return observe_marker() == PGRAFT_MARKER_DAMAGED;
+}
+
 void
 pgraft_mark_data_as_member(uint64 cluster_uid)
 {
@@ -190,13 +198,15 @@ after_line(const char *marker, const char *words)
 	return marker != NULL && strncmp(marker, line, strlen(line)) == 0 ? marker + strlen(line) : NULL;
 }
 
-/* Returns the line that tells this data directory from a copy of its files. */
+/* Returns the line that tells this data directory from a copy of its files, and from itself set aside. */
 static char *
 inode_line(void)
 {
 	struct stat status;
+	char		path[PATH_MAX];
 
-	return psprintf("inode %llu\n", stat(DataDir, &status) == 0 ? (unsigned long long) status.st_ino : 0);
+	return psprintf("inode %llu at %s\n", stat(DataDir, &status) == 0 ? (unsigned long long) status.st_ino : 0,
+					realpath(DataDir, path) != NULL ? path : DataDir);
 }
 
 /* ----------------------------------------------------------------
@@ -232,7 +242,10 @@ observe_port(const char *path, Endpoint *endpoint)
 		endpoint->port = port;
 		strlcpy(endpoint->host, line + at, sizeof(endpoint->host));
 	}
-	return !is_recorded ? PGRAFT_PORT_UNRECORDED : is_of_member ? PGRAFT_PORT_OF_MEMBER : PGRAFT_PORT_OTHER;
+	if (!is_recorded)
+		return PGRAFT_PORT_UNRECORDED;
+	return endpoint->port == (unsigned int) PostPortNumber ? PGRAFT_PORT_OF_MEMBER :
+		is_of_member ? PGRAFT_PORT_OF_PEER : PGRAFT_PORT_OTHER;
 }
 
 static PgraftStartDirectory

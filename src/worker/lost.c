@@ -9,7 +9,7 @@
  *
  *		pgraft-member 1 node <n> cluster <name>
  *		<the cluster's number, 16 digits>
- *		inode <that of the data directory, from release 1.4 on>
+ *		inode <n> at <the data directory>				from release 1.4 on
  *
  * A server that "pgraftctl join" prepares has such a file, too, with the word
  * "pgraft-joins".  Such a server has the cluster's data, and would follow anybody who
@@ -58,7 +58,8 @@ pgraft_lost_is_founder(void)
 bool
 pgraft_lost_find(PgraftNode *node)
 {
-	node->lost = pgraft_data_are_marked(PGRAFT_MEMBER_LINE, &node->lost_cluster);
+	node->lost = pgraft_data_are_marked(PGRAFT_MEMBER_LINE, &node->lost_cluster) ||
+		pgraft_data_have_damaged_mark();
 	if (!node->lost)
 	{
 		if (!pgraft_data_are_marked(PGRAFT_JOINS_LINE, &node->lost_cluster))

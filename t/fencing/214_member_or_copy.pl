@@ -27,6 +27,7 @@ damaged_files();
 missing_directory();
 configured_directory();
 copy_of_files();
+set_aside();
 done_testing();
 
 sub stop { my ($id) = @_; return system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$id}); }
@@ -73,6 +74,14 @@ sub missing_directory
 	ok(is_member(1), 'it does not take itself for a copy');
 	is($cluster->ask(1, 'INSERT INTO precious VALUES (2) RETURNING n'), undef, 'it accepts no writes');
 	stop(1);
+
+	system_or_bail('cp', $marker, "$directory/marker");
+	truncate($marker, 0) or die "could not truncate: $!";
+	start(1);
+	is($cluster->ask(1, 'SELECT pgraft_init()'), undef, 'with an empty file it creates no second cluster');
+	ok(!-e "$data{1}.pgraft/identity", 'it has no new identity');
+	stop(1);
+	system_or_bail('cp', "$directory/marker", $marker);
 	rename("$data{1}.unmounted", "$data{1}.pgraft") or die "could not rename: $!";
 	return;
 }
@@ -110,5 +119,18 @@ sub copy_of_files
 	start(1);
 	$cluster->wait_primary;
 	is($cluster->query(1, 'TABLE precious'), 1, 'the member has none of these writes');
+	return;
+}
+
+# This is how the manual opens the losing side of a split brain.
+sub set_aside
+{
+	local $data{2} = "$data{1}.old";
+
+	stop(1);
+	rename($data{1}, $data{2}) or die "could not rename: $!";
+	start(2);
+	is($cluster->ask(2, 'SHOW pgraft.node_id'), 0, 'a data directory that was set aside opens as a copy');
+	stop(2);
 	return;
 }

@@ -37,6 +37,7 @@ static const struct
 	ROW("a member with a new port and a configured directory", MEMBER, OTHER, CONFIGURED, false, false, MEMBER),
 	ROW("a member on a new disk and port", MEMBER, OTHER, MOVED, false, false, MEMBER),
 	ROW("a member with a new port and a damaged identity", ABSENT, OTHER, DAMAGED, false, true, MEMBER),
+	ROW("a member that moves to its peers' port", ORIGINAL, OF_PEER, OWN, false, false, MEMBER),
 	ROW("a member that is restored in place", ABSENT, OF_MEMBER, OWN, true, false, MEMBER),
 	ROW("a standby that joins at a new port", PREPARED, OTHER, ABSENT, true, true, MEMBER),
 	ROW("a new server", ABSENT, UNRECORDED, ABSENT, false, false, MEMBER),
@@ -47,10 +48,12 @@ static const struct
 	ROW("a copy of the data directory's files", MEMBER, OTHER, ABSENT, false, false, COPY),
 	ROW("a copy of both directories beside the member", MEMBER, OTHER, MOVED, false, true, COPY),
 	ROW("a copy that finds a running member's directory", MEMBER, OTHER, IN_USE, false, false, COPY),
-	ROW("a snapshot of the data volume beside the member", ORIGINAL, OTHER, ABSENT, false, true, COPY),
 	ROW("a backup at a member's port", ABSENT, OF_MEMBER, ABSENT, true, false, UNKNOWN),
+	ROW("a backup at a peer's port", ABSENT, OF_PEER, CONFIGURED, true, false, UNKNOWN),
+	ROW("both directories, opened as a copy by 1.3", ABSENT, OTHER, MOVED, false, false, UNKNOWN),
 	ROW("a member without its second volume", ORIGINAL, OF_MEMBER, ABSENT, false, false, UNKNOWN),
 	ROW("that member with a new port", ORIGINAL, OTHER, ABSENT, false, false, UNKNOWN),
+	ROW("that member with a pooler at its old port", ORIGINAL, OTHER, ABSENT, false, true, UNKNOWN),
 	ROW("that member with a new port and an empty file", DAMAGED, OTHER, ABSENT, false, false, UNKNOWN),
 	ROW("unmarked data that finds a member's directory", ABSENT, OTHER, CONFIGURED, false, false, UNKNOWN)
 };
@@ -92,6 +95,7 @@ test_all_inputs(void)
 	int			originals = 0;
 	int			closed = 0;
 	int			unknown_members = 0;
+	int			restored_members = 0;
 
 	for (int i = 0; i < INPUTS; i++)
 	{
@@ -109,15 +113,18 @@ test_all_inputs(void)
 		originals += is_copy(input) && !has_evidence(&input) && !is_intact;
 		closed += !is_copy(input) && is_restored && input.port == PGRAFT_PORT_OTHER;
 		unknown_members += pgraft_classify_start(&input) == PGRAFT_START_UNKNOWN &&
-			input.directory != PGRAFT_DIRECTORY_ABSENT && input.directory != PGRAFT_DIRECTORY_IN_USE &&
-			input.directory != PGRAFT_DIRECTORY_CONFIGURED;
+			input.port == PGRAFT_PORT_OF_MEMBER &&
+			input.directory != PGRAFT_DIRECTORY_ABSENT && input.directory != PGRAFT_DIRECTORY_IN_USE;
+		restored_members += is_restored && pgraft_classify_start(&input) == PGRAFT_START_MEMBER &&
+			(input.port == PGRAFT_PORT_OF_PEER || input.port == PGRAFT_PORT_OTHER);
 	}
 	ok(at_members_port == 0, "no server is a copy unless its port is known to be no member's");
 	ok(prepared == 0, "data that pgraftctl has prepared is always the member's");
 	ok(with_directory == 0, "a server with a consensus directory is no copy without evidence");
 	ok(originals == 0, "the original directory, or one with an empty file, is no copy without evidence");
 	ok(closed == 0, "a restored backup at another port always opens");
-	ok(unknown_members == 0, "an unknown server has no consensus directory that it could use unnoticed");
+	ok(unknown_members == 0, "an unknown server at the member's port has no consensus directory that it could use");
+	ok(restored_members == 0, "a restored backup is the member only at the member's own port");
 }
 
 int
