@@ -141,7 +141,9 @@ sub restore
 	my $output = '';
 
 	append_to_file("$backup/recovery.signal", '');
-	IPC::Run::run([ 'postgres', '--single', '-D', $backup, '-c', 'shared_preload_libraries=', '-c', 'archive_mode=off', 'postgres' ],
+
+	# on PostgreSQL 18, a single-user server fails after a recovery with hot standby
+	IPC::Run::run([ 'postgres', '--single', '-D', $backup, map({ ('-c', $_) } qw(shared_preload_libraries= archive_mode=off hot_standby=off)), 'postgres' ],
 		'<', \"SELECT sum(n) FROM t\n", '>&', \$output);
 	like($output, qr/sum = "7"/, 'a restore of the first backup to the latest timeline has the rows of the cluster');
 	return;
