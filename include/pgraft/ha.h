@@ -422,6 +422,10 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 source_version;
 	PgraftSourceState source;
 
+	/* written by the sessions of repairers (src/sql/repairers.c) */
+	slock_t		repairers_lock;
+	PgraftRepairer repairers[PGRAFT_HA_MAX_MEMBERS];
+
 	PgraftLoginRolesCopy login_roles;
 	PgraftPositionReports position_reports;
 	pg_atomic_uint32 lag_version;	/* for pgraft_read_block() */
@@ -697,6 +701,14 @@ extern void pgraft_ha_state_set_loaded(bool is_loaded);
 
 /* Closes the seal and the fence if they are open for an older epoch than the document's. */
 extern void pgraft_ha_state_obey(void);
+
+/* ---- repairers.c ---- */
+
+/*
+ * If this session is a repairer's, records its message, and appends the answer to pgraft.member_state.
+ * Appends nothing if the cluster has no repair turns yet.
+ */
+extern void pgraft_answer_repairer(struct StringInfoData *text, const PgraftHaDocument *document, bool is_leader);
 
 /* ---- member_state.c ---- */
 /* Defines pgraft.member_state and the other read-only settings that describe this member. */

@@ -109,6 +109,25 @@ typedef enum PgraftHaMemberState
 /* Returns "new", "streaming", "lagging", "rewind" or "reclone"; "?" for an unknown value. */
 extern const char *pgraft_ha_member_state_name(int state);
 
+/* The cluster's answer to a supervisor that wants to repair its member.  These numbers are in the log. */
+typedef enum PgraftRepairTurn
+{
+	PGRAFT_TURN_NONE = 0,		/* no supervisor has asked */
+	PGRAFT_TURN_KEEPS_VOTE,		/* wait: the majority needs its vote */
+	PGRAFT_TURN_KEEPS_COPY,		/* wait: it has the last copy of its site */
+	/* the turns below are granted */
+	PGRAFT_TURN_IN_PLACE,		/* stop the server, and rewind or clone it */
+	PGRAFT_TURN_BESIDE,			/* copy while the server runs */
+	PGRAFT_TURN_NO_ROOM			/* like IN_PLACE, although it is needed */
+} PgraftRepairTurn;
+
+#define PGRAFT_LAST_TURN PGRAFT_TURN_NO_ROOM
+#define pgraft_turn_is_granted(turn) ((turn) >= PGRAFT_TURN_IN_PLACE)
+#define pgraft_turn_waits(turn) ((turn) == PGRAFT_TURN_KEEPS_VOTE || (turn) == PGRAFT_TURN_KEEPS_COPY)
+
+/* Returns a name such as "keeps_vote" or "in_place"; "?" for an unknown value. */
+extern const char *pgraft_ha_turn_name(int turn);
+
 /* Why an epoch began.  These numbers are in the log: add new ones at the end. */
 typedef enum PgraftHaCause
 {
@@ -192,6 +211,8 @@ typedef struct PgraftHaMember
 								 * an operator may discard its data */
 	bool		is_uncounted;	/* it may have commits that the last takeover
 								 * has lost, and has not counted them */
+	int			repair_turn;	/* PgraftRepairTurn */
+	uint32		repair_awaits;	/* the member for which its repair waits */
 	/* its report for document.epoch */
 	bool		reported;
 	int64		replay_time;	/* estimated microseconds to replay its WAL */
@@ -306,6 +327,7 @@ typedef struct PgraftHaDocument
 												 * the former or next ones */
 	uint32		relay;			/* streams from the source; 0 = none */
 	bool		demotes;		/* DRAINING: FOLLOWING comes next */
+	uint64		repair_serial;	/* incremented when a repair turn changes */
 	int			n_members;
 	PgraftHaMember members[PGRAFT_HA_MAX_MEMBERS];	/* ascending id */
 	int			n_history;
@@ -380,10 +402,12 @@ typedef enum PgraftHaCommandKind
 	 * upgrade.
 	 */
 	PGRAFT_HA_FIRST_WRITE,
-	PGRAFT_HA_GO_BACK
+	PGRAFT_HA_GO_BACK,
+	/* since format version PGRAFT_SINCE_REPAIR_TURNS */
+	PGRAFT_HA_REPAIR_TURN
 } PgraftHaCommandKind;
 
-#define PGRAFT_HA_LAST_KIND PGRAFT_HA_GO_BACK
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_REPAIR_TURN
 
 /* The reason of an epoch for a dead primary.  pgraft_ha_last_wal_may_come() compares this text. */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
@@ -694,6 +718,15 @@ typedef struct PgraftHaGoBackCommand
 	uint64		lsn;			/* end of its WAL */
 } PgraftHaGoBackCommand;
 
+/* The leader grants, postpones or ends the automatic repair of `member`. */
+typedef struct PgraftHaRepairTurnCommand
+{
+	int			turn;			/* PgraftRepairTurn */
+	uint32		awaits;			/* a member, if the turn waits; else 0 */
+	uint64		serial;			/* repair_serial of the document, because the
+								 * decision depends on all other turns */
+} PgraftHaRepairTurnCommand;
+
 typedef struct PgraftHaCommand
 {
 	int			kind;			/* PgraftHaCommandKind */
@@ -736,6 +769,7 @@ typedef struct PgraftHaCommand
 		PgraftHaLossCommand loss;
 		PgraftHaUpgradeCommand upgrade;
 		PgraftHaGoBackCommand go_back;
+		PgraftHaRepairTurnCommand repair_turn;
 	}			as;				/* selected by `kind` */
 } PgraftHaCommand;
 

@@ -32,6 +32,7 @@
 #define PGRAFT_POLICY_H
 
 #include "pgraft/ha_document.h"
+#include "pgraft/repair_policy.h"
 
 /* ----------------------------------------------------------------
  * Health messages
@@ -152,6 +153,8 @@ typedef struct PgraftPolicyInput
 	PgraftPolicyServer server;
 	int			n_peers;
 	PgraftPolicyPeer peers[RAFT_MAX_MEMBERS];
+	PgraftRepairer repairers[PGRAFT_HA_MAX_MEMBERS];	/* that this server has
+														 * heard */
 } PgraftPolicyInput;
 
 /* ----------------------------------------------------------------
@@ -256,7 +259,8 @@ typedef struct PgraftPolicyProposal
 {
 	int			kind;			/* of the last command; 0 = none */
 	uint32		member;
-	int			fault;			/* of a FAULT command */
+	uint64		variant;		/* the fault of a FAULT command, or the serial
+								 * of a REPAIR_TURN */
 	int			phase;			/* of the document at that time */
 	uint64		epoch;
 	uint64		switchover;

@@ -52,6 +52,9 @@ enum PgraftFormatVersions
 	PGRAFT_SINCE_SITES = 5,		/* standby sites */
 	PGRAFT_SINCE_UPGRADES = 5,	/* the way back from a major upgrade */
 
+	/* release 1.4 */
+	PGRAFT_SINCE_REPAIR_TURNS = 6,	/* automatic repairs take turns */
+
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };
 

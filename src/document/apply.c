@@ -124,7 +124,8 @@ static const Transition transitions[] = {
 	{"loss", AFTER_FIRST, false, true, false, pgraft_ha_apply_loss},
 	{"upgrade", AFTER_FIRST & NO_SOURCE, true, true, true, pgraft_ha_apply_upgrade},
 	{"first_write", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_first_write},
-	{"go_back", AFTER_FIRST & NO_SOURCE, true, true, false, pgraft_ha_apply_go_back}
+	{"go_back", AFTER_FIRST & NO_SOURCE, true, true, false, pgraft_ha_apply_go_back},
+	{"repair_turn", AFTER_FIRST, false, true, false, pgraft_ha_apply_repair_turn}
 };
 
 #define N_KINDS ((int) lengthof(transitions))
@@ -178,7 +179,8 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 		return PGRAFT_HA_REFUSED;
 	}
 	if ((command->kind >= PGRAFT_HA_TIMEOUTS && document->format_version < PGRAFT_SINCE_TIMEOUTS) ||
-		(command->kind >= PGRAFT_HA_UPSTREAM && document->format_version < PGRAFT_SINCE_SITES))
+		(command->kind >= PGRAFT_HA_UPSTREAM && document->format_version < PGRAFT_SINCE_SITES) ||
+		(command->kind >= PGRAFT_HA_REPAIR_TURN && document->format_version < PGRAFT_SINCE_REPAIR_TURNS))
 	{
 		*why = "the cluster does not have the format version of the command";
 		return PGRAFT_HA_REFUSED;

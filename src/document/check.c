@@ -83,6 +83,8 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 			!pgraft_ha_is_fault(document->members[i].fault))
 			return "each fault of a member is a known one";
 	}
+	if (!pgraft_ha_turns_are_proper(document))
+		return "the repair turns are proper";
 	if (document->backoff_steps > PGRAFT_HA_MAX_BACKOFF_STEPS)
 		return "the backoff is within its limit";
 	if (document->successor != 0 && (!document->resigned || document->phase != PGRAFT_HA_SEALING))

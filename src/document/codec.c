@@ -94,6 +94,10 @@
  *	1	keeps_sync, 0 or 1		8	upgraded_lsn
  *	8	old_identifier
  *
+ * Then, since PGRAFT_SINCE_REPAIR_TURNS
+ *	8	repair_serial
+ *	1	repair_turn and 4 repair_awaits of each member
+ *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
  *
@@ -122,10 +126,10 @@
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					   8 * PGRAFT_HA_MAX_MEMBERS + 2 + PGRAFT_HA_SOURCE_SIZE)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4)
+					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 5)
 #define EPOCH_BYTES (97 + 2 + PGRAFT_HA_REASON_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
-						24 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
+						32 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES)
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
 StaticAssertDecl(DOCUMENT_BYTES <= PGRAFT_HA_DOCUMENT_MAX, "document buffers are too small");
@@ -245,7 +249,10 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_UPGRADE, upgrade.has_standbys, forced)},
 	{FIELD(PGRAFT_HA_GO_BACK, go_back.reason, reason)},
 	{FIELD(PGRAFT_HA_GO_BACK, go_back.system_identifier, system_identifier)},
-	{FIELD(PGRAFT_HA_GO_BACK, go_back.lsn, lsn)}
+	{FIELD(PGRAFT_HA_GO_BACK, go_back.lsn, lsn)},
+	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.turn, priority)},
+	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.awaits, port)},
+	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.serial, generation)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
@@ -255,6 +262,8 @@ static unsigned char *put_timeouts(unsigned char *out, const PgraftHaDocument *d
 static void take_timeouts(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_sites(unsigned char *out, const PgraftHaDocument *document);
 static void take_sites(Reader *reader, PgraftHaDocument *document);
+static unsigned char *put_repair_turns(unsigned char *out, const PgraftHaDocument *document);
+static void take_repair_turns(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
 static void take_epoch(Reader *reader, PgraftHaEpoch *entry);
@@ -443,6 +452,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 	if (document->format_version >= PGRAFT_SINCE_UPGRADES)
 		out = put_u64(put_u64(put_u8(out, document->keeps_sync), document->upgraded_lsn),
 					  document->old_identifier);
+	if (document->format_version >= PGRAFT_SINCE_REPAIR_TURNS)
+		out = put_repair_turns(out, document);
 	return (size_t) (out - buffer);
 }
 
@@ -510,6 +521,8 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		document->upgraded_lsn = take_u64(&reader);
 		document->old_identifier = take_u64(&reader);
 	}
+	if (document->format_version >= PGRAFT_SINCE_REPAIR_TURNS)
+		take_repair_turns(&reader, document);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 
@@ -681,6 +694,32 @@ take_sites(Reader *reader, PgraftHaDocument *document)
 		document->history[i].is_takeover = take_u8(reader, 1) != 0;
 		document->history[i].is_counted = take_u8(reader, 1) != 0;
 		document->history[i].lost_commits = take_u64(reader);
+	}
+}
+
+/* Encodes the fields added by PGRAFT_SINCE_REPAIR_TURNS.  Returns the end of the output. */
+static unsigned char *
+put_repair_turns(unsigned char *out, const PgraftHaDocument *document)
+{
+	const PgraftHaMember *member;
+
+	out = put_u64(out, document->repair_serial);
+	for (member = document->members; member < document->members + document->n_members; member++)
+		out = put_u32(put_u8(out, (unsigned int) member->repair_turn), member->repair_awaits);
+	return out;
+}
+
+/* Decodes what put_repair_turns() writes. */
+static void
+take_repair_turns(Reader *reader, PgraftHaDocument *document)
+{
+	int			i;
+
+	document->repair_serial = take_u64(reader);
+	for (i = 0; i < document->n_members; i++)
+	{
+		document->members[i].repair_turn = (int) take_u8(reader, PGRAFT_LAST_TURN);
+		document->members[i].repair_awaits = take_u32(reader);
 	}
 }
 

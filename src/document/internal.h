@@ -281,6 +281,15 @@ extern void pgraft_ha_replace_relay(PgraftHaDocument *document, uint32 old_relay
 /* Checks the invariants of relays.  Returns like pgraft_ha_document_check(). */
 extern const char *pgraft_ha_check_relays(const PgraftHaDocument *document);
 
+/* ---- repair_turns.c ---- */
+
+/* Applies REPAIR_TURN: records the turn of one member, unless any turn has changed since the decision. */
+extern PgraftHaResult pgraft_ha_apply_repair_turn(PgraftHaDocument *document, const PgraftHaCommand *command,
+												  const char **why);
+
+/* Returns whether each member's turn is known, and names a member exactly if it waits. */
+extern bool pgraft_ha_turns_are_proper(const PgraftHaDocument *document);
+
 /* ---- sets.c ---- */
 
 /*

@@ -155,6 +155,10 @@ pgraft_check_members(HealthContext *context)
 		}
 		missing = list_member_int(cloned, (int) member->member.id) || find_silence(context, member) ||
 			(data != NULL && find_standby(context, data));
+		if (data != NULL && pgraft_turn_waits(data->repair_turn))
+			FIND(context, "repair_waits", data->id, pgraft_health_name(context, data->repair_awaits),
+				 data->repair_turn == PGRAFT_TURN_KEEPS_VOTE ? "the majority needs its vote" :
+				 data->site[0] != '\0' ? "it has the last copy at its site" : "it has the cluster's last copy");
 		if (data != NULL || !context->ha)
 		{
 			counted++;

@@ -261,6 +261,12 @@ static const PgraftHealthRule rules[] = {
 		.detail = "$N ($1)",
 		.hint = "On $N, \"pgraftctl status\" names the command that repairs it.",
 	},
+	{.code = "repair_waits", .check = "members", .severity = PGRAFT_WARNING,
+		.meaning = "An automatic repair waits, because the cluster needs the member's vote or its copy of the data.",
+		.detail = "$N (its repair waits for $1, because $2)",
+		.advice = "Nothing needs to be done.  The repair begins when the other member is back, or is no longer "
+		"expected.",
+	},
 	{.code = "member_held", .check = "members", .severity = PGRAFT_WARNING,
 		.meaning = "A member may have commits from after a takeover, and waits for an operator.",
 		.detail = "$N (held after a takeover)",

@@ -63,6 +63,11 @@ extern bool pgraft_policy_decide_planned(Step *step);
 /* On the leader of a standby cluster: proposes RELAY if there is none, or if it is silent or unfit. */
 extern bool pgraft_policy_decide_source_relay(Step *step);
 
+/* ---- repairs.c ---- */
+
+/* On the leader: proposes REPAIR_TURN to answer a repairer, or to end the turn of a silent one. */
+extern bool pgraft_policy_decide_repair(Step *step);
+
 /* ---- leadership.c ---- */
 
 /* Tracks who leads.  On the leader, also records when the phase, switchover or backoff last changed. */

@@ -84,7 +84,7 @@ decide(Step *step)
 	if (step->document->format_version < PGRAFT_SINCE_TIMEOUTS)
 		return false;
 	if (leads && (pgraft_policy_decide_fault(step) || pgraft_policy_decide_outage(step) ||
-				  pgraft_policy_decide_forgive(step)))
+				  pgraft_policy_decide_forgive(step) || pgraft_policy_decide_repair(step)))
 		return true;
 	return pgraft_policy_decide_timeouts(step);
 }
@@ -95,7 +95,7 @@ decide(Step *step)
  * One proposal is enough for each phase, epoch, switchover and term, because the leader will apply
  * or refuse it.  Other changes of the document, such as the primary's position, are no reason to
  * repeat it.  It is repeated after a timeout, which is shorter on a follower, whose message may
- * have been lost.  A command with another fault, or with none, is a new command.
+ * have been lost.  A command with another fault or serial is a new command.
  */
 static bool
 is_repetition(Step *step)
@@ -105,16 +105,17 @@ is_repetition(Step *step)
 	const PgraftHaDocument *document = step->document;
 	raft_time	timeout = step->status.state == RAFT_LEADER ? 2 * step->in->election_timeout :
 		step->in->election_timeout / 2;
-	int			fault = command->kind == PGRAFT_HA_FAULT ? command->as.fault.fault : PGRAFT_HA_CAUSE_NONE;
+	uint64		variant = command->kind == PGRAFT_HA_FAULT ? (uint64) command->as.fault.fault :
+		command->kind == PGRAFT_HA_REPAIR_TURN ? command->as.repair_turn.serial : 0;
 
-	if (last->kind == command->kind && last->member == command->member && last->fault == fault &&
+	if (last->kind == command->kind && last->member == command->member && last->variant == variant &&
 		last->phase == document->phase && last->epoch == document->epoch &&
 		last->switchover == document->switchover_serial && last->term == step->status.term &&
 		!pgraft_policy_is_due(step, last->at + timeout))
 		return true;
 	last->kind = command->kind;
 	last->member = command->member;
-	last->fault = fault;
+	last->variant = variant;
 	last->phase = document->phase;
 	last->epoch = document->epoch;
 	last->switchover = document->switchover_serial;

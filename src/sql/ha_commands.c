@@ -22,6 +22,7 @@
 #include "utils/builtins.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/clones.h"
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/remedies.h"
@@ -42,6 +43,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_resume);
 #define SWITCHOVER_SECONDS ((int) (PGRAFT_HA_SWITCHOVER_TIMEOUT / 1000000))
 #define FAILOVER_SECONDS 30		/* that the caller waits for a new primary */
 
+static void warn_of_repairs(const PgraftHaDocument *document);
 static void require_member(PgraftHaDocument *document, uint32 id);
 static void require_report(PgraftHaDocument *document, uint32 id);
 static bool is_connected(uint32 id);
@@ -252,6 +254,7 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 	}
 	command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	command.as.switchover.serial = document->switchover_serial;
+	warn_of_repairs(document);
 	pgraft_release_snapshot(fcinfo);
 	pgraft_propose_ha_command(document, &command);
 
@@ -427,4 +430,31 @@ static int64
 unix_of_timestamp(TimestampTz moment)
 {
 	return moment + PGRAFT_UNIX_EPOCH_OFFSET;
+}
+
+/* Warns of each copy and each repair that a change of the primary would interrupt. */
+static void
+warn_of_repairs(const PgraftHaDocument *document)
+{
+	PgraftHaLocal local;
+	List	   *cloned = NIL;
+	ListCell   *cell;
+
+	pgraft_ha_read_local(&local);
+	foreach(cell, pgraft_read_clones(document, &local))
+	{
+		const PgraftClone *clone = lfirst(cell);
+
+		ereport(WARNING,
+				(errmsg("a switchover interrupts the copy for member %u, which is at %s", clone->member, clone->progress),
+				 errdetail("The copy has to begin again.")));
+		cloned = lappend_int(cloned, (int) clone->member);
+	}
+	for (int i = 0; i < document->n_members; i++)
+		if (pgraft_turn_is_granted(document->members[i].repair_turn) &&
+			document->members[i].state != PGRAFT_HA_MEMBER_STREAMING &&
+			!list_member_int(cloned, (int) document->members[i].id))
+			ereport(WARNING,
+					(errmsg("a switchover may interrupt the repair of member %u", document->members[i].id),
+					 errdetail("That member then needs a new copy.")));
 }

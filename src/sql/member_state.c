@@ -32,6 +32,8 @@
  *		proxy_timeout		the fewest seconds for which the clients of a proxy wait, if there is one
  *		working				on: another session of the asker's copy or rewind is at work; only such
  *							a session gets this answer
+ *		turn, awaits		only for a repairer (repairers.c): its member's turn, and for whom it waits;
+ *							"elsewhere" if this is not the leader, "unknown" before it has caught up
  *
  * The value is empty outside HA mode.
  *
@@ -272,6 +274,7 @@ show_member_state(void)
 					 pgraft_ha_hears_foreign_cluster() ? "on" : "off");
 	append_losses(&text, document);
 	append_upgrade(&text, document, &local);
+	pgraft_answer_repairer(&text, document, status.raft.state == RAFT_LEADER);
 	if (strncmp(application_name, PGRAFT_COPY_SESSION, strlen(PGRAFT_COPY_SESSION)) == 0)
 		appendStringInfo(&text, " working=%s", works_for_copy() ? "on" : "off");
 	pfree(document);

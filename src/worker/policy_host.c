@@ -93,7 +93,12 @@ observe(PgraftNode *node)
 	input.failover_timeout = (raft_time) pgraft_failover_timeout;
 	input.stall_timeout = (raft_time) pgraft_stall_timeout;
 	if (pgraft_ha_shared != NULL)
+	{
 		pgraft_observe_server(&input.server, node->now, actions.alarmed);
+		SpinLockAcquire(&pgraft_ha_shared->repairers_lock);
+		memcpy(input.repairers, pgraft_ha_shared->repairers, sizeof(input.repairers));
+		SpinLockRelease(&pgraft_ha_shared->repairers_lock);
+	}
 	input.n_peers = 0;
 	for (i = 0; i < config->n_members; i++)
 	{

@@ -193,6 +193,20 @@ extern void shut_down(World *world, Server *server, raft_time length);
 extern void send_last_wal(World *world, Server *server);
 extern void run_postgres(World *world, Server *server);
 
+/* ---- ha_sim_supervisor.c ---- */
+extern void run_supervisor(World *world, Server *server);
+
+/* ---- ha_sim_repairs.c ---- */
+
+/* Draws the sites and the disks of PLAN_REPAIRS. */
+extern void form_repairs(World *world);
+
+/* Runs the faults of PLAN_REPAIRS, and checks that the repairs finish. */
+extern void run_repairs(World *world);
+
+/* Checks the answer on which the server's supervisor is about to act. */
+extern void check_turn(World *world, const Server *server, int turn);
+
 /* ---- ha_sim_executor.c ---- */
 extern void run_executor(World *world, Server *server);
 
@@ -261,7 +275,10 @@ extern void check_relays(World *world);
 /* Makes the new cluster a standby cluster. */
 extern void form_source(World *world);
 
-/* Streams, replays and repairs.  Returns false once the cluster is promoted. */
+/* Returns the source's primary if it is up, or NULL. */
+extern const Server *source_primary(const World *world);
+
+/* Streams and replays.  Returns false once the cluster is promoted. */
 extern bool follow_source(World *world, Server *server);
 
 /* Runs the hosts of the source, the faults and the operator of PLAN_SOURCE, and checks the progress. */

@@ -15,6 +15,7 @@
 #define LONG_SEEDS 100
 #define SITE_SEEDS 5			/* one seed of so many has two sites */
 #define SOURCE_SEEDS 23			/* and one of so many a standby cluster */
+#define REPAIR_SEEDS 13			/* and one of so many long repairs */
 #define TAKEOVER_SEEDS 20		/* and one of so many a takeover */
 
 unsigned long statistics[N_STATISTICS];
@@ -23,7 +24,7 @@ unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
 static const char *const statistic_names[N_STATISTICS] = {
 	"commits", "epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
 	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses", "site_faults", "vote_moves",
-	"forks", "rivals", "holds", "exact_losses", "undos"
+	"forks", "rivals", "holds", "exact_losses", "undos", "waits", "copies_beside", "no_room", "dead_repairers"
 };
 
 /* The plan of a seed, unless it is a multiple of LONG_SEEDS. */
@@ -64,10 +65,12 @@ trace(World *world, const char *format,...)
 static void
 draw_world(World *world, int n_data)
 {
-	static const int older_format_versions[] = {0, PGRAFT_SINCE_TIMEOUTS - 1, PGRAFT_MAX_FORMAT_VERSION - 1};
+	static const int older_format_versions[] = {
+		0, PGRAFT_SINCE_TIMEOUTS - 1, PGRAFT_SINCE_LEASE_BOUND - 1, PGRAFT_SINCE_REPAIR_TURNS - 1
+	};
 	bool		has_faults = world->plan <= PLAN_CHAOS;
 	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS ||
-		world->plan == PLAN_LONG;
+		world->plan == PLAN_LONG || world->plan == PLAN_REPAIRS;
 
 	world->damages = has_faults && one_in(world, 3);
 	world->is_stormy = world->plan == PLAN_CHAOS && one_in(world, 2);
@@ -82,7 +85,7 @@ draw_world(World *world, int n_data)
 	pgraft_ha_document_init(&world->document);
 	world->document.format_version = !is_measured && !world->has_sites && world->plan != PLAN_SOURCE &&
 		one_in(world, 3) ?
-		older_format_versions[draw(world, 0, 2)] : PGRAFT_MAX_FORMAT_VERSION;
+		older_format_versions[draw(world, 0, lengthof(older_format_versions) - 1)] : PGRAFT_MAX_FORMAT_VERSION;
 }
 
 /* All servers begin as standbys with the WAL of initdb, and a snapshot that has the members. */
@@ -99,7 +102,7 @@ form_cluster(World *world)
 	draw_world(world, n_data);
 	if (world->has_sites)
 		form_sites(world, n_data);
-	if (world->plan == PLAN_CHAOS && world->document.format_version == PGRAFT_MAX_FORMAT_VERSION &&
+	if (world->plan == PLAN_CHAOS && world->document.format_version >= PGRAFT_SINCE_LEASE_BOUND &&
 		one_in(world, 4))
 		uniform = 8000;
 	memset(&first, 0, sizeof(first));
@@ -147,7 +150,9 @@ run_tick(World *world)
 		inject_faults(world);
 		if (world->plan == PLAN_TAKEOVER)
 			run_takeover(world);
-		if (!world->is_split)
+		if (world->plan == PLAN_REPAIRS)
+			run_repairs(world);
+		else if (!world->is_split)
 			operate(world);
 	}
 	if (world->has_sites)
@@ -162,6 +167,8 @@ run_tick(World *world)
 		send_last_wal(world, server);
 		if (runs(world, server))
 			run_worker(world, server);
+		if (server->membership >= MEMBER)
+			run_supervisor(world, server);
 		if (runs(world, server) && !server->is_witness)
 			run_postgres(world, server);
 		if (runs(world, server) && !server->is_witness)
@@ -210,6 +217,9 @@ run_seed(unsigned long seed)
 		world.plan = PLAN_SOURCE;
 	else if (seed % TAKEOVER_SEEDS == 7)
 		world.plan = PLAN_TAKEOVER;
+	if (seed % REPAIR_SEEDS == 5 && world.plan != PLAN_LONG && world.plan != PLAN_SOURCE &&
+		world.plan != PLAN_TAKEOVER)
+		world.plan = PLAN_REPAIRS;
 	world.has_sites |= world.plan == PLAN_TAKEOVER;
 	reset_network();
 	reset_logs();
@@ -218,6 +228,8 @@ run_seed(unsigned long seed)
 		form_source(&world);
 	else if (world.plan == PLAN_TAKEOVER)
 		form_takeover(&world);
+	else if (world.plan == PLAN_REPAIRS)
+		form_repairs(&world);
 	for (world.now = TICK_MS; world.now < world.end_at && world.violation == NULL; world.now += TICK_MS)
 		run_tick(&world);
 	if (world.violation != NULL)
@@ -245,7 +257,7 @@ print_statistics(void)
 	for (int kind = PGRAFT_HA_MEMBER; kind <= PGRAFT_HA_LAST_KIND; kind++)
 	{
 		printf(" %s=%lu", pgraft_ha_command_name(kind), applied_commands[kind]);
-		missing += applied_commands[kind] == 0 && kind <= PGRAFT_HA_LOSS;
+		missing += applied_commands[kind] == 0 && (kind <= PGRAFT_HA_LOSS || kind == PGRAFT_HA_REPAIR_TURN);
 	}
 	putchar('\n');
 	return missing;

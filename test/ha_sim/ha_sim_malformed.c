@@ -91,6 +91,12 @@ spoil_fields(World *world, const PgraftHaDocument *document, PgraftHaCommand *co
 		case PGRAFT_HA_RESIGN:
 			command->as.resign.fault = UNKNOWN_CAUSE;
 			break;
+		case PGRAFT_HA_REPAIR_TURN:
+			if (one_in(world, 2))
+				command->as.repair_turn.serial = document->repair_serial - 1;
+			else
+				command->as.repair_turn.awaits = command->as.repair_turn.awaits == 0;
+			break;
 		default:
 			return false;
 	}

@@ -34,9 +34,10 @@ install_server(World *world, Server *server, const Data *source)
 	server->log.last = 0;
 	server->membership = JOINING;
 	server->knows_removal = server->is_witness = false;
-	server->next_election_timeout = world->document.format_version < PGRAFT_MAX_FORMAT_VERSION ?
+	server->next_election_timeout = world->document.format_version < PGRAFT_SINCE_LEASE_BOUND ?
 		world->longest_election :
 		Min(draw(world, 6, 20) * 100, world->longest_election);
+	memset(&server->supervisor, 0, sizeof(server->supervisor));
 	draw_settings(world, server);
 	server->settings.role_flags.sites = sites;
 	copy_data(world, server, source);

@@ -422,7 +422,7 @@ change_timeouts(Operation *op)
 	world->failover_timeout = one_in(world, 3) ? 0 : draw(world, 2, 4) * 1000;
 	world->stall_timeout = draw(world, 5, 10) * 1000;
 	trace(world, "operator: failover timeout %lu, election timeout %lu", world->failover_timeout, election);
-	if (world->plan != PLAN_CHAOS || op->document->format_version < PGRAFT_MAX_FORMAT_VERSION)
+	if (world->plan != PLAN_CHAOS || op->document->format_version < PGRAFT_SINCE_LEASE_BOUND)
 		return;
 	world->longest_election = Max(world->longest_election, election);
 	foreach_server(server, world)

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_postgres.c
- *	  Models PostgreSQL and its supervisor: WAL, recovery, replication, sessions, and repairs.
+ *	  Models PostgreSQL: WAL, recovery, replication and sessions.
  *
  * Nothing here decides.  The model does what ha_sim_executor.c has asked of it.
  *
@@ -82,7 +82,7 @@ recognize_wal(const World *world, const PgraftHaDocument *document, const Server
 }
 
 /* ----------------------------------------------------------------
- * Starts, stops and repairs
+ * Starts, stops and copies
  * ----------------------------------------------------------------
  */
 
@@ -144,50 +144,6 @@ copy_data(World *world, Server *server, const Data *source)
 		data->wal_state = source->wal_state;
 	for (Fault fault = FAULT_REMOVED_WAL; fault <= FAULT_DAMAGE; fault++)
 		server->until[fault] = Min(server->until[fault], world->now);
-}
-
-/* Returns the primary from which the server can be repaired now, or NULL. */
-static const Server *
-find_repair_source(World *world, const Server *server)
-{
-	if (server->returning.is_held && !server->returning.may_discard)
-		return NULL;
-	if (is_in_winner(world, server))
-		return server->postgres.repair_epoch == world->document.epoch ? serving_primary(world) : NULL;
-	foreach_server(other, world)
-	{
-		if (other->cluster == server->cluster && has_lease(world, other) &&
-			promoted_epoch(other) == server->postgres.repair_epoch)
-			return other;
-	}
-	return NULL;
-}
-
-/* Does what "pgraftctl run" does with a result. */
-static void
-repair(World *world, Server *server)
-{
-	Postgres   *postgres = &server->postgres;
-	const Server *source = find_repair_source(world, server);
-	bool		rewinds = postgres->needed_repair == PGRAFT_HA_MEMBER_REWIND;
-
-	if (server->executor.input.role != PGRAFT_HA_ROLE_REWIND)
-		postgres->repair_at = 0;
-	else if (postgres->repair_at == 0)
-		postgres->repair_at = world->now + draw(world, TICK_MS, 2000);
-	else if (world->now >= postgres->repair_at && source != NULL && can_write(world, server) &&
-			 port_answers(world, server, source))
-	{
-		trace(world, "server %u is %s", server->id, rewinds ? "rewound" : "cloned");
-		if (rewinds)
-			check_rewind(world, server, source);
-		if (server->returning.has_returned)
-			check_discard(world, server, source);
-		server->returning.has_returned = server->returning.is_held = false;
-		statistics[rewinds ? STAT_REWINDS : STAT_CLONES]++;
-		begin_fault(world, server, FAULT_CRASH, draw(world, 100, 600));
-		copy_data(world, server, &source->data);
-	}
 }
 
 /* The consensus worker ends first.  The walsenders continue until they have sent the last checkpoint. */
@@ -475,9 +431,7 @@ run_postgres(World *world, Server *server)
 		return;
 	if (server->postgres.in_recovery)
 	{
-		repair(world, server);
-		if (!is_down(world, server))
-			recover(world, server);
+		recover(world, server);
 		if (!is_down(world, server) && server->postgres.in_recovery)
 			run_relay(world, server);
 		return;

@@ -356,7 +356,7 @@ run_sites(World *world)
 	if (world->now == world->heal_at && world->plan == PLAN_CHAOS)
 		world->has_standby_sites = false;
 	configure_sites(world);
-	if (world->now < world->warm_at || world->now >= world->heal_at)
+	if (world->now < world->warm_at || world->now >= world->heal_at || world->plan == PLAN_REPAIRS)
 		return;
 	if (world->plan == PLAN_SITES)
 		check_relays(world);

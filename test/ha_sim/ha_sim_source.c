@@ -4,7 +4,7 @@
  *	  PLAN_SOURCE: a standby cluster follows three hosts that fail over and lose WAL, and is promoted at
  *	  the end.
  *
- * While the cluster follows, this file models streaming and repairs in place of ha_sim_postgres.c.
+ * While the cluster follows, this file models streaming in place of ha_sim_postgres.c.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -14,8 +14,9 @@
 
 #define N_HOSTS 3
 #define FIRST_PORT 9000
-#define CATCH_UP_MS 25000		/* from the last fault to the end of the
-								 * source */
+
+/* From the last fault to the end of the source.  A repair may first wait for the relay. */
+#define CATCH_UP_MS (25000 + PGRAFT_REPAIR_PATIENCE_MS)
 #define PROMOTION_MS 25000
 
 /* Only `data` of a host is used, and `postgres.in_recovery`. */
@@ -190,18 +191,10 @@ find_upstream(World *world, const Server *server)
 	return timeline_of(world, upstream) == postgres->open_promotion.timeline ? upstream : NULL;
 }
 
-/* Does what "pgraftctl run" does.  The copy does not know its epoch. */
-static void
-repair_from_source(World *world, Server *server)
+const Server *
+source_primary(const World *world)
 {
-	if (server->executor.input.role != PGRAFT_HA_ROLE_REWIND || down_until[primary] > world->now ||
-		!one_in(world, 50))
-		return;
-	trace(world, "server %u is repaired from the source", server->id);
-	if (world->n_branches == 1)
-		world->violation = "calm: a member is repaired although the source has never forked";
-	begin_fault(world, server, FAULT_CRASH, draw(world, 100, 600));
-	copy_data(world, server, &hosts[primary].data);
+	return down_until[primary] > world->now ? NULL : &hosts[primary];
 }
 
 bool
@@ -231,7 +224,6 @@ follow_source(World *world, Server *server)
 		input->followers[i] = other->postgres.receives && other->postgres.upstream == server->id ?
 			other->data.wal.lsn : 0;
 	}
-	repair_from_source(world, server);
 	return true;
 }
 

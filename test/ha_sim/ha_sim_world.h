@@ -69,7 +69,8 @@ typedef enum Plan
 	PLAN_OPERATOR,				/* lone operations with known outcomes */
 	PLAN_LONG,					/* what takes minutes, or many epochs */
 	PLAN_SITES,					/* lone operations and faults of two sites */
-	PLAN_SOURCE					/* a standby cluster, and forks of its source */
+	PLAN_SOURCE,				/* a standby cluster, and forks of its source */
+	PLAN_REPAIRS				/* many members need a long repair at once */
 } Plan;
 
 typedef enum Statistic
@@ -96,6 +97,10 @@ typedef enum Statistic
 	STAT_HOLDS,
 	STAT_EXACT_LOSSES,
 	STAT_UNDOS,
+	STAT_WAITS,					/* of a repair for its turn */
+	STAT_COPIES_BESIDE,
+	STAT_NO_ROOM,
+	STAT_DEAD_REPAIRERS,
 	N_STATISTICS
 } Statistic;
 
@@ -235,7 +240,6 @@ typedef struct Postgres
 	bool		receives;
 	uint32		refusals;
 	raft_time	flushed_at;
-	raft_time	repair_at;		/* when its supervisor acts; 0 = not needed */
 	int			needed_repair;
 	uint64		repair_epoch;
 
@@ -276,6 +280,32 @@ typedef struct Executor
 	bool		proposal_sent;
 	raft_time	proposed_at;
 } Executor;
+
+typedef enum RepairStage
+{
+	REPAIR_NONE = 0,
+	REPAIR_ASKS,				/* for its turn */
+	REPAIR_COPIES,				/* beside the data of the running server */
+	REPAIR_REWRITES,			/* the server cannot start until that is done */
+	REPAIR_STARTS				/* the repaired server */
+} RepairStage;
+
+/* "pgraftctl run".  It outlives its server. */
+typedef struct Supervisor
+{
+	RepairStage stage;
+	raft_time	next_poll;
+	raft_time	ends_at;		/* of the copy or the rewrite */
+	raft_time	length;			/* of either; 0 = next to nothing */
+	raft_time	unanswered_since;
+	bool		disk_is_small;	/* a second copy does not fit, */
+	bool		lacks_room;		/* and it has found that out */
+	bool		is_dead;
+	raft_time	changed_at;		/* when the stage, is_dead or `server_runs`
+								 * last changed */
+	bool		server_runs;
+	raft_time	misled_for;		/* while the document has a wrong turn */
+} Supervisor;
 
 typedef enum Membership
 {
@@ -328,6 +358,7 @@ typedef struct Server
 								 * standby site */
 	raft_time	returned_at;	/* from a relay to the primary, */
 	uint64		returned_epoch; /* and in which epoch */
+	Supervisor	supervisor;
 	Data		data;
 	Log			log;
 	Log			durable;		/* while a batch is unflushed */

@@ -27,6 +27,7 @@ typedef enum FieldType
 	STATE,
 	SITES,
 	CAUSE,
+	TURN,
 	KEPT						/* "ID:LSN,ID:LSN" */
 } FieldType;
 
@@ -119,7 +120,10 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_UPGRADE, upgrade, lsn, U64),
 	FIELD(PGRAFT_HA_UPGRADE, upgrade, has_standbys, FLAG),
 	FIELD(PGRAFT_HA_GO_BACK, go_back, system_identifier, U64),
-	FIELD(PGRAFT_HA_GO_BACK, go_back, lsn, U64)
+	FIELD(PGRAFT_HA_GO_BACK, go_back, lsn, U64),
+	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, turn, TURN),
+	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, awaits, U32),
+	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, serial, U64)
 };
 
 static int	find_kind(const char *name);
@@ -216,6 +220,9 @@ fill_defaults(PgraftHaCommand *command)
 			command->as.member.port = 5432;
 			command->as.member.priority = 50;
 			snprintf(command->as.member.host, PGRAFT_HA_HOST_SIZE, "host%u", command->member);
+			break;
+		case PGRAFT_HA_REPAIR_TURN:
+			command->as.repair_turn.serial = document.repair_serial;
 			break;
 		case PGRAFT_HA_GO_BACK:
 			command->as.go_back.system_identifier = FIXTURE_SYSTEM_IDENTIFIER;
@@ -361,6 +368,8 @@ set_field(PgraftHaCommand *command, const Field *field, const char *value)
 			return read_name(value, pgraft_ha_member_state_name, place);
 		case SITES:
 			return read_name(value, pgraft_ha_sites_name, place);
+		case TURN:
+			return read_name(value, pgraft_ha_turn_name, place);
 		case CAUSE:
 			return read_name(value, name_of_cause, place);
 		case KEPT:

@@ -224,6 +224,9 @@ list_members(const PgraftHaDocument *document, Items *items)
 		snprintf(name, sizeof(name), "%u is", member->id);
 		if (member->is_held)
 			add_text(items, name, "%s", "held");
+		snprintf(name, sizeof(name), "%u has turn", member->id);
+		if (member->repair_turn != PGRAFT_TURN_NONE)
+			add_text(items, name, "%s awaits=%u", pgraft_ha_turn_name(member->repair_turn), member->repair_awaits);
 		snprintf(name, sizeof(name), "%u streams from", member->id);
 		if (member->upstream != 0)
 			add_text(items, name, "%u", member->upstream);

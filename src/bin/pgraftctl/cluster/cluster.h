@@ -246,6 +246,8 @@ typedef struct CtlState
 	char	   *ports;
 	char	   *losses;
 	char	   *working;		/* "" = it runs an older release */
+	char	   *turn;			/* for a repairer; "" = the cluster has none */
+	char	   *awaits;
 	bool		has_other_database; /* than the cluster, as after an upgrade */
 	bool		is_kept;		/* it is the one from before that upgrade */
 	bool		is_lossless;	/* and lacks no commit */
@@ -440,6 +442,8 @@ typedef struct CtlSource
 	bool		is_source_host; /* a host of a standby cluster's source */
 	bool		deposed;		/* it lost its role during the copy */
 	bool		busy;			/* it had no free connection for a repair */
+	bool		lacks_room;		/* a copy of it does not fit beside the old
+								 * data */
 	char	   *losses;			/* epochs that discarded transactions */
 	char	   *cluster;		/* number of its cluster */
 	char	   *ids;			/* of its members, and their memberships */

@@ -95,6 +95,8 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 		state->incarnations = value_of(text, "incarnations");
 		state->losses = value_of(text, "losses");
 		state->working = value_of(text, "working");
+		state->turn = value_of(text, "turn");
+		state->awaits = value_of(text, "awaits");
 		state->has_other_database = value_of(text, "kept")[0] != '\0';
 		state->is_kept = strcmp(value_of(text, "kept"), "on") == 0;
 		state->is_lossless = strcmp(value_of(text, "lossless"), "on") == 0;

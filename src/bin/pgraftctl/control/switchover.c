@@ -42,6 +42,7 @@ typedef struct Change
 
 static int	run_switchover(CtlOptions *options);
 static void switch_sites(PGconn *connection, const CtlOptions *options, const char *target);
+static void warn_of_copies(PGconn *connection);
 static void choose_date_order(PGconn *connection);
 static void schedule(PGconn *connection, const char *target);
 static int	refuse_time(PGconn *connection, const PGresult *error);
@@ -179,6 +180,8 @@ run_switchover(CtlOptions *options)
 		}
 		changes_site = target != NULL && ctl_warn_of_site(connection, target);
 		ctl_warn_of_slots(connection, CTL_RISK_SWITCHOVER, target);
+		if (!options->yes && at == NULL)
+			warn_of_copies(connection);
 		PQfinish(connection);
 	}
 	if (!cancel && at == NULL)
@@ -211,6 +214,20 @@ switch_sites(PGconn *connection, const CtlOptions *options, const char *target)
 		ctl_switch_over(connection, options, target, true);
 	ctl_await_votes(&any, target);
 	PQfinish(any.connection);
+}
+
+/* Names the running copies before the confirmation.  The server's own warning comes only after it. */
+static void
+warn_of_copies(PGconn *connection)
+{
+	PGresult   *copies = ctl_try_query(connection, "SELECT key, value FROM pg_catalog.json_each_text("
+									   "pg_catalog.current_setting('pgraft.member_clones', true)::pg_catalog.json)",
+									   0, NULL, CTL_USER_TIMEOUT);
+
+	for (int i = 0; i < PQntuples(copies); i++)
+		pg_log_warning("the copy for member %s is at %s, and would begin again",
+					   PQgetvalue(copies, i, 0), PQgetvalue(copies, i, 1));
+	PQclear(copies);
 }
 
 /* Lets the session read the date in an order that fits.  Exits if two orders disagree. */

@@ -106,7 +106,7 @@ ctl_accept_copy(const char *data_directory, const char *consensus_directory)
 void
 ctl_discard_copy(const char *data_directory, const CtlPlan *plan)
 {
-	for (int i = 0; i < plan->n; i++)
+	for (int i = 0; plan != NULL && i < plan->n; i++)
 		if (plan->spaces[i].location != NULL)
 			(void) ctl_remove_tree(psprintf("%s/" PART, plan->spaces[i].directory));
 	discard_copy(data_directory);

@@ -374,7 +374,7 @@ extern char *ctl_half_copy(const char *data_directory);
 /* Replaces the old data by the copy.  Returns false after an error message. */
 extern bool ctl_accept_copy(const char *data_directory, const char *consensus_directory);
 
-/* Removes a copy that was not accepted, with its tablespaces. */
+/* Removes a copy that was not accepted, with its tablespaces.  plan may be NULL. */
 extern void ctl_discard_copy(const char *data_directory, const CtlPlan *plan);
 
 /* Removes half a copy, or moves a complete one into place.  Returns false after an error message. */

@@ -28,7 +28,9 @@
 #include "repair/repair.h"
 #include "util/spawn.h"
 
-static CtlTransfer try_copy(const char *data_directory, const char *node_id, CtlSource *source);
+static bool copy_source(const char *data_directory, const char *node_id, CtlSource *source, int seconds,
+						bool keeps_old);
+static CtlTransfer try_copy(const char *data_directory, const char *node_id, CtlSource *source, bool keeps_old);
 static CtlTransfer run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
 								   const CtlSource *source, const char *slot, const char *node_id);
 
@@ -36,16 +38,41 @@ bool
 ctl_clone(const char *data_directory, const char *consensus_directory, const char *node_id,
 		  CtlSource *source, int seconds)
 {
+	return copy_source(data_directory, node_id, source, seconds, false) &&
+		ctl_exchange_data(data_directory, consensus_directory);
+}
+
+bool
+ctl_copy_beside(const char *data_directory, const char *node_id, CtlSource *source, int seconds)
+{
+	return copy_source(data_directory, node_id, source, seconds, true);
+}
+
+bool
+ctl_exchange_data(const char *data_directory, const char *consensus_directory)
+{
+	return ctl_guard_data(ctl_half_copy(data_directory)) && ctl_accept_copy(data_directory, consensus_directory);
+}
+
+/* Makes a complete copy, in several attempts.  Unless `keeps_old`, it may remove the old data for room. */
+static bool
+copy_source(const char *data_directory, const char *node_id, CtlSource *source, int seconds, bool keeps_old)
+{
 	for (int i = 0; i < CTL_ATTEMPTS && ctl_wait_while_busy(source, ctl_lacks_senders, seconds); i++)
 	{
-		CtlTransfer outcome = try_copy(data_directory, node_id, source);
+		CtlTransfer outcome = try_copy(data_directory, node_id, source, keeps_old);
 
 		if (outcome == CTL_TRANSFER_DONE)
-			return ctl_guard_data(ctl_half_copy(data_directory)) &&
-				ctl_accept_copy(data_directory, consensus_directory);
+			return true;
 		if (source->deposed || ctl_end_requested)
 			break;
-		if (source->relay_conninfo != NULL)
+		if (outcome == CTL_TRANSFER_NO_ROOM)
+		{
+			source->lacks_room = true;
+			if (keeps_old)
+				break;
+		}
+		else if (source->relay_conninfo != NULL)
 		{
 			pg_log_info("could not copy the relay, copying the primary instead");
 			source->relay_conninfo = NULL;
@@ -56,10 +83,11 @@ ctl_clone(const char *data_directory, const char *consensus_directory, const cha
 	return false;
 }
 
-/* Leaves a complete copy beside the old data, or none. */
+/* Leaves a complete copy beside the old data, or none.  No plan knows how much WAL the copy will have. */
 static CtlTransfer
-try_copy(const char *data_directory, const char *node_id, CtlSource *source)
+try_copy(const char *data_directory, const char *node_id, CtlSource *source, bool keeps_old)
 {
+	bool		has_old = ctl_exists(data_directory, "base");
 	CtlTransfer outcome;
 	CtlPlan		plan;
 	bool		remove_old;
@@ -67,23 +95,30 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source)
 
 	if (!ctl_plan_copy(data_directory, source->conninfo, node_id, &plan, &remove_old))
 		return CTL_TRANSFER_FAILED;
+	remove_old = remove_old || source->lacks_room;
+	if (remove_old && keeps_old)
+		return CTL_TRANSFER_NO_ROOM;
 	if (remove_old)
 		pg_log_info("not enough space for two copies in \"%s\", removing the old data first",
 					data_directory);
 
 	/* half of the old data must not pass for damaged data */
-	if (remove_old && ctl_exists(data_directory, "base"))
+	if (remove_old && has_old)
 		(void) ctl_mark_repair_begun(data_directory);
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
 	outcome = run_base_backup(data_directory, &plan, remove_old, source, slot, node_id);
-	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
-	if (source->deposed || ctl_end_requested)
-		outcome = CTL_TRANSFER_FAILED;
+	if (outcome == CTL_TRANSFER_FAILED && has_old && !remove_old && ctl_has_filled_disk(data_directory, &plan))
+		outcome = CTL_TRANSFER_NO_ROOM;
 	if (outcome != CTL_TRANSFER_DONE)
+		ctl_discard_copy(data_directory, &plan);
+	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
+	if (outcome == CTL_TRANSFER_DONE && (source->deposed || ctl_end_requested))
 	{
 		ctl_discard_copy(data_directory, &plan);
-		ctl_drop_copy_slot(source->conninfo, slot);
+		outcome = CTL_TRANSFER_FAILED;
 	}
+	if (outcome != CTL_TRANSFER_DONE)
+		ctl_drop_copy_slot(source->conninfo, slot);
 	return outcome;
 }
 
@@ -91,12 +126,13 @@ static CtlTransfer
 run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
 				const CtlSource *source, const char *slot, const char *node_id)
 {
-	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 11));
+	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 12));
 	CtlCopySlot on_primary = {source->conninfo, slot};
 	int			n = 0;
 
 	argv[n++] = ctl_find_program("pg_basebackup");
 	argv[n++] = "--no-password";
+	argv[n++] = "--no-clean";	/* so that a full disk still shows */
 	argv[n++] = "--checkpoint=fast";
 	argv[n++] = "--label=" PGRAFT_COPY_LABEL;
 	argv[n++] = "--wal-method=stream";

@@ -384,6 +384,7 @@ ctl_repair(const CtlOptions *options, CtlSource *source)
 		ctl_forget_source(source);
 		return CTL_FAILED;
 	}
+	ctl_keep_turn(directory);
 	refusal = options->force ? "" : refuse_rewind(directory, source);
 	if (refusal != NULL && refusal[0] != '\0')
 		pg_log_info("%s", refusal);

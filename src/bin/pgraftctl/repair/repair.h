@@ -10,6 +10,8 @@
 #ifndef PGRAFTCTL_REPAIR_H
 #define PGRAFTCTL_REPAIR_H
 
+#include "pgraft/repair_policy.h"
+
 #include "cli/command.h"
 #include "cli/options.h"
 #include "cluster/cluster.h"
@@ -57,6 +59,33 @@ extern void ctl_apply_repair_request(const char *data_directory, CtlOwn *own);
  * The source gets the login of primary_conninfo.  Returns false after an error message.
  */
 extern bool ctl_find_own_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
+
+/* ---- turn.c ---- */
+
+/* What a member's repairer needs to reach the leader, and the last answer. */
+typedef struct CtlRepairer
+{
+	uint32		member;
+	const char *cluster;		/* its number */
+	const char *login;
+	const char *hosts;			/* of the data members; NULL = not known */
+	const char *ports;
+	int			leader;			/* index of the host that is asked first */
+	int			turn;
+	int			awaits;			/* the member for which that turn waits */
+} CtlRepairer;
+
+/* Reads what the repairer of this member needs. */
+extern void ctl_init_repairer(CtlRepairer *repairer, const char *data_directory);
+
+/* Sends the state to the leader.  Returns the member's turn, or why there is none (repair_policy.h). */
+extern int	ctl_tell_leader(CtlRepairer *repairer, PgraftRepairerState state);
+
+/* Tells the leader from now on that this member is being repaired, so that other repairs wait for it. */
+extern void ctl_keep_turn(const char *data_directory);
+
+/* Ends that, as the end of this process does. */
+extern void ctl_release_turn(void);
 
 /* ---- shared_settings.c ---- */
 
@@ -145,6 +174,15 @@ extern bool ctl_is_stalled(CtlSilence *silence, CtlPeer answer);
 extern bool ctl_clone(const char *data_directory, const char *consensus_directory,
 					  const char *node_id, CtlSource *source, int seconds);
 
+/*
+ * Like ctl_clone(), but leaves the old data alone, so its server may run.  Returns false with
+ * source->lacks_room if the copy does not fit.  ctl_exchange_data() completes the clone.
+ */
+extern bool ctl_copy_beside(const char *data_directory, const char *node_id, CtlSource *source, int seconds);
+
+/* Replaces the data of a stopped server by the complete copy.  Returns false after an error message. */
+extern bool ctl_exchange_data(const char *data_directory, const char *consensus_directory);
+
 /* Returns true if the source is too busy for a copy now. */
 extern bool ctl_lacks_senders(const char *conninfo);
 
@@ -163,6 +201,9 @@ extern void ctl_drop_copy_slot(const char *conninfo, const char *slot);
 extern bool ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node_id,
 						  CtlPlan *plan, bool *remove_old);
 
+/* Returns whether a disk of the plan is full.  Call it after a failure, before the copy is removed. */
+extern bool ctl_has_filled_disk(const char *data_directory, const CtlPlan *plan);
+
 /* ---- transfer.c ---- */
 
 /* A command makes so many attempts before it fails. */
@@ -172,7 +213,8 @@ typedef enum CtlTransfer
 {
 	CTL_TRANSFER_DONE,
 	CTL_TRANSFER_FAILED,
-	CTL_TRANSFER_STALLED
+	CTL_TRANSFER_STALLED,
+	CTL_TRANSFER_NO_ROOM		/* beside the old data */
 } CtlTransfer;
 
 /* Returns the connection string with a new application_name, by which the source knows one transfer. */

@@ -11,11 +11,47 @@
 #define PGRAFTCTL_SUPERVISE_H
 
 #include "cli/command.h"
+#include "cli/options.h"
+#include "cluster/cluster.h"
 
 extern const CtlCommand ctl_cmd_run;
 extern const CtlCommand ctl_cmd_perform;
 extern const CtlCommand ctl_cmd_start;
 extern const CtlCommand ctl_cmd_stop;
+
+/* ---- auto_repair.c ---- */
+
+/* For what a server is stopped. */
+typedef enum CtlRepairStep
+{
+	CTL_STEP_NONE = 0,			/* it keeps running */
+	CTL_STEP_REPAIR,			/* a rewind or a clone */
+	CTL_STEP_EXCHANGE			/* a complete copy replaces its data */
+} CtlRepairStep;
+
+/* Returns false while a failed attempt postpones the next one. */
+extern bool ctl_repair_is_due(void);
+
+/* Finds a primary with a lease, and checks that a repair from it can work. */
+extern bool ctl_find_repair_source(const CtlOptions *options, CtlSource *source);
+
+/* Advances the repair of a running server that cannot stream.  CTL_STEP_REPAIR comes with a source. */
+extern CtlRepairStep ctl_pursue_repair(const CtlOptions *options, CtlSource *source);
+
+/* Performs that step on the stopped server.  Returns false after a message. */
+extern bool ctl_run_repair(const CtlOptions *options, CtlRepairStep step, CtlSource *source);
+
+/* Ends the turn, and a copy, when the server no longer needs them.  Call it after each poll. */
+extern void ctl_watch_repair(const char *data_directory, const CtlOwn *own);
+
+/* Returns whether a copy is being made beside the data, or waits for the exchange. */
+extern bool ctl_is_copying(void);
+
+/* Records the end of a child that the supervisor has collected, if it is the one that copies. */
+extern void ctl_note_copier_exit(pid_t pid, int status);
+
+/* Ends and removes that copy, if there is one. */
+extern void ctl_cancel_copy(const char *data_directory);
 
 /* ---- frozen_primary.c ---- */
 

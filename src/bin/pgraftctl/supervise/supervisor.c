@@ -6,9 +6,9 @@
  * This process is the parent of the postmaster, in a container (also as its first
  * process) or in a systemd unit of Type=notify.  It starts the server and restarts it
  * after it has ended.  Once a second it polls the server for its role.  If the role is
- * "rewind" or "reclone", it waits for a primary, stops the server, repairs the data and
- * starts the server again.  SIGTERM and SIGINT end the server (fast shutdown) and the
- * supervisor.  SIGHUP is passed on to the server.
+ * "rewind" or "reclone", it repairs the data when the cluster agrees (auto_repair.c).
+ * SIGTERM and SIGINT end the server (fast shutdown) and the supervisor.  SIGHUP is passed
+ * on to the server.
  *
  * A service ends with a server that somebody has shut down, as the distribution's own service
  * does.  Any other supervisor starts that server again, and logs how to stop it.
@@ -67,8 +67,6 @@
 								 * has ended */
 #define FIRST_BACKOFF_MS 100
 #define MAX_BACKOFF_MS 30000
-#define MAX_REPAIR_BACKOFF_MS 600000	/* each attempt may copy the database */
-#define HOPELESS_MS 60000		/* between two checks for space */
 #define RESTART_MS 1500			/* in which "pg_ctl restart" starts a server
 								 * that it ended */
 
@@ -79,7 +77,7 @@ typedef struct Life
 	bool		ready;			/* it accepted connections */
 	bool		shut_down;		/* another program stopped it */
 	bool		followed;		/* it received WAL, or was the primary */
-	bool		repair;			/* stopped for that */
+	CtlRepairStep repair;		/* for which it was stopped */
 	bool		damaged;		/* it needs that because it cannot start */
 	CtlSource	source;			/* from there */
 	bool		restart;		/* stopped to be started again at once */
@@ -93,7 +91,7 @@ typedef struct Life
 static int	run_supervisor(CtlOptions *options);
 static int	supervise(CtlOptions *options);
 static int	check(const CtlOptions *options);
-static bool take_turn(const CtlOptions *options, Life *life);
+static bool run_server(const CtlOptions *options, Life *life);
 static bool stays_stopped(const CtlOptions *options);
 static bool restart_is_over(const char *data_directory);
 static void examine_failure(const CtlOptions *options, Life *life);
@@ -106,7 +104,6 @@ static void poll_server(const CtlOptions *options, pid_t postmaster, Life *life)
 static void publish_status(const CtlOptions *options, const CtlOwn *own, bool stuck, bool restored,
 						   Life *life);
 static void restore_pid_file(const char *data_directory, pid_t postmaster, Life *life);
-static bool find_source(const CtlOptions *options, CtlSource *source);
 static void poll_task(const CtlOptions *options, Life *life);
 static pid_t start_postmaster(const char *data_directory);
 static void install_handlers(void);
@@ -119,7 +116,8 @@ const CtlCommand ctl_cmd_run = {
 	.required = "-D DIR",
 	.summary = "supervise a server: start, restart and repair it",
 	.details = "Starts the server in `DIR`, restarts it after it has exited, and rewinds or clones it "
-	"when it cannot stream from the primary.  It is meant for systemd or a container.  "
+	"when it cannot stream from the primary.  Such a repair waits if the cluster needs the server's vote or "
+	"its data.  The command is meant for systemd or a container.  "
 	"SIGTERM stops the server and this command.  It does not replace data that was restored "
 	"to a point in time.  Under systemd or with `--cluster`, it exits if another program shuts the server down.\n"
 	"With `--node-id` and `--from`, it also fills an empty `DIR`: it waits until one of the "
@@ -137,10 +135,6 @@ const CtlCommand ctl_cmd_run = {
 	.server = CTL_FINDS_SERVER,
 	.run = run_supervisor
 };
-
-/* No repair before then, and how long the next failure puts it off. */
-static int64 next_repair = 0;
-static int	repair_backoff = POLL_INTERVAL_MS;
 
 static char *consensus_directory;
 static char *task_file;
@@ -189,7 +183,7 @@ supervise(CtlOptions *options)
 
 		if (!ctl_await_upgrade(options, notify_socket))
 			return ctl_end_requested ? CTL_OK : CTL_FAILED;
-		if (!ctl_check_not_leaving(options->data_directory) || !take_turn(options, &life))
+		if (!ctl_check_not_leaving(options->data_directory) || !run_server(options, &life))
 			return CTL_FAILED;
 		if (ctl_end_requested || (life.shut_down && stays_stopped(options)))
 			break;
@@ -222,6 +216,7 @@ supervise(CtlOptions *options)
 		ctl_pause(backoff);
 		backoff = Min(backoff * 2, MAX_BACKOFF_MS);
 	}
+	ctl_cancel_copy(options->data_directory);
 	pg_log_info("the supervisor and the server in \"%s\" have ended", options->data_directory);
 	return CTL_OK;
 }
@@ -239,7 +234,7 @@ check(const CtlOptions *options)
 
 /* Runs the server until it exits, if it may start.  Returns false if it never will. */
 static bool
-take_turn(const CtlOptions *options, Life *life)
+run_server(const CtlOptions *options, Life *life)
 {
 	const char *directory = options->data_directory;
 
@@ -248,13 +243,14 @@ take_turn(const CtlOptions *options, Life *life)
 	task_file = psprintf("%s/%s", consensus_directory, PGRAFT_TASK_FILE);
 	if (!ctl_server_is_running(directory))
 	{
-		if (!ctl_finish_copy(directory, consensus_directory))
+		if (!ctl_is_copying() && !ctl_finish_copy(directory, consensus_directory))
 			return true;
 
 		/* half a rewind is nothing to start from */
 		if (ctl_repair_was_interrupted(directory))
 		{
-			life->repair = ctl_now_ms() >= next_repair && ctl_find_source(options, 0, true, &life->source);
+			if (ctl_repair_is_due() && ctl_find_source(options, 0, true, &life->source))
+				life->repair = CTL_STEP_REPAIR;
 			return true;
 		}
 		if (!ctl_regain_settings(directory) || !ctl_check_claim(directory))
@@ -324,14 +320,15 @@ examine_failure(const CtlOptions *options, Life *life)
 	if (remedy != said && remedy != CTL_REMEDY_RESTART)
 		advise(directory, remedy, damage);
 	said = remedy;
-	if (remedy != CTL_REMEDY_COPY || ctl_now_ms() < next_repair || ctl_server_is_running(directory))
+	if (remedy != CTL_REMEDY_COPY || !ctl_repair_is_due() || ctl_server_is_running(directory))
 		return;
 
 	/* no rewind cures damage, whatever the server has recorded */
 	(void) unlink(ctl_repair_request_file(directory));
-	life->repair = life->damaged = find_source(options, &life->source);
-	if (life->repair)
+	life->damaged = ctl_find_repair_source(options, &life->source);
+	if (life->damaged)
 	{
+		life->repair = CTL_STEP_REPAIR;
 		failure.damaged_starts = 0;
 		said = CTL_REMEDY_RESTART;
 	}
@@ -361,20 +358,13 @@ repair(const CtlOptions *options, Life *life)
 	bool		repaired;
 
 	how.force = life->task.id != 0;
-	repaired = ctl_repair(&how, &life->source) == CTL_OK;
+	repaired = ctl_run_repair(&how, life->repair, &life->source);
 	if (life->task.id != 0)
 		ctl_record_task(task_file, &life->task, repaired ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED,
 						repaired ? "" : "the copy failed: see the output of \"pgraftctl run\" on that machine");
 	if (repaired && life->damaged)
 		ctl_write_copies(consensus_directory, (CtlCopies) {ctl_read_copies(consensus_directory).n + 1, true});
-	if (repaired)
-	{
-		repair_backoff = POLL_INTERVAL_MS;
-		return true;
-	}
-	next_repair = ctl_now_ms() + repair_backoff;
-	repair_backoff = Min(repair_backoff * 2, MAX_REPAIR_BACKOFF_MS);
-	return false;
+	return repaired;
 }
 
 /* From the start of the server, or from when it was found, until it has ended. */
@@ -420,6 +410,8 @@ live(const CtlOptions *options, Life *life)
 		if (!life->repair && !life->restart)
 			ctl_pause(POLL_INTERVAL_MS);
 	}
+	if (!life->repair && !ctl_is_copying())
+		ctl_release_turn();
 	if (life->restart)
 		ctl_record_task(task_file, &life->task, PGRAFT_TASK_DONE, "");
 	life->shut_down = !life->repair && !life->restart &&
@@ -461,6 +453,8 @@ collect_children(const CtlOptions *options, pid_t postmaster, Life *life)
 			life->status = any;
 			return true;
 		}
+		else
+			ctl_note_copier_exit(child, any);
 	if (life->taken_over)
 		return !ctl_is_server(postmaster, options->data_directory);
 	return child < 0 && errno == ECHILD;
@@ -485,6 +479,7 @@ poll_server(const CtlOptions *options, pid_t postmaster, Life *life)
 	/* a server that has lost WAL may never become consistent */
 	if (!own.answers && own.reason == NULL)
 		ctl_apply_repair_request(options->data_directory, &own);
+	ctl_watch_repair(options->data_directory, &own);
 	if (ctl_end_requested || (!own.answers && own.reason == NULL && own.role == NULL))
 		return;
 	if (own.answers && !life->ready)
@@ -506,8 +501,8 @@ poll_server(const CtlOptions *options, pid_t postmaster, Life *life)
 		ctl_forget_target(options->data_directory);
 		life->restores = false;
 	}
-	if (stuck && !restored && ctl_now_ms() >= next_repair)
-		life->repair = find_source(options, &life->source);
+	if (stuck && !restored)
+		life->repair = ctl_pursue_repair(options, &life->source);
 	if (own.silent && ctl_is_replaced(options->data_directory))
 	{
 		pg_log_warning("the server in \"%s\" does not answer and was replaced as the primary, killing it",
@@ -571,26 +566,6 @@ restore_pid_file(const char *data_directory, pid_t postmaster, Life *life)
 		life->pid_file[0] = '\0';	/* one error message is enough */
 }
 
-/* What cannot work is found out while the server still serves reads. */
-static bool
-find_source(const CtlOptions *options, CtlSource *source)
-{
-	static bool was_busy = false;
-	bool		possible;
-
-	if (ctl_is_held(options->data_directory) || !ctl_find_source(options, 0, false, source))
-		return false;
-	possible = ctl_can_repair(options, source, 0);
-	if (source->busy && !was_busy)
-		pg_log_info("waiting for a free connection to the primary");
-	was_busy = source->busy;
-	if (possible)
-		return true;
-	next_repair = ctl_now_ms() + (source->busy ? POLL_INTERVAL_MS : HOPELESS_MS);
-	ctl_forget_source(source);
-	return false;
-}
-
 /* What cannot work is refused while the server still serves. */
 static void
 poll_task(const CtlOptions *options, Life *life)
@@ -608,8 +583,10 @@ poll_task(const CtlOptions *options, Life *life)
 		life->restart = (obstacle = ctl_why_no_restart(options->data_directory)) == NULL;
 	else if (ctl_find_source(&how, 0, false, &life->source))
 	{
-		life->repair = ctl_can_repair(&how, &life->source, options->timeout_seconds);
-		if (!life->repair)
+		ctl_cancel_copy(options->data_directory);
+		if (ctl_can_repair(&how, &life->source, options->timeout_seconds))
+			life->repair = CTL_STEP_REPAIR;
+		else
 			ctl_forget_source(&life->source);
 	}
 	if (life->restart || life->repair)

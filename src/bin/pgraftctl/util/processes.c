@@ -62,6 +62,22 @@ ctl_descends_from(pid_t pid, pid_t ancestor)
 }
 
 bool
+ctl_tree_hangs(pid_t root, uint64 *switches)
+{
+	pid_t	   *pids = ctl_all_processes();
+	uint64		before = *switches;
+	CtlProcess	process;
+
+	*switches = 0;
+	for (pid_t *pid = pids; *pid != 0; pid++)
+		if (ctl_read_process(*pid, &process) && (process.state == 'T' || process.state == 'D') &&
+			(*pid == root || ctl_descends_from(*pid, root)))
+			*switches += ctl_process_counter(*pid, "status", "voluntary_ctxt_switches");
+	pg_free(pids);
+	return *switches != 0 && *switches == before;
+}
+
+bool
 ctl_read_process(pid_t pid, CtlProcess *process)
 {
 	FILE	   *file = open_file_of(pid, "stat");

@@ -23,12 +23,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "pgraft/descriptors.h"
+
 #include "util/spawn.h"
 
 #define CONNECT_TIMEOUT "30"
 #define LONGEST_NAP_MS 20
 #define GRACE_MS 5000			/* between a signal and SIGKILL */
 
+static void skip_exit_handlers(void);
+static void set_up_child(const CtlChild *child, pid_t parent, int pipe_end);
 static void become_child(const CtlChild *child, char *const *argv, pid_t parent, int pipe_end);
 static bool tie_to_parent(CtlLifetime lifetime, pid_t parent);
 static void start_sweeper(void);
@@ -171,17 +175,7 @@ ctl_spawn(CtlChild *child, char *const *argv)
 		pg_fatal("could not create pipe: %m");
 	child->pid = ctl_fork();
 	if (child->pid == 0)
-	{
-		struct sigaction action;
-		sigset_t	none;
-
-		for (int i = 1; i < NSIG; i++)
-			if (sigaction(i, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
-				(void) signal(i, SIG_DFL);
-		sigemptyset(&none);
-		(void) sigprocmask(SIG_SETMASK, &none, NULL);
 		become_child(child, argv, parent, ends[1]);
-	}
 	if (child->service_file > 0)
 		close(child->service_file);
 	child->service_file = 0;
@@ -194,11 +188,56 @@ ctl_spawn(CtlChild *child, char *const *argv)
 	}
 }
 
+void
+ctl_spawn_function(CtlChild *child, int (*function) (void *), void *argument)
+{
+	pid_t		parent = getpid();
+	int			code;
+
+	child->pid = ctl_fork();
+	child->has_exited = false;
+	child->pipe = -1;
+	if (child->pid != 0)
+		return;
+	set_up_child(child, parent, -1);
+	pgraft_close_descriptors(STDERR_FILENO + 1);
+	ctl_end_on_signals();
+	(void) atexit(skip_exit_handlers);
+	code = function(argument);
+	ctl_end_error();
+	fflush(NULL);
+	_exit(code);
+}
+
+/* Ends a child that has called exit().  The other handlers would close its parent's connections. */
+static void
+skip_exit_handlers(void)
+{
+	ctl_end_error();
+	fflush(NULL);
+	_exit(CTL_FAILED);
+}
+
+/* Resets the signals of a new process, and applies its lifetime and output.  Exits if that fails. */
+static void
+set_up_child(const CtlChild *child, pid_t parent, int pipe_end)
+{
+	struct sigaction action;
+	sigset_t	none;
+
+	for (int i = 1; i < NSIG; i++)
+		if (sigaction(i, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+			(void) signal(i, SIG_DFL);
+	sigemptyset(&none);
+	(void) sigprocmask(SIG_SETMASK, &none, NULL);
+	if (!tie_to_parent(child->lifetime, parent) || !redirect(child, pipe_end))
+		_exit(CTL_NOT_EXECUTED);
+}
+
 static void
 become_child(const CtlChild *child, char *const *argv, pid_t parent, int pipe_end)
 {
-	if (!tie_to_parent(child->lifetime, parent) || !redirect(child, pipe_end))
-		_exit(CTL_NOT_EXECUTED);
+	set_up_child(child, parent, pipe_end);
 	if (child->service_file > 0)
 		(void) fcntl(child->service_file, F_SETFD, 0);
 	ctl_restore_environment(child->environment);
@@ -327,6 +366,15 @@ reap(CtlChild *child)
 		close(child->pipe);
 	child->pipe = -1;
 	return true;
+}
+
+void
+ctl_note_exit(CtlChild *child, pid_t pid, int status)
+{
+	if (pid != child->pid || child->has_exited)
+		return;
+	child->has_exited = true;
+	child->code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
 int

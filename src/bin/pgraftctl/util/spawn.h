@@ -117,6 +117,15 @@ extern pid_t ctl_fork(void);
 /* Starts a program and returns at once.  argv ends with NULL. */
 extern void ctl_spawn(CtlChild *child, char *const *argv);
 
+/*
+ * Calls a function in a new process, and returns at once.  Its result is the exit code.  The process has
+ * none of our files and connections, only the standard ones.
+ */
+extern void ctl_spawn_function(CtlChild *child, int (*function) (void *), void *argument);
+
+/* Records the status of a child that the caller has collected by waitpid().  Ignores any other pid. */
+extern void ctl_note_exit(CtlChild *child, pid_t pid, int status);
+
 /* Reads the child's output for up to ms milliseconds.  Returns true as soon as it has exited. */
 extern bool ctl_await_child(CtlChild *child, int ms);
 
@@ -189,6 +198,12 @@ extern pid_t *ctl_children(pid_t parent);
 
 /* Returns true if the process is a child of the other one, or a child of such a child, and so on. */
 extern bool ctl_descends_from(pid_t pid, pid_t ancestor);
+
+/*
+ * Returns true if the process or a descendant is stopped or waits for a disk, and has not run since the last
+ * call with the same *switches.
+ */
+extern bool ctl_tree_hangs(pid_t root, uint64 *switches);
 
 /* Reads the state of a process.  Returns false if there is no such process. */
 extern bool ctl_read_process(pid_t pid, CtlProcess *process);

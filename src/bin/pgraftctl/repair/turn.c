@@ -1,0 +1,133 @@
+/*-------------------------------------------------------------------------
+ *
+ * turn.c
+ *	  Asks the leader for a member's turn to be repaired, and keeps that turn while the repair works.
+ *
+ * The leader decides (src/policy/repairs.c).  A repair can take hours with the server stopped, so a process
+ * of its own tells the leader that it still works.  That process is silent while any other one hangs.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/turn.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "repair/repair.h"
+#include "util/spawn.h"
+
+#define KEEPALIVE_MS 2000
+
+static bool ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has_turns);
+static int	send_keepalives(void *argument);
+
+static CtlChild keepalive = {.output = CTL_OUTPUT_LOGGED,.log_file = "/dev/null",.lifetime = CTL_STOPS_WITH_US};
+
+void
+ctl_init_repairer(CtlRepairer *repairer, const char *data_directory)
+{
+	char	   *hosts = ctl_recorded_hosts(ctl_consensus_directory(data_directory));
+	CtlPast		past;
+
+	memset(repairer, 0, sizeof(*repairer));
+	if (hosts == NULL || !ctl_read_identity(data_directory, &past))
+		return;
+	repairer->member = (uint32) past.node_id;
+	repairer->cluster = past.cluster_uid;
+	repairer->login = ctl_read_login(data_directory);
+	repairer->hosts = ctl_option_of(hosts, "host");
+	repairer->ports = ctl_option_of(hosts, "port");
+}
+
+/* One member with the format version outweighs any number without it: those have not caught up. */
+int
+ctl_tell_leader(CtlRepairer *repairer, PgraftRepairerState state)
+{
+	int			n = repairer->hosts != NULL && repairer->ports != NULL ? ctl_count_items(repairer->hosts) : 0;
+	bool		has_turns = false;
+
+	repairer->turn = PGRAFT_TURN_UNANSWERED;
+	for (int i = 0; i < n && !ctl_end_requested; i++)
+		if (ask_member(repairer, (repairer->leader + i) % n, state, &has_turns))
+			return repairer->turn;
+	return has_turns ? PGRAFT_TURN_UNANSWERED : repairer->turn;
+}
+
+/* Sends the state to one member.  Returns true, with its answer, if that is the leader. */
+static bool
+ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has_turns)
+{
+	char	   *conninfo = psprintf("%s %s target_session_attrs=any application_name=" PGRAFT_REPAIRER_SESSION,
+									repairer->login,
+									ctl_endpoint(ctl_item_of(repairer->hosts, host), ctl_item_of(repairer->ports, host)),
+									repairer->member, (int) state);
+	PGconn	   *connection = ctl_connect_to_member(conninfo);
+	CtlState	answer;
+	bool		answers = ctl_query_state(connection, CTL_ANSWER_SECONDS, &answer);
+
+	PQfinish(connection);
+	pg_free(conninfo);
+	if (!answers || (repairer->cluster != NULL && strcmp(answer.cluster, repairer->cluster) != 0))
+		return false;
+	if (answer.turn[0] == '\0')
+		repairer->turn = PGRAFT_TURN_UNSUPPORTED;
+	*has_turns = *has_turns || strcmp(answer.turn, "elsewhere") == 0;
+	for (int turn = PGRAFT_TURN_NONE; turn <= PGRAFT_LAST_TURN; turn++)
+		if (strcmp(answer.turn, pgraft_ha_turn_name(turn)) == 0)
+		{
+			repairer->leader = host;
+			repairer->turn = turn;
+			repairer->awaits = ctl_number_of(answer.awaits);
+			return true;
+		}
+	return false;
+}
+
+void
+ctl_keep_turn(const char *data_directory)
+{
+	CtlRepairer repairer;
+
+	if (keepalive.pid != 0)
+		return;
+	ctl_init_repairer(&repairer, data_directory);
+	ctl_spawn_function(&keepalive, send_keepalives, &repairer);
+}
+
+/* A supervisor may have collected a process that was killed, and another one may have its id. */
+void
+ctl_release_turn(void)
+{
+	if (keepalive.pid != 0 && waitpid(keepalive.pid, NULL, WNOHANG) == 0)
+		(void) kill(keepalive.pid, SIGINT);
+	keepalive.pid = 0;
+}
+
+/* Tells the leader that the parent works, and after a signal or the parent's death that it is done. */
+static int
+send_keepalives(void *argument)
+{
+	CtlRepairer *repairer = argument;
+	pid_t		parent = getppid();
+	uint64		switches = 0;
+	int64		end;
+
+	while (!ctl_end_requested)
+	{
+		if (!ctl_tree_hangs(parent, &switches) &&
+			ctl_tell_leader(repairer, PGRAFT_REPAIRER_WORKS) == PGRAFT_TURN_UNSUPPORTED)
+			return CTL_OK;
+		ctl_pause(KEEPALIVE_MS);
+	}
+	ctl_end_requested = 0;
+	end = ctl_now_ms() + PGRAFT_REPAIR_PATIENCE_MS;
+	while (ctl_tell_leader(repairer, PGRAFT_REPAIRER_DONE) != PGRAFT_TURN_NONE &&
+		   repairer->turn != PGRAFT_TURN_UNSUPPORTED && !ctl_end_requested && ctl_now_ms() < end)
+		ctl_pause(CTL_SLOW_POLL_MS);
+	return CTL_OK;
+}

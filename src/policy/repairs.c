@@ -1,0 +1,272 @@
+/*-------------------------------------------------------------------------
+ *
+ * repairs.c
+ *	  Decides when a member may be repaired automatically, and how.
+ *
+ * A repair in place takes the member's vote and its copy of the data away, perhaps for hours.  For each of
+ * the two, the leader finds out whether the others can spare it:
+ *
+ *	vote and copy					the member has room		it has none
+ *	both can be spared now			IN_PLACE				IN_PLACE
+ *	one can be spared later			KEEPS_VOTE, KEEPS_COPY	the same, with more patience
+ *	otherwise						BESIDE					NO_ROOM
+ *
+ * "Later" is when the members are back that are being repaired, or have been away only briefly.  A repairer
+ * proves that it is alive by a message every few seconds, so a dead one soon stops being awaited.
+ *
+ * A turn that was granted is not withdrawn, because the server may be stopping already.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/repairs.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "internal.h"
+
+#define REQUEST_MS 3000			/* a repairer asks again within that time */
+#define CONNECTED_MS 2000		/* a server that cannot start answers for less */
+
+/* How far the cluster can rely on another member. */
+typedef enum Presence
+{
+	ABSENT,
+	EXPECTED,					/* it is being repaired, or has just left */
+	PRESENT
+} Presence;
+
+/* Whether the others can do without a member's vote, or without its copy. */
+typedef struct Verdict
+{
+	Presence	spared_with;	/* the members that are at least so present;
+								 * ABSENT = they cannot */
+	raft_id		awaits;			/* one of them that is EXPECTED */
+} Verdict;
+
+static bool has_ended(Step *step, const PgraftHaMember *member);
+static bool asks(const Step *step, const PgraftHaMember *member, bool *has_room);
+static void choose_turn(const Step *step, const PgraftHaMember *member, bool has_room,
+						PgraftHaRepairTurnCommand *answer);
+static Verdict judge_vote(const Step *step, raft_id id, raft_time patience);
+static Verdict judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience);
+static bool votes(const struct raft_member *member);
+static Presence presence_of(const Step *step, raft_id id, raft_time patience);
+static const PgraftRepairer *repairer_of(const Step *step, raft_id id);
+static raft_time repairer_heard_at(const Step *step, raft_id id);
+
+PgraftRepairMethod
+pgraft_repair_method(int turn, bool has_room, raft_time unanswered_for)
+{
+	if (turn == PGRAFT_TURN_IN_PLACE || turn == PGRAFT_TURN_NO_ROOM || turn == PGRAFT_TURN_UNSUPPORTED)
+		return PGRAFT_METHOD_IN_PLACE;
+	if (turn == PGRAFT_TURN_BESIDE || (turn == PGRAFT_TURN_UNANSWERED && unanswered_for >= PGRAFT_UNANSWERED_MS))
+		return has_room ? PGRAFT_METHOD_BESIDE : PGRAFT_METHOD_WAIT;
+	return PGRAFT_METHOD_WAIT;
+}
+
+bool
+pgraft_policy_decide_repair(Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	int			i;
+
+	for (i = 0; document->format_version >= PGRAFT_SINCE_REPAIR_TURNS && i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		PgraftHaRepairTurnCommand answer = {PGRAFT_TURN_NONE, 0, 0};
+		bool		has_room;
+
+		if (asks(step, member, &has_room))
+			choose_turn(step, member, has_room, &answer);
+		else if (member->repair_turn == PGRAFT_TURN_NONE || !has_ended(step, member))
+			continue;
+		if (answer.turn == member->repair_turn && answer.awaits == member->repair_awaits)
+			continue;
+		answer.serial = document->repair_serial;
+		step->out->command.kind = PGRAFT_HA_REPAIR_TURN;
+		step->out->command.member = member->id;
+		step->out->command.incarnation = member->incarnation;
+		step->out->command.as.repair_turn = answer;
+		return true;
+	}
+	return false;
+}
+
+/* Returns whether the member's repairer has finished, or has been silent for too long. */
+static bool
+has_ended(Step *step, const PgraftHaMember *member)
+{
+	const PgraftRepairer *repairer = repairer_of(step, member->id);
+
+	return (repairer != NULL && repairer->state == PGRAFT_REPAIRER_DONE) ||
+		pgraft_policy_is_due(step, repairer_heard_at(step, member->id) + PGRAFT_REPAIR_PATIENCE_MS);
+}
+
+/* Returns whether the member's repairer needs an answer now.  A change of the primary comes first. */
+static bool
+asks(const Step *step, const PgraftHaMember *member, bool *has_room)
+{
+	const PgraftRepairer *repairer = repairer_of(step, member->id);
+
+	if (repairer == NULL || step->now >= repairer->heard_at + REQUEST_MS ||
+		!pgraft_ha_is_settled(step->document) || member->id == step->document->primary)
+		return false;
+	*has_room = repairer->state == PGRAFT_REPAIRER_ASKS;
+	if (member->repair_turn == PGRAFT_TURN_BESIDE)
+		return repairer->state == PGRAFT_REPAIRER_LACKS_ROOM;
+	return !pgraft_turn_is_granted(member->repair_turn) &&
+		(*has_room || repairer->state == PGRAFT_REPAIRER_LACKS_ROOM);
+}
+
+/* Fills in the turn, by the table above. */
+static void
+choose_turn(const Step *step, const PgraftHaMember *member, bool has_room, PgraftHaRepairTurnCommand *answer)
+{
+	raft_time	patience = has_room ? PGRAFT_REPAIR_PATIENCE_MS : PGRAFT_NO_ROOM_PATIENCE_MS;
+	Verdict		vote = judge_vote(step, member->id, patience);
+	Verdict		copy = judge_copy(step, member, patience);
+
+	if (vote.spared_with == EXPECTED)
+	{
+		answer->turn = PGRAFT_TURN_KEEPS_VOTE;
+		answer->awaits = vote.awaits;
+	}
+	else if (copy.spared_with == EXPECTED)
+	{
+		answer->turn = PGRAFT_TURN_KEEPS_COPY;
+		answer->awaits = copy.awaits;
+	}
+	else if (vote.spared_with == PRESENT && copy.spared_with == PRESENT)
+		answer->turn = PGRAFT_TURN_IN_PLACE;
+	else
+		answer->turn = has_room ? PGRAFT_TURN_BESIDE : PGRAFT_TURN_NO_ROOM;
+}
+
+/* Returns when the other voters are a majority without member `id`. */
+static Verdict
+judge_vote(const Step *step, raft_id id, raft_time patience)
+{
+	const struct raft_config *config = raft_get_config(step->in->raft);
+	const struct raft_member *own = raft_config_find(config, id);
+	Verdict		verdict = {PRESENT, 0};
+	int			now[RAFT_MAX_MEMBERS];
+	int			later[RAFT_MAX_MEMBERS];
+	int			i;
+
+	if (own == NULL || !votes(own))
+		return verdict;
+	for (i = 0; i < config->n_members; i++)
+	{
+		const struct raft_member *other = &config->members[i];
+		Presence	presence = other == own || !votes(other) ? ABSENT : presence_of(step, other->id, patience);
+
+		now[i] = presence == PRESENT ? RAFT_VOTE_YES : RAFT_VOTE_NO;
+		later[i] = presence != ABSENT ? RAFT_VOTE_YES : RAFT_VOTE_NO;
+		if (presence == EXPECTED)
+			verdict.awaits = other->id;
+	}
+	if (raft_vote_result(config, now) != RAFT_VOTE_WON)
+		verdict.spared_with = raft_vote_result(config, later) == RAFT_VOTE_WON ? EXPECTED : ABSENT;
+	return verdict;
+}
+
+/*
+ * Returns when the member's site has another copy that can be started.  Without sites, the cluster is one.
+ *
+ * If waiting cannot help, copies at two other sites will do, except for a standby site.  Otherwise a
+ * cluster with one member in each of three zones could never rewind.
+ */
+static Verdict
+judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaMember *elsewhere = NULL;
+	bool		is_at_two_sites = false;
+	Verdict		verdict = {ABSENT, 0};
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *other = &document->members[i];
+		Presence	presence = presence_of(step, other->id, patience);
+
+		if (other == member || (presence == PRESENT && pgraft_reported_value(other, PGRAFT_LOST_WAL) != 0))
+			continue;
+		if (!pgraft_ha_are_at_different_sites(member, other))
+		{
+			verdict.spared_with = Max(verdict.spared_with, presence);
+			if (presence == EXPECTED)
+				verdict.awaits = other->id;
+		}
+		else if (presence == PRESENT)
+		{
+			if (elsewhere != NULL && pgraft_ha_are_at_different_sites(elsewhere, other))
+				is_at_two_sites = true;
+			elsewhere = other;
+		}
+	}
+	if (verdict.spared_with == ABSENT && is_at_two_sites && !pgraft_ha_is_at_standby_site(document, member))
+		verdict.spared_with = PRESENT;
+	return verdict;
+}
+
+/* Returns whether the member votes, in either half of a joint configuration. */
+static bool
+votes(const struct raft_member *member)
+{
+	return member->role == RAFT_VOTER || member->role == RAFT_WITNESS ||
+		member->old_role == RAFT_VOTER || member->old_role == RAFT_WITNESS;
+}
+
+/* Returns how far the cluster can rely on a member.  One that is away is EXPECTED for `patience`. */
+static Presence
+presence_of(const Step *step, raft_id id, raft_time patience)
+{
+	const PgraftHaMember *member = pgraft_ha_known_member(step->document, id);
+	const PgraftRepairer *repairer = repairer_of(step, id);
+	MemberFault fault = pgraft_policy_fault_of(step, id);
+	bool		is_self = id == step->status.id;
+	raft_time	seen_at = step->now - Min(step->now, fault.lasted);
+	struct raft_peer_status peer;
+
+	if (raft_peer_status(step->in->raft, id, &peer) != RAFT_OK)
+		return ABSENT;
+	if ((member != NULL && pgraft_turn_is_granted(member->repair_turn)) ||
+		(repairer != NULL && repairer->state == PGRAFT_REPAIRER_WORKS &&
+		 step->now < repairer->heard_at + PGRAFT_REPAIR_PATIENCE_MS))
+		return EXPECTED;
+	if (fault.cause == PGRAFT_HA_CAUSE_NONE && pgraft_policy_answers(step, id) &&
+		(is_self || step->now >= pgraft_policy_peer(step, id)->up_since + CONNECTED_MS))
+		return PRESENT;
+	if (!is_self)
+		seen_at = Min(seen_at, peer.last_contact);
+	return step->now < Max(seen_at, repairer_heard_at(step, id)) + patience ? EXPECTED : ABSENT;
+}
+
+/* Returns the last message of the member's repairer, or NULL.  Another leader may have had later ones. */
+static const PgraftRepairer *
+repairer_of(const Step *step, raft_id id)
+{
+	int			i;
+
+	for (i = 0; i < PGRAFT_HA_MAX_MEMBERS; i++)
+	{
+		const PgraftRepairer *repairer = &step->in->repairers[i];
+
+		if (repairer->member == id && repairer->heard_at >= step->policy->leading.since)
+			return repairer;
+	}
+	return NULL;
+}
+
+/* Returns the latest time at which the member's repairer may have spoken. */
+static raft_time
+repairer_heard_at(const Step *step, raft_id id)
+{
+	const PgraftRepairer *repairer = repairer_of(step, id);
+
+	return Max(repairer != NULL ? repairer->heard_at : step->policy->leading.since, step->policy->awake_since);
+}
