@@ -79,7 +79,7 @@ check_member(const char *text)
 {
 	char	   *with = ctl_with_settings(text, SETTINGS);
 	char	   *without = ctl_without_settings(with, SETTINGS);
-	char	   *merged = ctl_merge_settings(SETTINGS, text, true);
+	char	   *merged = ctl_merge_settings(SETTINGS, text);
 	char	   *libraries = ctl_with_pgraft(text);
 
 	demand_text(ctl_with_settings_back(with, text, SETTINGS), text, "the first step of an adoption has no way back");

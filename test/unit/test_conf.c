@@ -20,11 +20,11 @@
 
 /* Frees `got`. */
 static void
-is_text(char *got, const char *wanted, const char *name)
+is_text(const char *got, const char *wanted, const char *name)
 {
 	if (!ok(got != NULL && wanted != NULL ? strcmp(got, wanted) == 0 : got == wanted, "%s", name))
 		printf("#   got [%s]\n", got != NULL ? got : "NULL");
-	pg_free(got);
+	pg_free(unconstify(char *, got));
 }
 
 static void
@@ -147,7 +147,8 @@ test_member(void)
 	is_text(ctl_settings_to_keep(" WAL_LEVEL logical\r\n wal_level replica\r\n  PGRAFT.mode = ha\r\n work_mem 2MB\r\n"
 								 "\tshared_preload_libraries='pgraft,b'", settings),
 			" work_mem 2MB\nshared_preload_libraries = 'b'\n", "a server that leaves keeps only what was added");
-	is_text(ctl_merge_settings("port = 1\n", " PORT 2\r\n  ssl_key_file = k\r\n# mine\r\nportal.x = 1\r\nwal_log_hints = on\r\n", false),
+	is_text(ctl_plan_settings(&(CtlSettingsRequest) {.wanted = "port = 1\n", .origin = CTL_FROM_MEMBER},
+							  &(CtlMemberFiles) {" PORT 2\r\n  ssl_key_file = k\r\n# mine\r\nportal.x = 1\r\nwal_log_hints = on\r\n", ""}).member,
 			"port = 1\n# mine\nportal.x = 1\n", "a copy of pgraft.conf loses the places of its source");
 	ok(ctl_has_settings(" WAL_LEVEL replica\r\nshared_preload_libraries='a, pgraft'", settings) &&
 	   !ctl_has_settings("wal_level = replica\nwal_level = logical\n", "wal_level = replica\n"),
@@ -201,9 +202,51 @@ test_edited_files(void)
 	ctl_free_settings(&settings);
 }
 
+/* Crosses the origins with one setting of each class, in both files. */
+static void
+test_ownership(void)
+{
+	static const struct
+	{
+		const char *line;
+		const char *kept_from;	/* itself, a standby, a member, a foreign
+								 * server */
+	}			rows[] = {
+		{"work_mem = 1MB\n", "yyyy"}, {"# port = 1\n", "yyyy"}, {"pgraft.node_id = 2\n", "yynn"},
+		{" Cluster_Name 'a'\r\n", "yynn"}, {"primary_conninfo = 'x'\n", "ynnn"},
+		{"synchronous_standby_names = 'a'\n", "ynnn"}, {"port = 1\n", "yynn"}, {"ssl = on\n", "yynn"},
+		{"ssl_key_file = 'k'\n", "yynn"}, {"ssl_min_protocol_version = 'TLSv1.3'\n", "yyyn"},
+		{"unix_socket_group = 'g'\n", "yyyn"}, {"archive_command = 'cp'\n", "yyyn"}
+	};
+	const char *tls = "ssl = on\nssl_cert_file = 'c'\nssl_key_file = 'k'\n";
+	CtlSettingsRequest request = {.wanted = "shared_preload_libraries = 'pgraft'\nssl_cert_file = 'own'\n"};
+	CtlMemberFiles old = {"", "pgraft.site = 'a'\nssl_cert_file = 'c'\nssl_ca_file = 'ca'\n"};
+
+	for (size_t i = 0; i < lengthof(rows); i++)
+		for (CtlOrigin origin = CTL_FROM_ITSELF; origin <= CTL_FROM_FOREIGN; origin++)
+		{
+			CtlSettingsRequest first = {.wanted = "shared_preload_libraries = 'pgraft'\n", .origin = origin};
+			CtlSettingsRequest again = {.wanted = first.wanted};
+			const char *kept = ctl_conf_inherit(rows[i].line, origin, false);
+			CtlMemberFiles plan = ctl_plan_settings(&first, &(CtlMemberFiles) {rows[i].line, kept});
+			CtlMemberFiles second = ctl_plan_settings(&again, &plan);
+			bool		keeps = rows[i].kept_from[origin] == 'y';
+
+			ok(strcmp(plan.automatic, keeps ? rows[i].line : "") == 0 &&
+			   (strcmp(plan.member, first.wanted) != 0) == keeps && ctl_has_settings(plan.member, first.wanted) &&
+			   strcmp(second.member, plan.member) == 0 && strcmp(second.automatic, plan.automatic) == 0,
+			   "row %d from origin %d is %s, and a second run changes nothing", (int) i, origin, keeps ? "kept" : "dropped");
+		}
+	is_text(ctl_conf_inherit(tls, CTL_FROM_MEMBER, true), tls, "a copy keeps TLS together with its files");
+	is_text(ctl_plan_settings(&request, &old).automatic, old.automatic, "nothing of ALTER SYSTEM changes unasked");
+	request.sets_site = request.replaces_certificate = true;
+	is_text(ctl_plan_settings(&request, &old).automatic, "ssl_ca_file = 'ca'\n", "it does not override what was asked for");
+}
+
 int
 main(void)
 {
+	test_ownership();
 	test_values();
 	test_errors();
 	test_editors();

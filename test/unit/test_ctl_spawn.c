@@ -48,15 +48,15 @@ test_results(void)
 	char	   *missing[] = {"/nonexistent/program", NULL};
 	CtlChild	child = {0};
 
-	is_u64(ctl_run(SHELL("exit 3")), 3, "the exit code is returned");
-	ok(ctl_run(SHELL("kill -9 $$")) == -1, "a child that was killed has no exit code");
+	is_u64(ctl_run(SHELL("exit 3"), CTL_STEP), 3, "the exit code is returned");
+	ok(ctl_run(SHELL("kill -9 $$"), CTL_STEP) == -1, "a child that was killed has no exit code");
 	ok(prints(&child, "echo out; echo error >&2; cat", "out\nerror\n"), "both outputs are kept; input is empty");
 	ok(strcmp(ctl_capture(SHELL("echo out; echo error >&2")), "out\n") == 0, "an answer has no errors in it");
 	ok(ctl_capture(SHELL("echo out; exit 1")) == NULL, "a child that fails has no answer");
 	is_u64(strlen(ctl_capture(SHELL("yes | head -c 3000000"))), 3000000, "more than a pipe holds is kept");
 	is_u64(ctl_run_child(&child, missing), CTL_NOT_EXECUTED, "a missing program has its own code");
 	ok(strstr(child.text.data, missing[0]) != NULL, "the message names the missing program");
-	is_u64(ctl_run_quietly(SHELL("exec >&- 2>&-; exit 0")), 0, "a child may close its output");
+	is_u64(ctl_run_quietly(SHELL("exec >&- 2>&-; exit 0"), CTL_STEP), 0, "a child may close its output");
 
 	start(&child, "sleep 1000 & echo $!");
 	is_u64(ctl_wait_for_child(&child), 0, "a process that keeps the output open is not waited for");
@@ -90,7 +90,7 @@ test_ending(void)
 	ok(ctl_end_child(&child, SIGTERM) == -1 && child.has_exited, "a child that ignores the signal is killed");
 
 	ctl_end_requested = 1;
-	ok(ctl_run(SHELL("exec sleep 1000")) == -1, "no child is waited for after a request to exit");
+	ok(ctl_run(SHELL("exec sleep 1000"), CTL_STEP) == -1, "no child is waited for after a request to exit");
 	ctl_end_requested = 0;
 }
 

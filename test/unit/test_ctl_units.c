@@ -80,6 +80,37 @@ test_unit_files(void)
 	(void) rmtree(directory, true);
 }
 
+/* Resolves process 50, whose parent is 40, from recorded control groups and answers of systemd. */
+static void
+test_managers(void)
+{
+	static const char *const rows[][3] = {
+		{"0::/system.slice/system-postgresql.slice/postgresql@15-main.service\n", "MainPID=50\n", "postgresql@15-main.service ends"},
+		{"0::/system.slice/pgraft.service\n", "MainPID=40\n", "pgraft.service"},
+		{"0::/system.slice/forking.service\n", "MainPID=0\n", "forking.service"},
+		{"0::/system.slice/cron.service\n", "MainPID=7\n", "none"},
+		{"0::/system.slice/patroni.service\n", "MainPID=40\n", "none"},
+		{"0::/user.slice/user-1000.slice/session-3.scope\n", "MainPID=50\n", "none"},
+		{"0::/user.slice/user-1000.slice/user@1000.service\n", "MainPID=40\n", "none"},
+		{"0::/user.slice/user-1000.slice/user@1000.service/app.slice/db.service\n", "MainPID=50\n", "db.service ends user"},
+		{"4:memory:/\n1:name=systemd:/system.slice/db.service\n", "MainPID=50\n", "db.service ends"},
+		{"0::/system.slice/postgresql-17.service\n", NULL, "postgresql-17.service ends unknown"},
+		{"0::/system.slice/db.service\n", NULL, "db.service unknown"},
+		{"", NULL, "none"}
+	};
+
+	for (size_t i = 0; i < lengthof(rows); i++)
+	{
+		CtlManager	manager = {.unit = ""};
+		bool		found = ctl_read_service(rows[i][0], &manager) && ctl_confirm_service(rows[i][1], 50, 40, &manager);
+		const char *text = !found ? "none" :
+			psprintf("%s%s%s%s", manager.unit, manager.ends_with_process ? " ends" : "", manager.is_users ? " user" : "",
+					 manager.kind == CTL_BY_UNKNOWN ? " unknown" : "");
+
+		ok(strcmp(text, rows[i][2]) == 0, "row %d gives \"%s\"", (int) i, rows[i][2]);
+	}
+}
+
 int
 main(void)
 {
@@ -100,5 +131,6 @@ main(void)
 	ok(supervisor != NULL && strcmp(supervisor, "pgraft-17.service") == 0, "an enabled supervisor is found after another service");
 	ok(ctl_unit_in(services, "/srv/a", NULL, CTL_ENABLED_SUPERVISOR) == NULL, "a supervisor that is not enabled does not count");
 	test_unit_files();
+	test_managers();
 	return tap_done();
 }

@@ -161,12 +161,15 @@ run(const CtlCommand *command, CtlOptions *options)
 {
 	int			code;
 
+	ctl_set_child_limits(options->timeout_seconds);
 	if ((command->server != CTL_NO_SERVER && !ctl_locate_server(options, false)) ||
 		(command->server == CTL_OWNS_SERVER && !ctl_check_not_root()))
 		return CTL_USAGE;
 	if (options->connects_locally && (code = ctl_choose_local_server(options)) != CTL_OK)
 		return code;
 	ctl_allow_statements(options->timeout_seconds);
+
+	/* for the pg_ctl that pg_ctlcluster or pg_upgrade runs */
 	if (options->timeout_seconds > PG_CTL_SECONDS)
 		(void) setenv("PGCTLTIMEOUT", psprintf("%d", options->timeout_seconds), 0);
 	if (command->run != NULL)

@@ -31,7 +31,7 @@ ctl_edit_text(const char *topic, const char *text)
 	char	   *argv[] = {
 		"/bin/sh", "-c", psprintf("%s \"$1\"", editor != NULL && editor[0] != '\0' ? editor : "vi"), "sh", path, NULL
 	};
-	CtlChild	child = {.environment = CTL_USER_ENVIRONMENT};
+	CtlChild	child = {.environment = CTL_USER_ENVIRONMENT, .limit = CTL_LONG_WORK};
 
 	/* other users can create files and links in that directory */
 	int			fd = mkstemps(path, strlen(".conf"));

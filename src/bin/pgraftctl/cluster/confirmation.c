@@ -100,7 +100,7 @@ describe_server(const char *name, const void *arg)
 	code = pgraft_storage_read_identity(&io, ctl_consensus_directory(directory), &identity, &error);
 	if (code != PGRAFT_OK && code != PGRAFT_ERR_CLONE)
 		return psprintf("the server in \"%s\"", directory);
-	member = ctl_read_setting(directory, "pgraft.name");
+	member = ctl_peek_setting(directory, "pgraft.name");
 	return psprintf("member %u%s of cluster \"%s\" in \"%s\"", identity.node_id,
 					member != NULL && member[0] != '\0' ? psprintf(" (%s)", member) : "", identity.cluster_id, directory);
 }

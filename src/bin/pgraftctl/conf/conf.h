@@ -77,15 +77,43 @@ extern char *ctl_conf_comment_out(const char *text, int number, const char *rema
  */
 extern char *ctl_conf_next_directory(const char **list);
 
-/* ---- member_text.c ---- */
+/* Where the configuration of a member comes from. */
+typedef enum CtlOrigin
+{
+	CTL_FROM_ITSELF,
+	CTL_FROM_STANDBY,			/* its own, as a standby outside the cluster */
+	CTL_FROM_MEMBER,			/* a copy or backup of another member */
+	CTL_FROM_FOREIGN			/* a copy of a standby cluster's source */
+} CtlOrigin;
 
-/* The patterns of settings that say where a server is and which primary it streams from. */
-extern const char *const ctl_endpoint_settings[];
+/* ---- member_text.c ---- */
 
 /* These take a value of shared_preload_libraries.  pgraft may have a path, quotes or a suffix. */
 extern bool ctl_names_pgraft(const char *libraries);
 extern char *ctl_with_pgraft(const char *libraries);
 extern char *ctl_without_pgraft(const char *libraries);
+
+/* The configuration files that make a server a member. */
+typedef struct CtlMemberFiles
+{
+	const char *member;			/* pgraft.conf */
+	const char *automatic;		/* postgresql.auto.conf */
+} CtlMemberFiles;
+
+typedef struct CtlSettingsRequest
+{
+	const char *wanted;			/* the entries of pgraft.conf */
+	CtlOrigin	origin;			/* of the old pgraft.conf */
+	bool		keeps_certificate;	/* that it names */
+	bool		sets_site;
+	bool		replaces_certificate;
+} CtlSettingsRequest;
+
+/*
+ * Returns the new files of a member.  ALTER SYSTEM's file loses only what would override a site or a
+ * certificate that the user has asked for.
+ */
+extern CtlMemberFiles ctl_plan_settings(const CtlSettingsRequest *request, const CtlMemberFiles *old);
 
 /* Returns whether each entry of `wanted` has the same value in the text. */
 extern bool ctl_has_settings(const char *text, const char *wanted);
@@ -93,11 +121,8 @@ extern bool ctl_has_settings(const char *text, const char *wanted);
 /* The comment at the top of pgraft.conf. */
 extern const char ctl_member_heading[];
 
-/*
- * Returns a new pgraft.conf: `wanted`, and the other lines of `old`.  The endpoint settings are left out
- * unless `old` is this member's own file.
- */
-extern char *ctl_merge_settings(const char *wanted, const char *old, bool is_own);
+/* Returns a new pgraft.conf: `wanted`, and the other lines of `old`. */
+extern char *ctl_merge_settings(const char *wanted, const char *old);
 
 /*
  * These edit postgresql.auto.conf, which overrides all other files, for the `settings` of
@@ -193,5 +218,10 @@ extern char *ctl_hba_without_cluster(const char *text);
 
 /* Returns the lines that were removed and added, each after "-" or "+". */
 extern char *ctl_hba_diff(const char *before, const char *after);
+
+/* ---- ownership.c ---- */
+
+/* Returns the lines of a file that a member keeps.  `keeps_certificate` adds "ssl" and its files. */
+extern char *ctl_conf_inherit(const char *text, CtlOrigin origin, bool keeps_certificate);
 
 #endif							/* PGRAFTCTL_CONF_H */

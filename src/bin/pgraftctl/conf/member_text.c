@@ -33,11 +33,6 @@ static bool is_managed(const char *settings, const CtlConfLine *line);
 
 const char	ctl_member_heading[] = HEADING ": what makes this server a member of its cluster.\n" SUBHEADING "\n";
 
-const char *const ctl_endpoint_settings[] = {
-	"port", "listen_addresses", "unix_socket_directories", "primary_*", "ssl_*", "pgraft.*",
-	"cluster_name", "synchronous_standby_names", NULL
-};
-
 /* ----------------------------------------------------------------
  * Lists of libraries
  * ----------------------------------------------------------------
@@ -172,7 +167,7 @@ append_line(PQExpBuffer text, const CtlConfLine *line)
  */
 
 char *
-ctl_merge_settings(const char *wanted, const char *old, bool is_own)
+ctl_merge_settings(const char *wanted, const char *old)
 {
 	PQExpBufferData text;
 	CtlConfLine line = {0};
@@ -180,10 +175,28 @@ ctl_merge_settings(const char *wanted, const char *old, bool is_own)
 	initPQExpBuffer(&text);
 	appendPQExpBufferStr(&text, wanted);
 	while (ctl_conf_next(old, &line))
-		if (!is_outdated(&line) && !is_set_in(wanted, &line) &&
-			(is_own || !ctl_conf_is_any(&line, ctl_endpoint_settings)))
+		if (!is_outdated(&line) && !is_set_in(wanted, &line))
 			append_line(&text, &line);
 	return text.data;
+}
+
+/* The request to replace the certificate leaves the CA for clients alone. */
+CtlMemberFiles
+ctl_plan_settings(const CtlSettingsRequest *request, const CtlMemberFiles *old)
+{
+	const char *kept = ctl_conf_inherit(old->member, request->origin, request->keeps_certificate);
+	CtlMemberFiles plan = {ctl_merge_settings(request->wanted, kept), NULL};
+	const char *overridden[4] = {NULL};
+	int			n = 0;
+
+	if (request->sets_site)
+		overridden[n++] = "pgraft.site";
+	if (request->replaces_certificate && ctl_conf_get(plan.member, "ssl_cert_file") != NULL)
+		overridden[n++] = "ssl_cert_file";
+	if (request->replaces_certificate && ctl_conf_get(plan.member, "ssl_key_file") != NULL)
+		overridden[n] = "ssl_key_file";
+	plan.automatic = ctl_conf_remove(old->automatic, overridden);
+	return plan;
 }
 
 /*

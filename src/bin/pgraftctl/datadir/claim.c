@@ -32,7 +32,7 @@ ctl_check_claim(const char *data_directory)
 
 	if (!ctl_is_claimed(data_directory))
 		return true;
-	libraries = ctl_read_setting(data_directory, "shared_preload_libraries");
+	libraries = ctl_peek_setting(data_directory, "shared_preload_libraries");
 	if (libraries == NULL)
 		return true;			/* the settings cannot be read, and the server
 								 * says why */
@@ -91,7 +91,8 @@ bool
 ctl_move_libraries(const char *data_directory)
 {
 	static const char *const names[] = {LIBRARIES, NULL};
-	const char *libraries = ctl_conf_get(ctl_read_or_empty(ctl_paths(data_directory)->auto_conf), LIBRARIES);
+	const char *automatic = ctl_paths(data_directory)->auto_conf;
+	const char *libraries = ctl_conf_get(ctl_read_or_empty(automatic), LIBRARIES);
 	const char *path = ctl_member_file(data_directory);
 	char	   *text;
 
@@ -100,5 +101,6 @@ ctl_move_libraries(const char *data_directory)
 	return ctl_read_file(path, &text) &&
 		ctl_write_file(path, psprintf("%s%s", ctl_conf_remove(text, names),
 									  ctl_conf_entry(LIBRARIES, ctl_with_pgraft(libraries))), 0600) &&
-		ctl_forget_settings(data_directory, names);
+		ctl_read_file(automatic, &text) &&
+		ctl_write_file(automatic, ctl_conf_remove(text, names), ctl_file_mode(automatic));
 }

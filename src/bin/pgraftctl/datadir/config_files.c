@@ -27,7 +27,16 @@
 #include "util/spawn.h"
 
 #define MAX_DEPTH 10			/* as in PostgreSQL */
+#define RETRY_MS 5000
+#define UNDEFINED_OBJECT "42704"	/* a SQLSTATE */
 #define COMMON_ENVIRONMENT "/etc/postgresql-common/environment"
+
+typedef enum Answer
+{
+	ANSWER_GIVEN,				/* the value, or that there is none */
+	ANSWER_REFUSED,
+	ANSWER_OVERDUE
+} Answer;
 
 typedef struct Reader
 {
@@ -48,9 +57,13 @@ static bool is_same_name(const char *path, const char *other);
 static void pass_cluster_variables(CtlChild *child, const char *data_directory, const char *path);
 static char *variable_value(const CtlConfLine *line);
 static bool check_text(const char *path, const char *text);
+static Answer ask_postgres(const char *data_directory, const char *name, char **value);
+static const char *find_unreadable(const char *data_directory, CtlConfiguration *configuration);
 static int	find_in_initial_cluster(const char *data_directory, PgraftListedMember *member);
 static bool refuse_files(const char *data_directory);
 static bool write_scratch(const char *path, const char *text);
+
+static bool retries_settings = false;
 
 /* ----------------------------------------------------------------
  * Include directives
@@ -304,17 +317,6 @@ ctl_add_settings(const char *path, const char *entries)
 }
 
 bool
-ctl_forget_settings(const char *data_directory, const char *const *patterns)
-{
-	const char *path = ctl_paths(data_directory)->auto_conf;
-	char	   *text;
-
-	return access(path, F_OK) != 0 ||
-		(ctl_read_file(path, &text) && ctl_write_file(path, ctl_conf_remove(text, patterns),
-													  ctl_file_mode(path)));
-}
-
-bool
 ctl_comment_out_settings(const char *data_directory, const char *pattern)
 {
 	CtlConfiguration configuration = {0};
@@ -347,14 +349,82 @@ ctl_comment_out_settings(const char *data_directory, const char *pattern)
  */
 
 char *
+ctl_peek_setting(const char *data_directory, const char *name)
+{
+	char	   *value;
+
+	(void) ask_postgres(data_directory, name, &value);
+	return value;
+}
+
+/* PostgreSQL refuses all files for one bad line.  The other lines still say what the administrator means. */
+char *
 ctl_read_setting(const char *data_directory, const char *name)
 {
-	char	   *question[] = {"-C", unconstify(char *, name), NULL};
-	char	   *value = ctl_capture(ctl_more_arguments(ctl_postgres_command(data_directory), question));
+	for (bool is_first = true;; is_first = false)
+	{
+		CtlConfiguration configuration = {0};
+		char	   *value;
+		Answer		answer = ask_postgres(data_directory, name, &value);
+		const char *obstacle;
 
-	if (value != NULL)
-		value[strcspn(value, "\n")] = '\0';
-	return value;
+		if (answer == ANSWER_GIVEN || ctl_end_requested)
+			return value;
+		configuration.for_member = ctl_read_or_empty(ctl_member_file(data_directory));
+		obstacle = answer == ANSWER_OVERDUE ? "a read from its files hangs" :
+			find_unreadable(data_directory, &configuration);
+		if (obstacle == NULL)
+			return ctl_conf_get(configuration.settings, name);
+		if (is_first)
+		{
+			pg_log_error("could not read the configuration of the server in \"%s\": %s", data_directory, obstacle);
+			pg_log_error_hint("Make its files readable for this user, and retry the command.");
+		}
+		if (!retries_settings)
+			exit(CTL_FAILED);
+		ctl_pause(RETRY_MS);
+	}
+}
+
+void
+ctl_retry_settings(void)
+{
+	retries_settings = true;
+}
+
+/*
+ * Asks PostgreSQL for a setting.  *value is NULL unless it is set.  A name that no file sets has the same exit
+ * code as any error, so the SQLSTATE is requested, and all other messages are suppressed.
+ */
+static Answer
+ask_postgres(const char *data_directory, const char *name, char **value)
+{
+	char	   *question[] = {
+		"-C", unconstify(char *, name), "-c", "log_min_messages=fatal", "-c", "log_error_verbosity=verbose", NULL
+	};
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
+	int			code = ctl_run_child(&child, ctl_more_arguments(ctl_postgres_command(data_directory), question));
+	bool		is_given = code == 0 || strstr(child.text.data, " " UNDEFINED_OBJECT ": ") != NULL;
+	const char *last;
+
+	/* the dynamic linker may have printed warnings first */
+	if (child.text.len > 0)
+		child.text.data[child.text.len - 1] = '\0';
+	last = strrchr(child.text.data, '\n');
+	*value = code == 0 ? pg_strdup(last != NULL ? last + 1 : child.text.data) : NULL;
+	termPQExpBuffer(&child.text);
+	return is_given ? ANSWER_GIVEN : child.timed_out ? ANSWER_OVERDUE : ANSWER_REFUSED;
+}
+
+/* Reads the configuration, and returns why a file of it cannot be read.  Returns NULL if all can. */
+static const char *
+find_unreadable(const char *data_directory, CtlConfiguration *configuration)
+{
+	ctl_read_configuration(data_directory, configuration);
+	for (const SimpleStringListCell *file = configuration->files.head; file != NULL; file = file->next)
+		if (access(file->val, R_OK) != 0 && errno != ENOENT && errno != ENOTDIR)
+			return psprintf("could not open file \"%s\": %m", file->val);
+	return NULL;
 }
 
 char *
@@ -418,7 +488,7 @@ ctl_check_readable(const char *data_directory)
 		pg_log_error_hint("Save the file as UTF-8 without a byte order mark, and retry the command.");
 		return false;
 	}
-	return ctl_run_quietly(argv) == 0 || refuse_files(data_directory);
+	return ctl_run_quietly(argv, CTL_QUERY) == 0 || refuse_files(data_directory);
 }
 
 bool
@@ -458,7 +528,7 @@ ctl_try_start(const char *data_directory, char *const *command, const char *sett
 	char	   *directory = psprintf("%s/pgraft-start-XXXXXX",
 									 temporary != NULL && temporary[0] == '/' && access(temporary, W_OK | X_OK) == 0 ? temporary : "/tmp");
 	char	   *more[] = {"-C", "shared_memory_size", "-c", NULL, settings != NULL ? "-D" : NULL, directory, NULL};
-	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .limit = CTL_STEP};
 	char	   *fault = NULL;
 	char	  **names;
 

@@ -14,6 +14,7 @@
 #include "fe_utils/simple_list.h"
 
 #include "cli/options.h"
+#include "conf/conf.h"
 #include "util/spawn.h"
 
 /* ---- layout.c ---- */
@@ -112,17 +113,23 @@ extern void ctl_pass_server_environment(CtlChild *child, const char *data_direct
 /* Appends entries to a file unless they are in force there.  Returns false after an error message. */
 extern bool ctl_add_settings(const char *path, const char *entries);
 
-/* Removes entries from postgresql.auto.conf, by patterns.  Returns false after an error message. */
-extern bool ctl_forget_settings(const char *data_directory, const char *const *patterns);
-
 /*
  * Comments out each entry that matches the pattern, in all files that the server reads.
  * Returns false after an error message.
  */
 extern bool ctl_comment_out_settings(const char *data_directory, const char *pattern);
 
-/* Returns the value with which the server of that directory would start, or NULL. */
+/*
+ * Returns the value with which the server of that directory would start, or NULL if it is not set.  If
+ * PostgreSQL refuses the files, it returns what they say, and no default.  Exits if it cannot read them.
+ */
 extern char *ctl_read_setting(const char *data_directory, const char *name);
+
+/* Makes ctl_read_setting() wait until the files can be read, instead of exiting. */
+extern void ctl_retry_settings(void);
+
+/* Like ctl_read_setting(), but NULL also means that the value is not known.  For messages and diagnoses. */
+extern char *ctl_peek_setting(const char *data_directory, const char *name);
 
 /* Returns the member's id, also one that follows from pgraft.initial_cluster, or NULL. */
 extern char *ctl_read_member_id(const char *data_directory);
@@ -153,6 +160,9 @@ typedef struct CtlServerTls
  */
 extern CtlServerTls ctl_find_server_tls(const CtlOptions *options, bool is_own, const char *overrides);
 
+/* Returns whether this machine has each TLS file that these entries name, and none is another member's. */
+extern bool ctl_has_certificate(const CtlOptions *options, const char *settings);
+
 /* Returns whether a cluster that begins with this server needs channel binding to identify its primary. */
 extern bool ctl_needs_binding(const CtlOptions *options, const CtlServerTls *tls);
 
@@ -178,6 +188,9 @@ extern char *ctl_member_conninfo(const CtlOptions *options, const char *name);
  * pg_hba.conf.  Returns false after an error message.
  */
 extern bool ctl_write_configuration(const CtlOptions *options, const char *name);
+
+/* Removes from postgresql.auto.conf what a member does not keep.  Returns false after an error message. */
+extern bool ctl_inherit_settings(const CtlOptions *options, CtlOrigin origin);
 
 /* Returns whether pgraft.conf has the settings that these options call for. */
 extern bool ctl_is_configured(const CtlOptions *options, const char *name);

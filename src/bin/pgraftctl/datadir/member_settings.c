@@ -37,7 +37,8 @@ static char *without_inherited(const CtlOptions *options, char *settings);
 static bool has_value(const CtlConfLine *line, const char *value);
 static char *needed_settings(const char *data_directory);
 static bool is_own(const CtlOptions *options);
-static bool remove_other_certificate(const char *data_directory, const char *own);
+static bool read_if_present(const char *path, const char **text);
+static bool write_if_changed(const char *path, const char *old, const char *text);
 
 char *
 ctl_random_password(void)
@@ -291,46 +292,61 @@ ctl_write_auto(const char *data_directory)
 bool
 ctl_write_configuration(const CtlOptions *options, const char *name)
 {
-	static const char *const site[] = {"pgraft.site", NULL};
+	const char *automatic = ctl_paths(options->data_directory)->auto_conf;
 	char	   *own = ctl_member_file(options->data_directory);
 	char	   *main_file = ctl_main_file(options->data_directory);
 	char	   *text = member_settings(options, name);
+	CtlSettingsRequest request;
+	CtlMemberFiles files;
+	CtlMemberFiles plan;
 	char	   *old;
 
 	if (access(own, F_OK) != 0)
 		text = psprintf("%s%s%s", text, options->limits != NULL ? options->limits : "",
 						needed_settings(options->data_directory));
-	else if (ctl_read_file(own, &old))
-		text = ctl_merge_settings(text, old, is_own(options));
-	else
+	if (!read_if_present(own, &files.member) || !read_if_present(automatic, &files.automatic) ||
+		!ctl_read_file(main_file, &old))
 		return false;
-	if (!ctl_write_file(own, text, 0600) || !ctl_read_file(main_file, &old))
-		return false;
-
-	/* ALTER SYSTEM's file would override the member's site and certificate */
-	if (options->site != NULL && !ctl_forget_settings(options->data_directory, site))
-		return false;
-	if (options->certificates != NULL && options->server_certificate != NULL &&
-		strcmp(options->server_certificate, "replace") == 0 &&
-		!remove_other_certificate(options->data_directory, text))
+	request.wanted = text;
+	request.origin = is_own(options) ? CTL_FROM_ITSELF : CTL_FROM_MEMBER;
+	request.keeps_certificate = options->certificates == NULL && ctl_has_certificate(options, files.member);
+	request.sets_site = options->site != NULL;
+	request.replaces_certificate = options->certificates != NULL && options->server_certificate != NULL &&
+		strcmp(options->server_certificate, "replace") == 0;
+	plan = ctl_plan_settings(&request, &files);
+	if (!write_if_changed(own, files.member, plan.member) ||
+		!write_if_changed(automatic, files.automatic, plan.automatic))
 		return false;
 	text = ctl_with_includes(old, options->data_directory);
 	return (strcmp(text, old) == 0 || ctl_write_file(main_file, text, ctl_file_mode(main_file))) &&
 		ctl_admit_members(options);
 }
 
-/* Removes the certificate and key from ALTER SYSTEM's file, each only if the text of pgraft.conf sets it. */
-static bool
-remove_other_certificate(const char *data_directory, const char *own)
+/* With the members' certificates, a server shows another one only if standbys need not verify it. */
+bool
+ctl_inherit_settings(const CtlOptions *options, CtlOrigin origin)
 {
-	const char *names[3] = {NULL};
-	int			count = 0;
+	const char *path = ctl_paths(options->data_directory)->auto_conf;
+	const char *text;
 
-	if (ctl_conf_get(own, "ssl_cert_file") != NULL)
-		names[count++] = "ssl_cert_file";
-	if (ctl_conf_get(own, "ssl_key_file") != NULL)
-		names[count] = "ssl_key_file";
-	return ctl_forget_settings(data_directory, names);
+	return read_if_present(path, &text) &&
+		write_if_changed(path, text,
+						 ctl_conf_inherit(text, origin, (options->certificates == NULL || binds_channel(options)) &&
+										  ctl_has_certificate(options, text)));
+}
+
+/* Reads a file, which counts as empty if it is absent.  Returns false after an error message. */
+static bool
+read_if_present(const char *path, const char **text)
+{
+	*text = "";
+	return (access(path, F_OK) != 0 && errno == ENOENT) || ctl_read_file(path, (char **) text);
+}
+
+static bool
+write_if_changed(const char *path, const char *old, const char *text)
+{
+	return strcmp(old, text) == 0 || ctl_write_file(path, text, access(path, F_OK) == 0 ? ctl_file_mode(path) : 0600);
 }
 
 const char *

@@ -63,6 +63,25 @@ ctl_find_server_tls(const CtlOptions *options, bool is_own, const char *override
 }
 
 bool
+ctl_has_certificate(const CtlOptions *options, const char *settings)
+{
+	static const char *const files[] = {
+		"ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file", "ssl_crl_dir", "ssl_dh_params_file"
+	};
+	const char *all = ctl_conf_append(ctl_read_or_empty(ctl_member_file(options->data_directory)), settings);
+
+	for (size_t i = 0; i < lengthof(files); i++)
+	{
+		const char *path = ctl_conf_get(settings, files[i]);
+
+		if (path != NULL && path[0] != '\0' &&
+			(readable_file(options, settings, files[i], "") == NULL || (i == 0 && is_members_file(all, files[i]))))
+			return false;
+	}
+	return true;
+}
+
+bool
 ctl_needs_binding(const CtlOptions *options, const CtlServerTls *tls)
 {
 	return is_requested(options, "keep") || (tls->certificate != NULL && !tls->is_trusted);

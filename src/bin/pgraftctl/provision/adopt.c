@@ -154,6 +154,7 @@ adopt(CtlOptions *options, const char *name, CtlRecord *record)
 {
 	const char *directory = options->data_directory;
 	CtlChanges	changes;
+	CtlManager	manager;
 	char	   *restart;
 	bool		prepared;
 
@@ -163,8 +164,9 @@ adopt(CtlOptions *options, const char *name, CtlRecord *record)
 		pg_log_error_hint("Start the server as usual, and retry the command.  It reads the settings from the running server.");
 		return CTL_FAILED;
 	}
-	record->unit = ctl_find_unit(directory);
-	restart = ctl_manager_command(directory, record->unit, "restart");
+	manager = ctl_find_manager(directory, ctl_server_pid(directory));
+	record->unit = pg_strdup(manager.unit);
+	restart = ctl_manager_command(&manager, directory, "restart");
 	ctl_exit_unless(ctl_plan_adoption(options, name, record, restart, &changes));
 	if (options->check || !changes.possible)
 		return changes.possible ? CTL_OK : CTL_FAILED;
@@ -252,10 +254,10 @@ finish(CtlOptions *options, CtlRecord *record)
 		return CTL_FAILED;
 	}
 	ctl_exit_unless(ctl_finish_record(record));
-	port = ctl_read_setting(directory, "port");
+	port = ctl_peek_setting(directory, "port");
 	options->postgres_port = port != NULL ? (int) strtol(port, NULL, 10) : options->postgres_port;
 	printf("Member %s of cluster \"%s\" is the primary, on port %d.\n", ctl_read_member_id(directory),
-		   ctl_read_setting(directory, "pgraft.cluster_id"), options->postgres_port);
+		   ctl_peek_setting(directory, "pgraft.cluster_id"), options->postgres_port);
 	ctl_print_next(options, login(options));
 	return CTL_OK;
 }

@@ -16,6 +16,8 @@
  */
 #include "pgraftctl.h"
 
+#include <unistd.h>
+
 #include "pgraft/tls.h"
 
 #include "provision/provision.h"
@@ -166,4 +168,26 @@ accepts(const CtlOptions *options, const PgraftTlsText *shown, const PgraftTlsTe
 	else if (error.hint[0] != '\0')
 		pg_log_error_hint("%s", error.hint);
 	return false;
+}
+
+/* A relative path is in the data directory, and so comes with the copy. */
+bool
+ctl_check_copied_tls(PGconn *connection)
+{
+	PGresult   *files = ctl_query(connection, "SELECT name, setting FROM pg_settings"
+								  " WHERE name ~ '^ssl_.*_(file|dir)$' AND setting ~ '^/' AND current_setting('ssl')::bool"
+								  " AND starts_with(sourcefile, current_setting('data_directory') || '/')", 0, NULL, NULL);
+	bool		has_all = files != NULL;
+
+	for (int i = 0; i < PQntuples(files) && has_all; i++)
+	{
+		has_all = access(PQgetvalue(files, i, 1), R_OK) == 0;
+		if (has_all)
+			continue;
+		pg_log_error("could not read \"%s\", which the primary uses for TLS: %m", PQgetvalue(files, i, 1));
+		pg_log_error_detail("This server gets the setting \"%s\" with its copy of the data.", PQgetvalue(files, i, 0));
+		pg_log_error_hint("Install this machine's file at that path, and retry the command.");
+	}
+	PQclear(files);
+	return has_all;
 }

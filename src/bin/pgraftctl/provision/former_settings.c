@@ -112,7 +112,7 @@ void
 ctl_report_former_standby(const CtlOptions *options, const char *name, PGconn *primary)
 {
 	PGresult   *patroni = read_patroni(options->data_directory, primary);
-	char	   *conninfo = options->name == NULL ? ctl_read_setting(options->data_directory, "primary_conninfo") : NULL;
+	char	   *conninfo = options->name == NULL ? ctl_peek_setting(options->data_directory, "primary_conninfo") : NULL;
 	char	   *former = conninfo != NULL ? ctl_option_of(conninfo, "application_name") : NULL;
 
 	fflush(stdout);

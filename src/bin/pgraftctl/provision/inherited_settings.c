@@ -102,7 +102,7 @@ ctl_make_packaged(const CtlOptions *options, PGconn *primary)
 	if (!ctl_make_directory(directory, S_IRWXU))
 		return false;
 	if (ctl_inherit_configuration(directory, primary) && ctl_write_file(version, PG_MAJORVERSION "\n", 0600) &&
-		ctl_run_quietly(argv) == 0 && unlink(version) == 0)
+		ctl_run_quietly(argv, CTL_STEP) == 0 && unlink(version) == 0)
 		return true;
 	return ctl_fail("could not create cluster %s", options->packaged);
 }

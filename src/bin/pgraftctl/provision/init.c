@@ -459,7 +459,7 @@ run_initdb(const CtlOptions *options, const NewDatabase *database, char *directo
 	argv[n++] = psprintf("--username=%s", ctl_superuser(options));
 	argv[n++] = psprintf("--pwfile=%s", password);
 	argv[n] = NULL;
-	made = ctl_write_file(password, text, 0600) && ctl_run_quietly(argv) == 0;
+	made = ctl_write_file(password, text, 0600) && ctl_run_quietly(argv, CTL_STEP) == 0;
 	if (!made)
 		pg_log_error("could not create a database in \"%s\"", options->data_directory);
 	return ctl_remove_file(password) && made &&

@@ -49,9 +49,6 @@ static bool make_role(const CtlJoin *join);
 static bool restore_backup(const CtlJoin *join);
 static bool check_database(const char *data_directory, const char *conninfo);
 
-/* The settings that a standby loses when it becomes a member with its own data. */
-static const char *const followed[] = {"primary_*", "synchronous_standby_names", NULL};
-
 bool
 ctl_fill_member(CtlJoin *join)
 {
@@ -106,7 +103,7 @@ fill_data_directory(CtlJoin *join)
 	if (filled && !make_role(join))
 		return false;
 	if (filled && (!past->unfinished || past->keeps_data))
-		return ctl_forget_settings(directory, followed);
+		return ctl_inherit_settings(options, CTL_FROM_STANDBY);
 	if (!ctl_make_directory(directory, pg_dir_create_mode))
 		return false;
 	while (!filled)
@@ -143,7 +140,7 @@ fill_data_directory(CtlJoin *join)
 				return false;
 		}
 	}
-	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_forget_settings(directory, ctl_endpoint_settings);
+	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_inherit_settings(options, CTL_FROM_MEMBER);
 }
 
 /*
@@ -279,7 +276,7 @@ ctl_run_restore(const CtlOptions *options, const char *conninfo)
 {
 	const char *directory = options->data_directory;
 	char	   *argv[] = {"/bin/sh", "-c", unconstify(char *, options->with), NULL};
-	CtlChild	child = {.environment = CTL_USER_ENVIRONMENT};
+	CtlChild	child = {.environment = CTL_USER_ENVIRONMENT, .limit = CTL_LONG_WORK};
 	int			code;
 
 	if (!ctl_is_free(directory))

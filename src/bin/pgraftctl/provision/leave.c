@@ -31,6 +31,7 @@
 #include "server/server.h"
 #include "util/spawn.h"
 
+static char *start_command(const char *data_directory, const char *unit);
 static int	run_leave(CtlOptions *options);
 static CtlLeaving leave_cluster(const CtlOptions *options, const CtlPast *past);
 static void leave_as_last(const CtlOptions *options, const char *members);
@@ -193,7 +194,7 @@ keep_supervisor_away(const CtlOptions *options)
 	{
 		pg_log_error("service %s is enabled, and would start the server again, as a second primary", unit);
 		pg_log_error_hint("As root, run \"systemctl disable --now %s\".  A server that is still a member must run: start it with \"%s\".  Then retry the command.",
-						  ctl_shell_word(ctl_service_name(unit)), ctl_manager_command(data_directory, "", "start"));
+						  ctl_shell_word(ctl_service_name(unit)), start_command(data_directory, ""));
 		exit(CTL_FAILED);
 	}
 	locked = locked || ctl_try_lock_supervisor(data_directory);
@@ -202,7 +203,7 @@ keep_supervisor_away(const CtlOptions *options)
 	pg_log_error("\"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\", and would start the server again",
 				 data_directory);
 	pg_log_error_hint("Stop and disable that service, and retry the command.  A server that is still a member must run for that: start it with \"%s\".",
-					  ctl_manager_command(data_directory, "", "start"));
+					  start_command(data_directory, ""));
 	exit(CTL_FAILED);
 }
 
@@ -234,7 +235,8 @@ static void
 continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 {
 	const char *directory = options->data_directory;
-	char	   *unit = record->exists && record->unit[0] != '\0' ? record->unit : ctl_find_unit(directory);
+	const char *unit = record->exists && record->unit[0] != '\0' ? record->unit :
+		ctl_find_manager(directory, ctl_server_pid(directory)).unit;
 	PGconn	   *connection;
 	bool		detached;
 
@@ -254,7 +256,7 @@ continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 	PQfinish(connection);
 	ctl_exit_unless((!follows || ctl_stop_server(directory) == CTL_OK) && detached &&
 					ctl_remove_record(record));
-	report(options, ctl_manager_command(directory, unit, "start"), follows);
+	report(options, start_command(directory, unit), follows);
 }
 
 /*
@@ -297,7 +299,7 @@ promote_apart(const CtlOptions *options)
 
 	if (!ctl_ensure_running(directory, apart, options->timeout_seconds))
 		return false;
-	return (!follows || ctl_run_quietly(argv) == 0) && wait_until_ready(options);
+	return (!follows || ctl_run_quietly(argv, CTL_LONG_WORK) == 0) && wait_until_ready(options);
 }
 
 /*
@@ -358,4 +360,13 @@ report(const CtlOptions *options, const char *start, bool follows)
 		   "Before you start it, remove it from the connection strings of the cluster's clients, and let it\n"
 		   "archive its WAL to a different location than the cluster does.  To start it, run:\n  %s\n",
 		   options->data_directory, start);
+}
+
+/* Returns the command with which the user starts the server.  The unit may be "". */
+static char *
+start_command(const char *data_directory, const char *unit)
+{
+	CtlManager	manager = ctl_recorded_manager(data_directory, unit);
+
+	return ctl_manager_command(&manager, data_directory, "start");
 }

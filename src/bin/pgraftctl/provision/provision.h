@@ -134,6 +134,9 @@ extern bool ctl_check_trust(const CtlOptions *options, const char *name, PGconn 
 extern bool ctl_check_server_certificate(CtlOptions *options, PGconn *connection, bool is_new,
 										 CtlPrimaryTls *primary);
 
+/* Returns false after an error if a copy of the primary would name a TLS file that this machine lacks. */
+extern bool ctl_check_copied_tls(PGconn *connection);
+
 /* Says which certificate a new member shows, and warns if the primary's clients may not be able to use it. */
 extern void ctl_report_server_tls(const CtlOptions *options, const CtlPrimaryTls *primary);
 

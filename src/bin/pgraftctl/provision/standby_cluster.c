@@ -249,11 +249,7 @@ take_over_configuration(const char *directory)
 	static const char *const gone[] = {
 		"pgraft.conf", "pgraft.auto.conf", "recovery.signal", "patroni.dynamic.json", PGRAFT_DATA_ENDPOINTS_FILE
 	};
-	const char *foreign[] = {
-		"data_directory", "hba_file", "ident_file", "external_pid_file", "listen_addresses", "port", "unix_socket_*",
-		"cluster_name", "ssl*", "primary_*", "recovery_*", "synchronous_standby_names", "archive_*", "pgraft.*",
-		chosen >= 0 ? "restore_command" : NULL, NULL
-	};
+	const char *archive[] = {chosen >= 0 ? "restore_command" : NULL, NULL};
 	bool		done = true;
 
 	if (!ctl_exists(directory, "pg_hba.conf"))
@@ -264,7 +260,7 @@ take_over_configuration(const char *directory)
 		char	   *path = psprintf("%s/%s", directory, files[i]);
 
 		if (i == 0 || ctl_exists(directory, files[i]))
-			done = ctl_write_file(path, ctl_conf_remove(ctl_read_or_empty(path), foreign),
+			done = ctl_write_file(path, ctl_conf_remove(ctl_conf_inherit(ctl_read_or_empty(path), CTL_FROM_FOREIGN, false), archive),
 								  ctl_file_mode(path));
 	}
 	for (size_t i = 0; i < lengthof(gone) && done; i++)

@@ -38,7 +38,7 @@ ctl_make_witness(const char *data_directory, const char *consensus_directory, PG
 	if (!ctl_make_directory(data_directory, pg_dir_create_mode))
 		return false;
 	ctl_progress("Creating an empty database for the witness in \"%s\" ...\n", data_directory);
-	return ctl_run_quietly(argv) == 0 && ctl_prepare_witness(ctl_find_program("postgres"), half) &&
+	return ctl_run_quietly(argv, CTL_STEP) == 0 && ctl_prepare_witness(ctl_find_program("postgres"), half) &&
 		inherit_numbers(half, primary) && ctl_accept_copy(data_directory, consensus_directory) &&
 		ctl_forget_wal(consensus_directory) && chmod(data_directory, PG_DIR_MODE_OWNER) == 0;
 }
@@ -53,7 +53,7 @@ ctl_prepare_witness(const char *postgres, const char *data_directory)
 		unconstify(char *, postgres), unconstify(char *, data_directory), NULL
 	};
 
-	return ctl_run_quietly(argv) == 0 && ctl_guard_data(data_directory) && ctl_sync_tree(data_directory);
+	return ctl_run_quietly(argv, CTL_LONG_WORK) == 0 && ctl_guard_data(data_directory) && ctl_sync_tree(data_directory);
 }
 
 /* Timeouts and limits of pgraft should be equal on all members.  Names and paths are not. */

@@ -191,7 +191,7 @@ retry_file(const Archive *archive, const char *copy, const char *name)
 static bool
 run_command(const Archive *archive, const char *command, const char *name, const char *path, CtlOutput output)
 {
-	CtlChild	child = {.output = output};
+	CtlChild	child = {.output = output, .limit = CTL_LONG_WORK};
 	char	   *expanded = pgraft_expand_archive_command(command, name, path);
 	char	   *argv[] = {
 		"/bin/sh", "-c", "cd -- \"$1\" && exec /bin/sh -c \"$2\"", "sh",

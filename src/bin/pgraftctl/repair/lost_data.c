@@ -56,7 +56,7 @@ ctl_require_data(const char *data_directory)
 static bool
 check_own_configuration(const char *data_directory)
 {
-	char	   *configured = ctl_read_setting(data_directory, "data_directory");
+	char	   *configured = ctl_peek_setting(data_directory, "data_directory");
 
 	if (configured == NULL || ctl_is_same_file(configured, data_directory))
 		return true;
@@ -113,7 +113,7 @@ ctl_regain_settings(const char *data_directory)
 		journal.options.cluster_id = pg_strdup(identity.cluster_id);
 	pg_log_info("the restored backup has the settings of another member, writing those of member %d again",
 				journal.options.node_id);
-	return ctl_forget_settings(data_directory, ctl_endpoint_settings) &&
+	return ctl_inherit_settings(&journal.options, CTL_FROM_MEMBER) &&
 		ctl_configure_server(&journal.options, ctl_member_name(&journal.options));
 }
 

@@ -149,7 +149,7 @@ copy_data(const char *from, const char *to)
 	char	   *flush[] = {"sync", "--file-system", unconstify(char *, to), NULL};
 
 	return copy_entries(from, to) && copy_entries(ctl_paths(from)->wal, ctl_paths(to)->wal) &&
-		copy_tablespaces(from, to) && ctl_run(flush) == 0;
+		copy_tablespaces(from, to) && ctl_run(flush, CTL_LONG_WORK) == 0;
 }
 
 /* PostgreSQL wants links in pg_tblspc.  These are relative, so that the copy can be moved. */
@@ -181,7 +181,7 @@ copy_entries(const char *from, const char *to)
 
 		if (strcmp(*name, "pg_wal") != 0 && strcmp(*name, "pg_tblspc") != 0 &&
 			strncmp(*name, "pgsql_tmp", 9) != 0 && access(path, R_OK) == 0)
-			copied = ctl_run(argv) == 0;
+			copied = ctl_run(argv, CTL_LONG_WORK) == 0;
 		pg_free(path);
 	}
 	ctl_free_list(names);

@@ -113,7 +113,7 @@ print_target(const char *data_directory)
 
 	if (target != NULL)
 		printf("Recovery ends at %s", target);
-	else if (ctl_read_setting(data_directory, "recovery_target") == NULL)
+	else if (ctl_peek_setting(data_directory, "recovery_target") == NULL)
 		printf("The recovery target is unknown, because PostgreSQL cannot read the configuration files.\n");
 	else
 		printf("There is no recovery target, so recovery ends at the first WAL file that the archive lacks.\n");

@@ -212,7 +212,7 @@ end_recovery(const char *data_directory)
 {
 	char	   *single[] = {ctl_find_program("postgres"), "--single", "-F", NULL};
 	char	  **argv = ctl_more_arguments(single, ctl_postgres_command(data_directory) + 1);
-	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .limit = CTL_LONG_WORK};
 
 	/* a single-user server refuses to be a standby */
 	if (!ctl_remove_file(ctl_paths(data_directory)->standby_signal))

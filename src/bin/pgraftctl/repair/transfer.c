@@ -73,7 +73,7 @@ ctl_run_transfer(char **argv, const char *option, const char *conninfo, const ch
 				 const char *node_id, const CtlCopySlot *slot)
 {
 	/* the child that streams WAL would outlive a kill -9, and keep the slot */
-	CtlChild	child = {.lifetime = CTL_TREE_DIES_WITH_US};
+	CtlChild	child = {.lifetime = CTL_TREE_DIES_WITH_US, .limit = CTL_LONG_WORK};
 	Watch		watch = {.conninfo = ctl_name_clone(conninfo, node_id), .began = ctl_now_ms()};
 	int64		advanced = watch.began;
 	uint64		activity = 0;

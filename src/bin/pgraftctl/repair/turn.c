@@ -26,7 +26,7 @@
 static bool ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has_turns);
 static int	send_keepalives(void *argument);
 
-static CtlChild keepalive = {.output = CTL_OUTPUT_LOGGED,.log_file = "/dev/null",.lifetime = CTL_STOPS_WITH_US};
+static CtlChild keepalive = {.output = CTL_OUTPUT_LOGGED, .log_file = "/dev/null", .lifetime = CTL_STOPS_WITH_US};
 
 void
 ctl_init_repairer(CtlRepairer *repairer, const char *data_directory)

@@ -151,8 +151,8 @@ ctl_clear_leftovers(const char *data_directory)
 static void
 clear_socket_locks(const char *data_directory)
 {
-	const char *directories = ctl_read_setting(data_directory, "unix_socket_directories");
-	char	   *port = directories != NULL ? ctl_read_setting(data_directory, "port") : NULL;
+	const char *directories = ctl_peek_setting(data_directory, "unix_socket_directories");
+	char	   *port = directories != NULL ? ctl_peek_setting(data_directory, "port") : NULL;
 
 	while (port != NULL && *directories != '\0')
 	{

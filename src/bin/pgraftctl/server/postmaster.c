@@ -89,6 +89,7 @@ ctl_spawn_postmaster(CtlChild *child, char *const *argv, const char *data_direct
 	ctl_clear_leftovers(data_directory);
 	ctl_pass_server_environment(child, data_directory);
 	ctl_pass_variable(child, "PG_GRANDPARENT_PID", excuse_old_lock(data_directory));
+	child->limit = CTL_LONG_WORK;
 	ctl_spawn(child, argv);
 	return child->pid;
 }

@@ -32,16 +32,18 @@ bool
 ctl_restart_managed(const char *data_directory, const char *unit, int timeout_seconds)
 {
 	pid_t		old = ctl_server_is_running(data_directory) ? ctl_server_pid(data_directory) : 0;
-	char	   *service[] = {"sudo", "-n", "systemctl", "restart", ctl_service_name(unit), NULL};
-	char	   *packaged[] = {CTL_PACKAGED_TOOL, NULL, NULL, "restart", NULL};
+	CtlManager	manager = ctl_recorded_manager(data_directory, unit);
+	char	   *packaged[] = {CTL_PACKAGED_TOOL, manager.version, manager.name, "restart", NULL};
 	int			seconds = 1;	/* each way waits for the server itself */
 
-	if (unit[0] == '\0' && !ctl_packaged_cluster(data_directory, &packaged[1], &packaged[2]))
+	if (manager.kind == CTL_BY_HAND)
 		restart_unmanaged(data_directory, old, timeout_seconds);
-	else if (ctl_run_quietly(unit[0] != '\0' ? service : packaged) != 0 && unit[0] != '\0')
+	else if (manager.kind == CTL_BY_DEBIAN)
+		(void) ctl_run_quietly(packaged, CTL_LONG_WORK);
+	else if (!ctl_request_job(&manager, "restart", true))
 	{
 		pg_log_info("run this command in another terminal, which this one waits for: %s",
-					ctl_manager_command(data_directory, unit, "restart"));
+					ctl_manager_command(&manager, data_directory, "restart"));
 		seconds = timeout_seconds;
 	}
 	return wait_for_restart(data_directory, old, seconds) ||
@@ -65,7 +67,7 @@ restart_unmanaged(const char *data_directory, pid_t old, int timeout_seconds)
 		ctl_keep_server_environment(old);
 	else
 		ctl_share_environment();
-	if (old == 0 || ctl_run_quietly(argv) == 0)
+	if (old == 0 || ctl_run_quietly(argv, CTL_LONG_WORK) == 0)
 		ctl_repeat_last_start(data_directory, log, timeout_seconds);
 }
 

@@ -13,6 +13,29 @@
 #include "cli/options.h"
 #include "util/spawn.h"
 
+/* This directory exists if systemd runs. */
+#define CTL_SYSTEMD_RUNS "/run/systemd/system"
+
+typedef enum CtlManagerKind
+{
+	CTL_BY_HAND,				/* pg_ctl, or a supervisor without a service */
+	CTL_BY_DEBIAN,				/* pg_ctlcluster, outside its service */
+	CTL_BY_UNIT,
+	CTL_BY_UNKNOWN				/* it is in a service, about which systemd
+								 * does not answer */
+} CtlManagerKind;
+
+/* Who runs a server or a supervisor. */
+typedef struct CtlManager
+{
+	CtlManagerKind kind;
+	const char *unit;			/* the service; "" = none */
+	bool		is_users;		/* it belongs to the user's own systemd */
+	bool		ends_with_process;	/* and kills all of its processes then */
+	char	   *version;		/* of a Debian cluster */
+	char	   *name;
+} CtlManager;
+
 /* ---- locate.c ---- */
 
 /*
@@ -89,7 +112,10 @@ extern void ctl_repeat_last_start(const char *data_directory, const char *log_fi
 /* Makes servers that are started from now on write their log where we write ours. */
 extern void ctl_share_output(void);
 
-/* Stops a server with a fast shutdown and waits for it.  Returns an exit code. */
+/* Stops a server with a fast shutdown, and waits up to that many seconds for it.  Returns an exit code. */
+extern int	ctl_stop_server_within(const char *data_directory, int seconds);
+
+/* Does the same as one step of a command.  PGCTLTIMEOUT overrides that limit, as for pg_ctl. */
 extern int	ctl_stop_server(const char *data_directory);
 
 /* ---- restart.c ---- */
@@ -147,19 +173,33 @@ extern bool ctl_runs_in_unit(const char *unit);
 /* Returns the name of a service without its suffix, as the sudo rules in deploy/systemd spell it. */
 extern char *ctl_service_name(const char *unit);
 
+/* Sets the unit of *manager from the text of /proc/PID/cgroup.  Returns false if that names no service. */
+extern bool ctl_read_service(const char *control_groups, CtlManager *manager);
+
 /*
- * Queues the action "start" or "stop".  `leader` is the main process of the service, or 0.  Returns
- * NULL, or if that is not permitted, the command that the user must run.
+ * Completes *manager by the service's "MainPID=" in `answer`, which is NULL if systemd does not answer.
+ * Returns false if the service has not started the process.
  */
-extern char *ctl_request_systemd_job(const char *action, const char *unit, pid_t leader);
+extern bool ctl_confirm_service(const char *answer, pid_t pid, pid_t parent, CtlManager *manager);
+
+/* ---- manager.c ---- */
+
+/* Returns who runs this postmaster or supervisor.  With pid 0, who would start the server without a service. */
+extern CtlManager ctl_find_manager(const char *data_directory, pid_t pid);
+
+/* Returns the manager for a unit that a journal has recorded, which may be "". */
+extern CtlManager ctl_recorded_manager(const char *data_directory, const char *unit);
+
+/* Returns the command with which the user would "start", "stop" or "restart" the server. */
+extern char *ctl_manager_command(const CtlManager *manager, const char *data_directory, const char *action);
+
+/* Lets systemd perform that action on the manager's unit.  Returns false if that is not permitted, or fails. */
+extern bool ctl_request_job(const CtlManager *manager, const char *action, bool waits);
 
 /* ---- service.c ---- */
 
-/* Returns the systemd service whose main process this is, or NULL. */
-extern char *ctl_unit_led_by(pid_t postmaster);
-
 /* Waits until systemd has finished stopping a service whose main process has ended. */
-extern void ctl_wait_for_unit(const char *unit, pid_t ended);
+extern void ctl_wait_for_unit(const CtlManager *manager, pid_t ended);
 
 /*
  * Starts Debian's service for a stopped server, and returns the unit once there is a postmaster.  Returns
@@ -182,15 +222,13 @@ extern int	ctl_resume_supervision(const CtlOptions *options, int code);
  */
 extern bool ctl_wait_for_job(const char *unit, int timeout_seconds);
 
+/* ---- debian.c ---- */
+
 /* Returns the log file for a server that we start.  A Debian cluster has its own, or a link to it. */
 extern const char *ctl_server_log(const char *data_directory);
 
-/* Returns the systemd service that has started the running postmaster, or "". */
-extern char *ctl_find_unit(const char *data_directory);
-
-/* Returns the command with which the user would "start" or "restart" the server.  The unit may be "". */
-extern char *ctl_manager_command(const char *data_directory, const char *unit,
-								 const char *action);
+/* Returns the start.conf of a Debian cluster that starts with the machine, or NULL for any other server. */
+extern char *ctl_automatic_start_file(const char *data_directory);
 
 /* Keeps a Debian cluster from starting with the machine.  Returns false after an error message. */
 extern bool ctl_keep_stopped(const char *data_directory);

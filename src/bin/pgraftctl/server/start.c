@@ -111,7 +111,7 @@ split_arguments(const char *text, size_t length, const char *data_directory)
 char *
 ctl_why_no_restart(const char *data_directory)
 {
-	const char *libraries = ctl_read_setting(data_directory, "shared_preload_libraries");
+	const char *libraries = ctl_peek_setting(data_directory, "shared_preload_libraries");
 	char	   *others[] = {
 		"-c", psprintf("shared_preload_libraries=%s", ctl_without_pgraft(libraries != NULL ? libraries : "")), NULL
 	};
@@ -324,19 +324,27 @@ recovery_title(pid_t postmaster)
 int
 ctl_stop_server(const char *data_directory)
 {
+	const char *wanted = getenv("PGCTLTIMEOUT");
+
+	return ctl_stop_server_within(data_directory, wanted != NULL ? ctl_number_of(wanted) : ctl_limit_seconds(CTL_STEP));
+}
+
+/* pg_ctl keeps the time itself. */
+int
+ctl_stop_server_within(const char *data_directory, int seconds)
+{
 	char	   *argv[] = {
-		ctl_find_program("pg_ctl"), "stop", "-w",
-		"-s", "-m", "fast",
+		ctl_find_program("pg_ctl"), "stop", "-w", "-t", psprintf("%d", seconds), "-s", "-m", "fast",
 		"-D", unconstify(char *, data_directory), NULL
 	};
 	pid_t		postmaster = ctl_server_pid(data_directory);
-	char	   *unit = ctl_unit_led_by(postmaster);
+	CtlManager	manager = ctl_find_manager(data_directory, postmaster);
 
 	default_port = ctl_lock_file_line(data_directory, LOCK_FILE_LINE_PORT);
-	if (ctl_run_quietly(argv) == 0)
+	if (ctl_run_quietly(argv, CTL_LONG_WORK) == 0)
 	{
-		if (unit != NULL)
-			ctl_wait_for_unit(unit, postmaster);
+		if (manager.ends_with_process)
+			ctl_wait_for_unit(&manager, postmaster);
 		return CTL_OK;
 	}
 	pg_log_error("could not stop the server in \"%s\"", data_directory);

@@ -16,9 +16,6 @@
 
 #include "server/server.h"
 
-/* systemctl waits 25 seconds for a reply, but 90 for the D-Bus handshake. */
-#define QUERY_TIMEOUT_MS 25000
-
 static bool runs_server(const char *service, const char *data_directory, const char *packaged);
 static bool has_value(const char *text, const char *option, const char *value);
 
@@ -29,14 +26,8 @@ ctl_show_unit(const char *unit, const char *properties, bool of_user)
 		"systemctl", "show", "--all", "--property", unconstify(char *, properties),
 		unconstify(char *, unit), of_user ? "--user" : NULL, NULL
 	};
-	CtlChild	child = {.output = CTL_OUTPUT_ANSWER, .timeout_ms = QUERY_TIMEOUT_MS};
 
-	if (ctl_run_child(&child, argv) == 0)
-		return child.text.data;
-	if (child.timed_out)
-		pg_log_warning("systemd did not answer within %d seconds", QUERY_TIMEOUT_MS / 1000);
-	termPQExpBuffer(&child.text);
-	return NULL;
+	return ctl_capture(argv);
 }
 
 char *
@@ -44,7 +35,7 @@ ctl_configured_unit(const char *data_directory, const char *packaged, CtlUnitKin
 {
 	char	   *properties;
 
-	if (access("/run/systemd/system", F_OK) != 0)
+	if (access(CTL_SYSTEMD_RUNS, F_OK) != 0)
 		return NULL;
 	properties = ctl_show_unit("*.service", "Id,ExecStart,Environment,UnitFileState", false);
 	if (properties == NULL && kind == CTL_ENABLED_SUPERVISOR)
@@ -119,15 +110,41 @@ ctl_service_name(const char *unit)
 	return suffix != NULL && strcmp(suffix, ".service") == 0 ? pnstrdup(unit, suffix - unit) : pg_strdup(unit);
 }
 
-char *
-ctl_request_systemd_job(const char *action, const char *unit, pid_t leader)
+/* A session of a user is in a scope, or in the user's own manager.  A stopped agent can leave a server behind. */
+bool
+ctl_read_service(const char *control_groups, CtlManager *manager)
 {
-	char	   *name = ctl_service_name(unit);
-	char	   *of_system[] = {"sudo", "-n", "systemctl", unconstify(char *, action), "--no-block", name, NULL};
-	char	   *of_user[] = {"systemctl", "--user", unconstify(char *, action), "--no-block", name, NULL};
-	bool		is_users = leader != 0 && strstr(ctl_control_groups(leader), "/user@") != NULL;
+	char	   *rest = pg_strdup(control_groups);
+	char	   *line;
 
-	if (ctl_capture(is_users ? of_user : of_system) != NULL)
-		return NULL;
-	return psprintf("%s %s %s", is_users ? "systemctl --user" : "sudo systemctl", action, ctl_shell_word(name));
+	while ((line = strsep(&rest, "\n")) != NULL)
+	{
+		const char *name = strrchr(line, '/');
+
+		if (name != NULL && strcmp(ctl_service_name(name + 1), name + 1) != 0 &&
+			strncmp(name, "/user@", 6) != 0 && strncmp(name, "/patroni", 8) != 0)
+		{
+			manager->unit = name + 1;
+			manager->is_users = strstr(line, "/user@") != NULL;
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Without an answer, as without D-Bus, a service is believed to end with its server if it has that name. */
+bool
+ctl_confirm_service(const char *answer, pid_t pid, pid_t parent, CtlManager *manager)
+{
+	int			first;
+
+	if (answer == NULL || sscanf(answer, "MainPID=%d", &first) != 1)
+	{
+		manager->kind = CTL_BY_UNKNOWN;
+		manager->ends_with_process = strncmp(manager->unit, "postgresql", 10) == 0;
+		return true;
+	}
+	manager->kind = CTL_BY_UNIT;
+	manager->ends_with_process = first == pid;
+	return first == 0 || first == pid || first == parent;
 }

@@ -39,7 +39,7 @@ ctl_is_replaced(const char *data_directory)
 	char	   *id = ctl_read_member_id(data_directory);
 	char	   *credentials = ctl_read_login(data_directory);
 	char	   *own_endpoint = ctl_endpoint(ctl_read_postgres_host(data_directory),
-											ctl_read_setting(data_directory, "port"));
+											ctl_peek_setting(data_directory, "port"));
 	bool		good;
 
 	if (id == NULL || hosts == NULL || ports == NULL ||

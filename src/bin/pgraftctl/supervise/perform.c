@@ -44,7 +44,7 @@
 #include "util/spawn.h"
 
 #define START_SECONDS 60		/* without any progress */
-#define STOP_SECONDS "86400"
+#define STOP_SECONDS 86400
 #define ERROR_WORD " error: "
 
 static int	run_perform(CtlOptions *options);
@@ -52,7 +52,7 @@ static int	perform_task(CtlOptions *options, const char *file);
 static bool redirect_output(const char *path);
 static bool lock_or_leave(const char *data_directory, const char *path, bool *locked);
 static char *find_obstacle(const char *data_directory, const PgraftTask *task);
-static bool begin_restart_of(const char *unit);
+static bool begin_restart_of(const CtlManager *manager);
 static int	restart(const CtlOptions *options);
 static char *first_error(const char *log);
 static bool read_task(const char *path, PgraftTask *task);
@@ -111,8 +111,9 @@ perform_task(CtlOptions *options, const char *file)
 	}
 	ctl_remember_start(options->data_directory);
 
-	/* if pg_ctl timed out after a minute, nobody would start the server again */
-	(void) setenv("PGCTLTIMEOUT", STOP_SECONDS, 1);
+	/* if the stop timed out, nobody would start the server again */
+	unsetenv("PGCTLTIMEOUT");
+	ctl_set_child_limits(STOP_SECONDS);
 	code = task.kind == PGRAFT_TASK_RESTART ? restart(options) : ctl_rejoin(options, true);
 	if (code == CTL_OK)
 		ctl_record_task(file, &task, PGRAFT_TASK_DONE, "");
@@ -159,42 +160,37 @@ static char *
 find_obstacle(const char *data_directory, const PgraftTask *task)
 {
 	pid_t		postmaster = ctl_server_pid(data_directory);
-	char	   *unit;
+	CtlManager	manager;
 
 	if (!ctl_is_server(postmaster, data_directory))
 		return pg_strdup("the server is not running");
 	if (postmaster == 1)
 		return pg_strdup("the server is the first process of a container, which would end with it: restart the container");
-	unit = task->kind == PGRAFT_TASK_RESTART ? NULL : ctl_unit_led_by(postmaster);
-	if (unit != NULL)
+	if (task->kind == PGRAFT_TASK_RESTART)
+		return NULL;
+	manager = ctl_find_manager(data_directory, postmaster);
+	if (manager.ends_with_process)
 		return psprintf("systemd would end the copy with %s: run \"pgraftctl rejoin --force\" there, or use \"pgraftctl run\" in the unit",
-						unit);
+						manager.unit);
 	return NULL;
 }
 
 /* systemd sends us SIGTERM after the server has ended, and waits until we have recorded the outcome. */
 static bool
-begin_restart_of(const char *unit)
+begin_restart_of(const CtlManager *manager)
 {
-	char	   *argv[] = {"sudo", "-n", "systemctl", "restart", "--no-block", ctl_service_name(unit), NULL};
-
-	/*
-	 * we are in the server's unit; sudo would restart the system's unit of
-	 * that name
-	 */
-	if (strstr(ctl_control_groups(getpid()), "/user@") != NULL)
-		return ctl_fail("the server runs as a user service: run \"systemctl --user restart %s\" there", unit);
+	if (manager->is_users)
+		return ctl_fail("the server runs as a user service: run \"systemctl --user restart %s\" there", manager->unit);
 	(void) signal(SIGTERM, SIG_IGN);
-	if (ctl_capture(argv) != NULL)
-		return true;
-	return ctl_fail("sudo does not allow the restart: run \"systemctl restart %s\" there, or use \"pgraftctl run\" in the unit", unit);
+	return ctl_request_job(manager, "restart", false) ||
+		ctl_fail("sudo does not allow the restart: run \"systemctl restart %s\" there, or use \"pgraftctl run\" in the unit", manager->unit);
 }
 
 static int
 restart(const CtlOptions *options)
 {
 	pid_t		postmaster = ctl_server_pid(options->data_directory);
-	char	   *unit = ctl_unit_led_by(postmaster);
+	CtlManager	manager = ctl_find_manager(options->data_directory, postmaster);
 	char	   *obstacle = ctl_why_no_restart(options->data_directory);
 
 	/* one that would not start again is not stopped */
@@ -203,15 +199,15 @@ restart(const CtlOptions *options)
 		pg_log_error("%s", obstacle);
 		return CTL_FAILED;
 	}
-	if (unit == NULL)
+	if (!manager.ends_with_process)
 		(void) kill(postmaster, SIGINT);
-	else if (!begin_restart_of(unit))
+	else if (!begin_restart_of(&manager))
 		return CTL_FAILED;
 
 	/* however long that takes: nobody else would start it */
 	while (ctl_is_server(postmaster, options->data_directory))
 		ctl_pause(CTL_TIGHT_POLL_MS);
-	return unit != NULL ? CTL_OK : ctl_start_server(options->data_directory, NULL, START_SECONDS);
+	return manager.ends_with_process ? CTL_OK : ctl_start_server(options->data_directory, NULL, START_SECONDS);
 }
 
 /* What went wrong, for the requester. */

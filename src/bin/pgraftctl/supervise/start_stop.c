@@ -91,7 +91,7 @@ run_start(CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	char	   *unit;
-	char	   *command;
+	CtlManager	service = {.kind = CTL_BY_UNIT};
 	bool		disk_is_full;
 
 	if (is_up(directory))
@@ -109,8 +109,8 @@ run_start(CtlOptions *options)
 	unit = ctl_unit_of(options, CTL_ANY_UNIT);
 	if (unit == NULL || ctl_runs_in_unit(unit))
 		return start_unmanaged(options) == CTL_OK ? await_start(options, false, disk_is_full) : CTL_FAILED;
-	command = ctl_request_systemd_job("start", unit, 0);
-	if (command == NULL)
+	service.unit = unit;
+	if (ctl_request_job(&service, "start", false))
 	{
 		int			code = await_start(options, true, disk_is_full);
 
@@ -119,7 +119,7 @@ run_start(CtlOptions *options)
 		return code;
 	}
 	pg_log_error("could not start service %s, which runs this server", unit);
-	pg_log_error_hint("Run \"%s\".", command);
+	pg_log_error_hint("Run \"%s\".", ctl_manager_command(&service, directory, "start"));
 	return CTL_FAILED;
 }
 
@@ -209,7 +209,7 @@ run_stop(CtlOptions *options)
 	pid_t		supervisor = ctl_supervisor_pid(directory);
 	pid_t		leader = supervisor == 0 && ctl_server_is_running(directory) ?
 		ctl_server_pid(directory) : supervisor;
-	char	   *unit = leader != 0 ? ctl_unit_led_by(leader) : NULL;
+	CtlManager	manager = ctl_find_manager(directory, leader);
 
 	if (leader == 0)
 		return stop_unmanaged(options);
@@ -220,18 +220,16 @@ run_stop(CtlOptions *options)
 		return CTL_FAILED;
 	}
 	ctl_warn_of_slots_at_stop(directory);
-	if (unit != NULL && !ctl_runs_in_unit(unit))
+	if (manager.ends_with_process && !ctl_runs_in_unit(manager.unit))
 	{
-		char	   *command = ctl_request_systemd_job("stop", unit, leader);
-
-		if (command == NULL)
+		if (ctl_request_job(&manager, "stop", false))
 			return await_stop(options);
 
 		/* Debian's service does not start the server again */
-		if (strncmp(unit, "postgresql@", 11) != 0)
+		if (strncmp(manager.unit, "postgresql@", 11) != 0)
 		{
-			pg_log_error("could not stop service %s, which runs this server", unit);
-			pg_log_error_hint("Run \"%s\".", command);
+			pg_log_error("could not stop service %s, which runs this server", manager.unit);
+			pg_log_error_hint("Run \"%s\".", ctl_manager_command(&manager, directory, "stop"));
 			return CTL_FAILED;
 		}
 	}
@@ -256,8 +254,7 @@ stop_unmanaged(const CtlOptions *options)
 		ctl_server_is_running(upgrade.new_directory))
 		pg_log_warning("this member was upgraded, and keeps running in \"%s\"", upgrade.new_directory);
 	ctl_exit_unless(ctl_lock_supervisor(directory));
-	(void) setenv("PGCTLTIMEOUT", psprintf("%d", options->timeout_seconds), 1);
-	if (ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK)
+	if (ctl_server_is_running(directory) && ctl_stop_server_within(directory, options->timeout_seconds) != CTL_OK)
 		return CTL_FAILED;
 	return await_stop(options);
 }

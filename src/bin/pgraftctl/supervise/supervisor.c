@@ -168,6 +168,7 @@ supervise(CtlOptions *options)
 	unsetenv("NOTIFY_SOCKET");
 	ctl_share_environment();
 	install_handlers();
+	ctl_retry_settings();
 	if (options->node_id != 0)
 	{
 		notify_systemd("STATUS=looking for a primary, if there is no data");
@@ -556,7 +557,7 @@ restore_pid_file(const char *data_directory, pid_t postmaster, Life *life)
 	char	   *name;
 
 	if (life->pid_file == NULL && ctl_packaged_cluster(data_directory, &version, &name))
-		life->pid_file = ctl_read_setting(data_directory, "external_pid_file");
+		life->pid_file = ctl_peek_setting(data_directory, "external_pid_file");
 	if (life->pid_file == NULL)
 		life->pid_file = pg_strdup("");
 	if (!is_absolute_path(life->pid_file) || access(life->pid_file, F_OK) == 0 ||

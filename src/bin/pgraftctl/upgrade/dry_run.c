@@ -53,7 +53,7 @@ ctl_try_schema(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *con
 	bool		restored;
 
 	printf("Test-restoring the schema in a scratch server ...\n");
-	if (ctl_run_quietly(copy) != 0)
+	if (ctl_run_quietly(copy, CTL_LONG_WORK) != 0)
 		return false;
 	if (!ctl_start_private(upgrade, upgrade->bindir, directory, false, options->timeout_seconds, &server))
 	{
@@ -132,13 +132,13 @@ transfer(const DryRun *dry_run, char *const *dump, char *const *restore, const c
 {
 	const CtlUpgrade *upgrade = dry_run->upgrade;
 
-	if (ctl_run_quietly(dump) != 0)
+	if (ctl_run_quietly(dump, CTL_LONG_WORK) != 0)
 	{
 		pg_log_error("could not dump %s", what);
 		pg_log_error_hint("To upgrade without a test restore of the schema, use --no-trial.");
 		return false;
 	}
-	if (ctl_run_quietly(restore) == 0)
+	if (ctl_run_quietly(restore, CTL_LONG_WORK) == 0)
 		return true;
 	pg_log_error("PostgreSQL %s cannot restore %s", upgrade->major, what);
 	pg_log_error_detail("pg_upgrade would fail with the error above.  The server was not stopped, and nothing has changed.");

@@ -169,7 +169,7 @@ make_new_database(const CtlUpgrade *upgrade, PGconn *connection)
 	if (stat(upgrade->directory, &status) == 0 && (status.st_mode & S_IRGRP) != 0)
 		argv[n++] = "--allow-group-access";
 	argv[n] = NULL;
-	return ctl_run_quietly(argv) == 0 &&
+	return ctl_run_quietly(argv, CTL_STEP) == 0 &&
 		ctl_add_settings(psprintf("%s/postgresql.conf", data), needed_settings(upgrade, connection));
 }
 
@@ -205,7 +205,7 @@ check_new_programs(const CtlUpgrade *upgrade)
 	};
 	char	   *found;
 
-	if (ctl_run_quietly(preload) != 0)
+	if (ctl_run_quietly(preload, CTL_STEP) != 0)
 	{
 		pg_log_error("PostgreSQL %s cannot load the libraries that this server preloads", upgrade->major);
 		pg_log_error_hint("Install the packages that have these libraries for PostgreSQL %s, and retry the command.", upgrade->major);
@@ -228,7 +228,7 @@ ctl_new_server_can_start(const CtlUpgrade *upgrade)
 		"-C", "shared_memory_size", NULL
 	};
 
-	if (ctl_run_quietly(argv) == 0)
+	if (ctl_run_quietly(argv, CTL_LONG_WORK) == 0)
 		return true;
 	return ctl_fail("the new server would not start");
 }
@@ -270,7 +270,7 @@ ctl_run_pg_upgrade(const CtlUpgrade *upgrade, bool check)
 		argv[n++] = psprintf("--%s", upgrade->mode);
 	argv[n++] = check ? "--check" : "--no-sync";
 	argv[n] = NULL;
-	if (ctl_run_quietly(argv) == 0)
+	if (ctl_run_quietly(argv, CTL_LONG_WORK) == 0)
 		return check || ctl_flush_data(psprintf("%s/data", upgrade->work));
 	keep_reports(upgrade);
 	return false;
@@ -308,7 +308,7 @@ ctl_begin_new_timeline(const CtlUpgrade *upgrade, uint32 *timeline)
 		return ctl_fail("could not read the control files of \"%s\" and \"%s\"", upgrade->directory, data);
 	*timeline = (uint32) strtoul(last, NULL, 10) + 1;
 	argv[4] = psprintf("%08X%s", *timeline, segment + 8);
-	return ctl_run_quietly(argv) == 0;
+	return ctl_run_quietly(argv, CTL_STEP) == 0;
 }
 
 char *

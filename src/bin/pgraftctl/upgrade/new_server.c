@@ -174,7 +174,7 @@ start_server(const CtlOptions *there, const CtlUpgrade *upgrade)
 	ctl_progress("Starting PostgreSQL %s ...\n", upgrade->major);
 
 	/* "pg_ctl restart" needs the options of a start before */
-	return strncmp(ctl_manager_command(directory, upgrade->unit, "start"), "pg_ctl ", 7) == 0 ?
+	return ctl_recorded_manager(directory, upgrade->unit).kind == CTL_BY_HAND ?
 		ctl_start_server(directory, NULL, there->timeout_seconds) == CTL_OK :
 		ctl_restart_managed(directory, upgrade->unit, there->timeout_seconds);
 }
@@ -188,7 +188,7 @@ run_rejoin(const CtlOptions *there, char *option)
 		"-D", unconstify(char *, there->data_directory), option, NULL
 	};
 
-	return ctl_run(argv) == 0;
+	return ctl_run(argv, CTL_LONG_WORK) == 0;
 }
 
 /* Returns whether the server streams, or is a witness. */

@@ -175,7 +175,7 @@ ctl_analyze(const CtlUpgrade *upgrade, bool has_statistics)
 	if (kept && has_statistics)
 		return;
 	ctl_progress("Completing the planner statistics.  The server can be used in the meantime ...\n");
-	if (ctl_run(argv) != 0)
+	if (ctl_run(argv, CTL_LONG_WORK) != 0)
 		pg_log_warning("could not collect all statistics; run \"vacuumdb --all %s\"",
 					   kept ? "--analyze-only --missing-stats-only" : "--analyze-in-stages");
 	(void) run_in_all_databases(endpoint, &analyze_parents, 0);

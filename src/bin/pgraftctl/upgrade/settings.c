@@ -103,7 +103,7 @@ carry_common_settings(const CtlUpgrade *upgrade, const char *to)
 
 	if (access(path, F_OK) != 0)
 		return true;
-	if (ctl_run_quietly(argv) != 0)
+	if (ctl_run_quietly(argv, CTL_STEP) != 0)
 	{
 		pg_log_error("PostgreSQL %s cannot use the settings that all members have in common", upgrade->major);
 		pg_log_error_hint("Remove these settings with \"pgraftctl config set --reset NAME\", and retry the command.");
@@ -131,7 +131,7 @@ copy_own_files(const CtlUpgrade *upgrade, const char *from, const char *to)
 			copied = mkdir(psprintf("%s/%s", to, *name), pg_dir_create_mode) == 0;
 		else if (strcmp(*name, "lost+found") != 0 && strcmp(*name, "pg_upgrade_output.d") != 0 &&
 				 !(is_data_directory && ctl_is_data(*name, log_directory)))
-			copied = ctl_run_quietly(argv) == 0;
+			copied = ctl_run_quietly(argv, CTL_STEP) == 0;
 	}
 	if (!copied)
 		pg_log_error("could not copy the configuration from \"%s\" to \"%s\"", from, to);
@@ -335,7 +335,7 @@ ctl_install_settings(const CtlUpgrade *upgrade, const char *data_directory)
 
 		get_parent_directory(parent);
 		(void) rmdir(upgrade->new_configuration);
-		done = (pg_mkdir_p(parent, 0755) == 0 || errno == EEXIST) && ctl_run_quietly(argv) == 0 &&
+		done = (pg_mkdir_p(parent, 0755) == 0 || errno == EEXIST) && ctl_run_quietly(argv, CTL_STEP) == 0 &&
 			ctl_sync_tree(upgrade->new_configuration) && fsync_fname(parent, true) == 0 &&
 			fsync_parent_path(parent) == 0;
 

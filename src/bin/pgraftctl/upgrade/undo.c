@@ -133,7 +133,6 @@ ctl_stop_old_server(const CtlOptions *options)
 	if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_is_witness(options->data_directory))
 		pg_log_warning("could not hold the clients of proxies and poolers: %s", ctl_reason(connection));
 	PQclear(result);
-	(void) setenv("PGCTLTIMEOUT", psprintf("%d", options->timeout_seconds), 0);
 	stopped = ctl_stop_server(options->data_directory) == CTL_OK;
 	PQfinish(connection);
 	if (!stopped)

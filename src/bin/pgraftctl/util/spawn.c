@@ -29,6 +29,9 @@
 
 #define CONNECT_TIMEOUT "30"
 #define LONGEST_NAP_MS 20
+#define MIN_QUERY_SECONDS 5		/* a busy machine must not look like a hang */
+#define MAX_QUERY_SECONDS 25	/* systemctl gives up by itself then */
+#define MIN_STEP_SECONDS 20
 #define GRACE_MS 5000			/* between a signal and SIGKILL */
 
 static void skip_exit_handlers(void);
@@ -43,6 +46,8 @@ static void pass_in_service(CtlChild *child, const char *keyword, const char *va
 
 /* NULL = where this program is */
 static const char *programs = NULL;
+
+static int	user_seconds = 60;
 
 const char *ctl_argv0 = "pgraftctl";
 
@@ -145,6 +150,20 @@ pass_in_service(CtlChild *child, const char *keyword, const char *value)
 		pg_fatal("could not pass \"%s\" to another program: %m", keyword);
 }
 
+void
+ctl_set_child_limits(int timeout_seconds)
+{
+	user_seconds = timeout_seconds;
+}
+
+int
+ctl_limit_seconds(CtlLimit limit)
+{
+	if (limit == CTL_QUERY)
+		return Min(Max(user_seconds, MIN_QUERY_SECONDS), MAX_QUERY_SECONDS);
+	return limit == CTL_STEP ? Max(user_seconds, MIN_STEP_SECONDS) : 0;
+}
+
 /* A handler of ours must not swallow a signal for the child. */
 pid_t
 ctl_fork(void)
@@ -179,6 +198,7 @@ ctl_spawn(CtlChild *child, char *const *argv)
 	if (child->service_file > 0)
 		close(child->service_file);
 	child->service_file = 0;
+	child->program = argv[0];
 	child->has_exited = false;
 	child->pipe = ends[0];
 	if (child->pipe >= 0)
@@ -380,16 +400,21 @@ ctl_note_exit(CtlChild *child, pid_t pid, int status)
 int
 ctl_wait_for_child(CtlChild *child)
 {
-	int64		end = ctl_now_ms() + child->timeout_ms;
+	int			seconds = ctl_limit_seconds(child->limit);
+	int64		end = ctl_now_ms() + seconds * INT64CONST(1000);
 
 	child->timed_out = false;
 	while (!ctl_end_requested && !child->timed_out)
 	{
 		if (ctl_await_child(child, CTL_SLICE_MS))
 			return child->code;
-		child->timed_out = child->timeout_ms > 0 && ctl_now_ms() >= end;
+		child->timed_out = seconds > 0 && ctl_now_ms() >= end;
 	}
-	return ctl_end_child(child, SIGTERM);
+	if (child->timed_out)
+		pg_log_warning("\"%s\" has not finished within %d s", child->program, seconds);
+
+	/* "postgres -C" blocks signals while it reads its files */
+	return ctl_end_child(child, child->limit == CTL_QUERY ? SIGKILL : SIGTERM);
 }
 
 int
@@ -398,10 +423,16 @@ ctl_end_child(CtlChild *child, int signal_number)
 	if (!reap(child))
 		(void) kill(child->pid, signal_number);
 
-	/* a server's shutdown takes as long as its checkpoint */
 	while (!ctl_await_child(child, GRACE_MS))
-		if (child->environment != CTL_SERVER_ENVIRONMENT)
+	{
+		/* not even SIGKILL ends a read from a disk that hangs */
+		if (child->limit == CTL_QUERY && signal_number == SIGKILL)
+			return child->code = -1;
+
+		/* a server's shutdown takes as long as its checkpoint */
+		if (child->environment != CTL_SERVER_ENVIRONMENT || child->limit != CTL_LONG_WORK)
 			(void) kill(child->pid, SIGKILL);
+	}
 	return child->code;
 }
 
@@ -413,17 +444,17 @@ ctl_run_child(CtlChild *child, char *const *argv)
 }
 
 int
-ctl_run(char *const *argv)
+ctl_run(char *const *argv, CtlLimit limit)
 {
-	CtlChild	child = {.output = CTL_OUTPUT_OURS};
+	CtlChild	child = {.output = CTL_OUTPUT_OURS, .limit = limit};
 
 	return ctl_run_child(&child, argv);
 }
 
 int
-ctl_run_quietly(char *const *argv)
+ctl_run_quietly(char *const *argv, CtlLimit limit)
 {
-	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .limit = limit};
 
 	if (ctl_run_child(&child, argv) != 0)
 		fputs(child.text.data, stderr);

@@ -70,6 +70,15 @@ typedef enum CtlLifetime
 	CTL_DETACHED				/* the terminal's signals miss it, too */
 } CtlLifetime;
 
+/* How long ctl_wait_for_child() waits. */
+typedef enum CtlLimit
+{
+	CTL_QUERY = 0,				/* it answers at once, unless something hangs */
+	CTL_STEP,					/* it gets the time of --timeout */
+	CTL_LONG_WORK				/* no limit: its time depends on the data or
+								 * on the user */
+} CtlLimit;
+
 typedef struct CtlChild
 {
 	/* The caller sets these.  Zero is the default. */
@@ -77,7 +86,7 @@ typedef struct CtlChild
 	const char *log_file;
 	CtlLifetime lifetime;
 	CtlEnvironment environment;
-	int			timeout_ms;		/* for ctl_wait_for_child(); 0 = none */
+	CtlLimit	limit;
 
 	/* The caller may read these. */
 	pid_t		pid;
@@ -87,6 +96,7 @@ typedef struct CtlChild
 	PQExpBufferData text;		/* the output so far, if it is kept */
 
 	/* private */
+	const char *program;
 	int			pipe;
 	int			service_file;	/* 0 = none */
 	int			n_variables;
@@ -111,6 +121,12 @@ extern void ctl_pass_variable(CtlChild *child, const char *name, const char *val
  */
 extern char *ctl_pass_connection(CtlChild *child, const char *conninfo);
 
+/* Derives the limits of children from --timeout. */
+extern void ctl_set_child_limits(int timeout_seconds);
+
+/* Returns the seconds of a limit, or 0 for CTL_LONG_WORK. */
+extern int	ctl_limit_seconds(CtlLimit limit);
+
 /* Calls fork().  The new process has all signals blocked. */
 extern pid_t ctl_fork(void);
 
@@ -129,12 +145,15 @@ extern void ctl_note_exit(CtlChild *child, pid_t pid, int status);
 /* Reads the child's output for up to ms milliseconds.  Returns true as soon as it has exited. */
 extern bool ctl_await_child(CtlChild *child, int ms);
 
-/* Waits until the child exits, and returns its code.  Its timeout or ctl_end_requested terminates it. */
+/*
+ * Waits until the child exits, and returns its code.  ctl_end_requested terminates it, and so does its limit,
+ * with a warning.
+ */
 extern int	ctl_wait_for_child(CtlChild *child);
 
 /*
  * Sends a signal, waits until the child exits, and returns its code.  A child that ignores
- * the signal is killed after some seconds, unless it is a server.
+ * the signal is killed after some seconds, unless it is a server at long work.
  */
 extern int	ctl_end_child(CtlChild *child, int signal_number);
 
@@ -142,12 +161,12 @@ extern int	ctl_end_child(CtlChild *child, int signal_number);
 extern int	ctl_run_child(CtlChild *child, char *const *argv);
 
 /* Runs a program with our input and output, and returns its code. */
-extern int	ctl_run(char *const *argv);
+extern int	ctl_run(char *const *argv, CtlLimit limit);
 
 /* Like ctl_run(), but prints the output only if the program fails. */
-extern int	ctl_run_quietly(char *const *argv);
+extern int	ctl_run_quietly(char *const *argv, CtlLimit limit);
 
-/* Runs a program and returns its stdout.  Returns NULL if it fails, without a message. */
+/* Runs a query, and returns its stdout.  Returns NULL if it fails, without a message. */
 extern char *ctl_capture(char *const *argv);
 
 /* Replaces this process by another pgraftctl, with the user's environment.  Returns only with errno. */
