@@ -165,6 +165,7 @@ help:
 #:   make test-full              "make test", all other clusters, timers, other programs, all seeds and the model (installs those programs)
 #:   make test-release           what a release must pass besides CI (as root); PARTS=--list, PARTS="cassert older"
 #:   make torture MINUTES=N      random faults on an HA cluster; nothing may be lost; SEED=N SERVERS=3
+#:   make test-power             real power cuts during init, join, repairs and upgrades; needs root; SEED=N
 #:   make bench                  benchmarks (bench/README.md)
 #:
 #: Other versions of PostgreSQL and pgraft
@@ -287,8 +288,12 @@ test-older:
 	@status=0; for release in $$(awk '/^[0-9a-f]/ && $$2 != "1.0" && $$2 != "1.1" { print $$2 }' test/releases/list); do \
 		echo "from release $$release"; \
 		PGRAFT_OLDER=1 PGRAFT_RELEASE=$$release $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" \
-			TAP="t/releases/147* t/releases/219* t/releases/762*" tap || status=1; \
+			TAP="t/releases/147* t/releases/148* t/releases/219* t/releases/762*" tap || status=1; \
 	done; exit $$status
+
+.PHONY: test-power
+test-power:
+	@POWER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/power)" tap
 
 .PHONY: test-pgbouncer
 test-pgbouncer: deps

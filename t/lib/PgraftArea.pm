@@ -232,7 +232,7 @@ sub run_unprivileged
 # blocks the next start until its parent has waited for it, and some init processes take seconds for that.
 sub adopt_orphans
 {
-	return eval { require 'syscall.ph'; syscall(SYS_prctl(), PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0 };
+	return PgraftSystem::call('prctl', PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
 }
 
 # Kills what run_unprivileged() has left behind, such as the servers of a test that was terminated.

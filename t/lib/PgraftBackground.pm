@@ -41,14 +41,24 @@ sub prints
 	return $self->output =~ $pattern;
 }
 
+sub has_ended
+{
+	my ($self) = @_;
+
+	return 1 if defined $self->{code};
+	return 0 if waitpid($self->{pid}, POSIX::WNOHANG()) <= 0;
+	delete $running{ $self->{pid} };
+	$self->{code} = exit_code($?);
+	return 1;
+}
+
 # Waits for the end, and returns the exit code as a shell does.
 sub finish
 {
 	my ($self) = @_;
 
-	poll(sub { waitpid($self->{pid}, POSIX::WNOHANG()) > 0 }) or croak 'pgraftctl does not end: ' . $self->errors;
-	delete $running{ $self->{pid} };
-	return exit_code($?);
+	poll(sub { $self->has_ended }) or croak 'pgraftctl does not end: ' . $self->errors;
+	return $self->{code};
 }
 
 END { kill('KILL', keys %running); }

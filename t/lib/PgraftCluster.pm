@@ -16,6 +16,7 @@ use Carp qw(croak);
 use File::Temp ();
 use List::Util qw(min);
 use PgraftEventually qw(poll);
+use PgraftPower;
 use PgraftServer;
 use PgraftSystem qw(free_port succeeded);
 use Scalar::Util qw(weaken);
@@ -43,6 +44,7 @@ my @clusters;
 #	http		the HTTP service, on ports of its own.
 #	tls			certificates for the members.
 #	disk_faults	disks that disk() can make fail.
+#	power		in an area, disks that can lose power (PgraftPower).
 #	clocks		wall clocks that set_clock() can change.
 # Others:
 #	nodes		the number of servers (3).
@@ -119,11 +121,12 @@ sub place
 	my ($self, $id) = @_;
 	my $generation = ++$self->{generation}{$id};
 	my $port = $self->{sql_ports}{$id} = $self->{keep_ports} && $self->{sql_ports}{$id} || free_port();
+	my $disk = $self->{power} ? PgraftPower::new_disk("$self->{name}${id}_$generation") : $self->{directory};
 	my $node =
 	  $self->{area}
 	  ? PgraftServer->at(
-		data => "$self->{directory}/server$id", host => $self->{directory}, port => $port, bindir => $self->{bindir},
-		commands => "$self->{directory}/commands.log", foreign => 1)
+		data => "$disk/server$id", disk => $disk, host => $self->{directory}, port => $port, bindir => $self->{bindir},
+		log => "$self->{directory}/server$id.log", commands => "$self->{directory}/commands.log", foreign => 1)
 	  : PgraftServer->new("$self->{name}$id" . ($generation > 1 ? "_$generation" : ''), port => $port);
 
 	$self->{network} ? $self->connect_to_network($id, $node) : ($self->{ports}{$id} ||= free_port());

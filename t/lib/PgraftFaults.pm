@@ -18,7 +18,8 @@ use Time::HiRes qw(time usleep);
 # 'alone' is never the second fault; 'sites' needs two sites, and 'one site' forbids them.
 my @faults = (
 	[ 'kill', 'kill -9 of a postmaster', 4, \&kill_postmaster ],
-	[ 'power', 'kill -9 of all processes of a server at once', 4, \&power_off ],
+	[ 'power', 'a server loses power', 6, \&power_off ],
+	[ 'clone', 'a standby loses power while it is cloned', 2, \&interrupt_clone, 'alone' ],
 	[ 'freeze', 'SIGSTOP of all processes of a server', 4, \&freeze ],
 	[ 'worker', 'SIGSTOP of the consensus worker alone', 2, \&freeze_worker ],
 	[ 'standbys', 'SIGSTOP of all processes of all standbys', 2, \&freeze_standbys ],
@@ -154,7 +155,25 @@ sub power_off
 	my ($lab) = @_;
 	my $id = victim($lab);
 
-	$lab->kill_all($id) if $lab->up($id);
+	# a machine without power closes no connection
+	$lab->cut($id) if $lab->{network} && rand() < 0.5;
+	$lab->power_off($id);
+	return on($lab, $id);
+}
+
+sub interrupt_clone
+{
+	my ($lab) = @_;
+	my $id = standby($lab);
+
+	harm($lab, 'impaired', $id);
+	$lab->start_run($id) if !$lab->supervised($id);
+	$lab->ask_aside($lab->{primary}, "SELECT pgraft_reinit_node($id)");
+	usleep(1_000_000 + rand(4_000_000));
+	$lab->power_off($id);
+
+	# half a copy does not start without a supervisor
+	push @{ $lab->{undo} }, sub { $lab->start_run($id) if !$lab->supervised($id); };
 	return on($lab, $id);
 }
 
@@ -266,7 +285,7 @@ sub lose_wal
 	push @{ $lab->{damages} }, { id => $id, what => "$form at $place", log => $log, from => -s $log };
 	$lab->kill_all($id) if $crashes;
 	PgraftDamage::damage($lab->node($id)->{data}, $place, $form);
-	$lab->kill_all($primary) if $dies;
+	$lab->power_off($primary) if $dies;
 	$lab->start_run($id) if $crashes;
 
 	# it may accept no connections before it is cloned, and that needs a primary
@@ -401,7 +420,7 @@ sub lose_site
 	my @ids = $lab->members_at(standby_site($lab));
 
 	harm($lab, 'impaired', @ids);
-	$lab->kill_all($_) for grep { $lab->up($_) } @ids;
+	$lab->power_off(@ids);
 	return standby_site($lab);
 }
 
@@ -467,7 +486,7 @@ sub end_waits
 		}
 	}
 	my $dies = rand() < 0.6;
-	$lab->kill_all($primary) if $dies && $lab->up($primary);
+	$lab->power_off($primary) if $dies;
 	harm($lab, 'unreplicated', grep { $_ != $primary } $lab->ids);
 	harm($lab, 'impaired', $primary) if $dies;
 	return keys(%seen) . ' waits' . ($dies ? ", then power off of primary $primary" : '');
@@ -561,9 +580,9 @@ sub blackout
 {
 	my ($lab) = @_;
 
-	$lab->kill_all($lab->{primary});
+	$lab->power_off($lab->{primary});
 	usleep(rand(1_500_000));
-	$lab->kill_all($_) for grep { $lab->up($_) } $lab->ids;
+	$lab->power_off($lab->ids);
 	return 'of all';
 }
 

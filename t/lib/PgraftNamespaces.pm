@@ -17,7 +17,7 @@ use warnings FATAL => 'all';
 use constant CLIENTS => 254;
 use constant CLIENTS_MAC => '02:00:00:00:00:fe';
 
-my @unshare = qw(unshare --user --map-current-user --keep-caps --net --mount);
+my @unshare = qw(unshare --user --map-current-user --keep-caps --net --mount --propagation slave);
 
 # Why this machine cannot do it; undef when it can.  To be called by the user who
 # will run the servers.

@@ -76,6 +76,14 @@ sub succeeded
 	return $? == 0;
 }
 
+# Makes a system call with numbers as arguments, and returns whether it succeeded.
+sub call
+{
+	my ($name, @numbers) = @_;
+
+	return eval { require 'syscall.ph'; syscall(__PACKAGE__->can("SYS_$name")->(), @numbers) == 0 };
+}
+
 # Turns a value of $? into an exit code as a shell does, so that a crash is no success.
 sub exit_code
 {

@@ -21,6 +21,7 @@ use Scalar::Util qw(weaken);
 use PgraftArchive;
 use PgraftFaults;
 use PgraftWorkload;
+use PgraftPower;
 use PgraftProgress;
 use PgraftTortureChecks;
 use PgraftWriter;
@@ -76,7 +77,8 @@ sub choose
 }
 
 # Options: area, network, programs (the build directory), minutes, check_minutes,
-# seed, servers, sites (as in PgraftCluster; they are standby sites), only (names of faults), life (names of parts), disable
+# seed, servers, sites (as in PgraftCluster; they are standby sites), only (names of faults), life (names of parts), disable,
+# power (as in PgraftCluster), is_supervised
 sub new
 {
 	my ($class, %options) = @_;
@@ -485,7 +487,7 @@ sub bring_back
 	$self->wait_until(
 		"server $id answers",
 		sub {
-			$self->start_somehow($id) if !$self->supervised($id) && !$self->up($id);
+			$self->start_somehow($id) if !$self->supervised($id) && ($self->{is_supervised} || !$self->up($id));
 			return defined $self->ask($id, 'SELECT 1');
 		},
 		$self->settle_seconds);
@@ -497,7 +499,7 @@ sub start_somehow
 {
 	my ($self, $id) = @_;
 
-	return rand() < 0.5 ? $self->start_run($id) : $self->start($id);
+	return rand() < 0.5 || $self->{is_supervised} ? $self->start_run($id) : $self->start($id);
 }
 
 # Manually only where nobody does it.  When the primary goes away meanwhile, it is
@@ -507,6 +509,7 @@ sub rejoin
 	my ($self, $id) = @_;
 
 	$self->{rewound}{$id} = 1;
+	return $self->bring_back($id) if $self->{is_supervised};
 	return if $self->supervised($id) || eval { $self->SUPER::rejoin($id); 1; };
 	$self->bring_back($id);
 	return;
@@ -518,6 +521,17 @@ sub kill_all
 
 	$self->kill_run($id);
 	return $self->SUPER::kill_all($id);
+}
+
+# Cuts the power of these servers at once.  Without disks for that, it kills their processes.
+sub power_off
+{
+	my ($self, @ids) = @_;
+
+	PgraftPower::cut(rand() < 0.5, map { $self->node($_)->{disk} } @ids) if $self->{power};
+	$self->{power} ? $self->kill_run($_) : $self->up($_) && $self->kill_all($_) for @ids;
+	$self->{power_cuts} += @ids if $self->{power};
+	return;
 }
 
 sub repair
@@ -577,6 +591,7 @@ sub add_again
 
 		$self->{nodes}{$id} = delete $self->{absent}{$id};
 		$self->make_member($id, $primary);
+		$self->start_run($id) if $self->{is_supervised};
 	}
 	return;
 }
@@ -644,6 +659,7 @@ sub print_summary
 	{
 		push @{ $of{ $name =~ / \+ / ? 'two at once' : $name } }, @{ $self->{outages}{$name} };
 	}
+	printf "machines that really lost power: %d\n", $self->{power_cuts} // 0;
 	print "ended while a session waited for standbys:\n";
 	printf "  %5d  %s\n", $self->{ended_waits}{$_}, $_ for sort keys %{ $self->{ended_waits} };
 	print "longest time without an acknowledged row, ms:            min  median     max  rounds\n";
@@ -689,7 +705,7 @@ sub all_processes
 		next if $pid == $$ || !open(my $in, '<', "$process/cmdline");
 		push @found, $pid if grep { m{\Q$self->{directory}\E(/|\0|'|$)} } $place, <$in> // '';
 	}
-	return @found;
+	return (@found, $self->{power} ? PgraftPower::users($ENV{PGRAFT_POWER}) : ());
 }
 
 1;

@@ -116,7 +116,8 @@ sub undo
 
 	is($cluster->site_of($primary), 'east', 'the old site has the primary again');
 	is(marks($_), '1 2', "member $_ has the old site's rows") for 1 .. 4;
-	unlike($cluster->said($_), qr/Cloning/, "member $_ is not cloned") for 1 .. 3;
+	unlike($cluster->said($_), qr/Cloning/, "member $_ is not cloned") for 1, 2;
+	like($cluster->said(3), qr/Cloning .* beside its old data/, 'the only member of the standby site is copied while it runs');
 	is(marks_in_copy($copy), '1 3', 'the site that had taken over keeps a copy of its rows');
 	$cluster->query($primary, "SELECT pgraft_kv_put('fence', 'east')");
 	cmp_ok($cluster->query($primary, "SELECT mod_revision FROM pgraft_kv_list('fence')"), '>', $west_revision, 'fencing numbers rise when a takeover is undone');

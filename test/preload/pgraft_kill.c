@@ -14,6 +14,8 @@
  *							this file is gone.  Of servers, any process.
  *		PGRAFT_HOLD_WHEN	a path: once it exists, the first program waits for its kill
  *							before its next rename or connection
+ *		PGRAFT_STEP_FILE	a file that begins with N in 8 digits.  Any process appends a
+ *							byte after each rename or mkdir, and stops after the Nth one.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -23,17 +25,21 @@
 #define _GNU_SOURCE
 #endif
 #include <dlfcn.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static void set_up(void) __attribute__((constructor));
 
 static void kill_if_named(const char *path);
 static void hold_if_due(void);
+static void count_step(void);
 
 static long steps = 0;			/* 0 = never */
 static char *last_path = NULL;
@@ -91,6 +97,32 @@ hold_if_due(void)
 		kill(getpid(), SIGSTOP);
 }
 
+static void
+count_step(void)
+{
+	const char *path = getenv("PGRAFT_STEP_FILE");
+	int			saved_errno = errno;
+	int			fd = path != NULL ? open(path, O_RDWR | O_APPEND | O_CLOEXEC) : -1;
+	char		last[9] = "";
+
+	if (fd >= 0 && pread(fd, last, 8, 0) == 8 && write(fd, ".", 1) == 1 &&
+		lseek(fd, 0, SEEK_CUR) - 8 == strtol(last, NULL, 10))
+		kill(getpid(), SIGSTOP);
+	if (fd >= 0)
+		close(fd);
+	errno = saved_errno;
+}
+
+int
+mkdir(const char *path, mode_t mode)
+{
+	int			result = mkdirat(AT_FDCWD, path, mode);
+
+	if (result == 0)
+		count_step();
+	return result;
+}
+
 int
 connect(int fd, __CONST_SOCKADDR_ARG address, socklen_t length)
 {
@@ -108,7 +140,10 @@ rename(const char *from, const char *to)
 		kill(getpid(), SIGKILL);
 	result = real_rename(from, to);
 	if (result == 0)
+	{
 		kill_if_named(to);
+		count_step();
+	}
 	return result;
 }
 

@@ -43,6 +43,7 @@ sub make_member
 		$self->make_disk($id, $node, $node->data_dir);
 		$self->{environment}{$id}{PGRAFT_FAULT_BESIDE} = '.pgraft';
 	}
+	symlink($node->logfile, $node->data_dir . '.log') if $self->{power};
 	push @options, '--address', $node->{address} if $self->{network};
 	push @options, '--certificates', "$self->{directory}/tls" if $self->{tls};
 	if ($from)
@@ -50,8 +51,9 @@ sub make_member
 		my $other = $self->node($from);
 
 		push @options, '--from',
-		  "host=$other->{address} port=$other->{port} user=" . getpwuid($>) . " passfile=$self->{directory}/server1.superuser.pgpass";
+		  "host=$other->{address} port=$other->{port} user=" . getpwuid($>) . " passfile=$self->{passfile}";
 	}
+	$self->{passfile} //= $node->data_dir . '.superuser.pgpass';
 	$self->timed($self->at($id), $node->program('pgraftctl'), $from ? 'join' : 'init', '-D', $node->data_dir,
 		'--node-id', $id, '--port', $self->port($id), '--pg-port', $node->port, '--socket-directory', $node->host, @options);
 	return;

@@ -258,6 +258,15 @@ ctl_take_task(const char *path, PgraftTask *task)
 }
 
 void
+ctl_fail_abandoned_task(const char *path)
+{
+	PgraftTask	task;
+
+	if (read_task(path, &task) && task.state == PGRAFT_TASK_BEGUN)
+		ctl_record_task(path, &task, PGRAFT_TASK_FAILED, "the program that carried out the task was killed");
+}
+
+void
 ctl_record_task(const char *path, PgraftTask *task, PgraftTaskState state, const char *reason)
 {
 	char		line[PGRAFT_TASK_LINE_SIZE];

@@ -66,6 +66,12 @@ extern void ctl_end_frozen(pid_t postmaster);
 /* Reads the task in this file, and marks it as begun by this process.  Returns false if none is waiting. */
 extern bool ctl_take_task(const char *path, PgraftTask *task);
 
+/*
+ * Marks a task as failed if another process has begun it.  The caller has the supervisor's lock, so that
+ * process has ended, even if its id exists again after a reboot.
+ */
+extern void ctl_fail_abandoned_task(const char *path);
+
 /* Writes the new state of a task to its file, and warns if that is a failure. */
 extern void ctl_record_task(const char *path, PgraftTask *task, PgraftTaskState state, const char *reason);
 

@@ -242,6 +242,7 @@ run_server(const CtlOptions *options, Life *life)
 	/* the configuration may have been unreadable before */
 	consensus_directory = ctl_consensus_directory(directory);
 	task_file = psprintf("%s/%s", consensus_directory, PGRAFT_TASK_FILE);
+	ctl_fail_abandoned_task(task_file);
 	if (!ctl_server_is_running(directory))
 	{
 		if (!ctl_is_copying() && !ctl_finish_copy(directory, consensus_directory))

@@ -1,0 +1,74 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A supervised cluster of an older release is upgraded member by member.  While the releases are mixed, each
+# repairs its member without a turn, and this release says so.  Afterwards repairs take turns.
+#
+# "make test-older" runs this test with the programs of each release from 1.2 on.  Without it, the older
+# members are of this release, but read only what release 1.3 reads.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftCtl;
+use PgraftRelease;
+use PgraftRepairs;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+use constant OLDER_FORMAT => "pgraft.developer_level = 5\n";
+
+my $path = $ENV{PATH};
+my $old_path = $ENV{PGRAFT_OLDER} ? PgraftRelease::install(PgraftRelease::upgrade_source()) . ":$path" : $path;
+
+set_up('mixed');
+$cluster->{timers} = { silence => undef } if $ENV{PGRAFT_OLDER};
+$cluster->expect_failovers(switchover => 1);
+{
+	local $ENV{PATH} = $old_path;
+	system_or_bail('initdb', '-N', '-k', '-A', 'trust', '--wal-segsize', 4, '-D', $data{1});
+	append_to_file("$data{1}/postgresql.conf", PgraftRepairs::SETTINGS . ($ENV{PGRAFT_OLDER} ? '' : OLDER_FORMAT));
+	succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
+	succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} user=$user" ], qr/Member $_/, "join of member $_") for 2, 3;
+}
+$cluster->query(1, 'CREATE TABLE t AS SELECT 1 AS n');
+
+upgrade(3);
+repair(1, 3, $path);
+like($cluster->said(3), qr/does not wait for its turn.*older release.*Cloning/s, 'this release repairs from an older primary, and says that it has no turn');
+$cluster->query(3, 'SELECT pgraft_switchover(3)');
+$cluster->wait_stable(primary => 3);
+repair(3, 2, $old_path);
+like($cluster->said(2), qr/Cloning/, 'the older release repairs from a newer primary');
+
+upgrade($_) for 1, 2;
+$cluster->wait_until('the cluster has the new format version', sub { slurp_file("$data{1}.log") =~ /the cluster has format version 6 now/ });
+repair(3, 1, $path);
+like($cluster->said(3), qr/a member may stop for its repair/, 'after the upgrade a repair gets its turn');
+is($cluster->query($_, 'SELECT count(*) FROM t'), 4, "member $_ has each row") for 1 .. 3;
+done_testing();
+
+# Restarts a member with this release.
+sub upgrade
+{
+	my ($id) = @_;
+	my $node = $cluster->node($id);
+
+	$cluster->kill_run($id);
+	$node->stop;
+	$node->adjust_conf('postgresql.conf', 'pgraft.developer_level', undef);
+	$node->start;
+	$cluster->wait_stable;
+	return;
+}
+
+# Lets a supervisor from that PATH repair a standby.
+sub repair
+{
+	my ($primary, $id, $programs) = @_;
+
+	outrun($primary, $id);
+	$cluster->query($primary, "INSERT INTO t VALUES ($id)");
+	$cluster->start_run($id, PATH => $programs);
+	$cluster->wait_stable(primary => $primary);
+	return;
+}
