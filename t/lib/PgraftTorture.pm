@@ -127,7 +127,11 @@ sub prepare_first_member
 	$self->{conf} = "max_prepared_transactions = 50\nwal_keep_size = '256MB'\n"
 	  . join('', PgraftWorkload::configuration($self)) . "pgraft.developer_disable = '$self->{disable}'\n";
 	$self->{conf} .= "pgraft.standby_sites = on\n" if $self->{sites};
-	return $self->SUPER::prepare_first_member;
+	$self->SUPER::prepare_first_member;
+
+	# as an editor does; a cut could otherwise leave zeros at the end of the edited files
+	$self->run('sync', map { $node->data_dir . "/$_" } qw(postgresql.conf pg_hba.conf));
+	return;
 }
 
 sub make_member
