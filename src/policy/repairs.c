@@ -95,13 +95,13 @@ pgraft_policy_decide_repair(Step *step)
 	return false;
 }
 
-/* Returns whether the member's repairer has finished, or has been silent for too long. */
+/* Returns whether the member's repairer has finished or has been silent for too long, or it is the primary. */
 static bool
 has_ended(Step *step, const PgraftHaMember *member)
 {
 	const PgraftRepairer *repairer = repairer_of(step, member->id);
 
-	return (repairer != NULL && repairer->state == PGRAFT_REPAIRER_DONE) ||
+	return (repairer != NULL && repairer->state == PGRAFT_REPAIRER_DONE) || member->id == step->document->primary ||
 		pgraft_policy_is_due(step, repairer_heard_at(step, member->id) + PGRAFT_REPAIR_PATIENCE_MS);
 }
 

@@ -22,7 +22,7 @@
 
 typedef enum SettingClass
 {
-	CLASS_USERS,					/* a copy keeps it */
+	CLASS_USERS,				/* a copy keeps it */
 	CLASS_IDENTITY,				/* of one member */
 	CLASS_REPLICATION,			/* pgraft manages it */
 	CLASS_ENDPOINT,				/* where one server listens */
