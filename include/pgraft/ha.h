@@ -708,7 +708,8 @@ extern void pgraft_ha_state_obey(void);
  * If this session is a repairer's, records its message, and appends the answer to pgraft.member_state.
  * Appends nothing if the cluster has no repair turns yet.
  */
-extern void pgraft_answer_repairer(struct StringInfoData *text, const PgraftHaDocument *document, bool is_leader);
+extern void pgraft_answer_repairer(struct StringInfoData *text, const PgraftHaDocument *document,
+								   bool is_leader);
 
 /* ---- member_state.c ---- */
 /* Defines pgraft.member_state and the other read-only settings that describe this member. */

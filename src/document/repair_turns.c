@@ -3,7 +3,8 @@
  * repair_turns.c
  *	  Records which members may be repaired now, and which must wait.
  *
- * The leader decides that (src/policy/repairs.c).  A turn outlasts epochs and leaders, because the repair does.
+ * The leader decides that (src/policy/repairs.c).  A turn outlasts epochs and leaders, because the
+ * repair does.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -62,7 +62,8 @@ pgraft_repair_method(int turn, bool has_room, raft_time unanswered_for)
 {
 	if (turn == PGRAFT_TURN_IN_PLACE || turn == PGRAFT_TURN_NO_ROOM || turn == PGRAFT_TURN_UNSUPPORTED)
 		return PGRAFT_METHOD_IN_PLACE;
-	if (turn == PGRAFT_TURN_BESIDE || (turn == PGRAFT_TURN_UNANSWERED && unanswered_for >= PGRAFT_UNANSWERED_MS))
+	if (turn == PGRAFT_TURN_BESIDE ||
+		(turn == PGRAFT_TURN_UNANSWERED && unanswered_for >= PGRAFT_UNANSWERED_MS))
 		return has_room ? PGRAFT_METHOD_BESIDE : PGRAFT_METHOD_WAIT;
 	return PGRAFT_METHOD_WAIT;
 }
@@ -95,13 +96,17 @@ pgraft_policy_decide_repair(Step *step)
 	return false;
 }
 
-/* Returns whether the member's repairer has finished or has been silent for too long, or it is the primary. */
+/*
+ * Returns whether the member's repairer has finished or has been silent for too long, or it is the
+ * primary.
+ */
 static bool
 has_ended(Step *step, const PgraftHaMember *member)
 {
 	const PgraftRepairer *repairer = repairer_of(step, member->id);
 
-	return (repairer != NULL && repairer->state == PGRAFT_REPAIRER_DONE) || member->id == step->document->primary ||
+	return (repairer != NULL && repairer->state == PGRAFT_REPAIRER_DONE) ||
+		member->id == step->document->primary ||
 		pgraft_policy_is_due(step, repairer_heard_at(step, member->id) + PGRAFT_REPAIR_PATIENCE_MS);
 }
 
@@ -161,7 +166,8 @@ judge_vote(const Step *step, raft_id id, raft_time patience)
 	for (i = 0; i < config->n_members; i++)
 	{
 		const struct raft_member *other = &config->members[i];
-		Presence	presence = other == own || !votes(other) ? ABSENT : presence_of(step, other->id, patience);
+		Presence	presence = other == own ||
+			!votes(other) ? ABSENT : presence_of(step, other->id, patience);
 
 		now[i] = presence == PRESENT ? RAFT_VOTE_YES : RAFT_VOTE_NO;
 		later[i] = presence != ABSENT ? RAFT_VOTE_YES : RAFT_VOTE_NO;
@@ -268,5 +274,6 @@ repairer_heard_at(const Step *step, raft_id id)
 {
 	const PgraftRepairer *repairer = repairer_of(step, id);
 
-	return Max(repairer != NULL ? repairer->heard_at : step->policy->leading.since, step->policy->awake_since);
+	return Max(repairer != NULL ?
+			   repairer->heard_at : step->policy->leading.since, step->policy->awake_since);
 }

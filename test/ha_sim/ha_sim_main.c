@@ -85,7 +85,8 @@ draw_world(World *world, int n_data)
 	pgraft_ha_document_init(&world->document);
 	world->document.format_version = !is_measured && !world->has_sites && world->plan != PLAN_SOURCE &&
 		one_in(world, 3) ?
-		older_format_versions[draw(world, 0, lengthof(older_format_versions) - 1)] : PGRAFT_MAX_FORMAT_VERSION;
+		older_format_versions[draw(world, 0, lengthof(older_format_versions) - 1)] :
+		PGRAFT_MAX_FORMAT_VERSION;
 }
 
 /* All servers begin as standbys with the WAL of initdb, and a snapshot that has the members. */

@@ -41,7 +41,8 @@ counts(const World *world, const Server *other, Reliance reliance, raft_time pat
 	if (reliance == MAYBE_PRESENT)
 		return supervisor->stage != REPAIR_REWRITES && (supervisor->server_runs || age < NOTICE_MS);
 	if (reliance == SURELY_RETURNS)
-		return is_busy || (supervisor->server_runs ? age >= NOTICE_MS : age + NOTICE_MS < patience && !supervisor->is_dead);
+		return is_busy ||
+			(supervisor->server_runs ? age >= NOTICE_MS : age + NOTICE_MS < patience && !supervisor->is_dead);
 	return supervisor->server_runs && age >= NOTICE_MS && !is_busy &&
 		(known == NULL || !pgraft_turn_is_granted(known->repair_turn));
 }
@@ -51,7 +52,8 @@ votes(World *world, const Server *server)
 {
 	const Server *primary = server_of(world, world->document.primary);
 
-	return server->membership == MEMBER && (!world->has_sites || server->is_witness || server->site == primary->site);
+	return server->membership == MEMBER &&
+		(!world->has_sites || server->is_witness || server->site == primary->site);
 }
 
 static bool
@@ -127,7 +129,8 @@ check_turn(World *world, const Server *server, int turn)
 	lacks_copy = !spares_copy(world, server, MAYBE_PRESENT, 0);
 	if (turn == PGRAFT_TURN_IN_PLACE && lacks_vote)
 		world->violation = "safety: a repair takes a vote that the majority needs";
-	else if (turn == PGRAFT_TURN_IN_PLACE && lacks_copy && !has_copies_at_two_other_sites(world, server, MAYBE_PRESENT))
+	else if (turn == PGRAFT_TURN_IN_PLACE && lacks_copy &&
+			 !has_copies_at_two_other_sites(world, server, MAYBE_PRESENT))
 		world->violation = "safety: a repair rewrites the last copy of a site";
 	else if (turn == PGRAFT_TURN_NO_ROOM && !supervisor->disk_is_small)
 		world->violation = "safety: a member that is needed stops although it has room for a copy";

@@ -233,7 +233,8 @@ test_ownership(void)
 			bool		keeps = rows[i].kept_from[origin] == 'y';
 
 			ok(strcmp(plan.automatic, keeps ? rows[i].line : "") == 0 &&
-			   (strcmp(plan.member, first.wanted) != 0) == keeps && ctl_has_settings(plan.member, first.wanted) &&
+			   (strcmp(plan.member, first.wanted) != 0) == keeps &&
+			   ctl_has_settings(plan.member, first.wanted) &&
 			   strcmp(second.member, plan.member) == 0 && strcmp(second.automatic, plan.automatic) == 0,
 			   "row %d from origin %d is %s, and a second run changes nothing", (int) i, origin, keeps ? "kept" : "dropped");
 		}

@@ -102,7 +102,8 @@ test_managers(void)
 	for (size_t i = 0; i < lengthof(rows); i++)
 	{
 		CtlManager	manager = {.unit = ""};
-		bool		found = ctl_read_service(rows[i][0], &manager) && ctl_confirm_service(rows[i][1], 50, 40, &manager);
+		bool		found = ctl_read_service(rows[i][0], &manager) &&
+			ctl_confirm_service(rows[i][1], 50, 40, &manager);
 		const char *text = !found ? "none" :
 			psprintf("%s%s%s%s", manager.unit, manager.ends_with_process ? " ends" : "", manager.is_users ? " user" : "",
 					 manager.kind == CTL_BY_UNKNOWN ? " unknown" : "");

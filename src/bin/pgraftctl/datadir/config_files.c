@@ -393,7 +393,8 @@ ctl_retry_settings(void)
 }
 
 /*
- * Asks PostgreSQL for a setting.  *value is NULL unless it is set.  A name that no file sets has the same exit
+ * Asks PostgreSQL for a setting.  *value is NULL unless it is set.  A name that no file sets has the
+ * same exit
  * code as any error, so the SQLSTATE is requested, and all other messages are suppressed.
  */
 static Answer
@@ -403,7 +404,8 @@ ask_postgres(const char *data_directory, const char *name, char **value)
 		"-C", unconstify(char *, name), "-c", "log_min_messages=fatal", "-c", "log_error_verbosity=verbose", NULL
 	};
 	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
-	int			code = ctl_run_child(&child, ctl_more_arguments(ctl_postgres_command(data_directory), question));
+	int			code = ctl_run_child(&child,
+									 ctl_more_arguments(ctl_postgres_command(data_directory), question));
 	bool		is_given = code == 0 || strstr(child.text.data, " " UNDEFINED_OBJECT ": ") != NULL;
 	const char *last;
 

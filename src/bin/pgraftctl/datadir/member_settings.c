@@ -331,7 +331,8 @@ ctl_inherit_settings(const CtlOptions *options, CtlOrigin origin)
 
 	return read_if_present(path, &text) &&
 		write_if_changed(path, text,
-						 ctl_conf_inherit(text, origin, (options->certificates == NULL || binds_channel(options)) &&
+						 ctl_conf_inherit(text, origin,
+										  (options->certificates == NULL || binds_channel(options)) &&
 										  ctl_has_certificate(options, text)));
 }
 
@@ -346,7 +347,8 @@ read_if_present(const char *path, const char **text)
 static bool
 write_if_changed(const char *path, const char *old, const char *text)
 {
-	return strcmp(old, text) == 0 || ctl_write_file(path, text, access(path, F_OK) == 0 ? ctl_file_mode(path) : 0600);
+	return strcmp(old, text) == 0 ||
+		ctl_write_file(path, text, access(path, F_OK) == 0 ? ctl_file_mode(path) : 0600);
 }
 
 const char *

@@ -130,7 +130,8 @@ check_with_cluster(CtlJoin *join, PGconn *connection)
 		find_living_member(options, connection, past) || !ctl_choose_site(join, connection) ||
 		(join->source.is_relay && !join->is_witness && !ctl_check_standby_role(join, connection)) ||
 		(has_tls && !ctl_check_server_certificate(options, connection, brings_data(join), &join->tls)) ||
-		(!has_tls && !join->is_witness && !ctl_has_data(join->directory) && !ctl_check_copied_tls(connection)))
+		(!has_tls && !join->is_witness && !ctl_has_data(join->directory) &&
+		 !ctl_check_copied_tls(connection)))
 		return false;
 	if (brings_data(join))
 		ctl_report_former_standby(options, join->name, connection);

@@ -258,10 +258,10 @@ take_over_configuration(const char *directory)
 	for (size_t i = 0; i < lengthof(files) && done; i++)
 	{
 		char	   *path = psprintf("%s/%s", directory, files[i]);
+		char	   *kept = ctl_conf_inherit(ctl_read_or_empty(path), CTL_FROM_FOREIGN, false);
 
 		if (i == 0 || ctl_exists(directory, files[i]))
-			done = ctl_write_file(path, ctl_conf_remove(ctl_conf_inherit(ctl_read_or_empty(path), CTL_FROM_FOREIGN, false), archive),
-								  ctl_file_mode(path));
+			done = ctl_write_file(path, ctl_conf_remove(kept, archive), ctl_file_mode(path));
 	}
 	for (size_t i = 0; i < lengthof(gone) && done; i++)
 		if (ctl_exists(directory, gone[i]))

@@ -53,7 +53,8 @@ ctl_prepare_witness(const char *postgres, const char *data_directory)
 		unconstify(char *, postgres), unconstify(char *, data_directory), NULL
 	};
 
-	return ctl_run_quietly(argv, CTL_LONG_WORK) == 0 && ctl_guard_data(data_directory) && ctl_sync_tree(data_directory);
+	return ctl_run_quietly(argv, CTL_LONG_WORK) == 0 && ctl_guard_data(data_directory) &&
+		ctl_sync_tree(data_directory);
 }
 
 /* Timeouts and limits of pgraft should be equal on all members.  Names and paths are not. */

@@ -30,7 +30,8 @@
 
 static bool copy_source(const char *data_directory, const char *node_id, CtlSource *source, int seconds,
 						bool keeps_old);
-static CtlTransfer try_copy(const char *data_directory, const char *node_id, CtlSource *source, bool keeps_old);
+static CtlTransfer try_copy(const char *data_directory, const char *node_id, CtlSource *source,
+							bool keeps_old);
 static CtlTransfer run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
 								   const CtlSource *source, const char *slot, const char *node_id);
 
@@ -51,7 +52,8 @@ ctl_copy_beside(const char *data_directory, const char *node_id, CtlSource *sour
 bool
 ctl_exchange_data(const char *data_directory, const char *consensus_directory)
 {
-	return ctl_guard_data(ctl_half_copy(data_directory)) && ctl_accept_copy(data_directory, consensus_directory);
+	return ctl_guard_data(ctl_half_copy(data_directory)) &&
+		ctl_accept_copy(data_directory, consensus_directory);
 }
 
 /* Makes a complete copy, in several attempts.  Unless `keeps_old`, it may remove the old data for room. */
@@ -107,7 +109,8 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source, boo
 		(void) ctl_mark_repair_begun(data_directory);
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
 	outcome = run_base_backup(data_directory, &plan, remove_old, source, slot, node_id);
-	if (outcome == CTL_TRANSFER_FAILED && has_old && !remove_old && ctl_has_filled_disk(data_directory, &plan))
+	if (outcome == CTL_TRANSFER_FAILED && has_old && !remove_old &&
+		ctl_has_filled_disk(data_directory, &plan))
 		outcome = CTL_TRANSFER_NO_ROOM;
 	if (outcome != CTL_TRANSFER_DONE)
 		ctl_discard_copy(data_directory, &plan);

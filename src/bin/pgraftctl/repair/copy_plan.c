@@ -105,7 +105,8 @@ ctl_has_filled_disk(const char *data_directory, const CtlPlan *plan)
 	uint64		free_bytes;
 
 	for (int i = 0; i <= plan->n; i++)
-		if (ctl_free_space(i < plan->n ? plan->spaces[i].directory : ctl_paths(data_directory)->wal, &free_bytes) &&
+		if (ctl_free_space(i < plan->n ?
+						   plan->spaces[i].directory : ctl_paths(data_directory)->wal, &free_bytes) &&
 			free_bytes < plan->segment_size * SEGMENTS)
 			return true;
 	return false;

@@ -48,7 +48,8 @@ ctl_init_repairer(CtlRepairer *repairer, const char *data_directory)
 int
 ctl_tell_leader(CtlRepairer *repairer, PgraftRepairerState state)
 {
-	int			n = repairer->hosts != NULL && repairer->ports != NULL ? ctl_count_items(repairer->hosts) : 0;
+	int			n = repairer->hosts != NULL &&
+		repairer->ports != NULL ? ctl_count_items(repairer->hosts) : 0;
 	bool		has_turns = false;
 
 	repairer->turn = PGRAFT_TURN_UNANSWERED;
@@ -64,7 +65,8 @@ ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has
 {
 	char	   *conninfo = psprintf("%s %s target_session_attrs=any application_name=" PGRAFT_REPAIRER_SESSION,
 									repairer->login,
-									ctl_endpoint(ctl_item_of(repairer->hosts, host), ctl_item_of(repairer->ports, host)),
+									ctl_endpoint(ctl_item_of(repairer->hosts, host),
+												 ctl_item_of(repairer->ports, host)),
 									repairer->member, (int) state);
 	PGconn	   *connection = ctl_connect_to_member(conninfo);
 	CtlState	answer;

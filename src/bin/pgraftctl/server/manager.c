@@ -34,7 +34,8 @@ ctl_find_manager(const char *data_directory, pid_t pid)
 		!ctl_read_service(ctl_control_groups(pid), &manager))
 		return manager;
 	answer = ctl_show_unit(manager.unit, "MainPID", manager.is_users);
-	return ctl_confirm_service(answer, pid, process.parent, &manager) ? manager : without_unit(data_directory);
+	return ctl_confirm_service(answer, pid, process.parent, &manager) ?
+		manager : without_unit(data_directory);
 }
 
 CtlManager

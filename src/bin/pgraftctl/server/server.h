@@ -184,7 +184,10 @@ extern bool ctl_confirm_service(const char *answer, pid_t pid, pid_t parent, Ctl
 
 /* ---- manager.c ---- */
 
-/* Returns who runs this postmaster or supervisor.  With pid 0, who would start the server without a service. */
+/*
+ * Returns who runs this postmaster or supervisor.  With pid 0, who would start the server without a
+ * service.
+ */
 extern CtlManager ctl_find_manager(const char *data_directory, pid_t pid);
 
 /* Returns the manager for a unit that a journal has recorded, which may be "". */
@@ -193,7 +196,10 @@ extern CtlManager ctl_recorded_manager(const char *data_directory, const char *u
 /* Returns the command with which the user would "start", "stop" or "restart" the server. */
 extern char *ctl_manager_command(const CtlManager *manager, const char *data_directory, const char *action);
 
-/* Lets systemd perform that action on the manager's unit.  Returns false if that is not permitted, or fails. */
+/*
+ * Lets systemd perform that action on the manager's unit.  Returns false if that is not permitted, or
+ * fails.
+ */
 extern bool ctl_request_job(const CtlManager *manager, const char *action, bool waits);
 
 /* ---- service.c ---- */

@@ -45,7 +45,8 @@ ctl_start_in_service(const char *data_directory, int timeout_seconds)
 	char	   *unit;
 
 	if (access(CTL_SYSTEMD_RUNS, F_OK) != 0 || getenv("PG_CLUSTER_CONF_ROOT") != NULL ||
-		ctl_automatic_start_file(data_directory) == NULL || !ctl_packaged_cluster(data_directory, &version, &name))
+		ctl_automatic_start_file(data_directory) == NULL ||
+		!ctl_packaged_cluster(data_directory, &version, &name))
 		return NULL;
 	unit = psprintf("postgresql@%s-%s", version, name);
 	if (ctl_request_job(&(CtlManager) {.unit = unit}, "restart", false) && wait_for_postmaster(data_directory, unit, timeout_seconds))

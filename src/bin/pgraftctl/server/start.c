@@ -326,7 +326,8 @@ ctl_stop_server(const char *data_directory)
 {
 	const char *wanted = getenv("PGCTLTIMEOUT");
 
-	return ctl_stop_server_within(data_directory, wanted != NULL ? ctl_number_of(wanted) : ctl_limit_seconds(CTL_STEP));
+	return ctl_stop_server_within(data_directory, wanted != NULL ?
+								  ctl_number_of(wanted) : ctl_limit_seconds(CTL_STEP));
 }
 
 /* pg_ctl keeps the time itself. */

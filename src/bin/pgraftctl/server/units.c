@@ -110,7 +110,10 @@ ctl_service_name(const char *unit)
 	return suffix != NULL && strcmp(suffix, ".service") == 0 ? pnstrdup(unit, suffix - unit) : pg_strdup(unit);
 }
 
-/* A session of a user is in a scope, or in the user's own manager.  A stopped agent can leave a server behind. */
+/*
+ * A session of a user is in a scope, or in the user's own manager.  A stopped agent can leave a server
+ * behind.
+ */
 bool
 ctl_read_service(const char *control_groups, CtlManager *manager)
 {

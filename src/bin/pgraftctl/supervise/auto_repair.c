@@ -90,7 +90,10 @@ ctl_find_repair_source(const CtlOptions *options, CtlSource *source)
 	return false;
 }
 
-/* A repair that cannot work asks for no turn.  Those checks cost the primary a checkpoint, so a wait skips them. */
+/*
+ * A repair that cannot work asks for no turn.  Those checks cost the primary a checkpoint, so a wait
+ * skips them.
+ */
 CtlRepairStep
 ctl_pursue_repair(const CtlOptions *options, CtlSource *source)
 {
@@ -143,7 +146,8 @@ ask_for_turn(int patience_ms)
 		pursuit.unanswered_since = 0;
 	else if (pursuit.unanswered_since == 0)
 		pursuit.unanswered_since = ctl_now_ms();
-	return pgraft_repair_method(turn, !pursuit.lacks_room, (raft_time) (ctl_now_ms() - pursuit.unanswered_since));
+	return pgraft_repair_method(turn, !pursuit.lacks_room,
+								(raft_time) (ctl_now_ms() - pursuit.unanswered_since));
 }
 
 /* Logs what the repair waits for, once, or why it does not go the usual way. */

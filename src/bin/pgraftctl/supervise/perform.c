@@ -207,7 +207,8 @@ restart(const CtlOptions *options)
 	/* however long that takes: nobody else would start it */
 	while (ctl_is_server(postmaster, options->data_directory))
 		ctl_pause(CTL_TIGHT_POLL_MS);
-	return manager.ends_with_process ? CTL_OK : ctl_start_server(options->data_directory, NULL, START_SECONDS);
+	return manager.ends_with_process ?
+		CTL_OK : ctl_start_server(options->data_directory, NULL, START_SECONDS);
 }
 
 /* What went wrong, for the requester. */

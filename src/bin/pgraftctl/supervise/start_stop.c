@@ -254,7 +254,8 @@ stop_unmanaged(const CtlOptions *options)
 		ctl_server_is_running(upgrade.new_directory))
 		pg_log_warning("this member was upgraded, and keeps running in \"%s\"", upgrade.new_directory);
 	ctl_exit_unless(ctl_lock_supervisor(directory));
-	if (ctl_server_is_running(directory) && ctl_stop_server_within(directory, options->timeout_seconds) != CTL_OK)
+	if (ctl_server_is_running(directory) &&
+		ctl_stop_server_within(directory, options->timeout_seconds) != CTL_OK)
 		return CTL_FAILED;
 	return await_stop(options);
 }

@@ -155,7 +155,8 @@ choose_directories(const CtlOptions *options, CtlUpgrade *upgrade)
 	upgrade->new_consensus = ctl_with_new_paths(upgrade, upgrade->consensus);
 
 	/* a unit without the version in its name would start the old server */
-	upgrade->old_unit = pg_strdup(ctl_find_manager(upgrade->directory, ctl_server_pid(upgrade->directory)).unit);
+	upgrade->old_unit =
+		pg_strdup(ctl_find_manager(upgrade->directory, ctl_server_pid(upgrade->directory)).unit);
 	upgrade->unit = with_major(upgrade, upgrade->old_unit);
 	if (strcmp(upgrade->unit, upgrade->old_unit) == 0)
 		upgrade->unit = pg_strdup("");

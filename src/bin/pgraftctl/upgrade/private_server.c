@@ -44,7 +44,8 @@ ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *dir
 	if (!ctl_write_file(hba_file, "local all all trust\n", 0600))
 		return false;
 	(void) unlink(log_file);
-	server->postmaster = (CtlChild) {.output = CTL_OUTPUT_LOGGED, .log_file = log_file, .limit = CTL_LONG_WORK};
+	server->postmaster = (CtlChild) {.output = CTL_OUTPUT_LOGGED, .log_file = log_file,
+									 .limit = CTL_LONG_WORK};
 	server->postmaster.lifetime = CTL_STOPS_WITH_US;
 	(void) ctl_spawn_postmaster(&server->postmaster, argv, directory);
 	server->durable = durable;
