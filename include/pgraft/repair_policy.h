@@ -56,7 +56,11 @@ typedef enum PgraftRepairMethod
 	PGRAFT_METHOD_IN_PLACE
 } PgraftRepairMethod;
 
-/* Returns what the supervisor of a running server does with the cluster's answer. */
-extern PgraftRepairMethod pgraft_repair_method(int turn, bool has_room, raft_time unanswered_for);
+/*
+ * Returns what the supervisor of a running server does with the cluster's answer.  A server that is not
+ * consistent accepts no connections.
+ */
+extern PgraftRepairMethod pgraft_repair_method(int turn, bool has_room, bool is_consistent,
+											   raft_time unanswered_for);
 
 #endif							/* PGRAFT_REPAIR_POLICY_H */

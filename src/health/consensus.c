@@ -28,6 +28,7 @@ static void find_missing_majority(HealthContext *context, const char *lost, cons
 static bool is_majority_lost(const HealthContext *context);
 static bool hears_primary(const HealthContext *context);
 static List *find_clones(HealthContext *context);
+static bool find_repair(HealthContext *context, const PgraftHaMember *member);
 static bool find_silence(HealthContext *context, const PgraftMemberStatus *member);
 static bool replicates(const HealthContext *context, uint32 member);
 static bool find_standby(HealthContext *context, const PgraftHaMember *member);
@@ -153,7 +154,8 @@ pgraft_check_members(HealthContext *context)
 				(void) find_silence(context, member);
 			continue;
 		}
-		missing = list_member_int(cloned, (int) member->member.id) || find_silence(context, member) ||
+		missing = list_member_int(cloned, (int) member->member.id) ||
+			(data != NULL && find_repair(context, data)) || find_silence(context, member) ||
 			(data != NULL && find_standby(context, data));
 		if (data != NULL && pgraft_turn_waits(data->repair_turn))
 			FIND(context, "repair_waits", data->id, pgraft_health_name(context, data->repair_awaits),
@@ -191,6 +193,17 @@ find_clones(HealthContext *context)
 		ids = lappend_int(ids, (int) clone->member);
 	}
 	return ids;
+}
+
+/* Adds a finding for a member that has its turn to be repaired.  Only a majority ends a dead one's turn. */
+static bool
+find_repair(HealthContext *context, const PgraftHaMember *member)
+{
+	if (!context->confirmed || !pgraft_turn_is_granted(member->repair_turn) ||
+		member->state == PGRAFT_HA_MEMBER_STREAMING)
+		return false;
+	FIND(context, "member_in_repair", member->id, NULL);
+	return true;
 }
 
 /* Only a majority can remove a member, so only then is that advised. */

@@ -37,6 +37,8 @@ pgraft_check_own_server(HealthContext *context)
 	const char *role = psprintf("%s%s", pgraft_ha_own_role(&context->document, local), more);
 	const PgraftHaMember *own = pgraft_ha_known_member(&context->document, context->self);
 
+	if (local->role == PGRAFT_HA_ROLE_REWIND && own != NULL && own->repair_turn != PGRAFT_TURN_NONE)
+		role = psprintf("%s; its supervisor has begun the repair, so no command is needed", role);
 	if (local->role == PGRAFT_HA_ROLE_REWIND && own != NULL && own->is_held)
 		FIND(context, "needs_decision", context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_REWIND)

@@ -48,6 +48,7 @@ typedef struct Verdict
 
 static bool has_ended(Step *step, const PgraftHaMember *member);
 static bool asks(const Step *step, const PgraftHaMember *member, bool *has_room);
+static bool is_request(const PgraftRepairer *repairer);
 static void choose_turn(const Step *step, const PgraftHaMember *member, bool has_room,
 						PgraftHaRepairTurnCommand *answer);
 static Verdict judge_vote(const Step *step, raft_id id, raft_time patience);
@@ -55,17 +56,19 @@ static Verdict judge_copy(const Step *step, const PgraftHaMember *member, raft_t
 static bool votes(const struct raft_member *member);
 static Presence presence_of(const Step *step, raft_id id, raft_time patience);
 static const PgraftRepairer *repairer_of(const Step *step, raft_id id);
-static raft_time repairer_heard_at(const Step *step, raft_id id);
 
 PgraftRepairMethod
-pgraft_repair_method(int turn, bool has_room, raft_time unanswered_for)
+pgraft_repair_method(int turn, bool has_room, bool is_consistent, raft_time unanswered_for)
 {
+	bool		has_no_leader = turn == PGRAFT_TURN_UNANSWERED && unanswered_for >= PGRAFT_UNANSWERED_MS;
+
 	if (turn == PGRAFT_TURN_IN_PLACE || turn == PGRAFT_TURN_NO_ROOM || turn == PGRAFT_TURN_UNSUPPORTED)
 		return PGRAFT_METHOD_IN_PLACE;
-	if (turn == PGRAFT_TURN_BESIDE ||
-		(turn == PGRAFT_TURN_UNANSWERED && unanswered_for >= PGRAFT_UNANSWERED_MS))
-		return has_room ? PGRAFT_METHOD_BESIDE : PGRAFT_METHOD_WAIT;
-	return PGRAFT_METHOD_WAIT;
+	if (has_room && (turn == PGRAFT_TURN_BESIDE || has_no_leader))
+		return PGRAFT_METHOD_BESIDE;
+
+	/* it may be the leader itself, and cannot answer until it is repaired */
+	return has_no_leader && !is_consistent ? PGRAFT_METHOD_IN_PLACE : PGRAFT_METHOD_WAIT;
 }
 
 bool
@@ -104,10 +107,11 @@ static bool
 has_ended(Step *step, const PgraftHaMember *member)
 {
 	const PgraftRepairer *repairer = repairer_of(step, member->id);
+	raft_time	heard_at = repairer != NULL ? repairer->heard_at : step->policy->leading.since;
 
 	return (repairer != NULL && repairer->state == PGRAFT_REPAIRER_DONE) ||
 		member->id == step->document->primary ||
-		pgraft_policy_is_due(step, repairer_heard_at(step, member->id) + PGRAFT_REPAIR_PATIENCE_MS);
+		pgraft_policy_is_due(step, Max(heard_at, step->policy->awake_since) + PGRAFT_REPAIR_PATIENCE_MS);
 }
 
 /* Returns whether the member's repairer needs an answer now.  A change of the primary comes first. */
@@ -122,8 +126,13 @@ asks(const Step *step, const PgraftHaMember *member, bool *has_room)
 	*has_room = repairer->state == PGRAFT_REPAIRER_ASKS;
 	if (member->repair_turn == PGRAFT_TURN_BESIDE)
 		return repairer->state == PGRAFT_REPAIRER_LACKS_ROOM;
-	return !pgraft_turn_is_granted(member->repair_turn) &&
-		(*has_room || repairer->state == PGRAFT_REPAIRER_LACKS_ROOM);
+	return !pgraft_turn_is_granted(member->repair_turn) && is_request(repairer);
+}
+
+static bool
+is_request(const PgraftRepairer *repairer)
+{
+	return repairer->state == PGRAFT_REPAIRER_ASKS || repairer->state == PGRAFT_REPAIRER_LACKS_ROOM;
 }
 
 /* Fills in the turn, by the table above. */
@@ -249,7 +258,12 @@ presence_of(const Step *step, raft_id id, raft_time patience)
 		return PRESENT;
 	if (!is_self)
 		seen_at = Min(seen_at, peer.last_contact);
-	return step->now < Max(seen_at, repairer_heard_at(step, id)) + patience ? EXPECTED : ABSENT;
+	seen_at = Max(seen_at, Max(step->policy->leading.since, step->policy->awake_since));
+
+	/* a request does not count, or two faulty members would await each other */
+	if (repairer != NULL && !is_request(repairer))
+		seen_at = Max(seen_at, repairer->heard_at);
+	return step->now < seen_at + patience ? EXPECTED : ABSENT;
 }
 
 /* Returns the last message of the member's repairer, or NULL.  Another leader may have had later ones. */
@@ -266,14 +280,4 @@ repairer_of(const Step *step, raft_id id)
 			return repairer;
 	}
 	return NULL;
-}
-
-/* Returns the latest time at which the member's repairer may have spoken. */
-static raft_time
-repairer_heard_at(const Step *step, raft_id id)
-{
-	const PgraftRepairer *repairer = repairer_of(step, id);
-
-	return Max(repairer != NULL ?
-			   repairer->heard_at : step->policy->leading.since, step->policy->awake_since);
 }

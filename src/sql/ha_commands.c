@@ -446,7 +446,7 @@ warn_of_repairs(const PgraftHaDocument *document)
 		const PgraftClone *clone = lfirst(cell);
 
 		ereport(WARNING,
-				(errmsg("a switchover interrupts the copy for member %u, which is at %s", clone->member, clone->progress),
+				(errmsg("a switchover interrupts the copy for member %u (%s)", clone->member, clone->progress),
 				 errdetail("The copy has to begin again.")));
 		cloned = lappend_int(cloned, (int) clone->member);
 	}

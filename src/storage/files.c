@@ -176,9 +176,10 @@ PgraftErrorCode
 pgraft_corrupt(PgraftError *error, const char *file, raft_u64 offset,
 			   const char *reason)
 {
-	return pgraft_error(error, PGRAFT_ERR_CORRUPT,
-						"file \"%s\" is damaged at offset %lu: %s",
-						file, offset, reason);
+	(void) pgraft_error(error, PGRAFT_ERR_CORRUPT, "file \"%s\" is damaged at offset %lu: %s", file, offset, reason);
+	pgraft_error_hint(error, "To replace a member's damaged state, stop its server, remove the member from the cluster, "
+					  "move its consensus directory away, and let the member join again.");
+	return PGRAFT_ERR_CORRUPT;
 }
 
 /* Makes space for `wanted` elements; false when out of memory. */

@@ -48,6 +48,8 @@ like(($cluster->try_query(1, 'SELECT pgraft_switchover()'))[2], qr/switchover (m
 # ----------------------------------------------------------------
 kill('STOP', $run{2});
 $cluster->wait_until('the second copy is under way', sub { $cluster->disk_count('copy', 'waiting') });
+like($cluster->query(3, q{SELECT detail FROM pgraft_health WHERE check_name = 'own server'}), qr/its supervisor has begun the repair/,
+	'the member needs no command');
 like($cluster->said(3), qr/Cloning .* beside its old data/, 'the second member no longer waits');
 ok(($cluster->try_query(1, 'INSERT INTO t VALUES (2)'))[0], 'the primary commits during that copy');
 
@@ -56,6 +58,8 @@ kill('KILL', $postmaster);
 $cluster->wait_until('the server runs again', sub { ($cluster->postmaster(3) // $postmaster) != $postmaster && $cluster->ask(3, 'SELECT 1') });
 ok(-d "$data{3}/pgsql_tmp.half", 'the supervisor restarts its server, and keeps the copy');
 $cluster->wait_primary;
+like($cluster->wait_until('the primary shows the repair', sub { ($cluster->ask(1, WAITS) // '') =~ /(node3 \(being.*)/ && $1 }),
+	qr/being (cloned|repaired by its supervisor)/, 'the second member is not reported as down');
 $finish_second->();
 $cluster->wait_stable(primary => 1, standbys => [3]);
 is($cluster->query(3, 'SELECT sum(n) FROM t'), 3, 'the second member has the copy');

@@ -38,6 +38,8 @@ counts(const World *world, const Server *other, Reliance reliance, raft_time pat
 
 	if (other->membership != MEMBER)
 		return false;
+	if (reliance != MAYBE_PRESENT && suffers(world, other, FAULT_PORT) && !is_busy)
+		return false;
 	if (reliance == MAYBE_PRESENT)
 		return supervisor->stage != REPAIR_REWRITES && (supervisor->server_runs || age < NOTICE_MS);
 	if (reliance == SURELY_RETURNS)
@@ -138,7 +140,8 @@ check_turn(World *world, const Server *server, int turn)
 			 ((lacks_vote && spares_vote(world, server, SURELY_RETURNS, patience)) ||
 			  (lacks_copy && spares_copy(world, server, SURELY_RETURNS, patience))))
 		world->violation = "calm: a repair does not wait, although that would help";
-	else if (turn == PGRAFT_TURN_BESIDE && spares_vote(world, server, SURELY_PRESENT, 0) &&
+	else if (turn == PGRAFT_TURN_BESIDE && !supervisor->has_used_turn &&
+			 spares_vote(world, server, SURELY_PRESENT, 0) &&
 			 (spares_copy(world, server, SURELY_PRESENT, 0) ||
 			  has_copies_at_two_other_sites(world, server, SURELY_PRESENT)))
 		world->violation = "calm: a member that can be spared is copied beside its data";
@@ -152,6 +155,12 @@ check_waiting(World *world, Server *server)
 	Supervisor *supervisor = &server->supervisor;
 	bool		is_wrong;
 
+	/*
+	 * a supervisor that returns soon still has the turn that was granted
+	 * before
+	 */
+	supervisor->has_used_turn = known != NULL && pgraft_turn_is_granted(known->repair_turn) &&
+		(supervisor->has_used_turn || supervisor->stage >= REPAIR_COPIES);
 	if (known == NULL || serving_primary(world) == NULL || supervisor->is_dead)
 		is_wrong = false;
 	else if (supervisor->stage == REPAIR_NONE)
@@ -206,11 +215,15 @@ can_lose(World *world, const Server *server)
 	return balance > 0;
 }
 
-/* Takes the WAL of most standbys away, and perhaps another member.  Sets the time for all repairs. */
+/*
+ * Takes the WAL of most standbys away, and perhaps another member.  Sometimes those standbys also have a
+ * lasting fault.  Sets the time for all repairs.
+ */
 static void
 outrun_standbys(World *world)
 {
 	Server	   *away = draw_server(world);
+	bool		are_faulty = one_in(world, 8);
 
 	if (away->id != world->document.primary && can_lose(world, away) && one_in(world, 2))
 		begin_fault(world, away, FAULT_CRASH, one_in(world, 2) ? NEVER : draw(world, 3000, 60000));
@@ -221,6 +234,8 @@ outrun_standbys(World *world)
 			one_in(world, 5))
 			continue;
 		begin_fault(world, server, FAULT_REMOVED_WAL, NEVER);
+		if (are_faulty)
+			begin_fault(world, server, FAULT_PORT, NEVER);
 		world->next_operation += 2 * server->supervisor.length + OVERHEAD_MS + 2 * PGRAFT_REPAIR_PATIENCE_MS +
 			(server->supervisor.disk_is_small ? 2 * PGRAFT_NO_ROOM_PATIENCE_MS : 0);
 	}

@@ -100,7 +100,8 @@ ask(World *world, Server *server, const Server *source)
 	if (turn == PGRAFT_TURN_NONE)
 		supervisor->next_poll = world->now + TICK_MS;
 	statistics[STAT_WAITS] += pgraft_turn_waits(turn);
-	method = pgraft_repair_method(turn, !supervisor->lacks_room, world->now - supervisor->unanswered_since);
+	method = pgraft_repair_method(turn, !supervisor->lacks_room, true,
+								  world->now - supervisor->unanswered_since);
 	if (method == PGRAFT_METHOD_WAIT || source == NULL)
 		return;
 	trace(world, "server %u acts on turn %s", server->id, pgraft_ha_turn_name(turn));

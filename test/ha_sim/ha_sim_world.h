@@ -300,6 +300,7 @@ typedef struct Supervisor
 	raft_time	unanswered_since;
 	bool		disk_is_small;	/* a second copy does not fit, */
 	bool		lacks_room;		/* and it has found that out */
+	bool		has_used_turn;
 	bool		is_dead;
 	raft_time	changed_at;		/* when the stage, is_dead or `server_runs`
 								 * last changed */

@@ -658,6 +658,22 @@ test_wait_for_last_wal(void)
 	   "a standby also waits for as long as the old primary's clients can delay the last WAL");
 }
 
+static void
+test_repair_without_leader(void)
+{
+	const raft_time late = PGRAFT_UNANSWERED_MS;
+
+	ok(pgraft_repair_method(PGRAFT_TURN_UNANSWERED, true, false, late - 1) == PGRAFT_METHOD_WAIT &&
+	   pgraft_repair_method(PGRAFT_TURN_UNANSWERED, false, false, late - 1) == PGRAFT_METHOD_WAIT,
+	   "a repairer waits for an election");
+	ok(pgraft_repair_method(PGRAFT_TURN_UNANSWERED, true, false, late) == PGRAFT_METHOD_BESIDE,
+	   "then it copies beside the old data");
+	ok(pgraft_repair_method(PGRAFT_TURN_UNANSWERED, false, true, late) == PGRAFT_METHOD_WAIT,
+	   "without room, data that can be read is not rewritten without a turn");
+	ok(pgraft_repair_method(PGRAFT_TURN_UNANSWERED, false, false, late) == PGRAFT_METHOD_IN_PLACE,
+	   "but data that never became consistent is");
+}
+
 int
 main(void)
 {
@@ -680,6 +696,7 @@ main(void)
 	test_abort_after_handover();
 	test_wait_for_last_wal();
 	test_timeouts();
+	test_repair_without_leader();
 	test_outage(false);
 	test_outage(true);
 	cluster_destroy(cluster);

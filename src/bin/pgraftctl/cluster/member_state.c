@@ -17,6 +17,8 @@
  */
 #include "pgraftctl.h"
 
+#include "fe_utils/simple_list.h"
+
 #include "cluster/cluster.h"
 
 #define CONNECT_SECONDS 5
@@ -25,6 +27,7 @@
 static int	timeout_factor = 1;
 
 static char *value_of(const char *text, const char *name);
+static char *intern(const char *text, size_t length);
 
 /*
  * A busy server may need long for a login.  With a fixed limit each attempt would fail, and make it
@@ -108,7 +111,7 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 	return state->reason == NULL;
 }
 
-/* "" when there is none */
+/* Returns the value of a name in the text, or "". */
 static char *
 value_of(const char *text, const char *name)
 {
@@ -119,9 +122,25 @@ value_of(const char *text, const char *name)
 		size_t		part = strcspn(text, " ");
 
 		if (part > length && text[length] == '=' && strncmp(text, name, length) == 0)
-			return pnstrdup(text + length + 1, part - length - 1);
+			return intern(text + length + 1, part - length - 1);
 		text += part;
 		text += strspn(text, " ");
 	}
-	return pg_strdup("");
+	return intern("", 0);
+}
+
+/* Returns the one lasting copy of a text.  A supervisor polls for years, and sees few different values. */
+static char *
+intern(const char *text, size_t length)
+{
+	static SimpleStringList known;
+	char	   *copy = pnstrdup(text, length);
+	SimpleStringListCell *cell = known.head;
+
+	while (cell != NULL && strcmp(cell->val, copy) != 0)
+		cell = cell->next;
+	if (cell == NULL)
+		simple_string_list_append(&known, copy);
+	pg_free(copy);
+	return cell != NULL ? cell->val : known.tail->val;
 }

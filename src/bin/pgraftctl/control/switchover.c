@@ -225,7 +225,7 @@ warn_of_copies(PGconn *connection)
 									   0, NULL, CTL_USER_TIMEOUT);
 
 	for (int i = 0; i < PQntuples(copies); i++)
-		pg_log_warning("the copy for member %s is at %s, and would begin again",
+		pg_log_warning("a switchover would interrupt the copy for member %s (%s)",
 					   PQgetvalue(copies, i, 0), PQgetvalue(copies, i, 1));
 	PQclear(copies);
 }

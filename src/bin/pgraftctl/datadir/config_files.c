@@ -146,6 +146,9 @@ read_entries(Reader *reader, const char *path, const char *text, int depth)
 
 	while (ctl_conf_next(text, &line))
 	{
+		if ((ctl_conf_is(&line, "include") || ctl_conf_is(&line, "include_dir")) &&
+			access(included_path(path, &line), R_OK) != 0)
+			reader->result->obstacle = psprintf("could not open \"%s\": %m", included_path(path, &line));
 		if (ctl_conf_is(&line, "include_dir"))
 			read_directory(reader, included_path(path, &line), depth + 1);
 		else if (ctl_conf_is_include(&line))
@@ -368,7 +371,7 @@ ctl_read_setting(const char *data_directory, const char *name)
 		Answer		answer = ask_postgres(data_directory, name, &value);
 		const char *obstacle;
 
-		if (answer == ANSWER_GIVEN || ctl_end_requested)
+		if (answer == ANSWER_GIVEN)
 			return value;
 		configuration.for_member = ctl_read_or_empty(ctl_member_file(data_directory));
 		obstacle = answer == ANSWER_OVERDUE ? "a read from its files hangs" :
@@ -378,24 +381,25 @@ ctl_read_setting(const char *data_directory, const char *name)
 		if (is_first)
 		{
 			pg_log_error("could not read the configuration of the server in \"%s\": %s", data_directory, obstacle);
-			pg_log_error_hint("Make its files readable for this user, and retry the command.");
+			pg_log_error_hint("Make its files readable for this user%s.", retries_settings ? "" : ", and retry the command");
 		}
 		if (!retries_settings)
 			exit(CTL_FAILED);
+		if (ctl_end_requested)
+			return NULL;		/* the supervisor only stops its server now */
 		ctl_pause(RETRY_MS);
 	}
 }
 
 void
-ctl_retry_settings(void)
+ctl_retry_settings(bool retries)
 {
-	retries_settings = true;
+	retries_settings = retries;
 }
 
 /*
  * Asks PostgreSQL for a setting.  *value is NULL unless it is set.  A name that no file sets has the
- * same exit
- * code as any error, so the SQLSTATE is requested, and all other messages are suppressed.
+ * same exit code as any error, so the SQLSTATE is requested, and all other messages are suppressed.
  */
 static Answer
 ask_postgres(const char *data_directory, const char *name, char **value)
@@ -426,7 +430,7 @@ find_unreadable(const char *data_directory, CtlConfiguration *configuration)
 	for (const SimpleStringListCell *file = configuration->files.head; file != NULL; file = file->next)
 		if (access(file->val, R_OK) != 0 && errno != ENOENT && errno != ENOTDIR)
 			return psprintf("could not open file \"%s\": %m", file->val);
-	return NULL;
+	return configuration->obstacle;
 }
 
 char *

@@ -87,6 +87,7 @@ typedef struct CtlConfiguration
 	SimpleStringList texts;		/* their texts without such lines */
 	char	   *other_way;		/* a path that still leads to pgraft's files */
 	SimpleStringList files;		/* all files that the server reads */
+	char	   *obstacle;		/* why an included one cannot be read */
 } CtlConfiguration;
 
 /* Reads postgresql.conf, all that it includes, and postgresql.auto.conf.  Changes nothing. */
@@ -126,7 +127,7 @@ extern bool ctl_comment_out_settings(const char *data_directory, const char *pat
 extern char *ctl_read_setting(const char *data_directory, const char *name);
 
 /* Makes ctl_read_setting() wait until the files can be read, instead of exiting. */
-extern void ctl_retry_settings(void);
+extern void ctl_retry_settings(bool retries);
 
 /* Like ctl_read_setting(), but NULL also means that the value is not known.  For messages and diagnoses. */
 extern char *ctl_peek_setting(const char *data_directory, const char *name);
@@ -368,10 +369,22 @@ typedef struct CtlSpace
 	uint64		size;
 } CtlSpace;
 
+/* One file system of those that a copy goes to. */
+typedef struct CtlDisk
+{
+	dev_t		device;
+	const char *directory;
+	uint64		needed;
+	uint64		free;
+	uint64		old;			/* of data that the copy replaces */
+} CtlDisk;
+
 typedef struct CtlPlan
 {
 	int			n;
 	CtlSpace   *spaces;
+	int			n_disks;
+	CtlDisk    *disks;
 	uint64		segment_size;
 } CtlPlan;
 

@@ -28,12 +28,17 @@
 #include "repair/repair.h"
 #include "util/spawn.h"
 
+/* Removing the old data must add so much of the space that was not enough. */
+#define USEFUL_SHARE 10
+
+static bool old_data_is_in_the_way(const CtlPlan *plan);
 static bool copy_source(const char *data_directory, const char *node_id, CtlSource *source, int seconds,
 						bool keeps_old);
 static CtlTransfer try_copy(const char *data_directory, const char *node_id, CtlSource *source,
 							bool keeps_old);
 static CtlTransfer run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
-								   const CtlSource *source, const char *slot, const char *node_id);
+								   bool keeps_old, const CtlSource *source, const char *slot,
+								   const char *node_id);
 
 bool
 ctl_clone(const char *data_directory, const char *consensus_directory, const char *node_id,
@@ -94,11 +99,14 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source, boo
 	CtlPlan		plan;
 	bool		remove_old;
 	char	   *slot;
+	char	   *parent;
+	uint64		kept;
 
 	if (!ctl_plan_copy(data_directory, source->conninfo, node_id, &plan, &remove_old))
 		return CTL_TRANSFER_FAILED;
 	remove_old = remove_old || source->lacks_room;
-	if (remove_old && keeps_old)
+	kept = keeps_old ? ctl_size_to_keep(data_directory, &parent) : 0;
+	if (keeps_old && (remove_old || (kept > 0 && !ctl_leaves_room(&plan, parent, kept))))
 		return CTL_TRANSFER_NO_ROOM;
 	if (remove_old)
 		pg_log_info("not enough space for two copies in \"%s\", removing the old data first",
@@ -108,9 +116,8 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source, boo
 	if (remove_old && has_old)
 		(void) ctl_mark_repair_begun(data_directory);
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
-	outcome = run_base_backup(data_directory, &plan, remove_old, source, slot, node_id);
-	if (outcome == CTL_TRANSFER_FAILED && has_old && !remove_old &&
-		ctl_has_filled_disk(data_directory, &plan))
+	outcome = run_base_backup(data_directory, &plan, remove_old, keeps_old, source, slot, node_id);
+	if (outcome == CTL_TRANSFER_FAILED && has_old && !remove_old && old_data_is_in_the_way(&plan))
 		outcome = CTL_TRANSFER_NO_ROOM;
 	if (outcome != CTL_TRANSFER_DONE)
 		ctl_discard_copy(data_directory, &plan);
@@ -126,7 +133,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source, boo
 }
 
 static CtlTransfer
-run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
+run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old, bool keeps_old,
 				const CtlSource *source, const char *slot, const char *node_id)
 {
 	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 12));
@@ -150,7 +157,28 @@ run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old
 		argv[n++] = *argument;
 	return ctl_run_transfer(argv, "--dbname", source->relay_conninfo != NULL ? source->relay_conninfo : source->conninfo,
 							psprintf("%s/backup_manifest.tmp", ctl_half_copy(data_directory)), node_id,
-							source->relay_conninfo != NULL && slot != NULL ? &on_primary : NULL);
+							source->relay_conninfo != NULL && slot != NULL ? &on_primary : NULL,
+							keeps_old ? plan : NULL);
+}
+
+/*
+ * Returns whether a copy has failed on a full disk, on which the old data takes a part that matters.  Call it
+ * before the copy is removed.
+ */
+static bool
+old_data_is_in_the_way(const CtlPlan *plan)
+{
+	const CtlDisk *disk = ctl_find_full_disk(plan);
+
+	if (disk == NULL)
+		return false;
+	if (disk->old >= disk->free / USEFUL_SHARE)
+		return true;
+	pg_log_error("the copy has filled the disk of \"%s\"", disk->directory);
+	pg_log_error_detail("The old data takes only %llu MB there, so it is not removed.",
+						(unsigned long long) (disk->old / MEGABYTE));
+	pg_log_error_hint("The disk must hold the WAL that the primary writes during a copy.  Enlarge it, or reduce the load.");
+	return false;
 }
 
 /* pg_basebackup needs one WAL sender for the files, and a second one for the WAL. */

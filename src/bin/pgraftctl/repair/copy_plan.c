@@ -31,42 +31,31 @@
 
 #define SEGMENTS 3				/* WAL of the copy, at least */
 
-/* One file system of those that the copy goes to. */
-typedef struct Disk
-{
-	dev_t		device;
-	const char *directory;
-	uint64		needed;
-	uint64		free;
-	uint64		old;			/* of data that the copy replaces */
-} Disk;
-
+static uint64 free_space(const char *directory, const char *name);
 static CtlTransfer query_source(const char *conninfo, CtlPlan *plan);
 static bool take_spaces(const PGresult *result, CtlPlan *plan);
 static bool choose_directories(const char *data_directory, CtlPlan *plan);
 static bool check_writable(const char *directory, const char *what);
-static bool add_to_disk(Disk *disks, int *n, const char *directory, uint64 needed, uint64 old);
+static bool add_to_disk(CtlPlan *plan, const char *directory, uint64 needed, uint64 old);
 static uint64 old_size(const char *data_directory);
 
 bool
 ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node_id, CtlPlan *plan,
 			  bool *remove_old)
 {
-	Disk	   *disks;
 	const char *wal = ctl_paths(data_directory)->wal;
 	CtlTransfer asked = CTL_TRANSFER_STALLED;
 	uint64		segments;
-	int			n = 0;
 
 	*remove_old = false;
 	for (int i = 0; i < CTL_ATTEMPTS && asked == CTL_TRANSFER_STALLED && !ctl_end_requested; i++)
 		asked = query_source(ctl_name_clone(conninfo, node_id), plan);
 	if (asked != CTL_TRANSFER_DONE || !choose_directories(data_directory, plan))
 		return false;
-	disks = pg_malloc0(sizeof(Disk) * (plan->n + 2));
+	plan->disks = pg_malloc0(sizeof(CtlDisk) * (plan->n + 2));
 	segments = plan->segment_size * SEGMENTS;
-	if (!add_to_disk(disks, &n, data_directory, 0, 0) ||
-		!add_to_disk(disks, &n, access(wal, F_OK) == 0 ? wal : data_directory, segments,
+	if (!add_to_disk(plan, data_directory, 0, 0) ||
+		!add_to_disk(plan, access(wal, F_OK) == 0 ? wal : data_directory, segments,
 					 ctl_tree_size(psprintf("%s/.", wal))))
 		return false;
 	for (int i = 0; i < plan->n; i++)
@@ -74,13 +63,13 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 		const CtlSpace *space = &plan->spaces[i];
 		char	   *old = psprintf("%s/" TABLESPACE_VERSION_DIRECTORY, space->directory);
 
-		if (!add_to_disk(disks, &n, space->directory, space->size,
+		if (!add_to_disk(plan, space->directory, space->size,
 						 space->location != NULL ? ctl_tree_size(old) : old_size(data_directory)))
 			return false;
 	}
-	for (int i = 0; i < n; i++)
+	for (int i = 0; i < plan->n_disks; i++)
 	{
-		const Disk *disk = &disks[i];
+		const CtlDisk *disk = &plan->disks[i];
 
 		if (disk->needed > disk->free + disk->old)
 		{
@@ -100,16 +89,55 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 }
 
 bool
-ctl_has_filled_disk(const char *data_directory, const CtlPlan *plan)
+ctl_leaves_room(const CtlPlan *plan, const char *directory, uint64 size)
+{
+	CtlPlan		larger = *plan;
+
+	larger.disks = pg_malloc0(sizeof(CtlDisk) * (plan->n_disks + 1));
+	memcpy(larger.disks, plan->disks, sizeof(CtlDisk) * plan->n_disks);
+	if (!add_to_disk(&larger, directory, size, 0))
+		return false;
+	for (int i = 0; i < larger.n_disks; i++)
+		if (larger.disks[i].needed > larger.disks[i].free)
+			return false;
+	return true;
+}
+
+/* The limit is half of the plan's margin, so a server on that disk still has room to write. */
+const CtlDisk *
+ctl_find_full_disk(const CtlPlan *plan)
 {
 	uint64		free_bytes;
 
-	for (int i = 0; i <= plan->n; i++)
-		if (ctl_free_space(i < plan->n ?
-						   plan->spaces[i].directory : ctl_paths(data_directory)->wal, &free_bytes) &&
-			free_bytes < plan->segment_size * SEGMENTS)
-			return true;
-	return false;
+	for (int i = 0; i < plan->n_disks; i++)
+		if (ctl_free_space(plan->disks[i].directory, &free_bytes) &&
+			free_bytes < plan->disks[i].needed / 20 + plan->segment_size * SEGMENTS)
+			return &plan->disks[i];
+	return NULL;
+}
+
+uint64
+ctl_total_free_space(const char *data_directory)
+{
+	const CtlPaths *paths = ctl_paths(data_directory);
+	char	  **names = ctl_list_directory(paths->tablespaces);
+	uint64		total = free_space(data_directory, ".") + free_space(paths->wal, ".");
+
+	for (char **name = names; *name != NULL; name++)
+		total += free_space(paths->tablespaces, *name);
+	ctl_free_list(names);
+	return total;
+}
+
+/* Returns 0 if it is not known. */
+static uint64
+free_space(const char *directory, const char *name)
+{
+	char		path[MAXPGPATH];
+	uint64		free_bytes;
+
+	snprintf(path, sizeof(path), "%s/%s", directory, name);
+	return ctl_free_space(path, &free_bytes) ? free_bytes : 0;
 }
 
 static CtlTransfer
@@ -235,22 +263,23 @@ check_writable(const char *directory, const char *what)
 }
 
 static bool
-add_to_disk(Disk *disks, int *n, const char *directory, uint64 needed, uint64 old)
+add_to_disk(CtlPlan *plan, const char *directory, uint64 needed, uint64 old)
 {
+	CtlDisk    *disks = plan->disks;
 	struct stat status;
 	uint64		free_bytes;
 	int			i;
 
 	if (stat(directory, &status) != 0 || !ctl_free_space(directory, &free_bytes))
 		return ctl_fail("could not read the free space of \"%s\": %m", directory);
-	for (i = 0; i < *n && disks[i].device != status.st_dev; i++)
+	for (i = 0; i < plan->n_disks && disks[i].device != status.st_dev; i++)
 		;
-	if (i == *n)
+	if (i == plan->n_disks)
 	{
 		disks[i].device = status.st_dev;
 		disks[i].directory = directory;
 		disks[i].free = free_bytes;
-		(*n)++;
+		plan->n_disks++;
 	}
 	disks[i].needed += needed;
 	disks[i].old += old;

@@ -34,6 +34,9 @@
 
 static char *wanted_copy(const char *data_directory);
 static bool check_space(const char *data_directory, const char *copy);
+static uint64 size_of_data(const char *data_directory);
+static uint64 size_of_entries(const char *directory);
+static bool is_kept(const char *name);
 static bool copy_data(const char *from, const char *to);
 static bool copy_tablespaces(const char *from, const char *to);
 static bool copy_entries(const char *from, const char *to);
@@ -80,6 +83,17 @@ ctl_can_keep_old_data(const CtlOptions *options)
 		check_space(options->data_directory, wanted_copy(options->data_directory));
 }
 
+uint64
+ctl_size_to_keep(const char *data_directory, char **parent)
+{
+	char	   *copy = wanted_copy(data_directory);
+
+	if (copy == NULL)
+		return 0;
+	*parent = ctl_parent(copy);
+	return size_of_data(data_directory);
+}
+
 bool
 ctl_keep_old_data(const CtlOptions *options)
 {
@@ -118,22 +132,13 @@ wanted_copy(const char *data_directory)
 	return access(copy, F_OK) == 0 ? NULL : copy;
 }
 
-/* A tenth more than the copy needs, because the member must keep working. */
 static bool
 check_space(const char *data_directory, const char *copy)
 {
 	char	   *parent = ctl_parent(copy);
-	const char *wal = ctl_paths(data_directory)->wal;
-	char	  **names = ctl_list_directory(ctl_paths(data_directory)->tablespaces);
-	uint64		size;
+	uint64		size = size_of_data(data_directory);
 	uint64		free_bytes;
 
-	/* behind "/." is what a link leads to */
-	size = ctl_tree_size(psprintf("%s/.", data_directory)) + ctl_tree_size(psprintf("%s/.", wal)) - ctl_tree_size(wal);
-	for (char **name = names; *name != NULL; name++)
-		size += ctl_tree_size(psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, data_directory, *name));
-	ctl_free_list(names);
-	size += size / 10;
 	if (ctl_free_space(parent, &free_bytes) && free_bytes + ctl_tree_size(psprintf("%s.half", copy)) >= size)
 		return true;
 	pg_log_error("a failover has discarded transactions that this server has, and there is no space to keep its data");
@@ -141,6 +146,44 @@ check_space(const char *data_directory, const char *copy)
 	pg_log_error_hint("Free some disk space, or read what you need from this server and then discard its data with \"pgraftctl reinit %s\".",
 					  ctl_read_member_id(data_directory));
 	return false;
+}
+
+/* Returns a tenth more than the copy needs, because the member must keep working. */
+static uint64
+size_of_data(const char *data_directory)
+{
+	char	  **names = ctl_list_directory(ctl_paths(data_directory)->tablespaces);
+	uint64		size = size_of_entries(data_directory) + size_of_entries(ctl_paths(data_directory)->wal);
+
+	for (char **name = names; *name != NULL; name++)
+		size += ctl_tree_size(psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, data_directory, *name));
+	ctl_free_list(names);
+	return size + size / 10;
+}
+
+static uint64
+size_of_entries(const char *directory)
+{
+	char	  **names = ctl_list_directory(directory);
+	uint64		size = 0;
+
+	for (char **name = names; *name != NULL; name++)
+	{
+		char	   *path = psprintf("%s/%s", directory, *name);
+
+		if (is_kept(*name))
+			size += ctl_tree_size(path);
+		pg_free(path);
+	}
+	ctl_free_list(names);
+	return size;
+}
+
+/* Returns false for what may be on other disks, for temporary files, and for a new copy of the primary. */
+static bool
+is_kept(const char *name)
+{
+	return strcmp(name, "pg_wal") != 0 && strcmp(name, "pg_tblspc") != 0 && strncmp(name, "pgsql_tmp", 9) != 0;
 }
 
 static bool
@@ -167,7 +210,7 @@ copy_tablespaces(const char *from, const char *to)
 	return copied;
 }
 
-/* Leaves out what may be on other disks, temporary files, and what belongs to another user. */
+/* Leaves out what belongs to another user. */
 static bool
 copy_entries(const char *from, const char *to)
 {
@@ -179,8 +222,7 @@ copy_entries(const char *from, const char *to)
 		char	   *path = psprintf("%s/%s", from, *name);
 		char	   *argv[] = {"cp", "-RH", "--reflink=auto", "--", path, unconstify(char *, to), NULL};
 
-		if (strcmp(*name, "pg_wal") != 0 && strcmp(*name, "pg_tblspc") != 0 &&
-			strncmp(*name, "pgsql_tmp", 9) != 0 && access(path, R_OK) == 0)
+		if (is_kept(*name) && access(path, R_OK) == 0)
 			copied = ctl_run(argv, CTL_LONG_WORK) == 0;
 		pg_free(path);
 	}

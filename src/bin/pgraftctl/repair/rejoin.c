@@ -379,12 +379,12 @@ ctl_repair(const CtlOptions *options, CtlSource *source)
 	if (id == NULL)
 		pg_log_error("could not read the configuration in \"%s\"", directory);
 	(void) ctl_end_orphans(directory);
+	ctl_keep_turn(directory);
 	if (id == NULL || !prepare_for_source(options, source))
 	{
 		ctl_forget_source(source);
 		return CTL_FAILED;
 	}
-	ctl_keep_turn(directory);
 	refusal = options->force ? "" : refuse_rewind(directory, source);
 	if (refusal != NULL && refusal[0] != '\0')
 		pg_log_info("%s", refusal);

@@ -201,8 +201,14 @@ extern void ctl_drop_copy_slot(const char *conninfo, const char *slot);
 extern bool ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node_id,
 						  CtlPlan *plan, bool *remove_old);
 
-/* Returns whether a disk of the plan is full.  Call it after a failure, before the copy is removed. */
-extern bool ctl_has_filled_disk(const char *data_directory, const CtlPlan *plan);
+/* Returns whether `size` more bytes fit into the directory, beside the planned copy and the old data. */
+extern bool ctl_leaves_room(const CtlPlan *plan, const char *directory, uint64 size);
+
+/* Returns a disk of the plan that is nearly full now, or NULL. */
+extern const CtlDisk *ctl_find_full_disk(const CtlPlan *plan);
+
+/* Returns a sum of the free space on the server's disks, which only serves to notice a change. */
+extern uint64 ctl_total_free_space(const char *data_directory);
 
 /* ---- transfer.c ---- */
 
@@ -238,9 +244,11 @@ typedef struct CtlCopySlot
  * NULL and has space for two more.  The program gets conninfo in that option.  It creates last_file,
  * which may be NULL, when only its children still have to receive something.  node_id is
  * that of ctl_name_clone().  slot, which may be NULL, is advanced as the program receives WAL.
+ * With a plan, the program is ended before it has filled one of those disks.
  */
 extern CtlTransfer ctl_run_transfer(char **argv, const char *option, const char *conninfo,
-									const char *last_file, const char *node_id, const CtlCopySlot *slot);
+									const char *last_file, const char *node_id, const CtlCopySlot *slot,
+									const CtlPlan *plan);
 
 /* Like ctl_next_result(), for as long as the source works.  conninfo comes from ctl_name_transfer(). */
 extern PGresult *ctl_await_transfer(PGconn *connection, const char *conninfo);
@@ -322,6 +330,9 @@ extern bool ctl_will_keep_old_data(const CtlOptions *options);
 
 /* Returns false after an error message if that copy is needed, but does not fit. */
 extern bool ctl_can_keep_old_data(const CtlOptions *options);
+
+/* Returns the space that the copy needs in the directory *parent, or 0 if there will be none. */
+extern uint64 ctl_size_to_keep(const char *data_directory, char **parent);
 
 /* Makes that copy of a stopped server, if it is needed.  Returns false after an error message. */
 extern bool ctl_keep_old_data(const CtlOptions *options);

@@ -104,7 +104,7 @@ rewind_in(const char *directory, const char *database, CtlSource *source, int se
 	while (failures < CTL_ATTEMPTS)
 	{
 		char	   *argv[7] = {ctl_find_program("pg_rewind"), "--no-ensure-shutdown", "-D", unconstify(char *, directory)};
-		CtlTransfer outcome = ctl_run_transfer(argv, "--source-server", conninfo, NULL, NULL, NULL);
+		CtlTransfer outcome = ctl_run_transfer(argv, "--source-server", conninfo, NULL, NULL, NULL, NULL);
 
 		if (outcome == CTL_TRANSFER_DONE)
 			return CTL_REWIND_DONE;

@@ -70,7 +70,7 @@ ctl_name_clone(const char *conninfo, const char *node_id)
 
 CtlTransfer
 ctl_run_transfer(char **argv, const char *option, const char *conninfo, const char *last_file,
-				 const char *node_id, const CtlCopySlot *slot)
+				 const char *node_id, const CtlCopySlot *slot, const CtlPlan *plan)
 {
 	/* the child that streams WAL would outlive a kill -9, and keep the slot */
 	CtlChild	child = {.lifetime = CTL_TREE_DIES_WITH_US, .limit = CTL_LONG_WORK};
@@ -88,6 +88,11 @@ ctl_run_transfer(char **argv, const char *option, const char *conninfo, const ch
 	watch.moved = watch.began;
 	while (!ctl_end_requested && !ctl_await_child(&child, POLL_SECONDS * 1000))
 	{
+		if (plan != NULL && ctl_find_full_disk(plan) != NULL)
+		{
+			(void) ctl_end_child(&child, SIGTERM);
+			return CTL_TRANSFER_FAILED;
+		}
 		if (slot != NULL && ctl_now_ms() >= advanced + ADVANCE_MS)
 		{
 			advance_slot(slot, watch.conninfo);

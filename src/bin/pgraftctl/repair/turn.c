@@ -4,7 +4,8 @@
  *	  Asks the leader for a member's turn to be repaired, and keeps that turn while the repair works.
  *
  * The leader decides (src/policy/repairs.c).  A repair can take hours with the server stopped, so a process
- * of its own tells the leader that it still works.  That process is silent while any other one hangs.
+ * of its own tells the leader that it still works.  That process is silent while another one is stopped,
+ * or hangs on a disk.  A transfer that receives nothing is ended (transfer.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -129,7 +130,8 @@ send_keepalives(void *argument)
 	ctl_end_requested = 0;
 	end = ctl_now_ms() + PGRAFT_REPAIR_PATIENCE_MS;
 	while (ctl_tell_leader(repairer, PGRAFT_REPAIRER_DONE) != PGRAFT_TURN_NONE &&
-		   repairer->turn != PGRAFT_TURN_UNSUPPORTED && !ctl_end_requested && ctl_now_ms() < end)
+		   repairer->turn != PGRAFT_TURN_UNSUPPORTED && !ctl_end_requested && ctl_now_ms() < end &&
+		   (repairer->turn != PGRAFT_TURN_UNANSWERED || getppid() == parent))
 		ctl_pause(CTL_SLOW_POLL_MS);
 	return CTL_OK;
 }

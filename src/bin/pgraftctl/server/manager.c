@@ -41,10 +41,11 @@ ctl_find_manager(const char *data_directory, pid_t pid)
 CtlManager
 ctl_recorded_manager(const char *data_directory, const char *unit)
 {
-	CtlManager	manager = ctl_find_manager(data_directory, ctl_server_pid(data_directory));
+	CtlManager	manager;
 
 	if (unit[0] == '\0')
 		return without_unit(data_directory);
+	manager = ctl_find_manager(data_directory, ctl_server_pid(data_directory));
 	if (strcmp(manager.unit, unit) != 0)
 		manager = (CtlManager) {.kind = CTL_BY_UNIT, .unit = unit};
 	return manager;

@@ -30,6 +30,8 @@
 								 * until it accepts connections */
 #define SOUND_POLLS 5			/* a walreceiver streams for a moment before
 								 * it is refused */
+#define STALE_COPY_MS 60000		/* for which a complete copy awaits its
+								 * exchange */
 #define EXIT_NO_ROOM 4			/* of the child */
 
 /* What the child needs. */
@@ -44,6 +46,7 @@ typedef struct Pursuit
 {
 	bool		waits;			/* for its turn */
 	bool		lacks_room;
+	uint64		free_space;		/* that was not enough */
 	int64		unanswered_since;	/* 0 = the leader answers */
 	int			said_turn;
 	int			said_awaits;
@@ -53,7 +56,7 @@ typedef struct Pursuit
 static PgraftRepairMethod ask_for_turn(int patience_ms);
 static void report_turn(const char *data_directory, PgraftRepairMethod method);
 static int	copy_beside(void *argument);
-static bool copy_is_complete(const char *data_directory);
+static void note_lack_of_room(const char *data_directory);
 static bool exchange(const CtlOptions *options);
 static bool record_outcome(bool repaired);
 
@@ -63,6 +66,8 @@ static int64 repaired_at = 0;
 static Pursuit pursuit;
 static CtlChild copier;			/* pid 0 = there is no copy */
 static uint64 copy_epoch;
+static int64 copied_at;			/* 0 = the copy is not complete */
+static bool is_consistent;		/* the server accepts connections */
 
 bool
 ctl_repair_is_due(void)
@@ -85,7 +90,8 @@ ctl_find_repair_source(const CtlOptions *options, CtlSource *source)
 	was_busy = source->busy;
 	if (possible)
 		return true;
-	next_attempt = ctl_now_ms() + (source->busy ? FIRST_BACKOFF_MS : HOPELESS_MS);
+	next_attempt = ctl_now_ms() + (source->busy ||
+								   !ctl_confirm_primary(source) ? FIRST_BACKOFF_MS : HOPELESS_MS);
 	ctl_forget_source(source);
 	return false;
 }
@@ -101,14 +107,22 @@ ctl_pursue_repair(const CtlOptions *options, CtlSource *source)
 	PgraftRepairMethod method;
 
 	if (copier.pid != 0)
-		return copy_is_complete(directory) ? CTL_STEP_EXCHANGE : CTL_STEP_NONE;
+		return copied_at != 0 && !ctl_is_held(directory) ? CTL_STEP_EXCHANGE : CTL_STEP_NONE;
 	ctl_release_turn();
 	if (!ctl_repair_is_due())
 		return CTL_STEP_NONE;
-	if (pursuit.waits && !ctl_is_held(directory) && ask_for_turn(0) == PGRAFT_METHOD_WAIT)
+	if (pursuit.lacks_room && ctl_total_free_space(directory) > pursuit.free_space + pursuit.free_space / 4)
+		pursuit.lacks_room = false;
+	if (pursuit.waits && !ctl_is_held(directory))
 	{
-		report_turn(directory, PGRAFT_METHOD_WAIT);
-		return CTL_STEP_NONE;
+		if (ask_for_turn(0) == PGRAFT_METHOD_WAIT)
+		{
+			report_turn(directory, PGRAFT_METHOD_WAIT);
+			return CTL_STEP_NONE;
+		}
+
+		/* the checks may take longer than a silent repairer keeps its turn */
+		ctl_keep_turn(directory);
 	}
 	pursuit.waits = false;
 	if (!ctl_find_repair_source(options, source))
@@ -125,6 +139,7 @@ ctl_pursue_repair(const CtlOptions *options, CtlSource *source)
 	if (method == PGRAFT_METHOD_BESIDE)
 	{
 		copy_epoch = source->epoch;
+		copied_at = 0;
 		ctl_spawn_function(&copier, copy_beside, &(Copy) {options, source});
 	}
 	ctl_forget_source(source);
@@ -146,7 +161,7 @@ ask_for_turn(int patience_ms)
 		pursuit.unanswered_since = 0;
 	else if (pursuit.unanswered_since == 0)
 		pursuit.unanswered_since = ctl_now_ms();
-	return pgraft_repair_method(turn, !pursuit.lacks_room,
+	return pgraft_repair_method(turn, !pursuit.lacks_room, is_consistent,
 								(raft_time) (ctl_now_ms() - pursuit.unanswered_since));
 }
 
@@ -183,7 +198,7 @@ report_turn(const char *data_directory, PgraftRepairMethod method)
 	}
 }
 
-/* Runs in the child, and returns its exit code.  A killed supervisor may have left half a copy. */
+/* Runs in the child, and returns its exit code. */
 static int
 copy_beside(void *argument)
 {
@@ -192,26 +207,37 @@ copy_beside(void *argument)
 	char	   *id = ctl_read_member_id(directory);
 
 	printf("Cloning \"%s\" beside its old data ...\n", directory);
-	ctl_discard_copy(directory, NULL);
+	ctl_retry_settings(false);
 	if (id != NULL && ctl_copy_beside(directory, id, copy->source, copy->options->timeout_seconds))
 		return CTL_OK;
 	return copy->source->lacks_room ? EXIT_NO_ROOM : CTL_FAILED;
 }
 
-/* Returns true if the child has left a copy that may replace the data.  Ends an attempt that has failed. */
-static bool
-copy_is_complete(const char *data_directory)
+/* An old copy may be from a replaced primary, and its slot keeps WAL there. */
+void
+ctl_watch_copy(const char *data_directory)
 {
-	if (!ctl_await_child(&copier, 0))
-		return false;
-	if (copier.code == CTL_OK && !ctl_is_held(data_directory))
-		return true;
+	if (copier.pid == 0 || !ctl_await_child(&copier, 0))
+		return;
+	if (copied_at == 0)
+		copied_at = ctl_now_ms();
+	if (copier.code == CTL_OK && ctl_now_ms() < copied_at + STALE_COPY_MS)
+		return;
+	if (copier.code == CTL_OK)
+		pg_log_info("the server in \"%s\" is not ready for its new copy, discarding the copy", data_directory);
 	ctl_cancel_copy(data_directory);
 	if (copier.code == EXIT_NO_ROOM)
-		pursuit.lacks_room = true;
+		note_lack_of_room(data_directory);
 	else
 		(void) record_outcome(false);
-	return false;
+}
+
+/* Makes the next requests say that a second copy does not fit, until the disks have more room. */
+static void
+note_lack_of_room(const char *data_directory)
+{
+	pursuit.lacks_room = true;
+	pursuit.free_space = ctl_total_free_space(data_directory);
 }
 
 bool
@@ -229,19 +255,25 @@ exchange(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	char	   *consensus_directory = ctl_consensus_directory(directory);
+	bool		lacks_room = false;
 
 	(void) ctl_end_orphans(directory);
-	if (!ctl_read_repair_request(directory).exists || ctl_confirmed_epoch(consensus_directory) > copy_epoch)
+	if (ctl_end_requested)
+		pg_log_info("the supervisor is ending, discarding the copy in \"%s\"", directory);
+	else if (!ctl_read_repair_request(directory).exists ||
+			 ctl_confirmed_epoch(consensus_directory) > copy_epoch)
 		pg_log_info("the server in \"%s\" has newer data than the copy, discarding the copy", directory);
-	else if (!ctl_keep_old_data(options))
-		pursuit.lacks_room = true;
-	else
+	else if (!ctl_can_keep_old_data(options))
+		lacks_room = true;
+	else if (ctl_keep_old_data(options) && !ctl_end_requested)
 	{
 		printf("Replacing the data in \"%s\" by the copy ...\n", directory);
 		copier.pid = 0;
 		return ctl_exchange_data(directory, consensus_directory);
 	}
 	ctl_cancel_copy(directory);
+	if (lacks_room)
+		note_lack_of_room(directory);
 	return false;
 }
 
@@ -269,8 +301,10 @@ ctl_watch_repair(const char *data_directory, const CtlOwn *own)
 	static int	sound_polls = 0;
 	bool		is_sound = own->follows || own->is_primary;
 
+	is_consistent = own->answers;
 	sound_polls = is_sound ? sound_polls + 1 : 0;
-	if (is_sound && copier.pid != 0 && (sound_polls >= SOUND_POLLS || ctl_await_child(&copier, 0)))
+	ctl_watch_copy(data_directory);
+	if (is_sound && copier.pid != 0 && (sound_polls >= SOUND_POLLS || copied_at != 0))
 	{
 		pg_log_info("the server in \"%s\" no longer needs a repair, discarding the copy", data_directory);
 		ctl_cancel_copy(data_directory);

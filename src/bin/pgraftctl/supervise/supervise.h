@@ -47,6 +47,9 @@ extern void ctl_watch_repair(const char *data_directory, const CtlOwn *own);
 /* Returns whether a copy is being made beside the data, or waits for the exchange. */
 extern bool ctl_is_copying(void);
 
+/* Ends a copy beside the old data that has failed, or was not exchanged in time. */
+extern void ctl_watch_copy(const char *data_directory);
+
 /* Records the end of a child that the supervisor has collected, if it is the one that copies. */
 extern void ctl_note_copier_exit(pid_t pid, int status);
 

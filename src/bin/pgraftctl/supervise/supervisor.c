@@ -168,7 +168,7 @@ supervise(CtlOptions *options)
 	unsetenv("NOTIFY_SOCKET");
 	ctl_share_environment();
 	install_handlers();
-	ctl_retry_settings();
+	ctl_retry_settings(true);
 	if (options->node_id != 0)
 	{
 		notify_systemd("STATUS=looking for a primary, if there is no data");
@@ -243,6 +243,7 @@ run_server(const CtlOptions *options, Life *life)
 	consensus_directory = ctl_consensus_directory(directory);
 	task_file = psprintf("%s/%s", consensus_directory, PGRAFT_TASK_FILE);
 	ctl_fail_abandoned_task(task_file);
+	ctl_watch_copy(directory);
 	if (!ctl_server_is_running(directory))
 	{
 		if (!ctl_is_copying() && !ctl_finish_copy(directory, consensus_directory))
@@ -258,6 +259,8 @@ run_server(const CtlOptions *options, Life *life)
 		if (!ctl_regain_settings(directory) || !ctl_check_claim(directory))
 			return false;
 	}
+	else if (!ctl_is_copying() && !ctl_copy_is_complete(directory))
+		ctl_discard_copy(directory, NULL);	/* of a killed supervisor */
 	live(options, life);
 	return true;
 }
@@ -585,7 +588,6 @@ poll_task(const CtlOptions *options, Life *life)
 		life->restart = (obstacle = ctl_why_no_restart(options->data_directory)) == NULL;
 	else if (ctl_find_source(&how, 0, false, &life->source))
 	{
-		ctl_cancel_copy(options->data_directory);
 		if (ctl_can_repair(&how, &life->source, options->timeout_seconds))
 			life->repair = CTL_STEP_REPAIR;
 		else

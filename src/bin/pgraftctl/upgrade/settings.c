@@ -131,7 +131,7 @@ copy_own_files(const CtlUpgrade *upgrade, const char *from, const char *to)
 			copied = mkdir(psprintf("%s/%s", to, *name), pg_dir_create_mode) == 0;
 		else if (strcmp(*name, "lost+found") != 0 && strcmp(*name, "pg_upgrade_output.d") != 0 &&
 				 !(is_data_directory && ctl_is_data(*name, log_directory)))
-			copied = ctl_run_quietly(argv, CTL_STEP) == 0;
+			copied = ctl_run_quietly(argv, CTL_LONG_WORK) == 0;
 	}
 	if (!copied)
 		pg_log_error("could not copy the configuration from \"%s\" to \"%s\"", from, to);
