@@ -322,7 +322,7 @@ ctl_write_configuration(const CtlOptions *options, const char *name)
 		ctl_admit_members(options);
 }
 
-/* With the members' certificates, a server shows another one only if standbys need not verify it. */
+/* With the members' certificates, a copy shows its own one instead of the primary's. */
 bool
 ctl_inherit_settings(const CtlOptions *options, CtlOrigin origin)
 {
@@ -332,7 +332,7 @@ ctl_inherit_settings(const CtlOptions *options, CtlOrigin origin)
 	return read_if_present(path, &text) &&
 		write_if_changed(path, text,
 						 ctl_conf_inherit(text, origin,
-										  (options->certificates == NULL || binds_channel(options)) &&
+										  options->certificates == NULL &&
 										  ctl_has_certificate(options, text)));
 }
 
