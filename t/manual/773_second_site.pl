@@ -24,6 +24,8 @@ for my $page (qw(deploy/multi-host deploy/second-site))
 		await_candidate($block->{where}, $1) if $block->{text} =~ /^pgraftctl switchover .*--site (\w+)/;
 		step($page, $block);
 		await_demotion('server 1') if $block->{text} =~ /^pgraftctl switchover .*--site west/;
+		next if $block->{text} !~ /^pgraftctl switchover .*--site east/;
+		await_demotion("server $_") for 4, 5;
 	}
 }
 check_misplaced_deletions();
