@@ -8,3 +8,22 @@
 -- Other users may have functions and operators in the schema of this extension.  So this script
 -- must use no operator, and call only its own functions, until it has set the search_path.
 -- Replace views, so that the views and privileges of users stay.
+
+ALTER TYPE pgraft_ha_history_row ADD ATTRIBUTE kind text, ADD ATTRIBUTE archive_replay text;
+CREATE OR REPLACE VIEW pgraft_history AS
+	SELECT * FROM pgraft_ha_history();
+COMMENT ON COLUMN pgraft_history.loss_accepted IS
+'Whether the primary was chosen although it may lack acknowledged commits: in async mode, with allow_data_loss,
+or by a restore.';
+COMMENT ON COLUMN pgraft_history.kind IS
+'How the epoch began: first, failover, switchover, forced_failover, takeover, restore, source, promotion,
+forced_promotion, upgrade, rollback or forced_rollback.';
+COMMENT ON COLUMN pgraft_history.archive_replay IS
+'Whether the new primary has first replayed the archive: running, complete or timed_out.  Null if it has not tried.';
+
+ALTER TYPE pgraft_stat_ha_row ADD ATTRIBUTE missed_at timestamptz, ADD ATTRIBUTE missed_reason text;
+CREATE OR REPLACE VIEW pg_stat_pgraft_ha AS
+	SELECT * FROM pgraft_stat_ha();
+COMMENT ON COLUMN pg_stat_pgraft_ha.missed_at IS
+'Time of the last scheduled switchover, if it did not happen as planned.  The next switchover or schedule clears it.';
+COMMENT ON COLUMN pg_stat_pgraft_ha.missed_reason IS 'Why it did not, as text for people.';

@@ -11,7 +11,8 @@ CREATE TYPE pgraft_stat_ha_row AS (
 	scheduled_target integer, sync_mode text, wanted_sync_standbys integer, maximum_lag bigint,
 	recorded_lsn pg_lsn, recorded_at timestamptz, promoted_epoch bigint, wal_epoch bigint,
 	timeline bigint, lsn pg_lsn, open_epoch bigint, guarded bigint, refused bigint,
-	waiting_clients integer, failover_timeout bigint, stall_timeout bigint, strikes integer);
+	waiting_clients integer, failover_timeout bigint, stall_timeout bigint, strikes integer,
+	missed_at timestamptz, missed_reason text);
 CREATE FUNCTION pgraft_stat_ha()
 RETURNS SETOF pgraft_stat_ha_row
 AS 'MODULE_PATHNAME', 'pgraft_sql_stat_ha'
@@ -81,6 +82,9 @@ COMMENT ON COLUMN pg_stat_pgraft_ha.failover_timeout IS
 COMMENT ON COLUMN pg_stat_pgraft_ha.stall_timeout IS
 'Milliseconds after which an unhealthy primary is replaced: the primary''s setting, doubled for each recent failover (column strikes).';
 COMMENT ON COLUMN pg_stat_pgraft_ha.strikes IS 'Backoff: the number of recent failovers of a silent or unhealthy primary.  Each doubles the timeouts.';
+COMMENT ON COLUMN pg_stat_pgraft_ha.missed_at IS
+'Time of the last scheduled switchover, if it did not happen as planned.  The next switchover or schedule clears it.';
+COMMENT ON COLUMN pg_stat_pgraft_ha.missed_reason IS 'Why it did not, as text for people.';
 GRANT SELECT ON pg_stat_pgraft_ha TO pgraft_monitor;
 
 CREATE TYPE pgraft_ha_member_list_row AS (
@@ -257,7 +261,7 @@ CREATE TYPE pgraft_ha_history_row AS (
 	epoch bigint, reason text, old_primary integer, new_primary integer, promoted boolean,
 	began_at timestamptz, ended_at timestamptz, duration double precision, timeline bigint,
 	fork_lsn pg_lsn, possible_loss bigint, cause text, loss_accepted boolean, takeover boolean,
-	lost_commits bigint);
+	lost_commits bigint, kind text, archive_replay text);
 CREATE FUNCTION pgraft_ha_history()
 RETURNS SETOF pgraft_ha_history_row
 AS 'MODULE_PATHNAME', 'pgraft_sql_ha_history'
@@ -291,8 +295,14 @@ COMMENT ON COLUMN pgraft_history.possible_loss IS 'Bytes of WAL that the new pri
 COMMENT ON COLUMN pgraft_history.cause IS
 'Why the epoch began, as a stable code.  It is unknown if an older release began the epoch.';
 COMMENT ON COLUMN pgraft_history.loss_accepted IS
-'Whether the primary was chosen although it may lack acknowledged commits: in async mode, or with allow_data_loss.';
+'Whether the primary was chosen although it may lack acknowledged commits: in async mode, with allow_data_loss,
+or by a restore.';
 COMMENT ON COLUMN pgraft_history.takeover IS 'Whether a standby site took over without a majority.';
 COMMENT ON COLUMN pgraft_history.lost_commits IS
 'Commits that a takeover has lost: the most that any returned member has counted.  Null if unknown.';
+COMMENT ON COLUMN pgraft_history.kind IS
+'How the epoch began: first, failover, switchover, forced_failover, takeover, restore, source, promotion,
+forced_promotion, upgrade, rollback or forced_rollback.';
+COMMENT ON COLUMN pgraft_history.archive_replay IS
+'Whether the new primary has first replayed the archive: running, complete or timed_out.  Null if it has not tried.';
 GRANT SELECT ON pgraft_history TO pgraft_monitor;

@@ -183,7 +183,10 @@ typedef struct PgraftSourceState
 	bool		is_fresh;		/* the view is of that round */
 	uint32		is_silent;
 	uint32		lacks_slot;
-	uint32		is_rival;		/* a primary, although the cluster has one */
+	uint32		is_rival;		/* a primary beside the cluster's, or beside
+								 * the followed one */
+	bool		is_lost;		/* no host answers */
+	bool		is_reached;		/* some host has answered for a while */
 	PgraftMemberLag lag;		/* of this server */
 } PgraftSourceState;
 

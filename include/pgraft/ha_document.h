@@ -211,6 +211,8 @@ typedef struct PgraftHaMember
 								 * an operator may discard its data */
 	bool		is_uncounted;	/* it may have commits that the last takeover
 								 * has lost, and has not counted them */
+	bool		is_kept;		/* on purpose, with the data from before the
+								 * upgrade */
 	int			repair_turn;	/* PgraftRepairTurn */
 	uint32		repair_awaits;	/* the member for which its repair waits */
 	/* its report for document.epoch */
@@ -221,11 +223,20 @@ typedef struct PgraftHaMember
 	uint64		lsn;
 } PgraftHaMember;
 
-/* The reason of an epoch begun by "pgraft_failover(target, true)".  It is in the log: do not change it. */
+/* The reason of a forced failover.  pgraftctl needs it for servers of older releases (epoch_kinds.h). */
 #define PGRAFT_HA_LOSS_ACCEPTED "failover by an operator, loss accepted"
 
-/* The reason of an epoch begun by a restore.  It is in the log too. */
-#define PGRAFT_HA_RESTORED "restored to a point in time"
+/* Whether the new primary has replayed the archive.  These numbers are in the log. */
+typedef enum PgraftArchiveReplay
+{
+	PGRAFT_REPLAY_NONE = 0,		/* it has no archive, or needs none */
+	PGRAFT_REPLAY_RUNNING,
+	PGRAFT_REPLAY_COMPLETE,		/* up to the first file that it did not get */
+	PGRAFT_REPLAY_TIMED_OUT
+} PgraftArchiveReplay;
+
+/* Returns "", "running", "complete" or "timed_out"; "?" for an unknown value. */
+extern const char *pgraft_ha_archive_replay_name(int replay);
 
 typedef struct PgraftHaEpoch
 {
@@ -255,6 +266,9 @@ typedef struct PgraftHaEpoch
 								 * `lost_commits`, which are lower bounds
 								 * until then */
 	uint64		lost_commits;
+	int			archive_replay; /* PgraftArchiveReplay */
+	uint32		saved_member;	/* its data is saved before a repair, although
+								 * the kind saves none; 0 = none */
 	char		reason[PGRAFT_HA_REASON_SIZE];
 } PgraftHaEpoch;
 
@@ -296,6 +310,8 @@ typedef struct PgraftHaDocument
 														 * aborted, or "" */
 	int64		scheduled_at;	/* start of a scheduled switchover; 0 = none */
 	uint32		scheduled_target;	/* 0 = best */
+	int64		missed_at;		/* the time of a scheduled switchover that has
+								 * not happened, for abort_reason; 0 = none */
 	uint32		force_target;	/* becomes the primary once it has reported,
 								 * whatever WAL others have; 0 = none */
 	int			n_uncounted;	/* members with is_uncounted, including
@@ -375,7 +391,6 @@ typedef enum PgraftHaCommandKind
 	 */
 	PGRAFT_HA_ACCEPT_LAG,
 	PGRAFT_HA_SCHEDULE,
-	/* Cancels the scheduled switchover. */
 	PGRAFT_HA_CANCEL_SCHEDULE,
 	PGRAFT_HA_SWITCHOVER_TARGET,
 	PGRAFT_HA_PROBLEMS,
@@ -404,12 +419,14 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_FIRST_WRITE,
 	PGRAFT_HA_GO_BACK,
 	/* since format version PGRAFT_SINCE_REPAIR_TURNS */
-	PGRAFT_HA_REPAIR_TURN
+	PGRAFT_HA_REPAIR_TURN,
+	/* since format version PGRAFT_SINCE_SURVEYS */
+	PGRAFT_HA_ARCHIVE_REPLAY
 } PgraftHaCommandKind;
 
-#define PGRAFT_HA_LAST_KIND PGRAFT_HA_REPAIR_TURN
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_ARCHIVE_REPLAY
 
-/* The reason of an epoch for a dead primary.  pgraft_ha_last_wal_may_come() compares this text. */
+/* The reason of an epoch for a dead primary.  It is in the log (epoch_kinds.h). */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
 
 /* Returns the name of a PgraftHaCommandKind, such as "begin_epoch"; "?" for an unknown value. */
@@ -501,6 +518,7 @@ typedef struct PgraftHaSwitchoverCommand
 	uint64		serial;			/* the document's switchover_serial, so that a
 								 * late duplicate starts nothing */
 	int64		timeout;		/* microseconds until it is aborted */
+	bool		is_scheduled;
 } PgraftHaSwitchoverCommand;
 
 /*
@@ -531,6 +549,7 @@ typedef struct PgraftHaSwitchoverAbortCommand
 typedef struct PgraftHaForceCommand
 {
 	char		reason[PGRAFT_HA_REASON_SIZE];
+	uint32		saved_member;	/* see PgraftHaEpoch */
 } PgraftHaForceCommand;
 
 /*
@@ -570,6 +589,13 @@ typedef struct PgraftHaScheduleCommand
 {
 	int64		delay;			/* microseconds after the command's time */
 } PgraftHaScheduleCommand;
+
+/* Cancels the scheduled switchover. */
+typedef struct PgraftHaCancelScheduleCommand
+{
+	char		reason[PGRAFT_HA_REASON_SIZE];	/* the leader's; "" = an
+												 * operator cancels it */
+} PgraftHaCancelScheduleCommand;
 
 /* The primary chooses `member` as the target of a switchover that has none. */
 typedef struct PgraftHaSwitchoverTargetCommand
@@ -705,6 +731,8 @@ typedef struct PgraftHaUpgradeCommand
 	char		reason[PGRAFT_HA_REASON_SIZE];
 	uint64		lsn;			/* end of the old database's WAL */
 	bool		has_standbys;	/* they are prepared, and will follow at once */
+	uint32		kept;			/* a member that keeps the old version; 0 =
+								 * none */
 } PgraftHaUpgradeCommand;
 
 /*
@@ -726,6 +754,12 @@ typedef struct PgraftHaRepairTurnCommand
 	uint64		serial;			/* repair_serial of the document, because the
 								 * decision depends on all other turns */
 } PgraftHaRepairTurnCommand;
+
+/* `member` replays the archive before it reports, or has ended that. */
+typedef struct PgraftHaArchiveReplayCommand
+{
+	int			state;			/* PgraftArchiveReplay */
+} PgraftHaArchiveReplayCommand;
 
 typedef struct PgraftHaCommand
 {
@@ -753,6 +787,7 @@ typedef struct PgraftHaCommand
 		PgraftHaPositionsCommand positions;
 		PgraftHaModeCommand mode;
 		PgraftHaScheduleCommand schedule;
+		PgraftHaCancelScheduleCommand cancel_schedule;
 		PgraftHaSwitchoverTargetCommand switchover_target;
 		PgraftHaProblemsCommand problems;
 		PgraftHaRoleFlagsCommand role_flags;
@@ -770,6 +805,7 @@ typedef struct PgraftHaCommand
 		PgraftHaUpgradeCommand upgrade;
 		PgraftHaGoBackCommand go_back;
 		PgraftHaRepairTurnCommand repair_turn;
+		PgraftHaArchiveReplayCommand archive_replay;
 	}			as;				/* selected by `kind` */
 } PgraftHaCommand;
 
@@ -876,9 +912,10 @@ extern uint64 pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 
 /*
  * Returns the first epoch after `wal_epoch` in which an operator accepted data loss and from which
  * the newest primary descends, or 0.  If there is one, a member with WAL of `wal_epoch` may hold
- * acknowledged commits that the cluster has discarded.
+ * acknowledged commits that the cluster has discarded, and is saved before a repair.  `id` is that member, or
+ * 0 for any.
  */
-extern uint64 pgraft_ha_epoch_of_loss(const PgraftHaDocument *document, uint64 wal_epoch);
+extern uint64 pgraft_ha_epoch_of_loss(const PgraftHaDocument *document, uint64 wal_epoch, uint32 id);
 
 /*
  * Returns the position up to which a diverged member's WAL equals the newest primary's, or 0 if

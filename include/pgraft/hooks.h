@@ -337,6 +337,9 @@ extern bool pgraft_ha_close_archive(void);
 /* Lets recovery read the archive again. */
 extern void pgraft_ha_open_archive(void);
 
+/* Opens the archive without the timelines after this one, until it is closed.  It does not count as open. */
+extern void pgraft_ha_open_archive_until(TimeLineID timeline);
+
 /* Returns whether restore_command is set and recovery may use it. */
 extern bool pgraft_ha_archive_is_open(void);
 

@@ -171,7 +171,6 @@ typedef struct PgraftPolicyActions
 	 */
 	bool		proposes;
 	PgraftHaCommand command;
-	const char *remark;			/* why, for the server log; may be NULL */
 
 	/* call raft_transfer(), and pgraft_policy_not_sent() if that fails */
 	bool		transfers;
@@ -300,6 +299,7 @@ typedef struct PgraftPolicy
 	raft_time	worked_at;		/* when a primary last seemed to work */
 	raft_time	contact_at;		/* last contact while there was a primary */
 	raft_time	contact_since;	/* start of the uninterrupted contact */
+	bool		is_alarmed;		/* in the last step */
 	bool		is_vacant;
 	uint64		outage_epoch;	/* the epoch that ended it */
 	raft_time	outage;

@@ -56,6 +56,7 @@ typedef enum PgraftRoleActionKind
 	/* These end the turn. */
 	PGRAFT_ROLE_WAIT = 0,
 	PGRAFT_ROLE_OPEN_ARCHIVE,	/* there is no primary to stream from yet */
+	PGRAFT_ROLE_REPLAY_ARCHIVE, /* up to `timeline`, with the seal closed */
 	PGRAFT_ROLE_REPORT,			/* record the end of the WAL durably before
 								 * proposing the command */
 	PGRAFT_ROLE_PROMOTE,
@@ -96,6 +97,7 @@ typedef enum PgraftRoleActionKind
 typedef enum PgraftRepairReason
 {
 	PGRAFT_REPAIR_DIVERGED,		/* it has WAL that the primary lacks */
+	PGRAFT_REPAIR_FORGOTTEN_EPOCH,	/* its WAL is older than the history */
 	PGRAFT_REPAIR_LOST_WAL,		/* it has less WAL than it confirmed */
 	PGRAFT_REPAIR_REMOVED_WAL,	/* the primary no longer has what it needs */
 	PGRAFT_REPAIR_OLD_DATABASE	/* the primary has been through pg_upgrade */
@@ -118,6 +120,8 @@ typedef struct PgraftRoleAction
 
 	/* used only by some kinds */
 	bool		tries_archive;	/* SEAL: for a first record that is missing */
+	bool		archive_has_timed_out;	/* SEAL: it ends a replay that has
+										 * stalled */
 	const PgraftHaMember *upstream;
 	uint32		relay;			/* FOLLOW: the id of `upstream`, or 0 if that
 								 * is the primary */
@@ -172,6 +176,7 @@ typedef struct PgraftStandbyInput
 	uint32		relay;			/* the member there; 0 = it is the primary */
 	bool		meets_damage;	/* replay cannot read a confirmed record */
 	bool		has_archive;
+	bool		archive_is_exhausted;	/* by REPLAY_ARCHIVE in this epoch */
 	uint32		refusals;		/* consecutive requests that the primary
 								 * refused because it has removed the WAL */
 	uint64		refused_segment;
@@ -267,8 +272,20 @@ typedef struct PgraftHandover
 	PgraftStandbyProgress own;
 } PgraftHandover;
 
+typedef struct PgraftArchiveProgress
+{
+	uint64		epoch;			/* 0 = there was no replay */
+	int			state;			/* PgraftArchiveReplay */
+	uint32		timeline;		/* the newest one that it may follow */
+	raft_time	began_at;
+	uint64		replayed_lsn;
+	raft_time	replayed_at;	/* when that last changed */
+	raft_time	proposed_at;
+} PgraftArchiveProgress;
+
 typedef struct PgraftRolePolicy
 {
+	PgraftArchiveProgress archive;
 	PgraftHandover handover;
 	uint64		successor_epoch;	/* in which it waits to be demoted */
 	raft_time	successor_promoted_at;

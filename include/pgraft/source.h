@@ -21,8 +21,9 @@
  */
 #define PGRAFT_SOURCE_LACKS_SLOT "src_slot"
 #define PGRAFT_SOURCE_IS_SILENT "src_mute"
-#define PGRAFT_SOURCE_IS_PRIMARY "src_rival"	/* after the cluster was
-												 * promoted */
+#define PGRAFT_SOURCE_IS_PRIMARY "src_rival"	/* beside the followed host,
+												 * or beside the promoted
+												 * cluster */
 #define PGRAFT_SOURCE_IS_OLDER "src_old"	/* the timeline that is not
 											 * followed */
 #define PGRAFT_SOURCE_HAS_LOST_WAL "src_lost"

@@ -18,6 +18,10 @@
 #define PGRAFT_SOURCE_HOSTS 8
 #define PGRAFT_SOURCE_FORKS 32
 
+/* Keys in the problems of members: the relay reaches no host of the source, and another member does. */
+#define PGRAFT_SOURCE_IS_LOST "src_none"
+#define PGRAFT_SOURCE_IS_REACHED "src_seen"
+
 /* In place of a relay's id: the upstream is a host of the source, and no member. */
 #define PGRAFT_FROM_SOURCE 0xFFFFFFFFu
 
@@ -55,10 +59,13 @@ typedef struct PgraftSourceView
 
 /*
  * Returns the index of the host to follow, or -1 if none answers with the cluster's database.  `followed`
- * is the previous answer of the host that was followed so far.
+ * is the previous answer of the host that was followed so far.  `timeline` is the cluster's, or 0.
  */
 extern int	pgraft_source_choose(const PgraftSourceHost *hosts, int n, uint64 system_identifier,
-								 const PgraftSourceHost *followed);
+								 uint32 timeline, const PgraftSourceHost *followed);
+
+/* Returns a bit for each host that is a primary on a later timeline than the chosen one. */
+extern uint32 pgraft_source_rivals(const PgraftSourceHost *hosts, int n, int chosen);
 
 /* Appends a timeline to the view.  Drops the oldest one if the view is full. */
 extern void pgraft_source_add_fork(PgraftSourceView *view, uint32 timeline, uint64 lsn);

@@ -81,9 +81,11 @@ extern int	pgraft_takeover_choose(const PgraftTakeoverCandidate *candidates, int
 
 /*
  * Returns why member `id` may not take over, or NULL if it may.  `is_stopped` says that another takeover
- * has stopped it.
+ * has stopped it.  `config` is the member's own.
  */
-extern const char *pgraft_takeover_obstacle(const PgraftHaDocument *document, uint32 id, bool is_stopped);
+extern const char *pgraft_takeover_obstacle(const PgraftHaDocument *document,
+											const struct raft_config *config,
+											uint32 id, bool is_stopped);
 
 /*
  * Returns by how many steps a takeover of member `id` advances cluster `own`.  `successor` is the cluster

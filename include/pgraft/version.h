@@ -54,6 +54,8 @@ enum PgraftFormatVersions
 
 	/* release 1.4 */
 	PGRAFT_SINCE_REPAIR_TURNS = 6,	/* automatic repairs take turns */
+	PGRAFT_SINCE_SURVEYS = 6,	/* the replay of the archive, members that are
+								 * kept, and a missed switchover */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };

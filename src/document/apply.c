@@ -125,7 +125,8 @@ static const Transition transitions[] = {
 	{"upgrade", AFTER_FIRST & NO_SOURCE, true, true, true, pgraft_ha_apply_upgrade},
 	{"first_write", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_first_write},
 	{"go_back", AFTER_FIRST & NO_SOURCE, true, true, false, pgraft_ha_apply_go_back},
-	{"repair_turn", AFTER_FIRST, false, true, false, pgraft_ha_apply_repair_turn}
+	{"repair_turn", AFTER_FIRST, false, true, false, pgraft_ha_apply_repair_turn},
+	{"archive_replay", IN(PGRAFT_HA_SEALING), true, true, false, pgraft_ha_apply_archive_replay}
 };
 
 #define N_KINDS ((int) lengthof(transitions))
@@ -180,7 +181,8 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 	}
 	if ((command->kind >= PGRAFT_HA_TIMEOUTS && document->format_version < PGRAFT_SINCE_TIMEOUTS) ||
 		(command->kind >= PGRAFT_HA_UPSTREAM && document->format_version < PGRAFT_SINCE_SITES) ||
-		(command->kind >= PGRAFT_HA_REPAIR_TURN && document->format_version < PGRAFT_SINCE_REPAIR_TURNS))
+		(command->kind >= PGRAFT_HA_REPAIR_TURN && document->format_version < PGRAFT_SINCE_REPAIR_TURNS) ||
+		(command->kind >= PGRAFT_HA_ARCHIVE_REPLAY && document->format_version < PGRAFT_SINCE_SURVEYS))
 	{
 		*why = "the cluster does not have the format version of the command";
 		return PGRAFT_HA_REFUSED;
@@ -355,7 +357,7 @@ mark_member_gone(PgraftHaDocument *document, uint32 id)
 	if (document->relay == id)
 		document->relay = 0;
 	if (document->scheduled_target == id)
-		pgraft_ha_end_schedule(document);
+		pgraft_ha_miss_schedule(document, "its target was removed or replaced");
 	pgraft_ha_replace_relay(document, id, 0);
 }
 
@@ -375,6 +377,7 @@ apply_member_state(PgraftHaDocument *document, const PgraftHaCommand *command,
 	if (member->state == state)
 		return PGRAFT_HA_UNCHANGED;
 	member->state = state;
+	member->is_kept = member->is_kept && state != PGRAFT_HA_MEMBER_STREAMING;
 	member->is_held = member->is_held && state != PGRAFT_HA_MEMBER_STREAMING;
 	switch (state)
 	{
@@ -540,7 +543,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	if (promotion->system_identifier != 0)
 		document->system_identifier = promotion->system_identifier;
 	member->state = PGRAFT_HA_MEMBER_STREAMING;
-	member->is_held = false;
+	member->is_held = member->is_kept = false;
 	if (document->force_target == document->primary && !document->keeps_sync)
 	{
 		memset(&document->sync, 0, sizeof(document->sync));
@@ -558,7 +561,10 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 		pgraft_ha_include_primary(document, &document->next_sync, document->primary);
 	entry->promoted = true;
 	entry->ended_at = command->time;
-	entry->duration += Max(promotion->known_for, 0);
+
+	/* after a restart, only the others know when the primary stopped (OUTAGE) */
+	if (entry->cause != PGRAFT_HA_CAUSE_RESTARTED || document->format_version < PGRAFT_SINCE_SURVEYS)
+		entry->duration += Max(promotion->known_for, 0);
 	entry->timeline = promotion->timeline;
 	entry->fork_lsn = promotion->fork_lsn;
 	entry->tag = promotion->tag;
@@ -575,6 +581,8 @@ apply_force(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR,
 						  reason[0] != '\0' ? reason : "forced by an operator");
 	document->force_target = command->member;
+	if (document->format_version >= PGRAFT_SINCE_SURVEYS)
+		pgraft_ha_current_entry(document)->saved_member = command->as.force.saved_member;
 	*why = "a new epoch begins: an operator has chosen the primary and accepts what is lost";
 	return PGRAFT_HA_DONE;
 }

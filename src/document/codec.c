@@ -97,6 +97,9 @@
  * Then, since PGRAFT_SINCE_REPAIR_TURNS
  *	8	repair_serial
  *	1	repair_turn and 4 repair_awaits of each member
+ * and, since PGRAFT_SINCE_SURVEYS
+ *	8	missed_at				1	is_kept of each member, 0 or 1
+ *	1	archive_replay and 4 saved_member of each epoch
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -126,10 +129,10 @@
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					   8 * PGRAFT_HA_MAX_MEMBERS + 2 + PGRAFT_HA_SOURCE_SIZE)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 5)
-#define EPOCH_BYTES (97 + 2 + PGRAFT_HA_REASON_SIZE)
+					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 6)
+#define EPOCH_BYTES (102 + 2 + PGRAFT_HA_REASON_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
-						32 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
+						40 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES)
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
 StaticAssertDecl(DOCUMENT_BYTES <= PGRAFT_HA_DOCUMENT_MAX, "document buffers are too small");
@@ -198,10 +201,12 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_MEMBER_STATE, member_state.state, state)},
 	{FIELD(PGRAFT_HA_SWITCHOVER, switchover.serial, generation)},
 	{FIELD(PGRAFT_HA_SWITCHOVER, switchover.timeout, timeout)},
+	{FIELD(PGRAFT_HA_SWITCHOVER, switchover.is_scheduled, forced)},
 	WAL_FIELDS(PGRAFT_HA_DEMOTED, demoted.wal),
 	{FIELD(PGRAFT_HA_DEMOTED, demoted.reason, reason)},
 	{FIELD(PGRAFT_HA_SWITCHOVER_ABORT, switchover_abort.reason, reason)},
 	{FIELD(PGRAFT_HA_FORCE, force.reason, reason)},
+	{FIELD(PGRAFT_HA_FORCE, force.saved_member, port)},
 	{FIELD(PGRAFT_HA_DRAINED, drained.serial, generation)},
 	WAL_FIELDS(PGRAFT_HA_DRAINED, drained.wal),
 	{FIELD(PGRAFT_HA_DRAINED, drained.stopped_for, timeout)},
@@ -213,6 +218,7 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_MODE, mode.maximum_lag, generation)},
 	{FIELD(PGRAFT_HA_MODE, mode.primary_lsn, lsn)},
 	{FIELD(PGRAFT_HA_SCHEDULE, schedule.delay, timeout)},
+	{FIELD(PGRAFT_HA_CANCEL_SCHEDULE, cancel_schedule.reason, reason)},
 	{FIELD(PGRAFT_HA_SWITCHOVER_TARGET, switchover_target.serial, generation)},
 	{FIELD(PGRAFT_HA_PROBLEMS, problems.problems, reason)},
 	{FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags.role_flags, port)},
@@ -247,12 +253,14 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_UPGRADE, upgrade.reason, reason)},
 	{FIELD(PGRAFT_HA_UPGRADE, upgrade.lsn, lsn)},
 	{FIELD(PGRAFT_HA_UPGRADE, upgrade.has_standbys, forced)},
+	{FIELD(PGRAFT_HA_UPGRADE, upgrade.kept, port)},
 	{FIELD(PGRAFT_HA_GO_BACK, go_back.reason, reason)},
 	{FIELD(PGRAFT_HA_GO_BACK, go_back.system_identifier, system_identifier)},
 	{FIELD(PGRAFT_HA_GO_BACK, go_back.lsn, lsn)},
 	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.turn, priority)},
 	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.awaits, port)},
-	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.serial, generation)}
+	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.serial, generation)},
+	{FIELD(PGRAFT_HA_ARCHIVE_REPLAY, archive_replay.state, state)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
@@ -264,6 +272,8 @@ static unsigned char *put_sites(unsigned char *out, const PgraftHaDocument *docu
 static void take_sites(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_repair_turns(unsigned char *out, const PgraftHaDocument *document);
 static void take_repair_turns(Reader *reader, PgraftHaDocument *document);
+static unsigned char *put_surveys(unsigned char *out, const PgraftHaDocument *document);
+static void take_surveys(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
 static void take_epoch(Reader *reader, PgraftHaEpoch *entry);
@@ -454,6 +464,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 					  document->old_identifier);
 	if (document->format_version >= PGRAFT_SINCE_REPAIR_TURNS)
 		out = put_repair_turns(out, document);
+	if (document->format_version >= PGRAFT_SINCE_SURVEYS)
+		out = put_surveys(out, document);
 	return (size_t) (out - buffer);
 }
 
@@ -523,6 +535,8 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	}
 	if (document->format_version >= PGRAFT_SINCE_REPAIR_TURNS)
 		take_repair_turns(&reader, document);
+	if (document->format_version >= PGRAFT_SINCE_SURVEYS)
+		take_surveys(&reader, document);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 
@@ -720,6 +734,37 @@ take_repair_turns(Reader *reader, PgraftHaDocument *document)
 	{
 		document->members[i].repair_turn = (int) take_u8(reader, PGRAFT_LAST_TURN);
 		document->members[i].repair_awaits = take_u32(reader);
+	}
+}
+
+/* Encodes the fields added by PGRAFT_SINCE_SURVEYS.  Returns the end of the output. */
+static unsigned char *
+put_surveys(unsigned char *out, const PgraftHaDocument *document)
+{
+	const PgraftHaMember *member;
+	const PgraftHaEpoch *entry;
+
+	out = put_u64(out, (uint64) document->missed_at);
+	for (member = document->members; member < document->members + document->n_members; member++)
+		out = put_u8(out, member->is_kept);
+	for (entry = document->history; entry < document->history + document->n_history; entry++)
+		out = put_u32(put_u8(out, (unsigned int) entry->archive_replay), entry->saved_member);
+	return out;
+}
+
+/* Decodes what put_surveys() writes. */
+static void
+take_surveys(Reader *reader, PgraftHaDocument *document)
+{
+	int			i;
+
+	document->missed_at = (int64) take_u64(reader);
+	for (i = 0; i < document->n_members; i++)
+		document->members[i].is_kept = take_u8(reader, 1) != 0;
+	for (i = 0; i < document->n_history; i++)
+	{
+		document->history[i].archive_replay = (int) take_u8(reader, PGRAFT_REPLAY_TIMED_OUT);
+		document->history[i].saved_member = take_u32(reader);
 	}
 }
 

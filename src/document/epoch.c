@@ -14,6 +14,7 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/version.h"
 
 #include "internal.h"
@@ -64,7 +65,7 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 	document->keeps_sync = false;
 	document->successor = 0;
 	pgraft_ha_end_switchover(document);
-	pgraft_ha_end_schedule(document);
+	pgraft_ha_miss_schedule(document, "the primary was replaced or restarted before that time");
 	for (i = 0; i < document->n_members; i++)
 	{
 		PgraftHaMember *member = &document->members[i];
@@ -218,7 +219,7 @@ pgraft_ha_last_wal_may_come(const PgraftHaDocument *document, uint32 id)
 
 	return document->phase == PGRAFT_HA_SEALING && entry != NULL &&
 		member != NULL && !member->reported &&
-		strcmp(entry->reason, PGRAFT_HA_PROCESS_GONE) == 0;
+		pgraft_epoch_kind(entry) == PGRAFT_EPOCH_PROCESS_GONE;
 }
 
 /*
@@ -297,6 +298,18 @@ pgraft_ha_end_schedule(PgraftHaDocument *document)
 	document->scheduled_target = 0;
 }
 
+void
+pgraft_ha_miss_schedule(PgraftHaDocument *document, const char *reason)
+{
+	if (document->scheduled_at != 0 && document->format_version >= PGRAFT_SINCE_SURVEYS)
+	{
+		document->missed_at = document->scheduled_at;
+		memset(document->abort_reason, 0, sizeof(document->abort_reason));
+		strlcpy(document->abort_reason, reason, sizeof(document->abort_reason));
+	}
+	pgraft_ha_end_schedule(document);
+}
+
 bool
 pgraft_ha_has_successor(const PgraftHaDocument *document)
 {
@@ -320,6 +333,7 @@ pgraft_ha_begin_switchover(PgraftHaDocument *document, uint32 target, int64 time
 	document->switchover_from = document->primary;
 	document->switchover_timeout = timeout;
 	document->switchover_serial++;
+	document->missed_at = 0;
 	memset(document->abort_reason, 0, sizeof(document->abort_reason));
 }
 

@@ -13,6 +13,7 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/takeover.h"
 #include "pgraft/version.h"
 
@@ -236,8 +237,7 @@ pgraft_ha_record_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
 	uint64		most = Max(document->primary_lsn, fork_lsn);
 	int			i;
 
-	if (document->format_version < PGRAFT_SINCE_TIMEOUTS ||
-		strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) != 0)
+	if (document->format_version < PGRAFT_SINCE_TIMEOUTS || !pgraft_epoch_rules(entry)->saves_old_data)
 		return;
 	for (i = 0; i < document->n_members; i++)
 	{
@@ -250,7 +250,7 @@ pgraft_ha_record_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
 }
 
 uint64
-pgraft_ha_epoch_of_loss(const PgraftHaDocument *document, uint64 wal_epoch)
+pgraft_ha_epoch_of_loss(const PgraftHaDocument *document, uint64 wal_epoch, uint32 id)
 {
 	int			i;
 
@@ -258,8 +258,8 @@ pgraft_ha_epoch_of_loss(const PgraftHaDocument *document, uint64 wal_epoch)
 	{
 		const PgraftHaEpoch *entry = &document->history[i];
 
-		if (entry->epoch > wal_epoch && strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) == 0 &&
-			in_lineage(document, entry->epoch))
+		if (entry->epoch > wal_epoch && in_lineage(document, entry->epoch) &&
+			(pgraft_epoch_rules(entry)->saves_old_data || (id != 0 && entry->saved_member == id)))
 			return entry->epoch;
 	}
 	return 0;

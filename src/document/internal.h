@@ -240,6 +240,9 @@ extern void pgraft_ha_end_switchover(PgraftHaDocument *document);
 /* Clears the scheduled switchover. */
 extern void pgraft_ha_end_schedule(PgraftHaDocument *document);
 
+/* Ends a scheduled switchover, if there is one, and records why it does not happen. */
+extern void pgraft_ha_miss_schedule(PgraftHaDocument *document, const char *reason);
+
 /* ---- members.c ---- */
 
 /* Advances the primary's recorded position.  A lower one is ignored: commands can arrive out of order. */
@@ -280,6 +283,13 @@ extern void pgraft_ha_replace_relay(PgraftHaDocument *document, uint32 old_relay
 
 /* Checks the invariants of relays.  Returns like pgraft_ha_document_check(). */
 extern const char *pgraft_ha_check_relays(const PgraftHaDocument *document);
+
+/* ---- archive_replay.c ---- */
+
+/* Applies ARCHIVE_REPLAY. */
+extern PgraftHaResult pgraft_ha_apply_archive_replay(PgraftHaDocument *document,
+													 const PgraftHaCommand *command,
+													 const char **why);
 
 /* ---- repair_turns.c ---- */
 

@@ -19,6 +19,7 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/takeover.h"
 
 #include "internal.h"
@@ -173,6 +174,7 @@ pgraft_ha_apply_leave_source(PgraftHaDocument *document, const PgraftHaCommand *
 {
 	const PgraftHaLeaveSourceCommand *args = &command->as.leave_source;
 	uint32		taken = pgraft_ha_taken_timeline(document);
+	char		reason[PGRAFT_HA_REASON_SIZE];
 	PgraftHaEpoch *entry;
 
 	if (!pgraft_ha_may_lead(document, pgraft_ha_known_member(document, command->member)))
@@ -180,11 +182,11 @@ pgraft_ha_apply_leave_source(PgraftHaDocument *document, const PgraftHaCommand *
 		*why = "the relay may not become the primary, and no candidate has replaced it";
 		return PGRAFT_HA_REFUSED;
 	}
-	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, args->accepts_loss ?
-						  "the standby cluster was promoted, loss accepted" : "the standby cluster was promoted");
+	pgraft_write_epoch_reason(reason, args->accepts_loss ? PGRAFT_EPOCH_FORCED_PROMOTION : PGRAFT_EPOCH_PROMOTION, "");
+	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, reason);
 	pgraft_ha_include_primary(document, &document->sync, command->member);
 	entry = pgraft_ha_current_entry(document);
-	entry->timeline = taken + PGRAFT_TIMELINES_PER_STEP;
+	entry->timeline = taken + pgraft_epoch_rules(entry)->skipped_timelines;
 	if (args->accepts_loss)
 	{
 		entry->lagged = true;

@@ -12,6 +12,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 static PgraftHaResult check_target(const PgraftHaDocument *document, uint32 target,
@@ -25,6 +27,7 @@ PgraftHaResult
 pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *command,
 						   const char **why)
 {
+	int64		scheduled_at = document->scheduled_at;
 	PgraftHaResult result;
 
 	if (command->as.switchover.serial != document->switchover_serial)
@@ -36,6 +39,10 @@ pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *co
 	if (result != PGRAFT_HA_DONE)
 		return result;
 	pgraft_ha_begin_switchover(document, command->member, command->as.switchover.timeout);
+
+	/* it counts as missed only once an abort has left a reason */
+	if (command->as.switchover.is_scheduled && document->format_version >= PGRAFT_SINCE_SURVEYS)
+		document->missed_at = scheduled_at;
 	make_relay(document, command->member);
 	*why = "a switchover begins: the primary prepares it";
 	return PGRAFT_HA_DONE;
@@ -130,6 +137,7 @@ pgraft_ha_apply_schedule(PgraftHaDocument *document, const PgraftHaCommand *comm
 	}
 	document->scheduled_at = command->time + command->as.schedule.delay;
 	document->scheduled_target = command->member;
+	document->missed_at = 0;
 	*why = "a switchover was scheduled";
 	return PGRAFT_HA_DONE;
 }
@@ -138,9 +146,12 @@ PgraftHaResult
 pgraft_ha_apply_cancel_schedule(PgraftHaDocument *document, const PgraftHaCommand *command,
 								const char **why)
 {
-	(void) command;
+	const char *reason = command->as.cancel_schedule.reason;
+
 	if (document->scheduled_at == 0)
 		return PGRAFT_HA_UNCHANGED;
+	if (reason[0] != '\0')
+		pgraft_ha_miss_schedule(document, reason);
 	pgraft_ha_end_schedule(document);
 	*why = "the scheduled switchover was cancelled";
 	return PGRAFT_HA_DONE;

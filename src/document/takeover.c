@@ -18,6 +18,7 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/takeover.h"
 
 #include "internal.h"
@@ -36,6 +37,7 @@ pgraft_ha_apply_takeover(PgraftHaDocument *document, const PgraftHaCommand *comm
 {
 	const PgraftHaTakeoverCommand *args = &command->as.takeover;
 	uint32		taken = pgraft_ha_taken_timeline(document);
+	char		reason[PGRAFT_HA_REASON_SIZE];
 	PgraftHaEpoch *entry;
 	int			i;
 
@@ -45,11 +47,12 @@ pgraft_ha_apply_takeover(PgraftHaDocument *document, const PgraftHaCommand *comm
 		return PGRAFT_HA_REFUSED;
 	}
 	document->epoch += (uint64) args->steps * PGRAFT_EPOCHS_PER_STEP;
-	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, PGRAFT_HA_LOSS_ACCEPTED);
+	pgraft_write_epoch_reason(reason, PGRAFT_EPOCH_TAKEOVER, "");
+	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, reason);
 	document->force_target = command->member;
 	entry = pgraft_ha_current_entry(document);
 	entry->is_takeover = true;
-	entry->timeline = taken + args->steps * PGRAFT_TIMELINES_PER_STEP;
+	entry->timeline = taken + args->steps * pgraft_epoch_rules(entry)->skipped_timelines;
 
 	/* the entries stay, and with them the sites and the slots */
 	for (i = 0; i < document->n_members; i++)

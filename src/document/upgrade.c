@@ -16,6 +16,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 bool
@@ -33,12 +35,15 @@ PgraftHaResult
 pgraft_ha_apply_upgrade(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const PgraftHaUpgradeCommand *args = &command->as.upgrade;
+	PgraftHaMember *kept = pgraft_ha_find_member(document, args->kept);
 
 	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, args->reason);
 	document->force_target = command->member;
 	document->keeps_sync = args->has_standbys && document->mode == PGRAFT_HA_STRICT;
 	document->old_identifier = document->system_identifier;
 	document->upgraded_lsn = args->lsn;
+	if (kept != NULL && document->format_version >= PGRAFT_SINCE_SURVEYS)
+		kept->is_kept = true;
 	*why = "a new epoch begins: the primary has been upgraded";
 	return PGRAFT_HA_DONE;
 }

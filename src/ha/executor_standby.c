@@ -32,6 +32,7 @@ static bool seal_and_find_end(PgraftStandbyInput *standby);
 static bool lacks_first_record(void);
 static bool archive_lacks_start(void);
 static bool settle_archive(PgraftStandbyInput *standby, XLogRecPtr end);
+static void replay_archive(TimeLineID timeline);
 static void recognize_wal(TimeLineID timeline, bool complete);
 static void promote(const PgraftRoleAction *action);
 static void hurry_replay(void);
@@ -47,11 +48,19 @@ static void leave_cluster(bool is_final);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
+/*
+ * Recovery requests a walreceiver when the archive has nothing more, and tries it again after that
+ * one's exit.
+ */
+static uint64 replay_epoch = 0;
+static pid_t ended_receiver = 0;	/* the first one in that epoch */
+
 void
 pgraft_ha_observe_standby(PgraftRoleInput *input)
 {
 	PgraftStandbyInput *standby = &input->standby;
 	PgraftHaShared *shared = pgraft_ha_shared;
+	pid_t		waiting = (pid_t) pg_atomic_read_u32(&shared->waiting_receiver);
 
 	if (here->local.promoted_epoch != 0)
 	{
@@ -72,6 +81,8 @@ pgraft_ha_observe_standby(PgraftRoleInput *input)
 	standby->meets_damage = standby->open_epoch != 0 && standby->open_epoch == here->document.epoch &&
 		pgraft_ha_replay_meets_damage();
 	standby->has_archive = recoveryRestoreCommand != NULL && recoveryRestoreCommand[0] != '\0';
+	standby->archive_is_exhausted = replay_epoch == here->document.epoch && ended_receiver != 0 &&
+		waiting != 0 && waiting != ended_receiver;
 	standby->refusals = pgraft_ha_count_refusals(here->document.epoch);
 	standby->refused_segment = pg_atomic_read_u64(&shared->removed_segment);
 	pgraft_ha_observe_source(standby);
@@ -83,7 +94,14 @@ pgraft_ha_act_as_standby(const PgraftRoleAction *action, PgraftStandbyInput *sta
 	switch (action->kind)
 	{
 		case PGRAFT_ROLE_SEAL:
+			if (action->archive_has_timed_out)
+				ereport(WARNING,
+						(errmsg("pgraft no longer waits for the archive, which may have WAL after %X/%X", LSN_FORMAT_ARGS(standby->replayed_lsn)),
+						 errhint("Check \"restore_command\".")));
 			search_end(standby, action->tries_archive);
+			break;
+		case PGRAFT_ROLE_REPLAY_ARCHIVE:
+			replay_archive(action->timeline);
 			break;
 		case PGRAFT_ROLE_OPEN_ARCHIVE:
 			pgraft_ha_open_archive();
@@ -216,6 +234,27 @@ settle_archive(PgraftStandbyInput *standby, XLogRecPtr end)
 		return pgraft_ha_close_archive();
 	pgraft_ha_open_archive();
 	return true;
+}
+
+/* Lets recovery replay the archive up to that timeline, without any delay.  Called in each turn. */
+static void
+replay_archive(TimeLineID timeline)
+{
+	pid_t		receiver = (pid_t) pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver);
+
+	if (replay_epoch != here->document.epoch)
+	{
+		pgraft_ha_open_archive_until(timeline);
+		replay_epoch = here->document.epoch;
+		ended_receiver = 0;
+		ereport(LOG,
+				(errmsg("pgraft replays what the archive has after %X/%X, up to timeline %u",
+						LSN_FORMAT_ARGS(here->local.lsn), timeline)));
+	}
+	(void) pgraft_ha_hurry_replay(true);
+	if (ended_receiver == 0 && receiver != 0 && kill(receiver, SIGTERM) == 0)
+		ended_receiver = receiver;
+	WakeupRecovery();
 }
 
 /*
@@ -393,7 +432,13 @@ await_repair(const PgraftRoleAction *action)
 	TimeLineID	timeline;
 
 	if (needs_upgrade)
-		(void) pgraft_ha_seal(here->document.epoch, &lsn, &timeline);
+	{
+		/* no search has run if the server was started after the upgrade */
+		if (pgraft_ha_seal(here->document.epoch, &lsn, &timeline))
+			here->local.lsn = lsn;
+		(void) GetXLogReplayRecPtr(&here->local.timeline);
+		pgraft_ha_publish();
+	}
 	else if (action->repair == PGRAFT_REPAIR_REMOVED_WAL)
 		let_replay_wait();
 	if (action->loss_epoch != 0)
@@ -433,6 +478,14 @@ log_repair(PgraftRepairReason reason)
 						   (unsigned long long) here->wal.epoch, LSN_FORMAT_ARGS(here->local.lsn),
 						   here->local.timeline),
 				 errhint("\"pgraftctl rejoin -D %s\" makes it a standby again.  \"pgraftctl run\" does this automatically.",
+						 pgraft_ha_data_argument())));
+	else if (reason == PGRAFT_REPAIR_FORGOTTEN_EPOCH)
+		ereport(LOG,
+				(errmsg("this server has missed more changes of the primary than the history holds, and needs a new copy"),
+				 errdetail("Its WAL is of epoch %llu, and the history begins with epoch %llu.",
+						   (unsigned long long) here->wal.epoch,
+						   (unsigned long long) here->document.history[0].epoch),
+				 errhint("\"pgraftctl rejoin -D %s\" clones it from the primary.  \"pgraftctl run\" does this automatically.",
 						 pgraft_ha_data_argument())));
 	else if (reason == PGRAFT_REPAIR_REMOVED_WAL)
 		ereport(LOG,

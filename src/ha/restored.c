@@ -13,7 +13,7 @@
  *
  * Format: the file "restored" begins with the line
  *
- *		pgraft-restored 1 <always, alone, upgrade, back or discard> timeline <n>
+ *		pgraft-restored 1 <always, alone, check, upgrade, back or discard> timeline <n>
  *
  * The timeline is the one that began where recovery ended.  If pgraftctl writes the file
  * before the recovery, the timeline is 0, and this process adds it when recovery has ended.
@@ -26,10 +26,13 @@
  * working for a while before the recovery had ended, since clients rely on their data by
  * then.
  *
+ * "check" is a restore without a target.  The server only waits, until "pgraftctl restore" has searched the
+ * archive for a gap and has written "always".  A line "kept <id>" then names a member with later WAL.
+ *
  * "upgrade" is left by "pgraftctl upgrade".  pg_upgrade has converted the data of the primary,
  * and the new database has another system identifier and no WAL in common with the old one.  It
  * does not count if another member has become the primary since the old server was stopped.
- * A second line, "lsn <n> standbys <0 or 1>", has the fields of the command UPGRADE.
+ * Two more lines, "lsn <n> standbys <0 or 1>" and "kept <id>", have the fields of the command UPGRADE.
  *
  * "back" and "discard" are left by "pgraftctl upgrade --back", on a member with the data from before the
  * upgrade.  The first counts only while no commit would be lost.
@@ -51,6 +54,7 @@
 #include "access/xlogrecovery.h"
 #include "utils/guc.h"
 
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/restored.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -64,12 +68,14 @@ typedef struct RestoreRequest
 {
 	bool		exists;
 	bool		only_alone;
+	bool		awaits_check;
 	bool		upgraded;
 	bool		goes_back;
 	bool		discards;		/* goes back, whatever is lost */
 	unsigned int timeline;		/* 0 = recovery has not ended yet */
 	unsigned long long upgraded_lsn;	/* 0 = unknown */
 	int			has_standbys;
+	unsigned int kept;			/* 0 = no member is */
 } RestoreRequest;
 
 static RestoreRequest read_request(void);
@@ -113,7 +119,8 @@ pgraft_ha_record_restored(void)
 	if (pgraft_ha_is_restoring() && request.exists && request.timeline == 0)
 		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_RESTORED),
 							  psprintf(PGRAFT_RESTORED_LINE,
-									   request.only_alone ? PGRAFT_RESTORED_ALONE : PGRAFT_RESTORED_ALWAYS,
+									   request.only_alone ? PGRAFT_RESTORED_ALONE :
+									   request.awaits_check ? PGRAFT_RESTORED_CHECK : PGRAFT_RESTORED_ALWAYS,
 									   GetWALInsertionTimeLine()));
 	recorded = true;
 }
@@ -143,6 +150,11 @@ pgraft_ha_demand_restored(void)
 	{
 		cancel_request("another member became the primary during the upgrade");
 		return false;
+	}
+	if (request.awaits_check)
+	{
+		pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, "waiting for pgraftctl restore to accept the restored data");
+		return true;
 	}
 	fill_command(&request, &command);
 	if (request.discards ? document->old_identifier != GetSystemIdentifier() :
@@ -178,6 +190,7 @@ fill_command(const RestoreRequest *request, PgraftHaCommand *command)
 		command->kind = PGRAFT_HA_UPGRADE;
 		command->as.upgrade.lsn = request->upgraded_lsn;
 		command->as.upgrade.has_standbys = request->has_standbys != 0;
+		command->as.upgrade.kept = request->kept;
 		reason = command->as.upgrade.reason;
 	}
 	else if (request->goes_back && !request->discards)
@@ -188,10 +201,14 @@ fill_command(const RestoreRequest *request, PgraftHaCommand *command)
 		reason = command->as.go_back.reason;
 	}
 	if (request->upgraded || request->goes_back)
-		snprintf(reason, PGRAFT_HA_REASON_SIZE, "%s to PostgreSQL %.*s%s", request->upgraded ? "upgraded" : "went back",
-				 (int) strcspn(version, " "), version, request->discards ? ", loss accepted" : "");
+		pgraft_write_epoch_reason(reason, request->upgraded ? PGRAFT_EPOCH_UPGRADE :
+								  request->discards ? PGRAFT_EPOCH_FORCED_GO_BACK : PGRAFT_EPOCH_GO_BACK,
+								  pnstrdup(version, strcspn(version, " ,")));
 	else
-		strlcpy(reason, PGRAFT_HA_RESTORED, PGRAFT_HA_REASON_SIZE);
+	{
+		pgraft_write_epoch_reason(reason, PGRAFT_EPOCH_RESTORE, "");
+		command->as.force.saved_member = request->kept;
+	}
 }
 
 void
@@ -218,10 +235,13 @@ read_request(void)
 	{
 		request.exists = sscanf(lines, PGRAFT_RESTORED_BEGIN "%7s timeline %u " PGRAFT_UPGRADED_LINE, when, &request.timeline,
 								&request.upgraded_lsn, &request.has_standbys) >= 2;
+		if (strstr(lines, "\nkept ") != NULL)
+			(void) sscanf(strstr(lines, "\nkept "), "\n" PGRAFT_KEPT_LINE, &request.kept);
+		request.awaits_check = strcmp(when, PGRAFT_RESTORED_CHECK) == 0;
 		request.upgraded = strcmp(when, PGRAFT_RESTORED_UPGRADE) == 0;
 		request.discards = strcmp(when, PGRAFT_RESTORED_DISCARD) == 0;
 		request.goes_back = request.discards || strcmp(when, PGRAFT_RESTORED_BACK) == 0;
-		request.only_alone = !request.upgraded && !request.goes_back &&
+		request.only_alone = !request.upgraded && !request.goes_back && !request.awaits_check &&
 			strcmp(when, PGRAFT_RESTORED_ALWAYS) != 0;
 	}
 	pfree(path);

@@ -170,6 +170,12 @@ pgraft_ha_find_source_problems(const PgraftHaDocument *document, StringInfo text
 	if (!pgraft_ha_watches_source(document))
 		return;
 	pgraft_source_read_state(&state);
+	if (pgraft_ha_root_member(document) != (uint32) pgraft_node_id)
+	{
+		if (state.is_reached)
+			pgraft_add_problem(text, PGRAFT_SOURCE_IS_REACHED, 1);
+		return;
+	}
 	if (pg_atomic_read_u32(&pgraft_ha_shared->source_worker) == 0)
 		state.is_silent = (1u << PGRAFT_SOURCE_HOSTS) - 1;
 	if (state.is_rival != 0)
@@ -178,6 +184,8 @@ pgraft_ha_find_source_problems(const PgraftHaDocument *document, StringInfo text
 		return;
 	if (state.is_silent != 0)
 		pgraft_add_problem(text, PGRAFT_SOURCE_IS_SILENT, state.is_silent);
+	if (state.is_lost)
+		pgraft_add_problem(text, PGRAFT_SOURCE_IS_LOST, 1);
 	if (state.lacks_slot != 0)
 		pgraft_add_problem(text, PGRAFT_SOURCE_LACKS_SLOT, state.lacks_slot);
 	if (state.view.followed.has_lost_wal)

@@ -4,7 +4,8 @@
  *	  The background worker "pgraft source": polls the hosts of the source, and maintains the cluster's
  *	  replication slot on each.
  *
- * It runs on the relay of a standby cluster.  After a promotion it runs on the primary, drops the slots,
+ * It runs on the relay of a standby cluster, and on the other members while that reaches no host.
+ *  After a promotion it runs on the primary, drops the slots,
  * and watches for a host that is a primary too.  It has its own process because a host can block it for
  * seconds.  It only publishes what it sees: the role policy decides.
  *
@@ -39,6 +40,10 @@
 
 #define POLL_MS 500
 #define FORMER_POLL_MS 2000
+#define RESTART_MS 10000		/* for which a primary that had a rival is
+								 * awaited */
+#define REACHED_MS 5000			/* for which a member reaches the source,
+								 * before it says so */
 #define DROPPED_MS 20000		/* a slot that was dropped is reported for so
 								 * long; Patroni may drop it every 10 s */
 
@@ -46,6 +51,8 @@ PGDLLEXPORT void pgraft_source_main(Datum main_arg);
 
 static void at_exit(int code, Datum arg);
 static void publish(void);
+static bool is_in_charge(void);
+static void note_contact(int n);
 static void poll_host(int i, const char *source);
 static void keep_slot(int i);
 static XLogRecPtr oldest_needed(void);
@@ -62,7 +69,11 @@ static PgraftSourceLink links[PGRAFT_SOURCE_HOSTS];
 bool
 pgraft_ha_watches_source(const PgraftHaDocument *of)
 {
-	return (of->phase == PGRAFT_HA_STEADY ? of->primary : of->relay) == (uint32) pgraft_node_id &&
+	const PgraftHaMember *relay = pgraft_ha_known_member(of, of->relay);
+
+	return ((of->phase == PGRAFT_HA_STEADY ? of->primary : of->relay) == (uint32) pgraft_node_id ||
+			(relay != NULL && pgraft_reported_value(relay, PGRAFT_SOURCE_IS_LOST) != 0 &&
+			 pgraft_ha_known_member(of, (uint32) pgraft_node_id) != NULL)) &&
 		of->source[0] != '\0' && strcmp(of->source, PGRAFT_HA_ARCHIVE_SOURCE) != 0;
 }
 
@@ -97,8 +108,12 @@ pgraft_source_main(Datum main_arg)
 		state.lacks_slot = state.is_silent = state.is_rival = 0;
 		for (int i = 0; i < n; i++)
 			poll_host(i, source);
-		follow_best(n);
-		measure_lag(before);
+		note_contact(n);
+		if (is_in_charge())
+		{
+			follow_best(n);
+			measure_lag(before);
+		}
 		publish();
 		MemoryContextReset(context);
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
@@ -141,6 +156,25 @@ publish(void)
 	pgraft_ha_wake_executor();
 }
 
+/* Returns false on a member that only finds out whether it would be a better relay. */
+static bool
+is_in_charge(void)
+{
+	return pgraft_ha_root_member(&document) == (uint32) pgraft_node_id;
+}
+
+/* Records whether no host answers, or some host has answered for a while. */
+static void
+note_contact(int n)
+{
+	static raft_time reached_since = 0;
+
+	state.is_lost = state.is_silent == (1u << n) - 1;
+	if (state.is_lost || reached_since == 0)
+		reached_since = pgraft_monotonic_ms();
+	state.is_reached = pgraft_monotonic_ms() - reached_since >= REACHED_MS;
+}
+
 /* Queries one host, and keeps or drops the slot there.  Logs the beginning of a silence. */
 static void
 poll_host(int i, const char *source)
@@ -159,6 +193,8 @@ poll_host(int i, const char *source)
 		return;
 	}
 	logged &= ~(1u << i);
+	if (!is_in_charge())
+		return;
 	if (document.phase == PGRAFT_HA_FOLLOWING)
 	{
 		keep_slot(i);
@@ -224,11 +260,21 @@ change_slot(int i, const char *function, const char *arguments)
 static void
 follow_best(int n)
 {
-	int			best = pgraft_source_choose(hosts, n, document.system_identifier, &state.view.followed);
+	static raft_time rival_at = 0;
+	uint32		timeline = pgraft_ha_find_epoch(&document, document.epoch)->timeline;
+	int			best = pgraft_source_choose(hosts, n, document.system_identifier, timeline,
+											&state.view.followed);
 	PgraftSourceView view = {0};
 
-	state.is_fresh = best >= 0 && document.phase == PGRAFT_HA_FOLLOWING &&
-		read_history(&links[best], hosts[best].timeline, &view);
+	state.is_fresh = false;
+	if (best < 0 || document.phase != PGRAFT_HA_FOLLOWING)
+		return;
+	state.is_rival = pgraft_source_rivals(hosts, n, best);
+	if (state.is_rival != 0)
+		rival_at = pgraft_monotonic_ms();
+	if (hosts[best].timeline > timeline && rival_at != 0 && pgraft_monotonic_ms() - rival_at < RESTART_MS)
+		return;
+	state.is_fresh = read_history(&links[best], hosts[best].timeline, &view);
 	if (!state.is_fresh)
 		return;
 	view.followed = hosts[best];

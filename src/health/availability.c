@@ -23,6 +23,7 @@
 
 #define SLOW_REPLAY_MS 5000
 
+static char *describe_time(int64 time);
 static void find_missing_reports(HealthContext *context);
 static bool is_candidate(const HealthContext *context, const PgraftHaMember *member, bool delayed);
 static raft_time failover_timeout(const HealthContext *context);
@@ -263,11 +264,20 @@ pgraft_check_maintenance(HealthContext *context)
 	if (context->document.paused)
 		FIND(context, "cluster_paused", 0, NULL);
 	if (context->document.scheduled_at != 0)
-	{
-		pg_time_t	moment = context->document.scheduled_at / 1000000;
-		char		when[64];
+		context->summary = psprintf("A switchover is scheduled for %s.", describe_time(context->document.scheduled_at));
+	else if (context->document.missed_at != 0 && context->document.abort_reason[0] != '\0')
+		context->summary = psprintf("The switchover that was scheduled for %s did not happen as planned: %s.",
+									describe_time(context->document.missed_at),
+									context->document.abort_reason);
+}
 
-		pg_strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S %Z", pg_localtime(&moment, log_timezone));
-		context->summary = psprintf("A switchover is scheduled for %s.", when);
-	}
+/* Returns microseconds since the Unix epoch as a time in the server log's time zone. */
+static char *
+describe_time(int64 time)
+{
+	pg_time_t	moment = time / 1000000;
+	char		when[64];
+
+	pg_strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S %Z", pg_localtime(&moment, log_timezone));
+	return pstrdup(when);
 }

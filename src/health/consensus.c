@@ -247,7 +247,9 @@ find_standby(HealthContext *context, const PgraftHaMember *member)
 {
 	const char *state = pgraft_ha_member_state_name(member->state);
 
-	if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE)
+	if (member->is_kept)
+		FIND(context, "member_kept", member->id, NULL);
+	else if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE)
 		FIND(context, member->is_held ? "member_held" : "member_needs_repair", member->id, state);
 	else if (!context->primary_works)
 		FIND(context, "member_without_primary", member->id, NULL);

@@ -41,6 +41,8 @@ pgraft_check_own_server(HealthContext *context)
 		role = psprintf("%s; its supervisor has begun the repair, so no command is needed", role);
 	if (local->role == PGRAFT_HA_ROLE_REWIND && own != NULL && own->is_held)
 		FIND(context, "needs_decision", context->self, role);
+	else if (local->role == PGRAFT_HA_ROLE_REWIND && local->needs_upgrade && own != NULL && own->is_kept)
+		context->fine = "This server is kept with the data from before the upgrade, as the way back.  It does not stream.";
 	else if (local->role == PGRAFT_HA_ROLE_REWIND)
 		FIND(context, local->needs_upgrade ? "needs_upgrade" : "needs_rejoin", context->self, role);
 	else if (context->status.worker_state == PGRAFT_WORKER_REMOVED && !context->status.is_taken_over)

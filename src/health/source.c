@@ -49,6 +49,8 @@ pgraft_check_source(HealthContext *context)
 		return;
 	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_IS_SILENT)) != NULL)
 		FIND(context, "source_silent", 0, hosts);
+	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_IS_PRIMARY)) != NULL)
+		FIND(context, "source_split", 0, hosts);
 	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_LACKS_SLOT)) != NULL)
 		FIND(context, "source_slot", 0, hosts, pgraft_source_slot(pgraft_cluster_id));
 	if (older != 0)
@@ -63,7 +65,9 @@ pgraft_check_source(HealthContext *context)
 void
 pgraft_check_former_source(HealthContext *context)
 {
-	char	   *hosts = context->primary_works ? reported_hosts(context, PGRAFT_SOURCE_IS_PRIMARY) : NULL;
+	char	   *hosts = context->primary_works &&
+		context->document.phase != PGRAFT_HA_FOLLOWING ?
+		reported_hosts(context, PGRAFT_SOURCE_IS_PRIMARY) : NULL;
 	PgraftFinding *finding;
 
 	if (hosts == NULL)

@@ -36,6 +36,9 @@
  * answer holds up no start and no failover, and a standby that was away does not read
  * there what a lost primary wrote and nobody else has.
  *
+ * Before a promotion that accepts loss, the file has one line with the name of a history file.  The archive
+ * then has everything else, so recovery finds no later timeline.  Any failure counts as a missing file.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -71,7 +74,8 @@
 #include "pgraft/shmem.h"
 
 #define CLOSED_FILE "pgraft.archive_closed"
-#define COMMAND_BEGIN ": pgraft; [ ! -e " CLOSED_FILE " ] && " \
+#define COMMAND_BEGIN ": pgraft; { [ ! -e " CLOSED_FILE " ] || " \
+	"{ read -r h <" CLOSED_FILE " && [ \"$h\" != \"%f\" ]; }; } && " \
 	"[ ! -e \"pg_wal/%f" PGRAFT_HA_FORKED "\" ] || exit 1; (\n"
 #define COMMAND_END "\n) || { s=$?; [ ! -e " CLOSED_FILE " ] || s=1; exit $s; }"
 #define MAX_PROCESSES 65536
@@ -85,6 +89,7 @@ static void prepare_startup_process(void);
 static void change_pace(SIGNAL_ARGS);
 static bool wrap_command(char **newval, void **extra, GucSource source);
 static bool is_wrapped(const char *command);
+static void write_closed_file(const char *text);
 static pid_t find_startup_process(void);
 static raft_time measure_standstill(void);
 static int	end_stuck_sessions(pid_t startup);
@@ -149,8 +154,8 @@ prepare_startup_process(void)
 }
 
 /*
- * Handles SIGWINCH: sets the two standby delays to zero while replay hurries, and restores
- * them afterwards.  PostgreSQL rereads both after each wait, and the latch ends the current
+ * Handles SIGWINCH: sets the delays of replay to zero while replay hurries, and restores
+ * them afterwards.  PostgreSQL rereads them after each wait, and the latch ends the current
  * one.
  */
 static void
@@ -158,6 +163,7 @@ change_pace(SIGNAL_ARGS)
 {
 	static int	streaming_delay = 0;
 	static int	archive_delay = 0;
+	static int	apply_delay = 0;
 	static bool hurries = false;
 	int			save_errno = errno;
 
@@ -169,13 +175,16 @@ change_pace(SIGNAL_ARGS)
 			streaming_delay = max_standby_streaming_delay;
 		if (!hurries || max_standby_archive_delay != 0)
 			archive_delay = max_standby_archive_delay;
-		max_standby_streaming_delay = max_standby_archive_delay = 0;
+		if (!hurries || recovery_min_apply_delay != 0)
+			apply_delay = recovery_min_apply_delay;
+		max_standby_streaming_delay = max_standby_archive_delay = recovery_min_apply_delay = 0;
 		hurries = true;
 	}
 	else if (hurries)
 	{
 		max_standby_streaming_delay = streaming_delay;
 		max_standby_archive_delay = archive_delay;
+		recovery_min_apply_delay = apply_delay;
 		hurries = false;
 	}
 	SetLatch(MyLatch);
@@ -346,22 +355,15 @@ is_wrapped(const char *command)
 bool
 pgraft_ha_close_archive(void)
 {
-	bool		was_open = access(CLOSED_FILE, F_OK) != 0;
+	struct stat status;
+	bool		was_open = stat(CLOSED_FILE, &status) != 0 || status.st_size > 0;
 	pid_t		startup;
 	PGPROC	   *process;
-	int			fd;
 
 	if (recoveryRestoreCommand == NULL || recoveryRestoreCommand[0] == '\0')
 		return true;
 	if (was_open)
-	{
-		fd = open(CLOSED_FILE, O_CREAT | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
-		if (fd < 0)
-			ereport(ERROR,
-					(errcode_for_file_access(),
-					 errmsg("could not create file \"%s\": %m", CLOSED_FILE)));
-		close(fd);
-	}
+		write_closed_file("");
 
 	/* the postmaster calls this before there is a startup process */
 	startup = MyProcPid != PostmasterPid ? find_startup_process() : 0;
@@ -385,6 +387,32 @@ pgraft_ha_open_archive(void)
 		ereport(LOG,
 				(errcode_for_file_access(),
 				 errmsg("could not remove file \"%s\": %m", CLOSED_FILE)));
+}
+
+void
+pgraft_ha_open_archive_until(TimeLineID timeline)
+{
+	char		name[MAXFNAMELEN];
+
+	TLHistoryFileName(name, timeline + 1);
+	write_closed_file(psprintf("%s\n", name));
+}
+
+/* Without room for the text the archive stays closed, which must not prevent a promotion. */
+static void
+write_closed_file(const char *text)
+{
+	int			fd = open(CLOSED_FILE, O_CREAT | O_TRUNC | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
+
+	if (fd < 0)
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("could not create file \"%s\": %m", CLOSED_FILE)));
+	if (write(fd, text, strlen(text)) < 0)
+		ereport(LOG,
+				(errcode_for_file_access(),
+				 errmsg("could not write file \"%s\": %m", CLOSED_FILE)));
+	close(fd);
 }
 
 void

@@ -45,6 +45,7 @@ pgraft_policy_send_health_message(Step *step)
 	policy->primary_alive = Max(policy->primary_alive, step->in->server.primary_heard);
 	out->health_message.alarmed = suspects_problem(step);
 	out->alarmed = out->health_message.alarmed || hears_alarm(step);
+	policy->is_alarmed = out->alarmed;
 	if (!out->alarmed)
 		return;
 	fill_health_message(step, &out->health_message);

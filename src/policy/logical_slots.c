@@ -13,13 +13,12 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/slot_policy.h"
 
 #define UNREAD_MS 60000
 #define UNREAD_FAR_BEHIND_MS 5000
 #define FAR_BEHIND (16 * 1024 * 1024)
-
-static bool may_have_lost_commits(const PgraftHaEpoch *entry);
 
 void
 pgraft_extend_quiet_wal(PgraftQuietWal *quiet, uint64 start, uint64 end)
@@ -70,26 +69,17 @@ pgraft_slot_fits_history(const PgraftHaDocument *document, const PgraftSlotMarke
 	for (i = document->n_history - 1; i >= 0; i--)
 	{
 		const PgraftHaEpoch *entry = &document->history[i];
+		PgraftSlotSurvival survival = pgraft_epoch_slot_survival(entry);
 		bool		stayed = marker->kind == PGRAFT_SLOT_ORIGINAL &&
 			(entry->new_primary == entry->old_primary || entry->cause == PGRAFT_HA_CAUSE_FIRST);
 
-		/* the cluster followed a source, whose consumers it knows nothing of */
-		if (entry->promoted && entry->new_primary == 0)
-			return false;
-		if (entry->promoted && entry->fork_lsn < marker->version)
+		if (entry->promoted && entry->fork_lsn < marker->version &&
+			pgraft_epoch_kind(entry) != PGRAFT_EPOCH_SOURCE)
 			break;
-		if (strcmp(entry->reason, PGRAFT_HA_RESTORED) == 0 || (may_have_lost_commits(entry) && !stayed))
+		if (survival == PGRAFT_NO_SLOT_SURVIVES || (survival == PGRAFT_ORIGINAL_SLOTS_SURVIVE && !stayed))
 			return false;
 	}
 	return true;
-}
-
-/* A cluster may begin with a backup.  Several reasons end like PGRAFT_HA_LOSS_ACCEPTED. */
-static bool
-may_have_lost_commits(const PgraftHaEpoch *entry)
-{
-	return entry->lagged || entry->is_takeover || entry->cause == PGRAFT_HA_CAUSE_FIRST ||
-		strstr(entry->reason, "loss accepted") != NULL;
 }
 
 bool

@@ -45,6 +45,8 @@ pgraft_policy_watch_outage(Step *step)
 	/* lost soon after this member started: no better time is known */
 	if (policy->worked_at == 0 && step->now > policy->contact_at + GAP(step))
 		policy->worked_at = policy->contact_at;
+	if (policy->worked_at == 0 && policy->is_alarmed)
+		policy->worked_at = policy->primary_alive;
 	if (!pgraft_policy_has_primary(step))
 	{
 		raft_time	undetected = (raft_time) (entry->duration / 1000);
@@ -67,7 +69,8 @@ pgraft_policy_watch_outage(Step *step)
 /*
  * Advances worked_at to the last contact with the leader or, on the leader, with a quorum.  A
  * leader that begins no epoch implies a working primary.  After a gap in the contact, that holds
- * only once the leader has had time to detect a loss.
+ * only once the leader has had time to detect a loss.  During an alarm it does not hold, because the cluster
+ * may be paused or patient.  Then only the primary's lease counts, and the health messages spread it.
  */
 static void
 record_contact(Step *step)
@@ -79,10 +82,10 @@ record_contact(Step *step)
 
 	if (contact <= policy->contact_at)
 		return;
-	if (contact - policy->contact_at > gap)
+	if (contact - policy->contact_at > gap || policy->is_alarmed)
 		policy->contact_since = contact;
 	policy->contact_at = contact;
-	if (contact <= policy->worked_at + gap)
+	if (contact <= policy->worked_at + gap && !policy->is_alarmed)
 		policy->worked_at = Max(policy->worked_at, contact);
 	else if (contact - policy->contact_since >= gap + pgraft_policy_failover_timeout(step))
 		policy->worked_at = contact;
@@ -98,7 +101,7 @@ pgraft_policy_decide_outage(Step *step)
 	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(step->document, step->document->epoch);
 
 	if (step->document->phase != PGRAFT_HA_STEADY || policy->outage_epoch != step->document->epoch ||
-		policy->outage < (raft_time) (entry->duration / 1000) + CORRECTION_MS)
+		policy->outage <= (entry->duration == 0 ? 0 : (raft_time) (entry->duration / 1000) + CORRECTION_MS))
 		return false;
 	step->out->command.kind = PGRAFT_HA_OUTAGE;
 	step->out->command.as.outage.duration = (int64) policy->outage * 1000;

@@ -13,10 +13,14 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 #define FORCED_MS 10000			/* a member that was forced must have reported
 								 * by then */
+#define REPLAY_MS (24 * 3600 * 1000UL)	/* or, if it replays the archive; it
+										 * ends a replay that stalls itself */
 #define HANDOVER_MS 2000		/* from the old primary's last command to its
 								 * successor's report */
 #define SCHEDULE_LATE_MS (5 * 60 * 1000)	/* it is cancelled if it is later
@@ -48,10 +52,12 @@ decide_missing_report(Step *step)
 {
 	const PgraftHaDocument *document = step->document;
 	PgraftHaBeginEpochCommand *begin = &step->out->command.as.begin_epoch;
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(document, document->epoch);
 	raft_time	since = step->policy->leading.phase_since;
 	bool		forced = document->force_target != 0;
 	raft_id		chosen = forced ? document->force_target : document->successor;
-	raft_time	bound = since + (forced ? FORCED_MS : HANDOVER_MS);
+	raft_time	bound = since + (!forced ? HANDOVER_MS : entry->archive_replay == PGRAFT_REPLAY_NONE ?
+								 FORCED_MS : REPLAY_MS);
 
 	if (document->phase != PGRAFT_HA_SEALING || chosen == 0 ||
 		!pgraft_policy_is_due(step, Max(since + 2 * step->in->election_timeout,
@@ -127,13 +133,15 @@ decide_schedule(Step *step)
 	command->member = document->scheduled_target;
 	command->as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	command->as.switchover.serial = document->switchover_serial;
+	command->as.switchover.is_scheduled = document->format_version >= PGRAFT_SINCE_SURVEYS;
 	copy = *document;
 	if (wait < -(int64) SCHEDULE_LATE_MS * 1000)
 		why = "the cluster had no leader at the scheduled time";
 	else if (!document->paused && pgraft_ha_document_apply(&copy, command, &why) == PGRAFT_HA_DONE)
 		return true;
 	command->kind = PGRAFT_HA_CANCEL_SCHEDULE;
-	step->out->remark = why;
+	memset(&command->as, 0, sizeof(command->as));
+	strlcpy(command->as.cancel_schedule.reason, why, PGRAFT_HA_REASON_SIZE);
 	return true;
 }
 

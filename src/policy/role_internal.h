@@ -26,6 +26,17 @@ typedef struct RoleStep
 /* Chooses the action of a server in recovery. */
 extern void pgraft_role_step_standby(RoleStep *step);
 
+/* ---- role_archive.c ---- */
+
+/*
+ * Returns true with an action if this sealed server must not report yet: it begins to replay the archive, or
+ * the history lacks the outcome.
+ */
+extern bool pgraft_role_begin_archive(RoleStep *step);
+
+/* Returns true with an action while that replay lasts.  The next SEAL closes the archive. */
+extern bool pgraft_role_continue_archive(RoleStep *step);
+
 /* ---- role_return.c ---- */
 
 /*

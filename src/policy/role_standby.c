@@ -36,6 +36,7 @@ static void decline_role(RoleStep *step, int cause);
 static void await_primary(RoleStep *step);
 static void follow(RoleStep *step);
 static void check_lineage(RoleStep *step);
+static bool is_forgotten(const PgraftHaDocument *document, uint64 wal_epoch);
 static bool wal_is_removed(RoleStep *step);
 static bool has_older_database(const RoleStep *step);
 static void await_upgrade(RoleStep *step);
@@ -172,7 +173,7 @@ report(RoleStep *step)
 		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "receiving the last WAL of the old primary");
 		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
 	}
-	else if (seals(step, true))
+	else if (pgraft_role_continue_archive(step) || seals(step, true))
 		return;
 	else if (is_searching(step))
 		wait_sealed(step, "looking for the end of the local WAL", PGRAFT_SOON_MS);
@@ -186,7 +187,7 @@ report(RoleStep *step)
 		wait_sealed(step, "not counted: its data is from before the takeover", PGRAFT_CALM_MS);
 	else if (me == NULL || me->reported || delays_report(step, me))
 		wait_sealed(step, "waiting for the choice of a primary", PGRAFT_NEAR_MS);
-	else
+	else if (!pgraft_role_begin_archive(step))
 	{
 		command = &pgraft_role_propose(step, PGRAFT_HA_REPORT)->as.report;
 		command->wal = in->wal;
@@ -341,7 +342,7 @@ check_lineage(RoleStep *step)
 		wait_sealed(step, "waiting until the cluster knows the timeline of its source", PGRAFT_NEAR_MS);
 		return;
 	}
-	out->loss_epoch = pgraft_ha_epoch_of_loss(document, wal->epoch);
+	out->loss_epoch = pgraft_ha_epoch_of_loss(document, wal->epoch, step->in->id);
 	if (step->in->has_returned && !pgraft_role_account_for_return(step, end_counts(step)))
 		return;
 	if (!end_counts(step))
@@ -363,7 +364,15 @@ check_lineage(RoleStep *step)
 	if (needed_repair == PGRAFT_HA_MEMBER_REWIND && out->loss_epoch == 0)
 		out->lsn = pgraft_ha_shared_wal(document, wal->epoch, wal->tag, wal->timeline, wal->lsn);
 	if (out->lsn == 0 || !pgraft_role_first(step, PGRAFT_ROLE_CUT_WAL))
-		await_repair(step, PGRAFT_REPAIR_DIVERGED, needed_repair);
+		await_repair(step, is_forgotten(document, wal->epoch) ?
+					 PGRAFT_REPAIR_FORGOTTEN_EPOCH : PGRAFT_REPAIR_DIVERGED, needed_repair);
+}
+
+/* Returns whether the history has dropped that epoch, so that nobody knows whether its WAL has diverged. */
+static bool
+is_forgotten(const PgraftHaDocument *document, uint64 wal_epoch)
+{
+	return wal_epoch != 0 && wal_epoch < document->history[0].epoch;
 }
 
 /*

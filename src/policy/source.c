@@ -22,29 +22,53 @@ static PgraftSourceObstacle obstacle_of(const PgraftHaDocument *document, const 
 /*
  * A source without a primary may still have WAL that the cluster lacks, so its standbys count too.  They
  * overtake each other all the time, so the followed one is left only once it stands still.
+ *
+ * A primary on the cluster's timeline is never left.  A later timeline beside it may be that of a
+ * standby that
+ * was promoted by mistake, and following it would discard the source's commits.
  */
 int
 pgraft_source_choose(const PgraftSourceHost *hosts, int n, uint64 system_identifier,
-					 const PgraftSourceHost *followed)
+					 uint32 timeline, const PgraftSourceHost *followed)
 {
 	int			best = -1;
 	int			same = -1;
+	int			live = -1;
 	int			i;
 
 	for (i = 0; i < n; i++)
 	{
 		if (hosts[i].system_identifier != system_identifier)
 			continue;
+		if (hosts[i].is_primary && hosts[i].timeline == timeline)
+			live = i;
 		if (hosts[i].port == followed->port && strcmp(hosts[i].host, followed->host) == 0)
 			same = i;
 		if (best < 0 || compare_hosts(&hosts[i], &hosts[best]) > 0 ||
 			(compare_hosts(&hosts[i], &hosts[best]) == 0 && hosts[i].lsn > hosts[best].lsn))
 			best = i;
 	}
+	if (live >= 0 && hosts[best].timeline > timeline)
+		best = live;
 	if (same >= 0 && compare_hosts(&hosts[same], &hosts[best]) == 0 &&
 		(hosts[same].is_primary || hosts[same].lsn > followed->lsn || hosts[same].lsn == hosts[best].lsn))
 		return same;
 	return best;
+}
+
+uint32
+pgraft_source_rivals(const PgraftSourceHost *hosts, int n, int chosen)
+{
+	uint32		rivals = 0;
+	int			i;
+
+	for (i = 0; chosen >= 0 && i < n; i++)
+	{
+		if (hosts[i].system_identifier == hosts[chosen].system_identifier && hosts[i].is_primary &&
+			hosts[i].timeline > hosts[chosen].timeline)
+			rivals |= 1u << i;
+	}
+	return rivals;
 }
 
 /* Compares two hosts by timeline, then by role.  Returns more than 0 if `a` comes first, and 0 for a tie. */

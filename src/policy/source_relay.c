@@ -15,12 +15,15 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/source_policy.h"
+
 #include "internal.h"
 
 #define RELAY_SILENCE_MS 2000	/* a restart of its recovery takes less */
 
 static bool is_lost(Step *step, uint32 relay);
 static int	fitness(const PgraftHaDocument *document, const PgraftHaMember *member);
+static int	role_fitness(const PgraftHaDocument *document, const PgraftHaMember *member);
 static uint64 position_of(const Step *step, uint32 id);
 
 bool
@@ -65,9 +68,23 @@ is_lost(Step *step, uint32 relay)
 		pgraft_policy_is_due(step, Max(heard, peer.last_contact) + RELAY_SILENCE_MS);
 }
 
-/* Returns a greater number for a member that makes a better relay.  A promotion needs a candidate. */
+/*
+ * Returns a greater number for a member that makes a better relay.  Contact with a source that the relay has
+ * lost only breaks a tie, or the two would take turns for ever.
+ */
 static int
 fitness(const PgraftHaDocument *document, const PgraftHaMember *member)
+{
+	const PgraftHaMember *relay = pgraft_ha_known_member(document, document->relay);
+
+	return 2 * role_fitness(document, member) +
+		(relay != NULL && relay != member && pgraft_reported_value(relay, PGRAFT_SOURCE_IS_LOST) != 0 &&
+		 pgraft_reported_value(member, PGRAFT_SOURCE_IS_REACHED) != 0);
+}
+
+/* Returns the part of that which depends on the member alone.  A promotion needs a candidate. */
+static int
+role_fitness(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
 	if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE ||
 		member->fault != PGRAFT_HA_CAUSE_NONE)

@@ -27,6 +27,7 @@
 #define BELOW_MARK 0xFFFFU
 
 static bool is_better(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b);
+static bool has_remote_voter(const PgraftHaDocument *document, const struct raft_config *config);
 static uint32 generations_ahead(uint64 cluster, uint64 other);
 
 int
@@ -62,7 +63,8 @@ is_better(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b)
 
 /* The document of a stopped member is outdated: the primary may be at any site by now. */
 const char *
-pgraft_takeover_obstacle(const PgraftHaDocument *document, uint32 id, bool is_stopped)
+pgraft_takeover_obstacle(const PgraftHaDocument *document, const struct raft_config *config, uint32 id,
+						 bool is_stopped)
 {
 	const PgraftHaMember *member = pgraft_ha_known_member(document, id);
 
@@ -74,17 +76,39 @@ pgraft_takeover_obstacle(const PgraftHaDocument *document, uint32 id, bool is_st
 		return "it belongs to a standby cluster, which has no primary";
 	if (!pgraft_ha_has_standby_sites(document))
 		return "\"pgraft.standby_sites\" is off on the last primary";
-	if (!is_stopped && !pgraft_ha_is_at_standby_site(document, member))
+	if (!is_stopped && !pgraft_ha_is_at_standby_site(document, member) && !has_remote_voter(document, config))
 		return "it is not at a standby site";
 	return NULL;
 }
 
-/* Only members on the same side count, because each step costs history files in the archive. */
+/* Returns whether a standby site still has a vote, as after a switchover that the votes have not followed. */
+static bool
+has_remote_voter(const PgraftHaDocument *document, const struct raft_config *config)
+{
+	int			i;
+
+	for (i = 0; i < config->n_members; i++)
+	{
+		const struct raft_member *member = &config->members[i];
+		const PgraftHaMember *known = pgraft_ha_known_member(document, member->id);
+
+		if ((member->role == RAFT_VOTER || member->old_role == RAFT_VOTER) && known != NULL &&
+			pgraft_ha_is_at_standby_site(document, known))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Only members on the same side count, because each step costs history files in the archive.  The primary's
+ * site begins above all others, because those may take over too.
+ */
 uint32
 pgraft_takeover_steps(const PgraftHaDocument *document, uint32 id, uint64 own, uint64 successor)
 {
 	bool		is_far = pgraft_ha_is_at_standby_site(document, pgraft_ha_known_member(document, id));
-	uint32		steps = successor != 0 ? generations_ahead(successor, own) : 0;
+	uint32		steps = successor != 0 ? generations_ahead(successor, own) : is_far ?
+		0 : (uint32) document->n_members;
 	int			i;
 
 	for (i = 0; i < document->n_members && document->members[i].id <= id; i++)

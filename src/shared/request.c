@@ -566,15 +566,25 @@ pgraft_takeover_hint(void)
 {
 	uint32		id = (uint32) pgraft_node_id;
 	PgraftHaDocument *document;
+	PgraftMembers *members;
+	struct raft_config *config;
 	char	   *hint = NULL;
 
 	if (pgraft_ha_shared == NULL)
 		return NULL;
 	document = palloc(sizeof(PgraftHaDocument));
 	pgraft_ha_read_document(document);
-	if (pgraft_takeover_obstacle(document, id, false) == NULL)
-		hint = psprintf("Restore the link to the primary's site, or start its members.  If that site is lost, take over: \"pgraftctl failover -D %s --site %s --allow-data-loss\".",
+	members = palloc(sizeof(PgraftMembers));
+	pgraft_read_members(members);
+	config = palloc0(sizeof(struct raft_config));
+	for (; config->n_members < members->n_members; config->n_members++)
+		config->members[config->n_members] = members->members[config->n_members].member;
+	if (pgraft_takeover_obstacle(document, config, id, false) == NULL)
+		hint = psprintf("Restore the link to the %s, or start its members.  If that site is lost, take over: \"pgraftctl failover -D %s --site %s --allow-data-loss\".",
+						pgraft_ha_is_at_standby_site(document, pgraft_ha_known_member(document, id)) ? "primary's site" : "other site",
 						pgraft_ha_data_argument(), pgraft_ha_known_member(document, id)->site);
+	pfree(config);
+	pfree(members);
 	pfree(document);
 	return hint;
 }

@@ -24,6 +24,7 @@
 
 #include "pgraft/clones.h"
 #include "pgraft/compat.h"
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/ha.h"
 #include "pgraft/remedies.h"
 #include "pgraft/settings.h"
@@ -185,6 +186,9 @@ wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("the switchover was aborted: %s", document->abort_reason),
 					 errdetail("Member %u is still the primary.", document->primary)));
+		if (document->n_history > 0 &&
+			document->history[document->n_history - 1].archive_replay == PGRAFT_REPLAY_RUNNING)
+			end = pgraft_monotonic_ms() + (raft_time) seconds * 1000;
 		if (pgraft_monotonic_ms() >= end)
 			ereport(ERROR,
 					(errcode(ERRCODE_QUERY_CANCELED),
@@ -364,7 +368,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 		command.member = pgraft_argument_node_id(fcinfo, 0);
 		require_member(document, command.member);
 		require_report(document, command.member);
-		strlcpy(command.as.force.reason, PGRAFT_HA_LOSS_ACCEPTED, sizeof(command.as.force.reason));
+		pgraft_write_epoch_reason(command.as.force.reason, PGRAFT_EPOCH_FORCED, "");
 	}
 	else if (pgraft_has_argument(fcinfo, 0))
 		ereport(ERROR,

@@ -22,6 +22,7 @@
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/ha.h"
 #include "pgraft/health.h"
 #include "pgraft/positions.h"
@@ -46,6 +47,7 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 	PgraftHaWalEnd end;
 	PgraftRow	row;
 	int64		lease;
+	bool		is_missed;
 
 	pgraft_require_preloaded();
 	InitMaterializedSRF(fcinfo, 0);
@@ -53,6 +55,7 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 		return (Datum) 0;
 	document = pgraft_copy_document();
 	pgraft_ha_read_local(&local);
+	is_missed = document->missed_at != 0 && document->abort_reason[0] != '\0';
 	end = pgraft_own_wal_end(&local);
 	lease = (int64) pg_atomic_read_u64(&pgraft_ha_shared->fence_until) - pgraft_boottime_us();
 
@@ -109,6 +112,11 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 	pgraft_row_u64(&row, pgraft_ha_failover_timeout(document, (raft_time) pgraft_failover_timeout));
 	pgraft_row_u64(&row, pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout));
 	pgraft_row_int(&row, (int) document->backoff_steps);
+	pgraft_row_timestamp(&row, timestamp_of_unix(is_missed ? document->missed_at : 0));
+	if (is_missed)
+		pgraft_row_string(&row, document->abort_reason);
+	else
+		pgraft_row_null(&row);
 	pgraft_row_store(&row, fcinfo);
 	return (Datum) 0;
 }
@@ -239,11 +247,16 @@ pgraft_sql_ha_history(PG_FUNCTION_ARGS)
 			pgraft_row_u64(&row, entry->lag);
 		else
 			pgraft_row_null(&row);
-		pgraft_row_string(&row, entry->promoted && entry->new_primary == 0 ? "source" : pgraft_ha_cause_name(entry->cause));
-		pgraft_row_bool(&row, entry->lagged || strcmp(entry->reason, PGRAFT_HA_LOSS_ACCEPTED) == 0);
+		pgraft_row_string(&row, pgraft_epoch_kind(entry) == PGRAFT_EPOCH_SOURCE ? "source" : pgraft_ha_cause_name(entry->cause));
+		pgraft_row_bool(&row, pgraft_epoch_accepts_loss(entry));
 		pgraft_row_bool(&row, entry->is_takeover);
 		if (entry->is_counted)
 			pgraft_row_u64(&row, entry->lost_commits);
+		else
+			pgraft_row_null(&row);
+		pgraft_row_string(&row, pgraft_epoch_rules(entry)->name);
+		if (entry->archive_replay != PGRAFT_REPLAY_NONE)
+			pgraft_row_string(&row, pgraft_ha_archive_replay_name(entry->archive_replay));
 		else
 			pgraft_row_null(&row);
 		pgraft_row_store(&row, fcinfo);

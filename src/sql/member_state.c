@@ -344,7 +344,7 @@ append_losses(StringInfo text, const PgraftHaDocument *document)
 	const char *separator = " losses=";
 	uint64		epoch = 0;
 
-	while ((epoch = pgraft_ha_epoch_of_loss(document, epoch)) != 0)
+	while ((epoch = pgraft_ha_epoch_of_loss(document, epoch, 0)) != 0)
 	{
 		appendStringInfo(text, "%s%llu", separator, (unsigned long long) epoch);
 		separator = ",";

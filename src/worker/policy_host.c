@@ -240,7 +240,7 @@ log_command(PgraftNode *node, const PgraftHaCommand *command)
 
 	if (command->kind == PGRAFT_HA_CANCEL_SCHEDULE)
 		ereport(LOG,
-				(errmsg("pgraft cancels the scheduled switchover: %s", actions.remark)));
+				(errmsg("pgraft cancels the scheduled switchover: %s", command->as.cancel_schedule.reason)));
 	else if (command->kind == PGRAFT_HA_BEGIN_EPOCH && begin->undetected_for == 0)
 		ereport(LOG,
 				(errmsg("pgraft member %u begins epoch %llu: %s", node->identity.node_id,

@@ -60,7 +60,7 @@ pgraft_takeover_request(PgraftNode *node, uint64 *is_accepted, char *detail, siz
 		*is_accepted = !pgraft_ha_is_caught_up() || document->force_target == id || document->primary == id;
 		return PGRAFT_RESULT_OK;
 	}
-	obstacle = pgraft_takeover_obstacle(document, id, is_stopped);
+	obstacle = pgraft_takeover_obstacle(document, raft_get_config(node->raft), id, is_stopped);
 	if (obstacle != NULL)
 	{
 		snprintf(detail, size, "Member %u has no majority, and cannot take over: %s.", id, obstacle);
@@ -88,7 +88,8 @@ pgraft_takeover_step(PgraftNode *node)
 	if (node->raft != NULL)
 		raft_status(node->raft, &status);
 	is_requested = node->raft != NULL &&
-		pgraft_takeover_obstacle(document, identity->node_id, is_stopped) == NULL &&
+		pgraft_takeover_obstacle(document, raft_get_config(node->raft), identity->node_id,
+								 is_stopped) == NULL &&
 		(is_stopped || !pgraft_has_heard_majority(node, &status, requested_at));
 	if (!is_requested || node->now < Max(node->status.began, stopped_at) + time_to_listen() ||
 		(!is_stopped && pgraft_has_heard_majority(node, &status, node->now - time_to_listen())))

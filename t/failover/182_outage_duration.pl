@@ -12,7 +12,7 @@ use Time::HiRes qw(time);
 
 # members that have just started measure an outage only if it lasts for two election timeouts
 my $cluster = PgraftCluster->new(ha => 1, timers => { election => '1s' }, nodes => 3, conf => "wal_keep_size = 512MB\n");
-$cluster->expect_failovers(crash => 2, switchover => 1);
+$cluster->expect_failovers(crash => 3, switchover => 1);
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE t (n int)');
 $cluster->let_primary_lead;
@@ -28,6 +28,19 @@ my $primary = $cluster->wait_primary;
 $cluster->eventually_is($primary, 'SELECT duration >= 3000 FROM pgraft_history ORDER BY epoch DESC LIMIT 1',
 	't', 'the duration includes the wait for a majority');
 
+# no epoch begins while the cluster is paused
+$cluster->start_node(2);
+$primary = $cluster->wait_stable(repair => 1);
+$cluster->query($primary, 'SELECT pgraft_pause()');
+$cluster->kill_all($primary);
+$began = time();
+$cluster->wait_until('the outage has lasted for 4 s', sub { time() - $began > 4 });
+$cluster->start_node($primary);
+$cluster->eventually_is($primary, 'SELECT cause, duration >= 3000 FROM pgraft_history ORDER BY epoch DESC LIMIT 1',
+	'restarted|t', 'the duration includes the time in which the cluster was paused');
+$cluster->query($cluster->wait_stable(repair => 1), 'SELECT pgraft_resume()');
+
+$cluster->kill_all(2);
 $cluster->node(2)->append_conf('postgresql.conf', "pgraft.election_timeout = 10min\n");
 $cluster->start_node(2);
 $cluster->wait_stable(repair => 1);

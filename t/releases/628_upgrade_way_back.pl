@@ -62,6 +62,10 @@ sub before_first_write
 		$cluster->wait_until('the supervisor has taken over the server', sub { $cluster->said(1) =~ /taking over/ });
 	}
 	refused([ back(2) ], 1, qr/on a member that still runs PostgreSQL $old_major/, 'upgrade --back on an upgraded member first');
+	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{3}, '-l', "$data{3}.log");
+	eventually(sub { $cluster->ask(3, "SELECT status, detail ~ 'is kept' FROM pgraft_health WHERE check_name = 'own server'") }, 'ok|t',
+		'a member that was kept on purpose is not critical, also after a restart');
+	eventually(sub { $cluster->query(1, q{SELECT string_agg(code, ' ') FROM pgraft_health_findings()}) }, 'member_kept', 'the primary has no other finding');
 	succeeds([ back(3, '--check') ], qr/No commit is lost, because no client has written/, 'upgrade --back --check');
 	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'that changes nothing');
 	succeeds([ back(3) ], qr/is the primary, with PostgreSQL $old_major/, 'upgrade --back before the first write');

@@ -126,5 +126,8 @@ sub paused
 		sub { ($cluster->ask($other, 'SELECT scheduled_at IS NULL FROM pg_stat_pgraft_ha') // '') eq 't' });
 	is($cluster->query($other, 'SELECT epoch FROM pg_stat_pgraft_ha'), $epoch, 'a switchover that is due during a pause is cancelled');
 	$cluster->query($other, 'SELECT pgraft_resume()');
+	is($cluster->query($other, 'SELECT missed_at < now(), missed_reason FROM pg_stat_pgraft_ha'), 't|the cluster is paused', 'it leaves its reason');
+	command_like([ 'pgraftctl', 'status', '-d', $cluster->node($other)->connstr('postgres') ],
+		qr/switchover that was scheduled for .* did not happen as planned: the cluster is paused/, 'pgraftctl status shows that');
 	return;
 }

@@ -108,7 +108,8 @@ take_over(World *world, Server *server)
 	uint32		steps;
 
 	if (!can_change_log(world, server) || server->worker.unflushed != 0 ||
-		pgraft_takeover_obstacle(document, server->id, server->returning.successor != 0) != NULL)
+		pgraft_takeover_obstacle(document, raft_get_config(server->worker.raft), server->id,
+								 server->returning.successor != 0) != NULL)
 		return false;
 	steps = pgraft_takeover_steps(document, server->id, own, server->returning.successor);
 	cluster->number = pgraft_takeover_cluster(own, steps, draw(world, 0, PG_INT32_MAX));

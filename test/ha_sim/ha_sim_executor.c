@@ -142,6 +142,7 @@ observe_standby(World *world, Server *server)
 	standby->relay = postgres->relay;
 	standby->meets_damage = suffers(world, server, FAULT_DAMAGE);
 	standby->has_archive = world->has_archive;
+	standby->archive_is_exhausted = server->executor.replay_epoch == server->worker.document.epoch;
 	standby->refusals = postgres->refusals;
 	standby->refused_segment = server->data.wal.lsn / SEGMENT_BYTES;
 }
@@ -365,6 +366,9 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 		case PGRAFT_ROLE_OPEN_ARCHIVE:
 		case PGRAFT_ROLE_CONNECT:
 		case PGRAFT_ROLE_KEEP_FOLLOWING:
+			break;
+		case PGRAFT_ROLE_REPLAY_ARCHIVE:
+			server->executor.replay_epoch = server->worker.document.epoch;
 			break;
 		case PGRAFT_ROLE_COUNT_SURPLUS:
 			server->executor.input.standby.surplus =

@@ -77,7 +77,8 @@ check_action(World *world, const Server *server, const PgraftRoleAction *action)
 	if (repairs && world->outcome.deadline != 0 && !world->outcome.may_diverge)
 		world->violation = "calm: a planned operation ends in a repair";
 	if (action->kind == PGRAFT_ROLE_CUT_WAL && pgraft_ha_epoch_of_loss(&server->worker.document,
-																	   server->data.wal_state.epoch) != 0)
+																	   server->data.wal_state.epoch,
+																	   server->id) != 0)
 		world->violation = "safety: commits that an operator gave up are cut off without a copy";
 	if (action->kind == PGRAFT_ROLE_AWAIT_REPAIR && action->repair == PGRAFT_REPAIR_REMOVED_WAL &&
 		(postgres->refusals < 2 || (world->has_archive && world->now < world->warm_at + 300000)))

@@ -167,7 +167,9 @@ watch_source(World *world, Server *server)
 	if (server->worker.document.relay != server->id || !one_in(world, 25))
 		return;
 	poll_hosts(world, answers);
-	best = pgraft_source_choose(answers, N_HOSTS, SYSTEM_IDENTIFIER, &view->followed);
+	best = pgraft_source_choose(answers, N_HOSTS, SYSTEM_IDENTIFIER,
+								pgraft_ha_last_timeline(&server->worker.document),
+								&view->followed);
 	if (best < 0)
 		return;
 	view->n_forks = 0;

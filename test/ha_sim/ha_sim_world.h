@@ -271,6 +271,8 @@ typedef struct Executor
 	raft_time	positions_at;
 	raft_time	positions_looked;
 	uint64		promotion_tag;
+	uint64		replay_epoch;	/* in which it has replayed the archive, which
+								 * has nothing more */
 	raft_time	next_turn;
 	uint64		seen_changes;
 

@@ -71,10 +71,12 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_MEMBER_STATE, member_state, state, STATE),
 	FIELD(PGRAFT_HA_SWITCHOVER, switchover, serial, U64),
 	FIELD(PGRAFT_HA_SWITCHOVER, switchover, timeout, I64),
+	FIELD(PGRAFT_HA_SWITCHOVER, switchover, is_scheduled, FLAG),
 	FIELD(PGRAFT_HA_DEMOTED, demoted, wal, WAL),
 	FIELD(PGRAFT_HA_DEMOTED, demoted, reason, SHORT_TEXT),
 	FIELD(PGRAFT_HA_SWITCHOVER_ABORT, switchover_abort, reason, SHORT_TEXT),
 	FIELD(PGRAFT_HA_FORCE, force, reason, SHORT_TEXT),
+	FIELD(PGRAFT_HA_FORCE, force, saved_member, U32),
 	FIELD(PGRAFT_HA_DRAINED, drained, wal, WAL),
 	FIELD(PGRAFT_HA_DRAINED, drained, serial, U64),
 	FIELD(PGRAFT_HA_DRAINED, drained, stopped_for, I64),
@@ -85,6 +87,7 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_MODE, mode, maximum_lag, U64),
 	FIELD(PGRAFT_HA_MODE, mode, primary_lsn, U64),
 	FIELD(PGRAFT_HA_SCHEDULE, schedule, delay, I64),
+	FIELD(PGRAFT_HA_CANCEL_SCHEDULE, cancel_schedule, reason, SHORT_TEXT),
 	FIELD(PGRAFT_HA_SWITCHOVER_TARGET, switchover_target, serial, U64),
 	FIELD(PGRAFT_HA_PROBLEMS, problems, problems, SHORT_TEXT),
 	FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags, role_flags, U32),
@@ -119,11 +122,13 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_LOSS, loss, is_held, FLAG),
 	FIELD(PGRAFT_HA_UPGRADE, upgrade, lsn, U64),
 	FIELD(PGRAFT_HA_UPGRADE, upgrade, has_standbys, FLAG),
+	FIELD(PGRAFT_HA_UPGRADE, upgrade, kept, U32),
 	FIELD(PGRAFT_HA_GO_BACK, go_back, system_identifier, U64),
 	FIELD(PGRAFT_HA_GO_BACK, go_back, lsn, U64),
 	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, turn, TURN),
 	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, awaits, U32),
-	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, serial, U64)
+	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, serial, U64),
+	FIELD(PGRAFT_HA_ARCHIVE_REPLAY, archive_replay, state, INT)
 };
 
 static int	find_kind(const char *name);

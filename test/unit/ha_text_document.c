@@ -156,6 +156,9 @@ list_timeouts(const PgraftHaDocument *document, Items *items)
 		add_text(items, "strikes", "%u", document->backoff_steps);
 	if (document->resigned)
 		add_text(items, "resignation", "at %llu", (unsigned long long) document->acknowledged_lsn);
+	if (document->n_history > 0 &&
+		document->history[document->n_history - 1].archive_replay != PGRAFT_REPLAY_NONE)
+		add_text(items, "archive", "%s", pgraft_ha_archive_replay_name(document->history[document->n_history - 1].archive_replay));
 	if (document->successor != 0)
 		add_text(items, "successor", "%u", document->successor);
 }
@@ -194,6 +197,8 @@ list_switchover(const PgraftHaDocument *document, Items *items)
 	}
 	if (document->abort_reason[0] != '\0')
 		add_text(items, "failure", "\"%s\"", document->abort_reason);
+	if (document->missed_at != 0)
+		add_text(items, "schedule was", "in %lld", (long long) document->missed_at - HA_TEXT_TIME);
 	if (document->scheduled_at != 0)
 	{
 		item = add(items, "schedule");

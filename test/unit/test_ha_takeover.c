@@ -150,16 +150,25 @@ test_choice(void)
 static void
 test_obstacles(void)
 {
+	static struct raft_config config = {.n_members = 2,
+	.members = {{.id = 1, .role = RAFT_VOTER}, {.id = 3, .role = RAFT_LEARNER}}};
+
 	begin_sites();
-	ok(pgraft_takeover_obstacle(&document, 3, false) == NULL, "a member of a standby site may take over");
-	ok(pgraft_takeover_obstacle(&document, 2, false) != NULL, "a member of the primary's site may not take over");
-	ok(pgraft_takeover_obstacle(&document, 2, true) == NULL, "a member that a takeover has stopped may take over");
-	ok(pgraft_takeover_obstacle(&document, 9, true) != NULL, "a witness may not take over");
+	config.members[1].old_role = RAFT_VOTER;
+	ok(pgraft_takeover_obstacle(&document, &config, 2, false) == NULL, "the primary's site may take over until the votes have moved");
+	ok(pgraft_takeover_steps(&document, 1, OLD_CLUSTER, 0) > pgraft_takeover_steps(&document, N_MEMBERS,
+																				   OLD_CLUSTER, 0),
+	   "with more steps than any member of the other site");
+	config.members[1].old_role = RAFT_ROLE_NONE;
+	ok(pgraft_takeover_obstacle(&document, &config, 3, false) == NULL, "a member of a standby site may take over");
+	ok(pgraft_takeover_obstacle(&document, &config, 2, false) != NULL, "a member of the primary's site may not take over");
+	ok(pgraft_takeover_obstacle(&document, &config, 2, true) == NULL, "a member that a takeover has stopped may take over");
+	ok(pgraft_takeover_obstacle(&document, &config, 9, true) != NULL, "a witness may not take over");
 	document.format_version--;
-	ok(pgraft_takeover_obstacle(&document, 3, false) != NULL, "no takeover while older members would misread it");
+	ok(pgraft_takeover_obstacle(&document, &config, 3, false) != NULL, "no takeover while older members would misread it");
 	document.format_version++;
 	document.members[0].role_flags = 0;
-	ok(pgraft_takeover_obstacle(&document, 3, true) != NULL, "no takeover without standby sites");
+	ok(pgraft_takeover_obstacle(&document, &config, 3, true) != NULL, "no takeover without standby sites");
 }
 
 static void

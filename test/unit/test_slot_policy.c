@@ -81,7 +81,7 @@ test_history(void)
 	ok(!pgraft_slot_fits_history(&document, &copy), "an accepted loss drops the copies");
 	entry->new_primary = 1;
 	ok(pgraft_slot_fits_history(&document, &original), "a primary that stays keeps its own slots");
-	strcpy(entry->reason, PGRAFT_HA_RESTORED);
+	strcpy(entry->reason, "restored to a point in time");
 	ok(!pgraft_slot_fits_history(&document, &copy), "a restore drops the copies that the archive has brought");
 	ok(!pgraft_slot_fits_history(&document, &original), "a restore drops the slots of a file system snapshot");
 	fail_over()->cause = PGRAFT_HA_CAUSE_FIRST;

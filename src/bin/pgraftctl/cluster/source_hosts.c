@@ -46,12 +46,12 @@ ctl_query_source_hosts(CtlSourceHosts *list, const char *login)
 }
 
 int
-ctl_choose_source_host(const CtlSourceHosts *list, uint64 system_identifier)
+ctl_choose_source_host(const CtlSourceHosts *list, uint64 system_identifier, uint32 timeline)
 {
 	PgraftSourceHost none = {0};
 
 	return system_identifier != 0 ? pgraft_source_choose(list->hosts, list->n, system_identifier,
-														 &none) : -1;
+														 timeline, &none) : -1;
 }
 
 char *

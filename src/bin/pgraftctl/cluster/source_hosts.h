@@ -28,8 +28,11 @@ typedef struct CtlSourceHosts
 /* Queries each host of list->source with this login.  Prints no message.  Can be called again. */
 extern void ctl_query_source_hosts(CtlSourceHosts *list, const char *login);
 
-/* Returns the index of the best host that has this database, or -1 if none has answered. */
-extern int	ctl_choose_source_host(const CtlSourceHosts *list, uint64 system_identifier);
+/*
+ * Returns the index of the best host that has this database, or -1 if none has answered.  `timeline`
+ * is the cluster's, or 0.
+ */
+extern int	ctl_choose_source_host(const CtlSourceHosts *list, uint64 system_identifier, uint32 timeline);
 
 /* Returns the connection string of a host, with this login. */
 extern char *ctl_source_host_conninfo(const CtlSourceHosts *list, int host, const char *login);

@@ -377,6 +377,8 @@ fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 						   "This promotes {member} of {cluster}.  Data that it lacks is permanently lost, except in the copies that other members keep.  Continue?");
 	}
 	change_primary(connection, &change);
+	if (target != NULL)
+		ctl_warn_of_archive(connection);
 }
 
 static void

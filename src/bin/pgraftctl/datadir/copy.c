@@ -83,6 +83,17 @@ ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old)
 	return arguments;
 }
 
+const CtlDisk *
+ctl_find_full_disk(const CtlPlan *plan)
+{
+	uint64		free_bytes;
+
+	for (int i = 0; i < plan->n_disks; i++)
+		if (ctl_free_space(plan->disks[i].directory, &free_bytes) && free_bytes < plan->disks[i].reserve)
+			return &plan->disks[i];
+	return NULL;
+}
+
 char *
 ctl_half_copy(const char *data_directory)
 {

@@ -377,6 +377,7 @@ typedef struct CtlDisk
 	uint64		needed;
 	uint64		free;
 	uint64		old;			/* of data that the copy replaces */
+	uint64		reserve;		/* with less free space, it counts as full */
 } CtlDisk;
 
 typedef struct CtlPlan
@@ -387,6 +388,9 @@ typedef struct CtlPlan
 	CtlDisk    *disks;
 	uint64		segment_size;
 } CtlPlan;
+
+/* Returns a disk of the plan that is nearly full now, or NULL. */
+extern const CtlDisk *ctl_find_full_disk(const CtlPlan *plan);
 
 /*
  * Prepares for a copy beside the old data, or removes that data first.  Returns the options with

@@ -122,6 +122,7 @@ typedef struct CtlUpgrade
 	char	   *new_consensus;	/* the same if "pgraft.data_dir" says so */
 	char	   *sockets;		/* where pg_upgrade can have its own */
 	bool		has_standbys;	/* the first commit waits for a prepared one */
+	unsigned int kept;			/* the member of --keep; 0 = none */
 	bool		is_converted;	/* the standby has linked its old files */
 	uint64		old_end;		/* the old primary's shutdown checkpoint */
 	int64		stopped_at;		/* by ctl_now_ms(); 0 = by an earlier call */

@@ -311,6 +311,14 @@ extern bool ctl_check_plain(const char *data_directory, const CtlRecord *record)
 extern bool ctl_check_login_rules(PGconn *connection);
 extern bool ctl_can_replace(const char *path);
 
+/* ---- source_settings.c ---- */
+
+/* Asks a host of the source which configuration files it uses, as far as this login may know that. */
+extern void ctl_read_source_settings(PGconn *connection);
+
+/* Brings the copy's files in line with that, or warns.  Returns false after an error message. */
+extern bool ctl_take_source_settings(const char *directory);
+
 /* ---- standby_cluster.c ---- */
 
 /* Checks the source of "init --source", and changes nothing.  Returns false after an error message. */

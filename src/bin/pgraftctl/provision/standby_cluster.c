@@ -65,6 +65,7 @@ ctl_check_source_hosts(const CtlOptions *options, const char *name, const CtlPas
 	ctl_query_source_hosts(&list, login);
 	if (!check_hosts() || !check_database(options->data_directory))
 		return false;
+	ctl_read_source_settings(list.connections[chosen]);
 	if (!past->unfinished &&
 		ctl_value(ctl_try_query(list.connections[chosen], "SELECT 1 FROM pg_replication_slots WHERE slot_name = $1",
 								1, &slot, CTL_ANSWER_SECONDS)) != NULL)
@@ -103,7 +104,7 @@ check_hosts(void)
 	}
 	if (first < 0)
 		return ctl_fail("could not query any host of the source");
-	chosen = ctl_choose_source_host(&list, list.hosts[first].system_identifier);
+	chosen = ctl_choose_source_host(&list, list.hosts[first].system_identifier, 0);
 	return true;
 }
 
@@ -240,7 +241,7 @@ fill(const CtlOptions *options, const char *name, const CtlPast *past)
 
 /*
  * Removes from the copied configuration what belongs to the source's machines, to its manager or to its
- * archive.  Debian keeps the files outside the data directory, so a copy may have none.
+ * archive.
  */
 static bool
 take_over_configuration(const char *directory)
@@ -250,11 +251,8 @@ take_over_configuration(const char *directory)
 		"pgraft.conf", "pgraft.auto.conf", "recovery.signal", "patroni.dynamic.json", PGRAFT_DATA_ENDPOINTS_FILE
 	};
 	const char *archive[] = {chosen >= 0 ? "restore_command" : NULL, NULL};
-	bool		done = true;
+	bool		done = ctl_take_source_settings(directory);
 
-	if (!ctl_exists(directory, "pg_hba.conf"))
-		done = ctl_write_file(psprintf("%s/pg_hba.conf", directory), "local all all peer\n", 0600) &&
-			ctl_write_file(psprintf("%s/pg_ident.conf", directory), "", 0600);
 	for (size_t i = 0; i < lengthof(files) && done; i++)
 	{
 		char	   *path = psprintf("%s/%s", directory, files[i]);

@@ -69,8 +69,10 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 	}
 	for (int i = 0; i < plan->n_disks; i++)
 	{
-		const CtlDisk *disk = &plan->disks[i];
+		CtlDisk    *disk = &plan->disks[i];
 
+		/* half of the margin below, so that a server there can still write */
+		disk->reserve = disk->needed / 20 + segments;
 		if (disk->needed > disk->free + disk->old)
 		{
 			pg_log_error("a copy of the primary does not fit into \"%s\"", disk->directory);
@@ -101,19 +103,6 @@ ctl_leaves_room(const CtlPlan *plan, const char *directory, uint64 size)
 		if (larger.disks[i].needed > larger.disks[i].free)
 			return false;
 	return true;
-}
-
-/* The limit is half of the plan's margin, so a server on that disk still has room to write. */
-const CtlDisk *
-ctl_find_full_disk(const CtlPlan *plan)
-{
-	uint64		free_bytes;
-
-	for (int i = 0; i < plan->n_disks; i++)
-		if (ctl_free_space(plan->disks[i].directory, &free_bytes) &&
-			free_bytes < plan->disks[i].needed / 20 + plan->segment_size * SEGMENTS)
-			return &plan->disks[i];
-	return NULL;
 }
 
 uint64

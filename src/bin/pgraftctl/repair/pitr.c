@@ -81,12 +81,11 @@ ctl_report_restored(const char *data_directory)
 }
 
 bool
-ctl_request_restore(const char *data_directory, bool always, uint32 timeline)
+ctl_request_restore(const char *data_directory, const char *when, uint32 timeline, uint32 saved)
 {
 	return ctl_flush_data(data_directory) &&
 		ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(data_directory)),
-					   psprintf(PGRAFT_RESTORED_LINE,
-								always ? PGRAFT_RESTORED_ALWAYS : PGRAFT_RESTORED_ALONE, timeline),
+					   psprintf(PGRAFT_RESTORED_LINE PGRAFT_KEPT_LINE, when, timeline, saved),
 					   0600);
 }
 
@@ -145,7 +144,7 @@ ctl_detect_restore(const char *data_directory)
 	{
 		pg_log_info("the data in \"%s\" is restored to a point in time, and no other member is running: the cluster will continue with this data",
 					data_directory);
-		(void) ctl_request_restore(data_directory, false, 0);
+		(void) ctl_request_restore(data_directory, PGRAFT_RESTORED_ALONE, 0, 0);
 		return;
 	}
 	pg_log_warning("the data in \"%s\" is restored to a point in time, but other members may be running with newer data",

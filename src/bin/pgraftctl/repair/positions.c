@@ -19,6 +19,7 @@
 #include "pgraft/takeover.h"
 
 #include "repair/repair.h"
+#include "util/spawn.h"
 
 #define CONTACT_MS 3000			/* for a server that has just started */
 
@@ -43,10 +44,18 @@ typedef struct Position
 	bool		answers;
 	const char *id;
 	const char *name;
+	const char *host;			/* of PostgreSQL; NULL = not known */
+	const char *port;
+	const char *login;
+	CtlChild	child;			/* that queries it there */
 } Position;
 
 static PGresult *read_members(PGconn *connection);
-static void query_position(PGconn *connection, const PGresult *members, int row, Position *position);
+static Position *survey(PGconn *connection, const PGresult *members);
+static void begin_query(PGconn *connection, const PGresult *members, int row, Position *position);
+static int	query_directly(void *argument);
+static bool parse_position(const char *text, Position *position);
+static char *command_for(PGconn *connection, const Position *position, bool has_wal);
 static char *query_connected(PGconn *connection, const char *sql);
 static void print_positions(PGconn *connection, const Position *positions, int n, const Position *target,
 							bool has_wal, bool suggests);
@@ -96,11 +105,10 @@ ctl_compare_positions(PGconn *connection, const char *target)
 {
 	const Position *chosen = NULL;
 	PGresult   *members = read_members(connection);
-	Position   *positions = pg_malloc0(sizeof(Position) * PQntuples(members));
+	Position   *positions = survey(connection, members);
 
 	for (int i = 0; i < PQntuples(members); i++)
 	{
-		query_position(connection, members, i, &positions[i]);
 		if (target != NULL ? strcmp(positions[i].id, target) == 0 :
 			PQgetvalue(members, i, MEMBER_IS_SELF)[0] == 't')
 			chosen = &positions[i];
@@ -114,29 +122,74 @@ const char *
 ctl_compare_site(PGconn *connection, const PGresult *site)
 {
 	PGresult   *members = read_members(connection);
-	Position	positions[PGRAFT_HA_MAX_MEMBERS] = {0};
-	PgraftTakeoverCandidate candidates[PGRAFT_HA_MAX_MEMBERS];
-	int			n = 0;
+	Position   *positions = survey(connection, members);
+	PgraftTakeoverCandidate candidates[PGRAFT_HA_MAX_MEMBERS] = {0};
 	int			best;
 
 	for (int i = 0; i < PQntuples(members); i++)
-		for (int row = 0; row < PQntuples(site) && n < PGRAFT_HA_MAX_MEMBERS; row++)
+		for (int row = 0; row < PQntuples(site); row++)
 		{
-			if (strcmp(PQgetvalue(site, row, 0), PQgetvalue(members, i, MEMBER_ID)) != 0)
+			if (strcmp(PQgetvalue(site, row, 0), positions[i].id) != 0)
 				continue;
-			query_position(connection, members, i, &positions[n]);
-			candidates[n].id = (uint32) strtoul(positions[n].id, NULL, 10);
-			candidates[n].wal_epoch = positions[n].epoch;
-			candidates[n].lsn = positions[n].answers ? positions[n].end : 0;
-			candidates[n].is_delayed = PQgetvalue(site, row, 1)[0] == 't';
-			candidates[n].is_held = PQgetvalue(site, row, 3)[0] == 't';
-			candidates[n++].priority = (int) strtol(PQgetvalue(site, row, 2), NULL, 10);
+			candidates[i].id = (uint32) strtoul(positions[i].id, NULL, 10);
+			candidates[i].wal_epoch = positions[i].epoch;
+			candidates[i].lsn = positions[i].answers ? positions[i].end : 0;
+			candidates[i].is_delayed = PQgetvalue(site, row, 1)[0] == 't';
+			candidates[i].is_held = PQgetvalue(site, row, 3)[0] == 't';
+			candidates[i].priority = (int) strtol(PQgetvalue(site, row, 2), NULL, 10);
 		}
-	best = pgraft_takeover_choose(candidates, n);
+	best = pgraft_takeover_choose(candidates, PQntuples(members));
 	if (best < 0)
 		return NULL;
-	print_positions(connection, positions, n, &positions[best], true, !candidates[best].is_held);
+	print_positions(connection, positions, PQntuples(members), &positions[best], true,
+					!candidates[best].is_held);
 	return positions[best].id;
+}
+
+uint32
+ctl_find_later_wal(PGconn *connection, uint64 lsn)
+{
+	PGresult   *members = ctl_try_query(connection, members_query, 0, NULL, CTL_SLOW_SECONDS);
+	const Position *best = NULL;
+	Position   *positions;
+
+	/* the restored database may be older than its extension */
+	if (PQresultStatus(members) != PGRES_TUPLES_OK)
+	{
+		pg_log_warning("could not find out whether another member has later WAL: %s", ctl_reason(connection));
+		return 0;
+	}
+	positions = survey(connection, members);
+	for (int i = 0; i < PQntuples(members); i++)
+		if (PQgetvalue(members, i, MEMBER_IS_SELF)[0] != 't' && positions[i].answers &&
+			positions[i].end > lsn &&
+			(best == NULL || has_more(&positions[i], best)))
+			best = &positions[i];
+	if (best == NULL)
+		return 0;
+	pg_log_warning("member %s has %llu bytes of later WAL than the restored data", best->id, best->end - lsn);
+	pg_log_warning_detail("Its data is saved next to its data directory, before it is replaced.");
+	return (uint32) strtoul(best->id, NULL, 10);
+}
+
+/* Returns the position of each member, at any site.  Those that are lost time out together. */
+static Position *
+survey(PGconn *connection, const PGresult *members)
+{
+	Position   *positions = pg_malloc0(sizeof(Position) * PQntuples(members));
+
+	for (int i = 0; i < PQntuples(members); i++)
+		begin_query(connection, members, i, &positions[i]);
+	for (int i = 0; i < PQntuples(members); i++)
+	{
+		Position   *position = &positions[i];
+
+		if (position->child.pid != 0 && ctl_wait_for_child(&position->child) == CTL_OK)
+			position->answers = parse_position(position->child.text.data, position);
+		if (!position->answers)
+			(void) parse_position(PQgetvalue(members, i, MEMBER_LAST_KNOWN), position);
+	}
+	return positions;
 }
 
 /* Returns the rows of members_query, or exits. */
@@ -156,24 +209,65 @@ read_members(PGconn *connection)
 	return members;
 }
 
-/* Fills the position of the member in that row, as far as it can be found out. */
+/* Fills the position of the member in that row through the connected one, or starts a child that asks it. */
 static void
-query_position(PGconn *connection, const PGresult *members, int row, Position *position)
+begin_query(PGconn *connection, const PGresult *members, int row, Position *position)
 {
+	bool		is_self = PQgetvalue(members, row, MEMBER_IS_SELF)[0] == 't';
 	char	   *answer;
 
 	position->id = PQgetvalue(members, row, MEMBER_ID);
 	position->name = PQgetvalue(members, row, MEMBER_NAME);
+	position->host = PQgetisnull(members, row, MEMBER_HOST) ? NULL : PQgetvalue(members, row, MEMBER_HOST);
+	position->port = PQgetvalue(members, row, MEMBER_PORT);
+	position->login = ctl_login_of(connection);
 	answer = query_connected(connection, psprintf(NODE_QUERY, position->id));
-	if (answer == NULL && PQgetvalue(members, row, MEMBER_IS_SELF)[0] == 't')
+	if (answer == NULL && is_self)
 		answer = query_connected(connection, psprintf(LOGIN_QUERY, position->id));
-	else if (answer == NULL && !PQgetisnull(members, row, MEMBER_HOST))
-		answer = ctl_query_member(ctl_login_of(connection), PQgetvalue(members, row, MEMBER_HOST),
-								  PQgetvalue(members, row, MEMBER_PORT), psprintf(LOGIN_QUERY, position->id));
-	position->answers = answer != NULL;
-	if (sscanf(answer != NULL ? answer : PQgetvalue(members, row, MEMBER_LAST_KNOWN), "%llu %llu",
-			   &position->epoch, &position->end) != 2)
-		position->end = 0;
+	position->answers = answer != NULL && parse_position(answer, position);
+	position->child = (CtlChild) {.output = CTL_OUTPUT_KEPT, .limit = CTL_STEP, .program = "pgraftctl"};
+	if (answer == NULL && !is_self && position->host != NULL)
+		ctl_spawn_function(&position->child, query_directly, position);
+}
+
+/* Runs in a child, and prints the member's answer.  Returns the exit code. */
+static int
+query_directly(void *argument)
+{
+	const Position *position = argument;
+	char	   *answer = ctl_query_member(position->login, position->host, position->port,
+										  psprintf(LOGIN_QUERY, position->id));
+
+	if (answer == NULL)
+		return CTL_FAILED;
+	printf("%s\n", answer);
+	return CTL_OK;
+}
+
+/* Reads the last line of the text, because libpq may have printed a warning first. */
+static bool
+parse_position(const char *text, Position *position)
+{
+	const char *line = text;
+
+	while ((text = strchr(text, '\n')) != NULL && *++text != '\0')
+		line = text;
+	if (sscanf(line, "%llu %llu", &position->epoch, &position->end) == 2)
+		return true;
+	position->end = 0;
+	return false;
+}
+
+void
+ctl_warn_of_archive(PGconn *connection)
+{
+	char	   *fork = query_connected(connection, "SELECT fork_lsn FROM (SELECT * FROM pgraft_history ORDER BY epoch DESC LIMIT 1) h"
+									   " WHERE row_to_json(h) ->> 'archive_replay' = 'timed_out'");
+
+	if (fork == NULL)
+		return;
+	pg_log_warning("the archive did not answer, and may have WAL after %s that the new primary lacks", fork);
+	pg_log_warning_hint("Check \"restore_command\".  To get those rows, restore a backup of the old timeline to another server.");
 }
 
 /* Like ctl_try_query(), but reconnects: a primary without a majority may end its sessions. */
@@ -209,8 +303,19 @@ print_positions(PGconn *connection, const Position *positions, int n, const Posi
 			best = other;
 	}
 	if (suggests && best != target && target->end != 0)
-		pg_log_warning_hint("Member %s has more data than member %s.  You lose less if you choose member %s.",
-							best->id, target->id, best->id);
+		pg_log_warning_hint("Member %s has more data than member %s.  You lose less if you choose member %s%s",
+							best->id, target->id, best->id, command_for(connection, best, has_wal));
+}
+
+/* Returns the end of that hint.  Without a majority, that command recovers the member that it connects to. */
+static char *
+command_for(PGconn *connection, const Position *position, bool has_wal)
+{
+	CtlOptions	there = {.host = position->host, .port = position->port, .user = PQuser(connection)};
+
+	if (!has_wal || position->host == NULL)
+		return ".";
+	return psprintf("%s: %s", position->answers ? "" : ".  Start it, and run", ctl_command(&there, psprintf("failover %s --allow-data-loss", position->id)));
 }
 
 /* Returns what a member has, as the predicate of a sentence. */

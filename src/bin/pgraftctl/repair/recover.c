@@ -192,6 +192,7 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 	ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost?");
 	make_cluster(connection, options);
 	become_primary(connection, options);
+	ctl_warn_of_archive(connection);
 }
 
 /*

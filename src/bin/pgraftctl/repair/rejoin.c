@@ -523,7 +523,7 @@ find_source_host(const CtlOptions *options, CtlSource *source)
 	{
 		ctl_query_source_hosts(&list, login);
 		host = ctl_choose_source_host(&list, ctl_read_control(directory, &control) == CTL_CONTROL_GOOD ?
-									  control.system_identifier : 0);
+									  control.system_identifier : 0, timeline);
 		if (host < 0 || !list.hosts[host].is_primary || list.hosts[host].timeline < timeline)
 		{
 			ctl_close_source_hosts(&list);

@@ -204,9 +204,6 @@ extern bool ctl_plan_copy(const char *data_directory, const char *conninfo, cons
 /* Returns whether `size` more bytes fit into the directory, beside the planned copy and the old data. */
 extern bool ctl_leaves_room(const CtlPlan *plan, const char *directory, uint64 size);
 
-/* Returns a disk of the plan that is nearly full now, or NULL. */
-extern const CtlDisk *ctl_find_full_disk(const CtlPlan *plan);
-
 /* Returns a sum of the free space on the server's disks, which only serves to notice a change. */
 extern uint64 ctl_total_free_space(const char *data_directory);
 
@@ -346,11 +343,12 @@ extern bool ctl_was_restored(const char *data_directory, uint32 timeline);
 extern void ctl_report_restored(const char *data_directory);
 
 /*
- * Writes the request that the cluster continue with the restored data (src/ha/restored.c).  With `always`,
- * it holds whatever the other members do.  `timeline` is that of the restored data, or 0 before its
- * recovery.  Returns false after an error message.
+ * Writes the request that the cluster continue with the restored data (src/ha/restored.c).  `timeline` is
+ * that of the restored data, or 0 before its recovery.  A repair first saves the data of member
+ * `saved`, which
+ * may be 0.  Returns false after an error message.
  */
-extern bool ctl_request_restore(const char *data_directory, bool always, uint32 timeline);
+extern bool ctl_request_restore(const char *data_directory, const char *when, uint32 timeline, uint32 saved);
 
 /* Returns the recovery target as a line of postgresql.conf, or NULL if there is none. */
 extern char *ctl_read_target(const char *data_directory);
@@ -367,7 +365,19 @@ extern bool ctl_renew_login(const char *data_directory);
  */
 extern void ctl_detect_restore(const char *data_directory);
 
+/* ---- archive_probe.c ---- */
+
+/*
+ * Searches the archive for WAL behind a gap at the fork of `timeline`, and sets *end to that fork.  Returns
+ * the name of such a file, and sets *missing to the one before which recovery has ended.  Otherwise
+ * returns NULL.
+ */
+extern char *ctl_find_archive_gap(const char *data_directory, uint32 timeline, uint64 *end, char **missing);
+
 /* ---- positions.c ---- */
+
+/* Returns the number of the other member that has the most WAL after `lsn`, after a warning.  Otherwise 0. */
+extern uint32 ctl_find_later_wal(PGconn *connection, uint64 lsn);
 
 /*
  * Queries each member for how much data it has, and prints a warning that compares them with the member
@@ -381,6 +391,9 @@ extern void ctl_compare_positions(PGconn *connection, const char *target);
  * Returns the number of the best one, with which the others are compared, or NULL if none answers.
  */
 extern const char *ctl_compare_site(PGconn *connection, const PGresult *site);
+
+/* Warns if the last promotion has stopped waiting for the archive. */
+extern void ctl_warn_of_archive(PGconn *connection);
 
 /* ---- takeover.c ---- */
 

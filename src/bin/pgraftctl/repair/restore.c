@@ -37,8 +37,17 @@ static int	run_restore(CtlOptions *options);
 static void print_target(const char *data_directory);
 static bool recover_to_target(const CtlOptions *options);
 static bool find_restored(const char *data_directory, uint32 *timeline);
+static uint32 unchecked_timeline(const char *data_directory);
+static bool awaits_check(const char *data_directory);
+static bool check_end(const CtlOptions *options);
 static int	wait_for_role(const CtlOptions *options);
 static bool has_leader(const char *data_directory);
+
+static const CtlOption loss_option = {
+	.name = "allow-data-loss", .is_newer = true,
+	.text = "without a recovery target: continue although recovery has ended at a gap in the archive",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
+};
 
 const CtlCommand ctl_cmd_restore = {
 	.name = "restore",
@@ -51,7 +60,7 @@ const CtlCommand ctl_cmd_restore = {
 	" you can start them afterwards.  When recovery has ended, it comments out the `recovery_target` settings.",
 	.example = "restore -D /srv/pg/data --timeout 1h",
 	.see = "[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
-	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_SERVER, &loss_option, &ctl_opt_timeout, &ctl_opt_yes},
 	.server = CTL_FINDS_SERVER,
 	.run = run_restore
 };
@@ -63,6 +72,7 @@ run_restore(CtlOptions *options)
 	const char *directory = options->data_directory;
 	CtlPast		past;
 	uint32		timeline;
+	bool		needs_check;
 
 	ctl_exit_unless(ctl_require_data(directory));
 	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) ||
@@ -83,11 +93,16 @@ run_restore(CtlOptions *options)
 	}
 	if (timeline == 0)
 		print_target(directory);
+	needs_check = timeline == 0 ?
+		ctl_read_target(directory) == NULL : timeline == unchecked_timeline(directory);
 	ctl_warn_of_slots_at_restore(directory);
 	ctl_exit_unless(ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") &&
-					ctl_request_restore(directory, true, timeline));
+					ctl_request_restore(directory, needs_check ?
+										PGRAFT_RESTORED_CHECK : PGRAFT_RESTORED_ALWAYS, timeline, 0));
 	if (recover_to_target(options))
 	{
+		if (needs_check && !check_end(options))
+			return CTL_FAILED;
 		ctl_forget_target(directory);
 		return ctl_resume_supervision(options, wait_for_role(options));
 	}
@@ -111,10 +126,10 @@ print_target(const char *data_directory)
 {
 	const char *target = ctl_read_target(data_directory);
 
-	if (target != NULL)
-		printf("Recovery ends at %s", target);
-	else if (ctl_peek_setting(data_directory, "recovery_target") == NULL)
+	if (ctl_peek_setting(data_directory, "recovery_target") == NULL)
 		printf("The recovery target is unknown, because PostgreSQL cannot read the configuration files.\n");
+	else if (target != NULL)
+		printf("Recovery ends at %s", target);
 	else
 		printf("There is no recovery target, so recovery ends at the first WAL file that the archive lacks.\n");
 	fflush(stdout);
@@ -152,7 +167,69 @@ find_restored(const char *data_directory, uint32 *timeline)
 		ctl_poll_own(data_directory, &own);
 	*timeline = own.timeline != 0 ? own.timeline :
 		get_controlfile(data_directory, &good)->checkPointCopy.ThisTimeLineID;
-	return ctl_was_restored(data_directory, *timeline);
+	if (unchecked_timeline(data_directory) != 0)
+		*timeline = unchecked_timeline(data_directory);
+	return ctl_was_restored(data_directory, *timeline) || *timeline == unchecked_timeline(data_directory);
+}
+
+/*
+ * Returns the timeline of restored data that waits for check_end(), or 0.  The server adds it to the
+ * request.
+ */
+static uint32
+unchecked_timeline(const char *data_directory)
+{
+	unsigned int timeline = 0;
+
+	(void) sscanf(ctl_read_or_empty(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(data_directory))),
+				  PGRAFT_RESTORED_BEGIN PGRAFT_RESTORED_CHECK " timeline %u", &timeline);
+	return timeline;
+}
+
+/* Returns whether the server is a standby again, after a recovery that waits for check_end(). */
+static bool
+awaits_check(const char *data_directory)
+{
+	CtlOwn		own;
+
+	ctl_poll_own(data_directory, &own);
+	return unchecked_timeline(data_directory) != 0 && own.role != NULL && strcmp(own.role, "sealed") == 0;
+}
+
+/*
+ * Looks for later WAL than a recovery without a target has found, in the archive and on the other members.
+ * Then lets the server continue.  Returns false after an error message.
+ */
+static bool
+check_end(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	PGconn	   *connection;
+	uint32		timeline;
+	uint32		saved;
+	uint64		end;
+	char	   *missing;
+	char	   *later;
+
+	if (!ctl_await_server(directory, awaits_check, options->timeout_seconds * 1000L))
+		return ctl_fail("the server in \"%s\" has not ended its recovery yet, so retry the command later", directory);
+	timeline = unchecked_timeline(directory);
+	later = ctl_find_archive_gap(directory, timeline, &end, &missing);
+	if (later != NULL && !options->allow_data_loss)
+	{
+		pg_log_error("recovery has ended at a gap: the archive lacks %s, but has %s", missing, later);
+		pg_log_error_detail("The other members keep their data.");
+		pg_log_error_hint("Put the missing file into the archive, and restore the backup again.  To lose what follows the gap, run: %s restore --allow-data-loss -D %s",
+						  ctl_program(), ctl_shell_word(directory));
+		pg_log_error_hint("To make this server a standby instead, run: %s rejoin --force -D %s", ctl_program(), ctl_shell_word(directory));
+		return false;
+	}
+	if (later != NULL)
+		pg_log_warning("recovery has ended at a gap: the archive lacks %s, but has %s", missing, later);
+	connection = ctl_connect_to_own(directory);
+	saved = ctl_find_later_wal(connection, end);
+	PQfinish(connection);
+	return ctl_request_restore(directory, PGRAFT_RESTORED_ALWAYS, timeline, saved);
 }
 
 static int

@@ -50,6 +50,9 @@ static void request_directly(PGconn *connection, const char *member);
 #define IS_SETTLED \
 	"SELECT 1 FROM pg_stat_pgraft_ha WHERE phase = 'steady' AND own_role <> 'starting' AND pgraft_get_leader() IS NOT NULL"
 
+#define REPLAYS_ARCHIVE \
+	"SELECT 1 FROM pgraft_history y JOIN pg_stat_pgraft_ha USING (epoch) WHERE row_to_json(y) ->> 'archive_replay' = 'running'"
+
 #define MEMBERS_ELSEWHERE "(SELECT m.node_id FROM pgraft_ha_member_list() m WHERE " SITE_OF_MEMBER " IS DISTINCT FROM $1)"
 
 /* Is true if site $1 got the primary by a takeover or a forced failover, and has kept it since. */
@@ -85,8 +88,9 @@ ctl_take_over(PGconn *connection, const CtlOptions *options, const char *site)
 	pg_log_warning_detail("Its members stop at their first contact with this site, and keep a copy of what only they have.");
 	ctl_confirm_change(options, connection, best,
 					   "This promotes {member} of {cluster}.  Data that it lacks is lost, except in those copies.  Continue?");
-	printf("Done: site \"%s\" has taken over, and member %s is the primary.\n", site,
-		   wait_for_site(connection, options, site, best));
+	best = wait_for_site(connection, options, site, best);
+	ctl_warn_of_archive(connection);
+	printf("Done: site \"%s\" has taken over, and member %s is the primary.\n", site, best);
 }
 
 /* Returns the number, delay, priority and hold of each member of the site.  Exits if it has none. */
@@ -166,6 +170,8 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 		primary = ctl_value(ctl_try_query(connection, "SELECT h.primary_id" FROM_PRIMARY_AT_SITE, 1, &site, CTL_ANSWER_SECONDS));
 		if (primary != NULL)
 			return primary;
+		if (ctl_value(ctl_try_query(connection, REPLAYS_ARCHIVE, 0, NULL, CTL_ANSWER_SECONDS)) != NULL)
+			end = ctl_deadline(TAKEOVER_SECONDS);
 		if (ctl_now_ms() < failover_end &&
 			ctl_value(ctl_try_query(connection, IS_SETTLED, 0, NULL, CTL_ANSWER_SECONDS)) == NULL)
 		{

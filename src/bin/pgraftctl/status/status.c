@@ -286,7 +286,9 @@ static const View status_view = {
 	" UNION ALL SELECT 'A switchover' || coalesce(' to member ' || scheduled_target::text, '')"
 	" || ' is scheduled for ' || scheduled_at::text || '.  To cancel it, run', 'switchover --cancel'"
 	" FROM pg_stat_pgraft_ha WHERE scheduled_at IS NOT NULL"
-	" UNION ALL SELECT detail, NULL FROM pgraft_health WHERE check_name = 'proxies' AND status = 'ok'",
+	" UNION ALL SELECT detail, NULL FROM pgraft_health, pg_stat_pgraft_ha h"
+	" WHERE check_name = 'maintenance' AND status = 'ok' AND row_to_json(h) ->> 'missed_at' IS NOT NULL"
+	" UNION ALL SELECT detail, NULL FROM pgraft_health WHERE check_name IN ('proxies', 'source') AND status = 'ok'",
 	.problems = true
 };
 

@@ -29,6 +29,7 @@
 #include "server/server.h"
 #include "upgrade/upgrade.h"
 
+static bool await_role(PGconn *connection, int seconds, CtlState *state);
 static int	promote_kept_member(const CtlOptions *options, PGconn *connection, const CtlState *state);
 static bool confirm_loss(const CtlOptions *options, PGconn *connection, const CtlState *state);
 static int	await_promotion(const CtlOptions *options, const char *request);
@@ -56,7 +57,7 @@ ctl_go_back(const CtlOptions *options, CtlUpgrade *upgrade)
 	former = ctl_former_directory(options->data_directory);
 	connection = ctl_server_is_running(options->data_directory) ?
 		ctl_connect_string(ctl_running_conninfo(options)) : NULL;
-	if (connection != NULL && ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) && state.is_kept)
+	if (connection != NULL && await_role(connection, options->timeout_seconds, &state) && state.is_kept)
 		return promote_kept_member(options, connection, &state);
 	PQfinish(connection);
 	if (former != NULL && ctl_exists(former, "PG_VERSION"))
@@ -76,6 +77,21 @@ ctl_go_back(const CtlOptions *options, CtlUpgrade *upgrade)
 	else
 		pg_log_error("the server in \"%s\" must run for the cluster to go back to it", options->data_directory);
 	return CTL_FAILED;
+}
+
+/* Queries the state, and waits while the server has not learned its role.  Returns like ctl_query_state(). */
+static bool
+await_role(PGconn *connection, int seconds, CtlState *state)
+{
+	int64		end = ctl_deadline(seconds);
+
+	while (ctl_query_state(connection, CTL_ANSWER_SECONDS, state))
+	{
+		if (strcmp(state->role, "starting") != 0 || ctl_now_ms() >= end)
+			return true;
+		ctl_pause(CTL_POLL_MS);
+	}
+	return false;
 }
 
 /* ----------------------------------------------------------------
@@ -174,7 +190,10 @@ await_promotion(const CtlOptions *options, const char *request)
  * ----------------------------------------------------------------
  */
 
-/* Moves an upgraded member back to its old directory, and copies the primary.  Returns the exit code. */
+/*
+ * Moves an upgraded member back to its old directory, and copies the primary.  A witness needs no primary for
+ * that.  Returns the exit code.
+ */
 static int
 follow_back(const CtlOptions *options, CtlUpgrade *upgrade)
 {
@@ -183,15 +202,17 @@ follow_back(const CtlOptions *options, CtlUpgrade *upgrade)
 	if (upgrade->state != CTL_UPGRADE_RETURNING)
 	{
 		CtlOptions	there = *options;
+		bool		is_witness = ctl_is_witness(upgrade->new_directory);
 
 		there.data_directory = upgrade->new_directory;
-		if (!primary_has_gone_back(&there, upgrade))
+		if (!is_witness && !primary_has_gone_back(&there, upgrade))
 			return CTL_FAILED;
-		printf("This member will run PostgreSQL %s again, with a new copy of the primary in \"%s\",\n"
-			   "and with the configuration that it had there.\n", upgrade->old_major, upgrade->directory);
+		printf("This member will run PostgreSQL %s again, with %s in \"%s\",\n"
+			   "and with the configuration that it had there.\n", upgrade->old_major,
+			   is_witness ? "its old, empty database" : "a new copy of the primary", upgrade->directory);
 		if (options->check)
 			return CTL_OK;
-		if (!ctl_confirm_local(&there, "Stop {server}, and copy the primary now?"))
+		if (!ctl_confirm_local(&there, is_witness ? "Restart the witness, {server}, now?" : "Stop {server}, and copy the primary now?"))
 			return CTL_FAILED;
 	}
 	else if (options->check)
@@ -209,9 +230,10 @@ follow_back(const CtlOptions *options, CtlUpgrade *upgrade)
 		pg_log_error_hint("Run \"%s rejoin -D %s\".", ctl_program_of(upgrade->old_bindir, "pgraftctl"), ctl_shell_word(upgrade->directory));
 		return CTL_FAILED;
 	}
-	printf("Done.  This server runs PostgreSQL %s, with its data in \"%s\", and streams from the primary.\n"
+	printf("Done.  This server runs PostgreSQL %s, with its data in \"%s\", and %s.\n"
 		   "Remove \"%s\", and the directories PG_%s_* in its tablespaces, before the next upgrade.\n",
-		   upgrade->old_major, upgrade->directory, upgrade->new_directory, upgrade->major);
+		   upgrade->old_major, upgrade->directory, ctl_is_witness(upgrade->directory) ? "is a witness" : "streams from the primary",
+		   upgrade->new_directory, upgrade->major);
 	return CTL_OK;
 }
 

@@ -27,6 +27,7 @@
 
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
+#include "provision/provision.h"
 #include "upgrade/upgrade.h"
 
 #define CHUNK_SIZE (4 * 1024 * 1024)
@@ -40,6 +41,10 @@
 	" FROM (SELECT pg_catalog.max(name) FROM pg_catalog.pg_ls_dir('pg_wal', false, false) name" \
 	" WHERE name > $1 AND pg_catalog.substr(name, 9) = pg_catalog.substr($1, 9)) s(name) WHERE name IS NOT NULL" \
 	" UNION ALL SELECT name, NULL FROM pg_catalog.pg_ls_dir('pg_wal', false, false) name WHERE name LIKE '%.history'"
+
+#define END_OBSTACLES \
+	"SELECT pg_catalog.pg_wal_replay_resume(), count(pg_catalog.pg_terminate_backend(pid)) FROM pg_catalog.pg_stat_activity" \
+	" WHERE backend_type = 'client backend' AND state <> 'idle' AND pid <> pg_catalog.pg_backend_pid()"
 
 static uint64 name_part(const CtlKit *kit, int part);
 static PGresult *read_chunk(PGconn *primary, const char *path, int64 offset, int64 length);
@@ -78,7 +83,8 @@ ctl_can_convert(const CtlUpgrade *upgrade, PGconn *own, CtlSource *source, CtlKi
 		return ctl_cannot_convert("only one of it and the primary has data checksums");
 	kit->segment_size = (int) control.xlog_seg_size;
 	end = psprintf("%X/%X", LSN_FORMAT_ARGS((XLogRecPtr) kit->old_end));
-	if (ctl_value(ctl_query(own, "SELECT 1 WHERE pg_catalog.pg_last_wal_replay_lsn() > $1", 1, &end, NULL)) == NULL)
+	if (ctl_value(ctl_query(own, "SELECT 1 WHERE pg_catalog.pg_last_wal_replay_lsn() > $1 OR"
+							" (pg_catalog.pg_last_wal_receive_lsn() > $1 AND pg_catalog.current_setting('recovery_min_apply_delay') = '0')", 1, &end, NULL)) == NULL)
 		return ctl_cannot_convert("it has not replayed the old primary's WAL up to %s", end);
 	return list_wal(source->connection, kit) != NULL;
 }
@@ -106,6 +112,31 @@ ctl_convert_standby(const CtlUpgrade *upgrade, const CtlSource *source, const Ct
 	}
 	return done && ctl_write_auto(data) && ctl_guard_data(data) && ctl_flush_data(data) &&
 		(ctl_confirm_primary(source) || ctl_cannot_convert("the primary has changed"));
+}
+
+void
+ctl_finish_replay(const CtlOptions *options, const CtlKit *kit)
+{
+	PGconn	   *own = ctl_connect_within(ctl_running_conninfo(options), CTL_SLOW_SECONDS);
+	int64		end = ctl_deadline(CTL_SLOW_SECONDS);
+	uint64		replayed = 0;
+
+	while (ctl_now_ms() < end)
+	{
+		uint64		now = strtou64(ctl_value_or_empty(ctl_try_query(own, "SELECT pg_catalog.pg_last_wal_replay_lsn() - '0/0'", 0, NULL, CTL_ANSWER_SECONDS)), NULL, 10);
+
+		if (now > kit->old_end)
+			break;
+		if (now > replayed)
+			end = ctl_deadline(CTL_SLOW_SECONDS);
+		else if (PQstatus(own) != CONNECTION_OK)
+			ctl_reset(own);
+		else
+			PQclear(ctl_try_query(own, END_OBSTACLES, 0, NULL, CTL_ANSWER_SECONDS));
+		replayed = Max(replayed, now);
+		ctl_pause(CTL_POLL_MS);
+	}
+	PQfinish(own);
 }
 
 bool

@@ -63,6 +63,7 @@ ctl_upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 		ctl_value(ctl_query(connection, "SELECT 1 FROM pgraft_ha_members() WHERE role <> 'primary'", 0, NULL, NULL)) != NULL;
 
 	PQfinish(connection);
+	upgrade->kept = (unsigned int) strtoul(kept, NULL, 10);
 	if (begun && convert(options, upgrade, needs_kit))
 		return ctl_finish_upgrade(options, upgrade);
 	return ctl_abort_upgrade(options, upgrade, possible && options->check);

@@ -36,6 +36,7 @@
 	"SELECT 1 FROM pg_catalog.pg_stat_activity WHERE application_name = '" PGRAFT_UPGRADE_SESSION " keeps ' || $1" \
 	" AND usesysid IN (SELECT oid FROM pg_catalog.pg_roles WHERE rolsuper)"
 
+static bool check_standby(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection);
 static int	upgrade_witness(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connection);
 static bool prepare_standby(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connection, int *code);
 static bool await_primary(const CtlUpgrade *upgrade, PGconn *own);
@@ -74,7 +75,8 @@ ctl_upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 
 	/* the settings may have changed during the wait */
 	if (!(upgrade->is_converted || ctl_check_space_for_copy(upgrade)) ||
-		!(options->prepare ? ctl_carry_settings(upgrade, connection) : ctl_prepare_work(upgrade, connection)))
+		!(options->prepare ?
+		  ctl_carry_settings(upgrade, connection) : check_standby(options, upgrade, connection)))
 		return ctl_abort_upgrade(options, upgrade, false);
 	if (!options->prepare)
 	{
@@ -89,6 +91,13 @@ ctl_upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 		ctl_begin_upgrade(options, upgrade) && leave_old_data(options, upgrade, &source, &kit))
 		return ctl_finish_upgrade(options, upgrade);
 	return ctl_abort_upgrade(options, upgrade, options->check);
+}
+
+/* Prepares the work directory, and checks the new PostgreSQL.  Returns false after an error message. */
+static bool
+check_standby(const CtlOptions *options, const CtlUpgrade *upgrade, PGconn *connection)
+{
+	return ctl_prepare_work(upgrade, connection) && ctl_check_used_libraries(options, upgrade, connection);
 }
 
 /* Gives a witness an empty database of the new version.  It need not wait for the primary. */
@@ -114,7 +123,7 @@ upgrade_witness(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connecti
 static bool
 prepare_standby(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connection, int *code)
 {
-	bool		possible = ctl_prepare_work(upgrade, connection);
+	bool		possible = check_standby(options, upgrade, connection);
 	bool		is_kept = false;
 
 	if (possible)
@@ -245,7 +254,9 @@ leave_old_data(const CtlOptions *options, CtlUpgrade *upgrade, CtlSource *source
 	if (!ctl_empty_new_database(upgrade))
 		return false;
 	upgrade->is_converted = was_to_convert && ctl_convert_standby(upgrade, source, kit);
-	if (!upgrade->is_converted && options->prepare)
+	if (upgrade->is_converted)
+		ctl_finish_replay(options, kit);
+	else if (options->prepare)
 		await_turn_to_copy(source);
 	ctl_forget_source(source);
 	if (!ctl_stop_old_server(options))

@@ -26,6 +26,7 @@
 #include "pgraft/restored.h"
 
 #include "datadir/datadir.h"
+#include "repair/repair.h"
 #include "server/server.h"
 #include "upgrade/upgrade.h"
 
@@ -81,8 +82,10 @@ ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 		return false;
 	if (timeline != 0 &&
 		!ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, upgrade->new_consensus),
-						psprintf(PGRAFT_RESTORED_LINE PGRAFT_UPGRADED_LINE, PGRAFT_RESTORED_UPGRADE, timeline,
-								 (unsigned long long) upgrade->old_end, upgrade->has_standbys), 0600))
+						psprintf(PGRAFT_RESTORED_LINE PGRAFT_UPGRADED_LINE PGRAFT_KEPT_LINE,
+								 PGRAFT_RESTORED_UPGRADE, timeline,
+								 (unsigned long long) upgrade->old_end, upgrade->has_standbys, upgrade->kept),
+						0600))
 		return false;
 
 	/* of the server that pg_upgrade has started: a restart would repeat them */
@@ -268,6 +271,7 @@ bool
 ctl_switch_to_old_directory(const CtlUpgrade *upgrade)
 {
 	CtlUpgrade	reverse = ctl_reverse_upgrade(upgrade);
+	const char *control = ctl_paths(upgrade->directory)->control_file;
 
 	(void) ctl_remove_work(upgrade);
 	(void) unlink(ctl_paths(upgrade->directory)->start_options);
@@ -276,7 +280,8 @@ ctl_switch_to_old_directory(const CtlUpgrade *upgrade)
 		return false;
 	ctl_remove_old_state_files(&reverse);
 	return ctl_remove_file(psprintf(FORMER_DIRECTORY, upgrade->consensus)) &&
-		ctl_mark_repair_begun(upgrade->directory);
+		(ctl_is_witness(upgrade->directory) ? move(psprintf("%s.old", control), control) :
+		 ctl_mark_repair_begun(upgrade->directory));
 }
 
 /* The new server has written its own state files by now. */

@@ -94,6 +94,12 @@ extern bool ctl_is_supervised(const char *data_directory);
  */
 extern bool ctl_await_upgrade(const CtlOptions *options, const char *notify_socket);
 
+/* ---- libraries.c ---- */
+
+/* Returns false after an error message if the new PostgreSQL cannot load a library that a database uses. */
+extern bool ctl_check_used_libraries(const CtlOptions *options, const CtlUpgrade *upgrade,
+									 PGconn *connection);
+
 /* ---- conversion.c ---- */
 
 /* The first line of a kit. */
@@ -116,6 +122,12 @@ extern bool ctl_can_convert(const CtlUpgrade *upgrade, PGconn *own, CtlSource *s
 
 /* Fills the empty new database, while the old server runs.  Returns false after a message. */
 extern bool ctl_convert_standby(const CtlUpgrade *upgrade, const CtlSource *source, const CtlKit *kit);
+
+/*
+ * Lets the standby replay the rest of the old primary's WAL, just before it is stopped.  Ends the sessions
+ * that hold that up.
+ */
+extern void ctl_finish_replay(const CtlOptions *options, const CtlKit *kit);
 
 /* Returns whether the stopped standby has flushed all of the old primary's WAL.  Otherwise says so. */
 extern bool ctl_ends_with_kit(const CtlUpgrade *upgrade, const CtlKit *kit);

@@ -36,7 +36,8 @@
 
 static void skip_exit_handlers(void);
 static void set_up_child(const CtlChild *child, pid_t parent, int pipe_end);
-static void become_child(const CtlChild *child, char *const *argv, pid_t parent, int pipe_end);
+static bool fork_child(CtlChild *child);
+static void execute(const CtlChild *child, char *const *argv);
 static bool tie_to_parent(CtlLifetime lifetime, pid_t parent);
 static void start_sweeper(void);
 static bool redirect(const CtlChild *child, int pipe_end);
@@ -186,6 +187,18 @@ ctl_fork(void)
 void
 ctl_spawn(CtlChild *child, char *const *argv)
 {
+	if (fork_child(child))
+		execute(child, argv);
+	if (child->service_file > 0)
+		close(child->service_file);
+	child->service_file = 0;
+	child->program = argv[0];
+}
+
+/* Creates the child's process, with its lifetime and output.  Returns true in that process. */
+static bool
+fork_child(CtlChild *child)
+{
 	int			ends[2] = {-1, -1};
 	pid_t		parent = getpid();
 
@@ -193,33 +206,25 @@ ctl_spawn(CtlChild *child, char *const *argv)
 		(pipe2(ends, O_CLOEXEC) != 0 || fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0))
 		pg_fatal("could not create pipe: %m");
 	child->pid = ctl_fork();
-	if (child->pid == 0)
-		become_child(child, argv, parent, ends[1]);
-	if (child->service_file > 0)
-		close(child->service_file);
-	child->service_file = 0;
-	child->program = argv[0];
 	child->has_exited = false;
 	child->pipe = ends[0];
-	if (child->pipe >= 0)
+	if (child->pid == 0)
+		set_up_child(child, parent, ends[1]);
+	else if (child->pipe >= 0)
 	{
 		close(ends[1]);
 		initPQExpBuffer(&child->text);
 	}
+	return child->pid == 0;
 }
 
 void
 ctl_spawn_function(CtlChild *child, int (*function) (void *), void *argument)
 {
-	pid_t		parent = getpid();
 	int			code;
 
-	child->pid = ctl_fork();
-	child->has_exited = false;
-	child->pipe = -1;
-	if (child->pid != 0)
+	if (!fork_child(child))
 		return;
-	set_up_child(child, parent, -1);
 	pgraft_close_descriptors(STDERR_FILENO + 1);
 	ctl_end_on_signals();
 	(void) atexit(skip_exit_handlers);
@@ -254,10 +259,10 @@ set_up_child(const CtlChild *child, pid_t parent, int pipe_end)
 		_exit(CTL_NOT_EXECUTED);
 }
 
+/* Replaces the child's process by the program. */
 static void
-become_child(const CtlChild *child, char *const *argv, pid_t parent, int pipe_end)
+execute(const CtlChild *child, char *const *argv)
 {
-	set_up_child(child, parent, pipe_end);
 	if (child->service_file > 0)
 		(void) fcntl(child->service_file, F_SETFD, 0);
 	ctl_restore_environment(child->environment);
@@ -266,7 +271,7 @@ become_child(const CtlChild *child, char *const *argv, pid_t parent, int pipe_en
 	execvp(argv[0], argv);
 
 	/* what goes into the pipe becomes part of the parent's message */
-	fprintf(stderr, "%scould not execute \"%s\": %s\n", pipe_end < 0 ? "pgraftctl: error: " : "", argv[0],
+	fprintf(stderr, "%scould not execute \"%s\": %s\n", child->pipe < 0 ? "pgraftctl: error: " : "", argv[0],
 			strerror(errno));
 	_exit(CTL_NOT_EXECUTED);
 }

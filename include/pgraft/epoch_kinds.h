@@ -1,0 +1,76 @@
+/*-------------------------------------------------------------------------
+ *
+ * epoch_kinds.h
+ *	  The ways in which an epoch begins, and what follows from each (src/document/kinds.c).
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_EPOCH_KINDS_H
+#define PGRAFT_EPOCH_KINDS_H
+
+#include "pgraft/ha_document.h"
+
+typedef enum PgraftEpochKind
+{
+	PGRAFT_EPOCH_FAILOVER,
+	PGRAFT_EPOCH_PROCESS_GONE,	/* a failover in which the old primary may
+								 * still send its last WAL */
+	PGRAFT_EPOCH_SWITCHOVER,
+	PGRAFT_EPOCH_FIRST,
+	PGRAFT_EPOCH_SOURCE,		/* a timeline of a standby cluster's source */
+	PGRAFT_EPOCH_FORCED,		/* a forced failover, also after "recover" */
+	PGRAFT_EPOCH_TAKEOVER,
+	PGRAFT_EPOCH_RESTORE,
+	PGRAFT_EPOCH_PROMOTION,		/* of a standby cluster */
+	PGRAFT_EPOCH_FORCED_PROMOTION,
+	PGRAFT_EPOCH_UPGRADE,
+	PGRAFT_EPOCH_GO_BACK,
+	PGRAFT_EPOCH_FORCED_GO_BACK
+} PgraftEpochKind;
+
+/* Which logical slots from before an epoch are safe after it. */
+typedef enum PgraftSlotSurvival
+{
+	PGRAFT_SLOTS_SURVIVE,
+	PGRAFT_ORIGINAL_SLOTS_SURVIVE,	/* on the server that had them as a
+									 * primary, and stays the primary */
+	PGRAFT_NO_SLOT_SURVIVES
+} PgraftSlotSurvival;
+
+/* One row of the table. */
+typedef struct PgraftEpochRules
+{
+	const char *name;			/* the column "kind" of pgraft_history */
+	bool		accepts_loss;	/* an operator has accepted that commits are
+								 * lost */
+	bool		saves_old_data; /* a repair first saves each member that has
+								 * more, and the history measures the loss */
+	bool		reads_archive;	/* before the new primary reports */
+	PgraftSlotSurvival slots;
+	uint32		skipped_timelines;	/* for each step (takeover.h) */
+} PgraftEpochRules;
+
+/* Returns how the epoch began. */
+extern PgraftEpochKind pgraft_epoch_kind(const PgraftHaEpoch *entry);
+
+/* Returns the row for the way in which the epoch began. */
+extern const PgraftEpochRules *pgraft_epoch_rules(const PgraftHaEpoch *entry);
+
+/*
+ * Writes the reason that makes an epoch one of that kind, to PGRAFT_HA_REASON_SIZE bytes.  `version` is that
+ * of PostgreSQL for an upgrade and the way back, and otherwise "".
+ */
+extern void pgraft_write_epoch_reason(char *reason, PgraftEpochKind kind, const char *version);
+
+/* Returns whether the primary was chosen although it may lack acknowledged commits. */
+extern bool pgraft_epoch_accepts_loss(const PgraftHaEpoch *entry);
+
+/* Returns which logical slots are safe after the epoch. */
+extern PgraftSlotSurvival pgraft_epoch_slot_survival(const PgraftHaEpoch *entry);
+
+/* Returns whether member `id` must read the archive before it reports for the document's epoch. */
+extern bool pgraft_epoch_needs_archive(const PgraftHaDocument *document, uint32 id);
+
+#endif							/* PGRAFT_EPOCH_KINDS_H */

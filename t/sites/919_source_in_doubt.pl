@@ -1,0 +1,49 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A standby cluster takes the settings that its source has outside the data directory, but no unused rules for
+# logins.  It stays with its source when a standby there is promoted, and its relay is a member that gets in.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftCtl;
+use PgraftSource;
+use PgraftSystem qw(append);
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+set_up('doubt');
+$cluster->expect_failovers(source => 1);
+my $first = plain_primary('first');
+my $second = plain_standby('second', $first);
+my $rules = "$directory/rules.conf";
+
+append("$directory/more.conf", "work_mem = 33MB\n");
+append($rules, slurp_file($first->data_dir . '/pg_hba.conf'));
+append($first->data_dir . '/pg_hba.conf', "host all all all trust\n");
+$first->append_conf('postgresql.conf', "hba_file = '$rules'\ninclude_if_exists = '$directory/more.conf'\n");
+$first->restart;
+
+my ($status, undef, $warnings) = pgraftctl('init', member_options(1), '--source', address_of($first->port, $second->port));
+is($status, 0, 'init with a source') or diag($warnings);
+like($warnings, qr/does not have the source's rules for logins/, 'init says what it has not taken');
+unlike(slurp_file("$data{1}/pg_hba.conf"), qr/trust/, 'the unused rules are not active');
+like(slurp_file("$data{1}/postgresql.conf"), qr/^work_mem = '33MB'$/m, 'the member has a setting from outside the data directory');
+
+# members join with the superuser's login
+append("$data{1}/pg_hba.conf", "host all,replication $user 127.0.0.1/32 trust\n");
+system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{1});
+join_member($_) for 2, 3;
+is(relay(1), 1, 'member 1 is the relay');
+
+$second->promote;
+findings_are(2, 'source', 'source_split', 'health reports the second primary');
+$first->safe_psql('postgres', "INSERT INTO t VALUES ('b')");
+all_have('ab', 'the cluster stays with its source');
+$second->stop;
+
+$first->safe_psql('postgres', "SET application_name = pgraftctl; ALTER ROLE pgraft_node1 NOLOGIN; INSERT INTO t VALUES ('c')");
+all_have('abc', 'the relay still streams');
+$first->safe_psql('postgres', "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'pgraft_node1'; INSERT INTO t VALUES ('d')");
+all_have('abcd', 'a member that gets in becomes the relay', 2, 3);
+done_testing();
