@@ -43,10 +43,10 @@ pgraft_policy_watch_outage(Step *step)
 	}
 
 	/* lost soon after this member started: no better time is known */
-	if (policy->worked_at == 0 && step->now > policy->contact_at + GAP(step))
+	if (policy->worked_at == 0 &&
+		(step->now > policy->contact_at + GAP(step) ||
+		 (policy->is_alarmed && step->document->paused && step->in->server.primary_heard != 0)))
 		policy->worked_at = policy->contact_at;
-	if (policy->worked_at == 0 && policy->is_alarmed)
-		policy->worked_at = policy->primary_alive;
 	if (!pgraft_policy_has_primary(step))
 	{
 		raft_time	undetected = (raft_time) (entry->duration / 1000);
