@@ -277,7 +277,6 @@ typedef struct PgraftArchiveProgress
 	uint64		epoch;			/* 0 = there was no replay */
 	int			state;			/* PgraftArchiveReplay */
 	uint32		timeline;		/* the newest one that it may follow */
-	raft_time	began_at;
 	uint64		replayed_lsn;
 	raft_time	replayed_at;	/* when that last changed */
 	raft_time	proposed_at;

@@ -2,10 +2,9 @@
  *
  * kinds.c
  *	  The table of the ways in which an epoch begins.
- *	   *
- *	   * Releases have stored the kind only as the text of the reason.  So these texts are in logs and
- * snapshots, and
- *	   * must never change.  No other file compares them.
+ *
+ * Releases have stored the kind only as the text of the reason.  So these texts are in logs and snapshots,
+ * and must never change.  No other file compares them.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -100,9 +99,13 @@ void
 pgraft_write_epoch_reason(char *reason, PgraftEpochKind kind, const char *version)
 {
 	const Row  *row = &rows[kind];
+	size_t		length;
 
-	snprintf(reason, PGRAFT_HA_REASON_SIZE, "%s%s%s", row->reason, version,
-			 row->after_version != NULL ? row->after_version : "");
+	strlcpy(reason, row->reason, PGRAFT_HA_REASON_SIZE);
+	length = strlen(reason);
+	strlcpy(reason + length, version, PGRAFT_HA_REASON_SIZE - length);
+	length = strlen(reason);
+	strlcpy(reason + length, row->after_version != NULL ? row->after_version : "", PGRAFT_HA_REASON_SIZE - length);
 }
 
 bool

@@ -2,11 +2,10 @@
  *
  * role_archive.c
  *	  Lets the next primary replay the archive, before a promotion that accepts the loss of commits.
- *	   *
- *	   * That happens before it reports, so the history has the true fork, and the loss is measured from
- * there.  It
- *	   * follows no timeline that the cluster does not know: the archive may also have those of a drill
- * or a restore.
+ *
+ * That happens before it reports, so the history has the true fork, and the loss is measured from there.
+ * It follows no timeline that the cluster does not know: the archive may also have those of a drill or a
+ * restore.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -23,7 +22,7 @@
 #include "role_internal.h"
 
 #define STALL_MS 15000			/* without any replay */
-#define UNANNOUNCED_MS 6000		/* in all, if the leader cannot be told */
+#define UNANNOUNCED_MS 6000		/* of the epoch, if the leader cannot be told */
 
 static uint32 newest_own_timeline(const RoleStep *step);
 static void replay(RoleStep *step);
@@ -42,7 +41,7 @@ pgraft_role_begin_archive(RoleStep *step)
 		archive->epoch = step->document->epoch;
 		archive->state = PGRAFT_REPLAY_RUNNING;
 		archive->timeline = newest_own_timeline(step);
-		archive->began_at = archive->replayed_at = step->in->now;
+		archive->replayed_at = step->in->now;
 		replay(step);
 		return true;
 	}
@@ -67,7 +66,7 @@ pgraft_role_continue_archive(RoleStep *step)
 		archive->state = PGRAFT_REPLAY_COMPLETE;
 	else if (in->now >= archive->replayed_at + STALL_MS ||
 			 (step->document->format_version < PGRAFT_SINCE_SURVEYS &&
-			  in->now >= archive->began_at + UNANNOUNCED_MS))
+			  in->epoch_age >= UNANNOUNCED_MS))
 		archive->state = PGRAFT_REPLAY_TIMED_OUT;
 	else
 		replay(step);

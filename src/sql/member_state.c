@@ -25,7 +25,9 @@
  *		cluster				number of the cluster; another cluster of the same name has another one
  *		worker				state of the consensus worker; "removed" if this is no longer a member
  *		rival				on: this server had contact with another cluster of the same name lately
- *		losses				epochs in which an operator discarded transactions, oldest first
+ *		losses				epochs in which an operator discarded transactions, oldest first; then
+ *							those in which only one member is saved, as epoch:id
+ *		format				the cluster's format version
  *		kept				on: this server has the database from before the last major upgrade;
  *							off: it has yet another one; absent if it has the cluster's
  *		lossless			on: that database lacks no commit
@@ -349,6 +351,16 @@ append_losses(StringInfo text, const PgraftHaDocument *document)
 		appendStringInfo(text, "%s%llu", separator, (unsigned long long) epoch);
 		separator = ",";
 	}
+	for (int i = 0; i < document->n_history; i++)
+	{
+		const PgraftHaEpoch *entry = &document->history[i];
+
+		if (entry->saved_member == 0 || !entry->promoted)
+			continue;
+		appendStringInfo(text, "%s%llu:%u", separator, (unsigned long long) entry->epoch, entry->saved_member);
+		separator = ",";
+	}
+	appendStringInfo(text, " format=%d", document->format_version);
 }
 
 /* Appends what "pgraftctl upgrade" needs to know. */

@@ -51,12 +51,14 @@ sub restore_to_gap
 	system_or_bail('pg_basebackup', '-d', $cluster->connection(1), '-D', "$directory/backup", '-c', 'fast', '--no-sync');
 	my @files = map { archived_row($_) } 1 .. 4;
 
-	unlink("$archive/$files[1]") or die "could not remove a segment: $!";
 	stop(1);
 	my $other = $cluster->wait_primary;
 	rmtree($data{1});
 	system_or_bail('cp', '-a', "$directory/backup", $data{1});
 	append_to_file("$data{1}/recovery.signal", '');
+
+	# the next primary may archive a file again that was removed
+	append_to_file("$data{1}/postgresql.conf", "restore_command = 'test %f != $files[1] && cp \"$archive/%f\" \"%p\"'\n");
 	refused([ 'restore', '--yes', '-D', $data{1} ], 1, qr/ended at a gap: the archive lacks $files[1], but has $files[2].*--allow-data-loss/s,
 		'restore without a target');
 	is($cluster->query($other, 'INSERT INTO t VALUES (5); SELECT sum(n) FROM t'), 15, 'the other members keep their data, and their primary');
@@ -66,7 +68,13 @@ sub restore_to_gap
 	my ($saved) = $warnings =~ /member (\d) has \d+ bytes of later WAL/;
 	ok(defined $saved, 'the command names a member that has more');
 	is($cluster->query(1, LAST_EPOCH), 'restore|t|', 'the history has the loss');
-	succeeds([ 'rejoin', '--yes', '-D', $data{$_} ], qr/Done/, "rejoin of member $_") for 2, 3;
+
+	# as if they had stopped before they saw the new primary
+	$cluster->wait_until("member $_ has stopped streaming", sub { $cluster->query($_, 'SHOW pgraft.member_state') =~ /role=(rewind|reclone)/ }) for 2, 3;
+	ok(unlink("$data{$saved}.pgraft/given_up"), 'that member has recorded that it is to be saved');
+	stop($saved);
+	unlink("$data{$saved}.pgraft/$_") for 'given_up', 'rejoin';
+	succeeds([ 'rejoin', '--yes', '-D', $data{$_} ], qr/Done/, "rejoin of member $_") for $saved, 5 - $saved;
 	like(join(' ', map { glob("$data{$_}.before-epoch-*") } 2, 3), qr/^\Q$data{$saved}\E\.before-epoch-\d+$/, 'only that member is saved');
 	$cluster->wait_stable(primary => 1);
 	return;

@@ -251,6 +251,8 @@ typedef struct CtlState
 	bool		has_other_database; /* than the cluster, as after an upgrade */
 	bool		is_kept;		/* it is the one from before that upgrade */
 	bool		is_lossless;	/* and lacks no commit */
+	int			format_version; /* of the cluster; 0 = it runs an older
+								 * release */
 	int			proxy_timeout;	/* seconds; 0 = there is no proxy */
 } CtlState;
 

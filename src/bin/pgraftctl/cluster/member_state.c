@@ -104,6 +104,7 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 		state->is_kept = strcmp(value_of(text, "kept"), "on") == 0;
 		state->is_lossless = strcmp(value_of(text, "lossless"), "on") == 0;
 		state->proxy_timeout = ctl_number_of(value_of(text, "proxy_timeout"));
+		state->format_version = ctl_number_of(value_of(text, "format"));
 		state->hosts = value_of(text, "hosts");
 		state->ports = value_of(text, "ports");
 	}

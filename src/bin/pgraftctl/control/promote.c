@@ -111,6 +111,8 @@ run_promote(CtlOptions *options)
 	ctl_allow_statements(options->timeout_seconds);
 	PQclear(ctl_query(connection, "SELECT pgraft_promote($1::bool)", 1, &allows, CTL_OR_EXIT));
 	primary = await_value(connection, "SELECT pgraft_get_primary()", options->timeout_seconds);
+	if (primary == NULL && ctl_await_archive(connection))
+		primary = await_value(connection, "SELECT pgraft_get_primary()", options->timeout_seconds);
 	if (primary == NULL)
 	{
 		pg_log_error("gave up waiting for a primary; the cluster keeps trying");

@@ -38,6 +38,7 @@ typedef struct Change
 	PGresult   *before;			/* epoch, primary, host and port: a row for
 								 * each member */
 	bool		is_step;		/* of a command that continues afterwards */
+	bool		accepts_loss;
 } Change;
 
 static int	run_switchover(CtlOptions *options);
@@ -351,7 +352,7 @@ run_resume(PGconn *connection, const CtlOptions *options)
 void
 ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target, bool is_step)
 {
-	Change		change = {options, "SELECT pgraft_switchover($1::int)", target, true, NULL, is_step};
+	Change		change = {options, "SELECT pgraft_switchover($1::int)", target, true, NULL, is_step, false};
 
 	change_primary(connection, &change);
 }
@@ -363,7 +364,7 @@ ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *targe
 static void
 fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 {
-	Change		change = {options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", target, false, NULL, false};
+	Change		change = {options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", target, false, NULL, false, false};
 
 	if (target != NULL && ctl_has_lost_majority(connection, target))
 	{
@@ -372,6 +373,7 @@ fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 	}
 	if (target != NULL)
 	{
+		change.accepts_loss = true;
 		ctl_compare_positions(connection, target);
 		ctl_confirm_change(options, connection, target,
 						   "This promotes {member} of {cluster}.  Data that it lacks is permanently lost, except in the copies that other members keep.  Continue?");
@@ -394,7 +396,11 @@ change_primary(PGconn *connection, Change *change)
 		report_outcome(change, PQgetvalue(result, 0, 0));
 	else if ((result == NULL || PQstatus(connection) != CONNECTION_OK) &&
 			 PQntuples(change->before) > 0)
+	{
+		if (change->accepts_loss)
+			(void) ctl_await_archive(connection);
 		find_out(connection, change);
+	}
 	else
 		exit(ctl_report(connection, result));
 }

@@ -1,12 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * source_settings.c
- *	  Gives the first member of a standby cluster the settings that its source has outside the data
- * directory.
- *	   *
- *	   * Files in that directory may be unused there.  initdb's pg_hba.conf trusts everybody, so it must
- * not become
- *	   * active in the copy.  Each file is replaced once, so that a retry keeps the user's corrections.
+ *	  Gives a standby cluster the settings that its source has outside the data directory.
+ *
+ * Files in that directory may be unused there.  initdb's pg_hba.conf trusts everybody, so it must not
+ * become active in the copy.  Each file is replaced once, so that a retry keeps the user's corrections.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -44,6 +42,7 @@ static bool take_rules(const char *directory, bool is_unused);
 static bool replace(const char *directory, const char *name, const char *text);
 static bool has_trust(const char *rules);
 
+static bool was_asked = false;	/* an archive cannot be */
 static Use	main_file = USE_UNKNOWN;
 static Use	hba_file = USE_UNKNOWN;
 static const char *entries = NULL;	/* NULL = they could not be read */
@@ -54,6 +53,7 @@ ctl_read_source_settings(PGconn *connection)
 	PGresult   *uses = ctl_try_query(connection, USES_OWN_FILES, 0, NULL, CTL_ANSWER_SECONDS);
 	PGresult   *settings = ctl_try_query(connection, SETTINGS_ELSEWHERE, 0, NULL, CTL_ANSWER_SECONDS);
 
+	was_asked = true;
 	if (PQntuples(uses) == 1)
 	{
 		main_file = PQgetvalue(uses, 0, 0)[0] == 't' ? USED : UNUSED;
@@ -78,6 +78,10 @@ ctl_take_source_settings(const char *directory)
 	named = ctl_conf_get(copied.settings, "hba_file");
 	if (hba_file == USE_UNKNOWN && (!has_main_file || (named != NULL && !ctl_exists(directory, "patroni.dynamic.json"))))
 		hba_file = UNUSED;
+	if (hba_file == USE_UNKNOWN && was_asked && has_trust(ctl_read_or_empty(psprintf("%s/pg_hba.conf", directory))))
+		hba_file = UNUSED;
+	if (main_file == USE_UNKNOWN && was_asked && has_main_file)
+		pg_log_warning("only a superuser can tell whether the source has settings outside its data directory, which this cluster would lack");
 	return take_rules(directory, hba_file == UNUSED || !ctl_exists(directory, "pg_hba.conf")) &&
 		take_settings(directory, main_file == UNUSED || !has_main_file);
 }

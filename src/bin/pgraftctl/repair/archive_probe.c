@@ -2,10 +2,9 @@
  *
  * archive_probe.c
  *	  Finds out whether a recovery without a target has ended at a gap in the archive.
- *	   *
- *	   * restore_command cannot list files.  So the probe asks for later segments, at growing distances.
- * It can
- *	   * prove a gap, but not that there is none.
+ *
+ * restore_command cannot list files.  So the probe asks for later segments, at growing distances.  It can
+ * prove a gap, but not that there is none.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -17,8 +16,6 @@
 #include "pgraftctl.h"
 
 #include <unistd.h>
-
-#include "access/xlog_internal.h"
 
 #include "repair/repair.h"
 #include "util/spawn.h"
@@ -57,7 +54,7 @@ ctl_find_archive_gap(const char *data_directory, uint32 timeline, uint64 *end, c
 		ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
 		return NULL;
 	archive.segment_size = (int) control.xlog_seg_size;
-	XLByteToSeg(*end, last, archive.segment_size);
+	last = *end / archive.segment_size;
 	for (int i = 1; i <= FAR_SEGMENTS && later == NULL; i = i < NEAR_SEGMENTS ? i + 1 : 2 * i)
 		later = find_segment(&archive, former, timeline - 1, last + i);
 
@@ -127,10 +124,9 @@ find_segment(Archive *archive, uint32 former, uint32 newest, XLogSegNo segment)
 static char *
 name_of(const Archive *archive, uint32 timeline, XLogSegNo segment)
 {
-	char		name[MAXFNAMELEN];
+	uint64		per_file_id = (UINT64CONST(1) << 32) / archive->segment_size;
 
-	XLogFileName(name, timeline, segment, archive->segment_size);
-	return pg_strdup(name);
+	return psprintf("%08X%08X%08X", timeline, (uint32) (segment / per_file_id), (uint32) (segment % per_file_id));
 }
 
 /* Runs restore_command as the server does.  After one timeout, it asks no more. */

@@ -52,10 +52,14 @@ ctl_record_discarded_wal(const char *data_directory, const CtlSource *source)
 	for (int i = 0; i < ctl_count_items(source->losses); i++)
 	{
 		char	   *epoch = ctl_item_of(source->losses, i);
+		char	   *member = strchr(epoch, ':');	/* the only one that is
+													 * saved */
+		const char *own = member != NULL ? ctl_read_member_id(data_directory) : NULL;
 
-		if (strtou64(epoch, NULL, 10) <= Max(source->confirmed, requested_in))
+		if (strtou64(epoch, NULL, 10) <= Max(source->confirmed, requested_in) ||
+			(own != NULL && strcmp(member + 1, own) != 0))
 			continue;
-		if (!ctl_write_file(state_file, psprintf("%s\n", epoch), 0600))
+		if (!ctl_write_file(state_file, psprintf("%.*s\n", (int) strcspn(epoch, ":"), epoch), 0600))
 			pg_fatal("could not record that the data in \"%s\" must be kept", data_directory);
 		return;
 	}

@@ -16,7 +16,9 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/site_name.h"
 #include "pgraft/takeover.h"
+#include "pgraft/version.h"
 
 #include "repair/repair.h"
 #include "util/spawn.h"
@@ -32,7 +34,8 @@ enum
 	MEMBER_HAS_WAL,				/* false in mode consensus */
 	MEMBER_HOST,
 	MEMBER_PORT,
-	MEMBER_LAST_KNOWN
+	MEMBER_LAST_KNOWN,
+	MEMBER_IS_UNREACHABLE
 };
 
 /* The queries return the first two fields as one text. */
@@ -75,7 +78,8 @@ static bool has_more(const Position *a, const Position *b);
 static const char *const members_query =
 "SELECT c.node_id, c.name, c.node_id = current_setting('pgraft.node_id')::int, h.node_id IS NOT NULL, m.host, m.port,"
 " CASE WHEN h.phase IN ('sealing', 'assigned') THEN " POSITION("m.wal_epoch", "m.lsn", "0")
-" WHEN NOT pg_is_in_recovery() THEN " POSITION("h.wal_epoch", "s.flush_lsn", "0") " END"
+" WHEN NOT pg_is_in_recovery() THEN " POSITION("h.wal_epoch", "s.flush_lsn", "0") " END,"
+" c.health = 'unreachable'"
 " FROM pg_stat_pgraft_members c LEFT JOIN pg_stat_pgraft_ha h ON true"
 " LEFT JOIN pgraft_ha_member_list() m ON m.node_id = c.node_id LEFT JOIN pg_stat_replication s ON s.pid = m.sender_pid"
 " WHERE c.role <> 'witness' ORDER BY c.node_id";
@@ -89,6 +93,20 @@ static const char *const members_query =
 				   " WHEN h.own_role = 'sealed' AND h.lsn IS NOT NULL THEN h.lsn" \
 				   " ELSE greatest(h.lsn, pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) END", "s.last_index") \
 	" FROM pg_stat_pgraft s LEFT JOIN pg_stat_pgraft_ha h ON true WHERE current_setting('pgraft.node_id')::int = %s"
+
+#define SITE_OF(id) PGRAFT_SITE_IN_TAGS("current_setting('pgraft.member_tags')::json ->> " id)
+
+/* The site of member $1, if that is a standby site. */
+#define STANDBY_SITE \
+	"SELECT own FROM pg_stat_pgraft_ha, LATERAL (SELECT " SITE_OF("$1::text") " AS own, " \
+	SITE_OF("coalesce(primary_id, old_primary_id)::text") " AS primarys) s" \
+	" WHERE own <> primarys AND current_setting('pgraft.standby_sites')::bool"
+
+/* Has a row from the begin of that replay until the primary is chosen. */
+#define REPLAYS_ARCHIVE \
+	"SELECT 1 FROM pgraft_history y JOIN pg_stat_pgraft_ha USING (epoch)" \
+	" WHERE phase = 'sealing' AND row_to_json(y) ->> 'archive_replay' IS NOT NULL" \
+	" AND pgraft_get_leader() IS NOT NULL"
 
 #define PRIMARY_QUERY \
 	"SELECT '; the last primary had WAL up to ' || coalesce('at least ' || h.recorded_lsn::text || ' '" \
@@ -152,6 +170,7 @@ ctl_find_later_wal(PGconn *connection, uint64 lsn)
 	PGresult   *members = ctl_try_query(connection, members_query, 0, NULL, CTL_SLOW_SECONDS);
 	const Position *best = NULL;
 	Position   *positions;
+	CtlState	state;
 
 	/* the restored database may be older than its extension */
 	if (PQresultStatus(members) != PGRES_TUPLES_OK)
@@ -168,7 +187,11 @@ ctl_find_later_wal(PGconn *connection, uint64 lsn)
 	if (best == NULL)
 		return 0;
 	pg_log_warning("member %s has %llu bytes of later WAL than the restored data", best->id, best->end - lsn);
-	pg_log_warning_detail("Its data is saved next to its data directory, before it is replaced.");
+	if (ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) &&
+		state.format_version >= PGRAFT_SINCE_SURVEYS)
+		pg_log_warning_detail("Its data is saved next to its data directory, before it is replaced.");
+	else
+		pg_log_warning_detail("Its data is not saved, because the cluster has the format version of an older release.");
 	return (uint32) strtoul(best->id, NULL, 10);
 }
 
@@ -221,7 +244,8 @@ begin_query(PGconn *connection, const PGresult *members, int row, Position *posi
 	position->host = PQgetisnull(members, row, MEMBER_HOST) ? NULL : PQgetvalue(members, row, MEMBER_HOST);
 	position->port = PQgetvalue(members, row, MEMBER_PORT);
 	position->login = ctl_login_of(connection);
-	answer = query_connected(connection, psprintf(NODE_QUERY, position->id));
+	answer = is_self || PQgetvalue(members, row, MEMBER_IS_UNREACHABLE)[0] != 't' ?
+		query_connected(connection, psprintf(NODE_QUERY, position->id)) : NULL;
 	if (answer == NULL && is_self)
 		answer = query_connected(connection, psprintf(LOGIN_QUERY, position->id));
 	position->answers = answer != NULL && parse_position(answer, position);
@@ -256,6 +280,21 @@ parse_position(const char *text, Position *position)
 		return true;
 	position->end = 0;
 	return false;
+}
+
+bool
+ctl_await_archive(PGconn *connection)
+{
+	bool		has_waited = false;
+
+	while (!ctl_end_requested && query_connected(connection, REPLAYS_ARCHIVE) != NULL)
+	{
+		if (!has_waited)
+			ctl_progress("Waiting while the next primary replays the archive ...\n");
+		has_waited = true;
+		ctl_pause(CTL_POLL_MS);
+	}
+	return has_waited;
 }
 
 void
@@ -307,15 +346,22 @@ print_positions(PGconn *connection, const Position *positions, int n, const Posi
 							best->id, target->id, best->id, command_for(connection, best, has_wal));
 }
 
-/* Returns the end of that hint.  Without a majority, that command recovers the member that it connects to. */
+/*
+ * Returns the end of that hint.  Without a majority, "failover ID" recovers the member that it connects to.
+ * A takeover is safer, because it stops the old site.
+ */
 static char *
 command_for(PGconn *connection, const Position *position, bool has_wal)
 {
 	CtlOptions	there = {.host = position->host, .port = position->port, .user = PQuser(connection)};
+	const char *site;
 
 	if (!has_wal || position->host == NULL)
 		return ".";
-	return psprintf("%s: %s", position->answers ? "" : ".  Start it, and run", ctl_command(&there, psprintf("failover %s --allow-data-loss", position->id)));
+	site = ctl_value(ctl_try_query(connection, STANDBY_SITE, 1, &position->id, CTL_ANSWER_SECONDS));
+	return psprintf("%s: %s", position->answers ? "" : ".  Start it, and run",
+					ctl_command(&there, site != NULL ? psprintf("failover --site %s --allow-data-loss", ctl_shell_word(site)) :
+								psprintf("failover %s --allow-data-loss", position->id)));
 }
 
 /* Returns what a member has, as the predicate of a sentence. */

@@ -235,6 +235,7 @@ become_primary(PGconn *connection, const CtlOptions *options)
 	int64		end = ctl_deadline(options->timeout_seconds);
 	char	   *reason = "it does not answer";
 
+	(void) ctl_await_archive(connection);	/* of an interrupted command */
 	do
 	{
 		PGresult   *result;
@@ -258,6 +259,8 @@ become_primary(PGconn *connection, const CtlOptions *options)
 		if (PQresultStatus(result) != PGRES_TUPLES_OK)
 			reason = pg_strdup(ctl_reason(connection));
 		PQclear(result);
+		if (ctl_await_archive(connection))
+			end = ctl_deadline(options->timeout_seconds);
 		ctl_pause(CTL_SLOW_POLL_MS);
 	} while (ctl_now_ms() < end && !ctl_end_requested);
 	pg_log_error("the new cluster was created, but this server did not become its primary in time: %s", reason);

@@ -392,6 +392,12 @@ extern void ctl_compare_positions(PGconn *connection, const char *target);
  */
 extern const char *ctl_compare_site(PGconn *connection, const PGresult *site);
 
+/*
+ * Waits while the next primary replays the archive, which it ends itself if that stalls.  Returns
+ * whether it did.
+ */
+extern bool ctl_await_archive(PGconn *connection);
+
 /* Warns if the last promotion has stopped waiting for the archive. */
 extern void ctl_warn_of_archive(PGconn *connection);
 

@@ -50,9 +50,6 @@ static void request_directly(PGconn *connection, const char *member);
 #define IS_SETTLED \
 	"SELECT 1 FROM pg_stat_pgraft_ha WHERE phase = 'steady' AND own_role <> 'starting' AND pgraft_get_leader() IS NOT NULL"
 
-#define REPLAYS_ARCHIVE \
-	"SELECT 1 FROM pgraft_history y JOIN pg_stat_pgraft_ha USING (epoch) WHERE row_to_json(y) ->> 'archive_replay' = 'running'"
-
 #define MEMBERS_ELSEWHERE "(SELECT m.node_id FROM pgraft_ha_member_list() m WHERE " SITE_OF_MEMBER " IS DISTINCT FROM $1)"
 
 /* Is true if site $1 got the primary by a takeover or a forced failover, and has kept it since. */
@@ -170,7 +167,7 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 		primary = ctl_value(ctl_try_query(connection, "SELECT h.primary_id" FROM_PRIMARY_AT_SITE, 1, &site, CTL_ANSWER_SECONDS));
 		if (primary != NULL)
 			return primary;
-		if (ctl_value(ctl_try_query(connection, REPLAYS_ARCHIVE, 0, NULL, CTL_ANSWER_SECONDS)) != NULL)
+		if (ctl_await_archive(connection))
 			end = ctl_deadline(TAKEOVER_SECONDS);
 		if (ctl_now_ms() < failover_end &&
 			ctl_value(ctl_try_query(connection, IS_SETTLED, 0, NULL, CTL_ANSWER_SECONDS)) == NULL)

@@ -45,6 +45,8 @@ typedef struct Copy
 typedef struct Pursuit
 {
 	bool		waits;			/* for its turn */
+	bool		is_consistent;	/* the server has accepted connections since
+								 * its start */
 	bool		lacks_room;
 	uint64		free_space;		/* that was not enough */
 	int64		unanswered_since;	/* 0 = the leader answers */
@@ -67,7 +69,6 @@ static Pursuit pursuit;
 static CtlChild copier;			/* pid 0 = there is no copy */
 static uint64 copy_epoch;
 static int64 copied_at;			/* 0 = the copy is not complete */
-static bool is_consistent;		/* the server accepts connections */
 
 bool
 ctl_repair_is_due(void)
@@ -101,7 +102,7 @@ ctl_find_repair_source(const CtlOptions *options, CtlSource *source)
  * skips them.
  */
 CtlRepairStep
-ctl_pursue_repair(const CtlOptions *options, CtlSource *source)
+ctl_pursue_repair(const CtlOptions *options, bool is_consistent, CtlSource *source)
 {
 	const char *directory = options->data_directory;
 	PgraftRepairMethod method;
@@ -109,6 +110,7 @@ ctl_pursue_repair(const CtlOptions *options, CtlSource *source)
 	if (copier.pid != 0)
 		return copied_at != 0 && !ctl_is_held(directory) ? CTL_STEP_EXCHANGE : CTL_STEP_NONE;
 	ctl_release_turn();
+	pursuit.is_consistent = is_consistent;
 	if (!ctl_repair_is_due())
 		return CTL_STEP_NONE;
 	if (pursuit.lacks_room && ctl_total_free_space(directory) > pursuit.free_space + pursuit.free_space / 4)
@@ -161,7 +163,7 @@ ask_for_turn(int patience_ms)
 		pursuit.unanswered_since = 0;
 	else if (pursuit.unanswered_since == 0)
 		pursuit.unanswered_since = ctl_now_ms();
-	return pgraft_repair_method(turn, !pursuit.lacks_room, is_consistent,
+	return pgraft_repair_method(turn, !pursuit.lacks_room, pursuit.is_consistent,
 								(raft_time) (ctl_now_ms() - pursuit.unanswered_since));
 }
 
@@ -301,7 +303,6 @@ ctl_watch_repair(const char *data_directory, const CtlOwn *own)
 	static int	sound_polls = 0;
 	bool		is_sound = own->follows || own->is_primary;
 
-	is_consistent = own->answers;
 	sound_polls = is_sound ? sound_polls + 1 : 0;
 	ctl_watch_copy(data_directory);
 	if (is_sound && copier.pid != 0 && (sound_polls >= SOUND_POLLS || copied_at != 0))

@@ -36,7 +36,7 @@ extern bool ctl_repair_is_due(void);
 extern bool ctl_find_repair_source(const CtlOptions *options, CtlSource *source);
 
 /* Advances the repair of a running server that cannot stream.  CTL_STEP_REPAIR comes with a source. */
-extern CtlRepairStep ctl_pursue_repair(const CtlOptions *options, CtlSource *source);
+extern CtlRepairStep ctl_pursue_repair(const CtlOptions *options, bool is_consistent, CtlSource *source);
 
 /* Performs that step on the stopped server.  Returns false after a message. */
 extern bool ctl_run_repair(const CtlOptions *options, CtlRepairStep step, CtlSource *source);

@@ -507,7 +507,7 @@ poll_server(const CtlOptions *options, pid_t postmaster, Life *life)
 		life->restores = false;
 	}
 	if (stuck && !restored)
-		life->repair = ctl_pursue_repair(options, &life->source);
+		life->repair = ctl_pursue_repair(options, life->ready, &life->source);
 	if (own.silent && ctl_is_replaced(options->data_directory))
 	{
 		pg_log_warning("the server in \"%s\" does not answer and was replaced as the primary, killing it",

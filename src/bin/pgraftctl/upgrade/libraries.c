@@ -2,9 +2,9 @@
  *
  * libraries.c
  *	  Checks that the new PostgreSQL on a standby's machine has the libraries that the databases use.
- *	   *
- *	   * pg_upgrade does that on the primary.  Replay needs none of them, so a standby would find out as
- * the primary.
+ *
+ * pg_upgrade does that on the primary.  Replay needs none of them, so a standby would find out as the
+ * primary.
  *
  * Copyright (c) 2026, pgraft contributors
  *
