@@ -81,7 +81,7 @@ sub call
 {
 	my ($name, @numbers) = @_;
 
-	return eval { require 'syscall.ph'; syscall(__PACKAGE__->can("SYS_$name")->(), @numbers) == 0 };
+	return eval { require 'syscall.ph'; syscall(__PACKAGE__->can("SYS_$name")->(), @numbers) == 0 };    ## no critic (RequireBarewordIncludes)
 }
 
 # Turns a value of $? into an exit code as a shell does, so that a crash is no success.
