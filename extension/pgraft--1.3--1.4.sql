@@ -27,3 +27,17 @@ CREATE OR REPLACE VIEW pg_stat_pgraft_ha AS
 COMMENT ON COLUMN pg_stat_pgraft_ha.missed_at IS
 'Time of the last scheduled switchover, if it did not happen as planned.  The next switchover or schedule clears it.';
 COMMENT ON COLUMN pg_stat_pgraft_ha.missed_reason IS 'Why it did not, as text for people.';
+
+CREATE FUNCTION pgraft_node_replay_timestamp(node_id integer)
+RETURNS timestamptz
+AS 'MODULE_PATHNAME', 'pgraft_sql_node_replay_timestamp'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_node_replay_timestamp(integer) IS
+'Asks a standby for its pg_last_xact_replay_timestamp().  This also works without a majority.
+The result is null if the time is unknown, as on a primary or with release 1.3.
+SQLSTATE 55000: the member runs a release before 1.3, or not preloaded
+         22023: invalid node id
+         42704: no such member
+         57P03: the member does not answer.';
+REVOKE EXECUTE ON FUNCTION pgraft_node_replay_timestamp(integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_node_replay_timestamp(integer) TO pgraft_admin;

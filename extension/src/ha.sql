@@ -183,6 +183,20 @@ SQLSTATE 55000: the member runs an older release, or not preloaded
 REVOKE EXECUTE ON FUNCTION pgraft_node_position(integer) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_node_position(integer) TO pgraft_admin;
 
+CREATE FUNCTION pgraft_node_replay_timestamp(node_id integer)
+RETURNS timestamptz
+AS 'MODULE_PATHNAME', 'pgraft_sql_node_replay_timestamp'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_node_replay_timestamp(integer) IS
+'Asks a standby for its pg_last_xact_replay_timestamp().  This also works without a majority.
+The result is null if the time is unknown, as on a primary or with release 1.3.
+SQLSTATE 55000: the member runs a release before 1.3, or not preloaded
+         22023: invalid node id
+         42704: no such member
+         57P03: the member does not answer.';
+REVOKE EXECUTE ON FUNCTION pgraft_node_replay_timestamp(integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_node_replay_timestamp(integer) TO pgraft_admin;
+
 CREATE FUNCTION pgraft_take_over(node_id integer)
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'pgraft_sql_take_over'

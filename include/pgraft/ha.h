@@ -615,6 +615,9 @@ extern bool pgraft_is_stopping(void);
 /* Returns the data directory, quoted for a shell if necessary, for commands in hints. */
 extern char *pgraft_ha_data_argument(void);
 
+/* Returns a word for a command in a hint, quoted if a shell needs that. */
+extern char *pgraft_shell_word(const char *word);
+
 /* Raises FATAL if a rewind of this data directory was interrupted. */
 extern void pgraft_ha_refuse_half_rewind(void);
 

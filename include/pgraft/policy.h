@@ -31,8 +31,9 @@
 #ifndef PGRAFT_POLICY_H
 #define PGRAFT_POLICY_H
 
-#include "pgraft/ha_document.h"
+#include "pgraft/advice.h"
 #include "pgraft/repair_policy.h"
+#include "pgraft/takeover.h"
 
 /* ----------------------------------------------------------------
  * Health messages
@@ -42,7 +43,7 @@
  * ----------------------------------------------------------------
  */
 #define PGRAFT_HEALTH_MESSAGE_NEVER 0xFFFFFFFFu
-#define PGRAFT_HEALTH_MESSAGE_MAX_BYTES (40 + 8 * PGRAFT_HA_MAX_MEMBERS)
+#define PGRAFT_HEALTH_MESSAGE_MAX_BYTES (80 + 8 * PGRAFT_HA_MAX_MEMBERS)
 
 typedef struct PgraftHealthMessagePort
 {
@@ -50,6 +51,16 @@ typedef struct PgraftHealthMessagePort
 	uint32		missed_for;		/* ms for which its PostgreSQL port has not
 								 * answered the sender; 0 = it answers */
 } PgraftHealthMessagePort;
+
+/* How an operator could make the sender the primary, and with which data (advice.c). */
+typedef struct PgraftCandidacy
+{
+	int			kind;			/* PgraftAdviceKind */
+	PgraftTakeoverCandidate data;	/* without `id` and `is_held` */
+	bool		is_upstream;	/* the others get their WAL from it */
+	uint64		missing_bytes;	/* these two as in PgraftAdvice */
+	int64		last_commit;
+} PgraftCandidacy;
 
 typedef struct PgraftHealthMessage
 {
@@ -67,6 +78,7 @@ typedef struct PgraftHealthMessage
 	PgraftHealthMessagePort ports[PGRAFT_HA_MAX_MEMBERS];
 	bool		starts_sessions;	/* it has started one within the stall
 									 * timeout */
+	PgraftCandidacy candidacy;
 } PgraftHealthMessage;
 
 /* Encodes a health message.  Returns the length, which is at most PGRAFT_HEALTH_MESSAGE_MAX_BYTES. */
@@ -132,6 +144,12 @@ typedef struct PgraftPolicyServer
 	raft_time	session_started_at; /* by a client or by the probe */
 	raft_time	no_sessions_since;	/* every probe has failed since then, and
 									 * no client has started a session */
+
+	/* these are needed only while it is alarmed */
+	PgraftHaWalEnd usable_wal;	/* in any role; no position if it could not be
+								 * promoted */
+	int64		last_commit;	/* as in PgraftAdvice */
+	bool		hears_foreign_cluster;
 } PgraftPolicyServer;
 
 typedef struct PgraftPolicyInput
@@ -198,6 +216,7 @@ typedef struct PgraftPolicyActions
 	/* for health */
 	int			fault;			/* PgraftHaCause of this server */
 	uint32		unreached;		/* a member whose port this one cannot reach */
+	PgraftAdvice advice;
 
 	/*
 	 * While alarmed, probe ports more often, and have the walreceiver request
@@ -285,6 +304,11 @@ typedef struct PgraftPolicy
 	PgraftPolicyHeard heard[RAFT_MAX_MEMBERS];
 	PgraftHealthMessage sent;
 	raft_time	sent_at;
+
+	/* the best candidacy, and since when it has been the best */
+	int			advised_kind;
+	uint32		advised_member;
+	raft_time	advised_since;
 
 	/* its own health */
 	raft_index	durable_index;	/* of the consensus log */

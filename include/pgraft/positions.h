@@ -18,6 +18,9 @@
 /* Returns the end of the WAL on this server's disk.  Its lsn is invalid if that is unknown. */
 extern PgraftHaWalEnd pgraft_own_wal_end(const PgraftHaLocal *local);
 
+/* Returns the time of the last commit that this standby has replayed, or 0 if unknown. */
+extern TimestampTz pgraft_last_replayed_commit(void);
+
 /*
  * Returns how much WAL a standby knows its primary to have at least, or an invalid position if
  * it has no such information.

@@ -21,6 +21,7 @@
 #define PGRAFT_SHMEM_H
 
 #include "datatype/timestamp.h"
+#include "pgraft/advice.h"
 #include "pgraft/net.h"
 #include "pgraft/raft.h"
 #include "pgraft/storage.h"
@@ -61,6 +62,7 @@ typedef struct PgraftStatus
 	int			num_voters;
 	bool		reaches_majority;	/* it is connected to a majority of the
 									 * voters, even without a leader */
+	PgraftAdvice advice;
 	uint64		config_index;
 	TimestampTz started_at;		/* of the worker */
 	raft_time	began;			/* pgraft_monotonic_ms() when the server or
@@ -199,11 +201,16 @@ extern void pgraft_reset_statistics(void);
 /* Raises error 55000 unless the library was preloaded. */
 extern void pgraft_require_preloaded(void);
 
+/* ---- advice_hint.c ---- */
+
+/* Returns whether the majority has been missing for long, and nothing suggests that it works elsewhere. */
+extern bool pgraft_is_majority_lost(const PgraftStatus *status);
+
+/* Returns status->advice as a hint.  The majority must be lost, unless the advice is a forced failover. */
+extern char *pgraft_advice_hint(const PgraftStatus *status);
+
 /* Adds a hint for a cluster without a leader.  Use it inside ereport(). */
 extern int	pgraft_hint_no_leader(void);
-
-/* Returns the hint for a lost majority if this member's site can take over, and NULL otherwise. */
-extern char *pgraft_takeover_hint(void);
 
 /* ----------------------------------------------------------------
  * Requests

@@ -61,7 +61,7 @@ extern uint64 pgraft_ha_fork_from(const PgraftHaDocument *document, uint64 wal_e
 
 /* ---- src/policy/takeover.c ---- */
 
-/* What a member of the site has answered. */
+/* What a member has answered, before a takeover or another command that can lose data. */
 typedef struct PgraftTakeoverCandidate
 {
 	uint32		id;
@@ -72,6 +72,12 @@ typedef struct PgraftTakeoverCandidate
 	bool		is_held;		/* it may have commits from after an earlier
 								 * takeover */
 } PgraftTakeoverCandidate;
+
+/* Returns 1 if `a` has newer WAL than `b`, -1 if older, and otherwise 0.  An unknown position is the oldest. */
+extern int	pgraft_compare_candidate_wal(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b);
+
+/* Returns whether `a` makes the better primary. */
+extern bool pgraft_is_better_candidate(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b);
 
 /*
  * Returns the index of the candidate that takes over, or -1 if none has a known position.  If some are held,

@@ -239,6 +239,10 @@ pgraft_ha_record_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
 
 	if (document->format_version < PGRAFT_SINCE_TIMEOUTS || !pgraft_epoch_rules(entry)->saves_old_data)
 		return;
+
+	/* LEAVE_SOURCE has recorded the loss of a standby cluster */
+	if (pgraft_epoch_kind(entry) == PGRAFT_EPOCH_FORCED_PROMOTION)
+		return;
 	for (i = 0; i < document->n_members; i++)
 	{
 		uint64		confirmed = pgraft_reported_value(&document->members[i], PGRAFT_LOST_WAL);

@@ -46,7 +46,7 @@ static const Row rows[] = {
 	{{"restore", true, false, false, PGRAFT_NO_SLOT_SURVIVES, 0}, "restored to a point in time", NULL},
 	{{"promotion", false, false, false, PGRAFT_SLOTS_SURVIVE, PGRAFT_TIMELINES_PER_STEP},
 	"the standby cluster was promoted", NULL},
-	{{"forced_promotion", true, false, true, PGRAFT_ORIGINAL_SLOTS_SURVIVE, PGRAFT_TIMELINES_PER_STEP},
+	{{"forced_promotion", true, true, true, PGRAFT_ORIGINAL_SLOTS_SURVIVE, PGRAFT_TIMELINES_PER_STEP},
 	"the standby cluster was promoted" ACCEPTED, NULL},
 	{{"upgrade", false, false, false, PGRAFT_SLOTS_SURVIVE, 0}, "upgraded to PostgreSQL ", ""},
 

@@ -56,7 +56,8 @@ static void
 find_missing_reports(HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
-	const PgraftHaMember *manual = NULL;
+	bool		has_manual = false;
+	PgraftFinding *finding;
 	StringInfoData names;
 	int			i;
 
@@ -68,11 +69,13 @@ find_missing_reports(HealthContext *context)
 		if (!member->reported)
 			appendStringInfo(&names, "%s%s%s", names.len > 0 ? ", " : "", pgraft_health_name(context, member->id),
 							 pgraft_health_answers(context, member->id) ? "" : " (does not answer)");
-		else if (pgraft_health_is_manual(document, member) && (manual == NULL || member->lsn > manual->lsn))
-			manual = member;
+		else if (pgraft_health_is_manual(document, member))
+			has_manual = true;
 	}
-	FIND(context, manual != NULL ? "manual_failover" : "reports_missing", 0, NUMBER(document->epoch),
-		 names.len > 0 ? names.data : "no member", manual != NULL ? NUMBER(manual->id) : NULL);
+	finding = FIND(context, has_manual ? "manual_failover" : "reports_missing", 0, NUMBER(document->epoch),
+				   names.len > 0 ? names.data : "no member");
+	if (context->status.advice.kind == PGRAFT_ADVICE_FORCE)
+		finding->hint = pgraft_advice_hint(&context->status);
 }
 
 void

@@ -14,6 +14,7 @@
 
 #include "pgtime.h"
 #include "replication/walreceiver.h"
+#include "utils/guc.h"
 #include "utils/timestamp.h"
 
 #include "pgraft/clones.h"
@@ -25,7 +26,6 @@
 #define STORE_PERCENT 80
 
 static void find_missing_majority(HealthContext *context, const char *lost, const char *missing);
-static bool is_majority_lost(const HealthContext *context);
 static bool hears_primary(const HealthContext *context);
 static List *find_clones(HealthContext *context);
 static bool find_repair(HealthContext *context, const PgraftHaMember *member);
@@ -47,7 +47,7 @@ pgraft_check_worker(HealthContext *context)
 	if (status->replaced)
 		FIND(context, "cluster_replaced", context->self, detail);
 	else if (status->is_taken_over)
-		FIND(context, "taken_over", context->self, NULL);
+		FIND(context, "taken_over", context->self, pgraft_shell_word(GetConfigOption("pgraft.site", false, false)));
 	else if (status->worker_state != PGRAFT_WORKER_RUNNING)
 		FIND(context, starts ? "worker_starting" : "worker_stopped", context->self, detail);
 	else if (status->failure[0] != '\0')
@@ -73,34 +73,14 @@ pgraft_check_leader(HealthContext *context)
 		find_missing_majority(context, "leader_lost", "no_leader");
 }
 
-/* Adds the finding with one of these codes.  At a standby site, a takeover replaces "pgraftctl recover". */
+/* Adds the finding with one of these codes. */
 static void
 find_missing_majority(HealthContext *context, const char *lost, const char *missing)
 {
-	bool		is_lost = is_majority_lost(context);
-	PgraftFinding *finding = FIND(context, is_lost ? lost : missing, 0, NULL);
-	char	   *takeover = is_lost ? pgraft_takeover_hint() : NULL;
-
-	if (takeover != NULL)
-		finding->hint = takeover;
-}
-
-/*
- * Returns whether "pgraftctl recover" may be advised.  A primary that sends WAL and does not answer on
- * its consensus port may well have a majority, and a recovery alongside it would cause a split brain.
- */
-static bool
-is_majority_lost(const HealthContext *context)
-{
-	int			i;
-
-	if (context->majority != PGRAFT_MAJORITY_LOST || context->status.reaches_majority)
-		return false;
-	for (i = 0; i < context->members.n_members; i++)
-		if (context->members.members[i].member.id == context->document.primary &&
-			pgraft_member_answers(&context->status, &context->members.members[i]))
-			return true;
-	return !hears_primary(context);
+	if (pgraft_is_majority_lost(&context->status))
+		FIND(context, lost, 0, NULL)->hint = pgraft_advice_hint(&context->status);
+	else
+		FIND(context, missing, 0, NULL);
 }
 
 /*

@@ -263,8 +263,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		"damaged or deleted, or a backup replaced its data",
 		.hint = "Check the disk of that member.  While there is a primary, \"pgraftctl rejoin\" there clones it "
 		"again.  Otherwise start the members that are down, or copy intact segments into its pg_wal and "
-		"restart it.  If no intact WAL is left, \"pgraftctl failover $M "
-		"--allow-data-loss\" continues with what that member has, and shows whether another one has more.",
+		"restart it.  If no intact WAL is left, the check \"primary\" names the command that loses least.",
 	},
 	{.code = "no_probe_slot", .check = "member progress", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,

@@ -19,6 +19,15 @@
 
 #include "internal.h"
 
+/* For the rules whose hint comes from pgraft_advice_hint(). */
+#define BRING_BACK_OR_FORCE \
+	"Start the missing members, or restore the network to them.  Only if they are permanently lost and " \
+	"switched off, run the command that \"pgraftctl status\" shows.  It can lose transactions."
+
+#define AWAIT_REPORTS \
+	"Start the servers that do not answer, or check their firewalls.  On the other servers, " \
+	"\"pgraftctl status\" says what they are waiting for."
+
 /* Each check can give a rule that names no check. */
 static const PgraftHealthRule rules[] = {
 	{.code = "worker_starting", .check = "worker", .severity = PGRAFT_WARNING,
@@ -34,8 +43,10 @@ static const PgraftHealthRule rules[] = {
 	{.code = "taken_over", .check = "worker", .severity = PGRAFT_CRITICAL,
 		.meaning = "This member has stopped, because another site has taken over.",
 		.detail = "Another site has taken over, and has not invited this member yet.",
-		.hint = "This member joins the new cluster as soon as its leader connects.  If that site is lost, run "
-		"\"pgraftctl failover --site SITE --allow-data-loss\" with this member's site.",
+		.hint = "This member joins the new cluster as soon as its leader connects.  Only if that site is permanently "
+		"lost and switched off, run \"pgraftctl failover -D $D --site $1 --allow-data-loss\".",
+		.advice = "This member joins the new cluster as soon as its leader connects.  Only if that site is permanently "
+		"lost and switched off, run \"pgraftctl failover --site SITE --allow-data-loss\" with this member's site.",
 	},
 	{.code = "worker_trouble", .check = "worker", .severity = PGRAFT_WARNING,
 		.meaning = "The consensus worker runs, but reports an error such as a full disk.",
@@ -73,9 +84,7 @@ static const PgraftHealthRule rules[] = {
 	{.code = "leader_lost", .check = "leader", .severity = PGRAFT_CRITICAL,
 		.meaning = "There has been no leader for ten election timeouts.",
 		.detail = "This member does not know of a leader.",
-		.hint = "A majority of the voters must be running and must reach each other.  If the majority is "
-		"permanently lost, create a new cluster from the member with the most WAL: "
-		"\"pgraftctl recover -D $D\" compares this member with the others before it asks.",
+		.advice = BRING_BACK_OR_FORCE,
 	},
 	{.code = "store_full", .check = "key-value store", .severity = PGRAFT_WARNING,
 		.meaning = "The store is 80% full.",
@@ -129,17 +138,14 @@ static const PgraftHealthRule rules[] = {
 	{.code = "reports_missing", .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "A failover is waiting for members.",
 		.detail = "Epoch $1 has no primary yet and is waiting for the reports of $2.",
-		.hint = "Start the servers that do not answer, or check their firewalls.  On the other servers, \"pgraftctl status\" says "
-		"what they are waiting for.",
+		.hint = AWAIT_REPORTS,
+		.advice = BRING_BACK_OR_FORCE,
 	},
 	{.code = "manual_failover", .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "A failover is waiting, and a member that is excluded from failover could be forced.",
 		.detail = "Epoch $1 has no primary yet and is waiting for the reports of $2.",
-		.hint = "Start the servers that do not answer, or check their firewalls.  If they are lost, \"pgraftctl failover $3 "
-		"--allow-data-loss\" promotes a member that is excluded from automatic failover.",
-		.advice = "Start the servers that do not answer, or check their firewalls.  If they are lost, \"pgraftctl failover ID "
-		"--allow-data-loss\" promotes a member that is excluded from automatic failover.  Transactions that "
-		"it lacks are lost.",
+		.hint = AWAIT_REPORTS,
+		.advice = BRING_BACK_OR_FORCE,
 	},
 	{.code = "primary_fenced", .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "This server is the primary, but does not accept writes.",
@@ -322,9 +328,7 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "The majority has been missing for ten election timeouts.",
 		.detail = "This server has no contact with a majority, so its information about the other members may "
 		"be outdated.",
-		.hint = "Start the missing members.  If they are running, check the network and the firewall.  "
-		"If they are permanently lost, create a new cluster from the member with the most WAL: "
-		"\"pgraftctl recover -D $D\" compares this member with the others before it asks.",
+		.advice = BRING_BACK_OR_FORCE,
 	},
 	{.code = "not_taking_part", .check = "fault tolerance", .severity = PGRAFT_CRITICAL,
 		.meaning = "This server has failed or was removed.",

@@ -14,7 +14,12 @@
  *	8	wal_epoch				8	wal_lsn
  *	1	number of ports, then for each:
  *		4	member				4	missed_for
- *	1	starts_sessions, if it is 1.  Release 1.2 ends before this byte, which then counts as 0.
+ *	1	starts_sessions.  Release 1.2 ends before this byte, and so does 1.3 if it is 0.
+ *	the candidacy, from release 1.4 on:
+ *		1	kind				1	is_upstream
+ *		1	is_delayed			4	priority
+ *		8	wal_epoch			8	lsn
+ *		8	missing_bytes		8	last_commit
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -35,6 +40,8 @@ static void fill_health_message(const Step *step, PgraftHealthMessage *health_me
 static bool has_urgent_change(const PgraftHealthMessage *health_message, const PgraftHealthMessage *sent);
 static uint32 age_of(const Step *step, raft_time moment);
 static raft_time moment_of(raft_time now, uint32 ago);
+static unsigned char *put_candidacy(unsigned char *out, const PgraftCandidacy *candidacy);
+static void take_candidacy(Reader reader, PgraftCandidacy *candidacy);
 
 void
 pgraft_policy_send_health_message(Step *step)
@@ -117,6 +124,7 @@ fill_health_message(const Step *step, PgraftHealthMessage *health_message)
 	health_message->wal_lsn = in->server.wal_lsn;
 	health_message->starts_sessions = in->server.session_started_at != 0 &&
 		step->now < in->server.session_started_at + pgraft_policy_stall_timeout(step);
+	pgraft_policy_fill_candidacy(step, &health_message->candidacy);
 	for (i = 0; i < in->n_peers; i++)
 	{
 		const PgraftPolicyPeer *peer = &in->peers[i];
@@ -213,9 +221,41 @@ pgraft_health_message_encode(const PgraftHealthMessage *health_message, unsigned
 		out = put_u32(out, health_message->ports[i].member);
 		out = put_u32(out, health_message->ports[i].missed_for);
 	}
-	if (health_message->starts_sessions)
+	if (health_message->candidacy.kind != PGRAFT_ADVICE_UNKNOWN)
+		out = put_candidacy(put_u8(out, health_message->starts_sessions), &health_message->candidacy);
+	else if (health_message->starts_sessions)
 		out = put_u8(out, 1);
 	return (size_t) (out - buffer);
+}
+
+static unsigned char *
+put_candidacy(unsigned char *out, const PgraftCandidacy *candidacy)
+{
+	out = put_u8(out, (unsigned int) candidacy->kind);
+	out = put_u8(out, candidacy->is_upstream);
+	out = put_u8(out, candidacy->data.is_delayed);
+	out = put_u32(out, (uint32) candidacy->data.priority);
+	out = put_u64(out, candidacy->data.wal_epoch);
+	out = put_u64(out, candidacy->data.lsn);
+	out = put_u64(out, candidacy->missing_bytes);
+	return put_u64(out, (uint64) candidacy->last_commit);
+}
+
+/* Reads the candidacy that follows the next byte.  One that is absent, or of a newer kind, is all zeros. */
+static void
+take_candidacy(Reader reader, PgraftCandidacy *candidacy)
+{
+	(void) take_u8(&reader, 1);
+	candidacy->kind = (int) take_u8(&reader, PGRAFT_ADVICE_RECOVER);
+	candidacy->is_upstream = take_u8(&reader, 1) != 0;
+	candidacy->data.is_delayed = take_u8(&reader, 1) != 0;
+	candidacy->data.priority = (int) take_u32(&reader);
+	candidacy->data.wal_epoch = take_u64(&reader);
+	candidacy->data.lsn = take_u64(&reader);
+	candidacy->missing_bytes = take_u64(&reader);
+	candidacy->last_commit = (int64) take_u64(&reader);
+	if (!reader.good)
+		memset(candidacy, 0, sizeof(*candidacy));
 }
 
 bool
@@ -238,6 +278,7 @@ pgraft_health_message_decode(PgraftHealthMessage *health_message, const unsigned
 		health_message->ports[i].member = take_u32(&reader);
 		health_message->ports[i].missed_for = take_u32(&reader);
 	}
+	take_candidacy(reader, &health_message->candidacy);
 	health_message->starts_sessions = reader.left > 0 && take_u8(&reader, 0xFF) == 1;
 	return reader.good && (health_message->fault == PGRAFT_HA_CAUSE_NONE ||
 						   pgraft_ha_is_fault(health_message->fault));

@@ -68,6 +68,14 @@ extern bool pgraft_policy_decide_source_relay(Step *step);
 /* On the leader: proposes REPAIR_TURN to answer a repairer, or to end the turn of a silent one. */
 extern bool pgraft_policy_decide_repair(Step *step);
 
+/* ---- advice.c ---- */
+
+/* Fills this member's candidacy, which is all zeros. */
+extern void pgraft_policy_fill_candidacy(const Step *step, PgraftCandidacy *candidacy);
+
+/* Fills out->advice from the candidacies of this member and of those in contact with it. */
+extern void pgraft_policy_advise(Step *step);
+
 /* ---- leadership.c ---- */
 
 /* Tracks who leads.  On the leader, also records when the phase, switchover or backoff last changed. */

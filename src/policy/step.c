@@ -49,6 +49,7 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 	pgraft_policy_renew_lease(&step);
 	pgraft_policy_check_sessions(&step);
 	pgraft_policy_send_health_message(&step);
+	pgraft_policy_advise(&step);
 }
 
 /*

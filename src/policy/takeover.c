@@ -26,7 +26,6 @@
 #define MARK_SHIFT 16
 #define BELOW_MARK 0xFFFFU
 
-static bool is_better(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b);
 static bool has_remote_voter(const PgraftHaDocument *document, const struct raft_config *config);
 static uint32 generations_ahead(uint64 cluster, uint64 other);
 
@@ -42,20 +41,32 @@ pgraft_takeover_choose(const PgraftTakeoverCandidate *candidates, int n)
 	for (i = 0; i < n; i++)
 	{
 		if (candidates[i].lsn != 0 && candidates[i].is_held == undoes &&
-			(best < 0 || is_better(&candidates[i], &candidates[best])))
+			(best < 0 || pgraft_is_better_candidate(&candidates[i], &candidates[best])))
 			best = i;
 	}
 	return best;
 }
 
-/* Returns whether `a` comes first.  The id breaks the last tie, so that two operators choose alike. */
-static bool
-is_better(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b)
+int
+pgraft_compare_candidate_wal(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b)
 {
+	if (a->lsn == 0 || b->lsn == 0)
+		return (a->lsn != 0) - (b->lsn != 0);
 	if (a->wal_epoch != b->wal_epoch)
-		return a->wal_epoch > b->wal_epoch;
+		return a->wal_epoch > b->wal_epoch ? 1 : -1;
 	if (a->lsn != b->lsn)
-		return a->lsn > b->lsn;
+		return a->lsn > b->lsn ? 1 : -1;
+	return 0;
+}
+
+/* The id breaks the last tie, so that two operators choose alike. */
+bool
+pgraft_is_better_candidate(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b)
+{
+	int			order = pgraft_compare_candidate_wal(a, b);
+
+	if (order != 0)
+		return order > 0;
 	if (a->is_delayed != b->is_delayed)
 		return b->is_delayed;
 	return a->priority != b->priority ? a->priority > b->priority : a->id < b->id;

@@ -81,14 +81,20 @@ pgraft_ha_path(const char *name)
 char *
 pgraft_ha_data_argument(void)
 {
+	return pgraft_shell_word(DataDir);
+}
+
+char *
+pgraft_shell_word(const char *word)
+{
 	StringInfoData text;
 	const char *p;
 
-	if (DataDir[strspn(DataDir, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./+:,@")] == '\0')
-		return DataDir;
+	if (word[strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./+:,@")] == '\0')
+		return pstrdup(word);
 	initStringInfo(&text);
 	appendStringInfoChar(&text, '\'');
-	for (p = DataDir; *p != '\0'; p++)
+	for (p = word; *p != '\0'; p++)
 		if (*p == '\'')
 			appendStringInfoString(&text, "'\\''");
 		else

@@ -40,6 +40,12 @@ pgraft_own_wal_end(const PgraftHaLocal *local)
 	return end;
 }
 
+TimestampTz
+pgraft_last_replayed_commit(void)
+{
+	return RecoveryInProgress() ? GetLatestXTime() : 0;
+}
+
 /*
  * Sets the end of a standby's WAL.  "pgraft ha" searches for it only when it seals the server, and
  * that result is outdated as soon as the server follows a primary.

@@ -29,7 +29,6 @@
 #include "pgraft/remedies.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
-#include "pgraft/takeover.h"
 
 /* The error reported for each result, see PgraftResult. */
 static const struct
@@ -539,54 +538,6 @@ raise_timeout(bool proposed, int timeout_ms)
 					   raft_state_name(status->raft.state), status->raft.term,
 					   status->num_nodes, status->num_voters),
 			 pgraft_hint_no_leader()));
-}
-
-int
-pgraft_hint_no_leader(void)
-{
-	PgraftStatus *status = palloc(sizeof(PgraftStatus));
-	const char *takeover = pgraft_takeover_hint();
-
-	pgraft_read_status(status);
-	if (status->num_nodes == 0 && pgraft_node_id > 1 && pgraft_initial_cluster[0] != '\0')
-		return errhint("Call pgraft_init() on the first member of \"pgraft.initial_cluster\", which then invites this one.");
-	if (pgraft_find_majority(status) != PGRAFT_MAJORITY_LOST || status->reaches_majority)
-	{
-		(void) pgraft_errremedy(PGRAFT_REMEDY_RESTORE_MAJORITY);
-		return errhint("A majority of the voters must be running and reach each other; see pg_stat_pgraft_network.");
-	}
-	if (takeover != NULL)
-		return errhint("%s", takeover);
-	return errhint("A majority of the voters must be running and reach each other.  If the majority is permanently lost, create a new cluster from the member with the most WAL: \"pgraftctl recover -D %s\" compares this member with the others before it asks.",
-				   pgraft_ha_data_argument());
-}
-
-char *
-pgraft_takeover_hint(void)
-{
-	uint32		id = (uint32) pgraft_node_id;
-	PgraftHaDocument *document;
-	PgraftMembers *members;
-	struct raft_config *config;
-	char	   *hint = NULL;
-
-	if (pgraft_ha_shared == NULL)
-		return NULL;
-	document = palloc(sizeof(PgraftHaDocument));
-	pgraft_ha_read_document(document);
-	members = palloc(sizeof(PgraftMembers));
-	pgraft_read_members(members);
-	config = palloc0(sizeof(struct raft_config));
-	for (; config->n_members < members->n_members; config->n_members++)
-		config->members[config->n_members] = members->members[config->n_members].member;
-	if (pgraft_takeover_obstacle(document, config, id, false) == NULL)
-		hint = psprintf("Restore the link to the %s, or start its members.  If that site is lost, take over: \"pgraftctl failover -D %s --site %s --allow-data-loss\".",
-						pgraft_ha_is_at_standby_site(document, pgraft_ha_known_member(document, id)) ? "primary's site" : "other site",
-						pgraft_ha_data_argument(), pgraft_ha_known_member(document, id)->site);
-	pfree(config);
-	pfree(members);
-	pfree(document);
-	return hint;
 }
 
 static void

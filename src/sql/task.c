@@ -19,6 +19,7 @@
 
 #include "fmgr.h"
 #include "utils/builtins.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/ha.h"
 #include "pgraft/remedies.h"
@@ -31,9 +32,11 @@ PG_FUNCTION_INFO_V1(pgraft_sql_reinit_node);
 PG_FUNCTION_INFO_V1(pgraft_sql_maintain_node);
 PG_FUNCTION_INFO_V1(pgraft_sql_node_task);
 PG_FUNCTION_INFO_V1(pgraft_sql_node_position);
+PG_FUNCTION_INFO_V1(pgraft_sql_node_replay_timestamp);
 PG_FUNCTION_INFO_V1(pgraft_sql_take_over);
 
 static void require_ha(void);
+static PgraftCall query_position(FunctionCallInfo fcinfo);
 static PgraftHaDocument *require_data_member(uint32 id);
 static void require_other_votes(uint32 id);
 static void require_other_copies(PgraftHaDocument *document, uint32 id);
@@ -249,21 +252,39 @@ pgraft_sql_node_task(PG_FUNCTION_ARGS)
 	return pgraft_row_result(&row, fcinfo);
 }
 
-Datum
-pgraft_sql_node_position(PG_FUNCTION_ARGS)
+/* Returns the answer to PGRAFT_TASK_POSITION of the member in the first argument. */
+static PgraftCall
+query_position(FunctionCallInfo fcinfo)
 {
 	uint32		id;
-	unsigned long long wal_epoch;
-	unsigned long long lsn;
-	unsigned long long last_index;
-	PgraftCall	call;
-	PgraftRow	row;
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	id = pgraft_argument_node_id(fcinfo, 0);
 	pgraft_require_preloaded();
 	pgraft_refuse_parallel();
-	call = give_task(id, PGRAFT_TASK_POSITION);
+	return give_task(id, PGRAFT_TASK_POSITION);
+}
+
+Datum
+pgraft_sql_node_replay_timestamp(PG_FUNCTION_ARGS)
+{
+	PgraftCall	call = query_position(fcinfo);
+	long long	time;
+
+	if (sscanf(call.detail, "%*s %*s %*s %lld", &time) != 1 || time <= 0)
+		PG_RETURN_NULL();
+	PG_RETURN_TIMESTAMPTZ(time);
+}
+
+Datum
+pgraft_sql_node_position(PG_FUNCTION_ARGS)
+{
+	unsigned long long wal_epoch;
+	unsigned long long lsn;
+	unsigned long long last_index;
+	PgraftCall	call = query_position(fcinfo);
+	PgraftRow	row;
+
 	if (sscanf(call.detail, "%llu %llu %llu", &wal_epoch, &lsn, &last_index) != 3)
 		wal_epoch = lsn = last_index = 0;
 	pgraft_row_begin(&row);

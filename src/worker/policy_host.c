@@ -52,6 +52,7 @@ pgraft_ha_step(PgraftNode *node)
 	next_poll = pgraft_ha_catch_up(node, &status);
 	observe(node);
 	pgraft_policy_step(&policy, &input, &actions);
+	node->status.advice = actions.advice;
 	if (pgraft_ha_shared != NULL)
 	{
 		publish_conclusions();

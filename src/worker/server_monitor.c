@@ -33,6 +33,7 @@
 #include "storage/proc.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/positions.h"
 
 #include "internal.h"
 
@@ -77,7 +78,14 @@ pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed)
 	server->primary_heard = pg_atomic_read_u64(&pgraft_ha_shared->primary_heard);
 	server->wal_epoch = local.role == PGRAFT_HA_ROLE_STANDBY ? local.wal_epoch : 0;
 	if (alarmed)
+	{
 		read_wal_position(server);
+		server->usable_wal = pgraft_own_wal_end(&local);
+		if (RecoveryInProgress() && !HotStandbyActive())
+			server->usable_wal.lsn = InvalidXLogRecPtr;
+		server->last_commit = pgraft_last_replayed_commit();
+		server->hears_foreign_cluster = pgraft_ha_hears_foreign_cluster();
+	}
 	if (now - sampled >= SAMPLE_MS)
 	{
 		raft_time	wal = watch_wal(now);

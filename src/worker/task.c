@@ -17,7 +17,8 @@
  * The answer has the id of the task as its index.  The answer to PGRAFT_TASK_NONE has a
  * text: whether the server works as a member should, whether a setting waits for a
  * restart (both 0 or 1), and the last task as task.h describes it.  That to PGRAFT_TASK_POSITION
- * has three numbers: the epoch and the end of the WAL, and the last index of the consensus log.
+ * has four numbers: the epoch and the end of the WAL, the last index of the consensus log, and
+ * pgraft_last_replayed_commit(), which release 1.3 omits.
  * Each is 0 if it is unknown.  The index of the answer to PGRAFT_TASK_TAKE_OVER is 1 if the member
  * accepts (takeover.c).
  *
@@ -219,8 +220,8 @@ describe_position(char *text, size_t size)
 		end = pgraft_own_wal_end(&local);
 	}
 	pgraft_read_status(&status);
-	snprintf(text, size, "%llu %llu %llu", (unsigned long long) end.epoch, (unsigned long long) end.lsn,
-			 (unsigned long long) status.raft.last_index);
+	snprintf(text, size, "%llu %llu %llu %lld", (unsigned long long) end.epoch, (unsigned long long) end.lsn,
+			 (unsigned long long) status.raft.last_index, (long long) pgraft_last_replayed_commit());
 }
 
 /* Accepts writes as the primary, or queries as a standby that follows closely. */

@@ -71,9 +71,13 @@ sub nobody_by_itself
 		sub { ($cluster->ask(1, 'SELECT count(*) FROM pgraft_ha_member_list() WHERE reported') // 0) == 2 });
 	is($cluster->query(1, 'SELECT phase, primary_id FROM pg_stat_pgraft_ha'), 'sealing|',
 		'no member that is excluded from failover becomes the primary automatically');
-	my $hint = $cluster->query(1, q{SELECT hint FROM pgraft_health WHERE check_name = 'primary'});
-	my ($command, $id) = $hint =~ /"pgraftctl (failover (\d) --allow-data-loss)"/ or die "no command in the hint: $hint";
-	my ($out, $err) = run_command([ 'pgraftctl', split(/ /, $command), '--yes', '-h', $cluster->node(1)->host, '-p', $cluster->node(1)->port ]);
+	my ($command, $id);
+	$cluster->wait_until('the hint has a command', sub {
+		($command, $id) = $cluster->query(1, q{SELECT hint FROM pgraft_health WHERE check_name = 'primary'})
+		  =~ /switched off.*"(pgraftctl failover (\d) --allow-data-loss -D \S+)"/;
+		return $command;
+	});
+	my ($out, $err) = run_command([ split(/ /, $command), '--yes' ]);
 	is($cluster->wait_primary(not => 2), $id, 'the command in the hint promotes an excluded member') or diag($out, $err);
 	is($cluster->query($id, 'SELECT count(*) FROM t'), 1000, 'the manually promoted member has all rows');
 	$cluster->start_node(2);

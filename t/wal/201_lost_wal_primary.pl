@@ -60,8 +60,8 @@ sub damaged_after_choice
 	$cluster->pause_at($chosen);
 	$cluster->cluster_waits($chosen, $behind, 'a promotion that ends early');
 
-	like($cluster->query($behind, "SELECT hint FROM pgraft_health WHERE code = 'lost_wal'"),
-		qr/"pgraftctl failover $chosen --allow-data-loss"/, 'health names the way out');
+	$cluster->eventually_is($behind, "SELECT hint ~ '\"pgraftctl failover $chosen --allow-data-loss ' FROM pgraft_health WHERE check_name = 'primary'",
+		't', 'health names the way out');
 	is($cluster->query($behind, "SELECT pgraft_failover($chosen, true)"), $chosen, 'an operator accepts the loss');
 	is($cluster->has_row($cluster->wait_primary, 'chosen'), 0, 'the commit is gone after an operator has accepted the loss');
 	is($cluster->query($chosen, 'SELECT loss_accepted FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),

@@ -34,8 +34,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	length = pgraft_health_message_encode(&health_message, bytes);
 	demand(length <= size && memcmp(bytes, data, length) == 0, "a health message encodes to other bytes");
 
-	/* that byte is optional */
-	length -= health_message.starts_sessions;
+	/* these are optional */
+	health_message.starts_sessions = false;
+	health_message.candidacy.kind = PGRAFT_ADVICE_UNKNOWN;
+	length = pgraft_health_message_encode(&health_message, bytes);
 	demand(!pgraft_health_message_decode(&health_message, data, length - 1), "a truncated health message is accepted");
 	return 0;
 }

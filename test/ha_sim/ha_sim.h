@@ -135,7 +135,7 @@ extern const Snapshot *make_snapshot(int cluster, const struct raft_snapshot_met
 /* Returns the snapshot of that entry, which some server of the cluster has made. */
 extern const Snapshot *find_snapshot(int cluster, raft_index index);
 
-/* Appends the first entries of a takeover's cluster, to which the stopped server already belongs. */
+/* Appends the first entries of a new cluster, to which the stopped server belongs.  A recovery has 0 steps. */
 extern void append_takeover(World *world, Server *server, const struct raft_config *config, uint32 steps);
 
 /* Creates the engine from the server's log, and loads the document of its snapshot. */
@@ -289,6 +289,9 @@ extern void run_source(World *world);
 /* Lets the server create a cluster of its own, and returns true, unless it must wait. */
 extern bool take_over(World *world, Server *server);
 
+/* Lets the server create a cluster without the others, as "pgraftctl recover" does.  Returns like take_over(). */
+extern bool recover_cluster(World *world, Server *server);
+
 /* Lets members of different clusters meet, stop and return. */
 extern void connect_clusters(World *world);
 
@@ -299,6 +302,14 @@ extern void form_takeover(World *world);
 
 /* Runs the link and the operators of PLAN_TAKEOVER, and checks the progress while the cluster is split. */
 extern void run_takeover(World *world);
+
+/* ---- ha_sim_advice.c ---- */
+
+/* Extends a run that has ended by PLAN_DISASTER.  Returns false if its cluster does not suit that. */
+extern bool begin_disaster(World *world);
+
+/* Runs the faults, the operator and the checks of PLAN_DISASTER. */
+extern void run_disaster(World *world);
 
 /* ---- ha_sim_lost_commits.c ---- */
 extern void reset_commits(void);

@@ -125,6 +125,23 @@ take_over(World *world, Server *server)
 	return true;
 }
 
+bool
+recover_cluster(World *world, Server *server)
+{
+	static struct raft_config config;
+
+	if (!can_change_log(world, server) || find_leader(world) != NULL)
+		return false;
+	observe_new_winner(world, server);
+	config = *raft_get_config(server->worker.raft);
+	config.members[0] = *raft_config_find(&config, server->id);
+	config.n_members = 1;
+	change_configuration(&config, server);
+	enter_cluster(server, world->n_clusters++);
+	append_takeover(world, server, &config, 0);
+	return true;
+}
+
 /* ----------------------------------------------------------------
  * The return
  * ----------------------------------------------------------------

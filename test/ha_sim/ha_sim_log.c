@@ -129,7 +129,8 @@ append_takeover(World *world, Server *server, const struct raft_config *config, 
 	log->hard_state.term++;
 	log->hard_state.vote = 0;
 	append_entry(log, RAFT_ENTRY_CONFIG, bytes, raft_config_encode(config, bytes, sizeof(bytes)));
-	append_entry(log, RAFT_ENTRY_NORMAL, &number, sizeof(number));
+	if (steps > 0)
+		append_entry(log, RAFT_ENTRY_NORMAL, &number, sizeof(number));
 }
 
 static void

@@ -16,6 +16,7 @@
 #define SITE_SEEDS 5			/* one seed of so many has two sites */
 #define SOURCE_SEEDS 23			/* and one of so many a standby cluster */
 #define REPAIR_SEEDS 13			/* and one of so many long repairs */
+#define DISASTER_SEEDS 3		/* and one of so many ends with a disaster */
 #define TAKEOVER_SEEDS 20		/* and one of so many a takeover */
 
 unsigned long statistics[N_STATISTICS];
@@ -24,7 +25,8 @@ unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
 static const char *const statistic_names[N_STATISTICS] = {
 	"commits", "epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
 	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses", "site_faults", "vote_moves",
-	"forks", "rivals", "holds", "exact_losses", "undos", "waits", "copies_beside", "no_room", "dead_repairers"
+	"forks", "rivals", "holds", "exact_losses", "undos", "advised_failovers", "advised_takeovers",
+	"advised_recoveries", "waits", "copies_beside", "no_room", "dead_repairers"
 };
 
 /* The plan of a seed, unless it is a multiple of LONG_SEEDS. */
@@ -146,6 +148,8 @@ run_tick(World *world)
 {
 	if (world->plan == PLAN_SOURCE)
 		run_source(world);
+	else if (world->plan == PLAN_DISASTER)
+		run_disaster(world);
 	else
 	{
 		inject_faults(world);
@@ -233,6 +237,9 @@ run_seed(unsigned long seed)
 		form_repairs(&world);
 	for (world.now = TICK_MS; world.now < world.end_at && world.violation == NULL; world.now += TICK_MS)
 		run_tick(&world);
+	if (world.violation == NULL && seed % DISASTER_SEEDS == 0 && world.plan <= PLAN_SITES && begin_disaster(&world))
+		for (; world.now < world.end_at && world.violation == NULL; world.now += TICK_MS)
+			run_tick(&world);
 	if (world.violation != NULL)
 	{
 		describe_failure(&world, seed);

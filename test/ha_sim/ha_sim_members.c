@@ -51,7 +51,7 @@ follow_config(World *world, const struct raft_config *config)
 	world->faults_changed = world->now;
 
 	/* a takeover changes incarnations, but replaces no server */
-	if (world->plan == PLAN_TAKEOVER)
+	if (world->plan == PLAN_TAKEOVER || world->plan == PLAN_DISASTER)
 		return;
 	foreach_server(server, world)
 	{

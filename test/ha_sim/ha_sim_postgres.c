@@ -427,6 +427,8 @@ run_postgres(World *world, Server *server)
 	observed->wal_epoch = server->executor.input.role == PGRAFT_HA_ROLE_STANDBY ?
 		server->data.wal_state.epoch : 0;
 	observed->wal_lsn = server->data.wal.lsn;
+	observed->usable_wal.epoch = server->data.wal_state.epoch;
+	observed->usable_wal.lsn = observed->wal_lsn >= server->data.needed_lsn ? observed->wal_lsn : 0;
 	if (world->plan == PLAN_SOURCE && follow_source(world, server))
 		return;
 	if (server->postgres.in_recovery)

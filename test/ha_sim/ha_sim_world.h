@@ -69,6 +69,7 @@ typedef enum Plan
 	PLAN_OPERATOR,				/* lone operations with known outcomes */
 	PLAN_LONG,					/* what takes minutes, or many epochs */
 	PLAN_SITES,					/* lone operations and faults of two sites */
+	PLAN_DISASTER,				/* follows another plan: members are lost */
 	PLAN_SOURCE,				/* a standby cluster, and forks of its source */
 	PLAN_REPAIRS				/* many members need a long repair at once */
 } Plan;
@@ -97,6 +98,9 @@ typedef enum Statistic
 	STAT_HOLDS,
 	STAT_EXACT_LOSSES,
 	STAT_UNDOS,
+	STAT_ADVISED_FAILOVERS,		/* these three as in PgraftAdviceKind */
+	STAT_ADVISED_TAKEOVERS,
+	STAT_ADVISED_RECOVERIES,
 	STAT_WAITS,					/* of a repair for its turn */
 	STAT_COPIES_BESIDE,
 	STAT_NO_ROOM,

@@ -79,6 +79,34 @@ test_sessions(void)
 	   "a health message of release 1.2 does not tell that sessions start");
 }
 
+static void
+test_candidacy(void)
+{
+	unsigned char bytes[PGRAFT_HEALTH_MESSAGE_MAX_BYTES];
+	PgraftHealthMessage sent;
+	PgraftHealthMessage got;
+	size_t		older;
+	size_t		length;
+
+	fill(&sent, PGRAFT_HA_MAX_MEMBERS);
+	older = pgraft_health_message_encode(&sent, bytes);
+	sent.candidacy.kind = PGRAFT_ADVICE_RECOVER;
+	sent.candidacy.is_upstream = true;
+	sent.candidacy.data.priority = 7;
+	sent.candidacy.data.wal_epoch = 8;
+	sent.candidacy.data.lsn = 9;
+	sent.candidacy.missing_bytes = 10;
+	sent.candidacy.last_commit = 11;
+	length = pgraft_health_message_encode(&sent, bytes);
+	ok(length <= sizeof(bytes) && pgraft_health_message_decode(&got, bytes, length) &&
+	   memcmp(&got, &sent, sizeof(got)) == 0, "a candidacy arrives unchanged");
+	ok(pgraft_health_message_decode(&got, bytes, older) && got.candidacy.kind == PGRAFT_ADVICE_UNKNOWN,
+	   "a health message of release 1.3 has no candidacy");
+	bytes[older + 1]++;
+	ok(pgraft_health_message_decode(&got, bytes, length) && got.candidacy.kind == PGRAFT_ADVICE_UNKNOWN,
+	   "a candidacy of a newer kind is ignored");
+}
+
 static bool
 decodes_with(size_t place, int value)
 {
@@ -98,6 +126,7 @@ main(void)
 	test_round_trip(1);
 	test_round_trip(PGRAFT_HA_MAX_MEMBERS);
 	test_sessions();
+	test_candidacy();
 	ok(decodes_with(ALARMED_AT, 0), "a member need not be alarmed");
 	ok(!decodes_with(ALARMED_AT, 2), "an alarm other than 0 or 1 is refused");
 	ok(decodes_with(FAULT_AT, PGRAFT_HA_CAUSE_NONE), "a member need not have a fault");

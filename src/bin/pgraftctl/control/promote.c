@@ -20,10 +20,11 @@
 #include "control/control.h"
 #include "repair/repair.h"
 
+#define RELAY "SELECT node_id FROM pgraft_ha_members() WHERE state = 'following'"
+
 #define LACKS_STATISTICS "SELECT 1 WHERE NOT pg_has_role(to_regrole('pgraft_replication'), 'pg_read_all_stats', 'USAGE')"
 
 static int	run_promote(CtlOptions *options);
-static void warn_of_age(PGconn *connection);
 static int	run_demote(CtlOptions *options);
 static PGconn *connect_to_root(const CtlOptions *options, PGconn *connection);
 static int	await_source(const CtlOptions *options, PGconn *connection, const char *epoch);
@@ -103,7 +104,8 @@ run_promote(CtlOptions *options)
 		return CTL_OK;
 	}
 	if (allow_data_loss)
-		warn_of_age(connection);
+		ctl_compare_positions(connection, ctl_value(ctl_read(connection, RELAY, 0, NULL, CTL_OR_EXIT)),
+							  PGRAFT_EPOCH_FORCED_PROMOTION);
 	ctl_confirm_change(options, connection, NULL, allow_data_loss ?
 					   "This promotes {cluster}.  Transactions that only its source has will be lost.  Continue?" :
 					   "This promotes {cluster}, which then no longer follows its source.  Continue?");
@@ -121,19 +123,6 @@ run_promote(CtlOptions *options)
 	ctl_warn_of_archive(connection);
 	printf("Member %s is the primary.\n", primary);
 	return CTL_OK;
-}
-
-/* Says up to when the cluster has the source's commits.  The source may have written for long after that. */
-static void
-warn_of_age(PGconn *connection)
-{
-	char	   *last = ctl_value(ctl_try_query(connection, "SELECT date_trunc('second', t) || ', ' || date_trunc('second', now() - t) || ' ago'"
-											   " FROM pg_catalog.pg_last_xact_replay_timestamp() t", 0, NULL, CTL_ANSWER_SECONDS));
-
-	if (last != NULL)
-		pg_log_warning("the last transaction that this member has replayed is from %s", last);
-	else
-		pg_log_warning("the time of the last transaction on this member is unknown");
 }
 
 static int

@@ -374,7 +374,7 @@ fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 	if (target != NULL)
 	{
 		change.accepts_loss = true;
-		ctl_compare_positions(connection, target);
+		ctl_compare_positions(connection, target, PGRAFT_EPOCH_FORCED);
 		ctl_confirm_change(options, connection, target,
 						   "This promotes {member} of {cluster}.  Data that it lacks is permanently lost, except in the copies that other members keep.  Continue?");
 	}

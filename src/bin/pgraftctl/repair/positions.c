@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * positions.c
- *	  Shows what each member has, before an operator discards data.
+ *	  The survey: shows what each member has, before a command discards data.
  *
  * The connected member queries the others through their consensus port.  That needs no majority, and no
  * login there.  A member that does not answer so, or runs an older release, is queried through its
@@ -58,10 +58,14 @@ static Position *survey(PGconn *connection, const PGresult *members);
 static void begin_query(PGconn *connection, const PGresult *members, int row, Position *position);
 static int	query_directly(void *argument);
 static bool parse_position(const char *text, Position *position);
-static char *command_for(PGconn *connection, const Position *position, bool has_wal);
+static char *command_for(PGconn *connection, const Position *position, PgraftEpochKind kind);
+static uint64 newest_usable_epoch(PGconn *connection, const Position *target, PgraftEpochKind kind);
+static void print_last_commit(PGconn *connection, const Position *target);
 static char *query_connected(PGconn *connection, const char *sql);
 static void print_positions(PGconn *connection, const Position *positions, int n, const Position *target,
-							bool has_wal, bool suggests);
+							bool has_wal);
+static void suggest_better(PGconn *connection, const Position *positions, int n, const Position *target,
+						   PgraftEpochKind kind);
 static char *describe(const Position *position, bool has_wal);
 static char *describe_difference(const Position *position, const Position *target, bool has_wal);
 static bool has_more(const Position *a, const Position *b);
@@ -94,6 +98,8 @@ static const char *const members_query =
 				   " ELSE greatest(h.lsn, pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) END", "s.last_index") \
 	" FROM pg_stat_pgraft s LEFT JOIN pg_stat_pgraft_ha h ON true WHERE current_setting('pgraft.node_id')::int = %s"
 
+#define TIME_AND_AGE "SELECT date_trunc('second', t) || ', ' || date_trunc('second', now() - t) || ' ago' FROM "
+
 #define SITE_OF(id) PGRAFT_SITE_IN_TAGS("current_setting('pgraft.member_tags')::json ->> " id)
 
 /* The site of member $1, if that is a standby site. */
@@ -119,7 +125,7 @@ static const char *const members_query =
 	" FROM pg_stat_pgraft_ha h"
 
 void
-ctl_compare_positions(PGconn *connection, const char *target)
+ctl_compare_positions(PGconn *connection, const char *target, PgraftEpochKind kind)
 {
 	const Position *chosen = NULL;
 	PGresult   *members = read_members(connection);
@@ -131,9 +137,11 @@ ctl_compare_positions(PGconn *connection, const char *target)
 			PQgetvalue(members, i, MEMBER_IS_SELF)[0] == 't')
 			chosen = &positions[i];
 	}
-	if (chosen != NULL)
-		print_positions(connection, positions, PQntuples(members), chosen,
-						PQgetvalue(members, 0, MEMBER_HAS_WAL)[0] == 't', true);
+	if (chosen == NULL)
+		return;
+	print_positions(connection, positions, PQntuples(members), chosen,
+					PQgetvalue(members, 0, MEMBER_HAS_WAL)[0] == 't');
+	suggest_better(connection, positions, PQntuples(members), chosen, kind);
 }
 
 const char *
@@ -159,8 +167,9 @@ ctl_compare_site(PGconn *connection, const PGresult *site)
 	best = pgraft_takeover_choose(candidates, PQntuples(members));
 	if (best < 0)
 		return NULL;
-	print_positions(connection, positions, PQntuples(members), &positions[best], true,
-					!candidates[best].is_held);
+	print_positions(connection, positions, PQntuples(members), &positions[best], true);
+	if (!candidates[best].is_held)
+		suggest_better(connection, positions, PQntuples(members), &positions[best], PGRAFT_EPOCH_TAKEOVER);
 	return positions[best].id;
 }
 
@@ -187,6 +196,7 @@ ctl_find_later_wal(PGconn *connection, uint64 lsn)
 	if (best == NULL)
 		return 0;
 	pg_log_warning("member %s has %llu bytes of later WAL than the restored data", best->id, best->end - lsn);
+	print_last_commit(connection, best);
 	if (ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) &&
 		state.format_version >= PGRAFT_SINCE_SURVEYS)
 		pg_log_warning_detail("Its data is saved next to its data directory, before it is replaced.");
@@ -321,29 +331,59 @@ query_connected(PGconn *connection, const char *sql)
 	return ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_SLOW_SECONDS));
 }
 
-/* Compares the members with the target.  If `suggests`, it also names a member that has more data. */
+/* Compares the members with the target. */
 static void
-print_positions(PGconn *connection, const Position *positions, int n, const Position *target, bool has_wal,
-				bool suggests)
+print_positions(PGconn *connection, const Position *positions, int n, const Position *target, bool has_wal)
 {
 	const char *primary = has_wal ? query_connected(connection, psprintf(PRIMARY_QUERY, target->end)) : NULL;
-	const Position *best = target;
 
 	pg_log_warning("member %s %s%s", target->id, describe(target, has_wal), primary != NULL ? primary : "");
-	for (int i = 0; i < n; i++)
-	{
-		const Position *other = &positions[i];
+	if (has_wal)
+		print_last_commit(connection, target);
+	for (const Position *other = positions; other < positions + n; other++)
+		if (other != target)
+			pg_log_warning_detail("Member %s (%s) %s%s.", other->id, other->name, describe(other, has_wal),
+								  describe_difference(other, target, has_wal));
+}
 
-		if (other == target)
-			continue;
-		pg_log_warning_detail("Member %s (%s) %s%s.", other->id, other->name, describe(other, has_wal),
-							  describe_difference(other, target, has_wal));
-		if (has_more(other, best))
+/* Says up to when the target has commits.  Its primary may have written for long after that. */
+static void
+print_last_commit(PGconn *connection, const Position *target)
+{
+	char	   *time = query_connected(connection, psprintf(TIME_AND_AGE "pg_catalog.pg_last_xact_replay_timestamp() t"
+															" WHERE pg_is_in_recovery() AND current_setting('pgraft.node_id')::int = %s", target->id));
+
+	if (time == NULL && target->answers)
+		time = query_connected(connection, psprintf(TIME_AND_AGE "pgraft_node_replay_timestamp(%s) t", target->id));
+	pg_log_warning_detail("The last transaction that it has replayed is from %s.", time != NULL ? time : "an unknown time");
+}
+
+/* Names the member with the most data, unless that is the target, and how to choose it. */
+static void
+suggest_better(PGconn *connection, const Position *positions, int n, const Position *target,
+			   PgraftEpochKind kind)
+{
+	uint64		newest = newest_usable_epoch(connection, target, kind);
+	const Position *best = target;
+
+	for (const Position *other = positions; other < positions + n; other++)
+		if (other->epoch <= newest && has_more(other, best))
 			best = other;
-	}
-	if (suggests && best != target && target->end != 0)
+	if (best != target && target->end != 0)
 		pg_log_warning_hint("Member %s has more data than member %s.  You lose less if you choose member %s%s",
-							best->id, target->id, best->id, command_for(connection, best, has_wal));
+							best->id, target->id, best->id, command_for(connection, best, kind));
+}
+
+/* Returns the newest epoch whose WAL the command could keep.  The way back needs WAL from before the upgrade. */
+static uint64
+newest_usable_epoch(PGconn *connection, const Position *target, PgraftEpochKind kind)
+{
+	char	   *epoch;
+
+	if (kind != PGRAFT_EPOCH_FORCED_GO_BACK)
+		return PG_UINT64_MAX;
+	epoch = query_connected(connection, "SELECT max(epoch) - 1 FROM pgraft_history h WHERE row_to_json(h) ->> 'kind' = 'upgrade'");
+	return epoch != NULL ? strtou64(epoch, NULL, 10) : target->epoch;
 }
 
 /*
@@ -351,12 +391,16 @@ print_positions(PGconn *connection, const Position *positions, int n, const Posi
  * A takeover is safer, because it stops the old site.
  */
 static char *
-command_for(PGconn *connection, const Position *position, bool has_wal)
+command_for(PGconn *connection, const Position *position, PgraftEpochKind kind)
 {
 	CtlOptions	there = {.host = position->host, .port = position->port, .user = PQuser(connection)};
 	const char *site;
 
-	if (!has_wal || position->host == NULL)
+	if (kind == PGRAFT_EPOCH_FORCED_GO_BACK)
+		return ": run this command on its machine.";
+	if (kind == PGRAFT_EPOCH_FORCED_PROMOTION)
+		return ": stop the relay until \"pgraftctl status\" shows another one, and repeat this command.";
+	if (position->host == NULL)
 		return ".";
 	site = ctl_value(ctl_try_query(connection, STANDBY_SITE, 1, &position->id, CTL_ANSWER_SECONDS));
 	return psprintf("%s: %s", position->answers ? "" : ".  Start it, and run",
@@ -392,9 +436,12 @@ describe_difference(const Position *position, const Position *target, bool has_w
 					has_wal ? "bytes" : "entries", position->end > target->end ? "more" : "less", target->id);
 }
 
-/* Returns whether a has newer data than b.  The epoch counts first, as in a failover. */
+/* Returns whether a has newer data than b. */
 static bool
 has_more(const Position *a, const Position *b)
 {
-	return a->end != 0 && (a->epoch != b->epoch ? a->epoch > b->epoch : a->end > b->end);
+	PgraftTakeoverCandidate first = {.wal_epoch = a->epoch, .lsn = a->end};
+	PgraftTakeoverCandidate second = {.wal_epoch = b->epoch, .lsn = b->end};
+
+	return pgraft_compare_candidate_wal(&first, &second) > 0;
 }

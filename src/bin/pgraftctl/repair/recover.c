@@ -1,8 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * recover.c
- *	  pgraftctl recover: makes a new cluster from one member when a majority is lost permanently
- *	  .
+ *	  pgraftctl recover: makes a new cluster from one member when a majority is lost permanently.
  *
  * The server makes the cluster itself (src/worker/recover.c), and refuses to while it
  * has a majority.  It cannot tell a dead machine from one that it cannot reach, so the
@@ -185,11 +184,11 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 							   "SELECT string_agg(format('%s (%s:%s)', node_id, address, port), ', ' ORDER BY node_id)"
 							   " FROM pgraft_get_nodes() WHERE node_id <> current_setting('pgraft.node_id')::int",
 							   0, NULL, CTL_OR_EXIT));
-	ctl_compare_positions(connection, NULL);
+	ctl_compare_positions(connection, NULL, PGRAFT_EPOCH_FORCED);
 	pg_log_warning("this member will continue alone, as a new cluster with its own data");
 	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.",
 						  lost != NULL ? lost : "all others");
-	ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost?");
+	ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost, and switched off?");
 	make_cluster(connection, options);
 	become_primary(connection, options);
 	ctl_warn_of_archive(connection);

@@ -10,6 +10,8 @@
 #ifndef PGRAFTCTL_REPAIR_H
 #define PGRAFTCTL_REPAIR_H
 
+#include "pgraft/epoch_kinds.h"
+
 #include "pgraft/repair_policy.h"
 
 #include "cli/command.h"
@@ -381,10 +383,10 @@ extern uint32 ctl_find_later_wal(PGconn *connection, uint64 lsn);
 
 /*
  * Queries each member for how much data it has, and prints a warning that compares them with the member
- * that is to continue.  target is the number of that member, or NULL for the connected one.  Exits
+ * that is to begin an epoch of that kind.  target is the number of that member, or NULL for the connected one.  Exits
  * if it cannot read the list of members.
  */
-extern void ctl_compare_positions(PGconn *connection, const char *target);
+extern void ctl_compare_positions(PGconn *connection, const char *target, PgraftEpochKind kind);
 
 /*
  * Compares the members of a site.  Each row of `site` has a member's number, delay, priority and hold.

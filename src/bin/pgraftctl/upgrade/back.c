@@ -134,6 +134,13 @@ confirm_loss(const CtlOptions *options, PGconn *connection, const CtlState *stat
 													 " FROM pg_catalog.pg_replication_slots WHERE slot_type = 'logical'", 0, NULL, NULL));
 	char	   *last = ctl_value_or_empty(ctl_query(connection, "SELECT pg_catalog.date_trunc('second', pg_catalog.pg_last_xact_replay_timestamp())", 0, NULL, NULL));
 
+	if (!state->is_lossless)
+	{
+		PGconn	   *to_extension = ctl_connect_to_own(options->data_directory);
+
+		ctl_compare_positions(to_extension, NULL, PGRAFT_EPOCH_FORCED_GO_BACK);
+		PQfinish(to_extension);
+	}
 	printf("This member has the data of PostgreSQL " PG_MAJORVERSION " from before the upgrade.\n");
 	if (state->is_lossless)
 		printf("No commit is lost, because no client has written since.  Going back loses:\n\n");
