@@ -90,6 +90,9 @@ isolate_standby(World *world)
 	}
 	if (n < 3 || world->has_sites)
 		return false;
+
+	/* only a restart ends its connections, because they have no timeout here */
+	begin_fault(world, standbys[n - 1], FAULT_CRASH, 100);
 	begin_fault(world, standbys[n - 1], FAULT_LINK, NEVER);
 	standbys[n - 1]->deaf_to = standbys[n - 1]->mute_to =
 		~(bit_of(standbys[n - 1]->id) | bit_of(standbys[n - 2]->id));
@@ -154,6 +157,8 @@ run_recovery(World *world)
 {
 	const Worker *worker = &advised->worker;
 
+	if (advised->postgres.taken_timeline != 0)
+		advised->postgres.taken_timeline = pgraft_ha_taken_timeline(&worker->document) + PGRAFT_RECOVERY_MARGIN;
 	if (world->now % 1000 != 0 || world->now < followed_at + 1000)
 		return;
 	if (worker->input.loaded && worker->document.primary != advised->id &&
