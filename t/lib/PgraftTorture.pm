@@ -7,7 +7,8 @@
 # A run is a sequence of segments of some minutes.  In each, clients of three kinds
 # work while faults come and go; after each fault the cluster must settle: one
 # primary that all follow.  At the end of a segment the clients stop and everything
-# they were told is compared with what the servers have.
+# they were told is compared with what the servers have.  With two sites, a takeover
+# follows (PgraftTortureTakeover).
 
 package PgraftTorture;
 
@@ -24,6 +25,7 @@ use PgraftWorkload;
 use PgraftPower;
 use PgraftProgress;
 use PgraftTortureChecks;
+use PgraftTortureTakeover;
 use PgraftWriter;
 use POSIX ();
 use Time::HiRes qw(time usleep);
@@ -78,7 +80,7 @@ sub choose
 
 # Options: area, network, programs (the build directory), minutes, check_minutes,
 # seed, servers, sites (as in PgraftCluster; they are standby sites), only (names of faults), life (names of parts), disable,
-# power (as in PgraftCluster), is_supervised
+# power (as in PgraftCluster), is_supervised, takeovers
 sub new
 {
 	my ($class, %options) = @_;
@@ -210,10 +212,21 @@ sub run_segments
 		PgraftWorkload::await_copies($self) if $self->{has_orphan};
 		do { $self->one_round } while (time() < $segment_end && !$self->{has_orphan});
 		$self->judge;
+		$self->take_over if $self->{takeovers};
 	}
 	PgraftTortureChecks::check_everything_again($self);
 	PgraftArchive::check_restore($self) if grep { $_ eq 'archiving' } @{ $self->{life} };
 	return;
+}
+
+sub take_over
+{
+	my ($self) = @_;
+
+	$self->{segment}++;
+	$self->{judging} = 1;
+	PgraftTortureTakeover::run_segment($self);
+	return $self->end_segment;
 }
 
 # ----------------------------------------------------------------
@@ -614,8 +627,15 @@ sub judge
 	my @figures = PgraftTortureChecks::judge($self);
 	push @figures, PgraftWorkload::judge($self);
 	printf "%7.1f s  all servers compared in %.1f s: %s\n", time() - $self->{started}, time() - $started, join(', ', @figures);
+	return $self->end_segment;
+}
+
+sub end_segment
+{
+	my ($self) = @_;
+
 	unlink(map { $_->{file} } @{ $self->{clients} });
-	$self->{clients} = $self->{writers} = [];
+	$self->{$_} = [] for qw(clients writers);
 	$self->{judging} = 0;
 	return;
 }

@@ -11,6 +11,7 @@ use File::Basename qw(dirname);
 use PgraftProgress;
 use PgraftServer;
 use PgraftTortureChecks;
+use PgraftTortureTakeover;
 use PgraftWriter;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -183,6 +184,27 @@ for my $commits ([], [119], [111], [ 101, 125 ])
 {
 	eval { PgraftProgress::judge(100, 130, 18, @$commits) };
 	like($@, qr/^no commit for \d+.0 s although commits could proceed/, "a stall is detected with commits at (@$commits)");
+}
+
+# ----------------------------------------------------------------
+# Takeovers: server 1 has acknowledged a lost row between the positions 100 and 200
+# ----------------------------------------------------------------
+
+my %loss = (fork => 100, bytes => 100, commits => 1, saved => 100, old => [1],
+	samples => [ { server => 1, start => 1, end => 2, lsn => 100 }, { server => 1, start => 5, end => 6, lsn => 200 } ]);
+for my $case (
+	[ 'a row within the reported loss is accepted', qr/^accepted/ ],
+	[ 'an unknown loss excuses no row', qr/does not report/, commits => '' ],
+	[ 'too low a count is detected', qr/more rows are lost/, commits => 0 ],
+	[ 'a lost row before the fork is detected', qr/before the fork/, fork => 200 ],
+	[ 'a lost row after the reported bytes is detected', qr/beyond the 0 bytes/, bytes => 0 ],
+	[ 'a lost row of the new site is detected', qr/of the new site/, old => [2] ],
+	[ 'a needless loss is detected', qr/was in reach/, saved => 200 ])
+{
+	my ($what, $expected, %changes) = @$case;
+	my $row = { name => 'a', server => 1, start => 3, end => 4 };
+
+	like(eval { PgraftTortureTakeover::check_loss({ %loss, %changes }, $row); 'accepted'; } // $@, $expected, "takeover: $what");
 }
 done_testing();
 
