@@ -10,7 +10,8 @@
  *
  * So a transaction that has no commit record to wait for waits for the last record of each
  * sequence that it has used.  Usually the standbys already have that record.  The sequences
- * are found by the locks that the transaction holds on them.
+ * are found by the locks that the transaction holds on them.  They are read from the session's own
+ * PGPROC, because GetLockStatusData() would block all other sessions.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -21,51 +22,51 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
-#include "access/htup_details.h"
 #include "access/relation.h"
-#include "access/table.h"
 #include "access/xact.h"
 #include "access/xlog.h"
-#include "catalog/pg_sequence.h"
 #include "miscadmin.h"
 #include "replication/syncrep.h"
 #include "replication/walsender.h"
 #include "storage/bufmgr.h"
 #include "storage/lock.h"
-#include "utils/inval.h"
+#include "storage/proc.h"
+#include "utils/lsyscache.h"
 #include "utils/rel.h"
-#include "utils/syscache.h"
 
 #include "pgraft/hooks.h"
 
-static const List *all_sequences(void);
-static void forget_sequences(Datum arg, PgraftCacheId cache, uint32 hash);
-static XLogRecPtr last_record(Oid sequence);
+#include "versions.h"
 
-static List *sequences = NIL;	/* of this database */
-static bool is_known = false;
+static List *list_fast_path_locks(void);
+static List *append_main_table_locks(List *relations);
+static XLogRecPtr last_record(Oid sequence);
 
 void
 pgraft_ha_await_sequences(void)
 {
 	XLogRecPtr	newest = InvalidXLogRecPtr;
+	List	   *relations;
 	ListCell   *cell;
 	int			polls = 0;
 
 	if (!SyncRepRequested() || !OidIsValid(MyDatabaseId) || RecoveryInProgress())
 		return;
-	foreach(cell, all_sequences())
+
+	/* in this order, because others can move a lock to the main table */
+	relations = append_main_table_locks(list_fast_path_locks());
+	foreach(cell, relations)
 	{
 		LOCKTAG		tag;
 		XLogRecPtr	record;
 
 		SET_LOCKTAG_RELATION(tag, MyDatabaseId, lfirst_oid(cell));
-		if (!pgraft_holds_lock(&tag, RowExclusiveLock))
+		if (!pgraft_holds_lock(&tag, RowExclusiveLock) || get_rel_relkind(lfirst_oid(cell)) != RELKIND_SEQUENCE)
 			continue;
 		record = last_record(lfirst_oid(cell));
 		newest = Max(newest, record);
 	}
+	list_free(relations);
 	if (newest == InvalidXLogRecPtr)
 		return;
 	XLogFlush(newest);
@@ -73,49 +74,54 @@ pgraft_ha_await_sequences(void)
 		continue;
 }
 
-/*
- * Returns the OIDs of all sequences in this database, from a cache.  The caller needs them
- * because a session can only check whether it holds a given lock.  Copying the list of all
- * locks would block the other sessions.
- */
-static const List *
-all_sequences(void)
+/* Returns the relations in this session's fast-path slots.  Some of them may no longer be locked. */
+static List *
+list_fast_path_locks(void)
 {
-	static bool is_registered = false;
-	Relation	catalog;
-	SysScanDesc scan;
-	HeapTuple	tuple;
+	List	   *relations = NIL;
 
-	if (is_known)
-		return sequences;
-	if (!is_registered)
-		CacheRegisterSyscacheCallback(SEQRELID, forget_sequences, (Datum) 0);
-	is_registered = true;
-	list_free(sequences);
-	sequences = NIL;
-	catalog = table_open(SequenceRelationId, AccessShareLock);
-	scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
-	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	LWLockAcquire(&MyProc->fpInfoLock, LW_SHARED);
+	for (int group = 0; group < pgraft_fast_path_groups(); group++)
 	{
-		MemoryContext old = MemoryContextSwitchTo(TopMemoryContext);
+		const Oid  *slots = &MyProc->fpRelId[group * FP_LOCK_SLOTS_PER_GROUP];
 
-		sequences = lappend_oid(sequences, ((Form_pg_sequence) GETSTRUCT(tuple))->seqrelid);
-		MemoryContextSwitchTo(old);
+		if (pgraft_fast_path_bits(group) == 0)
+			continue;
+		for (int i = 0; i < FP_LOCK_SLOTS_PER_GROUP; i++)
+			if (OidIsValid(slots[i]))
+				relations = lappend_oid(relations, slots[i]);
 	}
-	is_known = true;
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return sequences;
+	LWLockRelease(&MyProc->fpInfoLock);
+	return relations;
 }
 
-/* Invalidates that cache when pg_sequence changes. */
-static void
-forget_sequences(Datum arg, PgraftCacheId cache, uint32 hash)
+/*
+ * Appends the relations for which this session has an entry in the main lock table.  An empty partition is
+ * skipped without its lock: an entry that arrives meanwhile comes from a fast-path slot.
+ */
+static List *
+append_main_table_locks(List *relations)
 {
-	(void) arg;
-	(void) cache;
-	(void) hash;
-	is_known = false;
+	for (int partition = 0; partition < NUM_LOCK_PARTITIONS; partition++)
+	{
+		/* the SHM_QUEUE of version 15 has the same layout */
+		dlist_head *locks = (dlist_head *) &MyProc->myProcLocks[partition];
+		dlist_iter	iter;
+
+		if (dlist_is_empty(locks))
+			continue;
+		LWLockAcquire(LockHashPartitionLockByIndex(partition), LW_SHARED);
+		dlist_foreach(iter, locks)
+		{
+			const PROCLOCK *held = (PROCLOCK *) ((char *) iter.cur - offsetof(PROCLOCK, procLink));
+			const LOCKTAG *tag = &held->tag.myLock->tag;
+
+			if (tag->locktag_type == LOCKTAG_RELATION)
+				relations = lappend_oid(relations, tag->locktag_field2);
+		}
+		LWLockRelease(LockHashPartitionLockByIndex(partition));
+	}
+	return relations;
 }
 
 /* Returns the end of a sequence's last WAL record, or Invalid for a temporary or unlogged sequence. */

@@ -46,15 +46,18 @@
 #include "storage/fd.h"
 #include "storage/lwlock.h"
 #include "storage/reinit.h"
+#include "storage/shmem.h"
 
 #include "pgraft/hooks.h"
+
+#include "versions.h"
 
 #define ASIDE "pgsql_tmp.pgraft"
 #define LIST_FILE "base/" ASIDE
 #define INIT_SUFFIX "_init"
 
-/* The LSN counter for unlogged GiST indexes restarts; this many steps take a tenth of a second. */
-#define MAX_UNLOGGED_LSN 5000000
+/* The LSN counter of unlogged indexes is among the first words of XLogCtlData. */
+#define SEARCHED_WORDS 128
 
 typedef enum Location
 {
@@ -77,6 +80,8 @@ static void put_init_back(const char *relation);
 static void remove_data(const char *relation);
 static void sync_directory(const char *relation);
 static void move_file(const char *from, const char *to);
+static void restore_lsn_counter(void);
+static volatile uint64 *find_lsn_counter(void);
 static void discard_unlogged(void);
 
 static const char *const data_forks[] = {"", "_fsm", "_vm"};
@@ -121,11 +126,8 @@ set_unlogged_aside(const ControlFileData *control)
 	for_each_relation(remove_data);
 	initStringInfo(&list);
 	list_unlogged(&list);
-	if (list.len > 0 && control->unloggedLSN > MAX_UNLOGGED_LSN)
-		ereport(LOG,
-				(errmsg("unlogged tables will be empty: their indexes have changed too often")));
-	else if (list.len > 0 &&
-			 write_list(psprintf("%llu\n%s", (unsigned long long) control->unloggedLSN, list.data)))
+	if (list.len > 0 &&
+		write_list(psprintf("%llu\n%s", (unsigned long long) control->unloggedLSN, list.data)))
 	{
 		for_each_relation(set_data_aside);
 		pgraft_ha_shared->unlogged = PGRAFT_HA_UNLOGGED_ASIDE;
@@ -209,6 +211,7 @@ pgraft_ha_put_unlogged_back(void)
 {
 	if (pgraft_ha_shared->unlogged != PGRAFT_HA_UNLOGGED_ASIDE)
 		return;
+	restore_lsn_counter();
 	LWLockAcquire(ControlFileLock, LW_EXCLUSIVE);
 	if (pgraft_ha_shared->unlogged == PGRAFT_HA_UNLOGGED_ASIDE)
 	{
@@ -222,9 +225,6 @@ pgraft_ha_put_unlogged_back(void)
 void
 pgraft_ha_complete_unlogged(void)
 {
-	char	   *list;
-	uint64		counter;
-
 	switch (pgraft_ha_shared->unlogged)
 	{
 		case PGRAFT_HA_UNLOGGED_ASIDE:
@@ -232,11 +232,6 @@ pgraft_ha_complete_unlogged(void)
 			break;
 		case PGRAFT_HA_UNLOGGED_BACK:
 			for_each_relation(put_init_back);
-			list = read_list();
-			counter = strtou64(list, NULL, 10);
-			while (GetFakeLSNForUnloggedRel() < counter)
-				;
-			pfree(list);
 			pgraft_ha_shared->unlogged = PGRAFT_HA_UNLOGGED_COMPLETE;
 			break;
 		case PGRAFT_HA_UNLOGGED_COMPLETE:
@@ -263,6 +258,44 @@ pgraft_ha_forget_unlogged(void)
 
 	/* the data files may already have been put back */
 	ResetUnloggedRelations(UNLOGGED_RELATION_CLEANUP);
+}
+
+/*
+ * Raises the LSN counter of unlogged GiST indexes to its value at the shutdown.  Recovery has reset it, and a
+ * scan would miss concurrent page splits.  PostgreSQL's function only adds one, which can take minutes.
+ */
+static void
+restore_lsn_counter(void)
+{
+	char	   *list = read_list();
+	uint64		saved = strtou64(list, NULL, 10);
+	volatile uint64 *counter = find_lsn_counter();
+
+	if (counter != NULL && *counter < saved)
+		*counter = saved;
+	while (GetFakeLSNForUnloggedRel() < saved)
+		continue;
+	pfree(list);
+}
+
+/*
+ * Returns the address of that counter, or NULL.  Its structure is private, so it is recognized as the word that
+ * follows each call.  No other process uses it during recovery.
+ */
+static volatile uint64 *
+find_lsn_counter(void)
+{
+	bool		found = false;
+	volatile uint64 *words = pgraft_xlog_shmem(&found);
+
+	for (int i = 0; found && i < SEARCHED_WORDS; i++)
+	{
+		uint64		before = words[i];
+
+		if (GetFakeLSNForUnloggedRel() == before && words[i] == before + 1)
+			return &words[i];
+	}
+	return NULL;
 }
 
 /*

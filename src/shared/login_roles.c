@@ -20,7 +20,9 @@
 #include "access/table.h"
 #include "catalog/pg_auth_members.h"
 #include "catalog/pg_authid.h"
+#include "miscadmin.h"
 #include "utils/acl.h"
+#include "utils/fmgroids.h"
 #include "utils/snapmgr.h"
 #include "utils/syscache.h"
 
@@ -28,13 +30,14 @@
 
 static void add_role(PgraftLoginRoles *roles, Oid id);
 
-/* The scan uses no index, because that one cannot be opened during authentication. */
+/* The index cannot be opened during authentication, when the session has no database yet. */
 void
 pgraft_read_login_roles(PgraftLoginRoles *roles)
 {
 	Oid			group = get_role_oid("pgraft_replication", true);
 	List	   *seen = NIL;
 	Relation	grants;
+	ScanKeyData key;
 	SysScanDesc scan;
 	HeapTuple	tuple;
 
@@ -42,12 +45,13 @@ pgraft_read_login_roles(PgraftLoginRoles *roles)
 	if (!OidIsValid(group))
 		return;
 	grants = table_open(AuthMemRelationId, AccessShareLock);
-	scan = systable_beginscan(grants, InvalidOid, false, NULL, 0, NULL);
+	ScanKeyInit(&key, Anum_pg_auth_members_roleid, BTEqualStrategyNumber, F_OIDEQ, ObjectIdGetDatum(group));
+	scan = systable_beginscan(grants, AuthMemRoleMemIndexId, OidIsValid(MyDatabaseId), NULL, 1, &key);
 	while ((tuple = systable_getnext(scan)) != NULL)
 	{
 		Form_pg_auth_members grant = (Form_pg_auth_members) GETSTRUCT(tuple);
 
-		if (grant->roleid != group || list_member_oid(seen, grant->member))
+		if (list_member_oid(seen, grant->member))
 			continue;
 		seen = lappend_oid(seen, grant->member);
 		add_role(roles, grant->member);

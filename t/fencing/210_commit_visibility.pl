@@ -25,6 +25,7 @@ my %held = (
 	was_set => "SELECT nextval('cached')",
 	current => "BEGIN; SELECT nextval('current'); ROLLBACK; SELECT currval('current')",
 	late => "SELECT nextval('late')",
+	many_locks => "BEGIN; SELECT count(*) FROM wide; SELECT nextval('many_locks'); COMMIT",
 );
 my %free = (
 	'a confirmed sequence' => "SELECT nextval('confirmed')",
@@ -43,7 +44,10 @@ pgraft.synchronous_mode = strict
 CONF
 $cluster->form;
 my $node = $cluster->node(1);
-$cluster->query(1, "CREATE SEQUENCE $_") for qw(plain block savepoint by_name code holdable with_id current confirmed cancelled);
+$cluster->query(1, "CREATE SEQUENCE $_") for qw(plain block savepoint by_name code holdable with_id current confirmed cancelled many_locks);
+
+# a query of this table fills all fast-path slots, so the next lock goes to the main lock table
+$cluster->query(1, join(';', 'CREATE TABLE wide ()', map { "CREATE TABLE wide$_ () INHERITS (wide)" } 1 .. 200));
 $cluster->query(1, q{
 	CREATE SEQUENCE cached CACHE 10;
 	CREATE UNLOGGED SEQUENCE unlogged_numbers;
@@ -58,7 +62,7 @@ my $directory = PostgreSQL::Test::Utils::tempdir();
 my %reader = (stream => reader('stream'), gone => reader('gone'), binary => reader('binary', qw(-o proto_version=1 -o publication_names=everything)));
 my %session = map { $_ => $cluster->session(1) } keys %held, keys %free, qw(logger cancelled peek get);
 
-# these sessions have listed the sequences before "late" exists
+# these sessions have used sequences before "late" exists
 answered($session{'a temporary sequence'}, 'CREATE TEMP TABLE t_serial (n serial)', 'a session has a temporary table');
 answered($session{late}, "SELECT nextval('confirmed'), nextval('confirmed'); SELECT nextval('confirmed')",
 	'a session draws sequence values while the standby confirms');
