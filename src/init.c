@@ -254,6 +254,7 @@ install_ha(void)
 	pgraft_check_table_layouts();
 
 	/* before the fence, so that it acts only on statements that have passed */
+	pgraft_ha_install_file_access();
 	pgraft_ha_install_lookup_sessions();
 	pgraft_ha_install_login_changes();
 	pgraft_ha_install_pooled_sessions();

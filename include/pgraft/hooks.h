@@ -458,6 +458,10 @@ extern int	pgraft_ha_count_kept_tablespaces(void);
 /* Installs the hook that discards the role memberships which a login has cached. */
 extern void pgraft_ha_install_membership_cache(void);
 
+/* ---- file_access.c ---- */
+/* Installs the hooks that let members run pg_rewind through any database. */
+extern void pgraft_ha_install_file_access(void);
+
 /* ---- member_roles.c ---- */
 /* Installs the hooks that protect the members' roles and refuse revoked members. */
 extern void pgraft_ha_install_member_roles(void);

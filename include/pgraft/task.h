@@ -30,6 +30,9 @@
 #define PGRAFT_TASK_REASON_SIZE 160
 #define PGRAFT_TASK_LINE_SIZE 256
 
+/* The application_name of the session in which pgraftctl polls its own server. */
+#define PGRAFT_SUPERVISOR_SESSION "pgraftctl run"
+
 /* A task that nobody has begun by then expires. */
 #define PGRAFT_TASK_BEGIN_US INT64CONST(10000000)
 

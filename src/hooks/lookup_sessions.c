@@ -1,12 +1,15 @@
 /*-------------------------------------------------------------------------
  *
  * lookup_sessions.c
- *	  Keeps the password lookups of proxies from blocking statements about a database.
+ *	  Keeps the password lookups of proxies, and the supervisor, from blocking statements about a database.
  *
  * Runs in sessions, on the primary.  PgBouncer looks up a password in the database that its client
  * names, and keeps that session for minutes.  PostgreSQL does not copy, drop, rename or move a database
  * that has sessions, and its owner may not terminate those of another role.  So they are terminated here.
  * PgBouncer connects again for the next login.
+ *
+ * The same goes for the session in which "pgraftctl run" polls its server.  It is in the database "postgres",
+ * which a script of "pg_dumpall --clean" drops.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -30,11 +33,13 @@
 #include "storage/procarray.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
+#include "utils/backend_status.h"
 #include "utils/syscache.h"
 
 #include "pgraft/hooks.h"
 #include "pgraft/proxies.h"
 #include "pgraft/shmem.h"
+#include "pgraft/task.h"
 
 #define WAIT_MS 5000			/* as long as PostgreSQL waits for sessions */
 #define POLL_MS 5
@@ -49,6 +54,7 @@ static bool may_run(Node *statement, Oid database, bool is_top_level);
 static bool may_create_databases(void);
 static void clear_database(Node *statement, const char *name, bool is_top_level);
 static int	terminate_lookups(Oid database);
+static int	terminate_supervisors(Oid database);
 static bool is_watch_session(int pid);
 
 static ProcessUtility_hook_type previous_process_utility = NULL;
@@ -112,7 +118,7 @@ find_option_named(List *options, const char *name)
 }
 
 /*
- * Terminates the lookup sessions in the database, and waits until they are gone.  The lock is the one
+ * Terminates these sessions in the database, and waits until they are gone.  The lock is the one
  * that the statement takes next.  It keeps new sessions out.
  */
 static void
@@ -130,7 +136,7 @@ clear_database(Node *statement, const char *name, bool is_top_level)
 	if (get_database_oid(name, true) != database)
 		return;
 	end = pgraft_monotonic_ms() + WAIT_MS;
-	while (terminate_lookups(database) > 0 && pgraft_monotonic_ms() < end)
+	while (terminate_lookups(database) + terminate_supervisors(database) > 0 && pgraft_monotonic_ms() < end)
 	{
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
 						 pgraft_wait_event());
@@ -202,6 +208,26 @@ terminate_lookups(Oid database)
 			pgraft_ha_end_session(pid);
 			n++;
 		}
+	}
+	return n;
+}
+
+/* Signals the sessions of pgraftctl that poll this server through the database, and returns their number. */
+static int
+terminate_supervisors(Oid database)
+{
+	int			n = 0;
+
+	pgstat_clear_backend_activity_snapshot();
+	for (int i = pgstat_fetch_stat_numbackends(); i > 0; i--)
+	{
+		const PgBackendStatus *session = &pgraft_local_beentry(i)->backendStatus;
+
+		if (session->st_databaseid != database || session->st_procpid == MyProcPid ||
+			strcmp(session->st_appname, PGRAFT_SUPERVISOR_SESSION) != 0)
+			continue;
+		pgraft_ha_end_session(session->st_procpid);
+		n++;
 	}
 	return n;
 }

@@ -26,6 +26,24 @@ $cluster->query(1, 'CREATE DATABASE app');
 $cluster->wait_stable(primary => 1);
 
 # ----------------------------------------------------------------
+# an application's database has no grants, and a member can only read the data directory there
+# ----------------------------------------------------------------
+
+my ($dump) = run_command([ 'pg_dump', '--create', '-d', $cluster->connection(1) =~ s/dbname=postgres/dbname=app/r ]);
+like($dump, qr/dump complete/, "an application's database is dumped");
+unlike($dump, qr/pgraft_/, 'the dump has nothing of pgraft');
+$cluster->query(1, 'CREATE ROLE member REPLICATION IN ROLE pgraft_replication; CREATE ROLE outsider REPLICATION; CREATE ROLE plain IN ROLE pgraft_replication');
+my $read = "SELECT length(pg_read_binary_file('PG_VERSION'))";
+is(app(1, "SET ROLE member; $read, current_user"), '3|member', 'a member reads a file without a grant');
+is(app(1, "SET ROLE $_; $read"), undef, "role $_ cannot read a file") for qw(outsider plain);
+is(app(1, "SET ROLE member; $_"), undef, "a member is refused: $_")
+  for "$read, pg_reload_conf()", "$read FROM pg_authid", "$read FROM pg_config", "$read FROM pg_tablespace FOR UPDATE",
+  "SELECT pg_read_binary_file('$data{2}/PG_VERSION')";
+is(app(1, "CREATE FUNCTION who() RETURNS name IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN current_user; END';
+	CREATE DOMAIN me AS name CHECK (VALUE = who()); SET ROLE member; SELECT current_user::me"),
+	'member', "a domain's constraint runs as the member");
+
+# ----------------------------------------------------------------
 # a rewind: nobody may do anything any more, and there is no database "postgres"
 # ----------------------------------------------------------------
 
@@ -33,10 +51,10 @@ $cluster->query(1, 'REVOKE ALL ON SCHEMA public FROM PUBLIC');
 $cluster->query(1, 'REVOKE CONNECT, TEMPORARY ON DATABASE postgres, app, template1 FROM PUBLIC');
 $cluster->query(1, "ALTER ROLE ALL SET search_path = nowhere");
 $cluster->query(1, 'DROP EXTENSION pgraft CASCADE');
-for my $database ('app')
-{
-	system_or_bail('psql', '-Xq', '-d', $cluster->connection(1) =~ s/dbname=postgres/dbname=app/r, '-c', 'DROP DATABASE postgres');
-}
+$cluster->start_run(1);
+$cluster->wait_until('the supervisor has a session', sub { app(1, "SELECT pid FROM pg_stat_activity WHERE application_name = 'pgraftctl run'") });
+is(app(1, 'DROP DATABASE postgres'), '', 'the supervisor does not block DROP DATABASE');
+$cluster->kill_run(1);
 mkdir("$data{1}/log");
 append_to_file("$data{1}/log/server.log", "THE ACCIDENT\n");
 append_to_file("$data{1}/postgresql.auto.conf", "work_mem = '5MB'\n");

@@ -532,10 +532,9 @@ extern void ctl_warn_of_slots_at_restore(const char *data_directory);
 
 /*
  * Creates the extension, the roles and the grants that members need, with the login role of this member.
- * `endpoint` leads to the same server.  Returns false after an error message.
+ * Returns false after an error message.
  */
-extern bool ctl_make_objects(PGconn *connection, const char *endpoint, const char *data_directory,
-							 const char *name);
+extern bool ctl_make_objects(PGconn *connection, const char *data_directory, const char *name);
 
 /*
  * Drops the members' slots and roles in a server that has left its cluster, and on request the extension.

@@ -20,13 +20,15 @@
 
 #include "utils/pidfile.h"
 
+#include "pgraft/task.h"
+
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "conf/conf.h"
 #include "datadir/datadir.h"
 #include "server/server.h"
 
-#define LOGIN "application_name='pgraftctl run' target_session_attrs=any"
+#define LOGIN "application_name='" PGRAFT_SUPERVISOR_SESSION "' target_session_attrs=any"
 
 void
 ctl_poll_own(const char *data_directory, CtlOwn *own)

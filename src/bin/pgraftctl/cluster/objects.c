@@ -8,8 +8,8 @@
  * pgraft_NAME.  All these roles belong to pgraft_replication, which has the privileges
  * that pg_rewind needs.  pg_hba.conf names this role.
  *
- * The functions that pg_rewind needs are granted in template1, too, because new
- * databases are copies of template1, and the database "postgres" can be dropped.
+ * The functions that pg_rewind needs are granted only in the database "postgres".  That serves a source
+ * without pgraft, and older releases.  Elsewhere members need no grants (src/hooks/file_access.c).
  *
  * The server is an ordinary one at that time, or one of no cluster: as a member it would
  * be read-only until its cluster has made it the primary.
@@ -51,10 +51,8 @@ static const char *const preparation[] = {
 static void run_each(PGconn *connection, const char *query);
 
 bool
-ctl_make_objects(PGconn *connection, const char *endpoint, const char *data_directory,
-				 const char *name)
+ctl_make_objects(PGconn *connection, const char *data_directory, const char *name)
 {
-	PGconn	   *template;
 	bool		good = true;
 	int			code;
 
@@ -63,16 +61,10 @@ ctl_make_objects(PGconn *connection, const char *endpoint, const char *data_dire
 		PQclear(ctl_query(connection, preparation[i], 0, NULL, &code));
 		good = code == CTL_OK;
 	}
-	if (!good || !ctl_make_role(connection, data_directory, name))
-		return false;
-	template = ctl_connect_string(psprintf("%s dbname=template1", endpoint));
-	if (template == NULL)
-		return false;
-	PQclear(ctl_query(template, GRANT_FILES, 0, NULL, &code));
-	PQfinish(template);
-	return code == CTL_OK;
+	return good && ctl_make_role(connection, data_directory, name);
 }
 
+/* Releases up to 1.3 also granted the functions in template1. */
 void
 ctl_drop_objects(PGconn *connection, const char *endpoint, bool with_extension)
 {

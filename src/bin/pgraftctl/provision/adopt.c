@@ -186,7 +186,7 @@ prepare(const CtlOptions *options, const char *name, CtlRecord *record, const Ct
 
 	return ctl_flush_data(directory) && ctl_begin_record(directory, record, changes->settings) &&
 		ctl_forget_options(directory, changes->redundant) &&
-		ctl_make_objects(changes->connection, ctl_running_conninfo(options), directory, name) &&
+		ctl_make_objects(changes->connection, directory, name) &&
 		ctl_record_progress(options, name, login(options), true) &&
 		ctl_write_file(ctl_paths(directory)->member_marker,
 					   psprintf(PGRAFT_FOUNDS_LINE, options->node_id, options->cluster_id), 0600) &&

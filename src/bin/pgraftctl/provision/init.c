@@ -543,7 +543,7 @@ prepare_database(const CtlOptions *options, const char *name, const CtlPast *pas
 		return false;
 	connection = wait_for_server(options, ctl_local_conninfo(options));
 	good = connection != NULL &&
-		ctl_make_objects(connection, ctl_local_conninfo(options), options->data_directory, name);
+		ctl_make_objects(connection, options->data_directory, name);
 	PQfinish(connection);
 	return ctl_stop_server(options->data_directory) == CTL_OK && good;
 }

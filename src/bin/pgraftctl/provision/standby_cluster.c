@@ -158,8 +158,7 @@ prepare_source(const CtlOptions *options, const char *name)
 		if (!ctl_has_role(directory, name) || !can_log_in(own, false))
 			return ctl_request_objects(connection, directory, name, true);
 	}
-	else if (!ctl_make_objects(connection, ctl_source_host_conninfo(&list, chosen, login), directory, name) ||
-			 !ctl_grant_statistics(connection))
+	else if (!ctl_make_objects(connection, directory, name) || !ctl_grant_statistics(connection))
 		return false;
 	if (!can_log_in(own, true))
 		return false;

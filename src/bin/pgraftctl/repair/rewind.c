@@ -186,10 +186,8 @@ try_database(const char *conninfo, PGresult **names)
 	PGresult   *result = NULL;
 
 	if (PQstatus(connection) == CONNECTION_OK)
-		result = ctl_try_query(connection, "SELECT pg_catalog.has_function_privilege("
-							   "'pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)', 'EXECUTE')"
-							   " AND pg_catalog.has_function_privilege("
-							   "'pg_catalog.pg_stat_file(text, boolean)', 'EXECUTE')", 0, NULL, CTL_SLOW_SECONDS);
+		result = ctl_try_query(connection, "SELECT true FROM pg_catalog.pg_stat_file('PG_VERSION', false),"
+							   " pg_catalog.pg_read_binary_file('PG_VERSION', 0, 1, false)", 0, NULL, CTL_SLOW_SECONDS);
 	else if (!ctl_is_silent(connection))
 		found = ctl_is_busy(conninfo) ? ACCESS_BUSY :
 			ctl_ping(conninfo) == PQPING_OK ? ACCESS_DENIED : ACCESS_NO_ANSWER;
