@@ -70,6 +70,8 @@ sub without_cluster
 
 	my @template = (qw(helm template pgraft), CHART, qw(--set application.role=shop));
 	is(must(@template), must(@template), '"helm template" gives the same text each time');
+	like(must(@template), qr/allow-data-loss: "false"/, 'a restore accepts no loss by default');
+	like(must(@template, '--set', 'restore.claimName=c,restore.allowDataLoss=true'), qr/allow-data-loss: "true"/, 'the Job gets restore.allowDataLoss');
 
 	must('cp', '-R', qw(deploy scripts), $directory);
 	must("$directory/scripts/update-manifests");

@@ -59,6 +59,8 @@ restore:
   options: {}
   # Such as "2030-01-31 14:30:00+00".  If empty, the whole archive is replayed.
   targetTime: ""
+  # Without a target: continue although recovery has ended at a gap in the archive.
+  allowDataLoss: false
 
 # A PodMonitor, and a PrometheusRule for overdue backups.  Needs the Prometheus Operator.
 monitoring:

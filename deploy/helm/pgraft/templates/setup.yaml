@@ -61,6 +61,7 @@ data:
   application-secret: {{ toJson $applicationSecret }}
   generate-application-secret: {{ and (not (empty $application.role)) (empty $application.existingSecret) | quote }}
   restores: {{ not (empty $restore) | quote }}
+  allow-data-loss: {{ eq (toJson (.Values.restore | default dict).allowDataLoss) "true" | quote }}
   backups: {{ not (empty $backup) | quote }}
 ---
 apiVersion: v1

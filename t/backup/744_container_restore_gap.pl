@@ -1,0 +1,56 @@
+# Copyright (c) 2026, pgraft contributors
+
+# The restore of the Helm chart (deploy/container/pgraft-restore) ends at a gap in the archive only if it has
+# a target, or if the loss is allowed.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftServer;
+use PgraftSystem qw(append exit_code);
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my ($release) = `pgbackrest version 2>&1` =~ /(\d+\.\d+)/ or plan skip_all => 'there is no pgbackrest; "scripts/install-deps backup" installs it';
+my ($major) = `pg_config --version` =~ /(\d+)/;
+plan skip_all => "pgBackRest $release knows no PostgreSQL after 15" if $major > 15 && $release < 2.46;
+
+my $directory = PostgreSQL::Test::Utils::tempdir();
+my $server = PgraftServer->new('old');
+my %options = (STANZA => 'main', REPO1_PATH => "$directory/repository", LOCK_PATH => "$directory/lock", SPOOL_PATH => "$directory/spool",
+	LOG_LEVEL_FILE => 'off', COMPRESS_TYPE => 'none', START_FAST => 'y', CONFIG => '/dev/null',
+	PG1_PATH => $server->data_dir, PG1_SOCKET_PATH => $server->host, PG1_PORT => $server->port);
+local %ENV = (%ENV, PGHOST => $server->host, PGDATABASE => 'postgres', map { ("PGBACKREST_$_" => $options{$_}) } keys %options);
+
+# the script gets this test's directory and programs in place of the container's
+append("$directory/script", slurp_file("$ENV{PGRAFT_SOURCE}/deploy/container/pgraft-restore") =~ s{/run/secrets/pgraft|/tmp}{$directory}gr =~ s/^PATH=.*//mr);
+append("$directory/password", "secret\n");
+
+$server->init('plain');
+$server->append_conf('postgresql.conf', "wal_level = replica\narchive_mode = on\narchive_command = 'pgbackrest archive-push %p'\n");
+$server->start;
+system_or_bail('pgbackrest', $_) for qw(stanza-create backup);
+my @segments = map { $server->safe_psql('postgres', "SELECT pg_walfile_name(pg_switch_wal()) FROM pg_create_restore_point('point$_')") } 1 .. 3;
+$server->stop;
+
+restore('a complete archive', 0, qr/archive recovery complete/);
+unlink(glob("$directory/repository/archive/main/*/*/$segments[1]-*")) or die "could not remove a segment: $!";
+restore('a gap', 78, qr/ended at a gap after $segments[0], but the archive has $segments[2].*restore.allowDataLoss/s);
+restore('an accepted gap', 0, qr/warning: recovery has ended at a gap/, 'PGRAFT_ALLOW_DATA_LOSS=true');
+restore('a target before the gap', 0, qr/point1/, map { "PGBACKREST_$_" } qw(TYPE=name TARGET=point1 TARGET_ACTION=promote));
+done_testing();
+
+# Runs the script with these additional variables, and tests its outcome.
+sub restore
+{
+	my ($name, $code, $expected, @variables) = @_;
+	my $data = "$directory/" . $name =~ tr/ /_/r;
+	my $input = join('', map { "$_\0" } @variables, map { "PGBACKREST_$_=$options{$_}" } keys %options);
+
+	IPC::Run::run([ 'bash', "$directory/script", $data ], '<', \$input, '>&', \my $output, IPC::Run::timeout(180));
+	is(exit_code($?), $code, "$name: the exit code is $code");
+	like($output, $expected, "$name: the output says where recovery has ended");
+	is(!!-e "$data/PG_VERSION", $code == 0, "$name: only a successful restore fills the data directory");
+	return;
+}
