@@ -8,7 +8,7 @@
  * (src/hooks/clients.c), and so do commits (src/hooks/precommit.c).  A lock ends with its process, so a
  * killed command holds nobody.
  *
- * Called by "pgraft ha" alone.
+ * src/policy/upgraded.c decides.  Called by "pgraft ha" alone.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -26,75 +26,74 @@
 #include "access/xlog.h"
 #include "replication/slot.h"
 
+#include "pgraft/restore_policy.h"
 #include "pgraft/restored.h"
 #include "pgraft/shmem.h"
 
 #include "executor_internal.h"
 
-/* for a command that hangs */
-#define MAX_HOLD_MS ((PGRAFT_UPGRADE_HOLD_SECONDS + 5) * 1000)
-
 static bool is_locked(void);
-static void remove_unused_kit(const PgraftHaDocument *document);
+static void close_lock(void);
+
+static int	lock_fd = -1;
 
 bool
 pgraft_ha_watch_upgrade(const PgraftHaDocument *document)
 {
+	static PgraftUpgradePolicy policy;
+	static bool kit_is_removed = false;
 	PgraftHaCommand first_write = {.kind = PGRAFT_HA_FIRST_WRITE};
-	uint32		holds = is_locked();
+	PgraftUpgradeInput input = {.now = pgraft_monotonic_ms(), .document = document};
+	PgraftUpgradeActions actions;
 
-	if (pg_atomic_exchange_u32(&pgraft_ha_shared->upgrade_holds, holds) != holds)
+	input.system_identifier = GetSystemIdentifier();
+	input.in_recovery = RecoveryInProgress();
+	input.is_locked = is_locked();
+	input.wants_to_write = pg_atomic_read_u32(&pgraft_ha_shared->wants_to_write) != 0;
+	actions = pgraft_upgrade_step(&policy, &input);
+	if (input.is_locked && !actions.holds_clients)
+		ereport(LOG,
+				(errmsg("pgraft admits clients, although \"pgraftctl upgrade\" has not released them in time")));
+	if (!actions.holds_clients)
+		close_lock();
+	if (pg_atomic_exchange_u32(&pgraft_ha_shared->upgrade_holds, actions.holds_clients) !=
+		actions.holds_clients)
 	{
 		ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
 		pgraft_ha_wake_executor();
 	}
-	if (!holds && document->upgraded_lsn != 0 &&
-		pg_atomic_exchange_u32(&pgraft_ha_shared->wants_to_write, 0) != 0)
+	if (actions.proposes_first_write)
+	{
+		pg_atomic_write_u32(&pgraft_ha_shared->wants_to_write, 0);
 		(void) pgraft_ha_try_propose(&first_write);
-	remove_unused_kit(document);
-	return holds;
+	}
+	if (actions.removes_kit && !kit_is_removed)
+	{
+		(void) unlink(PGRAFT_UPGRADE_KIT);
+		kit_is_removed = true;
+	}
+	return actions.holds_clients;
 }
 
-/* Returns whether the file "restored" has been locked since this process began.  The promotion removes its name. */
+/* Returns whether the file "restored" is locked.  It is opened once, because the promotion removes its name. */
 static bool
 is_locked(void)
 {
-	static raft_time recovered_at = 0;
-	static int	fd = -1;
-	raft_time	now = pgraft_monotonic_ms();
+	static bool is_opened = false;
 
-	if (recovered_at == 0)
-		fd = open(pgraft_ha_path(PGRAFT_RESTORED), O_RDONLY | O_CLOEXEC);
-	if (recovered_at == 0 || (fd >= 0 && RecoveryInProgress()))
-		recovered_at = now;
-	if (fd < 0)
-		return false;
-	if (flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-	{
-		if (now - recovered_at < MAX_HOLD_MS)
-			return true;
-		ereport(LOG,
-				(errmsg("pgraft admits clients, although \"pgraftctl upgrade\" has not released them in time")));
-	}
-	close(fd);
-	fd = -1;
-	return false;
+	if (!is_opened)
+		lock_fd = open(pgraft_ha_path(PGRAFT_RESTORED), O_RDONLY | O_CLOEXEC);
+	is_opened = true;
+	return lock_fd >= 0 && flock(lock_fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }
 
-/* Removes the kit when all members stream, so that none has the old data. */
+/* Closes that file, so that no later lock holds the clients. */
 static void
-remove_unused_kit(const PgraftHaDocument *document)
+close_lock(void)
 {
-	static bool is_removed = false;
-
-	if (is_removed || document->phase != PGRAFT_HA_STEADY ||
-		document->system_identifier != GetSystemIdentifier())
-		return;
-	for (int i = 0; i < document->n_members; i++)
-		if (document->members[i].state != PGRAFT_HA_MEMBER_STREAMING)
-			return;
-	(void) unlink(PGRAFT_UPGRADE_KIT);
-	is_removed = true;
+	if (lock_fd >= 0)
+		close(lock_fd);
+	lock_fd = -1;
 }
 
 void

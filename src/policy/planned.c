@@ -27,6 +27,7 @@
 											 * than this */
 
 static bool decide_missing_report(Step *step);
+static bool replays_archive(const Step *step);
 static bool decide_lag(Step *step);
 static bool expects_more_reports(const Step *step);
 static bool decide_schedule(Step *step);
@@ -52,12 +53,10 @@ decide_missing_report(Step *step)
 {
 	const PgraftHaDocument *document = step->document;
 	PgraftHaBeginEpochCommand *begin = &step->out->command.as.begin_epoch;
-	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(document, document->epoch);
 	raft_time	since = step->policy->leading.phase_since;
 	bool		forced = document->force_target != 0;
 	raft_id		chosen = forced ? document->force_target : document->successor;
-	raft_time	bound = since + (!forced ? HANDOVER_MS : entry->archive_replay == PGRAFT_REPLAY_NONE ?
-								 FORCED_MS : REPLAY_MS);
+	raft_time	bound = since + (!forced ? HANDOVER_MS : replays_archive(step) ? REPLAY_MS : FORCED_MS);
 
 	if (document->phase != PGRAFT_HA_SEALING || chosen == 0 ||
 		!pgraft_policy_is_due(step, Max(since + 2 * step->in->election_timeout,
@@ -69,6 +68,20 @@ decide_missing_report(Step *step)
 	strlcpy(begin->reason, forced ? "the member that an operator chose did not report" :
 			"the successor of an unhealthy primary did not take over", sizeof(begin->reason));
 	return true;
+}
+
+/*
+ * Returns whether the forced member has announced a replay of the archive, and can still end it.  With a hung
+ * disk it could not even report what it has.
+ */
+static bool
+replays_archive(const Step *step)
+{
+	const PgraftHaDocument *document = step->document;
+	MemberFault fault = pgraft_policy_fault_of(step, document->force_target);
+
+	return pgraft_ha_find_epoch(document, document->epoch)->archive_replay != PGRAFT_REPLAY_NONE &&
+		(fault.cause != PGRAFT_HA_CAUSE_DISK_HANGS || fault.lasted < FORCED_MS);
 }
 
 /*

@@ -78,6 +78,7 @@
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
 #include "pgraft/proxies.h"
+#include "pgraft/restore_policy.h"
 #include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -370,10 +371,13 @@ append_upgrade(StringInfo text, const PgraftHaDocument *document, const PgraftHa
 	int			timeout = PG_INT32_MAX;
 	int			position = 0;
 	PgraftProxy proxy;
+	PgraftHaWalEnd wal = {.epoch = local->wal_epoch};
+	XLogRecPtr	replayed = GetXLogReplayRecPtr(&wal.timeline);
 
+	wal.lsn = Max(local->lsn, replayed);
 	if (local->role == PGRAFT_HA_ROLE_REWIND && local->needs_upgrade)
 		appendStringInfo(text, " kept=%s lossless=%s", document->old_identifier == GetSystemIdentifier() ? "on" : "off",
-						 pgraft_ha_old_data_suffices(document, GetSystemIdentifier(), Max(local->lsn, GetXLogReplayRecPtr(NULL))) ? "on" : "off");
+						 pgraft_rollback_is_lossless(document, GetSystemIdentifier(), &wal) ? "on" : "off");
 	while (pgraft_next_proxy(&position, &proxy))
 		timeout = Min(timeout, proxy.timeout);
 	if (timeout != PG_INT32_MAX)

@@ -92,6 +92,19 @@ has_primary(const PgraftHaDocument *document)
 	return document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING;
 }
 
+static inline uint32
+timeline_of(const World *world, const Server *server)
+{
+	return world->branches[server->data.wal.branch].timeline;
+}
+
+/* Returns the server's system identifier. */
+static inline uint64
+database_of(const World *world, const Server *server)
+{
+	return SYSTEM_IDENTIFIER + (uint64) world->branches[server->data.wal.branch].is_upgraded;
+}
+
 /* ---- ha_sim_main.c ---- */
 
 /* Returns a number in [low, high]. */
@@ -135,7 +148,7 @@ extern const Snapshot *make_snapshot(int cluster, const struct raft_snapshot_met
 /* Returns the snapshot of that entry, which some server of the cluster has made. */
 extern const Snapshot *find_snapshot(int cluster, raft_index index);
 
-/* Appends the first entries of a new cluster, to which the stopped server belongs.  A recovery has 0 steps. */
+/* Appends the first entries of the stopped server's new cluster.  A recovery has 0 steps. */
 extern void append_takeover(World *world, Server *server, const struct raft_config *config, uint32 steps);
 
 /* Creates the engine from the server's log, and loads the document of its snapshot. */
@@ -224,6 +237,48 @@ extern void aim_at_decision(World *world, const Server *leader);
 extern void aim_at_promotion(World *world, Server *server);
 extern void inject_faults(World *world);
 
+/* Counts the fault that is about to begin, if it hits a takeover or a move of the votes. */
+extern void count_second_fault(World *world);
+
+/* ---- ha_sim_procedure.c ---- */
+
+/* Suspends the checks of progress, and draws the number of second faults. */
+extern void begin_procedure(World *world);
+
+/* Ends all faults, starts all supervisors, and lets the cluster come to rest. */
+extern void end_procedure(World *world);
+
+/* May begin a second fault, mostly on `subject`, and counts it. */
+extern void disturb_procedure(World *world, Server *subject, Statistic statistic);
+
+/* Returns a data member other than the primary. */
+extern Server *draw_standby(World *world);
+
+/* Returns all WAL of the last recorded promotion. */
+extern Wal	wal_of_primary(const World *world);
+
+/* These propose an operator's command: at the leader if there is one, or at that server. */
+extern void order(World *world, int kind, uint32 member);
+extern void order_at(World *world, Server *server, int kind, uint32 member);
+
+/* ---- ha_sim_restore.c ---- */
+
+/* Runs pgraft_restore_step(), and removes a request that it cancels. */
+extern PgraftRestoreAction decide_on_request(World *world, Server *server, PgraftHaCommand *command);
+extern void run_restore(World *world);
+
+/* ---- ha_sim_upgrade.c ---- */
+
+/* Runs pgraft_upgrade_step().  Returns true if FIRST_WRITE is to be proposed. */
+extern bool watch_upgrade(World *world, Server *server);
+extern void run_upgrade(World *world);
+
+/* ---- ha_sim_archive.c ---- */
+
+/* Gives the server more of the archive, up to that timeline.  Returns true if it has nothing more. */
+extern bool replay_archive(World *world, Server *server, uint32 timeline);
+extern void run_archive(World *world);
+
 /* ---- ha_sim_members.c ---- */
 
 /* Gives the server the settings of a new member. */
@@ -251,6 +306,9 @@ extern unsigned int servers_at(const World *world, int site);
 
 /* Begins the fault on all servers of the site.  FAULT_LINK cuts only the link between the sites. */
 extern void fail_site(World *world, int site, Fault fault, raft_time length);
+
+/* Returns whether the leader has a joint configuration. */
+extern bool votes_move(World *world);
 
 /* Returns what is wrong with the roles of a healthy cluster at rest, or NULL. */
 extern const char *check_votes(World *world, const Server *primary);

@@ -185,7 +185,7 @@ observe(World *world, Server *server)
 	input->vacancy_age = server->clock - server->worker.vacant_at;
 	input->election_timeout = server->election_timeout;
 	input->id = server->id;
-	input->system_identifier = SYSTEM_IDENTIFIER;
+	input->system_identifier = server->settings.member.system_identifier = database_of(world, server);
 	input->document = &server->worker.document;
 	input->loaded = server->worker.input.loaded;
 	input->removed = server->knows_removal;
@@ -238,6 +238,7 @@ request_promotion(World *world, Server *server)
 		return;
 	wal_state.tag = draw(world, 1, PG_INT32_MAX);
 	server->data.wal_state = wal_state;
+	server->postgres.promoting_cluster = server->cluster;
 	server->postgres.taken_timeline = pgraft_ha_taken_timeline(&server->worker.document);
 	server->postgres.promoted_at = world->now + draw(world, TICK_MS, 3 * TICK_MS);
 }
@@ -307,6 +308,7 @@ serve(World *world, Server *server)
 	if (observed->promoted_epoch != server->worker.document.epoch)
 		observed->acknowledged_lsn = server->data.wal.lsn;
 	observed->promoted_epoch = server->worker.document.epoch;
+	server->data.request.kind = PGRAFT_RESTORE_NONE;
 	(void) finish_promotion(world, server);
 	watch_sync(world, server);
 	if (watch_relays(world, server, &command))
@@ -368,7 +370,8 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 		case PGRAFT_ROLE_KEEP_FOLLOWING:
 			break;
 		case PGRAFT_ROLE_REPLAY_ARCHIVE:
-			server->executor.replay_epoch = server->worker.document.epoch;
+			if (replay_archive(world, server, action->timeline))
+				server->executor.replay_epoch = server->worker.document.epoch;
 			break;
 		case PGRAFT_ROLE_COUNT_SURPLUS:
 			server->executor.input.standby.surplus =
@@ -449,6 +452,18 @@ run_policy(World *world, Server *server)
 	executor->next_turn = server->clock + (raft_time) action.next_turn;
 }
 
+/* Returns true if a request of pgraftctl takes this turn. */
+static bool
+serve_request(World *world, Server *server)
+{
+	PgraftHaCommand command;
+	PgraftRestoreAction action = decide_on_request(world, server, &command);
+
+	if (action == PGRAFT_RESTORE_PROPOSE)
+		propose(world, server, &command);
+	return server->data.is_restoring || action == PGRAFT_RESTORE_WAIT || action == PGRAFT_RESTORE_PROPOSE;
+}
+
 void
 run_executor(World *world, Server *server)
 {
@@ -463,6 +478,12 @@ run_executor(World *world, Server *server)
 		return;
 	executor->seen_changes = document->changes;
 	observe(world, server);
+	if (world->plan == PLAN_UPGRADE && watch_upgrade(world, server))
+	{
+		command = (PgraftHaCommand) {.kind = PGRAFT_HA_FIRST_WRITE, .member = server->id};
+		command.epoch = document->epoch;
+		propose(world, server, &command);
+	}
 	if (pgraft_role_obeys_document(&executor->input))
 	{
 		pgraft_sync_awaited(document, server->id, &server->postgres.awaited);
@@ -472,6 +493,8 @@ run_executor(World *world, Server *server)
 		if (raft_config_find(raft_get_config(server->worker.raft), server->id) != NULL &&
 			pgraft_role_announce(&executor->policy, &executor->input, &server->settings, &command))
 			propose(world, server, &command);
+		if (executor->input.in_recovery && serve_request(world, server))
+			return;
 	}
 	run_policy(world, server);
 	if (server->returning.has_returned && executor->input.loaded && has_primary(document) &&

@@ -334,6 +334,17 @@ repeat_command(World *world)
 	}
 }
 
+/* In PLAN_CHAOS a joint configuration may also replace a member. */
+void
+count_second_fault(World *world)
+{
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&world->document, world->document.epoch);
+
+	statistics[STAT_FAULTS_IN_TAKEOVERS] += entry != NULL && entry->is_takeover && !entry->promoted;
+	statistics[STAT_FAULTS_IN_VOTE_MOVES] += world->has_sites && world->plan != PLAN_CHAOS &&
+		votes_move(world);
+}
+
 static void
 begin_any_fault(World *world)
 {
@@ -344,6 +355,7 @@ begin_any_fault(World *world)
 	if ((world->plan == PLAN_AIMED || world->is_stormy) && !one_in(world, 4))
 		fault = one_in(world, 4) ? FAULT_CRASH : one_in(world, 4) ? FAULT_LINK :
 			(Fault) draw(world, FAULT_RECEIVER, FAULT_CUT);
+	count_second_fault(world);
 	begin_fault(world, server, fault, draw(world, 100, world->is_stormy ? longest / 4 : longest));
 	world->next_fault = world->now + draw(world, 0, world->is_stormy || one_in(world, 2) ? 1500 : 12000);
 }

@@ -26,7 +26,10 @@ static const char *const statistic_names[N_STATISTICS] = {
 	"commits", "epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
 	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses", "site_faults", "vote_moves",
 	"forks", "rivals", "holds", "exact_losses", "undos", "advised_failovers", "advised_takeovers",
-	"advised_recoveries", "waits", "copies_beside", "no_room", "dead_repairers"
+	"advised_recoveries", "waits", "copies_beside", "no_room", "dead_repairers",
+	"restores", "rollbacks", "refused_rollbacks", "failed_upgrades", "archive_replays", "hung_archives",
+	"sites_without_votes", "faults_in_takeovers", "faults_in_vote_moves", "faults_in_upgrades",
+	"faults_in_restores", "faults_in_replays"
 };
 
 /* The plan of a seed, unless it is a multiple of LONG_SEEDS. */
@@ -35,6 +38,12 @@ static const Plan plans[] = {
 };
 static const Plan site_plans[] = {
 	PLAN_SITES, PLAN_CHAOS, PLAN_SITES, PLAN_RANDOM, PLAN_SITES, PLAN_CHAOS, PLAN_AIMED
+};
+
+/* Each even seed has a second, shorter run.  Its takeover follows a switchover. */
+static const Plan second_plans[] = {
+	PLAN_UPGRADE, PLAN_RESTORE, PLAN_ARCHIVE, PLAN_UPGRADE, PLAN_TAKEOVER,
+	PLAN_UPGRADE, PLAN_RESTORE, PLAN_ARCHIVE, PLAN_UPGRADE, PLAN_UPGRADE
 };
 static unsigned long passed = 0;
 
@@ -77,7 +86,7 @@ draw_world(World *world, int n_data)
 	world->damages = has_faults && one_in(world, 3);
 	world->is_stormy = world->plan == PLAN_CHAOS && one_in(world, 2);
 	world->ignores_leases = has_faults && one_in(world, 4);
-	world->has_archive = world->plan == PLAN_LONG || one_in(world, 4);
+	world->has_archive = world->plan == PLAN_LONG || world->plan == PLAN_ARCHIVE || one_in(world, 4);
 	world->commit_bytes = one_in(world, 4) ? 100000 : 100;
 	world->mode = (int) draw(world, PGRAFT_HA_QUORUM, is_measured ? PGRAFT_HA_STRICT : PGRAFT_HA_ASYNC);
 	world->wanted = world->plan == PLAN_LONG || one_in(world, 2) ? 1 : n_data / 2;
@@ -96,9 +105,9 @@ static void
 form_cluster(World *world)
 {
 	static struct raft_snapshot_meta first;
-	int			n_data = (int) draw(world, world->plan == PLAN_LONG ? 3 :
-									2, world->plan == PLAN_CHAOS ? 5 :
-									MAX_SERVERS);
+	int			n_data = (int) draw(world, world->plan == PLAN_LONG || world->plan >= PLAN_UPGRADE ? 3 : 2,
+									world->plan == PLAN_CHAOS || world->plan >= PLAN_UPGRADE ?
+									5 : MAX_SERVERS);
 	int			n_servers = n_data + (n_data % 2 == 0 && (world->plan == PLAN_LOSS || one_in(world, 2)));
 	raft_time	uniform = one_in(world, 2) ? 1000 : 0;
 
@@ -155,6 +164,12 @@ run_tick(World *world)
 		inject_faults(world);
 		if (world->plan == PLAN_TAKEOVER)
 			run_takeover(world);
+		else if (world->plan == PLAN_UPGRADE)
+			run_upgrade(world);
+		else if (world->plan == PLAN_RESTORE)
+			run_restore(world);
+		else if (world->plan == PLAN_ARCHIVE)
+			run_archive(world);
 		if (world->plan == PLAN_REPAIRS)
 			run_repairs(world);
 		else if (!world->is_split)
@@ -207,8 +222,9 @@ describe_failure(World *world, unsigned long seed)
 	printf("seed %lu: %s\n%lu passed, 1 failed\n", seed, world->violation, passed);
 }
 
+/* Performs the seed's first or second run, and exits if it fails. */
 static void
-run_seed(unsigned long seed)
+run_world(unsigned long seed, bool is_second)
 {
 	static World world;
 
@@ -225,6 +241,12 @@ run_seed(unsigned long seed)
 	if (seed % REPAIR_SEEDS == 5 && world.plan != PLAN_LONG && world.plan != PLAN_SOURCE &&
 		world.plan != PLAN_TAKEOVER)
 		world.plan = PLAN_REPAIRS;
+	if (is_second)
+	{
+		world.plan = second_plans[seed / 2 % lengthof(second_plans)];
+		world.has_sites = false;
+		world.cuts_after_switchover = true;
+	}
 	world.has_sites |= world.plan == PLAN_TAKEOVER;
 	reset_network();
 	reset_logs();
@@ -237,7 +259,8 @@ run_seed(unsigned long seed)
 		form_repairs(&world);
 	for (world.now = TICK_MS; world.now < world.end_at && world.violation == NULL; world.now += TICK_MS)
 		run_tick(&world);
-	if (world.violation == NULL && seed % DISASTER_SEEDS == 0 && world.plan <= PLAN_SITES && begin_disaster(&world))
+	if (world.violation == NULL && seed % DISASTER_SEEDS == 0 && world.plan <= PLAN_SITES &&
+		begin_disaster(&world))
 		for (; world.now < world.end_at && world.violation == NULL; world.now += TICK_MS)
 			run_tick(&world);
 	if (world.violation != NULL)
@@ -247,6 +270,14 @@ run_seed(unsigned long seed)
 	}
 	foreach_server(server, &world)
 		stop_worker(server);
+}
+
+static void
+run_seed(unsigned long seed)
+{
+	run_world(seed, false);
+	if (seed % 2 == 0)
+		run_world(seed, true);
 	passed++;
 }
 
@@ -265,7 +296,7 @@ print_statistics(void)
 	for (int kind = PGRAFT_HA_MEMBER; kind <= PGRAFT_HA_LAST_KIND; kind++)
 	{
 		printf(" %s=%lu", pgraft_ha_command_name(kind), applied_commands[kind]);
-		missing += applied_commands[kind] == 0 && (kind <= PGRAFT_HA_LOSS || kind == PGRAFT_HA_REPAIR_TURN);
+		missing += applied_commands[kind] == 0;
 	}
 	putchar('\n');
 	return missing;

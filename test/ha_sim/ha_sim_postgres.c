@@ -105,18 +105,21 @@ promote_server(World *world, Server *server)
 	Data	   *data = &server->data;
 	Wal			end = readable_wal(world, server);
 	Branch	   *branch = &world->branches[world->n_branches];
+	int			cluster = server->postgres.promoted_at != 0 ? server->postgres.promoting_cluster :
+		server->cluster;
 
 	if (world->n_branches == MAX_BRANCHES)
 		abort();
 	branch->parent = end.branch;
 	branch->fork_lsn = end.lsn;
+	branch->is_upgraded = world->branches[end.branch].is_upgraded;
 	branch->timeline = Max(world->branches[data->wal.branch].timeline, data->wal_state.timeline);
 	branch->timeline = Max(branch->timeline, server->postgres.taken_timeline) + 1;
 	server->postgres.taken_timeline = 0;
 	branch->tag = draw(world, 1, PG_INT32_MAX);
-	world->cluster_of_branch[world->n_branches] = server->cluster;
+	world->cluster_of_branch[world->n_branches] = cluster;
 	for (int i = 0; i < world->n_branches; i++)
-		if (world->branches[i].timeline == branch->timeline && world->cluster_of_branch[i] != server->cluster)
+		if (world->branches[i].timeline == branch->timeline && world->cluster_of_branch[i] != cluster)
 			world->violation = "safety: two sites share a timeline number";
 	trace(world, "server %u is promoted at %lu, timeline %u", server->id, end.lsn, branch->timeline);
 	data->overwritten |= end.lsn < data->wal.lsn;
@@ -352,6 +355,13 @@ write_wal(World *world, Server *primary)
 
 	if (!can_write(world, primary) || postgres->held_lsn != 0)
 		return;
+	commits &= !world->clients_are_idle;
+	if (commits && (postgres->holds_clients || primary->worker.document.upgraded_lsn != 0))
+	{
+		/* as in src/hooks/precommit.c */
+		postgres->wants_to_write = true;
+		commits = false;
+	}
 	if (commits)
 		postgres->last_commit = data->wal.lsn += world->commit_bytes;
 	else if (one_in(world, 8))

@@ -461,7 +461,9 @@ check_progress(World *world)
 {
 	unsigned int faulty = watch_faults(world);
 
-	if (world->is_split)
+	if (world->in_procedure && world->now >= world->heal_at)
+		world->violation = "progress: an operator's procedure does not end";
+	if (world->is_split || world->in_procedure)
 		return;
 	check_standbys(world);
 	check_vacancy(world, faulty);

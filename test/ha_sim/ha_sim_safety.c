@@ -10,6 +10,8 @@
  */
 #include "ha_sim.h"
 
+#include "pgraft/epoch_kinds.h"
+
 static unsigned int
 bits_of(const PgraftHaSyncSet *set)
 {
@@ -46,7 +48,7 @@ can_report(const World *world, const Server *server)
 	if (entry != NULL && !entry->promoted && server->data.wal.lsn < entry->base_lsn)
 		return false;
 	return known != NULL && known->incarnation == server->incarnation && !server->knows_removal &&
-		!server->returning.has_returned &&
+		!server->returning.has_returned && database_of(world, server) == world->document.system_identifier &&
 		server->membership >= MEMBER && !server->data.overwritten && !has_own_timeline &&
 		server->data.wal.lsn >= server->data.needed_lsn;
 }
@@ -75,6 +77,15 @@ accept_loss(World *world, Wal wal)
 {
 	world->acknowledged = wal_up_to(world, world->acknowledged, common_wal(world, wal, world->acknowledged));
 	world->void_below = world->document.epoch;
+}
+
+/* Accepts the loss of a forced epoch, if an operator has allowed it and the history says so. */
+static void
+accept_forced_loss(World *world, Wal wal)
+{
+	if (!world->refuses_loss &&
+		pgraft_epoch_accepts_loss(pgraft_ha_find_epoch(&world->document, world->document.epoch)))
+		accept_loss(world, wal);
 }
 
 /* In mode async the chosen member may lack what the settings allow, and the history says how much. */
@@ -153,9 +164,12 @@ check_choice(World *world, const PgraftHaDocument *before, const PgraftHaCommand
 			check_collation(world, member);
 	}
 	if (command->kind == PGRAFT_HA_ACCEPT_LAG)
+	{
 		check_lag(world, before, pgraft_ha_find_epoch(document, document->epoch));
-	if (command->kind == PGRAFT_HA_ACCEPT_LAG || document->force_target != 0)
 		accept_loss(world, world->chosen);
+	}
+	else if (document->force_target != 0)
+		accept_forced_loss(world, world->chosen);
 	if (!contains_wal(world, world->chosen, world->acknowledged))
 		world->violation = "safety: the chosen primary lacks an acknowledged commit";
 }
@@ -260,7 +274,9 @@ check_command(World *world, const PgraftHaCommand *command)
 	if (document->epoch == before.epoch || before.epoch == 0 || before.phase == PGRAFT_HA_FOLLOWING)
 		return;
 	cause = command->kind == PGRAFT_HA_BEGIN_EPOCH ? command->as.begin_epoch.cause : -1;
-	if (command->kind == PGRAFT_HA_FORCE || cause == PGRAFT_HA_CAUSE_NONE || cause == PGRAFT_HA_CAUSE_REMOVED)
+	if (command->kind == PGRAFT_HA_FORCE || command->kind == PGRAFT_HA_GO_BACK ||
+		command->kind == PGRAFT_HA_UPGRADE ||
+		cause == PGRAFT_HA_CAUSE_NONE || cause == PGRAFT_HA_CAUSE_REMOVED)
 		world->overridden_epoch = before.epoch;
 	check_pause(world, &before, command);
 	check_epoch(world);
@@ -318,7 +334,7 @@ check_promotion(World *world, const Server *server)
 	if (!is_in_winner(world, server) || server->data.wal_state.epoch != world->document.epoch)
 		return;
 	if (world->document.force_target == server->id)
-		accept_loss(world, readable_wal(world, server));
+		accept_forced_loss(world, readable_wal(world, server));
 	if (!contains_wal(world, server->data.wal, world->acknowledged))
 		world->violation = "safety: the new primary lacks an acknowledged commit";
 }
@@ -329,6 +345,9 @@ check_following(World *world, const Server *server, const PgraftHaEpoch *promoti
 {
 	if (!contains_wal(world, wal_of_promotion(world, promotion->tag), complete_wal(server)))
 		world->violation = "safety: a member follows with diverged WAL";
+	if (world->branches[wal_of_promotion(world, promotion->tag).branch].is_upgraded !=
+		world->branches[server->data.wal.branch].is_upgraded)
+		world->violation = "safety: a member follows a primary that has another database";
 	if (suffers(world, server, FAULT_DAMAGE) || server->data.overwritten)
 		world->violation = "safety: a member follows although it has lost WAL";
 }

@@ -84,15 +84,22 @@ draw_site_fault(World *world)
 	return one_in(world, 2) ? FAULT_LINK : one_in(world, 2) ? FAULT_CRASH : FAULT_PAUSE;
 }
 
+bool
+votes_move(World *world)
+{
+	const Server *leader = find_leader(world);
+
+	return leader != NULL && raft_get_config(leader->worker.raft)->joint;
+}
+
 /* Among other faults, a site fails at random, and often while the votes move. */
 static void
 inject_site_faults(World *world)
 {
-	const Server *leader = find_leader(world);
-	bool		votes_move = leader != NULL && raft_get_config(leader->worker.raft)->joint;
-
-	if (one_in(world, votes_move ? 20 : 1000))
-		fail_site(world, (int) draw(world, 0, N_SITES - 1), draw_site_fault(world), draw(world, 100, 8000));
+	if (!one_in(world, votes_move(world) ? 20 : 1000))
+		return;
+	count_second_fault(world);
+	fail_site(world, (int) draw(world, 0, N_SITES - 1), draw_site_fault(world), draw(world, 100, 8000));
 }
 
 /* ----------------------------------------------------------------
@@ -158,23 +165,6 @@ draw_member(World *world, int site, const Server *except)
 	return server;
 }
 
-/* Proposes SWITCHOVER, FORCE, PAUSE or RESUME. */
-static void
-submit(World *world, Server *primary, int kind, uint32 member)
-{
-	PgraftHaCommand command = {.kind = kind, .member = member, .epoch = world->document.epoch};
-
-	if (kind == PGRAFT_HA_SWITCHOVER)
-	{
-		command.as.switchover.serial = world->document.switchover_serial;
-		command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
-	}
-	else if (kind == PGRAFT_HA_FORCE)
-		strlcpy(command.as.force.reason, PGRAFT_HA_LOSS_ACCEPTED, PGRAFT_HA_REASON_SIZE);
-	trace(world, "operator: %s of %u", pgraft_ha_command_name(kind), member);
-	(void) send_command(world, primary, register_command(world, &command));
-}
-
 /* Moves the primary to the other site, and returns the new one.  Commits pause only briefly. */
 static Server *
 switch_sites(World *world, Server *primary)
@@ -182,7 +172,7 @@ switch_sites(World *world, Server *primary)
 	Server	   *target = draw_member(world, !primary->site, NULL);
 	bool		is_forced = one_in(world, 4);
 
-	submit(world, primary, is_forced ? PGRAFT_HA_FORCE : PGRAFT_HA_SWITCHOVER, target->id);
+	order_at(world, primary, is_forced ? PGRAFT_HA_FORCE : PGRAFT_HA_SWITCHOVER, target->id);
 	world->outcome.deadline += SWITCHOVER_MS + 4 * world->longest_election;
 	world->outcome.epoch++;
 	world->outcome.primaries = bit_of(target->id);
@@ -226,7 +216,7 @@ abort_switch(World *world, Server *primary)
 	Server	   *target = draw_member(world, !primary->site, NULL);
 
 	begin_fault(world, target, FAULT_REPLAY, NEVER);
-	submit(world, primary, PGRAFT_HA_SWITCHOVER, target->id);
+	order_at(world, primary, PGRAFT_HA_SWITCHOVER, target->id);
 	world->outcome.deadline += SWITCHOVER_MS;
 	world->outcome.is_aborted = true;
 	world->keeps_votes = primary;
@@ -322,7 +312,7 @@ draw_site_operation(World *world)
 	else if (choice <= 11 && !needs_standby_site(world, primary))
 		disturb_relay(world);
 	else if (choice == 12)
-		submit(world, primary, world->document.paused ? PGRAFT_HA_RESUME : PGRAFT_HA_PAUSE, 0);
+		order_at(world, primary, world->document.paused ? PGRAFT_HA_RESUME : PGRAFT_HA_PAUSE, 0);
 	world->faults_changed = world->now;
 	world->next_site_operation = world->outcome.deadline + SETTLE_MS + 3 * world->longest_election;
 }

@@ -51,12 +51,6 @@ form_source(World *world)
 	world->end_at = world->heal_at + CATCH_UP_MS + PROMOTION_MS;
 }
 
-static uint32
-timeline_of(const World *world, const Server *server)
-{
-	return world->branches[server->data.wal.branch].timeline;
-}
-
 /* ----------------------------------------------------------------
  * The source
  * ----------------------------------------------------------------
@@ -70,7 +64,8 @@ fail_over(World *world, int successor)
 	Branch	   *branch = &world->branches[world->n_branches];
 	PgraftHaFork fork = {.timeline = (uint32) world->n_branches + 1, .lsn = host->data.wal.lsn};
 
-	*branch = (Branch) {host->data.wal.branch, fork.lsn, fork.timeline, pgraft_ha_tag_of_fork(&fork)};
+	*branch = (Branch) {host->data.wal.branch, fork.lsn, fork.timeline,
+						pgraft_ha_tag_of_fork(&fork), false};
 	trace(world, "host %d of the source is promoted at %lu, timeline %u", successor, fork.lsn, fork.timeline);
 	host->data.wal = (Wal) {world->n_branches++, fork.lsn + 1};
 	host->postgres.in_recovery = false;

@@ -7,6 +7,9 @@
  * part has its own operator.  Once all members have returned, an operator discards what the held ones have,
  * or undoes the takeover.
  *
+ * In a variant, the link is cut just after a switchover between the sites, before the votes have followed.
+ * The site with the primary takes over, and sometimes a member of the site with the votes does too.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  *-------------------------------------------------------------------------
@@ -22,6 +25,7 @@
 typedef struct Request
 {
 	raft_time	due_at;			/* of its next step; 0 = there is none */
+	int			site;
 	Server	   *chosen;			/* NULL = not yet */
 	uint64		epoch;			/* it is done once a later one has a primary */
 } Request;
@@ -131,6 +135,21 @@ is_due(const World *world, Request *request)
 	return true;
 }
 
+/* Returns whether the server refuses a takeover, and rightly so, because it knows of a vote at its site. */
+static bool
+refuses_rightly(World *world, const Server *server)
+{
+	const struct raft_config *config = server->worker.raft != NULL ?
+		raft_get_config(server->worker.raft) : NULL;
+
+	for (int i = 0; config != NULL && i < config->n_members; i++)
+		if (config->members[i].role == RAFT_VOTER &&
+			server_of(world, config->members[i].id)->site == server->site)
+			return pgraft_takeover_obstacle(&server->worker.document, config, server->id,
+											server->returning.successor != 0) != NULL;
+	return false;
+}
+
 /* Takes over in one part of the standby site, and later connects that to the others again. */
 static void
 run_part(World *world, int part)
@@ -148,7 +167,7 @@ run_part(World *world, int part)
 	if (!is_due(world, request))
 		return;
 	if (request->chosen == NULL)
-		request->chosen = choose_member(world, !world->old_site, part + 1, acknowledged_at_cut);
+		request->chosen = choose_member(world, request->site, part + 1, acknowledged_at_cut);
 	if (request->chosen == NULL)
 		return;
 	if (reconnect_at[part] != 0)
@@ -159,6 +178,11 @@ run_part(World *world, int part)
 	request->epoch = request->chosen->worker.document.epoch;
 	if (take_over(world, request->chosen))
 		reconnect_at[part] = world->now + draw(world, TICK_MS, one_in(world, 4) ? 500 : 15000);
+	else if (world->cuts_after_switchover && refuses_rightly(world, request->chosen))
+	{
+		request->due_at = 0;
+		reconnect_at[part] = world->now;
+	}
 }
 
 /* ----------------------------------------------------------------
@@ -177,19 +201,18 @@ has_incomplete_copy(World *world)
 	return false;
 }
 
-/* Separates the standby site from the primary's.  That may lose power too, and so write nothing more. */
+/* Separates the other site from `old_site`.  That may lose power too, and so write nothing more. */
 static void
-cut_link(World *world)
+cut_link(World *world, int old_site)
 {
-	const PgraftHaDocument *document = &world->document;
-	uint32		primary = document->primary != 0 ? document->primary : document->old_primary;
 	bool		splits = one_in(world, 2);
 
 	trace(world, "the link is cut");
 	cut_at = 0;
 	acknowledged_at_cut = world->acknowledged;
 	world->is_split = true;
-	world->old_site = server_of(world, primary)->site;
+	world->old_site = old_site;
+	takeovers[0].site = takeovers[1].site = !old_site;
 	foreach_server(server, world)
 	{
 		int			part = splits && one_in(world, 2);
@@ -206,6 +229,34 @@ cut_link(World *world)
 	}
 	if (one_in(world, 3))
 		fail_site(world, world->old_site, FAULT_CRASH, draw(world, 1000, 25000));
+}
+
+/* Orders a switchover to the other site, and cuts the link once that has the primary but no votes. */
+static void
+cut_after_switchover(World *world)
+{
+	const Server *primary = world->document.phase == PGRAFT_HA_STEADY ?
+		server_of(world, world->document.primary) : NULL;
+	Server	   *other = draw_standby(world);
+
+	if (primary == NULL || primary->worker.raft == NULL || other->site == primary->site)
+		return;
+	if (raft_config_find(raft_get_config(primary->worker.raft), primary->id)->role == RAFT_VOTER)
+	{
+		order(world, PGRAFT_HA_SWITCHOVER, other->id);
+		return;
+	}
+	if (primary->worker.document.phase != PGRAFT_HA_STEADY)
+		return;
+	cut_link(world, other->site);
+	statistics[STAT_SITES_WITHOUT_VOTES]++;
+	world->second_faults = (int) draw(world, 0, 2);
+	if (takeovers[1].due_at == 0 && one_in(world, 2))
+	{
+		other->partition = 2;
+		takeovers[1] = takeovers[0];
+		takeovers[1].site = other->site;
+	}
 }
 
 /* Returns how many members are held, or -1 while the return of some member has no result yet. */
@@ -270,12 +321,21 @@ end_split(World *world)
 void
 run_takeover(World *world)
 {
+	const PgraftHaDocument *document = &world->document;
 	bool		is_busy = false;
 
 	if (cut_at != 0 && world->now >= cut_at && !has_incomplete_copy(world))
-		cut_link(world);
+	{
+		if (world->cuts_after_switchover && world->now < cut_at + SETTLE_MS)
+			cut_after_switchover(world);
+		else
+			cut_link(world, server_of(world, document->primary != 0 ? document->primary :
+									  document->old_primary)->site);
+	}
 	if (!world->is_split)
 		return;
+	if (document->force_target != 0 && !world->is_undone && world->now < world->heal_at)
+		disturb_procedure(world, server_of(world, document->force_target), STAT_FAULTS_IN_TAKEOVERS);
 	for (int part = 0; part < N_PARTS; part++)
 	{
 		run_part(world, part);

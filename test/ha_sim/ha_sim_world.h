@@ -11,6 +11,7 @@
 #define HA_SIM_WORLD_H
 
 #include "pgraft/relay_policy.h"
+#include "pgraft/restore_policy.h"
 #include "pgraft/role_policy.h"
 #include "pgraft/sync_policy.h"
 #include "pgraft/takeover.h"
@@ -71,7 +72,10 @@ typedef enum Plan
 	PLAN_SITES,					/* lone operations and faults of two sites */
 	PLAN_DISASTER,				/* follows another plan: members are lost */
 	PLAN_SOURCE,				/* a standby cluster, and forks of its source */
-	PLAN_REPAIRS				/* many members need a long repair at once */
+	PLAN_REPAIRS,				/* many members need a long repair at once */
+	PLAN_UPGRADE,				/* a major upgrade, and the way back */
+	PLAN_RESTORE,				/* to a point in time */
+	PLAN_ARCHIVE				/* a forced failover replays the archive */
 } Plan;
 
 typedef enum Statistic
@@ -105,6 +109,18 @@ typedef enum Statistic
 	STAT_COPIES_BESIDE,
 	STAT_NO_ROOM,
 	STAT_DEAD_REPAIRERS,
+	STAT_RESTORES,
+	STAT_ROLLBACKS,
+	STAT_REFUSED_ROLLBACKS,
+	STAT_FAILED_UPGRADES,
+	STAT_ARCHIVE_REPLAYS,
+	STAT_HUNG_ARCHIVES,
+	STAT_SITES_WITHOUT_VOTES,
+	STAT_FAULTS_IN_TAKEOVERS,
+	STAT_FAULTS_IN_VOTE_MOVES,
+	STAT_FAULTS_IN_UPGRADES,
+	STAT_FAULTS_IN_RESTORES,
+	STAT_FAULTS_IN_REPLAYS,
 	N_STATISTICS
 } Statistic;
 
@@ -201,6 +217,7 @@ typedef struct Branch
 	uint64		fork_lsn;
 	uint32		timeline;		/* two branches can have one number */
 	uint64		tag;
+	bool		is_upgraded;	/* it has the database of pg_upgrade */
 } Branch;
 
 /* All WAL of a branch and of its ancestors, up to a position. */
@@ -221,6 +238,8 @@ typedef struct Data
 	bool		overwritten;	/* it was promoted with that damage */
 	bool		is_promoted;	/* and has not seen the checkpoint after that */
 	raft_time	checkpoint_at;	/* when that completes */
+	bool		is_restoring;	/* recovery has not reached its target */
+	PgraftRestoreRequest request;
 } Data;
 
 /* Times are by the world's clock. */
@@ -234,6 +253,7 @@ typedef struct Postgres
 	uint64		replayed_lsn;
 	raft_time	promoted_at;	/* when its recovery ends; 0 = not asked */
 	uint32		taken_timeline; /* that promotion skips the numbers up to it */
+	int			promoting_cluster;	/* that has asked for it */
 	uint64		open_epoch;		/* of the seal */
 	PgraftHaWalEnd open_promotion;
 	uint32		upstream;
@@ -257,6 +277,8 @@ typedef struct Postgres
 	raft_time	lease_until;
 	raft_time	missed_at;
 	raft_time	alone_at;
+	bool		holds_clients;	/* for an upgrade */
+	bool		wants_to_write; /* a commit waits for FIRST_WRITE */
 
 	/* in a switchover */
 	raft_time	checkpoint_at;
@@ -272,6 +294,7 @@ typedef struct Executor
 	PgraftRoleInput input;
 	PgraftSyncPolicy sync;
 	PgraftRelayPolicy relays;
+	PgraftUpgradePolicy upgrade;
 	raft_time	positions_at;
 	raft_time	positions_looked;
 	uint64		promotion_tag;
@@ -478,6 +501,14 @@ typedef struct World
 								 * winner's WAL */
 	bool		is_undone;		/* or an operator has at least tried that */
 	raft_time	clock_error;	/* by which the dates of commits are too early */
+	bool		cuts_after_switchover;
+
+	/* an upgrade, a restore or a replay of the archive */
+	bool		in_procedure;
+	int			second_faults;	/* that may still hit it */
+	bool		is_disturbed;	/* one has */
+	bool		refuses_loss;	/* no operator has accepted any */
+	bool		clients_are_idle;
 
 	/* for the checks of safety */
 	PgraftHaDocument document;	/* the newest that any server has */

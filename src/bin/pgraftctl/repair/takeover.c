@@ -52,10 +52,14 @@ static void request_directly(PGconn *connection, const char *member);
 
 #define MEMBERS_ELSEWHERE "(SELECT m.node_id FROM pgraft_ha_member_list() m WHERE " SITE_OF_MEMBER " IS DISTINCT FROM $1)"
 
-/* Is true if site $1 got the primary by a takeover or a forced failover, and has kept it since. */
+/*
+ * Is true if site $1 got the primary by a takeover or a forced failover, and has kept it since.  The view of
+ * version 1.3 has no column "kind".
+ */
 #define SITE_HAS_TAKEN_OVER \
 	"EXISTS (SELECT FROM pgraft_history e WHERE (e.takeover OR" \
-	" e.reason = '" PGRAFT_HA_LOSS_ACCEPTED "' AND e.old_primary IN " MEMBERS_ELSEWHERE ")" \
+	" coalesce(row_to_json(e) ->> 'kind' = 'forced_failover', e.reason = '" PGRAFT_HA_LOSS_ACCEPTED "')" \
+	" AND e.old_primary IN " MEMBERS_ELSEWHERE ")" \
 	" AND e.epoch > ALL (SELECT epoch FROM pgraft_history WHERE promoted AND new_primary IN " MEMBERS_ELSEWHERE "))"
 
 void

@@ -1,0 +1,139 @@
+/*-------------------------------------------------------------------------
+ *
+ * restore.c
+ *	  Decides when a member proposes that the cluster continue with its restored, upgraded or old data.
+ *
+ * After a restore the other members still have the newer data, including the mistake that is to be undone.
+ * Left alone, they would choose one of themselves.  So this member proposes an epoch in which only its own
+ * report counts.
+ *
+ * A request applies to one timeline, so it ends with the promotion.  A member that was the primary with its
+ * restored data must not repeat it, nor must one whose restore was abandoned for another.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/policy/restore.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/epoch_kinds.h"
+#include "pgraft/restore_policy.h"
+#include "pgraft/version.h"
+
+#define LATE_MS 10000			/* the others may have worked for this long */
+
+static bool others_are_working(const PgraftRestoreInput *in);
+static bool may_go_back(const PgraftRestoreInput *in);
+static const PgraftHaEpoch *epoch_before_upgrade(const PgraftHaDocument *document);
+static void fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command);
+
+PgraftRestoreAction
+pgraft_restore_step(const PgraftRestoreInput *input, PgraftHaCommand *command)
+{
+	const PgraftHaDocument *document = input->document;
+	PgraftRestoreKind kind = input->request.kind;
+	bool		is_chosen = document->force_target == input->id;
+
+	if (input->is_restoring)
+		return kind == PGRAFT_RESTORE_ALONE && others_are_working(input) ?
+			PGRAFT_RESTORE_TOO_LATE : PGRAFT_RESTORE_WAIT;
+	if (kind == PGRAFT_RESTORE_NONE || is_chosen || document->phase == PGRAFT_HA_NONE ||
+		input->wal.timeline == 0)
+		return PGRAFT_RESTORE_IDLE;
+	if (input->request.timeline != input->wal.timeline)
+		return PGRAFT_RESTORE_OTHER_DATA;
+	if (kind == PGRAFT_RESTORE_UPGRADE && document->primary != input->id)
+		return PGRAFT_RESTORE_REPLACED;
+	if (kind == PGRAFT_RESTORE_CHECK)
+		return PGRAFT_RESTORE_WAIT;
+	if (kind >= PGRAFT_RESTORE_BACK && !may_go_back(input))
+		return PGRAFT_RESTORE_NO_WAY_BACK;
+	fill_command(input, command);
+	return PGRAFT_RESTORE_PROPOSE;
+}
+
+/* Returns whether another member has been the primary for LATE_MS, and the cluster has a leader. */
+static bool
+others_are_working(const PgraftRestoreInput *in)
+{
+	return in->has_leader && in->document->phase == PGRAFT_HA_STEADY && in->document->primary != in->id &&
+		in->epoch_age >= LATE_MS;
+}
+
+/* Returns whether this server has the old database, and loses no more than the request allows. */
+static bool
+may_go_back(const PgraftRestoreInput *in)
+{
+	if (in->request.kind == PGRAFT_RESTORE_DISCARD)
+		return in->document->old_identifier == in->system_identifier;
+	return pgraft_rollback_is_lossless(in->document, in->system_identifier, &in->wal);
+}
+
+/*
+ * The document compares only positions.  But a deposed primary that was never rewound can be further on its
+ * own timeline.  Either the epoch or the timeline may be behind, after a replay from the archive or a delay.
+ */
+bool
+pgraft_rollback_is_lossless(const PgraftHaDocument *document, uint64 system_identifier,
+							const PgraftHaWalEnd *wal)
+{
+	const PgraftHaEpoch *last = epoch_before_upgrade(document);
+
+	return pgraft_ha_old_data_suffices(document, system_identifier, wal->lsn) && last != NULL &&
+		(wal->epoch >= last->epoch || wal->timeline == last->timeline);
+}
+
+/* Returns the last promotion before the newest upgrade, or NULL if the history lacks it. */
+static const PgraftHaEpoch *
+epoch_before_upgrade(const PgraftHaDocument *document)
+{
+	bool		is_before = false;
+	int			i;
+
+	for (i = document->n_history - 1; i >= 0; i--)
+	{
+		if (is_before && document->history[i].promoted)
+			return &document->history[i];
+		is_before = is_before || pgraft_epoch_kind(&document->history[i]) == PGRAFT_EPOCH_UPGRADE;
+	}
+	return NULL;
+}
+
+/* Fills in the command that begins an epoch for this member. */
+static void
+fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command)
+{
+	const PgraftRestoreRequest *request = &in->request;
+
+	memset(command, 0, sizeof(*command));
+	command->kind = PGRAFT_HA_FORCE;
+	command->epoch = in->document->epoch;
+	command->member = in->id;
+	if (request->kind == PGRAFT_RESTORE_UPGRADE && in->document->format_version >= PGRAFT_SINCE_UPGRADES)
+	{
+		command->kind = PGRAFT_HA_UPGRADE;
+		command->as.upgrade.lsn = request->upgraded_lsn;
+		command->as.upgrade.has_standbys = request->has_standbys;
+		command->as.upgrade.kept = request->kept;
+		pgraft_write_epoch_reason(command->as.upgrade.reason, PGRAFT_EPOCH_UPGRADE, in->version);
+	}
+	else if (request->kind == PGRAFT_RESTORE_UPGRADE)
+		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_UPGRADE, in->version);
+	else if (request->kind == PGRAFT_RESTORE_BACK)
+	{
+		command->kind = PGRAFT_HA_GO_BACK;
+		command->as.go_back.system_identifier = in->system_identifier;
+		command->as.go_back.lsn = in->wal.lsn;
+		pgraft_write_epoch_reason(command->as.go_back.reason, PGRAFT_EPOCH_GO_BACK, in->version);
+	}
+	else if (request->kind == PGRAFT_RESTORE_DISCARD)
+		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_FORCED_GO_BACK, in->version);
+	else
+	{
+		command->as.force.saved_member = request->kept;
+		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_RESTORE, "");
+	}
+}
