@@ -37,7 +37,10 @@ static bool is_missing = false;
 void
 pgraft_ha_check_address(void)
 {
-	is_missing = is_listed(own_address()) && pgraft_try_port(own_address(), 0) == EADDRNOTAVAIL;
+	/* any entry may be another name for the address */
+	bool		may_be_listed = is_listed(own_address()) || !(is_listed("*") || is_listed("0.0.0.0"));
+
+	is_missing = may_be_listed && pgraft_try_port(own_address(), 0) == EADDRNOTAVAIL;
 }
 
 void

@@ -74,6 +74,9 @@ sub late_address
 	my $node = $cluster->node(1);
 	my @address = ("$node->{address}/24", 'dev', 'eth0');
 
+	# another name for the same address
+	append_to_file($node->data_dir . '/postgresql.auto.conf',
+		sprintf("listen_addresses = '127.0.0.1,0x%02x%02x%02x%02x'\n", split(/\./, $node->{address})));
 	$cluster->run($cluster->at(1), qw(ip addr del), @address);
 	$cluster->start_run(1);
 	$cluster->wait_until('the server starts without its address', sub { $cluster->ask(1, 'SELECT 1') });
