@@ -68,7 +68,8 @@ pgraft_repair_method(int turn, bool has_room, bool is_consistent, raft_time unan
 		return PGRAFT_METHOD_BESIDE;
 
 	/* it may be the leader itself, and cannot answer until it is repaired */
-	return has_no_leader && !is_consistent ? PGRAFT_METHOD_IN_PLACE : PGRAFT_METHOD_WAIT;
+	return has_no_leader && (!is_consistent || unanswered_for >= PGRAFT_NO_ROOM_PATIENCE_MS) ?
+		PGRAFT_METHOD_IN_PLACE : PGRAFT_METHOD_WAIT;
 }
 
 bool

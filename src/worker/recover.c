@@ -29,11 +29,6 @@
  */
 #include "postgres.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
-#include "common/file_perm.h"
-
 #include "pgraft/admission.h"
 #include "pgraft/archive_files.h"
 #include "pgraft/command.h"
@@ -62,7 +57,6 @@ static bool listens_longer(PgraftNode *node, const struct raft_status *status,
 static bool can_elect(PgraftNode *node, raft_time heard_since);
 static void change_configuration(struct raft_config *config, raft_id self, bool keeps_others);
 static raft_u64 draw_cluster(raft_u64 own, uint32 steps);
-static void record_recovery(const PgraftNode *node);
 static bool append_beginning(PgraftNode *node, struct raft_config *config, uint32 steps, PgraftError *error);
 static int	make_entries(const PgraftNode *node, struct raft_config *config, uint32 steps,
 						 struct raft_entry *entries);
@@ -210,6 +204,16 @@ pgraft_make_cluster(PgraftNode *node, uint32 steps, PgraftError *error)
 		pgraft_error(error, PGRAFT_ERR_MISMATCH, "this server is not a member of its cluster");
 		return false;
 	}
+
+	/*
+	 * the lost members may have used more timelines
+	 * (src/ha/archive_timelines.c)
+	 */
+	if (pgraft_ha_mode && steps == 0 && !pgraft_ha_try_create_file(pgraft_ha_path(PGRAFT_RECOVERED_FILE), ""))
+	{
+		pgraft_error(error, PGRAFT_ERR_IO, "could not create file \"%s\"", pgraft_ha_path(PGRAFT_RECOVERED_FILE));
+		return false;
+	}
 	if (!pgraft_node_close(node))
 	{
 		pgraft_error(error, PGRAFT_ERR_IO, "the disk does not answer");
@@ -218,8 +222,6 @@ pgraft_make_cluster(PgraftNode *node, uint32 steps, PgraftError *error)
 	identity.cluster_uid = draw_cluster(identity.cluster_uid, steps);
 	identity.removed = false;
 	identity.successor = 0;
-	if (pgraft_ha_mode && steps == 0)
-		record_recovery(node);
 	if (pgraft_storage_write_identity(&node->io, node->directory, &identity, error) != PGRAFT_OK ||
 		!append_beginning(node, &config, steps, error))
 	{
@@ -255,26 +257,6 @@ draw_cluster(raft_u64 own, uint32 steps)
 		number = pgraft_admission_next_cluster(own, pgraft_random_u64());
 	while (pgraft_is_takeover(number));
 	return number;
-}
-
-/*
- * Records for the next promotion that the lost members may have used more timelines
- * (src/ha/archive_timelines.c).  The file becomes durable with the new identity.
- */
-static void
-record_recovery(const PgraftNode *node)
-{
-	char		path[MAXPGPATH];
-	int			fd;
-
-	join_path_components(path, node->directory, PGRAFT_RECOVERED_FILE);
-	fd = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
-	if (fd >= 0)
-		close(fd);
-	else
-		ereport(LOG,
-				(errcode_for_file_access(),
-				 errmsg("could not create file \"%s\": %m", path)));
 }
 
 /* In one batch: all of it is there after a crash, or nothing. */

@@ -32,6 +32,7 @@ sub on_members
 	my $before = postmasters();
 
 	succeeds([ 'init', member_options(1) ], qr/already exists/, 'init on a standby');
+	succeeds([ 'init', member_options(1), '--no-start' ], qr/already exists/, 'init --no-start on a running member');
 	succeeds([ 'join', member_options(2), @from ], qr/Member 2 .* is the primary/, 'join on the primary');
 	succeeds([ 'join', member_options(3), @from ], qr/Member 3 .* streams/, 'join on a standby');
 	refused([ 'join', member_options(2), @from, '--name', 'other' ], 1, qr/is the primary of this cluster, with other settings/,
@@ -53,6 +54,23 @@ sub refused_login
 	return;
 }
 
+# The command of --with kills "join", when it has restored a first file, and then another.
+sub interrupted_restore
+{
+	for my $file (qw(backup_label PG_VERSION))
+	{
+		pgraftctl('join', member_options(1), @from, '--with', "touch \"\$PGDATA/$file\"; kill -9 \$PPID");
+		is_deeply([ glob("$data{1}/*") ], ["$data{1}/$file"], "join begins its restore in an empty directory, and gets to $file");
+	}
+	refused([ 'start', '-D', $data{1} ], 1, qr/restore .* was interrupted/, 'start of half a restore');
+	refused([ 'init', member_options(1) ], 1, qr/restore .* was interrupted/, 'init of half a restore');
+
+	rename("$data{1}.filling", "$data{1}.filled") or die "could not rename: $!";
+	refused([ 'init', member_options(1) ], 1, qr/has begun to join/, 'init with the data of an unfinished join');
+	rename("$data{1}.filled", "$data{1}.filling") or die "could not rename: $!";
+	return;
+}
+
 sub on_a_new_machine
 {
 	my $running = qr/a running cluster "pgraft" has member 1 at this address/;
@@ -69,6 +87,7 @@ sub on_a_new_machine
 	refused([ 'adopt', '--yes', '-D', $data{1}, '--port', $consensus_port{1} ], 1, $running, 'adopt at the address of a lost member');
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 	system_or_bail('rm', '-r', glob("$data{1}*"));
+	interrupted_restore();
 	succeeds([ 'join', member_options(1), @from ], qr/Member 1 .* streams/, 'join in its place');
 	return;
 }

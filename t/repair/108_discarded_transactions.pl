@@ -161,5 +161,11 @@ sub lose_after_repair_request
 	$cluster->wait_until('member 3 takes part', sub { ($cluster->ask(3, 'SELECT epoch FROM pg_stat_pgraft_ha') || 0) == $epoch });
 	succeeds([ 'failover', 2, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{2} ], qr/2/, 'failover after a repair request');
 	succeeds([ 'rejoin', '--yes', '--no-start', '-D', $data{1} ], qr/Keeping its data in/, 'rejoin with a repair request from before the loss');
+
+	# a held member, whose state files cannot be read
+	append_to_file("$data{1}.pgraft/$_", '') for qw(rejoin returned given_up);
+	chmod(0, "$data{1}.pgraft/given_up") or die "could not change the mode: $!";
+	refused([ 'run', '-D', $data{1} ], 1, qr/rejoin" is damaged.*not repaired automatically/s, 'run with a damaged repair request');
+	succeeds([ 'rejoin', '--yes', '--no-start', '-D', $data{1} ], qr/Keeping its data in/, 'rejoin with damaged state files');
 	return;
 }

@@ -276,6 +276,7 @@ typedef struct CtlPast
 	bool		unfinished;		/* init or join began and did not come to its
 								 * end */
 	bool		keeps_data;		/* and found a database that it did not make */
+	bool		joins;			/* that command is join */
 	char	   *directory;		/* consensus directory */
 	int			node_id;		/* whose state is in there; 0 = nobody's */
 	uint64		incarnation;
@@ -343,6 +344,9 @@ extern bool ctl_mark_repair_begun(const char *data_directory);
 
 /* Returns true if a repair has left data that only a new copy can replace. */
 extern bool ctl_repair_was_interrupted(const char *data_directory);
+
+/* Returns true if that is certain.  With a damaged PGRAFT_REPAIR_FILE, the old data may still be whole. */
+extern bool ctl_repair_has_changed_data(const char *data_directory);
 
 /*
  * Returns the members that the server knew last, as a connection string.  Returns NULL without that

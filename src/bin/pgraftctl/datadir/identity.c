@@ -31,6 +31,7 @@ ctl_read_past(const char *data_directory, CtlPast *past)
 		return false;
 	past->unfinished = journal.unfinished;
 	past->keeps_data = journal.keeps_data;
+	past->joins = journal.joins;
 	return true;
 }
 

@@ -17,7 +17,7 @@
  * that would not survive in a line is quoted as in a shell: name=$'a\nb'.  DIR.join is meant to be
  * copied into a command, so it has its fields in one line of options, "--name value".  The rest of
  * --from follows in a line, then "unfinished" and "keeps the data" if they apply.  All releases
- * read and write these forms.
+ * read and write these forms.  From release 1.4 on, an unfinished "join" adds "joins".
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -41,6 +41,7 @@
 #define ABOUT "about"
 #define UNFINISHED "unfinished"
 #define KEEPS_DATA "keeps the data"
+#define JOINS "joins"
 
 typedef enum FieldType
 {
@@ -223,6 +224,8 @@ read_member_line(Reader *reader, char *line)
 		journal->unfinished = true;
 	else if (strcmp(line, KEEPS_DATA) == 0 && journal->unfinished)
 		journal->keeps_data = true;
+	else if (strcmp(line, JOINS) == 0 && journal->unfinished)
+		journal->joins = true;
 	else if (line[0] != '-' && strchr(line, '=') != NULL && journal->login[0] == '\0')
 		return (journal->login = line[0] == '$' ? take_word(reader, &line) : pg_strdup(line)) != NULL;
 	else
@@ -438,12 +441,34 @@ ctl_recorded_arguments(const CtlJoinJournal *journal)
 bool
 ctl_write_join_journal(const char *data_directory, const CtlJoinJournal *journal)
 {
-	char	   *text = psprintf("%s\n%s\n%s%s", ctl_recorded_arguments(journal),
+	char	   *text = psprintf("%s\n%s\n%s%s%s", ctl_recorded_arguments(journal),
 								strpbrk(journal->login, "\r\n") != NULL ? ctl_shell_word(journal->login) : journal->login,
-								journal->unfinished ? UNFINISHED "\n" : "", journal->keeps_data ? KEEPS_DATA "\n" : "");
+								journal->unfinished ? UNFINISHED "\n" : "", journal->keeps_data ? KEEPS_DATA "\n" : "",
+								journal->joins ? JOINS "\n" : "");
 
 	return ctl_write_file(pgraft_own_path(data_directory, "join"), text, 0600) &&
 		(journal->unfinished || ctl_remove_file(psprintf("%s.joining", data_directory)));
+}
+
+/* Release 1.3 could leave the marker beside a member that it went on to complete. */
+bool
+ctl_has_half_restore(const char *data_directory)
+{
+	CtlJoinJournal journal;
+
+	return access(psprintf(CTL_FILLING, data_directory), F_OK) == 0 &&
+		ctl_read_join_journal(data_directory, &journal) && journal.unfinished;
+}
+
+bool
+ctl_check_no_half_restore(const char *data_directory)
+{
+	if (!ctl_has_half_restore(data_directory))
+		return true;
+	pg_log_error("the restore of a backup into \"%s\" was interrupted", data_directory);
+	pg_log_error_hint("Repeat the command with --with.  If you have completed or replaced that data yourself, remove \"" CTL_FILLING "\".",
+					  data_directory);
+	return false;
 }
 
 bool
@@ -468,6 +493,7 @@ ctl_record_progress(const CtlOptions *options, const char *name, const char *log
 		if (!ctl_read_join_journal(directory, &before))
 			return false;
 		journal.keeps_data = before.unfinished ? before.keeps_data : ctl_exists(directory, CTL_CONTROL_FILE);
+		journal.joins = options->from != NULL;
 	}
 	journal.options.name = name;
 

@@ -22,6 +22,7 @@ typedef struct CtlJoinJournal
 	bool		exists;
 	bool		unfinished;		/* the command began and did not finish */
 	bool		keeps_data;		/* and found a database that it did not create */
+	bool		joins;			/* that command is "join" */
 	CtlOptions	options;		/* those that "join" needs to create the
 								 * member again */
 	const char *login;			/* the rest of --from, without a password */
@@ -42,6 +43,15 @@ extern bool ctl_record_progress(const CtlOptions *options, const char *name, con
 
 /* Returns the recorded options as they stand in a command line, with a space before each. */
 extern char *ctl_recorded_arguments(const CtlJoinJournal *journal);
+
+/* The marker beside a data directory while the command of --with fills it. */
+#define CTL_FILLING "%s.filling"
+
+/* Returns true if that command was interrupted. */
+extern bool ctl_has_half_restore(const char *data_directory);
+
+/* Returns false after an error message in that case. */
+extern bool ctl_check_no_half_restore(const char *data_directory);
 
 /* Returns true if a "join" of the first release was interrupted before it started its copy. */
 extern bool ctl_has_old_join_marker(const char *data_directory);

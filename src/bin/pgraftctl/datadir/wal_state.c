@@ -26,6 +26,8 @@
 
 #define BEGUN "begun\n"
 
+static bool lacks_data(const char *data_directory);
+
 /* "rejoin" is last: until it is removed, a repair counts as interrupted. */
 const char *const ctl_wal_state_files[] = {
 	PGRAFT_ENDPOINTS_FILE, PGRAFT_RESTORED, PGRAFT_WAL_STATE_FILE, PGRAFT_DISCARDED_WAL_FILE,
@@ -75,9 +77,21 @@ ctl_mark_repair_begun(const char *data_directory)
 bool
 ctl_repair_was_interrupted(const char *data_directory)
 {
-	/* or the old data was removed for a copy that did not come */
-	return (!ctl_exists(data_directory, CTL_CONTROL_FILE) && !ctl_exists(data_directory, "base")) ||
-		pgraft_repair_has_begun(ctl_repair_request_file(data_directory));
+	return lacks_data(data_directory) || pgraft_repair_has_begun(ctl_repair_request_file(data_directory));
+}
+
+bool
+ctl_repair_has_changed_data(const char *data_directory)
+{
+	return lacks_data(data_directory) ||
+		strcmp(ctl_read_or_empty(ctl_repair_request_file(data_directory)), BEGUN) == 0;
+}
+
+/* Returns whether the old data was removed for a copy that did not come. */
+static bool
+lacks_data(const char *data_directory)
+{
+	return !ctl_exists(data_directory, CTL_CONTROL_FILE) && !ctl_exists(data_directory, "base");
 }
 
 CtlRepairRequest

@@ -122,7 +122,8 @@ is_whole(const CtlOptions *options)
 	CtlOptions	wanted = *options;
 	CtlPast		past;
 
-	if (!ctl_has_data(options->data_directory) || !ctl_read_past(options->data_directory, &past))
+	if (!ctl_has_data(options->data_directory) || ctl_has_half_restore(options->data_directory) ||
+		!ctl_read_past(options->data_directory, &past))
 		return false;
 	if (!past.unfinished)
 		return true;

@@ -207,23 +207,29 @@ take_members(CtlOptions *options, const char *value)
 static int
 init_member(CtlOptions *options, const NewDatabase *database)
 {
-	CtlServerTls tls = ctl_find_server_tls(options, false, "");
+	CtlServerTls tls;
 	CtlPast		past;
 	char	   *name;
 	int			code;
 
 	if (!check_administrator(options))
 		return CTL_USAGE;
+	if (options->source != NULL)
+		ctl_discard_half_restore(options->data_directory);
+	ctl_exit_unless(ctl_check_no_half_restore(options->data_directory));
+	tls = ctl_find_server_tls(options, false, "");
 	name = ctl_member_name(options);
 	ctl_keep_port(options);
 	options->binds_channel = ctl_needs_binding(options, &tls);
 	if (!ctl_check_new_name(options->data_directory, name) ||
 		!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
-		!ctl_check_host(options, name, past.node_id == 0) || !check_earlier_attempts(options, name, &past) ||
+		!ctl_check_host(options, name, past.node_id == 0 && !past.unfinished) ||
+		!check_earlier_attempts(options, name, &past) ||
 		(!past.is_complete && options->source != NULL && !ctl_check_source_hosts(options, name, &past)) ||
 		(!past.is_complete && !prepare(options, database, name, &past)))
 		return CTL_FAILED;
-	ctl_exit_unless(ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds));
+	if (!past.is_complete || !options->no_start)
+		ctl_exit_unless(ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds));
 	code = past.is_complete ? CTL_OK : options->source == NULL ? make_cluster(options, name) :
 		ctl_wait_until_relay(options, name) ? CTL_OK : CTL_FAILED;
 	if (code == CTL_FAILED && ctl_stop_server(options->data_directory) == CTL_OK)
@@ -231,7 +237,7 @@ init_member(CtlOptions *options, const NewDatabase *database)
 					options->data_directory);
 	if (code != CTL_OK ||
 		!ctl_record_progress(options, name, administrator_login(options), true) ||
-		(options->no_start && ctl_stop_server(options->data_directory) != CTL_OK))
+		(options->no_start && !past.is_complete && ctl_stop_server(options->data_directory) != CTL_OK))
 		return CTL_FAILED;
 	printf(past.is_complete ? "Member %d (\"%s\") of cluster \"%s\" already exists, on port %d.\n" :
 		   options->source != NULL ? "Member %d (\"%s\") is the relay of standby cluster \"%s\", on port %d.\n" :
@@ -344,9 +350,20 @@ check_earlier_attempts(const CtlOptions *options, const char *name, CtlPast *pas
 	past->is_complete = same && !past->unfinished && ctl_is_configured(options, name);
 	if (past->is_complete)
 		return true;
+	if (past->joins && has_data)
+	{
+		pg_log_error("the data in \"%s\" belongs to a cluster that this server has begun to join", directory);
+		pg_log_error_detail("A new cluster would be a second primary of that database.");
+		pg_log_error_hint("Repeat \"pgraftctl join\".  If that cluster no longer exists, remove \"%s\", and retry this command.",
+						  pgraft_own_path(directory, "join"));
+		return false;
+	}
+
+	/* the port is free for callers only after that server has stopped */
 	if (past->unfinished && (past->node_id == 0 || ctl_is_alone(past)))
 		return (!running || ctl_stop_server(directory) == CTL_OK) &&
-			(same || past->node_id == 0 || ctl_set_aside(past));
+			(same || past->node_id == 0 || ctl_set_aside(past)) &&
+			(same || ctl_check_members_port(options, name, true));
 	if (past->node_id == 0 && !running)
 		return true;
 	if (past->node_id == 0)

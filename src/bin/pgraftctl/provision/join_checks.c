@@ -57,6 +57,7 @@ ctl_check_joining_server(CtlJoin *join)
 {
 	const char *directory = join->directory;
 
+	ctl_discard_half_restore(directory);
 	if (!ctl_has_data(directory) && !ctl_is_free(directory) && !ctl_has_old_join_marker(directory))
 		return ctl_fail("directory \"%s\" is neither empty nor a data directory", directory);
 	if (!ctl_check_new_name(directory, join->name) || !ctl_read_past(directory, &join->past))

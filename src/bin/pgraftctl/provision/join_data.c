@@ -97,8 +97,6 @@ fill_data_directory(CtlJoin *join)
 	if (past->is_complete)
 		return (access(ctl_passfile(directory), F_OK) == 0 && !ctl_has_role(directory, join->name)) ||
 			make_role(join);
-	if (!ctl_server_is_running(directory))
-		ctl_discard_half_restore(directory);
 	filled = ctl_exists(directory, CTL_CONTROL_FILE) && !past->is_foreign;
 	if (filled && !make_role(join))
 		return false;
@@ -243,13 +241,11 @@ make_role(const CtlJoin *join)
 void
 ctl_discard_half_restore(const char *data_directory)
 {
-	char	   *marker = psprintf("%s.filling", data_directory);
-
-	if (access(marker, F_OK) != 0)
+	if (!ctl_has_half_restore(data_directory) || ctl_server_is_running(data_directory))
 		return;
 	pg_log_info("removing what an unfinished restore has left in \"%s\"", data_directory);
 	ctl_empty_directory(data_directory, "lost+found");
-	(void) unlink(marker);
+	(void) unlink(psprintf(CTL_FILLING, data_directory));
 }
 
 /* Runs the command of --with.  Returns false after an error message, and leaves the directory empty then. */
@@ -281,7 +277,7 @@ ctl_run_restore(const CtlOptions *options, const char *conninfo)
 
 	if (!ctl_is_free(directory))
 		return ctl_fail("directory \"%s\" is not empty", directory);
-	if (!ctl_write_file(psprintf("%s.filling", directory), "", 0600))
+	if (!ctl_write_file(psprintf(CTL_FILLING, directory), "", 0600))
 		return false;
 	ctl_pass_variable(&child, "PGDATA", directory);
 	ctl_pass_variable(&child, "PGRAFT_CLUSTER", options->cluster_id);
@@ -309,7 +305,7 @@ ctl_end_restore(const char *data_directory, bool is_good)
 	/* a copy knows by that list that it is none of the members */
 	(void) unlink(ctl_paths(data_directory)->endpoints);
 	return ctl_guard_data(data_directory) && ctl_flush_data(data_directory) &&
-		ctl_remove_file(psprintf("%s.filling", data_directory));
+		ctl_remove_file(psprintf(CTL_FILLING, data_directory));
 }
 
 static bool

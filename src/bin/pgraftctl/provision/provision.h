@@ -223,7 +223,7 @@ extern bool ctl_run_restore(const CtlOptions *options, const char *conninfo);
 /* Keeps the restored backup if it is good, and otherwise removes it.  Returns whether it was kept. */
 extern bool ctl_end_restore(const char *data_directory, bool is_good);
 
-/* Removes what an unfinished command of --with has left. */
+/* Removes what an unfinished command of --with has left, unless a server runs there. */
 extern void ctl_discard_half_restore(const char *data_directory);
 
 /* ---- join_checks.c ---- */

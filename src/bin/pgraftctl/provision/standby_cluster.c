@@ -220,7 +220,6 @@ fill(const CtlOptions *options, const char *name, const CtlPast *past)
 
 	if (!ctl_finish_copy(directory, past->directory))
 		return false;
-	ctl_discard_half_restore(directory);
 	if (!ctl_has_data(directory))
 	{
 		if (chosen >= 0)

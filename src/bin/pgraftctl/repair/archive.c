@@ -50,7 +50,7 @@ static const CtlCommand retry_command = {
 	"`archive_command` for it.  Removes the member's copy if the archive has the same file, or accepts it.  "
 	"Fails if a file is left.  Both commands run with your environment.",
 	.example = "archive retry -D /srv/pg/data",
-	.options = {CTL_OPTS_SERVER},
+	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout},
 	.server = CTL_FINDS_SERVER,
 	.run = run_retry
 };
@@ -77,7 +77,7 @@ const CtlCommand ctl_cmd_archive = {
 	"files.  The health warning `archive_refused` remains until no copies are left.",
 	.example = "archive retry -D /srv/pg/data",
 	.see = "[refused files](../operate/backups.md#files-that-the-archive-refuses)",
-	.options = {CTL_OPTS_SERVER},
+	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout},
 	.subcommands = subcommands
 };
 
@@ -191,7 +191,7 @@ retry_file(const Archive *archive, const char *copy, const char *name)
 static bool
 run_command(const Archive *archive, const char *command, const char *name, const char *path, CtlOutput output)
 {
-	CtlChild	child = {.output = output, .limit = CTL_LONG_WORK};
+	CtlChild	child = {.output = output, .limit = CTL_STEP};
 	char	   *expanded = pgraft_expand_archive_command(command, name, path);
 	char	   *argv[] = {
 		"/bin/sh", "-c", "cd -- \"$1\" && exec /bin/sh -c \"$2\"", "sh",

@@ -44,6 +44,8 @@ ctl_require_data(const char *data_directory)
 {
 	char	   *command;
 
+	if (!ctl_check_no_half_restore(data_directory))
+		return false;
 	if (ctl_has_data(data_directory))
 		return check_own_configuration(data_directory);
 	command = ctl_join_command(data_directory, NULL);

@@ -27,6 +27,7 @@
 #include "common/file_utils.h"
 #include "common/relpath.h"
 
+#include "pgraft/state_file.h"
 #include "pgraft/takeover.h"
 
 #include "repair/repair.h"
@@ -122,15 +123,16 @@ ctl_keep_old_data(const CtlOptions *options)
 	return true;
 }
 
-/* NULL when nothing is to be kept, or the copy exists. */
+/* Returns the path of the copy, or NULL if none is needed.  An epoch that cannot be read counts as 0. */
 static char *
 wanted_copy(const char *data_directory)
 {
-	char	   *epoch = ctl_read_optional(psprintf("%s/" PGRAFT_DISCARDED_WAL_FILE,
-												   ctl_consensus_directory(data_directory)));
+	PgraftError error;
+	char	   *epoch = pgraft_read_state_file(psprintf("%s/" PGRAFT_DISCARDED_WAL_FILE,
+														ctl_consensus_directory(data_directory)), &error);
 	char	   *copy;
 
-	if (epoch == NULL || ctl_repair_was_interrupted(data_directory))
+	if (epoch == NULL || ctl_repair_has_changed_data(data_directory))
 		return NULL;
 	copy = pgraft_own_path(data_directory, psprintf("before-epoch-%lu", strtoul(epoch, NULL, 10)));
 	return access(copy, F_OK) == 0 ? NULL : copy;

@@ -28,6 +28,7 @@
 #include "pgraft/copy.h"
 #include "pgraft/net.h"
 #include "pgraft/restored.h"
+#include "pgraft/state_file.h"
 
 #include "conf/conf.h"
 #include "repair/repair.h"
@@ -39,14 +40,30 @@
 static const char *last_reason(char *history);
 static bool all_are_down(const char *consensus_directory);
 
+/* A history that cannot be read may be that of a restore. */
 bool
 ctl_was_restored(const char *data_directory, uint32 timeline)
 {
-	char	   *history = ctl_read_optional(psprintf("%s/pg_wal/%08X.history", data_directory, timeline));
+	PgraftError error;
+	char	   *history = pgraft_read_state_file(psprintf("%s/pg_wal/%08X.history", data_directory, timeline), &error);
 	const char *reason = history != NULL ? last_reason(history) : NULL;
-	bool		restored = reason != NULL && strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
+	bool		restored = reason != NULL ? strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0 :
+		history != NULL && error.code != PGRAFT_OK;
 
 	pg_free(history);
+	return restored;
+}
+
+bool
+ctl_may_be_restored(const char *data_directory)
+{
+	char	  **names = ctl_list_directory(psprintf("%s/pg_wal", data_directory));
+	bool		restored = false;
+
+	for (char **name = names; *name != NULL && !restored; name++)
+		restored = strstr(*name, ".history") != NULL &&
+			ctl_was_restored(data_directory, (uint32) strtoul(*name, NULL, 16));
+	ctl_free_list(names);
 	return restored;
 }
 

@@ -341,6 +341,9 @@ extern bool ctl_keep_old_data(const CtlOptions *options);
 /* Returns whether that timeline began at a recovery target. */
 extern bool ctl_was_restored(const char *data_directory, uint32 timeline);
 
+/* Returns whether that holds for any timeline in pg_wal.  It is for data whose timeline is unknown. */
+extern bool ctl_may_be_restored(const char *data_directory);
+
 /* Warns that the cluster does not continue with the restored data, and names the ways out. */
 extern void ctl_report_restored(const char *data_directory);
 

@@ -76,6 +76,19 @@ ctl_repair_is_due(void)
 	return ctl_now_ms() >= next_attempt;
 }
 
+bool
+ctl_may_resume_repair(const char *data_directory)
+{
+	if (ctl_repair_has_changed_data(data_directory) ||
+		(!ctl_is_held(data_directory) && !ctl_may_be_restored(data_directory)))
+		return true;
+	pg_log_error("file \"%s\" is damaged or cannot be read", ctl_repair_request_file(data_directory));
+	pg_log_error_detail("This server may have data that the cluster lacks, so it is not repaired automatically.");
+	pg_log_error_hint("If no repair has begun, remove that file.  To replace the data, run: %s rejoin -D %s",
+					  ctl_program(), ctl_shell_word(data_directory));
+	return false;
+}
+
 /* What cannot work is found out while the server still serves reads. */
 bool
 ctl_find_repair_source(const CtlOptions *options, CtlSource *source)
@@ -185,9 +198,9 @@ report_turn(const char *data_directory, PgraftRepairMethod method)
 		pg_log_info("the repair waits for member %d, because %s", awaits,
 					turn == PGRAFT_TURN_KEEPS_VOTE ? "the majority needs this member's vote" :
 					"this member has the last copy of its site or cluster");
-	else if (turn == PGRAFT_TURN_UNANSWERED)
+	else if (turn == PGRAFT_TURN_UNANSWERED && method == PGRAFT_METHOD_WAIT)
 		pg_log_info("the repair waits, because the cluster's leader does not answer");
-	else if (turn == PGRAFT_TURN_NO_ROOM)
+	else if (turn == PGRAFT_TURN_NO_ROOM || turn == PGRAFT_TURN_UNANSWERED)
 	{
 		pg_log_warning("there is no room for a second copy in \"%s\", so the server is stopped for its repair",
 					   data_directory);

@@ -32,6 +32,12 @@ typedef enum CtlRepairStep
 /* Returns false while a failed attempt postpones the next one. */
 extern bool ctl_repair_is_due(void);
 
+/*
+ * Returns whether a repair that seems interrupted may be completed.  Returns false after an error message if
+ * only a damaged file suggests that, and the data may be held or restored.
+ */
+extern bool ctl_may_resume_repair(const char *data_directory);
+
 /* Finds a primary with a lease, and checks that a repair from it can work. */
 extern bool ctl_find_repair_source(const CtlOptions *options, CtlSource *source);
 

@@ -228,7 +228,7 @@ check(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 
-	if (options->node_id != 0 && !ctl_has_data(directory))
+	if (options->node_id != 0 && (!ctl_has_data(directory) || ctl_has_half_restore(directory)))
 		return CTL_OK;
 	return ctl_require_data(directory) && ctl_lock_supervisor(directory) ? CTL_OK : CTL_FAILED;
 }
@@ -252,6 +252,8 @@ run_server(const CtlOptions *options, Life *life)
 		/* half a rewind is nothing to start from */
 		if (ctl_repair_was_interrupted(directory))
 		{
+			if (!ctl_may_resume_repair(directory))
+				return false;
 			if (ctl_repair_is_due() && ctl_find_source(options, 0, true, &life->source))
 				life->repair = CTL_STEP_REPAIR;
 			return true;
