@@ -183,8 +183,10 @@ pgraft_wait_event(void)
 /* 19 names the process by its position in the list of processes. */
 #if PG_VERSION_NUM >= 190000
 #define pgraft_slot_is_active(slot) ((slot)->active_proc != INVALID_PROC_NUMBER)
+#define pgraft_slot_owner(slot) (pgraft_slot_is_active(slot) ? GetPGProcByNumber((slot)->active_proc)->pid : 0)
 #else
 #define pgraft_slot_is_active(slot) ((slot)->active_pid != 0)
+#define pgraft_slot_owner(slot) ((slot)->active_pid)
 #endif
 
 /* Its WAL was removed, or its reader cannot continue for another reason. */
@@ -195,17 +197,22 @@ pgraft_wait_event(void)
 	((slot)->data.restart_lsn == InvalidXLogRecPtr && (slot)->data.invalidated_at != InvalidXLogRecPtr)
 #endif
 
-/* 17 copies logical slots to standbys.  The includer includes slot.h. */
+/*
+ * 17 can synchronize logical slots to standbys, and lets the user say which ones fail over.  It also
+ * records since when a slot is idle.  The includer includes slot.h.
+ */
 #if PG_VERSION_NUM >= 170000
 #define PGRAFT_SYNCS_SLOTS true
-#define pgraft_reader_of_copy(slot) 0
-#define pgraft_slot_is_synced(slot) ((slot)->data.synced != 0)
-#define pgraft_slot_fails_over(slot) ((slot)->data.failover != 0)
+#define pgraft_slot_is_synced(data) ((data)->synced != 0)
+#define pgraft_slot_set_synced(data, value) ((data)->synced = (value))
+#define pgraft_slot_wants_failover(data) ((data)->failover)
+#define pgraft_slot_set_idle_since(slot, time) ((slot)->inactive_since = (time))
 #else
 #define PGRAFT_SYNCS_SLOTS false
-#define pgraft_reader_of_copy(slot) ((slot)->active_pid)
-#define pgraft_slot_is_synced(slot) false
-#define pgraft_slot_fails_over(slot) false
+#define pgraft_slot_is_synced(data) false
+#define pgraft_slot_set_synced(data, value) ((void) (value))
+#define pgraft_slot_wants_failover(data) true
+#define pgraft_slot_set_idle_since(slot, time) ((void) (time))
 #endif
 
 /*

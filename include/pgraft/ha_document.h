@@ -944,6 +944,9 @@ extern uint64 pgraft_reported_value(const PgraftHaMember *member, const char *wo
 /* The problem of a standby that has another C library than the primary, and may sort text differently. */
 #define PGRAFT_OTHER_COLLATION "sorts"
 
+/* The problem of a standby that would lose a logical slot as the primary.  Its value stands for the name. */
+#define PGRAFT_SLOT_NOT_READY "slot_not_ready"
+
 /*
  * A key that does not indicate a problem.  Its value is the number of milliseconds by which the
  * primary's replication clients can delay its shutdown checkpoint.
@@ -952,7 +955,8 @@ extern uint64 pgraft_reported_value(const PgraftHaMember *member, const char *wo
 
 /*
  * Compares two candidates that are equally able to take over: by priority, then by whether they
- * have the primary's C library.  Returns more than 0 if `a` comes first, and 0 for a tie.
+ * have the primary's C library, then by whether their copies of logical slots are ready.
+ * Returns more than 0 if `a` comes first, and 0 for a tie.
  */
 extern int	pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMember *a,
 										 const PgraftHaMember *b);

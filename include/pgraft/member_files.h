@@ -22,7 +22,7 @@
 /* The slot of a member that is being copied has this name and its id. */
 #define PGRAFT_HA_COPY_SLOT_PREFIX "pgraft_copy"
 
-/* On PostgreSQL 15 and 16: the physical slot that retains catalog rows for the copies of logical slots. */
+/* The physical slot that retains catalog rows for the copies of logical slots. */
 #define PGRAFT_CATALOG_SLOT "pgraft_catalog"
 
 /* The file in the directory of a logical slot that says whether it fails over (src/hooks/slot_copies.c). */

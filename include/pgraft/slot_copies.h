@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * slot_copies.h
- *	  The WAL record of logical slots on PostgreSQL 15 and 16, and the slots that it describes.
+ *	  The WAL record of logical slots, and the slots that it describes.
  *
  * src/ha/slot_record.c writes the record, and src/hooks/slot_replay.c replays it.  It is a logical
  * message without a database.  For each slot it has a PgraftRecordedSlot and the contents of a snapshot
@@ -44,7 +44,7 @@ typedef struct PgraftLogicalSlot
 /* Returns a list of PgraftLogicalSlot.  Slots that are still being created are left out. */
 extern List *pgraft_list_logical_slots(void);
 
-/* Returns a slot's marker.  A slot without one is local, and its confirmed position is its version. */
+/* Returns a slot's marker.  A slot without one is local or synced, with its confirmed position as the version. */
 extern PgraftSlotMarker pgraft_read_slot_marker(const ReplicationSlotPersistentData *slot);
 
 /* Durably replaces a slot's marker.  Raises ERROR on failure. */
@@ -64,9 +64,15 @@ extern bool pgraft_has_free_slot(void);
 
 /*
  * Replaces the persistent state of the slot with that name, if it exists.  Without `durably`, the next
- * checkpoint saves it.
+ * checkpoint saves it.  The flag "synced" stays as it is.
  */
 extern void pgraft_set_slot(const ReplicationSlotPersistentData *data, bool durably);
+
+/*
+ * Sets the flag "synced" of a slot, and restarts its idle time, so that idle_replication_slot_timeout spares
+ * it.  Has no effect before PostgreSQL 17.
+ */
+extern void pgraft_touch_slot(const char *name, bool is_synced);
 
 /* Drops a logical slot, and terminates its reader.  A failure is logged, and leaves the slot unusable. */
 extern void pgraft_drop_logical_slot(const PgraftLogicalSlot *slot);

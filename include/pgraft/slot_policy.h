@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * slot_policy.h
- *	  Decisions about the logical slots that fail over on PostgreSQL 15 and 16.
+ *	  Decisions about the logical slots that fail over.
  *
  * The primary describes its slots in a WAL record, and standbys keep copies.  A slot's version is the
  * flush position at which the primary saw it change in more than its confirmed position.  See
@@ -24,6 +24,7 @@ typedef enum PgraftSlotKind
 	PGRAFT_SLOT_LOCAL = 'l',	/* does not fail over */
 	PGRAFT_SLOT_ORIGINAL = 'o', /* recorded by this server as the primary */
 	PGRAFT_SLOT_COPY = 'c',
+	PGRAFT_SLOT_SYNCED = 's',	/* a copy by PostgreSQL, without a file */
 	PGRAFT_SLOT_INCOMPLETE = 'i'	/* a copy that may lack rewrite mappings */
 } PgraftSlotKind;
 

@@ -56,6 +56,8 @@ enum PgraftFormatVersions
 	PGRAFT_SINCE_REPAIR_TURNS = 6,	/* automatic repairs take turns */
 	PGRAFT_SINCE_SURVEYS = 6,	/* the replay of the archive, members that are
 								 * kept, and a missed switchover */
+	PGRAFT_SINCE_SLOT_COPIES = 6,	/* copies of logical slots on PostgreSQL
+									 * 17 and later; ready copies break a tie */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };

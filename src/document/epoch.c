@@ -35,6 +35,7 @@ static bool has_every_commit(const PgraftHaDocument *document, const PgraftHaMem
 static const PgraftHaMember *find_best(const PgraftHaDocument *document, Choice among);
 static uint32 choose_successor(const PgraftHaDocument *document);
 static bool is_delayed_outside_sets(const PgraftHaDocument *document, const PgraftHaMember *member);
+static int	compare_problem(const PgraftHaMember *a, const PgraftHaMember *b, const char *problem);
 static bool has_long_replay(const PgraftHaMember *member);
 
 void
@@ -263,14 +264,25 @@ int
 pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMember *a,
 							 const PgraftHaMember *b)
 {
+	int			order;
+
 	if (a->priority != b->priority)
 		return a->priority > b->priority ? 1 : -1;
 
-	/* older members ignore the C library, and all must choose alike */
+	/* older members ignore these problems, and all must choose alike */
 	if (document->format_version < PGRAFT_SINCE_COLLATION)
 		return 0;
-	return (pgraft_reported_value(b, PGRAFT_OTHER_COLLATION) != 0) -
-		(pgraft_reported_value(a, PGRAFT_OTHER_COLLATION) != 0);
+	order = compare_problem(a, b, PGRAFT_OTHER_COLLATION);
+	if (order == 0 && document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
+		order = compare_problem(a, b, PGRAFT_SLOT_NOT_READY);
+	return order;
+}
+
+/* Returns 1 if only `b` reports the problem, -1 if only `a` does, and 0 otherwise. */
+static int
+compare_problem(const PgraftHaMember *a, const PgraftHaMember *b, const char *problem)
+{
+	return (pgraft_reported_value(b, problem) != 0) - (pgraft_reported_value(a, problem) != 0);
 }
 
 /* Returns whether the member estimates at least REPLAY_TIME_LONG of replay before it could serve. */

@@ -45,7 +45,9 @@ static void read_settings(void);
 static bool includes_values(void);
 
 static AutoSetting settings[] = {
+	{"hot_standby_feedback", NULL},
 	{"max_slot_wal_keep_size", NULL},
+	{"sync_replication_slots", NULL},
 	{"synchronized_standby_slots", NULL}
 };
 static char *written = NULL;	/* the text that this process has last written */

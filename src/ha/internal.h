@@ -369,7 +369,10 @@ extern void pgraft_ha_keep_wal_for_own_rewind(const PgraftHaDocument *document);
  */
 extern void pgraft_ha_drop_left_slots(const PgraftHaDocument *document);
 
-/* Sets the standbys for which logical failover slots wait, from PostgreSQL 17 on. */
+/* Returns the hashed name of a slot that PostgreSQL has not finished synchronizing, or 0. */
+extern uint32 pgraft_ha_find_unsynced_slot(void);
+
+/* Adjusts the settings of PostgreSQL's slot synchronization, from PostgreSQL 17 on. */
 extern void pgraft_ha_watch_failover_slots(const PgraftHaDocument *document);
 
 /* ---- slot_record.c ---- */

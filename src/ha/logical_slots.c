@@ -33,13 +33,18 @@
 #include "miscadmin.h"
 #include "replication/slot.h"
 #include "storage/lwlock.h"
+#include "utils/guc.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
 #include "pgraft/slot_copies.h"
+#include "pgraft/slot_sync.h"
 
 #include "internal.h"
 
+static void adjust_default(const char *name, bool is_on);
+static void name_synchronized_standbys(const PgraftHaDocument *document);
 static bool has_failover_slot(void);
 static XLogRecPtr replaced_at(const PgraftHaDocument *document);
 static void forget_left_xmins(XLogRecPtr end);
@@ -58,9 +63,11 @@ pgraft_ha_drop_left_slots(const PgraftHaDocument *document)
 	forget_left_xmins(end);
 
 	/* a former copy may be older, and become local on the primary */
-	found = (PGRAFT_SYNCS_SLOTS || RecoveryInProgress()) && find_left_slot(end, true, name);
+	found = (RecoveryInProgress() || (PGRAFT_SYNCS_SLOTS && !pgraft_cluster_copies_slots())) &&
+		find_left_slot(end, true, name);
 	while (found)
 	{
+		pgraft_touch_slot(name, false);
 		pgraft_ha_drop_slot(name);
 		found = find_left_slot(end, true, next);
 		if (found && strcmp(name, next) == 0)
@@ -124,7 +131,7 @@ find_left_slot(XLogRecPtr end, bool logical, char *name)
 	{
 		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
 
-		if (!slot->in_use || SlotIsLogical(slot) != logical || pgraft_slot_is_synced(slot) ||
+		if (!slot->in_use || SlotIsLogical(slot) != logical ||
 			strcmp(NameStr(slot->data.name), PGRAFT_CATALOG_SLOT) == 0 ||
 			(logical && pgraft_read_slot_marker(&slot->data).kind != PGRAFT_SLOT_LOCAL))
 			continue;
@@ -141,27 +148,74 @@ find_left_slot(XLogRecPtr end, bool logical, char *name)
 }
 
 /* ----------------------------------------------------------------
- * Slots that fail over
+ * PostgreSQL's slot synchronization
  * ----------------------------------------------------------------
  */
+
+uint32
+pgraft_ha_find_unsynced_slot(void)
+{
+	uint32		found = 0;
+
+	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
+	for (int i = 0; i < max_replication_slots; i++)
+	{
+		const ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
+
+		if (slot->in_use && slot->data.persistency == RS_TEMPORARY && pgraft_slot_is_synced(&slot->data))
+			found = pgraft_hash_slot_name(NameStr(slot->data.name));
+	}
+	LWLockRelease(ReplicationSlotControlLock);
+	return found;
+}
+
+/* The defaults are adjusted only when they may have changed, because that parses the configuration files. */
+void
+pgraft_ha_watch_failover_slots(const PgraftHaDocument *document)
+{
+	static TimestampTz seen_reload = -1;
+	static bool wanted_sync = false;
+
+	if (!PGRAFT_SYNCS_SLOTS)
+		return;
+	name_synchronized_standbys(document);
+	if (seen_reload == PgReloadTime && wanted_sync == pgraft_wants_slot_sync())
+		return;
+	seen_reload = PgReloadTime;
+	wanted_sync = pgraft_wants_slot_sync();
+	adjust_default("hot_standby_feedback", pgraft_wants_feedback());
+	adjust_default("sync_replication_slots", wanted_sync);
+}
+
+/*
+ * Changes a boolean setting, unless the administrator has set it.  The line then stays in the file: without
+ * it, a reload would restore PostgreSQL's default instead of pgraft's.
+ */
+static void
+adjust_default(const char *name, bool is_on)
+{
+	const char *value = is_on ? "on" : "off";
+
+	if (pgraft_ha_get_auto(name) != NULL || strcmp(GetConfigOption(name, false, false), value) != 0)
+		pgraft_ha_set_auto(name, pgraft_ha_is_set_manually(name) ? NULL : value);
+}
 
 /*
  * Sets synchronized_standby_slots to the connected standbys that may become the primary,
  * because a subscriber must not have what the next primary lacks.  An absent standby would
  * hold up all subscribers, and a distant one that is only promoted manually would slow them
  * down.  On a standby the setting is cleared, so that old names are not in force after a
- * promotion.
+ * promotion.  pgraft's own copies do not need it.
  */
-void
-pgraft_ha_watch_failover_slots(const PgraftHaDocument *document)
+static void
+name_synchronized_standbys(const PgraftHaDocument *document)
 {
+	bool		waits = !RecoveryInProgress() && !pgraft_cluster_copies_slots() && has_failover_slot();
 	StringInfoData names;
 	int			i;
 
-	if (!PGRAFT_SYNCS_SLOTS || wal_level < WAL_LEVEL_LOGICAL)
-		return;
 	initStringInfo(&names);
-	for (i = 0; i < document->n_members && !RecoveryInProgress() && has_failover_slot(); i++)
+	for (i = 0; i < document->n_members && waits; i++)
 	{
 		uint32		id = document->members[i].id;
 		char		name[NAMEDATALEN];
@@ -190,7 +244,7 @@ has_failover_slot(void)
 	{
 		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
 
-		found = slot->in_use && SlotIsLogical(slot) && pgraft_slot_fails_over(slot);
+		found = slot->in_use && SlotIsLogical(slot) && pgraft_slot_wants_failover(&slot->data);
 	}
 	LWLockRelease(ReplicationSlotControlLock);
 	return found;

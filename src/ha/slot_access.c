@@ -42,9 +42,14 @@ pgraft_ha_slot_state(const char *name)
 		state.exists = true;
 		SpinLockAcquire(&slot->mutex);
 		state.active = pgraft_slot_is_active(slot);
-		state.restart_lsn = slot->data.restart_lsn;
-		state.holds_xmin = TransactionIdIsValid(slot->effective_xmin) ||
-			TransactionIdIsValid(slot->effective_catalog_xmin);
+
+		/* an invalid slot retains nothing, but may still show its positions */
+		if (!pgraft_slot_is_invalid(slot))
+		{
+			state.restart_lsn = slot->data.restart_lsn;
+			state.holds_xmin = TransactionIdIsValid(slot->effective_xmin) ||
+				TransactionIdIsValid(slot->effective_catalog_xmin);
+		}
 		SpinLockRelease(&slot->mutex);
 	}
 	LWLockRelease(ReplicationSlotControlLock);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * slot_record.c
- *	  Writes the primary's logical slots into the WAL on PostgreSQL 15 and 16, and checks the copies
+ *	  Writes the primary's logical slots into the WAL, and checks the copies
  *	  that a new primary has inherited.
  *
  * The slot PGRAFT_CATALOG_SLOT retains the catalog rows of the last record until the next one is
@@ -29,7 +29,7 @@
 #include "pgraft/ha_problems.h"
 #include "pgraft/shmem.h"
 #include "pgraft/slot_copies.h"
-#include "pgraft/version.h"
+#include "pgraft/slot_sync.h"
 
 #include "internal.h"
 
@@ -43,7 +43,6 @@ typedef struct Tracked
 								 * read */
 } Tracked;
 
-static bool cluster_copies_slots(void);
 static void record_if_due(bool at_once);
 static List *collect_slots(void);
 static bool fails_over(const PgraftLogicalSlot *slot);
@@ -67,7 +66,7 @@ pgraft_ha_record_slots(bool at_once)
 {
 	MemoryContext context = CurrentMemoryContext;
 
-	if (!cluster_copies_slots() || pg_atomic_read_u32(&pgraft_ha_shared->owns_slots) == 0 ||
+	if (!pgraft_cluster_copies_slots() || pg_atomic_read_u32(&pgraft_ha_shared->owns_slots) == 0 ||
 		pg_atomic_read_u64(&pgraft_ha_shared->handed_over) != 0 ||
 		(wal_level < WAL_LEVEL_LOGICAL && !pgraft_ha_slot_state(PGRAFT_CATALOG_SLOT).exists))
 		return;
@@ -82,13 +81,6 @@ pgraft_ha_record_slots(bool at_once)
 		has_failed = true;
 	}
 	PG_END_TRY();
-}
-
-/* A primary of an older release would remove catalog rows that the copies need. */
-static bool
-cluster_copies_slots(void)
-{
-	return !PGRAFT_SYNCS_SLOTS && pgraft_cluster_format_version() >= PGRAFT_SINCE_LEASE_BOUND;
 }
 
 /* Writes a record if a slot has changed, and after each checkpoint, where a clone begins its replay. */
@@ -178,11 +170,12 @@ collect_slots(void)
 	return slots;
 }
 
-/* Returns whether the slot is valid, and pgraft.local_slots does not name it. */
+/* Returns whether the slot is valid and meant to fail over: by its option, or else by pgraft.local_slots. */
 static bool
 fails_over(const PgraftLogicalSlot *slot)
 {
-	return slot->is_valid && !pgraft_ha_is_local_slot(NameStr(slot->data.name));
+	return slot->is_valid && pgraft_slot_wants_failover(&slot->data) &&
+		(PGRAFT_SYNCS_SLOTS || !pgraft_ha_is_local_slot(NameStr(slot->data.name)));
 }
 
 /* Returns the Tracked with this name, or NULL. */
@@ -322,7 +315,7 @@ pgraft_ha_drop_unfit_copies(const PgraftHaDocument *document)
 	List	   *slots;
 	ListCell   *cell;
 
-	if (PGRAFT_SYNCS_SLOTS || pg_atomic_read_u32(&pgraft_ha_shared->owns_slots) != 0)
+	if (pg_atomic_read_u32(&pgraft_ha_shared->owns_slots) != 0)
 		return;
 	slots = pgraft_list_logical_slots();
 	foreach(cell, slots)
@@ -350,8 +343,8 @@ void
 pgraft_ha_find_slot_problems(const PgraftHaDocument *document, StringInfo text)
 {
 	bool		standby = RecoveryInProgress();
-	bool		records = cluster_copies_slots() && !has_failed && !lacks_catalog_slot &&
-		document->mode != PGRAFT_HA_ASYNC;
+	bool		are_copied = (PGRAFT_SYNCS_SLOTS || pgraft_cluster_copies_slots()) && !has_failed &&
+		!lacks_catalog_slot && document->mode != PGRAFT_HA_ASYNC;
 	List	   *slots = pgraft_list_logical_slots();
 	uint32		not_ready = standby ? pg_atomic_read_u32(&pgraft_ha_shared->missing_slot) : 0;
 	uint32		unread = 0;
@@ -372,12 +365,14 @@ pgraft_ha_find_slot_problems(const PgraftHaDocument *document, StringInfo text)
 			pgraft_slot_is_forgotten(pgraft_monotonic_ms() - tracked->read_at,
 									 end - Min(end, tracked->seen_confirmed)))
 			unread = pgraft_hash_slot_name(name);
-		lost += !standby && !pgraft_slot_fails_over(slot) && !(records && fails_over(slot));
+		lost += !standby && !(are_copied && fails_over(slot));
 	}
+	if (standby && not_ready == 0)
+		not_ready = pgraft_ha_find_unsynced_slot();
 	if (lost > 0)
 		pgraft_add_problem(text, "logical", lost);
 	if (not_ready != 0 && document->phase != PGRAFT_HA_FOLLOWING)
-		pgraft_add_problem(text, "slot_not_ready", not_ready);
+		pgraft_add_problem(text, PGRAFT_SLOT_NOT_READY, not_ready);
 	if (unread != 0)
 		pgraft_add_problem(text, "slot_unread", unread);
 }

@@ -44,6 +44,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/slot_copies.h"
 #include "pgraft/takeover.h"
 
 #include "internal.h"
@@ -104,6 +105,7 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 	bool		standby = RecoveryInProgress();
 	XLogRecPtr	replayed = standby ? GetXLogReplayRecPtr(NULL) : InvalidXLogRecPtr;
 	XLogRecPtr	confirmed = standby ? InvalidXLogRecPtr : pgraft_ha_member_progress(member->id).flushed_lsn;
+	bool		streams = standby ? member->state == PGRAFT_HA_MEMBER_STREAMING : confirmed != InvalidXLogRecPtr;
 	XLogRecPtr	position;
 	char		name[NAMEDATALEN];
 	PgraftHaSlotState slot;
@@ -120,15 +122,18 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 	if (slot.holds_xmin)
 		pgraft_ha_forget_xmin(name);
 
+	/* the slot is not idle while its member streams in another way */
+	if (streams)
+		pgraft_touch_slot(name, false);
+
 	/*
 	 * A slot that lies beyond this server's own WAL is from before a rewind.
-	 * A slot whose WAL is gone stays as it is, so that the loss is visible,
-	 * until its member streams again: a new slot would only hold more WAL
-	 * that is of no use to the member.
+	 * An invalidated slot stays as it is, so that the loss is visible, until
+	 * its member streams again: a new slot would only hold more WAL that is
+	 * of no use to the member.
 	 */
 	if ((standby && slot.restart_lsn > replayed) ||
-		(slot.restart_lsn == InvalidXLogRecPtr &&
-		 (standby ? member->state == PGRAFT_HA_MEMBER_STREAMING : confirmed != InvalidXLogRecPtr)))
+		(slot.restart_lsn == InvalidXLogRecPtr && streams))
 	{
 		pgraft_ha_drop_slot(name);
 		pgraft_ha_create_slot(name);
@@ -171,6 +176,7 @@ maintain_own_slot(const PgraftHaDocument *document)
 		pgraft_ha_create_slot(name);
 		return;
 	}
+	pgraft_touch_slot(name, false);
 	if (slot.restart_lsn >= GetRedoRecPtr())
 		return;
 	start = read_last_checkpoint(&latest) ?

@@ -67,6 +67,7 @@
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/slot_sync.h"
 #include "pgraft/source_address.h"
 
 #define WAIT_MS 5				/* between two polls of upstream_epoch */
@@ -171,6 +172,11 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("a standby cluster does not synchronize the replication slots of its source")));
+	if (!pgraft_am_walreceiver() && pgraft_has_recorded_slots())
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("pgraft already synchronizes the replication slots of this server"),
+				 errhint("\"SHOW pgraft.ready_slots\" lists the copies that are ready.")));
 	pgraft_forget_client_variables();
 	pgraft_own_name(name);
 	full = connected_relay == PGRAFT_FROM_SOURCE ? source_conninfo(conninfo, host, port) :

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * slot_copies.c
- *	  Reads and changes the logical slots that fail over on PostgreSQL 15 and 16.
+ *	  Reads and changes the logical slots that fail over.
  *
  * Such a slot has a marker file in its own directory, so the marker goes when the slot is dropped, and
  * no backup or rewind carries it.  The file has one line:
@@ -30,9 +30,11 @@
 #include "access/xlog_internal.h"
 #include "common/hashfn.h"
 #include "storage/fd.h"
+#include "storage/proc.h"
 #include "storage/procarray.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/hooks.h"
 #include "pgraft/slot_copies.h"
@@ -79,6 +81,7 @@ PgraftSlotMarker
 pgraft_read_slot_marker(const ReplicationSlotPersistentData *slot)
 {
 	PgraftSlotMarker marker = {PGRAFT_SLOT_INCOMPLETE, 0, 0};
+	PgraftSlotKind unmarked = pgraft_slot_is_synced(slot) ? PGRAFT_SLOT_SYNCED : PGRAFT_SLOT_LOCAL;
 	char		path[MAXPGPATH];
 	char		text[64] = "";
 	char		kind;
@@ -89,7 +92,7 @@ pgraft_read_slot_marker(const ReplicationSlotPersistentData *slot)
 	snprintf(path, sizeof(path), MARKER_PATH, NameStr(slot->name));
 	fd = BasicOpenFile(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
-		return errno == ENOENT ? (PgraftSlotMarker) {PGRAFT_SLOT_LOCAL, slot->confirmed_flush, 0} : marker;
+		return errno == ENOENT ? (PgraftSlotMarker) {unmarked, slot->confirmed_flush, 0} : marker;
 	if (read(fd, text, sizeof(text) - 1) > 0 && sscanf(text, "%c %llu %llu", &kind, &version, &snapshot_lsn) == 3)
 		marker = (PgraftSlotMarker) {(PgraftSlotKind) kind, version, snapshot_lsn};
 	close(fd);
@@ -116,7 +119,8 @@ pgraft_slot_is_intact(const PgraftLogicalSlot *slot, const PgraftSlotMarker *mar
 bool
 pgraft_slot_is_ready(const PgraftLogicalSlot *slot, const PgraftSlotMarker *marker)
 {
-	return (marker->kind == PGRAFT_SLOT_ORIGINAL || marker->kind == PGRAFT_SLOT_COPY) &&
+	return (marker->kind == PGRAFT_SLOT_ORIGINAL || marker->kind == PGRAFT_SLOT_COPY ||
+			marker->kind == PGRAFT_SLOT_SYNCED) &&
 		pgraft_slot_is_intact(slot, marker) && has_wal_at(slot->data.restart_lsn);
 }
 
@@ -204,8 +208,11 @@ pgraft_set_slot(const ReplicationSlotPersistentData *data, bool durably)
 	slot = SearchNamedReplicationSlot(NameStr(data->name), true);
 	if (slot != NULL)
 	{
+		bool		is_synced = pgraft_slot_is_synced(&slot->data);
+
 		SpinLockAcquire(&slot->mutex);
 		memcpy(&slot->data, data, sizeof(slot->data));
+		pgraft_slot_set_synced(&slot->data, is_synced);
 		slot->effective_catalog_xmin = data->catalog_xmin;
 		slot->candidate_xmin_lsn = slot->candidate_restart_valid = InvalidXLogRecPtr;
 		slot->dirty = slot->just_dirtied = true;
@@ -229,7 +236,31 @@ pgraft_set_slot(const ReplicationSlotPersistentData *data, bool durably)
 	ReplicationSlotsComputeRequiredLSN();
 }
 
-/* The slot first gives up its WAL, because dropping it makes this process its owner. */
+void
+pgraft_touch_slot(const char *name, bool is_synced)
+{
+	TimestampTz now = GetCurrentTimestamp();
+	ReplicationSlot *slot;
+
+	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
+	slot = SearchNamedReplicationSlot(name, false);
+	if (slot != NULL)
+	{
+		SpinLockAcquire(&slot->mutex);
+		if (pgraft_slot_is_synced(&slot->data) != is_synced)
+			slot->dirty = slot->just_dirtied = true;
+		pgraft_slot_set_synced(&slot->data, is_synced);
+		if (!pgraft_slot_is_active(slot))
+			pgraft_slot_set_idle_since(slot, now);
+		SpinLockRelease(&slot->mutex);
+	}
+	LWLockRelease(ReplicationSlotControlLock);
+}
+
+/*
+ * The slot first gives up its WAL, because dropping it makes this process its owner.  PostgreSQL refuses
+ * to drop a synced slot.
+ */
 void
 pgraft_drop_logical_slot(const PgraftLogicalSlot *slot)
 {
@@ -238,6 +269,7 @@ pgraft_drop_logical_slot(const PgraftLogicalSlot *slot)
 
 	data.restart_lsn = InvalidXLogRecPtr;
 	pgraft_set_slot(&data, false);
+	pgraft_touch_slot(NameStr(data.name), false);
 	end_reader(NameStr(data.name));
 	PG_TRY();
 	{
@@ -257,7 +289,7 @@ end_reader(const char *name)
 	for (int waited = 0; waited < READER_MS; waited++)
 	{
 		ReplicationSlot *slot = SearchNamedReplicationSlot(name, true);
-		pid_t		pid = slot != NULL ? pgraft_reader_of_copy(slot) : 0;
+		pid_t		pid = slot != NULL ? pgraft_slot_owner(slot) : 0;
 
 		if (pid == 0)
 			return;
@@ -357,7 +389,7 @@ pgraft_define_ready_slots(void)
 	static char *ready_slots = NULL;
 
 	DefineCustomStringVariable("pgraft.ready_slots",
-							   "Shows the logical slots that this server would have as the next primary, in PostgreSQL 15 and 16.",
+							   "Shows the logical slots that this server would have as the next primary.",
 							   NULL,
 							   &ready_slots,
 							   "",

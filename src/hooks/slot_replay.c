@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * slot_replay.c
- *	  Keeps copies of the primary's logical slots on PostgreSQL 15 and 16, by replaying its records.
+ *	  Keeps copies of the primary's logical slots, by replaying its records.
  *
  * A copy is like a data page: it changes only after minRecoveryPoint covers the record.  So recovery
  * cannot end before that record, and replay completes a change that a crash has interrupted.
@@ -32,6 +32,7 @@
 
 #include "pgraft/hooks.h"
 #include "pgraft/slot_copies.h"
+#include "pgraft/slot_sync.h"
 
 /* A slot of the record that is being replayed. */
 typedef struct Entry
@@ -43,22 +44,23 @@ typedef struct Entry
 static void replay(XLogReaderState *record);
 static List *parse_entries(const xl_logical_message *message);
 static void replay_entries(const List *entries, XLogRecPtr lsn);
+static void flag_ready_copies(void);
 static bool attempt(const List *entries, const Entry *entry, XLogRecPtr lsn);
 static void drop_copies(const List *kept, const char *only, XLogRecPtr lsn);
 static bool update_copy(const Entry *entry, XLogRecPtr lsn);
 static void create_copy(const ReplicationSlotPersistentData *data);
 static void write_snapshot(const Entry *entry);
+static bool is_unchecked_copy(const ReplicationSlotPersistentData *slot);
 static void decode_unless_copy(LogicalDecodingContext *context, XLogRecordBuffer *record);
 
 static const PgraftSlotMarker incomplete = {PGRAFT_SLOT_INCOMPLETE, 0, 0};
+static bool has_stopped_sync = false;
 static void (*next_redo) (XLogReaderState *record) = NULL;
 static void (*next_decode[RM_STANDBY_ID + 1]) (LogicalDecodingContext *context, XLogRecordBuffer *record);
 
 void
 pgraft_ha_install_slot_replay(void)
 {
-	if (PGRAFT_SYNCS_SLOTS)
-		return;
 	next_redo = RmgrTable[RM_LOGICALMSG_ID].rm_redo;
 	RmgrTable[RM_LOGICALMSG_ID].rm_redo = replay;
 	next_decode[RM_XLOG_ID] = RmgrTable[RM_XLOG_ID].rm_decode;
@@ -81,11 +83,16 @@ replay(XLogReaderState *record)
 	/* a standby cluster has no use for the slots of its source */
 	if (pgraft_ha_shared->document_loaded && pgraft_ha_shared->document.phase == PGRAFT_HA_FOLLOWING)
 		return;
+	if (!has_stopped_sync)
+		pgraft_stop_slot_sync();
+	has_stopped_sync = true;
 	context = AllocSetContextCreate(CurrentMemoryContext, "pgraft slots", ALLOCSET_SMALL_SIZES);
 	outer = MemoryContextSwitchTo(context);
 	if (message->message_size > 0 || SearchNamedReplicationSlot(PGRAFT_CATALOG_SLOT, true) != NULL)
 		XLogFlush(record->EndRecPtr);
 	replay_entries(parse_entries(message), record->ReadRecPtr);
+	if (PGRAFT_SYNCS_SLOTS)
+		flag_ready_copies();
 	MemoryContextSwitchTo(outer);
 	MemoryContextDelete(context);
 }
@@ -138,6 +145,23 @@ replay_entries(const List *entries, XLogRecPtr lsn)
 		missing = pgraft_hash_slot_name(name);
 	}
 	pg_atomic_write_u32(&pgraft_ha_shared->missing_slot, missing);
+}
+
+/* Shows the ready copies as "synced", which is what tools for PostgreSQL's failover slots look for. */
+static void
+flag_ready_copies(void)
+{
+	List	   *slots = pgraft_list_logical_slots();
+	ListCell   *cell;
+
+	foreach(cell, slots)
+	{
+		const PgraftLogicalSlot *slot = lfirst(cell);
+		PgraftSlotMarker marker = pgraft_read_slot_marker(&slot->data);
+
+		if (marker.kind == PGRAFT_SLOT_COPY || marker.kind == PGRAFT_SLOT_INCOMPLETE)
+			pgraft_touch_slot(NameStr(slot->data.name), pgraft_slot_is_ready(slot, &marker));
+	}
 }
 
 /*
@@ -269,6 +293,15 @@ write_snapshot(const Entry *entry)
 		pgraft_ha_create_binary_file(path, entry->snapshot, entry->slot.snapshot_size);
 }
 
+/* Returns whether the slot awaits a new primary's check.  PostgreSQL decodes to advance its own copies. */
+static bool
+is_unchecked_copy(const ReplicationSlotPersistentData *slot)
+{
+	PgraftSlotKind kind = pgraft_read_slot_marker(slot).kind;
+
+	return kind == PGRAFT_SLOT_SYNCED ? !RecoveryInProgress() : kind != PGRAFT_SLOT_LOCAL;
+}
+
 /*
  * Decodes a record, but raises an error if the slot is a copy and this server is not the primary yet.
  * Decoding gets its first snapshot at one of these records, so no change comes earlier.
@@ -278,7 +311,7 @@ decode_unless_copy(LogicalDecodingContext *context, XLogRecordBuffer *record)
 {
 	if (pg_atomic_read_u32(&pgraft_ha_shared->owns_slots) == 0 &&
 		SnapBuildCurrentState(context->snapshot_builder) != SNAPBUILD_CONSISTENT &&
-		pgraft_read_slot_marker(&context->slot->data).kind != PGRAFT_SLOT_LOCAL)
+		is_unchecked_copy(&context->slot->data))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("cannot use replication slot \"%s\" on a server that is not the primary",

@@ -17,7 +17,7 @@
  * Two kinds of clients get all WAL, because the sync set may consist of servers that they are to
  * restore: the walreceivers of members, also of one that joins, and the WAL stream of a base backup.
  *
- * On PostgreSQL 15 and 16, a keepalive message to a logical client names only such WAL, too.  The client
+ * A keepalive message to a logical client names only such WAL, too.  The client
  * would confirm a later position to the next primary, whose slot would then skip commits.
  *
  * Runs in walsenders, on the primary and on standbys.
@@ -147,7 +147,7 @@ put_message(char type, const char *data, size_t length)
 		has_streamed = true;
 		is_physical = MyReplicationSlot == NULL || SlotIsPhysical(MyReplicationSlot);
 		is_gated = false;
-		caps_keepalives = !is_physical && !PGRAFT_SYNCS_SLOTS && !RecoveryInProgress();
+		caps_keepalives = !is_physical && !RecoveryInProgress();
 		safe_position = is_physical ? InvalidXLogRecPtr : MyReplicationSlot->data.confirmed_flush;
 		wanted_position = safe_position;
 		held.start = held.end;

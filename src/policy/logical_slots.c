@@ -45,6 +45,10 @@ pgraft_slot_has_moved(const PgraftQuietWal *quiet, uint64 recorded, uint64 confi
 PgraftCopyAction
 pgraft_choose_copy_action(const PgraftSlotMarker *marker, bool is_intact, uint64 version, uint64 record_lsn)
 {
+	/* PostgreSQL's copy may be ahead of replay, but nothing maintains it now */
+	if (marker->kind == PGRAFT_SLOT_SYNCED)
+		return version != 0 ? PGRAFT_COPY_INSTALL : PGRAFT_COPY_DROP;
+
 	/* a local slot must not pass for the primary's after a promotion */
 	if (marker->kind == PGRAFT_SLOT_LOCAL)
 		return version != 0 && record_lsn >= marker->version ? PGRAFT_COPY_INSTALL : PGRAFT_COPY_SKIP;
@@ -70,7 +74,7 @@ pgraft_slot_fits_history(const PgraftHaDocument *document, const PgraftSlotMarke
 	{
 		const PgraftHaEpoch *entry = &document->history[i];
 		PgraftSlotSurvival survival = pgraft_epoch_slot_survival(entry);
-		bool		stayed = marker->kind == PGRAFT_SLOT_ORIGINAL &&
+		bool		stayed = (marker->kind == PGRAFT_SLOT_ORIGINAL || marker->kind == PGRAFT_SLOT_SYNCED) &&
 			(entry->new_primary == entry->old_primary || entry->cause == PGRAFT_HA_CAUSE_FIRST);
 
 		if (entry->promoted && entry->fork_lsn < marker->version &&

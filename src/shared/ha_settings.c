@@ -35,6 +35,7 @@
 #include "pgraft/ha.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/settings.h"
+#include "pgraft/slot_sync.h"
 #include "pgraft/sync_policy.h"
 
 /* PostgreSQL's launcher for subscriptions comes first, then "pgraft consensus", "pgraft ha" and the probe. */
@@ -60,8 +61,6 @@ static void forget_withdrawn_changes(const char *newval, void *extra);
 static void raise_low_settings(void);
 static void raise_to(const char *name, int value, int needed);
 static void ignore_left_settings(void);
-static void take_slots_along(void);
-static bool is_turned_off(const char *name);
 static void set_defaults(void);
 static void force(const char *name, const char *value);
 static void override(const char *name, const char *value);
@@ -348,8 +347,7 @@ pgraft_ha_apply_settings(void)
 	set_defaults();
 	raise_low_settings();
 	ignore_left_settings();
-	if (PGRAFT_SYNCS_SLOTS && wal_level >= WAL_LEVEL_LOGICAL)
-		take_slots_along();
+	pgraft_set_slot_sync_defaults();
 }
 
 /*
@@ -457,32 +455,6 @@ ignore_left_settings(void)
 					 errhint("Remove the setting.  To run a command after a failover, use \"pgraft.on_role_change\".")));
 		override(left[i], "");
 	}
-}
-
-/*
- * Logical slots that were made with failover = true are copied to the standbys, unless an
- * administrator has turned off a part of that.  The rest would only do harm then: feedback holds
- * back vacuum, and without it the postmaster complains about each attempt to copy.
- * A standby's own slot is the one that receiver.c names.
- */
-static void
-take_slots_along(void)
-{
-	char		slot[NAMEDATALEN];
-
-	if (is_turned_off("sync_replication_slots") || is_turned_off("hot_standby_feedback"))
-		return;
-	pgraft_ha_slot_name((uint32) pgraft_node_id, slot);
-	SetConfigOption("sync_replication_slots", "on", PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
-	SetConfigOption("hot_standby_feedback", "on", PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
-	SetConfigOption("primary_slot_name", slot, PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
-}
-
-static bool
-is_turned_off(const char *name)
-{
-	return pgraft_find_setting(name)->source >= PGC_S_FILE &&
-		strcmp(GetConfigOption(name, false, false), "off") == 0;
 }
 
 /* Forces a setting that the administrator cannot override, and reports that. */

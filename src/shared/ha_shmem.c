@@ -32,6 +32,7 @@
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/slot_sync.h"
 
 #define FOREIGN_CLUSTER_MS 30000	/* members connect more often than that */
 
@@ -123,6 +124,10 @@ pgraft_ha_create_shmem(void)
 		SpinLockInit(&pgraft_ha_shared->position_reports.lock);
 	}
 	LWLockRelease(AddinShmemInitLock);
+
+	/* before a worker can take pgraft's copies for its own */
+	if (!found && pgraft_has_recorded_slots())
+		pgraft_stop_slot_sync();
 }
 
 static void

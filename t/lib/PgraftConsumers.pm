@@ -8,7 +8,10 @@ package PgraftConsumers;
 use strict;
 use warnings FATAL => 'all';
 
+use Exporter qw(import);
 use PgraftSystem qw(slurp spawn);
+
+our @EXPORT_OK = qw(set_failover slot_sql);
 
 use constant SLOTS => qw(subscriber recvlogical);
 
@@ -22,6 +25,28 @@ use constant SUPERVISOR => ('setsid', 'sh', '-c', 'while kill -0 $PPID; do "$@";
 my $names = 'SELECT name FROM writes';
 my %running;
 
+sub has_failover_option { my ($cluster, $id) = @_; return $cluster->query($id, 'SHOW server_version_num') >= 170000; }
+
+# Returns the statement that creates a logical slot which fails over.  $arguments are those of the SQL function.
+sub slot_sql
+{
+	my ($cluster, $id, $arguments) = @_;
+
+	return "SELECT pg_create_logical_replication_slot($arguments" . (has_failover_option($cluster, $id) ? ', failover => true)' : ')');
+}
+
+# Sets whether a slot fails over.  Only one slot at a time can be local.
+sub set_failover
+{
+	my ($cluster, $id, $slot, $fails_over) = @_;
+	my $change = $fails_over ? 'RESET pgraft.local_slots' : "SET pgraft.local_slots = unused, $slot";
+
+	return $cluster->query($id, "ALTER SYSTEM $change; SELECT pg_reload_conf()") if !has_failover_option($cluster, $id);
+	my ($status, undef, $errors) = $cluster->node($id)->psql('postgres', "ALTER_REPLICATION_SLOT $slot (FAILOVER $fails_over)", login => 'replication=database');
+	die $errors if $status != 0;
+	return;
+}
+
 # Creates both slots, and starts their consumers.  Options: cluster, subscriber (a running PgraftServer),
 # file (for the output of pg_recvlogical), and members (a list of PgraftServer).
 sub new
@@ -30,18 +55,19 @@ sub new
 	my $self = bless {%options}, $class;
 	my $cluster = $self->{cluster};
 	my $primary = $cluster->wait_primary;
+	my $with = has_failover_option($cluster, $primary) ? ' WITH (failover = true)' : '';
 	my $conninfo = sprintf('host=%s port=%s dbname=postgres target_session_attrs=read-write connect_timeout=2',
 		join(',', map { $_->host } @{ $self->{members} }), join(',', map { $_->port } @{ $self->{members} }));
 
 	$cluster->query($primary, "CREATE PUBLICATION consumed FOR TABLE writes (name) WITH (publish = 'insert')");
-	$cluster->query($primary, "SELECT pg_create_logical_replication_slot('recvlogical', 'pgoutput')");
+	$cluster->query($primary, slot_sql($cluster, $primary, "'recvlogical', 'pgoutput'"));
 	$self->{earlier} = { map { $_ => 1 } split /\n/, $cluster->query($primary, $names) };
 	$self->{pid} = spawn("$self->{file}.log", SUPERVISOR, $self->{subscriber}->program('pg_recvlogical'), '-d', $conninfo, '-f', $self->{file},
 		qw(-S recvlogical --start -s 1 -F 1 -o proto_version=1 -o publication_names=consumed));
 	$running{ $self->{pid} } = $$;
 
 	# without a key, a row that comes twice is stored twice
-	$self->on_subscriber($_) for 'CREATE TABLE writes (name text)', "CREATE SUBSCRIPTION subscriber CONNECTION '$conninfo' PUBLICATION consumed";
+	$self->on_subscriber($_) for 'CREATE TABLE writes (name text)', "CREATE SUBSCRIPTION subscriber CONNECTION '$conninfo' PUBLICATION consumed$with";
 	$cluster->wait_until('the subscriber has copied the table',
 		sub { $self->on_subscriber("SELECT count(*) FROM pg_subscription_rel WHERE srsubstate IN ('s', 'r')") });
 	return $self;

@@ -112,7 +112,7 @@ SQL
 push @parts,
   [ 'sequences', 'clients draw numbers in transactions that write nothing, and none gets one twice' ],
   [ 'consumer', 'a logical replication client streams the changes, and sees no row that is lost' ],
-  [ 'slots', 'before PostgreSQL 17, a subscriber and pg_recvlogical follow the primary, and get all rows' ],
+  [ 'slots', 'a subscriber and pg_recvlogical follow the primary, and get all rows' ],
   [ 'archiving', 'the archive has every segment, and a restore of the first base backup has every row' ],
   [ 'streaming', 'pg_receivewal follows the primary, and gets the segments that the archive has' ],
   [ 'subscription', 'the cluster subscribes to a server outside, and lacks none of its rows' ];
@@ -215,7 +215,6 @@ sub start_followers
 	my ($lab) = @_;
 	my %places = (%{ $lab->{left} }, %{ $lab->{nodes} });
 
-	return if $lab->query($lab->wait_primary, 'SHOW server_version_num') >= 170000;
 	$lab->{followers} = PgraftConsumers->new(cluster => $lab, subscriber => outside_server($lab), file => "$lab->{directory}/recvlogical",
 		members => [ map { $places{$_} } sort keys %places ]);
 	$lab->{followers}{logged} = { map { $_ => -s $places{$_}->logfile || 0 } keys %places };

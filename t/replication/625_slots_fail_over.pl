@@ -1,22 +1,18 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Logical slots survive ten failovers and switchovers on PostgreSQL 15 and 16, with overlapping
+# Logical slots survive ten failovers and switchovers, with overlapping
 # transactions and catalog vacuums.  A subscriber has each row once, and pg_recvlogical at least once.
 # A slot that nobody reads meanwhile has all rows, also on former primaries that were rewound.
-# Only for PostgreSQL 15 and 16.
 
 use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
-use PgraftConsumers;
+use PgraftConsumers qw(slot_sql);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my ($major) = `pg_config --version` =~ /(\d+)/;
-plan skip_all => 'PostgreSQL 17 and later synchronize logical slots themselves' if $major >= 17;
-
-my $cluster = PgraftCluster->new(ha => 1, small => 1, conf => "wal_level = logical\nautovacuum = off\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, conf => "wal_level = logical\nautovacuum = off\nhot_standby_feedback = off\n");
 $cluster->expect_failovers(crash => 5, switchover => 5);
 $cluster->form;
 my $primary = $cluster->wait_primary;
@@ -25,7 +21,7 @@ $subscriber->init('plain');
 $subscriber->append_conf('postgresql.conf', PgraftConsumers::CONF);
 $subscriber->start;
 
-$cluster->query($primary, "SELECT pg_create_logical_replication_slot('$_', 'test_decoding')") for qw(polled unread);
+$cluster->query($primary, slot_sql($cluster, $primary, "'$_', 'test_decoding'")) for qw(polled unread);
 my $consumers = PgraftConsumers->new(
 	cluster => $cluster,
 	subscriber => $subscriber,

@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# On PostgreSQL 15 and 16, standbys have copies of the primary's logical slots.  The copies follow what
+# Standbys have copies of the primary's logical slots.  The copies follow what
 # is done to the slots, and nobody reads them.  They hold back no vacuum, cause no WAL in an idle cluster,
 # and fill no disk.  A keepalive message names only WAL that the standbys have.
 # Runs alone: it measures how soon a slot is ready.
@@ -10,17 +10,18 @@ use warnings FATAL => 'all';
 
 use IPC::Run ();
 use PgraftCluster;
+use PgraftConsumers qw(set_failover slot_sql);
 use PgraftEventually qw(eventually poll);
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
 
 my ($major) = `pg_config --version` =~ /(\d+)/;
-plan skip_all => 'PostgreSQL 17 and later synchronize logical slots themselves' if $major >= 17;
 
 my $cluster = PgraftCluster->new(ha => 1, small => 1, conf => <<'CONF');
 wal_level = logical
 autovacuum = off
+hot_standby_feedback = off
 max_prepared_transactions = 1
 pgraft.synchronous_mode = strict
 CONF
@@ -30,6 +31,8 @@ my $slots = <<'SQL';
 SELECT string_agg(concat_ws(' ', slot_name, plugin, database, two_phase, restart_lsn, catalog_xmin), ', ' ORDER BY slot_name)
 FROM pg_replication_slots WHERE slot_name !~ '^pgraft_'
 SQL
+my $reason = $major >= 17 ? 'for logical decoding' : 'on a server that is not the primary';
+my $refusal = qr/cannot use replication slot "cdc" $reason/;
 my $output = PostgreSQL::Test::Utils::tempdir() . '/changes';
 
 new_slot();
@@ -43,7 +46,7 @@ absent_standby();
 forgotten_slot();
 done_testing();
 
-sub create { my ($arguments) = @_; return $cluster->query(1, "SELECT pg_create_logical_replication_slot($arguments)"); }
+sub create { my ($arguments) = @_; return $cluster->query(1, slot_sql($cluster, 1, $arguments)); }
 sub slot { my ($id, $name, $column) = @_; return $cluster->query($id, "SELECT $column FROM pg_replication_slots WHERE slot_name = '$name'"); }
 sub health { return "SELECT status || ' ' || detail FROM pgraft_health WHERE check_name = 'logical slots'"; }
 
@@ -67,8 +70,8 @@ sub new_slot
 	$cluster->query(1, "INSERT INTO writes VALUES ('first', 1)");
 	$cluster->wait_replayed(2);
 	like(($cluster->try_query(2, "SELECT pg_replication_slot_advance('cdc', pg_last_wal_replay_lsn())"))[2],
-		qr/cannot use replication slot "cdc" on a server that is not the primary/, 'a copy cannot be advanced');
-	like(($cluster->try_query(2, "SELECT pg_logical_slot_get_changes('cdc', NULL, NULL)"))[2], $major >= 16 ? qr/not the primary/ : qr/while in recovery/,
+		$refusal, 'a copy cannot be advanced');
+	like(($cluster->try_query(2, "SELECT pg_logical_slot_get_changes('cdc', NULL, NULL)"))[2], $major >= 16 ? $refusal : qr/while in recovery/,
 		'a copy cannot be read');
 
 	$cluster->query(1, "SELECT pg_logical_emit_message(true, 'pgraft slots 1', '')");
@@ -89,14 +92,17 @@ sub changed_slots
 	$holder->end;
 	create("'other', 'pgoutput'");
 	copies_agree('the second slot is copied again');
-	$cluster->query(1, "SELECT pg_drop_replication_slot('other'); SELECT pg_create_logical_replication_slot('other', 'test_decoding', twophase => true)");
+	$cluster->query(1, "SELECT pg_drop_replication_slot('other'); " . slot_sql($cluster, 1, "'other', 'test_decoding', twophase => true"));
 	copies_agree('a slot that is created again replaces its copy');
 	$cluster->query(1, "CHECKPOINT; SELECT pg_replication_slot_advance('other', pg_current_wal_lsn())") for 1, 2;
 	copies_agree('a copy advances');
 	$cluster->query(1, "SELECT pg_drop_replication_slot('other'); SELECT pg_copy_logical_replication_slot('cdc', 'other')");
+
+	# PostgreSQL does not copy the option
+	set_failover($cluster, 1, 'other', 1);
 	copies_agree('a copy moves back with its slot');
 	$cluster->query(1, "SELECT pg_drop_replication_slot('other'); CREATE DATABASE shop");
-	$cluster->node(1)->safe_psql('shop', "SELECT pg_create_logical_replication_slot('shop', 'pgoutput')");
+	$cluster->node(1)->safe_psql('shop', slot_sql($cluster, 1, "'shop', 'pgoutput'"));
 	copies_agree('a dropped slot goes, and a slot of another database comes');
 
 	$cluster->stop(2, 'immediate');
@@ -112,10 +118,10 @@ sub changed_slots
 sub local_slot
 {
 	like(($cluster->try_query(1, "ALTER SYSTEM SET pgraft.local_slots = 'a-b'"))[2], qr/list of slot names/, 'pgraft.local_slots takes only names of slots');
-	$cluster->query(1, "ALTER SYSTEM SET pgraft.local_slots = other, cdc; SELECT pg_reload_conf()");
+	set_failover($cluster, 1, 'cdc', 0);
 	$cluster->eventually_is(2, "SELECT count(*) FROM pg_replication_slots WHERE slot_name !~ '^pgraft_node'", 0, 'a local slot has no copy');
 	$cluster->eventually_is(2, health(), 'warning Member 1 has 1 logical replication slots that do not move to the next primary.', 'health counts a local slot');
-	$cluster->query(1, 'ALTER SYSTEM RESET pgraft.local_slots; SELECT pg_reload_conf()');
+	set_failover($cluster, 1, 'cdc', 1);
 	copies_agree('a slot that is no longer local is copied again');
 	return;
 }

@@ -1,20 +1,17 @@
 # Copyright (c) 2026, pgraft contributors
 
-# On PostgreSQL 15 and 16, a consumer gets an error instead of a gap.  A copy that lacks WAL, rewrite
+# A consumer gets an error instead of a gap.  A copy that lacks WAL, rewrite
 # mappings or a free slot is not ready, and health names it.  A promotion drops such a copy, and all copies
 # if it may have lost commits.  Vacuum spares the catalog rows of a copy that lags.
-# Only for PostgreSQL 15 and 16.
 
 use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PgraftConsumers qw(set_failover slot_sql);
 use PgraftEventually qw(eventually);
 use PostgreSQL::Test::Utils;
 use Test::More;
-
-my ($major) = `pg_config --version` =~ /(\d+)/;
-plan skip_all => 'PostgreSQL 17 and later synchronize logical slots themselves' if $major >= 17;
 
 my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 2, conf => "wal_level = logical\nautovacuum = off\nwal_keep_size = 0\nmax_prepared_transactions = 1\n");
 $cluster->expect_failovers(crash => 3, switchover => 2, operator => 1);
@@ -31,7 +28,7 @@ too_few_slots();
 accepted_loss();
 done_testing();
 
-sub create { my ($name, @more) = @_; return $cluster->query($primary, "SELECT pg_create_logical_replication_slot('$name', 'test_decoding'@more)"); }
+sub create { my ($name, @more) = @_; return $cluster->query($primary, slot_sql($cluster, $primary, "'$name', 'test_decoding'@more")); }
 sub changes { my ($name) = @_; return "SELECT data FROM pg_logical_slot_get_changes('$name', NULL, NULL) WHERE data ~ 'INSERT|PREPARE'"; }
 sub standbys { return grep { $_ != $primary } $cluster->ids; }
 sub has_ready { my ($id, $list, $name) = @_; return $cluster->eventually_is($id, $ready, $list, $name); }
@@ -160,13 +157,14 @@ sub lost_mappings
 	my ($id) = standbys();
 
 	catch_up('cdc');
-	$cluster->query($primary, "CREATE TABLE mapped (n int); VACUUM FULL pg_class; ALTER SYSTEM SET pgraft.local_slots = cdc; SELECT pg_reload_conf()");
+	$cluster->query($primary, "CREATE TABLE mapped (n int); VACUUM FULL pg_class");
+	set_failover($cluster, $primary, 'cdc', 0);
 	has_ready($id, '', 'the standby drops the copy of a local slot');
 	$cluster->query($id, "ALTER SYSTEM SET wal_keep_size = '64MB'; SELECT pg_reload_conf()");
 	$cluster->query($primary, 'CHECKPOINT');
 	$cluster->wait_replayed($id);
 	$cluster->query($id, 'CHECKPOINT');
-	$cluster->query($primary, 'ALTER SYSTEM RESET pgraft.local_slots; SELECT pg_reload_conf()');
+	set_failover($cluster, $primary, 'cdc', 1);
 	health_says(qr/ember $id has no ready copy of the logical slot "cdc"/, 'a copy without its rewrite mappings is not ready');
 	catch_up('cdc');
 	has_ready($id, 'cdc', 'the copy is ready when it no longer needs those mappings');

@@ -6,18 +6,18 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCtl;
+use PgraftConsumers qw(slot_sql);
 use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-plan(skip_all => 'PostgreSQL 17 and later synchronize logical slots themselves') if (run_command([ 'pg_config', '--version' ]))[0] !~ / 1[56]\b/;
 set_up('leave');
 $cluster->expect_failovers(crash => 'any');
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 append_to_file("$data{1}/postgresql.conf", "wal_level = logical\n");
 system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
 succeeds([ 'join', member_options(2), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ], qr/Member 2/, 'join');
-$cluster->query(1, "SELECT pg_create_logical_replication_slot('capture', 'pgoutput')");
+$cluster->query(1, slot_sql($cluster, 1, "'capture', 'pgoutput'"));
 eventually(sub { $cluster->ask(2, 'SHOW pgraft.ready_slots') }, 'capture', 'the standby has a copy of the slot');
 succeeds([ 'leave', '--yes', '-D', $data{2} ], qr/\S/, 'leave');
 is(join(' ', glob("$data{2}/pg_replslot/*/state")), '', 'the server that has left has no slot');

@@ -1,23 +1,21 @@
 # Copyright (c) 2026, pgraft contributors
 
-# On PostgreSQL 15 and 16, a cascaded member has copies of logical slots too.  A slot survives a
+# A cascaded member has copies of logical slots too.  A slot survives a
 # switchover to the other site.  A takeover drops it, because its consumer may have lost commits.
 
 use strict;
 use warnings FATAL => 'all';
 
 use PgraftNetwork;
+use PgraftConsumers qw(slot_sql);
 use PgraftTakeover;
 use Test::More;
-
-my ($major) = `pg_config --version` =~ /(\d+)/;
-plan skip_all => 'PostgreSQL 17 and later synchronize logical slots themselves' if $major >= 17;
 
 my $changes = "SELECT string_agg(right(data, 1), ' ') FROM pg_logical_slot_get_changes('cdc', NULL, NULL) WHERE data ~ 'marks: INSERT'";
 
 form_sites([1], [ 2, 3 ], "wal_level = logical\n");
 $cluster->expect_failovers(crash => 'any', switchover => 1, operator => 1);
-$cluster->query(1, "SELECT pg_create_logical_replication_slot('cdc', 'test_decoding')");
+$cluster->query(1, slot_sql($cluster, 1, "'cdc', 'test_decoding'"));
 mark(1, 1, 2);
 $cluster->eventually_is($_, 'SHOW pgraft.ready_slots', 'cdc', "server $_ at the standby site has a ready copy") for 2, 3;
 

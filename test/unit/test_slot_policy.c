@@ -19,6 +19,7 @@
 static const PgraftSlotMarker local = {PGRAFT_SLOT_LOCAL, 500, 0};
 static const PgraftSlotMarker original = {PGRAFT_SLOT_ORIGINAL, 500, 0};
 static const PgraftSlotMarker copy = {PGRAFT_SLOT_COPY, 500, 0};
+static const PgraftSlotMarker synced = {PGRAFT_SLOT_SYNCED, 500, 0};
 static PgraftHaDocument document;
 
 static void
@@ -50,6 +51,8 @@ test_replay(void)
 	is_u64(pgraft_choose_copy_action(&local, true, 0, 700), PGRAFT_COPY_SKIP, "no record drops a local slot");
 	is_u64(pgraft_choose_copy_action(&local, true, 400, 450), PGRAFT_COPY_SKIP, "an earlier record spares a local slot");
 	is_u64(pgraft_choose_copy_action(&local, true, 400, 700), PGRAFT_COPY_INSTALL, "a later record replaces a local slot");
+	is_u64(pgraft_choose_copy_action(&synced, true, 400, 450), PGRAFT_COPY_INSTALL, "any record takes over a copy by PostgreSQL");
+	is_u64(pgraft_choose_copy_action(&synced, true, 0, 450), PGRAFT_COPY_DROP, "any record without the slot drops a copy by PostgreSQL");
 }
 
 /* Member 1 recorded the slots after a lossy promotion.  Returns the epoch in which member 2 follows it. */

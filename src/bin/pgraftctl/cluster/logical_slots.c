@@ -105,7 +105,7 @@ ctl_connect_and_warn_of_slots(const CtlOptions *options, CtlSlotRisk risk, const
 
 /*
  * Warns of the primary's slots that the target lacks.  With -1, each standby that answers must have them.
- * pgraft's copies do not survive a failover that accepts a loss.
+ * No copy survives a failover that accepts a loss.
  */
 static void
 warn_of_primary(PGconn *connection, const PGresult *members, int primary, int target, bool accepts_loss)
@@ -130,7 +130,7 @@ warn_of_primary(PGconn *connection, const PGresult *members, int primary, int ta
 														  " FROM pg_catalog.unnest('{%s}'::text[]) n WHERE n = ANY ('{%s}') OR NOT EXISTS"
 														  " (SELECT FROM pg_catalog.pg_replication_slots s WHERE slot_name = n"
 														  " AND NOT temporary AND " IS_SYNCED "%s)", slots, lost != NULL ? lost : "",
-														  accepts_loss ? " AND pg_catalog.to_jsonb(s) ? 'synced'" : ""));
+														  accepts_loss ? " AND false" : ""));
 
 		lost = lacking != NULL ? lacking : lost;
 		if (lost != NULL && strcmp(lost, slots) == 0)
