@@ -412,7 +412,7 @@ typedef struct PgraftHaShared
 	pg_atomic_uint64 refused;	/* statements and commits that the fence
 								 * refused */
 
-	/* Logical slots on PostgreSQL 15 and 16 (slot_replay.c). */
+	/* Copies of logical slots (slot_replay.c). */
 	pg_atomic_uint32 owns_slots;	/* boolean: consumers may read the former
 									 * copies; by "pgraft ha" */
 	pg_atomic_uint64 copy_limit;	/* bytes of WAL that a copy may retain; 0
