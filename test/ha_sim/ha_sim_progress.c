@@ -461,6 +461,8 @@ check_progress(World *world)
 {
 	unsigned int faulty = watch_faults(world);
 
+	if (world->applied >= MAX_ENTRIES * 3 / 4)
+		world->violation = "calm: the document never comes to rest";
 	if (world->in_procedure && world->now >= world->heal_at)
 		world->violation = "progress: an operator's procedure does not end";
 	if (world->is_split || world->in_procedure)
@@ -468,8 +470,6 @@ check_progress(World *world)
 	check_standbys(world);
 	check_vacancy(world, faulty);
 	check_rest(world, faulty);
-	if (world->applied >= MAX_ENTRIES * 3 / 4)
-		world->violation = "calm: the document never comes to rest";
 	if (world->loss.victim != NULL)
 		check_loss(world);
 	if (world->outcome.deadline != 0)
