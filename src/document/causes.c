@@ -81,10 +81,13 @@ pgraft_ha_record_cause(PgraftHaDocument *document, int cause)
 PgraftHaResult
 pgraft_ha_apply_outage(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
+	bool		is_unknown = command->as.outage.duration == 0 &&
+		document->format_version >= PGRAFT_SINCE_SURVEYS;
 	PgraftHaEpoch *entry = pgraft_ha_current_entry(document);
 
 	(void) why;
-	if (command->as.outage.duration <= entry->duration)
+	if (command->as.outage.duration == entry->duration ||
+		(command->as.outage.duration < entry->duration && !is_unknown))
 		return PGRAFT_HA_UNCHANGED;
 	entry->duration = command->as.outage.duration;
 	return PGRAFT_HA_DONE;

@@ -8,7 +8,7 @@
  * no majority.  So each member remembers when a primary last seemed to work.  A member that was cut
  * off has an older time than the others, so all adopt the newest one from the health messages.
  * After the promotion, the leader corrects the history.  If all members were down, the duration is
- * unknown.
+ * unknown, and the leader sets it to zero.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -19,12 +19,15 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 #define CORRECTION_MS 500		/* a smaller error is not worth a log entry */
 #define GAP(step) (2 * (step)->in->election_timeout)
 
 static void record_contact(Step *step);
+static bool has_unknown_start(const Step *step, const PgraftHaEpoch *entry);
 
 void
 pgraft_policy_watch_outage(Step *step)
@@ -100,10 +103,25 @@ pgraft_policy_decide_outage(Step *step)
 	const PgraftPolicy *policy = step->policy;
 	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(step->document, step->document->epoch);
 
-	if (step->document->phase != PGRAFT_HA_STEADY || policy->outage_epoch != step->document->epoch ||
+	if (step->document->phase != PGRAFT_HA_STEADY || policy->outage_epoch != step->document->epoch)
+		return false;
+	if (policy->outage == 0 ? entry->duration == 0 || !has_unknown_start(step, entry) :
 		policy->outage <= (entry->duration == 0 ? 0 : (raft_time) (entry->duration / 1000) + CORRECTION_MS))
 		return false;
 	step->out->command.kind = PGRAFT_HA_OUTAGE;
 	step->out->command.as.outage.duration = (int64) policy->outage * 1000;
 	return true;
+}
+
+/*
+ * Returns whether an outage that no member has measured may be much older than its epoch.  That is so if an
+ * operator began the epoch, or if the old primary has been gone ever since this member started.
+ */
+static bool
+has_unknown_start(const Step *step, const PgraftHaEpoch *entry)
+{
+	return step->document->format_version >= PGRAFT_SINCE_SURVEYS && entry->old_primary != 0 &&
+		(entry->cause == PGRAFT_HA_CAUSE_OPERATOR ||
+		 (entry->old_primary != step->status.id &&
+		  pgraft_policy_peer(step, entry->old_primary)->last_frame == 0));
 }

@@ -12,7 +12,7 @@ use Time::HiRes qw(time);
 
 # members that have just started measure an outage only if it lasts for two election timeouts
 my $cluster = PgraftCluster->new(ha => 1, timers => { election => '1s' }, nodes => 3, conf => "wal_keep_size = 512MB\n");
-$cluster->expect_failovers(crash => 3, switchover => 1);
+$cluster->expect_failovers(crash => 5, switchover => 1);
 $cluster->form;
 $cluster->query(1, 'CREATE TABLE t (n int)');
 $cluster->let_primary_lead;
@@ -39,6 +39,15 @@ $cluster->start_node($primary);
 $cluster->eventually_is($primary, 'SELECT cause, duration >= 3000 FROM pgraft_history ORDER BY epoch DESC LIMIT 1',
 	'restarted|t', 'the duration includes the time in which the cluster was paused');
 $cluster->query($cluster->wait_stable(repair => 1), 'SELECT pgraft_resume()');
+
+# all servers fail, and only the standbys return
+$primary = $cluster->wait_stable;
+$cluster->kill_all($_) for grep({ $_ != $primary } 1 .. 3), $primary;
+$cluster->start_node($_) for grep { $_ != $primary } 1 .. 3;
+$cluster->eventually_is($cluster->wait_primary, 'SELECT promoted, duration FROM pgraft_history ORDER BY epoch DESC LIMIT 1',
+	't|', 'the duration is unknown if no member has seen the outage begin');
+$cluster->start_node($primary);
+$cluster->wait_stable(repair => 1);
 
 $cluster->kill_all(2);
 $cluster->node(2)->append_conf('postgresql.conf', "pgraft.election_timeout = 10min\n");

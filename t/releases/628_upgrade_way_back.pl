@@ -65,7 +65,8 @@ sub before_first_write
 	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{3}, '-l', "$data{3}.log");
 	eventually(sub { $cluster->ask(3, "SELECT status, detail ~ 'is kept' FROM pgraft_health WHERE check_name = 'own server'") }, 'ok|t',
 		'a member that was kept on purpose is not critical, also after a restart');
-	eventually(sub { $cluster->query(1, q{SELECT string_agg(code, ' ') FROM pgraft_health_findings()}) }, 'member_kept', 'the primary has no other finding');
+	$cluster->eventually_is($_, "SELECT string_agg(code, ' ') FROM pgraft_health_findings()", 'member_kept', "member $_ has no finding that fires an alert")
+	  for 1 .. 3;
 	succeeds([ back(3, '--check') ], qr/No commit is lost, because no client has written/, 'upgrade --back --check');
 	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'that changes nothing');
 	succeeds([ back(3) ], qr/is the primary, with PostgreSQL $old_major/, 'upgrade --back before the first write');

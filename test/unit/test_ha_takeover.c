@@ -120,6 +120,32 @@ run_returned(uint32 id, PgraftHaWalEnd wal, PgraftSurplus surplus, uint64 confir
 	return action;
 }
 
+static void
+test_forgotten_epoch(void)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = {.id = 3, .document = &document, .loaded = true, .in_recovery = true, .now = 1000,
+	.system_identifier = FIXTURE_SYSTEM_IDENTIFIER};
+	PgraftRoleAction action;
+
+	begin_alone(3);
+	input.wal = (PgraftHaWalEnd) {1, document.history[0].tag, document.history[0].timeline, 500};
+	input.standby.search = PGRAFT_SEARCH_FOUND;
+	input.standby.end_is_known = input.standby.is_consistent = true;
+	for (int i = 0; i < 80; i++)
+	{
+		(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+		complete_epoch(1, 1000 + (uint64) i);
+	}
+	do
+	{
+		pgraft_role_step(&policy, &input, &action);
+		input.performed |= 1u << action.kind;
+	} while (pgraft_role_is_partial(action.kind));
+	ok(action.kind == PGRAFT_ROLE_AWAIT_REPAIR && action.repair == PGRAFT_REPAIR_FORGOTTEN_EPOCH,
+	   "a standby that has missed 80 epochs is not told that it has diverged");
+}
+
 static uint32
 choose(PgraftTakeoverCandidate a, PgraftTakeoverCandidate b)
 {
@@ -424,6 +450,7 @@ main(void)
 	test_failed_undo();
 	test_follower_of_rival();
 	test_rewind_start();
+	test_forgotten_epoch();
 	for (seed = 1; seed <= SEEDS && wrong == NULL; seed++)
 	{
 		random_state = (uint64) seed;
