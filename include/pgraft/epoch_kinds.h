@@ -20,6 +20,7 @@ typedef enum PgraftEpochKind
 	PGRAFT_EPOCH_SWITCHOVER,
 	PGRAFT_EPOCH_FIRST,
 	PGRAFT_EPOCH_SOURCE,		/* a timeline of a standby cluster's source */
+	PGRAFT_EPOCH_SOURCE_RETURN, /* an older one, which an operator chose */
 	PGRAFT_EPOCH_FORCED,		/* a forced failover, also after "recover" */
 	PGRAFT_EPOCH_TAKEOVER,
 	PGRAFT_EPOCH_RESTORE,

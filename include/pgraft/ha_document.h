@@ -689,7 +689,8 @@ typedef struct PgraftHaSourceCommand
 {
 	char		conninfo[PGRAFT_HA_SOURCE_SIZE];
 	uint64		serial;			/* switchover_serial of the document */
-	PgraftHaFork first;			/* NONE: the first member's timeline */
+	PgraftHaFork first;			/* NONE: the first member's timeline;
+								 * FOLLOWING: one to return to */
 } PgraftHaSourceCommand;
 
 /* The source has a new timeline.  Begins epoch + 1, which counts as promoted at once. */

@@ -51,6 +51,9 @@ extern bool pgraft_source_poll(PgraftSourceLink *link, const char *source, Pgraf
 /* Runs a command on an open link.  Returns its rows, or NULL with link->error. */
 extern PGresult *pgraft_source_query(PgraftSourceLink *link, const char *command);
 
+/* Fills the view with the timelines that lead to a host's.  Returns false if they cannot be read. */
+extern bool pgraft_source_read_history(PgraftSourceLink *link, TimeLineID timeline, PgraftSourceView *view);
+
 /* Closes the connection, if there is one. */
 extern void pgraft_source_close(PgraftSourceLink *link);
 

@@ -18,7 +18,7 @@
 #define PGRAFT_SOURCE_HOSTS 8
 #define PGRAFT_SOURCE_FORKS 32
 
-/* Keys in the problems of members: the relay reaches no host of the source, and another member does. */
+/* Keys in the problems of members: the relay cannot read from the source, and another member can. */
 #define PGRAFT_SOURCE_IS_LOST "src_none"
 #define PGRAFT_SOURCE_IS_REACHED "src_seen"
 
@@ -64,8 +64,40 @@ typedef struct PgraftSourceView
 extern int	pgraft_source_choose(const PgraftSourceHost *hosts, int n, uint64 system_identifier,
 								 uint32 timeline, const PgraftSourceHost *followed);
 
-/* Returns a bit for each host that is a primary on a later timeline than the chosen one. */
+/* Returns a bit for each host that is a primary on another timeline than the chosen one. */
 extern uint32 pgraft_source_rivals(const PgraftSourceHost *hosts, int n, int chosen);
+
+/* Returns whether a member watches the source: the relay or primary, and all while the relay has lost it. */
+extern bool pgraft_source_is_watcher(const PgraftHaDocument *document, uint32 id);
+
+/*
+ * Returns the index of the primary to which the cluster returns if an operator names these hosts, or -1.
+ * All of them must answer, and be on older timelines than the cluster.
+ */
+extern int	pgraft_source_return_to(const PgraftHaDocument *document, const PgraftSourceHost *hosts, int n);
+
+/* The segments that a member requests from an archive that is the source, while its replay stands still. */
+typedef enum PgraftArchiveProbe
+{
+	PGRAFT_PROBE_NEXT,
+	PGRAFT_PROBE_LATER,
+	PGRAFT_PROBE_REPLAYED,
+	PGRAFT_PROBE_ABSENT,		/* far in the future */
+	PGRAFT_PROBE_ABSENT_TOO,
+	PGRAFT_ARCHIVE_PROBES
+} PgraftArchiveProbe;
+
+/* The two faults are values of PGRAFT_SOURCE_IS_LOST, so their numbers never change. */
+typedef enum PgraftArchiveState
+{
+	PGRAFT_ARCHIVE_IDLE = 0,	/* or nothing is known */
+	PGRAFT_ARCHIVE_UNREADABLE = 1,
+	PGRAFT_ARCHIVE_HAS_GAP = 2,
+	PGRAFT_ARCHIVE_HAS_MORE
+} PgraftArchiveState;
+
+/* Returns the state of that archive.  `failures` has a digest of each probe's failure, or 0 for success. */
+extern PgraftArchiveState pgraft_source_archive_state(const uint32 *failures);
 
 /* Appends a timeline to the view.  Drops the oldest one if the view is full. */
 extern void pgraft_source_add_fork(PgraftSourceView *view, uint32 timeline, uint64 lsn);

@@ -133,7 +133,12 @@ pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 timeline)
 	int			i;
 
 	for (i = 0; i < document->n_history; i++)
+	{
+		/* all members are rewound or cloned after such a return */
+		if (pgraft_epoch_kind(&document->history[i]) == PGRAFT_EPOCH_SOURCE_RETURN)
+			n = 0;
 		n += document->history[i].promoted && document->history[i].timeline == timeline;
+	}
 	return n == 1 ? pgraft_ha_epoch_of_timeline(document, timeline) : 0;
 }
 

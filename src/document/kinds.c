@@ -40,6 +40,7 @@ static const Row rows[] = {
 
 	/* nothing is known of the source's consumers */
 	{{"source", false, false, false, PGRAFT_NO_SLOT_SURVIVES, 0}, "", NULL},
+	{{"source", true, true, false, PGRAFT_NO_SLOT_SURVIVES, 0}, "returned to an older timeline of the source", NULL},
 	{{"forced_failover", true, true, true, PGRAFT_ORIGINAL_SLOTS_SURVIVE, 0}, PGRAFT_HA_LOSS_ACCEPTED, NULL},
 	{{"takeover", true, true, true, PGRAFT_ORIGINAL_SLOTS_SURVIVE, PGRAFT_TIMELINES_PER_STEP},
 	PGRAFT_HA_LOSS_ACCEPTED, NULL},
@@ -65,7 +66,8 @@ pgraft_epoch_kind(const PgraftHaEpoch *entry)
 	int			kind;
 
 	if (entry->promoted && entry->new_primary == 0)
-		return PGRAFT_EPOCH_SOURCE;
+		return has_reason(entry, &rows[PGRAFT_EPOCH_SOURCE_RETURN]) ?
+			PGRAFT_EPOCH_SOURCE_RETURN : PGRAFT_EPOCH_SOURCE;
 	if (entry->cause == PGRAFT_HA_CAUSE_FIRST)
 		return PGRAFT_EPOCH_FIRST;
 	if (entry->cause == PGRAFT_HA_CAUSE_SWITCHOVER)

@@ -21,6 +21,7 @@
 
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/takeover.h"
+#include "pgraft/version.h"
 
 #include "internal.h"
 
@@ -53,6 +54,15 @@ pgraft_ha_apply_source(PgraftHaDocument *document, const PgraftHaCommand *comman
 
 		/* the source's writes are announced by no FIRST_WRITE */
 		document->upgraded_lsn = 0;
+	}
+	else if (document->phase == PGRAFT_HA_FOLLOWING && document->format_version >= PGRAFT_SINCE_SURVEYS &&
+			 args->first.timeline != 0 && args->first.timeline < pgraft_ha_current_entry(document)->timeline)
+	{
+		/* without a base epoch, no member's WAL counts as a prefix */
+		begin_timeline(document, command, &args->first, 0);
+		pgraft_write_epoch_reason(pgraft_ha_current_entry(document)->reason, PGRAFT_EPOCH_SOURCE_RETURN, "");
+		document->switchover_serial++;
+		*why = "a new epoch begins: the cluster returns to an older timeline of its source";
 	}
 	else if (strcmp(document->source, args->conninfo) == 0)
 		return PGRAFT_HA_UNCHANGED;

@@ -112,6 +112,10 @@ extern void pgraft_ha_publish(void);
  */
 extern bool pgraft_ha_may_propose_again(raft_time *last);
 
+/* ---- source_archive.c ---- */
+/* Continues to probe the archive if that is wanted, and returns what is known of it.  Called in each turn. */
+extern PgraftArchiveState pgraft_ha_probe_source_archive(const PgraftHaDocument *document, bool is_wanted);
+
 /* ---- witness.c ---- */
 /*
  * Returns whether this member is a witness, and keeps the witness file in step.  A data

@@ -28,9 +28,11 @@
 #include "executor_internal.h"
 
 static void start_worker(void);
+static bool is_listed(const char *source, const PgraftSourceHost *host);
 static void read_own_history(TimeLineID timeline, PgraftSourceView *view);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
+static PgraftArchiveState archive_state = PGRAFT_ARCHIVE_IDLE;
 
 /* The files come last, because a full disk must not keep the worker from starting. */
 void
@@ -39,6 +41,7 @@ pgraft_ha_watch_source(const PgraftHaDocument *document)
 	static char recorded[PGRAFT_HA_SOURCE_SIZE + 16] = "?";
 	static raft_time started_at = 0;
 	char		hosts[sizeof(recorded)] = "";
+	bool		is_watcher = pgraft_source_is_watcher(document, (uint32) pgraft_node_id);
 
 	if (document->phase == PGRAFT_HA_FOLLOWING && !pgraft_ha_follows_archive(document))
 		snprintf(hosts, sizeof(hosts), "%u %s", pgraft_ha_find_epoch(document, document->epoch)->timeline,
@@ -46,6 +49,8 @@ pgraft_ha_watch_source(const PgraftHaDocument *document)
 	if (pgraft_ha_watches_source(document) && pg_atomic_read_u32(&pgraft_ha_shared->source_worker) == 0 &&
 		pgraft_ha_may_propose_again(&started_at))
 		start_worker();
+	archive_state =
+		pgraft_ha_probe_source_archive(document, is_watcher && pgraft_ha_follows_archive(document));
 	if (document->phase == PGRAFT_HA_NONE || strcmp(recorded, hosts) == 0)
 		return;
 	pgraft_ha_remove_file(PGRAFT_FIRST_SOURCE_FILE);
@@ -107,12 +112,29 @@ pgraft_ha_observe_source(PgraftStandbyInput *standby)
 	if (document->phase != PGRAFT_HA_FOLLOWING)
 		return;
 	pgraft_source_read_state(&state);
+
+	/* the worker may not have noticed yet that the source has changed */
+	if (!is_listed(document->source, &state.view.followed))
+		memset(&state.view, 0, sizeof(state.view));
 	standby->source = state.view;
 	if (pgraft_ha_follows_archive(document) && document->relay == (uint32) pgraft_node_id &&
 		GetXLogReplayRecPtr(&timeline) != InvalidXLogRecPtr)
 		read_own_history(pgraft_ha_newest_timeline(timeline), &standby->source);
 	for (int i = 0; i < document->n_members; i++)
 		standby->followers[i] = pgraft_ha_standby_flush(document->members[i].id);
+}
+
+/* Returns whether the source has a host under exactly this name.  Resolving names could block. */
+static bool
+is_listed(const char *source, const PgraftSourceHost *host)
+{
+	PgraftSourceHost hosts[PGRAFT_SOURCE_HOSTS];
+	int			n = pgraft_source_list(source, hosts);
+
+	for (int i = 0; i < n; i++)
+		if (hosts[i].port == host->port && strcmp(hosts[i].host, host->host) == 0)
+			return true;
+	return false;
 }
 
 /* Adds the timelines of a history file in pg_wal to the view. */
@@ -167,6 +189,10 @@ pgraft_ha_find_source_problems(const PgraftHaDocument *document, StringInfo text
 {
 	PgraftSourceState state;
 
+	if (archive_state == PGRAFT_ARCHIVE_HAS_MORE)
+		pgraft_add_problem(text, PGRAFT_SOURCE_IS_REACHED, 1);
+	else if (archive_state != PGRAFT_ARCHIVE_IDLE)
+		pgraft_add_problem(text, PGRAFT_SOURCE_IS_LOST, archive_state);
 	if (!pgraft_ha_watches_source(document))
 		return;
 	pgraft_source_read_state(&state);

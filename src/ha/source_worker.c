@@ -5,9 +5,9 @@
  *	  replication slot on each.
  *
  * It runs on the relay of a standby cluster, and on the other members while that reaches no host.
- *  After a promotion it runs on the primary, drops the slots,
- * and watches for a host that is a primary too.  It has its own process because a host can block it for
- * seconds.  It only publishes what it sees: the role policy decides.
+ * After a promotion it runs on the primary, drops the slots, and watches for a host that is a primary too.
+ * It has its own process because a host can block it for seconds.  It only publishes what it sees: the role
+ * policy decides.
  *
  * No walreceiver uses the slot.  This worker advances it on every host in the same way, so it needs no
  * handover when the source or the relay changes.
@@ -59,7 +59,6 @@ static XLogRecPtr oldest_needed(void);
 static void change_slot(int i, const char *function, const char *arguments);
 static void follow_best(int n);
 static void measure_lag(XLogRecPtr before);
-static bool read_history(PgraftSourceLink *link, TimeLineID timeline, PgraftSourceView *view);
 
 static PgraftHaDocument document;
 static PgraftSourceState state;
@@ -69,11 +68,7 @@ static PgraftSourceLink links[PGRAFT_SOURCE_HOSTS];
 bool
 pgraft_ha_watches_source(const PgraftHaDocument *of)
 {
-	const PgraftHaMember *relay = pgraft_ha_known_member(of, of->relay);
-
-	return ((of->phase == PGRAFT_HA_STEADY ? of->primary : of->relay) == (uint32) pgraft_node_id ||
-			(relay != NULL && pgraft_reported_value(relay, PGRAFT_SOURCE_IS_LOST) != 0 &&
-			 pgraft_ha_known_member(of, (uint32) pgraft_node_id) != NULL)) &&
+	return pgraft_source_is_watcher(of, (uint32) pgraft_node_id) &&
 		of->source[0] != '\0' && strcmp(of->source, PGRAFT_HA_ARCHIVE_SOURCE) != 0;
 }
 
@@ -274,7 +269,7 @@ follow_best(int n)
 		rival_at = pgraft_monotonic_ms();
 	if (hosts[best].timeline > timeline && rival_at != 0 && pgraft_monotonic_ms() - rival_at < RESTART_MS)
 		return;
-	state.is_fresh = read_history(&links[best], hosts[best].timeline, &view);
+	state.is_fresh = pgraft_source_read_history(&links[best], hosts[best].timeline, &view);
 	if (!state.is_fresh)
 		return;
 	view.followed = hosts[best];
@@ -317,32 +312,4 @@ measure_lag(XLogRecPtr before)
 		pgraft_measure_lag(&table, &document, &samples, (uint32) pgraft_node_id, &own);
 	}
 	state.lag = table.of[0];
-}
-
-/*
- * Fills the view with the timelines that lead to a host's.  Each line of a history file has a timeline and
- * the position where the next one begins.  Returns false if the file cannot be read.
- */
-static bool
-read_history(PgraftSourceLink *link, TimeLineID timeline, PgraftSourceView *view)
-{
-	PGresult   *file = timeline > 1 ? pgraft_source_query(link, psprintf("TIMELINE_HISTORY %u", timeline)) : NULL;
-	char	   *rest = PQnfields(file) == 2 ? PQgetvalue(file, 0, 1) : NULL;
-	XLogRecPtr	begin = InvalidXLogRecPtr;
-	char	   *line;
-
-	while ((line = strsep(&rest, "\n")) != NULL)
-	{
-		TimeLineID	parent;
-		uint32		high;
-		uint32		low;
-
-		if (sscanf(line, "%u %X/%X", &parent, &high, &low) != 3)
-			continue;
-		pgraft_source_add_fork(view, parent, begin);
-		begin = (XLogRecPtr) high << 32 | low;
-	}
-	PQclear(file);
-	pgraft_source_add_fork(view, timeline, begin);
-	return timeline == 1 || view->n_forks > 1;
 }

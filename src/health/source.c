@@ -20,6 +20,8 @@
 #include "internal.h"
 
 static char *reported_hosts(const HealthContext *context, const char *word);
+static char *list_hosts(const char *source, uint64 mask);
+static const char *describe_age(void);
 static const char *describe_lag(const HealthContext *context);
 static bool has_diverged_member(const PgraftHaDocument *document);
 
@@ -40,13 +42,19 @@ pgraft_check_source(HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
 	uint64		older = pgraft_health_reported_value(context, document->relay, PGRAFT_SOURCE_IS_OLDER);
+	uint64		lost = pgraft_health_reported_value(context, document->relay, PGRAFT_SOURCE_IS_LOST);
 	char	   *hosts;
 
 	if (document->phase != PGRAFT_HA_FOLLOWING)
 		return;
-	context->summary = describe_lag(context);
+	hosts = list_hosts(document->source, PG_UINT64_MAX);
+	context->summary = psprintf("%s%s  %s", hosts != NULL ? psprintf("The source is %s.  ", hosts) : "",
+								describe_lag(context), describe_age());
 	if (!context->primary_works)
 		return;
+	if (pgraft_ha_follows_archive(document) && lost != 0)
+		FIND(context, "source_archive", 0, lost == PGRAFT_ARCHIVE_HAS_GAP ?
+			 "gets a later WAL segment from the archive, but not the next one" : "cannot read the archive");
 	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_IS_SILENT)) != NULL)
 		FIND(context, "source_silent", 0, hosts);
 	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_IS_PRIMARY)) != NULL)
@@ -82,10 +90,16 @@ pgraft_check_former_source(HealthContext *context)
 static char *
 reported_hosts(const HealthContext *context, const char *word)
 {
-	uint64		mask = pgraft_health_reported_value(context, pgraft_ha_root_member(&context->document),
-													word);
+	return list_hosts(context->document.source,
+					  pgraft_health_reported_value(context, pgraft_ha_root_member(&context->document), word));
+}
+
+/* Returns the hosts of the source that have a bit in the mask, or NULL if there is none. */
+static char *
+list_hosts(const char *source, uint64 mask)
+{
 	PgraftSourceHost hosts[PGRAFT_SOURCE_HOSTS];
-	int			n = mask != 0 ? pgraft_source_list(context->document.source, hosts) : 0;
+	int			n = mask != 0 ? pgraft_source_list(source, hosts) : 0;
 	char	   *text = NULL;
 
 	for (int i = 0; i < n; i++)
@@ -94,20 +108,27 @@ reported_hosts(const HealthContext *context, const char *word)
 	return text;
 }
 
+/* Returns a sentence about the age of this server's data. */
+static const char *
+describe_age(void)
+{
+	TimestampTz replayed_at = GetLatestXTime();
+
+	if (replayed_at == 0)
+		return "No transaction has been replayed since the start, so the age of the data is unknown.";
+	return psprintf("The last replayed transaction is %s old.",
+					SECONDS((Max(GetCurrentTimestamp(), replayed_at) - replayed_at) / 1000));
+}
+
 /* Returns a sentence about the lag behind the source.  Only the relay polls it. */
 static const char *
 describe_lag(const HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
-	TimestampTz replayed_at = GetLatestXTime();
 	PgraftMemberLag lag = pgraft_source_lag();
 
 	if (pgraft_ha_follows_archive(document))
-		return psprintf("The source is an archive, so the lag is unknown.  %s", replayed_at == 0 ?
-						"No transaction has been replayed since the start." :
-						psprintf("The last replayed transaction is %s old.",
-								 SECONDS(TimestampDifferenceMilliseconds(replayed_at,
-																		 GetCurrentTimestamp()))));
+		return "The source is an archive, so the lag is unknown.";
 	if (document->relay != context->self)
 		return "pg_stat_pgraft_source shows the lag behind the source.";
 	if (lag.bytes < 0)

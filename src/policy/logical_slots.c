@@ -78,7 +78,7 @@ pgraft_slot_fits_history(const PgraftHaDocument *document, const PgraftSlotMarke
 			(entry->new_primary == entry->old_primary || entry->cause == PGRAFT_HA_CAUSE_FIRST);
 
 		if (entry->promoted && entry->fork_lsn < marker->version &&
-			pgraft_epoch_kind(entry) != PGRAFT_EPOCH_SOURCE)
+			entry->new_primary != 0)
 			break;
 		if (survival == PGRAFT_NO_SLOT_SURVIVES || (survival == PGRAFT_ORIGINAL_SLOTS_SURVIVE && !stayed))
 			return false;

@@ -24,8 +24,7 @@ static PgraftSourceObstacle obstacle_of(const PgraftHaDocument *document, const 
  * overtake each other all the time, so the followed one is left only once it stands still.
  *
  * A primary on the cluster's timeline is never left.  A later timeline beside it may be that of a
- * standby that
- * was promoted by mistake, and following it would discard the source's commits.
+ * standby that was promoted by mistake, and following it would discard the source's commits.
  */
 int
 pgraft_source_choose(const PgraftSourceHost *hosts, int n, uint64 system_identifier,
@@ -65,10 +64,57 @@ pgraft_source_rivals(const PgraftSourceHost *hosts, int n, int chosen)
 	for (i = 0; chosen >= 0 && i < n; i++)
 	{
 		if (hosts[i].system_identifier == hosts[chosen].system_identifier && hosts[i].is_primary &&
-			hosts[i].timeline > hosts[chosen].timeline)
+			hosts[i].timeline != hosts[chosen].timeline && hosts[chosen].is_primary)
 			rivals |= 1u << i;
 	}
 	return rivals;
+}
+
+bool
+pgraft_source_is_watcher(const PgraftHaDocument *document, uint32 id)
+{
+	const PgraftHaMember *relay = pgraft_ha_known_member(document, document->relay);
+
+	return (document->phase == PGRAFT_HA_STEADY ? document->primary : document->relay) == id ||
+		(relay != NULL && pgraft_reported_value(relay, PGRAFT_SOURCE_IS_LOST) != 0 &&
+		 pgraft_ha_known_member(document, id) != NULL);
+}
+
+int
+pgraft_source_return_to(const PgraftHaDocument *document, const PgraftSourceHost *hosts, int n)
+{
+	int			best = 0;
+	int			i;
+
+	if (document->phase != PGRAFT_HA_FOLLOWING || n == 0)
+		return -1;
+	for (i = 0; i < n; i++)
+	{
+		if (hosts[i].system_identifier != document->system_identifier ||
+			hosts[i].timeline >= pgraft_ha_find_epoch(document, document->epoch)->timeline)
+			return -1;
+		if (compare_hosts(&hosts[i], &hosts[best]) > 0)
+			best = i;
+	}
+	return hosts[best].is_primary ? best : -1;
+}
+
+/*
+ * A segment that is not archived yet fails like any absent one.  Another failure proves nothing if even two
+ * absent segments fail differently.
+ */
+PgraftArchiveState
+pgraft_source_archive_state(const uint32 *failures)
+{
+	if (failures[PGRAFT_PROBE_NEXT] == 0)
+		return PGRAFT_ARCHIVE_HAS_MORE;
+	if (failures[PGRAFT_PROBE_LATER] == 0)
+		return PGRAFT_ARCHIVE_HAS_GAP;
+	if (failures[PGRAFT_PROBE_REPLAYED] != 0 ||
+		(failures[PGRAFT_PROBE_ABSENT] == failures[PGRAFT_PROBE_ABSENT_TOO] &&
+		 failures[PGRAFT_PROBE_ABSENT] != failures[PGRAFT_PROBE_NEXT]))
+		return PGRAFT_ARCHIVE_UNREADABLE;
+	return PGRAFT_ARCHIVE_IDLE;
 }
 
 /* Compares two hosts by timeline, then by role.  Returns more than 0 if `a` comes first, and 0 for a tie. */

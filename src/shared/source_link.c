@@ -230,3 +230,28 @@ pgraft_source_own_position(const PgraftHaDocument *document)
 	return Max(replayed_timeline == timeline ? replayed : InvalidXLogRecPtr,
 			   received_timeline == timeline ? received : InvalidXLogRecPtr);
 }
+
+/* Each line of a history file has a timeline, and the position where the next one begins. */
+bool
+pgraft_source_read_history(PgraftSourceLink *link, TimeLineID timeline, PgraftSourceView *view)
+{
+	PGresult   *file = timeline > 1 ? pgraft_source_query(link, psprintf("TIMELINE_HISTORY %u", timeline)) : NULL;
+	char	   *rest = PQnfields(file) == 2 ? PQgetvalue(file, 0, 1) : NULL;
+	XLogRecPtr	begin = InvalidXLogRecPtr;
+	char	   *line;
+
+	while ((line = strsep(&rest, "\n")) != NULL)
+	{
+		TimeLineID	parent;
+		uint32		high;
+		uint32		low;
+
+		if (sscanf(line, "%u %X/%X", &parent, &high, &low) != 3)
+			continue;
+		pgraft_source_add_fork(view, parent, begin);
+		begin = (XLogRecPtr) high << 32 | low;
+	}
+	PQclear(file);
+	pgraft_source_add_fork(view, timeline, begin);
+	return timeline == 1 || view->n_forks > 1;
+}

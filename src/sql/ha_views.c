@@ -247,7 +247,7 @@ pgraft_sql_ha_history(PG_FUNCTION_ARGS)
 			pgraft_row_u64(&row, entry->lag);
 		else
 			pgraft_row_null(&row);
-		pgraft_row_string(&row, pgraft_epoch_kind(entry) == PGRAFT_EPOCH_SOURCE ? "source" : pgraft_ha_cause_name(entry->cause));
+		pgraft_row_string(&row, entry->promoted && entry->new_primary == 0 ? "source" : pgraft_ha_cause_name(entry->cause));
 		pgraft_row_bool(&row, pgraft_epoch_accepts_loss(entry));
 		pgraft_row_bool(&row, entry->is_takeover);
 		if (entry->is_counted)

@@ -23,6 +23,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
 #include "pgraft/source.h"
+#include "pgraft/version.h"
 
 #include "support.h"
 
@@ -52,6 +53,7 @@ static XLogRecPtr await_wal(const PgraftHaDocument *document, const Answers *ans
 static void pause_in_epoch(const PgraftHaDocument *document, long milliseconds);
 static void refuse_promotion(PgraftSourceObstacle obstacle, const Answers *answers, int culprit);
 static void check_new_source(const PgraftHaDocument *document, const Answers *answers);
+static PgraftHaFork find_return(const PgraftHaDocument *document, const char *source, Answers *answers);
 static void warn_of_slots(const PgraftHaDocument *document, const char *source);
 static char *name_of(const PgraftSourceHost *host);
 
@@ -258,6 +260,7 @@ pgraft_sql_demote(PG_FUNCTION_ARGS)
 {
 	PgraftHaDocument *document;
 	PgraftHaCommand command;
+	Answers    *answers;
 	const char *why;
 	char	   *source;
 
@@ -273,7 +276,9 @@ pgraft_sql_demote(PG_FUNCTION_ARGS)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("invalid source: %s", why)));
-	check_new_source(document, poll_hosts(source));
+	answers = poll_hosts(source);
+	check_new_source(document, answers);
+	command.as.source.first = find_return(document, source, answers);
 	command.as.source.serial = document->switchover_serial;
 	strlcpy(command.as.source.conninfo, source, sizeof(command.as.source.conninfo));
 	warn_of_slots(document, source);
@@ -325,6 +330,37 @@ check_new_source(const PgraftHaDocument *document, const Answers *answers)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("could not query any host of the source"),
 				 answers->n > 0 ? errdetail("The error for %s is: %s", name_of(&answers->hosts[0]), answers->links[0].error) : 0));
+}
+
+/* Returns the older timeline to which these hosts take the cluster, with a warning, or timeline 0. */
+static PgraftHaFork
+find_return(const PgraftHaDocument *document, const char *source, Answers *answers)
+{
+	int			i = pgraft_source_return_to(document, answers->hosts, answers->n);
+	PgraftSourceView *view = palloc0(sizeof(PgraftSourceView));
+
+	if (i < 0 || document->format_version < PGRAFT_SINCE_SURVEYS)
+		return (PgraftHaFork) {0};
+	PG_TRY();
+	{
+		if (!pgraft_source_poll(&answers->links[i], source, &answers->hosts[i]) ||
+			!pgraft_source_read_history(&answers->links[i], answers->hosts[i].timeline, view))
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("could not read the timeline history of %s", name_of(&answers->hosts[i])),
+					 errdetail_internal("%s", answers->links[i].error)));
+	}
+	PG_FINALLY();
+	{
+		pgraft_source_close(&answers->links[i]);
+	}
+	PG_END_TRY();
+	ereport(WARNING,
+			(errmsg("the cluster returns to timeline %u, and discards the transactions that only timeline %u has",
+					answers->hosts[i].timeline,
+					pgraft_ha_find_epoch(document, document->epoch)->timeline),
+			 errhint("\"pgraftctl run\" saves the data of each member and rewinds it.  Without a supervisor, run \"pgraftctl rejoin\" on each member.")));
+	return view->forks[view->n_forks - 1];
 }
 
 Datum

@@ -28,6 +28,8 @@ findings_are(1, 'primary|relay|source|standby', '', 'there is no false alarm');
 like($cluster->query(1, "SELECT h::text FROM pgraft_health h WHERE h::text ~ 'archive, so'"), qr/lag is unknown.  The last replayed transaction is [\d.]+ s old/,
 	'the lag is unknown, and health shows the age of the last transaction');
 
+unreadable_archive();
+
 $source->stop;
 let_follow($source, free_port());
 $source->promote;
@@ -41,6 +43,25 @@ $source->stop;
 succeeds([ 'promote', '--yes', '--allow-data-loss', '-D', $data{1} ], qr/Member \d is the primary/, 'promote with --allow-data-loss');
 all_have('abcd', 'the cluster has all that was archived');
 done_testing();
+
+# The next segment exists, but cannot be read.  Then only the relay's restore_command fails.
+sub unreadable_archive
+{
+	my $next = $source->safe_psql('postgres', "SELECT pg_walfile_name(pg_create_restore_point('next'))");
+
+	symlink($next, "$archive/$next") or die "could not create a link: $!";
+	findings_are(2, 'source', 'source_archive', 'health reports a segment that cannot be read');
+	succeeds([ 'status', '-D', $data{2} ], qr/last replayed transaction is .*\[source_archive\]/s, 'status with an unreadable archive');
+	unlink("$archive/$next");
+
+	my $relay = relay(1);
+	$cluster->query($relay, $_) for "ALTER SYSTEM SET restore_command = 'false'", 'SELECT pg_reload_conf()';
+	send_through_archive('CREATE TABLE later ()');
+	$cluster->eventually_is($relay, "SELECT to_regclass('later')", 'later', 'a member that can read the archive becomes the relay');
+	$cluster->query($relay, $_) for 'ALTER SYSTEM RESET restore_command', 'SELECT pg_reload_conf()';
+	findings_are(2, 'source', '', 'the finding ends');
+	return;
+}
 
 # Runs SQL on the source, and waits until its WAL is in the archive.
 sub send_through_archive

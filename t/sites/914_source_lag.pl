@@ -13,7 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 use constant LAG => 'SELECT lag_bytes, lag FROM pg_stat_pgraft_source';
-use constant SUMMARY => "SELECT detail FROM pgraft_health WHERE check_name = 'source'";
+use constant SUMMARY => "SELECT substring(detail FROM 'This server .* the source[.]') FROM pgraft_health WHERE check_name = 'source'";
 use constant SENDER => "FROM pg_stat_replication WHERE application_name = 'pgraft_cluster_pgraft' AND state = 'streaming'";
 use constant FILLER => "SELECT pg_logical_emit_message(true, 'filler', repeat('x', 1500000))";
 

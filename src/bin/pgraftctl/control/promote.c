@@ -76,7 +76,8 @@ const CtlCommand ctl_cmd_demote = {
 	.summary = "turn the cluster into a standby cluster",
 	.details = "Stops the primary as a switchover does, and lets the cluster follow a source.  The source must be a "
 	"standby of this cluster.  The command returns when its hosts have all WAL, and names those that you can promote.  In a standby "
-	"cluster, the command changes the hosts of the source.\n"
+	"cluster, the command changes the hosts of the source.  If all of them are on an older timeline, the cluster returns "
+	"to it, and each member's data is saved and rewound.\n"
 	"As in `patronictl`, the command is also called `demote-cluster`, and accepts the name of the cluster.",
 	.example = "demote -h db1 --source host=old1,old2,old3",
 	.see = "[standby clusters](../deploy/standby-cluster.md#go-back)",

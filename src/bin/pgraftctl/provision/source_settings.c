@@ -19,7 +19,7 @@
 #include "provision/provision.h"
 
 #define MARK "# pgraftctl init has written this file, because the source does not use the one in its data directory.\n"
-#define MORE_MARK "# From files outside the data directory of the source:\n"
+#define MORE_MARK "# From outside the data directory of the source:\n"
 #define DATA_DIRECTORY "pg_catalog.current_setting('data_directory')"
 
 #define USES_OWN_FILES \
@@ -27,8 +27,9 @@
 	" pg_catalog.current_setting('hba_file') = " DATA_DIRECTORY " || '/pg_hba.conf'"
 
 #define SETTINGS_ELSEWHERE \
-	"SELECT name, setting FROM pg_catalog.pg_file_settings" \
-	" WHERE applied AND NOT pg_catalog.starts_with(sourcefile, " DATA_DIRECTORY " || '/') ORDER BY seqno"
+	"SELECT name, setting, seqno FROM pg_catalog.pg_file_settings" \
+	" WHERE applied AND NOT pg_catalog.starts_with(sourcefile, " DATA_DIRECTORY " || '/')" \
+	" UNION ALL SELECT name, reset_val, NULL FROM pg_catalog.pg_settings WHERE source = 'command line' ORDER BY seqno"
 
 typedef enum Use
 {

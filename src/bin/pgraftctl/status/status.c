@@ -288,7 +288,7 @@ static const View status_view = {
 	" FROM pg_stat_pgraft_ha WHERE scheduled_at IS NOT NULL"
 	" UNION ALL SELECT detail, NULL FROM pgraft_health, pg_stat_pgraft_ha h"
 	" WHERE check_name = 'maintenance' AND status = 'ok' AND row_to_json(h) ->> 'missed_at' IS NOT NULL"
-	" UNION ALL SELECT detail, NULL FROM pgraft_health WHERE check_name IN ('proxies', 'source') AND status = 'ok'",
+	" UNION ALL SELECT detail, NULL FROM pgraft_health WHERE check_name = 'source' OR check_name = 'proxies' AND status = 'ok'",
 	.problems = true
 };
 
