@@ -38,7 +38,7 @@ SHELL
 
 my $receiver = <<'SHELL';
 # receiver PROGRAM CONNECTION DIRECTORY
-while :; do
+while kill -0 $PPID; do
 	"$1" -d "$2" --slot receiver --create-slot --if-not-exists
 	"$1" -d "$2" --slot receiver -D "$3" --no-loop
 	sleep 0.5
@@ -157,7 +157,9 @@ sub finish_segments
 	my ($lab, $directory) = @_;
 	my $primary = $lab->wait_primary;
 	my $size = $lab->query($primary, "SELECT setting FROM pg_settings WHERE name = 'wal_segment_size'");
-	my $last = $lab->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
+
+	# from PostgreSQL 17 on, a position at a boundary names the next segment
+	my $last = $lab->query($primary, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	my $number = sub { my ($name) = @_; return hex(substr($name, 8, 8)) * 2**32 / $size + hex(substr($name, 16, 8)); };
 	my @timelines = timelines($lab, $primary, substr($last, 0, 8));
 	my (@segments, @missing);
