@@ -73,8 +73,9 @@ typedef struct PgraftTakeoverCandidate
 								 * takeover */
 } PgraftTakeoverCandidate;
 
-/* Returns 1 if `a` has newer WAL than `b`, -1 if older, and otherwise 0.  An unknown position is the oldest. */
-extern int	pgraft_compare_candidate_wal(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b);
+/* Returns 1 if `a` has newer WAL than `b`, -1 if older, else 0.  An unknown position is oldest. */
+extern int	pgraft_compare_candidate_wal(const PgraftTakeoverCandidate *a,
+										 const PgraftTakeoverCandidate *b);
 
 /* Returns whether `a` makes the better primary. */
 extern bool pgraft_is_better_candidate(const PgraftTakeoverCandidate *a, const PgraftTakeoverCandidate *b);

@@ -134,7 +134,7 @@ pgraft_policy_advise(Step *step)
 
 /*
  * Returns whether `a` comes first.  The member from which the others stream has the most WAL, even if its
- * message is older.  With equal WAL a takeover wins, because it keeps the other members and stops the old site.
+ * message is older.  With equal WAL a takeover wins: it keeps the other members, and stops the old site.
  */
 static bool
 precedes(const PgraftCandidacy *a, const PgraftCandidacy *b)

@@ -76,7 +76,7 @@ strike(World *world)
 	}
 }
 
-/* Leaves the last standby only its link to the one before it.  Returns false if that endangers the majority. */
+/* Leaves the last standby only its link to the one before it.  Returns false in a small cluster. */
 static bool
 isolate_standby(World *world)
 {
@@ -151,14 +151,15 @@ follow(World *world, PgraftAdvice advice)
 		world->violation = "truth: the advised command is refused";
 }
 
-/* Completes a recovery, as pgraftctl does.  The other members are refused by the new cluster after a while. */
+/* Completes a recovery, as pgraftctl does.  The new cluster refuses the others after a while. */
 static void
 run_recovery(World *world)
 {
 	const Worker *worker = &advised->worker;
 
 	if (advised->postgres.taken_timeline != 0)
-		advised->postgres.taken_timeline = pgraft_ha_taken_timeline(&worker->document) + PGRAFT_RECOVERY_MARGIN;
+		advised->postgres.taken_timeline = pgraft_ha_taken_timeline(&worker->document) +
+			PGRAFT_RECOVERY_MARGIN;
 	if (world->now % 1000 != 0 || world->now < followed_at + 1000)
 		return;
 	if (worker->input.loaded && worker->document.primary != advised->id &&

@@ -672,7 +672,8 @@ test_repair_without_leader(void)
 	   "without room, data that can be read is not rewritten without a turn");
 	ok(pgraft_repair_method(PGRAFT_TURN_UNANSWERED, false, false, late) == PGRAFT_METHOD_IN_PLACE,
 	   "but data that never became consistent is");
-	ok(pgraft_repair_method(PGRAFT_TURN_UNANSWERED, false, true, PGRAFT_NO_ROOM_PATIENCE_MS) == PGRAFT_METHOD_IN_PLACE,
+	ok(pgraft_repair_method(PGRAFT_TURN_UNANSWERED, false, true, PGRAFT_NO_ROOM_PATIENCE_MS) ==
+	   PGRAFT_METHOD_IN_PLACE,
 	   "a lost leader does not block a repair for ever");
 }
 

@@ -374,7 +374,7 @@ suggest_better(PGconn *connection, const Position *positions, int n, const Posit
 							best->id, target->id, best->id, command_for(connection, best, kind));
 }
 
-/* Returns the newest epoch whose WAL the command could keep.  The way back needs WAL from before the upgrade. */
+/* Returns the newest epoch whose WAL the command could keep.  The way back needs the old database. */
 static uint64
 newest_usable_epoch(PGconn *connection, const Position *target, PgraftEpochKind kind)
 {

@@ -386,8 +386,8 @@ extern uint32 ctl_find_later_wal(PGconn *connection, uint64 lsn);
 
 /*
  * Queries each member for how much data it has, and prints a warning that compares them with the member
- * that is to begin an epoch of that kind.  target is the number of that member, or NULL for the connected one.  Exits
- * if it cannot read the list of members.
+ * that is to begin an epoch of that kind.  target is the number of that member, or NULL for the
+ * connected one.  Exits if it cannot read the list of members.
  */
 extern void ctl_compare_positions(PGconn *connection, const char *target, PgraftEpochKind kind);
 
