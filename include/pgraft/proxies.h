@@ -17,6 +17,9 @@
 /* A proxy calls twice a second.  After this time no switchover waits for it. */
 #define PGRAFT_PROXY_SILENT_MS 5000
 
+/* A bit of hold_requested and hold_done: the commits of direct clients wait, too. */
+#define PGRAFT_HOLDS_COMMITS (UINT64CONST(1) << 62)
+
 typedef struct PgraftProxy
 {
 	int			pid;			/* of its session */
@@ -27,6 +30,15 @@ typedef struct PgraftProxy
 	bool		released;		/* it runs no transaction here, and begins
 								 * none */
 } PgraftProxy;
+
+/* A connection that is kept free for a new pool of a proxy, between the password lookup and the login. */
+typedef struct PgraftPoolReservation
+{
+	uint64		pool;			/* its database and role */
+	raft_time	expires_at;
+} PgraftPoolReservation;
+
+#define PGRAFT_POOL_RESERVATIONS 128
 
 typedef enum PgraftProxyCounter
 {
@@ -50,6 +62,9 @@ extern void pgraft_record_proxy(const char *name, bool released);
 
 /* Copies the next proxy.  *position is 0 at first.  Returns false after the last one. */
 extern bool pgraft_next_proxy(int *position, PgraftProxy *proxy);
+
+/* Returns the array of reservations.  src/sql/proxy_admission.c has its lock. */
+extern PgraftPoolReservation *pgraft_pool_reservations(void);
 
 /* Returns whether this server is about to stop, and wants proxies to release it. */
 extern bool pgraft_is_leaving(void);
@@ -86,6 +101,11 @@ extern void pgraft_ha_install_lookup_sessions(void);
 
 /* Returns whether the role has the privileges of pgraft_proxy, and is not a superuser. */
 extern bool pgraft_is_proxy_role(Oid role);
+
+/* ---- src/sql/proxy_admission.c ---- */
+
+/* In a proxy's session, waits until the role has a connection to this database or can get one. */
+extern void pgraft_await_free_connection(Oid role);
 
 /* ---- src/sql/verifier.c ---- */
 

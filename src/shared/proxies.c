@@ -43,6 +43,7 @@ typedef struct Proxies
 {
 	pg_atomic_uint32 leaving;
 	pg_atomic_uint32 counts[PGRAFT_N_PROXY_COUNTERS][N_COUNTERS];	/* by OID */
+	PgraftPoolReservation reservations[PGRAFT_POOL_RESERVATIONS];
 	Entry		entries[FLEXIBLE_ARRAY_MEMBER];
 } Proxies;
 
@@ -154,6 +155,12 @@ pgraft_next_proxy(int *position, PgraftProxy *proxy)
 		return true;
 	}
 	return false;
+}
+
+PgraftPoolReservation *
+pgraft_pool_reservations(void)
+{
+	return proxies->reservations;
 }
 
 bool

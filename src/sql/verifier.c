@@ -30,6 +30,7 @@
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
+#include "utils/inval.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 #include "utils/timestamp.h"
@@ -72,12 +73,21 @@ show_verifier(void)
 {
 	const char *verifier = "";
 	HeapTuple	tuple;
+	Oid			role;
 	Datum		password;
 	bool		is_null;
 
 	if (role_name[0] == '\0' || strlen(role_name) >= NAMEDATALEN || !IsTransactionState() ||
 		!pgraft_is_trusted_proxy())
 		return "";
+
+	/* first, because the password can change during the wait */
+	role = get_role_oid(role_name, true);
+	if (OidIsValid(role) && pgraft_ha_shared != NULL)
+	{
+		pgraft_await_free_connection(role);
+		AcceptInvalidationMessages();
+	}
 	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(role_name));
 	if (!HeapTupleIsValid(tuple))
 		return "";

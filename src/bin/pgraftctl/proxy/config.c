@@ -43,7 +43,8 @@ static char *take_text(PQExpBuffer text);
 const char *const ctl_port_names[CTL_N_PORTS] = {"primary", "readers", "session"};
 
 const char *const ctl_tunable_names[CTL_N_TUNABLES] = {
-	"default_pool_size", "min_pool_size", "server_fast_close", "server_lifetime", "server_idle_timeout"
+	"default_pool_size", "min_pool_size", "server_fast_close", "server_lifetime", "server_idle_timeout",
+	"max_db_connections"
 };
 
 bool
@@ -117,6 +118,7 @@ ctl_default_tunables(const CtlProxy *proxy, CtlPort port, int *tunables)
 	tunables[CTL_FAST_CLOSE] = 0;
 	tunables[CTL_SERVER_LIFETIME] = 3600;
 	tunables[CTL_SERVER_IDLE_TIMEOUT] = 600;
+	tunables[CTL_MAX_DB_CONNECTIONS] = 0;
 	for (const SimpleStringListCell *cell = proxy->settings.head; cell != NULL; cell = cell->next)
 	{
 		for (int i = 0; i < CTL_N_TUNABLES; i++)
@@ -181,6 +183,8 @@ append_limits(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *co
 	for (int i = 0; i < config->limits.n; i++)
 		if (objects[i].is_role)
 			appendPQExpBuffer(text, "%s = max_user_connections=%d\n", objects[i].name, objects[i].connection_limit);
+	if (config->max_lookups > 0)
+		appendPQExpBuffer(text, "%s = max_user_connections=%d\n", proxy->user, config->max_lookups);
 }
 
 /*

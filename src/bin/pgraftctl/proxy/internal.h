@@ -57,6 +57,7 @@ typedef struct CtlWatch
 	int			port;
 	char		address[CTL_ADDRESS_SIZE];	/* of the host, as a number */
 	bool		is_old;			/* of release 1.2, without pooled sessions */
+	int			max_connections;	/* 0 = not known yet */
 	bool		is_released;	/* set by the caller, while it is leaving */
 
 	/* News, which the caller resets. */
@@ -88,6 +89,7 @@ typedef enum CtlTunable
 	CTL_FAST_CLOSE,
 	CTL_SERVER_LIFETIME,
 	CTL_SERVER_IDLE_TIMEOUT,
+	CTL_MAX_DB_CONNECTIONS,
 	CTL_N_TUNABLES
 } CtlTunable;
 
@@ -100,6 +102,7 @@ typedef struct CtlPoolerConfig
 	const char *host;			/* of its server */
 	int			server_port;
 	bool		has_old_server; /* as in CtlWatch */
+	int			max_lookups;	/* connections of the proxy's role; 0 = any */
 	int			tunables[CTL_N_TUNABLES];
 	CtlLoginList limits;		/* what has, or had, a connection limit */
 } CtlPoolerConfig;
@@ -113,6 +116,10 @@ typedef struct CtlPoolerLoad
 	int			active_connections;
 	int			idle_connections;
 	int			largest_pool;	/* with its logins */
+	int			connections;	/* of all pools, with their logins */
+	int			used_pools;		/* that have clients */
+	int			queued_pools;	/* that have waiting clients */
+	int			unqueued_connections;	/* the active ones of the other pools */
 	double		usage;			/* of the fullest pool; 1 = it is exhausted */
 } CtlPoolerLoad;
 
@@ -134,7 +141,7 @@ typedef struct CtlPooler
 								 * have ended */
 
 	/* private to steer.c */
-	int			earlier_largest_pool;	/* at the check before the last */
+	CtlPoolerLoad earlier_load; /* at the check before the last */
 	int64		blocked_since;	/* clients wait and it is paused; 0 = not so */
 
 	/* private to lookups.c */
@@ -323,6 +330,12 @@ extern void ctl_lock_out_old_clients(const CtlProxy *proxy, CtlPooler *pooler, i
 
 /* Acts on the changes of roles and databases that the members have reported. */
 extern void ctl_follow_logins(const CtlProxy *proxy);
+
+/* Adds the limits that are still missing for the rows of SHOW POOLS. */
+extern void ctl_limit_pools(const CtlProxy *proxy, const PGresult *pools);
+
+/* Returns whether PgBouncer's file can have an entry for a role or database of this name. */
+extern bool ctl_can_limit(const char *name);
 
 /* Returns the roles and databases whose pools PgBouncer must limit. */
 extern CtlLoginList ctl_connection_limits(void);

@@ -20,6 +20,9 @@
 /* The syntax of PgBouncer's file has no quotes for names. */
 #define PLAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
+/* PgBouncer needs quadratic time to load its entries.  Beyond this number, only what has a pool gets one. */
+#define EAGER_LIMITS 500
+
 static int	compare_objects(const void *a, const void *b);
 static bool has_new_password(const char *role, CtlLoginList before, CtlLoginList after);
 static void follow_list(CtlPooler *pooler, int server, CtlLoginList before, CtlLoginList after);
@@ -27,7 +30,8 @@ static void follow_object(CtlPooler *pooler, int server, const PGresult *pools, 
 						  const CtlLoginObject *after);
 static bool has_pool(const PGresult *pools, const CtlLoginObject *object);
 static void follow_limits(const CtlProxy *proxy);
-static bool update_limits(const CtlProxy *proxy, CtlLoginList list);
+static void update_limit(const CtlProxy *proxy, const CtlLoginObject *object, bool may_add);
+static CtlLoginObject *find_object(CtlLoginList list, bool is_role, const char *name);
 
 static CtlLoginList lists[CTL_PROXY_SLOTS];
 static CtlLoginList limits;
@@ -77,15 +81,9 @@ compare_objects(const void *a, const void *b)
 static bool
 has_new_password(const char *role, CtlLoginList before, CtlLoginList after)
 {
-	CtlLoginObject key = {.is_role = true};
-	const CtlLoginObject *old;
-	const CtlLoginObject *new;
+	const CtlLoginObject *old = find_object(before, true, role);
+	const CtlLoginObject *new = find_object(after, true, role);
 
-	if (before.n == 0 || after.n == 0)
-		return false;
-	strlcpy(key.name, role, sizeof(key.name));
-	old = bsearch(&key, before.objects, before.n, sizeof(key), compare_objects);
-	new = bsearch(&key, after.objects, after.n, sizeof(key), compare_objects);
 	return old != NULL && new != NULL && old->password != new->password;
 }
 
@@ -159,41 +157,64 @@ follow_limits(const CtlProxy *proxy)
 	if (primary == CTL_NO_SERVER || primary == limits_source)
 		return;
 	limits_source = primary;
-	if (!update_limits(proxy, lists[primary]))
+	for (int i = 0; i < lists[primary].n; i++)
+		update_limit(proxy, &lists[primary].objects[i], limits.n < EAGER_LIMITS);
+}
+
+void
+ctl_limit_pools(const CtlProxy *proxy, const PGresult *pools)
+{
+	if (limits.n < EAGER_LIMITS || limits_source == CTL_NO_SERVER)
 		return;
+	for (int row = 0; row < PQntuples(pools); row++)
+	{
+		const CtlLoginObject *role = find_object(lists[limits_source], true, ctl_field(pools, row, "user"));
+		const CtlLoginObject *database = find_object(lists[limits_source], false, ctl_field(pools, row, "database"));
+
+		if (role != NULL)
+			update_limit(proxy, role, true);
+		if (database != NULL)
+			update_limit(proxy, database, true);
+	}
+}
+
+bool
+ctl_can_limit(const char *name)
+{
+	return name[strspn(name, PLAIN_CHARACTERS)] == '\0' && strcmp(name, "pgbouncer") != 0;
+}
+
+/*
+ * Takes the connection limit of a role or database, and schedules a reload if it has changed.  An entry
+ * stays with the limit 0, because PgBouncer would keep a role's limit, and drop a database's clients.
+ */
+static void
+update_limit(const CtlProxy *proxy, const CtlLoginObject *object, bool may_add)
+{
+	int			limit = Max(object->connection_limit, 0);
+	CtlLoginObject *known = find_object(limits, object->is_role, object->name);
+
+	if (limit == (known != NULL ? known->connection_limit : 0) || (known == NULL && !may_add) ||
+		(object->is_role && proxy->version < CTL_PGBOUNCER_CURRENT) || !ctl_can_limit(object->name))
+		return;
+	if (known == NULL)
+	{
+		limits.objects = pg_realloc(limits.objects, sizeof(CtlLoginObject) * (limits.n + 1));
+		for (known = &limits.objects[limits.n++]; known > limits.objects && compare_objects(known - 1, object) > 0; known--)
+			known[0] = known[-1];
+		*known = *object;
+	}
+	known->connection_limit = limit;
 	for (int i = 0; i < ctl_n_poolers; i++)
 		ctl_poolers[i].route.needs_reload = true;
 }
 
-/*
- * Takes the connection limits from the primary's list, and returns whether they have changed.  An entry
- * stays with the limit 0, because PgBouncer would keep a role's limit, and drop a database's clients.
- */
-static bool
-update_limits(const CtlProxy *proxy, CtlLoginList list)
+/* Returns the role or database of this name in a sorted list, or NULL. */
+static CtlLoginObject *
+find_object(CtlLoginList list, bool is_role, const char *name)
 {
-	bool		has_changed = false;
+	CtlLoginObject key = {.is_role = is_role};
 
-	for (int i = 0; i < list.n; i++)
-	{
-		const CtlLoginObject *object = &list.objects[i];
-		int			limit = Max(object->connection_limit, 0);
-		CtlLoginObject *known = limits.n > 0 ?
-			bsearch(object, limits.objects, limits.n, sizeof(CtlLoginObject), compare_objects) : NULL;
-
-		if (limit == (known != NULL ? known->connection_limit : 0) ||
-			(object->is_role && proxy->version < CTL_PGBOUNCER_CURRENT) ||
-			object->name[strspn(object->name, PLAIN_CHARACTERS)] != '\0' || strcmp(object->name, "pgbouncer") == 0)
-			continue;
-		has_changed = true;
-		if (known != NULL)
-		{
-			known->connection_limit = limit;
-			continue;
-		}
-		limits.objects = pg_realloc(limits.objects, sizeof(CtlLoginObject) * (limits.n + 1));
-		limits.objects[limits.n++] = *object;
-		qsort(limits.objects, limits.n, sizeof(CtlLoginObject), compare_objects);
-	}
-	return has_changed;
+	strlcpy(key.name, name, sizeof(key.name));
+	return list.n > 0 ? bsearch(&key, list.objects, list.n, sizeof(key), compare_objects) : NULL;
 }

@@ -18,6 +18,7 @@
 
 #include "internal.h"
 
+static bool lookups_are_queued(const CtlPooler *pooler, const PGresult *pools, const char *user);
 static bool has_only_lookups(const PGresult *pools, const char *database, const char *user);
 static bool lookup_waits(const PGresult *pools, const char *database, const char *user);
 static bool has_retried(const PGresult *before, const PGresult *after, const char *database);
@@ -36,7 +37,7 @@ ctl_reject_stranded_clients(const CtlProxy *proxy, CtlPooler *pooler, PGresult *
 	PGresult   *sockets = NULL;
 	bool		waits = false;
 
-	if (!ctl_route_is_settled(&pooler->route, ctl_now_ms()))
+	if (!ctl_route_is_settled(&pooler->route, ctl_now_ms()) || lookups_are_queued(pooler, pools, proxy->user))
 	{
 		PQclear(pools);
 		pools = NULL;
@@ -75,6 +76,19 @@ ctl_forget_unused_database(CtlPooler *pooler, const PGresult *pools, const char 
 {
 	if (!pooler->route.is_paused && has_only_lookups(pools, database, ""))
 		kill_database(pooler, database);
+}
+
+/* Returns whether all connections for lookups are busy.  A lookup then waits although none has failed. */
+static bool
+lookups_are_queued(const CtlPooler *pooler, const PGresult *pools, const char *user)
+{
+	int			busy = 0;
+
+	for (int row = 0; row < PQntuples(pools); row++)
+		if (strcmp(ctl_field(pools, row, "user"), user) == 0)
+			busy += ctl_count_field(pools, row, "sv_active") + ctl_count_field(pools, row, "sv_login") +
+				ctl_count_field(pools, row, "sv_tested");
+	return pooler->config.max_lookups > 0 && busy >= pooler->config.max_lookups;
 }
 
 /*

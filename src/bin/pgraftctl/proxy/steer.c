@@ -12,12 +12,15 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/lookups.h"
+
 #include "internal.h"
 
 #define POLL_MS 2
 #define UPKEEP_MS 500
 #define LOOKUP_MS 150			/* between two checks of a lookup that waits */
 #define UNLIMITED_SECONDS 99999999
+#define CROWDED_IDLE_SECONDS 1
 
 static bool check_pools(CtlPooler *pooler, int64 now);
 static CtlPoolerLoad measure_load(const PGresult *pools, int pool_size);
@@ -26,6 +29,8 @@ static bool start(CtlPooler *pooler, int server);
 static bool follow_route(CtlPooler *pooler, int wanted);
 static void configure(CtlPooler *pooler);
 static void choose_tunables(const CtlPooler *pooler, int *tunables);
+static void share_connections(const CtlPooler *pooler, int *tunables);
+static int	max_lookups(int server);
 static void apply_tunables(CtlPooler *pooler);
 static void inspect(CtlPooler *pooler, CtlPoolState *pools);
 static void cut(CtlPooler *pooler);
@@ -71,7 +76,8 @@ ctl_steer(void)
 		/* PostgreSQL applies a changed pg_hba.conf only to new connections */
 		if (server != CTL_NO_SERVER && ctl_watches[server].has_reloaded)
 			pooler->route.needs_reconnect = true;
-		if (server != CTL_NO_SERVER && ctl_watches[server].is_old != pooler->config.has_old_server)
+		if (server != CTL_NO_SERVER && (ctl_watches[server].is_old != pooler->config.has_old_server ||
+										max_lookups(server) != pooler->config.max_lookups))
 			pooler->route.needs_reload = true;
 		if (pooler->is_running)
 			polls = follow_route(pooler, wanted[i]) || polls;
@@ -98,7 +104,7 @@ check_pools(CtlPooler *pooler, int64 now)
 {
 	PGresult   *pools = ctl_query_pooler(pooler, "SHOW POOLS");
 
-	pooler->earlier_largest_pool = pooler->load.largest_pool;
+	pooler->earlier_load = pooler->load;
 	pooler->load = measure_load(pools, pooler->config.tunables[CTL_POOL_SIZE]);
 
 	/* PgBouncer does not measure the wait of a client that is logging in */
@@ -109,6 +115,7 @@ check_pools(CtlPooler *pooler, int64 now)
 	else
 		pooler->load.longest_wait = Max(pooler->load.longest_wait,
 										Min((now - pooler->blocked_since) / 1000.0, proxy->wait_seconds));
+	ctl_limit_pools(proxy, pools);
 	ctl_lock_out_old_clients(proxy, pooler, now);
 	return ctl_reject_stranded_clients(proxy, pooler, pools);
 }
@@ -135,6 +142,10 @@ measure_load(const PGresult *pools, int pool_size)
 		load.active_connections += active;
 		load.idle_connections += idle;
 		load.largest_pool = Max(load.largest_pool, active + idle + ctl_count_field(pools, row, "sv_login"));
+		load.connections += active + idle + ctl_count_field(pools, row, "sv_login");
+		load.used_pools += ctl_count_field(pools, row, "cl_active") + waiting > 0;
+		load.queued_pools += waiting > 0;
+		load.unqueued_connections += waiting > 0 ? 0 : active;
 		load.usage = Max(load.usage, (double) active / Max(pool_size, Max(active, 1)));
 	}
 	return load;
@@ -197,7 +208,8 @@ follow_route(CtlPooler *pooler, int wanted)
 				ctl_pause_pooler(pooler);
 				break;
 			case CTL_ROUTE_RELOAD:
-				pooler->earlier_largest_pool = pooler->load.largest_pool = 0;
+				pooler->load.largest_pool = pooler->load.connections = 0;
+				pooler->earlier_load = pooler->load;
 				configure(pooler);
 				if (!ctl_write_pooler_config(proxy, pooler))
 					ctl_kill_pooler(pooler);
@@ -230,6 +242,7 @@ configure(CtlPooler *pooler)
 	pooler->config.host = server != CTL_NO_SERVER ? ctl_watches[server].address : "/dev/null";
 	pooler->config.server_port = server != CTL_NO_SERVER ? ctl_watches[server].port : DEF_PGPORT;
 	pooler->config.has_old_server = server != CTL_NO_SERVER && ctl_watches[server].is_old;
+	pooler->config.max_lookups = server != CTL_NO_SERVER ? max_lookups(server) : 0;
 	pooler->config.limits = ctl_connection_limits();
 	choose_tunables(pooler, pooler->config.tunables);
 }
@@ -248,7 +261,7 @@ choose_tunables(const CtlPooler *pooler, int *tunables)
 	if (route->server != CTL_NO_SERVER)
 		tunables[CTL_POOL_SIZE] = Min(tunables[CTL_POOL_SIZE],
 									  ctl_fit_pool_size(&ctl_servers[route->server],
-														pooler->earlier_largest_pool,
+														pooler->earlier_load.largest_pool,
 														pooler->load.largest_pool));
 	tunables[CTL_POOL_SIZE] = route->stops_growth ? 1 : Max(tunables[CTL_POOL_SIZE] / sharers, 1);
 	tunables[CTL_MIN_POOL_SIZE] = route->stops_growth ? 0 :
@@ -256,6 +269,43 @@ choose_tunables(const CtlPooler *pooler, int *tunables)
 	tunables[CTL_FAST_CLOSE] = route->closes_sessions;
 	if (pooler->n_old_clients > 0)
 		tunables[CTL_SERVER_LIFETIME] = tunables[CTL_SERVER_IDLE_TIMEOUT] = UNLIMITED_SECONDS;
+	if (route->server != CTL_NO_SERVER && ctl_watches[route->server].max_connections > 0)
+		share_connections(pooler, tunables);
+}
+
+/* Lowers the tunables so that all pools together fit into the server, and idle connections give way. */
+static void
+share_connections(const CtlPooler *pooler, int *tunables)
+{
+	const CtlServerState *server = &ctl_servers[pooler->route.server];
+	const CtlPoolerLoad *load = &pooler->load;
+	int			total = ctl_fit_pool_size(server, pooler->earlier_load.connections, load->connections);
+	bool		is_crowded = server->free_connections <= ctl_watches[pooler->route.server].max_connections / 4;
+
+	/* one more is for the database's lookup */
+	if (tunables[CTL_MAX_DB_CONNECTIONS] == 0 || tunables[CTL_MAX_DB_CONNECTIONS] > total)
+		tunables[CTL_MAX_DB_CONNECTIONS] = total + 1;
+	if (load->queued_pools > 1)
+		tunables[CTL_POOL_SIZE] = Min(tunables[CTL_POOL_SIZE],
+									  Max((total - load->unqueued_connections) / load->queued_pools, 1));
+	if (load->used_pools > 1)
+		tunables[CTL_MIN_POOL_SIZE] = Min(tunables[CTL_MIN_POOL_SIZE], total / load->used_pools);
+
+	/*
+	 * clients with a former password are disconnected when their pool is
+	 * empty
+	 */
+	if (is_crowded && (pooler->n_old_clients == 0 || load->waiting_clients > 0))
+		tunables[CTL_SERVER_IDLE_TIMEOUT] = CROWDED_IDLE_SECONDS;
+}
+
+/* Returns the limit on a PgBouncer's lookup sessions.  At the limit it closes the one that has been idle longest. */
+static int
+max_lookups(int server)
+{
+	int			connections = ctl_watches[server].max_connections;
+
+	return connections > 0 && ctl_can_limit(proxy->user) ? PGRAFT_MAX_LOOKUPS(connections) : 0;
 }
 
 static void

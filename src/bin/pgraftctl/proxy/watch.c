@@ -42,7 +42,8 @@
 	" (SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
 	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
 	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL), " PGRAFT_SITE_IN_TAGS("tags") \
-	", pg_is_in_recovery() AND (SELECT paused FROM pg_stat_pgraft_ha) FROM pgraft_ha_members()"
+	", pg_is_in_recovery() AND (SELECT paused FROM pg_stat_pgraft_ha), current_setting('max_connections')" \
+	" FROM pgraft_ha_members()"
 #define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
 
 /* Columns of MEMBERS */
@@ -57,7 +58,8 @@ enum
 	MEMBER_LISTS_LOGINS,
 	MEMBER_FREE_CONNECTIONS,
 	MEMBER_SITE,
-	MEMBER_IS_PAUSED
+	MEMBER_IS_PAUSED,
+	MEMBER_MAX_CONNECTIONS
 };
 
 typedef enum Step
@@ -474,6 +476,7 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 	bool		has_site = false;
 
 	state_of(source)->free_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_FREE_CONNECTIONS));
+	source->max_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_MAX_CONNECTIONS));
 	if (source->loaded_at[0] != '\0' && strcmp(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT)) != 0)
 		source->has_reloaded = true;
 	strlcpy(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT), sizeof(source->loaded_at));

@@ -1,0 +1,47 @@
+# Copyright (c) 2026, pgraft contributors
+
+# The proxy serves more pairs of a database and a role than the server has connections.  Idle connections
+# give way, and clients wait.  Connection limits apply however many roles have one.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftCtl;
+use PgraftEventually;
+use PgraftProxy;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $version = PgraftProxy::pgbouncer_version();
+plan(skip_all => 'there is no PgBouncer') if !$version;
+
+set_up('pools');
+$cluster->expect_failovers(crash => 1);
+$cluster->run('pgraftctl', 'init', member_options(1), '--networks', '127.0.0.0/8');
+$cluster->install_timers($data{1});
+append_to_file("$data{1}/postgresql.auto.conf", "max_connections = 20\n");
+$cluster->run('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
+$cluster->wait_primary;
+$cluster->query(1, join(';', PgraftProxy::ROLE, map { "CREATE ROLE r$_ LOGIN PASSWORD 'one'" } 1 .. 4));
+$cluster->query(1, "CREATE DATABASE d$_ STRATEGY file_copy") for 1 .. 6;
+my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--timeout', 120, '--directory', "$sockets/proxy" ]);
+my @logins = map { sprintf('dbname=d%d user=r%d password=one', $_ % 6 + 1, $_ / 6 + 1) } 0 .. 23;
+
+is_deeply([ map { $proxy->ask('write', $_, 'SELECT 1') } @logins ], [ (1) x @logins ], 'clients of many pools are served one after another');
+
+my @answers = ('') x @logins;
+my @clients = map { IPC::Run::start([ 'psql', '-XAtwq', '-d', $proxy->connection('write', $logins[$_]), '-c', 'SELECT 1 FROM pg_sleep(2)' ], '>&', \$answers[$_]) } keys @logins;
+$_->finish for @clients;
+is_deeply(\@answers, [ ("1\n") x @logins ], 'clients of many pools are served if they come at once');
+
+if ($version >= 124)
+{
+	my $verifier = $cluster->query(1, "SELECT rolpassword FROM pg_authid WHERE rolname = 'r1'");
+
+	$cluster->query(1, join(';', map { "CREATE ROLE c$_ LOGIN PASSWORD '$verifier' CONNECTION LIMIT 3" } 100 .. 999));
+	is($proxy->ask('write', 'user=c999 password=one'), 'c999', 'the last of many limited roles logs in');
+	eventually(sub { $proxy->console('SHOW USERS') }, qr/^c999\|.*\|3\|/m, 'PgBouncer learns of its limit');
+	unlike($proxy->console('SHOW USERS'), qr/^c998\|/m, 'PgBouncer has no entry for a further role without clients');
+}
+done_testing();
