@@ -13,7 +13,7 @@
  * them while PostgreSQL walks through the list.
  *
  * After a major upgrade, a client's first commit also waits here until the cluster document records it
- * (src/document/upgrade.c).
+ * (src/document/upgrade.c).  Before the upgrade, commits wait so that the consumers of logical slots can catch up.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -33,6 +33,7 @@
 #include "utils/guc.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/proxies.h"
 #include "pgraft/restored.h"
 #include "pgraft/shmem.h"
 
@@ -46,6 +47,8 @@ static void process_utility(PlannedStmt *statement, const char *query_string,
 static bool uses_wrapper(const QueryDesc *query);
 static void register_newest_callback(void);
 static void check_first(XactEvent event, void *arg);
+static void await_end_of_hold(void);
+static bool holds_commits(void);
 static void await_upgrade(void);
 static bool is_upgrading(void);
 static void check_last(XactEvent event, void *arg);
@@ -162,10 +165,35 @@ check_first(XactEvent event, void *arg)
 	if (event == XACT_EVENT_PRE_COMMIT && awaits_sequences &&
 		(has_id ? XactLastRecEnd == InvalidXLogRecPtr : used_wrapper || pgraft_ha_calls_sequences()))
 		pgraft_ha_await_sequences();
+	if (has_id && event != XACT_EVENT_PARALLEL_PRE_COMMIT && holds_commits())
+		await_end_of_hold();
 	if (pgraft_ha_fenced() && (has_id || pgraft_ha_transaction_relies()))
 		pgraft_ha_require_lease();
 	if ((has_id || pgraft_ha_calls_sequences()) && event != XACT_EVENT_PARALLEL_PRE_COMMIT && is_upgrading())
 		await_upgrade();
+}
+
+/* Waits until the upgrade gives up.  Otherwise its shutdown ends this session, without a commit. */
+static void
+await_end_of_hold(void)
+{
+	/*
+	 * an exiting session, or a worker that handles SIGTERM itself, must not
+	 * delay the shutdown
+	 */
+	while (holds_commits() && INTERRUPTS_CAN_BE_PROCESSED() && pgraft_ha_shared->ha_latch != NULL)
+		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, POLL_MS, pgraft_wait_event());
+	ConditionVariableCancelSleep();
+	CHECK_FOR_INTERRUPTS();
+}
+
+/* Returns whether an upgrade holds all commits.  That begins when the transactions of proxies have ended. */
+static bool
+holds_commits(void)
+{
+	uint64		hold = pgraft_ha_shared != NULL ? pg_atomic_read_u64(&pgraft_ha_shared->hold_requested) : 0;
+
+	return (hold & PGRAFT_HOLDS_COMMITS) != 0 && hold == pg_atomic_read_u64(&pgraft_ha_shared->hold_done);
 }
 
 /* Waits until the cluster knows that a client writes.  Autovacuum and the upgrade itself are no clients. */

@@ -17,11 +17,13 @@
 #include "miscadmin.h"
 #include "postmaster/interrupt.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
 
 #include "storage/ipc.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/proxies.h"
+#include "pgraft/restored.h"
 #include "pgraft/settings.h"
 #include "pgraft/source_policy.h"
 
@@ -135,6 +137,8 @@ pgraft_sql_hold_clients(PG_FUNCTION_ARGS)
 				 errmsg("clients can be held only in HA mode")));
 	if (is_holding)
 		PG_RETURN_VOID();
+	if (strcmp(application_name, PGRAFT_UPGRADE_SESSION) == 0 && superuser())
+		serial |= PGRAFT_HOLDS_COMMITS;
 	if (!pg_atomic_compare_exchange_u64(&pgraft_ha_shared->hold_requested, &none, serial))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_IN_USE),

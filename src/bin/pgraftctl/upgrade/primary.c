@@ -35,6 +35,9 @@
 								 * their elections */
 #define COPIED_MB_PER_S 200
 
+/* Consumers get this long even if the pause already exceeds the timeout of a proxy. */
+#define LEAST_CONSUMER_MS 2000
+
 /* The session of "upgrade --prepare" on the member m.  $1 is the new version. */
 #define PREPARED_SESSION \
 	"pg_catalog.pg_stat_activity a WHERE a.application_name = '" PGRAFT_UPGRADE_SESSION " ' || m.node_id || ' to ' || $1" \
@@ -46,14 +49,15 @@ static bool plan_standbys(const char *kept, CtlUpgrade *upgrade, PGconn *connect
 static bool confirm(const CtlOptions *options, PGconn *connection, int64 pause_ms);
 static bool dismiss_kept_member(const char *kept, const CtlUpgrade *upgrade, PGconn *connection);
 static bool pause_cluster(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connection);
-static bool convert(const CtlOptions *options, CtlUpgrade *upgrade, bool needs_kit);
+static int64 time_for_consumers(const CtlOptions *options, PGconn *connection, int64 pause_ms);
+static bool convert(const CtlOptions *options, CtlUpgrade *upgrade, int64 consumer_ms, bool needs_kit);
 
 int
 ctl_upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_running_conninfo(options));
 	const char *kept = connection != NULL && options->keep != NULL ? ctl_find_member(connection, options->keep) : "0";
-	int64		pause_ms;
+	int64		pause_ms = 0;
 	bool		possible = connection != NULL && can_be_kept(kept, connection) &&
 		ctl_plan_upgrade(upgrade, connection) &&
 		check(options, upgrade, connection, &pause_ms) && plan_standbys(kept, upgrade, connection);
@@ -61,10 +65,11 @@ ctl_upgrade_primary(const CtlOptions *options, CtlUpgrade *upgrade)
 		dismiss_kept_member(kept, upgrade, connection) && pause_cluster(options, upgrade, connection);
 	bool		needs_kit = begun && strcmp(upgrade->mode, "link") == 0 &&
 		ctl_value(ctl_query(connection, "SELECT 1 FROM pgraft_ha_members() WHERE role <> 'primary'", 0, NULL, NULL)) != NULL;
+	int64		consumer_ms = begun ? time_for_consumers(options, connection, pause_ms) : 0;
 
 	PQfinish(connection);
 	upgrade->kept = (unsigned int) strtoul(kept, NULL, 10);
-	if (begun && convert(options, upgrade, needs_kit))
+	if (begun && convert(options, upgrade, consumer_ms, needs_kit))
 		return ctl_finish_upgrade(options, upgrade);
 	return ctl_abort_upgrade(options, upgrade, possible && options->check);
 }
@@ -138,12 +143,12 @@ plan_standbys(const char *kept, CtlUpgrade *upgrade, PGconn *connection)
 static bool
 confirm(const CtlOptions *options, PGconn *connection, int64 pause_ms)
 {
-	int			seconds = (int) ((pause_ms + 999) / 1000);
+	int			seconds = (int) ((pause_ms + ctl_measure_consumers(options, connection) + 999) / 1000);
 	CtlState	state;
 	bool		is_too_long = ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) &&
 		state.proxy_timeout != 0 && seconds > state.proxy_timeout;
 
-	if (seconds == 0)
+	if (pause_ms == 0)
 		ctl_progress("The length of the pause is unknown, because --no-trial has skipped the test restore.\n");
 	else
 		ctl_progress("Writes are expected to pause for about %d s.\n", seconds);
@@ -195,17 +200,37 @@ pause_cluster(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connection
 		(!upgrade->paused || ctl_succeeded(ctl_query(connection, "SELECT pgraft_pause()", 0, NULL, NULL)));
 }
 
+/* Returns how long the consumers of logical slots may take.  A proxy's clients must also sit out the rest of the pause. */
+static int64
+time_for_consumers(const CtlOptions *options, PGconn *connection, int64 pause_ms)
+{
+	int64		limit = options->timeout_seconds * 1000L;
+	CtlState	state;
+
+	if (!ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) || state.proxy_timeout == 0)
+		return limit;
+	return Min(limit, Max(state.proxy_timeout * 1000L - Max(pause_ms, FIXED_MS), LEAST_CONSUMER_MS));
+}
+
 /* Stops the old server, and makes the new one ready to start.  Returns false after an error message. */
 static bool
-convert(const CtlOptions *options, CtlUpgrade *upgrade, bool needs_kit)
+convert(const CtlOptions *options, CtlUpgrade *upgrade, int64 consumer_ms, bool needs_kit)
 {
 	CtlReplication *replication;
 	ControlFileData control;
 	uint32		timeline;
+	PGconn	   *hold;
 
-	ctl_progress("Stopping the server, and running pg_upgrade ...\n");
 	upgrade->stopped_at = ctl_now_ms();
-	if (!ctl_keep_start_options(upgrade) || !ctl_stop_old_server(options))
+	hold = ctl_hold_clients(options);
+	if (hold == NULL || !ctl_await_consumers(options, hold, upgrade->stopped_at + consumer_ms) ||
+		!ctl_keep_start_options(upgrade))
+	{
+		PQfinish(hold);
+		return false;
+	}
+	ctl_progress("Stopping the server, and running pg_upgrade ...\n");
+	if (!ctl_stop_old_server(options, hold))
 		return false;
 
 	/* now, because each private start writes another checkpoint */

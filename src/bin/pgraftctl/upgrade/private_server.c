@@ -32,11 +32,16 @@ ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *dir
 {
 	char	   *log_file = psprintf("%s/private.log", upgrade->work);
 	char	   *hba_file = psprintf("%s/private_hba.conf", upgrade->work);
+	const char *version = ctl_capture((char *[]) {ctl_program_of(bindir, "postgres"), "--version", NULL});
+	int			major = version != NULL ? (int) strtol(version + strcspn(version, "0123456789"), NULL, 10) : 0;
 	char	   *argv[] = {
 		ctl_program_of(bindir, "postgres"), "-b", "-D", unconstify(char *, directory), "-p", PORT,
 		"--listen_addresses=", "--unix_socket_directories=.", "--unix_socket_permissions=0700",
 		psprintf("--hba_file=%s", hba_file), "--max_worker_processes=0", "--max_slot_wal_keep_size=-1",
 		"--synchronous_standby_names=", "--logging_collector=off", "--log_destination=stderr",
+
+		/* from 17 on, decoding would wait for these standbys */
+		major >= 17 ? "--synchronized_standby_slots=" : "--synchronous_standby_names=",
 		durable ? NULL : "--fsync=off", "--full_page_writes=off", NULL
 	};
 	char	   *log;

@@ -1,9 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * slots.c
- *	  Carries logical replication slots over from PostgreSQL 15 and 16, whose pg_upgrade drops them.
+ *	  Waits for the consumers of logical replication slots, and carries the slots over.
  *
- * A new slot cannot decode the old WAL.  So a slot is created again only if its consumer has confirmed
+ * The pg_upgrade of PostgreSQL 15 and 16 drops them, and a new slot cannot decode the old WAL.
+ * So a slot is created again only if its consumer has confirmed
  * every change: then it misses nothing.  Any other slot is lost, and its consumer gets an error instead of
  * a gap.  From version 17 on, pg_upgrade itself carries slots over, and refuses one with undelivered
  * changes.
@@ -18,6 +19,7 @@
 #include "pgraftctl.h"
 
 #include "cluster/cluster.h"
+#include "provision/provision.h"
 #include "upgrade/upgrade.h"
 
 #define LOGICAL_SLOTS " FROM pg_catalog.pg_replication_slots WHERE slot_type = 'logical' AND NOT temporary"
@@ -34,7 +36,15 @@ typedef struct Slot
 	const char *database;
 } Slot;
 
-static bool accept_loss(const CtlOptions *options, const char *name, const char *reason);
+/* A consumer that confirms at intervals is measured again this long after a confirmation. */
+#define MEASURE_AGAIN_MS 1000
+
+static char *await_slots(const CtlOptions *options, PGconn *connection, bool only_active, int64 deadline);
+static bool await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const char *end, int64 deadline);
+static bool is_drained(const char *conninfo, const Slot *slot, int64 deadline);
+static Slot *slot_in_row(const PGresult *rows, int row);
+static bool is_named(const char *name);
+static bool accept_loss(bool is_accepted, const char *name, const char *reason);
 
 /* the slots whose possible loss the user has seen, as ", a, b," */
 static const char *named = "";
@@ -53,33 +63,170 @@ ctl_plan_logical_slots(PGconn *connection)
 	named = psprintf(", %s,", idle);
 	pg_log_warning("these logical replication slots have no consumer now: %s", idle);
 	pg_log_warning_detail(PQserverVersion(connection) < 170000 ? "A slot with undelivered changes will be lost." :
-						  "A slot with undelivered changes makes pg_upgrade fail.  The upgrade is undone then.");
+						  "A slot with undelivered changes makes the upgrade fail.");
 }
 
+int64
+ctl_measure_consumers(const CtlOptions *options, PGconn *connection)
+{
+	int64		longest = 0;
+
+	if (ctl_value(ctl_query(connection, "SELECT 1" LOGICAL_SLOTS " AND active LIMIT 1", 0, NULL, NULL)) == NULL)
+		return 0;
+	ctl_progress("Measuring how long the consumers of logical slots take ...\n");
+	for (int round = 0; round < 2; round++)
+	{
+		int64		began = ctl_now_ms();
+		const char *late;
+
+		if (round > 0)
+			ctl_pause(MEASURE_AGAIN_MS);
+		late = await_slots(options, connection, true, ctl_deadline(options->timeout_seconds));
+		longest = Max(longest, ctl_now_ms() - began);
+		if (late == NULL)
+			continue;
+		pg_log_warning("the consumer of logical replication slot \"%s\" needs more than %d s to confirm a change",
+					   late, options->timeout_seconds);
+		pg_log_warning_hint("Raise --timeout, or the upgrade will probably give up.");
+		return longest;
+	}
+	ctl_progress("The pause includes about %d s for these consumers.\n", (int) ((longest + 500) / 1000));
+	return longest;
+}
+
+bool
+ctl_await_consumers(const CtlOptions *options, PGconn *hold, int64 deadline)
+{
+	const char *late;
+
+	if (ctl_value(ctl_query(hold, "SELECT 1" LOGICAL_SLOTS " LIMIT 1", 0, NULL, NULL)) == NULL)
+		return true;
+	ctl_progress("Waiting for the consumers of logical slots ...\n");
+
+	/* flushes asynchronous commits */
+	PQclear(ctl_try_query(hold, "CHECKPOINT", 0, NULL, options->timeout_seconds));
+	late = await_slots(options, hold, false, deadline);
+	if (late == NULL)
+		return true;
+	pg_log_error("the consumer of logical replication slot \"%s\" has not confirmed all changes in time", late);
+	pg_log_error_detail("The server was not stopped.");
+	pg_log_error_hint("Let the consumer confirm sooner, raise --timeout of this command and of each proxy, or drop the slot.  Then retry the command.");
+	return false;
+}
+
+/*
+ * Waits until the slots have delivered the WAL that is flushed now.  Returns the name of one that has not, or
+ * NULL.  Before version 17, a slot whose loss the plan has named does not count.
+ */
+static char *
+await_slots(const CtlOptions *options, PGconn *connection, bool only_active, int64 deadline)
+{
+	PGresult   *rows = ctl_query(connection, "SELECT slot_name, plugin, two_phase, database, active,"
+								 " pg_catalog.pg_current_wal_flush_lsn()" LOGICAL_SLOTS " ORDER BY active, 1", 0, NULL, NULL);
+
+	for (int i = 0; i < PQntuples(rows); i++)
+	{
+		char	   *name = PQgetvalue(rows, i, 0);
+		bool		is_active = PQgetvalue(rows, i, 4)[0] == 't';
+		bool		may_be_lost = is_named(name) && PQserverVersion(connection) < 170000;
+
+		if (!is_active && (only_active || may_be_lost))
+			continue;
+		if (!await_slot(connection, ctl_running_conninfo(options), slot_in_row(rows, i), PQgetvalue(rows, i, 5),
+						!is_active && is_named(name) ? 0 : deadline) && !may_be_lost)
+			return name;
+	}
+	return NULL;
+}
+
+/* Waits until the consumer has confirmed `end`, or its last change: many confirm nothing else.  Returns whether it has. */
+static bool
+await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const char *end, int64 deadline)
+{
+	const char *parameters[] = {slot->values[0], end};
+	const char *checked = "";
+
+	for (;;)
+	{
+		int			code;
+		char	   *position = ctl_value(ctl_query(connection, "SELECT confirmed_flush_lsn" LOGICAL_SLOTS
+												   " AND slot_name = $1 AND confirmed_flush_lsn < $2", 2, parameters, &code));
+
+		if (position == NULL)
+			return code == CTL_OK;
+		if (strcmp(position, checked) != 0 && is_drained(conninfo, slot, deadline))
+			return true;
+		if (ctl_now_ms() >= deadline || ctl_end_requested)
+			return false;
+		checked = position;
+		ctl_pause(CTL_POLL_MS);
+	}
+}
+
+/* Returns whether a slot is known to have no undelivered change.  It reads a copy, because the slot may be in use. */
+static bool
+is_drained(const char *conninfo, const Slot *slot, int64 deadline)
+{
+	PGconn	   *connection = ctl_connect_within(ctl_with_option(conninfo, "dbname", slot->database), CTL_ANSWER_SECONDS);
+	int			seconds = (int) Max((deadline - ctl_now_ms()) / 1000, CTL_PROBE_SECONDS);
+	const char *copy[] = {psprintf("pgraft_upgrade%d", PQbackendPID(connection)), slot->values[1]};
+	PGresult   *change = NULL;
+	bool		drained;
+
+	if (ctl_succeeded(ctl_try_query(connection, "SELECT pg_catalog.pg_copy_logical_replication_slot($1, $2, true)", 2,
+									(const char *[]) {slot->values[0], copy[0]}, seconds)))
+		change = ctl_try_query(connection, FIRST_CHANGE, 2, copy, seconds);
+	drained = PQresultStatus(change) == PGRES_TUPLES_OK && PQntuples(change) == 0;
+	PQclear(change);
+	PQfinish(connection);
+	return drained;
+}
+
+/* Returns the slot of a row that begins with its name, plugin, two_phase and database. */
+static Slot *
+slot_in_row(const PGresult *rows, int row)
+{
+	Slot	   *slot = pg_malloc(sizeof(Slot));
+
+	for (size_t column = 0; column < lengthof(slot->values); column++)
+		slot->values[column] = PQgetvalue(rows, row, (int) column);
+	slot->database = PQgetvalue(rows, row, lengthof(slot->values));
+	return slot;
+}
+
+/*
+ * From version 17 on, a slot without changes is advanced instead.  pg_upgrade would take the transactions that the
+ * shutdown has rolled back for undelivered.
+ */
 bool
 ctl_read_logical_slots(const CtlOptions *options, const char *endpoint, SimplePtrList *slots)
 {
 	PGconn	   *connection = ctl_connect_string(endpoint);
 	PGresult   *rows = connection == NULL ? NULL :
-		ctl_query(connection, "SELECT slot_name, plugin, two_phase, database" LOGICAL_SLOTS
-				  " AND current_setting('server_version_num')::int < 170000 ORDER BY 1", 0, NULL, NULL);
+		ctl_query(connection, "SELECT slot_name, plugin, two_phase, database" LOGICAL_SLOTS " ORDER BY 1", 0, NULL, NULL);
+	bool		are_dropped = PQserverVersion(connection) < 170000;
 	bool		done = rows != NULL;
 
 	PQfinish(connection);
 	for (int i = 0; i < PQntuples(rows) && done; i++)
 	{
-		Slot	   *slot = pg_malloc(sizeof(Slot));
+		Slot	   *slot = slot_in_row(rows, i);
+		const char *name = slot->values[0];
 		PGresult   *change;
+		bool		drained;
 
-		for (size_t column = 0; column < lengthof(slot->values); column++)
-			slot->values[column] = PQgetvalue(rows, i, (int) column);
-		slot->database = PQgetvalue(rows, i, lengthof(slot->values));
 		connection = ctl_connect_within(ctl_with_option(endpoint, "dbname", slot->database), CTL_LONG_SECONDS);
 		change = ctl_try_query(connection, FIRST_CHANGE, 2, slot->values, options->timeout_seconds);
-		if (PQresultStatus(change) == PGRES_TUPLES_OK && PQntuples(change) == 0)
+		drained = PQresultStatus(change) == PGRES_TUPLES_OK && PQntuples(change) == 0;
+		if (drained && are_dropped)
 			simple_ptr_list_append(slots, slot);
-		else
-			done = accept_loss(options, slot->values[0], PQntuples(change) > 0 ? "it has undelivered changes" : ctl_reason(connection));
+		else if (drained)
+			PQclear(ctl_try_query(connection, "SELECT pg_replication_slot_advance($1, pg_current_wal_flush_lsn())",
+								  1, &name, options->timeout_seconds));
+		else if (are_dropped && PQntuples(change) > 0)
+			done = accept_loss(is_named(name), name, "it has undelivered changes");
+		else if (are_dropped)
+			done = accept_loss(is_named(name) || options->yes, name, ctl_reason(connection));
 		PQclear(change);
 		PQfinish(connection);
 	}
@@ -101,23 +248,30 @@ ctl_create_logical_slots(const CtlOptions *options, const char *endpoint, const 
 
 		done = ctl_succeeded(ctl_try_query(connection, create, lengthof(slot->values), slot->values,
 										   options->timeout_seconds)) ||
-			accept_loss(options, slot->values[0], ctl_reason(connection));
+			accept_loss(is_named(slot->values[0]) || options->yes, slot->values[0], ctl_reason(connection));
 		PQfinish(connection);
 	}
 	return done;
 }
 
-/* Reports a slot that cannot be carried over.  Returns whether the user has accepted that. */
+/* Returns whether the plan has warned that the slot has no consumer. */
 static bool
-accept_loss(const CtlOptions *options, const char *name, const char *reason)
+is_named(const char *name)
 {
-	if (options->yes || strstr(named, psprintf(", %s,", name)) != NULL)
+	return strstr(named, psprintf(", %s,", name)) != NULL;
+}
+
+/* Reports a slot that cannot be carried over, as a warning if the user has accepted that.  Returns `is_accepted`. */
+static bool
+accept_loss(bool is_accepted, const char *name, const char *reason)
+{
+	if (is_accepted)
 	{
 		pg_log_warning("logical replication slot \"%s\" is lost: %s", name, reason);
 		pg_log_warning_detail("Its consumer needs a new slot and a new copy of the data.");
 		return true;
 	}
 	pg_log_error("logical replication slot \"%s\" cannot be carried over: %s", name, reason);
-	pg_log_error_hint("Let its consumer catch up, or drop the slot, and retry the command.  --yes accepts the loss of the slot.");
+	pg_log_error_hint("Let its consumer catch up, or drop the slot, and retry the command.");
 	return false;
 }

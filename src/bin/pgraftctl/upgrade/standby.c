@@ -113,7 +113,7 @@ upgrade_witness(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connecti
 	if (possible && !options->check && ctl_confirm_local(options, "Restart the witness, {server}, now?") &&
 		ctl_begin_upgrade(options, upgrade) &&
 		ctl_prepare_witness(ctl_program_of(upgrade->bindir, "postgres"), psprintf("%s/data", upgrade->work)) &&
-		ctl_stop_old_server(options) && ctl_switch_databases(upgrade, 0) &&
+		ctl_stop_old_server(options, ctl_hold_clients(options)) && ctl_switch_databases(upgrade, 0) &&
 		ctl_record_upgrade(upgrade, CTL_UPGRADE_STARTED))
 		return ctl_finish_upgrade(options, upgrade);
 	return ctl_abort_upgrade(options, upgrade, possible && options->check);
@@ -259,7 +259,7 @@ leave_old_data(const CtlOptions *options, CtlUpgrade *upgrade, CtlSource *source
 	else if (options->prepare)
 		await_turn_to_copy(source);
 	ctl_forget_source(source);
-	if (!ctl_stop_old_server(options))
+	if (!ctl_stop_old_server(options, ctl_hold_clients(options)))
 		return false;
 	upgrade->is_converted = upgrade->is_converted && ctl_ends_with_kit(upgrade, kit);
 	if (was_to_convert && !upgrade->is_converted &&

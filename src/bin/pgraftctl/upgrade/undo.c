@@ -28,6 +28,8 @@
 
 #include "utils/pidfile.h"
 
+#include "pgraft/restored.h"
+
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
@@ -123,18 +125,25 @@ ctl_dismiss_watchdog(void)
  * The hold ends with the session, also if this process is killed.  An extension that was not updated lacks
  * it.
  */
-bool
-ctl_stop_old_server(const CtlOptions *options)
+PGconn *
+ctl_hold_clients(const CtlOptions *options)
 {
-	PGconn	   *connection = ctl_connect_string(ctl_running_conninfo(options));
+	PGconn	   *connection = ctl_connect_string(ctl_with_option(ctl_running_conninfo(options), "application_name",
+																PGRAFT_UPGRADE_SESSION));
 	PGresult   *result = ctl_try_query(connection, "SELECT pgraft_hold_clients()", 0, NULL, CTL_LONG_SECONDS);
-	bool		stopped;
 
 	if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_is_witness(options->data_directory))
 		pg_log_warning("could not hold the clients of proxies and poolers: %s", ctl_reason(connection));
 	PQclear(result);
-	stopped = ctl_stop_server(options->data_directory) == CTL_OK;
-	PQfinish(connection);
+	return connection;
+}
+
+bool
+ctl_stop_old_server(const CtlOptions *options, PGconn *hold)
+{
+	bool		stopped = ctl_stop_server(options->data_directory) == CTL_OK;
+
+	PQfinish(hold);
 	if (!stopped)
 		end_shutdown(options->data_directory, 0);
 	return stopped;
