@@ -38,7 +38,8 @@
 #define SPEAK_MS 5000
 #define LISTEN_MS 10000
 #define WORKER_MS 90000			/* longer than a switchover may take */
-#define CONNECTION_MEMORY (16 * 1024)	/* also bounds the headers */
+#define CONNECTION_MEMORY (64 * 1024)	/* bounds the headers; cookies are
+										 * stored twice */
 
 static void record_error(void *unused, const char *format, va_list arguments)
 			__attribute__((format(printf, 2, 0)));

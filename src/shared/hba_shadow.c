@@ -22,9 +22,13 @@
 
 #include "libpq/hba.h"
 #include "libpq/ifaddr.h"
+#include "miscadmin.h"
 
 #include "pgraft/cluster_hba.h"
 #include "pgraft/compat.h"
+
+/* Each rule is compared with all earlier ones.  This is enough for 3,000 rules. */
+#define MAX_COMPARISONS 5000000
 
 typedef enum Transport
 {
@@ -61,15 +65,27 @@ static bool has_token(const List *tokens, const char *string, bool quoted);
 void
 pgraft_warn_of_shadowed_rules(const PgraftHbaPlan *plan)
 {
+	int			comparisons = 0;
 	ListCell   *cell;
 
 	foreach(cell, plan->rules)
 	{
 		const HbaLine *rule = lfirst(cell);
 		const char *file = pgraft_file_of_rule(rule);
-		const HbaLine *first = pgraft_hba_is_shared(plan, file, rule->linenumber) ?
-			find_shadow(plan->rules, rule) : NULL;
+		const HbaLine *first;
 
+		CHECK_FOR_INTERRUPTS();
+		if (!pgraft_hba_is_shared(plan, file, rule->linenumber))
+			continue;
+		comparisons += foreach_current_index(cell);
+		if (comparisons > MAX_COMPARISONS)
+		{
+			ereport(WARNING,
+					(errmsg("there are too many rules to check whether each one can match"),
+					 errdetail("The check has stopped at %s.", pgraft_name_hba_line(plan, file, rule->linenumber))));
+			return;
+		}
+		first = find_shadow(plan->rules, rule);
 		if (first != NULL)
 			ereport(WARNING,
 					(errmsg("%s can never match", pgraft_name_hba_line(plan, file, rule->linenumber)),

@@ -37,6 +37,7 @@
 
 static ConfigVariable *read_files(void);
 static bool is_in(const ConfigVariable *item, const char *file_name);
+static bool has_name(const List *lines, const char *name);
 static const ConfigVariable *find_later(const ConfigVariable *item);
 static bool is_set_again(const ConfigVariable *item);
 static bool overrules(const ConfigVariable *later, const ConfigVariable *item);
@@ -48,7 +49,11 @@ pgraft_find_overruled(void)
 	ConfigVariable *first = read_files();
 	const ConfigVariable *item;
 	List	   *found = NIL;
+	List	   *own = NIL;		/* the lines of pgraft.conf */
 
+	for (ConfigVariable *line = first; line != NULL; line = line->next)
+		if (!line->ignore && is_in(line, MEMBER_CONF))
+			own = lappend(own, line);
 	for (item = first; item != NULL; item = item->next)
 	{
 		const ConfigVariable *later;
@@ -58,9 +63,13 @@ pgraft_find_overruled(void)
 		/* an error has neither name nor value */
 		if (item->ignore || is_in(item, MEMBER_CONF) || is_in(item, AUTO_CONF))
 			continue;
-		later = find_later(item);
 		names_standbys = pgraft_ha_mode && pg_strcasecmp(item->name, STANDBY_NAMES) == 0;
-		if (!(names_standbys || overrules(later, item)) || is_set_again(item))
+
+		/* few lines pass this, so a long file takes linear time */
+		if (!(names_standbys || has_name(own, item->name)) || is_set_again(item))
+			continue;
+		later = find_later(item);
+		if (!names_standbys && !overrules(later, item))
 			continue;
 		overruled = palloc(sizeof(*overruled));
 		overruled->name = pstrdup(item->name);
@@ -73,6 +82,7 @@ pgraft_find_overruled(void)
 					 "Change the value in \"%s\", line %d, instead.", later->filename, later->sourceline);
 		found = lappend(found, overruled);
 	}
+	list_free(own);
 	FreeConfigVariables(first);
 	return found;
 }
@@ -96,6 +106,16 @@ is_in(const ConfigVariable *item, const char *file_name)
 	const char *slash = strrchr(item->filename, '/');
 
 	return strcmp(slash != NULL ? slash + 1 : item->filename, file_name) == 0;
+}
+
+/* Returns whether one of the lines sets this name. */
+static bool
+has_name(const List *lines, const char *name)
+{
+	for (int i = 0; i < list_length(lines); i++)
+		if (pg_strcasecmp(((const ConfigVariable *) list_nth(lines, i))->name, name) == 0)
+			return true;
+	return false;
 }
 
 /* The last line that sets the same name; the item itself if there is none. */

@@ -30,6 +30,7 @@ new_members();
 saved_file();
 refusals();
 shadowed_rules();
+long_files();
 two_administrators();
 member_down();
 lost_rules();
@@ -173,6 +174,18 @@ sub shadowed_rules
 }
 
 # The editor of the first one runs the command of the second one.
+sub long_files
+{
+	append_to_file("$directory/rules", join('', map { "host d$_ u$_ 10.0.0.0/8 md5\n" } 1 .. 20_000));
+	append_to_file("$directory/settings", join('', map { "app.s$_ = 1\n" } 1 .. 20_000));
+	my ($status, undef, $error) = pgraftctl(hba(1, 'edit', '--dry-run', "$directory/rules"));
+
+	is($status, 0, 'a file with 20,000 rules is accepted');
+	like($error, qr/too many rules to check whether each one can match/, 'the search for shadowed rules stops with a warning');
+	refused([ 'config', 'edit', at(1), '--yes', "$directory/settings" ], 1, qr/at most 2000 different settings/, 'a file with 20,000 settings');
+	return;
+}
+
 sub two_administrators
 {
 	local $ENV{TMPDIR} = $directory;

@@ -160,6 +160,14 @@ sub hostile
 		my $status = PgraftCluster::Http::parse_answer(PgraftCluster::Http::read_all($socket, 10))->{status};
 		ok($status != 200, "$name: the request is not answered with 200 (status $status)");
 	}
+	for ([ 1, 8192, 200 ], [ 200, 36, 200 ], [ 1, 40_000, 431 ])
+	{
+		my ($n, $length, $status) = @$_;
+		my $socket = $cluster->http_connect(1);
+
+		print $socket "GET /primary HTTP/1.0\r\nCookie: " . join('; ', map { "c$_=" . 'x' x $length } 1 .. $n) . "\r\n\r\n";
+		is(PgraftCluster::Http::parse_answer(PgraftCluster::Http::read_all($socket, 10))->{status}, $status, "$n cookies of $length bytes get status $status");
+	}
 	is($cluster->status_of(1, '/primary'), 200, 'health checks pass after all invalid requests');
 	return;
 }

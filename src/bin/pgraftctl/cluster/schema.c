@@ -69,7 +69,7 @@ ctl_full_names(PGconn *connection, const char *sql)
 		else
 			while (is_part(p[length]))
 				length++;
-		length = Min(Max(length, 1), strlen(p));
+		length = strnlen(p, Max(length, 1));
 		if (schema != NULL && is_ours(sql, p, length))
 			appendPQExpBuffer(text, "%s.", schema);
 		appendBinaryPQExpBuffer(text, p, length);

@@ -153,6 +153,9 @@ typedef struct CtlSettings
 	char	  **values;
 } CtlSettings;
 
+/* In an edited file.  That is several times as many as a server has. */
+#define CTL_MAX_SETTINGS 2000
+
 /* Adds a copy of the setting.  It replaces an earlier one with that name. */
 extern void ctl_put_setting(CtlSettings *settings, const char *name, const char *value);
 

@@ -173,6 +173,8 @@ ctl_read_edited(const char *text, CtlSettings *settings, int *number)
 			return error;
 		if (line.name != NULL)
 			put_entry(settings, &line);
+		if (settings->n > CTL_MAX_SETTINGS)
+			return "a file can have at most " CppAsString2(CTL_MAX_SETTINGS) " different settings";
 	}
 	return NULL;
 }

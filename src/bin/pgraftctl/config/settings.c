@@ -621,6 +621,8 @@ read_settings(const char *path, bool may_be_blank, CtlSettings *wanted)
 	error = ctl_read_edited(text, wanted, &number);
 	if (error == NULL)
 		return text;
+	if (wanted->n > CTL_MAX_SETTINGS)
+		pg_fatal("%s", error);
 	pg_log_error("line %d is not a setting: %s", number, error);
 	pg_log_error_hint("Write: name = 'value'");
 	exit(CTL_FAILED);
