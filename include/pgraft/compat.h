@@ -373,6 +373,23 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_holds_lock(tag, mode) LockHeldByMe((tag), (mode))
 #endif
 
+/* 18 has several groups of fast-path locks.  The includer includes proc.h. */
+#if PG_VERSION_NUM >= 180000
+#define pgraft_fast_path_groups() FastPathLockGroupsPerBackend
+#define pgraft_fast_path_bits(group) (MyProc->fpLockBits[group])
+#else
+#define FP_LOCK_SLOTS_PER_GROUP FP_LOCK_SLOTS_PER_BACKEND
+#define pgraft_fast_path_groups() 1
+#define pgraft_fast_path_bits(group) (MyProc->fpLockBits)
+#endif
+
+/* The shared memory of xlog.c, or NULL where its size is unknown.  The includer includes xlog.h and shmem.h. */
+#if PG_VERSION_NUM >= 190000
+#define pgraft_xlog_shmem(found) ((void) (found), NULL)
+#else
+#define pgraft_xlog_shmem(found) ShmemInitStruct("XLOG Ctl", XLOGShmemSize(), (found))
+#endif
+
 /* 19 gives the callbacks of the system cache an enum.  The includer includes syscache.h. */
 #if PG_VERSION_NUM >= 190000
 #define PgraftCacheId SysCacheIdentifier
@@ -458,8 +475,11 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #if PG_VERSION_NUM >= 160000
 #define pgraft_database_aclcheck(database, role, mode) \
 	object_aclcheck(DatabaseRelationId, database, role, mode)
+#define pgraft_function_aclcheck(function, role, mode) \
+	object_aclcheck(ProcedureRelationId, function, role, mode)
 #else
 #define pgraft_database_aclcheck(database, role, mode) pg_database_aclcheck(database, role, mode)
+#define pgraft_function_aclcheck(function, role, mode) pg_proc_aclcheck(function, role, mode)
 #endif
 
 /* 18 has pg_noreturn in its place. */

@@ -33,8 +33,6 @@
 
 #include "pgraft/hooks.h"
 
-#include "versions.h"
-
 static void start_executor(QueryDesc *query, int flags);
 static bool reads_only_tablespaces(const PlannedStmt *statement);
 static bool is_member_without_grants(Oid role);

@@ -36,8 +36,6 @@
 
 #include "pgraft/hooks.h"
 
-#include "versions.h"
-
 static List *list_fast_path_locks(void);
 static List *append_main_table_locks(List *relations);
 static XLogRecPtr last_record(Oid sequence);

@@ -50,8 +50,6 @@
 
 #include "pgraft/hooks.h"
 
-#include "versions.h"
-
 #define ASIDE "pgsql_tmp.pgraft"
 #define LIST_FILE "base/" ASIDE
 #define INIT_SUFFIX "_init"
