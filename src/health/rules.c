@@ -246,6 +246,15 @@ static const PgraftHealthRule rules[] = {
 		.advice = "Run \"ALTER ROLE NAME RESET synchronous_commit\" or \"ALTER DATABASE NAME RESET "
 		"synchronous_commit\" on the primary, and let the clients connect again.",
 	},
+	{.code = "unprotected_origin", .check = "synchronous standbys", .severity = PGRAFT_WARNING,
+		.meaning = "A replication origin belongs to another tool than PostgreSQL's subscriptions, such as pglogical.  Only in SQL.",
+		.detail = "Replication origin \"$1\" belongs to a tool such as pglogical, which may confirm rows that no standby has.  "
+		"A failover can lose them.",
+		.hint = "Use CREATE SUBSCRIPTION instead, or copy the tool's tables again after each failover.  If the origin is no "
+		"longer used, run \"SELECT pg_replication_origin_drop($2)\" on the primary.",
+		.advice = "Use CREATE SUBSCRIPTION instead, or copy the tool's tables again after each failover.  Drop an origin "
+		"that is no longer used.",
+	},
 	{.code = "member_down", .check = "members", .severity = PGRAFT_WARNING,
 		.meaning = "A member, which can be a witness or a learner, is down or frozen.",
 		.detail = "$N ($1)",

@@ -21,7 +21,9 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
+#include "catalog/catalog.h"
 #include "catalog/pg_db_role_setting.h"
+#include "catalog/pg_replication_origin.h"
 #include "catalog/pg_type.h"
 #include "commands/dbcommands.h"
 #include "miscadmin.h"
@@ -43,6 +45,7 @@ static const char *advise_value(const HealthContext *context, const char *name, 
 static int	value_of(const HealthContext *context, const PgraftHaSetting *setting, uint32 member);
 static void find_pending(HealthContext *context, const PgraftHaSetting *settings);
 static void find_overridden(HealthContext *context);
+static void find_unprotected_origins(HealthContext *context);
 static void find_local_defaults(HealthContext *context);
 static bool commits_locally(ArrayType *settings);
 static void find_local_default(HealthContext *context, Oid database_id, Oid role_id);
@@ -179,11 +182,12 @@ find_overridden(HealthContext *context)
 void
 pgraft_find_local_commits(HealthContext *context)
 {
+	bool		reads_catalogs = context->has_database && context->local.role != PGRAFT_HA_ROLE_WITNESS &&
+		context->document.mode != PGRAFT_HA_ASYNC;
 	ListCell   *cell;
 	int			i;
 
-	if (context->has_database && context->local.role != PGRAFT_HA_ROLE_WITNESS &&
-		context->document.mode != PGRAFT_HA_ASYNC)
+	if (reads_catalogs)
 	{
 		for (i = 0; i < context->document.n_members; i++)
 			(void) pgraft_health_take(context, PGRAFT_LOCAL_SESSIONS, context->document.members[i].id);
@@ -196,6 +200,29 @@ pgraft_find_local_commits(HealthContext *context)
 		if (context->document.mode == PGRAFT_HA_STRICT && strcmp(finding->rule->code, "few_sync_standbys") != 0)
 			finding->severity = PGRAFT_CRITICAL;
 	}
+
+	/* only a warning, because the origin's tool may wait for standbys itself */
+	if (reads_catalogs)
+		find_unprotected_origins(context);
+}
+
+/* Finds the replication origins of other tools.  PostgreSQL reserves the prefix "pg_" for its subscriptions. */
+static void
+find_unprotected_origins(HealthContext *context)
+{
+	Relation	catalog = table_open(ReplicationOriginRelationId, AccessShareLock);
+	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
+	HeapTuple	tuple;
+
+	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
+	{
+		char	   *name = text_to_cstring(&((Form_pg_replication_origin) GETSTRUCT(tuple))->roname);
+
+		if (!IsReservedName(name))
+			FIND(context, "unprotected_origin", 0, name, quote_literal_cstr(name));
+	}
+	systable_endscan(scan);
+	table_close(catalog, AccessShareLock);
 }
 
 /* This catalog is the same in all databases and on all data members. */

@@ -17,6 +17,7 @@ my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } $cluster->ids;
 
 of_members();
+of_origins();
 of_roles();
 modes();
 done_testing();
@@ -50,6 +51,17 @@ sub of_members
 	set($standby, map { "$_ = on" } qw(synchronous_commit fsync full_page_writes));
 	$cluster->eventually_is($primary, "SELECT count(*) FROM pgraft_health WHERE status <> 'ok'", 0,
 		'the warnings about durability end when the settings are corrected');
+	return;
+}
+
+sub of_origins
+{
+	$cluster->query($primary, "CREATE SUBSCRIPTION native CONNECTION '' PUBLICATION p WITH (connect = false)");
+	is($cluster->query($primary, "SELECT status $sync"), 'ok', "health does not warn of a subscription's origin");
+	$cluster->query($primary, "SELECT pg_replication_origin_create('pgl_shop''s')");
+	$cluster->eventually_is($standby, "SELECT status, code, detail ~ 'pgl_shop' $sync", 'warning|unprotected_origin|t', 'health names the origin of another tool');
+	$cluster->query($primary, $cluster->query($primary, "SELECT hint $sync") =~ /"(SELECT .*)"/);
+	is($cluster->query($primary, "SELECT status $sync"), 'ok', 'the hint ends the warning about an origin');
 	return;
 }
 
