@@ -40,6 +40,9 @@ typedef enum PgraftSlotSurvival
 	PGRAFT_NO_SLOT_SURVIVES
 } PgraftSlotSurvival;
 
+/* As the saved_member of an epoch: each member that has more. */
+#define PGRAFT_EVERY_MEMBER 0xFFFFFFFFU
+
 /* One row of the table. */
 typedef struct PgraftEpochRules
 {

@@ -339,7 +339,6 @@ pgraft_ha_has_successor(const PgraftHaDocument *document)
 void
 pgraft_ha_begin_switchover(PgraftHaDocument *document, uint32 target, int64 timeout)
 {
-	pgraft_ha_end_schedule(document);
 	document->phase = PGRAFT_HA_DRAINING;
 	document->switchover_target = target;
 	document->switchover_from = document->primary;
@@ -347,6 +346,7 @@ pgraft_ha_begin_switchover(PgraftHaDocument *document, uint32 target, int64 time
 	document->switchover_serial++;
 	document->missed_at = 0;
 	memset(document->abort_reason, 0, sizeof(document->abort_reason));
+	pgraft_ha_miss_schedule(document, "another switchover began before that time");
 }
 
 void

@@ -38,6 +38,8 @@ pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *co
 	result = check_target(document, command->member, why);
 	if (result != PGRAFT_HA_DONE)
 		return result;
+	if (command->as.switchover.is_scheduled)
+		pgraft_ha_end_schedule(document);
 	pgraft_ha_begin_switchover(document, command->member, command->as.switchover.timeout);
 
 	/* it counts as missed only once an abort has left a reason */

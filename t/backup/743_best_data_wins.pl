@@ -30,6 +30,7 @@ succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} u
   for 2, 3;
 $cluster->wait_stable(primary => 1);
 restore_to_gap();
+restore_beside_stopped();
 force_with_archive();
 done_testing();
 
@@ -76,6 +77,27 @@ sub restore_to_gap
 	unlink("$data{$saved}.pgraft/$_") for 'given_up', 'rejoin';
 	succeeds([ 'rejoin', '--yes', '-D', $data{$_} ], qr/Done/, "rejoin of member $_") for $saved, 5 - $saved;
 	like(join(' ', map { glob("$data{$_}.before-epoch-*") } 2, 3), qr/^\Q$data{$saved}\E\.before-epoch-\d+$/, 'only that member is saved');
+	$cluster->wait_stable(primary => 1);
+	return;
+}
+
+# The archive lacks only the last row, and the members that have it are stopped.
+sub restore_beside_stopped
+{
+	rmtree([ "$directory/backup", glob("$directory/*.before-epoch-*") ]);
+	system_or_bail('pg_basebackup', '-d', $cluster->connection(1), '-D', "$directory/backup", '-c', 'fast', '--no-sync');
+	archived_row(0);
+	$cluster->query(1, 'INSERT INTO t VALUES (100)');
+	$cluster->wait_stable(primary => 1);
+	stop(3, 2, 1);
+	rmtree($data{1});
+	system_or_bail('cp', '-a', "$directory/backup", $data{1});
+	append_to_file("$data{1}/recovery.signal", '');
+
+	my ($status, undef, $warnings) = pgraftctl('restore', '--yes', '-D', $data{1});
+	is($status, 0, 'restore while the other members are stopped');
+	like($warnings, qr/member 2 does not answer.*each member that may have more is saved/s, 'the command names those members');
+	succeeds([ 'rejoin', '--yes', '-D', $data{$_} ], qr/Keeping its data in/, "member $_ is saved before its repair") for 2, 3;
 	$cluster->wait_stable(primary => 1);
 	return;
 }

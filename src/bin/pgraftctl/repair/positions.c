@@ -54,6 +54,8 @@ typedef struct Position
 } Position;
 
 static PGresult *read_members(PGconn *connection);
+static bool has_older_format(PGconn *connection);
+static void announce_archive(PGconn *connection, const Position *target);
 static Position *survey(PGconn *connection, const PGresult *members);
 static void begin_query(PGconn *connection, const PGresult *members, int row, Position *position);
 static int	query_directly(void *argument);
@@ -69,6 +71,9 @@ static void suggest_better(PGconn *connection, const Position *positions, int n,
 static char *describe(const Position *position, bool has_wal);
 static char *describe_difference(const Position *position, const Position *target, bool has_wal);
 static bool has_more(const Position *a, const Position *b);
+
+/* Where the WAL of the chosen member ended, before it replayed the archive. */
+static unsigned long long surveyed_end = 0;
 
 /* The text of a Position */
 #define POSITION(epoch, lsn, index) \
@@ -114,6 +119,10 @@ static const char *const members_query =
 	" WHERE phase = 'sealing' AND row_to_json(y) ->> 'archive_replay' IS NOT NULL" \
 	" AND pgraft_get_leader() IS NOT NULL"
 
+#define FORK_AFTER_REPLAY \
+	"SELECT fork_lsn FROM (SELECT * FROM pgraft_history ORDER BY epoch DESC LIMIT 1) h" \
+	" WHERE row_to_json(h) ->> 'archive_replay' = "
+
 #define PRIMARY_QUERY \
 	"SELECT '; the last primary had WAL up to ' || coalesce('at least ' || h.recorded_lsn::text || ' '" \
 	" || extract(epoch FROM now() - h.recorded_at)::int::text || ' s ago', 'an unknown position')" \
@@ -141,6 +150,8 @@ ctl_compare_positions(PGconn *connection, const char *target, PgraftEpochKind ki
 		return;
 	print_positions(connection, positions, PQntuples(members), chosen,
 					PQgetvalue(members, 0, MEMBER_HAS_WAL)[0] == 't');
+	if (kind != PGRAFT_EPOCH_FORCED_GO_BACK)
+		announce_archive(connection, chosen);
 	suggest_better(connection, positions, PQntuples(members), chosen, kind);
 }
 
@@ -168,41 +179,61 @@ ctl_compare_site(PGconn *connection, const PGresult *site)
 	if (best < 0)
 		return NULL;
 	print_positions(connection, positions, PQntuples(members), &positions[best], true);
+	announce_archive(connection, &positions[best]);
 	if (!candidates[best].is_held)
 		suggest_better(connection, positions, PQntuples(members), &positions[best], PGRAFT_EPOCH_TAKEOVER);
 	return positions[best].id;
 }
 
+/* The restored database may be older than its extension, and then the query fails. */
 uint32
 ctl_find_later_wal(PGconn *connection, uint64 lsn)
 {
 	PGresult   *members = ctl_try_query(connection, members_query, 0, NULL, CTL_SLOW_SECONDS);
+	bool		is_unknown = PQresultStatus(members) != PGRES_TUPLES_OK;
 	const Position *best = NULL;
 	Position   *positions;
-	CtlState	state;
 
-	/* the restored database may be older than its extension */
-	if (PQresultStatus(members) != PGRES_TUPLES_OK)
-	{
+	if (is_unknown)
 		pg_log_warning("could not find out whether another member has later WAL: %s", ctl_reason(connection));
-		return 0;
-	}
 	positions = survey(connection, members);
 	for (int i = 0; i < PQntuples(members); i++)
-		if (PQgetvalue(members, i, MEMBER_IS_SELF)[0] != 't' && positions[i].answers &&
-			positions[i].end > lsn &&
-			(best == NULL || has_more(&positions[i], best)))
-			best = &positions[i];
-	if (best == NULL)
+	{
+		const Position *other = &positions[i];
+
+		if (PQgetvalue(members, i, MEMBER_IS_SELF)[0] == 't')
+			continue;
+		if (!other->answers || other->end == 0)
+		{
+			pg_log_warning("member %s %s", other->id, describe(other, true));
+			is_unknown = true;
+		}
+		else if (other->end > lsn && (best == NULL || has_more(other, best)))
+			best = other;
+	}
+	if (best == NULL && !is_unknown)
 		return 0;
-	pg_log_warning("member %s has %llu bytes of later WAL than the restored data", best->id, best->end - lsn);
-	print_last_commit(connection, best);
-	if (ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) &&
-		state.format_version >= PGRAFT_SINCE_SURVEYS)
-		pg_log_warning_detail("Its data is saved next to its data directory, before it is replaced.");
+	if (best != NULL)
+	{
+		pg_log_warning("member %s has %llu bytes of later WAL than the restored data", best->id, best->end - lsn);
+		print_last_commit(connection, best);
+	}
+	if (has_older_format(connection))
+		pg_log_warning_detail("No data is saved, because the cluster has the format version of an older release.");
 	else
-		pg_log_warning_detail("Its data is not saved, because the cluster has the format version of an older release.");
-	return (uint32) strtoul(best->id, NULL, 10);
+		pg_log_warning_detail("%s is saved next to its data directory, before it is replaced.",
+							  best != NULL ? "Its data" : "The data of each member that may have more");
+	return best != NULL ? (uint32) strtoul(best->id, NULL, 10) : PGRAFT_EVERY_MEMBER;
+}
+
+/* Returns whether the cluster's history can record neither a saved member nor a replay of the archive. */
+static bool
+has_older_format(PGconn *connection)
+{
+	CtlState	state;
+
+	return ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) &&
+		state.format_version < PGRAFT_SINCE_SURVEYS;
 }
 
 /* Returns the position of each member, at any site.  Those that are lost time out together. */
@@ -307,16 +338,32 @@ ctl_await_archive(PGconn *connection)
 	return has_waited;
 }
 
+/* Says that the archive may lessen the loss, if the connected member has one. */
+static void
+announce_archive(PGconn *connection, const Position *target)
+{
+	surveyed_end = target->end;
+	if (query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_ha WHERE current_setting('restore_command') <> ''") != NULL)
+		pg_log_warning_detail("These figures do not include the archive, which member %s replays first%s.", target->id,
+							  has_older_format(connection) ? ", but only for 6 s with the format version of an older release" : "");
+}
+
+/* restore_command has no exit code that tells a missing file from a failure. */
 void
 ctl_warn_of_archive(PGconn *connection)
 {
-	char	   *fork = query_connected(connection, "SELECT fork_lsn FROM (SELECT * FROM pgraft_history ORDER BY epoch DESC LIMIT 1) h"
-									   " WHERE row_to_json(h) ->> 'archive_replay' = 'timed_out'");
+	char	   *fork = query_connected(connection, FORK_AFTER_REPLAY "'timed_out'");
 
-	if (fork == NULL)
-		return;
-	pg_log_warning("the archive did not answer, and may have WAL after %s that the new primary lacks", fork);
-	pg_log_warning_hint("Check \"restore_command\".  To get those rows, restore a backup of the old timeline to another server.");
+	if (fork != NULL)
+		pg_log_warning("the archive did not answer, and may have WAL after %s that the new primary lacks", fork);
+	else
+	{
+		fork = query_connected(connection, psprintf(FORK_AFTER_REPLAY "'complete' AND fork_lsn - '0/0' <= %llu", surveyed_end));
+		if (fork == NULL)
+			return;
+		pg_log_warning("the archive supplied no WAL after %s: either it has none, or \"restore_command\" failed", fork);
+	}
+	pg_log_warning_hint("Look for errors of \"restore_command\" in the server log.  To get rows that only the archive has, restore a backup of the old timeline to another server.");
 }
 
 /* Like ctl_try_query(), but reconnects: a primary without a majority may end its sessions. */

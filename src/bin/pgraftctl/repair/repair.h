@@ -381,7 +381,10 @@ extern char *ctl_find_archive_gap(const char *data_directory, uint32 timeline, u
 
 /* ---- positions.c ---- */
 
-/* Returns the number of the other member that has the most WAL after `lsn`, after a warning.  Otherwise 0. */
+/*
+ * Returns the number of the other member that has the most WAL after `lsn`, or PGRAFT_EVERY_MEMBER if that is
+ * unknown, after a warning.  Returns 0 if none has any.
+ */
 extern uint32 ctl_find_later_wal(PGconn *connection, uint64 lsn);
 
 /*
@@ -403,7 +406,7 @@ extern const char *ctl_compare_site(PGconn *connection, const PGresult *site);
  */
 extern bool ctl_await_archive(PGconn *connection);
 
-/* Warns if the last promotion has stopped waiting for the archive. */
+/* Warns if the last promotion has stopped waiting for the archive, or got nothing from it. */
 extern void ctl_warn_of_archive(PGconn *connection);
 
 /* ---- takeover.c ---- */

@@ -41,7 +41,7 @@ static uint32 unchecked_timeline(const char *data_directory);
 static bool awaits_check(const char *data_directory);
 static bool check_end(const CtlOptions *options);
 static int	wait_for_role(const CtlOptions *options);
-static bool has_leader(const char *data_directory);
+static bool is_alone(const char *data_directory);
 
 static const CtlOption loss_option = {
 	.name = "allow-data-loss", .is_newer = true,
@@ -186,14 +186,15 @@ unchecked_timeline(const char *data_directory)
 	return timeline;
 }
 
-/* Returns whether the server is a standby again, after a recovery that waits for check_end(). */
+/* Returns whether the server waits for check_end().  If it has a leader, it first restarts as a standby. */
 static bool
 awaits_check(const char *data_directory)
 {
 	CtlOwn		own;
 
 	ctl_poll_own(data_directory, &own);
-	return unchecked_timeline(data_directory) != 0 && own.role != NULL && strcmp(own.role, "sealed") == 0;
+	return unchecked_timeline(data_directory) != 0 && own.role != NULL &&
+		(strcmp(own.role, "sealed") == 0 || is_alone(data_directory));
 }
 
 /*
@@ -237,7 +238,6 @@ wait_for_role(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	int64		end = ctl_deadline(options->timeout_seconds);
-	int64		led_at = ctl_now_ms();
 	CtlOwn		own;
 
 	while (!ctl_end_requested && ctl_now_ms() < end)
@@ -248,9 +248,7 @@ wait_for_role(const CtlOptions *options)
 			printf("Done.  This server is the primary, with the restored data.\n");
 			return CTL_OK;
 		}
-		if (has_leader(directory))
-			led_at = ctl_now_ms();
-		else if (own.role != NULL && strcmp(own.role, "sealed") == 0 && ctl_now_ms() - led_at >= ALONE_MS)
+		if (is_alone(directory))
 		{
 			printf("The data is restored.  Start the other members now, with \"pgraftctl run\" or \"pgraftctl rejoin\".\n"
 				   "This server becomes the primary when a majority is running, and the others get its data.\n");
@@ -264,13 +262,18 @@ wait_for_role(const CtlOptions *options)
 	return CTL_FAILED;
 }
 
-/* Unknown counts as yes: this server ends all sessions when it changes its role. */
+/* Returns whether all calls for ALONE_MS have found no leader.  A failed query starts the count again. */
 static bool
-has_leader(const char *data_directory)
+is_alone(const char *data_directory)
 {
+	static int64 since = 0;
 	PGconn	   *connection = ctl_connect_to_own(data_directory);
 	char	   *none = ctl_value(ctl_try_query(connection, "SELECT pgraft_get_leader() IS NULL", 0, NULL, CTL_ANSWER_SECONDS));
 
 	PQfinish(connection);
-	return none == NULL || none[0] != 't';
+	if (none == NULL || none[0] != 't')
+		since = 0;
+	else if (since == 0)
+		since = ctl_now_ms();
+	return since != 0 && ctl_now_ms() - since >= ALONE_MS;
 }
