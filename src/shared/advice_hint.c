@@ -76,15 +76,17 @@ static char *
 describe_command(const PgraftStatus *status, const PgraftHaMember *member)
 {
 	char	   *connection = psprintf("-D %s", pgraft_ha_data_argument());
+	bool		is_remote = status->raft.leader == 0 && member->id != status->raft.id;
 
 	if (status->advice.kind == PGRAFT_ADVICE_TAKE_OVER)
 		return psprintf("let site \"%s\" take over: \"pgraftctl failover %s --site %s --allow-data-loss\"",
 						member->site, connection, pgraft_shell_word(member->site));
-	if (status->raft.leader == 0 && member->id != status->raft.id)
+	if (is_remote)
 		connection = psprintf("-h %s -p %u", pgraft_shell_word(member->host), member->port);
-	return psprintf("%s member %u: \"pgraftctl failover %u --allow-data-loss %s\"",
+	return psprintf("%s member %u: \"pgraftctl failover %u --allow-data-loss %s\"%s",
 					status->advice.kind == PGRAFT_ADVICE_FORCE ? "promote" : "recover the cluster from",
-					member->id, member->id, connection);
+					member->id, member->id, connection,
+					is_remote ? ", with an administrator's password, or on its machine with -D in place of -h and -p" : "");
 }
 
 /* Returns a sentence about what the advised member lacks. */

@@ -30,7 +30,7 @@ $cluster->start_node(2);
 my $advice = qr/Start the missing members.*Only if .* switched off, [^"]*"(pgraftctl failover 3 --allow-data-loss [^"]*)"/;
 for my $id (2, 3)
 {
-	eventually(sub { status($id) }, qr/$advice\.  Member 3 .* of WAL, and its last replayed commit is from \d{4}-/,
+	eventually(sub { status($id) }, qr/$advice[^.]*\.  Member 3 .* of WAL, and its last replayed commit is from \d{4}-/,
 		"member $id advises to bring the others back first, and names the member with more data");
 	unlike(status($id), qr/pgraftctl (recover|failover [^3])/, "member $id advises nothing else");
 }
@@ -39,7 +39,7 @@ is($cluster->query(2, 'SELECT pgraft_node_replay_timestamp(3)'),
 
 my ($command) = status(2) =~ $advice;
 local $ENV{PGPASSFILE} = $passfile;
-command_checks_all([ 'sh', '-c', "$command --yes" ], 0, [], [qr/has replayed is from \d{4}-.*Member 2 .* bytes less/s],
+command_checks_all([ 'sh', '-c', "$command --yes" ], 0, [qr/Done: member 3/], [qr/has replayed is from \d{4}-.*Member 2 .* bytes less/s],
 	'the command that member 2 advises');
 is($cluster->query(3, 'SELECT pgraft_is_primary(), count(*) FROM precious'), 't|1000', 'member 3 is the primary, with all rows');
 

@@ -369,6 +369,8 @@ fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 	if (target != NULL && ctl_has_lost_majority(connection, target))
 	{
 		ctl_recover(connection, options);
+		printf("Done: member %s continues as a new cluster.  Stop the remaining members of the old one, and move their directories away.\n"
+			   "Then add them again with \"pgraftctl join\".\n", target);
 		return;
 	}
 	if (target != NULL)
