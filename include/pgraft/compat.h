@@ -373,6 +373,16 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_holds_lock(tag, mode) LockHeldByMe((tag), (mode))
 #endif
 
+/* 19 gives the planner the state of EXPLAIN.  The includer includes planner.h. */
+#if PG_VERSION_NUM >= 190000
+#define PGRAFT_PLANNER_PARAMETERS \
+	Query *query, const char *text, int options, ParamListInfo parameters, struct ExplainState *explain
+#define PGRAFT_PLANNER_ARGUMENTS query, text, options, parameters, explain
+#else
+#define PGRAFT_PLANNER_PARAMETERS Query *query, const char *text, int options, ParamListInfo parameters
+#define PGRAFT_PLANNER_ARGUMENTS query, text, options, parameters
+#endif
+
 /* 18 has several groups of fast-path locks.  The includer includes proc.h. */
 #if PG_VERSION_NUM >= 180000
 #define pgraft_fast_path_groups() FastPathLockGroupsPerBackend
@@ -383,7 +393,10 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_fast_path_bits(group) (MyProc->fpLockBits)
 #endif
 
-/* The shared memory of xlog.c, or NULL where its size is unknown.  The includer includes xlog.h and shmem.h. */
+/*
+ * The shared memory of xlog.c, or NULL where its size is unknown.  The includer includes xlog.h and
+ * shmem.h.
+ */
 #if PG_VERSION_NUM >= 190000
 #define pgraft_xlog_shmem(found) ((void) (found), NULL)
 #else

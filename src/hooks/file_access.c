@@ -8,8 +8,10 @@
  * which can already read the data directory with a base backup.
  *
  * PostgreSQL has no hook for the privileges of functions.  It checks them when it initializes a plan, so that
- * step runs as the superuser, and the check is repeated here for all other functions.  The plan is always
- * created and executed as the member.
+ * step runs as the superuser.  The plan is still created and executed as the member.  Initialization can
+ * run code, such as a domain's constraints.  So this applies only to a query that consists of listed
+ * kinds of nodes, built-in types, and built-in functions without effects.  Any other query gets
+ * PostgreSQL's usual checks.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -21,81 +23,79 @@
 #include "postgres.h"
 
 #include "access/transam.h"
-#include "catalog/objectaccess.h"
 #include "catalog/pg_authid.h"
 #include "catalog/pg_proc.h"
 #include "catalog/pg_tablespace.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
+#include "nodes/nodeFuncs.h"
+#include "optimizer/planner.h"
 #include "utils/acl.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 
 #include "pgraft/hooks.h"
 
+/* Marks the plan of such a query, in its list of dependencies.  That list is copied with a prepared plan. */
+#define APPROVED InvalidOid
+
+static PlannedStmt *plan_query(PGRAFT_PLANNER_PARAMETERS);
 static void start_executor(QueryDesc *query, int flags);
-static bool reads_only_tablespaces(const PlannedStmt *statement);
 static bool is_member_without_grants(Oid role);
-static void check_function(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
-static bool is_file_function(Oid function);
-static bool is_harmless(Oid function);
-static void restore_user(void);
+static bool has_unsafe_node(Node *node, void *reads_files);
+static bool is_unsafe_query(Query *query, void *reads_files);
+static bool is_unsafe_function(Oid function, void *reads_files);
 
+static planner_hook_type previous_planner = NULL;
 static ExecutorStart_hook_type previous_executor_start = NULL;
-static object_access_hook_type previous_object_access = NULL;
-
-/* The session's role while the superuser stands in for it, and otherwise InvalidOid. */
-static Oid	member = InvalidOid;
-static int	member_context;
 
 void
 pgraft_ha_install_file_access(void)
 {
+	previous_planner = planner_hook ? planner_hook : standard_planner;
+	planner_hook = plan_query;
 	previous_executor_start = ExecutorStart_hook ? ExecutorStart_hook : standard_ExecutorStart;
 	ExecutorStart_hook = start_executor;
-	previous_object_access = object_access_hook;
-	object_access_hook = check_function;
 }
 
-/* Initializes a plan, as the superuser if it could be one of a member's pg_rewind. */
+/*
+ * Plans a query, and marks the plan if a member only reads files with it.  A parallel worker would not
+ * see the mark.
+ */
+static PlannedStmt *
+plan_query(PGRAFT_PLANNER_PARAMETERS)
+{
+	bool		reads_files = false;
+	PlannedStmt *plan;
+
+	if (!is_member_without_grants(GetUserId()) || is_unsafe_query(query, &reads_files) || !reads_files)
+		return previous_planner(PGRAFT_PLANNER_ARGUMENTS);
+	options &= ~CURSOR_OPT_PARALLEL_OK;
+	plan = previous_planner(PGRAFT_PLANNER_ARGUMENTS);
+	plan->relationOids = lcons_oid(APPROVED, plan->relationOids);
+	plan->dependsOnRole = true;
+	return plan;
+}
+
+/* Initializes a plan, as the superuser if it is marked.  After an error, the abort restores the user. */
 static void
 start_executor(QueryDesc *query, int flags)
 {
-	if (!reads_only_tablespaces(query->plannedstmt) || !is_member_without_grants(GetUserId()))
+	const List *dependencies = query->plannedstmt->relationOids;
+	Oid			member;
+	int			context;
+
+	if (dependencies == NIL || linitial_oid(dependencies) != APPROVED ||
+		!is_member_without_grants(GetUserId()))
 	{
 		previous_executor_start(query, flags);
 		return;
 	}
-	GetUserIdAndSecContext(&member, &member_context);
+	GetUserIdAndSecContext(&member, &context);
 	SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID,
-						   member_context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION);
-	PG_TRY();
-	{
-		previous_executor_start(query, flags);
-	}
-	PG_FINALLY();
-	{
-		restore_user();
-	}
-	PG_END_TRY();
-}
-
-/* Returns whether a statement writes and locks nothing, and uses no table or view but pg_tablespace. */
-static bool
-reads_only_tablespaces(const PlannedStmt *statement)
-{
-	ListCell   *cell;
-
-	if (statement->commandType != CMD_SELECT || statement->hasModifyingCTE || statement->rowMarks != NIL)
-		return false;
-	foreach(cell, statement->rtable)
-	{
-		Oid			relation = lfirst_node(RangeTblEntry, cell)->relid;
-
-		if (OidIsValid(relation) && relation != TableSpaceRelationId)
-			return false;
-	}
-	return true;
+						   context | SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION);
+	previous_executor_start(query, flags);
+	SetUserIdAndSecContext(member, context);
 }
 
 /* Returns whether a role has REPLICATION and belongs to pgraft_replication, but may not read files here. */
@@ -111,44 +111,75 @@ is_member_without_grants(Oid role)
 		pgraft_function_aclcheck(F_PG_READ_BINARY_FILE_TEXT, role, ACL_EXECUTE) != ACLCHECK_OK;
 }
 
-/*
- * Checks the member's own privilege on each function but those of pg_rewind.  Initialization can also run a
- * function, as in a domain's constraint.  So the member takes over again before one that might have an effect.
- */
-static void
-check_function(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
+/* Returns whether a tree has anything but what the queries of pg_rewind and pgraftctl need. */
+static bool
+has_unsafe_node(Node *node, void *reads_files)
 {
-	if (OidIsValid(member) && access == OAT_FUNCTION_EXECUTE && !is_file_function(object_id))
+	if (node == NULL)
+		return false;
+	switch (nodeTag(node))
 	{
-		if (pgraft_function_aclcheck(object_id, member, ACL_EXECUTE) != ACLCHECK_OK)
-			aclcheck_error(ACLCHECK_NO_PRIV, OBJECT_FUNCTION, get_func_name(object_id));
-		if (!is_harmless(object_id))
-			restore_user();
+		case T_Query:
+			return is_unsafe_query((Query *) node, reads_files);
+		case T_CommonTableExpr:
+		case T_FromExpr:
+		case T_JoinExpr:
+		case T_List:
+		case T_RangeTblFunction:
+		case T_RangeTblRef:
+		case T_SetOperationStmt:
+		case T_TargetEntry:
+			return expression_tree_walker(node, has_unsafe_node, reads_files);
+		case T_Aggref:
+		case T_BoolExpr:
+		case T_CoerceViaIO:
+		case T_Const:
+		case T_FuncExpr:
+		case T_MinMaxExpr:
+		case T_NullTest:
+		case T_OpExpr:
+		case T_Param:
+		case T_RelabelType:
+		case T_Var:
+			return exprType(node) >= FirstGenbkiObjectId ||
+				check_functions_in_node(node, is_unsafe_function, reads_files) ||
+				expression_tree_walker(node, has_unsafe_node, reads_files);
+		default:
+			return true;
 	}
-	if (previous_object_access)
-		previous_object_access(access, class_id, object_id, sub_id, arg);
 }
 
+/* Does the same for a query, which may write and lock nothing, and use no table or view but pg_tablespace. */
 static bool
-is_file_function(Oid function)
+is_unsafe_query(Query *query, void *reads_files)
 {
-	return function == F_PG_LS_DIR_TEXT_BOOL_BOOL || function == F_PG_STAT_FILE_TEXT_BOOL ||
-		function == F_PG_READ_BINARY_FILE_TEXT || function == F_PG_READ_BINARY_FILE_TEXT_INT8_INT8_BOOL;
+	ListCell   *cell;
+
+	if (query->commandType != CMD_SELECT || query->rowMarks != NIL)
+		return true;
+	foreach(cell, query->rtable)
+	{
+		Oid			relation = lfirst_node(RangeTblEntry, cell)->relid;
+
+		if (OidIsValid(relation) && relation != TableSpaceRelationId)
+			return true;
+	}
+	return query_tree_walker(query, has_unsafe_node, reads_files, 0);
 }
 
-/* Returns whether a function is built in and has no effect.  pg_rewind and an upgrade use the two named ones. */
+/* Does the same for a function.  Sets *reads_files for one of those that need a grant. */
 static bool
-is_harmless(Oid function)
+is_unsafe_function(Oid function, void *reads_files)
 {
-	return function == F_PG_TABLESPACE_LOCATION || function == F_PG_CURRENT_WAL_FLUSH_LSN ||
-		(function < FirstGenbkiObjectId && func_volatile(function) == PROVOLATILE_IMMUTABLE);
-}
-
-/* Makes the member the current user again, unless it already is. */
-static void
-restore_user(void)
-{
-	if (OidIsValid(member))
-		SetUserIdAndSecContext(member, member_context);
-	member = InvalidOid;
+	if (function == F_PG_LS_DIR_TEXT_BOOL_BOOL || function == F_PG_STAT_FILE_TEXT_BOOL ||
+		function == F_PG_READ_BINARY_FILE_TEXT || function == F_PG_READ_BINARY_FILE_TEXT_INT8_INT8_BOOL)
+	{
+		*(bool *) reads_files = true;
+		return false;
+	}
+	if (function >= FirstGenbkiObjectId ||
+		pgraft_function_aclcheck(function, GetUserId(), ACL_EXECUTE) != ACLCHECK_OK)
+		return true;
+	return func_volatile(function) != PROVOLATILE_IMMUTABLE && function != F_PG_TABLESPACE_LOCATION &&
+		function != F_PG_CURRENT_WAL_FLUSH_LSN;
 }

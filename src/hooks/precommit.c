@@ -13,7 +13,8 @@
  * them while PostgreSQL walks through the list.
  *
  * After a major upgrade, a client's first commit also waits here until the cluster document records it
- * (src/document/upgrade.c).  Before the upgrade, commits wait so that the consumers of logical slots can catch up.
+ * (src/document/upgrade.c).  Before the upgrade, commits wait so that the consumers of logical slots can
+ * catch up.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -59,7 +59,8 @@ pgraft_ha_await_sequences(void)
 		XLogRecPtr	record;
 
 		SET_LOCKTAG_RELATION(tag, MyDatabaseId, lfirst_oid(cell));
-		if (!pgraft_holds_lock(&tag, RowExclusiveLock) || get_rel_relkind(lfirst_oid(cell)) != RELKIND_SEQUENCE)
+		if (!pgraft_holds_lock(&tag, RowExclusiveLock) ||
+			get_rel_relkind(lfirst_oid(cell)) != RELKIND_SEQUENCE)
 			continue;
 		record = last_record(lfirst_oid(cell));
 		newest = Max(newest, record);

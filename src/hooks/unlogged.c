@@ -277,8 +277,8 @@ restore_lsn_counter(void)
 }
 
 /*
- * Returns the address of that counter, or NULL.  Its structure is private, so it is recognized as the word that
- * follows each call.  No other process uses it during recovery.
+ * Returns the address of that counter, or NULL.  Its structure is private, so it is recognized as the
+ * word that follows each call.  No other process uses it during recovery.
  */
 static volatile uint64 *
 find_lsn_counter(void)

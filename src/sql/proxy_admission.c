@@ -3,9 +3,10 @@
  * proxy_admission.c
  *	  Delays the password lookup of a proxy's client until the server has a connection for it.
  *
- * PgBouncer has no limit for the sum of its pools, and disconnects the clients of a pool whose first login fails.
- * But it opens a new pool only after a lookup.  So that is where a client waits, while the proxy closes its idle
- * connections.  Lookups need connections too, so some are kept free for them if there are many pools.
+ * PgBouncer has no limit for the sum of its pools, and disconnects the clients of a pool whose first
+ * login fails.  But it opens a new pool only after a lookup.  So that is where a client waits, while the
+ * proxy closes its idle connections.  Lookups need connections too, so some are kept free for them if
+ * there are many pools.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -35,6 +36,8 @@
 
 #define POLL_MS 50
 #define RESERVATION_MS 3000		/* for a client to authenticate and connect */
+#define RESERVE_WAIT_MS 5000	/* then a client may take a lookup's place */
+#define MAX_WAIT_MS 30000		/* because other clients wait for this session */
 #define POOLS_PER_LOOKUP 3
 
 #define POOL(database, role) ((uint64) (database) << 32 | (role))
@@ -47,10 +50,10 @@ typedef struct Usage
 	int			own;			/* connections of the proxy's role */
 } Usage;
 
-static bool try_to_reserve(uint64 pool, Usage *usage);
+static bool try_to_reserve(uint64 pool, bool spares_lookups, Usage *usage);
 static void list_sessions(Usage *usage);
 static bool has_pool(const Usage *usage, uint64 pool);
-static bool has_room(Usage *usage);
+static bool has_room(Usage *usage, bool spares_lookups);
 static int	compare_pools(const void *a, const void *b);
 static int	reserved_by(const char *setting);
 
@@ -58,12 +61,14 @@ void
 pgraft_await_free_connection(Oid role)
 {
 	uint64		pool = POOL(MyDatabaseId, role);
+	raft_time	began = pgraft_monotonic_ms();
 	Usage		usage;
 
 	if (MyProcPort == NULL || !pgraft_is_proxy_role(GetAuthenticatedUserId()))
 		return;
 	usage.pools = palloc(sizeof(uint64) * (Size) (MaxConnections + PGRAFT_POOL_RESERVATIONS));
-	while (!try_to_reserve(pool, &usage) && !pgraft_is_leaving() && pq_check_connection())
+	while (!try_to_reserve(pool, pgraft_monotonic_ms() - began < RESERVE_WAIT_MS, &usage) &&
+		   pgraft_monotonic_ms() - began < MAX_WAIT_MS && !pgraft_is_leaving() && pq_check_connection())
 	{
 		(void) WaitLatch(NULL, WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS, pgraft_wait_event());
 		CHECK_FOR_INTERRUPTS();
@@ -71,9 +76,12 @@ pgraft_await_free_connection(Oid role)
 	pfree(usage.pools);
 }
 
-/* Reserves a connection for the pool, unless it has one.  Returns false if there is no room.  `usage` is work space. */
+/*
+ * Reserves a connection for the pool, unless it has one.  Returns false if there is no room.  `usage` is
+ * work space.
+ */
 static bool
-try_to_reserve(uint64 pool, Usage *usage)
+try_to_reserve(uint64 pool, bool spares_lookups, Usage *usage)
 {
 	PgraftPoolReservation *reservations = pgraft_pool_reservations();
 	PgraftPoolReservation *vacant = NULL;
@@ -86,7 +94,8 @@ try_to_reserve(uint64 pool, Usage *usage)
 	lock.locktag_type = LOCKTAG_USERLOCK;
 	(void) LockAcquire(&lock, ExclusiveLock, false, false);
 	list_sessions(usage);
-	for (PgraftPoolReservation *entry = reservations; entry < reservations + PGRAFT_POOL_RESERVATIONS; entry++)
+	for (PgraftPoolReservation *entry = reservations;
+		 entry < reservations + PGRAFT_POOL_RESERVATIONS; entry++)
 	{
 		if (entry->expires_at > now && !has_pool(usage, entry->pool))
 			usage->pools[usage->n++] = entry->pool;
@@ -97,7 +106,7 @@ try_to_reserve(uint64 pool, Usage *usage)
 		}
 	}
 	is_admitted = has_pool(usage, pool);
-	if (!is_admitted && vacant != NULL && has_room(usage))
+	if (!is_admitted && vacant != NULL && has_room(usage, spares_lookups))
 	{
 		*vacant = (PgraftPoolReservation) {pool, now + RESERVATION_MS};
 		is_admitted = true;
@@ -135,11 +144,12 @@ has_pool(const Usage *usage, uint64 pool)
 }
 
 /*
- * Returns whether another connection leaves enough for the proxy's watch and its lookups.  Each lookup counts twice,
- * because PgBouncer opens the next session before the last one has ended.  Overwrites the list.
+ * Returns whether another connection leaves enough for the proxy's watch and its lookups.  Each lookup
+ * counts twice, because PgBouncer opens the next session before the last one has ended.  Overwrites the
+ * list.
  */
 static bool
-has_room(Usage *usage)
+has_room(Usage *usage, bool spares_lookups)
 {
 	int			usable = MaxConnections - reserved_by("superuser_reserved_connections") - reserved_by("reserved_connections");
 	int			pools;
@@ -147,7 +157,7 @@ has_room(Usage *usage)
 
 	qsort(usage->pools, (size_t) usage->n, sizeof(uint64), compare_pools);
 	pools = (int) qunique(usage->pools, (size_t) usage->n, sizeof(uint64), compare_pools);
-	lookups = Min(pools / POOLS_PER_LOOKUP, PGRAFT_MAX_LOOKUPS(MaxConnections));
+	lookups = spares_lookups ? Min(pools / POOLS_PER_LOOKUP, PGRAFT_MAX_LOOKUPS(MaxConnections)) : 0;
 	return usage->n + Max(usage->own, 2 * lookups + 1) < usable;
 }
 

@@ -34,14 +34,13 @@ like($dump, qr/dump complete/, "an application's database is dumped");
 unlike($dump, qr/pgraft_/, 'the dump has nothing of pgraft');
 $cluster->query(1, 'CREATE ROLE member REPLICATION IN ROLE pgraft_replication; CREATE ROLE outsider REPLICATION; CREATE ROLE plain IN ROLE pgraft_replication');
 my $read = "SELECT length(pg_read_binary_file('PG_VERSION'))";
-is(app(1, "SET ROLE member; $read, current_user"), '3|member', 'a member reads a file without a grant');
+is(app(1, "SET ROLE member; $read; SELECT current_user"), "3\nmember", 'a member reads a file without a grant');
 is(app(1, "SET ROLE $_; $read"), undef, "role $_ cannot read a file") for qw(outsider plain);
 is(app(1, "SET ROLE member; $_"), undef, "a member is refused: $_")
   for "$read, pg_reload_conf()", "$read FROM pg_authid", "$read FROM pg_config", "$read FROM pg_tablespace FOR UPDATE",
   "SELECT pg_read_binary_file('$data{2}/PG_VERSION')";
-is(app(1, "CREATE FUNCTION who() RETURNS name IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN current_user; END';
-	CREATE DOMAIN me AS name CHECK (VALUE = who()); SET ROLE member; SELECT current_user::me"),
-	'member', "a domain's constraint runs as the member");
+is(app(1, 'CREATE DOMAIN positive AS int CHECK (VALUE > 0); CREATE FUNCTION one() RETURNS int IMMUTABLE RETURN 1'), '', 'the database has a domain and a function');
+is(app(1, "SET ROLE member; $read, $_"), undef, "a member cannot read a file in a query with $_") for '1::positive', 'one()';
 
 # ----------------------------------------------------------------
 # a rewind: nobody may do anything any more, and there is no database "postgres"

@@ -41,6 +41,8 @@ like($error, qr/"capture" needs more than 3 s.*"capture" has not confirmed all c
 is($cluster->query(1, 'INSERT INTO t DEFAULT VALUES RETURNING pg_postmaster_start_time()'), $started, 'the same server commits again');
 is($cluster->query(1, 'SELECT paused FROM pg_stat_pgraft_ha'), 'f', 'the cluster is not left paused');
 
+$cluster->query(1, "SELECT pg_create_logical_replication_slot('polled', 'test_decoding')");
+start_job("SELECT count(*) FROM pg_logical_slot_get_changes('polled', NULL, NULL) \\watch 4\n", 'psql', '-XAtq', '-d', $cluster->connection(1));
 ($status, $said, $error) = pgraftctl(@upgrade);
 is($status, 0, 'the upgrade succeeds with a slow consumer') or diag($said, $error);
 $data{1} = $cluster->query(1, 'SHOW data_directory');
@@ -49,4 +51,5 @@ is(scalar(() = slurp_file($file) =~ /INSERT/g), $cluster->query(1, 'SELECT count
 $cluster->query(1, 'INSERT INTO t VALUES (0)');
 is($cluster->query(1, "SELECT data FROM pg_logical_slot_get_changes('capture', NULL, NULL) WHERE data ~ 'INSERT'"),
 	'table public.t: INSERT: n[integer]:0', 'the slot continues on the new server');
+is($cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'polled'"), 1, 'the slot of a consumer that polls is kept');
 done_testing();

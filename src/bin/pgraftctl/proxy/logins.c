@@ -200,7 +200,8 @@ update_limit(const CtlProxy *proxy, const CtlLoginObject *object, bool may_add)
 	if (known == NULL)
 	{
 		limits.objects = pg_realloc(limits.objects, sizeof(CtlLoginObject) * (limits.n + 1));
-		for (known = &limits.objects[limits.n++]; known > limits.objects && compare_objects(known - 1, object) > 0; known--)
+		for (known = &limits.objects[limits.n++];
+			 known > limits.objects && compare_objects(known - 1, object) > 0; known--)
 			known[0] = known[-1];
 		*known = *object;
 	}

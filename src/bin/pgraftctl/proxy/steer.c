@@ -280,7 +280,8 @@ share_connections(const CtlPooler *pooler, int *tunables)
 	const CtlServerState *server = &ctl_servers[pooler->route.server];
 	const CtlPoolerLoad *load = &pooler->load;
 	int			total = ctl_fit_pool_size(server, pooler->earlier_load.connections, load->connections);
-	bool		is_crowded = server->free_connections <= ctl_watches[pooler->route.server].max_connections / 4;
+	bool		is_crowded = server->free_connections <=
+		ctl_watches[pooler->route.server].max_connections / 4;
 
 	/* one more is for the database's lookup */
 	if (tunables[CTL_MAX_DB_CONNECTIONS] == 0 || tunables[CTL_MAX_DB_CONNECTIONS] > total)
@@ -299,7 +300,10 @@ share_connections(const CtlPooler *pooler, int *tunables)
 		tunables[CTL_SERVER_IDLE_TIMEOUT] = CROWDED_IDLE_SECONDS;
 }
 
-/* Returns the limit on a PgBouncer's lookup sessions.  At the limit it closes the one that has been idle longest. */
+/*
+ * Returns the limit on a PgBouncer's lookup sessions.  At the limit it closes the one that has been idle
+ * longest.
+ */
 static int
 max_lookups(int server)
 {

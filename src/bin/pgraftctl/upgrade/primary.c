@@ -200,7 +200,10 @@ pause_cluster(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connection
 		(!upgrade->paused || ctl_succeeded(ctl_query(connection, "SELECT pgraft_pause()", 0, NULL, NULL)));
 }
 
-/* Returns how long the consumers of logical slots may take.  A proxy's clients must also sit out the rest of the pause. */
+/*
+ * Returns how long the consumers of logical slots may take.  A proxy's clients must also sit out the rest
+ * of the pause.
+ */
 static int64
 time_for_consumers(const CtlOptions *options, PGconn *connection, int64 pause_ms)
 {

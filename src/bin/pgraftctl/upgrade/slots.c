@@ -39,15 +39,26 @@ typedef struct Slot
 /* A consumer that confirms at intervals is measured again this long after a confirmation. */
 #define MEASURE_AGAIN_MS 1000
 
-static char *await_slots(const CtlOptions *options, PGconn *connection, bool only_active, int64 deadline);
-static bool await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const char *end, int64 deadline);
+/*
+ * A slot without a connected consumer may have one that polls.  If its loss is accepted, it gets this
+ * long.
+ */
+#define POLLER_MS 15000
+
+static char *await_slots(const CtlOptions *options, PGconn *connection, int64 deadline);
+static bool await_slot(PGconn *connection, const char *conninfo, const Slot *slot,
+					   const char *end, int64 deadline);
 static bool is_drained(const char *conninfo, const Slot *slot, int64 deadline);
+static int	seconds_until(int64 deadline);
 static Slot *slot_in_row(const PGresult *rows, int row);
 static bool is_named(const char *name);
 static bool accept_loss(bool is_accepted, const char *name, const char *reason);
 
 /* the slots whose possible loss the user has seen, as ", a, b," */
 static const char *named = "";
+
+/* those of them that nobody has read within POLLER_MS, and that get no more time */
+static SimpleStringList abandoned = {0};
 
 void
 ctl_plan_logical_slots(PGconn *connection)
@@ -71,18 +82,20 @@ ctl_measure_consumers(const CtlOptions *options, PGconn *connection)
 {
 	int64		longest = 0;
 
-	if (ctl_value(ctl_query(connection, "SELECT 1" LOGICAL_SLOTS " AND active LIMIT 1", 0, NULL, NULL)) == NULL)
+	if (ctl_value(ctl_query(connection, "SELECT 1" LOGICAL_SLOTS " LIMIT 1", 0, NULL, NULL)) == NULL)
 		return 0;
 	ctl_progress("Measuring how long the consumers of logical slots take ...\n");
 	for (int round = 0; round < 2; round++)
 	{
 		int64		began = ctl_now_ms();
+		const SimpleStringListCell *last_abandoned = abandoned.tail;
 		const char *late;
 
 		if (round > 0)
 			ctl_pause(MEASURE_AGAIN_MS);
-		late = await_slots(options, connection, true, ctl_deadline(options->timeout_seconds));
-		longest = Max(longest, ctl_now_ms() - began);
+		late = await_slots(options, connection, ctl_deadline(options->timeout_seconds));
+		if (late != NULL || abandoned.tail == last_abandoned)
+			longest = Max(longest, ctl_now_ms() - began);
 		if (late == NULL)
 			continue;
 		pg_log_warning("the consumer of logical replication slot \"%s\" needs more than %d s to confirm a change",
@@ -104,8 +117,10 @@ ctl_await_consumers(const CtlOptions *options, PGconn *hold, int64 deadline)
 	ctl_progress("Waiting for the consumers of logical slots ...\n");
 
 	/* flushes asynchronous commits */
-	PQclear(ctl_try_query(hold, "CHECKPOINT", 0, NULL, options->timeout_seconds));
-	late = await_slots(options, hold, false, deadline);
+	PQclear(ctl_try_query(hold, "CHECKPOINT", 0, NULL, seconds_until(deadline)));
+	if (PQstatus(hold) != CONNECTION_OK || ctl_is_silent(hold))
+		return ctl_fail("could not write a checkpoint while the clients were held: %s", ctl_reason(hold));
+	late = await_slots(options, hold, deadline);
 	if (late == NULL)
 		return true;
 	pg_log_error("the consumer of logical replication slot \"%s\" has not confirmed all changes in time", late);
@@ -119,27 +134,32 @@ ctl_await_consumers(const CtlOptions *options, PGconn *hold, int64 deadline)
  * NULL.  Before version 17, a slot whose loss the plan has named does not count.
  */
 static char *
-await_slots(const CtlOptions *options, PGconn *connection, bool only_active, int64 deadline)
+await_slots(const CtlOptions *options, PGconn *connection, int64 deadline)
 {
-	PGresult   *rows = ctl_query(connection, "SELECT slot_name, plugin, two_phase, database, active,"
-								 " pg_catalog.pg_current_wal_flush_lsn()" LOGICAL_SLOTS " ORDER BY active, 1", 0, NULL, NULL);
+	PGresult   *rows = ctl_query(connection, "SELECT slot_name, plugin, two_phase, database,"
+								 " pg_catalog.pg_current_wal_flush_lsn()" LOGICAL_SLOTS " ORDER BY 1", 0, NULL, NULL);
+	int64		poller_deadline = ctl_now_ms() + POLLER_MS;
 
 	for (int i = 0; i < PQntuples(rows); i++)
 	{
 		char	   *name = PQgetvalue(rows, i, 0);
-		bool		is_active = PQgetvalue(rows, i, 4)[0] == 't';
 		bool		may_be_lost = is_named(name) && PQserverVersion(connection) < 170000;
 
-		if (!is_active && (only_active || may_be_lost))
+		if (simple_string_list_member(&abandoned, name) ||
+			await_slot(connection, ctl_running_conninfo(options), slot_in_row(rows, i),
+					   PQgetvalue(rows, i, 4), may_be_lost ? Min(deadline, poller_deadline) : deadline))
 			continue;
-		if (!await_slot(connection, ctl_running_conninfo(options), slot_in_row(rows, i), PQgetvalue(rows, i, 5),
-						!is_active && is_named(name) ? 0 : deadline) && !may_be_lost)
+		if (!may_be_lost)
 			return name;
+		simple_string_list_append(&abandoned, name);
 	}
 	return NULL;
 }
 
-/* Waits until the consumer has confirmed `end`, or its last change: many confirm nothing else.  Returns whether it has. */
+/*
+ * Waits until the consumer has confirmed `end`, or its last change: many confirm nothing else.  Returns
+ * whether it has.
+ */
 static bool
 await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const char *end, int64 deadline)
 {
@@ -163,12 +183,15 @@ await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const cha
 	}
 }
 
-/* Returns whether a slot is known to have no undelivered change.  It reads a copy, because the slot may be in use. */
+/*
+ * Returns whether a slot is known to have no undelivered change.  It reads a copy, because the slot may
+ * be in use.
+ */
 static bool
 is_drained(const char *conninfo, const Slot *slot, int64 deadline)
 {
 	PGconn	   *connection = ctl_connect_within(ctl_with_option(conninfo, "dbname", slot->database), CTL_ANSWER_SECONDS);
-	int			seconds = (int) Max((deadline - ctl_now_ms()) / 1000, CTL_PROBE_SECONDS);
+	int			seconds = seconds_until(deadline);
 	const char *copy[] = {psprintf("pgraft_upgrade%d", PQbackendPID(connection)), slot->values[1]};
 	PGresult   *change = NULL;
 	bool		drained;
@@ -180,6 +203,13 @@ is_drained(const char *conninfo, const Slot *slot, int64 deadline)
 	PQclear(change);
 	PQfinish(connection);
 	return drained;
+}
+
+/* Returns the timeout for a statement, which gets a moment even after the deadline. */
+static int
+seconds_until(int64 deadline)
+{
+	return (int) Max((deadline - ctl_now_ms()) / 1000, CTL_PROBE_SECONDS);
 }
 
 /* Returns the slot of a row that begins with its name, plugin, two_phase and database. */
@@ -195,8 +225,8 @@ slot_in_row(const PGresult *rows, int row)
 }
 
 /*
- * From version 17 on, a slot without changes is advanced instead.  pg_upgrade would take the transactions that the
- * shutdown has rolled back for undelivered.
+ * From version 17 on, a slot without changes is advanced instead.  pg_upgrade would take the transactions
+ * that the shutdown has rolled back for undelivered.
  */
 bool
 ctl_read_logical_slots(const CtlOptions *options, const char *endpoint, SimplePtrList *slots)
@@ -261,7 +291,10 @@ is_named(const char *name)
 	return strstr(named, psprintf(", %s,", name)) != NULL;
 }
 
-/* Reports a slot that cannot be carried over, as a warning if the user has accepted that.  Returns `is_accepted`. */
+/*
+ * Reports a slot that cannot be carried over, as a warning if the user has accepted that.  Returns
+ * `is_accepted`.
+ */
 static bool
 accept_loss(bool is_accepted, const char *name, const char *reason)
 {

@@ -59,7 +59,10 @@ extern bool ctl_begin_upgrade(const CtlOptions *options, CtlUpgrade *upgrade);
 /* Tells the watchdog, if there is one, that nothing is left for it to do. */
 extern void ctl_dismiss_watchdog(void);
 
-/* Makes the server's proxies and poolers hold their clients, and other commits wait.  Returns the session, or NULL. */
+/*
+ * Makes the server's proxies and poolers hold their clients, and other commits wait.  Returns the
+ * session, or NULL.
+ */
 extern PGconn *ctl_hold_clients(const CtlOptions *options);
 
 /* Stops the server, and closes that session.  Returns false after an error message. */
@@ -310,12 +313,15 @@ extern bool ctl_write_replication(const CtlOptions *options, const CtlUpgrade *u
 /* Prints what becomes of the logical slots of the running primary. */
 extern void ctl_plan_logical_slots(PGconn *connection);
 
-/* Prints and returns the milliseconds that the connected consumers need to confirm a change, up to --timeout. */
+/*
+ * Prints and returns the milliseconds that the connected consumers need to confirm a change, up to
+ * --timeout.
+ */
 extern int64 ctl_measure_consumers(const CtlOptions *options, PGconn *connection);
 
 /*
- * Waits until the consumers have confirmed all changes, while `hold` keeps new ones away.  Returns false after an
- * error message if a slot is behind at the deadline, unless the user has accepted its loss.
+ * Waits until the consumers have confirmed all changes, while `hold` keeps new ones away.  Returns false
+ * after an error message if a slot is behind at the deadline, unless the user has accepted its loss.
  */
 extern bool ctl_await_consumers(const CtlOptions *options, PGconn *hold, int64 deadline);
 
