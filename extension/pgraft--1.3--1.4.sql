@@ -41,3 +41,17 @@ SQLSTATE 55000: the member runs a release before 1.3, or not preloaded
          57P03: the member does not answer.';
 REVOKE EXECUTE ON FUNCTION pgraft_node_replay_timestamp(integer) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_node_replay_timestamp(integer) TO pgraft_admin;
+
+CREATE FUNCTION pgraft_demote(source text, allow_data_loss boolean)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_demote'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_demote(text, boolean) IS
+'Like pgraft_demote(source).  With allow_data_loss, a standby cluster returns to an older timeline if all hosts
+answer and are on one, and one is a primary.  That discards the transactions that this primary lacks.
+SQLSTATE 22023: invalid source, or one with another database
+         42501: not a superuser
+         55000: not in HA mode, no host answers, or refused
+         57P03: no leader
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_demote(text, boolean) FROM PUBLIC;

@@ -30,6 +30,20 @@ SQLSTATE 22023: invalid source, or one with another database
          25006: READ ONLY transaction.';
 REVOKE EXECUTE ON FUNCTION pgraft_demote(text) FROM PUBLIC;
 
+CREATE FUNCTION pgraft_demote(source text, allow_data_loss boolean)
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_demote'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_demote(text, boolean) IS
+'Like pgraft_demote(source).  With allow_data_loss, a standby cluster returns to an older timeline if all hosts
+answer and are on one, and one is a primary.  That discards the transactions that this primary lacks.
+SQLSTATE 22023: invalid source, or one with another database
+         42501: not a superuser
+         55000: not in HA mode, no host answers, or refused
+         57P03: no leader
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_demote(text, boolean) FROM PUBLIC;
+
 CREATE FUNCTION pgraft_forget_source()
 RETURNS boolean
 AS 'MODULE_PATHNAME', 'pgraft_sql_forget_source'

@@ -185,6 +185,7 @@ typedef struct PgraftSourceState
 	uint32		lacks_slot;
 	uint32		is_rival;		/* a primary beside the cluster's, or beside
 								 * the followed one */
+	PgraftSourceSplit split;
 	bool		is_lost;		/* no host answers */
 	bool		is_reached;		/* some host has answered for a while */
 	PgraftMemberLag lag;		/* of this server */

@@ -22,6 +22,9 @@
 #define PGRAFT_SOURCE_IS_LOST "src_none"
 #define PGRAFT_SOURCE_IS_REACHED "src_seen"
 
+/* Key in the problems of all members: the hosts whose later timelines are refused. */
+#define PGRAFT_SOURCE_REFUSAL "src_deny"
+
 /* In place of a relay's id: the upstream is a host of the source, and no member. */
 #define PGRAFT_FROM_SOURCE 0xFFFFFFFFu
 
@@ -66,6 +69,22 @@ extern int	pgraft_source_choose(const PgraftSourceHost *hosts, int n, uint64 sys
 
 /* Returns a bit for each host that is a primary on another timeline than the chosen one. */
 extern uint32 pgraft_source_rivals(const PgraftSourceHost *hosts, int n, int chosen);
+
+/* What the relay remembers of two primaries in the source.  Zero it when a member becomes the relay. */
+typedef struct PgraftSourceSplit
+{
+	uint64		generation;		/* of the epoch and the list of hosts */
+	uint64		first_seen;		/* in ms; 0 = not lately */
+	uint64		last_seen;
+	uint64		refusal;		/* the value of PGRAFT_SOURCE_REFUSAL, or 0 */
+} PgraftSourceSplit;
+
+/* Updates *split with the answers of a poll.  Returns a bit for each host that must not be followed. */
+extern uint32 pgraft_source_refused_hosts(const PgraftHaDocument *document, const PgraftSourceHost *hosts,
+										  int n, uint64 now, PgraftSourceSplit *split);
+
+/* Returns the value of PGRAFT_SOURCE_REFUSAL that is in force according to the members' reports, or 0. */
+extern uint64 pgraft_source_reported_refusal(const PgraftHaDocument *document);
 
 /* Returns whether a member watches the source: the relay or primary, and all while the relay has lost it. */
 extern bool pgraft_source_is_watcher(const PgraftHaDocument *document, uint32 id);

@@ -187,15 +187,20 @@ pgraft_ha_source_position(const PgraftHaDocument *document)
 void
 pgraft_ha_find_source_problems(const PgraftHaDocument *document, StringInfo text)
 {
+	uint64		refusal = pgraft_source_reported_refusal(document);
 	PgraftSourceState state;
 
+	pgraft_source_read_state(&state);
+	if (document->relay == (uint32) pgraft_node_id && state.split.refusal != 0)
+		refusal = state.split.refusal;
+	if (refusal != 0)
+		pgraft_add_problem(text, PGRAFT_SOURCE_REFUSAL, refusal);
 	if (archive_state == PGRAFT_ARCHIVE_HAS_MORE)
 		pgraft_add_problem(text, PGRAFT_SOURCE_IS_REACHED, 1);
 	else if (archive_state != PGRAFT_ARCHIVE_IDLE)
 		pgraft_add_problem(text, PGRAFT_SOURCE_IS_LOST, archive_state);
 	if (!pgraft_ha_watches_source(document))
 		return;
-	pgraft_source_read_state(&state);
 	if (pgraft_ha_root_member(document) != (uint32) pgraft_node_id)
 	{
 		if (state.is_reached)

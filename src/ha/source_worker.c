@@ -40,8 +40,6 @@
 
 #define POLL_MS 500
 #define FORMER_POLL_MS 2000
-#define RESTART_MS 10000		/* for which a primary that had a rival is
-								 * awaited */
 #define REACHED_MS 5000			/* for which a member reaches the source,
 								 * before it says so */
 #define DROPPED_MS 20000		/* a slot that was dropped is reported for so
@@ -109,6 +107,8 @@ pgraft_source_main(Datum main_arg)
 			follow_best(n);
 			measure_lag(before);
 		}
+		else
+			memset(&state.split, 0, sizeof(state.split));
 		publish();
 		MemoryContextReset(context);
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH,
@@ -251,24 +251,31 @@ change_slot(int i, const char *function, const char *arguments)
 													pgraft_source_slot(pgraft_cluster_id), arguments)));
 }
 
-/* Puts the host to follow and its timelines into the view.  The view stays if no host answers. */
+/* Puts the host to follow and its timelines into the view.  The view stays if there is none. */
 static void
 follow_best(int n)
 {
-	static raft_time rival_at = 0;
 	uint32		timeline = pgraft_ha_find_epoch(&document, document.epoch)->timeline;
-	int			best = pgraft_source_choose(hosts, n, document.system_identifier, timeline,
-											&state.view.followed);
+	PgraftSourceHost eligible[PGRAFT_SOURCE_HOSTS] = {0};
 	PgraftSourceView view = {0};
+	uint32		refused;
+	int			best;
 
 	state.is_fresh = false;
-	if (best < 0 || document.phase != PGRAFT_HA_FOLLOWING)
+	if (document.phase != PGRAFT_HA_FOLLOWING)
 		return;
-	state.is_rival = pgraft_source_rivals(hosts, n, best);
-	if (state.is_rival != 0)
-		rival_at = pgraft_monotonic_ms();
-	if (hosts[best].timeline > timeline && rival_at != 0 && pgraft_monotonic_ms() - rival_at < RESTART_MS)
+	refused = pgraft_source_refused_hosts(&document, hosts, n, pgraft_monotonic_ms(), &state.split);
+	for (int i = 0; i < n; i++)
+	{
+		if ((refused & 1u << i) == 0)
+			eligible[i] = hosts[i];
+		else if (hosts[i].is_primary)
+			state.is_rival |= 1u << i;
+	}
+	best = pgraft_source_choose(eligible, n, document.system_identifier, timeline, &state.view.followed);
+	if (best < 0)
 		return;
+	state.is_rival |= pgraft_source_rivals(hosts, n, best);
 	state.is_fresh = pgraft_source_read_history(&links[best], hosts[best].timeline, &view);
 	if (!state.is_fresh)
 		return;

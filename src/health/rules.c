@@ -130,16 +130,17 @@ static const PgraftHealthRule rules[] = {
 		"\"max_replication_slots\" there.",
 	},
 	{.code = "source_split", .check = "source", .severity = PGRAFT_WARNING,
-		.meaning = "The source of a standby cluster has two primaries.  The cluster stays with the one that it has followed.",
-		.detail = "The source has a second primary at $1, on another timeline, which this cluster does not follow.",
-		.hint = "Stop the primary that is wrong.  To follow the second one at once, name only its hosts with \"pgraftctl demote --source\".",
+		.meaning = "The source of a standby cluster has or had two primaries.  The cluster stays with the one that it has followed.",
+		.detail = "The source has a second primary at $1, on another timeline, which this cluster $2.",
+		.hint = "Stop the primary that is wrong.  To follow the second one, name only its hosts with \"pgraftctl demote --source\".  "
+		"If its timeline is the older one, add --allow-data-loss.",
 	},
 	{.code = "source_forked", .check = "source", .severity = PGRAFT_WARNING,
 		.meaning = "The source of a standby cluster lacks WAL that members have, after its own failover or a restore.",
 		.detail = "The source $1.",
 		.hint = "\"pgraftctl rejoin\" rewinds a member, and \"pgraftctl run\" does so automatically.  If the source is on "
 		"an older timeline, start its newest primary.  If that one was promoted by mistake, name only the other hosts with "
-		"\"pgraftctl demote --source\".",
+		"\"pgraftctl demote --allow-data-loss --source\".",
 	},
 	{.code = "reports_missing", .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "A failover is waiting for members.",

@@ -58,7 +58,10 @@ pgraft_check_source(HealthContext *context)
 	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_IS_SILENT)) != NULL)
 		FIND(context, "source_silent", 0, hosts);
 	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_IS_PRIMARY)) != NULL)
-		FIND(context, "source_split", 0, hosts);
+		FIND(context, "source_split", 0, hosts,
+			 (pgraft_source_reported_refusal(document) &
+			  pgraft_health_reported_value(context, document->relay, PGRAFT_SOURCE_IS_PRIMARY)) != 0 ?
+			 "will not follow even if the first one is down" : "does not follow");
 	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_LACKS_SLOT)) != NULL)
 		FIND(context, "source_slot", 0, hosts, pgraft_source_slot(pgraft_cluster_id));
 	if (older != 0)

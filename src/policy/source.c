@@ -15,6 +15,10 @@
 
 #include "pgraft/source_policy.h"
 
+#define LINGER_MS 8000			/* for which a failover may have two primaries */
+#define RESTART_MS 10000		/* for which the older one is then awaited */
+
+static uint64 generation_of(const PgraftHaDocument *document);
 static int	compare_hosts(const PgraftSourceHost *a, const PgraftSourceHost *b);
 static PgraftSourceObstacle obstacle_of(const PgraftHaDocument *document, const PgraftSourceHost *host,
 										uint64 lsn);
@@ -68,6 +72,78 @@ pgraft_source_rivals(const PgraftSourceHost *hosts, int n, int chosen)
 			rivals |= 1u << i;
 	}
 	return rivals;
+}
+
+/*
+ * A refusal has a bit for each host, below the generation.  It names hosts, because a real failover may take
+ * the same timeline number as the stray primary.  A silent host may be a standby of either primary.
+ */
+uint32
+pgraft_source_refused_hosts(const PgraftHaDocument *document, const PgraftSourceHost *hosts, int n,
+							uint64 now, PgraftSourceSplit *split)
+{
+	uint32		timeline = pgraft_ha_find_epoch(document, document->epoch)->timeline;
+	uint32		silent = 0;
+	uint32		later = 0;
+	uint32		current = 0;
+	uint32		primaries = 0;
+	int			i;
+
+	if (split->generation != generation_of(document))
+	{
+		split->generation = generation_of(document);
+		split->first_seen = 0;
+		split->refusal = pgraft_source_reported_refusal(document);
+	}
+	for (i = 0; i < n; i++)
+	{
+		if (hosts[i].system_identifier != document->system_identifier)
+			silent |= 1u << i;
+		else if (hosts[i].timeline > timeline)
+			later |= 1u << i;
+		else if (hosts[i].timeline == timeline)
+			current |= 1u << i;
+		primaries |= (uint32) hosts[i].is_primary << i;
+	}
+	split->refusal &= ~(uint64) current;
+	if ((primaries & current) != 0 && (primaries & later) != 0)
+	{
+		if (split->first_seen == 0)
+			split->first_seen = now;
+		split->last_seen = now;
+		if (now - split->first_seen >= LINGER_MS)
+			split->refusal |= split->generation << PGRAFT_SOURCE_HOSTS | later | silent;
+	}
+	else if (now - split->last_seen >= RESTART_MS)
+		split->first_seen = 0;
+	return split->first_seen != 0 ? later : later & (uint32) split->refusal;
+}
+
+/* The relay's report counts.  The others repeat it, for a new relay that has none. */
+uint64
+pgraft_source_reported_refusal(const PgraftHaDocument *document)
+{
+	uint64		refusal = 0;
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		uint64		reported = pgraft_reported_value(&document->members[i], PGRAFT_SOURCE_REFUSAL);
+
+		if (reported >> PGRAFT_SOURCE_HOSTS != generation_of(document))
+			continue;
+		if (document->members[i].id == document->relay)
+			return reported;
+		refusal |= reported;
+	}
+	return refusal;
+}
+
+/* Returns a number that grows with each epoch, and with each change of the source's hosts. */
+static uint64
+generation_of(const PgraftHaDocument *document)
+{
+	return document->epoch + document->switchover_serial;
 }
 
 bool

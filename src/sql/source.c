@@ -53,7 +53,8 @@ static XLogRecPtr await_wal(const PgraftHaDocument *document, const Answers *ans
 static void pause_in_epoch(const PgraftHaDocument *document, long milliseconds);
 static void refuse_promotion(PgraftSourceObstacle obstacle, const Answers *answers, int culprit);
 static void check_new_source(const PgraftHaDocument *document, const Answers *answers);
-static PgraftHaFork find_return(const PgraftHaDocument *document, const char *source, Answers *answers);
+static PgraftHaFork find_return(const PgraftHaDocument *document, const char *source, Answers *answers,
+								bool allows_loss);
 static void warn_of_slots(const PgraftHaDocument *document, const char *source);
 static char *name_of(const PgraftSourceHost *host);
 
@@ -258,6 +259,7 @@ refuse_promotion(PgraftSourceObstacle obstacle, const Answers *answers, int culp
 Datum
 pgraft_sql_demote(PG_FUNCTION_ARGS)
 {
+	bool		allows_loss = pgraft_has_argument(fcinfo, 1) && PG_GETARG_BOOL(1);
 	PgraftHaDocument *document;
 	PgraftHaCommand command;
 	Answers    *answers;
@@ -278,7 +280,7 @@ pgraft_sql_demote(PG_FUNCTION_ARGS)
 				 errmsg("invalid source: %s", why)));
 	answers = poll_hosts(source);
 	check_new_source(document, answers);
-	command.as.source.first = find_return(document, source, answers);
+	command.as.source.first = find_return(document, source, answers, allows_loss);
 	command.as.source.serial = document->switchover_serial;
 	strlcpy(command.as.source.conninfo, source, sizeof(command.as.source.conninfo));
 	warn_of_slots(document, source);
@@ -334,13 +336,26 @@ check_new_source(const PgraftHaDocument *document, const Answers *answers)
 
 /* Returns the older timeline to which these hosts take the cluster, with a warning, or timeline 0. */
 static PgraftHaFork
-find_return(const PgraftHaDocument *document, const char *source, Answers *answers)
+find_return(const PgraftHaDocument *document, const char *source, Answers *answers, bool allows_loss)
 {
 	int			i = pgraft_source_return_to(document, answers->hosts, answers->n);
 	PgraftSourceView *view = palloc0(sizeof(PgraftSourceView));
 
-	if (i < 0 || document->format_version < PGRAFT_SINCE_SURVEYS)
+	if (i < 0)
 		return (PgraftHaFork) {0};
+	if (!allows_loss)
+	{
+		ereport(WARNING,
+				(errmsg("the cluster receives no WAL from these hosts while they are on an older timeline"),
+				 errhint("To return to timeline %u and discard the transactions that it lacks, add --allow-data-loss to \"pgraftctl demote\", or pass allow_data_loss => true to pgraft_demote().",
+						 answers->hosts[i].timeline)));
+		return (PgraftHaFork) {0};
+	}
+	if (document->format_version < PGRAFT_SINCE_SURVEYS)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("a return to an older timeline requires the format version of pgraft 1.4"),
+				 errhint("Finish the upgrade of pgraft on all members.")));
 	PG_TRY();
 	{
 		if (!pgraft_source_poll(&answers->links[i], source, &answers->hosts[i]) ||

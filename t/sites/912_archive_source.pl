@@ -8,7 +8,8 @@ use warnings FATAL => 'all';
 
 use PgraftCtl;
 use PgraftSource;
-use PgraftSystem qw(free_port);
+use PgraftSystem qw(append free_port);
+use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('archive');
@@ -20,7 +21,24 @@ my $source = plain_primary('source',
 	"archive_mode = on\narchive_command = 'cp %p $archive/%f.new && mv $archive/%f.new $archive/%f'\nrestore_command = 'cp $archive/%f %p'");
 
 $source->backup('base');
+my $base = $source->backup_dir . '/base';
+my $has_includes = slurp_file("$base/PG_VERSION") >= 16;
+my $open_rule = "host all all 127.0.0.9 255.255.255.255 \\\n\"trust\"\n";
+
+mkdir("$base/rules.d");
+append($_, $open_rule) for "$base/rules.d/open.conf", "$directory/outside.conf";
+append("$base/pg_hba.conf", "host trust trustee 127.0.0.1/32 scram-sha-256\n${open_rule}include $directory/outside.conf\n");
+append("$base/pg_hba.conf", "include_dir rules.d\n") if $has_includes;
 with_roles([ 'init', member_options(1), '--source', 'archive', '--with', 'cp -a ' . $source->backup_dir . '/base/. "$PGDATA"' ], 'init');
+is($cluster->query(1, "SELECT count(*) FROM pg_hba_file_rules WHERE auth_method = 'trust' OR error IS NOT NULL"), 0, 'no trust rule is active');
+is($cluster->query(1, "SELECT count(*) FROM pg_hba_file_rules WHERE user_name = '{trustee}'"), 1, 'the other rules stay');
+is(slurp_file("$directory/outside.conf"), $open_rule, 'a file outside the data directory is not edited');
+
+# pgraftctl reaches other members with the superuser's login
+my $rules = slurp_file("$data{1}/pg_hba.conf");
+unlink("$data{1}/pg_hba.conf");
+append("$data{1}/pg_hba.conf", "host all,replication $user 127.0.0.1/32 trust\n$rules");
+$cluster->query(1, 'SELECT pg_reload_conf()');
 with_roles([ 'join', member_options($_), '--from', "host=$sockets port=$port{1} user=$user" ], "join of member $_") for 2, 3;
 archive('b');
 all_have('ab', 'WAL of the archive arrives');
@@ -84,6 +102,7 @@ sub with_roles
 
 	is($status, 1, "$name stops at first");
 	like($sql, qr/ROLE/, "$name prints the SQL for the source") or diag($errors);
+	like($errors, qr/"trust" rules were disabled/, 'init says what it has disabled') if $command->[0] eq 'init';
 	send_through_archive($sql =~ s/^(Restoring|Cloning|Starting).*\n//mgr);
 	$cluster->wait_until('the role arrives', sub { $cluster->ask(1, "SELECT count(*) FROM pg_roles WHERE rolcanlogin AND rolreplication AND rolname ~ '^pgraft_'") >= $command->[4] }) if $command->[0] eq 'join';
 	return succeeds($command, qr/Member \d/, "$name again");

@@ -43,26 +43,41 @@ $second->promote;
 findings_are(2, 'source', 'source_split', 'health reports the second primary');
 $first->safe_psql('postgres', "INSERT INTO t VALUES ('b')");
 all_have('ab', 'the cluster stays with its source');
-$second->stop;
+$cluster->eventually_is(2, "SELECT count(*) FROM pgraft_health WHERE detail ~ 'will not follow even if'", 1, 'health reports the lasting refusal');
 
-$first->safe_psql('postgres', "SET application_name = pgraftctl; ALTER ROLE pgraft_node1 NOLOGIN; INSERT INTO t VALUES ('c')");
+$first->stop;
+succeeds([ 'stop', '-D', $data{1} ], qr//, 'stop of the relay');
+my $relay = $cluster->wait_until('there is a new relay',
+	sub { $cluster->ask(2, "SELECT max(substring(detail, 'Member ([23]) is its relay')) FROM pgraft_health") });
+findings_are($relay, 'source', 'source_silent source_split', 'a new relay refuses the second primary while the first is down');
+is($cluster->query($relay, 'SELECT max(timeline) FROM pgraft_history'), 1, 'the cluster keeps its timeline');
+$first->start;
+succeeds([ 'start', '-D', $data{1} ], qr//, 'start of the former relay');
+$second->stop;
+$first->poll_query_until('postgres', "SELECT count(*) = 1 FROM pg_stat_replication WHERE usename = 'pgraft_node$relay' AND state = 'streaming'")
+  or die 'the relay does not stream';
+
+$first->safe_psql('postgres', "SET application_name = pgraftctl; ALTER ROLE pgraft_node$relay NOLOGIN; INSERT INTO t VALUES ('c')");
 all_have('abc', 'the relay still streams');
-$first->safe_psql('postgres', "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'pgraft_node1'; INSERT INTO t VALUES ('d')");
-all_have('abcd', 'a member that gets in becomes the relay', 2, 3);
-$first->safe_psql('postgres', 'SET application_name = pgraftctl; ALTER ROLE pgraft_node1 LOGIN');
+$first->safe_psql('postgres', "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'pgraft_node$relay'; INSERT INTO t VALUES ('d')");
+all_have('abcd', 'a member that gets in becomes the relay', grep { $_ != $relay } 1 .. 3);
+$first->safe_psql('postgres', "SET application_name = pgraftctl; ALTER ROLE pgraft_node$relay LOGIN");
 
 my $stray = plain_standby('stray', $first);
 $cluster->start_run($_) for 1 .. 3;
 $stray->promote;
 $stray->safe_psql('postgres', "INSERT INTO t VALUES ('x'); CHECKPOINT");
-follow($stray);
+follow([$stray]);
 all_have('abcdx', 'the cluster follows the wrong primary');
 $first->safe_psql('postgres', "INSERT INTO t VALUES ('e')");
-unlike(follow($first, $stray), qr/returns to/, 'the cluster keeps its timeline while a listed host has it');
+unlike(follow([ $first, $stray ], '--allow-data-loss'), qr/returns to/, 'the cluster keeps its timeline while a listed host has it');
 findings_are(2, 'source_split', 'source_split', 'health reports the primary on the older timeline');
 succeeds([ 'status', '-D', $data{$_} ], qr/The source is 127.0.0.1:\d+, .*last replayed transaction is [\d.]+ s old/, "status on member $_") for 1, 2;
 
-like(follow($first), qr/returns to timeline 1, and discards/, 'demote says what the way back discards');
+like(follow([$first]), qr/add --allow-data-loss/, 'demote names the option for a return');
+findings_are(2, 'source_forked', 'source_forked', 'health reports the older timeline');
+is($cluster->query(1, 'SELECT max(epoch) FROM pgraft_history'), 2, 'without the option, only the hosts change');
+like(follow([$first], '--allow-data-loss'), qr/returns to timeline 1, and discards/, 'demote says what the way back discards');
 all_have('abcde', 'the cluster has returned to the right primary');
 $first->safe_psql('postgres', "INSERT INTO t VALUES ('f')");
 all_have('abcdef', 'the cluster streams again');
@@ -74,8 +89,8 @@ done_testing();
 # Names these servers as the source, and returns the warnings.
 sub follow
 {
-	my @servers = @_;
-	my ($code, undef, $errors) = pgraftctl('demote', '--yes', '-D', $data{1}, '--source', address_of(map { $_->port } @servers));
+	my ($servers, @options) = @_;
+	my ($code, undef, $errors) = pgraftctl('demote', '--yes', '-D', $data{1}, '--source', address_of(map { $_->port } @$servers), @options);
 
 	is($code, 0, 'demote changes the source') or diag($errors);
 	return $errors;

@@ -39,6 +39,12 @@ static const CtlOption loss_option = {
 	.kind = CTL_VALUE_FLAG, .variable = &allow_data_loss
 };
 
+static const CtlOption return_option = {
+	.name = "allow-data-loss",
+	.text = "let a standby cluster return to an older timeline, and discard the transactions that it lacks",
+	.kind = CTL_VALUE_FLAG, .variable = &allow_data_loss
+};
+
 static const CtlOption forget_option = {
 	.name = "forget-source",
 	.text = "in a cluster that was promoted, stop watching the hosts of the former source",
@@ -76,12 +82,12 @@ const CtlCommand ctl_cmd_demote = {
 	.summary = "turn the cluster into a standby cluster",
 	.details = "Stops the primary as a switchover does, and lets the cluster follow a source.  The source must be a "
 	"standby of this cluster.  The command returns when its hosts have all WAL, and names those that you can promote.  In a standby "
-	"cluster, the command changes the hosts of the source.  If all of them are on an older timeline, the cluster returns "
+	"cluster, the command changes the hosts of the source.  If all of them are on an older timeline, `--allow-data-loss` returns the cluster "
 	"to it, and each member's data is saved and rewound.\n"
 	"As in `patronictl`, the command is also called `demote-cluster`, and accepts the name of the cluster.",
 	.example = "demote -h db1 --source host=old1,old2,old3",
 	.see = "[standby clusters](../deploy/standby-cluster.md#go-back)",
-	.options = {CTL_OPTS_CONNECTION, &source_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &source_option, &return_option, &ctl_opt_timeout, &ctl_opt_yes},
 	.run = run_demote
 };
 
@@ -139,12 +145,15 @@ run_demote(CtlOptions *options)
 	if (options->source == NULL)
 		return ctl_wrong_usage("option --source is required: name all hosts of the source");
 	connection = ctl_connect_to_cluster(options);
-	ctl_confirm_change(options, connection, NULL, "This lets {cluster} follow that source.  It will accept no writes.  Continue?");
+	ctl_confirm_change(options, connection, NULL, allow_data_loss ?
+					   "This lets {cluster} follow that source.  If that is on an older timeline, the transactions that it lacks will be lost.  Continue?" :
+					   "This lets {cluster} follow that source.  It will accept no writes.  Continue?");
 	epoch = ctl_value(ctl_read(connection, "SELECT epoch FROM pg_stat_pgraft_ha WHERE phase <> 'following'", 0, NULL, CTL_OR_EXIT));
 	primary = epoch != NULL ? connect_to_root(options, connection) : NULL;
 	grants = primary != NULL && ctl_value(ctl_read(primary, LACKS_STATISTICS, 0, NULL, CTL_OR_EXIT)) != NULL;
 	ctl_exit_unless(!grants || ctl_grant_statistics(primary));
-	result = ctl_try_query(connection, "SELECT pgraft_demote($1)", 1, &options->source, CTL_USER_TIMEOUT);
+	result = ctl_try_query(connection, allow_data_loss ? "SELECT pgraft_demote($1, true)" : "SELECT pgraft_demote($1)",
+						   1, &options->source, CTL_USER_TIMEOUT);
 
 	/*
 	 * the primary terminates its sessions, possibly before this one has
