@@ -20,8 +20,6 @@
 #include "control/control.h"
 #include "repair/repair.h"
 
-#define RELAY "SELECT node_id FROM pgraft_ha_members() WHERE state = 'following'"
-
 #define LACKS_STATISTICS "SELECT 1 WHERE NOT pg_has_role(to_regrole('pgraft_replication'), 'pg_read_all_stats', 'USAGE')"
 
 static int	run_promote(CtlOptions *options);
@@ -110,13 +108,12 @@ run_promote(CtlOptions *options)
 		printf("Nothing to do: this is not a standby cluster.\n");
 		return CTL_OK;
 	}
+	connection = connect_to_root(options, connection);
 	if (allow_data_loss)
-		ctl_compare_positions(connection, ctl_value(ctl_read(connection, RELAY, 0, NULL, CTL_OR_EXIT)),
-							  PGRAFT_EPOCH_FORCED_PROMOTION);
+		ctl_compare_positions(connection, NULL, PGRAFT_EPOCH_FORCED_PROMOTION);
 	ctl_confirm_change(options, connection, NULL, allow_data_loss ?
 					   "This promotes {cluster}.  Transactions that only its source has will be lost.  Continue?" :
 					   "This promotes {cluster}, which then no longer follows its source.  Continue?");
-	connection = connect_to_root(options, connection);
 	ctl_allow_statements(options->timeout_seconds);
 	PQclear(ctl_query(connection, "SELECT pgraft_promote($1::bool)", 1, &allows, CTL_OR_EXIT));
 	primary = await_value(connection, "SELECT pgraft_get_primary()", options->timeout_seconds);
