@@ -371,13 +371,12 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.detail = "has $1 logical replication slots that do not move to the next primary",
 		.hint = "After a failover or a switchover their subscribers need new slots and a new copy.  In "
 		"PostgreSQL 17 and later, the next primary keeps slots that were created with failover = "
-		"true.  In 15 and 16, it keeps valid slots that \"pgraft.local_slots\" does not name.  That needs one "
+		"true.  In 15 and 16, it keeps valid slots that \"pgraft.local_slots\" does not name.  All versions need one "
 		"more free slot, release 1.3 on all members, and a synchronous mode other than \"async\".",
 	},
 	{.code = "slot_not_ready", .check = "logical slots", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_SLOT,
-		.meaning = "A standby has no usable copy of a logical slot, and would lose the slot as the primary.  "
-		"Only in PostgreSQL 15 and 16.",
+		.meaning = "A standby has no usable copy of a logical slot, and would lose the slot as the primary.",
 		.detail = "has no ready copy of $1",
 		.hint = "On a new clone, the copy is ready once the consumer has caught up.  Otherwise check "
 		"\"wal_level\", \"max_replication_slots\" and \"max_slot_wal_keep_size\" on that member.  "
@@ -385,8 +384,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = "slot_unread", .check = "logical slots", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_SLOT,
-		.meaning = "A logical slot has had no reader for a minute, or for five seconds if it is 16 MB behind.  "
-		"Only in PostgreSQL 15 and 16.",
+		.meaning = "A logical slot has had no reader for a minute, or for five seconds if it is 16 MB behind.",
 		.detail = "has no reader for $1, which retains WAL on all members",
 		.hint = "Start its consumer, or drop the slot on the primary with pg_drop_replication_slot().  "
 		"The slot is lost when its WAL exceeds \"max_slot_wal_keep_size\".",

@@ -46,7 +46,8 @@ pgraft_source_poll(PgraftSourceLink *link, const char *source, PgraftSourceHost 
 	if (link->connection != NULL ||
 		open_link(link, pgraft_source_conninfo(source, host->host, host->port, PrimaryConnInfo,
 											   pgraft_cluster_id)))
-		role = pgraft_source_query(link, psprintf("SELECT pg_is_in_recovery(), s.slot_name, restart_lsn, CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END,"
+		role = pgraft_source_query(link, psprintf("SELECT pg_is_in_recovery(), s.slot_name, CASE WHEN wal_status <> 'lost' THEN restart_lsn END,"
+												  " CASE WHEN pg_is_in_recovery() THEN pg_is_wal_replay_paused() END,"
 												  " sender_host, sender_port FROM (SELECT) one LEFT JOIN pg_stat_wal_receiver ON true"
 												  " LEFT JOIN pg_replication_slots s ON s.slot_name = '%s'",
 												  pgraft_source_slot(pgraft_cluster_id)));
