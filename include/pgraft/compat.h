@@ -183,7 +183,8 @@ pgraft_wait_event(void)
 /* 19 names the process by its position in the list of processes. */
 #if PG_VERSION_NUM >= 190000
 #define pgraft_slot_is_active(slot) ((slot)->active_proc != INVALID_PROC_NUMBER)
-#define pgraft_slot_owner(slot) (pgraft_slot_is_active(slot) ? GetPGProcByNumber((slot)->active_proc)->pid : 0)
+#define pgraft_slot_owner(slot) \
+	(pgraft_slot_is_active(slot) ? GetPGProcByNumber((slot)->active_proc)->pid : 0)
 #else
 #define pgraft_slot_is_active(slot) ((slot)->active_pid != 0)
 #define pgraft_slot_owner(slot) ((slot)->active_pid)
@@ -202,13 +203,18 @@ pgraft_wait_event(void)
  * records since when a slot is idle.  The includer includes slot.h.
  */
 #if PG_VERSION_NUM >= 170000
+#ifdef SLOT_H
+#include "replication/slotsync.h"
+#endif
 #define PGRAFT_SYNCS_SLOTS true
+#define pgraft_shut_down_slot_sync() ShutDownSlotSync()
 #define pgraft_slot_is_synced(data) ((data)->synced != 0)
 #define pgraft_slot_set_synced(data, value) ((data)->synced = (value))
 #define pgraft_slot_wants_failover(data) ((data)->failover)
 #define pgraft_slot_set_idle_since(slot, time) ((slot)->inactive_since = (time))
 #else
 #define PGRAFT_SYNCS_SLOTS false
+#define pgraft_shut_down_slot_sync() ((void) 0)
 #define pgraft_slot_is_synced(data) false
 #define pgraft_slot_set_synced(data, value) ((void) (value))
 #define pgraft_slot_wants_failover(data) true

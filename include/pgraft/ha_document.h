@@ -956,9 +956,12 @@ extern uint64 pgraft_reported_value(const PgraftHaMember *member, const char *wo
 
 /*
  * Compares two candidates that are equally able to take over: by priority, then by whether they
- * have the primary's C library, then by whether their copies of logical slots are ready.
- * Returns more than 0 if `a` comes first, and 0 for a tie.
+ * have the primary's C library.  Returns more than 0 if `a` comes first, and 0 for a tie.
  */
+extern int	pgraft_ha_compare_rank(const PgraftHaDocument *document, const PgraftHaMember *a,
+								   const PgraftHaMember *b);
+
+/* Compares likewise, and breaks a tie by ready copies of logical slots, which always come last. */
 extern int	pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMember *a,
 										 const PgraftHaMember *b);
 

@@ -44,7 +44,7 @@ typedef struct PgraftLogicalSlot
 /* Returns a list of PgraftLogicalSlot.  Slots that are still being created are left out. */
 extern List *pgraft_list_logical_slots(void);
 
-/* Returns a slot's marker.  A slot without one is local or synced, with its confirmed position as the version. */
+/* Returns a slot's marker.  Without one it is local or synced, and its confirmed position is its version. */
 extern PgraftSlotMarker pgraft_read_slot_marker(const ReplicationSlotPersistentData *slot);
 
 /* Durably replaces a slot's marker.  Raises ERROR on failure. */
@@ -59,8 +59,8 @@ extern bool pgraft_slot_is_ready(const PgraftLogicalSlot *slot, const PgraftSlot
 /* Returns a digest of the names and sizes of the rewrite mappings in this range of WAL. */
 extern uint64 pgraft_digest_mappings(XLogRecPtr start, XLogRecPtr end);
 
-/* Returns whether a slot is free that no member needs. */
-extern bool pgraft_has_free_slot(void);
+/* Returns whether a slot is free that no member needs, nor with spares_clone a clone. */
+extern bool pgraft_has_free_slot(bool spares_clone);
 
 /*
  * Replaces the persistent state of the slot with that name, if it exists.  Without `durably`, the next

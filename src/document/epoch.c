@@ -261,18 +261,23 @@ pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
 }
 
 int
-pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMember *a,
-							 const PgraftHaMember *b)
+pgraft_ha_compare_rank(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b)
 {
-	int			order;
-
 	if (a->priority != b->priority)
 		return a->priority > b->priority ? 1 : -1;
 
-	/* older members ignore these problems, and all must choose alike */
+	/* older members ignore the C library, and all must choose alike */
 	if (document->format_version < PGRAFT_SINCE_COLLATION)
 		return 0;
-	order = compare_problem(a, b, PGRAFT_OTHER_COLLATION);
+	return compare_problem(a, b, PGRAFT_OTHER_COLLATION);
+}
+
+int
+pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMember *a,
+							 const PgraftHaMember *b)
+{
+	int			order = pgraft_ha_compare_rank(document, a, b);
+
 	if (order == 0 && document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
 		order = compare_problem(a, b, PGRAFT_SLOT_NOT_READY);
 	return order;

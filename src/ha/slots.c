@@ -105,7 +105,8 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 	bool		standby = RecoveryInProgress();
 	XLogRecPtr	replayed = standby ? GetXLogReplayRecPtr(NULL) : InvalidXLogRecPtr;
 	XLogRecPtr	confirmed = standby ? InvalidXLogRecPtr : pgraft_ha_member_progress(member->id).flushed_lsn;
-	bool		streams = standby ? member->state == PGRAFT_HA_MEMBER_STREAMING : confirmed != InvalidXLogRecPtr;
+	bool		streams = standby ? member->state == PGRAFT_HA_MEMBER_STREAMING :
+		confirmed != InvalidXLogRecPtr;
 	XLogRecPtr	position;
 	char		name[NAMEDATALEN];
 	PgraftHaSlotState slot;

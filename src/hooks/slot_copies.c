@@ -176,7 +176,7 @@ pgraft_digest_mappings(XLogRecPtr start, XLogRecPtr end)
 
 /* The slots of the other members, of a clone, and this server's own with standby sites have precedence. */
 bool
-pgraft_has_free_slot(void)
+pgraft_has_free_slot(bool spares_clone)
 {
 	const PgraftHaDocument *document = &pgraft_ha_shared->document;
 	int			reserved = document->n_members + (pgraft_ha_has_standby_sites(document) ? 1 : 0);
@@ -195,7 +195,7 @@ pgraft_has_free_slot(void)
 			reserved--;
 	}
 	LWLockRelease(ReplicationSlotControlLock);
-	return unused > Max(reserved, 0);
+	return unused > Max(spares_clone ? reserved : reserved - 1, 0);
 }
 
 /* The allocation lock keeps the slot from being dropped, as it does in a checkpoint. */
@@ -332,7 +332,8 @@ pgraft_retain_catalogs(const List *recorded, bool exactly)
 		ReplicationSlotDrop(PGRAFT_CATALOG_SLOT, true);
 	else if (data.catalog_xmin != held)
 	{
-		if (slot == NULL && !pgraft_has_free_slot())
+		/* PostgreSQL's copies from release 1.3 did without this slot */
+		if (slot == NULL && !pgraft_has_free_slot(!PGRAFT_SYNCS_SLOTS))
 			return false;
 		if (slot == NULL)
 		{

@@ -242,7 +242,7 @@ update_copy(const Entry *entry, XLogRecPtr lsn)
 		pgraft_drop_logical_slot(slot);
 		slot = NULL;
 	}
-	if (slot == NULL && (SearchNamedReplicationSlot(name, true) != NULL || !pgraft_has_free_slot()))
+	if (slot == NULL && (SearchNamedReplicationSlot(name, true) != NULL || !pgraft_has_free_slot(true)))
 		return false;
 	if (slot == NULL)
 		create_copy(data);

@@ -151,9 +151,10 @@ choose_target(const RoleStep *step, Obstacle *obstacle)
 			member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE ||
 			!is_ready(step, member, obstacle))
 			continue;
-		order = best == NULL ? 1 : pgraft_ha_compare_preference(document, member, best);
-		if (order > 0 ||
-			(order == 0 && progress_of(step, member)->flushed_lsn > progress_of(step, best)->flushed_lsn))
+		order = best == NULL ? 1 : pgraft_ha_compare_rank(document, member, best);
+		if (order == 0 && progress_of(step, member)->flushed_lsn != progress_of(step, best)->flushed_lsn)
+			order = progress_of(step, member)->flushed_lsn > progress_of(step, best)->flushed_lsn ? 1 : -1;
+		if (order > 0 || (order == 0 && pgraft_ha_compare_preference(document, member, best) > 0))
 			best = member;
 	}
 	if (best == NULL)

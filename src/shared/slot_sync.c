@@ -20,9 +20,7 @@
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "common/string.h"
-#if PG_VERSION_NUM >= 170000
-#include "replication/slotsync.h"
-#endif
+#include "replication/slot.h"
 #include "utils/guc_tables.h"
 
 #include "pgraft/cluster_settings.h"
@@ -87,9 +85,7 @@ pgraft_wants_slot_sync(void)
 void
 pgraft_stop_slot_sync(void)
 {
-#if PG_VERSION_NUM >= 170000
-	ShutDownSlotSync();
-#endif
+	pgraft_shut_down_slot_sync();
 }
 
 /* Returns whether the administrator has turned off a part of the synchronization. */

@@ -316,9 +316,11 @@ can_take_over(const PgraftHaMember *member)
 static bool
 is_better_target(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b)
 {
-	int			order = pgraft_ha_compare_preference(document, a, b);
+	int			order = pgraft_ha_compare_rank(document, a, b);
 
-	return order > 0 || (order == 0 && a->upstream == 0 && b->upstream != 0);
+	if (order == 0)
+		order = (a->upstream == 0) - (b->upstream == 0);
+	return order > 0 || (order == 0 && pgraft_ha_compare_preference(document, a, b) > 0);
 }
 
 /* Returns the names of all sites, separated by commas. */

@@ -52,6 +52,9 @@ sub mixed_cluster
 {
 	insert(1, 'a');
 	$cluster->query(3, 'ALTER SYSTEM SET sync_replication_slots = on');
+
+	# only the slot for a clone is free on the next primary
+	$cluster->query(2, 'ALTER SYSTEM SET max_replication_slots = 4');
 	upgrade($_) for 2, 3;
 	$cluster->query(2, 'ALTER SYSTEM SET pgraft.hold_level = on; SELECT pg_reload_conf()');
 	is($cluster->query(2, 'SHOW sync_replication_slots'), 'on', 'the synchronization stays on beside an older member');

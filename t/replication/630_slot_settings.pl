@@ -2,7 +2,7 @@
 
 # Slots under the administrator's settings.  A delayed standby sends no feedback by default.
 # idle_replication_slot_timeout spares copies and the slots of members that stream, and the slot of a
-# member that was away is created again.  A standby without room for a copy is the last choice.
+# member that was away is created again.
 
 use strict;
 use warnings FATAL => 'all';
@@ -13,14 +13,12 @@ use PgraftEventually qw(eventually);
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, small => 1, conf => "wal_level = logical\n");
-$cluster->expect_failovers(switchover => 1);
 $cluster->form;
 my $major = int($cluster->query(1, 'SHOW server_version_num') / 10_000);
 
 $cluster->query(1, slot_sql($cluster, 1, "'cdc', 'test_decoding'"));
 delayed_standby();
 idle_timeout() if $major >= 18;
-unready_standby();
 done_testing();
 
 sub alter { my ($id, $change) = @_; return $cluster->query($id, "ALTER SYSTEM $change; SELECT pg_reload_conf()"); }
@@ -57,21 +55,5 @@ sub idle_timeout
 	$cluster->start_node(3);
 	$cluster->eventually_is($_, "SELECT wal_status FROM pg_replication_slots WHERE slot_name = 'pgraft_node3'", 'reserved',
 		"server $_ retains WAL for the member again") for 1, 2;
-	return;
-}
-
-# Member 2 would win a tie.
-sub unready_standby
-{
-	$cluster->wait_stable;
-	alter(2, 'SET max_replication_slots = 4');
-	$cluster->stop(2, 'fast');
-	$cluster->start_node(2);
-	$cluster->query(1, slot_sql($cluster, 1, "'more', 'test_decoding'"));
-	eventually(sub { $cluster->ask(1, "SELECT detail FROM pgraft_health WHERE check_name = 'logical slots'") }, qr/Member 2 has no ready copy/,
-		'health names the standby that lacks a copy');
-	$cluster->wait_stable;
-	$cluster->query(2, 'SELECT pgraft_switchover()');
-	is($cluster->wait_primary(not => 1), 3, 'the standby with ready copies takes over');
 	return;
 }

@@ -74,7 +74,7 @@ sub no_effect_on_source
   SKIP:
 	{
 		skip('PostgreSQL synchronizes slots from version 17 on', 1) if $cluster->query(1, 'SHOW server_version_num') < 170000;
-		$cluster->eventually_logs(1, qr/does not synchronize the replication slots of its source/, "the relay leaves the source's slots alone");
+		$cluster->eventually_is(1, 'SHOW sync_replication_slots', 'off', "the relay leaves the source's slots alone");
 	}
 	return;
 }
