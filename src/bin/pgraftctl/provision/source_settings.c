@@ -190,7 +190,8 @@ disable_trust(const char *directory, const char *path, int depth, int *found)
 		if (strcmp(unquote(rule.type), "local") == 0)
 			appendPQExpBuffer(result, "local %s %s peer\n", rule.database, rule.user);
 	}
-	ctl_exit_unless(strcmp(result->data, text) == 0 || ctl_write_file(path, result->data, ctl_file_mode(path)));
+	ctl_exit_unless(strcmp(result->data, text) == 0 ||
+					ctl_write_file(path, result->data, ctl_file_mode(path)));
 	return true;
 }
 
