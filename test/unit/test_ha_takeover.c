@@ -13,6 +13,7 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/role_policy.h"
 #include "pgraft/takeover.h"
 #include "pgraft/version.h"
@@ -435,6 +436,20 @@ test_rewind_start(void)
 	ok(pgraft_takeover_rewind_start(&awaited, &third, 390) == 300, "a site that has caught up needs only the latest checkpoint");
 }
 
+/* Returns whether a member with older WAL is saved before its repair, after an epoch of that kind. */
+static bool
+saves_after(PgraftEpochKind kind)
+{
+	PgraftHaCommand command;
+
+	begin_sites();
+	command = make(PGRAFT_HA_FORCE, 2);
+	pgraft_write_epoch_reason(command.as.force.reason, kind, "");
+	(void) apply(command);
+	complete_epoch(2, 5000);
+	return pgraft_ha_epoch_of_loss(&document, command.epoch, 1) != 0;
+}
+
 int
 main(void)
 {
@@ -451,6 +466,8 @@ main(void)
 	test_follower_of_rival();
 	test_rewind_start();
 	test_forgotten_epoch();
+	ok(saves_after(PGRAFT_EPOCH_FORCED_PROMOTION) && !saves_after(PGRAFT_EPOCH_PROMOTION),
+	   "only a forced promotion of a standby cluster saves the members that have more");
 	for (seed = 1; seed <= SEEDS && wrong == NULL; seed++)
 	{
 		random_state = (uint64) seed;
