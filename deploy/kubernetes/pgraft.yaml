@@ -157,4 +157,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum 571fe21376689f90
+# checksum f33b1d39548dee15

@@ -147,4 +147,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum 6ad31ef1263a198e
+# checksum 563b81fc81268e7d
