@@ -397,9 +397,15 @@ set_defaults(void)
 static void
 raise_low_settings(void)
 {
-	raise_to("max_worker_processes", max_worker_processes,
-			 WORKERS + (pgraft_http_port != 0 ? HTTP_WORKERS : 0) + (pgraft_poolers[0] != '\0'));
+	raise_to("max_worker_processes", max_worker_processes, max_worker_processes - pgraft_spare_workers());
 	raise_to("max_replication_slots", max_replication_slots, pgraft_count_slots());
+}
+
+int
+pgraft_spare_workers(void)
+{
+	return max_worker_processes -
+		(WORKERS + (pgraft_http_port != 0 ? HTTP_WORKERS : 0) + (pgraft_poolers[0] != '\0'));
 }
 
 static void
