@@ -168,6 +168,8 @@ typedef struct PgraftStandbyInput
 								 * files, and the end of a backup */
 	uint64		needed_lsn;		/* by that search: the data files have changes
 								 * up to there */
+	uint64		fork_lsn;		/* by that search: where the timeline of the
+								 * end begins; 0 = not known */
 	uint64		replayed_lsn;
 	bool		receives;		/* its walreceiver streams */
 	uint64		open_epoch;		/* of the seal; 0 = closed */

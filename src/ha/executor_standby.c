@@ -151,6 +151,7 @@ search_end(PgraftStandbyInput *standby, bool tries_archive)
 	if (seal_and_find_end(standby))
 	{
 		standby->search = PGRAFT_SEARCH_FOUND;
+		standby->fork_lsn = pgraft_ha_timeline_begin(here->local.timeline);
 		pgraft_ha_show_lost_wal(here->local.lsn);
 	}
 	else if (tries_archive ? archive_lacks_start() : lacks_first_record())

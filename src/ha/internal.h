@@ -94,6 +94,9 @@ extern uint64 pgraft_ha_timeline_tag(TimeLineID timeline, XLogRecPtr fork);
 /* Returns where the next record begins if one ends at lsn, skipping any page header. */
 extern XLogRecPtr pgraft_ha_record_after(XLogRecPtr lsn);
 
+/* Returns where a timeline begins, or InvalidXLogRecPtr if it has no history file. */
+extern XLogRecPtr pgraft_ha_timeline_begin(TimeLineID timeline);
+
 /*
  * Finds the epoch and the tag of a timeline on this server.  Returns false if the document
  * has no promotion with that WAL.  The answer is cached, because the timeline's first

@@ -47,6 +47,12 @@ pgraft_ha_record_after(XLogRecPtr lsn)
 	return lsn % XLOG_BLCKSZ == 0 ? lsn + SizeOfXLogShortPHD : lsn;
 }
 
+XLogRecPtr
+pgraft_ha_timeline_begin(TimeLineID timeline)
+{
+	return ((TimeLineHistoryEntry *) linitial(readTimeLineHistory(timeline)))->begin;
+}
+
 uint64
 pgraft_ha_timeline_tag(TimeLineID timeline, XLogRecPtr fork)
 {
@@ -100,7 +106,7 @@ pgraft_ha_recognize_timeline(const PgraftHaDocument *document, TimeLineID timeli
 static uint64
 tag_of_source(TimeLineID timeline)
 {
-	PgraftHaFork fork = {timeline, ((TimeLineHistoryEntry *) linitial(readTimeLineHistory(timeline)))->begin};
+	PgraftHaFork fork = {timeline, pgraft_ha_timeline_begin(timeline)};
 
 	return pgraft_ha_tag_of_fork(&fork);
 }

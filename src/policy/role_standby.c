@@ -26,6 +26,7 @@
 static bool seals(RoleStep *step, bool tries_archive);
 static bool is_searching(const RoleStep *step);
 static bool end_counts(const RoleStep *step);
+static bool was_promoted_early(const RoleStep *step);
 static bool has_unknown_wal(const RoleStep *step);
 static void wait_sealed(RoleStep *step, const char *activity, long next_turn);
 static void report(RoleStep *step);
@@ -118,6 +119,24 @@ end_counts(const RoleStep *step)
 }
 
 /*
+ * Returns whether an unrecorded promotion has left this server on a timeline that begins before the
+ * position that it was chosen with, as at a damaged record.  The document assumes that its WAL equals
+ * that of the others up to that position.
+ */
+static bool
+was_promoted_early(const RoleStep *step)
+{
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(step->document, step->in->wal.epoch);
+	uint64		fork_lsn = step->in->standby.fork_lsn;
+
+	if (entry == NULL || entry->promoted || fork_lsn == 0 || fork_lsn >= entry->base_lsn)
+		return false;
+	while (entry != NULL && !entry->promoted)
+		entry = pgraft_ha_find_epoch(step->document, entry->base_epoch);
+	return entry != NULL && step->in->wal.timeline > entry->timeline;
+}
+
+/*
  * Returns whether the epoch of this server's WAL cannot be determined.  A copy without pgraft's
  * files knows only its timeline, which may belong to no epoch or to two.  Its report would rank as
  * the oldest WAL, although it may be the only one with an acknowledged commit.
@@ -191,6 +210,10 @@ report(RoleStep *step)
 	{
 		command = &pgraft_role_propose(step, PGRAFT_HA_REPORT)->as.report;
 		command->wal = in->wal;
+
+		/* the others share its WAL only up to the fork */
+		if (step->document->force_target == in->id && was_promoted_early(step))
+			command->wal.lsn = in->standby.fork_lsn;
 		command->replay_time = (int64) (in->wal.lsn - Min(in->wal.lsn, in->standby.replayed_lsn)) /
 			PGRAFT_REPLAY_BYTES_PER_US;
 		pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "waiting for the choice of a primary");

@@ -222,6 +222,7 @@ seal(World *world, Server *server)
 	input->standby.needed_lsn = server->data.needed_lsn;
 	input->standby.is_consistent = end.lsn >= server->data.needed_lsn;
 	input->wal.timeline = world->branches[end.branch].timeline;
+	input->standby.fork_lsn = world->branches[end.branch].fork_lsn;
 	if (input->standby.end_is_known)
 		server->data.wal_state = recognize_wal(world, &server->worker.document, server);
 	input->wal.lsn = end.lsn;

@@ -12,6 +12,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/role_policy.h"
+
 #include "ha_fixture.h"
 #include "tap.h"
 
@@ -167,6 +169,47 @@ member_that_was_promoted_by_hand_is_not_heard(void)
 	ok(apply(command) == PGRAFT_HA_DONE, "the same report is heard from a member on the timeline of the epoch");
 }
 
+/*
+ * Member 2 is chosen at position 500, but no promotion is recorded.  An operator then forces it, with WAL up
+ * to `end` on a timeline that begins at `fork_lsn`.  Returns how much WAL of epoch 1 a follower may have.
+ */
+static uint64
+shared_after_force(uint32 timeline, uint64 fork_lsn, uint64 end)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = {.id = 2, .document = &document, .loaded = true, .in_recovery = true};
+	PgraftRoleAction action;
+	uint64		lsn = 0;
+
+	begin_failover();
+	(void) report(2, 1, 500);
+	(void) report(3, 1, 450);
+	(void) plain(PGRAFT_HA_FORCE, 2);
+	input.system_identifier = FIXTURE_SYSTEM_IDENTIFIER;
+	input.wal = (PgraftHaWalEnd) {2, 22, timeline, end};
+	input.performed = 1u << PGRAFT_ROLE_SEAL;
+	input.standby.search = PGRAFT_SEARCH_FOUND;
+	input.standby.end_is_known = input.standby.is_consistent = true;
+	input.standby.fork_lsn = fork_lsn;
+	pgraft_role_step(&policy, &input, &action);
+	action.command.incarnation = 2;
+	if (apply(action.command) != PGRAFT_HA_DONE || promoted(2, timeline + 1, end, 33) != PGRAFT_HA_DONE)
+		return 0;
+	while (lsn <= end && FOLLOWS(1, 11, 2, lsn + 1))
+		lsn++;
+	return lsn;
+}
+
+static void
+early_promotion_is_shared_up_to_its_fork(void)
+{
+	is_u64(shared_after_force(3, 400, 480), 400, "members follow only up to the fork of an early promotion");
+	is_u64(shared_after_force(3, 400, 500), 400, "an early fork counts if its WAL ends where it was chosen");
+	is_u64(shared_after_force(3, 400, 600), 400, "an early fork counts if its WAL has grown further");
+	is_u64(shared_after_force(3, 500, 600), 500, "a promotion that was not early shares all earlier WAL");
+	is_u64(shared_after_force(2, 100, 480), 480, "a member that was not promoted shares all its WAL");
+}
+
 /* ----------------------------------------------------------------
  * A full history
  * ----------------------------------------------------------------
@@ -212,6 +255,7 @@ main(void)
 	only_an_operator_can_want_a_timeline_of_its_own();
 	members_are_cloned_after_the_choice_of_an_own_timeline();
 	member_that_was_promoted_by_hand_is_not_heard();
+	early_promotion_is_shared_up_to_its_fork();
 	full_history_forgets_epochs_without_promotion();
 	timelines_of_history_and_archive_are_taken();
 	return tap_done();
