@@ -34,6 +34,7 @@
 #include "pgraft/slot_copies.h"
 #include "pgraft/state_machine.h"
 #include "pgraft/store_size.h"
+#include "pgraft/vacuum_counters.h"
 
 PG_MODULE_MAGIC;
 
@@ -203,6 +204,7 @@ request_shared_memory(void)
 		RequestAddinShmemSpace(MAXALIGN(sizeof(PgraftHaShared)));
 		RequestAddinShmemSpace(pgraft_ha_sender_slots_size());
 		RequestAddinShmemSpace(pgraft_proxies_shmem_size());
+		RequestAddinShmemSpace(pgraft_vacuum_counters_shmem_size());
 	}
 	if (runs_http)
 		RequestAddinShmemSpace(pgraft_http_shmem_size());
@@ -224,6 +226,7 @@ start_shared_memory(void)
 	pgraft_ha_create_shmem();
 	pgraft_ha_create_sender_slots();
 	pgraft_proxies_create_shmem();
+	pgraft_vacuum_counters_create_shmem();
 
 	/* here, because it runs before each startup process and in no other mode */
 	if (IsUnderPostmaster)

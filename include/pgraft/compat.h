@@ -501,6 +501,25 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_function_aclcheck(function, role, mode) pg_proc_aclcheck(function, role, mode)
 #endif
 
+/* 16 renamed the fields of a table's statistics.  The includer includes pgstat.h. */
+#if PG_VERSION_NUM >= 160000
+#define pgraft_pending_count(table, name) ((table)->pgstat_info->counts.name)
+#define pgraft_live_rows(entry) ((entry)->live_tuples)
+#define pgraft_dead_rows(entry) ((entry)->dead_tuples)
+#define pgraft_unvacuumed_rows(entry) ((entry)->ins_since_vacuum)
+#define pgraft_unanalyzed_rows(entry) ((entry)->mod_since_analyze)
+#define pgraft_vacuumed_at(entry) Max((entry)->last_vacuum_time, (entry)->last_autovacuum_time)
+#define pgraft_analyzed_at(entry) Max((entry)->last_analyze_time, (entry)->last_autoanalyze_time)
+#else
+#define pgraft_pending_count(table, name) ((table)->pgstat_info->t_counts.t_##name)
+#define pgraft_live_rows(entry) ((entry)->n_live_tuples)
+#define pgraft_dead_rows(entry) ((entry)->n_dead_tuples)
+#define pgraft_unvacuumed_rows(entry) ((entry)->inserts_since_vacuum)
+#define pgraft_unanalyzed_rows(entry) ((entry)->changes_since_analyze)
+#define pgraft_vacuumed_at(entry) Max((entry)->vacuum_timestamp, (entry)->autovac_vacuum_timestamp)
+#define pgraft_analyzed_at(entry) Max((entry)->analyze_timestamp, (entry)->autovac_analyze_timestamp)
+#endif
+
 /* 18 has pg_noreturn in its place. */
 #ifndef pg_attribute_noreturn
 #define pg_attribute_noreturn() __attribute__((noreturn))

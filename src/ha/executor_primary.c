@@ -25,6 +25,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/vacuum_counters.h"
 
 #include "executor_internal.h"
 
@@ -156,7 +157,7 @@ claim_epoch(const PgraftRoleInput *input)
 
 /*
  * Does the work of a serving primary in one turn: the archive, the promotion's checkpoint,
- * the sync set, the relays and the slots.
+ * the sync set, the relays, the slots and the counters of autovacuum.
  */
 static void
 serve(const PgraftRoleAction *action)
@@ -192,6 +193,7 @@ serve(const PgraftRoleAction *action)
 	pgraft_ha_record_slots(false);
 	pgraft_ha_serve_archiver();
 	pgraft_ha_record_primary_position();
+	pgraft_watch_vacuum_counters(here->document.epoch);
 }
 
 /* Turns a smart shutdown into a fast one. */

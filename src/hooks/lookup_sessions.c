@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * lookup_sessions.c
- *	  Keeps the password lookups of proxies, and the supervisor, from blocking statements about a database.
+ *	  Keeps the password lookups of proxies, and pgraft's own sessions, from blocking statements about a
+ *	  database.
  *
  * Runs in sessions, on the primary.  PgBouncer looks up a password in the database that its client
  * names, and keeps that session for minutes.  PostgreSQL does not copy, drop, rename or move a database
@@ -9,7 +10,8 @@
  * PgBouncer connects again for the next login.
  *
  * The same goes for the session in which "pgraftctl run" polls its server.  It is in the database "postgres",
- * which a script of "pg_dumpall --clean" drops.
+ * which a script of "pg_dumpall --clean" drops.  The worker "pgraft vacuum counters" is terminated too, and
+ * continues later.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -40,6 +42,7 @@
 #include "pgraft/proxies.h"
 #include "pgraft/shmem.h"
 #include "pgraft/task.h"
+#include "pgraft/vacuum_counters.h"
 
 #define WAIT_MS 5000			/* as long as PostgreSQL waits for sessions */
 #define POLL_MS 5
@@ -54,7 +57,7 @@ static bool may_run(Node *statement, Oid database, bool is_top_level);
 static bool may_create_databases(void);
 static void clear_database(Node *statement, const char *name, bool is_top_level);
 static int	terminate_lookups(Oid database);
-static int	terminate_supervisors(Oid database);
+static int	terminate_own_sessions(Oid database);
 static bool is_watch_session(int pid);
 
 static ProcessUtility_hook_type previous_process_utility = NULL;
@@ -136,7 +139,7 @@ clear_database(Node *statement, const char *name, bool is_top_level)
 	if (get_database_oid(name, true) != database)
 		return;
 	end = pgraft_monotonic_ms() + WAIT_MS;
-	while (terminate_lookups(database) + terminate_supervisors(database) > 0 && pgraft_monotonic_ms() < end)
+	while (terminate_lookups(database) + terminate_own_sessions(database) > 0 && pgraft_monotonic_ms() < end)
 	{
 		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS,
 						 pgraft_wait_event());
@@ -212,9 +215,9 @@ terminate_lookups(Oid database)
 	return n;
 }
 
-/* Signals the sessions of pgraftctl that poll this server through the database, and returns their number. */
+/* Signals the supervisor's sessions and "pgraft vacuum counters" in the database.  Returns their number. */
 static int
-terminate_supervisors(Oid database)
+terminate_own_sessions(Oid database)
 {
 	int			n = 0;
 
@@ -224,7 +227,8 @@ terminate_supervisors(Oid database)
 		const PgBackendStatus *session = &pgraft_local_beentry(i)->backendStatus;
 
 		if (session->st_databaseid != database || session->st_procpid == MyProcPid ||
-			strcmp(session->st_appname, PGRAFT_SUPERVISOR_SESSION) != 0)
+			(strcmp(session->st_appname, PGRAFT_SUPERVISOR_SESSION) != 0 &&
+			 strcmp(session->st_appname, PGRAFT_VACUUM_COUNTERS_WORKER) != 0))
 			continue;
 		pgraft_ha_end_session(session->st_procpid);
 		n++;
