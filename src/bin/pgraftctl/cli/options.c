@@ -14,6 +14,7 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/string.h"
@@ -35,7 +36,6 @@ static bool take_format(CtlOptions *options, const char *value);
 static bool take_watch(CtlOptions *options, const char *value);
 static bool check_member_name(CtlOptions *options, const char *value);
 static bool check_cluster_id(CtlOptions *options, const char *value);
-static bool take_password(CtlOptions *options, const char *value);
 static bool take_role(CtlOptions *options, const char *value);
 static bool check_site(CtlOptions *options, const char *value);
 static bool take_from(CtlOptions *options, const char *value);
@@ -201,7 +201,7 @@ const CtlOption ctl_opt_server_certificate = {
 const CtlOption ctl_opt_password_file = {
 	.name = "password-file", .argument = "FILE",
 	.text = "file with the superuser's password on its first line; `-` is standard input",
-	.take = take_password
+	.take = ctl_take_password
 };
 
 const CtlOption ctl_opt_role = {
@@ -342,9 +342,13 @@ check_member_name(CtlOptions *options, const char *value)
 	return false;
 }
 
-static bool
-take_password(CtlOptions *options, const char *value)
+bool
+ctl_take_password(CtlOptions *options, const char *value)
 {
+	struct stat status;
+	bool		is_file = strcmp(value, "-") != 0 && stat(value, &status) == 0 && S_ISREG(status.st_mode);
+
+	options->password_file = is_file ? ctl_absolute_path(value) : NULL;
 	options->password = ctl_read_password(value);
 	return options->password != NULL;
 }

@@ -59,6 +59,7 @@ typedef struct CtlOptions
 	bool		role_given;
 	const char *site;			/* NULL = not given */
 	const char *password;		/* of the superuser; NULL = not given */
+	const char *password_file;	/* NULL = none that can be read again */
 	const char *networks;		/* whose clients may log in; NULL = none */
 	const char *members;		/* conninfo of all members to be; NULL = not
 								 * given */
@@ -148,5 +149,8 @@ extern char *ctl_command(const CtlOptions *options, const char *command);
 
 /* Asks on the terminal, unless --yes was given.  Returns false after an error line. */
 extern bool ctl_confirm(const CtlOptions *options, const char *question);
+
+/* Reads a password file, and keeps its path unless it is a pipe, which can be read only once. */
+extern bool ctl_take_password(CtlOptions *options, const char *value);
 
 #endif							/* PGRAFTCTL_CLI_OPTIONS_H */

@@ -17,8 +17,11 @@
  */
 #include "pgraftctl.h"
 
+#include <unistd.h>
+
 #include "pgraft/net.h"
 
+#include "cli/cli.h"
 #include "provision/provision.h"
 #include "server/server.h"
 
@@ -29,6 +32,7 @@
 									 * a primary */
 
 static PgraftProbe probe_hosts(const char *conninfo, char **endpoint);
+static const char *current_password(const CtlOptions *options);
 static bool is_whole(const CtlOptions *options);
 static bool find_primary(const CtlOptions *options);
 
@@ -95,11 +99,12 @@ ctl_wait_for_member(const CtlOptions *options)
 		return false;
 	while (!ctl_end_requested)
 	{
-		if ((is_whole(options) || (ctl_now_ms() >= next_attempt && find_primary(options))) &&
+		CtlOptions	how = *options;
+
+		how.password = current_password(options);
+		if ((is_whole(options) || (ctl_now_ms() >= next_attempt && find_primary(&how))) &&
 			ctl_try_lock_supervisor(directory))
 		{
-			CtlOptions	how = *options;
-
 			/* an operator may have filled it meanwhile */
 			if (is_whole(options) || ctl_join(&how) == CTL_OK || ctl_server_is_running(directory))
 				return true;
@@ -110,6 +115,21 @@ ctl_wait_for_member(const CtlOptions *options)
 		ctl_pause(POLL_INTERVAL_MS);
 	}
 	return false;
+}
+
+/*
+ * Returns the password that the password file has now, or else the one that it had at the start.  The result
+ * is valid until the next call.
+ */
+static const char *
+current_password(const CtlOptions *options)
+{
+	static char *latest = NULL;
+
+	pg_free(latest);
+	latest = options->password_file != NULL && access(options->password_file, R_OK) == 0 ?
+		ctl_read_password(options->password_file) : NULL;
+	return latest != NULL ? latest : options->password;
 }
 
 /*
@@ -132,13 +152,14 @@ is_whole(const CtlOptions *options)
 	return past.node_id == options->node_id && ctl_is_configured(&wanted, ctl_member_name(options));
 }
 
-/* Says what it waits for: once while no server runs, and when no primary comes. */
+/* Returns whether there is a primary to copy, and says once what it waits for. */
 static bool
 find_primary(const CtlOptions *options)
 {
 	static bool said_empty = false;
 	static int64 servers_since = 0;
 	static bool said_stuck = false;
+	static bool said_refused = false;
 	char	   *endpoint = NULL;
 	CtlSource	source;
 
@@ -162,7 +183,17 @@ find_primary(const CtlOptions *options)
 		ctl_forget_source(&source);
 		return true;
 	}
-	if (servers_since == 0)
+	if (source.refuses_login && !said_refused)
+	{
+		pg_log_warning("a member refuses the superuser's password, so this member cannot join");
+		if (options->password_file != NULL)
+			pg_log_warning_hint("Write the cluster's password into \"%s\", which is read at each attempt.",
+								options->password_file);
+	}
+	said_refused = source.refuses_login;
+
+	/* without a login, it is unknown whether there is a primary */
+	if (servers_since == 0 || source.refuses_login)
 		servers_since = ctl_now_ms();
 	if (!said_stuck && ctl_now_ms() >= servers_since + PRIMARY_TIMEOUT_MS)
 	{

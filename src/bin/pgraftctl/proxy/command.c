@@ -12,7 +12,6 @@
  */
 #include "pgraftctl.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "pgraft/site_name.h"
@@ -23,7 +22,6 @@
 #define MAX_PORT 65535
 
 static int	run(CtlOptions *options);
-static bool take_password(CtlOptions *options, const char *value);
 static bool take_setting(CtlOptions *options, const char *value);
 static bool has_valid_ports(const char *ports);
 static bool has_distinct_ports(void);
@@ -45,7 +43,7 @@ static const CtlOption username = {
 static const CtlOption password_file = {
 	.name = "password-file", .argument = "FILE",
 	.text = "file with that role's password on its first line; `-` is standard input",
-	.take = take_password
+	.take = ctl_take_password
 };
 
 static const CtlOption certificates = {
@@ -214,20 +212,6 @@ run(CtlOptions *options)
 	pg_log_error("cannot be run as root");
 	pg_log_error_hint("PgBouncer refuses that.  Any other user can run a proxy.");
 	return CTL_USAGE;
-}
-
-/*
- * Reads the password as the shared option does, and keeps the file's path for SIGHUP.  A pipe can be
- * read only once.
- */
-static bool
-take_password(CtlOptions *options, const char *value)
-{
-	struct stat status;
-
-	proxy.password_file = strcmp(value, "-") != 0 && stat(value, &status) == 0 && S_ISREG(status.st_mode) ?
-		ctl_absolute_path(value) : NULL;
-	return ctl_opt_password_file.take(options, value);
 }
 
 static bool

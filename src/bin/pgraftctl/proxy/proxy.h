@@ -41,7 +41,6 @@ typedef struct CtlProxy
 	int			max_lag_mb;
 	const char *site;			/* whose servers readers prefer; NULL = none */
 	bool		logs_logins;
-	const char *password_file;	/* NULL = none that can be read again */
 	SimpleStringList settings;	/* more lines for PgBouncer, as "name=value" */
 
 	/* Derived from them. */

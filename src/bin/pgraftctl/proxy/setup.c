@@ -45,10 +45,10 @@ ctl_complete_proxy(const CtlOptions *options, CtlProxy *proxy)
 char *
 ctl_reload_proxy_password(const CtlOptions *options, CtlProxy *proxy)
 {
-	const char *password = proxy->password_file != NULL ? ctl_read_password(proxy->password_file) :
+	const char *password = options->password_file != NULL ? ctl_read_password(options->password_file) :
 		options->password;
 	CtlProxy	changed = *proxy;
-	char	   *login = password != NULL || proxy->password_file == NULL ?
+	char	   *login = password != NULL || options->password_file == NULL ?
 		complete_login(options, &changed, password) : NULL;
 
 	if (login == NULL || !ctl_check_proxy_texts(&changed))
