@@ -157,4 +157,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum f33b1d39548dee15
+# checksum c17c448b0c48ae6d

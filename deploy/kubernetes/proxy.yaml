@@ -147,4 +147,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum 563b81fc81268e7d
+# checksum 36baa9cf4020b742

@@ -17,7 +17,7 @@ use PgraftCommands;
 use PgraftSystem qw(append exit_code slurp spawn);
 use Test::More;
 
-our @EXPORT = qw(CHART IMAGE NODE create_namespace get kubectl);
+our @EXPORT = qw(CHART IMAGE NODE create_namespace get kubectl released_chart);
 
 use constant { CHART => 'deploy/helm/pgraft', IMAGE => 'localhost/pgraft:1', NODE => '10.244.0.1' };
 
@@ -59,6 +59,15 @@ sub create_namespace
 	return;
 }
 
+# Returns a directory with the chart of a commit.
+sub released_chart
+{
+	my ($commit) = @_;
+
+	must('sh', '-c', "git archive --prefix $commit/ $commit deploy/helm | tar -x -C $directory");
+	return "$directory/$commit/" . CHART;
+}
+
 # Creates the namespace.  The objects in it have the name "pgraft".
 sub new
 {
@@ -77,6 +86,25 @@ sub members { my ($self) = @_; return map { "pgraft-$_" } 0 .. $self->{count} - 
 sub pods { my ($self, $app) = @_; return @{ $self->object(qw(pods -l), "app=$app")->{items} }; }
 sub uid { my ($self, $pod) = @_; return $self->run(qw(get --ignore-not-found -o jsonpath={.metadata.uid} pod), $pod); }
 sub log_of { my ($self, $object) = @_; return (attempt(qw(kubectl logs -n), $self->{namespace}, $object))[1]; }
+
+# Creates a PersistentVolumeClaim.  All pods can mount it, because there is only one node.
+sub create_claim
+{
+	my ($self, $name) = @_;
+
+	return $self->apply(encode_json({
+				apiVersion => 'v1', kind => 'PersistentVolumeClaim', metadata => { name => $name },
+				spec => { accessModes => ['ReadWriteOnce'], resources => { requests => { storage => '1Gi' } } } }));
+}
+
+sub lose_volumes
+{
+	my ($self, @pods) = @_;
+
+	$self->run(qw(delete pvc --wait=false), map { "data-$_" } @pods);
+	$self->run(qw(delete pod), @pods);
+	return;
+}
 
 # Returns the data of all Secrets that the chart has generated.
 sub secrets

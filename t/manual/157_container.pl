@@ -96,7 +96,7 @@ sub first_start
 	my ($status, $output) = inside(1, split / /, $command);
 	is($status, 0, 'the documented command makes the cluster') or BAIL_OUT($output);
 	all_follow();
-	pass('the other members join without a command');
+	is(ask(3, 'SHOW data_checksums'), 'on', 'the other members join without a command, and have checksums');
 	is((inside(1, @alive))[0], 0, 'the liveness probe accepts a server that works');
 	wait_until("the readiness probe accepts member $_", sub { probe($_) == 200 }) for 1 .. 3;
 	like(said(1), qr/database system is ready to accept/, "the container's log has the server's log");
@@ -137,9 +137,16 @@ sub lost_volume
 
 	is(end_container($standby, 'TERM'), 0, 'a container that is stopped ends in order');
 	remove_tree("$directory/volume$standby/", { keep_root => 1 });
+	ask(primary(), q{ALTER ROLE CURRENT_USER PASSWORD 'a new: \ one'});
 	start_container($standby);
+	wait_until('the member says that its password is refused',
+		sub { said($standby) =~ m{refuses the superuser's password.*"$mounted{secrets}/password"}s });
+	append_to_file("$directory/secrets/new", "a new: \\ one\r\n");
+	rename("$directory/secrets/new", "$directory/secrets/password") or die "could not rename: $!";
 	all_follow();
-	is(ask(primary(), "SELECT string_agg(node_id::text, ',' ORDER BY node_id) FROM pgraft_get_nodes()"), '1,2,3', 'a member with a lost volume joins again under its number');
+	inside(1, 'sh', '-c', "pgraft store-password <$mounted{secrets}/password");
+	is((inside(1, qw(pgraftctl check)))[0], 0, 'a running member logs in with the password that it has stored');
+	is(ask(primary(), "SELECT string_agg(node_id::text, ',' ORDER BY node_id) FROM pgraft_get_nodes()"), '1,2,3', 'a member with a lost volume joins again under its number, once its password file is right');
 	return;
 }
 

@@ -31,6 +31,7 @@ start_control_plane();
 pod_security();
 placement_and_eviction();
 all_values();
+changed_storage();
 from_old_release();
 done_testing();
 
@@ -58,6 +59,7 @@ sub without_cluster
 		[ 'backup.s3.bucket=b,backup.claimName=c', qr/cannot both be set/ ], [ 'backup.s3.bucket=b,backup.s3.endpoint=http://s3', qr/must use HTTPS/ ],
 		[ 'restore.targetTime=2030-01-31 14:30:00+00', qr/restore needs a repository/ ],
 		[ 'restore.claimName=c,restore.targetTime=2030-01-31 14:30:00', qr/time with a zone/ ],
+		[ 'members.storage.size=10GB', qr/size/ ],
 		[ 'restore.s3.bucket=b,backup.s3.bucket=b', qr/backup.path to another/ ]);
 
 	is((attempt(qw(helm lint --strict), CHART))[0], 0, 'helm lint finds nothing');
@@ -72,6 +74,13 @@ sub without_cluster
 	is(must(@template), must(@template), '"helm template" gives the same text each time');
 	like(must(@template), qr/allow-data-loss: "false"/, 'a restore accepts no loss by default');
 	like(must(@template, '--set', 'restore.claimName=c,restore.allowDataLoss=true'), qr/allow-data-loss: "true"/, 'the Job gets restore.allowDataLoss');
+
+	for my $own ('/other', '/var/spool/pgbackrest/')
+	{
+		my $text = must(@template, '--set', "backup.claimName=c,members.extraVolumeMounts[0].mountPath=$own");
+
+		is(scalar(() = $text =~ m{/var/spool/pgbackrest}g), 1, "with a volume at $own, there is one spool directory");
+	}
 
 	must('cp', '-R', qw(deploy scripts), $directory);
 	must("$directory/scripts/update-manifests");
@@ -205,6 +214,19 @@ sub all_values
 
 	must(qw(helm upgrade other), CHART, qw(-n values --reuse-values --set proxy.enabled=false));
 	is(scalar @{ get(qw(values services))->{items} }, 1, "without proxies, only the members' Service is left");
+	return;
+}
+
+# The release of all_values() has 1Ti of the class "fast".
+sub changed_storage
+{
+	my @upgrade = (qw(helm upgrade other), CHART, qw(-n values --reuse-values --set-string));
+	my $change = sub { (attempt(@upgrade, "members.storage.$_[0]"))[1] };
+
+	like($change->("size=$_"), qr/has been upgraded/, "$_ is the same size") for qw(1024Gi 1099.511627776G 1.0Ti);
+	like($change->('size=1.5Ti'), qr/ patch .*"1.5Ti".*--cascade=orphan/s, 'a larger size has two steps');
+	like($change->('size=1T'), qr/has 1Ti[.]\nFor new volumes/, 'a smaller size applies only to new volumes');
+	like($change->('className=slow'), qr/has "fast"[.]\nFor new volumes/, 'so does another class');
 	return;
 }
 

@@ -138,19 +138,10 @@ sub losses
 	$shop->settle;
 
 	# the first member is the one that creates a cluster
-	lose_volumes('pgraft-0');
+	$shop->lose_volumes('pgraft-0');
 	$shop->upgrade({});
 	$shop->await_setup;
 	is($shop->sql('pgraft-0', q{SELECT count(*) FROM pg_database WHERE datname = 'orders'}), 1, 'a member with a lost volume has the data again');
-	return;
-}
-
-sub lose_volumes
-{
-	my (@pods) = @_;
-
-	$shop->run(qw(delete pvc --wait=false), map { "data-$_" } @pods);
-	$shop->run(qw(delete pod), @pods);
 	return;
 }
 
@@ -269,7 +260,7 @@ sub outage
 
 sub all_volumes_lost
 {
-	lose_volumes($shop->members);
+	$shop->lose_volumes($shop->members);
 	$shop->upgrade({});
 	my $log = $shop->setup_failure;
 

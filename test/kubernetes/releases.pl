@@ -25,8 +25,7 @@ sub chart
 {
 	my $shop = PgraftKubernetes->new('older');
 
-	must('sh', '-c', "git archive @{[ old_release() ]} deploy/helm | tar -x -C $directory");
-	$shop->{chart} = "$directory/" . CHART;
+	$shop->{chart} = released_chart(old_release());
 	$shop->helm('install', { image => 'localhost/pgraft:' . old_release() });
 	delete $shop->{chart};
 	create_cluster($shop);

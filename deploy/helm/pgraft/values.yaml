@@ -13,7 +13,7 @@ clusterDomain: cluster.local
 # With false, the members wait for "pgraft init".
 createCluster: true
 
-# Options of "pgraftctl init" for a new cluster, such as --data-checksums or --networks=10.0.0.0/8.
+# Options of "pgraftctl init" for a new cluster, such as --no-data-checksums or --networks=10.0.0.0/8.
 initOptions: []
 
 # Settings of PostgreSQL and pgraft for all members, such as shared_buffers: 2GB.
@@ -73,7 +73,7 @@ members:
   count: 3
   # A Secret with password, ca.crt, node1.crt, node1.key and so on.  If empty, the chart generates one.
   existingSecret: ""
-  # Kubernetes lets nobody change these two after the installation.
+  # After a change of these two, "helm upgrade" prints the steps to take.
   storage:
     size: 10Gi
     className: ""

@@ -4,8 +4,16 @@
 {{- $restore := include "pgraft.repository" (list . "restore") | fromJson }}
 {{- $claims := list $backup.claim $restore.claim | compact | uniq }}
 
-{{- /* The pods of an older chart stop although another member is down. */}}
+{{- /* pgBackRest's archive-async writes there, and the root file system is read-only. */}}
+{{- $spool := empty $backup | ternary "" "/var/spool/pgbackrest" }}
+{{- range .Values.members.extraVolumeMounts }}
+{{- if hasPrefix (print (clean .mountPath) "/") (print $spool "/") }}{{ $spool = "" }}{{ end }}
+{{- end }}
+
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- include "pgraft.checkStorage" (list $ .) }}
+
+{{- /* The pods of an older chart stop although another member is down. */}}
 {{- $ready := dig "status" "readyReplicas" 0 . | int }}
 {{- if and (not (contains "pre-stop" (toJson .spec.template.spec.containers))) (lt 0 $ready) (lt $ready (int .spec.replicas)) }}
 {{- fail (printf "only %d of %d members are ready, and this upgrade would stop another one: repair them first (see \"kubectl get pods -n %s -l app=%s\")" $ready (int .spec.replicas) $.Release.Namespace $name) }}
@@ -98,6 +106,9 @@ spec:
             - {name: memory, mountPath: /dev/shm}
             - {name: sockets, mountPath: /run/postgresql}
             - {name: tmp, mountPath: /tmp}
+            {{- with $spool }}
+            - {name: tmp, mountPath: {{ . }}, subPath: pgbackrest-spool}
+            {{- end }}
             {{- range $i, $claim := $claims }}
             - {name: repository-{{ $i }}, mountPath: {{ print "/var/lib/pgbackrest/" $claim | quote }}, readOnly: {{ ne $claim ($backup.claim | default "") }}}
             {{- end }}

@@ -52,6 +52,7 @@ data:
   init-options: {{ join "\n" .Values.initOptions | toJson }}
   member-certificates: {{ join "\n" $certificates | toJson }}
   proxy-certificate: {{ toJson $front }}
+  members-secret: {{ include "pgraft.membersSecret" . | toJson }}
   proxy-secret: {{ .Values.proxy.enabled | ternary (include "pgraft.proxySecret" .) "" | toJson }}
   settings: {{ join "\n" $lines | toJson }}
   hba: {{ join "\n" .Values.hba | toJson }}
@@ -71,7 +72,8 @@ data:
   job: {{ quote $setup }}
 ---
 {{- $generated := list $name (print $name "-proxy") (print $name "-app") }}
-{{- $read := list (include "pgraft.proxySecret" .) $applicationSecret (print $name "-ca") (print $name "-proxy-ca") | concat $generated | uniq }}
+{{- $passwords := list (include "pgraft.membersSecret" .) (include "pgraft.proxySecret" .) $applicationSecret }}
+{{- $read := list (print $name "-ca") (print $name "-proxy-ca") | concat $generated $passwords | uniq }}
 {{ include "pgraft.account" (dict "root" . "account" "-setup" "podVerbs" (list "get" "delete")) }}
   # Kubernetes cannot limit this verb to names
   - {apiGroups: [""], resources: [secrets, configmaps], verbs: [create]}
