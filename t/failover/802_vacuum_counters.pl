@@ -34,7 +34,7 @@ my %expected = (
 	analyzed => '300|0|0',
 	appended => '0|500|500',
 	part => '0|400|400',
-	summary => '0|50|50',
+	summary => '300|0|300',
 	locked => '300|0|300',
 	exempt => '0|0|0');
 
@@ -62,6 +62,8 @@ CREATE TABLE exempt_toasted (LIKE toasted INCLUDING STORAGE) WITH (autovacuum_en
 ALTER TABLE exempt SET (autovacuum_enabled = off);
 INSERT INTO toasted SELECT repeat('x', 3000) FROM generate_series(1, 10);
 INSERT INTO exempt_toasted TABLE toasted;
+CREATE MATERIALIZED VIEW summary AS TABLE deleted;
+CREATE UNIQUE INDEX ON summary (n);
 VACUUM (FREEZE, ANALYZE);
 DELETE FROM toasted;
 DELETE FROM exempt_toasted;
@@ -77,7 +79,7 @@ INSERT INTO appended SELECT generate_series(1, 500);
 CREATE TABLE parent (n int) PARTITION BY LIST (n);
 CREATE TABLE part PARTITION OF parent DEFAULT;
 INSERT INTO parent SELECT generate_series(1, 400);
-CREATE MATERIALIZED VIEW summary AS SELECT generate_series(1, 50);
+REFRESH MATERIALIZED VIEW CONCURRENTLY summary;
 SELECT lo_unlink(lo_create(0)) FROM generate_series(1, 30);
 CREATE DATABASE other;
 SQL
