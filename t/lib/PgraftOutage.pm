@@ -28,13 +28,7 @@ sub measure
 	my $undo = $condition ? $condition->{begin}->($lab, $old) : sub { };
 	usleep(rand(100_000));
 	$start = inflict($lab, $how, $old);
-	$lab->wait_until(
-		'another server acknowledges a row',
-		sub {
-			$first = min(map { $_->{end} } grep { $_->{outcome} eq 'ack' && $_->{server} != $old } map { $_->record } @writers);
-			$undo->() if !defined $first && $condition && time() > $start + PgraftConditions::WAIT_SECONDS;
-			return defined $first;
-		});
+	$first = await_acknowledgement($lab, $old, \@writers, sub { $undo->() if time() > $start + PgraftConditions::WAIT_SECONDS });
 	$undo->();
 	die "server $old was no primary any more when it was to fail\n" if $first < $start;
 	my $new = $lab->wait_primary(not => $old);
@@ -53,6 +47,21 @@ sub measure
 		twice => scalar(grep { $_->{server} == $old && $_->{end} > $first } @acknowledged),
 		acknowledged => [ map { $_->{name} } @acknowledged ],
 		start => $start, new => $new);
+}
+
+# Returns when another server than $old first acknowledged a row.  Calls $meanwhile after each look.
+sub await_acknowledgement
+{
+	my ($lab, $old, $writers, $meanwhile) = @_;
+
+	return $lab->wait_until(
+		'another server acknowledges a row',
+		sub {
+			# reading the records would take a processor from the failover
+			usleep(400_000);
+			$meanwhile->() if $meanwhile;
+			return min(map { $_->{end} } grep { $_->{outcome} eq 'ack' && $_->{server} != $old } map { $_->record } @$writers);
+		});
 }
 
 # the time when it began
