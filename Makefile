@@ -46,14 +46,14 @@ MODULE_big = pgraft
 EXTENSION = pgraft
 # The first two parts of PGRAFT_VERSION.  CONTRIBUTING.md says how the SQL objects change.
 SQL_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" $(SRC)pgraft.control)
-SQL_TOPICS = begin roles membership cluster log kv kv_write kv_lease kv_changes kv_grants kv_usage statistics ha replay_wait settings ha_views sites proxies source health end
+SQL_TOPICS = begin roles membership cluster log kv kv_write kv_lease kv_changes kv_grants kv_usage statistics ha replay_wait settings ha_views sites prewarm proxies source health end
 DATA = $(call sources,extension/released/pgraft--*.sql extension/pgraft--*.sql)
 DATA_built = $(if $(filter %/pgraft--$(SQL_VERSION).sql,$(DATA)),,$(BUILD)/sql/pgraft--$(SQL_VERSION).sql)
 PGFILEDESC = "pgraft - Raft consensus inside PostgreSQL"
 
 RAFT_SOURCES = $(call sources,src/raft/*.c)
 FRONT_SOURCES = $(call sources,src/common/*.c src/storage/*.c src/net/*.c src/document/*.c src/policy/*.c src/store/*.c)
-SERVER_SOURCES = $(FRONT_SOURCES) $(call sources,src/*.c src/shared/*.c src/state/*.c src/worker/*.c src/ha/*.c src/hooks/*.c src/health/*.c src/sql/*.c src/http/*.c src/poolers/*.c)
+SERVER_SOURCES = $(FRONT_SOURCES) $(call sources,src/*.c src/shared/*.c src/state/*.c src/worker/*.c src/ha/*.c src/hooks/*.c src/health/*.c src/sql/*.c src/http/*.c src/poolers/*.c src/prewarm/*.c)
 # the process that talks to HTTP clients is a library of its own
 HTTPD_SOURCES = $(call sources,src/httpd/*.c)
 # the unit tests and the fuzzer link these

@@ -27,6 +27,7 @@
 #include "pgraft/http.h"
 #include "pgraft/overruled.h"
 #include "pgraft/pooler_settings.h"
+#include "pgraft/prewarm.h"
 #include "pgraft/proxies.h"
 #include "pgraft/request.h"
 #include "pgraft/role_flags.h"
@@ -145,6 +146,7 @@ define_settings(void)
 	pgraft_ha_define_settings();
 	pgraft_define_http_settings();
 	pgraft_define_pooler_settings();
+	pgraft_define_prewarm_settings();
 	pgraft_define_limit_settings();
 	pgraft_check_configured_settings();
 	MarkGUCPrefixReserved("pgraft");
@@ -204,6 +206,7 @@ request_shared_memory(void)
 		RequestAddinShmemSpace(MAXALIGN(sizeof(PgraftHaShared)));
 		RequestAddinShmemSpace(pgraft_ha_sender_slots_size());
 		RequestAddinShmemSpace(pgraft_proxies_shmem_size());
+		RequestAddinShmemSpace(pgraft_prewarm_shmem_size());
 		RequestAddinShmemSpace(pgraft_vacuum_counters_shmem_size());
 	}
 	if (runs_http)
@@ -226,6 +229,7 @@ start_shared_memory(void)
 	pgraft_ha_create_shmem();
 	pgraft_ha_create_sender_slots();
 	pgraft_proxies_create_shmem();
+	pgraft_prewarm_create_shmem();
 	pgraft_vacuum_counters_create_shmem();
 
 	/* here, because it runs before each startup process and in no other mode */

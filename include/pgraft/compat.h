@@ -520,6 +520,39 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_analyzed_at(entry) Max((entry)->analyze_timestamp, (entry)->autovac_analyze_timestamp)
 #endif
 
+/*
+ * Buffers, for those who include buf_internals.h first.  16 renamed relfilenode, and 19 widened the state.
+ * 19 also has no list of free buffers: the clock sweep reaches the last buffer before it evicts a page.
+ */
+#ifdef BUFMGR_INTERNALS_H
+#if PG_VERSION_NUM >= 160000
+#include "utils/relfilenumbermap.h"
+#define PGRAFT_FORK_OF_TAG(tag) (tag)->dbOid, (tag)->spcOid, BufTagGetRelNumber(tag), BufTagGetForkNum(tag)
+#else
+#include "utils/relfilenodemap.h"
+#define RelidByRelfilenumber RelidByRelfilenode
+#define PGRAFT_FORK_OF_TAG(tag) \
+	(tag)->rnode.dbNode, (tag)->rnode.spcNode, (tag)->rnode.relNode, (tag)->forkNum
+#endif
+#if PG_VERSION_NUM >= 190000
+#define pgraft_buffer_state(header) pg_atomic_read_u64(&(header)->state)
+#define pgraft_has_free_buffer() \
+	((pgraft_buffer_state(GetBufferDescriptor(NBuffers - 1)) & BM_TAG_VALID) == 0)
+#else
+#define pgraft_buffer_state(header) pg_atomic_read_u32(&(header)->state)
+#define pgraft_has_free_buffer() have_free_buffer()
+#endif
+#endif							/* BUFMGR_INTERNALS_H */
+
+/* The palloc'd path of a permanent relation's fork, which 18 returns by value.  -1 stands for no backend. */
+#if PG_VERSION_NUM >= 180000
+#define pgraft_relation_path(database, tablespace, file, fork) \
+	pstrdup(GetRelationPath(database, tablespace, file, -1, fork).str)
+#else
+#define pgraft_relation_path(database, tablespace, file, fork) \
+	GetRelationPath(database, tablespace, file, -1, fork)
+#endif
+
 /* 18 has pg_noreturn in its place. */
 #ifndef pg_attribute_noreturn
 #define pg_attribute_noreturn() __attribute__((noreturn))

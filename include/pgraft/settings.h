@@ -95,9 +95,6 @@ extern bool pgraft_check_host_list(char **newval, void **extra, GucSource source
 
 /* Checks the syntax of pgraft.initial_cluster. */
 extern bool pgraft_check_initial_cluster(char **newval, void **extra, GucSource source);
-/* Returns how many of max_worker_processes are left beside the workers that HA mode cannot do without. */
-extern int	pgraft_spare_workers(void);
-
 #endif
 
 /* ---- http_settings.c ---- */
@@ -130,5 +127,8 @@ extern void pgraft_own_name(char *buffer);
 
 /* Returns the palloc'd path of the consensus directory. */
 extern char *pgraft_storage_directory(void);
+
+/* Returns how many of max_worker_processes are left beside the workers that HA mode cannot do without. */
+extern int	pgraft_spare_workers(void);
 
 #endif							/* PGRAFT_SETTINGS_H */

@@ -254,7 +254,8 @@ typedef enum PgraftRequestKind
 								 * out = position in its WAL */
 	PGRAFT_REQUEST_POSITION_REPORT, /* between members only
 									 * (position_report.c) */
-	PGRAFT_REQUEST_SITE_LAG		/* between members only (site_lag.c) */
+	PGRAFT_REQUEST_SITE_LAG,	/* between members only (site_lag.c) */
+	PGRAFT_REQUEST_PREWARM		/* between members only (prewarm_messages.c) */
 } PgraftRequestKind;
 
 /* These numbers are sent between members, so they are never reused. */

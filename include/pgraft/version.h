@@ -58,6 +58,7 @@ enum PgraftFormatVersions
 								 * kept, and a missed switchover */
 	PGRAFT_SINCE_SLOT_COPIES = 6,	/* copies of logical slots on PostgreSQL
 									 * 17 and later; ready copies break a tie */
+	PGRAFT_SINCE_PREWARM = 6,	/* members exchange lists of pages */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };

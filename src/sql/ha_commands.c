@@ -260,6 +260,8 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 	command.as.switchover.serial = document->switchover_serial;
 	warn_of_repairs(document);
 	pgraft_release_snapshot(fcinfo);
+	pgraft_await_prewarm(document->epoch, command.member);
+	command.time = pgraft_unix_us();
 	pgraft_propose_ha_command(document, &command);
 
 	/* on the old primary the session ends here, with its server's demotion */

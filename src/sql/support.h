@@ -251,4 +251,10 @@ extern PgraftHaDocument *pgraft_begin_ha_command(PgraftHaCommand *command, Pgraf
 /* Proposes the command, and raises ERROR with the reason if the document refuses it. */
 extern void pgraft_propose_ha_command(const PgraftHaDocument *document, const PgraftHaCommand *command);
 
+/*
+ * Has the target of a switchover (0 = the best candidates) load the primary's pages, and waits for that.
+ * Returns early if the epoch ends, the target makes no progress, or it takes too long.
+ */
+extern void pgraft_await_prewarm(uint64 epoch, uint32 target);
+
 #endif							/* PGRAFT_SQL_SUPPORT_H */

@@ -22,6 +22,7 @@
 #include "pgraft/settings.h"
 
 #include "internal.h"
+#include "prewarm_messages.h"
 
 static bool serve_without_leading(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
 static bool is_readable(const void *data, size_t length);
@@ -93,6 +94,9 @@ serve_without_leading(PgraftNode *node, raft_id peer, const PgraftWireRequest *r
 			return true;
 		case PGRAFT_REQUEST_SITE_LAG:
 			pgraft_receive_site_lag(node, peer, request);
+			return true;
+		case PGRAFT_REQUEST_PREWARM:
+			pgraft_receive_prewarm_message(node, peer, request);
 			return true;
 		case PGRAFT_REQUEST_TASK:
 			pgraft_task_requested(node, peer, request);

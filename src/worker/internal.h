@@ -897,6 +897,14 @@ extern raft_time pgraft_position_report_deadline(raft_time latest);
 /* Publishes another member's position report in shared memory. */
 extern void pgraft_receive_position_report(PgraftNode *node, raft_id from, const PgraftWireRequest *request);
 
+/* ---- prewarm.c ---- */
+
+/* Starts or cancels this member's prewarm job, and reports on it.  Called in each turn. */
+extern void pgraft_prewarm_step(PgraftNode *node);
+
+/* Returns when the next step is due, or `latest` if that is earlier. */
+extern raft_time pgraft_prewarm_deadline(const PgraftNode *node, raft_time latest);
+
 /* ---- site_lag.c ---- */
 struct PgraftPositionReport;
 

@@ -203,6 +203,7 @@ run_turn(void)
 		pgraft_peers_refresh(&node);
 	} while (applied != node.status.entries_applied);
 
+	pgraft_prewarm_step(&node);
 	if (node.net != NULL)
 		pgraft_net_flush(node.net);
 	pgraft_queue_wake_answered();
@@ -243,6 +244,7 @@ sleep_time(void)
 	deadline = Min(deadline, pgraft_service_deadline(&node));
 	deadline = Min(deadline, pgraft_ha_deadline());
 	deadline = pgraft_position_report_deadline(deadline);
+	deadline = pgraft_prewarm_deadline(&node, deadline);
 	deadline = Min(deadline, pgraft_expiry_deadline(&pgraft_kv_expiry));
 	return deadline > now ? (long) (deadline - now) : 0;
 }

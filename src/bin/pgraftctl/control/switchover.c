@@ -19,6 +19,7 @@
 
 #include <time.h>
 
+#include "pgraft/prewarm_policy.h"
 #include "pgraft/setting_syntax.h"
 
 #include "cli/cli.h"
@@ -83,7 +84,8 @@ const CtlCommand ctl_cmd_switchover = {
 	.summary = "make another server the primary, now or at a given time",
 	.details = "Makes another server the primary, and the old primary a standby, without loss of data.  "
 	"Sessions on the old primary are terminated.  Without `ID`, the cluster chooses among the standbys"
-	" that have caught up, first by `pgraft.failover_priority` and then by the amount of WAL.\n"
+	" that have caught up, first by `pgraft.failover_priority` and then by the amount of WAL.  The target first gets up to "
+	"30 seconds to load the pages that the primary uses, while clients continue to work.\n"
 	"With `pgraft.standby_sites`, a switchover to another site returns once the votes have followed the "
 	"primary.  If the primary is at that site already, `--site` only waits for the votes.\n"
 	"Any other change of the primary cancels a scheduled switchover.\n"
@@ -393,7 +395,8 @@ change_primary(PGconn *connection, Change *change)
 	change->before = ctl_query(connection,
 							   "SELECT h.epoch, h.primary_id, m.host, m.port"
 							   " FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m", 0, NULL, CTL_OR_EXIT);
-	result = ctl_try_query(connection, change->sql, 1, &change->target, CTL_COMMAND_SECONDS);
+	result = ctl_try_query(connection, change->sql, 1, &change->target,
+						   CTL_COMMAND_SECONDS + (change->another ? PGRAFT_PREWARM_WAIT_MS / 1000 : 0));
 	if (PQresultStatus(result) == PGRES_TUPLES_OK)
 		report_outcome(change, PQgetvalue(result, 0, 0));
 	else if ((result == NULL || PQstatus(connection) != CONNECTION_OK) &&
