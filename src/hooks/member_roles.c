@@ -59,6 +59,7 @@ static bool has_password(const char *role);
 static ProcessUtility_hook_type previous_process_utility = NULL;
 static ClientAuthentication_hook_type previous_authentication = NULL;
 static bool roles_changed = false;	/* in this transaction */
+static bool needs_refresh = false;	/* at the login's commit */
 
 void
 pgraft_ha_install_member_roles(void)
@@ -71,8 +72,9 @@ pgraft_ha_install_member_roles(void)
 }
 
 /*
- * Refuses a revoked member, and refreshes the copy of the roles.  The standbys log in to each new
- * primary, so it has a copy even without clients.
+ * Refuses a revoked member, and schedules a refresh of the copy of the roles for when the session has its
+ * database and can use an index.  The standbys log in to each new primary, so it has a copy even without
+ * clients.
  */
 static void
 after_login(Port *port, int status)
@@ -89,12 +91,11 @@ after_login(Port *port, int status)
 				(errcode(ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION),
 				 errmsg("member %u cannot log in because its certificate is revoked", member),
 				 errhint("Give that member a new certificate, and reload its configuration.")));
-	if (!RecoveryInProgress())
-		pgraft_refresh_login_roles();
+	needs_refresh = !RecoveryInProgress();
 }
 
 /*
- * Updates the copy of the roles after a transaction that changed roles.  It reads the
+ * Updates the copy of the roles after a login, or a transaction that changed roles.  It reads the
  * catalog at PRE_COMMIT, because that is impossible after the commit.
  */
 static void
@@ -103,6 +104,9 @@ after_transaction(XactEvent event, void *arg)
 	static PgraftLoginRoles roles;
 
 	(void) arg;
+	if (needs_refresh && event == XACT_EVENT_PRE_COMMIT)
+		pgraft_refresh_login_roles();
+	needs_refresh = false;
 	if (!roles_changed || pgraft_ha_shared == NULL)
 		return;
 	if (event == XACT_EVENT_PRE_COMMIT)

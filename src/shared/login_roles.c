@@ -30,7 +30,7 @@
 
 static void add_role(PgraftLoginRoles *roles, Oid id);
 
-/* The index cannot be opened during authentication, when the session has no database yet. */
+/* A physical walsender cannot open the index, because it has no database. */
 void
 pgraft_read_login_roles(PgraftLoginRoles *roles)
 {

@@ -27,6 +27,19 @@ for ([ pg_sequence => "PERFORM nextval('s1')" ], [ pg_sequence => 'INSERT INTO p
 		PERFORM set_config('test.rows', ($rows - n)::text, false); END \$\$; SHOW test.rows"), 0, "the commit of \"$statement\" does not scan $catalog");
 }
 
+# a session reports its counters before it leaves pg_stat_activity
+my $scanned = "SELECT pg_stat_get_tuples_returned('pg_auth_members'::regclass)";
+my @scanned;
+for my $role (qw(first second))
+{
+	$cluster->query(1, "CREATE ROLE ${role}_role");
+	my $pid = $node->safe_psql('postgres', 'SELECT pg_backend_pid()');
+
+	$cluster->wait_until('the session has ended', sub { !$cluster->query(1, "SELECT count(*) FROM pg_stat_activity WHERE pid = $pid") });
+	push(@scanned, $cluster->query(1, $scanned));
+}
+is($scanned[1], $scanned[0], 'the first login after a change of roles does not scan pg_auth_members');
+
 # from version 19 on, the counter can only be raised step by step
 if ($cluster->query(1, 'SHOW server_version_num') >= 190000)
 {
