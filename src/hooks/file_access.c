@@ -161,7 +161,9 @@ is_unsafe_query(Query *query, void *reads_files)
 	{
 		Oid			relation = lfirst_node(RangeTblEntry, cell)->relid;
 
-		if (OidIsValid(relation) && relation != TableSpaceRelationId)
+		if (OidIsValid(relation) &&
+			(relation != TableSpaceRelationId ||
+			 pg_class_aclcheck(relation, GetUserId(), ACL_SELECT) != ACLCHECK_OK))
 			return true;
 	}
 	return query_tree_walker(query, has_unsafe_node, reads_files, 0);

@@ -39,6 +39,7 @@ is(app(1, "SET ROLE $_; $read"), undef, "role $_ cannot read a file") for qw(out
 is(app(1, "SET ROLE member; $_"), undef, "a member is refused: $_")
   for "$read, pg_reload_conf()", "$read FROM pg_authid", "$read FROM pg_config", "$read FROM pg_tablespace FOR UPDATE",
   "SELECT pg_read_binary_file('$data{2}/PG_VERSION')";
+is(app(1, "BEGIN; REVOKE SELECT ON pg_tablespace FROM PUBLIC; SET ROLE member; $read FROM pg_tablespace"), undef, 'the privileges of pg_tablespace still apply');
 is(app(1, 'CREATE DOMAIN positive AS int CHECK (VALUE > 0); CREATE FUNCTION one() RETURNS int IMMUTABLE RETURN 1'), '', 'the database has a domain and a function');
 is(app(1, "SET ROLE member; $read, $_"), undef, "a member cannot read a file in a query with $_") for '1::positive', 'one()';
 
