@@ -208,6 +208,10 @@ pgraft_wait_event(void)
 #endif
 #define PGRAFT_SYNCS_SLOTS true
 #define pgraft_shut_down_slot_sync() ShutDownSlotSync()
+#define PGRAFT_SYNC_SLOTS_FUNCTION F_PG_SYNC_REPLICATION_SLOTS
+#define pgraft_is_synchronized_standby(slot) SlotExistsInSyncStandbySlots(slot)
+#define pgraft_connect_for_queries(conninfo, name, error) \
+	walrcv_connect(conninfo, false, false, false, name, error)
 #define pgraft_slot_is_synced(data) ((data)->synced != 0)
 #define pgraft_slot_set_synced(data, value) ((data)->synced = (value))
 #define pgraft_slot_wants_failover(data) ((data)->failover)
@@ -215,6 +219,9 @@ pgraft_wait_event(void)
 #else
 #define PGRAFT_SYNCS_SLOTS false
 #define pgraft_shut_down_slot_sync() ((void) 0)
+#define PGRAFT_SYNC_SLOTS_FUNCTION InvalidOid
+#define pgraft_is_synchronized_standby(slot) false
+#define pgraft_connect_for_queries(conninfo, name, error) NULL
 #define pgraft_slot_is_synced(data) false
 #define pgraft_slot_set_synced(data, value) ((void) (value))
 #define pgraft_slot_wants_failover(data) true

@@ -420,6 +420,9 @@ typedef struct PgraftHaShared
 									 * = any (space.c) */
 	pg_atomic_uint32 missing_slot;	/* hashed name of a recorded slot without
 									 * a copy; 0 = none */
+	pg_atomic_uint64 slot_requests; /* for a record, by sessions */
+	pg_atomic_uint64 slot_answers;	/* requests that "pgraft ha" has served */
+	pg_atomic_uint64 slots_lsn; /* end of its last record */
 
 	/* written by "pgraft source" */
 	pg_atomic_uint32 source_worker; /* its pid; 0 = it is not running */

@@ -211,6 +211,9 @@ typedef struct PgraftHaMember
 								 * an operator may discard its data */
 	bool		is_uncounted;	/* it may have commits that the last takeover
 								 * has lost, and has not counted them */
+	uint64		awaited_lsn;	/* consumers of failover slots get WAL after
+								 * it only if this member has that WAL; 0 =
+								 * they do not wait for this member */
 	bool		is_kept;		/* on purpose, with the data from before the
 								 * upgrade */
 	int			repair_turn;	/* PgraftRepairTurn */
@@ -261,6 +264,8 @@ typedef struct PgraftHaEpoch
 								 * mode or by an operator */
 	uint64		lag;			/* if so, bytes behind the old primary's last
 								 * known position */
+	bool		keeps_slots;	/* although it lagged, it has all that the
+								 * consumers of failover slots have */
 	bool		is_takeover;	/* a standby site took over without a majority */
 	bool		is_counted;		/* the whole old site has counted `lag` and
 								 * `lost_commits`, which are lower bounds
@@ -421,10 +426,12 @@ typedef enum PgraftHaCommandKind
 	/* since format version PGRAFT_SINCE_REPAIR_TURNS */
 	PGRAFT_HA_REPAIR_TURN,
 	/* since format version PGRAFT_SINCE_SURVEYS */
-	PGRAFT_HA_ARCHIVE_REPLAY
+	PGRAFT_HA_ARCHIVE_REPLAY,
+	/* since format version PGRAFT_SINCE_SLOT_COPIES */
+	PGRAFT_HA_AWAIT
 } PgraftHaCommandKind;
 
-#define PGRAFT_HA_LAST_KIND PGRAFT_HA_ARCHIVE_REPLAY
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_AWAIT
 
 /* The reason of an epoch for a dead primary.  It is in the log (epoch_kinds.h). */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
@@ -762,6 +769,17 @@ typedef struct PgraftHaArchiveReplayCommand
 	int			state;			/* PgraftArchiveReplay */
 } PgraftHaArchiveReplayCommand;
 
+/* Async mode: the primary records whether the consumers of failover slots wait for `member`. */
+typedef struct PgraftHaAwaitCommand
+{
+	uint64		lsn;			/* becomes its awaited_lsn */
+	uint64		changes;		/* the document's value, so that a late
+								 * duplicate has no effect */
+} PgraftHaAwaitCommand;
+
+/* As an awaited_lsn: consumers wait for the member, but it is not known yet what they have got before. */
+#define PGRAFT_AWAIT_BEGINS PG_UINT64_MAX
+
 typedef struct PgraftHaCommand
 {
 	int			kind;			/* PgraftHaCommandKind */
@@ -807,6 +825,7 @@ typedef struct PgraftHaCommand
 		PgraftHaGoBackCommand go_back;
 		PgraftHaRepairTurnCommand repair_turn;
 		PgraftHaArchiveReplayCommand archive_replay;
+		PgraftHaAwaitCommand await;
 	}			as;				/* selected by `kind` */
 } PgraftHaCommand;
 

@@ -96,7 +96,14 @@ extern void pgraft_remove_unusable_copies(void);
 extern void pgraft_define_ready_slots(void);
 
 /* ---- slot_replay.c ---- */
-/* Wraps the redo function for logical messages, and the decoding functions that must refuse a copy. */
+/*
+ * Wraps the redo function for logical messages, the decoding functions that must refuse a copy, and
+ * pg_sync_replication_slots().
+ */
 extern void pgraft_ha_install_slot_replay(void);
+
+/* ---- slot_sync_call.c ---- */
+/* Makes pg_sync_replication_slots() wait for the copies.  Has no effect before PostgreSQL 17. */
+extern void pgraft_ha_install_slot_sync_call(void);
 
 #endif							/* PGRAFT_SLOT_COPIES_H */

@@ -68,6 +68,13 @@ extern PgraftCopyAction pgraft_choose_copy_action(const PgraftSlotMarker *marker
 /* Returns whether the cluster has kept all commits that the consumer of this slot may have received. */
 extern bool pgraft_slot_fits_history(const PgraftHaDocument *document, const PgraftSlotMarker *marker);
 
+/*
+ * Fills in the primary's next AWAIT for a member, and returns whether it is due.  is_listed says whether
+ * synchronized_standby_slots names the member.  `flushed` must have been read after the document.
+ */
+extern bool pgraft_choose_await(const PgraftHaDocument *document, const PgraftHaMember *member,
+								bool is_listed, uint64 flushed, PgraftHaCommand *command);
+
 /* Returns whether to warn of a slot that has had no reader for so long, and is so many bytes behind. */
 extern bool pgraft_slot_is_forgotten(uint64 unread_ms, uint64 behind);
 

@@ -19,6 +19,9 @@ extern bool pgraft_has_recorded_slots(void);
 /* Sets the defaults that PostgreSQL's synchronization needs.  Called by the postmaster. */
 extern void pgraft_set_slot_sync_defaults(void);
 
+/* The application_name with which a standby asks for a record of the slots. */
+#define PGRAFT_SLOT_REQUEST "pgraft slot request"
+
 /* Return the present defaults of hot_standby_feedback and of sync_replication_slots. */
 extern bool pgraft_wants_feedback(void);
 extern bool pgraft_wants_slot_sync(void);

@@ -126,7 +126,8 @@ static const Transition transitions[] = {
 	{"first_write", IN(PGRAFT_HA_STEADY) | IN(PGRAFT_HA_DRAINING), true, true, true, pgraft_ha_apply_first_write},
 	{"go_back", AFTER_FIRST & NO_SOURCE, true, true, false, pgraft_ha_apply_go_back},
 	{"repair_turn", AFTER_FIRST, false, true, false, pgraft_ha_apply_repair_turn},
-	{"archive_replay", IN(PGRAFT_HA_SEALING), true, true, false, pgraft_ha_apply_archive_replay}
+	{"archive_replay", IN(PGRAFT_HA_SEALING), true, true, false, pgraft_ha_apply_archive_replay},
+	{"await", IN(PGRAFT_HA_STEADY), true, true, false, pgraft_ha_apply_await}
 };
 
 #define N_KINDS ((int) lengthof(transitions))
@@ -182,7 +183,8 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 	if ((command->kind >= PGRAFT_HA_TIMEOUTS && document->format_version < PGRAFT_SINCE_TIMEOUTS) ||
 		(command->kind >= PGRAFT_HA_UPSTREAM && document->format_version < PGRAFT_SINCE_SITES) ||
 		(command->kind >= PGRAFT_HA_REPAIR_TURN && document->format_version < PGRAFT_SINCE_REPAIR_TURNS) ||
-		(command->kind >= PGRAFT_HA_ARCHIVE_REPLAY && document->format_version < PGRAFT_SINCE_SURVEYS))
+		(command->kind >= PGRAFT_HA_ARCHIVE_REPLAY && document->format_version < PGRAFT_SINCE_SURVEYS) ||
+		(command->kind >= PGRAFT_HA_AWAIT && document->format_version < PGRAFT_SINCE_SLOT_COPIES))
 	{
 		*why = "the cluster does not have the format version of the command";
 		return PGRAFT_HA_REFUSED;
@@ -554,6 +556,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	document->keeps_sync = false;
 	document->resigned = false;
 	document->acknowledged_lsn = 0;
+	pgraft_ha_await_nobody(document);
 	pgraft_ha_inherit_archive(document, member);
 	pgraft_ha_end_switchover(document);
 	pgraft_ha_include_primary(document, &document->sync, document->primary);

@@ -100,6 +100,8 @@
  * and, since PGRAFT_SINCE_SURVEYS
  *	8	missed_at				1	is_kept of each member, 0 or 1
  *	1	archive_replay and 4 saved_member of each epoch
+ * and, since PGRAFT_SINCE_SLOT_COPIES
+ *	8	awaited_lsn of each member; then 1 for keeps_slots of each epoch, 0 or 1
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -129,8 +131,8 @@
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					   8 * PGRAFT_HA_MAX_MEMBERS + 2 + PGRAFT_HA_SOURCE_SIZE)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 6)
-#define EPOCH_BYTES (102 + 2 + PGRAFT_HA_REASON_SIZE)
+					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 14)
+#define EPOCH_BYTES (103 + 2 + PGRAFT_HA_REASON_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
 						40 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES)
@@ -260,7 +262,9 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.turn, priority)},
 	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.awaits, port)},
 	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.serial, generation)},
-	{FIELD(PGRAFT_HA_ARCHIVE_REPLAY, archive_replay.state, state)}
+	{FIELD(PGRAFT_HA_ARCHIVE_REPLAY, archive_replay.state, state)},
+	{FIELD(PGRAFT_HA_AWAIT, await.lsn, lsn)},
+	{FIELD(PGRAFT_HA_AWAIT, await.changes, generation)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
@@ -274,6 +278,8 @@ static unsigned char *put_repair_turns(unsigned char *out, const PgraftHaDocumen
 static void take_repair_turns(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_surveys(unsigned char *out, const PgraftHaDocument *document);
 static void take_surveys(Reader *reader, PgraftHaDocument *document);
+static unsigned char *put_awaited(unsigned char *out, const PgraftHaDocument *document);
+static void take_awaited(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
 static void take_epoch(Reader *reader, PgraftHaEpoch *entry);
@@ -466,6 +472,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_repair_turns(out, document);
 	if (document->format_version >= PGRAFT_SINCE_SURVEYS)
 		out = put_surveys(out, document);
+	if (document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
+		out = put_awaited(out, document);
 	return (size_t) (out - buffer);
 }
 
@@ -537,6 +545,8 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		take_repair_turns(&reader, document);
 	if (document->format_version >= PGRAFT_SINCE_SURVEYS)
 		take_surveys(&reader, document);
+	if (document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
+		take_awaited(&reader, document);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 
@@ -766,6 +776,31 @@ take_surveys(Reader *reader, PgraftHaDocument *document)
 		document->history[i].archive_replay = (int) take_u8(reader, PGRAFT_REPLAY_TIMED_OUT);
 		document->history[i].saved_member = take_u32(reader);
 	}
+}
+
+/* Encodes the fields added by PGRAFT_SINCE_SLOT_COPIES.  Returns the end of the output. */
+static unsigned char *
+put_awaited(unsigned char *out, const PgraftHaDocument *document)
+{
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		out = put_u64(out, document->members[i].awaited_lsn);
+	for (i = 0; i < document->n_history; i++)
+		out = put_u8(out, document->history[i].keeps_slots);
+	return out;
+}
+
+/* Decodes what put_awaited() writes. */
+static void
+take_awaited(Reader *reader, PgraftHaDocument *document)
+{
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		document->members[i].awaited_lsn = take_u64(reader);
+	for (i = 0; i < document->n_history; i++)
+		document->history[i].keeps_slots = take_u8(reader, 1) != 0;
 }
 
 /* Encodes a sync set.  Returns the end of the output. */

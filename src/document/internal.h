@@ -284,6 +284,18 @@ extern void pgraft_ha_replace_relay(PgraftHaDocument *document, uint32 old_relay
 /* Checks the invariants of relays.  Returns like pgraft_ha_document_check(). */
 extern const char *pgraft_ha_check_relays(const PgraftHaDocument *document);
 
+/* ---- consumers.c ---- */
+
+/* Applies AWAIT. */
+extern PgraftHaResult pgraft_ha_apply_await(PgraftHaDocument *document, const PgraftHaCommand *command,
+											const char **why);
+
+/* Records that consumers wait for no member. */
+extern void pgraft_ha_await_nobody(PgraftHaDocument *document);
+
+/* Returns whether the reports prove that `chosen` has all that the consumers of failover slots have. */
+extern bool pgraft_ha_covers_consumers(const PgraftHaDocument *document, const PgraftHaMember *chosen);
+
 /* ---- archive_replay.c ---- */
 
 /* Applies ARCHIVE_REPLAY. */

@@ -122,6 +122,6 @@ pgraft_epoch_slot_survival(const PgraftHaEpoch *entry)
 {
 	PgraftSlotSurvival slots = pgraft_epoch_rules(entry)->slots;
 
-	return slots == PGRAFT_SLOTS_SURVIVE && (entry->lagged || entry->is_takeover) ?
+	return slots == PGRAFT_SLOTS_SURVIVE && ((entry->lagged && !entry->keeps_slots) || entry->is_takeover) ?
 		PGRAFT_ORIGINAL_SLOTS_SURVIVE : slots;
 }

@@ -79,6 +79,8 @@ pgraft_ha_apply_mode(PgraftHaDocument *document, const PgraftHaCommand *command,
 	if (document->mode == args->mode && document->wanted_k == args->wanted_k &&
 		document->maximum_lag == args->maximum_lag)
 		return PGRAFT_HA_UNCHANGED;
+	if (args->mode != PGRAFT_HA_ASYNC)
+		pgraft_ha_await_nobody(document);
 	document->mode = args->mode;
 	document->wanted_k = args->wanted_k;
 	document->maximum_lag = args->maximum_lag;
@@ -110,6 +112,7 @@ pgraft_ha_apply_accept_lag(PgraftHaDocument *document, const PgraftHaCommand *co
 	entry = pgraft_ha_current_entry(document);
 	entry->lagged = true;
 	entry->lag = lag;
+	entry->keeps_slots = pgraft_ha_covers_consumers(document, pgraft_ha_known_member(document, chosen));
 	*why = "a primary is assigned that may lack the newest commits (mode async)";
 	return PGRAFT_HA_DONE;
 }

@@ -41,8 +41,11 @@
 #include "pgraft/slot_copies.h"
 #include "pgraft/slot_sync.h"
 
-#include "internal.h"
+#include "executor_internal.h"
 
+#define PROPOSE_MS 100			/* a later turn tries again */
+
+static void record_awaited(const PgraftHaDocument *document);
 static void adjust_default(const char *name, bool is_on);
 static void name_synchronized_standbys(const PgraftHaDocument *document);
 static bool has_failover_slot(void);
@@ -179,12 +182,35 @@ pgraft_ha_watch_failover_slots(const PgraftHaDocument *document)
 	if (!PGRAFT_SYNCS_SLOTS)
 		return;
 	name_synchronized_standbys(document);
+	if (document->primary == (uint32) pgraft_node_id && !RecoveryInProgress())
+		record_awaited(document);
 	if (seen_reload == PgReloadTime && wanted_sync == pgraft_wants_slot_sync())
 		return;
 	seen_reload = PgReloadTime;
 	wanted_sync = pgraft_wants_slot_sync();
 	adjust_default("hot_standby_feedback", pgraft_wants_feedback());
 	adjust_default("sync_replication_slots", wanted_sync);
+}
+
+/* Proposes the next step that makes the cluster document agree with synchronized_standby_slots. */
+static void
+record_awaited(const PgraftHaDocument *document)
+{
+	static raft_time proposed_at = 0;
+
+	for (int i = 0; i < document->n_members; i++)
+	{
+		PgraftHaCommand command;
+		char		slot[NAMEDATALEN];
+
+		pgraft_ha_slot_name(document->members[i].id, slot);
+		if (!pgraft_choose_await(document, &document->members[i], pgraft_is_synchronized_standby(slot),
+								 GetFlushRecPtr(NULL), &command))
+			continue;
+		if (pgraft_ha_may_propose_again(&proposed_at) && pgraft_ha_try_propose_within(&command, PROPOSE_MS))
+			proposed_at = 0;
+		return;
+	}
 }
 
 /*

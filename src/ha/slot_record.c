@@ -43,7 +43,7 @@ typedef struct Tracked
 								 * read */
 } Tracked;
 
-static void record_if_due(bool at_once);
+static bool record_if_due(bool at_once);
 static List *collect_slots(void);
 static bool fails_over(const PgraftLogicalSlot *slot);
 static Tracked *find_slot(const List *slots, const char *name);
@@ -52,6 +52,7 @@ static void append_slot(StringInfo text, PgraftRecordedSlot *slot);
 static XLogRecPtr find_snapshot(const ReplicationSlotPersistentData *slot);
 static bool mark_slots(const List *slots, XLogRecPtr version);
 static void insert_record(const StringInfoData *text);
+static bool consumers_wait(const PgraftHaDocument *document);
 
 static List *recorded = NIL;	/* of Tracked, as in the last record */
 static raft_time recorded_at = 0;
@@ -72,7 +73,10 @@ pgraft_ha_record_slots(bool at_once)
 		return;
 	PG_TRY();
 	{
-		record_if_due(at_once);
+		uint64		requests = pg_atomic_read_u64(&pgraft_ha_shared->slot_requests);
+
+		if (record_if_due(at_once || requests != pg_atomic_read_u64(&pgraft_ha_shared->slot_answers)))
+			pg_atomic_write_u64(&pgraft_ha_shared->slot_answers, requests);
 		has_failed = false;
 	}
 	PG_CATCH();
@@ -83,8 +87,11 @@ pgraft_ha_record_slots(bool at_once)
 	PG_END_TRY();
 }
 
-/* Writes a record if a slot has changed, and after each checkpoint, where a clone begins its replay. */
-static void
+/*
+ * Writes a record if a slot has changed, and after each checkpoint, where a clone begins its replay.
+ * Returns false if that must be tried again.
+ */
+static bool
 record_if_due(bool at_once)
 {
 	List	   *slots = collect_slots();
@@ -113,7 +120,7 @@ record_if_due(bool at_once)
 			 pgraft_slot_has_moved(&quiet, old->slot.data.confirmed_flush, slot->data.confirmed_flush));
 	}
 	if (!is_due)
-		return;
+		return true;
 	initStringInfo(&text);
 	foreach(cell, slots)
 		append_slot(&text, lfirst(cell));
@@ -125,8 +132,10 @@ record_if_due(bool at_once)
 		insert_record(&text);
 	LWLockRelease(ReplicationSlotAllocationLock);
 	if (!is_due)
-		return;
+		return false;
 	XLogFlush(quiet.end);
+	pg_atomic_write_u64(&pgraft_ha_shared->slots_lsn, quiet.end);
+	pg_write_barrier();
 	context = MemoryContextSwitchTo(TopMemoryContext);
 	list_free_deep(recorded);
 	recorded = NIL;
@@ -136,6 +145,7 @@ record_if_due(bool at_once)
 	recorded_at = now;
 	recorded_redo = redo;
 	(void) pgraft_retain_catalogs(slots, true);
+	return true;
 }
 
 /* Returns a list of Tracked for the slots that fail over, and notes which of them are being read. */
@@ -344,7 +354,7 @@ pgraft_ha_find_slot_problems(const PgraftHaDocument *document, StringInfo text)
 {
 	bool		standby = RecoveryInProgress();
 	bool		are_copied = (PGRAFT_SYNCS_SLOTS || pgraft_cluster_copies_slots()) && !has_failed &&
-		!lacks_catalog_slot && document->mode != PGRAFT_HA_ASYNC;
+		!lacks_catalog_slot && consumers_wait(document);
 	List	   *slots = pgraft_list_logical_slots();
 	uint32		not_ready = standby ? pg_atomic_read_u32(&pgraft_ha_shared->missing_slot) : 0;
 	uint32		unread = 0;
@@ -375,4 +385,14 @@ pgraft_ha_find_slot_problems(const PgraftHaDocument *document, StringInfo text)
 		pgraft_add_problem(text, PGRAFT_SLOT_NOT_READY, not_ready);
 	if (unread != 0)
 		pgraft_add_problem(text, "slot_unread", unread);
+}
+
+/* Returns whether consumers get only the commits that a standby has. */
+static bool
+consumers_wait(const PgraftHaDocument *document)
+{
+	for (int i = 0; i < document->n_members; i++)
+		if (document->members[i].awaited_lsn != 0 && document->members[i].awaited_lsn != PGRAFT_AWAIT_BEGINS)
+			return true;
+	return document->mode != PGRAFT_HA_ASYNC;
 }

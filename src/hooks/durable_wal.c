@@ -21,10 +21,14 @@
 
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
+#include "replication/slot.h"
 #include "replication/syncrep.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+
+static bool awaited_standbys_have(XLogRecPtr lsn);
 
 XLogRecPtr
 pgraft_ha_durable_wal(void)
@@ -46,7 +50,38 @@ bool
 pgraft_ha_rely_on_wal(XLogRecPtr lsn)
 {
 	return RecoveryInProgress() ? pgraft_ha_durable_wal() >= lsn :
-		pgraft_ha_is_confirmed(lsn, SYNC_REP_WAIT_FLUSH);
+		awaited_standbys_have(lsn) && pgraft_ha_is_confirmed(lsn, SYNC_REP_WAIT_FLUSH);
+}
+
+/*
+ * Returns whether the standbys for which the consumer of this process must wait in mode async have the WAL.
+ * PostgreSQL waits for them too, but stops at a reload, before the cluster knows of the change.
+ */
+static bool
+awaited_standbys_have(XLogRecPtr lsn)
+{
+	static XLogRecPtr they_have = InvalidXLogRecPtr;
+	static PgraftHaDocument document;
+	XLogRecPtr	least;
+
+	if (!PGRAFT_SYNCS_SLOTS || lsn <= they_have || pgraft_ha_shared->document.mode != PGRAFT_HA_ASYNC ||
+		MyReplicationSlot == NULL || !pgraft_slot_wants_failover(&MyReplicationSlot->data))
+		return true;
+
+	/* in this order, a later awaited_lsn is not below the result */
+	least = GetFlushRecPtr(NULL);
+	pgraft_ha_read_document(&document);
+	if (document.primary != (uint32) pgraft_node_id)
+		return false;
+	for (int i = 0; i < document.n_members; i++)
+	{
+		XLogRecPtr	flushed = document.members[i].awaited_lsn == 0 ? least :
+			pgraft_ha_standby_flush(document.members[i].id);
+
+		least = Min(least, flushed);
+	}
+	they_have = Max(they_have, least);
+	return lsn <= they_have;
 }
 
 /*

@@ -172,7 +172,7 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("a standby cluster does not synchronize the replication slots of its source")));
-	if (!pgraft_am_walreceiver() && pgraft_has_recorded_slots())
+	if (!pgraft_am_walreceiver() && pgraft_has_recorded_slots() && strcmp(appname, PGRAFT_SLOT_REQUEST) != 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("pgraft already synchronizes the replication slots of this server"),

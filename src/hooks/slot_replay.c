@@ -66,6 +66,7 @@ pgraft_ha_install_slot_replay(void)
 	next_decode[RM_XLOG_ID] = RmgrTable[RM_XLOG_ID].rm_decode;
 	next_decode[RM_STANDBY_ID] = RmgrTable[RM_STANDBY_ID].rm_decode;
 	RmgrTable[RM_XLOG_ID].rm_decode = RmgrTable[RM_STANDBY_ID].rm_decode = decode_unless_copy;
+	pgraft_ha_install_slot_sync_call();
 }
 
 /* Replays a logical message.  A session cannot write one without a database. */

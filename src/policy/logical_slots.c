@@ -15,6 +15,7 @@
 
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/slot_policy.h"
+#include "pgraft/version.h"
 
 #define UNREAD_MS 60000
 #define UNREAD_FAR_BEHIND_MS 5000
@@ -84,6 +85,32 @@ pgraft_slot_fits_history(const PgraftHaDocument *document, const PgraftSlotMarke
 			return false;
 	}
 	return true;
+}
+
+/*
+ * The first command makes decoding wait.  Only then is the end of the WAL a bound for what consumers have got
+ * without waiting.  A cascaded member confirms nothing to the primary.
+ */
+bool
+pgraft_choose_await(const PgraftHaDocument *document, const PgraftHaMember *member,
+					bool is_listed, uint64 flushed, PgraftHaCommand *command)
+{
+	uint64		lsn = member->awaited_lsn;
+
+	if (!is_listed || member->upstream != 0 || member->id == document->primary)
+		lsn = 0;
+	else if (lsn == 0)
+		lsn = PGRAFT_AWAIT_BEGINS;
+	else if (lsn == PGRAFT_AWAIT_BEGINS)
+		lsn = flushed;
+	memset(command, 0, sizeof(*command));
+	command->kind = PGRAFT_HA_AWAIT;
+	command->epoch = document->epoch;
+	command->member = member->id;
+	command->as.await.lsn = lsn;
+	command->as.await.changes = document->changes;
+	return lsn != member->awaited_lsn && document->mode == PGRAFT_HA_ASYNC &&
+		document->phase == PGRAFT_HA_STEADY && document->format_version >= PGRAFT_SINCE_SLOT_COPIES;
 }
 
 bool

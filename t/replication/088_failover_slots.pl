@@ -88,7 +88,7 @@ sub own_setting
 	$cluster->query(3, 'ALTER SYSTEM SET pgraft.failover_priority = 90');
 	upgrade(3);
 	is($cluster->query(3, 'SHOW sync_replication_slots'), 'on', "the administrator's setting stays");
-	like(($cluster->try_query(3, 'SELECT pg_sync_replication_slots()'))[2], qr/pgraft already synchronizes/, 'the SQL function leaves the copies alone');
+	is($cluster->query(3, "SELECT current_setting('pgraft.ready_slots') FROM pg_sync_replication_slots()"), 'capture', 'the SQL function keeps the copies');
 	$cluster->query(1, "SELECT pg_create_logical_replication_slot('plain', 'pgoutput'); CREATE DATABASE shop");
 	$cluster->node(1)->safe_psql('shop', slot_sql($cluster, 1, "'shop', 'pgoutput'"));
 	has_synced(3, 'capture shop', 'only slots with failover = true are copied');

@@ -296,7 +296,9 @@ print_statistics(void)
 	for (int kind = PGRAFT_HA_MEMBER; kind <= PGRAFT_HA_LAST_KIND; kind++)
 	{
 		printf(" %s=%lu", pgraft_ha_command_name(kind), applied_commands[kind]);
-		missing += applied_commands[kind] == 0;
+
+		/* logical slots are not simulated */
+		missing += applied_commands[kind] == 0 && kind != PGRAFT_HA_AWAIT;
 	}
 	putchar('\n');
 	return missing;

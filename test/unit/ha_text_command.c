@@ -128,7 +128,9 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, turn, TURN),
 	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, awaits, U32),
 	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, serial, U64),
-	FIELD(PGRAFT_HA_ARCHIVE_REPLAY, archive_replay, state, INT)
+	FIELD(PGRAFT_HA_ARCHIVE_REPLAY, archive_replay, state, INT),
+	FIELD(PGRAFT_HA_AWAIT, await, lsn, U64),
+	FIELD(PGRAFT_HA_AWAIT, await, changes, U64)
 };
 
 static int	find_kind(const char *name);
@@ -225,6 +227,9 @@ fill_defaults(PgraftHaCommand *command)
 			command->as.member.port = 5432;
 			command->as.member.priority = 50;
 			snprintf(command->as.member.host, PGRAFT_HA_HOST_SIZE, "host%u", command->member);
+			break;
+		case PGRAFT_HA_AWAIT:
+			command->as.await.changes = document.changes;
 			break;
 		case PGRAFT_HA_REPAIR_TURN:
 			command->as.repair_turn.serial = document.repair_serial;

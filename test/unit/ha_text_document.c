@@ -159,6 +159,8 @@ list_timeouts(const PgraftHaDocument *document, Items *items)
 	if (document->n_history > 0 &&
 		document->history[document->n_history - 1].archive_replay != PGRAFT_REPLAY_NONE)
 		add_text(items, "archive", "%s", pgraft_ha_archive_replay_name(document->history[document->n_history - 1].archive_replay));
+	if (document->n_history > 0 && document->history[document->n_history - 1].keeps_slots)
+		add_text(items, "slots", "%s", "survive");
 	if (document->successor != 0)
 		add_text(items, "successor", "%u", document->successor);
 }
@@ -232,6 +234,9 @@ list_members(const PgraftHaDocument *document, Items *items)
 		snprintf(name, sizeof(name), "%u has turn", member->id);
 		if (member->repair_turn != PGRAFT_TURN_NONE)
 			add_text(items, name, "%s awaits=%u", pgraft_ha_turn_name(member->repair_turn), member->repair_awaits);
+		snprintf(name, sizeof(name), "%u is awaited from", member->id);
+		if (member->awaited_lsn != 0)
+			add_text(items, name, "%llu", (unsigned long long) member->awaited_lsn);
 		snprintf(name, sizeof(name), "%u streams from", member->id);
 		if (member->upstream != 0)
 			add_text(items, name, "%u", member->upstream);

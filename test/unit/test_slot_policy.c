@@ -74,6 +74,9 @@ test_history(void)
 	ok(pgraft_slot_fits_history(&document, &copy), "a loss before the slot was recorded does not count");
 	entry->lagged = true;
 	ok(!pgraft_slot_fits_history(&document, &copy), "a failover in mode async drops the copies");
+	entry->keeps_slots = true;
+	ok(pgraft_slot_fits_history(&document, &copy), "it keeps them if consumers waited for the new primary");
+	entry->keeps_slots = false;
 	entry->promoted = true;
 	entry->fork_lsn = 500;
 	document.history[document.n_history++] = (PgraftHaEpoch) {.new_primary = 1, .old_primary = 2};
