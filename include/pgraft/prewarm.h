@@ -10,6 +10,7 @@
 #ifndef PGRAFT_PREWARM_H
 #define PGRAFT_PREWARM_H
 
+#include "fmgr.h"
 #include "port/atomics.h"
 #include "postmaster/bgworker.h"
 
@@ -100,5 +101,8 @@ extern const PgraftPrewarmReport *pgraft_prewarm_requester(const PgraftPrewarmRe
 
 /* Starts a loader if the task names a database, and else "pgraft prewarm".  Returns NULL without a slot. */
 extern BackgroundWorkerHandle *pgraft_prewarm_start_worker(const PgraftPrewarmTask *task);
+
+/* Like the SQL function pgraft_switchover(), but does not wait for a cold target. */
+extern Datum pgraft_switchover_without_prewarm(PG_FUNCTION_ARGS);
 
 #endif							/* PGRAFT_PREWARM_H */

@@ -28,6 +28,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/setting_syntax.h"
+#include "pgraft/prewarm.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -158,7 +159,8 @@ call_switchover(const PgraftHttpChange *change, const TimestampTz *at)
 	call->args[0].isnull = change->target == 0;
 	call->args[1].value = at != NULL ? TimestampTzGetDatum(*at) : (Datum) 0;
 	call->args[1].isnull = at == NULL;
-	return pgraft_sql_switchover(call);
+	return change->action == PGRAFT_HTTP_FAILOVER ? pgraft_switchover_without_prewarm(call) :
+		pgraft_sql_switchover(call);
 }
 
 /*

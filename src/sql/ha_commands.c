@@ -26,6 +26,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/ha.h"
+#include "pgraft/prewarm.h"
 #include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 
@@ -44,6 +45,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_resume);
 #define SWITCHOVER_SECONDS ((int) (PGRAFT_HA_SWITCHOVER_TIMEOUT / 1000000))
 #define FAILOVER_SECONDS 30		/* that the caller waits for a new primary */
 
+static Datum switch_over(FunctionCallInfo fcinfo, bool prewarms);
 static void warn_of_repairs(const PgraftHaDocument *document);
 static void require_member(PgraftHaDocument *document, uint32 id);
 static void require_report(PgraftHaDocument *document, uint32 id);
@@ -227,9 +229,21 @@ check_outcome(const PgraftHaDocument *document, const PgraftHaDocument *before,
 				 errdetail("Member %u is the primary again.", primary)));
 }
 
-/* Without a target, to whoever has everything first. */
 Datum
 pgraft_sql_switchover(PG_FUNCTION_ARGS)
+{
+	return switch_over(fcinfo, true);
+}
+
+Datum
+pgraft_switchover_without_prewarm(PG_FUNCTION_ARGS)
+{
+	return switch_over(fcinfo, false);
+}
+
+/* Schedules or performs a switchover.  Without a target, it goes to whoever has everything first. */
+static Datum
+switch_over(FunctionCallInfo fcinfo, bool prewarms)
 {
 	PgraftHaCommand command;
 	PgraftHaDocument *document;
@@ -260,7 +274,8 @@ pgraft_sql_switchover(PG_FUNCTION_ARGS)
 	command.as.switchover.serial = document->switchover_serial;
 	warn_of_repairs(document);
 	pgraft_release_snapshot(fcinfo);
-	pgraft_await_prewarm(document->epoch, command.member);
+	if (prewarms)
+		pgraft_await_prewarm(document->epoch, command.member);
 	command.time = pgraft_unix_us();
 	pgraft_propose_ha_command(document, &command);
 
