@@ -31,6 +31,7 @@
 #include "pgraft/proxies.h"
 #include "pgraft/request.h"
 #include "pgraft/role_flags.h"
+#include "pgraft/repair_wal.h"
 #include "pgraft/settings.h"
 #include "pgraft/slot_copies.h"
 #include "pgraft/state_machine.h"
@@ -262,6 +263,7 @@ install_ha(void)
 
 	/* before the fence, so that it acts only on statements that have passed */
 	pgraft_ha_install_file_access();
+	pgraft_ha_install_rewind_listing();
 	pgraft_ha_install_lookup_sessions();
 	pgraft_ha_install_login_changes();
 	pgraft_ha_install_pooled_sessions();

@@ -233,6 +233,8 @@ typedef struct PgraftRoleInput
 	bool		is_taken_over;	/* if so: it has only stopped for a takeover */
 	bool		has_returned;	/* after a takeover, and has no WAL of the new
 								 * cluster yet */
+	bool		is_catching_up; /* from a backup, which may lack WAL that it
+								 * has confirmed */
 	bool		in_recovery;
 	int			role;			/* PgraftHaRole */
 	unsigned int performed;		/* 1 << kind, for each action of this turn */

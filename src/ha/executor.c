@@ -405,6 +405,7 @@ run_policy(void)
 		else if (input.loaded || input.removed)
 			pgraft_ha_observe_primary(&input);
 		observe();
+		input.is_catching_up = input.loaded && pgraft_ha_watch_catch_up();
 		if (input.overwritten && input.loaded)
 			pgraft_ha_show_lost_wal(InvalidXLogRecPtr);
 		pgraft_role_step(&policy, &input, &action);

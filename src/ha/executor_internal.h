@@ -86,6 +86,10 @@ extern bool pgraft_ha_watch_upgrade(const PgraftHaDocument *document);
  */
 extern void pgraft_ha_drop_logical_slots(void);
 
+/* ---- catch_up.c ---- */
+/* Returns true while a restored backup may lack WAL that was confirmed.  Then removes its file. */
+extern bool pgraft_ha_watch_catch_up(void);
+
 /* ---- returned.c ---- */
 /* Returns whether this member has returned after a takeover, and has no WAL of the new cluster yet. */
 extern bool pgraft_ha_has_returned(void);

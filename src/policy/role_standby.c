@@ -204,6 +204,8 @@ report(RoleStep *step)
 		wait_sealed(step, "not counted: the timeline of its data is not known", PGRAFT_CALM_MS);
 	else if (in->has_returned && step->document->force_target != in->id)
 		wait_sealed(step, "not counted: its data is from before the takeover", PGRAFT_CALM_MS);
+	else if (in->is_catching_up && step->document->force_target != in->id)
+		wait_sealed(step, "not counted: its restored backup has not caught up", PGRAFT_CALM_MS);
 	else if (me == NULL || me->reported || delays_report(step, me))
 		wait_sealed(step, "waiting for the choice of a primary", PGRAFT_NEAR_MS);
 	else if (!pgraft_role_begin_archive(step))

@@ -18,6 +18,7 @@ $cluster->expect_failovers(crash => 1, operator => 2);
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 my @join = ('--role', 'learner', '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass");
 succeeds([ 'join', member_options(2), @join ], qr/Member 2/, 'join of member 2');
+like((pgraftctl('join', member_options(2), @join, '--role', 'voter'))[2], qr/--role has no effect.*as a learner/, 'a repeated join warns that it keeps the role');
 
 clone_of_newcomer();
 clone_of_member();

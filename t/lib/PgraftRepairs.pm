@@ -1,6 +1,6 @@
 # PgraftRepairs.pm
 #
-# For tests of repairs, with the members of PgraftCtl: standbys whose WAL the primary has removed.
+# For tests of repairs, with the members of PgraftCtl: standbys whose WAL the primary has removed, and backups.
 
 package PgraftRepairs;
 
@@ -8,9 +8,14 @@ use strict;
 use warnings FATAL => 'all';
 
 use Exporter 'import';
-use PgraftCtl;
+use PgraftCtl qw(:DEFAULT %run);
+use PgraftSystem qw(archive_command);
+use PostgreSQL::Test::Utils;
+use Test::More;
 
 our @EXPORT = qw(outrun);
+our @EXPORT_OK = qw(init_with_archive take_backup join_options supervise has_sum);
+our %EXPORT_TAGS = (backups => \@EXPORT_OK);
 
 # Settings with which a primary soon removes WAL.
 use constant SETTINGS => "max_slot_wal_keep_size = 8MB\nwal_keep_size = 0\nmin_wal_size = 8MB\nwal_retrieve_retry_interval = 200ms\n";
@@ -36,6 +41,55 @@ sub outrun
 		$cluster->wait_until("server $id must be cloned", sub { ($cluster->ask($id, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'reclone' });
 	}
 	return;
+}
+
+# Creates member 1 with a table t.  The arguments replace archive_command and restore_command.
+sub init_with_archive
+{
+	my ($push, $get) = @_;
+
+	mkdir("$directory/archive") or die "could not create the archive: $!";
+	$push //= archive_command("$directory/archive");
+	$get //= "cp $directory/archive/%f %p";
+	succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
+	append_to_file("$data{1}/postgresql.conf", SETTINGS . "archive_mode = on\narchive_command = '$push'\nrestore_command = '$get'\n");
+	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
+	$cluster->query($cluster->wait_primary, 'CREATE TABLE t (n int)');
+	return;
+}
+
+# Takes a base backup of a member, and returns the command that restores it.
+sub take_backup
+{
+	my ($id, $name) = @_;
+
+	system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{$id}, '-D', "$directory/$name", qw(-c fast --no-sync));
+	return "cp -a '$directory/$name/.' \"\$PGDATA\"";
+}
+
+# Returns the options with which a server joins member 1.
+sub join_options
+{
+	my ($id) = @_;
+
+	return (member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass");
+}
+
+# Starts "pgraftctl run" with these options.
+sub supervise
+{
+	my ($id, @options) = @_;
+
+	$run{$id} = $cluster->launch($id, 'pgraftctl', 'run', @options);
+	return;
+}
+
+# Tests that the rows of t reach that sum on a member.
+sub has_sum
+{
+	my ($id, $sum, $name) = @_;
+
+	return ok($cluster->wait_until($name, sub { ($cluster->ask($id, 'SELECT sum(n) FROM t') // '') eq $sum }), $name);
 }
 
 1;

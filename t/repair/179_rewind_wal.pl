@@ -1,7 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A rewound server replays from the redo point of the last common checkpoint.  After a spread checkpoint that
-# lies in an earlier segment than the checkpoint's record, and pg_rewind keeps it only if the primary has it.
+# lies in an earlier segment than the checkpoint's record, and either server may have it.  A rewind fetches no segment
+# that the member shares with the primary, and no recycled one.
 
 use strict;
 use warnings FATAL => 'all';
@@ -21,14 +22,27 @@ for my $id (2, 3)
 }
 $cluster->query(1, 'CREATE TABLE t (n int)');
 
+my $redo_file;
 my $second = diverge(1);
+my @shared = grep { !/\./ && $_ ge $redo_file } sort map { s{.*/}{}r } glob("$data{1}/pg_wal/0*");
+my $recycled = '00000009000000FF00000001';
+append_to_file("$data{$second}/pg_wal/$recycled", 'x');
+succeeds([ 'start', '-D', $data{1} ], qr/running/, 'start of the old primary');
+$cluster->wait_until('it requests a rewind', sub { -e "$data{1}.pgraft/rejoin" });
+succeeds([ 'stop', '-D', $data{1} ], qr/stopped/, 'stop');
+unlink("$data{1}/pg_wal/$redo_file") or die "could not remove $redo_file: $!";
+utime(1, 1, "$data{1}/pg_wal/$shared[1]");
+succeeds([ 'rejoin', '--yes', '--no-start', '-D', $data{1} ], qr/Rewinding(?!.*Cloning)/s, 'a rewind');
+ok(-e "$data{1}/pg_wal/$redo_file", 'the new primary has kept the WAL that the member lacks');
+is((stat "$data{1}/pg_wal/$shared[1]")[9], 1, 'a shared segment stays as it is');
+ok(!-e "$data{1}/pg_wal/$recycled", 'a recycled segment is not fetched');
 repair(1, $second);
-like($cluster->said(1), qr/Rewinding/, 'the old primary is rewound');
-unlike($cluster->said(1), qr/Cloning/, 'the new primary has kept the WAL that the rewind needs');
+unlike($cluster->said(1), qr/Cloning/, 'the rewound server needs no clone');
 $cluster->stop_run(1, 'TERM');
 system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log");
 
 my $third = diverge($second);
+$cluster->query($third, $_) for ('INSERT INTO t VALUES (0)', 'SELECT pg_switch_wal()') x 2;
 $cluster->query($third, "SELECT pg_replication_slot_advance(slot_name, pg_current_wal_flush_lsn()) FROM pg_replication_slots WHERE NOT active");
 $cluster->query($third, 'CHECKPOINT');
 repair($second, $third);
@@ -44,6 +58,7 @@ sub diverge
 
 	$cluster->wait_stable(primary => $id, standbys => [@others]);
 	spread_checkpoint($id);
+	$redo_file = $cluster->query($id, 'SELECT redo_wal_file FROM pg_control_checkpoint()');
 	my $record = $cluster->query($id, "SELECT checkpoint_lsn - (checkpoint_lsn - '0/0') % (4 * 1024 * 1024) FROM pg_control_checkpoint()");
 	for my $other (@others)
 	{

@@ -51,6 +51,9 @@ my $relay = $cluster->wait_until('there is a new relay',
 	sub { $cluster->ask(2, "SELECT max(substring(detail, 'Member ([23]) is its relay')) FROM pgraft_health") });
 findings_are($relay, 'source', 'source_silent source_split', 'a new relay refuses the second primary while the first is down');
 is($cluster->query($relay, 'SELECT max(timeline) FROM pgraft_history'), 1, 'the cluster keeps its timeline');
+$second->safe_psql('postgres', 'CHECKPOINT');
+succeeds([ 'rejoin', '--force', '--yes', '--no-start', '-D', $data{1} ], qr/Cloning/, 'a repair meanwhile');
+like(slurp_file("$data{1}/backup_label"), qr/^START TIMELINE: 1$/m, 'it does not copy the refused primary');
 $first->start;
 succeeds([ 'start', '-D', $data{1} ], qr//, 'start of the former relay');
 $second->stop;

@@ -37,6 +37,7 @@ static bool take_watch(CtlOptions *options, const char *value);
 static bool check_member_name(CtlOptions *options, const char *value);
 static bool check_cluster_id(CtlOptions *options, const char *value);
 static bool take_role(CtlOptions *options, const char *value);
+static bool check_rate(CtlOptions *options, const char *value);
 static bool check_site(CtlOptions *options, const char *value);
 static bool take_from(CtlOptions *options, const char *value);
 static bool take_from_host(CtlOptions *options, const char *value);
@@ -248,6 +249,25 @@ const CtlOption ctl_opt_from_dbname = {
 	.take = take_from_dbname, .is_newer = true
 };
 
+const CtlOption ctl_opt_with = {
+	.name = "with", .argument = "COMMAND",
+	.text = "restore a backup with a shell command instead of copying the primary",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, with), .is_newer = true
+};
+
+const CtlOption ctl_opt_delta = {
+	.name = "delta",
+	.text = "leave the old files for the command of --with, which makes a delta restore",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, delta), .is_newer = true
+};
+
+const CtlOption ctl_opt_max_rate = {
+	.name = "max-rate", .argument = "RATE",
+	.text = "limit a copy of the primary to this many kB/s, or MB/s with the suffix M",
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, max_rate),
+	.take = check_rate, .is_newer = true
+};
+
 const CtlOption ctl_opt_no_start = {
 	.name = "no-start",
 	.text = "leave the server stopped",
@@ -358,6 +378,26 @@ take_role(CtlOptions *options, const char *value)
 {
 	options->role_given = value != NULL;
 	return true;
+}
+
+/* Accepts what pg_basebackup does, so that a mistake shows at once and not in a repair months later. */
+static bool
+check_rate(CtlOptions *options, const char *value)
+{
+	char	   *unit;
+	double		kilobytes = strtod(value, &unit);
+
+	(void) options;
+	unit += strspn(unit, " ");
+	if (*unit == 'M')
+		kilobytes *= 1024;
+	if (*unit == 'M' || *unit == 'k')
+		unit++;
+	if (*unit == '\0' && kilobytes >= 32 && kilobytes <= 1024 * 1024)
+		return true;
+	pg_log_error("invalid transfer rate \"%s\"", value);
+	pg_log_error_detail("A rate is between 32k and 1024M.");
+	return false;
 }
 
 static bool

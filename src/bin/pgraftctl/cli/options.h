@@ -53,6 +53,9 @@ typedef struct CtlOptions
 	const char *from;			/* conninfo of a running member */
 	const char *with;			/* a command that restores a backup; NULL =
 								 * copy the primary */
+	bool		delta;			/* that command gets the old files */
+	bool		falls_back;		/* to a clone, if the backup cannot be used */
+	const char *max_rate;		/* of a clone; NULL = no limit */
 	const char *source;			/* of a standby cluster, as it was typed; NULL
 								 * = none */
 	const char *role;
@@ -115,6 +118,9 @@ extern const CtlOption ctl_opt_from_host;
 extern const CtlOption ctl_opt_from_port;
 extern const CtlOption ctl_opt_from_username;
 extern const CtlOption ctl_opt_from_dbname;
+extern const CtlOption ctl_opt_with;
+extern const CtlOption ctl_opt_delta;
+extern const CtlOption ctl_opt_max_rate;
 extern const CtlOption ctl_opt_no_start;
 extern const CtlOption ctl_opt_check;
 extern const CtlOption ctl_opt_timeout;
@@ -137,6 +143,9 @@ extern const CtlOption ctl_opt_yes;
 
 /* --from, and psql's options for its parts.  The port is missing, because a new member has its own. */
 #define CTL_OPTS_FROM &ctl_opt_from, &ctl_opt_from_host, &ctl_opt_from_dbname
+
+/* The options that say how a repair replaces the data. */
+#define CTL_OPTS_REPAIR &ctl_opt_with, &ctl_opt_delta, &ctl_opt_max_rate
 
 /* Sets all options to their defaults. */
 extern void ctl_default_options(CtlOptions *options);

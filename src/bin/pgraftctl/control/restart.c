@@ -23,6 +23,8 @@
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "control/control.h"
+#include "repair/repair.h"
+#include "server/server.h"
 
 /* A restarted member withdraws this report a moment after it works. */
 #define REPORTS_RESTART \
@@ -46,6 +48,7 @@ typedef enum Request
 
 static int	run_restart(CtlOptions *options);
 static int	run_reinit(CtlOptions *options);
+static bool is_local_member(const CtlOptions *options);
 static int	run_maintenance(CtlOptions *options);
 static char *request_task(const CtlOptions *options, Request request);
 static void give_task(PGconn *connection, const CtlOptions *options, Request request, const char *id,
@@ -110,11 +113,14 @@ const CtlCommand ctl_cmd_reinit = {
 	.details = "Replaces the data of a standby with a new copy of the primary's data, from any machine, "
 	"and waits until the standby streams.  Use this if a standby is broken.  The command shows "
 	"the progress of the copy, and so does `status`.  The copy continues after the timeout.\n"
+	"A member whose supervisor has `--with` restores a backup instead.  `--with`, `--delta` and `--max-rate` "
+	"choose another method for this one time.  They work only on the member's machine, with `-D` or "
+	"`--cluster`.  `--max-rate` alone, or `--with ''`, copies the primary.\n"
 	"`ID` is the number or the name of a member.  "
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "reinit -h db1 node3 --timeout 30min",
 	.see = "[re-clone a standby](../operate/maintenance.md#re-clone-a-standby)",
-	.options = {CTL_OPTS_CONNECTION, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_REPAIR, &ctl_opt_timeout, &ctl_opt_yes},
 	.run = run_reinit
 };
 
@@ -165,12 +171,35 @@ run_restart(CtlOptions *options)
 static int
 run_reinit(CtlOptions *options)
 {
+	bool		has_method = options->with != NULL || options->max_rate != NULL;
+
+	if (!ctl_check_repair_options(options))
+		return CTL_USAGE;
+	if (has_method && !is_local_member(options))
+	{
+		pg_log_error("options --with and --max-rate work only on the machine of that member, with its -D or --cluster");
+		pg_log_error_hint("Without them, the member uses the options of its \"pgraftctl run\".");
+		return CTL_USAGE;
+	}
+	if (has_method && !ctl_check_not_root())
+		return CTL_USAGE;
 	ctl_connect_and_warn_of_slots(options, CTL_RISK_CLONE, options->arguments[0]);
 	ctl_confirm_change(options, NULL, options->arguments[0],
 					   "This replaces all data of {member} of {cluster} with a copy of the primary's.  Continue?");
+	ctl_exit_unless(!has_method || ctl_leave_task_options(options));
 	printf("Done: member %s has a new copy of the primary's data, and streams from the primary.\n",
 		   request_task(options, REQUEST_REINIT));
 	return CTL_OK;
+}
+
+/* Returns whether the first argument is the number or the name of the member in -D. */
+static bool
+is_local_member(const CtlOptions *options)
+{
+	const char *id = options->connects_locally ? ctl_read_member_id(options->data_directory) : NULL;
+
+	return id != NULL &&
+		strcmp(id, ctl_find_member(ctl_connect_to_cluster(options), options->arguments[0])) == 0;
 }
 
 static int

@@ -21,7 +21,11 @@
  *
  * pg_rewind makes a directory equal to the source's.  It would overwrite or remove the
  * member's own files, and fail if it cannot read a file, such as lost+found.  So the
- * data is moved to DIR/pgsql_tmp.rewind for the rewind, and back afterwards.
+ * data is moved to DIR/pgsql_tmp.rewind for the rewind, and back afterwards.  Its WAL lies where
+ * that of a copy would.
+ *
+ * A backup tool would do the same to those files.  So it restores into DIR/pgsql_tmp.half, like a copy.
+ * But it writes to the tablespaces themselves, so the old data cannot be used from then on.
  *
  * If there is too little space for the old data and the copy, the old data is removed
  * first.  If the copy would not fit even then, pgraftctl reports that and changes
@@ -55,6 +59,10 @@
 #define PART "pgsql_tmp.pgraft"
 
 static bool rename_copy(const char *data_directory, const char *from, const char *to);
+static bool move_wal_down(const char *data_directory, const char *copy);
+static bool move_wal_up(const char *data_directory, const char *copy);
+static bool take_restored_wal(const char *data_directory, const char *copy);
+static bool uses_directory(const char *copy, const char *directory);
 static void discard_copy(const char *data_directory);
 static void remove_data(const char *data_directory, const char *log_directory);
 static void remove_tablespaces(const char *directory);
@@ -132,6 +140,11 @@ ctl_finish_copy(const char *data_directory, const char *consensus_directory)
 	/* "begun" in the consensus directory says that it must be cloned */
 	if (exists(data_directory, REWIND) && !ctl_end_rewind(data_directory, false))
 		return false;
+
+	/* the next delta restore continues with the files of an interrupted one */
+	if (exists(data_directory, "global") && !exists(data_directory, "base") &&
+		!exists(data_directory, CTL_CONTROL_FILE))
+		(void) ctl_move_tree(psprintf("%s/" HALF "/base", data_directory), psprintf("%s/base", data_directory));
 	if (exists(data_directory, HALF))
 		discard_copy(data_directory);
 	if (!exists(data_directory, WHOLE) && !exists(data_directory, MOVING))
@@ -189,11 +202,11 @@ ctl_begin_rewind(const char *data_directory)
 	char	   *rewind_directory = psprintf("%s/" REWIND, data_directory);
 	char	   *log_directory = ctl_log_directory(data_directory);
 	char	  **names = ctl_list_directory(data_directory);
-	bool		done = mkdir(rewind_directory, pg_dir_create_mode) == 0 &&
-		symlink(ctl_paths(data_directory)->wal, ctl_paths(rewind_directory)->wal) == 0;
+	bool		done = mkdir(rewind_directory, pg_dir_create_mode) == 0;
 
 	if (!done)
 		pg_log_error("could not create directory \"%s\": %m", rewind_directory);
+	done = done && move_wal_down(data_directory, rewind_directory);
 	for (char **name = names; *name != NULL && done; name++)
 		if (ctl_is_data(*name, log_directory) && strcmp(*name, "pg_wal") != 0 &&
 			strncmp(*name, "pgsql_tmp", 9) != 0)
@@ -211,6 +224,9 @@ ctl_end_rewind(const char *data_directory, bool rewound)
 {
 	char	   *rewind_directory = psprintf("%s/" REWIND, data_directory);
 
+	if (!move_wal_up(data_directory, rewind_directory))
+		return false;
+
 	/* a full disk must not prevent the clone that follows a failed rewind */
 	if (!ctl_guard_data(data_directory) && rewound)
 		return false;
@@ -222,6 +238,122 @@ ctl_end_rewind(const char *data_directory, bool rewound)
 		return false;
 	(void) ctl_remove_tree(rewind_directory);
 	return true;
+}
+
+/* Moves the WAL into a subdirectory, as the copy's pg_wal.  Returns false after an error message. */
+static bool
+move_wal_down(const char *data_directory, const char *copy)
+{
+	const char *wal = ctl_paths(data_directory)->wal;
+	char	   *part = psprintf("%s/" PART, wal);
+	char	  **names = ctl_list_directory(wal);
+	bool		moved = ctl_make_directory(part, pg_dir_create_mode);
+
+	if (moved && symlink(part, ctl_paths(copy)->wal) != 0)
+		moved = ctl_fail("could not create symbolic link \"%s\": %m", ctl_paths(copy)->wal);
+	for (char **name = names; *name != NULL && moved; name++)
+		if (strcmp(*name, PART) != 0 && strcmp(*name, "lost+found") != 0)
+			moved = ctl_move_tree(psprintf("%s/%s", wal, *name), psprintf("%s/%s", part, *name));
+	ctl_free_list(names);
+	return moved && fsync_fname(part, true) == 0;
+}
+
+/* Undoes that.  rename() does nothing for two links of one file, so one of them is removed first. */
+static bool
+move_wal_up(const char *data_directory, const char *copy)
+{
+	const char *wal = ctl_paths(data_directory)->wal;
+	char	   *part = psprintf("%s/" PART, wal);
+	char	  **names = ctl_list_directory(part);
+
+	for (char **name = names; *name != NULL; name++)
+		if (ctl_is_same_file(psprintf("%s/%s", part, *name), psprintf("%s/%s", wal, *name)))
+			(void) unlink(psprintf("%s/%s", part, *name));
+	ctl_free_list(names);
+	(void) unlink(ctl_paths(copy)->wal);
+	return !exists(wal, PART) || (ctl_move_contents(part, wal) && fsync_fname(wal, true) == 0);
+}
+
+/* The small directories stay until the exchange, so a command that restores nothing leaves no database. */
+bool
+ctl_begin_restore(const char *data_directory, bool is_delta)
+{
+	const CtlPaths *paths = ctl_paths(data_directory);
+	char	   *copy = ctl_half_copy(data_directory);
+	char	   *base = psprintf("%s/base", data_directory);
+
+	discard_copy(data_directory);
+	if (!ctl_mark_repair_begun(data_directory) ||
+		(exists(data_directory, CTL_CONTROL_FILE) && !ctl_remove_file(paths->control_file)))
+		return false;
+	ctl_empty_directory(paths->wal, NULL);
+	if (!is_delta)
+	{
+		remove_tablespaces(paths->tablespaces);
+		(void) ctl_remove_tree(base);
+	}
+	if (!ctl_make_directory(paths->wal, pg_dir_create_mode) || !ctl_make_directory(copy, pg_dir_create_mode))
+		return false;
+
+	/* pgBackRest makes a delta restore only where it finds PG_VERSION */
+	return !is_delta || (ctl_move_tree(base, psprintf("%s/base", copy)) &&
+						 ctl_write_file(ctl_paths(copy)->version_file, PG_MAJORVERSION "\n", pg_file_create_mode));
+}
+
+bool
+ctl_turn_into_copy(const char *data_directory)
+{
+	const CtlPaths *own = ctl_paths(data_directory);
+	const CtlPaths *copy = ctl_paths(ctl_half_copy(data_directory));
+	const char *settings = ctl_read_optional(own->cluster_conf);
+	char	  **names = ctl_list_directory(own->tablespaces);
+	bool		done = take_restored_wal(data_directory, copy->directory);
+
+	(void) unlink(psprintf("%s/recovery.signal", copy->directory));
+	(void) unlink(copy->auto_conf);
+	(void) unlink(copy->pid_file);
+	ctl_empty_directory(copy->slots, NULL);
+	done = done && (settings == NULL || ctl_write_file(copy->cluster_conf, settings, pg_file_create_mode)) &&
+		ctl_flush_data(copy->directory);
+
+	/* the exchange empties each tablespace to which the old data has a link */
+	for (char **name = names; *name != NULL && done; name++)
+		if (uses_directory(copy->directory, psprintf("%s/%s", own->tablespaces, *name)))
+			done = ctl_remove_file(psprintf("%s/%s", own->tablespaces, *name));
+	ctl_free_list(names);
+	return done;
+}
+
+/* Puts the WAL of a backup where that of a copy lies, which may be on another disk. */
+static bool
+take_restored_wal(const char *data_directory, const char *copy)
+{
+	const char *own = ctl_paths(data_directory)->wal;
+	const char *restored = ctl_paths(copy)->wal;
+	char	   *argv[] = {"cp", "-R", "--reflink=auto", "--", psprintf("%s/.", restored), unconstify(char *, own), NULL};
+
+	if (!ctl_directory_is_empty(restored) && !ctl_is_same_file(restored, own) &&
+		ctl_run(argv, CTL_LONG_WORK) != 0)
+		return ctl_fail("could not copy \"%s\" to \"%s\"", restored, own);
+	(void) ctl_remove_tree(restored);
+	return move_wal_down(data_directory, copy);
+}
+
+/* Returns whether a restored backup has a tablespace there, by a link or by its tablespace_map. */
+static bool
+uses_directory(const char *copy, const char *directory)
+{
+	const char *spaces = ctl_paths(copy)->tablespaces;
+	const char *map = ctl_read_or_empty(psprintf("%s/tablespace_map", copy));
+	char	  **names = ctl_list_directory(spaces);
+	bool		uses = false;
+
+	for (char **name = names; *name != NULL && !uses; name++)
+		uses = ctl_is_same_file(psprintf("%s/%s", spaces, *name), directory);
+	ctl_free_list(names);
+	for (; !uses && (map = strchr(map, ' ')) != NULL; map += strcspn(map, "\n"))
+		uses = ctl_is_same_file(pnstrdup(map + 1, strcspn(map + 1, "\n")), directory);
+	return uses;
 }
 
 bool
@@ -303,10 +435,7 @@ move_up(const char *data_directory, const char *copy, const char *log_directory)
 	bool		outside = ctl_is_configured_outside(data_directory);
 	bool		moved = move_part(ctl_paths(copy)->wal, false);
 
-	/*
-	 * that of a rewind has stayed where it was, and the link to it may name a
-	 * path from which the data directory was moved since; a directory stays
-	 */
+	/* a rewind of release 1.3 has left a link to pg_wal; a directory stays */
 	if (moved)
 		(void) unlink(ctl_paths(copy)->wal);
 	for (char **name = names; *name != NULL && moved; name++)

@@ -342,6 +342,9 @@ extern CtlRepairRequest ctl_read_repair_request(const char *data_directory);
 /* Records that the data cannot be used until a repair has ended.  Returns false after an error message. */
 extern bool ctl_mark_repair_begun(const char *data_directory);
 
+/* Returns true if the data is a backup from --with that has not yet caught up with the primary. */
+extern bool ctl_is_catching_up(const char *data_directory);
+
 /* Returns true if a repair has left data that only a new copy can replace. */
 extern bool ctl_repair_was_interrupted(const char *data_directory);
 
@@ -428,6 +431,18 @@ extern char *ctl_begin_rewind(const char *data_directory);
  * after an error message.
  */
 extern bool ctl_end_rewind(const char *data_directory, bool rewound);
+
+/*
+ * Gives up the old data, and creates ctl_half_copy() for a backup tool.  For a delta restore the tables are
+ * moved there, and the tablespaces stay.  Returns false after an error message.
+ */
+extern bool ctl_begin_restore(const char *data_directory, bool is_delta);
+
+/*
+ * Prepares that restored backup for ctl_accept_copy(), with the member's present shared settings, and flushes
+ * it.  Returns false after an error message.
+ */
+extern bool ctl_turn_into_copy(const char *data_directory);
 
 /* Returns true if the directory has a database, or a copy that ctl_finish_copy() completes. */
 extern bool ctl_has_data(const char *data_directory);

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "pgraft/copy.h"
+#include "pgraft/repair_wal.h"
 #include "pgraft/restored.h"
 #include "pgraft/takeover.h"
 
@@ -72,6 +73,12 @@ bool
 ctl_mark_repair_begun(const char *data_directory)
 {
 	return ctl_write_file(ctl_repair_request_file(data_directory), BEGUN, 0600);
+}
+
+bool
+ctl_is_catching_up(const char *data_directory)
+{
+	return ctl_exists(data_directory, PGRAFT_CATCH_UP_FILE);
 }
 
 bool

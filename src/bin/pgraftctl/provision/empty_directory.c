@@ -91,6 +91,7 @@ bool
 ctl_wait_for_member(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
+	const char *with = options->with;
 	int64		next_attempt = 0;
 	int			backoff = POLL_INTERVAL_MS;
 
@@ -105,9 +106,13 @@ ctl_wait_for_member(const CtlOptions *options)
 		if ((is_whole(options) || (ctl_now_ms() >= next_attempt && find_primary(&how))) &&
 			ctl_try_lock_supervisor(directory))
 		{
+			how.with = with;
+
 			/* an operator may have filled it meanwhile */
 			if (is_whole(options) || ctl_join(&how) == CTL_OK || ctl_server_is_running(directory))
 				return true;
+			if (ctl_is_catching_up(directory))
+				with = NULL;	/* that backup does not start */
 			ctl_unlock_supervisor();
 			next_attempt = ctl_now_ms() + backoff;
 			backoff = Min(backoff * 2, MAX_BACKOFF_MS);

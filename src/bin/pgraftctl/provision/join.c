@@ -55,12 +55,6 @@ static int	add_member(const CtlJoin *join, PGconn *connection);
 static bool wait_until_it_follows(const CtlJoin *join, PGconn *connection);
 static bool wait_until_witness(const CtlJoin *join, PGconn *primary);
 
-static const CtlOption with_option = {
-	.name = "with", .argument = "COMMAND",
-	.text = "restore a backup with a shell command instead of copying the primary",
-	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, with)
-};
-
 const CtlCommand ctl_cmd_join = {
 	.name = "join",
 	.group = CTL_GROUP_MEMBERS,
@@ -80,8 +74,8 @@ const CtlCommand ctl_cmd_join = {
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_username, &ctl_opt_password_file,
 		CTL_OPTS_MEMBER, &ctl_opt_server_certificate,
-		&ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &ctl_opt_site, &with_option,
-		&ctl_opt_timeout
+		&ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &ctl_opt_site, &ctl_opt_with,
+		&ctl_opt_max_rate, &ctl_opt_timeout
 	},
 	.run = run_join
 };

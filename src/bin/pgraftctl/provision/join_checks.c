@@ -38,6 +38,7 @@ static void keep_addresses(CtlOptions *options, const CtlPast *past);
 static bool brings_data(const CtlJoin *join);
 static bool check_with_cluster(CtlJoin *join, PGconn *connection);
 static bool choose_role(CtlJoin *join, PGconn *primary);
+static void warn_of_role(const CtlJoin *join, PGconn *primary, const char *role);
 static bool check_cluster(CtlOptions *options, PGconn *connection);
 static bool check_past(const CtlOptions *options, PGconn *connection, CtlPast *past);
 static bool check_data(CtlJoin *join, PGconn *connection);
@@ -175,13 +176,29 @@ choose_role(CtlJoin *join, PGconn *primary)
 						  id, join->directory);
 		return false;
 	}
-	if (join->is_witness && options->with != NULL)
+	if (join->is_witness && options->with != NULL && !options->falls_back)
 	{
 		pg_log_error("a witness has no data, so no backup is restored to it");
 		pg_log_error_hint("Omit --with.");
 		return false;
 	}
+	if (role != NULL && past->is_member && past->node_id == options->node_id && !join->is_witness &&
+		options->role_given && strcmp(role, options->role) != 0)
+		warn_of_role(join, primary, role);
 	return code == CTL_OK;
+}
+
+/* Warns that --role does not change the role of an existing member, and says what does. */
+static void
+warn_of_role(const CtlJoin *join, PGconn *primary, const char *role)
+{
+	pg_log_warning("option --role has no effect, because member %s exists already, as a %s", join->id, role);
+	if (is_true(primary, "SELECT current_setting('pgraft.standby_sites', true) = 'on'", 0, NULL))
+		pg_log_warning_detail("A member votes while the primary is at its site.");
+	else if (strcmp(role, "learner") == 0)
+		pg_log_warning_hint("To make it a voter, call pgraft_promote_learner(%s).", join->id);
+	else
+		pg_log_warning_hint("To change its role, run \"pgraftctl remove %s\", and repeat this command.", join->id);
 }
 
 static bool

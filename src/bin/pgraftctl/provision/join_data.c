@@ -4,17 +4,9 @@
  *	  Fills the data directory of a server that joins: with a copy of the primary, from a backup, or
  *	  with the empty database of a witness.
  *
- * The command of --with restores a backup, for example with pgBackRest.  It runs in a shell, with
- * these variables:
- *
- *		PGDATA				the data directory, which is empty
- *		PGRAFT_CLUSTER		the name of the cluster
- *		PGRAFT_MEMBER		the number of the new member
- *		PGRAFT_PRIMARY		connection string of the primary, as of the member's own role
- *
- * It works in the data directory itself, because backup tools write its path into the
- * settings that they restore.  So the file DIR.filling says that what is there may be half a
- * restore.  The next call removes it.
+ * The command of --with (repair/backup.c) works in the data directory itself, because backup tools write
+ * its path into the settings that they restore.  So the file DIR.filling says that what is there may be half
+ * a restore.  The next call removes it.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -28,8 +20,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "catalog/pg_control.h"
-#include "common/controldata_utils.h"
 #include "common/file_perm.h"
 #include "pgraft/claim.h"
 #include "pgraft/copy.h"
@@ -42,12 +32,12 @@
 
 static bool make_extension(PGconn *connection);
 static bool fill_data_directory(CtlJoin *join);
+static bool fetch_data(CtlJoin *join);
 static char *find_relay(const CtlJoin *join);
 static bool fill_witness(const CtlJoin *join);
 static bool inherit_configuration(const CtlJoin *join);
 static bool make_role(const CtlJoin *join);
-static bool restore_backup(const CtlJoin *join);
-static bool check_database(const char *data_directory, const char *conninfo);
+static bool restore_backup(CtlJoin *join);
 
 bool
 ctl_fill_member(CtlJoin *join)
@@ -98,6 +88,11 @@ fill_data_directory(CtlJoin *join)
 		return (access(ctl_passfile(directory), F_OK) == 0 && !ctl_has_role(directory, join->name)) ||
 			make_role(join);
 	filled = ctl_exists(directory, CTL_CONTROL_FILE) && !past->is_foreign;
+
+	/* a supervisor has given up on its backup */
+	if (options->falls_back && options->with == NULL && past->unfinished && !past->keeps_data &&
+		ctl_is_catching_up(directory) && !ctl_server_is_running(directory))
+		filled = false;
 	if (filled && !make_role(join))
 		return false;
 	if (filled && (!past->unfinished || past->keeps_data))
@@ -107,24 +102,8 @@ fill_data_directory(CtlJoin *join)
 	while (!filled)
 	{
 		bool		ready = make_role(join);
-		char	   *relay;
 
-		if (ready)
-		{
-			/*
-			 * --from may go through a socket, where the member's role cannot
-			 * log in
-			 */
-			source->conninfo = psprintf("%s %s", ctl_member_conninfo(options, join->name), source->tcp_address);
-			relay = options->with == NULL && options->site != NULL ? find_relay(join) : NULL;
-			source->relay_conninfo = relay != NULL ? psprintf("%s %s", ctl_member_conninfo(options, join->name), relay) : NULL;
-			ctl_progress(options->with != NULL ? "Restoring a backup, to stream from %s ...\n" : "Cloning %s ...\n",
-						 relay != NULL ? relay : source->tcp_address);
-			filled = options->with != NULL ?
-				restore_backup(join) && ctl_forget_wal(past->directory) :
-				ctl_clone(directory, past->directory, join->id, source,
-						  options->timeout_seconds);
-		}
+		filled = ready && fetch_data(join);
 		if (!filled && (!ready || !source->deposed))
 		{
 			(void) rmdir(directory);
@@ -139,6 +118,32 @@ fill_data_directory(CtlJoin *join)
 		}
 	}
 	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_inherit_settings(options, CTL_FROM_MEMBER);
+}
+
+/* Makes one attempt to get the data from the present source.  Returns false after a message. */
+static bool
+fetch_data(CtlJoin *join)
+{
+	const CtlOptions *options = join->options;
+	const char *login = ctl_member_conninfo(options, join->name);
+	CtlSource  *source = &join->source;
+	char	   *relay;
+
+	/* --from may go through a socket, where the member's role cannot log in */
+	source->conninfo = psprintf("%s %s", login, source->tcp_address);
+	if (options->with != NULL)
+	{
+		ctl_progress("Restoring a backup, to stream from %s ...\n", source->tcp_address);
+		if (restore_backup(join))
+			return ctl_forget_wal(join->past.directory);
+		if (!options->falls_back || source->deposed || ctl_end_requested)
+			return false;
+		ctl_discard_half_restore(join->directory);
+	}
+	relay = options->site != NULL ? find_relay(join) : NULL;
+	source->relay_conninfo = relay != NULL ? psprintf("%s %s", login, relay) : NULL;
+	ctl_progress("Cloning %s ...\n", relay != NULL ? relay : source->tcp_address);
+	return ctl_clone(options, join->past.directory, join->id, source);
 }
 
 /*
@@ -241,27 +246,37 @@ make_role(const CtlJoin *join)
 void
 ctl_discard_half_restore(const char *data_directory)
 {
+	char	  **names;
+
 	if (!ctl_has_half_restore(data_directory) || ctl_server_is_running(data_directory))
 		return;
 	pg_log_info("removing what an unfinished restore has left in \"%s\"", data_directory);
-	ctl_empty_directory(data_directory, "lost+found");
+	names = ctl_list_directory(data_directory);
+	for (char **name = names; *name != NULL; name++)
+		if (strcmp(*name, "lost+found") != 0 && strncmp(*name, PGRAFT_OWN_INSIDE, strlen(PGRAFT_OWN_INSIDE)) != 0)
+			(void) ctl_remove_tree(psprintf("%s/%s", data_directory, *name));
+	ctl_free_list(names);
 	(void) unlink(psprintf(CTL_FILLING, data_directory));
 }
 
 /* Runs the command of --with.  Returns false after an error message, and leaves the directory empty then. */
 static bool
-restore_backup(const CtlJoin *join)
+restore_backup(CtlJoin *join)
 {
 	const char *conninfo = join->source.conninfo;
+	CtlSourceWal wal;
+	char	   *slot;
+
+	if (!ctl_read_catch_up_target(&join->source, join->options->timeout_seconds, &wal))
+		return false;
 
 	/*
 	 * the backup's own WAL is in the archive, and what comes now on the
 	 * primary
 	 */
-	char	   *slot = ctl_create_copy_slot(conninfo, join->id);
-
+	slot = ctl_create_copy_slot(conninfo, join->id);
 	if (ctl_run_restore(join->options, conninfo) &&
-		ctl_end_restore(join->directory, check_database(join->directory, conninfo)))
+		ctl_end_restore(join->directory, ctl_admit_backup(join->directory, &join->source, &wal)))
 		return true;
 	ctl_drop_copy_slot(conninfo, slot);
 	return false;
@@ -271,26 +286,12 @@ bool
 ctl_run_restore(const CtlOptions *options, const char *conninfo)
 {
 	const char *directory = options->data_directory;
-	char	   *argv[] = {"/bin/sh", "-c", unconstify(char *, options->with), NULL};
-	CtlChild	child = {.environment = CTL_USER_ENVIRONMENT, .limit = CTL_LONG_WORK};
-	int			code;
 
 	if (!ctl_is_free(directory))
 		return ctl_fail("directory \"%s\" is not empty", directory);
 	if (!ctl_write_file(psprintf(CTL_FILLING, directory), "", 0600))
 		return false;
-	ctl_pass_variable(&child, "PGDATA", directory);
-	ctl_pass_variable(&child, "PGRAFT_CLUSTER", options->cluster_id);
-	ctl_pass_variable(&child, "PGRAFT_MEMBER", psprintf("%d", options->node_id));
-	ctl_pass_variable(&child, "PGRAFT_PRIMARY", conninfo != NULL ? ctl_complete_conninfo(conninfo) : "");
-	code = ctl_run_child(&child, argv);
-	if (code != 0)
-		pg_log_error("the --with command failed with exit code %d: %s", code, options->with);
-	else if (!ctl_exists(directory, CTL_CONTROL_FILE))
-		pg_log_error("the --with command succeeded, but there is no database in \"%s\"", directory);
-	else
-		return true;
-	return ctl_end_restore(directory, false);
+	return ctl_run_backup_command(options, directory, conninfo) || ctl_end_restore(directory, false);
 }
 
 bool
@@ -306,27 +307,4 @@ ctl_end_restore(const char *data_directory, bool is_good)
 	(void) unlink(ctl_paths(data_directory)->endpoints);
 	return ctl_guard_data(data_directory) && ctl_flush_data(data_directory) &&
 		ctl_remove_file(psprintf(CTL_FILLING, data_directory));
-}
-
-static bool
-check_database(const char *data_directory, const char *conninfo)
-{
-	PGconn	   *connection;
-	char	   *wanted;
-	char	   *restored;
-	bool		good;
-
-	restored = psprintf("%llu", (unsigned long long) get_controlfile(data_directory, &good)->system_identifier);
-	connection = ctl_connect_within(psprintf("%s replication=true", conninfo), CTL_LONG_SECONDS);
-	wanted = ctl_value(ctl_try_query(connection, "IDENTIFY_SYSTEM", 0, NULL, CTL_LONG_SECONDS));
-	good = wanted != NULL && strcmp(wanted, restored) == 0;
-	if (wanted == NULL)
-		pg_log_error("could not query the system identifier of the primary: %s", ctl_reason(connection));
-	else if (!good)
-	{
-		pg_log_error("the --with command restored a database that is not the cluster's");
-		pg_log_error_detail("Its system identifier is %s, and the cluster's is %s.", restored, wanted);
-	}
-	PQfinish(connection);
-	return good;
 }

@@ -227,7 +227,7 @@ fill(const CtlOptions *options, const char *name, const CtlPast *past)
 		ctl_progress(options->with != NULL ? "Restoring a backup ...\n" : "Cloning %s ...\n", source.address);
 		if (!ctl_make_directory(directory, pg_dir_create_mode) ||
 			(options->with != NULL ? !ctl_run_restore(options, source.conninfo) :
-			 !ctl_clone(directory, past->directory, NULL, &source, options->timeout_seconds)))
+			 !ctl_clone(options, past->directory, NULL, &source)))
 			return false;
 		if (options->with != NULL && !ctl_end_restore(directory, check_database(directory)))
 			return false;

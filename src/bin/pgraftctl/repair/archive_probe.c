@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * archive_probe.c
- *	  Finds out whether a recovery without a target has ended at a gap in the archive.
+ *	  Finds out whether the archive has a file, and whether a recovery has ended at a gap there.
  *
  * restore_command cannot list files.  So the probe asks for later segments, at growing distances.  It can
  * prove a gap, but not that there is none.
@@ -33,11 +33,17 @@ typedef struct Archive
 } Archive;
 
 static bool read_fork(const char *data_directory, uint32 timeline, uint32 *former, uint64 *fork);
-static bool next_switch(const char **text, uint32 *timeline, uint64 *lsn);
 static char *find_segment(Archive *archive, uint32 former, uint32 newest, XLogSegNo segment);
-static char *name_of(const Archive *archive, uint32 timeline, XLogSegNo segment);
 static bool has_file(Archive *archive, const char *name);
 static char *expand(const char *command, const char *name);
+
+bool
+ctl_archive_has(const char *data_directory, const char *name)
+{
+	Archive		archive = {.directory = data_directory, .command = ctl_read_setting(data_directory, "restore_command")};
+
+	return archive.command != NULL && has_file(&archive, name);
+}
 
 /* A working primary may have archived more since.  So the file that was missing must still be missing. */
 char *
@@ -62,7 +68,7 @@ ctl_find_archive_gap(const char *data_directory, uint32 timeline, uint64 *end, c
 	for (int i = 0; later != NULL && i <= 1; i++)
 		if (find_segment(&archive, former, timeline - 1, last + i) == NULL)
 		{
-			*missing = name_of(&archive, former, last + i);
+			*missing = ctl_segment_name(former, last + i, archive.segment_size);
 			return later;
 		}
 	if (archive.hangs)
@@ -81,52 +87,23 @@ read_fork(const char *data_directory, uint32 timeline, uint32 *former, uint64 *f
 	const char *rest = history;
 	uint64		lsn;
 
-	while (next_switch(&rest, former, &lsn))
+	while (ctl_next_switch(&rest, former, &lsn))
 		*fork = lsn;
-	while (next_switch(&history, former, &lsn) && lsn <= *fork)
+	while (ctl_next_switch(&history, former, &lsn) && lsn <= *fork)
 		;
 	return *fork != 0;
-}
-
-/* Reads the next entry of a history file: a timeline, and where it ends.  Returns false if there is none. */
-static bool
-next_switch(const char **text, uint32 *timeline, uint64 *lsn)
-{
-	while (**text != '\0')
-	{
-		const char *line = *text;
-		uint32		number;
-		uint32		high;
-		uint32		low;
-
-		*text += strcspn(line, "\n");
-		*text += **text == '\n';
-		if (*line != '\n' && sscanf(line, "%u %X/%X", &number, &high, &low) == 3)
-		{
-			*timeline = number;
-			*lsn = (uint64) high << 32 | low;
-			return true;
-		}
-	}
-	return false;
 }
 
 /* Returns the name under which the archive has a segment on one of two timelines, or NULL. */
 static char *
 find_segment(Archive *archive, uint32 former, uint32 newest, XLogSegNo segment)
 {
-	if (has_file(archive, name_of(archive, former, segment)))
-		return name_of(archive, former, segment);
-	return newest != former &&
-		has_file(archive, name_of(archive, newest, segment)) ? name_of(archive, newest, segment) : NULL;
-}
+	char	   *name = ctl_segment_name(former, segment, archive->segment_size);
 
-static char *
-name_of(const Archive *archive, uint32 timeline, XLogSegNo segment)
-{
-	uint64		per_file_id = (UINT64CONST(1) << 32) / archive->segment_size;
-
-	return psprintf("%08X%08X%08X", timeline, (uint32) (segment / per_file_id), (uint32) (segment % per_file_id));
+	if (has_file(archive, name))
+		return name;
+	name = ctl_segment_name(newest, segment, archive->segment_size);
+	return newest != former && has_file(archive, name) ? name : NULL;
 }
 
 /* Runs restore_command as the server does.  After one timeout, it asks no more. */

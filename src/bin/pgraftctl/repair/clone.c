@@ -32,26 +32,26 @@
 #define USEFUL_SHARE 10
 
 static bool old_data_is_in_the_way(const CtlPlan *plan);
-static bool copy_source(const char *data_directory, const char *node_id, CtlSource *source, int seconds,
+static bool copy_source(const CtlOptions *options, const char *node_id, CtlSource *source,
 						bool keeps_old);
-static CtlTransfer try_copy(const char *data_directory, const char *node_id, CtlSource *source,
+static CtlTransfer try_copy(const CtlOptions *options, const char *node_id, CtlSource *source,
 							bool keeps_old);
-static CtlTransfer run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old,
+static CtlTransfer run_base_backup(const CtlOptions *options, const CtlPlan *plan, bool remove_old,
 								   bool keeps_old, const CtlSource *source, const char *slot,
 								   const char *node_id);
 
 bool
-ctl_clone(const char *data_directory, const char *consensus_directory, const char *node_id,
-		  CtlSource *source, int seconds)
+ctl_clone(const CtlOptions *options, const char *consensus_directory, const char *node_id,
+		  CtlSource *source)
 {
-	return copy_source(data_directory, node_id, source, seconds, false) &&
-		ctl_exchange_data(data_directory, consensus_directory);
+	return copy_source(options, node_id, source, false) &&
+		ctl_exchange_data(options->data_directory, consensus_directory);
 }
 
 bool
-ctl_copy_beside(const char *data_directory, const char *node_id, CtlSource *source, int seconds)
+ctl_copy_beside(const CtlOptions *options, const char *node_id, CtlSource *source)
 {
-	return copy_source(data_directory, node_id, source, seconds, true);
+	return copy_source(options, node_id, source, true);
 }
 
 bool
@@ -63,11 +63,13 @@ ctl_exchange_data(const char *data_directory, const char *consensus_directory)
 
 /* Makes a complete copy, in several attempts.  Unless `keeps_old`, it may remove the old data for room. */
 static bool
-copy_source(const char *data_directory, const char *node_id, CtlSource *source, int seconds, bool keeps_old)
+copy_source(const CtlOptions *options, const char *node_id, CtlSource *source, bool keeps_old)
 {
+	int			seconds = options->timeout_seconds;
+
 	for (int i = 0; i < CTL_ATTEMPTS && ctl_wait_while_busy(source, ctl_lacks_senders, seconds); i++)
 	{
-		CtlTransfer outcome = try_copy(data_directory, node_id, source, keeps_old);
+		CtlTransfer outcome = try_copy(options, node_id, source, keeps_old);
 
 		if (outcome == CTL_TRANSFER_DONE)
 			return true;
@@ -92,8 +94,9 @@ copy_source(const char *data_directory, const char *node_id, CtlSource *source, 
 
 /* Leaves a complete copy beside the old data, or none.  No plan knows how much WAL the copy will have. */
 static CtlTransfer
-try_copy(const char *data_directory, const char *node_id, CtlSource *source, bool keeps_old)
+try_copy(const CtlOptions *options, const char *node_id, CtlSource *source, bool keeps_old)
 {
+	const char *data_directory = options->data_directory;
 	bool		has_old = ctl_exists(data_directory, "base");
 	CtlTransfer outcome;
 	CtlPlan		plan;
@@ -116,7 +119,7 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source, boo
 	if (remove_old && has_old)
 		(void) ctl_mark_repair_begun(data_directory);
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
-	outcome = run_base_backup(data_directory, &plan, remove_old, keeps_old, source, slot, node_id);
+	outcome = run_base_backup(options, &plan, remove_old, keeps_old, source, slot, node_id);
 	if (outcome == CTL_TRANSFER_FAILED && has_old && !remove_old && old_data_is_in_the_way(&plan))
 		outcome = CTL_TRANSFER_NO_ROOM;
 	if (outcome != CTL_TRANSFER_DONE)
@@ -133,10 +136,11 @@ try_copy(const char *data_directory, const char *node_id, CtlSource *source, boo
 }
 
 static CtlTransfer
-run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old, bool keeps_old,
+run_base_backup(const CtlOptions *options, const CtlPlan *plan, bool remove_old, bool keeps_old,
 				const CtlSource *source, const char *slot, const char *node_id)
 {
-	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 12));
+	const char *data_directory = options->data_directory;
+	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 13));
 	CtlCopySlot on_primary = {source->conninfo, slot};
 	int			n = 0;
 
@@ -146,6 +150,8 @@ run_base_backup(const char *data_directory, const CtlPlan *plan, bool remove_old
 	argv[n++] = "--checkpoint=fast";
 	argv[n++] = "--label=" PGRAFT_COPY_LABEL;
 	argv[n++] = "--wal-method=stream";
+	if (options->max_rate != NULL)
+		argv[n++] = psprintf("--max-rate=%s", options->max_rate);
 
 	/*
 	 * if no slot was free for the copy, none is free for a temporary one,

@@ -51,7 +51,7 @@ ctl_was_restored(const char *data_directory, uint32 timeline)
 		history != NULL && error.code != PGRAFT_OK;
 
 	pg_free(history);
-	return restored;
+	return restored && !ctl_is_catching_up(data_directory);
 }
 
 bool

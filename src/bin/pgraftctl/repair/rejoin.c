@@ -34,6 +34,8 @@ static int	rejoin_witness(const CtlOptions *options, bool running);
 static bool may_follow(const CtlOptions *options);
 static bool try_to_start(const CtlOptions *options);
 static int	start(const CtlOptions *options);
+static int	start_repaired(const CtlOptions *options);
+static bool has_judged_backup(const char *data_directory);
 static bool decide_to_copy(const CtlOptions *options, int *code);
 static bool wait_until_settled(const CtlOptions *options, CtlOwn *own);
 static bool examine_follower(const CtlOptions *options, CtlOwn *own, int *code);
@@ -41,6 +43,7 @@ static bool report_foreign_primary(const CtlOptions *options);
 static bool is_settled(const CtlOwn *own);
 static bool refuse_itself(const CtlOptions *options, const CtlSource *source);
 static void refuse_primary(const CtlOptions *options);
+static bool replace_data(const CtlOptions *options, const char *id, CtlSource *source);
 static bool prepare_for_source(const CtlOptions *options, const CtlSource *source);
 static char *refuse_rewind(const char *data_directory, const CtlSource *source);
 static bool find_source_host(const CtlOptions *options, CtlSource *source);
@@ -48,7 +51,7 @@ static bool wait_for_checkpoint(CtlSource *source, int seconds);
 
 static const CtlOption force_option = {
 	.name = "force",
-	.text = "clone the primary even if this server does not need it",
+	.text = "replace the data even if this server does not need it",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, force)
 };
 
@@ -61,11 +64,13 @@ const CtlCommand ctl_cmd_rejoin = {
 	"if the server has WAL that the cluster does not have.  That WAL is lost.\n"
 	"The command does nothing if the server can stream from the primary.  It starts a stopped"
 	" server first, because only a running server can tell.  `--from` says where to find the "
-	"primary if the other members do not answer.",
+	"primary if the other members do not answer.\n"
+	"With `--with`, a server that cannot be rewound is restored from a backup, and cloned only if that fails.",
+	.see = "[repair from a backup](../operate/backups.md#repair-from-a-backup)",
 	.example = "rejoin -D /srv/pg/data",
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_from_username, &force_option,
-		&ctl_opt_no_start, &ctl_opt_timeout, &ctl_opt_yes
+		CTL_OPTS_REPAIR, &ctl_opt_no_start, &ctl_opt_timeout, &ctl_opt_yes
 	},
 	.server = CTL_FINDS_SERVER,
 	.run = run_rejoin
@@ -80,6 +85,8 @@ run_rejoin(CtlOptions *options)
 	bool		completed;
 	int			code;
 
+	if (!ctl_check_repair_options(options))
+		return CTL_USAGE;
 	ctl_exit_unless(ctl_require_data(options->data_directory) &&
 					ctl_check_not_leaving(options->data_directory) &&
 					ctl_check_claim(options->data_directory));
@@ -144,7 +151,7 @@ ctl_rejoin(const CtlOptions *options, bool running)
 					ctl_stop_server(options->data_directory) != CTL_OK))
 		return CTL_FAILED;
 	if (ctl_repair(options, &source) == CTL_OK)
-		return start(options);
+		return start_repaired(options);
 
 	/* with its old data it can still be read */
 	if (running && !options->no_start && !ctl_repair_was_interrupted(options->data_directory))
@@ -202,6 +209,40 @@ start(const CtlOptions *options)
 		return CTL_FAILED;
 	printf("Done.\n");
 	return CTL_OK;
+}
+
+/* Starts a repaired server, and clones it if its backup turns out to be useless.  Returns the exit code. */
+static int
+start_repaired(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	CtlOptions	clone = *options;
+	CtlSource	source;
+
+	if (options->no_start || !ctl_is_catching_up(directory))
+		return start(options);
+	if (ctl_start_server(directory, NULL, options->timeout_seconds) == CTL_OK &&
+		(!ctl_await_server(directory, has_judged_backup, options->timeout_seconds * 1000L) ||
+		 !ctl_is_catching_up(directory)))
+	{
+		printf("Done.%s\n", ctl_is_catching_up(directory) ? "  The server has not caught up with the primary yet." : "");
+		return CTL_OK;
+	}
+	clone.force = true;
+	if (!ctl_is_catching_up(directory) ||
+		!ctl_find_source(&clone, options->timeout_seconds, false, &source) ||
+		(ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK) ||
+		ctl_repair(&clone, &source) != CTL_OK)
+		return CTL_FAILED;
+	return start(options);
+}
+
+/* Returns whether a server with a restored backup has caught up, requested a repair, or exited. */
+static bool
+has_judged_backup(const char *data_directory)
+{
+	return !ctl_is_catching_up(data_directory) || !ctl_server_is_running(data_directory) ||
+		ctl_read_repair_request(data_directory).exists;
 }
 
 /*
@@ -397,28 +438,51 @@ ctl_repair(const CtlOptions *options, CtlSource *source)
 		repaired = outcome == CTL_REWIND_DONE;
 		again = outcome == CTL_REWIND_FAILED;
 		if (again)
-			pg_log_info("the rewind failed, cloning instead");
+			pg_log_info("the rewind failed, %s instead", options->with != NULL ? "replacing the data" : "cloning");
 		else if (!repaired && !ctl_end_requested)
 			pg_log_error("could not rewind from the primary now; the data is unchanged");
 	}
-	while (!repaired && again && !ctl_end_requested)
-	{
-		if (!source->deposed)
-		{
-			printf("Cloning \"%s\" ...\n", directory);
-			repaired = ctl_clone(directory, consensus_directory, id, source, options->timeout_seconds);
-		}
-		again = !repaired && source->deposed;
-		if (again)
-		{
-			ctl_forget_source(source);
-			again = !ctl_end_requested &&
-				ctl_find_source(options, options->timeout_seconds, true, source) &&
-				prepare_for_source(options, source);
-		}
-	}
+	if (again)
+		repaired = replace_data(options, id, source);
 	ctl_forget_source(source);
 	return repaired ? CTL_OK : CTL_FAILED;
+}
+
+/* Replaces the data by a backup or a clone.  The source may change.  Returns false after a message. */
+static bool
+replace_data(const CtlOptions *options, const char *id, CtlSource *source)
+{
+	const char *directory = options->data_directory;
+	const char *consensus_directory = ctl_consensus_directory(directory);
+	bool		tries_backup = options->with != NULL && !ctl_is_catching_up(directory);
+
+	if (options->with != NULL && !tries_backup)
+		pg_log_info("the restored backup has not caught up with the primary, cloning instead");
+	while (!ctl_end_requested)
+	{
+		if (source->deposed)
+		{
+			ctl_forget_source(source);
+			if (!ctl_find_source(options, options->timeout_seconds, true, source) ||
+				!prepare_for_source(options, source))
+				break;
+		}
+		if (tries_backup)
+		{
+			if (ctl_repair_from_backup(options, id, source))
+				return true;
+			if (ctl_copy_is_complete(directory))
+				break;			/* the next attempt completes the exchange */
+			tries_backup = source->deposed;
+			continue;
+		}
+		printf("Cloning \"%s\" ...\n", directory);
+		if (ctl_clone(options, consensus_directory, id, source))
+			return true;
+		if (!source->deposed)
+			break;
+	}
+	return false;
 }
 
 /* Keeps the old data if the source may lack some of its commits.  Returns false after an error message. */
@@ -463,7 +527,8 @@ refuse_rewind(const char *data_directory, const CtlSource *source)
 
 	if (!request.exists)
 		return pg_strdup("this server has not recorded whether a rewind is possible");
-	if (strcmp(request.role, "rewind") != 0 || ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
+	if (strcmp(request.role, "rewind") != 0 || ctl_is_catching_up(data_directory) ||
+		ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
 		return pg_strdup("");
 	if (request.epoch != source->epoch)
 		return psprintf("a rewind was possible in epoch %llu, but the primary is in epoch %llu: cloning instead",
@@ -500,7 +565,8 @@ ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource 
 /*
  * Finds the primary of a standby cluster's source, and waits for its first checkpoint.  Returns false,
  * without a message, if there is none.  The relay may need a repair itself, and pg_rewind cannot use a
- * standby before its next restartpoint.  A primary on an older timeline than the cluster's was deposed.
+ * standby before its next restartpoint.  A primary on an older timeline than the cluster's was deposed, and
+ * the cluster may have refused one on a later timeline.
  */
 static bool
 find_source_host(const CtlOptions *options, CtlSource *source)
@@ -524,7 +590,7 @@ find_source_host(const CtlOptions *options, CtlSource *source)
 		ctl_query_source_hosts(&list, login);
 		host = ctl_choose_source_host(&list, ctl_read_control(directory, &control) == CTL_CONTROL_GOOD ?
 									  control.system_identifier : 0, timeline);
-		if (host < 0 || !list.hosts[host].is_primary || list.hosts[host].timeline < timeline)
+		if (host < 0 || !list.hosts[host].is_primary || list.hosts[host].timeline != timeline)
 		{
 			ctl_close_source_hosts(&list);
 			return false;

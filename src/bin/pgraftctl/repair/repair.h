@@ -42,8 +42,8 @@ extern bool ctl_find_source(const CtlOptions *options, int seconds, bool stopped
 extern int	ctl_rejoin(const CtlOptions *options, bool running);
 
 /*
- * Rewinds or clones a stopped server; --force always clones.  Forgets the source, and returns the
- * exit code.
+ * Repairs a stopped server by the first of these that works: a rewind, unless --force is given, the backup of
+ * --with, and a clone.  Forgets the source, and returns the exit code.
  */
 extern int	ctl_repair(const CtlOptions *options, CtlSource *source);
 
@@ -170,17 +170,17 @@ extern bool ctl_is_stalled(CtlSilence *silence, CtlPeer answer);
 
 /*
  * Replaces the data of a stopped server, or fills an empty directory, by a copy of the source.
- * It waits up to `seconds` for a busy source, and retries a stalled copy.  Returns false after an
+ * It waits up to --timeout for a busy source, and retries a stalled copy.  Returns false after an
  * error message, with source->deposed if another source may do.
  */
-extern bool ctl_clone(const char *data_directory, const char *consensus_directory,
-					  const char *node_id, CtlSource *source, int seconds);
+extern bool ctl_clone(const CtlOptions *options, const char *consensus_directory, const char *node_id,
+					  CtlSource *source);
 
 /*
  * Like ctl_clone(), but leaves the old data alone, so its server may run.  Returns false with
  * source->lacks_room if the copy does not fit.  ctl_exchange_data() completes the clone.
  */
-extern bool ctl_copy_beside(const char *data_directory, const char *node_id, CtlSource *source, int seconds);
+extern bool ctl_copy_beside(const CtlOptions *options, const char *node_id, CtlSource *source);
 
 /* Replaces the data of a stopped server by the complete copy.  Returns false after an error message. */
 extern bool ctl_exchange_data(const char *data_directory, const char *consensus_directory);
@@ -278,6 +278,114 @@ extern bool ctl_lacks_session(const char *conninfo);
 /* Adds a database in which this login may read the server's files.  Returns NULL if there is none. */
 extern char *ctl_find_file_access(const char *conninfo);
 
+/* Like ctl_tree_fingerprint(), for a data directory with its WAL and its tablespaces. */
+extern uint64 ctl_data_fingerprint(const char *directory);
+
+/* ---- timelines.c ---- */
+
+typedef struct CtlHistory
+{
+	uint32		timeline;
+	const char *text;			/* of its history file */
+} CtlHistory;
+
+typedef struct CtlSourceWal
+{
+	uint64		system_identifier;
+	uint64		end;			/* of the flushed WAL */
+	CtlHistory	history;		/* its text is NULL if it is not known */
+} CtlSourceWal;
+
+/* Queries the source through a replication connection.  Returns false after a warning. */
+extern bool ctl_identify_source(const char *conninfo, CtlSourceWal *wal);
+
+/* Reads the next entry of a history file: a timeline, and where it ends.  Returns false if there is none. */
+extern bool ctl_next_switch(const char **text, uint32 *timeline, uint64 *lsn);
+
+/* Returns the timeline that has the WAL at this position. */
+extern uint32 ctl_timeline_at(CtlHistory history, uint64 lsn);
+
+/* Returns where two histories part: 0 if they share nothing, and PG_UINT64_MAX if they are equal. */
+extern uint64 ctl_find_fork(CtlHistory a, CtlHistory b);
+
+/* Returns the name of a WAL file. */
+extern char *ctl_segment_name(uint32 timeline, uint64 segment, int segment_size);
+
+/* Returns the name of the file that has all of a segment in that history. */
+extern char *ctl_segment_in(CtlHistory history, uint64 segment, int segment_size);
+
+/* Returns where the recovery of this data begins, by its backup label or else by its control file. */
+extern uint64 ctl_recovery_start(const char *directory, const ControlFileData *control);
+
+/* ---- rewind_wal.c ---- */
+
+/* The segments that a member has in common with the source of its rewind. */
+typedef struct CtlSharedWal
+{
+	uint64		end;			/* the first other segment; 0 = not known */
+	CtlHistory	history;		/* of the source */
+	int			segment_size;
+} CtlSharedWal;
+
+/* Finds those segments, and protects them from pg_rewind.  `directory` is that of ctl_begin_rewind(). */
+extern void ctl_keep_shared_wal(const char *data_directory, const char *directory, const char *conninfo,
+								CtlSharedWal *shared);
+
+/* Returns the connection string with which pg_rewind does not fetch them. */
+extern char *ctl_without_shared_wal(const char *conninfo, const CtlSharedWal *shared);
+
+/* Removes those that pg_rewind began to fetch just as the source removed them. */
+extern void ctl_remove_truncated_wal(const char *data_directory, const CtlSharedWal *shared);
+
+/* Fetches what rewound data lacks up to the fork.  Returns the name of a segment that is missing, or NULL. */
+extern char *ctl_complete_wal(const char *data_directory, const char *directory, const char *conninfo,
+							  const CtlSharedWal *shared);
+
+/* ---- fetch.c ---- */
+
+/* Reads a part of a file on the primary.  Returns NULL after a failure.  A missing file has a null value. */
+extern PGresult *ctl_read_chunk(PGconn *primary, const char *path, int64 offset, int64 length);
+
+/*
+ * Copies at most `limit` bytes of a file of the primary into the directory `data`, and pads it to `size`.
+ * Returns why that has failed, or NULL.
+ */
+extern char *ctl_fetch_file(PGconn *primary, const char *data, const char *path, int64 limit, off_t size);
+
+/* ---- backup.c ---- */
+
+/* Checks CTL_OPTS_REPAIR, and lets a backup fall back to a clone.  Returns false after an error message. */
+extern bool ctl_check_repair_options(CtlOptions *options);
+
+/*
+ * Restores a backup over the data of a stopped member.  Returns false after a message, with
+ * source->deposed if a clone needs another source.
+ */
+extern bool ctl_repair_from_backup(const CtlOptions *options, const char *node_id, CtlSource *source);
+
+/*
+ * Reads how far a backup must catch up to have all that its stopped member has confirmed.  It waits up to
+ * `seconds` for a busy source.  Returns false after a message, with source->deposed if another source may do.
+ */
+extern bool ctl_read_catch_up_target(CtlSource *source, int seconds, CtlSourceWal *wal);
+
+/* Fills a directory by --with.  conninfo may be NULL.  Returns false after an error message. */
+extern bool ctl_run_backup_command(const CtlOptions *options, const char *directory, const char *conninfo);
+
+/*
+ * Checks that a restored backup is from the source's past, and records that target in it.  Returns false
+ * after an error message.
+ */
+extern bool ctl_admit_backup(const char *directory, const CtlSource *source, const CtlSourceWal *wal);
+
+/* ---- task_options.c ---- */
+
+/* Stores CTL_OPTS_REPAIR for the next task of the local member.  Returns false after an error message. */
+extern bool ctl_leave_task_options(const CtlOptions *options);
+
+/* Turns the options into those for a task that was just taken: --force, and what was stored for it. */
+extern void ctl_take_task_options(CtlOptions *options);
+
 /* ---- lost_data.c ---- */
 
 /* Returns whether the source's cluster counts this server as a member.  Otherwise prints an error. */
@@ -338,7 +446,7 @@ extern bool ctl_keep_old_data(const CtlOptions *options);
 
 /* ---- pitr.c ---- */
 
-/* Returns whether that timeline began at a recovery target. */
+/* Returns whether that timeline began at a recovery target, unless the data is a backup from --with. */
 extern bool ctl_was_restored(const char *data_directory, uint32 timeline);
 
 /* Returns whether that holds for any timeline in pg_wal.  It is for data whose timeline is unknown. */
@@ -371,6 +479,9 @@ extern bool ctl_renew_login(const char *data_directory);
 extern void ctl_detect_restore(const char *data_directory);
 
 /* ---- archive_probe.c ---- */
+
+/* Returns whether the member's restore_command supplies this file. */
+extern bool ctl_archive_has(const char *data_directory, const char *name);
 
 /*
  * Searches the archive for WAL behind a gap at the fork of `timeline`, and sets *end to that fork.  Returns

@@ -31,13 +31,13 @@ typedef enum Access
 	ACCESS_NO_ANSWER
 } Access;
 
-static CtlRewind rewind_in(const char *directory, const char *database, CtlSource *source, int seconds);
-static uint64 fingerprint(const char *directory);
+static CtlRewind rewind_in(const char *directory, const char *conninfo, CtlSource *source, int seconds);
 static Access find_database(const char *conninfo, char **database);
 static Access try_database(const char *conninfo, PGresult **names);
 static bool end_recovery(const char *data_directory);
-static bool was_rewound(const char *copy, const char *data_directory);
-static bool has_first_segment(const char *copy, const char *label);
+static bool was_rewound(const char *copy, const char *data_directory, const char *conninfo,
+						const CtlSharedWal *shared);
+static char *find_missing_start(const char *copy, const char *label);
 static bool check_tablespaces(const char *copy);
 
 CtlRewind
@@ -49,6 +49,8 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	bool		was_shut_down = ctl_read_control(data_directory, &control) == CTL_CONTROL_GOOD &&
 		(control.state == DB_SHUTDOWNED || control.state == DB_SHUTDOWNED_IN_RECOVERY);
 	CtlRewind	outcome;
+	CtlSharedWal shared;
+	char	   *conninfo;
 	char	   *database;
 	char	   *request;
 	char	   *directory;
@@ -67,10 +69,13 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 		(directory = ctl_begin_rewind(data_directory)) == NULL)
 		return CTL_REWIND_FAILED;
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
-	outcome = rewind_in(directory, database, source, seconds);
+	conninfo = ctl_with_option(source->conninfo, "dbname", database);
+	ctl_keep_shared_wal(data_directory, directory, source->conninfo, &shared);
+	outcome = rewind_in(directory, ctl_without_shared_wal(conninfo, &shared), source, seconds);
 	if (outcome == CTL_REWIND_DONE)
 	{
-		bool		usable = was_rewound(directory, data_directory) && check_tablespaces(directory);
+		bool		usable = was_rewound(directory, data_directory, conninfo, &shared) &&
+			check_tablespaces(directory);
 
 		source->deposed = usable && !ctl_confirm_primary(source);
 		if (usable && !source->deposed && ctl_write_auto(directory))
@@ -94,10 +99,9 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 
 /* pg_rewind has one exit code for all failures.  One that recurs with a free source is the data's. */
 static CtlRewind
-rewind_in(const char *directory, const char *database, CtlSource *source, int seconds)
+rewind_in(const char *directory, const char *conninfo, CtlSource *source, int seconds)
 {
-	char	   *conninfo = ctl_with_option(source->conninfo, "dbname", database);
-	uint64		before = fingerprint(directory);
+	uint64		before = ctl_data_fingerprint(directory);
 	int			failures = 0;
 	int			postponed = 0;
 
@@ -108,7 +112,7 @@ rewind_in(const char *directory, const char *database, CtlSource *source, int se
 
 		if (outcome == CTL_TRANSFER_DONE)
 			return CTL_REWIND_DONE;
-		if (fingerprint(directory) != before)
+		if (ctl_data_fingerprint(directory) != before)
 			break;
 		if (outcome == CTL_TRANSFER_FAILED && try_database(conninfo, NULL) <= ACCESS_DENIED)
 			failures++;
@@ -119,8 +123,8 @@ rewind_in(const char *directory, const char *database, CtlSource *source, int se
 }
 
 /* Behind "/." is what a link leads to. */
-static uint64
-fingerprint(const char *directory)
+uint64
+ctl_data_fingerprint(const char *directory)
 {
 	char	  **names = ctl_list_directory(ctl_paths(directory)->tablespaces);
 	uint64		sum = ctl_tree_fingerprint(directory) + ctl_tree_fingerprint(psprintf("%s/pg_wal/.", directory));
@@ -224,37 +228,42 @@ end_recovery(const char *data_directory)
 /*
  * pg_rewind considers what a standby has replayed.  If the WAL behind the fork was only
  * received, it changes nothing and reports success.  After a rewind there is a backup label.
- * A server with an archive looks for its first segment there, and requests a copy if that fails.
+ * A server with an archive looks for missing segments there, and requests a copy if that fails.
  */
 static bool
-was_rewound(const char *copy, const char *data_directory)
+was_rewound(const char *copy, const char *data_directory, const char *conninfo, const CtlSharedWal *shared)
 {
 	char	   *label = ctl_read_optional(psprintf("%s/backup_label", copy));
 	char	   *archive = ctl_read_setting(data_directory, "restore_command");
+	char	   *missing;
 
-	return label != NULL && strstr(label, "pg_rewind") != NULL &&
-		((archive != NULL && archive[0] != '\0') || has_first_segment(copy, label));
+	if (label == NULL || strstr(label, "pg_rewind") == NULL)
+		return false;
+	ctl_remove_truncated_wal(data_directory, shared);
+	missing = shared->end != 0 ? ctl_complete_wal(data_directory, copy, conninfo, shared) :
+		find_missing_start(copy, label);
+	if (missing == NULL || (archive != NULL && archive[0] != '\0'))
+		return true;
+	pg_log_warning("the primary no longer has WAL segment %s, which a rewound server needs", missing);
+	return false;
 }
 
-/* pg_rewind removes WAL that the source lacks, even that in which recovery must begin. */
-static bool
-has_first_segment(const char *copy, const char *label)
+/* Returns the segment in which recovery must begin, if pg_rewind has removed it.  Otherwise returns NULL. */
+static char *
+find_missing_start(const char *copy, const char *label)
 {
-	char		first[25];
+	char		first[25] = "";
 	char	  **names;
 	bool		found = false;
 
-	if (sscanf(label, "START WAL LOCATION: %*X/%*X (file %24s", first) != 1)
-		return false;
+	(void) sscanf(label, "START WAL LOCATION: %*X/%*X (file %24s", first);
 
 	/* of any timeline: the label names that of the checkpoint record */
 	names = ctl_list_directory(ctl_paths(copy)->wal);
 	for (char **name = names; *name != NULL && !found; name++)
 		found = strlen(*name) == 24 && strcmp(*name + 8, first + 8) == 0;
 	ctl_free_list(names);
-	if (!found)
-		pg_log_warning("the primary no longer has WAL segment %s, which a rewound server needs", first);
-	return found;
+	return found ? NULL : pg_strdup(first);
 }
 
 /*

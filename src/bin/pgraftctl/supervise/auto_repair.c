@@ -223,7 +223,7 @@ copy_beside(void *argument)
 
 	printf("Cloning \"%s\" beside its old data ...\n", directory);
 	ctl_retry_settings(false);
-	if (id != NULL && ctl_copy_beside(directory, id, copy->source, copy->options->timeout_seconds))
+	if (id != NULL && ctl_copy_beside(copy->options, id, copy->source))
 		return CTL_OK;
 	return copy->source->lacks_room ? EXIT_NO_ROOM : CTL_FAILED;
 }

@@ -101,7 +101,8 @@ perform_task(CtlOptions *options, const char *file)
 		return CTL_OK;
 	if (!ctl_take_task(file, &task))
 		return CTL_FAILED;
-	options->yes = options->force = true;
+	options->yes = true;
+	ctl_take_task_options(options);
 	obstacle = locked ? find_obstacle(options->data_directory, &task) :
 		pg_strdup("another \"pgraftctl\" is working on that server, and does not perform this task");
 	if (obstacle != NULL)

@@ -82,6 +82,7 @@ typedef struct Life
 	CtlSource	source;			/* from there */
 	bool		restart;		/* stopped to be started again at once */
 	PgraftTask	task;			/* for which it was stopped; id 0 = for none */
+	CtlOptions	task_options;
 	int			status;			/* of waitpid() */
 	char	   *said;			/* the role, or why it is not known */
 	bool		restores;		/* its data is to become the cluster's */
@@ -123,14 +124,16 @@ const CtlCommand ctl_cmd_run = {
 	"With `--node-id` and `--from`, it also fills an empty `DIR`: it waits until one of the "
 	"hosts in `--from` is a primary, and then does what `join` does.  It never creates a "
 	"cluster.  So a new member needs no other command, and a member whose disk was lost "
-	"rejoins automatically.  The options of `join` have no effect on a directory that has data.",
+	"rejoins automatically.  The options that describe the member have no effect on a directory that has data.\n"
+	"With `--with`, it restores a backup instead of cloning the primary, and clones only if that fails.",
 	.example = "run -D /srv/pg/data",
 	.see = "[servers under supervision](../operate/supervision.md), "
+	"[repair from a backup](../operate/backups.md#repair-from-a-backup), "
 	"[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_username, &ctl_opt_password_file,
 		CTL_OPTS_MEMBER, &ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &ctl_opt_site,
-		&ctl_opt_timeout
+		CTL_OPTS_REPAIR, &ctl_opt_timeout
 	},
 	.server = CTL_FINDS_SERVER,
 	.run = run_supervisor
@@ -147,7 +150,7 @@ run_supervisor(CtlOptions *options)
 {
 	if (options->node_id != 0 && options->from == NULL)
 		return ctl_wrong_usage("option --node-id needs --from");
-	if (options->node_id != 0 && !ctl_check_not_root())
+	if (!ctl_check_repair_options(options) || (options->node_id != 0 && !ctl_check_not_root()))
 		return CTL_USAGE;
 	return supervise(options);
 }
@@ -311,9 +314,12 @@ examine_failure(const CtlOptions *options, Life *life)
 	static CtlFailure failure;
 	static CtlRemedy said = CTL_REMEDY_RESTART;
 	const char *directory = options->data_directory;
-	char	   *damage = life->status != 0 ? ctl_find_damage(directory, consensus_directory) : NULL;
+	const char *damage = life->status != 0 ? ctl_find_damage(directory, consensus_directory) : NULL;
 	CtlRemedy	remedy;
 
+	if (damage == NULL && life->status != 0 && !life->ready && ctl_is_catching_up(directory) &&
+		options->with != NULL)
+		damage = "its data is a backup that has not caught up";
 	failure.damaged_starts = damage != NULL ? failure.damaged_starts + 1 : 0;
 	if (damage != NULL)
 	{
@@ -361,16 +367,21 @@ advise(const char *data_directory, CtlRemedy remedy, const char *damage)
 static bool
 repair(const CtlOptions *options, Life *life)
 {
-	CtlOptions	how = *options;
-	bool		repaired;
+	const CtlOptions *how = life->task.id != 0 ? &life->task_options : options;
+	bool		repaired = ctl_run_repair(how, life->repair, &life->source);
 
-	how.force = life->task.id != 0;
-	repaired = ctl_run_repair(&how, life->repair, &life->source);
 	if (life->task.id != 0)
 		ctl_record_task(task_file, &life->task, repaired ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED,
 						repaired ? "" : "the copy failed: see the output of \"pgraftctl run\" on that machine");
 	if (repaired && life->damaged)
-		ctl_write_copies(consensus_directory, (CtlCopies) {ctl_read_copies(consensus_directory).n + 1, true});
+	{
+		CtlCopies	copies = ctl_read_copies(consensus_directory);
+
+		/* a clone may still help where a backup does not */
+		copies.in_vain = !ctl_is_catching_up(options->data_directory);
+		copies.n++;
+		ctl_write_copies(consensus_directory, copies);
+	}
 	return repaired;
 }
 
@@ -585,7 +596,8 @@ poll_task(const CtlOptions *options, Life *life)
 		return;
 	pg_log_info("the cluster requested the task \"%s\" for the server in \"%s\"",
 				pgraft_task_kind_name(task->kind), options->data_directory);
-	how.force = true;
+	ctl_take_task_options(&how);
+	life->task_options = how;
 	if (task->kind == PGRAFT_TASK_RESTART)
 		life->restart = (obstacle = ctl_why_no_restart(options->data_directory)) == NULL;
 	else if (ctl_find_source(&how, 0, false, &life->source))

@@ -19,18 +19,15 @@
  */
 #include "pgraftctl.h"
 
-#include <fcntl.h>
 #include <unistd.h>
 
-#include "common/file_perm.h"
 #include "pgraft/restored.h"
 
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
 #include "provision/provision.h"
+#include "repair/repair.h"
 #include "upgrade/upgrade.h"
-
-#define CHUNK_SIZE (4 * 1024 * 1024)
 
 /*
  * Lists the history files, and the newest version of the segment with the kit's checkpoint, each with the
@@ -47,7 +44,6 @@
 	" WHERE backend_type = 'client backend' AND state <> 'idle' AND pid <> pg_catalog.pg_backend_pid()"
 
 static uint64 name_part(const CtlKit *kit, int part);
-static PGresult *read_chunk(PGconn *primary, const char *path, int64 offset, int64 length);
 static PGresult *list_wal(PGconn *primary, const CtlKit *kit);
 static bool fetch_file(PGconn *primary, const char *data, const char *path, int64 limit, off_t size);
 
@@ -60,7 +56,7 @@ ctl_can_convert(const CtlUpgrade *upgrade, PGconn *own, CtlSource *source, CtlKi
 
 	if (strcmp(upgrade->mode, "link") != 0)
 		return false;
-	header = read_chunk(source->connection, PGRAFT_UPGRADE_KIT, 0, 128);
+	header = ctl_read_chunk(source->connection, PGRAFT_UPGRADE_KIT, 0, 128);
 
 	/*
 	 * members may read files in template1, and in the database of the
@@ -70,7 +66,7 @@ ctl_can_convert(const CtlUpgrade *upgrade, PGconn *own, CtlSource *source, CtlKi
 	{
 		PQfinish(source->connection);
 		source->connection = ctl_connect_within(ctl_with_option(source->conninfo, "dbname", "template1"), CTL_SLOW_SECONDS);
-		header = read_chunk(source->connection, PGRAFT_UPGRADE_KIT, 0, 128);
+		header = ctl_read_chunk(source->connection, PGRAFT_UPGRADE_KIT, 0, 128);
 	}
 	if (header == NULL)
 		return ctl_cannot_convert("could not read the primary's kit: %s", ctl_reason(source->connection));
@@ -159,23 +155,6 @@ name_part(const CtlKit *kit, int part)
 	return strtou64(pnstrdup(kit->wal_file + 8 * part, 8), NULL, 16);
 }
 
-/* Reads a part of a file on the primary.  Returns NULL after a failure.  A missing file is empty. */
-static PGresult *
-read_chunk(PGconn *primary, const char *path, int64 offset, int64 length)
-{
-	const char *parameters[] = {path, psprintf(INT64_FORMAT, offset), psprintf(INT64_FORMAT, length)};
-	PGresult   *result = PQsendQueryParams(primary, "SELECT pg_catalog.pg_read_binary_file($1, $2, $3, true)", 3, NULL,
-										   parameters, NULL, NULL, 1) ?
-		ctl_next_result(primary, CTL_COMMAND_SECONDS) : NULL;
-
-	if (result != NULL)
-		PQclear(ctl_next_result(primary, CTL_COMMAND_SECONDS));
-	if (PQresultStatus(result) == PGRES_TUPLES_OK)
-		return result;
-	PQclear(result);
-	return NULL;
-}
-
 /* Returns the rows of WAL_FILES.  Returns NULL after a message if the segment is not among them. */
 static PGresult *
 list_wal(PGconn *primary, const CtlKit *kit)
@@ -195,33 +174,11 @@ list_wal(PGconn *primary, const CtlKit *kit)
 	return NULL;
 }
 
-/*
- * Copies at most `limit` bytes of a file of the primary, and pads it to `size`.  Returns false after a
- * message.
- */
+/* Like ctl_fetch_file(), but returns false after a message. */
 static bool
 fetch_file(PGconn *primary, const char *data, const char *path, int64 limit, off_t size)
 {
-	char	   *target = psprintf("%s/%s", data, path);
-	int			fd = open(target, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, pg_file_create_mode);
-	int			length = CHUNK_SIZE;
-	int64		offset = 0;
-	bool		is_written = fd >= 0 && (size == 0 || (errno = posix_fallocate(fd, 0, size)) == 0);
+	const char *failure = ctl_fetch_file(primary, data, path, limit, size);
 
-	for (; is_written && length == CHUNK_SIZE; offset += length)
-	{
-		PGresult   *chunk = read_chunk(primary, path, offset, Min(limit - offset, CHUNK_SIZE));
-
-		if (chunk == NULL || PQgetisnull(chunk, 0, 0))
-		{
-			close(fd);
-			return ctl_cannot_convert("could not read file \"%s\" of the primary: %s", path,
-									  chunk == NULL ? ctl_reason(primary) : "it was removed");
-		}
-		length = PQgetlength(chunk, 0, 0);
-		errno = ENOSPC;			/* for a short write */
-		is_written = write(fd, PQgetvalue(chunk, 0, 0), length) == length;
-		PQclear(chunk);
-	}
-	return ((fd < 0 || close(fd) == 0) && is_written) || ctl_cannot_convert("could not write file \"%s\": %m", target);
+	return failure == NULL || ctl_cannot_convert("%s", failure);
 }

@@ -1,0 +1,65 @@
+/*-------------------------------------------------------------------------
+ *
+ * task_options.c
+ *	  Passes the options of "pgraftctl reinit" to the program that carries out its task.
+ *
+ * They go through a file in the consensus directory, and never through the cluster.  Otherwise the privilege
+ * to request a task would allow running any command on a member's machine.
+ *
+ * The file has a line each for the writer's pid, --max-rate and --delta, and then the command of --with.  It
+ * counts only while that process lives, so a request that was refused or killed leaves nothing for the next.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/task_options.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "repair/repair.h"
+#include "util/spawn.h"
+
+#define OPTIONS_FILE "%s/task.options"
+
+static char *next_line(const char **text);
+
+bool
+ctl_leave_task_options(const CtlOptions *options)
+{
+	return ctl_write_file(psprintf(OPTIONS_FILE, ctl_consensus_directory(options->data_directory)),
+						  psprintf("%d\n%s\n%s\n%s", (int) getpid(), options->max_rate != NULL ? options->max_rate : "",
+								   options->delta ? "delta" : "", options->with != NULL ? options->with : ""), 0600);
+}
+
+void
+ctl_take_task_options(CtlOptions *options)
+{
+	const char *path = psprintf(OPTIONS_FILE, ctl_consensus_directory(options->data_directory));
+	const char *text = ctl_read_or_empty(path);
+	const char *rate;
+
+	options->force = options->falls_back = true;
+	(void) unlink(path);
+	if (!ctl_has_argument(ctl_number_of(next_line(&text)), "reinit"))
+		return;
+	rate = next_line(&text);
+	if (rate[0] != '\0')
+		options->max_rate = rate;
+	options->delta = next_line(&text)[0] != '\0';
+	options->with = text[0] != '\0' ? text : NULL;
+}
+
+/* Returns the first line of the text, and skips it. */
+static char *
+next_line(const char **text)
+{
+	char	   *line = pnstrdup(*text, strcspn(*text, "\n"));
+
+	*text += strlen(line);
+	*text += **text == '\n';
+	return line;
+}
