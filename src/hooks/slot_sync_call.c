@@ -60,15 +60,15 @@ pgraft_ha_install_slot_sync_call(void)
 {
 	static char *unused = NULL;
 
-	if (!PGRAFT_SYNCS_SLOTS)
-		return;
 	DefineCustomStringVariable(SETTING,
 							   "Brings the copies of logical slots up to date, and shows their WAL position.",
 							   NULL,
 							   &unused,
 							   "",
 							   PGC_USERSET, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
-							   NULL, NULL, show_synced_lsn);
+							   NULL, NULL, PGRAFT_SYNCS_SLOTS ? show_synced_lsn : NULL);
+	if (!PGRAFT_SYNCS_SLOTS)
+		return;
 	previous_planner = planner_hook ? planner_hook : standard_planner;
 	planner_hook = plan_query;
 }
