@@ -94,7 +94,8 @@ sub create_claim
 
 	return $self->apply(encode_json({
 				apiVersion => 'v1', kind => 'PersistentVolumeClaim', metadata => { name => $name },
-				spec => { accessModes => ['ReadWriteOnce'], resources => { requests => { storage => '1Gi' } } } }));
+				spec => { accessModes => ['ReadWriteOnce'],
+					resources => { requests => { storage => '1Gi' } } } }));
 }
 
 sub lose_volumes

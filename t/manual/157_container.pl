@@ -145,8 +145,10 @@ sub lost_volume
 	rename("$directory/secrets/new", "$directory/secrets/password") or die "could not rename: $!";
 	all_follow();
 	inside(1, 'sh', '-c', "pgraft store-password <$mounted{secrets}/password");
-	is((inside(1, qw(pgraftctl check)))[0], 0, 'a running member logs in with the password that it has stored');
-	is(ask(primary(), "SELECT string_agg(node_id::text, ',' ORDER BY node_id) FROM pgraft_get_nodes()"), '1,2,3', 'a member with a lost volume joins again under its number, once its password file is right');
+	is((inside(1, qw(pgraftctl check)))[0], 0,
+		'a running member logs in with the password that it has stored');
+	is(ask(primary(), "SELECT string_agg(node_id::text, ',' ORDER BY node_id) FROM pgraft_get_nodes()"),
+		'1,2,3', 'a member with a lost volume joins again under its number, once its password file is right');
 	return;
 }
 

@@ -79,7 +79,8 @@ sub without_cluster
 	{
 		my $text = must(@template, '--set', "backup.claimName=c,members.extraVolumeMounts[0].mountPath=$own");
 
-		is(scalar(() = $text =~ m{/var/spool/pgbackrest}g), 1, "with a volume at $own, there is one spool directory");
+		is(scalar(() = $text =~ m{/var/spool/pgbackrest}g), 1,
+			"with a volume at $own, there is one spool directory");
 	}
 
 	must('cp', '-R', qw(deploy scripts), $directory);
@@ -223,7 +224,8 @@ sub changed_storage
 	my @upgrade = (qw(helm upgrade other), CHART, qw(-n values --reuse-values --set-string));
 	my $change = sub { (attempt(@upgrade, "members.storage.$_[0]"))[1] };
 
-	like($change->("size=$_"), qr/has been upgraded/, "$_ is the same size") for qw(1024Gi 1099.511627776G 1.0Ti);
+	like($change->("size=$_"), qr/has been upgraded/, "$_ is the same size")
+	  for qw(1024Gi 1099.511627776G 1.0Ti);
 	like($change->('size=1.5Ti'), qr/ patch .*"1.5Ti".*--cascade=orphan/s, 'a larger size has two steps');
 	like($change->('size=1T'), qr/has 1Ti[.]\nFor new volumes/, 'a smaller size applies only to new volumes');
 	like($change->('className=slow'), qr/has "fast"[.]\nFor new volumes/, 'so does another class');

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A release of the chart and the image of 1.3 is upgraded under load as the manual says, and can be rolled back
-# while pgraft.hold_level is on.  Its cluster has no checksums, and still gains and repairs members.
+# A release of the chart and the image of 1.3 is upgraded under load as the manual says, and can be rolled
+# back while pgraft.hold_level is on.  Its cluster has no checksums, and still gains and repairs members.
 
 use strict;
 use warnings FATAL => 'all';
@@ -43,7 +43,8 @@ sub rollback
 
 	# a replaced proxy closes its connections
 	$shop->run(qw(rollout pause deployment/pgraft-proxy));
-	$shop->under_load('an upgrade with --reuse-values', sub { $shop->upgrade({ image => IMAGE }); $shop->settle });
+	$shop->under_load('an upgrade with --reuse-values',
+		sub { $shop->upgrade({ image => IMAGE }); $shop->settle });
 	$shop->run(qw(rollout resume deployment/pgraft-proxy));
 	$shop->await_setup;
 	unlike(releases(), qr/^1[.]3\b/, 'no member runs the old release');
@@ -74,7 +75,8 @@ sub more_members
 	$shop->{count} = 4;
 	$shop->upgrade({ members => { count => 4 } });
 	$shop->await_setup;
-	is($shop->in($_, qw(psql -XAt shop -c), q{SELECT count(*), current_setting('data_checksums') FROM orders}),
+	is($shop->in($_, qw(psql -XAt shop -c),
+			q{SELECT count(*), current_setting('data_checksums') FROM orders}),
 		'2|off', "$_ has the rows, and no checksums")
 	  for $shop->members;
 	return;
@@ -84,7 +86,8 @@ sub more_members
 sub type
 {
 	my ($pattern) = @_;
-	my ($words) = $page =~ /^ +kubectl (exec .*$pattern.*)$/m or die "the manual has no command with $pattern";
+	my ($words) = $page =~ /^ +kubectl (exec .*$pattern.*)$/m
+	  or die "the manual has no command with $pattern";
 
 	return must('sh', '-c', 'kubectl -n last ' . $words =~ s/PRIMARY/$shop->primary/er);
 }

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A release runs the manual's image with an extension and a locale.  It has checksums, archives asynchronously,
-# follows a change of the superuser's Secret, and gets larger volumes by the commands that the chart prints.
+# A release runs the manual's image with an extension and a locale.  It has checksums, archives
+# asynchronously, follows a change of the superuser's Secret, and gets larger volumes as the chart says.
 
 use strict;
 use warnings FATAL => 'all';
@@ -49,7 +49,8 @@ sub password
 		'before the upgrade, a member with a lost volume says why it cannot join');
 	$shop->upgrade({ settings => { max_connections => 120 } });
 	$shop->await_setup;
-	ok(logs_in($password), 'an upgrade applies the Secret, also together with a restart, and the member joins');
+	ok(logs_in($password),
+		'an upgrade applies the Secret, also together with a restart, and the member joins');
 	is(($shop->try_in($_, qw(pgraftctl check)))[0], 0, "$_ logs in to the others") for $shop->members;
 	is($shop->uid($other), $uid, 'the other pods keep running');
 	unlike($shop->log_of($_), qr/\$ecret/, "the log of $_ does not have the password")
@@ -75,7 +76,8 @@ sub volumes
 	my @uids = map { $shop->uid($_) } $shop->members;
 	my (undef, $said) = $shop->try_helm('upgrade', \%values, '--reuse-values');
 
-	like($said, qr/members.storage.size is 5Gi, but the StatefulSet has 1Gi/, 'the chart notices the new size');
+	like($said, qr/members.storage.size is 5Gi, but the StatefulSet has 1Gi/,
+		'the chart notices the new size');
 	must(qw(kubectl patch storageclass local -p), '{"allowVolumeExpansion": true}');
 	$shop->under_load('the printed procedure', sub {
 			must('sh', '-c', $_) for $said =~ /^ +(kubectl .*)$/mg;
@@ -119,7 +121,8 @@ sub no_checksums
 sub install_single
 {
 	my ($name, %values) = @_;
-	my $text = encode_json({ image => $image, members => { count => 1 }, proxy => { enabled => \0 }, %values });
+	my $text =
+	  encode_json({ image => $image, members => { count => 1 }, proxy => { enabled => \0 }, %values });
 
 	return must(\$text, qw(helm install -n maintained --wait --wait-for-jobs -f -), $name, CHART);
 }

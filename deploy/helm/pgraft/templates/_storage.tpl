@@ -1,4 +1,4 @@
-{{/* A quantity such as 1.5Gi in bytes.  The API server rewrites quantities, so their texts cannot be compared. */}}
+{{/* A quantity such as 1.5Gi in bytes.  The API server rewrites quantities, so texts cannot be compared. */}}
 {{- define "pgraft.bytes" -}}
 {{- $unit := regexFind "[A-Za-z]*$" . }}
 {{- $bytes := trimSuffix $unit . | float64 }}
@@ -23,18 +23,22 @@ Helm would otherwise apply all other objects first.  Takes a list of the root an
 {{- $class := $claim.storageClassName | default "" }}
 {{- $lines := list }}
 {{- if ne $growth 0 }}
-{{- $lines = printf "members.storage.size is %s, but the StatefulSet has %s." $wanted.size $size | append $lines }}
+{{- $lines = printf "members.storage.size is %s, but the StatefulSet has %s."
+  $wanted.size $size | append $lines }}
 {{- end }}
 {{- if ne ($wanted.className | default "") $class }}
-{{- $lines = printf "members.storage.className is %q, but the StatefulSet has %q." ($wanted.className | default "") $class | append $lines }}
+{{- $lines = printf "members.storage.className is %q, but the StatefulSet has %q."
+  ($wanted.className | default "") $class | append $lines }}
 {{- end }}
 {{- if $lines }}
 {{- if gt $growth 0 }}
 {{- $patch := dict "spec" (dict "resources" (dict "requests" (dict "storage" $wanted.size))) | toJson }}
 {{- $lines = append $lines "Enlarge the existing volumes, if their storage class allows that:" }}
-{{- $lines = printf "    %s get pvc -l app=%s -o name | xargs %s patch -p '%s'" $kubectl $name $kubectl $patch | append $lines }}
+{{- $lines = printf "    %s get pvc -l app=%s -o name | xargs %s patch -p '%s'"
+  $kubectl $name $kubectl $patch | append $lines }}
 {{- end }}
-{{- $lines = append $lines "For new volumes, delete only the StatefulSet, and repeat this upgrade.  The pods keep running:" }}
+{{- $lines = append $lines
+  "For new volumes, delete only the StatefulSet, and repeat this upgrade.  The pods keep running:" }}
 {{- $lines = printf "    %s delete statefulset %s --cascade=orphan" $kubectl $name | append $lines }}
 {{- join "\n" $lines | fail }}
 {{- end }}

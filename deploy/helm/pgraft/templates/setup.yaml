@@ -72,7 +72,8 @@ data:
   job: {{ quote $setup }}
 ---
 {{- $generated := list $name (print $name "-proxy") (print $name "-app") }}
-{{- $passwords := list (include "pgraft.membersSecret" .) (include "pgraft.proxySecret" .) $applicationSecret }}
+{{- $passwords := list (include "pgraft.membersSecret" .) (include "pgraft.proxySecret" .)
+  $applicationSecret }}
 {{- $read := list (print $name "-ca") (print $name "-proxy-ca") | concat $generated $passwords | uniq }}
 {{ include "pgraft.account" (dict "root" . "account" "-setup" "podVerbs" (list "get" "delete")) }}
   # Kubernetes cannot limit this verb to names
