@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_source_policy.c
- *	  Which hosts a standby cluster refuses after its source has had two primaries.
+ *	  Which hosts a standby cluster refuses or returns to, and what it concludes about an archive.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -47,6 +47,45 @@ begin_split(uint64 seconds, const char *answers)
 	(void) refused_after(seconds, answers);
 }
 
+static void
+test_return(void)
+{
+	PgraftSourceHost hosts[] = {
+		{.system_identifier = 7, .timeline = 1},
+		{.system_identifier = 7, .timeline = 1, .is_primary = true},
+		{.system_identifier = 7, .timeline = 2, .is_primary = true}
+	};
+
+	is_u64(pgraft_source_rivals(hosts, 3, 2), 2, "a second primary on another timeline is found");
+	document.phase = PGRAFT_HA_FOLLOWING;
+	document.history[0].timeline = 2;
+	ok(pgraft_source_return_to(&document, hosts, 2) == 1, "a cluster returns to an older timeline's primary");
+	ok(pgraft_source_return_to(&document, hosts, 1) < 0, "a cluster does not return to a standby");
+	ok(pgraft_source_return_to(&document, hosts, 3) < 0, "a host on the current timeline prevents a return");
+	hosts[0].system_identifier = 0;
+	ok(pgraft_source_return_to(&document, hosts, 2) < 0, "a silent host prevents a return");
+}
+
+/* The arguments are the digests of the failures, or 0 for a segment that the archive has. */
+static PgraftArchiveState
+archive_state(uint32 next, uint32 later, uint32 replayed, uint32 absent, uint32 absent_too)
+{
+	uint32		failures[PGRAFT_ARCHIVE_PROBES] = {next, later, replayed, absent, absent_too};
+
+	return pgraft_source_archive_state(failures);
+}
+
+static void
+test_archive(void)
+{
+	is_u64(archive_state(0, 1, 0, 1, 1), PGRAFT_ARCHIVE_HAS_MORE, "the archive has the next segment");
+	is_u64(archive_state(1, 0, 0, 1, 1), PGRAFT_ARCHIVE_HAS_GAP, "a later segment shows a gap");
+	is_u64(archive_state(1, 1, 1, 1, 1), PGRAFT_ARCHIVE_UNREADABLE, "a replayed segment must be readable");
+	is_u64(archive_state(2, 1, 0, 1, 1), PGRAFT_ARCHIVE_UNREADABLE, "an unusual failure is not an absence");
+	is_u64(archive_state(1, 1, 0, 1, 1), PGRAFT_ARCHIVE_IDLE, "the next segment is only absent");
+	is_u64(archive_state(1, 2, 0, 3, 4), PGRAFT_ARCHIVE_IDLE, "failures that always differ prove nothing");
+}
+
 int
 main(void)
 {
@@ -74,5 +113,7 @@ main(void)
 	is_u64(refused_after(1, "-0 P2 S2"), 6, "a new relay takes over the refusal");
 	document.switchover_serial++;
 	is_u64(refused_after(1, "-0 P2 S2"), 0, "a new list of hosts ends the refusal");
+	test_return();
+	test_archive();
 	return tap_done();
 }
