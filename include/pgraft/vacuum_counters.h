@@ -18,6 +18,35 @@
 /* The type of the background worker, and its application_name. */
 #define PGRAFT_VACUUM_COUNTERS_WORKER "pgraft vacuum counters"
 
+/* The keys from `first` up to, but not including, `end`.  A key is a database's OID and a table's. */
+typedef struct PgraftTableRange
+{
+	uint64		first;
+	uint64		end;
+} PgraftTableRange;
+
+/* Ranges in ascending order.  When it is full, the last range grows. */
+typedef struct PgraftTableSet
+{
+	int			n;
+	PgraftTableRange ranges[64];
+} PgraftTableSet;
+
+/* In shared memory.  It belongs to the worker while there is one, and otherwise to "pgraft ha". */
+typedef struct PgraftVacuumProgress
+{
+	TimestampTz promoted_at;	/* 0 = this server has not served yet */
+	int			passes;			/* that have begun */
+	PgraftTableRange remaining; /* of this pass */
+	PgraftTableRange current;	/* is being visited */
+	PgraftTableSet wanted;		/* by this pass */
+	PgraftTableSet deferred;	/* to the next pass */
+	Oid			database;		/* of the next worker; InvalidOid = it only
+								 * chooses one */
+} PgraftVacuumProgress;
+
+extern PgraftVacuumProgress *pgraft_vacuum_progress;
+
 extern Size pgraft_vacuum_counters_shmem_size(void);
 extern void pgraft_vacuum_counters_create_shmem(void);
 

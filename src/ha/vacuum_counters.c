@@ -27,83 +27,45 @@
 #include "postmaster/autovacuum.h"
 #include "postmaster/bgworker.h"
 #include "postmaster/interrupt.h"
-#include "storage/lwlock.h"
-#include "storage/proc.h"
-#include "storage/shmem.h"
 #include "tcop/tcopprot.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
-#include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/vacuum_counters.h"
+#include "pgraft/worker_slots.h"
 
 /* The first pass begins after autovacuum_naptime, within these bounds. */
 #define MIN_DELAY_S 5
 #define MAX_DELAY_S 30
+#define MAX_DOUBLINGS 5
 #define SLOT_RETRY_MS 1000
 #define INVALID_DATABASE (-2)	/* datconnlimit after an interrupted DROP */
 
 /* Orders the tables of all databases. */
 #define TABLE_KEY(database, table) ((uint64) (database) << 32 | (table))
 
-/* The keys from `first` up to, but not including, `end`. */
-typedef struct KeyRange
-{
-	uint64		first;
-	uint64		end;
-} KeyRange;
-
-/* In shared memory.  It belongs to the worker while there is one, and otherwise to "pgraft ha". */
-typedef struct Progress
-{
-	TimestampTz promoted_at;	/* 0 = this server has not served yet */
-	int			passes;			/* that have begun */
-	KeyRange	remaining;		/* of this pass */
-	KeyRange	current;		/* is being visited */
-	KeyRange	deferred;		/* covers all that the next pass must visit */
-	Oid			database;		/* of the next worker; InvalidOid = it only
-								 * chooses one */
-} Progress;
-
 /* Returns the OID of a catalog's row if this pass must visit it, and otherwise InvalidOid. */
 typedef Oid (*RowFilter) (HeapTuple row);
 
 PGDLLEXPORT void pgraft_vacuum_counters_main(Datum main_arg);
 
-static bool is_empty(KeyRange range);
+static bool is_empty(PgraftTableRange range);
 static void end_visit(bool succeeded);
 static raft_time delay_of_pass(void);
-static int	count_workers(const char *type);
 static BackgroundWorkerHandle *start_worker(void);
 static void visit_tables(void);
 static List *list_oids(Oid catalog, RowFilter filter);
+static bool must_visit(uint64 first, uint64 end);
 static Oid	filter_database(HeapTuple row);
 static Oid	filter_table(HeapTuple row);
 
-static Progress *progress = NULL;
-
-Size
-pgraft_vacuum_counters_shmem_size(void)
-{
-	return MAXALIGN(sizeof(Progress));
-}
-
-void
-pgraft_vacuum_counters_create_shmem(void)
-{
-	bool		found;
-
-	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
-	progress = ShmemInitStruct(PGRAFT_VACUUM_COUNTERS_WORKER, sizeof(Progress), &found);
-	if (!found)
-		memset(progress, 0, sizeof(Progress));
-	LWLockRelease(AddinShmemInitLock);
-}
+static const PgraftTableRange all_keys = {0, PG_UINT64_MAX};
+static PgraftVacuumProgress *progress = NULL;
 
 static bool
-is_empty(KeyRange range)
+is_empty(PgraftTableRange range)
 {
 	return range.first >= range.end;
 }
@@ -114,9 +76,11 @@ end_visit(bool succeeded)
 {
 	if (!succeeded)
 	{
-		if (is_empty(progress->deferred))
-			progress->deferred.first = progress->current.first;
-		progress->deferred.end = progress->current.end;
+		PgraftTableSet *deferred = &progress->deferred;
+
+		if (deferred->n < (int) lengthof(deferred->ranges))
+			deferred->ranges[deferred->n++].first = progress->current.first;
+		deferred->ranges[deferred->n - 1].end = progress->current.end;
 	}
 	progress->remaining.first = progress->current.first = progress->current.end;
 }
@@ -139,14 +103,15 @@ pgraft_watch_vacuum_counters(uint64 epoch)
 	if (epoch == 1 || is_done || now < due_at ||
 		(worker != NULL && GetBackgroundWorkerPid(worker, &pid) != BGWH_STOPPED))
 		return;
+	progress = pgraft_vacuum_progress;
 	if (progress->promoted_at == 0)
 	{
 		progress->promoted_at = GetCurrentTimestamp();
-		progress->deferred.end = PG_UINT64_MAX;
+		progress->deferred.ranges[progress->deferred.n++] = all_keys;
 	}
 
 	/* a worker outlives a restart of this process */
-	if (!AutoVacuumingActive() || count_workers(PGRAFT_VACUUM_COUNTERS_WORKER) > 0)
+	if (!AutoVacuumingActive() || pgraft_count_workers(PGRAFT_VACUUM_COUNTERS_WORKER) > 0)
 		return;
 	if (!is_empty(progress->current))
 		end_visit(false);
@@ -158,10 +123,11 @@ pgraft_watch_vacuum_counters(uint64 epoch)
 		if (worker == NULL)
 			due_at = now + SLOT_RETRY_MS;
 	}
-	else if (!is_empty(progress->deferred))
+	else if (progress->deferred.n > 0)
 	{
-		progress->remaining = progress->deferred;
-		progress->deferred.end = 0;
+		progress->remaining = all_keys;
+		progress->wanted = progress->deferred;
+		progress->deferred.n = 0;
 		due_at = now + delay_of_pass();
 		progress->passes++;
 	}
@@ -173,38 +139,20 @@ pgraft_watch_vacuum_counters(uint64 epoch)
 	}
 }
 
-/* Returns the delay before the next pass.  It doubles with each retry. */
+/* Returns the delay before the next pass.  It doubles with each retry, up to a limit. */
 static raft_time
 delay_of_pass(void)
 {
 	raft_time	seconds = (raft_time) Min(Max(autovacuum_naptime, MIN_DELAY_S), MAX_DELAY_S);
 
-	return (seconds * 1000) << Max(progress->passes - 1, 0);
+	return (seconds * 1000) << Min(Max(progress->passes - 1, 0), MAX_DOUBLINGS);
 }
 
-/* Returns the number of running background workers of a type.  NULL = of all types. */
-static int
-count_workers(const char *type)
-{
-	int			n = 0;
-
-	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
-	{
-		pid_t		pid = ProcGlobal->allProcs[i].pid;
-		const char *found = pid != 0 ? GetBackgroundWorkerTypeByPid(pid) : NULL;
-
-		if (found != NULL && (type == NULL || strcmp(found, type) == 0))
-			n++;
-	}
-	return n;
-}
-
-/* Starts a worker.  Returns NULL if that would leave no slot for the session probe or an HTTP change. */
+/* Starts a worker.  Returns NULL if there is no spare slot. */
 static BackgroundWorkerHandle *
 start_worker(void)
 {
 	static bool is_logged = false;
-	int			reserved = pgraft_http_port != 0 ? 2 : 1;
 	MemoryContext context = MemoryContextSwitchTo(TopMemoryContext);
 	BackgroundWorkerHandle *handle = NULL;
 	BackgroundWorker worker;
@@ -221,11 +169,13 @@ start_worker(void)
 	/* what a worker defers if it fails before it has listed its tables */
 	progress->current = progress->remaining;
 	if (OidIsValid(progress->database))
-		progress->current.end = Min(progress->remaining.end, TABLE_KEY(progress->database, OID_MAX));
+	{
+		progress->current.first = Max(progress->remaining.first, TABLE_KEY(progress->database, InvalidOid));
+		progress->current.end = TABLE_KEY(progress->database, OID_MAX);
+	}
 	worker.bgw_main_arg = ObjectIdGetDatum(progress->database);
 	progress->database = InvalidOid;
-	if (count_workers(NULL) + reserved >= max_worker_processes ||
-		!RegisterDynamicBackgroundWorker(&worker, &handle))
+	if (!pgraft_has_spare_worker_slot() || !RegisterDynamicBackgroundWorker(&worker, &handle))
 	{
 		progress->current.end = 0;
 		ereport(is_logged ? DEBUG1 : LOG,
@@ -257,6 +207,7 @@ pgraft_vacuum_counters_main(Datum main_arg)
 	Oid			database = DatumGetObjectId(main_arg);
 	List	   *databases;
 
+	progress = pgraft_vacuum_progress;
 	pqsignal(SIGTERM, die);
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	BackgroundWorkerUnblockSignals();
@@ -324,6 +275,17 @@ list_oids(Oid catalog, RowFilter filter)
 	return oids;
 }
 
+/* Returns whether this pass still has to visit a key in that range. */
+static bool
+must_visit(uint64 first, uint64 end)
+{
+	first = Max(first, progress->remaining.first);
+	for (int i = 0; i < progress->wanted.n; i++)
+		if (Max(first, progress->wanted.ranges[i].first) < Min(end, progress->wanted.ranges[i].end))
+			return true;
+	return false;
+}
+
 /* Selects the databases with remaining tables, except invalid ones and those like template0. */
 static Oid
 filter_database(HeapTuple row)
@@ -331,8 +293,7 @@ filter_database(HeapTuple row)
 	Form_pg_database form = (Form_pg_database) GETSTRUCT(row);
 
 	if ((form->datistemplate && !form->datallowconn) || form->datconnlimit == INVALID_DATABASE ||
-		TABLE_KEY(form->oid, OID_MAX) <= progress->remaining.first ||
-		TABLE_KEY(form->oid, InvalidOid) >= progress->remaining.end)
+		!must_visit(TABLE_KEY(form->oid, InvalidOid), TABLE_KEY(form->oid, OID_MAX)))
 		return InvalidOid;
 	return form->oid;
 }
@@ -345,8 +306,7 @@ filter_table(HeapTuple row)
 	uint64		key = TABLE_KEY(MyDatabaseId, form->oid);
 
 	if ((form->relkind != RELKIND_RELATION && form->relkind != RELKIND_MATVIEW) ||
-		form->relpersistence == RELPERSISTENCE_TEMP ||
-		key < progress->remaining.first || key >= progress->remaining.end)
+		form->relpersistence == RELPERSISTENCE_TEMP || !must_visit(key, key + 1))
 		return InvalidOid;
 	return form->oid;
 }

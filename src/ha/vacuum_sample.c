@@ -296,10 +296,15 @@ count_page(Sample *sample, Page page)
 		xmin = HeapTupleHeaderGetXmin(row);
 		is_update = (row->t_infomask & HEAP_UPDATED) != 0;
 		has_updates |= is_update;
-		if (!HeapTupleHeaderXminCommitted(row) && !TransactionIdDidCommit(xmin))
+		if (!HeapTupleHeaderXminCommitted(row))
 		{
-			rows->dead += !TransactionIdIsInProgress(xmin);
-			continue;
+			if (TransactionIdIsInProgress(xmin))
+				continue;
+			if (HeapTupleHeaderXminInvalid(row) || !TransactionIdDidCommit(xmin))
+			{
+				rows->dead++;
+				continue;
+			}
 		}
 		unfrozen += TransactionIdIsNormal(xmin);
 		if (TransactionIdFollows(xmin, sample->analyze_xid))

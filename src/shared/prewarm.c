@@ -18,6 +18,7 @@
 #include "utils/guc.h"
 
 #include "pgraft/prewarm.h"
+#include "pgraft/worker_slots.h"
 
 #define PAGES_PER_MB (1024 * 1024 / BLCKSZ)
 
@@ -120,6 +121,8 @@ pgraft_prewarm_start_worker(const PgraftPrewarmTask *task)
 	};
 	BackgroundWorkerHandle *handle;
 
+	if (!pgraft_has_spare_worker_slot())
+		return NULL;
 	if (OidIsValid(task->database))
 	{
 		worker.bgw_flags |= BGWORKER_BACKEND_DATABASE_CONNECTION;
