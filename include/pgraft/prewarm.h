@@ -77,7 +77,7 @@ typedef struct PgraftPrewarmShared
 
 extern PgraftPrewarmShared *pgraft_prewarm_shared;	/* NULL: not in HA mode */
 extern bool pgraft_prewarm;
-extern int	pgraft_prewarm_rate;	/* pages a second */
+extern int	pgraft_prewarm_rate;	/* kB a second */
 
 /* Defines pgraft.prewarm and pgraft.prewarm_rate. */
 extern void pgraft_define_prewarm_settings(void);

@@ -77,7 +77,7 @@ pgraft_prewarm_throttle(uint32 pages)
 		ProcessConfigFile(PGC_SIGHUP);
 	}
 	earliest = (double) pgraft_monotonic_ms() - 2 * SLEEP_MS;
-	resume_at = Max(resume_at, earliest) + 1000.0 * pages / pgraft_prewarm_rate;
+	resume_at = Max(resume_at, earliest) + 1000.0 * pages * (BLCKSZ / 1024) / pgraft_prewarm_rate;
 	while ((double) pgraft_monotonic_ms() < resume_at)
 		pgraft_prewarm_sleep(SLEEP_MS);
 }

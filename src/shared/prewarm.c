@@ -20,15 +20,13 @@
 #include "pgraft/prewarm.h"
 #include "pgraft/worker_slots.h"
 
-#define PAGES_PER_MB (1024 * 1024 / BLCKSZ)
-
 /* A page without neighbours takes two or three bytes of a list, and a fork about ten. */
 #define LIST_BYTES_PER_BUFFER 4
 #define LIST_BYTES_FOR_FORKS (256 * 1024)
 
 PgraftPrewarmShared *pgraft_prewarm_shared = NULL;
 bool		pgraft_prewarm = true;
-int			pgraft_prewarm_rate = 32 * PAGES_PER_MB;
+int			pgraft_prewarm_rate = 32 * 1024;
 
 static const PgraftPrewarmReport no_report;
 
@@ -46,8 +44,8 @@ pgraft_define_prewarm_settings(void)
 							"Sets how much a standby may read per second for prewarming.",
 							"Each disk read counts as at least four pages.  The target of a switchover has no limit.",
 							&pgraft_prewarm_rate,
-							32 * PAGES_PER_MB, PAGES_PER_MB, INT_MAX,
-							PGC_SIGHUP, GUC_UNIT_BLOCKS,
+							32 * 1024, 1024, INT_MAX,
+							PGC_SIGHUP, GUC_UNIT_KB,
 							NULL, NULL, NULL);
 }
 
