@@ -387,12 +387,14 @@ pgraft_ha_find_slot_problems(const PgraftHaDocument *document, StringInfo text)
 		pgraft_add_problem(text, "slot_unread", unread);
 }
 
-/* Returns whether consumers get only the commits that a standby has. */
+/* Returns whether consumers get only the commits that a possible next primary has. */
 static bool
 consumers_wait(const PgraftHaDocument *document)
 {
 	for (int i = 0; i < document->n_members; i++)
-		if (document->members[i].awaited_lsn != 0 && document->members[i].awaited_lsn != PGRAFT_AWAIT_BEGINS)
+		if (document->members[i].awaited_lsn != 0 &&
+			document->members[i].awaited_lsn != PGRAFT_AWAIT_BEGINS &&
+			pgraft_ha_may_lead(document, &document->members[i]))
 			return true;
 	return document->mode != PGRAFT_HA_ASYNC;
 }

@@ -56,6 +56,8 @@ pgraft_ha_rely_on_wal(XLogRecPtr lsn)
 /*
  * Returns whether the standbys for which the consumer of this process must wait in mode async have the WAL.
  * PostgreSQL waits for them too, but stops at a reload, before the cluster knows of the change.
+ *
+ * A slot without "failover" waits too: it may have had the option, and the standbys may still have its copy.
  */
 static bool
 awaited_standbys_have(XLogRecPtr lsn)
@@ -65,7 +67,7 @@ awaited_standbys_have(XLogRecPtr lsn)
 	XLogRecPtr	least;
 
 	if (!PGRAFT_SYNCS_SLOTS || lsn <= they_have || pgraft_ha_shared->document.mode != PGRAFT_HA_ASYNC ||
-		MyReplicationSlot == NULL || !pgraft_slot_wants_failover(&MyReplicationSlot->data))
+		MyReplicationSlot == NULL || SlotIsPhysical(MyReplicationSlot))
 		return true;
 
 	/* in this order, a later awaited_lsn is not below the result */

@@ -203,7 +203,7 @@ query_position(WalReceiverConn *connection)
 	return lsn;
 }
 
-/* Waits until a standby has replayed the position.  One that lags only warns, as its copies will follow. */
+/* Waits until a standby has replayed the position.  Raises an error if it lags too much. */
 static void
 await_replay(XLogRecPtr lsn)
 {
@@ -213,12 +213,10 @@ await_replay(XLogRecPtr lsn)
 	while (RecoveryInProgress() && GetXLogReplayRecPtr(NULL) < lsn)
 	{
 		if (pgraft_monotonic_ms() >= deadline)
-		{
-			ereport(WARNING,
-					(errmsg("the replication slots of this standby are not up to date yet"),
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 errmsg("the replication slots of this standby are not up to date yet"),
 					 errdetail("They will be when replay reaches %X/%X.", LSN_FORMAT_ARGS(lsn))));
-			return;
-		}
 		pgraft_ha_pause_between_polls(&polls);
 	}
 }
