@@ -1,13 +1,14 @@
 # Copyright (c) 2026, pgraft contributors
 
 # An upgrade waits for a consumer that confirms only every few seconds, while a direct client keeps writing.
-# If the consumer takes too long, the upgrade gives up before it stops the server.
+# If the consumer takes longer than --timeout or a proxy allows, the upgrade gives up before it stops the server.
 
 use strict;
 use warnings FATAL => 'all';
 
 use PgraftCtl qw(:DEFAULT upgrade_programs);
-use PgraftUpgrade qw(await_output start_job);
+use PgraftProxy;
+use PgraftUpgrade qw(await_output finish_job start_job);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -40,6 +41,29 @@ is($status, 1, 'the upgrade gives up if a consumer confirms nothing, even with -
 like($error, qr/"capture" needs more than 3 s.*"capture" has not confirmed all changes in time/s, 'the plan and the error name the slot');
 is($cluster->query(1, 'INSERT INTO t DEFAULT VALUES RETURNING pg_postmaster_start_time()'), $started, 'the same server commits again');
 is($cluster->query(1, 'SELECT paused FROM pg_stat_pgraft_ha'), 'f', 'the cluster is not left paused');
+
+SKIP:
+{
+	skip('there is no PgBouncer', 2) if !PgraftProxy::pgbouncer_version();
+	$cluster->query(1, PgraftProxy::ROLE);
+	my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--timeout', 5 ]);
+
+	$proxy->wait_for_roles($cluster, 1);
+
+	# the checkpoint comes after the plan, which would wait for a stalled consumer until --timeout
+	my $checkpointer = $cluster->query(1, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
+	kill('STOP', $checkpointer);
+	my $upgrade = start_job('', 'pgraftctl', @upgrade, '--timeout', 3600);
+	await_output($upgrade, qr/Writing a checkpoint/);
+	kill('STOP', $sender);
+	$cluster->query(1, 'INSERT INTO t DEFAULT VALUES');
+	kill('CONT', $checkpointer);
+	await_output($upgrade, qr/"capture" has not confirmed all changes in time/);
+	kill('CONT', $sender);
+	is((finish_job($upgrade))[0], 1, "a proxy's timeout ends the wait long before --timeout");
+	is($cluster->query(1, 'INSERT INTO t DEFAULT VALUES RETURNING pg_postmaster_start_time()'), $started, 'the server was not stopped');
+	$proxy->stop;
+}
 
 $cluster->query(1, "SELECT pg_create_logical_replication_slot('polled', 'test_decoding')");
 start_job("SELECT count(*) FROM pg_logical_slot_get_changes('polled', NULL, NULL) \\watch 4\n", 'psql', '-XAtq', '-d', $cluster->connection(1));
