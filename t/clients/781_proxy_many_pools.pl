@@ -24,7 +24,7 @@ append_to_file("$data{1}/postgresql.auto.conf", "max_connections = 20\n");
 $cluster->run('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
 $cluster->wait_primary;
 $cluster->query(1, join(';', PgraftProxy::ROLE, map { "CREATE ROLE r$_ LOGIN PASSWORD 'one'" } 1 .. 4));
-$cluster->query(1, "CREATE DATABASE d$_ STRATEGY file_copy") for 1 .. 6;
+$cluster->query(1, "CREATE DATABASE d$_ STRATEGY file_copy") for 1 .. 22;
 my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--timeout', 120, '--directory', "$sockets/proxy" ]);
 my @logins = map { sprintf('dbname=d%d user=r%d password=one', $_ % 6 + 1, $_ / 6 + 1) } 0 .. 23;
 
@@ -34,6 +34,11 @@ my @answers = ('') x @logins;
 my @clients = map { IPC::Run::start([ 'psql', '-XAtwq', '-d', $proxy->connection('write', $logins[$_]), '-c', 'SELECT 1 FROM pg_sleep(2)' ], '>&', \$answers[$_]) } keys @logins;
 $_->finish for @clients;
 is_deeply(\@answers, [ ("1\n") x @logins ], 'clients of many pools are served if they come at once');
+
+wake_at_once('of many databases', map { "dbname=d$_ user=r1 password=one" } 1 .. 22, 1 .. 22);
+wake_at_once('of many roles', @logins, @logins);
+
+login_beside_saturated_databases();
 
 if ($version >= 124)
 {
@@ -45,3 +50,45 @@ if ($version >= 124)
 	unlike($proxy->console('SHOW USERS'), qr/^c998\|/m, 'PgBouncer has no entry for a further role without clients');
 }
 done_testing();
+
+# Connects clients, lets their pools run empty, and then sends a query on each.  The second half comes
+# when the first has filled the server.
+sub wake_at_once
+{
+	my ($kind, @idle) = @_;
+	my @inputs = ("\\echo in\n") x @idle;
+	my @outputs = ('') x @idle;
+	my @sessions = map { IPC::Run::start([ 'psql', '-XAtwq', '-d', $proxy->connection('write', $idle[$_]) ], '<', \$inputs[$_], '>&', \$outputs[$_]) } keys @idle;
+	my $pooled = "SELECT count(*) FROM pg_stat_activity WHERE usename ~ '^r[0-9]'";
+
+	for my $i (keys @idle) { $sessions[$i]->pump until $outputs[$i] =~ /\n/; }
+	$cluster->query(1, 'SELECT pg_reload_conf()');
+	$proxy->wait_for_roles($cluster, 1);
+	$cluster->wait_until('the pools are empty', sub { $cluster->query(1, $pooled) == 0 });
+	$proxy->wait_for_roles($cluster, 1);
+	for my $i (keys @idle)
+	{
+		$cluster->wait_until('the first clients are served', sub { $cluster->query(1, "$pooled AND query ~ 'sleep'") >= 6 }) if $i == @idle / 2;
+		$inputs[$i] = "SELECT 1 FROM pg_sleep(1);\n";
+		$sessions[$i]->pump_nb while length $inputs[$i] && $sessions[$i]->pumpable;
+	}
+	$_->finish for @sessions;
+	return is_deeply(\@outputs, [ ("in\n1\n") x @idle ], "idle clients $kind are served if they wake at once");
+}
+
+# The connections of two databases are never idle, and a third one has only an idle client.
+sub login_beside_saturated_databases
+{
+	my ($input, $output) = ("\\echo in\n", '');
+	my $idle = IPC::Run::start([ 'psql', '-XAtwq', '-d', $proxy->connection('write', $logins[2]) ], '<', \$input, '>&', \$output);
+
+	$idle->pump until $output =~ /\n/;
+	append_to_file("$directory/busy.sql", "SELECT pg_sleep(0.3);\n");
+	my @busy = map { IPC::Run::start([ qw(pgbench -n -c 16 -T 600 -f), "$directory/busy.sql", $proxy->connection('write', $_) ], '>&', '/dev/null') } @logins[ 0, 1 ];
+
+	$cluster->wait_until('the busy databases have most connections',
+		sub { $cluster->query(1, "SELECT 1 FROM pg_stat_activity HAVING count(*) FILTER (WHERE wait_event = 'PgSleep') >= 10 AND count(*) FILTER (WHERE datname = 'd3') = 0") });
+	is($proxy->ask('write', $logins[2], 'SELECT 1'), 1, 'a new client of an empty database is served beside saturated ones');
+	$_->kill_kill for @busy;
+	return $idle->finish;
+}

@@ -123,6 +123,34 @@ typedef struct CtlPoolerLoad
 	double		usage;			/* of the fullest pool; 1 = it is exhausted */
 } CtlPoolerLoad;
 
+/* A row of SHOW POOLS. */
+typedef struct CtlPoolCounts
+{
+	int			clients;
+	int			waiting;		/* clients */
+	double		longest_wait;	/* seconds */
+	int			connections;	/* with the logins */
+	int			active;			/* connections */
+	int			idle;			/* connections */
+} CtlPoolCounts;
+
+/* How the databases of a PgBouncer share the server's connections. */
+typedef struct CtlSharing
+{
+	int64		check_at;
+	int			database_limit; /* 0 = there are enough connections for all */
+	bool		has_paused;		/* a database is paused, */
+	bool		has_queue;		/* has waiting clients, */
+	bool		is_overdue;		/* and needs a connection of a busy one */
+
+	/* private to sharing.c */
+	PGresult   *pools;			/* at the last check, or NULL */
+	int64		no_queue_at;	/* the last check without has_queue */
+	int64		period_began;
+	int			fewest;			/* connections in this period */
+	int			fewest_before;	/* and in the one before it */
+} CtlSharing;
+
 /* One PgBouncer. */
 typedef struct CtlPooler
 {
@@ -132,6 +160,7 @@ typedef struct CtlPooler
 	int64		starts_at;		/* again, at the earliest */
 	CtlChild	child;
 	CtlPoolerLoad load;			/* at the last check */
+	CtlSharing	sharing;
 
 	/* private to pooler.c */
 	char	   *file;
@@ -238,6 +267,15 @@ extern PGresult *ctl_query_pooler(CtlPooler *pooler, const char *command);
 extern void ctl_command_pooler(CtlPooler *pooler, const char *format,...)
 			__attribute__((format(printf, 2, 3)));
 
+/* Runs a command, such as KILL, for one database. */
+extern void ctl_command_database(CtlPooler *pooler, const char *verb, const char *database);
+
+/* Changes a tunable, unless it has that value. */
+extern void ctl_set_tunable(CtlPooler *pooler, int tunable, int value);
+
+/* Like ctl_pause_pooler(), for one database. */
+extern void ctl_pause_database(CtlPooler *pooler, const char *database);
+
 /* Runs PAUSE and returns when it has taken effect, without waiting for transactions. */
 extern void ctl_pause_pooler(CtlPooler *pooler);
 
@@ -249,6 +287,14 @@ extern const char *ctl_field(const PGresult *result, int row, const char *name);
 
 /* Like ctl_field(), for a number. */
 extern int	ctl_count_field(const PGresult *result, int row, const char *name);
+
+/* Reads a row of SHOW POOLS. */
+extern CtlPoolCounts ctl_count_pool(const PGresult *pools, int row);
+
+/* ---- sharing.c ---- */
+
+/* Updates pooler->sharing, and pauses or resumes databases, if a check is due. */
+extern void ctl_share_among_databases(const CtlProxy *proxy, CtlPooler *pooler, int64 now);
 
 /* ---- sockets.c ---- */
 

@@ -37,7 +37,9 @@ ctl_reject_stranded_clients(const CtlProxy *proxy, CtlPooler *pooler, PGresult *
 	PGresult   *sockets = NULL;
 	bool		waits = false;
 
-	if (!ctl_route_is_settled(&pooler->route, ctl_now_ms()) || lookups_are_queued(pooler, pools, proxy->user))
+	/* a current PgBouncer disconnects such clients itself */
+	if (proxy->version >= CTL_PGBOUNCER_CURRENT || !ctl_route_is_settled(&pooler->route, ctl_now_ms()) ||
+		pooler->sharing.has_queue || lookups_are_queued(pooler, pools, proxy->user))
 	{
 		PQclear(pools);
 		pools = NULL;
@@ -78,17 +80,27 @@ ctl_forget_unused_database(CtlPooler *pooler, const PGresult *pools, const char 
 		kill_database(pooler, database);
 }
 
-/* Returns whether all connections for lookups are busy.  A lookup then waits although none has failed. */
+/*
+ * Returns whether lookups are at their limit, or databases evict each other's.  A lookup then
+ * waits although none has failed.
+ */
 static bool
 lookups_are_queued(const CtlPooler *pooler, const PGresult *pools, const char *user)
 {
-	int			busy = 0;
+	int			connections = 0;
+	int			competing = 0;
 
 	for (int row = 0; row < PQntuples(pools); row++)
-		if (strcmp(ctl_field(pools, row, "user"), user) == 0)
-			busy += ctl_count_field(pools, row, "sv_active") + ctl_count_field(pools, row, "sv_login") +
-				ctl_count_field(pools, row, "sv_tested");
-	return pooler->config.max_lookups > 0 && busy >= pooler->config.max_lookups;
+	{
+		CtlPoolCounts pool = ctl_count_pool(pools, row);
+
+		if (strcmp(ctl_field(pools, row, "user"), user) != 0)
+			continue;
+		connections += pool.connections;
+		competing += pool.clients > 0;
+	}
+	return pooler->config.max_lookups > 0 &&
+		(connections >= pooler->config.max_lookups || competing > pooler->config.max_lookups);
 }
 
 /*
@@ -151,10 +163,6 @@ find_socket(const PGresult *sockets, const char *database, const char *state, co
 static void
 kill_database(CtlPooler *pooler, const char *database)
 {
-	PQExpBuffer name = createPQExpBuffer();
-
-	ctl_append_quoted(name, database, '"', "\"\"");
-	ctl_command_pooler(pooler, "KILL %s", name->data);
-	ctl_command_pooler(pooler, "RESUME %s", name->data);
-	destroyPQExpBuffer(name);
+	ctl_command_database(pooler, "KILL", database);
+	ctl_command_database(pooler, "RESUME", database);
 }

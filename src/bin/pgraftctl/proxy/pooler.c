@@ -28,6 +28,8 @@
 
 static void raise_file_limit(void);
 static bool open_console(const CtlPooler *pooler, PGconn **console);
+static PQExpBuffer database_command(const char *verb, const char *database);
+static void send_pause(CtlPooler *pooler, const char *command);
 
 CtlPooler	ctl_poolers[CTL_MAX_POOLERS];
 int			ctl_n_poolers = 0;
@@ -212,11 +214,60 @@ ctl_command_pooler(CtlPooler *pooler, const char *format,...)
 	PQclear(result);
 }
 
-/* PgBouncer reads both consoles in one turn of its loop, so PAUSE precedes each command after the next. */
+void
+ctl_command_database(CtlPooler *pooler, const char *verb, const char *database)
+{
+	PQExpBuffer command = database_command(verb, database);
+
+	ctl_command_pooler(pooler, "%s", command->data);
+	destroyPQExpBuffer(command);
+}
+
+/* Returns a new buffer with the command and the quoted name. */
+static PQExpBuffer
+database_command(const char *verb, const char *database)
+{
+	PQExpBuffer command = createPQExpBuffer();
+
+	appendPQExpBuffer(command, "%s ", verb);
+	ctl_append_quoted(command, database, '"', "\"\"");
+	return command;
+}
+
+void
+ctl_set_tunable(CtlPooler *pooler, int tunable, int value)
+{
+	if (value != pooler->config.tunables[tunable])
+		ctl_command_pooler(pooler, "SET %s = %d", ctl_tunable_names[tunable], value);
+	pooler->config.tunables[tunable] = value;
+}
+
+/* The answer would wait for a transaction that has just begun, so the connection is replaced. */
+void
+ctl_pause_database(CtlPooler *pooler, const char *database)
+{
+	PQExpBuffer command = database_command("PAUSE", database);
+
+	send_pause(pooler, command->data);
+
+	/* PgBouncer would log a warning if it could not send a prompt answer */
+	ctl_command_pooler(pooler, "SHOW VERSION");
+	if (pooler->is_running && !open_console(pooler, &pooler->pause_console))
+		ctl_kill_pooler(pooler);
+	destroyPQExpBuffer(command);
+}
+
 void
 ctl_pause_pooler(CtlPooler *pooler)
 {
-	if (!PQsendQuery(pooler->pause_console, "PAUSE"))
+	send_pause(pooler, "PAUSE");
+}
+
+/* PgBouncer reads both consoles in one turn of its loop, so PAUSE precedes each command after the next. */
+static void
+send_pause(CtlPooler *pooler, const char *command)
+{
+	if (!PQsendQuery(pooler->pause_console, command))
 		ctl_kill_pooler(pooler);
 	ctl_command_pooler(pooler, "SHOW VERSION");
 }
@@ -242,4 +293,20 @@ int
 ctl_count_field(const PGresult *result, int row, const char *name)
 {
 	return ctl_number_of(ctl_field(result, row, name));
+}
+
+CtlPoolCounts
+ctl_count_pool(const PGresult *pools, int row)
+{
+	CtlPoolCounts pool;
+
+	pool.waiting = ctl_count_field(pools, row, "cl_waiting");
+	pool.clients = ctl_count_field(pools, row, "cl_active") + pool.waiting;
+	pool.longest_wait = ctl_count_field(pools, row, "maxwait") +
+		ctl_count_field(pools, row, "maxwait_us") / 1e6;
+	pool.active = ctl_count_field(pools, row, "sv_active");
+	pool.idle = ctl_count_field(pools, row, "sv_idle") + ctl_count_field(pools, row, "sv_used") +
+		ctl_count_field(pools, row, "sv_tested");
+	pool.connections = pool.active + pool.idle + ctl_count_field(pools, row, "sv_login");
+	return pool;
 }

@@ -65,6 +65,7 @@ ctl_steer(void)
 	int64		now = ctl_now_ms();
 	int			wanted[CTL_MAX_POOLERS];
 	bool		polls = false;
+	int64		wake_at;
 
 	ctl_follow_logins(proxy);
 	choose_servers(wanted, now);
@@ -95,7 +96,14 @@ ctl_steer(void)
 			if (check_pools(pooler, now))
 				upkeep_at = ctl_now_ms() + LOOKUP_MS;
 	}
-	return polls ? POLL_MS : (int) Max(upkeep_at - ctl_now_ms(), POLL_MS);
+	wake_at = upkeep_at;
+	for (CtlPooler *pooler = ctl_poolers; pooler < ctl_poolers + ctl_n_poolers; pooler++)
+	{
+		ctl_share_among_databases(proxy, pooler, now);
+		apply_tunables(pooler);
+		wake_at = Min(wake_at, pooler->sharing.check_at);
+	}
+	return polls ? POLL_MS : (int) Max(wake_at - ctl_now_ms(), POLL_MS);
 }
 
 /* Does the periodic work for a PgBouncer.  Returns true if a password lookup waits. */
@@ -128,25 +136,21 @@ measure_load(const PGresult *pools, int pool_size)
 
 	for (int row = 0; row < PQntuples(pools); row++)
 	{
-		int			waiting = ctl_count_field(pools, row, "cl_waiting");
-		int			active = ctl_count_field(pools, row, "sv_active");
-		int			idle = ctl_count_field(pools, row, "sv_idle") + ctl_count_field(pools, row, "sv_used") +
-			ctl_count_field(pools, row, "sv_tested");
+		CtlPoolCounts pool = ctl_count_pool(pools, row);
 
 		if (strcmp(ctl_field(pools, row, "database"), "pgbouncer") == 0)
 			continue;
-		load.clients += ctl_count_field(pools, row, "cl_active") + waiting;
-		load.waiting_clients += waiting;
-		load.longest_wait = Max(load.longest_wait, ctl_count_field(pools, row, "maxwait") +
-								ctl_count_field(pools, row, "maxwait_us") / 1e6);
-		load.active_connections += active;
-		load.idle_connections += idle;
-		load.largest_pool = Max(load.largest_pool, active + idle + ctl_count_field(pools, row, "sv_login"));
-		load.connections += active + idle + ctl_count_field(pools, row, "sv_login");
-		load.used_pools += ctl_count_field(pools, row, "cl_active") + waiting > 0;
-		load.queued_pools += waiting > 0;
-		load.unqueued_connections += waiting > 0 ? 0 : active;
-		load.usage = Max(load.usage, (double) active / Max(pool_size, Max(active, 1)));
+		load.clients += pool.clients;
+		load.waiting_clients += pool.waiting;
+		load.longest_wait = Max(load.longest_wait, pool.longest_wait);
+		load.active_connections += pool.active;
+		load.idle_connections += pool.idle;
+		load.largest_pool = Max(load.largest_pool, pool.connections);
+		load.connections += pool.connections;
+		load.used_pools += pool.clients > 0;
+		load.queued_pools += pool.waiting > 0;
+		load.unqueued_connections += pool.waiting > 0 ? 0 : pool.active;
+		load.usage = Max(load.usage, (double) pool.active / Max(pool_size, Max(pool.active, 1)));
 	}
 	return load;
 }
@@ -279,18 +283,29 @@ share_connections(const CtlPooler *pooler, int *tunables)
 {
 	const CtlServerState *server = &ctl_servers[pooler->route.server];
 	const CtlPoolerLoad *load = &pooler->load;
+	const CtlSharing *sharing = &pooler->sharing;
 	int			total = ctl_fit_pool_size(server, pooler->earlier_load.connections, load->connections);
-	bool		is_crowded = server->free_connections <=
+	bool		is_crowded = sharing->has_queue || server->free_connections <=
 		ctl_watches[pooler->route.server].max_connections / 4;
 
 	/* one more is for the database's lookup */
 	if (tunables[CTL_MAX_DB_CONNECTIONS] == 0 || tunables[CTL_MAX_DB_CONNECTIONS] > total)
 		tunables[CTL_MAX_DB_CONNECTIONS] = total + 1;
+	if (sharing->database_limit > 0)
+		tunables[CTL_MAX_DB_CONNECTIONS] = Min(tunables[CTL_MAX_DB_CONNECTIONS], sharing->database_limit);
 	if (load->queued_pools > 1)
 		tunables[CTL_POOL_SIZE] = Min(tunables[CTL_POOL_SIZE],
 									  Max((total - load->unqueued_connections) / load->queued_pools, 1));
 	if (load->used_pools > 1)
 		tunables[CTL_MIN_POOL_SIZE] = Min(tunables[CTL_MIN_POOL_SIZE], total / load->used_pools);
+
+	/* PgBouncer would begin logins for a paused database, and fail them */
+	if (sharing->has_paused)
+		tunables[CTL_MIN_POOL_SIZE] = 0;
+
+	/* the connections of a saturated pool are never idle */
+	if (sharing->is_overdue)
+		tunables[CTL_SERVER_LIFETIME] = CROWDED_IDLE_SECONDS;
 
 	/*
 	 * clients with a former password are disconnected when their pool is
@@ -319,11 +334,7 @@ apply_tunables(CtlPooler *pooler)
 
 	choose_tunables(pooler, tunables);
 	for (int i = 0; i < CTL_N_TUNABLES; i++)
-	{
-		if (tunables[i] != pooler->config.tunables[i])
-			ctl_command_pooler(pooler, "SET %s = %d", ctl_tunable_names[i], tunables[i]);
-		pooler->config.tunables[i] = tunables[i];
-	}
+		ctl_set_tunable(pooler, i, tunables[i]);
 }
 
 static void
