@@ -29,6 +29,9 @@
 
 #include "executor_internal.h"
 
+/* How long the checkpoint after a promotion leaves the disk to the first commits, at most. */
+#define CHECKPOINT_DELAY_MS 1000
+
 static void complete_wal_state(void);
 static void claim_epoch(const PgraftRoleInput *input);
 static void serve(const PgraftRoleAction *action);
@@ -163,6 +166,7 @@ static void
 serve(const PgraftRoleAction *action)
 {
 	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&here->document, here->document.epoch);
+	bool		is_followed;
 
 	here->promotion_tag = 0;
 	pgraft_ha_release_wal();
@@ -182,9 +186,10 @@ serve(const PgraftRoleAction *action)
 		pgraft_ha_end_restore();
 	pgraft_ha_send_clients_away();
 	pgraft_ha_take_over_archive(&here->document);
-	if (entry != NULL && entry->promoted && pgraft_ha_is_followed(&here->document, entry->fork_lsn))
+	is_followed = entry != NULL && entry->promoted && pgraft_ha_is_followed(&here->document, entry->fork_lsn);
+	if (is_followed)
 		pgraft_ha_open_own_archive(PGRAFT_HA_ARCHIVES_ALL);
-	if (!pgraft_ha_pauses_at("checkpoint"))
+	if (!pgraft_ha_pauses_at("checkpoint") && (is_followed || pgraft_ha_elapsed_ms() >= CHECKPOINT_DELAY_MS))
 		(void) pgraft_ha_finish_promotion(false);
 	pgraft_ha_admit_members(&here->document);
 	pgraft_ha_watch_sync(&here->document);
