@@ -661,6 +661,10 @@ extern void pgraft_ha_flush_position(bool at_once);
  */
 extern void pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten);
 
+/* ---- first_segment.c: in the walreceiver ---- */
+/* Renames a spare segment for a stream that begins a new timeline, just before its first WAL is written. */
+extern void pgraft_ha_recycle_first_segment(TimeLineID timeline, XLogRecPtr start);
+
 /* ---- confirmed.c: in the walreceiver ---- */
 /* Remembers where the last complete record in a message from the primary ends. */
 extern void pgraft_ha_record_received(const char *message, int length);

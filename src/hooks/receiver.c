@@ -114,6 +114,9 @@ static const WalReceiverFunctionsType *const original = &replaced;
 static uint64 connected_epoch = 0;
 static XLogRecPtr requested_lsn = InvalidXLogRecPtr;
 
+/* the timeline that it requested, until the first WAL arrives */
+static TimeLineID awaited_timeline = 0;
+
 /* the member to which it connected; 0 = the primary, or PGRAFT_FROM_SOURCE */
 static uint32 connected_relay = 0;
 
@@ -374,6 +377,7 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	if (has_whole_timeline(timeline, promotion.timeline))
 		return false;
 	requested_lsn = options->startpoint;
+	awaited_timeline = timeline;
 	reply_request[0] = '\0';
 	if (timeline == promotion.timeline)
 		record_epoch(&promotion);
@@ -593,9 +597,13 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 
 	pgraft_ha_record_received(*buffer, length);
 
-	/* WAL, and no keepalive */
-	if (length > 0 && (*buffer)[0] == 'w' &&
-		pg_atomic_read_u32(&pgraft_ha_shared->removed_times) != 0)
+	/* the rest is for WAL, not for a keepalive */
+	if (length <= 0 || (*buffer)[0] != 'w')
+		return length;
+	if (awaited_timeline != 0)
+		pgraft_ha_recycle_first_segment(awaited_timeline, requested_lsn);
+	awaited_timeline = 0;
+	if (pg_atomic_read_u32(&pgraft_ha_shared->removed_times) != 0)
 		pg_atomic_write_u32(&pgraft_ha_shared->removed_times, 0);
 	return length;
 }

@@ -1,0 +1,24 @@
+src/prewarm/worker.o: src/prewarm/worker.c include/pgraft/shmem.h \
+ include/pgraft/advice.h include/pgraft/net.h include/pgraft/error.h \
+ include/pgraft/raft.h include/pgraft/wire.h include/pgraft/storage.h \
+ include/pgraft/version.h src/prewarm/internal.h \
+ include/pgraft/page_list.h include/pgraft/fields.h \
+ include/pgraft/bytes.h include/pgraft/prewarm.h \
+ include/pgraft/prewarm_policy.h include/pgraft/ha_document.h \
+ include/pgraft/platform.h
+include/pgraft/shmem.h:
+include/pgraft/advice.h:
+include/pgraft/net.h:
+include/pgraft/error.h:
+include/pgraft/raft.h:
+include/pgraft/wire.h:
+include/pgraft/storage.h:
+include/pgraft/version.h:
+src/prewarm/internal.h:
+include/pgraft/page_list.h:
+include/pgraft/fields.h:
+include/pgraft/bytes.h:
+include/pgraft/prewarm.h:
+include/pgraft/prewarm_policy.h:
+include/pgraft/ha_document.h:
+include/pgraft/platform.h:
