@@ -55,9 +55,11 @@ ctl_check_callers(const CtlOptions *options, const PgraftNetOptions *wanted)
 	};
 	int64		end = ctl_now_ms() + LISTEN_MS;
 	PgraftError error = {0};
+	sighandler_t before;
 
 	if (pgraft_net_create(&callers.net, wanted, &callbacks, ctl_now_ms(), &error) != PGRAFT_OK)
 		return ctl_fail("%s", error.message);
+	before = signal(SIGPIPE, SIG_IGN);	/* TLS writes to closed connections */
 	while (!callers.has_leader && ctl_now_ms() < end && !ctl_end_requested)
 	{
 		struct pollfd ready = {.fd = pgraft_net_fd(callers.net), .events = POLLIN};
@@ -67,6 +69,7 @@ ctl_check_callers(const CtlOptions *options, const PgraftNetOptions *wanted)
 		pgraft_net_flush(callers.net);
 	}
 	pgraft_net_destroy(callers.net);
+	(void) signal(SIGPIPE, before);
 	return callers.host == NULL || report(options, &callers);
 }
 
