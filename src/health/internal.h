@@ -16,6 +16,7 @@
  *		sites.c			checks of standby sites
  *		settings.c		checks of settings
  *		certificates.c	describes problems with certificates
+ *		backups.c		finds failed and overdue backups
  *		proxies.c		names proxies, and finds silent ones
  *		config_files.c	finds errors that block a reload
  *
@@ -179,6 +180,11 @@ extern void pgraft_check_login_roles(HealthContext *context);
 
 /* Checks that each standby site reaches the primary and keeps up.  There is no row without standby sites. */
 extern void pgraft_check_site_lag(HealthContext *context);
+
+/* ---- backups.c ---- */
+
+/* Checks for failed and overdue backups.  There is no row unless the store has a maximum age. */
+extern void pgraft_check_backups(HealthContext *context);
 
 /* ---- proxies.c ---- */
 

@@ -500,6 +500,18 @@ static const PgraftHealthRule rules[] = {
 		.detail = "\"pgraft.developer_disable\" is \"$1\".",
 		.hint = "Acknowledged transactions can be lost.  Remove the setting, and restart the server.",
 	},
+	{.code = "backup_failed", .check = "backups", .severity = PGRAFT_WARNING,
+		.meaning = "The last scheduled backup has failed.",
+		.detail = "The last backup has failed on member $1.",
+		.hint = "Run \"journalctl -u 'pgraft-backup@*'\" on that machine to see the cause.  Then run "
+		"\"systemctl start pgraft-backup@full\" on the primary's machine.",
+	},
+	{.code = "backup_overdue", .check = "backups", .severity = PGRAFT_WARNING,
+		.meaning = "No scheduled backup has succeeded within the maximum age.",
+		.detail = "No backup has succeeded in the last $1 hours.",
+		.hint = "Run \"systemctl start pgraft-backup@full\" on the primary's machine, and check the schedule with "
+		"\"systemctl list-timers 'pgraft-*'\".",
+	},
 	{.code = "proxy_silent", .check = "proxies", .severity = PGRAFT_WARNING,
 		.meaning = "A proxy has not called this member for five seconds.",
 		.detail = "Proxy \"$1\" has been silent for $2.",

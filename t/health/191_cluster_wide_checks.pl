@@ -2,7 +2,7 @@
 
 # Each member knows when commits wait on the primary, and when another member has a forgotten
 # slot, a typo in its configuration, few free WAL senders, or much WAL to replay.  The metrics name
-# a login role that is no member's.
+# a login role that is no member's, and a failed or overdue backup.
 
 use strict;
 use warnings FATAL => 'all';
@@ -24,6 +24,7 @@ waiting_commits();
 typo();
 wal_senders();
 login_roles();
+backups();
 slot_and_replay();
 done_testing();
 
@@ -136,5 +137,21 @@ sub slot_and_replay
 	$cluster->query($other, q{SELECT pg_drop_replication_slot('backup_tool')});
 	$cluster->query($standby, 'SELECT pg_wal_replay_resume()');
 	eventually(sub { $cluster->metric($other, 'pgraft_failover_replay_seconds') + 0 }, 0, 'the estimate shrinks with the lag');
+	return;
+}
+
+sub backups
+{
+	my $record = sub { $cluster->query($primary, "SELECT pgraft_kv_put('pgraft/backup/$_[0]', '$_[1]')") };
+
+	is($cluster->query($other, q{SELECT count(*) FROM pgraft_health WHERE check_name = 'backups'}), 0, 'backups are not watched by default');
+	$record->(last => time() - 27 * 3600);
+	$record->(max_age_hours => 26);
+	shows($other, 'backups', 'backup_overdue', 'the last backup is too old');
+	$record->(last => time() - 25 * 3600);
+	$record->(failed => $primary);
+	shows($other, 'backups', 'backup_failed', 'a backup has failed');
+	$record->(failed => '');
+	shows($other, 'backups', '', 'a successful backup ends the findings');
 	return;
 }

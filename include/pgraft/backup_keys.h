@@ -1,0 +1,22 @@
+/*-------------------------------------------------------------------------
+ *
+ * backup_keys.h
+ *	  The keys in the store with which a backup job reports to the health check "backups".
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_BACKUP_KEYS_H
+#define PGRAFT_BACKUP_KEYS_H
+
+/* Turns the check on. */
+#define PGRAFT_BACKUP_MAX_AGE_KEY "pgraft/backup/max_age_hours"
+
+/* The Unix time at which the last backup succeeded, or else at which backups were set up. */
+#define PGRAFT_BACKUP_LAST_KEY "pgraft/backup/last"
+
+/* The id of the member whose backup has failed, followed by the backup's type; or empty. */
+#define PGRAFT_BACKUP_FAILED_KEY "pgraft/backup/failed"
+
+#endif							/* PGRAFT_BACKUP_KEYS_H */
