@@ -125,7 +125,7 @@ EXTRA_CLEAN = build pgraft_http*.so libpgraft_raft.a libpgraft_front.a tmp_check
 # Targets that need no PostgreSQL yet
 # ----------------------------------------------------------------
 
-.PHONY: help deps docs test test-full model demo drivers lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd
+.PHONY: help deps docs test test-full model demo drivers lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd test-apply
 help:
 	@sed -n 's/^#: \{0,1\}//p' $(SRC)Makefile
 
@@ -183,6 +183,7 @@ help:
 #:   make test-etcd-clients      Patroni and the tests of etcd3gw and tooz, against etcd and against the store (installs them)
 #:   make test-packages          packages, sources and README on bare Debian 12 and 13 (as root); SUITES=trixie STEPS="deb upgrade"
 #:   make test-systemd           follow the manual on four Debian machines with a real systemd (as root)
+#:   make test-apply             set up and change clusters with "pgraftctl apply" on those machines; PARTS="orders day_two"
 #:   make test-image             build the container image with buildah, and run clusters of it with runc (as root)
 #:   make test-helm              the Helm chart against a real Kubernetes API server
 #:   make test-kubernetes        the Helm chart and the manifests under a real kubelet, on one node (as root)
@@ -307,8 +308,8 @@ test-matrix: deps
 test-upgrade:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-upgrade $(FROM) "$(MAJOR)"
 
-test-systemd: deps
-	@PG_CONFIG="$(PG_CONFIG)" scripts/test-systemd
+test-systemd test-apply: deps
+	@PG_CONFIG="$(PG_CONFIG)" scripts/$@
 
 .PHONY: test-image test-helm test-kubernetes
 test-image:

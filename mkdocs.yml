@@ -62,6 +62,8 @@ nav:
   - Deploy:
       - Sizing: deploy/sizing.md
       - Production setup: deploy/production.md
+      - Ansible and cloud-init: deploy/automation.md
+      - Manual production setup: deploy/manual-setup.md
       - Multi-host setup: deploy/multi-host.md
       - Debian and Ubuntu: deploy/debian.md
       - Containers: deploy/containers.md
@@ -113,6 +115,7 @@ nav:
       - Settings: reference/settings.md
       - Configuration rules: reference/configuration-rules.md
       - pgraftctl: reference/pgraftctl.md
+      - The cluster file: reference/cluster-file.md
       - Starts and repairs: reference/repairs.md
       - WAL archive and restores: reference/archive.md
       - REST API: reference/http-api.md

@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# The blocks of docs/deploy/production.md take three Debian machines to production, as printed.  The test
+# The blocks of docs/deploy/manual-setup.md take three Debian machines to production, as printed.  The test
 # then checks what the page promises: the nightly backup, the metrics, the restart of a crashed server, and
 # writes through the one address after the loss of a machine.  It also rotates the members' passwords as
 # docs/operate/maintenance.md says.
@@ -29,7 +29,7 @@ for my $program (qw(pgbackrest pgbouncer keepalived promtool curl))
 
 my $major = PgraftDebian::major();
 my $area = $ENV{TESTDIR};
-my $page = page('deploy/production');
+my $page = page('deploy/manual-setup');
 my @servers = (3, 2, 1);    # the page asks for db-fra-01 last
 
 install();

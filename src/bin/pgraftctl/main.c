@@ -3,8 +3,8 @@
  * main.c
  *	  Entry point of pgraftctl: finds the command and runs it.
  *
- * pgraftctl changes a running cluster only through SQL functions of a member.  It never
- * uses the protocol between members.
+ * pgraftctl changes a running cluster only through SQL functions of a member.  Of the protocol
+ * between members, it uses only the handshake.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -17,6 +17,7 @@
 
 #include "pgraft/version.h"
 
+#include "apply/apply.h"
 #include "cli/cli.h"
 #include "cli/command.h"
 #include "cli/options.h"
@@ -84,6 +85,8 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_settings,
 	&ctl_cmd_check,
 	&ctl_cmd_log,
+	&ctl_cmd_bundle,
+	&ctl_cmd_apply,
 	&ctl_cmd_init,
 	&ctl_cmd_adopt,
 	&ctl_cmd_join,

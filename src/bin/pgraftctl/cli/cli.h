@@ -64,6 +64,9 @@ extern const char *ctl_suggest_option(const CtlCommand *command, const char *wor
 /* Does the same for a setting.  `names` has those that exist, up to a NULL. */
 extern const char *ctl_suggest_setting(const char *const *names, const char *word);
 
+/* Does the same for any other list of words. */
+extern const char *ctl_suggest_word(const char *const *names, const char *word);
+
 /* ---- patroni.c ---- */
 
 /* Returns a hint at what replaces a command of Patroni, or NULL if the word is not one. */

@@ -103,6 +103,16 @@ ctl_suggest_setting(const char *const *names, const char *word)
 	return did_you_mean(&nearest);
 }
 
+const char *
+ctl_suggest_word(const char *const *names, const char *word)
+{
+	Nearest		nearest = {0};
+
+	for (; *names != NULL; names++)
+		consider(&nearest, word, *names, *names);
+	return did_you_mean(&nearest);
+}
+
 /* Keeps a name that the word abbreviates, misspells in at most a third of its letters, or extends. */
 static void
 consider(Nearest *nearest, const char *word, const char *name, const char *shown)

@@ -13,6 +13,7 @@
 #include "cli/command.h"
 #include "cli/options.h"
 #include "cluster/cluster.h"
+#include "conf/conf.h"
 
 extern const CtlCommand ctl_cmd_config;
 extern const CtlCommand ctl_cmd_hba;
@@ -28,6 +29,16 @@ extern int	ctl_config_set(const CtlOptions *options, bool reset);
 
 /* Lets the user change the shared settings in an editor, or replaces them with the file in the argument. */
 extern void ctl_config_edit(PGconn *connection, const CtlOptions *options);
+
+/* Adds the settings that all members have now.  Returns the exit code of the query. */
+extern int	ctl_read_shared_settings(PGconn *connection, CtlSettings *present);
+
+/* Lets the server check the changes, and returns the exit code.  `text` is the edited file, or NULL. */
+extern int	ctl_check_settings(PGconn *connection, const CtlSettings *changes, const char *text);
+
+/* Checks and applies the changes, and prints the outcome.  Exits if that fails. */
+extern void ctl_change_settings(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
+								const char *text);
 
 /* ---- login_check.c ---- */
 

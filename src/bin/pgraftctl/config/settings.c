@@ -42,13 +42,9 @@ typedef enum OwnStatement
 
 static const char *const *arrays_of(const CtlSettings *changes);
 static char *array_of(char *const *texts, int n);
-static void change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
-				   const char *text);
-static int	check_values(PGconn *connection, const CtlSettings *changes, const char *text);
 static const char *find_refused(PGconn *connection, const CtlSettings *changes, const PGresult *error);
 static bool cause_error(PGconn *connection, const CtlSettings *changes, const PGresult *error);
 static void confirm_risks(PGconn *connection, const CtlOptions *options, const CtlSettings *changes);
-static int	read_common(PGconn *connection, CtlSettings *present);
 static void apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 				  CtlMember *members, int n);
 static int	store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
@@ -162,7 +158,7 @@ ctl_config_set(const CtlOptions *options, bool reset)
 		ctl_confirm_change(options, NULL, NULL,
 						   "This restarts the members of {cluster} that need it, one at a time, and can switch over.  Continue?");
 	}
-	change(ctl_connect_to_cluster(options), options, &changes, NULL);
+	ctl_change_settings(ctl_connect_to_cluster(options), options, &changes, NULL);
 	return CTL_OK;
 }
 
@@ -196,9 +192,9 @@ array_of(char *const *texts, int n)
 	return text->data;
 }
 
-/* Checks and applies the changes, and prints the outcome.  `text` is the edited file, or NULL. */
-static void
-change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes, const char *text)
+void
+ctl_change_settings(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
+					const char *text)
 {
 	CtlMember  *members = NULL;
 	int			code;
@@ -206,7 +202,7 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 	int			i;
 
 	/* first here, where an error needs no explanation */
-	code = check_values(connection, changes, text);
+	code = ctl_check_settings(connection, changes, text);
 	if (code != CTL_OK)
 		exit(code);
 	confirm_risks(connection, options, changes);
@@ -214,7 +210,7 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 	ctl_exit_unless(n >= 0);
 	for (i = 0; i < n && code == CTL_OK; i++)
 		if (members[i].answers)
-			code = check_values(members[i].connection, changes, text);
+			code = ctl_check_settings(members[i].connection, changes, text);
 	if (code != CTL_OK)
 	{
 		pg_log_error("member %s refused the change, and no member was changed", members[i - 1].id);
@@ -226,9 +222,8 @@ change(PGconn *connection, const CtlOptions *options, const CtlSettings *changes
 	finish(options, changes, members, n, report_witnesses(connection, changes));
 }
 
-/* Lets the server check the changes, and reports its error.  Returns the exit code. */
-static int
-check_values(PGconn *connection, const CtlSettings *changes, const char *text)
+int
+ctl_check_settings(PGconn *connection, const CtlSettings *changes, const char *text)
 {
 	PGresult   *result = ctl_try_query(connection, check_query, 2, arrays_of(changes), CTL_USER_TIMEOUT);
 	bool		is_refused = PQresultStatus(result) != PGRES_TUPLES_OK;
@@ -315,9 +310,8 @@ confirm_risks(PGconn *connection, const CtlOptions *options, const CtlSettings *
 		ctl_confirm_change(options, connection, NULL, question);
 }
 
-/* Adds the settings that all members have now.  Returns the exit code of the query. */
-static int
-read_common(PGconn *connection, CtlSettings *present)
+int
+ctl_read_shared_settings(PGconn *connection, CtlSettings *present)
 {
 	int			code;
 	PGresult   *rows = ctl_read(connection, "SELECT name, value FROM pgraft_common_settings() ORDER BY lower(name)",
@@ -345,7 +339,7 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	check.incomplete = check.incomplete &&
 		ctl_value(ctl_query(connection, "SELECT 1 WHERE pg_has_role('pg_read_all_settings', 'USAGE')", 0, NULL, CTL_OR_EXIT)) != NULL;
 	if (check.incomplete)
-		code = read_common(connection, &present);
+		code = ctl_read_shared_settings(connection, &present);
 	for (int i = 0; i < n && code == CTL_OK; i++)
 		if (!members[i].answers)
 			pg_log_warning("member %s applies the change as soon as it can, without checking it first", members[i].id);
@@ -580,7 +574,7 @@ ctl_config_edit(PGconn *connection, const CtlOptions *options)
 	const char *path = options->arguments[0];
 	const char *text;
 
-	ctl_exit_unless(read_common(connection, &present) == CTL_OK);
+	ctl_exit_unless(ctl_read_shared_settings(connection, &present) == CTL_OK);
 	if (options->n_arguments == 0)
 		path = edit_in_editor(&present);
 	if (options->restart)
@@ -591,7 +585,7 @@ ctl_config_edit(PGconn *connection, const CtlOptions *options)
 	else
 	{
 		ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?");
-		change(connection, options, &changes, text);
+		ctl_change_settings(connection, options, &changes, text);
 	}
 	ctl_discard_edit();
 }

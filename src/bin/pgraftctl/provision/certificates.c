@@ -1,13 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * certificates.c
- *	  pgraftctl tls: creates a CA and the members' certificates for an evaluation.
+ *	  pgraftctl tls: creates a CA and the members' certificates.
  *
  * The keys are elliptic-curve keys on P-256, and the certificates are valid for ten years.  The
- * CA's key is written to the same directory.  For production, move it to a safe place.
+ * CA's key is written to the same directory.  It must not reach the servers.
  *
  * Everything is checked and generated in memory first.  Then all new files are written, or none.
- * An existing file is never changed.
+ * Only a renewal changes existing files.  It keeps the keys, so each file can be replaced on its own.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -35,6 +35,7 @@
 #include "provision/provision.h"
 
 #define VALID_SECONDS (10L * 365 * 24 * 3600)
+#define CA_PREFIX "pgraft "
 #define SERIAL_BITS 120
 #define HOST_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 
@@ -47,6 +48,7 @@ typedef struct Pair
 	char	   *addresses;		/* of a member, as given; NULL = none */
 	char	   *alternatives;	/* its name and these, for OpenSSL */
 	bool		is_new;			/* its files are to be written */
+	bool		is_renewed;		/* its certificate is to be replaced */
 	EVP_PKEY   *key;
 	X509	   *certificate;
 } Pair;
@@ -55,7 +57,11 @@ typedef struct Pair
 typedef STACK_OF(X509) Chain;
 
 static int	run_tls(CtlOptions *options);
-static int	make_certificates(const char *path, char *const *members, int n_members);
+static Pair *parse_arguments(const char *directory, char *const *members, int n_members);
+static bool make_certificates(const char *directory, Pair *pairs, int n_members, bool renew);
+static bool renew_ca(Pair *ca, Chain *trusted);
+static bool replace_certificate(const Pair *pair);
+static void report_kept(const Pair *member);
 static bool parse_member(const char *directory, const char *argument, Pair *pairs, int n);
 static bool check_addresses(const Pair *members, int n);
 static void name_pair(Pair *pair, const char *directory, const char *name);
@@ -63,7 +69,7 @@ static char *alternative_names(const char *name, char *addresses);
 static bool prepare_ca(Pair *ca, Chain **trusted);
 static bool prepare_member(Pair *member, Pair *ca, Chain *trusted);
 static bool check_existing(Pair *member, const Pair *ca, Chain *trusted);
-static void warn_of_addresses(const Pair *member);
+static void warn_of_addresses(const Pair *member, const char *hint);
 static bool load_ca_key(Pair *ca, Chain *trusted);
 static bool load_key(Pair *pair, Chain *candidates);
 static Chain *load_certificates(const char *path);
@@ -80,9 +86,9 @@ const CtlCommand ctl_cmd_tls = {
 	.name = "tls",
 	.group = CTL_GROUP_MEMBERS,
 	.arguments = "DIR NAME...",
-	.summary = "create certificates for an evaluation",
-	.details = "Creates a CA in `DIR`, and a certificate and a key for each `NAME`.  Use it only for "
-	"evaluations.  Give `DIR` to the option `--certificates` of `init` and `join`.\n"
+	.summary = "create a CA and certificates",
+	.details = "Creates a CA in `DIR`, and a certificate and a key for each `NAME`.  They are valid for "
+	"ten years, and cannot be revoked with this command.  Give `DIR` to the option `--certificates` of `init` and `join`.\n"
 	"`NAME=ADDRESS,...` adds IP addresses or host names to a certificate.  Clients that "
 	"compare the certificate with the address need them: `curl`, Prometheus, and libpq with "
 	"`sslmode=verify-full`.  A host name must not be the name of another member, because the "
@@ -98,36 +104,22 @@ const CtlCommand ctl_cmd_tls = {
 static int
 run_tls(CtlOptions *options)
 {
-	return make_certificates(options->arguments[0], options->arguments + 1, options->n_arguments - 1);
-}
-
-/*
- * Creates what the directory lacks of a CA and of these members' keys and certificates.  Each member
- * is NAME or NAME=ADDRESS,....  Returns an exit code.  After a failure the directory is as it was.
- */
-static int
-make_certificates(const char *path, char *const *members, int n_members)
-{
-	const char *directory = ctl_absolute_path(path);
-	Pair	   *pairs = pg_malloc0(sizeof(Pair) * (n_members + 1));
-	Chain	   *trusted;
+	const char *directory = ctl_absolute_path(options->arguments[0]);
+	int			n_members = options->n_arguments - 1;
+	Pair	   *pairs = parse_arguments(directory, options->arguments + 1, n_members);
 	int			n_kept = 0;
 
-	name_pair(&pairs[0], directory, "ca");
-	for (int i = 1; i <= n_members; i++)
-		if (!parse_member(directory, members[i - 1], pairs, i))
-			return CTL_USAGE;
-	if (!check_addresses(pairs + 1, n_members))
+	if (pairs == NULL)
 		return CTL_USAGE;
-	if (!prepare_ca(&pairs[0], &trusted))
+	if (!make_certificates(directory, pairs, n_members, false))
 		return CTL_FAILED;
 	for (int i = 1; i <= n_members; i++)
-		if (!prepare_member(&pairs[i], &pairs[0], trusted))
-			return CTL_FAILED;
-	if (!write_all(directory, pairs, n_members + 1))
-		return CTL_FAILED;
-	for (int i = 1; i <= n_members; i++)
-		n_kept += pairs[i].is_new ? 0 : 1;
+	{
+		if (pairs[i].is_new)
+			continue;
+		report_kept(&pairs[i]);
+		n_kept++;
+	}
 	if (n_kept > 0)
 		pg_log_info_hint("To renew a certificate, move its .crt and .key files away, and run the command again.");
 	if (n_kept == n_members)
@@ -140,10 +132,63 @@ make_certificates(const char *path, char *const *members, int n_members)
 	return CTL_OK;
 }
 
+bool
+ctl_provide_certificates(const char *directory, char *const *members, int n_members, bool renew)
+{
+	Pair	   *pairs = parse_arguments(directory, members, n_members);
+
+	if (pairs == NULL || !make_certificates(directory, pairs, n_members, renew))
+		return false;
+	for (int i = 0; i <= n_members; i++)
+	{
+		if (pairs[i].is_new || pairs[i].is_renewed)
+			printf("%s the certificate \"%s\".\n", pairs[i].is_new ? "Created" : "Renewed", pairs[i].path);
+		else if (exists(pairs[0].key_path))
+			warn_of_addresses(&pairs[i], "If clients verify that address, run the command again with --renew.");
+	}
+	return true;
+}
+
+/*
+ * Checks, generates and writes the pairs.  Returns false after an error message, and leaves no new
+ * file then.
+ */
+static bool
+make_certificates(const char *directory, Pair *pairs, int n_members, bool renew)
+{
+	Chain	   *trusted;
+
+	if (!prepare_ca(&pairs[0], &trusted) || (renew && !renew_ca(&pairs[0], trusted)))
+		return false;
+	for (int i = 1; i <= n_members; i++)
+	{
+		pairs[i].is_renewed = renew && !pairs[i].is_new;
+		if (!prepare_member(&pairs[i], &pairs[0], trusted))
+			return false;
+	}
+	for (int i = 0; i <= n_members; i++)
+		if (pairs[i].is_renewed && !replace_certificate(&pairs[i]))
+			return false;
+	return write_all(directory, pairs, n_members + 1);
+}
+
 /* ----------------------------------------------------------------
  * Arguments
  * ----------------------------------------------------------------
  */
+
+/* Returns the CA's pair and then those of the members, or NULL after an error message. */
+static Pair *
+parse_arguments(const char *directory, char *const *members, int n_members)
+{
+	Pair	   *pairs = pg_malloc0(sizeof(Pair) * (n_members + 1));
+
+	name_pair(&pairs[0], directory, "ca");
+	for (int i = 1; i <= n_members; i++)
+		if (!parse_member(directory, members[i - 1], pairs, i))
+			return NULL;
+	return check_addresses(pairs + 1, n_members) ? pairs : NULL;
+}
 
 /* Fills pairs[n].  Returns false after an error message. */
 static bool
@@ -245,10 +290,34 @@ prepare_ca(Pair *ca, Chain **trusted)
 		return (*trusted = load_certificates(ca->path)) != NULL;
 	if (!pg_strong_random(&number, sizeof(number)))
 		pg_fatal("could not generate a name for the CA");
-	generate(ca, psprintf("pgraft trial CA %016llx", (unsigned long long) number), ca);
+	generate(ca, psprintf(CA_PREFIX "CA %016llx", (unsigned long long) number), ca);
 	*trusted = sk_X509_new_null();
 	if (sk_X509_push(*trusted, ca->certificate) <= 0)
 		pg_fatal("out of memory");
+	return true;
+}
+
+/*
+ * Extends a CA that pgraftctl has created.  With the same name and key, it is the same CA to all
+ * who trust it.
+ */
+static bool
+renew_ca(Pair *ca, Chain *trusted)
+{
+	char		name[NAMEDATALEN] = "";
+
+	if (!load_ca_key(ca, trusted))
+		return false;
+	(void) X509_NAME_get_text_by_NID(X509_get_subject_name(ca->certificate), NID_commonName, name,
+									 sizeof(name));
+	ca->is_renewed = sk_X509_num(trusted) == 1 && strncmp(name, CA_PREFIX, strlen(CA_PREFIX)) == 0 &&
+		X509_NAME_entry_count(X509_get_subject_name(ca->certificate)) == 1 &&
+		X509_check_issued(ca->certificate, ca->certificate) == X509_V_OK;
+	if (ca->is_renewed)
+	{
+		generate(ca, name, ca);
+		(void) sk_X509_set(trusted, 0, ca->certificate);
+	}
 	return true;
 }
 
@@ -257,7 +326,14 @@ prepare_member(Pair *member, Pair *ca, Chain *trusted)
 {
 	const char *fault;
 
-	if (!member->is_new)
+	if (member->is_renewed)
+	{
+		Chain	   *chain = load_certificates(member->path);
+
+		if (chain == NULL || !load_key(member, chain))
+			return false;
+	}
+	else if (!member->is_new)
 	{
 		if (check_existing(member, ca, trusted))
 			return true;
@@ -281,7 +357,6 @@ check_existing(Pair *member, const Pair *ca, Chain *trusted)
 {
 	Chain	   *chain;
 	const char *fault;
-	struct tm	end = {0};
 
 	if (ca->is_new || !exists(member->path) || !exists(member->key_path))
 		return ctl_fail("file \"%s\" exists, but \"%s\" is missing", exists(member->path) ? member->path : member->key_path,
@@ -290,15 +365,22 @@ check_existing(Pair *member, const Pair *ca, Chain *trusted)
 		return false;
 	if ((fault = verify(member->certificate, chain, trusted)) != NULL)
 		return ctl_fail("certificate \"%s\" is not valid with \"%s\": %s", member->path, ca->path, fault);
-	(void) ASN1_TIME_to_tm(X509_get0_notAfter(member->certificate), &end);
-	pg_log_info("keeping the existing certificate \"%s\", which expires on %04d-%02d-%02d, and its key", member->path,
-				end.tm_year + 1900, end.tm_mon + 1, end.tm_mday);
-	warn_of_addresses(member);
 	return true;
 }
 
 static void
-warn_of_addresses(const Pair *member)
+report_kept(const Pair *member)
+{
+	struct tm	end = {0};
+
+	(void) ASN1_TIME_to_tm(X509_get0_notAfter(member->certificate), &end);
+	pg_log_info("keeping the existing certificate \"%s\", which expires on %04d-%02d-%02d, and its key", member->path,
+				end.tm_year + 1900, end.tm_mon + 1, end.tm_mday);
+	warn_of_addresses(member, psprintf("To get a new one, move it and \"%s\" away, and run the command again.", member->key_path));
+}
+
+static void
+warn_of_addresses(const Pair *member, const char *hint)
 {
 	char	   *rest = member->addresses;
 	const char *address;
@@ -308,7 +390,7 @@ warn_of_addresses(const Pair *member)
 			X509_check_host(member->certificate, address, 0, 0, NULL) != 1)
 		{
 			pg_log_warning("the existing certificate \"%s\" is not valid for \"%s\"", member->path, address);
-			pg_log_warning_hint("To get a new one, move it and \"%s\" away, and run the command again.", member->key_path);
+			pg_log_warning_hint("%s", hint);
 		}
 }
 
@@ -398,7 +480,7 @@ exists(const char *path)
  * ----------------------------------------------------------------
  */
 
-/* Generates the key and the certificate.  A CA is its own issuer. */
+/* Generates the certificate, and the key of a new pair.  A CA is its own issuer. */
 static void
 generate(Pair *pair, const char *subject_name, const Pair *issuer)
 {
@@ -410,7 +492,8 @@ generate(Pair *pair, const char *subject_name, const Pair *issuer)
 
 	if (certificate == NULL || serial == NULL)
 		pg_fatal("out of memory");
-	pair->key = make_key();
+	if (!pair->is_renewed)
+		pair->key = make_key();
 	pair->certificate = certificate;
 	parent = issuer->certificate;
 	ERR_clear_error();
@@ -524,4 +607,19 @@ write_pem(const char *path, EVP_PKEY *key, X509 *certificate, const char **creat
 	if (fclose(file) == 0 && written)
 		return true;
 	return ctl_fail("could not write file \"%s\": %m", path);
+}
+
+static bool
+replace_certificate(const Pair *pair)
+{
+	BIO		   *memory = BIO_new(BIO_s_mem());
+	char	   *text = NULL;
+	bool		replaced;
+
+	if (memory == NULL || !PEM_write_bio_X509(memory, pair->certificate) || BIO_write(memory, "", 1) != 1)
+		pg_fatal("out of memory");
+	(void) BIO_get_mem_data(memory, &text);
+	replaced = ctl_replace_file(pair->path, text);
+	BIO_free(memory);
+	return replaced;
 }

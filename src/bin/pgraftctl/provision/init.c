@@ -56,7 +56,7 @@ static bool prepare(const CtlOptions *options, const NewDatabase *database, cons
 static bool default_to_majority(const char *directory);
 static bool check_configuration(const char *directory);
 static bool provide_member_file(const char *directory);
-static bool check_directory(const CtlOptions *options);
+static bool check_directory(const CtlOptions *options, const CtlPast *past);
 static bool check_earlier_attempts(const CtlOptions *options, const char *name, CtlPast *past);
 static int	make_cluster(const CtlOptions *options, const char *name);
 static bool make_cluster_directory(const CtlOptions *options, const NewDatabase *database);
@@ -222,7 +222,7 @@ init_member(CtlOptions *options, const NewDatabase *database)
 	ctl_keep_port(options);
 	options->binds_channel = ctl_needs_binding(options, &tls);
 	if (!ctl_check_new_name(options->data_directory, name) ||
-		!ctl_read_past(options->data_directory, &past) || !check_directory(options) ||
+		!ctl_read_past(options->data_directory, &past) || !check_directory(options, &past) ||
 		!ctl_check_host(options, name, past.node_id == 0 && !past.unfinished) ||
 		!check_earlier_attempts(options, name, &past) ||
 		(!past.is_complete && options->source != NULL && !ctl_check_source_hosts(options, name, &past)) ||
@@ -325,9 +325,13 @@ provide_member_file(const char *directory)
 }
 
 static bool
-check_directory(const CtlOptions *options)
+check_directory(const CtlOptions *options, const CtlPast *past)
 {
-	if (!check_configuration(options->data_directory) || !ctl_check_libraries(options->data_directory))
+	/* an earlier call may have filled the empty directory of a Debian cluster */
+	bool		continues_outside = past->unfinished && ctl_is_configured_outside(options->data_directory);
+
+	if ((!continues_outside && !check_configuration(options->data_directory)) ||
+		!ctl_check_libraries(options->data_directory))
 		return false;
 	if (ctl_has_data(options->data_directory) || ctl_is_free(options->data_directory))
 		return true;

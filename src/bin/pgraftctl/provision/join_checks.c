@@ -469,19 +469,25 @@ end_old_memberships(const CtlOptions *options, const char *name, PGconn *connect
 }
 
 bool
-ctl_check_new_name(const char *data_directory, const char *name)
+ctl_is_reserved_name(const char *name)
 {
 	static const char *const reserved[] = {"admin", "grantor", "monitor", "proxy", "reader", "replication", "writer"};
 
 	for (size_t i = 0; i < lengthof(reserved); i++)
-		if (strcmp(name, reserved[i]) == 0 && !ctl_has_role(data_directory, name))
-		{
-			pg_log_error("member name \"%s\" is reserved", name);
-			pg_log_error_detail("The member would log in as \"pgraft_%s\", which is one of pgraft's own roles.", name);
-			pg_log_error_hint("Choose another name, for example with --name %s1.", name);
-			return false;
-		}
-	return true;
+		if (strcmp(name, reserved[i]) == 0)
+			return true;
+	return false;
+}
+
+bool
+ctl_check_new_name(const char *data_directory, const char *name)
+{
+	if (!ctl_is_reserved_name(name) || ctl_has_role(data_directory, name))
+		return true;
+	pg_log_error("member name \"%s\" is reserved", name);
+	pg_log_error_detail("The member would log in as \"pgraft_%s\", which is one of pgraft's own roles.", name);
+	pg_log_error_hint("Choose another name, for example with --name %s1.", name);
+	return false;
 }
 
 void

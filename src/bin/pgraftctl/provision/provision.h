@@ -110,6 +110,15 @@ extern bool ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *
 /* Returns a value of listen_addresses with that address added, unless the value covers it. */
 extern char *ctl_with_address(const char *present, const char *address);
 
+/* ---- certificates.c ---- */
+
+/*
+ * Creates what the directory lacks of a CA and of these members' keys and certificates.  Each member is NAME
+ * or NAME=ADDRESS,....  With `renew`, existing certificates are issued again for the same keys.  Returns
+ * false after an error message.
+ */
+extern bool ctl_provide_certificates(const char *directory, char *const *members, int n_members, bool renew);
+
 /* ---- certificate_checks.c ---- */
 
 struct PgraftNetOptions;
@@ -240,7 +249,10 @@ extern bool ctl_check_joining_server(CtlJoin *join);
  */
 extern bool ctl_begin_join(CtlJoin *join);
 
-/* Returns false after an error message if a new member would log in with one of pgraft's own roles. */
+/* Returns whether a member with this name would log in with one of pgraft's own roles. */
+extern bool ctl_is_reserved_name(const char *name);
+
+/* Returns false after an error message if a new member has such a name. */
 extern bool ctl_check_new_name(const char *data_directory, const char *name);
 
 /* Drops the login role that an unfinished call has created for a member of another name. */

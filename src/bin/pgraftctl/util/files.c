@@ -16,6 +16,7 @@
 #include "pgraftctl.h"
 
 #include <limits.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -116,6 +117,16 @@ ctl_replace_file(const char *path, const char *contents)
 	if (realpath(path, real) == NULL || stat(real, &status) != 0)
 		return ctl_fail("could not open file \"%s\": %m", path);
 	return write_durably(real, contents, 0, &status);
+}
+
+char *
+ctl_memory_file(const char *text)
+{
+	int			fd = memfd_create("pgraftctl", 0);
+
+	if (fd < 0 || write(fd, text, strlen(text)) != (ssize_t) strlen(text))
+		pg_fatal("could not create a file in memory: %m");
+	return psprintf("/proc/self/fd/%d", fd);
 }
 
 bool

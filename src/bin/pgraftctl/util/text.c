@@ -134,7 +134,9 @@ ctl_fill_in(const char *text, CtlPlaceholder replacement, const void *arg)
 	while ((begin = strchr(text, '{')) != NULL && (end = strchr(begin, '}')) != NULL)
 	{
 		appendBinaryPQExpBuffer(filled, text, (size_t) (begin - text));
-		appendPQExpBufferStr(filled, replacement(pnstrdup(begin + 1, (size_t) (end - begin - 1)), arg));
+		if (begin[1] == '\n')
+			end = begin;
+		appendPQExpBufferStr(filled, end == begin ? "{" : replacement(pnstrdup(begin + 1, (size_t) (end - begin - 1)), arg));
 		text = end + 1;
 	}
 	appendPQExpBufferStr(filled, text);

@@ -115,6 +115,9 @@ extern bool ctl_write_file(const char *path, const char *contents, int mode);
 /* Like ctl_write_file(), for an existing file that keeps its permissions and its location behind a link. */
 extern bool ctl_replace_file(const char *path, const char *contents);
 
+/* Returns a path under which this process and its programs can read the text, which stays off the disk. */
+extern char *ctl_memory_file(const char *text);
+
 /* Removes a file durably, if it exists.  Returns false after an error message. */
 extern bool ctl_remove_file(const char *path);
 
@@ -199,7 +202,7 @@ extern bool ctl_has_line(const char *text, const char *line);
 /* Returns the text for the placeholder with this name. */
 typedef const char *(*CtlPlaceholder) (const char *name, const void *arg);
 
-/* Returns the text with each "{name}" replaced.  Braces in a replacement stay as they are. */
+/* Returns the text with each "{name}" replaced.  Braces in a replacement or at the end of a line stay. */
 extern char *ctl_fill_in(const char *text, CtlPlaceholder replacement, const void *arg);
 
 /* ---- trees.c ---- */

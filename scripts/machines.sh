@@ -1,0 +1,147 @@
+# Debian machines with a real systemd, for scripts/test-systemd and scripts/test-apply.  They are namespaces on
+# overlays of the bare Debian 13 of scripts/test-packages, in memory.  Needs root, and a file system of type cgroup2.
+#
+#	ROOTS=...	where scripts/test-packages has its machines (build/roots)
+#	REUSE=1		take the packages that it has built last
+#	NICE=...	the command that runs apt (nice)
+#
+# The script sets "unit" to the members' service.
+# shellcheck shell=bash disable=SC2016
+
+if [ $$ -ne 1 ]; then
+	[ -n "${REUSE:-}" ] || SUITES=trixie STEPS=deb scripts/test-packages
+	area=$(mktemp -d)
+	groups=$(findmnt -nfo TARGET -t cgroup2)$(sed -n 's/^0:://p' /proc/self/cgroup)/pgraft-$$
+	mkdir "$groups"
+	trap 'find "$groups" "$area" -depth -type d -delete' EXIT
+
+	# all processes and mounts end with this process
+	unshare --pid --fork --kill-child --mount-proc "scripts/${0##*/}" "$area" "$groups"
+	exit
+fi
+area=$1
+groups=$2
+root=$(realpath "${ROOTS:-build/roots}/trixie")
+data=/var/lib/postgresql/17/main
+servers="1 2 3"
+export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C.UTF-8
+
+# ---- machines ----
+
+overlay() {
+	mkdir "$area/$1"{,.changes,.work}
+	mount -t overlay overlay -o "lowerdir=$2,upperdir=$area/$1.changes,workdir=$area/$1.work" "$area/$1"
+	mount -t tmpfs -o mode=755 tmpfs "$area/$1/dev"
+	cp -a /dev/{null,zero,full,random,urandom,tty,fd,stdin,stdout,stderr} "$area/$1/dev"
+}
+
+# $1: the commands that install /packages/*.deb
+make_image() {
+	local image=$area/image
+
+	mount -t tmpfs tmpfs "$area"
+	overlay image "$root"
+	mount -t proc -o ro proc "$image/proc"
+	printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$image/usr/sbin/policy-rc.d"
+	mkdir "$image/packages"
+	cp "$root.shared"/deb/*.deb "$image/packages"
+	${NICE:-nice} chroot "$image" sh -ec 'export DEBIAN_FRONTEND=noninteractive
+		apt-get update
+		eval "$0"
+		apt-get clean
+		echo localhost >/etc/hostname
+		echo 127.0.0.1 localhost >/etc/hosts
+		rm /usr/sbin/policy-rc.d' "$1" >"$area/log" 2>&1 || { cat "$area/log"; exit 1; }
+	cp -a "$image/var/lib/pgbackrest" "$area/repository"
+	umount -R "$image"
+}
+
+make_machine() {
+	overlay "$1" "$area/image.changes:$root"
+	mount --bind "$area/repository" "$area/$1/var/lib/pgbackrest"
+}
+
+make_network() {
+	mount -t tmpfs tmpfs /run
+	ip netns add switch
+	ip -n switch link add bridge0 up type bridge
+	for n in 1 2 3 4; do
+		ip netns add "m$n"
+		ip -n switch link add "port$n" up master bridge0 type veth peer name eth0 netns "m$n"
+		ip -n "m$n" address add "10.77.0.$n/24" dev eth0
+		ip -n "m$n" link set eth0 up
+	done
+}
+
+# The kernel's settings, clock and modules are out of the machine's reach.
+boot() {
+	(
+		group=$(mktemp -d -p "$groups")
+		chmod 755 "$group"
+		echo 0 >"$group/cgroup.procs"
+		cd "$area/$1"
+		exec nsenter --net="/run/netns/m$1" unshare --mount --uts --ipc --cgroup --pid --fork sh -ec '
+			mount -t proc proc proc
+			mount --bind -o ro proc/sys proc/sys
+			mount -t sysfs -o ro sysfs sys
+			mount --bind "$0" sys/fs/cgroup
+			pivot_root . mnt
+			umount -l /mnt
+			mount --make-rshared /	# for the credentials of services
+			exec env -i container=pgraft setpriv --bounding-set=-sys_module,-sys_time,-sys_rawio /usr/lib/systemd/systemd
+		' "$groups/$(sed -n 's/^0::.*\///p' /proc/self/cgroup)"
+	) </dev/null &
+	parent[$1]=$!
+	await "$1" 'systemctl is-active multi-user.target'
+}
+
+first_process() { tr -d ' ' <"/proc/${parent[$1]}/task/${parent[$1]}/children"; }
+cut_power() { kill -KILL "$(first_process "$1")"; wait "${parent[$1]}" || true; }
+restart_machine() { as_root "$1" 'systemctl poweroff' || true; wait "${parent[$1]}" || true; boot "$1"; }
+
+# In a scope, as the commands of a login are.
+enter() (
+	pid=$(first_process "$1")
+	[ "$(cat "/proc/$pid/comm")" = systemd ] || exit 1
+	echo 0 >"/proc/$pid/root/sys/fs/cgroup/init.scope/cgroup.procs" || exit 1
+	exec timeout 240 nsenter -a -t "$pid" systemd-run -q --scope --expand-environment=no runuser -l "$2" -c "set -e; $3" </dev/null
+)
+as_root() { echo "== server $1 # $2"; enter "$1" root "$2"; }
+on() { echo "== server $1 \$ $2"; enter "$1" postgres "$2"; }
+
+await() {
+	local end=$((SECONDS + 90))
+
+	until enter "$1" postgres "$2" >"$area/log" 2>&1; do
+		[ $SECONDS -lt $end ] || { echo "timed out on server $1: $2"; cat "$area/log"; exit 1; } >&2
+		sleep 0.5
+	done
+}
+
+show_logs() {
+	for n in $servers; do
+		as_root "$n" "journalctl -n 15 -u ${unit:?} -u pgraft-proxy; tail -n 15 /var/log/postgresql/*main.log" || true
+	done
+	echo FAILED
+}
+
+# ---- the cluster ----
+
+# $1: "t" for the primary, "f" for the standbys
+with_role() {
+	for n in $servers; do
+		[ "$(enter "$n" postgres 'psql -Atc "SELECT pgraft_is_primary()"' 2>&1)" != "$1" ] || echo "$n"
+	done
+}
+
+await_streaming() {
+	await "$1" 'pgraftctl status; psql -Atc "SELECT count(*) FROM pgraft_ha_members() WHERE synchronous AND state = \$\$streaming\$\$" | grep -x 2'
+}
+
+# All members work, and each one runs in its service.
+settled() {
+	for n in $servers; do
+		await "$n" "systemctl is-active $unit; grep /$unit.service /proc/\$(head -1 $data/postmaster.pid)/cgroup"
+		await_streaming "$n"
+	done
+}

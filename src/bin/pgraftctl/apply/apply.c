@@ -1,0 +1,229 @@
+/*-------------------------------------------------------------------------
+ *
+ * apply.c
+ *	  pgraftctl apply: makes this machine agree with its bundle.
+ *
+ * This file has the order of the steps.  Each compares before it changes, so a run can be
+ * interrupted anywhere.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/apply/apply.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "apply/apply.h"
+#include "cli/cli.h"
+
+#define MAX_BUNDLE_BYTES (4 * MEGABYTE)
+#define FULL_BACKUP_UNIT "pgraft-backup@full.service"
+
+static bool take_format(CtlOptions *options, const char *value);
+static int	run_apply(CtlOptions *options);
+static bool read_bundle(const char *path, CtlBundle *bundle);
+static void isolate(void);
+static bool check(CtlApply *apply);
+static bool set_up_member(const CtlApply *apply);
+static bool provide_database(const CtlApply *apply);
+static bool set_up_cluster(const CtlApply *apply);
+static bool set_up_services(const CtlApply *apply);
+static bool take_first_backup(const CtlApply *apply);
+
+static bool create = false;
+static int	timeout_seconds = 600;
+
+static const CtlOption create_option = {
+	.name = "create",
+	.text = "create the cluster if all machines and the backup repository are empty",
+	.kind = CTL_VALUE_FLAG, .variable = &create
+};
+
+static const CtlOption restart_option = {
+	.name = "restart",
+	.text = "restart the members and the proxy that need it, one at a time",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, restart)
+};
+
+static const CtlOption format_option = {
+	.name = "format", .letter = 'f', .argument = "FORMAT",
+	.text = "`pretty` (default) or `json`",
+	.choices = "pretty|json", .take = take_format, .is_early = true
+};
+
+static const CtlOption timeout_option = {
+	.name = "timeout", .letter = 't', .argument = "SECONDS",
+	.text = "maximum time to wait for the other machines, or for progress (default 600)",
+	.kind = CTL_VALUE_SECONDS, .variable = &timeout_seconds
+};
+
+const CtlCommand ctl_cmd_apply = {
+	.name = "apply",
+	.group = CTL_GROUP_MEMBERS,
+	.arguments = "BUNDLE",
+	.summary = "set up or update this machine from its bundle",
+	.details = "Sets up the member, its supervisor, backups, the proxy and the application's role, as the cluster file in "
+	"`BUNDLE` describes them, and reports what has changed.  It needs root, on Debian or Ubuntu with systemd.  "
+	"You can interrupt and repeat it at any time; a copy or backup continues in its service.\n"
+	"A machine without data joins the cluster.  A new cluster needs `--create`, and the command waits until it is "
+	"running on all machines.  It never deletes a database that has been used, or overwrites a file that it has not written.",
+	.example = "apply db1.bundle --create",
+	.see = "[production setup](../deploy/production.md), [the cluster file](cluster-file.md)",
+	.options = {
+		&create_option, &restart_option, &ctl_opt_check, &format_option, &ctl_opt_json, &timeout_option
+	},
+	.run = run_apply
+};
+
+static bool
+take_format(CtlOptions *options, const char *value)
+{
+	return ctl_opt_format.take(options, value);
+}
+
+static int
+run_apply(CtlOptions *options)
+{
+	CtlApply	apply = {.options = options, .may_create = create,
+	.facts = ctl_shared_memory(sizeof(CtlFacts))};
+	bool		succeeded;
+
+	options->timeout_seconds = timeout_seconds;
+	ctl_exit_unless(read_bundle(options->arguments[0], &apply.bundle) && ctl_check_platform());
+	isolate();
+	ctl_begin_report(options);
+	succeeded = check(&apply) && set_up_member(&apply) && set_up_cluster(&apply) && set_up_services(&apply);
+	ctl_end_report(&apply, succeeded);
+	return succeeded ? CTL_OK : CTL_FAILED;
+}
+
+static bool
+read_bundle(const char *path, CtlBundle *bundle)
+{
+	FILE	   *file = ctl_open_input(path);
+	char	   *data;
+	size_t		length;
+	const char *fault;
+
+	if (file == NULL)
+		return false;
+	data = pg_malloc(MAX_BUNDLE_BYTES);
+	length = fread(data, 1, MAX_BUNDLE_BYTES, file);
+	fault = ferror(file) ? strerror(errno) : ctl_unpack_bundle(data, length, bundle);
+	pg_free(data);
+	if (file != stdin)
+		(void) fclose(file);
+	if (fault == NULL)
+		return ctl_check_spec(bundle->spec, "the bundle's cluster file");
+	pg_log_error("\"%s\" is not a valid bundle: %s", path, fault);
+	pg_log_error_hint("Create the bundles with \"pgraftctl bundle FILE DIR\", and copy them unchanged.");
+	return false;
+}
+
+/* Makes the steps independent of the caller's environment, and keeps a second run off this machine. */
+static void
+isolate(void)
+{
+	if (flock(open(CTL_TEMPLATES "/apply", O_RDONLY | O_CLOEXEC), LOCK_EX | LOCK_NB) != 0)
+		pg_fatal("another \"pgraftctl apply\" is running on this machine");
+	if (clearenv() != 0 || setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", 1) != 0 ||
+		setenv("LC_ALL", "C.UTF-8", 1) != 0 || chdir("/") != 0)
+		pg_fatal("could not reset the environment: %m");
+	(void) umask(S_IWGRP | S_IWOTH);
+	ctl_set_environment_aside();
+	ctl_use_programs("/usr/lib/postgresql/" PG_MAJORVERSION "/bin");
+}
+
+/* Runs all checks, even after one has failed. */
+static bool
+check(CtlApply *apply)
+{
+	bool		passed = ctl_as_postgres(ctl_inspect_database, apply);
+
+	passed &= ctl_check_machine(apply);
+	passed &= ctl_as_postgres(ctl_check_repository, apply);
+	passed &= ctl_as_postgres(ctl_check_cluster, apply);
+	if (!passed)
+		pg_log_info("nothing was modified");
+	return passed;
+}
+
+/* Creates the cluster or prepares to join it, and starts the supervisor, which does the rest. */
+static bool
+set_up_member(const CtlApply *apply)
+{
+	const CtlFacts *facts = apply->facts;
+	bool		is_new = facts->database != CTL_DATABASE_MEMBER;
+
+	if (!ctl_apply_component(apply, CTL_CREDENTIALS) || (!apply->options->check && !provide_database(apply)))
+		return false;
+	(void) ctl_report_change(is_new, psprintf("member %s", apply->bundle.self->name));
+	return (!is_new || ctl_as_postgres(ctl_apply_passfile, apply)) && ctl_apply_component(apply, CTL_MEMBER);
+}
+
+static bool
+provide_database(const CtlApply *apply)
+{
+	static const char debians_unit[] = "postgresql@" PG_MAJORVERSION "-main.service";
+
+	if (apply->facts->database == CTL_DATABASE_UNUSED &&
+		!(ctl_as_postgres(ctl_call_roll, apply) && ctl_as_postgres(ctl_check_cluster, apply) &&
+		  ctl_as_postgres(ctl_check_unused, apply) && ctl_disable_unit(apply, debians_unit) &&
+		  ctl_as_postgres(ctl_clear_database, apply)))
+		return false;
+	return apply->facts->database != CTL_DATABASE_FOUNDING || ctl_as_postgres(ctl_found_cluster, apply);
+}
+
+/*
+ * Applies what the members share.  The password file follows, because the old password may be
+ * needed for it.
+ */
+static bool
+set_up_cluster(const CtlApply *apply)
+{
+	bool		is_dry_run = apply->options->check;
+
+	if (is_dry_run && !apply->facts->has_primary)
+		return ctl_report_item(CTL_ITEM_SKIPPED, CTL_SHARED_ITEMS, "unknown, because no primary answers");
+	if (!apply->bundle.self->is_witness &&
+		!(is_dry_run ? ctl_as_postgres(ctl_apply_cluster, apply) :
+		  ctl_as_postgres(ctl_await_cluster, apply) && ctl_run_locked(ctl_apply_cluster, apply, true)))
+		return false;
+	return (apply->facts->database != CTL_DATABASE_MEMBER || ctl_as_postgres(ctl_apply_passfile, apply)) &&
+		(is_dry_run || ctl_as_postgres(ctl_await_own_member, apply));
+}
+
+static bool
+set_up_services(const CtlApply *apply)
+{
+	const CtlOptions *options = apply->options;
+
+	if (!ctl_apply_proxy(apply) || !ctl_apply_component(apply, CTL_KEEPALIVED) ||
+		!ctl_apply_component(apply, CTL_FULL_BACKUPS) || !ctl_apply_component(apply, CTL_INCREMENTAL_BACKUPS))
+		return false;
+	if (apply->bundle.self->is_witness || (options->check && !apply->facts->has_primary))
+		return true;
+	return (options->restart && !options->check ? ctl_run_locked(ctl_apply_restarts, apply, true) :
+			ctl_as_postgres(ctl_apply_restarts, apply)) &&
+		(!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS) || take_first_backup(apply));
+}
+
+static bool
+take_first_backup(const CtlApply *apply)
+{
+	if (!ctl_as_postgres(ctl_inspect_first_backup, apply))
+		return false;
+	if (!apply->facts->needs_backup)
+		return true;
+	if (!apply->options->check)
+		ctl_progress("Taking the first backup; \"journalctl -fu " FULL_BACKUP_UNIT "\" shows its progress ...\n");
+	return (apply->options->check || ctl_run_tool(CTL_WORDS("systemctl", "start", FULL_BACKUP_UNIT))) &&
+		ctl_report_change(true, CTL_FIRST_BACKUP);
+}

@@ -1,0 +1,268 @@
+/*-------------------------------------------------------------------------
+ *
+ * apply.h
+ *	  The commands "bundle" and "apply", and the steps that carry out a plan.  README.md has the design.
+ *
+ * A function that returns bool has printed an error if it returns false, unless it answers a question.
+ * With --check, a step only reports what it would change.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_APPLY_H
+#define PGRAFTCTL_APPLY_H
+
+#include "apply/plan.h"
+#include "cli/options.h"
+#include "util/spawn.h"
+
+extern const CtlCommand ctl_cmd_bundle;
+extern const CtlCommand ctl_cmd_apply;
+
+#define CTL_TEMPLATES "/usr/share/pgraft"
+
+/* Keys in the store */
+#define CTL_APPLY_LOCK_KEY "pgraft/apply/lock"
+#define CTL_MANIFEST_KEY "pgraft/apply/manifest"
+#define CTL_OWNED_SETTINGS_KEY "pgraft/apply/settings"
+#define CTL_OWNED_ROLE_KEY "pgraft/apply/role"
+
+/* Items of the report */
+#define CTL_SHARED_ITEMS "settings, rules and roles"
+#define CTL_FIRST_BACKUP "first backup"
+
+#define CTL_CURRENT_BUNDLE_HINT "Run \"pgraftctl bundle\" with the cluster's current file and secrets directory."
+#define CTL_LOGIN_HINT "If they refuse the login, use current bundles, and apply the primary's first."
+#define CTL_JOURNAL_HINT "\"journalctl -u " CTL_MEMBER_UNIT "\" shows this member's log."
+
+/* A list of arguments that ends with NULL. */
+#define CTL_WORDS(...) ((char *const *) (const char *[]) {__VA_ARGS__, NULL})
+
+/* What the machine's Debian cluster is. */
+typedef enum CtlDatabase
+{
+	CTL_DATABASE_UNUSED,		/* absent, or as initdb has left it */
+	CTL_DATABASE_FOUNDING,		/* "init" was interrupted */
+	CTL_DATABASE_JOINING,		/* a member without complete data */
+	CTL_DATABASE_MEMBER
+} CtlDatabase;
+
+/* What the steps have found out.  They run in child processes, so this is in shared memory. */
+typedef struct CtlFacts
+{
+	char		data_directory[MAXPGPATH];
+	CtlDatabase database;
+	bool		is_running;		/* the local server */
+	bool		has_primary;	/* the cluster, during the checks */
+	bool		is_outdated;	/* the cluster has a newer bundle */
+	bool		needs_backup;	/* which this machine can take */
+} CtlFacts;
+
+/* One run of "apply". */
+typedef struct CtlApply
+{
+	const CtlOptions *options;
+	bool		may_create;
+	CtlBundle	bundle;
+	CtlPlannedFile *files;
+	CtlFacts   *facts;
+} CtlApply;
+
+typedef bool (*CtlStep) (const CtlApply *apply);
+
+/* ---- steps.c ---- */
+
+/* Returns zeroed memory that child processes share. */
+extern void *ctl_shared_memory(size_t size);
+
+/* Starts a step in a child process, which exits with 0 if it succeeds. */
+extern void ctl_start_step(CtlChild *child, CtlStep step, const CtlApply *apply, bool as_postgres);
+
+/* Runs a step as the user postgres, and waits for it. */
+extern bool ctl_as_postgres(CtlStep step, const CtlApply *apply);
+
+/* Runs a program without a time limit, and shows its output only if it fails. */
+extern bool ctl_run_tool(char *const *argv);
+
+/* ---- report.c ---- */
+
+typedef enum CtlOutcome
+{
+	CTL_ITEM_UNCHANGED,
+	CTL_ITEM_CHANGED,
+	CTL_ITEM_PENDING,			/* a later run must complete it */
+	CTL_ITEM_SKIPPED
+} CtlOutcome;
+
+/* Begins the report.  In JSON, all other output goes to stderr from now on. */
+extern void ctl_begin_report(const CtlOptions *options);
+
+/* Records an item, in any process.  The note may be NULL.  Returns true. */
+extern bool ctl_report_item(CtlOutcome outcome, const char *item, const char *note);
+
+#define ctl_report_change(changed, item) \
+	ctl_report_item((changed) ? CTL_ITEM_CHANGED : CTL_ITEM_UNCHANGED, item, NULL)
+
+/* Prints the end of the report: how to connect, and what to monitor. */
+extern void ctl_end_report(const CtlApply *apply, bool succeeded);
+
+/* ---- units.c ---- */
+
+/* Returns the unit of a component. */
+extern const char *ctl_component_unit(CtlComponent component);
+
+/* Returns whether a property of the unit has this value. */
+extern bool ctl_unit_has(const char *unit, const char *property, const char *value);
+
+/* Returns whether the unit runs, or is about to. */
+extern bool ctl_unit_is_started(const char *unit);
+
+/* Records that the running service will need a reload or a restart. */
+extern bool ctl_defer_effect(const char *unit, CtlEffect effect);
+
+/* Returns whether the service still needs it. */
+extern bool ctl_effect_is_due(const char *unit, CtlEffect effect);
+
+/* Enables and starts a unit, and reloads it if that is due.  Does not wait for a start. */
+extern bool ctl_enable_unit(const CtlApply *apply, const char *unit);
+
+/* Disables and stops a unit. */
+extern bool ctl_disable_unit(const CtlApply *apply, const char *unit);
+
+/* ---- components.c ---- */
+
+/* Returns whether the file exists, and somebody else has written it. */
+extern bool ctl_is_foreign_file(const char *path);
+
+/* Writes the files of a component and starts its service, or stops it and removes them. */
+extern bool ctl_apply_component(const CtlApply *apply, CtlComponent component);
+
+/* ---- machine_checks.c ---- */
+
+/* Checks that this is root on Debian or Ubuntu with systemd and pgraft's packages. */
+extern bool ctl_check_platform(void);
+
+/* Checks programs, ports, files and the earlier bundle, and plans the files.  Reports all findings. */
+extern bool ctl_check_machine(CtlApply *apply);
+
+/* ---- primary.c ---- */
+
+/*
+ * Logs in to the primary, as postgres.  Returns NULL without a message if there is none, and sets *reason.
+ * Later connections and child processes get the password that has worked.
+ */
+extern PGconn *ctl_try_primary(const CtlApply *apply, const char **reason);
+
+/*
+ * Like ctl_try_primary(), but waits, and repeats a step meanwhile unless that is NULL.  Exits at
+ * the timeout.
+ */
+extern PGconn *ctl_await_primary(const CtlApply *apply, CtlStep meanwhile);
+
+/* Returns the connection string for that server, without a password. */
+extern char *ctl_primary_conninfo(PGconn *primary);
+
+/* Returns whether that server runs on this machine. */
+extern bool ctl_is_local(const CtlApply *apply, PGconn *primary);
+
+/* Returns the value of a query with at most one parameter, or "".  Exits if it fails. */
+extern char *ctl_ask(PGconn *primary, const char *sql, const char *parameter);
+
+/* Returns the value of a key in the store, or "". */
+#define ctl_stored(primary, key) ctl_ask(primary, "SELECT pgraft_kv_get($1)", key)
+
+/* Gives a key this value; "" deletes it.  Returns whether it had another.  Exits if that fails. */
+extern bool ctl_store(const CtlApply *apply, PGconn *primary, const char *key, const char *value);
+
+/* Runs a step while no other machine runs one. */
+extern bool ctl_run_locked(CtlStep step, const CtlApply *apply, bool as_postgres);
+
+/* ---- proxy_service.c ---- */
+
+/* Sets up the proxy, restarts it on request, and waits until it is ready. */
+extern bool ctl_apply_proxy(const CtlApply *apply);
+
+/* All of the following run as postgres. */
+
+/* ---- unused_database.c ---- */
+
+/* Returns true only if the directory is empty, or is proven to have nothing but what initdb creates. */
+extern bool ctl_is_unused_database(const char *directory);
+
+/* Empties such a directory, whose server is stopped.  After an interruption it still counts as unused. */
+extern bool ctl_delete_unused_database(const char *directory);
+
+/* ---- database.c ---- */
+
+/* Fills in the facts about the local database.  Fails if it is one that "apply" must leave alone. */
+extern bool ctl_inspect_database(const CtlApply *apply);
+
+/* Checks that there is no database, or an unused one. */
+extern bool ctl_check_unused(const CtlApply *apply);
+
+/* Leaves a Debian cluster with its configuration, but without the unused database. */
+extern bool ctl_clear_database(const CtlApply *apply);
+
+/* Creates the cluster with "pgraftctl init", and leaves its server stopped. */
+extern bool ctl_found_cluster(const CtlApply *apply);
+
+/* ---- roll_call.c ---- */
+
+/* Waits until this machine may join or create the cluster, and records which in the facts. */
+extern bool ctl_call_roll(const CtlApply *apply);
+
+/* ---- member.c ---- */
+
+/* Puts the superuser's password into ~/.pgpass. */
+extern bool ctl_apply_passfile(const CtlApply *apply);
+
+/* Waits for a primary.  Meanwhile it corrects settings that may keep the local server from starting. */
+extern bool ctl_await_cluster(const CtlApply *apply);
+
+/* Waits until the local member works, for as long as it makes progress. */
+extern bool ctl_await_own_member(const CtlApply *apply);
+
+/* Reports the members that need a restart, or restarts them with --restart. */
+extern bool ctl_apply_restarts(const CtlApply *apply);
+
+/* Returns whether a member has a setting that is pending restart. */
+extern bool ctl_needs_restart(PGconn *primary);
+
+/* Restarts those members, one at a time.  Closes the connection. */
+extern bool ctl_restart_pending(const CtlApply *apply, PGconn *primary);
+
+/* ---- shared_state.c ---- */
+
+/* Checks that the bundle fits the cluster, if a primary answers. */
+extern bool ctl_check_cluster(const CtlApply *apply);
+
+/* Applies what all members share: passwords, settings, rules, and the application. */
+extern bool ctl_apply_cluster(const CtlApply *apply);
+
+/* ---- roles.c ---- */
+
+/* Returns whether a SCRAM verifier is that of the password. */
+extern bool ctl_verifier_matches(const char *verifier, const char *password);
+
+/* Refuses an application role whose password somebody else has set. */
+extern bool ctl_check_application(const CtlApply *apply, PGconn *primary);
+
+/* Creates the application's role and database, and sets all passwords.  Exits if that fails. */
+extern void ctl_apply_roles(const CtlApply *apply, PGconn *primary);
+
+/* ---- backups.c ---- */
+
+/* Queries the repository.  Prints an error if its state is unknown. */
+extern CtlRepository ctl_inspect_repository(const CtlApply *apply);
+
+/* Checks that the repository can be used. */
+extern bool ctl_check_repository(const CtlApply *apply);
+
+/* Tells the health check what to expect, and prepares the repository if this is the primary's machine. */
+extern bool ctl_prepare_backups(const CtlApply *apply, PGconn *primary);
+
+/* Reports the first backup, or records in the facts that this machine must take it. */
+extern bool ctl_inspect_first_backup(const CtlApply *apply);
+
+#endif							/* PGRAFTCTL_APPLY_H */

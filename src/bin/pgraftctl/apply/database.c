@@ -1,0 +1,144 @@
+/*-------------------------------------------------------------------------
+ *
+ * database.c
+ *	  Inspects the machine's Debian cluster, and replaces the database that PostgreSQL's package creates.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/apply/database.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "apply/apply.h"
+#include "datadir/datadir.h"
+#include "repair/repair.h"
+#include "server/server.h"
+
+static bool check_other_versions(void);
+static bool check_member(const CtlApply *apply);
+
+bool
+ctl_inspect_database(const CtlApply *apply)
+{
+	CtlFacts   *facts = apply->facts;
+	const char *directory = ctl_is_packaged(CTL_DEBIAN_CLUSTER) ?
+		ctl_packaged_data(CTL_DEBIAN_CONFIGURATION) : "/var/lib/postgresql/" CTL_DEBIAN_CLUSTER;
+	CtlPast		past;
+
+	if (directory == NULL)
+		return ctl_fail("could not read the configuration in \"" CTL_DEBIAN_CONFIGURATION "\"");
+	strlcpy(facts->data_directory, directory, sizeof(facts->data_directory));
+	facts->is_running = ctl_server_is_running(directory);
+	if (!ctl_read_past(directory, &past))
+		return false;
+
+	/* a member that has lost its disk is not a new machine */
+	if (past.node_id == 0 && !past.unfinished && !ctl_exists(CTL_DEBIAN_CONFIGURATION, "pgraft.conf"))
+	{
+		facts->database = !ctl_has_data(directory) && ctl_exists(CTL_DEBIAN_CONFIGURATION, "conf.d/pgraft-defaults.conf") ?
+			CTL_DATABASE_JOINING : CTL_DATABASE_UNUSED;
+		return check_other_versions() && ctl_check_unused(apply);
+	}
+	facts->database = past.unfinished && !past.joins ? CTL_DATABASE_FOUNDING :
+		past.unfinished || !ctl_has_data(directory) ? CTL_DATABASE_JOINING : CTL_DATABASE_MEMBER;
+	return check_member(apply);
+}
+
+/* The search path leads to the newest pgraftctl, which is not the member's before a major upgrade. */
+static bool
+check_other_versions(void)
+{
+	for (char **version = ctl_list_directory("/etc/postgresql"); *version != NULL; version++)
+	{
+		if (!ctl_exists("/etc/postgresql", psprintf("%s/main/pgraft.conf", *version)))
+			continue;
+		pg_log_error("this machine has a member with PostgreSQL %s, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, *version);
+		pg_log_error_hint("Use \"/usr/lib/postgresql/%s/bin/pgraftctl\".", *version);
+		return false;
+	}
+	return true;
+}
+
+/* Checks that an existing member is the one of the bundle. */
+static bool
+check_member(const CtlApply *apply)
+{
+	const CtlMachine *self = apply->bundle.self;
+	const char *own = ctl_read_or_empty(CTL_DEBIAN_CONFIGURATION "/pgraft.conf");
+
+	if (access(CTL_APPLIED_MANIFEST, F_OK) != 0 ||
+		(own[0] != '\0' && !ctl_has_settings(own, "pgraft.ssl_ca_file = '" CTL_MEMBER_CERTIFICATES "/ca.crt'")))
+	{
+		pg_log_error("the member in \"%s\" was not set up by this command, so it is left alone", apply->facts->data_directory);
+		pg_log_error_hint("Manage it with \"pgraftctl config\" and \"pgraftctl hba\".");
+		return false;
+	}
+	if (apply->facts->database != CTL_DATABASE_MEMBER ||
+		(ctl_has_settings(own, psprintf("pgraft.node_id = %d\npgraft.address = '%s'\n", self->id, self->address)) &&
+		 ctl_is_witness(apply->facts->data_directory) == self->is_witness))
+		return true;
+	pg_log_error("this machine's member has another name, address or role than \"%s\" in the bundle", self->name);
+	pg_log_error_hint("These cannot change in place.  Add a new machine to the cluster file, and then use \"pgraftctl remove\".");
+	return false;
+}
+
+bool
+ctl_check_unused(const CtlApply *apply)
+{
+	const char *directory = apply->facts->data_directory;
+
+	if (ctl_is_unused_database(directory))
+		return true;
+	pg_log_error("the database in \"%s\" may have data, so it is left alone", directory);
+	pg_log_error_hint("To keep it, create the cluster with \"pgraftctl adopt --cluster " CTL_DEBIAN_CLUSTER "\" instead.");
+	pg_log_error_hint("If you do not need it, delete it with \"sudo pg_dropcluster --stop " PG_MAJORVERSION " main\".");
+	return false;
+}
+
+bool
+ctl_clear_database(const CtlApply *apply)
+{
+	const char *directory = apply->facts->data_directory;
+
+	/*
+	 * a killed pg_createcluster would leave files that nobody can prove
+	 * unused
+	 */
+	CtlChild	child = {.output = CTL_OUTPUT_LOGGED, .lifetime = CTL_DETACHED, .limit = CTL_STEP};
+
+	if (!ctl_is_packaged(CTL_DEBIAN_CLUSTER) &&
+		(!ctl_check_unused(apply) ||
+		 ctl_run_child(&child, CTL_WORDS("pg_createcluster", "--quiet", "--start-conf=manual", "-d", directory,
+										 "-p", CppAsString2(CTL_POSTGRES_PORT), PG_MAJORVERSION, "main")) != 0))
+		return ctl_fail("could not create the Debian cluster " CTL_DEBIAN_CLUSTER);
+	if ((ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK) ||
+		!ctl_check_unused(apply) || !ctl_make_parent(directory) || !ctl_make_directory(directory, 0700) ||
+		!ctl_keep_stopped(directory))
+		return false;
+	return ctl_delete_unused_database(directory);
+}
+
+bool
+ctl_found_cluster(const CtlApply *apply)
+{
+	const CtlSpec *spec = apply->bundle.spec;
+	const CtlMachine *self = apply->bundle.self;
+	const char *directory = apply->facts->data_directory;
+
+	/* an interrupted creation may be resumed much later */
+	if (ctl_inspect_repository(apply) != CTL_REPOSITORY_UNUSED)
+		return ctl_fail("cannot create the cluster, because the backup repository is no longer known to be empty");
+	ctl_progress("Creating cluster \"%s\" ...\n", ctl_spec_get(spec, "cluster"));
+	return ctl_run_tool(CTL_WORDS(ctl_find_program("pgraftctl"), "init", "--no-start", "-D", directory,
+								  "--cluster-id", ctl_spec_get(spec, "cluster"), "--node-id", psprintf("%d", self->id),
+								  "--name", self->name, "--address", self->address, "--pg-port", CppAsString2(CTL_POSTGRES_PORT),
+								  psprintf("--certificates=%s", CTL_MEMBER_CERTIFICATES), "--server-certificate=replace",
+								  "--password-file", ctl_memory_file(apply->bundle.parts[CTL_PART_PASSWORD]),
+								  "--locale", ctl_spec_get(spec, "locale"),
+								  ctl_spec_is_on(spec, "data_checksums") ? "--data-checksums" : "--no-data-checksums"));
+}

@@ -1,0 +1,170 @@
+/*-------------------------------------------------------------------------
+ *
+ * manifest.c
+ *	  The record that numbers the bundles and the members of a cluster.
+ *
+ * The secrets directory, each bundle, each machine and the store have a manifest, in the syntax of
+ * postgresql.conf.  The lists "members" and "settings" only grow, and a member's id is its position.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/apply/manifest.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <openssl/sha.h>
+
+#include "apply/bundle.h"
+#include "datadir/datadir.h"
+
+static char *repository_of(const CtlSpec *spec);
+static unsigned int serial_of(const char *manifest);
+static const char *all_members(const CtlSpec *spec, const char *manifest);
+static const char *with_item(const char *list, const char *item);
+static int	position_in(const char *list, const char *item);
+
+char *
+ctl_digest(const char *text)
+{
+	unsigned char bytes[SHA256_DIGEST_LENGTH];
+	char	   *digest = pg_malloc(sizeof(bytes) * 2 + 1);
+
+	(void) SHA256((const unsigned char *) text, strlen(text), bytes);
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		snprintf(digest + i * 2, 3, "%02x", bytes[i]);
+	return digest;
+}
+
+const char *
+ctl_manifest_field(const char *manifest, const char *name)
+{
+	const char *value = ctl_conf_get(manifest, name);
+
+	return value != NULL ? value : "";
+}
+
+void
+ctl_assign_ids(CtlSpec *spec, const char *manifest)
+{
+	const char *cluster = ctl_spec_get(spec, "cluster");
+	const char *recorded = ctl_manifest_field(manifest, "cluster");
+	const char *members = all_members(spec, manifest);
+
+	if (cluster != NULL && recorded[0] != '\0' && strcmp(cluster, recorded) != 0)
+		ctl_add_mistake(spec, 0, psprintf("the secrets belong to cluster \"%s\", not \"%s\"", recorded, cluster),
+						"A cluster cannot be renamed.  For a new cluster, use a new directory.");
+	for (int i = 0; i < spec->n_machines; i++)
+		spec->machines[i].id = position_in(members, spec->machines[i].name);
+}
+
+char *
+ctl_next_manifest(const char *old, const CtlSpec *spec, const char *secrets)
+{
+	CtlSettings settings = ctl_spec_section(spec, "settings.");
+	const char *names = ctl_manifest_field(old, "settings");
+	PQExpBuffer contents = createPQExpBuffer();
+	const char *machines = "";
+	const char *digest;
+
+	appendPQExpBufferStr(contents, secrets);
+	for (int i = 0; i < spec->n_entries; i++)
+		appendPQExpBufferStr(contents, ctl_conf_entry(spec->entries[i].key, spec->entries[i].value));
+	digest = ctl_digest(contents->data);
+	for (int i = 0; i < settings.n; i++)
+		names = with_item(names, settings.names[i]);
+	for (int i = 0; i < spec->n_machines; i++)
+		machines = with_item(machines, psprintf("%s=%s", spec->machines[i].name, spec->machines[i].address));
+	return psprintf("# Written by \"pgraftctl bundle\".\n"
+					"cluster = '%s'\norigin = '%s'\nserial = %u\ndigest = '%s'\nmembers = '%s'\nsettings = '%s'\nmachines = '%s'\n"
+					"repository = '%s'\n",
+					ctl_spec_get(spec, "cluster"),
+					old[0] != '\0' ? ctl_manifest_field(old, "origin") : ctl_random_password(),
+					serial_of(old) + (strcmp(digest, ctl_manifest_field(old, "digest")) != 0),
+					digest, all_members(spec, old), names, machines, repository_of(spec));
+}
+
+CtlAge
+ctl_compare_manifests(const char *manifest, const char *applied)
+{
+	if (applied[0] == '\0')
+		return CTL_NEWER;
+	if (strcmp(ctl_manifest_field(manifest, "origin"), ctl_manifest_field(applied, "origin")) != 0)
+		return CTL_UNRELATED;
+	if (serial_of(manifest) != serial_of(applied))
+		return serial_of(manifest) > serial_of(applied) ? CTL_NEWER : CTL_OLDER;
+	return strcmp(ctl_manifest_field(manifest, "digest"), ctl_manifest_field(applied, "digest")) == 0 ?
+		CTL_CURRENT : CTL_DIVERGED;
+}
+
+const char *
+ctl_describe_age(const char *manifest, const char *applied, const char *owner)
+{
+	CtlAge		age = ctl_compare_manifests(manifest, applied);
+
+	if (age == CTL_UNRELATED)
+		return psprintf("%s was set up from another secrets directory", owner);
+	if (age == CTL_DIVERGED)
+		return psprintf("%s has another bundle with the serial number %u, from a copy of the secrets directory", owner, serial_of(applied));
+	return psprintf("the bundle is outdated: its serial number is %u, but %s has %u", serial_of(manifest), owner, serial_of(applied));
+}
+
+bool
+ctl_manifest_lists(const char *manifest, const CtlMachine *machine)
+{
+	return position_in(ctl_manifest_field(manifest, "machines"), psprintf("%s=%s", machine->name, machine->address)) > 0;
+}
+
+/* Returns a digest of the keys that say where the backups are. */
+static char *
+repository_of(const CtlSpec *spec)
+{
+	static const char *const prefixes[] = {"backup.path", "backup.s3.", "backup.options.repo"};
+	const char *text = "";
+
+	for (size_t i = 0; i < lengthof(prefixes); i++)
+	{
+		CtlSettings keys = ctl_spec_section(spec, prefixes[i]);
+
+		for (int j = 0; j < keys.n; j++)
+			text = psprintf("%s%s", text, ctl_conf_entry(keys.names[j], keys.values[j]));
+	}
+	return ctl_digest(text);
+}
+
+static unsigned int
+serial_of(const char *manifest)
+{
+	return (unsigned int) ctl_number_of(ctl_manifest_field(manifest, "serial"));
+}
+
+/* Returns the recorded names, followed by the new ones. */
+static const char *
+all_members(const CtlSpec *spec, const char *manifest)
+{
+	const char *members = ctl_manifest_field(manifest, "members");
+
+	for (int i = 0; i < spec->n_machines; i++)
+		members = with_item(members, spec->machines[i].name);
+	return members;
+}
+
+static const char *
+with_item(const char *list, const char *item)
+{
+	return position_in(list, item) > 0 ? list : psprintf("%s%s%s", list, list[0] != '\0' ? "," : "", item);
+}
+
+/* Returns the position of an item, counting from 1, or 0 if the list lacks it. */
+static int
+position_in(const char *list, const char *item)
+{
+	char	  **items = ctl_split_list(list);
+
+	for (int i = 0; items[i] != NULL; i++)
+		if (strcmp(items[i], item) == 0)
+			return i + 1;
+	return 0;
+}

@@ -1,0 +1,220 @@
+/*-------------------------------------------------------------------------
+ *
+ * shared_state.c
+ *	  Applies what all members share, through the primary.
+ *
+ * The rules come last.  They admit the other machines, so a new cluster is complete before anybody joins.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/apply/shared_state.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "apply/apply.h"
+#include "cluster/cluster.h"
+#include "config/config.h"
+
+static bool check_bundle(const CtlApply *apply, PGconn *primary);
+static bool check_age(const CtlApply *apply, PGconn *primary);
+static bool check_fixed(const CtlSpec *spec, const char *key, const char *present);
+static bool apply_settings(const CtlApply *apply, PGconn *primary);
+static const char *names_of(const CtlSettings *settings);
+static char *read_rules(PGconn *primary);
+static bool edit_rules(PGconn *primary, const char *rules, const char *option);
+static bool check_rules(const CtlApply *apply, PGconn *primary);
+static bool apply_rules(const CtlApply *apply, PGconn *primary);
+static const char *find_unlisted(const CtlSpec *spec, PGconn *primary);
+
+bool
+ctl_check_cluster(const CtlApply *apply)
+{
+	const char *reason;
+	PGconn	   *primary = ctl_try_primary(apply, &reason);
+
+	apply->facts->has_primary = primary != NULL;
+	if (primary != NULL && apply->facts->database == CTL_DATABASE_FOUNDING && !ctl_is_local(apply, primary))
+		return ctl_fail("this machine has begun to create the cluster, but %s is already its primary; rebuild this machine", PQhost(primary));
+	return primary == NULL || (check_bundle(apply, primary) && check_rules(apply, primary));
+}
+
+/* Reports all reasons why the bundle does not fit the cluster. */
+static bool
+check_bundle(const CtlApply *apply, PGconn *primary)
+{
+	const CtlSpec *spec = apply->bundle.spec;
+	CtlSettings settings = ctl_spec_section(spec, "settings.");
+	bool		fits = check_age(apply, primary);
+
+	if (PQserverVersion(primary) / 10000 != PG_MAJORVERSION_NUM)
+		fits = ctl_fail("the cluster runs PostgreSQL %d, but this machine has PostgreSQL " PG_MAJORVERSION,
+						PQserverVersion(primary) / 10000);
+	if (apply->facts->is_outdated || apply->bundle.self->is_witness)
+		return fits;
+	fits &= check_fixed(spec, "locale", ctl_ask(primary, "SELECT datcollate FROM pg_database WHERE datname = 'template0'", NULL));
+	fits &= check_fixed(spec, "data_checksums", ctl_ask(primary, "SHOW data_checksums", NULL));
+	fits &= ctl_check_application(apply, primary);
+	fits &= settings.n == 0 || ctl_check_settings(primary, &settings, NULL) == CTL_OK;
+	return fits;
+}
+
+/* An old bundle may rebuild a member's machine if it archives to the same place, but changes nothing else. */
+static bool
+check_age(const CtlApply *apply, PGconn *primary)
+{
+	const char *manifest = apply->bundle.parts[CTL_PART_MANIFEST];
+	const char *applied = ctl_stored(primary, CTL_MANIFEST_KEY);
+	CtlAge		age = ctl_compare_manifests(manifest, applied);
+
+	apply->facts->is_outdated = age == CTL_OLDER;
+	if (applied[0] == '\0' && apply->facts->database != CTL_DATABASE_MEMBER && !ctl_is_local(apply, primary))
+	{
+		pg_log_error("the running cluster has no record of a bundle, so it is left alone");
+		pg_log_error_hint("If it was set up manually, use \"pgraftctl join\".  Otherwise apply the primary's bundle first.");
+		return false;
+	}
+	if (age == CTL_NEWER || age == CTL_CURRENT ||
+		(age == CTL_OLDER && ctl_manifest_lists(applied, apply->bundle.self) &&
+		 strcmp(ctl_manifest_field(manifest, "repository"), ctl_manifest_field(applied, "repository")) == 0))
+		return true;
+	pg_log_error("%s", ctl_describe_age(manifest, applied, "the cluster"));
+	pg_log_error_hint(CTL_CURRENT_BUNDLE_HINT);
+	return false;
+}
+
+/* Checks a key that takes effect only when the cluster is created. */
+static bool
+check_fixed(const CtlSpec *spec, const char *key, const char *present)
+{
+	if (strcmp(ctl_spec_get(spec, key), present) == 0)
+		return true;
+	pg_log_error("\"%s\" cannot be changed in an existing cluster", key);
+	pg_log_error_hint("In the cluster file, write: %s = '%s'", key, present);
+	return false;
+}
+
+bool
+ctl_apply_cluster(const CtlApply *apply)
+{
+	static const char *const of_machine[] = {"member", "checksum", NULL};
+	PGconn	   *primary = ctl_await_primary(apply, NULL);
+
+	if (!check_bundle(apply, primary))
+		return false;
+	if (apply->facts->is_outdated)
+		return ctl_report_item(CTL_ITEM_SKIPPED, CTL_SHARED_ITEMS, "the cluster has a newer bundle, which this machine should get, too");
+	(void) ctl_store(apply, primary, CTL_MANIFEST_KEY,
+					 ctl_conf_remove(apply->bundle.parts[CTL_PART_MANIFEST], of_machine));
+	ctl_apply_roles(apply, primary);
+
+	/* further logins take the password of this one */
+	PQfinish(primary);
+	primary = ctl_await_primary(apply, NULL);
+	if (!ctl_prepare_backups(apply, primary) || !apply_settings(apply, primary))
+		return false;
+
+	/* a cluster that has never admitted anybody can restart unasked */
+	if (!apply->options->check && ctl_ask(primary, "SELECT coalesce(revision, 0) = 0"
+										  " AND (SELECT count(*) FROM pgraft_get_nodes()) = 1 FROM pgraft_hba()", NULL)[0] == 't' &&
+		ctl_needs_restart(primary))
+	{
+		if (!ctl_restart_pending(apply, primary))
+			return false;
+		primary = ctl_await_primary(apply, NULL);
+	}
+	return apply_rules(apply, primary);
+}
+
+static bool
+apply_settings(const CtlApply *apply, PGconn *primary)
+{
+	const char *owned = ctl_stored(primary, CTL_OWNED_SETTINGS_KEY);
+	CtlSettings wanted = ctl_spec_section(apply->bundle.spec, "settings.");
+	CtlSettings present = {0};
+	CtlSettings changes;
+	CtlOptions	options = *apply->options;
+
+	if (ctl_read_shared_settings(primary, &present) != CTL_OK)
+		return false;
+	changes = ctl_plan_shared_settings(apply->bundle.spec, &present, owned);
+	if (changes.n > 0 && !options.check)
+	{
+		/* an interrupted run must not forget a name that it has set */
+		(void) ctl_store(apply, primary, CTL_OWNED_SETTINGS_KEY, psprintf("%s,%s", owned, names_of(&wanted)));
+		options.yes = true;
+		options.restart = false;
+		ctl_change_settings(primary, &options, &changes, NULL);
+	}
+	(void) ctl_store(apply, primary, CTL_OWNED_SETTINGS_KEY, names_of(&wanted));
+	return changes.n > 0 ? ctl_report_item(CTL_ITEM_CHANGED, "settings", names_of(&changes)) :
+		ctl_report_change(false, "settings");
+}
+
+static const char *
+names_of(const CtlSettings *settings)
+{
+	const char *names = "";
+
+	for (int i = 0; i < settings->n; i++)
+		names = psprintf("%s%s%s", names, i > 0 ? ", " : "", settings->names[i]);
+	return names;
+}
+
+static char *
+read_rules(PGconn *primary)
+{
+	return ctl_ask(primary, "SELECT convert_from(rules, getdatabaseencoding()) FROM pgraft_hba()", NULL);
+}
+
+static bool
+edit_rules(PGconn *primary, const char *rules, const char *option)
+{
+	return ctl_run_tool(CTL_WORDS(ctl_find_program("pgraftctl"), "hba", "edit", "-d",
+								  ctl_primary_conninfo(primary), option, ctl_memory_file(rules)));
+}
+
+/* Lets the members check the file's own rules.  A new machine does not have its CA file yet. */
+static bool
+check_rules(const CtlApply *apply, PGconn *primary)
+{
+	const CtlSpec *spec = apply->bundle.spec;
+
+	return ctl_spec_get(spec, "hba") == NULL || apply->facts->database != CTL_DATABASE_MEMBER ||
+		edit_rules(primary, ctl_with_block(read_rules(primary), ctl_plan_rules(spec, "")), "--dry-run");
+}
+
+static bool
+apply_rules(const CtlApply *apply, PGconn *primary)
+{
+	const char *old = read_rules(primary);
+	const char *rules = ctl_with_block(old, ctl_plan_rules(apply->bundle.spec,
+														   find_unlisted(apply->bundle.spec, primary)));
+	bool		differs = strcmp(old, rules) != 0;
+
+	return (!differs || apply->options->check || edit_rules(primary, rules, "--yes")) &&
+		ctl_report_change(differs, "authentication rules");
+}
+
+/* Warns of members that the file lacks, and returns their addresses. */
+static const char *
+find_unlisted(const CtlSpec *spec, PGconn *primary)
+{
+	PGresult   *rows = ctl_read(primary, "SELECT name, address FROM pgraft_get_nodes() ORDER BY node_id", 0, NULL, CTL_OR_EXIT);
+	const char *addresses = "";
+
+	for (int row = 0; row < PQntuples(rows); row++)
+	{
+		const char *name = PQgetvalue(rows, row, 0);
+
+		if (ctl_find_machine(spec, name) != NULL)
+			continue;
+		pg_log_warning("member \"%s\" is not in the cluster file, and stays a member", name);
+		pg_log_warning_hint("To remove it, run: sudo -u postgres pgraftctl remove %s", ctl_shell_word(name));
+		addresses = psprintf("%s,%s", addresses, PQgetvalue(rows, row, 1));
+	}
+	PQclear(rows);
+	return addresses;
+}

@@ -1,0 +1,82 @@
+# Copyright (c) 2026, pgraft contributors
+
+# "pgraftctl bundle" with the file of the production page: secrets, renewal and bad input.  It needs no
+# server.  scripts/test-apply tests what "apply" does to machines.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my ($example) = slurp_file("$ENV{PGRAFT_SOURCE}/docs/deploy/production.md") =~ /^```ini\n(.*?)^```/ms;
+my @bundle = qw(pgraftctl bundle shop.conf secrets/);
+
+chdir(PostgreSQL::Test::Utils::tempdir()) or die "could not change the directory: $!\n";
+
+put('shop.conf', $example =~ s/^members/membres/mr =~ s/02:30/2.30/r =~ s/8GB/8gb/r . "settings.work_men = 1MB\nsettings.port = 1\n");
+command_checks_all(
+	\@bundle, 1, [qr/\A\z/],
+	[   qr/line 2: unknown key "membres"\n.*Did you mean "members"/, qr/line 7: invalid value/, qr/line 8: invalid value/,
+		qr/line 9: .*\n.*Did you mean "work_mem"/, qr/line 10: "port" cannot be set/ ],
+	'all mistakes are reported at once');
+ok(!-e 'secrets', 'a bad file creates nothing');
+
+put('shop.conf', $example);
+command_like(\@bundle, qr/db3.bundle is for member 3 .*serial number 1\./s, 'the example gives three bundles');
+my %first = secrets();
+is((run_command([qw(tar -xOf secrets/db2.bundle shop.conf)]))[0] . "\n", $example, 'a bundle is a tar file with the cluster file');
+is(join(' ', grep { /key$/ && index($first{'db2.bundle'}, $first{$_}) >= 0 } sort keys %first),
+	'members/db2.key proxies/front.key', 'a bundle has no key of a CA or of another member');
+is_deeply([ grep { !/crt$/ && (stat "secrets/$_")[2] & oct(77) } keys %first ], [], 'only the owner can read the secrets');
+command_ok(\@bundle, 'the command can be repeated');
+is(changed(), '', 'a second run changes nothing');
+
+command_like([ @bundle, '--renew' ], qr/serial number 2\./, 'a renewal gives new bundles');
+is(changed(), join(' ', grep { !/key$|password$/ } sort keys %first), 'a renewal keeps keys and passwords');
+put('old-ca.crt', $first{'members/ca.crt'});
+put('old.crt', $first{'members/db1.crt'});
+command_ok([qw(openssl verify -CAfile old-ca.crt secrets/members/db1.crt)], 'the old CA file accepts a renewed certificate');
+command_ok([qw(openssl verify -CAfile secrets/members/ca.crt old.crt)], 'the renewed CA accepts an old certificate');
+
+put('shop.conf', $example =~ s/db1=10.77.0.1/a=10.77.0.9/r);
+command_checks_all(\@bundle, 0, [qr/a.bundle is for member 4 .*db2.bundle is for member 2 /s], [qr/not valid for "10.77.0.9"/], 'ids do not follow the list');
+
+unlink(glob('secrets/*/ca.key'));
+%first = secrets();
+command_ok(\@bundle, 'certificates are accepted without the key of their CA');
+command_fails_like([ @bundle, '--renew' ], qr/no key of a CA/, 'those cannot be renewed');
+put('shop.conf', $example =~ s/cluster = shop/cluster = other/r);
+command_fails_like(\@bundle, qr/belong to cluster "shop"/, 'another cluster cannot use these secrets');
+put('shop.conf', $example);
+put('secrets/backup.secrets', "# S3\r\nhunter2\r\n");
+command_fails_like(\@bundle, qr/\A(?!.*hunter2).*backup.secrets, line 2/s, 'a bad line of secrets is reported without its text');
+is(changed(), 'backup.secrets', 'these commands have changed nothing');
+unlink('secrets/manifest');
+command_fails_like(\@bundle, qr/records the members' ids/, 'a lost manifest does not lead to new ids');
+
+put('cut.bundle', substr($first{'db2.bundle'}, 0, 3000));
+command_fails_like([ qw(pgraftctl apply --check), $_ ], qr/not a valid bundle/, "apply refuses $_") for qw(cut.bundle shop.conf secrets);
+command_fails_like([qw(pgraftctl apply --check secrets/db2.bundle)], qr/this command (needs|must be run as root)/, 'apply says what it needs');
+chdir('/');
+done_testing();
+
+sub put
+{
+	my ($path, $text) = @_;
+
+	unlink($path);
+	return append_to_file($path, $text);
+}
+
+sub secrets
+{
+	return map { (s{^secrets/}{}r => slurp_file($_)) } grep { -f } glob('secrets/* secrets/*/*');
+}
+
+sub changed
+{
+	my %now = secrets();
+
+	return join(' ', grep { $now{$_} ne ($first{$_} // '') } sort keys %now);
+}

@@ -1,0 +1,222 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_ctl_apply.c
+ *	  The cluster file, the bundle, and the plan of "pgraftctl apply".  Runs in the source directory.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  test/unit/test_ctl_apply.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "pgtar.h"
+
+#include "apply/apply.h"
+#include "tap.h"
+
+#define MEMBERS "cluster = shop\nmembers = 'db1=10.0.0.1, db2=10.0.0.2, db3=fd00::3'\n"
+#define EXAMPLE MEMBERS "application.role = shop\nproxy.address = '10.0.0.100/24'\nbackup.path = '/b'\n" \
+	"settings.work_mem = 8MB\n"
+
+#define is_text(got, wanted, name) ok(strcmp(got, wanted) == 0, "%s", name)
+
+static CtlBundle
+bundle_of(const char *text, const char *member)
+{
+	CtlBundle	bundle = {.spec = ctl_parse_spec(text)};
+
+	ctl_assign_ids(bundle.spec, "");
+	bundle.self = ctl_find_machine(bundle.spec, member);
+	for (int part = 0; part < CTL_N_PARTS; part++)
+		bundle.parts[part] = ctl_needs_part(&bundle, part) ? "repo1-s3-key=SECRET:\\" : NULL;
+	bundle.parts[CTL_PART_SPEC] = text;
+	bundle.parts[CTL_PART_MANIFEST] = ctl_next_manifest("", bundle.spec, "");
+	return bundle;
+}
+
+static const char *
+read_template(const char *name)
+{
+	return ctl_read_or_empty(psprintf("deploy/%s", name));
+}
+
+/* Returns the paths and texts of the wanted files, with or without the secret ones. */
+static const char *
+plan_of(const char *text, const char *member, bool with_secrets)
+{
+	CtlBundle	bundle = bundle_of(text, member);
+	CtlHost		host = {"/data", "ens3", read_template};
+	const char *all = "";
+
+	bundle.parts[CTL_PART_CA] = bundle.parts[CTL_PART_PROXY_CA] = "public";
+	for (const CtlPlannedFile *file = ctl_plan_files(&bundle, &host); file->path != NULL; file++)
+		if (file->text != NULL && (with_secrets || file->group == NULL))
+			all = psprintf("%s\n%s\n%s", all, file->path, file->text);
+	return all;
+}
+
+static void
+test_mistakes(void)
+{
+	static const char *const lines[] = {
+		"clustr = x", "cluster = again", "= 1", "locale", "locale = 'C", "locale: C", "data_checksums = maybe",
+		"witnesses = w", "witnesses = '../w=10.0.0.4'", "witnesses = 'w%i=10.0.0.4'", "witnesses = 'w=10.0.0.400'",
+		"witnesses = 'w=10.0.0.4:7001'", "witnesses = 'DB1=10.0.0.4'", "witnesses = 'w=10.0.0.1'", "witnesses = 'w=all'",
+		"witnesses = 'ca=10.0.0.4'", "application.role = postgres", "application.role = 'a\\nb'", "application.role = '/.*'",
+		"application.database = shop", "proxy.address = '10.0.0.9'", "proxy.address = '10.0.0.9/33'", "proxy.pool_size = 0",
+		"backup.schedule = '25:00'", "backup.schedule = '0 2 * * *'", "backup.options.x = 'y\\n[main]'",
+		"witnesses = 'admin=10.0.0.4'", "backup.s3.region = eu", "hba = 'include /etc/passwd'"
+	};
+
+	for (size_t i = 0; i < lengthof(lines); i++)
+	{
+		const CtlSpec *spec = ctl_parse_spec(psprintf(MEMBERS "%s\nbackup.path = /b\n", lines[i]));
+
+		ok(spec->n_mistakes == 1 && spec->mistakes[0].line == 3, "this line is a mistake: %s", lines[i]);
+	}
+	is_u64(ctl_parse_spec("")->n_mistakes, 3, "an empty file lacks its name, its members and its backups");
+	is_u64(ctl_parse_spec(EXAMPLE "backup = none\nproxy.enabled = no")->n_mistakes, 2, "a key without effect is a mistake");
+}
+
+static void
+test_manifests(void)
+{
+	const char *first = ctl_next_manifest("", ctl_parse_spec(EXAMPLE), "");
+	CtlSpec    *untidy = ctl_parse_spec("\xEF\xBB\xBF" "CLUSTER shop # ours\r\n\r\n\tMembers='db1=10.0.0.1, db2=10.0.0.2, db3=fd00::3'\r\n"
+										"Application.Role = 'shop'\r\nproxy.address = 10.0.0.100/24\r\nbackup.path = /b/\r\nSettings.Work_Mem = 8MB");
+	CtlSpec    *later = ctl_parse_spec("cluster = shop\nmembers = 'a=10.0.0.9, db2=10.0.0.2'\nbackup = none");
+	const char *second = ctl_next_manifest(first, later, "");
+
+	ok(untidy->n_mistakes == 0 && strcmp(ctl_next_manifest(first, untidy, ""), first) == 0, "an untidy file reads like a clean one");
+	ctl_assign_ids(later, first);
+	ok(later->machines[0].id == 4 && later->machines[1].id == 2, "ids stay, and those of former members are not reused");
+	is_text(ctl_founder(later)->name, "db2", "the founder is the member with the lowest id");
+	is_u64(ctl_compare_manifests(second, first), CTL_NEWER, "a changed file gives a newer bundle");
+	is_u64(ctl_compare_manifests(first, second), CTL_OLDER, "the bundle before it is older");
+	is_u64(ctl_compare_manifests(ctl_next_manifest(first, untidy, "x"), second), CTL_DIVERGED, "two copies of the secrets diverge");
+	is_u64(ctl_compare_manifests(ctl_next_manifest("", untidy, ""), first), CTL_UNRELATED, "new secrets are unrelated");
+	ok(!ctl_manifest_lists(second, &untidy->machines[0]) && ctl_manifest_lists(second, &untidy->machines[1]),
+	   "an old bundle cannot bring a removed member back");
+}
+
+static void
+test_malformed_bundles(void)
+{
+	static const char *const entries[][2] = {
+		{"../shop.conf", NULL}, {"/etc/passwd", NULL}, {"ca.key", NULL}, {"manifest", NULL}, {"front.key", "/etc/shadow"}
+	};
+	CtlBundle	bundle = bundle_of(EXAMPLE "witnesses = 'w=10.0.0.4'", "w");
+	PQExpBuffer tar = ctl_pack_bundle(&bundle);
+	size_t		end = tar->len - 2 * TAR_BLOCK_SIZE;
+	int			n_accepted = 0;
+
+	ok(ctl_unpack_bundle(tar->data, tar->len, &bundle) == NULL && bundle.self->id == 4, "a packed bundle is unpacked");
+	for (size_t i = 0; i < end; i++)
+	{
+		n_accepted += ctl_unpack_bundle(tar->data, i, &bundle) == NULL;
+		if (!isalnum((unsigned char) tar->data[i]))
+			continue;
+		tar->data[i] ^= 1;
+		n_accepted += ctl_unpack_bundle(tar->data, tar->len, &bundle) == NULL;
+		tar->data[i] ^= 1;
+	}
+	is_u64(n_accepted, 0, "no truncated or altered bundle is accepted");
+	for (size_t i = 0; i < lengthof(entries); i++)
+	{
+		(void) tarCreateHeader(tar->data + end, entries[i][0], entries[i][1], 0, 0600, 0, 0, 0);
+		ok(ctl_unpack_bundle(tar->data, tar->len, &bundle) != NULL, "a further entry \"%s\" is refused", entries[i][0]);
+	}
+}
+
+/* Each letter is for one combination: neither, --create, founder, and both. */
+static void
+test_creation(void)
+{
+	static const char letters[] = {
+		[CTL_JOIN] = 'J',[CTL_CREATE] = 'C',[CTL_WAIT_FOR_PRIMARY] = 'p',[CTL_WAIT_REPOSITORY_IN_USE] = 'r',
+		[CTL_WAIT_FOR_ANSWERS] = 'a',[CTL_WAIT_FOR_FOUNDER] = 'f',[CTL_REFUSE_REPOSITORY_IN_USE] = 'R',
+		[CTL_REFUSE_WITHOUT_OPTION] = 'O'
+	};
+	static const char *const expected[][4] = {
+		/* the repository is unknown, unused, prepared, or has a backup */
+		[CTL_ANSWER_EMPTY] = {"RRRR", "ffOC", "RRRR", "RRRR"},
+		[CTL_ANSWER_NONE] = {"rrrr", "aaaa", "rrrr", "rrrr"},
+		[CTL_ANSWER_SERVER] = {"pppp", "pppp", "pppp", "pppp"},
+		[CTL_ANSWER_PRIMARY] = {"JJJJ", "JJJJ", "JJJJ", "JJJJ"}
+	};
+
+	for (int others = 0; others <= CTL_ANSWER_PRIMARY; others++)
+		for (int repository = 0; repository <= CTL_REPOSITORY_HAS_BACKUP; repository++)
+		{
+			char		got[5] = "";
+
+			for (int i = 0; i < 4; i++)
+				got[i] = letters[ctl_decide_creation(others, repository, i >= 2, i % 2 == 1)];
+			is_text(got, expected[others][repository], psprintf("creation with answer %d and repository %d", others, repository));
+		}
+}
+
+static void
+test_files(void)
+{
+	static const char *const wanted[] = {
+		"--node-id 2 --name db2 --address 10.0.0.2", "--with 'pgbackrest", "pg1-path=/data\n", "repo1-path=/b\n",
+		"repo1-s3-key=SECRET:\\\n", "repo1-s3-endpoint=minio:9000\n", "compress-type=lz4\n", "OnCalendar=02:00\n",
+		"OnCalendar=*:15\n", "global_defs {\n", "interface ens3\n", "virtual_router_id 100\n", " --pool-size 9\n"
+	};
+	const char *text = EXAMPLE "backup.s3.bucket = b\nbackup.s3.endpoint = 'https://minio:9000/'\nproxy.pool_size = 9\n"
+		"backup.options.compress-type = lz4\nbackup.incrementalSchedule = '*:15'\nwitnesses = 'w=10.0.0.4'";
+	const char *plan = plan_of(text, "db2", true);
+
+	for (size_t i = 0; i < lengthof(wanted); i++)
+		ok(strstr(plan, wanted[i]) != NULL, "the plan has %s", ctl_trim(wanted[i], strlen(wanted[i])));
+	ok(strstr(plan_of(text, "db2", false), "SECRET") == NULL, "no file that everybody can read has a secret");
+	plan = plan_of(text, "w", true);
+	ok(strstr(plan, "--role witness") != NULL && strstr(plan, "pgbackrest") == NULL && strstr(plan, "proxy") == NULL,
+	   "a witness has neither backups nor a proxy");
+	plan = plan_of(MEMBERS "backup = none", "db1", true);
+	ok(strstr(plan, "pgbackrest") == NULL && strstr(plan, "keepalived") == NULL, "the plan has only what the file asks for");
+}
+
+static void
+test_shared_state(void)
+{
+	CtlBundle	bundle = bundle_of(EXAMPLE "application.database = 'all, \"x'", "db1");
+	const char *rules = ctl_plan_rules(bundle.spec, "10.0.0.7");
+	CtlSettings present = {0};
+	CtlSettings changes;
+
+	/* the example of RFC 7677 */
+	const char *verifier = "SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==$WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4qY=:"
+		"wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU=";
+
+	ok(ctl_has_line(rules, "hostssl \"all, \"\"x\" \"shop\" fd00::3/128 scram-sha-256"), "a name stays text in a rule");
+	ok(strstr(rules, "10.0.0.7/32") != NULL, "a member that the file lacks keeps its rules");
+	ok(ctl_has_line(ctl_plan_passfile(&bundle), "fd00\\:\\:3:5432:*:postgres:repo1-s3-key=SECRET\\:\\\\"), "a password stays text in .pgpass");
+	is_text(ctl_with_block(psprintf("above\n%s", ctl_with_block("below", "old\n")), "new\n"),
+			psprintf("above\n%s", ctl_with_block("below", "new\n")), "a block is replaced in place");
+	ctl_put_setting(&present, "work_mem", "8MB");
+	ctl_put_setting(&present, "TimeZone", "UTC");
+	ctl_put_setting(&present, "jit", "off");
+	changes = ctl_plan_shared_settings(bundle.spec, &present, "work_mem, timezone, fsync");
+	ok(changes.n == 1 && strcmp(changes.names[0], "timezone") == 0 && changes.values[0] == NULL, "only what an earlier run has set is reset");
+	ok(ctl_verifier_matches(verifier, "pencil") && !ctl_verifier_matches(verifier, "pen") && !ctl_verifier_matches("", ""),
+	   "a verifier matches only its password");
+}
+
+int
+main(int argc, char **argv)
+{
+	(void) argc;
+	pg_logging_init(argv[0]);
+	test_mistakes();
+	test_manifests();
+	test_malformed_bundles();
+	test_creation();
+	test_files();
+	test_shared_state();
+	return tap_done();
+}
