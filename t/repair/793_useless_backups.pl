@@ -13,6 +13,7 @@ use Test::More;
 use Time::HiRes qw(time);
 
 set_up('useless');
+$cluster->expect_failovers(crash => 1);    # the restart that turns archiving on
 init_with_archive();
 my $restore = take_backup(1, 'backup');
 my $broken = "$restore && echo nonsense >\"\$PGDATA/backup_label\"";
@@ -28,6 +29,8 @@ $cluster->stop_run(3, 'TERM');
 $cluster->query(1, 'INSERT INTO t VALUES (1)');
 
 falls_back('a command that restores nothing', qr/there is no database/, 'true', '--delta');
+falls_back('a command that fails', qr/exit code 7/, "cp '$data{3}/global/pg_control' '$directory/kept'; exit 7");
+ok(-e "$directory/kept", 'without --delta, the old data stays while the command runs');
 falls_back('a command that hangs', qr/no progress for 8 s/, "sleep 600 & echo \$! >'$directory/pid'; wait", '--timeout', 8);
 ok(!kill(0, slurp_file("$directory/pid") + 0), 'its children are ended');
 falls_back('another database', qr/not the cluster's/, 'initdb --no-sync -A trust >/dev/null');

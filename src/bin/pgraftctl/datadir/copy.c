@@ -25,7 +25,7 @@
  * that of a copy would.
  *
  * A backup tool would do the same to those files.  So it restores into DIR/pgsql_tmp.half, like a copy.
- * But it writes to the tablespaces themselves, so the old data cannot be used from then on.
+ * But it writes to the tablespaces themselves, so the old data cannot always be kept meanwhile.
  *
  * If there is too little space for the old data and the copy, the old data is removed
  * first.  If the copy would not fit even then, pgraftctl reports that and changes
@@ -61,6 +61,8 @@
 static bool rename_copy(const char *data_directory, const char *from, const char *to);
 static bool move_wal_down(const char *data_directory, const char *copy);
 static bool move_wal_up(const char *data_directory, const char *copy);
+static bool can_restore_beside(const char *data_directory);
+static bool give_up_data(const char *data_directory);
 static bool take_restored_wal(const char *data_directory, const char *copy);
 static bool uses_directory(const char *copy, const char *directory);
 static void discard_copy(const char *data_directory);
@@ -283,10 +285,10 @@ ctl_begin_restore(const char *data_directory, bool is_delta)
 	char	   *base = psprintf("%s/base", data_directory);
 
 	discard_copy(data_directory);
-	if (!ctl_mark_repair_begun(data_directory) ||
-		(exists(data_directory, CTL_CONTROL_FILE) && !ctl_remove_file(paths->control_file)))
+	if (!is_delta && can_restore_beside(data_directory))
+		return ctl_make_directory(copy, pg_dir_create_mode);
+	if (!give_up_data(data_directory))
 		return false;
-	ctl_empty_directory(paths->wal, NULL);
 	if (!is_delta)
 	{
 		remove_tablespaces(paths->tablespaces);
@@ -300,6 +302,32 @@ ctl_begin_restore(const char *data_directory, bool is_delta)
 						 ctl_write_file(ctl_paths(copy)->version_file, PG_MAJORVERSION "\n", pg_file_create_mode));
 }
 
+/* Returns whether a backup should fit beside the old data, and its tool can follow no link into that. */
+static bool
+can_restore_beside(const char *data_directory)
+{
+	const CtlPaths *paths = ctl_paths(data_directory);
+	uint64		free_bytes;
+
+	return exists(data_directory, CTL_CONTROL_FILE) && ctl_directory_is_empty(paths->tablespaces) &&
+		exists(data_directory, "pg_wal") && ctl_read_link(paths->wal) == NULL &&
+		ctl_free_space(data_directory, &free_bytes) &&
+		free_bytes / 2 >= ctl_tree_size(psprintf("%s/base/.", data_directory));
+}
+
+/* Makes sure that the old data never starts, and removes its WAL.  Returns false after an error message. */
+static bool
+give_up_data(const char *data_directory)
+{
+	const CtlPaths *paths = ctl_paths(data_directory);
+
+	if (!ctl_mark_repair_begun(data_directory) ||
+		(exists(data_directory, CTL_CONTROL_FILE) && !ctl_remove_file(paths->control_file)))
+		return false;
+	ctl_empty_directory(paths->wal, NULL);
+	return true;
+}
+
 bool
 ctl_turn_into_copy(const char *data_directory)
 {
@@ -307,7 +335,8 @@ ctl_turn_into_copy(const char *data_directory)
 	const CtlPaths *copy = ctl_paths(ctl_half_copy(data_directory));
 	const char *settings = ctl_read_optional(own->cluster_conf);
 	char	  **names = ctl_list_directory(own->tablespaces);
-	bool		done = take_restored_wal(data_directory, copy->directory);
+	bool		done = (!exists(data_directory, CTL_CONTROL_FILE) || give_up_data(data_directory)) &&
+		take_restored_wal(data_directory, copy->directory);
 
 	(void) unlink(psprintf("%s/recovery.signal", copy->directory));
 	(void) unlink(copy->auto_conf);

@@ -433,8 +433,8 @@ extern char *ctl_begin_rewind(const char *data_directory);
 extern bool ctl_end_rewind(const char *data_directory, bool rewound);
 
 /*
- * Gives up the old data, and creates ctl_half_copy() for a backup tool.  For a delta restore the tables are
- * moved there, and the tablespaces stay.  Returns false after an error message.
+ * Creates ctl_half_copy() for a backup tool, and gives up the old data if it must.  For a delta restore the
+ * tables are moved there, and the tablespaces stay.  Returns false after an error message.
  */
 extern bool ctl_begin_restore(const char *data_directory, bool is_delta);
 

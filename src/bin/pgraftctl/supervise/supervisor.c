@@ -317,9 +317,6 @@ examine_failure(const CtlOptions *options, Life *life)
 	const char *damage = life->status != 0 ? ctl_find_damage(directory, consensus_directory) : NULL;
 	CtlRemedy	remedy;
 
-	if (damage == NULL && life->status != 0 && !life->ready && ctl_is_catching_up(directory) &&
-		options->with != NULL)
-		damage = "its data is a backup that has not caught up";
 	failure.damaged_starts = damage != NULL ? failure.damaged_starts + 1 : 0;
 	if (damage != NULL)
 	{
