@@ -122,6 +122,9 @@ nav:
       - Metrics: reference/metrics.md
       - Health checks: reference/health-checks.md
       - Failover details: reference/failover.md
+      - Replication details: reference/replication.md
+      - Standby site details: reference/sites.md
+      - Standby cluster details: reference/standby-clusters.md
       - Proxy details: reference/proxy.md
       - Key-value store details: reference/key-value.md
       - Error codes: reference/error-codes.md
@@ -131,6 +134,7 @@ nav:
       - TLS and privileges: reference/security.md
       - Security: reference/threats.md
       - Compatibility and upgrades: reference/compatibility.md
+      - Patroni's settings: reference/patroni.md
       - Migrate from pgElephant/pgraft: reference/pgelephant.md
       - Support and tested platforms: reference/support.md
       - Release notes: reference/release-notes.md
