@@ -961,6 +961,9 @@ extern uint64 pgraft_reported_value(const PgraftHaMember *member, const char *wo
 /* The problem of a member that has less WAL than it confirmed.  Its value is the confirmed position. */
 #define PGRAFT_LOST_WAL "lost_wal"
 
+/* The problem of a member whose restored backup may still lack WAL that it has confirmed. */
+#define PGRAFT_RESTORING "restoring"
+
 /* The problem of a standby that has another C library than the primary, and may sort text differently. */
 #define PGRAFT_OTHER_COLLATION "sorts"
 

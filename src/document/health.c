@@ -39,6 +39,8 @@ pgraft_ha_apply_problems(PgraftHaDocument *document, const PgraftHaCommand *comm
 int
 pgraft_ha_spare_members(const PgraftHaDocument *document, const uint32 *alive, int n)
 {
+	uint32		counted[PGRAFT_HA_MAX_MEMBERS];
+	int			n_counted = 0;
 	int			spare = -1;
 	int			i;
 
@@ -46,14 +48,17 @@ pgraft_ha_spare_members(const PgraftHaDocument *document, const uint32 *alive, i
 	{
 		const PgraftHaMember *member = pgraft_ha_known_member(document, alive[i]);
 
+		if (member != NULL && pgraft_reported_value(member, PGRAFT_RESTORING) != 0)
+			continue;
+		counted[n_counted++] = alive[i];
 		spare += member != NULL && pgraft_ha_may_lead(document, member);
 	}
 	if (document->phase == PGRAFT_HA_FOLLOWING ||
 		(document->mode == PGRAFT_HA_ASYNC && document->sync.k == 0 && document->next_sync.k == 0))
 		return spare;
-	spare = Min(spare, spare_in_set(&document->sync, alive, n));
+	spare = Min(spare, spare_in_set(&document->sync, counted, n_counted));
 	if (document->next_sync.n > 0)
-		spare = Min(spare, spare_in_set(&document->next_sync, alive, n));
+		spare = Min(spare, spare_in_set(&document->next_sync, counted, n_counted));
 	return spare;
 }
 

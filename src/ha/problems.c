@@ -86,6 +86,8 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	static bool was_in_maintenance = false;
 	static bool was_stuck = false;
 	static XLogRecPtr had_lost = InvalidXLogRecPtr;
+	static bool was_restoring = false;
+	bool		is_restoring = pgraft_ha_watch_catch_up();
 	bool		stuck = pgraft_ha_commits_are_stuck();
 	const PgraftHaMember *me = pgraft_ha_find_member(unconstify(PgraftHaDocument *, document),
 													 (uint32) pgraft_node_id);
@@ -98,9 +100,11 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 		polled_at = proposed_at = 0;
 	was_in_maintenance = local->maintenance;
 
-	if (pgraft_ha_backups_have_changed() || stuck != was_stuck || local->lost_lsn != had_lost)
+	if (pgraft_ha_backups_have_changed() || stuck != was_stuck || local->lost_lsn != had_lost ||
+		is_restoring != was_restoring)
 		polled_at = proposed_at = 0;
 	was_stuck = stuck;
+	was_restoring = is_restoring;
 	had_lost = local->lost_lsn;
 
 	/* while clients wait for a primary, report only what explains the wait */
@@ -141,6 +145,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 
 	if (pgraft_ha_turn.local.lost_lsn != InvalidXLogRecPtr)
 		pgraft_add_problem(text, PGRAFT_LOST_WAL, pgraft_ha_turn.local.lost_lsn);
+	if (pgraft_ha_watch_catch_up())
+		pgraft_add_problem(text, PGRAFT_RESTORING, 1);
 	if (stuck)
 		pgraft_add_problem(text, PGRAFT_COMMITS_WAIT, 1);
 	if (unreached != 0)

@@ -265,6 +265,12 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		"again.  Otherwise start the members that are down, or copy intact segments into its pg_wal and "
 		"restart it.  If no intact WAL is left, the check \"primary\" names the command that loses least.",
 	},
+	{.code = "restoring", .check = "replay", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "A member was restored from a backup, and does not count for a failover until it has caught up.",
+		.detail = "was restored from a backup, and does not count for a failover until it has caught up",
+		.hint = "Wait until it has replayed the archive.  If it makes no progress, check its \"restore_command\".",
+	},
 	{.code = "no_probe_slot", .check = "member progress", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member cannot check whether sessions start, because \"max_worker_processes\" is used up.",

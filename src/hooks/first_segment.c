@@ -3,9 +3,9 @@
  * first_segment.c
  *	  Gives a standby's first segment of a new timeline a recycled file.
  *
- * A standby's recycled segments have the names of the old timeline.  So the walreceiver would fill and flush a
- * new file, while all commits of the new primary wait for it.  Recovery would recycle the same files a moment
- * later, when it replays the timeline switch.
+ * A standby's recycled segments have the names of the old timeline.  So the walreceiver would fill and flush
+ * a new file, while all commits of the new primary wait for it.  Recovery would recycle the same files a
+ * moment later, when it replays the timeline switch.
  *
  * Runs in the walreceiver.
  *

@@ -211,6 +211,11 @@ judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience)
 
 		if (other == member || (presence == PRESENT && pgraft_reported_value(other, PGRAFT_LOST_WAL) != 0))
 			continue;
+
+		/* a restored backup is a copy only once it has caught up */
+		if (presence == PRESENT && pgraft_reported_value(other, PGRAFT_RESTORING) != 0)
+			presence = other->state == PGRAFT_HA_MEMBER_REWIND || other->state == PGRAFT_HA_MEMBER_RECLONE ?
+				ABSENT : EXPECTED;
 		if (!pgraft_ha_are_at_different_sites(member, other))
 		{
 			verdict.spared_with = Max(verdict.spared_with, presence);

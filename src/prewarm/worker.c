@@ -32,7 +32,8 @@ typedef struct Database
 	uint32		pages;
 	uint32		buffered;
 	uint32		cached;
-	uint32		loadable;		/* those of the cached ones that a loader reads */
+	uint32		loadable;		/* those of the cached ones that a loader
+								 * reads */
 } Database;
 
 PGDLLEXPORT void pgraft_prewarm_main(Datum main_arg);

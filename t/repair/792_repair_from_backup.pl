@@ -40,6 +40,8 @@ kill('STOP', $sender);
 $cluster->query(1, 'INSERT INTO t VALUES (2)');
 $cluster->pause_at(2, 'follow');
 succeeds([ 'rejoin', '-D', $data{2}, '--force', '--yes', '--timeout', 10, '--with', $restore ], qr/Restoring.*has not caught up/s, 'rejoin');
+$cluster->eventually_is(1, "SELECT count(*) FROM pgraft_health WHERE code = 'restoring'", 1, 'health names the restored member');
+like(($cluster->try_query(1, 'SELECT pgraft_reinit_node(3)'))[2], qr/the data of member 3 is needed/, 'it does not count as a copy');
 $cluster->kill_all(1);
 like(
 	$cluster->wait_until('member 2 reacts to the failover', sub { ($cluster->ask(2, 'SELECT h::text FROM pg_stat_pgraft_ha h') // '') =~ /(not counted.*)/ && $1 }),
