@@ -778,7 +778,7 @@ typedef struct PgraftHaAwaitCommand
 } PgraftHaAwaitCommand;
 
 /* As an awaited_lsn: consumers wait for the member, but it is not known yet what they have got before. */
-#define PGRAFT_AWAIT_BEGINS PG_UINT64_MAX
+#define PGRAFT_AWAIT_BEGINS (~(uint64) 0)
 
 typedef struct PgraftHaCommand
 {

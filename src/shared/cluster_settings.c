@@ -71,7 +71,9 @@ static const OwnerRule rules[] = {
 	{"synchronous_standby_names", PGRAFT_SETTING_PGRAFT,
 		"Set \"pgraft.synchronous_standbys\" and \"pgraft.synchronous_mode\" instead."
 	},
-	{"synchronized_standby_slots", PGRAFT_SETTING_PGRAFT, "pgraft names the slots of the current standbys."},
+	{"synchronized_standby_slots", PGRAFT_SETTING_PGRAFT,
+		"Each member must name the slots of other members, so set it in \"pgraft.conf\" of each."
+	},
 	{"primary_conninfo", PGRAFT_SETTING_PGRAFT,
 		"pgraft connects each standby to the primary.  Other options of that connection belong in \"pgraft.conf\" of the standby."
 	},

@@ -200,7 +200,8 @@ count_needed(Databases all, int limit, bool counts_idle_clients)
 
 	for (const Database *database = all.at; database < all.at + all.n; database++)
 	{
-		int			most = database->is_paused ? 0 : counts_idle_clients || database->waiting > 0 ? limit : 1;
+		int			most = database->is_paused ? 0 :
+			counts_idle_clients || database->waiting > 0 ? limit : 1;
 
 		sum += Max(database->connections, Min(database->demand + database->idle_lookups, most));
 	}
