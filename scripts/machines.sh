@@ -79,7 +79,7 @@ boot() {
 		group=$(mktemp -d -p "$groups")
 		chmod 755 "$group"
 		echo 0 >"$group/cgroup.procs"
-		cd "$area/$1"
+		cd "$area/$1" || exit
 		exec nsenter --net="/run/netns/m$1" unshare --mount --uts --ipc --cgroup --pid --fork sh -ec '
 			mount -t proc proc proc
 			mount --bind -o ro proc/sys proc/sys

@@ -39,7 +39,7 @@ static int	percent_of(const PgraftPrewarmReport *report, uint32 pages);
 static const PgraftPrewarmReport *find_awaited(const PgraftHaDocument *document, uint32 target,
 											   uint64 request, uint32 *steps);
 static bool lacks_report(const PgraftHaDocument *document, uint32 target);
-static void report_progress(const PgraftPrewarmReport *awaited, bool gives_up);
+static void report_progress(const PgraftPrewarmReport *awaited, const char *reason);
 
 static PgraftPrewarmReports reports;
 
@@ -147,12 +147,12 @@ pgraft_await_prewarm(uint64 epoch, uint32 target)
 		last_steps = steps;
 		if (now - began >= limit || now - progressed >= STALL_MS)
 		{
-			report_progress(awaited, true);
+			report_progress(awaited, now - began >= limit ? "The time limit is reached." : "It makes no progress.");
 			break;
 		}
 		if (now - noticed >= NOTICE_MS)
 		{
-			report_progress(awaited, false);
+			report_progress(awaited, NULL);
 			noticed = now;
 		}
 		pg_atomic_write_u64(&shared->request_expires, now + REQUEST_MS);
@@ -204,9 +204,9 @@ lacks_report(const PgraftHaDocument *document, uint32 target)
 	return false;
 }
 
-/* Tells the client how warm the awaited member is. */
+/* Tells the client how warm the awaited member is, and with a reason, why the wait ends. */
 static void
-report_progress(const PgraftPrewarmReport *awaited, bool gives_up)
+report_progress(const PgraftPrewarmReport *awaited, const char *reason)
 {
 	const char *figures = awaited->pages == 0 ? "" :
 		psprintf(": %d%% of the primary's pages are in memory, %d%% in shared buffers",
@@ -214,6 +214,7 @@ report_progress(const PgraftPrewarmReport *awaited, bool gives_up)
 				 percent_of(awaited, awaited->buffered));
 
 	ereport(NOTICE,
-			(gives_up ? errmsg("the switchover no longer waits for member %u to prewarm%s", awaited->member, figures) :
-			 errmsg("member %u is prewarming%s", awaited->member, figures)));
+			(reason != NULL ? errmsg("the switchover no longer waits for member %u to prewarm%s", awaited->member, figures) :
+			 errmsg("member %u is prewarming%s", awaited->member, figures),
+			 reason != NULL ? errdetail("%s", reason) : 0));
 }

@@ -60,6 +60,14 @@ for my $id (2, 3)
 }
 
 my $frozen = freeze_worker(2);
+my $calls = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT pgraft_switchover%'";
+my $command = $cluster->launch(3, 'pgraftctl', 'switchover', 2, '--yes', '-h', $cluster->node(3)->host, '-p', $cluster->node(3)->port);
+$cluster->wait_until('the switchover waits', sub { $cluster->ask(3, $calls) });
+kill('TERM', $command);
+waitpid($command, 0);
+$cluster->wait_until('its session ends', sub { ($cluster->ask(3, $calls) // 1) == 0 });
+is($cluster->query(3, 'SELECT phase, primary_id FROM pg_stat_pgraft_ha'), 'steady|1', 'an interrupt during the wait cancels a switchover');
+
 my $call = $cluster->session(3);
 $call->say('SELECT pgraft_switchover(2)');
 ok($call->heard(qr/^2$/m, 60), 'a switchover does not depend on the worker of its target');

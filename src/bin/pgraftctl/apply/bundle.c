@@ -219,5 +219,6 @@ read_secret(const char *path, CtlPart part)
 static bool
 is_password(CtlPart part)
 {
-	return part == CTL_PART_PASSWORD || part == CTL_PART_PROXY_PASSWORD || part == CTL_PART_APPLICATION_PASSWORD;
+	return part == CTL_PART_PASSWORD || part == CTL_PART_PROXY_PASSWORD ||
+		part == CTL_PART_APPLICATION_PASSWORD;
 }

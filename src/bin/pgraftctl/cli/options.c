@@ -396,7 +396,7 @@ check_rate(CtlOptions *options, const char *value)
 	if (*unit == '\0' && kilobytes >= 32 && kilobytes <= 1024 * 1024)
 		return true;
 	pg_log_error("invalid transfer rate \"%s\"", value);
-	pg_log_error_detail("A rate is between 32k and 1024M.");
+	pg_log_error_detail("A rate is between 32k and 1024M, and its unit is \"k\" or \"M\", as for pg_basebackup.");
 	return false;
 }
 

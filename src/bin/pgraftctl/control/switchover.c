@@ -356,6 +356,8 @@ ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *targe
 {
 	Change		change = {options, "SELECT pgraft_switchover($1::int)", target, true, NULL, is_step, false};
 
+	/* while the target prewarms, the end of this program cancels the call */
+	PQclear(ctl_try_query(connection, "SET client_connection_check_interval = 100", 0, NULL, CTL_USER_TIMEOUT));
 	change_primary(connection, &change);
 }
 
