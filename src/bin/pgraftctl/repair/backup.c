@@ -113,7 +113,7 @@ ctl_run_backup_command(const CtlOptions *options, const char *directory, const c
 		(void) kill(-child.pid, SIGKILL);
 		(void) ctl_end_child(&child, SIGKILL);
 		pg_log_error("the --with command has made no progress for %d s: %s", options->timeout_seconds, options->with);
-		pg_log_error_hint("If the command needs more time, raise --timeout.");
+		pg_log_error_hint("If the command needs more time, raise --timeout of \"pgraftctl run\" or \"pgraftctl rejoin\".");
 		return false;
 	}
 	if (ctl_wait_for_child(&child) != 0)
