@@ -8,6 +8,7 @@ use warnings FATAL => 'all';
 
 use PgraftCluster;
 use PgraftPrewarm qw(buffered create_table drop_page_cache warmth);
+use PgraftSystem qw(spawn);
 use Test::More;
 
 use constant LOADER => "FROM pg_stat_activity WHERE backend_type = 'pgraft prewarm loader'";
@@ -60,8 +61,8 @@ for my $id (2, 3)
 }
 
 my $frozen = freeze_worker(2);
-my $calls = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'SELECT pgraft_switchover%'";
-my $command = $cluster->launch(3, 'pgraftctl', 'switchover', 2, '--yes', '-h', $cluster->node(3)->host, '-p', $cluster->node(3)->port);
+my $calls = "SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%pgraft_switchover%' AND pid <> pg_backend_pid()";
+my $command = spawn(undef, 'pgraftctl', 'switchover', 2, '--yes', '-h', $cluster->node(3)->host, '-p', $cluster->node(3)->port);
 $cluster->wait_until('the switchover waits', sub { $cluster->ask(3, $calls) });
 kill('TERM', $command);
 waitpid($command, 0);
