@@ -35,15 +35,6 @@
 	"include_if_exists = '" PGRAFT_CLUSTER_CONF "'\n" \
 	"include_if_exists = '" PGRAFT_AUTO_VALUES "'\n"
 
-#ifndef FRONTEND
-
-#include "lib/stringinfo.h"
-#include "utils/guc.h"
-
-#include "pgraft/store.h"
-
-#define PGRAFT_SETTINGS_KEY PGRAFT_OWN_KEYS "settings"
-
 typedef enum PgraftSettingOwner
 {
 	PGRAFT_SETTING_COMMON,		/* all members should have one value */
@@ -57,6 +48,18 @@ typedef enum PgraftSettingOwner
  * of setting it for all members.
  */
 extern PgraftSettingOwner pgraft_setting_owner(const char *name, const char **hint);
+
+/* Returns a name or pattern for which that function has a rule, or NULL after the last. */
+extern const char *pgraft_listed_setting(size_t index);
+
+#ifndef FRONTEND
+
+#include "lib/stringinfo.h"
+#include "utils/guc.h"
+
+#include "pgraft/store.h"
+
+#define PGRAFT_SETTINGS_KEY PGRAFT_OWN_KEYS "settings"
 
 /*
  * Parses text in the syntax of a configuration file.  Returns the list of items, or NULL if there are

@@ -37,13 +37,6 @@
 #define LEAST_SENDERS 2
 #define LEAST_TIMEOUT_MS 100
 
-typedef struct OwnerRule
-{
-	const char *name;			/* or how names begin, with a * behind it */
-	PgraftSettingOwner owner;
-	const char *hint;
-} OwnerRule;
-
 static const struct config_generic *require_setting(const char *name);
 static void check_own_settings(const ConfigVariable *common);
 static void check_certificates(const List *lines);
@@ -60,92 +53,6 @@ static void require_libraries(const char *setting, const char *list, const char 
 static bool is_library_in(const char *search_path, const char *name);
 static bool is_library(const char *path);
 static int	number_of(const ConfigVariable *items, const char *name);
-
-#define OWN_FILE "Set it in the configuration files of that member."
-#define BY_ROLE "Use \"pgraft.on_role_change\" to run a command after a failover."
-#define BY_FAILOVERS "pgraft sets it, because failovers depend on it."
-#define BY_MEMBERSHIP "\"pgraftctl init\" and \"pgraftctl join\" set it."
-
-/* The first rule for a name counts. */
-static const OwnerRule rules[] = {
-	{"synchronous_standby_names", PGRAFT_SETTING_PGRAFT,
-		"Set \"pgraft.synchronous_standbys\" and \"pgraft.synchronous_mode\" instead."
-	},
-	{"synchronized_standby_slots", PGRAFT_SETTING_PGRAFT,
-		"Each member must name the slots of other members, so set it in \"pgraft.conf\" of each."
-	},
-	{"primary_conninfo", PGRAFT_SETTING_PGRAFT,
-		"pgraft connects each standby to the primary.  Other options of that connection belong in \"pgraft.conf\" of the standby."
-	},
-	{"primary_slot_name", PGRAFT_SETTING_PGRAFT, "pgraft creates a slot for each standby."},
-	{"hot_standby", PGRAFT_SETTING_PGRAFT, BY_FAILOVERS},
-	{"restart_after_crash", PGRAFT_SETTING_PGRAFT, BY_FAILOVERS},
-	{"recovery_end_command", PGRAFT_SETTING_PGRAFT, BY_ROLE},
-	{"archive_cleanup_command", PGRAFT_SETTING_PGRAFT, BY_ROLE},
-	{"promote_trigger_file", PGRAFT_SETTING_PGRAFT, "Use \"pgraftctl switchover\"."},
-	{"recovery_target*", PGRAFT_SETTING_PGRAFT, "Use \"pgraftctl restore\"."},
-	{"pgraft.mode", PGRAFT_SETTING_PGRAFT, BY_MEMBERSHIP},
-	{"pgraft.cluster_id", PGRAFT_SETTING_PGRAFT, BY_MEMBERSHIP},
-	{"pgraft.initial_cluster", PGRAFT_SETTING_PGRAFT, BY_MEMBERSHIP},
-	{PGRAFT_SETTINGS_REVISION, PGRAFT_SETTING_PGRAFT, NULL},
-	{"pgraft.member_*", PGRAFT_SETTING_PGRAFT, NULL},
-	{"pgraft.developer_*", PGRAFT_SETTING_MEMBER, "It is for tests, and disables mechanisms that keep data safe."},
-	{"pgraft.node_id", PGRAFT_SETTING_MEMBER, BY_MEMBERSHIP},
-	{"pgraft.name", PGRAFT_SETTING_MEMBER, BY_MEMBERSHIP},
-	{"pgraft.address", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"pgraft.port", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"pgraft.listen_address", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"pgraft.postgres_address", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"pgraft.data_dir", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"pgraft.http_listen_addresses", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"pgraft.http_*", PGRAFT_SETTING_ANY, NULL},
-	{"pgraft.ssl_*", PGRAFT_SETTING_ANY, NULL},
-	{"pgraft.failover_priority", PGRAFT_SETTING_ANY, NULL},
-	{"pgraft.primary_candidate", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"pgraft.site", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"pgraft.readers", PGRAFT_SETTING_ANY, NULL},
-	{"pgraft.hold_level", PGRAFT_SETTING_ANY, NULL},
-	{"pgraft.kv_history_size", PGRAFT_SETTING_ANY, NULL},
-	{"pgraft.max_store_size", PGRAFT_SETTING_ANY, NULL},
-	{"port", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"listen_addresses", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"unix_socket_*", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"data_directory", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"config_file", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"hba_file", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"ident_file", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"external_pid_file", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"cluster_name", PGRAFT_SETTING_MEMBER, OWN_FILE},
-	{"recovery_min_apply_delay", PGRAFT_SETTING_ANY, NULL},
-	{"restore_command", PGRAFT_SETTING_ANY, NULL},	/* a restore writes it */
-	{"max_slot_wal_keep_size", PGRAFT_SETTING_ANY, NULL},
-	{"bonjour_name", PGRAFT_SETTING_ANY, NULL},
-	{"krb_server_keyfile", PGRAFT_SETTING_ANY, NULL},
-	{"log_directory", PGRAFT_SETTING_ANY, NULL},
-	{"log_filename", PGRAFT_SETTING_ANY, NULL},
-	{"syslog_ident", PGRAFT_SETTING_ANY, NULL},
-	{"ssl_*_file", PGRAFT_SETTING_ANY, NULL}
-};
-
-PgraftSettingOwner
-pgraft_setting_owner(const char *name, const char **hint)
-{
-	size_t		i;
-
-	for (i = 0; i < lengthof(rules); i++)
-	{
-		size_t		length = strcspn(rules[i].name, "*");
-		const char *rest = rules[i].name + length;
-
-		if (pg_strncasecmp(rules[i].name, name, length) != 0 || (*rest == '\0' && name[length] != '\0') ||
-			(*rest == '*' && strstr(name + length, rest + 1) == NULL))
-			continue;
-		if (hint != NULL)
-			*hint = rules[i].hint;
-		return rules[i].owner;
-	}
-	return PGRAFT_SETTING_COMMON;
-}
 
 /* ----------------------------------------------------------------
  * The text

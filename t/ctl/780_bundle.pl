@@ -20,6 +20,11 @@ command_checks_all(
 	[   qr/line 2: unknown key "membres"\n.*Did you mean "members"/, qr/line 7: invalid value/, qr/line 8: invalid value/,
 		qr/line 9: .*\n.*Did you mean "work_mem"/, qr/line 10: "port" cannot be set/ ],
 	'all mistakes are reported at once');
+my @documented = slurp_file("$ENV{PGRAFT_SOURCE}/docs/reference/settings.md") =~ /^### (pgraft\.\w+)/mg;
+put('shop.conf', $example . join '', map { "settings.$_ = 1\n" } 'pgraft.synchronus_mode', @documented);
+my (undef, $mistakes) = run_command(\@bundle);
+is_deeply([ $mistakes =~ /has no setting "(.*)"/g ], ['pgraft.synchronus_mode'], "only a mistyped setting of pgraft is unknown");
+like($mistakes, qr/Did you mean "pgraft.synchronous_mode".*"pgraft.site" cannot be set/s, "a member's own setting is refused too");
 ok(!-e 'secrets', 'a bad file creates nothing');
 
 put('shop.conf', $example);

@@ -83,7 +83,7 @@ check_member(const CtlApply *apply)
 		 ctl_is_witness(apply->facts->data_directory) == self->is_witness))
 		return true;
 	pg_log_error("this machine's member has another name, address or role than \"%s\" in the bundle", self->name);
-	pg_log_error_hint("These cannot change in place.  Add a new machine to the cluster file, and then use \"pgraftctl remove\".");
+	pg_log_error_hint("Check that this is the bundle of this machine.  To change any of these, add a new machine to the cluster file, and then use \"pgraftctl remove\".");
 	return false;
 }
 

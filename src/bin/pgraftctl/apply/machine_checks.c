@@ -268,7 +268,7 @@ check_certificate(const CtlApply *apply)
 			 (pgraft_tls_check_peer(wanted, present, &error) == PGRAFT_TLS_UNTRUSTED ||
 			  pgraft_tls_check_peer(present, wanted, &error) == PGRAFT_TLS_UNTRUSTED))
 		refuse("the bundle has another CA than this member, which would lose contact with the others",
-			   "Replace a CA in three rounds: add it to \"members/ca.crt\", replace the certificates, and remove the old CA.");
+			   "Check that \"pgraftctl bundle\" used this cluster's secrets directory.  A new CA takes three rounds: add it to \"members/ca.crt\", replace the certificates, and remove the old CA.");
 }
 
 static void

@@ -176,6 +176,8 @@ suggest_key(const char *name)
 
 	if (pg_strncasecmp(name, "backup.s3.key", strlen("backup.s3.key")) == 0)
 		return "Put \"repo1-s3-key=...\" and \"repo1-s3-key-secret=...\" into \"backup.secrets\" in the secrets directory.";
+	if (pg_strcasecmp(dot != NULL ? dot + 1 : name, "password") == 0)
+		return "Passwords are files in the secrets directory, such as \"application.password\".";
 	for (size_t i = 0; i < lengthof(keys); i++)
 		names[i] = psprintf("%s%s", keys[i].name, is_prefix(&keys[i]) && dot != NULL ? dot + 1 : "");
 	hint = ctl_suggest_word(names, name);

@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/cluster_settings.h"
+
 #include "apply/bundle.h"
 #include "cli/cli.h"
 #include "util/spawn.h"
@@ -19,6 +21,7 @@
 #define PREFIX "settings."
 
 static void check_setting(CtlSpec *spec, const CtlSpecEntry *entry);
+static void check_pgraft_name(CtlSpec *spec, int line, const char *name);
 static bool is_refused(const char *name, const char *configuration);
 static const char *suggest_setting(const char *name);
 
@@ -42,22 +45,25 @@ ctl_check_spec(CtlSpec *spec, const char *file_name)
 	return spec->n_mistakes == 0;
 }
 
-/* Only a running server knows the settings of extensions, so those pass here. */
+/* Records a mistake in a setting.  Only a running server can check the values of an extension's. */
 static void
 check_setting(CtlSpec *spec, const CtlSpecEntry *entry)
 {
-	static const char *const own[] = {
-		"port", "listen_addresses", "unix_socket_*", "ssl", "data_directory", "hba_file", "ident_file",
-		"primary_*", "synchronous_standby_names", "include*", NULL
-	};
+	static const char *const own[] = {"ssl", "include*", NULL};
 	static const char *const archiving[] = {"archive_mode", "archive_command", "archive_library", "restore_command", NULL};
 	const char *name = entry->key + strlen(PREFIX);
 	const char *text = ctl_conf_entry(name, entry->value);
+	PgraftSettingOwner owner = pgraft_setting_owner(name, NULL);
 	CtlConfLine line = {0};
 
 	(void) ctl_conf_next(text, &line);
-	if (ctl_conf_is_any(&line, own) || (ctl_spec_has_backups(spec) && ctl_conf_is_any(&line, archiving)))
+	if (owner == PGRAFT_SETTING_PGRAFT || ctl_conf_is_any(&line, own) ||
+		(ctl_spec_has_backups(spec) && ctl_conf_is_any(&line, archiving)))
 		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" cannot be set here, because pgraft manages it", name), NULL);
+	else if (owner == PGRAFT_SETTING_MEMBER)
+		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" cannot be set here, because each member has its own value", name), NULL);
+	else if (ctl_conf_is(&line, "pgraft.*"))
+		check_pgraft_name(spec, entry->line, name);
 	else if (!is_refused("port", text))
 		return;
 	else if (is_refused(name, ""))
@@ -66,6 +72,18 @@ check_setting(CtlSpec *spec, const CtlSpecEntry *entry)
 	else
 		ctl_add_mistake(spec, entry->line, psprintf("invalid value for \"%s\"", entry->key),
 						"PostgreSQL " PG_MAJORVERSION " refuses it.  Units are case-sensitive, as in 8GB, 64kB or 5min.");
+}
+
+/* Records a mistake unless pgraft has a setting of that name. */
+static void
+check_pgraft_name(CtlSpec *spec, int line, const char *name)
+{
+	const char *names[CTL_MAX_SETTINGS + 1] = {NULL};
+
+	for (size_t i = 0; (names[i] = pgraft_listed_setting(i)) != NULL; i++)
+		if (pg_strcasecmp(names[i], name) == 0)
+			return;
+	ctl_add_mistake(spec, line, psprintf("pgraft has no setting \"%s\"", name), ctl_suggest_setting(names, name));
 }
 
 /* Returns whether PostgreSQL is installed, and refuses to show a setting with this configuration. */

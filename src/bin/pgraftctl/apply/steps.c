@@ -81,7 +81,8 @@ become_postgres(void)
 	const struct passwd *user = getpwnam("postgres");
 	pid_t		parent = getppid();
 
-	if (user == NULL || setenv("HOME", user->pw_dir, 1) != 0 || initgroups("postgres", user->pw_gid) != 0 ||
+	if (user == NULL || setenv("HOME", user->pw_dir, 1) != 0 ||
+		setenv(CTL_HINT_PREFIX_VARIABLE, "sudo -u postgres ", 1) != 0 || initgroups("postgres", user->pw_gid) != 0 ||
 		setgid(user->pw_gid) != 0 || setuid(user->pw_uid) != 0)
 		pg_fatal("could not switch to the user \"postgres\": %m");
 

@@ -531,8 +531,9 @@ char *
 ctl_command(const CtlOptions *options, const char *command)
 {
 	PQExpBuffer text = createPQExpBuffer();
+	const char *prefix = getenv(CTL_HINT_PREFIX_VARIABLE);
 
-	appendPQExpBuffer(text, "pgraftctl %s", command);
+	appendPQExpBuffer(text, "%spgraftctl %s", prefix != NULL ? prefix : "", command);
 	if (!has_password(options->conninfo))
 		ctl_append_argument(text, "dbname", options->conninfo);
 	ctl_append_argument(text, "host", options->host);
