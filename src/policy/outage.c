@@ -54,6 +54,9 @@ pgraft_policy_watch_outage(Step *step)
 	{
 		raft_time	undetected = (raft_time) (entry->duration / 1000);
 
+		/* a primary that hands over has worked, even if an alarm lingers */
+		if (!policy->is_vacant && entry->cause == PGRAFT_HA_CAUSE_SWITCHOVER)
+			policy->worked_at = Max(policy->worked_at, policy->contact_at);
 		if (!policy->is_vacant && policy->worked_at != 0 && undetected < step->now)
 			policy->worked_at = Min(policy->worked_at, step->now - undetected);
 		policy->is_vacant = true;
