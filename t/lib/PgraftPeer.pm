@@ -102,15 +102,16 @@ sub lost
 	return $lost;
 }
 
-# Creates the tables of pgbench, and waits until all servers have them on disk.
+# Creates the tables of pgbench, and waits until all servers have them on disk.  Option: frozen.
 sub create_tables
 {
-	my ($self, $scale) = @_;
+	my ($self, $scale, %options) = @_;
 	my $lab = $self->{lab};
 	my $primary = $self->settled;
 
 	$lab->query($primary, 'GRANT CREATE ON SCHEMA public TO client');
-	$lab->run("$lab->{bindir}/pgbench", qw(-i -q -I dtGvp -s), $scale, $self->connection($primary) =~ s/ connect_timeout.*//r);
+	$lab->run("$lab->{bindir}/pgbench", qw(-i -q -I), $options{frozen} ? 'dtgvp' : 'dtGvp', '-s', $scale,
+		$self->connection($primary) =~ s/ connect_timeout.*//r);
 	$self->checkpoint($self->settled);
 	return;
 }
