@@ -640,6 +640,22 @@ test_outage(bool just_started)
 	   just_started ? "a leader that had just started corrects the duration" : "the leader corrects the duration");
 }
 
+/* The leader hears an alarm for two seconds, and then the primary hands over at once. */
+static void
+test_switchover_in_alarm(void)
+{
+	begin(3, FAILOVER_MS, PGRAFT_HA_OUTAGE);
+	hosts[2].health_messages = hosts[2].health_message.alarmed = true;
+	run(2000);
+	(void) plain(PGRAFT_HA_SWITCHOVER, 2);
+	(void) apply(make_drained(PRIMARY, ACKNOWLEDGED));
+	run(STEP_MS);
+	(void) report(2, 1, ACKNOWLEDGED);
+	is_u64(promoted(2, 3, ACKNOWLEDGED, 12), PGRAFT_HA_DONE, "a switchover completes during an alarm");
+	run(ELECTION_MS);
+	ok(hosts[3].proposal.as.outage.duration < 500000, "the alarm does not count into its duration");
+}
+
 static void
 test_wait_for_last_wal(void)
 {
@@ -702,6 +718,7 @@ main(void)
 	test_repair_without_leader();
 	test_outage(false);
 	test_outage(true);
+	test_switchover_in_alarm();
 	cluster_destroy(cluster);
 	return tap_done();
 }
