@@ -40,7 +40,9 @@ bundle_of(const char *text, const char *member)
 static const char *
 read_template(const char *name)
 {
-	return ctl_read_or_empty(psprintf("deploy/%s", name));
+	const char *directory = getenv("PGRAFT_TEMPLATES");
+
+	return ctl_read_or_empty(psprintf("%s/%s", directory != NULL ? directory : "deploy", name));
 }
 
 /* Returns the paths and texts of the wanted files, with or without the secret ones. */
