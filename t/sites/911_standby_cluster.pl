@@ -178,7 +178,7 @@ sub lossy_failover
 	insert($second, 'd');
 	all_have('abcd', 'the members discard what the source has lost');
 	like($cluster->said($relay), qr/pg_rewind|^(pgraftctl: )?rewinding/im, 'the relay is rewound');
-	is($cluster->query(1, 'SELECT cause, timeline FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 'source|2', 'the history has the new timeline');
+	$cluster->eventually_is(1, 'SELECT cause, timeline FROM pgraft_history ORDER BY epoch DESC LIMIT 1', 'source|2', 'the history has the new timeline');
 	$relay = relay(1);
 	findings_are($relay, 'source_forked', '', 'no member is left behind');
 	$cluster->wait_until('the relay watches the source', sub { $cluster->ask($relay, "SELECT 1 FROM pg_stat_wal_receiver WHERE status = 'streaming'") });

@@ -176,7 +176,7 @@ END
 	patronictl('promote-cluster', '--force');
 	write_old("INSERT INTO t VALUES ('e')");
 	all_have('abcde', 'the cluster follows Patroni again');
-	is($cluster->query(1, 'SELECT count(*) FROM pgraft_history WHERE loss_accepted'), 0, 'no command has accepted a loss');
+	$cluster->eventually_is(1, 'SELECT bool_or(loss_accepted) FROM pgraft_history', 'f', 'no command has accepted a loss');
 	return;
 }
 

@@ -85,7 +85,7 @@ all_have('abcde', 'the cluster has returned to the right primary');
 $first->safe_psql('postgres', "INSERT INTO t VALUES ('f')");
 all_have('abcdef', 'the cluster streams again');
 ok(-d "$data{$_}.before-epoch-3", "member $_ has saved its data") for 1 .. 3;
-is($cluster->query(1, 'SELECT kind, timeline, loss_accepted FROM pgraft_history WHERE epoch = 3'), 'source|1|t', 'the history shows the return');
+$cluster->eventually_is(1, 'SELECT kind, timeline, loss_accepted FROM pgraft_history WHERE epoch = 3', 'source|1|t', 'the history shows the return');
 $cluster->stop_run($_, 'INT') for 1 .. 3;
 done_testing();
 
