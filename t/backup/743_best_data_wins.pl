@@ -71,7 +71,9 @@ sub restore_to_gap
 	is($cluster->query(1, LAST_EPOCH), 'restore|t|', 'the history has the loss');
 
 	# as if they had stopped before they saw the new primary
-	$cluster->wait_until("member $_ has stopped streaming", sub { $cluster->query($_, 'SHOW pgraft.member_state') =~ /role=(rewind|reclone)/ }) for 2, 3;
+	$cluster->wait_until("member $_ has stopped streaming",
+		sub { ($cluster->ask($_, 'SHOW pgraft.member_state') // '') =~ /role=(rewind|reclone)/ })
+	  for 2, 3;
 	ok(unlink("$data{$saved}.pgraft/given_up"), 'that member has recorded that it is to be saved');
 	stop($saved);
 	unlink("$data{$saved}.pgraft/$_") for 'given_up', 'rejoin';
@@ -115,6 +117,8 @@ sub force_with_archive
 	append_to_file(sprintf('%s/%08X.history', $archive, $timeline + 1), "$history$timeline\t$fork\tno recovery target specified\n");
 
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{3}, '-l', "$data{3}.log");
+	$cluster->wait_until('member 3 has read its consensus log',
+		sub { $cluster->ask(3, 'SELECT 1 FROM pgraft_get_nodes() WHERE node_id = 3') });
 	succeeds([ 'failover', 3, '--allow-data-loss', '--yes', '-D', $data{3} ], qr//, 'a forced failover to the member that was away');
 	is($cluster->query(3, 'SELECT sum(n) FROM t'), 31, 'it has the rows of the archive');
 	is($cluster->query(3, LAST_EPOCH), 'forced_failover|t|complete', 'the history says so');

@@ -21,6 +21,8 @@ succeeds([ 'join', member_options($_), '--role', 'learner', '--from', "host=127.
 
 sub status { my ($id) = @_; return (pgraftctl('status', '-D', $data{$id}))[1]; }
 
+$cluster->wait_until('member 2 knows member 3',
+	sub { $cluster->ask(2, 'SELECT 1 FROM pgraft_ha_member_list() WHERE node_id = 3') });
 succeeds([ 'stop', '-D', $data{2} ], qr/stopped/, 'stop of member 2');
 $cluster->query(1, 'CREATE TABLE precious AS SELECT generate_series(1, 1000)');
 $cluster->eventually_is(3, 'SELECT count(*) FROM precious', 1000, 'member 3 has the rows');

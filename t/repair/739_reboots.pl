@@ -34,6 +34,7 @@ for my $id (1 .. 3)
 $cluster->{wanted} = 3;
 $cluster->form;
 $cluster->expect_failovers(crash => 'any', switchover => 'any');
+$cluster->wait_stable(primary => 1);
 
 my $primary = slow_shutdown();
 late_address();

@@ -73,6 +73,7 @@ sub damaged_after_choice
 	$cluster->start_node($chosen);
 	is($cluster->has_row($cluster->wait_primary, 'afterwards'), 1, 'the next failover needs no operator');
 	$cluster->wait_stable;
-	is($cluster->query($chosen, "SELECT count(*) FROM pgraft_health WHERE code = 'lost_wal'"), 0, 'the member no longer reports lost WAL');
+	$cluster->eventually_is($chosen, "SELECT count(*) FROM pgraft_health WHERE code = 'lost_wal'",
+		0, 'the member no longer reports lost WAL');
 	return;
 }
