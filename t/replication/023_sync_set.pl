@@ -10,6 +10,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PgraftEventually;
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time usleep);
@@ -30,10 +31,11 @@ $cluster->form;
 for my $id ($cluster->ids)
 {
 	my @others = grep { $_ != $id } $cluster->ids;
-	my $names = $cluster->query($id, 'SHOW synchronous_standby_names');
+	my $names = sub { $cluster->query($id, 'SHOW synchronous_standby_names') };
 
-	like($names, qr/^ANY 1 \(.*node$others[0]\b.*node$others[1]\b/, "server $id would wait for one of the other members as the primary");
-	unlike($names, qr/node$id\b/, "server $id would not wait for itself");
+	eventually($names, qr/^ANY 1 \(.*node$others[0]\b.*node$others[1]\b/,
+		"server $id would wait for one of the other members as the primary");
+	unlike($names->(), qr/node$id\b/, "server $id would not wait for itself");
 }
 lost_row(0);
 $cluster->wait_stable;
@@ -57,7 +59,7 @@ sub two_members
 	my $primary = $cluster->wait_primary;
 	my ($standby) = grep { $_ != $primary } $cluster->ids;
 
-	is($cluster->query($standby, 'SHOW synchronous_standby_names'), $cluster->query($standby, "SELECT 'ANY 1 (\"node$primary\")'"),
+	$cluster->eventually_is($standby, 'SHOW synchronous_standby_names', qq{ANY 1 ("node$primary")},
 		'the standby would wait for the primary');
 
 	# after kill9() the walreceiver could still confirm the commit
