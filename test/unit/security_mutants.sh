@@ -22,8 +22,10 @@ trap 'exit 130' INT TERM
 chmod 755 "$work"
 export PGRAFT_TMPDIR="$work" PG_CONFIG="${PG_CONFIG:-pg_config}"
 
-# what is built already comes along
-mkdir "$work/tree" && cp -a ./* "$work/tree" && cd "$work/tree" || exit 2
+# what is built already comes along, except the gigabytes of other systems and images
+mkdir "$work/tree" || exit 2
+tar -c --format=posix --exclude=./build/majors --exclude=./build/roots --exclude=./build/image ./* |
+	tar -x -C "$work/tree" && cd "$work/tree" || exit 2
 
 # Builds with $1 in the place of $file.  The line's comment names the test.
 compile()
