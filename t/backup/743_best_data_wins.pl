@@ -117,8 +117,6 @@ sub force_with_archive
 	append_to_file(sprintf('%s/%08X.history', $archive, $timeline + 1), "$history$timeline\t$fork\tno recovery target specified\n");
 
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{3}, '-l', "$data{3}.log");
-	$cluster->wait_until('member 3 has read its consensus log',
-		sub { $cluster->ask(3, 'SELECT 1 FROM pgraft_get_nodes() WHERE node_id = 3') });
 	succeeds([ 'failover', 3, '--allow-data-loss', '--yes', '-D', $data{3} ], qr//, 'a forced failover to the member that was away');
 	is($cluster->query(3, 'SELECT sum(n) FROM t'), 31, 'it has the rows of the archive');
 	is($cluster->query(3, LAST_EPOCH), 'forced_failover|t|complete', 'the history says so');

@@ -334,6 +334,9 @@ extern bool ctl_require_role(const char *data_directory, CtlOwn *own);
  */
 extern PGconn *ctl_connect_to_cluster(const CtlOptions *options);
 
+/* Waits until the server has read its consensus log, which can be after its first sessions, or exits. */
+extern void ctl_await_worker(PGconn *connection, int seconds);
+
 /* Returns the number of the member with this number or name.  Exits if there is none. */
 extern char *ctl_find_member(PGconn *connection, const char *id_or_name);
 

@@ -40,15 +40,28 @@ ctl_connect_to_cluster(const CtlOptions *options)
 	return connection;
 }
 
+void
+ctl_await_worker(PGconn *connection, int seconds)
+{
+	ctl_exit_unless(ctl_wait_until(connection, "SELECT pgraft_get_worker_state() NOT IN ('starting', 'stopped')",
+								   seconds, "the consensus worker to start"));
+}
+
 char *
 ctl_find_member(PGconn *connection, const char *id_or_name)
 {
-	PGresult   *found = ctl_read(connection,
-								 "SELECT min(node_id) FILTER (WHERE node_id::text = $1),"
-								 " min(node_id) FILTER (WHERE name = $1),"
-								 " string_agg(format('%s (%s)', node_id, name), ', ' ORDER BY node_id),"
-								 " current_setting('pgraft.cluster_id') FROM pgraft_get_nodes()", 1, &id_or_name, NULL);
+	const char *sql = "SELECT min(node_id) FILTER (WHERE node_id::text = $1),"
+		" min(node_id) FILTER (WHERE name = $1),"
+		" string_agg(format('%s (%s)', node_id, name), ', ' ORDER BY node_id),"
+		" current_setting('pgraft.cluster_id') FROM pgraft_get_nodes()";
+	PGresult   *found = ctl_read(connection, sql, 1, &id_or_name, NULL);
 
+	if (found != NULL && PQgetisnull(found, 0, 2))
+	{
+		PQclear(found);
+		ctl_await_worker(connection, CTL_SLOW_SECONDS);
+		found = ctl_read(connection, sql, 1, &id_or_name, NULL);
+	}
 	ctl_exit_unless(found != NULL);
 	if (!PQgetisnull(found, 0, 0) || !PQgetisnull(found, 0, 1))
 		return PQgetvalue(found, 0, PQgetisnull(found, 0, 0) ? 1 : 0);

@@ -24,6 +24,7 @@
 
 static int	run_promote(CtlOptions *options);
 static int	run_demote(CtlOptions *options);
+static void await_phase(const CtlOptions *options, PGconn *connection);
 static PGconn *connect_to_root(const CtlOptions *options, PGconn *connection);
 static int	await_source(const CtlOptions *options, PGconn *connection, const char *epoch);
 static char *await_value(PGconn *connection, const char *sql, int seconds);
@@ -89,6 +90,16 @@ const CtlCommand ctl_cmd_demote = {
 	.run = run_demote
 };
 
+/* Waits until a member that has just started knows whether its cluster follows a source, or exits. */
+static void
+await_phase(const CtlOptions *options, PGconn *connection)
+{
+	const char *is_known = "SELECT count(*) = 0 FROM pg_stat_pgraft_ha WHERE NOT loaded AND phase <> 'following'";
+
+	ctl_exit_unless(ctl_wait_until(connection, is_known, Min(options->timeout_seconds, CTL_SLOW_SECONDS),
+								   "this member to reach its cluster"));
+}
+
 static int
 run_promote(CtlOptions *options)
 {
@@ -102,6 +113,7 @@ run_promote(CtlOptions *options)
 						  "The cluster no longer watches its former source.");
 		return CTL_OK;
 	}
+	await_phase(options, connection);
 	if (strcmp(ctl_value_or_empty(ctl_read(connection, "SELECT phase FROM pg_stat_pgraft_ha", 0, NULL, CTL_OR_EXIT)),
 			   "following") != 0)
 	{
@@ -142,6 +154,7 @@ run_demote(CtlOptions *options)
 	if (options->source == NULL)
 		return ctl_wrong_usage("option --source is required: name all hosts of the source");
 	connection = ctl_connect_to_cluster(options);
+	await_phase(options, connection);
 	ctl_confirm_change(options, connection, NULL, allow_data_loss ?
 					   "This lets {cluster} follow that source.  If that is on an older timeline, the transactions that it lacks will be lost.  Continue?" :
 					   "This lets {cluster} follow that source.  It will accept no writes.  Continue?");

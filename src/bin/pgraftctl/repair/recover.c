@@ -178,8 +178,7 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 {
 	char	   *lost;
 
-	ctl_exit_unless(ctl_wait_until(connection, "SELECT pgraft_get_worker_state() NOT IN ('starting', 'stopped')",
-								   options->timeout_seconds, "the consensus worker to start"));
+	ctl_await_worker(connection, options->timeout_seconds);
 	lost = ctl_value(ctl_query(connection,
 							   "SELECT string_agg(format('%s (%s:%s)', node_id, address, port), ', ' ORDER BY node_id)"
 							   " FROM pgraft_get_nodes() WHERE node_id <> current_setting('pgraft.node_id')::int",
