@@ -132,7 +132,7 @@ help:
 #: Every day
 #:   make                        build the extension, pgraftctl, pgraft_waldump and the libraries
 #:   make install                install into the PostgreSQL of PG_CONFIG
-#:   make test                   unit tests, simulators, SQL, release checks, and clusters for each main feature: 5 minutes
+#:   make test                   unit tests, simulators, SQL, release checks, and clusters for each main feature
 #:   make unit                   unit tests of engine, storage, network
 #:   make tap                    only the TAP tests with clusters; TAP=t/ctl or TAP=lost_wal selects some
 #:   make lint                   compilers with -Werror, cppcheck, style rules, layout
