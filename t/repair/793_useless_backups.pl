@@ -40,7 +40,16 @@ falls_back('a backup that does not start', qr/has not caught up/, $broken);
 succeeds([ 'reinit', '-D', $data{1}, 2, '--yes', '--timeout', 180 ], qr/Done/, 'reinit with a backup that does not start');
 like($cluster->said(2), qr/has not caught up with the primary, cloning instead/, 'the supervisor does not try that backup again');
 
-succeeds([ 'reinit', '-D', $data{3}, 'node3', '--yes', '--with', $restore ], qr/Done/, 'reinit without a supervisor');
+my @reinit = ('reinit', '-D', $data{3}, 'node3', '--yes', '--with');
+refused([ @reinit, "until test -e '$directory/gate'; do sleep 0.1; done; $restore", '--timeout', 5 ],
+	3, qr/"pgraftctl status" on another member/, 'reinit that times out while its server is stopped');
+append_to_file("$directory/gate", '');
+$cluster->wait_until('the task is done', sub { slurp_file("$data{3}.pgraft/task") =~ /state done/ });
+$cluster->wait_stable(primary => 1);
+like(join('|', pgraftctl(@reinit, 'false')), qr/^0\|.*Done.*cloned the primary instead/s,
+	'reinit reports a fallback');
+$cluster->wait_stable(primary => 1);
+like(join('|', pgraftctl(@reinit, $restore)), qr/^0\|.*Done(?!.*cloned)/s, 'reinit without a supervisor');
 like(slurp_file("$data{3}.pgraft/task.log"), qr/Restoring(?!.*Cloning)/s, 'the task gets the command');
 
 $cluster->wait_stable(primary => 1);

@@ -56,7 +56,7 @@ static void give_task(PGconn *connection, const CtlOptions *options, Request req
 static void wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
 							const char *task, const char *synchronous);
 static char *query_progress(PGconn *connection, const char *id);
-static int	report_timeout(const CtlOptions *options, const char *id, const char *task,
+static int	report_timeout(PGconn *connection, const CtlOptions *options, const char *id, const char *task,
 						   const char *progress);
 static void restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
 							bool only_pending);
@@ -172,6 +172,7 @@ static int
 run_reinit(CtlOptions *options)
 {
 	bool		has_method = options->with != NULL || options->max_rate != NULL;
+	const char *id;
 
 	if (!ctl_check_repair_options(options))
 		return CTL_USAGE;
@@ -187,8 +188,14 @@ run_reinit(CtlOptions *options)
 	ctl_confirm_change(options, NULL, options->arguments[0],
 					   "This replaces all data of {member} of {cluster} with a copy of the primary's.  Continue?");
 	ctl_exit_unless(!has_method || ctl_leave_task_options(options));
-	printf("Done: member %s has a new copy of the primary's data, and streams from the primary.\n",
-		   request_task(options, REQUEST_REINIT));
+	id = request_task(options, REQUEST_REINIT);
+	if (options->with != NULL && !ctl_remove_backup_marker(options->data_directory))
+	{
+		pg_log_warning("the backup could not be used, so member %s has cloned the primary instead", id);
+		pg_log_warning_hint("See the output of its \"pgraftctl run\", or without one \"%s/task.log\".",
+							ctl_consensus_directory(options->data_directory));
+	}
+	printf("Done: member %s has a new copy of the primary's data, and streams from the primary.\n", id);
 	return CTL_OK;
 }
 
@@ -285,7 +292,7 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 						psprintf("member %s to be ready", id), NULL, options->timeout_seconds);
 		ctl_pause(CTL_FAST_POLL_MS);
 	} while (ctl_now_ms() < end && !ctl_end_requested);
-	exit(report_timeout(options, id, task, progress));
+	exit(report_timeout(connection, options, id, task, progress));
 }
 
 /* Returns the progress of the copy that the primary sends to a member, or NULL if there is none. */
@@ -300,7 +307,8 @@ query_progress(PGconn *connection, const char *id)
 }
 
 static int
-report_timeout(const CtlOptions *options, const char *id, const char *task, const char *progress)
+report_timeout(PGconn *connection, const CtlOptions *options, const char *id, const char *task,
+			   const char *progress)
 {
 	if (task != NULL && progress != NULL)
 	{
@@ -318,8 +326,10 @@ report_timeout(const CtlOptions *options, const char *id, const char *task, cons
 	}
 	pg_log_error("member %s did not report within %d s that it is ready again", id, options->timeout_seconds);
 	pg_log_error_detail("The outcome is unknown.  A task that has begun continues.");
-	pg_log_error_hint("See \"%s\", and use --timeout to wait longer.  If the server is down, \"pgraftctl start\" on its machine shows the cause.",
-					  ctl_command(options, "status"));
+	pg_log_error_hint("See %s, and use --timeout to wait longer.  If the server is down, \"pgraftctl start\" on its machine shows the cause.",
+					  PQstatus(connection) == CONNECTION_OK ?
+					  psprintf("\"%s\"", ctl_command(options, "status")) :
+					  "\"pgraftctl status\" on another member");
 	return CTL_UNKNOWN;
 }
 

@@ -477,6 +477,7 @@ replace_data(const CtlOptions *options, const char *id, CtlSource *source)
 			continue;
 		}
 		printf("Cloning \"%s\" ...\n", directory);
+		(void) ctl_remove_backup_marker(directory);
 		if (ctl_clone(options, consensus_directory, id, source))
 			return true;
 		if (!source->deposed)

@@ -386,6 +386,9 @@ extern bool ctl_leave_task_options(const CtlOptions *options);
 /* Turns the options into those for a task that was just taken: --force, and what was stored for it. */
 extern void ctl_take_task_options(CtlOptions *options);
 
+/* Removes the marker of "reinit --with", as each clone does.  Returns whether it was still there. */
+extern bool ctl_remove_backup_marker(const char *data_directory);
+
 /* ---- lost_data.c ---- */
 
 /* Returns whether the source's cluster counts this server as a member.  Otherwise prints an error. */

@@ -9,6 +9,9 @@
  * The file has a line each for the writer's pid, --max-rate and --delta, and then the command of --with.  It
  * counts only while that process lives, so a request that was refused or killed leaves nothing for the next.
  *
+ * With --with there is also an empty marker file, which a clone removes.  The task's result cannot report a
+ * fallback, because a supervisor may find the backup useless only after the task is done.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -24,12 +27,16 @@
 #include "util/spawn.h"
 
 #define OPTIONS_FILE "%s/task.options"
+#define BACKUP_MARKER "%s/task.backup"
 
+static char *backup_marker(const char *data_directory);
 static char *next_line(const char **text);
 
 bool
 ctl_leave_task_options(const CtlOptions *options)
 {
+	if (options->with != NULL && !ctl_write_file(backup_marker(options->data_directory), "", 0600))
+		return false;
 	return ctl_write_file(psprintf(OPTIONS_FILE, ctl_consensus_directory(options->data_directory)),
 						  psprintf("%d\n%s\n%s\n%s", (int) getpid(), options->max_rate != NULL ? options->max_rate : "",
 								   options->delta ? "delta" : "", options->with != NULL ? options->with : ""), 0600);
@@ -51,6 +58,18 @@ ctl_take_task_options(CtlOptions *options)
 		options->max_rate = rate;
 	options->delta = next_line(&text)[0] != '\0';
 	options->with = text[0] != '\0' ? text : NULL;
+}
+
+bool
+ctl_remove_backup_marker(const char *data_directory)
+{
+	return unlink(backup_marker(data_directory)) == 0;
+}
+
+static char *
+backup_marker(const char *data_directory)
+{
+	return psprintf(BACKUP_MARKER, ctl_consensus_directory(data_directory));
 }
 
 /* Returns the first line of the text, and skips it. */

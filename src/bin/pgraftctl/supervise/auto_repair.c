@@ -259,7 +259,10 @@ bool
 ctl_run_repair(const CtlOptions *options, CtlRepairStep step, CtlSource *source)
 {
 	if (step == CTL_STEP_EXCHANGE)
+	{
+		(void) ctl_remove_backup_marker(options->data_directory);
 		return record_outcome(exchange(options));
+	}
 	ctl_cancel_copy(options->data_directory);
 	return record_outcome(ctl_repair(options, source) == CTL_OK);
 }
