@@ -80,3 +80,23 @@ COMMENT ON COLUMN pg_stat_pgraft_prewarm.pages IS 'Number of pages that the prim
 COMMENT ON COLUMN pg_stat_pgraft_prewarm.buffered_pages IS 'Those that are in the member''s shared buffers.';
 COMMENT ON COLUMN pg_stat_pgraft_prewarm.cached_pages IS 'Those that are only in its operating system''s page cache.';
 GRANT SELECT ON pg_stat_pgraft_prewarm TO pgraft_monitor;
+
+COMMENT ON FUNCTION pgraft_hold_clients() IS
+'Makes proxies and poolers stop using this server, so that its shutdown fails no transaction.
+It is meant for "pgraftctl upgrade".  It returns when their transactions have ended, or after
+pgraft.pooler_timeout.  Their clients wait or move until the session ends.  If the server is stopped
+first, they do so until it is back.  Poolers are paused only by the primary.
+SQLSTATE 55000: not in HA mode
+         55006: another session has paused the clients.';
+
+COMMENT ON VIEW pg_stat_pgraft_ha_members IS
+'The members that can become the primary, one row for each.  No rows outside HA mode.
+The primary knows the lag and the positions of each standby that streams.  A standby knows only its
+own, without replay_lag.  Null means unknown on this server.
+The state is "unknown" while this server has no contact with a majority, "unreachable" for a member
+that does not answer this server, and "fenced" for a primary that does not accept writes.
+The tags say what a member is not for: "nofailover" (it becomes the primary only manually), "nosync"
+(no commit waits for it) and "noloadbalance" (no readers).  Other tags are "delayed", "maintenance",
+"old_version" (named by "pgraftctl upgrade --keep"; its state is reclone, but it needs no repair),
+"site=NAME" and "relay=ID".  A member with the last one streams from that member, and its positions
+are up to a second old.';

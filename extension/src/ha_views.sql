@@ -234,6 +234,7 @@ The state is "unknown" while this server has no contact with a majority, "unreac
 that does not answer this server, and "fenced" for a primary that does not accept writes.
 The tags say what a member is not for: "nofailover" (it becomes the primary only manually), "nosync"
 (no commit waits for it) and "noloadbalance" (no readers).  Other tags are "delayed", "maintenance",
+"old_version" (named by "pgraftctl upgrade --keep"; its state is reclone, but it needs no repair),
 "site=NAME" and "relay=ID".  A member with the last one streams from that member, and its positions
 are up to a second old.';
 COMMENT ON COLUMN pg_stat_pgraft_ha_members.node_id IS 'Id of the member.';

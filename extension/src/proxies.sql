@@ -75,7 +75,7 @@ It is meant for "pgraftctl upgrade".  It returns when their transactions have en
 pgraft.pooler_timeout.  Their clients wait or move until the session ends.  If the server is stopped
 first, they do so until it is back.  Poolers are paused only by the primary.
 SQLSTATE 55000: not in HA mode
-         55006: another session holds the clients.';
+         55006: another session has paused the clients.';
 REVOKE EXECUTE ON FUNCTION pgraft_hold_clients() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_hold_clients() TO pgraft_admin;
 

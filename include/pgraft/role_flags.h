@@ -22,7 +22,7 @@ extern void pgraft_read_own_role_flags(PgraftHaRoleFlagsCommand *own);
 
 /*
  * Returns a member's tags as a comma-separated list of "NAME" or "NAME=VALUE", or NULL if it has none.
- * The tags are nofailover, noloadbalance and nosync as in Patroni, and delayed, maintenance and site.
+ * The comment on the view pg_stat_pgraft_ha_members explains each tag.
  */
 extern char *pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *member);
 

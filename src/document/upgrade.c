@@ -70,6 +70,6 @@ pgraft_ha_apply_go_back(PgraftHaDocument *document, const PgraftHaCommand *comma
 	}
 	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, command->as.go_back.reason);
 	document->force_target = command->member;
-	*why = "a new epoch begins: the cluster goes back to the data from before the upgrade";
+	*why = "a new epoch begins: the cluster rolls back to the data from before the upgrade";
 	return PGRAFT_HA_DONE;
 }

@@ -110,7 +110,7 @@ pgraft_ha_drop_logical_slots(void)
 		if (name == NULL)
 			continue;
 		ereport(LOG,
-				(errmsg("pgraft drops the logical replication slot \"%s\", because the cluster has gone back from an upgrade", name)));
+				(errmsg("pgraft drops the logical replication slot \"%s\", because an upgrade was rolled back", name)));
 		pgraft_ha_drop_slot(name);
 	}
 }

@@ -28,7 +28,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = "local_commit", .check = "synchronous standbys", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "A member has \"synchronous_commit = off\" or \"local\".  Critical in mode \"strict\".",
+		.meaning = "A member has \"synchronous_commit = off\" or \"local\".  Critical in \"strict\" mode.",
 		.detail = "has \"synchronous_commit\" off or local, so as the primary it acknowledges commits that a "
 		"failover can lose",
 		.hint = "Run \"pgraftctl config set synchronous_commit=on\".",

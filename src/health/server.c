@@ -42,7 +42,7 @@ pgraft_check_own_server(HealthContext *context)
 	if (local->role == PGRAFT_HA_ROLE_REWIND && own != NULL && own->is_held)
 		FIND(context, "needs_decision", context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_REWIND && local->needs_upgrade && own != NULL && own->is_kept)
-		context->fine = "This server is kept with the data from before the upgrade, as the way back.  It does not stream.";
+		context->fine = "This server is kept on the old version, for a rollback.  It does not stream.";
 	else if (local->role == PGRAFT_HA_ROLE_REWIND)
 		FIND(context, local->needs_upgrade ? "needs_upgrade" : "needs_rejoin", context->self, role);
 	else if (context->status.worker_state == PGRAFT_WORKER_REMOVED && !context->status.is_taken_over)

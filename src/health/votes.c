@@ -43,8 +43,8 @@ pgraft_find_remote_votes(HealthContext *context)
 	}
 	if (needed != NULL)
 		FIND(context, "votes_elsewhere", primary->id, primary->site, needed,
-			 follow ? psprintf("The votes follow once a majority of the members at site %s respond, so start the missing ones", primary->site) :
-			 "\"pgraftctl config set pgraft.standby_sites=on\" lets the votes follow the primary");
+			 follow ? psprintf("The members of site %s become the voters once a majority of them respond, so start the missing ones", primary->site) :
+			 "\"pgraftctl config set pgraft.standby_sites=on\" makes the members of the primary's site the voters");
 }
 
 /*

@@ -174,6 +174,8 @@ state_of(const PgraftHttpView *view, const PgraftHaMember *data, bool answers)
 		return "answers";
 	if (data->id == view->document.primary)
 		return view->has_leader ? "accepts writes" : "does not accept writes";
+	if (data->is_kept)
+		return "is kept on the old version";
 	if (data->state == PGRAFT_HA_MEMBER_REWIND || data->state == PGRAFT_HA_MEMBER_RECLONE)
 		return "cannot stream from the primary";
 	if (data->state != PGRAFT_HA_MEMBER_STREAMING || !view->has_leader)

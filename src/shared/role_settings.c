@@ -122,6 +122,8 @@ pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *membe
 		add_tag(&text, "nosync");
 	if (member->delayed)
 		add_tag(&text, pgraft_reported_value(member, "maintenance") != 0 ? "maintenance" : "delayed");
+	if (member->is_kept)
+		add_tag(&text, "old_version");
 	if (member->upstream != 0)
 		add_tag(&text, psprintf("relay=%u", member->upstream));
 	if (member->site[0] != '\0')

@@ -134,7 +134,7 @@ pgraft_sql_hold_clients(PG_FUNCTION_ARGS)
 	if (pgraft_ha_shared == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("clients can be held only in HA mode")));
+				 errmsg("clients can be paused only in HA mode")));
 	if (is_holding)
 		PG_RETURN_VOID();
 	if (strcmp(application_name, PGRAFT_UPGRADE_SESSION) == 0 && superuser())
@@ -142,7 +142,7 @@ pgraft_sql_hold_clients(PG_FUNCTION_ARGS)
 	if (!pg_atomic_compare_exchange_u64(&pgraft_ha_shared->hold_requested, &none, serial))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_IN_USE),
-				 errmsg("another session already holds the clients of this server")));
+				 errmsg("another session has already paused the clients of this server")));
 	PG_ENSURE_ERROR_CLEANUP(end_hold, (Datum) 0);
 	{
 		ConditionVariablePrepareToSleep(&pgraft_ha_shared->lease_changed);

@@ -74,7 +74,7 @@ sub hold_ends_with_session
 	$holder->pump until $output =~ /held/;
 	is($cluster->query(1, 'SELECT state FROM pg_stat_pgraft_proxies'), 'paused', 'the hold returns when the proxy has paused');
 	is(pooler_commands(), 'RESUME PAUSE', 'the hold returns when the pooler has paused');
-	like(($cluster->try_query(1, 'SELECT pgraft_hold_clients()'))[2], qr/another session already holds/, 'a second hold is refused');
+	like(($cluster->try_query(1, 'SELECT pgraft_hold_clients()'))[2], qr/another session has already paused/, 'a second hold is refused');
 	$holder->kill_kill;
 	is($proxy->ask('write', 'user=shop password=one', 'SELECT 1'), 1, "the proxy's clients continue when the session ends");
 	eventually(\&pooler_commands, 'RESUME PAUSE RESUME', 'the pooler resumes when the session ends');

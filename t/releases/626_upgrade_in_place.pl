@@ -63,11 +63,11 @@ sub look_first
 	my ($status, $said, $error) = pgraftctl('upgrade', '--check', '-D', $data{1}, '--to', $new_bin, '--keep', 3);
 
 	is($status, 0, 'upgrade --check succeeds') or diag($error);
-	like($said, qr/^Member 2 .* is prepared.*^Member 3 .* is kept/ms, 'the plan says what becomes of each standby');
+	like($said, qr/^Member 2 .* runs "upgrade --prepare".*^Member 3 .* is kept/ms, 'the plan says what becomes of each standby');
 	like($said, qr/expected to pause for about \d+ s/, 'the plan has the expected pause');
 	like($error, qr/wait for only 2 s.*--timeout \d+/s, 'the plan warns of a proxy that would not wait so long');
 	$hasty->stop;
-	refused([ upgrade_command(1, '--keep', 1) ], 1, qr/cannot be kept, because it is not a standby/, 'upgrade that keeps the primary');
+	refused([ upgrade_command(1, '--keep', 1) ], 1, qr/cannot stay on the old version, because it is not a standby/, 'upgrade that keeps the primary');
 	refused([ upgrade_command(1, '--prepare') ], 1, qr/is the primary/, 'upgrade --prepare on the primary');
 	return;
 }
@@ -176,7 +176,7 @@ sub finish_kept_member
 	like((pgraftctl('check', '-h', '127.0.0.1', '-p', $port{1}, '--format', 'csv'))[1], qr/\A.*\n.*Complete the major upgrade.*\n\z/,
 		'check has one row for a kept member')
 	  if $old_major != $new_major;
-	succeeds([ 'upgrade', '--finish', '--yes', '-D', $data{3} ], qr/no longer a way back.*streams from the primary/s, 'upgrade --finish');
+	succeeds([ 'upgrade', '--finish', '--yes', '-D', $data{3} ], qr/cannot use it to roll back.*streams from the primary/s, 'upgrade --finish');
 	$data{3} = $new_data{3};
 	is((stat file_of(3, 'pgbench_accounts'))[1], $inode, 'the kept member is converted in place, too');
 	$cluster->wait_stable(primary => 1);

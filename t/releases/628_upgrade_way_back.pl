@@ -14,9 +14,11 @@ use PgraftUpgrade;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
+use constant LAST_EPOCH => 'SELECT kind, loss_accepted FROM pgraft_history ORDER BY epoch DESC LIMIT 1';
+
 make_members('back', '');
 $cluster->query(1, 'CREATE TABLE kept (n int)' . ($old_major != $new_major ? ' TABLESPACE own' : '') . '; INSERT INTO kept VALUES (1)');
-refused([ back(3) ], 1, qr/nothing to go back from/, 'upgrade --back without an upgrade');
+refused([ back(3) ], 1, qr/nothing to roll back/, 'upgrade --back without an upgrade');
 before_first_write();
 after_first_write();
 done_testing();
@@ -38,7 +40,7 @@ sub others_follow
 	for my $id (@ids)
 	{
 		succeeds([ back($id) ], qr/runs PostgreSQL $old_major.*streams from the primary/, "upgrade --back on upgraded member $id");
-		succeeds([ back($id) ], qr/gone back already/, "the same command again on member $id");
+		succeeds([ back($id) ], qr/rolled back already/, "the same command again on member $id");
 		$data{$id} = $old_data{$id};
 		ok(-d "$new_data{$id}/base", "member $id keeps its new data");
 		remove_tree($new_data{$id}, $old_major != $new_major ? glob("$directory/space$id/PG_${new_major}_*") : ());
@@ -62,14 +64,21 @@ sub before_first_write
 		$cluster->wait_until('the supervisor has taken over the server', sub { $cluster->said(1) =~ /taking over/ });
 	}
 	refused([ back(2) ], 1, qr/on a member that still runs PostgreSQL $old_major/, 'upgrade --back on an upgraded member first');
+	append_to_file("$data{3}/postgresql.conf", $cluster->http_conf(3));
 	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{3}, '-l', "$data{3}.log");
 	eventually(sub { $cluster->ask(3, "SELECT status, detail ~ 'is kept' FROM pgraft_health WHERE check_name = 'own server'") }, 'ok|t',
 		'a member that was kept on purpose is not critical, also after a restart');
 	$cluster->eventually_is($_, "SELECT string_agg(code, ' ') FROM pgraft_health_findings()", 'member_kept', "member $_ has no finding that fires an alert")
 	  for 1 .. 3;
+	succeeds([ 'status', '-D', $data{$_} ], qr/node3 .*\| old version /, "status on member $_") for 1, 3;
+	succeeds([ 'list', '-D', $data{1} ], qr/node3 .*\| running .*old_version/, 'list shows no failure');
+	like($cluster->http(3, '/', head => "Accept: text/html\r\n")->{text},
+		qr/>is kept on the old version</, 'nor does the status page');
 	succeeds([ back(3, '--check') ], qr/No commit is lost, because no client has written/, 'upgrade --back --check');
 	is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'that changes nothing');
 	succeeds([ back(3) ], qr/is the primary, with PostgreSQL $old_major/, 'upgrade --back before the first write');
+	$cluster->eventually_is(3, LAST_EPOCH, 'rollback|f', 'the history records no loss');
+	unlike($cluster->query(3, 'SHOW pgraft.member_tags'), qr/old_version/, 'the rollback removes the tag');
 	is($cluster->ask(1, 'INSERT INTO kept VALUES (2) RETURNING n'), undef, 'the upgraded server accepts no write');
 
 	# without its old directory, an upgraded member must not pass for a kept one
@@ -107,6 +116,7 @@ sub after_first_write
 	system_or_bail("$new_bin/pg_ctl", 'stop', '-s', '-m', 'immediate', '-D', $data{3});
 	refused([ back(1) ], 1, qr/clients have written/, 'upgrade --back after a write');
 	succeeds([ back(1, '--allow-data-loss') ], qr/all commits since the upgrade.*is the primary.*is paused/s, 'upgrade --back --allow-data-loss');
+	$cluster->eventually_is(1, LAST_EPOCH, 'forced_rollback|t', 'the history records the accepted loss');
 	$cluster->query(1, 'SELECT pgraft_resume()');
 	others_follow(1, '{1,7,7}', 2, 3);
 	return;

@@ -109,7 +109,7 @@ sub undo
 	my ($status, $output) = ctl_at(3, failover_command(3, 'east'));
 
 	is($status, 0, 'a failover to the old site succeeds');
-	like($output, qr/held after a takeover: 1, 2\b.*member [12] is the primary/s, 'the undo chooses among the held members') or die 'no undo';
+	like($output, qr/await a decision after a takeover: 1, 2\b.*member [12] is the primary/s, 'the undo chooses among the held members') or die 'no undo';
 	$cluster->start_run(4);
 	my $primary = $cluster->wait_stable;
 	my ($copy) = glob($cluster->node(3)->data_dir . '.before-epoch-*');

@@ -49,7 +49,7 @@ sub switch_to
 
 	IPC::Run::run([ 'pgraftctl', 'switchover', '--yes', '--site', $site, '-d', $cluster->connection(1 + $round % 5) ], '>&', \$output)
 	  or die "the switchover failed: $output";
-	like($output, qr/^Done: the primary and the votes are at site "$site"/m, "round $round: pgraftctl reports that the votes have moved");
+	like($output, qr/^Done: the primary and the voters are at site "$site"/m, "round $round: pgraftctl reports that the votes have moved");
 
 	my @times = map { $_->{end} } PgraftCluster::acknowledged($writer->record($seen));
 	note(sprintf 'the command took %.1f s, and writes paused for %.2f s', time() - $begun, max(0, map { $times[$_] - $times[ $_ - 1 ] } 1 .. $#times));

@@ -74,7 +74,7 @@ sub refusals
 	refused(at(1, qw(switchover --site north)), 1, qr/there is no site "north".*The sites are: east, west\./s, 'switchover to an unknown site');
 	like(($cluster->try_query(1, 'SELECT pgraft_site_candidate(NULL)'))[2], qr/site.* null/i, 'a null site is refused');
 	refused(at(1, qw(switchover --site west 2)), 2, qr/--site cannot be used together with a member/, 'switchover to a site and a member');
-	succeeds(at(2, qw(switchover --site east)), qr/Member 1 is already the primary.*the votes are at site "east"/s, "switchover to the primary's site");
+	succeeds(at(2, qw(switchover --site east)), qr/Member 1 is already the primary.*the voters are at site "east"/s, "switchover to the primary's site");
 
 	set_own($_, 'primary_candidate = off') for 2, 3;
 	$cluster->wait_until('west has no candidate', sub { ($cluster->try_query(1, "SELECT pgraft_site_candidate('west')"))[2] =~ /no member/ });
@@ -94,14 +94,14 @@ sub weak_site
 	$cluster->eventually_is(1, 'SELECT state FROM pg_stat_pgraft_ha_members WHERE node_id = 2', 'unreachable', 'the primary misses member 2');
 
 	my ($status, undef, $errors) = pgraftctl(@{ at(1, qw(switchover --site west)) });
-	like($errors, qr/warning: the votes cannot move to site "west" until more of its members respond/, 'switchover warns of a site without a majority');
+	like($errors, qr/warning: the members of site "west" cannot become the voters until more of them respond/, 'switchover warns of a site without a majority');
 	like($errors, qr/member 3 became the primary, but still depends on another site.*start the missing ones/s, 'switchover says why the votes stay');
 	is($status, 1, 'switchover fails if the votes stay');
 	is($cluster->query(3, VOTERS), '{1}', 'the votes do not move to a site without a majority');
 	is($cluster->query(3, FINDINGS), 'votes_elsewhere 3', 'health reports a primary that depends on the votes of another site');
 
 	$cluster->start(2);
-	succeeds(at(3, qw(switchover --site west)), qr/the votes are at site "west"/, 'repeated switchover');
+	succeeds(at(3, qw(switchover --site west)), qr/the voters are at site "west"/, 'repeated switchover');
 	is($cluster->query(3, VOTERS), '{2,3}', 'the votes move once the site has a majority');
 	is($cluster->query(3, FINDINGS), '', 'health is content once the votes have moved');
 
@@ -125,7 +125,7 @@ sub votes_left_behind
 
 	my ($status, undef, $errors) = pgraftctl(@{ at(1, qw(switchover --site west)) });
 	is($status, 0, 'a switchover to another site works without standby sites');
-	like($errors, qr/warning: the votes do not follow the primary/, 'without standby sites, switchover warns of the votes');
+	like($errors, qr/warning: the voters have not changed/, 'without standby sites, switchover warns of the votes');
 	is($cluster->query(3, VOTERS), '{1}', 'without standby sites the votes stay');
 	$cluster->wait_until('member 1 has restarted as a standby', sub { $cluster->ask(1, 'SELECT 1 WHERE pg_is_in_recovery()') });
 	$cluster->query(1, $_) for 'ALTER SYSTEM RESET pgraft.standby_sites', 'SELECT pg_reload_conf()';
@@ -137,7 +137,7 @@ sub votes_left_behind
 	succeeds(at(3, split ' ', $setting), qr/is in effect/, "the hint's first command");
 	$cluster->eventually_is(3, VOTERS, '{2,3}', "the hint's first command moves the votes");
 	$cluster->eventually_is(3, "SELECT pgraft_site_candidate('east')", 1, 'member 1 is a candidate again');
-	succeeds(at(3, split ' ', $way_back), qr/the votes are at site "east"/, "the hint's second command");
+	succeeds(at(3, split ' ', $way_back), qr/the voters are at site "east"/, "the hint's second command");
 	return;
 }
 

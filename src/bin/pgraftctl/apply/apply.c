@@ -60,7 +60,7 @@ static const CtlOption format_option = {
 
 static const CtlOption timeout_option = {
 	.name = "timeout", .letter = 't', .argument = "SECONDS",
-	.text = "maximum time to wait for the other machines, or for progress (default 600)",
+	.text = "time limit for each wait for the other machines, or for progress (default 600)",
 	.kind = CTL_VALUE_SECONDS, .variable = &timeout_seconds
 };
 

@@ -282,7 +282,7 @@ const CtlOption ctl_opt_check = {
 
 const CtlOption ctl_opt_timeout = {
 	.name = "timeout", .letter = 't', .argument = "SECONDS",
-	.text = "maximum time to wait (default 60)",
+	.text = "time limit for each wait, not for the whole command (default 60)",
 	.kind = CTL_VALUE_SECONDS, .field = offsetof(CtlOptions, timeout_seconds)
 };
 

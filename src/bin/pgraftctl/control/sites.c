@@ -68,12 +68,12 @@ ctl_warn_of_site(PGconn *connection, const char *member)
 		if (2 * (responding - 1) <= votes)
 		{
 			pg_log_warning(2 * responding > votes ? "site \"%s\" cannot tolerate the loss of a member" :
-						   "the votes cannot move to site \"%s\" until more of its members respond", site);
+						   "the members of site \"%s\" cannot become the voters until more of them respond", site);
 			pg_log_warning_detail("Its majority needs %d of %d votes, witnesses included.  Members that respond: %d.",
 								  votes / 2 + 1, votes, responding);
 		}
 		if (PQgetvalue(row, 0, 4)[0] == 't')
-			pg_log_warning("site \"%s\" has too few standbys for mode strict, so its commits will wait for another site", site);
+			pg_log_warning("site \"%s\" has too few standbys for strict mode, so its commits will wait for another site", site);
 	}
 	PQclear(row);
 	return is_elsewhere;
@@ -109,12 +109,12 @@ ctl_await_votes(CtlAnyMember *any, const char *primary)
 	}
 	if (PQgetvalue(row, 0, 1)[0] == 't')
 	{
-		printf("Done: the primary and the votes are at site \"%s\".\n", PQgetvalue(row, 0, 0));
+		printf("Done: the primary and the voters are at site \"%s\".\n", PQgetvalue(row, 0, 0));
 		return;
 	}
 	if (!PQgetisnull(row, 0, 3))
 	{
-		pg_log_warning("the votes do not follow the primary");
+		pg_log_warning("the voters have not changed with the primary's site");
 		report_dependence(PG_LOG_WARNING, row);
 	}
 	printf("Done: the primary is at site \"%s\".\n", PQgetvalue(row, 0, 0));

@@ -86,8 +86,8 @@ const CtlCommand ctl_cmd_switchover = {
 	"Sessions on the old primary are terminated.  Without `ID`, the cluster chooses among the standbys"
 	" that have caught up, first by `pgraft.failover_priority` and then by the amount of WAL.  The target first gets up to "
 	"30 seconds to load the pages that the primary uses, while clients continue to work.\n"
-	"With `pgraft.standby_sites`, a switchover to another site returns once the votes have followed the "
-	"primary.  If the primary is at that site already, `--site` only waits for the votes.\n"
+	"With `pgraft.standby_sites`, a switchover to another site returns once its members are the "
+	"voters.  If the primary is at that site already, `--site` only waits for that change.\n"
 	"Any other change of the primary cancels a scheduled switchover.\n"
 	"`ID` is the number or the name of a member.",
 	.example = "switchover -h db1 node2 --at '2030-01-31 23:00 Europe/Berlin'",

@@ -71,7 +71,7 @@ ctl_take_over(PGconn *connection, const CtlOptions *options, const char *site)
 
 	if (held != NULL)
 	{
-		pg_log_warning("site \"%s\" has members that are held after a takeover: %s", site, held);
+		pg_log_warning("site \"%s\" has members that await a decision after a takeover: %s", site, held);
 		pg_log_warning_detail("Only a failover to one of them undoes that takeover, so no other member is chosen.");
 	}
 	if (is_done(connection, site))
@@ -79,9 +79,9 @@ ctl_take_over(PGconn *connection, const CtlOptions *options, const char *site)
 	best = ctl_compare_site(connection, members);
 	if (best == NULL)
 	{
-		pg_log_error(held != NULL ? "no held member of site \"%s\" answers with its WAL position" :
+		pg_log_error(held != NULL ? "none of these members of site \"%s\" answers with its WAL position" :
 					 "no member of site \"%s\" answers with its WAL position", site);
-		pg_log_error_hint(held != NULL ? "Start a held member, or name another member instead of the site." :
+		pg_log_error_hint(held != NULL ? "Start one of them, or name another member instead of the site." :
 						  "Connect to a running member of that site.");
 		exit(CTL_FAILED);
 	}

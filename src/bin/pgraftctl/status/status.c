@@ -167,8 +167,8 @@ const CtlCommand ctl_cmd_members = {
  * Shown only if a member has any, as with patronictl.  The view has tags only if the extension
  * was created by a release that knows them.
  */
-#define TAGS \
-	", replace(nullif(current_setting('pgraft.member_tags', true), '')::json ->> m.node_id::text, ',', ', ') AS \"Tags\""
+#define MEMBER_TAGS "nullif(current_setting('pgraft.member_tags', true), '')::json ->> m.node_id::text"
+#define TAGS ", replace(" MEMBER_TAGS ", ',', ', ') AS \"Tags\""
 
 /* Likewise. */
 #define PENDING_RESTART \
@@ -178,9 +178,14 @@ const CtlCommand ctl_cmd_members = {
 /* A standby is copied while its old server may still run.  Older libraries lack the setting. */
 #define IS_CLONED "current_setting('pgraft.member_clones', true)::json ->> m.node_id::text IS NOT NULL"
 
+/* A standby that "upgrade --keep" has named cannot stream, but needs no repair. */
+#define IS_KEPT \
+	"m.state = 'reclone' AND 'old_version' = ANY (string_to_array(" MEMBER_TAGS ", ','))"
+
 #define MEMBERS_WITH_LAG(lag) \
 	"SELECT m.node_id AS \"Member\", m.name AS \"Name\", m.host || ':' || m.port::text AS \"Host\"," \
 	" m.role AS \"Role\", CASE WHEN " IS_CLONED " THEN 'cloning' WHEN c.health = 'unreachable' THEN c.health" \
+	" WHEN " IS_KEPT " THEN 'old version'" \
 	" WHEN m.state = 'lagging' THEN 'not streaming' ELSE m.state END AS \"State\"," \
 	TIMELINE " CASE WHEN m.role = 'primary' THEN NULL ELSE " lag " END AS \"Lag (bytes)\"," \
 	" m.synchronous AS \"Sync\"," SINCE("c.health", "c.last_contact") PENDING_RESTART TAGS \
@@ -218,7 +223,7 @@ const CtlCommand ctl_cmd_members = {
 	" WHEN h.sync_standbys >= cardinality(h.sync_members) - 1 THEN 'Sync Standby' ELSE 'Quorum Standby' END AS \"Role\"," \
 	" CASE WHEN " IS_CLONED " THEN 'creating replica'" \
 	" WHEN m.state IN ('steady', 'draining', 'lagging') THEN 'running' WHEN m.state = 'assigned' THEN 'starting'" \
-	" WHEN m.state = 'following' THEN 'streaming'" \
+	" WHEN m.state = 'following' THEN 'streaming' WHEN " IS_KEPT " THEN 'running'" \
 	" WHEN m.state IN ('rewind', 'reclone') THEN 'start failed' ELSE m.state END AS \"State\"," TIMELINE \
 	" CASE WHEN m.role = 'standby' THEN coalesce(m.receive_lsn::text, 'unknown') END AS \"Receive LSN\"," \
 	lag("m.lag_bytes", "Receive Lag") "," \

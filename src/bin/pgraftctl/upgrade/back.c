@@ -49,7 +49,7 @@ ctl_go_back(const CtlOptions *options, CtlUpgrade *upgrade)
 		strtol(upgrade->major, NULL, 10) <= strtol(upgrade->old_major, NULL, 10) &&
 		ctl_former_directory(upgrade->new_directory) == NULL)
 	{
-		printf("This member has gone back already.  Its data is in \"%s\".\n", upgrade->new_directory);
+		printf("This member has been rolled back already.  Its data is in \"%s\".\n", upgrade->new_directory);
 		return CTL_OK;
 	}
 	if (upgrade->exists && upgrade->state >= CTL_UPGRADE_STARTED)
@@ -69,13 +69,13 @@ ctl_go_back(const CtlOptions *options, CtlUpgrade *upgrade)
 	}
 	if (former != NULL || state.has_other_database)
 	{
-		pg_log_error("this member has no data directory of the old version to go back to");
-		pg_log_error_hint("When the cluster has gone back, remove this member, and add it again with \"pgraftctl join\".");
+		pg_log_error("this member has no data directory of the old version to roll back to");
+		pg_log_error_hint("After the rollback, remove this member, and add it again with \"pgraftctl join\".");
 	}
 	else if (connection != NULL)
-		pg_log_error("the cluster has not been upgraded without this member, so there is nothing to go back from");
+		pg_log_error("the cluster has not been upgraded without this member, so there is nothing to roll back");
 	else
-		pg_log_error("the server in \"%s\" must run for the cluster to go back to it", options->data_directory);
+		pg_log_error("the server in \"%s\" must run for the cluster to roll back to it", options->data_directory);
 	return CTL_FAILED;
 }
 
@@ -143,9 +143,9 @@ confirm_loss(const CtlOptions *options, PGconn *connection, const CtlState *stat
 	}
 	printf("This member has the data of PostgreSQL " PG_MAJORVERSION " from before the upgrade.\n");
 	if (state->is_lossless)
-		printf("No commit is lost, because no client has written since.  Going back loses:\n\n");
+		printf("No commit is lost, because no client has written since.  The rollback loses:\n\n");
 	else
-		printf("Going back loses:\n\n  all commits since the upgrade%s\n", last[0] != '\0' ? psprintf("; the last one that stays is from %s", last) : "");
+		printf("The rollback loses:\n\n  all commits since the upgrade%s\n", last[0] != '\0' ? psprintf("; the last one that stays is from %s", last) : "");
 	printf("  the rows of unlogged tables, as each failover does\n");
 	if (slots[0] != '\0')
 		printf("  these logical replication slots: %s\n", slots);
@@ -179,7 +179,7 @@ await_promotion(const CtlOptions *options, const char *request)
 			return CTL_OK;
 		if (!is_pending && own.role != NULL && strcmp(own.role, "reclone") == 0)
 		{
-			pg_log_error("the cluster has not gone back, because a client has written meanwhile");
+			pg_log_error("the cluster has not been rolled back, because a client has written meanwhile");
 			return CTL_FAILED;
 		}
 		if (ctl_now_ms() >= end)
@@ -188,7 +188,7 @@ await_promotion(const CtlOptions *options, const char *request)
 	}
 	(void) ctl_remove_file(request);
 	pg_log_error("this server has not become the primary in time, but still may");
-	pg_log_error_hint("The way back needs a majority of the members.  See \"%s\".", ctl_own_command(options->data_directory, "status"));
+	pg_log_error_hint("A rollback needs a majority of the members.  See \"%s\".", ctl_own_command(options->data_directory, "status"));
 	return CTL_UNKNOWN;
 }
 
@@ -259,7 +259,7 @@ primary_has_gone_back(const CtlOptions *there, const CtlUpgrade *upgrade)
 	if (identifier != 0 && identifier == old_identifier(upgrade->directory))
 		return true;
 	if (is_found)
-		pg_log_error("the cluster has not gone back to the old version");
+		pg_log_error("the cluster has not been rolled back to the old version");
 	pg_log_error_hint("First run \"pgraftctl upgrade --back\" on a member that still runs PostgreSQL %s.  Without one, restore a backup.", upgrade->old_major);
 	return false;
 }

@@ -69,12 +69,12 @@ ctl_can_convert(const CtlUpgrade *upgrade, PGconn *own, CtlSource *source, CtlKi
 		header = ctl_read_chunk(source->connection, PGRAFT_UPGRADE_KIT, 0, 128);
 	}
 	if (header == NULL)
-		return ctl_cannot_convert("could not read the primary's kit: %s", ctl_reason(source->connection));
+		return ctl_cannot_convert("could not read the primary's new catalog files: %s", ctl_reason(source->connection));
 	if (!ctl_parse_kit(PQgetvalue(header, 0, 0), kit))
-		return ctl_cannot_convert("the primary has no kit");
+		return ctl_cannot_convert("the primary has no new catalog files for standbys");
 	if (ctl_read_control(upgrade->directory, &control) != CTL_CONTROL_GOOD ||
 		control.system_identifier != kit->old_identifier)
-		return ctl_cannot_convert("the primary's kit is for another database");
+		return ctl_cannot_convert("the primary's new catalog files are for another database");
 	if (control.data_checksum_version != kit->checksum_version)
 		return ctl_cannot_convert("only one of it and the primary has data checksums");
 	kit->segment_size = (int) control.xlog_seg_size;

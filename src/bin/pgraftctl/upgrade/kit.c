@@ -212,7 +212,7 @@ ctl_unpack_kit(const CtlUpgrade *upgrade)
 	INIT_CRC32C(kit.crc);
 	kit.file = fopen(psprintf("%s/" PGRAFT_UPGRADE_KIT, kit.data), "rb");
 	if (kit.file == NULL)
-		return ctl_cannot_convert("could not open the kit: %m");
+		return ctl_cannot_convert("could not open the new catalog files: %m");
 	done = fgets(header, sizeof(header), kit.file) != NULL && unpack_entries(&kit);
 	fclose(kit.file);
 	return done;
@@ -255,7 +255,7 @@ unpack_entries(Stream *kit)
 		if (!done && !feof(kit->file))
 			return ctl_cannot_convert("could not create \"%s\": %m", full);
 	}
-	return ctl_cannot_convert("the kit is damaged");
+	return ctl_cannot_convert("the new catalog files are damaged");
 }
 
 /* Links an old file into the new database, if it has a plausible size.  Returns false after a message. */

@@ -86,7 +86,7 @@ finish_primary(const CtlOptions *options, const CtlOptions *there, CtlUpgrade *u
 	if (!record_success(upgrade, "is the primary"))
 		return ask_for_retry();
 	if (options->keep != NULL)
-		printf("On member %s, \"pgraftctl upgrade --finish\" completes the upgrade, and \"pgraftctl upgrade --back\" goes back.\n", options->keep);
+		printf("On member %s, \"pgraftctl upgrade --finish\" completes the upgrade, and \"pgraftctl upgrade --back\" rolls it back.\n", options->keep);
 	ctl_analyze(upgrade, has_statistics);
 	(void) ctl_remove_work(upgrade);
 	if (updated)

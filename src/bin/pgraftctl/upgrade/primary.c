@@ -81,7 +81,7 @@ can_be_kept(const char *kept, PGconn *connection)
 	return strcmp(kept, "0") == 0 ||
 		ctl_value(ctl_query(connection, "SELECT 1 FROM pgraft_ha_members() WHERE node_id = $1::int AND role <> 'primary'",
 							1, &kept, NULL)) != NULL ||
-		ctl_fail("member %s cannot be kept, because it is not a standby", kept);
+		ctl_fail("member %s cannot stay on the old version, because it is not a standby", kept);
 }
 
 /* Makes the checks that need the new PostgreSQL.  Stores the expected pause, or 0 if it is unknown. */
@@ -125,14 +125,14 @@ plan_standbys(const char *kept, CtlUpgrade *upgrade, PGconn *connection)
 		bool		is_prepared = !is_kept && PQgetvalue(rows, i, 2)[0] == 't';
 
 		printf("Member %s (%s) %s.\n", PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1),
-			   is_kept ? "is kept on the old version, for readers and as the way back" :
-			   is_prepared ? (is_linked ? "is prepared, and follows at once" : "is prepared, and will copy the primary") :
-			   "is not prepared: run this command there afterwards, or now with --prepare");
+			   is_kept ? "is kept on the old version, for readers and for a rollback" :
+			   is_prepared ? (is_linked ? "runs \"upgrade --prepare\", and follows at once" : "runs \"upgrade --prepare\", and will copy the primary") :
+			   "is not waiting for the upgrade: run this command there afterwards, or now with --prepare");
 		upgrade->has_standbys = upgrade->has_standbys ||
 			(is_prepared && is_linked && PQgetvalue(rows, i, 3)[0] == 't');
 	}
 	if (upgrade->has_standbys)
-		printf("The first commit waits for a prepared standby, for at most %d s.  After that \"pgraft.synchronous_mode\" decides.\n",
+		printf("The first commit waits for an upgraded standby, for at most %d s.  After that \"pgraft.synchronous_mode\" decides.\n",
 			   PGRAFT_UPGRADE_HOLD_SECONDS);
 	else if (PQntuples(rows) > 0)
 		printf("Until a standby is upgraded, each new commit has only one copy.\n");
@@ -174,7 +174,7 @@ dismiss_kept_member(const char *kept, const CtlUpgrade *upgrade, PGconn *connect
 		   ctl_value(ctl_query(connection, "SELECT 1 FROM (SELECT $2::int AS node_id) m, " PREPARED_SESSION, 2, parameters, &code)) != NULL)
 	{
 		if (ctl_now_ms() >= end)
-			return ctl_fail("member %s is prepared, and does not answer that it stays on the old version", kept);
+			return ctl_fail("member %s runs \"upgrade --prepare\", and does not confirm that it stays on the old version", kept);
 		ctl_pause(CTL_POLL_MS);
 	}
 	return code == CTL_OK;

@@ -119,7 +119,7 @@ ctl_await_consumers(const CtlOptions *options, PGconn *hold, int64 deadline)
 	/* flushes asynchronous commits */
 	PQclear(ctl_try_query(hold, "CHECKPOINT", 0, NULL, seconds_until(deadline)));
 	if (PQstatus(hold) != CONNECTION_OK || ctl_is_silent(hold))
-		return ctl_fail("could not write a checkpoint while the clients were held: %s", ctl_reason(hold));
+		return ctl_fail("could not write a checkpoint while the clients were paused: %s", ctl_reason(hold));
 	late = await_slots(options, hold, deadline);
 	if (late == NULL)
 		return true;

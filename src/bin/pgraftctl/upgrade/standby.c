@@ -83,7 +83,7 @@ ctl_upgrade_standby(const CtlOptions *options, CtlUpgrade *upgrade)
 		ctl_plan_standby_slots(connection);
 		printf("The standby will run PostgreSQL %s, with %s in \"%s\".\nAll checks passed.\n", upgrade->major,
 			   upgrade->is_converted ? "links to its own files" : "a new copy of the primary", upgrade->new_directory);
-		printf("It is then no longer a way back to PostgreSQL %s.\n", upgrade->old_major);
+		printf("After that you cannot use it to roll back to PostgreSQL %s.\n", upgrade->old_major);
 	}
 	PQfinish(connection);
 	if (!options->check &&

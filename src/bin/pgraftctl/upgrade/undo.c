@@ -133,7 +133,7 @@ ctl_hold_clients(const CtlOptions *options)
 	PGresult   *result = ctl_try_query(connection, "SELECT pgraft_hold_clients()", 0, NULL, CTL_LONG_SECONDS);
 
 	if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_is_witness(options->data_directory))
-		pg_log_warning("could not hold the clients of proxies and poolers: %s", ctl_reason(connection));
+		pg_log_warning("could not pause the clients of proxies and poolers: %s", ctl_reason(connection));
 	PQclear(result);
 	return connection;
 }

@@ -70,19 +70,19 @@ static const CtlOption prepare_option = {
 
 static const CtlOption keep_option = {
 	.name = "keep", .argument = "MEMBER", .is_newer = true,
-	.text = "on the primary: keep this standby on the old version, for readers and as the way back",
+	.text = "on the primary: keep this standby on the old version, for readers and for a rollback",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, keep)
 };
 
 static const CtlOption finish_option = {
 	.name = "finish", .is_newer = true,
-	.text = "on a kept member: upgrade it now, and give up the way back",
+	.text = "upgrade the standby on the old version; after that you cannot roll back",
 	.kind = CTL_VALUE_FLAG, .variable = &finishes
 };
 
 static const CtlOption back_option = {
 	.name = "back", .is_newer = true,
-	.text = "go back to the old version: first on a kept member, then on the others",
+	.text = "roll back: first on a standby that runs the old version, then on the others",
 	.kind = CTL_VALUE_FLAG, .variable = &goes_back
 };
 
@@ -198,7 +198,7 @@ resume_upgrade(const CtlOptions *options, CtlUpgrade *upgrade, int *code)
 	*code = CTL_FAILED;
 	if (upgrade->state == CTL_UPGRADE_RETURNING)
 	{
-		pg_log_error("this member was interrupted on its way back to PostgreSQL %s", upgrade->old_major);
+		pg_log_error("this member was interrupted during its rollback to PostgreSQL %s", upgrade->old_major);
 		pg_log_error_hint("Run \"%s upgrade --back -D %s\".", ctl_program(), ctl_shell_word(upgrade->directory));
 	}
 	else if (upgrade->state == CTL_UPGRADE_DONE && options->undo)
