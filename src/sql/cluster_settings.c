@@ -48,22 +48,29 @@ typedef struct Changes
 	char	  **values;
 } Changes;
 
+static void require_ha_mode(void);
 static void read_changes(FunctionCallInfo fcinfo, Changes *changes);
 static char **read_texts(FunctionCallInfo fcinfo, int argument, const char *name, int *n);
 static char *present_settings(uint64 *revision);
 static char *change_settings(const char *present, const Changes *changes);
 static int	find_name(const Changes *changes, const char *name);
 
-/* As this server sees it: its machine, its libraries. */
+/*
+ * Checks changes as this server sees them, with its machine and its libraries.  Single-user mode has no
+ * shared settings; "pgraftctl bundle" uses it before a cluster exists.
+ */
 Datum
 pgraft_sql_check_settings(PG_FUNCTION_ARGS)
 {
 	Changes		changes;
 	uint64		revision;
 
+	if (IsUnderPostmaster)
+		require_ha_mode();
 	read_changes(fcinfo, &changes);
-	pgraft_prepare_read(false);
-	pgraft_check_together(change_settings(present_settings(&revision), &changes));
+	if (IsUnderPostmaster)
+		pgraft_prepare_read(false);
+	pgraft_check_together(change_settings(IsUnderPostmaster ? present_settings(&revision) : "", &changes));
 	PG_RETURN_VOID();
 }
 
@@ -74,6 +81,7 @@ pgraft_sql_set_settings(PG_FUNCTION_ARGS)
 	Changes		changes;
 	int			attempt;
 
+	require_ha_mode();
 	read_changes(fcinfo, &changes);
 	for (attempt = 0; attempt < ATTEMPTS; attempt++)
 	{
@@ -144,6 +152,17 @@ pgraft_sql_setting_owner(PG_FUNCTION_ARGS)
 	PG_RETURN_TEXT_P(cstring_to_text(words[pgraft_setting_owner(name, NULL)]));
 }
 
+static void
+require_ha_mode(void)
+{
+	pgraft_require_preloaded();
+	if (pgraft_ha_shared == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("this server does not run in HA mode"),
+				 errhint("Use ALTER SYSTEM on each member.")));
+}
+
 /* ERROR unless each is allowed, and good by itself. */
 static void
 read_changes(FunctionCallInfo fcinfo, Changes *changes)
@@ -151,12 +170,6 @@ read_changes(FunctionCallInfo fcinfo, Changes *changes)
 	int			n_values;
 	int			i;
 
-	pgraft_require_preloaded();
-	if (pgraft_ha_shared == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this server does not run in HA mode"),
-				 errhint("Use ALTER SYSTEM on each member.")));
 	changes->names = read_texts(fcinfo, 0, "names", &changes->n);
 	changes->values = read_texts(fcinfo, 1, "new_values", &n_values);
 	if (changes->n != n_values)

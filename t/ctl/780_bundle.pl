@@ -12,6 +12,7 @@ use Test::More;
 my ($example) = slurp_file("$ENV{PGRAFT_SOURCE}/docs/deploy/production.md") =~ /^```ini\n(.*?)^```/ms;
 my @bundle = qw(pgraftctl bundle shop.conf secrets/);
 
+local $ENV{TMPDIR} = PostgreSQL::Test::Utils::tempdir_short();
 chdir(PostgreSQL::Test::Utils::tempdir()) or die "could not change the directory: $!\n";
 
 put('shop.conf', $example =~ s/^members/membres/mr =~ s/02:30/2.30/r =~ s/8GB/8gb/r . "settings.work_men = 1MB\nsettings.port = 1\n");
@@ -25,8 +26,42 @@ put('shop.conf', $example . join '', map { "settings.$_ = 1\n" } 'pgraft.synchro
 my (undef, $mistakes) = run_command(\@bundle);
 is_deeply([ $mistakes =~ /has no setting "(.*)"/g ], ['pgraft.synchronus_mode'], "only a mistyped setting of pgraft is unknown");
 like($mistakes, qr/Did you mean "pgraft.synchronous_mode".*"pgraft.site" cannot be set/s, "a member's own setting is refused too");
+
+my $checked = $example . <<'CONF';
+hba = 'hostssl a b all scrm'                          # bad
+hba = 'hostssl a b 10.0.0.0/8 cert'
+hba = 'host a b 10.0.0.0/33 md5'                      # bad
+hba = 'hostssl a b all ldap'                          # bad
+hba = 'hostssl a @file_of_members all md5'
+settings.pgraft.synchronous_mode = strikt             # bad
+settings.pgraft.poolers = 'host=a password=hunter2'   # bad
+settings.pgraft.heartbeat_interval = 3s
+settings.pgraft.election_timeout = 30s
+settings.wal_level = minimal                          # bad
+settings.statement_timeout = 30                       # bad
+settings.max_replication_slots = 20
+settings.log_line_prefix = '%m '' $$ \\'
+settings.shared_preload_libraries = 'pgraft, library_of_members'
+settings.library_of_members.size = 1
+settings.temp_tablespaces = tablespace_of_members
+proxy.pool_sise = 1                                   # bad
+CONF
+my @lines = split(/^/, $checked);
+put('shop.conf', $checked);
+(undef, $mistakes) = run_command(\@bundle);
+is_deeply([ $mistakes =~ /shop.conf, line (\d+)/g ], [ grep { $lines[ $_ - 1 ] =~ /# bad/ } 1 .. @lines ], 'bad rules and values are reported with their lines');
+like($mistakes, qr/method "scrm".*Available values: .*strict/s, "the server's explanations are shown");
+unlike($mistakes, qr/hunter2/, 'a refused value is not shown');
+put('shop.conf', $example . "settings.pgraft.heartbeat_interval = 3s\n");
+command_fails_like(\@bundle, qr/line 9: .*election_timeout/, 'settings are also checked against each other');
+is_deeply([ glob("$ENV{TMPDIR}/*") ], [], 'the temporary database is removed');
 ok(!-e 'secrets', 'a bad file creates nothing');
 
+put('shop.conf', $checked =~ s/^.*# bad\n//mgr);
+command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [qr/serial number 1/], [qr/\A\z/], 'the other lines are accepted');
+
+# without settings, no further command needs a temporary database
+$example =~ s/^settings.*\n//m;
 put('shop.conf', $example);
 command_like(\@bundle, qr/db3.bundle is for member 3 .*serial number 1\./s, 'the example gives three bundles');
 my %first = secrets();

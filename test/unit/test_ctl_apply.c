@@ -18,6 +18,7 @@
 #include "tap.h"
 
 #define MEMBERS "cluster = shop\nmembers = 'db1=10.0.0.1, db2=10.0.0.2, db3=fd00::3'\n"
+#define SINGLE "cluster = shop\nmembers = 'db1=10.0.0.1,'\nbackup.path = /b\n"
 #define EXAMPLE MEMBERS "application.role = shop\nproxy.address = '10.0.0.100/24'\nbackup.path = '/b'\n" \
 	"settings.work_mem = 8MB\n"
 
@@ -79,6 +80,8 @@ test_mistakes(void)
 
 		ok(spec->n_mistakes == 1 && spec->mistakes[0].line == 3, "this line is a mistake: %s", lines[i]);
 	}
+	is_u64(ctl_parse_spec(SINGLE)->n_mistakes, 1, "a single machine is refused, because it could ask nobody");
+	is_u64(ctl_parse_spec(SINGLE "witnesses = 'w=10.0.0.4'")->n_mistakes, 0, "a witness counts as a second machine");
 	is_u64(ctl_parse_spec("")->n_mistakes, 3, "an empty file lacks its name, its members and its backups");
 	is_u64(ctl_parse_spec(EXAMPLE "backup = none\nproxy.enabled = no")->n_mistakes, 2, "a key without effect is a mistake");
 }

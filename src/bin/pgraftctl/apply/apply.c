@@ -24,6 +24,7 @@
 #include "cli/cli.h"
 
 #define MAX_BUNDLE_BYTES (4 * MEGABYTE)
+#define LOCK_FILE "/run/pgraft-apply.lock"
 #define FULL_BACKUP_UNIT "pgraft-backup@full.service"
 
 static bool take_format(CtlOptions *options, const char *value);
@@ -120,8 +121,10 @@ read_bundle(const char *path, CtlBundle *bundle)
 	pg_free(data);
 	if (file != stdin)
 		(void) fclose(file);
+
+	/* once the machine is set up, the primary makes the thorough check */
 	if (fault == NULL)
-		return ctl_check_spec(bundle->spec, "the bundle's cluster file");
+		return ctl_check_spec(bundle->spec, "the bundle's cluster file", access(CTL_APPLIED_MANIFEST, F_OK) != 0);
 	pg_log_error("\"%s\" is not a valid bundle: %s", path, fault);
 	pg_log_error_hint("Create the bundles with \"pgraftctl bundle FILE DIR\", and copy them unchanged.");
 	return false;
@@ -131,7 +134,12 @@ read_bundle(const char *path, CtlBundle *bundle)
 static void
 isolate(void)
 {
-	if (flock(open(CTL_TEMPLATES "/apply", O_RDONLY | O_CLOEXEC), LOCK_EX | LOCK_NB) != 0)
+	/* whoever can open the file can hold the lock */
+	int			lock = open(LOCK_FILE, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
+
+	if (lock < 0)
+		pg_fatal("could not open file \"%s\": %m", LOCK_FILE);
+	if (flock(lock, LOCK_EX | LOCK_NB) != 0)
 		pg_fatal("another \"pgraftctl apply\" is running on this machine");
 	if (clearenv() != 0 || setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", 1) != 0 ||
 		setenv("LC_ALL", "C.UTF-8", 1) != 0 || chdir("/") != 0)

@@ -57,6 +57,7 @@ typedef struct CtlFacts
 	bool		has_primary;	/* the cluster, during the checks */
 	bool		is_outdated;	/* the cluster has a newer bundle */
 	bool		needs_backup;	/* which this machine can take */
+	bool		would_restart;	/* a dry run has found such a setting */
 } CtlFacts;
 
 /* One run of "apply". */
@@ -81,6 +82,9 @@ extern void ctl_start_step(CtlChild *child, CtlStep step, const CtlApply *apply,
 
 /* Runs a step as the user postgres, and waits for it. */
 extern bool ctl_as_postgres(CtlStep step, const CtlApply *apply);
+
+/* Gives up root's privileges in a child process.  Exits if that fails. */
+extern void ctl_become_postgres(void);
 
 /* Runs a program without a time limit, and shows its output only if it fails. */
 extern bool ctl_run_tool(char *const *argv);
@@ -119,7 +123,7 @@ extern bool ctl_unit_has(const char *unit, const char *property, const char *val
 extern bool ctl_unit_is_started(const char *unit);
 
 /* Records that the running service will need a reload or a restart. */
-extern bool ctl_defer_effect(const char *unit, CtlEffect effect);
+extern bool ctl_defer_effect(const CtlApply *apply, const char *unit, CtlEffect effect);
 
 /* Returns whether the service still needs it. */
 extern bool ctl_effect_is_due(const char *unit, CtlEffect effect);

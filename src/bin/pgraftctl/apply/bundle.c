@@ -78,7 +78,7 @@ run_bundle(CtlOptions *options)
 	manifest = read_manifest(directory);
 	spec = ctl_parse_spec(text);
 	ctl_assign_ids(spec, manifest);
-	is_valid = ctl_check_spec(spec, options->arguments[0]);
+	is_valid = ctl_check_spec(spec, options->arguments[0], true);
 	for (int part = CTL_PART_CA; part < CTL_N_PARTS; part++)
 		if (ctl_exists(directory, sources[part]) && read_secret(psprintf("%s/%s", directory, sources[part]), part) == NULL)
 			is_valid = false;

@@ -113,8 +113,16 @@ extern int	ctl_parse_address(const char *text, unsigned char *bytes);
 
 /* ---- spec_checks.c ---- */
 
-/* Lets PostgreSQL check the settings, and then prints all mistakes.  Returns true if there is none. */
-extern bool ctl_check_spec(CtlSpec *spec, const char *file_name);
+/*
+ * Lets PostgreSQL check the settings, and then prints all mistakes.  Returns true if there is none.
+ * A thorough check includes ctl_try_spec().
+ */
+extern bool ctl_check_spec(CtlSpec *spec, const char *file_name, bool is_thorough);
+
+/* ---- spec_trial.c ---- */
+
+/* Records the settings and rules that a temporary database refuses.  Warns if it cannot create one. */
+extern void ctl_try_spec(CtlSpec *spec);
 
 /* ---- bundle_format.c ---- */
 

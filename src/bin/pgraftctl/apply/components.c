@@ -66,13 +66,14 @@ apply_file(const CtlApply *apply, CtlPlannedFile *file)
 
 	if (is_current(file))
 		return ctl_report_change(false, file->path);
+	if (!ctl_defer_effect(apply, ctl_component_unit(file->component), file->effect))
+		return false;
 	one.files = file;
 
 	/* root does not write where postgres could have planted a link */
 	if (!apply->options->check &&
-		!(ctl_defer_effect(ctl_component_unit(file->component), file->effect) &&
-		  (has_prefix(file->path, CTL_DEBIAN_CONFIGURATION) ?
-		   ctl_as_postgres(write_first_file, &one) : write_first_file(&one))))
+		!(has_prefix(file->path, CTL_DEBIAN_CONFIGURATION) ?
+		  ctl_as_postgres(write_first_file, &one) : write_first_file(&one)))
 		return false;
 	return ctl_report_item(CTL_ITEM_CHANGED, file->path, file->text == NULL ? "removed" : NULL);
 }

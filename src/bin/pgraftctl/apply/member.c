@@ -26,6 +26,7 @@
 
 static bool correct_own_settings(const CtlApply *apply);
 static bool member_works(const CtlApply *apply);
+static bool would_switch_archiving(const CtlApply *apply);
 
 bool
 ctl_apply_passfile(const CtlApply *apply)
@@ -135,7 +136,7 @@ ctl_apply_restarts(const CtlApply *apply)
 {
 	PGconn	   *primary = ctl_await_primary(apply, NULL);
 
-	if (!ctl_needs_restart(primary))
+	if (!ctl_needs_restart(primary) && !apply->facts->would_restart && !would_switch_archiving(apply))
 		return true;
 	if (!apply->options->restart)
 		return ctl_report_item(CTL_ITEM_PENDING, RESTARTS, "use --restart");
@@ -144,6 +145,14 @@ ctl_apply_restarts(const CtlApply *apply)
 		return ctl_report_item(CTL_ITEM_PENDING, RESTARTS, "a member is copying data; use --restart again afterwards");
 	return (apply->options->check || ctl_restart_pending(apply, primary)) &&
 		ctl_report_change(true, RESTARTS);
+}
+
+/* Returns whether a dry run has found that this member's archiving would be turned on or off. */
+static bool
+would_switch_archiving(const CtlApply *apply)
+{
+	return apply->options->check && apply->facts->database == CTL_DATABASE_MEMBER &&
+		(access(CTL_ARCHIVING_CONFIGURATION, F_OK) == 0) != ctl_spec_has_backups(apply->bundle.spec);
 }
 
 /* A member that does not answer gets the settings at its next start. */

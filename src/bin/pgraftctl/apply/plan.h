@@ -26,6 +26,7 @@
 #define CTL_APPLIED_MANIFEST CTL_APPLY_DIRECTORY "/manifest"
 #define CTL_MEMBER_CERTIFICATES CTL_APPLY_DIRECTORY "/member"
 #define CTL_PROXY_SECRETS CTL_APPLY_DIRECTORY "/proxy"
+#define CTL_ARCHIVING_CONFIGURATION CTL_DEBIAN_CONFIGURATION "/conf.d/pgraft-archiving.conf"
 #define CTL_BACKUP_CONFIGURATION "/etc/pgbackrest/pgbackrest.conf"
 
 /* ---- plan_files.c ---- */

@@ -40,7 +40,7 @@ static const Source sources[] = {
 	{CTL_CREDENTIALS, CTL_MEMBER_CERTIFICATES "/{name}.crt", NULL, CTL_PART_CERTIFICATE, "postgres", CTL_NEEDS_RELOAD},
 
 	{CTL_MEMBER, CTL_BACKUP_CONFIGURATION, "apply/pgbackrest.conf", CTL_PART_BACKUP_SECRETS, "postgres", CTL_NO_EFFECT},
-	{CTL_MEMBER, CTL_DEBIAN_CONFIGURATION "/conf.d/pgraft-archiving.conf", "apply/archiving.conf", CTL_PART_BACKUP_SECRETS, NULL, CTL_NEEDS_RELOAD},
+	{CTL_MEMBER, CTL_ARCHIVING_CONFIGURATION, "apply/archiving.conf", CTL_PART_BACKUP_SECRETS, NULL, CTL_NEEDS_RELOAD},
 	{CTL_MEMBER, CTL_DEBIAN_CONFIGURATION "/conf.d/pgraft-defaults.conf", "apply/defaults.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RELOAD},
 	{CTL_MEMBER, "/etc/sudoers.d/pgraft-apply", "systemd/sudoers-main", CTL_PART_SPEC, "root", CTL_NO_EFFECT},
 	{CTL_MEMBER, UNITS CTL_MEMBER_UNIT ".d/apply.conf", "apply/member-unit.conf", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},

@@ -53,7 +53,8 @@ ctl_report_item(CtlOutcome outcome, const char *item, const char *note)
 		strlcat(report->items, psprintf("%s{\"item\": %s, \"status\": \"%s\", \"note\": %s}", report->items[0] != '\0' ? ", " : "",
 										as_json(item), words[outcome], as_json(note)), sizeof(report->items));
 	else
-		ctl_progress("%-10s %s%s%s\n", words[outcome], item, note != NULL ? ": " : "", note != NULL ? note : "");
+		ctl_progress("%-13s %s%s%s\n", is_dry_run && outcome == CTL_ITEM_CHANGED ? "would change" : words[outcome],
+					 item, note != NULL ? ": " : "", note != NULL ? note : "");
 	return true;
 }
 

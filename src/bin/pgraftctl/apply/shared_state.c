@@ -22,6 +22,8 @@ static bool check_bundle(const CtlApply *apply, PGconn *primary);
 static bool check_age(const CtlApply *apply, PGconn *primary);
 static bool check_fixed(const CtlSpec *spec, const char *key, const char *present);
 static bool apply_settings(const CtlApply *apply, PGconn *primary);
+static CtlSettings postpone_unloaded(const CtlSpec *spec, PGconn *primary, CtlSettings *settings);
+static bool require_restart(PGconn *primary, const CtlSettings *changes);
 static const char *names_of(const CtlSettings *settings);
 static char *read_rules(PGconn *primary);
 static bool edit_rules(PGconn *primary, const char *rules, const char *option);
@@ -57,6 +59,7 @@ check_bundle(const CtlApply *apply, PGconn *primary)
 	fits &= check_fixed(spec, "locale", ctl_ask(primary, "SELECT datcollate FROM pg_database WHERE datname = 'template0'", NULL));
 	fits &= check_fixed(spec, "data_checksums", ctl_ask(primary, "SHOW data_checksums", NULL));
 	fits &= ctl_check_application(apply, primary);
+	(void) postpone_unloaded(spec, primary, &settings);
 	fits &= settings.n == 0 || ctl_check_settings(primary, &settings, NULL) == CTL_OK;
 	return fits;
 }
@@ -135,11 +138,17 @@ apply_settings(const CtlApply *apply, PGconn *primary)
 	CtlSettings wanted = ctl_spec_section(apply->bundle.spec, "settings.");
 	CtlSettings present = {0};
 	CtlSettings changes;
+	CtlSettings postponed;
 	CtlOptions	options = *apply->options;
 
 	if (ctl_read_shared_settings(primary, &present) != CTL_OK)
 		return false;
 	changes = ctl_plan_shared_settings(apply->bundle.spec, &present, owned);
+	postponed = postpone_unloaded(apply->bundle.spec, primary, &changes);
+	if (postponed.n > 0)
+		(void) ctl_report_item(CTL_ITEM_PENDING, "settings of new libraries",
+							   psprintf("%s; apply the bundle again after the restart", names_of(&postponed)));
+	apply->facts->would_restart = options.check && require_restart(primary, &changes);
 	if (changes.n > 0 && !options.check)
 	{
 		/* an interrupted run must not forget a name that it has set */
@@ -151,6 +160,43 @@ apply_settings(const CtlApply *apply, PGconn *primary)
 	(void) ctl_store(apply, primary, CTL_OWNED_SETTINGS_KEY, names_of(&wanted));
 	return changes.n > 0 ? ctl_report_item(CTL_ITEM_CHANGED, "settings", names_of(&changes)) :
 		ctl_report_change(false, "settings");
+}
+
+/* Removes and returns the settings that the server cannot know until it has loaded the file's libraries. */
+static CtlSettings
+postpone_unloaded(const CtlSpec *spec, PGconn *primary, CtlSettings *settings)
+{
+	const char *libraries = ctl_spec_get(spec, "settings.shared_preload_libraries");
+	CtlSettings known = {0};
+	CtlSettings postponed = {0};
+
+	if (libraries == NULL || strcmp(libraries, ctl_ask(primary, "SHOW shared_preload_libraries", NULL)) == 0)
+		return postponed;
+	for (int i = 0; i < settings->n; i++)
+	{
+		const char *name = settings->names[i];
+		bool		waits = settings->values[i] != NULL && strchr(name, '.') != NULL &&
+			!ctl_has_setting(primary, name);
+
+		ctl_put_setting(waits ? &postponed : &known, name, settings->values[i]);
+	}
+	*settings = known;
+	return postponed;
+}
+
+/* Returns whether the changes affect a value that the server reads only at its start. */
+static bool
+require_restart(PGconn *primary, const CtlSettings *changes)
+{
+	for (int i = 0; i < changes->n; i++)
+	{
+		const char *parameters[] = {changes->names[i], changes->values[i]};
+
+		if (ctl_value(ctl_read(primary, "SELECT 1 FROM pg_settings WHERE lower(name) = $1 AND context = 'postmaster'"
+							   " AND current_setting(name) IS DISTINCT FROM $2", 2, parameters, CTL_OR_EXIT)) != NULL)
+			return true;
+	}
+	return false;
 }
 
 static const char *

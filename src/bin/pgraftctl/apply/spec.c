@@ -35,6 +35,7 @@ static bool is_same_key(const char *typed, const char *name);
 static const char *suggest_key(const char *name);
 static void read_machines(CtlSpec *spec, const char *key, bool is_witness);
 static void add_machine(CtlSpec *spec, int line, const CtlMachine *machine);
+static void check_size(CtlSpec *spec);
 static int	compare_machines(const void *a, const void *b);
 static void check_combination(CtlSpec *spec, const CtlSpecEntry *entry);
 static bool has_prefix(const CtlSpecEntry *entry, const char *prefix);
@@ -82,6 +83,7 @@ ctl_parse_spec(const char *text)
 			read_line(spec, line.number, ctl_trim(line.start, line.end - line.start));
 	read_machines(spec, "members", false);
 	read_machines(spec, "witnesses", true);
+	check_size(spec);
 	qsort(spec->machines, spec->n_machines, sizeof(CtlMachine), compare_machines);
 	for (int i = 0; i < spec->n_entries; i++)
 		check_combination(spec, &spec->entries[i]);
@@ -231,6 +233,18 @@ add_machine(CtlSpec *spec, int line, const CtlMachine *machine)
 		spec->machines[spec->n_machines++] = *machine;
 	else
 		ctl_add_mistake(spec, line, psprintf("a cluster has at most %d members", RAFT_MAX_MEMBERS), NULL);
+}
+
+/* Refuses a single machine.  After a rebuild, it could ask nobody whether its cluster exists. */
+static void
+check_size(CtlSpec *spec)
+{
+	const CtlSpecEntry *members = find_entry(spec, "members");
+	char	  **listed = ctl_split_list(ctl_spec_get(spec, "members"));
+
+	if (members != NULL && listed[0] != NULL && listed[1] == NULL && ctl_split_list(ctl_spec_get(spec, "witnesses"))[0] == NULL)
+		ctl_add_mistake(spec, members->line, "a cluster file needs at least two machines",
+						"Add a member or a witness.  To begin with a single machine, use \"pgraftctl init\".");
 }
 
 static int

@@ -26,11 +26,13 @@ static bool is_refused(const char *name, const char *configuration);
 static const char *suggest_setting(const char *name);
 
 bool
-ctl_check_spec(CtlSpec *spec, const char *file_name)
+ctl_check_spec(CtlSpec *spec, const char *file_name, bool is_thorough)
 {
 	for (int i = 0; i < spec->n_entries; i++)
 		if (spec->entries[i].value != NULL && strncmp(spec->entries[i].key, PREFIX, strlen(PREFIX)) == 0)
 			check_setting(spec, &spec->entries[i]);
+	if (is_thorough)
+		ctl_try_spec(spec);
 	for (int i = 0; i < spec->n_mistakes; i++)
 	{
 		const CtlMistake *mistake = &spec->mistakes[i];
@@ -45,7 +47,7 @@ ctl_check_spec(CtlSpec *spec, const char *file_name)
 	return spec->n_mistakes == 0;
 }
 
-/* Records a mistake in a setting.  Only a running server can check the values of an extension's. */
+/* Records a mistake in a setting.  This needs no database, and so skips the values of an extension's. */
 static void
 check_setting(CtlSpec *spec, const CtlSpecEntry *entry)
 {

@@ -28,7 +28,6 @@ typedef struct Call
 } Call;
 
 static int	run_call(void *argument);
-static void become_postgres(void);
 
 void *
 ctl_shared_memory(size_t size)
@@ -71,12 +70,12 @@ run_call(void *argument)
 	(void) signal(SIGINT, SIG_DFL);
 	(void) signal(SIGTERM, SIG_DFL);
 	if (call->as_postgres)
-		become_postgres();
+		ctl_become_postgres();
 	return call->step(call->apply) ? CTL_OK : CTL_FAILED;
 }
 
-static void
-become_postgres(void)
+void
+ctl_become_postgres(void)
 {
 	const struct passwd *user = getpwnam("postgres");
 	pid_t		parent = getppid();

@@ -23,6 +23,9 @@ static char *marker_of(const char *unit, CtlEffect effect);
 static bool start(const char *unit);
 static bool reload(const char *unit);
 
+/* The markers that a dry run would have written, one in each line */
+static const char *predicted = "";
+
 const char *
 ctl_component_unit(CtlComponent component)
 {
@@ -71,10 +74,14 @@ marker_of(const char *unit, CtlEffect effect)
 }
 
 bool
-ctl_defer_effect(const char *unit, CtlEffect effect)
+ctl_defer_effect(const CtlApply *apply, const char *unit, CtlEffect effect)
 {
-	return effect == CTL_NO_EFFECT || !ctl_unit_is_started(unit) ||
-		ctl_write_file(marker_of(unit, effect), show(unit, "InvocationID"), 0644);
+	if (effect == CTL_NO_EFFECT || !ctl_unit_is_started(unit))
+		return true;
+	if (!apply->options->check)
+		return ctl_write_file(marker_of(unit, effect), show(unit, "InvocationID"), 0644);
+	predicted = psprintf("%s%s\n", predicted, marker_of(unit, effect));
+	return true;
 }
 
 bool
@@ -82,7 +89,8 @@ ctl_effect_is_due(const char *unit, CtlEffect effect)
 {
 	const char *marker = ctl_read_or_empty(marker_of(unit, effect));
 
-	return marker[0] != '\0' && strcmp(marker, show(unit, "InvocationID")) == 0;
+	return ctl_has_line(predicted, marker_of(unit, effect)) ||
+		(marker[0] != '\0' && strcmp(marker, show(unit, "InvocationID")) == 0);
 }
 
 bool
