@@ -76,19 +76,27 @@ sub wake_at_once
 	return is_deeply(\@outputs, [ ("in\n1\n") x @idle ], "idle clients $kind are served if they wake at once");
 }
 
-# The connections of two databases are never idle, and a third one has only an idle client.
+# The connections of two databases are never idle, and a third one has only an idle client.  The two fill the
+# server between two of the proxy's checks.
 sub login_beside_saturated_databases
 {
+	my $sessions = "FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()";
 	my ($input, $output) = ("\\echo in\n", '');
 	my $idle = IPC::Run::start([ 'psql', '-XAtwq', '-d', $proxy->connection('write', $logins[2]) ], '<', \$input, '>&', \$output);
 
 	$idle->pump until $output =~ /\n/;
 	append_to_file("$directory/busy.sql", "SELECT pg_sleep(0.3);\n");
+	$cluster->wait_until('each database may take most connections', sub { $proxy->console('SHOW CONFIG') =~ /^max_db_connections\|1\d\|/m });
+	kill('STOP', $proxy->{pid});
 	my @busy = map { IPC::Run::start([ qw(pgbench -n -c 16 -T 600 -f), "$directory/busy.sql", $proxy->connection('write', $_) ], '>&', '/dev/null') } @logins[ 0, 1 ];
 
-	$cluster->wait_until('the busy databases have most connections',
-		sub { $cluster->query(1, "SELECT 1 FROM pg_stat_activity HAVING count(*) FILTER (WHERE wait_event = 'PgSleep') >= 10 AND count(*) FILTER (WHERE datname = 'd3') = 0") });
+	$cluster->wait_until('the server is full', sub { $cluster->query(1, "SELECT count(*) >= 17 $sessions") eq 't' });
+	kill('CONT', $proxy->{pid});
+	$cluster->eventually_is(1,
+		"SELECT count(*) <= 15 AND count(*) FILTER (WHERE wait_event = 'PgSleep') >= 10 AND count(*) FILTER (WHERE datname = 'd3') = 0 $sessions",
+		't', 'the busy databases give up some connections, and keep most');
 	is($proxy->ask('write', $logins[2], 'SELECT 1'), 1, 'a new client of an empty database is served beside saturated ones');
+	is($proxy->ask('write', $logins[3], 'SELECT 1'), 1, 'so is the first client of a database');
 	$_->kill_kill for @busy;
 	return $idle->finish;
 }
