@@ -101,8 +101,7 @@ read_site(PGconn *connection, const char *site)
 	PGresult   *members;
 	char	   *sites;
 
-	ctl_exit_unless(ctl_wait_until(connection, "SELECT pgraft_get_worker_state() NOT IN ('starting', 'stopped')",
-								   CTL_SLOW_SECONDS, "the consensus worker to start"));
+	ctl_await_worker(connection, CTL_SLOW_SECONDS);
 	members = ctl_read(connection, "SELECT node_id, delayed, priority, row_to_json(m) ->> 'held' FROM pgraft_ha_member_list() m"
 					   " WHERE " SITE_OF_MEMBER " = $1", 1, &site, CTL_OR_EXIT);
 	if (PQntuples(members) > 0)
