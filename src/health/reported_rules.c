@@ -35,8 +35,8 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = "local_sessions", .check = "synchronous standbys", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "Such a role or database has committed within the last minute.  Critical in mode "
-		"\"strict\".  Only over HTTP.",
+		.meaning = "Such a role or database has committed within the last minute.  Critical in "
+		"\"strict\" mode.  Only over HTTP.",
 		.detail = "has acknowledged commits that a failover can lose, because \"synchronous_commit\" is off "
 		"or local for a role or a database",
 		.hint = "\"pgraftctl status\" names the roles and databases.",
