@@ -121,6 +121,9 @@ sub doubtful_standbys
 {
 	my %reason = (2 => qr/has not replayed the old primary's WAL/, 3 => qr/has 8192 bytes, and \d+ on the primary/);
 
+	# the command would resume the replay of a standby that is not delayed
+	$cluster->query(2, $_) for "ALTER SYSTEM SET recovery_min_apply_delay = '1h'", 'SELECT pg_reload_conf()';
+	$cluster->eventually_is(2, 'SHOW recovery_min_apply_delay', '1h', 'member 2 is delayed');
 	$cluster->query(3, 'CHECKPOINT');
 	truncate(file_of(3, 'cut'), 8192) or die "could not truncate a table: $!";
 	for my $id (2, 3)
@@ -131,6 +134,7 @@ sub doubtful_standbys
 		like($error, qr/cannot be converted in place, and needs a copy: .*$reason{$id}/, "the command says why member $id is copied");
 		$data{$id} = $new_data{$id};
 	}
+	$cluster->query(2, $_) for 'ALTER SYSTEM RESET recovery_min_apply_delay', 'SELECT pg_reload_conf()';
 	$cluster->wait_stable(primary => 1);
 	is($cluster->query($_, 'SELECT count(*), (SELECT count(*) FROM kept) FROM cut'), "10000|$rows", "member $_ has all rows") for 2, 3;
 	return;
