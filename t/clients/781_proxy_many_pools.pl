@@ -76,6 +76,17 @@ sub wake_at_once
 	return is_deeply(\@outputs, [ ("in\n1\n") x @idle ], "idle clients $kind are served if they wake at once");
 }
 
+# Stops the proxy's checks if each database may take most connections and none is paused.  Returns whether it has.
+sub freeze_with_high_limits
+{
+	kill('STOP', $proxy->{pid});
+	my @high = $proxy->console('SHOW CONFIG') =~ /^(?:max_db_connections|default_pool_size)\|\d\d\|/mg;
+
+	return 1 if @high == 2 && $proxy->console('SHOW DATABASES') !~ /\|1\|0$/m;
+	kill('CONT', $proxy->{pid});
+	return 0;
+}
+
 # The connections of two databases are never idle, and a third one has only an idle client.  The two fill the
 # server between two of the proxy's checks.
 sub login_beside_saturated_databases
@@ -86,11 +97,11 @@ sub login_beside_saturated_databases
 
 	$idle->pump until $output =~ /\n/;
 	append_to_file("$directory/busy.sql", "SELECT pg_sleep(0.3);\n");
-	$cluster->wait_until('each database may take most connections', sub { $proxy->console('SHOW CONFIG') =~ /^max_db_connections\|1\d\|/m });
-	kill('STOP', $proxy->{pid});
+	$cluster->wait_until('the proxy stands still with high limits', \&freeze_with_high_limits);
+	my $logged = -s "$data{1}.log";
 	my @busy = map { IPC::Run::start([ qw(pgbench -n -c 16 -T 600 -f), "$directory/busy.sql", $proxy->connection('write', $_) ], '>&', '/dev/null') } @logins[ 0, 1 ];
 
-	$cluster->wait_until('the server is full', sub { $cluster->query(1, "SELECT count(*) >= 17 $sessions") eq 't' });
+	$cluster->wait_until('the server is full', sub { slurp_file("$data{1}.log", $logged) =~ /remaining connection slots|too many clients/ });
 	kill('CONT', $proxy->{pid});
 	$cluster->eventually_is(1,
 		"SELECT count(*) <= 15 AND count(*) FILTER (WHERE wait_event = 'PgSleep') >= 10 AND count(*) FILTER (WHERE datname = 'd3') = 0 $sessions",
