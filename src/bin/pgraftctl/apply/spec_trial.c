@@ -32,6 +32,7 @@ typedef struct Trial
 static void collect_entries(const CtlSpec *spec, Trial *trial);
 static bool can_try(const CtlSpec *spec, const CtlSpecEntry *entry);
 static int	run_trial(void *argument);
+static void survive_signals(void);
 static bool print_mistakes(const Trial *trial, const char *option, const char *script, const char *query);
 
 /*
@@ -148,7 +149,7 @@ run_trial(void *argument)
 
 	if (geteuid() == 0)
 		ctl_become_postgres();
-	(void) signal(SIGPIPE, SIG_IGN);
+	survive_signals();
 	directory = psprintf("%s/pgraft-check-XXXXXX",
 						 temporary != NULL && temporary[0] == '/' && access(temporary, W_OK) == 0 ? temporary : "/tmp");
 	if (mkdtemp(directory) == NULL || chdir(directory) != 0)
@@ -160,6 +161,20 @@ run_trial(void *argument)
 		 (ctl_write_file("data/pg_hba.conf", trial->rules->data, 0600) && print_mistakes(trial, "--ssl=on", "", rules_query)));
 	(void) ctl_remove_tree(directory);
 	return succeeded ? CTL_OK : CTL_FAILED;
+}
+
+/* Lets this process survive signals.  SIGTERM can come twice: to the group, and at the parent's exit. */
+static void
+survive_signals(void)
+{
+	struct sigaction action;
+
+	(void) signal(SIGPIPE, SIG_IGN);
+	(void) signal(SIGHUP, SIG_IGN);
+	if (sigaction(SIGTERM, NULL, &action) != 0)
+		return;
+	action.sa_flags &= ~SA_RESETHAND;
+	(void) sigaction(SIGTERM, &action, NULL);
 }
 
 /* Runs a script in single-user mode, and then prints the rows of a query. */
