@@ -132,7 +132,7 @@ sub no_majority
 sub just_started
 {
 	my $node = $cluster->node($primary = $cluster->wait_primary);
-	my $advice = "SELECT count(*) FROM pgraft_health WHERE hint LIKE '%pgraftctl recover%'";
+	my $advice = "SELECT count(*) FROM pgraft_health WHERE hint ~ 'pgraftctl recover|--allow-data-loss'";
 
 	$cluster->kill9(grep { $_ != $primary } $cluster->ids);
 	$node->append_conf('postgresql.conf', "pgraft.election_timeout = 10min\n");

@@ -28,7 +28,7 @@ eventually(sub { $cluster->ask($primary, "SELECT hint FROM pgraft_health WHERE c
 $cluster->wait_until('the standby has missed a leader for long', sub { ($cluster->ask($blocked, 'SELECT pgraft_majority()') // '') eq 'lost' });
 $cluster->wait_until('the primary writes', sub { defined $cluster->ask($primary, "INSERT INTO writes VALUES (clock_timestamp(), 1)") });
 $cluster->eventually_is($blocked, "$codes $primary", 'consensus_unreachable', 'the standby knows that the primary runs');
-is($cluster->query($blocked, "SELECT count(*) FROM pgraft_health WHERE hint LIKE '%pgraftctl recover%'"), 0, 'the standby does not advise a recovery');
+is($cluster->query($blocked, "SELECT count(*) FROM pgraft_health WHERE hint ~ 'pgraftctl recover|--allow-data-loss'"), 0, 'the standby does not advise a recovery');
 
 $cluster->kill_all($blocked);
 $cluster->eventually_is($_, "$codes $blocked", 'member_down', "server $_ notices that the standby stops") for $primary, $other;

@@ -65,7 +65,7 @@ is($cluster->query(2, 'SELECT connected FROM pg_stat_pgraft_network WHERE node_i
 is($cluster->query(1, 'SELECT connected FROM pg_stat_pgraft_network WHERE node_id = 2'), 'f', 'the other member does not connect to that server');
 is($cluster->query(2, q{SELECT count(*) FROM pgraft_health WHERE hint ~ 'pgraftctl recover'}), 0,
 	'pgraft_health does not advise recover on a member that reaches a majority');
-unlike($cluster->node($_)->log_content, qr/pgraftctl recover/, "the log of server $_ does not advise recover") for 1 .. 3;
+unlike($cluster->node($_)->log_content, qr/--allow-data-loss|pgraftctl recover/, "the log of server $_ does not advise recover") for 1 .. 3;
 done_testing();
 
 # Writes the name service of a member.  The other members keep their first addresses in it.

@@ -128,7 +128,7 @@ sub losses
 
 	$shop->under_load('the deletion of the primary', sub { $shop->run(qw(delete pod), $old); $shop->settle });
 	isnt($shop->primary, $old, 'another member is the primary');
-	unlike($shop->log_of($old), qr/pgraftctl recover|pgraft_recover/, 'the new pod has no hint about "recover"');
+	unlike($shop->log_of($old), qr/--allow-data-loss|pgraftctl recover|pgraft_recover/, 'the new pod has no hint about "recover"');
 
 	$old = $shop->primary;
 	my $container = $shop->object('pod', $old)->{status}{containerStatuses}[0]{containerID} =~ s{.*/}{}r;
