@@ -101,7 +101,7 @@ sub settings
 		refused([ 'config', 'set', @at, 'work_mem=5MB', "$name=30" ], 1, $said, "config set $name");
 		refused([ 'config', 'show', @at, 'work_mem', $name ], 1, $said, "config show $name");
 	}
-	unlike((pgraftctl('config', 'show', @at, 'wrok_mem'))[1], qr/No setting is set/, 'config show says nothing of other settings');
+	unlike((pgraftctl('config', 'show', @at, 'wrok_mem'))[1], qr/There are no shared settings/, 'config show says nothing of other settings');
 	return;
 }
 

@@ -63,7 +63,7 @@ replace(2, $number{2});
 $cluster->eventually_logs(2, qr/has been without a leader.*\n.*HINT/, 'a server whose own name has another address finds no leader', $logged);
 is($cluster->query(2, 'SELECT connected FROM pg_stat_pgraft_network WHERE node_id = 1'), 't', 'that server is connected to another member');
 is($cluster->query(1, 'SELECT connected FROM pg_stat_pgraft_network WHERE node_id = 2'), 'f', 'the other member does not connect to that server');
-is($cluster->query(2, q{SELECT count(*) FROM pgraft_health WHERE hint ~ 'pgraftctl recover'}), 0,
+is($cluster->query(2, q{SELECT count(*) FROM pgraft_health WHERE hint ~ 'pgraftctl recover|--allow-data-loss'}), 0,
 	'pgraft_health does not advise recover on a member that reaches a majority');
 unlike($cluster->node($_)->log_content, qr/--allow-data-loss|pgraftctl recover/, "the log of server $_ does not advise recover") for 1 .. 3;
 done_testing();
