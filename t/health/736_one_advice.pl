@@ -23,6 +23,11 @@ sub status { my ($id) = @_; return (pgraftctl('status', '-D', $data{$id}))[1]; }
 
 $cluster->wait_until('member 2 knows member 3',
 	sub { $cluster->ask(2, 'SELECT 1 FROM pgraft_ha_member_list() WHERE node_id = 3') });
+
+# it must still know that after its restart, and the commit index is written with the next entry
+$cluster->query(1, "SELECT pgraft_kv_put('next', 'entry')");
+my $index = $cluster->query(1, 'SELECT commit_index FROM pg_stat_pgraft');
+$cluster->wait_until('member 2 has flushed that entry', sub { $cluster->ask(2, "SELECT 1 FROM pg_stat_pgraft WHERE durable_index >= $index") });
 succeeds([ 'stop', '-D', $data{2} ], qr/stopped/, 'stop of member 2');
 $cluster->query(1, 'CREATE TABLE precious AS SELECT generate_series(1, 1000)');
 $cluster->eventually_is(3, 'SELECT count(*) FROM precious', 1000, 'member 3 has the rows');
