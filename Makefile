@@ -622,7 +622,8 @@ routing-mutants:
 	@PG_CONFIG="$(PG_CONFIG)" test/unit/routing_mutants.sh
 
 .PHONY: security-mutants
-security-mutants: all
+security-mutants:
+	@$(MAKE) --no-print-directory -s -j$$(nproc) build-tests
 	@PG_CONFIG="$(PG_CONFIG)" test/unit/security_mutants.sh
 
 installcheck:
@@ -713,7 +714,7 @@ sanitize-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM)
 # assertions on, and the compiler's own flags: those of PG_CONFIG may be gcc's
 fuzz:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps fuzz
-	@$(MAKE) --no-print-directory -s BUILD=build/fuzz CC=clang \
+	@$(MAKE) --no-print-directory -s -j$$(nproc) BUILD=build/fuzz CC=clang \
 		CFLAGS="-g -O1 -fno-strict-aliasing -fwrapv -fno-omit-frame-pointer $(FUZZ_SANITIZE)" \
 		EXTRA_CFLAGS="$(FUZZ_SANITIZE) -DUSE_ASSERT_CHECKING=1" fuzz-run
 FUZZ_SANITIZE = -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all

@@ -20,12 +20,12 @@ trap 'exit 130' INT TERM
 
 # servers run as another user, and failed tests leave their directories
 chmod 755 "$work"
-export PGRAFT_TMPDIR="$work" PG_CONFIG="${PG_CONFIG:-pg_config}"
+export PG_CONFIG="${PG_CONFIG:-pg_config}"
 
 # what is built already comes along, except the gigabytes of other systems and images
 mkdir "$work/tree" || exit 2
 tar -c --format=posix --exclude=./build/majors --exclude=./build/roots --exclude=./build/image ./* |
-	tar -x -C "$work/tree" && cd "$work/tree" || exit 2
+	tar -x -C "$work/tree" || exit 2
 
 # Builds with $1 in the place of $file.  The line's comment names the test.
 compile()
@@ -34,20 +34,27 @@ compile()
 	assertion=${test#*: }
 	test=${test%%: *}
 	case $test in test_*) target=build/unit/$test ;; *) target=all ;; esac
-	cp "$file" "$work/original" && cp "$1" "$file" || exit 2
-	make -s COPT=-w EXTRA_CFLAGS=-w "$target" >"$work/log" 2>&1 </dev/null && return 0
-	cp "$work/original" "$file"
+	cp "$1" "$work/tree/$file" || exit 2
+	make -s -C "$work/tree" COPT=-w EXTRA_CFLAGS=-w "$target" >"$work/log" 2>&1 </dev/null && return 0
+	cp "$file" "$work/tree/$file"
 	return 1
 }
 
-catches()
-{
+run_test()
+(
+	cd "$work/tree" || exit 2
+	export PGRAFT_TMPDIR="$work"
 	case $test in
 		t/*) make -s tap TAP="$test*" ;;
 		sql) REGRESS=$(cat sql/schedule) scripts/run-tests regress ;;
 		*) timeout 300 "$target" ;;
-	esac >"$work/out" 2>&1 </dev/null
-	cp "$work/original" "$1"
+	esac
+)
+
+catches()
+{
+	run_test >"$work/out" 2>&1
+	cp "$1" "$work/tree/$1"
 	rm -rf "$work"/pgraft-test*
 	caught_by="$test: $assertion"
 	grep -E 'not ok|FAILED|timed out while' "$work/out" >"$work/failures"

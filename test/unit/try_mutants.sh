@@ -1,19 +1,17 @@
 # try_mutants.sh
-#	Reads a list of deliberate bugs (name, file, sed script; tabs between) and
-#	tries each, or those that the arguments name: to be sourced by a script in
-#	this folder, at its end.
+#	Reads a list of deliberate bugs (name, an optional class, file, sed script; tabs
+#	between) and tries each, or those that the arguments name.  A script sources this
+#	at its end.
 #
-# The script has defined: list, work (an empty directory), compile FILE OBJECT,
+# The script has defined: list, work (its temporary directory), compile FILE OBJECT,
 # and catches FILE, which tries the mutated object of that file and, when a test
 # fails, succeeds with what is to be said of it in caught_by.  Ends with status 1
 # when one survives or its place in the source is no longer found.  PART=2/3 tries
-# only every third bug, beginning with the second.
+# only every third bug, beginning with the second.  JOBS bugs are tried at once (one per
+# processor), and each job has its own copy of $work.
 
 tab=$(printf '\t')
-caught=0
-failed=0
-number=0
-: "${PART:=1/1}"
+: "${PART:=1/1}" "${JOBS:=$(nproc)}"
 
 wanted()
 {
@@ -27,31 +25,56 @@ wanted()
 	return 1
 }
 
-while IFS=$tab read -r name file script
-do
-	case $name in '' | '#'*) continue ;; esac
-	number=$((number + 1))
-	[ $((number % ${PART#*/})) -eq $((${PART%/*} % ${PART#*/})) ] || continue
-	wanted "$name" "$@" || continue
+# Tries the bug of the current line, and prints the verdict.  Fails unless it is caught.
+try_mutant()
+{
 	copy=$work/$(basename "$file")
 	sed -E "$script" "$file" >"$copy"
 	if cmp -s "$file" "$copy"
 	then
-		printf '%-28s NOT BUILT: its place is not found\n' "$name"
-		failed=$((failed + 1))
+		verdict="NOT BUILT: its place is not found"
 	elif ! compile "$copy" mutant
 	then
-		printf '%-28s NOT BUILT: %s\n' "$name" "$(head -n 1 "$work/log")"
-		failed=$((failed + 1))
+		verdict="NOT BUILT: $(head -n 1 "$work/log")"
 	elif catches "$file"
 	then
 		printf '%-28s caught by %s\n' "$name" "$caught_by"
-		caught=$((caught + 1))
+		return 0
 	else
-		printf '%-28s SURVIVED\n' "$name"
-		failed=$((failed + 1))
+		verdict=SURVIVED
 	fi
-done <"$list"
+	printf '%-28s %s\n' "$name" "$verdict"
+	return 1
+}
 
-echo "$caught caught, $failed not"
-[ "$failed" -eq 0 ]
+# Tries each bug that no other job has claimed by creating its directory.
+run_job()
+{
+	number=0
+	while IFS=$tab read -r name file script
+	do
+		case $name in '' | '#'*) continue ;; esac
+		# shellcheck disable=SC2034 # the caller's functions read class
+		case $file in [A-Z]) class=$file file=${script%%"$tab"*} script=${script#*"$tab"} ;; esac
+		number=$((number + 1))
+		[ $((number % ${PART#*/})) -eq $((${PART%/*} % ${PART#*/})) ] || continue
+		wanted "$name" "$@" || continue
+		mkdir "$claims/$number" 2>/dev/null || continue
+		try_mutant </dev/null && : >"$claims/$number/caught"
+	done <"$list"
+}
+
+claims=$work/.claims
+mkdir "$claims" || exit 2
+for job in $(seq "$JOBS")
+do
+	mkdir "$work/.job$job" || exit 2
+	find "$work" -mindepth 1 -maxdepth 1 ! -name '.*' -exec cp -a -t "$work/.job$job" {} + || exit 2
+	work=$work/.job$job run_job "$@" &
+done
+wait
+
+tried=$(find "$claims" -mindepth 1 -type d | wc -l)
+caught=$(find "$claims" -name caught | wc -l)
+echo "$caught caught, $((tried - caught)) not"
+[ "$caught" -eq "$tried" ] && [ "$tried" -gt 0 ]
