@@ -301,6 +301,10 @@ sub no_primary
 	succeeds([ 'pause', at($id) ], qr/Paused/, 'pause');
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$primary});
 	$cluster->wait_until('the others miss the primary', sub { ($cluster->ask($id, "SELECT state FROM pgraft_ha_members() WHERE node_id = $primary") // '') eq 'unreachable' });
+	for my $command ('status', 'list')
+	{
+		like((pgraftctl($command, at($id)))[1], qr/\| node$_ +(\|[^|]+){2}\| unknown /, "without a primary, $command does not show member $_ as streaming") for $id, $other;
+	}
 	refused([ 'reinit', '--yes', at($id), $other ], 1, qr/no primary whose data member $other could copy/, 'reinit without a primary');
 	refused([ 'restart', '--yes', '--force', at($id), $primary ], 1, qr/does not answer/, 'restart of a server that does not run');
 	return;
