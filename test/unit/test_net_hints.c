@@ -25,6 +25,16 @@ gethostname(char *name, size_t length)
 	return 0;
 }
 
+/* Replaces the variant that _FORTIFY_SOURCE calls in a build with sanitizers. */
+extern int	__gethostname_chk(char *name, size_t length, size_t size);
+
+int
+__gethostname_chk(char *name, size_t length, size_t size)
+{
+	strlcpy(name, machine_name, Min(length, size));
+	return 0;
+}
+
 /* Starts a process of member 2 in this place, and lets it dial member 1. */
 static void
 start_process(raft_id place, const char *address)
