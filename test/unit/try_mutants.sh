@@ -47,34 +47,43 @@ try_mutant()
 	return 1
 }
 
-# Tries each bug that no other job has claimed by creating its directory.
+# Prints the lines of the list that PART and the arguments select.
+select_mutants()
+{
+	grep -v '^#' "$list" | grep . | sed -n "${PART%/*}~${PART#*/}p" | while IFS= read -r line
+	do
+		! wanted "${line%%"$tab"*}" "$@" || printf '%s\n' "$line"
+	done
+}
+
+# Tries each selected bug that no other job has claimed by creating its directory.
 run_job()
 {
 	number=0
 	while IFS=$tab read -r name file script
 	do
-		case $name in '' | '#'*) continue ;; esac
 		# shellcheck disable=SC2034 # the caller's functions read class
 		case $file in [A-Z]) class=$file file=${script%%"$tab"*} script=${script#*"$tab"} ;; esac
 		number=$((number + 1))
-		[ $((number % ${PART#*/})) -eq $((${PART%/*} % ${PART#*/})) ] || continue
-		wanted "$name" "$@" || continue
 		mkdir "$claims/$number" 2>/dev/null || continue
 		try_mutant </dev/null && : >"$claims/$number/caught"
-	done <"$list"
+	done <"$claims/list"
 }
 
 claims=$work/.claims
-mkdir "$claims" || exit 2
+mkdir "$claims" && select_mutants "$@" >"$claims/list" || exit 2
+
+# without that directory, each job ends after its current bug
+trap 'rm -rf "$claims"; wait; exit 130' INT TERM
 for job in $(seq "$JOBS")
 do
-	mkdir "$work/.job$job" || exit 2
+	mkdir -m 755 "$work/.job$job" || exit 2
 	find "$work" -mindepth 1 -maxdepth 1 ! -name '.*' -exec cp -a -t "$work/.job$job" {} + || exit 2
-	work=$work/.job$job run_job "$@" &
+	work=$work/.job$job run_job &
 done
 wait
 
-tried=$(find "$claims" -mindepth 1 -type d | wc -l)
+selected=$(wc -l <"$claims/list")
 caught=$(find "$claims" -name caught | wc -l)
-echo "$caught caught, $((tried - caught)) not"
-[ "$caught" -eq "$tried" ] && [ "$tried" -gt 0 ]
+echo "$caught passed, $((selected - caught)) failed"
+[ "$caught" -eq "$selected" ] && [ "$selected" -gt 0 ]
