@@ -182,6 +182,15 @@ check_hold(World *world)
 		world->violation = "progress: an upgrade that hangs holds the clients forever";
 }
 
+/* Returns whether the kept member has learned of the upgrade.  Until then, "upgrade --back" refuses to run. */
+static bool
+kept_knows_upgrade(void)
+{
+	uint64		identifier = upgrade.kept->worker.document.system_identifier;
+
+	return identifier != 0 && identifier != SYSTEM_IDENTIFIER;
+}
+
 /* Finishes the upgrade, or requests the way back on the kept member. */
 static void
 finish_or_go_back(World *world)
@@ -269,7 +278,7 @@ run_upgrade(World *world)
 		convert(world);
 	else if (upgrade.stage == STARTING)
 		await_promotion(world);
-	else if (upgrade.stage == SERVING)
+	else if (upgrade.stage == SERVING && kept_knows_upgrade())
 		finish_or_go_back(world);
 	else if (upgrade.stage == GOING_BACK)
 		await_way_back(world);
