@@ -113,6 +113,7 @@ take_over(World *world, Server *server)
 		return false;
 	steps = pgraft_takeover_steps(document, server->id, own, server->returning.successor);
 	cluster->number = pgraft_takeover_cluster(own, steps, draw(world, 0, PG_INT32_MAX));
+	cluster->site = server->site;
 	cluster->created_at = world->now;
 	trace(world, "server %u takes over by %u steps, as cluster %d", server->id, steps, world->n_clusters);
 	if (world->winner == 0 || pgraft_takeover_wins(cluster->number, world->clusters[world->winner].number))

@@ -119,12 +119,15 @@ check_count(World *world, const Server *server, const PgraftHaLossCommand *loss)
 /*
  * An exact loss is the count of some member, and covers all that the old site has acknowledged.  In mode
  * async that site may have lost its last acknowledged commit in a failover of its own.
+ *
+ * After a switchover either site may take over, so the winner determines which is the old one.
  */
 void
 check_exact_loss(World *world, const PgraftHaDocument *before, const PgraftHaLossCommand *loss)
 {
 	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&world->document, loss->loss_epoch);
 	Wal			acknowledged = world->clusters[0].acknowledged;
+	int			new_site = world->clusters[world->winner].site;
 	Wal			kept;
 	int64		greatest = 0;
 
@@ -134,7 +137,7 @@ check_exact_loss(World *world, const PgraftHaDocument *before, const PgraftHaLos
 	foreach_server(server, world)
 	{
 		greatest = Max(greatest, counts[server->id - 1]);
-		if (is_data_member(server) && server->site == world->old_site && counts[server->id - 1] < 0)
+		if (is_data_member(server) && server->site != new_site && counts[server->id - 1] < 0)
 			world->violation = "truth: a loss is shown as exact before the old site has counted it";
 	}
 	if (entry->lost_commits > (uint64) greatest)

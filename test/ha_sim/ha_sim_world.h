@@ -441,6 +441,7 @@ typedef struct Outcome
 typedef struct Cluster
 {
 	uint64		number;
+	int			site;			/* of the member that has taken over */
 	raft_time	created_at;
 	Wal			acknowledged;	/* its newest commit */
 } Cluster;
