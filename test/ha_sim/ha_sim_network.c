@@ -7,6 +7,9 @@
  * and are lost when too many wait or either end crashes.  The link between sites delays them.
  * Members of different clusters exchange none.
  *
+ * In src/net, snapshot chunks have their own queue.  A silent peer loses them only with its connection, and
+ * the engine sends them again as soon as there is a new one.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  *-------------------------------------------------------------------------
@@ -17,19 +20,34 @@ static Queue links[MAX_SERVERS][MAX_SERVERS];
 static Queue unflushed[MAX_SERVERS];	/* these wait for the sender's disk */
 static Packet lost;
 
+static bool
+is_full(const Queue *queue)
+{
+	return queue->tail - queue->head == QUEUE_PACKETS;
+}
+
+static void
+clear(Queue *queue)
+{
+	queue->head = queue->tail = 0;
+	queue->has_lost_chunk = false;
+}
+
 static Packet *
 append(Queue *queue)
 {
-	return queue->tail - queue->head == QUEUE_PACKETS ? &lost :
-		&queue->packets[queue->tail++ % QUEUE_PACKETS];
+	return is_full(queue) ? &lost : &queue->packets[queue->tail++ % QUEUE_PACKETS];
 }
 
 static void
 close_place(int place)
 {
-	unflushed[place].head = unflushed[place].tail = 0;
+	clear(&unflushed[place]);
 	for (int i = 0; i < MAX_SERVERS; i++)
-		links[i][place].head = links[i][place].tail = links[place][i].head = links[place][i].tail = 0;
+	{
+		clear(&links[i][place]);
+		clear(&links[place][i]);
+	}
 }
 
 void
@@ -43,6 +61,17 @@ void
 close_connections(const Server *server)
 {
 	close_place((int) server->id - 1);
+}
+
+bool
+reconnects(const Server *from, const Server *to)
+{
+	Queue	   *queue = &links[from->id - 1][to->id - 1];
+
+	if (!queue->has_lost_chunk || is_full(queue))
+		return false;
+	queue->has_lost_chunk = false;
+	return true;
 }
 
 bool
@@ -84,9 +113,11 @@ send_messages(World *world, const Server *from, const struct raft_message *messa
 {
 	for (size_t i = 0; i < n; i++)
 	{
+		Queue	   *queue = &links[from->id - 1][messages[i].to - 1];
 		Packet	   *packet = after_flush ? append(&unflushed[from->id - 1]) :
 			send_packet(world, from, messages[i].to, PACKET_RAFT);
 
+		queue->has_lost_chunk |= messages[i].chunk != NULL && packet == &lost && is_full(queue);
 		packet->kind = PACKET_RAFT;
 		packet->message = messages[i];
 		for (size_t j = 0; j < messages[i].n_entries; j++)

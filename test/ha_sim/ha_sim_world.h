@@ -175,6 +175,7 @@ typedef struct Queue
 {
 	unsigned int head;
 	unsigned int tail;
+	bool		has_lost_chunk; /* of a snapshot, because it was full */
 	Packet		packets[QUEUE_PACKETS];
 } Queue;
 
