@@ -213,6 +213,23 @@ test_suspension(void)
 	ok(primary->actions.lease_until > primary->input.boottime, "new answers give a lease");
 }
 
+/* The document has no election timeout, so a new leader would wait according to its own. */
+static void
+test_lease_with_mixed_timeouts(void)
+{
+	const raft_time shorter = ELECTION_MS / 2;
+	const int64 bound_us = (int64) shorter / 2 * 1000;
+	int64		remaining_us;
+
+	begin(PRIMARY, FAILOVER_MS, 0);
+	remaining_us = primary->actions.lease_until - primary->input.boottime;
+	ok(remaining_us > bound_us, "a member whose election timeout is unknown does not shorten the lease");
+	primary->input.peers[1].election_timeout = shorter;
+	step(PRIMARY);
+	remaining_us = primary->actions.lease_until - primary->input.boottime;
+	ok(remaining_us > 0 && remaining_us <= bound_us, "a lease ends within half of any member's election timeout");
+}
+
 static void
 test_silence_across_election(void)
 {
@@ -238,6 +255,22 @@ test_silence_across_election(void)
 	leader = await_other_leader();
 	ok(is_about(time_to_proposal(leader), FAILOVER_MS - ELECTION_MS),
 	   "a leader that was cut off counts only the silence that its election proves");
+}
+
+/* Member 3 leads when the primary falls silent, and member 2 begins the epoch. */
+static void
+test_silence_across_interim_leader(void)
+{
+	raft_time	began;
+
+	begin(3, FAILOVER_MS, PGRAFT_HA_BEGIN_EPOCH);
+	cluster_isolate(cluster, PRIMARY);
+	began = cluster->now;
+	run(ELECTION_MS);
+	transfer(3, 2);
+	(void) time_to_proposal(2);
+	ok(is_about((raft_time) hosts[2].proposal.as.begin_epoch.undetected_for / 1000, cluster->now - began),
+	   "the recorded outage includes the silence under an interim leader");
 }
 
 static void
@@ -698,7 +731,9 @@ main(void)
 {
 	test_own_pause();
 	test_suspension();
+	test_lease_with_mixed_timeouts();
 	test_silence_across_election();
+	test_silence_across_interim_leader();
 	test_silence_after_assignment();
 	test_end_of_lease();
 	test_repetition();

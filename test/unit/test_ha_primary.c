@@ -1,0 +1,102 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_ha_primary.c
+ *	  Tests which standbys a primary waits for, in commits and in a switchover, and for how long.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/role_policy.h"
+#include "pgraft/sync_policy.h"
+
+#include "ha_fixture.h"
+#include "tap.h"
+
+#define PRIMARY 1
+#define STEP_MS 100
+#define FOLLOW_MS 10000			/* longest wait for a switchover's target */
+#define LAG_BYTES (64 * 1024 * 1024)
+
+/* Begins a healthy cluster, and returns what its primary observes. */
+static PgraftRoleInput
+begin_primary(void)
+{
+	PgraftRoleInput input = {.id = PRIMARY, .document = &document, .loaded = true, .now = STEP_MS};
+
+	begin_quorum(1);
+	input.wal.epoch = document.epoch;
+	return input;
+}
+
+/*
+ * Returns how long the primary takes to abort a switchover to `target` (0 = any member), or 0 if it does
+ * not.  The standbys keep replaying, but never catch up.
+ */
+static raft_time
+time_to_abort(uint32 target)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = begin_primary();
+	PgraftRoleAction action;
+
+	(void) plain(PGRAFT_HA_SWITCHOVER, target);
+	input.performed = 1u << PGRAFT_ROLE_CHECKPOINT;
+	input.primary.promotion_is_complete = input.primary.checkpoint_is_complete = true;
+	for (raft_time waited = 0; waited <= 2 * FOLLOW_MS; waited += STEP_MS)
+	{
+		uint64		lsn = 1000 + waited;
+
+		input.now += STEP_MS;
+		input.primary.inserted_lsn = input.primary.flushed_lsn = lsn + LAG_BYTES;
+		for (int i = 1; i < document.n_members; i++)
+			input.primary.standbys[i].flushed_lsn = input.primary.standbys[i].replayed_lsn = lsn;
+		pgraft_role_step(&policy, &input, &action);
+		if (action.proposes && action.command.kind == PGRAFT_HA_SWITCHOVER_ABORT)
+			return waited;
+	}
+	return 0;
+}
+
+static void
+test_lagging_target(void)
+{
+	is_u64(time_to_abort(2), FOLLOW_MS, "a switchover is aborted if its target never catches up");
+	is_u64(time_to_abort(0), FOLLOW_MS, "a switchover without a target is aborted if no standby catches up");
+}
+
+static void
+test_deposed_primary(void)
+{
+	PgraftRoleInput input = begin_primary();
+
+	ok(pgraft_role_obeys_document(&input), "the primary applies the sync set");
+	(void) plain(PGRAFT_HA_FORCE, 2);
+	(void) report(2, 1, 500);
+	ok(document.primary == 2 && !pgraft_role_obeys_document(&input),
+	   "a deposed primary does not apply its successor's sync set");
+	input.in_recovery = true;
+	ok(pgraft_role_obeys_document(&input), "a demoted primary applies the sync set again");
+}
+
+static void
+test_removed_standby(void)
+{
+	PgraftHaSyncSet awaited;
+
+	begin_quorum(1);
+	(void) plain(PGRAFT_HA_FORGET, 3);
+	pgraft_sync_awaited(&document, PRIMARY, &awaited);
+	ok(awaited.k == 1 && awaited.n == 1 && awaited.members[0] == 2, "a removed member cannot confirm a commit");
+}
+
+int
+main(void)
+{
+	test_lagging_target();
+	test_deposed_primary();
+	test_removed_standby();
+	return tap_done();
+}
