@@ -128,9 +128,6 @@ extern void release_messages(World *world, const Server *from);
 extern const Packet *receive_packet(World *world, const Server *from, const Server *to);
 extern void close_connections(const Server *server);
 
-/* Returns true once when a link that has lost a snapshot chunk takes packets again. */
-extern bool reconnects(const Server *from, const Server *to);
-
 /* ---- ha_sim_log.c ---- */
 
 /* Frees the payloads and snapshots of the last run. */

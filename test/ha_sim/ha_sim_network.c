@@ -7,8 +7,8 @@
  * and are lost when too many wait or either end crashes.  The link between sites delays them.
  * Members of different clusters exchange none.
  *
- * In src/net, snapshot chunks have their own queue.  A silent peer loses them only with its connection, and
- * the engine sends them again as soon as there is a new one.
+ * The queues are far shorter than those of src/net.  So a part of each is reserved for snapshot chunks and
+ * their replies: the engine repeats a chunk only after a long timeout, or for a new connection.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -16,38 +16,31 @@
  */
 #include "ha_sim.h"
 
+#define RESERVED_PACKETS 32
+
 static Queue links[MAX_SERVERS][MAX_SERVERS];
 static Queue unflushed[MAX_SERVERS];	/* these wait for the sender's disk */
 static Packet lost;
 
 static bool
-is_full(const Queue *queue)
+may_use_reserve(const struct raft_message *message)
 {
-	return queue->tail - queue->head == QUEUE_PACKETS;
-}
-
-static void
-clear(Queue *queue)
-{
-	queue->head = queue->tail = 0;
-	queue->has_lost_chunk = false;
+	return message->type == RAFT_MSG_SNAPSHOT || message->type == RAFT_MSG_SNAPSHOT_REPLY;
 }
 
 static Packet *
-append(Queue *queue)
+append(Queue *queue, bool uses_reserve)
 {
-	return is_full(queue) ? &lost : &queue->packets[queue->tail++ % QUEUE_PACKETS];
+	return queue->tail - queue->head >= QUEUE_PACKETS - (uses_reserve ? 0 : RESERVED_PACKETS) ? &lost :
+		&queue->packets[queue->tail++ % QUEUE_PACKETS];
 }
 
 static void
 close_place(int place)
 {
-	clear(&unflushed[place]);
+	unflushed[place].head = unflushed[place].tail = 0;
 	for (int i = 0; i < MAX_SERVERS; i++)
-	{
-		clear(&links[i][place]);
-		clear(&links[place][i]);
-	}
+		links[i][place].head = links[i][place].tail = links[place][i].head = links[place][i].tail = 0;
 }
 
 void
@@ -61,17 +54,6 @@ void
 close_connections(const Server *server)
 {
 	close_place((int) server->id - 1);
-}
-
-bool
-reconnects(const Server *from, const Server *to)
-{
-	Queue	   *queue = &links[from->id - 1][to->id - 1];
-
-	if (!queue->has_lost_chunk || is_full(queue))
-		return false;
-	queue->has_lost_chunk = false;
-	return true;
 }
 
 bool
@@ -95,16 +77,22 @@ port_answers(const World *world, const Server *from, const Server *to)
 		are_linked(world, from, to);
 }
 
-Packet *
-send_packet(World *world, const Server *from, raft_id to, PacketKind kind)
+static Packet *
+put_on_link(World *world, const Server *from, raft_id to, PacketKind kind, bool uses_reserve)
 {
 	const Server *receiver = server_of(world, to);
 	Packet	   *packet = is_down(world, receiver) || receiver->cluster != from->cluster ? &lost :
-		append(&links[from->id - 1][to - 1]);
+		append(&links[from->id - 1][to - 1], uses_reserve);
 
 	packet->kind = kind;
 	packet->arrives_at = world->now + (from->site != receiver->site ? world->link_delay : 0);
 	return packet;
+}
+
+Packet *
+send_packet(World *world, const Server *from, raft_id to, PacketKind kind)
+{
+	return put_on_link(world, from, to, kind, false);
 }
 
 void
@@ -113,11 +101,10 @@ send_messages(World *world, const Server *from, const struct raft_message *messa
 {
 	for (size_t i = 0; i < n; i++)
 	{
-		Queue	   *queue = &links[from->id - 1][messages[i].to - 1];
-		Packet	   *packet = after_flush ? append(&unflushed[from->id - 1]) :
-			send_packet(world, from, messages[i].to, PACKET_RAFT);
+		bool		uses_reserve = may_use_reserve(&messages[i]);
+		Packet	   *packet = after_flush ? append(&unflushed[from->id - 1], uses_reserve) :
+			put_on_link(world, from, messages[i].to, PACKET_RAFT, uses_reserve);
 
-		queue->has_lost_chunk |= messages[i].chunk != NULL && packet == &lost && is_full(queue);
 		packet->kind = PACKET_RAFT;
 		packet->message = messages[i];
 		for (size_t j = 0; j < messages[i].n_entries; j++)
@@ -138,7 +125,8 @@ release_messages(World *world, const Server *from)
 	while (queue->head != queue->tail)
 	{
 		const Packet *packet = &queue->packets[queue->head++ % QUEUE_PACKETS];
-		Packet	   *sent = send_packet(world, from, packet->message.to, PACKET_RAFT);
+		Packet	   *sent = put_on_link(world, from, packet->message.to, PACKET_RAFT,
+									   may_use_reserve(&packet->message));
 
 		sent->message = packet->message;
 		sent->as = packet->as;

@@ -219,8 +219,8 @@ watch_connection(World *world, Server *server, const Server *other)
 	bool		gone = is_down(world, other) || other->knows_removal || other->cluster != server->cluster;
 	bool		refused = refuses(other, server) && one_in(world, 10);
 
-	if (suffers(world, other, FAULT_PAUSE) || !are_linked(world, server, other) ||
-		((gone ? peer->refused : peer->up) && !refused && !reconnects(server, other)))
+	if (((gone ? peer->refused : peer->up) && !refused) || suffers(world, other, FAULT_PAUSE) ||
+		!are_linked(world, server, other))
 		return false;
 	if (peer->up)
 		peer->last_up = server->clock;

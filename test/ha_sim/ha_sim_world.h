@@ -24,7 +24,7 @@
 #define MAX_COMMANDS 8192
 #define MAX_BRANCHES 512
 #define MAX_PROPOSALS 8			/* of one turn of "pgraft ha" */
-#define QUEUE_PACKETS 128
+#define QUEUE_PACKETS 160
 #define PACKET_ENTRIES 8
 #define TICK_MS 20
 #define SETTLE_MS 8000			/* between two lone faults or operations */
@@ -175,7 +175,6 @@ typedef struct Queue
 {
 	unsigned int head;
 	unsigned int tail;
-	bool		has_lost_chunk; /* of a snapshot, because it was full */
 	Packet		packets[QUEUE_PACKETS];
 } Queue;
 
