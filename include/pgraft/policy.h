@@ -292,6 +292,8 @@ typedef struct PgraftPolicy
 	raft_time	awake_since;	/* end of this member's last own pause */
 	raft_id		last_leader;	/* the last leader that this member knew */
 	raft_time	primary_alive;	/* last sign of life at any walreceiver */
+	uint64		unrefused_epoch;	/* the last one whose promoted primary did
+									 * not refuse this member throughout */
 	raft_time	irreplaceable_at;	/* when the others last could not replace
 									 * this server */
 	uint64		timeouts_epoch; /* in which its own timeouts were recorded */

@@ -36,6 +36,13 @@ static bool others_can_choose(const Step *step);
 static raft_time promotion_bound(const Step *step);
 static bool begin_epoch(Step *step, int cause, raft_time worked_at, const char *reason);
 
+void
+pgraft_policy_watch_primary(Step *step)
+{
+	if (pgraft_policy_has_primary(step) && !pgraft_policy_peer(step, step->document->primary)->refused)
+		step->policy->unrefused_epoch = step->document->epoch;
+}
+
 bool
 pgraft_policy_decide_failover(Step *step)
 {
@@ -78,8 +85,11 @@ detect_loss(Step *step)
 	if (raft_peer_status(step->in->raft, primary, &peer) != RAFT_OK)
 		return begin_epoch(step, PGRAFT_HA_CAUSE_REMOVED, 0, NULL);
 
+	/* a refusal from before its promotion may be that of an earlier process */
 	if (!peer.connected)
-		return begin_epoch(step, PGRAFT_HA_CAUSE_DEAD, Max(contact->last_frame, contact->last_up), NULL);
+		return (step->policy->unrefused_epoch == step->document->epoch ||
+				pgraft_policy_lease_has_ended(step, &peer)) &&
+			begin_epoch(step, PGRAFT_HA_CAUSE_DEAD, Max(contact->last_frame, contact->last_up), NULL);
 	return detect_silence(step, &peer);
 }
 

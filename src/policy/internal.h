@@ -38,6 +38,9 @@ typedef struct Step
 
 /* ---- failover.c ---- */
 
+/* On every member: records that the promoted primary does not refuse its connections. */
+extern void pgraft_policy_watch_primary(Step *step);
+
 /*
  * On the leader: proposes BEGIN_EPOCH to assign the first primary, or to replace one that is dead,
  * silent, removed, or not promoted in time.

@@ -323,6 +323,30 @@ test_end_of_lease(void)
 	   "a leader gives no lease to a primary that only asks");
 }
 
+/* Returns how long after its election member 2 gives up a primary that has refused its connection. */
+static raft_time
+time_after_refusal(bool is_promoted_later)
+{
+	begin(3, FAILOVER_MS, PGRAFT_HA_BEGIN_EPOCH);
+	document.epoch++;
+	document.phase = is_promoted_later ? PGRAFT_HA_ASSIGNED : PGRAFT_HA_STEADY;
+	run(STEP_MS);
+	cluster->cut[PRIMARY][2] = cluster->cut[2][PRIMARY] = true;
+	hosts[2].input.peers[0] = (PgraftPolicyPeer) {.id = PRIMARY, .refused = true};
+	raft_peer_lost(cluster->nodes[2].raft, PRIMARY);
+	document.phase = PGRAFT_HA_STEADY;
+	transfer(3, 2);
+	return time_to_proposal(2);
+}
+
+static void
+test_refusal(void)
+{
+	ok(is_about(time_after_refusal(false), 0), "a new leader replaces a dead primary at once");
+	ok(is_about(time_after_refusal(true), ELECTION_MS / 2),
+	   "a refusal from before the promotion proves no end of a lease");
+}
+
 static void
 test_repetition(void)
 {
@@ -736,6 +760,7 @@ main(void)
 	test_silence_across_interim_leader();
 	test_silence_after_assignment();
 	test_end_of_lease();
+	test_refusal();
 	test_repetition();
 	test_unreachable_port();
 	test_successor();
