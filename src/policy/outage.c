@@ -26,6 +26,9 @@
 #define CORRECTION_MS 500		/* a smaller error is not worth a log entry */
 #define GAP(step) (2 * (step)->in->election_timeout)
 
+/* An alarm can outlast the primary's last health message by so long. */
+#define LINGER_MS (HEALTH_MESSAGE_FRESH_MS + 2 * HEALTH_MESSAGE_MS)
+
 static void record_contact(Step *step);
 static bool has_unknown_start(const Step *step, const PgraftHaEpoch *entry);
 
@@ -91,7 +94,7 @@ record_contact(Step *step)
 	if (contact - policy->contact_at > gap || policy->is_alarmed)
 		policy->contact_since = contact;
 	policy->contact_at = contact;
-	if (contact <= policy->worked_at + gap && !policy->is_alarmed)
+	if (contact <= policy->worked_at + Max(gap, LINGER_MS) && !policy->is_alarmed)
 		policy->worked_at = Max(policy->worked_at, contact);
 	else if (contact - policy->contact_since >= gap + pgraft_policy_failover_timeout(step))
 		policy->worked_at = contact;

@@ -713,6 +713,23 @@ test_switchover_in_alarm(void)
 	ok(hosts[3].proposal.as.outage.duration < 500000, "the alarm does not count into its duration");
 }
 
+/* A single health message alarms the leader for more than two of its election timeouts. */
+static void
+test_failover_after_alarm(void)
+{
+	begin(3, FAILOVER_MS, PGRAFT_HA_OUTAGE);
+	hosts[3].input.election_timeout = ELECTION_MS / 2;
+	primary->health_message.alarmed = true;
+	pgraft_policy_hear(&hosts[3].policy, PRIMARY, &primary->health_message, cluster->now);
+	run(3000);
+	(void) plain(PGRAFT_HA_FORCE, 2);
+	run(STEP_MS);
+	(void) report(2, 1, ACKNOWLEDGED);
+	is_u64(promoted(2, 3, ACKNOWLEDGED, 12), PGRAFT_HA_DONE, "a failover completes soon after an alarm");
+	run(ELECTION_MS);
+	ok(hosts[3].proposal.as.outage.duration < 500000, "the time since the alarm is no outage");
+}
+
 static void
 test_wait_for_last_wal(void)
 {
@@ -779,6 +796,7 @@ main(void)
 	test_outage(false);
 	test_outage(true);
 	test_switchover_in_alarm();
+	test_failover_after_alarm();
 	cluster_destroy(cluster);
 	return tap_done();
 }
