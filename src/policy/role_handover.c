@@ -52,6 +52,7 @@ static raft_time measure_standstill(RoleStep *step);
 static bool pause_clients(RoleStep *step);
 static void stop(RoleStep *step);
 static int	count_other_standbys(const RoleStep *step);
+static bool is_needed_in(const RoleStep *step, const PgraftHaSyncSet *set);
 static void abort_switchover(RoleStep *step, uint32 member, const char *text);
 
 void
@@ -310,13 +311,20 @@ count_other_standbys(const RoleStep *step)
 	return n;
 }
 
+/* Returns whether the sync set includes this server, and had too few other standbys at the handover. */
+static bool
+is_needed_in(const RoleStep *step, const PgraftHaSyncSet *set)
+{
+	return pgraft_ha_set_contains(set, step->in->id) && step->policy->handover.other_standbys < set->k;
+}
+
 bool
 pgraft_role_successor_needs_standby(const RoleStep *step)
 {
 	const PgraftHandover *handover = &step->policy->handover;
 
 	return handover->serial != step->document->switchover_serial ||
-		handover->other_standbys < Max(step->document->sync.k, step->document->next_sync.k);
+		is_needed_in(step, &step->document->sync) || is_needed_in(step, &step->document->next_sync);
 }
 
 /* Proposes SWITCHOVER_ABORT.  The reason is `text`, after "member N " unless `member` is 0. */

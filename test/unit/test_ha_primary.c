@@ -81,6 +81,37 @@ test_deposed_primary(void)
 	ok(pgraft_role_obeys_document(&input), "a demoted primary applies the sync set again");
 }
 
+/* Returns the action of a primary that has handed over, when its successor changes to that sync set. */
+static int
+action_after_handover(PgraftHaSyncSet next_sync)
+{
+	PgraftRolePolicy policy = {.handover.other_standbys = 1};
+	PgraftRoleInput input = begin_primary();
+	PgraftHaCommand drained = make(PGRAFT_HA_DRAINED, PRIMARY);
+	PgraftRoleAction action;
+
+	(void) plain(PGRAFT_HA_SWITCHOVER, 2);
+	drained.as.drained.serial = policy.handover.serial = document.switchover_serial;
+	drained.as.drained.wal = (PgraftHaWalEnd) {1, document.history[0].tag, document.history[0].timeline, 500};
+	(void) apply(drained);
+	pgraft_role_step(&policy, &input, &action);
+	(void) report(2, 1, 500);
+	(void) promoted(2, 3, 500, 12);
+	document.next_sync = next_sync;
+	pgraft_role_step(&policy, &input, &action);
+	return action.kind;
+}
+
+static void
+test_restart_after_handover(void)
+{
+	PgraftHaSyncSet with = {.k = 2, .n = 3, .members = {PRIMARY, 2, 3}};
+	PgraftHaSyncSet without = {.k = 2, .n = 3, .members = {2, 3, 4}};
+
+	is_u64(action_after_handover(with), PGRAFT_ROLE_DEMOTE, "an old primary restarts early if commits need it");
+	is_u64(action_after_handover(without), PGRAFT_ROLE_FENCE, "but not for a sync set that excludes it");
+}
+
 static void
 test_removed_standby(void)
 {
@@ -97,6 +128,7 @@ main(void)
 {
 	test_lagging_target();
 	test_deposed_primary();
+	test_restart_after_handover();
 	test_removed_standby();
 	return tap_done();
 }
