@@ -112,18 +112,20 @@ has_remote_voter(const PgraftHaDocument *document, const struct raft_config *con
 
 /*
  * Only members on the same side count, because each step costs history files in the archive.  The primary's
- * site begins above all others, because those may take over too.
+ * site begins above all others, because those may take over too.  It counts the members of all sites, because
+ * after a switchover each of two sites may take itself for the primary's.
  */
 uint32
 pgraft_takeover_steps(const PgraftHaDocument *document, uint32 id, uint64 own, uint64 successor)
 {
 	bool		is_far = pgraft_ha_is_at_standby_site(document, pgraft_ha_known_member(document, id));
+	bool		counts_all = !is_far && successor == 0;
 	uint32		steps = successor != 0 ? generations_ahead(successor, own) : is_far ?
 		0 : (uint32) document->n_members;
 	int			i;
 
 	for (i = 0; i < document->n_members && document->members[i].id <= id; i++)
-		steps += pgraft_ha_is_at_standby_site(document, &document->members[i]) == is_far;
+		steps += counts_all || pgraft_ha_is_at_standby_site(document, &document->members[i]) == is_far;
 	return steps;
 }
 

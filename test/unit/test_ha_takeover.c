@@ -175,6 +175,18 @@ test_choice(void)
 }
 
 static void
+test_steps_in_switchover(void)
+{
+	uint32		before;
+
+	begin_sites();
+	before = pgraft_takeover_steps(&document, 1, OLD_CLUSTER, 0);
+	document.primary = 3;
+	ok(pgraft_takeover_steps(&document, 3, OLD_CLUSTER, 0) > before,
+	   "two sites take different steps if each believes that it has the primary");
+}
+
+static void
 test_obstacles(void)
 {
 	static struct raft_config config = {.n_members = 2,
@@ -457,6 +469,7 @@ main(void)
 	int			seed;
 
 	test_choice();
+	test_steps_in_switchover();
 	test_obstacles();
 	test_stops();
 	test_exact_loss();
