@@ -80,6 +80,7 @@ choose_member(World *world, int site, int partition, Wal wanted)
 	uint64		most = 0;
 	int			best;
 	int			cluster;
+	Wal			timeline = {0, PG_UINT64_MAX};
 
 	foreach_server(server, world)
 	{
@@ -100,7 +101,12 @@ choose_member(World *world, int site, int partition, Wal wanted)
 	if (best < 0)
 		return NULL;
 	trace(world, "operator: member %d is the best of its site", best + 1);
-	cluster = world->cluster_of_branch[world->servers[best].data.wal.branch];
+	timeline.branch = world->servers[best].data.wal.branch;
+	cluster = world->cluster_of_branch[timeline.branch];
+
+	/* a later failover of the old site has given up the WAL after its fork */
+	if (world->mode == PGRAFT_HA_ASYNC && cluster == 0 && timeline.branch > wanted.branch)
+		most = Min(most, common_wal(world, timeline, wanted));
 	if ((cluster == 0 || cluster == world->winner) &&
 		common_wal(world, world->servers[best].data.wal, wanted) < most)
 		world->violation = "safety: a takeover does not keep the most WAL of its site";
