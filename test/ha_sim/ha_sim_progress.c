@@ -15,6 +15,7 @@
 #define TRUTH_MS 600
 #define DURATION_ERROR_MS 1000
 #define PROBE_ROUND_MS 2000		/* a blocked port may go unnoticed for so long */
+#define REPORTED_MS 1250		/* a fault is in a health message by then */
 #define QUIET_MS 7000			/* then no trace of a fault is left */
 #define SESSIONS_MS 300			/* a switchover waits so long for a session */
 
@@ -335,6 +336,11 @@ check_loss(World *world)
 	if (loss->replaced == 0 || world->now < loss->replaced + PROGRESS_MS)
 		return;
 	if (loss->fault == FAULT_WORKER && world->failover_timeout == 0)
+		cause = PGRAFT_HA_CAUSE_SILENT;
+
+	/* it may be replaced for that silence before it can know of its fault */
+	if (loss->fault == FAULT_DISK && world->failover_timeout == 0 && entry->cause == PGRAFT_HA_CAUSE_SILENT &&
+		(raft_time) entry->began_at / 1000 < loss->began + REPORTED_MS)
 		cause = PGRAFT_HA_CAUSE_SILENT;
 	recorded = (raft_time) entry->duration / 1000;
 	trace(world, "history: %s, %lu ms", pgraft_ha_cause_name(entry->cause), (unsigned long) recorded);
