@@ -263,6 +263,7 @@ typedef struct PgraftPolicyLeadership
 typedef struct PgraftPolicyLease
 {
 	int64		last_step;		/* boottime */
+	raft_time	last_clock;		/* the engine's clock at that time */
 	raft_time	untrusted_until;	/* leases that end earlier may be from
 									 * before a suspension */
 	raft_id		queried_leader; /* leader with the pending request; 0 = none */

@@ -34,6 +34,7 @@
 #include "internal.h"
 
 #define DRIFT_PERCENT 1			/* tolerated difference in clock rates */
+#define SKEW_MS 5				/* between two clocks that are read in turn */
 
 static bool is_promoted_primary(const Step *step);
 static raft_time shortest_timeout(const Step *step);
@@ -47,11 +48,13 @@ pgraft_policy_renew_lease(Step *step)
 	const PgraftPolicyInput *in = step->in;
 	PgraftPolicyLease *lease = &step->policy->lease;
 	raft_time	half = in->election_timeout / 2;
+	raft_time	longest_step = Min(half, in->clock - lease->last_clock + SKEW_MS);
 	raft_time	timeout;
 
-	if (lease->last_step != 0 && in->boottime - lease->last_step > (int64) half * 1000)
+	if (lease->last_step != 0 && in->boottime - lease->last_step > (int64) longest_step * 1000)
 		lease->untrusted_until = in->clock + half;
 	lease->last_step = in->boottime;
+	lease->last_clock = in->clock;
 
 	/* without a connected majority nothing can be confirmed */
 	if (!is_promoted_primary(step) || step->out->resignation != PGRAFT_RESIGNATION_NONE ||

@@ -211,6 +211,9 @@ test_suspension(void)
 	is_u64(primary->actions.lease_until, 0, "answers from before a suspension give no lease after it");
 	run(ELECTION_MS / 2);
 	ok(primary->actions.lease_until > primary->input.boottime, "new answers give a lease");
+	primary->suspended_us += 100000;
+	step(PRIMARY);
+	is_u64(primary->actions.lease_until, 0, "a short suspension does not extend the lease");
 }
 
 /* The document has no election timeout, so a new leader would wait according to its own. */
