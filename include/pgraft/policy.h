@@ -195,6 +195,9 @@ typedef struct PgraftPolicyActions
 	raft_id		transfer_target;	/* 0 = any, because this leader has no
 									 * lease */
 
+	/* call raft_step_down() */
+	bool		steps_down;
+
 	/* call raft_change_membership(); it is repeated while it is still due */
 	int			n_vote_changes;
 	const struct raft_change *vote_changes;
@@ -253,6 +256,8 @@ typedef struct PgraftPolicyLeadership
 	uint32		backoff_steps;
 	raft_time	backoff_since;
 	raft_time	transferred_at;
+	raft_time	leaseless_since;	/* as the primary, it has sought another
+									 * leader since then; 0 = it does not */
 	raft_index	deposing_index; /* its BEGIN_EPOCH may be in the log up to
 								 * this index */
 	raft_time	round_since;	/* it has observed the future voters since

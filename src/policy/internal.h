@@ -84,7 +84,10 @@ extern void pgraft_policy_advise(Step *step);
 /* Tracks who leads.  On the leader, also records when the phase, switchover or backoff last changed. */
 extern void pgraft_policy_watch_leadership(Step *step);
 
-/* On the leader: requests a leadership transfer to the primary, or away from a primary without a lease. */
+/*
+ * On the leader: requests a leadership transfer to the primary, or away from a primary without a lease.  That
+ * one steps down if no voter can take over.
+ */
 extern void pgraft_policy_move_leadership(Step *step);
 
 /* ---- votes.c ---- */

@@ -82,14 +82,26 @@ begin_leading(Step *step)
 void
 pgraft_policy_move_leadership(Step *step)
 {
+	PgraftPolicyLeadership *leading = &step->policy->leading;
+	raft_time	leaseless_since = leading->leaseless_since != 0 ? leading->leaseless_since : step->now;
+
+	leading->leaseless_since = 0;
 	if (step->document->phase != PGRAFT_HA_STEADY || step->status.transfer_target != 0 ||
 		!step->status.own_term_committed)
 		return;
 	if (step->document->primary == step->status.id)
-		step->out->transfers = lacks_lease(step);
+	{
+		if (!lacks_lease(step))
+			return;
+
+		/* no transfer begins if only witnesses answer */
+		leading->leaseless_since = leaseless_since;
+		step->out->steps_down = pgraft_policy_is_due(step, leaseless_since + step->in->election_timeout / 2);
+		step->out->transfers = !step->out->steps_down;
+	}
 	else if (primary_should_lead(step))
 	{
-		step->policy->leading.transferred_at = step->now;
+		leading->transferred_at = step->now;
 		step->out->transfers = true;
 		step->out->transfer_target = step->document->primary;
 	}

@@ -61,6 +61,10 @@ pgraft_ha_step(PgraftNode *node)
 	}
 	if ((actions.proposes && !propose(node, &status)) || (actions.transfers && !transfer(node)))
 		pgraft_policy_not_sent(&policy, &input, &actions);
+	if (actions.steps_down && raft_step_down(node->raft) == RAFT_OK)
+		ereport(LOG,
+				(errmsg("pgraft member %u, the primary, steps down as the leader to get a lease in a new term",
+						node->identity.node_id)));
 	if (actions.n_vote_changes > 0)
 		move_votes(node);
 	pgraft_prober_hurry(actions.alarmed);

@@ -1,6 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Two data members and a witness.  The primary continues without its standby and dies for
+# Two data members and a witness.  A failed leadership transfer does not stop the primary.
+# The primary continues without its standby and dies for
 # good.  An operator makes the standby the primary, after a warning about the data loss.
 # Then clients disconnect while their commit waits for standbys.  Their transactions are
 # either complete or not there, never half.
@@ -17,6 +18,7 @@ my $cluster = PgraftCluster->new(ha => 1, nodes => 2, name => 'two', conf => $co
 $cluster->expect_failovers(crash => 1, operator => 1);
 $cluster->form;
 my $witness = $cluster->add_witness(3);
+failed_transfer();
 data_loss();
 $cluster->shut_down;
 $witness->stop('immediate');
@@ -26,6 +28,23 @@ $cluster->expect_failovers(crash => 1);
 $cluster->form;
 clients_go_away();
 done_testing();
+
+# The leader has no lease for the rest of its term, and cannot transfer the leadership to a witness.
+sub failed_transfer
+{
+	my $primary = $cluster->wait_primary;
+	my ($standby) = grep { $_ != $primary } $cluster->ids;
+	my $worker = $cluster->worker_pid($standby);
+
+	$cluster->wait_stable;
+	kill('STOP', $worker) == 1 or die 'could not stop the worker';
+	my ($transferred) = $cluster->try_query($primary, "SELECT pgraft_transfer_leadership($standby)", 20);
+	ok(!$transferred, 'the leadership cannot be given to a stopped worker');
+	is($cluster->wait_primary(seconds => 30), $primary, 'the primary accepts writes again without that worker');
+	kill('CONT', $worker);
+	$cluster->wait_stable;
+	return;
+}
 
 sub data_loss
 {

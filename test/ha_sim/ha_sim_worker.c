@@ -425,6 +425,8 @@ step_policy(World *world, Server *server)
 	if ((actions->proposes && !send_command(world, server, register_command(world, &actions->command))) ||
 		(actions->transfers && raft_transfer(worker->raft, actions->transfer_target) != RAFT_OK))
 		pgraft_policy_not_sent(&worker->policy, input, actions);
+	if (actions->steps_down)
+		(void) raft_step_down(worker->raft);
 	if (actions->n_vote_changes > 0 &&
 		raft_change_membership(worker->raft, actions->vote_changes, (size_t) actions->n_vote_changes,
 							   &index) == RAFT_OK)

@@ -634,6 +634,7 @@ test_failed_transfer(void)
 	   "a leader has no lease after a failed transfer");
 	ok(primary->transfers > 0,
 	   "a primary without a lease after a failed transfer gives the leadership to any member");
+	ok(primary->actions.steps_down, "it steps down if no such transfer begins");
 }
 
 /* It stopped serving for the handover, and the document is steady again. */
