@@ -62,6 +62,7 @@
 #include "pgraft/archive_files.h"
 #include "pgraft/claim.h"
 #include "pgraft/compat.h"
+#include "pgraft/control_file.h"
 #include "pgraft/copy.h"
 #include "pgraft/hooks.h"
 #include "pgraft/restored.h"
@@ -348,7 +349,7 @@ continues_own_wal(TimeLineID timeline, const ControlFileData *control)
 	List	   *history = readTimeLineHistory(timeline);
 	bool		continues;
 
-	continues = tliOfPointInHistory(control->checkPoint, history) ==
+	continues = tliOfPointInHistory(pgraft_checkpoint_location(control), history) ==
 		control->checkPointCopy.ThisTimeLineID &&
 		(control->minRecoveryPoint == InvalidXLogRecPtr ||
 		 tliOfPointInHistory(control->minRecoveryPoint - 1, history) == control->minRecoveryPointTLI);

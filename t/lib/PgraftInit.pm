@@ -34,16 +34,7 @@ sub identify
 	my $identifier = pack('Q', $number // ($seconds << 32 | $microseconds << 12 | $$ & 0xFFF));
 	my ($segment) = glob("$directory/pg_wal/" . '[0-9A-F]' x 24);
 
-	change(
-		"$directory/global/pg_control",
-		sub {
-			my ($contents) = @_;
-			my $end = checksum_position($contents);
-
-			substr($contents, 0, 8) = $identifier;
-			substr($contents, $end, 4) = pack('L', crc32c(substr($contents, 0, $end)));
-			return $contents;
-		});
+	patch_control_file($directory, 0, $identifier);
 
 	# behind the header that each WAL page has
 	change($segment, sub { return substr($_[0], 0, 24) . $identifier; });
@@ -78,6 +69,24 @@ sub checksum_position
 		$crc = crc32c($next, $crc);
 	}
 	die "pg_control has no checksum\n";
+}
+
+# Overwrites bytes of pg_control, and corrects its checksum.
+sub patch_control_file
+{
+	my ($directory, $offset, $bytes) = @_;
+
+	change(
+		"$directory/global/pg_control",
+		sub {
+			my ($contents) = @_;
+			my $end = checksum_position($contents);
+
+			substr($contents, $offset, length $bytes) = $bytes;
+			substr($contents, $end, 4) = pack('L', crc32c(substr($contents, 0, $end)));
+			return $contents;
+		});
+	return;
 }
 
 1;

@@ -7,6 +7,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCtl qw(:DEFAULT %run);
+use PgraftInit ();
 use PgraftRepairs qw(:DEFAULT :backups);
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -18,6 +19,9 @@ init_with_archive();
 my $restore = take_backup(1, 'backup');
 my $broken = "$restore && echo nonsense >\"\$PGDATA/backup_label\"";
 my @rejoin = ('rejoin', '-D', $data{3}, '--force', '--yes');
+
+# Newer releases of pgBackRest restore pg_control with this as the location of its checkpoint.
+PgraftInit::patch_control_file("$directory/backup", 32, pack('Q', 0xDEAD));
 
 supervise(2, join_options(2), '--with', $broken);
 $cluster->wait_until('member 2 has joined', sub { $cluster->said(2) =~ /Member 2 .* streams/ });

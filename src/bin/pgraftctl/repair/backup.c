@@ -24,6 +24,7 @@
 #include "pgraftctl.h"
 
 #include "common/file_perm.h"
+#include "pgraft/control_file.h"
 #include "pgraft/repair_wal.h"
 
 #include "cli/cli.h"
@@ -190,7 +191,8 @@ ctl_admit_backup(const char *directory, const CtlSource *source, const CtlSource
 	if (wal->history.text !=NULL && !is_in_history(directory, &control, wal->history))
 	{
 		pg_log_error("the --with command restored a backup that is not in the history of the primary");
-		pg_log_error_detail("Its checkpoint is at %X/%X on timeline %u.", LSN_FORMAT_ARGS(control.checkPoint),
+		pg_log_error_detail("Its checkpoint is at %X/%X on timeline %u.",
+							LSN_FORMAT_ARGS(pgraft_checkpoint_location(&control)),
 							control.checkPointCopy.ThisTimeLineID);
 		pg_log_error_hint("Take a new backup.");
 		return false;
@@ -209,11 +211,12 @@ static bool
 is_in_history(const char *directory, const ControlFileData *control, CtlHistory history)
 {
 	uint32		timeline = control->checkPointCopy.ThisTimeLineID;
+	XLogRecPtr	checkpoint = pgraft_checkpoint_location(control);
 
-	if (ctl_timeline_at(history, control->checkPoint) != timeline)
+	if (ctl_timeline_at(history, checkpoint) != timeline)
 		return false;
 	if (control->state == DB_IN_ARCHIVE_RECOVERY || control->state == DB_SHUTDOWNED_IN_RECOVERY)
-		return control->minRecoveryPoint <= control->checkPoint ||
+		return control->minRecoveryPoint <= checkpoint ||
 			ctl_timeline_at(history, control->minRecoveryPoint - 1) == control->minRecoveryPointTLI;
 	return timeline == history.timeline || control->state == DB_SHUTDOWNED ||
 		(ctl_exists(directory, "backup_label") && !ctl_is_claimed(directory));
