@@ -105,7 +105,8 @@ const CtlCommand ctl_cmd_list = {
 	.details = "Shows the members with the columns and terms of `patronictl list`.  Lag is in megabytes.  "
 	"A standby knows only its own positions, and shows `unknown` for the others.  The primary"
 	" knows all.\n"
-	"A member that does not answer has the state `unreachable`.  A server without a majority "
+	"A member that does not answer has the state `unreachable`.  If that is the primary, its "
+	"standbys are `unknown`.  A server without a majority "
 	"shows the members that it knew last, with the state `unknown`.  Without HA mode, the "
 	"command shows the table of `pgraftctl members`.\n"
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
