@@ -53,7 +53,7 @@ sub let_follow
 {
 	my ($server, $upstream) = @_;
 
-	$server->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nprimary_conninfo = 'host=localhost port=$upstream user=$user'\nwal_retrieve_retry_interval = 200ms");
+	$server->append_conf('postgresql.conf', "listen_addresses = '127.0.0.1'\nprimary_conninfo = 'host=localhost hostaddr=127.0.0.1 port=$upstream user=$user'\nwal_retrieve_retry_interval = 200ms");
 	$server->append_conf('standby.signal', '');
 	return $server->start;
 }

@@ -134,8 +134,14 @@ sub upgrade_under_load
 	return;
 }
 
-# Ends a psql, and returns its output without the error that this causes.
-sub interrupt { my ($job) = @_; return (finish_job($job, 'INT'))[1] =~ s/.*canceling statement due to user request//r; }
+# Ends a psql.  Returns its output without the error that this causes, and without the notice that a newer
+# PgBouncer sends to a waiting client.
+sub interrupt
+{
+	my ($job) = @_;
+
+	return (finish_job($job, 'INT'))[1] =~ s/.*canceling statement due to user request|^NOTICE: .* client being queued$//mgr;
+}
 
 # Stops the command until a proxy has long ceased to know the lag of the standbys, by the primary's clock of 10 s.
 sub readers_continue
