@@ -81,7 +81,7 @@ sub said
 {
 	my ($name) = @_;
 
-	$cluster->wait_until("the program says \"$name\"", sub { $program->pump_nb; $output =~ /^\Q$name\E: .*\n/m || !$program->pumpable });
+	$cluster->wait_until("the program says \"$name\"", sub { $program->pump_nb; $output =~ /^(\Q$name\E|\w+Error): .*\n/m || !$program->pumpable });
 	return $output =~ /^\Q$name\E: (.*)$/m ? $1 : $output;
 }
 

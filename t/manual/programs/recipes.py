@@ -100,8 +100,14 @@ def cut_off(conn):
 
 
 def stop_in_statement(conn):
-    with conn.cursor().copy("COPY done FROM STDIN"):
-        stop(conn)
+    try:
+        with conn.cursor().copy("COPY done FROM STDIN"):
+            stop(conn)
+    except ValueError as error:
+        # psycopg 3.3 expects one result, but gets the server's error and then PgBouncer's
+        if not conn.closed:
+            raise
+        raise psycopg.OperationalError() from error
 
 
 class Victim:
