@@ -27,6 +27,7 @@ $cluster->query(1, join(';', PgraftProxy::ROLE, map { "CREATE ROLE r$_ LOGIN PAS
 $cluster->query(1, "CREATE DATABASE d$_ STRATEGY file_copy") for 1 .. 22;
 my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--timeout', 120, '--directory', "$sockets/proxy" ]);
 my @logins = map { sprintf('dbname=d%d user=r%d password=one', $_ % 6 + 1, $_ / 6 + 1) } 0 .. 23;
+my $pooled = "SELECT count(*) FROM pg_stat_activity WHERE usename ~ '^r[0-9]'";
 
 is_deeply([ map { $proxy->ask('write', $_, 'SELECT 1') } @logins ], [ (1) x @logins ], 'clients of many pools are served one after another');
 
@@ -51,6 +52,16 @@ if ($version >= 124)
 }
 done_testing();
 
+# Closes the pooled connections with a reload of the server, and waits until the proxy has seen that.
+sub empty_pools
+{
+	$cluster->query(1, 'SELECT pg_reload_conf()');
+	$proxy->wait_for_roles($cluster, 1);
+	$cluster->wait_until('the pools are empty', sub { $cluster->query(1, $pooled) == 0 });
+	$proxy->wait_for_roles($cluster, 1);
+	return;
+}
+
 # Connects clients, lets their pools run empty, and then sends a query on each.  The second half comes
 # when the first has filled the server.
 sub wake_at_once
@@ -59,13 +70,9 @@ sub wake_at_once
 	my @inputs = ("\\echo in\n") x @idle;
 	my @outputs = ('') x @idle;
 	my @sessions = map { IPC::Run::start([ 'psql', '-XAtwq', '-d', $proxy->connection('write', $idle[$_]) ], '<', \$inputs[$_], '>&', \$outputs[$_]) } keys @idle;
-	my $pooled = "SELECT count(*) FROM pg_stat_activity WHERE usename ~ '^r[0-9]'";
 
 	for my $i (keys @idle) { $sessions[$i]->pump until $outputs[$i] =~ /\n/; }
-	$cluster->query(1, 'SELECT pg_reload_conf()');
-	$proxy->wait_for_roles($cluster, 1);
-	$cluster->wait_until('the pools are empty', sub { $cluster->query(1, $pooled) == 0 });
-	$proxy->wait_for_roles($cluster, 1);
+	empty_pools();
 	for my $i (keys @idle)
 	{
 		$cluster->wait_until('the first clients are served', sub { $cluster->query(1, "$pooled AND query ~ 'sleep'") >= 6 }) if $i == @idle / 2;
@@ -91,6 +98,9 @@ sub freeze_with_high_limits
 # server between two of the proxy's checks.
 sub login_beside_saturated_databases
 {
+	# idle connections of other pools lower the pool size, and stay unless the server is nearly full
+	empty_pools();
+
 	my $sessions = "FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()";
 	my ($input, $output) = ("\\echo in\n", '');
 	my $idle = IPC::Run::start([ 'psql', '-XAtwq', '-d', $proxy->connection('write', $logins[2]) ], '<', \$input, '>&', \$output);
