@@ -196,6 +196,25 @@ test_renamed(void)
 	stop_all();
 }
 
+/* Member 2 is connected when its id goes to a member with another name. */
+static void
+test_reused_id(void)
+{
+	PgraftNetPeer peer;
+
+	start_with(1, "node1", &right, NULL);
+	start_with(2, "node2", &right, NULL);
+	dial_peers(1, (const raft_id[]) {2, 0});
+	dial_peers(2, (const raft_id[]) {1, 0});
+	ok(UNTIL(is_connected(1, 2) && is_connected(2, 1)) && members[2].n_down[1] == 0,
+	   "the first owner of an id is connected");
+	describe_peer(2, &peer);
+	strlcpy(peer.name, "node3", sizeof(peer.name));
+	(void) pgraft_net_set_peers(members[1].net, &peer, 1, NULL);
+	ok(UNTIL(members[2].n_down[1] > 0), "a connection ends when its id gets another owner");
+	stop_all();
+}
+
 /* TLS 1.2 works, what is older does not. */
 static void
 test_versions(void)
@@ -696,6 +715,7 @@ main(void)
 	test_traffic();
 	test_names();
 	test_renamed();
+	test_reused_id();
 	test_versions();
 	test_refusals();
 	test_impostors();
