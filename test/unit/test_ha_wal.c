@@ -77,6 +77,15 @@ clones_are_checked_by_their_timeline(void)
 	ok(FOLLOWS(0, 0, 2, 430) && IS_REWOUND(0, 0, 2, 450),
 	   "a clone that knows no epoch is judged by its timeline");
 	ok(FOLLOWS(0, 0, 1, 90), "a clone from before the first primary may follow");
+	is_u64(pgraft_ha_epoch_of_clone(&document, 3), 4, "a timeline with one recorded promotion has its epoch");
+
+	/* a member of release 1.2 may use a number again */
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	(void) report(2, 1, 440);
+	(void) report(3, 1, 430);
+	(void) promoted(2, 3, 440, 55);
+	ok(pgraft_ha_epoch_of_timeline(&document, 3) == 5 && pgraft_ha_epoch_of_clone(&document, 3) == 0,
+	   "a clone has no epoch if two promotions share its timeline");
 }
 
 /* Member 2 comes back and is chosen for epoch 5: its unheard WAL becomes history. */
