@@ -84,7 +84,7 @@ clones_are_checked_by_their_timeline(void)
 	(void) report(2, 1, 440);
 	(void) report(3, 1, 430);
 	(void) promoted(2, 3, 440, 55);
-	ok(pgraft_ha_epoch_of_timeline(&document, 3) == 5 && pgraft_ha_epoch_of_clone(&document, 3) == 0,
+	ok(document.phase == PGRAFT_HA_STEADY && pgraft_ha_epoch_of_clone(&document, 3) == 0,
 	   "a clone has no epoch if two promotions share its timeline");
 }
 
