@@ -52,7 +52,8 @@ sub new
 	PgraftNamespaces::run(qw(ip link set lo up));
 	if ($store eq 'pgraft')
 	{
-		$self->{cluster} = PgraftCluster->new(small => 1, conf => "max_connections = 100\n");
+		# a lease lasts at least two election timeouts, and the clients ask for short ones
+		$self->{cluster} = PgraftCluster->new(small => 1, timers => { election => '1s' }, conf => "max_connections = 100\n");
 		$self->{cluster}->start;
 
 		# The clients of member 1 then talk to a follower, which is the harder case.
