@@ -155,11 +155,14 @@ open_storage(FaultyDisk *disk, Seen *seen, PgraftStorage **storage, PgraftError 
  * ----------------------------------------------------------------
  */
 static void
-check_error(const PgraftError *error, PgraftErrorCode code)
+check_error(const PgraftError *error, PgraftErrorCode code, ImageSeal seal)
 {
 	demand(error->code == code, "error has another code than the call returned");
+
+	/* with a valid checksum, an edited identity file can be a newer release's */
 	demand(code == PGRAFT_ERR_CORRUPT || code == PGRAFT_ERR_NOT_FOUND ||
-		   code == PGRAFT_ERR_CLONE, "error of an unexpected kind");
+		   code == PGRAFT_ERR_CLONE || (code == PGRAFT_ERR_MISMATCH && seal != SEAL_NOTHING),
+		   "error of an unexpected kind");
 	if (strchr(error->message, '"') == NULL && strchr(error->detail, '"') == NULL)
 	{
 		fprintf(stderr, "%s: ", error->message);
@@ -263,7 +266,7 @@ same_seen(const Seen *a, const Seen *b)
 
 /* Opens, perhaps appends, closes in one of three ways, opens again. */
 static void
-check_life(FaultyDisk *disk, const Image *image, Input *input)
+check_life(FaultyDisk *disk, const Image *image, ImageSeal seal, Input *input)
 {
 	PgraftStorage *storage;
 	PgraftError error;
@@ -275,11 +278,11 @@ check_life(FaultyDisk *disk, const Image *image, Input *input)
 	scanned = pgraft_log_scan(faulty_disk_io(disk), FIXTURE_DIRECTORY, NULL, NULL, NULL,
 							  &error);
 	if (scanned != PGRAFT_OK)
-		check_error(&error, scanned);
+		check_error(&error, scanned, seal);
 	code = open_storage(disk, &first_time, &storage, &error);
 	if (code != PGRAFT_OK)
 	{
-		check_error(&error, code);
+		check_error(&error, code, seal);
 		demand(faulty_disk_open_files(disk) == 0, "refusing leaves files open");
 		demand(image_same(image, disk), "refusing changes the directory");
 		demand(scanned != PGRAFT_OK || code == PGRAFT_ERR_CLONE,
@@ -331,7 +334,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		image_edit(&image, &input);
 	image_seal(&image, seal);
 	disk = image_store(&image, base);
-	check_life(disk, &image, &input);
+	check_life(disk, &image, seal, &input);
 	faulty_disk_destroy(disk);
 	image_free(&image);
 	return 0;
