@@ -4,9 +4,10 @@
  *	  Decides when the leader replaces a dead or silent primary, and maintains the timeouts.
  *
  * A primary is dead if its connection broke and a new one was refused, or if it was restarted.  It
- * is replaced at once.  A silent primary is replaced after the failover timeout.  If its standbys
- * still hear from it, only its consensus worker has failed, and the longer of the failover and
- * stall timeouts applies.
+ * is replaced at once, unless the refusal predates its promotion: then its lease must end first.
+ *
+ * A silent primary is replaced after the failover timeout.  If its standbys still hear from it, only
+ * its consensus worker has failed, and the longer of the failover and stall timeouts applies.
  *
  * No epoch begins for silence while the old primary may have a lease (lease.c).
  *
