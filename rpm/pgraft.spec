@@ -81,7 +81,7 @@ update-alternatives --install %{_bindir}/pgraftctl pgraftctl %{pginstdir}/bin/pg
 %{_unitdir}/pgraft-proxy-%{pgmajorversion}.service
 
 %changelog
-* Wed Dec 30 2026 pgraft contributors - 1.4.0-1
+* Thu Dec 31 2026 pgraft contributors - 1.4.0-1
 - New upstream release. The manual has the release notes.
 
 * Sun Dec 27 2026 pgraft contributors - 1.3.0-1
