@@ -121,7 +121,8 @@ state_of(const PgraftHttpView *view, const PgraftHaMember *member, bool leads,
 		return pgraft_http_state_name(PGRAFT_HTTP_START_FAILED);
 	if (is_self && view->state != PGRAFT_HTTP_RUNNING)
 		return pgraft_http_state_name(view->state);
-	if (!leads && (is_self ? view->streams : member->state == PGRAFT_HA_MEMBER_STREAMING ||
+	if (!leads && (is_self ? view->streams :
+				   (view->has_leader && member->state == PGRAFT_HA_MEMBER_STREAMING) ||
 				   position->received != InvalidXLogRecPtr))
 		return "streaming";
 	return is_self && view->from_archive ? "in archive recovery" :

@@ -20,6 +20,7 @@ my @primary = qw(/ /primary /master /read-write /leader /read-only /read-only-sy
 my @standby = qw(/replica /read-only /health /liveness /readiness /patroni);
 
 my $cluster = PgraftCluster->new(ha => 1, http => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+$cluster->expect_failovers(crash => 1);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
@@ -28,6 +29,7 @@ gets_codes($primary, 'the primary', @primary);
 gets_codes($standby, 'a standby of a quorum', @standby, qw(/quorum /read-only-quorum));
 page();
 parameters();
+no_primary();
 synchronous();
 asynchronous();
 removed();
@@ -138,6 +140,21 @@ sub parameters
 	$conf->append_conf('postgresql.conf', "pgraft.http_tags = ''\n");
 	$conf->reload;
 	wait_code($standby, '/replica', 200);
+	return;
+}
+
+# Nobody replaces the primary of a paused cluster, or records that its standbys have lost it.
+sub no_primary
+{
+	$cluster->query($primary, 'SELECT pgraft_pause()');
+	$cluster->kill9($primary);
+	eventually(sub { [ map { $_->{state} } @{ $cluster->json_of($standby, '/cluster')->{members} } ] },
+		[qw(running running)], 'without a primary, /cluster shows no standby as streaming');
+	$cluster->start_node($primary);
+	$cluster->wait_until('the cluster is resumed', sub { defined $cluster->ask($standby, 'SELECT pgraft_resume()') });
+	$cluster->wait_stable;
+	$primary = $cluster->wait_primary;
+	($standby, $other) = grep { $_ != $primary } $cluster->ids;
 	return;
 }
 

@@ -183,14 +183,10 @@ const CtlCommand ctl_cmd_members = {
 #define IS_KEPT \
 	"m.state = 'reclone' AND 'old_version' = ANY (string_to_array(" MEMBER_TAGS ", ','))"
 
-/* A standby's recorded state is not current while the primary does not answer. */
-#define IS_STALE \
-	"m.state = 'streaming' AND bool_or(m.role = 'primary' AND m.state = 'unreachable') OVER ()"
-
 #define MEMBERS_WITH_LAG(lag) \
 	"SELECT m.node_id AS \"Member\", m.name AS \"Name\", m.host || ':' || m.port::text AS \"Host\"," \
 	" m.role AS \"Role\", CASE WHEN " IS_CLONED " THEN 'cloning' WHEN c.health = 'unreachable' THEN c.health" \
-	" WHEN " IS_KEPT " THEN 'old version' WHEN " IS_STALE " THEN 'unknown'" \
+	" WHEN " IS_KEPT " THEN 'old version'" \
 	" WHEN m.state = 'lagging' THEN 'not streaming' ELSE m.state END AS \"State\"," \
 	TIMELINE " CASE WHEN m.role = 'primary' THEN NULL ELSE " lag " END AS \"Lag (bytes)\"," \
 	" m.synchronous AS \"Sync\"," SINCE("c.health", "c.last_contact") PENDING_RESTART TAGS \
@@ -226,7 +222,7 @@ const CtlCommand ctl_cmd_members = {
 	" CASE WHEN m.state IN ('steady', 'draining') THEN 'Leader' WHEN m.state = 'following' THEN 'Standby Leader'" \
 	" WHEN m.role = 'primary' OR NOT m.synchronous THEN 'Replica'" \
 	" WHEN h.sync_standbys >= cardinality(h.sync_members) - 1 THEN 'Sync Standby' ELSE 'Quorum Standby' END AS \"Role\"," \
-	" CASE WHEN " IS_CLONED " THEN 'creating replica' WHEN " IS_STALE " THEN 'unknown'" \
+	" CASE WHEN " IS_CLONED " THEN 'creating replica'" \
 	" WHEN m.state IN ('steady', 'draining', 'lagging') THEN 'running' WHEN m.state = 'assigned' THEN 'starting'" \
 	" WHEN m.state = 'following' THEN 'streaming' WHEN " IS_KEPT " THEN 'running'" \
 	" WHEN m.state IN ('rewind', 'reclone') THEN 'start failed' ELSE m.state END AS \"State\"," TIMELINE \
