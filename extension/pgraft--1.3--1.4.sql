@@ -89,55 +89,13 @@ first, they do so until it is back.  Poolers are paused only by the primary.
 SQLSTATE 55000: not in HA mode
          55006: another session has paused the clients.';
 
-CREATE OR REPLACE FUNCTION pgraft_ha_members()
-RETURNS SETOF pgraft_ha_members_row
-LANGUAGE sql VOLATILE PARALLEL RESTRICTED SECURITY DEFINER ROWS 5
-BEGIN ATOMIC
-	SELECT m.node_id, m.name, m.host, m.port, m.role,
-		CASE WHEN NOT c.confirmed THEN 'unknown'
-			WHEN n.health OPERATOR(pg_catalog.=) 'unreachable' THEN n.health
-			WHEN m.state OPERATOR(pg_catalog.=) 'steady' AND NOT h.accepts_writes
-				AND m.node_id OPERATOR(pg_catalog.=) h.node_id THEN 'fenced'
-			-- only the primary records that a standby has stopped streaming
-			WHEN m.state OPERATOR(pg_catalog.=) 'streaming' AND pg_catalog.bool_or(m.role OPERATOR(pg_catalog.=) 'primary'
-				AND n.health OPERATOR(pg_catalog.=) 'unreachable') OVER () THEN 'unknown'
-			-- the cluster document shows this a moment later
-			WHEN m.state OPERATOR(pg_catalog.=) 'lagging' AND h.phase OPERATOR(pg_catalog.=) 'steady'
-				AND r.status OPERATOR(pg_catalog.=) 'streaming' THEN r.status
-			ELSE m.state END, m.synchronous, m.priority,
-		pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_lsn_larger(r.sent, r.flushed), r.flushed)::bigint,
-		pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_lsn_larger(r.sent, r.replayed), r.replayed)::bigint,
-		r.replay_lag, m.lsn, r.flushed, r.replayed,
-		pg_catalog.json_object_field_text(
-			nullif(pg_catalog.current_setting('pgraft.member_tags', true), '')::json, m.node_id::text)
-	FROM pgraft_resilience() c, pg_stat_pgraft_ha h, pgraft_ha_member_list() m
-		LEFT JOIN pg_stat_pgraft_members n ON n.node_id OPERATOR(pg_catalog.=) m.node_id
-		LEFT JOIN LATERAL (
-			(SELECT pg_catalog.pg_current_wal_flush_lsn() AS sent, s.flush_lsn AS flushed,
-				s.replay_lsn AS replayed, s.replay_lag, s.state AS status
-			FROM pg_catalog.pg_stat_replication s
-			WHERE NOT pg_catalog.pg_is_in_recovery()
-				AND s.pid OPERATOR(pg_catalog.=) m.sender_pid)
-			UNION ALL
-			SELECT pg_catalog.pg_current_wal_flush_lsn(), k.flush_lsn, k.replay_lsn, NULL::interval, NULL::text
-			FROM pgraft_cascaded_standbys() k
-			WHERE NOT pg_catalog.pg_is_in_recovery() AND m.sender_pid IS NULL
-				AND k.node_id OPERATOR(pg_catalog.=) m.node_id
-			UNION ALL
-			-- on a slow link the walreceiver hears late of new WAL, and without a majority nobody may tell it
-			SELECT CASE WHEN c.confirmed THEN greatest(w.latest_end_lsn, (pgraft_primary_facts()).wal_lsn) END,
-				w.flushed_lsn, pg_catalog.pg_last_wal_replay_lsn(), NULL, w.status
-			FROM pg_catalog.pg_stat_wal_receiver w
-			WHERE w.latest_end_lsn IS NOT NULL
-				AND m.node_id OPERATOR(pg_catalog.=) pg_catalog.current_setting('pgraft.node_id')::integer) r ON true;
-END;
 COMMENT ON VIEW pg_stat_pgraft_ha_members IS
 'The members that can become the primary, one row for each.  No rows outside HA mode.
 The primary knows the lag and the positions of each standby that streams.  A standby knows only its
 own, without replay_lag.  Null means unknown on this server.
 The state is "unknown" while this server has no contact with a majority, "unreachable" for a member
 that does not answer this server, and "fenced" for a primary that does not accept writes.
-While the primary is unreachable, a standby that was streaming is "unknown", too.
+While the primary is unreachable, its standbys keep their last recorded state.
 The tags say what a member is not for: "nofailover" (it becomes the primary only manually), "nosync"
 (no commit waits for it) and "noloadbalance" (no readers).  Other tags are "delayed", "maintenance",
 "old_version" (named by "pgraftctl upgrade --keep"; its state is reclone, but it needs no repair),

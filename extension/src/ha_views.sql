@@ -188,9 +188,6 @@ BEGIN ATOMIC
 			WHEN n.health OPERATOR(pg_catalog.=) 'unreachable' THEN n.health
 			WHEN m.state OPERATOR(pg_catalog.=) 'steady' AND NOT h.accepts_writes
 				AND m.node_id OPERATOR(pg_catalog.=) h.node_id THEN 'fenced'
-			-- only the primary records that a standby has stopped streaming
-			WHEN m.state OPERATOR(pg_catalog.=) 'streaming' AND pg_catalog.bool_or(m.role OPERATOR(pg_catalog.=) 'primary'
-				AND n.health OPERATOR(pg_catalog.=) 'unreachable') OVER () THEN 'unknown'
 			-- the cluster document shows this a moment later
 			WHEN m.state OPERATOR(pg_catalog.=) 'lagging' AND h.phase OPERATOR(pg_catalog.=) 'steady'
 				AND r.status OPERATOR(pg_catalog.=) 'streaming' THEN r.status
@@ -235,7 +232,7 @@ The primary knows the lag and the positions of each standby that streams.  A sta
 own, without replay_lag.  Null means unknown on this server.
 The state is "unknown" while this server has no contact with a majority, "unreachable" for a member
 that does not answer this server, and "fenced" for a primary that does not accept writes.
-While the primary is unreachable, a standby that was streaming is "unknown", too.
+While the primary is unreachable, its standbys keep their last recorded state.
 The tags say what a member is not for: "nofailover" (it becomes the primary only manually), "nosync"
 (no commit waits for it) and "noloadbalance" (no readers).  Other tags are "delayed", "maintenance",
 "old_version" (named by "pgraftctl upgrade --keep"; its state is reclone, but it needs no repair),

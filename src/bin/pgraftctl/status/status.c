@@ -85,7 +85,7 @@ const CtlCommand ctl_cmd_status = {
 	.summary = "show members, roles, timelines, lag and problems",
 	.details = "Shows the members as the connected server knows them, with their roles, timelines and "
 	"lag in bytes.  Below the table it lists each problem on a line, with its health code in brackets and "
-	"a way to solve it.  A member that is being cloned is listed with the progress of its copy.  A server"
+	"usually a hint.  A member that is being cloned is listed with the progress of its copy.  A server"
 	" that has just started says so.  Exit status 0 does not mean that the cluster is "
 	"healthy.\n"
 	"JSON and YAML have one object with the members, the problems and the state of the "
@@ -103,10 +103,10 @@ const CtlCommand ctl_cmd_list = {
 	.arguments = "[CLUSTER]",
 	.summary = "show the members in the format of `patronictl list`",
 	.details = "Shows the members with the columns and terms of `patronictl list`.  Lag is in megabytes.  "
-	"A standby knows only its own positions, and shows `unknown` for the others.  The primary"
-	" knows all.\n"
+	"The primary knows the positions of all standbys that stream.  A standby shows only its own, and "
+	"only while it streams.  All others are `unknown`.\n"
 	"A member that does not answer has the state `unreachable`.  If that is the primary, its "
-	"standbys are `unknown`.  A server without a majority "
+	"role is `Replica`, since only a working primary is a `Leader`, and its standbys are `unknown`.  A server without a majority "
 	"shows the members that it knew last, with the state `unknown`.  Without HA mode, the "
 	"command shows the table of `pgraftctl members`.\n"
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
@@ -183,10 +183,17 @@ const CtlCommand ctl_cmd_members = {
 #define IS_KEPT \
 	"m.state = 'reclone' AND 'old_version' = ANY (string_to_array(" MEMBER_TAGS ", ','))"
 
+/*
+ * A standby's recorded state is not current while the primary does not answer.  The view cannot call
+ * it "unknown": programs such as the image's preStop hook take that to mean that there is no majority.
+ */
+#define IS_STALE \
+	"m.state = 'streaming' AND bool_or(m.role = 'primary' AND m.state = 'unreachable') OVER ()"
+
 #define MEMBERS_WITH_LAG(lag) \
 	"SELECT m.node_id AS \"Member\", m.name AS \"Name\", m.host || ':' || m.port::text AS \"Host\"," \
 	" m.role AS \"Role\", CASE WHEN " IS_CLONED " THEN 'cloning' WHEN c.health = 'unreachable' THEN c.health" \
-	" WHEN " IS_KEPT " THEN 'old version'" \
+	" WHEN " IS_KEPT " THEN 'old version' WHEN " IS_STALE " THEN 'unknown'" \
 	" WHEN m.state = 'lagging' THEN 'not streaming' ELSE m.state END AS \"State\"," \
 	TIMELINE " CASE WHEN m.role = 'primary' THEN NULL ELSE " lag " END AS \"Lag (bytes)\"," \
 	" m.synchronous AS \"Sync\"," SINCE("c.health", "c.last_contact") PENDING_RESTART TAGS \
@@ -222,7 +229,7 @@ const CtlCommand ctl_cmd_members = {
 	" CASE WHEN m.state IN ('steady', 'draining') THEN 'Leader' WHEN m.state = 'following' THEN 'Standby Leader'" \
 	" WHEN m.role = 'primary' OR NOT m.synchronous THEN 'Replica'" \
 	" WHEN h.sync_standbys >= cardinality(h.sync_members) - 1 THEN 'Sync Standby' ELSE 'Quorum Standby' END AS \"Role\"," \
-	" CASE WHEN " IS_CLONED " THEN 'creating replica'" \
+	" CASE WHEN " IS_CLONED " THEN 'creating replica' WHEN " IS_STALE " THEN 'unknown'" \
 	" WHEN m.state IN ('steady', 'draining', 'lagging') THEN 'running' WHEN m.state = 'assigned' THEN 'starting'" \
 	" WHEN m.state = 'following' THEN 'streaming' WHEN " IS_KEPT " THEN 'running'" \
 	" WHEN m.state IN ('rewind', 'reclone') THEN 'start failed' ELSE m.state END AS \"State\"," TIMELINE \
