@@ -78,12 +78,16 @@ sub cut_off
 		$what, map { 1000 * (($_ || $cut_at) - $cut_at) } $last_good, $refused_at, $new_at);
 	$cluster->wait_writes($writers[ $new - 1 ], 10);
 	pass("$what: clients of server $new write");
-	my ($ok, undef, $error) = $cluster->try_query($old, 'SELECT count(*) FROM writes');
 
-	# its sessions are ended at about this time
-	my $demoted;
-	$cluster->wait_until("$what: server $old answers", sub { defined($demoted = $cluster->ask($old, 'SELECT pg_is_in_recovery()')) });
-	ok($demoted eq 't' || $error =~ /25006|57P01|57P03|server closed the connection/, "$what: server $old serves no table as a primary") or diag($error);
+	# its sessions are terminated at about this time, which is neither a result nor a refusal
+	my ($ok, $in_recovery, $error);
+	$cluster->wait_until(
+		sub { "$what: server $old answers or refuses a query: $error" },
+		sub {
+			($ok, $in_recovery, $error) = $cluster->try_query($old, 'SELECT pg_is_in_recovery() FROM writes LIMIT 1');
+			return $ok || $error =~ /25006|57P03/;
+		});
+	ok(!$ok || $in_recovery eq 't', "$what: server $old serves no table as a primary");
 	($ok) = $cluster->try_query($old, "INSERT INTO writes VALUES ('late $what', 1)");
 	ok(!$ok, "$what: server $old accepts no row");
 	$open->say('COMMIT');
