@@ -152,8 +152,7 @@ sub no_primary
 		[qw(running running)], 'without a primary, /cluster shows no standby as streaming');
 	$cluster->start_node($primary);
 	$cluster->wait_until('the cluster is resumed', sub { defined $cluster->ask($standby, 'SELECT pgraft_resume()') });
-	$cluster->wait_stable;
-	$primary = $cluster->wait_primary;
+	$primary = $cluster->wait_stable(repair => 1);
 	($standby, $other) = grep { $_ != $primary } $cluster->ids;
 	return;
 }
