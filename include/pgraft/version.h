@@ -22,7 +22,7 @@
 #ifndef PGRAFT_VERSION_H
 #define PGRAFT_VERSION_H
 
-#define PGRAFT_VERSION "1.4.0"
+#define PGRAFT_VERSION "1.5.0"
 #define PGRAFT_RELEASE_SIZE 24	/* of such a text, with the terminating NUL */
 
 /* A store that is recovered or restored skips the revisions that a lost cluster may have given out. */

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A supervised cluster of an older release is upgraded member by member.  While the releases are mixed, each
-# repairs its member without a turn, and this release says so.  Afterwards repairs take turns.
+# repairs its member.  Beside a release before 1.4 this release has no turn, and says so.  Afterwards repairs take turns.
 #
 # "make test-older" runs this test with the programs of each release from 1.2 on.  Without it, the older
 # members are of this release, but read only what release 1.3 reads.
@@ -19,6 +19,7 @@ use constant OLDER_FORMAT => "pgraft.developer_level = 5\n";
 
 my $path = $ENV{PATH};
 my $old_path = $ENV{PGRAFT_OLDER} ? PgraftRelease::install(PgraftRelease::upgrade_source()) . ":$path" : $path;
+my $older_has_turns = $ENV{PGRAFT_OLDER} && PgraftRelease::upgrade_source()->{sql_version} !~ /^1\.[23]$/;
 
 set_up('mixed');
 $cluster->{timers} = { silence => undef } if $ENV{PGRAFT_OLDER};
@@ -34,14 +35,15 @@ $cluster->query(1, 'CREATE TABLE t AS SELECT 1 AS n');
 
 upgrade(3);
 repair(1, 3, $path);
-like($cluster->said(3), qr/does not wait for its turn.*older release.*Cloning/s, 'this release repairs from an older primary, and says that it has no turn');
+like($cluster->said(3), $older_has_turns ? qr/a member may stop for its repair/ : qr/does not wait for its turn.*older release.*Cloning/s,
+	'this release repairs from an older primary, and says whether it has a turn');
 $cluster->query(3, 'SELECT pgraft_switchover(3)');
 $cluster->wait_stable(primary => 3);
 repair(3, 2, $old_path);
 like($cluster->said(2), qr/Cloning/, 'the older release repairs from a newer primary');
 
 upgrade($_) for 1, 2;
-$cluster->wait_until('the cluster has the new format version', sub { slurp_file("$data{1}.log") =~ /the cluster has format version 6 now/ });
+$cluster->wait_until('the format version of the cluster allows turns', sub { $cluster->query(1, 'SELECT max(cluster_level) FROM pgraft_releases()') >= 6 });
 repair(3, 1, $path);
 like($cluster->said(3), qr/a member may stop for its repair/, 'after the upgrade a repair gets its turn');
 is($cluster->query($_, 'SELECT count(*) FROM t'), 4, "member $_ has each row") for 1 .. 3;
