@@ -887,6 +887,9 @@ extern uint32 pgraft_ha_choose(const PgraftHaDocument *document);
  */
 extern bool pgraft_ha_last_wal_may_come(const PgraftHaDocument *document, uint32 id);
 
+/* Microseconds of replay from which a member is chosen after others with equal WAL. */
+#define PGRAFT_HA_LONG_REPLAY 1000000
+
 /*
  * Returns how often member `id` was chosen but not promoted since the last successful promotion.
  * Among members with equal WAL, the one with fewer failures is preferred.
@@ -921,6 +924,12 @@ extern uint32 pgraft_ha_last_timeline(const PgraftHaDocument *document);
  * greater one.
  */
 extern uint32 pgraft_ha_taken_timeline(const PgraftHaDocument *document);
+
+/*
+ * Returns how many earlier epochs have had a chosen member since the last recorded promotion.  Each may have
+ * begun a timeline, so a promotion skips as many further numbers.
+ */
+extern uint32 pgraft_ha_unrecorded_timelines(const PgraftHaDocument *document);
 
 /*
  * Returns the epoch of a copy that knows only its timeline, as a manual clone may.  Returns 0

@@ -60,6 +60,9 @@ enum PgraftFormatVersions
 									 * 17 and later; ready copies break a tie */
 	PGRAFT_SINCE_PREWARM = 6,	/* members exchange lists of pages */
 
+	/* release 1.5 */
+	PGRAFT_SINCE_RECENT_EPOCHS, /* a full history keeps its newest epochs */
+
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };
 

@@ -19,9 +19,6 @@
 
 #include "internal.h"
 
-#define REPLAY_TIME_LONG 1000000	/* microseconds; below this, priority
-									 * decides */
-
 typedef enum Choice
 {
 	ALL_MEMBERS,
@@ -290,11 +287,11 @@ compare_problem(const PgraftHaMember *a, const PgraftHaMember *b, const char *pr
 	return (pgraft_reported_value(b, problem) != 0) - (pgraft_reported_value(a, problem) != 0);
 }
 
-/* Returns whether the member estimates at least REPLAY_TIME_LONG of replay before it could serve. */
+/* Returns whether the member estimates at least PGRAFT_HA_LONG_REPLAY of replay before it could serve. */
 static bool
 has_long_replay(const PgraftHaMember *member)
 {
-	return member->replay_time >= REPLAY_TIME_LONG;
+	return member->replay_time >= PGRAFT_HA_LONG_REPLAY;
 }
 
 int

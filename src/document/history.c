@@ -19,6 +19,12 @@
 
 #include "internal.h"
 
+/*
+ * A full history keeps so many of its newest entries, also those without a promotion.  A member may have WAL
+ * of such an epoch, and may yet be chosen with it.
+ */
+#define RECENT_EPOCHS 16
+
 static bool in_lineage(const PgraftHaDocument *document, uint64 epoch);
 static uint64 shared_until(const PgraftHaEpoch *entry);
 
@@ -54,16 +60,18 @@ pgraft_ha_find_epoch(const PgraftHaDocument *document, uint64 epoch)
 void
 pgraft_ha_push_history(PgraftHaDocument *document, const PgraftHaEpoch *entry)
 {
+	int			old = document->n_history -
+		(document->format_version >= PGRAFT_SINCE_RECENT_EPOCHS ? RECENT_EPOCHS : 0);
 	int			victim;
 
 	if (document->n_history == PGRAFT_HA_HISTORY)
 	{
-		for (victim = 0; victim < document->n_history; victim++)
+		for (victim = 0; victim < old; victim++)
 		{
 			if (!in_lineage(document, document->history[victim].epoch))
 				break;
 		}
-		if (victim == document->n_history)
+		if (victim == old)
 			victim = 0;
 		document->n_history--;
 		memmove(&document->history[victim], &document->history[victim + 1],
@@ -126,6 +134,17 @@ pgraft_ha_taken_timeline(const PgraftHaDocument *document)
 	return taken;
 }
 
+uint32
+pgraft_ha_unrecorded_timelines(const PgraftHaDocument *document)
+{
+	uint32		n = 0;
+	int			i;
+
+	for (i = document->n_history - 2; i >= 0 && !document->history[i].promoted; i--)
+		n += document->history[i].new_primary != 0;
+	return n;
+}
+
 uint64
 pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 timeline)
 {
@@ -182,8 +201,8 @@ pgraft_ha_epoch_of_timeline(const PgraftHaDocument *document, uint32 timeline)
  * So does the case in which an operator chose WAL of no known epoch, and the member may have no WAL
  * past the fork for pg_rewind to act on.
  *
- * After a takeover the history lacks the epochs that the other site began by itself.  A walk that
- * steps over the member's epoch has then found the fork, however old the cluster is.
+ * A walk that steps over the member's epoch has found the fork, however old the cluster is.  That epoch
+ * had no successor, or another site began it before a takeover.
  */
 int
 pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 tag,
@@ -204,7 +223,8 @@ pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 t
 	{
 		const PgraftHaEpoch *entry = pgraft_ha_find_epoch(document, ancestor);
 
-		if (entry == NULL && has_passed && !number_clashes && pgraft_ha_takeover_after(document, 0) != NULL)
+		if (entry == NULL && has_passed && !number_clashes &&
+			(has_surplus || pgraft_ha_takeover_after(document, 0) != NULL))
 			return PGRAFT_HA_MEMBER_REWIND;
 		if (entry == NULL)
 			return ancestor == 0 && document->epoch <= PGRAFT_HA_HISTORY && !number_clashes &&
