@@ -53,9 +53,36 @@ extern bool pgraft_ha_recovery_has_begun(void);
  */
 extern char *pgraft_ha_promotion_marker(void);
 
+/* ---- promotion_undo.c: in the postmaster ---- */
+/* Undoes the promotion that the marker stands for and returns true, unless recovery has ended since. */
+extern bool pgraft_ha_undo_promotion(const char *marker);
+
+/* ---- spare_segments.c ---- */
+typedef struct PgraftSegment
+{
+	TimeLineID	timeline;
+	XLogSegNo	number;
+	bool		is_spare;		/* it is recycled or new, and has no WAL */
+} PgraftSegment;
+
+/* Returns whether the segment exists, and may have WAL of its position. */
+extern bool pgraft_ha_segment_has_wal(TimeLineID timeline, XLogSegNo number);
+
+/* Lists the segments after `last` in a palloc'd array, by timeline and number.  Returns its length. */
+extern int	pgraft_ha_list_segments_after(XLogSegNo last, PgraftSegment **segments);
+
+/*
+ * Durably renames the spare segments after `fork` into segments of `timeline`.  A standby keeps one for the
+ * first segment.  No WAL may come in, or be written, meanwhile.
+ */
+extern void pgraft_ha_move_spare_segments(TimeLineID timeline, XLogRecPtr fork, bool is_standby);
+
 /* ---- wal_reader.c ---- */
 /* Returns a palloc'd reader for the segments of *timeline only.  *timeline must outlive the reader. */
 extern XLogReaderState *pgraft_ha_open_wal(XLogReaderRoutine *routine, TimeLineID *timeline);
+
+/* Returns where the next record begins if one ends at lsn, skipping any page header. */
+extern XLogRecPtr pgraft_ha_record_after(XLogRecPtr lsn);
 
 /* ---- prepared_files.c ---- */
 /*
@@ -81,6 +108,9 @@ extern void pgraft_ha_cut_wal(void);
 extern bool pgraft_ha_plan_cut(TimeLineID timeline, XLogRecPtr end);
 
 /* ---- recovery_shmem.c ---- */
+/* Returns PostgreSQL's copy of pg_control in shared memory. */
+extern struct ControlFileData *pgraft_ha_shared_control_file(void);
+
 /* Wraps the startup and redo functions of the XLOG resource manager. */
 extern void pgraft_ha_install_recovery_shmem(void);
 
@@ -318,12 +348,15 @@ extern void pgraft_ha_install_replay(void);
 #define PGRAFT_HA_FORKED ".forked"
 
 /*
- * With `hurry`, makes replay cancel conflicting queries at once and ends a pause, because
- * this server is to be promoted.  Call it repeatedly until the promotion.  Returns false if
+ * With `hurry`, makes replay cancel conflicting queries at once, and skip its delay.  Call
+ * it repeatedly for as long as the cluster waits for replay.  Returns false if
  * a session has ignored its termination for so long that only a restart of recovery can
  * remove it.  Without `hurry`, restores the normal delays.
  */
 extern bool pgraft_ha_hurry_replay(bool hurry);
+
+/* Returns the pid of the startup process, or 0 if there is none. */
+extern pid_t pgraft_ha_find_startup_process(void);
 
 /* Terminates a session as pg_terminate_backend() does, even if its process is stopped. */
 extern void pgraft_ha_end_session(pid_t pid);

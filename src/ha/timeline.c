@@ -40,14 +40,6 @@
 static uint64 tag_of_source(TimeLineID timeline);
 
 XLogRecPtr
-pgraft_ha_record_after(XLogRecPtr lsn)
-{
-	if (XLogSegmentOffset(lsn, wal_segment_size) == 0)
-		return lsn + SizeOfXLogLongPHD;
-	return lsn % XLOG_BLCKSZ == 0 ? lsn + SizeOfXLogShortPHD : lsn;
-}
-
-XLogRecPtr
 pgraft_ha_timeline_begin(TimeLineID timeline)
 {
 	return ((TimeLineHistoryEntry *) linitial(readTimeLineHistory(timeline)))->begin;

@@ -35,7 +35,6 @@
  */
 #include "postgres.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -126,37 +125,23 @@ read_plan(const char *path, TimeLineID *timeline, XLogRecPtr *end)
 }
 
 /*
- * Removes all segments after `last`, on any timeline.  The newest go first, so that an
- * interruption leaves no gap.
+ * Removes the WAL after segment `last`, on any timeline.  The newest goes first, so that an
+ * interruption leaves no gap.  Spare segments stay.
  */
 static void
 remove_segments_after(XLogSegNo last)
 {
-	for (;;)
+	PgraftSegment *segments;
+
+	for (int i = pgraft_ha_list_segments_after(last, &segments) - 1; i >= 0; i--)
 	{
-		DIR		   *directory = AllocateDir(XLOGDIR);
-		struct dirent *entry;
-		XLogSegNo	newest = last;
 		char		path[MAXPGPATH];
 
-		while ((entry = ReadDir(directory, XLOGDIR)) != NULL)
-		{
-			TimeLineID	timeline;
-			XLogSegNo	segment;
-
-			if (!IsXLogFileName(entry->d_name) && !IsPartialXLogFileName(entry->d_name))
-				continue;
-			XLogFromFileName(entry->d_name, &timeline, &segment, wal_segment_size);
-			if (segment <= newest)
-				continue;
-			newest = segment;
-			snprintf(path, sizeof(path), XLOGDIR "/%s", entry->d_name);
-		}
-		FreeDir(directory);
-		if (newest == last)
-			break;
-		(void) durable_unlink(path, FATAL);
+		XLogFilePath(path, segments[i].timeline, segments[i].number, wal_segment_size);
+		if (!segments[i].is_spare)
+			(void) durable_unlink(path, FATAL);
 	}
+	pfree(segments);
 }
 
 /* Zeroes the segment from `end` on, so that nothing there can pass for a record. */

@@ -87,7 +87,6 @@ typedef struct RecoveryShmem
 static void read_needed(const ControlFileData *control, RecoveryShmem *needed);
 static int	count_prepared_files(void);
 static void request_more(int code, Datum arg);
-static ControlFileData *shared_control_file(void);
 static void start_redo(void);
 static void redo_xlog(XLogReaderState *record);
 static void watch_for_shortage(ErrorData *error);
@@ -189,7 +188,7 @@ count_prepared_files(void)
 void
 pgraft_ha_init_recovery_shmem(bool as_standby)
 {
-	ControlFileData *control = shared_control_file();
+	ControlFileData *control = pgraft_ha_shared_control_file();
 	int			n;
 
 	/* the raised value was for the size of the lock table only */
@@ -232,9 +231,8 @@ request_more(int code, Datum arg)
 		pgraft_ha_request_recovery_shmem(pgraft_ha_shared->short_of_recovery_shmem);
 }
 
-/* Returns PostgreSQL's copy of pg_control in shared memory. */
-static ControlFileData *
-shared_control_file(void)
+ControlFileData *
+pgraft_ha_shared_control_file(void)
 {
 	bool		found;
 	ControlFileData *control = ShmemInitStruct("Control File", sizeof(ControlFileData), &found);
@@ -256,7 +254,7 @@ pgraft_ha_restore_control_file(void)
 
 	if (!pgraft_ha_shared->settings_lowered)
 		return;
-	control = shared_control_file();
+	control = pgraft_ha_shared_control_file();
 	LWLockAcquire(ControlFileLock, LW_EXCLUSIVE);
 	if (pgraft_ha_shared->settings_lowered && RecoveryInProgress())
 	{

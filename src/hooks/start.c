@@ -14,10 +14,7 @@
  * checkpoint.  The first start after "pgraftctl adopt" works the same way if the server
  * last ran with wal_level = minimal, after which PostgreSQL refuses to be a standby.
  *
- * A promotion that PostgreSQL did not finish is undone.  PostgreSQL removes standby.signal
- * before it begins to write WAL of the new timeline.  A server that ended in between would
- * continue on the old timeline, as if it had been its primary, and no standby could stream
- * from it.
+ * A promotion that PostgreSQL did not finish is undone (promotion_undo.c).
  *
  * A standby that ended while it received the first segment of a new timeline has a part of
  * that segment only.  The startup process prefers it to the complete one of the timeline
@@ -75,7 +72,6 @@
 
 static void enter_standby_mode(void);
 static bool is_adopted_with_minimal_wal(void);
-static bool undo_unfinished_promotion(const char *marker);
 static bool decide_on_target(void);
 static void pin_target(void);
 static bool standby_signal_wins(void);
@@ -118,7 +114,7 @@ enter_standby_mode(void)
 {
 	char	   *marker = pgraft_ha_promotion_marker();
 	struct stat status;
-	bool		promoted_recently = lstat(marker, &status) == 0 && !undo_unfinished_promotion(marker);
+	bool		promoted_recently = lstat(marker, &status) == 0 && !pgraft_ha_undo_promotion(marker);
 
 	pfree(marker);
 
@@ -177,40 +173,6 @@ is_adopted_with_minimal_wal(void)
 
 	pfree(control);
 	return minimal && pgraft_data_are_marked(PGRAFT_FOUNDS_LINE, NULL);
-}
-
-/*
- * Removes the marker and any newer history files if the promotion wrote no WAL, and returns
- * true in that case.  The marker names the timeline that the server was on.  The promotion
- * is unfinished while pg_control says that the server is in recovery, and names no later
- * timeline.
- */
-static bool
-undo_unfinished_promotion(const char *marker)
-{
-	char		target[MAXPGPATH] = "";
-	ssize_t		length = readlink(marker, target, sizeof(target) - 1);
-	TimeLineID	timeline = length > 0 ? (TimeLineID) strtoul(target, NULL, 10) : 0;
-	TimeLineID	newest;
-	bool		good;
-	ControlFileData *control = get_controlfile(DataDir, &good);
-	bool		unfinished = good && length > 0 && control->state == DB_IN_ARCHIVE_RECOVERY &&
-		control->minRecoveryPointTLI <= timeline;
-
-	pfree(control);
-	if (!unfinished)
-		return false;
-	while ((newest = findNewestTimeLine(timeline)) > timeline)
-	{
-		char		path[MAXPGPATH];
-
-		TLHistoryFilePath(path, newest);
-		(void) durable_unlink(path, FATAL);
-	}
-	ereport(LOG,
-			(errmsg("the promotion of this server on timeline %u was not finished", timeline)));
-	(void) durable_unlink(marker, FATAL);
-	return true;
 }
 
 /*
@@ -447,7 +409,6 @@ keep_first_segment(List *history, int index)
 	TimeLineID	timeline = ((TimeLineHistoryEntry *) list_nth(history, index))->tli;
 	XLogRecPtr	fork = ((TimeLineHistoryEntry *) list_nth(history, index + 1))->end;
 	char		path[MAXPGPATH];
-	char		next_path[MAXPGPATH];
 	char		partial_path[MAXPGPATH + 8];
 	struct stat status;
 	XLogSegNo	segment;
@@ -456,10 +417,9 @@ keep_first_segment(List *history, int index)
 		return false;
 	XLByteToSeg(fork, segment, wal_segment_size);
 	XLogFilePath(path, timeline, segment, wal_segment_size);
-	XLogFilePath(next_path, timeline, segment + 1, wal_segment_size);
 	if (stat(path, &status) != 0)
 		return false;
-	if (stat(next_path, &status) == 0 || !ends_before_ancestor(path, segment, history, index + 1))
+	if (pgraft_ha_segment_has_wal(timeline, segment + 1) || !ends_before_ancestor(path, segment, history, index + 1))
 		return true;
 	snprintf(partial_path, sizeof(partial_path), "%s.partial", path);
 	(void) durable_rename(path, partial_path, FATAL);

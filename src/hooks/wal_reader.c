@@ -38,6 +38,14 @@ pgraft_ha_open_wal(XLogReaderRoutine *routine, TimeLineID *timeline)
 	return reader;
 }
 
+XLogRecPtr
+pgraft_ha_record_after(XLogRecPtr lsn)
+{
+	if (XLogSegmentOffset(lsn, wal_segment_size) == 0)
+		return lsn + SizeOfXLogLongPHD;
+	return lsn % XLOG_BLCKSZ == 0 ? lsn + SizeOfXLogShortPHD : lsn;
+}
+
 /*
  * Reads a page for the WAL reader, from the timeline's own segments and never from a
  * parent's.  Returns -1 if the page is missing.
