@@ -20,6 +20,18 @@ typedef enum PgraftAdviceKind
 	PGRAFT_ADVICE_RECOVER
 } PgraftAdviceKind;
 
+/* How the promotion of the chosen member is getting on (src/policy/promotion.c). */
+typedef enum PgraftPromotionState
+{
+	PGRAFT_PROMOTION_UNKNOWN = 0,	/* there is none, or no news of it */
+	PGRAFT_PROMOTION_ADVANCES,
+	PGRAFT_PROMOTION_STALLS,	/* and another member can take over */
+	PGRAFT_PROMOTION_BLOCKS		/* it stalls, and no other member can */
+} PgraftPromotionState;
+
+/* A promotion without progress for this long counts as stalled. */
+#define PGRAFT_PROMOTION_STALL_MS 2000
+
 /* How a member could become the primary, and with which data. */
 typedef struct PgraftAdvice
 {
@@ -28,6 +40,7 @@ typedef struct PgraftAdvice
 	uint64		missing_bytes;	/* of WAL, at least; 0 = unknown */
 	int64		last_commit;	/* that it has replayed, as a TimestampTz; 0 =
 								 * unknown */
+	int			promotion;		/* PgraftPromotionState */
 } PgraftAdvice;
 
 #endif							/* PGRAFT_ADVICE_H */

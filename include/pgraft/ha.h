@@ -61,6 +61,8 @@ typedef struct PgraftHaLocal
 	uint32		timeline;
 	uint64		lsn;			/* newest durable WAL, 0 = not known yet */
 	bool		lsn_known;
+	raft_time	promotion_moved_at; /* last progress of a promotion that was
+									 * requested; 0 = none was */
 	uint64		lost_lsn;		/* confirmed end of WAL that has since been
 								 * lost; 0 = no known loss */
 	bool		recovery_checked;	/* the end of recovery was compared with

@@ -79,6 +79,8 @@ typedef struct PgraftHealthMessage
 	bool		starts_sessions;	/* it has started one within the stall
 									 * timeout */
 	PgraftCandidacy candidacy;
+	uint32		promotion_idle_for; /* ms since its promotion made progress; 0
+									 * = it has none */
 } PgraftHealthMessage;
 
 /* Encodes a health message.  Returns the length, which is at most PGRAFT_HEALTH_MESSAGE_MAX_BYTES. */
@@ -134,6 +136,7 @@ typedef struct PgraftPolicyServer
 	uint64		wal_epoch;		/* end of its WAL as a standby */
 	uint64		wal_lsn;
 	raft_time	primary_heard;	/* last message to its walreceiver */
+	raft_time	promotion_moved_at; /* last progress of its promotion */
 	raft_time	disk_stuck_since;	/* a write has been waiting since then,
 									 * and none to that disk has completed */
 	raft_time	postmaster_stuck_since; /* it has handled no signal since then */

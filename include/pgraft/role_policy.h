@@ -59,7 +59,8 @@ typedef enum PgraftRoleActionKind
 	PGRAFT_ROLE_REPLAY_ARCHIVE, /* up to `timeline`, with the seal closed */
 	PGRAFT_ROLE_REPORT,			/* record the end of the WAL durably before
 								 * proposing the command */
-	PGRAFT_ROLE_PROMOTE,
+	PGRAFT_ROLE_PROMOTE,		/* or continue the promotion, for this epoch */
+	PGRAFT_ROLE_CANCEL_PROMOTION,	/* by a restart, which undoes it */
 	PGRAFT_ROLE_CONNECT,		/* to `upstream`, which is being promoted; the
 								 * seal stays closed */
 	PGRAFT_ROLE_FOLLOW,			/* open the seal for `upstream` */
@@ -110,6 +111,7 @@ typedef struct PgraftRoleAction
 	const char *activity;		/* for operators; NULL = role and activity are
 								 * unchanged */
 	long		next_turn;		/* milliseconds */
+	bool		hurries_replay; /* cancel the queries that block it */
 
 	/*
 	 * Propose it after the action.  The host adds the time, and its
@@ -171,6 +173,10 @@ typedef struct PgraftStandbyInput
 	uint64		fork_lsn;		/* by that search: where the timeline of the
 								 * end begins; 0 = not known */
 	uint64		replayed_lsn;
+	bool		replay_is_held; /* by an administrator's pause or delay */
+	raft_time	promotion_moved_at; /* last progress of a promotion that was
+									 * requested; 0 = none was */
+	bool		promotion_awaits_disk;	/* in a call that nothing interrupts */
 	bool		receives;		/* its walreceiver streams */
 	uint64		open_epoch;		/* of the seal; 0 = closed */
 	char		upstream_host[PGRAFT_HA_HOST_SIZE];
@@ -293,6 +299,8 @@ typedef struct PgraftRolePolicy
 	uint64		successor_epoch;	/* in which it waits to be demoted */
 	raft_time	successor_promoted_at;
 	bool		shuts_down_fast;
+	raft_time	needed_since;	/* commits lack a standby, and this one is
+								 * still replaying; 0 = not so */
 	uint64		refused_epoch;	/* 0 = no WAL is refused */
 	uint64		refused_segment;
 	raft_time	refused_at;		/* when that began */

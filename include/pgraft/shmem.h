@@ -209,6 +209,12 @@ extern bool pgraft_is_majority_lost(const PgraftStatus *status);
 /* Returns status->advice as a hint.  The majority must be lost, unless the advice is a forced failover. */
 extern char *pgraft_advice_hint(const PgraftStatus *status);
 
+/* Returns a sentence about the promotion of member `chosen`, or NULL if nothing is known of its progress. */
+extern char *pgraft_describe_promotion(const PgraftAdvice *advice, uint32 chosen);
+
+/* Returns what an operator can do about that promotion, or NULL if waiting is enough. */
+extern char *pgraft_promotion_hint(const PgraftAdvice *advice, uint32 chosen);
+
 /* Adds a hint for a cluster without a leader.  Use it inside ereport(). */
 extern int	pgraft_hint_no_leader(void);
 

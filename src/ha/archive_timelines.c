@@ -92,7 +92,8 @@ pgraft_ha_foreign_timeline(const PgraftHaDocument *document)
 void
 pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own)
 {
-	TimeLineID	taken = Max(own, Max(found, pgraft_ha_taken_timeline(document)));
+	TimeLineID	taken = Max(own, Max(found, pgraft_ha_taken_timeline(document)) +
+							pgraft_ha_unrecorded_timelines(document));
 
 	if (pgraft_ha_is_set_to_archive() && access(pgraft_ha_path(PGRAFT_RECOVERED_FILE), F_OK) == 0)
 		taken += PGRAFT_RECOVERY_MARGIN;

@@ -36,10 +36,11 @@ static void replay_archive(TimeLineID timeline);
 static void recognize_wal(TimeLineID timeline, bool complete);
 static void promote(const PgraftRoleAction *action);
 static void hurry_replay(void);
+static void connect_early(const PgraftRoleAction *action);
 static void follow(const PgraftRoleAction *action);
 static void keep_following(const PgraftRoleAction *action);
 static void leave_skipped_timeline(void);
-static void let_replay_wait(void);
+static void open_archive_if_refused(void);
 static void cut_wal(XLogRecPtr end);
 static void await_repair(const PgraftRoleAction *action);
 static void log_repair(PgraftRepairReason reason);
@@ -71,6 +72,9 @@ pgraft_ha_observe_standby(PgraftRoleInput *input)
 	input->wal.lsn = here->local.lsn;
 	standby->end_is_known = here->local.lsn_known;
 	standby->replayed_lsn = GetXLogReplayRecPtr(NULL);
+	standby->replay_is_held = recovery_min_apply_delay > 0 || GetRecoveryPauseState() != RECOVERY_NOT_PAUSED;
+	standby->promotion_awaits_disk = here->local.promotion_moved_at != 0 && pgraft_ha_watch_promotion();
+	standby->promotion_moved_at = here->local.promotion_moved_at;
 	standby->receives = pgraft_ha_receives();
 	standby->open_epoch = pg_atomic_read_u64(&shared->open_epoch);
 	SpinLockAcquire(&shared->upstream_lock);
@@ -91,6 +95,8 @@ pgraft_ha_observe_standby(PgraftRoleInput *input)
 void
 pgraft_ha_act_as_standby(const PgraftRoleAction *action, PgraftStandbyInput *standby)
 {
+	if (!action->hurries_replay && !pgraft_role_is_partial(action->kind))
+		(void) pgraft_ha_hurry_replay(false);
 	switch (action->kind)
 	{
 		case PGRAFT_ROLE_SEAL:
@@ -113,8 +119,11 @@ pgraft_ha_act_as_standby(const PgraftRoleAction *action, PgraftStandbyInput *sta
 		case PGRAFT_ROLE_PROMOTE:
 			promote(action);
 			break;
+		case PGRAFT_ROLE_CANCEL_PROMOTION:
+			pgraft_ha_restart_recovery("a newer epoch has overtaken its promotion");
+			break;
 		case PGRAFT_ROLE_CONNECT:
-			pgraft_ha_let_connect(here->document.epoch, action->upstream->host, action->upstream->port);
+			connect_early(action);
 			break;
 		case PGRAFT_ROLE_FOLLOW:
 			follow(action);
@@ -252,6 +261,7 @@ replay_archive(TimeLineID timeline)
 				(errmsg("pgraft replays what the archive has after %X/%X, up to timeline %u",
 						LSN_FORMAT_ARGS(here->local.lsn), timeline)));
 	}
+	SetRecoveryPause(false);
 	(void) pgraft_ha_hurry_replay(true);
 	if (ended_receiver == 0 && receiver != 0 && kill(receiver, SIGTERM) == 0)
 		ended_receiver = receiver;
@@ -289,6 +299,7 @@ recognize_wal(TimeLineID timeline, bool complete)
 static void
 promote(const PgraftRoleAction *action)
 {
+	static raft_time closed_at = 0;
 	uint64		epoch = here->document.epoch;
 
 	if (here->local.role != PGRAFT_HA_ROLE_PROMOTING || here->promotion_tag == 0)
@@ -304,12 +315,19 @@ promote(const PgraftRoleAction *action)
 						(unsigned long long) epoch, pgraft_ha_elapsed_ms())));
 	}
 	pgraft_ha_set_role(action->role, action->activity);
-	hurry_replay();
+	SetRecoveryPause(false);
+
+	/* after the last record, the signals would pass for progress */
+	if (GetXLogReplayRecPtr(NULL) < here->local.lsn)
+		hurry_replay();
+	if (pgraft_monotonic_ms() - closed_at >= PGRAFT_NEAR_MS)
+	{
+		closed_at = pgraft_monotonic_ms();
+		(void) pgraft_ha_close_archive();
+	}
 	pgraft_ha_drop_left_slots(&here->document);
 	pgraft_ha_keep_wal_for_rewinds(&here->document);
-	(void) pgraft_ha_promote(&here->document, here->promotion_tag);
-	if (here->wal.epoch != epoch)
-		(void) pgraft_ha_read_wal(&here->wal);
+	pgraft_ha_promote(&here->document, here->promotion_tag);
 }
 
 /*
@@ -326,13 +344,31 @@ hurry_replay(void)
 	hurried_at = pgraft_monotonic_ms();
 	if (!pgraft_ha_hurry_replay(true))
 		pgraft_ha_restart_recovery("a session that does not end blocks its replay");
-	(void) pgraft_ha_close_archive();
 }
 
 /* ----------------------------------------------------------------
  * Streaming from the primary, or waiting for a repair
  * ----------------------------------------------------------------
  */
+
+/*
+ * Lets the walreceiver connect to the member that is being promoted.  Meanwhile the spare segments get the
+ * timeline that it is expected to begin.
+ */
+static void
+connect_early(const PgraftRoleAction *action)
+{
+	static uint64 prepared_epoch = 0;
+	const PgraftHaDocument *document = &here->document;
+	XLogRecPtr	fork = pgraft_ha_find_epoch(document, document->epoch)->base_lsn;
+
+	pgraft_ha_let_connect(document->epoch, action->upstream->host, action->upstream->port);
+	if (prepared_epoch == document->epoch || fork == InvalidXLogRecPtr || !pgraft_ha_is_sealed())
+		return;
+	prepared_epoch = document->epoch;
+	pgraft_ha_move_spare_segments(pgraft_ha_taken_timeline(document) + pgraft_ha_unrecorded_timelines(document) + 1,
+								  fork, true);
+}
 
 /* Opens the seal, so that this server streams from the primary or relay that the action names. */
 static void
@@ -344,6 +380,10 @@ follow(const PgraftRoleAction *action)
 	promotion.epoch = action->promotion->epoch;
 	promotion.tag = action->promotion->tag;
 	promotion.timeline = action->promotion->timeline;
+	if (action->hurries_replay)
+		hurry_replay();
+	if (promotion.timeline > here->local.timeline && pgraft_ha_is_sealed())
+		pgraft_ha_move_spare_segments(promotion.timeline, action->promotion->fork_lsn, true);
 	pgraft_ha_open_seal(&promotion, action->upstream->host, action->upstream->port, action->relay);
 	pgraft_ha_publish();
 	pgraft_ha_set_role(action->role, action->activity);
@@ -363,7 +403,9 @@ static void
 keep_following(const PgraftRoleAction *action)
 {
 	leave_skipped_timeline();
-	let_replay_wait();
+	if (action->hurries_replay)
+		hurry_replay();
+	open_archive_if_refused();
 	if (action->upstream != NULL)
 		pgraft_ha_redirect_receiver(action->upstream->host);
 	if (here->local.role == PGRAFT_HA_ROLE_REWIND)
@@ -395,11 +437,10 @@ leave_skipped_timeline(void)
 		pgraft_ha_restart_recovery("it knows a timeline that the primary has skipped");
 }
 
-/* Lets replay wait for queries again, and for the archive if the primary lacks WAL. */
+/* Lets recovery read the archive if the primary lacks WAL. */
 static void
-let_replay_wait(void)
+open_archive_if_refused(void)
 {
-	(void) pgraft_ha_hurry_replay(false);
 	if (pgraft_ha_count_refusals(here->document.epoch) > 0)
 		pgraft_ha_open_archive();
 }
@@ -441,7 +482,7 @@ await_repair(const PgraftRoleAction *action)
 		pgraft_ha_publish();
 	}
 	else if (action->repair == PGRAFT_REPAIR_REMOVED_WAL)
-		let_replay_wait();
+		open_archive_if_refused();
 	if (action->loss_epoch != 0)
 		pgraft_ha_record_discarded_wal(action->loss_epoch);
 	pgraft_ha_record_hold(action->is_held);

@@ -56,6 +56,9 @@ extern XLogRecPtr pgraft_ha_needed_position(bool *backup_ended);
  */
 extern bool pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline);
 
+/* Returns whether no WAL can come in, from a server or from the archive, until this process allows it. */
+extern bool pgraft_ha_is_sealed(void);
+
 /* Returns whether the seal is open and a walreceiver is streaming. */
 extern bool pgraft_ha_receives(void);
 
@@ -91,9 +94,6 @@ extern long pgraft_ha_hasten_reconnect(void);
  */
 extern uint64 pgraft_ha_timeline_tag(TimeLineID timeline, XLogRecPtr fork);
 
-/* Returns where the next record begins if one ends at lsn, skipping any page header. */
-extern XLogRecPtr pgraft_ha_record_after(XLogRecPtr lsn);
-
 /* Returns where a timeline begins, or InvalidXLogRecPtr if it has no history file. */
 extern XLogRecPtr pgraft_ha_timeline_begin(TimeLineID timeline);
 
@@ -123,8 +123,8 @@ extern void pgraft_ha_forget_end(void);
 extern bool pgraft_ha_replay_meets_damage(void);
 
 /* ---- promote.c ---- */
-/* Requests the promotion of this server, once per epoch.  Returns true when it is out of recovery. */
-extern bool pgraft_ha_promote(const PgraftHaDocument *document, uint64 tag);
+/* Requests the promotion of this sealed server.  One that is under way serves the document's epoch instead. */
+extern void pgraft_ha_promote(const PgraftHaDocument *document, uint64 tag);
 
 /* Gets this server's timeline and the position where it began.  The server must be out of recovery. */
 extern void pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork);
@@ -135,6 +135,13 @@ extern void pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork);
  * request.
  */
 extern bool pgraft_ha_finish_promotion(bool any_promotion);
+
+/* ---- promotion_progress.c ---- */
+/*
+ * Publishes when the requested promotion last made progress, logs a stall, and wakes the processes that it
+ * waits for.  Returns whether it waits for a disk.  Called in each turn until recovery has ended.
+ */
+extern bool pgraft_ha_watch_promotion(void);
 
 /* ---- demote.c ---- */
 /*

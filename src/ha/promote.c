@@ -10,8 +10,8 @@
  * After a crash, the server starts as follows (start.c):
  *
  *	- Before the file "promote" exists: as a standby.  The document chooses again.
- *	- Until PostgreSQL writes WAL on the new timeline: as a standby.  The marker shows
- *	  that the promotion must be undone.
+ *	- Until recovery has ended: as a standby.  The marker shows that the promotion must be
+ *	  undone (src/hooks/promotion_undo.c).
  *	- Until the checkpoint after that: as a fenced primary, because of the marker.  As a
  *	  standby it would consider its data consistent too early.
  *	- Later: as a standby like any other.
@@ -38,41 +38,48 @@
 #include "common/file_perm.h"
 #include "miscadmin.h"
 #include "postmaster/bgwriter.h"
+#include "storage/lwlock.h"
 
 #include "pgraft/archive_files.h"
 #include "pgraft/compat.h"
 #include "pgraft/shmem.h"
 
-#include "internal.h"
+#include "executor_internal.h"
 
 #define PROMOTE_SIGNAL "promote"
 #define CONTROL_POLL_MS 200		/* between two reads of pg_control */
 
+static void request_promotion(const PgraftHaDocument *document);
 static void mark_promotion(TimeLineID timeline);
 static bool is_checkpointed(void);
 
-/* the epoch for which this process has requested a promotion; 0 = none */
-static uint64 requested_epoch = 0;
+static PgraftHaTurn *const here = &pgraft_ha_turn;
 
-bool
+void
 pgraft_ha_promote(const PgraftHaDocument *document, uint64 tag)
 {
-	uint64		epoch = document->epoch;
-	PgraftHaWal wal;
-	TimeLineID	timeline;
-	XLogRecPtr	replayed = GetXLogReplayRecPtr(&timeline);
-	int			fd;
+	PgraftHaWal wal = {.epoch = document->epoch, .tag = tag};
+	bool		is_requested = here->local.promotion_moved_at != 0;
 
-	if (!RecoveryInProgress())
-		return true;
-	if (requested_epoch == epoch)
-		return false;
+	if (is_requested ? here->wal.epoch == document->epoch : !RecoveryInProgress())
+		return;
+	if (!is_requested)
+		mark_promotion(here->local.timeline);
 
-	mark_promotion(timeline);
-	wal.epoch = epoch;
-	wal.tag = tag;
-	wal.timeline = 0;			/* is chosen by the promotion */
+	/* the timeline is chosen by the promotion */
 	pgraft_ha_write_wal(&wal);
+	here->wal = wal;
+	if (!is_requested)
+		request_promotion(document);
+}
+
+/* Prepares pg_wal for the end of recovery, and signals the postmaster. */
+static void
+request_promotion(const PgraftHaDocument *document)
+{
+	XLogRecPtr	replayed = GetXLogReplayRecPtr(NULL);
+	TimeLineID	timeline;
+	int			fd;
 
 	/*
 	 * The end of recovery reads its last record again, which may have begun a
@@ -80,18 +87,28 @@ pgraft_ha_promote(const PgraftHaDocument *document, uint64 tag)
 	 */
 	pgraft_ha_put_unlogged_back();
 	pgraft_ha_set_segments_aside(replayed - Min(replayed, (XLogRecPtr) wal_segment_size));
-	pgraft_ha_skip_taken_timelines(document, timeline);
+	pgraft_ha_skip_taken_timelines(document, here->local.timeline);
+	timeline = findNewestTimeLine(here->local.timeline) + 1;
+
+	/*
+	 * The spare segments are renamed while PostgreSQL prepares the timeline.
+	 * The lock holds back its first record, which precedes their removal.
+	 */
+	LWLockAcquire(WALWriteLock, LW_EXCLUSIVE);
 	fd = open(PROMOTE_SIGNAL, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
 	if (fd < 0)
 		ereport(ERROR,
 				(errcode_for_file_access(),
 				 errmsg("could not create file \"%s\": %m", PROMOTE_SIGNAL)));
 	close(fd);
+	here->local.promotion_moved_at = pgraft_monotonic_ms();
+	pgraft_ha_publish();
 	if (kill(PostmasterPid, SIGUSR1) != 0)
 		ereport(ERROR,
 				(errmsg("could not signal the postmaster: %m")));
-	requested_epoch = epoch;
-	return false;
+	if (pgraft_ha_is_sealed())
+		pgraft_ha_move_spare_segments(timeline, here->local.lsn, false);
+	LWLockRelease(WALWriteLock);
 }
 
 /*

@@ -62,6 +62,7 @@ pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
 	uint64		upstream_epoch = pg_atomic_read_u64(&pgraft_ha_shared->upstream_epoch);
 	pid_t		receiver;
 	pid_t		waiting;
+	TimeLineID	replayed_timeline;
 
 	pg_atomic_write_u64(&pgraft_ha_shared->open_epoch, 0);
 	if (upstream_epoch != epoch)
@@ -87,7 +88,21 @@ pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
 	/* the startup process would sleep before it requests the next walreceiver */
 	if (receiver == 0)
 		WakeupRecovery();
-	return (receiver == 0 || waiting == receiver) && pgraft_ha_find_end(lsn, timeline);
+	if ((receiver != 0 && waiting != receiver) || !pgraft_ha_find_end(lsn, timeline))
+		return false;
+
+	/* a manual promotion may have begun its timeline, which no standby has */
+	(void) GetXLogReplayRecPtr(&replayed_timeline);
+	return *timeline <= replayed_timeline || !PromoteIsTriggered();
+}
+
+bool
+pgraft_ha_is_sealed(void)
+{
+	pid_t		receiver = walreceiver_pid();
+
+	return pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == 0 && !pgraft_ha_archive_is_open() &&
+		(receiver == 0 || receiver == (pid_t) pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver));
 }
 
 /*

@@ -25,7 +25,8 @@
 #define TIMEOUT_MS 1000
 #define POLL_MS 200
 
-static char *describe_wait(const PgraftHaDocument *document, const PgraftHaLocal *local);
+static char *describe_wait(const PgraftHaDocument *document, const PgraftHaLocal *local,
+						   const PgraftAdvice *advice);
 static const char *why_missing(uint32 id);
 
 void
@@ -33,7 +34,9 @@ pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
 {
 	static char logged[512] = "";
 	static raft_time polled_at = 0;
+	PgraftStatus status;
 	char	   *text;
+	char	   *hint;
 
 	if (document->phase != PGRAFT_HA_SEALING && document->phase != PGRAFT_HA_ASSIGNED)
 	{
@@ -43,12 +46,15 @@ pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
 	if (pgraft_ha_elapsed_ms() < TIMEOUT_MS || pgraft_monotonic_ms() - polled_at < POLL_MS)
 		return;
 	polled_at = pgraft_monotonic_ms();
-	text = describe_wait(document, local);
+	pgraft_read_status(&status);
+	text = describe_wait(document, local, &status.advice);
+	hint = pgraft_promotion_hint(&status.advice, document->primary);
 	if (strncmp(logged, text, sizeof(logged) - 1) != 0)
 		ereport(LOG,
 				(errmsg("pgraft: epoch %llu has no primary after %lld ms",
 						(unsigned long long) document->epoch, pgraft_ha_elapsed_ms()),
-				 errdetail("%s", text)));
+				 errdetail("%s", text),
+				 hint != NULL ? errhint("%s", hint) : 0));
 	strlcpy(logged, text, sizeof(logged));
 	pfree(text);
 }
@@ -58,8 +64,9 @@ pgraft_ha_log_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
  * what this server is doing.
  */
 static char *
-describe_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
+describe_wait(const PgraftHaDocument *document, const PgraftHaLocal *local, const PgraftAdvice *advice)
 {
+	const char *progress = pgraft_describe_promotion(advice, document->primary);
 	StringInfoData text;
 	int			n = 0;
 	int			i;
@@ -81,6 +88,8 @@ describe_wait(const PgraftHaDocument *document, const PgraftHaLocal *local)
 		}
 		appendStringInfoString(&text, n > 0 ? "." : " none.");
 	}
+	if (document->phase == PGRAFT_HA_ASSIGNED && progress != NULL)
+		appendStringInfo(&text, "  %s", progress);
 	if (local->action[0] != '\0')
 		appendStringInfo(&text, "  This server has the role \"%s\": %s.", pgraft_ha_role_name(local->role),
 						 local->action);

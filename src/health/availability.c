@@ -24,6 +24,7 @@
 #define SLOW_REPLAY_MS 5000
 
 static char *describe_time(int64 time);
+static void find_missing_promotion(HealthContext *context);
 static void find_missing_reports(HealthContext *context);
 static bool is_candidate(const HealthContext *context, const PgraftHaMember *member, bool delayed);
 static raft_time failover_timeout(const HealthContext *context);
@@ -45,11 +46,25 @@ pgraft_check_primary(HealthContext *context)
 	else if (document->phase == PGRAFT_HA_SEALING)
 		find_missing_reports(context);
 	else if (document->phase == PGRAFT_HA_NONE || document->phase == PGRAFT_HA_ASSIGNED)
-		FIND(context, "no_primary", 0, epoch, pgraft_ha_phase_name(document->phase));
+		find_missing_promotion(context);
 	else if (document->primary == context->self)
 		FIND(context, "primary_fenced", document->primary, epoch);
 	else
 		FIND(context, document->paused ? "primary_silent_paused" : "primary_silent", document->primary, epoch);
+}
+
+/* Reports that no member is promoted yet, and how the chosen one is getting on. */
+static void
+find_missing_promotion(HealthContext *context)
+{
+	const PgraftHaDocument *document = &context->document;
+	const char *progress = pgraft_describe_promotion(&context->status.advice, document->primary);
+	PgraftFinding *finding = FIND(context, "no_primary", 0, NUMBER(document->epoch),
+								  pgraft_ha_phase_name(document->phase));
+
+	if (progress != NULL)
+		finding->detail = psprintf("%s  %s", finding->detail, progress);
+	finding->hint = pgraft_promotion_hint(&context->status.advice, document->primary);
 }
 
 static void

@@ -6,11 +6,12 @@
  * The replay of a standby may lag for legitimate reasons: long queries run on it, it is
  * delayed or paused, or an archive answers slowly.  None of them matters once it is to
  * become the primary.  PostgreSQL's promotion ends a delay and a pause by itself, but waits
- * for queries and for the archive.
+ * for queries and for the archive.  Queries also give way if commits need this standby
+ * (src/policy/role_replay.c).
  *
  * Conflicts with queries.  How long replay waits for a query is in two variables, which the
  * startup process rereads whenever it wakes up.  pgraft installs a signal handler in that
- * process that sets both to zero while this server is being promoted.  The handler is
+ * process that sets both to zero while replay hurries.  The handler is
  * installed where recovery begins: PostgreSQL calls a function of each WAL resource manager
  * there, and RM_XLOG has none of its own.  SIGWINCH is ignored by every process that does
  * not expect it.
@@ -90,7 +91,6 @@ static void change_pace(SIGNAL_ARGS);
 static bool wrap_command(char **newval, void **extra, GucSource source);
 static bool is_wrapped(const char *command);
 static void write_closed_file(const char *text);
-static pid_t find_startup_process(void);
 static raft_time measure_standstill(void);
 static int	end_stuck_sessions(pid_t startup);
 static bool holds_up(const PGPROC *session, uint32 replay_waits_for);
@@ -196,9 +196,8 @@ change_pace(SIGNAL_ARGS)
  * ----------------------------------------------------------------
  */
 
-/* Returns the pid of the startup process, or 0 if there is none. */
-static pid_t
-find_startup_process(void)
+pid_t
+pgraft_ha_find_startup_process(void)
 {
 	int			entries;
 	int			i;
@@ -224,12 +223,11 @@ pgraft_ha_hurry_replay(bool hurry)
 
 	if (pg_atomic_exchange_u32(&pgraft_ha_shared->replay_hurries, wanted) == wanted && !hurry)
 		return true;
-	startup = find_startup_process();
+	startup = pgraft_ha_find_startup_process();
 	if (startup != 0)
 		(void) kill(startup, SIGWINCH);
 	if (!hurry)
 		return true;
-	SetRecoveryPause(false);
 	stalled_for = measure_standstill();
 	return stalled_for < STALLED_MS || end_stuck_sessions(startup) == 0 || stalled_for < UNRESPONSIVE_MS;
 }
@@ -275,7 +273,7 @@ end_stuck_sessions(pid_t startup)
 		n++;
 		if (logged != pid)
 			ereport(LOG,
-					(errmsg("pgraft terminates the session of process %d, which blocks the promotion of this server",
+					(errmsg("pgraft terminates the session of process %d, which blocks replay that the cluster waits for",
 							(int) pid)));
 		logged = pid;
 		pgraft_ha_end_session(pid);
@@ -366,7 +364,7 @@ pgraft_ha_close_archive(void)
 		write_closed_file("");
 
 	/* the postmaster calls this before there is a startup process */
-	startup = MyProcPid != PostmasterPid ? find_startup_process() : 0;
+	startup = MyProcPid != PostmasterPid ? pgraft_ha_find_startup_process() : 0;
 	process = startup != 0 ? AuxiliaryPidGetProc(startup) : NULL;
 	if (process != NULL && process->wait_event_info == WAIT_EVENT_RESTORE_COMMAND)
 		kill_descendants(startup, true);

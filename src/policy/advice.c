@@ -106,6 +106,7 @@ pgraft_policy_advise(Step *step)
 	PgraftCandidacy best = step->out->health_message.candidacy;
 	int			i;
 
+	advice->promotion = pgraft_policy_promotion_state(step);
 	best.data.id = step->status.id;
 	for (i = 0; step->out->alarmed && i < RAFT_MAX_MEMBERS && policy->heard[i].from != 0; i++)
 	{

@@ -22,10 +22,6 @@
 
 #include "internal.h"
 
-#define PROMOTION_BOUND_MS 10000	/* an assigned primary must be promoted by
-									 * then */
-#define HANDOVER_BOUND_MS 4000	/* the same for the target of a switchover */
-#define REPLAY_TIMEOUT_FACTOR 10	/* multiple of its estimated replay time */
 #define FORGIVE_MS (5 * 60 * 1000)
 
 static bool decide_first(Step *step);
@@ -33,8 +29,7 @@ static bool detect_loss(Step *step);
 static bool detect_lost_role(Step *step);
 static bool detect_silence(Step *step, const struct raft_peer_status *peer);
 static bool begin_after_silence(Step *step, int cause, raft_time heard);
-static bool others_can_choose(const Step *step);
-static raft_time promotion_bound(const Step *step);
+static bool others_can_choose(Step *step);
 static bool begin_epoch(Step *step, int cause, raft_time worked_at, const char *reason);
 
 void
@@ -55,7 +50,7 @@ pgraft_policy_decide_failover(Step *step)
 		return false;
 	if (detect_loss(step))
 		return true;
-	return document->phase == PGRAFT_HA_ASSIGNED && pgraft_policy_is_due(step, promotion_bound(step)) &&
+	return document->phase == PGRAFT_HA_ASSIGNED && pgraft_policy_promotion_hangs(step) &&
 		begin_epoch(step, PGRAFT_HA_CAUSE_NOT_PROMOTED, 0, NULL);
 }
 
@@ -203,15 +198,15 @@ begin_after_silence(Step *step, int cause, raft_time heard)
  * returns.
  */
 static bool
-others_can_choose(const Step *step)
+others_can_choose(Step *step)
 {
 	const PgraftHaDocument *document = step->document;
 	uint32		alive[PGRAFT_HA_MAX_MEMBERS];
 	int			n = 0;
 	int			i;
 
-	if (!pgraft_policy_has_primary(step))
-		return true;
+	if (document->phase == PGRAFT_HA_ASSIGNED)
+		return pgraft_policy_gives_up_silent_candidate(step);
 	for (i = 0; i < document->n_members; i++)
 	{
 		uint32		id = document->members[i].id;
@@ -220,21 +215,6 @@ others_can_choose(const Step *step)
 			alive[n++] = id;
 	}
 	return pgraft_ha_spare_members(document, alive, n) >= 0;
-}
-
-/*
- * Returns the time by which the assigned primary must be promoted.  A member that has reported much
- * WAL to replay gets longer.  The target of a switchover has none to replay, and gets less time.
- */
-static raft_time
-promotion_bound(const Step *step)
-{
-	const PgraftHaDocument *document = step->document;
-	const PgraftHaMember *member = pgraft_ha_known_member(document, document->primary);
-	raft_time	bound = document->switchover_from != 0 ? HANDOVER_BOUND_MS : PROMOTION_BOUND_MS;
-
-	return step->policy->leading.phase_since + Max(bound, 5 * step->in->election_timeout) +
-		(raft_time) (member->replay_time / 1000 * REPLAY_TIMEOUT_FACTOR);
 }
 
 /*

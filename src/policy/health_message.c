@@ -20,6 +20,7 @@
  *		1	is_delayed			4	priority
  *		8	wal_epoch			8	lsn
  *		8	missing_bytes		8	last_commit
+ *	4	promotion_idle_for, from release 1.5 on, unless it is 0
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -41,7 +42,7 @@ static bool has_urgent_change(const PgraftHealthMessage *health_message, const P
 static uint32 age_of(const Step *step, raft_time moment);
 static raft_time moment_of(raft_time now, uint32 ago);
 static unsigned char *put_candidacy(unsigned char *out, const PgraftCandidacy *candidacy);
-static void take_candidacy(Reader reader, PgraftCandidacy *candidacy);
+static uint32 take_candidacy(Reader reader, PgraftCandidacy *candidacy);
 
 void
 pgraft_policy_send_health_message(Step *step)
@@ -125,6 +126,8 @@ fill_health_message(const Step *step, PgraftHealthMessage *health_message)
 	health_message->starts_sessions = in->server.session_started_at != 0 &&
 		step->now < in->server.session_started_at + pgraft_policy_stall_timeout(step);
 	pgraft_policy_fill_candidacy(step, &health_message->candidacy);
+	if (in->server.promotion_moved_at != 0)
+		health_message->promotion_idle_for = Max(age_of(step, in->server.promotion_moved_at), 1);
 	for (i = 0; i < in->n_peers; i++)
 	{
 		const PgraftPolicyPeer *peer = &in->peers[i];
@@ -222,7 +225,11 @@ pgraft_health_message_encode(const PgraftHealthMessage *health_message, unsigned
 		out = put_u32(out, health_message->ports[i].missed_for);
 	}
 	if (health_message->candidacy.kind != PGRAFT_ADVICE_UNKNOWN)
+	{
 		out = put_candidacy(put_u8(out, health_message->starts_sessions), &health_message->candidacy);
+		if (health_message->promotion_idle_for != 0)
+			out = put_u32(out, health_message->promotion_idle_for);
+	}
 	else if (health_message->starts_sessions)
 		out = put_u8(out, 1);
 	return (size_t) (out - buffer);
@@ -241,8 +248,11 @@ put_candidacy(unsigned char *out, const PgraftCandidacy *candidacy)
 	return put_u64(out, (uint64) candidacy->last_commit);
 }
 
-/* Reads the candidacy that follows the next byte.  One that is absent, or of a newer kind, is all zeros. */
-static void
+/*
+ * Reads the candidacy that follows the next byte.  One that is absent, or of a newer kind, is all zeros.
+ * Returns the field after it, or 0 if there is none.
+ */
+static uint32
 take_candidacy(Reader reader, PgraftCandidacy *candidacy)
 {
 	(void) take_u8(&reader, 1);
@@ -256,6 +266,7 @@ take_candidacy(Reader reader, PgraftCandidacy *candidacy)
 	candidacy->last_commit = (int64) take_u64(&reader);
 	if (!reader.good)
 		memset(candidacy, 0, sizeof(*candidacy));
+	return candidacy->kind != PGRAFT_ADVICE_UNKNOWN && reader.left >= 4 ? take_u32(&reader) : 0;
 }
 
 bool
@@ -278,7 +289,7 @@ pgraft_health_message_decode(PgraftHealthMessage *health_message, const unsigned
 		health_message->ports[i].member = take_u32(&reader);
 		health_message->ports[i].missed_for = take_u32(&reader);
 	}
-	take_candidacy(reader, &health_message->candidacy);
+	health_message->promotion_idle_for = take_candidacy(reader, &health_message->candidacy);
 	health_message->starts_sessions = reader.left > 0 && take_u8(&reader, 0xFF) == 1;
 	return reader.good && (health_message->fault == PGRAFT_HA_CAUSE_NONE ||
 						   pgraft_ha_is_fault(health_message->fault));

@@ -43,7 +43,7 @@ extern void pgraft_policy_watch_primary(Step *step);
 
 /*
  * On the leader: proposes BEGIN_EPOCH to assign the first primary, or to replace one that is dead,
- * silent, removed, or not promoted in time.
+ * silent, removed, or hangs in its promotion.
  */
 extern bool pgraft_policy_decide_failover(Step *step);
 
@@ -52,6 +52,17 @@ extern bool pgraft_policy_decide_forgive(Step *step);
 
 /* On the primary: proposes TIMEOUTS if its settings differ from the document.  The cluster uses them. */
 extern bool pgraft_policy_decide_timeouts(Step *step);
+
+/* ---- promotion.c ---- */
+
+/* On the leader, in phase ASSIGNED: returns whether the promotion hangs, and another member can take over. */
+extern bool pgraft_policy_promotion_hangs(Step *step);
+
+/* On the leader, in phase ASSIGNED: returns whether to stop waiting for a chosen member that is silent. */
+extern bool pgraft_policy_gives_up_silent_candidate(Step *step);
+
+/* On every member: returns the PgraftPromotionState that operators are shown. */
+extern int	pgraft_policy_promotion_state(const Step *step);
 
 /* ---- planned.c ---- */
 

@@ -97,6 +97,7 @@ replay(RoleStep *step)
 	step->out->timeline = step->policy->archive.timeline;
 	pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "replaying what the archive has");
 	pgraft_role_act(step, PGRAFT_ROLE_REPLAY_ARCHIVE, PGRAFT_NEAR_MS);
+	step->out->hurries_replay = true;
 }
 
 /* Returns true, and proposes ARCHIVE_REPLAY from time to time, while the history lacks the state. */

@@ -37,6 +37,14 @@ extern bool pgraft_role_begin_archive(RoleStep *step);
 /* Returns true with an action while that replay lasts.  The next SEAL closes the archive. */
 extern bool pgraft_role_continue_archive(RoleStep *step);
 
+/* ---- role_replay.c ---- */
+
+/* Returns the estimated microseconds of replay up to `end`.  It is 0 only if nothing is left. */
+extern int64 pgraft_role_replay_time(const RoleStep *step, uint64 end);
+
+/* Adds to the action of a following standby that its replay must hurry, if commits need this standby. */
+extern void pgraft_role_pace_replay(RoleStep *step);
+
 /* ---- role_return.c ---- */
 
 /*

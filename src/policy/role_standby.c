@@ -29,7 +29,10 @@ static bool end_counts(const RoleStep *step);
 static bool was_promoted_early(const RoleStep *step);
 static bool has_unknown_wal(const RoleStep *step);
 static void wait_sealed(RoleStep *step, const char *activity, long next_turn);
+static bool is_promoting(const RoleStep *step);
+static bool cancels_promotion(RoleStep *step);
 static void report(RoleStep *step);
+static bool finds_end(RoleStep *step);
 static bool delays_report(const RoleStep *step, const PgraftHaMember *me);
 static void promote(RoleStep *step);
 static void report_demotion(RoleStep *step);
@@ -57,6 +60,8 @@ pgraft_role_step_standby(RoleStep *step)
 		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "waiting for the first primary");
 		pgraft_role_act(step, PGRAFT_ROLE_OPEN_ARCHIVE, PGRAFT_CALM_MS);
 	}
+	else if (cancels_promotion(step))
+		return;
 	else if (document->phase == PGRAFT_HA_SEALING)
 		report(step);
 	else if (document->phase == PGRAFT_HA_ASSIGNED && is_chosen)
@@ -176,9 +181,46 @@ wait_sealed(RoleStep *step, const char *activity, long next_turn)
  * ----------------------------------------------------------------
  */
 
+/* Returns whether this server was told to promote itself.  Only a restart takes that back. */
+static bool
+is_promoting(const RoleStep *step)
+{
+	return step->in->standby.promotion_moved_at != 0;
+}
+
+/*
+ * Returns true with an action if a newer epoch has overtaken this server's promotion, and has no use for it:
+ * another member was chosen, or an operator has forced this one while it stalls.  A restart then undoes the
+ * promotion.  That would hang on a disk that hangs, and the cluster would lose this member's vote.
+ */
+static bool
+cancels_promotion(RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftRoleInput *in = step->in;
+	bool		stalls = in->now >= in->standby.promotion_moved_at + PGRAFT_PROMOTION_STALL_MS;
+	bool		can_restart = !stalls || !in->standby.promotion_awaits_disk;
+	bool		is_replaced = document->phase != PGRAFT_HA_SEALING && document->primary != in->id;
+
+	if (!is_promoting(step) || in->wal.epoch == document->epoch)
+		return false;
+	if (can_restart && (is_replaced || (stalls && document->force_target == in->id)))
+	{
+		pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "cancelling its promotion");
+		pgraft_role_act(step, PGRAFT_ROLE_CANCEL_PROMOTION, PGRAFT_NEAR_MS);
+		return true;
+	}
+	if (is_replaced)
+		wait_sealed(step, "waiting for its disk, to cancel its promotion", PGRAFT_NEAR_MS);
+	return is_replaced;
+}
+
 /*
  * Chooses the action in phase SEALING: seals the server, finds the end of its WAL, and proposes
  * REPORT.  Waits instead if the cluster cannot rely on that WAL.
+ *
+ * A server whose promotion was overtaken reports the end that it was chosen with.  It has confirmed nothing
+ * since, and a search could find its own end-of-recovery record.
  */
 static void
 report(RoleStep *step)
@@ -187,18 +229,11 @@ report(RoleStep *step)
 	const PgraftHaMember *me = pgraft_ha_known_member(step->document, in->id);
 	PgraftHaReportCommand *command;
 
-	if (in->standby.receives && in->standby.relay == 0 && pgraft_ha_last_wal_may_come(step->document, in->id))
-	{
-		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "receiving the last WAL of the old primary");
-		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
-	}
-	else if (pgraft_role_continue_archive(step) || seals(step, true))
+	if (!is_promoting(step) && !finds_end(step))
 		return;
-	else if (is_searching(step))
-		wait_sealed(step, "looking for the end of the local WAL", PGRAFT_SOON_MS);
-	else if (!end_counts(step))
+	if (!end_counts(step))
 		wait_sealed(step, "not counted: its data is older than the WAL that it has confirmed", PGRAFT_CALM_MS);
-	else if (!in->standby.is_consistent)
+	else if (!in->standby.is_consistent && !is_promoting(step))
 		wait_sealed(step, "not counted: its copy of the data is not complete", PGRAFT_CALM_MS);
 	else if (has_unknown_wal(step) && step->document->force_target != in->id)
 		wait_sealed(step, "not counted: the timeline of its data is not known", PGRAFT_CALM_MS);
@@ -208,7 +243,7 @@ report(RoleStep *step)
 		wait_sealed(step, "not counted: its restored backup has not caught up", PGRAFT_CALM_MS);
 	else if (me == NULL || me->reported || delays_report(step, me))
 		wait_sealed(step, "waiting for the choice of a primary", PGRAFT_NEAR_MS);
-	else if (!pgraft_role_begin_archive(step))
+	else if (is_promoting(step) || !pgraft_role_begin_archive(step))
 	{
 		command = &pgraft_role_propose(step, PGRAFT_HA_REPORT)->as.report;
 		command->wal = in->wal;
@@ -216,11 +251,33 @@ report(RoleStep *step)
 		/* the others share its WAL only up to the fork */
 		if (step->document->force_target == in->id && was_promoted_early(step))
 			command->wal.lsn = in->standby.fork_lsn;
-		command->replay_time = (int64) (in->wal.lsn - Min(in->wal.lsn, in->standby.replayed_lsn)) /
-			PGRAFT_REPLAY_BYTES_PER_US;
+		command->replay_time = pgraft_role_replay_time(step, in->wal.lsn);
+
+		/* another member's backlog is no reason to choose this one again */
+		if (is_promoting(step))
+			command->replay_time = Max(command->replay_time, PGRAFT_HA_LONG_REPLAY);
 		pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "waiting for the choice of a primary");
 		pgraft_role_act(step, PGRAFT_ROLE_REPORT, PGRAFT_SOON_MS);
 	}
+}
+
+/* Returns true once the search for the end of the WAL is over.  Until then it chooses the action. */
+static bool
+finds_end(RoleStep *step)
+{
+	const PgraftRoleInput *in = step->in;
+
+	if (in->standby.receives && in->standby.relay == 0 && pgraft_ha_last_wal_may_come(step->document, in->id))
+	{
+		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "receiving the last WAL of the old primary");
+		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
+		return false;
+	}
+	if (pgraft_role_continue_archive(step) || seals(step, true))
+		return false;
+	if (is_searching(step))
+		wait_sealed(step, "looking for the end of the local WAL", PGRAFT_SOON_MS);
+	return !is_searching(step);
 }
 
 /*
@@ -261,6 +318,7 @@ promote(RoleStep *step)
 	{
 		pgraft_role_show(step, PGRAFT_HA_ROLE_PROMOTING, "waiting for the end of recovery");
 		pgraft_role_act(step, PGRAFT_ROLE_PROMOTE, 1);
+		step->out->hurries_replay = true;
 	}
 }
 
@@ -340,6 +398,7 @@ follow(RoleStep *step)
 	{
 		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "");
 		pgraft_role_act(step, PGRAFT_ROLE_KEEP_FOLLOWING, PGRAFT_CALM_MS);
+		pgraft_role_pace_replay(step);
 	}
 }
 
@@ -384,6 +443,8 @@ check_lineage(RoleStep *step)
 		out->promotion = pgraft_ha_find_epoch(document, document->epoch);
 		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "");
 		pgraft_role_act(step, PGRAFT_ROLE_FOLLOW, PGRAFT_CALM_MS);
+		step->policy->needed_since = 0;
+		pgraft_role_pace_replay(step);
 		return;
 	}
 	if (needed_repair == PGRAFT_HA_MEMBER_REWIND && out->loss_epoch == 0)

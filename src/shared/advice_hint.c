@@ -71,6 +71,33 @@ pgraft_advice_hint(const PgraftStatus *status)
 	return hint;
 }
 
+char *
+pgraft_describe_promotion(const PgraftAdvice *advice, uint32 chosen)
+{
+	switch (advice->promotion)
+	{
+		case PGRAFT_PROMOTION_ADVANCES:
+			return psprintf("The promotion of member %u is making progress.", chosen);
+		case PGRAFT_PROMOTION_STALLS:
+			return psprintf("The promotion of member %u has stalled, and another member will take over unless it continues.", chosen);
+		case PGRAFT_PROMOTION_BLOCKS:
+			return psprintf("The promotion of member %u has stalled, and no other member can be chosen automatically.", chosen);
+		default:
+			return NULL;
+	}
+}
+
+char *
+pgraft_promotion_hint(const PgraftAdvice *advice, uint32 chosen)
+{
+	if (advice->promotion != PGRAFT_PROMOTION_BLOCKS)
+		return NULL;
+	return psprintf("The log of member %u says what its promotion waits for.  Remove that cause, or start the missing members.  "
+					"\"pgraftctl failover %u --allow-data-loss -D %s\" makes that member begin again.  "
+					"With the id of another member it ends the wait, but can lose transactions.",
+					chosen, chosen, pgraft_ha_data_argument());
+}
+
 /* Returns the command with its purpose.  Without a majority, only a takeover works through any member. */
 static char *
 describe_command(const PgraftStatus *status, const PgraftHaMember *member)

@@ -70,6 +70,7 @@ pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed)
 	server->managed = true;
 	server->promoted_epoch = local.promoted_epoch;
 	server->promoted_tag = local.wal_tag;
+	server->promotion_moved_at = local.promotion_moved_at;
 	server->leased_epoch = pg_atomic_read_u64(&pgraft_ha_shared->fence_epoch);
 	server->resignation = (int) pg_atomic_read_u32(&pgraft_ha_shared->resignation);
 	server->acknowledged_lsn = pg_atomic_read_u64(&pgraft_ha_shared->acknowledged);

@@ -279,6 +279,16 @@ extern void run_upgrade(World *world);
 extern bool replay_archive(World *world, Server *server, uint32 timeline);
 extern void run_archive(World *world);
 
+/* ---- ha_sim_promotion.c ---- */
+
+/* Decides for how long the promotion that has just begun its timeline works, and then hangs. */
+extern void delay_promotion(World *world, Server *server);
+
+/* Returns whether the server's promotion hangs in a call that a restart would not end. */
+extern bool promotion_awaits_disk(const World *world, const Server *server);
+extern void cancel_query(World *world, Server *server);
+extern void run_promotion(World *world);
+
 /* ---- ha_sim_members.c ---- */
 
 /* Gives the server the settings of a new member. */

@@ -133,6 +133,9 @@ observe_standby(World *world, Server *server)
 	const Postgres *postgres = &server->postgres;
 
 	standby->replayed_lsn = postgres->replayed_lsn;
+	standby->replay_is_held = suffers(world, server, FAULT_REPLAY);
+	standby->promotion_moved_at = server->worker.input.server.promotion_moved_at;
+	standby->promotion_awaits_disk = promotion_awaits_disk(world, server);
 	standby->receives = postgres->receives && postgres->open_epoch != 0;
 	standby->open_epoch = postgres->open_epoch;
 	if (postgres->upstream != 0)
@@ -225,7 +228,7 @@ seal(World *world, Server *server)
 	input->standby.fork_lsn = world->branches[end.branch].fork_lsn;
 	if (input->standby.end_is_known)
 		server->data.wal_state = recognize_wal(world, &server->worker.document, server);
-	input->wal.lsn = end.lsn;
+	input->wal.lsn = end.lsn + (server->postgres.has_end_record ? 1 : 0);
 }
 
 static void
@@ -239,9 +242,27 @@ request_promotion(World *world, Server *server)
 		return;
 	wal_state.tag = draw(world, 1, PG_INT32_MAX);
 	server->data.wal_state = wal_state;
+	statistics[STAT_CONTINUED_PROMOTIONS] += server->postgres.promoted_at != 0;
+	if (server->postgres.promoted_at != 0)
+		return;
+	server->worker.input.server.promotion_moved_at = server->clock;
 	server->postgres.promoting_cluster = server->cluster;
-	server->postgres.taken_timeline = pgraft_ha_taken_timeline(&server->worker.document);
+	server->postgres.taken_timeline = pgraft_ha_taken_timeline(&server->worker.document) +
+		pgraft_ha_unrecorded_timelines(&server->worker.document);
 	server->postgres.promoted_at = world->now + draw(world, TICK_MS, 3 * TICK_MS);
+}
+
+/* A restart on a disk that hangs ends only with that fault. */
+static void
+cancel_promotion(World *world, Server *server)
+{
+	raft_time	hangs_until = Max(server->postgres.hangs_until, Max(server->until[FAULT_DISK], server->until[FAULT_WAL]));
+
+	if (suffers(world, server, FAULT_POSTMASTER))
+		return;
+	statistics[STAT_CANCELLED_PROMOTIONS]++;
+	begin_fault(world, server, FAULT_CRASH, draw(world, 100, 300) +
+				(promotion_awaits_disk(world, server) ? hangs_until - Min(hangs_until, world->now) : 0));
 }
 
 static void
@@ -363,6 +384,8 @@ hand_over(World *world, Server *server, const PgraftRoleAction *action)
 static void
 perform(World *world, Server *server, const PgraftRoleAction *action)
 {
+	if (action->hurries_replay)
+		cancel_query(world, server);
 	switch (action->kind)
 	{
 		case PGRAFT_ROLE_WAIT:
@@ -387,6 +410,9 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 			break;
 		case PGRAFT_ROLE_PROMOTE:
 			request_promotion(world, server);
+			break;
+		case PGRAFT_ROLE_CANCEL_PROMOTION:
+			cancel_promotion(world, server);
 			break;
 		case PGRAFT_ROLE_FOLLOW:
 			follow(world, server, action);

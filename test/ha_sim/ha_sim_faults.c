@@ -15,7 +15,7 @@ static const char *const fault_names[N_FAULTS] = {
 	"crash", "pause", "paused worker", "cut link", "hung disk", "hung WAL disk", "full disk",
 	"hung postmaster", "no sessions", "blocked log", "blocked port", "hung walreceiver", "slow disk",
 	"refused connection", "paused replay", "failing promotion", "full consensus disk", "no probe",
-	"removed WAL", "damaged WAL"
+	"removed WAL", "damaged WAL", "blocking query"
 };
 
 void

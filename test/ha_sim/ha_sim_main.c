@@ -29,7 +29,8 @@ static const char *const statistic_names[N_STATISTICS] = {
 	"advised_recoveries", "waits", "copies_beside", "no_room", "dead_repairers",
 	"restores", "rollbacks", "refused_rollbacks", "failed_upgrades", "archive_replays", "hung_archives",
 	"sites_without_votes", "faults_in_takeovers", "faults_in_vote_moves", "faults_in_upgrades",
-	"faults_in_restores", "faults_in_replays"
+	"faults_in_restores", "faults_in_replays", "late_promotions", "cancelled_promotions",
+	"continued_promotions", "cancelled_queries"
 };
 
 /* The plan of a seed, unless it is a multiple of LONG_SEEDS. */
@@ -40,7 +41,10 @@ static const Plan site_plans[] = {
 	PLAN_SITES, PLAN_CHAOS, PLAN_SITES, PLAN_RANDOM, PLAN_SITES, PLAN_CHAOS, PLAN_AIMED
 };
 
-/* Each even seed has a second, shorter run.  Its takeover follows a switchover. */
+/*
+ * Each even seed has a second, shorter run.  Its takeover follows a switchover.  Every other odd seed has one
+ * of PLAN_PROMOTION.
+ */
 static const Plan second_plans[] = {
 	PLAN_UPGRADE, PLAN_RESTORE, PLAN_ARCHIVE, PLAN_UPGRADE, PLAN_TAKEOVER,
 	PLAN_UPGRADE, PLAN_RESTORE, PLAN_ARCHIVE, PLAN_UPGRADE, PLAN_UPGRADE
@@ -81,7 +85,7 @@ draw_world(World *world, int n_data)
 	};
 	bool		has_faults = world->plan <= PLAN_CHAOS;
 	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS ||
-		world->plan == PLAN_LONG || world->plan == PLAN_REPAIRS;
+		world->plan == PLAN_LONG || world->plan == PLAN_REPAIRS || world->plan == PLAN_PROMOTION;
 
 	world->damages = has_faults && one_in(world, 3);
 	world->is_stormy = world->plan == PLAN_CHAOS && one_in(world, 2);
@@ -170,6 +174,8 @@ run_tick(World *world)
 			run_restore(world);
 		else if (world->plan == PLAN_ARCHIVE)
 			run_archive(world);
+		else if (world->plan == PLAN_PROMOTION)
+			run_promotion(world);
 		if (world->plan == PLAN_REPAIRS)
 			run_repairs(world);
 		else if (!world->is_split)
@@ -243,7 +249,7 @@ run_world(unsigned long seed, bool is_second)
 		world.plan = PLAN_REPAIRS;
 	if (is_second)
 	{
-		world.plan = second_plans[seed / 2 % lengthof(second_plans)];
+		world.plan = seed % 2 != 0 ? PLAN_PROMOTION : second_plans[seed / 2 % lengthof(second_plans)];
 		world.has_sites = false;
 		world.cuts_after_switchover = true;
 	}
@@ -276,7 +282,7 @@ static void
 run_seed(unsigned long seed)
 {
 	run_world(seed, false);
-	if (seed % 2 == 0)
+	if (seed % 4 != 3)
 		run_world(seed, true);
 	passed++;
 }

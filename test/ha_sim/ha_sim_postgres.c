@@ -128,7 +128,7 @@ promote_server(World *world, Server *server)
 	data->is_promoted = true;
 	data->checkpoint_at = world->now + draw(world, TICK_MS, one_in(world, 4) ? 3000 : 300);
 	server->until[FAULT_DAMAGE] = Min(server->until[FAULT_DAMAGE], world->now);
-	server->postgres.in_recovery = false;
+	server->postgres.in_recovery = server->postgres.has_end_record = false;
 	server->postgres.promoted_at = server->postgres.open_epoch = 0;
 }
 
@@ -226,6 +226,7 @@ connect_standby(World *world, Server *upstream, Server *standby)
 
 	if (known == NULL || known->incarnation != standby->incarnation || !runs(world, standby) ||
 		standby->postgres.promoted_at != 0 ||
+		(suffers(world, standby, FAULT_QUERY) && standby->postgres.replayed_lsn < standby->data.wal.lsn) ||
 		standby->postgres.upstream_port != upstream->settings.member.port ||
 		!port_answers(world, standby, upstream) || !one_in(world, 3))
 		return;
@@ -270,6 +271,25 @@ replicate(World *world, Server *primary, Server *standby)
 	sender->replayed_lsn = postgres->replayed_lsn;
 }
 
+/* Advances a promotion whose replay is complete. */
+static void
+end_recovery(World *world, Server *server)
+{
+	Postgres   *postgres = &server->postgres;
+
+	if (!postgres->has_end_record)
+		delay_promotion(world, server);
+	postgres->has_end_record = true;
+	if (world->now < postgres->works_until)
+		server->worker.input.server.promotion_moved_at = server->clock;
+	else if (world->now >= postgres->hangs_until && !suffers(world, server, FAULT_PROMOTION))
+	{
+		check_promotion(world, server);
+		promote_server(world, server);
+		aim_at_promotion(world, server);
+	}
+}
+
 /* Replays, notices a lost connection, and ends recovery if that was asked for. */
 static void
 recover(World *world, Server *server)
@@ -290,18 +310,16 @@ recover(World *world, Server *server)
 	}
 	if (!can_write(world, server))
 		return;
-	if (!suffers(world, server, FAULT_REPLAY) || postgres->promoted_at != 0)
+	if (postgres->promoted_at != 0 && postgres->replayed_lsn < end)
+		server->worker.input.server.promotion_moved_at = server->clock;
+	if ((!suffers(world, server, FAULT_REPLAY) || postgres->promoted_at != 0) &&
+		!suffers(world, server, FAULT_QUERY))
 		postgres->replayed_lsn = Max(postgres->replayed_lsn, Min(end, postgres->replayed_lsn + REPLAY_BYTES));
 	if (!world->damages && one_in(world, 25))
 		server->data.needed_lsn = Max(server->data.needed_lsn, postgres->replayed_lsn);
 	if (postgres->promoted_at != 0 && world->now >= postgres->promoted_at && postgres->replayed_lsn >= end &&
-		end >= Max(server->data.needed_lsn, 1) && !suffers(world, server, FAULT_POSTMASTER) &&
-		!suffers(world, server, FAULT_PROMOTION))
-	{
-		check_promotion(world, server);
-		promote_server(world, server);
-		aim_at_promotion(world, server);
-	}
+		end >= Max(server->data.needed_lsn, 1) && !suffers(world, server, FAULT_POSTMASTER))
+		end_recovery(world, server);
 }
 
 /* ----------------------------------------------------------------

@@ -84,6 +84,12 @@ check_action(World *world, const Server *server, const PgraftRoleAction *action)
 	if (action->kind == PGRAFT_ROLE_AWAIT_REPAIR && action->repair == PGRAFT_REPAIR_REMOVED_WAL &&
 		(postgres->refusals < 2 || (world->has_archive && world->now < world->warm_at + 300000)))
 		world->violation = "calm: a member is cloned although its WAL may still come";
+	if (action->kind == PGRAFT_ROLE_AWAIT_REPAIR && action->needed_repair == PGRAFT_HA_MEMBER_RECLONE &&
+		world->plan == PLAN_PROMOTION)
+		world->violation = "calm: a member must be cloned because its promotion was overtaken";
+	if (action->hurries_replay && action->kind != PGRAFT_ROLE_PROMOTE && action->kind != PGRAFT_ROLE_REPLAY_ARCHIVE &&
+		(suffers(world, server, FAULT_REPLAY) || server->worker.document.mode == PGRAFT_HA_ASYNC))
+		world->violation = "calm: a standby cancels queries although that helps no commit";
 	if (action->kind == PGRAFT_ROLE_PROMOTE && server->executor.input.wal.lsn < server->data.wal.lsn &&
 		server->executor.input.role != PGRAFT_HA_ROLE_PROMOTING && server->worker.document.epoch > 1 &&
 		server->worker.document.force_target != server->id)
@@ -296,14 +302,21 @@ check_vacancy(World *world, unsigned int faulty)
 	const Server *leader = find_leader(world);
 	raft_time	timeout = Max(pgraft_ha_stall_timeout(document, world->stall_timeout),
 							  pgraft_ha_failover_timeout(document, world->failover_timeout));
+	raft_time	promotion = Max(PROMOTION_MS, 5 * world->longest_election);
 
+	/* a member that has failed gets its next attempt later each time */
+	foreach_server(server, world)
+	{
+		if (server->id != document->primary && (faulty & bit_of(server->id)) == 0 &&
+			pgraft_ha_times_failed(document, server->id) > 0)
+			timeout = Max(timeout, promotion << Min(pgraft_ha_unrecorded_timelines(document), 12));
+	}
 	if (serving_primary(world) != NULL || world->faults_changed == world->now ||
 		!could_have_primary(world, faulty))
 		world->vacant_for = 0;
 	else
 		world->vacant_for += TICK_MS;
-	if (world->vacant_for > Max(Max(timeout, PROMOTION_MS), 5 * world->longest_election) +
-		3 * world->longest_election)
+	if (world->vacant_for > Max(timeout, promotion) + 3 * world->longest_election)
 		world->violation = "progress: no primary has a lease although one could";
 	if (world->now + TICK_MS == world->warm_at && (leader == NULL || leader != serving_primary(world)))
 		world->violation = "progress: the first primary has not become the leader";

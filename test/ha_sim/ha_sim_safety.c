@@ -315,6 +315,8 @@ check_report(World *world, const Server *server, const PgraftHaCommand *command)
 
 	if (server->postgres.open_epoch != 0 || server->postgres.receives)
 		world->violation = "safety: a member reports before it is sealed";
+	if (server->postgres.has_end_record && wal->lsn > server->data.wal.lsn)
+		world->violation = "calm: a member confirms its own end-of-recovery record, and will take that for lost WAL";
 	if (document->force_target == server->id)
 		return;
 	if (server->returning.has_returned)
@@ -348,6 +350,8 @@ check_following(World *world, const Server *server, const PgraftHaEpoch *promoti
 	if (world->branches[wal_of_promotion(world, promotion->tag).branch].is_upgraded !=
 		world->branches[server->data.wal.branch].is_upgraded)
 		world->violation = "safety: a member follows a primary that has another database";
+	if (server->postgres.promoted_at != 0)
+		world->violation = "safety: a member follows while it is being promoted";
 	if (suffers(world, server, FAULT_DAMAGE) || server->data.overwritten)
 		world->violation = "safety: a member follows although it has lost WAL";
 }

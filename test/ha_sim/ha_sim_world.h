@@ -51,11 +51,12 @@ typedef enum Fault
 	FAULT_SLOW,					/* each flush takes SLOW_FLUSH_MS */
 	FAULT_CUT,					/* its replication connections are refused */
 	FAULT_REPLAY,				/* replay is paused */
-	FAULT_PROMOTION,			/* recovery does not end */
+	FAULT_PROMOTION,			/* recovery hangs after its last record */
 	FAULT_CONSENSUS_FULL,		/* no space for a new file beside its log */
 	FAULT_NO_PROBE,				/* it cannot tell whether sessions start */
 	FAULT_REMOVED_WAL,			/* no primary has the WAL that it needs */
 	FAULT_DAMAGE,				/* its WAL is readable only up to `intact` */
+	FAULT_QUERY,				/* blocks replay until it is cancelled */
 	N_FAULTS
 } Fault;
 
@@ -75,7 +76,8 @@ typedef enum Plan
 	PLAN_REPAIRS,				/* many members need a long repair at once */
 	PLAN_UPGRADE,				/* a major upgrade, and the way back */
 	PLAN_RESTORE,				/* to a point in time */
-	PLAN_ARCHIVE				/* a forced failover replays the archive */
+	PLAN_ARCHIVE,				/* a forced failover replays the archive */
+	PLAN_PROMOTION				/* it is slow, hangs, or meets a query */
 } Plan;
 
 typedef enum Statistic
@@ -121,6 +123,10 @@ typedef enum Statistic
 	STAT_FAULTS_IN_UPGRADES,
 	STAT_FAULTS_IN_RESTORES,
 	STAT_FAULTS_IN_REPLAYS,
+	STAT_LATE_PROMOTIONS,		/* that end after the bound */
+	STAT_CANCELLED_PROMOTIONS,
+	STAT_CONTINUED_PROMOTIONS,	/* for a newer epoch */
+	STAT_CANCELLED_QUERIES,
 	N_STATISTICS
 } Statistic;
 
@@ -252,6 +258,10 @@ typedef struct Postgres
 	/* as a standby */
 	uint64		replayed_lsn;
 	raft_time	promoted_at;	/* when its recovery ends; 0 = not asked */
+	bool		has_end_record; /* that promotion has begun its timeline,
+								 * which a crash undoes */
+	raft_time	works_until;	/* it then makes progress until this time, */
+	raft_time	hangs_until;	/* and none until that one */
 	uint32		taken_timeline; /* that promotion skips the numbers up to it */
 	int			promoting_cluster;	/* that has asked for it */
 	uint64		open_epoch;		/* of the seal */
