@@ -11,7 +11,7 @@ package PgraftCluster;
 use strict;
 use warnings FATAL => 'all';
 
-use parent map { "PgraftCluster::$_" } qw(Certificates Consensus Ctl Failovers Faults Ha Http Network Plain Sites Timers Writers);
+use parent map { "PgraftCluster::$_" } qw(Aged Certificates Consensus Ctl Failovers Faults Ha Http Network Plain Sites Timers Writers);
 use Carp qw(croak);
 use File::Temp ();
 use List::Util qw(min);
@@ -45,6 +45,7 @@ my @clusters;
 #	tls			certificates for the members.
 #	disk_faults	disks that disk() can make fail.
 #	power		in an area, disks that can lose power (PgraftPower).
+#	aged		servers that have been in use, in HA mode or plain (PgraftCluster/Aged.pm).
 #	clocks		wall clocks that set_clock() can change.
 # Others:
 #	nodes		the number of servers (3).
@@ -84,6 +85,7 @@ sub new
 	weaken($clusters[@clusters] = $self);
 	$self->{network} = PgraftNamespaces->new if $self->{network} && !ref $self->{network};
 	$self->enter_area if $self->{area};
+	$self->plan_age if $self->{aged};
 	$self->history if $self->{ha};
 	return $self if $self->{locate};
 	for my $id (1 .. $self->{wanted})
@@ -130,6 +132,7 @@ sub place
 	  : PgraftServer->new("$self->{name}$id" . ($generation > 1 ? "_$generation" : ''), port => $port);
 
 	$self->{network} ? $self->connect_to_network($id, $node) : ($self->{ports}{$id} ||= free_port());
+	$self->make_aged_disk($id, $node) if $self->{aged} && $self->{aged}{flush_ms};
 	return $node;
 }
 
@@ -138,7 +141,10 @@ sub form
 {
 	my ($self, @arguments) = @_;
 
-	return $self->{ctl} ? $self->form_with_ctl : $self->{ha} ? $self->form_ha : $self->form_consensus(@arguments);
+	return $self->form_consensus(@arguments) if !$self->{ha};
+	$self->{ctl} ? $self->form_with_ctl : $self->form_ha;
+	$self->renew_age($self->wait_stable) if $self->{aged};
+	return;
 }
 
 sub node { my ($self, $id) = @_; return $self->{locate} ? $self->{locate}->($id) : $self->{nodes}{$id}; }
@@ -372,6 +378,7 @@ sub release
 
 	$_->end('KILL') for grep { defined } @{ $self->{writers} };
 	kill('KILL', map { $_->{pid} } @{ delete $self->{recorders} || [] });
+	kill('KILL', values %{ delete $self->{reports} || {} });
 	kill('CONT', @$_) for values %{ delete $self->{frozen} || {} };
 	$self->disk($_, stall => 0) for grep { -e $self->{disk}{$_} } keys %{ $self->{disk} || {} };
 	return;

@@ -9,12 +9,12 @@ package PgraftConditions;
 use strict;
 use warnings FATAL => 'all';
 
-use POSIX ();
+use PgraftCluster::Aged;
 
 # when there is no new primary for so long the condition ends, in order to continue
 use constant WAIT_SECONDS => 30;
 
-our $prepare = 'CREATE TABLE reported (n int)';
+our $prepare = PgraftCluster::Aged::REPORTED_TABLE;
 
 my @conditions = (
 	{ name => 'none', title => 'under no condition', begin => sub { return sub { }; } },
@@ -37,29 +37,14 @@ sub choose
 
 # Each gives what ends it, which may be called twice.
 
-# The query has locked a table that the primary empties then.
 sub report
 {
 	my ($lab, $primary) = @_;
 	my $id = standby($lab, $primary);
-	my $pid = fork() // die "could not fork: $!\n";
 
-	if ($pid == 0)
-	{
-		# replay or we end it
-		open(STDERR, '>', '/dev/null');
-		exec("$lab->{bindir}/psql", '-X', '-q', '-o', '/dev/null', '-d', $lab->connection($id) . ' application_name=report',
-			'-c', 'BEGIN; TABLE reported; SELECT pg_sleep(600)')
-		  or POSIX::_exit(127);
-	}
-	$lab->wait_until('the report runs', sub { $lab->ask($id, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'report' AND wait_event = 'PgSleep'") });
-	$lab->query($primary, 'TRUNCATE reported');
+	$lab->start_reports($primary, $id);
 	wait_unreplayed($lab, $id);
-	return sub {
-		$lab->ask($id, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'report'");
-		waitpid($pid, 0) if $pid;
-		$pid = 0;
-	};
+	return sub { $lab->end_reports; };
 }
 
 sub slow_archive

@@ -69,6 +69,11 @@ typedef struct Control
 	int64_t		stall_wal;		/* as stall, for files in pg_wal alone */
 	int64_t		no_room;		/* statvfs() finds nothing free */
 	int64_t		fail_syncfs;	/* syncfs() fails with EIO */
+	int64_t		latency_ms;		/* as delay_ms, but no fault, and not for the
+								 * programs that copy a server */
+
+	/* written here, too */
+	int64_t		startup_syncs;	/* syncs of PostgreSQL's startup process */
 } Control;
 
 static void set_up(void) __attribute__((constructor));
@@ -78,6 +83,8 @@ static int	file_name(int fd, char *path);
 static int	is_below(const char *path);
 static int	is_wal(int fd);
 static int	is_snapshot(int fd);
+static int	is_startup_process(void);
+static int	copies_server(void);
 static int	before_sync(int fd);
 static int	record_failed_file(int fd, int add);
 static int	refuse_write(int fd, off_t end);
@@ -209,6 +216,24 @@ is_snapshot(int fd)
 		strstr(path, ".tmp/") != NULL;
 }
 
+/* PostgreSQL overwrites the program's name with the title of the process. */
+static int
+is_startup_process(void)
+{
+	return strstr(program_invocation_name, ": startup") != NULL;
+}
+
+/*
+ * These programs end with a flush of every file.  Nearly all of those are on disk by then,
+ * so a real disk's latency does not apply to them.
+ */
+static int
+copies_server(void)
+{
+	return strcmp(program_invocation_short_name, "pg_basebackup") == 0 ||
+		strcmp(program_invocation_short_name, "pg_rewind") == 0;
+}
+
 /* Waits as it is told to; -1 when the flush must fail. */
 static int
 before_sync(int fd)
@@ -233,6 +258,8 @@ before_sync(int fd)
 		sleep_ns(POLL_NS);
 	if (control->delay_ms > 0)
 		sleep_ns((long) control->delay_ms * 1000000L);
+	if (control->latency_ms > 0 && !copies_server())
+		sleep_ns((long) control->latency_ms * 1000000L);
 	if (record_failed_file(fd, 0))
 		__sync_fetch_and_add(&control->retried, 1);
 	to_fail = control->fail_snapshots > 0 && is_snapshot(fd) ? &control->fail_snapshots :
@@ -246,6 +273,8 @@ before_sync(int fd)
 		return -1;
 	}
 	__sync_fetch_and_add(&control->syncs, 1);
+	if (is_startup_process())
+		__sync_fetch_and_add(&control->startup_syncs, 1);
 	return 0;
 }
 

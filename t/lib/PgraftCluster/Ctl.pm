@@ -28,6 +28,7 @@ sub form_with_ctl
 	$self->prepare_first_member;
 	$self->query(1, PgraftCluster::Writers::TABLE());
 	$self->query(1, $self->{prepare}) if $self->{prepare};
+	$self->age_first_server;
 	$self->make_member($_, 1) for 2 .. $self->{wanted};
 	return;
 }

@@ -28,6 +28,7 @@ sub kill_primary
 	my ($self) = @_;
 	my $primary = $self->wait_stable;
 
+	$self->renew_age($primary);
 	$self->kill9($primary);
 	return $primary;
 }
@@ -41,6 +42,7 @@ sub silence_primary
 
 	$self->write_timers($primary, failover => 0);
 	$self->wait_timers({ failover => 0 }, $primary, $stable{standbys} ? @{ $stable{standbys} } : $self->awake);
+	$self->renew_age($primary);
 	$self->$method($primary);
 	$self->write_timers($primary, failover => $self->{timers}{failover} // PgraftCluster::Timers::NEVER());
 	return $primary;

@@ -66,6 +66,7 @@ sub form_ha
 	$self->start_node(1);
 	$self->query(1, 'SELECT pgraft_init()');
 	$self->wait_primary;
+	$self->age_first_server;
 	$self->join_member($_) for 2 .. $self->{wanted};
 	$self->wait_stable;
 	return;
@@ -283,6 +284,7 @@ sub wait_phase
 #	- The standbys vote, stream, count for commits, and have replayed what the primary had written.
 #	- The checkpoint after the promotion is complete.  Before it, the primary would restart as a fenced primary.
 #	- No member awaits a repair.
+# It ends the reports of an aged cluster, which block replay.
 # Options:
 #	primary		the server that must be the primary.
 #	standbys	the standbys that must take part, by default all other servers that are awake.
@@ -294,6 +296,7 @@ sub wait_stable
 	local $PgraftSql::kept = $PgraftSql::kept || {};
 	my ($primary, @standbys, $obstacle);
 
+	$self->end_reports;
 	$self->wait_until(
 		sub { "the cluster is stable: $obstacle" },
 		sub {

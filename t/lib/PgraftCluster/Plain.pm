@@ -15,8 +15,9 @@ sub start_plain
 
 	$node->run('initdb', '-D', $node->data_dir, '-A', 'trust', @options);
 	$node->append_conf('pg_hba.conf', "host all all 10.77.0.0/24 trust\nhost replication all 10.77.0.0/24 trust");
-	$node->configure_socket("listen_addresses = '$node->{address}'\n$conf");
+	$node->configure_socket("listen_addresses = '$node->{address}'\n$self->{conf}$conf");
 	$self->start(1);
+	$self->age_first_server;
 	return;
 }
 
