@@ -9,7 +9,7 @@
 #	FRESH=N	seeds that no run before has seen, in "make test-full"
 #	REST=1	"make test-full" leaves out what "make test" runs
 #	TAP=... SCHEDULE=... SHARD=1/2	which TAP files: see scripts/run-tests
-#	MINUTES=N	of "make torture"; SEED, SERVERS, FAULTS: see scripts/torture
+#	MINUTES=N	of "make torture"; SEED, SERVERS, FAULTS, AGED: see scripts/torture
 #	FUZZ_SECONDS=N FUZZ=...	how long, and which targets, in "make fuzz"
 #	COPT=-Werror	warnings are errors (lint and CI do this)
 #	DESTDIR=...	the root for install, uninstall and installcheck

@@ -42,6 +42,8 @@ use constant {
 	# a longer wait is reported
 	SLOW_SECONDS => 20,
 	MOST_SERVERS => 5,
+	# of the rounds of an aged cluster
+	REPORT_SHARE => 0.3,
 	# shorter than the defaults, for more faults a minute
 	FAILOVER_SECONDS => 2,
 	STALL_SECONDS => 4,
@@ -80,7 +82,7 @@ sub choose
 
 # Options: area, network, programs (the build directory), minutes, check_minutes,
 # seed, servers, sites (as in PgraftCluster; they are standby sites), only (names of faults), life (names of parts), disable,
-# power (as in PgraftCluster), is_supervised, takeovers
+# power (as in PgraftCluster), is_supervised, takeovers, aged
 sub new
 {
 	my ($class, %options) = @_;
@@ -89,6 +91,7 @@ sub new
 	my @later = $options{sites} ? () : ($options{servers} + 1 .. MOST_SERVERS);
 	my $self = $class->SUPER::new(
 		%options, ctl => 1, nodes => $options{servers}, later => \@later, name => 'torture', disk_faults => 1,
+		aged => $options{aged} && { PgraftCluster::Aged::ALL_PARTS, archive => 0 },    # PgraftArchive has one that can fail
 		standby_sites => !!$options{sites}, prepare => "$prepare;$PgraftWorkload::prepare");
 	my $same = $self;
 
@@ -126,7 +129,7 @@ sub prepare_first_member
 		$node->run('pg_checksums', '--enable', '-D', $node->data_dir);
 		$self->start(1);
 	}
-	$self->{conf} = "max_prepared_transactions = 50\nwal_keep_size = '256MB'\n"
+	$self->{conf} .= "max_prepared_transactions = 50\nwal_keep_size = '256MB'\n"
 	  . join('', PgraftWorkload::configuration($self)) . "pgraft.developer_disable = '$self->{disable}'\n";
 	$self->{conf} .= "pgraft.standby_sites = on\n" if $self->{sites};
 	$self->SUPER::prepare_first_member;
@@ -181,8 +184,8 @@ sub run_all
 	my ($self) = @_;
 	my $disabled = $self->{disable} ne '' ? ", without $self->{disable}" : '';
 
-	printf "torture: seed %d, %d servers%s, %g minutes%s\n", $self->{seed}, scalar $self->ids, $self->{sites} ? ' at two sites' : '',
-	  $self->{minutes}, $disabled;
+	printf "torture: seed %d, %d servers%s, %g minutes%s%s\n", $self->{seed}, scalar $self->ids, $self->{sites} ? ' at two sites' : '',
+	  $self->{minutes}, $self->{aged} ? ', aged' : '', $disabled;
 	my $passed = eval { $self->run_segments; 1; };
 	if (!$passed)
 	{
@@ -307,6 +310,7 @@ sub start_client
 sub one_round
 {
 	my ($self) = @_;
+	my $report = $self->age_again;
 	my $start = time();
 	my %seen = map { $_ => $_->count } grep { $_->{kind} eq 'set' } @{ $self->{clients} };
 	my @what;
@@ -326,13 +330,14 @@ sub one_round
 	}
 	$self->{wants_another} = 0;
 	my $bound = PgraftProgress::bound(STALL_SECONDS, $backoff_steps, scalar @what);
-	my $faults = join(' + ', map { "$_->[0] $_->[1]" } @what);
+	my $faults = join(' + ', map { "$_->[0] $_->[1]" } @what) . ($report ? " (report on $report)" : '');
 	my $undone;
 
 	eval {
 		$self->hold($bound, STALL_SECONDS * 2**min($backoff_steps, PgraftProgress::MAX_BACKOFF_STEPS)) if rand() < 0.6;
 		usleep(rand(2_000_000));
 		$self->repair;
+		$self->end_reports;
 		$_->() for @{ $self->{undo} };
 		$undone = time();
 		$self->settle;
@@ -352,6 +357,18 @@ sub one_round
 	die "server @rewound had to be rewound, although nothing was done but to move the primary\n"
 	  if @rewound && !grep { $_->[0] !~ /^(switchover|move|calm)$/ } @what;
 	return;
+}
+
+# Renews the age.  In some rounds a report blocks a standby's replay until the faults end.  Returns that standby, or 0.
+sub age_again
+{
+	my ($self) = @_;
+
+	return 0 if !$self->{aged};
+	my $report = rand() < REPORT_SHARE ? PgraftFaults::standby($self) : 0;
+
+	$self->renew_age($self->{primary}, reports => [ $report || () ]);
+	return $report;
 }
 
 # Another value of a timeout forgives all backoff steps.  So there are at most as many backoff steps as

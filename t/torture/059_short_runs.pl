@@ -97,6 +97,7 @@ sub start
 		open(STDERR, '>&', \*STDOUT);
 		$ENV{PGRAFT_AREA} = "$directory:$postgres:pg_config";
 		$ENV{MINUTES} = 0.5;
+		$ENV{AGED} = 0;
 		@ENV{ keys %environment } = values %environment;
 		PgraftNamespaces::run_again("$ENV{PGRAFT_SOURCE}/scripts/torture");
 	}
