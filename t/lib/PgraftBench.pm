@@ -38,7 +38,7 @@ sub main
 	print_machine($area);
 	$options{before}->($area) if $options{before};
 	$area->stage;
-	$area->bring('scripts', 't/lib', "$build/bench", $options{network} // (), @{ $options{bring} || [] });
+	$area->bring('scripts', 't/lib', "$build/bench", "$build/preload", $options{network} // (), @{ $options{bring} || [] });
 	if ($options{network} && !($refusal = $area->network_refusal))
 	{
 		$passed = $area->run_in_network($options{network});

@@ -7,7 +7,8 @@ package PgraftOutage;
 use strict;
 use warnings FATAL => 'all';
 
-use List::Util qw(max min);
+use List::Util qw(max min sum0);
+use PgraftBench;
 use PgraftConditions;
 use Time::HiRes qw(time usleep);
 
@@ -15,12 +16,15 @@ use Time::HiRes qw(time usleep);
 our %writer_timeouts = ('--answer-timeout' => 300, '--first-answer-timeout' => 1500, '--connect-timeout' => 1000, '--avoid' => 2000, '--retry-pause' => 20);
 
 # $how is kill, freeze, partition or switchover.  Options: writers (their number), and a condition
-# (PgraftConditions), which holds from before the event until there is a new primary.
+# (PgraftConditions), which holds from before the event until there is a new primary.  The age of
+# an aged cluster is renewed first.
 sub measure
 {
 	my ($lab, $how, $name, %options) = @_;
 	my $condition = $options{condition};
 	my $old = $lab->wait_stable(repair => 1, seconds => 120);
+
+	$lab->renew_age($old);
 	my @writers = map { $lab->start_sql_writer("$name-$_", pace => [%writer_timeouts]) } 1 .. $options{writers};
 	my ($start, $first);
 
@@ -47,6 +51,45 @@ sub measure
 		twice => scalar(grep { $_->{server} == $old && $_->{end} > $first } @acknowledged),
 		acknowledged => [ map { $_->{name} } @acknowledged ],
 		start => $start, new => $new);
+}
+
+# Measures two clusters in turn, and prints the ratio of the first one's median to the second one's.  Each is
+# [title, cluster].  Options: rounds, writers, and load, a function that starts clients of a cluster for one round and
+# returns their pids.  Returns the first one's median in milliseconds.
+sub compare
+{
+	my ($how, $first, $second, %options) = @_;
+	my (%rounds, @medians);
+
+	for my $round (1 .. $options{rounds})
+	{
+		for my $side ($round % 2 ? ($first, $second) : ($second, $first))
+		{
+			my ($title, $lab) = @$side;
+			my @clients = $options{load} ? $options{load}->($lab) : ();
+
+			push @{ $rounds{$title} }, { measure($lab, $how, "$how$round", writers => $options{writers}) };
+			kill('KILL', @clients);
+			waitpid($_, 0) for @clients;
+		}
+	}
+	print "$how, $options{rounds} times each: the longest time without an acknowledged row\n";
+	for my $title ($first->[0], $second->[0])
+	{
+		my @gaps = map { $_->{gap} * 1000 } @{ $rounds{$title} };
+
+		PgraftBench::spread($title, '%7.1f', 'ms', @gaps);
+		push @medians, PgraftBench::median(@gaps);
+	}
+	printf "  %-44s %.2f\n", 'ratio of the medians', $medians[0] / $medians[1];
+	print_phases($first->[1], qr/LOG/, @{ $rounds{ $first->[0] } });
+	for my $side ($first, $second)
+	{
+		my @own = @{ $rounds{ $side->[0] } };
+
+		check_rows($side->[1], sum0(map { $_->{twice} } @own), map { @{ $_->{acknowledged} } } @own);
+	}
+	return $medians[0];
 }
 
 # Returns when another server than $old first acknowledged a row.  Calls $meanwhile after each look.
