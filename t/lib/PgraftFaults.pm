@@ -295,7 +295,8 @@ sub lose_wal
 			$lab->kill_all($id) if $lab->up($id);
 		}
 		$lab->bring_back($_) for grep { $_ != $id } $lab->ids;
-		$lab->wait_until("server $id is repaired", sub { $lab->supervised($id) or $lab->start_run($id); $lab->ask($id, 'SELECT 1'); }, 120);
+		$lab->wait_until("server $id is repaired", sub { $lab->supervised($id) or $lab->start_run($id); $lab->ask($id, 'SELECT 1'); },
+			$lab->settle_seconds);
 	};
 	return "$form on $id" . ($crashes ? ' after a crash' : '') . ($dies ? ", power off of $primary" : '');
 }
@@ -308,6 +309,8 @@ sub confirm_alone
 	my $primary = $lab->{primary};
 	my $senders = 'FROM pg_stat_replication r JOIN pg_stat_pgraft_members m ON m.name = r.application_name WHERE m.node_id';
 
+	# blocked replay does not pause
+	$lab->end_reports;
 	$lab->query($id, 'SELECT pg_wal_replay_pause()');
 	$lab->wait_until("server $id pauses", sub { $lab->query($id, 'SELECT pg_get_wal_replay_pause_state()') eq 'paused' });
 	harm($lab, 'unreplicated', grep { $_ != $primary } $lab->ids);

@@ -25,7 +25,8 @@ use constant {
 	FLUSH_JOURNAL => 1,
 	FLUSH_NOTHING => 2,
 	LOOP_MAJOR => 7,
-	DISK_SIZE => 4 << 30,
+	# The image is sparse.  pgraft lets slots keep little WAL unless there is room for several times max_wal_size.
+	DISK_SIZE => 16 << 30,
 };
 
 my ($home, $owner, $supplier);

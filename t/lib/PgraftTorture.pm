@@ -494,7 +494,8 @@ sub settle
 }
 
 # With two sites, one failover can leave a whole site to be rewound across the link, one member at a time.
-sub settle_seconds { my ($self) = @_; return SETTLE_SECONDS * ($self->{sites} ? $self->ids / 2 : 1); }
+# A clone of an aged server has ten times as many files, and more WAL to replay afterwards.
+sub settle_seconds { my ($self) = @_; return SETTLE_SECONDS * ($self->{sites} ? $self->ids / 2 : 1) * ($self->{aged} ? 3 : 1); }
 
 # Is the server's postmaster there?  Gives its pid.
 sub up
