@@ -443,6 +443,10 @@ typedef struct CtlSource
 								 * NULL */
 	uint64		confirmed;		/* newest epoch whose WAL the member to be
 								 * filled has confirmed; 0 = not known */
+	uint64		lacks_epoch;	/* the first whose commits it may lack; 0 = it
+								 * is not the source of a repair */
+	const char *refusal;		/* why it must not replace the member's data;
+								 * or NULL */
 	bool		is_relay;		/* of a standby cluster, and no primary */
 	bool		is_source_host; /* a host of a standby cluster's source */
 	bool		deposed;		/* it lost its role during the copy */

@@ -68,9 +68,10 @@ ctl_repair_from_backup(const CtlOptions *options, const char *node_id, CtlSource
 	member.cluster_id = ctl_read_setting(directory, "pgraft.cluster_id");
 	ctl_progress("Restoring a backup into \"%s\" ...\n", directory);
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
-	if (ctl_begin_restore(directory, options->delta) &&
+	if (ctl_may_replace_data(directory, source) && ctl_begin_restore(directory, options->delta) &&
 		ctl_run_backup_command(&member, copy, source->conninfo) &&
 		ctl_admit_backup(copy, source, &wal) && ctl_turn_into_copy(directory) &&
+		ctl_may_replace_data(directory, source) &&
 		ctl_exchange_data(directory, ctl_consensus_directory(directory)) &&
 		check_wal(directory, source->conninfo, &wal))
 		return true;

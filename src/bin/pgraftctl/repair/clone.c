@@ -73,7 +73,7 @@ copy_source(const CtlOptions *options, const char *node_id, CtlSource *source, b
 
 		if (outcome == CTL_TRANSFER_DONE)
 			return true;
-		if (source->deposed || ctl_end_requested)
+		if (source->deposed || source->refusal != NULL || ctl_end_requested)
 			break;
 		if (outcome == CTL_TRANSFER_NO_ROOM)
 		{
@@ -111,6 +111,8 @@ try_copy(const CtlOptions *options, const char *node_id, CtlSource *source, bool
 	kept = keeps_old ? ctl_size_to_keep(data_directory, &parent) : 0;
 	if (keeps_old && (remove_old || (kept > 0 && !ctl_leaves_room(&plan, parent, kept))))
 		return CTL_TRANSFER_NO_ROOM;
+	if (remove_old && !ctl_may_replace_data(data_directory, source))
+		return CTL_TRANSFER_FAILED;
 	if (remove_old)
 		pg_log_info("not enough space for two copies in \"%s\", removing the old data first",
 					data_directory);
@@ -125,7 +127,9 @@ try_copy(const CtlOptions *options, const char *node_id, CtlSource *source, bool
 	if (outcome != CTL_TRANSFER_DONE)
 		ctl_discard_copy(data_directory, &plan);
 	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
-	if (outcome == CTL_TRANSFER_DONE && (source->deposed || ctl_end_requested))
+	if (outcome == CTL_TRANSFER_DONE &&
+		(source->deposed || ctl_end_requested ||
+		 (!keeps_old && !ctl_may_replace_data(data_directory, source))))
 	{
 		ctl_discard_copy(data_directory, &plan);
 		outcome = CTL_TRANSFER_FAILED;

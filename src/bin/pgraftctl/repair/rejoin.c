@@ -43,8 +43,9 @@ static bool report_foreign_primary(const CtlOptions *options);
 static bool is_settled(const CtlOwn *own);
 static bool refuse_itself(const CtlOptions *options, const CtlSource *source);
 static void refuse_primary(const CtlOptions *options);
+static int	end_repair(CtlSource *source, bool repaired);
 static bool replace_data(const CtlOptions *options, const char *id, CtlSource *source);
-static bool prepare_for_source(const CtlOptions *options, const CtlSource *source);
+static bool prepare_for_source(const CtlOptions *options, CtlSource *source);
 static char *refuse_rewind(const char *data_directory, const CtlSource *source);
 static bool find_source_host(const CtlOptions *options, CtlSource *source);
 static bool wait_for_checkpoint(CtlSource *source, int seconds);
@@ -396,15 +397,20 @@ ctl_can_repair(const CtlOptions *options, CtlSource *source, int seconds)
 {
 	CtlPlan		plan;
 	bool		remove_old;
+	bool		is_possible;
 
 	ctl_record_discarded_wal(options->data_directory, source);
 	if (!ctl_check_major(options->data_directory, source) || !ctl_can_keep_old_data(options))
 		return false;
 	if (!options->force && refuse_rewind(options->data_directory, source) == NULL)
-		return ctl_wait_while_busy(source, ctl_lacks_session, seconds);
-	return ctl_wait_while_busy(source, ctl_lacks_senders, seconds) &&
-		ctl_plan_copy(options->data_directory, source->conninfo, ctl_read_member_id(options->data_directory),
-					  &plan, &remove_old);
+		is_possible = ctl_wait_while_busy(source, ctl_lacks_session, seconds);
+	else
+		is_possible = ctl_wait_while_busy(source, ctl_lacks_senders, seconds) &&
+			ctl_plan_copy(options->data_directory, source->conninfo,
+						  ctl_read_member_id(options->data_directory), &plan, &remove_old);
+
+	/* last, because the plan waits for a checkpoint of the source */
+	return is_possible && ctl_may_stop_for_repair(options->data_directory, source);
 }
 
 int
@@ -422,10 +428,7 @@ ctl_repair(const CtlOptions *options, CtlSource *source)
 	(void) ctl_end_orphans(directory);
 	ctl_keep_turn(directory);
 	if (id == NULL || !prepare_for_source(options, source))
-	{
-		ctl_forget_source(source);
-		return CTL_FAILED;
-	}
+		return end_repair(source, false);
 	refusal = options->force ? "" : refuse_rewind(directory, source);
 	if (refusal != NULL && refusal[0] != '\0')
 		pg_log_info("%s", refusal);
@@ -439,12 +442,22 @@ ctl_repair(const CtlOptions *options, CtlSource *source)
 		again = outcome == CTL_REWIND_FAILED;
 		if (again)
 			pg_log_info("the rewind failed, %s instead", options->with != NULL ? "replacing the data" : "cloning");
-		else if (!repaired && !ctl_end_requested)
+		else if (!repaired && !ctl_end_requested && source->refusal == NULL)
 			pg_log_error("could not rewind from the primary now; the data is unchanged");
 	}
 	if (again)
 		repaired = replace_data(options, id, source);
+	return end_repair(source, repaired);
+}
+
+/* Forgets the source except for its refusal, and returns the exit code. */
+static int
+end_repair(CtlSource *source, bool repaired)
+{
+	const char *refusal = source->refusal;
+
 	ctl_forget_source(source);
+	source->refusal = refusal;
 	return repaired ? CTL_OK : CTL_FAILED;
 }
 
@@ -458,7 +471,7 @@ replace_data(const CtlOptions *options, const char *id, CtlSource *source)
 
 	if (options->with != NULL && !tries_backup)
 		pg_log_info("the restored backup has not caught up with the primary, cloning instead");
-	while (!ctl_end_requested)
+	while (!ctl_end_requested && source->refusal == NULL)
 	{
 		if (source->deposed)
 		{
@@ -488,8 +501,10 @@ replace_data(const CtlOptions *options, const char *id, CtlSource *source)
 
 /* Keeps the old data if the source may lack some of its commits.  Returns false after an error message. */
 static bool
-prepare_for_source(const CtlOptions *options, const CtlSource *source)
+prepare_for_source(const CtlOptions *options, CtlSource *source)
 {
+	if (!ctl_may_replace_data(options->data_directory, source))
+		return false;
 	ctl_record_discarded_wal(options->data_directory, source);
 	return ctl_check_major(options->data_directory, source) && ctl_keep_old_data(options);
 }
@@ -550,14 +565,19 @@ ctl_follows_source(const char *data_directory)
 bool
 ctl_find_source(const CtlOptions *options, int seconds, bool stopped, CtlSource *source)
 {
+	uint64		own_epoch = ctl_confirmed_epoch(ctl_consensus_directory(options->data_directory));
+	bool		is_host;
+
 	memset(source, 0, sizeof(*source));
 	if (ctl_refuse_witness(options->data_directory))
 		return false;
-	if (find_source_host(options, source))
-		return true;
-	if (!ctl_find_own_primary(options, seconds, stopped, source))
+	is_host = find_source_host(options, source);
+	if (!is_host && !ctl_find_own_primary(options, seconds, stopped, source))
 		return false;
-	if (wait_for_checkpoint(source, options->timeout_seconds))
+
+	/* a standby cluster's source has no epochs, and a promotion begins one */
+	source->lacks_epoch = (is_host ? own_epoch : source->epoch) + 1;
+	if (is_host || wait_for_checkpoint(source, options->timeout_seconds))
 		return true;
 	ctl_forget_source(source);
 	return false;

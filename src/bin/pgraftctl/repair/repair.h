@@ -43,13 +43,13 @@ extern int	ctl_rejoin(const CtlOptions *options, bool running);
 
 /*
  * Repairs a stopped server by the first of these that works: a rewind, unless --force is given, the backup of
- * --with, and a clone.  Forgets the source, and returns the exit code.
+ * --with, and a clone.  Forgets the source except for its refusal, and returns the exit code.
  */
 extern int	ctl_repair(const CtlOptions *options, CtlSource *source);
 
 /*
- * Checks that ctl_repair() can work, while the server still serves reads.  It waits up to `seconds`
- * for a busy source.  Returns false with source->busy, or after an error message.
+ * Checks that ctl_repair() can work and may stop the server, while that still serves reads.  It waits up to
+ * `seconds` for a busy source.  Returns false with source->busy, or after an error message.
  */
 extern bool ctl_can_repair(const CtlOptions *options, CtlSource *source, int seconds);
 
@@ -61,6 +61,20 @@ extern void ctl_apply_repair_request(const char *data_directory, CtlOwn *own);
  * The source gets the login of primary_conninfo.  Returns false after an error message.
  */
 extern bool ctl_find_own_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
+
+/* ---- newer_data.c ---- */
+
+/*
+ * Checks that the source is another member that still has a lease, and that the running server has nothing
+ * newer.  Returns false after an error message, with source->refusal.
+ */
+extern bool ctl_may_stop_for_repair(const char *data_directory, CtlSource *source);
+
+/*
+ * Checks that the server is stopped, and has no WAL of a later epoch than the source.  Call it right before
+ * the data changes.  Returns false after an error message, with source->refusal.
+ */
+extern bool ctl_may_replace_data(const char *data_directory, CtlSource *source);
 
 /* ---- turn.c ---- */
 

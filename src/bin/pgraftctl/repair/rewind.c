@@ -63,7 +63,8 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 		pg_log_info("the role of this member may not read the primary's files in any database");
 		return CTL_REWIND_FAILED;
 	}
-	if (database == NULL || !ctl_read_file(request_file, &request) || !ctl_mark_repair_begun(data_directory))
+	if (database == NULL || !ctl_may_replace_data(data_directory, source) ||
+		!ctl_read_file(request_file, &request) || !ctl_mark_repair_begun(data_directory))
 		return CTL_REWIND_LATER;
 	if ((!was_shut_down && !end_recovery(data_directory)) ||
 		(directory = ctl_begin_rewind(data_directory)) == NULL)

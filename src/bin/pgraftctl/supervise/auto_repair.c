@@ -104,7 +104,7 @@ ctl_find_repair_source(const CtlOptions *options, CtlSource *source)
 	was_busy = source->busy;
 	if (possible)
 		return true;
-	next_attempt = ctl_now_ms() + (source->busy ||
+	next_attempt = ctl_now_ms() + (source->busy || source->refusal != NULL ||
 								   !ctl_confirm_primary(source) ? FIRST_BACKOFF_MS : HOPELESS_MS);
 	ctl_forget_source(source);
 	return false;

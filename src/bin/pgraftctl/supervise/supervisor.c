@@ -369,7 +369,8 @@ repair(const CtlOptions *options, Life *life)
 
 	if (life->task.id != 0)
 		ctl_record_task(task_file, &life->task, repaired ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED,
-						repaired ? "" : "the copy failed: see the output of \"pgraftctl run\" on that machine");
+						repaired ? "" : life->source.refusal != NULL ? life->source.refusal :
+						"the copy failed: see the output of \"pgraftctl run\" on that machine");
 	if (repaired && life->damaged)
 	{
 		CtlCopies	copies = ctl_read_copies(consensus_directory);
@@ -602,7 +603,11 @@ poll_task(const CtlOptions *options, Life *life)
 		if (ctl_can_repair(&how, &life->source, options->timeout_seconds))
 			life->repair = CTL_STEP_REPAIR;
 		else
+		{
+			if (life->source.refusal != NULL)
+				obstacle = life->source.refusal;
 			ctl_forget_source(&life->source);
+		}
 	}
 	if (life->restart || life->repair)
 		return;
