@@ -542,11 +542,15 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 	(tag)->rnode.dbNode, (tag)->rnode.spcNode, (tag)->rnode.relNode, (tag)->forkNum
 #endif
 #if PG_VERSION_NUM >= 190000
+typedef uint64 PgraftBufferState;
 #define pgraft_buffer_state(header) pg_atomic_read_u64(&(header)->state)
+#define pgraft_swap_buffer_state(header, old, new) pg_atomic_compare_exchange_u64(&(header)->state, old, new)
 #define pgraft_has_free_buffer() \
 	((pgraft_buffer_state(GetBufferDescriptor(NBuffers - 1)) & BM_TAG_VALID) == 0)
 #else
+typedef uint32 PgraftBufferState;
 #define pgraft_buffer_state(header) pg_atomic_read_u32(&(header)->state)
+#define pgraft_swap_buffer_state(header, old, new) pg_atomic_compare_exchange_u32(&(header)->state, old, new)
 #define pgraft_has_free_buffer() have_free_buffer()
 #endif
 #endif							/* BUFMGR_INTERNALS_H */

@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * page_list.h
- *	  A compact list of pages, in file order.
+ *	  A compact list of pages.  It is shortest in file order.
  *
  * The list is a sequence of unsigned LEB128 numbers.  A run of pages is its length, and its distance from the
- * end of the previous run.  A length of 0 begins another fork, and is followed by that fork's database,
+ * end of the previous run.  A length of 0 begins a fork, perhaps the same again, and is followed by that fork's database,
  * tablespace, file number and fork number.  Any prefix of a list is a list.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -49,10 +49,10 @@ typedef struct PgraftPageReader
 	PgraftPageRun rest;
 } PgraftPageReader;
 
-/* Compares two forks in the order of a list, like strcmp(). */
+/* Compares two forks in file order, like strcmp(). */
 extern int	pgraft_compare_forks(const PgraftRelationFork *a, const PgraftRelationFork *b);
 
-/* Appends a page, which must sort after the previous one.  Pages that do not fit are dropped. */
+/* Appends a page.  Pages that do not fit are dropped. */
 extern void pgraft_page_list_add(PgraftPageWriter *writer, const PgraftRelationFork *fork, uint32 block);
 
 /* Writes the pending pages, and returns the length of the list. */

@@ -50,7 +50,7 @@ typedef struct PgraftPrewarmTask
 	uint32		generation;
 	uint32		pages;			/* that the primary has listed */
 	Oid			database;		/* these two are for a loader */
-	uint32		buffers;		/* that it may fill */
+	uint32		runs;			/* of the list, for which there is room */
 } PgraftPrewarmTask;
 
 typedef struct PgraftPrewarmShared

@@ -51,7 +51,7 @@ pgraft_page_list_flush(PgraftPageWriter *writer)
 
 	if (run->count == 0)
 		return writer->length;
-	if (pgraft_compare_forks(&run->fork, &writer->written.fork) != 0)
+	if (pgraft_compare_forks(&run->fork, &writer->written.fork) != 0 || run->first < end)
 	{
 		put_number(writer, 0);
 		put_number(writer, run->fork.database);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * buffers.c
- *	  Finds out which pages are in this server's shared buffers.
+ *	  Finds out which pages are in this server's shared buffers, and chooses those that are evicted next.
  *
  * Like pg_buffercache_summary(), it reads the buffer headers without their locks, so no session waits for it.
  * The result is a hash table of bitmaps, which is much smaller and faster to sort than an array of tags.
@@ -40,6 +40,8 @@ typedef struct Extent
 	ExtentKey	key;
 	char		status;			/* for simplehash */
 	uint64		pages;
+	uint64		used;			/* those with a usage count above zero */
+	uint64		kept;			/* those that are not to be evicted */
 } Extent;
 
 #define SH_PREFIX extents
@@ -53,13 +55,16 @@ typedef struct Extent
 #define SH_DEFINE
 #include "lib/simplehash.h"
 
-static void add_page(const BufferTag *tag);
+static void add_page(const BufferTag *tag, bool is_used);
+static Extent *find_extent(const PgraftRelationFork *fork, BlockNumber block);
+static void set_usage_count(int id, uint32 count);
+static uint32 list_extent(PgraftPageWriter *writer, const Extent *extent, uint64 pages);
 static int	compare_extents(const void *a, const void *b);
 
 static extents_hash * extents = NULL;
 
 uint32
-pgraft_scan_buffers(uint32 min_usage)
+pgraft_scan_buffers(void)
 {
 	uint32		n_free = 0;
 
@@ -75,35 +80,94 @@ pgraft_scan_buffers(uint32 min_usage)
 			pgraft_prewarm_throttle(0);
 		if ((state & BM_TAG_VALID) == 0)
 			n_free++;
-		else if ((state & BM_VALID) != 0 && (state & BM_PERMANENT) != 0 &&
-				 BUF_STATE_GET_USAGECOUNT(state) >= min_usage)
-			add_page(&header->tag);
+		else if ((state & BM_VALID) != 0 && (state & BM_PERMANENT) != 0)
+			add_page(&header->tag, BUF_STATE_GET_USAGECOUNT(state) > 0);
 	}
 	return n_free;
 }
 
-/* Sets the bit of a page. */
+/* Sets the bits of a page.  A loader needs only those of its database. */
 static void
-add_page(const BufferTag *tag)
+add_page(const BufferTag *tag, bool is_used)
 {
 	BlockNumber block = tag->blockNum;
 	ExtentKey	key = {{PGRAFT_FORK_OF_TAG(tag)}, block / EXTENT_PAGES};
+	uint64		bit = UINT64CONST(1) << block % EXTENT_PAGES;
 	Extent	   *extent;
 	bool		found;
 
-	if (block == InvalidBlockNumber || key.fork.number >= INIT_FORKNUM)
+	if (block == InvalidBlockNumber || key.fork.number >= INIT_FORKNUM ||
+		(OidIsValid(pgraft_prewarm_task.database) && key.fork.database != pgraft_prewarm_task.database))
 		return;
 	extent = extents_insert(extents, key, &found);
-	extent->pages = (found ? extent->pages : 0) | UINT64CONST(1) << block % EXTENT_PAGES;
+	if (!found)
+		extent->pages = extent->used = extent->kept = 0;
+	extent->pages |= bit;
+	extent->used |= is_used ? bit : 0;
+}
+
+/* Returns the extent that a page belongs to, or NULL if the last scan has found none of its pages. */
+static Extent *
+find_extent(const PgraftRelationFork *fork, BlockNumber block)
+{
+	ExtentKey	key = {*fork, block / EXTENT_PAGES};
+
+	return extents_lookup(extents, key);
 }
 
 uint64
 pgraft_buffered_pages(const PgraftPageRun *run)
 {
-	ExtentKey	key = {run->fork, run->first / EXTENT_PAGES};
-	const Extent *extent = extents_lookup(extents, key);
+	const Extent *extent = find_extent(&run->fork, run->first);
 
 	return extent != NULL ? (extent->pages >> run->first % EXTENT_PAGES) & PGRAFT_ALL_PAGES(run->count) : 0;
+}
+
+void
+pgraft_keep_pages(const PgraftPageRun *run)
+{
+	Extent	   *extent = find_extent(&run->fork, run->first);
+
+	if (extent != NULL)
+		extent->kept |= PGRAFT_ALL_PAGES(run->count) << run->first % EXTENT_PAGES;
+}
+
+void
+pgraft_expire_other_pages(void)
+{
+	for (int i = 0; i < NBuffers; i++)
+	{
+		BufferTag	tag = GetBufferDescriptor(i)->tag;
+		PgraftRelationFork fork = {PGRAFT_FORK_OF_TAG(&tag)};
+		const Extent *extent = find_extent(&fork, tag.blockNum);
+		bool		is_kept = extent != NULL && (extent->kept >> tag.blockNum % EXTENT_PAGES & 1) != 0;
+
+		if (i % BUFFERS_PER_STEP == 0)
+			pgraft_prewarm_throttle(0);
+		set_usage_count(i, is_kept ? BM_MAX_USAGE_COUNT : 0);
+	}
+}
+
+void
+pgraft_keep_buffer(Buffer buffer)
+{
+	set_usage_count(buffer - 1, BM_MAX_USAGE_COUNT);
+}
+
+/*
+ * Sets the usage count of a valid buffer as PinBuffer() does: by compare-and-swap, and never while the
+ * header is locked.  Does nothing if another process gets in between, or if the headers are not laid out
+ * as in this build.
+ */
+static void
+set_usage_count(int id, uint32 count)
+{
+	BufferDesc *header = GetBufferDescriptor(id);
+	PgraftBufferState state = pgraft_buffer_state(header);
+	PgraftBufferState wanted = (state & ~BUF_USAGECOUNT_MASK) | count * BUF_USAGECOUNT_ONE;
+
+	if (header->buf_id == id && (state & (BM_VALID | BM_LOCKED)) == BM_VALID && wanted != state)
+		(void) pgraft_swap_buffer_state(header, &state, wanted);
 }
 
 uint32
@@ -119,11 +183,21 @@ pgraft_list_buffers(PgraftPageWriter *writer)
 		n++;
 	qsort(sorted, n, sizeof(Extent *), compare_extents);
 	for (size_t i = 0; i < n; i++)
-		for (uint64 rest = sorted[i]->pages; rest != 0; rest &= rest - 1, n_pages++)
-			pgraft_page_list_add(writer, &sorted[i]->key.fork,
-								 sorted[i]->key.number * EXTENT_PAGES + pg_rightmost_one_pos64(rest));
+		n_pages += list_extent(writer, sorted[i], sorted[i]->used);
+	for (size_t i = 0; i < n; i++)
+		n_pages += list_extent(writer, sorted[i], sorted[i]->pages & ~sorted[i]->used);
 	pfree(sorted);
 	return n_pages;
+}
+
+/* Appends those pages of an extent to a list, and returns their number. */
+static uint32
+list_extent(PgraftPageWriter *writer, const Extent *extent, uint64 pages)
+{
+	for (uint64 rest = pages; rest != 0; rest &= rest - 1)
+		pgraft_page_list_add(writer, &extent->key.fork,
+							 extent->key.number * EXTENT_PAGES + pg_rightmost_one_pos64(rest));
+	return pg_popcount64(pages);
 }
 
 /* Compares two pointers to extents in file order.  Also records progress, since a sort can take seconds. */

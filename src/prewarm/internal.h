@@ -10,6 +10,8 @@
 #ifndef PGRAFT_PREWARM_INTERNAL_H
 #define PGRAFT_PREWARM_INTERNAL_H
 
+#include "storage/buf.h"
+
 #include "pgraft/page_list.h"
 #include "pgraft/prewarm.h"
 
@@ -42,13 +44,22 @@ extern bool pgraft_prewarm_next_run(PgraftPageReader *reader, PgraftPageRun *run
 
 /* ---- buffers.c ---- */
 
-/* Records which pages are in shared buffers with at least this usage count.  Returns the free buffers. */
-extern uint32 pgraft_scan_buffers(uint32 min_usage);
+/* Records which pages are in shared buffers.  Returns the number of free buffers. */
+extern uint32 pgraft_scan_buffers(void);
 
 /* Returns which pages of a run the last scan has found.  Bit 0 stands for the first page. */
 extern uint64 pgraft_buffered_pages(const PgraftPageRun *run);
 
-/* Appends the pages of the last scan to a list, and returns their number. */
+/* Exempts the pages of a run from pgraft_expire_other_pages(), until the next scan. */
+extern void pgraft_keep_pages(const PgraftPageRun *run);
+
+/* Sets all usage counts, so that the clock sweep evicts all other pages before the kept ones. */
+extern void pgraft_expire_other_pages(void);
+
+/* Gives a pinned buffer the usage count of a kept page. */
+extern void pgraft_keep_buffer(Buffer buffer);
+
+/* Appends the pages of the last scan to a list, those with usage count 0 last.  Returns their number. */
 extern uint32 pgraft_list_buffers(PgraftPageWriter *writer);
 
 /* ---- page_cache.c ---- */

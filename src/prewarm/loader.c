@@ -17,7 +17,7 @@
 
 #include "access/relation.h"
 #include "access/xact.h"
-#include "executor/instrument.h"
+#include "port/pg_bitutils.h"
 #include "storage/buf_internals.h"
 #include "storage/bufmgr.h"
 #include "storage/lmgr.h"
@@ -35,13 +35,15 @@
 PGDLLEXPORT void pgraft_prewarm_loader_main(Datum main_arg);
 
 static bool may_load_more(void);
-static bool next_run(void);
-static void load_batch(void);
+static bool next_page(void);
+static uint32 load_batch(void);
 static Relation lock_relation(const PgraftRelationFork *fork);
+static BlockNumber count_blocks(Relation relation, const PgraftRelationFork *fork);
 
 static PgraftPageReader reader;
-static PgraftPageRun run;		/* the pages that come next */
-static uint32 loaded = 0;
+static uint32 runs_read = 0;
+static PgraftPageRun run;		/* the current one */
+static uint64 missing = 0;		/* its pages that are yet to be loaded */
 
 /* Main function of the loader. */
 void
@@ -56,17 +58,15 @@ pgraft_prewarm_loader_main(Datum main_arg)
 	SetConfigOption("zero_damaged_pages", "off", PGC_SUSET, PGC_S_OVERRIDE);
 	BackgroundWorkerInitializeConnectionByOid(pgraft_prewarm_task.database, InvalidOid,
 											  BGWORKER_BYPASS_ALLOWCONN);
+	(void) pgraft_scan_buffers();
 	reader = pgraft_prewarm_open_list();
-	while (may_load_more() && next_run())
+	while (may_load_more() && next_page())
 	{
-		int64		before = pgBufferUsage.shared_blks_read;
 		uint32		pages;
 
 		StartTransactionCommand();
-		load_batch();
+		pages = load_batch();
 		CommitTransactionCommand();
-		pages = (uint32) (pgBufferUsage.shared_blks_read - before);
-		loaded += pages;
 		pgraft_prewarm_throttle(pages);
 		pages = Min(pages, pg_atomic_read_u32(&pgraft_prewarm_shared->cached));
 		(void) pg_atomic_fetch_sub_u32(&pgraft_prewarm_shared->cached, (int32) pages);
@@ -78,49 +78,55 @@ pgraft_prewarm_loader_main(Datum main_arg)
 static bool
 may_load_more(void)
 {
-	return loaded < pgraft_prewarm_task.buffers &&
-		(pgraft_prewarm_task.job.request != 0 || pgraft_has_free_buffer());
+	return pgraft_prewarm_task.job.request != 0 || pgraft_has_free_buffer();
 }
 
 /*
- * Advances to this database's next run, if the current one is used up.  Returns false at the end.  The small
- * forks stay in the page cache, because their pages may be torn, which only their own readers tolerate.
+ * Advances to this database's next run with missing pages, if the current one has none left.  Returns
+ * false at the end.  The small forks stay in the page cache, because their pages may be torn, which only
+ * their own readers tolerate.
  */
 static bool
-next_run(void)
+next_page(void)
 {
-	while (run.count == 0 || run.fork.number != MAIN_FORKNUM ||
-		   run.fork.database < pgraft_prewarm_task.database)
-		if (!pgraft_prewarm_next_run(&reader, &run))
-		{
-			run.count = 0;
-			return false;
-		}
-	return run.fork.database == pgraft_prewarm_task.database;
+	while (missing == 0 && runs_read < pgraft_prewarm_task.runs && pgraft_prewarm_next_run(&reader, &run))
+	{
+		runs_read++;
+		if (run.fork.database == pgraft_prewarm_task.database && run.fork.number == MAIN_FORKNUM)
+			missing = PGRAFT_ALL_PAGES(run.count) & ~pgraft_buffered_pages(&run);
+	}
+	return missing != 0;
 }
 
-/* Loads the next pages of one fork, and skips those that do not exist. */
-static void
+/* Loads the next pages of one fork, and skips those that do not exist.  Returns how many it has loaded. */
+static uint32
 load_batch(void)
 {
 	PgraftRelationFork fork = run.fork;
 	Relation	relation = lock_relation(&fork);
+	BlockNumber size = relation != NULL ? count_blocks(relation, &fork) : 0;
 	raft_time	end = pgraft_monotonic_ms() + BATCH_MS;
-	BlockNumber size = 0;
+	uint32		loaded = 0;
 
-	if (relation != NULL && smgrexists(RelationGetSmgr(relation), MAIN_FORKNUM))
-		size = RelationGetNumberOfBlocks(relation);
-	for (int i = 0; i < PGRAFT_PREWARM_BATCH; i++)
+	do
 	{
-		if (run.first < size && may_load_more())
-			ReleaseBuffer(ReadBuffer(relation, run.first));
-		run.first++;
-		run.count--;
-		if (!next_run() || pgraft_compare_forks(&run.fork, &fork) != 0 || pgraft_monotonic_ms() >= end)
-			break;
-	}
+		BlockNumber block = run.first + pg_rightmost_one_pos64(missing);
+
+		missing &= missing - 1;
+		if (block < size)
+		{
+			Buffer		buffer = ReadBuffer(relation, block);
+
+			if (pgraft_prewarm_task.job.request != 0)
+				pgraft_keep_buffer(buffer);
+			ReleaseBuffer(buffer);
+			loaded++;
+		}
+	} while (loaded < PGRAFT_PREWARM_BATCH && pgraft_monotonic_ms() < end && may_load_more() && next_page() &&
+			 pgraft_compare_forks(&run.fork, &fork) == 0);
 	if (relation != NULL)
 		relation_close(relation, NoLock);
+	return loaded;
 }
 
 /* Opens and locks the relation of a fork.  Returns NULL if there is none, or replay holds its lock. */
@@ -134,4 +140,20 @@ lock_relation(const PgraftRelationFork *fork)
 		RelidByRelfilenumber(fork->tablespace, fork->file_number) != oid)
 		return NULL;
 	return try_relation_open(oid, NoLock);
+}
+
+/*
+ * Returns the size of a locked relation, or 0 if it has no file.  smgrexists() closes all segments, and
+ * the size needs them open, so it is called only for a fork's first batch.  A file does not vanish before
+ * its relation.
+ */
+static BlockNumber
+count_blocks(Relation relation, const PgraftRelationFork *fork)
+{
+	static PgraftRelationFork existing;
+
+	if (pgraft_compare_forks(fork, &existing) != 0 && !smgrexists(RelationGetSmgr(relation), MAIN_FORKNUM))
+		return 0;
+	existing = *fork;
+	return RelationGetNumberOfBlocks(relation);
 }

@@ -20,9 +20,9 @@
 #include "pgraft/prewarm.h"
 #include "pgraft/worker_slots.h"
 
-/* A page without neighbours takes two or three bytes of a list, and a fork about ten. */
+/* A page without neighbours takes two or three bytes of a list, and a fork about twelve. */
 #define LIST_BYTES_PER_BUFFER 4
-#define LIST_BYTES_FOR_FORKS (256 * 1024)
+#define LIST_BYTES_FOR_FORKS (16 * Max(16384, Min(NBuffers, 131072)))
 
 PgraftPrewarmShared *pgraft_prewarm_shared = NULL;
 bool		pgraft_prewarm = true;

@@ -102,6 +102,8 @@ test_lists(void)
 	for (size_t size = 0; size < length; size++)
 		wrong += write_list(size) != size || read_list(size) < (int) size / 16 - 1;
 	ok(wrong == 0, "a list that is cut off at any byte returns its first pages");
+	pages[PAGES - 1].first = pages[PAGES - 3].first;
+	ok(read_list(write_list(sizeof(bytes))) == PAGES, "a list can go back to an earlier page of the same fork");
 	memset(bytes, 0xFF, sizeof(bytes));
 	ok(read_list(sizeof(bytes)) == 0, "a number of more than 32 bits ends a list");
 	bytes[0] = 2;
