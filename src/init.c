@@ -104,6 +104,7 @@ _PG_init(void)
 		{
 			install_ha();
 			pgraft_ha_check_address();
+			pgraft_ha_log_outside_replica();
 			register_worker("pgraft ha", "pgraft_ha_main");
 		}
 		if (pgraft_http_port != 0)

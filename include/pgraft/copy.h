@@ -32,6 +32,12 @@ extern bool pgraft_is_copy;
 extern void pgraft_detect_copy(void);
 
 /*
+ * Returns whether this server may stream as a replica outside the cluster.  It may stop being one while it
+ * runs, by an invitation or pgraft_init().
+ */
+extern bool pgraft_is_outside_replica(void);
+
+/*
  * Returns whether the member file in the data directory begins with this line (claim.h), for this
  * member and cluster.  Unless it is NULL, *cluster_uid receives the cluster number from the file, or 0
  * if it has none.

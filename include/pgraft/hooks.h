@@ -325,6 +325,25 @@ extern void pgraft_ha_install_conninfo(void);
 extern char *pgraft_ha_complete_conninfo(const char *conninfo, const char *host, const char *address,
 										 uint32 port, const char *name);
 
+/*
+ * Returns the connection string of a replica outside the cluster: the administrator's, without a member's
+ * name or secret.  `name` applies if the string has none.  Returns NULL if the string names no server.
+ */
+extern char *pgraft_ha_outside_conninfo(const char *conninfo, const char *name);
+
+/* ---- outside_replica.c ---- */
+
+/* Logs whether this server streams, if it is a replica outside the cluster.  Runs in the postmaster. */
+extern void pgraft_ha_log_outside_replica(void);
+
+/*
+ * Returns NULL unless this walreceiver is to stream as a replica outside the cluster.  In that case it
+ * puts the unwrapped functions back in this process, and returns the connection string.
+ */
+struct WalReceiverFunctionsType;
+extern char *pgraft_ha_begin_outside_stream(const struct WalReceiverFunctionsType *unwrapped,
+											const char *conninfo, const char *name);
+
 /* ---- upstream_address.c ---- */
 
 /* Returns the numeric address to use for the upstream server's host, or "" if libpq is to look it up. */

@@ -3,9 +3,9 @@
  * page_list.h
  *	  A compact list of pages.  It is shortest in file order.
  *
- * The list is a sequence of unsigned LEB128 numbers.  A run of pages is its length, and its distance from the
- * end of the previous run.  A length of 0 begins a fork, perhaps the same again, and is followed by that fork's database,
- * tablespace, file number and fork number.  Any prefix of a list is a list.
+ * The list is a sequence of unsigned LEB128 numbers.  A run of pages is its length, and its distance from
+ * the end of the previous run.  A length of 0 begins a fork, perhaps the same again, and is followed by
+ * that fork's database, tablespace, file number and fork number.  Any prefix of a list is a list.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -67,4 +67,10 @@ typedef enum PgraftStartKind
 /* Returns what a server is that starts with a member's settings. */
 extern PgraftStartKind pgraft_classify_start(const PgraftStartInput *input);
 
+/*
+ * Returns whether a server of unknown kind may stream from the server that its own settings name.  It then
+ * does so as any other client, without a member's secret, name or slot.
+ */
+extern bool pgraft_may_stream_outside(const PgraftStartInput *input);
+
 #endif							/* PGRAFT_START_POLICY_H */

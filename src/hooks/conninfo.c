@@ -24,6 +24,7 @@
 #include "access/xlogrecovery.h"
 #include "lib/stringinfo.h"
 #include "libpq-fe.h"
+#include "utils/formatting.h"
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
 
@@ -31,12 +32,17 @@
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
 
+#define DEFAULT_NAME "walreceiver"	/* PostgreSQL's */
+#define NAME_PREFIX "node"		/* of the default names of members */
 #define HINT "Use a value such as \"user=standby sslmode=verify-full\" or \"postgresql://standby@/postgres?sslmode=verify-full\"; pgraft adds the host."
 
 static bool check_conninfo(char **newval, void **extra, GucSource source);
 static char *find_parse_error(const char *conninfo);
 static void append_option(StringInfo text, const char *keyword, const char *value);
 static bool is_set_by_pgraft(const char *keyword);
+static PQconninfoOption *parse_conninfo(const char *conninfo);
+static const char *value_of(const PQconninfoOption *options, const char *keyword);
+static bool is_member_name(const char *name, const char *user);
 
 static GucStringCheckHook next_check = NULL;
 static char for_empty[RAFT_NAME_SIZE + 64];
@@ -107,16 +113,11 @@ char *
 pgraft_ha_complete_conninfo(const char *conninfo, const char *host, const char *address,
 							uint32 port, const char *name)
 {
-	PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
+	PQconninfoOption *options = parse_conninfo(conninfo);
 	PQconninfoOption *option;
 	StringInfoData text;
 	char	   *own_options = "";
 
-	if (options == NULL)
-		ereport(ERROR,
-				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("invalid value for parameter \"%s\"", "primary_conninfo"),
-				 errdetail("%s", find_parse_error(conninfo))));
 	initStringInfo(&text);
 	for (option = options; option->keyword != NULL; option++)
 	{
@@ -141,6 +142,71 @@ pgraft_ha_complete_conninfo(const char *conninfo, const char *host, const char *
 		append_option(&text, "options", psprintf("%s %s", own_options, pgraft_ha_own_options()));
 	}
 	return text.data;
+}
+
+char *
+pgraft_ha_outside_conninfo(const char *conninfo, const char *name)
+{
+	PQconninfoOption *options = parse_conninfo(conninfo);
+	const char *given_name = value_of(options, "application_name");
+	const char *given_options = value_of(options, "options");
+	bool		names_server = value_of(options, "host")[0] != '\0' || value_of(options, "hostaddr")[0] != '\0' ||
+		value_of(options, "service")[0] != '\0';
+	StringInfoData text;
+
+	initStringInfo(&text);
+	for (const PQconninfoOption *option = options; option->keyword != NULL; option++)
+		if (option->val != NULL)
+			append_option(&text, option->keyword, option->val);
+
+	/* these win over the above, a service file and the environment */
+	if (given_name[0] != '\0')
+		name = given_name;
+	append_option(&text, "application_name", is_member_name(name, value_of(options, "user")) ? DEFAULT_NAME : name);
+	append_option(&text, "options",
+				  pgraft_ha_claims_membership(asc_tolower(given_options, strlen(given_options))) ? "" : given_options);
+	PQconninfoFree(options);
+	return names_server ? text.data : NULL;
+}
+
+/*
+ * Returns whether a copy of a member's settings can have brought this application name: it is that
+ * member's, a default name, or that of the member whose role logs in.
+ */
+static bool
+is_member_name(const char *name, const char *user)
+{
+	char		own[RAFT_NAME_SIZE];
+	size_t		prefix = strlen(NAME_PREFIX);
+
+	pgraft_own_name(own);
+	return pg_strcasecmp(name, own) == 0 || pg_strcasecmp(psprintf(PGRAFT_HA_LOGIN_PREFIX "%s", name), user) == 0 ||
+		(pg_strncasecmp(name, NAME_PREFIX, prefix) == 0 && name[prefix] != '\0' &&
+		 name[prefix + strspn(name + prefix, "0123456789")] == '\0');
+}
+
+/* Returns the options of a connection string.  Raises ERROR if it is invalid. */
+static PQconninfoOption *
+parse_conninfo(const char *conninfo)
+{
+	PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
+
+	if (options == NULL)
+		ereport(ERROR,
+				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
+				 errmsg("invalid value for parameter \"%s\"", "primary_conninfo"),
+				 errdetail("%s", find_parse_error(conninfo))));
+	return options;
+}
+
+/* Returns the value of an option, or "" if it has none. */
+static const char *
+value_of(const PQconninfoOption *options, const char *keyword)
+{
+	for (; options->keyword != NULL; options++)
+		if (options->val != NULL && strcmp(options->keyword, keyword) == 0)
+			return options->val;
+	return "";
 }
 
 /*

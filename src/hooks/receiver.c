@@ -9,7 +9,7 @@
  * (pgraft_ha_shared->open_epoch).  So no configuration file has to be written and reloaded
  * before a standby streams from another server, and none can let an acknowledgement
  * through.  Only the physical walreceiver is affected; logical replication uses the same
- * table, and passes.
+ * table, and passes.  So does a server that has no membership (outside_replica.c).
  *
  * A position that is read after sealing is final, for this reason: the walreceiver flushes,
  * publishes its position, checks that the epoch is still open, and only then acknowledges.
@@ -162,6 +162,9 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 		return (original->walrcv_connect) (PGRAFT_WALRCV_CONNECT_ARGUMENTS(conninfo));
 	if (pgraft_am_walreceiver())
 	{
+		full = pgraft_ha_begin_outside_stream(original, conninfo, appname);
+		if (full != NULL)
+			return (original->walrcv_connect) (PGRAFT_WALRCV_CONNECT_ARGUMENTS(full));
 		pgraft_ha_refuse_half_record();
 		connected_epoch = wait_for_upstream();
 	}

@@ -34,6 +34,19 @@ pgraft_classify_start(const PgraftStartInput *input)
 	return kind == PGRAFT_START_COPY && input->port == PGRAFT_PORT_OF_PEER ? PGRAFT_START_UNKNOWN : kind;
 }
 
+/*
+ * A consensus directory is a membership, and data that a member has run with may get its directory back at
+ * the next start.  Both receive WAL only through the seal.  Any other data is no more than a backup: if it
+ * ever becomes a member's, it is like a backup that was taken later.
+ */
+bool
+pgraft_may_stream_outside(const PgraftStartInput *input)
+{
+	return pgraft_classify_start(input) == PGRAFT_START_UNKNOWN &&
+		input->directory == PGRAFT_DIRECTORY_ABSENT &&
+		(input->marker == PGRAFT_MARKER_ABSENT || input->marker == PGRAFT_MARKER_COPY);
+}
+
 /* Tells a copy from a member whose port was changed. */
 static PgraftStartKind
 classify_at_other_port(const PgraftStartInput *input)

@@ -66,13 +66,18 @@ static const char *after_line(const char *marker, const char *words);
 static char *inode_line(void);
 static PgraftStartPort observe_port(const char *path, Endpoint *endpoint);
 static PgraftStartDirectory observe_directory(const char *directory);
+static PgraftErrorCode read_identity(const char *directory);
 static bool is_in_use(const char *directory);
 static bool has_backup_label(void);
 static void report_unknown(const PgraftStartInput *input, const Endpoint *endpoint, const char *directory);
+static void report_sealed(const PgraftStartInput *input, PgraftStartKind kind, const char *directory);
 static void become_ordinary(void);
 static void adopt_member_limits(void);
 
 bool		pgraft_is_copy = false;
+
+/* what the postmaster has observed */
+static PgraftStartInput at_start;
 
 void
 pgraft_detect_copy(void)
@@ -94,8 +99,12 @@ pgraft_detect_copy(void)
 	kind = pgraft_classify_start(&input);
 	if (kind == PGRAFT_START_UNKNOWN)
 		report_unknown(&input, &endpoint, directory);
+	at_start = input;
 	if (kind != PGRAFT_START_COPY)
+	{
+		report_sealed(&input, kind, directory);
 		return;
+	}
 	pgraft_is_copy = true;
 	ereport(LOG,
 			(errmsg("pgraft is inactive on this server because its data is a copy of member %d",
@@ -136,6 +145,35 @@ report_unknown(const PgraftStartInput *input, const Endpoint *endpoint, const ch
 			 errhint("If this is the member, restore that directory or run \"pgraftctl join\".  If it is a copy, start it on a port that no member has.") :
 			 errhint("If this is the member, restore that directory or run \"pgraftctl join\".  If it is a copy, remove \"%s/%s\" and restart the server.",
 					 DataDir, PGRAFT_MEMBER_FILE)));
+}
+
+/* Says so if this server receives no WAL, although somebody may have meant it to be a replica. */
+static void
+report_sealed(const PgraftStartInput *input, PgraftStartKind kind, const char *directory)
+{
+	if (kind == PGRAFT_START_UNKNOWN ? pgraft_may_stream_outside(input) :
+		input->directory != PGRAFT_DIRECTORY_MOVED)
+		return;
+	ereport(LOG,
+			(errmsg("this server does not stream WAL until its cluster accepts it as member %d", pgraft_node_id),
+			 input->directory == PGRAFT_DIRECTORY_ABSENT ?
+			 errdetail("That member has run with this data.") :
+			 errdetail("The settings lead to that member's consensus directory, or to a copy of it: \"%s\".", directory),
+			 errhint("If this is a replica outside the cluster, remove \"%s/%s\", set \"pgraft.data_dir\" to a path that does not exist, and restart the server.",
+					 DataDir, PGRAFT_MEMBER_FILE)));
+}
+
+/* Does not test the directory's lock, which this server's consensus worker may be about to take. */
+bool
+pgraft_is_outside_replica(void)
+{
+	PgraftStartInput now = at_start;
+
+	if (!pgraft_may_stream_outside(&at_start) ||
+		read_identity(pgraft_storage_directory()) != PGRAFT_ERR_NOT_FOUND)
+		return false;
+	now.marker = observe_marker();
+	return pgraft_may_stream_outside(&now);
 }
 
 /* ----------------------------------------------------------------
@@ -251,13 +289,8 @@ observe_port(const char *path, Endpoint *endpoint)
 static PgraftStartDirectory
 observe_directory(const char *directory)
 {
-	PgraftIdentity identity;
-	PgraftError error = {0};
-	PgraftErrorCode code;
-	PgraftIo	io;
+	PgraftErrorCode code = read_identity(directory);
 
-	pgraft_io_posix(&io);
-	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
 	if (code == PGRAFT_ERR_NOT_FOUND)
 		return PGRAFT_DIRECTORY_ABSENT;
 	if (is_in_use(directory))
@@ -266,6 +299,18 @@ observe_directory(const char *directory)
 		return code == PGRAFT_ERR_CLONE ? PGRAFT_DIRECTORY_MOVED : PGRAFT_DIRECTORY_DAMAGED;
 	return strcmp(directory, pgraft_own_path(DataDir, "pgraft")) == 0 ?
 		PGRAFT_DIRECTORY_OWN : PGRAFT_DIRECTORY_CONFIGURED;
+}
+
+/* Returns the result of reading the identity in a consensus directory. */
+static PgraftErrorCode
+read_identity(const char *directory)
+{
+	PgraftIdentity identity;
+	PgraftError error = {0};
+	PgraftIo	io;
+
+	pgraft_io_posix(&io);
+	return pgraft_storage_read_identity(&io, directory, &identity, &error);
 }
 
 /* Returns whether the data has the label of a backup, and not the claim of a member. */

@@ -96,6 +96,8 @@ test_all_inputs(void)
 	int			closed = 0;
 	int			unknown_members = 0;
 	int			restored_members = 0;
+	int			unsealed = 0;
+	int			stale = 0;
 
 	for (int i = 0; i < INPUTS; i++)
 	{
@@ -117,6 +119,12 @@ test_all_inputs(void)
 			input.directory != PGRAFT_DIRECTORY_ABSENT && input.directory != PGRAFT_DIRECTORY_IN_USE;
 		restored_members += is_restored && pgraft_classify_start(&input) == PGRAFT_START_MEMBER &&
 			(input.port == PGRAFT_PORT_OF_PEER || input.port == PGRAFT_PORT_OTHER);
+		unsealed += pgraft_may_stream_outside(&input) &&
+			(input.directory != PGRAFT_DIRECTORY_ABSENT || input.port == PGRAFT_PORT_UNRECORDED ||
+			 (input.marker != PGRAFT_MARKER_ABSENT && input.marker != PGRAFT_MARKER_COPY));
+		stale += is_restored && input.directory == PGRAFT_DIRECTORY_ABSENT &&
+			!pgraft_may_stream_outside(&input) &&
+			(input.port == PGRAFT_PORT_OF_MEMBER || input.port == PGRAFT_PORT_OF_PEER);
 	}
 	ok(at_members_port == 0, "no server is a copy unless its port is known to be no member's");
 	ok(prepared == 0, "data that pgraftctl has prepared is always the member's");
@@ -125,6 +133,8 @@ test_all_inputs(void)
 	ok(closed == 0, "a restored backup at another port always opens");
 	ok(unknown_members == 0, "an unknown server at the member's port has no consensus directory that it could use");
 	ok(restored_members == 0, "a restored backup is the member only at the member's own port");
+	ok(unsealed == 0, "a server with a consensus directory or a member's file never streams outside the seal");
+	ok(stale == 0, "a restored backup at any member's port may stream outside the cluster");
 }
 
 int
