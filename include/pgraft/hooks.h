@@ -545,10 +545,10 @@ extern bool pgraft_ha_calls_sequences(void);
 /* Resets what is remembered about the transaction.  Called at its end. */
 extern void pgraft_ha_forget_reliance(void);
 
-struct LockData;
+struct LockInstanceData;
 
-/* Returns whether the list of locks shows an advisory lock held by this process id. */
-extern bool pgraft_ha_holds_advisory_lock(const struct LockData *locks, pid_t pid);
+/* Returns whether an entry of GetLockStatusData() is an advisory lock that was granted. */
+extern bool pgraft_is_held_advisory_lock(const struct LockInstanceData *lock);
 
 /*
  * Calls pgraft_ha_require_lease() if this transaction has relied on the primary and the

@@ -45,8 +45,16 @@
 #define DORMANT_MS 1000
 #define DEMOTION_STATUS 2		/* neither 0 nor 1: a crash */
 
+/* A sorted array of process ids. */
+typedef struct Pids
+{
+	pid_t	   *pids;
+	size_t		n;
+} Pids;
+
 static bool is_session(const LocalPgBackendStatus *local);
-static bool is_dormant(const PgBackendStatus *session, const LockData *locks);
+static Pids find_advisory_lockers(void);
+static bool is_dormant(const PgBackendStatus *session, Pids lockers);
 static void restart_recovery(void) pg_attribute_noreturn();
 static int	compare_pids(const void *a, const void *b);
 
@@ -70,22 +78,36 @@ is_session(const LocalPgBackendStatus *local)
 	}
 }
 
+/* Returns the processes that hold advisory locks.  Each session is looked up there while writes are stopped. */
+static Pids
+find_advisory_lockers(void)
+{
+	const LockData *locks = GetLockStatusData();
+	Pids		lockers = {palloc((size_t) locks->nelements * sizeof(pid_t)), 0};
+
+	for (int i = 0; i < locks->nelements; i++)
+		if (pgraft_is_held_advisory_lock(&locks->locks[i]))
+			lockers.pids[lockers.n++] = locks->locks[i].pid;
+	qsort(lockers.pids, lockers.n, sizeof(pid_t), compare_pids);
+	return lockers;
+}
+
 /*
  * Returns whether a session has been idle for a second and holds no advisory lock.  The
  * holder of such a lock must end before the next primary can grant it.
  */
 static bool
-is_dormant(const PgBackendStatus *session, const LockData *locks)
+is_dormant(const PgBackendStatus *session, Pids lockers)
 {
 	return session->st_state == STATE_IDLE &&
 		TimestampDifferenceExceeds(session->st_state_start_timestamp, GetCurrentTimestamp(), DORMANT_MS) &&
-		!pgraft_ha_holds_advisory_lock(locks, session->st_procpid);
+		bsearch(&session->st_procpid, lockers.pids, lockers.n, sizeof(pid_t), compare_pids) == NULL;
 }
 
 int
 pgraft_ha_signal_sessions(pid_t *pids, bool also_dormant)
 {
-	const LockData *locks = also_dormant ? NULL : GetLockStatusData();
+	Pids		lockers = also_dormant ? (Pids) {NULL, 0} : find_advisory_lockers();
 	int			n = 0;
 	int			entries;
 	int			i;
@@ -97,7 +119,7 @@ pgraft_ha_signal_sessions(pid_t *pids, bool also_dormant)
 		const LocalPgBackendStatus *local = pgraft_local_beentry(i);
 
 		if (local == NULL || local->backendStatus.st_procpid == MyProcPid || !is_session(local) ||
-			(!also_dormant && is_dormant(&local->backendStatus, locks)))
+			(!also_dormant && is_dormant(&local->backendStatus, lockers)))
 			continue;
 		pgraft_ha_end_session(local->backendStatus.st_procpid);
 		pids[n++] = local->backendStatus.st_procpid;

@@ -133,7 +133,15 @@ pgraft_ha_check_reliance(void)
 bool
 pgraft_ha_transaction_relies(void)
 {
-	return relies || pgraft_ha_holds_advisory_lock(GetLockStatusData(), MyProcPid);
+	const LockData *locks;
+
+	if (relies)
+		return true;
+	locks = GetLockStatusData();
+	for (int i = 0; i < locks->nelements; i++)
+		if (locks->locks[i].pid == MyProcPid && pgraft_is_held_advisory_lock(&locks->locks[i]))
+			return true;
+	return false;
 }
 
 bool
@@ -149,13 +157,7 @@ pgraft_ha_forget_reliance(void)
 }
 
 bool
-pgraft_ha_holds_advisory_lock(const LockData *locks, pid_t pid)
+pgraft_is_held_advisory_lock(const LockInstanceData *lock)
 {
-	bool		holds = false;
-	int			i;
-
-	for (i = 0; i < locks->nelements; i++)
-		holds = holds || (locks->locks[i].pid == pid && locks->locks[i].holdMask != 0 &&
-						  locks->locks[i].locktag.locktag_type == LOCKTAG_ADVISORY);
-	return holds;
+	return lock->holdMask != 0 && lock->locktag.locktag_type == LOCKTAG_ADVISORY;
 }
