@@ -156,6 +156,10 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 			 position / wal_segment_size < slot.restart_lsn / wal_segment_size &&
 			 position / wal_segment_size > XLogGetLastRemovedSegno())
 		pgraft_ha_move_slot(name, position);
+
+	/* the primary has moved its slot back, for the member's rewind */
+	else if (standby && Max(position, GetRedoRecPtr()) / wal_segment_size < slot.restart_lsn / wal_segment_size)
+		pgraft_ha_move_slot(name, Max(position, GetRedoRecPtr()));
 }
 
 /* Keeps this server's own slot at the last checkpoint that all members at other sites have received. */

@@ -92,11 +92,13 @@ pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input
 		const PgraftHaMember *member = &document->members[i];
 		bool		moved = input->kept_lsn[i] != 0 &&
 			(member->kept_lsn == 0 || input->kept_lsn[i] >= member->kept_lsn + input->segment_size);
+		bool		moved_back = input->kept_lsn[i] != 0 &&
+			input->kept_lsn[i] / input->segment_size < member->kept_lsn / input->segment_size;
 
 		if (member->id == document->primary)
 			archive_moved = moved && input->archives_alone;
 		else
-			wal_moved = wal_moved || moved;
+			wal_moved = wal_moved || moved || moved_back;
 		positions->members[i] = member->id;
 		positions->kept_lsn[i] = input->kept_lsn[i];
 	}

@@ -341,7 +341,10 @@ typedef struct CtlSharedWal
 	int			segment_size;
 } CtlSharedWal;
 
-/* Finds those segments, and protects them from pg_rewind.  `directory` is that of ctl_begin_rewind(). */
+/*
+ * Finds those segments, fetches the missing ones that pg_rewind reads, and protects all from pg_rewind.
+ * `directory` is that of ctl_begin_rewind().
+ */
 extern void ctl_keep_shared_wal(const char *data_directory, const char *directory, const char *conninfo,
 								CtlSharedWal *shared);
 

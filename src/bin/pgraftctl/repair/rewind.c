@@ -31,7 +31,8 @@ typedef enum Access
 	ACCESS_NO_ANSWER
 } Access;
 
-static CtlRewind rewind_in(const char *directory, const char *conninfo, CtlSource *source, int seconds);
+static CtlRewind rewind_in(const char *data_directory, const char *directory, const char *conninfo,
+						   CtlSource *source, int seconds, CtlSharedWal *shared);
 static Access find_database(const char *conninfo, char **database);
 static Access try_database(const char *conninfo, PGresult **names);
 static bool end_recovery(const char *data_directory);
@@ -71,8 +72,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 		return CTL_REWIND_FAILED;
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
 	conninfo = ctl_with_option(source->conninfo, "dbname", database);
-	ctl_keep_shared_wal(data_directory, directory, source->conninfo, &shared);
-	outcome = rewind_in(directory, ctl_without_shared_wal(conninfo, &shared), source, seconds);
+	outcome = rewind_in(data_directory, directory, conninfo, source, seconds, &shared);
 	if (outcome == CTL_REWIND_DONE)
 	{
 		bool		usable = was_rewound(directory, data_directory, conninfo, &shared) &&
@@ -100,17 +100,22 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 
 /* pg_rewind has one exit code for all failures.  One that recurs with a free source is the data's. */
 static CtlRewind
-rewind_in(const char *directory, const char *conninfo, CtlSource *source, int seconds)
+rewind_in(const char *data_directory, const char *directory, const char *conninfo, CtlSource *source,
+		  int seconds, CtlSharedWal *shared)
 {
-	uint64		before = ctl_data_fingerprint(directory);
 	int			failures = 0;
 	int			postponed = 0;
 
 	while (failures < CTL_ATTEMPTS)
 	{
 		char	   *argv[7] = {ctl_find_program("pg_rewind"), "--no-ensure-shutdown", "-D", unconstify(char *, directory)};
-		CtlTransfer outcome = ctl_run_transfer(argv, "--source-server", conninfo, NULL, NULL, NULL, NULL);
+		CtlTransfer outcome;
+		uint64		before;
 
+		ctl_keep_shared_wal(data_directory, directory, conninfo, shared);
+		before = ctl_data_fingerprint(directory);
+		outcome = ctl_run_transfer(argv, "--source-server", ctl_without_shared_wal(conninfo, shared),
+								   NULL, NULL, NULL, NULL);
 		if (outcome == CTL_TRANSFER_DONE)
 			return CTL_REWIND_DONE;
 		if (ctl_data_fingerprint(directory) != before)

@@ -1,11 +1,15 @@
 /*-------------------------------------------------------------------------
  *
  * rewind_wal.c
- *	  Lets a rewind fetch only the WAL from the fork on.
+ *	  Provides the WAL from before the fork that a rewind needs, and fetches no more of it.
  *
  * The source leaves older segments out of its listing (src/hooks/rewind_listing.c), and pg_rewind removes
  * what is not listed.  So the member's own copies get a second link, outside the directory that pg_rewind
  * sees.  If a source lists them all the same, pg_rewind truncates and fetches them.
+ *
+ * pg_rewind reads the member's WAL from the last checkpoint before the fork.  The member's slots retain it only
+ * from the fork on, so a later checkpoint removes the rest.  The source has that part, because a promotion moves
+ * its slots back to the redo point.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -16,14 +20,31 @@
  */
 #include "pgraftctl.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "access/xlog_internal.h"
+#include "catalog/pg_control.h"
 #include "pgraft/repair_wal.h"
 
 #include "repair/repair.h"
 
+/* Reads a member's WAL, and fetches the segments before the fork that it lacks. */
+typedef struct OwnWal
+{
+	const char *directory;
+	const char *conninfo;		/* of the source */
+	CtlHistory	history;		/* of the member */
+	uint64		fork;
+	int			segment_size;
+	uint64		segment;		/* in `contents`; 0 = none */
+	char	   *contents;
+} OwnWal;
+
+static void fetch_to_checkpoint(OwnWal *wal);
+static bool read_header(OwnWal *wal, uint64 lsn, XLogRecord *header);
+static bool load_segment(OwnWal *wal, uint64 segment);
 static bool fetch_segment(const char *conninfo, const char *directory, const char *path, int size);
 
 void
@@ -44,6 +65,7 @@ ctl_keep_shared_wal(const char *data_directory, const char *directory, const cha
 	own.timeline = Max(control.checkPointCopy.ThisTimeLineID, control.minRecoveryPointTLI);
 	own.text = ctl_read_or_empty(psprintf("%s/%08X.history", wal, own.timeline));
 	fork = ctl_find_fork(own, source.history);
+	fetch_to_checkpoint(&(OwnWal) {directory, conninfo, own, fork, (int) control.xlog_seg_size, 0, NULL});
 
 	/* a file beyond what the server has replayed may be a recycled one */
 	shared->end = Min(fork, Max(control.checkPoint, control.minRecoveryPoint)) / control.xlog_seg_size;
@@ -60,10 +82,82 @@ ctl_keep_shared_wal(const char *data_directory, const char *directory, const cha
 		XLogFromFileName(*name, &timeline, &segment, control.xlog_seg_size);
 		if (segment < shared->end &&
 			strcmp(*name, ctl_segment_in(shared->history, segment, (int) control.xlog_seg_size)) == 0 &&
-			link(psprintf("%s/%s", wal, *name), psprintf("%s/%s", ctl_paths(data_directory)->wal, *name)) != 0)
+			link(psprintf("%s/%s", wal, *name), psprintf("%s/%s", ctl_paths(data_directory)->wal, *name)) != 0 &&
+			errno != EEXIST)
 			shared->end = 0;	/* a file system without hard links */
 	}
 	ctl_free_list(names);
+}
+
+/*
+ * Follows the records back from the fork to a checkpoint, as pg_rewind will, which fetches the missing segments.
+ * It stops at anything unexpected, and leaves the verification and the message to pg_rewind.
+ */
+static void
+fetch_to_checkpoint(OwnWal *wal)
+{
+	XLogRecord	header;
+
+	wal->contents = pg_malloc(wal->segment_size);
+	for (uint64 lsn = wal->fork; read_header(wal, lsn, &header) && header.xl_prev < lsn; lsn = header.xl_prev)
+	{
+		uint8		info = header.xl_info & ~XLR_INFO_MASK;
+
+		if (lsn < wal->fork && header.xl_rmid == RM_XLOG_ID &&
+			(info == XLOG_CHECKPOINT_SHUTDOWN || info == XLOG_CHECKPOINT_ONLINE))
+			break;
+	}
+	pg_free(wal->contents);
+}
+
+/* Reads the header of the record at `lsn`, which may continue on the next page.  Returns false if it cannot. */
+static bool
+read_header(OwnWal *wal, uint64 lsn, XLogRecord *header)
+{
+	size_t		length;
+
+	if (lsn != MAXALIGN64(lsn) || lsn < (uint64) wal->segment_size)
+		return false;
+	for (size_t done = 0; done < SizeOfXLogRecord; done += length, lsn += length)
+	{
+		if (lsn % XLOG_BLCKSZ == 0)
+			lsn += lsn % wal->segment_size == 0 ? SizeOfXLogLongPHD : SizeOfXLogShortPHD;
+		if (!load_segment(wal, lsn / wal->segment_size))
+			return false;
+		length = Min(SizeOfXLogRecord - done, XLOG_BLCKSZ - lsn % XLOG_BLCKSZ);
+		memcpy((char *) header + done, wal->contents + lsn % wal->segment_size, length);
+	}
+	return true;
+}
+
+/*
+ * Reads a segment into memory.  Returns false if it cannot.  It first fetches those that are missing from there to
+ * the segment read before, because one record can span many.
+ */
+static bool
+load_segment(OwnWal *wal, uint64 segment)
+{
+	char	   *path = NULL;
+	bool		is_read;
+	int			fd;
+
+	if (segment == wal->segment)
+		return true;
+	for (uint64 next = Max(wal->segment, segment + 1); next > segment; next--)
+	{
+		path = psprintf(XLOGDIR "/%s", ctl_segment_in(wal->history, next - 1, wal->segment_size));
+		if (!ctl_exists(wal->directory, path) &&
+			(next > wal->fork / wal->segment_size ||
+			 !fetch_segment(wal->conninfo, wal->directory, path, wal->segment_size)))
+			return false;
+	}
+	fd = open(psprintf("%s/%s", wal->directory, path), O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	is_read = read(fd, wal->contents, wal->segment_size) == wal->segment_size;
+	close(fd);
+	wal->segment = segment;
+	return is_read;
 }
 
 void
