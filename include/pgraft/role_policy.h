@@ -274,6 +274,7 @@ typedef struct PgraftHandover
 	PgraftHandoverStage stage;
 	raft_time	since;			/* of that stage */
 	uint64		began_lsn;		/* where the WAL ended at first */
+	raft_time	checkpoint_ms;	/* how long checkpoints were awaited */
 	uint64		replayed_lsn;	/* by the target */
 	raft_time	replayed_at;	/* when that last changed */
 	uint64		held_lsn;

@@ -15,6 +15,7 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "access/xloginsert.h"
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
@@ -33,7 +34,7 @@
 
 typedef struct Handover
 {
-	XLogRecPtr	old_checkpoint;
+	XLogRecPtr	began_lsn;		/* where the WAL ended at first */
 	raft_time	polled_at;		/* when pg_control was last read */
 	bool		checkpointed;
 	pid_t	   *sessions;		/* those that were signalled when it stopped
@@ -41,7 +42,8 @@ typedef struct Handover
 	int			n_sessions;
 } Handover;
 
-static XLogRecPtr newest_checkpoint(void);
+static void write_empty_record(void);
+static XLogRecPtr last_redo_point(void);
 
 static Handover handover;
 
@@ -54,24 +56,39 @@ pgraft_ha_begin_handover(const PgraftHaDocument *document)
 	/* an aborted switchover may still hold the lock, which checkpoints need */
 	pgraft_ha_release_wal();
 	memset(&handover, 0, sizeof(handover));
-	handover.old_checkpoint = newest_checkpoint();
+	handover.began_lsn = GetXLogInsertRecPtr();
+	write_empty_record();
 	RequestCheckpoint(CHECKPOINT_FAST | CHECKPOINT_FORCE);
 	pgraft_ha_publish_positions(document, true);
 }
 
 /*
- * Returns the position of the last checkpoint in pg_control, or Invalid if the file's
- * checksum is wrong.
+ * Writes a WAL record without an effect.  A target must confirm new WAL to be ready, and an idle
+ * server would write none until its checkpoint ends.
+ */
+static void
+write_empty_record(void)
+{
+	char		nothing = 0;
+
+	XLogBeginInsert();
+	XLogRegisterData(&nothing, sizeof(nothing));
+	XLogSetAsyncXactLSN(XLogInsert(RM_XLOG_ID, XLOG_NOOP));
+}
+
+/*
+ * Returns where crash recovery would begin, or Invalid if the checksum of pg_control is wrong.  A
+ * checkpoint that was already running leaves that minutes in the past.
  */
 static XLogRecPtr
-newest_checkpoint(void)
+last_redo_point(void)
 {
 	bool		good;
 	ControlFileData *control = get_controlfile(DataDir, &good);
-	XLogRecPtr	checkpoint = good ? control->checkPoint : InvalidXLogRecPtr;
+	XLogRecPtr	redo = good ? control->checkPointCopy.redo : InvalidXLogRecPtr;
 
 	pfree(control);
-	return checkpoint;
+	return redo;
 }
 
 bool
@@ -81,10 +98,8 @@ pgraft_ha_handover_is_checkpointed(void)
 
 	if (!handover.checkpointed && now - handover.polled_at >= CONTROL_POLL_MS)
 	{
-		XLogRecPtr	newest = newest_checkpoint();
-
 		handover.polled_at = now;
-		handover.checkpointed = newest != InvalidXLogRecPtr && newest != handover.old_checkpoint;
+		handover.checkpointed = last_redo_point() >= handover.began_lsn;
 	}
 	return handover.checkpointed;
 }

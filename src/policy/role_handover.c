@@ -27,8 +27,11 @@
 #include "role_internal.h"
 
 #define CHECKPOINT_MS 5000		/* longest wait for the checkpoint */
+#define NEEDED_CHECKPOINT_MS 15000	/* the same, if commits will wait for this
+									 * server's recovery */
 #define CLOSE_BYTES (1024 * 1024)	/* a target that lacks less is close */
-#define FOLLOW_MS 10000			/* longest wait for a target to be ready */
+#define FOLLOW_MS 10000			/* longest wait for a target to be ready,
+								 * after the checkpoint */
 #define STILL_MS 3000			/* longest time without progress in the
 								 * target's replay */
 #define SESSIONS_MS 300			/* longest wait for sessions to end */
@@ -44,6 +47,7 @@ typedef struct Obstacle
 
 static void enter_stage(RoleStep *step, PgraftHandoverStage stage);
 static bool prepare(RoleStep *step);
+static bool awaits_checkpoint(const RoleStep *step);
 static uint32 choose_target(const RoleStep *step, Obstacle *obstacle);
 static bool is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle);
 static bool is_close(const RoleStep *step, uint64 lsn);
@@ -97,22 +101,24 @@ enter_stage(RoleStep *step, PgraftHandoverStage stage)
 /*
  * Runs the stage PREPARING: waits for the checkpoints, proposes a target if there is none, and
  * aborts if none becomes ready.  Returns true once the document names a target that is ready.
- *
- * The checkpoint after the promotion must be complete, or the server could not become a standby
- * again.  The switchover's own checkpoint only shortens the recovery.
  */
 static bool
 prepare(RoleStep *step)
 {
-	const PgraftPrimaryInput *primary = &step->in->primary;
-	raft_time	waited = step->in->now - step->policy->handover.since;
+	PgraftHandover *handover = &step->policy->handover;
+	raft_time	waited;
 	PgraftHaCommand *command;
 	Obstacle	obstacle;
 	uint32		target;
 
-	if (pgraft_role_first(step, PGRAFT_ROLE_CHECKPOINT) || !primary->promotion_is_complete ||
-		(!primary->checkpoint_is_complete && waited < CHECKPOINT_MS))
+	if (pgraft_role_first(step, PGRAFT_ROLE_CHECKPOINT))
 		return false;
+	if (awaits_checkpoint(step))
+	{
+		handover->checkpoint_ms = step->in->now - handover->since;
+		return false;
+	}
+	waited = step->in->now - handover->since - handover->checkpoint_ms;
 	target = choose_target(step, &obstacle);
 	if (target != 0 && step->document->switchover_target != 0)
 		return true;
@@ -125,6 +131,22 @@ prepare(RoleStep *step)
 		command->as.switchover_target.serial = step->document->switchover_serial;
 	}
 	return false;
+}
+
+/*
+ * Returns whether the switchover waits for a checkpoint.  The one after the promotion must be complete,
+ * or the server could not become a standby again.  The switchover's own only shortens the recovery.  It
+ * gets more time if the sync set has too few other standbys, because commits then wait for that recovery.
+ */
+static bool
+awaits_checkpoint(const RoleStep *step)
+{
+	const PgraftPrimaryInput *primary = &step->in->primary;
+	const PgraftHaSyncSet *sync = &step->document->sync;
+	raft_time	waited = step->in->now - step->policy->handover.since;
+	raft_time	limit = sync->k > 0 && sync->n - 2 < sync->k ? NEEDED_CHECKPOINT_MS : CHECKPOINT_MS;
+
+	return (!primary->checkpoint_is_complete && waited < limit) || !primary->promotion_is_complete;
 }
 
 /*

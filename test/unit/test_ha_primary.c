@@ -67,6 +67,43 @@ test_lagging_target(void)
 	is_u64(time_to_abort(0), FOLLOW_MS, "a switchover without a target is aborted if no standby catches up");
 }
 
+/*
+ * Returns when the primary names a target, or 0 if it aborts the switchover.  The checkpoint after its promotion ends
+ * after `promotion_ms`, and that of the switchover never.  The standbys keep up.
+ */
+static raft_time
+time_to_choose(int k, raft_time promotion_ms)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = begin_primary();
+	PgraftRoleAction action = {0};
+	raft_time	waited;
+
+	(void) plain(PGRAFT_HA_SWITCHOVER, 0);
+	document.sync.k = k;
+	input.performed = 1u << PGRAFT_ROLE_CHECKPOINT;
+	for (waited = 0; waited <= 3 * FOLLOW_MS; waited += STEP_MS)
+	{
+		input.now += STEP_MS;
+		input.primary.promotion_is_complete = waited >= promotion_ms;
+		input.primary.inserted_lsn = input.primary.flushed_lsn = 1000 + waited;
+		for (int i = 1; i < document.n_members; i++)
+			input.primary.standbys[i].flushed_lsn = input.primary.standbys[i].replayed_lsn = 1000 + waited;
+		pgraft_role_step(&policy, &input, &action);
+		if (action.proposes)
+			break;
+	}
+	return action.proposes && action.command.kind == PGRAFT_HA_SWITCHOVER_TARGET ? waited : 0;
+}
+
+static void
+test_slow_checkpoints(void)
+{
+	is_u64(time_to_choose(1, 0), 5000, "a switchover continues without its checkpoint");
+	is_u64(time_to_choose(2, 0), 15000, "it waits longer if commits will wait for this server's recovery");
+	is_u64(time_to_choose(1, 12000), 12000, "the checkpoint after a promotion does not use up the target's time");
+}
+
 static void
 test_deposed_primary(void)
 {
@@ -127,6 +164,7 @@ int
 main(void)
 {
 	test_lagging_target();
+	test_slow_checkpoints();
 	test_deposed_primary();
 	test_restart_after_handover();
 	test_removed_standby();
