@@ -23,6 +23,7 @@
 #include "utils/guc.h"
 
 #include "pgraft/copy.h"
+#include "pgraft/crash_restart.h"
 #include "pgraft/hooks.h"
 #include "pgraft/http.h"
 #include "pgraft/overruled.h"
@@ -210,6 +211,8 @@ request_shared_memory(void)
 		RequestAddinShmemSpace(pgraft_proxies_shmem_size());
 		RequestAddinShmemSpace(pgraft_prewarm_shmem_size());
 		RequestAddinShmemSpace(pgraft_vacuum_counters_shmem_size());
+		RequestAddinShmemSpace(pgraft_other_workers_shmem_size());
+		pgraft_find_foreign_rings();
 	}
 	if (runs_http)
 		RequestAddinShmemSpace(pgraft_http_shmem_size());
@@ -219,6 +222,8 @@ request_shared_memory(void)
 static void
 start_shared_memory(void)
 {
+	if (runs_ha)
+		pgraft_track_rings();
 	if (previous_startup_hook)
 		previous_startup_hook();
 	pgraft_check_shared_layouts(runs_ha || runs_http);
@@ -237,6 +242,7 @@ start_shared_memory(void)
 	/* here, because it runs before each startup process and in no other mode */
 	if (IsUnderPostmaster)
 		return;
+	pgraft_other_workers_create_shmem();
 	pgraft_ha_force_standby();
 	pgraft_remove_unusable_copies();
 }

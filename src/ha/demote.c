@@ -35,6 +35,7 @@
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/crash_restart.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -112,6 +113,7 @@ pgraft_ha_signal_sessions(pid_t *pids, bool also_dormant)
 	int			entries;
 	int			i;
 
+	pgraft_record_other_workers();
 	pgstat_clear_backend_activity_snapshot();
 	entries = pgstat_fetch_stat_numbackends();
 	for (i = 1; i <= entries && n < MaxBackends; i++)

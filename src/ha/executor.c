@@ -43,6 +43,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/copy.h"
+#include "pgraft/crash_restart.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/role_flags.h"
 #include "pgraft/overruled.h"
@@ -232,6 +233,7 @@ run_turn(void)
 	input.in_recovery = RecoveryInProgress();
 	complete_start(&here->document, input.in_recovery);
 	pgraft_ha_end_revoked_senders();
+	pgraft_watch_other_workers();
 	pgraft_ha_watch_poolers();
 	pgraft_ha_watch_proxies(&here->document, pgraft_ha_task_stops_server(&here->local));
 	is_held = pgraft_ha_watch_upgrade(&here->document);

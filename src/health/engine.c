@@ -74,6 +74,7 @@ static const Check checks[] = {
 	{"configuration files", BOTH_MODES, pgraft_check_config_files, NULL, NULL},
 	{"election timeout", BOTH_MODES, pgraft_check_election_timeouts, NULL, NULL},
 	{"login roles", HA_ONLY, pgraft_check_login_roles, NULL, NULL},
+	{"background workers", HA_ONLY, pgraft_check_other_workers, NULL, NULL},
 	{"developer settings", HA_ONLY, pgraft_check_developer_settings, NULL, NULL}
 };
 

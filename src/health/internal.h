@@ -176,6 +176,9 @@ extern void pgraft_check_slots(HealthContext *context);
 /* Checks, on the primary, for login roles of servers that are not members. */
 extern void pgraft_check_login_roles(HealthContext *context);
 
+/* Checks, on the primary, for background workers of other extensions that have not started again. */
+extern void pgraft_check_other_workers(HealthContext *context);
+
 /* ---- sites.c ---- */
 
 /* Checks that each standby site reaches the primary and keeps up.  There is no row without standby sites. */

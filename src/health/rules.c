@@ -495,6 +495,12 @@ static const PgraftHealthRule rules[] = {
 		.advice = "Unless such a server is joining now, drop its role on the primary, and terminate the "
 		"sessions of that role on each server.  The hint has the commands.",
 	},
+	{.code = "workers_lost", .check = "background workers", .severity = PGRAFT_WARNING,
+		.meaning = "A background worker of another extension has not started again after a change of role or a crash.",
+		.detail = "These background workers ended at a change of role or a crash, and have not started again: $1.",
+		.hint = "If you need such a worker, start it with its extension's function.  If it starts with the server, "
+		"use \"pgraftctl restart\".  Otherwise this warning ends after a day.",
+	},
 	{.code = "safety_disabled", .check = "developer settings", .severity = PGRAFT_CRITICAL,
 		.meaning = "\"pgraft.developer_disable\" is set.",
 		.detail = "\"pgraft.developer_disable\" is \"$1\".",

@@ -20,6 +20,7 @@
 
 #include "pgraft/clones.h"
 #include "pgraft/compat.h"
+#include "pgraft/crash_restart.h"
 
 #include "internal.h"
 
@@ -143,6 +144,15 @@ pgraft_check_login_roles(HealthContext *context)
 							 quote_identifier(NameStr(roles.names[i])));
 	if (strangers.len > 0)
 		FIND(context, "login_roles", 0, strangers.data);
+}
+
+void
+pgraft_check_other_workers(HealthContext *context)
+{
+	char	   *names = context->accepts_writes ? pgraft_name_lost_workers() : NULL;
+
+	if (names != NULL)
+		FIND(context, "workers_lost", 0, names);
 }
 
 static bool
