@@ -564,6 +564,26 @@ typedef uint32 PgraftBufferState;
 	GetRelationPath(database, tablespace, file, -1, fork)
 #endif
 
+#if PG_VERSION_NUM >= 170000
+#include "postmaster/walsummarizer.h"
+#endif
+
+/* Returns the pid of the WAL summarizer, which 17 added, or 0.  Sets *position to how far it has read. */
+static inline int
+pgraft_summarizer_pid(uint64 *position)
+{
+	int			pid = 0;
+#if PG_VERSION_NUM >= 170000
+	TimeLineID	timeline;
+	XLogRecPtr	summarized;
+
+	GetWalSummarizerState(&timeline, &summarized, position, &pid);
+#else
+	*position = 0;
+#endif
+	return Max(pid, 0);
+}
+
 /* 18 has pg_noreturn in its place. */
 #ifndef pg_attribute_noreturn
 #define pg_attribute_noreturn() __attribute__((noreturn))

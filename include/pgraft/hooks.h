@@ -73,9 +73,11 @@ extern int	pgraft_ha_list_segments_after(XLogSegNo last, PgraftSegment **segment
 
 /*
  * Durably renames the spare segments after `fork` into segments of `timeline`.  A standby keeps one for the
- * first segment.  No WAL may come in, or be written, meanwhile.
+ * first segment.  No WAL may come in, or be written, meanwhile.  Calls `on_progress`, unless it is NULL,
+ * after each file.
  */
-extern void pgraft_ha_move_spare_segments(TimeLineID timeline, XLogRecPtr fork, bool is_standby);
+extern void pgraft_ha_move_spare_segments(TimeLineID timeline, XLogRecPtr fork, bool is_standby,
+										  void (*on_progress) (void));
 
 /* ---- wal_reader.c ---- */
 /* Returns a palloc'd reader for the segments of *timeline only.  *timeline must outlive the reader. */

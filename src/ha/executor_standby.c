@@ -316,10 +316,7 @@ promote(const PgraftRoleAction *action)
 	}
 	pgraft_ha_set_role(action->role, action->activity);
 	SetRecoveryPause(false);
-
-	/* after the last record, the signals would pass for progress */
-	if (GetXLogReplayRecPtr(NULL) < here->local.lsn)
-		hurry_replay();
+	hurry_replay();
 	if (pgraft_monotonic_ms() - closed_at >= PGRAFT_NEAR_MS)
 	{
 		closed_at = pgraft_monotonic_ms();
@@ -361,13 +358,13 @@ connect_early(const PgraftRoleAction *action)
 	static uint64 prepared_epoch = 0;
 	const PgraftHaDocument *document = &here->document;
 	XLogRecPtr	fork = pgraft_ha_find_epoch(document, document->epoch)->base_lsn;
+	TimeLineID	taken = pgraft_ha_taken_timeline(document) + pgraft_ha_unrecorded_timelines(document);
 
 	pgraft_ha_let_connect(document->epoch, action->upstream->host, action->upstream->port);
 	if (prepared_epoch == document->epoch || fork == InvalidXLogRecPtr || !pgraft_ha_is_sealed())
 		return;
 	prepared_epoch = document->epoch;
-	pgraft_ha_move_spare_segments(pgraft_ha_taken_timeline(document) + pgraft_ha_unrecorded_timelines(document) + 1,
-								  fork, true);
+	pgraft_ha_move_spare_segments(taken + 1, fork, true, NULL);
 }
 
 /* Opens the seal, so that this server streams from the primary or relay that the action names. */
@@ -383,7 +380,7 @@ follow(const PgraftRoleAction *action)
 	if (action->hurries_replay)
 		hurry_replay();
 	if (promotion.timeline > here->local.timeline && pgraft_ha_is_sealed())
-		pgraft_ha_move_spare_segments(promotion.timeline, action->promotion->fork_lsn, true);
+		pgraft_ha_move_spare_segments(promotion.timeline, action->promotion->fork_lsn, true, NULL);
 	pgraft_ha_open_seal(&promotion, action->upstream->host, action->upstream->port, action->relay);
 	pgraft_ha_publish();
 	pgraft_ha_set_role(action->role, action->activity);

@@ -123,7 +123,10 @@ extern void pgraft_ha_forget_end(void);
 extern bool pgraft_ha_replay_meets_damage(void);
 
 /* ---- promote.c ---- */
-/* Requests the promotion of this sealed server.  One that is under way serves the document's epoch instead. */
+/*
+ * Requests the promotion of this sealed server.  One that is under way serves the document's epoch
+ * instead.
+ */
 extern void pgraft_ha_promote(const PgraftHaDocument *document, uint64 tag);
 
 /* Gets this server's timeline and the position where it began.  The server must be out of recovery. */
@@ -137,6 +140,9 @@ extern void pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork);
 extern bool pgraft_ha_finish_promotion(bool any_promotion);
 
 /* ---- promotion_progress.c ---- */
+/* Publishes that the promotion has been requested, or has made progress. */
+extern void pgraft_ha_record_promotion_progress(void);
+
 /*
  * Publishes when the requested promotion last made progress, logs a stall, and wakes the processes that it
  * waits for.  Returns whether it waits for a disk.  Called in each turn until recovery has ended.

@@ -101,13 +101,12 @@ request_promotion(const PgraftHaDocument *document)
 				(errcode_for_file_access(),
 				 errmsg("could not create file \"%s\": %m", PROMOTE_SIGNAL)));
 	close(fd);
-	here->local.promotion_moved_at = pgraft_monotonic_ms();
-	pgraft_ha_publish();
+	pgraft_ha_record_promotion_progress();
 	if (kill(PostmasterPid, SIGUSR1) != 0)
 		ereport(ERROR,
 				(errmsg("could not signal the postmaster: %m")));
 	if (pgraft_ha_is_sealed())
-		pgraft_ha_move_spare_segments(timeline, here->local.lsn, false);
+		pgraft_ha_move_spare_segments(timeline, here->local.lsn, false, pgraft_ha_record_promotion_progress);
 	LWLockRelease(WALWriteLock);
 }
 

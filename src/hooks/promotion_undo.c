@@ -3,8 +3,8 @@
  * promotion_undo.c
  *	  Undoes a promotion that a crash or a restart has interrupted.
  *
- * Until recovery has ended, no session has written and no other server has got the new timeline.  The promotion
- * has changed only these things, which are undone from the last to the first:
+ * Until recovery has ended, no session has written and no other server has got the new timeline.  The
+ * promotion has changed only these things, which are undone from the last to the first:
  *
  *	the first segment of the new timeline is created
  *	standby.signal is removed (start.c creates it again)
@@ -57,7 +57,8 @@ pgraft_ha_undo_promotion(const char *marker)
 	TimeLineID	newest;
 	XLogRecPtr	fork;
 
-	if (length <= 0 || (control->state != DB_IN_ARCHIVE_RECOVERY && control->state != DB_SHUTDOWNED_IN_RECOVERY))
+	if (length <= 0 ||
+		(control->state != DB_IN_ARCHIVE_RECOVERY && control->state != DB_SHUTDOWNED_IN_RECOVERY))
 		return false;
 	if (control->minRecoveryPointTLI > own)
 	{
@@ -78,8 +79,8 @@ pgraft_ha_undo_promotion(const char *marker)
 }
 
 /*
- * Sets *fork to where the timeline leaves `parent`.  Returns false if it has another parent, or if this server
- * has confirmed any WAL after that.
+ * Sets *fork to where the timeline leaves `parent`.  Returns false if it has another parent, or if this
+ * server has confirmed any WAL after that.
  */
 static bool
 find_own_fork(TimeLineID timeline, TimeLineID parent, XLogRecPtr *fork)
@@ -93,7 +94,10 @@ find_own_fork(TimeLineID timeline, TimeLineID parent, XLogRecPtr *fork)
 	return is_own;
 }
 
-/* Returns whether the timeline has an end-of-recovery record, and no other record that has changed any file. */
+/*
+ * Returns whether the timeline has an end-of-recovery record, and no other record that has changed any
+ * file.
+ */
 static bool
 has_only_end_of_recovery(TimeLineID timeline, XLogRecPtr fork)
 {

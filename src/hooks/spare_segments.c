@@ -4,14 +4,14 @@
  *	  Hands the spare WAL segments of a server to the next timeline.
  *
  * A busy server has gigabytes of recycled segments, named for its present timeline.  When that timeline ends,
- * PostgreSQL removes them with a flush for each: before a promotion ends, and before a standby replays on.  It
- * leaves the new timeline's alone.  So they are renamed beforehand, with one flush for all.
+ * PostgreSQL removes them with a flush for each: before a promotion ends, and before a standby replays on.
+ * It leaves the new timeline's alone.  So they are renamed beforehand, with one flush for all.
  *
  * Each file is an ordinary spare segment under either name, so a crash leaves nothing to clean up.  If that
  * timeline never begins, the next change of the primary renames them again, or checkpoints recycle them.
  *
- * A segment is spare if it lies after all confirmed WAL, and its first page is not that of its position.  WAL has
- * no gaps, so of consecutive files only those up to the first spare one are read.
+ * A segment is spare if it lies after all confirmed WAL, and its first page is not that of its position.
+ * WAL has no gaps, so of consecutive files only those up to the first spare one are read.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -89,9 +89,13 @@ compare_segments(const void *a, const void *b)
 	return (first->number > second->number) - (first->number < second->number);
 }
 
-/* A file that cannot be renamed is left to PostgreSQL.  A failed flush could lose WAL later, so that is fatal. */
+/*
+ * A file that cannot be renamed is left to PostgreSQL.  A failed flush could lose WAL later, so that is
+ * fatal.
+ */
 void
-pgraft_ha_move_spare_segments(TimeLineID timeline, XLogRecPtr fork, bool is_standby)
+pgraft_ha_move_spare_segments(TimeLineID timeline, XLogRecPtr fork, bool is_standby,
+							  void (*on_progress) (void))
 {
 	XLogSegNo	next = fork / wal_segment_size + 1;
 	XLogSegNo	kept = Max(pgraft_ha_recorded_position() / wal_segment_size, is_standby ? next : next - 1);
@@ -112,6 +116,8 @@ pgraft_ha_move_spare_segments(TimeLineID timeline, XLogRecPtr fork, bool is_stan
 		XLogFilePath(from, segments[i].timeline, segments[i].number, wal_segment_size);
 		XLogFilePath(to, timeline, next + moved, wal_segment_size);
 		moved += rename(from, to) == 0;
+		if (on_progress != NULL)
+			on_progress();
 	}
 	pfree(segments);
 	if (moved > 0)

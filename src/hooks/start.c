@@ -419,7 +419,8 @@ keep_first_segment(List *history, int index)
 	XLogFilePath(path, timeline, segment, wal_segment_size);
 	if (stat(path, &status) != 0)
 		return false;
-	if (pgraft_ha_segment_has_wal(timeline, segment + 1) || !ends_before_ancestor(path, segment, history, index + 1))
+	if (pgraft_ha_segment_has_wal(timeline, segment + 1) ||
+		!ends_before_ancestor(path, segment, history, index + 1))
 		return true;
 	snprintf(partial_path, sizeof(partial_path), "%s.partial", path);
 	(void) durable_rename(path, partial_path, FATAL);

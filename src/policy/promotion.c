@@ -3,7 +3,8 @@
  * promotion.c
  *	  Decides how long the cluster waits for the promotion of the chosen member.
  *
- * A promotion can take minutes, and a new epoch helps only if it chooses somebody else.  The first row applies:
+ * A promotion can take minutes, and a new epoch helps only if it chooses somebody else.  The first row
+ * applies:
  *
  *	the promotion has made progress within the bound		wait
  *	a new epoch would choose the same member, or nobody		wait
@@ -57,8 +58,8 @@ pgraft_policy_promotion_hangs(Step *step)
 }
 
 /*
- * Without an alternative the member is given up only after the bound.  The next epoch then shows whose reports
- * are missing, and what an operator can do.
+ * Without an alternative the member is given up only after the bound.  The next epoch then shows whose
+ * reports are missing, and what an operator can do.
  */
 bool
 pgraft_policy_gives_up_silent_candidate(Step *step)
@@ -102,8 +103,8 @@ bound(const Step *step)
 }
 
 /*
- * Returns the other member that a new epoch would choose, or 0.  It plays that epoch on a copy of the document,
- * with the members that are in contact.
+ * Returns the other member that a new epoch would choose, or 0.  It plays that epoch on a copy of the
+ * document, with the members that are in contact.
  */
 static uint32
 find_alternative(const Step *step)
@@ -130,7 +131,10 @@ find_alternative(const Step *step)
 	return next.primary != document->primary ? next.primary : 0;
 }
 
-/* Returns the member's place in the order of reports.  Faults and failures delay a report (role_standby.c). */
+/*
+ * Returns the member's place in the order of reports.  Faults and failures delay a report
+ * (role_standby.c).
+ */
 static int
 turn_to_report(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
@@ -173,7 +177,8 @@ add_report(const Step *step, PgraftHaDocument *next, const PgraftHaMember *membe
 	report->replay_time = member->id == step->document->primary ? PGRAFT_HA_LONG_REPLAY : member->replay_time;
 	if (!member->reported && member->id == step->status.id)
 		report->wal = step->in->server.usable_wal;
-	else if (!member->reported && heard != NULL && heard->health_message.candidacy.kind != PGRAFT_ADVICE_UNKNOWN)
+	else if (!member->reported && heard != NULL &&
+			 heard->health_message.candidacy.kind != PGRAFT_ADVICE_UNKNOWN)
 	{
 		report->wal.epoch = heard->health_message.candidacy.data.wal_epoch;
 		report->wal.lsn = heard->health_message.candidacy.data.lsn;

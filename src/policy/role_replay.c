@@ -3,12 +3,12 @@
  * role_replay.c
  *	  Decides when a standby cancels the queries that block its replay, because commits need it.
  *
- * PostgreSQL starts a walreceiver only when it has replayed all the WAL that it has.  So after a change of the
- * primary, or a broken connection, one query can keep a standby from confirming anything.
+ * PostgreSQL starts a walreceiver only when it has replayed all the WAL that it has.  So after a change of
+ * the primary, or a broken connection, one query can keep a standby from confirming anything.
  *
- * If the primary lacks m standbys, the first m of those that could stream hurry at once.  Each further one waits
- * a little longer, in case one before it is down.  Standbys with little to replay come first, so a blocked one
- * keeps its queries whenever the others suffice.
+ * If the primary lacks m standbys, the first m of those that could stream hurry at once.  Each further one
+ * waits a little longer, in case one before it is down.  Standbys with little to replay come first, so a
+ * blocked one keeps its queries whenever the others suffice.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -86,7 +86,8 @@ could_confirm(const PgraftHaDocument *document, const PgraftHaMember *member)
 static bool
 comes_first(const RoleStep *step, const PgraftHaMember *other, const PgraftHaMember *me)
 {
-	int64		own = me->reported ? me->replay_time : pgraft_role_replay_time(step, step->in->confirmed_lsn);
+	int64		own = me->reported ? me->replay_time :
+		pgraft_role_replay_time(step, step->in->confirmed_lsn);
 
 	if (other->id == step->document->old_primary || other->delayed ||
 		(!other->reported && !pgraft_ha_is_in_sync_set(step->document, other->id)))
