@@ -1,9 +1,9 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A promoted server dies before any standby has followed it.  Another one is promoted, with
-# the same timeline number unless the cluster knew of the first, and the first server returns.
-# The cluster must not mistake it for a standby of the second.  The test tries this with a
-# promotion that the cluster knew of, with one that was never reported, and with a server
+# the next timeline number, and the first server returns.  The cluster must not mistake it for a
+# standby of the second, and a rewind must suffice.
+# The test tries this with a promotion that the cluster knew of, with one that was never reported, and with a server
 # that returns in time and wins.
 # A server that cannot be promoted gives way to another one with the same WAL.
 # In the end promoted servers die one after the other, without waiting for the previous
@@ -21,8 +21,8 @@ $cluster->form;
 my @writers = map { $cluster->start_sql_writer("w$_") } 1 .. 2;
 $cluster->wait_writes($_, 20) for @writers;
 
-same_number('told', 'follow');
-same_number('untold', 'promoted');
+lose_promotion('told', 'follow');
+lose_promotion('untold', 'promoted');
 wins_late();
 gives_way();
 die_in_turn();
@@ -35,7 +35,7 @@ is($cluster->query($primary, "SELECT string_agg(name, ' ' ORDER BY name) FROM wr
 done_testing();
 
 # The standbys are held up before $step, so that nobody follows who is promoted.
-sub same_number
+sub lose_promotion
 {
 	my ($what, $step) = @_;
 	my $old = $cluster->wait_primary;
@@ -66,9 +66,7 @@ sub same_number
 	$cluster->start_node($old);
 	my $new = $cluster->wait_primary(not => $lost);
 	my ($new_file) = lost_history($new);
-	my $told = $step eq 'follow';
-	is(hex(substr($new_file, 0, 8)), hex(substr($lost_file, 0, 8)) + ($told ? 1 : 0),
-		"$what: the next promoted server, $new, " . ($told ? 'skips that timeline' : 'has a timeline of the same number'));
+	is(hex(substr($new_file, 0, 8)), hex(substr($lost_file, 0, 8)) + 1, "$what: the next promoted server, $new, skips that timeline");
 	$cluster->follows_or_rewound((grep { $_ != $new && $_ != $lost } $cluster->ids)[0]);
 	$cluster->wait_writes($writers[0], 20);
 
@@ -80,8 +78,8 @@ sub same_number
 	$cluster->start_node($lost);
 	$cluster->wait_until("$what: the first one is judged",
 		sub { ($cluster->ask($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost") // '') =~ /^(reclone|rewind|streaming)$/ });
-	is($cluster->query($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost"), $told ? 'rewind' : 'reclone',
-		"$what: the lost primary must be cloned only if pg_rewind cannot tell the timelines apart");
+	is($cluster->query($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost"), 'rewind',
+		"$what: the lost primary needs a rewind, and no clone");
 	$cluster->wait_stable(repair => 1);
 	$cluster->wait_writes($writers[0], 20);
 	return;

@@ -3,7 +3,7 @@
 # A failover waits only for the end of the WAL.  It does not wait for reports that block
 # replay, for an archive that does not answer, or for a configured replay delay.  The
 # promoted server cancels the queries that block it, and also gets rid of a session that
-# ignores SIGTERM.  Reports on the other standby continue.
+# ignores SIGTERM.  The other standby cancels its report, because commits need it.
 
 use strict;
 use warnings FATAL => 'all';
@@ -54,10 +54,9 @@ my ($other) = grep { $_ != $new } @standbys;
 
 ok($report{$new}->heard(qr/canceling statement due to conflict with recovery|LOST/, 20), "the report on server $new was cancelled");
 is($cluster->query($new, 'SELECT count(*) FROM t'), 0, 'the promoted server has applied the DELETE');
-is($cluster->query($other, "SELECT count(*) FROM pg_stat_activity WHERE query LIKE '%pg_sleep(600)%' AND pid <> pg_backend_pid()"),
-	1, "the report on server $other continues");
+ok($report{$other}->heard(qr/canceling statement due to conflict with recovery|LOST/, 20), "the report on server $other, the only standby, was cancelled");
+$cluster->wait_streaming($other);
 is($cluster->query($new, "INSERT INTO writes VALUES ('after the reports', 1) RETURNING value"), 1, 'the promoted server acknowledges rows');
-$cluster->query($other, "SELECT pg_terminate_backend($report{$other}->{pid})");
 $report{$_}->end for @standbys;
 unlink("$directory/lost");
 $cluster->start_node($old);

@@ -1,8 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A server dies in the middle of its promotion, when PostgreSQL has removed standby.signal and
-# has not yet begun to write WAL of the new timeline.  PostgreSQL alone would then continue with the
-# old timeline, and the other members could not follow.  Here the server starts as a standby
+# A server dies in the middle of its promotion, between the removal of standby.signal and the end of
+# recovery.  PostgreSQL alone would then continue with the old timeline, or with one that the other
+# members do not have.  Here the server starts as a standby
 # once more, is promoted again, and all follow without a rewind or a copy.
 
 use strict;
@@ -15,13 +15,14 @@ use Test::More;
 
 die "PGRAFT_PRELOAD is not set: run the tests with make\n" if !$ENV{PGRAFT_PRELOAD};
 my $order = PostgreSQL::Test::Utils::tempdir() . '/kill';
-my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 3, conf => "wal_keep_size = 512MB\narchive_mode = on\narchive_command = 'true'\n");
 $cluster->{environment}{$_} = { LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_kill.so", PGRAFT_KILL_FILE => $order } for 1 .. 3;
-$cluster->expect_failovers(crash => 'any', switchover => 2);
+$cluster->expect_failovers(crash => 'any', switchover => 3);
 $cluster->form;
 
 dies_after('standby.signal', 'before there is a new timeline');
 dies_after('.history', 'when the new timeline has a name only');
+dies_after('.partial', 'after the end-of-recovery record');
 done_testing();
 
 sub dies_after

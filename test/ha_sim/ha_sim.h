@@ -357,7 +357,10 @@ extern void run_source(World *world);
 /* Lets the server create a cluster of its own, and returns true, unless it must wait. */
 extern bool take_over(World *world, Server *server);
 
-/* Lets the server create a cluster without the others, as "pgraftctl recover" does.  Returns like take_over(). */
+/*
+ * Lets the server create a cluster without the others, as "pgraftctl recover" does.  Returns like
+ * take_over().
+ */
 extern bool recover_cluster(World *world, Server *server);
 
 /* Lets members of different clusters meet, stop and return. */

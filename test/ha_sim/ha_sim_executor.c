@@ -256,7 +256,8 @@ request_promotion(World *world, Server *server)
 static void
 cancel_promotion(World *world, Server *server)
 {
-	raft_time	hangs_until = Max(server->postgres.hangs_until, Max(server->until[FAULT_DISK], server->until[FAULT_WAL]));
+	raft_time	hangs_until = Max(server->postgres.hangs_until,
+								  Max(server->until[FAULT_DISK], server->until[FAULT_WAL]));
 
 	if (suffers(world, server, FAULT_POSTMASTER))
 		return;

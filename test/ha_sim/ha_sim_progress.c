@@ -87,7 +87,8 @@ check_action(World *world, const Server *server, const PgraftRoleAction *action)
 	if (action->kind == PGRAFT_ROLE_AWAIT_REPAIR && action->needed_repair == PGRAFT_HA_MEMBER_RECLONE &&
 		world->plan == PLAN_PROMOTION)
 		world->violation = "calm: a member must be cloned because its promotion was overtaken";
-	if (action->hurries_replay && action->kind != PGRAFT_ROLE_PROMOTE && action->kind != PGRAFT_ROLE_REPLAY_ARCHIVE &&
+	if (action->hurries_replay && action->kind != PGRAFT_ROLE_PROMOTE &&
+		action->kind != PGRAFT_ROLE_REPLAY_ARCHIVE &&
 		(suffers(world, server, FAULT_REPLAY) || server->worker.document.mode == PGRAFT_HA_ASYNC))
 		world->violation = "calm: a standby cancels queries although that helps no commit";
 	if (action->kind == PGRAFT_ROLE_PROMOTE && server->executor.input.wal.lsn < server->data.wal.lsn &&

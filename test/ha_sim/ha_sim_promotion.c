@@ -202,7 +202,8 @@ run_promotion(World *world)
 	if (primary == NULL || world->acknowledged_epoch <= run.epoch ||
 		world->now < (run.scenario == MEETS_QUERIES ? run.began_at + 1900 : 0))
 		return;
-	if (run.scenario == MEETS_QUERIES && (world->document.sync.k < world->wanted || world->now > world->committed_at + 200))
+	if (run.scenario == MEETS_QUERIES && (world->document.sync.k < world->wanted ||
+										  world->now > world->committed_at + 200))
 		world->violation = "progress: a query on a standby keeps commits from their synchronous standbys";
 	statistics[STAT_LATE_PROMOTIONS] += primary == run.first && world->now > run.began_at + BOUND_MS;
 	run.first->postgres.hangs_until = 0;

@@ -12,6 +12,8 @@
  *		PGRAFT_KILL_FILE	a file with the end of a name: the process that removes such a
  *							file, or renames one to it, is killed right afterwards, and
  *							this file is gone.  Of servers, any process.
+ *		PGRAFT_WAIT_FILE	the same, but the process appends a line to this file, and waits until
+ *							it is gone.  Others that come meanwhile pass.
  *		PGRAFT_HOLD_WHEN	a path: once it exists, the first program waits for its kill
  *							before its next rename or connection
  *		PGRAFT_STEP_FILE	a file that begins with N in 8 digits.  Any process appends a
@@ -28,6 +30,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,7 +40,8 @@
 
 static void set_up(void) __attribute__((constructor));
 
-static void kill_if_named(const char *path);
+static bool is_named(const char *order, const char *path);
+static void act_if_named(const char *path);
 static void hold_if_due(void);
 static void count_step(void);
 
@@ -71,23 +75,40 @@ set_up(void)
 	unsetenv("LD_PRELOAD");
 }
 
-static void
-kill_if_named(const char *path)
+/* Returns whether the file `order` exists, and has nothing but the end of that path. */
+static bool
+is_named(const char *order, const char *path)
 {
-	const char *order = getenv("PGRAFT_KILL_FILE");
 	FILE	   *file = order != NULL ? fopen(order, "r") : NULL;
 	char		end[64] = "";
 
 	if (file == NULL)
-		return;
+		return false;
 	if (fgets(end, sizeof(end), file) == NULL)
 		end[0] = '\0';
 	fclose(file);
-	if (end[0] == '\0' || strlen(path) < strlen(end) ||
-		strcmp(path + strlen(path) - strlen(end), end) != 0)
+	return end[0] != '\0' && strlen(path) >= strlen(end) &&
+		strcmp(path + strlen(path) - strlen(end), end) == 0;
+}
+
+static void
+act_if_named(const char *path)
+{
+	const char *kill_order = getenv("PGRAFT_KILL_FILE");
+	const char *wait_order = getenv("PGRAFT_WAIT_FILE");
+	int			fd;
+
+	if (is_named(kill_order, path))
+	{
+		(void) real_unlink(kill_order);
+		kill(getpid(), SIGKILL);
+	}
+	if (!is_named(wait_order, path) || (fd = open(wait_order, O_WRONLY | O_APPEND | O_CLOEXEC)) < 0)
 		return;
-	(void) real_unlink(order);
-	kill(getpid(), SIGKILL);
+	dprintf(fd, "\n%d\n", (int) getpid());
+	close(fd);
+	while (access(wait_order, F_OK) == 0)
+		usleep(10000);
 }
 
 static void
@@ -141,7 +162,7 @@ rename(const char *from, const char *to)
 	result = real_rename(from, to);
 	if (result == 0)
 	{
-		kill_if_named(to);
+		act_if_named(to);
 		count_step();
 	}
 	return result;
@@ -153,6 +174,6 @@ unlink(const char *path)
 	int			result = real_unlink(path);
 
 	if (result == 0)
-		kill_if_named(path);
+		act_if_named(path);
 	return result;
 }

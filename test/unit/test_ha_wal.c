@@ -13,6 +13,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/role_policy.h"
+#include "pgraft/version.h"
 
 #include "ha_fixture.h"
 #include "tap.h"
@@ -243,6 +244,57 @@ full_history_forgets_epochs_without_promotion(void)
 	ok(FOLLOWS(1, 11, 2, 500), "a member of the last promoted epoch may follow after a full history of failed ones");
 }
 
+/* Fills the history with promotions of member 1, each 10 bytes later.  Returns the end of its WAL. */
+static uint64
+begin_old_cluster(int format_version)
+{
+	uint64		lsn = 500;
+
+	begin_quorum(1);
+	pgraft_ha_document_set_format_version(&document, format_version);
+	while (document.epoch < 2 * PGRAFT_HA_HISTORY)
+	{
+		uint64		epoch = document.epoch;
+
+		(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+		(void) report(1, epoch, lsn);
+		(void) report(2, epoch, lsn);
+		(void) promoted(1, (uint32) epoch + 2, lsn, epoch + 100);
+		lsn += 10;
+	}
+	return lsn;
+}
+
+static void
+old_cluster_survives_unheard_promotions(void)
+{
+	uint64		lsn = begin_old_cluster(PGRAFT_SINCE_RECENT_EPOCHS);
+	uint64		last = document.epoch;
+	uint32		timeline = pgraft_ha_last_timeline(&document);
+
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	(void) report(2, last, lsn);
+	(void) report(3, last, lsn);
+	is_u64(pgraft_ha_unrecorded_timelines(&document), 0, "the first attempt skips no timeline");
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	(void) report(2, last + 1, lsn + 5);
+	(void) report(3, last, lsn);
+	is_u64(pgraft_ha_unrecorded_timelines(&document), 1, "the second attempt skips the timeline of the first");
+	(void) promoted(2, timeline + 2, lsn + 5, 7);
+	ok(FOLLOWS(last, last + 99, timeline, lsn), "with a full history, standbys follow a member that was chosen with unheard WAL");
+
+	lsn = begin_old_cluster(PGRAFT_SINCE_RECENT_EPOCHS - 1);
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	(void) report(2, last, lsn);
+	(void) report(3, last, lsn);
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	ok(pgraft_ha_find_epoch(&document, last + 1) == NULL, "beside members of release 1.4, a full history drops that epoch as they do");
+	(void) report(1, last, lsn);
+	(void) report(3, last, lsn);
+	(void) promoted(1, timeline + 2, lsn, 7);
+	ok(IS_REWOUND(last + 1, 5, timeline + 1, lsn + 5), "with a full history, a member with unheard WAL is rewound");
+}
+
 static void
 timelines_of_history_and_archive_are_taken(void)
 {
@@ -266,6 +318,7 @@ main(void)
 	member_that_was_promoted_by_hand_is_not_heard();
 	early_promotion_is_shared_up_to_its_fork();
 	full_history_forgets_epochs_without_promotion();
+	old_cluster_survives_unheard_promotions();
 	timelines_of_history_and_archive_are_taken();
 	return tap_done();
 }
