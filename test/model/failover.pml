@@ -22,11 +22,13 @@ mtype = {
 	no_commit_lost,				/* each later primary has an acknowledged commit */
 	one_history,				/* no primary acknowledges a commit that a successor lacks */
 	one_lease,					/* no two servers hold a lease at once */
+	still_counts,				/* a promotion that is overtaken does not pass for lost WAL */
 
 	/* the rules that can be removed */
 	seal, catch_up, demotion, fresh_reports, quorum, most_wal, wal_epoch, promoted, guard,
 	primary_in_set, old_set, next_set, barrier, generation, merged_k, merged_members, taking_back,
-	own_sets, resigned_position, resigned_guard, round_trip, time_of_question, patience, prompt_begin
+	own_sets, resigned_position, resigned_guard, round_trip, time_of_question, patience, prompt_begin,
+	chosen_end
 }
 
 #ifndef WITHOUT
@@ -51,6 +53,10 @@ mtype = {
 #define HAS(w, records)	(((w) & (records)) == (records))
 #define LOWEST(w)		((w) & -(w))
 
+/* The WAL of a member without the record of a promotion that has not ended. */
+#define LAST_PROMOTION(w) (w >= 256 -> 256 : (w >= 64 -> 64 : (w >= 16 -> 16 : 4)))
+#define REPLAYED(x)		(role[x] == ENDING -> wal[x] & ~LAST_PROMOTION(wal[x]) : wal[x])
+
 /* A set of members has one bit for each.  COUNT(F) counts the members x for which F(x) holds. */
 #define ONLY(x)			(1 << (x))
 #define IN(set, x)		(((set) >> (x)) & 1)
@@ -61,9 +67,10 @@ mtype = {
 /* roles */
 #define STANDBY			0
 #define CHOSEN			1		/* a standby that may promote itself */
-#define PROMOTED		2		/* out of recovery, but PROMOTED is not committed */
-#define PRIMARY			3
-#define RESIGNED		4		/* out of recovery, and fenced for good */
+#define ENDING			2		/* still in recovery, and its WAL ends with its own promotion */
+#define PROMOTED		3		/* out of recovery, but PROMOTED is not committed */
+#define PRIMARY			4
+#define RESIGNED		5		/* out of recovery, and fenced for good */
 
 /* states of a lease */
 #define NO_LEASE		0
@@ -232,26 +239,29 @@ inline begin_epoch()
  * A crash or a demotion.  The server starts as a standby (enter_standby_mode()), and acts on no older
  * document than before (pgraft_ha_catch_up()).  That leaves a standby's state as it was.  A reduced
  * search restarts a primary only when it reports or follows, because until then a crash is like a pause.
+ * A promotion that has not left recovery is undone (pgraft_ha_undo_promotion()).
  */
 #define MAY_RESTART(x)	(role[x] == STANDBY -> !RULE(catch_up) : !REDUCE || TRUSTS_CLOCKS)
 inline restart()
 {
 	WHEN(role[m] >= PROMOTED, say("member %d restarts as a standby\n", m));
+	wal[m] = REPLAYED(m);
 	role[m] = STANDBY;
 	lease[m] = NO_LEASE
 }
 
 /*
  * REPORT: report(), apply_report().  Only a server in recovery reports (pgraft_role_step()).  From
- * then on it confirms no WAL of an older epoch (pgraft_ha_seal(), check_open()).
+ * then on it confirms no WAL of an older epoch (pgraft_ha_seal(), check_open()).  A promotion that is under way
+ * continues, and its member reports the WAL that it was chosen with.
  */
 #define MAY_REPORT(x)	(phase == SEALING && report[x] == 0)
 inline seal_and_report()
 {
-	WHEN(RULE(demotion) || role[m] == CHOSEN, restart());
-	WHEN(RULE(seal) && role[m] == STANDBY, known[m] = epoch);
-	report[m] = wal[m];
-	say("member %d reports WAL %x\n", m, wal[m])
+	WHEN(RULE(demotion) && role[m] >= PROMOTED || role[m] == CHOSEN, restart());
+	WHEN(RULE(seal) && role[m] < PROMOTED, known[m] = epoch);
+	report[m] = (RULE(chosen_end) -> REPLAYED(m) : wal[m]);
+	say("member %d reports WAL %x\n", m, report[m])
 }
 
 /*
@@ -280,25 +290,38 @@ inline try_to_choose()
 		WITNESS(4, acknowledged && next.members != 0, "reached: a failover happens during a change\n");
 		WITNESS(5, acknowledged && !LACKS_NOTHING, "reached: a resignation makes fewer reports suffice\n");
 		phase = ASSIGNED;
-		role[m] = CHOSEN;
+		WITNESS(10, role[m] == ENDING, "reached: a promotion that was overtaken serves a later epoch\n");
+		if
+		:: role[m] == ENDING -> wal[m] = REPLAYED(m) | PROMOTION(epoch)
+		:: else -> role[m] = CHOSEN
+		fi;
 		known[m] = epoch;
 		FORGET_REPORTS
 	:: else
 	fi
 }
 
-/* promote().  The epoch may be over by now. */
+/* pgraft_ha_promote(): PostgreSQL begins the timeline.  The epoch may be over by now. */
 #define IS_CHOSEN(x)	(role[x] == CHOSEN)
+inline begin_timeline()
+{
+	role[m] = ENDING;
+	wal[m] = wal[m] | PROMOTION(known[m]);
+	say("member %d writes its end-of-recovery record\n", m)
+}
+
+/* Recovery ends.  pgraft_ha_check_recovery_end() compares what was replayed with what the member has reported. */
+#define IS_ENDING(x)	(role[x] == ENDING)
 inline promote()
 {
+	REQUIRE(still_counts, HAS(REPLAYED(m), report[m]));
 	role[m] = PROMOTED;
-	wal[m] = wal[m] | PROMOTION(known[m]);
 	WHEN(!RULE(promoted), read_sets());
 	say("member %d promotes itself for epoch %d\n", m, known[m])
 }
 
 /* PROMOTED: apply_promoted() */
-#define HAS_PROMOTED(x)	(role[x] == PROMOTED && known[x] == epoch)
+#define HAS_PROMOTED(x)	(role[x] == PROMOTED && HAS(wal[x], PROMOTION(epoch)))
 inline commit_promotion()
 {
 	phase = STEADY;
@@ -478,7 +501,8 @@ end:
 			WHEN(!RULE(catch_up), known[m] = 1; say("member %d starts with an old document\n", m)))
 		STEP(MAY_REPORT, seal_and_report())
 		STEP(HAS_REPORTED, try_to_choose())
-		STEP(IS_CHOSEN, promote())
+		STEP(IS_CHOSEN, begin_timeline())
+		STEP(IS_ENDING, promote())
 		STEP(HAS_PROMOTED, commit_promotion())
 		STEP(MAY_RESIGN, resign())
 		STEP(MAY_WRITE, write())
