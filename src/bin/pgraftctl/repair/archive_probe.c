@@ -38,11 +38,11 @@ static bool has_file(Archive *archive, const char *name);
 static char *expand(const char *command, const char *name);
 
 bool
-ctl_archive_has(const char *data_directory, const char *name)
+ctl_archive_may_have(const char *data_directory, const char *name)
 {
 	Archive		archive = {.directory = data_directory, .command = ctl_read_setting(data_directory, "restore_command")};
 
-	return archive.command != NULL && has_file(&archive, name);
+	return archive.command != NULL && (has_file(&archive, name) || archive.hangs);
 }
 
 /* A working primary may have archived more since.  So the file that was missing must still be missing. */

@@ -247,8 +247,9 @@ check_wal(const char *data_directory, const char *conninfo, const CtlSourceWal *
 	while (ctl_exists(ctl_paths(data_directory)->wal, name))
 		name = ctl_segment_in(wal->history, ++segment, size);
 	if ((segment > first && (segment >= wal->end / size || !source_lacks(conninfo, name))) ||
-		ctl_archive_has(data_directory, name) ||
-		(segment == first && ctl_archive_has(data_directory, ctl_segment_in(wal->history, first, size))))
+		ctl_archive_may_have(data_directory, name) ||
+		(segment == first &&
+		 ctl_archive_may_have(data_directory, ctl_segment_in(wal->history, first, size))))
 		return true;
 	pg_log_error("the restored backup needs WAL segment %s, which the archive does not supply", name);
 	pg_log_error_hint("Check this member's \"restore_command\", or take a new backup.");

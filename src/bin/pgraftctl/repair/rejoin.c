@@ -212,7 +212,10 @@ start(const CtlOptions *options)
 	return CTL_OK;
 }
 
-/* Starts a repaired server, and clones it if its backup turns out to be useless.  Returns the exit code. */
+/*
+ * Starts a repaired server, and clones it if its backup turns out to be useless.  A slow start does not
+ * show that.  Returns the exit code.
+ */
 static int
 start_repaired(const CtlOptions *options)
 {
@@ -230,7 +233,7 @@ start_repaired(const CtlOptions *options)
 		return CTL_OK;
 	}
 	clone.force = true;
-	if (!ctl_is_catching_up(directory) ||
+	if (!ctl_is_catching_up(directory) || !has_judged_backup(directory) ||
 		!ctl_find_source(&clone, options->timeout_seconds, false, &source) ||
 		(ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK) ||
 		ctl_repair(&clone, &source) != CTL_OK)

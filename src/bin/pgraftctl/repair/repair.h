@@ -500,8 +500,8 @@ extern void ctl_detect_restore(const char *data_directory);
 
 /* ---- archive_probe.c ---- */
 
-/* Returns whether the member's restore_command supplies this file. */
-extern bool ctl_archive_has(const char *data_directory, const char *name);
+/* Returns whether the member's restore_command supplies this file, or is too slow to tell. */
+extern bool ctl_archive_may_have(const char *data_directory, const char *name);
 
 /*
  * Searches the archive for WAL behind a gap at the fork of `timeline`, and sets *end to that fork.  Returns

@@ -154,7 +154,10 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 			(void) ctl_wait_for_job(unit, timeout_seconds);
 		return CTL_OK;
 	}
-	pg_log_error("could not start the server in \"%s\"", data_directory);
+	if (ctl_server_pid(data_directory) == postmaster && ctl_server_is_running(data_directory))
+		pg_log_error("could not start the server in \"%s\" in time, but it continues to start", data_directory);
+	else
+		pg_log_error("could not start the server in \"%s\"", data_directory);
 	ctl_explain_failed_start(data_directory);
 	return CTL_FAILED;
 }
