@@ -45,7 +45,7 @@ sub rings
 	my $process = "/proc/$pid";
 
 	return {
-		descriptors => scalar(grep { (readlink($_) // '') =~ /io_uring/ } glob("$process/fd/*")),
+		descriptors => scalar(grep { (readlink($_) // '') eq 'anon_inode:[io_uring]' } glob("$process/fd/*")),
 		mappings => scalar(() = slurp_file("$process/maps") =~ /\[io_uring\]/g),
 	};
 }
