@@ -306,6 +306,8 @@ typedef struct PgraftPolicy
 	raft_time	irreplaceable_at;	/* when the others last could not replace
 									 * this server */
 	uint64		timeouts_epoch; /* in which its own timeouts were recorded */
+	uint64		assigned_epoch; /* the last one with a chosen member, */
+	raft_time	assigned_at;	/* and when this member learned of the choice */
 	PgraftPolicyLeadership leading;
 	PgraftPolicyLease lease;
 	PgraftPolicyProposal proposed;

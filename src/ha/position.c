@@ -80,6 +80,13 @@ pgraft_ha_check_recovery_end(void)
 
 	if (here->local.recovery_checked)
 		return;
+
+	/*
+	 * PostgreSQL leaves recovery under this lock, and then writes pg_control.
+	 * A crash before that would undo the promotion.
+	 */
+	LWLockAcquire(ControlFileLock, LW_SHARED);
+	LWLockRelease(ControlFileLock);
 	if (wal.confirmed <= pgraft_ha_end_of_records())
 		wal.confirmed = Min(wal.confirmed, pgraft_ha_replay_owes);
 	if (wal.end != InvalidXLogRecPtr && pgraft_policy_has_lost_wal(&wal))

@@ -158,7 +158,8 @@ maintain_slot(const PgraftHaMember *member, bool is_primary)
 		pgraft_ha_move_slot(name, position);
 
 	/* the primary has moved its slot back, for the member's rewind */
-	else if (standby && Max(position, GetRedoRecPtr()) / wal_segment_size < slot.restart_lsn / wal_segment_size)
+	else if (standby &&
+			 Max(position, GetRedoRecPtr()) / wal_segment_size < slot.restart_lsn / wal_segment_size)
 		pgraft_ha_move_slot(name, Max(position, GetRedoRecPtr()));
 }
 

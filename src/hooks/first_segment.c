@@ -3,9 +3,9 @@
  * first_segment.c
  *	  Gives a standby's first segment of a new timeline a recycled file.
  *
- * A standby's recycled segments have the names of the old timeline.  So the walreceiver would fill and flush
- * a new file, while all commits of the new primary wait for it.  Recovery would recycle the same files a
- * moment later, when it replays the timeline switch.
+ * Otherwise the walreceiver would fill and flush a new file, while all commits of the new primary wait for
+ * it.  spare_segments.c leaves one file with the old timeline's name for this.  It cannot have the new name
+ * earlier, because recovery would read it in place of the old timeline's last segment.
  *
  * Runs in the walreceiver.
  *

@@ -114,7 +114,8 @@ pgraft_other_workers_create_shmem(void)
 	bool		found;
 
 	registry = ShmemInitStruct("Background Worker Data",
-							   offsetof(WorkerSlots, slots) + (Size) max_worker_processes * sizeof(WorkerSlot), &found);
+							   offsetof(WorkerSlots,
+										slots) + (Size) max_worker_processes * sizeof(WorkerSlot), &found);
 	if (!found || registry->n != max_worker_processes || find_registered("pgraft ha") == NULL)
 		elog(FATAL, "the background workers are not in shared memory");
 	shared = ShmemInitStruct("pgraft other workers", sizeof(OtherWorkers), &found);

@@ -45,6 +45,7 @@ static bool find_own_fork(TimeLineID timeline, TimeLineID parent, XLogRecPtr *fo
 static bool has_only_end_of_recovery(TimeLineID timeline, XLogRecPtr fork);
 static void restore_last_segment(TimeLineID timeline, XLogRecPtr fork);
 static void remove_timeline(TimeLineID timeline, TimeLineID parent);
+static void remove_wal(TimeLineID timeline, XLogRecPtr from);
 
 /* The marker names the timeline on which recovery ends. */
 bool
@@ -70,6 +71,7 @@ pgraft_ha_undo_promotion(const char *marker)
 		control->minRecoveryPointTLI = own;
 		update_controlfile(DataDir, control, true);
 	}
+	remove_wal(findNewestTimeLine(own) + 1, control->minRecoveryPoint);
 	while ((newest = findNewestTimeLine(own)) > own)
 		remove_timeline(newest, own);
 	ereport(LOG,
@@ -143,17 +145,28 @@ remove_timeline(TimeLineID timeline, TimeLineID parent)
 
 	TLHistoryFilePath(history, timeline);
 	if (!pgraft_is_placeholder(history) && find_own_fork(timeline, parent, &fork))
-	{
-		/* the record may end in the next segment */
-		for (XLogSegNo segment = fork / wal_segment_size; segment <= fork / wal_segment_size + 1; segment++)
-		{
-			char		path[MAXPGPATH];
-
-			XLogFilePath(path, timeline, segment, wal_segment_size);
-			if (pgraft_ha_segment_has_wal(timeline, segment))
-				(void) durable_unlink(path, FATAL);
-		}
-	}
+		remove_wal(timeline, fork);
 	XLogArchiveCleanup(last_dir_separator(history) + 1);
 	(void) durable_unlink(history, FATAL);
+}
+
+/*
+ * Removes the segments of a timeline that have WAL, from that position on.  It need not have a history
+ * file yet.
+ */
+static void
+remove_wal(TimeLineID timeline, XLogRecPtr from)
+{
+	PgraftSegment *segments;
+	int			n = pgraft_ha_list_segments_after(Max(from / wal_segment_size, 1) - 1, &segments);
+
+	for (int i = 0; i < n; i++)
+	{
+		char		path[MAXPGPATH];
+
+		XLogFilePath(path, timeline, segments[i].number, wal_segment_size);
+		if (segments[i].timeline == timeline && !segments[i].is_spare)
+			(void) durable_unlink(path, FATAL);
+	}
+	pfree(segments);
 }

@@ -121,5 +121,5 @@ pgraft_ha_move_spare_segments(TimeLineID timeline, XLogRecPtr fork, bool is_stan
 	}
 	pfree(segments);
 	if (moved > 0)
-		fsync_fname(XLOGDIR, true);
+		(void) fsync_fname_ext(XLOGDIR, true, false, PANIC);
 }

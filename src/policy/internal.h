@@ -62,7 +62,7 @@ extern bool pgraft_policy_promotion_hangs(Step *step);
 extern bool pgraft_policy_gives_up_silent_candidate(Step *step);
 
 /* On every member: returns the PgraftPromotionState that operators are shown. */
-extern int	pgraft_policy_promotion_state(const Step *step);
+extern int	pgraft_policy_promotion_state(Step *step);
 
 /* ---- planned.c ---- */
 

@@ -30,6 +30,7 @@
 #define REPORT_TURNS 3
 #define REPLAY_TIMEOUT_FACTOR 10	/* multiple of its estimated replay time */
 
+static raft_time idle_since(const Step *step, raft_time began);
 static raft_time moved_at(const Step *step);
 static raft_time bound(const Step *step);
 static uint32 find_alternative(const Step *step);
@@ -40,15 +41,10 @@ static void add_report(const Step *step, PgraftHaDocument *next, const PgraftHaM
 bool
 pgraft_policy_promotion_hangs(Step *step)
 {
-	const PgraftHaMember *chosen = pgraft_ha_known_member(step->document, step->document->primary);
-	raft_time	since = step->policy->leading.phase_since;
+	raft_time	since = idle_since(step, step->policy->leading.phase_since);
 	uint32		alternative;
 	uint32		doublings;
 
-	/* releases before 1.5 report no progress, but estimate their replay */
-	if (moved_at(step) == 0)
-		since += (raft_time) (chosen->replay_time / 1000 * REPLAY_TIMEOUT_FACTOR);
-	since = Max(since, moved_at(step));
 	if (!pgraft_policy_is_due(step, since + bound(step)))
 		return false;
 	alternative = find_alternative(step);
@@ -70,14 +66,34 @@ pgraft_policy_gives_up_silent_candidate(Step *step)
 }
 
 int
-pgraft_policy_promotion_state(const Step *step)
+pgraft_policy_promotion_state(Step *step)
 {
-	if (step->document->phase != PGRAFT_HA_ASSIGNED || moved_at(step) == 0)
+	PgraftPolicy *policy = step->policy;
+
+	if (step->document->phase != PGRAFT_HA_ASSIGNED)
 		return PGRAFT_PROMOTION_UNKNOWN;
-	if (step->now < moved_at(step) + PGRAFT_PROMOTION_STALL_MS)
+	if (policy->assigned_epoch != step->document->epoch)
+		policy->assigned_at = step->now;
+	policy->assigned_epoch = step->document->epoch;
+	if (moved_at(step) == 0 && step->now < idle_since(step, policy->assigned_at) + bound(step))
+		return PGRAFT_PROMOTION_UNKNOWN;
+	if (moved_at(step) != 0 && step->now < moved_at(step) + PGRAFT_PROMOTION_STALL_MS)
 		return PGRAFT_PROMOTION_ADVANCES;
 	return step->document->paused || find_alternative(step) == 0 ? PGRAFT_PROMOTION_BLOCKS :
 		PGRAFT_PROMOTION_STALLS;
+}
+
+/*
+ * Returns since when a promotion that began at `began` has shown no progress.  Releases before 1.5 show none,
+ * but have estimated their replay.
+ */
+static raft_time
+idle_since(const Step *step, raft_time began)
+{
+	const PgraftHaMember *chosen = pgraft_ha_known_member(step->document, step->document->primary);
+
+	return moved_at(step) != 0 ? Max(began, moved_at(step)) :
+		began + (raft_time) (chosen->replay_time / 1000 * REPLAY_TIMEOUT_FACTOR);
 }
 
 /* Returns when the promotion of the chosen member last made progress, or 0 if that is not known. */

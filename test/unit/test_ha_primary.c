@@ -68,7 +68,8 @@ test_lagging_target(void)
 }
 
 /*
- * Returns when the primary names a target, or 0 if it aborts the switchover.  The checkpoint after its promotion ends
+ * Returns when the primary names a target,
+		or 0 if it aborts the switchover.  The checkpoint after its promotion ends
  * after `promotion_ms`, and that of the switchover never.  The standbys keep up.
  */
 static raft_time
