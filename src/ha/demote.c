@@ -79,7 +79,10 @@ is_session(const LocalPgBackendStatus *local)
 	}
 }
 
-/* Returns the processes that hold advisory locks.  Each session is looked up there while writes are stopped. */
+/*
+ * Returns the processes that hold advisory locks.  Each session is looked up there while writes are
+ * stopped.
+ */
 static Pids
 find_advisory_lockers(void)
 {

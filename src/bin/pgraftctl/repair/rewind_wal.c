@@ -7,9 +7,9 @@
  * what is not listed.  So the member's own copies get a second link, outside the directory that pg_rewind
  * sees.  If a source lists them all the same, pg_rewind truncates and fetches them.
  *
- * pg_rewind reads the member's WAL from the last checkpoint before the fork.  The member's slots retain it only
- * from the fork on, so a later checkpoint removes the rest.  The source has that part, because a promotion moves
- * its slots back to the redo point.
+ * pg_rewind reads the member's WAL from the last checkpoint before the fork.  The member's slots retain it
+ * only from the fork on, so a later checkpoint removes the rest.  The source has that part, because a
+ * promotion moves its slots back to the redo point.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -90,8 +90,8 @@ ctl_keep_shared_wal(const char *data_directory, const char *directory, const cha
 }
 
 /*
- * Follows the records back from the fork to a checkpoint, as pg_rewind will, which fetches the missing segments.
- * It stops at anything unexpected, and leaves the verification and the message to pg_rewind.
+ * Follows the records back from the fork to a checkpoint, as pg_rewind will, which fetches the missing
+ * segments.  It stops at anything unexpected, and leaves the verification and the message to pg_rewind.
  */
 static void
 fetch_to_checkpoint(OwnWal *wal)
@@ -110,7 +110,10 @@ fetch_to_checkpoint(OwnWal *wal)
 	pg_free(wal->contents);
 }
 
-/* Reads the header of the record at `lsn`, which may continue on the next page.  Returns false if it cannot. */
+/*
+ * Reads the header of the record at `lsn`, which may continue on the next page.  Returns false if it
+ * cannot.
+ */
 static bool
 read_header(OwnWal *wal, uint64 lsn, XLogRecord *header)
 {
@@ -131,8 +134,8 @@ read_header(OwnWal *wal, uint64 lsn, XLogRecord *header)
 }
 
 /*
- * Reads a segment into memory.  Returns false if it cannot.  It first fetches those that are missing from there to
- * the segment read before, because one record can span many.
+ * Reads a segment into memory.  Returns false if it cannot.  It first fetches those that are missing from
+ * there to the segment read before, because one record can span many.
  */
 static bool
 load_segment(OwnWal *wal, uint64 segment)
