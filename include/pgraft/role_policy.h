@@ -60,6 +60,7 @@ typedef enum PgraftRoleActionKind
 	PGRAFT_ROLE_REPORT,			/* record the end of the WAL durably before
 								 * proposing the command */
 	PGRAFT_ROLE_PROMOTE,		/* or continue the promotion, for this epoch */
+	PGRAFT_ROLE_HOLD_PROMOTION, /* keep it from ending, until the next action */
 	PGRAFT_ROLE_CANCEL_PROMOTION,	/* by a restart, which undoes it */
 	PGRAFT_ROLE_CONNECT,		/* to `upstream`, which is being promoted; the
 								 * seal stays closed */
@@ -176,7 +177,8 @@ typedef struct PgraftStandbyInput
 	bool		replay_is_held; /* by an administrator's pause or delay */
 	raft_time	promotion_moved_at; /* last progress of a promotion that was
 									 * requested; 0 = none was */
-	bool		promotion_awaits_disk;	/* in a call that nothing interrupts */
+	bool		promotion_is_stuck; /* once overtaken: its process would not
+									 * exit at a signal */
 	bool		receives;		/* its walreceiver streams */
 	uint64		open_epoch;		/* of the seal; 0 = closed */
 	char		upstream_host[PGRAFT_HA_HOST_SIZE];

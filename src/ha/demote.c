@@ -209,9 +209,9 @@ restart_recovery(void)
 
 	/*
 	 * proc_exit() would release the lock, and others could still write WAL
-	 * (switchover.c)
+	 * (switchover.c) or end a promotion (promote.c)
 	 */
-	if (LWLockHeldByMe(WALWriteLock))
+	if (LWLockHeldByMe(WALWriteLock) || LWLockHeldByMe(ControlFileLock))
 		_exit(DEMOTION_STATUS);
 	proc_exit(DEMOTION_STATUS);
 }

@@ -231,6 +231,8 @@ run_turn(void)
 	 * recovery
 	 */
 	input.in_recovery = RecoveryInProgress();
+	if (!input.in_recovery)
+		pgraft_ha_hold_promotion(false);
 	complete_start(&here->document, input.in_recovery);
 	pgraft_ha_end_revoked_senders();
 	pgraft_watch_other_workers();

@@ -36,6 +36,7 @@ static void replay_archive(TimeLineID timeline);
 static void recognize_wal(TimeLineID timeline, bool complete);
 static void promote(const PgraftRoleAction *action);
 static void hurry_replay(void);
+static void hurry_for_commits(void);
 static void connect_early(const PgraftRoleAction *action);
 static void follow(const PgraftRoleAction *action);
 static void keep_following(const PgraftRoleAction *action);
@@ -73,7 +74,11 @@ pgraft_ha_observe_standby(PgraftRoleInput *input)
 	standby->end_is_known = here->local.lsn_known;
 	standby->replayed_lsn = GetXLogReplayRecPtr(NULL);
 	standby->replay_is_held = recovery_min_apply_delay > 0 || GetRecoveryPauseState() != RECOVERY_NOT_PAUSED;
-	standby->promotion_awaits_disk = here->local.promotion_moved_at != 0 && pgraft_ha_watch_promotion();
+	if (here->local.promotion_moved_at != 0)
+		pgraft_ha_watch_promotion();
+	standby->promotion_is_stuck = here->local.promotion_moved_at != 0 &&
+		here->wal.epoch != here->document.epoch &&
+		pgraft_ha_startup_is_stuck();
 	standby->promotion_moved_at = here->local.promotion_moved_at;
 	standby->receives = pgraft_ha_receives();
 	standby->open_epoch = pg_atomic_read_u64(&shared->open_epoch);
@@ -97,6 +102,8 @@ pgraft_ha_act_as_standby(const PgraftRoleAction *action, PgraftStandbyInput *sta
 {
 	if (!action->hurries_replay && !pgraft_role_is_partial(action->kind))
 		(void) pgraft_ha_hurry_replay(false);
+	pgraft_ha_hold_promotion(action->kind == PGRAFT_ROLE_HOLD_PROMOTION ||
+							 action->kind == PGRAFT_ROLE_CANCEL_PROMOTION);
 	switch (action->kind)
 	{
 		case PGRAFT_ROLE_SEAL:
@@ -348,6 +355,19 @@ hurry_replay(void)
  * ----------------------------------------------------------------
  */
 
+/* Hurries the replay of a standby that commits need, and logs that once for each epoch. */
+static void
+hurry_for_commits(void)
+{
+	static uint64 logged_epoch = 0;
+
+	if (logged_epoch != here->document.epoch)
+		ereport(LOG,
+				(errmsg("pgraft cancels any query that blocks replay, because commits need this standby")));
+	logged_epoch = here->document.epoch;
+	hurry_replay();
+}
+
 /*
  * Lets the walreceiver connect to the member that is being promoted.  Meanwhile the spare segments get the
  * timeline that it is expected to begin.
@@ -378,7 +398,7 @@ follow(const PgraftRoleAction *action)
 	promotion.tag = action->promotion->tag;
 	promotion.timeline = action->promotion->timeline;
 	if (action->hurries_replay)
-		hurry_replay();
+		hurry_for_commits();
 	if (promotion.timeline > here->local.timeline && pgraft_ha_is_sealed())
 		pgraft_ha_move_spare_segments(promotion.timeline, action->promotion->fork_lsn, true, NULL);
 	pgraft_ha_open_seal(&promotion, action->upstream->host, action->upstream->port, action->relay);
@@ -401,7 +421,7 @@ keep_following(const PgraftRoleAction *action)
 {
 	leave_skipped_timeline();
 	if (action->hurries_replay)
-		hurry_replay();
+		hurry_for_commits();
 	open_archive_if_refused();
 	if (action->upstream != NULL)
 		pgraft_ha_redirect_receiver(action->upstream->host);

@@ -129,6 +129,9 @@ extern bool pgraft_ha_replay_meets_damage(void);
  */
 extern void pgraft_ha_promote(const PgraftHaDocument *document, uint64 tag);
 
+/* With `hold`, keeps a promotion from leaving recovery, if it is not too late.  Without, lets it go on. */
+extern void pgraft_ha_hold_promotion(bool hold);
+
 /* Gets this server's timeline and the position where it began.  The server must be out of recovery. */
 extern void pgraft_ha_find_fork(TimeLineID *timeline, XLogRecPtr *fork);
 
@@ -145,9 +148,12 @@ extern void pgraft_ha_record_promotion_progress(void);
 
 /*
  * Publishes when the requested promotion last made progress, logs a stall, and wakes the processes that it
- * waits for.  Returns whether it waits for a disk.  Called in each turn until recovery has ended.
+ * waits for.  Called in each turn until recovery has ended.
  */
-extern bool pgraft_ha_watch_promotion(void);
+extern void pgraft_ha_watch_promotion(void);
+
+/* Returns whether the startup process is stopped, or is in a call that no signal ends. */
+extern bool pgraft_ha_startup_is_stuck(void);
 
 /* ---- demote.c ---- */
 /*

@@ -111,6 +111,25 @@ request_promotion(const PgraftHaDocument *document)
 }
 
 /*
+ * PostgreSQL leaves recovery under ControlFileLock.  A startup process that somebody has stopped is
+ * continued, because it could not exit.
+ */
+void
+pgraft_ha_hold_promotion(bool hold)
+{
+	pid_t		startup;
+
+	if (!hold && LWLockHeldByMe(ControlFileLock))
+		LWLockRelease(ControlFileLock);
+	if (!hold || LWLockHeldByMe(ControlFileLock))
+		return;
+	(void) LWLockConditionalAcquire(ControlFileLock, LW_SHARED);
+	startup = pgraft_ha_find_startup_process();
+	if (startup != 0)
+		(void) kill(startup, SIGCONT);
+}
+
+/*
  * Creates the promotion marker: a dangling symbolic link whose target is the timeline on
  * which recovery ends.  Clients are waiting, so nothing is flushed.  A link becomes
  * durable, target included, with the next file of its directory.

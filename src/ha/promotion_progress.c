@@ -36,6 +36,7 @@
 #define WAIT_CLASS_MASK 0xFF000000U
 
 static XLogRecPtr wake_summarizer(void);
+static char process_state(pid_t pid);
 static void log_stall(pid_t startup, uint32 event);
 static uint64 digest_file_activity(pid_t pid);
 static char *read_process_file(pid_t pid, const char *name);
@@ -53,13 +54,12 @@ pgraft_ha_record_promotion_progress(void)
 	pgraft_ha_publish();
 }
 
-bool
+void
 pgraft_ha_watch_promotion(void)
 {
 	static raft_time sampled_at = 0;
 	static uint64 seen_positions = 0;
 	static uint64 seen_activity = 0;
-	static bool awaits_disk = false;
 	raft_time	now = pgraft_monotonic_ms();
 	uint64		positions = wake_summarizer() + GetXLogReplayRecPtr(NULL);
 	uint64		activity = seen_activity;
@@ -68,30 +68,36 @@ pgraft_ha_watch_promotion(void)
 	uint32		event;
 
 	if (now < Max(sampled_at, here->local.promotion_moved_at) + SAMPLE_MS)
-		return awaits_disk;
+		return;
 	sampled_at = now;
-	awaits_disk = false;
 	startup = pgraft_ha_find_startup_process();
 	process = AuxiliaryPidGetProc(startup);
 	if (process == NULL)
-		return false;
+		return;
 	event = process->wait_event_info;
 	if (event == 0 || (event & WAIT_CLASS_MASK) == PG_WAIT_IO)
 		activity = digest_file_activity(startup);
 	if (positions != seen_positions || activity != seen_activity)
 		pgraft_ha_record_promotion_progress();
 	else if (now - here->local.promotion_moved_at >= PGRAFT_PROMOTION_STALL_MS - SAMPLE_MS)
-	{
-		/*
-		 * the state follows the program's name; D is a call that no signal
-		 * ends
-		 */
-		awaits_disk = strstr(read_process_file(startup, "stat"), ") D ") != NULL;
 		log_stall(startup, event);
-	}
 	seen_positions = positions;
 	seen_activity = activity;
-	return awaits_disk;
+}
+
+bool
+pgraft_ha_startup_is_stuck(void)
+{
+	return strchr("DTt", process_state(pgraft_ha_find_startup_process())) != NULL;
+}
+
+/* Returns the letter for the state of a process, as ps shows it, or '?'. */
+static char
+process_state(pid_t pid)
+{
+	const char *name_end = strrchr(read_process_file(pid, "stat"), ')');
+
+	return name_end != NULL && strlen(name_end) > 2 ? name_end[2] : '?';
 }
 
 /* Logs what the startup process waits for, once for each stall. */
@@ -105,7 +111,7 @@ log_stall(pid_t startup, uint32 event)
 	logged = here->local.promotion_moved_at;
 	ereport(LOG,
 			(errmsg("pgraft: the promotion of this server makes no progress"),
-			 event != 0 ?
+			 event != 0 && process_state(startup) != 'T' ?
 			 errdetail("The startup process (PID %d) has the wait event \"%s\".", (int) startup, pgstat_get_wait_event(event)) :
 			 errdetail("The startup process (PID %d) is stopped, or is blocked in a system call.", (int) startup)));
 }

@@ -70,7 +70,8 @@ pgraft_policy_promotion_state(Step *step)
 {
 	PgraftPolicy *policy = step->policy;
 
-	if (step->document->phase != PGRAFT_HA_ASSIGNED)
+	/* without a leader, not even a complete promotion can be recorded */
+	if (step->document->phase != PGRAFT_HA_ASSIGNED || step->status.leader == 0)
 		return PGRAFT_PROMOTION_UNKNOWN;
 	if (policy->assigned_epoch != step->document->epoch)
 		policy->assigned_at = step->now;

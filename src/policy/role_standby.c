@@ -30,6 +30,7 @@ static bool was_promoted_early(const RoleStep *step);
 static bool has_unknown_wal(const RoleStep *step);
 static void wait_sealed(RoleStep *step, const char *activity, long next_turn);
 static bool is_promoting(const RoleStep *step);
+static bool promotion_stalls(const RoleStep *step);
 static bool cancels_promotion(RoleStep *step);
 static void report(RoleStep *step);
 static bool finds_end(RoleStep *step);
@@ -188,31 +189,36 @@ is_promoting(const RoleStep *step)
 	return step->in->standby.promotion_moved_at != 0;
 }
 
+static bool
+promotion_stalls(const RoleStep *step)
+{
+	return is_promoting(step) &&
+		step->in->now >= step->in->standby.promotion_moved_at + PGRAFT_PROMOTION_STALL_MS;
+}
+
 /*
  * Returns true with an action if a newer epoch has overtaken this server's promotion, and has no use for it:
  * another member was chosen, or an operator has forced this one while it stalls.  A restart then undoes the
- * promotion.  That would hang on a disk that hangs, and the cluster would lose this member's vote.
+ * promotion.  The member does not vote until all its processes have exited, so it waits while one is stuck.
  */
 static bool
 cancels_promotion(RoleStep *step)
 {
 	const PgraftHaDocument *document = step->document;
 	const PgraftRoleInput *in = step->in;
-	bool		stalls = in->now >= in->standby.promotion_moved_at + PGRAFT_PROMOTION_STALL_MS;
-	bool		can_restart = !stalls || !in->standby.promotion_awaits_disk;
+	const PgraftHaMember *me = pgraft_ha_known_member(document, in->id);
+	bool		is_stuck = in->standby.promotion_is_stuck ||
+		(me != NULL && me->fault == PGRAFT_HA_CAUSE_DISK_HANGS);
 	bool		is_replaced = document->phase != PGRAFT_HA_SEALING && document->primary != in->id;
 
-	if (!is_promoting(step) || in->wal.epoch == document->epoch)
+	if (!is_promoting(step) || in->wal.epoch == document->epoch ||
+		!(is_replaced || (document->force_target == in->id && promotion_stalls(step))))
 		return false;
-	if (can_restart && (is_replaced || (stalls && document->force_target == in->id)))
-	{
-		pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "cancelling its promotion");
-		pgraft_role_act(step, PGRAFT_ROLE_CANCEL_PROMOTION, PGRAFT_NEAR_MS);
-		return true;
-	}
-	if (is_replaced)
-		wait_sealed(step, "waiting for its disk, to cancel its promotion", PGRAFT_NEAR_MS);
-	return is_replaced;
+	pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED,
+					 is_stuck ? "waiting for its startup process, to cancel its promotion" : "cancelling its promotion");
+	pgraft_role_act(step, is_stuck ? PGRAFT_ROLE_HOLD_PROMOTION :
+					PGRAFT_ROLE_CANCEL_PROMOTION, PGRAFT_NEAR_MS);
+	return true;
 }
 
 /*
@@ -284,7 +290,7 @@ finds_end(RoleStep *step)
  * Returns true while this member delays its report.  A member that has the most WAL but cannot be
  * promoted would be chosen again and again, if its report and one other suffice.  So after its
  * second failure it reports later than the others, one of which may have as much WAL.  A member
- * with a fault does the same.  Async mode waits longer than this for reports.
+ * with a fault or a stalled promotion does the same.  Async mode waits longer than this for reports.
  */
 static bool
 delays_report(const RoleStep *step, const PgraftHaMember *me)
@@ -293,7 +299,8 @@ delays_report(const RoleStep *step, const PgraftHaMember *me)
 	int			failures = pgraft_ha_times_failed(document, me->id);
 	raft_time	delay = (raft_time) Min(Max(failures - 1, 0), MAX_REPORT_DELAY) * step->in->election_timeout;
 
-	if (me->fault != PGRAFT_HA_CAUSE_NONE && document->switchover_target != me->id)
+	if ((me->fault != PGRAFT_HA_CAUSE_NONE && document->switchover_target != me->id) ||
+		promotion_stalls(step))
 		delay = Max(delay, step->in->election_timeout / 4);
 	return document->force_target != me->id && step->in->epoch_age < delay;
 }

@@ -94,7 +94,7 @@ pgraft_promotion_hint(const PgraftAdvice *advice, uint32 chosen)
 		return NULL;
 	return psprintf("The log of member %u says what its promotion waits for.  Remove that cause, or start the missing members.  "
 					"\"pgraftctl failover %u --allow-data-loss -D %s\" makes that member begin again, unless its disk hangs.  "
-					"With the id of another member it ends the wait, but can lose transactions.",
+					"With the id of another running data member it ends the wait, but can lose transactions.",
 					chosen, chosen, pgraft_ha_data_argument());
 }
 

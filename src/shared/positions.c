@@ -37,6 +37,18 @@ pgraft_own_wal_end(const PgraftHaLocal *local)
 		raise_to_present(local, &end);
 	else
 		end.lsn = GetFlushRecPtr(NULL);
+
+	/* a promotion records its epoch before it has any WAL of it */
+	if (local->promotion_moved_at != 0 && RecoveryInProgress())
+	{
+		static PgraftHaDocument document;
+		const PgraftHaEpoch *entry;
+
+		pgraft_ha_read_document(&document);
+		entry = pgraft_ha_find_epoch(&document, end.epoch);
+		if (entry != NULL && !entry->promoted && end.lsn <= entry->base_lsn)
+			end.epoch = entry->base_epoch;
+	}
 	return end;
 }
 

@@ -115,9 +115,14 @@ sub is_forced_away
 {
 	my ($file) = @_;
 	my ($old, $hung, $other) = hang_after($file);
+	my ($startup) = slurp($order) =~ /^(\d+)$/m;
 
+	# a stopped process does not exit, and a restart that waits for it would cost the majority
+	kill('STOP', $startup) == 1 or die 'could not stop the startup process';
 	is($cluster->query($other, "SELECT pgraft_failover($other, true)"), $other, "a forced failover ends a wait after $file");
-	return check_whole('forced away', $old, $hung);
+	check_whole('forced away', $old, $hung);
+	unlike($cluster->node($hung)->log_content, qr/issuing SIGKILL/, 'its restart has not waited for the stopped process');
+	return;
 }
 
 sub is_forced_again

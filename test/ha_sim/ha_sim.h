@@ -285,7 +285,7 @@ extern void run_archive(World *world);
 extern void delay_promotion(World *world, Server *server);
 
 /* Returns whether the server's promotion hangs in a call that a restart would not end. */
-extern bool promotion_awaits_disk(const World *world, const Server *server);
+extern bool promotion_is_stuck(const World *world, const Server *server);
 extern void cancel_query(World *world, Server *server);
 extern void run_promotion(World *world);
 

@@ -135,7 +135,7 @@ observe_standby(World *world, Server *server)
 	standby->replayed_lsn = postgres->replayed_lsn;
 	standby->replay_is_held = suffers(world, server, FAULT_REPLAY);
 	standby->promotion_moved_at = server->worker.input.server.promotion_moved_at;
-	standby->promotion_awaits_disk = promotion_awaits_disk(world, server);
+	standby->promotion_is_stuck = promotion_is_stuck(world, server);
 	standby->receives = postgres->receives && postgres->open_epoch != 0;
 	standby->open_epoch = postgres->open_epoch;
 	if (postgres->upstream != 0)
@@ -263,7 +263,7 @@ cancel_promotion(World *world, Server *server)
 		return;
 	statistics[STAT_CANCELLED_PROMOTIONS]++;
 	begin_fault(world, server, FAULT_CRASH, draw(world, 100, 300) +
-				(promotion_awaits_disk(world, server) ? hangs_until - Min(hangs_until, world->now) : 0));
+				(promotion_is_stuck(world, server) ? hangs_until - Min(hangs_until, world->now) : 0));
 }
 
 static void
@@ -385,6 +385,7 @@ hand_over(World *world, Server *server, const PgraftRoleAction *action)
 static void
 perform(World *world, Server *server, const PgraftRoleAction *action)
 {
+	server->postgres.is_held = action->kind == PGRAFT_ROLE_HOLD_PROMOTION;
 	if (action->hurries_replay)
 		cancel_query(world, server);
 	switch (action->kind)
@@ -392,6 +393,7 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 		case PGRAFT_ROLE_WAIT:
 		case PGRAFT_ROLE_OPEN_ARCHIVE:
 		case PGRAFT_ROLE_CONNECT:
+		case PGRAFT_ROLE_HOLD_PROMOTION:
 		case PGRAFT_ROLE_KEEP_FOLLOWING:
 			break;
 		case PGRAFT_ROLE_REPLAY_ARCHIVE:

@@ -282,7 +282,8 @@ end_recovery(World *world, Server *server)
 	postgres->has_end_record = true;
 	if (world->now < postgres->works_until)
 		server->worker.input.server.promotion_moved_at = server->clock;
-	else if (world->now >= postgres->hangs_until && !suffers(world, server, FAULT_PROMOTION))
+	else if (world->now >= postgres->hangs_until && !suffers(world, server, FAULT_PROMOTION) &&
+			 !postgres->is_held)
 	{
 		check_promotion(world, server);
 		promote_server(world, server);

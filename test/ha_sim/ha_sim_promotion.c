@@ -63,7 +63,7 @@ delay_promotion(World *world, Server *server)
 }
 
 bool
-promotion_awaits_disk(const World *world, const Server *server)
+promotion_is_stuck(const World *world, const Server *server)
 {
 	return disk_hangs(world, server) ||
 		(world->plan == PLAN_PROMOTION && run.awaits_disk && world->now < server->postgres.hangs_until);

@@ -260,6 +260,7 @@ typedef struct Postgres
 	raft_time	promoted_at;	/* when its recovery ends; 0 = not asked */
 	bool		has_end_record; /* that promotion has begun its timeline,
 								 * which a crash undoes */
+	bool		is_held;		/* it cannot leave recovery */
 	raft_time	works_until;	/* it then makes progress until this time, */
 	raft_time	hangs_until;	/* and none until that one */
 	uint32		taken_timeline; /* that promotion skips the numbers up to it */
