@@ -130,7 +130,12 @@ show_synced_lsn(void)
 	XLogRecPtr	lsn;
 
 	CheckSlotPermissions();
-	lsn = RecoveryInProgress() ? ask_upstream() : await_record();
+	if (RecoveryInProgress())
+		lsn = ask_upstream();
+	else if (wal_level >= WAL_LEVEL_LOGICAL)
+		lsn = await_record();
+	else
+		lsn = GetFlushRecPtr(NULL); /* there can be no logical slots */
 	await_replay(lsn);
 	return psprintf("%X/%X", LSN_FORMAT_ARGS(lsn));
 }
