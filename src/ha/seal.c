@@ -29,6 +29,9 @@
 static pid_t walreceiver_pid(void);
 static void set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay);
 
+/* the last walreceiver that could stream has ended; later ones start and exit without any WAL */
+static bool receiver_has_stopped = false;
+
 /* Returns the pid of the walreceiver, or 0 if there is none. */
 static pid_t
 walreceiver_pid(void)
@@ -88,7 +91,10 @@ pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
 	/* the startup process would sleep before it requests the next walreceiver */
 	if (receiver == 0)
 		WakeupRecovery();
-	if ((receiver != 0 && waiting != receiver) || !pgraft_ha_find_end(lsn, timeline))
+	if (receiver != 0 && waiting != receiver)
+		return false;
+	receiver_has_stopped = true;
+	if (!pgraft_ha_find_end(lsn, timeline))
 		return false;
 
 	/* a manual promotion may have begun its timeline, which no standby has */
@@ -102,7 +108,8 @@ pgraft_ha_is_sealed(void)
 	pid_t		receiver = walreceiver_pid();
 
 	return pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == 0 && !pgraft_ha_archive_is_open() &&
-		(receiver == 0 || receiver == (pid_t) pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver));
+		(receiver_has_stopped || receiver == 0 ||
+		 receiver == (pid_t) pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver));
 }
 
 /*
@@ -164,6 +171,7 @@ pgraft_ha_count_refusals(uint64 epoch)
 void
 pgraft_ha_open_seal(const PgraftHaWal *promotion, const char *host, uint32 port, uint32 relay)
 {
+	receiver_has_stopped = false;
 	pgraft_ha_forget_end();
 	set_upstream(promotion->epoch, host, port, relay);
 	SpinLockAcquire(&pgraft_ha_shared->upstream_lock);
