@@ -28,6 +28,7 @@
 #define ELECTION_MS 1000
 #define FAILOVER_MS 3000
 #define STALL_MS 10000
+#define PROMOTION_MS 10000
 #define STEP_MS 10
 #define ACKNOWLEDGED 1000
 
@@ -276,8 +277,9 @@ test_silence_across_interim_leader(void)
 	   "the recorded outage includes the silence under an interim leader");
 }
 
-static void
-test_silence_after_assignment(void)
+/* Returns how long a new leader waits for a silent member that it has assigned. */
+static raft_time
+time_after_assignment(bool others_have_wal)
 {
 	begin(3, FAILOVER_MS, PGRAFT_HA_BEGIN_EPOCH);
 	document.phase = PGRAFT_HA_SEALING;
@@ -287,8 +289,25 @@ test_silence_after_assignment(void)
 	run(ELECTION_MS - 100);
 	document.phase = PGRAFT_HA_ASSIGNED;
 	document.primary = PRIMARY;
-	ok(cluster_leader(cluster) == 2 && is_about(time_to_proposal(2), ELECTION_MS),
+	for (int i = 0; i < document.n_members; i++)
+	{
+		PgraftHaMember *member = &document.members[i];
+
+		member->reported = true;
+		member->wal_epoch = document.epoch;
+		member->timeline = 1;
+		member->lsn = member->id == PRIMARY || others_have_wal ? ACKNOWLEDGED : 0;
+	}
+	return cluster_leader(cluster) == 2 ? time_to_proposal(2) : 0;
+}
+
+static void
+test_silence_after_assignment(void)
+{
+	ok(is_about(time_after_assignment(true), ELECTION_MS),
 	   "a new leader gives the member that it has assigned an election timeout to answer");
+	ok(is_about(time_after_assignment(false), PROMOTION_MS),
+	   "... and the whole bound of a promotion if nobody else could be chosen");
 }
 
 /* Returns how long after its election a new leader gives up a primary that led and fell silent. */
