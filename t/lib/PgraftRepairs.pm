@@ -26,15 +26,24 @@ sub outrun
 	my ($primary, @ids) = @_;
 	my $slots = join ', ', map { "'pgraft_node$_'" } @ids;
 	my @receivers = map { $cluster->walreceiver($_) } @ids;
+	my $write_until_none = sub {
+		my ($what, $rows) = @_;
+
+		$cluster->wait_until(
+			$what,
+			sub {
+				$cluster->query($primary, $_)
+				  for ("SET synchronous_commit = local; SELECT pg_logical_emit_message(false, 'x', repeat('x', 4000000)), pg_switch_wal()") x 3, 'CHECKPOINT';
+				return $cluster->query($primary, "SELECT count(*) FROM $rows") == 0;
+			});
+	};
 
 	kill('STOP', @receivers);
-	$cluster->wait_until(
-		"the WAL that the servers (@ids) need is gone",
-		sub {
-			$cluster->query($primary, $_)
-			  for ("SET synchronous_commit = local; SELECT pg_logical_emit_message(false, 'x', repeat('x', 4000000)), pg_switch_wal()") x 3, 'CHECKPOINT';
-			return $cluster->query($primary, "SELECT count(*) FROM pg_replication_slots WHERE slot_name IN ($slots) AND wal_status <> 'lost'") == 0;
-		});
+	$write_until_none->("the slots of the servers (@ids) are lost", "pg_replication_slots WHERE slot_name IN ($slots) AND wal_status <> 'lost'");
+
+	# the sockets can hold more than a segment, from whose end a standby would continue
+	my $last_sent = $cluster->query($primary, 'SELECT pg_walfile_name(pg_current_wal_lsn())');
+	$write_until_none->('the WAL that they need is gone', "pg_ls_waldir() WHERE name = '$last_sent'");
 	kill('CONT', @receivers);
 	for my $id (@ids)
 	{
