@@ -86,6 +86,14 @@ extern void pgraft_define_pooled_sessions(void);
 /* Installs the hooks for pooled sessions. */
 extern void pgraft_ha_install_pooled_sessions(void);
 
+/* ---- src/hooks/startup_settings.c ---- */
+
+/* Keeps PgBouncer from applying a client's settings to this session, which looks up passwords. */
+extern void pgraft_hide_startup_settings(void);
+
+/* Makes this pooled session report the settings that PgBouncer keeps for each client. */
+extern void pgraft_report_startup_settings(void);
+
 /* ---- src/hooks/login_changes.c ---- */
 
 /* Installs the utility hook that counts changes of roles and databases for proxies. */

@@ -6,7 +6,7 @@
  * Runs in sessions.  A proxy's PgBouncer sets "pgraft.proxy_pool_mode" on each new connection.  Such a
  * session helps PgBouncer in three ways:
  *
- * - It reports further settings, because PgBouncer can keep only reported ones for each client.
+ * - It reports further settings, so that PgBouncer keeps them for each client (startup_settings.c).
  * - In mode transaction it refuses pg_dump and similar tools, whose settings would stay in the pool.
  * - It counts its termination by an administrator.  The clients of the role are connected to the proxy
  *	 and do not notice it, so the proxy reads the count (src/sql/proxy_logins.c).
@@ -23,7 +23,6 @@
 #include <signal.h>
 
 #include "access/xact.h"
-#include "libpq/pqformat.h"
 #include "miscadmin.h"
 #include "parser/analyze.h"
 #include "postmaster/bgworker.h"
@@ -38,7 +37,6 @@
 #include "pgraft/proxies.h"
 
 #define FLAGS (GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL | GUC_NO_RESET_ALL)
-#define PARAMETER_STATUS 'S'
 #define WORKER_PREFIX "pgraft "
 
 typedef enum PoolMode
@@ -50,7 +48,6 @@ typedef enum PoolMode
 
 static void assign_pool_mode(int mode, void *extra);
 static void before_commit(XactEvent event, void *arg);
-static void report_setting(const char *name);
 static void watch_for_termination(void);
 static void record_sender(int number, siginfo_t *info, void *context);
 static void count_termination(int code, Datum arg);
@@ -65,11 +62,6 @@ static const struct config_enum_entry pool_modes[] = {
 	{"session", POOL_SESSION, false},
 	{"transaction", POOL_TRANSACTION, false},
 	{NULL, 0, false}
-};
-
-static const char *const tracked_settings[] = {
-	"extra_float_digits", "search_path", "statement_timeout", "lock_timeout",
-	"idle_in_transaction_session_timeout", "default_transaction_isolation"
 };
 
 static post_parse_analyze_hook_type previous_analysis = NULL;
@@ -141,33 +133,14 @@ before_commit(XactEvent event, void *arg)
 	if (!needs_setup || event != XACT_EVENT_PRE_COMMIT)
 		return;
 	if (MyBackendType == B_BACKEND && pgraft_is_proxy_role(GetAuthenticatedUserId()))
-	{
-		for (int i = 0; i < (int) lengthof(tracked_settings); i++)
-			pgraft_find_setting(tracked_settings[i])->flags &= ~GUC_REPORT;
-	}
+		pgraft_hide_startup_settings();
 	else if (MyBackendType == B_BACKEND && pool_mode != POOL_NONE && !is_pooled)
 	{
 		is_pooled = true;
 		watch_for_termination();
-		for (int i = 0; i < (int) lengthof(tracked_settings); i++)
-			report_setting(tracked_settings[i]);
+		pgraft_report_startup_settings();
 	}
 	needs_setup = false;
-}
-
-/* Sends the current value, and lets PostgreSQL send each later one. */
-static void
-report_setting(const char *name)
-{
-	StringInfoData message;
-
-	pgraft_find_setting(name)->flags |= GUC_REPORT;
-	if (whereToSendOutput != DestRemote)
-		return;
-	pq_beginmessage(&message, PARAMETER_STATUS);
-	pq_sendstring(&message, name);
-	pq_sendstring(&message, GetConfigOptionByName(name, NULL, false));
-	pq_endmessage(&message);
 }
 
 /* ----------------------------------------------------------------
