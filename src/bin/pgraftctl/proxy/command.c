@@ -28,8 +28,7 @@ static bool has_distinct_ports(void);
 static bool is_name(const char *text);
 
 static CtlProxy proxy = {
-	.listen = "127.0.0.1", .ports = {6432, 6433}, .pool_mode = "transaction",
-	.wait_seconds = 60, .max_lag_mb = 16
+	.listen = "127.0.0.1", .ports = {6432, 6433}, .wait_seconds = 60, .max_lag_mb = 16
 };
 static bool prints = false;
 static int	first_haproxy_port = 5000;
@@ -89,6 +88,13 @@ static const CtlOption session_port = {
 	.is_newer = true
 };
 
+static const CtlOption transaction_port = {
+	.name = "transaction-port", .argument = "PORT",
+	.text = "an additional port for the primary in transaction mode, for clients without session state (default: none)",
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_TRANSACTION_PORT],
+	.is_newer = true
+};
+
 static const CtlOption http_port = {
 	.name = "http-port", .argument = "PORT",
 	.text = "port for `/readiness`, `/liveness` and `/metrics`, on the addresses of `--listen` (default: none)",
@@ -109,7 +115,7 @@ static const CtlOption site = {
 
 static const CtlOption pool_mode = {
 	.name = "pool-mode", .argument = "MODE",
-	.text = "assign a server connection to a client for a `transaction` (default) or its `session`",
+	.text = "assign a server connection to a client for its `session` (recommended) or for a `transaction` (default)",
 	.kind = CTL_VALUE_TEXT, .variable = &proxy.pool_mode, .choices = "transaction|session"
 };
 
@@ -162,16 +168,18 @@ const CtlCommand ctl_cmd_proxy = {
 	.summary = "give applications one address for the cluster",
 	.details = "Runs PgBouncer, and routes one port to the primary and one to the standbys.  "
 	"Clients log in with the roles and passwords of the database.  They wait while there is no primary.  "
-	"In transaction mode, no transaction fails during a switchover or a rolling restart.\n"
+	"In session mode, applications work as they do on a server, and reconnect after a switchover.  "
+	"In transaction mode, no transaction fails during a switchover or a rolling restart, but clients must not keep session state.\n"
 	"The proxy finds all members through `--from`, and waits if none answers.  With `--directory` it "
 	"remembers them for its next start with the same `--from`.  SIGTERM stops it.  SIGHUP reloads its password and its certificate.\n"
 	"With `--print` and `--directory`, the files are written into `DIR`.",
-	.example = "proxy --from 10.0.0.1 --certificates /etc/pgraft --password-file /etc/pgraft/proxy.password",
+	.example = "proxy --pool-mode session --from 10.0.0.1 --certificates /etc/pgraft --password-file /etc/pgraft/proxy.password",
 	.see = "[one address with the proxy](../connect/proxy.md)",
 	.options = {
 		CTL_OPTS_FROM, &ctl_opt_from_port, &username, &password_file, &certificates, &name, &tls_name,
-		&listen_addresses, &write_port, &read_port, &session_port, &http_port, &max_lag, &site, &pool_mode,
-		&pool_size, &timeout, &directory, &log_logins, &pgbouncer_setting, &print, &haproxy_port
+		&listen_addresses, &write_port, &read_port, &session_port, &transaction_port, &http_port, &max_lag,
+		&site, &pool_mode, &pool_size, &timeout, &directory, &log_logins, &pgbouncer_setting, &print,
+		&haproxy_port
 	},
 	.run = run
 };
@@ -225,7 +233,7 @@ take_setting(CtlOptions *options, const char *value)
 static bool
 has_distinct_ports(void)
 {
-	const CtlOption *const all[] = {&write_port, &read_port, &session_port, &http_port};
+	const CtlOption *const all[] = {&write_port, &read_port, &session_port, &transaction_port, &http_port};
 
 	for (size_t i = 0; i < lengthof(all); i++)
 		for (size_t j = i + 1; j < lengthof(all); j++)

@@ -40,7 +40,7 @@ static void append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPo
 static void append_peers(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *config);
 static char *take_text(PQExpBuffer text);
 
-const char *const ctl_port_names[CTL_N_PORTS] = {"primary", "readers", "session"};
+const char *const ctl_port_names[CTL_N_PORTS] = {"primary", "readers", "session", "transaction"};
 
 const char *const ctl_tunable_names[CTL_N_TUNABLES] = {
 	"default_pool_size", "min_pool_size", "server_fast_close", "server_lifetime", "server_idle_timeout",
@@ -59,7 +59,9 @@ ctl_is_one_line(const char *text)
 bool
 ctl_has_session_mode(const CtlProxy *proxy, CtlPort port)
 {
-	return port == CTL_SESSION_PORT || strcmp(proxy->pool_mode, "session") == 0;
+	if (port == CTL_SESSION_PORT || port == CTL_TRANSACTION_PORT)
+		return port == CTL_SESSION_PORT;
+	return proxy->pool_mode != NULL && strcmp(proxy->pool_mode, "session") == 0;
 }
 
 bool
@@ -161,7 +163,7 @@ append_server(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *co
 	ctl_append_quoted(text, proxy->user, '\'', "''");
 	if (!config->has_old_server)
 		appendPQExpBuffer(text, " connect_query='SET pgraft.proxy_session_port = %d; SET pgraft.proxy_pool_mode = ''%s'''",
-						  proxy->ports[CTL_SESSION_PORT],
+						  proxy->ports[ctl_has_session_mode(proxy, CTL_WRITE_PORT) ? CTL_WRITE_PORT : CTL_SESSION_PORT],
 						  ctl_has_session_mode(proxy, config->port) ? "session" : "transaction");
 }
 

@@ -22,6 +22,7 @@ typedef enum CtlPort
 	CTL_WRITE_PORT = 0,
 	CTL_READ_PORT,
 	CTL_SESSION_PORT,			/* to the primary, in session mode */
+	CTL_TRANSACTION_PORT,		/* to the primary, in transaction mode */
 	CTL_N_PORTS
 } CtlPort;
 
@@ -35,7 +36,7 @@ typedef struct CtlProxy
 	int			ports[CTL_N_PORTS]; /* 0 = there is none */
 	int			http_port;		/* 0 = there is none */
 	int			haproxy_port;	/* the first of two; 0 without --print */
-	const char *pool_mode;
+	const char *pool_mode;		/* NULL = not given, so transaction mode */
 	int			pool_size;		/* 0 = the default of each port's mode */
 	int			wait_seconds;
 	int			max_lag_mb;

@@ -85,10 +85,13 @@ start(CtlProxy *proxy)
 		(proxy->http_port != 0 && !ctl_start_proxy_http(proxy)) || !write_login_files(proxy) ||
 		!ctl_begin_steering(proxy))
 		return false;
+	ctl_warn_of_default_pool_mode(proxy);
 	warn_of_old_pgbouncer(proxy);
-	pg_log_info("listening on %s: port %d for the primary, port %d for readers%s", proxy->listen,
+	pg_log_info("listening on %s: port %d for the primary, port %d for readers%s%s", proxy->listen,
 				proxy->ports[CTL_WRITE_PORT], proxy->ports[CTL_READ_PORT],
-				proxy->ports[CTL_SESSION_PORT] != 0 ? psprintf(", port %d for sessions", proxy->ports[CTL_SESSION_PORT]) : "");
+				proxy->ports[CTL_SESSION_PORT] != 0 ? psprintf(", port %d for sessions", proxy->ports[CTL_SESSION_PORT]) : "",
+				proxy->ports[CTL_TRANSACTION_PORT] != 0 ?
+				psprintf(", port %d for transactions", proxy->ports[CTL_TRANSACTION_PORT]) : "");
 	return true;
 }
 
@@ -109,7 +112,8 @@ warn_of_old_pgbouncer(const CtlProxy *proxy)
 		pg_log_warning_detail("A client that exits while it cancels a query can disconnect all clients of its port.  Readers cannot always cancel a query.");
 	if (proxy->version < CTL_PGBOUNCER_TRACKS)
 		pg_log_warning_detail("It refuses startup parameters such as statement_timeout and search_path.  Use ALTER ROLE ... SET for them.");
-	if (proxy->version < CTL_PGBOUNCER_PREPARES && !ctl_has_session_mode(proxy, CTL_WRITE_PORT))
+	if (proxy->version < CTL_PGBOUNCER_PREPARES &&
+		(!ctl_has_session_mode(proxy, CTL_WRITE_PORT) || proxy->ports[CTL_TRANSACTION_PORT] != 0))
 		pg_log_warning_detail("It is older than 1.21, so prepared statements do not work in transaction mode.  Turn them off in the driver.");
 	pg_log_warning_detail("After a role has reached its connection limit, the next switchover can fail a transaction.  Keep --pool-size within the limit.");
 	if (!ctl_can_close_sockets(proxy, &ctl_poolers[0]))
