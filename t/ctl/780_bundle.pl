@@ -18,8 +18,8 @@ chdir(PostgreSQL::Test::Utils::tempdir()) or die "could not change the directory
 put('shop.conf', $example =~ s/^members/membres/mr =~ s/02:30/2.30/r =~ s/8GB/8gb/r . "settings.work_men = 1MB\nsettings.port = 1\n");
 command_checks_all(
 	\@bundle, 1, [qr/\A\z/],
-	[   qr/line 2: unknown key "membres"\n.*Did you mean "members"/, qr/line 7: invalid value/, qr/line 8: invalid value/,
-		qr/line 9: .*\n.*Did you mean "work_mem"/, qr/line 10: "port" cannot be set/ ],
+	[   qr/line 2: unknown key "membres"\n.*Did you mean "members"/, qr/line 8: invalid value/, qr/line 9: invalid value/,
+		qr/line 10: .*\n.*Did you mean "work_mem"/, qr/line 11: "port" cannot be set/ ],
 	'all mistakes are reported at once');
 my @documented = slurp_file("$ENV{PGRAFT_SOURCE}/docs/reference/settings.md") =~ /^### (pgraft\.\w+)/mg;
 put('shop.conf', $example . join '', map { "settings.$_ = 1\n" } 'pgraft.synchronus_mode', @documented);
@@ -53,15 +53,30 @@ is_deeply([ $mistakes =~ /shop.conf, line (\d+)/g ], [ grep { $lines[ $_ - 1 ] =
 like($mistakes, qr/method "scrm".*Available values: .*strict/s, "the server's explanations are shown");
 unlike($mistakes, qr/hunter2/, 'a refused value is not shown');
 put('shop.conf', $example . "settings.pgraft.heartbeat_interval = 3s\n");
-command_fails_like(\@bundle, qr/line 9: .*election_timeout/, 'settings are also checked against each other');
+command_fails_like(\@bundle, qr/line 10: .*election_timeout/, 'settings are also checked against each other');
 is_deeply([ glob("$ENV{TMPDIR}/*") ], [], 'the temporary database is removed');
 ok(!-e 'secrets', 'a bad file creates nothing');
 
 put('shop.conf', $checked =~ s/^.*# bad\n//mgr);
 command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [qr/serial number 1/], [qr/\A\z/], 'the other lines are accepted');
 
+my ($fast) = slurp_file("$ENV{PGRAFT_SOURCE}/docs/reference/cluster-file.md") =~ /^### Faster failover.*?^```ini\n(.*?)^```/ms;
+put('shop.conf', $example . $fast);
+command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [], [qr/\A\z/], 'the lines for a faster failover are accepted');
+
 # without settings, no further command needs a temporary database
 $example =~ s/^settings.*\n//m;
+like($example, qr/^proxy.pool_mode = session/m, 'the production page chooses session mode');
+my $risk = qr/warning: .*transaction mode.*wrong results.*"proxy.pool_mode = session"/s;
+put('shop.conf', $example =~ s/^proxy.pool_mode.*\n//mr);
+command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [], [$risk], 'without a pool mode, bundle names the risk and the line to add');
+command_fails_like([qw(pgraftctl apply --check other/db2.bundle)], $risk, 'without a pool mode, apply names the risk and the line to add');
+for my $line ('proxy.pool_mode = transaction', 'proxy.enabled = off')
+{
+	put('shop.conf', $example =~ s/^proxy.*\n//mgr . "$line\n");
+	command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [], [qr/\A\z/], "there is no warning with $line");
+}
+
 put('shop.conf', $example);
 command_like(\@bundle, qr/db3.bundle is for member 3 .*serial number 1\./s, 'the example gives three bundles');
 my %first = secrets();

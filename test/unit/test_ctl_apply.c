@@ -71,7 +71,8 @@ test_mistakes(void)
 		"witnesses = 'ca=10.0.0.4'", "application.role = postgres", "application.role = 'a\\nb'", "application.role = '/.*'",
 		"application.database = shop", "proxy.address = '10.0.0.9'", "proxy.address = '10.0.0.9/33'", "proxy.pool_size = 0",
 		"backup.schedule = '25:00'", "backup.schedule = '0 2 * * *'", "backup.options.x = 'y\\n[main]'",
-		"witnesses = 'admin=10.0.0.4'", "backup.s3.region = eu", "hba = 'include /etc/passwd'"
+		"witnesses = 'admin=10.0.0.4'", "backup.s3.region = eu", "hba = 'include /etc/passwd'",
+		"proxy.transaction_port = 6433", "proxy.advert_interval = 0.2"
 	};
 
 	for (size_t i = 0; i < lengthof(lines); i++)
@@ -187,6 +188,24 @@ test_files(void)
 }
 
 static void
+test_proxy(void)
+{
+	const char *plan = plan_of(EXAMPLE, "db1", false);
+	const char *list = ctl_plan_connection(ctl_parse_spec(MEMBERS));
+
+	ok(strstr(plan, "--pool-mode") == NULL && strstr(plan, "advert_int 0.5\n") != NULL, "absent keys keep their meaning");
+	plan = plan_of(EXAMPLE "proxy.poolMode = Session\nproxy.transactionPort = 6434\nproxy.advert_interval = 0.2", "db1", false);
+	ok(strstr(plan, " --pool-mode session --transaction-port 6434\n") != NULL, "the proxy gets its mode and its further port");
+	ok(strstr(plan, "advert_int 0.2\n") != NULL, "keepalived gets its interval");
+	is_u64(ctl_parse_spec(EXAMPLE "proxy.advert_interval = 200")->n_mistakes, 1, "an interval in milliseconds is refused");
+	is_text(ctl_plan_connection(ctl_parse_spec(EXAMPLE)),
+			"host=10.0.0.100 port=6432 dbname=shop user=shop sslmode=verify-full sslrootcert=ca.crt "
+			"keepalives_idle=1 keepalives_interval=1 keepalives_count=10", "the connection string has keepalives");
+	ok(strstr(list, "keepalives_idle=1") != NULL && strstr(list, "tcp_user_timeout=") != NULL,
+	   "a list of hosts also limits retransmissions");
+}
+
+static void
 test_shared_state(void)
 {
 	CtlBundle	bundle = bundle_of(EXAMPLE "application.database = 'all, \"x'", "db1");
@@ -222,6 +241,7 @@ main(int argc, char **argv)
 	test_malformed_bundles();
 	test_creation();
 	test_files();
+	test_proxy();
 	test_shared_state();
 	return tap_done();
 }

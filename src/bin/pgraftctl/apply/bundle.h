@@ -84,6 +84,7 @@ typedef enum CtlSpecType
 	CTL_SPEC_BOOLEAN,
 	CTL_SPEC_NUMBER,
 	CTL_SPEC_BYTE,
+	CTL_SPEC_SECONDS,
 	CTL_SPEC_PATH,
 	CTL_SPEC_HOST,
 	CTL_SPEC_HOSTS,
@@ -114,8 +115,8 @@ extern int	ctl_parse_address(const char *text, unsigned char *bytes);
 /* ---- spec_checks.c ---- */
 
 /*
- * Lets PostgreSQL check the settings, and then prints all mistakes.  Returns true if there is none.
- * A thorough check includes ctl_try_spec().
+ * Lets PostgreSQL check the settings, and then prints all mistakes and warnings.  Returns true if there
+ * is no mistake.  A thorough check includes ctl_try_spec().
  */
 extern bool ctl_check_spec(CtlSpec *spec, const char *file_name, bool is_thorough);
 

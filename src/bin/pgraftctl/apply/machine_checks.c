@@ -167,6 +167,7 @@ check_ports(const CtlApply *apply)
 {
 	const CtlMachine *self = apply->bundle.self;
 	const char *session_port = ctl_spec_get(apply->bundle.spec, "proxy.session_port");
+	const char *transaction_port = ctl_spec_get(apply->bundle.spec, "proxy.transaction_port");
 
 	if (pgraft_try_port(self->address, 0) != 0)
 		refuse(psprintf("this machine does not have the address %s of member \"%s\"", self->address, self->name),
@@ -187,6 +188,8 @@ check_ports(const CtlApply *apply)
 	check_port(self, 8009);
 	if (session_port != NULL)
 		check_port(self, ctl_number_of(session_port));
+	if (transaction_port != NULL)
+		check_port(self, ctl_number_of(transaction_port));
 }
 
 static void

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * plan_cluster.c
- *	  Plans the settings and authentication rules, which "apply" shares with the administrator.
+ *	  Plans what is the same on all machines: the settings, and how clients and members log in.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -18,6 +18,9 @@
 
 #define BLOCK_BEGIN "# BEGIN cluster file: \"pgraftctl apply\" replaces these lines\n"
 #define BLOCK_END "# END cluster file\n"
+
+/* Without these, a client that awaits a result from a lost machine hangs for two hours. */
+#define KEEPALIVES "keepalives_idle=1 keepalives_interval=1 keepalives_count=10"
 
 static void admit_application(PQExpBuffer rules, const CtlSpec *spec, const char *sources);
 static void append_rule(PQExpBuffer rules, const char *database, const char *roles, const char *source);
@@ -71,6 +74,26 @@ ctl_plan_passfile(const CtlBundle *bundle)
 		appendPQExpBuffer(lines, "%s:%d:*:postgres:%s\n", ctl_escape(*address, ":"), CTL_POSTGRES_PORT,
 						  ctl_escape(bundle->parts[CTL_PART_PASSWORD], ":\\"));
 	return lines->data;
+}
+
+char *
+ctl_plan_connection(const CtlSpec *spec)
+{
+	PQExpBuffer text = createPQExpBuffer();
+
+	ctl_append_option(text, "host", ctl_virtual_ip(spec) != NULL ? ctl_virtual_ip(spec) : ctl_data_addresses(spec));
+	if (ctl_spec_is_on(spec, "proxy.enabled"))
+		ctl_append_option(text, "port", "6432");
+	else
+		appendPQExpBufferStr(text, " target_session_attrs=read-write connect_timeout=5");
+	ctl_append_option(text, "dbname", ctl_spec_database(spec));
+	ctl_append_option(text, "user", ctl_spec_get(spec, "application.role"));
+	appendPQExpBufferStr(text, " sslmode=verify-full sslrootcert=ca.crt " KEEPALIVES);
+
+	/* only the next holder of a virtual IP resets a connection that has unacknowledged data */
+	if (ctl_virtual_ip(spec) == NULL)
+		ctl_append_option(text, "tcp_user_timeout", "10000");
+	return text->data;
 }
 
 char *

@@ -95,6 +95,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_append_argument(proxy_options, "pool-mode", ctl_spec_get(spec, "proxy.pool_mode"));
 	ctl_append_argument(proxy_options, "pool-size", ctl_spec_get(spec, "proxy.pool_size"));
 	ctl_append_argument(proxy_options, "session-port", ctl_spec_get(spec, "proxy.session_port"));
+	ctl_append_argument(proxy_options, "transaction-port", ctl_spec_get(spec, "proxy.transaction_port"));
 	ctl_put_setting(&values, "proxy_options", proxy_options->data);
 	ctl_put_setting(&values, "cluster", ctl_spec_get(spec, "cluster"));
 	ctl_put_setting(&values, "id", psprintf("%d", bundle->self->id));
@@ -109,6 +110,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "interface", host->interface);
 	ctl_put_setting(&values, "virtual_ip", ctl_spec_get(spec, "proxy.address"));
 	ctl_put_setting(&values, "router_id", router_id(spec));
+	ctl_put_setting(&values, "advert_interval", ctl_spec_get(spec, "proxy.advert_interval"));
 	return values;
 }
 

@@ -25,7 +25,6 @@ typedef struct Report
 	char		items[64 * 1024];	/* JSON objects */
 } Report;
 
-static char *connection_string(const CtlSpec *spec);
 static char *targets(const CtlSpec *spec, const char *shared_port, const char *default_port);
 static const char *as_json(const char *value);
 
@@ -70,34 +69,19 @@ ctl_end_report(const CtlApply *apply, bool succeeded)
 	if (json_output >= 0 && dup2(json_output, STDOUT_FILENO) >= 0)
 		printf("{\"succeeded\": %s, \"changed\": %s, \"items\": [%s], \"connection\": %s, "
 			   "\"prometheus\": {\"members\": [%s], \"proxies\": [%s]}}\n", succeeded ? "true" : "false",
-			   report->has_changes ? "true" : "false", report->items, as_json(connection_string(spec)), members, proxies);
+			   report->has_changes ? "true" : "false", report->items, as_json(ctl_plan_connection(spec)), members, proxies);
 	else if (succeeded && is_dry_run)
 		printf("\nThis was a dry run, which has modified nothing.\n");
 	else if (succeeded)
 	{
-		printf("\nApplications connect with \"application.password\" and \"%s/ca.crt\" from the secrets directory:\n    %s\n\n",
-			   has_proxies ? "proxies" : "members", connection_string(spec));
+		printf("\nApplications connect with \"application.password\" and \"%s/ca.crt\" from the secrets directory:\n    %s\n"
+			   "This string is for libpq.  The manual shows how other drivers set keepalives.\n\n",
+			   has_proxies ? "proxies" : "members", ctl_plan_connection(spec));
 		printf("Prometheus needs the rules in \"" CTL_TEMPLATES "/prometheus/pgraft.rules.yml\", and these scrape_configs:\n"
 			   "  - {job_name: pgraft, scrape_interval: 5s, static_configs: [{targets: [%s]}]}\n", members);
 		if (has_proxies)
 			printf("  - {job_name: pgraft-proxy, static_configs: [{targets: [%s]}]}\n", proxies);
 	}
-}
-
-static char *
-connection_string(const CtlSpec *spec)
-{
-	PQExpBuffer text = createPQExpBuffer();
-
-	ctl_append_option(text, "host", ctl_virtual_ip(spec) != NULL ? ctl_virtual_ip(spec) : ctl_data_addresses(spec));
-	if (ctl_spec_is_on(spec, "proxy.enabled"))
-		ctl_append_option(text, "port", "6432");
-	else
-		ctl_append_option(text, "target_session_attrs", "read-write");
-	ctl_append_option(text, "dbname", ctl_spec_database(spec));
-	ctl_append_option(text, "user", ctl_spec_get(spec, "application.role"));
-	appendPQExpBufferStr(text, " sslmode=verify-full sslrootcert=ca.crt");
-	return text->data;
 }
 
 /* Returns a list of "HOST:PORT".  Witnesses have the default port, and are left out without one. */

@@ -38,6 +38,7 @@ static void add_machine(CtlSpec *spec, int line, const CtlMachine *machine);
 static void check_size(CtlSpec *spec);
 static int	compare_machines(const void *a, const void *b);
 static void check_combination(CtlSpec *spec, const CtlSpecEntry *entry);
+static void check_transaction_port(CtlSpec *spec);
 static bool has_prefix(const CtlSpecEntry *entry, const char *prefix);
 static const CtlSpecEntry *find_entry(const CtlSpec *spec, const char *key);
 
@@ -56,10 +57,12 @@ static const Key keys[] = {
 	{"proxy.address", CTL_SPEC_VIRTUAL_IP, NULL, NULL},
 	{"proxy.interface", CTL_SPEC_NAME, NULL, "proxy.address"},
 	{"proxy.router_id", CTL_SPEC_BYTE, NULL, "proxy.address"},
+	{"proxy.advert_interval", CTL_SPEC_SECONDS, "0.5", "proxy.address"},
 	{"proxy.host_names", CTL_SPEC_HOSTS, NULL, NULL},
 	{"proxy.pool_mode", CTL_SPEC_POOL_MODE, NULL, NULL},
 	{"proxy.pool_size", CTL_SPEC_NUMBER, NULL, NULL},
 	{"proxy.session_port", CTL_SPEC_NUMBER, NULL, NULL},
+	{"proxy.transaction_port", CTL_SPEC_NUMBER, NULL, NULL},
 	{"backup", CTL_SPEC_NONE, NULL, NULL},
 	{"backup.path", CTL_SPEC_PATH, NULL, NULL},
 	{"backup.s3.bucket", CTL_SPEC_IDENTIFIER, NULL, NULL},
@@ -87,6 +90,7 @@ ctl_parse_spec(const char *text)
 	qsort(spec->machines, spec->n_machines, sizeof(CtlMachine), compare_machines);
 	for (int i = 0; i < spec->n_entries; i++)
 		check_combination(spec, &spec->entries[i]);
+	check_transaction_port(spec);
 	if (find_entry(spec, "cluster") == NULL)
 		ctl_add_mistake(spec, 0, "\"cluster\" is missing", "Name the cluster, as in: cluster = shop");
 	if (find_entry(spec, "members") == NULL)
@@ -268,6 +272,22 @@ check_combination(CtlSpec *spec, const CtlSpecEntry *entry)
 		conflict = "proxy.enabled = off";
 	if (conflict != NULL)
 		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" contradicts \"%s\"", entry->key, conflict), NULL);
+}
+
+/* Refuses a port that the machine uses otherwise.  The proxy would not come back from its restart. */
+static void
+check_transaction_port(CtlSpec *spec)
+{
+	const CtlSpecEntry *entry = find_entry(spec, "proxy.transaction_port");
+	const char *http_port = ctl_spec_get(spec, "settings.pgraft.http_port");
+	const char *const taken[] = {
+		"5432", "6432", "6433", "7001", "8009", http_port != NULL ? http_port : "8008",
+		ctl_spec_get(spec, "proxy.session_port")
+	};
+
+	for (size_t i = 0; i < lengthof(taken) && entry != NULL && entry->value != NULL; i++)
+		if (taken[i] != NULL && strcmp(taken[i], entry->value) == 0)
+			ctl_add_mistake(spec, entry->line, psprintf("the member or its proxy already uses port %s", taken[i]), NULL);
 }
 
 static bool

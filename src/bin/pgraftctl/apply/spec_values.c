@@ -38,6 +38,7 @@ static const char *const descriptions[] = {
 	[CTL_SPEC_BOOLEAN] = "Use \"on\" or \"off\".",
 	[CTL_SPEC_NUMBER] = "Use a whole number from 1 to 65535.",
 	[CTL_SPEC_BYTE] = "Use a whole number from 1 to 255.",
+	[CTL_SPEC_SECONDS] = "Use a number of seconds from 0.1 to 9.99, without a unit.",
 	[CTL_SPEC_PATH] = "Use an absolute path.",
 	[CTL_SPEC_HOST] = "Use an IP address or a host name, without a port.",
 	[CTL_SPEC_HOSTS] = "Use IP addresses or host names, separated by commas.",
@@ -99,6 +100,8 @@ is_valid(CtlSpecType type, const char *text)
 		case CTL_SPEC_BYTE:
 			return matches(text, "[1-9][0-9]{0,4}") &&
 				ctl_number_of(text) <= (type == CTL_SPEC_BYTE ? PG_UINT8_MAX : PG_UINT16_MAX);
+		case CTL_SPEC_SECONDS:
+			return matches(text, "0[.][1-9][0-9]?|[1-9]([.][0-9]{1,2})?");
 		case CTL_SPEC_PATH:
 			return text[0] == '/';
 		case CTL_SPEC_HOST:
