@@ -38,13 +38,12 @@ sub measure
 
 	$lab->query($lab->wait_stable(repair => 1, seconds => 120), PgraftProxy::ROLE . "; ALTER ROLE client PASSWORD 'client'; GRANT CREATE ON SCHEMA public TO client");
 	$lab->run("$lab->{bindir}/pgraftctl", 'hba', 'add', '-d', $lab->connection($lab->wait_stable(repair => 1, seconds => 120)), 'hostssl postgres client,pgraft_proxy all scram-sha-256');
-	my $proxy = PgraftProxy->new(
-		program => "$lab->{bindir}/pgraftctl", from => $lab->address(1) . ':' . $lab->node(1)->{port},
-		log => "$lab->{directory}/proxy.log", options => [ '--certificates', "$lab->{directory}/tls" ]);
+	throughput($lab, $_) for qw(session transaction);
+	return if !@events;
+	my $proxy = start_proxy($lab, 'transaction');
 	my $prepares = $proxy->said =~ /older than 1\.21/ ? 0 : 1;
 
-	print "\npgraftctl proxy, three servers with TLS and default settings, prepared statements ", $prepares ? 'on' : 'off', "\n";
-	throughput($lab, $proxy);
+	print "\npgraftctl proxy in transaction mode, three servers with TLS and default settings, prepared statements ", $prepares ? 'on' : 'off', "\n";
 	my %clients = start_clients($lab, $proxy, $prepares);
 	for my $event (grep { $_->[1] > 0 } @events)
 	{
@@ -59,6 +58,15 @@ sub measure
 	}
 	$_->stop for values %clients;
 	return;
+}
+
+sub start_proxy
+{
+	my ($lab, $mode) = @_;
+
+	return PgraftProxy->new(
+		program => "$lab->{bindir}/pgraftctl", from => $lab->address(1) . ':' . $lab->node(1)->{port},
+		log => "$lab->{directory}/proxy.log", options => [ '--certificates', "$lab->{directory}/tls", '--pool-mode', $mode ]);
 }
 
 sub has_psycopg { return succeeded('/dev/null', PYTHON, '-c', 'import psycopg'); }
@@ -189,10 +197,11 @@ sub report
 	return;
 }
 
-# The plain PgBouncer has the proxy's logins, TLS and pool size.  Nobody steers it, and the server does not know its sessions.
+# The plain PgBouncer has the proxy's logins, TLS and pool mode.  Nobody steers it, and the server does not know its sessions.
 sub throughput
 {
-	my ($lab, $proxy) = @_;
+	my ($lab, $mode) = @_;
+	my $proxy = start_proxy($lab, $mode);
 	my ($rounds, $seconds) = ($ENV{ROUNDS} // 5, $ENV{DURATION} // 5);
 	my $primary = $lab->wait_stable(repair => 1, seconds => 120);
 	my ($file) = grep { /primary\.ini/ } map { split /\0/, slurp("/proc/$_/cmdline") } $proxy->programs('pgbouncer');
@@ -201,13 +210,14 @@ sub throughput
 
 	return if $rounds == 0;
 	$lab->wait_until('the proxy leads to the primary', sub { $proxy->leads_to('primary') eq $lab->node($primary)->{port} });
-	append("$lab->{directory}/plain.ini", slurp($file) =~ s/ connect_query=.*//r =~ s/^listen_port = \K\d+/$port/mr
+	append("$lab->{directory}/plain-$mode.ini", slurp($file) =~ s/ connect_query=.*//r =~ s/^listen_port = \K\d+/$port/mr
 		  =~ s/^(?:track_extra_parameters|default_pool_size|min_pool_size) .*\n//mgr);
-	my $plain = spawn("$lab->{directory}/plain.log", 'pgbouncer', "$lab->{directory}/plain.ini");
+	my $plain = spawn("$lab->{directory}/plain.log", 'pgbouncer', "$lab->{directory}/plain-$mode.ini");
 	$lab->run("$lab->{bindir}/pgbench", '-i', '-q', '-s', 4, $ways[0]);
-	print "\nthroughput of pgbench with 8 clients, as a share of that through a plain PgBouncer, $rounds rounds of $seconds s\n";
-	for my $script ('tpcb-like', 'select-only')
+	print "\nthroughput of pgbench with 8 clients in $mode mode, as a share of that through a plain PgBouncer, $rounds rounds of $seconds s\n";
+	for my $load ([ 'tpcb-like', 'simple' ], [ 'select-only', 'simple' ], [ 'select-only', 'extended' ])
 	{
+		my ($script, $protocol) = @$load;
 		my @ratios;
 
 		for my $round (1 .. $rounds)
@@ -216,11 +226,11 @@ sub throughput
 
 			for my $way ($round % 2 ? (0, 1) : (1, 0))
 			{
-				($tps[$way]) = map { /^tps = ([\d.]+)/ } $lab->output("$lab->{bindir}/pgbench", '-n', '-b', $script, '-c', 8, '-T', $seconds, $ways[$way]);
+				($tps[$way]) = map { /^tps = ([\d.]+)/ } $lab->output("$lab->{bindir}/pgbench", '-n', '-b', $script, '-M', $protocol, '-c', 8, '-T', $seconds, $ways[$way]);
 			}
 			push @ratios, $tps[0] / $tps[1];
 		}
-		PgraftBench::spread($script, '%7.2f', '', @ratios);
+		PgraftBench::spread("$script, $protocol protocol", '%7.3f', '', @ratios);
 	}
 	kill('KILL', $plain);
 	waitpid($plain, 0);

@@ -1,0 +1,191 @@
+# PgraftProduction.pm
+#
+# The cluster of docs/deploy/production.md in network namespaces, without systemd: three members with TLS, each
+# with a proxy and keepalived.  Their command line and configuration come from deploy/apply.  The pool mode
+# and the application's connection string come from the page, unless POOL_MODE overrides the mode.
+
+package PgraftProduction;
+
+use strict;
+use warnings FATAL => 'all';
+
+use Carp qw(croak);
+use PgraftCluster;
+use PgraftNamespaces;
+use PgraftProxy;
+use PgraftSystem qw(append slurp spawn);
+use Time::HiRes qw(time);
+
+use constant PASSWORD => 'change-me';
+use constant ROLE => "CREATE ROLE shop LOGIN PASSWORD '" . PASSWORD . "'";
+
+my @setups;
+
+# Returns a running setup.  The options are those of PgraftCluster, with area and network, and also proxy_options,
+# more words for each proxy, and advert_interval, as in a cluster file.
+# {cluster} is the PgraftCluster, and {login} has the parameters for libpq.
+sub new
+{
+	my ($class, %options) = @_;
+	my $cluster = PgraftCluster->new(%options, ctl => 1, prepare => join('; ', PgraftProxy::ROLE, ROLE, $options{prepare} // ()));
+	my $self = bless { cluster => $cluster, secrets => "$cluster->{directory}/proxy", owner => $$ }, $class;
+	my $page = slurp($cluster->source('docs/deploy/production.md'));
+	my ($string) = $page =~ /^(host=.*)$/m or croak 'the production page has no connection string';
+
+	push @setups, $self;
+	$self->{mode} = $ENV{POOL_MODE} // ($page =~ /^proxy\.pool_mode = '?(\w+)/m)[0] // 'transaction';
+	$self->{login} = { $string =~ /(\w+)=(\S+)/g, password => PASSWORD, sslrootcert => "$cluster->{directory}/front/ca.crt" };
+	$self->{proxy_options} = join(' ', '', '--pool-mode', $self->{mode}, @{ $options{proxy_options} // [] });
+	$cluster->form;
+	$self->ctl('hba', 'add', 'hostssl all shop,pgraft_proxy 10.77.0.0/24 scram-sha-256');
+	$self->write_files($options{advert_interval} // 0.5);
+	$self->start_services($_) for $cluster->ids;
+	$self->wait_ready;
+	return $self;
+}
+
+# Runs a command of pgraftctl on the primary of the stable cluster.
+sub ctl
+{
+	my ($self, @words) = @_;
+	my $cluster = $self->{cluster};
+
+	return $cluster->run("$cluster->{bindir}/pgraftctl", @words, '--yes', '-d', $cluster->connection($cluster->wait_stable(repair => 1)));
+}
+
+# Returns the application's connection string, with these parameters changed.
+sub connection
+{
+	my ($self, %changes) = @_;
+	my %login = (%{ $self->{login} }, %changes);
+
+	return join ' ', map { "$_=$login{$_}" } sort keys %login;
+}
+
+# Returns a file of deploy/apply with its placeholders filled in.
+sub template
+{
+	my ($self, $name, %values) = @_;
+
+	return slurp($self->{cluster}->source("deploy/apply/$name")) =~ s{\{(\w+)\}}{$values{$1} // croak "$name needs a value for $1"}ger;
+}
+
+# Writes the proxies' secrets and keepalived's configuration.
+sub write_files
+{
+	my ($self, $advert_interval) = @_;
+	my $cluster = $self->{cluster};
+	my $directory = $cluster->{directory};
+	my $keepalived = $self->template('keepalived.conf',
+		advert_interval => $advert_interval, interface => 'eth0', router_id => 100, virtual_ip => "$self->{login}{host}/24");
+
+	$cluster->run("$cluster->{bindir}/pgraftctl", 'tls', "$directory/front", "front=$self->{login}{host}");
+	append("$directory/password", PgraftProxy::PASSWORD);
+	$cluster->run(qw(install -D -m 600 -t), $self->{secrets}, map { "$directory/$_" } qw(password tls/ca.crt front/front.crt front/front.key));
+
+	# a user namespace has no second user who could run the check
+	append("$directory/keepalived.conf", $keepalived =~ s/^ *(?:enable_script_security|script_user .*)\n//mgr);
+	$self->{checks} = [ $keepalived =~ /^vrrp_script (\w+)/mg ];
+	return;
+}
+
+# Starts the proxy and keepalived of a machine.
+sub start_services
+{
+	my ($self, $id) = @_;
+	my $cluster = $self->{cluster};
+	my $directory = $cluster->{directory};
+	my $members = join ',', map { $cluster->address($_) . ':' . $cluster->node($_)->port } $cluster->ids;
+	my $unit = $self->template('proxy-unit.conf', name => "db$id", proxy_options => $self->{proxy_options});
+	my ($command) = ($unit =~ s/\\\n//gr) =~ /^ExecStart=(pgraftctl .*)/m;
+
+	$command =~ s{%S/pgraft-proxy}{$directory/proxy$id};
+	$command =~ s{/etc/pgraft/apply/proxy}{$self->{secrets}}g;
+	$command =~ s{\$MEMBERS}{$members};
+	unlink("$directory/keepalived$id.log");
+	$self->{services}{$id} = [
+		spawn("$directory/proxy$id.log", $cluster->at($id), split ' ', "$cluster->{bindir}/$command"),
+		spawn("$directory/keepalived$id.log", $cluster->at($id), qw(env no_proxy=* keepalived --dont-fork --log-console --no-syslog --vrrp),
+			'--use-file', "$directory/keepalived.conf", '--pid', "$directory/keepalived$id.pid", '--vrrp_pid', "$directory/vrrp$id.pid")
+	];
+	return;
+}
+
+# Returns the ids of the machines that have the virtual IP.
+sub holders
+{
+	my ($self) = @_;
+
+	return grep { slurp("/proc/$self->{services}{$_}[0]/net/fib_trie") =~ / \Q$self->{login}{host}\E$/m } keys %{ $self->{services} };
+}
+
+# Waits until one machine has the virtual IP and each other one could take it.  Returns the id of that machine.
+sub wait_ready
+{
+	my ($self) = @_;
+	my $cluster = $self->{cluster};
+
+	for my $id ($cluster->ids)
+	{
+		for my $check (@{ $self->{checks} })
+		{
+			$cluster->wait_until("machine $id passes the check $check",
+				sub { ((slurp("$cluster->{directory}/keepalived$id.log") =~ /VRRP_Script\($check\) (\w+)/g)[-1] // '') eq 'succeeded' });
+		}
+	}
+	return $cluster->wait_until('one machine has the virtual IP', sub { my @ids = $self->holders; @ids == 1 && $ids[0] });
+}
+
+# Moves the primary to the machine with the virtual IP, and returns its id.
+sub move_primary_to_virtual_ip
+{
+	my ($self) = @_;
+	my $cluster = $self->{cluster};
+	my $id = $self->wait_ready;
+
+	$cluster->query($id, "SELECT pgraft_switchover($id)") if $cluster->wait_stable(repair => 1) != $id;
+	$cluster->wait_stable(repair => 1, primary => $id);
+	$cluster->let_primary_lead;
+	return $id;
+}
+
+# Cuts a machine off and kills its processes, as a loss of power does.  Returns the time just before that.
+sub lose_machine
+{
+	my ($self, $id) = @_;
+	my $cluster = $self->{cluster};
+	my $now = time();
+
+	$cluster->cut($id);
+	$cluster->wait_until("machine $id has no processes", sub { !kill('KILL', PgraftNamespaces::processes($cluster->number($id))) });
+	waitpid($_, 0) for @{ delete $self->{services}{$id} };
+	$cluster->run($cluster->at($id), qw(ip address flush dev eth0 to), $self->{login}{host});
+	return $now;
+}
+
+sub restore_machine
+{
+	my ($self, $id) = @_;
+	my $cluster = $self->{cluster};
+
+	$cluster->heal;
+	$cluster->start($id);
+	$self->start_services($id);
+	$cluster->wait_stable(repair => 1);
+	return;
+}
+
+sub stop
+{
+	my ($self) = @_;
+	my @pids = map { @$_ } values %{ delete $self->{services} // {} };
+	local $? = 0;
+
+	kill('TERM', @pids);
+	waitpid($_, 0) for @pids;
+	return $self->{cluster}->leave;
+}
+
+END { $_->stop for grep { $_->{owner} == $$ } @setups; }
+
+1;
