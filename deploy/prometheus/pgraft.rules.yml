@@ -133,3 +133,35 @@ groups:
           summary: The primary of cluster {{ $labels.scope }} is flapping
           description: Several failovers of a silent or unhealthy primary happened in quick succession. The cluster now waits longer before the next one.
           action: Run "pgraftctl history" to see the causes. If the primaries were healthy, raise pgraft.failover_timeout or pgraft.stall_timeout.
+
+      # The first part tells the clusters of one job apart.  The second is for proxies that do not name their
+      # cluster.  Both forget a proxy after a day, but the third does not.
+      - alert: PgraftNoProxy
+        expr: >-
+          (group by (job, scope) (max_over_time(pgraft_proxy_info[1d]))
+          unless group by (job, scope) (max_over_time(pgraft_proxy_info[1d]) and on (job, instance) pgraft_proxy_ready == 1))
+          or on (job) (group by (job, scope) (max_over_time(pgraft_proxy_ready[1d])) unless group by (job, scope) (pgraft_proxy_ready == 1))
+          or on (job) (max by (job, scope) (up{job="pgraft-proxy"}) == 0)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: No proxy of {{ with $labels.scope }}cluster {{ . }}{{ else }}job {{ $labels.job }}{{ end }} is running and ready
+          description: Applications cannot connect through a proxy, or Prometheus reaches none of them.
+          action: Start the proxies, or read their logs. With systemd, run "systemctl status pgraft-proxy" on each machine.
+
+      - alert: PgraftProxyLoginsFail
+        expr: pgraft_proxy_ready_for_logins == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Clients cannot log in through proxy {{ $labels.name }}
+          description: The proxy is cut off from the primary, or the primary refuses it.
+          action: Run "curl 'http://{{ $labels.instance }}/readiness?for=logins'" for the reason, and read the proxy's log.
+
+      - alert: PgraftProxyCertificateExpires
+        expr: pgraft_proxy_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of proxy {{ $labels.name }}, or a CA of its chain, expires within 30 days
+          description: Applications that verify the certificate cannot connect once it has expired.
+          action: Renew the certificate. With a cluster file, create and apply new bundles. Otherwise replace the files, and reload or restart the proxy.

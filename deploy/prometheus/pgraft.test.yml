@@ -59,3 +59,34 @@ tests:
           - {labels: '{alertname="PgraftCertificateExpires", scope="certificate"}', value: 120}
           - {labels: '{alertname="PgraftProblem", scope="renewal"}', value: 180}
           - {labels: '{alertname="PgraftFlapping", scope="flapping"}', value: 120}
+
+  # Proxies.  The clusters above have none, and so none of these alerts.
+  - interval: 10s
+    input_series:
+      # one job has two clusters: "fine" loses one proxy and restarts the other, and "stopped" loses its only one
+      - {series: 'pgraft_proxy_info{job="shared", instance="a", scope="fine"}', values: '1+0x11 stale'}
+      - {series: 'pgraft_proxy_ready{job="shared", instance="a"}', values: '1+0x11 stale'}
+      - {series: 'pgraft_proxy_info{job="shared", instance="b", scope="fine"}', values: '1+0x11 stale _ 1+0x60'}
+      - {series: 'pgraft_proxy_ready{job="shared", instance="b"}', values: '1+0x11 stale 0 1+0x60'}
+      - {series: 'pgraft_proxy_ready_for_logins{job="shared", instance="b"}', values: '1+0x11 stale 0 1+0x60'}
+      - {series: 'pgraft_proxy_info{job="shared", instance="c", scope="stopped"}', values: '1+0x11 stale'}
+      - {series: 'pgraft_proxy_ready{job="shared", instance="c"}', values: '1+0x11 stale'}
+
+      - {series: 'pgraft_proxy_info{job="own", instance="a", scope="not ready"}', values: '1+0x60'}
+      - {series: 'pgraft_proxy_ready{job="own", instance="a"}', values: '1+0x11 0+0x60'}
+      - {series: 'pgraft_proxy_ready{job="release 1.4", instance="a"}', values: '1+0x11 stale'}
+      - {series: 'up{job="pgraft-proxy", instance="never started"}', values: '_x12 0+0x60'}
+      - {series: 'pgraft_proxy_ready_for_logins{job="refused", instance="a"}', values: '1+0x11 0+0x60'}
+      # 30 days and 115 seconds
+      - {series: 'pgraft_proxy_certificate_expiry_timestamp_seconds{job="certificate", instance="a"}', values: '2592115+0x60'}
+
+    promql_expr_test:
+      - expr: min by (alertname, job, scope) (min_over_time(timestamp(ALERTS{alertstate="firing"})[1h:10s]))
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PgraftNoProxy", job="shared", scope="stopped"}', value: 150}
+          - {labels: '{alertname="PgraftNoProxy", job="own", scope="not ready"}', value: 150}
+          - {labels: '{alertname="PgraftNoProxy", job="release 1.4"}', value: 150}
+          - {labels: '{alertname="PgraftNoProxy", job="pgraft-proxy"}', value: 150}
+          - {labels: '{alertname="PgraftProxyLoginsFail", job="refused"}', value: 180}
+          - {labels: '{alertname="PgraftProxyCertificateExpires", job="certificate"}', value: 120}

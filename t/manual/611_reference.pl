@@ -137,7 +137,7 @@ sub metrics_of_deploy
 {
 	my @queries = map { slurp_file($_) =~ /\b(?:expr|query|series)"?: (.*)/g }
 	  glob($cluster->source('deploy/{prometheus/*.yml,grafana/*.json}'));
-	my @used = uniq map { /\b((?:pgraft|patroni)_\w+)/g } @queries;
+	my @used = uniq map { /\b((?:pgraft|patroni)_(?!proxy_)\w+)/g } @queries;    # t/clients/860 has those of proxies
 
 	cmp_ok(scalar @used, '>', 10, 'the alert rules and the dashboard use metrics');
 	none('a server has each of them', grep { !$metrics{$_} && !$metrics{ s/_(?:bucket|sum|count)$//r } } @used);

@@ -51,7 +51,7 @@ static const char *
 plan_of(const char *text, const char *member, bool with_secrets)
 {
 	CtlBundle	bundle = bundle_of(text, member);
-	CtlHost		host = {"/data", "ens3", read_template};
+	CtlHost		host = {"/data", "ens3", read_template, 24};
 	const char *all = "";
 
 	bundle.parts[CTL_PART_CA] = bundle.parts[CTL_PART_PROXY_CA] = "public";
@@ -197,6 +197,12 @@ test_proxy(void)
 	plan = plan_of(EXAMPLE "proxy.poolMode = Session\nproxy.transactionPort = 6434\nproxy.advert_interval = 0.2", "db1", false);
 	ok(strstr(plan, " --pool-mode session --transaction-port 6434\n") != NULL, "the proxy gets its mode and its further port");
 	ok(strstr(plan, "advert_int 0.2\n") != NULL, "keepalived gets its interval");
+	ok(strstr(plan, "keepalived.service.d") != NULL && strstr(plan, "Restart=always") != NULL, "systemd restarts keepalived");
+	ok(strstr(plan, " 10.0.0.100/24\n") != NULL, "a virtual IP with the prefix of its network has no option");
+	ok(strstr(plan_of(MEMBERS "proxy.address = '10.0.0.100/25'", "db1", false), "/25 noprefixroute\n") != NULL,
+	   "a virtual IP with a longer prefix gets no route");
+	ok(strstr(plan_of(MEMBERS "proxy.address = 'fd00::9/64'", "db1", false), "/64 preferred_lft 0\n") != NULL,
+	   "a virtual IPv6 address is deprecated as a source");
 	is_u64(ctl_parse_spec(EXAMPLE "proxy.advert_interval = 200")->n_mistakes, 1, "an interval in milliseconds is refused");
 	is_text(ctl_plan_connection(ctl_parse_spec(EXAMPLE)),
 			"host=10.0.0.100 port=6432 dbname=shop user=shop sslmode=verify-full sslrootcert=ca.crt "

@@ -27,8 +27,8 @@
 
 static void refuse(const char *message, const char *hint);
 static const char *read_template(const char *name);
-static const char *find_interface(const CtlSpec *spec);
-static bool is_in_network(const char *address, const struct ifaddrs *interface);
+static const char *find_interface(const CtlSpec *spec, int *prefix_length);
+static int	shared_prefix(const char *address, const struct ifaddrs *interface);
 static void check_programs(const CtlBundle *bundle);
 static void check_locale(const char *name);
 static void check_ports(const CtlApply *apply);
@@ -58,10 +58,10 @@ ctl_check_platform(void)
 bool
 ctl_check_machine(CtlApply *apply)
 {
-	CtlHost		host = {pnstrdup(apply->facts->data_directory, MAXPGPATH), NULL, read_template};
+	CtlHost		host = {pnstrdup(apply->facts->data_directory, MAXPGPATH), NULL, read_template, 0};
 
 	if (ctl_has_component(&apply->bundle, CTL_KEEPALIVED))
-		host.interface = find_interface(apply->bundle.spec);
+		host.interface = find_interface(apply->bundle.spec, &host.prefix_length);
 	apply->files = ctl_plan_files(&apply->bundle, &host);
 	check_programs(&apply->bundle);
 	if (!apply->bundle.self->is_witness)
@@ -91,9 +91,12 @@ read_template(const char *name)
 	return text;
 }
 
-/* Returns the interface that the file names, or else the one in whose network the virtual IP lies. */
+/*
+ * Returns the interface that the file names, or else the one in whose network the virtual IP lies.  Sets
+ * *prefix_length, which is 0 at first, as in CtlHost.
+ */
 static const char *
-find_interface(const CtlSpec *spec)
+find_interface(const CtlSpec *spec, int *prefix_length)
 {
 	const char *name = ctl_spec_get(spec, "proxy.interface");
 	const char *found = NULL;
@@ -101,9 +104,14 @@ find_interface(const CtlSpec *spec)
 
 	if (getifaddrs(&all) != 0)
 		pg_fatal("could not list the network interfaces: %m");
-	for (const struct ifaddrs *one = all; one != NULL && found == NULL; one = one->ifa_next)
-		if (name != NULL ? strcmp(name, one->ifa_name) == 0 : is_in_network(ctl_virtual_ip(spec), one))
+	for (const struct ifaddrs *one = all; one != NULL && *prefix_length == 0; one = one->ifa_next)
+	{
+		if (name != NULL && strcmp(name, one->ifa_name) != 0)
+			continue;
+		*prefix_length = shared_prefix(ctl_virtual_ip(spec), one);
+		if (name != NULL || *prefix_length > 0)
 			found = pg_strdup(one->ifa_name);
+	}
 	freeifaddrs(all);
 	if (found == NULL)
 		refuse(psprintf("this machine has no interface for the virtual IP %s", ctl_virtual_ip(spec)),
@@ -111,8 +119,9 @@ find_interface(const CtlSpec *spec)
 	return found != NULL ? found : "";
 }
 
-static bool
-is_in_network(const char *address, const struct ifaddrs *interface)
+/* Returns the prefix length of the interface's network if the address lies in it, or else 0. */
+static int
+shared_prefix(const char *address, const struct ifaddrs *interface)
 {
 	unsigned char bytes[sizeof(struct in6_addr)];
 	int			length = ctl_parse_address(address, bytes) / BITS_PER_BYTE;
@@ -121,13 +130,17 @@ is_in_network(const char *address, const struct ifaddrs *interface)
 		offsetof(struct sockaddr_in, sin_addr) : offsetof(struct sockaddr_in6, sin6_addr);
 	const unsigned char *own = (const unsigned char *) interface->ifa_addr;
 	const unsigned char *mask = (const unsigned char *) interface->ifa_netmask;
+	int			bits = 0;
 
 	if (own == NULL || mask == NULL || interface->ifa_addr->sa_family != family)
-		return false;
+		return 0;
 	for (int i = 0; i < length; i++)
+	{
 		if (((bytes[i] ^ own[offset + i]) & mask[offset + i]) != 0)
-			return false;
-	return true;
+			return 0;
+		bits += __builtin_popcount(mask[offset + i]);
+	}
+	return bits;
 }
 
 static void

@@ -65,6 +65,7 @@ typedef struct CtlHost
 	const char *data_directory;
 	const char *interface;		/* for the virtual IP */
 	const char *(*template_of) (const char *name);	/* a file of deploy/ */
+	int			prefix_length;	/* of its network with that IP; 0 = none */
 } CtlHost;
 
 /* Returns all files that "apply" manages. */

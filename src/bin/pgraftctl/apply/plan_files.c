@@ -30,6 +30,7 @@ typedef struct Source
 } Source;
 
 static CtlSettings template_values(const CtlBundle *bundle, const CtlHost *host);
+static const char *address_entry(const CtlSpec *spec, const CtlHost *host);
 static const char *router_id(const CtlSpec *spec);
 static const char *look_up(const char *name, const void *arg);
 
@@ -46,7 +47,7 @@ static const Source sources[] = {
 	{CTL_MEMBER, UNITS CTL_MEMBER_UNIT ".d/apply.conf", "apply/member-unit.conf", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 
 	{CTL_PROXY, CTL_PROXY_SECRETS "/ca.crt", NULL, CTL_PART_CA, NULL, CTL_NEEDS_RELOAD},
-	{CTL_PROXY, CTL_PROXY_SECRETS "/front-ca.crt", NULL, CTL_PART_PROXY_CA, NULL, CTL_NO_EFFECT},
+	{CTL_PROXY, CTL_PROXY_SECRETS "/front-ca.crt", NULL, CTL_PART_PROXY_CA, NULL, CTL_NEEDS_RELOAD},
 	{CTL_PROXY, CTL_PROXY_SECRETS "/front.key", NULL, CTL_PART_PROXY_KEY, CTL_PROXY_USER, CTL_NEEDS_RELOAD},
 	{CTL_PROXY, CTL_PROXY_SECRETS "/front.crt", NULL, CTL_PART_PROXY_CERTIFICATE, CTL_PROXY_USER, CTL_NEEDS_RELOAD},
 	{CTL_PROXY, CTL_PROXY_SECRETS "/password", NULL, CTL_PART_PROXY_PASSWORD, CTL_PROXY_USER, CTL_NEEDS_RELOAD},
@@ -54,6 +55,7 @@ static const Source sources[] = {
 	{CTL_PROXY, UNITS CTL_PROXY_UNIT ".d/apply.conf", "apply/proxy-unit.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RESTART},
 
 	{CTL_KEEPALIVED, "/etc/keepalived/keepalived.conf", "apply/keepalived.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RELOAD},
+	{CTL_KEEPALIVED, UNITS "keepalived.service.d/apply.conf", "apply/keepalived-unit.conf", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 
 	{CTL_FULL_BACKUPS, UNITS "pgraft-backup@.service", "apply/backup.service", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 	{CTL_FULL_BACKUPS, UNITS "pgraft-backup-full.timer", "apply/backup.timer", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
@@ -108,10 +110,29 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "backup_options", has_backups ? ctl_plan_backup_options(bundle) : NULL);
 	ctl_put_setting(&values, "data_directory", host->data_directory);
 	ctl_put_setting(&values, "interface", host->interface);
-	ctl_put_setting(&values, "virtual_ip", ctl_spec_get(spec, "proxy.address"));
+	ctl_put_setting(&values, "virtual_ip", address_entry(spec, host));
 	ctl_put_setting(&values, "router_id", router_id(spec));
 	ctl_put_setting(&values, "advert_interval", ctl_spec_get(spec, "proxy.advert_interval"));
 	return values;
+}
+
+/*
+ * Returns the virtual IP for keepalived, or NULL.  Its options keep it from becoming the source of the
+ * machine's own connections, which no rule admits.  IPv6 would prefer the newest address, and IPv4 that of
+ * the narrowest route.
+ */
+static const char *
+address_entry(const CtlSpec *spec, const CtlHost *host)
+{
+	const char *address = ctl_spec_get(spec, "proxy.address");
+	int			prefix_length;
+
+	if (address == NULL)
+		return NULL;
+	if (strchr(address, ':') != NULL)
+		return psprintf("%s preferred_lft 0", address);
+	prefix_length = ctl_number_of(address + strcspn(address, "/") + 1);
+	return host->prefix_length > 0 && host->prefix_length < prefix_length ? psprintf("%s noprefixroute", address) : address;
 }
 
 /* Returns the VRRP router id.  By default it is the last byte of the virtual IP, so clusters differ. */

@@ -47,8 +47,16 @@ extern PGconn *ctl_connect_to_console(const char *complete, int seconds);
  */
 extern bool ctl_is_busy(const char *conninfo);
 
-/* Returns whether a login with PQERRORS_SQLSTATE has failed because of its password. */
-extern bool ctl_is_wrong_password(const PGconn *connection);
+typedef enum CtlLoginError
+{
+	CTL_WRONG_PASSWORD,
+	CTL_SERVER_IS_BUSY,			/* it is full, starts or stops */
+	CTL_NOT_AUTHORIZED,			/* by pg_hba.conf, or for lack of LOGIN */
+	CTL_OTHER_LOGIN_ERROR
+} CtlLoginError;
+
+/* Returns why a login with PQERRORS_SQLSTATE has failed.  Of several attempts, the first in that list counts. */
+extern CtlLoginError ctl_login_error(const PGconn *connection);
 
 /* Like ctl_connect_within(), with a long deadline.  Returns NULL after an error message. */
 extern PGconn *ctl_connect_string(const char *conninfo);

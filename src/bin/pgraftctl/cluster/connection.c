@@ -26,6 +26,7 @@
 #include "cluster/cluster.h"
 #include "util/spawn.h"
 
+#define INVALID_AUTHORIZATION "28000"
 #define INVALID_PASSWORD "28P01"
 #define TOO_MANY_CONNECTIONS "53300"
 #define CANNOT_CONNECT_NOW "57P03"
@@ -288,18 +289,22 @@ bool
 ctl_is_busy(const char *conninfo)
 {
 	PGconn	   *connection = open_connection(conninfo, CTL_ANSWER_SECONDS, PQERRORS_SQLSTATE);
-	bool		busy = PQstatus(connection) == CONNECTION_OK ||
-		strstr(PQerrorMessage(connection), " " TOO_MANY_CONNECTIONS "\n") != NULL ||
-		strstr(PQerrorMessage(connection), " " CANNOT_CONNECT_NOW "\n") != NULL;
+	bool		busy = PQstatus(connection) == CONNECTION_OK || ctl_login_error(connection) == CTL_SERVER_IS_BUSY;
 
 	PQfinish(connection);
 	return busy;
 }
 
-bool
-ctl_is_wrong_password(const PGconn *connection)
+CtlLoginError
+ctl_login_error(const PGconn *connection)
 {
-	return strstr(PQerrorMessage(connection), " " INVALID_PASSWORD "\n") != NULL;
+	const char *codes = PQerrorMessage(connection);
+
+	if (strstr(codes, " " INVALID_PASSWORD "\n") != NULL)
+		return CTL_WRONG_PASSWORD;
+	if (strstr(codes, " " TOO_MANY_CONNECTIONS "\n") != NULL || strstr(codes, " " CANNOT_CONNECT_NOW "\n") != NULL)
+		return CTL_SERVER_IS_BUSY;
+	return strstr(codes, " " INVALID_AUTHORIZATION "\n") != NULL ? CTL_NOT_AUTHORIZED : CTL_OTHER_LOGIN_ERROR;
 }
 
 static PGconn *

@@ -32,6 +32,7 @@ static bool listen_on(const CtlProxy *proxy, const char *host);
 static enum MHD_Result answer(void *proxy, struct MHD_Connection *connection, const char *path,
 							  const char *method, const char *version, const char *body, size_t *body_size,
 							  void **request);
+static enum MHD_Result answer_readiness(struct MHD_Connection *connection);
 static enum MHD_Result respond(struct MHD_Connection *connection, unsigned int status, const char *text);
 
 static struct MHD_Daemon *daemons[MAX_DAEMONS];
@@ -99,7 +100,6 @@ static enum MHD_Result
 answer(void *proxy, struct MHD_Connection *connection, const char *path, const char *method,
 	   const char *version, const char *body, size_t *body_size, void **request)
 {
-	const char *obstacle = ctl_why_not_ready();
 	enum MHD_Result result;
 	char	   *metrics;
 
@@ -113,14 +113,31 @@ answer(void *proxy, struct MHD_Connection *connection, const char *path, const c
 	if (strcmp(path, "/liveness") == 0)
 		return respond(connection, MHD_HTTP_OK, "running\n");
 	if (strcmp(path, "/readiness") == 0)
-		return obstacle == NULL ? respond(connection, MHD_HTTP_OK, "ready\n") :
-			respond(connection, MHD_HTTP_SERVICE_UNAVAILABLE, obstacle);
+		return answer_readiness(connection);
 	if (strcmp(path, "/metrics") != 0)
 		return respond(connection, MHD_HTTP_NOT_FOUND, "a proxy has /readiness, /liveness and /metrics\n");
 	metrics = ctl_proxy_metrics(proxy);
 	result = respond(connection, MHD_HTTP_OK, metrics);
 	pg_free(metrics);
 	return result;
+}
+
+static enum MHD_Result
+answer_readiness(struct MHD_Connection *connection)
+{
+	const char *purpose = MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "for");
+	const char *obstacle;
+
+	if (purpose == NULL)
+		obstacle = ctl_why_not_ready();
+	else if (strcmp(purpose, "logins") == 0)
+		obstacle = ctl_readiness().for_logins;
+	else if (strcmp(purpose, "sessions") == 0)
+		obstacle = ctl_readiness().for_sessions;
+	else
+		return respond(connection, MHD_HTTP_BAD_REQUEST, "use for=logins or for=sessions\n");
+	return obstacle == NULL ? respond(connection, MHD_HTTP_OK, "ready\n") :
+		respond(connection, MHD_HTTP_SERVICE_UNAVAILABLE, obstacle);
 }
 
 static enum MHD_Result

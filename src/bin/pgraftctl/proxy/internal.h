@@ -11,6 +11,7 @@
 #define PGRAFTCTL_PROXY_INTERNAL_H
 
 #include "proxy/proxy.h"
+#include "proxy/readiness_rule.h"
 #include "proxy/routing.h"
 #include "util/spawn.h"
 
@@ -50,6 +51,15 @@ typedef struct CtlLoginList
 	int			n;
 } CtlLoginList;
 
+/* What a member says of its cluster.  That of a standby is kept only while the proxy has no primary. */
+typedef struct CtlMemberView
+{
+	int64		at;				/* 0 = never */
+	bool		has_majority;
+	bool		is_paused;		/* failover; only a standby says so */
+	int			primary;		/* that it hears, or CTL_NO_SERVER */
+} CtlMemberView;
+
 /* The session in which the proxy watches a server.  ctl_servers has the rest at the same index. */
 typedef struct CtlWatch
 {
@@ -59,6 +69,8 @@ typedef struct CtlWatch
 	bool		is_old;			/* of release 1.2, without pooled sessions */
 	int			max_connections;	/* 0 = not known yet */
 	bool		is_released;	/* set by the caller, while it is leaving */
+	char		loaded_at[64];	/* its configuration */
+	CtlMemberView view;
 
 	/* News, which the caller resets. */
 	bool		has_reloaded;	/* its configuration */
@@ -77,7 +89,6 @@ typedef struct CtlWatch
 	bool		is_verified;	/* the session leads to the proxy's cluster */
 	bool		has_failed_logins;	/* the last call of pgraft_proxy_logins() */
 	char		logins_hash[24];
-	char		loaded_at[64];
 	char	   *complaint;		/* the last one that was logged */
 } CtlWatch;
 
@@ -316,6 +327,9 @@ extern CtlServerState ctl_servers[CTL_PROXY_SLOTS];
 /* The proxy's cluster.  The caller may set it before the first ctl_await_news(). */
 extern CtlClusterIdentity ctl_cluster_identity;
 
+/* Its pgraft.cluster_id, or "" until a member has answered. */
+extern char ctl_cluster_name[NAMEDATALEN];
+
 /* Unless servers may be remote, only those on the loopback interface are used. */
 extern void ctl_begin_watching(CtlProxy *proxy, bool may_be_remote);
 
@@ -337,15 +351,16 @@ extern bool ctl_members_have_changed(void);
 /* Returns whether a member of the proxy's cluster has answered within the last seconds. */
 extern bool ctl_is_logged_in(void);
 
-/* ---- password.c ---- */
+/* ---- login_check.c ---- */
 
-/* Lets a later call of ctl_check_proxy_password() begin a login. */
+/* Lets a later call of ctl_check_login() begin a login. */
 extern void ctl_schedule_password_check(void);
 
-/* Begins or continues a login at the primary, if a check is scheduled.  Does not wait for the server. */
-extern void ctl_check_proxy_password(const CtlProxy *proxy);
+/* Begins or continues a login at the primary, if there is one and a check is due.  Does not wait. */
+extern void ctl_check_login(const CtlProxy *proxy, int primary, int64 now);
 
-/* Returns the result of the last check. */
+/* These return what the checks have found. */
+extern CtlLoginResult ctl_login_result(void);
 extern bool ctl_proxy_password_is_refused(void);
 
 /* ---- members_file.c ---- */
@@ -402,10 +417,26 @@ extern int	ctl_steer(void);
 /* Returns whether new transactions on the port can reach that server. */
 extern bool ctl_port_leads_to(CtlPort port, int server);
 
-/* ---- metrics.c ---- */
+/* ---- readiness.c ---- */
 
-/* Returns NULL if the proxy is ready for clients, or else a line with the reason. */
+/* Checks the contact with the cluster and the proxy's login.  The main loop calls it in each turn. */
+extern void ctl_update_readiness(const CtlProxy *proxy);
+
+/* Returns the result of the last such call. */
+extern CtlReadiness ctl_readiness(void);
+
+/* Returns NULL if a plain /readiness succeeds, or else a line with the reason. */
 extern const char *ctl_why_not_ready(void);
+
+/* ---- certificate.c ---- */
+
+/* Reads the expiry of the certificate for clients.  Keeps the old one if the files are unusable. */
+extern void ctl_read_proxy_certificate(const CtlProxy *proxy);
+
+/* Returns it in seconds since the Unix epoch, or 0 if there is none. */
+extern int64 ctl_proxy_certificate_expiry(void);
+
+/* ---- metrics.c ---- */
 
 /* Returns the allocated answer to /metrics. */
 extern char *ctl_proxy_metrics(const CtlProxy *proxy);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * metrics.c
- *	  A proxy's readiness, and its metrics in the text format of Prometheus.
+ *	  A proxy's metrics, in the text format of Prometheus.
  *
  * Anybody may read them, so they name no role and no database.  A request costs PgBouncer nothing: the
  * figures are those of the last periodic check.
@@ -38,6 +38,8 @@ typedef struct Metric
 	const char *label;
 } Metric;
 
+static void append_proxy_metrics(PQExpBuffer text, const CtlProxy *proxy);
+static void append_metric(PQExpBuffer text, const CtlProxy *proxy, const Metric *metric, int64 value);
 static void add_up_port(CtlPort port, double *figures);
 static void append_head(PQExpBuffer text, const char *name, const char *type, const char *help);
 
@@ -52,21 +54,6 @@ static const Metric port_metrics[N_FIGURES] = {
 	{"pool_usage_ratio", "gauge", "Active connections of the fullest pool, as a share of its size.", ""}
 };
 
-const char *
-ctl_why_not_ready(void)
-{
-	bool		is_served[CTL_N_PORTS] = {false};
-
-	for (int i = 0; i < ctl_n_poolers; i++)
-		is_served[ctl_poolers[i].config.port] |= ctl_poolers[i].is_running;
-	for (int i = 0; i < ctl_n_poolers; i++)
-		if (!is_served[ctl_poolers[i].config.port])
-			return "not ready: PgBouncer is not running\n";
-	if (ctl_proxy_password_is_refused())
-		return "not ready: the primary refuses the proxy's password\n";
-	return ctl_is_logged_in() ? NULL : "not ready: the proxy is not logged in to its cluster; see its log\n";
-}
-
 /* A proxy's name has no character that needs an escape. */
 char *
 ctl_proxy_metrics(const CtlProxy *proxy)
@@ -75,11 +62,7 @@ ctl_proxy_metrics(const CtlProxy *proxy)
 	PQExpBufferData text;
 
 	initPQExpBuffer(&text);
-	append_head(&text, "ready", "gauge", "1 if /readiness answers with 200.");
-	appendPQExpBuffer(&text, "pgraft_proxy_ready{name=\"%s\"} %d\n", proxy->name, ctl_why_not_ready() == NULL);
-	append_head(&text, "pgbouncer_restarts_total", "counter", "Restarts of PgBouncer.");
-	appendPQExpBuffer(&text, "pgraft_proxy_pgbouncer_restarts_total{name=\"%s\"} " INT64_FORMAT "\n", proxy->name,
-					  ctl_proxy_counters.pooler_restarts);
+	append_proxy_metrics(&text, proxy);
 	for (int port = 0; port < CTL_N_PORTS; port++)
 		add_up_port((CtlPort) port, figures[port]);
 	for (int i = 0; i < N_FIGURES; i++)
@@ -94,6 +77,39 @@ ctl_proxy_metrics(const CtlProxy *proxy)
 								  ctl_port_names[port], metric->label, figures[port][i]);
 	}
 	return text.data;
+}
+
+/* Appends the metrics that have no port. */
+static void
+append_proxy_metrics(PQExpBuffer text, const CtlProxy *proxy)
+{
+	char	   *cluster = ctl_escape(ctl_cluster_name, "\"\\");
+	char	   *scope = psprintf(",scope=\"%s\"", cluster);
+	const Metric info = {"info", "gauge", "Always 1.  The label scope names the proxy's cluster.", scope};
+	const Metric ready = {"ready", "gauge", "1 if /readiness answers with 200.", ""};
+	const Metric logins = {"ready_for_logins", "gauge", "1 if /readiness?for=logins answers with 200.", ""};
+	const Metric restarts = {"pgbouncer_restarts_total", "counter", "Restarts of PgBouncer.", ""};
+	const Metric expiry = {
+		"certificate_expiry_timestamp_seconds", "gauge",
+		"When the certificate that clients see expires, in seconds since the Unix epoch.", ""
+	};
+
+	if (cluster[0] != '\0')
+		append_metric(text, proxy, &info, 1);
+	append_metric(text, proxy, &ready, ctl_why_not_ready() == NULL);
+	append_metric(text, proxy, &logins, ctl_readiness().for_logins == NULL);
+	append_metric(text, proxy, &restarts, ctl_proxy_counters.pooler_restarts);
+	if (ctl_proxy_certificate_expiry() != 0)
+		append_metric(text, proxy, &expiry, ctl_proxy_certificate_expiry());
+	pg_free(scope);
+	pg_free(cluster);
+}
+
+static void
+append_metric(PQExpBuffer text, const CtlProxy *proxy, const Metric *metric, int64 value)
+{
+	append_head(text, metric->name, metric->type, metric->help);
+	appendPQExpBuffer(text, "pgraft_proxy_%s{name=\"%s\"%s} " INT64_FORMAT "\n", metric->name, proxy->name, metric->label, value);
 }
 
 static void

@@ -54,7 +54,7 @@ ctl_run_proxy(const CtlOptions *options, CtlProxy *proxy)
 
 		if (ctl_members_have_changed())
 			ctl_remember_members(proxy, options->from);
-		ctl_check_proxy_password(proxy);
+		ctl_update_readiness(proxy);
 		ctl_serve_proxy_http();
 		ctl_await_news(ms);
 		if (proxy->has_old_member && !had_old_member)
@@ -86,6 +86,7 @@ start(CtlProxy *proxy)
 		!ctl_begin_steering(proxy))
 		return false;
 	ctl_warn_of_default_pool_mode(proxy);
+	ctl_read_proxy_certificate(proxy);
 	warn_of_old_pgbouncer(proxy);
 	pg_log_info("listening on %s: port %d for the primary, port %d for readers%s%s", proxy->listen,
 				proxy->ports[CTL_WRITE_PORT], proxy->ports[CTL_READ_PORT],
@@ -138,6 +139,7 @@ reload(const CtlOptions *options, CtlProxy *proxy)
 	}
 	else
 		pg_log_warning("the proxy keeps its current password");
+	ctl_read_proxy_certificate(proxy);
 	for (int i = 0; i < ctl_n_poolers; i++)
 		ctl_poolers[i].route.needs_reload = true;
 }

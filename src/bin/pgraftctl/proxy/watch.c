@@ -37,7 +37,8 @@
 	"SELECT cluster_uid, system_identifier, current_setting('pgraft.proxy_pool_mode', true) IS NULL," \
 	" set_config('pgraft_proxy.timeout', $1, false) FROM pgraft_stat(), pg_control_system()"
 #define MEMBERS \
-	"SELECT host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', pg_conf_load_time()," \
+	"SELECT current_setting('pgraft.cluster_id'), state <> 'unknown', state IN ('steady', 'following')," \
+	" host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', pg_conf_load_time()," \
 	" (SELECT cluster_uid FROM pgraft_stat()), (SELECT extversion <> '1.2' FROM pg_extension WHERE extname = 'pgraft')," \
 	" (SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
 	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
@@ -49,6 +50,9 @@
 /* Columns of MEMBERS */
 enum
 {
+	MEMBER_CLUSTER_NAME,
+	MEMBER_IS_CONFIRMED,
+	MEMBER_IS_PRIMARY,
 	MEMBER_HOST,
 	MEMBER_PORT,
 	MEMBER_LAG,
@@ -86,6 +90,7 @@ static bool verify(CtlWatch *watch, const char *uid, int64 now);
 static CtlClusterContact find_contact(const CtlWatch *except);
 static void take_service(CtlWatch *watch, const char *row, int64 now);
 static void take_members(CtlWatch *source, const PGresult *rows, int64 now);
+static void take_view(CtlWatch *source, const PGresult *rows, int64 now);
 static void take_lag(CtlWatch *watch, const PGresult *rows, int row, int64 now);
 static void take_logins(CtlWatch *watch, const PGresult *rows);
 static void warn_of_old_extension(void);
@@ -96,6 +101,7 @@ static void disconnect(CtlWatch *watch);
 CtlWatch	ctl_watches[CTL_PROXY_SLOTS];
 CtlServerState ctl_servers[CTL_PROXY_SLOTS];
 CtlClusterIdentity ctl_cluster_identity;
+char		ctl_cluster_name[NAMEDATALEN];
 
 static const char *const service_names[] = {"none", "primary", "standby", "leaving"};
 static CtlProxy *proxy;
@@ -489,6 +495,7 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 		primary = (int) (source - ctl_watches);
 	if (primary >= 0 && source != &ctl_watches[primary])
 		return;
+	take_view(source, rows, now);
 	for (int row = 0; row < PQntuples(rows); row++)
 	{
 		CtlWatch   *watch = find_or_add(PQgetvalue(rows, row, MEMBER_HOST),
@@ -501,6 +508,8 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 		state_of(watch)->is_remote = proxy->site != NULL &&
 			strcmp(PQgetvalue(rows, row, MEMBER_SITE), proxy->site) != 0;
 		has_site = has_site || !state_of(watch)->is_remote;
+		if (PQgetvalue(rows, row, MEMBER_IS_PRIMARY)[0] == 't')
+			source->view.primary = (int) (watch - ctl_watches);
 		if (primary >= 0)
 			take_lag(watch, rows, row, now);
 	}
@@ -513,6 +522,17 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 	for (int i = 0; i < CTL_PROXY_SLOTS && primary >= 0; i++)
 		if (ctl_servers[i].is_member && !is_listed[i])
 			drop_member(&ctl_watches[i]);
+}
+
+/* Records what a member says of its cluster.  The caller adds the primary. */
+static void
+take_view(CtlWatch *source, const PGresult *rows, int64 now)
+{
+	source->view.at = now;
+	source->view.has_majority = PQgetvalue(rows, 0, MEMBER_IS_CONFIRMED)[0] == 't';
+	source->view.is_paused = PQgetvalue(rows, 0, MEMBER_IS_PAUSED)[0] == 't';
+	source->view.primary = CTL_NO_SERVER;
+	strlcpy(ctl_cluster_name, PQgetvalue(rows, 0, MEMBER_CLUSTER_NAME), sizeof(ctl_cluster_name));
 }
 
 /* A standby returns at half the limit.  Each change makes the readers' pool connect again. */
