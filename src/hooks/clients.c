@@ -18,7 +18,8 @@
  * replication clients from outside the cluster are treated in the same way, so a base
  * backup of such a server is possible.
  *
- * While "pgraftctl upgrade" holds the clients of a new primary, their logins wait (src/ha/upgrade.c).
+ * Logins also wait during the first second of a promotion, and while "pgraftctl upgrade" holds the clients
+ * of a new primary (src/ha/upgrade.c).
  *
  * The demotion ends the server's processes as a crash does (demote.c).  Sessions that have
  * not ended by then notify their client of the demotion, not of a crash.
@@ -57,6 +58,7 @@
 #include "utils/guc.h"
 #include "utils/guc_tables.h"
 #include "utils/relcache.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
@@ -64,12 +66,16 @@
 #include "pgraft/shmem.h"
 
 #define ADMIN_WAIT_MS 500		/* a superuser waits this long for the lease */
+#define PROMOTION_WAIT_MS 1000	/* less than the usual connect_timeout */
 #define CACHE_BYTES (256 * 1024)	/* for the files of the relation cache */
 #define PROMPT_ORPHANS 32
 #define YIELD_MS 500
+#define EXIT_MS 10				/* twice the processor time of an exit */
+#define EXIT_SPREAD_MS 2000
 #define READ_ONLY "default_transaction_read_only"
 
 static void admit_client(Port *port, int status);
+static void await_promotion(void);
 static bool cannot_write_cache(const char *database);
 static bool may_inspect(const char *user);
 static void end_at_once(SIGNAL_ARGS) pg_attribute_noreturn();
@@ -78,6 +84,7 @@ static void reset_read_only(void);
 static void add_hint(void *arg);
 
 static ClientAuthentication_hook_type previous_authentication = NULL;
+static long processors = 1;
 
 /* This session was told that it is read-only, because the server had no lease. */
 static bool forced_read_only = false;
@@ -92,6 +99,7 @@ pgraft_ha_install_clients(void)
 {
 	if (pgraft_ha_disabled("fence"))
 		return;
+	processors = Max(sysconf(_SC_NPROCESSORS_ONLN), 1);
 	previous_authentication = ClientAuthentication_hook;
 	ClientAuthentication_hook = admit_client;
 }
@@ -122,6 +130,7 @@ admit_client(Port *port, int status)
 		logged_in_at = pgraft_monotonic_ms();
 		pqsignal(SIGQUIT, end_at_once);
 		before_shmem_exit(yield_to_failover, (Datum) 0);
+		await_promotion();
 	}
 	if (RecoveryInProgress() && !am_walsender && cannot_write_cache(port->database_name))
 		ereport(FATAL,
@@ -157,6 +166,28 @@ admit_client(Port *port, int status)
 	(void) set_config_option_ext(READ_ONLY, "on", PGC_USERSET, PGC_S_INTERACTIVE, BOOTSTRAP_SUPERUSERID,
 								 GUC_ACTION_SET, true, 0, false);
 	forced_read_only = true;
+}
+
+/*
+ * Waits for a promotion of this server that has just begun.  Clients that look for the primary would
+ * otherwise log in at each member again and again, and take the processors from the promotion.
+ */
+static void
+await_promotion(void)
+{
+	while (RecoveryInProgress())
+	{
+		PgraftHaLocal local;
+		long		left;
+
+		pgraft_ha_read_local(&local);
+		left = PROMOTION_WAIT_MS - Max(TimestampDifferenceMilliseconds(local.role_since, GetCurrentTimestamp()),
+									   (long) (pgraft_monotonic_ms() - logged_in_at));
+		if (local.role != PGRAFT_HA_ROLE_PROMOTING || left <= 0)
+			break;
+		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, left, pgraft_wait_event());
+	}
+	ConditionVariableCancelSleep();
 }
 
 /*
@@ -222,21 +253,29 @@ end_at_once(SIGNAL_ARGS)
  * Delays the exit of a session after the postmaster has died.  All sessions exit at once
  * then, and each needs milliseconds of processor time to unmap its memory.  The consensus
  * worker, whose exit starts the failover, would wait behind hundreds of them.  So all but
- * the first few disconnect their client, and exit later.
+ * the first few disconnect their client, and exit later.  They take turns, so that a proxy
+ * or another server on this machine keeps half of the processors.
  */
 static void
 yield_to_failover(int code, Datum arg)
 {
-	struct timespec left = {0, YIELD_MS * 1000000L};
+	struct timespec left;
+	long		turn;
+	long		delay;
 
 	(void) code;
 	(void) arg;
 
 	/* PostmasterIsAlive() waits for a signal that comes later than the wakeup */
-	if (PostmasterIsAliveInternal() ||
-		pg_atomic_fetch_add_u32(&pgraft_ha_shared->orphans, 1) < PROMPT_ORPHANS)
+	if (PostmasterIsAliveInternal())
+		return;
+	turn = (long) pg_atomic_fetch_add_u32(&pgraft_ha_shared->orphans, 1) - PROMPT_ORPHANS;
+	if (turn < 0)
 		return;
 	(void) shutdown(MyProcPort->sock, SHUT_RDWR);
+	delay = YIELD_MS + turn * EXIT_MS / processors % EXIT_SPREAD_MS;
+	left.tv_sec = delay / 1000;
+	left.tv_nsec = delay % 1000 * 1000000;
 	while (nanosleep(&left, &left) != 0 && errno == EINTR)
 		;
 }
