@@ -23,6 +23,7 @@
 #include "postgres.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "access/xlog.h"
@@ -32,6 +33,8 @@
 #include "pgraft/hooks.h"
 
 static int	compare_segments(const void *a, const void *b);
+static void rename_spares_after(XLogSegNo kept, TimeLineID timeline, XLogSegNo next,
+								void (*on_progress) (void));
 
 bool
 pgraft_ha_segment_has_wal(TimeLineID timeline, XLogSegNo number)
@@ -90,15 +93,37 @@ compare_segments(const void *a, const void *b)
 }
 
 /*
- * A file that cannot be renamed is left to PostgreSQL.  A failed flush could lose WAL later, so that is
- * fatal.
+ * A standby that has predicted the timeline calls this again while commits wait for it.  So pg_wal is listed
+ * only if it has changed since.
  */
 void
 pgraft_ha_move_spare_segments(TimeLineID timeline, XLogRecPtr fork, bool is_standby,
 							  void (*on_progress) (void))
 {
+	static TimeLineID moved_to = 0;
+	static struct timespec moved_at;
 	XLogSegNo	next = fork / wal_segment_size + 1;
 	XLogSegNo	kept = Max(pgraft_ha_recorded_position() / wal_segment_size, is_standby ? next : next - 1);
+	struct stat status;
+
+	if (timeline == moved_to && stat(XLOGDIR, &status) == 0 &&
+		status.st_mtim.tv_sec == moved_at.tv_sec && status.st_mtim.tv_nsec == moved_at.tv_nsec)
+		return;
+	rename_spares_after(kept, timeline, next, on_progress);
+	if (stat(XLOGDIR, &status) == 0)
+	{
+		moved_to = timeline;
+		moved_at = status.st_mtim;
+	}
+}
+
+/*
+ * Gives the spare segments after `kept` the unused names of that timeline, from `next` on.  A file that
+ * cannot be renamed is left to PostgreSQL.  A failed flush could lose WAL later, so that is fatal.
+ */
+static void
+rename_spares_after(XLogSegNo kept, TimeLineID timeline, XLogSegNo next, void (*on_progress) (void))
+{
 	PgraftSegment *segments;
 	int			n = pgraft_ha_list_segments_after(next - 1, &segments);
 	int			moved = 0;
