@@ -157,4 +157,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum c17c448b0c48ae6d
+# checksum 40e65d8cbc1fd8fb

@@ -103,6 +103,7 @@ spec:
             - --certificates=/run/secrets/pgraft
             - --tls-name=front
             - --password-file=/run/secrets/pgraft/password
+            - --pool-mode=session
             - --http-port=8009
           env:
             - name: PGRAFT_MEMBERS
@@ -147,4 +148,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum 36baa9cf4020b742
+# checksum d5652afca16513d6

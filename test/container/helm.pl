@@ -28,6 +28,7 @@ delete @ENV{ grep { /^(?:HELM_|KUBE|ETCD_)/ } keys %ENV };
 without_cluster();
 monitoring();
 start_control_plane();
+pool_modes();
 pod_security();
 placement_and_eviction();
 all_values();
@@ -59,7 +60,8 @@ sub without_cluster
 		[ 'backup.s3.bucket=b,backup.claimName=c', qr/cannot both be set/ ], [ 'backup.s3.bucket=b,backup.s3.endpoint=http://s3', qr/must use HTTPS/ ],
 		[ 'restore.targetTime=2030-01-31 14:30:00+00', qr/restore needs a repository/ ],
 		[ 'restore.claimName=c,restore.targetTime=2030-01-31 14:30:00', qr/time with a zone/ ],
-		[ 'members.storage.size=10GB', qr/size/ ],
+		[ 'members.storage.size=10GB', qr/size/ ], [ 'proxy.poolMode=statement', qr/poolMode/ ],
+		[ 'proxy.sessionPort=6434,proxy.transactionPort=6434', qr/must differ/ ],
 		[ 'restore.s3.bucket=b,backup.s3.bucket=b', qr/backup.path to another/ ]);
 
 	is((attempt(qw(helm lint --strict), CHART))[0], 0, 'helm lint finds nothing');
@@ -86,6 +88,38 @@ sub without_cluster
 	must('cp', '-R', qw(deploy scripts), $directory);
 	must("$directory/scripts/update-manifests");
 	is_deeply([ attempt(qw(diff -r deploy/kubernetes), "$directory/deploy/kubernetes") ], [ 0, '' ], 'the plain manifests are what the chart gives');
+	return;
+}
+
+sub pool_modes
+{
+	my @rows = (
+
+		# the values of "proxy", its options, the ports of the Service, the printed port, and whether the notes warn
+		[ {}, '--session-port=6434', '5432 6434', 6434, 1 ],
+		[ { poolMode => undef, transactionPort => undef, options => undef }, '--session-port=6434', '5432 6434', 6434, 1 ],
+		[ { sessionPort => 7000 }, '--session-port=7000', '5432 7000', 7000, 1 ],
+		[ { transactionPort => 6434 }, '--session-port=6435 --transaction-port=6434', '5432 6435 6434', 6435, 1 ],
+		[ { options => ['--session-port=7000'] }, '--session-port=7000 --session-port=7000', '5432 7000', 7000, 1 ],
+		[ { httpPort => 0 }, '', '5432', 5432, 1 ],
+		[ { poolMode => 'session' }, '--pool-mode=session', '5432', 5432, 0 ],
+		[ { poolMode => 'session', transactionPort => 6435 }, '--pool-mode=session --transaction-port=6435', '5432 6435', 5432, 0 ],
+		[ { poolMode => 'transaction' }, '--pool-mode=transaction', '5432', 5432, 0 ],
+		[ { options => ['--pool-mode=session'] }, '--pool-mode=session', '5432', 5432, 0 ],
+		[ { options => [qw(--pool-mode session)] }, '--pool-mode session', '5432', 5432, 0 ]);
+
+	for my $row (@rows)
+	{
+		my ($proxy, @expected) = @$row;
+		my $values = JSON::PP->new->canonical->encode({ proxy => $proxy });
+		my ($manifest, $notes) = must(\$values, qw(helm install pgraft --dry-run=client -f -), CHART) =~ /^MANIFEST:\n(.*)^NOTES:\n(.*)/ms;
+		my %spec = map { ("$_->{kind} $_->{metadata}{name}" => $_->{spec}) } yaml_documents($manifest);
+		my @options = grep { /pool-mode|session|transaction/ } @{ $spec{'Deployment pgraft-proxy'}{template}{spec}{containers}[0]{command} };
+		my @ports = map { $_->{port} } @{ $spec{'Service pgraft-primary'}{ports} };
+
+		is_deeply([ "@options", "@ports", $notes =~ /host=\S+ port=(\d+) .*keepalives_idle=1/, $notes =~ /reaches other clients.*poolMode: session/s ? 1 : 0 ],
+			\@expected, "the pool modes of $values");
+	}
 	return;
 }
 

@@ -103,15 +103,19 @@ proxy:
   existingSecret: ""
   # More host names for the generated certificate, such as that of a load balancer.
   hostNames: []
-  # A further port of the Service for the primary, in session mode, such as 6434.  0 means none.
+  # Set "poolMode: session", in which applications work as they do on a server.  With "transaction" they must not keep
+  # session state.  Empty means transaction mode with a warning, and with 6434 as the default of sessionPort.
+  poolMode: ""
+  # Further ports of the Service for the primary, each in that mode.  0 means none.
   sessionPort: 0
+  transactionPort: 0
   # The port of the pods for /readiness and /metrics.  An image of release 1.2 needs 0, which means none.
   httpPort: 8009
   # Log each login with the client's address.
   logLogins: false
   # More settings of PgBouncer, such as max_client_conn: 2000.
   pgbouncerSettings: {}
-  # More options of "pgraftctl proxy", such as --pool-mode=session.
+  # More options of "pgraftctl proxy", such as --max-lag=64.
   options: []
   service:
     type: ClusterIP

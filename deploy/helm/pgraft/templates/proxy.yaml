@@ -1,6 +1,7 @@
 {{- if .Values.proxy.enabled }}
 {{- $app := printf "%s-proxy" (include "pgraft.name" .) }}
 {{- $pods := dict "root" . "app" $app "values" .Values.proxy }}
+{{- $modePorts := include "pgraft.modePorts" . | fromJson }}
 {{- range $ending, $port := dict "-primary" 6432 "-readers" 6433 }}
 apiVersion: v1
 kind: Service
@@ -14,9 +15,9 @@ spec:
   selector: {app: {{ quote $app }}}
   ports:
     - {name: postgresql, port: 5432, targetPort: {{ $port }}}
-    {{- /* it keeps its number, because the server's hint for pg_dump names that */}}
-    {{- if and (eq $ending "-primary") $.Values.proxy.sessionPort }}
-    - {name: session, port: {{ $.Values.proxy.sessionPort }}, targetPort: {{ $.Values.proxy.sessionPort }}}
+    {{- /* they keep their numbers, because the server's hints name those */}}
+    {{- range $mode, $number := eq $ending "-primary" | ternary $modePorts dict }}
+    - {name: {{ $mode }}, port: {{ $number }}, targetPort: {{ $number }}}
     {{- end }}
 ---
 {{- end }}
@@ -57,8 +58,11 @@ spec:
             - --certificates=/run/secrets/pgraft
             - --tls-name=front
             - --password-file=/run/secrets/pgraft/password
-            {{- with .Values.proxy.sessionPort }}
-            - --session-port={{ . }}
+            {{- with .Values.proxy.poolMode }}
+            - --pool-mode={{ . }}
+            {{- end }}
+            {{- range $mode, $number := $modePorts }}
+            - --{{ $mode }}-port={{ $number }}
             {{- end }}
             {{- with .Values.proxy.httpPort }}
             - --http-port={{ . }}
@@ -83,8 +87,8 @@ spec:
           ports:
             - {name: primary, containerPort: 6432}
             - {name: readers, containerPort: 6433}
-            {{- with .Values.proxy.sessionPort }}
-            - {name: session, containerPort: {{ . }}}
+            {{- range $mode, $number := $modePorts }}
+            - {name: {{ $mode }}, containerPort: {{ $number }}}
             {{- end }}
             {{- with .Values.proxy.httpPort }}
             - {name: http, containerPort: {{ . }}}
