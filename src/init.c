@@ -274,6 +274,7 @@ install_ha(void)
 	pgraft_ha_install_lookup_sessions();
 	pgraft_ha_install_login_changes();
 	pgraft_ha_install_pooled_sessions();
+	pgraft_ha_install_session_mode();
 	pgraft_ha_install_fence();
 	pgraft_ha_install_precommit();
 	pgraft_ha_install_guard();

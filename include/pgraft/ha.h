@@ -389,6 +389,10 @@ typedef struct PgraftHaShared
 	pg_atomic_uint64 hold_requested;
 	pg_atomic_uint64 hold_done;
 
+	/* the sessions of proxies in session mode (src/hooks/session_drain.c) */
+	pg_atomic_uint32 busy_sessions; /* how many are in a transaction */
+	pg_atomic_uint32 sessions_end;	/* boolean: none may begin another one */
+
 	/* after a major upgrade (src/ha/upgrade.c); all are boolean */
 	pg_atomic_uint32 upgrade_holds; /* clients wait for "pgraftctl upgrade" */
 	pg_atomic_uint32 awaits_first_write;	/* the document has an

@@ -94,6 +94,31 @@ extern void pgraft_hide_startup_settings(void);
 /* Makes this pooled session report the settings that PgBouncer keeps for each client. */
 extern void pgraft_report_startup_settings(void);
 
+/* Takes the value of PGRAFT_STARTUP_SETTINGS, before either of those two. */
+extern void pgraft_expect_startup_settings(const char *names);
+
+/* In a password lookup, makes PgBouncer add PGRAFT_STARTUP_MARKER to the settings of the client. */
+extern void pgraft_mark_new_client(void);
+
+/* Makes the values in PgBouncer's SET statements those that RESET returns to. */
+extern void pgraft_adopt_startup_settings(const char *query);
+
+/* Undoes that for the next client.  Returns false if it cannot. */
+extern bool pgraft_forget_startup_settings(void);
+
+/* ---- src/hooks/session_mode.c ---- */
+
+/* Installs the hooks for the sessions of a pool in session mode. */
+extern void pgraft_ha_install_session_mode(void);
+
+/* ---- src/hooks/session_drain.c ---- */
+
+/* Makes a planned stop of the server wait for this session's transaction. */
+extern void pgraft_enable_session_drain(void);
+
+/* Counts such a session as busy before a statement, or ends it if it may not begin a transaction. */
+extern void pgraft_mark_session_busy(void);
+
 /* ---- src/hooks/login_changes.c ---- */
 
 /* Installs the utility hook that counts changes of roles and databases for proxies. */
@@ -114,6 +139,9 @@ extern bool pgraft_is_proxy_role(Oid role);
 
 /* In a proxy's session, waits until the role has a connection to this database or can get one. */
 extern void pgraft_await_free_connection(Oid role);
+
+/* Ends this new connection of a pool in session mode, unless it leaves PGRAFT_SESSION_RESERVE() free. */
+extern void pgraft_admit_pooled_session(void);
 
 /* ---- src/sql/verifier.c ---- */
 

@@ -6,6 +6,7 @@
  * The server only announces that it is leaving.  Each proxy waits for such news in a
  * session (src/sql/proxies.c), and answers when it has released the server.  Nobody has to
  * resume a proxy: it continues as soon as a server says that it is the primary.
+ * The server then waits for the transactions of long-lived sessions (src/hooks/session_drain.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -33,15 +34,19 @@ pgraft_ha_leave_proxies(int limit_ms)
 	raft_time	now = pgraft_monotonic_ms();
 	PgraftProxy proxy;
 	int			position = 0;
+	bool		is_late;
 
 	if (requested_at == 0)
 		requested_at = now;
+	is_late = now - requested_at >= (raft_time) limit_ms;
 	pgraft_set_leaving(true);
 	while (pgraft_next_proxy(&position, &proxy))
-		if (!proxy.released && proxy.silent_for < PGRAFT_PROXY_SILENT_MS &&
-			now - requested_at < (raft_time) limit_ms)
+		if (!proxy.released && proxy.silent_for < PGRAFT_PROXY_SILENT_MS && !is_late)
 			return false;
-	return true;
+
+	/* the exchange is a barrier; see pgraft_mark_session_busy() */
+	(void) pg_atomic_exchange_u32(&pgraft_ha_shared->sessions_end, true);
+	return is_late || pg_atomic_read_u32(&pgraft_ha_shared->busy_sessions) == 0;
 }
 
 void
@@ -55,6 +60,10 @@ pgraft_ha_log_busy_proxies(void)
 			ereport(LOG,
 					(errmsg("this server stops, although proxy \"%s\" has not released it", proxy.name),
 					 errdetail("The proxy does not answer, or a transaction lasts longer than \"pgraft.pooler_timeout\".")));
+	if (pg_atomic_read_u32(&pgraft_ha_shared->busy_sessions) > 0)
+		ereport(LOG,
+				(errmsg("this server stops, although proxy clients in session mode are still in a transaction"),
+				 errdetail("A transaction lasts longer than \"pgraft.pooler_timeout\".")));
 }
 
 void
@@ -69,6 +78,7 @@ pgraft_ha_watch_proxies(const PgraftHaDocument *document, bool task_stops_server
 	else if (!task_stops_server)
 	{
 		requested_at = 0;
+		pg_atomic_write_u32(&pgraft_ha_shared->sessions_end, false);
 		pgraft_set_leaving(false);
 	}
 }

@@ -107,6 +107,8 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u64(&pgraft_ha_shared->pause_done, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->hold_requested, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->hold_done, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->busy_sessions, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->sessions_end, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->upgrade_holds, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->awaits_first_write, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->wants_to_write, 0);

@@ -81,6 +81,8 @@ show_verifier(void)
 		!pgraft_is_trusted_proxy())
 		return "";
 
+	pgraft_mark_new_client();
+
 	/* first, because the password can change during the wait */
 	role = get_role_oid(role_name, true);
 	if (OidIsValid(role) && pgraft_ha_shared != NULL)

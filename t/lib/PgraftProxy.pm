@@ -18,7 +18,7 @@ use constant PASSWORD => 'choose-a-password';
 use constant ROLE => "ALTER ROLE pgraft_proxy LOGIN PASSWORD '" . PASSWORD . "'";
 
 # Options: from, the value of --from; log, a file; options, more words for the command; program, if
-# that is not in the PATH; password, if it is not that of ROLE; more_ports, a list of "session" and "http".
+# that is not in the PATH; password, if it is not that of ROLE; more_ports, a list of "session", "transaction" and "http".
 sub new
 {
 	my ($class, %options) = @_;

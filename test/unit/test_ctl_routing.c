@@ -31,6 +31,9 @@
 #define CONNECTIONS 24			/* of each pool */
 #define JANITOR_MS 333
 #define SILENT_MS 1500
+#define POOLER_TIMEOUT 2000
+#define REQUEST_MS 600			/* the longest short session */
+#define IS_REQUEST(client) ((client) % 2 == 0)	/* else it is in a pool */
 
 typedef enum ConnectionState
 {
@@ -47,6 +50,8 @@ typedef struct Connection
 	bool		close_needed;
 	int64		due;			/* the end of its login or transaction */
 	int			client;
+	int64		linked_at;
+	int64		idle_since;		/* of a session; 0 = in a transaction */
 } Connection;
 
 typedef struct Client
@@ -116,6 +121,9 @@ typedef struct Totals
 	int			misrouted;
 	int			stuck;
 	int			cut_early;
+	int			cut_requests;
+	int			cut_bystanders; /* sessions on a server that stays */
+	int			long_pauses;
 } Totals;
 
 static World w;
@@ -205,6 +213,8 @@ find_server(Pool *pool, int index)
 		*client = (Client) {.is_linked = true};
 		connection->state = ACTIVE;
 		connection->client = index;
+		connection->linked_at = w.now;
+		connection->idle_since = 0;
 		connection->due = w.now + draw(1, 30);
 		totals.misrouted += w.is_released && w.servers[connection->server].service == CTL_IS_LEAVING;
 		return;
@@ -218,6 +228,23 @@ find_server(Pool *pool, int index)
 		w.now - w.resumed_at > JANITOR_MS + CTL_LOGIN_RETRY_MS + w.login_ms;
 	*client = (Client) {.due = w.now + draw(1, pool->think_ms)};
 	launch(pool);
+}
+
+/* Begins or ends a transaction of a session.  Returns false if the session ends. */
+static bool
+continue_session(const Pool *pool, Connection *connection)
+{
+	bool		is_request = IS_REQUEST(connection->client);
+
+	if (connection->idle_since == 0)
+	{
+		connection->idle_since = w.now;
+		connection->due = w.now + (is_request ? draw(1, 150) : draw(1000, 1000 + pool->think_ms));
+		return !is_request || w.now - connection->linked_at < REQUEST_MS - 200;
+	}
+	connection->idle_since = 0;
+	connection->due = w.now + draw(1, 30);
+	return !w.is_released || w.servers[connection->server].service != CTL_IS_LEAVING;
 }
 
 /* Ends a login or a transaction whose time has come.  In session mode the client keeps the connection. */
@@ -237,12 +264,9 @@ advance(Pool *pool, Connection *connection)
 		connection->state = IDLE;
 		return;
 	}
-	totals.commits++;
-	if (w.sessions)
-	{
-		connection->due = PG_INT64_MAX;
+	totals.commits += connection->idle_since == 0;
+	if (w.sessions && continue_session(pool, connection))
 		return;
-	}
 	pool->clients[connection->client] = (Client) {.due = w.now + draw(1, pool->think_ms)};
 	connection->state = IDLE;
 	if (connection->close_needed)
@@ -254,10 +278,18 @@ run_janitor(Pool *pool)
 {
 	for (Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS;
 		 connection++)
-		if ((connection->state == IDLE && (connection->close_needed || connected(pool) > w.pool_size)) ||
-			(connection->state == ACTIVE && connection->due == PG_INT64_MAX && connection->close_needed &&
-			 w.fast_close))
+	{
+		bool		closes = connection->state == ACTIVE && connection->idle_since != 0 &&
+			connection->close_needed && w.fast_close;
+
+		if (closes && w.servers[connection->server].service == CTL_IS_LEAVING)
+			totals.cut_requests += IS_REQUEST(connection->client);
+		else if (closes)
+			totals.cut_bystanders += w.servers[connection->server].supports_sessions;
+		if (closes ||
+			(connection->state == IDLE && (connection->close_needed || connected(pool) > w.pool_size)))
 			disconnect(pool, connection);
+	}
 	if (!w.is_paused && connected(pool) < w.min_pool_size)
 		launch(pool);
 }
@@ -321,6 +353,10 @@ run_command(CtlRouteAction action, CtlPoolState *state)
 			totals.cut_early += is_cut && w.conditions[connection->server] == UP;
 			if (is_cut || (marks && connection->state == LOGIN))
 				disconnect(pool, connection);
+			if (connection->state == ACTIVE &&
+				ctl_is_short_session(&w.servers[connection->server], w.now - connection->linked_at,
+									 connection->idle_since != 0 ? w.now - connection->idle_since : 0))
+				state->has_short_session[connection->server] = true;
 			state->logins += connection->state == LOGIN;
 			if ((connection->state == LOGIN || connection->state == ACTIVE) &&
 				connection->server != CTL_NO_SERVER)
@@ -445,17 +481,42 @@ replace(int server, int after_ms)
 	announce(server, CTL_SERVES_READERS);
 }
 
+/* Checks the sessions that are left to a server.  Only a recent one may have prolonged the wait. */
+static void
+check_handover(int server, int64 began)
+{
+	int64		latest = began + REQUEST_MS + 4 * w.login_ms;
+
+	for (const Pool *pool = w.pools; pool < w.pools + POOLS; pool++)
+		for (const Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS;
+			 connection++)
+		{
+			if (connection->state != ACTIVE || connection->server != server)
+				continue;
+			totals.cut_requests += IS_REQUEST(connection->client);
+			latest = Max(latest, connection->linked_at + POOLER_TIMEOUT);
+		}
+	totals.long_pauses += w.now > latest + 10;
+}
+
 /* A switchover or a restart, which is sometimes abandoned. */
 static void
 stop_as_planned(int server)
 {
-	int64		deadline = w.now + 2000;
+	bool		hands_over = w.sessions && w.servers[server].supports_sessions;
+	int64		began = w.now;
+
+	/* server_fast_close needs a few rounds of the janitor */
+	int64		deadline = began + POOLER_TIMEOUT + (w.sessions && !hands_over ? 4 * JANITOR_MS : 0);
 
 	announce(server, CTL_IS_LEAVING);
 	while (!w.is_released && w.now < deadline)
 		pass(1);
 	totals.late_releases += !w.is_released;
-	totals.aborted += transactions_on(server);
+	if (hands_over)
+		check_handover(server, began);
+	else
+		totals.aborted += transactions_on(server);
 	if (draw(1, 5) == 1)
 	{
 		announce(server, server == w.primary ? CTL_SERVES_WRITERS : CTL_SERVES_READERS);
@@ -495,7 +556,7 @@ run_seed(int seed)
 	pg_prng_seed(&w.random, (uint64) seed);
 	w.now = 1;
 	w.writes = draw(0, 2) > 0;
-	w.sessions = draw(1, 5) == 1;
+	w.sessions = draw(1, 3) == 1;
 	w.login_ms = draw(4, 60);
 	w.host = CTL_NO_SERVER;
 	for (int i = 0; i < POOLS; i++)
@@ -507,9 +568,11 @@ run_seed(int seed)
 	for (int i = 0; i < SERVERS; i++)
 	{
 		w.servers[i].is_member = true;
+		w.servers[i].pooler_timeout = POOLER_TIMEOUT;
+		w.servers[i].supports_sessions = seed % 4 != 0;
 		announce(i, i == 0 ? CTL_SERVES_WRITERS : CTL_SERVES_READERS);
 	}
-	ctl_begin_route(&w.route, w.writes, w.servers, CTL_NO_SERVER, w.now);
+	ctl_begin_route(&w.route, w.writes, w.sessions, w.servers, CTL_NO_SERVER, w.now);
 	for (int i = 0; i < EVENTS; i++)
 	{
 		pass(draw(0, 1) == 1 ? draw(1, 100) : draw(500, 1500));
@@ -540,6 +603,9 @@ test_model(int first, int last)
 	is_u64(totals.aborted, 0, "a released server has no transaction");
 	is_u64(totals.misrouted, 0, "a released server gets no new transaction");
 	is_u64(totals.cut_early, 0, "no transaction on a working server is cut");
+	is_u64(totals.cut_requests, 0, "short sessions finish before a planned stop");
+	is_u64(totals.long_pauses, 0, "long-lived sessions do not delay a planned stop");
+	is_u64(totals.cut_bystanders, 0, "a planned stop ends no session on another server");
 	is_u64(totals.stuck, 0, "transactions on a frozen server are cut, and the route ends on the right server");
 }
 
@@ -556,7 +622,7 @@ test_hanging_login(void)
 	const CtlPoolState pools = {.logins = 1, .is_busy = {true}};
 	CtlRoute	route;
 
-	ctl_begin_route(&route, true, servers, 0, 1);
+	ctl_begin_route(&route, true, false, servers, 0, 1);
 	route.needs_reload = true;
 	is_u64(ctl_route_step(&route, servers, 0, &pools, 5000), CTL_ROUTE_POLL, "a reload waits for a login");
 	ok(route.stops_growth, "no pool begins another one meanwhile");
@@ -579,7 +645,7 @@ test_failover(void)
 	CtlRoute	route;
 
 	is_u64(ctl_choose_primary(servers), 1, "the primary of the later epoch wins");
-	ctl_begin_route(&route, true, servers, 0, 1);
+	ctl_begin_route(&route, true, false, servers, 0, 1);
 	is_u64(ctl_route_step(&route, servers, 1, NULL, 5000), CTL_ROUTE_PAUSE, "a failover pauses at once");
 	is_u64(ctl_route_step(&route, servers, 1, NULL, 5001), CTL_ROUTE_RELOAD, "a paused route reloads next");
 	is_u64(ctl_route_step(&route, servers, 1, NULL, 5002), CTL_ROUTE_POLL,
@@ -669,14 +735,25 @@ test_identity(void)
 static void
 test_pool_size(void)
 {
-	CtlServerState server = {.free_connections = 10};
+	CtlServerState server = {.free_connections = 10, .session_reserve = 6};
 
-	is_u64(ctl_fit_pool_size(&server, 3, 3), 11, "a pool may grow into all free connections but two");
-	is_u64(ctl_fit_pool_size(&server, 3, 9), 11,
+	is_u64(ctl_fit_pool_size(&server, true, 3, 3), 7, "a pool in session mode leaves the reserve free");
+	is_u64(ctl_fit_pool_size(&server, false, 3, 3), 11, "a pool may grow into all free connections but two");
+	is_u64(ctl_fit_pool_size(&server, false, 3, 9), 11,
 		   "a pool's growth since the server has counted gives it no more connections");
 	server.free_connections = 0;
-	is_u64(ctl_fit_pool_size(&server, 9, 9), 9, "a full server shrinks no pool");
-	is_u64(ctl_fit_pool_size(&server, 0, 0), 1, "the size is never 0, which means unlimited");
+	is_u64(ctl_fit_pool_size(&server, false, 9, 9), 9, "a full server shrinks no pool");
+	is_u64(ctl_fit_pool_size(&server, false, 0, 0), 1, "the size is never 0, which means unlimited");
+}
+
+static void
+test_short_sessions(void)
+{
+	const CtlServerState server = {.pooler_timeout = 10000};
+
+	ok(ctl_is_short_session(&server, 8000, 2000), "a request may wait between its statements");
+	ok(!ctl_is_short_session(&server, 3000, 3000), "a recent session that stays idle is not waited for");
+	ok(!ctl_is_short_session(&server, 10000, 0), "an old session is not waited for, even if it is in use");
 }
 
 int
@@ -692,5 +769,6 @@ main(int argc, char **argv)
 	test_readers_with_site();
 	test_identity();
 	test_pool_size();
+	test_short_sessions();
 	return tap_done();
 }

@@ -121,7 +121,7 @@ static const CtlOption pool_mode = {
 
 static const CtlOption pool_size = {
 	.name = "pool-size", .argument = "N",
-	.text = "maximum connections to a server per port, database and role (default 20, in session mode 100)",
+	.text = "maximum connections to a server per port, database and role (default: in session mode as many as the server has room for, otherwise 20)",
 	.kind = CTL_VALUE_NUMBER, .maximum = CTL_MAX_POOL_SIZE, .variable = &proxy.pool_size
 };
 

@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/session_mode.h"
+
 #include "internal.h"
 
 /* Operators and functions have their schema, because a database's owner chooses the search path. */
@@ -19,21 +21,12 @@
 	"SELECT $1::pg_catalog.text, v FROM pg_catalog.set_config('pgraft.scram_verifier', $1, true) v" \
 	" WHERE v OPERATOR(pg_catalog.<>) '' AND v OPERATOR(pg_catalog.<>) $1"
 
-/* A pooled session reports these settings, but a lookup session does not. */
-#define TRACKED \
-	"IntervalStyle, extra_float_digits, search_path, statement_timeout, lock_timeout," \
-	" idle_in_transaction_session_timeout, default_transaction_isolation, default_transaction_read_only"
-
-#define TRANSACTION_POOL_SIZE 20
-#define SESSION_POOL_SIZE 100
-
 /*
  * PgBouncer 1.18 does not notice a connection that ends during the TLS handshake, and begins no other
  * login.
  */
 #define LOGIN_SECONDS 5
 
-static bool is_reserved(const char *name);
 static void append_server(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *config);
 static void append_limits(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *config);
 static void append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *config);
@@ -41,97 +34,6 @@ static void append_peers(PQExpBuffer text, const CtlProxy *proxy, const CtlPoole
 static char *take_text(PQExpBuffer text);
 
 const char *const ctl_port_names[CTL_N_PORTS] = {"primary", "readers", "session", "transaction"};
-
-const char *const ctl_tunable_names[CTL_N_TUNABLES] = {
-	"default_pool_size", "min_pool_size", "server_fast_close", "server_lifetime", "server_idle_timeout",
-	"max_db_connections"
-};
-
-bool
-ctl_is_one_line(const char *text)
-{
-	for (const char *c = text; *c != '\0'; c++)
-		if ((unsigned char) *c < ' ' || *c == '\x7f')
-			return false;
-	return true;
-}
-
-bool
-ctl_has_session_mode(const CtlProxy *proxy, CtlPort port)
-{
-	if (port == CTL_SESSION_PORT || port == CTL_TRANSACTION_PORT)
-		return port == CTL_SESSION_PORT;
-	return proxy->pool_mode != NULL && strcmp(proxy->pool_mode, "session") == 0;
-}
-
-bool
-ctl_add_pgbouncer_setting(CtlProxy *proxy, const char *setting)
-{
-	char	   *name = pnstrdup(setting, strspn(setting, "abcdefghijklmnopqrstuvwxyz0123456789_"));
-	const char *rest = setting + strlen(name) + strspn(setting + strlen(name), " ");
-	const char *value = *rest == '=' ? rest + 1 + strspn(rest + 1, " ") : NULL;
-
-	if (name[0] == '\0' || value == NULL || !ctl_is_one_line(value))
-	{
-		pg_log_error("option --pgbouncer-setting takes name=value on one line, such as max_client_conn=2000");
-		return false;
-	}
-	if (is_reserved(name))
-	{
-		pg_log_error("the proxy sets \"%s\" of PgBouncer itself", name);
-		pg_log_error_hint("It has the options --pool-mode, --pool-size, --timeout, --listen and --certificates.");
-		return false;
-	}
-	for (int i = 0; i < CTL_N_TUNABLES; i++)
-	{
-		if (strcmp(name, ctl_tunable_names[i]) != 0 ||
-			(value[0] != '\0' && strlen(value) <= 8 && value[strspn(value, "0123456789")] == '\0'))
-			continue;
-		pg_log_error("\"%s\" of PgBouncer takes a whole number of up to 8 digits", name);
-		return false;
-	}
-	simple_string_list_append(&proxy->settings, psprintf("%s=%s", name, value));
-	return true;
-}
-
-/* Returns whether the proxy has an option for the setting, or relies on its value. */
-static bool
-is_reserved(const char *name)
-{
-	static const char *const prefixes[] = {
-		"admin_users", "auth_", "client_tls_ca_file", "client_tls_cert_file", "client_tls_key_file",
-		"client_tls_sslmode", "conffile", "default_pool_size", "listen_addr", "listen_port", "peer_id", "pidfile",
-		"pool_mode", "query_wait_timeout", "server_fast_close", "server_login_retry", "server_tls_ca_file",
-		"server_tls_sslmode", "so_reuseport", "stats_users", "track_extra_parameters", "unix_socket_", "user"
-	};
-
-	for (size_t i = 0; i < lengthof(prefixes); i++)
-		if (strncmp(name, prefixes[i], strlen(prefixes[i])) == 0)
-			return true;
-	return false;
-}
-
-void
-ctl_default_tunables(const CtlProxy *proxy, CtlPort port, int *tunables)
-{
-	tunables[CTL_POOL_SIZE] = proxy->pool_size != 0 ? proxy->pool_size :
-		ctl_has_session_mode(proxy, port) ? SESSION_POOL_SIZE : TRANSACTION_POOL_SIZE;
-	tunables[CTL_MIN_POOL_SIZE] = 0;
-	tunables[CTL_FAST_CLOSE] = 0;
-	tunables[CTL_SERVER_LIFETIME] = 3600;
-	tunables[CTL_SERVER_IDLE_TIMEOUT] = 600;
-	tunables[CTL_MAX_DB_CONNECTIONS] = 0;
-	for (const SimpleStringListCell *cell = proxy->settings.head; cell != NULL; cell = cell->next)
-	{
-		for (int i = 0; i < CTL_N_TUNABLES; i++)
-		{
-			size_t		length = strlen(ctl_tunable_names[i]);
-
-			if (strncmp(cell->val, ctl_tunable_names[i], length) == 0 && cell->val[length] == '=')
-				tunables[i] = ctl_number_of(cell->val + length + 1);
-		}
-	}
-}
 
 /* PgBouncers that share a port need different sockets for their consoles. */
 char *
@@ -159,12 +61,19 @@ ctl_pgbouncer_text(const CtlProxy *proxy, const CtlPoolerConfig *config)
 static void
 append_server(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *config)
 {
+	CtlPort		session_port = ctl_has_session_mode(proxy, CTL_WRITE_PORT) ? CTL_WRITE_PORT : CTL_SESSION_PORT;
+
 	appendPQExpBuffer(text, "host=%s port=%d auth_user=", config->host, config->server_port);
 	ctl_append_quoted(text, proxy->user, '\'', "''");
-	if (!config->has_old_server)
-		appendPQExpBuffer(text, " connect_query='SET pgraft.proxy_session_port = %d; SET pgraft.proxy_pool_mode = ''%s'''",
-						  proxy->ports[ctl_has_session_mode(proxy, CTL_WRITE_PORT) ? CTL_WRITE_PORT : CTL_SESSION_PORT],
-						  ctl_has_session_mode(proxy, config->port) ? "session" : "transaction");
+	if (config->has_old_server)
+		return;
+	appendPQExpBufferStr(text, " connect_query='");
+	ctl_append_startup_query(text, proxy, config);
+	if (ctl_has_session_mode(proxy, config->port) && proxy->haproxy_port == 0)
+		appendPQExpBufferStr(text, "SET " PGRAFT_DRAINS " = on; ");
+	appendPQExpBuffer(text, "SET pgraft.proxy_session_port = %d; SET pgraft.proxy_pool_mode = ''%s'''",
+					  proxy->ports[session_port],
+					  ctl_has_session_mode(proxy, config->port) ? "session" : "transaction");
 }
 
 /* A pool that stays within the server's limit has no failed login that could refuse clients later. */
@@ -202,19 +111,11 @@ append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *
 	appendPQExpBuffer(text, "unix_socket_dir = %s\nunix_socket_mode = 0700\n", sockets);
 	appendPQExpBuffer(text, "auth_type = hba\nauth_hba_file = %s/" CTL_RULES_FILE "\n", proxy->directory);
 	appendPQExpBuffer(text, "auth_file = %s/" CTL_USERS_FILE "\nauth_query = %s\n", proxy->directory, LOOKUP);
-	appendPQExpBuffer(text, "pool_mode = %s\nmax_client_conn = 10000\n",
+	appendPQExpBuffer(text, "pool_mode = %s\nmax_client_conn = " CppAsString2(CTL_MAX_CLIENTS) "\n",
 					  ctl_has_session_mode(proxy, config->port) ? "session" : "transaction");
 	if (proxy->version >= CTL_PGBOUNCER_PREPARES)
 		appendPQExpBufferStr(text, "max_prepared_statements = 200\n");
-
-	/*
-	 * JDBC sends extra_float_digits.  From 1.20 on, an ignored parameter
-	 * opens CVE-2026-107349.
-	 */
-	if (proxy->version >= CTL_PGBOUNCER_TRACKS && !proxy->has_old_member)
-		appendPQExpBufferStr(text, "track_extra_parameters = " TRACKED "\n");
-	else
-		appendPQExpBufferStr(text, "ignore_startup_parameters = extra_float_digits\n");
+	ctl_append_startup_config(text, proxy, config);
 
 	/* the HAProxy of --print lets a login wait */
 	appendPQExpBuffer(text, "query_wait_timeout = %d\nclient_login_timeout = %d\nserver_connect_timeout = %d\n",
@@ -232,7 +133,8 @@ append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *
 						  "client_tls_key_file = %s\nclient_tls_ca_file = %s\n",
 						  proxy->certificate, proxy->key, proxy->ca_file);
 	for (const SimpleStringListCell *cell = proxy->settings.head; cell != NULL; cell = cell->next)
-		appendPQExpBuffer(text, "%s\n", cell->val);
+		if (strncmp(cell->val, CTL_TRACK_SETTING "=", strlen(CTL_TRACK_SETTING "=")) != 0)
+			appendPQExpBuffer(text, "%s\n", cell->val);
 	for (int i = 0; i < CTL_N_TUNABLES; i++)
 		appendPQExpBuffer(text, "%s = %d\n", ctl_tunable_names[i], config->tunables[i]);
 	pg_free(sockets);

@@ -18,6 +18,11 @@
 #define CTL_ADDRESS_SIZE 64
 #define CTL_USERS_FILE "userlist.txt"
 #define CTL_RULES_FILE "hba.conf"
+#define CTL_TRACK_SETTING "track_extra_parameters"
+#define CTL_MAX_CLIENTS 10000	/* of one PgBouncer */
+
+/* SQL: whether the server understands include/pgraft/session_mode.h. */
+#define CTL_SUPPORTS_SESSIONS "pgraft_get_version() !~ '^1[.][0-4][.]'"
 
 /* The readers' port has a PgBouncer for each standby, and each other port has one. */
 #define CTL_MAX_READERS 16
@@ -113,6 +118,7 @@ typedef struct CtlPoolerConfig
 	const char *host;			/* of its server */
 	int			server_port;
 	bool		has_old_server; /* as in CtlWatch */
+	bool		tracks_all;		/* startup settings; fixed while it runs */
 	int			max_lookups;	/* connections of the proxy's role; 0 = any */
 	int			tunables[CTL_N_TUNABLES];
 	CtlLoginList limits;		/* what has, or had, a connection limit */
@@ -126,7 +132,7 @@ typedef struct CtlPoolerLoad
 	double		longest_wait;	/* seconds */
 	int			active_connections;
 	int			idle_connections;
-	int			largest_pool;	/* with its logins */
+	int			largest_pool;	/* in transaction mode, with its logins */
 	int			connections;	/* of all pools, with their logins */
 	int			used_pools;		/* that have clients */
 	int			queued_pools;	/* that have waiting clients */
@@ -183,6 +189,7 @@ typedef struct CtlPooler
 	/* private to steer.c */
 	CtlPoolerLoad earlier_load; /* at the check before the last */
 	int64		blocked_since;	/* clients wait and it is paused; 0 = not so */
+	bool		was_full;		/* sessions have waited for a full server */
 
 	/* private to lookups.c */
 	PGresult   *pools;			/* at the last check, or NULL */
@@ -221,10 +228,8 @@ extern bool ctl_check_proxy_files_and_ports(const CtlProxy *proxy);
 /* Logs the risk of transaction mode, unless the user has chosen a mode. */
 extern void ctl_warn_of_default_pool_mode(const CtlProxy *proxy);
 
-/* ---- config.c ---- */
+/* ---- choices.c ---- */
 
-/* The names of the ports in messages, and of PgBouncer's files. */
-extern const char *const ctl_port_names[CTL_N_PORTS];
 extern const char *const ctl_tunable_names[CTL_N_TUNABLES];
 
 /* Returns whether a configuration file can have the text as a value. */
@@ -235,6 +240,25 @@ extern bool ctl_has_session_mode(const CtlProxy *proxy, CtlPort port);
 
 /* Sets the tunables to the values that the user has chosen, or to the defaults. */
 extern void ctl_default_tunables(const CtlProxy *proxy, CtlPort port, int *tunables);
+
+/* Returns the value that --pgbouncer-setting gives a setting, or NULL. */
+extern const char *ctl_pgbouncer_setting(const CtlProxy *proxy, const char *name);
+
+/* ---- startup.c ---- */
+
+/* Returns whether the port can pass all startup settings to a server that supports session mode. */
+extern bool ctl_can_track_all(const CtlProxy *proxy, CtlPort port);
+
+/* Appends the lines of PgBouncer's file about startup settings. */
+extern void ctl_append_startup_config(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *config);
+
+/* Appends the statement of connect_query that tells the server which settings PgBouncer tracks. */
+extern void ctl_append_startup_query(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *config);
+
+/* ---- config.c ---- */
+
+/* The names of the ports in messages, and of PgBouncer's files. */
+extern const char *const ctl_port_names[CTL_N_PORTS];
 
 /* These return allocated texts. */
 extern char *ctl_socket_directory(const CtlProxy *proxy, int number);
@@ -253,8 +277,8 @@ extern int	ctl_n_poolers;
 /* Returns the path of PgBouncer, or NULL. */
 extern char *ctl_find_pgbouncer(void);
 
-/* Returns the version of PgBouncer as in CtlProxy. */
-extern int	ctl_pgbouncer_version(void);
+/* Returns the version of PgBouncer, and its patch level, as in CtlProxy. */
+extern int	ctl_pgbouncer_version(int *patch_level);
 
 /* Adds a PgBouncer for a port, which does not run yet. */
 extern CtlPooler *ctl_add_pooler(const CtlProxy *proxy, CtlPort port);
@@ -304,6 +328,14 @@ extern int	ctl_count_field(const PGresult *result, int row, const char *name);
 
 /* Reads a row of SHOW POOLS. */
 extern CtlPoolCounts ctl_count_pool(const PGresult *pools, int row);
+
+/* ---- inspect.c ---- */
+
+/* Reads the state of a PgBouncer's server connections for its route. */
+extern void ctl_inspect_pools(CtlPooler *pooler, CtlPoolState *pools);
+
+/* Returns the member that has the address of a server connection in a console's result, or CTL_NO_SERVER. */
+extern int	ctl_server_in_row(const PGresult *result, int row);
 
 /* ---- sharing.c ---- */
 

@@ -54,14 +54,17 @@ ctl_find_pgbouncer(void)
 }
 
 int
-ctl_pgbouncer_version(void)
+ctl_pgbouncer_version(int *patch_level)
 {
 	char	   *argv[] = {ctl_find_pgbouncer(), "--version", NULL};
 	const char *text = argv[0] != NULL ? ctl_capture(argv) : NULL;
 	int			major;
 	int			minor;
 
-	return text != NULL && sscanf(text, "PgBouncer %2d.%2d", &major, &minor) == 2 ? major * 100 + minor : 0;
+	*patch_level = 0;
+	if (text == NULL || sscanf(text, "PgBouncer %2d.%2d.%2d", &major, &minor, patch_level) < 2)
+		return 0;
+	return major * 100 + minor;
 }
 
 CtlPooler *
@@ -72,6 +75,7 @@ ctl_add_pooler(const CtlProxy *proxy, CtlPort port)
 	char	   *sockets;
 
 	pooler->config.port = port;
+	pooler->config.tracks_all = ctl_can_track_all(proxy, port);
 	for (int i = 0; i < ctl_n_poolers && port == CTL_READ_PORT; i++)
 		number += ctl_poolers[i].config.port == port;
 	pooler->config.number = number;

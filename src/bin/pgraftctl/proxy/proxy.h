@@ -52,6 +52,7 @@ typedef struct CtlProxy
 	const char *certificate;	/* shown to clients, needs a CA; NULL = no TLS */
 	const char *key;
 	int			version;		/* of PgBouncer: 118 is 1.18; 0 = unknown */
+	int			patch_level;	/* the third part of that version */
 	bool		has_old_member; /* it has seen one of release 1.2 */
 } CtlProxy;
 

@@ -29,6 +29,7 @@
 #define LAG_UNKNOWN_MS 10000	/* a standby keeps its readers, as during a
 								 * failover */
 #define LOST_MS 5000			/* then the readers of a silent server are cut */
+#define REQUEST_IDLE_MS 2000	/* a short session may always be idle so long */
 #define SPARE_CONNECTIONS 2		/* for password lookups */
 
 static bool gets_readers(const CtlServerState *servers, int server, int64 now);
@@ -40,6 +41,8 @@ static void make_change(CtlRoute *route, const CtlServerState *servers, int want
 						int64 now);
 static CtlRouteAction leave_former_servers(CtlRoute *route, const CtlServerState *servers,
 										   const CtlPoolState *pools, int64 now);
+static bool drain(CtlRoute *route, const CtlServerState *servers, int server, const CtlPoolState *pools,
+				  int64 now);
 static bool is_former(const CtlRoute *route, int server);
 
 /* An answer can be long on its way, so two servers can seem to be the primary. */
@@ -124,10 +127,12 @@ ctl_choose_readers(const CtlServerState *servers, int *chosen, int n, int64 now)
 }
 
 void
-ctl_begin_route(CtlRoute *route, bool writes, const CtlServerState *servers, int server, int64 now)
+ctl_begin_route(CtlRoute *route, bool writes, bool sessions, const CtlServerState *servers, int server,
+				int64 now)
 {
 	memset(route, 0, sizeof(*route));
 	route->writes = writes;
+	route->sessions = sessions;
 	route->server = server;
 	route->changed_at = now;
 	if (server == CTL_NO_SERVER)
@@ -250,9 +255,9 @@ leave_former_servers(CtlRoute *route, const CtlServerState *servers, const CtlPo
 			(route->writes ? !route->is_paused :
 			 !servers[i].is_member || now - servers[i].heard_at >= LOST_MS);
 		cuts = cuts || route->cuts[i];
-		drains = drains || (is_former(route, i) && servers[i].service == CTL_IS_LEAVING);
+		drains = drain(route, servers, i, pools, now) || drains;
 	}
-	route->closes_sessions = drains;
+	route->closes_sessions = route->closes_sessions && drains;
 	if (!cuts && !drains)
 		return CTL_ROUTE_IDLE;
 	if (pools == NULL)
@@ -265,6 +270,39 @@ leave_former_servers(CtlRoute *route, const CtlServerState *servers, const CtlPo
 	return CTL_ROUTE_CUT;
 }
 
+/*
+ * Returns whether the route waits for its connections to a server that is leaving.  Short sessions get most
+ * of the server's timeout, and all sessions keep working meanwhile.  The rest then end between transactions.
+ */
+static bool
+drain(CtlRoute *route, const CtlServerState *servers, int server, const CtlPoolState *pools, int64 now)
+{
+	if (!is_former(route, server) || servers[server].service != CTL_IS_LEAVING)
+	{
+		route->drains_since[server] = 0;
+		route->is_handed_over[server] = false;
+		return false;
+	}
+	if (route->drains_since[server] == 0)
+		route->drains_since[server] = now;
+	if (route->sessions && pools != NULL &&
+		(!pools->has_short_session[server] ||
+		 now - route->drains_since[server] >= servers[server].pooler_timeout * 9 / 10))
+	{
+		if (servers[server].supports_sessions)
+			route->is_handed_over[server] = true;
+		else
+			route->closes_sessions = true;
+	}
+	return !route->is_handed_over[server];
+}
+
+bool
+ctl_is_short_session(const CtlServerState *server, int64 age_ms, int64 idle_ms)
+{
+	return age_ms < server->pooler_timeout && idle_ms < Max(server->pooler_timeout / 4, REQUEST_IDLE_MS);
+}
+
 /* Returns whether the server gets no new transactions, but may still run earlier ones. */
 static bool
 is_former(const CtlRoute *route, int server)
@@ -275,7 +313,7 @@ is_former(const CtlRoute *route, int server)
 bool
 ctl_route_uses(const CtlRoute *route, int server)
 {
-	return route->may_be_busy[server];
+	return route->may_be_busy[server] && !(is_former(route, server) && route->is_handed_over[server]);
 }
 
 bool
@@ -286,9 +324,11 @@ ctl_route_is_settled(const CtlRoute *route, int64 now)
 
 /* A pool never shrinks for it, so that other clients of the server cannot starve the proxy. */
 int
-ctl_fit_pool_size(const CtlServerState *server, int size_before, int size_now)
+ctl_fit_pool_size(const CtlServerState *server, bool sessions, int size_before, int size_now)
 {
-	return Max(Max(size_now, 1), size_before + server->free_connections - SPARE_CONNECTIONS);
+	int			spare = sessions ? server->session_reserve : SPARE_CONNECTIONS;
+
+	return Max(Max(size_now, 1), size_before + server->free_connections - spare);
 }
 
 /*

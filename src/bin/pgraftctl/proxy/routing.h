@@ -40,6 +40,10 @@ typedef struct CtlServerState
 	int64		current_at;		/* when its lag last fit readers; 0 = it does
 								 * not */
 	int			free_connections;	/* within max_connections */
+	int			session_reserve;	/* those of them that session mode leaves */
+	int			pooler_timeout; /* its pgraft.pooler_timeout */
+	bool		supports_sessions;	/* from release 1.5 on: it waits for their
+									 * transactions itself */
 	uint32		address_serial; /* changes when the index gets another address */
 } CtlServerState;
 
@@ -49,6 +53,8 @@ typedef struct CtlPoolState
 	int			logins;			/* under way */
 	bool		is_busy[CTL_PROXY_SLOTS];	/* a transaction, session or login
 											 * uses that server */
+	bool		has_short_session[CTL_PROXY_SLOTS]; /* see
+													 * ctl_is_short_session() */
 } CtlPoolState;
 
 typedef enum CtlRouteAction
@@ -75,6 +81,7 @@ typedef struct CtlRoute
 
 	/* The caller reads these. */
 	int			server;			/* in the configuration, or CTL_NO_SERVER */
+	bool		sessions;		/* it is in session mode */
 	bool		is_paused;
 	bool		cuts[CTL_PROXY_SLOTS];
 
@@ -94,6 +101,10 @@ typedef struct CtlRoute
 	int64		waits_since;	/* for a moment without logins; 0 = it does
 								 * not */
 	bool		may_be_busy[CTL_PROXY_SLOTS];
+	int64		drains_since[CTL_PROXY_SLOTS];	/* 0 = the server is not
+												 * leaving */
+	bool		is_handed_over[CTL_PROXY_SLOTS];	/* the server ends the
+													 * remaining sessions */
 } CtlRoute;
 
 /* A cluster as a server describes it.  0 = unknown. */
@@ -135,8 +146,8 @@ extern int	ctl_count_readable(const CtlServerState *servers, int64 now);
 extern void ctl_choose_readers(const CtlServerState *servers, int *chosen, int n, int64 now);
 
 /* Initializes the route of a PgBouncer that was just started with this server, or with CTL_NO_SERVER. */
-extern void ctl_begin_route(CtlRoute *route, bool writes, const CtlServerState *servers, int server,
-							int64 now);
+extern void ctl_begin_route(CtlRoute *route, bool writes, bool sessions, const CtlServerState *servers,
+							int server, int64 now);
 
 /*
  * Returns the next action that leads a PgBouncer to the wanted server, and assumes that it is carried out.
@@ -145,7 +156,13 @@ extern void ctl_begin_route(CtlRoute *route, bool writes, const CtlServerState *
 extern CtlRouteAction ctl_route_step(CtlRoute *route, const CtlServerState *servers, int wanted,
 									 const CtlPoolState *pools, int64 now);
 
-/* Returns whether this PgBouncer may run or begin a transaction on that server. */
+/*
+ * Returns whether a session of this age, which has been idle for so long, is likely to end by itself while
+ * its server waits.  Any other one is taken for a connection of an application's pool.
+ */
+extern bool ctl_is_short_session(const CtlServerState *server, int64 age_ms, int64 idle_ms);
+
+/* Returns whether that server must still wait for this PgBouncer before it stops. */
 extern bool ctl_route_uses(const CtlRoute *route, int server);
 
 /* Returns whether the route is open, and its pools have had the time to log in since its last change. */
@@ -155,7 +172,7 @@ extern bool ctl_route_is_settled(const CtlRoute *route, int64 now);
  * Returns the size to which a pool may grow within the server's max_connections.  The sizes are those of the
  * largest pool, now and before the server has counted its free connections.
  */
-extern int	ctl_fit_pool_size(const CtlServerState *server, int size_before, int size_now);
+extern int	ctl_fit_pool_size(const CtlServerState *server, bool sessions, int size_before, int size_now);
 
 /* Decides whether a server belongs to the proxy's cluster.  A seed is a server of --from. */
 extern CtlIdentityResult ctl_check_identity(CtlClusterIdentity own, CtlClusterIdentity seen, bool is_seed,

@@ -156,6 +156,7 @@ adapt_to_old_member(const CtlProxy *proxy)
 	pg_log_warning_hint("Upgrade all members, and then restart the proxy.");
 	for (int i = 0; i < ctl_n_poolers && proxy->version >= CTL_PGBOUNCER_TRACKS; i++)
 	{
+		ctl_poolers[i].config.tracks_all = false;
 		ctl_poolers[i].starts_at = 0;
 		ctl_kill_pooler(&ctl_poolers[i]);
 	}

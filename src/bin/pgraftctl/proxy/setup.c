@@ -37,7 +37,7 @@ ctl_complete_proxy(const CtlOptions *options, CtlProxy *proxy)
 
 	if (!choose_tls(options, proxy))
 		return NULL;
-	proxy->version = ctl_pgbouncer_version();
+	proxy->version = ctl_pgbouncer_version(&proxy->patch_level);
 	proxy->user = user != NULL ? user : "pgraft_proxy";
 	return complete_login(options, proxy, options->password);
 }

@@ -175,6 +175,7 @@ static int
 update_budget(CtlPooler *pooler, int connections, int64 now)
 {
 	CtlSharing *sharing = &pooler->sharing;
+	const CtlServerState *server = &ctl_servers[pooler->route.server];
 	int			usable;
 
 	if (now - sharing->period_began >= REPORT_AGE_MS)
@@ -184,9 +185,8 @@ update_budget(CtlPooler *pooler, int connections, int64 now)
 		sharing->fewest = connections;
 	}
 	sharing->fewest = Min(sharing->fewest, connections);
-	usable = Min(sharing->fewest, sharing->fewest_before) +
-		ctl_servers[pooler->route.server].free_connections;
-	return Max(usable - SPARE(usable), Min(usable, 1));
+	usable = Min(sharing->fewest, sharing->fewest_before) + server->free_connections;
+	return Max(usable - (pooler->route.sessions ? server->session_reserve : SPARE(usable)), Min(usable, 1));
 }
 
 /*

@@ -23,7 +23,9 @@
 #define CROWDED_IDLE_SECONDS 1
 
 static bool check_pools(CtlPooler *pooler, int64 now);
-static CtlPoolerLoad measure_load(const PGresult *pools, int pool_size);
+static void adapt_to_older_server(CtlPooler *pooler, int server);
+static void follow_full_server(CtlPooler *pooler);
+static CtlPoolerLoad measure_load(const CtlPooler *pooler, const PGresult *pools);
 static void choose_servers(int *wanted, int64 now);
 static bool start(CtlPooler *pooler, int server);
 static bool follow_route(CtlPooler *pooler, int wanted);
@@ -32,9 +34,7 @@ static void choose_tunables(const CtlPooler *pooler, int *tunables);
 static void share_connections(const CtlPooler *pooler, int *tunables);
 static int	max_lookups(int server);
 static void apply_tunables(CtlPooler *pooler);
-static void inspect(CtlPooler *pooler, CtlPoolState *pools);
 static void cut(CtlPooler *pooler);
-static int	server_in_row(const PGresult *result, int row);
 static void release_servers(void);
 static void log_route(CtlPort port);
 
@@ -80,6 +80,7 @@ ctl_steer(void)
 		if (server != CTL_NO_SERVER && (ctl_watches[server].is_old != pooler->config.has_old_server ||
 										max_lookups(server) != pooler->config.max_lookups))
 			pooler->route.needs_reload = true;
+		adapt_to_older_server(pooler, wanted[i]);
 		if (pooler->is_running)
 			polls = follow_route(pooler, wanted[i]) || polls;
 	}
@@ -106,6 +107,23 @@ ctl_steer(void)
 	return polls ? POLL_MS : (int) Max(wake_at - ctl_now_ms(), POLL_MS);
 }
 
+/*
+ * Restarts a PgBouncer with fewer startup settings before it uses a server that cannot take them all.  It
+ * would accept them without applying them.
+ */
+static void
+adapt_to_older_server(CtlPooler *pooler, int server)
+{
+	if (!pooler->config.tracks_all || server == CTL_NO_SERVER || ctl_servers[server].supports_sessions)
+		return;
+	pg_log_warning("server %s:%d runs a release of pgraft before 1.5, so port %d accepts only the basic startup parameters",
+				   ctl_watches[server].host, ctl_watches[server].port, proxy->ports[pooler->config.port]);
+	pg_log_warning_hint("Upgrade all members, and then restart the proxy.");
+	pooler->config.tracks_all = false;
+	pooler->starts_at = 0;
+	ctl_kill_pooler(pooler);
+}
+
 /* Does the periodic work for a PgBouncer.  Returns true if a password lookup waits. */
 static bool
 check_pools(CtlPooler *pooler, int64 now)
@@ -113,7 +131,7 @@ check_pools(CtlPooler *pooler, int64 now)
 	PGresult   *pools = ctl_query_pooler(pooler, "SHOW POOLS");
 
 	pooler->earlier_load = pooler->load;
-	pooler->load = measure_load(pools, pooler->config.tunables[CTL_POOL_SIZE]);
+	pooler->load = measure_load(pooler, pools);
 
 	/* PgBouncer does not measure the wait of a client that is logging in */
 	if (!pooler->route.is_paused || pooler->load.waiting_clients == 0)
@@ -123,15 +141,44 @@ check_pools(CtlPooler *pooler, int64 now)
 	else
 		pooler->load.longest_wait = Max(pooler->load.longest_wait,
 										Min((now - pooler->blocked_since) / 1000.0, proxy->wait_seconds));
+	follow_full_server(pooler);
 	ctl_limit_pools(proxy, pools);
 	ctl_lock_out_old_clients(proxy, pooler, now);
 	return ctl_reject_stranded_clients(proxy, pooler, pools);
 }
 
+/*
+ * Warns when sessions begin to wait for a full server, and replaces the idle connections afterwards.  The
+ * server may have refused a login, and that pool would refuse a client once it is empty.
+ */
+static void
+follow_full_server(CtlPooler *pooler)
+{
+	int			server = pooler->route.server;
+	bool		has_room;
+
+	if (!pooler->route.sessions || pooler->route.is_paused || server == CTL_NO_SERVER)
+		return;
+	has_room = ctl_servers[server].free_connections > ctl_servers[server].session_reserve;
+	if (!pooler->was_full && !has_room && pooler->load.waiting_clients > 0)
+	{
+		pg_log_warning("clients of port %d wait, because server %s:%d has no free connection",
+					   proxy->ports[pooler->config.port], ctl_watches[server].host, ctl_watches[server].port);
+		pg_log_warning_hint("Raise \"max_connections\", or make the applications' pools smaller.");
+		pooler->was_full = true;
+	}
+	else if (pooler->was_full && has_room && pooler->load.waiting_clients == 0)
+	{
+		pooler->was_full = false;
+		pooler->route.needs_reconnect = true;
+	}
+}
+
 /* Adds up the rows of SHOW POOLS, except that of the console. */
 static CtlPoolerLoad
-measure_load(const PGresult *pools, int pool_size)
+measure_load(const CtlPooler *pooler, const PGresult *pools)
 {
+	int			pool_size = pooler->config.tunables[CTL_POOL_SIZE];
 	CtlPoolerLoad load = {0};
 
 	for (int row = 0; row < PQntuples(pools); row++)
@@ -145,7 +192,8 @@ measure_load(const PGresult *pools, int pool_size)
 		load.longest_wait = Max(load.longest_wait, pool.longest_wait);
 		load.active_connections += pool.active;
 		load.idle_connections += pool.idle;
-		load.largest_pool = Max(load.largest_pool, pool.connections);
+		load.largest_pool = Max(load.largest_pool,
+								pooler->route.sessions ? pool.active + pool.idle : pool.connections);
 		load.connections += pool.connections;
 		load.used_pools += pool.clients > 0;
 		load.queued_pools += pool.waiting > 0;
@@ -181,7 +229,8 @@ static bool
 start(CtlPooler *pooler, int server)
 {
 	ctl_proxy_counters.pooler_restarts += pooler->child.pid != 0;
-	ctl_begin_route(&pooler->route, pooler->config.port != CTL_READ_PORT, ctl_servers, server, ctl_now_ms());
+	ctl_begin_route(&pooler->route, pooler->config.port != CTL_READ_PORT,
+					ctl_has_session_mode(proxy, pooler->config.port), ctl_servers, server, ctl_now_ms());
 	configure(pooler);
 	return ctl_start_pooler(proxy, pooler);
 }
@@ -206,7 +255,7 @@ follow_route(CtlPooler *pooler, int wanted)
 				break;
 			case CTL_ROUTE_INSPECT:
 				apply_tunables(pooler);
-				inspect(pooler, &pools);
+				ctl_inspect_pools(pooler, &pools);
 				break;
 			case CTL_ROUTE_PAUSE:
 				ctl_pause_pooler(pooler);
@@ -251,23 +300,26 @@ configure(CtlPooler *pooler)
 	choose_tunables(pooler, pooler->config.tunables);
 }
 
-/* PgBouncers of one port that use the same server share the pool size. */
+/*
+ * PgBouncers of one port that use the same server share the pool size.  In session mode each may take all of
+ * the server's room, because a client cannot move to another one.
+ */
 static void
 choose_tunables(const CtlPooler *pooler, int *tunables)
 {
 	const CtlRoute *route = &pooler->route;
 	int			sharers = 1;
+	int			room = CTL_MAX_CLIENTS;
 
 	for (const CtlPooler *other = ctl_poolers; other < ctl_poolers + ctl_n_poolers; other++)
 		sharers += other != pooler && other->config.port == pooler->config.port &&
 			other->route.server == route->server;
 	ctl_default_tunables(proxy, pooler->config.port, tunables);
 	if (route->server != CTL_NO_SERVER)
-		tunables[CTL_POOL_SIZE] = Min(tunables[CTL_POOL_SIZE],
-									  ctl_fit_pool_size(&ctl_servers[route->server],
-														pooler->earlier_load.largest_pool,
-														pooler->load.largest_pool));
-	tunables[CTL_POOL_SIZE] = route->stops_growth ? 1 : Max(tunables[CTL_POOL_SIZE] / sharers, 1);
+		room = ctl_fit_pool_size(&ctl_servers[route->server], route->sessions,
+								 pooler->earlier_load.largest_pool, pooler->load.largest_pool);
+	tunables[CTL_POOL_SIZE] = Min(tunables[CTL_POOL_SIZE] / sharers, route->sessions ? room : room / sharers);
+	tunables[CTL_POOL_SIZE] = route->stops_growth ? 1 : Max(tunables[CTL_POOL_SIZE], 1);
 	tunables[CTL_MIN_POOL_SIZE] = route->stops_growth ? 0 :
 		Max(tunables[CTL_MIN_POOL_SIZE], (int) route->refills);
 	tunables[CTL_FAST_CLOSE] = route->closes_sessions;
@@ -284,7 +336,8 @@ share_connections(const CtlPooler *pooler, int *tunables)
 	const CtlServerState *server = &ctl_servers[pooler->route.server];
 	const CtlPoolerLoad *load = &pooler->load;
 	const CtlSharing *sharing = &pooler->sharing;
-	int			total = ctl_fit_pool_size(server, pooler->earlier_load.connections, load->connections);
+	int			total = ctl_fit_pool_size(server, pooler->route.sessions, pooler->earlier_load.connections,
+										  load->connections);
 	bool		is_crowded = sharing->has_queue || server->free_connections <=
 		ctl_watches[pooler->route.server].max_connections / 4;
 
@@ -337,24 +390,6 @@ apply_tunables(CtlPooler *pooler)
 		ctl_set_tunable(pooler, i, tunables[i]);
 }
 
-static void
-inspect(CtlPooler *pooler, CtlPoolState *pools)
-{
-	PGresult   *servers = ctl_query_pooler(pooler, "SHOW SERVERS");
-
-	memset(pools, 0, sizeof(*pools));
-	for (int row = 0; row < PQntuples(servers); row++)
-	{
-		bool		is_login = strcmp(ctl_field(servers, row, "state"), "new") == 0;
-		int			server = server_in_row(servers, row);
-
-		pools->logins += is_login;
-		if (server != CTL_NO_SERVER && (is_login || strcmp(ctl_field(servers, row, "state"), "active") == 0))
-			pools->is_busy[server] = true;
-	}
-	PQclear(servers);
-}
-
 /* Closes the busy connections to lost servers.  The last resort also disconnects all other clients. */
 static void
 cut(CtlPooler *pooler)
@@ -368,27 +403,13 @@ cut(CtlPooler *pooler)
 
 		if (strcmp(ctl_field(sockets, row, "state"), "sv_active") != 0)
 			continue;
-		server = server_in_row(sockets, row);
+		server = ctl_server_in_row(sockets, row);
 		chosen[row] = server == CTL_NO_SERVER || pooler->route.cuts[server];
 	}
 	if (!ctl_close_sockets(proxy, pooler, sockets, chosen))
 		ctl_kill_pooler(pooler);
 	pg_free(chosen);
 	PQclear(sockets);
-}
-
-/* Returns the member that has the address of a server connection, or CTL_NO_SERVER. */
-static int
-server_in_row(const PGresult *result, int row)
-{
-	const char *address = ctl_field(result, row, "addr");
-	int			port = ctl_count_field(result, row, "port");
-
-	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
-		if (ctl_servers[i].is_member && ctl_watches[i].port == port &&
-			strcmp(ctl_watches[i].address, address) == 0)
-			return i;
-	return CTL_NO_SERVER;
 }
 
 /* Releases each server that is leaving, once no PgBouncer uses it. */

@@ -21,6 +21,7 @@
 
 #include <poll.h>
 
+#include "pgraft/lookups.h"
 #include "pgraft/site_name.h"
 
 #include "cluster/cluster.h"
@@ -35,7 +36,8 @@
 #define WAIT "SELECT pgraft_proxy_wait($1, $2, $3, $4)"
 #define IDENTITY \
 	"SELECT cluster_uid, system_identifier, current_setting('pgraft.proxy_pool_mode', true) IS NULL," \
-	" set_config('pgraft_proxy.timeout', $1, false) FROM pgraft_stat(), pg_control_system()"
+	" set_config('pgraft_proxy.timeout', $1, false), " CTL_SUPPORTS_SESSIONS \
+	" FROM pgraft_stat(), pg_control_system()"
 #define MEMBERS \
 	"SELECT current_setting('pgraft.cluster_id'), state <> 'unknown', state IN ('steady', 'following')," \
 	" host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', pg_conf_load_time()," \
@@ -44,6 +46,8 @@
 	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
 	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL), " PGRAFT_SITE_IN_TAGS("tags") \
 	", pg_is_in_recovery() AND (SELECT paused FROM pg_stat_pgraft_ha), current_setting('max_connections')" \
+	", (SELECT count(*) FROM pg_stat_pgraft_proxies)," \
+	" (extract(epoch FROM current_setting('pgraft.pooler_timeout')::interval) * 1000)::int" \
 	" FROM pgraft_ha_members()"
 #define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
 
@@ -63,7 +67,9 @@ enum
 	MEMBER_FREE_CONNECTIONS,
 	MEMBER_SITE,
 	MEMBER_IS_PAUSED,
-	MEMBER_MAX_CONNECTIONS
+	MEMBER_MAX_CONNECTIONS,
+	MEMBER_PROXIES,
+	MEMBER_POOLER_TIMEOUT
 };
 
 typedef enum Step
@@ -373,6 +379,7 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 	else if (step == STEP_IDENTITY)
 	{
 		watch->is_old = PQgetvalue(answer, 0, 2)[0] == 't';
+		state_of(watch)->supports_sessions = PQgetvalue(answer, 0, 4)[0] == 't';
 		watch->identity.system_identifier = strtou64(PQgetvalue(answer, 0, 1), NULL, 10);
 		if (verify(watch, PQgetvalue(answer, 0, 0), now) && watch->is_old)
 			proxy->has_old_member = true;
@@ -480,9 +487,12 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 	int			primary = ctl_choose_primary(ctl_servers);
 	bool		is_listed[CTL_PROXY_SLOTS] = {false};
 	bool		has_site = false;
+	int			proxies = ctl_number_of(PQgetvalue(rows, 0, MEMBER_PROXIES));
 
 	state_of(source)->free_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_FREE_CONNECTIONS));
 	source->max_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_MAX_CONNECTIONS));
+	state_of(source)->session_reserve = PGRAFT_SESSION_RESERVE(source->max_connections, proxies);
+	state_of(source)->pooler_timeout = ctl_number_of(PQgetvalue(rows, 0, MEMBER_POOLER_TIMEOUT));
 	if (source->loaded_at[0] != '\0' && strcmp(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT)) != 0)
 		source->has_reloaded = true;
 	strlcpy(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT), sizeof(source->loaded_at));

@@ -1,0 +1,96 @@
+/*-------------------------------------------------------------------------
+ *
+ * session_drain.c
+ *	  Ends the sessions of a proxy in session mode between two transactions, before a planned stop.
+ *
+ * Runs in sessions.  PgBouncer does not show whether a session is in a transaction.  So the proxy releases
+ * the server when its short sessions have ended, and src/ha/proxies.c waits for the transactions of the
+ * others.  An idle session is left alone, and survives if the stop is abandoned.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/hooks/session_drain.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+/* struct Port has the same layout without the Kerberos headers, which may be missing */
+#undef ENABLE_GSS
+
+#include "libpq/libpq.h"
+#include "storage/ipc.h"
+
+#include "pgraft/proxies.h"
+
+#define READY_FOR_QUERY 'Z'
+#define NO_TRANSACTION 'I'
+
+static int	put_message(char type, const char *body, size_t length);
+static void mark_idle(int code, Datum arg);
+
+static const PQcommMethods *original = NULL;	/* NULL = not such a session */
+static PQcommMethods wrapped;
+static bool is_busy = false;
+
+void
+pgraft_enable_session_drain(void)
+{
+	if (original != NULL)
+		return;
+	on_shmem_exit(mark_idle, (Datum) 0);
+	original = PqCommMethods;
+	wrapped = *original;
+	wrapped.putmessage = put_message;
+	PqCommMethods = &wrapped;
+}
+
+/* The session counts itself before it reads the flag, and "pgraft ha" does the reverse. */
+void
+pgraft_mark_session_busy(void)
+{
+	if (original == NULL || is_busy)
+		return;
+	is_busy = true;
+	pg_atomic_fetch_add_u32(&pgraft_ha_shared->busy_sessions, 1);
+	if (pg_atomic_read_u32(&pgraft_ha_shared->sessions_end) == 0)
+		return;
+	mark_idle(0, (Datum) 0);
+	ereport(FATAL,
+			(errcode(ERRCODE_ADMIN_SHUTDOWN),
+			 errmsg("terminating connection because of a switchover or restart"),
+			 errdetail("The statement was not executed."),
+			 errhint("Connect again to the same address.")));
+}
+
+/*
+ * Sends a message, and marks the session as idle when the client has the result of its transaction.  The
+ * commit would be too early, because a procedure can continue after it.
+ */
+static int
+put_message(char type, const char *body, size_t length)
+{
+	int			result = original->putmessage(type, body, length);
+
+	if (type == READY_FOR_QUERY && body[0] == NO_TRANSACTION)
+	{
+		(void) original->flush();
+		mark_idle(0, (Datum) 0);
+	}
+	return result;
+}
+
+/* Stops counting this session, and wakes "pgraft ha" if it waits for no other. */
+static void
+mark_idle(int code, Datum arg)
+{
+	(void) code;
+	(void) arg;
+	if (!is_busy)
+		return;
+	is_busy = false;
+	if (pg_atomic_sub_fetch_u32(&pgraft_ha_shared->busy_sessions, 1) == 0 &&
+		pg_atomic_read_u32(&pgraft_ha_shared->sessions_end) != 0)
+		pgraft_ha_wake_executor();
+}

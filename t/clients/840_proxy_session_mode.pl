@@ -1,0 +1,179 @@
+# Copyright (c) 2026, pgraft contributors
+
+# In session mode, a client of the proxy has its startup settings and nothing of an earlier client.  The
+# proxies together fill the server, except for a reserve.  A planned stop waits for short sessions and for
+# transactions.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftCtl;
+use PgraftEventually;
+use PgraftProxy;
+use PgraftSession;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $version = PgraftProxy::pgbouncer_version();
+plan(skip_all => 'there is no PgBouncer') if !$version;
+
+my $login = 'user=shop password=one';
+
+set_up('sessions');
+$cluster->expect_failovers(crash => 1);
+$cluster->run('pgraftctl', 'init', member_options(1), '--networks', '127.0.0.0/8');
+$cluster->install_timers($data{1});
+append_to_file("$data{1}/postgresql.auto.conf", "max_connections = 50\npgraft.pooler_timeout = 10s\n");
+$cluster->run('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
+$cluster->wait_primary;
+$cluster->query(1, PgraftProxy::ROLE . "; CREATE ROLE clerk; CREATE ROLE shop LOGIN PASSWORD 'one' IN ROLE clerk; ALTER ROLE shop SET work_mem = '5MB'");
+
+# the list of settings has the greatest length that the proxy accepts
+my @proxies = map { start_proxy(@$_) } (
+	[ 'first', '--pool-mode', 'session', '--pgbouncer-setting', 'track_extra_parameters=app.region' . ',app.other' x 29 ],
+	[ 'second', '--pool-mode', 'transaction', '--pool-size', 200 ], ['third']);
+my $proxy = $proxies[0];
+my ($idle, $used, $busy) = map { PgraftSession->new($proxy->connection('write', $login)) } 1 .. 3;
+
+modes();
+leftovers();
+startup_settings() if $version >= 120;
+capacity('at one of three proxies', $proxy);
+capacity('at three proxies', @proxies);
+planned_stop();
+done_testing();
+
+sub start_proxy
+{
+	my ($name, @options) = @_;
+
+	return PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/$name.log",
+		more_ports => [qw(session transaction)], options => [ '--name', $name, '--timeout', 120, @options ]);
+}
+
+# Returns what a new client with these startup options sees of its statements.
+sub client
+{
+	my ($options, @statements) = @_;
+
+	return PgraftProxy::output('psql', '-XAtwq', '-d', $proxy->connection('write', "$login options='$options'"), map { ('-c', $_) } @statements);
+}
+
+# Returns the output of a statement in a session.
+sub answer
+{
+	my ($session, $sql) = @_;
+
+	$session->say("$sql;\n\\echo done");
+	$session->heard(qr/^done|LOST/m, 60);
+	return $session->{out} =~ s/\ndone.*//sr;
+}
+
+sub modes
+{
+	is(join(' ', map { $proxy->ask($_, $login, 'SHOW pgraft.proxy_pool_mode') } qw(write read session transaction)),
+		'session session session transaction', 'each port has its mode');
+	like(PgraftProxy::output('pg_dump', '-d', $proxy->connection('transaction', $login)), qr/Connect to port $proxy->{ports}{write} /,
+		'the transaction port sends pg_dump to the main port');
+	like($proxies[2]->said, qr/wrong results.*Add "--pool-mode session"/s, 'a proxy without a mode names the risk and the option');
+	unlike($proxies[0]->said . $proxies[1]->said, qr/--pool-mode/, 'a proxy with either mode does not warn');
+	return;
+}
+
+sub leftovers
+{
+	client('', "SET app.tenant = '7'");
+	is(client('', "SELECT current_setting('app.tenant', true) IS NULL"), 't', "a client's custom setting is undefined for the next one");
+	client('', 'CREATE TEMP TABLE mine AS SELECT 1');
+	is(client('', "SET temp_buffers = '9MB'"), '', "a client's temporary table does not fix temp_buffers for the next one");
+	my $seeded = client('', 'SET seed = 0.5', 'SELECT random()', 'SET seed = 0.5');
+	isnt(client('', 'SELECT random()'), $seeded, "a client's seed does not reach the next one");
+	return;
+}
+
+sub startup_settings
+{
+	my $show = 'SELECT ' . join(', ', map { "current_setting('$_')" } qw(work_mem search_path TimeZone enable_sort role));
+	my $options = '-c work_mem=9MB -c search_path=a,b -c timezone=Asia/Tokyo -c enable_sort=off -c role=clerk';
+	my $all = "SELECT md5(string_agg(concat(name, setting, reset_val, source), '' ORDER BY name)), current_user FROM pg_settings";
+	my $defaults = client('', $all);
+
+	for my $reset ('RESET work_mem', 'RESET ALL', 'DISCARD ALL')
+	{
+		is(client($options, "SET work_mem = '1MB'", $reset, $show), '9MB|a, b|Asia/Tokyo|off|clerk', "$reset returns to the startup settings");
+	}
+	is(client('', $all), $defaults, 'the next client has the defaults');
+	is(PgraftProxy::output('psql', '-XAtwq', '-d', $proxy->connection('write', "$login application_name=''"),
+			map { ('-c', $_) } "SET work_mem='9MB';", 'RESET ALL', 'SHOW work_mem'), '5MB', "a client's first SET is no startup setting");
+	is(client('-c app.region=eu', 'RESET ALL', 'SHOW app.region'), 'eu', 'the operator can add a custom setting');
+	is(client('-c keepalives_idle=1', 'SELECT 1'), 1, "a driver may send libpq's keepalive options as settings");
+	like(client("-c $_", 'SELECT 1'), qr/invalid server parameter/, "$_ is an error") for qw(work_mem=much session_replication_role=replica);
+	like(client('-c app.untracked=1', 'SELECT 1'), qr/unsupported startup parameter/, 'an untracked setting is refused');
+	like($proxy->ask('transaction', "$login options='-c work_mem=9MB'"), qr/unsupported startup parameter/, 'transaction mode refuses what it cannot keep');
+
+	my @every = split /\n/, $cluster->query(1, q{SELECT format('-c %s=%s', name, reset_val) FROM pg_settings WHERE context = 'user' AND reset_val !~ ' '}
+		  . q{ AND name !~ '^(transaction_(isolation|read_only|deferrable)|local_preload_libraries|scram_iterations)$'});
+	my @errors;
+
+	# PgBouncer limits the size of a startup packet
+	push @errors, client(join(' ', splice(@every, 0, 30)), 'RESET ALL') while @every;
+	is(join('', @errors), '', 'a client can pass each setting that a user may change');
+	is(client('', $all), $defaults, 'none of them reaches the next client');
+	return;
+}
+
+# Of 47 connections, the proxies' watches take 3, the reserve 5, and this test's own sessions 4.
+sub capacity
+{
+	my ($where, @targets) = @_;
+	my $holder = PgraftSession->new($cluster->connection(1));
+	my $served = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted";
+	my $file = "$directory/answers" . @targets;
+
+	answer($holder, 'SELECT pg_advisory_lock(1)');
+	my @clients = map {
+		PgraftSystem::spawn($file, 'psql', '-XAtwq', '-d', $targets[ $_ % @targets ]->connection('session', $login), '-c', 'SELECT 1 FROM pg_advisory_lock_shared(1)')
+	} 1 .. 50;
+
+	eventually(sub { answer($holder, $served) >= 34 }, 1, "a burst of clients $where fills the server");
+	eventually(sub { join '', map { $_->said } @targets }, qr/has no free connection/, "the log says why further clients $where wait");
+	is(PgraftProxy::output('psql', '-XAtw', '-d', "host=127.0.0.1 port=$port{1} dbname=postgres $login", '-c', 'SELECT 1'), 1,
+		"clients $where leave room for a login without privileges");
+	like($proxies[1]->ask('read', 'user=shop password=wrong'), qr/authentication failed/, "clients $where leave room for a password lookup");
+	cmp_ok(answer($holder, $served), '<=', 35, "clients $where leave the whole reserve");
+	$holder->end;
+	waitpid($_, 0) for @clients;
+	is(slurp_file($file), "1\n" x @clients, "the further clients $where are served after their wait");
+	return;
+}
+
+# pgraft_hold_clients() waits as a switchover does.
+sub planned_stop
+{
+	my $admin = PgraftSession->new($cluster->connection(1));
+	my $states = "SELECT string_agg(state, ' ' ORDER BY name) FROM pg_stat_pgraft_proxies";
+
+	$cluster->query(1, "ALTER ROLE shop SET work_mem = '6MB'; SELECT pg_reload_conf()");
+	$cluster->wait_until('the first sessions are old', sub {
+		$cluster->query(1, "SELECT now() - backend_start > '11s' FROM pg_stat_activity WHERE pid = $busy->{pid}") eq 't';
+	});
+	answer($busy, 'BEGIN');
+	my $request = PgraftSession->new($proxy->connection('write', $login));
+
+	$admin->say("SELECT 'held' FROM pgraft_hold_clients()");
+	eventually(sub { $admin->pump; answer($request, 'SELECT 1') . ' ' . $cluster->query(1, $states) }, '1 working paused paused',
+		'a planned stop waits for a short session');
+	is(answer($used, 'SELECT 1'), 1, 'a long-lived session works meanwhile');
+	$request->end;
+	eventually(sub { answer($used, 'SELECT 1') }, qr/57P01.*not executed/s, 'after the short session, a long-lived one begins no transaction');
+	is($cluster->query(1, "SELECT state FROM pg_stat_activity WHERE pid = $admin->{pid}"), 'active', 'a planned stop waits for an open transaction');
+	is(answer($busy, 'COMMIT'), 'COMMIT', 'that transaction commits');
+	ok($admin->heard(qr/held/, 60), 'the stop continues after the commit');
+	unlike(slurp_file("$data{1}.log"), qr/although proxy/, 'the stop has not waited for its timeout');
+	$admin->end;
+	is(client('', 'SELECT 1'), 1, 'a new client is served when the stop is abandoned');
+	is(answer($idle, 'SELECT pg_backend_pid()'), $idle->{pid}, 'an idle session survives a full server, a reload, a changed role and an abandoned stop');
+	$_->end for $idle, $used, $busy;
+	return;
+}
