@@ -69,12 +69,17 @@ ctl_run_proxy(const CtlOptions *options, CtlProxy *proxy)
 static bool
 start(CtlProxy *proxy)
 {
+	static char line[BUFSIZ];
+
 	if (ctl_find_pgbouncer() == NULL)
 	{
 		pg_log_error("a proxy needs PgBouncer, which could not be found");
 		pg_log_error_hint("On Debian and Ubuntu, run \"apt-get install pgbouncer\".  Other systems have a package of the same name.");
 		return false;
 	}
+
+	/* the PgBouncers share the log, so each line must be one write */
+	(void) setvbuf(stderr, line, _IOLBF, sizeof(line));
 	(void) signal(SIGTERM, record_signal);
 	(void) signal(SIGINT, record_signal);
 	(void) signal(SIGHUP, record_signal);
