@@ -179,6 +179,7 @@ help:
 #: Other programs and platforms
 #:   make test-pgbouncer         the tests of the proxy with the PgBouncer of a newer Debian; part of "make test-full"
 #:   make drivers                the manual's page about drivers, tried with all of them (installs Java, Node.js, PHP)
+#:   make test-applications      real applications behind the proxy, against plain PostgreSQL (also installs Go and Ruby)
 #:   make test-neighbours        moves from Patroni, repmgr and pg_auto_failover; Barman, vip-manager, check_patroni (installs them)
 #:   make test-etcd-clients      Patroni and the tests of etcd3gw and tooz, against etcd and against the store (installs them)
 #:   make test-packages          packages, sources and README on bare Debian 12 and 13 (as root); SUITES=trixie STEPS="deb upgrade"
@@ -244,6 +245,13 @@ demo:
 drivers:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps drivers
 	@PGRAFT_DRIVERS=all $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/clients/165*" tap
+
+.PHONY: test-applications
+test-applications: deps
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http drivers applications
+	@scripts/get-applications "$(BUILD)/applications"
+	@PGRAFT_APPLICATIONS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/applications)" NO_SKIP=1 tap
+	@PGRAFT_APPLICATIONS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/applications)" NO_SKIP=1 test-pgbouncer
 
 .PHONY: test-neighbours
 test-neighbours: deps

@@ -92,6 +92,7 @@ nav:
           - Choose a connection method: connect/index.md
           - Clients and drivers: connect/clients.md
           - One address with the proxy: connect/proxy.md
+          - Applications behind the proxy: connect/applications.md
           - Load balancers and virtual IPs: connect/load-balancers.md
           - Connection poolers: connect/poolers.md
       - To the key-value store:
