@@ -90,7 +90,10 @@ ctl_plan_connection(const CtlSpec *spec)
 	ctl_append_option(text, "user", ctl_spec_get(spec, "application.role"));
 	appendPQExpBufferStr(text, " sslmode=verify-full sslrootcert=ca.crt " KEEPALIVES);
 
-	/* only the next holder of a virtual IP resets a connection that has unacknowledged data */
+	/*
+	 * only the next holder of a virtual IP resets a connection that has
+	 * unacknowledged data
+	 */
 	if (ctl_virtual_ip(spec) == NULL)
 		ctl_append_option(text, "tcp_user_timeout", "10000");
 	return text->data;

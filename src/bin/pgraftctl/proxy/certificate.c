@@ -60,7 +60,7 @@ chain_expiry(const CtlProxy *proxy, SSL_CTX *context)
 	int64		first = expiry_of(link);
 	int64		of_ca;
 
-	STACK_OF(X509) * chain = NULL;
+	STACK_OF(X509) *chain = NULL;
 
 	(void) SSL_CTX_get0_chain_certs(context, &chain);
 	for (int i = 0; i < sk_X509_num(chain); i++)
