@@ -177,7 +177,7 @@ help:
 #:   make test-older             upgrades from the real builds of the releases in test/releases/list; needs the git history
 #:
 #: Other programs and platforms
-#:   make test-pgbouncer         the tests of the proxy with the PgBouncer of a newer Debian; part of "make test-full"
+#:   make test-pgbouncer         the tests of the proxy with PgBouncer 1.24 and the newest (SUITES="trixie sid"); part of "make test-full"
 #:   make drivers                the manual's page about drivers, tried with all of them (installs Java, Node.js, PHP)
 #:   make test-applications      real applications behind the proxy, against plain PostgreSQL (also installs Go and Ruby)
 #:   make test-neighbours        moves from Patroni, repmgr and pg_auto_failover; Barman, vip-manager, check_patroni (installs them)
@@ -306,9 +306,12 @@ test-power:
 
 .PHONY: test-pgbouncer
 test-pgbouncer: deps
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http pgbouncer-source
-	@scripts/get-pgbouncer "$(BUILD)/pgbouncer"
-	@PGRAFT_PGBOUNCER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/clients/*_proxy_*)" SHARD= tap
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http
+	@set -e; for suite in $(or $(SUITES),trixie sid); do \
+		SUITE=$$suite scripts/get-pgbouncer "$(BUILD)/pgbouncer/$$suite"; \
+		"$(BUILD)/pgbouncer/$$suite/pgbouncer" --version; \
+		PGRAFT_PGBOUNCER=$$suite $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/clients/*_proxy_*)" SHARD= tap; \
+	done
 
 test-matrix: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-matrix $(DO)
