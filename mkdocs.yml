@@ -127,6 +127,7 @@ nav:
       - Standby site details: reference/sites.md
       - Standby cluster details: reference/standby-clusters.md
       - Proxy details: reference/proxy.md
+      - Transaction mode: reference/transaction-mode.md
       - Key-value store details: reference/key-value.md
       - Error codes: reference/error-codes.md
       - Files and ports: reference/files-and-ports.md

@@ -28,11 +28,13 @@
 #include "pgraft/http.h"
 #include "pgraft/overruled.h"
 #include "pgraft/pooler_settings.h"
+#include "pgraft/pools.h"
 #include "pgraft/prewarm.h"
 #include "pgraft/proxies.h"
 #include "pgraft/request.h"
 #include "pgraft/role_flags.h"
 #include "pgraft/repair_wal.h"
+#include "pgraft/session_state.h"
 #include "pgraft/settings.h"
 #include "pgraft/slot_copies.h"
 #include "pgraft/state_machine.h"
@@ -149,6 +151,7 @@ define_settings(void)
 	pgraft_ha_define_settings();
 	pgraft_define_http_settings();
 	pgraft_define_pooler_settings();
+	pgraft_define_session_state();
 	pgraft_define_prewarm_settings();
 	pgraft_define_limit_settings();
 	pgraft_check_configured_settings();
@@ -209,6 +212,8 @@ request_shared_memory(void)
 		RequestAddinShmemSpace(MAXALIGN(sizeof(PgraftHaShared)));
 		RequestAddinShmemSpace(pgraft_ha_sender_slots_size());
 		RequestAddinShmemSpace(pgraft_proxies_shmem_size());
+		RequestAddinShmemSpace(pgraft_result_changes_shmem_size());
+		RequestAddinShmemSpace(pgraft_session_state_shmem_size());
 		RequestAddinShmemSpace(pgraft_prewarm_shmem_size());
 		RequestAddinShmemSpace(pgraft_vacuum_counters_shmem_size());
 		RequestAddinShmemSpace(pgraft_other_workers_shmem_size());
@@ -236,6 +241,8 @@ start_shared_memory(void)
 	pgraft_ha_create_shmem();
 	pgraft_ha_create_sender_slots();
 	pgraft_proxies_create_shmem();
+	pgraft_result_changes_create_shmem();
+	pgraft_session_state_create_shmem();
 	pgraft_prewarm_create_shmem();
 	pgraft_vacuum_counters_create_shmem();
 

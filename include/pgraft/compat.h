@@ -284,6 +284,41 @@ pgraft_all_settings(int *n)
 #endif
 }
 
+/*
+ * Calls a function for at least each setting that does not have its default.  16 made the array of all
+ * settings expensive, but links these in a ring.  Its head is the one node that belongs to no setting.
+ */
+static inline void
+pgraft_visit_changed_settings(void (*visit) (struct config_generic *setting))
+{
+	int			n;
+#if PG_VERSION_NUM >= 160000
+	static dlist_node *head = NULL;
+
+	if (head == NULL)
+	{
+		struct config_generic **settings = pgraft_all_settings(&n);
+		int			i;
+
+		head = &pgraft_find_setting("data_directory")->nondef_link;
+		do
+		{
+			head = head->prev;
+			i = 0;
+			while (i < n && head != &settings[i]->nondef_link)
+				i++;
+		} while (i < n);
+	}
+	for (dlist_node *node = head->next; node != head; node = node->next)
+		visit(dlist_container(struct config_generic, nondef_link, node));
+#else
+	struct config_generic **settings = pgraft_all_settings(&n);
+
+	for (int i = 0; i < n; i++)
+		visit(settings[i]);
+#endif
+}
+
 /* Replaces a string value in a check hook, with the allocator of this PostgreSQL version. */
 static inline void
 pgraft_replace_setting(char **value, const char *text)
@@ -428,6 +463,13 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define PGRAFT_ANALYSIS_PARAMETERS ParseState *state, Query *query, const JumbleState *jumble
 #else
 #define PGRAFT_ANALYSIS_PARAMETERS ParseState *state, Query *query, JumbleState *jumble
+#endif
+
+/* 17 returns the number of bytes that the client has sent ahead.  The includer includes libpq.h. */
+#if PG_VERSION_NUM >= 170000
+#define pgraft_has_buffered_input() (pq_buffer_remaining_data() > 0)
+#else
+#define pgraft_has_buffered_input() pq_buffer_has_data()
 #endif
 
 /* 19 renamed the flag. */

@@ -39,6 +39,7 @@ typedef enum PgraftProblemUnit
 	PGRAFT_UNIT_SECONDS,
 	PGRAFT_UNIT_TIME,			/* seconds since the Unix epoch */
 	PGRAFT_UNIT_SLOT,			/* see pgraft_hash_slot_name() */
+	PGRAFT_UNIT_SESSION_STATE,	/* see PGRAFT_SESSION_STATE */
 	PGRAFT_UNIT_TLS_FAULT,		/* PgraftTlsFault */
 	PGRAFT_UNIT_TLS_FILES		/* see pgraft_changed_certificates() */
 } PgraftProblemUnit;

@@ -39,6 +39,7 @@
 #include "pgraft/health.h"
 #include "pgraft/overruled.h"
 #include "pgraft/positions.h"
+#include "pgraft/session_state.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/units.h"
@@ -194,6 +195,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
 		pgraft_add_problem(text, PGRAFT_HTTP_AT, (uint64) pgraft_http_port);
 	if (!RecoveryInProgress() && count_outside_senders(document) > 0)
 		pgraft_add_problem(text, PGRAFT_STOP_DELAY, PGRAFT_HA_CLIENTS_STOP_MS);
+	pgraft_find_session_state(text);
 }
 
 /*

@@ -69,6 +69,7 @@ static const Check checks[] = {
 	{"logical slots", HA_ONLY, NULL, "A failover would not lose any logical slots.", NULL},
 	{"connection poolers", HA_ONLY, NULL, "No member has a problem with connection poolers.", NULL},
 	{"proxies", HA_ONLY, pgraft_check_proxies, NULL, NULL},
+	{"session state", HA_ONLY, pgraft_check_session_state, NULL, NULL},
 	{"maintenance", HA_ONLY, pgraft_check_maintenance, NULL, NULL},
 	{"settings", HA_ONLY, pgraft_check_settings, NULL, NULL},
 	{"configuration files", BOTH_MODES, pgraft_check_config_files, NULL, NULL},

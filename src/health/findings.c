@@ -16,8 +16,11 @@
 
 #include <time.h>
 
+#include "access/xact.h"
+#include "miscadmin.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/session_state.h"
 #include "pgraft/slot_copies.h"
 
 #include "internal.h"
@@ -27,6 +30,7 @@ static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, 
 static char *expand(const char *text, uint32 member, const char *name, const char *const *arguments);
 static const char *value_text(const PgraftHealthRule *rule, int64 value);
 static const char *slot_text(int64 hash);
+static const char *session_state_text(int64 value);
 
 bool
 pgraft_health_answers(const HealthContext *context, uint32 member)
@@ -172,6 +176,8 @@ value_text(const PgraftHealthRule *rule, int64 value)
 							value <= (int64) time(NULL) ? " (it has expired)" : "");
 		case PGRAFT_UNIT_SLOT:
 			return slot_text(value);
+		case PGRAFT_UNIT_SESSION_STATE:
+			return session_state_text(value);
 		case PGRAFT_UNIT_TLS_FAULT:
 			return pgraft_tls_fault_text(value);
 		case PGRAFT_UNIT_TLS_FILES:
@@ -196,4 +202,14 @@ slot_text(int64 hash)
 			return psprintf("the logical slot \"%s\"", name);
 	}
 	return "a logical slot";
+}
+
+/* Names the role and the kinds that a member has reported.  Without a catalog, it shows the role's OID. */
+static const char *
+session_state_text(int64 value)
+{
+	Oid			role = (Oid) (value >> PGRAFT_STATE_KIND_BITS);
+	const char *name = IsTransactionState() ? GetUserNameFromId(role, true) : NULL;
+
+	return pgraft_describe_state(name != NULL ? name : psprintf("OID %u", role), (uint32) value);
 }

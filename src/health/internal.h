@@ -194,6 +194,9 @@ extern void pgraft_check_backups(HealthContext *context);
 /* Checks for proxies that have fallen silent.  There is no row without proxies. */
 extern void pgraft_check_proxies(HealthContext *context);
 
+/* Checks for session state in transaction pools.  There is no row without any. */
+extern void pgraft_check_session_state(HealthContext *context);
+
 /* ---- certificates.c ---- */
 
 /* Adds this server's paths and error messages to its own certificate findings. */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * proxies.c
- *	  Names the proxies that watch this server, and finds those that hang.
+ *	  Names the proxies that watch this server, and finds hung ones and session state in their pools.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -13,6 +13,7 @@
 #include "postgres.h"
 
 #include "pgraft/proxies.h"
+#include "pgraft/session_state.h"
 
 #include "internal.h"
 
@@ -33,4 +34,15 @@ pgraft_check_proxies(HealthContext *context)
 	}
 	if (names != NULL)
 		context->summary = psprintf("Proxies: %s.", names);
+}
+
+/* A report has room for only one role, but this server knows all of its own. */
+void
+pgraft_check_session_state(HealthContext *context)
+{
+	const char *roles = pgraft_describe_own_state();
+
+	(void) pgraft_health_take(context, PGRAFT_SESSION_STATE, context->self);
+	if (roles != NULL)
+		FIND(context, PGRAFT_SESSION_STATE, context->self, roles);
 }

@@ -430,6 +430,14 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.hint = "Poolers do not pause for a switchover to that member.  Set \"pgraft.poolers\" for all "
 		"members, with \"pgraftctl config set\".",
 	},
+	{.code = "session_state", .check = "session state", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_SESSION_STATE,
+		.meaning = "Within the last hour, a client has left session state in a proxy's transaction pool.",
+		.detail = "has session state in a transaction pool, left by $1",
+		.hint = "Clients can lose that state, or get another client's.  Connect them to a port in session mode "
+		"(--pool-mode session or --session-port of \"pgraftctl proxy\").  To accept the risk, set "
+		"\"pgraft.ignore_session_state\" for the role or the cluster.",
+	},
 	{.code = "restart", .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "Another member has a setting that is pending restart.",

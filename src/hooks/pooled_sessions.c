@@ -34,6 +34,7 @@
 #include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/pools.h"
 #include "pgraft/proxies.h"
 
 #define FLAGS (GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL | GUC_NO_RESET_ALL)
@@ -138,6 +139,7 @@ before_commit(XactEvent event, void *arg)
 	{
 		is_pooled = true;
 		watch_for_termination();
+		pgraft_start_pooling(pool_mode == POOL_TRANSACTION);
 		pgraft_report_startup_settings();
 	}
 	needs_setup = false;

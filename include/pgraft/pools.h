@@ -1,0 +1,143 @@
+/*-------------------------------------------------------------------------
+ *
+ * pools.h
+ *	  What a backend does as part of a proxy's pool.  See src/hooks/POOLS.md.
+ *
+ * Each pgraft_start_...() function installs hooks in the calling backend only.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_POOLS_H
+#define PGRAFT_POOLS_H
+
+#include "utils/plancache.h"
+
+/* What PgBouncer carries from backend to backend for a client.  A new client's tag is all zeros. */
+typedef struct PgraftClientTag
+{
+	uint32		owner;			/* identifies its named statements */
+	uint8		described[20];	/* Bloom filter of the changed result types
+								 * that it has been sent */
+} PgraftClientTag;
+
+/* ---- src/hooks/pool_messages.c ---- */
+
+/* Starts all mechanisms of a pool in this mode.  Must be called in a transaction. */
+extern void pgraft_start_pooling(bool transaction_mode);
+
+/* ---- src/hooks/lost_proxy.c ---- */
+
+/* Shortens the defaults of this session's TCP keepalives, and starts to check its connection. */
+extern void pgraft_start_connection_check(void);
+
+/* Starts the timer of that check again if an error has canceled it. */
+extern void pgraft_resume_connection_check(void);
+
+/* ---- src/hooks/client_tag.c ---- */
+
+/* The tag of the current client.  Changes reach PgBouncer with pgraft_report_client_tag(). */
+extern PgraftClientTag pgraft_client_tag;
+
+/* Sets pgraft_client_tag if this is the statement by which PgBouncer passes a tag.  Returns whether it is. */
+extern bool pgraft_read_client_tag(const Node *statement);
+
+/* Notes that a ParameterStatus with this name is sent, which may overwrite PgBouncer's copy of the tag. */
+extern void pgraft_note_parameter_status(const char *name);
+
+/* Returns whether PgBouncer's copy of the tag is out of date. */
+extern bool pgraft_client_tag_has_changed(void);
+
+/* Sends the tag to PgBouncer. */
+extern void pgraft_report_client_tag(void);
+
+/* ---- src/hooks/unnamed_statement.c ---- */
+
+/* Records a statement that has just been parsed if it is the unnamed one.  Returns whether it is. */
+extern bool pgraft_track_unnamed(CachedPlanSource *statement);
+
+/* Notes that the client has sent a Bind or received an error. */
+extern void pgraft_stop_awaiting_bind(void);
+
+/*
+ * Returns whether the backend must keep its client for the unnamed statement, at the end of a
+ * transaction.  If not, it makes that statement unusable.
+ */
+extern bool pgraft_pin_or_expire_unnamed(void);
+
+/* ---- src/hooks/named_statements.c ---- */
+
+/* Returns the statement that was saved in the plan cache last. */
+extern CachedPlanSource *pgraft_last_saved_statement(void);
+
+/* Returns whether PgBouncer has named this statement, which a Parse message has just created. */
+extern bool pgraft_is_pooler_statement(const CachedPlanSource *statement);
+
+/* Records a statement that the current client has named. */
+extern void pgraft_track_named(CachedPlanSource *statement);
+
+/* Makes the client's tag identify its named statements, before the backend returns to the pool. */
+extern void pgraft_tag_named_statements(void);
+
+/* Hides the named statements of the previous client, and restores those of the current one. */
+extern void pgraft_switch_named_statements(void);
+
+/* Prepares an empty statement with this name unless the name exists. */
+extern void pgraft_ensure_statement(const char *name);
+
+/* ---- src/hooks/result_types.c ---- */
+
+/* Lets the result type of one of PgBouncer's statements change from now on. */
+extern void pgraft_track_result_type(CachedPlanSource *statement);
+
+/* Records the result type of a statement that has been analyzed again.  Call it before each message. */
+extern void pgraft_finish_reanalysis(void);
+
+/* Notes that a statement is about to be described. */
+extern void pgraft_note_describe(void);
+
+/* Notes that the statement in debug_query_string has been bound. */
+extern void pgraft_note_bind(void);
+
+/* Records that the client is sent the result type of the statement that was described or bound last. */
+extern void pgraft_note_row_description(void);
+
+/* Raises an error if the client has an outdated description of the rows that it is about to get. */
+extern void pgraft_check_result_type(void);
+
+/* Removes the result types from the client's tag once no change is recent. */
+extern void pgraft_expire_described_types(void);
+
+/* ---- src/hooks/session_state.c ---- */
+
+/* Starts to detect session state.  Must be called in a transaction. */
+extern void pgraft_start_state_detection(void);
+
+/* Notes a utility statement that is about to run, and may create session state. */
+extern void pgraft_note_utility(const Node *statement);
+
+/* Reports the session state that the last transaction has left. */
+extern void pgraft_report_session_state(void);
+
+/* ---- src/shared/result_changes.c ---- */
+
+/* Returns the size of the table of result types in shared memory. */
+extern Size pgraft_result_changes_shmem_size(void);
+
+/* Creates that table, or attaches to it. */
+extern void pgraft_result_changes_create_shmem(void);
+
+/*
+ * Records a statement's result type.  Both are given as hashes.  old_type is the caller's previous
+ * one, or the same for a new statement.
+ */
+extern void pgraft_record_result_type(uint64 statement, uint32 old_type, uint32 type);
+
+/* Returns whether the statement's result type has changed within the last hour. */
+extern bool pgraft_result_type_changed(uint64 statement);
+
+/* Returns whether that holds for any statement. */
+extern bool pgraft_any_result_type_changed(void);
+
+#endif							/* PGRAFT_POOLS_H */
