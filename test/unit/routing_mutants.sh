@@ -20,20 +20,25 @@ work=$(mktemp -d) || exit 2
 trap 'rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
 
-${MAKE:-make} -s PG_CONFIG="$PG_CONFIG" build/unit/test_ctl_routing || exit 2
-build/unit/test_ctl_routing >"$work/out" || { echo "test_ctl_routing fails without any bug" >&2; exit 2; }
+tests="test_ctl_routing_choices test_ctl_routing"
+for unit in $tests; do
+	${MAKE:-make} -s PG_CONFIG="$PG_CONFIG" "build/unit/$unit" || exit 2
+	"build/unit/$unit" >"$work/out" || { echo "$unit fails without any bug" >&2; exit 2; }
+done
 
 compile()
 {
-	$CC -w -O2 -DFRONTEND -D_GNU_SOURCE -Iinclude -Isrc/bin/pgraftctl -isystem "$($PG_CONFIG --includedir-server)" \
-		-isystem "$($PG_CONFIG --includedir)" -isystem "$($PG_CONFIG --includedir)/internal" -o "$work/mutant" "$1" \
-		build/unit/test_ctl_routing.o build/unit/libhelpers.a libpgraft_front.a libpgraft_raft.a \
-		-L"$($PG_CONFIG --pkglibdir)" -L"$($PG_CONFIG --libdir)" -lpgcommon -lpgport -lssl -lcrypto -lm 2>"$work/log"
+	for unit in $tests; do
+		$CC -w -O2 -DFRONTEND -D_GNU_SOURCE -Iinclude -Isrc/bin/pgraftctl -isystem "$($PG_CONFIG --includedir-server)" \
+			-isystem "$($PG_CONFIG --includedir)" -isystem "$($PG_CONFIG --includedir)/internal" -o "$work/$unit" "$1" \
+			"build/unit/$unit.o" build/unit/libhelpers.a libpgraft_front.a libpgraft_raft.a \
+			-L"$($PG_CONFIG --pkglibdir)" -L"$($PG_CONFIG --libdir)" -lpgcommon -lpgport -lssl -lcrypto -lm 2>"$work/log" || return 1
+	done
 }
 
 catches()
 {
-	{ timeout 60 "$work/mutant"; } >"$work/out" 2>&1 && return 1
+	{ "$work/test_ctl_routing_choices" && timeout 60 "$work/test_ctl_routing"; } >"$work/out" 2>&1 && return 1
 	caught_by=$(sed -n 's/^not ok [0-9]* - //p' "$work/out" | head -n 1)
 }
 
