@@ -281,8 +281,10 @@ install_ha(void)
 	pgraft_ha_install_lookup_sessions();
 	pgraft_ha_install_login_changes();
 	pgraft_ha_install_pooled_sessions();
-	pgraft_ha_install_session_mode();
 	pgraft_ha_install_fence();
+
+	/* after the fence, so that a drained session ends without its error */
+	pgraft_ha_install_session_mode();
 	pgraft_ha_install_precommit();
 	pgraft_ha_install_guard();
 	pgraft_ha_install_decoding();

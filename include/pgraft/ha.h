@@ -391,7 +391,7 @@ typedef struct PgraftHaShared
 
 	/* the sessions of proxies in session mode (src/hooks/session_drain.c) */
 	pg_atomic_uint32 busy_sessions; /* how many are in a transaction */
-	pg_atomic_uint32 sessions_end;	/* boolean: none may begin another one */
+	pg_atomic_uint32 sessions_end;	/* a PgraftSessionsEnd */
 
 	/* after a major upgrade (src/ha/upgrade.c); all are boolean */
 	pg_atomic_uint32 upgrade_holds; /* clients wait for "pgraftctl upgrade" */

@@ -40,6 +40,14 @@ typedef struct PgraftPoolReservation
 
 #define PGRAFT_POOL_RESERVATIONS 128
 
+/* Which sessions in session mode end instead of beginning a transaction. */
+typedef enum PgraftSessionsEnd
+{
+	PGRAFT_END_NO_SESSIONS = 0,
+	PGRAFT_END_OLD_SESSIONS,
+	PGRAFT_END_ALL_SESSIONS
+} PgraftSessionsEnd;
+
 typedef enum PgraftProxyCounter
 {
 	PGRAFT_TERMINATIONS,		/* of a role's pooled sessions */
@@ -115,6 +123,9 @@ extern void pgraft_ha_install_session_mode(void);
 
 /* Makes a planned stop of the server wait for this session's transaction. */
 extern void pgraft_enable_session_drain(void);
+
+/* Records that the next query of such a session is the first one of a new client. */
+extern void pgraft_expect_next_client(void);
 
 /* Counts such a session as busy before a statement, or ends it if it may not begin a transaction. */
 extern void pgraft_mark_session_busy(void);

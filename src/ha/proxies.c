@@ -40,12 +40,17 @@ pgraft_ha_leave_proxies(int limit_ms)
 		requested_at = now;
 	is_late = now - requested_at >= (raft_time) limit_ms;
 	pgraft_set_leaving(true);
+
+	/* a transaction that begins later might not finish in time */
+	if (now - requested_at >= (raft_time) limit_ms / 2 &&
+		pg_atomic_read_u32(&pgraft_ha_shared->sessions_end) == PGRAFT_END_NO_SESSIONS)
+		pg_atomic_write_u32(&pgraft_ha_shared->sessions_end, PGRAFT_END_OLD_SESSIONS);
 	while (pgraft_next_proxy(&position, &proxy))
 		if (!proxy.released && proxy.silent_for < PGRAFT_PROXY_SILENT_MS && !is_late)
 			return false;
 
 	/* the exchange is a barrier; see pgraft_mark_session_busy() */
-	(void) pg_atomic_exchange_u32(&pgraft_ha_shared->sessions_end, true);
+	(void) pg_atomic_exchange_u32(&pgraft_ha_shared->sessions_end, PGRAFT_END_ALL_SESSIONS);
 	return is_late || pg_atomic_read_u32(&pgraft_ha_shared->busy_sessions) == 0;
 }
 
@@ -78,7 +83,8 @@ pgraft_ha_watch_proxies(const PgraftHaDocument *document, bool task_stops_server
 	else if (!task_stops_server)
 	{
 		requested_at = 0;
-		pg_atomic_write_u32(&pgraft_ha_shared->sessions_end, false);
+		if (!pgraft_ha_fenced())
+			pg_atomic_write_u32(&pgraft_ha_shared->sessions_end, PGRAFT_END_NO_SESSIONS);
 		pgraft_set_leaving(false);
 	}
 }

@@ -22,17 +22,23 @@
 #include "libpq/libpq.h"
 #include "storage/ipc.h"
 
+#include "pgraft/pooler_settings.h"
 #include "pgraft/proxies.h"
+#include "pgraft/shmem.h"
 
+#define ERROR_RESPONSE 'E'
 #define READY_FOR_QUERY 'Z'
 #define NO_TRANSACTION 'I'
 
+static bool must_end(void);
 static int	put_message(char type, const char *body, size_t length);
 static void mark_idle(int code, Datum arg);
 
 static const PQcommMethods *original = NULL;	/* NULL = not such a session */
 static PQcommMethods wrapped;
 static bool is_busy = false;
+static bool is_between_clients = true;
+static raft_time client_began = 0;	/* 0 = with the next statement */
 
 void
 pgraft_enable_session_drain(void)
@@ -46,35 +52,63 @@ pgraft_enable_session_drain(void)
 	PqCommMethods = &wrapped;
 }
 
+void
+pgraft_expect_next_client(void)
+{
+	is_between_clients = true;
+}
+
 /* The session counts itself before it reads the flag, and "pgraft ha" does the reverse. */
 void
 pgraft_mark_session_busy(void)
 {
 	if (original == NULL || is_busy)
 		return;
+	if (client_began == 0)
+		client_began = pgraft_monotonic_ms();
 	is_busy = true;
 	pg_atomic_fetch_add_u32(&pgraft_ha_shared->busy_sessions, 1);
-	if (pg_atomic_read_u32(&pgraft_ha_shared->sessions_end) == 0)
+	if (!must_end())
 		return;
 	mark_idle(0, (Datum) 0);
 	ereport(FATAL,
 			(errcode(ERRCODE_ADMIN_SHUTDOWN),
 			 errmsg("terminating connection because of a switchover or restart"),
-			 errdetail("The statement was not executed."),
-			 errhint("Connect again to the same address.")));
+			 errdetail("The statement was not executed.")));
+}
+
+/* Returns whether a planned stop has reached this session. */
+static bool
+must_end(void)
+{
+	uint32		which = pg_atomic_read_u32(&pgraft_ha_shared->sessions_end);
+
+	if (which == PGRAFT_END_NO_SESSIONS || (!pgraft_is_leaving() && !pgraft_ha_fenced()))
+		return false;
+	return which == PGRAFT_END_ALL_SESSIONS ||
+		pgraft_monotonic_ms() - client_began >= (raft_time) pgraft_pooler_timeout;
 }
 
 /*
  * Sends a message, and marks the session as idle when the client has the result of its transaction.  The
  * commit would be too early, because a procedure can continue after it.
+ *
+ * A planned stop ends an idle session without a message, because PgBouncer sends its own.  Go's lib/pq
+ * reconnects after one fatal error, but fails after two.
  */
 static int
 put_message(char type, const char *body, size_t length)
 {
-	int			result = original->putmessage(type, body, length);
+	int			result;
 
+	if (type == ERROR_RESPONSE && !is_busy && must_end() && geterrcode() == ERRCODE_ADMIN_SHUTDOWN)
+		return 0;
+	result = original->putmessage(type, body, length);
 	if (type == READY_FOR_QUERY && body[0] == NO_TRANSACTION)
 	{
+		if (is_between_clients)
+			client_began = 0;
+		is_between_clients = false;
 		(void) original->flush();
 		mark_idle(0, (Datum) 0);
 	}
@@ -91,6 +125,6 @@ mark_idle(int code, Datum arg)
 		return;
 	is_busy = false;
 	if (pg_atomic_sub_fetch_u32(&pgraft_ha_shared->busy_sessions, 1) == 0 &&
-		pg_atomic_read_u32(&pgraft_ha_shared->sessions_end) != 0)
+		pg_atomic_read_u32(&pgraft_ha_shared->sessions_end) == PGRAFT_END_ALL_SESSIONS)
 		pgraft_ha_wake_executor();
 }

@@ -126,6 +126,7 @@ end_client(void)
 {
 	if (count_custom_settings() != custom_settings || NLocBuffer > 0 || !pgraft_forget_startup_settings())
 		proc_exit(0);
+	pgraft_expect_next_client();
 	(void) DirectFunctionCall1(setseed, Float8GetDatum(2 * pg_prng_double(&pg_global_prng_state) - 1));
 }
 

@@ -165,8 +165,10 @@ sub planned_stop
 	eventually(sub { $admin->pump; answer($request, 'SELECT 1') . ' ' . $cluster->query(1, $states) }, '1 working paused paused',
 		'a planned stop waits for a short session');
 	is(answer($used, 'SELECT 1'), 1, 'a long-lived session works meanwhile');
+	eventually(sub { answer($request, 'SELECT 1') . ' ' . answer($used, 'SELECT 1') }, qr/^1 FATAL: +08P01/,
+		'a long-lived session then ends with a single error, while the short one continues');
 	$request->end;
-	eventually(sub { answer($used, 'SELECT 1') }, qr/57P01.*not executed/s, 'after the short session, a long-lived one begins no transaction');
+	$cluster->eventually_is(1, $states, 'paused paused paused', 'the proxy releases the server after the short session');
 	is($cluster->query(1, "SELECT state FROM pg_stat_activity WHERE pid = $admin->{pid}"), 'active', 'a planned stop waits for an open transaction');
 	is(answer($busy, 'COMMIT'), 'COMMIT', 'that transaction commits');
 	ok($admin->heard(qr/held/, 60), 'the stop continues after the commit');

@@ -272,7 +272,7 @@ leave_former_servers(CtlRoute *route, const CtlServerState *servers, const CtlPo
 
 /*
  * Returns whether the route waits for its connections to a server that is leaving.  Short sessions get most
- * of the server's timeout, and all sessions keep working meanwhile.  The rest then end between transactions.
+ * of the server's timeout.  The rest then end between transactions.
  */
 static bool
 drain(CtlRoute *route, const CtlServerState *servers, int server, const CtlPoolState *pools, int64 now)
