@@ -191,7 +191,7 @@ static void
 test_proxy(void)
 {
 	const char *plan = plan_of(EXAMPLE, "db1", false);
-	const char *list = ctl_plan_connection(ctl_parse_spec(MEMBERS));
+	const char *list = ctl_plan_connection(ctl_parse_spec(MEMBERS), true);
 
 	ok(strstr(plan, "--pool-mode") == NULL && strstr(plan, "advert_int 0.5\n") != NULL, "absent keys keep their meaning");
 	plan = plan_of(EXAMPLE "proxy.poolMode = Session\nproxy.transactionPort = 6434\nproxy.advert_interval = 0.2", "db1", false);
@@ -204,11 +204,14 @@ test_proxy(void)
 	ok(strstr(plan_of(MEMBERS "proxy.address = 'fd00::9/64'", "db1", false), "/64 preferred_lft 0\n") != NULL,
 	   "a virtual IPv6 address is deprecated as a source");
 	is_u64(ctl_parse_spec(EXAMPLE "proxy.advert_interval = 200")->n_mistakes, 1, "an interval in milliseconds is refused");
-	is_text(ctl_plan_connection(ctl_parse_spec(EXAMPLE)),
+	is_text(ctl_plan_connection(ctl_parse_spec(EXAMPLE), true),
 			"host=10.0.0.100 port=6432 dbname=shop user=shop sslmode=verify-full sslrootcert=ca.crt "
 			"keepalives_idle=1 keepalives_interval=1 keepalives_count=10", "the connection string has keepalives");
 	ok(strstr(list, "keepalives_idle=1") != NULL && strstr(list, "tcp_user_timeout=") != NULL,
 	   "a list of hosts also limits retransmissions");
+	is_text(ctl_plan_connection(ctl_parse_spec(MEMBERS "proxy.enabled = off"), false),
+			"host=10.0.0.1,10.0.0.2,fd00::3 target_session_attrs=read-write sslmode=verify-full sslrootcert=ca.crt",
+			"the string for other drivers has no keepalives");
 }
 
 static void

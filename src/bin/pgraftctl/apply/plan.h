@@ -96,8 +96,8 @@ extern char *ctl_plan_rules(const CtlSpec *spec, const char *unlisted);
 /* Returns the superuser's lines for a password file. */
 extern char *ctl_plan_passfile(const CtlBundle *bundle);
 
-/* Returns the connection string for applications. */
-extern char *ctl_plan_connection(const CtlSpec *spec);
+/* Returns the connection string for applications.  The timeouts and keepalives are options of libpq. */
+extern char *ctl_plan_connection(const CtlSpec *spec, bool with_timeouts);
 
 /* Returns the text with these lines between two marks, in place of earlier ones or else at the top. */
 extern char *ctl_with_block(const char *text, const char *lines);

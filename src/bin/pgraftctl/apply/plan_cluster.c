@@ -22,6 +22,12 @@
 /* Without these, a client that awaits a result from a lost machine hangs for two hours. */
 #define KEEPALIVES "keepalives_idle=1 keepalives_interval=1 keepalives_count=10"
 
+/*
+ * Limits retransmissions where no new holder of a virtual IP resets the connection.  It also fires if the
+ * peer does not read, so it must outlast the longest pause of a proxy.
+ */
+#define USER_TIMEOUT_MS "70000"
+
 static void admit_application(PQExpBuffer rules, const CtlSpec *spec, const char *sources);
 static void append_rule(PQExpBuffer rules, const char *database, const char *roles, const char *source);
 
@@ -77,7 +83,7 @@ ctl_plan_passfile(const CtlBundle *bundle)
 }
 
 char *
-ctl_plan_connection(const CtlSpec *spec)
+ctl_plan_connection(const CtlSpec *spec, bool with_timeouts)
 {
 	PQExpBuffer text = createPQExpBuffer();
 
@@ -85,17 +91,17 @@ ctl_plan_connection(const CtlSpec *spec)
 	if (ctl_spec_is_on(spec, "proxy.enabled"))
 		ctl_append_option(text, "port", "6432");
 	else
-		appendPQExpBufferStr(text, " target_session_attrs=read-write connect_timeout=5");
+		ctl_append_option(text, "target_session_attrs", "read-write");
 	ctl_append_option(text, "dbname", ctl_spec_database(spec));
 	ctl_append_option(text, "user", ctl_spec_get(spec, "application.role"));
-	appendPQExpBufferStr(text, " sslmode=verify-full sslrootcert=ca.crt " KEEPALIVES);
-
-	/*
-	 * only the next holder of a virtual IP resets a connection that has
-	 * unacknowledged data
-	 */
+	appendPQExpBufferStr(text, " sslmode=verify-full sslrootcert=ca.crt");
+	if (!with_timeouts)
+		return text->data;
+	appendPQExpBufferStr(text, " " KEEPALIVES);
+	if (!ctl_spec_is_on(spec, "proxy.enabled"))
+		ctl_append_option(text, "connect_timeout", "5");
 	if (ctl_virtual_ip(spec) == NULL)
-		ctl_append_option(text, "tcp_user_timeout", "10000");
+		ctl_append_option(text, "tcp_user_timeout", USER_TIMEOUT_MS);
 	return text->data;
 }
 

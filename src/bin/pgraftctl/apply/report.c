@@ -65,18 +65,22 @@ ctl_end_report(const CtlApply *apply, bool succeeded)
 	const char *members = targets(spec, ctl_spec_get(spec, "settings.pgraft.http_port"), MEMBER_HTTP_PORT);
 	const char *proxies = has_proxies ? targets(spec, PROXY_HTTP_PORT, NULL) : "";
 
+	/* some drivers pass libpq's options on, and only a proxy ignores them */
+	const char *portable = ctl_plan_connection(spec, has_proxies);
+
 	fflush(stdout);
 	if (json_output >= 0 && dup2(json_output, STDOUT_FILENO) >= 0)
-		printf("{\"succeeded\": %s, \"changed\": %s, \"items\": [%s], \"connection\": %s, "
+		printf("{\"succeeded\": %s, \"changed\": %s, \"items\": [%s], \"connection\": %s, \"libpq_connection\": %s, "
 			   "\"prometheus\": {\"members\": [%s], \"proxies\": [%s]}}\n", succeeded ? "true" : "false",
-			   report->has_changes ? "true" : "false", report->items, as_json(ctl_plan_connection(spec)), members, proxies);
+			   report->has_changes ? "true" : "false", report->items, as_json(portable),
+			   as_json(ctl_plan_connection(spec, true)), members, proxies);
 	else if (succeeded && is_dry_run)
 		printf("\nThis was a dry run, which has modified nothing.\n");
 	else if (succeeded)
 	{
 		printf("\nApplications connect with \"application.password\" and \"%s/ca.crt\" from the secrets directory:\n    %s\n"
 			   "This string is for libpq.  The manual shows how other drivers set keepalives.\n\n",
-			   has_proxies ? "proxies" : "members", ctl_plan_connection(spec));
+			   has_proxies ? "proxies" : "members", ctl_plan_connection(spec, true));
 		printf("Prometheus needs the rules in \"" CTL_TEMPLATES "/prometheus/pgraft.rules.yml\", and these scrape_configs:\n"
 			   "  - {job_name: pgraft, scrape_interval: 5s, static_configs: [{targets: [%s]}]}\n", members);
 		if (has_proxies)
