@@ -24,7 +24,7 @@
 	" idle_in_transaction_session_timeout, default_transaction_isolation, default_transaction_read_only"
 
 /* Options of libpq in the connection strings that pgraft prints.  Other drivers send them as settings. */
-#define KEEPALIVES "keepalives_idle, keepalives_interval, keepalives_count"
+#define KEEPALIVES "keepalives_idle, keepalives_interval, keepalives_count, tcp_user_timeout"
 #define IGNORES_SAFELY 12601	/* PgBouncer 1.26.1 */
 
 /* The role comes after the settings that may need the privileges of the login role. */
