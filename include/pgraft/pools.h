@@ -86,6 +86,17 @@ extern void pgraft_switch_named_statements(void);
 /* Prepares an empty statement with this name unless the name exists. */
 extern void pgraft_ensure_statement(const char *name);
 
+/* ---- src/hooks/parameter_types.c ---- */
+
+/* Notes the encoding in which the client's next request is read. */
+extern void pgraft_note_encoding(void);
+
+/* Returns the parameter types of the current Parse message, in the statement's context.  0 = inferred. */
+extern Oid *pgraft_declared_parameters(const CachedPlanSource *source);
+
+/* Replaces the inferred parameter types if the old ones could alter values.  Returns whether it did. */
+extern bool pgraft_update_parameters(CachedPlanSource *source, const Oid *declared);
+
 /* ---- src/hooks/result_types.c ---- */
 
 /* Lets the result type of one of PgBouncer's statements change from now on. */
@@ -137,7 +148,10 @@ extern void pgraft_record_result_type(uint64 statement, uint32 old_type, uint32 
 /* Returns whether the statement's result type has changed within the last hour. */
 extern bool pgraft_result_type_changed(uint64 statement);
 
-/* Returns whether that holds for any statement. */
+/* Returns a number that differs after each change of the statement's result type by DDL. */
+extern uint32 pgraft_result_generation(uint64 statement);
+
+/* Returns whether any statement's result type has changed within the last hour. */
 extern bool pgraft_any_result_type_changed(void);
 
 #endif							/* PGRAFT_POOLS_H */

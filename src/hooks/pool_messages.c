@@ -138,6 +138,7 @@ follow_message(char type)
 		pgraft_stop_awaiting_bind();
 	else if (type == READY_FOR_QUERY)
 		may_have_new_client = false;
+	pgraft_note_encoding();
 	previous = type;
 }
 

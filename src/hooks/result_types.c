@@ -41,6 +41,7 @@ typedef struct SharedStatement
 	CachedPlanSource *source;
 	uint64		identity;		/* a hash that is the same on all backends */
 	uint32		type;			/* a hash of the result type */
+	Oid		   *declared;		/* the parameter types of its Parse */
 	List	   *row_types;		/* see find_row_types() */
 	bool		is_undescribed; /* bound by a client that lacks this type */
 } SharedStatement;
@@ -48,13 +49,14 @@ typedef struct SharedStatement
 static void install_hooks(void);
 static SharedStatement *find_statement(const char *text);
 static void forget_statement(void *arg);
-static uint64 hash_statement(const CachedPlanSource *source);
+static uint64 hash_statement(const CachedPlanSource *source, const Oid *declared);
 static uint32 hash_result_type(TupleDesc columns);
 static void after_analysis(PGRAFT_ANALYSIS_PARAMETERS);
 static bool find_row_types(Node *node, void *arg);
 static void depend_on_row_types(SharedStatement *statement);
 static void add_to_tag(PgraftClientTag *tag, const SharedStatement *statement);
 static bool client_lacks_type(const SharedStatement *statement);
+static void refuse_stale(const char *message);
 static void translate_format_error(ErrorData *error);
 
 static post_parse_analyze_hook_type previous_analysis = NULL;
@@ -71,14 +73,15 @@ pgraft_track_result_type(CachedPlanSource *source)
 	SharedStatement *statement;
 
 	/* a statement without a search path is never analyzed again */
-	if (source->resultDesc == NULL || source->search_path == NULL)
+	if (source->search_path == NULL)
 		return;
 	if (statements == NULL)
 		install_hooks();
 	on_drop = MemoryContextAlloc(source->context, sizeof(MemoryContextCallback));
 	statement = hash_search(statements, &source->query_string, HASH_ENTER, NULL);
 	statement->source = source;
-	statement->identity = hash_statement(source);
+	statement->declared = pgraft_declared_parameters(source);
+	statement->identity = hash_statement(source, statement->declared);
 	statement->type = hash_result_type(source->resultDesc);
 	statement->is_undescribed = false;
 	statement->row_types = NIL;
@@ -117,14 +120,14 @@ forget_statement(void *arg)
 	(void) hash_search(statements, &((SharedStatement *) arg)->text, HASH_REMOVE, NULL);
 }
 
-/* Returns a hash of the pool, the text and the parameter types. */
+/* Returns a hash of the pool, the text and the declared parameter types. */
 static uint64
-hash_statement(const CachedPlanSource *source)
+hash_statement(const CachedPlanSource *source, const Oid *declared)
 {
 	uint64		hash = (uint64) MyDatabaseId << 32 | GetAuthenticatedUserId();
 
 	for (int i = 0; i < source->num_params; i++)
-		hash = hash_bytes_uint32_extended(source->param_types[i], hash);
+		hash = hash_bytes_uint32_extended(declared[i], hash);
 	return hash_bytes_extended((const unsigned char *) source->query_string,
 							   (int) strlen(source->query_string), hash);
 }
@@ -157,6 +160,10 @@ after_analysis(PGRAFT_ANALYSIS_PARAMETERS)
 	if (statement != NULL)
 	{
 		pgraft_finish_reanalysis();
+
+		/* Bind has already read the values, and Describe has sent the types */
+		if (pgraft_update_parameters(statement->source, statement->declared))
+			refuse_stale("cached plan must not change parameter types");
 		current = statement;
 		statement->source->fixed_result = false;
 		(void) find_row_types((Node *) query, statement);
@@ -261,7 +268,8 @@ pgraft_note_row_description(void)
 static void
 add_to_tag(PgraftClientTag *tag, const SharedStatement *statement)
 {
-	uint64		hash = hash_bytes_uint32_extended(statement->type, statement->identity);
+	uint64		seed = statement->identity + pgraft_result_generation(statement->identity);
+	uint64		hash = hash_bytes_uint32_extended(statement->type, seed);
 
 	for (int i = 0; i < FILTER_HASHES; i++, hash >>= 16)
 	{
@@ -293,11 +301,17 @@ pgraft_check_result_type(void)
 		return;
 	entry = FetchPreparedStatement(ActivePortal->prepStmtName, false);
 	statement = entry == NULL ? NULL : find_statement(entry->plansource->query_string);
-	if (statement == NULL || !statement->is_undescribed)
-		return;
+	if (statement != NULL && statement->is_undescribed)
+		refuse_stale(STALE_MESSAGE);
+}
+
+/* Raises the error after which drivers prepare a statement again. */
+static void
+refuse_stale(const char *message)
+{
 	(void) errstart(ERROR, NULL);
 	(void) errcode(ERRCODE_FEATURE_NOT_SUPPORTED);
-	(void) errmsg(STALE_MESSAGE);
+	(void) errmsg("%s", message);
 	errfinish(__FILE__, __LINE__, STALE_FUNCTION);
 }
 

@@ -16,6 +16,8 @@
 #include "postgres.h"
 
 #include "access/xact.h"
+#include "catalog/namespace.h"
+#include "common/hashfn.h"
 #include "port/atomics.h"
 #include "storage/lwlock.h"
 #include "storage/shmem.h"
@@ -28,10 +30,15 @@
 /* A change costs its clients a round trip in each transaction, so it is not remembered forever. */
 #define REMEMBER_US USECS_PER_HOUR
 
+/* The fields of an entry's value, which change together.  The first three are parts of hashes. */
+#define STATEMENT_BITS UINT64CONST(0xFFFFFF0000000000)
+#define PATH_BITS UINT64CONST(0x000000FFFC000000)
+#define TYPE_BITS UINT64CONST(0x0000000003FFFFF8)
+#define GENERATION_BITS UINT64CONST(0x0000000000000007)
+
 typedef struct Entry
 {
-	pg_atomic_uint64 value;		/* the upper half of the statement's hash, and
-								 * the type; 0 = free */
+	pg_atomic_uint64 value;		/* 0 = free */
 	pg_atomic_uint64 changed_at;
 } Entry;
 
@@ -77,13 +84,18 @@ pgraft_record_result_type(uint64 statement, uint32 old_type, uint32 type)
 {
 	Entry	   *entry = find_entry(statement);
 	uint64		now = (uint64) GetCurrentStatementStartTimestamp();
+	uint64		path = PATH_BITS & hash_bytes_extended((const unsigned char *) namespace_search_path,
+													   (int) strlen(namespace_search_path), 0);
+	uint64		old = entry != NULL ? pg_atomic_read_u64(&entry->value) : (old_type & TYPE_BITS);
+	uint64		generation = old & GENERATION_BITS;
 
-	if (entry != NULL)
-		old_type = (uint32) pg_atomic_read_u64(&entry->value);
-	else
+	if (entry == NULL)
 		entry = choose_victim(statement);
-	if (old_type != type)
+	if ((old & TYPE_BITS) != (type & TYPE_BITS))
 	{
+		/* the types under different search paths are valid side by side */
+		if ((old & PATH_BITS) == path)
+			generation = (generation + 1) & GENERATION_BITS;
 		pg_atomic_write_u64(&entry->changed_at, now);
 		pg_atomic_write_u64(&changes->changed_at, now);
 	}
@@ -91,7 +103,16 @@ pgraft_record_result_type(uint64 statement, uint32 old_type, uint32 type)
 		return;
 
 	/* a backend that finds the new type must also find the time */
-	(void) pg_atomic_exchange_u64(&entry->value, statement >> 32 << 32 | type);
+	(void) pg_atomic_exchange_u64(&entry->value,
+								  (statement & STATEMENT_BITS) | path | (type & TYPE_BITS) | generation);
+}
+
+uint32
+pgraft_result_generation(uint64 statement)
+{
+	Entry	   *entry = find_entry(statement);
+
+	return entry == NULL ? 0 : (uint32) (pg_atomic_read_u64(&entry->value) & GENERATION_BITS);
 }
 
 bool
@@ -115,7 +136,7 @@ find_entry(uint64 statement)
 	Entry	   *set = changes->sets[statement % N_SETS];
 
 	for (int i = 0; i < N_WAYS; i++)
-		if (pg_atomic_read_u64(&set[i].value) >> 32 == statement >> 32)
+		if (((pg_atomic_read_u64(&set[i].value) ^ statement) & STATEMENT_BITS) == 0)
 			return &set[i];
 	return NULL;
 }

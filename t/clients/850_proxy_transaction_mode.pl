@@ -39,6 +39,9 @@ for my $which (qw(write read))
 abandoned_pins();
 hidden_statements();
 deallocate();
+parameter_types();
+repeated_migration();
+tenants() if $version >= 121;
 switchover();
 done_testing();
 
@@ -321,6 +324,47 @@ sub old_driver
 	return;
 }
 
+sub parameter_types
+{
+	my $insert = sub { client()->exchange(parse('i', 'INSERT INTO events VALUES ($1, $2)'), bind_to('i', 1, '2020-01-02 03:00'), EXECUTE) };
+
+	migrate('CREATE TABLE events (id int, at date)');
+	$insert->();
+	migrate('ALTER TABLE events ALTER id TYPE bigint');
+	is($insert->(), '', 'a wider integer parameter causes no error');
+	migrate('TRUNCATE events; ALTER TABLE events ALTER at TYPE timestamp');
+	is($insert->(), $version < 121 ? '' : STALE, 'a parameter is not read with a former type that would truncate it');
+	is($insert->() . client()->query('SELECT DISTINCT extract(hour FROM at) FROM events'), '3', 'the next attempt stores the whole value');
+	return;
+}
+
+sub repeated_migration
+{
+	my $client = client();
+	my $n = 0;
+
+	migrate('CREATE TABLE undone AS SELECT 1 a');
+	for my $type (qw(real int real))
+	{
+		$client->prepare('s' . ++$n, 'TABLE undone');
+		migrate("ALTER TABLE undone ALTER a TYPE $type");
+	}
+	is($client->call("s$n"), STALE, 'a description from before a migration was undone and repeated does not count');
+	return;
+}
+
+sub tenants
+{
+	$cluster->query(1, 'GRANT CREATE ON DATABASE postgres TO shop');
+	migrate("CREATE SCHEMA a; CREATE SCHEMA b; CREATE TABLE a.item AS SELECT 1 x; CREATE TABLE b.item AS SELECT 'two' x");
+	my @clients = map { client('write', search_path => $_) } qw(a b a);
+
+	$_->prepare('s', 'TABLE item') for @clients;
+	is(join('', map { $_->call('s') } @clients[ 1, 2, 1, 2 ]), 'two1two1', 'tenants whose tables differ share a statement');
+	is($clients[1]->query('SET search_path = a') . $clients[1]->call('s'), STALE, "a client does not decode rows with another schema's description");
+	return;
+}
+
 sub switchover
 {
 	my ($pinned, $one, $two) = map { client() } 1 .. 3;
@@ -328,8 +372,9 @@ sub switchover
 
 	$one->query('PREPARE p AS SELECT 1');
 	$pinned->prepare('', 'INSERT INTO orders VALUES ($1) RETURNING id');
+	my $offset = length $proxy->said;
 	my $command = IPC::Run::start([ 'pgraftctl', 'switchover', '--yes', 2, '-d', $cluster->connection(1) ], '>&', \$output);
-	$cluster->wait_until('the proxy pauses', sub { $proxy->said =~ /PAUSE command/ });
+	$cluster->wait_until('the proxy pauses', sub { substr($proxy->said, $offset) =~ /PAUSE command/ });
 	is($pinned->call('', 7), '7', 'a switchover waits for the Bind of a pinned client');
 	ok($command->finish, 'the switchover succeeds') or diag($output);
 	is($two->query('PREPARE p AS TABLE orders; EXECUTE p'), '7', 'the new primary has its row');
