@@ -48,6 +48,8 @@ sub start_proxy
 {
 	my ($name, @options) = @_;
 
+	# a client that waits for five seconds would get a notice
+	push @options, '--pgbouncer-setting', 'query_wait_notify=0' if $version >= 125;
 	return PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/$name.log",
 		more_ports => [qw(session transaction)], options => [ '--name', $name, '--timeout', 120, @options ]);
 }

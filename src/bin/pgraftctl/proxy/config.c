@@ -61,7 +61,8 @@ ctl_pgbouncer_text(const CtlProxy *proxy, const CtlPoolerConfig *config)
 static void
 append_server(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *config)
 {
-	CtlPort		session_port = ctl_has_session_mode(proxy, CTL_WRITE_PORT) ? CTL_WRITE_PORT : CTL_SESSION_PORT;
+	CtlPort		session_port = ctl_has_session_mode(proxy, CTL_WRITE_PORT) ? CTL_WRITE_PORT :
+		CTL_SESSION_PORT;
 
 	appendPQExpBuffer(text, "host=%s port=%d auth_user=", config->host, config->server_port);
 	ctl_append_quoted(text, proxy->user, '\'', "''");
