@@ -121,8 +121,8 @@ extern void pgraft_ha_install_session_mode(void);
 
 /* ---- src/hooks/session_drain.c ---- */
 
-/* Makes a planned stop of the server wait for this session's transaction. */
-extern void pgraft_enable_session_drain(void);
+/* Makes a planned stop of the server wait for this session's transaction.  See PGRAFT_DRAINS. */
+extern void pgraft_enable_session_drain(bool by_age);
 
 /* Records that the next query of such a session is the first one of a new client. */
 extern void pgraft_expect_next_client(void);

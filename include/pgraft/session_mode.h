@@ -20,7 +20,10 @@
  */
 #define PGRAFT_STARTUP_SETTINGS PGRAFT_PROXY_PREFIX "startup_settings"
 
-/* Set on a new connection if the proxy leaves it to a stopping server to wait for its transactions. */
+/*
+ * Set on a new connection if the proxy leaves it to a stopping server to wait for its transactions.  The
+ * value is "by_age" if PGRAFT_RESET_QUERY shows where a client begins, and otherwise "on".
+ */
 #define PGRAFT_DRAINS PGRAFT_PROXY_PREFIX "drains"
 
 /* The last tracked setting.  It marks the query in which PgBouncer applies a client's startup settings. */

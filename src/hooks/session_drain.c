@@ -37,14 +37,16 @@ static void mark_idle(int code, Datum arg);
 static const PQcommMethods *original = NULL;	/* NULL = not such a session */
 static PQcommMethods wrapped;
 static bool is_busy = false;
+static bool knows_age = false;
 static bool is_between_clients = true;
 static raft_time client_began = 0;	/* 0 = with the next statement */
 
 void
-pgraft_enable_session_drain(void)
+pgraft_enable_session_drain(bool by_age)
 {
 	if (original != NULL)
 		return;
+	knows_age = by_age;
 	on_shmem_exit(mark_idle, (Datum) 0);
 	original = PqCommMethods;
 	wrapped = *original;
@@ -86,7 +88,7 @@ must_end(void)
 	if (which == PGRAFT_END_NO_SESSIONS || (!pgraft_is_leaving() && !pgraft_ha_fenced()))
 		return false;
 	return which == PGRAFT_END_ALL_SESSIONS ||
-		pgraft_monotonic_ms() - client_began >= (raft_time) pgraft_pooler_timeout;
+		(knows_age && pgraft_monotonic_ms() - client_began >= (raft_time) pgraft_pooler_timeout);
 }
 
 /*

@@ -109,7 +109,7 @@ take_announcement(VariableSetStmt *statement, const char *query)
 		pgraft_expect_startup_settings(ExtractSetVariableArgs(statement));
 	}
 	else if (serves_clients && strcmp(statement->name, PGRAFT_DRAINS) == 0)
-		pgraft_enable_session_drain();
+		pgraft_enable_session_drain(strcmp(ExtractSetVariableArgs(statement), "by_age") == 0);
 	else if (serves_clients && strcmp(statement->name, PGRAFT_STARTUP_MARKER) == 0)
 		pgraft_adopt_startup_settings(query);
 	else

@@ -157,7 +157,8 @@ pgraft_adopt_startup_settings(const char *query)
 			strcmp(set->name, PGRAFT_STARTUP_MARKER) == 0)
 			break;
 		save_default(set->name);
-		SetConfigOption(set->name, ExtractSetVariableArgs(set), PGC_USERSET, PGC_S_CLIENT);
+		(void) set_config_option_ext(set->name, ExtractSetVariableArgs(set), PGC_USERSET, PGC_S_CLIENT,
+									 GetSessionUserId(), GUC_ACTION_SET, true, ERROR, false);
 	}
 }
 

@@ -34,7 +34,7 @@ my @proxies = map { start_proxy(@$_) } (
 	[ 'first', '--pool-mode', 'session', '--pgbouncer-setting', 'track_extra_parameters=app.region' . ',app.other' x 29 ],
 	[ 'second', '--pool-mode', 'transaction', '--pool-size', 200 ], ['third']);
 my $proxy = $proxies[0];
-my ($idle, $used, $busy) = map { PgraftSession->new($proxy->connection('write', $login)) } 1 .. 3;
+my ($idle, $used, $busy, $old) = map { PgraftSession->new($proxy->connection('write', $login)) } 1 .. 4;
 
 modes();
 leftovers();
@@ -42,6 +42,7 @@ startup_settings() if $version >= 120;
 capacity('at one of three proxies', $proxy);
 capacity('at three proxies', @proxies);
 planned_stop();
+long_wait();
 done_testing();
 
 sub start_proxy
@@ -60,6 +61,20 @@ sub client
 	my ($options, @statements) = @_;
 
 	return PgraftProxy::output('psql', '-XAtwq', '-d', $proxy->connection('write', "$login options='$options'"), map { ('-c', $_) } @statements);
+}
+
+# Returns what two clients see that have the same server connection in turn.  Only the first has options.
+sub reuse
+{
+	my ($options, $sql, $next_sql) = @_;
+	my (@earlier, @later);
+
+	$cluster->wait_until('a connection is reused', sub {
+		@earlier = split /\n/, client($options, 'SELECT pg_backend_pid()', $sql), 2;
+		@later = split /\n/, client('', 'SELECT pg_backend_pid()', $next_sql), 2;
+		return $earlier[0] eq $later[0];
+	});
+	return ($earlier[1], $later[1]);
 }
 
 # Returns the output of a statement in a session.
@@ -89,8 +104,8 @@ sub leftovers
 	is(client('', "SELECT current_setting('app.tenant', true) IS NULL"), 't', "a client's custom setting is undefined for the next one");
 	client('', 'CREATE TEMP TABLE mine AS SELECT 1');
 	is(client('', "SET temp_buffers = '9MB'"), '', "a client's temporary table does not fix temp_buffers for the next one");
-	my $seeded = client('', 'SET seed = 0.5', 'SELECT random()', 'SET seed = 0.5');
-	isnt(client('', 'SELECT random()'), $seeded, "a client's seed does not reach the next one");
+	my ($seeded, $drawn) = reuse('', 'SET seed = 0.5; SELECT random(); SET seed = 0.5', 'SELECT random()');
+	isnt($drawn, $seeded, "a client's seed does not reach the next one");
 	return;
 }
 
@@ -105,9 +120,11 @@ sub startup_settings
 	{
 		is(client($options, "SET work_mem = '1MB'", $reset, $show), '9MB|a, b|Asia/Tokyo|off|clerk', "$reset returns to the startup settings");
 	}
-	is(client('', $all), $defaults, 'the next client has the defaults');
+	is((reuse($options, 'SELECT 1', $all))[1], $defaults, 'the next client of the connection has the defaults');
 	is(PgraftProxy::output('psql', '-XAtwq', '-d', $proxy->connection('write', "$login application_name=''"),
 			map { ('-c', $_) } "SET work_mem='9MB';", 'RESET ALL', 'SHOW work_mem'), '5MB', "a client's first SET is no startup setting");
+	$cluster->query(1, 'GRANT SET ON PARAMETER log_temp_files TO shop');
+	is(client('-c log_temp_files=0 -c role=clerk', 'RESET ALL', 'SHOW log_temp_files'), 0, 'the privileges of the login role count');
 	is(client('-c app.region=eu', 'RESET ALL', 'SHOW app.region'), 'eu', 'the operator can add a custom setting');
 	is(client('-c keepalives_idle=1', 'SELECT 1'), 1, "a driver may send libpq's keepalive options as settings");
 	like(client("-c $_", 'SELECT 1'), qr/invalid server parameter/, "$_ is an error") for qw(work_mem=much session_replication_role=replica);
@@ -125,25 +142,26 @@ sub startup_settings
 	return;
 }
 
-# Of 47 connections, the proxies' watches take 3, the reserve 5, and this test's own sessions 4.
+# Of 47 connections, the proxies' watches take 3, the reserve 5, and this test's own sessions 5.
 sub capacity
 {
 	my ($where, @targets) = @_;
 	my $holder = PgraftSession->new($cluster->connection(1));
 	my $served = "SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted";
 	my $file = "$directory/answers" . @targets;
+	my %logged = map { $_ => length $_->said } @targets;
 
 	answer($holder, 'SELECT pg_advisory_lock(1)');
 	my @clients = map {
 		PgraftSystem::spawn($file, 'psql', '-XAtwq', '-d', $targets[ $_ % @targets ]->connection('session', $login), '-c', 'SELECT 1 FROM pg_advisory_lock_shared(1)')
 	} 1 .. 50;
 
-	eventually(sub { answer($holder, $served) >= 34 }, 1, "a burst of clients $where fills the server");
-	eventually(sub { join '', map { $_->said } @targets }, qr/has no free connection/, "the log says why further clients $where wait");
+	eventually(sub { answer($holder, $served) >= 33 }, 1, "a burst of clients $where fills the server");
+	eventually(sub { join '', map { substr($_->said, $logged{$_}) } @targets }, qr/has no free connection/, "the log says why further clients $where wait");
 	is(PgraftProxy::output('psql', '-XAtw', '-d', "host=127.0.0.1 port=$port{1} dbname=postgres $login", '-c', 'SELECT 1'), 1,
 		"clients $where leave room for a login without privileges");
 	like($proxies[1]->ask('read', 'user=shop password=wrong'), qr/authentication failed/, "clients $where leave room for a password lookup");
-	cmp_ok(answer($holder, $served), '<=', 35, "clients $where leave the whole reserve");
+	cmp_ok(answer($holder, $served), '<=', 34, "clients $where leave the whole reserve");
 	$holder->end;
 	waitpid($_, 0) for @clients;
 	is(slurp_file($file), "1\n" x @clients, "the further clients $where are served after their wait");
@@ -166,11 +184,9 @@ sub planned_stop
 	$admin->say("SELECT 'held' FROM pgraft_hold_clients()");
 	eventually(sub { $admin->pump; answer($request, 'SELECT 1') . ' ' . $cluster->query(1, $states) }, '1 working paused paused',
 		'a planned stop waits for a short session');
-	is(answer($used, 'SELECT 1'), 1, 'a long-lived session works meanwhile');
-	eventually(sub { answer($request, 'SELECT 1') . ' ' . answer($used, 'SELECT 1') }, qr/^1 FATAL: +08P01/,
-		'a long-lived session then ends with a single error, while the short one continues');
 	$request->end;
 	$cluster->eventually_is(1, $states, 'paused paused paused', 'the proxy releases the server after the short session');
+	eventually(sub { answer($used, 'SELECT 1') }, qr/^FATAL: +08P01/, 'a long-lived session then ends with a single error');
 	is($cluster->query(1, "SELECT state FROM pg_stat_activity WHERE pid = $admin->{pid}"), 'active', 'a planned stop waits for an open transaction');
 	is(answer($busy, 'COMMIT'), 'COMMIT', 'that transaction commits');
 	ok($admin->heard(qr/held/, 60), 'the stop continues after the commit');
@@ -179,5 +195,18 @@ sub planned_stop
 	is(client('', 'SELECT 1'), 1, 'a new client is served when the stop is abandoned');
 	is(answer($idle, 'SELECT pg_backend_pid()'), $idle->{pid}, 'an idle session survives a full server, a reload, a changed role and an abandoned stop');
 	$_->end for $idle, $used, $busy;
+	return;
+}
+
+# A recent session that stays in use would leave no time for the transactions of old ones.
+sub long_wait
+{
+	my $admin = PgraftSession->new($cluster->connection(1));
+	my $recent = PgraftSession->new($proxy->connection('write', $login));
+
+	$admin->say('SELECT pgraft_hold_clients()');
+	eventually(sub { $admin->pump; answer($recent, 'SELECT 1'); answer($old, 'SELECT 1') }, qr/^FATAL/, 'a long wait for a recent session ends an old one');
+	is(answer($recent, 'SELECT 1'), 1, 'the recent session outlasts the old one');
+	$_->end for $admin, $recent, $old;
 	return;
 }

@@ -71,7 +71,8 @@ append_server(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *co
 	appendPQExpBufferStr(text, " connect_query='");
 	ctl_append_startup_query(text, proxy, config);
 	if (ctl_has_session_mode(proxy, config->port) && proxy->haproxy_port == 0)
-		appendPQExpBufferStr(text, "SET " PGRAFT_DRAINS " = on; ");
+		appendPQExpBuffer(text, "SET " PGRAFT_DRAINS " = %s; ",
+						  ctl_pgbouncer_setting(proxy, "server_reset_query") == NULL ? "by_age" : "on");
 	appendPQExpBuffer(text, "SET pgraft.proxy_session_port = %d; SET pgraft.proxy_pool_mode = ''%s'''",
 					  proxy->ports[session_port],
 					  ctl_has_session_mode(proxy, config->port) ? "session" : "transaction");
