@@ -18,6 +18,6 @@
  * server that so many proxies watch.
  */
 #define PGRAFT_SESSION_RESERVE(max_connections, proxies) \
-	Min(2 + 2 * Max(proxies, 1), Max((max_connections) / 10, 3))
+	Min(2 + 2 * Max(proxies, 1), Max((max_connections) / 5, 3))
 
 #endif							/* PGRAFT_LOOKUPS_H */

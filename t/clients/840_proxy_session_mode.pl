@@ -24,7 +24,7 @@ set_up('sessions');
 $cluster->expect_failovers(crash => 1);
 $cluster->run('pgraftctl', 'init', member_options(1), '--networks', '127.0.0.0/8');
 $cluster->install_timers($data{1});
-append_to_file("$data{1}/postgresql.auto.conf", "max_connections = 50\npgraft.pooler_timeout = 10s\n");
+append_to_file("$data{1}/postgresql.auto.conf", "max_connections = 53\npgraft.pooler_timeout = 10s\n");
 $cluster->run('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
 $cluster->wait_primary;
 $cluster->query(1, PgraftProxy::ROLE . "; CREATE ROLE clerk; CREATE ROLE shop LOGIN PASSWORD 'one' IN ROLE clerk; ALTER ROLE shop SET work_mem = '5MB'");
@@ -142,7 +142,7 @@ sub startup_settings
 	return;
 }
 
-# Of 47 connections, the proxies' watches take 3, the reserve 5, and this test's own sessions 5.
+# Of 50 connections, the proxies' watches take 3, the reserve 8, and this test's own sessions 5.
 sub capacity
 {
 	my ($where, @targets) = @_;
