@@ -119,6 +119,9 @@ append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *
 		appendPQExpBufferStr(text, "max_prepared_statements = 200\n");
 	ctl_append_startup_config(text, proxy, config);
 
+	/* a client is also lost when the virtual IP leaves this machine */
+	appendPQExpBufferStr(text, "tcp_keepidle = 10\ntcp_keepintvl = 4\ntcp_keepcnt = 5\n");
+
 	/* the HAProxy of --print lets a login wait */
 	appendPQExpBuffer(text, "query_wait_timeout = %d\nclient_login_timeout = %d\nserver_connect_timeout = %d\n",
 					  proxy->wait_seconds, proxy->wait_seconds,
