@@ -23,10 +23,10 @@
 #define KEEPALIVES "keepalives_idle=1 keepalives_interval=1 keepalives_count=10"
 
 /*
- * Limits retransmissions where no new holder of a virtual IP resets the connection.  It also fires if the
- * peer does not read, so it must outlast the longest pause of a proxy.
+ * Limits retransmissions where no new holder of a virtual IP resets the connection.  Linux also uses it in
+ * place of keepalives_count, so it must not be longer than those probes take.
  */
-#define USER_TIMEOUT_MS "70000"
+#define USER_TIMEOUT_MS "10000"
 
 static void admit_application(PQExpBuffer rules, const CtlSpec *spec, const char *sources);
 static void append_rule(PQExpBuffer rules, const char *database, const char *roles, const char *source);
