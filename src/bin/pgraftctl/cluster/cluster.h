@@ -55,7 +55,7 @@ typedef enum CtlLoginError
 	CTL_OTHER_LOGIN_ERROR
 } CtlLoginError;
 
-/* Returns why a login with PQERRORS_SQLSTATE has failed.  Of several attempts, the first in that list counts. */
+/* Returns why a login with PQERRORS_SQLSTATE has failed.  Of several causes, the first listed counts. */
 extern CtlLoginError ctl_login_error(const PGconn *connection);
 
 /* Like ctl_connect_within(), with a long deadline.  Returns NULL after an error message. */

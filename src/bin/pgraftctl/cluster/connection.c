@@ -289,7 +289,8 @@ bool
 ctl_is_busy(const char *conninfo)
 {
 	PGconn	   *connection = open_connection(conninfo, CTL_ANSWER_SECONDS, PQERRORS_SQLSTATE);
-	bool		busy = PQstatus(connection) == CONNECTION_OK || ctl_login_error(connection) == CTL_SERVER_IS_BUSY;
+	bool		busy = PQstatus(connection) == CONNECTION_OK ||
+		ctl_login_error(connection) == CTL_SERVER_IS_BUSY;
 
 	PQfinish(connection);
 	return busy;

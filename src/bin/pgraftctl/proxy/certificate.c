@@ -51,7 +51,7 @@ ctl_proxy_certificate_expiry(void)
 	return expiry;
 }
 
-/* Returns the first expiry in the chain.  Its CA counts if it is in NAME-ca.crt or in the members' CA file. */
+/* Returns the first expiry in the chain.  Its CA counts if it is in NAME-ca.crt or the members' CA file. */
 static int64
 chain_expiry(const CtlProxy *proxy, SSL_CTX *context)
 {

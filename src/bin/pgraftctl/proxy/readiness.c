@@ -41,7 +41,8 @@ ctl_update_readiness(const CtlProxy *proxy)
 	ctl_check_login(proxy, primary, now);
 	if (ctl_is_in_contact(reach))
 		contact_at = now;
-	readiness = ctl_decide_readiness(reach, contact_at != 0 ? now - contact_at : PG_INT64_MAX, ctl_login_result());
+	readiness = ctl_decide_readiness(reach, contact_at != 0 ? now - contact_at : PG_INT64_MAX,
+									 ctl_login_result());
 	if (!serves_all_ports())
 		readiness.for_logins = readiness.for_sessions = NO_PGBOUNCER;
 }
@@ -53,7 +54,8 @@ ctl_update_readiness(const CtlProxy *proxy)
 static void
 follow_planned_stop(const CtlProxy *proxy, int primary, int64 now)
 {
-	bool		is_planned = last_primary != CTL_NO_SERVER && ctl_servers[last_primary].service == CTL_IS_LEAVING;
+	bool		is_planned = last_primary != CTL_NO_SERVER &&
+		ctl_servers[last_primary].service == CTL_IS_LEAVING;
 
 	if (primary != CTL_NO_SERVER)
 	{
