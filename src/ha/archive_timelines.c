@@ -89,15 +89,22 @@ pgraft_ha_foreign_timeline(const PgraftHaDocument *document)
 	return newest > pgraft_ha_last_timeline(document) ? newest : 0;
 }
 
-void
-pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own)
+TimeLineID
+pgraft_ha_last_taken_timeline(const PgraftHaDocument *document, TimeLineID own)
 {
 	TimeLineID	taken = Max(own, Max(found, pgraft_ha_taken_timeline(document)) +
 							pgraft_ha_unrecorded_timelines(document));
 
 	if (pgraft_ha_is_set_to_archive() && access(pgraft_ha_path(PGRAFT_RECOVERED_FILE), F_OK) == 0)
 		taken += PGRAFT_RECOVERY_MARGIN;
-	pgraft_ha_skip_timelines(own, taken, pgraft_ha_takeover_after(document, document->primary_epoch) != NULL ?
+	return taken;
+}
+
+void
+pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own)
+{
+	pgraft_ha_skip_timelines(own, pgraft_ha_last_taken_timeline(document, own),
+							 pgraft_ha_takeover_after(document, document->primary_epoch) != NULL ?
 							 PGRAFT_RESERVED_PLACEHOLDER : PGRAFT_PLACEHOLDER);
 }
 

@@ -378,13 +378,13 @@ connect_early(const PgraftRoleAction *action)
 	static uint64 prepared_epoch = 0;
 	const PgraftHaDocument *document = &here->document;
 	XLogRecPtr	fork = pgraft_ha_find_epoch(document, document->epoch)->base_lsn;
-	TimeLineID	taken = pgraft_ha_taken_timeline(document) + pgraft_ha_unrecorded_timelines(document);
 
 	pgraft_ha_let_connect(document->epoch, action->upstream->host, action->upstream->port);
 	if (prepared_epoch == document->epoch || fork == InvalidXLogRecPtr || !pgraft_ha_is_sealed())
 		return;
 	prepared_epoch = document->epoch;
-	pgraft_ha_move_spare_segments(taken + 1, fork, true, NULL);
+	pgraft_ha_move_spare_segments(pgraft_ha_last_taken_timeline(document, here->local.timeline) + 1, fork,
+								  true, NULL);
 }
 
 /* Opens the seal, so that this server streams from the primary or relay that the action names. */

@@ -452,6 +452,9 @@ extern TimeLineID pgraft_ha_foreign_timeline(const PgraftHaDocument *document);
 /* Makes the next promotion choose a timeline above those of the cluster and the archive. */
 extern void pgraft_ha_skip_taken_timelines(const PgraftHaDocument *document, TimeLineID own);
 
+/* Returns the highest number that a promotion from timeline `own` must not use. */
+extern TimeLineID pgraft_ha_last_taken_timeline(const PgraftHaDocument *document, TimeLineID own);
+
 /* ---- waiting.c ---- */
 /*
  * Logs which members the cluster waits for, once it has had no primary for a second.

@@ -181,8 +181,10 @@ await_promotion(void)
 		long		left;
 
 		pgraft_ha_read_local(&local);
-		left = PROMOTION_WAIT_MS - Max(TimestampDifferenceMilliseconds(local.role_since, GetCurrentTimestamp()),
-									   (long) (pgraft_monotonic_ms() - logged_in_at));
+		left = PROMOTION_WAIT_MS - TimestampDifferenceMilliseconds(local.role_since, GetCurrentTimestamp());
+
+		/* the clock may have been set back */
+		left = Min(left, PROMOTION_WAIT_MS - (long) (pgraft_monotonic_ms() - logged_in_at));
 		if (local.role != PGRAFT_HA_ROLE_PROMOTING || left <= 0)
 			break;
 		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, left, pgraft_wait_event());
