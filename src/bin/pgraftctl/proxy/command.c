@@ -169,7 +169,7 @@ const CtlCommand ctl_cmd_proxy = {
 	.details = "Runs PgBouncer, and routes one port to the primary and one to the standbys.  "
 	"Clients log in with the roles and passwords of the database.  They wait while there is no primary.  "
 	"In session mode, applications work as they do on a server, and reconnect after a switchover.  "
-	"In transaction mode, no transaction fails during a switchover or a rolling restart, but clients must not keep session state.\n"
+	"In transaction mode, a switchover or a rolling restart fails only long transactions, but clients must not keep session state.\n"
 	"The proxy finds all members through `--from`, and waits if none answers.  With `--directory` it "
 	"remembers them for its next start with the same `--from`.  SIGTERM stops it.  SIGHUP reloads its password and its certificate.\n"
 	"With `--print` and `--directory`, the files are written into `DIR`.",
