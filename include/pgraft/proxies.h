@@ -71,7 +71,7 @@ extern void pgraft_record_proxy(const char *name, bool released);
 /* Copies the next proxy.  *position is 0 at first.  Returns false after the last one. */
 extern bool pgraft_next_proxy(int *position, PgraftProxy *proxy);
 
-/* Returns the array of reservations.  src/sql/proxy_admission.c has its lock. */
+/* Returns the array of reservations.  src/hooks/proxy_admission.c has its lock. */
 extern PgraftPoolReservation *pgraft_pool_reservations(void);
 
 /* Returns whether this server is about to stop, and wants proxies to release it. */
@@ -146,7 +146,7 @@ extern void pgraft_ha_install_lookup_sessions(void);
 /* Returns whether the role has the privileges of pgraft_proxy, and is not a superuser. */
 extern bool pgraft_is_proxy_role(Oid role);
 
-/* ---- src/sql/proxy_admission.c ---- */
+/* ---- src/hooks/proxy_admission.c ---- */
 
 /* In a proxy's session, waits until the role has a connection to this database or can get one. */
 extern void pgraft_await_free_connection(Oid role);

@@ -14,7 +14,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/sql/proxy_admission.c
+ *	  src/hooks/proxy_admission.c
  *
  *-------------------------------------------------------------------------
  */
