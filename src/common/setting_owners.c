@@ -75,6 +75,7 @@ static const OwnerRule rules[] = {
 	{"pgraft.http_port", PGRAFT_SETTING_ANY, NULL},
 	{"pgraft.http_ssl", PGRAFT_SETTING_ANY, NULL},
 	{"pgraft.http_tags", PGRAFT_SETTING_ANY, NULL},
+	{"pgraft.ignore_session_state", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.local_slots", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.max_entry_size", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.max_log_entries", PGRAFT_SETTING_COMMON, NULL},
