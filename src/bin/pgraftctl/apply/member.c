@@ -91,29 +91,29 @@ bool
 ctl_await_own_member(const CtlApply *apply)
 {
 	const char *directory = apply->facts->data_directory;
-	int64		end = ctl_deadline(apply->options->timeout_seconds);
-	int64		next_report = ctl_deadline(PROGRESS_SECONDS);
+	CtlWait		wait = ctl_begin_wait("this member",
+									  CTL_SECONDS(apply->options->timeout_seconds), CTL_SLOW_POLL_MS);
+	int64		measurements = 0;
 	uint64		largest = 0;
 
 	while (!member_works(apply))
 	{
-		if (ctl_now_ms() >= next_report)
+		if (ctl_waited_ms(&wait) >= CTL_SECONDS(measurements * PROGRESS_SECONDS))
 		{
 			uint64		megabytes = ctl_tree_size(directory) / MEGABYTE;
 
-			pg_log_info("waiting for this member, which has " UINT64_FORMAT " MB of data so far", megabytes);
+			wait.reason = psprintf("It has " UINT64_FORMAT " MB of data so far.", megabytes);
 			if (megabytes > largest)
-				end = ctl_deadline(apply->options->timeout_seconds);
+				ctl_renew_wait(&wait);
 			largest = Max(largest, megabytes);
-			next_report = ctl_deadline(PROGRESS_SECONDS);
+			measurements++;
 		}
-		if (ctl_now_ms() >= end)
+		if (!ctl_keep_waiting(&wait))
 		{
 			pg_log_error("gave up waiting for this member; its service keeps trying");
 			pg_log_error_hint(CTL_JOURNAL_HINT "  Then run the command again.");
 			return false;
 		}
-		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	return true;
 }

@@ -80,14 +80,14 @@ try_host(const CtlBundle *bundle, const char *login, const char *host, const cha
 PGconn *
 ctl_await_primary(const CtlApply *apply, CtlStep meanwhile)
 {
-	int64		end = ctl_deadline(apply->options->timeout_seconds);
-	CtlWait		wait = {0};
+	CtlWait		wait = ctl_begin_wait("a primary",
+									  CTL_SECONDS(apply->options->timeout_seconds), RETRY_MS);
 	const char *reason;
 	PGconn	   *primary;
 
 	while ((primary = ctl_try_primary(apply, &reason)) == NULL)
 	{
-		if (ctl_now_ms() >= end)
+		if (ctl_wait_is_over(&wait))
 		{
 			pg_log_error("could not log in to a primary");
 			pg_log_error_detail("%s", reason);
@@ -95,8 +95,7 @@ ctl_await_primary(const CtlApply *apply, CtlStep meanwhile)
 			exit(CTL_FAILED);
 		}
 		ctl_exit_unless(meanwhile == NULL || meanwhile(apply));
-		ctl_say_waiting(&wait, "a primary", NULL, apply->options->timeout_seconds);
-		ctl_pause(RETRY_MS);
+		(void) ctl_keep_waiting(&wait);
 	}
 	return primary;
 }
@@ -137,11 +136,12 @@ ctl_run_locked(CtlStep step, const CtlApply *apply, bool as_postgres)
 {
 	CtlChild	holder = {.output = CTL_OUTPUT_KEPT};
 	CtlChild	worker = {0};
-	CtlWait		wait = {0};
+	CtlWait		wait = ctl_begin_wait("the lock \"" CTL_APPLY_LOCK_KEY "\"",
+									  CTL_SECONDS(apply->options->timeout_seconds), 0);
 
 	ctl_start_step(&holder, hold_lock, apply, true);
 	while (!ctl_await_child(&holder, CTL_POLL_MS) && !ctl_has_line(holder.text.data, LOCKED))
-		ctl_say_waiting(&wait, "the lock \"" CTL_APPLY_LOCK_KEY "\"", NULL, apply->options->timeout_seconds);
+		ctl_report_wait(&wait);
 	if (!holder.has_exited)
 		ctl_start_step(&worker, step, apply, as_postgres);
 	while (!ctl_await_child(&holder, 0))

@@ -55,16 +55,13 @@ static bool
 await_proxy(const CtlApply *apply)
 {
 	int			seconds = Min(apply->options->timeout_seconds, READY_SECONDS);
-	int64		end = ctl_deadline(seconds);
-	CtlWait		wait = {0};
+	CtlWait		wait = ctl_begin_wait("the proxy", CTL_SECONDS(seconds), CTL_SLOW_POLL_MS);
 
-	while (ctl_now_ms() < end)
+	do
 	{
 		if (ctl_capture(CTL_WORDS("curl", "-qfs", "-m", "2", "http://127.0.0.1:8009/readiness")) != NULL)
 			return true;
-		ctl_say_waiting(&wait, "the proxy", NULL, seconds);
-		ctl_pause(CTL_SLOW_POLL_MS);
-	}
+	} while (ctl_keep_waiting(&wait));
 	pg_log_error("the proxy is not ready");
 	pg_log_error_hint("See \"journalctl -u " CTL_PROXY_UNIT "\".");
 	return false;

@@ -55,7 +55,7 @@ ctl_call_roll(const CtlApply *apply)
 	RollCall	call = {.spec = apply->bundle.spec, .self = apply->bundle.self};
 	CtlRepository repository = ctl_inspect_repository(apply);
 	PgraftNet  *net = open_port(&call);
-	int64		end = ctl_deadline(apply->options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(apply->options->timeout_seconds), 0);
 	const char *said = "";
 	const char *logins = "";
 	CtlCreation decision;
@@ -79,7 +79,7 @@ ctl_call_roll(const CtlApply *apply)
 		if (strcmp(state, said) != 0 && decision < CTL_REFUSE_REPOSITORY_IN_USE)
 			pg_log_info("waiting: %s", state);
 		said = state;
-	} while (decision < CTL_REFUSE_REPOSITORY_IN_USE && ctl_now_ms() < end);
+	} while (decision < CTL_REFUSE_REPOSITORY_IN_USE && ctl_keep_waiting(&wait));
 	pg_log_error("could neither join nor create the cluster: %s", said);
 	if (logins[0] != '\0')
 		pg_log_error_detail("%s", logins);

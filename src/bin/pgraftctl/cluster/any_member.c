@@ -104,7 +104,8 @@ learn_members(CtlAnyMember *any, int seconds)
 PGresult *
 ctl_query_any_member(CtlAnyMember *any, CtlQuery *question)
 {
-	int64		warn_at = ctl_uptime_ms() + QUIET_MS;
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, 0);
+	bool		has_warned = false;
 	int			silences = 0;
 
 	for (int failures = 0;; failures++)
@@ -118,14 +119,15 @@ ctl_query_any_member(CtlAnyMember *any, CtlQuery *question)
 			(question->deadline != 0 && ctl_uptime_ms() >= question->deadline))
 			return result;
 		silences += ctl_uptime_ms() - began >= seconds * SERVER_MS_PER_SECOND;
-		if (rounds > 0 && ctl_uptime_ms() >= warn_at)
+		if (rounds > 0 && !has_warned && ctl_waited_ms(&wait) >= QUIET_MS)
 		{
 			pg_log_warning("no member of the cluster can serve the request; retrying");
 			pg_log_warning_detail("%s", any->problem);
 			ctl_end_error();
-			warn_at = PG_INT64_MAX;
+			has_warned = true;
 		}
-		ctl_pause(rounds * CTL_POLL_MS);
+		wait.poll_ms = rounds * CTL_POLL_MS;
+		(void) ctl_keep_waiting(&wait);
 	}
 }
 

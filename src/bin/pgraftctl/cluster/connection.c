@@ -114,7 +114,7 @@ ctl_connect_to_extension(const char *conninfo)
 static PGconn *
 open_with_retries(const char *conninfo, const char *first_database)
 {
-	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
+	CtlWait		wait = ctl_begin_wait("the server to accept connections", CTL_RECONNECT_MS, CTL_POLL_MS);
 	PGconn	   *connection = open_anywhere(conninfo, first_database);
 	bool		has_spare_try = true;
 	const char *endpoint = NULL;
@@ -124,22 +124,21 @@ open_with_retries(const char *conninfo, const char *first_database)
 	 * The change can be over before we query the role, so one failure proves
 	 * nothing.
 	 */
-	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested)
+	while (PQstatus(connection) != CONNECTION_OK && !ctl_wait_is_over(&wait))
 	{
 		bool		changes = PQparameterStatus(connection, "server_version") != NULL ||
 			ctl_ping(conninfo) == PQPING_REJECT;
 
-		if (!changes && (!has_spare_try || ctl_now_ms() >= end))
+		if ((!changes && !has_spare_try) || !ctl_keep_waiting(&wait))
 			break;
 		has_spare_try = changes;
 		PQfinish(connection);
-		ctl_pause(CTL_POLL_MS);
 		connection = open_anywhere(conninfo, first_database);
 	}
 	if (PQstatus(connection) != CONNECTION_OK)
 		fputs(printed_by_failure, stderr);
 	if (PQstatus(connection) != CONNECTION_OK && !PQconnectionNeedsPassword(connection) &&
-		!PQconnectionUsedPassword(connection) && ctl_now_ms() < end)
+		!PQconnectionUsedPassword(connection) && !ctl_wait_is_over(&wait))
 		endpoint = ctl_endpoint_of(connection);
 	connection = report_failure(connection);
 	if (endpoint != NULL)

@@ -78,13 +78,14 @@ PGresult *
 ctl_read_members(PGconn *connection, const char *columns, int *code)
 {
 	char	   *sql = psprintf("SELECT %s FROM pgraft_ha_member_list() ORDER BY node_id", columns);
-	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
+	CtlWait		wait = ctl_begin_wait("the server to find its cluster",
+									  CTL_RECONNECT_MS, CTL_FAST_POLL_MS);
 	PGresult   *rows;
 
 	while ((rows = ctl_read(connection, sql, 0, NULL, code)) != NULL && PQntuples(rows) == 0)
 	{
 		PQclear(rows);
-		if (ctl_now_ms() >= end || ctl_end_requested ||
+		if (!ctl_keep_waiting(&wait) ||
 			ctl_value(ctl_try_query(connection, "SELECT 1 WHERE current_setting('pgraft.mode') <> 'ha'", 0, NULL, CTL_ANSWER_SECONDS)) != NULL)
 		{
 			pg_log_error("the server does not know of any members that can become the primary");
@@ -95,7 +96,6 @@ ctl_read_members(PGconn *connection, const char *columns, int *code)
 				*code = CTL_FAILED;
 			return NULL;
 		}
-		ctl_pause(CTL_FAST_POLL_MS);
 	}
 	return rows;
 }

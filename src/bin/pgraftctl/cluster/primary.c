@@ -77,10 +77,8 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 				 const char *cluster, CtlSource *source)
 {
 	static char *said = NULL;
-	int64		began = ctl_now_ms();
-	int64		end = began + (int64) seconds * 1000;
+	CtlWait		wait = ctl_begin_wait("a primary", CTL_SECONDS(seconds), CTL_SLOW_POLL_MS);
 	int64		fenced_since = 0;
-	CtlWait		wait = {0};
 
 	memset(source, 0, sizeof(*source));
 	for (;;)
@@ -102,7 +100,7 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 		else if (fenced_since == 0)
 			fenced_since = ctl_now_ms();
 		if (!found && fenced_since != 0 &&
-			ctl_now_ms() >= Min(end, fenced_since + FENCED_MS))
+			(ctl_wait_left_ms(&wait) == 0 || ctl_now_ms() - fenced_since >= FENCED_MS))
 		{
 			pg_log_info("no server has a lease, using the primary of epoch %llu at %s",
 						(unsigned long long) candidates.fenced.epoch, candidates.fenced.address);
@@ -111,11 +109,11 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 		}
 		else
 			ctl_forget_source(&candidates.fenced);
-		again = !found && candidates.answered && !ctl_end_requested &&
-			ctl_now_ms() < (was_password_refused(&candidates) ? Min(end, began + REFUSED_MS) : end);
-		if (again)
-			ctl_say_waiting(&wait, "a primary", candidates.reasons->data, seconds);
-		else if (!found && (said == NULL || strcmp(said, candidates.reasons->data) != 0))
+		wait.reason = candidates.reasons->data;
+		again = !found && candidates.answered &&
+			(!was_password_refused(&candidates) || ctl_waited_ms(&wait) < REFUSED_MS) &&
+			ctl_keep_waiting(&wait);
+		if (!again && !found && (said == NULL || strcmp(said, candidates.reasons->data) != 0))
 		{
 			pg_log_error("could not find a running primary");
 			pg_log_error_detail("%s", candidates.reasons->data);
@@ -137,7 +135,6 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 			ctl_adapt_connect_timeout(found, candidates.silent);
 			return found;
 		}
-		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 }
 
@@ -192,10 +189,9 @@ ctl_forget_source(CtlSource *source)
 bool
 ctl_confirm_primary(const CtlSource *source)
 {
-	int64		end = ctl_now_ms() + STILL_PRIMARY_MS;
+	CtlWait		wait = ctl_begin_wait("the primary to confirm its lease",
+									  STILL_PRIMARY_MS, CTL_SLOW_POLL_MS);
 	char	   *conninfo = psprintf("%s %s " CONNECT_OPTIONS, source->login, source->address);
-	int64		busy_end = ctl_now_ms() + BUSY_SECONDS * 1000;
-	CtlWait		wait = {0};
 
 	if (source->is_relay || source->is_source_host)
 		return true;
@@ -207,17 +203,18 @@ ctl_confirm_primary(const CtlSource *source)
 		bool		primary = said && state.writes && state.primary_of != 0;
 		bool		same = said && state.primary_of == source->epoch;
 
-		if (!said && !ctl_is_silent(connection) && ctl_now_ms() < busy_end && ctl_member_is_busy(conninfo))
+		if (!said && !ctl_is_silent(connection) && ctl_waited_ms(&wait) < CTL_SECONDS(BUSY_SECONDS) &&
+			ctl_member_is_busy(conninfo))
 		{
-			ctl_say_waiting(&wait, "a free connection to the primary", NULL, BUSY_SECONDS);
-			end = ctl_now_ms() + STILL_PRIMARY_MS;
+			wait.what = "a free connection to the primary";
+			ctl_renew_wait(&wait);
 		}
 		PQfinish(connection);
 		if (primary && same)
 			return true;
 		if (ctl_end_requested)
 			return false;
-		if ((primary && !same) || ctl_now_ms() >= end)
+		if ((primary && !same) || ctl_wait_left_ms(&wait) == 0)
 		{
 			CtlSource	other;
 
@@ -233,7 +230,7 @@ ctl_confirm_primary(const CtlSource *source)
 						source->address, (unsigned long long) source->epoch);
 			return false;
 		}
-		ctl_pause(CTL_SLOW_POLL_MS);
+		(void) ctl_keep_waiting(&wait);
 	}
 }
 

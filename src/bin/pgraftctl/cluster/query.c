@@ -19,7 +19,7 @@
 #include "cluster/cluster.h"
 
 static PGresult *deliver(PGresult *result, int outcome, int *code);
-static bool reconnect_for_retry(PGconn *connection, int64 end);
+static bool reconnect_for_retry(PGconn *connection, CtlWait *wait);
 static int	report_unread(PGconn *connection, const PGresult *result);
 static void hint_at_extension(PGconn *connection);
 
@@ -51,14 +51,14 @@ deliver(PGresult *result, int outcome, int *code)
 PGresult *
 ctl_read(PGconn *connection, const char *sql, int n_params, const char *const *params, int *code)
 {
-	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
+	CtlWait		wait = ctl_begin_wait("the server to accept connections", CTL_RECONNECT_MS, CTL_POLL_MS);
 	PGresult   *result;
 
 	/* the last question may still have no answer */
 	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE)
 		ctl_reset(connection);
 	result = ctl_try_query(connection, sql, n_params, params, CTL_COMMAND_SECONDS);
-	while (reconnect_for_retry(connection, end))
+	while (reconnect_for_retry(connection, &wait))
 	{
 		PQclear(result);
 		result = ctl_try_query(connection, sql, n_params, params, CTL_COMMAND_SECONDS);
@@ -71,7 +71,7 @@ ctl_read(PGconn *connection, const char *sql, int n_params, const char *const *p
 int
 ctl_read_batch(PGconn *connection, const char *const *questions, int n, PGresult **answers)
 {
-	int64		end = ctl_now_ms() + CTL_RECONNECT_MS;
+	CtlWait		wait = ctl_begin_wait("the server to accept connections", CTL_RECONNECT_MS, CTL_POLL_MS);
 	PQExpBuffer sql = createPQExpBuffer();
 	int			code = CTL_OK;
 	int			i;
@@ -81,7 +81,7 @@ ctl_read_batch(PGconn *connection, const char *const *questions, int n, PGresult
 	if (PQtransactionStatus(connection) == PQTRANS_ACTIVE)
 		ctl_reset(connection);
 	i = ctl_try_batch(connection, sql->data, CTL_COMMAND_SECONDS, n, answers);
-	while (reconnect_for_retry(connection, end))
+	while (reconnect_for_retry(connection, &wait))
 		i = ctl_try_batch(connection, sql->data, CTL_COMMAND_SECONDS, n, answers);
 	if (i < n || PQresultStatus(answers[n - 1]) != PGRES_TUPLES_OK)
 	{
@@ -98,11 +98,10 @@ ctl_read_batch(PGconn *connection, const char *const *questions, int n, PGresult
 
 /* Connects again if the session has ended, until the time is over. */
 static bool
-reconnect_for_retry(PGconn *connection, int64 end)
+reconnect_for_retry(PGconn *connection, CtlWait *wait)
 {
-	if (PQstatus(connection) == CONNECTION_OK || ctl_now_ms() >= end || ctl_end_requested)
+	if (PQstatus(connection) == CONNECTION_OK || !ctl_keep_waiting(wait))
 		return false;
-	ctl_pause(CTL_POLL_MS);
 	ctl_reset(connection);
 	return true;
 }
@@ -235,21 +234,23 @@ ctl_print_outcome(PGresult *result, const char *done)
 bool
 ctl_wait_until(PGconn *connection, const char *sql, int seconds, const char *waiting_for)
 {
-	int64		end = ctl_deadline(seconds);
+	CtlWait		wait = ctl_begin_wait(waiting_for, CTL_SECONDS(seconds), CTL_FAST_POLL_MS);
 
-	for (;;)
+	do
 	{
-		PGresult   *result = ctl_try_query(connection, sql, 0, NULL, (int) ((end - ctl_now_ms()) / 1000) + 1);
+		PGresult   *result = ctl_try_query(connection, sql, 0, NULL,
+										   (int) (ctl_wait_left_ms(&wait) / 1000) + 1);
 		bool		answered = PQresultStatus(result) == PGRES_TUPLES_OK;
 		bool		is_true = answered && PQntuples(result) > 0 && PQgetvalue(result, 0, 0)[0] == 't';
+		bool		has_failed = !answered && !ctl_wait_is_over(&wait);
 
-		if (!answered && !ctl_end_requested && ctl_now_ms() < end)
+		if (has_failed)
 			(void) ctl_report(connection, result);
-		else if (!is_true && !ctl_end_requested && ctl_now_ms() >= end)
-			pg_log_error("gave up waiting for %s", waiting_for);
 		PQclear(result);
-		if (is_true || !answered || ctl_end_requested || ctl_now_ms() >= end)
+		if (is_true || has_failed)
 			return is_true;
-		ctl_pause(CTL_FAST_POLL_MS);
-	}
+	} while (ctl_keep_waiting(&wait));
+	if (!ctl_end_requested)
+		pg_log_error("gave up waiting for %s", waiting_for);
+	return false;
 }

@@ -27,7 +27,7 @@ static int	run_demote(CtlOptions *options);
 static void await_phase(const CtlOptions *options, PGconn *connection);
 static PGconn *connect_to_root(const CtlOptions *options, PGconn *connection);
 static int	await_source(const CtlOptions *options, PGconn *connection, const char *epoch);
-static char *await_value(PGconn *connection, const char *sql, int seconds);
+static char *await_value(PGconn *connection, const char *what, const char *sql, int seconds);
 
 static bool allow_data_loss = false;
 static bool forget_source = false;
@@ -128,9 +128,9 @@ run_promote(CtlOptions *options)
 					   "This promotes {cluster}, which then no longer follows its source.  Continue?");
 	ctl_allow_statements(options->timeout_seconds);
 	PQclear(ctl_query(connection, "SELECT pgraft_promote($1::bool)", 1, &allows, CTL_OR_EXIT));
-	primary = await_value(connection, "SELECT pgraft_get_primary()", options->timeout_seconds);
+	primary = await_value(connection, "a primary", "SELECT pgraft_get_primary()", options->timeout_seconds);
 	if (primary == NULL && ctl_await_archive(connection))
-		primary = await_value(connection, "SELECT pgraft_get_primary()", options->timeout_seconds);
+		primary = await_value(connection, "a primary", "SELECT pgraft_get_primary()", options->timeout_seconds);
 	if (primary == NULL)
 	{
 		pg_log_error("gave up waiting for a primary; the cluster keeps trying");
@@ -182,7 +182,8 @@ run_demote(CtlOptions *options)
 		printf("The cluster follows these hosts now.\n");
 		return CTL_OK;
 	}
-	phase = await_value(connection, "SELECT phase FROM pg_stat_pgraft_ha WHERE phase <> 'draining' AND loaded",
+	phase = await_value(connection, "the primary to stop writes",
+						"SELECT phase FROM pg_stat_pgraft_ha WHERE phase <> 'draining' AND loaded",
 						CTL_COMMAND_SECONDS);
 	if (phase == NULL || strcmp(phase, "following") != 0)
 	{
@@ -218,9 +219,10 @@ await_source(const CtlOptions *options, PGconn *connection, const char *epoch)
 	char	   *hosts = psprintf("FROM (SELECT s.host || ':' || s.port AS name, h.epoch = y.epoch AND s.timeline = y.timeline AND"
 								 " s.lsn >= h.recorded_lsn AS has_all FROM pgraft_history y, pg_stat_pgraft_source s, pg_stat_pgraft_ha h"
 								 " WHERE y.epoch = %s) hosts", epoch);
-	char	   *outcome = await_value(connection, psprintf("SELECT 'These hosts of the source have all of its WAL, and can be promoted: ' ||"
-														   " string_agg(name, ', ') FILTER (WHERE has_all) || coalesce(E'\\nDo not promote these, which do not answer: ' ||"
-														   " string_agg(name, ', ') FILTER (WHERE has_all IS NULL), '') %s HAVING bool_and(has_all)", hosts),
+	char	   *outcome = await_value(connection, "the source to receive all WAL",
+									  psprintf("SELECT 'These hosts of the source have all of its WAL, and can be promoted: ' ||"
+											   " string_agg(name, ', ') FILTER (WHERE has_all) || coalesce(E'\\nDo not promote these, which do not answer: ' ||"
+											   " string_agg(name, ', ') FILTER (WHERE has_all IS NULL), '') %s HAVING bool_and(has_all)", hosts),
 									  options->timeout_seconds);
 
 	if (outcome != NULL)
@@ -238,15 +240,14 @@ await_source(const CtlOptions *options, PGconn *connection, const char *epoch)
 
 /* Repeats a query, also in new sessions, until it has a value.  Returns NULL after so many seconds. */
 static char *
-await_value(PGconn *connection, const char *sql, int seconds)
+await_value(PGconn *connection, const char *what, const char *sql, int seconds)
 {
-	int64		end = ctl_deadline(seconds);
+	CtlWait		wait = ctl_begin_wait(what, CTL_SECONDS(seconds), CTL_TIGHT_POLL_MS);
 	char	   *value;
 
 	while ((value = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_LONG_SECONDS))) == NULL &&
-		   ctl_now_ms() < end && !ctl_end_requested)
+		   ctl_keep_waiting(&wait))
 	{
-		ctl_pause(CTL_TIGHT_POLL_MS);
 		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
 			ctl_reset(connection);
 	}

@@ -260,8 +260,7 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 				const char *synchronous)
 {
 	const char *parameters[3] = {id, task, synchronous};
-	int64		end = ctl_deadline(options->timeout_seconds);
-	CtlWait		wait = {0};
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(options->timeout_seconds), CTL_FAST_POLL_MS);
 	char	   *progress;
 
 	do
@@ -288,10 +287,9 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
 			ctl_reset(connection);
 		progress = query_progress(connection, id);
-		ctl_say_waiting(&wait, progress != NULL ? psprintf("the copy for member %s (%s)", id, progress) :
-						psprintf("member %s to be ready", id), NULL, options->timeout_seconds);
-		ctl_pause(CTL_FAST_POLL_MS);
-	} while (ctl_now_ms() < end && !ctl_end_requested);
+		wait.what = progress != NULL ? psprintf("the copy for member %s (%s)", id, progress) :
+			psprintf("member %s to be ready", id);
+	} while (ctl_keep_waiting(&wait));
 	exit(report_timeout(connection, options, id, task, progress));
 }
 
@@ -395,19 +393,17 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 static char *
 wait_for_primary(PGconn *connection, const CtlOptions *options)
 {
-	int64		end = ctl_deadline(options->timeout_seconds);
-	CtlWait		wait = {0};
+	CtlWait		wait = ctl_begin_wait("the cluster to have a primary",
+									  CTL_SECONDS(options->timeout_seconds), CTL_FAST_POLL_MS);
 
-	while (ctl_now_ms() < end && !ctl_end_requested)
+	do
 	{
 		char	   *primary = read_text(connection, "SELECT coalesce(pgraft_get_primary(),"
 										" (SELECT 0 FROM pg_stat_pgraft_ha WHERE phase = 'following')) WHERE $1::int IS NULL", NULL);
 
 		if (primary[0] != '\0')
 			return primary;
-		ctl_say_waiting(&wait, "the cluster to have a primary", NULL, options->timeout_seconds);
-		ctl_pause(CTL_FAST_POLL_MS);
-	}
+	} while (ctl_keep_waiting(&wait));
 	pg_log_error("the cluster has no primary");
 	pg_log_error_detail("No other member is restarted.");
 	pg_log_error_hint("See \"%s\".", ctl_command(options, "status"));

@@ -85,6 +85,7 @@ ctl_await_votes(CtlAnyMember *any, const char *primary)
 	CtlQuery	query = {
 		.sql = INDEPENDENCE, .n_params = 1, .params = {primary}, .seconds = CTL_ANSWER_SECONDS
 	};
+	CtlWait		wait = ctl_begin_wait("the votes to move to the primary's site", VOTES_MS, CTL_POLL_MS);
 	PGresult   *row;
 
 	query.deadline = ctl_uptime_ms() + VOTES_MS;
@@ -98,14 +99,14 @@ ctl_await_votes(CtlAnyMember *any, const char *primary)
 		}
 		if (PQntuples(row) > 0 && (PQgetvalue(row, 0, 1)[0] != 't' || PQgetvalue(row, 0, 2)[0] == 't'))
 			break;
-		if (ctl_uptime_ms() >= query.deadline)
+		if (ctl_wait_is_over(&wait))
 		{
 			pg_log_error("member %s became the primary, but still depends on another site", primary);
 			report_dependence(PG_LOG_ERROR, row);
 			exit(CTL_FAILED);
 		}
 		PQclear(row);
-		ctl_pause(CTL_POLL_MS);
+		(void) ctl_keep_waiting(&wait);
 	}
 	if (PQgetvalue(row, 0, 1)[0] == 't')
 	{

@@ -420,7 +420,7 @@ change_primary(PGconn *connection, Change *change)
 static void
 find_out(PGconn *lost, const Change *change)
 {
-	int64		end = ctl_now_ms() + OUTCOME_MS;
+	CtlWait		wait = ctl_begin_wait("a member to name the new primary", OUTCOME_MS, CTL_SLOW_POLL_MS);
 	char	   *login = ctl_login_of(lost);
 	char	   *outcome = psprintf("SELECT primary_id FROM pg_stat_pgraft_ha WHERE phase = 'steady'"
 								   " AND epoch > %s", PQgetvalue(change->before, 0, 0));
@@ -437,8 +437,7 @@ find_out(PGconn *lost, const Change *change)
 			report_outcome(change, primary);
 			return;
 		}
-		ctl_pause(CTL_SLOW_POLL_MS);
-	} while (ctl_now_ms() < end);
+	} while (ctl_keep_waiting(&wait));
 	pg_log_error("the connection was lost, and no member knows of a new primary");
 	pg_log_error_detail("The outcome of the command is unknown.");
 	pg_log_error_hint("Check the cluster with \"%s\".", ctl_command(change->options, "status"));

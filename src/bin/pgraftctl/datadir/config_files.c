@@ -364,6 +364,8 @@ ctl_peek_setting(const char *data_directory, const char *name)
 char *
 ctl_read_setting(const char *data_directory, const char *name)
 {
+	CtlWait		wait = ctl_begin_wait("readable configuration files", CTL_NO_LIMIT, RETRY_MS);
+
 	for (bool is_first = true;; is_first = false)
 	{
 		CtlConfiguration configuration = {0};
@@ -385,9 +387,8 @@ ctl_read_setting(const char *data_directory, const char *name)
 		}
 		if (!retries_settings)
 			exit(CTL_FAILED);
-		if (ctl_end_requested)
+		if (!ctl_keep_waiting(&wait))
 			return NULL;		/* the supervisor only stops its server now */
-		ctl_pause(RETRY_MS);
 	}
 }
 

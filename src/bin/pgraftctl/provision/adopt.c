@@ -272,18 +272,16 @@ login(const CtlOptions *options)
 bool
 ctl_wait_until_primary(const CtlOptions *options)
 {
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("this server to become the primary",
+									  CTL_SECONDS(options->timeout_seconds), CTL_POLL_MS);
 	CtlOwn		own;
 
-	for (;;)
+	do
 	{
 		ctl_poll_own(options->data_directory, &own);
 		if (own.is_primary)
 			return true;
-		if (ctl_now_ms() >= end || ctl_end_requested)
-			break;
-		ctl_pause(CTL_POLL_MS);
-	}
+	} while (ctl_keep_waiting(&wait));
 	return ctl_fail("the server in \"%s\" did not become the primary: %s", options->data_directory,
 					own.role != NULL ? psprintf("its role is \"%s\"", own.role) :
 					own.reason != NULL ? own.reason : "it does not accept connections");

@@ -92,6 +92,7 @@ ctl_wait_for_member(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	const char *with = options->with;
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, POLL_INTERVAL_MS);
 	int64		next_attempt = 0;
 	int			backoff = POLL_INTERVAL_MS;
 
@@ -117,7 +118,7 @@ ctl_wait_for_member(const CtlOptions *options)
 			next_attempt = ctl_now_ms() + backoff;
 			backoff = Min(backoff * 2, MAX_BACKOFF_MS);
 		}
-		ctl_pause(POLL_INTERVAL_MS);
+		(void) ctl_keep_waiting(&wait);
 	}
 	return false;
 }

@@ -572,18 +572,18 @@ prepare_database(const CtlOptions *options, const char *name, const CtlPast *pas
 static PGconn *
 wait_for_server(const CtlOptions *options, const char *conninfo)
 {
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("the server to accept connections",
+									  CTL_SECONDS(options->timeout_seconds), CTL_FAST_POLL_MS);
 
 	while (ctl_ping(conninfo) != PQPING_OK)
 	{
-		if (ctl_now_ms() >= end)
+		if (!ctl_keep_waiting(&wait))
 		{
 			pg_log_error("the server in \"%s\" does not accept connections",
 						 options->data_directory);
 			pg_log_error_hint("See the server log \"%s\".", ctl_server_log(options->data_directory));
 			return NULL;
 		}
-		pg_usleep(50000);
 	}
 	return ctl_connect_string(conninfo);
 }

@@ -253,11 +253,12 @@ wait_until_it_follows(const CtlJoin *join, PGconn *connection)
 									" AND current_setting('pgraft.member_tags', true)::json ->> node_id::text ~ 'relay=')",
 									join->name, join->id);
 	PGconn	   *own = ctl_connect_within(psprintf("%s %s", join->source.login, ctl_local_conninfo(options)), CTL_ANSWER_SECONDS);
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("the new member to stream from the primary",
+									  CTL_SECONDS(options->timeout_seconds), CTL_POLL_MS);
 	char	   *before = pg_strdup("");
 	bool		follows = false;
 
-	while (!follows && !ctl_end_requested && ctl_now_ms() < end)
+	do
 	{
 		int			code;
 		char	   *answer = ctl_value(ctl_query(connection, question, 0, NULL, &code));
@@ -268,15 +269,13 @@ wait_until_it_follows(const CtlJoin *join, PGconn *connection)
 		follows = answer != NULL && answer[0] == 't';
 		if (replayed != NULL && strcmp(before, replayed) != 0)
 		{
-			end = ctl_deadline(options->timeout_seconds);
+			ctl_renew_wait(&wait);
 			pg_free(before);
 			before = pg_strdup(replayed);
 		}
 		pg_free(replayed);
 		pg_free(answer);
-		if (!follows)
-			ctl_pause(CTL_POLL_MS);
-	}
+	} while (!follows && ctl_keep_waiting(&wait));
 	PQfinish(own);
 	if (!follows)
 	{
@@ -291,13 +290,17 @@ static bool
 wait_until_witness(const CtlJoin *join, PGconn *primary)
 {
 	const CtlOptions *options = join->options;
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("the server to become a witness",
+									  CTL_SECONDS(options->timeout_seconds), CTL_FAST_POLL_MS);
 
 	if (!ctl_wait_until(primary, psprintf("SELECT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = %d AND role = 'witness')",
 										  options->node_id), options->timeout_seconds, "the witness to get its vote"))
 		return false;
-	if (ctl_await_server(join->directory, ctl_is_witness, end - ctl_now_ms()))
-		return true;
+	do
+	{
+		if (ctl_is_witness(join->directory))
+			return true;
+	} while (ctl_keep_waiting(&wait));
 	pg_log_error("gave up waiting for the server to learn that it is a witness");
 	pg_log_error_hint("See the server log \"%s\".", ctl_server_log(join->directory));
 	return false;

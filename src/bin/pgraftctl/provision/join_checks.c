@@ -369,7 +369,8 @@ static bool
 find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast *past)
 {
 	const char *id = psprintf("%d", options->node_id);
-	int64		end = ctl_now_ms() + SILENT_MS;
+	CtlWait		wait = ctl_begin_wait("the connection of the old member to end",
+									  SILENT_MS, CTL_SLOW_POLL_MS);
 	char	   *endpoint;
 	char	   *first;
 	char	   *now;
@@ -388,14 +389,13 @@ find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast 
 	first = received(connection, id);
 	for (now = first; now != NULL; now = received(connection, id))
 	{
-		if (strcmp(now, first) != 0 || strcmp(now, ITSELF) == 0 || ctl_now_ms() >= end || ctl_end_requested)
+		if (strcmp(now, first) != 0 || strcmp(now, ITSELF) == 0 || !ctl_keep_waiting(&wait))
 		{
 			pg_log_error("member %s is alive, at %s", id, endpoint);
 			pg_log_error_hint("Choose a free --node-id, for example %s.  To replace that server, stop it first.",
 							  free_id(connection));
 			return true;
 		}
-		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	return false;
 }

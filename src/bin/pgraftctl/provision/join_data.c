@@ -157,11 +157,12 @@ find_relay(const CtlJoin *join)
 	PGconn	   *primary = ctl_connect_to_source(&join->source);
 	char	   *lsn = ctl_value(ctl_try_query(primary, "SELECT pg_catalog.pg_current_wal_flush_lsn()", 0, NULL, CTL_ANSWER_SECONDS));
 	const char *parameters[] = {join->options->site, join->id, lsn};
-	int64		end = ctl_deadline(CTL_ANSWER_SECONDS);
+	CtlWait		wait = ctl_begin_wait("a standby at this site to catch up",
+									  CTL_SECONDS(CTL_ANSWER_SECONDS), 0);
 	char	   *address = NULL;
 	bool		exists = lsn != NULL;
 
-	while (exists && address == NULL && !ctl_end_requested && ctl_now_ms() < end)
+	while (exists && address == NULL && ctl_keep_waiting(&wait))
 	{
 		PGresult   *result = ctl_try_query(primary,
 										   "SELECT host, port, replay_lsn >= $3::pg_lsn FROM pgraft_ha_members()"
@@ -173,8 +174,7 @@ find_relay(const CtlJoin *join)
 		exists = PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) > 0;
 		if (exists && PQgetvalue(result, 0, 2)[0] == 't')
 			address = ctl_endpoint(PQgetvalue(result, 0, 0), PQgetvalue(result, 0, 1));
-		else if (exists)
-			ctl_pause(CTL_POLL_MS);
+		wait.poll_ms = CTL_POLL_MS;
 		PQclear(result);
 	}
 	PQfinish(primary);

@@ -340,7 +340,8 @@ detach_subscriptions(PGconn *connection, const char *endpoint)
 static bool
 wait_until_ready(const CtlOptions *options)
 {
-	if (ctl_await_server(options->data_directory, ctl_is_ready, options->timeout_seconds * 1000L))
+	if (ctl_await_server(options->data_directory, ctl_is_ready,
+						 "the server to accept writes", CTL_SECONDS(options->timeout_seconds)))
 		return true;
 	pg_log_error("the server in \"%s\" does not accept connections", options->data_directory);
 	pg_log_error_hint("See the server log \"%s\", and retry the command.", ctl_server_log(options->data_directory));

@@ -131,7 +131,7 @@ ctl_remove_member(PGconn *connection, const char *id, const char *done)
 void
 ctl_drop_role(PGconn *connection, const char *drop)
 {
-	int64		until = ctl_now_ms() + LEASE_MS;
+	CtlWait		wait = ctl_begin_wait("the primary to accept writes", LEASE_MS, CTL_POLL_MS);
 	PGresult   *result;
 	const char *reason;
 
@@ -139,9 +139,8 @@ ctl_drop_role(PGconn *connection, const char *drop)
 	PQclear(ctl_try_query(connection, "SET application_name = 'pgraftctl'", 0, NULL, CTL_USER_TIMEOUT));
 	result = ctl_try_query(connection, drop, 0, NULL, CTL_USER_TIMEOUT);
 
-	while (ctl_has_state(result, "25006") && ctl_now_ms() < until)
+	while (ctl_has_state(result, "25006") && ctl_keep_waiting(&wait))
 	{
-		ctl_pause(CTL_POLL_MS);
 		PQclear(result);
 		result = ctl_try_query(connection, drop, 0, NULL, CTL_USER_TIMEOUT);
 	}

@@ -271,30 +271,31 @@ bool
 ctl_wait_until_relay(const CtlOptions *options, const char *name)
 {
 	const char *directory = options->data_directory;
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("this server to follow the source",
+									  CTL_SECONDS(options->timeout_seconds), CTL_POLL_MS);
 	char	   *conninfo;
 	CtlOwn		own;
 
 	for (ctl_poll_own(directory, &own); !own.is_relay || (chosen >= 0 && !own.follows);
 		 ctl_poll_own(directory, &own))
 	{
-		if (ctl_now_ms() >= end || ctl_end_requested)
+		if (!ctl_keep_waiting(&wait))
 		{
 			pg_log_error("the server in \"%s\" does not follow the source%s%s", directory,
 						 own.reason != NULL ? ": " : "", own.reason != NULL ? own.reason : "");
 			pg_log_error_hint("See the server log \"%s\".", ctl_server_log(directory));
 			return false;
 		}
-		ctl_pause(CTL_POLL_MS);
 	}
 	leaves_slot = false;
 	conninfo = psprintf("%s host=localhost port=%d dbname=postgres", ctl_member_conninfo(options, name), options->postgres_port);
-	for (end = ctl_deadline(CTL_LONG_SECONDS);
-		 chosen < 0 && ctl_has_role(directory, name) && ctl_now_ms() < end && !ctl_end_requested;)
+	wait = ctl_begin_wait("the member's login to work", CTL_SECONDS(CTL_LONG_SECONDS), CTL_POLL_MS);
+	while (chosen < 0 && ctl_has_role(directory, name))
 	{
 		if (can_log_in(conninfo, false))
 			return true;
-		ctl_pause(CTL_POLL_MS);
+		if (!ctl_keep_waiting(&wait))
+			break;
 	}
 	return chosen >= 0 || ctl_request_objects(ctl_connect_to_own(directory), directory, name, true);
 }

@@ -260,14 +260,14 @@ survey(PGconn *connection, const PGresult *members)
 static PGresult *
 read_members(PGconn *connection)
 {
-	int64		end = ctl_now_ms() + CONTACT_MS;
+	CtlWait		wait = ctl_begin_wait(NULL, CONTACT_MS, CTL_POLL_MS);
 	PGresult   *members;
 
 	/* a server that has just started has no connections to the others yet */
-	while (ctl_now_ms() < end && !ctl_end_requested &&
-		   query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_members WHERE health = 'unreachable'"
+	while (query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_members WHERE health = 'unreachable'"
 						   " AND pgraft_majority() = 'awaited' LIMIT 1") != NULL)
-		ctl_pause(CTL_POLL_MS);
+		if (!ctl_keep_waiting(&wait))
+			break;
 	members = ctl_read(connection, members_query, 0, NULL, NULL);
 	ctl_exit_unless(members != NULL);
 	return members;
@@ -326,15 +326,12 @@ parse_position(const char *text, Position *position)
 bool
 ctl_await_archive(PGconn *connection)
 {
+	CtlWait		wait = ctl_begin_wait("the next primary to replay the archive",
+									  CTL_NO_LIMIT, CTL_POLL_MS);
 	bool		has_waited = false;
 
-	while (!ctl_end_requested && query_connected(connection, REPLAYS_ARCHIVE) != NULL)
-	{
-		if (!has_waited)
-			ctl_progress("Waiting while the next primary replays the archive ...\n");
+	while (query_connected(connection, REPLAYS_ARCHIVE) != NULL && ctl_keep_waiting(&wait))
 		has_waited = true;
-		ctl_pause(CTL_POLL_MS);
-	}
 	return has_waited;
 }
 

@@ -77,15 +77,15 @@ run_recover(CtlOptions *options)
 PGconn *
 ctl_wait_for_own(const CtlOptions *options)
 {
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("the server to accept connections",
+									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
 	PGconn	   *connection = ctl_connect_to_own(options->data_directory);
 
-	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested)
+	while (PQstatus(connection) != CONNECTION_OK && ctl_keep_waiting(&wait))
 	{
 		PQfinish(connection);
 		if (report_dead_recovery(options->data_directory))
 			return NULL;
-		ctl_pause(CTL_SLOW_POLL_MS);
 		connection = ctl_connect_to_own(options->data_directory);
 	}
 	if (PQstatus(connection) == CONNECTION_OK)
@@ -106,7 +106,8 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 {
 	char	   *recovers = psprintf("%s/recovery.signal", options->data_directory);
 	const char *follows = ctl_paths(options->data_directory)->standby_signal;
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("recovery to reach its target",
+									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
 	bool		paused = false;
 
 	while (access(recovers, F_OK) == 0 && access(follows, F_OK) != 0)
@@ -117,7 +118,7 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 		paused = state != NULL && strcmp(state, "paused") == 0;
 		if (report_dead_recovery(options->data_directory))
 			return false;
-		if (paused || ctl_end_requested || ctl_now_ms() >= end)
+		if (paused || !ctl_keep_waiting(&wait))
 		{
 			pg_log_error("the server in \"%s\" %s", options->data_directory,
 						 paused ? "pauses at its recovery target" : "has not reached its recovery target yet");
@@ -125,7 +126,6 @@ ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 							  "Retry the command later.");
 			return false;
 		}
-		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	return true;
 }
@@ -157,7 +157,8 @@ ctl_has_lost_majority(PGconn *connection, const char *target)
 	static const char *const question =
 		"SELECT pgraft_get_leader() IS NULL AND may_fail < 0 FROM pgraft_resilience()"
 		" WHERE $1::int = current_setting('pgraft.node_id')::int";
-	int64		end = ctl_now_ms() + NOTICE_LOSS_MS;
+	CtlWait		wait = ctl_begin_wait("the server to find or lose its majority",
+									  NOTICE_LOSS_MS, CTL_SLOW_POLL_MS);
 
 	while (ctl_value(ctl_try_query(connection, "SELECT pgraft_kv_exists('any')", 0, NULL, CTL_COMMAND_SECONDS)) == NULL)
 	{
@@ -166,9 +167,8 @@ ctl_has_lost_majority(PGconn *connection, const char *target)
 		bool		is_lost = is_target && PQgetvalue(lost, 0, 0)[0] == 't';
 
 		PQclear(lost);
-		if (is_lost || !is_target || ctl_now_ms() >= end || ctl_end_requested)
+		if (is_lost || !is_target || !ctl_keep_waiting(&wait))
 			return is_lost;
-		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	return false;
 }
@@ -202,13 +202,13 @@ make_cluster(PGconn *connection, const CtlOptions *options)
 {
 	static const char *const recover =
 		"SELECT pgraft_is_leader() AND (SELECT count(*) FROM pgraft_get_nodes()) = 1 OR pgraft_recover()";
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("the server to accept connections",
+									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
 	PGresult   *result = ctl_try_query(connection, recover, 0, NULL, CTL_COMMAND_SECONDS);
 
-	while (PQstatus(connection) != CONNECTION_OK && ctl_now_ms() < end && !ctl_end_requested)
+	while (PQstatus(connection) != CONNECTION_OK && ctl_keep_waiting(&wait))
 	{
 		PQclear(result);
-		ctl_pause(CTL_SLOW_POLL_MS);
 		ctl_reset(connection);
 		result = ctl_try_query(connection, recover, 0, NULL, CTL_COMMAND_SECONDS);
 	}
@@ -230,7 +230,8 @@ become_primary(PGconn *connection, const CtlOptions *options)
 		" WHEN primary_id = node_id THEN 'wait' ELSE 'force' END FROM pg_stat_pgraft_ha";
 	static const char *const force =
 		"SELECT pgraft_failover(current_setting('pgraft.node_id')::int, true)";
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("this server to become the primary",
+									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
 	char	   *reason = "it does not answer";
 
 	(void) ctl_await_archive(connection);	/* of an interrupted command */
@@ -258,9 +259,8 @@ become_primary(PGconn *connection, const CtlOptions *options)
 			reason = pg_strdup(ctl_reason(connection));
 		PQclear(result);
 		if (ctl_await_archive(connection))
-			end = ctl_deadline(options->timeout_seconds);
-		ctl_pause(CTL_SLOW_POLL_MS);
-	} while (ctl_now_ms() < end && !ctl_end_requested);
+			ctl_renew_wait(&wait);
+	} while (ctl_keep_waiting(&wait));
 	pg_log_error("the new cluster was created, but this server did not become its primary in time: %s", reason);
 	pg_log_error_hint("See \"%s\", and retry the command.",
 					  options->data_directory != NULL ? ctl_own_command(options->data_directory, "status") : ctl_command(options, "status"));

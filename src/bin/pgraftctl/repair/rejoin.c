@@ -226,7 +226,8 @@ start_repaired(const CtlOptions *options)
 	if (options->no_start || !ctl_is_catching_up(directory))
 		return start(options);
 	if (ctl_start_server(directory, NULL, options->timeout_seconds) == CTL_OK &&
-		(!ctl_await_server(directory, has_judged_backup, options->timeout_seconds * 1000L) ||
+		(!ctl_await_server(directory, has_judged_backup,
+						   "the server to check the backup", CTL_SECONDS(options->timeout_seconds)) ||
 		 !ctl_is_catching_up(directory)))
 	{
 		printf("Done.%s\n", ctl_is_catching_up(directory) ? "  The server has not caught up with the primary yet." : "");
@@ -296,26 +297,21 @@ decide_to_copy(const CtlOptions *options, int *code)
 static bool
 wait_until_settled(const CtlOptions *options, CtlOwn *own)
 {
-	int64		begin = ctl_now_ms();
-	CtlWait		wait = {0};
+	CtlWait		wait = ctl_begin_wait("this server to report whether it streams from the primary",
+									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
 
 	for (;;)
 	{
-		int64		waited = ctl_now_ms() - begin;
-
 		ctl_poll_own(options->data_directory, own);
+		wait.reason = own->role != NULL ? psprintf("Its role is \"%s\".", own->role) : own->reason;
 
 		/*
 		 * what is left of a cluster that was abandoned has no majority, and
 		 * never will
 		 */
-		if (is_settled(own) || ctl_end_requested || (own->foreign_cluster && waited >= FOREIGN_CLUSTER_MS) ||
-			waited >= (int64) options->timeout_seconds * 1000)
+		if (is_settled(own) || (own->foreign_cluster && ctl_waited_ms(&wait) >= FOREIGN_CLUSTER_MS) ||
+			!ctl_keep_waiting(&wait))
 			return is_settled(own);
-		ctl_say_waiting(&wait, "this server to report whether it streams from the primary",
-						own->role != NULL ? psprintf("Its role is \"%s\".", own->role) : own->reason,
-						options->timeout_seconds);
-		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 }
 
@@ -600,8 +596,8 @@ find_source_host(const CtlOptions *options, CtlSource *source)
 	char	   *recorded = ctl_read_or_empty(psprintf("%s/" PGRAFT_SOURCE_FILE, ctl_consensus_directory(directory)));
 	TimeLineID	timeline = (TimeLineID) strtoul(recorded, &recorded, 10);
 	CtlSourceHosts list = {.source = recorded};
-	int64		end = ctl_deadline(options->timeout_seconds);
-	CtlWait		wait = {0};
+	CtlWait		wait = ctl_begin_wait("the first checkpoint of the source's new primary",
+									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
 	ControlFileData control;
 	CtlPast		past;
 	int			host;
@@ -619,11 +615,8 @@ find_source_host(const CtlOptions *options, CtlSource *source)
 			ctl_close_source_hosts(&list);
 			return false;
 		}
-		if (list.checkpoint_timelines[host] == list.hosts[host].timeline || ctl_now_ms() >= end ||
-			ctl_end_requested)
+		if (list.checkpoint_timelines[host] == list.hosts[host].timeline || !ctl_keep_waiting(&wait))
 			break;
-		ctl_say_waiting(&wait, "the first checkpoint of the source's new primary", NULL, options->timeout_seconds);
-		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	ctl_take_source_host(&list, host, login, source);
 	source->epoch = ctl_read_repair_request(directory).epoch;
@@ -676,19 +669,17 @@ ctl_find_own_primary(const CtlOptions *options, int seconds, bool stopped, CtlSo
 static bool
 wait_for_checkpoint(CtlSource *source, int seconds)
 {
-	int64		end = ctl_deadline(seconds);
+	CtlWait		wait = ctl_begin_wait("the new primary's first checkpoint",
+									  CTL_SECONDS(seconds), CTL_SLOW_POLL_MS);
 	CtlState	state;
-	CtlWait		wait = {0};
 
 	while (ctl_query_state(source->connection, CTL_ANSWER_SECONDS, &state) && !ctl_end_requested)
 	{
 		source->timeline = state.checkpoint_timeline;
 		if (state.checkpoint_timeline == state.timeline || source->is_relay)
 			return true;
-		if (ctl_now_ms() >= end)
+		if (!ctl_keep_waiting(&wait))
 			break;
-		ctl_say_waiting(&wait, "the new primary's first checkpoint", NULL, seconds);
-		ctl_pause(CTL_SLOW_POLL_MS);
 	}
 	if (!ctl_end_requested)
 		pg_log_error("gave up waiting for the new primary's first checkpoint%s%s",

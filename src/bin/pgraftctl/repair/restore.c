@@ -212,7 +212,8 @@ check_end(const CtlOptions *options)
 	char	   *missing;
 	char	   *later;
 
-	if (!ctl_await_server(directory, awaits_check, options->timeout_seconds * 1000L))
+	if (!ctl_await_server(directory, awaits_check,
+						  "recovery to reach its target", CTL_SECONDS(options->timeout_seconds)))
 		return ctl_fail("the server in \"%s\" has not ended its recovery yet, so retry the command later", directory);
 	timeline = unchecked_timeline(directory);
 	later = ctl_find_archive_gap(directory, timeline, &end, &missing);
@@ -237,10 +238,11 @@ static int
 wait_for_role(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("this server to become the primary",
+									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
 	CtlOwn		own;
 
-	while (!ctl_end_requested && ctl_now_ms() < end)
+	do
 	{
 		ctl_poll_own(directory, &own);
 		if (own.is_primary && ctl_renew_login(directory))
@@ -254,8 +256,7 @@ wait_for_role(const CtlOptions *options)
 				   "This server becomes the primary when a majority is running, and the others get its data.\n");
 			return CTL_OK;
 		}
-		ctl_pause(CTL_SLOW_POLL_MS);
-	}
+	} while (ctl_keep_waiting(&wait));
 	pg_log_error("the data is restored, but this server did not become the primary in time");
 	pg_log_error_hint("See \"pgraftctl status -D %s\".  The request stays in effect, so the server keeps trying.",
 					  ctl_shell_word(options->data_directory));

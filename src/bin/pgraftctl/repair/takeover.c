@@ -156,11 +156,12 @@ is_done(PGconn *connection, const char *site)
 static char *
 wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, const char *member)
 {
-	int64		end = ctl_deadline(TAKEOVER_SECONDS);
+	CtlWait		wait = ctl_begin_wait("a primary at this site",
+									  CTL_SECONDS(TAKEOVER_SECONDS), CTL_POLL_MS);
 	int64		failover_end = 0;
 	char	   *reason = "the promotion has not ended";
 
-	while (ctl_now_ms() < end && !ctl_end_requested)
+	do
 	{
 		PGresult   *result;
 		char	   *primary;
@@ -171,13 +172,10 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 		if (primary != NULL)
 			return primary;
 		if (ctl_await_archive(connection))
-			end = ctl_deadline(TAKEOVER_SECONDS);
+			ctl_renew_wait(&wait);
 		if (ctl_now_ms() < failover_end &&
 			ctl_value(ctl_try_query(connection, IS_SETTLED, 0, NULL, CTL_ANSWER_SECONDS)) == NULL)
-		{
-			ctl_pause(CTL_POLL_MS);
 			continue;
-		}
 		result = request(connection, member, &failover_end);
 		if (ctl_has_state(result, "55000") || ctl_has_state(result, "42501") || ctl_has_state(result, "42883"))
 			exit(ctl_report(connection, result));
@@ -186,8 +184,7 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 		if (ctl_has_state(result, "57P03"))
 			request_directly(connection, member);
 		PQclear(result);
-		ctl_pause(CTL_POLL_MS);
-	}
+	} while (ctl_keep_waiting(&wait));
 	pg_log_error("member %s did not become the primary in time: %s", member, reason);
 	pg_log_error_hint("See \"%s\", and retry the command while connected to member %s.", ctl_command(options, "status"), member);
 	exit(CTL_UNKNOWN);

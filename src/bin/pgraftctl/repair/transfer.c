@@ -210,8 +210,8 @@ report_stall(const Watch *watch)
 bool
 ctl_wait_while_busy(CtlSource *source, bool (*is_busy) (const char *conninfo), int seconds)
 {
-	int64		end = ctl_deadline(seconds);
-	CtlWait		wait = {0};
+	CtlWait		wait = ctl_begin_wait("a free connection to the primary",
+									  CTL_SECONDS(seconds), POLL_SECONDS * 1000);
 
 	/*
 	 * it may take the last free connection, and a switchover need not wait
@@ -219,11 +219,9 @@ ctl_wait_while_busy(CtlSource *source, bool (*is_busy) (const char *conninfo), i
 	 */
 	PQfinish(source->connection);
 	source->connection = NULL;
-	while ((source->busy = is_busy(source->conninfo)) && !ctl_end_requested && ctl_now_ms() < end)
-	{
-		ctl_say_waiting(&wait, "a free connection to the primary", NULL, seconds);
-		ctl_pause(POLL_SECONDS * 1000);
-	}
+	while ((source->busy = is_busy(source->conninfo)))
+		if (!ctl_keep_waiting(&wait))
+			break;
 	if (source->busy && seconds > 0 && !ctl_end_requested)
 	{
 		pg_log_error("the primary has had no free connection for %d s", seconds);

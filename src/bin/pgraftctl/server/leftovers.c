@@ -46,7 +46,8 @@ static void remove_lock(const char *path);
 bool
 ctl_end_orphans(const char *data_directory)
 {
-	int64		began = ctl_now_ms();
+	CtlWait		wait = ctl_begin_wait("the processes of the old server to exit",
+									  ABANDON_MS, CTL_TIGHT_POLL_MS);
 	struct stat directory;
 	int			n;
 
@@ -57,11 +58,9 @@ ctl_end_orphans(const char *data_directory)
 	if (n > 0)
 		pg_log_info("terminating what is left of the server in \"%s\": %d %s",
 					data_directory, n, n == 1 ? "process" : "processes");
-	while (n > 0 && ctl_now_ms() - began < ABANDON_MS)
-	{
-		pg_usleep(CTL_TIGHT_POLL_MS * 1000L);
-		n = signal_orphans(&directory, ctl_now_ms() - began < QUIT_MS ? 0 : SIGKILL);
-	}
+	wait.ignores_signals = true;
+	while (n > 0 && ctl_keep_waiting(&wait))
+		n = signal_orphans(&directory, ctl_waited_ms(&wait) < QUIT_MS ? 0 : SIGKILL);
 	if (n > 0)
 		pg_log_warning("processes of the old server in \"%s\" do not exit", data_directory);
 	return n == 0;
@@ -70,16 +69,18 @@ ctl_end_orphans(const char *data_directory)
 void
 ctl_await_collector(const char *data_directory)
 {
-	int64		end = ctl_now_ms() + COLLECTOR_MS;
+	CtlWait		wait = ctl_begin_wait("the logging collector to exit", COLLECTOR_MS, CTL_TIGHT_POLL_MS);
 	struct stat directory;
 	pid_t	   *pids;
 
 	if (stat(data_directory, &directory) != 0)
 		return;
+	wait.ignores_signals = true;
 	pids = ctl_all_processes();
 	for (int i = 0; pids[i] != 0; i++)
-		while (works_in(pids[i], &directory) && ctl_now_ms() < end)
-			pg_usleep(CTL_TIGHT_POLL_MS * 1000L);
+		while (works_in(pids[i], &directory))
+			if (!ctl_keep_waiting(&wait))
+				break;
 	pg_free(pids);
 }
 

@@ -121,15 +121,13 @@ ctl_open_log(const char *data_directory)
 }
 
 bool
-ctl_await_server(const char *data_directory, bool (*condition) (const char *data_directory), int64 ms)
+ctl_await_server(const char *data_directory, bool (*condition) (const char *data_directory),
+				 const char *what, int64 ms)
 {
-	int64		end = ctl_now_ms() + ms;
+	CtlWait		wait = ctl_begin_wait(what, ms, CTL_FAST_POLL_MS);
 
 	while (!condition(data_directory))
-	{
-		if (ctl_now_ms() >= end || ctl_end_requested)
+		if (!ctl_keep_waiting(&wait))
 			return false;
-		ctl_pause(CTL_FAST_POLL_MS);
-	}
 	return true;
 }

@@ -74,16 +74,14 @@ restart_unmanaged(const char *data_directory, pid_t old, int timeout_seconds)
 static bool
 wait_for_restart(const char *data_directory, pid_t old, int timeout_seconds)
 {
-	int64		end = ctl_deadline(timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("the server to restart",
+									  CTL_SECONDS(timeout_seconds), CTL_POLL_MS);
 
-	while (!ctl_end_requested)
+	do
 	{
 		if (ctl_server_is_running(data_directory) && ctl_server_pid(data_directory) != old &&
 			ctl_has_started(data_directory))
 			return true;
-		if (ctl_now_ms() >= end)
-			break;
-		ctl_pause(CTL_POLL_MS);
-	}
+	} while (ctl_keep_waiting(&wait));
 	return false;
 }

@@ -80,9 +80,9 @@ extern pid_t ctl_spawn_postmaster(CtlChild *child, char *const *argv, const char
 /* Returns the file to which the running server writes its stderr, or NULL if that is no file. */
 extern char *ctl_open_log(const char *data_directory);
 
-/* Waits for a condition.  Returns false, without a message, after ms or if ctl_end_requested is set. */
+/* Waits for a condition (see CtlWait).  Returns false after ms or if ctl_end_requested is set. */
 extern bool ctl_await_server(const char *data_directory, bool (*condition) (const char *data_directory),
-							 int64 ms);
+							 const char *what, int64 ms);
 
 /* ---- start.c ---- */
 

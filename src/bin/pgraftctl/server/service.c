@@ -28,12 +28,15 @@ void
 ctl_wait_for_unit(const CtlManager *manager, pid_t ended)
 {
 	char	   *unnoticed = psprintf("MainPID=%d", (int) ended);
-	int64		end = ctl_now_ms() + UNIT_END_MS;
+	CtlWait		wait = ctl_begin_wait("systemd to notice that the server has stopped",
+									  UNIT_END_MS, CTL_POLL_MS);
 	char	   *answer;
 
-	while (ctl_now_ms() < end && (answer = ctl_show_unit(manager->unit, "MainPID,ActiveState", manager->is_users)) != NULL &&
+	wait.ignores_signals = true;
+	while ((answer = ctl_show_unit(manager->unit, "MainPID,ActiveState", manager->is_users)) != NULL &&
 		   (ctl_has_line(answer, unnoticed) || ctl_has_line(answer, "ActiveState=deactivating")))
-		ctl_pause(CTL_POLL_MS);
+		if (!ctl_keep_waiting(&wait))
+			break;
 }
 
 /* "restart" also works while systemd is still busy with the end of the last server. */
@@ -92,7 +95,8 @@ ctl_resume_supervision(const CtlOptions *options, int code)
 	ctl_unlock_supervisor();
 	is_queued = ctl_request_job(&service, "start", false);
 	if (is_queued && !ctl_wait_for_job(unit, options->timeout_seconds))
-		(void) ctl_await_server(directory, has_supervisor, options->timeout_seconds * 1000L);
+		(void) ctl_await_server(directory, has_supervisor,
+								"the supervisor to start", CTL_SECONDS(options->timeout_seconds));
 	if (has_supervisor(directory))
 		printf("Service %s has taken over the server.  Its log and its OOM protection apply from the next restart.\n", unit);
 	else
@@ -117,19 +121,19 @@ has_supervisor(const char *data_directory)
 static bool
 wait_for_postmaster(const char *data_directory, const char *unit, int timeout_seconds)
 {
-	int64		end = ctl_deadline(timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("systemd to start the server",
+									  CTL_SECONDS(timeout_seconds), CTL_POLL_MS);
 
 	/* the query can be slow, so it comes first */
 	while (pending_job(unit) != 0 && !ctl_server_is_running(data_directory))
 	{
-		if (ctl_now_ms() >= end || ctl_end_requested)
+		if (!ctl_keep_waiting(&wait))
 		{
 			pg_log_error("service %s has not started the server yet", unit);
 			pg_log_error_detail("The outcome is unknown.  systemd continues to start the server.");
 			pg_log_error_hint("See \"systemctl status %s\", and use --timeout to wait longer.", unit);
 			exit(CTL_UNKNOWN);
 		}
-		ctl_pause(CTL_POLL_MS);
 	}
 	return ctl_server_is_running(data_directory);
 }
@@ -138,11 +142,13 @@ wait_for_postmaster(const char *data_directory, const char *unit, int timeout_se
 bool
 ctl_wait_for_job(const char *unit, int timeout_seconds)
 {
-	int64		end = ctl_deadline(timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("systemd to finish its job",
+									  CTL_SECONDS(timeout_seconds), CTL_POLL_MS);
 	long		job;
 
-	while ((job = pending_job(unit)) > 0 && ctl_now_ms() < end && !ctl_end_requested)
-		ctl_pause(CTL_POLL_MS);
+	while ((job = pending_job(unit)) > 0)
+		if (!ctl_keep_waiting(&wait))
+			break;
 	return job >= 0;
 }
 

@@ -278,7 +278,8 @@ has_port_setting(const char *data_directory)
 static bool
 wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds)
 {
-	int64		end = ctl_deadline(timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("the server to start",
+									  CTL_SECONDS(timeout_seconds), CTL_FAST_POLL_MS);
 	char	   *before = pg_strdup("");
 
 	while (is_alive(data_directory, postmaster) && !ctl_end_requested)
@@ -289,12 +290,12 @@ wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds
 			return true;
 		now = recovery_title(postmaster);
 		if (strcmp(now, before) != 0)
-			end = ctl_deadline(timeout_seconds);
-		else if (ctl_now_ms() >= end)
-			return false;
+			ctl_renew_wait(&wait);
 		pg_free(before);
 		before = now;
-		ctl_pause(CTL_FAST_POLL_MS);
+		wait.reason = now[0] != '\0' ? now : NULL;
+		if (!ctl_keep_waiting(&wait))
+			break;
 	}
 	return false;
 }

@@ -354,9 +354,10 @@ run_members(PGconn *connection, const CtlOptions *options)
 static void
 show_status(PGconn *connection, const CtlOptions *options, const View *view)
 {
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, options->watch_ms);
 	int			code;
 
-	for (;;)
+	do
 	{
 		if (options->watch_ms > 0 && options->format == CTL_PRETTY && isatty(fileno(stdout)))
 			printf("\033[H\033[2J");
@@ -365,8 +366,7 @@ show_status(PGconn *connection, const CtlOptions *options, const View *view)
 			break;
 		fflush(stdout);
 		ctl_end_error();
-		ctl_pause(options->watch_ms);
-	}
+	} while (ctl_keep_waiting(&wait));
 	if (code != CTL_OK)
 		exit(code);
 }
@@ -427,7 +427,7 @@ read_state(PGconn *connection, const CtlOptions *options, const View *view, PGre
 	int			n = options->format != CTL_PRETTY ? PART_NOTES :
 		view->problems ? N_PARTS : PART_PROBLEMS;
 	int			session = 0;
-	int64		end = 0;
+	CtlWait		wait = ctl_begin_wait(NULL, LOAD_MS, CTL_POLL_MS);
 
 	if (n == N_PARTS)
 	{
@@ -447,13 +447,12 @@ read_state(PGconn *connection, const CtlOptions *options, const View *view, PGre
 
 		/* each start of the server takes its time */
 		if (PQbackendPID(connection) != session)
-			end = ctl_now_ms() + LOAD_MS;
+			ctl_renew_wait(&wait);
 		session = PQbackendPID(connection);
 		if (code != CTL_OK || PQgetisnull(state, 0, STATE_LOADED) ||
 			PQgetvalue(state, 0, STATE_LOADED)[0] == 't' ||
-			PQgetvalue(state, 0, STATE_LOADS)[0] == 'f' || ctl_now_ms() >= end)
+			PQgetvalue(state, 0, STATE_LOADS)[0] == 'f' || !ctl_keep_waiting(&wait))
 			return code;
-		ctl_pause(CTL_POLL_MS);
 	}
 }
 

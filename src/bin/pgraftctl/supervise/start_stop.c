@@ -102,7 +102,8 @@ run_start(CtlOptions *options)
 	disk_is_full = warn_of_full_disk(directory);
 
 	/* a supervisor without a server either starts one, or is about to exit */
-	if (!ctl_await_server(directory, is_settled, options->timeout_seconds * 1000L))
+	if (!ctl_await_server(directory, is_settled,
+						  "the server to start or to stop", CTL_SECONDS(options->timeout_seconds)))
 		return report_timeout(options, "running");
 	if (!is_down(directory))
 		return await_start(options, true, disk_is_full);
@@ -132,18 +133,20 @@ static int
 await_start(const CtlOptions *options, bool managed, bool disk_is_full)
 {
 	const char *directory = options->data_directory;
-	int64		end = ctl_now_ms() + options->timeout_seconds * 1000L;
+	CtlWait		wait = ctl_begin_wait("the server to keep running",
+									  CTL_SECONDS(options->timeout_seconds), 0);
 
 	do
 	{
-		if (managed && !ctl_await_server(directory, is_up, Max(end - ctl_now_ms(), 1)))
+		if (managed && !ctl_await_server(directory, is_up,
+										 "the server to start", ctl_wait_left_ms(&wait)))
 			return report_timeout(options, "running");
 		if (survives_start(directory, disk_is_full))
 		{
 			printf("The server in \"%s\" is running.\n", directory);
 			return CTL_OK;
 		}
-	} while (managed && ctl_supervisor_pid(directory) != 0 && ctl_now_ms() < end);
+	} while (managed && ctl_supervisor_pid(directory) != 0 && ctl_keep_waiting(&wait));
 	pg_log_error("the server in \"%s\" has started, but stopped again", directory);
 	ctl_explain_failed_start(directory);
 	return CTL_FAILED;
@@ -264,7 +267,8 @@ stop_unmanaged(const CtlOptions *options)
 static int
 await_stop(const CtlOptions *options)
 {
-	if (!ctl_await_server(options->data_directory, is_down, options->timeout_seconds * 1000L))
+	if (!ctl_await_server(options->data_directory, is_down,
+						  "the server to stop", CTL_SECONDS(options->timeout_seconds)))
 		return report_timeout(options, "stopped");
 	printf("The server in \"%s\" is stopped.\n", options->data_directory);
 	return CTL_OK;
@@ -325,7 +329,7 @@ static bool
 survives_start(const char *data_directory, bool disk_is_full)
 {
 	pid_t		postmaster = ctl_server_pid(data_directory);
-	int64		began = ctl_now_ms();
+	CtlWait		wait = ctl_begin_wait(NULL, LONGEST_MS, CTL_TIGHT_POLL_MS);
 	PGconn	   *connection = NULL;
 	char	   *goal = NULL;
 	bool		alive;
@@ -335,12 +339,11 @@ survives_start(const char *data_directory, bool disk_is_full)
 		bool		done = works(data_directory, &connection, &goal);
 
 		/* a server that admits no session may be going down */
-		int64		limit = disk_is_full || connection == NULL || goal != NULL ? LONGEST_MS : IDLE_MS;
-
+		wait.limit_ms = disk_is_full || connection == NULL || goal != NULL ? LONGEST_MS : IDLE_MS;
+		wait.poll_ms = connection != NULL ? CTL_TIGHT_POLL_MS : CTL_SLOW_POLL_MS;
 		alive = ctl_server_pid(data_directory) == postmaster && ctl_server_is_running(data_directory);
-		if (!alive || (done && !disk_is_full) || ctl_now_ms() - began >= limit || ctl_end_requested)
+		if (!alive || (done && !disk_is_full) || !ctl_keep_waiting(&wait))
 			break;
-		ctl_pause(connection != NULL ? CTL_TIGHT_POLL_MS : 10 * CTL_TIGHT_POLL_MS);
 	}
 	PQfinish(connection);
 	return alive && ctl_has_started(data_directory);

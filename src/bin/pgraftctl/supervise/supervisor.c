@@ -207,7 +207,8 @@ supervise(CtlOptions *options)
 		else if (WIFEXITED(life.status) && WEXITSTATUS(life.status) == CTL_NOT_EXECUTED)
 			return CTL_FAILED;
 		else if (life.ready && life.status == 0)
-			(void) ctl_await_server(options->data_directory, ctl_server_is_running, RESTART_MS);
+			(void) ctl_await_server(options->data_directory, ctl_server_is_running,
+									"the server to start", RESTART_MS);
 		if (ctl_end_requested)
 			break;
 		if (ctl_server_is_running(options->data_directory))
@@ -286,7 +287,8 @@ stays_stopped(const CtlOptions *options)
 	/* an upgrade that is already rolled back also waits for us to start it */
 	if (!ctl_read_upgrade(directory, &upgrade) || upgrade.exists)
 		return false;
-	if (!ctl_await_server(directory, restart_is_over, options->timeout_seconds * 1000L) ||
+	if (!ctl_await_server(directory, restart_is_over,
+						  "another program to restart the server", CTL_SECONDS(options->timeout_seconds)) ||
 		ctl_server_is_running(directory))
 		return false;
 	pg_log_info("the server in \"%s\" was shut down by another program, and stays stopped", directory);

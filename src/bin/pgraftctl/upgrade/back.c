@@ -83,13 +83,13 @@ ctl_go_back(const CtlOptions *options, CtlUpgrade *upgrade)
 static bool
 await_role(PGconn *connection, int seconds, CtlState *state)
 {
-	int64		end = ctl_deadline(seconds);
+	CtlWait		wait = ctl_begin_wait("this server to report its role",
+									  CTL_SECONDS(seconds), CTL_POLL_MS);
 
 	while (ctl_query_state(connection, CTL_ANSWER_SECONDS, state))
 	{
-		if (strcmp(state->role, "starting") != 0 || ctl_now_ms() >= end)
+		if (strcmp(state->role, "starting") != 0 || !ctl_keep_waiting(&wait))
 			return true;
-		ctl_pause(CTL_POLL_MS);
 	}
 	return false;
 }
@@ -167,10 +167,11 @@ confirm_loss(const CtlOptions *options, PGconn *connection, const CtlState *stat
 static int
 await_promotion(const CtlOptions *options, const char *request)
 {
-	int64		end = ctl_deadline(options->timeout_seconds);
+	CtlWait		wait = ctl_begin_wait("this server to become the primary",
+									  CTL_SECONDS(options->timeout_seconds), CTL_POLL_MS);
 	CtlOwn		own;
 
-	for (;;)
+	do
 	{
 		bool		is_pending = access(request, F_OK) == 0;
 
@@ -182,10 +183,7 @@ await_promotion(const CtlOptions *options, const char *request)
 			pg_log_error("the cluster has not been rolled back, because a client has written meanwhile");
 			return CTL_FAILED;
 		}
-		if (ctl_now_ms() >= end)
-			break;
-		ctl_pause(CTL_POLL_MS);
-	}
+	} while (ctl_keep_waiting(&wait));
 	(void) ctl_remove_file(request);
 	pg_log_error("this server has not become the primary in time, but still may");
 	pg_log_error_hint("A rollback needs a majority of the members.  See \"%s\".", ctl_own_command(options->data_directory, "status"));

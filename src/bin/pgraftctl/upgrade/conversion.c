@@ -114,24 +114,24 @@ void
 ctl_finish_replay(const CtlOptions *options, const CtlKit *kit)
 {
 	PGconn	   *own = ctl_connect_within(ctl_running_conninfo(options), CTL_SLOW_SECONDS);
-	int64		end = ctl_deadline(CTL_SLOW_SECONDS);
+	CtlWait		wait = ctl_begin_wait("this standby to replay the last WAL",
+									  CTL_SECONDS(CTL_SLOW_SECONDS), CTL_POLL_MS);
 	uint64		replayed = 0;
 
-	while (ctl_now_ms() < end)
+	do
 	{
 		uint64		now = strtou64(ctl_value_or_empty(ctl_try_query(own, "SELECT pg_catalog.pg_last_wal_replay_lsn() - '0/0'", 0, NULL, CTL_ANSWER_SECONDS)), NULL, 10);
 
 		if (now > kit->old_end)
 			break;
 		if (now > replayed)
-			end = ctl_deadline(CTL_SLOW_SECONDS);
+			ctl_renew_wait(&wait);
 		else if (PQstatus(own) != CONNECTION_OK)
 			ctl_reset(own);
 		else
 			PQclear(ctl_try_query(own, END_OBSTACLES, 0, NULL, CTL_ANSWER_SECONDS));
 		replayed = Max(replayed, now);
-		ctl_pause(CTL_POLL_MS);
-	}
+	} while (ctl_keep_waiting(&wait));
 	PQfinish(own);
 }
 

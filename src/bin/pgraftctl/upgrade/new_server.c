@@ -107,18 +107,19 @@ await_standby(const CtlOptions *there, int64 deadline)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_running_conninfo(there));
 	const char *mode = ctl_value_or_empty(ctl_try_query(connection, "SHOW pgraft.synchronous_mode", 0, NULL, CTL_ANSWER_SECONDS));
+	CtlWait		wait = ctl_begin_wait("a synchronous standby",
+									  deadline - ctl_now_ms(), CTL_TIGHT_POLL_MS);
 
 	while (ctl_value(ctl_try_query(connection, "SELECT 1 FROM pg_catalog.pg_stat_replication WHERE sync_state = 'quorum'",
 								   0, NULL, CTL_ANSWER_SECONDS)) == NULL)
 	{
-		if (ctl_now_ms() >= deadline)
+		if (!ctl_keep_waiting(&wait))
 		{
 			pg_log_warning("no standby has followed within %d s", PGRAFT_UPGRADE_HOLD_SECONDS);
 			pg_log_warning_detail("\"pgraft.synchronous_mode\" is %s, so commits %s until one does.", mode,
 								  strcmp(mode, "strict") == 0 ? "wait" : "have only one copy");
 			break;
 		}
-		ctl_pause(CTL_TIGHT_POLL_MS);
 	}
 	PQfinish(connection);
 }
@@ -147,12 +148,14 @@ ctl_start_standby(const CtlOptions *options, const CtlUpgrade *upgrade)
 		ctl_is_supervised(upgrade->new_directory);
 
 	there.data_directory = upgrade->new_directory;
-	if (start_server(&there, upgrade) && ctl_await_server(there.data_directory, follows, ms))
+	if (start_server(&there, upgrade) && ctl_await_server(there.data_directory, follows,
+														  "the server to stream from the primary", ms))
 		return true;
 
 	/* a supervisor repairs its server by itself */
 	if (upgrade->is_converted && !is_supervised && run_rejoin(&there, NULL) &&
-		ctl_await_server(there.data_directory, follows, ms))
+		ctl_await_server(there.data_directory, follows,
+						 "the server to stream from the primary", ms))
 		return true;
 	return ctl_fail("the server in \"%s\" does not stream from the primary", there.data_directory);
 }
@@ -167,7 +170,8 @@ start_server(const CtlOptions *there, const CtlUpgrade *upgrade)
 	if (ctl_server_is_running(directory))
 		return true;
 	if (ctl_is_supervised(upgrade->directory) || ctl_is_supervised(directory))
-		return ctl_await_server(directory, ctl_server_is_running, there->timeout_seconds * 1000L) ||
+		return ctl_await_server(directory, ctl_server_is_running,
+								"the server to start", CTL_SECONDS(there->timeout_seconds)) ||
 			ctl_fail("the server in \"%s\" did not start in time", directory);
 	if (upgrade->follows && ctl_repair_was_interrupted(directory) && !run_rejoin(there, "--no-start"))
 		return false;

@@ -166,16 +166,16 @@ static bool
 dismiss_kept_member(const char *kept, const CtlUpgrade *upgrade, PGconn *connection)
 {
 	const char *parameters[] = {upgrade->major, kept};
-	int64		end = ctl_deadline(CTL_SLOW_SECONDS);
+	CtlWait		wait = ctl_begin_wait("a member to confirm that it stays on the old version",
+									  CTL_SECONDS(CTL_SLOW_SECONDS), CTL_POLL_MS);
 	int			code;
 
 	PQclear(ctl_query(connection, "SELECT pg_catalog.set_config('application_name', '" PGRAFT_UPGRADE_SESSION " keeps ' || $1, false)", 1, &kept, &code));
 	while (code == CTL_OK &&
 		   ctl_value(ctl_query(connection, "SELECT 1 FROM (SELECT $2::int AS node_id) m, " PREPARED_SESSION, 2, parameters, &code)) != NULL)
 	{
-		if (ctl_now_ms() >= end)
+		if (!ctl_keep_waiting(&wait))
 			return ctl_fail("member %s runs \"upgrade --prepare\", and does not confirm that it stays on the old version", kept);
-		ctl_pause(CTL_POLL_MS);
 	}
 	return code == CTL_OK;
 }

@@ -71,10 +71,9 @@ ctl_start_private(const CtlUpgrade *upgrade, const char *bindir, const char *dir
 static bool
 wait_until_ready(CtlPrivateServer *server, int seconds)
 {
-	int64		end = ctl_deadline(seconds);
+	CtlWait		wait = ctl_begin_wait("a temporary server to start", CTL_SECONDS(seconds), 0);
 
-	while (ctl_now_ms() < end && !ctl_end_requested &&
-		   !ctl_await_child(&server->postmaster, CTL_TIGHT_POLL_MS))
+	while (ctl_keep_waiting(&wait) && !ctl_await_child(&server->postmaster, CTL_TIGHT_POLL_MS))
 		if (ctl_ping(server->endpoint) == PQPING_OK)
 			return true;
 	return false;

@@ -87,15 +87,15 @@ ctl_measure_consumers(const CtlOptions *options, PGconn *connection)
 	ctl_progress("Measuring how long the consumers of logical slots take ...\n");
 	for (int round = 0; round < 2; round++)
 	{
-		int64		began = ctl_now_ms();
+		CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, MEASURE_AGAIN_MS);
 		const SimpleStringListCell *last_abandoned = abandoned.tail;
 		const char *late;
 
 		if (round > 0)
-			ctl_pause(MEASURE_AGAIN_MS);
+			(void) ctl_keep_waiting(&wait);
 		late = await_slots(options, connection, ctl_deadline(options->timeout_seconds));
 		if (late != NULL || abandoned.tail == last_abandoned)
-			longest = Max(longest, ctl_now_ms() - began);
+			longest = Max(longest, ctl_waited_ms(&wait));
 		if (late == NULL)
 			continue;
 		pg_log_warning("the consumer of logical replication slot \"%s\" needs more than %d s to confirm a change",
@@ -165,6 +165,8 @@ await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const cha
 {
 	const char *parameters[] = {slot->values[0], end};
 	const char *checked = "";
+	CtlWait		wait = ctl_begin_wait(psprintf("the consumer of slot \"%s\"", slot->values[0]),
+									  deadline - ctl_now_ms(), CTL_POLL_MS);
 
 	for (;;)
 	{
@@ -176,10 +178,9 @@ await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const cha
 			return code == CTL_OK;
 		if (strcmp(position, checked) != 0 && is_drained(conninfo, slot, deadline))
 			return true;
-		if (ctl_now_ms() >= deadline || ctl_end_requested)
+		if (!ctl_keep_waiting(&wait))
 			return false;
 		checked = position;
-		ctl_pause(CTL_POLL_MS);
 	}
 }
 

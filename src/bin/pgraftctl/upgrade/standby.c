@@ -156,6 +156,7 @@ prepare_standby(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connecti
 static bool
 await_primary(const CtlUpgrade *upgrade, PGconn *own)
 {
+	CtlWait		wait = ctl_begin_wait("the upgrade of the primary", CTL_NO_LIMIT, 0);
 	PGconn	   *primary = NULL;
 	CtlState	state = {0};
 	bool		is_kept = false;
@@ -163,7 +164,7 @@ await_primary(const CtlUpgrade *upgrade, PGconn *own)
 	bool		followed = false;
 
 	ctl_end_on_signals();
-	while (!is_kept && !ctl_end_requested && !state.has_other_database)
+	while (!is_kept && !state.has_other_database && ctl_keep_waiting(&wait))
 	{
 		const char *id;
 
@@ -192,8 +193,7 @@ await_primary(const CtlUpgrade *upgrade, PGconn *own)
 				primary = NULL;
 			}
 		}
-		if (!state.has_other_database)
-			ctl_pause(state.follows ? CTL_SLOW_POLL_MS : CTL_FAST_POLL_MS);
+		wait.poll_ms = state.follows ? CTL_SLOW_POLL_MS : CTL_FAST_POLL_MS;
 	}
 	PQfinish(primary);
 
@@ -277,13 +277,9 @@ static void
 await_turn_to_copy(const CtlSource *source)
 {
 	PGconn	   *primary = ctl_connect_to_member(source->conninfo);
-	bool		has_said = false;
+	CtlWait		wait = ctl_begin_wait("the copy of another standby", CTL_NO_LIMIT, CTL_SLOW_POLL_MS);
 
 	while (strcmp(ctl_value_or_empty(ctl_try_query(primary, "SELECT pg_catalog.pg_try_advisory_lock(" COPY_LOCK ")", 0, NULL, CTL_LONG_SECONDS)), "f") == 0)
-	{
-		if (!has_said)
-			ctl_progress("Waiting for the copy of another standby ...\n");
-		has_said = true;
-		ctl_pause(CTL_SLOW_POLL_MS);
-	}
+		if (!ctl_keep_waiting(&wait))
+			break;
 }

@@ -227,7 +227,8 @@ ctl_switch_back(CtlUpgrade *upgrade)
 {
 	const char *control = ctl_paths(upgrade->directory)->control_file;
 
-	(void) ctl_await_server(upgrade->work, starts_no_server, CTL_SLOW_SECONDS * 1000L);
+	(void) ctl_await_server(upgrade->work, starts_no_server,
+							"pg_upgrade to end", CTL_SECONDS(CTL_SLOW_SECONDS));
 	if (!end_server_of_upgrade(upgrade->directory) ||
 		!end_server_of_upgrade(psprintf("%s/data", upgrade->work)))
 		return false;

@@ -64,15 +64,14 @@ void
 ctl_lock_upgrade(const char *data_directory, int seconds)
 {
 	int			fd = open(data_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int64		began = ctl_now_ms();
+	CtlWait		wait = ctl_begin_wait("an interrupted upgrade to be undone", 0, CTL_POLL_MS);
 
 	/* a supervisor tests the lock, and a watchdog is worth waiting for */
 	while (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) != 0)
 	{
-		if (ctl_now_ms() - began >= 1000L * (access(psprintf(WATCHDOG_LOG, data_directory), F_OK) == 0 ?
-											 seconds : 1))
+		wait.limit_ms = CTL_SECONDS(access(psprintf(WATCHDOG_LOG, data_directory), F_OK) == 0 ? seconds : 1);
+		if (!ctl_keep_waiting(&wait))
 			pg_fatal("another \"pgraftctl upgrade\" is working on \"%s\"", data_directory);
-		ctl_pause(CTL_POLL_MS);
 	}
 }
 
@@ -156,11 +155,13 @@ end_shutdown(const char *data_directory, int seconds)
 	pid_t		postmaster = ctl_server_pid(data_directory);
 
 	if (strcmp(ctl_lock_file_line(data_directory, LOCK_FILE_LINE_PM_STATUS), PM_STATUS_STOPPING) != 0 ||
-		ctl_await_server(data_directory, has_stopped, seconds * 1000L))
+		ctl_await_server(data_directory, has_stopped,
+						 "the server to stop", CTL_SECONDS(seconds)))
 		return;
 	pg_log_warning("the shutdown of the server in \"%s\" hangs, making it an immediate one", data_directory);
 	(void) kill(postmaster, SIGQUIT);
-	(void) ctl_await_server(data_directory, has_stopped, CTL_LONG_SECONDS * 1000L);
+	(void) ctl_await_server(data_directory, has_stopped,
+							"the server to stop", CTL_SECONDS(CTL_LONG_SECONDS));
 }
 
 /* Returns whether the server does not run. */
@@ -226,7 +227,7 @@ ctl_undo_upgrade(const CtlOptions *options, CtlUpgrade *upgrade)
 		(!ctl_server_is_running(directory) && !ctl_is_supervised(directory) &&
 		 !ctl_restart_managed(directory, upgrade->old_unit, options->timeout_seconds)) ||
 		!(ctl_await_server(directory, upgrade->follows ? ctl_has_started : has_a_role,
-						   options->timeout_seconds * 1000L) ||
+						   "the old server to start", CTL_SECONDS(options->timeout_seconds)) ||
 		  ctl_fail("the server in \"%s\" is not back in time", directory)) ||
 		(upgrade->paused && !ctl_resume_cluster(options)) || !ctl_forget_upgrade(upgrade))
 	{
@@ -280,18 +281,20 @@ ctl_leave_new_server(const CtlUpgrade *upgrade, int seconds)
 	CtlUpgrade	reverse = ctl_reverse_upgrade(upgrade);
 	const char *directory = upgrade->new_directory;
 	bool		was_supervised = ctl_is_supervised(directory);
-	int64		end = ctl_deadline(seconds + CTL_LONG_SECONDS);
+	CtlWait		wait = ctl_begin_wait("the new server and its supervisor to stop",
+									  CTL_SECONDS(seconds + CTL_LONG_SECONDS), CTL_POLL_MS);
 
+	wait.ignores_signals = true;
 	ctl_use_programs(upgrade->bindir);
 	if (!ctl_record_upgrade(&reverse, CTL_UPGRADE_STARTED))
 		return false;
 	while (ctl_server_is_running(directory) || (was_supervised && !ctl_is_supervised(upgrade->directory)))
 	{
-		if (ctl_now_ms() >= end)
+		if (ctl_wait_is_over(&wait))
 			return ctl_fail("the server in \"%s\" or its supervisor does not stop", directory);
 		if (ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK)
 			end_shutdown(directory, 0);
-		ctl_pause(CTL_POLL_MS);
+		(void) ctl_keep_waiting(&wait);
 	}
 	(void) unlink(ctl_paths(directory)->lock);
 	return ctl_forget_upgrade(&reverse);
@@ -326,6 +329,7 @@ ctl_is_supervised(const char *data_directory)
 bool
 ctl_await_upgrade(const CtlOptions *options, const char *notify_socket)
 {
+	CtlWait		wait = ctl_begin_wait("the upgrade to end", CTL_NO_LIMIT, CTL_FAST_POLL_MS);
 	CtlUpgrade	upgrade;
 
 	while (ctl_read_upgrade(options->data_directory, &upgrade))
@@ -338,7 +342,7 @@ ctl_await_upgrade(const CtlOptions *options, const char *notify_socket)
 			undo_if_abandoned(&upgrade, options->timeout_seconds);
 		else if (upgrade.state != CTL_UPGRADE_RETURNING)
 			supervise_new_server(options, &upgrade, notify_socket);
-		ctl_pause(CTL_FAST_POLL_MS);
+		(void) ctl_keep_waiting(&wait);
 	}
 	return false;
 }

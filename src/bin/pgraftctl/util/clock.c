@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * clock.c
- *	  Reads the clocks, and waits.
+ *	  Reads the clocks, and sleeps.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -14,9 +14,6 @@
 
 #include <poll.h>
 #include <time.h>
-
-#define FIRST_WORD_MS 2000		/* what takes less needs no explanation */
-#define NEXT_WORD_MS 5000
 
 volatile sig_atomic_t ctl_end_requested = 0;
 
@@ -76,19 +73,4 @@ ctl_pause(int ms)
 	while (!ctl_end_requested && (left = end - ctl_now_ms()) > 0)
 		if (poll(NULL, 0, (int) Min(left, CTL_SLICE_MS)) < 0)
 			return;
-}
-
-void
-ctl_say_waiting(CtlWait *wait, const char *what, const char *reason, int seconds)
-{
-	int64		now = ctl_now_ms();
-
-	if (wait->began == 0)
-		wait->began = wait->said = now;
-	if (now - wait->said < (wait->said == wait->began ? FIRST_WORD_MS : NEXT_WORD_MS))
-		return;
-	wait->said = now;
-	pg_log_info("waiting for %s: %d of at most %d s", what, (int) ((now - wait->began) / 1000), seconds);
-	if (reason != NULL)
-		pg_log_info_detail("%s", reason);
 }

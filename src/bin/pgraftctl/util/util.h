@@ -41,20 +41,62 @@ extern int64 ctl_uptime_ms(void);
 /* Returns microseconds since the Unix epoch. */
 extern int64 ctl_unix_us(void);
 
-/* Sleeps for ms milliseconds.  Returns early if a signal arrives. */
+/* Sleeps for ms milliseconds, or until a signal arrives.  Only for event loops: see CtlWait. */
 extern void ctl_pause(int ms);
 
-typedef struct CtlWait			/* zeroed before the first call */
+/* ---- wait.c ---- */
+
+#define CTL_SECONDS(seconds) ((int64) (seconds) * 1000)
+#define CTL_NO_LIMIT PG_INT64_MAX
+
+/*-
+ * The state of a loop that polls for a condition:
+ *
+ *	CtlWait		wait = ctl_begin_wait("the server to stop", CTL_SECONDS(60), CTL_POLL_MS);
+ *
+ *	while (!has_stopped())
+ *		if (!ctl_keep_waiting(&wait))
+ *			return false;
+ *
+ * The caller reports a timeout, because only it knows whether that is a failure or an unknown outcome.
+ */
+typedef struct CtlWait
 {
+	/* the caller may change these between rounds */
+	const char *what;			/* follows "waiting for"; NULL prints nothing */
+	const char *reason;			/* the message's detail, or NULL */
+	int			poll_ms;
+	int64		limit_ms;		/* the longest time without progress */
+	bool		ignores_signals;	/* for cleanup that must finish */
+
+	/* private to wait.c */
 	int64		began;
-	int64		said;
+	int64		renewed;
+	int64		next_report;
 } CtlWait;
 
+extern CtlWait ctl_begin_wait(const char *what, int64 limit_ms, int poll_ms);
+
 /*
- * Reports every few seconds what a loop waits for.  The loop calls it in each round.
- * The reason for the delay may be NULL.
+ * Sleeps until the next round, and prints from time to time what the loop waits for.  Returns false
+ * if the limit had passed before the call, or if ctl_end_requested is set.
  */
-extern void ctl_say_waiting(CtlWait *wait, const char *what, const char *reason, int seconds);
+extern bool ctl_keep_waiting(CtlWait *wait);
+
+/* Restarts the limit, because there was progress. */
+extern void ctl_renew_wait(CtlWait *wait);
+
+/* Returns whether ctl_keep_waiting() would return false at once. */
+extern bool ctl_wait_is_over(const CtlWait *wait);
+
+/* Prints the progress message if it is due.  For a loop that blocks elsewhere. */
+extern void ctl_report_wait(CtlWait *wait);
+
+/* Returns the time since ctl_begin_wait(). */
+extern int64 ctl_waited_ms(const CtlWait *wait);
+
+/* Returns the time until the limit, or 0 after it. */
+extern int64 ctl_wait_left_ms(const CtlWait *wait);
 
 /* ---- conninfo.c ---- */
 
