@@ -84,7 +84,7 @@ my $flipped = copy_of($directory, 'flipped');
 $segment = last_segment($flipped);
 my $name = ($segment =~ m{([^/]+)$})[0];
 my $middle = 512 + int((end_of_data($segment) - 512) / 2);
-overwrite($segment, $middle, chr(ord(slurp_bytes($segment, $middle, 1)) ^ 0x10));
+flip_bit($segment, $middle);
 ($status, $out, $err) = waldump('--verify', $flipped);
 is($status, 1, 'a flipped bit gives exit status 1');
 is($out, '', 'flipped bit: the log is not called intact');
@@ -100,12 +100,12 @@ like($error->{message}, qr/\Q$name\E/, 'the JSON output names the file with the 
 
 # a damaged identity, and a damaged header of a segment
 my $strange = copy_of($directory, 'identity');
-overwrite("$strange/identity", 20, "\xff");
+flip_bit("$strange/identity", 20);
 ($status, $out, $err) = waldump('--verify', $strange);
 is($status, 1, 'a damaged identity file gives the exit status for damage');
 like($err, qr/identity" is damaged at offset \d+/, 'the error for a damaged identity file has file and offset');
 my $headless = copy_of($directory, 'header');
-overwrite(last_segment($headless), 30, "\xff");
+flip_bit(last_segment($headless), 30);
 ($status, $out, $err) = waldump('--verify', $headless);
 is($status, 1, 'a damaged segment header gives the exit status for damage');
 like($err, qr/log-[0-9a-f]{8}" is damaged at offset 0/, 'the error for a damaged segment header has file and offset');
@@ -201,6 +201,14 @@ sub json_of
 	my (undef, $stdout) = @_;
 
 	return map { JSON::PP->new->utf8->decode($_) } split(/\n/, $stdout);
+}
+
+sub flip_bit
+{
+	my ($path, $at) = @_;
+
+	overwrite($path, $at, chr(ord(slurp_bytes($path, $at, 1)) ^ 0x10));
+	return;
 }
 
 sub copy_of
