@@ -472,6 +472,9 @@ sub settle
 	my ($self) = @_;
 
 	$self->bring_back($_) for $self->ids;
+
+	# a cluster looks stable until a requested switchover begins
+	waitpid($_, 0) for @{ delete $self->{statements} // [] };
 	$self->wait_until(
 		'the cluster is not paused',
 		sub {
@@ -588,21 +591,18 @@ sub repair
 	return;
 }
 
-# Runs a statement without waiting for it.
+# Runs a statement in the background.  settle() waits for its end.
 sub ask_aside
 {
 	my ($self, $id, $sql) = @_;
 
-	local $SIG{CHLD} = 'DEFAULT';
 	my $pid = fork() // die "could not fork: $!\n";
 	if ($pid == 0)
 	{
-		# its parent ends at once, so that nobody has to wait for it
-		POSIX::_exit(0) if fork();
 		$self->ask($id, $sql);
 		POSIX::_exit(0);
 	}
-	waitpid($pid, 0);
+	push @{ $self->{statements} }, $pid;
 	return;
 }
 
