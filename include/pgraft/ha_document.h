@@ -226,6 +226,18 @@ typedef struct PgraftHaMember
 	uint64		lsn;
 } PgraftHaMember;
 
+/* A lost member whose successor does not work yet, with the attributes that the successor inherits. */
+typedef struct PgraftHaReplacement
+{
+	uint32		id;
+	int			role;			/* enum raft_role */
+	char		name[RAFT_NAME_SIZE];
+	int			priority;		/* the rest as in PgraftHaMember */
+	bool		delayed;
+	uint32		role_flags;
+	char		site[PGRAFT_HA_SITE_SIZE];
+} PgraftHaReplacement;
+
 /* The reason of a forced failover.  pgraftctl needs it for servers of older releases (epoch_kinds.h). */
 #define PGRAFT_HA_LOSS_ACCEPTED "failover by an operator, loss accepted"
 
@@ -351,6 +363,8 @@ typedef struct PgraftHaDocument
 	uint64		repair_serial;	/* incremented when a repair turn changes */
 	int			n_members;
 	PgraftHaMember members[PGRAFT_HA_MAX_MEMBERS];	/* ascending id */
+	int			n_replacements;
+	PgraftHaReplacement replacements[PGRAFT_HA_MAX_MEMBERS];	/* oldest first */
 	int			n_history;
 	PgraftHaEpoch history[PGRAFT_HA_HISTORY];	/* oldest first */
 } PgraftHaDocument;
@@ -428,10 +442,12 @@ typedef enum PgraftHaCommandKind
 	/* since format version PGRAFT_SINCE_SURVEYS */
 	PGRAFT_HA_ARCHIVE_REPLAY,
 	/* since format version PGRAFT_SINCE_SLOT_COPIES */
-	PGRAFT_HA_AWAIT
+	PGRAFT_HA_AWAIT,
+	/* since format version PGRAFT_SINCE_REPLACEMENTS */
+	PGRAFT_HA_REPLACEMENT
 } PgraftHaCommandKind;
 
-#define PGRAFT_HA_LAST_KIND PGRAFT_HA_AWAIT
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_REPLACEMENT
 
 /* The reason of an epoch for a dead primary.  It is in the log (epoch_kinds.h). */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
@@ -780,6 +796,13 @@ typedef struct PgraftHaAwaitCommand
 /* As an awaited_lsn: consumers wait for the member, but it is not known yet what they have got before. */
 #define PGRAFT_AWAIT_BEGINS (~(uint64) 0)
 
+/* The leader begins or ends the replacement of `member`, which may be a witness. */
+typedef struct PgraftHaReplacementCommand
+{
+	int			role;			/* enum raft_role; RAFT_ROLE_NONE ends it */
+	char		name[PGRAFT_HA_REASON_SIZE];
+} PgraftHaReplacementCommand;
+
 typedef struct PgraftHaCommand
 {
 	int			kind;			/* PgraftHaCommandKind */
@@ -826,6 +849,7 @@ typedef struct PgraftHaCommand
 		PgraftHaRepairTurnCommand repair_turn;
 		PgraftHaArchiveReplayCommand archive_replay;
 		PgraftHaAwaitCommand await;
+		PgraftHaReplacementCommand replacement;
 	}			as;				/* selected by `kind` */
 } PgraftHaCommand;
 
@@ -1031,6 +1055,12 @@ extern PgraftHaSyncEligibility pgraft_ha_sync_eligibility(const PgraftHaDocument
 /* Return the data member with this id, read-only or writable, or NULL if there is none. */
 extern const PgraftHaMember *pgraft_ha_known_member(const PgraftHaDocument *document, uint32 id);
 extern PgraftHaMember *pgraft_ha_find_member(PgraftHaDocument *document, uint32 id);
+
+/* Returns the unfinished replacement of member `id`, or NULL. */
+extern const PgraftHaReplacement *pgraft_ha_find_replacement(const PgraftHaDocument *document, uint32 id);
+
+/* Returns the number of voters and witnesses that are being replaced, and have no vote in `config`. */
+extern int	pgraft_ha_missing_voters(const PgraftHaDocument *document, const struct raft_config *config);
 
 /* Returns the history entry of an epoch, or NULL if the history does not have it. */
 extern const PgraftHaEpoch *pgraft_ha_find_epoch(const PgraftHaDocument *document,

@@ -103,6 +103,12 @@
  * and, since PGRAFT_SINCE_SLOT_COPIES
  *	8	awaited_lsn of each member; then 1 for keeps_slots of each epoch, 0 or 1
  *
+ * Then, since PGRAFT_SINCE_REPLACEMENTS
+ *	1	number of replacements, then for each:
+ *		4	id					4	priority
+ *		1	role				1	delayed, 0 or 1
+ *		1	role_flags			text name; text site
+ *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
  *
@@ -133,9 +139,10 @@
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 14)
 #define EPOCH_BYTES (103 + 2 + PGRAFT_HA_REASON_SIZE)
+#define REPLACEMENT_BYTES (11 + 2 + RAFT_NAME_SIZE + 2 + PGRAFT_HA_SITE_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
 						40 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
-						PGRAFT_HA_HISTORY * EPOCH_BYTES)
+						PGRAFT_HA_HISTORY * EPOCH_BYTES + 1 + PGRAFT_HA_MAX_MEMBERS * REPLACEMENT_BYTES)
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
 StaticAssertDecl(DOCUMENT_BYTES <= PGRAFT_HA_DOCUMENT_MAX, "document buffers are too small");
 
@@ -264,7 +271,9 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.serial, generation)},
 	{FIELD(PGRAFT_HA_ARCHIVE_REPLAY, archive_replay.state, state)},
 	{FIELD(PGRAFT_HA_AWAIT, await.lsn, lsn)},
-	{FIELD(PGRAFT_HA_AWAIT, await.changes, generation)}
+	{FIELD(PGRAFT_HA_AWAIT, await.changes, generation)},
+	{FIELD(PGRAFT_HA_REPLACEMENT, replacement.role, state)},
+	{FIELD(PGRAFT_HA_REPLACEMENT, replacement.name, reason)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
@@ -280,6 +289,8 @@ static unsigned char *put_surveys(unsigned char *out, const PgraftHaDocument *do
 static void take_surveys(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_awaited(unsigned char *out, const PgraftHaDocument *document);
 static void take_awaited(Reader *reader, PgraftHaDocument *document);
+static unsigned char *put_replacements(unsigned char *out, const PgraftHaDocument *document);
+static void take_replacements(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
 static void take_epoch(Reader *reader, PgraftHaEpoch *entry);
@@ -474,6 +485,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_surveys(out, document);
 	if (document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
 		out = put_awaited(out, document);
+	if (document->format_version >= PGRAFT_SINCE_REPLACEMENTS)
+		out = put_replacements(out, document);
 	return (size_t) (out - buffer);
 }
 
@@ -547,6 +560,8 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		take_surveys(&reader, document);
 	if (document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
 		take_awaited(&reader, document);
+	if (document->format_version >= PGRAFT_SINCE_REPLACEMENTS)
+		take_replacements(&reader, document);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 
@@ -801,6 +816,41 @@ take_awaited(Reader *reader, PgraftHaDocument *document)
 		document->members[i].awaited_lsn = take_u64(reader);
 	for (i = 0; i < document->n_history; i++)
 		document->history[i].keeps_slots = take_u8(reader, 1) != 0;
+}
+
+/* Encodes the fields added by PGRAFT_SINCE_REPLACEMENTS.  Returns the end of the output. */
+static unsigned char *
+put_replacements(unsigned char *out, const PgraftHaDocument *document)
+{
+	const PgraftHaReplacement *record;
+
+	out = put_u8(out, (unsigned int) document->n_replacements);
+	for (record = document->replacements; record < document->replacements + document->n_replacements; record++)
+	{
+		out = put_u32(put_u32(out, record->id), (uint32) record->priority);
+		out = put_u8(put_u8(put_u8(out, (unsigned int) record->role), record->delayed), record->role_flags);
+		out = put_text(put_text(out, record->name), record->site);
+	}
+	return out;
+}
+
+/* Decodes what put_replacements() writes. */
+static void
+take_replacements(Reader *reader, PgraftHaDocument *document)
+{
+	PgraftHaReplacement *record;
+
+	document->n_replacements = (int) take_u8(reader, PGRAFT_HA_MAX_MEMBERS);
+	for (record = document->replacements; record < document->replacements + document->n_replacements; record++)
+	{
+		record->id = take_u32(reader);
+		record->priority = (int) take_u32(reader);
+		record->role = (int) take_u8(reader, RAFT_WITNESS);
+		record->delayed = take_u8(reader, 1) != 0;
+		record->role_flags = take_u8(reader, PGRAFT_HA_ALL_ROLE_FLAGS);
+		take_text(reader, record->name, sizeof(record->name));
+		take_text(reader, record->site, sizeof(record->site));
+	}
 }
 
 /* Encodes a sync set.  Returns the end of the output. */

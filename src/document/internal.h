@@ -303,6 +303,12 @@ extern PgraftHaResult pgraft_ha_apply_archive_replay(PgraftHaDocument *document,
 													 const PgraftHaCommand *command,
 													 const char **why);
 
+/* ---- replacements.c ---- */
+
+/* Applies REPLACEMENT: records that a member is being replaced, or deletes that record. */
+extern PgraftHaResult pgraft_ha_apply_replacement(PgraftHaDocument *document, const PgraftHaCommand *command,
+												  const char **why);
+
 /* ---- repair_turns.c ---- */
 
 /* Applies REPAIR_TURN: records the turn of one member, unless any turn has changed since the decision. */

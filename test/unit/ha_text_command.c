@@ -130,7 +130,9 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, serial, U64),
 	FIELD(PGRAFT_HA_ARCHIVE_REPLAY, archive_replay, state, INT),
 	FIELD(PGRAFT_HA_AWAIT, await, lsn, U64),
-	FIELD(PGRAFT_HA_AWAIT, await, changes, U64)
+	FIELD(PGRAFT_HA_AWAIT, await, changes, U64),
+	FIELD(PGRAFT_HA_REPLACEMENT, replacement, name, SHORT_TEXT),
+	FIELD(PGRAFT_HA_REPLACEMENT, replacement, role, INT)
 };
 
 static int	find_kind(const char *name);

@@ -254,6 +254,15 @@ list_members(const PgraftHaDocument *document, Items *items)
 		add_text(items, name, "\"%s\"", member->problems);
 		items->items[items->n - 1].of_member = true;
 	}
+	for (i = 0; i < document->n_replacements; i++)
+	{
+		const PgraftHaReplacement *record = &document->replacements[i];
+		char		name[NAME_SIZE];
+
+		snprintf(name, sizeof(name), "replacement %u", record->id);
+		add_text(items, name, "%s %s priority=%d flags=%u site=\"%s\"", raft_role_name(record->role), record->name,
+				 record->priority, record->role_flags, record->site);
+	}
 }
 
 /* With an empty value. */
