@@ -20,6 +20,7 @@ use constant {
 	PYTHON => '/usr/bin/python3',
 	LOGIN => 'user=client password=client',
 	FOR_EVER => 3_600_000,
+	SLICE_US => 50_000,
 };
 
 # What begins each fault, and what ends it.
@@ -197,6 +198,39 @@ sub report
 	return;
 }
 
+# Runs two pgbench commands for $seconds each, and returns the throughput of the first divided by that of the second.
+# They alternate in short slices, beginning with number $turn, because a machine's speed drifts by more than they differ.
+# A stopped client keeps its row locks, so the script must not update the same few rows.
+sub interleaved_ratio
+{
+	my ($lab, $seconds, $turn, @commands) = @_;
+	my @logs = map { "$lab->{directory}/pgbench$_.log" } 0, 1;
+	my (@pids, @active);
+
+	unlink @logs;
+	for my $way (0, 1)
+	{
+		$pids[$way] = spawn($logs[$way], @{ $commands[$way] }, '-T', 3600);
+		kill('STOP', $pids[$way]);
+	}
+	for my $way (map { ($turn + $_) % 2 } 0 .. 2 * $seconds * 1_000_000 / SLICE_US - 1)
+	{
+		my $began = time();
+
+		kill('CONT', $pids[$way]);
+		usleep(SLICE_US);
+		kill('STOP', $pids[$way]);
+		$active[$way] += time() - $began;
+	}
+
+	# pgbench takes SIGALRM for the end of its duration
+	kill($_, @pids) for qw(ALRM CONT);
+	waitpid($_, 0) > 0 && $? == 0 or die "pgbench failed: see @logs\n" for @pids;
+	my @tps = map { (slurp($logs[$_]) =~ /actually processed: (\d+)/)[0] / $active[$_] } 0, 1;
+
+	return $tps[0] / $tps[1];
+}
+
 # The plain PgBouncer has the proxy's logins, TLS and pool mode.  Nobody steers it, and the server does not know its sessions.
 sub throughput
 {
@@ -215,21 +249,14 @@ sub throughput
 	my $plain = spawn("$lab->{directory}/plain.log", 'pgbouncer', "$lab->{directory}/plain-$mode.ini");
 	$lab->run("$lab->{bindir}/pgbench", '-i', '-q', '-s', 4, $ways[0]);
 	print "\nthroughput of pgbench with 8 clients in $mode mode, as a share of that through a plain PgBouncer, $rounds rounds of $seconds s\n";
-	for my $load ([ 'tpcb-like', 'simple' ], [ 'select-only', 'simple' ], [ 'select-only', 'extended' ])
+	for my $load ([ 'simple-update', 'simple' ], [ 'select-only', 'simple' ], [ 'select-only', 'extended' ])
 	{
 		my ($script, $protocol) = @$load;
-		my @ratios;
+		my @commands = map { [ "$lab->{bindir}/pgbench", '-n', '-b', $script, '-M', $protocol, '-c', 8, $_ ] } @ways;
 
-		for my $round (1 .. $rounds)
-		{
-			my @tps;
+		$lab->run(@$_, '-t', 100) for @commands;
+		my @ratios = map { interleaved_ratio($lab, $seconds, $_ % 2, @commands) } 1 .. $rounds;
 
-			for my $way ($round % 2 ? (0, 1) : (1, 0))
-			{
-				($tps[$way]) = map { /^tps = ([\d.]+)/ } $lab->output("$lab->{bindir}/pgbench", '-n', '-b', $script, '-M', $protocol, '-c', 8, '-T', $seconds, $ways[$way]);
-			}
-			push @ratios, $tps[0] / $tps[1];
-		}
 		PgraftBench::spread("$script, $protocol protocol", '%7.3f', '', @ratios);
 	}
 	kill('KILL', $plain);
