@@ -98,8 +98,8 @@ WRITER = $(BUILD)/bench/writer
 LINK_DELAY = $(BUILD)/bench/link_delay
 SESSION = $(BUILD)/bench/session
 TORTURE_CLIENT = $(BUILD)/torture/torture_client
-# prints the table of health rules for the reference
-HEALTH_RULES = $(BUILD)/reference/health_rules
+# print the tables of health rules and of state files for the reference
+REFERENCE_TABLES = $(BUILD)/reference/health_rules $(BUILD)/reference/member_files
 # libraries that tests load into servers
 PRELOADS = $(patsubst test/preload/%.c,$(BUILD)/preload/%.so,$(call sources,test/preload/*.c))
 # builds of pgraft for servers whose private structures differ
@@ -487,10 +487,14 @@ $(CTL_SHARED_FILES:%=$(BUILD)/share/%): $(BUILD)/bin/pgraftctl
 all: $(SHARED_FILES:%=$(BUILD)/share/%)
 
 .PHONY: reference
-reference: all $(HEALTH_RULES)
+reference: all $(REFERENCE_TABLES)
 	@PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" $(SRC)scripts/update-reference
 
-$(HEALTH_RULES): test/reference/health_rules.c $(BUILD)/server/health/rules.o $(BUILD)/server/health/reported_rules.o
+$(BUILD)/reference/member_files: test/reference/member_files.c $(FRONT_LIB)
+	@$(MAKEDIR)
+	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -o $@ $< $(FRONT_LIB) $(LDFLAGS) $(FRONT_LIBS)
+
+$(BUILD)/reference/health_rules: test/reference/health_rules.c $(BUILD)/server/health/rules.o $(BUILD)/server/health/reported_rules.o
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) $(CPPFLAGS) -o $@ $< $(filter %.o,$^) $(LDFLAGS) $(FRONT_LIBS)
 
@@ -586,7 +590,7 @@ $(BUILD)/fuzz/fuzz_%: $(BUILD)/fuzz/fuzz_%.o $(FUZZ_LINK)
 .SECONDARY: $(UNIT_TESTS:=.o) $(FUZZ_OBJS)
 
 .PHONY: build-tests unit fuzz-replay sim installcheck tap torture test-run demo-run bench bench-programs
-build-tests: all examples $(LAYOUTS) $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(HEALTH_RULES)
+build-tests: all examples $(LAYOUTS) $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(REFERENCE_TABLES)
 
 RUN_TESTS = PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" REGRESS="$(REGRESS)" TAP="$(TAP)" \
 	$(SRC)scripts/run-tests $(if $(SEEDS),--seeds $(SEEDS)) --first $(FIRST)
@@ -640,7 +644,7 @@ security-mutants:
 installcheck:
 	@DESTDIR='$(abspath $(DESTDIR))' $(RUN_TESTS) --installed regress
 
-TAP_PROGRAMS = all $(LAYOUTS) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(HEALTH_RULES)
+TAP_PROGRAMS = all $(LAYOUTS) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(REFERENCE_TABLES)
 tap: $(TAP_PROGRAMS)
 	@$(RUN_TESTS) tap
 
@@ -749,7 +753,7 @@ coverage-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM)
 COMPILED = $(OBJS) $(HTTPD_OBJS) $(RAFT_OBJS) $(FRONT_OBJS) $(CTL_OBJS) $(filter-out %/pgraftctl,$(PROGRAMS)) \
 	$(UNIT_HELPERS) $(UNIT_TESTS:=.o) $(FUZZ_OBJS) $(HISTORY_OBJS) $(SIM_OBJS) $(HA_SIM_OBJS) $(PRELOADS) \
 	$(BUILD)/history/check_history.o $(BUILD)/history/history_client \
-	$(BENCH_PROGRAMS) $(PATIENT) $(KV_LOAD_OBJS) $(TORTURE_CLIENT) $(EXAMPLES) $(HEALTH_RULES)
+	$(BENCH_PROGRAMS) $(PATIENT) $(KV_LOAD_OBJS) $(TORTURE_CLIENT) $(EXAMPLES) $(REFERENCE_TABLES)
 -include $(addsuffix .d,$(basename $(COMPILED)))
 
 # This file records the PostgreSQL and the flags of the build.  Warnings change no code, so

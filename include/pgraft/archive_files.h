@@ -10,12 +10,6 @@
 #ifndef PGRAFT_ARCHIVE_FILES_H
 #define PGRAFT_ARCHIVE_FILES_H
 
-/* In the consensus directory: has a copy of each file that the archive has refused. */
-#define PGRAFT_REFUSED_DIRECTORY "archive_refused"
-
-/* In the consensus directory: no promotion has followed "pgraftctl recover" yet. */
-#define PGRAFT_RECOVERED_FILE "recovered"
-
 /*
  * Returns archive_command or restore_command with its placeholders replaced.  The result is
  * malloc'd, and NULL if there is no memory.  Neither name nor path is quoted.

@@ -10,14 +10,8 @@
 #ifndef PGRAFT_COPY_H
 #define PGRAFT_COPY_H
 
-/*
- * Where the members' PostgreSQL servers are: in the consensus directory, and in the data
- * directory, from where it gets into every copy.  The first line, and one for each member.
- */
-#define PGRAFT_ENDPOINTS_FILE "places"
+/* A copy of PGRAFT_FILE_ENDPOINTS in the data directory, from where it gets into every copy of the data. */
 #define PGRAFT_DATA_ENDPOINTS_FILE "pgraft.places"
-#define PGRAFT_ENDPOINTS_BEGIN "pgraft-places 1\n"
-#define PGRAFT_ENDPOINT_LINE "%u %u %s\n"	/* id, port, host */
 
 /* Which primary wrote the WAL (src/shared/local_state.c).  This file gets into every copy, too. */
 #define PGRAFT_DATA_EPOCH "pgraft.epoch"

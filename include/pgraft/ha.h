@@ -32,7 +32,7 @@
 #include "lib/stringinfo.h"
 #include "pgraft/ha_document.h"
 #include "pgraft/lag.h"
-#include "pgraft/member_files.h"
+#include "pgraft/member_formats.h"
 #include "pgraft/net.h"
 #include "pgraft/relay_policy.h"
 #include "pgraft/role_policy.h"
@@ -617,7 +617,10 @@ extern int	pgraft_ha_count_waiting(void);
 
 /* ---- local_state.c ---- */
 /* Returns the palloc'd path of a file in the consensus directory. */
-extern char *pgraft_ha_path(const char *name);
+extern char *pgraft_ha_path(PgraftMemberFile file);
+
+/* Returns whether that file exists. */
+extern bool pgraft_ha_file_exists(PgraftMemberFile file);
 
 /* Returns whether the postmaster has received a shutdown request.  Safe in a signal handler. */
 extern bool pgraft_is_stopping(void);

@@ -47,12 +47,6 @@ extern void pgraft_ha_set_segments_aside(XLogRecPtr from);
  */
 extern bool pgraft_ha_recovery_has_begun(void);
 
-/*
- * Returns the palloc'd path of the marker that exists from before a promotion until the
- * checkpoint after it.
- */
-extern char *pgraft_ha_promotion_marker(void);
-
 /* ---- promotion_undo.c: in the postmaster ---- */
 /* Undoes the promotion that the marker stands for and returns true, unless recovery has ended since. */
 extern bool pgraft_ha_undo_promotion(const char *marker);

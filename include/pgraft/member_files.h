@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * member_files.h
- *	  A member's own files that both the server and pgraftctl use: where they are, and the
- *	  line that says whose WAL the member has (src/common/member_files.c).
+ *	  A member's own files that both the server and pgraftctl use: their names and
+ *	  locations (src/common/member_files.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -28,32 +28,65 @@
 /* The file in the directory of a logical slot that says whether it fails over (src/hooks/slot_copies.c). */
 #define PGRAFT_SLOT_MARKER "pgraft"
 
-/* Files of the consensus directory; src/shared/local_state.c describes them. */
-#define PGRAFT_WAL_STATE_FILE "ha_state"
-#define PGRAFT_DISCARDED_WAL_FILE "given_up"
-#define PGRAFT_REPAIR_FILE "rejoin"
-#define PGRAFT_DAMAGE_FILE "damage" /* see src/hooks/damage_file.c */
-
 /* The sessions of one copy or rewind share an application_name that begins with this. */
 #define PGRAFT_COPY_SESSION "pgraftctl_copy_"
 
 /* That of a base backup continues with two numbers, with this, and with the id of the member that gets it. */
 #define PGRAFT_COPY_FOR "_for_"
 
-typedef struct PgraftHaWal
+/*
+ * The state files that HA mode adds to the consensus directory.  member_formats.h has their formats.  They are
+ * removed in this order.  REPAIR must be last, because a repair counts as interrupted while that file exists.
+ */
+typedef enum PgraftMemberFile
 {
-	uint64		epoch;			/* 0 = not known */
-	uint64		tag;
-	uint32		timeline;
-} PgraftHaWal;
+	PGRAFT_FILE_SECRET,
+	PGRAFT_FILE_CERTIFICATE,
+	PGRAFT_FILE_WITNESS,
+	PGRAFT_FILE_MAINTENANCE,
+	PGRAFT_FILE_SOURCE,
+	PGRAFT_FILE_CUT,
+	PGRAFT_FILE_DAMAGE,
+	PGRAFT_FILE_DAMAGE_COPIES,
+	PGRAFT_FILE_UPGRADED_FROM,
+	PGRAFT_FILE_BEFORE_TAKEOVER,
+	PGRAFT_FILE_ARCHIVE_GAP,
+	PGRAFT_FILE_ARCHIVE_REFUSED,
+	PGRAFT_FILE_RECOVERED,
+	PGRAFT_FILE_REINDEX,
+	PGRAFT_FILE_TASK,
+	PGRAFT_FILE_TASK_LOG,
+	PGRAFT_FILE_TASK_OPTIONS,
+	PGRAFT_FILE_TASK_BACKUP,
+	PGRAFT_FILE_ROLE_CHANGE,
+	PGRAFT_FILE_PAUSED_POOLERS,
+	PGRAFT_FILE_HOSTS,
+	PGRAFT_FILE_ENDPOINTS,
+	PGRAFT_FILE_RESTORED,
+	PGRAFT_FILE_WAL_STATE,
+	PGRAFT_FILE_DISCARDED_WAL,
+	PGRAFT_FILE_RETURNED,
+	PGRAFT_FILE_PROMOTION,
+	PGRAFT_FILE_POSITION,
+	PGRAFT_FILE_REPAIR
+} PgraftMemberFile;
 
-typedef enum PgraftStateFileStatus
+#define PGRAFT_MEMBER_FILES (PGRAFT_FILE_REPAIR + 1)
+
+/* What happens to a state file.  Without a flag it is kept. */
+#define PGRAFT_REMOVED_BY_REPAIR 0x01	/* a clone, a rewind or a backup */
+#define PGRAFT_REMOVED_BY_TAKEOVER 0x02 /* when the member returns */
+#define PGRAFT_SET_ASIDE_BY_UPGRADE 0x04	/* and put back if that is undone */
+
+typedef struct PgraftMemberFileInfo
 {
-	PGRAFT_STATE_FILE_GOOD,
-	PGRAFT_STATE_FILE_NEWER,	/* intact, but in the format of a newer
-								 * release */
-	PGRAFT_STATE_FILE_DAMAGED
-} PgraftStateFileStatus;
+	const char *name;
+	int			flags;
+	const char *description;	/* in Markdown, for the reference */
+} PgraftMemberFileInfo;
+
+/* Indexed by PgraftMemberFile. */
+extern const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES];
 
 /*
  * Returns the path of a member's own file with this suffix, for example "pgraft" for the default
@@ -61,19 +94,13 @@ typedef enum PgraftStateFileStatus
  */
 extern char *pgraft_own_path(const char *data_directory, const char *ending);
 
-/*
- * Returns whether a repair may have left the data half replaced.  That is so if PGRAFT_REPAIR_FILE exists at
- * this path, and has anything but an intact request of the server.
- */
-extern bool pgraft_repair_has_begun(const char *path);
+/* Returns the path of a state file.  The caller owns the result. */
+extern char *pgraft_member_file_path(const char *consensus_directory, PgraftMemberFile file);
 
-/* Returns the line of the WAL state file, with its checksum and newline.  The caller owns the result. */
-extern char *pgraft_format_wal_state(const PgraftHaWal *wal);
+/* Returns whether a state file exists, whatever it contains.  A dangling symbolic link counts. */
+extern bool pgraft_member_file_exists(const char *consensus_directory, PgraftMemberFile file);
 
-/*
- * Parses that line, and returns whether it is good, damaged or from a newer release.  *wal is only
- * valid if it is good.
- */
-extern PgraftStateFileStatus pgraft_parse_wal_state(const char *line, PgraftHaWal *wal);
+/* Returns whether the member has returned after a takeover, and only an operator may have it repaired. */
+extern bool pgraft_member_is_held(const char *consensus_directory);
 
 #endif							/* PGRAFT_MEMBER_FILES_H */

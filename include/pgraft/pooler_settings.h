@@ -12,8 +12,6 @@
 #define PGRAFT_POOLER_SETTINGS_H
 
 #define PGRAFT_MAX_POOLERS 16
-#define PGRAFT_PAUSED_POOLERS "paused_poolers"	/* a file of
-												 * src/poolers/list.c */
 
 extern char *pgraft_poolers;	/* "" = none */
 extern int	pgraft_pooler_timeout;	/* ms */

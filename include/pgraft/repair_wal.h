@@ -21,7 +21,6 @@
  * Its line has the primary's epoch and WAL position at the beginning of the restore.
  */
 #define PGRAFT_CATCH_UP_FILE "pgsql_tmp.catch_up"
-#define PGRAFT_CATCH_UP_LINE "epoch %llu position %llu\n"
 
 /* Installs the hook that hides needless WAL from pg_rewind (src/hooks/rewind_listing.c). */
 extern void pgraft_ha_install_rewind_listing(void);

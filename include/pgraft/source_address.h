@@ -20,12 +20,6 @@
 #define PGRAFT_FIRST_SOURCE_FILE "pg_replslot/pgraft.source"
 
 /*
- * While the cluster follows hosts, this file of the consensus directory has the cluster's timeline and the
- * source, for "pgraftctl rejoin".
- */
-#define PGRAFT_SOURCE_FILE "source"
-
-/*
  * Returns the form of a connection string that the cluster records: the hosts, the ports and the TLS
  * options, but no login.  Returns NULL, with the reason in *why, if it cannot name a source.
  */

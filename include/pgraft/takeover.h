@@ -36,12 +36,6 @@
 /* Microseconds by which the clocks of two sites may differ. */
 #define PGRAFT_TAKEOVER_CLOCK_MARGIN INT64CONST(5000000)
 
-/*
- * This file exists in the consensus directory from a member's return until it follows a primary, becomes
- * one, or is repaired.  While it is empty, only an operator may have the member repaired.
- */
-#define PGRAFT_RETURNED_FILE "returned"
-
 /* ---- src/document/takeover.c ---- */
 
 /* Returns whether member `id` has nothing to add to the document with this LOSS command. */

@@ -24,9 +24,6 @@
 
 #include "pgraft/platform.h"
 
-/* Both in the consensus directory.  The second one is there during maintenance. */
-#define PGRAFT_TASK_FILE "task"
-#define PGRAFT_MAINTENANCE_FILE "maintenance"
 #define PGRAFT_TASK_REASON_SIZE 160
 #define PGRAFT_TASK_LINE_SIZE 256
 

@@ -1,19 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * member_files.c
- *	  What the server and pgraftctl must agree on about a member's own files.
+ *	  The table of a member's state files, and their location.
  *
- * Location.  The consensus directory and the passwords are next to the data directory, as
+ * The consensus directory and the passwords are next to the data directory, as
  * DIR.pgraft and so on, because no copy of the data may contain or replace them.  The usual
  * container has a volume at the data directory only, and loses what is next to it.  There the
  * files lie inside, under names that backup tools take for temporary files and leave out.
  * An existing consensus directory decides which location a member uses.
- *
- * Format of the state file that says whose WAL a member has: one line of text,
- *
- *		pgraft-wal 1 epoch <n> tag <n> timeline <n> crc <8 hex digits>
- *
- * with the CRC-32C of everything before " crc".  The number behind "pgraft-wal" is the format's.
  *
  * This file is compiled for both sides.  It changes nothing on the disk and reports nothing.
  *
@@ -27,19 +21,135 @@
 #include "pgraft/member_files.h"
 
 #include <linux/magic.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "port/pg_crc32c.h"
-
-#include "pgraft/state_file.h"
-
-#define WAL_STATE_FORMAT "pgraft-wal 1 epoch %lu tag %lu timeline %u"
-#define CRC_WORD " crc "
+/* Such a file is valid only for the present contents of the data directory. */
+#define DESCRIBES_DATA (PGRAFT_REMOVED_BY_REPAIR | PGRAFT_SET_ASIDE_BY_UPGRADE)
 
 static bool exists(const char *directory, const char *rest);
 static bool is_volume_of_container(const char *directory);
-static uint32 checksum(const char *text, size_t length);
+static off_t size_of(const char *consensus_directory, PgraftMemberFile file);
+
+const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
+	[PGRAFT_FILE_SECRET] = {
+		"standby_secret", 0,
+		"The secret by which this standby identifies itself to the primary."
+	},
+	[PGRAFT_FILE_CERTIFICATE] = {
+		"certificate", 0,
+		"With a member's id as its suffix: the last certificate that the member presented, which is checked against revocation lists."
+	},
+	[PGRAFT_FILE_WITNESS] = {
+		"witness", 0,
+		"Marks a witness."
+	},
+	[PGRAFT_FILE_MAINTENANCE] = {
+		"maintenance", 0,
+		"Marks a member in maintenance."
+	},
+	[PGRAFT_FILE_SOURCE] = {
+		"source", 0,
+		"The timeline of a standby cluster, and the hosts that it follows."
+	},
+	[PGRAFT_FILE_CUT] = {
+		"cut", 0,
+		"The position at which this standby's WAL is to be truncated."
+	},
+	[PGRAFT_FILE_DAMAGE] = {
+		"damage", 0,
+		"The SQLSTATE with which recovery has failed."
+	},
+	[PGRAFT_FILE_DAMAGE_COPIES] = {
+		"damage_copies", 0,
+		"The number of copies that `pgraftctl run` has taken because of damage."
+	},
+	[PGRAFT_FILE_UPGRADED_FROM] = {
+		"upgraded_from", 0,
+		"The data directory that the member had before its last major upgrade."
+	},
+	[PGRAFT_FILE_BEFORE_TAKEOVER] = {
+		"before-takeover", 0,
+		"The identity, log and snapshots that the member had before it last returned after a takeover."
+	},
+	[PGRAFT_FILE_ARCHIVE_GAP] = {
+		"archive_hole", 0,
+		"Records a possible [gap in the WAL archive](health-checks.md#hole)."
+	},
+	[PGRAFT_FILE_ARCHIVE_REFUSED] = {
+		"archive_refused", 0,
+		"Copies of the [files that the archive has refused](../operate/backups.md#files-that-the-archive-refuses)."
+	},
+	[PGRAFT_FILE_RECOVERED] = {
+		"recovered", 0,
+		"Makes the first promotion after `pgraftctl recover` [skip timeline numbers](../operate/backups.md#timeline-numbers)."
+	},
+	[PGRAFT_FILE_REINDEX] = {
+		"reindex", 0,
+		"Records that the indexes were written with [another C library](health-checks.md#reindex)."
+	},
+	[PGRAFT_FILE_TASK] = {
+		"task", 0,
+		"The last restart or re-clone that was requested remotely."
+	},
+	[PGRAFT_FILE_TASK_LOG] = {
+		"task.log", 0,
+		"The output of that task."
+	},
+	[PGRAFT_FILE_TASK_OPTIONS] = {
+		"task.options", 0,
+		"The options of a running `reinit`."
+	},
+	[PGRAFT_FILE_TASK_BACKUP] = {
+		"task.backup", 0,
+		"Marks a `reinit --with` that has not fallen back to a clone."
+	},
+	[PGRAFT_FILE_ROLE_CHANGE] = {
+		"role_change", 0,
+		"The last call of `pgraft.on_role_change`."
+	},
+	[PGRAFT_FILE_PAUSED_POOLERS] = {
+		"paused_poolers", 0,
+		"The connection poolers that may still be paused."
+	},
+	[PGRAFT_FILE_HOSTS] = {
+		"hosts", 0,
+		"The addresses of the members' PostgreSQL servers, as a connection string."
+	},
+	[PGRAFT_FILE_ENDPOINTS] = {
+		"places", DESCRIBES_DATA,
+		"The same addresses, with the id of each member."
+	},
+	[PGRAFT_FILE_RESTORED] = {
+		"restored", DESCRIBES_DATA,
+		"Asks the cluster to continue with this member's data, after PITR or a major upgrade, or after the rollback of one."
+	},
+	[PGRAFT_FILE_WAL_STATE] = {
+		"ha_state", DESCRIBES_DATA,
+		"Which primary wrote this server's WAL."
+	},
+	[PGRAFT_FILE_DISCARDED_WAL] = {
+		"given_up", DESCRIBES_DATA | PGRAFT_REMOVED_BY_TAKEOVER,
+		"The epoch in which an operator agreed to discard this server's WAL."
+	},
+	[PGRAFT_FILE_RETURNED] = {
+		"returned", DESCRIBES_DATA,
+		"Exists while a member has returned after a takeover and still has its old WAL. While it is empty, the supervisor does not repair the member."
+	},
+	[PGRAFT_FILE_PROMOTION] = {
+		"promotion", DESCRIBES_DATA,
+		"Marks a promotion that is under way."
+	},
+	[PGRAFT_FILE_POSITION] = {
+		"position", DESCRIBES_DATA,
+		"How much WAL this server has confirmed."
+	},
+	[PGRAFT_FILE_REPAIR] = {
+		"rejoin", DESCRIBES_DATA,
+		"Whether this server must be rewound or cloned, or that a repair has begun."
+	}
+};
 
 char *
 pgraft_own_path(const char *data_directory, const char *ending)
@@ -72,56 +182,32 @@ is_volume_of_container(const char *directory)
 		statfs(directory, &disk) == 0 && disk.f_type != OVERLAYFS_SUPER_MAGIC;
 }
 
-/* A consensus directory that cannot be entered is the worker's to report, and no reason for a clone. */
-bool
-pgraft_repair_has_begun(const char *path)
-{
-	PgraftError error;
-	char	   *request = access(path, F_OK) == 0 ? pgraft_read_state_file(path, &error) : NULL;
-	bool		has_begun;
-
-	if (request == NULL)
-		return false;
-	has_begun = strncmp(request, "rewind", strlen("rewind")) != 0 &&
-		strncmp(request, "reclone", strlen("reclone")) != 0;
-	pfree(request);
-	return has_begun;
-}
-
 char *
-pgraft_format_wal_state(const PgraftHaWal *wal)
+pgraft_member_file_path(const char *consensus_directory, PgraftMemberFile file)
 {
-	char		head[128];
-
-	snprintf(head, sizeof(head), WAL_STATE_FORMAT, (unsigned long) wal->epoch, (unsigned long) wal->tag,
-			 wal->timeline);
-	return psprintf("%s" CRC_WORD "%08x\n", head, checksum(head, strlen(head)));
+	return psprintf("%s/%s", consensus_directory, pgraft_member_files[file].name);
 }
 
-PgraftStateFileStatus
-pgraft_parse_wal_state(const char *line, PgraftHaWal *wal)
+bool
+pgraft_member_file_exists(const char *consensus_directory, PgraftMemberFile file)
 {
-	const char *crc = strstr(line, CRC_WORD);
-	unsigned long epoch;
-	unsigned long tag;
-
-	memset(wal, 0, sizeof(*wal));
-	if (crc == NULL || strtoul(crc + strlen(CRC_WORD), NULL, 16) != checksum(line, crc - line))
-		return PGRAFT_STATE_FILE_DAMAGED;
-	if (sscanf(line, WAL_STATE_FORMAT, &epoch, &tag, &wal->timeline) != 3)
-		return PGRAFT_STATE_FILE_NEWER;
-	wal->epoch = epoch;
-	wal->tag = tag;
-	return PGRAFT_STATE_FILE_GOOD;
+	return size_of(consensus_directory, file) >= 0;
 }
 
-static uint32
-checksum(const char *text, size_t length)
+bool
+pgraft_member_is_held(const char *consensus_directory)
 {
-	pg_crc32c	crc;
+	return size_of(consensus_directory, PGRAFT_FILE_RETURNED) == 0;
+}
 
-	INIT_CRC32C(crc);
-	COMP_CRC32C(crc, text, length);
-	FIN_CRC32C(crc);
-	return crc;
+/* Returns the size of a state file, or -1 if there is none. */
+static off_t
+size_of(const char *consensus_directory, PgraftMemberFile file)
+{
+	char	   *path = pgraft_member_file_path(consensus_directory, file);
+	struct stat status;
+	off_t		size = lstat(path, &status) == 0 ? status.st_size : -1;
+
+	pfree(path);
+	return size;
 }

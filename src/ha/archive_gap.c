@@ -7,9 +7,7 @@
  * gap also as a standby, since the next primary does not know of it.
  *
  * The file "archive_hole" lies in the consensus directory, so that no other server gets
- * it with a copy of the data.  Format: one line of text,
- *
- *	<number of segments> until <LSN, in hexadecimal>
+ * it with a copy of the data.  It has the number of missing segments, and the LSN at which they end.
  *
  * A base backup that begins at that LSN or later can be recovered without those segments.
  * A backup of the primary leaves a history file in pg_wal, whose name says where it began.
@@ -33,8 +31,6 @@
 
 #include "executor_internal.h"
 
-#define GAP_FILE "archive_hole"
-
 static bool read_gap(const char *path, int *segments, XLogRecPtr *end);
 static bool is_backed_up_since(XLogRecPtr lsn);
 static bool is_copy_for_member(const char *name);
@@ -46,20 +42,20 @@ static bool is_copy_for_member(const char *name);
 void
 pgraft_ha_record_archive_gap(int segments, XLogRecPtr end)
 {
-	char	   *path = pgraft_ha_path(GAP_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_ARCHIVE_GAP);
 	XLogRecPtr	earlier_end;
 	int			earlier;
 
 	if (read_gap(path, &earlier, &earlier_end) && earlier_end != end)
 		segments += earlier;
-	pgraft_ha_create_file(path, psprintf("%d until %llX\n", segments, (unsigned long long) end));
+	pgraft_ha_create_file(path, pgraft_format_archive_gap(segments, end));
 	pfree(path);
 }
 
 void
 pgraft_ha_close_archive_gap(void)
 {
-	char	   *path = pgraft_ha_path(GAP_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_ARCHIVE_GAP);
 	XLogRecPtr	end;
 	int			segments;
 
@@ -75,7 +71,7 @@ pgraft_ha_close_archive_gap(void)
 int
 pgraft_ha_archive_gap_segments(void)
 {
-	char	   *path = pgraft_ha_path(GAP_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_ARCHIVE_GAP);
 	XLogRecPtr	end;
 	int			segments;
 
@@ -89,22 +85,20 @@ pgraft_ha_archive_gap_segments(void)
 static bool
 read_gap(const char *path, int *segments, XLogRecPtr *end)
 {
-	const char *line = pgraft_ha_read_file(path);
-	unsigned long long lsn = 0;
+	PgraftStateFileStatus status = pgraft_parse_archive_gap(pgraft_ha_read_file(path), segments, end);
 
-	if (line == NULL)
+	if (status == PGRAFT_STATE_FILE_ABSENT)
 		return false;
 
 	/*
 	 * an unreadable file still means a gap, and no backup is known to follow
 	 * it
 	 */
-	if (sscanf(line, "%d until %llX", segments, &lsn) != 2)
+	if (status != PGRAFT_STATE_FILE_GOOD)
 	{
 		*segments = 1;
-		lsn = PG_UINT64_MAX;
+		*end = PG_UINT64_MAX;
 	}
-	*end = (XLogRecPtr) lsn;
 	return true;
 }
 

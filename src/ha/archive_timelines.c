@@ -95,7 +95,7 @@ pgraft_ha_last_taken_timeline(const PgraftHaDocument *document, TimeLineID own)
 	TimeLineID	taken = Max(own, Max(found, pgraft_ha_taken_timeline(document)) +
 							pgraft_ha_unrecorded_timelines(document));
 
-	if (pgraft_ha_is_set_to_archive() && access(pgraft_ha_path(PGRAFT_RECOVERED_FILE), F_OK) == 0)
+	if (pgraft_ha_is_set_to_archive() && pgraft_ha_file_exists(PGRAFT_FILE_RECOVERED))
 		taken += PGRAFT_RECOVERY_MARGIN;
 	return taken;
 }

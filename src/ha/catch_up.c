@@ -29,8 +29,8 @@ static bool read_target(void);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
-static unsigned long long target_epoch = 0;
-static unsigned long long target_lsn = 0;	/* 0 = not read yet */
+static uint64 target_epoch = 0;
+static uint64 target_lsn = 0;	/* 0 = not read yet */
 
 bool
 pgraft_ha_watch_catch_up(void)
@@ -62,7 +62,7 @@ read_target(void)
 {
 	const char *line = pgraft_ha_read_file(PGRAFT_CATCH_UP_FILE);
 
-	if (line != NULL && sscanf(line, PGRAFT_CATCH_UP_LINE, &target_epoch, &target_lsn) != 2)
+	if (line != NULL && pgraft_parse_catch_up(line, &target_epoch, &target_lsn) != PGRAFT_STATE_FILE_GOOD)
 	{
 		target_epoch = here->document.epoch;
 		target_lsn = PG_UINT64_MAX;

@@ -31,7 +31,7 @@
 #include "pgraft/ha_problems.h"
 #include "pgraft/settings.h"
 
-#define REINDEX "reindex"		/* the file, and the problem */
+#define REINDEX "reindex"		/* the problem */
 
 static bool differs_from(const PgraftHaMember *self, uint64 version);
 static uint64 c_library_version(void);
@@ -52,7 +52,7 @@ pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo t
 	{
 		uint64		version = RecoveryInProgress() ? of_primary : c_library_version();
 
-		if (access(pgraft_ha_path(REINDEX), F_OK) == 0)
+		if (pgraft_ha_file_exists(PGRAFT_FILE_REINDEX))
 			pgraft_add_problem(text, REINDEX, 1);
 		if (version != 0)
 			pgraft_add_problem(text, PGRAFT_C_LIBRARY, version);
@@ -71,7 +71,7 @@ pgraft_ha_inherit_collation(const PgraftHaDocument *document)
 	const PgraftHaMember *old = pgraft_ha_known_member(document, document->old_primary);
 	const PgraftHaMember *self = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
 	bool		differs = differs_from(self, pgraft_reported_value(old, PGRAFT_C_LIBRARY));
-	char	   *path = pgraft_ha_path(REINDEX);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_REINDEX);
 
 	if (differs || (old != self && pgraft_reported_value(old, REINDEX) != 0))
 		pgraft_ha_create_file(path, "");

@@ -541,33 +541,19 @@ write_hosts_file(void)
 {
 	static uint64 seen = 0;
 	static char *recorded = NULL;
-	StringInfoData hosts;
-	StringInfoData ports;
-	StringInfoData endpoints;
-	int			i;
+	char	   *endpoints;
 
 	if (seen == here->document.changes || here->document.n_members == 0)
 		return;
-	initStringInfo(&hosts);
-	initStringInfo(&ports);
-	initStringInfo(&endpoints);
-	appendStringInfoString(&endpoints, PGRAFT_ENDPOINTS_BEGIN);
-	for (i = 0; i < here->document.n_members; i++)
+	endpoints = pgraft_format_endpoints(&here->document);
+	if (recorded == NULL || strcmp(recorded, endpoints) != 0)
 	{
-		appendStringInfo(&endpoints, PGRAFT_ENDPOINT_LINE, here->document.members[i].id,
-						 here->document.members[i].port, here->document.members[i].host);
-		appendStringInfo(&hosts, "%s%s", i > 0 ? "," : "host=", here->document.members[i].host);
-		appendStringInfo(&ports, "%s%u", i > 0 ? "," : " port=", here->document.members[i].port);
-	}
-	appendStringInfo(&hosts, "%s\n", ports.data);
-	if (recorded == NULL || strcmp(recorded, endpoints.data) != 0)
-	{
-		pgraft_ha_create_file(pgraft_ha_path("hosts"), hosts.data);
-		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_ENDPOINTS_FILE), endpoints.data);
-		pgraft_ha_create_file(PGRAFT_DATA_ENDPOINTS_FILE, endpoints.data);
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_HOSTS), pgraft_format_hosts(&here->document));
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_ENDPOINTS), endpoints);
+		pgraft_ha_create_file(PGRAFT_DATA_ENDPOINTS_FILE, endpoints);
 		if (recorded != NULL)
 			pfree(recorded);
-		recorded = MemoryContextStrdup(TopMemoryContext, endpoints.data);
+		recorded = MemoryContextStrdup(TopMemoryContext, endpoints);
 	}
 	seen = here->document.changes;
 }

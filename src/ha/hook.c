@@ -232,7 +232,7 @@ current_boot(void)
 static int
 open_record(HookRecord *record)
 {
-	char	   *path = pgraft_ha_path("role_change");
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_ROLE_CHANGE);
 	int			fd = open(path, O_CREAT | O_RDWR | O_CLOEXEC, pg_file_create_mode);
 
 	if (fd < 0)

@@ -68,7 +68,7 @@ has_poolers(void)
 	static bool may_have = true;
 
 	may_have = pgraft_poolers[0] != '\0' ||
-		(may_have && access(pgraft_ha_path(PGRAFT_PAUSED_POOLERS), F_OK) == 0);
+		(may_have && pgraft_ha_file_exists(PGRAFT_FILE_PAUSED_POOLERS));
 	return may_have;
 }
 

@@ -137,7 +137,7 @@ pgraft_ha_hold_promotion(bool hold)
 static void
 mark_promotion(TimeLineID timeline)
 {
-	char	   *marker = pgraft_ha_promotion_marker();
+	char	   *marker = pgraft_ha_path(PGRAFT_FILE_PROMOTION);
 	char	   *text = psprintf("%u", timeline);
 
 	if ((unlink(marker) != 0 && errno != ENOENT) || symlink(text, marker) != 0)
@@ -171,7 +171,7 @@ pgraft_ha_finish_promotion(bool any_promotion)
 {
 	static raft_time requested_at = 0;
 	static raft_time polled_at = 0;
-	char	   *marker = pgraft_ha_promotion_marker();
+	char	   *marker = pgraft_ha_path(PGRAFT_FILE_PROMOTION);
 	raft_time	now = pgraft_monotonic_ms();
 	struct stat status;
 	bool		complete;
@@ -201,7 +201,7 @@ pgraft_ha_finish_promotion(bool any_promotion)
 	}
 	if (complete)
 	{
-		(void) unlink(pgraft_ha_path(PGRAFT_RECOVERED_FILE));
+		(void) unlink(pgraft_ha_path(PGRAFT_FILE_RECOVERED));
 		pgraft_ha_remove_file(marker);
 		requested_at = 0;
 		ereport(LOG,

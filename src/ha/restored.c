@@ -5,14 +5,8 @@
  *
  * pgraftctl leaves the request in the consensus directory, and src/policy/restore.c decides on it.
  *
- * Format: the file "restored" begins with the line
- *
- *		pgraft-restored 1 <always, alone, check, upgrade, back or discard> timeline <n>
- *
- * The timeline is the one that began where recovery ended.  If pgraftctl writes the file
+ * The timeline of the request is the one that began where recovery ended.  If pgraftctl writes the file
  * before the recovery, the timeline is 0, and this process adds it when recovery has ended.
- * PgraftRestoreKind explains the words.  An upgrade adds the line "lsn <n> standbys <0 or 1>".  A last line
- * "kept <id>" names the member that an upgrade keeps, or that has later WAL than a restore.
  *
  * Called by "pgraft ha" alone.
  *
@@ -32,7 +26,6 @@
 #include "utils/guc.h"
 
 #include "pgraft/restore_policy.h"
-#include "pgraft/restored.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -41,15 +34,6 @@
 static PgraftRestoreAction decide(const PgraftRestoreRequest *request, PgraftHaCommand *command);
 static PgraftRestoreRequest read_request(void);
 static void cancel_request(PgraftRestoreAction action);
-
-static const char *const kind_words[] = {
-	[PGRAFT_RESTORE_ALONE] = PGRAFT_RESTORED_ALONE,
-	[PGRAFT_RESTORE_ALWAYS] = PGRAFT_RESTORED_ALWAYS,
-	[PGRAFT_RESTORE_CHECK] = PGRAFT_RESTORED_CHECK,
-	[PGRAFT_RESTORE_UPGRADE] = PGRAFT_RESTORED_UPGRADE,
-	[PGRAFT_RESTORE_BACK] = PGRAFT_RESTORED_BACK,
-	[PGRAFT_RESTORE_DISCARD] = PGRAFT_RESTORED_DISCARD
-};
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
@@ -85,9 +69,10 @@ pgraft_ha_record_restored(void)
 	if (request.kind >= PGRAFT_RESTORE_BACK)
 		pgraft_ha_drop_logical_slots();
 	if (pgraft_ha_is_restoring() && request.kind != PGRAFT_RESTORE_NONE && request.timeline == 0)
-		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_RESTORED),
-							  psprintf(PGRAFT_RESTORED_LINE, kind_words[request.kind],
-									   GetWALInsertionTimeLine()));
+	{
+		request.timeline = GetWALInsertionTimeLine();
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_RESTORED), pgraft_format_restore_request(&request));
+	}
 	recorded = true;
 }
 
@@ -148,7 +133,7 @@ pgraft_ha_end_restore(void)
 	static bool ended = false;
 
 	if (!ended)
-		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_RESTORED));
+		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_RESTORED));
 	ended = true;
 }
 
@@ -156,25 +141,9 @@ pgraft_ha_end_restore(void)
 static PgraftRestoreRequest
 read_request(void)
 {
-	const char *lines = pgraft_ha_read_file(pgraft_ha_path(PGRAFT_RESTORED));
-	PgraftRestoreRequest request = {0};
-	char		word[8] = "";
-	unsigned long long lsn = 0;
-	int			has_standbys = 0;
+	PgraftRestoreRequest request;
 
-	if (lines == NULL ||
-		sscanf(lines, PGRAFT_RESTORED_BEGIN "%7s timeline %u " PGRAFT_UPGRADED_LINE, word, &request.timeline,
-			   &lsn, &has_standbys) < 2)
-		return request;
-	request.upgraded_lsn = lsn;
-	request.has_standbys = has_standbys != 0;
-	if (strstr(lines, "\nkept ") != NULL)
-		(void) sscanf(strstr(lines, "\nkept "), "\n" PGRAFT_KEPT_LINE, &request.kept);
-
-	/* an unknown word counts as "alone" */
-	request.kind = PGRAFT_RESTORE_DISCARD;
-	while (request.kind > PGRAFT_RESTORE_ALONE && strcmp(word, kind_words[request.kind]) != 0)
-		request.kind--;
+	(void) pgraft_parse_restore_request(pgraft_ha_read_file(pgraft_ha_path(PGRAFT_FILE_RESTORED)), &request);
 	return request;
 }
 
@@ -186,7 +155,7 @@ cancel_request(PgraftRestoreAction action)
 		action == PGRAFT_RESTORE_REPLACED ? "another member became the primary during the upgrade" :
 		"this is no longer the data that was restored";
 
-	pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_RESTORED));
+	pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_RESTORED));
 
 	/* "pgraftctl upgrade --back" says why */
 	if (action == PGRAFT_RESTORE_NO_WAY_BACK)

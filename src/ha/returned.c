@@ -16,7 +16,6 @@
  */
 #include "postgres.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "access/timeline.h"
@@ -49,24 +48,21 @@ static XLogReaderRoutine timeline_routine;
 bool
 pgraft_ha_has_returned(void)
 {
-	return access(pgraft_ha_path(PGRAFT_RETURNED_FILE), F_OK) == 0;
+	return pgraft_ha_file_exists(PGRAFT_FILE_RETURNED);
 }
 
 void
 pgraft_ha_end_return(void)
 {
-	pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_DISCARDED_WAL_FILE));
-	pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_RETURNED_FILE));
+	pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_DISCARDED_WAL));
+	pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_RETURNED));
 }
 
 void
 pgraft_ha_record_hold(bool is_held)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_RETURNED_FILE);
-	struct stat status;
-
-	if (stat(path, &status) == 0 && (status.st_size == 0) != is_held)
-		pgraft_ha_create_file(path, is_held ? "" : "released\n");
+	if (pgraft_ha_has_returned() && pgraft_member_is_held(pgraft_storage_directory()) != is_held)
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_RETURNED), is_held ? "" : "released\n");
 	if (is_held && here->local.role != PGRAFT_HA_ROLE_REWIND)
 		ereport(LOG,
 				(errmsg("this server may have commits from after the takeover, and is not repaired automatically"),

@@ -40,12 +40,12 @@ pgraft_ha_watch_source(const PgraftHaDocument *document)
 {
 	static char recorded[PGRAFT_HA_SOURCE_SIZE + 16] = "?";
 	static raft_time started_at = 0;
-	char		hosts[sizeof(recorded)] = "";
+	const char *hosts = "";
 	bool		is_watcher = pgraft_source_is_watcher(document, (uint32) pgraft_node_id);
 
 	if (document->phase == PGRAFT_HA_FOLLOWING && !pgraft_ha_follows_archive(document))
-		snprintf(hosts, sizeof(hosts), "%u %s", pgraft_ha_find_epoch(document, document->epoch)->timeline,
-				 document->source);
+		hosts = pgraft_format_source_record(pgraft_ha_find_epoch(document, document->epoch)->timeline,
+											document->source);
 	if (pgraft_ha_watches_source(document) && pg_atomic_read_u32(&pgraft_ha_shared->source_worker) == 0 &&
 		pgraft_ha_may_propose_again(&started_at))
 		start_worker();
@@ -55,9 +55,9 @@ pgraft_ha_watch_source(const PgraftHaDocument *document)
 		return;
 	pgraft_ha_remove_file(PGRAFT_FIRST_SOURCE_FILE);
 	if (hosts[0] != '\0')
-		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_SOURCE_FILE), hosts);
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_SOURCE), hosts);
 	else
-		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_SOURCE_FILE));
+		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_SOURCE));
 	strlcpy(recorded, hosts, sizeof(recorded));
 }
 

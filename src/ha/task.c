@@ -47,7 +47,7 @@ static void begin(PgraftTask *task, bool must_stay_up);
 static void carry_out(PgraftTask *task);
 static bool start_program(const char *file, char *reason);
 static void run_program(const char *program, const char *file) pg_attribute_noreturn();
-static char *path_of(const char *name);
+static char *path_of(PgraftMemberFile file);
 static bool read_task(PgraftTask *task);
 
 bool
@@ -80,7 +80,7 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 		}
 	}
 	if (!known || wanted != 0)
-		maintenance = access(path_of(PGRAFT_MAINTENANCE_FILE), F_OK) == 0;
+		maintenance = pgraft_ha_file_exists(PGRAFT_FILE_MAINTENANCE);
 	known = true;
 	if (memcmp(&task, &local->task, sizeof(task)) == 0 && maintenance == local->maintenance)
 		return false;
@@ -177,13 +177,13 @@ begin(PgraftTask *task, bool must_stay_up)
 static void
 carry_out(PgraftTask *task)
 {
-	char	   *file = path_of(PGRAFT_TASK_FILE);
+	char	   *file = path_of(PGRAFT_FILE_TASK);
 	char		line[PGRAFT_TASK_LINE_SIZE];
 
 	if (task->kind == PGRAFT_TASK_MAINTENANCE_ON)
-		pgraft_ha_create_file(path_of(PGRAFT_MAINTENANCE_FILE), "");
+		pgraft_ha_create_file(path_of(PGRAFT_FILE_MAINTENANCE), "");
 	else if (task->kind == PGRAFT_TASK_MAINTENANCE_OFF)
-		pgraft_ha_remove_file(path_of(PGRAFT_MAINTENANCE_FILE));
+		pgraft_ha_remove_file(path_of(PGRAFT_FILE_MAINTENANCE));
 	if (task->kind >= PGRAFT_TASK_MAINTENANCE_ON)
 		task->state = PGRAFT_TASK_DONE;
 	pgraft_task_format(task, line);
@@ -266,9 +266,9 @@ run_program(const char *program, const char *file)
  * another working directory.
  */
 static char *
-path_of(const char *name)
+path_of(PgraftMemberFile file)
 {
-	char	   *path = pgraft_ha_path(name);
+	char	   *path = pgraft_ha_path(file);
 
 	return is_absolute_path(path) ? path : psprintf("%s/%s", DataDir, path);
 }
@@ -277,7 +277,7 @@ path_of(const char *name)
 static bool
 read_task(PgraftTask *task)
 {
-	const char *line = pgraft_ha_read_file(path_of(PGRAFT_TASK_FILE));
+	const char *line = pgraft_ha_read_file(path_of(PGRAFT_FILE_TASK));
 
-	return line != NULL && pgraft_task_parse(task, line);
+	return pgraft_parse_task_file(line, task) == PGRAFT_STATE_FILE_GOOD;
 }

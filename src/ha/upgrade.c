@@ -82,7 +82,7 @@ is_locked(void)
 	static bool is_opened = false;
 
 	if (!is_opened)
-		lock_fd = open(pgraft_ha_path(PGRAFT_RESTORED), O_RDONLY | O_CLOEXEC);
+		lock_fd = open(pgraft_ha_path(PGRAFT_FILE_RESTORED), O_RDONLY | O_CLOEXEC);
 	is_opened = true;
 	return lock_fd >= 0 && flock(lock_fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }

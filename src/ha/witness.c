@@ -27,7 +27,6 @@
 
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
-#include "pgraft/witness.h"
 
 #include "executor_internal.h"
 
@@ -59,7 +58,7 @@ pgraft_ha_is_witness(void)
 	bool		is_witness = false;
 
 	if (recorded < 0)
-		recorded = access(pgraft_ha_path(PGRAFT_WITNESS_FILE), F_OK) == 0;
+		recorded = pgraft_ha_file_exists(PGRAFT_FILE_WITNESS);
 	if (pgraft_ha_find_member(&here->document, (uint32) pgraft_node_id) == NULL)
 	{
 		int			role = pgraft_ha_listed_role();
@@ -67,9 +66,9 @@ pgraft_ha_is_witness(void)
 		is_witness = role != RAFT_ROLE_NONE ? role == RAFT_WITNESS : recorded;
 	}
 	if (is_witness && !recorded)
-		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_WITNESS_FILE), "");
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_WITNESS), "");
 	else if (!is_witness && recorded)
-		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_WITNESS_FILE));
+		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_WITNESS));
 	recorded = is_witness;
 	return is_witness;
 }

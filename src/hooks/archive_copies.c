@@ -27,6 +27,7 @@
 
 #include "pgraft/archive_files.h"
 #include "pgraft/hooks.h"
+#include "pgraft/settings.h"
 
 /* A copy must leave a quarter of its disk free, or this much if that is less. */
 #define SPARE_BYTES (UINT64CONST(1024) * 1024 * 1024)
@@ -37,14 +38,14 @@ static int	compare_names(const ListCell *a, const ListCell *b);
 char *
 pgraft_ha_refused_path(const char *name)
 {
-	return psprintf("%s/%s", pgraft_ha_path(PGRAFT_REFUSED_DIRECTORY), name);
+	return psprintf("%s/%s", pgraft_ha_path(PGRAFT_FILE_ARCHIVE_REFUSED), name);
 }
 
 bool
 pgraft_ha_keep_refused(const char *name, const char *path)
 {
-	char	   *directory = pgraft_ha_path(PGRAFT_REFUSED_DIRECTORY);
-	char	   *temporary = pgraft_ha_path(PGRAFT_REFUSED_DIRECTORY ".tmp");
+	char	   *directory = pgraft_ha_path(PGRAFT_FILE_ARCHIVE_REFUSED);
+	char	   *temporary = psprintf("%s.tmp", directory);
 
 	if ((MakePGDirectory(directory) != 0 && errno != EEXIST) || !has_space(directory, path) ||
 		!pgraft_copy_file(path, temporary, pg_file_create_mode))
@@ -56,13 +57,13 @@ pgraft_ha_keep_refused(const char *name, const char *path)
 		return false;
 	}
 	return durable_rename(temporary, pgraft_ha_refused_path(name), LOG) == 0 &&
-		fsync_fname_ext(pgraft_ha_path("."), true, false, LOG) == 0;
+		fsync_fname_ext(pgraft_storage_directory(), true, false, LOG) == 0;
 }
 
 List *
 pgraft_ha_list_refused(void)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_REFUSED_DIRECTORY);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_ARCHIVE_REFUSED);
 	DIR		   *directory = AllocateDir(path);
 	struct dirent *entry;
 	List	   *names = NIL;

@@ -19,11 +19,7 @@
  * Only a server that was in archive recovery can do this: a primary that crashed
  * needs all of its WAL.
  *
- * Format: the file "cut" in the consensus directory, one line of text,
- *
- *		pgraft-cut 1 timeline <n> lsn <hi>/<lo>
- *
- * The file is removed when the WAL has been truncated, or when that was impossible.  In the
+ * The file "cut" is removed when the WAL has been truncated, or when that was impossible.  In the
  * second case the server must be rewound.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -48,10 +44,7 @@
 
 #include "pgraft/hooks.h"
 
-#define CUT_FILE "cut"
-
 static bool can_end_at(const ControlFileData *control, XLogRecPtr end);
-static bool read_plan(const char *path, TimeLineID *timeline, XLogRecPtr *end);
 static void remove_segments_after(XLogSegNo last);
 static void clear_rest(TimeLineID timeline, XLogRecPtr end);
 
@@ -67,9 +60,7 @@ pgraft_ha_plan_cut(TimeLineID timeline, XLogRecPtr end)
 	good = good && can_end_at(control, end);
 	pfree(control);
 	if (good)
-		pgraft_ha_create_file(pgraft_ha_path(CUT_FILE),
-							  psprintf("pgraft-cut 1 timeline %u lsn %X/%X\n", timeline,
-									   LSN_FORMAT_ARGS(end)));
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_CUT), pgraft_format_cut(timeline, end));
 	return good;
 }
 
@@ -85,7 +76,7 @@ can_end_at(const ControlFileData *control, XLogRecPtr end)
 void
 pgraft_ha_cut_wal(void)
 {
-	char	   *path = pgraft_ha_path(CUT_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_CUT);
 	ControlFileData *control;
 	TimeLineID	timeline;
 	XLogRecPtr	end;
@@ -97,7 +88,8 @@ pgraft_ha_cut_wal(void)
 		return;
 	}
 	control = get_controlfile(DataDir, &good);
-	if (good && read_plan(path, &timeline, &end) && can_end_at(control, end))
+	if (good && pgraft_parse_cut(pgraft_ha_read_file(path), &timeline, &end) == PGRAFT_STATE_FILE_GOOD &&
+		can_end_at(control, end))
 	{
 		remove_segments_after(end / wal_segment_size);
 		clear_rest(timeline, end);
@@ -108,20 +100,6 @@ pgraft_ha_cut_wal(void)
 	pgraft_ha_remove_file(path);
 	pfree(control);
 	pfree(path);
-}
-
-/* Reads the planned timeline and position from the file.  Returns false if it is missing or invalid. */
-static bool
-read_plan(const char *path, TimeLineID *timeline, XLogRecPtr *end)
-{
-	const char *plan = pgraft_ha_read_file(path);
-	unsigned int hi;
-	unsigned int lo;
-	bool		good = plan != NULL && sscanf(plan, "pgraft-cut 1 timeline %u lsn %X/%X", timeline, &hi, &lo) == 3;
-
-	if (good)
-		*end = (XLogRecPtr) hi << 32 | lo;
-	return good;
 }
 
 /*

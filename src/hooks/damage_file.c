@@ -35,7 +35,7 @@ static char damage_path[MAXPGPATH];
 void
 pgraft_ha_install_damage_file(void)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_DAMAGE_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_DAMAGE);
 
 	strlcpy(damage_path, path, sizeof(damage_path));
 	pfree(path);

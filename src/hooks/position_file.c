@@ -13,13 +13,6 @@
  * the file without a flush, which is enough for any crash of processes.  "pgraft ha"
  * flushes the file each second.
  *
- * Format: the file "position" in the consensus directory, one line of fixed length,
- *
- *		pgraft-position 1 lsn <hi>/<lo> overwritten <0 or 1>
- *
- * Older releases neither write nor read the last two words.  pgraftctl removes the file with the
- * data that it is about.
- *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -36,9 +29,9 @@
 #include "storage/fd.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
-#define POSITION_FILE "position"
 #define FLUSH_MS 1000
 
 static bool write_position_file(void);
@@ -50,22 +43,18 @@ static int	record_file = -1;
 void
 pgraft_ha_load_position(void)
 {
-	char	   *path = pgraft_ha_path(POSITION_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_POSITION);
 	const char *line = pgraft_ha_read_file(path);
-	unsigned int hi = 0;
-	unsigned int lo = 0;
-	unsigned int overwritten = 0;
+	XLogRecPtr	lsn;
+	bool		overwritten;
 
-	if (line != NULL && line[0] != '\0' &&
-		sscanf(line, "pgraft-position 1 lsn %X/%X overwritten %u", &hi, &lo, &overwritten) < 2)
-	{
-		hi = 0;
+	if (pgraft_parse_position(line, &lsn, &overwritten) != PGRAFT_STATE_FILE_GOOD &&
+		line != NULL && line[0] != '\0')
 		ereport(LOG,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("file \"%s\" is damaged", path)));
-	}
-	pg_atomic_init_u64(&pgraft_ha_shared->recorded_lsn, (XLogRecPtr) hi << 32 | lo);
-	pg_atomic_init_u32(&pgraft_ha_shared->recorded_overwritten, overwritten != 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->recorded_lsn, lsn);
+	pg_atomic_init_u32(&pgraft_ha_shared->recorded_overwritten, overwritten);
 	pfree(path);
 }
 
@@ -117,13 +106,13 @@ pgraft_ha_flush_position(bool at_once)
 	if (!good && !failed)
 		ereport(LOG,
 				(errcode_for_file_access(),
-				 errmsg("could not write file \"%s\": %m", pgraft_ha_path(POSITION_FILE))));
+				 errmsg("could not write file \"%s\": %m", pgraft_ha_path(PGRAFT_FILE_POSITION))));
 	failed = !good;
 
 	/* the consensus directory may be replaced while the server runs */
 	close_position_file();
 	if (good && flushed == InvalidXLogRecPtr)
-		(void) fsync_fname_ext(pgraft_ha_path("."), true, false, LOG);
+		(void) fsync_fname_ext(pgraft_storage_directory(), true, false, LOG);
 	if (good)
 		flushed = recorded;
 }
@@ -140,7 +129,7 @@ write_position_file(void)
 
 	if (record_file < 0)
 	{
-		char	   *path = pgraft_ha_path(POSITION_FILE);
+		char	   *path = pgraft_ha_path(PGRAFT_FILE_POSITION);
 
 		record_file = open(path, O_CREAT | O_WRONLY | O_CLOEXEC, pg_file_create_mode);
 		pfree(path);
@@ -149,13 +138,12 @@ write_position_file(void)
 		return false;
 	do
 	{
-		char		line[64];
+		char		line[PGRAFT_POSITION_LINE_SIZE];
 		int			length;
 
 		lsn = pgraft_ha_recorded_position();
-		length = snprintf(line, sizeof(line), "pgraft-position 1 lsn %08X/%08X overwritten %u\n",
-						  (uint32) (lsn >> 32), (uint32) lsn,
-						  pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten));
+		length = pgraft_format_position(line, lsn,
+										pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten) != 0);
 		errno = ENOSPC;			/* for a short write */
 		if (pwrite(record_file, line, (size_t) length, 0) != length)
 			return false;

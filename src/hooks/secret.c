@@ -32,7 +32,6 @@
 
 #include "pgraft/hooks.h"
 
-#define SECRET_FILE "standby_secret"
 #define SECRET_BYTES 32
 
 static bool read_secret(const char *path, char *secret);
@@ -42,7 +41,7 @@ static void to_hex(const uint8 *bytes, int n, char *text);
 void
 pgraft_ha_own_secret(char *secret)
 {
-	char	   *path = pgraft_ha_path(SECRET_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_SECRET);
 
 	while (!read_secret(path, secret))
 		make_secret(path);

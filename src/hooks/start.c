@@ -112,7 +112,7 @@ pgraft_ha_force_standby(void)
 static void
 enter_standby_mode(void)
 {
-	char	   *marker = pgraft_ha_promotion_marker();
+	char	   *marker = pgraft_ha_path(PGRAFT_FILE_PROMOTION);
 	struct stat status;
 	bool		promoted_recently = lstat(marker, &status) == 0 && !pgraft_ha_undo_promotion(marker);
 
@@ -188,7 +188,7 @@ static bool
 decide_on_target(void)
 {
 	bool		set = recoveryTarget != RECOVERY_TARGET_UNSET;
-	bool		wanted = set || access(pgraft_ha_path(PGRAFT_RESTORED), F_OK) == 0;
+	bool		wanted = set || pgraft_ha_file_exists(PGRAFT_FILE_RESTORED);
 
 	pin_target();
 	if (wanted && access(RECOVERY_SIGNAL, F_OK) == 0 && !standby_signal_wins())
@@ -240,12 +240,6 @@ standby_signal_wins(void)
 				(errcode_for_file_access(),
 				 errmsg("could not remove file \"%s\": %m", STANDBY_SIGNAL)));
 	return false;
-}
-
-char *
-pgraft_ha_promotion_marker(void)
-{
-	return pgraft_ha_path("promotion");
 }
 
 /* ----------------------------------------------------------------
@@ -327,7 +321,7 @@ continues_own_wal(TimeLineID timeline, const ControlFileData *control)
 static void
 decide_on_archive(void)
 {
-	char	   *known = pgraft_ha_path("ha_state");
+	char	   *known = pgraft_ha_path(PGRAFT_FILE_WAL_STATE);
 	struct stat status;
 
 	if (stat(known, &status) == 0 || came_from_primary() || stat(PGRAFT_UPGRADE_KIT, &status) == 0)

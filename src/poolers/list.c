@@ -45,7 +45,7 @@ static char *written = NULL;
 void
 pgraft_poolers_recall(void)
 {
-	char	   *rest = pgraft_ha_read_file(pgraft_ha_path(PGRAFT_PAUSED_POOLERS));
+	char	   *rest = pgraft_ha_read_file(pgraft_ha_path(PGRAFT_FILE_PAUSED_POOLERS));
 	char	   *conninfo;
 
 	if (rest == NULL)
@@ -109,7 +109,7 @@ pgraft_poolers_expect_pause(bool durably)
 	}
 	if (durably && strcmp(text.data, written != NULL ? written : "") != 0)
 	{
-		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_PAUSED_POOLERS), text.data);
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_PAUSED_POOLERS), text.data);
 		record_file(text.data);
 	}
 }
@@ -143,7 +143,7 @@ pgraft_poolers_settle(const PgraftPoolerGoal *goal, raft_time now)
 	}
 	if (!any_paused && written != NULL)
 	{
-		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_PAUSED_POOLERS));
+		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_PAUSED_POOLERS));
 		record_file(NULL);
 	}
 }

@@ -55,21 +55,15 @@
 #define ANSWER_MS 1000
 #define LABEL_BEGIN "START WAL LOCATION:"
 
-typedef struct Endpoint
-{
-	unsigned int port;
-	char		host[PGRAFT_HA_HOST_SIZE];
-} Endpoint;
-
 static PgraftStartMarker observe_marker(void);
 static const char *after_line(const char *marker, const char *words);
 static char *inode_line(void);
-static PgraftStartPort observe_port(const char *path, Endpoint *endpoint);
+static PgraftStartPort observe_port(const char *path, PgraftEndpoint *endpoint);
 static PgraftStartDirectory observe_directory(const char *directory);
 static PgraftErrorCode read_identity(const char *directory);
 static bool is_in_use(const char *directory);
 static bool has_backup_label(void);
-static void report_unknown(const PgraftStartInput *input, const Endpoint *endpoint, const char *directory);
+static void report_unknown(const PgraftStartInput *input, const PgraftEndpoint *endpoint, const char *directory);
 static void report_sealed(const PgraftStartInput *input, PgraftStartKind kind, const char *directory);
 static void become_ordinary(void);
 static void adopt_member_limits(void);
@@ -85,10 +79,10 @@ pgraft_detect_copy(void)
 	char	   *directory = pgraft_storage_directory();
 	PgraftStartInput input = {0};
 	PgraftStartKind kind;
-	Endpoint	endpoint = {0};
+	PgraftEndpoint endpoint = {0};
 
 	input.marker = observe_marker();
-	input.port = observe_port(pgraft_ha_path(PGRAFT_ENDPOINTS_FILE), &endpoint);
+	input.port = observe_port(pgraft_ha_path(PGRAFT_FILE_ENDPOINTS), &endpoint);
 	if (input.port == PGRAFT_PORT_UNRECORDED)
 		input.port = observe_port(PGRAFT_DATA_ENDPOINTS_FILE, &endpoint);
 	input.directory = observe_directory(directory);
@@ -125,7 +119,7 @@ pgraft_detect_copy(void)
  * start if the server could act as the member.
  */
 static void
-report_unknown(const PgraftStartInput *input, const Endpoint *endpoint, const char *directory)
+report_unknown(const PgraftStartInput *input, const PgraftEndpoint *endpoint, const char *directory)
 {
 	if (input->directory != PGRAFT_DIRECTORY_ABSENT && input->port != PGRAFT_PORT_OF_MEMBER)
 		ereport(ERROR,
@@ -254,31 +248,20 @@ inode_line(void)
 
 /* Compares this server's port with a list of endpoints, and finds that of the member in the settings. */
 static PgraftStartPort
-observe_port(const char *path, Endpoint *endpoint)
+observe_port(const char *path, PgraftEndpoint *endpoint)
 {
-	char	   *list = pgraft_ha_read_file(path);
+	PgraftEndpoints list;
 	bool		is_recorded = false;
 	bool		is_of_member = false;
-	char	   *rest = NULL;
 
-	if (list == NULL || strncmp(list, PGRAFT_ENDPOINTS_BEGIN, strlen(PGRAFT_ENDPOINTS_BEGIN)) != 0 ||
-		list[strlen(list) - 1] != '\n')
-		return PGRAFT_PORT_UNRECORDED;
-	for (char *line = strtok_r(list + strlen(PGRAFT_ENDPOINTS_BEGIN), "\n", &rest); line != NULL;
-		 line = strtok_r(NULL, "\n", &rest))
+	(void) pgraft_parse_endpoints(pgraft_ha_read_file(path), &list);
+	for (int i = 0; i < list.n; i++)
 	{
-		unsigned int id;
-		unsigned int port;
-		int			at = 0;
-
-		if (sscanf(line, "%u %u %n", &id, &port, &at) != 2 || at == 0)
-			return PGRAFT_PORT_UNRECORDED;
-		is_of_member = is_of_member || port == (unsigned int) PostPortNumber;
-		if (id != (unsigned int) pgraft_node_id)
+		is_of_member = is_of_member || list.members[i].port == (uint32) PostPortNumber;
+		if (list.members[i].id != (uint32) pgraft_node_id)
 			continue;
 		is_recorded = true;
-		endpoint->port = port;
-		strlcpy(endpoint->host, line + at, sizeof(endpoint->host));
+		*endpoint = list.members[i];
 	}
 	if (!is_recorded)
 		return PGRAFT_PORT_UNRECORDED;

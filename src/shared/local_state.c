@@ -8,7 +8,7 @@
  * contact choose the same number.  The file "ha_state" is in the consensus directory, so
  * a base backup or a rewind never replaces it by another member's file.
  *
- * src/common/member_files.c has its format.
+ * src/common/member_formats.c has the formats.
  * A line with a right CRC and another format comes from a newer release: then this server
  * does not know whose WAL it has, and the log says what to install.  The file is written under another name,
  * flushed and renamed, so a reader sees either the old or the new file.  The walreceiver
@@ -21,11 +21,7 @@
  * wrote its WAL before it follows any server, and that matters because it may have more
  * WAL than all others.
  *
- * The file "rejoin" exists while this server cannot follow the primary.  It is one line
- * of text,
- *
- *		<rewind or reclone> epoch <n> timeline <n>
- *
+ * The file "rejoin" exists while this server cannot follow the primary.  It is
  * for pgraftctl, which cannot query a stopped server.  It says how to repair the server so
  * that it can follow the primary of that epoch, and on which timeline this server's WAL
  * ends.  It is not valid for the primary of another epoch, which may have a timeline
@@ -69,13 +65,23 @@ static bool write_file(int elevel, const char *path, const char *contents, size_
 static void report_file_error(int elevel, const PgraftError *error);
 
 char *
-pgraft_ha_path(const char *name)
+pgraft_ha_path(PgraftMemberFile file)
 {
 	char	   *directory = pgraft_storage_directory();
-	char	   *path = psprintf("%s/%s", directory, name);
+	char	   *path = pgraft_member_file_path(directory, file);
 
 	pfree(directory);
 	return path;
+}
+
+bool
+pgraft_ha_file_exists(PgraftMemberFile file)
+{
+	char	   *directory = pgraft_storage_directory();
+	bool		exists = pgraft_member_file_exists(directory, file);
+
+	pfree(directory);
+	return exists;
 }
 
 char *
@@ -106,7 +112,7 @@ pgraft_shell_word(const char *word)
 bool
 pgraft_ha_read_wal(PgraftHaWal *wal)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_WAL_STATE_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_WAL_STATE);
 	bool		good;
 
 	if (access(path, F_OK) == 0 || errno != ENOENT)
@@ -140,13 +146,10 @@ static bool
 read_wal(const char *path, PgraftHaWal *wal)
 {
 	char	   *line = pgraft_ha_read_file(path);
-	PgraftStateFileStatus state;
+	PgraftStateFileStatus state = pgraft_parse_wal_state(line, wal);
 
-	memset(wal, 0, sizeof(*wal));
-	if (line == NULL)
-		return false;
-	state = pgraft_parse_wal_state(line, wal);
-	pfree(line);
+	if (line != NULL)
+		pfree(line);
 	if (state == PGRAFT_STATE_FILE_NEWER)
 		ereport(LOG,
 				(errcode(ERRCODE_DATA_CORRUPTED),
@@ -164,7 +167,7 @@ read_wal(const char *path, PgraftHaWal *wal)
 void
 pgraft_ha_write_wal(const PgraftHaWal *wal)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_WAL_STATE_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_WAL_STATE);
 
 	write_wal(path, wal);
 	pfree(path);
@@ -193,12 +196,12 @@ write_wal(const char *path, const PgraftHaWal *wal)
 void
 pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timeline)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_REPAIR_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_REPAIR);
+	PgraftRepairFileKind kind = state == PGRAFT_HA_MEMBER_REWIND ?
+		PGRAFT_REPAIR_FILE_REWIND : PGRAFT_REPAIR_FILE_RECLONE;
 
 	if (state == PGRAFT_HA_MEMBER_REWIND || state == PGRAFT_HA_MEMBER_RECLONE)
-		pgraft_ha_create_file(path, psprintf("%s epoch %llu timeline %u\n",
-											 pgraft_ha_member_state_name(state),
-											 (unsigned long long) epoch, timeline));
+		pgraft_ha_create_file(path, pgraft_format_repair_request(kind, epoch, timeline));
 	else
 		pgraft_ha_remove_file(path);
 	pfree(path);
@@ -207,10 +210,10 @@ pgraft_ha_write_repair_request(int state, uint64 epoch, uint32 timeline)
 void
 pgraft_ha_record_discarded_wal(uint64 epoch)
 {
-	char	   *path = pgraft_ha_path(PGRAFT_DISCARDED_WAL_FILE);
+	char	   *path = pgraft_ha_path(PGRAFT_FILE_DISCARDED_WAL);
 
 	if (access(path, F_OK) != 0)
-		pgraft_ha_create_file(path, psprintf("%llu\n", (unsigned long long) epoch));
+		pgraft_ha_create_file(path, pgraft_format_discarded_epoch(epoch));
 	pfree(path);
 }
 
@@ -218,7 +221,13 @@ pgraft_ha_record_discarded_wal(uint64 epoch)
 void
 pgraft_ha_refuse_half_rewind(void)
 {
-	if (pgraft_repair_has_begun(pgraft_ha_path(PGRAFT_REPAIR_FILE)))
+	PgraftRepairRequest request;
+
+	/* the worker reports a consensus directory that cannot be entered */
+	if (!pgraft_ha_file_exists(PGRAFT_FILE_REPAIR))
+		return;
+	request = pgraft_parse_repair_request(pgraft_ha_read_file(pgraft_ha_path(PGRAFT_FILE_REPAIR)));
+	if (pgraft_repair_has_begun(&request))
 		ereport(FATAL,
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("a rewind of this data directory was interrupted"),

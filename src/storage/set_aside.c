@@ -24,10 +24,11 @@
 
 #include <fcntl.h>
 
+#include "pgraft/member_files.h"
+
 #include "internal.h"
 
 #define INSIDE "removed"
-#define BEFORE_TAKEOVER "before-takeover"
 
 static PgraftErrorCode move_inside(PgraftIo *io, const char *directory, const char *target, bool only_log,
 								   PgraftError *error);
@@ -65,7 +66,7 @@ pgraft_storage_set_log_aside(PgraftIo *io, const char *directory, PgraftError *e
 	if (strlen(directory) + 2 * PGRAFT_NAME_BYTES >= PGRAFT_PATH_BYTES)
 		return pgraft_error(error, PGRAFT_ERR_CONFIG,
 							"consensus directory path \"%s\" is too long", directory);
-	pgraft_path(target, directory, BEFORE_TAKEOVER);
+	pgraft_path(target, directory, pgraft_member_files[PGRAFT_FILE_BEFORE_TAKEOVER].name);
 	return move_inside(io, directory, target, true, error);
 }
 

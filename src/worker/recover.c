@@ -209,9 +209,9 @@ pgraft_make_cluster(PgraftNode *node, uint32 steps, PgraftError *error)
 	 * the lost members may have used more timelines
 	 * (src/ha/archive_timelines.c)
 	 */
-	if (pgraft_ha_mode && steps == 0 && !pgraft_ha_try_create_file(pgraft_ha_path(PGRAFT_RECOVERED_FILE), ""))
+	if (pgraft_ha_mode && steps == 0 && !pgraft_ha_try_create_file(pgraft_ha_path(PGRAFT_FILE_RECOVERED), ""))
 	{
-		pgraft_error(error, PGRAFT_ERR_IO, "could not create file \"%s\"", pgraft_ha_path(PGRAFT_RECOVERED_FILE));
+		pgraft_error(error, PGRAFT_ERR_IO, "could not create file \"%s\"", pgraft_ha_path(PGRAFT_FILE_RECOVERED));
 		return false;
 	}
 	if (!pgraft_node_close(node))

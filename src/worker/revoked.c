@@ -84,7 +84,7 @@ pgraft_revoked_step(PgraftNode *node)
 static char *
 path_of(raft_id id)
 {
-	return pgraft_ha_path(psprintf("certificate.%u", id));
+	return psprintf("%s.%u", pgraft_ha_path(PGRAFT_FILE_CERTIFICATE), id);
 }
 
 static char *

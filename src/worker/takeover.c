@@ -189,8 +189,10 @@ pgraft_takeover_return(PgraftNode *node)
 static bool
 mark_return(void)
 {
-	if (!pgraft_ha_try_create_file(pgraft_ha_path(PGRAFT_RETURNED_FILE), ""))
+	if (!pgraft_ha_try_create_file(pgraft_ha_path(PGRAFT_FILE_RETURNED), ""))
 		return false;
-	(void) unlink(pgraft_ha_path(PGRAFT_DISCARDED_WAL_FILE));
+	for (int file = 0; file < PGRAFT_MEMBER_FILES; file++)
+		if (pgraft_member_files[file].flags & PGRAFT_REMOVED_BY_TAKEOVER)
+			(void) unlink(pgraft_ha_path(file));
 	return true;
 }

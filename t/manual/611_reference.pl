@@ -42,6 +42,7 @@ generated('settings', $catalog->setting_entries);
 generated('pgraftctl', PgraftReference::Programs::command_entries($cluster));
 generated('metrics', PgraftReference::Programs::metric_entries(%metrics));
 generated('health-checks', PgraftReference::Programs::health_entries(@rules));
+generated('files-and-ports', state_files => join('', $cluster->output($cluster->built('reference/member_files'))));
 
 none('each function, view and column has a comment', $catalog->undescribed);
 none('each health rule has a meaning, and advice without placeholders',

@@ -363,7 +363,7 @@ typedef struct Return
 	raft_time	met_at;			/* its first contact with a cluster that must
 								 * stop it; 0 = none */
 	uint32		inviter;		/* of its last return */
-	bool		has_returned;	/* PGRAFT_RETURNED_FILE exists, */
+	bool		has_returned;	/* PGRAFT_FILE_RETURNED exists, */
 	bool		is_held;		/* and is empty */
 	bool		may_discard;	/* an operator has ordered its repair */
 	bool		lacks_old_wal;	/* a checkpoint has removed the WAL at the

@@ -14,8 +14,6 @@
 
 #include <unistd.h>
 
-#include "pgraft/member_files.h"
-
 #include "tap.h"
 
 static const PgraftFileStyle style = {".tmp", 0600, NULL};
@@ -58,18 +56,6 @@ test_files(void)
 	   pgraft_remove_state_file("state", &error) && access("state", F_OK) != 0, "a removal can be repeated");
 }
 
-static void
-test_repair_file(void)
-{
-	ok(!pgraft_repair_has_begun("rejoin"), "without the file no repair has begun");
-	ok(write_text("rejoin", "rewind epoch 2 timeline 1\n") && !pgraft_repair_has_begun("rejoin") &&
-	   write_text("rejoin", "reclone epoch 2 timeline 1\n") && !pgraft_repair_has_begun("rejoin"),
-	   "a request is no begun repair");
-	ok(write_text("rejoin", "begun\n") && pgraft_repair_has_begun("rejoin"), "a begun repair is recognized");
-	ok(write_text("rejoin", "") && pgraft_repair_has_begun("rejoin"), "a damaged file counts as a begun repair");
-	(void) unlink("rejoin");
-}
-
 int
 main(void)
 {
@@ -79,7 +65,6 @@ main(void)
 	if (mkdtemp(directory) == NULL || chdir(directory) != 0)
 		return 1;
 	test_files();
-	test_repair_file();
 	ok(rmdir(directory) == 0, "no temporary file is left");
 	return tap_done();
 }

@@ -20,7 +20,7 @@
 #include <signal.h>
 
 #include "libpq-fe.h"
-#include "pgraft/member_files.h"
+#include "pgraft/member_formats.h"
 #include "pgraft/task.h"
 #include "pgraft/units.h"
 #include "pqexpbuffer.h"

@@ -52,12 +52,10 @@ sub reading_paths
 		map { "/$_" } found('src/http/health.c', qr/strstr\(path, "([a-z_-]+)"\)/));
 }
 
-# Returns the files in the consensus directory, and the endings of those beside the data directory.
+# Returns the files of the consensus storage, and the endings of those beside the data directory.
 sub files
 {
-	my @own = found('src/', qr/pgraft_ha_path\(("\w+"|[A-Z_]+)\)|pgraft_path\(path, directory, ("\w+")\)/);
-
-	return (map({ /"(\w+)"/ ? $1 : found('', qr/#define $_ "(\w+)"/) } @own),
+	return (found('src/', qr/pgraft_path\(path, directory, "(\w+)"\)/),
 		map { "DATADIR.$_" } found('src/', qr/pgraft_own_path\([\w>-]+, "([\w.]+)"\)|"%s\.(\w+)", data_directory\)/));
 }
 

@@ -192,8 +192,8 @@ run_reinit(CtlOptions *options)
 	if (options->with != NULL && !ctl_remove_backup_marker(options->data_directory))
 	{
 		pg_log_warning("the backup could not be used, so member %s has cloned the primary instead", id);
-		pg_log_warning_hint("See the output of its \"pgraftctl run\", or without one \"%s/task.log\".",
-							ctl_consensus_directory(options->data_directory));
+		pg_log_warning_hint("See the output of its \"pgraftctl run\", or without one \"%s\".",
+							pgraft_member_file_path(ctl_consensus_directory(options->data_directory), PGRAFT_FILE_TASK_LOG));
 	}
 	printf("Done: member %s has a new copy of the primary's data, and streams from the primary.\n", id);
 	return CTL_OK;

@@ -27,7 +27,6 @@
 
 #include "datadir/datadir.h"
 
-#define COPIES_FILE "%s/damage_copies"
 #define FORGET_SECONDS (24 * 3600)
 
 static bool has_damaged_version(const char *data_directory);
@@ -59,7 +58,7 @@ ctl_find_damage(const char *data_directory, const char *consensus_directory)
 	static const char *const needed[] = {
 		"base", "pg_dynshmem", "pg_notify", "pg_replslot", "pg_tblspc", "pg_twophase", "pg_wal"
 	};
-	char	   *state_file = psprintf("%s/" PGRAFT_DAMAGE_FILE, consensus_directory);
+	char	   *state_file = pgraft_member_file_path(consensus_directory, PGRAFT_FILE_DAMAGE);
 	char	   *text;
 	ControlFileData control;
 
@@ -123,18 +122,15 @@ is_unmounted(const char *directory, const char *name)
 CtlCopies
 ctl_read_copies(const char *consensus_directory)
 {
-	char	   *path = psprintf(COPIES_FILE, consensus_directory);
+	char	   *path = pgraft_member_file_path(consensus_directory, PGRAFT_FILE_DAMAGE_COPIES);
 	CtlCopies	copies = {0};
 	struct stat status;
-	char	   *text;
-	int			followed;
+	char	   *text = ctl_read_optional(path);
 
-	if (stat(path, &status) == 0 && ctl_read_file(path, &text) && sscanf(text, "%d %d", &copies.n, &followed) == 2)
-	{
-		copies.in_vain = followed == 0;
-		if (time(NULL) - status.st_mtime > FORGET_SECONDS)
-			copies.n = 0;
-	}
+	(void) pgraft_parse_damage_copies(text, &copies.n, &copies.in_vain);
+	if (stat(path, &status) == 0 && time(NULL) - status.st_mtime > FORGET_SECONDS)
+		copies.n = 0;
+	pg_free(text);
 	pg_free(path);
 	return copies;
 }
@@ -142,6 +138,6 @@ ctl_read_copies(const char *consensus_directory)
 void
 ctl_write_copies(const char *consensus_directory, CtlCopies copies)
 {
-	(void) ctl_write_file(psprintf(COPIES_FILE, consensus_directory),
-						  psprintf("%d %d\n", copies.n, !copies.in_vain), 0600);
+	(void) ctl_write_file(pgraft_member_file_path(consensus_directory, PGRAFT_FILE_DAMAGE_COPIES),
+						  pgraft_format_damage_copies(copies.n, copies.in_vain), 0600);
 }

@@ -306,23 +306,39 @@ extern bool ctl_set_aside(CtlPast *past);
 /* Returns true if the member of that state has recorded no other member. */
 extern bool ctl_is_alone(const CtlPast *past);
 
-/* ---- wal_state.c ---- */
+/* ---- start_options.c ---- */
 
 /*
- * What a server has recorded when it could not stream from.  A damaged file, or that of a repair, only
- * exists.
+ * Returns the command line of the server's last start, from postmaster.opts: the program and its arguments.
+ * The list is empty if the file is missing or unreadable.  ctl_free_list() frees it.
  */
-typedef struct CtlRepairRequest
-{
-	bool		exists;
-	char		role[8];		/* "rewind" or "reclone" */
-	unsigned long long epoch;	/* of the primary that it could not stream
-								 * from */
-	uint32		timeline;		/* on which its own WAL ends */
-} CtlRepairRequest;
+extern char **ctl_read_start_options(const char *data_directory);
 
-/* The names of the state files.  NULL ends the list. */
-extern const char *const ctl_wal_state_files[];
+/* Replaces that command line.  Returns false after an error message. */
+extern bool ctl_write_start_options(const char *data_directory, char *const *argv);
+
+/* ---- wal_state.c ---- */
+
+/* Reads which primary wrote the WAL.  Like the other readers here, it prints nothing. */
+extern PgraftStateFileStatus ctl_read_wal_state(const char *consensus_directory, PgraftHaWal *wal);
+
+/* Reads the request that the cluster continue with this member's data. */
+extern PgraftStateFileStatus ctl_read_restore_request(const char *consensus_directory,
+													  PgraftRestoreRequest *request);
+
+/* Reads the epoch in which an operator agreed to discard this member's WAL. */
+extern PgraftStateFileStatus ctl_read_discarded_epoch(const char *consensus_directory, uint64 *epoch);
+
+/* Reads the timeline and the source of a standby cluster. */
+extern PgraftStateFileStatus ctl_read_source_record(const char *consensus_directory,
+													uint32 *timeline, char **conninfo);
+
+/* Reads the addresses of the members' servers. */
+extern PgraftStateFileStatus ctl_read_endpoints(const char *consensus_directory,
+												PgraftEndpoints *endpoints);
+
+/* Writes a restore request durably.  Returns false after an error message. */
+extern bool ctl_write_restore_request(const char *consensus_directory, const PgraftRestoreRequest *request);
 
 /* Returns pgraft.data_dir, or its default. */
 extern char *ctl_consensus_directory(const char *data_directory);
@@ -337,7 +353,7 @@ extern uint64 ctl_confirmed_epoch(const char *consensus_directory);
 extern char *ctl_repair_request_file(const char *data_directory);
 
 /* Reads that file.  If there is none, the result is zeroed. */
-extern CtlRepairRequest ctl_read_repair_request(const char *data_directory);
+extern PgraftRepairRequest ctl_read_repair_request(const char *consensus_directory);
 
 /* Records that the data cannot be used until a repair has ended.  Returns false after an error message. */
 extern bool ctl_mark_repair_begun(const char *data_directory);
@@ -348,7 +364,7 @@ extern bool ctl_is_catching_up(const char *data_directory);
 /* Returns true if a repair has left data that only a new copy can replace. */
 extern bool ctl_repair_was_interrupted(const char *data_directory);
 
-/* Returns true if that is certain.  With a damaged PGRAFT_REPAIR_FILE, the old data may still be whole. */
+/* Returns true if that is certain.  With a damaged PGRAFT_FILE_REPAIR, the old data may still be whole. */
 extern bool ctl_repair_has_changed_data(const char *data_directory);
 
 /*

@@ -95,5 +95,6 @@ ctl_is_alone(const CtlPast *past)
 {
 	char	   *hosts = ctl_recorded_hosts(past->directory);
 
-	return hosts != NULL ? strchr(hosts, ',') == NULL : !ctl_exists(past->directory, "hosts");
+	return hosts != NULL ? strchr(hosts, ',') == NULL :
+		!pgraft_member_file_exists(past->directory, PGRAFT_FILE_HOSTS);
 }

@@ -76,19 +76,20 @@ ctl_postgres_command(const char *data_directory)
 	return ctl_more_arguments(argv, outside);
 }
 
-/* Each option stands in quotes.  NULL when none names a file that is there. */
+/* Returns the configuration file that the last command line named, or NULL if there is no such file. */
 static char *
 file_of_last_start(const char *data_directory)
 {
-	char	   *text = ctl_read_optional(ctl_paths(data_directory)->start_options);
-	char	   *found;
+	char	  **argv = ctl_read_start_options(data_directory);
+	const char *found = NULL;
+	char	   *file;
 
-	if (text == NULL ||
-		((found = strstr(text, OPTION)) == NULL && (found = strstr(text, LONG_OPTION)) == NULL))
-		return NULL;
-	found += strcspn(found, "=") + 1;
-	found[strcspn(found, "\"\n")] = '\0';
-	return access(found, F_OK) == 0 ? found : NULL;
+	for (char **word = argv; *word != NULL && found == NULL; word++)
+		if ((found = strstr(*word, OPTION)) != NULL || (found = strstr(*word, LONG_OPTION)) != NULL)
+			found += strcspn(found, "=") + 1;
+	file = found != NULL && access(found, F_OK) == 0 ? pg_strdup(found) : NULL;
+	ctl_free_list(argv);
+	return file;
 }
 
 /* Where it was when the server was adopted. */

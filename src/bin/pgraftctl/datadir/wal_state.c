@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * wal_state.c
- *	  The files of the consensus directory that describe a member's present data.
+ *	  Reads and writes the state files of the consensus directory.
  *
- * The server writes them, and src/shared/local_state.c has their formats.  They are removed with
- * the data.  A rewind can be interrupted at any point, and then leaves data that cannot be used.
+ * src/common/member_files.c lists them, and src/common/member_formats.c has their formats.
+ * A rewind can be interrupted at any point, and then leaves data that cannot be used.
  * So the file of the server's repair request contains "begun" during a rewind.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -16,24 +16,14 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
-#include "pgraft/copy.h"
 #include "pgraft/repair_wal.h"
-#include "pgraft/restored.h"
-#include "pgraft/takeover.h"
+#include "pgraft/state_file.h"
 
 #include "datadir/datadir.h"
 
-#define BEGUN "begun\n"
-
+static char *read_text(const char *consensus_directory, PgraftMemberFile file);
+static PgraftStateFileStatus free_text(char *text, PgraftStateFileStatus status);
 static bool lacks_data(const char *data_directory);
-
-/* "rejoin" is last: until it is removed, a repair counts as interrupted. */
-const char *const ctl_wal_state_files[] = {
-	PGRAFT_ENDPOINTS_FILE, PGRAFT_RESTORED, PGRAFT_WAL_STATE_FILE, PGRAFT_DISCARDED_WAL_FILE,
-	PGRAFT_RETURNED_FILE, "promotion", "position", PGRAFT_REPAIR_FILE, NULL
-};
 
 char *
 ctl_consensus_directory(const char *data_directory)
@@ -48,31 +38,100 @@ ctl_consensus_directory(const char *data_directory)
 bool
 ctl_forget_wal(const char *directory)
 {
-	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
-		if (!ctl_remove_file(psprintf("%s/%s", directory, ctl_wal_state_files[i])))
+	for (int file = 0; file < PGRAFT_MEMBER_FILES; file++)
+		if ((pgraft_member_files[file].flags & PGRAFT_REMOVED_BY_REPAIR) &&
+			!ctl_remove_file(pgraft_member_file_path(directory, file)))
 			return false;
 	return true;
+}
+
+/* Returns the text of a state file: NULL if there is none, and "" if it cannot be read. */
+static char *
+read_text(const char *consensus_directory, PgraftMemberFile file)
+{
+	char	   *path = pgraft_member_file_path(consensus_directory, file);
+	PgraftError error;
+	char	   *text = pgraft_read_state_file(path, &error);
+
+	pg_free(path);
+	return text;
+}
+
+/* Frees a text that has been parsed, and returns the parser's result. */
+static PgraftStateFileStatus
+free_text(char *text, PgraftStateFileStatus status)
+{
+	pg_free(text);
+	return status;
+}
+
+PgraftStateFileStatus
+ctl_read_wal_state(const char *consensus_directory, PgraftHaWal *wal)
+{
+	char	   *text = read_text(consensus_directory, PGRAFT_FILE_WAL_STATE);
+
+	return free_text(text, pgraft_parse_wal_state(text, wal));
+}
+
+PgraftStateFileStatus
+ctl_read_restore_request(const char *consensus_directory, PgraftRestoreRequest *request)
+{
+	char	   *text = read_text(consensus_directory, PGRAFT_FILE_RESTORED);
+
+	return free_text(text, pgraft_parse_restore_request(text, request));
+}
+
+PgraftStateFileStatus
+ctl_read_discarded_epoch(const char *consensus_directory, uint64 *epoch)
+{
+	char	   *text = read_text(consensus_directory, PGRAFT_FILE_DISCARDED_WAL);
+
+	return free_text(text, pgraft_parse_discarded_epoch(text, epoch));
+}
+
+PgraftStateFileStatus
+ctl_read_source_record(const char *consensus_directory, uint32 *timeline, char **conninfo)
+{
+	char	   *text = read_text(consensus_directory, PGRAFT_FILE_SOURCE);
+
+	return free_text(text, pgraft_parse_source_record(text, timeline, conninfo));
+}
+
+PgraftStateFileStatus
+ctl_read_endpoints(const char *consensus_directory, PgraftEndpoints *endpoints)
+{
+	char	   *text = read_text(consensus_directory, PGRAFT_FILE_ENDPOINTS);
+
+	return free_text(text, pgraft_parse_endpoints(text, endpoints));
+}
+
+bool
+ctl_write_restore_request(const char *consensus_directory, const PgraftRestoreRequest *request)
+{
+	return ctl_write_file(pgraft_member_file_path(consensus_directory, PGRAFT_FILE_RESTORED),
+						  pgraft_format_restore_request(request), 0600);
 }
 
 uint64
 ctl_confirmed_epoch(const char *consensus_directory)
 {
-	char	   *line = ctl_read_optional(psprintf("%s/" PGRAFT_WAL_STATE_FILE, consensus_directory));
 	PgraftHaWal wal;
 
-	return line != NULL && pgraft_parse_wal_state(line, &wal) == PGRAFT_STATE_FILE_GOOD ? wal.epoch : 0;
+	(void) ctl_read_wal_state(consensus_directory, &wal);
+	return wal.epoch;
 }
 
 char *
 ctl_repair_request_file(const char *data_directory)
 {
-	return psprintf("%s/" PGRAFT_REPAIR_FILE, ctl_consensus_directory(data_directory));
+	return pgraft_member_file_path(ctl_consensus_directory(data_directory), PGRAFT_FILE_REPAIR);
 }
 
 bool
 ctl_mark_repair_begun(const char *data_directory)
 {
-	return ctl_write_file(ctl_repair_request_file(data_directory), BEGUN, 0600);
+	return ctl_write_file(ctl_repair_request_file(data_directory),
+						  pgraft_format_repair_request(PGRAFT_REPAIR_FILE_BEGUN, 0, 0), 0600);
 }
 
 bool
@@ -84,14 +143,19 @@ ctl_is_catching_up(const char *data_directory)
 bool
 ctl_repair_was_interrupted(const char *data_directory)
 {
-	return lacks_data(data_directory) || pgraft_repair_has_begun(ctl_repair_request_file(data_directory));
+	PgraftRepairRequest request;
+
+	if (lacks_data(data_directory))
+		return true;
+	request = ctl_read_repair_request(ctl_consensus_directory(data_directory));
+	return pgraft_repair_has_begun(&request);
 }
 
 bool
 ctl_repair_has_changed_data(const char *data_directory)
 {
 	return lacks_data(data_directory) ||
-		strcmp(ctl_read_or_empty(ctl_repair_request_file(data_directory)), BEGUN) == 0;
+		ctl_read_repair_request(ctl_consensus_directory(data_directory)).kind == PGRAFT_REPAIR_FILE_BEGUN;
 }
 
 /* Returns whether the old data was removed for a copy that did not come. */
@@ -101,27 +165,25 @@ lacks_data(const char *data_directory)
 	return !ctl_exists(data_directory, CTL_CONTROL_FILE) && !ctl_exists(data_directory, "base");
 }
 
-CtlRepairRequest
-ctl_read_repair_request(const char *data_directory)
+/* A consensus directory that cannot be entered is no reason for a clone, so the file counts as absent. */
+PgraftRepairRequest
+ctl_read_repair_request(const char *consensus_directory)
 {
-	char	   *path = ctl_repair_request_file(data_directory);
-	CtlRepairRequest request = {.exists = access(path, F_OK) == 0};
-	char	   *text = NULL;
+	char	   *text = pgraft_member_file_exists(consensus_directory, PGRAFT_FILE_REPAIR) ?
+		read_text(consensus_directory, PGRAFT_FILE_REPAIR) : NULL;
+	PgraftRepairRequest request = pgraft_parse_repair_request(text);
 
-	if (request.exists && ctl_read_file(path, &text) &&
-		sscanf(text, "%7s epoch %llu timeline %u", request.role, &request.epoch, &request.timeline) != 3)
-		request = (CtlRepairRequest) {.exists = true};
 	pg_free(text);
-	pg_free(path);
 	return request;
 }
 
 char *
 ctl_recorded_hosts(const char *consensus_directory)
 {
-	char	   *hosts = ctl_read_optional(psprintf("%s/hosts", consensus_directory));
+	char	   *text = read_text(consensus_directory, PGRAFT_FILE_HOSTS);
+	char	   *hosts;
 
-	if (hosts != NULL)
-		hosts[strcspn(hosts, "\r\n")] = '\0';
+	(void) pgraft_parse_hosts(text, &hosts);
+	pg_free(text);
 	return hosts;
 }

@@ -23,7 +23,7 @@
 #include "server/server.h"
 #include "util/spawn.h"
 
-#define LONG_OPTION " \"--"
+#define LONG_OPTION "--"
 
 /*
  * Patroni and repmgrd keep a session open, also during a pause.  pg_autoctl is the parent of
@@ -55,20 +55,22 @@ ctl_check_no_manager(const char *data_directory, PGconn *connection)
 char *
 ctl_redundant_options(const char *data_directory)
 {
-	const char *option = ctl_read_or_empty(ctl_paths(data_directory)->start_options);
 	PQExpBuffer found = createPQExpBuffer();
 
-	while ((option = strstr(option, LONG_OPTION)) != NULL)
+	for (char **word = ctl_read_start_options(data_directory); *word != NULL; word++)
 	{
+		const char *option = *word;
 		char	   *name;
 		char	   *value;
 
+		if (strncmp(option, LONG_OPTION, strlen(LONG_OPTION)) != 0)
+			continue;
 		option += strlen(LONG_OPTION);
 		name = pnstrdup(option, strspn(option, "abcdefghijklmnopqrstuvwxyz_"));
 		if (option[strlen(name)] != '=' || strcmp(name, "config_file") == 0 || strcmp(name, "data_directory") == 0)
 			continue;
 		value = ctl_read_setting(data_directory, name);
-		if (value != NULL && strstr(option, psprintf("%s=%s\"", name, value)) == option)
+		if (value != NULL && strcmp(option + strlen(name) + 1, value) == 0)
 			appendPQExpBufferStr(found, ctl_conf_entry(name, value));
 	}
 	return found->data;
@@ -79,19 +81,19 @@ bool
 ctl_forget_options(const char *data_directory, const char *redundant)
 {
 	CtlConfLine line = {0};
-	char	   *text;
+	char	  **argv = ctl_read_start_options(data_directory);
 
-	if (*redundant == '\0')
+	if (*redundant == '\0' || argv[0] == NULL)
 		return true;
-	if (!ctl_read_file(ctl_paths(data_directory)->start_options, &text))
-		return false;
 	while (ctl_conf_next(redundant, &line))
 	{
-		char	   *option = psprintf(LONG_OPTION "%s=%s\"", ctl_conf_name(&line), ctl_conf_value(&line));
-		const char *found = strstr(text, option);
+		const char *option = psprintf(LONG_OPTION "%s=%s", ctl_conf_name(&line), ctl_conf_value(&line));
+		char	  **kept = argv;
 
-		if (found != NULL)
-			text = psprintf("%.*s%s", (int) (found - text), text, found + strlen(option));
+		for (char **word = argv; *word != NULL; word++)
+			if (strcmp(*word, option) != 0)
+				*kept++ = *word;
+		*kept = NULL;
 	}
-	return ctl_replace_file(ctl_paths(data_directory)->start_options, text);
+	return ctl_write_start_options(data_directory, argv);
 }

@@ -18,7 +18,6 @@
 #include <sys/stat.h>
 
 #include "common/file_perm.h"
-#include "pgraft/witness.h"
 
 #include "provision/provision.h"
 #include "util/spawn.h"

@@ -147,7 +147,8 @@ list_copies(const CtlOptions *options, char **directory)
 	size_t		n = 0;
 
 	ctl_exit_unless(ctl_check_not_root() && ctl_check_readable(options->data_directory));
-	*directory = psprintf("%s/" PGRAFT_REFUSED_DIRECTORY, ctl_consensus_directory(options->data_directory));
+	*directory = pgraft_member_file_path(ctl_consensus_directory(options->data_directory),
+										 PGRAFT_FILE_ARCHIVE_REFUSED);
 	if (access(*directory, R_OK | X_OK) != 0 && errno != ENOENT)
 		pg_fatal("could not open directory \"%s\": %m", *directory);
 	names = ctl_list_directory(*directory);

@@ -199,8 +199,7 @@ ctl_admit_backup(const char *directory, const CtlSource *source, const CtlSource
 		return false;
 	}
 	return ctl_write_file(psprintf("%s/" PGRAFT_CATCH_UP_FILE, directory),
-						  psprintf(PGRAFT_CATCH_UP_LINE, (unsigned long long) source->epoch,
-								   (unsigned long long) wal->end),
+						  pgraft_format_catch_up(source->epoch, wal->end),
 						  pg_file_create_mode);
 }
 

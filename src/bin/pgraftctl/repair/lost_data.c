@@ -29,7 +29,6 @@
 #include <unistd.h>
 
 #include "pgraft/storage.h"
-#include "pgraft/witness.h"
 
 #include "conf/conf.h"
 #include "datadir/journal.h"
@@ -122,7 +121,7 @@ ctl_regain_settings(const char *data_directory)
 bool
 ctl_is_witness(const char *data_directory)
 {
-	return ctl_exists(ctl_consensus_directory(data_directory), PGRAFT_WITNESS_FILE);
+	return pgraft_member_file_exists(ctl_consensus_directory(data_directory), PGRAFT_FILE_WITNESS);
 }
 
 bool

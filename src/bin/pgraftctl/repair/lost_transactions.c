@@ -27,7 +27,6 @@
 #include "common/file_utils.h"
 #include "common/relpath.h"
 
-#include "pgraft/state_file.h"
 #include "pgraft/takeover.h"
 
 #include "repair/repair.h"
@@ -45,8 +44,9 @@ static bool copy_entries(const char *from, const char *to);
 void
 ctl_record_discarded_wal(const char *data_directory, const CtlSource *source)
 {
-	char	   *state_file = psprintf("%s/" PGRAFT_DISCARDED_WAL_FILE, ctl_consensus_directory(data_directory));
-	uint64		requested_in = ctl_read_repair_request(data_directory).epoch;
+	char	   *state_file = pgraft_member_file_path(ctl_consensus_directory(data_directory),
+													 PGRAFT_FILE_DISCARDED_WAL);
+	uint64		requested_in = ctl_read_repair_request(ctl_consensus_directory(data_directory)).epoch;
 
 	if (access(state_file, F_OK) == 0)
 		return;
@@ -60,7 +60,7 @@ ctl_record_discarded_wal(const char *data_directory, const CtlSource *source)
 		if (strtou64(epoch, NULL, 10) <= Max(source->confirmed, requested_in) ||
 			(own != NULL && strcmp(member + 1, own) != 0))
 			continue;
-		if (!ctl_write_file(state_file, psprintf("%.*s\n", (int) strcspn(epoch, ":"), epoch), 0600))
+		if (!ctl_write_file(state_file, pgraft_format_discarded_epoch(strtou64(epoch, NULL, 10)), 0600))
 			pg_fatal("could not record that the data in \"%s\" must be kept", data_directory);
 		return;
 	}
@@ -69,10 +69,7 @@ ctl_record_discarded_wal(const char *data_directory, const CtlSource *source)
 bool
 ctl_is_held(const char *data_directory)
 {
-	struct stat status;
-
-	return stat(psprintf("%s/" PGRAFT_RETURNED_FILE, ctl_consensus_directory(data_directory)), &status) == 0 &&
-		status.st_size == 0;
+	return pgraft_member_is_held(ctl_consensus_directory(data_directory));
 }
 
 bool
@@ -127,14 +124,13 @@ ctl_keep_old_data(const CtlOptions *options)
 static char *
 wanted_copy(const char *data_directory)
 {
-	PgraftError error;
-	char	   *epoch = pgraft_read_state_file(psprintf("%s/" PGRAFT_DISCARDED_WAL_FILE,
-														ctl_consensus_directory(data_directory)), &error);
+	uint64		epoch;
 	char	   *copy;
 
-	if (epoch == NULL || ctl_repair_has_changed_data(data_directory))
+	if (ctl_read_discarded_epoch(ctl_consensus_directory(data_directory), &epoch) == PGRAFT_STATE_FILE_ABSENT ||
+		ctl_repair_has_changed_data(data_directory))
 		return NULL;
-	copy = pgraft_own_path(data_directory, psprintf("before-epoch-%lu", strtoul(epoch, NULL, 10)));
+	copy = pgraft_own_path(data_directory, psprintf("before-epoch-" UINT64_FORMAT, epoch));
 	return access(copy, F_OK) == 0 ? NULL : copy;
 }
 

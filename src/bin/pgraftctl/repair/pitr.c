@@ -23,11 +23,7 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
-#include "pgraft/copy.h"
 #include "pgraft/net.h"
-#include "pgraft/restored.h"
 #include "pgraft/state_file.h"
 
 #include "conf/conf.h"
@@ -98,12 +94,12 @@ ctl_report_restored(const char *data_directory)
 }
 
 bool
-ctl_request_restore(const char *data_directory, const char *when, uint32 timeline, uint32 saved)
+ctl_request_restore(const char *data_directory, PgraftRestoreKind kind, uint32 timeline, uint32 saved)
 {
+	PgraftRestoreRequest request = {.kind = kind, .timeline = timeline, .kept = saved};
+
 	return ctl_flush_data(data_directory) &&
-		ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(data_directory)),
-					   psprintf(PGRAFT_RESTORED_LINE PGRAFT_KEPT_LINE, when, timeline, saved),
-					   0600);
+		ctl_write_restore_request(ctl_consensus_directory(data_directory), &request);
 }
 
 /* The server reports no pending restart for this (src/hooks/start.c). */
@@ -144,24 +140,22 @@ void
 ctl_detect_restore(const char *data_directory)
 {
 	char	   *directory;
-	char	   *request_file;
-	char	   *text;
+	PgraftRestoreRequest request;
 
 	if (!ctl_exists(data_directory, "recovery.signal") || ctl_read_target(data_directory) == NULL)
 		return;
 	directory = ctl_consensus_directory(data_directory);
-	request_file = psprintf("%s/" PGRAFT_RESTORED, directory);
-	if (!ctl_exists(directory, PGRAFT_ENDPOINTS_FILE))
+	if (!pgraft_member_file_exists(directory, PGRAFT_FILE_ENDPOINTS))
 		return;
 
 	/* one with a timeline is about data that was restored before */
-	if (access(request_file, F_OK) == 0 && (!ctl_read_file(request_file, &text) || strstr(text, " timeline 0\n") != NULL))
+	if (ctl_read_restore_request(directory, &request) == PGRAFT_STATE_FILE_GOOD && request.timeline == 0)
 		return;
 	if (all_are_down(directory))
 	{
 		pg_log_info("the data in \"%s\" is restored to a point in time, and no other member is running: the cluster will continue with this data",
 					data_directory);
-		(void) ctl_request_restore(data_directory, PGRAFT_RESTORED_ALONE, 0, 0);
+		(void) ctl_request_restore(data_directory, PGRAFT_RESTORE_ALONE, 0, 0);
 		return;
 	}
 	pg_log_warning("the data in \"%s\" is restored to a point in time, but other members may be running with newer data",
@@ -188,27 +182,15 @@ ctl_read_target(const char *data_directory)
 	return NULL;
 }
 
-/* This server, which does not run yet, is one of them. */
+/* Returns whether each member refuses connections.  That includes this one, which does not run yet. */
 static bool
 all_are_down(const char *consensus_directory)
 {
-	char	   *text;
-	char	   *rest = NULL;
-	char	   *line;
-	bool		down;
+	PgraftEndpoints list;
+	bool		down = ctl_read_endpoints(consensus_directory, &list) == PGRAFT_STATE_FILE_GOOD;
 
-	if (!ctl_read_file(psprintf("%s/" PGRAFT_ENDPOINTS_FILE, consensus_directory), &text))
-		return false;
-	line = strtok_r(text, "\n", &rest);
-	down = line != NULL && strncmp(line, PGRAFT_ENDPOINTS_BEGIN, strlen(line)) == 0;
-	while (down && (line = strtok_r(NULL, "\n", &rest)) != NULL)
-	{
-		unsigned int port;
-		int			at = 0;
-
-		down = sscanf(line, "%*u %u %n", &port, &at) == 1 && at > 0 &&
-			pgraft_probe_postgres(line + at, port, ANSWER_MS) == PGRAFT_PROBE_REFUSES;
-	}
-	pg_free(text);
+	for (int i = 0; i < list.n && down; i++)
+		down = pgraft_probe_postgres(list.members[i].host, list.members[i].port, ANSWER_MS) ==
+			PGRAFT_PROBE_REFUSES;
 	return down;
 }

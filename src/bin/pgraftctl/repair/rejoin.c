@@ -247,7 +247,7 @@ static bool
 has_judged_backup(const char *data_directory)
 {
 	return !ctl_is_catching_up(data_directory) || !ctl_server_is_running(data_directory) ||
-		ctl_read_repair_request(data_directory).exists;
+		ctl_read_repair_request(ctl_consensus_directory(data_directory)).status != PGRAFT_STATE_FILE_ABSENT;
 }
 
 /*
@@ -516,12 +516,13 @@ ctl_apply_repair_request(const char *data_directory, CtlOwn *own)
 	const char *options = ctl_paths(data_directory)->start_options;
 	struct stat recorded;
 	struct stat started;
-	CtlRepairRequest request;
+	PgraftRepairRequest request;
 
 	if (stat(path, &recorded) == 0 && stat(options, &started) == 0 &&
 		(recorded.st_mtime != started.st_mtime ? recorded.st_mtime > started.st_mtime :
 		 recorded.st_mtim.tv_nsec > started.st_mtim.tv_nsec) &&
-		strcmp((request = ctl_read_repair_request(data_directory)).role, "reclone") == 0)
+		(request = ctl_read_repair_request(ctl_consensus_directory(data_directory))).kind ==
+		PGRAFT_REPAIR_FILE_RECLONE)
 	{
 		own->role = "reclone";
 		own->timeline = request.timeline;
@@ -536,18 +537,18 @@ ctl_apply_repair_request(const char *data_directory, CtlOwn *own)
 static char *
 refuse_rewind(const char *data_directory, const CtlSource *source)
 {
-	CtlRepairRequest request = ctl_read_repair_request(data_directory);
+	PgraftRepairRequest request = ctl_read_repair_request(ctl_consensus_directory(data_directory));
 	TimeLineID	timeline = source->timeline;
 	ControlFileData control;
 
-	if (!request.exists)
+	if (request.status == PGRAFT_STATE_FILE_ABSENT)
 		return pg_strdup("this server has not recorded whether a rewind is possible");
-	if (strcmp(request.role, "rewind") != 0 || ctl_is_catching_up(data_directory) ||
+	if (request.kind != PGRAFT_REPAIR_FILE_REWIND || ctl_is_catching_up(data_directory) ||
 		ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
 		return pg_strdup("");
 	if (request.epoch != source->epoch)
 		return psprintf("a rewind was possible in epoch %llu, but the primary is in epoch %llu: cloning instead",
-						request.epoch, (unsigned long long) source->epoch);
+						(unsigned long long) request.epoch, (unsigned long long) source->epoch);
 	if (timeline == request.timeline || timeline == control.checkPointCopy.ThisTimeLineID ||
 		timeline == control.minRecoveryPointTLI)
 		return psprintf("this server and the primary have different timelines with the same number, %u: cloning instead",
@@ -558,7 +559,7 @@ refuse_rewind(const char *data_directory, const CtlSource *source)
 bool
 ctl_follows_source(const char *data_directory)
 {
-	return access(psprintf("%s/" PGRAFT_SOURCE_FILE, ctl_consensus_directory(data_directory)), F_OK) == 0;
+	return pgraft_member_file_exists(ctl_consensus_directory(data_directory), PGRAFT_FILE_SOURCE);
 }
 
 bool
@@ -593,17 +594,19 @@ find_source_host(const CtlOptions *options, CtlSource *source)
 {
 	const char *directory = options->data_directory;
 	char	   *login = ctl_read_login(directory);
-	char	   *recorded = ctl_read_or_empty(psprintf("%s/" PGRAFT_SOURCE_FILE, ctl_consensus_directory(directory)));
-	TimeLineID	timeline = (TimeLineID) strtoul(recorded, &recorded, 10);
-	CtlSourceHosts list = {.source = recorded};
 	CtlWait		wait = ctl_begin_wait("the first checkpoint of the source's new primary",
 									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
+	char	   *recorded;
+	TimeLineID	timeline;
+	CtlSourceHosts list = {0};
 	ControlFileData control;
 	CtlPast		past;
 	int			host;
 
-	if (options->from != NULL || list.source[0] == '\0' || !ctl_read_identity(directory, &past))
+	(void) ctl_read_source_record(ctl_consensus_directory(directory), &timeline, &recorded);
+	if (options->from != NULL || recorded == NULL || !ctl_read_identity(directory, &past))
 		return false;
+	list.source = recorded;
 	list.cluster = past.cluster_id;
 	for (;;)
 	{
@@ -619,7 +622,7 @@ find_source_host(const CtlOptions *options, CtlSource *source)
 			break;
 	}
 	ctl_take_source_host(&list, host, login, source);
-	source->epoch = ctl_read_repair_request(directory).epoch;
+	source->epoch = ctl_read_repair_request(ctl_consensus_directory(directory)).epoch;
 	return true;
 }
 

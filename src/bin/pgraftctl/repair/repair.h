@@ -481,7 +481,8 @@ extern void ctl_report_restored(const char *data_directory);
  * `saved`, which
  * may be 0.  Returns false after an error message.
  */
-extern bool ctl_request_restore(const char *data_directory, const char *when, uint32 timeline, uint32 saved);
+extern bool ctl_request_restore(const char *data_directory, PgraftRestoreKind kind, uint32 timeline,
+								uint32 saved);
 
 /* Returns the recovery target as a line of postgresql.conf, or NULL if there is none. */
 extern char *ctl_read_target(const char *data_directory);

@@ -24,7 +24,6 @@
 
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
-#include "pgraft/restored.h"
 
 #include "repair/repair.h"
 #include "server/server.h"
@@ -98,7 +97,7 @@ run_restore(CtlOptions *options)
 	ctl_warn_of_slots_at_restore(directory);
 	ctl_exit_unless(ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") &&
 					ctl_request_restore(directory, needs_check ?
-										PGRAFT_RESTORED_CHECK : PGRAFT_RESTORED_ALWAYS, timeline, 0));
+										PGRAFT_RESTORE_CHECK : PGRAFT_RESTORE_ALWAYS, timeline, 0));
 	if (recover_to_target(options))
 	{
 		if (needs_check && !check_end(options))
@@ -112,7 +111,7 @@ run_restore(CtlOptions *options)
 		 * the next backup in this directory may be restored for another
 		 * purpose
 		 */
-		(void) unlink(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(directory)));
+		(void) unlink(pgraft_member_file_path(ctl_consensus_directory(directory), PGRAFT_FILE_RESTORED));
 		pg_log_error("recovery has failed, and the other members keep their data");
 		pg_log_error_hint("Check the recovery target, \"restore_command\" and the files in the archive, restore the backup again, and retry the command.");
 		pg_log_error_hint("To make this server a standby instead, run: %s rejoin --force -D %s", ctl_program(), ctl_shell_word(directory));
@@ -179,11 +178,10 @@ find_restored(const char *data_directory, uint32 *timeline)
 static uint32
 unchecked_timeline(const char *data_directory)
 {
-	unsigned int timeline = 0;
+	PgraftRestoreRequest request;
 
-	(void) sscanf(ctl_read_or_empty(psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(data_directory))),
-				  PGRAFT_RESTORED_BEGIN PGRAFT_RESTORED_CHECK " timeline %u", &timeline);
-	return timeline;
+	(void) ctl_read_restore_request(ctl_consensus_directory(data_directory), &request);
+	return request.kind == PGRAFT_RESTORE_CHECK ? request.timeline : 0;
 }
 
 /* Returns whether the server waits for check_end().  If it has a leader, it first restarts as a standby. */
@@ -231,7 +229,7 @@ check_end(const CtlOptions *options)
 	connection = ctl_connect_to_own(directory);
 	saved = ctl_find_later_wal(connection, end);
 	PQfinish(connection);
-	return ctl_request_restore(directory, PGRAFT_RESTORED_ALWAYS, timeline, saved);
+	return ctl_request_restore(directory, PGRAFT_RESTORE_ALWAYS, timeline, saved);
 }
 
 static int

@@ -26,9 +26,6 @@
 #include "repair/repair.h"
 #include "util/spawn.h"
 
-#define OPTIONS_FILE "%s/task.options"
-#define BACKUP_MARKER "%s/task.backup"
-
 static char *backup_marker(const char *data_directory);
 static char *next_line(const char **text);
 
@@ -37,7 +34,8 @@ ctl_leave_task_options(const CtlOptions *options)
 {
 	if (options->with != NULL && !ctl_write_file(backup_marker(options->data_directory), "", 0600))
 		return false;
-	return ctl_write_file(psprintf(OPTIONS_FILE, ctl_consensus_directory(options->data_directory)),
+	return ctl_write_file(pgraft_member_file_path(ctl_consensus_directory(options->data_directory),
+												  PGRAFT_FILE_TASK_OPTIONS),
 						  psprintf("%d\n%s\n%s\n%s", (int) getpid(), options->max_rate != NULL ? options->max_rate : "",
 								   options->delta ? "delta" : "", options->with != NULL ? options->with : ""), 0600);
 }
@@ -45,7 +43,8 @@ ctl_leave_task_options(const CtlOptions *options)
 void
 ctl_take_task_options(CtlOptions *options)
 {
-	const char *path = psprintf(OPTIONS_FILE, ctl_consensus_directory(options->data_directory));
+	const char *path = pgraft_member_file_path(ctl_consensus_directory(options->data_directory),
+											   PGRAFT_FILE_TASK_OPTIONS);
 	const char *text = ctl_read_or_empty(path);
 	const char *rate;
 
@@ -69,7 +68,7 @@ ctl_remove_backup_marker(const char *data_directory)
 static char *
 backup_marker(const char *data_directory)
 {
-	return psprintf(BACKUP_MARKER, ctl_consensus_directory(data_directory));
+	return pgraft_member_file_path(ctl_consensus_directory(data_directory), PGRAFT_FILE_TASK_BACKUP);
 }
 
 /* Returns the first line of the text, and skips it. */

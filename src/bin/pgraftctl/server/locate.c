@@ -124,17 +124,9 @@ exec_program_of(const char *major, const char *data_directory, char **argv)
 static char *
 program_of_last_start(const char *data_directory)
 {
-	char	   *text = data_directory != NULL ?
-		ctl_read_or_empty(ctl_paths(data_directory)->start_options) : "";
-	char	   *arguments;
+	const char *postgres = data_directory != NULL ? ctl_read_start_options(data_directory)[0] : NULL;
 
-	if (text[0] == '\0')
-		return NULL;
-	arguments = strstr(text, " \"");
-	if (arguments != NULL)
-		*arguments = '\0';
-	get_parent_directory(text);
-	return realpath(psprintf("%s/pgraftctl", text), NULL);
+	return postgres != NULL ? realpath(psprintf("%s/pgraftctl", ctl_parent(postgres)), NULL) : NULL;
 }
 
 char *

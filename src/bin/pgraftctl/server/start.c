@@ -220,35 +220,18 @@ ctl_repeat_last_start(const char *data_directory, const char *log_file, int time
 		pg_log_info("see the server log \"%s\"", log_file);
 }
 
-/* The file has the program, and each argument in double quotes.  It escapes nothing. */
+/* Returns the command line of the last start with absolute paths, or NULL after an error message. */
 static char **
 last_arguments(const char *data_directory)
 {
 	PQExpBuffer words = createPQExpBuffer();
-	const char *separator = " \"";
-	size_t		length = strlen(data_directory);
-	char	   *text;
 
-	if (!ctl_read_file(ctl_paths(data_directory)->start_options, &text))
-		return NULL;
-	while (*text != '\0' && strcmp(text, "\n") != 0 && strcmp(text, "\"\n") != 0)
-	{
-		/* quotes in the directory's name separate nothing */
-		if (strncmp(text, data_directory, length) == 0)
-		{
-			appendPQExpBufferStr(words, data_directory);
-			text += length;
-		}
-		else if (strncmp(text, separator, strlen(separator)) == 0)
-		{
-			appendPQExpBufferChar(words, '\0');
-			text += strlen(separator);
-			separator = "\" \"";
-		}
-		else
-			appendPQExpBufferChar(words, *text++);
-	}
-	return split_arguments(words->data, words->len + 1, data_directory);
+	for (char **word = ctl_read_start_options(data_directory); *word != NULL; word++)
+		appendBinaryPQExpBuffer(words, *word, strlen(*word) + 1);
+	if (words->len > 0)
+		return split_arguments(words->data, words->len, data_directory);
+	pg_log_error("file \"%s\" is missing, empty or unreadable", ctl_paths(data_directory)->start_options);
+	return NULL;
 }
 
 static pid_t

@@ -278,7 +278,7 @@ exchange(const CtlOptions *options)
 	(void) ctl_end_orphans(directory);
 	if (ctl_end_requested)
 		pg_log_info("the supervisor is ending, discarding the copy in \"%s\"", directory);
-	else if (!ctl_read_repair_request(directory).exists ||
+	else if (!pgraft_member_file_exists(consensus_directory, PGRAFT_FILE_REPAIR) ||
 			 ctl_confirmed_epoch(consensus_directory) > copy_epoch)
 		pg_log_info("the server in \"%s\" has newer data than the copy, discarding the copy", directory);
 	else if (!ctl_can_keep_old_data(options))

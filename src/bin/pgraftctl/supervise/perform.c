@@ -94,7 +94,7 @@ perform_task(CtlOptions *options, const char *file)
 		pg_log_error("no task was requested for the server in \"%s\"", options->data_directory);
 		return CTL_FAILED;
 	}
-	log = psprintf("%s.log", file);
+	log = pgraft_member_file_path(ctl_parent(file), PGRAFT_FILE_TASK_LOG);
 	if (!redirect_output(log))
 		return CTL_FAILED;
 	if (!lock_or_leave(options->data_directory, file, &locked))
@@ -234,7 +234,7 @@ read_task(const char *path, PgraftTask *task)
 	memset(task, 0, sizeof(*task));
 	if (access(path, F_OK) != 0 || !ctl_read_file(path, &line))
 		return false;
-	good = pgraft_task_parse(task, line);
+	good = pgraft_parse_task_file(line, task) == PGRAFT_STATE_FILE_GOOD;
 	pg_free(line);
 	return good;
 }

@@ -48,8 +48,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "pgraft/restored.h"
-
 #include "cli/cli.h"
 #include "cli/options.h"
 #include "cluster/cluster.h"
@@ -245,7 +243,7 @@ run_server(const CtlOptions *options, Life *life)
 
 	/* the configuration may have been unreadable before */
 	consensus_directory = ctl_consensus_directory(directory);
-	task_file = psprintf("%s/%s", consensus_directory, PGRAFT_TASK_FILE);
+	task_file = pgraft_member_file_path(consensus_directory, PGRAFT_FILE_TASK);
 	ctl_fail_abandoned_task(task_file);
 	ctl_watch_copy(directory);
 	if (!ctl_server_is_running(directory))
@@ -324,7 +322,7 @@ examine_failure(const CtlOptions *options, Life *life)
 	{
 		/* restored data that met another cluster has left a repair request */
 		failure.is_restored = life->restores ||
-			ctl_was_restored(directory, ctl_read_repair_request(directory).timeline);
+			ctl_was_restored(directory, ctl_read_repair_request(consensus_directory).timeline);
 		failure.lacks_disk = ctl_lacks_disk(directory);
 		failure.copies = ctl_read_copies(consensus_directory);
 	}
@@ -393,7 +391,7 @@ live(const CtlOptions *options, Life *life)
 	bool		had_started = ctl_has_started(options->data_directory);
 
 	life->restores = ctl_exists(options->data_directory, "recovery.signal") ||
-		ctl_exists(consensus_directory, PGRAFT_RESTORED);
+		pgraft_member_file_exists(consensus_directory, PGRAFT_FILE_RESTORED);
 	life->taken_over = ctl_is_server(postmaster, options->data_directory);
 	if (life->taken_over)
 		pg_log_info("taking over the server in \"%s\", process %d", options->data_directory,

@@ -19,8 +19,6 @@
 
 #include <unistd.h>
 
-#include "pgraft/restored.h"
-
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
@@ -103,19 +101,20 @@ await_role(PGconn *connection, int seconds, CtlState *state)
 static int
 promote_kept_member(const CtlOptions *options, PGconn *connection, const CtlState *state)
 {
-	char	   *request = psprintf("%s/" PGRAFT_RESTORED, ctl_consensus_directory(options->data_directory));
+	const char *consensus_directory = ctl_consensus_directory(options->data_directory);
+	PgraftRestoreRequest request = {
+		.kind = options->allow_data_loss ? PGRAFT_RESTORE_DISCARD : PGRAFT_RESTORE_BACK,
+		.timeline = state->timeline
+	};
 	CtlUpgrade	journal = {.directory = pg_strdup(options->data_directory)};
 	int			code;
 
 	if (!confirm_loss(options, connection, state))
 		return options->check && (state->is_lossless || options->allow_data_loss) ? CTL_OK : CTL_FAILED;
 
-	if (!ctl_write_file(request,
-						psprintf(PGRAFT_RESTORED_LINE, options->allow_data_loss ? PGRAFT_RESTORED_DISCARD :
-								 PGRAFT_RESTORED_BACK,
-								 state->timeline), 0600))
+	if (!ctl_write_restore_request(consensus_directory, &request))
 		return CTL_FAILED;
-	code = await_promotion(options, request);
+	code = await_promotion(options, pgraft_member_file_path(consensus_directory, PGRAFT_FILE_RESTORED));
 	if (code != CTL_OK)
 		return code;
 	(void) ctl_forget_upgrade(&journal);

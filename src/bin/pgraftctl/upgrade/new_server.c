@@ -59,7 +59,8 @@ ctl_finish_upgrade(const CtlOptions *options, CtlUpgrade *upgrade)
 static int
 finish_primary(const CtlOptions *options, const CtlOptions *there, CtlUpgrade *upgrade)
 {
-	int			hold = open(psprintf("%s/" PGRAFT_RESTORED, upgrade->new_consensus), O_RDONLY | O_CLOEXEC);
+	int			hold = open(pgraft_member_file_path(upgrade->new_consensus,
+													PGRAFT_FILE_RESTORED), O_RDONLY | O_CLOEXEC);
 	int64		deadline;
 	bool		is_primary;
 	bool		has_statistics = false;

@@ -23,21 +23,17 @@
 #include <unistd.h>
 
 #include "common/file_utils.h"
-#include "pgraft/restored.h"
 
 #include "datadir/datadir.h"
 #include "repair/repair.h"
 #include "server/server.h"
 #include "upgrade/upgrade.h"
 
-#define ASIDE ".before-upgrade"
-#define START_OPTIONS "postmaster.opts"
-#define FORMER_DIRECTORY "%s/upgraded_from" /* in the consensus directory */
-
 static bool put_start_options_back(const CtlUpgrade *upgrade);
 static bool move_member(const CtlUpgrade *upgrade);
 static bool disable_database(const char *data_directory);
 static bool set_aside(const char *directory, bool awaits_copy);
+static char *aside_path(const char *directory, PgraftMemberFile file);
 static bool put_back(const char *directory);
 static bool starts_no_server(const char *work);
 static bool end_server_of_upgrade(const char *data_directory);
@@ -57,13 +53,13 @@ ctl_keep_start_options(const CtlUpgrade *upgrade)
 	char	   *text;
 
 	return ctl_read_file(ctl_paths(upgrade->directory)->start_options, &text) &&
-		ctl_write_file(psprintf("%s/" START_OPTIONS, upgrade->work), text, 0600);
+		ctl_write_file(ctl_paths(upgrade->work)->start_options, text, 0600);
 }
 
 static bool
 put_start_options_back(const CtlUpgrade *upgrade)
 {
-	char	   *kept = psprintf("%s/" START_OPTIONS, upgrade->work);
+	const char *kept = ctl_paths(upgrade->work)->start_options;
 	char	   *text;
 
 	return access(kept, F_OK) != 0 ||
@@ -75,17 +71,17 @@ bool
 ctl_switch_databases(CtlUpgrade *upgrade, uint32 timeline)
 {
 	char	   *data = psprintf("%s/data", upgrade->work);
+	PgraftRestoreRequest request = {
+		.kind = PGRAFT_RESTORE_UPGRADE, .timeline = timeline, .upgraded_lsn = upgrade->old_end,
+		.has_standbys = upgrade->has_standbys, .kept = upgrade->kept
+	};
 
 	if (!ctl_install_settings(upgrade, data) || !move_member(upgrade) ||
 		!set_aside(upgrade->new_consensus, upgrade->follows && !upgrade->is_converted) ||
-		!ctl_write_file(psprintf(FORMER_DIRECTORY, upgrade->new_consensus), upgrade->directory, 0600))
+		!ctl_write_file(pgraft_member_file_path(upgrade->new_consensus, PGRAFT_FILE_UPGRADED_FROM),
+						upgrade->directory, 0600))
 		return false;
-	if (timeline != 0 &&
-		!ctl_write_file(psprintf("%s/" PGRAFT_RESTORED, upgrade->new_consensus),
-						psprintf(PGRAFT_RESTORED_LINE PGRAFT_UPGRADED_LINE PGRAFT_KEPT_LINE,
-								 PGRAFT_RESTORED_UPGRADE, timeline,
-								 (unsigned long long) upgrade->old_end, upgrade->has_standbys, upgrade->kept),
-						0600))
+	if (timeline != 0 && !ctl_write_restore_request(upgrade->new_consensus, &request))
 		return false;
 
 	/* of the server that pg_upgrade has started: a restart would repeat them */
@@ -113,7 +109,8 @@ disable_database(const char *data_directory)
 char *
 ctl_former_directory(const char *data_directory)
 {
-	return ctl_read_optional(psprintf(FORMER_DIRECTORY, ctl_consensus_directory(data_directory)));
+	return ctl_read_optional(pgraft_member_file_path(ctl_consensus_directory(data_directory),
+													 PGRAFT_FILE_UPGRADED_FROM));
 }
 
 /*
@@ -123,12 +120,19 @@ ctl_former_directory(const char *data_directory)
 static bool
 set_aside(const char *directory, bool awaits_copy)
 {
-	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
-		if (!(awaits_copy && strcmp(ctl_wal_state_files[i], PGRAFT_WAL_STATE_FILE) == 0) &&
-			!move(psprintf("%s/%s", directory, ctl_wal_state_files[i]),
-				  psprintf("%s/%s" ASIDE, directory, ctl_wal_state_files[i])))
+	for (int file = 0; file < PGRAFT_MEMBER_FILES; file++)
+		if ((pgraft_member_files[file].flags & PGRAFT_SET_ASIDE_BY_UPGRADE) &&
+			!(awaits_copy && file == PGRAFT_FILE_WAL_STATE) &&
+			!move(pgraft_member_file_path(directory, file), aside_path(directory, file)))
 			return false;
 	return true;
+}
+
+/* Returns the path that a state file has while it is set aside. */
+static char *
+aside_path(const char *directory, PgraftMemberFile file)
+{
+	return psprintf("%s.before-upgrade", pgraft_member_file_path(directory, file));
 }
 
 static bool
@@ -280,7 +284,7 @@ ctl_switch_to_old_directory(const CtlUpgrade *upgrade)
 		!set_aside(upgrade->consensus, true))
 		return false;
 	ctl_remove_old_state_files(&reverse);
-	return ctl_remove_file(psprintf(FORMER_DIRECTORY, upgrade->consensus)) &&
+	return ctl_remove_file(pgraft_member_file_path(upgrade->consensus, PGRAFT_FILE_UPGRADED_FROM)) &&
 		(ctl_is_witness(upgrade->directory) ? move(psprintf("%s.old", control), control) :
 		 ctl_mark_repair_begun(upgrade->directory));
 }
@@ -289,8 +293,9 @@ ctl_switch_to_old_directory(const CtlUpgrade *upgrade)
 void
 ctl_remove_old_state_files(const CtlUpgrade *upgrade)
 {
-	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
-		(void) unlink(psprintf("%s/%s" ASIDE, upgrade->new_consensus, ctl_wal_state_files[i]));
+	for (int file = 0; file < PGRAFT_MEMBER_FILES; file++)
+		if (pgraft_member_files[file].flags & PGRAFT_SET_ASIDE_BY_UPGRADE)
+			(void) unlink(aside_path(upgrade->new_consensus, file));
 	(void) ctl_remove_tree(ctl_record_directory(upgrade->directory));
 }
 
@@ -312,21 +317,20 @@ starts_no_server(const char *work)
 static bool
 end_server_of_upgrade(const char *data_directory)
 {
-	const char *path = ctl_paths(data_directory)->start_options;
-	char	   *text;
-
-	return !ctl_server_is_running(data_directory) || !ctl_read_file(path, &text) ||
-		strstr(text, "\"-b\"") == NULL || ctl_stop_server(data_directory) == CTL_OK;
+	for (char **word = ctl_read_start_options(data_directory); *word != NULL; word++)
+		if (strcmp(*word, "-b") == 0)
+			return !ctl_server_is_running(data_directory) || ctl_stop_server(data_directory) == CTL_OK;
+	return true;
 }
 
 static bool
 put_back(const char *directory)
 {
-	(void) unlink(psprintf("%s/" PGRAFT_RESTORED, directory));
-	(void) unlink(psprintf(FORMER_DIRECTORY, directory));
-	for (size_t i = 0; ctl_wal_state_files[i] != NULL; i++)
-		if (!move(psprintf("%s/%s" ASIDE, directory, ctl_wal_state_files[i]),
-				  psprintf("%s/%s", directory, ctl_wal_state_files[i])))
+	(void) unlink(pgraft_member_file_path(directory, PGRAFT_FILE_RESTORED));
+	(void) unlink(pgraft_member_file_path(directory, PGRAFT_FILE_UPGRADED_FROM));
+	for (int file = 0; file < PGRAFT_MEMBER_FILES; file++)
+		if ((pgraft_member_files[file].flags & PGRAFT_SET_ASIDE_BY_UPGRADE) &&
+			!move(aside_path(directory, file), pgraft_member_file_path(directory, file)))
 			return false;
 	return true;
 }

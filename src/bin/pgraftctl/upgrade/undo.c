@@ -198,12 +198,11 @@ ctl_can_undo(const CtlUpgrade *upgrade)
 {
 	char	   *first = ctl_read_optional(psprintf(FIRST_CHECKPOINT, upgrade->work));
 	char	   *last;
-	struct stat status;
 
 	if (first == NULL)
 		return upgrade->state < CTL_UPGRADE_STARTED &&
 			access(psprintf(FIRST_CHECKPOINT, upgrade->work), F_OK) != 0;
-	return lstat(psprintf("%s/promotion", upgrade->new_consensus), &status) != 0 &&
+	return !pgraft_member_file_exists(upgrade->new_consensus, PGRAFT_FILE_PROMOTION) &&
 		(last = new_checkpoint(upgrade)) != NULL && strcmp(last, first) == 0;
 }
 
