@@ -293,6 +293,7 @@ install_ha(void)
 	pgraft_ha_install_seal();
 	pgraft_ha_install_conninfo();
 	pgraft_ha_install_replay();
+	pgraft_ha_install_first_snapshot();
 	pgraft_ha_install_damage_file();
 	pgraft_ha_install_tablespaces();
 	pgraft_ha_install_prepared_files();

@@ -129,6 +129,10 @@ extern void pgraft_ha_init_recovery_shmem(bool as_standby);
  */
 extern void pgraft_ha_restore_control_file(void);
 
+/* ---- first_snapshot.c ---- */
+/* Installs the hook that makes all commits from before the redo point visible on a standby. */
+extern void pgraft_ha_install_first_snapshot(void);
+
 /* ---- timeline_end.c ---- */
 /*
  * Writes the missing segment of each timeline that began and ended in the segment of
