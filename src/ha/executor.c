@@ -256,6 +256,8 @@ run_turn(void)
 		pgraft_ha_log_wait(&here->document, &here->local);
 		pgraft_ha_watch_source(&here->document);
 	}
+	if (here->local.role == PGRAFT_HA_ROLE_STANDBY)
+		pgraft_ha_watch_brief_timelines();
 	return is_held ? Min(pause, PGRAFT_NEAR_MS) : pause;
 }
 

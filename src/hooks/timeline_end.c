@@ -9,7 +9,8 @@
  *
  * - Two promotions in quick succession make a timeline that begins and ends in one segment.  A
  *   walsender that sends the timeline before it looks for the segment under the name of this
- *   one, and says that the WAL was removed.  So a promoted server writes that file.
+ *   one, and says that the WAL was removed.  So "pgraft ha" writes that file if it is missing,
+ *   as it can be after a promotion, a rewind, or replay from the archive.
  * - A standby that replays the copy reads prepared transactions again at each checkpoint
  *   record, under the name of the timeline that it replays.  Without that file it fails, and
  *   fails again after each start.  So the startup process writes the file before it replays
@@ -37,34 +38,51 @@
 #include "access/xlogrecovery.h"
 #include "catalog/pg_control.h"
 #include "common/file_perm.h"
+#include "miscadmin.h"
 #include "storage/fd.h"
 
 #include "pgraft/hooks.h"
 
-#define TEMPORARY_FILE XLOGDIR "/xlogtemp.pgraft"	/* recovery removes such
-													 * files */
+/* Recovery removes files with such names.  Both processes may write at once. */
+#define TEMPORARY_FILE (AmStartupProcess() ? XLOGDIR "/xlogtemp.pgraft" : XLOGDIR "/xlogtemp.pgraft_brief")
 
 static bool has_segment(TimeLineID timeline, XLogSegNo segment);
 static void write_end(TimeLineID timeline, XLogRecPtr end, TimeLineID source);
 static void copy_wal(int to, int from, size_t length);
 
+/* The history has the newest timeline first.  The newest one that begins in a segment has all of it. */
 void
-pgraft_ha_keep_brief_timelines(TimeLineID timeline, XLogRecPtr fork)
+pgraft_ha_keep_brief_timelines(TimeLineID timeline)
 {
-	XLogSegNo	segment = fork / wal_segment_size;
 	List	   *history = readTimeLineHistory(timeline);
+	TimeLineID	source = timeline;
 	ListCell   *cell;
 
 	foreach(cell, history)
 	{
 		const TimeLineHistoryEntry *entry = lfirst(cell);
+		XLogSegNo	segment = entry->begin / wal_segment_size;
 
-		if (entry->end != InvalidXLogRecPtr && entry->begin != InvalidXLogRecPtr &&
-			entry->begin / wal_segment_size == segment &&
-			entry->end / wal_segment_size == segment && !has_segment(entry->tli, segment))
-			write_end(entry->tli, entry->end, timeline);
+		if (entry->end == InvalidXLogRecPtr || entry->end / wal_segment_size != segment)
+			source = entry->tli;
+		else if (has_segment(source, segment) && !has_segment(entry->tli, segment))
+			write_end(entry->tli, entry->end, source);
 	}
 	list_free_deep(history);
+}
+
+void
+pgraft_ha_watch_brief_timelines(void)
+{
+	static TimeLineID checked = 0;
+	TimeLineID	replayed;
+
+	if (!HotStandbyActive() || GetXLogReplayRecPtr(&replayed) == InvalidXLogRecPtr || replayed == checked)
+		return;
+
+	/* first, so that a full disk fails only one turn */
+	checked = replayed;
+	pgraft_ha_keep_brief_timelines(replayed);
 }
 
 void

@@ -328,6 +328,9 @@ extern char *ctl_segment_name(uint32 timeline, uint64 segment, int segment_size)
 /* Returns the name of the file that has all of a segment in that history. */
 extern char *ctl_segment_in(CtlHistory history, uint64 segment, int segment_size);
 
+/* Returns whether a walsender with that history may open the file of this timeline and segment. */
+extern bool ctl_serves_segment(CtlHistory history, uint32 timeline, uint64 segment, int segment_size);
+
 /* Returns where the recovery of this data begins, by its backup label or else by its control file. */
 extern uint64 ctl_recovery_start(const char *directory, const ControlFileData *control);
 

@@ -42,6 +42,7 @@ typedef struct OwnWal
 	char	   *contents;
 } OwnWal;
 
+static bool is_shared(const char *name, const CtlSharedWal *shared, uint64 fork);
 static void fetch_to_checkpoint(OwnWal *wal);
 static bool read_header(OwnWal *wal, uint64 lsn, XLogRecord *header);
 static bool load_segment(OwnWal *wal, uint64 segment);
@@ -74,19 +75,30 @@ ctl_keep_shared_wal(const char *data_directory, const char *directory, const cha
 	names = ctl_list_directory(wal);
 	for (char **name = names; *name != NULL; name++)
 	{
-		TimeLineID	timeline;
-		XLogSegNo	segment;
-
-		if (!IsXLogFileName(*name))
-			continue;
-		XLogFromFileName(*name, &timeline, &segment, control.xlog_seg_size);
-		if (segment < shared->end &&
-			strcmp(*name, ctl_segment_in(shared->history, segment, (int) control.xlog_seg_size)) == 0 &&
+		if (is_shared(*name, shared, fork) &&
 			link(psprintf("%s/%s", wal, *name), psprintf("%s/%s", ctl_paths(data_directory)->wal, *name)) != 0 &&
 			errno != EEXIST)
 			shared->end = 0;	/* a file system without hard links */
 	}
 	ctl_free_list(names);
+}
+
+/*
+ * Returns whether a walsender may need this file of pg_wal for the WAL before the fork.  That includes the
+ * older history files, which a source that was cloned later does not have.
+ */
+static bool
+is_shared(const char *name, const CtlSharedWal *shared, uint64 fork)
+{
+	TimeLineID	timeline;
+	XLogSegNo	segment;
+
+	if (IsTLHistoryFileName(name))
+		return fork != 0 && strtoul(name, NULL, 16) <= ctl_timeline_at(shared->history, fork - 1);
+	if (!IsXLogFileName(name))
+		return false;
+	XLogFromFileName(name, &timeline, &segment, shared->segment_size);
+	return segment < shared->end && ctl_serves_segment(shared->history, timeline, segment, shared->segment_size);
 }
 
 /*

@@ -131,6 +131,22 @@ ctl_segment_in(CtlHistory history, uint64 segment, int segment_size)
 	return ctl_segment_name(ctl_timeline_at(history, last_byte), segment, segment_size);
 }
 
+/* A walsender reads the end of a timeline from the first file of the next one, however brief that is. */
+bool
+ctl_serves_segment(CtlHistory history, uint32 timeline, uint64 segment, int segment_size)
+{
+	bool		serves = ctl_timeline_at(history, (segment + 1) * segment_size - 1) == timeline;
+	uint32		next;
+	uint64		end;
+
+	for (uint64 begin = 0; begin != PG_UINT64_MAX && !serves; begin = end)
+	{
+		next_timeline(&history, &next, &end);
+		serves = next == timeline && begin / segment_size == segment;
+	}
+	return serves;
+}
+
 uint64
 ctl_recovery_start(const char *directory, const ControlFileData *control)
 {
