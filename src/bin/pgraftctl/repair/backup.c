@@ -198,6 +198,8 @@ ctl_admit_backup(const char *directory, const CtlSource *source, const CtlSource
 		pg_log_error_hint("Take a new backup.");
 		return false;
 	}
+	if (!ctl_check_backup_checksums(directory))
+		return false;
 	return ctl_write_file(psprintf("%s/" PGRAFT_CATCH_UP_FILE, directory),
 						  pgraft_format_catch_up(source->epoch, wal->end),
 						  pg_file_create_mode);

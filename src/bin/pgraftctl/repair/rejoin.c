@@ -553,6 +553,8 @@ refuse_rewind(const char *data_directory, const CtlSource *source)
 		timeline == control.minRecoveryPointTLI)
 		return psprintf("this server and the primary have different timelines with the same number, %u: cloning instead",
 						timeline);
+	if (ctl_only_source_has_checksums(data_directory, source))
+		return pg_strdup("the primary has data checksums, and this server does not: cloning instead");
 	return NULL;
 }
 

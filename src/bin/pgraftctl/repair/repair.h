@@ -295,6 +295,20 @@ extern char *ctl_find_file_access(const char *conninfo);
 /* Like ctl_tree_fingerprint(), for a data directory with its WAL and its tablespaces. */
 extern uint64 ctl_data_fingerprint(const char *directory);
 
+/* ---- checksums.c ---- */
+
+/* Returns whether the control file in this directory enables data checksums. */
+extern bool ctl_has_checksums(const char *directory);
+
+/* Returns whether the source is known to have data checksums that this member lacks.  No rewind works then. */
+extern bool ctl_only_source_has_checksums(const char *data_directory, const CtlSource *source);
+
+/* Returns whether rewound pages fit their new control file.  Warns if the rewind has changed the setting. */
+extern bool ctl_check_rewound_checksums(const char *directory, bool had_checksums);
+
+/* Returns false after an error message if a restored backup enables checksums that its pages lack. */
+extern bool ctl_check_backup_checksums(const char *directory);
+
 /* ---- timelines.c ---- */
 
 typedef struct CtlHistory

@@ -49,6 +49,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	ControlFileData control;
 	bool		was_shut_down = ctl_read_control(data_directory, &control) == CTL_CONTROL_GOOD &&
 		(control.state == DB_SHUTDOWNED || control.state == DB_SHUTDOWNED_IN_RECOVERY);
+	bool		had_checksums = ctl_has_checksums(data_directory);
 	CtlRewind	outcome;
 	CtlSharedWal shared;
 	char	   *conninfo;
@@ -76,7 +77,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	if (outcome == CTL_REWIND_DONE)
 	{
 		bool		usable = was_rewound(directory, data_directory, conninfo, &shared) &&
-			check_tablespaces(directory);
+			check_tablespaces(directory) && ctl_check_rewound_checksums(directory, had_checksums);
 
 		source->deposed = usable && !ctl_confirm_primary(source);
 		if (usable && !source->deposed && ctl_write_auto(directory))
