@@ -136,7 +136,7 @@ run_promote(CtlOptions *options)
 		pg_log_error("gave up waiting for a primary; the cluster keeps trying");
 		return CTL_UNKNOWN;
 	}
-	ctl_warn_of_archive(connection);
+	ctl_warn_of_archive(connection, 0);
 	printf("Member %s is the primary.\n", primary);
 	return CTL_OK;
 }

@@ -386,7 +386,7 @@ fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 	}
 	change_primary(connection, &change);
 	if (target != NULL)
-		ctl_warn_of_archive(connection);
+		ctl_warn_of_archive(connection, 0);
 }
 
 static void

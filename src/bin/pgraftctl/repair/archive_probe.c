@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * archive_probe.c
- *	  Finds out whether the archive has a file, and whether a recovery has ended at a gap there.
+ *	  Finds out whether the archive has a file or a later timeline, and whether a recovery has ended at a gap there.
  *
  * restore_command cannot list files.  So the probe asks for later segments, at growing distances.  It can
  * prove a gap, but not that there is none.
@@ -15,6 +15,7 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "repair/repair.h"
@@ -22,6 +23,10 @@
 
 #define NEAR_SEGMENTS 8			/* each of these is requested */
 #define FAR_SEGMENTS 4096
+#define MISSING_TIMELINES 3		/* a brief primary may not have archived its
+								 * history file */
+#define MAX_TIMELINES 1024		/* some commands "find" every file */
+#define HISTORY_SECONDS 10		/* the cluster is down meanwhile */
 #define PROBE_FILE "pg_wal/RECOVERYPROBE"
 
 typedef struct Archive
@@ -35,6 +40,9 @@ typedef struct Archive
 static bool read_fork(const char *data_directory, uint32 timeline, uint32 *former, uint64 *fork);
 static char *find_segment(Archive *archive, uint32 former, uint32 newest, XLogSegNo segment);
 static bool has_file(Archive *archive, const char *name);
+static bool fetch_file(Archive *archive, const char *name, int seconds);
+static uint32 find_later_timeline(const char *data_directory, uint32 known);
+static uint32 query_timeline(PGconn *connection, const char *sql);
 static char *expand(const char *command, const char *name);
 
 bool
@@ -106,11 +114,94 @@ find_segment(Archive *archive, uint32 former, uint32 newest, XLogSegNo segment)
 	return newest != former && has_file(archive, name) ? name : NULL;
 }
 
-/* Runs restore_command as the server does.  After one timeout, it asks no more. */
+/*
+ * The servers poll the archive, which serves a command on another machine.  But they may have just started,
+ * or poll rarely.
+ */
+uint32
+ctl_warn_of_later_timeline(PGconn *connection, const char *data_directory)
+{
+	uint32		known = query_timeline(connection, "SELECT greatest(timeline, (SELECT max(timeline) FROM pgraft_history),"
+									   " (pg_control_checkpoint()).timeline_id) FROM pg_stat_pgraft_ha WHERE phase <> 'following'");
+	uint32		later = 0;
+
+	if (known == 0)
+		return 0;
+	if (data_directory != NULL)
+		later = find_later_timeline(data_directory, known);
+	if (later == 0)
+		later = query_timeline(connection, "SELECT max(substring(detail, 'timeline ([0-9]+)')::bigint)"
+							   " FROM pgraft_health_findings() WHERE code = '" PGRAFT_ARCHIVE_TIMELINE "'");
+	if (later <= known)
+		return 0;
+	pg_log_warning("the archive has a later timeline than this member knows: timeline %u", later);
+	pg_log_warning_detail("It may have commits of a later primary.  It is not replayed, because a drill or a restore may have archived it instead.");
+	pg_log_warning_hint("To get its rows, restore a backup to another server with \"recovery_target_timeline = %u\".", later);
+	return later;
+}
+
+/* Returns the number that a query gives, or 0.  A primary without a majority may have ended the session. */
+static uint32
+query_timeline(PGconn *connection, const char *sql)
+{
+	const char *value = ctl_query_connected(connection, sql);
+
+	return value != NULL ? (uint32) strtoul(value, NULL, 10) : 0;
+}
+
+/* Returns the newest timeline after `known` whose history is in the archive and is no placeholder, or 0. */
+static uint32
+find_later_timeline(const char *data_directory, uint32 known)
+{
+	Archive		archive = {.directory = data_directory};
+	const char *path = psprintf("%s/" PROBE_FILE, data_directory);
+	uint32		last = known;
+	uint32		later = 0;
+	struct stat status;
+
+	/* the server's command must not run as another user */
+	if (stat(data_directory, &status) != 0 || status.st_uid != geteuid())
+		return 0;
+	archive.command = ctl_peek_setting(data_directory, "restore_command");
+	if (archive.command == NULL || archive.command[0] == '\0')
+		return 0;
+	for (uint32 next = known + 1; next <= Min(last + MISSING_TIMELINES, known + MAX_TIMELINES); next++)
+	{
+		const char *history = fetch_file(&archive, psprintf("%08X.history", next), HISTORY_SECONDS) ?
+			ctl_read_or_empty(path) : "";
+		uint32		parent = 0;
+		uint64		fork;
+
+		(void) unlink(path);
+		if (ctl_next_switch(&history, &parent, &fork))
+			last = next;
+		if (parent != 0)
+			later = next;
+	}
+	if (archive.hangs)
+		pg_log_warning("the archive did not answer, so it is unknown which timelines it has");
+	return later;
+}
+
+/* Returns whether the archive supplies a file. */
 static bool
 has_file(Archive *archive, const char *name)
 {
-	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .lifetime = CTL_TREE_DIES_WITH_US, .limit = CTL_STEP};
+	bool		is_fetched = fetch_file(archive, name, ctl_limit_seconds(CTL_STEP));
+
+	return unlink(psprintf("%s/" PROBE_FILE, archive->directory)) == 0 && is_fetched;
+}
+
+/*
+ * Runs restore_command as the server does, and returns whether it has succeeded.  The caller removes
+ * PROBE_FILE.  After one timeout, it asks no more.
+ */
+static bool
+fetch_file(Archive *archive, const char *name, int seconds)
+{
+	CtlChild	child = {
+		.limit = CTL_STEP, .output = CTL_OUTPUT_KEPT, .lifetime = CTL_TREE_DIES_WITH_US, .seconds = seconds
+	};
 	char	   *argv[] = {
 		"sh", "-c", "cd \"$0\" && exec sh -c \"$1\"", unconstify(char *, archive->directory), expand(archive->command, name), NULL
 	};
@@ -121,7 +212,7 @@ has_file(Archive *archive, const char *name)
 	ctl_pass_server_environment(&child, archive->directory);
 	code = ctl_run_child(&child, argv);
 	archive->hangs = child.timed_out;
-	return unlink(psprintf("%s/" PROBE_FILE, archive->directory)) == 0 && code == 0;
+	return code == 0;
 }
 
 /* Replaces the placeholders.  With a restartpoint of zero, a command that cleans up removes nothing. */

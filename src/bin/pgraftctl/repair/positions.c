@@ -63,7 +63,6 @@ static bool parse_position(const char *text, Position *position);
 static char *command_for(PGconn *connection, const Position *position, PgraftEpochKind kind);
 static uint64 newest_usable_epoch(PGconn *connection, const Position *target, PgraftEpochKind kind);
 static void print_last_commit(PGconn *connection, const Position *target);
-static char *query_connected(PGconn *connection, const char *sql);
 static void print_positions(PGconn *connection, const Position *positions, int n, const Position *target,
 							bool has_wal);
 static void suggest_better(PGconn *connection, const Position *positions, int n, const Position *target,
@@ -264,8 +263,8 @@ read_members(PGconn *connection)
 	PGresult   *members;
 
 	/* a server that has just started has no connections to the others yet */
-	while (query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_members WHERE health = 'unreachable'"
-						   " AND pgraft_majority() = 'awaited' LIMIT 1") != NULL)
+	while (ctl_query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_members WHERE health = 'unreachable'"
+							   " AND pgraft_majority() = 'awaited' LIMIT 1") != NULL)
 		if (!ctl_keep_waiting(&wait))
 			break;
 	members = ctl_read(connection, members_query, 0, NULL, NULL);
@@ -286,9 +285,9 @@ begin_query(PGconn *connection, const PGresult *members, int row, Position *posi
 	position->port = PQgetvalue(members, row, MEMBER_PORT);
 	position->login = ctl_login_of(connection);
 	answer = is_self || PQgetvalue(members, row, MEMBER_IS_UNREACHABLE)[0] != 't' ?
-		query_connected(connection, psprintf(NODE_QUERY, position->id)) : NULL;
+		ctl_query_connected(connection, psprintf(NODE_QUERY, position->id)) : NULL;
 	if (answer == NULL && is_self)
-		answer = query_connected(connection, psprintf(LOGIN_QUERY, position->id));
+		answer = ctl_query_connected(connection, psprintf(LOGIN_QUERY, position->id));
 	position->answers = answer != NULL && parse_position(answer, position);
 	position->child = (CtlChild) {.output = CTL_OUTPUT_KEPT, .limit = CTL_STEP, .program = "pgraftctl"};
 	if (answer == NULL && !is_self && position->host != NULL)
@@ -330,7 +329,7 @@ ctl_await_archive(PGconn *connection)
 									  CTL_NO_LIMIT, CTL_POLL_MS);
 	bool		has_waited = false;
 
-	while (query_connected(connection, REPLAYS_ARCHIVE) != NULL && ctl_keep_waiting(&wait))
+	while (ctl_query_connected(connection, REPLAYS_ARCHIVE) != NULL && ctl_keep_waiting(&wait))
 		has_waited = true;
 	return has_waited;
 }
@@ -340,32 +339,33 @@ static void
 announce_archive(PGconn *connection, const Position *target)
 {
 	surveyed_end = target->end;
-	if (query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_ha WHERE current_setting('restore_command') <> ''") != NULL)
+	if (ctl_query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_ha WHERE current_setting('restore_command') <> ''") != NULL)
 		pg_log_warning_detail("These figures do not include the archive, which member %s replays first%s.", target->id,
 							  has_older_format(connection) ? ", but only for 6 s with the format version of an older release" : "");
 }
 
 /* restore_command has no exit code that tells a missing file from a failure. */
 void
-ctl_warn_of_archive(PGconn *connection)
+ctl_warn_of_archive(PGconn *connection, uint32 later_timeline)
 {
-	char	   *fork = query_connected(connection, FORK_AFTER_REPLAY "'timed_out'");
+	char	   *fork = ctl_query_connected(connection, FORK_AFTER_REPLAY "'timed_out'");
 
+	if (later_timeline != 0)
+		pg_log_warning("the new primary lacks the WAL of timeline %u, which is in the archive", later_timeline);
 	if (fork != NULL)
 		pg_log_warning("the archive did not answer, and may have WAL after %s that the new primary lacks", fork);
 	else
 	{
-		fork = query_connected(connection, psprintf(FORK_AFTER_REPLAY "'complete' AND fork_lsn - '0/0' <= %llu", surveyed_end));
-		if (fork == NULL)
+		fork = ctl_query_connected(connection, psprintf(FORK_AFTER_REPLAY "'complete' AND fork_lsn - '0/0' <= %llu", surveyed_end));
+		if (fork == NULL || later_timeline != 0)
 			return;
 		pg_log_warning("the archive supplied no WAL after %s: either it has none, or \"restore_command\" failed", fork);
 	}
 	pg_log_warning_hint("Look for errors of \"restore_command\" in the server log.  To get rows that only the archive has, restore a backup of the old timeline to another server.");
 }
 
-/* Like ctl_try_query(), but reconnects: a primary without a majority may end its sessions. */
-static char *
-query_connected(PGconn *connection, const char *sql)
+char *
+ctl_query_connected(PGconn *connection, const char *sql)
 {
 	char	   *answer = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_SLOW_SECONDS));
 
@@ -379,7 +379,7 @@ query_connected(PGconn *connection, const char *sql)
 static void
 print_positions(PGconn *connection, const Position *positions, int n, const Position *target, bool has_wal)
 {
-	const char *primary = has_wal ? query_connected(connection, psprintf(PRIMARY_QUERY, target->end)) : NULL;
+	const char *primary = has_wal ? ctl_query_connected(connection, psprintf(PRIMARY_QUERY, target->end)) : NULL;
 
 	pg_log_warning("member %s %s%s", target->id, describe(target, has_wal), primary != NULL ? primary : "");
 	if (has_wal)
@@ -394,11 +394,11 @@ print_positions(PGconn *connection, const Position *positions, int n, const Posi
 static void
 print_last_commit(PGconn *connection, const Position *target)
 {
-	char	   *time = query_connected(connection, psprintf(TIME_AND_AGE "pg_catalog.pg_last_xact_replay_timestamp() t"
-															" WHERE pg_is_in_recovery() AND current_setting('pgraft.node_id')::int = %s", target->id));
+	char	   *time = ctl_query_connected(connection, psprintf(TIME_AND_AGE "pg_catalog.pg_last_xact_replay_timestamp() t"
+																" WHERE pg_is_in_recovery() AND current_setting('pgraft.node_id')::int = %s", target->id));
 
 	if (time == NULL && target->answers)
-		time = query_connected(connection, psprintf(TIME_AND_AGE "pgraft_node_replay_timestamp(%s) t", target->id));
+		time = ctl_query_connected(connection, psprintf(TIME_AND_AGE "pgraft_node_replay_timestamp(%s) t", target->id));
 	pg_log_warning_detail("The last transaction that it has replayed is from %s.", time != NULL ? time : "an unknown time");
 }
 
@@ -426,7 +426,7 @@ newest_usable_epoch(PGconn *connection, const Position *target, PgraftEpochKind 
 
 	if (kind != PGRAFT_EPOCH_FORCED_GO_BACK)
 		return PG_UINT64_MAX;
-	epoch = query_connected(connection, "SELECT max(epoch) - 1 FROM pgraft_history h WHERE row_to_json(h) ->> 'kind' = 'upgrade'");
+	epoch = ctl_query_connected(connection, "SELECT max(epoch) - 1 FROM pgraft_history h WHERE row_to_json(h) ->> 'kind' = 'upgrade'");
 	return epoch != NULL ? strtou64(epoch, NULL, 10) : target->epoch;
 }
 

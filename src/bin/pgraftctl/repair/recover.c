@@ -177,6 +177,7 @@ void
 ctl_recover(PGconn *connection, const CtlOptions *options)
 {
 	char	   *lost;
+	uint32		later_timeline;
 
 	ctl_await_worker(connection, options->timeout_seconds);
 	lost = ctl_value(ctl_query(connection,
@@ -184,13 +185,14 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 							   " FROM pgraft_get_nodes() WHERE node_id <> current_setting('pgraft.node_id')::int",
 							   0, NULL, CTL_OR_EXIT));
 	ctl_compare_positions(connection, NULL, PGRAFT_EPOCH_FORCED);
+	later_timeline = ctl_warn_of_later_timeline(connection, options->data_directory);
 	pg_log_warning("this member will continue alone, as a new cluster with its own data");
 	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.",
 						  lost != NULL ? lost : "all others");
 	ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost, and switched off?");
 	make_cluster(connection, options);
 	become_primary(connection, options);
-	ctl_warn_of_archive(connection);
+	ctl_warn_of_archive(connection, later_timeline);
 }
 
 /*

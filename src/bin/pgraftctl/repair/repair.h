@@ -528,6 +528,12 @@ extern bool ctl_archive_may_have(const char *data_directory, const char *name);
  */
 extern char *ctl_find_archive_gap(const char *data_directory, uint32 timeline, uint64 *end, char **missing);
 
+/*
+ * Warns if the archive has a later timeline than the connected member knows, and returns its number, or 0.
+ * With that member's data directory it searches the archive.  With NULL it relies on the members' reports.
+ */
+extern uint32 ctl_warn_of_later_timeline(PGconn *connection, const char *data_directory);
+
 /* ---- positions.c ---- */
 
 /*
@@ -555,8 +561,14 @@ extern const char *ctl_compare_site(PGconn *connection, const PGresult *site);
  */
 extern bool ctl_await_archive(PGconn *connection);
 
-/* Warns if the last promotion has stopped waiting for the archive, or got nothing from it. */
-extern void ctl_warn_of_archive(PGconn *connection);
+/*
+ * Warns if the last promotion has stopped waiting for the archive, or got nothing from it.  `later_timeline` is
+ * the result of ctl_warn_of_later_timeline(), or 0.
+ */
+extern void ctl_warn_of_archive(PGconn *connection, uint32 later_timeline);
+
+/* Returns the value of a query, or NULL.  It reconnects: a primary without a majority may end its sessions. */
+extern char *ctl_query_connected(PGconn *connection, const char *sql);
 
 /* ---- takeover.c ---- */
 

@@ -68,6 +68,7 @@ ctl_take_over(PGconn *connection, const CtlOptions *options, const char *site)
 	PGresult   *members = read_site(connection, site);
 	const char *held = list_held(members);
 	const char *best;
+	uint32		later_timeline;
 
 	if (held != NULL)
 	{
@@ -85,12 +86,13 @@ ctl_take_over(PGconn *connection, const CtlOptions *options, const char *site)
 						  "Connect to a running member of that site.");
 		exit(CTL_FAILED);
 	}
+	later_timeline = ctl_warn_of_later_timeline(connection, NULL);
 	pg_log_warning("the old site may still accept writes until it is reached or switched off");
 	pg_log_warning_detail("Its members stop at their first contact with this site, and keep a copy of what only they have.");
 	ctl_confirm_change(options, connection, best,
 					   "This promotes {member} of {cluster}.  Data that it lacks is lost, except in those copies.  Continue?");
 	best = wait_for_site(connection, options, site, best);
-	ctl_warn_of_archive(connection);
+	ctl_warn_of_archive(connection, later_timeline);
 	printf("Done: site \"%s\" has taken over, and member %s is the primary.\n", site, best);
 }
 

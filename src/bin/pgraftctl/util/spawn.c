@@ -405,7 +405,7 @@ ctl_note_exit(CtlChild *child, pid_t pid, int status)
 int
 ctl_wait_for_child(CtlChild *child)
 {
-	int			seconds = ctl_limit_seconds(child->limit);
+	int			seconds = child->seconds > 0 ? child->seconds : ctl_limit_seconds(child->limit);
 	int64		end = ctl_now_ms() + seconds * INT64CONST(1000);
 
 	child->timed_out = false;

@@ -87,6 +87,7 @@ typedef struct CtlChild
 	CtlLifetime lifetime;
 	CtlEnvironment environment;
 	CtlLimit	limit;
+	int			seconds;		/* if set, replaces the time of that limit */
 
 	/* The caller may read these. */
 	pid_t		pid;

@@ -1,0 +1,66 @@
+# Copyright (c) 2026, pgraft contributors
+
+# "recover" names a timeline that the archive has and its member does not know, before it asks for
+# confirmation.  The archive is a directory, and also pgBackRest's if that is installed.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftCtl;
+use PgraftRepairs qw(:backups);
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+set_up('later_timeline');
+$cluster->expect_failovers(switchover => 2, crash => 'any', operator => 1);
+init_with_archive();
+succeeds([ 'join', join_options($_) ], qr/Member $_/, "join of member $_") for 2, 3;
+$cluster->wait_stable;
+unlike(warnings(), qr/timeline/, 'without a later timeline there is no warning');
+
+succeeds([ 'stop', '-D', $data{3} ], qr/stopped/, 'stop');
+for my $id (2, 1)
+{
+	$cluster->wait_stable(standbys => [ 1, 2 ]);
+	$cluster->query($id, "SELECT pgraft_switchover($id)");
+}
+$cluster->wait_until('the archive has timeline 3', sub { -e "$directory/archive/00000003.history" });
+system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$_}) for 2, 1;
+
+# The servers' own search ends at a missing file.
+unlink("$directory/archive/00000002.history");
+append_to_file("$directory/archive/00000004.history", "0\t0/0\tskipped by pgraft\n");
+succeeds([ 'start', '-D', $data{3} ], qr/running/, 'start');
+like(warnings(), qr/later timeline.*: timeline 3$/m, 'the newest real timeline is named, also after a gap');
+
+SKIP:
+{
+	my ($release) = (run_command([ 'sh', '-c', 'pgbackrest version' ]))[0] =~ /(\d+\.\d+)/;
+	my @pgbackrest = ('pgbackrest', qw(--no-config --stanza=main --log-level-file=off), "--repo1-path=$directory/repository",
+		"--lock-path=$directory/lock", "--pg1-path=$data{3}");
+
+	skip('there is no pgBackRest for this PostgreSQL', 1) if !$release || (slurp_file("$data{3}/PG_VERSION") > 15 && $release < 2.46);
+	system_or_bail(@pgbackrest, qw(stanza-create --no-online));
+	system_or_bail(@pgbackrest, 'archive-push', "$directory/archive/00000003.history");
+	append_to_file("$data{3}/postgresql.auto.conf", "restore_command = '@pgbackrest archive-get %f \"%p\"'\n");
+	like(warnings(), qr/later timeline.*: timeline 3$/m, "a timeline in pgBackRest's repository is named");
+}
+
+append_to_file("$data{3}/postgresql.auto.conf", "restore_command = 'sleep 600'\n");
+like(warnings(), qr/unknown which timelines it has/, 'an archive that hangs is shown as unknown');
+append_to_file("$data{3}/postgresql.auto.conf", "restore_command = 'cp $directory/archive/%f %p'\n");
+
+my ($status, undef, $errors) = pgraftctl('recover', '--yes', '-D', $data{3});
+is($status, 0, 'recover succeeds');
+like($errors, qr/lacks the WAL of timeline 3/, 'recover repeats the timeline at its end');
+unlike($errors, qr/it has none/, 'recover does not call the archive empty');
+done_testing();
+
+# Returns what "recover" prints before a confirmation that it does not get.
+sub warnings
+{
+	my ($code, undef, $text) = pgraftctl('recover', '-D', $data{3});
+
+	die "recover did not stop at its question: $text" if $code == 0 || $text !~ /will continue alone/;
+	return $text;
+}
