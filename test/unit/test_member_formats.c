@@ -178,25 +178,25 @@ task(const char *text)
 
 static const Sample samples[] = {
 	{wal_state, WAL_STATE "\n", sizeof(WAL_STATE) - 1},
-	{repair_request, "rewind epoch 12 timeline 34\n"},
-	{repair_request, "reclone epoch 12 timeline 34\n"},
-	{repair_request, "begun\n"},
-	{restore_request, "pgraft-restored 1 alone timeline 0\nkept 0\n"},
-	{restore_request, "pgraft-restored 1 always timeline 34\nkept 12\n"},
-	{restore_request, "pgraft-restored 1 check timeline 34\nkept 0\n"},
-	{restore_request, "pgraft-restored 1 upgrade timeline 34\nlsn 98765432100 standbys 1\nkept 12\n"},
-	{restore_request, "pgraft-restored 1 back timeline 34\n"},
-	{restore_request, "pgraft-restored 1 discard timeline 34\n"},
-	{endpoints, "pgraft-places 1\n1 5432 db1\n22 5433 /run/a b\n"},
-	{hosts, "host=db1,db2 port=5432,5433\n"},
+	{repair_request, "rewind epoch 12 timeline 34\n", 0},
+	{repair_request, "reclone epoch 12 timeline 34\n", 0},
+	{repair_request, "begun\n", 0},
+	{restore_request, "pgraft-restored 1 alone timeline 0\nkept 0\n", 0},
+	{restore_request, "pgraft-restored 1 always timeline 34\nkept 12\n", 0},
+	{restore_request, "pgraft-restored 1 check timeline 34\nkept 0\n", 0},
+	{restore_request, "pgraft-restored 1 upgrade timeline 34\nlsn 98765432100 standbys 1\nkept 12\n", 0},
+	{restore_request, "pgraft-restored 1 back timeline 34\n", 0},
+	{restore_request, "pgraft-restored 1 discard timeline 34\n", 0},
+	{endpoints, "pgraft-places 1\n1 5432 db1\n22 5433 /run/a b\n", 0},
+	{hosts, "host=db1,db2 port=5432,5433\n", 0},
 	{source_record, "34 host=a,b port=5432", sizeof("34 h") - 1},
-	{position, "pgraft-position 1 lsn 0000001A/0B000028 overwritten 1\n"},
-	{discarded_epoch, "1234\n"},
-	{cut, "pgraft-cut 1 timeline 34 lsn 1A/B000028\n"},
-	{archive_gap, "12 until 1A0B000000\n"},
-	{damage_copies, "12 0\n"},
-	{catch_up, "epoch 12 position 98765432100\n"},
-	{task, "pgraft-task 1 id 12 kind reinit state failed pid 34 reason no space\n"}
+	{position, "pgraft-position 1 lsn 0000001A/0B000028 overwritten 1\n", 0},
+	{discarded_epoch, "1234\n", 0},
+	{cut, "pgraft-cut 1 timeline 34 lsn 1A/B000028\n", 0},
+	{archive_gap, "12 until 1A0B000000\n", 0},
+	{damage_copies, "12 0\n", 0},
+	{catch_up, "epoch 12 position 98765432100\n", 0},
+	{task, "pgraft-task 1 id 12 kind reinit state failed pid 34 reason no space\n", 0}
 };
 
 static bool
@@ -259,11 +259,9 @@ test_table(void)
 	int			duplicates = 0;
 
 	for (int file = 0; file < PGRAFT_MEMBER_FILES; file++)
-	{
-		duplicates += pgraft_member_file_exists(".", file);
-		(void) symlink("nothing", pgraft_member_file_path(".", file));
-	}
+		duplicates += symlink("nothing", pgraft_member_file_path(".", file)) != 0;
 	ok(duplicates == 0, "each state file has a name of its own");
+	ok(pgraft_member_file_exists(".", PGRAFT_FILE_PROMOTION), "a dangling link exists");
 	ok(ctl_forget_wal("."), "the state files of replaced data can be removed");
 	for (int file = 0; file < PGRAFT_MEMBER_FILES; file++)
 		if (unlink(pgraft_member_files[file].name) != 0)
