@@ -73,14 +73,14 @@ rewritten(const char *path)
 	bool		done;
 
 	if (strcmp(path, JOIN) == 0)
-		done = ctl_read_join_journal("data", &note) && (!note.exists || ctl_write_join_journal("data", &note));
+		done = ctl_read_join_journal("data", &note, NULL) && (!note.exists || ctl_write_join_journal("data", &note));
 	else if (strcmp(path, ADOPT) == 0)
-		done = ctl_read_record("data", &record) && (!record.exists || ctl_finish_record(&record));
+		done = ctl_read_record("data", &record, NULL) && (!record.exists || ctl_finish_record(&record));
 	else if (strcmp(path, LEAVE) == 0)
-		done = ctl_read_leaving("data", &leaving) &&
+		done = ctl_read_leaving("data", &leaving, NULL) &&
 			(leaving == CTL_LEAVING_NONE || ctl_record_leaving("data", leaving));
 	else
-		done = ctl_read_upgrade("data", &upgrade) && (!upgrade.exists || ctl_record_upgrade(&upgrade, upgrade.state));
+		done = ctl_read_upgrade("data", &upgrade, NULL) && (!upgrade.exists || ctl_record_upgrade(&upgrade, upgrade.state));
 	return done && ctl_read_file(path, &text) ? text : NULL;
 }
 
@@ -118,15 +118,15 @@ test_releases(void)
 	CtlUpgrade	upgrade;
 
 	opens_whole("a member of 2d40b9f", JOIN, OPTIONS_2D40B9F "\n" LOGIN "\n", OPTIONS_2D40B9F "\n" LOGIN "\n");
-	ok(ctl_read_join_journal("data", &note) && strcmp(note.options.data_directory, "/srv/it's data") == 0 &&
-	   note.options.node_id == 2 && note.options.consensus_port == 7002 &&
-	   note.options.postgres_port == 5433 &&
-	   note.options.certificates == NULL && !note.unfinished,
+	ok(ctl_read_join_journal("data", &note, NULL) && strcmp(note.spec.data_directory, "/srv/it's data") == 0 &&
+	   note.spec.node_id == 2 && note.spec.consensus_port == 7002 &&
+	   note.spec.postgres_port == 5433 &&
+	   note.spec.certificates == NULL && !note.unfinished,
 	   "the options of a member's state file have their values");
 	put("data.joining", "", 0);
-	ok(ctl_read_join_journal("data", &note) && note.unfinished && !note.keeps_data, "a half copy of 2d40b9f is unfinished");
+	ok(ctl_read_join_journal("data", &note, NULL) && note.unfinished && !note.keeps_data, "a half copy of 2d40b9f is unfinished");
 	put("data/postmaster.opts", "", 0);
-	ok(ctl_read_join_journal("data", &note) && !note.unfinished, "a server that was started is no half copy");
+	ok(ctl_read_join_journal("data", &note, NULL) && !note.unfinished, "a server that was started is no half copy");
 	ok(ctl_write_join_journal("data", &note) && access("data.joining", F_OK) != 0, "a finished join removes the old marker");
 
 	opens_whole("a member without a login", JOIN, OPTIONS_37AEA99 "\n\n", OPTIONS_37AEA99 "\n\n");
@@ -138,12 +138,12 @@ test_releases(void)
 
 	opens_whole("an unfinished adopt", ADOPT, ABOUT("no"), ABOUT("yes"));
 	put(ADOPT, ABOUT("no"), strlen(ABOUT("no")));
-	ok(ctl_read_record("data", &record) && !record.finished && record.had_extension && record.unit[0] == '\0' &&
+	ok(ctl_read_record("data", &record, NULL) && !record.finished && record.had_extension && record.unit[0] == '\0' &&
 	   strcmp(record.main_file, "/etc/my pg/postgresql.conf") == 0,
 	   "the fields of an adoption's record have their values");
 
 	opens_whole("an upgrade that can be undone", NOTE, UPGRADE("1"), UPGRADE("1"));
-	ok(ctl_read_upgrade("data", &upgrade) && upgrade.state == CTL_UPGRADE_BEGUN && upgrade.paused && !upgrade.follows &&
+	ok(ctl_read_upgrade("data", &upgrade, NULL) && upgrade.state == CTL_UPGRADE_BEGUN && upgrade.paused && !upgrade.follows &&
 	   strcmp(upgrade.work, "/srv/data-17.upgrade-work") == 0,
 	   "the fields of an upgrade's record have their values");
 	opens_whole("a finished upgrade", NOTE, UPGRADE("3"), UPGRADE("3"));
@@ -163,15 +163,15 @@ test_any_value(void)
 	for (size_t i = 0; i < lengthof(values); i++)
 	{
 		char	   *value = values[i];
-		CtlOptions	options = {.data_directory = "data", .node_id = 1, .address = value, .certificates = value, .role = "learner"};
+		CtlMemberSpec spec = {.data_directory = "data", .node_id = 1, .name = value, .address = value, .certificates = value, .role = "learner"};
 		const char *login = ctl_with_option("user=a", "passfile", value);
 		CtlUpgrade	upgrade = {.directory = "data", .new_directory = value, .new_consensus = value};
 		CtlJoinJournal note;
 
-		ok(ctl_record_progress(&options, value, login, true) && ctl_read_join_journal("data", &note) && !note.unfinished &&
-		   strcmp(note.options.name, value) == 0 && strcmp(note.options.certificates, value) == 0 &&
-		   strcmp(note.login, login) == 0 && note.options.role == NULL, "an option keeps value %zu", i);
-		ok(ctl_record_upgrade(&upgrade, CTL_UPGRADE_STARTED) && ctl_read_upgrade("data", &upgrade) &&
+		ok(ctl_record_progress(&spec, login, true) && ctl_read_join_journal("data", &note, NULL) && !note.unfinished &&
+		   strcmp(note.spec.name, value) == 0 && strcmp(note.spec.certificates, value) == 0 &&
+		   strcmp(note.login, login) == 0 && note.spec.role == NULL, "an option keeps value %zu", i);
+		ok(ctl_record_upgrade(&upgrade, CTL_UPGRADE_STARTED) && ctl_read_upgrade("data", &upgrade, NULL) &&
 		   strcmp(upgrade.new_directory, value) == 0 && strcmp(upgrade.new_consensus, value) == 0, "a field keeps value %zu", i);
 	}
 	{
@@ -245,26 +245,26 @@ test_damage(void)
 static void
 test_progress(void)
 {
-	CtlOptions	options = {.data_directory = "data", .node_id = 1, .address = "a"};
+	CtlMemberSpec spec = {.data_directory = "data", .node_id = 1, .name = "a", .address = "a"};
 	CtlJoinJournal note;
 	CtlRecord	record;
 	CtlUpgrade	upgrade;
 
-	ok(ctl_read_join_journal("data", &note) && !note.exists && ctl_read_record("data", &record) && !record.exists &&
-	   ctl_read_upgrade("data", &upgrade) && !upgrade.exists, "an absent journal is no error");
-	(void) ctl_record_progress(&options, "a", "", false);
+	ok(ctl_read_join_journal("data", &note, NULL) && !note.exists && ctl_read_record("data", &record, NULL) && !record.exists &&
+	   ctl_read_upgrade("data", &upgrade, NULL) && !upgrade.exists, "an absent journal is no error");
+	(void) ctl_record_progress(&spec, "", false);
 	(void) mkdir("data/global", 0700);
 	put("data/global/pg_control", "", 0);
-	ok(ctl_record_progress(&options, "a", "", false) && ctl_read_join_journal("data", &note) && note.unfinished &&
+	ok(ctl_record_progress(&spec, "", false) && ctl_read_join_journal("data", &note, NULL) && note.unfinished &&
 	   !note.keeps_data, "a database that an unfinished call created may be replaced");
-	(void) ctl_record_progress(&options, "a", "", true);
-	(void) ctl_record_progress(&options, "a", "", false);
-	ok(ctl_record_progress(&options, "a", "", false) && ctl_read_join_journal("data", &note) && note.keeps_data,
+	(void) ctl_record_progress(&spec, "", true);
+	(void) ctl_record_progress(&spec, "", false);
+	ok(ctl_record_progress(&spec, "", false) && ctl_read_join_journal("data", &note, NULL) && note.keeps_data,
 	   "a database that the first call found is kept");
-	ok(ctl_record_leaving("data", CTL_LEAVING_STANDBY) && ctl_record_progress(&options, "a", "", true) &&
+	ok(ctl_record_leaving("data", CTL_LEAVING_STANDBY) && ctl_record_progress(&spec, "", true) &&
 	   access(LEAVE, F_OK) != 0, "a new membership ends an interrupted leave");
 	put(NOTE, UPGRADE("3"), strlen(UPGRADE("3")));
-	ok(ctl_read_upgrade("data", &upgrade) && !upgrade.exists && upgrade.state == CTL_UPGRADE_NONE && access(NOTE, F_OK) != 0,
+	ok(ctl_read_upgrade("data", &upgrade, NULL) && !upgrade.exists && upgrade.state == CTL_UPGRADE_NONE && access(NOTE, F_OK) != 0,
 	   "a finished upgrade is forgotten when its directory has a database again");
 }
 

@@ -165,7 +165,8 @@ run(const CtlCommand *command, CtlOptions *options)
 	int			code;
 
 	ctl_set_child_limits(options->timeout_seconds);
-	if ((command->server != CTL_NO_SERVER && !ctl_locate_server(options, false)) ||
+	if ((command->server != CTL_NO_SERVER &&
+		 !ctl_locate_server(&options->data_directory, options->packaged, options->command_line, false)) ||
 		(command->server == CTL_OWNS_SERVER && !ctl_check_not_root()))
 		return CTL_USAGE;
 	if (options->connects_locally && (code = ctl_choose_local_server(options)) != CTL_OK)

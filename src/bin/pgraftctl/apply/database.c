@@ -17,7 +17,7 @@
 #include "apply/apply.h"
 #include "datadir/datadir.h"
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 
 static bool check_other_versions(void);
 static bool check_member(const CtlApply *apply);
@@ -28,24 +28,24 @@ ctl_inspect_database(const CtlApply *apply)
 	CtlFacts   *facts = apply->facts;
 	const char *directory = ctl_is_packaged(CTL_DEBIAN_CLUSTER) ?
 		ctl_packaged_data(CTL_DEBIAN_CONFIGURATION) : "/var/lib/postgresql/" CTL_DEBIAN_CLUSTER;
-	CtlPast		past;
+	CtlLocalMember member;
 
 	if (directory == NULL)
 		return ctl_fail("could not read the configuration in \"" CTL_DEBIAN_CONFIGURATION "\"");
 	strlcpy(facts->data_directory, directory, sizeof(facts->data_directory));
-	facts->is_running = ctl_server_is_running(directory);
-	if (!ctl_read_past(directory, &past))
+	if (!ctl_admit_command(directory, PGRAFT_FOR_JOIN, &member))
 		return false;
+	facts->is_running = member.facts.is_running;
 
 	/* a member that has lost its disk is not a new machine */
-	if (past.node_id == 0 && !past.unfinished && !ctl_exists(CTL_DEBIAN_CONFIGURATION, "pgraft.conf"))
+	if (member.identity.node_id == 0 && !member.join.unfinished && !ctl_exists(CTL_DEBIAN_CONFIGURATION, "pgraft.conf"))
 	{
 		facts->database = !ctl_has_data(directory) && ctl_exists(CTL_DEBIAN_CONFIGURATION, "conf.d/pgraft-defaults.conf") ?
 			CTL_DATABASE_JOINING : CTL_DATABASE_UNUSED;
 		return check_other_versions() && ctl_check_unused(apply);
 	}
-	facts->database = past.unfinished && !past.joins ? CTL_DATABASE_FOUNDING :
-		past.unfinished || !ctl_has_data(directory) ? CTL_DATABASE_JOINING : CTL_DATABASE_MEMBER;
+	facts->database = member.join.unfinished && !member.join.joins ? CTL_DATABASE_FOUNDING :
+		member.join.unfinished || !ctl_has_data(directory) ? CTL_DATABASE_JOINING : CTL_DATABASE_MEMBER;
 	return check_member(apply);
 }
 

@@ -122,10 +122,11 @@ static bool
 member_works(const CtlApply *apply)
 {
 	const char *directory = apply->facts->data_directory;
-	CtlPast		past;
+	CtlIdentity identity;
 	CtlOwn		own;
 
-	if (!ctl_server_is_running(directory) || !ctl_read_past(directory, &past) || past.node_id == 0)
+	if (!ctl_server_is_running(directory) || !ctl_read_identity(directory, &identity) ||
+		identity.node_id == 0)
 		return false;
 	ctl_poll_own(directory, &own);
 	return own.is_primary || own.follows || (own.answers && ctl_is_witness(directory));

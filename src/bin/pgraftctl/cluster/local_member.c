@@ -116,7 +116,7 @@ ctl_choose_local_server(CtlOptions *options)
 		ctl_option_of(typed, "hostaddr") != NULL || ctl_option_of(typed, "port") != NULL ||
 		ctl_option_of(typed, "service") != NULL)
 		return ctl_wrong_usage("options --pgdata and --cluster cannot be used together with a host, port or service");
-	if (!ctl_locate_server(options, false))
+	if (!ctl_locate_server(&options->data_directory, options->packaged, options->command_line, false))
 		return CTL_USAGE;
 	if (access(options->data_directory, X_OK) != 0)
 	{

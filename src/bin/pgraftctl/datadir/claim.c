@@ -25,27 +25,17 @@
 #define LIBRARIES "shared_preload_libraries"
 
 bool
-ctl_check_claim(const char *data_directory)
+ctl_meets_claim(const char *data_directory)
 {
-	char	   *libraries;
+	char	   *libraries = ctl_is_claimed(data_directory) ?
+		ctl_peek_setting(data_directory, LIBRARIES) : NULL;
 	char	   *mode;
 
-	if (!ctl_is_claimed(data_directory))
-		return true;
-	libraries = ctl_peek_setting(data_directory, "shared_preload_libraries");
+	/* a server that refuses its settings says why itself */
 	if (libraries == NULL)
-		return true;			/* the settings cannot be read, and the server
-								 * says why */
-	mode = ctl_read_setting(data_directory, "pgraft.mode");
-	if (ctl_names_pgraft(libraries) && mode != NULL && pg_strcasecmp(mode, "ha") == 0)
 		return true;
-	pg_log_error("the data in \"%s\" belongs to a member of an HA cluster, but the server would start without HA mode",
-				 data_directory);
-	pg_log_error_detail("\"shared_preload_libraries\" is \"%s\" and \"pgraft.mode\" is \"%s\".",
-						libraries, mode != NULL ? mode : "");
-	pg_log_error_hint("Add \"pgraft\" to \"shared_preload_libraries\" and set \"pgraft.mode\" to \"ha\", also in \"%s/postgresql.auto.conf\".",
-					  data_directory);
-	return false;
+	mode = ctl_read_setting(data_directory, "pgraft.mode");
+	return ctl_names_pgraft(libraries) && mode != NULL && pg_strcasecmp(mode, "ha") == 0;
 }
 
 bool

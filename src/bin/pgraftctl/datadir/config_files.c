@@ -20,23 +20,13 @@
 
 #include "pgraft/claim.h"
 #include "pgraft/cluster_settings.h"
-#include "pgraft/setting_syntax.h"
 
 #include "conf/conf.h"
 #include "datadir/datadir.h"
 #include "util/spawn.h"
 
 #define MAX_DEPTH 10			/* as in PostgreSQL */
-#define RETRY_MS 5000
-#define UNDEFINED_OBJECT "42704"	/* a SQLSTATE */
 #define COMMON_ENVIRONMENT "/etc/postgresql-common/environment"
-
-typedef enum Answer
-{
-	ANSWER_GIVEN,				/* the value, or that there is none */
-	ANSWER_REFUSED,
-	ANSWER_OVERDUE
-} Answer;
 
 typedef struct Reader
 {
@@ -57,13 +47,8 @@ static bool is_same_name(const char *path, const char *other);
 static void pass_cluster_variables(CtlChild *child, const char *data_directory, const char *path);
 static char *variable_value(const CtlConfLine *line);
 static bool check_text(const char *path, const char *text);
-static Answer ask_postgres(const char *data_directory, const char *name, char **value);
-static const char *find_unreadable(const char *data_directory, CtlConfiguration *configuration);
-static int	find_in_initial_cluster(const char *data_directory, PgraftListedMember *member);
 static bool refuse_files(const char *data_directory);
 static bool write_scratch(const char *path, const char *text);
-
-static bool retries_settings = false;
 
 /* ----------------------------------------------------------------
  * Include directives
@@ -167,6 +152,7 @@ read_directory(Reader *reader, const char *directory, int depth)
 	char	  **names = ctl_list_directory(directory);
 	size_t		n = 0;
 
+	simple_string_list_append(&reader->result->directories, directory);
 	while (names[n] != NULL)
 		n++;
 	qsort(names, n, sizeof(char *), pg_qsort_strcmp);
@@ -350,129 +336,6 @@ ctl_comment_out_settings(const char *data_directory, const char *pattern)
  * What PostgreSQL says of them
  * ----------------------------------------------------------------
  */
-
-char *
-ctl_peek_setting(const char *data_directory, const char *name)
-{
-	char	   *value;
-
-	(void) ask_postgres(data_directory, name, &value);
-	return value;
-}
-
-/* PostgreSQL refuses all files for one bad line.  The other lines still say what the administrator means. */
-char *
-ctl_read_setting(const char *data_directory, const char *name)
-{
-	CtlWait		wait = ctl_begin_wait("readable configuration files", CTL_NO_LIMIT, RETRY_MS);
-
-	for (bool is_first = true;; is_first = false)
-	{
-		CtlConfiguration configuration = {0};
-		char	   *value;
-		Answer		answer = ask_postgres(data_directory, name, &value);
-		const char *obstacle;
-
-		if (answer == ANSWER_GIVEN)
-			return value;
-		configuration.for_member = ctl_read_or_empty(ctl_member_file(data_directory));
-		obstacle = answer == ANSWER_OVERDUE ? "a read from its files hangs" :
-			find_unreadable(data_directory, &configuration);
-		if (obstacle == NULL)
-			return ctl_conf_get(configuration.settings, name);
-		if (is_first)
-		{
-			pg_log_error("could not read the configuration of the server in \"%s\": %s", data_directory, obstacle);
-			pg_log_error_hint("Make its files readable for this user%s.", retries_settings ? "" : ", and retry the command");
-		}
-		if (!retries_settings)
-			exit(CTL_FAILED);
-		if (!ctl_keep_waiting(&wait))
-			return NULL;		/* the supervisor only stops its server now */
-	}
-}
-
-void
-ctl_retry_settings(bool retries)
-{
-	retries_settings = retries;
-}
-
-/*
- * Asks PostgreSQL for a setting.  *value is NULL unless it is set.  A name that no file sets has the
- * same exit code as any error, so the SQLSTATE is requested, and all other messages are suppressed.
- */
-static Answer
-ask_postgres(const char *data_directory, const char *name, char **value)
-{
-	char	   *question[] = {
-		"-C", unconstify(char *, name), "-c", "log_min_messages=fatal", "-c", "log_error_verbosity=verbose", NULL
-	};
-	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
-	int			code = ctl_run_child(&child,
-									 ctl_more_arguments(ctl_postgres_command(data_directory), question));
-	bool		is_given = code == 0 || strstr(child.text.data, " " UNDEFINED_OBJECT ": ") != NULL;
-	const char *last;
-
-	/* the dynamic linker may have printed warnings first */
-	if (child.text.len > 0)
-		child.text.data[child.text.len - 1] = '\0';
-	last = strrchr(child.text.data, '\n');
-	*value = code == 0 ? pg_strdup(last != NULL ? last + 1 : child.text.data) : NULL;
-	termPQExpBuffer(&child.text);
-	return is_given ? ANSWER_GIVEN : child.timed_out ? ANSWER_OVERDUE : ANSWER_REFUSED;
-}
-
-/* Reads the configuration, and returns why a file of it cannot be read.  Returns NULL if all can. */
-static const char *
-find_unreadable(const char *data_directory, CtlConfiguration *configuration)
-{
-	ctl_read_configuration(data_directory, configuration);
-	for (const SimpleStringListCell *file = configuration->files.head; file != NULL; file = file->next)
-		if (access(file->val, R_OK) != 0 && errno != ENOENT && errno != ENOTDIR)
-			return psprintf("could not open file \"%s\": %m", file->val);
-	return configuration->obstacle;
-}
-
-char *
-ctl_read_member_id(const char *data_directory)
-{
-	PgraftListedMember member;
-	int			position = find_in_initial_cluster(data_directory, &member);
-
-	return position != 0 ? psprintf("%d", position) : ctl_read_setting(data_directory, "pgraft.node_id");
-}
-
-char *
-ctl_read_postgres_host(const char *data_directory)
-{
-	PgraftListedMember member;
-	char	   *host = ctl_read_setting(data_directory, "pgraft.postgres_address");
-
-	if (host == NULL || host[0] == '\0')
-		host = ctl_read_setting(data_directory, "pgraft.address");
-	if (host == NULL)
-		return pg_strdup(find_in_initial_cluster(data_directory, &member) != 0 ? member.host : "127.0.0.1");
-	(void) pgraft_parse_host(&host);
-	return host;
-}
-
-/*
- * Returns the position of a server without pgraft.node_id in pgraft.initial_cluster, or 0.
- * "postgres -C" does not load pgraft, so it does not know the defaults that follow from that.
- */
-static int
-find_in_initial_cluster(const char *data_directory, PgraftListedMember *member)
-{
-	char	   *id = ctl_read_setting(data_directory, "pgraft.node_id");
-	char	   *name;
-
-	if (id != NULL && strcmp(id, "0") != 0)
-		return 0;
-	name = ctl_read_setting(data_directory, "pgraft.name");
-	return name == NULL ? 0 :
-		pgraft_find_listed_member(ctl_read_setting(data_directory, "pgraft.initial_cluster"), name, member);
-}
 
 bool
 ctl_check_readable(const char *data_directory)

@@ -184,7 +184,7 @@ bool
 ctl_has_data(const char *data_directory)
 {
 	return exists(data_directory, "PG_VERSION") || exists(data_directory, "global/pg_control") ||
-		exists(data_directory, REWIND) || ctl_copy_is_complete(data_directory);
+		ctl_exchange_is_unfinished(data_directory);
 }
 
 /* What was done before is on disk then, and so is the name. */
@@ -383,6 +383,12 @@ uses_directory(const char *copy, const char *directory)
 	for (; !uses && (map = strchr(map, ' ')) != NULL; map += strcspn(map, "\n"))
 		uses = ctl_is_same_file(pnstrdup(map + 1, strcspn(map + 1, "\n")), directory);
 	return uses;
+}
+
+bool
+ctl_exchange_is_unfinished(const char *data_directory)
+{
+	return exists(data_directory, REWIND) || ctl_copy_is_complete(data_directory);
 }
 
 bool

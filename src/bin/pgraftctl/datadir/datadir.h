@@ -13,9 +13,31 @@
 #include "catalog/pg_control.h"
 #include "fe_utils/simple_list.h"
 
-#include "cli/options.h"
 #include "conf/conf.h"
 #include "util/spawn.h"
+
+/* What "init", "join" or "adopt" is to make of a server. */
+typedef struct CtlMemberSpec
+{
+	const char *data_directory;
+	int			node_id;
+	const char *name;
+	const char *cluster_id;
+	const char *role;
+	const char *site;			/* NULL = not given */
+	const char *address;		/* of consensus */
+	int			consensus_port;
+	const char *postgres_address;	/* NULL = the same */
+	int			postgres_port;
+	const char *socket_directory;	/* NULL = PostgreSQL's default */
+	const char *listen_addresses;	/* NULL = localhost and its address */
+	const char *limits;			/* more lines for a new pgraft.conf, or NULL */
+	const char *networks;		/* whose clients may log in; NULL = none */
+	const char *certificates;	/* their directory; NULL = no TLS */
+	const char *server_certificate; /* keep or replace; NULL = not given */
+	bool		binds_channel;	/* see ctl_member_conninfo() */
+	bool		joins;			/* an existing cluster */
+} CtlMemberSpec;
 
 /* ---- layout.c ---- */
 
@@ -87,6 +109,7 @@ typedef struct CtlConfiguration
 	SimpleStringList texts;		/* their texts without such lines */
 	char	   *other_way;		/* a path that still leads to pgraft's files */
 	SimpleStringList files;		/* all files that the server reads */
+	SimpleStringList directories;	/* of include_dir */
 	char	   *obstacle;		/* why an included one cannot be read */
 } CtlConfiguration;
 
@@ -121,13 +144,22 @@ extern bool ctl_add_settings(const char *path, const char *entries);
 extern bool ctl_comment_out_settings(const char *data_directory, const char *pattern);
 
 /*
+ * Lets this command of "postgres" try a start, also beside the running server.  It reads `settings` instead
+ * of its files, unless that is NULL.  Returns what it says against the start, or NULL.
+ */
+extern char *ctl_try_start(const char *data_directory, char *const *command, const char *settings);
+
+/* ---- settings.c ---- */
+
+/* Returns why the configuration cannot be read now, or NULL if it can. */
+extern const char *ctl_why_unreadable(const char *data_directory);
+
+/*
  * Returns the value with which the server of that directory would start, or NULL if it is not set.  If
- * PostgreSQL refuses the files, it returns what they say, and no default.  Exits if it cannot read them.
+ * PostgreSQL refuses the files, it returns what they say, and no default.  If they cannot be read, it
+ * returns what they said last.  It exits if it has never read them.
  */
 extern char *ctl_read_setting(const char *data_directory, const char *name);
-
-/* Makes ctl_read_setting() wait until the files can be read, instead of exiting. */
-extern void ctl_retry_settings(bool retries);
 
 /* Like ctl_read_setting(), but NULL also means that the value is not known.  For messages and diagnoses. */
 extern char *ctl_peek_setting(const char *data_directory, const char *name);
@@ -137,12 +169,6 @@ extern char *ctl_read_member_id(const char *data_directory);
 
 /* Returns the host at which the others reach this member's PostgreSQL server. */
 extern char *ctl_read_postgres_host(const char *data_directory);
-
-/*
- * Lets this command of "postgres" try a start, also beside the running server.  It reads `settings` instead
- * of its files, unless that is NULL.  Returns what it says against the start, or NULL.
- */
-extern char *ctl_try_start(const char *data_directory, char *const *command, const char *settings);
 
 /* ---- server_tls.c ---- */
 
@@ -159,19 +185,19 @@ typedef struct CtlServerTls
  * Reads the configuration files, and returns what the server keeps.  `overrides` has entries that
  * count more than the files.  With is_own = false, the pgraft.conf there is another member's.
  */
-extern CtlServerTls ctl_find_server_tls(const CtlOptions *options, bool is_own, const char *overrides);
+extern CtlServerTls ctl_find_server_tls(const CtlMemberSpec *spec, bool is_own, const char *overrides);
 
 /* Returns whether this machine has each TLS file that these entries name, and none is another member's. */
-extern bool ctl_has_certificate(const CtlOptions *options, const char *settings);
+extern bool ctl_has_certificate(const CtlMemberSpec *spec, const char *settings);
 
 /* Returns whether a cluster that begins with this server needs channel binding to identify its primary. */
-extern bool ctl_needs_binding(const CtlOptions *options, const CtlServerTls *tls);
+extern bool ctl_needs_binding(const CtlMemberSpec *spec, const CtlServerTls *tls);
 
 /* Returns whether a member's primary_conninfo identifies the primary by channel binding.  It may be NULL. */
 extern bool ctl_binds_channel(const char *conninfo);
 
 /* Returns the lines of pgraft.conf for --certificates. */
-extern char *ctl_certificate_settings(const CtlOptions *options, const char *name, const CtlServerTls *tls);
+extern char *ctl_certificate_settings(const CtlMemberSpec *spec, const CtlServerTls *tls);
 
 /* ---- member_settings.c ---- */
 
@@ -182,19 +208,19 @@ extern bool ctl_write_auto(const char *data_directory);
 extern char *ctl_random_password(void);
 
 /* Returns the options with which this member logs in to the PostgreSQL server of any other. */
-extern char *ctl_member_conninfo(const CtlOptions *options, const char *name);
+extern char *ctl_member_conninfo(const CtlMemberSpec *spec);
 
 /*
  * Writes the member's pgraft.conf, the lines that make postgresql.conf read it, and the members' rules in
  * pg_hba.conf.  Returns false after an error message.
  */
-extern bool ctl_write_configuration(const CtlOptions *options, const char *name);
+extern bool ctl_write_configuration(const CtlMemberSpec *spec);
 
 /* Removes from postgresql.auto.conf what a member does not keep.  Returns false after an error message. */
-extern bool ctl_inherit_settings(const CtlOptions *options, CtlOrigin origin);
+extern bool ctl_inherit_settings(const CtlMemberSpec *spec, CtlOrigin origin);
 
-/* Returns whether pgraft.conf has the settings that these options call for. */
-extern bool ctl_is_configured(const CtlOptions *options, const char *name);
+/* Returns whether pgraft.conf has the settings that `spec` calls for. */
+extern bool ctl_is_configured(const CtlMemberSpec *spec);
 
 /* Returns the path of the password file of the member's login role. */
 extern char *ctl_passfile(const char *data_directory);
@@ -209,25 +235,19 @@ extern char *ctl_role_of_passfile(const char *data_directory);
 /* Returns whether that is the member with this name. */
 extern bool ctl_has_role(const char *data_directory, const char *name);
 
-/* Returns --name, or else "node" with the member's number. */
-extern char *ctl_member_name(const CtlOptions *options);
-
-/* Returns --username, or else the name of the user who runs this program, as initdb and libpq do. */
-extern const char *ctl_superuser(const CtlOptions *options);
-
 /* Returns the lines of pgraft.conf that say which member a server is. */
-extern char *ctl_identity_settings(const CtlOptions *options, const char *name);
+extern char *ctl_identity_settings(const CtlMemberSpec *spec);
 
 /* Returns the TLS files that the server keeps: no certificate that the other members would refuse. */
-extern CtlServerTls ctl_member_tls(const CtlOptions *options);
+extern CtlServerTls ctl_member_tls(const CtlMemberSpec *spec);
 
 /* ---- hba_file.c ---- */
 
 /* Returns the path of the file that the server reads, wherever it is. */
 extern char *ctl_hba_file(const char *data_directory);
 
-/* Lets the members log in to the server in options->data_directory. */
-extern bool ctl_admit_members(const CtlOptions *options);
+/* Lets the members log in to the server in spec->data_directory. */
+extern bool ctl_admit_members(const CtlMemberSpec *spec);
 
 /* Checks the value of --networks, because a server does not start with an invalid rule. */
 extern bool ctl_check_networks(const char *networks);
@@ -235,17 +255,14 @@ extern bool ctl_check_networks(const char *networks);
 /*
  * Completes the files that initdb has written to a directory.  The superuser may log in from the
  * machine's own networks, and as this program's user through the socket.  Clients may log in from
- * options->networks.  With certificates, all rules for TCP require TLS.
+ * spec->networks.  With certificates, all rules for TCP require TLS.
  */
-extern bool ctl_admit_clients(const CtlOptions *options, const char *directory, const char *superuser);
+extern bool ctl_admit_clients(const CtlMemberSpec *spec, const char *directory, const char *superuser);
 
 /* ---- claim.c ---- */
 
-/*
- * Returns false after an error message if the data belongs to an HA member, but the server would start
- * without HA mode.
- */
-extern bool ctl_check_claim(const char *data_directory);
+/* Returns false if the data belongs to an HA member, but the server would start without HA mode. */
+extern bool ctl_meets_claim(const char *data_directory);
 
 /*
  * Makes sure that this data starts as a standby, with or without pgraft.  Call it before copied data can be
@@ -270,41 +287,31 @@ extern bool ctl_is_claimed(const char *data_directory);
 
 /* ---- identity.c ---- */
 
-/* Which member a server has been so far, by its consensus directory and its journal. */
-typedef struct CtlPast
+/* Which member a server is, by its consensus directory. */
+typedef struct CtlIdentity
 {
-	bool		unfinished;		/* init or join began and did not come to its
-								 * end */
-	bool		keeps_data;		/* and found a database that it did not make */
-	bool		joins;			/* that command is join */
 	char	   *directory;		/* consensus directory */
 	int			node_id;		/* whose state is in there; 0 = nobody's */
 	uint64		incarnation;
 	uint64		member_uid;
 	char	   *cluster_uid;
 	char	   *cluster_id;
-	/* filled in by ctl_begin_join() */
-	bool		is_member;		/* the cluster counts that one */
-	bool		is_foreign;		/* an unfinished call copied another database */
-	/* filled in by init and join */
-	bool		is_complete;	/* it is the member that it is to be, and
-								 * whole */
-} CtlPast;
+} CtlIdentity;
 
-/*
- * Reads the consensus directory.  node_id is 0 if that has no member's state.  Returns false
- * after an error message.
- */
-extern bool ctl_read_identity(const char *data_directory, CtlPast *past);
+/* Reads the identity in a consensus directory.  Returns false as ctl_file_error() does. */
+extern bool ctl_read_identity_in(const char *consensus_directory, CtlIdentity *identity, CtlFileError *error);
 
-/* Like ctl_read_identity(), and also reads from the journal whether "init" or "join" is unfinished. */
-extern bool ctl_read_past(const char *data_directory, CtlPast *past);
+/* Does the same for a data directory.  Returns false after an error message. */
+extern bool ctl_read_identity(const char *data_directory, CtlIdentity *identity);
+
+/* Returns whether the server has recorded that it is a witness. */
+extern bool ctl_is_witness(const char *data_directory);
 
 /* Renames the consensus directory of a membership that has ended.  Returns false after an error message. */
-extern bool ctl_set_aside(CtlPast *past);
+extern bool ctl_set_aside(CtlIdentity *identity);
 
 /* Returns true if the member of that state has recorded no other member. */
-extern bool ctl_is_alone(const CtlPast *past);
+extern bool ctl_is_alone(const CtlIdentity *identity);
 
 /* ---- start_options.c ---- */
 
@@ -436,6 +443,9 @@ extern bool ctl_finish_copy(const char *data_directory, const char *consensus_di
 /* Returns true if an interruption has left a copy that only has to be moved into place. */
 extern bool ctl_copy_is_complete(const char *data_directory);
 
+/* Like ctl_copy_is_complete(), and also true for data that was moved away for a rewind. */
+extern bool ctl_exchange_is_unfinished(const char *data_directory);
+
 /*
  * Moves the data to where pg_rewind finds nothing else.  Returns that directory, or NULL after an
  * error message.
@@ -513,6 +523,12 @@ extern bool ctl_lock_supervisor(const char *data_directory);
 
 /* Like ctl_lock_supervisor(), without the message. */
 extern bool ctl_try_lock_supervisor(const char *data_directory);
+
+/* Returns whether this process has the lock. */
+extern bool ctl_has_supervisor_lock(void);
+
+/* Returns whether another process has the lock, and is not a supervisor. */
+extern bool ctl_is_locked_by_command(const char *data_directory);
 
 /* Releases the lock. */
 extern void ctl_unlock_supervisor(void);

@@ -17,7 +17,7 @@
 #include "conf/conf.h"
 #include "datadir/datadir.h"
 
-static const char *host_type(const CtlOptions *options);
+static const char *host_type(const CtlMemberSpec *spec);
 
 char *
 ctl_hba_file(const char *data_directory)
@@ -29,21 +29,21 @@ ctl_hba_file(const char *data_directory)
 
 /* Where there are certificates, nobody logs in without TLS. */
 static const char *
-host_type(const CtlOptions *options)
+host_type(const CtlMemberSpec *spec)
 {
-	return options->certificates != NULL ? "hostssl" : "host";
+	return spec->certificates != NULL ? "hostssl" : "host";
 }
 
 bool
-ctl_admit_members(const CtlOptions *options)
+ctl_admit_members(const CtlMemberSpec *spec)
 {
-	char	   *path = ctl_hba_file(options->data_directory);
+	char	   *path = ctl_hba_file(spec->data_directory);
 	char	   *text;
 	char	   *wanted;
 
 	if (!ctl_read_file(path, &text))
 		return false;
-	wanted = ctl_hba_with_members(text, host_type(options));
+	wanted = ctl_hba_with_members(text, host_type(spec));
 	return strcmp(wanted, text) == 0 || ctl_write_file(path, wanted, ctl_file_mode(path));
 }
 
@@ -61,12 +61,12 @@ ctl_check_networks(const char *networks)
 }
 
 bool
-ctl_admit_clients(const CtlOptions *options, const char *directory, const char *superuser)
+ctl_admit_clients(const CtlMemberSpec *spec, const char *directory, const char *superuser)
 {
 	char	   *hba_path = psprintf("%s/pg_hba.conf", directory);
 	char	   *ident_path = psprintf("%s/pg_ident.conf", directory);
 	const char *user = get_user_name_or_exit("pgraftctl");
-	const char *type = host_type(options);
+	const char *type = host_type(spec);
 	char	   *role = ctl_quote_name(superuser);
 	char	   *hba;
 	char	   *ident;
@@ -78,11 +78,11 @@ ctl_admit_clients(const CtlOptions *options, const char *directory, const char *
 		ident = ctl_hba_append(ident, psprintf("pgraft %s %s", ctl_quote_name(user), role));
 		hba = ctl_hba_insert(hba, psprintf("local all %s peer map=pgraft", role), 1);
 	}
-	if (options->certificates != NULL)
+	if (spec->certificates != NULL)
 		hba = ctl_hba_with_tls(hba);
 	hba = ctl_hba_append(hba, psprintf("%s postgres %s samenet scram-sha-256", type, role));
-	for (int i = 0; options->networks != NULL && i < ctl_count_items(options->networks); i++)
-		hba = ctl_hba_append(hba, psprintf("%s all all %s scram-sha-256", type, ctl_item_of(options->networks, i)));
+	for (int i = 0; spec->networks != NULL && i < ctl_count_items(spec->networks); i++)
+		hba = ctl_hba_append(hba, psprintf("%s all all %s scram-sha-256", type, ctl_item_of(spec->networks, i)));
 	return ctl_write_file(ident_path, ident, ctl_file_mode(ident_path)) &&
 		ctl_write_file(hba_path, hba, ctl_file_mode(hba_path));
 }

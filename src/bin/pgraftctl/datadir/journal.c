@@ -68,11 +68,12 @@ typedef struct Reader
 	void	   *record;
 	bool		(*read_line) (struct Reader *reader, char *line);
 	const char *hint;			/* for a damaged one */
+	CtlFileError *error;		/* NULL = print it */
 	int			line;			/* 0 = the file as a whole */
 	uint32		seen;			/* a bit for each field */
 } Reader;
 
-#define OPTION(member) offsetof(CtlJoinJournal, options.member)
+#define OPTION(member) offsetof(CtlJoinJournal, spec.member)
 
 static const Field member_fields[] = {
 	{"pgdata", TEXT, OPTION(data_directory)},
@@ -151,7 +152,7 @@ read_journal(Reader *reader, bool *exists)
 	if (file == NULL && cause == ENOENT && (lstat(reader->path, &status) != 0 || !S_ISLNK(status.st_mode)))
 		return true;
 	if (file == NULL)
-		return ctl_fail("could not open file \"%s\": %s", reader->path, strerror(cause));
+		return ctl_file_error(reader->error, psprintf("could not open file \"%s\": %s", reader->path, strerror(cause)), NULL);
 	valid = read_lines(reader, file);
 	fclose(file);
 	reader->line = 0;
@@ -187,10 +188,7 @@ read_lines(Reader *reader, FILE *file)
 			valid = reader->read_line(reader, line);
 	}
 	if (valid && !feof(file))
-	{
-		pg_log_error("could not read file \"%s\": %m", reader->path);
-		valid = false;
-	}
+		valid = ctl_file_error(reader->error, psprintf("could not read file \"%s\": %m", reader->path), NULL);
 	free(buffer);
 	return valid;
 }
@@ -350,12 +348,10 @@ take_word(Reader *reader, char **rest)
 static bool
 damaged(const Reader *reader, const char *cause)
 {
-	if (reader->line > 0)
-		pg_log_error("journal \"%s\" is damaged at line %d: %s", reader->path, reader->line, cause);
-	else
-		pg_log_error("journal \"%s\" is damaged: %s", reader->path, cause);
-	pg_log_error_hint("Correct the file, or restore it from a backup.  %s", reader->hint);
-	return false;
+	const char *place = reader->line > 0 ? psprintf(" at line %d", reader->line) : "";
+
+	return ctl_file_error(reader->error, psprintf("journal \"%s\" is damaged%s: %s", reader->path, place, cause),
+						  psprintf("Correct the file, or restore it from a backup.  %s", reader->hint));
 }
 
 /* ----------------------------------------------------------------
@@ -403,13 +399,14 @@ write_journal(const char *path, const Field *fields, const void *record)
  */
 
 bool
-ctl_read_join_journal(const char *data_directory, CtlJoinJournal *journal)
+ctl_read_join_journal(const char *data_directory, CtlJoinJournal *journal, CtlFileError *error)
 {
 	Reader		reader = {
 		.path = pgraft_own_path(data_directory, "join"),
 		.fields = member_fields,
 		.record = journal,
 		.read_line = read_member_line,
+		.error = error,
 		.hint = "If the last \"init\" or \"join\" here has finished, you can remove it instead."
 	};
 
@@ -457,18 +454,7 @@ ctl_has_half_restore(const char *data_directory)
 	CtlJoinJournal journal;
 
 	return access(psprintf(CTL_FILLING, data_directory), F_OK) == 0 &&
-		ctl_read_join_journal(data_directory, &journal) && journal.unfinished;
-}
-
-bool
-ctl_check_no_half_restore(const char *data_directory)
-{
-	if (!ctl_has_half_restore(data_directory))
-		return true;
-	pg_log_error("the restore of a backup into \"%s\" was interrupted", data_directory);
-	pg_log_error_hint("Repeat the command with --with.  If you have completed or replaced that data yourself, remove \"" CTL_FILLING "\".",
-					  data_directory);
-	return false;
+		ctl_read_join_journal(data_directory, &journal, NULL) && journal.unfinished;
 }
 
 bool
@@ -482,27 +468,26 @@ ctl_remove_join_journal(const char *data_directory)
  * call finds may be the work of an earlier one.
  */
 bool
-ctl_record_progress(const CtlOptions *options, const char *name, const char *login, bool finished)
+ctl_record_progress(const CtlMemberSpec *spec, const char *login, bool finished)
 {
-	const char *directory = options->data_directory;
-	CtlJoinJournal journal = {.options = *options, .login = login, .unfinished = !finished};
+	const char *directory = spec->data_directory;
+	CtlJoinJournal journal = {.spec = *spec, .login = login, .unfinished = !finished};
 	CtlJoinJournal before;
 
 	if (!finished)
 	{
-		if (!ctl_read_join_journal(directory, &before))
+		if (!ctl_read_join_journal(directory, &before, NULL))
 			return false;
 		journal.keeps_data = before.unfinished ? before.keeps_data : ctl_exists(directory, CTL_CONTROL_FILE);
-		journal.joins = options->from != NULL;
+		journal.joins = spec->joins;
 	}
-	journal.options.name = name;
 
 	/*
 	 * the cluster knows any other role, which may have changed when the
 	 * journal is needed
 	 */
-	if (options->role != NULL && strcmp(options->role, "witness") != 0)
-		journal.options.role = NULL;
+	if (spec->role != NULL && strcmp(spec->role, "witness") != 0)
+		journal.spec.role = NULL;
 
 	/* an interrupted "leave" was about an earlier membership */
 	return (!finished || ctl_forget_leaving(directory)) && ctl_write_join_journal(directory, &journal);
@@ -520,13 +505,14 @@ ctl_record_directory(const char *data_directory)
 }
 
 bool
-ctl_read_record(const char *data_directory, CtlRecord *record)
+ctl_read_record(const char *data_directory, CtlRecord *record, CtlFileError *error)
 {
 	Reader		reader = {
 		.path = psprintf("%s/" ABOUT, ctl_record_directory(data_directory)),
 		.fields = adopt_fields,
 		.record = record,
 		.read_line = read_field_line,
+		.error = error,
 		.hint = "The files next to it are the server's configuration from before \"pgraftctl adopt\"."
 	};
 
@@ -605,13 +591,14 @@ ctl_recorded_file(const CtlRecord *record, const char *name)
  */
 
 bool
-ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade)
+ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade, CtlFileError *error)
 {
 	Reader		reader = {
 		.path = psprintf("%s.upgrade", data_directory),
 		.fields = upgrade_fields,
 		.record = upgrade,
 		.read_line = read_field_line,
+		.error = error,
 		.hint = "Remove it only if the last \"pgraftctl upgrade\" here has finished or was undone."
 	};
 	bool		exists = false;
@@ -665,13 +652,14 @@ ctl_leave_journal(const char *data_directory)
 }
 
 bool
-ctl_read_leaving(const char *data_directory, CtlLeaving *leaving)
+ctl_read_leaving(const char *data_directory, CtlLeaving *leaving, CtlFileError *error)
 {
 	Reader		reader = {
 		.path = ctl_leave_journal(data_directory),
 		.fields = no_fields,
 		.record = leaving,
 		.read_line = read_leave_line,
+		.error = error,
 		.hint = "It has the word \"primary\" if this server was the last member, and else \"standby\"."
 	};
 	bool		exists = false;
@@ -692,19 +680,4 @@ bool
 ctl_forget_leaving(const char *data_directory)
 {
 	return ctl_remove_file(ctl_leave_journal(data_directory));
-}
-
-bool
-ctl_check_not_leaving(const char *data_directory)
-{
-	CtlLeaving	leaving;
-
-	if (!ctl_read_leaving(data_directory, &leaving))
-		return false;
-	if (leaving != CTL_LEAVING_STANDBY)
-		return true;
-	pg_log_error("the server in \"%s\" has begun to leave its cluster, and could start as a second primary",
-				 data_directory);
-	pg_log_error_hint("\"%s leave -D %s\" completes that.", ctl_program(), ctl_shell_word(data_directory));
-	return false;
 }

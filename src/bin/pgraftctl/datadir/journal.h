@@ -4,7 +4,8 @@
  *	  The journals of init, join, adopt, upgrade and leave: what a command has begun, and how far it is.
  *
  * Each function that returns bool returns false after an error message.  A journal that does not
- * exist is not an error for a reader: the field "exists" says so.  A damaged one is.
+ * exist is not an error for a reader: the field "exists" says so.  A damaged one is.  A reader stores
+ * that error in *error, or prints it if that is NULL.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -13,7 +14,7 @@
 #ifndef PGRAFTCTL_DATADIR_JOURNAL_H
 #define PGRAFTCTL_DATADIR_JOURNAL_H
 
-#include "cli/options.h"
+#include "datadir/datadir.h"
 
 /* ---- init and join: DIR.join ---- */
 
@@ -23,13 +24,13 @@ typedef struct CtlJoinJournal
 	bool		unfinished;		/* the command began and did not finish */
 	bool		keeps_data;		/* and found a database that it did not create */
 	bool		joins;			/* that command is "join" */
-	CtlOptions	options;		/* those that "join" needs to create the
-								 * member again */
+	CtlMemberSpec spec;			/* what "join" needs to create the member
+								 * again */
 	const char *login;			/* the rest of --from, without a password */
 } CtlJoinJournal;
 
 /* Reads the journal of init and join. */
-extern bool ctl_read_join_journal(const char *data_directory, CtlJoinJournal *journal);
+extern bool ctl_read_join_journal(const char *data_directory, CtlJoinJournal *journal, CtlFileError *error);
 
 /* Replaces that journal. */
 extern bool ctl_write_join_journal(const char *data_directory, const CtlJoinJournal *journal);
@@ -38,8 +39,7 @@ extern bool ctl_write_join_journal(const char *data_directory, const CtlJoinJour
 extern bool ctl_remove_join_journal(const char *data_directory);
 
 /* Records the options of a command, before its first change and again when it has finished. */
-extern bool ctl_record_progress(const CtlOptions *options, const char *name, const char *login,
-								bool finished);
+extern bool ctl_record_progress(const CtlMemberSpec *spec, const char *login, bool finished);
 
 /* Returns the recorded options as they stand in a command line, with a space before each. */
 extern char *ctl_recorded_arguments(const CtlJoinJournal *journal);
@@ -49,9 +49,6 @@ extern char *ctl_recorded_arguments(const CtlJoinJournal *journal);
 
 /* Returns true if that command was interrupted. */
 extern bool ctl_has_half_restore(const char *data_directory);
-
-/* Returns false after an error message in that case. */
-extern bool ctl_check_no_half_restore(const char *data_directory);
 
 /* Returns true if a "join" of the first release was interrupted before it started its copy. */
 extern bool ctl_has_old_join_marker(const char *data_directory);
@@ -73,7 +70,7 @@ typedef struct CtlRecord
 extern char *ctl_record_directory(const char *data_directory);
 
 /* Reads the journal of adopt. */
-extern bool ctl_read_record(const char *data_directory, CtlRecord *record);
+extern bool ctl_read_record(const char *data_directory, CtlRecord *record, CtlFileError *error);
 
 /*
  * Creates the record with copies of the server's files, and with the member's settings.  A
@@ -142,7 +139,7 @@ typedef struct CtlUpgrade
  * Reads the journal.  Removes that of a finished upgrade if the directory has a database again.  That of a
  * kept member counts as absent, but its fields are filled in.
  */
-extern bool ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade);
+extern bool ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade, CtlFileError *error);
 
 /* Writes the journal with this state.  After a failure, upgrade->state keeps its old value. */
 extern bool ctl_record_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state);
@@ -164,15 +161,12 @@ typedef enum CtlLeaving
 extern char *ctl_leave_journal(const char *data_directory);
 
 /* Reads that journal. */
-extern bool ctl_read_leaving(const char *data_directory, CtlLeaving *leaving);
+extern bool ctl_read_leaving(const char *data_directory, CtlLeaving *leaving, CtlFileError *error);
 
 /* Writes it. */
 extern bool ctl_record_leaving(const char *data_directory, CtlLeaving leaving);
 
 /* Removes it, if it exists. */
 extern bool ctl_forget_leaving(const char *data_directory);
-
-/* Returns false after an error message if a standby has begun to leave: it may be promoted already. */
-extern bool ctl_check_not_leaving(const char *data_directory);
 
 #endif							/* PGRAFTCTL_DATADIR_JOURNAL_H */

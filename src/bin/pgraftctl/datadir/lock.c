@@ -19,6 +19,7 @@
 
 #include "datadir/datadir.h"
 
+static pid_t find_holder(const char *data_directory, bool supervises);
 static bool has_open(int pid, const char *file);
 static bool is_supervisor(int pid);
 
@@ -54,9 +55,30 @@ ctl_unlock_supervisor(void)
 	supervisor_lock = -1;
 }
 
-/* On some file systems /proc/locks has another device number than stat(), so the open files decide. */
+bool
+ctl_has_supervisor_lock(void)
+{
+	return supervisor_lock >= 0;
+}
+
+bool
+ctl_is_locked_by_command(const char *data_directory)
+{
+	return !ctl_has_supervisor_lock() && find_holder(data_directory, false) != 0;
+}
+
 pid_t
 ctl_supervisor_pid(const char *data_directory)
+{
+	return find_holder(data_directory, true);
+}
+
+/*
+ * Returns the supervisor, or else the other command, that has the lock; 0 = none.  On some file systems
+ * /proc/locks has another device number than stat(), so the open files decide.
+ */
+static pid_t
+find_holder(const char *data_directory, bool supervises)
 {
 	const char *lock = ctl_paths(data_directory)->lock;
 	FILE	   *locks = access(lock, F_OK) == 0 ? fopen("/proc/locks", "r") : NULL;
@@ -69,7 +91,8 @@ ctl_supervisor_pid(const char *data_directory)
 	{
 		int			pid;
 
-		if (sscanf(line, "%*d: FLOCK ADVISORY WRITE %d", &pid) == 1 && is_supervisor(pid) && has_open(pid, lock))
+		if (sscanf(line, "%*d: FLOCK ADVISORY WRITE %d", &pid) == 1 && is_supervisor(pid) == supervises &&
+			has_open(pid, lock))
 			found = pid;
 	}
 	fclose(locks);

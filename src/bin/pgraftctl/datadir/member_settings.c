@@ -21,7 +21,6 @@
 #include <netdb.h>
 #include <unistd.h>
 
-#include "common/username.h"
 #include "pgraft/cluster_settings.h"
 
 #include "conf/conf.h"
@@ -30,13 +29,13 @@
 #define PASSWORD_BYTES 24
 
 static void append_setting(PQExpBuffer buffer, const char *name, const char *value);
-static bool binds_channel(const CtlOptions *options);
+static bool binds_channel(const CtlMemberSpec *spec);
 static char *listen_addresses(const char *address);
-static char *member_settings(const CtlOptions *options, const char *name);
-static char *without_inherited(const CtlOptions *options, char *settings);
+static char *member_settings(const CtlMemberSpec *spec);
+static char *without_inherited(const CtlMemberSpec *spec, char *settings);
 static bool has_value(const CtlConfLine *line, const char *value);
 static char *needed_settings(const char *data_directory);
-static bool is_own(const CtlOptions *options);
+static bool is_own(const CtlMemberSpec *spec);
 static bool read_if_present(const char *path, const char **text);
 static bool write_if_changed(const char *path, const char *old, const char *text);
 
@@ -57,14 +56,6 @@ static void
 append_setting(PQExpBuffer buffer, const char *name, const char *value)
 {
 	appendPQExpBufferStr(buffer, ctl_conf_entry(name, value));
-}
-
-char *
-ctl_member_name(const CtlOptions *options)
-{
-	if (options->name != NULL)
-		return pg_strdup(options->name);
-	return psprintf("node%d", options->node_id);
 }
 
 char *
@@ -92,59 +83,59 @@ ctl_write_passfile(const char *data_directory, const char *user, const char *pas
  * verifies the certificate if "server-ca.crt" exists, and does not search ~/.postgresql.
  */
 char *
-ctl_member_conninfo(const CtlOptions *options, const char *name)
+ctl_member_conninfo(const CtlMemberSpec *spec)
 {
 	PQExpBuffer text = createPQExpBuffer();
 
-	ctl_append_option(text, "user", psprintf("pgraft_%s", name));
-	ctl_append_option(text, "passfile", ctl_passfile(options->data_directory));
+	ctl_append_option(text, "user", psprintf("pgraft_%s", spec->name));
+	ctl_append_option(text, "passfile", ctl_passfile(spec->data_directory));
 	ctl_append_option(text, "password", "");
-	ctl_append_option(text, "application_name", name);
-	if (options->certificates != NULL && binds_channel(options))
+	ctl_append_option(text, "application_name", spec->name);
+	if (spec->certificates != NULL && binds_channel(spec))
 	{
 		ctl_append_option(text, "sslmode", "require");
 		ctl_append_option(text, "channel_binding", "require");
-		ctl_append_option(text, "sslrootcert", psprintf("%s/server-ca.crt", options->certificates));
+		ctl_append_option(text, "sslrootcert", psprintf("%s/server-ca.crt", spec->certificates));
 	}
-	else if (options->certificates != NULL)
+	else if (spec->certificates != NULL)
 	{
 		ctl_append_option(text, "sslmode", "verify-ca");
-		ctl_append_option(text, "sslrootcert", psprintf("%s/ca.crt", options->certificates));
+		ctl_append_option(text, "sslrootcert", psprintf("%s/ca.crt", spec->certificates));
 	}
 	return text->data;
 }
 
 /* All members do alike, so the file of any of them will do. */
 static bool
-binds_channel(const CtlOptions *options)
+binds_channel(const CtlMemberSpec *spec)
 {
-	return options->binds_channel ||
-		ctl_binds_channel(ctl_conf_get(ctl_read_or_empty(ctl_member_file(options->data_directory)), "primary_conninfo"));
+	return spec->binds_channel ||
+		ctl_binds_channel(ctl_conf_get(ctl_read_or_empty(ctl_member_file(spec->data_directory)), "primary_conninfo"));
 }
 
 CtlServerTls
-ctl_member_tls(const CtlOptions *options)
+ctl_member_tls(const CtlMemberSpec *spec)
 {
-	CtlServerTls tls = ctl_find_server_tls(options, options->certificates != NULL && is_own(options), "");
+	CtlServerTls tls = ctl_find_server_tls(spec, spec->certificates != NULL && is_own(spec), "");
 
-	if (!tls.is_trusted && !binds_channel(options))
+	if (!tls.is_trusted && !binds_channel(spec))
 		tls.certificate = NULL;
 	return tls;
 }
 
 char *
-ctl_identity_settings(const CtlOptions *options, const char *name)
+ctl_identity_settings(const CtlMemberSpec *spec)
 {
 	PQExpBuffer text = createPQExpBuffer();
 
 	append_setting(text, "pgraft.mode", "ha");
-	append_setting(text, "pgraft.cluster_id", options->cluster_id);
-	appendPQExpBuffer(text, "pgraft.node_id = %d\n", options->node_id);
-	append_setting(text, "pgraft.name", name);
-	append_setting(text, "pgraft.address", options->address);
-	appendPQExpBuffer(text, "pgraft.port = %d\n", options->consensus_port);
+	append_setting(text, "pgraft.cluster_id", spec->cluster_id);
+	appendPQExpBuffer(text, "pgraft.node_id = %d\n", spec->node_id);
+	append_setting(text, "pgraft.name", spec->name);
+	append_setting(text, "pgraft.address", spec->address);
+	appendPQExpBuffer(text, "pgraft.port = %d\n", spec->consensus_port);
 	append_setting(text, "pgraft.postgres_address",
-				   options->postgres_address != NULL ? options->postgres_address : options->address);
+				   spec->postgres_address != NULL ? spec->postgres_address : spec->address);
 	return text->data;
 }
 
@@ -177,32 +168,32 @@ listen_addresses(const char *address)
 
 /* What is in pgraft.conf of this member. */
 static char *
-member_settings(const CtlOptions *options, const char *name)
+member_settings(const CtlMemberSpec *spec)
 {
 	PQExpBuffer text = createPQExpBuffer();
-	const char *postgres_address = options->postgres_address != NULL ?
-		options->postgres_address : options->address;
-	CtlServerTls tls = ctl_member_tls(options);
+	const char *postgres_address = spec->postgres_address != NULL ?
+		spec->postgres_address : spec->address;
+	CtlServerTls tls = ctl_member_tls(spec);
 
 	appendPQExpBufferStr(text, ctl_member_heading);
-	append_setting(text, "shared_preload_libraries", ctl_libraries(options->data_directory));
-	appendPQExpBufferStr(text, ctl_identity_settings(options, name));
-	if (options->site != NULL)
-		append_setting(text, "pgraft.site", options->site);
-	append_setting(text, "listen_addresses", options->listen_addresses != NULL ?
-				   options->listen_addresses : listen_addresses(postgres_address));
-	appendPQExpBuffer(text, "port = %d\n", options->postgres_port);
-	if (options->socket_directory != NULL)
-		append_setting(text, "unix_socket_directories", options->socket_directory);
+	append_setting(text, "shared_preload_libraries", ctl_libraries(spec->data_directory));
+	appendPQExpBufferStr(text, ctl_identity_settings(spec));
+	if (spec->site != NULL)
+		append_setting(text, "pgraft.site", spec->site);
+	append_setting(text, "listen_addresses", spec->listen_addresses != NULL ?
+				   spec->listen_addresses : listen_addresses(postgres_address));
+	appendPQExpBuffer(text, "port = %d\n", spec->postgres_port);
+	if (spec->socket_directory != NULL)
+		append_setting(text, "unix_socket_directories", spec->socket_directory);
 
 	/*
 	 * a database is needed to synchronise logical slots, which PostgreSQL 17
 	 * and later do
 	 */
 	append_setting(text, "primary_conninfo",
-				   psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
-	appendPQExpBufferStr(text, ctl_certificate_settings(options, name, &tls));
-	return without_inherited(options, text->data);
+				   psprintf("%s dbname=postgres", ctl_member_conninfo(spec)));
+	appendPQExpBufferStr(text, ctl_certificate_settings(spec, &tls));
+	return without_inherited(spec, text->data);
 }
 
 /*
@@ -210,14 +201,14 @@ member_settings(const CtlOptions *options, const char *name)
  * A new line in pgraft.conf would need a restart, and would override the administrator's own file.
  */
 static char *
-without_inherited(const CtlOptions *options, char *settings)
+without_inherited(const CtlMemberSpec *spec, char *settings)
 {
 	static const char *const extension_settings[] = {"pgraft.*", NULL};
-	const char *old = ctl_read_or_empty(ctl_member_file(options->data_directory));
+	const char *old = ctl_read_or_empty(ctl_member_file(spec->data_directory));
 	char	   *rest = settings;
 	CtlConfLine line = {0};
 
-	if (!ctl_has_settings(old, psprintf("pgraft.node_id = %d", options->node_id)) || !is_own(options))
+	if (!ctl_has_settings(old, psprintf("pgraft.node_id = %d", spec->node_id)) || !is_own(spec))
 		return settings;
 	while (ctl_conf_next(settings, &line))
 	{
@@ -227,7 +218,7 @@ without_inherited(const CtlOptions *options, char *settings)
 		if (names[0] == NULL || ctl_conf_is_any(&line, extension_settings) ||
 			ctl_conf_get(old, names[0]) != NULL)
 			continue;
-		value = ctl_read_setting(options->data_directory, names[0]);
+		value = ctl_read_setting(spec->data_directory, names[0]);
 		if (value != NULL && has_value(&line, value))
 			rest = ctl_conf_remove(rest, names);
 	}
@@ -263,19 +254,19 @@ needed_settings(const char *data_directory)
 }
 
 bool
-ctl_is_configured(const CtlOptions *options, const char *name)
+ctl_is_configured(const CtlMemberSpec *spec)
 {
-	return ctl_has_settings(ctl_read_or_empty(ctl_member_file(options->data_directory)),
-							member_settings(options, name));
+	return ctl_has_settings(ctl_read_or_empty(ctl_member_file(spec->data_directory)),
+							member_settings(spec));
 }
 
 /* Whether pgraft.conf is this member's, and not of a backup or the source of a copy. */
 static bool
-is_own(const CtlOptions *options)
+is_own(const CtlMemberSpec *spec)
 {
-	CtlPast		past;
+	CtlIdentity identity;
 
-	return ctl_read_identity(options->data_directory, &past) && past.node_id == options->node_id;
+	return ctl_read_identity(spec->data_directory, &identity) && identity.node_id == spec->node_id;
 }
 
 /*
@@ -290,50 +281,50 @@ ctl_write_auto(const char *data_directory)
 
 /* The line for pgraft.auto.conf comes last, because the server itself writes that file. */
 bool
-ctl_write_configuration(const CtlOptions *options, const char *name)
+ctl_write_configuration(const CtlMemberSpec *spec)
 {
-	const char *automatic = ctl_paths(options->data_directory)->auto_conf;
-	char	   *own = ctl_member_file(options->data_directory);
-	char	   *main_file = ctl_main_file(options->data_directory);
-	char	   *text = member_settings(options, name);
+	const char *automatic = ctl_paths(spec->data_directory)->auto_conf;
+	char	   *own = ctl_member_file(spec->data_directory);
+	char	   *main_file = ctl_main_file(spec->data_directory);
+	char	   *text = member_settings(spec);
 	CtlSettingsRequest request;
 	CtlMemberFiles files;
 	CtlMemberFiles plan;
 	char	   *old;
 
 	if (access(own, F_OK) != 0)
-		text = psprintf("%s%s%s", text, options->limits != NULL ? options->limits : "",
-						needed_settings(options->data_directory));
+		text = psprintf("%s%s%s", text, spec->limits != NULL ? spec->limits : "",
+						needed_settings(spec->data_directory));
 	if (!read_if_present(own, &files.member) || !read_if_present(automatic, &files.automatic) ||
 		!ctl_read_file(main_file, &old))
 		return false;
 	request.wanted = text;
-	request.origin = is_own(options) ? CTL_FROM_ITSELF : CTL_FROM_MEMBER;
-	request.keeps_certificate = options->certificates == NULL && ctl_has_certificate(options, files.member);
-	request.sets_site = options->site != NULL;
-	request.replaces_certificate = options->certificates != NULL && options->server_certificate != NULL &&
-		strcmp(options->server_certificate, "replace") == 0;
+	request.origin = is_own(spec) ? CTL_FROM_ITSELF : CTL_FROM_MEMBER;
+	request.keeps_certificate = spec->certificates == NULL && ctl_has_certificate(spec, files.member);
+	request.sets_site = spec->site != NULL;
+	request.replaces_certificate = spec->certificates != NULL && spec->server_certificate != NULL &&
+		strcmp(spec->server_certificate, "replace") == 0;
 	plan = ctl_plan_settings(&request, &files);
 	if (!write_if_changed(own, files.member, plan.member) ||
 		!write_if_changed(automatic, files.automatic, plan.automatic))
 		return false;
-	text = ctl_with_includes(old, options->data_directory);
+	text = ctl_with_includes(old, spec->data_directory);
 	return (strcmp(text, old) == 0 || ctl_write_file(main_file, text, ctl_file_mode(main_file))) &&
-		ctl_admit_members(options);
+		ctl_admit_members(spec);
 }
 
 /* With the members' certificates, a copy shows its own one instead of the primary's. */
 bool
-ctl_inherit_settings(const CtlOptions *options, CtlOrigin origin)
+ctl_inherit_settings(const CtlMemberSpec *spec, CtlOrigin origin)
 {
-	const char *path = ctl_paths(options->data_directory)->auto_conf;
+	const char *path = ctl_paths(spec->data_directory)->auto_conf;
 	const char *text;
 
 	return read_if_present(path, &text) &&
 		write_if_changed(path, text,
 						 ctl_conf_inherit(text, origin,
-										  options->certificates == NULL &&
-										  ctl_has_certificate(options, text)));
+										  spec->certificates == NULL &&
+										  ctl_has_certificate(spec, text)));
 }
 
 /* Reads a file, which counts as empty if it is absent.  Returns false after an error message. */
@@ -349,12 +340,6 @@ write_if_changed(const char *path, const char *old, const char *text)
 {
 	return strcmp(old, text) == 0 ||
 		ctl_write_file(path, text, access(path, F_OK) == 0 ? ctl_file_mode(path) : 0600);
-}
-
-const char *
-ctl_superuser(const CtlOptions *options)
-{
-	return options->user != NULL ? options->user : pg_strdup(get_user_name_or_exit("pgraftctl"));
 }
 
 char *

@@ -98,7 +98,7 @@ recorded_file(const char *data_directory)
 {
 	CtlRecord	record;
 
-	return ctl_read_record(data_directory, &record) && record.exists &&
+	return ctl_read_record(data_directory, &record, NULL) && record.exists &&
 		access(record.main_file, F_OK) == 0 ? record.main_file : NULL;
 }
 
@@ -120,10 +120,16 @@ ctl_is_packaged(const char *cluster)
 static char *
 packaged_file(const char *data_directory)
 {
+	static char last_directory[MAXPGPATH];
+	static char last_file[MAXPGPATH];
 	char	   *root = ctl_packaged_directory();
-	char	  **versions = ctl_list_directory(root);
+	char	  **versions;
 	char	   *found = NULL;
 
+	/* the search runs "postgres" once for each cluster */
+	if (strcmp(last_directory, data_directory) == 0 && access(last_file, F_OK) == 0)
+		return pg_strdup(last_file);
+	versions = ctl_list_directory(root);
 	for (char **version = versions; *version != NULL && found == NULL; version++)
 	{
 		char	  **names = ctl_list_directory(psprintf("%s/%s", root, *version));
@@ -140,6 +146,8 @@ packaged_file(const char *data_directory)
 		ctl_free_list(names);
 	}
 	ctl_free_list(versions);
+	strlcpy(last_directory, data_directory, sizeof(last_directory));
+	strlcpy(last_file, found != NULL ? found : "", sizeof(last_file));
 	return found;
 }
 

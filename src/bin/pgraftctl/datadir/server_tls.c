@@ -30,61 +30,61 @@
 
 static char *read_settings(const char *data_directory, bool with_member_file);
 static bool is_on(const char *value);
-static bool is_requested(const CtlOptions *options, const char *action);
-static char *readable_file(const CtlOptions *options, const char *settings, const char *name,
+static bool is_requested(const CtlMemberSpec *spec, const char *action);
+static char *readable_file(const CtlMemberSpec *spec, const char *settings, const char *name,
 						   const char *fallback);
 static bool is_members_file(const char *member_settings, const char *name);
-static bool is_trusted(const CtlOptions *options, const CtlServerTls *tls);
+static bool is_trusted(const CtlMemberSpec *spec, const CtlServerTls *tls);
 static PgraftTlsText text_of(const char *path);
 
 CtlServerTls
-ctl_find_server_tls(const CtlOptions *options, bool is_own, const char *overrides)
+ctl_find_server_tls(const CtlMemberSpec *spec, bool is_own, const char *overrides)
 {
 	CtlServerTls tls = {0};
 	const char *member;
 	const char *settings;
 
-	if (options->certificates == NULL)
+	if (spec->certificates == NULL)
 		return tls;
-	member = read_settings(options->data_directory, true);
-	settings = ctl_conf_append(is_own ? member : read_settings(options->data_directory, false), overrides);
+	member = read_settings(spec->data_directory, true);
+	settings = ctl_conf_append(is_own ? member : read_settings(spec->data_directory, false), overrides);
 	if (!is_on(ctl_conf_get(settings, "ssl")))
 		return tls;
 	if (!is_members_file(member, "ssl_ca_file"))
-		tls.ca_file = readable_file(options, settings, "ssl_ca_file", "");
-	if (!is_members_file(member, "ssl_cert_file") && !is_requested(options, "replace") &&
-		readable_file(options, settings, "ssl_key_file", "server.key") != NULL)
-		tls.certificate = readable_file(options, settings, "ssl_cert_file", "server.crt");
+		tls.ca_file = readable_file(spec, settings, "ssl_ca_file", "");
+	if (!is_members_file(member, "ssl_cert_file") && !is_requested(spec, "replace") &&
+		readable_file(spec, settings, "ssl_key_file", "server.key") != NULL)
+		tls.certificate = readable_file(spec, settings, "ssl_cert_file", "server.crt");
 	if (tls.certificate != NULL && strcmp(tls.certificate, PLACEHOLDER) == 0 &&
-		!is_requested(options, "keep") && ctl_conf_get(member, "pgraft.ssl_cert_file") == NULL)
+		!is_requested(spec, "keep") && ctl_conf_get(member, "pgraft.ssl_cert_file") == NULL)
 		tls.certificate = NULL;
-	tls.is_trusted = tls.certificate == NULL || is_trusted(options, &tls);
+	tls.is_trusted = tls.certificate == NULL || is_trusted(spec, &tls);
 	return tls;
 }
 
 bool
-ctl_has_certificate(const CtlOptions *options, const char *settings)
+ctl_has_certificate(const CtlMemberSpec *spec, const char *settings)
 {
 	static const char *const files[] = {
 		"ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file", "ssl_crl_dir", "ssl_dh_params_file"
 	};
-	const char *all = ctl_conf_append(ctl_read_or_empty(ctl_member_file(options->data_directory)), settings);
+	const char *all = ctl_conf_append(ctl_read_or_empty(ctl_member_file(spec->data_directory)), settings);
 
 	for (size_t i = 0; i < lengthof(files); i++)
 	{
 		const char *path = ctl_conf_get(settings, files[i]);
 
 		if (path != NULL && path[0] != '\0' &&
-			(readable_file(options, settings, files[i], "") == NULL || (i == 0 && is_members_file(all, files[i]))))
+			(readable_file(spec, settings, files[i], "") == NULL || (i == 0 && is_members_file(all, files[i]))))
 			return false;
 	}
 	return true;
 }
 
 bool
-ctl_needs_binding(const CtlOptions *options, const CtlServerTls *tls)
+ctl_needs_binding(const CtlMemberSpec *spec, const CtlServerTls *tls)
 {
-	return is_requested(options, "keep") || (tls->certificate != NULL && !tls->is_trusted);
+	return is_requested(spec, "keep") || (tls->certificate != NULL && !tls->is_trusted);
 }
 
 bool
@@ -98,9 +98,9 @@ ctl_binds_channel(const char *conninfo)
 
 /* A CA file makes PostgreSQL ask clients for their certificates, so a server that keeps its TLS gets none. */
 char *
-ctl_certificate_settings(const CtlOptions *options, const char *name, const CtlServerTls *tls)
+ctl_certificate_settings(const CtlMemberSpec *spec, const CtlServerTls *tls)
 {
-	const char *directory = options->certificates;
+	const char *directory = spec->certificates;
 	char	   *certificate;
 	char	   *key;
 	char	   *ca_file;
@@ -108,8 +108,8 @@ ctl_certificate_settings(const CtlOptions *options, const char *name, const CtlS
 
 	if (directory == NULL)
 		return pg_strdup("");
-	certificate = ctl_conf_entry("ssl_cert_file", psprintf("%s/%s.crt", directory, name));
-	key = ctl_conf_entry("ssl_key_file", psprintf("%s/%s.key", directory, name));
+	certificate = ctl_conf_entry("ssl_cert_file", psprintf("%s/%s.crt", directory, spec->name));
+	key = ctl_conf_entry("ssl_key_file", psprintf("%s/%s.key", directory, spec->name));
 	ca_file = ctl_conf_entry("ssl_ca_file", psprintf("%s/ca.crt", directory));
 	lines = psprintf("pgraft.%spgraft.%spgraft.%sssl = 'on'\n", certificate, key, ca_file);
 	if (tls->certificate != NULL)
@@ -137,21 +137,21 @@ is_on(const char *value)
 }
 
 static bool
-is_requested(const CtlOptions *options, const char *action)
+is_requested(const CtlMemberSpec *spec, const char *action)
 {
-	return options->server_certificate != NULL && strcmp(options->server_certificate, action) == 0;
+	return spec->server_certificate != NULL && strcmp(spec->server_certificate, action) == 0;
 }
 
 /* Returns the absolute path in a setting, or NULL.  A copy may name files that only its source has. */
 static char *
-readable_file(const CtlOptions *options, const char *settings, const char *name, const char *fallback)
+readable_file(const CtlMemberSpec *spec, const char *settings, const char *name, const char *fallback)
 {
 	const char *value = ctl_conf_get(settings, name);
 	char	   *path;
 
 	if (value == NULL)
 		value = fallback;
-	path = is_absolute_path(value) ? pg_strdup(value) : psprintf("%s/%s", options->data_directory, value);
+	path = is_absolute_path(value) ? pg_strdup(value) : psprintf("%s/%s", spec->data_directory, value);
 	return value[0] != '\0' && access(path, R_OK) == 0 ? path : NULL;
 }
 
@@ -170,7 +170,7 @@ is_members_file(const char *member_settings, const char *name)
  * after the chain, and this certificate need not have that of a client.
  */
 static bool
-is_trusted(const CtlOptions *options, const CtlServerTls *tls)
+is_trusted(const CtlMemberSpec *spec, const CtlServerTls *tls)
 {
 	PgraftTlsText shown[PGRAFT_TLS_FILES] = {{0}};
 	PgraftTlsText verifier[PGRAFT_TLS_FILES] = {{0}};
@@ -179,7 +179,7 @@ is_trusted(const CtlOptions *options, const CtlServerTls *tls)
 
 	shown[PGRAFT_TLS_CERTIFICATE] = verifier[PGRAFT_TLS_CERTIFICATE] = text_of(tls->certificate);
 	shown[PGRAFT_TLS_CA] = text_of(tls->ca_file != NULL ? tls->ca_file : tls->certificate);
-	verifier[PGRAFT_TLS_CA] = text_of(psprintf("%s/ca.crt", options->certificates));
+	verifier[PGRAFT_TLS_CA] = text_of(psprintf("%s/ca.crt", spec->certificates));
 	fault = pgraft_tls_check_peer(shown, verifier, &error);
 	return fault == PGRAFT_TLS_FINE || fault == PGRAFT_TLS_PURPOSE;
 }

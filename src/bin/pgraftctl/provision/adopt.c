@@ -36,13 +36,13 @@
 #include "cli/cli.h"
 #include "conf/conf.h"
 #include "provision/provision.h"
-#include "server/server.h"
+#include "server/gate.h"
 #include "util/spawn.h"
 
 static int	run_adopt(CtlOptions *options);
 static int	adopt_or_undo(CtlOptions *options);
-static bool refuse_member(const CtlOptions *options, const CtlPast *past);
-static int	adopt(CtlOptions *options, const char *name, CtlRecord *record);
+static bool refuse_member(const CtlOptions *options, const CtlIdentity *identity);
+static int	adopt(CtlOptions *options, const char *name, CtlLocalMember *member);
 static bool prepare(const CtlOptions *options, const char *name, CtlRecord *record,
 					const CtlChanges *changes);
 static bool write_settings(const CtlOptions *options, const CtlRecord *record, const char *settings);
@@ -95,78 +95,71 @@ run_adopt(CtlOptions *options)
 static int
 adopt_or_undo(CtlOptions *options)
 {
-	CtlRecord	record;
-	CtlPast		past;
+	CtlLocalMember member;
+	CtlRecord  *record = &member.adoption;
+	const CtlIdentity *identity = &member.identity;
 
-	if (!ctl_has_data(options->data_directory))
-	{
-		pg_log_error("\"%s\" is not a data directory", options->data_directory);
-		pg_log_error_hint("To create a new database, use \"pgraftctl init\".");
-		return CTL_FAILED;
-	}
-	ctl_exit_unless(ctl_read_record(options->data_directory, &record) &&
-					ctl_read_identity(options->data_directory, &past));
+	ctl_exit_unless(ctl_admit_command(options->data_directory, PGRAFT_FOR_ADOPT, &member));
 
 	/* others have joined, and this server need not be the primary any more */
-	if (record.exists && !record.finished && past.node_id != 0 && !ctl_is_alone(&past) &&
-		!ctl_finish_record(&record))
+	if (record->exists && !record->finished && identity->node_id != 0 && !ctl_is_alone(identity) &&
+		!ctl_finish_record(record))
 		return CTL_FAILED;
-	if (options->undo && (!record.exists || record.finished))
+	if (options->undo && (!record->exists || record->finished))
 	{
 		printf("There is no unfinished adoption.%s\n",
-			   record.finished ? "  \"pgraftctl leave\" makes this member an ordinary server again." : "");
+			   record->finished ? "  \"pgraftctl leave\" makes this member an ordinary server again." : "");
 		return CTL_OK;
 	}
 	if (options->undo)
-		return undo(options, &record);
-	if (record.exists && !record.finished && !options->check)
+		return undo(options, record);
+	if (record->exists && !record->finished && !options->check)
 	{
 		pg_log_info("an earlier adoption of this server was interrupted");
 		if (ctl_has_includes(options->data_directory))
-			return finish(options, &record);
-		ctl_exit_unless(undo(options, &record) == CTL_OK &&
-						ctl_read_record(options->data_directory, &record));
+			return finish(options, record);
+		ctl_exit_unless(undo(options, record) == CTL_OK &&
+						ctl_admit_command(options->data_directory, PGRAFT_FOR_ADOPT, &member));
 	}
-	else if (past.node_id != 0)
-		return refuse_member(options, &past) ? CTL_OK : CTL_FAILED;
+	else if (identity->node_id != 0)
+		return refuse_member(options, identity) ? CTL_OK : CTL_FAILED;
 	ctl_exit_unless(ctl_check_new_name(options->data_directory, ctl_member_name(options)));
-	return adopt(options, ctl_member_name(options), &record);
+	return adopt(options, ctl_member_name(options), &member);
 }
 
 /* True for one that is a whole member: a second call changes nothing. */
 static bool
-refuse_member(const CtlOptions *options, const CtlPast *past)
+refuse_member(const CtlOptions *options, const CtlIdentity *identity)
 {
 	if (ctl_has_includes(options->data_directory))
 	{
 		printf("This server is member %d of cluster \"%s\" already.  Its settings are in \"%s\".\n",
-			   past->node_id, past->cluster_id, ctl_member_file(options->data_directory));
+			   identity->node_id, identity->cluster_id, ctl_member_file(options->data_directory));
 		return true;
 	}
-	pg_log_error("directory \"%s\" has the state of member %d of cluster \"%s\"", past->directory,
-				 past->node_id, past->cluster_id);
-	pg_log_error_hint("If that membership has ended, move \"%s\" away, and retry the command.", past->directory);
+	pg_log_error("directory \"%s\" has the state of member %d of cluster \"%s\"", identity->directory,
+				 identity->node_id, identity->cluster_id);
+	pg_log_error_hint("If that membership has ended, move \"%s\" away, and retry the command.", identity->directory);
 	return false;
 }
 
 static int
-adopt(CtlOptions *options, const char *name, CtlRecord *record)
+adopt(CtlOptions *options, const char *name, CtlLocalMember *member)
 {
 	const char *directory = options->data_directory;
 	CtlChanges	changes;
-	CtlManager	manager;
+	CtlRecord  *record = &member->adoption;
 	char	   *restart;
 	bool		prepared;
 
-	if (!ctl_server_is_running(directory))
+	if (!member->facts.is_running)
 	{
 		pg_log_error("the server in \"%s\" is not running", directory);
 		pg_log_error_hint("Start the server as usual, and retry the command.  It reads the settings from the running server.");
 		return CTL_FAILED;
 	}
-	manager = ctl_find_manager(directory, ctl_server_pid(directory));
-	record->unit = pg_strdup(manager.unit);
-	restart = ctl_manager_command(&manager, directory, "restart");
+	record->unit = pg_strdup(ctl_member_manager(member)->unit);
+	restart = ctl_manager_command(ctl_member_manager(member), directory, "restart");
 	ctl_exit_unless(ctl_plan_adoption(options, name, record, restart, &changes));
 	if (options->check || !changes.possible)
 		return changes.possible ? CTL_OK : CTL_FAILED;
@@ -187,7 +180,7 @@ prepare(const CtlOptions *options, const char *name, CtlRecord *record, const Ct
 	return ctl_flush_data(directory) && ctl_begin_record(directory, record, changes->settings) &&
 		ctl_forget_options(directory, changes->redundant) &&
 		ctl_make_objects(changes->connection, directory, name) &&
-		ctl_record_progress(options, name, login(options), true) &&
+		ctl_record_progress(ctl_member_spec(options), login(options), true) &&
 		ctl_write_file(ctl_paths(directory)->member_marker,
 					   psprintf(PGRAFT_FOUNDS_LINE, options->node_id, options->cluster_id), 0600) &&
 		write_settings(options, record, changes->settings);
@@ -201,7 +194,8 @@ write_settings(const CtlOptions *options, const CtlRecord *record, const char *s
 	char	   *text;
 
 	if (!ctl_write_file(ctl_member_file(directory), psprintf("%s%s", ctl_member_heading, settings), 0600) ||
-		!ctl_admit_members(options) || !edit_automatic(directory, settings, ctl_with_settings) ||
+		!ctl_admit_members(ctl_member_spec(options)) ||
+		!edit_automatic(directory, settings, ctl_with_settings) ||
 		!ctl_read_file(record->main_file, &text))
 		return false;
 	return ctl_replace_file(record->main_file, ctl_with_includes(text, directory));
@@ -242,7 +236,7 @@ finish(CtlOptions *options, CtlRecord *record)
 		(own.answers && own.role == NULL))
 	{
 		ctl_progress("Restarting the server ...\n");
-		if (!ctl_restart_managed(directory, record->unit, options->timeout_seconds))
+		if (!ctl_restart_member(directory, PGRAFT_FOR_ADOPT, record->unit, options->timeout_seconds))
 		{
 			(void) undo(options, record);
 			return CTL_FAILED;
@@ -301,7 +295,7 @@ undo(const CtlOptions *options, CtlRecord *record)
 	fflush(stdout);
 	if ((restart && ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK) ||
 		!ctl_make_plain(directory, record, false) ||
-		(restart && !ctl_restart_managed(directory, record->unit, options->timeout_seconds)))
+		(restart && !ctl_restart_member(directory, PGRAFT_FOR_ADOPT, record->unit, options->timeout_seconds)))
 	{
 		pg_log_error_hint("To try again, run \"%s adopt --undo -D %s\".", ctl_program(), ctl_shell_word(directory));
 		return CTL_FAILED;

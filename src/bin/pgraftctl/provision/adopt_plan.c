@@ -54,7 +54,7 @@ static void check_server(const CtlOptions *options, const char *name, CtlRecord 
 static void check_files(const CtlOptions *options, const CtlRecord *record, CtlChanges *changes);
 static void check_configuration(const char *directory, const CtlRecord *record, CtlChanges *changes);
 static void check_agents(void);
-static void plan_settings(CtlOptions *options, const char *name, CtlChanges *changes);
+static void plan_settings(CtlOptions *options, CtlChanges *changes);
 static char *tls_options(const CtlChanges *changes);
 static void change_all(CtlChanges *changes, const char *lines);
 static void change(CtlChanges *changes, const char *name, const char *value);
@@ -86,7 +86,7 @@ ctl_plan_adoption(CtlOptions *options, const char *name, CtlRecord *record, cons
 	record->hba_file = setting(changes, "hba_file");
 	changes->settings = pg_strdup("");
 	changes->redundant = ctl_redundant_options(options->data_directory);
-	plan_settings(options, name, changes);
+	plan_settings(options, changes);
 	print_plan(options, record, restart, changes);
 	check_server(options, name, record, changes);
 	check_files(options, record, changes);
@@ -200,17 +200,17 @@ check_agents(void)
  */
 
 static void
-plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
+plan_settings(CtlOptions *options, CtlChanges *changes)
 {
 	char	   *libraries = next_setting(changes, "shared_preload_libraries");
 
 	if (options->postgres_address == NULL)
 		options->postgres_address = options->address;
-	changes->tls = ctl_find_server_tls(options, false, tls_options(changes));
-	options->binds_channel = ctl_needs_binding(options, &changes->tls);
+	changes->tls = ctl_find_server_tls(ctl_member_spec(options), false, tls_options(changes));
+	options->binds_channel = ctl_needs_binding(ctl_member_spec(options), &changes->tls);
 	change(changes, "shared_preload_libraries", ctl_with_pgraft(libraries));
-	change_all(changes, ctl_identity_settings(options, name));
-	change(changes, "primary_conninfo", psprintf("%s dbname=postgres", ctl_member_conninfo(options, name)));
+	change_all(changes, ctl_identity_settings(ctl_member_spec(options)));
+	change(changes, "primary_conninfo", psprintf("%s dbname=postgres", ctl_member_conninfo(ctl_member_spec(options))));
 	change(changes, "listen_addresses",
 		   ctl_with_address(next_setting(changes, "listen_addresses"), options->postgres_address));
 	if (strcmp(next_setting(changes, "wal_level"), "minimal") == 0)
@@ -222,7 +222,7 @@ plan_settings(CtlOptions *options, const char *name, CtlChanges *changes)
 	raise_setting(changes, "max_worker_processes", LEAST_WORKERS);
 	keep_limit(changes, "max_wal_senders");
 	keep_limit(changes, "max_worker_processes");
-	change_all(changes, ctl_certificate_settings(options, name, &changes->tls));
+	change_all(changes, ctl_certificate_settings(ctl_member_spec(options), &changes->tls));
 	keep_options(changes);
 }
 

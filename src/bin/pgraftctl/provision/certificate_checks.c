@@ -92,7 +92,7 @@ ctl_check_server_certificate(CtlOptions *options, PGconn *connection, bool is_ne
 								" current_setting('ssl_cert_file') <> current_setting('pgraft.ssl_cert_file'),"
 								" current_setting('ssl_ca_file') NOT IN ('', current_setting('pgraft.ssl_ca_file'))",
 								0, NULL, NULL);
-	CtlServerTls own = ctl_find_server_tls(options, false, "");
+	CtlServerTls own = ctl_find_server_tls(ctl_member_spec(options), false, "");
 
 	if (row == NULL)
 		return false;
@@ -111,7 +111,7 @@ ctl_check_server_certificate(CtlOptions *options, PGconn *connection, bool is_ne
 void
 ctl_report_server_tls(const CtlOptions *options, const CtlPrimaryTls *primary)
 {
-	CtlServerTls own = ctl_member_tls(options);
+	CtlServerTls own = ctl_member_tls(ctl_member_spec(options));
 
 	if (own.certificate != NULL)
 		printf("PostgreSQL presents the certificate \"%s\" to its clients.\n", own.certificate);

@@ -146,16 +146,21 @@ static bool
 is_whole(const CtlOptions *options)
 {
 	CtlOptions	wanted = *options;
-	CtlPast		past;
+	CtlLocalMember member;
+	const bool *has = member.facts.has;
 
-	if (!ctl_has_data(options->data_directory) || ctl_has_half_restore(options->data_directory) ||
-		!ctl_read_past(options->data_directory, &past))
+	if (!ctl_has_data(options->data_directory))
 		return false;
-	if (!past.unfinished)
+	ctl_inspect_member(options->data_directory, &member);
+	if (has[PGRAFT_HAS_DAMAGED_JOIN] || has[PGRAFT_HAS_DAMAGED_IDENTITY])
+		return ctl_check_member(&member, PGRAFT_FOR_JOIN);
+	if (has[PGRAFT_HAS_PARTIAL_BACKUP])
+		return false;
+	if (!member.join.unfinished)
 		return true;
 	if (wanted.cluster_id == NULL)
-		wanted.cluster_id = past.cluster_id;
-	return past.node_id == options->node_id && ctl_is_configured(&wanted, ctl_member_name(options));
+		wanted.cluster_id = member.identity.cluster_id;
+	return member.identity.node_id == options->node_id && ctl_is_configured(ctl_member_spec(&wanted));
 }
 
 /* Returns whether there is a primary to copy, and says once what it waits for. */
@@ -167,6 +172,7 @@ find_primary(const CtlOptions *options)
 	static bool said_stuck = false;
 	static bool said_refused = false;
 	char	   *endpoint = NULL;
+	const char *obstacle;
 	CtlSource	source;
 
 	if (probe_hosts(options->from, &endpoint) != PGRAFT_PROBE_LISTENS)
@@ -182,6 +188,8 @@ find_primary(const CtlOptions *options)
 		return false;
 	}
 	pg_free(endpoint);
+	if ((obstacle = ctl_why_unreadable(options->data_directory)) != NULL)
+		return ctl_fail("%s", obstacle);
 	if (ctl_find_primary(ctl_from_with_password(options), "", 0,
 						 ctl_confirmed_epoch(ctl_consensus_directory(options->data_directory)),
 						 NULL, &source))

@@ -85,7 +85,7 @@ ctl_make_packaged(const CtlOptions *options, PGconn *primary)
 	const char *version = ctl_paths(directory)->version_file;
 	char	   *argv[] = {
 		CREATE_CLUSTER, "--quiet", "--createclusterconf=/dev/null", "-o", "include_dir=conf.d", "-o", "cluster_name=%v/%c",
-		"--start-conf", options->packaged != NULL && ctl_unit_of(options, CTL_ENABLED_SUPERVISOR) != NULL ? "manual" : "auto",
+		"--start-conf", options->packaged != NULL && ctl_unit_of(options->data_directory, options->packaged, CTL_ENABLED_SUPERVISOR) != NULL ? "manual" : "auto",
 		"-p", psprintf("%d", options->postgres_port), "-d", directory, PG_MAJORVERSION,
 		options->packaged != NULL ? pg_strdup(strchr(options->packaged, '/') + 1) : NULL, NULL
 	};

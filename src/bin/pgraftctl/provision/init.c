@@ -27,7 +27,7 @@
 #include "cli/cli.h"
 #include "conf/conf.h"
 #include "provision/provision.h"
-#include "server/server.h"
+#include "server/gate.h"
 #include "util/spawn.h"
 
 #define DEFAULT_WAL_MB 1024
@@ -52,12 +52,13 @@ static bool take_members(CtlOptions *options, const char *value);
 static int	init_member(CtlOptions *options, const NewDatabase *database);
 static bool check_administrator(const CtlOptions *options);
 static bool prepare(const CtlOptions *options, const NewDatabase *database, const char *name,
-					const CtlPast *past);
+					CtlLocalMember *member);
 static bool default_to_majority(const char *directory);
 static bool check_configuration(const char *directory);
 static bool provide_member_file(const char *directory);
-static bool check_directory(const CtlOptions *options, const CtlPast *past);
-static bool check_earlier_attempts(const CtlOptions *options, const char *name, CtlPast *past);
+static bool check_directory(const CtlOptions *options, const CtlLocalMember *member);
+static bool is_same_member(const CtlOptions *options, const CtlLocalMember *member);
+static bool check_earlier_attempts(const CtlOptions *options, const char *name, CtlLocalMember *member);
 static int	make_cluster(const CtlOptions *options, const char *name);
 static bool make_cluster_directory(const CtlOptions *options, const NewDatabase *database);
 static bool run_initdb(const CtlOptions *options, const NewDatabase *database, char *directory);
@@ -65,7 +66,7 @@ static int	add_database_options(char **argv, int n, const NewDatabase *database)
 static int	largest_wal(const char *data_directory);
 static char *administrator_passfile(const CtlOptions *options);
 static char *administrator_login(const CtlOptions *options);
-static bool prepare_database(const CtlOptions *options, const char *name, const CtlPast *past);
+static bool prepare_database(const CtlOptions *options, const char *name, const CtlLocalMember *member);
 static PGconn *wait_for_server(const CtlOptions *options, const char *conninfo);
 
 static NewDatabase new_database;
@@ -172,7 +173,7 @@ run_init(CtlOptions *options)
 		new_database.locale_provider != NULL || new_database.icu_locale != NULL || new_database.checksums ||
 		new_database.no_checksums;
 
-	if (!ctl_require_directory(options))
+	if (!ctl_require_directory(&options->data_directory))
 		return CTL_USAGE;
 	if (new_database.checksums && new_database.no_checksums)
 		return ctl_wrong_usage("options --data-checksums and --no-data-checksums cannot be used together");
@@ -208,7 +209,8 @@ static int
 init_member(CtlOptions *options, const NewDatabase *database)
 {
 	CtlServerTls tls;
-	CtlPast		past;
+	CtlLocalMember member;
+	bool		is_complete;
 	char	   *name;
 	int			code;
 
@@ -216,30 +218,34 @@ init_member(CtlOptions *options, const NewDatabase *database)
 		return CTL_USAGE;
 	if (options->source != NULL)
 		ctl_discard_half_restore(options->data_directory);
-	ctl_exit_unless(ctl_check_no_half_restore(options->data_directory));
-	tls = ctl_find_server_tls(options, false, "");
+	ctl_exit_unless(ctl_admit_command(options->data_directory, PGRAFT_FOR_INIT, &member));
+	tls = ctl_find_server_tls(ctl_member_spec(options), false, "");
 	name = ctl_member_name(options);
 	ctl_keep_port(options);
-	options->binds_channel = ctl_needs_binding(options, &tls);
+	options->binds_channel = ctl_needs_binding(ctl_member_spec(options), &tls);
 	if (!ctl_check_new_name(options->data_directory, name) ||
-		!ctl_read_past(options->data_directory, &past) || !check_directory(options, &past) ||
-		!ctl_check_host(options, name, past.node_id == 0 && !past.unfinished) ||
-		!check_earlier_attempts(options, name, &past) ||
-		(!past.is_complete && options->source != NULL && !ctl_check_source_hosts(options, name, &past)) ||
-		(!past.is_complete && !prepare(options, database, name, &past)))
+		!check_directory(options, &member) ||
+		!ctl_check_host(options, name, member.identity.node_id == 0 && !member.join.unfinished))
 		return CTL_FAILED;
-	if (!past.is_complete || !options->no_start)
-		ctl_exit_unless(ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds));
-	code = past.is_complete ? CTL_OK : options->source == NULL ? make_cluster(options, name) :
+	is_complete = is_same_member(options, &member) && !member.join.unfinished &&
+		ctl_is_configured(ctl_member_spec(options));
+	if (!is_complete &&
+		(!check_earlier_attempts(options, name, &member) ||
+		 (options->source != NULL && !ctl_check_source_hosts(options, name, &member)) ||
+		 !prepare(options, database, name, &member)))
+		return CTL_FAILED;
+	if (!is_complete || !options->no_start)
+		ctl_exit_unless(ctl_start_member(member.directory, PGRAFT_FOR_INIT, NULL, options->timeout_seconds));
+	code = is_complete ? CTL_OK : options->source == NULL ? make_cluster(options, name) :
 		ctl_wait_until_relay(options, name) ? CTL_OK : CTL_FAILED;
 	if (code == CTL_FAILED && ctl_stop_server(options->data_directory) == CTL_OK)
 		pg_log_info("the server in \"%s\" was stopped; to continue, retry the command, with the same or other options",
 					options->data_directory);
 	if (code != CTL_OK ||
-		!ctl_record_progress(options, name, administrator_login(options), true) ||
-		(options->no_start && !past.is_complete && ctl_stop_server(options->data_directory) != CTL_OK))
+		!ctl_record_progress(ctl_member_spec(options), administrator_login(options), true) ||
+		(options->no_start && !is_complete && ctl_stop_server(options->data_directory) != CTL_OK))
 		return CTL_FAILED;
-	printf(past.is_complete ? "Member %d (\"%s\") of cluster \"%s\" already exists, on port %d.\n" :
+	printf(is_complete ? "Member %d (\"%s\") of cluster \"%s\" already exists, on port %d.\n" :
 		   options->source != NULL ? "Member %d (\"%s\") is the relay of standby cluster \"%s\", on port %d.\n" :
 		   "Member %d (\"%s\") is the primary of cluster \"%s\", on port %d.\n",
 		   options->node_id, name, options->cluster_id, options->postgres_port);
@@ -265,21 +271,22 @@ check_administrator(const CtlOptions *options)
  * leaves the directory alone until this process has ended.
  */
 static bool
-prepare(const CtlOptions *options, const NewDatabase *database, const char *name, const CtlPast *past)
+prepare(const CtlOptions *options, const NewDatabase *database, const char *name, CtlLocalMember *member)
 {
 	if (!ctl_make_parent(options->data_directory) || !ctl_lock_supervisor(options->data_directory) ||
-		!ctl_check_no_member_runs(options->members))
+		!ctl_check_no_member_runs(options->members) ||
+		!ctl_prepare_member(options->data_directory, PGRAFT_FOR_INIT, member))
 		return false;
 
 	/* of the cluster that a restored backup comes from */
 	(void) unlink(ctl_paths(options->data_directory)->endpoints);
 	return
-		ctl_record_progress(options, name, administrator_login(options), false) &&
-		(options->source != NULL ? ctl_prepare_standby_cluster(options, name, past) :
+		ctl_record_progress(ctl_member_spec(options), administrator_login(options), false) &&
+		(options->source != NULL ? ctl_prepare_standby_cluster(options, name, member) :
 		 make_cluster_directory(options, database)) &&
 		ctl_flush_data(options->data_directory) && default_to_majority(options->data_directory) &&
-		ctl_configure_server(options, name) &&
-		(options->source != NULL || prepare_database(options, name, past));
+		ctl_configure_server(ctl_member_spec(options)) &&
+		(options->source != NULL || prepare_database(options, name, member));
 }
 
 /*
@@ -325,10 +332,11 @@ provide_member_file(const char *directory)
 }
 
 static bool
-check_directory(const CtlOptions *options, const CtlPast *past)
+check_directory(const CtlOptions *options, const CtlLocalMember *member)
 {
 	/* an earlier call may have filled the empty directory of a Debian cluster */
-	bool		continues_outside = past->unfinished && ctl_is_configured_outside(options->data_directory);
+	bool		continues_outside = member->join.unfinished &&
+		ctl_is_configured_outside(options->data_directory);
 
 	if ((!continues_outside && !check_configuration(options->data_directory)) ||
 		!ctl_check_libraries(options->data_directory))
@@ -338,39 +346,34 @@ check_directory(const CtlOptions *options, const CtlPast *past)
 	return ctl_fail("directory \"%s\" is neither empty nor a data directory", options->data_directory);
 }
 
+/* Returns whether the directory has the data and the identity of the member in the options. */
+static bool
+is_same_member(const CtlOptions *options, const CtlLocalMember *member)
+{
+	return member->identity.node_id == options->node_id && !member->facts.has[PGRAFT_HAS_NO_DATA] &&
+		strcmp(member->identity.cluster_id, options->cluster_id) == 0;
+}
+
 /*
  * Whether this can become the first member.  What an unfinished call left is stopped, and
  * set aside when it does not fit; a member that others may count on is left alone.
  */
 static bool
-check_earlier_attempts(const CtlOptions *options, const char *name, CtlPast *past)
+check_earlier_attempts(const CtlOptions *options, const char *name, CtlLocalMember *member)
 {
 	const char *directory = options->data_directory;
 	bool		has_data = ctl_has_data(directory);
 	bool		running = ctl_server_is_running(directory);
-	bool		same = past->node_id == options->node_id && has_data &&
-		strcmp(past->cluster_id, options->cluster_id) == 0;
-
-	past->is_complete = same && !past->unfinished && ctl_is_configured(options, name);
-	if (past->is_complete)
-		return true;
-	if (past->joins && has_data)
-	{
-		pg_log_error("the data in \"%s\" belongs to a cluster that this server has begun to join", directory);
-		pg_log_error_detail("A new cluster would be a second primary of that database.");
-		pg_log_error_hint("Repeat \"pgraftctl join\".  If that cluster no longer exists, remove \"%s\", and retry this command.",
-						  pgraft_own_path(directory, "join"));
-		return false;
-	}
+	bool		same = is_same_member(options, member);
 
 	/* the port is free for callers only after that server has stopped */
-	if (past->unfinished && (past->node_id == 0 || ctl_is_alone(past)))
+	if (member->join.unfinished && (member->identity.node_id == 0 || ctl_is_alone(&member->identity)))
 		return (!running || ctl_stop_server(directory) == CTL_OK) &&
-			(same || past->node_id == 0 || ctl_set_aside(past)) &&
+			(same || member->identity.node_id == 0 || ctl_set_aside(&member->identity)) &&
 			(same || ctl_check_members_port(options, name, true));
-	if (past->node_id == 0 && !running)
+	if (member->identity.node_id == 0 && !running)
 		return true;
-	if (past->node_id == 0)
+	if (member->identity.node_id == 0)
 	{
 		pg_log_error("the server in \"%s\" is running", directory);
 		pg_log_error_detail("\"pgraftctl adopt\" makes a running database a member, and keeps its settings.");
@@ -379,19 +382,19 @@ check_earlier_attempts(const CtlOptions *options, const char *name, CtlPast *pas
 	else if (same)
 	{
 		pg_log_error("the server in \"%s\" is member %d of cluster \"%s\" already, with other settings",
-					 directory, past->node_id, past->cluster_id);
+					 directory, member->identity.node_id, member->identity.cluster_id);
 		pg_log_error_hint("Change the settings in \"%s/pgraft.conf\", and restart the server.", directory);
 	}
 	else
 	{
-		pg_log_error("directory \"%s\" has the state of member %d of cluster \"%s\"", past->directory, past->node_id,
-					 past->cluster_id);
+		pg_log_error("directory \"%s\" has the state of member %d of cluster \"%s\"", member->identity.directory, member->identity.node_id,
+					 member->identity.cluster_id);
 		if (has_data)
 			pg_log_error_hint("To create a new cluster from this database, stop its server, and remove \"%s\" and \"%s/pg_replslot/pgraft.member\".",
-							  past->directory, directory);
+							  member->identity.directory, directory);
 		else
 			pg_log_error_hint("If the data of this member was lost, \"pgraftctl join\" copies it from the primary.  To create a new cluster, remove \"%s\".",
-							  past->directory);
+							  member->identity.directory);
 	}
 	return false;
 }
@@ -434,8 +437,6 @@ make_cluster_directory(const CtlOptions *options, const NewDatabase *database)
 	char	   *half = ctl_half_copy(directory);
 	char	   *consensus_directory = pgraft_own_path(directory, "pgraft");
 
-	if (!ctl_server_is_running(directory) && !ctl_finish_copy(directory, consensus_directory))
-		return false;
 	if (ctl_has_data(directory))
 		return true;
 	if (!ctl_make_directory(directory, pg_dir_create_mode))
@@ -448,7 +449,7 @@ make_cluster_directory(const CtlOptions *options, const NewDatabase *database)
 	 * was kept for later.
 	 */
 	return run_initdb(options, database, half) &&
-		ctl_admit_clients(options, half, ctl_superuser(options)) &&
+		ctl_admit_clients(ctl_member_spec(options), half, ctl_superuser(options)) &&
 		ctl_add_settings(psprintf("%s/postgresql.conf", half),
 						 psprintf("max_wal_size = %dMB", largest_wal(half))) &&
 		ctl_accept_copy(directory, consensus_directory) &&
@@ -549,7 +550,7 @@ administrator_login(const CtlOptions *options)
  * so the extension is created before it takes part in one.
  */
 static bool
-prepare_database(const CtlOptions *options, const char *name, const CtlPast *past)
+prepare_database(const CtlOptions *options, const char *name, const CtlLocalMember *member)
 {
 	static const char *const apart[] = {
 		"pgraft.node_id=0", "pgraft.mode=consensus", "listen_addresses=", NULL
@@ -558,9 +559,9 @@ prepare_database(const CtlOptions *options, const char *name, const CtlPast *pas
 	bool		good;
 
 	/* each start in HA mode leaves that file, and comes after this */
-	if (past->node_id != 0 || ctl_exists(options->data_directory, "standby.signal"))
+	if (member->identity.node_id != 0 || ctl_exists(options->data_directory, "standby.signal"))
 		return true;
-	if (ctl_start_server(options->data_directory, apart, options->timeout_seconds) != CTL_OK)
+	if (!ctl_start_member(options->data_directory, PGRAFT_FOR_INIT, apart, options->timeout_seconds))
 		return false;
 	connection = wait_for_server(options, ctl_local_conninfo(options));
 	good = connection != NULL &&

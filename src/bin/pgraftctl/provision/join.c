@@ -44,7 +44,7 @@
 #include "cli/cli.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 #include "util/spawn.h"
 
 static int	run_join(CtlOptions *options);
@@ -83,7 +83,8 @@ const CtlCommand ctl_cmd_join = {
 static int
 run_join(CtlOptions *options)
 {
-	if (!ctl_locate_server(options, true) || !ctl_check_not_root())
+	if (!ctl_locate_server(&options->data_directory, options->packaged, options->command_line, true) ||
+		!ctl_check_not_root())
 		return CTL_USAGE;
 	if (options->from == NULL && options->node_id == 0)
 		return ctl_wrong_usage("options --from and --node-id are required");
@@ -97,7 +98,7 @@ run_join(CtlOptions *options)
 		access(ctl_paths(options->data_directory)->lock, F_OK) == 0 &&
 		!ctl_lock_supervisor(options->data_directory))
 		return CTL_FAILED;
-	return ctl_resume_supervision(options, ctl_join(options));
+	return ctl_resume_supervision(options->data_directory, options->timeout_seconds, ctl_join(options));
 }
 
 int
@@ -113,12 +114,12 @@ ctl_join(CtlOptions *options)
 	options->from = ctl_from_with_password(options);
 	if (!ctl_check_joining_server(&join) ||
 		!ctl_find_primary(options->from, "", options->timeout_seconds,
-						  ctl_confirmed_epoch(join.past.directory), NULL, &join.source))
+						  ctl_confirmed_epoch(join.member.identity.directory), NULL, &join.source))
 		return CTL_FAILED;
 	join.login = ctl_login(PQconninfoParse(options->from, NULL), false);
 	joined = ctl_inspect_standby(&join) && ctl_begin_join(&join) &&
 		(join.is_primary || (ctl_fill_member(&join) && configure_member(&join) && start_member(&join) &&
-							 ctl_record_progress(options, join.name, join.login, true)));
+							 ctl_record_progress(ctl_member_spec(options), join.login, true)));
 	if (joined && join.had_data)
 		ctl_drop_old_slot(&join);
 	is_standby_cluster = join.source.is_relay;
@@ -162,11 +163,11 @@ ctl_from_with_password(const CtlOptions *options)
 static bool
 configure_member(const CtlJoin *join)
 {
-	if (!ctl_forget_old_primary(&join->standby) || !ctl_configure_server(join->options, join->name) ||
-		(!join->past.is_complete &&
+	if (!ctl_forget_old_primary(&join->standby) || !ctl_configure_server(ctl_member_spec(join->options)) ||
+		(!join->is_complete &&
 		 (!ctl_move_libraries(join->directory) || !ctl_flush_data(join->directory))))
 		return false;
-	if (join->past.is_complete || join->past.node_id != 0 || join->cluster_uid == NULL)
+	if (join->is_complete || join->member.identity.node_id != 0 || join->cluster_uid == NULL)
 		return true;
 
 	/*
@@ -191,7 +192,7 @@ start_member(const CtlJoin *join)
 	int			code = CTL_FAILED;
 	bool		follows;
 
-	if (!ctl_ensure_running(join->directory, NULL, join->options->timeout_seconds))
+	if (!ctl_start_member(join->directory, PGRAFT_FOR_JOIN, NULL, join->options->timeout_seconds))
 		return false;
 	connection = ctl_connect_to_source(&join->source);
 	if (connection != NULL)
@@ -202,7 +203,7 @@ start_member(const CtlJoin *join)
 		follows = code == CTL_OK && !refuse_unrepaired(join) &&
 			wait_until_it_follows(join, connection);
 	PQfinish(connection);
-	if (code == CTL_FAILED && !join->past.is_complete &&
+	if (code == CTL_FAILED && !join->is_complete &&
 		ctl_stop_server(join->directory) == CTL_OK)
 		pg_log_info("the server in \"%s\" was stopped; to continue, retry the command, with the same or other options",
 					join->directory);
@@ -213,7 +214,7 @@ start_member(const CtlJoin *join)
 static bool
 refuse_unrepaired(const CtlJoin *join)
 {
-	if (!join->past.is_complete || !ctl_exists(join->past.directory, "rejoin") ||
+	if (!join->is_complete || !ctl_exists(join->member.identity.directory, "rejoin") ||
 		!ctl_try_lock_supervisor(join->directory))
 		return false;
 	pg_log_error("this member can log in, but cannot stream from the primary with its current data");

@@ -34,24 +34,22 @@
 								 * so long */
 #define ITSELF "itself"
 
-static void keep_addresses(CtlOptions *options, const CtlPast *past);
+static void keep_addresses(const CtlJoin *join);
 static bool brings_data(const CtlJoin *join);
 static bool check_with_cluster(CtlJoin *join, PGconn *connection);
 static bool choose_role(CtlJoin *join, PGconn *primary);
 static void warn_of_role(const CtlJoin *join, PGconn *primary, const char *role);
 static bool check_cluster(CtlOptions *options, PGconn *connection);
-static bool check_past(const CtlOptions *options, PGconn *connection, CtlPast *past);
+static bool check_identity(CtlJoin *join, PGconn *connection);
 static bool check_data(CtlJoin *join, PGconn *connection);
-static bool check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past);
+static bool check_witness_data(CtlJoin *join, bool same_database);
 static char *recorded_cluster(const char *data_directory);
-static bool check_name_and_address(const CtlOptions *options, const char *name, PGconn *connection,
-								   const CtlPast *past);
-static bool find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast *past);
+static bool check_name_and_address(const CtlJoin *join, PGconn *connection);
+static bool find_living_member(const CtlJoin *join, PGconn *connection);
 static char *free_id(PGconn *connection);
 static char *received(PGconn *connection, const char *id);
 static bool is_true(PGconn *connection, const char *sql, int n_params, const char *const *params);
-static bool end_old_memberships(const CtlOptions *options, const char *name, PGconn *connection,
-								CtlPast *past);
+static bool end_old_memberships(CtlJoin *join, PGconn *connection);
 
 bool
 ctl_check_joining_server(CtlJoin *join)
@@ -61,11 +59,12 @@ ctl_check_joining_server(CtlJoin *join)
 	ctl_discard_half_restore(directory);
 	if (!ctl_has_data(directory) && !ctl_is_free(directory) && !ctl_has_old_join_marker(directory))
 		return ctl_fail("directory \"%s\" is neither empty nor a data directory", directory);
-	if (!ctl_check_new_name(directory, join->name) || !ctl_read_past(directory, &join->past))
+	if (!ctl_check_new_name(directory, join->name) ||
+		!ctl_admit_command(directory, PGRAFT_FOR_JOIN, &join->member))
 		return false;
-	if (join->past.node_id == 0 && !join->past.unfinished)
+	if (join->member.identity.node_id == 0 && !join->member.join.unfinished)
 		ctl_keep_port(join->options);
-	keep_addresses(join->options, &join->past);
+	keep_addresses(join);
 	join->had_data = brings_data(join);
 	return ctl_check_host(join->options, join->name, false);
 }
@@ -75,10 +74,12 @@ ctl_check_joining_server(CtlJoin *join)
  * new ones.
  */
 static void
-keep_addresses(CtlOptions *options, const CtlPast *past)
+keep_addresses(const CtlJoin *join)
 {
+	CtlOptions *options = join->options;
 	const char *directory = options->data_directory;
-	char	   *present = ctl_has_data(directory) && (!past->unfinished || past->keeps_data) ?
+	char	   *present = ctl_has_data(directory) && (!join->member.join.unfinished ||
+													  join->member.join.keeps_data) ?
 		ctl_read_setting(directory, "listen_addresses") : NULL;
 	char	   *wanted;
 
@@ -86,7 +87,8 @@ keep_addresses(CtlOptions *options, const CtlPast *past)
 		return;
 	wanted = ctl_with_address(present, options->postgres_address != NULL ?
 							  options->postgres_address : options->address);
-	if (strcmp(wanted, present) == 0 || (past->node_id == 0 && ctl_server_is_running(directory)))
+	if (strcmp(wanted, present) == 0 || (join->member.identity.node_id == 0 &&
+										 ctl_server_is_running(directory)))
 		options->listen_addresses = wanted;
 }
 
@@ -94,10 +96,8 @@ keep_addresses(CtlOptions *options, const CtlPast *past)
 static bool
 brings_data(const CtlJoin *join)
 {
-	const CtlPast *past = &join->past;
-
-	return past->unfinished ? past->keeps_data :
-		past->node_id == 0 && ctl_exists(join->directory, CTL_CONTROL_FILE);
+	return join->member.join.unfinished ? join->member.join.keeps_data :
+		join->member.identity.node_id == 0 && ctl_exists(join->directory, CTL_CONTROL_FILE);
 }
 
 bool
@@ -106,13 +106,13 @@ ctl_begin_join(CtlJoin *join)
 	PGconn	   *connection;
 	bool		good;
 
-	if (!ctl_server_is_running(join->directory) && !ctl_finish_copy(join->directory, join->past.directory))
+	if (!ctl_prepare_member(join->directory, PGRAFT_FOR_JOIN, &join->member))
 		return false;
 	connection = ctl_connect_to_source(&join->source);
 	good = connection != NULL && check_with_cluster(join, connection) &&
 		ctl_make_parent(join->directory) && ctl_make_packaged(join->options, connection) &&
-		(join->past.is_complete || ctl_record_progress(join->options, join->name, join->login, false)) &&
-		end_old_memberships(join->options, join->name, connection, &join->past);
+		(join->is_complete || ctl_record_progress(ctl_member_spec(join->options), join->login, false)) &&
+		end_old_memberships(join, connection);
 	PQfinish(connection);
 	return good;
 }
@@ -122,14 +122,13 @@ static bool
 check_with_cluster(CtlJoin *join, PGconn *connection)
 {
 	CtlOptions *options = join->options;
-	CtlPast    *past = &join->past;
 	bool		has_tls = options->certificates != NULL;
 
 	if (!check_cluster(options, connection) ||
 		(has_tls && !ctl_check_trust(options, join->name, connection)) ||
-		!check_past(options, connection, past) || !choose_role(join, connection) ||
-		!check_data(join, connection) || !check_name_and_address(options, join->name, connection, past) ||
-		find_living_member(options, connection, past) || !ctl_choose_site(join, connection) ||
+		!check_identity(join, connection) || !choose_role(join, connection) ||
+		!check_data(join, connection) || !check_name_and_address(join, connection) ||
+		find_living_member(join, connection) || !ctl_choose_site(join, connection) ||
 		(join->source.is_relay && !join->is_witness && !ctl_check_standby_role(join, connection)) ||
 		(has_tls && !ctl_check_server_certificate(options, connection, brings_data(join), &join->tls)) ||
 		(!has_tls && !join->is_witness && !ctl_has_data(join->directory) &&
@@ -138,10 +137,11 @@ check_with_cluster(CtlJoin *join, PGconn *connection)
 	if (brings_data(join))
 		ctl_report_former_standby(options, join->name, connection);
 	join->cluster_uid = ctl_value(ctl_query(connection, "SELECT cluster_uid FROM pgraft_stat()", 0, NULL, NULL));
-	past->is_complete = past->is_member && past->node_id == options->node_id && !past->unfinished &&
+	join->is_complete = join->is_member && join->member.identity.node_id == options->node_id &&
+		!join->member.join.unfinished &&
 		ctl_exists(join->directory, CTL_CONTROL_FILE);
-	join->is_primary = past->is_complete && strcmp(join->source.node, join->id) == 0;
-	if (!join->is_primary || ctl_is_configured(options, join->name))
+	join->is_primary = join->is_complete && strcmp(join->source.node, join->id) == 0;
+	if (!join->is_primary || ctl_is_configured(ctl_member_spec(options)))
 		return true;
 	pg_log_error("the server in \"%s\" is the primary of this cluster, with other settings", join->directory);
 	pg_log_error_hint("Switch over to another member and retry the command, or change the settings in \"%s\".",
@@ -157,7 +157,6 @@ static bool
 choose_role(CtlJoin *join, PGconn *primary)
 {
 	CtlOptions *options = join->options;
-	const CtlPast *past = &join->past;
 	const char *id = join->id;
 	int			code;
 	char	   *role = ctl_value(ctl_query(primary, "SELECT role FROM pgraft_get_nodes() WHERE node_id = $1::int", 1, &id, &code));
@@ -168,7 +167,7 @@ choose_role(CtlJoin *join, PGconn *primary)
 	join->is_witness = strcmp(options->role, "witness") == 0;
 
 	/* a learner may be a witness that has not caught up yet */
-	if (role != NULL && past->is_member && past->node_id == options->node_id &&
+	if (role != NULL && join->is_member && join->member.identity.node_id == options->node_id &&
 		strcmp(role, "learner") != 0 && is_witness != join->is_witness)
 	{
 		pg_log_error("member %s is a %s, and cannot join as a %s", id, role, options->role);
@@ -182,7 +181,8 @@ choose_role(CtlJoin *join, PGconn *primary)
 		pg_log_error_hint("Omit --with.");
 		return false;
 	}
-	if (role != NULL && past->is_member && past->node_id == options->node_id && !join->is_witness &&
+	if (role != NULL && join->is_member && join->member.identity.node_id == options->node_id &&
+		!join->is_witness &&
 		options->role_given && strcmp(role, options->role) != 0)
 		warn_of_role(join, primary, role);
 	return code == CTL_OK;
@@ -244,28 +244,29 @@ check_cluster(CtlOptions *options, PGconn *connection)
 
 /* Whose consensus directory is there. */
 static bool
-check_past(const CtlOptions *options, PGconn *connection, CtlPast *past)
+check_identity(CtlJoin *join, PGconn *connection)
 {
+	const CtlOptions *options = join->options;
 	const char *parameters[3];
 	CtlOptions	primary;
 
-	if (past->node_id == 0)
+	if (join->member.identity.node_id == 0)
 		return true;
-	parameters[0] = psprintf("%d", past->node_id);
-	parameters[1] = psprintf("%lu", (unsigned long) past->incarnation);
-	parameters[2] = past->cluster_uid;
-	past->is_member = is_true(connection, "SELECT cluster_uid = $3 AND EXISTS (SELECT 1 FROM pgraft_stat_members()"
+	parameters[0] = psprintf("%d", join->member.identity.node_id);
+	parameters[1] = psprintf("%lu", (unsigned long) join->member.identity.incarnation);
+	parameters[2] = join->member.identity.cluster_uid;
+	join->is_member = is_true(connection, "SELECT cluster_uid = $3 AND EXISTS (SELECT 1 FROM pgraft_stat_members()"
 							  " WHERE node_id = $1::int AND incarnation = $2::bigint) FROM pgraft_stat()",
 							  3, parameters);
-	if (!past->is_member || past->node_id == options->node_id || past->unfinished)
+	if (!join->is_member || join->member.identity.node_id == options->node_id || join->member.join.unfinished)
 		return true;
-	pg_log_error("the server in \"%s\" is member %d of this cluster", options->data_directory, past->node_id);
+	pg_log_error("the server in \"%s\" is member %d of this cluster", options->data_directory, join->member.identity.node_id);
 	memset(&primary, 0, sizeof(primary));
 	primary.host = PQhost(connection);
 	primary.port = PQport(connection);
 	primary.user = PQuser(connection);
 	pg_log_error_hint("Use --node-id %d, or first run \"%s %d\" to end that membership.",
-					  past->node_id, ctl_command(&primary, "remove"), past->node_id);
+					  join->member.identity.node_id, ctl_command(&primary, "remove"), join->member.identity.node_id);
 	return false;
 }
 
@@ -278,7 +279,6 @@ static bool
 check_data(CtlJoin *join, PGconn *connection)
 {
 	const CtlOptions *options = join->options;
-	CtlPast    *past = &join->past;
 	const char *directory = join->directory;
 	const char *parameters[2];
 	ControlFileData *control;
@@ -293,38 +293,39 @@ check_data(CtlJoin *join, PGconn *connection)
 	same_database = is_true(connection, "SELECT system_identifier = $1::numeric FROM pg_catalog.pg_control_system()",
 							1, parameters);
 	if (join->is_witness)
-		return check_witness_data(options, same_database, past);
+		return check_witness_data(join, same_database);
 	if (same_database &&
 		is_true(connection, "SELECT $2::text IS NULL OR cluster_uid = $2 FROM pgraft_stat() WHERE $1::text IS NOT NULL",
 				2, parameters))
 		return true;
-	past->is_foreign = true;
-	if (past->unfinished && !past->keeps_data)
+	join->is_foreign = true;
+	if (join->member.join.unfinished && !join->member.join.keeps_data)
 		return true;
 	pg_log_error(same_database ? "the data in \"%s\" belongs to a member of another cluster" :
 				 "the data in \"%s\" belongs to another database", directory);
-	if (options->packaged != NULL && past->node_id == 0)
+	if (options->packaged != NULL && join->member.identity.node_id == 0)
 		pg_log_error_hint("If you do not need that database, delete it with \"pg_dropcluster --stop " PG_MAJORVERSION " %s\".",
 						  strchr(options->packaged, '/') + 1);
 	else
 		pg_log_error_hint("To create a new member here, empty \"%s\" and remove \"%s\" first.", directory,
-						  past->directory);
+						  join->member.identity.directory);
 	return false;
 }
 
 /* A witness keeps the database that it has.  A copy that an unfinished call made is replaced. */
 static bool
-check_witness_data(const CtlOptions *options, bool same_database, CtlPast *past)
+check_witness_data(CtlJoin *join, bool same_database)
 {
-	bool		continues = past->is_member && past->node_id == options->node_id;
+	const CtlOptions *options = join->options;
+	bool		continues = join->is_member && join->member.identity.node_id == options->node_id;
 
-	if (past->unfinished && !past->keeps_data)
-		past->is_foreign = same_database || !continues;
+	if (join->member.join.unfinished && !join->member.join.keeps_data)
+		join->is_foreign = same_database || !continues;
 	else if (!continues)
 	{
 		pg_log_error("directory \"%s\" has a database, but a witness begins without data", options->data_directory);
 		pg_log_error_hint("To create a witness here, stop that server, empty \"%s\" and remove \"%s\" first.",
-						  options->data_directory, past->directory);
+						  options->data_directory, join->member.identity.directory);
 		return false;
 	}
 	return true;
@@ -342,17 +343,18 @@ recorded_cluster(const char *data_directory)
 
 /* Name and address: no other member has them, but one that this server is no longer to be. */
 static bool
-check_name_and_address(const CtlOptions *options, const char *name, PGconn *connection, const CtlPast *past)
+check_name_and_address(const CtlJoin *join, PGconn *connection)
 {
+	const CtlOptions *options = join->options;
 	const char *parameters[5];
 	char	   *other;
 	int			code;
 
 	parameters[0] = psprintf("%d", options->node_id);
-	parameters[1] = name;
+	parameters[1] = join->name;
 	parameters[2] = options->address;
 	parameters[3] = psprintf("%d", options->consensus_port);
-	parameters[4] = psprintf("%d", past->is_member ? past->node_id : 0);
+	parameters[4] = psprintf("%d", join->is_member ? join->member.identity.node_id : 0);
 	other = ctl_value(ctl_query(connection, "SELECT CASE WHEN name = $2 THEN format('member %s has the name \"%s\"', node_id, name)"
 								" ELSE format('member %s has the address %s:%s', node_id, address, port) END"
 								" FROM pgraft_get_nodes() WHERE node_id NOT IN ($1::int, $5::int)"
@@ -366,8 +368,9 @@ check_name_and_address(const CtlOptions *options, const char *name, PGconn *conn
 
 /* Another server works under this id. */
 static bool
-find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast *past)
+find_living_member(const CtlJoin *join, PGconn *connection)
 {
+	const CtlOptions *options = join->options;
 	const char *id = psprintf("%d", options->node_id);
 	CtlWait		wait = ctl_begin_wait("the connection of the old member to end",
 									  SILENT_MS, CTL_SLOW_POLL_MS);
@@ -382,7 +385,7 @@ find_living_member(const CtlOptions *options, PGconn *connection, const CtlPast 
 		return code != CTL_OK;
 
 	/* this member itself; with other addresses it must have gone where it was */
-	if (past->is_member && past->node_id == options->node_id &&
+	if (join->is_member && join->member.identity.node_id == options->node_id &&
 		(ctl_server_is_running(options->data_directory) ||
 		 strcmp(endpoint, psprintf("%s:%d", options->address, options->consensus_port)) == 0))
 		return false;
@@ -439,26 +442,27 @@ is_true(PGconn *connection, const char *sql, int n_params, const char *const *pa
  * not those of the future member.
  */
 static bool
-end_old_memberships(const CtlOptions *options, const char *name, PGconn *connection, CtlPast *past)
+end_old_memberships(CtlJoin *join, PGconn *connection)
 {
-	bool		continues = past->is_member && past->node_id == options->node_id;
+	const CtlOptions *options = join->options;
+	bool		continues = join->is_member && join->member.identity.node_id == options->node_id;
 	const char *id = psprintf("%d", options->node_id);
 	char	   *endpoint;
 	int			code;
 
 	if (ctl_server_is_running(options->data_directory) &&
-		((past->node_id != 0 && !continues) || past->is_foreign) &&
+		((join->member.identity.node_id != 0 && !continues) || join->is_foreign) &&
 		ctl_stop_server(options->data_directory) != CTL_OK)
 		return false;
-	if (past->is_member && !continues &&
-		ctl_remove_member(connection, psprintf("%d", past->node_id),
-						  psprintf("Member %d, an earlier attempt of this server to join, was removed.", past->node_id)) != CTL_OK)
+	if (join->is_member && !continues &&
+		ctl_remove_member(connection, psprintf("%d", join->member.identity.node_id),
+						  psprintf("Member %d, an earlier attempt of this server to join, was removed.", join->member.identity.node_id)) != CTL_OK)
 		return false;
-	if (past->unfinished)
-		ctl_forget_old_role(options, name, connection);
+	if (join->member.join.unfinished)
+		ctl_forget_old_role(options, join->name, connection);
 	if (continues)
 		return true;
-	if (past->node_id != 0 && !ctl_set_aside(past))
+	if (join->member.identity.node_id != 0 && !ctl_set_aside(&join->member.identity))
 		return false;
 	endpoint = ctl_value(ctl_query(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
 								   " WHERE node_id = $1::int", 1, &id, &code));

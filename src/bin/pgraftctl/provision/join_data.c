@@ -78,25 +78,25 @@ static bool
 fill_data_directory(CtlJoin *join)
 {
 	const CtlOptions *options = join->options;
-	const CtlPast *past = &join->past;
 	CtlSource  *source = &join->source;
 	const char *directory = join->directory;
 	bool		filled;
 
 	/* a restore may have taken the role away, or the password file is lost */
-	if (past->is_complete)
+	if (join->is_complete)
 		return (access(ctl_passfile(directory), F_OK) == 0 && !ctl_has_role(directory, join->name)) ||
 			make_role(join);
-	filled = ctl_exists(directory, CTL_CONTROL_FILE) && !past->is_foreign;
+	filled = ctl_exists(directory, CTL_CONTROL_FILE) && !join->is_foreign;
 
 	/* a supervisor has given up on its backup */
-	if (options->falls_back && options->with == NULL && past->unfinished && !past->keeps_data &&
+	if (options->falls_back && options->with == NULL && join->member.join.unfinished &&
+		!join->member.join.keeps_data &&
 		ctl_is_catching_up(directory) && !ctl_server_is_running(directory))
 		filled = false;
 	if (filled && !make_role(join))
 		return false;
-	if (filled && (!past->unfinished || past->keeps_data))
-		return ctl_inherit_settings(options, CTL_FROM_STANDBY);
+	if (filled && (!join->member.join.unfinished || join->member.join.keeps_data))
+		return ctl_inherit_settings(ctl_member_spec(options), CTL_FROM_STANDBY);
 	if (!ctl_make_directory(directory, pg_dir_create_mode))
 		return false;
 	while (!filled)
@@ -113,11 +113,12 @@ fill_data_directory(CtlJoin *join)
 		{
 			ctl_forget_source(source);
 			if (!ctl_find_primary(options->from, "", options->timeout_seconds,
-								  ctl_confirmed_epoch(past->directory), NULL, source))
+								  ctl_confirmed_epoch(join->member.identity.directory), NULL, source))
 				return false;
 		}
 	}
-	return chmod(directory, PG_DIR_MODE_OWNER) == 0 && ctl_inherit_settings(options, CTL_FROM_MEMBER);
+	return chmod(directory, PG_DIR_MODE_OWNER) == 0 &&
+		ctl_inherit_settings(ctl_member_spec(options), CTL_FROM_MEMBER);
 }
 
 /* Makes one attempt to get the data from the present source.  Returns false after a message. */
@@ -125,7 +126,7 @@ static bool
 fetch_data(CtlJoin *join)
 {
 	const CtlOptions *options = join->options;
-	const char *login = ctl_member_conninfo(options, join->name);
+	const char *login = ctl_member_conninfo(ctl_member_spec(options));
 	CtlSource  *source = &join->source;
 	char	   *relay;
 
@@ -135,7 +136,7 @@ fetch_data(CtlJoin *join)
 	{
 		ctl_progress("Restoring a backup, to stream from %s ...\n", source->tcp_address);
 		if (restore_backup(join))
-			return ctl_forget_wal(join->past.directory);
+			return ctl_forget_wal(join->member.identity.directory);
 		if (!options->falls_back || source->deposed || ctl_end_requested)
 			return false;
 		ctl_discard_half_restore(join->directory);
@@ -143,7 +144,7 @@ fetch_data(CtlJoin *join)
 	relay = options->site != NULL ? find_relay(join) : NULL;
 	source->relay_conninfo = relay != NULL ? psprintf("%s %s", login, relay) : NULL;
 	ctl_progress("Cloning %s ...\n", relay != NULL ? relay : source->tcp_address);
-	return ctl_clone(options, join->past.directory, join->id, source);
+	return ctl_clone(options, join->member.identity.directory, join->id, source);
 }
 
 /*
@@ -188,10 +189,11 @@ fill_witness(const CtlJoin *join)
 	PGconn	   *connection;
 	bool		made;
 
-	if (ctl_exists(join->directory, CTL_CONTROL_FILE) && !join->past.is_foreign)
+	if (ctl_exists(join->directory, CTL_CONTROL_FILE) && !join->is_foreign)
 		return true;
 	connection = ctl_connect_to_source(&join->source);
-	made = connection != NULL && ctl_make_witness(join->directory, join->past.directory, connection);
+	made = connection != NULL &&
+		ctl_make_witness(join->directory, join->member.identity.directory, connection);
 	PQfinish(connection);
 	return made;
 }
@@ -223,7 +225,7 @@ make_role(const CtlJoin *join)
 
 	if (ctl_has_role(join->directory, join->name))
 	{
-		connection = ctl_connect_within(psprintf("%s %s replication=true", ctl_member_conninfo(join->options, join->name),
+		connection = ctl_connect_within(psprintf("%s %s replication=true", ctl_member_conninfo(ctl_member_spec(join->options)),
 												 join->source.tcp_address), CTL_ANSWER_SECONDS);
 		made = PQstatus(connection) == CONNECTION_OK;
 		PQfinish(connection);

@@ -56,10 +56,9 @@ static bool
 require_site(CtlJoin *join, const char *primary_site, const char *known_site)
 {
 	CtlOptions *options = join->options;
-	const CtlPast *past = &join->past;
 
 	/* a member that has its data also has its settings */
-	if (past->is_member && !past->unfinished && ctl_exists(join->directory, CTL_CONTROL_FILE))
+	if (join->is_member && !join->member.join.unfinished && ctl_exists(join->directory, CTL_CONTROL_FILE))
 		return true;
 	if (primary_site[0] == '\0')
 	{

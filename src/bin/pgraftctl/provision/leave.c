@@ -28,14 +28,14 @@
 
 #include "provision/provision.h"
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 #include "util/spawn.h"
 
 static char *start_command(const char *data_directory, const char *unit);
 static int	run_leave(CtlOptions *options);
-static CtlLeaving leave_cluster(const CtlOptions *options, const CtlPast *past);
+static CtlLeaving leave_cluster(const CtlOptions *options, const CtlIdentity *identity);
 static void leave_as_last(const CtlOptions *options, const char *members);
-static void leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
+static void leave_as_standby(const CtlOptions *options, const CtlIdentity *identity, const CtlOwn *own,
 							 PGconn *connection);
 static void keep_supervisor_away(const CtlOptions *options);
 static PGconn *connect_to_primary(const CtlOptions *options);
@@ -77,22 +77,20 @@ static int
 run_leave(CtlOptions *options)
 {
 	const char *directory = options->data_directory;
-	CtlRecord	record;
-	CtlPast		past;
+	CtlLocalMember member;
 	CtlLeaving	leaving;
 
-	ctl_exit_unless(ctl_read_leaving(directory, &leaving) &&
-					ctl_read_record(directory, &record) &&
-					ctl_read_identity(directory, &past));
+	ctl_exit_unless(ctl_admit_command(directory, PGRAFT_FOR_LEAVE, &member));
+	leaving = member.leaving;
 
 	/*
 	 * also if "adopt" was killed right before it could say so: its keys are
 	 * kept
 	 */
-	record.finished = true;
+	member.adoption.finished = true;
 	if (leaving == CTL_LEAVING_NONE)
 	{
-		if (past.node_id == 0)
+		if (member.identity.node_id == 0)
 		{
 			printf("The server in \"%s\" is not a member of a cluster.\n", directory);
 			return CTL_OK;
@@ -104,18 +102,19 @@ run_leave(CtlOptions *options)
 		 */
 		ctl_exit_unless(ctl_can_replace(ctl_member_file(directory)) &&
 						ctl_can_replace(ctl_leave_journal(directory)) &&
-						ctl_check_plain(directory, &record) && ctl_can_replace(ctl_hba_file(directory)));
-		leaving = leave_cluster(options, &past);
+						ctl_check_plain(directory, &member.adoption) &&
+						ctl_can_replace(ctl_hba_file(directory)));
+		leaving = leave_cluster(options, &member.identity);
 	}
 	if (leaving == CTL_LEAVING_STANDBY)
 		keep_supervisor_away(options);
-	continue_standalone(options, &record, leaving == CTL_LEAVING_STANDBY);
+	continue_standalone(options, &member.adoption, leaving == CTL_LEAVING_STANDBY);
 	return ctl_forget_leaving(directory) ? CTL_OK : CTL_FAILED;
 }
 
 /* Ends the membership, and returns what the server was.  Changes nothing on this server but the journal. */
 static CtlLeaving
-leave_cluster(const CtlOptions *options, const CtlPast *past)
+leave_cluster(const CtlOptions *options, const CtlIdentity *identity)
 {
 	const char *directory = options->data_directory;
 	PGconn	   *connection;
@@ -134,7 +133,7 @@ leave_cluster(const CtlOptions *options, const CtlPast *past)
 	if (own.is_primary)
 		leave_as_last(options, members);
 	else
-		leave_as_standby(options, past, &own, connection);
+		leave_as_standby(options, identity, &own, connection);
 	PQfinish(connection);
 	leaving = own.is_primary ? CTL_LEAVING_PRIMARY : CTL_LEAVING_STANDBY;
 	ctl_exit_unless(ctl_record_leaving(directory, leaving));
@@ -160,10 +159,10 @@ leave_as_last(const CtlOptions *options, const char *members)
 }
 
 static void
-leave_as_standby(const CtlOptions *options, const CtlPast *past, const CtlOwn *own,
+leave_as_standby(const CtlOptions *options, const CtlIdentity *identity, const CtlOwn *own,
 				 PGconn *connection)
 {
-	char	   *id = psprintf("%d", past->node_id);
+	char	   *id = psprintf("%d", identity->node_id);
 	PGconn	   *primary;
 	int			code;
 
@@ -188,7 +187,7 @@ keep_supervisor_away(const CtlOptions *options)
 {
 	static bool locked = false;
 	const char *data_directory = options->data_directory;
-	char	   *unit = ctl_unit_of(options, CTL_ENABLED_SUPERVISOR);
+	char	   *unit = ctl_unit_of(options->data_directory, options->packaged, CTL_ENABLED_SUPERVISOR);
 
 	if (unit != NULL)
 	{
@@ -248,7 +247,7 @@ continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 	if (follows)
 		ctl_exit_unless(promote_apart(options));
 	else if (!ctl_server_is_running(directory))
-		ctl_exit_unless(ctl_restart_managed(directory, unit, options->timeout_seconds));
+		ctl_exit_unless(ctl_restart_member(directory, PGRAFT_FOR_LEAVE, unit, options->timeout_seconds));
 	connection = ctl_connect_string(ctl_running_conninfo(options));
 	ctl_exit_unless(connection != NULL);
 	detached = !follows || detach_subscriptions(connection, ctl_running_conninfo(options));
@@ -297,7 +296,7 @@ promote_apart(const CtlOptions *options)
 	};
 	bool		follows = ctl_exists(directory, "standby.signal");
 
-	if (!ctl_ensure_running(directory, apart, options->timeout_seconds))
+	if (!ctl_start_member(directory, PGRAFT_FOR_LEAVE, apart, options->timeout_seconds))
 		return false;
 	return (!follows || ctl_run_quietly(argv, CTL_LONG_WORK) == 0) && wait_until_ready(options);
 }

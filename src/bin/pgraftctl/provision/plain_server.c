@@ -50,13 +50,13 @@ bool
 ctl_make_plain(const char *data_directory, const CtlRecord *record, bool follows)
 {
 	char	   *hba_file = ctl_hba_file(data_directory);
-	CtlPast		past;
+	CtlIdentity identity;
 
 	/*
 	 * first, because the settings that go may say where the consensus
 	 * directory is
 	 */
-	if (!ctl_read_identity(data_directory, &past) ||
+	if (!ctl_read_identity(data_directory, &identity) ||
 		!open_data(data_directory, follows) || !restore_files(data_directory, record, hba_file) ||
 		!ctl_remove_file(ctl_paths(data_directory)->member_marker) ||
 		!ctl_remove_file(ctl_paths(data_directory)->pgraft_auto_conf) ||
@@ -70,8 +70,8 @@ ctl_make_plain(const char *data_directory, const CtlRecord *record, bool follows
 	 * to read
 	 */
 	if (record->exists && !record->finished)
-		return ctl_remove_tree(past.directory);
-	return past.node_id == 0 || ctl_set_aside(&past);
+		return ctl_remove_tree(identity.directory);
+	return identity.node_id == 0 || ctl_set_aside(&identity);
 }
 
 /* So that PostgreSQL starts here without pgraft.  A true backup label stays. */

@@ -16,7 +16,7 @@
 #include "cli/options.h"
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
-#include "datadir/journal.h"
+#include "server/gate.h"
 
 extern const CtlCommand ctl_cmd_init;
 extern const CtlCommand ctl_cmd_join;
@@ -49,7 +49,10 @@ typedef struct CtlJoin
 	const char *directory;		/* the data directory */
 	const char *id;				/* of the member */
 	const char *name;
-	CtlPast		past;
+	CtlLocalMember member;		/* before this call has changed it */
+	bool		is_member;		/* the cluster counts that identity */
+	bool		is_foreign;		/* an unfinished call copied another database */
+	bool		is_complete;	/* it already is the requested member */
 	bool		had_data;		/* before its first attempt to join */
 	CtlSource	source;			/* the primary */
 	const char *login;			/* of --from, without a password */
@@ -69,6 +72,17 @@ extern int	ctl_join(CtlOptions *options);
 
 /* Returns --from with the superuser's password or password file, as far as one is known. */
 extern const char *ctl_from_with_password(const CtlOptions *options);
+
+/* ---- member_spec.c ---- */
+
+/* Returns the member that the options describe at present. */
+extern const CtlMemberSpec *ctl_member_spec(const CtlOptions *options);
+
+/* Returns --name, or else "node" with the member's number. */
+extern char *ctl_member_name(const CtlOptions *options);
+
+/* Returns --username, or else the name of the user who runs this program, as initdb and libpq do. */
+extern const char *ctl_superuser(const CtlOptions *options);
 
 /* ---- adopt.c ---- */
 
@@ -334,10 +348,11 @@ extern bool ctl_take_source_settings(const char *directory);
 /* ---- standby_cluster.c ---- */
 
 /* Checks the source of "init --source", and changes nothing.  Returns false after an error message. */
-extern bool ctl_check_source_hosts(const CtlOptions *options, const char *name, const CtlPast *past);
+extern bool ctl_check_source_hosts(const CtlOptions *options, const char *name, const CtlLocalMember *member);
 
 /* Then prepares the source, and fills the data directory from it.  Returns false after an error message. */
-extern bool ctl_prepare_standby_cluster(const CtlOptions *options, const char *name, const CtlPast *past);
+extern bool ctl_prepare_standby_cluster(const CtlOptions *options, const char *name,
+										const CtlLocalMember *member);
 
 /* Waits until the first member follows the source.  Returns false after an error message. */
 extern bool ctl_wait_until_relay(const CtlOptions *options, const char *name);

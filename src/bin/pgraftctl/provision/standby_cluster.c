@@ -36,7 +36,7 @@ static bool check_database(const char *directory);
 static bool prepare_source(const CtlOptions *options, const char *name);
 static void warn_of_slot(void);
 static bool can_log_in(const char *conninfo, bool explains);
-static bool fill(const CtlOptions *options, const char *name, const CtlPast *past);
+static bool fill(const CtlOptions *options, const CtlLocalMember *member);
 static bool take_over_configuration(const char *directory);
 
 /* The source of "init", its login as the user gave it, and the host that is copied. */
@@ -46,7 +46,7 @@ static int	chosen = -1;
 static bool leaves_slot = false;
 
 bool
-ctl_check_source_hosts(const CtlOptions *options, const char *name, const CtlPast *past)
+ctl_check_source_hosts(const CtlOptions *options, const char *name, const CtlLocalMember *member)
 {
 	const char *slot = pgraft_source_slot(options->cluster_id);
 	const char *why;
@@ -66,7 +66,7 @@ ctl_check_source_hosts(const CtlOptions *options, const char *name, const CtlPas
 	if (!check_hosts() || !check_database(options->data_directory))
 		return false;
 	ctl_read_source_settings(list.connections[chosen]);
-	if (!past->unfinished &&
+	if (!member->join.unfinished &&
 		ctl_value(ctl_try_query(list.connections[chosen], "SELECT 1 FROM pg_replication_slots WHERE slot_name = $1",
 								1, &slot, CTL_ANSWER_SECONDS)) != NULL)
 	{
@@ -124,12 +124,12 @@ check_database(const char *directory)
 }
 
 bool
-ctl_prepare_standby_cluster(const CtlOptions *options, const char *name, const CtlPast *past)
+ctl_prepare_standby_cluster(const CtlOptions *options, const char *name, const CtlLocalMember *member)
 {
 	const char *directory = options->data_directory;
 	const char *command;
 
-	if ((chosen >= 0 && !prepare_source(options, name)) || !fill(options, name, past) ||
+	if ((chosen >= 0 && !prepare_source(options, name)) || !fill(options, member) ||
 		!ctl_check_libraries(directory))
 		return false;
 	if (chosen < 0 && (command = ctl_read_setting(directory, "restore_command")) != NULL && command[0] == '\0')
@@ -138,7 +138,7 @@ ctl_prepare_standby_cluster(const CtlOptions *options, const char *name, const C
 		pg_log_error_hint("Add it to \"%s\", and retry the command.", ctl_main_file(directory));
 		return false;
 	}
-	return past->node_id != 0 ||
+	return member->identity.node_id != 0 ||
 		(ctl_write_file(psprintf("%s/" PGRAFT_FIRST_SOURCE_FILE, directory), list.source, 0600) &&
 		 ctl_write_file(ctl_paths(directory)->member_marker,
 						psprintf(PGRAFT_FOUNDS_LINE, options->node_id, options->cluster_id), 0600));
@@ -150,7 +150,7 @@ prepare_source(const CtlOptions *options, const char *name)
 {
 	const char *directory = options->data_directory;
 	const char *slot = pgraft_source_slot(options->cluster_id);
-	char	   *own = ctl_source_host_conninfo(&list, chosen, ctl_member_conninfo(options, name));
+	char	   *own = ctl_source_host_conninfo(&list, chosen, ctl_member_conninfo(ctl_member_spec(options)));
 	PGconn	   *connection = list.connections[chosen];
 
 	if (!ctl_is_writable(connection))
@@ -162,7 +162,7 @@ prepare_source(const CtlOptions *options, const char *name)
 		return false;
 	if (!can_log_in(own, true))
 		return false;
-	ctl_query_source_hosts(&list, ctl_member_conninfo(options, name));
+	ctl_query_source_hosts(&list, ctl_member_conninfo(ctl_member_spec(options)));
 	for (int i = 0; i < list.n; i++)
 		PQclear(ctl_try_query(list.connections[i], "SELECT pg_create_physical_replication_slot($1, true)"
 							  " WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = $1)", 1, &slot,
@@ -213,28 +213,26 @@ can_log_in(const char *conninfo, bool explains)
 
 /* Copies the source or restores a backup, unless the directory has data. */
 static bool
-fill(const CtlOptions *options, const char *name, const CtlPast *past)
+fill(const CtlOptions *options, const CtlLocalMember *member)
 {
 	const char *directory = options->data_directory;
 	CtlSource	source = {0};
 
-	if (!ctl_finish_copy(directory, past->directory))
-		return false;
 	if (!ctl_has_data(directory))
 	{
 		if (chosen >= 0)
-			ctl_take_source_host(&list, chosen, ctl_member_conninfo(options, name), &source);
+			ctl_take_source_host(&list, chosen, ctl_member_conninfo(ctl_member_spec(options)), &source);
 		ctl_progress(options->with != NULL ? "Restoring a backup ...\n" : "Cloning %s ...\n", source.address);
 		if (!ctl_make_directory(directory, pg_dir_create_mode) ||
 			(options->with != NULL ? !ctl_run_restore(options, source.conninfo) :
-			 !ctl_clone(options, past->directory, NULL, &source)))
+			 !ctl_clone(options, member->identity.directory, NULL, &source)))
 			return false;
 		if (options->with != NULL && !ctl_end_restore(directory, check_database(directory)))
 			return false;
 	}
 	ctl_close_source_hosts(&list);
 	return chmod(directory, PG_DIR_MODE_OWNER) == 0 &&
-		(past->node_id != 0 || take_over_configuration(directory));
+		(member->identity.node_id != 0 || take_over_configuration(directory));
 }
 
 /*
@@ -288,7 +286,7 @@ ctl_wait_until_relay(const CtlOptions *options, const char *name)
 		}
 	}
 	leaves_slot = false;
-	conninfo = psprintf("%s host=localhost port=%d dbname=postgres", ctl_member_conninfo(options, name), options->postgres_port);
+	conninfo = psprintf("%s host=localhost port=%d dbname=postgres", ctl_member_conninfo(ctl_member_spec(options)), options->postgres_port);
 	wait = ctl_begin_wait("the member's login to work", CTL_SECONDS(CTL_LONG_SECONDS), CTL_POLL_MS);
 	while (chosen < 0 && ctl_has_role(directory, name))
 	{

@@ -26,7 +26,7 @@
 #include <unistd.h>
 
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 
 #define NOTICE_LOSS_MS 10000	/* connections to a machine without power have
 								 * ended by then */
@@ -58,9 +58,10 @@ static int
 run_recover(CtlOptions *options)
 {
 	PGconn	   *connection;
+	CtlLocalMember member;
 
-	ctl_exit_unless(ctl_require_data(options->data_directory));
-	ctl_exit_unless(ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds));
+	ctl_exit_unless(ctl_admit_command(options->data_directory, PGRAFT_FOR_RECOVER, &member));
+	ctl_exit_unless(ctl_start_member(member.directory, PGRAFT_FOR_RECOVER, NULL, options->timeout_seconds));
 	connection = ctl_wait_for_own(options);
 	ctl_exit_unless(connection != NULL);
 	ctl_close_at_exit(connection);
@@ -71,7 +72,7 @@ run_recover(CtlOptions *options)
 	if (!ctl_exists(options->data_directory, "standby.signal"))
 		ctl_forget_target(options->data_directory);
 	printf("Done.  To add members, run \"pgraftctl join\" with empty directories.\n");
-	return ctl_resume_supervision(options, CTL_OK);
+	return ctl_resume_supervision(options->data_directory, options->timeout_seconds, CTL_OK);
 }
 
 PGconn *

@@ -24,12 +24,13 @@
 #include "cluster/source_hosts.h"
 #include "datadir/journal.h"
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 
 #define FOREIGN_CLUSTER_MS 5000 /* in which a cluster with a majority has a
 								 * primary */
 
 static int	run_rejoin(CtlOptions *options);
+static int	finish(const CtlOptions *options, int code);
 static int	rejoin_witness(const CtlOptions *options, bool running);
 static bool may_follow(const CtlOptions *options);
 static bool try_to_start(const CtlOptions *options);
@@ -81,6 +82,7 @@ const CtlCommand ctl_cmd_rejoin = {
 static int
 run_rejoin(CtlOptions *options)
 {
+	CtlLocalMember member;
 	bool		running;
 	bool		started;
 	bool		completed;
@@ -88,9 +90,7 @@ run_rejoin(CtlOptions *options)
 
 	if (!ctl_check_repair_options(options))
 		return CTL_USAGE;
-	ctl_exit_unless(ctl_require_data(options->data_directory) &&
-					ctl_check_not_leaving(options->data_directory) &&
-					ctl_check_claim(options->data_directory));
+	ctl_exit_unless(ctl_admit_command(options->data_directory, PGRAFT_FOR_REJOIN, &member));
 	if (!ctl_lock_supervisor(options->data_directory))
 	{
 		pg_log_error_hint("That command repairs the server.");
@@ -98,20 +98,27 @@ run_rejoin(CtlOptions *options)
 	}
 	running = ctl_server_is_running(options->data_directory);
 	if (ctl_is_witness(options->data_directory))
-		return ctl_resume_supervision(options, rejoin_witness(options, running));
+		return finish(options, rejoin_witness(options, running));
 	completed = !running && ctl_copy_is_complete(options->data_directory);
-	if (!running && !ctl_finish_copy(options->data_directory,
-									 ctl_consensus_directory(options->data_directory)))
+	if (!ctl_prepare_member(options->data_directory, PGRAFT_FOR_REJOIN, &member))
 		return CTL_FAILED;
 	if (completed)
-		return ctl_resume_supervision(options, start(options));
+		return finish(options, start(options));
 	started = !running && may_follow(options) && try_to_start(options);
 	code = ctl_rejoin(options, running || started);
 
 	/* what this command began for nothing does not stay */
 	if (started && code != CTL_OK && ctl_server_is_running(options->data_directory))
 		(void) ctl_stop_server(options->data_directory);
-	return ctl_resume_supervision(options, code);
+	return finish(options, code);
+}
+
+/* Hands the server over to its supervisor's service, unless --no-start was given.  Returns `code`. */
+static int
+finish(const CtlOptions *options, int code)
+{
+	return options->no_start ? code :
+		ctl_resume_supervision(options->data_directory, options->timeout_seconds, code);
 }
 
 int
@@ -156,7 +163,7 @@ ctl_rejoin(const CtlOptions *options, bool running)
 
 	/* with its old data it can still be read */
 	if (running && !options->no_start && !ctl_repair_was_interrupted(options->data_directory))
-		(void) ctl_start_server(options->data_directory, NULL, options->timeout_seconds);
+		(void) ctl_start_member(options->data_directory, PGRAFT_FOR_REJOIN, NULL, options->timeout_seconds);
 	return CTL_FAILED;
 }
 
@@ -198,7 +205,7 @@ static bool
 try_to_start(const CtlOptions *options)
 {
 	ctl_progress("Starting the server in \"%s\", to check whether it can stream from the primary ...\n", options->data_directory);
-	return ctl_start_server(options->data_directory, NULL, options->timeout_seconds) == CTL_OK ||
+	return ctl_start_member(options->data_directory, PGRAFT_FOR_REJOIN, NULL, options->timeout_seconds) ||
 		ctl_server_is_running(options->data_directory);
 }
 
@@ -206,7 +213,7 @@ static int
 start(const CtlOptions *options)
 {
 	if (!options->no_start &&
-		ctl_start_server(options->data_directory, NULL, options->timeout_seconds) != CTL_OK)
+		!ctl_start_member(options->data_directory, PGRAFT_FOR_REJOIN, NULL, options->timeout_seconds))
 		return CTL_FAILED;
 	printf("Done.\n");
 	return CTL_OK;
@@ -225,7 +232,7 @@ start_repaired(const CtlOptions *options)
 
 	if (options->no_start || !ctl_is_catching_up(directory))
 		return start(options);
-	if (ctl_start_server(directory, NULL, options->timeout_seconds) == CTL_OK &&
+	if (ctl_start_member(directory, PGRAFT_FOR_REJOIN, NULL, options->timeout_seconds) &&
 		(!ctl_await_server(directory, has_judged_backup,
 						   "the server to check the backup", CTL_SECONDS(options->timeout_seconds)) ||
 		 !ctl_is_catching_up(directory)))
@@ -348,11 +355,11 @@ report_foreign_primary(const CtlOptions *options)
 	char	   *hosts = ctl_recorded_hosts(ctl_consensus_directory(directory));
 	char	   *credentials = ctl_read_login(directory);
 	char	   *endpoint;
-	CtlPast		past;
+	CtlIdentity identity;
 
-	if (hosts == NULL || !ctl_read_identity(directory, &past) || past.node_id == 0)
+	if (hosts == NULL || !ctl_read_identity(directory, &identity) || identity.node_id == 0)
 		return false;
-	endpoint = ctl_find_foreign_primary(hosts, credentials, past.cluster_uid);
+	endpoint = ctl_find_foreign_primary(hosts, credentials, identity.cluster_uid);
 	if (endpoint != NULL)
 		ctl_report_foreign_cluster(directory, endpoint);
 	return endpoint != NULL;
@@ -602,14 +609,14 @@ find_source_host(const CtlOptions *options, CtlSource *source)
 	TimeLineID	timeline;
 	CtlSourceHosts list = {0};
 	ControlFileData control;
-	CtlPast		past;
+	CtlIdentity identity;
 	int			host;
 
 	(void) ctl_read_source_record(ctl_consensus_directory(directory), &timeline, &recorded);
-	if (options->from != NULL || recorded == NULL || !ctl_read_identity(directory, &past))
+	if (options->from != NULL || recorded == NULL || !ctl_read_identity(directory, &identity))
 		return false;
 	list.source = recorded;
-	list.cluster = past.cluster_id;
+	list.cluster = identity.cluster_id;
 	for (;;)
 	{
 		ctl_query_source_hosts(&list, login);
@@ -635,10 +642,10 @@ ctl_find_own_primary(const CtlOptions *options, int seconds, bool stopped, CtlSo
 	char	   *consensus_directory = ctl_consensus_directory(options->data_directory);
 	char	   *credentials = ctl_read_login(options->data_directory);
 	char	   *hosts;
-	CtlPast		past;
+	CtlIdentity identity;
 
 	memset(source, 0, sizeof(*source));
-	if (!ctl_read_identity(options->data_directory, &past))
+	if (!ctl_read_identity(options->data_directory, &identity))
 		return false;
 	hosts = options->from != NULL ? ctl_choose_server(options->from) :
 		ctl_recorded_hosts(consensus_directory);
@@ -646,7 +653,7 @@ ctl_find_own_primary(const CtlOptions *options, int seconds, bool stopped, CtlSo
 		return ctl_fail("could not find a running primary");
 	if (!ctl_find_primary(hosts, credentials, seconds,
 						  stopped ? ctl_confirmed_epoch(consensus_directory) : 0,
-						  past.cluster_uid, source))
+						  identity.cluster_uid, source))
 	{
 		if (source->refuses_login && !was_refused)
 			ctl_report_lost_login(options->data_directory);

@@ -437,24 +437,6 @@ extern void ctl_report_lost_login(const char *data_directory);
 /* Warns that a foreign cluster with the same name has its primary at that host and port. */
 extern void ctl_report_foreign_cluster(const char *data_directory, const char *endpoint);
 
-/* Returns false after an error message if the directory has no data, or the configuration of another one. */
-extern bool ctl_require_data(const char *data_directory);
-
-/*
- * Returns the command that makes the server a member again.  `endpoint` is that of a primary; NULL = as
- * recorded.
- */
-extern char *ctl_join_command(const char *data_directory, const char *endpoint);
-
-/*
- * Writes the member's own settings again if a restored backup has another member's.  Returns
- * false after an error message.
- */
-extern bool ctl_regain_settings(const char *data_directory);
-
-/* Returns whether the server has recorded that it is a witness. */
-extern bool ctl_is_witness(const char *data_directory);
-
 /* Like ctl_is_witness(), and prints an error if it is one. */
 extern bool ctl_refuse_witness(const char *data_directory);
 

@@ -26,7 +26,7 @@
 #include "common/controldata_utils.h"
 
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 #include "util/spawn.h"
 
 #define ALONE_MS 3000			/* without a leader, until the others count as
@@ -69,21 +69,12 @@ static int
 run_restore(CtlOptions *options)
 {
 	const char *directory = options->data_directory;
-	CtlPast		past;
+	CtlLocalMember member;
 	uint32		timeline;
 	bool		needs_check;
 
-	ctl_exit_unless(ctl_require_data(directory));
-	if (ctl_refuse_witness(directory) || !ctl_regain_settings(directory) ||
-		!ctl_read_identity(directory, &past))
-		return CTL_FAILED;
-	if (past.node_id == 0)
-	{
-		pg_log_error("the server in \"%s\" is not a member of a cluster", directory);
-		pg_log_error_hint("To create a new cluster from its database, let the server end its recovery, stop it, and run \"%s init -D %s\".",
-						  ctl_program(), ctl_shell_word(directory));
-		return CTL_FAILED;
-	}
+	ctl_exit_unless(ctl_prepare_member(directory, PGRAFT_FOR_RESTORE, &member) &&
+					!ctl_refuse_witness(directory));
 	if (!find_restored(directory, &timeline))
 	{
 		pg_log_error("the data in \"%s\" was not restored to a point in time", directory);
@@ -103,7 +94,7 @@ run_restore(CtlOptions *options)
 		if (needs_check && !check_end(options))
 			return CTL_FAILED;
 		ctl_forget_target(directory);
-		return ctl_resume_supervision(options, wait_for_role(options));
+		return ctl_resume_supervision(directory, options->timeout_seconds, wait_for_role(options));
 	}
 	if (ctl_recovery_has_died(directory))
 	{
@@ -141,7 +132,7 @@ recover_to_target(const CtlOptions *options)
 	PGconn	   *connection;
 	bool		reached;
 
-	if (!ctl_ensure_running(options->data_directory, NULL, options->timeout_seconds))
+	if (!ctl_start_member(options->data_directory, PGRAFT_FOR_RESTORE, NULL, options->timeout_seconds))
 		return false;
 	connection = ctl_wait_for_own(options);
 	reached = connection != NULL && ctl_has_reached_target(connection, options);

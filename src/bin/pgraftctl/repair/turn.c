@@ -33,13 +33,13 @@ void
 ctl_init_repairer(CtlRepairer *repairer, const char *data_directory)
 {
 	char	   *hosts = ctl_recorded_hosts(ctl_consensus_directory(data_directory));
-	CtlPast		past;
+	CtlIdentity identity;
 
 	memset(repairer, 0, sizeof(*repairer));
-	if (hosts == NULL || !ctl_read_identity(data_directory, &past))
+	if (hosts == NULL || !ctl_read_identity(data_directory, &identity))
 		return;
-	repairer->member = (uint32) past.node_id;
-	repairer->cluster = past.cluster_uid;
+	repairer->member = (uint32) identity.node_id;
+	repairer->cluster = identity.cluster_uid;
 	repairer->login = ctl_read_login(data_directory);
 	repairer->hosts = ctl_option_of(hosts, "host");
 	repairer->ports = ctl_option_of(hosts, "port");

@@ -19,13 +19,12 @@
 
 #define PACKAGED_LOGS "/var/log/postgresql"
 
-static bool is_data_of(const char *data_directory, const char *version, const char *name);
-
 bool
 ctl_packaged_cluster(const char *data_directory, char **version, char **name)
 {
 	char	   *root = ctl_packaged_directory();
 	char	   *file = ctl_main_file(data_directory);
+	const char *configured;
 	char	   *slash;
 
 	if (access(CTL_PACKAGED_TOOL, X_OK) != 0 || strncmp(file, root, strlen(root)) != 0 ||
@@ -41,16 +40,10 @@ ctl_packaged_cluster(const char *data_directory, char **version, char **name)
 	if (slash == NULL || strcmp(slash, "/postgresql.conf") != 0)
 		return false;
 	*slash = '\0';
-	return is_data_of(data_directory, *version, *name);
-}
 
-/* A copy of a data directory names the configuration of its original, whose service is not its own. */
-static bool
-is_data_of(const char *data_directory, const char *version, const char *name)
-{
-	const char *packaged = ctl_packaged_data(psprintf("%s/%s/%s", ctl_packaged_directory(), version, name));
-
-	return packaged != NULL && ctl_is_same_file(packaged, data_directory);
+	/* a copy names the configuration of its original */
+	configured = ctl_peek_setting(data_directory, "data_directory");
+	return configured != NULL && ctl_is_same_file(configured, data_directory);
 }
 
 char *

@@ -27,45 +27,46 @@
 #define PACKAGED_DATA "/var/lib/postgresql"
 
 static bool is_cluster_name(const char *text);
-static char *major_of_server(const CtlOptions *options);
+static char *major_of_server(const char *data_directory, const char *packaged);
 static void exec_program_of(const char *major, const char *data_directory, char **argv);
 static char *program_of_last_start(const char *data_directory);
-static bool take_cluster(CtlOptions *options, bool may_be_new);
+static bool take_cluster(const char **data_directory, const char *packaged, bool may_be_new);
 
 bool
-ctl_locate_server(CtlOptions *options, bool may_be_new)
+ctl_locate_server(const char **data_directory, const char *packaged, char **command_line,
+				  bool may_be_new)
 {
 	char	   *major;
 
-	if (options->packaged == NULL && !ctl_require_directory(options))
+	if (packaged == NULL && !ctl_require_directory(data_directory))
 		return false;
-	if (options->packaged != NULL && !is_cluster_name(options->packaged))
+	if (packaged != NULL && !is_cluster_name(packaged))
 	{
-		pg_log_error("invalid value for --cluster: \"%s\"", options->packaged);
+		pg_log_error("invalid value for --cluster: \"%s\"", packaged);
 		pg_log_error_hint("Use version and name as \"pg_lsclusters\" shows them, for example --cluster " PG_MAJORVERSION "/main.");
 		return false;
 	}
 
 	/* root must not run a program that the server's user can choose */
-	major = major_of_server(options);
+	major = major_of_server(*data_directory, packaged);
 	if (major != NULL && strcmp(major, PG_MAJORVERSION) != 0 && geteuid() != 0)
 	{
-		exec_program_of(major, options->data_directory, options->command_line);
+		exec_program_of(major, *data_directory, command_line);
 		pg_log_error("the server has PostgreSQL %s, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, major);
 		pg_log_error_hint("Install pgraft for PostgreSQL %s, and use the pgraftctl in its bin directory.", major);
 		return false;
 	}
-	return options->packaged == NULL || take_cluster(options, may_be_new);
+	return packaged == NULL || take_cluster(data_directory, packaged, may_be_new);
 }
 
 bool
-ctl_require_directory(CtlOptions *options)
+ctl_require_directory(const char **data_directory)
 {
 	const char *variable = getenv("PGDATA");
 
-	if (options->data_directory == NULL && variable != NULL && variable[0] != '\0')
-		options->data_directory = ctl_read_path("PGDATA", variable);
-	if (options->data_directory != NULL)
+	if (*data_directory == NULL && variable != NULL && variable[0] != '\0')
+		*data_directory = ctl_read_path("PGDATA", variable);
+	if (*data_directory != NULL)
 		return true;
 	(void) ctl_wrong_usage("no data directory given: use -D DIR, or set PGDATA");
 	return false;
@@ -92,13 +93,13 @@ is_cluster_name(const char *text)
 
 /* NULL = unknown, for example in a directory that is still empty. */
 static char *
-major_of_server(const CtlOptions *options)
+major_of_server(const char *data_directory, const char *packaged)
 {
-	const char *text = options->packaged;
+	const char *text = packaged;
 	size_t		digits;
 
-	if (text == NULL && options->data_directory != NULL)
-		text = ctl_read_or_empty(ctl_paths(options->data_directory)->version_file);
+	if (text == NULL && data_directory != NULL)
+		text = ctl_read_or_empty(ctl_paths(data_directory)->version_file);
 	digits = text != NULL ? strspn(text, "0123456789") : 0;
 	return digits > 0 ? pnstrdup(text, digits) : NULL;
 }
@@ -146,15 +147,15 @@ ctl_with_major(const char *path, const char *old_major, const char *major)
 
 /* Fills in the data directory from --cluster. */
 static bool
-take_cluster(CtlOptions *options, bool may_be_new)
+take_cluster(const char **data_directory, const char *packaged, bool may_be_new)
 {
-	char	   *directory = psprintf("%s/%s", ctl_packaged_directory(), options->packaged);
+	char	   *directory = psprintf("%s/%s", ctl_packaged_directory(), packaged);
 	char	   *data;
 
-	if (may_be_new && !ctl_is_packaged(options->packaged))
+	if (may_be_new && !ctl_is_packaged(packaged))
 	{
-		if (options->data_directory == NULL)
-			options->data_directory = psprintf(PACKAGED_DATA "/%s", options->packaged);
+		if (*data_directory == NULL)
+			*data_directory = psprintf(PACKAGED_DATA "/%s", packaged);
 		return true;
 	}
 	data = ctl_packaged_data(directory);
@@ -164,12 +165,12 @@ take_cluster(CtlOptions *options, bool may_be_new)
 		pg_log_error_hint("\"pg_lsclusters\" shows the clusters.  Run the command as the user who owns the server.");
 		return false;
 	}
-	if (options->data_directory != NULL && strcmp(options->data_directory, data) != 0)
+	if (*data_directory != NULL && strcmp(*data_directory, data) != 0)
 	{
-		pg_log_error("cluster %s has its data in \"%s\", not in \"%s\"", options->packaged, data, options->data_directory);
+		pg_log_error("cluster %s has its data in \"%s\", not in \"%s\"", packaged, data, *data_directory);
 		pg_log_error_hint("Omit --pgdata or --cluster.");
 		return false;
 	}
-	options->data_directory = data;
+	*data_directory = data;
 	return true;
 }

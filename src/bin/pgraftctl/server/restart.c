@@ -20,12 +20,12 @@ static bool wait_for_restart(const char *data_directory, pid_t old, int timeout_
 
 /* So a running server has what is in the files, also after an interruption. */
 bool
-ctl_configure_server(const CtlOptions *options, const char *name)
+ctl_configure_server(const CtlMemberSpec *spec)
 {
-	if (ctl_server_is_running(options->data_directory) && !ctl_is_configured(options, name) &&
-		ctl_stop_server(options->data_directory) != CTL_OK)
+	if (ctl_server_is_running(spec->data_directory) && !ctl_is_configured(spec) &&
+		ctl_stop_server(spec->data_directory) != CTL_OK)
 		return false;
-	return ctl_write_configuration(options, name);
+	return ctl_write_configuration(spec);
 }
 
 bool

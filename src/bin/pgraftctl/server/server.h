@@ -3,6 +3,8 @@
  * server.h
  *	  Finds, starts and stops the server on this machine.
  *
+ * Other folders start a member through server/gate.h.  "scripts/lint symbols" checks that.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  *-------------------------------------------------------------------------
@@ -10,7 +12,7 @@
 #ifndef PGRAFTCTL_SERVER_H
 #define PGRAFTCTL_SERVER_H
 
-#include "cli/options.h"
+#include "datadir/datadir.h"
 #include "util/spawn.h"
 
 /* This directory exists if systemd runs. */
@@ -43,10 +45,11 @@ typedef struct CtlManager
  * cluster need not exist yet.  Does not return if the pgraftctl of another PostgreSQL version takes
  * over.  Returns false after an error of usage.
  */
-extern bool ctl_locate_server(CtlOptions *options, bool may_be_new);
+extern bool ctl_locate_server(const char **data_directory, const char *packaged, char **command_line,
+							  bool may_be_new);
 
 /* Takes the data directory from PGDATA unless --pgdata was given.  Returns false after an error of usage. */
-extern bool ctl_require_directory(CtlOptions *options);
+extern bool ctl_require_directory(const char **data_directory);
 
 /* Returns false after an error if the user is root, as whom PostgreSQL does not run. */
 extern bool ctl_check_not_root(void);
@@ -96,9 +99,6 @@ extern int	ctl_start_server(const char *data_directory, const char *const *setti
 /* Adds the log of the last start to an error message; only a hint if another process made that start. */
 extern void ctl_explain_failed_start(const char *data_directory);
 
-/* Like ctl_start_server(), unless the server runs.  Returns false after an error message. */
-extern bool ctl_ensure_running(const char *data_directory, const char *const *settings, int timeout_seconds);
-
 /* Remembers how the running server was started, so that later starts repeat that. */
 extern void ctl_remember_start(const char *data_directory);
 
@@ -121,7 +121,7 @@ extern int	ctl_stop_server(const char *data_directory);
 /* ---- restart.c ---- */
 
 /* Like ctl_write_configuration(), but first stops a running server if its settings change. */
-extern bool ctl_configure_server(const CtlOptions *options, const char *name);
+extern bool ctl_configure_server(const CtlMemberSpec *spec);
 
 /*
  * Restarts or starts a server through its systemd unit, through pg_ctlcluster, or with its last
@@ -150,7 +150,8 @@ extern char *ctl_enabled_services(const char *directory);
 typedef enum CtlUnitKind
 {
 	CTL_ANY_UNIT,
-	CTL_ENABLED_SUPERVISOR		/* runs "pgraftctl run" at boot */
+	CTL_ANY_SUPERVISOR,			/* runs "pgraftctl run" */
+	CTL_ENABLED_SUPERVISOR		/* does so at boot */
 } CtlUnitKind;
 
 /* Returns the output of "systemctl show", or NULL if it fails, times out or is interrupted. */
@@ -204,6 +205,9 @@ extern bool ctl_request_job(const CtlManager *manager, const char *action, bool 
 
 /* ---- service.c ---- */
 
+/* Asks systemd to stop the unit, without waiting.  Returns false if that is not permitted, or fails. */
+extern bool ctl_queue_stop(const CtlManager *manager);
+
 /* Waits until systemd has finished stopping a service whose main process has ended. */
 extern void ctl_wait_for_unit(const CtlManager *manager, pid_t ended);
 
@@ -213,14 +217,14 @@ extern void ctl_wait_for_unit(const CtlManager *manager, pid_t ended);
  */
 extern char *ctl_start_in_service(const char *data_directory, int timeout_seconds);
 
-/* Like ctl_configured_unit(), for the server in the options.  Its Debian cluster need not exist yet. */
-extern char *ctl_unit_of(const CtlOptions *options, CtlUnitKind kind);
+/* Like ctl_configured_unit(), but looks up the Debian cluster if `packaged` is NULL. */
+extern char *ctl_unit_of(const char *data_directory, const char *packaged, CtlUnitKind kind);
 
 /*
  * Starts an enabled supervisor's service at the end of a command that has succeeded and leaves a server
  * running without it.  Releases the supervisor's lock for that.  Returns `code`, the command's exit code.
  */
-extern int	ctl_resume_supervision(const CtlOptions *options, int code);
+extern int	ctl_resume_supervision(const char *directory, int timeout_seconds, int code);
 
 /*
  * Waits until the service has no pending job, or until the timeout.  Returns false only if systemd does not

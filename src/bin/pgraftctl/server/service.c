@@ -23,6 +23,12 @@ static bool has_supervisor(const char *data_directory);
 static bool wait_for_postmaster(const char *data_directory, const char *unit, int timeout_seconds);
 static long pending_job(const char *unit);
 
+bool
+ctl_queue_stop(const CtlManager *manager)
+{
+	return ctl_request_job(manager, "stop", false);
+}
+
 /* systemd runs ExecStop after the server has ended.  That would stop the next server, too. */
 void
 ctl_wait_for_unit(const CtlManager *manager, pid_t ended)
@@ -61,15 +67,14 @@ ctl_start_in_service(const char *data_directory, int timeout_seconds)
 }
 
 char *
-ctl_unit_of(const CtlOptions *options, CtlUnitKind kind)
+ctl_unit_of(const char *data_directory, const char *packaged, CtlUnitKind kind)
 {
-	const char *packaged = options->packaged;
 	char	   *version;
 	char	   *name;
 
-	if (packaged == NULL && ctl_packaged_cluster(options->data_directory, &version, &name))
+	if (packaged == NULL && ctl_packaged_cluster(data_directory, &version, &name))
 		packaged = psprintf("%s/%s", version, name);
-	return ctl_configured_unit(options->data_directory, packaged, kind);
+	return ctl_configured_unit(data_directory, packaged, kind);
 }
 
 /*
@@ -77,26 +82,25 @@ ctl_unit_of(const CtlOptions *options, CtlUnitKind kind)
  * repair data that they are about to examine, and repeat a recovery that has failed.
  */
 int
-ctl_resume_supervision(const CtlOptions *options, int code)
+ctl_resume_supervision(const char *directory, int timeout_seconds, int code)
 {
-	const char *directory = options->data_directory;
 	char	   *unit;
 	CtlManager	service = {.kind = CTL_BY_UNIT};
 	bool		is_queued;
 
-	if (code != CTL_OK || options->no_start || !ctl_server_is_running(directory) ||
+	if (code != CTL_OK || !ctl_server_is_running(directory) ||
 		has_supervisor(directory) || ctl_find_manager(directory, ctl_server_pid(directory)).unit[0] != '\0')
 		return code;
-	unit = ctl_unit_of(options, CTL_ENABLED_SUPERVISOR);
+	unit = ctl_unit_of(directory, NULL, CTL_ENABLED_SUPERVISOR);
 	if (unit == NULL || ctl_runs_in_unit(unit))
 		return code;
 	service.unit = unit = ctl_service_name(unit);
 	fflush(stdout);
 	ctl_unlock_supervisor();
 	is_queued = ctl_request_job(&service, "start", false);
-	if (is_queued && !ctl_wait_for_job(unit, options->timeout_seconds))
+	if (is_queued && !ctl_wait_for_job(unit, timeout_seconds))
 		(void) ctl_await_server(directory, has_supervisor,
-								"the supervisor to start", CTL_SECONDS(options->timeout_seconds));
+								"the supervisor to start", CTL_SECONDS(timeout_seconds));
 	if (has_supervisor(directory))
 		printf("Service %s has taken over the server.  Its log and its OOM protection apply from the next restart.\n", unit);
 	else

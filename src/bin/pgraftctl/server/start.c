@@ -203,13 +203,6 @@ show_failure(const char *data_directory, const char *log_file, long log_size, ti
 	pg_log_error_hint("See the server log \"%s\".", log_file);
 }
 
-bool
-ctl_ensure_running(const char *data_directory, const char *const *settings, int timeout_seconds)
-{
-	return ctl_server_is_running(data_directory) ||
-		ctl_start_server(data_directory, settings, timeout_seconds) == CTL_OK;
-}
-
 void
 ctl_repeat_last_start(const char *data_directory, const char *log_file, int timeout_seconds)
 {

@@ -55,8 +55,8 @@ ctl_unit_in(const char *properties, const char *data_directory, const char *pack
 		char	   *id = strstr(service, "\nId=");
 
 		if (id != NULL && runs_server(service, data_directory, packaged) &&
-			(kind == CTL_ANY_UNIT ||
-			 (strstr(service, "pgraftctl run ") != NULL && ctl_has_line(service, "UnitFileState=enabled"))))
+			(kind == CTL_ANY_UNIT || strstr(service, "pgraftctl run ") != NULL) &&
+			(kind != CTL_ENABLED_SUPERVISOR || ctl_has_line(service, "UnitFileState=enabled")))
 			return pnstrdup(id + 4, strcspn(id + 4, "\n"));
 		properties += length + (end != NULL ? 2 : 0);
 	}

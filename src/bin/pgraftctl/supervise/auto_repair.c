@@ -222,7 +222,6 @@ copy_beside(void *argument)
 	char	   *id = ctl_read_member_id(directory);
 
 	printf("Cloning \"%s\" beside its old data ...\n", directory);
-	ctl_retry_settings(false);
 	if (id != NULL && ctl_copy_beside(copy->options, id, copy->source))
 		return CTL_OK;
 	return copy->source->lacks_room ? EXIT_NO_ROOM : CTL_FAILED;

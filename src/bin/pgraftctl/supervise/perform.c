@@ -39,7 +39,7 @@
 #include "cli/options.h"
 #include "datadir/datadir.h"
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 #include "supervise/supervise.h"
 #include "util/spawn.h"
 
@@ -52,7 +52,7 @@ static int	perform_task(CtlOptions *options, const char *file);
 static bool redirect_output(const char *path);
 static bool lock_or_leave(const char *data_directory, const char *path, bool *locked);
 static char *find_obstacle(const char *data_directory, const PgraftTask *task);
-static bool begin_restart_of(const CtlManager *manager);
+static bool begin_restart_of(const char *data_directory, const CtlManager *manager);
 static int	restart(const CtlOptions *options);
 static char *first_error(const char *log);
 static bool read_task(const char *path, PgraftTask *task);
@@ -86,6 +86,7 @@ perform_task(CtlOptions *options, const char *file)
 	PgraftTask	task;
 	char	   *log;
 	char	   *obstacle;
+	CtlLocalMember member;
 	bool		locked;
 	int			code;
 
@@ -115,7 +116,10 @@ perform_task(CtlOptions *options, const char *file)
 	/* if the stop timed out, nobody would start the server again */
 	unsetenv("PGCTLTIMEOUT");
 	ctl_set_child_limits(STOP_SECONDS);
-	code = task.kind == PGRAFT_TASK_RESTART ? restart(options) : ctl_rejoin(options, true);
+	if (!ctl_admit_command(options->data_directory, PGRAFT_FOR_TASK, &member))
+		code = CTL_FAILED;
+	else
+		code = task.kind == PGRAFT_TASK_RESTART ? restart(options) : ctl_rejoin(options, true);
 	if (code == CTL_OK)
 		ctl_record_task(file, &task, PGRAFT_TASK_DONE, "");
 	else
@@ -178,13 +182,12 @@ find_obstacle(const char *data_directory, const PgraftTask *task)
 
 /* systemd sends us SIGTERM after the server has ended, and waits until we have recorded the outcome. */
 static bool
-begin_restart_of(const CtlManager *manager)
+begin_restart_of(const char *data_directory, const CtlManager *manager)
 {
 	if (manager->is_users)
 		return ctl_fail("the server runs as a user service: run \"systemctl --user restart %s\" there", manager->unit);
 	(void) signal(SIGTERM, SIG_IGN);
-	return ctl_request_job(manager, "restart", false) ||
-		ctl_fail("sudo does not allow the restart: run \"systemctl restart %s\" there, or use \"pgraftctl run\" in the unit", manager->unit);
+	return ctl_queue_restart(data_directory, manager);
 }
 
 static int
@@ -202,14 +205,14 @@ restart(const CtlOptions *options)
 	}
 	if (!manager.ends_with_process)
 		(void) kill(postmaster, SIGINT);
-	else if (!begin_restart_of(&manager))
+	else if (!begin_restart_of(options->data_directory, &manager))
 		return CTL_FAILED;
 
 	/* however long that takes: nobody else would start it */
 	while (ctl_is_server(postmaster, options->data_directory))
 		ctl_pause(CTL_TIGHT_POLL_MS);
-	return manager.ends_with_process ?
-		CTL_OK : ctl_start_server(options->data_directory, NULL, START_SECONDS);
+	return manager.ends_with_process ||
+		ctl_start_member(options->data_directory, PGRAFT_FOR_TASK, NULL, START_SECONDS) ? CTL_OK : CTL_FAILED;
 }
 
 /* What went wrong, for the requester. */

@@ -24,9 +24,8 @@
 #include "cli/options.h"
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
-#include "datadir/journal.h"
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 #include "supervise/supervise.h"
 #include "util/spawn.h"
 
@@ -37,7 +36,7 @@
 
 static int	run_start(CtlOptions *options);
 static int	await_start(const CtlOptions *options, bool managed, bool disk_is_full);
-static int	start_unmanaged(const CtlOptions *options);
+static bool start_unmanaged(const CtlOptions *options);
 static bool is_disabled(const char *directory);
 static int	run_stop(CtlOptions *options);
 static int	stop_unmanaged(const CtlOptions *options);
@@ -91,7 +90,7 @@ run_start(CtlOptions *options)
 {
 	const char *directory = options->data_directory;
 	char	   *unit;
-	CtlManager	service = {.kind = CTL_BY_UNIT};
+	int			code;
 	bool		disk_is_full;
 
 	if (is_up(directory))
@@ -107,21 +106,15 @@ run_start(CtlOptions *options)
 		return report_timeout(options, "running");
 	if (!is_down(directory))
 		return await_start(options, true, disk_is_full);
-	unit = ctl_unit_of(options, CTL_ANY_UNIT);
+	unit = ctl_unit_of(options->data_directory, options->packaged, CTL_ANY_UNIT);
 	if (unit == NULL || ctl_runs_in_unit(unit))
-		return start_unmanaged(options) == CTL_OK ? await_start(options, false, disk_is_full) : CTL_FAILED;
-	service.unit = unit;
-	if (ctl_request_job(&service, "start", false))
-	{
-		int			code = await_start(options, true, disk_is_full);
-
-		if (code == CTL_OK)
-			(void) ctl_wait_for_job(unit, options->timeout_seconds);
-		return code;
-	}
-	pg_log_error("could not start service %s, which runs this server", unit);
-	pg_log_error_hint("Run \"%s\".", ctl_manager_command(&service, directory, "start"));
-	return CTL_FAILED;
+		return start_unmanaged(options) ? await_start(options, false, disk_is_full) : CTL_FAILED;
+	if (!ctl_queue_start(directory, options->packaged, unit))
+		return CTL_FAILED;
+	code = await_start(options, true, disk_is_full);
+	if (code == CTL_OK)
+		(void) ctl_wait_for_job(unit, options->timeout_seconds);
+	return code;
 }
 
 /*
@@ -152,38 +145,15 @@ await_start(const CtlOptions *options, bool managed, bool disk_is_full)
 	return CTL_FAILED;
 }
 
-/* Makes the checks that a supervisor makes before each start. */
-static int
+/* Starts the server from this process.  Returns false after an error message. */
+static bool
 start_unmanaged(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
-	CtlUpgrade	upgrade;
 
-	ctl_exit_unless(ctl_require_data(directory));
-	if (is_disabled(directory) || !ctl_lock_supervisor(directory) || !ctl_read_upgrade(directory, &upgrade))
-		return CTL_FAILED;
-	if (upgrade.state == CTL_UPGRADE_DONE)
-	{
-		pg_log_error("an upgrade has replaced the server in \"%s\"", directory);
-		pg_log_error_hint("Run \"%s/pgraftctl start -D %s\".", upgrade.bindir, ctl_shell_word(upgrade.new_directory));
-		return CTL_FAILED;
-	}
-	if (upgrade.exists && upgrade.state != CTL_UPGRADE_NONE)
-	{
-		pg_log_error("an upgrade of the server in \"%s\" has begun, or has replaced it", directory);
-		pg_log_error_hint("\"%s upgrade -D %s\" completes the upgrade.", ctl_program(), ctl_shell_word(directory));
-		return CTL_FAILED;
-	}
-	ctl_exit_unless(ctl_check_not_leaving(directory) &&
-					ctl_finish_copy(directory, ctl_consensus_directory(directory)));
-	if (ctl_repair_was_interrupted(directory))
-	{
-		pg_log_error("a repair of the data in \"%s\" was interrupted", directory);
-		pg_log_error_hint("Run \"%s rejoin -D %s\".", ctl_program(), ctl_shell_word(directory));
-		return CTL_FAILED;
-	}
-	ctl_exit_unless(ctl_regain_settings(directory) && ctl_check_claim(directory));
-	return ctl_start_server(directory, NULL, options->timeout_seconds);
+	/* the gate refuses a directory without data, which gets no lock file */
+	return !is_disabled(directory) && (!ctl_has_data(directory) || ctl_lock_supervisor(directory)) &&
+		ctl_start_member(directory, PGRAFT_FOR_START, NULL, options->timeout_seconds);
 }
 
 /* Debian's start.conf lies beside postgresql.conf.  Prints an error if it forbids the start. */
@@ -225,7 +195,7 @@ run_stop(CtlOptions *options)
 	ctl_warn_of_slots_at_stop(directory);
 	if (manager.ends_with_process && !ctl_runs_in_unit(manager.unit))
 	{
-		if (ctl_request_job(&manager, "stop", false))
+		if (ctl_queue_stop(&manager))
 			return await_stop(options);
 
 		/* Debian's service does not start the server again */
@@ -249,13 +219,12 @@ static int
 stop_unmanaged(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
-	CtlUpgrade	upgrade;
+	CtlLocalMember member;
 
-	if (!ctl_has_data(directory))
-		pg_fatal("\"%s\" is not a data directory", directory);
-	if (ctl_read_upgrade(directory, &upgrade) && upgrade.state == CTL_UPGRADE_DONE &&
-		ctl_server_is_running(upgrade.new_directory))
-		pg_log_warning("this member was upgraded, and keeps running in \"%s\"", upgrade.new_directory);
+	ctl_inspect_without_settings(directory, &member);
+	ctl_exit_unless(ctl_check_member(&member, PGRAFT_FOR_STOP));
+	if (member.facts.has[PGRAFT_HAS_FINISHED_UPGRADE] && ctl_server_is_running(member.upgrade.new_directory))
+		pg_log_warning("this member was upgraded, and keeps running in \"%s\"", member.upgrade.new_directory);
 	ctl_exit_unless(ctl_lock_supervisor(directory));
 	if (ctl_server_is_running(directory) &&
 		ctl_stop_server_within(directory, options->timeout_seconds) != CTL_OK)

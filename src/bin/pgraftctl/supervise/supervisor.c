@@ -55,7 +55,7 @@
 #include "datadir/journal.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 #include "supervise/supervise.h"
 #include "upgrade/upgrade.h"
 #include "util/spawn.h"
@@ -169,7 +169,6 @@ supervise(CtlOptions *options)
 	unsetenv("NOTIFY_SOCKET");
 	ctl_share_environment();
 	install_handlers();
-	ctl_retry_settings(true);
 	if (options->node_id != 0)
 	{
 		notify_systemd("STATUS=looking for a primary, if there is no data");
@@ -185,7 +184,7 @@ supervise(CtlOptions *options)
 
 		if (!ctl_await_upgrade(options, notify_socket))
 			return ctl_end_requested ? CTL_OK : CTL_FAILED;
-		if (!ctl_check_not_leaving(options->data_directory) || !run_server(options, &life))
+		if (!run_server(options, &life))
 			return CTL_FAILED;
 		if (ctl_end_requested || (life.shut_down && stays_stopped(options)))
 			break;
@@ -229,10 +228,17 @@ static int
 check(const CtlOptions *options)
 {
 	const char *directory = options->data_directory;
+	CtlLocalMember member;
+	PgraftCondition lack;
 
-	if (options->node_id != 0 && (!ctl_has_data(directory) || ctl_has_half_restore(directory)))
+	ctl_inspect_without_settings(directory, &member);
+	lack = member.facts.has[PGRAFT_HAS_PARTIAL_BACKUP] ? PGRAFT_HAS_PARTIAL_BACKUP : PGRAFT_HAS_NO_DATA;
+	if (!member.facts.has[lack])
+		return ctl_lock_supervisor(directory) ? CTL_OK : CTL_FAILED;
+	if (options->node_id != 0)
 		return CTL_OK;
-	return ctl_require_data(directory) && ctl_lock_supervisor(directory) ? CTL_OK : CTL_FAILED;
+	ctl_report_condition(&member, PGRAFT_FOR_RUN, lack);
+	return CTL_FAILED;
 }
 
 /* Runs the server until it exits, if it may start.  Returns false if it never will. */
@@ -240,9 +246,17 @@ static bool
 run_server(const CtlOptions *options, Life *life)
 {
 	const char *directory = options->data_directory;
+	CtlLocalMember member;
 
-	/* the configuration may have been unreadable before */
-	consensus_directory = ctl_consensus_directory(directory);
+	if (!ctl_admit_command(directory, PGRAFT_FOR_RUN, &member))
+		return false;
+	if (member.facts.has[PGRAFT_HAS_UNREADABLE_CONFIG])
+	{
+		ctl_report_condition(&member, PGRAFT_FOR_RUN, PGRAFT_HAS_UNREADABLE_CONFIG);
+		ctl_pause(POLL_INTERVAL_MS);
+		return true;
+	}
+	consensus_directory = member.identity.directory;
 	task_file = pgraft_member_file_path(consensus_directory, PGRAFT_FILE_TASK);
 	ctl_fail_abandoned_task(task_file);
 	ctl_watch_copy(directory);
@@ -260,7 +274,7 @@ run_server(const CtlOptions *options, Life *life)
 				life->repair = CTL_STEP_REPAIR;
 			return true;
 		}
-		if (!ctl_regain_settings(directory) || !ctl_check_claim(directory))
+		if (!ctl_prepare_member(directory, PGRAFT_FOR_RUN, &member))
 			return false;
 	}
 	else if (!ctl_is_copying() && !ctl_copy_is_complete(directory))
@@ -283,7 +297,7 @@ stays_stopped(const CtlOptions *options)
 		return false;
 
 	/* an upgrade that is already rolled back also waits for us to start it */
-	if (!ctl_read_upgrade(directory, &upgrade) || upgrade.exists)
+	if (!ctl_read_upgrade(directory, &upgrade, NULL) || upgrade.exists)
 		return false;
 	if (!ctl_await_server(directory, restart_is_over,
 						  "another program to restart the server", CTL_SECONDS(options->timeout_seconds)) ||
@@ -398,7 +412,7 @@ live(const CtlOptions *options, Life *life)
 					(int) postmaster);
 	else
 		postmaster = start_postmaster(options->data_directory);
-	while (!collect_children(options, postmaster, life))
+	while (postmaster != 0 && !collect_children(options, postmaster, life))
 	{
 		if (ctl_end_requested || life->repair || life->restart)
 		{
@@ -430,7 +444,7 @@ live(const CtlOptions *options, Life *life)
 		ctl_release_turn();
 	if (life->restart)
 		ctl_record_task(task_file, &life->task, PGRAFT_TASK_DONE, "");
-	life->shut_down = !life->repair && !life->restart &&
+	life->shut_down = postmaster != 0 && !life->repair && !life->restart &&
 		was_shut_down(options->data_directory, life, had_started);
 	pg_free(life->said);
 	pg_free(life->pid_file);
@@ -618,11 +632,9 @@ poll_task(const CtlOptions *options, Life *life)
 static pid_t
 start_postmaster(const char *data_directory)
 {
-	CtlChild	child = {.lifetime = CTL_OUTLIVES_US};
-
 	ctl_detect_restore(data_directory);
 	pg_log_info("starting the server in \"%s\"", data_directory);
-	return ctl_spawn_postmaster(&child, ctl_postgres_command(data_directory), data_directory);
+	return ctl_spawn_member(data_directory);
 }
 
 static void

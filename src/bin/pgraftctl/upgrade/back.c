@@ -61,7 +61,7 @@ ctl_go_back(const CtlOptions *options, CtlUpgrade *upgrade)
 	if (former != NULL && ctl_exists(former, "PG_VERSION"))
 	{
 		ctl_lock_upgrade(former, options->timeout_seconds);
-		ctl_exit_unless(ctl_read_upgrade(former, upgrade));
+		ctl_exit_unless(ctl_read_upgrade(former, upgrade, NULL));
 		if (upgrade->exists && upgrade->state >= CTL_UPGRADE_STARTED)
 			return follow_back(options, upgrade);
 	}

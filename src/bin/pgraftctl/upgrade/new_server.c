@@ -25,7 +25,7 @@
 #include "datadir/datadir.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 #include "upgrade/upgrade.h"
 
 static int	finish_primary(const CtlOptions *options, const CtlOptions *there, CtlUpgrade *upgrade);
@@ -180,8 +180,8 @@ start_server(const CtlOptions *there, const CtlUpgrade *upgrade)
 
 	/* "pg_ctl restart" needs the options of a start before */
 	return ctl_recorded_manager(directory, upgrade->unit).kind == CTL_BY_HAND ?
-		ctl_start_server(directory, NULL, there->timeout_seconds) == CTL_OK :
-		ctl_restart_managed(directory, upgrade->unit, there->timeout_seconds);
+		ctl_start_member(directory, PGRAFT_FOR_UPGRADE, NULL, there->timeout_seconds) :
+		ctl_restart_member(directory, PGRAFT_FOR_UPGRADE, upgrade->unit, there->timeout_seconds);
 }
 
 /* Runs "rejoin" of the new version, with one more option or NULL.  Returns whether it has succeeded. */

@@ -158,15 +158,15 @@ copy_join_journal(const CtlUpgrade *upgrade)
 	CtlJoinJournal journal;
 	const char *passfile;
 
-	if (!ctl_read_join_journal(upgrade->directory, &journal))
+	if (!ctl_read_join_journal(upgrade->directory, &journal, NULL))
 		return false;
 	if (!journal.exists)
 		return true;
-	journal.options.data_directory = upgrade->new_directory;
-	if (journal.options.certificates != NULL)
-		journal.options.certificates = ctl_with_new_paths(upgrade, journal.options.certificates);
-	if (journal.options.socket_directory != NULL)
-		journal.options.socket_directory = ctl_with_new_paths(upgrade, journal.options.socket_directory);
+	journal.spec.data_directory = upgrade->new_directory;
+	if (journal.spec.certificates != NULL)
+		journal.spec.certificates = ctl_with_new_paths(upgrade, journal.spec.certificates);
+	if (journal.spec.socket_directory != NULL)
+		journal.spec.socket_directory = ctl_with_new_paths(upgrade, journal.spec.socket_directory);
 	if ((passfile = ctl_option_of(journal.login, "passfile")) != NULL)
 		journal.login = ctl_with_option(journal.login, "passfile", ctl_with_new_paths(upgrade, passfile));
 	return ctl_write_join_journal(upgrade->new_directory, &journal);
@@ -184,7 +184,7 @@ copy_record(const CtlUpgrade *upgrade)
 	char	  **names;
 	bool		done = true;
 
-	if (!ctl_read_record(upgrade->directory, &old))
+	if (!ctl_read_record(upgrade->directory, &old, NULL))
 		return false;
 	if (!old.exists)
 		return true;

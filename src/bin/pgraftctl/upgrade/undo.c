@@ -35,7 +35,7 @@
 #include "datadir/datadir.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
-#include "server/server.h"
+#include "server/gate.h"
 #include "upgrade/upgrade.h"
 
 #define WATCHDOG "read -r line <\"$0\" && exit; exec >\"$1\" 2>&1; shift; \"$@\" --undo || exec \"$@\""
@@ -224,7 +224,7 @@ ctl_undo_upgrade(const CtlOptions *options, CtlUpgrade *upgrade)
 	ctl_progress("Undoing all changes ...\n");
 	if (!roll_back(upgrade, options->timeout_seconds) ||
 		(!ctl_server_is_running(directory) && !ctl_is_supervised(directory) &&
-		 !ctl_restart_managed(directory, upgrade->old_unit, options->timeout_seconds)) ||
+		 !ctl_restart_member(directory, PGRAFT_FOR_UPGRADE, upgrade->old_unit, options->timeout_seconds)) ||
 		!(ctl_await_server(directory, upgrade->follows ? ctl_has_started : has_a_role,
 						   "the old server to start", CTL_SECONDS(options->timeout_seconds)) ||
 		  ctl_fail("the server in \"%s\" is not back in time", directory)) ||
@@ -331,7 +331,7 @@ ctl_await_upgrade(const CtlOptions *options, const char *notify_socket)
 	CtlWait		wait = ctl_begin_wait("the upgrade to end", CTL_NO_LIMIT, CTL_FAST_POLL_MS);
 	CtlUpgrade	upgrade;
 
-	while (ctl_read_upgrade(options->data_directory, &upgrade))
+	while (ctl_read_upgrade(options->data_directory, &upgrade, NULL))
 	{
 		if (!upgrade.exists || upgrade.state == CTL_UPGRADE_NONE)
 			return true;
@@ -353,7 +353,7 @@ undo_if_abandoned(CtlUpgrade *upgrade, int seconds)
 	int			fd = open(upgrade->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
 	/* the command may have changed the journal before it has ended */
-	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 && ctl_read_upgrade(upgrade->directory, upgrade) &&
+	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 && ctl_read_upgrade(upgrade->directory, upgrade, NULL) &&
 		upgrade->state == CTL_UPGRADE_BEGUN)
 	{
 		pg_log_warning("an upgrade of the server in \"%s\" was interrupted, undoing it", upgrade->directory);

@@ -22,6 +22,7 @@
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
 #include "repair/repair.h"
+#include "server/gate.h"
 #include "upgrade/upgrade.h"
 
 static int	run_upgrade(CtlOptions *options);
@@ -117,6 +118,7 @@ const CtlCommand ctl_cmd_upgrade = {
 static int
 run_upgrade(CtlOptions *options)
 {
+	CtlLocalMember member;
 	int			code;
 
 	if (options->undo + goes_back + finishes + options->prepare + (options->keep != NULL) > 1)
@@ -125,7 +127,7 @@ run_upgrade(CtlOptions *options)
 		return ctl_wrong_usage("option --back takes no --to");
 	if (options->allow_data_loss && !goes_back)
 		return ctl_wrong_usage("option --allow-data-loss needs --back");
-	ctl_exit_unless(ctl_require_data(options->data_directory));
+	ctl_exit_unless(ctl_admit_command(options->data_directory, PGRAFT_FOR_UPGRADE, &member));
 	ctl_lock_upgrade(options->data_directory, options->timeout_seconds);
 	code = do_upgrade(options);
 	ctl_dismiss_watchdog();
@@ -138,9 +140,11 @@ do_upgrade(CtlOptions *options)
 {
 	CtlUpgrade	upgrade;
 	CtlOwn		own;
+	CtlLocalMember member;
 	int			code;
 
-	ctl_exit_unless(ctl_read_upgrade(options->data_directory, &upgrade));
+	ctl_exit_unless(ctl_admit_command(options->data_directory, PGRAFT_FOR_UPGRADE, &member));
+	upgrade = member.upgrade;
 	if (goes_back)
 		return ctl_go_back(options, &upgrade);
 	if (upgrade.exists && resume_upgrade(options, &upgrade, &code))
@@ -181,8 +185,8 @@ check_own_files(const char *data_directory)
 	CtlJoinJournal journal;
 	CtlRecord	record;
 
-	ctl_exit_unless(ctl_read_join_journal(data_directory, &journal) &&
-					ctl_read_record(data_directory, &record));
+	ctl_exit_unless(ctl_read_join_journal(data_directory, &journal, NULL) &&
+					ctl_read_record(data_directory, &record, NULL));
 	if (!path_is_prefix_of_path(data_directory, pgraft_own_path(data_directory, "pgraft")))
 		return;
 	pg_log_error("cannot upgrade a member whose own files are inside its data directory \"%s\"", data_directory);

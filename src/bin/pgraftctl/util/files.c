@@ -29,6 +29,20 @@
 static bool write_durably(const char *path, const char *contents, int mode, const struct stat *like);
 
 bool
+ctl_file_error(CtlFileError *error, const char *message, const char *hint)
+{
+	if (error != NULL)
+	{
+		*error = (CtlFileError) {message, hint};
+		return false;
+	}
+	pg_log_error("%s", message);
+	if (hint != NULL)
+		pg_log_error_hint("%s", hint);
+	return false;
+}
+
+bool
 ctl_read_file(const char *path, char **contents)
 {
 	FILE	   *file = fopen(path, "r");

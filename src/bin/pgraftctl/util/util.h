@@ -139,6 +139,16 @@ extern char *ctl_complete_conninfo(const char *conninfo);
 
 /* ---- files.c ---- */
 
+/* Why a file cannot be used, for a caller that decides later whether that is an error. */
+typedef struct CtlFileError
+{
+	const char *message;
+	const char *hint;			/* NULL = none */
+} CtlFileError;
+
+/* Stores an error in *error, or prints it if that is NULL.  Returns false. */
+extern bool ctl_file_error(CtlFileError *error, const char *message, const char *hint);
+
 /* Reads a text file into an allocated string.  Returns false after an error message. */
 extern bool ctl_read_file(const char *path, char **contents);
 
