@@ -36,7 +36,7 @@
 #include "pgraft/net.h"
 #include "pgraft/relay_policy.h"
 #include "pgraft/role_policy.h"
-#include "pgraft/task.h"
+#include "pgraft/task_policy.h"
 #include "port/atomics.h"
 #include "storage/condition_variable.h"
 #include "storage/latch.h"
@@ -368,6 +368,8 @@ typedef struct PgraftHaShared
 	 * begun: its id << 8 | kind | flag (task.h); 0 = none.
 	 */
 	pg_atomic_uint64 wanted_task;
+	pg_atomic_uint64 begun_task;	/* the same, from then on while it is open */
+	pg_atomic_uint64 stop_decision; /* private to stop_request.c */
 
 	Latch	   *ha_latch;		/* of "pgraft ha"; NULL = not running */
 	Latch	   *poolers_latch;	/* of "pgraft poolers"; the same */
@@ -720,6 +722,17 @@ extern void pgraft_ha_state_set_loaded(bool is_loaded);
 
 /* Closes the seal and the fence if they are open for an older epoch than the document's. */
 extern void pgraft_ha_state_obey(void);
+
+/* ---- stop_request.c ---- */
+
+/* Returns the open task that would stop this server.  A restart of the server forgets it. */
+extern PgraftStopRequest pgraft_read_stop_request(void);
+
+/* Publishes the policy's decision on a task, and wakes "pgraft ha" if it has changed. */
+extern void pgraft_publish_stop_decision(uint64 task, PgraftStopDecision decision);
+
+/* Returns the decision on the last task that would stop this server.  One that is not open is cancelled. */
+extern PgraftStopDecision pgraft_read_stop_decision(void);
 
 /* ---- repairers.c ---- */
 

@@ -218,6 +218,8 @@ typedef struct PgraftHaMember
 								 * upgrade */
 	int			repair_turn;	/* PgraftRepairTurn */
 	uint32		repair_awaits;	/* the member for which its repair waits */
+	int			task;			/* PgraftTaskKind for which it has the turn to
+								 * stop */
 	/* its report for document.epoch */
 	bool		reported;
 	int64		replay_time;	/* estimated microseconds to replay its WAL */
@@ -237,6 +239,9 @@ typedef struct PgraftHaReplacement
 	uint32		role_flags;
 	char		site[PGRAFT_HA_SITE_SIZE];
 } PgraftHaReplacement;
+
+/* Returns whether the member has a turn for a task or a repair, and is not back yet.  It may be NULL. */
+extern bool pgraft_ha_is_about_to_stop(const PgraftHaMember *member);
 
 /* The reason of a forced failover.  pgraftctl needs it for servers of older releases (epoch_kinds.h). */
 #define PGRAFT_HA_LOSS_ACCEPTED "failover by an operator, loss accepted"
@@ -360,7 +365,7 @@ typedef struct PgraftHaDocument
 												 * the former or next ones */
 	uint32		relay;			/* streams from the source; 0 = none */
 	bool		demotes;		/* DRAINING: FOLLOWING comes next */
-	uint64		repair_serial;	/* incremented when a repair turn changes */
+	uint64		repair_serial;	/* incremented when any turn changes */
 	int			n_members;
 	PgraftHaMember members[PGRAFT_HA_MAX_MEMBERS];	/* ascending id */
 	int			n_replacements;
@@ -444,10 +449,12 @@ typedef enum PgraftHaCommandKind
 	/* since format version PGRAFT_SINCE_SLOT_COPIES */
 	PGRAFT_HA_AWAIT,
 	/* since format version PGRAFT_SINCE_REPLACEMENTS */
-	PGRAFT_HA_REPLACEMENT
+	PGRAFT_HA_REPLACEMENT,
+	/* since format version PGRAFT_SINCE_TASK_TURNS */
+	PGRAFT_HA_TASK_TURN
 } PgraftHaCommandKind;
 
-#define PGRAFT_HA_LAST_KIND PGRAFT_HA_REPLACEMENT
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_TASK_TURN
 
 /* The reason of an epoch for a dead primary.  It is in the log (epoch_kinds.h). */
 #define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
@@ -779,6 +786,13 @@ typedef struct PgraftHaRepairTurnCommand
 								 * decision depends on all other turns */
 } PgraftHaRepairTurnCommand;
 
+/* `member` takes the turn to stop for a task, or that turn ends. */
+typedef struct PgraftHaTaskTurnCommand
+{
+	int			task;			/* PgraftTaskKind; none ends the turn */
+	uint64		serial;			/* as for a repair */
+} PgraftHaTaskTurnCommand;
+
 /* `member` replays the archive before it reports, or has ended that. */
 typedef struct PgraftHaArchiveReplayCommand
 {
@@ -847,6 +861,7 @@ typedef struct PgraftHaCommand
 		PgraftHaUpgradeCommand upgrade;
 		PgraftHaGoBackCommand go_back;
 		PgraftHaRepairTurnCommand repair_turn;
+		PgraftHaTaskTurnCommand task_turn;
 		PgraftHaArchiveReplayCommand archive_replay;
 		PgraftHaAwaitCommand await;
 		PgraftHaReplacementCommand replacement;

@@ -34,6 +34,7 @@
 #include "pgraft/advice.h"
 #include "pgraft/repair_policy.h"
 #include "pgraft/takeover.h"
+#include "pgraft/task_policy.h"
 
 /* ----------------------------------------------------------------
  * Health messages
@@ -147,6 +148,10 @@ typedef struct PgraftPolicyServer
 	raft_time	session_started_at; /* by a client or by the probe */
 	raft_time	no_sessions_since;	/* every probe has failed since then, and
 									 * no client has started a session */
+	PgraftStopRequest task;
+	bool		works;			/* it serves as the primary, or follows
+								 * closely; needed only while it has a task's
+								 * turn */
 
 	/* these are needed only while it is alarmed */
 	PgraftHaWalEnd usable_wal;	/* in any role; no position if it could not be
@@ -219,6 +224,9 @@ typedef struct PgraftPolicyActions
 	raft_time	wait_limit;
 	bool		keeps_standbys;
 
+	/* whether the server may stop for its task, if it has one */
+	PgraftStopDecision stop;
+
 	/* for health */
 	int			fault;			/* PgraftHaCause of this server */
 	uint32		unreached;		/* a member whose port this one cannot reach */
@@ -266,6 +274,9 @@ typedef struct PgraftPolicyLeadership
 	raft_time	round_since;	/* it has observed the future voters since
 								 * then; 0 = it does not */
 	raft_index	round_index;	/* its commit index at that time */
+	uint32		task_holders;	/* a bit for each member of the document that
+								 * has a task's turn, */
+	raft_time	task_holders_since; /* and when that last changed */
 } PgraftPolicyLeadership;
 
 typedef struct PgraftPolicyLease
@@ -287,13 +298,25 @@ typedef struct PgraftPolicyProposal
 	int			kind;			/* of the last command; 0 = none */
 	uint32		member;
 	uint64		variant;		/* the fault of a FAULT command, or the serial
-								 * of a REPAIR_TURN */
+								 * of a turn */
 	int			phase;			/* of the document at that time */
 	uint64		epoch;
 	uint64		switchover;
 	raft_term	term;
 	raft_time	at;
 } PgraftPolicyProposal;
+
+/* This server's last task. */
+typedef struct PgraftPolicyTask
+{
+	uint64		id;				/* 0 = it has had none since it started */
+	raft_time	since;			/* when it arrived, or the server started */
+	raft_time	granted_at;		/* the last time; 0 = never */
+	raft_time	delayed_since;	/* 0 = it is not merely delayed */
+	int			turn;			/* PgraftTaskKind that the document should
+								 * have */
+	PgraftStopDecision decision;
+} PgraftPolicyTask;
 
 typedef struct PgraftPolicy
 {
@@ -311,6 +334,7 @@ typedef struct PgraftPolicy
 	PgraftPolicyLeadership leading;
 	PgraftPolicyLease lease;
 	PgraftPolicyProposal proposed;
+	PgraftPolicyTask task;
 	struct raft_change vote_changes[RAFT_MAX_MEMBERS];	/* of the last step */
 
 	/* health messages */

@@ -33,8 +33,9 @@
 /* A task that nobody has begun by then expires. */
 #define PGRAFT_TASK_BEGIN_US INT64CONST(10000000)
 
-/* The lowest byte of "wanted_task" in shared memory has the kind, and a flag. */
-#define PGRAFT_WANTED_KIND 0x7f
+/* The lowest byte of "wanted_task" in shared memory has the kind, and flags. */
+#define PGRAFT_WANTED_KIND 0x3f
+#define PGRAFT_WANTED_BY_FORCE 0x40 /* it waits for no turn */
 #define PGRAFT_WANTED_OF_PRIMARY 0x80	/* it was accepted for a primary */
 
 /* These numbers are sent between members. */
@@ -54,6 +55,8 @@ typedef enum PgraftTaskKind
 	PGRAFT_TASK_MAINTENANCE_ON,
 	PGRAFT_TASK_MAINTENANCE_OFF
 } PgraftTaskKind;
+
+#define pgraft_task_stops_server(kind) ((kind) == PGRAFT_TASK_RESTART || (kind) == PGRAFT_TASK_REINIT)
 
 /* With the kind, in a request: also if this server is the primary. */
 #define PGRAFT_TASK_FORCE 0x100

@@ -128,7 +128,8 @@ static const Transition transitions[] = {
 	{"repair_turn", AFTER_FIRST, false, true, false, pgraft_ha_apply_repair_turn},
 	{"archive_replay", IN(PGRAFT_HA_SEALING), true, true, false, pgraft_ha_apply_archive_replay},
 	{"await", IN(PGRAFT_HA_STEADY), true, true, false, pgraft_ha_apply_await},
-	{"replacement", AFTER_FIRST, false, false, false, pgraft_ha_apply_replacement}
+	{"replacement", AFTER_FIRST, false, false, false, pgraft_ha_apply_replacement},
+	{"task_turn", AFTER_FIRST, true, true, false, pgraft_ha_apply_task_turn}
 };
 
 #define N_KINDS ((int) lengthof(transitions))
@@ -186,7 +187,8 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 		(command->kind >= PGRAFT_HA_REPAIR_TURN && document->format_version < PGRAFT_SINCE_REPAIR_TURNS) ||
 		(command->kind >= PGRAFT_HA_ARCHIVE_REPLAY && document->format_version < PGRAFT_SINCE_SURVEYS) ||
 		(command->kind >= PGRAFT_HA_AWAIT && document->format_version < PGRAFT_SINCE_SLOT_COPIES) ||
-		(command->kind >= PGRAFT_HA_REPLACEMENT && document->format_version < PGRAFT_SINCE_REPLACEMENTS))
+		(command->kind >= PGRAFT_HA_REPLACEMENT && document->format_version < PGRAFT_SINCE_REPLACEMENTS) ||
+		(command->kind >= PGRAFT_HA_TASK_TURN && document->format_version < PGRAFT_SINCE_TASK_TURNS))
 	{
 		*why = "the cluster does not have the format version of the command";
 		return PGRAFT_HA_REFUSED;

@@ -108,6 +108,8 @@
  *		4	id					4	priority
  *		1	role				1	delayed, 0 or 1
  *		1	role_flags			text name; text site
+ * and, since PGRAFT_SINCE_TASK_TURNS
+ *	1	task of each member
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -125,6 +127,7 @@
 
 #include "pgraft/fields.h"
 #include "pgraft/ha_document.h"
+#include "pgraft/task.h"
 #include "pgraft/version.h"
 
 #define COMMAND_FORMAT 1
@@ -137,7 +140,7 @@
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					   8 * PGRAFT_HA_MAX_MEMBERS + 2 + PGRAFT_HA_SOURCE_SIZE)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 14)
+					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 15)
 #define EPOCH_BYTES (103 + 2 + PGRAFT_HA_REASON_SIZE)
 #define REPLACEMENT_BYTES (11 + 2 + RAFT_NAME_SIZE + 2 + PGRAFT_HA_SITE_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
@@ -269,6 +272,8 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.turn, priority)},
 	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.awaits, port)},
 	{FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn.serial, generation)},
+	{FIELD(PGRAFT_HA_TASK_TURN, task_turn.task, priority)},
+	{FIELD(PGRAFT_HA_TASK_TURN, task_turn.serial, generation)},
 	{FIELD(PGRAFT_HA_ARCHIVE_REPLAY, archive_replay.state, state)},
 	{FIELD(PGRAFT_HA_AWAIT, await.lsn, lsn)},
 	{FIELD(PGRAFT_HA_AWAIT, await.changes, generation)},
@@ -285,6 +290,8 @@ static unsigned char *put_sites(unsigned char *out, const PgraftHaDocument *docu
 static void take_sites(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_repair_turns(unsigned char *out, const PgraftHaDocument *document);
 static void take_repair_turns(Reader *reader, PgraftHaDocument *document);
+static unsigned char *put_tasks(unsigned char *out, const PgraftHaDocument *document);
+static void take_tasks(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_surveys(unsigned char *out, const PgraftHaDocument *document);
 static void take_surveys(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_awaited(unsigned char *out, const PgraftHaDocument *document);
@@ -487,6 +494,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_awaited(out, document);
 	if (document->format_version >= PGRAFT_SINCE_REPLACEMENTS)
 		out = put_replacements(out, document);
+	if (document->format_version >= PGRAFT_SINCE_TASK_TURNS)
+		out = put_tasks(out, document);
 	return (size_t) (out - buffer);
 }
 
@@ -562,6 +571,8 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 		take_awaited(&reader, document);
 	if (document->format_version >= PGRAFT_SINCE_REPLACEMENTS)
 		take_replacements(&reader, document);
+	if (document->format_version >= PGRAFT_SINCE_TASK_TURNS)
+		take_tasks(&reader, document);
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 
@@ -760,6 +771,27 @@ take_repair_turns(Reader *reader, PgraftHaDocument *document)
 		document->members[i].repair_turn = (int) take_u8(reader, PGRAFT_LAST_TURN);
 		document->members[i].repair_awaits = take_u32(reader);
 	}
+}
+
+/* Encodes the fields added by PGRAFT_SINCE_TASK_TURNS.  Returns the end of the output. */
+static unsigned char *
+put_tasks(unsigned char *out, const PgraftHaDocument *document)
+{
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		out = put_u8(out, (unsigned int) document->members[i].task);
+	return out;
+}
+
+/* Decodes what put_tasks() writes. */
+static void
+take_tasks(Reader *reader, PgraftHaDocument *document)
+{
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		document->members[i].task = (int) take_u8(reader, PGRAFT_TASK_REINIT);
 }
 
 /* Encodes the fields added by PGRAFT_SINCE_SURVEYS.  Returns the end of the output. */

@@ -311,6 +311,10 @@ extern PgraftHaResult pgraft_ha_apply_replacement(PgraftHaDocument *document, co
 
 /* ---- repair_turns.c ---- */
 
+/* Applies TASK_TURN. */
+extern PgraftHaResult pgraft_ha_apply_task_turn(PgraftHaDocument *document, const PgraftHaCommand *command,
+												const char **why);
+
 /* Applies REPAIR_TURN: records the turn of one member, unless any turn has changed since the decision. */
 extern PgraftHaResult pgraft_ha_apply_repair_turn(PgraftHaDocument *document, const PgraftHaCommand *command,
 												  const char **why);

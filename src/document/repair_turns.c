@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * repair_turns.c
- *	  Records which members may be repaired now, and which must wait.
+ *	  Records which members may stop for a repair or a task, and which repairs must wait.
  *
- * The leader decides that (src/policy/repairs.c).  A turn outlasts epochs and leaders, because the
- * repair does.
+ * The leader decides on repairs (src/policy/repairs.c), and a member on its own task (src/policy/tasks.c).
+ * One serial orders all these decisions.  A turn outlasts epochs and leaders, because the work does.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -14,6 +14,8 @@
  *-------------------------------------------------------------------------
  */
 #include "pgraft/platform.h"
+
+#include "pgraft/task.h"
 
 #include "internal.h"
 
@@ -58,6 +60,42 @@ pgraft_ha_apply_repair_turn(PgraftHaDocument *document, const PgraftHaCommand *c
 	document->repair_serial++;
 	*why = messages[args->turn];
 	return PGRAFT_HA_DONE;
+}
+
+PgraftHaResult
+pgraft_ha_apply_task_turn(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
+{
+	const PgraftHaTaskTurnCommand *args = &command->as.task_turn;
+	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
+	bool		ends = args->task == PGRAFT_TASK_NONE;
+
+	if (!ends && !pgraft_task_stops_server(args->task))
+	{
+		*why = "the task needs no turn";
+		return PGRAFT_HA_REFUSED;
+	}
+	if (args->serial != document->repair_serial)
+	{
+		*why = "another turn has changed since";
+		return PGRAFT_HA_STALE;
+	}
+	if (member->task == args->task)
+		return PGRAFT_HA_UNCHANGED;
+	if (!ends && member->id == document->switchover_target)
+	{
+		*why = "the member is the target of a switchover";
+		return PGRAFT_HA_REFUSED;
+	}
+	member->task = args->task;
+	document->repair_serial++;
+	*why = ends ? "the turn of a member's task has ended" : "a member may stop for a task";
+	return PGRAFT_HA_DONE;
+}
+
+bool
+pgraft_ha_is_about_to_stop(const PgraftHaMember *member)
+{
+	return member != NULL && (member->task != PGRAFT_TASK_NONE || pgraft_turn_is_granted(member->repair_turn));
 }
 
 bool

@@ -12,10 +12,12 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/task.h"
 #include "pgraft/version.h"
 
 #include "internal.h"
 
+static PgraftHaResult check_target_now(const PgraftHaDocument *document, uint32 target, const char **why);
 static PgraftHaResult check_target(const PgraftHaDocument *document, uint32 target,
 								   const char **why);
 static void make_relay(PgraftHaDocument *document, uint32 target);
@@ -35,7 +37,7 @@ pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *co
 		*why = "there was another switchover since";
 		return PGRAFT_HA_STALE;
 	}
-	result = check_target(document, command->member, why);
+	result = check_target_now(document, command->member, why);
 	if (result != PGRAFT_HA_DONE)
 		return result;
 	if (command->as.switchover.is_scheduled)
@@ -62,13 +64,25 @@ pgraft_ha_apply_switchover_target(PgraftHaDocument *document, const PgraftHaComm
 		*why = "it is for another switchover";
 		return PGRAFT_HA_STALE;
 	}
-	result = check_target(document, command->member, why);
+	result = check_target_now(document, command->member, why);
 	if (result != PGRAFT_HA_DONE)
 		return result;
 	document->switchover_target = command->member;
 	make_relay(document, command->member);
 	*why = "the primary has chosen its successor";
 	return PGRAFT_HA_DONE;
+}
+
+/* Like check_target(), for a switchover that begins now.  A task may end before a scheduled one. */
+static PgraftHaResult
+check_target_now(const PgraftHaDocument *document, uint32 target, const char **why)
+{
+	const PgraftHaMember *member = pgraft_ha_known_member(document, target);
+
+	if (member == NULL || member->task == PGRAFT_TASK_NONE)
+		return check_target(document, target, why);
+	*why = member->task == PGRAFT_TASK_RESTART ? "the target is being restarted" : "the target is being re-cloned";
+	return PGRAFT_HA_REFUSED;
 }
 
 /*

@@ -237,7 +237,7 @@ run_turn(void)
 	pgraft_ha_end_revoked_senders();
 	pgraft_watch_other_workers();
 	pgraft_ha_watch_poolers();
-	pgraft_ha_watch_proxies(&here->document, pgraft_ha_task_stops_server(&here->local));
+	pgraft_ha_watch_proxies(&here->document, pgraft_ha_task_stops_server());
 	is_held = pgraft_ha_watch_upgrade(&here->document);
 	pause = take_step();
 	if (pgraft_ha_is_settled(&here->document) && here->wal.epoch == here->document.epoch &&

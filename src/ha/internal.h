@@ -485,7 +485,7 @@ extern bool pgraft_ha_watch_task(PgraftHaLocal *local);
  * Returns whether a task that stops this server has been accepted, and has neither finished
  * nor failed.
  */
-extern bool pgraft_ha_task_stops_server(const PgraftHaLocal *local);
+extern bool pgraft_ha_task_stops_server(void);
 
 /* ---- recovery_shmem_restart.c ---- */
 /*

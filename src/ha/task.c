@@ -26,7 +26,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "access/xlog.h"
 #include "miscadmin.h"
 
 #include "pgraft/compat.h"
@@ -41,9 +40,7 @@
 #define PROXIES_MS 3000
 
 static uint64 take_wanted_task(void);
-static bool is_or_becomes_primary(void);
-static bool stops_server(int kind);
-static void begin(PgraftTask *task, bool must_stay_up);
+static void try_carry_out(PgraftTask *task);
 static void carry_out(PgraftTask *task);
 static bool start_program(const char *file, char *reason);
 static void run_program(const char *program, const char *file) pg_attribute_noreturn();
@@ -63,12 +60,18 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 		memset(&task, 0, sizeof(task));
 		task.id = wanted >> 8;
 		task.kind = (int) (wanted & PGRAFT_WANTED_KIND);
-		begin(&task, (wanted & PGRAFT_WANTED_OF_PRIMARY) == 0 && is_or_becomes_primary());
+		ereport(LOG,
+				(errmsg("this server received a task: %s", pgraft_task_kind_name(task.kind))));
+		try_carry_out(&task);
 	}
 	else if (!known || task.state == PGRAFT_TASK_REQUESTED || task.state == PGRAFT_TASK_BEGUN)
 	{
 		if (!read_task(&task))
 			memset(&task, 0, sizeof(task));
+
+		/* an older supervisor would take a cancelled task without asking */
+		else if (task.state == PGRAFT_TASK_REQUESTED && pgraft_read_stop_decision().answer == PGRAFT_STOP_CANCELLED)
+			try_carry_out(&task);
 
 		/* the program may have finished between the two checks */
 		else if (task.state < PGRAFT_TASK_DONE && !pgraft_task_is_open(&task, pgraft_unix_us()) &&
@@ -79,6 +82,8 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 			task.state = PGRAFT_TASK_FAILED;
 		}
 	}
+	if (task.id == 0 || task.state >= PGRAFT_TASK_DONE)
+		pg_atomic_write_u64(&pgraft_ha_shared->begun_task, 0);
 	if (!known || wanted != 0)
 		maintenance = pgraft_ha_file_exists(PGRAFT_FILE_MAINTENANCE);
 	known = true;
@@ -91,67 +96,42 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 
 /*
  * Takes the pending task from shared memory and returns it, or 0 if there is none.  A task
- * that stops the server stays pending until the proxies have released the server.
+ * that stops the server stays pending until it is cancelled, or has its turn and the proxies have
+ * released the server.
  */
 static uint64
 take_wanted_task(void)
 {
 	uint64		wanted = pg_atomic_read_u64(&pgraft_ha_shared->wanted_task);
+	PgraftStopAnswer answer = pgraft_read_stop_decision().answer;
 
-	if (stops_server((int) (wanted & PGRAFT_WANTED_KIND)))
+	if (wanted == 0)
+		return 0;
+	if (pgraft_task_stops_server(wanted & PGRAFT_WANTED_KIND) && answer != PGRAFT_STOP_CANCELLED &&
+		pgraft_unix_us() - (int64) (wanted >> 8) < PGRAFT_TASK_BEGIN_US)
 	{
-		if (!pgraft_ha_leave_proxies(Min(pgraft_pooler_timeout, PROXIES_MS)))
+		if (answer == PGRAFT_STOP_WAIT || !pgraft_ha_leave_proxies(Min(pgraft_pooler_timeout, PROXIES_MS)))
 			return 0;
 		pgraft_ha_log_busy_proxies();
 	}
-	return pg_atomic_compare_exchange_u64(&pgraft_ha_shared->wanted_task, &wanted, 0) ? wanted : 0;
-}
-
-/*
- * Returns whether this server is the primary, or has been chosen to become it.  Reads the
- * document again, because the turn's copy is still that of the last turn.
- */
-static bool
-is_or_becomes_primary(void)
-{
-	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
-	bool		result;
-
-	pgraft_ha_read_document(document);
-	result = document->primary == (uint32) pgraft_node_id || !RecoveryInProgress() ||
-		(document->phase == PGRAFT_HA_DRAINING && document->switchover_target == (uint32) pgraft_node_id);
-	pfree(document);
-	return result;
+	pg_atomic_write_u64(&pgraft_ha_shared->begun_task, wanted);
+	return pg_atomic_exchange_u64(&pgraft_ha_shared->wanted_task, 0);
 }
 
 bool
-pgraft_ha_task_stops_server(const PgraftHaLocal *local)
+pgraft_ha_task_stops_server(void)
 {
-	return stops_server((int) (pg_atomic_read_u64(&pgraft_ha_shared->wanted_task) & PGRAFT_WANTED_KIND)) ||
-		(stops_server(local->task.kind) &&
-		 (local->task.state == PGRAFT_TASK_REQUESTED || local->task.state == PGRAFT_TASK_BEGUN));
+	return pgraft_read_stop_decision().answer != PGRAFT_STOP_CANCELLED;
 }
 
-/* Returns whether a task of this kind stops the server. */
-static bool
-stops_server(int kind)
-{
-	return kind == PGRAFT_TASK_RESTART || kind == PGRAFT_TASK_REINIT;
-}
-
-/* Begins a task.  An error marks the task as failed, and does not abort the turn. */
+/* Runs carry_out().  An error marks the task as failed, and does not abort the turn. */
 static void
-begin(PgraftTask *task, bool must_stay_up)
+try_carry_out(PgraftTask *task)
 {
 	MemoryContext context = CurrentMemoryContext;
 
-	ereport(LOG,
-			(errmsg("this server received a task: %s", pgraft_task_kind_name(task->kind))));
 	PG_TRY();
 	{
-		if (must_stay_up && stops_server(task->kind))
-			ereport(ERROR,
-					(errmsg("the server has been chosen as the primary in the meantime")));
 		carry_out(task);
 	}
 	PG_CATCH();
@@ -171,14 +151,15 @@ begin(PgraftTask *task, bool must_stay_up)
 }
 
 /*
- * Writes the task file.  A change of maintenance is done at once; any other task is left to
- * a program that outlives the server.
+ * Writes the task file.  A change of maintenance is done at once, and a task without its turn fails.
+ * Any other task is left to a program that outlives the server.
  */
 static void
 carry_out(PgraftTask *task)
 {
 	char	   *file = path_of(PGRAFT_FILE_TASK);
 	char		line[PGRAFT_TASK_LINE_SIZE];
+	PgraftStopDecision decision = pgraft_read_stop_decision();
 
 	if (task->kind == PGRAFT_TASK_MAINTENANCE_ON)
 		pgraft_ha_create_file(path_of(PGRAFT_FILE_MAINTENANCE), "");
@@ -186,9 +167,14 @@ carry_out(PgraftTask *task)
 		pgraft_ha_remove_file(path_of(PGRAFT_FILE_MAINTENANCE));
 	if (task->kind >= PGRAFT_TASK_MAINTENANCE_ON)
 		task->state = PGRAFT_TASK_DONE;
+	else if (decision.answer != PGRAFT_STOP_GRANTED)
+	{
+		task->state = PGRAFT_TASK_FAILED;
+		strlcpy(task->reason, pgraft_stop_obstacle_text(decision.obstacle), sizeof(task->reason));
+	}
 	pgraft_task_format(task, line);
 	pgraft_ha_create_file(file, line);
-	if (task->state != PGRAFT_TASK_DONE && !start_program(file, task->reason))
+	if (task->state == PGRAFT_TASK_REQUESTED && !start_program(file, task->reason))
 		task->state = PGRAFT_TASK_FAILED;
 }
 

@@ -34,6 +34,13 @@ pgraft_policy_is_majority(const Step *step, Majority who)
 }
 
 bool
+pgraft_policy_votes(const struct raft_member *member)
+{
+	return member->role == RAFT_VOTER || member->role == RAFT_WITNESS ||
+		member->old_role == RAFT_VOTER || member->old_role == RAFT_WITNESS;
+}
+
+bool
 pgraft_policy_is_due(Step *step, raft_time moment)
 {
 	if (step->now >= moment)

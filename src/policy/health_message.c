@@ -69,7 +69,8 @@ pgraft_policy_send_health_message(Step *step)
 /*
  * Returns whether this member has its own reason to be alarmed: there is no primary, it has a
  * fault, its standbys are late, a port probe fails, or the leader is silent (on the leader: the
- * primary).  In a standby cluster the relay takes the place of the primary.
+ * primary).  In a standby cluster the relay takes the place of the primary.  A task alarms too,
+ * because a follower otherwise does not hear which members are alive.
  */
 static bool
 suspects_problem(const Step *step)
@@ -79,6 +80,8 @@ suspects_problem(const Step *step)
 	struct raft_peer_status primary;
 	int			i;
 
+	if (in->server.task.id != 0 && step->out->stop.answer != PGRAFT_STOP_CANCELLED)
+		return true;
 	if (step->document->phase == PGRAFT_HA_NONE)
 		return false;
 	if ((!pgraft_policy_has_primary(step) && step->document->relay == 0) ||

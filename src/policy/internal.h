@@ -77,7 +77,18 @@ extern bool pgraft_policy_decide_planned(Step *step);
 /* On the leader of a standby cluster: proposes RELAY if there is none, or if it is silent or unfit. */
 extern bool pgraft_policy_decide_source_relay(Step *step);
 
+/* ---- tasks.c ---- */
+
+/* On every member: decides whether its server may stop for its task. */
+extern void pgraft_policy_watch_task(Step *step);
+
+/* Proposes TASK_TURN to take or end this member's turn, or on the leader to end that of a lost member. */
+extern bool pgraft_policy_decide_task(Step *step);
+
 /* ---- repairs.c ---- */
+
+/* On the leader: returns whether the member's repairer has recently said that it works. */
+extern bool pgraft_policy_repairer_works(const Step *step, raft_id id);
 
 /* On the leader: proposes REPAIR_TURN to answer a repairer, or to end the turn of a silent one. */
 extern bool pgraft_policy_decide_repair(Step *step);
@@ -166,6 +177,9 @@ extern void pgraft_policy_watch_outage(Step *step);
 extern bool pgraft_policy_decide_outage(Step *step);
 
 /* ---- facts.c ---- */
+
+/* Returns whether the member votes, in either half of a joint configuration. */
+extern bool pgraft_policy_votes(const struct raft_member *member);
 typedef enum Majority
 {
 	CONNECTED_WITH_SELF,

@@ -17,6 +17,7 @@
 #define TRANSFER_RETRY_MS 30000 /* between transfers to the primary */
 
 static void begin_leading(Step *step);
+static void watch_task_holders(Step *step);
 static bool lacks_lease(Step *step);
 static bool primary_should_lead(Step *step);
 
@@ -35,6 +36,7 @@ pgraft_policy_watch_leadership(Step *step)
 	}
 	if (leading->term != step->status.term)
 		begin_leading(step);
+	watch_task_holders(step);
 	if (document->switchover_from == 0)
 		leading->switchover = 0;
 	else if (leading->switchover != document->switchover_serial)
@@ -77,6 +79,21 @@ begin_leading(Step *step)
 		(step->now - last->last_frame >= half || last->last_up >= step->status.leader_contact))
 		policy->leading.silent_leader = last->id;
 	policy->last_leader = step->status.id;
+}
+
+/* Records when a member last took or ended the turn of a task. */
+static void
+watch_task_holders(Step *step)
+{
+	PgraftPolicyLeadership *leading = &step->policy->leading;
+	uint32		holders = 0;
+	int			i;
+
+	for (i = 0; i < step->document->n_members; i++)
+		holders = holders << 1 | (step->document->members[i].task != PGRAFT_TASK_NONE);
+	if (holders != leading->task_holders)
+		leading->task_holders_since = step->now;
+	leading->task_holders = holders;
 }
 
 void

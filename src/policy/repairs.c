@@ -53,7 +53,6 @@ static void choose_turn(const Step *step, const PgraftHaMember *member, bool has
 						PgraftHaRepairTurnCommand *answer);
 static Verdict judge_vote(const Step *step, raft_id id, raft_time patience);
 static Verdict judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience);
-static bool votes(const struct raft_member *member);
 static Presence presence_of(const Step *step, raft_id id, raft_time patience);
 static const PgraftRepairer *repairer_of(const Step *step, raft_id id);
 
@@ -171,13 +170,13 @@ judge_vote(const Step *step, raft_id id, raft_time patience)
 	int			later[RAFT_MAX_MEMBERS];
 	int			i;
 
-	if (own == NULL || !votes(own))
+	if (own == NULL || !pgraft_policy_votes(own))
 		return verdict;
 	for (i = 0; i < config->n_members; i++)
 	{
 		const struct raft_member *other = &config->members[i];
 		Presence	presence = other == own ||
-			!votes(other) ? ABSENT : presence_of(step, other->id, patience);
+			!pgraft_policy_votes(other) ? ABSENT : presence_of(step, other->id, patience);
 
 		now[i] = presence == PRESENT ? RAFT_VOTE_YES : RAFT_VOTE_NO;
 		later[i] = presence != ABSENT ? RAFT_VOTE_YES : RAFT_VOTE_NO;
@@ -234,14 +233,6 @@ judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience)
 	return verdict;
 }
 
-/* Returns whether the member votes, in either half of a joint configuration. */
-static bool
-votes(const struct raft_member *member)
-{
-	return member->role == RAFT_VOTER || member->role == RAFT_WITNESS ||
-		member->old_role == RAFT_VOTER || member->old_role == RAFT_WITNESS;
-}
-
 /* Returns how far the cluster can rely on a member.  One that is away is EXPECTED for `patience`. */
 static Presence
 presence_of(const Step *step, raft_id id, raft_time patience)
@@ -256,9 +247,12 @@ presence_of(const Step *step, raft_id id, raft_time patience)
 	if (raft_peer_status(step->in->raft, id, &peer) != RAFT_OK)
 		return ABSENT;
 	if ((member != NULL && pgraft_turn_is_granted(member->repair_turn)) ||
-		(repairer != NULL && repairer->state == PGRAFT_REPAIRER_WORKS &&
-		 step->now < repairer->heard_at + PGRAFT_REPAIR_PATIENCE_MS))
+		pgraft_policy_repairer_works(step, id))
 		return EXPECTED;
+
+	/* a task whose program hangs must not hold up repairs forever */
+	if (member != NULL && member->task != PGRAFT_TASK_NONE)
+		return step->now < step->policy->leading.task_holders_since + patience ? EXPECTED : ABSENT;
 	if (fault.cause == PGRAFT_HA_CAUSE_NONE && pgraft_policy_answers(step, id) &&
 		(is_self || step->now >= pgraft_policy_peer(step, id)->up_since + CONNECTED_MS))
 		return PRESENT;
@@ -270,6 +264,15 @@ presence_of(const Step *step, raft_id id, raft_time patience)
 	if (repairer != NULL && !is_request(repairer))
 		seen_at = Max(seen_at, repairer->heard_at);
 	return step->now < seen_at + patience ? EXPECTED : ABSENT;
+}
+
+bool
+pgraft_policy_repairer_works(const Step *step, raft_id id)
+{
+	const PgraftRepairer *repairer = repairer_of(step, id);
+
+	return repairer != NULL && repairer->state == PGRAFT_REPAIRER_WORKS &&
+		step->now < repairer->heard_at + PGRAFT_REPAIR_PATIENCE_MS;
 }
 
 /* Returns the last message of the member's repairer, or NULL.  Another leader may have had later ones. */

@@ -188,14 +188,16 @@ choose_target(const RoleStep *step, Obstacle *obstacle)
 }
 
 /*
- * Returns whether the member is healthy, and has flushed and replayed nearly all WAL.  Else fills
- * *obstacle.
+ * Returns whether the member is healthy, stays up, and has flushed and replayed nearly all WAL.  Else
+ * fills *obstacle.
  */
 static bool
 is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle)
 {
 	if (member->fault != PGRAFT_HA_CAUSE_NONE)
 		obstacle->text = "is unhealthy";
+	else if (member->task != PGRAFT_TASK_NONE)
+		obstacle->text = "is being restarted or re-cloned";
 	else if (!is_close(step, progress_of(step, member)->flushed_lsn))
 		obstacle->text = "does not keep up with the primary";
 	else if (!is_close(step, progress_of(step, member)->replayed_lsn))

@@ -43,6 +43,7 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 	pgraft_policy_watch_primary(&step);
 	pgraft_policy_observe_self(&step);
 	pgraft_policy_watch_outage(&step);
+	pgraft_policy_watch_task(&step);
 	if (decide(&step))
 		actions->proposes = !is_repetition(&step);
 	else if (policy->leading.term != 0 && !pgraft_policy_move_votes(&step))
@@ -88,7 +89,7 @@ decide(Step *step)
 	if (leads && (pgraft_policy_decide_fault(step) || pgraft_policy_decide_outage(step) ||
 				  pgraft_policy_decide_forgive(step) || pgraft_policy_decide_repair(step)))
 		return true;
-	return pgraft_policy_decide_timeouts(step);
+	return pgraft_policy_decide_timeouts(step) || pgraft_policy_decide_task(step);
 }
 
 /*
@@ -108,7 +109,8 @@ is_repetition(Step *step)
 	raft_time	timeout = step->status.state == RAFT_LEADER ? 2 * step->in->election_timeout :
 		step->in->election_timeout / 2;
 	uint64		variant = command->kind == PGRAFT_HA_FAULT ? (uint64) command->as.fault.fault :
-		command->kind == PGRAFT_HA_REPAIR_TURN ? command->as.repair_turn.serial : 0;
+		command->kind == PGRAFT_HA_REPAIR_TURN ? command->as.repair_turn.serial :
+		command->kind == PGRAFT_HA_TASK_TURN ? command->as.task_turn.serial : 0;
 
 	if (last->kind == command->kind && last->member == command->member && last->variant == variant &&
 		last->phase == document->phase && last->epoch == document->epoch &&

@@ -101,6 +101,8 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u32(&pgraft_ha_shared->demotes, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->orphans, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->wanted_task, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->begun_task, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->stop_decision, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->guarded, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->refused, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->pause_requested, 0);

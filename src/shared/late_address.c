@@ -48,7 +48,8 @@ pgraft_ha_watch_address(void)
 {
 	static raft_time poll_at = 0;
 	raft_time	begun = pgraft_monotonic_ms();
-	uint64		task = (uint64) pgraft_unix_us() << 8 | PGRAFT_TASK_RESTART | PGRAFT_WANTED_OF_PRIMARY;
+	uint64		task = (uint64) pgraft_unix_us() << 8 | PGRAFT_TASK_RESTART | PGRAFT_WANTED_OF_PRIMARY |
+		PGRAFT_WANTED_BY_FORCE;
 	uint64		none = 0;
 	int			result;
 

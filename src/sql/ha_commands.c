@@ -326,6 +326,7 @@ static bool
 can_take_over(const PgraftHaMember *member)
 {
 	return member->state == PGRAFT_HA_MEMBER_STREAMING && member->fault == PGRAFT_HA_CAUSE_NONE &&
+		member->task == PGRAFT_TASK_NONE &&
 		!member->delayed && (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) == 0 && is_connected(member->id);
 }
 

@@ -36,6 +36,11 @@
  *							a session gets this answer
  *		turn, awaits		only for a repairer (repairers.c): its member's turn, and for whom it waits;
  *							"elsewhere" if this is not the leader, "unknown" before it has caught up
+ *		stop, obstacle		whether this server may stop for its task now, as numbers of task_policy.h
+ *		forced				on: that task waits for no turn
+ *		restart, reinit		ids of the members that have the turn for such a task
+ *		switchovers			how many have begun
+ *		switchover_to		only during one: its target; 0 = it is not chosen yet
  *
  * The value is empty outside HA mode.
  *
@@ -94,6 +99,7 @@ static TimeLineID checkpoint_timeline(void);
 static void append_members(StringInfo text, const PgraftHaDocument *document);
 static void append_losses(StringInfo text, const PgraftHaDocument *document);
 static void append_upgrade(StringInfo text, const PgraftHaDocument *document, const PgraftHaLocal *local);
+static void append_commands(StringInfo text, const PgraftHaDocument *document);
 static bool works_for_copy(void);
 static bool is_stopped(int pid);
 
@@ -277,11 +283,34 @@ show_member_state(void)
 					 pgraft_ha_hears_foreign_cluster() ? "on" : "off");
 	append_losses(&text, document);
 	append_upgrade(&text, document, &local);
+	append_commands(&text, document);
 	pgraft_answer_repairer(&text, document, status.raft.state == RAFT_LEADER);
 	if (strncmp(application_name, PGRAFT_COPY_SESSION, strlen(PGRAFT_COPY_SESSION)) == 0)
 		appendStringInfo(&text, " working=%s", works_for_copy() ? "on" : "off");
 	pfree(document);
 	return text.data;
+}
+
+/* Appends the state of tasks and switchovers. */
+static void
+append_commands(StringInfo text, const PgraftHaDocument *document)
+{
+	PgraftStopDecision decision = pgraft_read_stop_decision();
+
+	appendStringInfo(text, " stop=%d obstacle=%d forced=%s", (int) decision.answer, (int) decision.obstacle,
+					 pgraft_read_stop_request().is_forced ? "on" : "off");
+	for (int kind = PGRAFT_TASK_RESTART; kind <= PGRAFT_TASK_REINIT; kind++)
+	{
+		int			n = 0;
+
+		appendStringInfo(text, " %s=", pgraft_task_kind_name(kind));
+		for (int i = 0; i < document->n_members; i++)
+			if (document->members[i].task == kind)
+				appendStringInfo(text, "%s%u", n++ > 0 ? "," : "", document->members[i].id);
+	}
+	appendStringInfo(text, " switchovers=%llu", (unsigned long long) document->switchover_serial);
+	if (document->switchover_from != 0 && !document->demotes)
+		appendStringInfo(text, " switchover_to=%u", document->switchover_target);
 }
 
 /*

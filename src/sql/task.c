@@ -5,8 +5,9 @@
  *	  data, begin and end its maintenance, and say how far that is.
  *
  * Called in backends of any member.  The request goes to the member itself
- * (src/worker/task.c), which answers at once and carries it out afterwards.  What would
- * hurt the cluster is refused here, where a hint can be given.
+ * (src/worker/task.c), which answers once it has its turn, and carries it out afterwards.  That
+ * member decides whether the cluster can spare it.  The plain cases are also refused here, where a
+ * hint can be given, and because a member of release 1.4 does not check them.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -220,6 +221,8 @@ give_task(uint32 id, uint64 wanted)
 	call.kind = PGRAFT_REQUEST_TASK;
 	call.argument = id;
 	call.argument2 = wanted;
+	if (pgraft_task_stops_server(wanted))
+		call.timeout_ms = Max(pgraft_request_timeout, 2 * PGRAFT_TASK_TURN_MS);
 	pgraft_call(&call);
 	return call;
 }

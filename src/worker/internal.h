@@ -742,6 +742,12 @@ extern void pgraft_last_commit_requested(PgraftNode *node, raft_id from, const P
  */
 extern void pgraft_task_step(PgraftNode *node, PgraftOperation *op);
 
+/* Tells the policy of this server's task, and whether the server is back from one. */
+extern void pgraft_observe_task(PgraftPolicyServer *server);
+
+/* Replies to the member that has requested a task, once that has its turn or is cancelled. */
+extern void pgraft_task_reply(PgraftNode *node);
+
 /* Answers the operation with that member's reply. */
 extern void pgraft_task_answered(PgraftNode *node, PgraftOperation *op,
 								 const PgraftWireReply *reply, const char *detail);

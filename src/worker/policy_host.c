@@ -56,6 +56,9 @@ pgraft_ha_step(PgraftNode *node)
 	if (pgraft_ha_shared != NULL)
 	{
 		publish_conclusions();
+		if (input.server.task.id != 0)
+			pgraft_publish_stop_decision(input.server.task.id, actions.stop);
+		pgraft_task_reply(node);
 		carry_out_lease(node, &status);
 		pgraft_disconnect_stuck_clients(node->now);
 	}
@@ -100,6 +103,7 @@ observe(PgraftNode *node)
 	if (pgraft_ha_shared != NULL)
 	{
 		pgraft_observe_server(&input.server, node->now, actions.alarmed);
+		pgraft_observe_task(&input.server);
 		SpinLockAcquire(&pgraft_ha_shared->repairers_lock);
 		memcpy(input.repairers, pgraft_ha_shared->repairers, sizeof(input.repairers));
 		SpinLockRelease(&pgraft_ha_shared->repairers_lock);

@@ -10,7 +10,8 @@
  * takes no clients.  The request is a frame of kind PGRAFT_REQUEST_TASK whose argument is
  * a PgraftTaskKind, perhaps with PGRAFT_TASK_FORCE.
  *
- * The member answers at once whether it takes the task.  "pgraft ha" carries it out there
+ * The member answers whether it takes the task: at once, or for a restart or reinit when the policy has
+ * decided on its turn (src/policy/tasks.c).  "pgraft ha" carries it out there
  * (src/ha/task.c).  Each request is sent once: a server that was restarted because of it
  * cannot know that the next one is the same.  Without an answer the outcome is unknown.
  *
@@ -41,13 +42,28 @@
 #include "pgraft/ha.h"
 #include "pgraft/positions.h"
 #include "pgraft/settings.h"
+#include "pgraft/version.h"
 
 #include "internal.h"
 
 #define ANSWER_MS 2000			/* that the member has to answer */
+#define POLL_MS 5				/* for the decision on a local request */
 #define CLOSE_BYTES (1024 * 1024)	/* a standby that lacks less follows
 									 * closely */
 
+/* A request of another member whose reply waits for the task's turn. */
+typedef struct Requester
+{
+	raft_id		member;			/* 0 = none */
+	raft_u64	request;
+	uint64		task;
+	raft_time	since;
+} Requester;
+
+static bool needs_turn(uint64 wanted);
+static void await_turn(PgraftNode *node, PgraftOperation *op);
+static bool is_decided(PgraftResult *result, char *detail, size_t size);
+static bool has_turn(void);
 static bool is_question(uint64 wanted);
 static void give_up(PgraftNode *node, PgraftOperation *op);
 static PgraftResult take_task(PgraftNode *node, raft_id from, uint64 wanted, uint64 *id,
@@ -58,6 +74,8 @@ static void describe_position(char *text, size_t size);
 static bool works(const PgraftHaLocal *local);
 static bool follows_closely(void);
 
+static Requester requester;
+
 /* argument: the member; argument2: the requested task. */
 void
 pgraft_task_step(PgraftNode *node, PgraftOperation *op)
@@ -65,7 +83,9 @@ pgraft_task_step(PgraftNode *node, PgraftOperation *op)
 	char		detail[PGRAFT_TASK_LINE_SIZE] = "";
 	uint64		id = 0;
 
-	if (op->phase == PGRAFT_PHASE_QUERIED)
+	if (op->phase == PGRAFT_PHASE_QUERIED && op->argument == node->identity.node_id)
+		await_turn(node, op);
+	else if (op->phase == PGRAFT_PHASE_QUERIED)
 	{
 		if (node->now >= op->retry_at)
 			give_up(node, op);
@@ -78,12 +98,52 @@ pgraft_task_step(PgraftNode *node, PgraftOperation *op)
 										sizeof(detail));
 
 		op->index = id;
-		pgraft_operation_answer(node, op, result, detail);
+		if (result == PGRAFT_RESULT_OK && needs_turn(op->argument2))
+			await_turn(node, op);
+		else
+			pgraft_operation_answer(node, op, result, detail);
 	}
 	else if (raft_config_find(raft_get_config(node->raft), (raft_id) op->argument) == NULL)
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_UNKNOWN_MEMBER, NULL);
-	else if (!pgraft_query_member(node, op, (raft_id) op->argument, op->argument2, ANSWER_MS))
+	else if (!pgraft_query_member(node, op, (raft_id) op->argument, op->argument2,
+								  ANSWER_MS + (needs_turn(op->argument2) ? PGRAFT_TASK_TURN_MS : 0)))
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_AWAY, NULL);
+}
+
+/* Returns whether a request stops the server, and is not forced. */
+static bool
+needs_turn(uint64 wanted)
+{
+	return pgraft_task_stops_server(wanted);
+}
+
+/* Answers a request for this server once its task is decided. */
+static void
+await_turn(PgraftNode *node, PgraftOperation *op)
+{
+	char		detail[PGRAFT_TASK_LINE_SIZE] = "";
+	PgraftResult result;
+
+	op->phase = PGRAFT_PHASE_QUERIED;
+	op->retry_at = node->now + POLL_MS;
+	if (is_decided(&result, detail, sizeof(detail)))
+		pgraft_operation_answer(node, op, result, detail);
+}
+
+/* Fills in the answer to the last task.  Returns false if that still waits for its turn. */
+static bool
+is_decided(PgraftResult *result, char *detail, size_t size)
+{
+	PgraftStopDecision decision = pgraft_read_stop_decision();
+
+	/* a task that has had its turn, and is over, reports its own result */
+	*result = PGRAFT_RESULT_OK;
+	if (decision.answer == PGRAFT_STOP_CANCELLED && decision.obstacle != PGRAFT_OBSTACLE_RESTARTED)
+	{
+		*result = PGRAFT_RESULT_REFUSED;
+		snprintf(detail, size, "The reason is: %s.", pgraft_stop_obstacle_text(decision.obstacle));
+	}
+	return decision.answer != PGRAFT_STOP_WAIT;
 }
 
 /* Returns whether a request changes nothing. */
@@ -120,8 +180,52 @@ pgraft_task_requested(PgraftNode *node, raft_id from, const PgraftWireRequest *r
 	char		detail[PGRAFT_TASK_LINE_SIZE] = "";
 	uint64		id = 0;
 	PgraftResult result = take_task(node, from, request->argument, &id, detail, sizeof(detail));
+	Requester	waiting = {from, request->request, id, node->now};
 
-	pgraft_send_reply(node, from, request->request, result, id, detail);
+	if (result == PGRAFT_RESULT_OK && needs_turn(request->argument))
+		requester = waiting;
+	else
+		pgraft_send_reply(node, from, request->request, result, id, detail);
+}
+
+/* An older member waits only for ANSWER_MS, and then learns of a refusal as a failed task. */
+void
+pgraft_task_reply(PgraftNode *node)
+{
+	char		detail[PGRAFT_TASK_LINE_SIZE];
+	PgraftResult result;
+
+	if (requester.member == 0)
+		return;
+	detail[0] = '\0';
+	if (!is_decided(&result, detail, sizeof(detail)) &&
+		(pgraft_ha_state_document()->format_version >= PGRAFT_SINCE_TASK_TURNS ||
+		 node->now < requester.since + ANSWER_MS / 2))
+		return;
+	pgraft_send_reply(node, requester.member, requester.request, result, requester.task, detail);
+	requester.member = 0;
+}
+
+void
+pgraft_observe_task(PgraftPolicyServer *server)
+{
+	PgraftHaLocal local;
+
+	server->task = pgraft_read_stop_request();
+	server->works = false;
+	if (!has_turn())
+		return;
+	pgraft_ha_read_local(&local);
+	server->works = works(&local);
+}
+
+/* Returns whether the document has a turn for a task of this server. */
+static bool
+has_turn(void)
+{
+	const PgraftHaMember *own = pgraft_ha_known_member(pgraft_ha_state_document(), (uint32) pgraft_node_id);
+
+	return own != NULL && own->task != PGRAFT_TASK_NONE;
 }
 
 /* ----------------------------------------------------------------
@@ -167,7 +271,8 @@ take_task(PgraftNode *node, raft_id from, uint64 wanted, uint64 *id, char *detai
 			(errmsg("pgraft accepts a task for this server, which an administrator requested on member %u: %s",
 					from, pgraft_task_kind_name(kind))));
 	pg_atomic_write_u64(&pgraft_ha_shared->wanted_task,
-						*id << 8 | (uint64) kind | (is_primary ? PGRAFT_WANTED_OF_PRIMARY : 0));
+						*id << 8 | (uint64) kind | (is_primary ? PGRAFT_WANTED_OF_PRIMARY : 0) |
+						((wanted & PGRAFT_TASK_FORCE) != 0 ? PGRAFT_WANTED_BY_FORCE : 0));
 	pgraft_ha_wake_executor();
 	return PGRAFT_RESULT_OK;
 }
@@ -182,7 +287,7 @@ find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local
 		return "That member runs an older release of pgraft, which cannot do this.";
 	if (local->worker_pid == 0)
 		return "The process \"pgraft ha\" is not running on that server.";
-	if (pg_atomic_read_u64(&pgraft_ha_shared->wanted_task) != 0 ||
+	if (pg_atomic_read_u64(&pgraft_ha_shared->wanted_task) != 0 || pgraft_read_stop_request().id != 0 ||
 		pgraft_task_is_open(&local->task, pgraft_unix_us()))
 		return "That server is still performing another task.";
 	if (is_primary && kind != PGRAFT_TASK_MAINTENANCE_OFF && !(force && kind == PGRAFT_TASK_RESTART))
@@ -201,9 +306,14 @@ static void
 describe(const PgraftHaLocal *local, char *text, size_t size)
 {
 	char		line[PGRAFT_TASK_LINE_SIZE];
+	PgraftStopRequest request = pgraft_read_stop_request();
+	PgraftTask	accepted = {.id = request.id, .kind = request.kind};
 
-	pgraft_task_format(&local->task, line);
-	snprintf(text, size, "%d %d %s", works(local), pgraft_has_pending_restart(), line);
+	/* whoever waits for this server may need the turn next */
+	bool		is_returning = request.id == 0 && has_turn();
+
+	pgraft_task_format(request.id != 0 && request.id != local->task.id ? &accepted : &local->task, line);
+	snprintf(text, size, "%d %d %s", works(local) && !is_returning, pgraft_has_pending_restart(), line);
 }
 
 static void

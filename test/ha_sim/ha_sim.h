@@ -220,6 +220,24 @@ extern void run_repairs(World *world);
 /* Checks the answer on which the server's supervisor is about to act. */
 extern void check_turn(World *world, const Server *server, int turn);
 
+/* ---- ha_sim_tasks.c ---- */
+
+/* Requests a restart or a reinit.  Returns false if the server does not accept it. */
+extern bool give_task(World *world, Server *server, int kind, bool is_forced);
+
+/* Returns whether the server has accepted a task that has not ended. */
+extern bool has_task(const Server *server);
+
+/* Passes the task to the supervisor once it has its turn, as src/ha/task.c does. */
+extern void watch_task(World *world, Server *server);
+
+/* Returns the PgraftTaskKind that the supervisor is to carry out. */
+extern int	requested_task(const Server *server);
+
+/* Answers like ctl_ask_to_stop(), and checks a stop that is granted. */
+extern PgraftStopAnswer ask_to_stop(World *world, Server *server);
+extern void end_task(World *world, Server *server, bool done);
+
 /* ---- ha_sim_executor.c ---- */
 extern void run_executor(World *world, Server *server);
 

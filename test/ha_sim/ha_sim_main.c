@@ -23,7 +23,8 @@ unsigned long statistics[N_STATISTICS];
 unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
 
 static const char *const statistic_names[N_STATISTICS] = {
-	"commits", "epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
+	"commits", "tasks", "failed_tasks",
+	"epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
 	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses", "site_faults", "vote_moves",
 	"forks", "rivals", "holds", "exact_losses", "undos", "advised_failovers", "advised_takeovers",
 	"advised_recoveries", "waits", "copies_beside", "no_room", "dead_repairers",
@@ -193,6 +194,8 @@ run_tick(World *world)
 		send_last_wal(world, server);
 		if (runs(world, server))
 			run_worker(world, server);
+		if (runs(world, server))
+			watch_task(world, server);
 		if (server->membership >= MEMBER)
 			run_supervisor(world, server);
 		if (runs(world, server) && !server->is_witness)

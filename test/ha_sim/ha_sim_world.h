@@ -83,6 +83,8 @@ typedef enum Plan
 typedef enum Statistic
 {
 	STAT_COMMITS,
+	STAT_TASKS,
+	STAT_FAILED_TASKS,
 	STAT_EPOCHS,
 	STAT_LOSSES,
 	STAT_DISTURBANCES,
@@ -348,6 +350,14 @@ typedef struct Supervisor
 	raft_time	misled_for;		/* while the document has a wrong turn */
 } Supervisor;
 
+/* The task file. */
+typedef struct Task
+{
+	int			kind;			/* of the open task */
+	bool		has_failed;		/* the last one */
+	raft_time	checkpoint_ms;	/* for the checks before the server stops */
+} Task;
+
 typedef enum Membership
 {
 	ABSENT = 0,
@@ -400,6 +410,7 @@ typedef struct Server
 	raft_time	returned_at;	/* from a relay to the primary, */
 	uint64		returned_epoch; /* and in which epoch */
 	Supervisor	supervisor;
+	Task		task;
 	Data		data;
 	Log			log;
 	Log			durable;		/* while a batch is unflushed */

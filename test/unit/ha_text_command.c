@@ -128,6 +128,8 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, turn, TURN),
 	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, awaits, U32),
 	FIELD(PGRAFT_HA_REPAIR_TURN, repair_turn, serial, U64),
+	FIELD(PGRAFT_HA_TASK_TURN, task_turn, task, INT),
+	FIELD(PGRAFT_HA_TASK_TURN, task_turn, serial, U64),
 	FIELD(PGRAFT_HA_ARCHIVE_REPLAY, archive_replay, state, INT),
 	FIELD(PGRAFT_HA_AWAIT, await, lsn, U64),
 	FIELD(PGRAFT_HA_AWAIT, await, changes, U64),
@@ -235,6 +237,9 @@ fill_defaults(PgraftHaCommand *command)
 			break;
 		case PGRAFT_HA_REPAIR_TURN:
 			command->as.repair_turn.serial = document.repair_serial;
+			break;
+		case PGRAFT_HA_TASK_TURN:
+			command->as.task_turn.serial = document.repair_serial;
 			break;
 		case PGRAFT_HA_GO_BACK:
 			command->as.go_back.system_identifier = FIXTURE_SYSTEM_IDENTIFIER;

@@ -234,6 +234,9 @@ list_members(const PgraftHaDocument *document, Items *items)
 		snprintf(name, sizeof(name), "%u has turn", member->id);
 		if (member->repair_turn != PGRAFT_TURN_NONE)
 			add_text(items, name, "%s awaits=%u", pgraft_ha_turn_name(member->repair_turn), member->repair_awaits);
+		snprintf(name, sizeof(name), "%u has task", member->id);
+		if (member->task != 0)
+			add_text(items, name, "%d", member->task);
 		snprintf(name, sizeof(name), "%u is awaited from", member->id);
 		if (member->awaited_lsn != 0)
 			add_text(items, name, "%llu", (unsigned long long) member->awaited_lsn);

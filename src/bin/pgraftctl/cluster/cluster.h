@@ -256,6 +256,9 @@ typedef struct CtlState
 	char	   *working;		/* "" = it runs an older release */
 	char	   *turn;			/* for a repairer; "" = the cluster has none */
 	char	   *awaits;
+	char	   *stop;			/* PgraftStopAnswer; "" = an older release */
+	int			obstacle;		/* PgraftStopObstacle */
+	bool		is_forced;
 	bool		has_other_database; /* than the cluster, as after an upgrade */
 	bool		is_kept;		/* it is the one from before that upgrade */
 	bool		is_lossless;	/* and lacks no commit */

@@ -13,6 +13,7 @@
 #include "pgraft/epoch_kinds.h"
 
 #include "pgraft/repair_policy.h"
+#include "pgraft/task_policy.h"
 
 #include "cli/command.h"
 #include "cli/options.h"
@@ -96,6 +97,12 @@ extern void ctl_init_repairer(CtlRepairer *repairer, const char *data_directory)
 
 /* Sends the state to the leader.  Returns the member's turn, or why there is none (repair_policy.h). */
 extern int	ctl_tell_leader(CtlRepairer *repairer, PgraftRepairerState state);
+
+/*
+ * Asks whether the server may stop for its task right now.  Sets *reason unless that is granted.  It may
+ * call ctl_keep_turn().
+ */
+extern PgraftStopAnswer ctl_ask_to_stop(const char *data_directory, int kind, const char **reason);
 
 /* Tells the leader from now on that this member is being repaired, so that other repairs wait for it. */
 extern void ctl_keep_turn(const char *data_directory);

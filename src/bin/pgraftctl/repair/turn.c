@@ -7,6 +7,8 @@
  * of its own tells the leader that it still works.  That process is silent while another one is stopped,
  * or hangs on a disk.  A transfer that receives nothing is ended (transfer.c).
  *
+ * The turn of a task is taken by the server (src/policy/tasks.c), and only confirmed from here.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -19,12 +21,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "pgraft/version.h"
+
 #include "repair/repair.h"
 #include "util/spawn.h"
 
 #define KEEPALIVE_MS 2000
+#define DECISION_MS 2000		/* for the leader to answer a request */
 
 static bool ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has_turns);
+static bool take_repair_turn(const char *data_directory, int kind);
 static int	send_keepalives(void *argument);
 
 static CtlChild keepalive = {.output = CTL_OUTPUT_LOGGED, .log_file = "/dev/null", .lifetime = CTL_STOPS_WITH_US};
@@ -89,6 +95,49 @@ ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has
 			return true;
 		}
 	return false;
+}
+
+/* A server that admits nobody has had its turn when it passed the task on, and the task may be its cure. */
+PgraftStopAnswer
+ctl_ask_to_stop(const char *data_directory, int kind, const char **reason)
+{
+	PGconn	   *connection = ctl_connect_to_own(data_directory);
+	CtlState	state;
+	bool		answers = connection != NULL && ctl_query_state(connection, CTL_ANSWER_SECONDS, &state);
+	bool		may_be_forced;
+
+	PQfinish(connection);
+	if (!answers)
+		return PGRAFT_STOP_GRANTED;
+	*reason = pgraft_stop_obstacle_text(state.obstacle);
+	if (state.stop[0] != '\0' && ctl_number_of(state.stop) != PGRAFT_STOP_GRANTED)
+		return ctl_number_of(state.stop) == PGRAFT_STOP_WAIT ? PGRAFT_STOP_WAIT : PGRAFT_STOP_CANCELLED;
+	may_be_forced = state.stop[0] != '\0' ? state.is_forced : kind == PGRAFT_TASK_RESTART;
+	if (may_be_forced || state.format_version >= PGRAFT_SINCE_TASK_TURNS || take_repair_turn(data_directory, kind))
+		return PGRAFT_STOP_GRANTED;
+	*reason = pgraft_stop_obstacle_text(PGRAFT_OBSTACLE_OTHER_TURN);
+	return PGRAFT_STOP_WAIT;
+}
+
+/* Asks for a repair's turn, the only kind that release 1.4 knows.  Returns false if the task must wait. */
+static bool
+take_repair_turn(const char *data_directory, int kind)
+{
+	CtlRepairer repairer;
+	CtlWait		wait = ctl_begin_wait(NULL, DECISION_MS, CTL_TIGHT_POLL_MS);
+	int			turn;
+
+	ctl_init_repairer(&repairer, data_directory);
+	do
+		turn = ctl_tell_leader(&repairer, PGRAFT_REPAIRER_ASKS);
+	while (turn == PGRAFT_TURN_NONE && ctl_keep_waiting(&wait));
+
+	/* a restart keeps the data, and needs no primary, which a decision does */
+	if (turn == PGRAFT_TURN_KEEPS_VOTE ||
+		(kind == PGRAFT_TASK_REINIT && (turn == PGRAFT_TURN_KEEPS_COPY || turn == PGRAFT_TURN_NONE)))
+		return false;
+	ctl_keep_turn(data_directory);
+	return true;
 }
 
 void
