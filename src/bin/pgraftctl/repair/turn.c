@@ -167,20 +167,21 @@ send_keepalives(void *argument)
 	CtlRepairer *repairer = argument;
 	pid_t		parent = getppid();
 	uint64		switches = 0;
-	int64		end;
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, KEEPALIVE_MS);
 
 	while (!ctl_end_requested)
 	{
 		if (!ctl_tree_hangs(parent, &switches) &&
 			ctl_tell_leader(repairer, PGRAFT_REPAIRER_WORKS) == PGRAFT_TURN_UNSUPPORTED)
 			return CTL_OK;
-		ctl_pause(KEEPALIVE_MS);
+		(void) ctl_keep_waiting(&wait);
 	}
 	ctl_end_requested = 0;
-	end = ctl_now_ms() + PGRAFT_REPAIR_PATIENCE_MS;
+	wait = ctl_begin_wait(NULL, PGRAFT_REPAIR_PATIENCE_MS, CTL_SLOW_POLL_MS);
 	while (ctl_tell_leader(repairer, PGRAFT_REPAIRER_DONE) != PGRAFT_TURN_NONE &&
-		   repairer->turn != PGRAFT_TURN_UNSUPPORTED && !ctl_end_requested && ctl_now_ms() < end &&
+		   repairer->turn != PGRAFT_TURN_UNSUPPORTED &&
 		   (repairer->turn != PGRAFT_TURN_UNANSWERED || getppid() == parent))
-		ctl_pause(CTL_SLOW_POLL_MS);
+		if (!ctl_keep_waiting(&wait))
+			break;
 	return CTL_OK;
 }
