@@ -24,31 +24,31 @@
  * '-' proceeds, 'F' finishes first, 'R' refuses, and 'S' refuses only a stopped server.
  */
 static const char answers[PGRAFT_N_CONDITIONS][PGRAFT_N_PURPOSES + 1] = {
-	"R-F-" "RRR" "RF--" "R-",	/* PARTIAL_BACKUP */
+	"RRF-" "RRR" "RF--" "R-",	/* PARTIAL_BACKUP */
 	"R-F-" "RRR" "FFR-" "RR",	/* NO_DATA */
 	"R-R-" "RRR" "----" "R-",	/* FOREIGN_CONFIG */
-	"R-R-" "---" "----" "R-",	/* DAMAGED_UPGRADE */
-	"R-F-" "---" "----" "F-",	/* FINISHED_UPGRADE */
-	"R-F-" "---" "----" "F-",	/* UNFINISHED_UPGRADE */
-	"R-R-" "R--" "---R" "--",	/* DAMAGED_LEAVE */
-	"R-R-" "R--" "----" "--",	/* LEAVING_STANDBY */
+	"RRRR" "RRR" "RR--" "R-",	/* DAMAGED_UPGRADE */
+	"RRFR" "RRR" "RFR-" "F-",	/* FINISHED_UPGRADE */
+	"RRFR" "RRR" "RRRR" "F-",	/* UNFINISHED_UPGRADE */
+	"RRRR" "RRR" "R-RR" "R-",	/* DAMAGED_LEAVE */
+	"RRRR" "RRR" "R-R-" "R-",	/* LEAVING_STANDBY */
 	"----" "---" "----" "--",	/* LEAVING_PRIMARY */
-	"R-F-" "R-R" "RRRR" "--",	/* UNREADABLE_CONFIG */
+	"R-F-" "RSR" "RRRR" "--",	/* UNREADABLE_CONFIG */
 	"----" "---" "--RR" "--",	/* DAMAGED_ADOPT */
 	"----" "--R" "RRRR" "--",	/* DAMAGED_IDENTITY */
 	"----" "---" "RR--" "--",	/* DAMAGED_JOIN */
 	"----" "---" "----" "--",	/* UNFINISHED_INIT */
 	"----" "---" "R---" "--",	/* UNFINISHED_JOIN */
 	"----" "---" "----" "--",	/* UNFINISHED_ADOPT */
-	"----" "---" "----" "--",	/* OTHER_COMMAND */
-	"F---" "F--" "FF--" "--",	/* PARTIAL_COPY */
-	"F-F-" "F--" "FF--" "--",	/* UNFINISHED_EXCHANGE */
-	"R-FF" "F--" "FF--" "F-",	/* UNFINISHED_REPAIR */
+	"-R--" "-RR" "RR--" "--",	/* OTHER_COMMAND */
+	"FF-F" "FFF" "FF--" "F-",	/* PARTIAL_COPY */
+	"FFFF" "FFR" "FF--" "F-",	/* UNFINISHED_EXCHANGE */
+	"R-FF" "FRR" "FF--" "F-",	/* UNFINISHED_REPAIR */
 	"----" "---" "----" "--",	/* UNFINISHED_RESTORE */
-	"F-F-" "--F" "----" "--",	/* FOREIGN_SETTINGS */
-	"R-S-" "R--" "----" "--",	/* UNMET_CLAIM */
+	"FFF-" "FFF" "----" "--",	/* FOREIGN_SETTINGS */
+	"R-S-" "RSS" "----" "--",	/* UNMET_CLAIM */
 	"----" "--R" "----" "--",	/* NO_IDENTITY */
-	"----" "--R" "----" "--",	/* PLAIN_SERVER */
+	"----" "SSR" "----" "--",	/* PLAIN_SERVER */
 };
 
 static bool is_overridden(const PgraftMemberFacts *facts, PgraftCondition condition);

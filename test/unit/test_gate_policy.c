@@ -141,6 +141,10 @@ main(void)
 	}
 	for (int p = 0; p < PGRAFT_N_PURPOSES; p++)
 		test_pairs(p);
+	for (int c = 0; c < PGRAFT_N_CONDITIONS; c++)
+		if (decide(PGRAFT_FOR_START, c, c, false) != PGRAFT_GATE_PROCEED)
+			for (int p = PGRAFT_FOR_REJOIN; p <= PGRAFT_FOR_RESTORE; p++)
+				ok(decide(p, c, c, false) != PGRAFT_GATE_PROCEED, "%s starts no server with %s, as start does not", purposes[p], conditions[c]);
 	ok(decide(PGRAFT_FOR_INIT, PGRAFT_HAS_LEAVING_STANDBY, PGRAFT_HAS_NO_DATA, false) == PGRAFT_GATE_FINISH,
 	   "init fills an emptied directory despite the journal of a leave");
 	ok(decide(PGRAFT_FOR_START, PGRAFT_HAS_UNFINISHED_REPAIR, PGRAFT_HAS_UNFINISHED_EXCHANGE, false) ==

@@ -480,6 +480,11 @@ ctl_record_progress(const CtlMemberSpec *spec, const char *login, bool finished)
 			return false;
 		journal.keeps_data = before.unfinished ? before.keeps_data : ctl_exists(directory, CTL_CONTROL_FILE);
 		journal.joins = spec->joins;
+
+		/* the journals of removed data must not stop the new member */
+		if (!ctl_exists(directory, "PG_VERSION") &&
+			!(ctl_forget_leaving(directory) && ctl_remove_file(psprintf("%s.upgrade", directory))))
+			return false;
 	}
 
 	/*

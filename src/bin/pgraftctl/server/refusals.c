@@ -102,7 +102,10 @@ report_upgrade(const CtlUpgrade *upgrade)
 		return;
 	}
 	pg_log_error("an upgrade of the server in \"%s\" has begun, or has replaced it", upgrade->directory);
-	pg_log_error_hint("\"%s upgrade -D %s\" completes the upgrade.", ctl_program(), ctl_shell_word(upgrade->directory));
+	if (upgrade->state == CTL_UPGRADE_RETURNING)
+		pg_log_error_hint("\"%s upgrade --back -D %s\" completes its rollback.", ctl_program(), ctl_shell_word(upgrade->directory));
+	else
+		pg_log_error_hint("\"%s upgrade -D %s\" completes the upgrade.", ctl_program(), ctl_shell_word(upgrade->directory));
 }
 
 static void
