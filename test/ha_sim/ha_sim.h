@@ -40,7 +40,7 @@ suffers(const World *world, const Server *server, Fault fault)
 static inline bool
 is_down(const World *world, const Server *server)
 {
-	return server->membership < MEMBER || suffers(world, server, FAULT_CRASH);
+	return server->membership < MEMBER || suffers(world, server, FAULT_CRASH) || server->supervisor.is_stopped;
 }
 
 static inline bool
@@ -207,7 +207,34 @@ extern void send_last_wal(World *world, Server *server);
 extern void run_postgres(World *world, Server *server);
 
 /* ---- ha_sim_supervisor.c ---- */
+
+#define N_SUPERVISOR_ACTIONS (PGRAFT_DO_EXCHANGE + 1)
+
+/* How often a kill could have followed each action, and how often one did. */
+extern unsigned long supervisor_actions[N_SUPERVISOR_ACTIONS];
+extern unsigned long supervisor_kills[N_SUPERVISOR_ACTIONS];
+
 extern void run_supervisor(World *world, Server *server);
+
+/* Kills the server's supervisor, and runs a new one or a command in its place. */
+extern void replace_supervisor(World *world, Server *server, PgraftSupervisorMode mode);
+
+/* ---- ha_sim_copies.c ---- */
+
+/* Performs an action that concerns the source or the data.  Returns false if it continues in the next tick. */
+extern bool perform_copy_action(World *world, Server *server, bool is_overdue);
+
+/* Completes a copy beside the data at its time. */
+extern void run_copier(World *world, Server *server);
+
+/* Checks a server that is about to be stopped for a repair. */
+extern void check_stop_for_repair(World *world, const Server *server);
+
+/* ---- ha_sim_reinit.c ---- */
+extern void run_reinit(World *world);
+
+/* May begin the fault of PLAN_REINIT, after a supervisor has decided on an action. */
+extern void aim_at_action(World *world, Server *server);
 
 /* ---- ha_sim_repairs.c ---- */
 

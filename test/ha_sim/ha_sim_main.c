@@ -12,6 +12,7 @@
 #include "ha_sim.h"
 
 #define SEEDS_FOR_STATISTICS 400	/* so many must exercise everything */
+#define ACTIONS_FOR_KILL 200	/* and a kill must follow one of so many */
 #define LONG_SEEDS 100
 #define SITE_SEEDS 5			/* one seed of so many has two sites */
 #define SOURCE_SEEDS 23			/* and one of so many a standby cluster */
@@ -27,7 +28,7 @@ static const char *const statistic_names[N_STATISTICS] = {
 	"epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
 	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses", "site_faults", "vote_moves",
 	"forks", "rivals", "holds", "exact_losses", "undos", "advised_failovers", "advised_takeovers",
-	"advised_recoveries", "waits", "copies_beside", "no_room", "dead_repairers",
+	"advised_recoveries", "waits", "copies_beside", "no_room", "dead_repairers", "refused_repairs",
 	"restores", "rollbacks", "refused_rollbacks", "failed_upgrades", "archive_replays", "hung_archives",
 	"sites_without_votes", "faults_in_takeovers", "faults_in_vote_moves", "faults_in_upgrades",
 	"faults_in_restores", "faults_in_replays", "late_promotions", "cancelled_promotions",
@@ -43,8 +44,8 @@ static const Plan site_plans[] = {
 };
 
 /*
- * Each even seed has a second, shorter run.  Its takeover follows a switchover.  Every other odd seed has one
- * of PLAN_PROMOTION.
+ * Each even seed has a second, shorter run.  Its takeover follows a switchover.  Each odd seed has one of
+ * PLAN_PROMOTION or PLAN_REINIT.
  */
 static const Plan second_plans[] = {
 	PLAN_UPGRADE, PLAN_RESTORE, PLAN_ARCHIVE, PLAN_UPGRADE, PLAN_TAKEOVER,
@@ -175,6 +176,8 @@ run_tick(World *world)
 			run_restore(world);
 		else if (world->plan == PLAN_ARCHIVE)
 			run_archive(world);
+		else if (world->plan == PLAN_REINIT)
+			run_reinit(world);
 		else if (world->plan == PLAN_PROMOTION)
 			run_promotion(world);
 		if (world->plan == PLAN_REPAIRS)
@@ -252,7 +255,8 @@ run_world(unsigned long seed, bool is_second)
 		world.plan = PLAN_REPAIRS;
 	if (is_second)
 	{
-		world.plan = seed % 2 != 0 ? PLAN_PROMOTION : second_plans[seed / 2 % lengthof(second_plans)];
+		world.plan = seed % 4 == 3 ? PLAN_REINIT : seed % 4 == 1 ? PLAN_PROMOTION :
+			second_plans[seed / 2 % lengthof(second_plans)];
 		world.has_sites = false;
 		world.cuts_after_switchover = true;
 	}
@@ -285,8 +289,7 @@ static void
 run_seed(unsigned long seed)
 {
 	run_world(seed, false);
-	if (seed % 4 != 3)
-		run_world(seed, true);
+	run_world(seed, true);
 	passed++;
 }
 
@@ -308,6 +311,13 @@ print_statistics(void)
 
 		/* logical slots are not simulated */
 		missing += applied_commands[kind] == 0 && kind != PGRAFT_HA_AWAIT;
+	}
+	printf("\nkills after each action of a supervisor:");
+	for (int kind = 0; kind < N_SUPERVISOR_ACTIONS; kind++)
+	{
+		if (supervisor_actions[kind] > 0)
+			printf(" %d=%lu", kind, supervisor_kills[kind]);
+		missing += supervisor_actions[kind] >= ACTIONS_FOR_KILL && supervisor_kills[kind] == 0;
 	}
 	putchar('\n');
 	return missing;

@@ -119,7 +119,7 @@ void
 check_turn(World *world, const Server *server, int turn)
 {
 	const Supervisor *supervisor = &server->supervisor;
-	raft_time	patience = supervisor->lacks_room ? PGRAFT_NO_ROOM_PATIENCE_MS : PGRAFT_REPAIR_PATIENCE_MS;
+	raft_time	patience = supervisor->action.lacks_room ? PGRAFT_NO_ROOM_PATIENCE_MS : PGRAFT_REPAIR_PATIENCE_MS;
 	bool		lacks_vote;
 	bool		lacks_copy;
 
@@ -259,7 +259,7 @@ disturb_repair(World *world, Server *server)
 	else if (kind == 1)
 	{
 		trace(world, "the repair of server %u begins again", server->id);
-		supervisor->ends_at = world->now + supervisor->length;
+		replace_supervisor(world, server, PGRAFT_MODE_RUN);
 	}
 	else if (leader != NULL)
 		(void) raft_transfer(leader->worker.raft, draw_server(world)->id);
@@ -303,9 +303,7 @@ run_repairs(World *world)
 			continue;
 		server->supervisor.is_dead = false;
 		server->supervisor.changed_at = world->now;
-		server->supervisor.ends_at = world->now + server->supervisor.length;
-		if (server->supervisor.stage != REPAIR_REWRITES)
-			server->supervisor.stage = REPAIR_NONE;
+		replace_supervisor(world, server, PGRAFT_MODE_RUN);
 	}
 	if (dead > 0)
 		return;

@@ -72,7 +72,7 @@ begin_restore(World *world)
 	data = &server->data;
 	data->needed_lsn = data->wal.lsn =
 		draw(world, world->branches[data->wal.branch].fork_lsn + 1, data->wal.lsn - 1);
-	data->is_restoring = data->overwritten = server->supervisor.is_dead = true;
+	data->is_restoring = data->overwritten = data->is_restored = true;
 	data->request = (PgraftRestoreRequest) {.kind = restore.kind};
 	begin_procedure(world);
 }

@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_supervisor.c
- *	  Models "pgraftctl run": it asks the leader for a turn, and rewinds or clones its server.
+ *	  Hosts the supervisor policy, as "pgraftctl run", "rejoin" and "perform" do, and kills it between actions.
  *
- * In PLAN_REPAIRS a repair takes long, and data that is half rewritten cannot be started.  In the other plans
- * the data changes at once, because their faults could otherwise destroy every copy of a commit.
+ * An action takes its time first, and has its effect at the end.  A server that has crashed starts again when
+ * its fault ends, so START only waits for that.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,35 +12,12 @@
  */
 #include "ha_sim.h"
 
-#define POLL_MS 1000
+#define KEEPALIVE_MS 500
+#define TIMEOUT_MS 60000
+#define MAX_ACTIONS 100			/* in one tick */
 
-static void
-enter(World *world, Server *server, RepairStage stage)
-{
-	if (server->supervisor.stage != stage)
-		server->supervisor.changed_at = world->now;
-	server->supervisor.stage = stage;
-}
-
-/* Returns the server from which this one can be repaired now, or NULL. */
-static const Server *
-find_source(World *world, const Server *server)
-{
-	const Server *source = NULL;
-
-	if (world->document.phase == PGRAFT_HA_FOLLOWING)
-		return source_primary(world);
-	if (server->returning.is_held && !server->returning.may_discard)
-		return NULL;
-	foreach_server(other, world)
-	{
-		if (other->cluster == server->cluster && runs(world, other) && has_lease(world, other) &&
-			promoted_epoch(other) == server->postgres.repair_epoch &&
-			(!is_in_winner(world, server) || other == serving_primary(world)))
-			source = other;
-	}
-	return source != NULL && port_answers(world, server, source) ? source : NULL;
-}
+unsigned long supervisor_actions[N_SUPERVISOR_ACTIONS];
+unsigned long supervisor_kills[N_SUPERVISOR_ACTIONS];
 
 /* Sends the state to a member that takes itself for the leader.  Returns like ctl_tell_leader(). */
 static int
@@ -68,98 +45,286 @@ tell_leader(World *world, const Server *server, PgraftRepairerState state)
 	return turn;
 }
 
+/* ----------------------------------------------------------------
+ * Observations
+ * ----------------------------------------------------------------
+ */
+
+/* Notes the server's exit, and its changes to the file of its repair request. */
 static void
-replace_data(World *world, Server *server, const Server *source, bool rewinds)
+watch_server(World *world, Server *server)
 {
-	trace(world, "server %u is %s", server->id, rewinds ? "rewound" : "cloned");
-	if (world->document.phase != PGRAFT_HA_FOLLOWING && rewinds)
-		check_rewind(world, server, source);
-	if (world->plan == PLAN_SOURCE && world->n_branches == 1)
-		world->violation = "calm: a member is repaired although the source has never forked";
-	if (server->returning.has_returned)
-		check_discard(world, server, source);
-	server->returning.has_returned = server->returning.is_held = false;
-	statistics[rewinds ? STAT_REWINDS : STAT_CLONES]++;
-	begin_fault(world, server, FAULT_CRASH, draw(world, 100, 600));
-	copy_data(world, server, &source->data);
-	server->supervisor.lacks_room = false;
-	enter(world, server, REPAIR_STARTS);
+	Supervisor *supervisor = &server->supervisor;
+
+	if (supervisor->server_runs != runs(world, server))
+		supervisor->changed_at = world->now;
+	supervisor->server_runs = runs(world, server);
+	if (supervisor->is_stopped)
+		server->until[FAULT_CRASH] = Max(server->until[FAULT_CRASH], world->now + 2 * TICK_MS);
+	if (is_down(world, server) && supervisor->input.server.exit == PGRAFT_EXIT_NONE)
+		supervisor->input.server.exit = PGRAFT_EXIT_FAILED;
+	if (server->executor.input.role == PGRAFT_HA_ROLE_REWIND)
+	{
+		server->data.requested_repair = server->postgres.needed_repair;
+		server->data.requested_epoch = server->postgres.repair_epoch;
+	}
+	else if (server->postgres.open_epoch != 0)
+		server->data.requested_epoch = 0;
 }
 
 static void
-ask(World *world, Server *server, const Server *source)
+observe(World *world, Server *server)
+{
+	PgraftSupervisorInput *input = &server->supervisor.input;
+	const Data *data = &server->data;
+
+	input->now = server->clock;
+	input->server.runs = !is_down(world, server);
+	input->task = requested_task(server);
+	input->data.epoch = data->wal_state.epoch;
+	input->data.is_held = server->returning.is_held;
+	input->data.is_restored = data->is_restored;
+	input->data.is_interrupted = input->data.is_destroyed = data->is_destroyed;
+	input->data.has_request = data->requested_epoch != 0;
+	input->data.rewind_epoch = data->requested_repair == PGRAFT_HA_MEMBER_REWIND && !data->is_destroyed ?
+		data->requested_epoch : 0;
+	input->data.timelines[0] = timeline_of(world, server);
+}
+
+static void
+poll_server(World *world, Server *server)
+{
+	PgraftServerFacts *facts = &server->supervisor.input.server;
+
+	facts->answers = server->postgres.is_started && can_write(world, server);
+	if (!facts->answers)
+		facts->role = server->postgres.is_started ? PGRAFT_POLLED_UNKNOWN : PGRAFT_POLLED_STARTING;
+	else if (has_lease(world, server))
+		facts->role = PGRAFT_POLLED_PRIMARY;
+	else if (server->executor.input.role == PGRAFT_HA_ROLE_REWIND)
+		facts->role = PGRAFT_POLLED_NEEDS_REPAIR;
+	else
+		facts->role = server->postgres.receives ? PGRAFT_POLLED_STREAMING : PGRAFT_POLLED_CHANGING;
+}
+
+/* ----------------------------------------------------------------
+ * Actions
+ * ----------------------------------------------------------------
+ */
+
+/* Returns whether the server runs. */
+static bool
+start_server(World *world, Server *server)
 {
 	Supervisor *supervisor = &server->supervisor;
-	int			turn = tell_leader(world, server, supervisor->lacks_room ? PGRAFT_REPAIRER_LACKS_ROOM :
-								   PGRAFT_REPAIRER_ASKS);
-	PgraftRepairMethod method;
 
-	enter(world, server, REPAIR_ASKS);
-	if (turn != PGRAFT_TURN_UNANSWERED || supervisor->unanswered_since == 0)
-		supervisor->unanswered_since = world->now;
-	if (turn == PGRAFT_TURN_NONE)
-		supervisor->next_poll = world->now + TICK_MS;
-	statistics[STAT_WAITS] += pgraft_turn_waits(turn);
-	method = pgraft_repair_method(turn, !supervisor->lacks_room, true,
-								  world->now - supervisor->unanswered_since);
-	if (method == PGRAFT_METHOD_WAIT || source == NULL)
-		return;
-	trace(world, "server %u acts on turn %s", server->id, pgraft_ha_turn_name(turn));
-	check_turn(world, server, turn);
-	supervisor->ends_at = world->now + supervisor->length;
-	statistics[STAT_NO_ROOM] += turn == PGRAFT_TURN_NO_ROOM;
-	if (method == PGRAFT_METHOD_BESIDE && supervisor->disk_is_small)
-		supervisor->lacks_room = true;
-	else if (method == PGRAFT_METHOD_BESIDE)
-		enter(world, server, REPAIR_COPIES);
-	else if (supervisor->length == 0)
-		replace_data(world, server, source, server->postgres.needed_repair == PGRAFT_HA_MEMBER_REWIND);
-	else
+	if (server->data.is_destroyed)
+		world->violation = "safety: data that is half replaced is started";
+	if (supervisor->is_stopped)
 	{
-		begin_fault(world, server, FAULT_CRASH, NEVER);
-		enter(world, server, REPAIR_REWRITES);
+		raft_time	started_at = world->now + draw(world, 100, 600);
+
+		server->until[FAULT_CRASH] = Max(server->until[FAULT_CRASH], started_at);
 	}
+	supervisor->is_stopped = false;
+	supervisor->input.server.exit = PGRAFT_EXIT_NONE;
+	return !is_down(world, server);
+}
+
+static void
+stop_server(World *world, Server *server)
+{
+	Supervisor *supervisor = &server->supervisor;
+
+	if (supervisor->policy.job.is_active && supervisor->policy.job.cause != PGRAFT_JOB_RESTART)
+		check_stop_for_repair(world, server);
+	if (!is_down(world, server))
+		shut_down(world, server, server->postgres.in_recovery ? 2 * TICK_MS : 300);
+	supervisor->is_stopped = true;
+	supervisor->input.server.exit = PGRAFT_EXIT_OTHER;
+}
+
+/* Performs the action, and sets its result.  Returns false if it continues in the next tick. */
+static bool
+perform(World *world, Server *server)
+{
+	Supervisor *supervisor = &server->supervisor;
+	const PgraftSupervisorAction *action = &supervisor->action;
+	PgraftSupervisorInput *input = &supervisor->input;
+	bool		is_overdue = world->now >= supervisor->acts_at +
+		(action->ms == PGRAFT_HOST_TIMEOUT ? TIMEOUT_MS : action->ms);
+	PgraftStopAnswer answer;
+
+	input->result = PGRAFT_ACTION_DONE;
+	switch (action->kind)
+	{
+		case PGRAFT_DO_WAIT:
+			return is_overdue || (!input->server.runs && !is_down(world, server));
+		case PGRAFT_DO_START:
+			return start_server(world, server);
+		case PGRAFT_DO_STOP:
+			stop_server(world, server);
+			return true;
+		case PGRAFT_DO_POLL:
+		case PGRAFT_DO_AWAIT_ROLE:
+		case PGRAFT_DO_CHECK_UPSTREAM:
+			poll_server(world, server);
+			return true;
+		case PGRAFT_DO_FETCH_SETTINGS:
+			input->result = PGRAFT_ACTION_FAILED;
+			return true;
+		case PGRAFT_DO_TAKE_TASK:
+			supervisor->has_task = true;
+			return true;
+		case PGRAFT_DO_END_TASK:
+		case PGRAFT_DO_EXIT:
+			if (supervisor->has_task)
+				end_task(world, server, action->succeeded);
+			supervisor->has_task = false;
+			return true;
+		case PGRAFT_DO_ASK_TURN:
+			supervisor->releases_turn = false;
+			input->turn = tell_leader(world, server, action->lacks_room ? PGRAFT_REPAIRER_LACKS_ROOM : PGRAFT_REPAIRER_ASKS);
+			statistics[STAT_WAITS] += pgraft_turn_waits(input->turn);
+			return input->turn != PGRAFT_TURN_NONE || is_overdue;
+		case PGRAFT_DO_WITHDRAW:
+			(void) tell_leader(world, server, PGRAFT_REPAIRER_DONE);
+			return true;
+		case PGRAFT_DO_ASK_TO_STOP:
+			answer = is_down(world, server) ? PGRAFT_STOP_GRANTED : ask_to_stop(world, server);
+			if (answer != PGRAFT_STOP_GRANTED)
+				input->result = answer == PGRAFT_STOP_WAIT ? PGRAFT_ACTION_LATER : PGRAFT_ACTION_FAILED;
+			return true;
+		default:
+			return perform_copy_action(world, server, is_overdue);
+	}
+}
+
+/* ----------------------------------------------------------------
+ * The process
+ * ----------------------------------------------------------------
+ */
+
+void
+replace_supervisor(World *world, Server *server, PgraftSupervisorMode mode)
+{
+	Supervisor *supervisor = &server->supervisor;
+
+	if (supervisor->has_task)
+		end_task(world, server, false);
+	supervisor->has_task = mode == PGRAFT_MODE_PERFORM;
+	supervisor->releases_turn |= supervisor->action.keeps_turn;
+	memset(&supervisor->policy, 0, sizeof(supervisor->policy));
+	memset(&supervisor->action, 0, sizeof(supervisor->action));
+	supervisor->input = (PgraftSupervisorInput) {.mode = mode};
+	supervisor->acts_at = world->now;
+}
+
+/* Steps the policy, and sets the time at which its action has an effect. */
+static void
+decide(World *world, Server *server)
+{
+	Supervisor *supervisor = &server->supervisor;
+	const PgraftSupervisorAction *action = &supervisor->action;
+
+	observe(world, server);
+	supervisor->releases_turn |= action->keeps_turn;
+	pgraft_supervisor_step(&supervisor->policy, &supervisor->input, &supervisor->action);
+	supervisor->acts_at = world->now;
+	supervisor->is_stalled = supervisor->is_copying = false;
+	if (action->kind == PGRAFT_DO_CHECK_CLONE || action->kind == PGRAFT_DO_CHECK_RESTART)
+		supervisor->acts_at += supervisor->has_task || supervisor->input.force ? server->task.checkpoint_ms : 0;
+	if (action->notices[PGRAFT_NOTICE_TURN] && action->method != PGRAFT_METHOD_WAIT)
+	{
+		trace(world, "server %u acts on turn %s", server->id, pgraft_ha_turn_name(supervisor->input.turn));
+		check_turn(world, server, supervisor->input.turn);
+		statistics[STAT_NO_ROOM] += supervisor->input.turn == PGRAFT_TURN_NO_ROOM;
+	}
+	if (action->refusal != PGRAFT_REPLACE_ALLOWED)
+	{
+		trace(world, "server %u keeps its data: %d", server->id, action->refusal);
+		statistics[STAT_REFUSED_REPAIRS]++;
+	}
+	if (world->plan == PLAN_REINIT)
+		aim_at_action(world, server);
+}
+
+/* Sometimes kills the supervisor, which has just completed an action.  Its service starts it again at once. */
+static void
+draw_kill(World *world, Server *server)
+{
+	Supervisor *supervisor = &server->supervisor;
+	PgraftSupervisorActionKind kind = supervisor->action.kind;
+	bool		is_idle = (kind == PGRAFT_DO_WAIT || kind == PGRAFT_DO_POLL) && supervisor->stage == REPAIR_NONE;
+
+	if (is_idle || kind == PGRAFT_DO_NOTHING || world->now < world->warm_at || world->now >= world->heal_at ||
+		(world->plan > PLAN_CHAOS && world->plan != PLAN_REINIT))
+		return;
+	supervisor_actions[kind]++;
+	if (!one_in(world, 20))
+		return;
+	trace(world, "the supervisor of server %u is killed after action %d", server->id, kind);
+	supervisor_kills[kind]++;
+	replace_supervisor(world, server, PGRAFT_MODE_RUN);
+}
+
+/* Tells the leader that the repair works or has ended, and derives the stage for the checks. */
+static void
+send_keepalive(World *world, Server *server)
+{
+	Supervisor *supervisor = &server->supervisor;
+	RepairStage stage = REPAIR_NONE;
+
+	if (world->now >= supervisor->next_keepalive && (supervisor->action.keeps_turn || supervisor->releases_turn))
+	{
+		int			turn = tell_leader(world, server,
+									   supervisor->action.keeps_turn ? PGRAFT_REPAIRER_WORKS : PGRAFT_REPAIRER_DONE);
+
+		supervisor->releases_turn = turn != PGRAFT_TURN_NONE && turn != PGRAFT_TURN_UNSUPPORTED;
+		supervisor->next_keepalive = world->now + KEEPALIVE_MS;
+	}
+	if (supervisor->is_stopped)
+		stage = REPAIR_REWRITES;
+	else if (supervisor->action.keeps_copy)
+		stage = REPAIR_COPIES;
+	else if (supervisor->action.keeps_turn || supervisor->releases_turn)
+		stage = REPAIR_STARTS;
+	else if (supervisor->policy.request.waits || supervisor->policy.job.is_active)
+		stage = REPAIR_ASKS;
+	if (supervisor->stage != stage)
+		supervisor->changed_at = world->now;
+	supervisor->stage = stage;
+}
+
+/* Returns whether an operator runs "pgraftctl rejoin" now, for data that no supervisor replaces. */
+static bool
+operator_rejoins(const World *world, const Server *server)
+{
+	return world->now % 500 == 0 && server->supervisor.input.mode == PGRAFT_MODE_RUN &&
+		server->executor.input.role == PGRAFT_HA_ROLE_REWIND &&
+		((server->returning.is_held && server->returning.may_discard) ||
+		 (server->data.is_restored && world->now >= world->heal_at + 2000));
 }
 
 void
 run_supervisor(World *world, Server *server)
 {
 	Supervisor *supervisor = &server->supervisor;
-	bool		is_stuck = server->executor.input.role == PGRAFT_HA_ROLE_REWIND && can_write(world, server);
-	const Server *source;
 
-	if (supervisor->server_runs != runs(world, server))
-		supervisor->changed_at = world->now;
-	supervisor->server_runs = runs(world, server);
-	if (supervisor->is_dead || suffers(world, server, FAULT_PAUSE) || world->now < supervisor->next_poll ||
-		(supervisor->stage == REPAIR_NONE && !is_stuck))
+	watch_server(world, server);
+	if (supervisor->is_dead || server->is_witness || suffers(world, server, FAULT_PAUSE))
 		return;
-	supervisor->next_poll = world->now + draw(world, POLL_MS / 2, POLL_MS);
-	source = is_stuck ? find_source(world, server) : NULL;
-	if (supervisor->stage >= REPAIR_COPIES)
-		(void) tell_leader(world, server, PGRAFT_REPAIRER_WORKS);
-	if (supervisor->stage == REPAIR_REWRITES)
+	if (operator_rejoins(world, server))
+		replace_supervisor(world, server, PGRAFT_MODE_REJOIN);
+	run_copier(world, server);
+	for (int n = 0; world->violation == NULL && world->now >= supervisor->acts_at && perform(world, server); n++)
 	{
-		/* the primary may have no lease without this member */
-		if (world->now >= supervisor->ends_at)
-			replace_data(world, server, server_of(world, world->document.primary), false);
+		if (supervisor->action.kind == PGRAFT_DO_EXIT)
+			replace_supervisor(world, server, PGRAFT_MODE_RUN);
+		draw_kill(world, server);
+		decide(world, server);
+		if (n == MAX_ACTIONS)
+			world->violation = "progress: a supervisor never waits";
 	}
-	else if (supervisor->stage == REPAIR_COPIES && source != NULL)
-	{
-		statistics[STAT_COPIES_BESIDE] += world->now >= supervisor->ends_at;
-		if (world->now >= supervisor->ends_at)
-			replace_data(world, server, source, false);
-	}
-	else if (supervisor->stage <= REPAIR_ASKS && is_stuck)
-	{
-		if (source != NULL || supervisor->stage == REPAIR_ASKS)
-			ask(world, server, source);
-	}
-	else if ((supervisor->stage != REPAIR_STARTS || server->postgres.is_started) &&
-			 (tell_leader(world, server, PGRAFT_REPAIRER_DONE) == PGRAFT_TURN_NONE || is_stuck ||
-			  world->document.format_version < PGRAFT_SINCE_REPAIR_TURNS))
-	{
-		supervisor->unanswered_since = 0;
-		enter(world, server, REPAIR_NONE);
-	}
+	send_keepalive(world, server);
 }

@@ -13,6 +13,7 @@
 #include "pgraft/relay_policy.h"
 #include "pgraft/restore_policy.h"
 #include "pgraft/role_policy.h"
+#include "pgraft/supervisor_policy.h"
 #include "pgraft/sync_policy.h"
 #include "pgraft/takeover.h"
 #include "pgraft/version.h"
@@ -77,6 +78,7 @@ typedef enum Plan
 	PLAN_UPGRADE,				/* a major upgrade, and the way back */
 	PLAN_RESTORE,				/* to a point in time */
 	PLAN_ARCHIVE,				/* a forced failover replays the archive */
+	PLAN_REINIT,				/* the primary fails while a standby is cloned */
 	PLAN_PROMOTION				/* it is slow, hangs, or meets a query */
 } Plan;
 
@@ -113,6 +115,7 @@ typedef enum Statistic
 	STAT_COPIES_BESIDE,
 	STAT_NO_ROOM,
 	STAT_DEAD_REPAIRERS,
+	STAT_REFUSED_REPAIRS,
 	STAT_RESTORES,
 	STAT_ROLLBACKS,
 	STAT_REFUSED_ROLLBACKS,
@@ -248,6 +251,10 @@ typedef struct Data
 	raft_time	checkpoint_at;	/* when that completes */
 	bool		is_restoring;	/* recovery has not reached its target */
 	PgraftRestoreRequest request;
+	bool		is_restored;	/* to a point in time */
+	bool		is_destroyed;	/* by a repair that has not ended */
+	int			requested_repair;	/* in the file of the repair request, */
+	uint64		requested_epoch;	/* which is missing if this is 0 */
 } Data;
 
 /* Times are by the world's clock. */
@@ -335,13 +342,26 @@ typedef enum RepairStage
 /* "pgraftctl run".  It outlives its server. */
 typedef struct Supervisor
 {
+	PgraftSupervisorPolicy policy;
+	PgraftSupervisorInput input;
+	PgraftSupervisorAction action;
+	raft_time	acts_at;		/* when that action has its effect */
+	bool		is_stalled;		/* a fault has delayed that */
+	bool		has_task;
+	bool		is_stopped;		/* its server, until it starts that again */
+	bool		releases_turn;
+	raft_time	next_keepalive;
+
+	/* its copies */
+	const struct Server *source;
+	Data		copy;			/* beside the data */
+	bool		is_copying;		/* in place */
+	raft_time	ends_at;		/* of either */
+	raft_time	length;
+	bool		disk_is_small;	/* a second copy does not fit */
+
+	/* for the plans and the checks */
 	RepairStage stage;
-	raft_time	next_poll;
-	raft_time	ends_at;		/* of the copy or the rewrite */
-	raft_time	length;			/* of either; 0 = next to nothing */
-	raft_time	unanswered_since;
-	bool		disk_is_small;	/* a second copy does not fit, */
-	bool		lacks_room;		/* and it has found that out */
 	bool		has_used_turn;
 	bool		is_dead;
 	raft_time	changed_at;		/* when the stage, is_dead or `server_runs`

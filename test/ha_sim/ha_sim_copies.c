@@ -1,0 +1,242 @@
+/*-------------------------------------------------------------------------
+ *
+ * ha_sim_copies.c
+ *	  Models the search for a source, rewinds and clones, and checks each replacement of a member's data.
+ *
+ * A clone takes the supervisor's `length`.  On a small disk it destroys the old data first.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "ha_sim.h"
+
+/* ----------------------------------------------------------------
+ * The checks
+ * ----------------------------------------------------------------
+ */
+
+void
+check_stop_for_repair(World *world, const Server *server)
+{
+	if (has_lease(world, server) && !server->supervisor.is_stalled)
+		world->violation = "safety: a repair stops the primary";
+	if (server->returning.has_returned)
+		check_discard(world, server, server->supervisor.source);
+}
+
+/* Checks the first change to the server's data.  `wal` is what will remain of the source. */
+static void
+check_replacement(World *world, const Server *server, Wal wal)
+{
+	bool		is_ordered = server->supervisor.input.mode != PGRAFT_MODE_RUN || server->supervisor.has_task;
+
+	if (server->data.is_destroyed)
+		return;
+	if (!is_down(world, server))
+		world->violation = "safety: the data of a running server is replaced";
+	if (server->returning.is_held && !is_ordered)
+		world->violation = "safety: held data is replaced without an operator";
+	if (server->data.is_restored && !is_ordered)
+		world->violation = "safety: restored data is replaced without an operator";
+	if (world->plan == PLAN_SOURCE && world->n_branches == 1)
+		world->violation = "calm: a member is repaired although the source has never forked";
+	if (is_in_winner(world, server) &&
+		common_wal(world, wal, world->acknowledged) < common_wal(world, server->data.wal, world->acknowledged))
+		world->violation = "safety: data is replaced although its source lacks an acknowledged commit";
+}
+
+/* ----------------------------------------------------------------
+ * The source
+ * ----------------------------------------------------------------
+ */
+
+/* Returns the epoch whose primary the other server says that it is or last was, or 0. */
+static uint64
+query_epoch(const World *world, const Server *server, const Server *other)
+{
+	const PgraftHaDocument *document = &other->worker.document;
+
+	if (other->cluster != server->cluster || !runs(world, other) ||
+		(other != server && !port_answers(world, server, other)))
+		return 0;
+	if (promoted_epoch(other) != 0)
+		return promoted_epoch(other);
+	return has_primary(document) && document->primary == other->id &&
+		other->data.wal_state.epoch == document->epoch ? document->epoch : 0;
+}
+
+/* Returns a primary with a lease, or else one without that is not older than `confirmed`, or NULL. */
+static const Server *
+find_primary(World *world, const Server *server, uint64 confirmed)
+{
+	const Server *fenced = NULL;
+
+	foreach_server(other, world)
+	{
+		uint64		epoch = query_epoch(world, server, other);
+
+		if (epoch != 0 && has_lease(world, other))
+			return other;
+		if (confirmed != 0 && epoch >= confirmed)
+		{
+			fenced = other;
+			confirmed = epoch;
+		}
+	}
+	return fenced;
+}
+
+static bool
+find_source(World *world, Server *server)
+{
+	Supervisor *supervisor = &server->supervisor;
+	PgraftSourceFacts *facts = &supervisor->input.source;
+	uint64		own_epoch = server->data.wal_state.epoch;
+	bool		is_host = world->document.phase == PGRAFT_HA_FOLLOWING;
+	const Server *source = is_host ? source_primary(world) :
+		find_primary(world, server, supervisor->action.needs_lease ? 0 : own_epoch);
+
+	if (source == NULL)
+		return false;
+	supervisor->source = source;
+	facts->epoch = is_host ? server->data.requested_epoch : query_epoch(world, server, source);
+	facts->covered_epoch = is_host ? own_epoch : facts->epoch;
+	facts->timeline = timeline_of(world, source);
+	facts->is_self = source == server;
+	return true;
+}
+
+/* Returns whether the source still answers for its epoch.  A host of a standby cluster's source has no id. */
+static bool
+source_answers(World *world, const Server *server)
+{
+	const Server *source = server->supervisor.source;
+
+	return source->id == 0 || query_epoch(world, server, source) == server->supervisor.input.source.epoch;
+}
+
+/* Like ctl_confirm_primary(). */
+static bool
+confirm_source(World *world, const Server *server, bool needs_lease)
+{
+	const Server *source = server->supervisor.source;
+
+	return source_answers(world, server) &&
+		(source->id == 0 || has_lease(world, source) || (!needs_lease && find_primary(world, server, 0) == NULL));
+}
+
+/* Like ctl_may_replace_data().  Otherwise sets the action's result. */
+static bool
+may_replace_data(World *world, Server *server)
+{
+	PgraftSupervisorInput *input = &server->supervisor.input;
+	PgraftReplacement replacement = {.own_epoch = server->data.wal_state.epoch};
+	PgraftReplaceVerdict verdict;
+
+	replacement.source_epoch = input->source.covered_epoch;
+	replacement.is_in_use = !is_down(world, server);
+	replacement.source_is_lost = replacement.own_epoch != 0 ? !source_answers(world, server) :
+		!confirm_source(world, server, false);
+	verdict = pgraft_judge_replacement(&replacement);
+	if (verdict != PGRAFT_REPLACE_ALLOWED)
+		input->result = verdict == PGRAFT_REPLACE_SOURCE_LOST ? PGRAFT_ACTION_SOURCE_LOST : PGRAFT_ACTION_REFUSED;
+	return verdict == PGRAFT_REPLACE_ALLOWED;
+}
+
+/* ----------------------------------------------------------------
+ * The data
+ * ----------------------------------------------------------------
+ */
+
+static void
+replace_data(World *world, Server *server, const Data *copy, Statistic method)
+{
+	trace(world, "server %u is %s", server->id, method == STAT_REWINDS ? "rewound" : "cloned");
+	check_replacement(world, server, copy->wal);
+	server->returning.has_returned = server->returning.is_held = false;
+	statistics[method]++;
+	copy_data(world, server, copy);
+}
+
+/* Begins a rewind or a clone of the stopped server. */
+static void
+begin_copy(World *world, Server *server, bool rewinds)
+{
+	Supervisor *supervisor = &server->supervisor;
+	const Server *source = supervisor->source;
+
+	supervisor->is_copying = true;
+	supervisor->ends_at = world->now + (rewinds ? 0 : supervisor->length);
+	if (rewinds && source->id != 0)
+		check_rewind(world, server, source);
+	if (!rewinds && !supervisor->disk_is_small)
+		return;
+	check_replacement(world, server, source->data.wal);
+	if (source->id != 0 && is_down(world, source) && !server->data.is_destroyed)
+		world->violation = "safety: data is destroyed although its source is dead";
+	server->data.is_destroyed = true;
+}
+
+/* Rewinds or clones the stopped server.  Returns false until that has ended. */
+static bool
+copy_in_place(World *world, Server *server, bool rewinds)
+{
+	Supervisor *supervisor = &server->supervisor;
+
+	if (!may_replace_data(world, server))
+		return true;
+	if (!supervisor->is_copying)
+		begin_copy(world, server, rewinds);
+	if (world->now < supervisor->ends_at)
+		return false;
+	if (confirm_source(world, server, false))
+		replace_data(world, server, &supervisor->source->data, rewinds ? STAT_REWINDS : STAT_CLONES);
+	else
+		supervisor->input.result = PGRAFT_ACTION_SOURCE_LOST;
+	return true;
+}
+
+void
+run_copier(World *world, Server *server)
+{
+	Supervisor *supervisor = &server->supervisor;
+
+	if (!supervisor->action.keeps_copy || supervisor->action.kind == PGRAFT_DO_COPY_BESIDE ||
+		supervisor->input.copy != PGRAFT_BESIDE_RUNNING || world->now < supervisor->ends_at)
+		return;
+	supervisor->copy = supervisor->source->data;
+	supervisor->input.copy = confirm_source(world, server, false) ? PGRAFT_BESIDE_COMPLETE : PGRAFT_BESIDE_FAILED;
+}
+
+bool
+perform_copy_action(World *world, Server *server, bool is_overdue)
+{
+	Supervisor *supervisor = &server->supervisor;
+
+	switch (supervisor->action.kind)
+	{
+		case PGRAFT_DO_FIND_SOURCE:
+			if (find_source(world, server))
+				return true;
+			supervisor->input.result = PGRAFT_ACTION_FAILED;
+			return is_overdue;
+		case PGRAFT_DO_CHECK_LEASE:
+			if (!confirm_source(world, server, true))
+				supervisor->input.result = PGRAFT_ACTION_FAILED;
+			return true;
+		case PGRAFT_DO_COPY_BESIDE:
+			supervisor->input.copy = supervisor->disk_is_small ? PGRAFT_BESIDE_NO_ROOM : PGRAFT_BESIDE_RUNNING;
+			supervisor->ends_at = world->now + supervisor->length;
+			return true;
+		case PGRAFT_DO_REWIND:
+		case PGRAFT_DO_CLONE:
+			return copy_in_place(world, server, supervisor->action.kind == PGRAFT_DO_REWIND);
+		case PGRAFT_DO_EXCHANGE:
+			replace_data(world, server, &supervisor->copy, STAT_COPIES_BESIDE);
+			return true;
+		default:
+			/* the other checks pass, and the rest changes no simulated file */
+			return true;
+	}
+}
