@@ -20,6 +20,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/version.h"
+
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "control/control.h"
@@ -29,6 +31,16 @@
 /* A restarted member withdraws this report a moment after it works. */
 #define REPORTS_RESTART \
 	"coalesce(m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ',')), false)"
+
+/* In place of an id: the task of a member that cannot be asked, because it has stopped for that task. */
+#define CURRENT_TASK "0"
+
+/* $1 is the member, and $2 the kind of task.  With older members, only the copy shows a reinit. */
+#define HAS_STOPPED_FOR_TASK \
+	"SELECT " CURRENT_TASK " WHERE $1::text = ANY (string_to_array(CASE $2::text WHEN 'restart' THEN " \
+	CTL_STATE_NUMBERS("restart") " ELSE " CTL_STATE_NUMBERS("reinit") " END, ','))" \
+	" OR $2 = 'reinit' AND " CTL_STATE_NUMBERS("format") "::int < %d" \
+	" AND current_setting('pgraft.member_clones', true)::json ->> $1 IS NOT NULL"
 
 /* A member of a rolling restart. */
 typedef struct Member
@@ -53,6 +65,8 @@ static int	run_maintenance(CtlOptions *options);
 static char *request_task(const CtlOptions *options, Request request);
 static void give_task(PGconn *connection, const CtlOptions *options, Request request, const char *id,
 					  const char *synchronous);
+static char *find_running_task(PGconn *connection, Request request, const char *id);
+static bool wait_for_other_restarts(PGconn *connection, const char *id, CtlWait *wait);
 static void wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
 							const char *task, const char *synchronous);
 static char *query_progress(PGconn *connection, const char *id);
@@ -248,10 +262,66 @@ give_task(PGconn *connection, const CtlOptions *options, Request request, const 
 		  const char *synchronous)
 {
 	const char *parameters[2] = {id, options->force ? "t" : "f"};
-	char	   *task = ctl_value(ctl_query(connection, task_queries[request], 2, parameters, CTL_OR_EXIT));
+	CtlWait		wait = ctl_begin_wait("the restart of another member", CTL_SECONDS(options->timeout_seconds),
+									  CTL_FAST_POLL_MS);
+	bool		stops = synchronous != NULL;
+	char	   *task = NULL;
 
+	while (!stops || (task = find_running_task(connection, request, id)) == NULL)
+	{
+		PGresult   *result = ctl_try_query(connection, task_queries[request], 2, parameters, CTL_USER_TIMEOUT);
+
+		if (PQresultStatus(result) == PGRES_TUPLES_OK)
+		{
+			task = ctl_value(result);
+			break;
+		}
+		if (!stops || !ctl_has_state(result, "55000") || !wait_for_other_restarts(connection, id, &wait))
+			exit(ctl_report(connection, result));
+		PQclear(result);
+	}
 	if (task != NULL)
 		wait_for_member(connection, options, id, task, synchronous);
+}
+
+/* Returns the id of the same restart or reinit if an earlier command has begun it, and otherwise NULL. */
+static char *
+find_running_task(PGconn *connection, Request request, const char *id)
+{
+	const char *kind = pgraft_task_kind_name(request == REQUEST_RESTART ? PGRAFT_TASK_RESTART : PGRAFT_TASK_REINIT);
+	const char *parameters[2] = {id, kind};
+	PGresult   *result = ctl_try_query(connection, "SELECT task FROM pgraft_node_task($1::int)"
+									   " WHERE kind = $2 AND state IN ('asked', 'begun')", 2, parameters, CTL_USER_TIMEOUT);
+	bool		is_away = ctl_has_state(result, "57P03");
+	char	   *task = ctl_value(result);
+
+	if (is_away)
+		task = ctl_value(ctl_try_query(connection, psprintf(HAS_STOPPED_FOR_TASK, PGRAFT_SINCE_TASK_TURNS),
+									   2, parameters, CTL_USER_TIMEOUT));
+	if (task != NULL)
+		ctl_progress("The %s of member %s has already begun, waiting for it ...\n", kind, id);
+	return task;
+}
+
+/* Waits while other members restart.  Returns true if there were any, and they are back in time. */
+static bool
+wait_for_other_restarts(PGconn *connection, const char *id, CtlWait *wait)
+{
+	bool		has_waited = false;
+
+	for (;;)
+	{
+		char	   *restarts = ctl_value(ctl_try_query(connection, "SELECT coalesce(" CTL_STATE_NUMBERS("restart") " <> $1, false)",
+													   1, &id, CTL_ANSWER_SECONDS));
+
+		if (restarts != NULL ? restarts[0] == 'f' : !has_waited)
+			return has_waited;
+		if (!ctl_keep_waiting(wait))
+			return false;
+		if (restarts == NULL)
+			ctl_reset(connection);
+		has_waited = true;
+	}
 }
 
 /* task: NULL = there is none, and the member should only work. */
@@ -266,10 +336,10 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 	do
 	{
 		PGresult   *result = ctl_try_query(connection,
-										   "SELECT ($2::bigint IS NULL OR t.task = $2::bigint AND t.state = 'done')"
+										   "SELECT ($2::bigint IS NULL OR $2 IN (t.task, " CURRENT_TASK ") AND t.state = 'done')"
 										   " AND ($3::boolean IS NULL OR t.works AND (m.synchronous OR NOT $3::boolean))"
 										   " AND ($2::bigint IS NOT NULL OR t.pending_restart OR NOT " REPORTS_RESTART "),"
-										   " CASE WHEN t.task = $2::bigint AND t.state = 'failed' THEN coalesce(t.reason, 'see its server log') END"
+										   " CASE WHEN $2 IN (t.task, " CURRENT_TASK ") AND t.state = 'failed' THEN coalesce(t.reason, 'see its server log') END"
 										   " FROM pgraft_node_task($1::int) t, pgraft_ha_member_list() m WHERE m.node_id = $1::int",
 										   3, parameters, CTL_ANSWER_SECONDS);
 		bool		works = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't';

@@ -29,6 +29,14 @@
 
 #define OUTCOME_MS 60000		/* the cluster aborts a switchover after 30 s */
 
+/*
+ * A row for each member: the epoch and its primary, the member's host and port, the number of switchovers,
+ * the target of a running one, and the phase.
+ */
+#define STATE_BEFORE \
+	"SELECT h.epoch, h.primary_id, m.host, m.port, " CTL_STATE_NUMBERS("switchovers") ", " \
+	CTL_STATE_NUMBERS("switchover_to") ", h.phase FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m"
+
 /* The requested change, and the member that received the request. */
 typedef struct Change
 {
@@ -36,10 +44,10 @@ typedef struct Change
 	const char *sql;
 	const char *target;			/* NULL = whoever is best */
 	bool		another;		/* the old primary again means that it failed */
-	PGresult   *before;			/* epoch, primary, host and port: a row for
-								 * each member */
+	PGresult   *before;			/* a result of STATE_BEFORE */
 	bool		is_step;		/* of a command that continues afterwards */
 	bool		accepts_loss;
+	const char *old_primary;
 } Change;
 
 static int	run_switchover(CtlOptions *options);
@@ -53,7 +61,8 @@ static void run_pause(PGconn *connection, const CtlOptions *options);
 static void run_resume(PGconn *connection, const CtlOptions *options);
 static void fail_over(PGconn *connection, const CtlOptions *options, const char *target);
 static void change_primary(PGconn *connection, Change *change);
-static void find_out(PGconn *lost, const Change *change);
+static bool join_switchover(PGconn *connection, Change *change);
+static void find_out(PGconn *lost, const Change *change, const char *condition);
 static void report_outcome(const Change *change, const char *primary);
 
 static const char *at = NULL;
@@ -88,7 +97,8 @@ const CtlCommand ctl_cmd_switchover = {
 	"30 seconds to load the pages that the primary uses, while clients continue to work.\n"
 	"With `pgraft.standby_sites`, a switchover to another site returns once its members are the "
 	"voters.  If the primary is at that site already, `--site` only waits for that change.\n"
-	"Any other change of the primary cancels a scheduled switchover.\n"
+	"Any other change of the primary cancels a scheduled switchover.  If you repeat the command after an interruption, it "
+	"reports the outcome of a switchover that is still running, or that has promoted `ID`.\n"
 	"`ID` is the number or the name of a member.",
 	.example = "switchover -h db1 node2 --at '2030-01-31 23:00 Europe/Berlin'",
 	.see = "[a second site](../deploy/second-site.md)",
@@ -354,7 +364,7 @@ run_resume(PGconn *connection, const CtlOptions *options)
 void
 ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *target, bool is_step)
 {
-	Change		change = {options, "SELECT pgraft_switchover($1::int)", target, true, NULL, is_step, false};
+	Change		change = {options, "SELECT pgraft_switchover($1::int)", target, true, NULL, is_step, false, ""};
 
 	/* while the target prewarms, the end of this program cancels the call */
 	PQclear(ctl_try_query(connection, "SET client_connection_check_interval = 100", 0, NULL, CTL_USER_TIMEOUT));
@@ -368,7 +378,7 @@ ctl_switch_over(PGconn *connection, const CtlOptions *options, const char *targe
 static void
 fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 {
-	Change		change = {options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", target, false, NULL, false, false};
+	Change		change = {options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", target, false, NULL, false, false, ""};
 
 	if (target != NULL && ctl_has_lost_majority(connection, target))
 	{
@@ -394,9 +404,13 @@ change_primary(PGconn *connection, Change *change)
 {
 	PGresult   *result;
 
-	change->before = ctl_query(connection,
-							   "SELECT h.epoch, h.primary_id, m.host, m.port"
-							   " FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m", 0, NULL, CTL_OR_EXIT);
+	change->before = ctl_query(connection, STATE_BEFORE, 0, NULL, CTL_OR_EXIT);
+	if (PQntuples(change->before) > 0)
+	{
+		change->old_primary = PQgetvalue(change->before, 0, 1);
+		if (change->another && join_switchover(connection, change))
+			return;
+	}
 	result = ctl_try_query(connection, change->sql, 1, &change->target,
 						   CTL_COMMAND_SECONDS + (change->another ? PGRAFT_PREWARM_WAIT_MS / 1000 : 0));
 	if (PQresultStatus(result) == PGRES_TUPLES_OK)
@@ -406,24 +420,56 @@ change_primary(PGconn *connection, Change *change)
 	{
 		if (change->accepts_loss)
 			(void) ctl_await_archive(connection);
-		find_out(connection, change);
+
+		/*
+		 * in the old epoch the command may still take effect, unless it was
+		 * aborted
+		 */
+		find_out(connection, change,
+				 psprintf("epoch > %s OR " CTL_STATE_NUMBERS("switchovers") "::bigint > %s", PQgetvalue(change->before, 0, 0),
+						  change->another && !PQgetisnull(change->before, 0, 4) ? PQgetvalue(change->before, 0, 4) : "NULL"));
 	}
 	else
 		exit(ctl_report(connection, result));
 }
 
+/* Reports the outcome of the same switchover, and returns true, if an earlier command has begun it. */
+static bool
+join_switchover(PGconn *connection, Change *change)
+{
+	const char *epoch = PQgetvalue(change->before, 0, 0);
+	const char *running_to = PQgetvalue(change->before, 0, 5);
+	const char *phase = PQgetvalue(change->before, 0, 6);
+	bool		is_running = running_to[0] != '\0' && (change->target == NULL || strcmp(change->target, running_to) == 0);
+	bool		is_done = change->target != NULL && strcmp(change->target, change->old_primary) == 0 &&
+		strcmp(phase, "steady") == 0;
+	const char *from = change->old_primary;
+
+	if (!is_running && !is_done)
+		return false;
+	if (strcmp(phase, "draining") != 0)
+		from = ctl_value(ctl_try_query(connection, "SELECT old_primary FROM pgraft_history WHERE epoch = $1::bigint"
+									   " AND cause = 'switchover'", 1, &epoch, CTL_USER_TIMEOUT));
+	if (from == NULL)
+		return false;
+	change->old_primary = from;
+	if (is_done)
+		report_outcome(change, change->target);
+	else
+		find_out(connection, change, psprintf(CTL_STATE_NUMBERS("switchovers") "::bigint >= %s", PQgetvalue(change->before, 0, 4)));
+	return true;
+}
+
 /*
- * From the server that we were connected to, which comes back as a standby, or from
- * another member: the primary, once that is settled in a newer epoch.  In the old one the
- * command may still take effect.
+ * Reports the primary, once a member has a settled one and fulfills the SQL condition.  That may be the
+ * server that we were connected to, which comes back as a standby.
  */
 static void
-find_out(PGconn *lost, const Change *change)
+find_out(PGconn *lost, const Change *change, const char *condition)
 {
 	CtlWait		wait = ctl_begin_wait("a member to name the new primary", OUTCOME_MS, CTL_SLOW_POLL_MS);
 	char	   *login = ctl_login_of(lost);
-	char	   *outcome = psprintf("SELECT primary_id FROM pg_stat_pgraft_ha WHERE phase = 'steady'"
-								   " AND epoch > %s", PQgetvalue(change->before, 0, 0));
+	char	   *outcome = psprintf("SELECT primary_id FROM pg_stat_pgraft_ha WHERE phase = 'steady' AND (%s)", condition);
 	char	   *primary;
 
 	do
@@ -447,8 +493,7 @@ find_out(PGconn *lost, const Change *change)
 static void
 report_outcome(const Change *change, const char *primary)
 {
-	bool		same = PQntuples(change->before) > 0 &&
-		strcmp(primary, PQgetvalue(change->before, 0, 1)) == 0;
+	bool		same = strcmp(primary, change->old_primary) == 0;
 
 	if (change->target != NULL ? atol(change->target) == atol(primary) : !same || !change->another)
 	{
