@@ -1,0 +1,99 @@
+# Copyright (c) 2026, pgraft contributors
+
+# restart and reinit take turns, and are checked again when they act.  A stopped checkpointer holds a reinit between
+# its request and the stop of its server.  Commands that are repeated wait for what the first one has begun.
+
+use strict;
+use warnings FATAL => 'all';
+
+use IPC::Run;
+use PgraftCtl qw(:DEFAULT %run);
+use PgraftRepairs qw(:backups);
+use PgraftSystem qw(exit_code);
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+set_up('turns');
+$cluster->expect_failovers(switchover => 1, operator => 1);
+succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
+succeeds([ 'join', join_options($_) ], qr/Member $_/, "join of member $_") for 2, 3;
+supervise(3);
+
+second_command();
+simultaneous_restarts();
+changes_of_primary();
+done_testing();
+
+sub command
+{
+	my ($id, @words) = @_;
+
+	return [ @words, '--yes', '-D', $data{$id} ];
+}
+
+# Starts pgraftctl.  Returns a function that waits for it, and returns its exit code and output.
+sub begin
+{
+	my ($command, $awaited) = @_;
+	my $said = '';
+	my $run = IPC::Run::start([ 'pgraftctl', @$command ], '<', \'', '>&', \$said);
+
+	$run->pump while $awaited && $said !~ $awaited && $run->pumpable;
+	return sub { $run->finish; return exit_code($?) . " $said"; };
+}
+
+sub second_command
+{
+	$cluster->wait_stable(primary => 1);
+	my $checkpointer = $cluster->worker_pid(1, 'checkpointer');
+
+	$cluster->query(1, 'SELECT pgraft_pause()');
+	kill('STOP', $checkpointer);
+	my $task = $cluster->query(3, 'SELECT pgraft_reinit_node(2)');
+
+	refused(command(1, 'restart', 3), 1, qr/needed until the restart, re-clone or repair of another member/, 'restart during the turn of another member');
+	refused(command(1, 'switchover', 2), 1, qr/the target is being re-cloned/, 'switchover to a member that is about to stop');
+	my $finish = begin(command(3, 'reinit', 2), qr/already begun/);
+
+	kill('CONT', $checkpointer);
+	like($finish->(), qr/^0 .*Done: member 2 has a new copy/s, 'a repeated reinit waits for the first one');
+	is($cluster->query(1, 'SELECT task FROM pgraft_node_task(2)'), $task, 'a repeated reinit makes no second copy');
+	$cluster->query(1, 'SELECT pgraft_resume()');
+	return;
+}
+
+sub simultaneous_restarts
+{
+	$cluster->wait_stable(primary => 1);
+	my $offset = -s "$data{1}.log";
+
+	like($_->(), qr/^0 .*was restarted/s, 'each of two simultaneous restarts succeeds') for map { begin(command(1, 'restart', $_)) } 2, 3;
+	is(join(', ', slurp_file("$data{1}.log", $offset) =~ /(may stop for a task|task has ended)/g),
+		join(', ', ('may stop for a task', 'task has ended') x 2),
+		'the second restart begins when the first member is back');
+	return;
+}
+
+# Member 3 has begun its reinit, and its supervisor is frozen before it can stop the server.
+sub changes_of_primary
+{
+	$cluster->wait_stable(primary => 1);
+	my $checkpointer = $cluster->worker_pid(1, 'checkpointer');
+	my $postmaster = $cluster->postmaster(3);
+
+	$cluster->query(3, $_) for 'ALTER SYSTEM SET pgraft.failover_priority = 90', 'SELECT pg_reload_conf()';
+	kill('STOP', $checkpointer);
+	$cluster->query(3, 'SELECT pgraft_reinit_node(3)');
+	$cluster->wait_until('the reinit waits for a checkpoint', sub { $cluster->ask(1, 'SELECT 1 FROM pg_stat_progress_basebackup') });
+	kill('STOP', $run{3});
+	kill('CONT', $checkpointer);
+	succeeds(command(1, 'switchover'), qr/member 2 is the primary/, 'a switchover passes over the preferred member, which is about to stop');
+	$cluster->wait_stable(primary => 2);
+	succeeds(command(3, 'switchover', 2), qr/Done: member 2 is the primary/, 'a repeated switchover');
+
+	is($cluster->query(3, 'SELECT pgraft_failover(3, true)'), 3, 'a failover may choose a member that is about to stop');
+	kill('CONT', $run{3});
+	$cluster->eventually_is(3, q{SELECT state = 'failed' AND reason ~ 'primary' FROM pgraft_node_task(3)}, 't', 'that cancels the task, with a reason');
+	is($cluster->postmaster(3), $postmaster, 'the new primary keeps running');
+	return;
+}

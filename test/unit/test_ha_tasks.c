@@ -1,0 +1,121 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_ha_tasks.c
+ *	  The table of src/policy/tasks.c: whether member 2 may stop for a restart or a reinit.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/policy.h"
+#include "pgraft/version.h"
+
+#include "ha_fixture.h"
+#include "raft_fixture.h"
+#include "tap.h"
+
+#define SELF 2
+#define STEP_MS 100
+
+/*
+ * `members` has a letter for each id: up, down, frozen, has a task, is repaired, is a witness, or is being
+ * replaced (x).  Member 1 is the primary, unless member 2 was promoted (p) or a switchover runs (s).
+ */
+typedef struct Row
+{
+	const char *name;
+	const char *members;
+	int			k;
+	PgraftStopObstacle restart;
+	PgraftStopObstacle reinit;
+} Row;
+
+static const Row rows[] = {
+	{"three members", "uuu", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NONE},
+	{"three, one down", "uud", 1, PGRAFT_OBSTACLE_VOTE, PGRAFT_OBSTACLE_VOTE},
+	{"three, one frozen", "uuf", 1, PGRAFT_OBSTACLE_VOTE, PGRAFT_OBSTACLE_VOTE},
+	{"three, another task", "uut", 0, PGRAFT_OBSTACLE_OTHER_TURN, PGRAFT_OBSTACLE_OTHER_TURN},
+	{"three, a repair", "uur", 1, PGRAFT_OBSTACLE_OTHER_TURN, PGRAFT_OBSTACLE_OTHER_TURN},
+	{"three, a replacement", "uux", 1, PGRAFT_OBSTACLE_REPLACEMENT, PGRAFT_OBSTACLE_REPLACEMENT},
+	{"no majority", "dud", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NO_PRIMARY},
+	{"a promotion", "upu", 1, PGRAFT_OBSTACLE_CHOSEN, PGRAFT_OBSTACLE_CHOSEN},
+	{"a switchover", "suu", 1, PGRAFT_OBSTACLE_PRIMARY_CHANGES, PGRAFT_OBSTACLE_PRIMARY_CHANGES},
+	{"two members", "uu", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NONE},
+	{"two and a witness", "uuw", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NONE},
+	{"five, another task", "uutuu", 2, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NONE},
+	{"five, another task, k = 1", "uutuu", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_OTHER_TURN},
+	{"five, another task, k = 3", "uutuu", 3, PGRAFT_OBSTACLE_OTHER_TURN, PGRAFT_OBSTACLE_OTHER_TURN},
+	{"five, two other tasks", "uuttu", 2, PGRAFT_OBSTACLE_OTHER_TURN, PGRAFT_OBSTACLE_OTHER_TURN},
+	{"five, one down, k = 1", "uuduu", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_COPY},
+	{"five, the primary down", "duuuu", 2, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NO_PRIMARY},
+	{"five, a replacement", "uuuux", 2, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NONE},
+	{"five, two replacements", "uuuxx", 1, PGRAFT_OBSTACLE_REPLACEMENT, PGRAFT_OBSTACLE_REPLACEMENT}
+};
+
+static void
+make_document(const Row *row, int kind)
+{
+	begin_alone((int) strcspn(row->members, "wx"));
+	document.format_version = PGRAFT_SINCE_TASK_TURNS;
+	document.primary = row->members[SELF - 1] == 'p' ? SELF : 1;
+	document.switchover_from = row->members[0] == 's';
+	document.sync.k = row->k;
+	document.sync.n = row->k > 0 ? document.n_members : 1;
+	for (uint32 i = 0; row->members[i] != '\0'; i++)
+	{
+		document.sync.members[i] = i + 1;
+		if (row->members[i] == 't' || i + 1 == SELF)
+			document.members[i].task = kind;
+		else if (row->members[i] == 'r')
+			document.members[i].repair_turn = PGRAFT_TURN_IN_PLACE;
+		else if (row->members[i] == 'x')
+			document.replacements[document.n_replacements++] = (PgraftHaReplacement) {.id = i + 1, .role = RAFT_VOTER};
+	}
+}
+
+/* Returns whether the task is cancelled for that obstacle in time, or granted if there is none. */
+static bool
+decides(const Row *row, int kind, bool is_forced, PgraftStopObstacle expected)
+{
+	Cluster    *cluster = cluster_create(1);
+	uint32		n_voters = (uint32) strcspn(row->members, "x");
+	PgraftPolicy policy = {0};
+	PgraftPolicyActions actions = {0};
+	PgraftPolicyInput input = {.document = &document, .loaded = true, .election_timeout = 1000};
+
+	cluster_start(cluster, (int) n_voters);
+	make_document(row, kind);
+	input.raft = cluster->nodes[SELF].raft;
+	input.server.task = (PgraftStopRequest) {1, kind, is_forced, is_forced && document.primary == SELF};
+	for (raft_time ms = 0; ms <= PGRAFT_TASK_TURN_MS && actions.stop.answer == PGRAFT_STOP_WAIT; ms += STEP_MS)
+	{
+		input.now = input.clock = cluster->now + 10000 + ms;
+		input.n_peers = 0;
+		for (uint32 id = 1; id <= n_voters; id++)
+		{
+			char		state = row->members[id - 1];
+			PgraftPolicyPeer peer = {.id = id, .up = state != 'd', .last_frame = state == 'f' ? 1 : input.now};
+
+			if (id != SELF)
+				input.peers[input.n_peers++] = peer;
+		}
+		pgraft_policy_step(&policy, &input, &actions);
+	}
+	cluster_destroy(cluster);
+	return actions.stop.obstacle == expected &&
+		actions.stop.answer == (expected == PGRAFT_OBSTACLE_NONE ? PGRAFT_STOP_GRANTED : PGRAFT_STOP_CANCELLED);
+}
+
+int
+main(void)
+{
+	for (const Row *row = rows; row < rows + lengthof(rows); row++)
+	{
+		ok(decides(row, PGRAFT_TASK_RESTART, false, row->restart), "restart: %s", row->name);
+		ok(decides(row, PGRAFT_TASK_REINIT, false, row->reinit), "reinit: %s", row->name);
+		ok(decides(row, PGRAFT_TASK_RESTART, true, PGRAFT_OBSTACLE_NONE), "forced restart: %s", row->name);
+	}
+	return tap_done();
+}
