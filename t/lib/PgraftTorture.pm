@@ -82,13 +82,13 @@ sub choose
 
 # Options: area, network, programs (the build directory), minutes, check_minutes,
 # seed, servers, sites (as in PgraftCluster; they are standby sites), only (names of faults), life (names of parts), disable,
-# power (as in PgraftCluster), is_supervised, takeovers, aged
+# power (as in PgraftCluster), is_supervised, takeovers, aged, machines (how many servers there can be)
 sub new
 {
 	my ($class, %options) = @_;
 
 	srand($options{seed});
-	my @later = $options{sites} ? () : ($options{servers} + 1 .. MOST_SERVERS);
+	my @later = $options{sites} ? () : ($options{servers} + 1 .. $options{machines} // MOST_SERVERS);
 	my $self = $class->SUPER::new(
 		%options, ctl => 1, nodes => $options{servers}, later => \@later, name => 'torture', disk_faults => 1,
 		aged => $options{aged} && { PgraftCluster::Aged::ALL_PARTS, archive => 0 },    # PgraftArchive has one that can fail
@@ -129,8 +129,7 @@ sub prepare_first_member
 		$node->run('pg_checksums', '--enable', '-D', $node->data_dir);
 		$self->start(1);
 	}
-	$self->{conf} .= "max_prepared_transactions = 50\nwal_keep_size = '256MB'\n"
-	  . join('', PgraftWorkload::configuration($self)) . "pgraft.developer_disable = '$self->{disable}'\n";
+	$self->{conf} .= "max_prepared_transactions = 50\n" . $self->settings . "pgraft.developer_disable = '$self->{disable}'\n";
 	$self->{conf} .= "pgraft.standby_sites = on\n" if $self->{sites};
 	$self->SUPER::prepare_first_member;
 
@@ -138,6 +137,8 @@ sub prepare_first_member
 	$self->run('sync', map { $node->data_dir . "/$_" } qw(postgresql.conf pg_hba.conf));
 	return;
 }
+
+sub settings { my ($self) = @_; return "wal_keep_size = '256MB'\n" . PgraftWorkload::configuration($self); }
 
 sub make_member
 {
@@ -179,13 +180,19 @@ sub query
 	return $ok ? $out : croak "server $id: $sql: $errors";
 }
 
+sub plan
+{
+	my ($self) = @_;
+
+	return sprintf('%d servers%s, %g minutes%s', scalar $self->ids, $self->{sites} ? ' at two sites' : '', $self->{minutes}, $self->{aged} ? ', aged' : '');
+}
+
 sub run_all
 {
 	my ($self) = @_;
 	my $disabled = $self->{disable} ne '' ? ", without $self->{disable}" : '';
 
-	printf "torture: seed %d, %d servers%s, %g minutes%s%s\n", $self->{seed}, scalar $self->ids, $self->{sites} ? ' at two sites' : '',
-	  $self->{minutes}, $self->{aged} ? ', aged' : '', $disabled;
+	printf "torture: seed %d, %s%s\n", $self->{seed}, $self->plan, $disabled;
 	my $passed = eval { $self->run_segments; 1; };
 	if (!$passed)
 	{
@@ -244,8 +251,7 @@ sub start_clients
 	my $primary = $self->wait_primary;
 
 	$self->{clients} = [];
-	$self->query($primary, join(';', map { "INSERT INTO registers VALUES ('$segment.r$_', 'first-$segment.r$_')" } 0 .. KEYS - 1));
-	$self->{registers_since} = int(time() * 1e6);
+	$self->create_registers($primary);
 	$self->start_client('set', "$segment.set$_") for 1 .. SET_CLIENTS;
 	$self->start_client('registers', "$segment.register$_") for 1 .. REGISTER_CLIENTS;
 	$self->start_client('registers', "$segment.reader$_", '--read-only') for 1 .. READERS;
@@ -257,6 +263,15 @@ sub start_clients
 	{
 		$self->wait_until("$client->{prefix} writes", sub { $client->acknowledged > 0 });
 	}
+	return;
+}
+
+sub create_registers
+{
+	my ($self, $primary) = @_;
+
+	$self->query($primary, join(';', map { "INSERT INTO registers VALUES ('$_', 'first-$_')" } map { "s$self->{segment}.r$_" } 0 .. KEYS - 1));
+	$self->{registers_since} = int(time() * 1e6);
 	return;
 }
 
@@ -287,13 +302,13 @@ sub start_client
 	my ($self, $kind, $prefix, @options) = @_;
 	my $is_set = $kind eq 'set';
 
-	push @options, $is_set ? ('--table', 'writes', '--retry-pause', 20) : ('--mode', $kind, '--seed', int(rand(1_000_000)));
+	unshift @options, $is_set ? ('--table', 'writes', '--retry-pause', 20) : ('--mode', $kind, '--seed', int(rand(1_000_000)));
 	push @options, '--keys', KEYS, '--key-prefix', "s$self->{segment}.r" if $kind eq 'registers';
 	my $client = PgraftWriter->new(
 		program => $is_set ? $self->built('bench/writer') : "$self->{programs}/torture/torture_client",
 		file => "$self->{directory}/$prefix",
 		prefix => $prefix,
-		options => [ @options, '--pause', 25, '--connect-timeout', 200, '--answer-timeout', 1000 ],
+		options => [ '--pause', 25, '--connect-timeout', 200, '--answer-timeout', 1000, @options ],
 		servers => [ map { [ $_, $self->client_connection($_) . " target_session_attrs=read-write application_name=$prefix" ] } $self->ids ]);
 
 	$client->{kind} = $kind;

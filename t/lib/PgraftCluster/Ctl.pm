@@ -36,6 +36,15 @@ sub form_with_ctl
 # Runs "pgraftctl join" at server $from, or without one "pgraftctl init".  @options are added.
 sub make_member
 {
+	my ($self, $id, @arguments) = @_;
+	my @command = $self->prepare_member($id, @arguments);
+
+	return $self->timed($self->at($id), $self->node($id)->program('pgraftctl'), @command);
+}
+
+# Prepares a machine for make_member(), and returns the arguments of pgraftctl.
+sub prepare_member
+{
 	my ($self, $id, $from, @options) = @_;
 	my $node = $self->node($id);
 
@@ -55,9 +64,8 @@ sub make_member
 		  "host=$other->{address} port=$other->{port} user=" . getpwuid($>) . " passfile=$self->{passfile}";
 	}
 	$self->{passfile} //= $node->data_dir . '.superuser.pgpass';
-	$self->timed($self->at($id), $node->program('pgraftctl'), $from ? 'join' : 'init', '-D', $node->data_dir,
+	return ($from ? 'join' : 'init', '-D', $node->data_dir,
 		'--node-id', $id, '--port', $self->port($id), '--pg-port', $node->port, '--socket-directory', $node->host, @options);
-	return;
 }
 
 # Gives the first member what the others then have as its clones.  Clients need no password.
