@@ -9,7 +9,7 @@
 #	FRESH=N	seeds that no run before has seen, in "make test-full"
 #	REST=1	"make test-full" leaves out what "make test" runs
 #	TAP=... SCHEDULE=... SHARD=1/2	which TAP files: see scripts/run-tests
-#	MINUTES=N	of "make torture"; SEED, SERVERS, FAULTS, AGED: see scripts/torture
+#	MINUTES=N	of "make torture"; STEPS, LAYOUT, SEED, SERVERS, FAULTS, AGED: see scripts/torture
 #	FUZZ_SECONDS=N FUZZ=...	how long, and which targets, in "make fuzz"
 #	COPT=-Werror	warnings are errors (lint and CI do this)
 #	DESTDIR=...	the root for install, uninstall and installcheck
@@ -36,7 +36,6 @@ FIRST ?= 1
 FRESH ?= 20
 BUILD ?= build
 FUZZ_SECONDS ?= 60
-MINUTES ?= 30
 
 ifneq ($(and $(SRC),$(filter-out all install% uninstall% clean distclean help $(BUILD)/% %.so %.a,$(MAKECMDGOALS))),)
 $(error run "make $(MAKECMDGOALS)" in $(SRC); all, install, installcheck, uninstall and clean work here)
@@ -165,6 +164,7 @@ help:
 #:   make test-full              "make test", all other clusters, timers, other programs, all seeds and the model (installs those programs)
 #:   make test-release           what a release must pass besides CI (as root); PARTS=--list, PARTS="cassert older"
 #:   make torture MINUTES=N      random faults on an HA cluster; nothing may be lost; SEED=N SERVERS=3
+#:   make torture STEPS=N        random commands of operators that meet faults; SEED=N LAYOUT="three five witness"
 #:   make test-power             real power cuts during init, join, repairs and upgrades; needs root; SEED=N
 #:   make bench                  benchmarks (bench/README.md)
 #:
@@ -657,7 +657,7 @@ postgres-suites: all
 	@FILE_SECONDS=2400 $(RUN_TESTS) tap
 
 torture: all $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT)
-	@exec env PG_CONFIG="$(PG_CONFIG)" MINUTES="$(MINUTES)" scripts/torture
+	@exec env PG_CONFIG="$(PG_CONFIG)" scripts/torture
 
 test-run:
 	@$(MAKE) --no-print-directory -s -j$$(nproc) build-tests

@@ -104,11 +104,11 @@ sub one_of
 	die 'not reached';
 }
 
-# the primary as of the last time that all was well, or now and then another
+# {victim} if that is set; else the primary as of the last time that all was well, or now and then another
 sub victim
 {
 	my ($lab, $state) = @_;
-	my $id = rand() < 0.7 ? $lab->{primary} : standby($lab);
+	my $id = $lab->{victim} // (rand() < 0.7 ? $lab->{primary} : standby($lab));
 
 	harm($lab, $state // 'impaired', $id);
 	return $id;

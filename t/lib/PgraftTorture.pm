@@ -142,9 +142,9 @@ sub settings { my ($self) = @_; return "wal_keep_size = '256MB'\n" . PgraftWorkl
 
 sub make_member
 {
-	my ($self, $id, $from) = @_;
+	my ($self, $id, $from, @options) = @_;
 
-	return $self->SUPER::make_member($id, $from, $self->{sites} ? ('--site', $self->site_of($id)) : ());
+	return $self->SUPER::make_member($id, $from, @options, $self->{sites} ? ('--site', $self->site_of($id)) : ());
 }
 
 # Also prints each slow wait, which explains a round that settles late.

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # Short runs of the torture test (scripts/torture), each with its own cluster.  A few
-# faults of each kind lose no data.  If the guard against false acknowledgements or the
+# faults of each kind lose no data, and neither do operators' commands.  If the guard against false acknowledgements or the
 # fence is off, the test detects the failure.  If a run is ended from outside, no server
 # stays behind, not even a frozen one.
 # Runs alone: it has the product's timeouts.
@@ -33,6 +33,10 @@ like($said, qr/lacks acknowledged rows|two-phase transactions in another state/,
 ($passed, $said) = torture(FAULTS => 'worker', LIFE => '', SEED => 12, DISABLE => 'fence', %until_failure);
 ok(!$passed, 'a run without the fence fails');
 like($said, qr/answered reads after their lease/, 'a run without the fence reports a deposed primary that answers reads') or diag($said);
+
+($passed, $said) = torture(SEED => 1, walk => [ 'witness', 4 ]);
+ok($passed, "a few operators' commands lose nothing, and need no person") or diag($said);
+like($said, qr/4 steps in .*with a fault or Ctrl-C.*with a second command.*healthy by itself/s, 'the run reports what its steps met');
 
 end_from_outside();
 done_testing();
@@ -86,6 +90,7 @@ sub servers
 sub start
 {
 	my (%environment) = @_;
+	my $walk = delete $environment{walk} // [];
 	my $directory = PostgreSQL::Test::Utils::tempdir_short();
 	my $child;
 
@@ -99,7 +104,7 @@ sub start
 		$ENV{MINUTES} = 0.5;
 		$ENV{AGED} = 0;
 		@ENV{ keys %environment } = values %environment;
-		PgraftNamespaces::run_again("$ENV{PGRAFT_SOURCE}/scripts/torture");
+		PgraftNamespaces::run_again("$ENV{PGRAFT_SOURCE}/scripts/torture", @$walk);
 	}
 	return ($out, $child, $directory);
 }

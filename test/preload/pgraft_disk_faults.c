@@ -74,6 +74,10 @@ typedef struct Control
 
 	/* written here, too */
 	int64_t		startup_syncs;	/* syncs of PostgreSQL's startup process */
+
+	/* written by the test */
+	int64_t		stall_checkpoints;	/* no checkpoint or restartpoint ends
+									 * while this is not 0 */
 } Control;
 
 static void set_up(void) __attribute__((constructor));
@@ -83,6 +87,7 @@ static int	file_name(int fd, char *path);
 static int	is_below(const char *path);
 static int	is_wal(int fd);
 static int	is_snapshot(int fd);
+static int	is_checkpoint_file(int fd);
 static int	is_startup_process(void);
 static int	copies_server(void);
 static int	before_sync(int fd);
@@ -216,6 +221,15 @@ is_snapshot(int fd)
 		strstr(path, ".tmp/") != NULL;
 }
 
+/* Is it the temporary file that each checkpoint and restartpoint flushes? */
+static int
+is_checkpoint_file(int fd)
+{
+	char		path[PATH_MAX];
+
+	return file_name(fd, path) > 0 && strstr(path, "/replorigin_checkpoint.tmp/") != NULL;
+}
+
 /* PostgreSQL overwrites the program's name with the title of the process. */
 static int
 is_startup_process(void)
@@ -255,6 +269,8 @@ before_sync(int fd)
 		__sync_fetch_and_sub(&control->waiting, 1);
 	}
 	while (control->stall_wal && is_wal(fd))
+		sleep_ns(POLL_NS);
+	while (control->stall_checkpoints && is_checkpoint_file(fd) && !is_startup_process())
 		sleep_ns(POLL_NS);
 	if (control->delay_ms > 0)
 		sleep_ns((long) control->delay_ms * 1000000L);
