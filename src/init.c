@@ -75,6 +75,7 @@ _PG_init(void)
 	pgraft_ha_define_member_state();
 	pgraft_define_ready_slots();
 	pgraft_define_verifier_lookup();
+	pgraft_define_removal_settings();
 	pgraft_define_pooled_sessions();
 	define_settings();
 

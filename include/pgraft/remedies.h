@@ -28,6 +28,8 @@
 #define PGRAFT_REMEDY_BECOME_MEMBER "pgraft_become_member"
 #define PGRAFT_REMEDY_JOIN_AGAIN "pgraft_join_again"
 #define PGRAFT_REMEDY_REMOVE_LOST "pgraft_remove_lost"
+#define PGRAFT_REMEDY_KEEP_MAJORITY "pgraft_keep_majority"
+#define PGRAFT_REMEDY_KEEP_COMMITS "pgraft_keep_commits"
 #define PGRAFT_REMEDY_RESTORE_MAJORITY "pgraft_restore_majority"
 #define PGRAFT_REMEDY_AWAIT_PRIMARY "pgraft_await_primary"
 #define PGRAFT_REMEDY_START_MEMBER "pgraft_start_member"

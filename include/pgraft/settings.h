@@ -131,4 +131,7 @@ extern char *pgraft_storage_directory(void);
 /* Returns how many of max_worker_processes are left beside the workers that HA mode cannot do without. */
 extern int	pgraft_spare_workers(void);
 
+/* Defines the settings of src/sql/removal.c. */
+extern void pgraft_define_removal_settings(void);
+
 #endif							/* PGRAFT_SETTINGS_H */

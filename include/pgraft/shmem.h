@@ -232,7 +232,7 @@ typedef enum PgraftRequestKind
 	PGRAFT_REQUEST_READ_BARRIER,	/* returns once this member has applied
 									 * everything committed before the call */
 	PGRAFT_REQUEST_ADD_MEMBER,	/* data = struct raft_member */
-	PGRAFT_REQUEST_REMOVE_MEMBER,	/* argument = id */
+	PGRAFT_REQUEST_REMOVE_MEMBER,	/* argument = id, argument2 = flags (removal.h) */
 	PGRAFT_REQUEST_UPDATE_MEMBER,	/* data = struct raft_member */
 	PGRAFT_REQUEST_PROMOTE_MEMBER,	/* argument = id */
 	PGRAFT_REQUEST_TRANSFER,	/* argument = id, 0 = best */
@@ -242,7 +242,7 @@ typedef enum PgraftRequestKind
 								 * last; reply = records of
 								 * PgraftLogReadRecord */
 	PGRAFT_REQUEST_CHANGE_MEMBERS,	/* data = array of struct raft_change; all
-									 * of them or none */
+									 * of them or none; argument2 = flags (removal.h) */
 	PGRAFT_REQUEST_WHO_IS,		/* between members only (sponsor.c); argument
 								 * = id */
 	PGRAFT_REQUEST_RECOVER,		/* local: a new cluster of this member alone */
@@ -295,7 +295,9 @@ typedef enum PgraftResult
 	PGRAFT_RESULT_NOT_ALONE,	/* 55000 recovery of a cluster that works */
 	PGRAFT_RESULT_REFUSED,		/* 55000 a member does not do its task, detail
 								 * says why */
-	PGRAFT_RESULT_AWAY			/* 57P03 the target member does not answer */
+	PGRAFT_RESULT_AWAY,			/* 57P03 the target member does not answer */
+	PGRAFT_RESULT_LOSES_MAJORITY,	/* 55000 a removal is refused */
+	PGRAFT_RESULT_LOSES_COMMITS /* 55000 the same */
 } PgraftResult;
 
 typedef struct PgraftCall

@@ -49,6 +49,8 @@ static const OwnerRule rules[] = {
 	{"pgraft.initial_cluster", PGRAFT_SETTING_PGRAFT, BY_MEMBERSHIP},
 	{PGRAFT_SETTINGS_REVISION, PGRAFT_SETTING_PGRAFT, NULL},
 	{"pgraft.member_*", PGRAFT_SETTING_PGRAFT, NULL},
+	{"pgraft.force_removal", PGRAFT_SETTING_PGRAFT, "Set it only in the session that removes a member."},
+	{"pgraft.replace_member", PGRAFT_SETTING_PGRAFT, NULL},
 	{"pgraft.developer_*", PGRAFT_SETTING_MEMBER, "It is for tests, and disables mechanisms that keep data safe."},
 	{"pgraft.node_id", PGRAFT_SETTING_MEMBER, BY_MEMBERSHIP},
 	{"pgraft.name", PGRAFT_SETTING_MEMBER, BY_MEMBERSHIP},

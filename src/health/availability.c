@@ -25,6 +25,7 @@
 
 static char *describe_time(int64 time);
 static void find_missing_promotion(HealthContext *context);
+static void append_removed_members(StringInfo names, const PgraftHaDocument *document);
 static void find_missing_reports(HealthContext *context);
 static bool is_candidate(const HealthContext *context, const PgraftHaMember *member, bool delayed);
 static raft_time failover_timeout(const HealthContext *context);
@@ -87,10 +88,31 @@ find_missing_reports(HealthContext *context)
 		else if (pgraft_health_is_manual(document, member))
 			has_manual = true;
 	}
+	append_removed_members(&names, document);
 	finding = FIND(context, has_manual ? "manual_failover" : "reports_missing", 0, NUMBER(document->epoch),
 				   names.len > 0 ? names.data : "no member");
 	if (context->status.advice.kind == PGRAFT_ADVICE_FORCE)
 		finding->hint = pgraft_advice_hint(&context->status);
+}
+
+/* Appends the members that still count in a sync set, but can never report. */
+static void
+append_removed_members(StringInfo names, const PgraftHaDocument *document)
+{
+	List	   *ids = NIL;
+	ListCell   *cell;
+
+	for (int i = 0; i < document->sync.n + document->next_sync.n; i++)
+	{
+		uint32		id = i < document->sync.n ? document->sync.members[i] :
+			document->next_sync.members[i - document->sync.n];
+
+		if ((id & PGRAFT_HA_GONE) != 0)
+			ids = list_append_unique_int(ids, (int) (id & ~PGRAFT_HA_GONE));
+	}
+	foreach(cell, ids)
+		appendStringInfo(names, "%smember %d (was removed, and cannot report)", names->len > 0 ? ", " : "",
+						 lfirst_int(cell));
 }
 
 void

@@ -27,6 +27,7 @@
 
 static void find_missing_majority(HealthContext *context, const char *lost, const char *missing);
 static bool hears_primary(const HealthContext *context);
+static void find_replacements(HealthContext *context);
 static List *find_clones(HealthContext *context);
 static bool find_repair(HealthContext *context, const PgraftHaMember *member);
 static bool find_silence(HealthContext *context, const PgraftMemberStatus *member);
@@ -122,6 +123,7 @@ pgraft_check_members(HealthContext *context)
 	if (context->members.n_members == 0)
 		return;
 	cloned = find_clones(context);
+	find_replacements(context);
 	for (i = 0; i < context->members.n_members; i++)
 	{
 		const PgraftMemberStatus *member = &context->members.members[i];
@@ -151,6 +153,19 @@ pgraft_check_members(HealthContext *context)
 								!context->ha ? "members answer" :
 								pgraft_ha_has_standby_sites(&context->document) ? "standbys stream from the primary or a relay" :
 								"standbys stream from the primary");
+}
+
+/* Adds a finding for each member whose machine is being replaced. */
+static void
+find_replacements(HealthContext *context)
+{
+	for (int i = 0; i < context->document.n_replacements; i++)
+	{
+		const PgraftHaReplacement *record = &context->document.replacements[i];
+
+		FIND(context, "member_being_replaced", record->id,
+			 record->name[0] != '\0' ? record->name : pgraft_health_name(context, record->id));
+	}
 }
 
 /* Adds a finding for each server that is being cloned, also for one that joins.  Returns their ids. */

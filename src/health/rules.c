@@ -184,8 +184,8 @@ static const PgraftHealthRule rules[] = {
 	{.code = "server_removed", .check = "own server", .severity = PGRAFT_CRITICAL,
 		.meaning = "This server was removed from the cluster.",
 		.detail = "The role of this server is $1.",
-		.hint = "Stop this server.  To make it a member again, empty $D and repeat the \"pgraftctl join\" "
-		"command that created the member.",
+		.hint = "Stop this server.  If its removal was forced, save its data, which may have commits that the cluster "
+		"lacks.  To make it a member again, empty $D and repeat the \"pgraftctl join\" command that created the member.",
 	},
 	{.code = "needs_rejoin", .check = "own server", .severity = PGRAFT_CRITICAL,
 		.meaning = "This server must be rewound or cloned.",
@@ -276,6 +276,12 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "The primary is sending a copy of its data to a member, or to a joining server.",
 		.detail = "$1 (being cloned: $2)",
 		.advice = "Wait until the copy is complete.  The detail shows its progress.",
+	},
+	{.code = "member_being_replaced", .check = "members", .severity = PGRAFT_WARNING,
+		.meaning = "A lost member counts as missing, because the server that replaces it does not work yet.",
+		.detail = "$1 (being replaced)",
+		.hint = "If \"pgraftctl join\" is no longer running on the new machine, repeat it.  To do without that "
+		"member, run \"pgraftctl remove $M\".",
 	},
 	{.code = "member_out_of_reach", .check = "members", .severity = PGRAFT_WARNING,
 		.meaning = "A member does not answer, and this server has no majority.",

@@ -93,6 +93,11 @@ extern bool pgraft_policy_repairer_works(const Step *step, raft_id id);
 /* On the leader: proposes REPAIR_TURN to answer a repairer, or to end the turn of a silent one. */
 extern bool pgraft_policy_decide_repair(Step *step);
 
+/* ---- member_replacement.c ---- */
+
+/* On the leader: proposes REPLACEMENT to end a replacement whose new member works. */
+extern bool pgraft_policy_decide_replacement(Step *step);
+
 /* ---- advice.c ---- */
 
 /* Fills this member's candidacy, which is all zeros. */

@@ -82,7 +82,7 @@ decide(Step *step)
 		return true;
 	if (leads && (pgraft_policy_decide_failover(step) || pgraft_policy_decide_planned(step)))
 		return true;
-	if (leads && pgraft_policy_decide_source_relay(step))
+	if (leads && (pgraft_policy_decide_source_relay(step) || pgraft_policy_decide_replacement(step)))
 		return true;
 	if (step->document->format_version < PGRAFT_SINCE_TIMEOUTS)
 		return false;

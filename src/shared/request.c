@@ -133,6 +133,14 @@ static const struct
 		"the member does not answer",
 		"See pg_stat_pgraft_network."
 	},
+	{PGRAFT_RESULT_LOSES_MAJORITY, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"the change would leave the cluster without a working majority",
+		"Bring the missing member back, or remove that one first.  To insist, run \"SET pgraft.force_removal = on\", and repeat the call in that session."
+	},
+	{PGRAFT_RESULT_LOSES_COMMITS, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"the removal could lose acknowledged commits",
+		"Start the members that are down, and make another one the primary first.  To insist, run \"SET pgraft.force_removal = on\", and repeat the call in that session."
+	},
 	{PGRAFT_RESULT_FAILED, ERRCODE_INTERNAL_ERROR,
 		"the pgraft consensus worker could not execute the command",
 		NULL
@@ -588,6 +596,10 @@ attach_remedy(PgraftResult result)
 			return pgraft_errremedy(PGRAFT_REMEDY_JOIN_AGAIN);
 		case PGRAFT_RESULT_NOT_ALONE:
 			return pgraft_errremedy(PGRAFT_REMEDY_REMOVE_LOST);
+		case PGRAFT_RESULT_LOSES_MAJORITY:
+			return pgraft_errremedy(PGRAFT_REMEDY_KEEP_MAJORITY);
+		case PGRAFT_RESULT_LOSES_COMMITS:
+			return pgraft_errremedy(PGRAFT_REMEDY_KEEP_COMMITS);
 		case PGRAFT_RESULT_AWAY:
 			return pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS);
 		default:

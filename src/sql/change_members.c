@@ -80,6 +80,7 @@ pgraft_sql_change_members(PG_FUNCTION_ARGS)
 
 	memset(&call, 0, sizeof(call));
 	call.kind = PGRAFT_REQUEST_CHANGE_MEMBERS;
+	call.argument2 = pgraft_removal_flags();
 	call.data = changes;
 	call.length = sizeof(struct raft_change) * (size_t) n;
 	pgraft_call(&call);

@@ -257,4 +257,7 @@ extern void pgraft_propose_ha_command(const PgraftHaDocument *document, const Pg
  */
 extern void pgraft_await_prewarm(uint64 epoch, uint32 target);
 
+/* Returns the flags (removal.h) that the settings of this session give a removal. */
+extern uint64 pgraft_removal_flags(void);
+
 #endif							/* PGRAFT_SQL_SUPPORT_H */

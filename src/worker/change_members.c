@@ -43,6 +43,7 @@ static int	missing_members(const struct raft_config *config, const PgraftOperati
 							struct raft_change *changes);
 static int	final_changes(const struct raft_config *config, const PgraftOperation *op,
 						  struct raft_change *changes);
+static bool admit_final(PgraftNode *node, PgraftOperation *op);
 static bool anybody_silent(PgraftNode *node, const PgraftOperation *op, char *detail,
 						   size_t size);
 static bool measure_round(PgraftNode *node, PgraftOperation *op, const struct raft_status *status,
@@ -358,8 +359,21 @@ pgraft_changes_watch(PgraftNode *node, PgraftOperation *op, const struct raft_st
 		if (elapsed >= op->timeout * 9 / 10)
 			begin_undo(op, PGRAFT_RESULT_BEHIND, detail);
 	}
-	else if (!hand_over(node, op, status))
+	else if (admit_final(node, op) && !hand_over(node, op, status))
 		begin_final(node, op, status);
+}
+
+/* Returns whether the second step may be made now.  Begins to undo the first one if it is refused. */
+static bool
+admit_final(PgraftNode *node, PgraftOperation *op)
+{
+	char		detail[sizeof(op->undo_detail)];
+	int			n = final_changes(raft_get_config(node->raft), op, scratch);
+	PgraftResult result = pgraft_admit_removal(node, op, scratch, n, detail, sizeof(detail));
+
+	if (result != PGRAFT_RESULT_OK && result != PGRAFT_RESULT_BUSY)
+		begin_undo(op, result, detail);
+	return result == PGRAFT_RESULT_OK;
 }
 
 static bool
@@ -531,8 +545,13 @@ begin_final(PgraftNode *node, PgraftOperation *op, const struct raft_status *sta
 		pgraft_changes_commit(node, op, status);
 	else
 	{
-		int			result = pgraft_member_change(node, op, scratch, n);
+		int			result = RAFT_OK;
 
+		for (int i = 0; i < n && result == RAFT_OK; i++)
+			if (scratch[i].type == RAFT_CHANGE_REMOVE)
+				result = pgraft_record_replacement(node, op, scratch[i].member.id);
+		if (result == RAFT_OK)
+			result = pgraft_member_change(node, op, scratch, n);
 		if (result == RAFT_OK || pgraft_result_of_raft(result) == PGRAFT_RESULT_BUSY ||
 			result == RAFT_E_CHANGE_PENDING)
 			pgraft_member_advance(node, op, result, PGRAFT_PHASE_COMMITTING);

@@ -192,16 +192,16 @@ begin_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *reques
 	op->peer = peer;
 	op->request = request->request;
 	op->kind = kind;
-	op->argument = request->argument;
+	op->argument = (uint32) request->argument;
+	op->argument2 = request->argument >> 32;
 	op->timeout = (raft_time) pgraft_request_timeout;
 	op->member = member;
 	if (n_changes > 0)
 		pgraft_changes_keep(op, changes, n_changes);
 	if (kind == PGRAFT_REQUEST_ADD_MEMBER || kind == PGRAFT_REQUEST_CHANGE_MEMBERS)
 	{
+		op->timeout = Min(op->timeout, op->argument);
 		op->argument = member.id;
-		if (request->argument < op->timeout)
-			op->timeout = request->argument;
 	}
 	op->again = (request->kind & PGRAFT_FORWARD_AGAIN) != 0;
 }

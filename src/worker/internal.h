@@ -31,6 +31,7 @@
 #include "pgraft/net.h"
 #include "pgraft/policy.h"
 #include "pgraft/raft.h"
+#include "pgraft/removal.h"
 #include "pgraft/request.h"
 #include "pgraft/storage.h"
 #include "pgraft/version.h"
@@ -537,6 +538,7 @@ typedef struct PgraftOperation
 	raft_index	goal;			/* CHANGE_MEMBERS, joining: see
 								 * measure_round() */
 	raft_time	round_started;
+	PgraftRemovalCheck removal; /* REMOVE_MEMBER, CHANGE_MEMBERS */
 	PgraftResult undo_result;	/* CHANGE_MEMBERS, undoing: the answer */
 	char		undo_detail[256];
 	PgraftPhase phase;
@@ -675,6 +677,21 @@ extern unsigned char *pgraft_send_buffer(size_t length);
 
 /* Sends a request.  Returns false if it could not be queued. */
 extern bool pgraft_send_wire_request(PgraftNode *node, raft_id peer, const PgraftWireRequest *request);
+
+/* ---- removal.c ---- */
+
+/*
+ * Checks whether the leader may make these changes now.  Returns OK, BUSY if it must ask again, or a
+ * refusal, whose cause it writes to `detail`.
+ */
+extern PgraftResult pgraft_admit_removal(PgraftNode *node, PgraftOperation *op, const struct raft_change *changes,
+										 int n, char *detail, size_t size);
+
+/*
+ * Proposes to begin or cancel the replacement of a member that the operation removes, if either is due.
+ * Returns the engine's result.  op->index is the entry.
+ */
+extern int	pgraft_record_replacement(PgraftNode *node, PgraftOperation *op, raft_id id);
 
 /* ---- change_members.c ---- */
 

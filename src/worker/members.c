@@ -224,23 +224,37 @@ static void
 begin_remove(PgraftNode *node, PgraftOperation *op, const struct raft_status *status)
 {
 	const struct raft_config *config = raft_get_config(node->raft);
-	struct raft_member member;
+	struct raft_change change = {RAFT_CHANGE_REMOVE, {.id = (raft_id) op->argument}};
+	raft_id		id = change.member.id;
+	char		detail[256];
+	PgraftResult admitted;
 	int			other_voters = 0;
+	int			result;
 	int			i;
 
-	memset(&member, 0, sizeof(member));
-	member.id = (raft_id) op->argument;
-	if (raft_config_find(config, member.id) == NULL)
+	if (raft_config_find(config, id) == NULL)
 	{
-		/* a retry: the earlier attempt has removed it */
-		pgraft_operation_answer(node, op, op->again ?
-								PGRAFT_RESULT_OK : PGRAFT_RESULT_UNKNOWN_MEMBER, NULL);
+		/* if it is a retry, the earlier attempt has removed the member */
+		if (pgraft_ha_find_replacement(pgraft_ha_state_document(), id) == NULL)
+			pgraft_operation_answer(node, op, op->again ?
+									PGRAFT_RESULT_OK : PGRAFT_RESULT_UNKNOWN_MEMBER, NULL);
+		else
+			pgraft_member_advance(node, op, pgraft_record_replacement(node, op, id), PGRAFT_PHASE_COMMITTING);
+		return;
+	}
+	admitted = pgraft_admit_removal(node, op, &change, 1, detail, sizeof(detail));
+	if (admitted != PGRAFT_RESULT_OK)
+	{
+		if (admitted == PGRAFT_RESULT_BUSY)
+			op->retry_at = node->now + RETRY_MS;
+		else
+			pgraft_operation_answer(node, op, admitted, detail);
 		return;
 	}
 	for (i = 0; i < config->n_members; i++)
 		if (config->members[i].id != status->id && config->members[i].role == RAFT_VOTER)
 			other_voters++;
-	if (member.id == status->id && other_voters > 0)
+	if (id == status->id && other_voters > 0)
 	{
 		/* hand over first, then the new leader removes this member */
 		if (!pgraft_operation_set_proposed(op))
@@ -257,8 +271,10 @@ begin_remove(PgraftNode *node, PgraftOperation *op, const struct raft_status *st
 		}
 		return;
 	}
-	pgraft_member_advance(node, op, propose_change(node, op, RAFT_CHANGE_REMOVE, &member),
-						  PGRAFT_PHASE_COMMITTING);
+	result = pgraft_record_replacement(node, op, id);
+	if (result == RAFT_OK)
+		result = pgraft_member_change(node, op, &change, 1);
+	pgraft_member_advance(node, op, result, PGRAFT_PHASE_COMMITTING);
 }
 
 static void
