@@ -379,6 +379,12 @@ typedef struct CtlMember
 extern int	ctl_connect_members(PGconn *connection, CtlMember **members);
 
 /*
+ * Returns a new connection to the member that accepts writes, unless it has that name.  Returns NULL without
+ * a message if there is none now, and sets *may_appear to whether a retry can help.
+ */
+extern PGconn *ctl_find_writable_member(PGconn *connection, const char *except_name, bool *may_appear);
+
+/*
  * Runs a query whose value is a JSON object on each member that answers.  Returns the JSON array of these
  * objects, as a literal for a query on `connection`.  Exits if one of the queries fails.
  */

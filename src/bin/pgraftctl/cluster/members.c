@@ -18,8 +18,12 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/claim.h"
+
 #include "cluster/cluster.h"
 
+static PGconn *connect_to_other(PGconn *first, const CtlMember *member, const char *host, const char *port);
+static bool accepts_writes(PGconn *connection);
 static PGconn *connect_to(const CtlMember *member, const char *login, const char *endpoint);
 static bool is_member(PGconn *connection, const CtlMember *member);
 
@@ -146,24 +150,9 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 
 		member->id = PQgetvalue(rows, i, 0);
 
-		/*
-		 * the way that we know is the best one; members on one machine have
-		 * one socket directory
-		 */
+		/* the way that we know is the best one */
 		member->connection = own ? connect_to(member, login, ctl_endpoint_of(connection)) :
-			connect_to(member, login, ctl_endpoint(PQgetvalue(rows, i, 2), port));
-		if (!own && PQstatus(member->connection) != CONNECTION_OK && PQhost(connection)[0] == '/')
-		{
-			PGconn	   *other = connect_to(member, login, ctl_endpoint(PQhost(connection), port));
-
-			if (PQstatus(other) == CONNECTION_OK)
-			{
-				PQfinish(member->connection);
-				member->connection = other;
-			}
-			else
-				PQfinish(other);
-		}
+			connect_to_other(connection, member, PQgetvalue(rows, i, 2), port);
 		ctl_close_at_exit(member->connection);
 		member->answers = PQstatus(member->connection) == CONNECTION_OK;
 		if (!member->answers)
@@ -176,6 +165,79 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 		}
 	}
 	return n;
+}
+
+/* A removed server no longer hears of failovers, so all members that it knows are tried. */
+PGconn *
+ctl_find_writable_member(PGconn *connection, const char *except_name, bool *may_appear)
+{
+	PGresult   *rows;
+	PGconn	   *found = NULL;
+
+	if (PQstatus(connection) != CONNECTION_OK)
+		ctl_reset(connection);
+	rows = ctl_try_query(connection, "SELECT node_id, host, port, node_id = current_setting('pgraft.node_id')::int"
+						 " FROM pgraft_ha_member_list() WHERE coalesce(name, '') <> $1"
+						 " ORDER BY node_id IS DISTINCT FROM pgraft_get_primary(), node_id",
+						 1, &except_name, CTL_ANSWER_SECONDS);
+	*may_appear = true;
+	for (int i = 0; i < PQntuples(rows) && found == NULL; i++)
+	{
+		CtlMember	member = {.id = PQgetvalue(rows, i, 0)};
+		PGconn	   *candidate = PQgetvalue(rows, i, 3)[0] == 't' ?
+			connect_to(&member, ctl_login_of(connection), ctl_endpoint_of(connection)) :
+			connect_to_other(connection, &member, PQgetvalue(rows, i, 1), PQgetvalue(rows, i, 2));
+
+		if (PQconnectionNeedsPassword(candidate))
+			*may_appear = false;
+		if (accepts_writes(candidate))
+			found = candidate;
+		else
+			PQfinish(candidate);
+	}
+	PQclear(rows);
+	return found;
+}
+
+static bool
+accepts_writes(PGconn *connection)
+{
+	CtlState	state;
+
+	return PQstatus(connection) == CONNECTION_OK && ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) &&
+		state.writes && !state.removed;
+}
+
+/*
+ * Logs in to another member as `first` has logged in.  A login through a socket may have needed no password.
+ * Then it also tries that socket directory, which members on one machine share, and the superuser's password
+ * file next to the data directory.
+ */
+static PGconn *
+connect_to_other(PGconn *first, const CtlMember *member, const char *host, const char *port)
+{
+	char	   *login = ctl_login_of(first);
+	PGconn	   *connection = connect_to(member, login, ctl_endpoint(host, port));
+	PGconn	   *other;
+	const char *directory;
+
+	if (PQstatus(connection) == CONNECTION_OK || PQhost(first)[0] != '/')
+		return connection;
+	other = connect_to(member, login, ctl_endpoint(PQhost(first), port));
+	if (PQstatus(other) != CONNECTION_OK && PQconnectionNeedsPassword(connection) &&
+		(directory = ctl_value(ctl_try_query(first, "SHOW data_directory", 0, NULL, CTL_ANSWER_SECONDS))) != NULL)
+	{
+		PQfinish(other);
+		other = connect_to(member, ctl_with_option(login, "passfile", pgraft_own_path(directory, "superuser.pgpass")),
+						   ctl_endpoint(host, port));
+	}
+	if (PQstatus(other) != CONNECTION_OK)
+	{
+		PQfinish(other);
+		return connection;
+	}
+	PQfinish(connection);
+	return other;
 }
 
 /* NULL if there is another server than that member's. */

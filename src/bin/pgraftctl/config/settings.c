@@ -57,6 +57,7 @@ static bool report_later_lines(const CtlMember *member, const CtlSettings *chang
 static bool report_witnesses(PGconn *connection, const CtlSettings *changes);
 static void finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
 				   bool has_witness);
+static void finish_restarts(PGconn *connection, const CtlOptions *options);
 static char *edit_in_editor(const CtlSettings *present);
 static char *read_settings(const char *path, bool may_be_blank, CtlSettings *wanted);
 static bool find_differences(const CtlSettings *present, const CtlSettings *wanted, CtlSettings *changes);
@@ -219,6 +220,7 @@ ctl_change_settings(PGconn *connection, const CtlOptions *options, const CtlSett
 	apply(connection, options, changes, members, n);
 	for (i = 0; i < n; i++)
 		alter_own_values(&members[i], find_own_values(&members[i], changes, false), OWN_RESET);
+	ctl_allow_interrupt();
 	finish(options, changes, members, n, report_witnesses(connection, changes));
 }
 
@@ -343,6 +345,9 @@ apply(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	for (int i = 0; i < n && code == CTL_OK; i++)
 		if (!members[i].answers)
 			pg_log_warning("member %s applies the change as soon as it can, without checking it first", members[i].id);
+
+	/* a repeated command would not know the old values, or could not log in */
+	ctl_defer_interrupt();
 	if (code == CTL_OK)
 		code = store(connection, options, changes, members, n);
 	if (code != CTL_OK)
@@ -581,13 +586,28 @@ ctl_config_edit(PGconn *connection, const CtlOptions *options)
 		ctl_warn_of_slots(connection, CTL_RISK_SWITCHOVER, NULL);
 	text = read_settings(path, options->n_arguments == 0 || present.n == 0, &wanted);
 	if (!find_differences(&present, &wanted, &changes))
+	{
 		printf("Nothing was changed.\n");
+		if (options->restart)
+			finish_restarts(connection, options);
+	}
 	else
 	{
 		ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?");
 		ctl_change_settings(connection, options, &changes, text);
 	}
 	ctl_discard_edit();
+}
+
+/* Makes the restarts that an interrupted command has left pending. */
+static void
+finish_restarts(PGconn *connection, const CtlOptions *options)
+{
+	if (ctl_value(ctl_read(connection, "SELECT nullif(current_setting('pgraft.pending_restarts', true), '')",
+						   0, NULL, CTL_OR_EXIT)) == NULL)
+		return;
+	ctl_confirm_change(options, connection, NULL, "Restart the members of {cluster} whose settings need it?");
+	ctl_restart_all(options, true);
 }
 
 /* Lets the user edit the present settings, and returns the path of the file. */

@@ -380,6 +380,9 @@ replace_rules(PGconn *connection, const CtlOptions *options, const Rules *presen
 	}
 	if (confirms)
 		ctl_confirm_change(options, connection, NULL, "Apply these changes to {cluster}?");
+
+	/* a repeated "hba remove LINE" would remove the next rule */
+	ctl_defer_interrupt();
 	return store(connection, options, parameters, members, n);
 }
 

@@ -498,13 +498,7 @@ void
 ctl_forget_old_role(const CtlOptions *options, const char *name, PGconn *connection)
 {
 	const char *role = ctl_role_of_passfile(options->data_directory);
-	char	   *drop;
 
-	if (role == NULL || strcmp(role, name) == 0)
-		return;
-	drop = ctl_value(ctl_query(connection, "SELECT format('DROP ROLE %I', rolname) FROM pg_catalog.pg_roles"
-							   " WHERE rolname = 'pgraft_' || $1 AND rolreplication AND NOT rolsuper"
-							   " AND NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE name = $1)", 1, &role, NULL));
-	if (drop != NULL)
-		ctl_drop_role(connection, drop);
+	if (role != NULL && strcmp(role, name) != 0 && ctl_has_leftover_login(connection, role))
+		(void) ctl_drop_login(connection, role);
 }

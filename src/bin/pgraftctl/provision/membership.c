@@ -1,8 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * membership.c
- *	  pgraftctl add and remove: add a running server to the cluster, or remove a member with its
- *	  login role and its sessions.
+ *	  pgraftctl add and remove: add a running server to the cluster, or remove a member.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -13,13 +12,22 @@
  */
 #include "pgraftctl.h"
 
-#include "provision/provision.h"
+#include "pgraft/remedies.h"
 
-#define LEASE_MS 3000			/* for the primary to get its lease back */
+#include "provision/provision.h"
 
 static void run_add(PGconn *connection, const CtlOptions *options);
 static int	run_remove(CtlOptions *options);
-static void end_sessions(PGconn *connection, const char *role);
+static PGresult *find_target(PGconn *connection, const char *id_or_name, int *code);
+static bool finish_removal(PGconn *connection, const CtlOptions *options);
+static int	remove_member(PGconn *connection, const CtlOptions *options, const char *id, const char *done);
+static int	report_refusal(PGconn *connection, const CtlOptions *options, const char *id, const PGresult *error);
+
+static const CtlOption force_option = {
+	.name = "force",
+	.text = "remove it even if the majority or acknowledged commits can be lost",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, force), .is_newer = true
+};
 
 const CtlCommand ctl_cmd_add = {
 	.name = "add",
@@ -43,115 +51,150 @@ const CtlCommand ctl_cmd_remove = {
 	" and its replication slots and its login role are dropped.  Sessions of that role are "
 	"terminated on all members.  `pgraft_remove_node()` leaves the role, and `pgraft_health` "
 	"on the primary reports it.\n"
-	"`ID` is the number or the name of a member.",
+	"The command refuses if the remaining voters would have no working majority, or if the member may have "
+	"the only copy of acknowledged commits.\n"
+	"`ID` is the number or the name of a member.  If its machine is being replaced, the command cancels that.",
+	.see = "[remove a member](../operate/maintenance.md#remove-a-member)",
 	.example = "remove -h db1 node3",
-	.options = {CTL_OPTS_CONNECTION, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &force_option, &ctl_opt_yes},
 	.run = run_remove
 };
 
-/* The role which "pgraftctl join" made for a member. */
-#define FROM_LOGIN_ROLE \
-	" FROM pgraft_get_nodes() n" \
-	" JOIN pg_catalog.pg_roles r ON r.rolname = 'pgraft_' || n.name AND r.rolreplication AND NOT r.rolsuper" \
-	" WHERE n.node_id = $1::int"
+/* Has a row if exactly this member was added before, which says whether it has joined by now. */
+#define ADDED_BEFORE \
+	"SELECT role = $4 AND node_id NOT IN (SELECT node_id FROM pgraft_stat_network() WHERE NOT connected)" \
+	" FROM pgraft_stat_members() WHERE (node_id, address, port) = ($1::int, $2, $3::int) AND $4 IN (role, target_role)"
 
-static const char *const drop_role = "SELECT pg_catalog.format('DROP ROLE %I', r.rolname)" FROM_LOGIN_ROLE;
-
+/* The cluster continues an addition whose command was interrupted, so a second command awaits that one. */
 static void
 run_add(PGconn *connection, const CtlOptions *options)
 {
 	const char *parameters[] = {
 		options->arguments[0], options->arguments[1], options->arguments[2], options->role
 	};
+	CtlWait		wait = ctl_begin_wait("the member to join", CTL_SECONDS(CTL_ANSWER_SECONDS), CTL_POLL_MS);
+	const char *has_joined;
 
-	ctl_print_outcome(ctl_query(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $4)", 4, parameters, CTL_OR_EXIT), "Added.");
+	do
+		has_joined = ctl_value_or_empty(ctl_try_query(connection, ADDED_BEFORE, 4, parameters, CTL_USER_TIMEOUT));
+	while (has_joined[0] == 'f' && ctl_keep_waiting(&wait));
+	if (has_joined[0] == 't')
+		printf("Member %s was already added.\n", options->arguments[0]);
+	else
+		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $4)", 4, parameters, CTL_OR_EXIT), "Added.");
 }
 
 static int
 run_remove(CtlOptions *options)
 {
 	PGconn	   *connection = ctl_connect_to_cluster(options);
+	PGresult   *target = find_target(connection, options->arguments[0], CTL_OR_EXIT);
+	bool		is_found = PQntuples(target) > 0;
 	const char *id;
-	char	   *role;
-	int			code;
 
-	ctl_warn_of_slots(connection, CTL_RISK_REMOVAL, options->arguments[0]);
-	ctl_warn_of_refused_wal(connection, options->arguments[0]);
+	if (!is_found && finish_removal(connection, options))
+		return CTL_OK;
+	id = is_found ? PQgetvalue(target, 0, 0) : ctl_find_member(connection, options->arguments[0]);
+	ctl_warn_of_slots(connection, CTL_RISK_REMOVAL, id);
+	ctl_warn_of_refused_wal(connection, id);
 	PQfinish(connection);
-	ctl_confirm_change(options, NULL, options->arguments[0], "Remove {member} from {cluster}?");
+	if (is_found && PQgetvalue(target, 0, 2)[0] == 't')
+		ctl_confirm_change(options, NULL, NULL, psprintf("Cancel the replacement of member %s of {cluster}?", id));
+	else
+		ctl_confirm_change(options, NULL, id, !options->force ? "Remove {member} from {cluster}?" :
+						   "Remove {member} from {cluster}, even if the majority or acknowledged commits are lost?");
 	connection = ctl_connect_to_cluster(options);
-	id = ctl_find_member(connection, options->arguments[0]);
-	role = ctl_value(ctl_query(connection, "SELECT r.oid" FROM_LOGIN_ROLE, 1, &id, CTL_OR_EXIT));
-	code = ctl_remove_member(connection, id, "Removed.");
-	if (code == CTL_OK && role != NULL)
-		end_sessions(connection, role);
-	return code;
+	ctl_exit_unless(!options->force || ctl_enable_setting(connection, "pgraft.force_removal"));
+
+	/* afterwards the cluster no longer knows the name of the login role */
+	ctl_defer_interrupt();
+	return remove_member(connection, options, id, "Removed.");
 }
 
-/* Sessions outlive their role.  On a stolen machine they would keep reading WAL and files. */
-static void
-end_sessions(PGconn *connection, const char *role)
+/*
+ * Returns a row with the member's id, its name, and whether only the record of its replacement is left.  There
+ * is no row if it is unknown, or if the server was removed and its list is outdated.
+ */
+static PGresult *
+find_target(PGconn *connection, const char *id_or_name, int *code)
 {
-	char	   *end = psprintf("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity"
-							   " WHERE usesysid = %s AND pid <> pg_backend_pid()", role);
-	CtlMember  *members;
-	int			n = ctl_connect_members(connection, &members);
+	return ctl_read(connection, "SELECT * FROM (SELECT node_id, name, false FROM pgraft_get_nodes()"
+					" UNION ALL SELECT node_id, name, true FROM " CTL_REPLACEMENTS ") m"
+					" WHERE $1 IN (node_id::text, name) AND pgraft_get_worker_state() <> 'removed'"
+					" ORDER BY node_id::text <> $1, 3 LIMIT 1", 1, &id_or_name, code);
+}
 
-	for (int i = 0; i < n; i++)
-	{
-		PGresult   *result = members[i].answers ?
-			ctl_try_query(members[i].connection, end, 0, NULL, CTL_LONG_SECONDS) : NULL;
+/* Drops the login role that an earlier removal has left.  Returns false if there is none. */
+static bool
+finish_removal(PGconn *connection, const CtlOptions *options)
+{
+	const char *name = options->arguments[0];
 
-		if (PQresultStatus(result) != PGRES_TUPLES_OK)
-		{
-			pg_log_warning("the removed member may still have sessions on member %s", members[i].id);
-			pg_log_warning_hint("If that server runs, run \"%s\" there.", end);
-		}
-		PQclear(result);
-	}
+	if (name[strspn(name, "0123456789")] == '\0')
+		name = psprintf("node%s", name);
+	if (!ctl_has_leftover_login(connection, name))
+		return false;
+	ctl_confirm_change(options, connection, NULL, "That server is not a member of {cluster}.  Drop its login role?");
+	ctl_exit_unless(ctl_drop_login(connection, name));
+	printf("Removed.\n");
+	return true;
 }
 
 int
 ctl_remove_member(PGconn *connection, const char *id, const char *done)
 {
-	int			code;
-	char	   *drop = ctl_value(ctl_query(connection, drop_role, 1, &id, &code));
+	return remove_member(connection, NULL, id, done);
+}
 
-	if (code == CTL_OK)
-		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, &code), done);
-	if (code == CTL_OK && drop != NULL)
-		ctl_drop_role(connection, drop);
+/* Removes the member and its login.  `options` are those of "remove", or NULL for another command. */
+static int
+remove_member(PGconn *connection, const CtlOptions *options, const char *id, const char *done)
+{
+	int			code;
+	PGresult   *target = find_target(connection, id, &code);
+	PGresult   *result;
+
+	if (target == NULL)
+		return code;
+	result = ctl_try_query(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, CTL_USER_TIMEOUT);
+
+	/* an interrupted command or a colleague may just have removed it */
+	if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_has_state(result, "42704"))
+		code = report_refusal(connection, options, id, result);
+	else
+	{
+		ctl_progress("%s\n", done);
+		if (PQntuples(target) > 0)
+			(void) ctl_drop_login(connection, PQgetvalue(target, 0, 1));
+	}
+	PQclear(result);
+	PQclear(target);
 	return code;
 }
 
-/*
- * What the removed member logged in with.  An administrator may have given it to others.
- * The primary may be without a lease for a moment if that member led the cluster.
- */
-void
-ctl_drop_role(PGconn *connection, const char *drop)
+/* Prints the error of a removal, with the command that insists if there is one.  Returns the exit code. */
+static int
+report_refusal(PGconn *connection, const CtlOptions *options, const char *id, const PGresult *error)
 {
-	CtlWait		wait = ctl_begin_wait("the primary to accept writes", LEASE_MS, CTL_POLL_MS);
-	PGresult   *result;
-	const char *reason;
+	const char *remedy = PQresultErrorField(error, PGRAFT_REMEDY_FIELD);
+	CtlOptions	same_server = {.host = PQhost(connection), .port = PQport(connection), .user = PQuser(connection)};
+	int			code = ctl_report(connection, error);
 
-	/* the server lets nobody else drop it (member_roles.c) */
-	PQclear(ctl_try_query(connection, "SET application_name = 'pgraftctl'", 0, NULL, CTL_USER_TIMEOUT));
-	result = ctl_try_query(connection, drop, 0, NULL, CTL_USER_TIMEOUT);
+	if (remedy == NULL ||
+		(strcmp(remedy, PGRAFT_REMEDY_KEEP_MAJORITY) != 0 && strcmp(remedy, PGRAFT_REMEDY_KEEP_COMMITS) != 0))
+		return code;
+	if (options != NULL)
+		same_server.conninfo = options->conninfo;
+	pg_log_error_hint("To remove it anyway, run \"%s\".  The cluster may then have no primary until you follow the advice in its status.",
+					  ctl_command(&same_server, psprintf("remove %s --force%s", id, options != NULL && options->yes ? " --yes" : "")));
+	return code;
+}
 
-	while (ctl_has_state(result, "25006") && ctl_keep_waiting(&wait))
-	{
-		PQclear(result);
-		result = ctl_try_query(connection, drop, 0, NULL, CTL_USER_TIMEOUT);
-	}
-	reason = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
-	if (PQresultStatus(result) != PGRES_COMMAND_OK)
-	{
-		pg_log_warning("could not drop the login role of the member: %s",
-					   reason != NULL ? reason : ctl_reason(connection));
-		pg_log_warning_hint("Run \"%s\" on the primary.", drop);
-	}
-	PQclear(result);
+bool
+ctl_enable_setting(PGconn *connection, const char *name)
+{
+	return ctl_succeeded(ctl_query(connection, "SELECT set_config($1, 'on', false) WHERE current_setting($1, true) IS NOT NULL",
+								   1, &name, NULL));
 }
 
 int

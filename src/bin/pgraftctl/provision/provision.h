@@ -94,11 +94,27 @@ extern bool ctl_wait_until_primary(const CtlOptions *options);
 /* Removes a member and the role that join created for it, and prints `done`.  Returns the exit code. */
 extern int	ctl_remove_member(PGconn *connection, const char *id, const char *done);
 
-/* Runs the statement that drops a member's login role.  A failure is only a warning. */
-extern void ctl_drop_role(PGconn *connection, const char *drop);
+/* Turns a setting on for the session, unless an older server lacks it.  Returns false after an error message. */
+extern bool ctl_enable_setting(PGconn *connection, const char *name);
+
+/* The members that are being replaced, for a FROM clause.  An older server has none. */
+#define CTL_REPLACEMENTS \
+	"json_to_recordset(current_setting('pgraft.member_replacements', true)::json) r (node_id int, name text," \
+	" role text, site text, failover_priority int, primary_candidate bool, readers bool, delayed bool)"
 
 /* Gives the cluster the address and port that the member has now.  Returns an exit code. */
 extern int	ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection);
+
+/* ---- member_login.c ---- */
+
+/* Returns whether the primary has a member's login role for this name, but no such member. */
+extern bool ctl_has_leftover_login(PGconn *connection, const char *name);
+
+/*
+ * Drops the login role of the former member with this name, if it exists, and ends its sessions.  The
+ * connection is to any member, also to that one.  Returns false after a warning.
+ */
+extern bool ctl_drop_login(PGconn *connection, const char *name);
 
 /* ---- adopt_plan.c ---- */
 

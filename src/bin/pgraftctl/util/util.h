@@ -200,6 +200,14 @@ extern char *ctl_parent(const char *path);
 /* Reads how much this user may still write to a file system.  Returns false with errno. */
 extern bool ctl_free_space(const char *path, uint64 *bytes);
 
+/* ---- interrupt.c ---- */
+
+/* Lets the program survive one SIGINT.  Does nothing if that signal is already handled or ignored. */
+extern void ctl_defer_interrupt(void);
+
+/* Ends the deferral, and the program if that signal has arrived. */
+extern void ctl_allow_interrupt(void);
+
 /* ---- log.c ---- */
 
 /* Prints a message as text or JSON.  pg_log_error() and its relatives call this. */
