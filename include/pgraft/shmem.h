@@ -232,7 +232,8 @@ typedef enum PgraftRequestKind
 	PGRAFT_REQUEST_READ_BARRIER,	/* returns once this member has applied
 									 * everything committed before the call */
 	PGRAFT_REQUEST_ADD_MEMBER,	/* data = struct raft_member */
-	PGRAFT_REQUEST_REMOVE_MEMBER,	/* argument = id, argument2 = flags (removal.h) */
+	PGRAFT_REQUEST_REMOVE_MEMBER,	/* argument = id, argument2 = flags
+									 * (removal.h) */
 	PGRAFT_REQUEST_UPDATE_MEMBER,	/* data = struct raft_member */
 	PGRAFT_REQUEST_PROMOTE_MEMBER,	/* argument = id */
 	PGRAFT_REQUEST_TRANSFER,	/* argument = id, 0 = best */
@@ -242,7 +243,8 @@ typedef enum PgraftRequestKind
 								 * last; reply = records of
 								 * PgraftLogReadRecord */
 	PGRAFT_REQUEST_CHANGE_MEMBERS,	/* data = array of struct raft_change; all
-									 * of them or none; argument2 = flags (removal.h) */
+									 * of them or none; argument2 = flags
+									 * (removal.h) */
 	PGRAFT_REQUEST_WHO_IS,		/* between members only (sponsor.c); argument
 								 * = id */
 	PGRAFT_REQUEST_RECOVER,		/* local: a new cluster of this member alone */

@@ -23,6 +23,7 @@
  *		find the primary						cluster/primary.c
  *		inspect a running standby				join_standby.c
  *		check with the primary, and begin		join_checks.c
+ *		remove the lost member with this id		join_replacement.c
  *		fill the data directory					join_data.c
  *		configure, start and add the member		this file
  *
@@ -164,6 +165,8 @@ static bool
 configure_member(const CtlJoin *join)
 {
 	if (!ctl_forget_old_primary(&join->standby) || !ctl_configure_server(ctl_member_spec(join->options)) ||
+		(join->predecessor.settings != NULL &&
+		 !ctl_add_settings(ctl_member_file(join->directory), join->predecessor.settings)) ||
 		(!join->is_complete &&
 		 (!ctl_move_libraries(join->directory) || !ctl_flush_data(join->directory))))
 		return false;

@@ -126,7 +126,8 @@ check_with_cluster(CtlJoin *join, PGconn *connection)
 
 	if (!check_cluster(options, connection) ||
 		(has_tls && !ctl_check_trust(options, join->name, connection)) ||
-		!check_identity(join, connection) || !choose_role(join, connection) ||
+		!check_identity(join, connection) || !ctl_find_predecessor(join, connection) ||
+		!choose_role(join, connection) ||
 		!check_data(join, connection) || !check_name_and_address(join, connection) ||
 		find_living_member(join, connection) || !ctl_choose_site(join, connection) ||
 		(join->source.is_relay && !join->is_witness && !ctl_check_standby_role(join, connection)) ||
@@ -149,10 +150,7 @@ check_with_cluster(CtlJoin *join, PGconn *connection)
 	return false;
 }
 
-/*
- * Sets the role of the member.  A witness whose data or machine was lost stays one, unless --role is
- * given.
- */
+/* Sets the role of the member.  One whose data or machine was lost keeps its role, unless --role is given. */
 static bool
 choose_role(CtlJoin *join, PGconn *primary)
 {
@@ -162,8 +160,8 @@ choose_role(CtlJoin *join, PGconn *primary)
 	char	   *role = ctl_value(ctl_query(primary, "SELECT role FROM pgraft_get_nodes() WHERE node_id = $1::int", 1, &id, &code));
 	bool		is_witness = role != NULL && strcmp(role, "witness") == 0;
 
-	if (is_witness && !options->role_given)
-		options->role = role;
+	if (join->predecessor.role != NULL && !options->role_given)
+		options->role = join->predecessor.role;
 	join->is_witness = strcmp(options->role, "witness") == 0;
 
 	/* a learner may be a witness that has not caught up yet */
@@ -446,9 +444,6 @@ end_old_memberships(CtlJoin *join, PGconn *connection)
 {
 	const CtlOptions *options = join->options;
 	bool		continues = join->is_member && join->member.identity.node_id == options->node_id;
-	const char *id = psprintf("%d", options->node_id);
-	char	   *endpoint;
-	int			code;
 
 	if (ctl_server_is_running(options->data_directory) &&
 		((join->member.identity.node_id != 0 && !continues) || join->is_foreign) &&
@@ -464,12 +459,7 @@ end_old_memberships(CtlJoin *join, PGconn *connection)
 		return true;
 	if (join->member.identity.node_id != 0 && !ctl_set_aside(&join->member.identity))
 		return false;
-	endpoint = ctl_value(ctl_query(connection, "SELECT address || ':' || port FROM pgraft_get_nodes()"
-								   " WHERE node_id = $1::int", 1, &id, &code));
-	if (endpoint == NULL)
-		return code == CTL_OK;
-	ctl_progress("Member %s at %s does not answer: this server replaces it.\n", id, endpoint);
-	return ctl_succeeded(ctl_query(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, NULL));
+	return ctl_replace_predecessor(join, connection);
 }
 
 bool

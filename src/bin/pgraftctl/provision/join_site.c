@@ -16,15 +16,11 @@
  */
 #include "pgraftctl.h"
 
-#include "pgraft/site_name.h"
-
 #include "provision/provision.h"
 
-#define SITES \
-	"SELECT current_setting('pgraft.standby_sites', true) = 'on', current_setting('pgraft.site', true)," \
-	" " PGRAFT_SITE_IN_TAGS("nullif(current_setting('pgraft.member_tags', true), '')::json ->> $1::text")
+#define SITES "SELECT current_setting('pgraft.standby_sites', true) = 'on', current_setting('pgraft.site', true)"
 
-static bool require_site(CtlJoin *join, const char *primary_site, const char *known_site);
+static bool require_site(CtlJoin *join, const char *primary_site);
 
 bool
 ctl_choose_site(CtlJoin *join, PGconn *primary)
@@ -32,16 +28,23 @@ ctl_choose_site(CtlJoin *join, PGconn *primary)
 	const char *site = join->options->site;
 	PGresult   *row;
 	const char *primary_site;
+	bool		has_settings = join->is_member && !join->member.join.unfinished &&
+		ctl_exists(join->directory, CTL_CONTROL_FILE);
 	bool		fits = true;
 
 	if (join->is_witness)
 		return true;
-	if ((row = ctl_query(primary, SITES, 1, &join->id, NULL)) == NULL)
+	if ((row = ctl_query(primary, SITES, 0, NULL, NULL)) == NULL)
 		return false;
 	primary_site = PQgetvalue(row, 0, 1);
 	join->votes_by_site = PQgetvalue(row, 0, 0)[0] == 't';
+	if (site == NULL && !has_settings && join->predecessor.site != NULL)
+	{
+		join->options->site = join->predecessor.site;
+		ctl_progress("Member %s stays at site \"%s\".\n", join->id, join->predecessor.site);
+	}
 	if (join->votes_by_site)
-		fits = require_site(join, primary_site, PQgetvalue(row, 0, 2));
+		fits = has_settings || require_site(join, primary_site);
 	else if (site != NULL && strcmp(site, primary_site) != 0 && strcmp(join->options->role, "voter") == 0)
 	{
 		pg_log_warning("the member will vote, although the primary is not at site \"%s\"", site);
@@ -53,29 +56,21 @@ ctl_choose_site(CtlJoin *join, PGconn *primary)
 
 /* Returns false after an error message unless both the primary and the joining member have a site. */
 static bool
-require_site(CtlJoin *join, const char *primary_site, const char *known_site)
+require_site(CtlJoin *join, const char *primary_site)
 {
 	CtlOptions *options = join->options;
 
-	/* a member that has its data also has its settings */
-	if (join->is_member && !join->member.join.unfinished && ctl_exists(join->directory, CTL_CONTROL_FILE))
-		return true;
 	if (primary_site[0] == '\0')
 	{
 		pg_log_error("\"pgraft.standby_sites\" is on, but the primary has no site");
 		pg_log_error_hint("Set \"pgraft.site\" on each member, reload, and retry the command.");
 		return false;
 	}
-	if (options->site == NULL && known_site[0] == '\0')
+	if (options->site == NULL)
 	{
 		pg_log_error("option --site is required, because \"pgraft.standby_sites\" is on");
 		pg_log_error_hint("Use --site %s for the primary's site, or the name of another site.", primary_site);
 		return false;
-	}
-	if (options->site == NULL)
-	{
-		options->site = pg_strdup(known_site);
-		ctl_progress("Member %s stays at site \"%s\".\n", join->id, known_site);
 	}
 	if (options->role_given)
 		pg_log_warning("option --role has no effect: a member votes while the primary is at its site");

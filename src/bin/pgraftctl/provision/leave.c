@@ -169,11 +169,21 @@ leave_as_standby(const CtlOptions *options, const CtlIdentity *identity, const C
 	ctl_warn_of_refused_wal(connection, id);
 	keep_supervisor_away(options);
 	ctl_exit_unless(ctl_confirm_local(options, "Remove {server} from its cluster, and stop its server?"));
+
+	/* an interrupted call may have left the login role */
 	if (own->removed)
+	{
+		const char *name = ctl_role_of_passfile(options->data_directory);
+
+		if (name != NULL && ctl_has_leftover_login(connection, name))
+			(void) ctl_drop_login(connection, name);
 		return;
+	}
 	primary = connect_to_primary(options);
+	ctl_defer_interrupt();
 	code = ctl_remove_member(primary != NULL ? primary : connection, id,
 							 psprintf("Member %s has left the cluster.", id));
+	ctl_allow_interrupt();
 	PQfinish(primary);
 	ctl_exit_unless(code == CTL_OK);
 }

@@ -42,6 +42,14 @@ typedef struct CtlPrimaryTls
 	bool		has_own_ca;
 } CtlPrimaryTls;
 
+/* The member that had this id before.  NULL = unknown, or there was none. */
+typedef struct CtlPredecessor
+{
+	const char *role;
+	const char *site;
+	const char *settings;		/* lines for pgraft.conf */
+} CtlPredecessor;
+
 /* One call of "join".  Each stage adds what it has found out. */
 typedef struct CtlJoin
 {
@@ -57,6 +65,7 @@ typedef struct CtlJoin
 	CtlSource	source;			/* the primary */
 	const char *login;			/* of --from, without a password */
 	CtlStandby	standby;
+	CtlPredecessor predecessor;
 	bool		is_witness;
 	bool		is_primary;		/* it has joined before, and is the source */
 	bool		votes_by_site;	/* the leader decides whether it votes */
@@ -104,6 +113,17 @@ extern bool ctl_enable_setting(PGconn *connection, const char *name);
 
 /* Gives the cluster the address and port that the member has now.  Returns an exit code. */
 extern int	ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection);
+
+/* ---- join_replacement.c ---- */
+
+/* Fills in the role and the site of join->predecessor.  Returns false after an error message. */
+extern bool ctl_find_predecessor(CtlJoin *join, PGconn *primary);
+
+/*
+ * Removes the lost member with this id, if there is one, and fills in its settings.  Returns false after an
+ * error message.
+ */
+extern bool ctl_replace_predecessor(CtlJoin *join, PGconn *primary);
 
 /* ---- member_login.c ---- */
 
