@@ -348,6 +348,25 @@ extern void follow_config(World *world, const struct raft_config *config);
 /* Starts the servers whose addition is committed. */
 extern void admit_servers(World *world);
 
+/* ---- ha_sim_member_commands.c ---- */
+
+/*
+ * These begin "pgraftctl remove", "join" under a free id, and "join" after the loss of the member's machine.
+ * They return false if that does not apply to the server.  The leader may still refuse a removal.
+ */
+extern bool remove_server(World *world, Server *server);
+extern bool join_server(World *world, Server *server);
+extern bool replace_server(World *world, Server *server);
+
+/* Returns whether one of these commands, or a replacement, is unfinished. */
+extern bool member_command_is_running(World *world);
+
+/* Ends these commands as Ctrl-C does.  The operator repeats them a little later. */
+extern void interrupt_member_commands(World *world);
+
+/* Advances these commands by one tick. */
+extern void run_member_commands(World *world);
+
 /* ---- ha_sim_operator.c ---- */
 extern void operate(World *world);
 

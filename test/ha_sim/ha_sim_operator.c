@@ -662,6 +662,7 @@ operate(World *world)
 	Operation	op = {.world = world};
 
 	admit_servers(world);
+	run_member_commands(world);
 	if (world->trap != NULL)
 		spring_trap(world);
 	if (world->restarts != 0 && world->now < world->heal_at && one_in(world, 20))

@@ -11,6 +11,7 @@
 #define HA_SIM_WORLD_H
 
 #include "pgraft/relay_policy.h"
+#include "pgraft/removal.h"
 #include "pgraft/restore_policy.h"
 #include "pgraft/role_policy.h"
 #include "pgraft/supervisor_policy.h"
@@ -386,6 +387,24 @@ typedef enum Membership
 	REMOVED						/* it still runs, and may not know */
 } Membership;
 
+typedef enum MemberStage
+{
+	MEMBER_IDLE = 0,
+	MEMBER_REMOVES,
+	MEMBER_REPLACES,			/* "join" removes the lost member, */
+	MEMBER_COPIES,				/* copies the primary, */
+	MEMBER_ADDS					/* and adds the new one */
+} MemberStage;
+
+/* "pgraftctl remove" or "join" for one server. */
+typedef struct MemberCommand
+{
+	MemberStage stage;
+	raft_time	continues_at;	/* after the copy, or after Ctrl-C */
+	int			role;			/* of the member that joins */
+	PgraftRemovalCheck check;
+} MemberCommand;
+
 /* What a takeover has done to a member.  A crash erases none of it. */
 typedef struct Return
 {
@@ -431,6 +450,8 @@ typedef struct Server
 	uint64		returned_epoch; /* and in which epoch */
 	Supervisor	supervisor;
 	Task		task;
+	MemberCommand command;
+	raft_time	ran_at;			/* the last tick in which it ran */
 	Data		data;
 	Log			log;
 	Log			durable;		/* while a batch is unflushed */
