@@ -54,7 +54,7 @@ sub plan { my ($self) = @_; return "$self->{steps} steps on layout $self->{layou
 
 sub settings
 {
-	return "shared_buffers = 16MB\nmax_connections = 40\nmax_wal_size = 64MB\njit = off\n"
+	return "shared_buffers = 16MB\nmax_wal_size = 64MB\njit = off\n"
 	  . sprintf("pgraft.failover_timeout = %ds\npgraft.stall_timeout = %ds\n", PgraftTorture::FAILOVER_SECONDS, PgraftTorture::STALL_SECONDS);
 }
 
@@ -186,7 +186,7 @@ sub perform
 	{
 		$self->lose_machine($first->{target});
 		my $lost = time();
-		$self->wait_until('writes resume without the lost machine', sub { $self->has_written_since($lost) });
+		$self->wait_until('writes resume without the lost machine', sub { $self->has_written_since($lost) && $self->read_members });
 	}
 	$self->stall_checkpoints(1) if $step->{is_slow};
 	$step->{start} = time();
@@ -224,7 +224,7 @@ sub check_step
 	PgraftTortureChecks::one_primary_at_a_time(PgraftTortureChecks::with_epochs(PgraftTortureChecks::rows($self, $self->{primary})));
 	die "the servers @primaries are all out of recovery\n" if @primaries > 1;
 	$step->{failovers} = $self->query($self->{primary},
-		"SELECT string_agg(cause, ', ') FROM pgraft_history WHERE began_at > to_timestamp($step->{start}) AND cause <> 'switchover'");
+		"SELECT string_agg(cause, ', ') FROM pgraft_history WHERE began_at > to_timestamp($step->{start}) AND cause NOT IN ('switchover', 'removed')");
 	$step->{has_effect} = $first->{has_effect} ? $first->{has_effect}->() : $first->{job}->code == 0;
 	$step->{code} = $first->{job}->code;
 	PgraftWalk::Rules::judge($step, max(@{ $self->{switchovers} }) + $self->{slack});

@@ -39,6 +39,7 @@ sub recover
 		$obstacle = @unjoined ? "$unjoined[0]{title} has failed" : $self->await_health;
 		return PgraftWalk::Rules::most_effort(@efforts) if !$obstacle;
 		$self->note("not healthy: $obstacle");
+		poll(sub { $self->run_services; $self->read_members }, PATIENCE_SECONDS, POLL_SECONDS) if @unjoined;
 		my @again = grep { $_->{joins} || !@unjoined && @{ $_->{attempts} } == 1 && $self->may_help($_) } @failed;
 
 		$self->give($_) for @again;
