@@ -20,30 +20,6 @@
 #include "tap.h"
 
 static void
-test_remedies(void)
-{
-	static const struct
-	{
-		CtlFailure	failure;
-		CtlRemedy	remedy;
-		const char *name;
-	}			cases[] = {
-		{{.damaged_starts = 0}, CTL_REMEDY_RESTART, "a failure without damage leads to no copy"},
-		{{.damaged_starts = 1}, CTL_REMEDY_RESTART, "one failed start leads to no copy"},
-		{{.damaged_starts = 2}, CTL_REMEDY_COPY, "damaged data is replaced"},
-		{{.damaged_starts = 9, .is_restored = true}, CTL_REMEDY_KEEP_RESTORED, "restored data is kept"},
-		{{.damaged_starts = 9, .lacks_disk = true}, CTL_REMEDY_NEEDS_DISK, "no copy replaces a missing disk"},
-		{{.damaged_starts = 9, .copies = {1, true}}, CTL_REMEDY_COPIES_FAIL, "a useless copy is not repeated"},
-		{{.damaged_starts = 9, .copies = {0, true}}, CTL_REMEDY_COPIES_FAIL, "not on the next day either"},
-		{{.damaged_starts = 2, .copies = {4, false}}, CTL_REMEDY_COPY, "new damage after a good copy is repaired"},
-		{{.damaged_starts = 2, .copies = {5, false}}, CTL_REMEDY_COPIES_FAIL, "a series of copies ends"},
-	};
-
-	for (size_t i = 0; i < lengthof(cases); i++)
-		is_u64(ctl_choose_remedy(&cases[i].failure), cases[i].remedy, cases[i].name);
-}
-
-static void
 test_silence(void)
 {
 	const int64 hour = 3600 * 1000;
@@ -90,7 +66,6 @@ int
 main(void)
 {
 	test_disks();
-	test_remedies();
 	test_silence();
 	return tap_done();
 }

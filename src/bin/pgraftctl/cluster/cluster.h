@@ -300,6 +300,8 @@ typedef struct CtlOwn
 	bool		is_primary;		/* with a lease */
 	bool		is_relay;		/* of a standby cluster */
 	bool		follows;		/* receives WAL */
+	bool		needs_repair;	/* a rewind or a clone */
+	bool		is_inactive;	/* it has failed, or is a witness */
 	bool		removed;		/* see CtlState */
 	bool		foreign_cluster;
 } CtlOwn;

@@ -54,6 +54,8 @@ ctl_poll_own(const char *data_directory, CtlOwn *own)
 			own->is_primary = state.writes;
 			own->is_relay = state.relay_of != 0;
 			own->follows = state.follows && strcmp(state.role, "standby") == 0;
+			own->needs_repair = strcmp(state.role, "rewind") == 0 || strcmp(state.role, "reclone") == 0;
+			own->is_inactive = strcmp(state.role, "failed") == 0 || strcmp(state.role, "witness") == 0;
 			own->removed = state.removed;
 			own->foreign_cluster = state.foreign_cluster;
 		}

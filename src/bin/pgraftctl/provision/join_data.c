@@ -144,7 +144,7 @@ fetch_data(CtlJoin *join)
 	relay = options->site != NULL ? find_relay(join) : NULL;
 	source->relay_conninfo = relay != NULL ? psprintf("%s %s", login, relay) : NULL;
 	ctl_progress("Cloning %s ...\n", relay != NULL ? relay : source->tcp_address);
-	return ctl_clone(options, join->member.identity.directory, join->id, source);
+	return ctl_clone(ctl_copy_options(options), join->member.identity.directory, join->id, source);
 }
 
 /*
@@ -293,7 +293,7 @@ ctl_run_restore(const CtlOptions *options, const char *conninfo)
 		return ctl_fail("directory \"%s\" is not empty", directory);
 	if (!ctl_write_file(psprintf(CTL_FILLING, directory), "", 0600))
 		return false;
-	return ctl_run_backup_command(options, directory, conninfo) || ctl_end_restore(directory, false);
+	return ctl_run_backup_command(ctl_copy_options(options), directory, conninfo) || ctl_end_restore(directory, false);
 }
 
 bool

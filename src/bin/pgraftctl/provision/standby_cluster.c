@@ -225,7 +225,7 @@ fill(const CtlOptions *options, const CtlLocalMember *member)
 		ctl_progress(options->with != NULL ? "Restoring a backup ...\n" : "Cloning %s ...\n", source.address);
 		if (!ctl_make_directory(directory, pg_dir_create_mode) ||
 			(options->with != NULL ? !ctl_run_restore(options, source.conninfo) :
-			 !ctl_clone(options, member->identity.directory, NULL, &source)))
+			 !ctl_clone(ctl_copy_options(options), member->identity.directory, NULL, &source)))
 			return false;
 		if (options->with != NULL && !ctl_end_restore(directory, check_database(directory)))
 			return false;

@@ -54,22 +54,19 @@ ctl_check_repair_options(CtlOptions *options)
 }
 
 bool
-ctl_repair_from_backup(const CtlOptions *options, const char *node_id, CtlSource *source)
+ctl_repair_from_backup(const CtlCopyOptions *options, const char *node_id, CtlSource *source)
 {
 	const char *directory = options->data_directory;
 	char	   *copy = ctl_half_copy(directory);
-	CtlOptions	member = *options;
 	CtlSourceWal wal;
 	char	   *slot;
 
 	if (!ctl_read_catch_up_target(source, options->timeout_seconds, &wal))
 		return false;
-	member.node_id = ctl_number_of(node_id);
-	member.cluster_id = ctl_read_setting(directory, "pgraft.cluster_id");
 	ctl_progress("Restoring a backup into \"%s\" ...\n", directory);
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
 	if (ctl_may_replace_data(directory, source) && ctl_begin_restore(directory, options->delta) &&
-		ctl_run_backup_command(&member, copy, source->conninfo) &&
+		ctl_run_backup_command(options, copy, source->conninfo) &&
 		ctl_admit_backup(copy, source, &wal) && ctl_turn_into_copy(directory) &&
 		ctl_may_replace_data(directory, source) &&
 		ctl_exchange_data(directory, ctl_consensus_directory(directory)) &&
@@ -96,7 +93,7 @@ ctl_read_catch_up_target(CtlSource *source, int seconds, CtlSourceWal *wal)
 
 /* Without a fallback the command has no limit, and stays in our process group to be able to prompt. */
 bool
-ctl_run_backup_command(const CtlOptions *options, const char *directory, const char *conninfo)
+ctl_run_backup_command(const CtlCopyOptions *options, const char *directory, const char *conninfo)
 {
 	char	   *argv[] = {"/bin/sh", "-c", unconstify(char *, options->with), NULL};
 	CtlChild	child = {

@@ -32,16 +32,16 @@
 #define USEFUL_SHARE 10
 
 static bool old_data_is_in_the_way(const CtlPlan *plan);
-static bool copy_source(const CtlOptions *options, const char *node_id, CtlSource *source,
+static bool copy_source(const CtlCopyOptions *options, const char *node_id, CtlSource *source,
 						bool keeps_old);
-static CtlTransfer try_copy(const CtlOptions *options, const char *node_id, CtlSource *source,
+static CtlTransfer try_copy(const CtlCopyOptions *options, const char *node_id, CtlSource *source,
 							bool keeps_old);
-static CtlTransfer run_base_backup(const CtlOptions *options, const CtlPlan *plan, bool remove_old,
+static CtlTransfer run_base_backup(const CtlCopyOptions *options, const CtlPlan *plan, bool remove_old,
 								   bool keeps_old, const CtlSource *source, const char *slot,
 								   const char *node_id);
 
 bool
-ctl_clone(const CtlOptions *options, const char *consensus_directory, const char *node_id,
+ctl_clone(const CtlCopyOptions *options, const char *consensus_directory, const char *node_id,
 		  CtlSource *source)
 {
 	return copy_source(options, node_id, source, false) &&
@@ -49,7 +49,7 @@ ctl_clone(const CtlOptions *options, const char *consensus_directory, const char
 }
 
 bool
-ctl_copy_beside(const CtlOptions *options, const char *node_id, CtlSource *source)
+ctl_copy_beside(const CtlCopyOptions *options, const char *node_id, CtlSource *source)
 {
 	return copy_source(options, node_id, source, true);
 }
@@ -63,7 +63,7 @@ ctl_exchange_data(const char *data_directory, const char *consensus_directory)
 
 /* Makes a complete copy, in several attempts.  Unless `keeps_old`, it may remove the old data for room. */
 static bool
-copy_source(const CtlOptions *options, const char *node_id, CtlSource *source, bool keeps_old)
+copy_source(const CtlCopyOptions *options, const char *node_id, CtlSource *source, bool keeps_old)
 {
 	int			seconds = options->timeout_seconds;
 
@@ -94,7 +94,7 @@ copy_source(const CtlOptions *options, const char *node_id, CtlSource *source, b
 
 /* Leaves a complete copy beside the old data, or none.  No plan knows how much WAL the copy will have. */
 static CtlTransfer
-try_copy(const CtlOptions *options, const char *node_id, CtlSource *source, bool keeps_old)
+try_copy(const CtlCopyOptions *options, const char *node_id, CtlSource *source, bool keeps_old)
 {
 	const char *data_directory = options->data_directory;
 	bool		has_old = ctl_exists(data_directory, "base");
@@ -140,7 +140,7 @@ try_copy(const CtlOptions *options, const char *node_id, CtlSource *source, bool
 }
 
 static CtlTransfer
-run_base_backup(const CtlOptions *options, const CtlPlan *plan, bool remove_old, bool keeps_old,
+run_base_backup(const CtlCopyOptions *options, const CtlPlan *plan, bool remove_old, bool keeps_old,
 				const CtlSource *source, const char *slot, const char *node_id)
 {
 	const char *data_directory = options->data_directory;

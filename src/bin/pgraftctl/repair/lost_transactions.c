@@ -67,22 +67,16 @@ ctl_record_discarded_wal(const char *data_directory, const CtlSource *source)
 }
 
 bool
-ctl_is_held(const char *data_directory)
+ctl_will_keep_old_data(const char *directory)
 {
-	return pgraft_member_is_held(ctl_consensus_directory(data_directory));
+	return wanted_copy(directory) != NULL;
 }
 
 bool
-ctl_will_keep_old_data(const CtlOptions *options)
+ctl_can_keep_old_data(const char *directory)
 {
-	return !options->force && wanted_copy(options->data_directory) != NULL;
-}
-
-bool
-ctl_can_keep_old_data(const CtlOptions *options)
-{
-	return !ctl_will_keep_old_data(options) ||
-		check_space(options->data_directory, wanted_copy(options->data_directory));
+	return !ctl_will_keep_old_data(directory) ||
+		check_space(directory, wanted_copy(directory));
 }
 
 uint64
@@ -97,13 +91,12 @@ ctl_size_to_keep(const char *data_directory, char **parent)
 }
 
 bool
-ctl_keep_old_data(const CtlOptions *options)
+ctl_keep_old_data(const char *directory)
 {
-	const char *directory = options->data_directory;
 	char	   *copy = wanted_copy(directory);
 	char	   *half;
 
-	if (copy == NULL || options->force)
+	if (copy == NULL)
 		return true;
 	half = psprintf("%s.half", copy);
 	if (!check_space(directory, copy))

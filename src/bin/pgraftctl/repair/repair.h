@@ -12,7 +12,7 @@
 
 #include "pgraft/epoch_kinds.h"
 
-#include "pgraft/repair_policy.h"
+#include "pgraft/supervisor_policy.h"
 #include "pgraft/task_policy.h"
 
 #include "cli/command.h"
@@ -26,7 +26,20 @@ extern const CtlCommand ctl_cmd_restore;
 extern const CtlCommand ctl_cmd_accept;
 extern const CtlCommand ctl_cmd_archive;
 
-/* ---- rejoin.c ---- */
+/* How a data directory is filled: by the options of a command, or by those of a task. */
+typedef struct CtlCopyOptions
+{
+	const char *data_directory;
+	const char *max_rate;
+	int			timeout_seconds;
+	const char *with;			/* the command that restores a backup, or NULL */
+	bool		delta;
+	bool		falls_back;		/* to a clone, if the backup cannot be used */
+	int			node_id;		/* these two are passed to that command */
+	const char *cluster_id;
+} CtlCopyOptions;
+
+/* ---- source.c ---- */
 
 /* Returns whether this member belongs to a standby cluster. */
 extern bool ctl_follows_source(const char *data_directory);
@@ -39,43 +52,20 @@ extern bool ctl_follows_source(const char *data_directory);
 extern bool ctl_find_source(const CtlOptions *options, int seconds, bool stopped,
 							CtlSource *source);
 
-/* Like ctl_repair_server(), for a caller that has the supervisor's lock. */
-extern int	ctl_rejoin(const CtlOptions *options, bool running);
-
-/*
- * Repairs a stopped server by the first of these that works: a rewind, unless --force is given, the backup of
- * --with, and a clone.  Forgets the source except for its refusal, and returns the exit code.
- */
-extern int	ctl_repair(const CtlOptions *options, CtlSource *source);
-
-/*
- * Checks that ctl_repair() can work and may stop the server, while that still serves reads.  It waits up to
- * `seconds` for a busy source.  Returns false with source->busy, or after an error message.
- */
-extern bool ctl_can_repair(const CtlOptions *options, CtlSource *source, int seconds);
-
-/* Sets the role of a server that accepts no connections, if it has recorded that it must be cloned. */
-extern void ctl_apply_repair_request(const char *data_directory, CtlOwn *own);
-
 /*
  * Finds the primary or the relay among the hosts of --from, or among those that this server recorded last.
  * The source gets the login of primary_conninfo.  Returns false after an error message.
  */
 extern bool ctl_find_own_primary(const CtlOptions *options, int seconds, bool stopped, CtlSource *source);
 
-/* ---- newer_data.c ---- */
-
 /*
- * Checks that the source is another member that still has a lease, and that the running server has nothing
- * newer.  Returns false after an error message, with source->refusal.
- */
-extern bool ctl_may_stop_for_repair(const char *data_directory, CtlSource *source);
-
-/*
- * Checks that the server is stopped, and has no WAL of a later epoch than the source.  Call it right before
- * the data changes.  Returns false after an error message, with source->refusal.
+ * Asks pgraft_judge_replacement() about a stopped server.  Call it right before the first file changes.
+ * Returns false after a message, with source->refusal, or with source->deposed if another source may do.
  */
 extern bool ctl_may_replace_data(const char *data_directory, CtlSource *source);
+
+/* Prints the error for a verdict that forbids a replacement, and returns its text. */
+extern const char *ctl_refuse_replacement(const char *data_directory, PgraftReplaceVerdict verdict);
 
 /* ---- turn.c ---- */
 
@@ -143,25 +133,6 @@ extern void ctl_recover(PGconn *connection, const CtlOptions *options);
 
 /* ---- rules.c ---- */
 
-/* What is known about a server that has exited by itself. */
-typedef struct CtlFailure
-{
-	int			damaged_starts; /* in a row, that have ended with damage */
-	bool		is_restored;	/* its data is older on purpose */
-	bool		lacks_disk;
-	CtlCopies	copies;
-} CtlFailure;
-
-/* All but the last mean that the server is only started again. */
-typedef enum CtlRemedy
-{
-	CTL_REMEDY_RESTART,
-	CTL_REMEDY_KEEP_RESTORED,
-	CTL_REMEDY_NEEDS_DISK,
-	CTL_REMEDY_COPIES_FAIL,
-	CTL_REMEDY_COPY				/* as soon as a primary has a lease */
-} CtlRemedy;
-
 /* A transfer that receives nothing. */
 typedef struct CtlSilence
 {
@@ -178,9 +149,6 @@ typedef enum CtlPeer
 	CTL_PEER_UNKNOWN			/* it is busy, or runs an older release */
 } CtlPeer;
 
-/* Returns what the supervisor does about a failed server. */
-extern CtlRemedy ctl_choose_remedy(const CtlFailure *failure);
-
 /* Returns true if it is time to query the source. */
 extern bool ctl_is_overdue(const CtlSilence *silence);
 
@@ -194,14 +162,14 @@ extern bool ctl_is_stalled(CtlSilence *silence, CtlPeer answer);
  * It waits up to --timeout for a busy source, and retries a stalled copy.  Returns false after an
  * error message, with source->deposed if another source may do.
  */
-extern bool ctl_clone(const CtlOptions *options, const char *consensus_directory, const char *node_id,
+extern bool ctl_clone(const CtlCopyOptions *options, const char *consensus_directory, const char *node_id,
 					  CtlSource *source);
 
 /*
  * Like ctl_clone(), but leaves the old data alone, so its server may run.  Returns false with
  * source->lacks_room if the copy does not fit.  ctl_exchange_data() completes the clone.
  */
-extern bool ctl_copy_beside(const CtlOptions *options, const char *node_id, CtlSource *source);
+extern bool ctl_copy_beside(const CtlCopyOptions *options, const char *node_id, CtlSource *source);
 
 /* Replaces the data of a stopped server by the complete copy.  Returns false after an error message. */
 extern bool ctl_exchange_data(const char *data_directory, const char *consensus_directory);
@@ -402,7 +370,7 @@ extern bool ctl_check_repair_options(CtlOptions *options);
  * Restores a backup over the data of a stopped member.  Returns false after a message, with
  * source->deposed if a clone needs another source.
  */
-extern bool ctl_repair_from_backup(const CtlOptions *options, const char *node_id, CtlSource *source);
+extern bool ctl_repair_from_backup(const CtlCopyOptions *options, const char *node_id, CtlSource *source);
 
 /*
  * Reads how far a backup must catch up to have all that its stopped member has confirmed.  It waits up to
@@ -411,7 +379,7 @@ extern bool ctl_repair_from_backup(const CtlOptions *options, const char *node_i
 extern bool ctl_read_catch_up_target(CtlSource *source, int seconds, CtlSourceWal *wal);
 
 /* Fills a directory by --with.  conninfo may be NULL.  Returns false after an error message. */
-extern bool ctl_run_backup_command(const CtlOptions *options, const char *directory, const char *conninfo);
+extern bool ctl_run_backup_command(const CtlCopyOptions *options, const char *directory, const char *conninfo);
 
 /*
  * Checks that a restored backup is from the source's past, and records that target in it.  Returns false
@@ -424,8 +392,11 @@ extern bool ctl_admit_backup(const char *directory, const CtlSource *source, con
 /* Stores CTL_OPTS_REPAIR for the next task of the local member.  Returns false after an error message. */
 extern bool ctl_leave_task_options(const CtlOptions *options);
 
-/* Turns the options into those for a task that was just taken: --force, and what was stored for it. */
-extern void ctl_take_task_options(CtlOptions *options);
+/* Returns the options of a command that concern a copy. */
+extern const CtlCopyOptions *ctl_copy_options(const CtlOptions *options);
+
+/* Applies what was stored for a task that has just been taken. */
+extern void ctl_take_task_options(CtlCopyOptions *options);
 
 /* Removes the marker of "reinit --with", as each clone does.  Returns whether it was still there. */
 extern bool ctl_remove_backup_marker(const char *data_directory);
@@ -455,20 +426,17 @@ extern bool ctl_refuse_witness(const char *data_directory);
  */
 extern void ctl_record_discarded_wal(const char *data_directory, const CtlSource *source);
 
-/* Returns whether the server has returned after a takeover, and only an operator may have it repaired. */
-extern bool ctl_is_held(const char *data_directory);
-
 /* Returns whether a repair would first copy the old data aside. */
-extern bool ctl_will_keep_old_data(const CtlOptions *options);
+extern bool ctl_will_keep_old_data(const char *directory);
 
 /* Returns false after an error message if that copy is needed, but does not fit. */
-extern bool ctl_can_keep_old_data(const CtlOptions *options);
+extern bool ctl_can_keep_old_data(const char *directory);
 
 /* Returns the space that the copy needs in the directory *parent, or 0 if there will be none. */
 extern uint64 ctl_size_to_keep(const char *data_directory, char **parent);
 
 /* Makes that copy of a stopped server, if it is needed.  Returns false after an error message. */
-extern bool ctl_keep_old_data(const CtlOptions *options);
+extern bool ctl_keep_old_data(const char *directory);
 
 /* ---- pitr.c ---- */
 

@@ -40,15 +40,31 @@ ctl_leave_task_options(const CtlOptions *options)
 								   options->delta ? "delta" : "", options->with != NULL ? options->with : ""), 0600);
 }
 
+const CtlCopyOptions *
+ctl_copy_options(const CtlOptions *options)
+{
+	CtlCopyOptions *copy = pg_malloc(sizeof(*copy));
+
+	copy->data_directory = options->data_directory;
+	copy->max_rate = options->max_rate;
+	copy->timeout_seconds = options->timeout_seconds;
+	copy->with = options->with;
+	copy->delta = options->delta;
+	copy->falls_back = options->falls_back;
+	copy->node_id = options->node_id;
+	copy->cluster_id = options->cluster_id;
+	return copy;
+}
+
 void
-ctl_take_task_options(CtlOptions *options)
+ctl_take_task_options(CtlCopyOptions *options)
 {
 	const char *path = pgraft_member_file_path(ctl_consensus_directory(options->data_directory),
 											   PGRAFT_FILE_TASK_OPTIONS);
 	const char *text = ctl_read_or_empty(path);
 	const char *rate;
 
-	options->force = options->falls_back = true;
+	options->falls_back = true;
 	(void) unlink(path);
 	if (!ctl_has_argument(ctl_number_of(next_line(&text)), "reinit"))
 		return;

@@ -53,7 +53,8 @@ static bool redirect_output(const char *path);
 static bool lock_or_leave(const char *data_directory, const char *path, bool *locked);
 static char *find_obstacle(const char *data_directory, const PgraftTask *task);
 static bool begin_restart_of(const char *data_directory, const CtlManager *manager);
-static int	restart(const CtlOptions *options);
+static PgraftActionResult act(CtlPolicyHost *host);
+static bool stop_for_restart(CtlPolicyHost *host);
 static char *first_error(const char *log);
 static bool read_task(const char *path, PgraftTask *task);
 static bool task_waits(const char *path);
@@ -83,48 +84,55 @@ run_perform(CtlOptions *options)
 static int
 perform_task(CtlOptions *options, const char *file)
 {
-	PgraftTask	task;
-	char	   *log;
-	char	   *obstacle;
+	const char *directory = options->data_directory;
+	const char *log = pgraft_member_file_path(ctl_parent(file), PGRAFT_FILE_TASK_LOG);
 	CtlLocalMember member;
+	CtlPolicyHost host;
+	PgraftTask	task;
 	bool		locked;
-	int			code;
+	int			code = CTL_FAILED;
 
 	if (!task_waits(file))
 	{
-		pg_log_error("no task was requested for the server in \"%s\"", options->data_directory);
+		pg_log_error("no task was requested for the server in \"%s\"", directory);
 		return CTL_FAILED;
 	}
-	log = pgraft_member_file_path(ctl_parent(file), PGRAFT_FILE_TASK_LOG);
 	if (!redirect_output(log))
 		return CTL_FAILED;
-	if (!lock_or_leave(options->data_directory, file, &locked))
+	if (!lock_or_leave(directory, file, &locked))
 		return CTL_OK;
 	if (!ctl_take_task(file, &task))
 		return CTL_FAILED;
-	options->yes = true;
-	ctl_take_task_options(options);
-	obstacle = locked ? find_obstacle(options->data_directory, &task) :
-		pg_strdup("another \"pgraftctl\" is working on that server, and does not perform this task");
-	if (obstacle != NULL)
+	ctl_init_host(&host, options, PGRAFT_MODE_PERFORM);
+	ctl_take_task_options(&host.copy);
+	host.input.task = task.kind;
+	host.obstacle = locked ? find_obstacle(directory, &task) :
+		"another \"pgraftctl\" is working on that server, and does not perform this task";
+	if (host.obstacle == NULL && ctl_admit_command(directory, PGRAFT_FOR_TASK, &member))
 	{
-		ctl_record_task(file, &task, PGRAFT_TASK_FAILED, obstacle);
-		return CTL_FAILED;
-	}
-	ctl_remember_start(options->data_directory);
+		ctl_remember_start(directory);
 
-	/* if the stop timed out, nobody would start the server again */
-	unsetenv("PGCTLTIMEOUT");
-	ctl_set_child_limits(STOP_SECONDS);
-	if (!ctl_admit_command(options->data_directory, PGRAFT_FOR_TASK, &member))
-		code = CTL_FAILED;
-	else
-		code = task.kind == PGRAFT_TASK_RESTART ? restart(options) : ctl_rejoin(options, true);
+		/* if the stop timed out, nobody would start the server again */
+		unsetenv("PGCTLTIMEOUT");
+		ctl_set_child_limits(STOP_SECONDS);
+		code = ctl_run_host(&host, act);
+	}
 	if (code == CTL_OK)
 		ctl_record_task(file, &task, PGRAFT_TASK_DONE, "");
 	else
-		ctl_record_task(file, &task, PGRAFT_TASK_FAILED, first_error(log));
+		ctl_record_task(file, &task, PGRAFT_TASK_FAILED, host.obstacle != NULL ? host.obstacle : first_error(log));
 	return code;
+}
+
+/* Performs the policy's action. */
+static PgraftActionResult
+act(CtlPolicyHost *host)
+{
+	if (host->action.kind == PGRAFT_DO_START)
+		return ctl_result_of(ctl_start_member(host->directory, PGRAFT_FOR_TASK, NULL, START_SECONDS));
+	if (host->action.kind == PGRAFT_DO_STOP && host->input.task == PGRAFT_TASK_RESTART)
+		return ctl_result_of(stop_for_restart(host));
+	return ctl_perform_action(host);
 }
 
 /* The old output may be a pipe to a process of the server, which would wait for us. */
@@ -149,14 +157,12 @@ redirect_output(const char *path)
 static bool
 lock_or_leave(const char *data_directory, const char *path, bool *locked)
 {
-	int64		end = ctl_now_ms() + PGRAFT_TASK_BEGIN_US / 1000 / 2;
+	CtlWait		wait = ctl_begin_wait("the supervisor to take the task", PGRAFT_TASK_BEGIN_US / 1000 / 2,
+									  CTL_TIGHT_POLL_MS);
 
-	while (!(*locked = ctl_try_lock_supervisor(data_directory)) && ctl_now_ms() < end)
-	{
-		if (!task_waits(path))
-			return false;
-		ctl_pause(CTL_TIGHT_POLL_MS);
-	}
+	do
+		*locked = ctl_try_lock_supervisor(data_directory);
+	while (!*locked && task_waits(path) && ctl_keep_waiting(&wait));
 	return *locked || task_waits(path);
 }
 
@@ -190,29 +196,27 @@ begin_restart_of(const char *data_directory, const CtlManager *manager)
 	return ctl_queue_restart(data_directory, manager);
 }
 
-static int
-restart(const CtlOptions *options)
+/* Stops the server, or lets systemd begin its restart.  Returns false after an error message. */
+static bool
+stop_for_restart(CtlPolicyHost *host)
 {
-	pid_t		postmaster = ctl_server_pid(options->data_directory);
-	CtlManager	manager = ctl_find_manager(options->data_directory, postmaster);
-	char	   *obstacle = ctl_why_no_restart(options->data_directory);
+	pid_t		postmaster = ctl_server_pid(host->directory);
+	CtlManager	manager = ctl_find_manager(host->directory, postmaster);
+	CtlWait		wait = ctl_begin_wait("the server to stop", CTL_NO_LIMIT, CTL_TIGHT_POLL_MS);
 
-	/* one that would not start again is not stopped */
-	if (obstacle != NULL)
-	{
-		pg_log_error("%s", obstacle);
-		return CTL_FAILED;
-	}
+	if (!ctl_is_server(postmaster, host->directory))
+		return ctl_fail("the server is not running");
 	if (!manager.ends_with_process)
 		(void) kill(postmaster, SIGINT);
-	else if (!begin_restart_of(options->data_directory, &manager))
-		return CTL_FAILED;
+	else if (!begin_restart_of(host->directory, &manager))
+		return false;
+	host->input.no_start = manager.ends_with_process;
 
 	/* however long that takes: nobody else would start it */
-	while (ctl_is_server(postmaster, options->data_directory))
-		ctl_pause(CTL_TIGHT_POLL_MS);
-	return manager.ends_with_process ||
-		ctl_start_member(options->data_directory, PGRAFT_FOR_TASK, NULL, START_SECONDS) ? CTL_OK : CTL_FAILED;
+	wait.ignores_signals = true;
+	while (ctl_is_server(postmaster, host->directory))
+		(void) ctl_keep_waiting(&wait);
+	return true;
 }
 
 /* What went wrong, for the requester. */
@@ -242,14 +246,19 @@ read_task(const char *path, PgraftTask *task)
 	return good;
 }
 
-/* Returns whether the server has a requested task that has not been started. */
-static bool
-task_waits(const char *path)
+PgraftTaskKind
+ctl_requested_task(const char *path)
 {
 	PgraftTask	task;
 
 	return read_task(path, &task) && task.state == PGRAFT_TASK_REQUESTED &&
-		pgraft_task_is_open(&task, ctl_unix_us());
+		pgraft_task_is_open(&task, ctl_unix_us()) ? task.kind : PGRAFT_TASK_NONE;
+}
+
+static bool
+task_waits(const char *path)
+{
+	return ctl_requested_task(path) != PGRAFT_TASK_NONE;
 }
 
 bool

@@ -12,55 +12,77 @@
 
 #include "cli/command.h"
 #include "cli/options.h"
-#include "cluster/cluster.h"
+#include "repair/host.h"
+#include "util/spawn.h"
 
 extern const CtlCommand ctl_cmd_run;
 extern const CtlCommand ctl_cmd_perform;
 extern const CtlCommand ctl_cmd_start;
 extern const CtlCommand ctl_cmd_stop;
 
+/* The supervisor's server, from one start to the next. */
+typedef struct CtlSupervised
+{
+	pid_t		pid;			/* 0 = it has exited */
+	bool		is_taken_over;
+	bool		had_started;	/* by then */
+	bool		is_ready;		/* systemd has been told so */
+	bool		has_worked;		/* it has streamed, or was the primary */
+	bool		restores;		/* its data is to become the cluster's */
+	bool		role_was_unknown;
+	char		status[256];	/* that was last published */
+	bool		knows_pid_file;
+	char		pid_file[MAXPGPATH];	/* external_pid_file */
+} CtlSupervised;
+
+/* The processes and files that "pgraftctl run" works with.  It decides nothing by them. */
+typedef struct CtlSupervisor
+{
+	CtlPolicyHost host;
+	const char *notify_socket;	/* NULL = not under systemd */
+	CtlSupervised server;
+	PgraftTask	task;			/* that it has taken; or zeros */
+	CtlChild	copier;			/* pid 0 = there is no copy beside the data */
+	const char *damage;			/* that has just been found */
+	int			leader;			/* see CtlRepairer */
+	int			awaits;
+	int			reported_turn;
+	int			reported_awaits;
+} CtlSupervisor;
+
 /* ---- auto_repair.c ---- */
 
-/* For what a server is stopped. */
-typedef enum CtlRepairStep
-{
-	CTL_STEP_NONE = 0,			/* it keeps running */
-	CTL_STEP_REPAIR,			/* a rewind or a clone */
-	CTL_STEP_EXCHANGE			/* a complete copy replaces its data */
-} CtlRepairStep;
+/* Like ctl_perform_action(), and also performs the actions for damage, turns, and a copy beside the data. */
+extern PgraftActionResult ctl_perform_repair_action(CtlSupervisor *supervisor);
 
-/* Returns false while a failed attempt postpones the next one. */
-extern bool ctl_repair_is_due(void);
+/* Prints the policy's notices about those. */
+extern void ctl_report_repair(CtlSupervisor *supervisor);
 
-/*
- * Returns whether a repair that seems interrupted may be completed.  Returns false after an error message if
- * only a damaged file suggests that, and the data may be held or restored.
- */
-extern bool ctl_may_resume_repair(const char *data_directory);
-
-/* Finds a primary with a lease, and checks that a repair from it can work. */
-extern bool ctl_find_repair_source(const CtlOptions *options, CtlSource *source);
-
-/* Advances the repair of a running server that cannot stream.  CTL_STEP_REPAIR comes with a source. */
-extern CtlRepairStep ctl_pursue_repair(const CtlOptions *options, bool is_consistent, CtlSource *source);
-
-/* Performs that step on the stopped server.  Returns false after a message. */
-extern bool ctl_run_repair(const CtlOptions *options, CtlRepairStep step, CtlSource *source);
-
-/* Ends the turn, and a copy, when the server no longer needs them.  Call it after each poll. */
-extern void ctl_watch_repair(const char *data_directory, const CtlOwn *own);
-
-/* Returns whether a copy is being made beside the data, or waits for the exchange. */
-extern bool ctl_is_copying(void);
-
-/* Ends a copy beside the old data that has failed, or was not exchanged in time. */
-extern void ctl_watch_copy(const char *data_directory);
-
-/* Records the end of a child that the supervisor has collected, if it is the one that copies. */
-extern void ctl_note_copier_exit(pid_t pid, int status);
+/* Returns the state of the copy beside the data. */
+extern PgraftBesideState ctl_copy_state(CtlSupervisor *supervisor);
 
 /* Ends and removes that copy, if there is one. */
-extern void ctl_cancel_copy(const char *data_directory);
+extern void ctl_cancel_copy(CtlSupervisor *supervisor);
+
+/* ---- process.c ---- */
+
+/* Starts the server, or takes it over.  Returns false after an error message. */
+extern bool ctl_start_supervised(CtlSupervisor *supervisor);
+
+/* Polls the server, and publishes its role. */
+extern void ctl_poll_supervised(CtlSupervisor *supervisor);
+
+/* Shuts the server down, however long that takes. */
+extern void ctl_stop_supervised(CtlSupervisor *supervisor);
+
+/* Collects the children that have exited, and tells the policy if the server has. */
+extern void ctl_collect_children(CtlSupervisor *supervisor);
+
+/* Waits while another program may be restarting the server.  Returns false if it is to stay stopped. */
+extern bool ctl_await_restart(const char *data_directory, int seconds);
+
+/* Sends a state to systemd, if that runs the supervisor. */
+extern void ctl_notify_systemd(const CtlSupervisor *supervisor, const char *state);
 
 /* ---- frozen_primary.c ---- */
 
@@ -71,6 +93,9 @@ extern bool ctl_is_replaced(const char *data_directory);
 extern void ctl_end_frozen(pid_t postmaster);
 
 /* ---- perform.c ---- */
+
+/* Returns the kind of the task that waits in this file, or PGRAFT_TASK_NONE. */
+extern PgraftTaskKind ctl_requested_task(const char *path);
 
 /* Reads the task in this file, and marks it as begun by this process.  Returns false if none is waiting. */
 extern bool ctl_take_task(const char *path, PgraftTask *task);

@@ -245,7 +245,7 @@ has_a_role(const char *data_directory)
 	CtlOwn		own;
 
 	ctl_poll_own(data_directory, &own);
-	return own.is_primary || own.follows || (own.role != NULL && (strcmp(own.role, "rewind") == 0 || strcmp(own.role, "reclone") == 0));
+	return own.is_primary || own.follows || own.needs_repair;
 }
 
 /*
