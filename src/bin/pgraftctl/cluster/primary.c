@@ -362,6 +362,7 @@ query_candidate(Candidates *candidates, const char *address, const char *login,
 	if (state.reason == NULL && state.hosts[0] != '\0')
 		add_candidates(candidates, state.hosts, "", state.ports);
 	if (state.reason == NULL && state.primary_of != 0 && candidates->confirmed != 0 &&
+		(candidates->cluster == NULL || strcmp(candidates->cluster, state.cluster) == 0) &&
 		state.primary_of >= candidates->confirmed && state.primary_of > candidates->fenced.epoch)
 	{
 		ctl_forget_source(&candidates->fenced);

@@ -18,6 +18,8 @@
  * contain them.  The name of the subdirectory shows the next step.  So ctl_finish_copy()
  * can continue after an interruption at any point.  From the first removal until the
  * last move the file global/pg_control is missing, and without it no server starts.
+ * Until then the old data can be started and acknowledge commits, so only the process
+ * that has checked it may remove that file.  Any other one discards the copy.
  *
  * pg_rewind makes a directory equal to the source's.  It would overwrite or remove the
  * member's own files, and fail if it cannot read a file, such as lost+found.  So the
@@ -65,6 +67,8 @@ static bool can_restore_beside(const char *data_directory);
 static bool give_up_data(const char *data_directory);
 static bool take_restored_wal(const char *data_directory, const char *copy);
 static bool uses_directory(const char *copy, const char *directory);
+static bool remove_control_file(const char *data_directory);
+static bool has_outdated_copy(const char *data_directory);
 static void discard_copy(const char *data_directory);
 static void remove_data(const char *data_directory, const char *log_directory);
 static void remove_tablespaces(const char *directory);
@@ -118,9 +122,15 @@ ctl_accept_copy(const char *data_directory, const char *consensus_directory)
 
 	/* by that list it would be taken for a copy if it is in a new directory */
 	(void) unlink(psprintf("%s/" HALF "/" PGRAFT_DATA_ENDPOINTS_FILE, data_directory));
-	if (!rename_copy(data_directory, HALF, WHOLE))
-		return false;
-	return ctl_finish_copy(data_directory, consensus_directory);
+	return rename_copy(data_directory, HALF, WHOLE) && remove_control_file(data_directory) &&
+		ctl_finish_copy(data_directory, consensus_directory);
+}
+
+/* Makes sure that the old data never starts again.  Returns false after an error message. */
+static bool
+remove_control_file(const char *data_directory)
+{
+	return !exists(data_directory, CTL_CONTROL_FILE) || ctl_remove_file(ctl_paths(data_directory)->control_file);
 }
 
 /* With what its tablespaces have of it, to which it may have no links yet. */
@@ -147,9 +157,9 @@ ctl_finish_copy(const char *data_directory, const char *consensus_directory)
 	if (exists(data_directory, "global") && !exists(data_directory, "base") &&
 		!exists(data_directory, CTL_CONTROL_FILE))
 		(void) ctl_move_tree(psprintf("%s/" HALF "/base", data_directory), psprintf("%s/base", data_directory));
-	if (exists(data_directory, HALF))
+	if (exists(data_directory, HALF) || has_outdated_copy(data_directory))
 		discard_copy(data_directory);
-	if (!exists(data_directory, WHOLE) && !exists(data_directory, MOVING))
+	if (!ctl_copy_is_complete(data_directory))
 		return true;
 	log_directory = ctl_log_directory(data_directory);
 	if (exists(data_directory, WHOLE))
@@ -321,8 +331,7 @@ give_up_data(const char *data_directory)
 {
 	const CtlPaths *paths = ctl_paths(data_directory);
 
-	if (!ctl_mark_repair_begun(data_directory) ||
-		(exists(data_directory, CTL_CONTROL_FILE) && !ctl_remove_file(paths->control_file)))
+	if (!ctl_mark_repair_begun(data_directory) || !remove_control_file(data_directory))
 		return false;
 	ctl_empty_directory(paths->wal, NULL);
 	return true;
@@ -388,22 +397,37 @@ uses_directory(const char *copy, const char *directory)
 bool
 ctl_exchange_is_unfinished(const char *data_directory)
 {
-	return exists(data_directory, REWIND) || ctl_copy_is_complete(data_directory);
+	return exists(data_directory, REWIND) || exists(data_directory, WHOLE) || exists(data_directory, MOVING);
 }
 
 bool
 ctl_copy_is_complete(const char *data_directory)
 {
-	return exists(data_directory, WHOLE) || exists(data_directory, MOVING);
+	return (exists(data_directory, WHOLE) || exists(data_directory, MOVING)) && !has_outdated_copy(data_directory);
 }
 
+/* Returns whether an exchange was interrupted before it touched the old data, which may have run since. */
+static bool
+has_outdated_copy(const char *data_directory)
+{
+	return exists(data_directory, WHOLE) && exists(data_directory, CTL_CONTROL_FILE);
+}
+
+/* Removes a partial or outdated copy.  The latter is renamed first, so that no part of it passes for whole. */
 static void
 discard_copy(const char *data_directory)
 {
 	char	   *copy = psprintf("%s/" HALF, data_directory);
 	const char *spaces = ctl_paths(copy)->tablespaces;
-	char	  **names = ctl_list_directory(spaces);
+	char	  **names;
 
+	if (has_outdated_copy(data_directory))
+	{
+		(void) ctl_remove_tree(copy);
+		if (!rename_copy(data_directory, WHOLE, HALF))
+			return;
+	}
+	names = ctl_list_directory(spaces);
 	for (char **name = names; *name != NULL; name++)
 	{
 		char	   *target = ctl_read_link(psprintf("%s/%s", spaces, *name));

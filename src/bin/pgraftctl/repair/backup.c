@@ -67,8 +67,8 @@ ctl_repair_from_backup(const CtlCopyOptions *options, const char *node_id, CtlSo
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
 	if (ctl_may_replace_data(directory, source) && ctl_begin_restore(directory, options->delta) &&
 		ctl_run_backup_command(options, copy, source->conninfo) &&
-		ctl_admit_backup(copy, source, &wal) && ctl_turn_into_copy(directory) &&
-		ctl_may_replace_data(directory, source) &&
+		ctl_admit_backup(copy, source, &wal) && ctl_may_replace_data(directory, source) &&
+		ctl_turn_into_copy(directory) &&
 		ctl_exchange_data(directory, ctl_consensus_directory(directory)) &&
 		check_wal(directory, source->conninfo, &wal))
 		return true;
