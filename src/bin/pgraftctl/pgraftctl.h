@@ -25,6 +25,7 @@
 #include "pgraft/units.h"
 #include "pqexpbuffer.h"
 
+#include "util/memory.h"
 #include "util/util.h"
 
 /* exit codes, documented in --help */

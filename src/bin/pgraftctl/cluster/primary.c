@@ -120,7 +120,7 @@ ctl_find_primary(const char *from, const char *credentials, int seconds, uint64 
 			if (credentials[0] == '\0')
 				explain_login(&candidates);
 			pg_free(said);
-			said = pg_strdup(candidates.reasons->data);
+			said = ctl_keep_memory(pg_strdup(candidates.reasons->data));
 		}
 		source->refuses_login = !found && was_password_refused(&candidates);
 		destroyPQExpBuffer(candidates.reasons);

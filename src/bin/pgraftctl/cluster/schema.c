@@ -33,7 +33,7 @@ ctl_store_schema(PGconn *connection, const char *schema)
 {
 	(void) PQregisterEventProc(connection, keep_schema, "schema of pgraft", NULL);
 	pg_free(PQinstanceData(connection, keep_schema));
-	(void) PQsetInstanceData(connection, keep_schema, pg_strdup(schema));
+	(void) PQsetInstanceData(connection, keep_schema, ctl_keep_memory(pg_strdup(schema)));
 }
 
 bool

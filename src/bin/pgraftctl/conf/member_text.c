@@ -75,7 +75,7 @@ ctl_without_pgraft(const char *libraries)
 			first = false;
 		}
 		if (item[length] == '\0')
-			return others.data;
+			return ctl_track_memory(others.data);
 		item += length + 1;
 	}
 }
@@ -177,7 +177,7 @@ ctl_merge_settings(const char *wanted, const char *old)
 	while (ctl_conf_next(old, &line))
 		if (!is_outdated(&line) && !is_set_in(wanted, &line))
 			append_line(&text, &line);
-	return text.data;
+	return ctl_track_memory(text.data);
 }
 
 /* The request to replace the certificate leaves the CA for clients alone. */
@@ -242,7 +242,7 @@ ctl_settings_to_keep(const char *settings, const char *written)
 		else
 			append_line(&kept, &line);
 	}
-	return kept.data;
+	return ctl_track_memory(kept.data);
 }
 
 /* ----------------------------------------------------------------
@@ -291,7 +291,7 @@ ctl_without_settings(const char *automatic, const char *settings)
 	while (ctl_conf_next(automatic, &line))
 		if (!is_managed(settings, &line))
 			appendBinaryPQExpBuffer(&kept, line.start, line.end - line.start);
-	return kept.data;
+	return ctl_track_memory(kept.data);
 }
 
 char *

@@ -275,7 +275,7 @@ ctl_conf_entry(const char *name, const char *value)
 	appendPQExpBuffer(&text, "%s = ", name);
 	append_quoted(&text, value);
 	appendPQExpBufferChar(&text, '\n');
-	return text.data;
+	return ctl_track_memory(text.data);
 }
 
 static void
@@ -320,7 +320,7 @@ ctl_conf_append(const char *text, const char *lines)
 		appendBinaryPQExpBuffer(&longer, line.start, end - line.start);
 		appendPQExpBufferStr(&longer, line_break(text));
 	}
-	return longer.data;
+	return ctl_track_memory(longer.data);
 }
 
 char *
@@ -357,7 +357,7 @@ ctl_conf_replace(const char *text, const char *name, const char *value)
 		rest = line.value + line.value_length;
 	}
 	appendPQExpBufferStr(&edited, rest);
-	return edited.data;
+	return ctl_track_memory(edited.data);
 }
 
 char *
@@ -376,7 +376,7 @@ ctl_conf_remove(const char *text, const char *const *patterns)
 		rest = line.end;
 	}
 	appendPQExpBufferStr(&edited, rest);
-	return edited.data;
+	return ctl_track_memory(edited.data);
 }
 
 char *

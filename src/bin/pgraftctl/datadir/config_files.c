@@ -70,7 +70,7 @@ ctl_read_configuration(const char *data_directory, CtlConfiguration *configurati
 	read_entries(&reader, automatic,
 				 configuration->automatic != NULL ? configuration->automatic :
 				 ctl_read_or_empty(automatic), 0);
-	configuration->settings = reader.settings->data;
+	configuration->settings = ctl_finish_buffer(reader.settings);
 }
 
 /* PostgreSQL reports a file that is missing, or nested too deeply (ctl_check_configuration). */

@@ -432,7 +432,7 @@ ctl_recorded_arguments(const CtlJoinJournal *journal)
 
 	for (const Field *field = member_fields; field->name != NULL; field++)
 		ctl_append_argument(text, field->name, field_value(field, journal));
-	return text->data;
+	return ctl_finish_buffer(text);
 }
 
 bool

@@ -30,6 +30,7 @@ ctl_paths(const char *data_directory)
 	for (paths = known; paths != NULL; paths = paths->next)
 		if (strcmp(paths->directory, data_directory) == 0)
 			return paths;
+	ctl_keep_all_memory();
 	paths = pg_malloc(sizeof(CtlPaths));
 	paths->directory = pg_strdup(data_directory);
 	paths->auto_conf = psprintf("%s/postgresql.auto.conf", data_directory);

@@ -185,5 +185,5 @@ ctl_recorded_hosts(const char *consensus_directory)
 
 	(void) pgraft_parse_hosts(text, &hosts);
 	pg_free(text);
-	return hosts;
+	return ctl_track_memory(hosts);
 }

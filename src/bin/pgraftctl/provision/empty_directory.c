@@ -103,10 +103,12 @@ ctl_wait_for_member(const CtlOptions *options)
 	{
 		CtlOptions	how = *options;
 
+		ctl_reset_memory();
 		how.password = current_password(options);
 		if ((is_whole(options) || (ctl_now_ms() >= next_attempt && find_primary(&how))) &&
 			ctl_try_lock_supervisor(directory))
 		{
+			ctl_keep_all_memory();
 			how.with = with;
 
 			/* an operator may have filled it meanwhile */
@@ -124,17 +126,14 @@ ctl_wait_for_member(const CtlOptions *options)
 }
 
 /*
- * Returns the password that the password file has now, or else the one that it had at the start.  The result
- * is valid until the next call.
+ * Returns the password that the password file has now, or else the one that it had at the start.
  */
 static const char *
 current_password(const CtlOptions *options)
 {
-	static char *latest = NULL;
-
-	pg_free(latest);
-	latest = options->password_file != NULL && access(options->password_file, R_OK) == 0 ?
+	char	   *latest = options->password_file != NULL && access(options->password_file, R_OK) == 0 ?
 		ctl_read_password(options->password_file) : NULL;
+
 	return latest != NULL ? latest : options->password;
 }
 

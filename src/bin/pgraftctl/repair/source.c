@@ -70,7 +70,7 @@ find_source_host(const CtlOptions *options, CtlSource *source)
 	(void) ctl_read_source_record(ctl_consensus_directory(directory), &timeline, &recorded);
 	if (options->from != NULL || recorded == NULL || !ctl_read_identity(directory, &identity))
 		return false;
-	list.source = recorded;
+	list.source = ctl_track_memory(recorded);
 	list.cluster = identity.cluster_id;
 	for (;;)
 	{

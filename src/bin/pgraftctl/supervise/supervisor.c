@@ -144,6 +144,10 @@ supervise(CtlSupervisor *supervisor)
 			(void) kill(supervisor->server.pid, SIGHUP);
 		}
 		host->input.result = act(supervisor);
+
+		/* between jobs, no pointer is needed after a wait */
+		if (action->kind == PGRAFT_DO_WAIT && !action->keeps_source)
+			ctl_reset_memory();
 	} while (action->kind != PGRAFT_DO_EXIT);
 	if (!action->succeeded)
 		return CTL_FAILED;
@@ -269,6 +273,7 @@ await_settings(const char *directory, CtlLocalMember *member)
 			ctl_report_condition(member, PGRAFT_FOR_RUN, PGRAFT_HAS_UNREADABLE_CONFIG);
 		if (!ctl_keep_waiting(&wait))
 			return true;
+		ctl_reset_memory();
 	}
 	return false;
 }

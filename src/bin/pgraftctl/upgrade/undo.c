@@ -337,6 +337,7 @@ ctl_await_upgrade(const CtlOptions *options, const char *notify_socket)
 			return true;
 		if (ctl_end_requested)
 			return false;
+		ctl_keep_all_memory();
 		if (upgrade.state == CTL_UPGRADE_BEGUN)
 			undo_if_abandoned(&upgrade, options->timeout_seconds);
 		else if (upgrade.state != CTL_UPGRADE_RETURNING)

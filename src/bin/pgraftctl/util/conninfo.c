@@ -52,7 +52,7 @@ ctl_with_option(const char *conninfo, const char *name, const char *value)
 
 	appendPQExpBufferStr(text, conninfo);
 	ctl_append_option(text, name, value);
-	return text->data;
+	return ctl_finish_buffer(text);
 }
 
 char *
@@ -87,7 +87,7 @@ ctl_without_option(const char *conninfo, const char *keyword)
 		if (option->val != NULL && strcmp(option->keyword, keyword) != 0)
 			ctl_append_option(&text, option->keyword, option->val);
 	PQconninfoFree(options);
-	return text.data;
+	return ctl_track_memory(text.data);
 }
 
 char *
@@ -103,7 +103,7 @@ ctl_login(PQconninfoOption *options, bool with_password)
 			(with_password || strcmp(option->dispchar, "*") != 0))
 			ctl_append_option(&text, option->keyword, option->val);
 	PQconninfoFree(options);
-	return text.data;
+	return ctl_track_memory(text.data);
 }
 
 static bool
@@ -198,5 +198,5 @@ read_service(const char *name)
 			ctl_append_option(&text, with[i].keyword, with[i].val);
 	PQconninfoFree(with);
 	PQconninfoFree(without);
-	return text.data;
+	return ctl_track_memory(text.data);
 }

@@ -66,7 +66,7 @@ ctl_log(enum pg_log_level level, enum pg_log_part part, const char *format,...)
 		char	  **all = part == PG_LOG_DETAIL ? &details : &hints;
 		char	   *earlier = *all;
 
-		*all = earlier != NULL ? psprintf("%s\n%s", earlier, text) : pg_strdup(text);
+		*all = ctl_keep_memory(earlier != NULL ? psprintf("%s\n%s", earlier, text) : pg_strdup(text));
 		pg_free(earlier);
 		pg_free(text);
 	}

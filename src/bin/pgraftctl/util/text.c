@@ -23,7 +23,7 @@ ctl_shell_word(const char *text)
 	if (strpbrk(text, "\r\n") == NULL)
 	{
 		appendShellString(word, text);
-		return word->data;
+		return ctl_finish_buffer(word);
 	}
 	appendPQExpBufferStr(word, "$'");
 	for (; *text != '\0'; text++)
@@ -33,7 +33,7 @@ ctl_shell_word(const char *text)
 		appendPQExpBufferChar(word, *text == '\n' ? 'n' : *text == '\r' ? 'r' : *text);
 	}
 	appendPQExpBufferChar(word, '\'');
-	return word->data;
+	return ctl_finish_buffer(word);
 }
 
 void
@@ -140,5 +140,5 @@ ctl_fill_in(const char *text, CtlPlaceholder replacement, const void *arg)
 		text = end + 1;
 	}
 	appendPQExpBufferStr(filled, text);
-	return filled->data;
+	return ctl_finish_buffer(filled);
 }
