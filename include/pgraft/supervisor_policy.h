@@ -285,6 +285,7 @@ typedef struct PgraftSupervisorAction
 	bool		keeps_source;
 	bool		keeps_copy;
 	bool		keeps_turn;
+	bool		repairs;		/* the leader is to be told so from now on */
 
 	bool		notices[PGRAFT_N_NOTICES];
 	PgraftReplaceVerdict refusal;	/* also to be reported */

@@ -45,4 +45,5 @@ pgraft_supervisor_step(PgraftSupervisorPolicy *policy, const PgraftSupervisorInp
 		(policy->job.is_active || policy->stage == PGRAFT_STAGE_HAS_SOURCE);
 	action->keeps_copy = policy->has_copy;
 	action->keeps_turn = policy->has_turn || policy->has_copy;
+	action->repairs = policy->has_copy || (policy->has_turn && policy->job.cause != PGRAFT_JOB_RESTART);
 }

@@ -213,7 +213,7 @@ replace_supervisor(World *world, Server *server, PgraftSupervisorMode mode)
 	if (supervisor->has_task)
 		end_task(world, server, false);
 	supervisor->has_task = mode == PGRAFT_MODE_PERFORM;
-	supervisor->releases_turn |= supervisor->action.keeps_turn;
+	supervisor->releases_turn |= supervisor->action.repairs;
 	memset(&supervisor->policy, 0, sizeof(supervisor->policy));
 	memset(&supervisor->action, 0, sizeof(supervisor->action));
 	supervisor->input = (PgraftSupervisorInput) {.mode = mode};
@@ -228,7 +228,7 @@ decide(World *world, Server *server)
 	const PgraftSupervisorAction *action = &supervisor->action;
 
 	observe(world, server);
-	supervisor->releases_turn |= action->keeps_turn;
+	supervisor->releases_turn |= action->repairs;
 	pgraft_supervisor_step(&supervisor->policy, &supervisor->input, &supervisor->action);
 	supervisor->acts_at = world->now;
 	supervisor->is_stalled = supervisor->is_copying = false;
@@ -275,10 +275,10 @@ send_keepalive(World *world, Server *server)
 	Supervisor *supervisor = &server->supervisor;
 	RepairStage stage = REPAIR_NONE;
 
-	if (world->now >= supervisor->next_keepalive && (supervisor->action.keeps_turn || supervisor->releases_turn))
+	if (world->now >= supervisor->next_keepalive && (supervisor->action.repairs || supervisor->releases_turn))
 	{
 		int			turn = tell_leader(world, server,
-									   supervisor->action.keeps_turn ? PGRAFT_REPAIRER_WORKS : PGRAFT_REPAIRER_DONE);
+									   supervisor->action.repairs ? PGRAFT_REPAIRER_WORKS : PGRAFT_REPAIRER_DONE);
 
 		supervisor->releases_turn = turn != PGRAFT_TURN_NONE && turn != PGRAFT_TURN_UNSUPPORTED;
 		supervisor->next_keepalive = world->now + KEEPALIVE_MS;
@@ -287,7 +287,7 @@ send_keepalive(World *world, Server *server)
 		stage = REPAIR_REWRITES;
 	else if (supervisor->action.keeps_copy)
 		stage = REPAIR_COPIES;
-	else if (supervisor->action.keeps_turn || supervisor->releases_turn)
+	else if (supervisor->action.repairs || supervisor->releases_turn)
 		stage = REPAIR_STARTS;
 	else if (supervisor->policy.request.waits || supervisor->policy.job.is_active)
 		stage = REPAIR_ASKS;

@@ -92,9 +92,9 @@ ctl_decide(CtlPolicyHost *host)
 		host->obstacle = ctl_refuse_replacement(host->directory, action->refusal);
 	if (!action->keeps_source)
 		ctl_forget_source(&host->source);
-	if (action->keeps_turn)
+	if (action->repairs)
 		ctl_keep_turn(host->directory);
-	else
+	else if (!action->keeps_turn)
 		ctl_release_turn();
 }
 
