@@ -95,7 +95,8 @@ pgraft_ha_apply_task_turn(PgraftHaDocument *document, const PgraftHaCommand *com
 bool
 pgraft_ha_is_about_to_stop(const PgraftHaMember *member)
 {
-	return member != NULL && (member->task != PGRAFT_TASK_NONE || pgraft_turn_is_granted(member->repair_turn));
+	return member != NULL &&
+		(member->task != PGRAFT_TASK_NONE || pgraft_turn_is_granted(member->repair_turn));
 }
 
 bool

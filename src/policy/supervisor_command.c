@@ -84,7 +84,8 @@ begin_command(SupervisorStep *step)
 	const PgraftSupervisorInput *in = step->in;
 
 	if (in->mode == PGRAFT_MODE_PERFORM)
-		return pgraft_begin_job(step, in->task == PGRAFT_TASK_RESTART ? PGRAFT_JOB_RESTART : PGRAFT_JOB_REINIT);
+		return pgraft_begin_job(step,
+								in->task == PGRAFT_TASK_RESTART ? PGRAFT_JOB_RESTART : PGRAFT_JOB_REINIT);
 	if (!in->server.runs && in->data.is_in_exchange)
 		step->policy->stage = PGRAFT_STAGE_LAST_START;
 	return PGRAFT_DO_PREPARE;
@@ -122,7 +123,8 @@ judge_role(SupervisorStep *step)
 		notify(step, PGRAFT_NOTICE_IS_PRIMARY);
 	else if (in->server.is_removed)
 		notify(step, PGRAFT_NOTICE_IS_REMOVED);
-	else if (in->force || cannot_stream(in) || (in->server.role == PGRAFT_POLLED_STARTING && in->data.has_request))
+	else if (in->force || cannot_stream(in) ||
+			 (in->server.role == PGRAFT_POLLED_STARTING && in->data.has_request))
 		return proceed(step);
 	else if (in->server.role == PGRAFT_POLLED_STREAMING)
 		return PGRAFT_DO_CHECK_UPSTREAM;

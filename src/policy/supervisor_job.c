@@ -166,7 +166,8 @@ may_replace(SupervisorStep *step)
 	bool		exchanges = policy->job.cause == PGRAFT_JOB_EXCHANGE;
 	PgraftReplacement replacement;
 
-	if (in->end_requested || (job_rules[policy->job.cause].is_automatic && pgraft_data_is_protected(&in->data)))
+	if (in->end_requested ||
+		(job_rules[policy->job.cause].is_automatic && pgraft_data_is_protected(&in->data)))
 		return false;
 
 	/* the server drops its request when it streams or is promoted */
@@ -220,9 +221,11 @@ after_checks(SupervisorStep *step)
 	PgraftSupervisorJob *job = &step->policy->job;
 
 	if (!step->done)
-		return end_job(step, step->in->result == PGRAFT_ACTION_FAILED ? PGRAFT_JOB_IMPOSSIBLE : PGRAFT_JOB_REFUSED);
+		return end_job(step,
+					   step->in->result == PGRAFT_ACTION_FAILED ? PGRAFT_JOB_IMPOSSIBLE : PGRAFT_JOB_REFUSED);
 	job->is_checked = true;
-	return job->cause == PGRAFT_JOB_REQUESTED ? within(step, PGRAFT_DO_ASK_TURN, DECISION_MS) : last_check(job);
+	return job->cause == PGRAFT_JOB_REQUESTED ?
+		within(step, PGRAFT_DO_ASK_TURN, DECISION_MS) : last_check(job);
 }
 
 /* Acts on the leader's answer. */
@@ -324,7 +327,8 @@ after_failure(SupervisorStep *step)
 	if (in->result == PGRAFT_ACTION_SOURCE_LOST)
 	{
 		/* the failover may be waiting for this member's vote or commits */
-		bool		can_return = job->has_stopped && !in->data.is_interrupted && in->mode != PGRAFT_MODE_REJOIN;
+		bool		can_return = job->has_stopped && !in->data.is_interrupted &&
+			in->mode != PGRAFT_MODE_REJOIN;
 
 		return within(step, PGRAFT_DO_FIND_SOURCE, can_return ? FAILOVER_MS : PGRAFT_HOST_TIMEOUT);
 	}

@@ -72,7 +72,8 @@ pgraft_continue_run(SupervisorStep *step)
 		case PGRAFT_DO_TAKE_TASK:
 			if (!step->done)
 				return within(step, PGRAFT_DO_WAIT, POLL_MS);
-			return pgraft_begin_job(step, step->in->task == PGRAFT_TASK_RESTART ? PGRAFT_JOB_RESTART : PGRAFT_JOB_REINIT);
+			return pgraft_begin_job(step,
+									step->in->task == PGRAFT_TASK_RESTART ? PGRAFT_JOB_RESTART : PGRAFT_JOB_REINIT);
 		case PGRAFT_DO_END_TASK:
 		case PGRAFT_DO_COUNT_COPY:
 			return resume(step);
@@ -147,7 +148,8 @@ postpone_repair(SupervisorStep *step)
 {
 	PgraftSupervisorPolicy *policy = step->policy;
 
-	policy->repair_backoff = Min(Max(2 * policy->repair_backoff, FIRST_REPAIR_BACKOFF_MS), MAX_REPAIR_BACKOFF_MS);
+	policy->repair_backoff = Min(Max(2 * policy->repair_backoff, FIRST_REPAIR_BACKOFF_MS),
+								 MAX_REPAIR_BACKOFF_MS);
 	policy->next_repair = step->in->now + (raft_time) policy->repair_backoff;
 }
 
@@ -214,7 +216,8 @@ watch_server(SupervisorStep *step)
 	step->policy->has_turn = false;
 	if (in->end_requested)
 		return exit_with(step, true);
-	return in->server.exit == PGRAFT_EXIT_SHUT_DOWN && in->is_service ? PGRAFT_DO_AWAIT_RESTART : examine_exit(step);
+	return in->server.exit == PGRAFT_EXIT_SHUT_DOWN && in->is_service ?
+		PGRAFT_DO_AWAIT_RESTART : examine_exit(step);
 }
 
 static void
@@ -330,7 +333,10 @@ forget_damage(PgraftSupervisorPolicy *policy)
 	policy->remedy = PGRAFT_DAMAGE_RESTART;
 }
 
-/* Begins a repair if the evidence calls for one.  No rewind cures damage, whatever the server has requested. */
+/*
+ * Begins a repair if the evidence calls for one.  No rewind cures damage, whatever the server has
+ * requested.
+ */
 static Next
 treat_damage(SupervisorStep *step)
 {

@@ -40,7 +40,8 @@ suffers(const World *world, const Server *server, Fault fault)
 static inline bool
 is_down(const World *world, const Server *server)
 {
-	return server->membership < MEMBER || suffers(world, server, FAULT_CRASH) || server->supervisor.is_stopped;
+	return server->membership < MEMBER || suffers(world, server, FAULT_CRASH) ||
+		server->supervisor.is_stopped;
 }
 
 static inline bool
@@ -221,7 +222,10 @@ extern void replace_supervisor(World *world, Server *server, PgraftSupervisorMod
 
 /* ---- ha_sim_copies.c ---- */
 
-/* Performs an action that concerns the source or the data.  Returns false if it continues in the next tick. */
+/*
+ * Performs an action that concerns the source or the data.  Returns false if it continues in the next
+ * tick.
+ */
 extern bool perform_copy_action(World *world, Server *server, bool is_overdue);
 
 /* Completes a copy beside the data at its time. */

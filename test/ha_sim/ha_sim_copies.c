@@ -42,7 +42,8 @@ check_replacement(World *world, const Server *server, Wal wal)
 	if (world->plan == PLAN_SOURCE && world->n_branches == 1)
 		world->violation = "calm: a member is repaired although the source has never forked";
 	if (is_in_winner(world, server) &&
-		common_wal(world, wal, world->acknowledged) < common_wal(world, server->data.wal, world->acknowledged))
+		common_wal(world, wal, world->acknowledged) < common_wal(world, server->data.wal,
+																 world->acknowledged))
 		world->violation = "safety: data is replaced although its source lacks an acknowledged commit";
 }
 
@@ -123,7 +124,8 @@ confirm_source(World *world, const Server *server, bool needs_lease)
 	const Server *source = server->supervisor.source;
 
 	return source_answers(world, server) &&
-		(source->id == 0 || has_lease(world, source) || (!needs_lease && find_primary(world, server, 0) == NULL));
+		(source->id == 0 || has_lease(world, source) ||
+		 (!needs_lease && find_primary(world, server, 0) == NULL));
 }
 
 /* Like ctl_may_replace_data().  Otherwise sets the action's result. */
@@ -140,7 +142,8 @@ may_replace_data(World *world, Server *server)
 		!confirm_source(world, server, false);
 	verdict = pgraft_judge_replacement(&replacement);
 	if (verdict != PGRAFT_REPLACE_ALLOWED)
-		input->result = verdict == PGRAFT_REPLACE_SOURCE_LOST ? PGRAFT_ACTION_SOURCE_LOST : PGRAFT_ACTION_REFUSED;
+		input->result = verdict == PGRAFT_REPLACE_SOURCE_LOST ?
+			PGRAFT_ACTION_SOURCE_LOST : PGRAFT_ACTION_REFUSED;
 	return verdict == PGRAFT_REPLACE_ALLOWED;
 }
 
@@ -206,7 +209,8 @@ run_copier(World *world, Server *server)
 		supervisor->input.copy != PGRAFT_BESIDE_RUNNING || world->now < supervisor->ends_at)
 		return;
 	supervisor->copy = supervisor->source->data;
-	supervisor->input.copy = confirm_source(world, server, false) ? PGRAFT_BESIDE_COMPLETE : PGRAFT_BESIDE_FAILED;
+	supervisor->input.copy = confirm_source(world, server, false) ?
+		PGRAFT_BESIDE_COMPLETE : PGRAFT_BESIDE_FAILED;
 }
 
 bool
@@ -226,7 +230,8 @@ perform_copy_action(World *world, Server *server, bool is_overdue)
 				supervisor->input.result = PGRAFT_ACTION_FAILED;
 			return true;
 		case PGRAFT_DO_COPY_BESIDE:
-			supervisor->input.copy = supervisor->disk_is_small ? PGRAFT_BESIDE_NO_ROOM : PGRAFT_BESIDE_RUNNING;
+			supervisor->input.copy = supervisor->disk_is_small ?
+				PGRAFT_BESIDE_NO_ROOM : PGRAFT_BESIDE_RUNNING;
 			supervisor->ends_at = world->now + supervisor->length;
 			return true;
 		case PGRAFT_DO_REWIND:

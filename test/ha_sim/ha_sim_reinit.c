@@ -3,8 +3,8 @@
  * ha_sim_reinit.c
  *	  PLAN_REINIT: an operator has a healthy standby cloned, and the primary fails at one of the steps.
  *
- * The supervisor stalls between its decision and that step, so that the member can be promoted or follow a new
- * primary meanwhile.  A primary whose consensus worker hangs can still be copied.
+ * The supervisor stalls between its decision and that step, so that the member can be promoted or follow a
+ * new primary meanwhile.  A primary whose consensus worker hangs can still be copied.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -65,7 +65,8 @@ run_reinit(World *world)
 		order_clone(world);
 	else if (!world->in_procedure)
 		return;
-	else if (reinit.lacks_supervisor && requested_task(server) != PGRAFT_TASK_NONE && !server->supervisor.has_task)
+	else if (reinit.lacks_supervisor && requested_task(server) != PGRAFT_TASK_NONE &&
+			 !server->supervisor.has_task)
 		replace_supervisor(world, server, PGRAFT_MODE_PERFORM);
 	else if (world->now >= reinit.ends_at && server->supervisor.stage == REPAIR_NONE && !has_task(server))
 	{

@@ -119,7 +119,8 @@ void
 check_turn(World *world, const Server *server, int turn)
 {
 	const Supervisor *supervisor = &server->supervisor;
-	raft_time	patience = supervisor->action.lacks_room ? PGRAFT_NO_ROOM_PATIENCE_MS : PGRAFT_REPAIR_PATIENCE_MS;
+	raft_time	patience = supervisor->action.lacks_room ?
+		PGRAFT_NO_ROOM_PATIENCE_MS : PGRAFT_REPAIR_PATIENCE_MS;
 	bool		lacks_vote;
 	bool		lacks_copy;
 

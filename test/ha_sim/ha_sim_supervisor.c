@@ -184,7 +184,8 @@ perform(World *world, Server *server)
 			return true;
 		case PGRAFT_DO_ASK_TURN:
 			supervisor->releases_turn = false;
-			input->turn = tell_leader(world, server, action->lacks_room ? PGRAFT_REPAIRER_LACKS_ROOM : PGRAFT_REPAIRER_ASKS);
+			input->turn = tell_leader(world, server,
+									  action->lacks_room ? PGRAFT_REPAIRER_LACKS_ROOM : PGRAFT_REPAIRER_ASKS);
 			statistics[STAT_WAITS] += pgraft_turn_waits(input->turn);
 			return input->turn != PGRAFT_TURN_NONE || is_overdue;
 		case PGRAFT_DO_WITHDRAW:
@@ -233,7 +234,8 @@ decide(World *world, Server *server)
 	supervisor->acts_at = world->now;
 	supervisor->is_stalled = supervisor->is_copying = false;
 	if (action->kind == PGRAFT_DO_CHECK_CLONE || action->kind == PGRAFT_DO_CHECK_RESTART)
-		supervisor->acts_at += supervisor->has_task || supervisor->input.force ? server->task.checkpoint_ms : 0;
+		supervisor->acts_at += supervisor->has_task || supervisor->input.force ?
+			server->task.checkpoint_ms : 0;
 	if (action->notices[PGRAFT_NOTICE_TURN] && action->method != PGRAFT_METHOD_WAIT)
 	{
 		trace(world, "server %u acts on turn %s", server->id, pgraft_ha_turn_name(supervisor->input.turn));
@@ -249,19 +251,25 @@ decide(World *world, Server *server)
 		aim_at_action(world, server);
 }
 
-/* Sometimes kills the supervisor, which has just completed an action.  Its service starts it again at once. */
+/*
+ * Sometimes kills the supervisor, which has just completed an action.  Its service starts it again at
+ * once.
+ */
 static void
 draw_kill(World *world, Server *server)
 {
 	Supervisor *supervisor = &server->supervisor;
 	PgraftSupervisorActionKind kind = supervisor->action.kind;
-	bool		is_idle = (kind == PGRAFT_DO_WAIT || kind == PGRAFT_DO_POLL) && supervisor->stage == REPAIR_NONE;
+	bool		is_idle = (kind == PGRAFT_DO_WAIT || kind == PGRAFT_DO_POLL) &&
+		supervisor->stage == REPAIR_NONE;
 
 	if (is_idle || kind == PGRAFT_DO_NOTHING || world->now < world->warm_at || world->now >= world->heal_at ||
 		(world->plan > PLAN_CHAOS && world->plan != PLAN_REINIT))
 		return;
 	supervisor_actions[kind]++;
-	if (!one_in(world, 20))
+
+	/* these are rare */
+	if (!one_in(world, kind == PGRAFT_DO_END_TASK || kind == PGRAFT_DO_WITHDRAW ? 3 : 20))
 		return;
 	trace(world, "the supervisor of server %u is killed after action %d", server->id, kind);
 	supervisor_kills[kind]++;
@@ -278,7 +286,8 @@ send_keepalive(World *world, Server *server)
 	if (world->now >= supervisor->next_keepalive && (supervisor->action.repairs || supervisor->releases_turn))
 	{
 		int			turn = tell_leader(world, server,
-									   supervisor->action.repairs ? PGRAFT_REPAIRER_WORKS : PGRAFT_REPAIRER_DONE);
+									   supervisor->action.repairs ?
+									   PGRAFT_REPAIRER_WORKS : PGRAFT_REPAIRER_DONE);
 
 		supervisor->releases_turn = turn != PGRAFT_TURN_NONE && turn != PGRAFT_TURN_UNSUPPORTED;
 		supervisor->next_keepalive = world->now + KEEPALIVE_MS;
@@ -317,7 +326,8 @@ run_supervisor(World *world, Server *server)
 	if (operator_rejoins(world, server))
 		replace_supervisor(world, server, PGRAFT_MODE_REJOIN);
 	run_copier(world, server);
-	for (int n = 0; world->violation == NULL && world->now >= supervisor->acts_at && perform(world, server); n++)
+	for (int n = 0; world->violation == NULL && world->now >= supervisor->acts_at &&
+		 perform(world, server); n++)
 	{
 		if (supervisor->action.kind == PGRAFT_DO_EXIT)
 			replace_supervisor(world, server, PGRAFT_MODE_RUN);

@@ -65,7 +65,8 @@ expect(const char *script, const char *name)
 			in.now += action.ms;
 		if (action.kind == PGRAFT_DO_END_TASK)
 			in.task = PGRAFT_TASK_NONE;
-		if ((action.kind == PGRAFT_DO_START || action.kind == PGRAFT_DO_STOP) && in.result == PGRAFT_ACTION_DONE)
+		if ((action.kind == PGRAFT_DO_START || action.kind == PGRAFT_DO_STOP) &&
+			in.result == PGRAFT_ACTION_DONE)
 		{
 			in.server.runs = action.kind == PGRAFT_DO_START && !in.damage.exists;
 			in.server.exit = in.server.runs ? PGRAFT_EXIT_NONE : PGRAFT_EXIT_FAILED;

@@ -130,7 +130,8 @@ ctl_accept_copy(const char *data_directory, const char *consensus_directory)
 static bool
 remove_control_file(const char *data_directory)
 {
-	return !exists(data_directory, CTL_CONTROL_FILE) || ctl_remove_file(ctl_paths(data_directory)->control_file);
+	return !exists(data_directory, CTL_CONTROL_FILE) ||
+		ctl_remove_file(ctl_paths(data_directory)->control_file);
 }
 
 /* With what its tablespaces have of it, to which it may have no links yet. */
@@ -403,7 +404,8 @@ ctl_exchange_is_unfinished(const char *data_directory)
 bool
 ctl_copy_is_complete(const char *data_directory)
 {
-	return (exists(data_directory, WHOLE) || exists(data_directory, MOVING)) && !has_outdated_copy(data_directory);
+	return (exists(data_directory, WHOLE) || exists(data_directory, MOVING)) &&
+		!has_outdated_copy(data_directory);
 }
 
 /* Returns whether an exchange was interrupted before it touched the old data, which may have run since. */
@@ -413,7 +415,10 @@ has_outdated_copy(const char *data_directory)
 	return exists(data_directory, WHOLE) && exists(data_directory, CTL_CONTROL_FILE);
 }
 
-/* Removes a partial or outdated copy.  The latter is renamed first, so that no part of it passes for whole. */
+/*
+ * Removes a partial or outdated copy.  The latter is renamed first, so that no part of it passes for
+ * whole.
+ */
 static void
 discard_copy(const char *data_directory)
 {

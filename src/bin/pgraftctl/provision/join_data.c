@@ -293,7 +293,8 @@ ctl_run_restore(const CtlOptions *options, const char *conninfo)
 		return ctl_fail("directory \"%s\" is not empty", directory);
 	if (!ctl_write_file(psprintf(CTL_FILLING, directory), "", 0600))
 		return false;
-	return ctl_run_backup_command(ctl_copy_options(options), directory, conninfo) || ctl_end_restore(directory, false);
+	return ctl_run_backup_command(ctl_copy_options(options), directory, conninfo) ||
+		ctl_end_restore(directory, false);
 }
 
 bool

@@ -89,7 +89,8 @@ find_source(CtlPolicyHost *host, int seconds)
 	facts->covered_epoch = source->lacks_epoch - 1;
 	facts->timeline = source->timeline;
 	facts->is_self = id != NULL && strcmp(id, source->node) == 0;
-	facts->adds_checksums = host->input.data.has_request && ctl_only_source_has_checksums(host->directory, source);
+	facts->adds_checksums = host->input.data.has_request &&
+		ctl_only_source_has_checksums(host->directory, source);
 	return true;
 }
 
@@ -104,7 +105,8 @@ check_repair(CtlPolicyHost *host, int seconds)
 	bool		is_possible;
 
 	ctl_record_discarded_wal(directory, source);
-	if (!ctl_check_major(directory, source) || (!host->action.discards_data && !ctl_can_keep_old_data(directory)))
+	if (!ctl_check_major(directory, source) ||
+		(!host->action.discards_data && !ctl_can_keep_old_data(directory)))
 		return PGRAFT_ACTION_FAILED;
 	if (host->action.kind == PGRAFT_DO_CHECK_REWIND)
 		is_possible = ctl_wait_while_busy(source, ctl_lacks_session, seconds);
@@ -157,7 +159,8 @@ save_data(CtlPolicyHost *host)
 	}
 	if (host->action.discards_data)
 		return PGRAFT_ACTION_DONE;
-	return ctl_can_keep_old_data(directory) ? ctl_result_of(ctl_keep_old_data(directory)) : PGRAFT_ACTION_NO_ROOM;
+	return ctl_can_keep_old_data(directory) ?
+		ctl_result_of(ctl_keep_old_data(directory)) : PGRAFT_ACTION_NO_ROOM;
 }
 
 /* Rewinds, restores or clones the stopped server. */
@@ -178,7 +181,8 @@ replace_data(CtlPolicyHost *host)
 
 		printf("Rewinding \"%s\" ...\n", directory);
 		outcome = ctl_rewind(directory, host->consensus_directory, id, source, host->copy.timeout_seconds);
-		result = outcome == CTL_REWIND_LATER ? PGRAFT_ACTION_LATER : ctl_result_of(outcome == CTL_REWIND_DONE);
+		result = outcome == CTL_REWIND_LATER ?
+			PGRAFT_ACTION_LATER : ctl_result_of(outcome == CTL_REWIND_DONE);
 	}
 	else if (host->action.kind == PGRAFT_DO_RESTORE)
 	{

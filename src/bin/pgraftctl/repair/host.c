@@ -72,7 +72,8 @@ observe_data(CtlPolicyHost *host, const PgraftMemberFacts *facts)
 		data->is_restored = data->has_request && ctl_was_restored(directory, request.timeline);
 	if (data->has_request)
 		data->free_space = ctl_total_free_space(directory);
-	if (request.kind == PGRAFT_REPAIR_FILE_REWIND && ctl_read_control(directory, &control) == CTL_CONTROL_GOOD)
+	if (request.kind == PGRAFT_REPAIR_FILE_REWIND &&
+		ctl_read_control(directory, &control) == CTL_CONTROL_GOOD)
 	{
 		data->rewind_epoch = request.epoch;
 		data->timelines[0] = request.timeline;
@@ -108,7 +109,8 @@ report_method(const CtlPolicyHost *host)
 		pg_log_info("this server has not recorded whether a rewind is possible");
 	if (notices[PGRAFT_NOTICE_OTHER_EPOCH])
 		pg_log_info("a rewind was possible in epoch %llu, but the primary is in epoch %llu: cloning instead",
-					(unsigned long long) host->input.data.rewind_epoch, (unsigned long long) host->source.epoch);
+					(unsigned long long) host->input.data.rewind_epoch,
+					(unsigned long long) host->source.epoch);
 	if (notices[PGRAFT_NOTICE_SAME_TIMELINE])
 		pg_log_info("this server and the primary have different timelines with the same number, %u: cloning instead",
 					host->source.timeline);

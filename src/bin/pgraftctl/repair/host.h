@@ -44,7 +44,10 @@ extern void ctl_init_host(CtlPolicyHost *host, const CtlOptions *options, Pgraft
 /* Inspects the member, and fills in the policy's input. */
 extern void ctl_observe(CtlPolicyHost *host);
 
-/* Steps the policy, prints its notices about a repair, and gives up a source or turn that it does not keep. */
+/*
+ * Steps the policy, prints its notices about a repair, and gives up a source or turn that it does not
+ * keep.
+ */
 extern void ctl_decide(CtlPolicyHost *host);
 
 /* Observes, decides and calls act(), until the policy exits.  Returns the exit code. */

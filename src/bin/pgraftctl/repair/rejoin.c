@@ -91,7 +91,8 @@ rejoin_witness(const CtlOptions *options)
 		return CTL_FAILED;
 	if (!ctl_server_is_running(directory))
 	{
-		if (!options->no_start && !ctl_start_member(directory, PGRAFT_FOR_REJOIN, NULL, options->timeout_seconds))
+		if (!options->no_start &&
+			!ctl_start_member(directory, PGRAFT_FOR_REJOIN, NULL, options->timeout_seconds))
 			return CTL_FAILED;
 		printf("Done.\n");
 		return CTL_OK;

@@ -275,7 +275,10 @@ extern uint64 ctl_data_fingerprint(const char *directory);
 /* Returns whether the control file in this directory enables data checksums. */
 extern bool ctl_has_checksums(const char *directory);
 
-/* Returns whether the source is known to have data checksums that this member lacks.  No rewind works then. */
+/*
+ * Returns whether the source is known to have data checksums that this member lacks.  No rewind works
+ * then.
+ */
 extern bool ctl_only_source_has_checksums(const char *data_directory, const CtlSource *source);
 
 /* Returns whether rewound pages fit their new control file.  Warns if the rewind has changed the setting. */
@@ -379,7 +382,8 @@ extern bool ctl_repair_from_backup(const CtlCopyOptions *options, const char *no
 extern bool ctl_read_catch_up_target(CtlSource *source, int seconds, CtlSourceWal *wal);
 
 /* Fills a directory by --with.  conninfo may be NULL.  Returns false after an error message. */
-extern bool ctl_run_backup_command(const CtlCopyOptions *options, const char *directory, const char *conninfo);
+extern bool ctl_run_backup_command(const CtlCopyOptions *options, const char *directory,
+								   const char *conninfo);
 
 /*
  * Checks that a restored backup is from the source's past, and records that target in it.  Returns false
@@ -519,12 +523,15 @@ extern const char *ctl_compare_site(PGconn *connection, const PGresult *site);
 extern bool ctl_await_archive(PGconn *connection);
 
 /*
- * Warns if the last promotion has stopped waiting for the archive, or got nothing from it.  `later_timeline` is
- * the result of ctl_warn_of_later_timeline(), or 0.
+ * Warns if the last promotion has stopped waiting for the archive, or got nothing from it.  `later_timeline`
+ * is the result of ctl_warn_of_later_timeline(), or 0.
  */
 extern void ctl_warn_of_archive(PGconn *connection, uint32 later_timeline);
 
-/* Returns the value of a query, or NULL.  It reconnects: a primary without a majority may end its sessions. */
+/*
+ * Returns the value of a query, or NULL.  It reconnects: a primary without a majority may end its
+ * sessions.
+ */
 extern char *ctl_query_connected(PGconn *connection, const char *sql);
 
 /* ---- takeover.c ---- */

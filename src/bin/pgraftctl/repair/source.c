@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * source.c
- *	  Finds the server from which a member is repaired, and checks it again before the member's data changes.
+ *	  Finds the server from which a member is repaired,
+	and checks it again before the member's data changes.
  *
  * Copyright (c) 2026, pgraft contributors
  *

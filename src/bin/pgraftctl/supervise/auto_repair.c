@@ -46,7 +46,8 @@ ctl_perform_repair_action(CtlSupervisor *supervisor)
 							 (CtlCopies) {host->input.damage.copies + 1, !host->input.data.is_catching_up});
 			break;
 		case PGRAFT_DO_ASK_TURN:
-			tell_leader(supervisor, host->action.lacks_room ? PGRAFT_REPAIRER_LACKS_ROOM : PGRAFT_REPAIRER_ASKS);
+			tell_leader(supervisor,
+						host->action.lacks_room ? PGRAFT_REPAIRER_LACKS_ROOM : PGRAFT_REPAIRER_ASKS);
 			break;
 		case PGRAFT_DO_WITHDRAW:
 			tell_leader(supervisor, PGRAFT_REPAIRER_DONE);
@@ -172,7 +173,8 @@ report_turn(CtlSupervisor *supervisor)
 	int			turn = supervisor->host.input.turn;
 	int			awaits = supervisor->awaits;
 
-	if (method == PGRAFT_METHOD_WAIT && turn == supervisor->reported_turn && awaits == supervisor->reported_awaits)
+	if (method == PGRAFT_METHOD_WAIT && turn == supervisor->reported_turn &&
+		awaits == supervisor->reported_awaits)
 		return;
 	supervisor->reported_turn = turn;
 	supervisor->reported_awaits = awaits;

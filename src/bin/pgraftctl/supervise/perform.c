@@ -120,7 +120,8 @@ perform_task(CtlOptions *options, const char *file)
 	if (code == CTL_OK)
 		ctl_record_task(file, &task, PGRAFT_TASK_DONE, "");
 	else
-		ctl_record_task(file, &task, PGRAFT_TASK_FAILED, host.obstacle != NULL ? host.obstacle : first_error(log));
+		ctl_record_task(file, &task, PGRAFT_TASK_FAILED,
+						host.obstacle != NULL ? host.obstacle : first_error(log));
 	return code;
 }
 
