@@ -18,10 +18,10 @@ $cluster->query(1, $_) for 'SELECT pg_reload_conf()', 'CREATE TABLE t AS SELECT 
 succeeds([ 'join', join_options($_) ], qr/Member $_/, "join of member $_") for 2, 3;
 $cluster->wait_stable;
 
-# Timelines 2 to 4 begin in one segment.  The clones then have no file of the first two.
+# Three timelines begin in one segment.  The clones then have no file of the first two.
 next_segments(1);
 my $first = $cluster->query(1, 'SELECT pg_walfile_name(pg_current_wal_insert_lsn())');
-my @brief = map { "$data{1}/pg_wal/0000000$_" . substr($first, 8) } 2, 3;
+my @brief = map { sprintf('%s/pg_wal/%08X%s', $data{1}, hex(substr($first, 0, 8)) + $_, substr($first, 8)) } 1, 2;
 switch_to($_) for 2, 3, 1;
 next_segments(1);
 for my $id (2, 3)
@@ -129,7 +129,7 @@ sub is_whole
 	return is($cluster->query(1, q{SELECT current_setting('data_checksums') || ' ' || sum(n) FROM t}), "$checksums 500500", "$name reads its data");
 }
 
-# pg_receivewal continues after the last file in its directory, here on timeline 1.
+# pg_receivewal continues after the last file in its directory, which precedes the brief timelines.
 sub serves_wal
 {
 	my ($name) = @_;
