@@ -35,8 +35,8 @@
 #define PGRAFT_COPY_FOR "_for_"
 
 /*
- * The state files that HA mode adds to the consensus directory.  member_formats.h has their formats.  They are
- * removed in this order.  REPAIR must be last, because a repair counts as interrupted while that file exists.
+ * The state files that HA mode adds to the consensus directory.  member_formats.h has their formats.  They
+ * are removed in this order.  REPAIR must be last: a repair counts as interrupted while that file exists.
  */
 typedef enum PgraftMemberFile
 {

@@ -3,7 +3,7 @@
  * member_formats.h
  *	  The formats of a member's state files (src/common/member_formats.c).
  *
- * A parser takes the text of a file, or NULL if the file does not exist.  It zeroes its results unless the file
+ * A parser takes the text of a file, or NULL if there is none.  It zeroes its results unless the file
  * is good; exceptions are noted.  A formatter returns text that the caller owns.  Nothing here does I/O.
  *
  * Copyright (c) 2026, pgraft contributors

@@ -4,8 +4,8 @@
  *	  Formats and parses a member's state files.
  *
  * These files are the protocol between the server and pgraftctl, which may be of different releases.  So a
- * format may only gain words or lines at its end.  Any other change needs a higher version, which is the number
- * after a first word "pgraft-...".  A file without its final newline is truncated.
+ * format may only gain words or lines at its end.  Any other change needs a higher version, which is the
+ * number after a first word "pgraft-...".  A file without its final newline is truncated.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -63,7 +63,8 @@ static PgraftStartDirectory observe_directory(const char *directory);
 static PgraftErrorCode read_identity(const char *directory);
 static bool is_in_use(const char *directory);
 static bool has_backup_label(void);
-static void report_unknown(const PgraftStartInput *input, const PgraftEndpoint *endpoint, const char *directory);
+static void report_unknown(const PgraftStartInput *input, const PgraftEndpoint *endpoint,
+						   const char *directory);
 static void report_sealed(const PgraftStartInput *input, PgraftStartKind kind, const char *directory);
 static void become_ordinary(void);
 static void adopt_member_limits(void);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_member_formats.c
- *	  The state files keep their released bytes, and no truncated one passes for absent or for another value.
+ *	  The state files keep their released bytes, and no truncated one passes for absent or intact.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -37,7 +37,7 @@ ctl_read_start_options(const char *data_directory)
 	return argv;
 }
 
-/* Returns the next separator, or the end of the last word.  Quotes in the directory's name separate nothing. */
+/* Returns the next separator, or the end of the last word.  It skips the data directory's name. */
 static const char *
 end_of_word(const char *word, const char *separator, const char *data_directory)
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * archive_probe.c
- *	  Finds out whether the archive has a file or a later timeline, and whether a recovery has ended at a gap there.
+ *	  Searches the archive for a file, for a later timeline, or for a gap at which a recovery has ended.
  *
  * restore_command cannot list files.  So the probe asks for later segments, at growing distances.  It can
  * prove a gap, but not that there is none.

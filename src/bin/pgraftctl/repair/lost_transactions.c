@@ -121,8 +121,8 @@ wanted_copy(const char *data_directory)
 	char	   *copy;
 
 	if (ctl_read_discarded_epoch(ctl_consensus_directory(data_directory),
-								 &epoch) == PGRAFT_STATE_FILE_ABSENT ||
-		ctl_repair_has_changed_data(data_directory))
+								 &epoch) ==
+		PGRAFT_STATE_FILE_ABSENT || ctl_repair_has_changed_data(data_directory))
 		return NULL;
 	copy = pgraft_own_path(data_directory, psprintf("before-epoch-" UINT64_FORMAT, epoch));
 	return access(copy, F_OK) == 0 ? NULL : copy;

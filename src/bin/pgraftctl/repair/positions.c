@@ -379,7 +379,8 @@ ctl_query_connected(PGconn *connection, const char *sql)
 static void
 print_positions(PGconn *connection, const Position *positions, int n, const Position *target, bool has_wal)
 {
-	const char *primary = has_wal ? ctl_query_connected(connection, psprintf(PRIMARY_QUERY, target->end)) : NULL;
+	const char *primary = has_wal ?
+		ctl_query_connected(connection, psprintf(PRIMARY_QUERY, target->end)) : NULL;
 
 	pg_log_warning("member %s %s%s", target->id, describe(target, has_wal), primary != NULL ? primary : "");
 	if (has_wal)

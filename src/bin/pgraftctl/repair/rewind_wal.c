@@ -98,7 +98,8 @@ is_shared(const char *name, const CtlSharedWal *shared, uint64 fork)
 	if (!IsXLogFileName(name))
 		return false;
 	XLogFromFileName(name, &timeline, &segment, shared->segment_size);
-	return segment < shared->end && ctl_serves_segment(shared->history, timeline, segment, shared->segment_size);
+	return segment < shared->end &&
+		ctl_serves_segment(shared->history, timeline, segment, shared->segment_size);
 }
 
 /*
