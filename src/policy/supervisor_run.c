@@ -73,7 +73,8 @@ pgraft_continue_run(SupervisorStep *step)
 			if (!step->done)
 				return within(step, PGRAFT_DO_WAIT, POLL_MS);
 			return pgraft_begin_job(step,
-									step->in->task == PGRAFT_TASK_RESTART ? PGRAFT_JOB_RESTART : PGRAFT_JOB_REINIT);
+									step->in->task == PGRAFT_TASK_RESTART ?
+									PGRAFT_JOB_RESTART : PGRAFT_JOB_REINIT);
 		case PGRAFT_DO_END_TASK:
 		case PGRAFT_DO_COUNT_COPY:
 			return resume(step);

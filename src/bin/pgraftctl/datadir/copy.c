@@ -457,7 +457,9 @@ remove_data(const char *data_directory, const char *log_directory)
 {
 	char	  **names;
 
-	if (unlink(ctl_paths(data_directory)->control_file) == 0)
+	/* a killed process may have removed it without a flush */
+	(void) unlink(ctl_paths(data_directory)->control_file);
+	if (exists(data_directory, "global"))
 		(void) fsync_fname(psprintf("%s/global", data_directory), true);
 	remove_tablespaces(ctl_paths(data_directory)->tablespaces);
 	ctl_empty_directory(ctl_paths(data_directory)->wal, PART);

@@ -40,9 +40,11 @@ ctl_perform_action(CtlPolicyHost *host)
 									CTL_SECONDS(timeout));
 			break;
 		case PGRAFT_DO_FIND_SOURCE:
+			host->summary = "there is no primary to copy";
 			return ctl_result_of(find_source(host, seconds));
 		case PGRAFT_DO_CHECK_REWIND:
 		case PGRAFT_DO_CHECK_CLONE:
+			host->summary = "the primary cannot be copied now";
 			return check_repair(host, seconds);
 		case PGRAFT_DO_CHECK_RESTART:
 			host->obstacle = ctl_why_no_restart(host->directory);
@@ -52,6 +54,7 @@ ctl_perform_action(CtlPolicyHost *host)
 		case PGRAFT_DO_ASK_TO_STOP:
 			return ask_to_stop(host);
 		case PGRAFT_DO_SAVE_DATA:
+			host->summary = "the copy failed";
 			return save_data(host);
 		case PGRAFT_DO_REWIND:
 		case PGRAFT_DO_RESTORE:
@@ -133,12 +136,20 @@ has_lease(const CtlSource *source)
 	return ctl_confirm_primary(&strict);
 }
 
+/* Asks the start gate and the server whether the task may stop that server now. */
 static PgraftActionResult
 ask_to_stop(CtlPolicyHost *host)
 {
 	const char *reason = NULL;
-	PgraftStopAnswer answer = ctl_ask_to_stop(host->directory, host->input.task, &reason);
+	CtlLocalMember member;
+	PgraftStopAnswer answer;
 
+	if (!ctl_admit_command(host->directory, PGRAFT_FOR_TASK, &member))
+	{
+		host->summary = "the server could not be started again";
+		return PGRAFT_ACTION_FAILED;
+	}
+	answer = ctl_ask_to_stop(host->directory, host->input.task, &reason);
 	if (answer == PGRAFT_STOP_CANCELLED)
 		host->obstacle = reason;
 	return answer == PGRAFT_STOP_WAIT ? PGRAFT_ACTION_LATER : ctl_result_of(answer == PGRAFT_STOP_GRANTED);

@@ -27,6 +27,7 @@ typedef struct CtlPolicyHost
 	CtlOwn		own;			/* the last poll */
 	CtlSource	source;
 	const char *obstacle;		/* why a task fails, or NULL */
+	const char *summary;		/* of a failure that only the log explains */
 	bool		source_was_busy;
 } CtlPolicyHost;
 

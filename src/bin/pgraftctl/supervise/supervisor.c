@@ -26,7 +26,6 @@
 #include "supervise/supervise.h"
 #include "upgrade/upgrade.h"
 
-#define SEE_OUTPUT ": see the output of \"pgraftctl run\" on that machine"
 #define SETTINGS_POLL_MS 1000
 
 static int	run_supervisor(CtlOptions *options);
@@ -296,6 +295,7 @@ take_task(CtlSupervisor *supervisor)
 				pgraft_task_kind_name(supervisor->task.kind), host->directory);
 	ctl_take_task_options(&host->copy);
 	host->obstacle = NULL;
+	host->summary = "the task failed";
 	return true;
 }
 
@@ -311,7 +311,7 @@ end_task(CtlSupervisor *supervisor)
 	else if (reason == NULL && ctl_end_requested)
 		reason = "the supervisor was stopped";
 	else if (reason == NULL)
-		reason = host->input.server.runs ? "there is no primary to copy" SEE_OUTPUT : "the copy failed" SEE_OUTPUT;
+		reason = psprintf("%s: see the output of \"pgraftctl run\" on that machine", host->summary);
 	ctl_record_task(task_file(host), &supervisor->task,
 					host->action.succeeded ? PGRAFT_TASK_DONE : PGRAFT_TASK_FAILED, reason);
 	supervisor->task = (PgraftTask) {0};
