@@ -422,7 +422,7 @@ bool
 ctl_has_old_join_marker(const char *data_directory)
 {
 	return access(psprintf("%s.joining", data_directory), F_OK) == 0 &&
-		!ctl_exists(data_directory, "postmaster.opts");
+		access(ctl_paths(data_directory)->start_options, F_OK) != 0;
 }
 
 char *

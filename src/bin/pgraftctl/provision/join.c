@@ -217,7 +217,8 @@ start_member(const CtlJoin *join)
 static bool
 refuse_unrepaired(const CtlJoin *join)
 {
-	if (!join->is_complete || !ctl_exists(join->member.identity.directory, "rejoin") ||
+	if (!join->is_complete ||
+		!pgraft_member_file_exists(join->member.identity.directory, PGRAFT_FILE_REPAIR) ||
 		!ctl_try_lock_supervisor(join->directory))
 		return false;
 	pg_log_error("this member can log in, but cannot stream from the primary with its current data");
