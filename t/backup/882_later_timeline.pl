@@ -16,7 +16,14 @@ $cluster->expect_failovers(switchover => 2, crash => 'any', operator => 1);
 init_with_archive();
 succeeds([ 'join', join_options($_) ], qr/Member $_/, "join of member $_") for 2, 3;
 $cluster->wait_stable;
+my $timeline = $cluster->query(1, 'SELECT max(timeline) FROM pgraft_history');
 unlike(warnings(), qr/timeline/, 'without a later timeline there is no warning');
+
+append_to_file(history_file($timeline + 1), "$timeline\t0/1000000\tno recovery target specified\n");
+$cluster->wait_until('a member reports the timeline of a drill',
+	sub { $cluster->query(1, q{SELECT count(*) FROM pgraft_health_findings() WHERE code = 'archive_timeline'}) }, 120);
+like((pgraftctl(qw(failover 2 --allow-data-loss -D), $data{1}))[2], qr/later timeline.*: timeline @{[ $timeline + 1 ]}$/m,
+	'a forced failover names a timeline that the members have reported');
 
 succeeds([ 'stop', '-D', $data{3} ], qr/stopped/, 'stop');
 for my $id (2, 1)
@@ -24,14 +31,16 @@ for my $id (2, 1)
 	$cluster->wait_stable(standbys => [ 1, 2 ]);
 	$cluster->query($id, "SELECT pgraft_switchover($id)");
 }
-$cluster->wait_until('the archive has timeline 3', sub { -e "$directory/archive/00000003.history" });
+$cluster->wait_stable(standbys => [ 1, 2 ]);
+$timeline = $cluster->query(1, 'SELECT max(timeline) FROM pgraft_history');
+$cluster->wait_until('the archive has the last timeline', sub { -e history_file($timeline) });
 system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$_}) for 2, 1;
 
 # The servers' own search ends at a missing file.
-unlink("$directory/archive/00000002.history");
-append_to_file("$directory/archive/00000004.history", "0\t0/0\tskipped by pgraft\n");
+unlink(history_file($timeline - 1));
+append_to_file(history_file($timeline + 1), "0\t0/0\tskipped by pgraft\n");
 succeeds([ 'start', '-D', $data{3} ], qr/running/, 'start');
-like(warnings(), qr/later timeline.*: timeline 3$/m, 'the newest real timeline is named, also after a gap');
+like(warnings(), qr/later timeline.*: timeline $timeline$/m, 'the newest real timeline is named, also after a gap');
 
 SKIP:
 {
@@ -41,9 +50,9 @@ SKIP:
 
 	skip('there is no pgBackRest for this PostgreSQL', 1) if !$release || (slurp_file("$data{3}/PG_VERSION") > 15 && $release < 2.46);
 	system_or_bail(@pgbackrest, qw(stanza-create --no-online));
-	system_or_bail(@pgbackrest, 'archive-push', "$directory/archive/00000003.history");
+	system_or_bail(@pgbackrest, 'archive-push', history_file($timeline));
 	append_to_file("$data{3}/postgresql.auto.conf", "restore_command = '@pgbackrest archive-get %f \"%p\"'\n");
-	like(warnings(), qr/later timeline.*: timeline 3$/m, "a timeline in pgBackRest's repository is named");
+	like(warnings(), qr/later timeline.*: timeline $timeline$/m, "a timeline in pgBackRest's repository is named");
 }
 
 append_to_file("$data{3}/postgresql.auto.conf", "restore_command = 'sleep 600'\n");
@@ -52,9 +61,11 @@ append_to_file("$data{3}/postgresql.auto.conf", "restore_command = 'cp $director
 
 my ($status, undef, $errors) = pgraftctl('recover', '--yes', '-D', $data{3});
 is($status, 0, 'recover succeeds');
-like($errors, qr/lacks the WAL of timeline 3/, 'recover repeats the timeline at its end');
+like($errors, qr/lacks the WAL of timeline $timeline/, 'recover repeats the timeline at its end');
 unlike($errors, qr/it has none/, 'recover does not call the archive empty');
 done_testing();
+
+sub history_file { my ($number) = @_; return sprintf('%s/archive/%08X.history', $directory, $number); }
 
 # Returns what "recover" prints before a confirmation that it does not get.
 sub warnings

@@ -379,6 +379,7 @@ static void
 fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 {
 	Change		change = {options, "SELECT pgraft_failover($1::int, $1 IS NOT NULL)", target, false, NULL, false, false, ""};
+	uint32		later_timeline = 0;
 
 	if (target != NULL && ctl_has_lost_majority(connection, target))
 	{
@@ -391,12 +392,13 @@ fail_over(PGconn *connection, const CtlOptions *options, const char *target)
 	{
 		change.accepts_loss = true;
 		ctl_compare_positions(connection, target, PGRAFT_EPOCH_FORCED);
+		later_timeline = ctl_warn_of_later_timeline(connection, NULL);
 		ctl_confirm_change(options, connection, target,
 						   "This promotes {member} of {cluster}.  Data that it lacks is permanently lost, except in the copies that other members keep.  Continue?");
 	}
 	change_primary(connection, &change);
 	if (target != NULL)
-		ctl_warn_of_archive(connection, 0);
+		ctl_warn_of_archive(connection, later_timeline);
 }
 
 static void
