@@ -28,6 +28,7 @@
 
 #define TABLESPACE_DEPTH 3		/* tablespace, version, database */
 
+static char *query_setting(PGconn *connection);
 static char *find_missing_checksum(const char *directory, int depth);
 static bool lacks_checksum(const char *path);
 
@@ -40,15 +41,33 @@ ctl_has_checksums(const char *directory)
 		control.data_checksum_version == PG_DATA_CHECKSUM_VERSION;
 }
 
+/* A standby cluster's source has no open connection, and another source may have lost its own. */
 bool
 ctl_only_source_has_checksums(const char *data_directory, const CtlSource *source)
 {
 	const char *setting;
 
-	if (ctl_has_checksums(data_directory) || PQstatus(source->connection) != CONNECTION_OK)
+	if (ctl_has_checksums(data_directory))
 		return false;
-	setting = ctl_value(ctl_try_query(source->connection, "SHOW data_checksums", 0, NULL, CTL_SLOW_SECONDS));
+	setting = query_setting(source->connection);
+	if (setting == NULL)
+	{
+		PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(source->conninfo)),
+													CTL_SLOW_SECONDS);
+
+		setting = query_setting(connection);
+		PQfinish(connection);
+	}
 	return setting != NULL && strcmp(setting, "on") == 0;
+}
+
+/* Returns the server's data_checksums, or NULL if it does not answer. */
+static char *
+query_setting(PGconn *connection)
+{
+	if (PQstatus(connection) != CONNECTION_OK)
+		return NULL;
+	return ctl_value(ctl_try_query(connection, "SHOW data_checksums", 0, NULL, CTL_SLOW_SECONDS));
 }
 
 bool
