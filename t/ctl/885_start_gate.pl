@@ -102,6 +102,13 @@ append_to_file("$data{2}.leave", "standby\n");
 all_refuse('a leave that has promoted the server', qr/begun to leave/, @starters, qw(run init adopt));
 succeeds($commands{leave}, qr/ordinary PostgreSQL/, 'the command of that hint');
 
+# A bad line in pg_hba.conf ends this join at its start, when the server has the settings of a member again.
+append_to_file("$data{2}.leave", "standby\n");
+append_to_file("$data{2}/pg_hba.conf", "nonsense\n");
+refused($commands{join}, 1, qr/could not start/, 'join of a server that cannot start');
+ok(!-e "$data{2}.leave", 'an unfinished join has replaced the unfinished leave');
+all_refuse('an unfinished join', qr/begun to join/, 'init');
+
 system_or_bail('rm', '-r', $data{2});
 append_to_file("$data{2}.leave", "standby\n");
 append_to_file("$data{2}.upgrade", upgrade_journal(1));

@@ -13,6 +13,7 @@
 #include "pgraftctl.h"
 
 #include "datadir/datadir.h"
+#include "datadir/journal.h"
 #include "server/server.h"
 
 static void restart_unmanaged(const char *data_directory, pid_t old, int timeout_seconds);
@@ -25,7 +26,7 @@ ctl_configure_server(const CtlMemberSpec *spec)
 	if (ctl_server_is_running(spec->data_directory) && !ctl_is_configured(spec) &&
 		ctl_stop_server(spec->data_directory) != CTL_OK)
 		return false;
-	return ctl_write_configuration(spec);
+	return ctl_write_configuration(spec) && ctl_forget_leaving(spec->data_directory);
 }
 
 bool

@@ -120,7 +120,10 @@ extern int	ctl_stop_server(const char *data_directory);
 
 /* ---- restart.c ---- */
 
-/* Like ctl_write_configuration(), but first stops a running server if its settings change. */
+/*
+ * Like ctl_write_configuration(), but first stops a running server if its settings change.  That ends an
+ * unfinished leave, because the server starts as a member again.
+ */
 extern bool ctl_configure_server(const CtlMemberSpec *spec);
 
 /*
