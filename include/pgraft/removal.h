@@ -26,7 +26,8 @@ typedef enum PgraftRemovalVerdict
 	PGRAFT_REMOVAL_ALLOWED,
 	PGRAFT_REMOVAL_UNDECIDED,	/* ask again soon */
 	PGRAFT_REMOVAL_LOSES_MAJORITY,
-	PGRAFT_REMOVAL_LOSES_COMMITS
+	PGRAFT_REMOVAL_LOSES_COMMITS,
+	PGRAFT_REMOVAL_LOSES_PRIMARY	/* no failover would follow */
 } PgraftRemovalVerdict;
 
 typedef struct PgraftRemovalInput
@@ -48,15 +49,15 @@ typedef struct PgraftRemovalCheck
 	raft_index	commit_index;	/* these two at that time */
 	raft_index	last_index;
 	raft_id		cause;			/* of a refusal: a missing voter, or the
-								 * member with the commits */
+								 * member that is needed */
 } PgraftRemovalCheck;
 
 /* Decides whether the leader may make these changes.  The answer holds only for the present turn. */
 extern PgraftRemovalVerdict pgraft_check_removal(PgraftRemovalCheck *check, const PgraftRemovalInput *input);
 
 /*
- * Fills in the command that the leader proposes right before it removes member `id`.  It begins a replacement,
- * or else cancels one.  Returns false if no command is needed.
+ * Fills in the command that the leader proposes right before it removes member `id`.  It begins a
+ * replacement, or else cancels one.  Returns false if no command is needed.
  */
 extern bool pgraft_replacement_command(const PgraftHaDocument *document, const struct raft_config *config,
 									   raft_id id, bool replaces, PgraftHaCommand *command);

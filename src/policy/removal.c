@@ -11,6 +11,9 @@
  *	commits		the primary, or the member chosen as the next one, stays and is available
  *				each sync set that loses a member keeps enough available ones for a failover
  *
+ *	primary		no primary that answers is removed
+ *				the cluster is not paused, and an available member may become the primary
+ *
  * A member is available if it has answered since the request arrived, has the log, and is not about to stop.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -35,6 +38,8 @@ typedef struct Removal
 	struct raft_status status;
 } Removal;
 
+static PgraftRemovalVerdict judge(const Removal *removal, raft_id *cause);
+static bool lacks_successor(const Removal *removal);
 static bool takes_live_vote(const Removal *removal);
 static raft_id find_missing_voter(const Removal *removal);
 static bool has_majority_now(const Removal *removal);
@@ -51,8 +56,8 @@ PgraftRemovalVerdict
 pgraft_check_removal(PgraftRemovalCheck *check, const PgraftRemovalInput *input)
 {
 	Removal		removal;
-	raft_id		missing = 0;
-	raft_id		only_copy;
+	PgraftRemovalVerdict verdict;
+	raft_id		cause;
 
 	removal.in = input;
 	removal.check = check;
@@ -81,17 +86,49 @@ pgraft_check_removal(PgraftRemovalCheck *check, const PgraftRemovalInput *input)
 	/* the log may have a turn or a sync set that the document still lacks */
 	if (removal.status.applied_index < (takes_live_vote(&removal) ? check->last_index : check->commit_index))
 		return PGRAFT_REMOVAL_UNDECIDED;
-	if (takes_live_vote(&removal))
-		missing = find_missing_voter(&removal);
-	only_copy = find_only_copy(&removal);
-	if (missing == 0 && only_copy == 0)
-		return PGRAFT_REMOVAL_ALLOWED;
+	verdict = judge(&removal, &cause);
+	if (verdict == PGRAFT_REMOVAL_ALLOWED)
+		return verdict;
 
 	/* a leader without a majority may be the one that is cut off */
 	if (input->now < check->since + input->patience || !has_majority_now(&removal))
 		return PGRAFT_REMOVAL_UNDECIDED;
-	check->cause = only_copy != 0 ? only_copy : missing;
-	return only_copy != 0 ? PGRAFT_REMOVAL_LOSES_COMMITS : PGRAFT_REMOVAL_LOSES_MAJORITY;
+	check->cause = cause;
+	return verdict;
+}
+
+/* Applies the table above.  Returns the gravest objection, and the member that it is about. */
+static PgraftRemovalVerdict
+judge(const Removal *removal, raft_id *cause)
+{
+	*cause = find_only_copy(removal);
+	if (*cause != 0)
+		return PGRAFT_REMOVAL_LOSES_COMMITS;
+	*cause = find_missing_voter(removal);
+	if (*cause != 0 && takes_live_vote(removal))
+		return PGRAFT_REMOVAL_LOSES_MAJORITY;
+	*cause = removal->in->document->primary;
+	return lacks_successor(removal) ? PGRAFT_REMOVAL_LOSES_PRIMARY : PGRAFT_REMOVAL_ALLOWED;
+}
+
+/* Returns whether a working primary is removed, and no other member would take over by itself. */
+static bool
+lacks_successor(const Removal *removal)
+{
+	const PgraftHaDocument *document = removal->in->document;
+	int			i;
+
+	if (!is_removed(removal, document->primary) || !answers(removal, document->primary))
+		return false;
+	for (i = 0; i < document->n_members && !document->paused; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+
+		if (keeps_its_wal(removal, member->id) && (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) == 0 &&
+			pgraft_ha_may_lead(document, member))
+			return false;
+	}
+	return true;
 }
 
 /* Returns whether a voter that answers loses its vote.  Removing a dead one never weakens the majority. */

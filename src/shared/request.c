@@ -138,8 +138,8 @@ static const struct
 		"Bring the missing member back, or remove that one first.  To insist, run \"SET pgraft.force_removal = on\", and repeat the call in that session."
 	},
 	{PGRAFT_RESULT_LOSES_COMMITS, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		"the removal could lose acknowledged commits",
-		"Start the members that are down, and make another one the primary first.  To insist, run \"SET pgraft.force_removal = on\", and repeat the call in that session."
+		"the cluster could not fail over safely without that member",
+		"If it is the primary, call pgraft_switchover() first.  If members are down, start them.  To insist, run \"SET pgraft.force_removal = on\", and repeat the call in that session."
 	},
 	{PGRAFT_RESULT_FAILED, ERRCODE_INTERNAL_ERROR,
 		"the pgraft consensus worker could not execute the command",

@@ -50,15 +50,18 @@ pgraft_admit_removal(PgraftNode *node, PgraftOperation *op, const struct raft_ch
 		pgraft_contact(node, op->peer)->format_version < PGRAFT_SINCE_REPLACEMENTS)
 		snprintf(detail + strlen(detail), size - strlen(detail),
 				 "  To insist, connect to member %u, and set pgraft.force_removal.", node->identity.node_id);
-	return verdict == PGRAFT_REMOVAL_LOSES_COMMITS ? PGRAFT_RESULT_LOSES_COMMITS : PGRAFT_RESULT_LOSES_MAJORITY;
+	return verdict == PGRAFT_REMOVAL_LOSES_MAJORITY ? PGRAFT_RESULT_LOSES_MAJORITY :
+		PGRAFT_RESULT_LOSES_COMMITS;
 }
 
 static void
 describe_refusal(PgraftRemovalVerdict verdict, raft_id cause, char *detail, size_t size)
 {
 	if (verdict == PGRAFT_REMOVAL_LOSES_COMMITS)
-		snprintf(detail, size, "Member %u may have the only copy of acknowledged commits, so a failover needs it.",
-				 cause);
+		snprintf(detail, size, "Member %u may have the only copy of acknowledged commits.", cause);
+	else if (verdict == PGRAFT_REMOVAL_LOSES_PRIMARY)
+		snprintf(detail, size, "Member %u is the primary, and %s.", cause,
+				 pgraft_ha_state_document()->paused ? "the cluster is paused" : "no other member may take over");
 	else
 		snprintf(detail, size, "The remaining voters need member %u for a majority, but it %s.", cause,
 				 pgraft_ha_is_about_to_stop(pgraft_ha_known_member(pgraft_ha_state_document(), cause)) ?

@@ -29,12 +29,13 @@ typedef enum Situation
 	NO_HA,
 	ALONE,						/* commits wait for no standby */
 	QUORUM,						/* they wait for member 2 or 3 */
+	PAUSED,						/* the same, without automatic failover */
 	FAILOVER					/* the same, and there is no primary */
 } Situation;
 
 /*
- * `members` has a letter for each voter: u = up, d = down, f = froze right before the request, t = has a turn to
- * stop, l = has lost WAL.  The members in capitals are removed.
+ * `members` has a letter for each voter: u = up, d = down, f = froze right before the request, t = has a
+ * turn to stop, l = has lost WAL, n = never the primary.  The members in capitals are removed.
  */
 static const struct
 {
@@ -58,6 +59,9 @@ static const struct
 	{"three of five while one is down", NO_HA, "UuUUd", MAJORITY, 5},
 	{"a leader that is cut off", NO_HA, "fUf", PGRAFT_REMOVAL_UNDECIDED, 0},
 	{"a primary with two synchronous standbys", QUORUM, "Uuu", ALLOWED, 0},
+	{"the only candidate for primary", QUORUM, "Unn", PGRAFT_REMOVAL_LOSES_PRIMARY, 1},
+	{"the primary of a paused cluster", PAUSED, "Uuu", PGRAFT_REMOVAL_LOSES_PRIMARY, 1},
+	{"the dead primary of a paused cluster", PAUSED, "Duu", ALLOWED, 0},
 	{"a primary that commits alone", ALONE, "Uuu", COMMITS, 1},
 	{"a dead primary that committed alone", ALONE, "Duu", COMMITS, 1},
 	{"a dead member that no commit waited for", ALONE, "duDuu", ALLOWED, 0},
@@ -85,12 +89,14 @@ begin(Situation situation, int n)
 		begin_empty();
 	else if (situation == ALONE)
 		begin_alone(3);
-	else if (situation == QUORUM)
+	else if (situation != FAILOVER)
 		begin_quorum(1);
 	else
 		begin_failover();
+	document.paused = situation == PAUSED;
 	for (int i = 0; i < document.n_members; i++)
-		document.members[i].incarnation = raft_get_config(cluster->nodes[LEADER].raft)->members[i].incarnation;
+		document.members[i].incarnation =
+			raft_get_config(cluster->nodes[LEADER].raft)->members[i].incarnation;
 	return cluster;
 }
 
@@ -118,6 +124,8 @@ request(Cluster *cluster, const char *members, PgraftRemovalCheck *check)
 			changes[input.n_changes++] = change_remove(id);
 		if (members[id - 1] == 't')
 			pgraft_ha_find_member(&document, id)->repair_turn = PGRAFT_TURN_IN_PLACE;
+		if (members[id - 1] == 'n')
+			pgraft_ha_find_member(&document, id)->role_flags = PGRAFT_HA_NEVER_PRIMARY;
 		if (members[id - 1] == 'l')
 			strlcpy(pgraft_ha_find_member(&document, id)->problems, PGRAFT_LOST_WAL "=1", PGRAFT_HA_REASON_SIZE);
 	}
@@ -136,7 +144,7 @@ request(Cluster *cluster, const char *members, PgraftRemovalCheck *check)
 int
 main(void)
 {
-	static const char *const verdicts[] = {"is allowed", "stays undecided", "loses the majority", "loses commits"};
+	static const char *const verdicts[] = {"is allowed", "stays undecided", "loses the majority", "loses commits", "leaves no primary"};
 
 	for (size_t i = 0; i < lengthof(rows); i++)
 	{
