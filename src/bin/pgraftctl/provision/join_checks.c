@@ -489,6 +489,6 @@ ctl_forget_old_role(const CtlOptions *options, const char *name, PGconn *connect
 {
 	const char *role = ctl_role_of_passfile(options->data_directory);
 
-	if (role != NULL && strcmp(role, name) != 0 && ctl_has_leftover_login(connection, role))
+	if (role != NULL && strcmp(role, name) != 0 && ctl_has_leftover_login(connection, role, true))
 		(void) ctl_drop_login(connection, role);
 }

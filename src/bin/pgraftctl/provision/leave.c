@@ -175,7 +175,7 @@ leave_as_standby(const CtlOptions *options, const CtlIdentity *identity, const C
 	{
 		const char *name = ctl_role_of_passfile(options->data_directory);
 
-		if (name != NULL && ctl_has_leftover_login(connection, name))
+		if (name != NULL && ctl_has_leftover_login(connection, name, true))
 			(void) ctl_drop_login(connection, name);
 		return;
 	}

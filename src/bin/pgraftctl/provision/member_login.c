@@ -22,17 +22,23 @@
 	" OR pgraft_get_worker_state() <> 'running' FROM pg_roles" \
 	" WHERE rolname = ('pgraft_' || $1)::name AND rolreplication AND NOT rolsuper"
 
+/* A server that is being copied has such a role, too, and so have the members of a standby cluster. */
+#define IS_UNUSED \
+	" AND pg_has_role(oid, 'pgraft_replication', 'MEMBER')" \
+	" AND NOT EXISTS (SELECT FROM pg_stat_replication WHERE usesysid = pg_roles.oid)" \
+	" AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name ~ '^pgraft_cluster_')"
+
 static char *drop_statement(PGconn *connection, const char *role);
 static bool expects_login(PGconn *connection, const char *name);
 static const char *try_to_drop(PGconn *primary, const char *name, const char *drop, bool *may_retry);
 static void end_sessions(PGconn *primary, const char *role);
 
 bool
-ctl_has_leftover_login(PGconn *connection, const char *name)
+ctl_has_leftover_login(PGconn *connection, const char *name, bool is_own)
 {
 	bool		may_appear;
 	PGconn	   *primary = ctl_find_writable_member(connection, name, &may_appear);
-	PGresult   *role = ctl_try_query(primary, LOGIN_ROLE " AND pg_has_role(oid, 'pgraft_replication', 'MEMBER')",
+	PGresult   *role = ctl_try_query(primary, is_own ? LOGIN_ROLE : LOGIN_ROLE IS_UNUSED,
 									 1, &name, CTL_ANSWER_SECONDS);
 	bool		is_left = PQntuples(role) > 0 && PQgetvalue(role, 0, 1)[0] == 'f';
 
@@ -117,7 +123,7 @@ try_to_drop(PGconn *primary, const char *name, const char *drop, bool *may_retry
 	return problem;
 }
 
-/* Ends the sessions of that role on all members.  On a stolen machine they would keep reading WAL and files. */
+/* Ends the sessions of that role on all members.  A stolen machine would keep reading WAL and files. */
 static void
 end_sessions(PGconn *primary, const char *role)
 {

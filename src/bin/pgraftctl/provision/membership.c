@@ -132,7 +132,7 @@ finish_removal(PGconn *connection, const CtlOptions *options)
 
 	if (name[strspn(name, "0123456789")] == '\0')
 		name = psprintf("node%s", name);
-	if (!ctl_has_leftover_login(connection, name))
+	if (!ctl_has_leftover_login(connection, name, false))
 		return false;
 	ctl_confirm_change(options, connection, NULL, "That server is not a member of {cluster}.  Drop its login role?");
 	ctl_exit_unless(ctl_drop_login(connection, name));

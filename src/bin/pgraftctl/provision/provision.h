@@ -103,7 +103,7 @@ extern bool ctl_wait_until_primary(const CtlOptions *options);
 /* Removes a member and the role that join created for it, and prints `done`.  Returns the exit code. */
 extern int	ctl_remove_member(PGconn *connection, const char *id, const char *done);
 
-/* Turns a setting on for the session, unless an older server lacks it.  Returns false after an error message. */
+/* Turns a setting on for the session, if the server has it.  Returns false after an error message. */
 extern bool ctl_enable_setting(PGconn *connection, const char *name);
 
 /* The members that are being replaced, for a FROM clause.  An older server has none. */
@@ -127,8 +127,11 @@ extern bool ctl_replace_predecessor(CtlJoin *join, PGconn *primary);
 
 /* ---- member_login.c ---- */
 
-/* Returns whether the primary has a member's login role for this name, but no such member. */
-extern bool ctl_has_leftover_login(PGconn *connection, const char *name);
+/*
+ * Returns whether the primary has a member's login role for this name, but no such member.  Unless it is the
+ * local server's own role, nothing may suggest that another server uses it.
+ */
+extern bool ctl_has_leftover_login(PGconn *connection, const char *name, bool is_own);
 
 /*
  * Drops the login role of the former member with this name, if it exists, and ends its sessions.  The
