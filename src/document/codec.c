@@ -857,7 +857,8 @@ put_replacements(unsigned char *out, const PgraftHaDocument *document)
 	const PgraftHaReplacement *record;
 
 	out = put_u8(out, (unsigned int) document->n_replacements);
-	for (record = document->replacements; record < document->replacements + document->n_replacements; record++)
+	for (record = document->replacements; record < document->replacements + document->n_replacements;
+		 record++)
 	{
 		out = put_u32(put_u32(out, record->id), (uint32) record->priority);
 		out = put_u8(put_u8(put_u8(out, (unsigned int) record->role), record->delayed), record->role_flags);
@@ -873,7 +874,8 @@ take_replacements(Reader *reader, PgraftHaDocument *document)
 	PgraftHaReplacement *record;
 
 	document->n_replacements = (int) take_u8(reader, PGRAFT_HA_MAX_MEMBERS);
-	for (record = document->replacements; record < document->replacements + document->n_replacements; record++)
+	for (record = document->replacements; record < document->replacements + document->n_replacements;
+		 record++)
 	{
 		record->id = take_u32(reader);
 		record->priority = (int) take_u32(reader);

@@ -65,7 +65,8 @@ successor_works(const Step *step, raft_id id)
 	if (member == NULL || !pgraft_policy_answers(step, id))
 		return false;
 	if (member->role == RAFT_LEARNER &&
-		(member->target_role != RAFT_LEARNER || pgraft_policy_site_role(step->document, member) == RAFT_VOTER))
+		(member->target_role != RAFT_LEARNER ||
+		 pgraft_policy_site_role(step->document, member) == RAFT_VOTER))
 		return false;
 	return member->role == RAFT_WITNESS ||
 		(data != NULL && data->incarnation == member->incarnation &&

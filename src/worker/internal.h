@@ -684,8 +684,8 @@ extern bool pgraft_send_wire_request(PgraftNode *node, raft_id peer, const Pgraf
  * Checks whether the leader may make these changes now.  Returns OK, BUSY if it must ask again, or a
  * refusal, whose cause it writes to `detail`.
  */
-extern PgraftResult pgraft_admit_removal(PgraftNode *node, PgraftOperation *op, const struct raft_change *changes,
-										 int n, char *detail, size_t size);
+extern PgraftResult pgraft_admit_removal(PgraftNode *node, PgraftOperation *op,
+										 const struct raft_change *changes, int n, char *detail, size_t size);
 
 /*
  * Proposes to begin or cancel the replacement of a member that the operation removes, if either is due.

@@ -97,7 +97,8 @@ check_other_copy(World *world, const Server *removed)
 {
 	foreach_server(server, world)
 	{
-		if (server != removed && is_data_member(server) && contains_wal(world, server->data.wal, world->acknowledged))
+		if (server != removed && is_data_member(server) &&
+			contains_wal(world, server->data.wal, world->acknowledged))
 			return;
 	}
 	if (world->document.force_target == 0 && contains_wal(world, removed->data.wal, world->acknowledged))
@@ -112,7 +113,8 @@ request_removal(World *world, Server *leader, Server *server)
 	struct raft_change change = {RAFT_CHANGE_REMOVE, {.id = server->id}};
 	PgraftRemovalInput input = {
 		.raft = worker->raft, .document = &worker->document, .changes = &change, .n_changes = 1,
-		.now = worker->input.now, .election_timeout = leader->election_timeout, .patience = leader->election_timeout
+		.now = worker->input.now, .election_timeout = leader->election_timeout,
+		.patience = leader->election_timeout
 	};
 	PgraftRemovalVerdict verdict = pgraft_check_removal(&server->command.check, &input);
 	PgraftHaCommand record;

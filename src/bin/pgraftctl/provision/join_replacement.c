@@ -54,7 +54,8 @@ ctl_find_predecessor(CtlJoin *join, PGconn *primary)
 		predecessor->site = PQgetlength(rows, 0, 2) > 0 ? pg_strdup(PQgetvalue(rows, 0, 2)) : NULL;
 	}
 	else if (journal->unfinished && journal->spec.node_id == join->options->node_id &&
-			 ctl_query_state(primary, CTL_ANSWER_SECONDS, &state) && state.format_version < PGRAFT_SINCE_REPLACEMENTS)
+			 ctl_query_state(primary, CTL_ANSWER_SECONDS, &state) &&
+			 state.format_version < PGRAFT_SINCE_REPLACEMENTS)
 	{
 		predecessor->role = journal->spec.role;
 		predecessor->site = journal->spec.site;

@@ -21,7 +21,8 @@ static int	run_remove(CtlOptions *options);
 static PGresult *find_target(PGconn *connection, const char *id_or_name, int *code);
 static bool finish_removal(PGconn *connection, const CtlOptions *options);
 static int	remove_member(PGconn *connection, const CtlOptions *options, const char *id, const char *done);
-static int	report_refusal(PGconn *connection, const CtlOptions *options, const char *id, const PGresult *error);
+static int	report_refusal(PGconn *connection, const CtlOptions *options, const char *id,
+						   const PGresult *error);
 
 static const CtlOption force_option = {
 	.name = "force",
@@ -76,7 +77,8 @@ run_add(PGconn *connection, const CtlOptions *options)
 	const char *has_joined;
 
 	do
-		has_joined = ctl_value_or_empty(ctl_try_query(connection, ADDED_BEFORE, 4, parameters, CTL_USER_TIMEOUT));
+		has_joined = ctl_value_or_empty(ctl_try_query(connection, ADDED_BEFORE, 4, parameters,
+													  CTL_USER_TIMEOUT));
 	while (has_joined[0] == 'f' && ctl_keep_waiting(&wait));
 	if (has_joined[0] == 't')
 		printf("Member %s was already added.\n", options->arguments[0]);
@@ -112,8 +114,8 @@ run_remove(CtlOptions *options)
 }
 
 /*
- * Returns a row with the member's id, its name, and whether only the record of its replacement is left.  There
- * is no row if it is unknown, or if the server was removed and its list is outdated.
+ * Returns a row with the member's id, its name, and whether only the record of its replacement is left.
+ * There is no row if it is unknown, or if the server was removed and its list is outdated.
  */
 static PGresult *
 find_target(PGconn *connection, const char *id_or_name, int *code)
@@ -177,7 +179,9 @@ static int
 report_refusal(PGconn *connection, const CtlOptions *options, const char *id, const PGresult *error)
 {
 	const char *remedy = PQresultErrorField(error, PGRAFT_REMEDY_FIELD);
-	CtlOptions	same_server = {.host = PQhost(connection), .port = PQport(connection), .user = PQuser(connection)};
+	CtlOptions	same_server = {
+		.host = PQhost(connection), .port = PQport(connection), .user = PQuser(connection)
+	};
 	int			code = ctl_report(connection, error);
 
 	if (remedy == NULL ||
