@@ -17,6 +17,7 @@
 
 #include "internal.h"
 
+static bool will_vote(const PgraftHaDocument *document, const PgraftHaReplacement *record);
 static void add_replacement(PgraftHaDocument *document, const PgraftHaCommand *command);
 static void delete_replacement(PgraftHaDocument *document, int position);
 
@@ -43,11 +44,24 @@ pgraft_ha_missing_voters(const PgraftHaDocument *document, const struct raft_con
 	{
 		const struct raft_member *successor = raft_config_find(config, document->replacements[i].id);
 
-		if (document->replacements[i].role != RAFT_LEARNER &&
+		if (will_vote(document, &document->replacements[i]) &&
 			(successor == NULL || successor->role == RAFT_LEARNER))
 			missing++;
 	}
 	return missing;
+}
+
+/* Returns whether the successor will have a vote.  With standby sites, the votes may have moved since. */
+static bool
+will_vote(const PgraftHaDocument *document, const PgraftHaReplacement *record)
+{
+	PgraftHaMember successor;
+
+	if (record->site[0] == '\0' || !pgraft_ha_has_standby_sites(document))
+		return record->role != RAFT_LEARNER;
+	memset(&successor, 0, sizeof(successor));
+	strlcpy(successor.site, record->site, sizeof(successor.site));
+	return !pgraft_ha_is_at_standby_site(document, &successor);
 }
 
 /* The first record stays if the successor is lost, too: that one may not have announced its attributes. */

@@ -141,6 +141,19 @@ request(Cluster *cluster, const char *members, PgraftRemovalCheck *check)
 	return verdict;
 }
 
+static void
+test_missing_voters(void)
+{
+	static const struct raft_config without_it;
+
+	begin_alone(2);
+	document.replacements[document.n_replacements++] = (PgraftHaReplacement) {.id = 3, .role = RAFT_VOTER, .site = "east"};
+	strlcpy(document.members[0].site, "west", PGRAFT_HA_SITE_SIZE);
+	ok(pgraft_ha_missing_voters(&document, &without_it) == 1, "a voter that is being replaced is missing");
+	document.members[0].role_flags = PGRAFT_HA_STANDBY_SITES;
+	ok(pgraft_ha_missing_voters(&document, &without_it) == 0, "no vote is missing at a standby site");
+}
+
 int
 main(void)
 {
@@ -155,5 +168,6 @@ main(void)
 		   "the removal of %s %s", rows[i].name, verdicts[rows[i].verdict]);
 		cluster_destroy(cluster);
 	}
+	test_missing_voters();
 	return tap_done();
 }
