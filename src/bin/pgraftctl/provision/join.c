@@ -54,6 +54,7 @@ static bool start_member(const CtlJoin *join);
 static bool refuse_unrepaired(const CtlJoin *join);
 static int	add_member(const CtlJoin *join, PGconn *connection);
 static bool wait_until_it_follows(const CtlJoin *join, PGconn *connection);
+static bool is_following(const CtlJoin *join, PGconn *source, const char *question);
 static bool wait_until_witness(const CtlJoin *join, PGconn *primary);
 
 const CtlCommand ctl_cmd_join = {
@@ -265,13 +266,9 @@ wait_until_it_follows(const CtlJoin *join, PGconn *connection)
 
 	do
 	{
-		int			code;
-		char	   *answer = ctl_value(ctl_query(connection, question, 0, NULL, &code));
 		char	   *replayed = ctl_value(ctl_try_query(own, "SELECT pg_catalog.pg_last_wal_replay_lsn()", 0, NULL, CTL_ANSWER_SECONDS));
 
-		if (code != CTL_OK)
-			break;
-		follows = answer != NULL && answer[0] == 't';
+		follows = is_following(join, connection, question);
 		if (replayed != NULL && strcmp(before, replayed) != 0)
 		{
 			ctl_renew_wait(&wait);
@@ -279,7 +276,6 @@ wait_until_it_follows(const CtlJoin *join, PGconn *connection)
 			before = pg_strdup(replayed);
 		}
 		pg_free(replayed);
-		pg_free(answer);
 	} while (!follows && ctl_keep_waiting(&wait));
 	PQfinish(own);
 	if (!follows)
@@ -288,6 +284,20 @@ wait_until_it_follows(const CtlJoin *join, PGconn *connection)
 		pg_log_error_hint("See the server log \"%s\".", ctl_server_log(join->directory));
 	}
 	return follows;
+}
+
+/* Asks the source whether the member streams, or the member itself if the source has lost its role. */
+static bool
+is_following(const CtlJoin *join, PGconn *source, const char *question)
+{
+	CtlState	state;
+	CtlOwn		own;
+
+	if (PQtransactionStatus(source) == PQTRANS_IDLE && ctl_query_state(source, CTL_ANSWER_SECONDS, &state) &&
+		(state.writes || state.relay_of != 0))
+		return ctl_value_or_empty(ctl_try_query(source, question, 0, NULL, CTL_ANSWER_SECONDS))[0] == 't';
+	ctl_poll_own(join->directory, &own);
+	return own.follows || own.is_primary;
 }
 
 /* Waits until the cluster counts the vote of the witness, and its server knows that it is one. */
