@@ -17,6 +17,7 @@
 
 #include "internal.h"
 
+static bool votes_in(const struct raft_config *config, uint32 id);
 static bool will_vote(const PgraftHaDocument *document, const PgraftHaReplacement *record);
 static void add_replacement(PgraftHaDocument *document, const PgraftHaCommand *command);
 static void delete_replacement(PgraftHaDocument *document, int position);
@@ -42,13 +43,24 @@ pgraft_ha_missing_voters(const PgraftHaDocument *document, const struct raft_con
 
 	for (i = 0; i < document->n_replacements; i++)
 	{
-		const struct raft_member *successor = raft_config_find(config, document->replacements[i].id);
-
 		if (will_vote(document, &document->replacements[i]) &&
-			(successor == NULL || successor->role == RAFT_LEARNER))
+			!votes_in(config, document->replacements[i].id))
 			missing++;
 	}
 	return missing;
+}
+
+static bool
+votes_in(const struct raft_config *config, uint32 id)
+{
+	int			i;
+
+	for (i = 0; i < config->n_members; i++)
+	{
+		if (config->members[i].id == id)
+			return config->members[i].role != RAFT_LEARNER;
+	}
+	return false;
 }
 
 /* Returns whether the successor will have a vote.  With standby sites, the votes may have moved since. */
