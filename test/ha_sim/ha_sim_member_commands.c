@@ -150,6 +150,7 @@ begin_copy(World *world, Server *server)
 	}
 	server->command.stage = MEMBER_COPIES;
 	server->command.role = record->role;
+	server->command.is_successor = true;
 	server->command.continues_at = world->now + draw(world, 100, one_in(world, 3) ? 8000 : 1000);
 }
 
@@ -185,6 +186,8 @@ continue_join(World *world, Server *leader, Server *server)
 
 	if (server->membership == MEMBER)
 		server->command.stage = MEMBER_IDLE;
+	else if (server->command.is_successor && pgraft_ha_find_replacement(&world->document, server->id) == NULL)
+		world->violation = "truth: a replacement ends before its member has joined";
 	else if (server->command.stage == MEMBER_ADDS)
 		(void) raft_change_membership(leader->worker.raft, &change, 1, &index);
 	else if (source != NULL && source != server)

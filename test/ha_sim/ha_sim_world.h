@@ -402,6 +402,7 @@ typedef struct MemberCommand
 	MemberStage stage;
 	raft_time	continues_at;	/* after the copy, or after Ctrl-C */
 	int			role;			/* of the member that joins */
+	bool		is_successor;	/* of a lost one */
 	PgraftRemovalCheck check;
 } MemberCommand;
 
