@@ -374,6 +374,12 @@ extern void run_member_commands(World *world);
 /* ---- ha_sim_operator.c ---- */
 extern void operate(World *world);
 
+/* Returns the number of members, or of data members. */
+extern int	count_members(World *world, bool with_data);
+
+/* ---- ha_sim_commands.c ---- */
+extern void run_commands(World *world);
+
 /* ---- ha_sim_sites.c ---- */
 
 /* Puts each server at a site.  Both sites get some of the first n_data servers. */

@@ -19,12 +19,13 @@
 #define REPAIR_SEEDS 13			/* and one of so many long repairs */
 #define DISASTER_SEEDS 3		/* and one of so many ends with a disaster */
 #define TAKEOVER_SEEDS 20		/* and one of so many a takeover */
+#define COMMAND_SEEDS 6			/* and one of so many a third run, of commands */
 
 unsigned long statistics[N_STATISTICS];
 unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
 
 static const char *const statistic_names[N_STATISTICS] = {
-	"commits", "tasks", "failed_tasks",
+	"commits", "steps", "disturbed_steps", "second_commands", "tasks", "failed_tasks",
 	"epochs", "losses", "disturbances", "operations", "replaced_changes", "late_ticks", "pulses",
 	"damages", "cuts", "rewinds", "clones", "snapshots", "joins", "async_losses", "site_faults", "vote_moves",
 	"forks", "rivals", "holds", "exact_losses", "undos", "advised_failovers", "advised_takeovers",
@@ -87,7 +88,8 @@ draw_world(World *world, int n_data)
 	};
 	bool		has_faults = world->plan <= PLAN_CHAOS;
 	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS ||
-		world->plan == PLAN_LONG || world->plan == PLAN_REPAIRS || world->plan == PLAN_PROMOTION;
+		world->plan == PLAN_LONG || world->plan == PLAN_REPAIRS || world->plan == PLAN_PROMOTION ||
+		world->plan == PLAN_COMMANDS;
 
 	world->damages = has_faults && one_in(world, 3);
 	world->is_stormy = world->plan == PLAN_CHAOS && one_in(world, 2);
@@ -117,6 +119,12 @@ form_cluster(World *world)
 	int			n_servers = n_data + (n_data % 2 == 0 && (world->plan == PLAN_LOSS || one_in(world, 2)));
 	raft_time	uniform = one_in(world, 2) ? 1000 : 0;
 
+	/* three members, five, or two with a witness */
+	if (world->plan == PLAN_COMMANDS && n_data == 4)
+	{
+		n_data = 2;
+		n_servers = 3;
+	}
 	draw_world(world, n_data);
 	if (world->has_sites)
 		form_sites(world, n_data);
@@ -180,6 +188,8 @@ run_tick(World *world)
 			run_reinit(world);
 		else if (world->plan == PLAN_PROMOTION)
 			run_promotion(world);
+		else if (world->plan == PLAN_COMMANDS)
+			run_commands(world);
 		if (world->plan == PLAN_REPAIRS)
 			run_repairs(world);
 		else if (!world->is_split)
@@ -234,9 +244,9 @@ describe_failure(World *world, unsigned long seed)
 	printf("seed %lu: %s\n%lu passed, 1 failed\n", seed, world->violation, passed);
 }
 
-/* Performs the seed's first or second run, and exits if it fails. */
+/* Performs the seed's first, second or third run, and exits if it fails. */
 static void
-run_world(unsigned long seed, bool is_second)
+run_world(unsigned long seed, int run)
 {
 	static World world;
 
@@ -253,13 +263,15 @@ run_world(unsigned long seed, bool is_second)
 	if (seed % REPAIR_SEEDS == 5 && world.plan != PLAN_LONG && world.plan != PLAN_SOURCE &&
 		world.plan != PLAN_TAKEOVER)
 		world.plan = PLAN_REPAIRS;
-	if (is_second)
+	if (run > 1)
 	{
 		world.plan = seed % 4 == 3 ? PLAN_REINIT : seed % 4 == 1 ? PLAN_PROMOTION :
 			second_plans[seed / 2 % lengthof(second_plans)];
 		world.has_sites = false;
 		world.cuts_after_switchover = true;
 	}
+	if (run == 3)
+		world.plan = PLAN_COMMANDS;
 	world.has_sites |= world.plan == PLAN_TAKEOVER;
 	reset_network();
 	reset_logs();
@@ -288,8 +300,10 @@ run_world(unsigned long seed, bool is_second)
 static void
 run_seed(unsigned long seed)
 {
-	run_world(seed, false);
-	run_world(seed, true);
+	run_world(seed, 1);
+	run_world(seed, 2);
+	if (seed % COMMAND_SEEDS == 1)
+		run_world(seed, 3);
 	passed++;
 }
 

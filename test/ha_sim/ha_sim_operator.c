@@ -56,7 +56,7 @@ submit(Operation *op, PgraftHaCommand command)
 		pgraft_ha_document_apply(&copy, &command, &why) == PGRAFT_HA_DONE;
 }
 
-static int
+int
 count_members(World *world, bool with_data)
 {
 	int			n = 0;

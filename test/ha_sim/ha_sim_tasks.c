@@ -61,30 +61,38 @@ end_task(World *world, Server *server, bool done)
 	statistics[done ? STAT_TASKS : STAT_FAILED_TASKS]++;
 }
 
-/* Checks a stop by what the others really do.  One that has only just failed counts as present. */
+/*
+ * Checks a stop by what the others really do.  Without a fault, the server must also know which of them are
+ * about to stop or are being replaced.
+ */
 static void
 check_stop(World *world, const Server *server)
 {
 	const struct raft_config *config = raft_get_config(server->worker.raft);
 	const struct raft_member *own = raft_config_find(config, server->id);
+	bool		is_calm = world->plan == PLAN_COMMANDS && !world->is_disturbed;
 	int			present = 0;
-	int			missing = 0;
+	int			missing = is_calm ? pgraft_ha_missing_voters(&world->document, config) : 0;
 
-	if (server->worker.input.server.task.is_forced || suffers(world, server, FAULT_WORKER))
+	if (server->worker.input.server.task.is_forced || suffers(world, server, FAULT_WORKER) ||
+		server->membership != MEMBER)
 		return;
 	if (!server->postgres.in_recovery)
 		world->violation = "safety: a task stops a primary";
 
 	/* a server that is cut off has no vote to take away */
 	if (own == NULL || own->role != RAFT_VOTER || serving_primary(world) == NULL ||
-		world->now < world->faults_changed + NOTICE_MS)
+		(!is_calm && world->now < world->faults_changed + NOTICE_MS))
 		return;
 	foreach_server(other, world)
 	{
-		if (other == server || raft_config_find(config, other->id) == NULL)
+		const struct raft_member *voter = raft_config_find(config, other->id);
+		bool		stays = runs(world, other) && !(is_calm && requested_task(other) != PGRAFT_TASK_NONE);
+
+		if (other == server || voter == NULL || voter->role == RAFT_LEARNER)
 			continue;
-		present += runs(world, other);
-		missing += !runs(world, other) && raft_config_find(config, other->id)->role != RAFT_LEARNER;
+		present += stays;
+		missing += !stays;
 	}
 	if (missing > 0 && present <= missing + 1)
 		world->violation = "safety: a task takes a vote that the majority needs";
@@ -108,12 +116,13 @@ watch_task(World *world, Server *server)
 	const PgraftHaMember *known = pgraft_ha_known_member(&world->document, server->id);
 
 	own->works = has_lease(world, server) ||
-		(server->postgres.receives && server->postgres.open_epoch == server->worker.document.epoch);
+		(server->postgres.receives && server->data.wal.lsn >= server->data.needed_lsn &&
+		 server->postgres.open_epoch == server->worker.document.epoch);
 	if (known != NULL && known->task != PGRAFT_TASK_NONE && world->document.switchover_target == server->id)
 		world->violation = "safety: a switchover chooses a member that is about to stop";
 	if (own->task.id == 0 || server->task.kind != PGRAFT_TASK_NONE)
 		return;
-	if (decision.answer == PGRAFT_STOP_GRANTED)
+	if (ask_to_stop(world, server) == PGRAFT_STOP_GRANTED)
 		server->task.kind = own->task.kind;
 	else if (decision.answer == PGRAFT_STOP_CANCELLED)
 	{

@@ -80,12 +80,16 @@ typedef enum Plan
 	PLAN_RESTORE,				/* to a point in time */
 	PLAN_ARCHIVE,				/* a forced failover replays the archive */
 	PLAN_REINIT,				/* the primary fails while a standby is cloned */
+	PLAN_COMMANDS,				/* a random walk of operators' commands */
 	PLAN_PROMOTION				/* it is slow, hangs, or meets a query */
 } Plan;
 
 typedef enum Statistic
 {
 	STAT_COMMITS,
+	STAT_STEPS,					/* of PLAN_COMMANDS */
+	STAT_DISTURBED_STEPS,
+	STAT_SECOND_COMMANDS,
 	STAT_TASKS,
 	STAT_FAILED_TASKS,
 	STAT_EPOCHS,
