@@ -15,7 +15,7 @@
 
 #include "pgraft/member_files.h"
 #include "pgraft/restore_policy.h"
-#include "pgraft/task.h"
+#include "pgraft/task_policy.h"
 
 typedef enum PgraftStateFileStatus
 {
@@ -156,5 +156,9 @@ extern PgraftStateFileStatus pgraft_parse_catch_up(const char *text, uint64 *epo
 
 /* Parses PGRAFT_FILE_TASK, which has the line of pgraft_task_format(). */
 extern PgraftStateFileStatus pgraft_parse_task_file(const char *text, PgraftTask *task);
+
+/* PGRAFT_FILE_TASK_OBSTACLE has a decision that does not grant the stop. */
+extern char *pgraft_format_task_obstacle(PgraftStopDecision decision);
+extern PgraftStateFileStatus pgraft_parse_task_obstacle(const char *text, PgraftStopDecision *decision);
 
 #endif							/* PGRAFT_MEMBER_FORMATS_H */

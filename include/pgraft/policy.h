@@ -312,9 +312,11 @@ typedef struct PgraftPolicyTask
 	uint64		id;				/* 0 = it has had none since it started */
 	raft_time	since;			/* when it arrived, or the server started */
 	raft_time	granted_at;		/* the last time; 0 = never */
-	raft_time	delayed_since;	/* 0 = it is not merely delayed */
+	raft_time	delay_ends_at;	/* 0 = it is not merely delayed */
 	int			turn;			/* PgraftTaskKind that the document should
 								 * have */
+	uint64		wal_lsn;		/* the end of the server's WAL, */
+	raft_time	advanced_at;	/* and when that last changed */
 	PgraftStopDecision decision;
 } PgraftPolicyTask;
 

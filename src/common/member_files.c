@@ -105,6 +105,10 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"task.backup", 0,
 		"Marks a `reinit --with` that has not fallen back to a clone."
 	},
+	[PGRAFT_FILE_TASK_OBSTACLE] = {
+		"task.obstacle", 0,
+		"Why the server must not stop for its current task."
+	},
 	[PGRAFT_FILE_ROLE_CHANGE] = {
 		"role_change", 0,
 		"The last call of `pgraft.on_role_change`."

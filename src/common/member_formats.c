@@ -33,6 +33,7 @@
 #define CUT_LINE "pgraft-cut 1 timeline %u lsn %X/%X\n"
 #define ARCHIVE_GAP_LINE "%d until %llX\n"
 #define DAMAGE_COPIES_LINE "%d %d\n"
+#define TASK_OBSTACLE_LINE "pgraft-obstacle 1 cancelled %d obstacle %d\n"
 #define CATCH_UP_LINE "epoch " UINT64_FORMAT " position " UINT64_FORMAT "\n"
 
 static bool is_complete(const char *text);
@@ -386,4 +387,24 @@ pgraft_parse_task_file(const char *text, PgraftTask *task)
 		return PGRAFT_STATE_FILE_GOOD;
 	memset(task, 0, sizeof(*task));
 	return classify_failure(text);
+}
+
+char *
+pgraft_format_task_obstacle(PgraftStopDecision decision)
+{
+	return psprintf(TASK_OBSTACLE_LINE, decision.answer == PGRAFT_STOP_CANCELLED, (int) decision.obstacle);
+}
+
+PgraftStateFileStatus
+pgraft_parse_task_obstacle(const char *text, PgraftStopDecision *decision)
+{
+	int			is_cancelled;
+	int			obstacle;
+
+	memset(decision, 0, sizeof(*decision));
+	if (!is_complete(text) || sscanf(text, TASK_OBSTACLE_LINE, &is_cancelled, &obstacle) != 2)
+		return classify_failure(text);
+	decision->answer = is_cancelled ? PGRAFT_STOP_CANCELLED : PGRAFT_STOP_WAIT;
+	decision->obstacle = (PgraftStopObstacle) obstacle;
+	return PGRAFT_STATE_FILE_GOOD;
 }

@@ -42,6 +42,7 @@
 static uint64 take_wanted_task(void);
 static void try_carry_out(PgraftTask *task);
 static void carry_out(PgraftTask *task);
+static void record_obstacle(const PgraftTask *task);
 static bool start_program(const char *file, char *reason);
 static void run_program(const char *program, const char *file) pg_attribute_noreturn();
 static char *path_of(PgraftMemberFile file);
@@ -84,6 +85,7 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 	}
 	if (task.id == 0 || task.state >= PGRAFT_TASK_DONE)
 		pg_atomic_write_u64(&pgraft_ha_shared->begun_task, 0);
+	record_obstacle(&task);
 	if (!known || wanted != 0)
 		maintenance = pgraft_ha_file_exists(PGRAFT_FILE_MAINTENANCE);
 	known = true;
@@ -92,6 +94,27 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 	local->task = task;
 	local->maintenance = maintenance;
 	return true;
+}
+
+/*
+ * Keeps a file with the decision while an open task must not stop the server, because pgraftctl may get no
+ * session in which to ask.  A write that fails is not repeated, or it would abort every turn.
+ */
+static void
+record_obstacle(const PgraftTask *task)
+{
+	static int	recorded = -1;
+	PgraftStopDecision decision = pgraft_read_stop_decision();
+
+	if (task->id == 0 || task->state >= PGRAFT_TASK_DONE)
+		decision.answer = PGRAFT_STOP_GRANTED;
+	if (recorded == (int) decision.answer)
+		return;
+	recorded = (int) decision.answer;
+	if (decision.answer != PGRAFT_STOP_GRANTED)
+		pgraft_ha_create_file(path_of(PGRAFT_FILE_TASK_OBSTACLE), pgraft_format_task_obstacle(decision));
+	else if (pgraft_ha_file_exists(PGRAFT_FILE_TASK_OBSTACLE))
+		pgraft_ha_remove_file(path_of(PGRAFT_FILE_TASK_OBSTACLE));
 }
 
 /*

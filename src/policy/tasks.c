@@ -35,6 +35,7 @@
 #include "internal.h"
 
 #define DELAY_MS 3000
+#define CATCH_UP_MS 600000
 #define POLL_MS 20				/* while a turn is about to begin or end */
 
 /* Which members a check counts. */
@@ -46,6 +47,7 @@ typedef enum Counted
 } Counted;
 
 static void judge_task(Step *step);
+static bool is_returning(const Step *step, const PgraftHaMember *own);
 static bool is_chosen(const Step *step);
 static PgraftStopObstacle find_obstacle(const Step *step);
 static PgraftStopObstacle find_delay(const Step *step);
@@ -89,16 +91,27 @@ pgraft_policy_watch_task(Step *step)
 		task->id = request->id;
 		task->since = step->now;
 	}
+	if (task->wal_lsn != step->in->server.wal_lsn)
+		task->advanced_at = step->now;
+	task->wal_lsn = step->in->server.wal_lsn;
 	task->turn = own != NULL ? own->task : PGRAFT_TASK_NONE;
 	if (request->id != 0 && task->decision.answer != PGRAFT_STOP_CANCELLED)
 		judge_task(step);
-
-	/* a server that has stopped keeps its turn until commits can rely on it */
-	else if (task->id != 0 || step->in->server.works || step->now >= task->since + PGRAFT_REPAIR_PATIENCE_MS)
+	else if (task->id != 0 || own == NULL || !is_returning(step, own))
 		task->turn = PGRAFT_TASK_NONE;
 	if ((request->id != 0 || task->turn != PGRAFT_TASK_NONE) && task->decision.answer == PGRAFT_STOP_WAIT)
 		(void) pgraft_policy_is_due(step, step->now + POLL_MS);
 	step->out->stop = task->decision;
+}
+
+/* Returns whether a server that has started is still catching up.  A delayed or slow one may never finish. */
+static bool
+is_returning(const Step *step, const PgraftHaMember *own)
+{
+	const PgraftPolicyTask *task = &step->policy->task;
+
+	return !step->in->server.works && step->now < task->since + CATCH_UP_MS &&
+		step->now < Max(task->since, own->delayed ? 0 : task->advanced_at) + PGRAFT_REPAIR_PATIENCE_MS;
 }
 
 /* Decides on the open task, by the table above. */
@@ -117,12 +130,15 @@ judge_task(Step *step)
 	if (obstacle == PGRAFT_OBSTACLE_NONE && !request->is_forced)
 		delay = find_delay(step);
 	if (delay == PGRAFT_OBSTACLE_NONE)
-		task->delayed_since = 0;
-	else if (task->delayed_since == 0)
-		task->delayed_since = step->now;
-	if (delay != PGRAFT_OBSTACLE_NONE &&
-		(step->now < task->delayed_since + DELAY_MS ||
-		 (delay == PGRAFT_OBSTACLE_NO_TURN && request->kind == PGRAFT_TASK_REINIT)))
+		task->delay_ends_at = 0;
+	else if (task->delay_ends_at == 0)
+		task->delay_ends_at = step->now + DELAY_MS;
+
+	/* with its turn, a task is not cancelled for a mere delay */
+	if (delay == PGRAFT_OBSTACLE_PRIMARY_CHANGES)
+		task->delay_ends_at = Min(task->delay_ends_at, deadline);
+	if (step->now < task->delay_ends_at ||
+		(delay == PGRAFT_OBSTACLE_NO_TURN && request->kind == PGRAFT_TASK_REINIT))
 		obstacle = delay;
 	task->decision.obstacle = obstacle;
 	task->decision.answer = obstacle == PGRAFT_OBSTACLE_NONE ? PGRAFT_STOP_GRANTED :
@@ -133,13 +149,15 @@ judge_task(Step *step)
 		task->turn = PGRAFT_TASK_NONE;
 }
 
-/* Returns whether this server is the primary, or is to become it. */
+/* Returns whether this server is the primary, or is to become it.  Force may end a failover that awaits it. */
 static bool
 is_chosen(const Step *step)
 {
 	const PgraftHaDocument *document = step->document;
 	raft_id		id = step->status.id;
 
+	if (step->in->server.task.is_forced && document->phase == PGRAFT_HA_SEALING)
+		return false;
 	return document->primary == id || document->switchover_target == id ||
 		(document->phase == PGRAFT_HA_SEALING && (document->successor == id || document->force_target == id));
 }

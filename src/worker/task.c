@@ -63,6 +63,7 @@ typedef struct Requester
 static bool needs_turn(uint64 wanted);
 static void await_turn(PgraftNode *node, PgraftOperation *op);
 static bool is_decided(PgraftResult *result, char *detail, size_t size);
+static void explain_refusal(PgraftStopObstacle obstacle, char *detail, size_t size);
 static bool has_turn(void);
 static bool is_question(uint64 wanted);
 static void give_up(PgraftNode *node, PgraftOperation *op);
@@ -141,9 +142,24 @@ is_decided(PgraftResult *result, char *detail, size_t size)
 	if (decision.answer == PGRAFT_STOP_CANCELLED && decision.obstacle != PGRAFT_OBSTACLE_RESTARTED)
 	{
 		*result = PGRAFT_RESULT_REFUSED;
-		snprintf(detail, size, "The reason is: %s.", pgraft_stop_obstacle_text(decision.obstacle));
+		explain_refusal(decision.obstacle, detail, size);
 	}
 	return decision.answer != PGRAFT_STOP_WAIT;
+}
+
+/* Formats the reason of a refusal, and the way out if another member is the cause. */
+static void
+explain_refusal(PgraftStopObstacle obstacle, char *detail, size_t size)
+{
+	const PgraftHaDocument *document = pgraft_ha_state_document();
+	size_t		length = (size_t) snprintf(detail, size, "The reason is: %s.", pgraft_stop_obstacle_text(obstacle));
+
+	if (obstacle == PGRAFT_OBSTACLE_REPLACEMENT && document->n_replacements > 0)
+		snprintf(detail + length, size - length, "  Complete the join of member %u, or cancel it with \"pgraftctl remove %u\".",
+				 document->replacements[0].id, document->replacements[0].id);
+	for (int i = 0; obstacle == PGRAFT_OBSTACLE_OTHER_TURN && i < document->n_members; i++)
+		if (document->members[i].id != (uint32) pgraft_node_id && pgraft_ha_is_about_to_stop(&document->members[i]))
+			snprintf(detail + length, size - length, "  Try again when member %u is back.", document->members[i].id);
 }
 
 /* Returns whether a request changes nothing. */

@@ -21,6 +21,7 @@ supervise(3);
 
 second_command();
 simultaneous_restarts();
+loss_before_stop();
 changes_of_primary();
 done_testing();
 
@@ -71,6 +72,32 @@ sub simultaneous_restarts
 	is(join(', ', slurp_file("$data{1}.log", $offset) =~ /(may stop for a task|task has ended)/g),
 		join(', ', ('may stop for a task', 'task has ended') x 2),
 		'the second restart begins when the first member is back');
+	return;
+}
+
+# The server admits no session, so the program that performs the task cannot ask it.
+sub loss_before_stop
+{
+	$cluster->wait_stable(primary => 1);
+	my $checkpointer = $cluster->worker_pid(1, 'checkpointer');
+	my $worker = $cluster->worker_pid(3, 'pgraft consensus');
+	my $postmaster = $cluster->postmaster(2);
+	my $hba = "$data{2}/pg_hba.conf";
+
+	kill('STOP', $checkpointer);
+	$cluster->query(1, 'SELECT pgraft_reinit_node(2)');
+	$cluster->wait_until('the reinit waits for a checkpoint', sub { $cluster->ask(1, 'SELECT 1 FROM pg_stat_progress_basebackup') });
+	rename($hba, "$directory/hba") or die "could not move $hba: $!";
+	append_to_file($hba, "local all all reject\n");
+	kill('HUP', $postmaster);
+	kill('STOP', $worker);
+	$cluster->wait_until('member 2 misses member 3', sub { -e "$data{2}.pgraft/task.obstacle" });
+	kill('CONT', $checkpointer);
+	$cluster->wait_until('the reinit waits for its turn', sub { slurp_file("$data{2}.pgraft/task.log") =~ /needed for a majority/ });
+	is($cluster->postmaster(2), $postmaster, 'the server that the majority needs keeps running');
+	rename("$directory/hba", $hba) or die "could not restore $hba: $!";
+	kill('CONT', $worker);
+	$cluster->wait_until('the reinit is done', sub { $cluster->ask(1, q{SELECT 1 FROM pgraft_node_task(2) WHERE works AND state = 'done'}) });
 	return;
 }
 

@@ -21,7 +21,8 @@
 
 /*
  * `members` has a letter for each id: up, down, frozen, has a task, is repaired, is a witness, or is being
- * replaced (x).  Member 1 is the primary, unless member 2 was promoted (p) or a switchover runs (s).
+ * replaced (x).  Member 1 is the primary, and may be in a switchover (s).  Member 2 may have been promoted
+ * (p), or be awaited by a forced failover (a).
  */
 typedef struct Row
 {
@@ -41,6 +42,7 @@ static const Row rows[] = {
 	{"three, a replacement", "uux", 1, PGRAFT_OBSTACLE_REPLACEMENT, PGRAFT_OBSTACLE_REPLACEMENT},
 	{"no majority", "dud", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NO_PRIMARY},
 	{"a promotion", "upu", 1, PGRAFT_OBSTACLE_CHOSEN, PGRAFT_OBSTACLE_CHOSEN},
+	{"a forced failover", "uau", 1, PGRAFT_OBSTACLE_CHOSEN, PGRAFT_OBSTACLE_CHOSEN},
 	{"a switchover", "suu", 1, PGRAFT_OBSTACLE_PRIMARY_CHANGES, PGRAFT_OBSTACLE_PRIMARY_CHANGES},
 	{"two members", "uu", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NONE},
 	{"two and a witness", "uuw", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NONE},
@@ -60,6 +62,8 @@ make_document(const Row *row, int kind)
 	begin_alone((int) strcspn(row->members, "wx"));
 	document.format_version = PGRAFT_SINCE_TASK_TURNS;
 	document.primary = row->members[SELF - 1] == 'p' ? SELF : 1;
+	if (row->members[SELF - 1] == 'a')
+		(void) plain(PGRAFT_HA_FORCE, SELF);
 	document.switchover_from = row->members[0] == 's';
 	document.sync.k = row->k;
 	document.sync.n = row->k > 0 ? document.n_members : 1;

@@ -174,6 +174,14 @@ task(const char *text)
 	return line;
 }
 
+static const char *
+task_obstacle(const char *text)
+{
+	PgraftStopDecision parsed;
+
+	return is_good(pgraft_parse_task_obstacle(text, &parsed)) ? pgraft_format_task_obstacle(parsed) : NULL;
+}
+
 #define WAL_STATE "pgraft-wal 1 epoch 12 tag 18446744073709551615 timeline 34 crc 09296f5d"
 
 static const Sample samples[] = {
@@ -196,6 +204,7 @@ static const Sample samples[] = {
 	{archive_gap, "12 until 1A0B000000\n", 0},
 	{damage_copies, "12 0\n", 0},
 	{catch_up, "epoch 12 position 98765432100\n", 0},
+	{task_obstacle, "pgraft-obstacle 1 cancelled 1 obstacle 5\n", 0},
 	{task, "pgraft-task 1 id 12 kind reinit state failed pid 34 reason no space\n", 0}
 };
 

@@ -186,6 +186,8 @@ static int
 run_reinit(CtlOptions *options)
 {
 	bool		has_method = options->with != NULL || options->max_rate != NULL;
+	PGconn	   *connection;
+	const char *running;
 	const char *id;
 
 	if (!ctl_check_repair_options(options))
@@ -201,8 +203,19 @@ run_reinit(CtlOptions *options)
 	ctl_connect_and_warn_of_slots(options, CTL_RISK_CLONE, options->arguments[0]);
 	ctl_confirm_change(options, NULL, options->arguments[0],
 					   "This replaces all data of {member} of {cluster} with a copy of the primary's.  Continue?");
-	ctl_exit_unless(!has_method || ctl_leave_task_options(options));
-	id = request_task(options, REQUEST_REINIT);
+	connection = ctl_connect_to_cluster(options);
+	id = ctl_find_member(connection, options->arguments[0]);
+	running = has_method ? find_running_task(connection, REQUEST_REINIT, id) : NULL;
+	if (running != NULL)
+	{
+		pg_log_warning("the running reinit keeps the options with which it has begun");
+		wait_for_member(connection, options, id, running, "f");
+	}
+	else
+	{
+		ctl_exit_unless(!has_method || ctl_leave_task_options(options));
+		give_task(connection, options, REQUEST_REINIT, id, "f");
+	}
 	if (options->with != NULL && !ctl_remove_backup_marker(options->data_directory))
 	{
 		pg_log_warning("the backup could not be used, so member %s has cloned the primary instead", id);
@@ -245,7 +258,7 @@ run_maintenance(CtlOptions *options)
 static char *
 request_task(const CtlOptions *options, Request request)
 {
-	bool		stops = request == REQUEST_RESTART || request == REQUEST_REINIT;
+	bool		stops = request == REQUEST_RESTART;
 	PGconn	   *connection = ctl_connect_to_cluster(options);
 	char	   *id = ctl_find_member(connection, options->arguments[0]);
 

@@ -21,6 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "pgraft/member_formats.h"
 #include "pgraft/version.h"
 
 #include "repair/repair.h"
@@ -30,6 +31,8 @@
 #define DECISION_MS 2000		/* for the leader to answer a request */
 
 static bool ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has_turns);
+static PgraftStopAnswer ask_server(const char *data_directory, int kind, const char **reason);
+static PgraftStopAnswer read_recorded_answer(const char *data_directory, const char **reason);
 static bool take_repair_turn(const char *data_directory, int kind);
 static int	send_keepalives(void *argument);
 
@@ -97,9 +100,21 @@ ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has
 	return false;
 }
 
-/* A server that admits nobody has had its turn when it passed the task on, and the task may be its cure. */
 PgraftStopAnswer
 ctl_ask_to_stop(const char *data_directory, int kind, const char **reason)
+{
+	static bool was_waiting = false;
+	PgraftStopAnswer answer = ask_server(data_directory, kind, reason);
+
+	if (answer == PGRAFT_STOP_WAIT && !was_waiting)
+		pg_log_info("the task waits: %s", *reason);
+	was_waiting = answer == PGRAFT_STOP_WAIT;
+	return answer;
+}
+
+/* Returns the decision of the member's own server, and with older members also that of the leader. */
+static PgraftStopAnswer
+ask_server(const char *data_directory, int kind, const char **reason)
 {
 	PGconn	   *connection = ctl_connect_to_own(data_directory);
 	CtlState	state;
@@ -108,7 +123,7 @@ ctl_ask_to_stop(const char *data_directory, int kind, const char **reason)
 
 	PQfinish(connection);
 	if (!answers)
-		return PGRAFT_STOP_GRANTED;
+		return read_recorded_answer(data_directory, reason);
 	*reason = pgraft_stop_obstacle_text(state.obstacle);
 	if (state.stop[0] != '\0' && ctl_number_of(state.stop) != PGRAFT_STOP_GRANTED)
 		return ctl_number_of(state.stop) == PGRAFT_STOP_WAIT ? PGRAFT_STOP_WAIT : PGRAFT_STOP_CANCELLED;
@@ -117,6 +132,22 @@ ctl_ask_to_stop(const char *data_directory, int kind, const char **reason)
 		return PGRAFT_STOP_GRANTED;
 	*reason = pgraft_stop_obstacle_text(PGRAFT_OBSTACLE_OTHER_TURN);
 	return PGRAFT_STOP_WAIT;
+}
+
+/* Returns the last answer of a server that admits no session.  The task may be its cure. */
+static PgraftStopAnswer
+read_recorded_answer(const char *data_directory, const char **reason)
+{
+	char	   *path = pgraft_member_file_path(ctl_consensus_directory(data_directory), PGRAFT_FILE_TASK_OBSTACLE);
+	char	   *text = ctl_read_or_empty(path);
+	PgraftStopDecision decision;
+
+	if (text[0] == '\0')
+		return PGRAFT_STOP_GRANTED;
+	if (pgraft_parse_task_obstacle(text, &decision) != PGRAFT_STATE_FILE_GOOD)
+		decision.answer = PGRAFT_STOP_CANCELLED;
+	*reason = pgraft_stop_obstacle_text((int) decision.obstacle);
+	return decision.answer;
 }
 
 /* Asks for a repair's turn, the only kind that release 1.4 knows.  Returns false if the task must wait. */
