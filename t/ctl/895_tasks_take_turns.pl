@@ -23,6 +23,7 @@ second_command();
 simultaneous_restarts();
 loss_before_stop();
 changes_of_primary();
+removal_during_rolling_restart();
 done_testing();
 
 sub command
@@ -122,5 +123,16 @@ sub changes_of_primary
 	kill('CONT', $run{3});
 	$cluster->eventually_is(3, q{SELECT state = 'failed' AND reason ~ 'primary' FROM pgraft_node_task(3)}, 't', 'that cancels the task, with a reason');
 	is($cluster->postmaster(3), $postmaster, 'the new primary keeps running');
+	return;
+}
+
+sub removal_during_rolling_restart
+{
+	$cluster->wait_stable(primary => 3, repair => 1);
+	$cluster->stop(1);
+	my $finish = begin(command(3, 'restart', '--rolling', '--pending'), qr/waiting for member 1/);
+
+	succeeds(command(3, 'remove', 1), qr/./, 'removal of the stopped member');
+	like($finish->(), qr/^0 .*no more members to restart/s, 'a rolling restart skips a member that is removed meanwhile');
 	return;
 }

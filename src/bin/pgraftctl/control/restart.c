@@ -32,6 +32,10 @@
 #define REPORTS_RESTART \
 	"coalesce(m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ',')), false)"
 
+/* Commits may never count such a member again. */
+#define IS_IN_MAINTENANCE \
+	"coalesce(nullif(current_setting('pgraft.member_tags', true), '')::json ->> m.node_id::text ~ '(^|,)maintenance', false)"
+
 /* In place of an id: the task of a member that cannot be asked, because it has stopped for that task. */
 #define CURRENT_TASK "0"
 
@@ -69,6 +73,7 @@ static char *find_running_task(PGconn *connection, Request request, const char *
 static bool wait_for_other_restarts(PGconn *connection, const char *id, CtlWait *wait);
 static void wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
 							const char *task, const char *synchronous);
+static bool was_removed(PGconn *connection, const char *id);
 static char *query_progress(PGconn *connection, const char *id);
 static int	report_timeout(PGconn *connection, const CtlOptions *options, const char *id, const char *task,
 						   const char *progress);
@@ -337,7 +342,7 @@ wait_for_other_restarts(PGconn *connection, const char *id, CtlWait *wait)
 	}
 }
 
-/* task: NULL = there is none, and the member should only work. */
+/* task: NULL = there is none, and the member should only work, unless it was removed. */
 static void
 wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, const char *task,
 				const char *synchronous)
@@ -350,12 +355,13 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 	{
 		PGresult   *result = ctl_try_query(connection,
 										   "SELECT ($2::bigint IS NULL OR $2 IN (t.task, " CURRENT_TASK ") AND t.state = 'done')"
-										   " AND ($3::boolean IS NULL OR t.works AND (m.synchronous OR NOT $3::boolean))"
+										   " AND ($3::boolean IS NULL OR t.works AND (m.synchronous OR NOT $3::boolean OR " IS_IN_MAINTENANCE "))"
 										   " AND ($2::bigint IS NOT NULL OR t.pending_restart OR NOT " REPORTS_RESTART "),"
 										   " CASE WHEN $2 IN (t.task, " CURRENT_TASK ") AND t.state = 'failed' THEN coalesce(t.reason, 'see its server log') END"
 										   " FROM pgraft_node_task($1::int) t, pgraft_ha_member_list() m WHERE m.node_id = $1::int",
 										   3, parameters, CTL_ANSWER_SECONDS);
 		bool		works = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't';
+		bool		is_gone = PQntuples(result) == 0 && was_removed(connection, id);
 		char	   *reason = PQntuples(result) == 1 && !PQgetisnull(result, 0, 1) ?
 			pg_strdup(PQgetvalue(result, 0, 1)) : NULL;
 
@@ -363,8 +369,10 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 		if (ctl_has_state(result, "42883"))
 			exit(ctl_report(connection, result));
 		PQclear(result);
-		if (works)
+		if (works || (is_gone && task == NULL))
 			return;
+		if (is_gone)
+			pg_fatal("member %s has been removed from the cluster", id);
 		if (reason != NULL)
 			pg_fatal("member %s could not perform the task: %s", id, reason);
 		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
@@ -374,6 +382,15 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 			psprintf("member %s to be ready", id);
 	} while (ctl_keep_waiting(&wait));
 	exit(report_timeout(connection, options, id, task, progress));
+}
+
+/* Returns whether the member is known to be gone.  A server that has just started knows no members. */
+static bool
+was_removed(PGconn *connection, const char *id)
+{
+	return ctl_value(ctl_try_query(connection, "SELECT 1 FROM pg_stat_pgraft_ha WHERE CASE WHEN loaded THEN"
+								   " NOT EXISTS (SELECT FROM pgraft_ha_member_list() WHERE node_id = $1::int) END",
+								   1, &id, CTL_ANSWER_SECONDS)) != NULL;
 }
 
 /* Returns the progress of the copy that the primary sends to a member, or NULL if there is none. */
@@ -450,6 +467,9 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		next = choose_next(members, n, primary);
 		if (next == NULL)
 			break;
+		next->done = was_removed(connection, next->id);
+		if (next->done)
+			continue;
 
 		/* it has answered once above, so it has processed any earlier reload */
 		pending = only_pending ?
@@ -502,7 +522,7 @@ switch_over(PGconn *connection, const CtlOptions *options, Member *members, int 
 {
 	for (int i = 0; i < n; i++)
 	{
-		char	   *tags = read_text(connection, "SELECT pg_catalog.to_jsonb(m) ->> 'tags' FROM pgraft_ha_members() m"
+		char	   *tags = read_text(connection, "SELECT max(pg_catalog.to_jsonb(m) ->> 'tags') FROM pgraft_ha_members() m"
 									 " WHERE node_id = $1::int", members[i].id);
 
 		if (tags[0] != '\0')
