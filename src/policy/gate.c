@@ -26,7 +26,7 @@
 static const char answers[PGRAFT_N_CONDITIONS][PGRAFT_N_PURPOSES + 1] = {
 	"RRF-" "RRR" "RF--" "R-",	/* PARTIAL_BACKUP */
 	"R-F-" "RRR" "FFR-" "RR",	/* NO_DATA */
-	"R-R-" "RRR" "----" "R-",	/* FOREIGN_CONFIG */
+	"R-RR" "RRR" "----" "R-",	/* FOREIGN_CONFIG */
 	"RRRR" "RRR" "RR--" "R-",	/* DAMAGED_UPGRADE */
 	"RRFR" "RRR" "RFR-" "F-",	/* FINISHED_UPGRADE */
 	"RRFR" "RRR" "RRRR" "F-",	/* UNFINISHED_UPGRADE */
@@ -46,7 +46,7 @@ static const char answers[PGRAFT_N_CONDITIONS][PGRAFT_N_PURPOSES + 1] = {
 	"R-FF" "FRR" "FF--" "F-",	/* UNFINISHED_REPAIR */
 	"----" "---" "----" "--",	/* UNFINISHED_RESTORE */
 	"FFF-" "FFF" "----" "--",	/* FOREIGN_SETTINGS */
-	"R-S-" "RSS" "----" "--",	/* UNMET_CLAIM */
+	"R-SR" "RSS" "----" "--",	/* UNMET_CLAIM */
 	"----" "--R" "----" "--",	/* NO_IDENTITY */
 	"----" "SSR" "----" "--",	/* PLAIN_SERVER */
 };

@@ -53,6 +53,15 @@ sub upgrade_journal
 
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 succeeds([ @{ $commands{join} }, '--role', 'learner' ], qr/streams from/, 'join');
+
+my @restart = ('restart', '-d', $cluster->connection(1), '--yes', 2);
+append_to_file("$data{2}/postgresql.auto.conf", "shared_preload_libraries = ''\n");
+refused(\@restart, 1, qr/without HA mode/, 'restart with an unmet claim');
+ok(-e "$data{2}/postmaster.pid", 'a server that could not start again keeps running');
+system_or_bail('pg_ctl', 'restart', @server, '-l', "$data{2}.log", '-o', '--shared-preload-libraries=pgraft');
+$cluster->wait_until('the member streams again', sub { $cluster->query(1, q{SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'}) });
+succeeds(\@restart, qr/restart/i, 'restart of a server whose command line meets the claim');
+truncate("$data{2}/postgresql.auto.conf", 0) or die "could not truncate postgresql.auto.conf: $!\n";
 succeeds([ 'stop', @server ], qr/is stopped/, 'stop');
 
 my @starters = qw(start rejoin recover restore);

@@ -104,8 +104,10 @@ inspect_membership(CtlLocalMember *member)
 	const char *configured = has[PGRAFT_HAS_NO_DATA] ? NULL : ctl_peek_setting(directory, "data_directory");
 
 	/* with its original's configuration, a copy would start that server */
-	has[PGRAFT_HAS_FOREIGN_CONFIG] = configured != NULL && !ctl_is_same_file(configured, directory);
-	has[PGRAFT_HAS_UNMET_CLAIM] = !ctl_meets_claim(directory);
+	has[PGRAFT_HAS_FOREIGN_CONFIG] = configured != NULL && !ctl_is_same_file(configured, directory) &&
+		!ctl_start_overrides("data_directory");
+	has[PGRAFT_HAS_UNMET_CLAIM] = !ctl_meets_claim(directory) &&
+		!ctl_start_overrides("shared_preload_libraries") && !ctl_start_overrides("pgraft.mode");
 	has[PGRAFT_HAS_UNFINISHED_RESTORE] = ctl_exists(directory, "recovery.signal") ||
 		pgraft_member_file_exists(consensus, PGRAFT_FILE_RESTORED);
 	member->is_witness = pgraft_member_file_exists(consensus, PGRAFT_FILE_WITNESS);

@@ -19,7 +19,7 @@
 
 static void report_no_data(const char *directory, PgraftPurpose purpose);
 static void report_upgrade(const CtlUpgrade *upgrade);
-static void report_claim(const char *directory);
+static void report_claim(const char *directory, PgraftPurpose purpose);
 static void report_no_member(const char *directory, PgraftPurpose purpose);
 static const char *setting_text(const char *directory, const char *name);
 
@@ -70,7 +70,7 @@ ctl_report_condition(const CtlLocalMember *member, PgraftPurpose purpose, Pgraft
 			pg_log_error("file \"%s/pgraft.conf\" has the settings of another member", directory);
 			break;
 		case PGRAFT_HAS_UNMET_CLAIM:
-			report_claim(directory);
+			report_claim(directory, purpose);
 			break;
 		case PGRAFT_HAS_NO_IDENTITY:
 		case PGRAFT_HAS_PLAIN_SERVER:
@@ -109,9 +109,13 @@ report_upgrade(const CtlUpgrade *upgrade)
 }
 
 static void
-report_claim(const char *directory)
+report_claim(const char *directory, PgraftPurpose purpose)
 {
-	pg_log_error("the data in \"%s\" belongs to a member of an HA cluster, but the server would start without HA mode", directory);
+	/* the reason of a task has no room for a long path */
+	if (purpose == PGRAFT_FOR_TASK)
+		pg_log_error("the server would start without HA mode: check \"shared_preload_libraries\" and \"pgraft.mode\" in its files");
+	else
+		pg_log_error("the data in \"%s\" belongs to a member of an HA cluster, but the server would start without HA mode", directory);
 	pg_log_error_detail("\"shared_preload_libraries\" is \"%s\" and \"pgraft.mode\" is \"%s\".",
 						setting_text(directory, "shared_preload_libraries"), setting_text(directory, "pgraft.mode"));
 	pg_log_error_hint("Add \"pgraft\" to \"shared_preload_libraries\" and set \"pgraft.mode\" to \"ha\", also in \"%s/postgresql.auto.conf\".", directory);

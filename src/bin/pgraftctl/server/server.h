@@ -102,6 +102,9 @@ extern void ctl_explain_failed_start(const char *data_directory);
 /* Remembers how the running server was started, so that later starts repeat that. */
 extern void ctl_remember_start(const char *data_directory);
 
+/* Returns whether the command line of that start overrides this setting. */
+extern bool ctl_start_overrides(const char *name);
+
 /* Returns why the running server would not start again with its present settings, or NULL. */
 extern char *ctl_why_no_restart(const char *data_directory);
 

@@ -107,6 +107,22 @@ split_arguments(const char *text, size_t length, const char *data_directory)
 	return argv;
 }
 
+/* PostgreSQL ignores the case of a name, and takes a dash for an underscore. */
+bool
+ctl_start_overrides(const char *name)
+{
+	for (char **argument = remembered_argv; argument != NULL && *argument != NULL; argument++)
+	{
+		char	   *text = pg_strdup(*argument);
+
+		for (char *at = text; *at != '\0'; at++)
+			*at = *at == '-' ? '_' : (char) pg_ascii_tolower((unsigned char) *at);
+		if (strstr(text, psprintf("%s=", name)) != NULL)
+			return true;
+	}
+	return false;
+}
+
 /* pgraft is not loaded for the dry run, because it would write the files of the running member. */
 char *
 ctl_why_no_restart(const char *data_directory)

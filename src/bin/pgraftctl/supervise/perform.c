@@ -108,10 +108,10 @@ perform_task(CtlOptions *options, const char *file)
 	host.input.task = task.kind;
 	host.obstacle = locked ? find_obstacle(directory, &task) :
 		"another \"pgraftctl\" is working on that server, and does not perform this task";
+	if (host.obstacle == NULL)
+		ctl_remember_start(directory);
 	if (host.obstacle == NULL && ctl_admit_command(directory, PGRAFT_FOR_TASK, &member))
 	{
-		ctl_remember_start(directory);
-
 		/* if the stop timed out, nobody would start the server again */
 		unsetenv("PGCTLTIMEOUT");
 		ctl_set_child_limits(STOP_SECONDS);
