@@ -12,7 +12,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('later_timeline');
-$cluster->expect_failovers(switchover => 2, crash => 'any', operator => 1);
+$cluster->expect_failovers(switchover => 3, crash => 'any', operator => 1);
 init_with_archive();
 succeeds([ 'join', join_options($_) ], qr/Member $_/, "join of member $_") for 2, 3;
 $cluster->wait_stable;
@@ -25,16 +25,31 @@ $cluster->wait_until('a member reports the timeline of a drill',
 like((pgraftctl(qw(failover 2 --allow-data-loss -D), $data{1}))[2], qr/later timeline.*: timeline @{[ $timeline + 1 ]}$/m,
 	'a forced failover names a timeline that the members have reported');
 
+# Member 3 dies as the primary with WAL that nobody else has.  It learns of the next timeline, but cannot replay it.
+$cluster->query(3, 'SELECT pgraft_switchover(3)');
+$cluster->wait_stable(primary => 3);
+my @senders = split /\n/, $cluster->query(3, 'SELECT pid FROM pg_stat_replication');
+my $postmaster = $cluster->postmaster(3);
+kill('STOP', @senders);
+$cluster->query(3, $_) for 'SET synchronous_commit = local; INSERT INTO t VALUES (1)', 'CHECKPOINT';
+kill('KILL', $postmaster, @senders);
+$cluster->wait_until('the killed postmaster has ended', sub { !kill(0, $postmaster) });
+my $primary = $cluster->wait_primary(not => 3);
+await_timeline();
+succeeds([ 'start', '-D', $data{3} ], qr/running/, 'start of the old primary');
+$cluster->wait_until('it requests a rewind', sub { -e "$data{3}.pgraft/rejoin" });
+like(warnings(), qr/later timeline.*: timeline $timeline$/m, 'a member whose WAL has diverged names a timeline that it knows');
+succeeds([ 'rejoin', '--yes', '-D', $data{3} ], qr/Done/, 'rejoin');
+$cluster->wait_stable;
+
 succeeds([ 'stop', '-D', $data{3} ], qr/stopped/, 'stop');
-for my $id (2, 1)
+for my $id (3 - $primary, $primary)
 {
 	$cluster->wait_stable(standbys => [ 1, 2 ]);
 	$cluster->query($id, "SELECT pgraft_switchover($id)");
 }
-$cluster->wait_stable(standbys => [ 1, 2 ]);
-$timeline = $cluster->query(1, 'SELECT max(timeline) FROM pgraft_history');
-$cluster->wait_until('the archive has the last timeline', sub { -e history_file($timeline) });
-system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$_}) for 2, 1;
+await_timeline();
+system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$_}) for 3 - $primary, $primary;
 
 # The servers' own search ends at a missing file.
 unlink(history_file($timeline - 1));
@@ -64,6 +79,13 @@ is($status, 0, 'recover succeeds');
 like($errors, qr/lacks the WAL of timeline $timeline/, 'recover repeats the timeline at its end');
 unlike($errors, qr/it has none/, 'recover does not call the archive empty');
 done_testing();
+
+# Sets $timeline to the primary's, and waits until the archive has its history.
+sub await_timeline
+{
+	$timeline = $cluster->query($cluster->wait_stable(standbys => [ 1, 2 ]), 'SELECT max(timeline) FROM pgraft_history');
+	return $cluster->wait_until('the archive has the last timeline', sub { -e history_file($timeline) });
+}
 
 sub history_file { my ($number) = @_; return sprintf('%s/archive/%08X.history', $directory, $number); }
 

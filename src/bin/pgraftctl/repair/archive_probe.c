@@ -29,6 +29,12 @@
 #define HISTORY_SECONDS 10		/* the cluster is down meanwhile */
 #define PROBE_FILE "pg_wal/RECOVERYPROBE"
 
+/* The last timeline that a forced promotion replays: the cluster's, unless the member's WAL has diverged. */
+#define REPLAYED_TIMELINE \
+	"SELECT greatest(h.timeline, (pg_control_checkpoint()).timeline_id, (SELECT max(timeline) FROM pgraft_history" \
+	" HAVING bool_and(epoch <= h.wal_epoch OR fork_lsn >= greatest(h.lsn, pg_last_wal_replay_lsn())) IS NOT FALSE))" \
+	" FROM pg_stat_pgraft_ha h WHERE phase <> 'following'"
+
 typedef struct Archive
 {
 	const char *directory;
@@ -121,8 +127,7 @@ find_segment(Archive *archive, uint32 former, uint32 newest, XLogSegNo segment)
 uint32
 ctl_warn_of_later_timeline(PGconn *connection, const char *data_directory)
 {
-	uint32		known = query_timeline(connection, "SELECT greatest(timeline, (SELECT max(timeline) FROM pgraft_history),"
-									   " (pg_control_checkpoint()).timeline_id) FROM pg_stat_pgraft_ha WHERE phase <> 'following'");
+	uint32		known = query_timeline(connection, REPLAYED_TIMELINE);
 	uint32		later = 0;
 
 	if (known == 0)
@@ -134,8 +139,8 @@ ctl_warn_of_later_timeline(PGconn *connection, const char *data_directory)
 							   " FROM pgraft_health_findings() WHERE code = '" PGRAFT_ARCHIVE_TIMELINE "'");
 	if (later <= known)
 		return 0;
-	pg_log_warning("the archive has a later timeline than this member knows: timeline %u", later);
-	pg_log_warning_detail("It may have commits of a later primary.  It is not replayed, because a drill or a restore may have archived it instead.");
+	pg_log_warning("the archive has a later timeline than this member will replay: timeline %u", later);
+	pg_log_warning_detail("It may have commits of a later primary.  Replay follows only timelines that the cluster knows, and that continue this member's WAL.");
 	pg_log_warning_hint("To get its rows, restore a backup to another server with \"recovery_target_timeline = %u\".", later);
 	return later;
 }

@@ -490,7 +490,7 @@ extern bool ctl_archive_may_have(const char *data_directory, const char *name);
 extern char *ctl_find_archive_gap(const char *data_directory, uint32 timeline, uint64 *end, char **missing);
 
 /*
- * Warns if the archive has a later timeline than the connected member knows, and returns its number, or 0.
+ * Warns if the archive has a later timeline than the connected member will replay.  Returns it, or 0.
  * With that member's data directory it searches the archive.  With NULL it relies on the members' reports.
  */
 extern uint32 ctl_warn_of_later_timeline(PGconn *connection, const char *data_directory);
