@@ -27,6 +27,8 @@ use constant {
 	SLOW_SHARE => 0.3,
 	# share of Ctrl-C among the disturbances
 	INTERRUPT_SHARE => 0.3,
+	# share of the faults that begin before the command
+	EARLY_SHARE => 0.25,
 };
 
 # Each layout has one spare machine.
@@ -158,7 +160,8 @@ sub draw_step
 		my $second = PgraftWalk::Commands::draw($self, $step->{is_slow}, $first);
 
 		$step->{has_second} = push @{ $step->{commands} }, $second;
-		push @{ $step->{events} }, [ rand($span), sub { $self->give($second) } ];
+		push @{ $step->{events} },
+		  [ rand($span), sub { $second->{meets_stopped_member} = $first->{stops_member} && $first->{target} && !$self->up($first->{target}); $self->give($second) } ];
 	}
 	return $step if !$self->is_due('is_disturbed', DISTURBED_SHARE);
 	if (rand() < INTERRUPT_SHARE)
@@ -166,10 +169,11 @@ sub draw_step
 		push @{ $step->{events} }, [ rand($span), sub { $step->{is_disturbed} = $step->{is_interrupted} = $first->{job}->interrupt } ];
 		return $step;
 	}
-	my ($begin, $victim) = (rand($span), pick(($self->{primary}) x 2, $first->{target} // (), pick($self->members)));
+	my $begin = rand() < EARLY_SHARE ? -rand(3) : rand($span);
+	my $victim = pick(($self->{primary}) x 2, $first->{target} // (), pick($self->members));
 
 	push @{ $step->{events} }, [ $begin, sub { $step->{is_disturbed} = $step->{fault} = $self->inflict($victim) } ],
-	  [ $begin + 0.5 + rand(4), sub { $self->end_fault } ];
+	  [ max($begin, 0) + 0.5 + rand(4), sub { $self->end_fault } ];
 	return $step;
 }
 
@@ -190,14 +194,21 @@ sub perform
 	}
 	$self->stall_checkpoints(1) if $step->{is_slow};
 	$step->{start} = time();
-	$self->give($first);
-	for my $event (sort { $a->[0] <=> $b->[0] } @{ $step->{events} })
+	my @events = sort { $a->[0] <=> $b->[0] } [ 0, sub { $self->give($first) } ], @{ $step->{events} };
+
+	for my $event (@events)
 	{
-		sleep(max(0, $step->{start} + $event->[0] - time()));
+		sleep(max(0, $step->{start} + $event->[0] - $events[0][0] - time()));
 		$event->[1]->();
 	}
+	if ($step->{is_interrupted} && rand() < 0.5)
+	{
+		# at once, while the cluster may still carry out the first attempt
+		$self->await_jobs($first->{job});
+		$self->give($first) if $first->{job}->code != 0 && !$first->{joins};
+	}
 	$step->{healed} = $self->recover(@{ $step->{commands} });
-	if ($step->{is_interrupted} && $first->{job}->code != 0)
+	if ($step->{is_interrupted} && $first->{job}->code != 0 && @{ $first->{attempts} } == 1)
 	{
 		$self->give($first);
 		$step->{healed} = PgraftWalk::Rules::most_effort($step->{healed}, $self->recover($first));
@@ -226,6 +237,7 @@ sub check_step
 	$step->{failovers} = $self->query($self->{primary},
 		"SELECT string_agg(cause, ', ') FROM pgraft_history WHERE began_at > to_timestamp($step->{start}) AND cause NOT IN ('switchover', 'removed')");
 	$step->{has_effect} = $first->{has_effect} ? $first->{has_effect}->() : $first->{job}->code == 0;
+	$_->{has_removed} = $_->{name} eq 'remove' && $_->{has_effect}->() for @{ $step->{commands} };
 	$step->{code} = $first->{job}->code;
 	PgraftWalk::Rules::judge($step, max(@{ $self->{switchovers} }) + $self->{slack});
 	$self->retire_machines;

@@ -10,7 +10,7 @@ use PgraftWalk::Rules;
 use Test::More;
 
 my $reinit = { name => 'reinit', stops_member => 1 };
-my $remove = { name => 'remove' };
+my $remove = { name => 'remove', has_removed => 1, fails_if_done => 1 };
 my $replace = { name => 'replace', loses_machine => 1 };
 my ($passes, $stalls) = (qr/^$/, qr/no commit for 9.0 s/);
 
@@ -30,8 +30,11 @@ for my $row (
 	[ 'a failed command', qr/failed without a fault/, code => 1 ],
 	[ 'a refusal because of a second command', $passes, code => 1, has_effect => 0, commands => [ $reinit, $reinit ] ],
 	[ 'a success without an effect', qr/no effect/, has_effect => 0 ],
-	[ 'a repeated command that finds its job done', $passes, code => 1, is_interrupted => 1 ],
-	[ 'a repeated command that leaves its job undone', qr/no effect/, code => 1, is_interrupted => 1, has_effect => 0 ])
+	[ 'a long pause after a reinit and a refused removal', $stalls, gap => 9, commands => [ $reinit, { name => 'remove' } ] ],
+	[ 'a long pause after a removal beside a stopped member', $stalls, gap => 9, commands => [ $reinit, { %$remove, meets_stopped_member => 1 } ] ],
+	[ 'a repeated removal that finds its job done', $passes, code => 1, is_interrupted => 1, commands => [$remove] ],
+	[ 'a repeated reinit that is refused', qr/failed without a fault/, code => 1, is_interrupted => 1 ],
+	[ 'a repeated command that leaves its job undone', qr/no effect/, is_interrupted => 1, has_effect => 0 ])
 {
 	my ($name, $expected, %facts) = @$row;
 	my %step = (commands => [$reinit], gap => 1, code => 0, has_effect => 1, %facts, before => { voters => 3, copies => 3, strict_standbys => 0, %facts });

@@ -146,7 +146,7 @@ sub remove
 	my $id = pick($lab->members);
 
 	return pgraftctl("remove $id", ['--yes'],
-		target => $id, seconds => 0.2, may_be_refused => $id == $lab->{primary}, has_effect => sub { !$lab->{roles}{$id} });
+		target => $id, seconds => 0.2, fails_if_done => 1, may_be_refused => $id == $lab->{primary}, has_effect => sub { !$lab->{roles}{$id} });
 }
 
 # Mode strict is for the layout that keeps a standby after any step.
@@ -180,7 +180,7 @@ sub change_role
 	if ($lab->{roles}{$id} eq 'learner')
 	{
 		return { %more, title => "promote learner $id", words => [ qw(psql -Xc), "SELECT pgraft_promote_learner($id)", 'postgres' ],
-			has_effect => sub { $lab->{roles}{$id} eq 'voter' } };
+			fails_if_done => 1, has_effect => sub { $lab->{roles}{$id} eq 'voter' } };
 	}
 	if ($tags ? $tags =~ /maintenance/ : rand() < 0.6 || $lab->candidates < 2)
 	{

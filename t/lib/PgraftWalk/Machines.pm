@@ -155,11 +155,13 @@ sub run_services
 		}
 		elsif (!$self->up($id) && delete $self->{needs_boot}{$id})
 		{
-			$self->type($id, qw(pgraftctl start -D), $self->node($id)->data_dir);
+			$self->start_server($id);
 		}
 	}
 	return;
 }
+
+sub start_server { my ($self, $id) = @_; return $self->type($id, qw(pgraftctl start -D), $self->node($id)->data_dir); }
 
 # Inflicts a fault on a machine, and returns its description.
 sub inflict
@@ -169,6 +171,7 @@ sub inflict
 	my ($name, $whom) = @{ PgraftFaults::inflict($self) };
 
 	$self->{needs_boot}{$id} = 1 if $name =~ /^(kill|power|crash|fast|immediate)$/;
+	$self->{had_fault} = 1;
 	$self->note("fault: $name $whom");
 	return "$name $whom";
 }
@@ -225,6 +228,7 @@ sub retire_machines
 
 	$self->lose_machine($_) for grep { !$self->{roles}{$_} && -e $self->node($_)->data_dir } $self->ids;
 	$self->{needs_boot} = {};
+	$self->{had_fault} = 0;
 	return;
 }
 

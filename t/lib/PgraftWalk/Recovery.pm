@@ -44,6 +44,7 @@ sub recover
 
 		$self->give($_) for @again;
 		push @efforts, @again ? PgraftWalk::Rules::BY_REPEATING : $self->paste_hints(@unjoined) ? PgraftWalk::Rules::BY_HINT : ();
+		push @efforts, PgraftWalk::Rules::BY_START if $self->start_stopped_servers;
 	}
 	die "the step needs a person: $obstacle\n" . join('', map { "server $_->{id}: [$_->{code}] $_->{detail}  $_->{hint}\n" } $self->findings($self->members));
 }
@@ -51,12 +52,14 @@ sub recover
 # Returns whether a failed command can have left its work half done.  Others would only add to the trouble.
 sub may_help { my ($self, $command) = @_; return ($command->{name} // '') =~ /^(remove|settings)$/; }
 
+# Waits until these jobs have ended, or else all.
 sub await_jobs
 {
-	my ($self) = @_;
+	my ($self, @some) = @_;
+	my $jobs = @some ? \@some : $self->{jobs};
 
-	poll(sub { $self->run_services; !grep { !defined $_->code } @{ $self->{jobs} } }, COMMAND_SECONDS, POLL_SECONDS) or die "a command does not end\n";
-	die "a command has crashed\n" if grep { $_->code > 128 && $_->code != 130 && $_->code != 137 } @{ $self->{jobs} };
+	poll(sub { $self->run_services; !grep { !defined $_->code } @$jobs }, COMMAND_SECONDS, POLL_SECONDS) or die "a command does not end\n";
+	die "a command has crashed\n" if grep { $_->code > 128 && $_->code != 130 && $_->code != 137 } @$jobs;
 	return;
 }
 
@@ -122,6 +125,17 @@ sub findings
 	return grep { !$expected{ $_->{code} } } @found;
 }
 
+# Starts the members that are down, as the hint of member_down says, and returns their number.  Without a fault
+# no command may leave one down.
+sub start_stopped_servers
+{
+	my ($self) = @_;
+	my @ids = grep { $self->{had_fault} && $self->{services}{$_} && $self->is_abandoned($_) } $self->members;
+
+	$self->start_server($_) for @ids;
+	return scalar @ids;
+}
+
 # Follows the hints of failed commands and of pgraft_health, and returns their number.  Then it repeats @commands.
 sub paste_hints
 {
@@ -130,9 +144,6 @@ sub paste_hints
 	my %pasted;
 
 	push @hints, map { [ $_->{id}, $_->{hint} ] } $self->findings($self->data_members);
-
-	# the hint of member_down says to start it
-	push @hints, map { [ $_, 'run: pgraftctl start -D ' . $self->node($_)->data_dir ] } grep { $self->{services}{$_} && $self->is_abandoned($_) } $self->ids;
 	for my $hint (@hints)
 	{
 		for my $line (grep { !$pasted{$_}++ } PgraftWalk::Rules::commands_in($hint->[1]))

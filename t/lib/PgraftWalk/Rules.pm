@@ -11,8 +11,8 @@ use Exporter 'import';
 
 our @EXPORT_OK = qw(pick);
 
-use constant { BY_ITSELF => 'by itself', BY_REPEATING => 'by the same command again', BY_HINT => 'by a pasted hint' };
-use constant EFFORTS => (BY_ITSELF, BY_REPEATING, BY_HINT);
+use constant { BY_ITSELF => 'by itself', BY_REPEATING => 'by the same command again', BY_HINT => 'by a pasted hint', BY_START => 'by starting a server that a hint names' };
+use constant EFFORTS => (BY_ITSELF, BY_REPEATING, BY_HINT, BY_START);
 
 # Returns one of its arguments at random, or undef if there is none.
 sub pick { my (@choice) = @_; return $choice[ rand @choice ]; }
@@ -28,12 +28,13 @@ sub most_effort
 
 # Returns whether a step has no fault, and leaves enough members for the majority and the synchronous mode.
 # Ctrl-C is no fault.  $step->{before} has voters, copies (members that can confirm commits) and
-# strict_standbys (how many a commit needs in mode strict, or else 0).
+# strict_standbys (how many a commit needs in mode strict, or else 0).  A removal that begins while a member is
+# stopped excuses nothing: it must be refused if the rest do not suffice.
 sub must_keep_writing
 {
 	my ($step) = @_;
 	my ($before, @commands) = ($step->{before}, @{ $step->{commands} });
-	my $removed = grep { $_->{name} eq 'remove' } @commands;
+	my $removed = grep { $_->{has_removed} && (!$_->{meets_stopped_member} || $step->{is_interrupted}) } @commands;
 	my $lost = grep { $_->{loses_machine} } @commands;
 	my $stopped = grep({ $_->{stops_member} } @commands) ? 1 : 0;
 	my $needed = grep({ $_->{is_strict} } @commands) ? 1 : $before->{strict_standbys};
@@ -57,7 +58,7 @@ sub judge
 	}
 	return if $step->{fault} || @{ $step->{commands} } > 1;
 	return if $step->{code} == 1 && $step->{commands}[0]{may_be_refused};
-	die "the command failed without a fault\n" if $step->{code} != 0 && !$step->{is_interrupted};
+	die "the command failed without a fault\n" if $step->{code} != 0 && !($step->{is_interrupted} && $step->{commands}[0]{fails_if_done});
 	die "the command had no effect\n" if !$step->{has_effect};
 	return;
 }
