@@ -17,7 +17,8 @@ set_up('turns');
 $cluster->expect_failovers(switchover => 1, operator => 1);
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 succeeds([ 'join', join_options($_) ], qr/Member $_/, "join of member $_") for 2, 3;
-supervise(3);
+$cluster->start_run(3);
+$cluster->wait_until('member 3 is supervised', sub { $cluster->said(3) =~ /taking over/ });
 
 second_command();
 simultaneous_restarts();
