@@ -207,6 +207,10 @@ send_keepalives(void *argument)
 			return CTL_OK;
 		(void) ctl_keep_waiting(&wait);
 	}
+
+	/* a parent that releases the turn and then exits sends two signals */
+	(void) signal(SIGINT, SIG_IGN);
+	(void) signal(SIGTERM, SIG_IGN);
 	ctl_end_requested = 0;
 	wait = ctl_begin_wait(NULL, PGRAFT_REPAIR_PATIENCE_MS, CTL_SLOW_POLL_MS);
 	while (ctl_tell_leader(repairer, PGRAFT_REPAIRER_DONE) != PGRAFT_TURN_NONE &&
