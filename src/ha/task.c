@@ -71,7 +71,8 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 			memset(&task, 0, sizeof(task));
 
 		/* an older supervisor would take a cancelled task without asking */
-		else if (task.state == PGRAFT_TASK_REQUESTED && pgraft_read_stop_decision().answer == PGRAFT_STOP_CANCELLED)
+		else if (task.state == PGRAFT_TASK_REQUESTED &&
+				 pgraft_read_stop_decision().answer == PGRAFT_STOP_CANCELLED)
 			try_carry_out(&task);
 
 		/* the program may have finished between the two checks */

@@ -142,14 +142,15 @@ judge_task(Step *step)
 		obstacle = delay;
 	task->decision.obstacle = obstacle;
 	task->decision.answer = obstacle == PGRAFT_OBSTACLE_NONE ? PGRAFT_STOP_GRANTED :
-		obstacle == PGRAFT_OBSTACLE_CHOSEN || step->now >= deadline ? PGRAFT_STOP_CANCELLED : PGRAFT_STOP_WAIT;
+		obstacle == PGRAFT_OBSTACLE_CHOSEN || step->now >= deadline ?
+		PGRAFT_STOP_CANCELLED : PGRAFT_STOP_WAIT;
 	if (task->decision.answer == PGRAFT_STOP_GRANTED)
 		task->granted_at = step->now;
 	else if (task->decision.answer == PGRAFT_STOP_CANCELLED)
 		task->turn = PGRAFT_TASK_NONE;
 }
 
-/* Returns whether this server is the primary, or is to become it.  Force may end a failover that awaits it. */
+/* Returns whether this server is or becomes the primary.  Force may end a failover that awaits it. */
 static bool
 is_chosen(const Step *step)
 {

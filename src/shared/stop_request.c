@@ -45,7 +45,8 @@ pgraft_read_stop_decision(void)
 {
 	PgraftStopRequest request = pgraft_read_stop_request();
 	uint64		word = pg_atomic_read_u64(&pgraft_ha_shared->stop_decision);
-	PgraftStopDecision decision = {(PgraftStopAnswer) (word & 0x03), (PgraftStopObstacle) ((word & 0xff) >> 2)};
+	PgraftStopDecision decision =
+	{(PgraftStopAnswer) (word & 0x03), (PgraftStopObstacle) ((word & 0xff) >> 2)};
 
 	if (request.id == 0 && decision.answer != PGRAFT_STOP_CANCELLED)
 	{

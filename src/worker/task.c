@@ -158,7 +158,8 @@ explain_refusal(PgraftStopObstacle obstacle, char *detail, size_t size)
 		snprintf(detail + length, size - length, "  Complete the join of member %u, or cancel it with \"pgraftctl remove %u\".",
 				 document->replacements[0].id, document->replacements[0].id);
 	for (int i = 0; obstacle == PGRAFT_OBSTACLE_OTHER_TURN && i < document->n_members; i++)
-		if (document->members[i].id != (uint32) pgraft_node_id && pgraft_ha_is_about_to_stop(&document->members[i]))
+		if (document->members[i].id != (uint32) pgraft_node_id &&
+			pgraft_ha_is_about_to_stop(&document->members[i]))
 			snprintf(detail + length, size - length, "  Try again when member %u is back.", document->members[i].id);
 }
 

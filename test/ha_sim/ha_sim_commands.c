@@ -198,11 +198,13 @@ is_healthy(World *world)
 			if (suffers(world, server, fault))
 				return false;
 		if (!server->is_witness &&
-			(member == NULL || member->state != PGRAFT_HA_MEMBER_STREAMING || pgraft_ha_is_about_to_stop(member) ||
+			(member == NULL || member->state != PGRAFT_HA_MEMBER_STREAMING ||
+			 pgraft_ha_is_about_to_stop(member) ||
 			 has_task(server) || (server != primary && !server->postgres.receives)))
 			return false;
 	}
-	return primary != NULL && world->document.phase == PGRAFT_HA_STEADY && !member_command_is_running(world) &&
+	return primary != NULL && world->document.phase == PGRAFT_HA_STEADY &&
+		!member_command_is_running(world) &&
 		world->now < world->committed_at + HEALTHY_MS;
 }
 
@@ -212,7 +214,8 @@ check_writes(World *world)
 {
 	if (count_members(world, false) + world->document.n_replacements < 3)
 		step.may_stop_writes = true;
-	if (world->document.mode == PGRAFT_HA_STRICT && count_members(world, true) <= world->document.wanted_k + 1)
+	if (world->document.mode == PGRAFT_HA_STRICT &&
+		count_members(world, true) <= world->document.wanted_k + 1)
 		step.may_stop_writes = true;
 	if (!step.may_stop_writes &&
 		world->now > world->committed_at + SWITCHOVER_PAUSE_MS + 2 * world->longest_election)
@@ -257,7 +260,8 @@ begin_step(World *world)
 	{
 		statistics[STAT_STEPS] += draw_command(world);
 		step.second_at = one_in(world, 3) ? world->now + draw(world, 0, one_in(world, 2) ? 100 : 4000) : 0;
-		step.fault_at = draw(world, 1, 5) <= 3 ? world->now + draw(world, 0, one_in(world, 2) ? 500 : 8000) : 0;
+		step.fault_at = draw(world, 1, 5) <= 3 ? world->now + draw(world, 0, one_in(world, 2) ?
+																   500 : 8000) : 0;
 	}
 	world->in_procedure = true;
 	world->heal_at = world->now + STEP_MS;
@@ -287,7 +291,8 @@ run_commands(World *world)
 	}
 
 	/* neither waits for long after a command that has ended early */
-	if (step.second_at != 0 && world->now >= Min(step.second_at, step.busy_at + 5 * TICK_MS) && draw_command(world))
+	if (step.second_at != 0 && world->now >= Min(step.second_at, step.busy_at + 5 * TICK_MS) &&
+		draw_command(world))
 	{
 		step.second_at = 0;
 		statistics[STAT_SECOND_COMMANDS]++;

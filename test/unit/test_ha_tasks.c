@@ -75,7 +75,8 @@ make_document(const Row *row, int kind)
 		else if (row->members[i] == 'r')
 			document.members[i].repair_turn = PGRAFT_TURN_IN_PLACE;
 		else if (row->members[i] == 'x')
-			document.replacements[document.n_replacements++] = (PgraftHaReplacement) {.id = i + 1, .role = RAFT_VOTER};
+			document.replacements[document.n_replacements++] =
+				(PgraftHaReplacement) {.id = i + 1, .role = RAFT_VOTER};
 	}
 }
 
@@ -93,14 +94,16 @@ decides(const Row *row, int kind, bool is_forced, PgraftStopObstacle expected)
 	make_document(row, kind);
 	input.raft = cluster->nodes[SELF].raft;
 	input.server.task = (PgraftStopRequest) {1, kind, is_forced, is_forced && document.primary == SELF};
-	for (raft_time ms = 0; ms <= PGRAFT_TASK_TURN_MS && actions.stop.answer == PGRAFT_STOP_WAIT; ms += STEP_MS)
+	for (raft_time ms = 0; ms <= PGRAFT_TASK_TURN_MS &&
+		 actions.stop.answer == PGRAFT_STOP_WAIT; ms += STEP_MS)
 	{
 		input.now = input.clock = cluster->now + 10000 + ms;
 		input.n_peers = 0;
 		for (uint32 id = 1; id <= n_voters; id++)
 		{
 			char		state = row->members[id - 1];
-			PgraftPolicyPeer peer = {.id = id, .up = state != 'd', .last_frame = state == 'f' ? 1 : input.now};
+			PgraftPolicyPeer peer =
+			{.id = id, .up = state != 'd', .last_frame = state == 'f' ? 1 : input.now};
 
 			if (id != SELF)
 				input.peers[input.n_peers++] = peer;
@@ -109,7 +112,8 @@ decides(const Row *row, int kind, bool is_forced, PgraftStopObstacle expected)
 	}
 	cluster_destroy(cluster);
 	return actions.stop.obstacle == expected &&
-		actions.stop.answer == (expected == PGRAFT_OBSTACLE_NONE ? PGRAFT_STOP_GRANTED : PGRAFT_STOP_CANCELLED);
+		actions.stop.answer == (expected == PGRAFT_OBSTACLE_NONE ?
+								PGRAFT_STOP_GRANTED : PGRAFT_STOP_CANCELLED);
 }
 
 int

@@ -225,7 +225,8 @@ run_reinit(CtlOptions *options)
 	{
 		pg_log_warning("the backup could not be used, so member %s has cloned the primary instead", id);
 		pg_log_warning_hint("See the output of its \"pgraftctl run\", or without one \"%s\".",
-							pgraft_member_file_path(ctl_consensus_directory(options->data_directory), PGRAFT_FILE_TASK_LOG));
+							pgraft_member_file_path(ctl_consensus_directory(options->data_directory),
+													PGRAFT_FILE_TASK_LOG));
 	}
 	printf("Done: member %s has a new copy of the primary's data, and streams from the primary.\n", id);
 	return CTL_OK;
@@ -287,7 +288,8 @@ give_task(PGconn *connection, const CtlOptions *options, Request request, const 
 
 	while (!stops || (task = find_running_task(connection, request, id)) == NULL)
 	{
-		PGresult   *result = ctl_try_query(connection, task_queries[request], 2, parameters, CTL_USER_TIMEOUT);
+		PGresult   *result =
+			ctl_try_query(connection, task_queries[request], 2, parameters, CTL_USER_TIMEOUT);
 
 		if (PQresultStatus(result) == PGRES_TUPLES_OK)
 		{
@@ -306,7 +308,8 @@ give_task(PGconn *connection, const CtlOptions *options, Request request, const 
 static char *
 find_running_task(PGconn *connection, Request request, const char *id)
 {
-	const char *kind = pgraft_task_kind_name(request == REQUEST_RESTART ? PGRAFT_TASK_RESTART : PGRAFT_TASK_REINIT);
+	const char *kind =
+		pgraft_task_kind_name(request == REQUEST_RESTART ? PGRAFT_TASK_RESTART : PGRAFT_TASK_REINIT);
 	const char *parameters[2] = {id, kind};
 	PGresult   *result = ctl_try_query(connection, "SELECT task FROM pgraft_node_task($1::int)"
 									   " WHERE kind = $2 AND state IN ('asked', 'begun')", 2, parameters, CTL_USER_TIMEOUT);

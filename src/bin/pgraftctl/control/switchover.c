@@ -442,7 +442,8 @@ join_switchover(PGconn *connection, Change *change)
 	const char *epoch = PQgetvalue(change->before, 0, 0);
 	const char *running_to = PQgetvalue(change->before, 0, 5);
 	const char *phase = PQgetvalue(change->before, 0, 6);
-	bool		is_running = running_to[0] != '\0' && (change->target == NULL || strcmp(change->target, running_to) == 0);
+	bool		is_running = running_to[0] != '\0' &&
+		(change->target == NULL || strcmp(change->target, running_to) == 0);
 	bool		is_done = change->target != NULL && strcmp(change->target, change->old_primary) == 0 &&
 		strcmp(phase, "steady") == 0;
 	const char *from = change->old_primary;

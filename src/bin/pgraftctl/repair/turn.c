@@ -128,7 +128,8 @@ ask_server(const char *data_directory, int kind, const char **reason)
 	if (state.stop[0] != '\0' && ctl_number_of(state.stop) != PGRAFT_STOP_GRANTED)
 		return ctl_number_of(state.stop) == PGRAFT_STOP_WAIT ? PGRAFT_STOP_WAIT : PGRAFT_STOP_CANCELLED;
 	may_be_forced = state.stop[0] != '\0' ? state.is_forced : kind == PGRAFT_TASK_RESTART;
-	if (may_be_forced || state.format_version >= PGRAFT_SINCE_TASK_TURNS || take_repair_turn(data_directory, kind))
+	if (may_be_forced || state.format_version >= PGRAFT_SINCE_TASK_TURNS ||
+		take_repair_turn(data_directory, kind))
 		return PGRAFT_STOP_GRANTED;
 	*reason = pgraft_stop_obstacle_text(PGRAFT_OBSTACLE_OTHER_TURN);
 	return PGRAFT_STOP_WAIT;
@@ -138,7 +139,8 @@ ask_server(const char *data_directory, int kind, const char **reason)
 static PgraftStopAnswer
 read_recorded_answer(const char *data_directory, const char **reason)
 {
-	char	   *path = pgraft_member_file_path(ctl_consensus_directory(data_directory), PGRAFT_FILE_TASK_OBSTACLE);
+	char	   *path =
+		pgraft_member_file_path(ctl_consensus_directory(data_directory), PGRAFT_FILE_TASK_OBSTACLE);
 	char	   *text = ctl_read_or_empty(path);
 	PgraftStopDecision decision;
 
