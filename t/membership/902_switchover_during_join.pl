@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # "join" succeeds although its source has become a standby after the copy.  "remove" of the primary drops the
-# login role on its successor.
+# login role on its successor, even if the demotion ends its session before the answer.
 
 use strict;
 use warnings FATAL => 'all';
@@ -23,6 +23,10 @@ $join->signal('CONT');
 ok($join->finish, 'join succeeds after a switchover') or diag($said);
 
 $cluster->wait_stable(primary => 2);
+$cluster->query(2, <<'SQL');
+ALTER FUNCTION pgraft_remove_node RENAME TO remove_at_once;
+CREATE FUNCTION pgraft_remove_node(int) RETURNS boolean LANGUAGE sql AS 'SELECT public.remove_at_once($1); SELECT pg_sleep(600) IS NULL'
+SQL
 succeeds([ 'remove', 2, '--yes', '-d', $cluster->connection(2) ], qr/Removed/, 'remove of the primary');
 is($cluster->query($cluster->wait_primary(not => 2), q{SELECT to_regrole('pgraft_node2') IS NULL}), 't', 'the removed primary has no login role');
 done_testing();

@@ -21,6 +21,7 @@ static int	run_remove(CtlOptions *options);
 static PGresult *find_target(PGconn *connection, const char *id_or_name, int *code);
 static bool finish_removal(PGconn *connection, const CtlOptions *options);
 static int	remove_member(PGconn *connection, const CtlOptions *options, const char *id, const char *done);
+static bool confirm_removal(PGconn *connection, const char *id, const char *name);
 static int	report_refusal(PGconn *connection, const CtlOptions *options, const char *id,
 						   const PGresult *error);
 
@@ -155,13 +156,16 @@ remove_member(PGconn *connection, const CtlOptions *options, const char *id, con
 	int			code;
 	PGresult   *target = find_target(connection, id, &code);
 	PGresult   *result;
+	bool		may_be_done;
 
 	if (target == NULL)
 		return code;
 	result = ctl_try_query(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, CTL_USER_TIMEOUT);
+	may_be_done = PQstatus(connection) != CONNECTION_OK && PQntuples(target) > 0;
 
 	/* an interrupted command or a colleague may just have removed it */
-	if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_has_state(result, "42704"))
+	if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_has_state(result, "42704") &&
+		!(may_be_done && confirm_removal(connection, id, PQgetvalue(target, 0, 1))))
 		code = report_refusal(connection, options, id, result);
 	else
 	{
@@ -172,6 +176,32 @@ remove_member(PGconn *connection, const CtlOptions *options, const char *id, con
 	PQclear(result);
 	PQclear(target);
 	return code;
+}
+
+/*
+ * Returns whether another member is the primary, and no longer knows this one.  A primary that is removed
+ * ends its sessions, sometimes before it has answered.  `connection` keeps its error message.
+ */
+static bool
+confirm_removal(PGconn *connection, const char *id, const char *name)
+{
+	CtlWait		wait = ctl_begin_wait("a primary to confirm the removal", CTL_RECONNECT_MS, CTL_SLOW_POLL_MS);
+	PGconn	   *again = ctl_connect_within(psprintf("%s %s", ctl_login_of(connection), ctl_endpoint_of(connection)),
+										   CTL_ANSWER_SECONDS);
+	bool		may_appear;
+	bool		is_gone;
+
+	do
+	{
+		PGconn	   *primary = ctl_find_writable_member(again, name, &may_appear);
+
+		is_gone = ctl_value(ctl_try_query(primary, "SELECT 1 WHERE $1::int NOT IN (SELECT node_id FROM pgraft_get_nodes()"
+										  " UNION SELECT node_id FROM " CTL_REPLACEMENTS ")",
+										  1, &id, CTL_ANSWER_SECONDS)) != NULL;
+		PQfinish(primary);
+	} while (!is_gone && may_appear && ctl_keep_waiting(&wait));
+	PQfinish(again);
+	return is_gone;
 }
 
 /* Prints the error of a removal, with the command that insists if there is one.  Returns the exit code. */
