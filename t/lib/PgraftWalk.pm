@@ -238,7 +238,7 @@ sub check_step
 		"SELECT string_agg(cause, ', ') FROM pgraft_history WHERE began_at > to_timestamp($step->{start}) AND cause NOT IN ('switchover', 'removed')");
 	$step->{has_effect} = $first->{has_effect} ? $first->{has_effect}->() : $first->{job}->code == 0;
 	$_->{has_removed} = $_->{name} eq 'remove' && $_->{has_effect}->() for @{ $step->{commands} };
-	$step->{code} = $first->{job}->code;
+	$step->{code} = $first->{attempts}[ $step->{is_interrupted} ? -1 : 0 ]->code;
 	PgraftWalk::Rules::judge($step, max(@{ $self->{switchovers} }) + $self->{slack});
 	$self->retire_machines;
 	return;

@@ -45,8 +45,8 @@ sub must_keep_writing
 }
 
 # Dies if a step stopped writes without need, or if a command that met nothing but Ctrl-C did not do its job.
-# A step has gap (seconds without a commit), failovers (their causes), and the first command's last exit
-# code and has_effect.
+# A step has gap (seconds without a commit), failovers (their causes), and the first command's has_effect
+# and exit code: after Ctrl-C, that of its last attempt.
 sub judge
 {
 	my ($step, $bound) = @_;
