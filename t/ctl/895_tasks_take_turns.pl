@@ -21,6 +21,7 @@ $cluster->start_run(3);
 $cluster->wait_until('member 3 is supervised', sub { $cluster->said(3) =~ /taking over/ });
 
 second_command();
+repetition_on_stopped_server();
 simultaneous_restarts();
 loss_before_stop();
 changes_of_primary();
@@ -62,6 +63,23 @@ sub second_command
 	like($finish->(), qr/^0 .*Done: member 2 has a new copy/s, 'a repeated reinit waits for the first one');
 	is($cluster->query(1, 'SELECT task FROM pgraft_node_task(2)'), $task, 'a repeated reinit makes no second copy');
 	$cluster->query(1, 'SELECT pgraft_resume()');
+	return;
+}
+
+sub repetition_on_stopped_server
+{
+	$cluster->wait_stable(primary => 1);
+	my $checkpointer = $cluster->worker_pid(2, 'checkpointer');
+
+	kill('STOP', $checkpointer);
+	my $task = $cluster->query(1, 'SELECT pgraft_restart_node(2)');
+
+	$cluster->wait_until('server 2 shuts down', sub { !defined $cluster->ask(2, 'SELECT 1') });
+	my $finish = begin(command(2, 'restart', 2), qr/waiting for this server's task/);
+
+	kill('CONT', $checkpointer);
+	like($finish->(), qr/^0 .*Done: member 2 was restarted/s, 'a repeated restart with -D waits for its stopped server');
+	is($cluster->query(1, 'SELECT task FROM pgraft_node_task(2)'), $task, 'a repeated restart with -D does not restart it again');
 	return;
 }
 

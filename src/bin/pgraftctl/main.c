@@ -169,6 +169,8 @@ run(const CtlCommand *command, CtlOptions *options)
 		 !ctl_locate_server(&options->data_directory, options->packaged, options->command_line, false)) ||
 		(command->server == CTL_OWNS_SERVER && !ctl_check_not_root()))
 		return CTL_USAGE;
+	if (options->connects_locally)
+		ctl_await_local_task(command, options);
 	if (options->connects_locally && (code = ctl_choose_local_server(options)) != CTL_OK)
 		return code;
 	ctl_allow_statements(options->timeout_seconds);

@@ -58,6 +58,12 @@ extern void ctl_await_votes(CtlAnyMember *any, const char *primary);
 
 /* ---- restart.c ---- */
 
+/*
+ * Waits while the server of -D is stopped for an earlier call of this command, which then reports that
+ * task's result.  Exits at the timeout.  Does nothing for commands other than restart and reinit.
+ */
+extern void ctl_await_local_task(const CtlCommand *command, const CtlOptions *options);
+
 /* Restarts all members in turn, or only those with a pending restart.  Exits if one does not come back. */
 extern void ctl_restart_all(const CtlOptions *options, bool only_pending);
 
