@@ -56,7 +56,9 @@ sub judge
 		die sprintf("no commit for %.1f s without a fault; the bound is %.1f s\n", $step->{gap}, $bound) if $step->{gap} > $bound;
 		die "a failover without a fault: $step->{failovers}\n" if $step->{failovers};
 	}
-	return if $step->{fault} || @{ $step->{commands} } > 1;
+
+	# after a forced restart, the old primary may need a rewind
+	return if $step->{fault} || @{ $step->{commands} } > 1 || $step->{commands}[0]{is_forced};
 	return if $step->{code} == 1 && $step->{commands}[0]{may_be_refused};
 	die "the command failed without a fault\n" if $step->{code} != 0 && !($step->{is_interrupted} && $step->{commands}[0]{fails_if_done});
 	die "the command had no effect\n" if !$step->{has_effect};
