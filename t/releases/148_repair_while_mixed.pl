@@ -2,6 +2,7 @@
 
 # A supervised cluster of an older release is upgraded member by member.  While the releases are mixed, each
 # repairs its member.  Beside a release before 1.4 this release has no turn, and says so.  Afterwards repairs take turns.
+# The "reinit" of each release copies an older primary to a newer standby, and the other way round.
 #
 # "make test-older" runs this test with the programs of each release from 1.2 on.  Without it, the older
 # members are of this release, but read only what release 1.3 reads.
@@ -19,6 +20,7 @@ use constant OLDER_FORMAT => "pgraft.developer_level = 5\n";
 
 my $path = $ENV{PATH};
 my $old_path = $ENV{PGRAFT_OLDER} ? PgraftRelease::install(PgraftRelease::upgrade_source()) . ":$path" : $path;
+my %paths = ('this release' => $path, $ENV{PGRAFT_OLDER} ? ('the older release' => $old_path) : ());
 my $older_has_turns = $ENV{PGRAFT_OLDER} && PgraftRelease::upgrade_source()->{sql_version} !~ /^1\.[23]$/;
 
 set_up('mixed');
@@ -34,18 +36,23 @@ $cluster->expect_failovers(switchover => 1);
 $cluster->query(1, 'CREATE TABLE t AS SELECT 1 AS n');
 
 upgrade(3);
+$cluster->eventually_is(3, 'SELECT count(DISTINCT (release, level)) FROM pgraft_releases()', 2, 'the members run different releases');
 repair(1, 3, $path);
-like($cluster->said(3), $older_has_turns ? qr/a member may stop for its repair/ : qr/does not wait for its turn.*older release.*Cloning/s,
+like($cluster->node(3)->log_content . $cluster->said(3), $older_has_turns ? qr/a member may stop for its repair/ : qr/does not wait for its turn.*older release.*Cloning/s,
 	'this release repairs from an older primary, and says whether it has a turn');
+reinit(1, 3, $_, 'a newer standby of an older primary') for sort keys %paths;
 $cluster->query(3, 'SELECT pgraft_switchover(3)');
 $cluster->wait_stable(primary => 3);
 repair(3, 2, $old_path);
 like($cluster->said(2), qr/Cloning/, 'the older release repairs from a newer primary');
+reinit(3, 2, $_, 'an older standby of a newer primary') for sort keys %paths;
+reinit(3, 1, 'this release', 'an older standby without a supervisor') if $ENV{PGRAFT_OLDER};
 
 upgrade($_) for 1, 2;
 $cluster->wait_until('the format version of the cluster allows turns', sub { $cluster->query(1, 'SELECT max(cluster_level) FROM pgraft_releases()') >= 6 });
 repair(3, 1, $path);
-like($cluster->said(3), qr/a member may stop for its repair/, 'after the upgrade a repair gets its turn');
+like($cluster->said(3), qr/a member may stop for its repair \(member 1\)/, 'after the upgrade a repair gets its turn');
+reinit(3, 2, $_, 'an upgraded standby with the older SQL objects') for $ENV{PGRAFT_OLDER} ? sort keys %paths : ();
 is($cluster->query($_, 'SELECT count(*) FROM t'), 4, "member $_ has each row") for 1 .. 3;
 done_testing();
 
@@ -60,6 +67,20 @@ sub upgrade
 	$node->adjust_conf('postgresql.conf', 'pgraft.developer_level', undef);
 	$node->start;
 	$cluster->wait_stable;
+	return;
+}
+
+# Tests that the pgraftctl of a release gives a standby a new copy.
+sub reinit
+{
+	my ($primary, $id, $release, $what) = @_;
+	my $marker = "$data{$id}/base/old_copy";
+	local $ENV{PATH} = $paths{$release};
+
+	append_to_file($marker, '');
+	succeeds([ 'reinit', '--yes', '-h', $sockets, '-p', $port{$primary}, $id ], qr/has a new copy/, "reinit by $release of $what");
+	ok(!-e $marker, "reinit by $release replaces the data of $what");
+	$cluster->wait_stable(primary => $primary);
 	return;
 }
 
