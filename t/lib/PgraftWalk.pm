@@ -203,9 +203,9 @@ sub perform
 	}
 	if ($step->{is_interrupted} && rand() < 0.5)
 	{
-		# at once, while the cluster may still carry out the first attempt
+		# at once, while the cluster may still carry out the first attempt, unless that can stop any host
 		$self->await_jobs($first->{job});
-		$self->give($first) if $first->{job}->code != 0 && !$first->{joins};
+		$self->give($first) if $first->{job}->code != 0 && !$first->{joins} && ($first->{target} || !$first->{stops_member});
 	}
 	$step->{healed} = $self->recover(@{ $step->{commands} });
 	if ($step->{is_interrupted} && $first->{job}->code != 0 && @{ $first->{attempts} } == 1)

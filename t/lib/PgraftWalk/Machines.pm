@@ -94,11 +94,12 @@ sub note
 }
 
 # Starts a command line on a machine, or with undef on the operator's own, and returns its PgraftWalk::Job.
-# The environment names the machine's server, or else any member.
+# The environment names the machine's server, or else any member but {avoided}.
 sub type
 {
 	my ($self, $machine, @words) = @_;
-	my $node = $self->node($machine // pick(grep { $self->{services}{$_} } $self->data_members) // $self->{primary});
+	my @hosts = grep { $self->{services}{$_} && $_ != ($self->{avoided} // 0) } $self->data_members;
+	my $node = $self->node($machine // pick(@hosts) // $self->{primary});
 	my $file = 'job' . ++$self->{typed};
 	local %ENV = (%ENV, PATH => "$self->{bindir}:$ENV{PATH}", PGPASSFILE => $self->{passfile},
 		PGHOST => $machine ? $node->host : $node->{address}, PGPORT => $node->port);
@@ -114,6 +115,8 @@ sub give
 {
 	my ($self, $command) = @_;
 
+	# an earlier attempt may have stopped that server
+	local $self->{avoided} = $command->{job} && $command->{stops_member} ? $command->{target} : undef;
 	push @{ $command->{attempts} }, $command->{job} = $self->type($command->{machine}, @{ $command->{words} });
 	return;
 }
