@@ -62,16 +62,16 @@ ctl_await_cluster(const CtlApply *apply)
 static bool
 correct_own_settings(const CtlApply *apply)
 {
-	static int64 due = 0;
+	static CtlWait start;
 	const char *path = ctl_paths(apply->facts->data_directory)->cluster_conf;
 	const char *text = ctl_read_or_empty(path);
 	CtlSettings present = {0};
 	CtlSettings changes;
 	int			line;
 
-	if (due == 0 || ctl_has_started(apply->facts->data_directory))
-		due = ctl_deadline(START_SECONDS);
-	if (ctl_now_ms() < due || ctl_server_is_running(apply->facts->data_directory) || text[0] == '\0' ||
+	if (start.limit_ms == 0 || ctl_has_started(apply->facts->data_directory))
+		start = ctl_begin_wait(NULL, CTL_SECONDS(START_SECONDS), 0);
+	if (!ctl_wait_is_over(&start) || ctl_server_is_running(apply->facts->data_directory) || text[0] == '\0' ||
 		ctl_read_edited(text, &present, &line) != NULL)
 		return true;
 	changes = ctl_plan_shared_settings(apply->bundle.spec, &present,

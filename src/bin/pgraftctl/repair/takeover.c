@@ -33,7 +33,7 @@ static char *list_held(const PGresult *members);
 static bool is_done(PGconn *connection, const char *site);
 static char *wait_for_site(PGconn *connection, const CtlOptions *options, const char *site,
 						   const char *member);
-static PGresult *request(PGconn *connection, const char *member, int64 *failover_end);
+static PGresult *request(PGconn *connection, const char *member, CtlWait *failover);
 static void request_directly(PGconn *connection, const char *member);
 
 #define SITE_OF_MEMBER PGRAFT_SITE_IN_TAGS("current_setting('pgraft.member_tags')::json ->> m.node_id::text")
@@ -160,7 +160,7 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 {
 	CtlWait		wait = ctl_begin_wait("a primary at this site",
 									  CTL_SECONDS(TAKEOVER_SECONDS), CTL_POLL_MS);
-	int64		failover_end = 0;
+	CtlWait		failover = ctl_begin_wait(NULL, 0, 0);
 	char	   *reason = "the promotion has not ended";
 
 	do
@@ -175,10 +175,10 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 			return primary;
 		if (ctl_await_archive(connection))
 			ctl_renew_wait(&wait);
-		if (ctl_now_ms() < failover_end &&
+		if (!ctl_wait_is_over(&failover) &&
 			ctl_value(ctl_try_query(connection, IS_SETTLED, 0, NULL, CTL_ANSWER_SECONDS)) == NULL)
 			continue;
-		result = request(connection, member, &failover_end);
+		result = request(connection, member, &failover);
 		if (ctl_has_state(result, "55000") || ctl_has_state(result, "42501") || ctl_has_state(result, "42883"))
 			exit(ctl_report(connection, result));
 		if (PQresultStatus(result) != PGRES_TUPLES_OK)
@@ -193,11 +193,11 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 }
 
 /*
- * Asks the member to take over.  If it has a majority, orders a failover to it instead, and sets
- * *failover_end.  Returns the last result.
+ * Asks the member to take over.  If it has a majority, orders a failover to it instead, and begins
+ * the wait for that.  Returns the last result.
  */
 static PGresult *
-request(PGconn *connection, const char *member, int64 *failover_end)
+request(PGconn *connection, const char *member, CtlWait *failover)
 {
 	PGresult   *result = ctl_try_query(connection, "SELECT pgraft_take_over($1::int)", 1, &member, CTL_COMMAND_SECONDS);
 
@@ -214,7 +214,7 @@ request(PGconn *connection, const char *member, int64 *failover_end)
 	if (PQresultStatus(result) != PGRES_TUPLES_OK)
 		return result;
 	PQclear(result);
-	*failover_end = ctl_deadline(FAILOVER_SECONDS);
+	*failover = ctl_begin_wait(NULL, CTL_SECONDS(FAILOVER_SECONDS), 0);
 	return ctl_try_query(connection, "SELECT pgraft_failover($1::int, true)", 1, &member, CTL_COMMAND_SECONDS);
 }
 

@@ -176,6 +176,9 @@ clear_socket_locks(const char *data_directory)
 static bool
 is_stale(const char *path, const char *data_directory)
 {
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, WRITING_MS);
+
+	wait.ignores_signals = true;
 	for (int i = 0; i < 2; i++)
 	{
 		char		line[MAXPGPATH + 1] = "";
@@ -183,7 +186,8 @@ is_stale(const char *path, const char *data_directory)
 		int			pid;
 		bool		is_ours;
 
-		pg_usleep(i * WRITING_MS * 1000L);
+		if (i > 0)
+			(void) ctl_keep_waiting(&wait);
 		file = fopen(path, "r");
 		if (file == NULL)
 			return false;

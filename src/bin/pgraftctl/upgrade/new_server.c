@@ -29,7 +29,7 @@
 #include "upgrade/upgrade.h"
 
 static int	finish_primary(const CtlOptions *options, const CtlOptions *there, CtlUpgrade *upgrade);
-static void await_standby(const CtlOptions *there, int64 deadline);
+static void await_standby(const CtlOptions *there, CtlWait *wait);
 static bool record_success(CtlUpgrade *upgrade, const char *role);
 static bool start_server(const CtlOptions *there, const CtlUpgrade *upgrade);
 static bool run_rejoin(const CtlOptions *there, char *option);
@@ -61,7 +61,7 @@ finish_primary(const CtlOptions *options, const CtlOptions *there, CtlUpgrade *u
 {
 	int			hold = open(pgraft_member_file_path(upgrade->new_consensus,
 													PGRAFT_FILE_RESTORED), O_RDONLY | O_CLOEXEC);
-	int64		deadline;
+	CtlWait		wait;
 	bool		is_primary;
 	bool		has_statistics = false;
 	bool		updated;
@@ -70,11 +70,11 @@ finish_primary(const CtlOptions *options, const CtlOptions *there, CtlUpgrade *u
 	is_primary = (hold < 0 || flock(hold, LOCK_EX) == 0) &&
 		ctl_record_upgrade(upgrade, CTL_UPGRADE_STARTED) &&
 		start_server(there, upgrade) && ctl_wait_until_primary(there);
-	deadline = ctl_deadline(PGRAFT_UPGRADE_HOLD_SECONDS);
+	wait = ctl_begin_wait("planner statistics", CTL_SECONDS(PGRAFT_UPGRADE_HOLD_SECONDS), CTL_TIGHT_POLL_MS);
 	if (is_primary && upgrade->stopped_at != 0)
-		has_statistics = ctl_analyze_quickly(upgrade, deadline);
+		has_statistics = ctl_analyze_quickly(upgrade, &wait);
 	if (is_primary && upgrade->has_standbys)
-		await_standby(there, deadline);
+		await_standby(there, &wait);
 	if (hold >= 0)
 		close(hold);
 	if (!is_primary)
@@ -104,17 +104,16 @@ finish_primary(const CtlOptions *options, const CtlOptions *there, CtlUpgrade *u
 
 /* Waits until commits rely on a standby.  At the deadline, says what happens to them instead. */
 static void
-await_standby(const CtlOptions *there, int64 deadline)
+await_standby(const CtlOptions *there, CtlWait *wait)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_running_conninfo(there));
 	const char *mode = ctl_value_or_empty(ctl_try_query(connection, "SHOW pgraft.synchronous_mode", 0, NULL, CTL_ANSWER_SECONDS));
-	CtlWait		wait = ctl_begin_wait("a synchronous standby",
-									  deadline - ctl_now_ms(), CTL_TIGHT_POLL_MS);
 
+	wait->what = "a synchronous standby";
 	while (ctl_value(ctl_try_query(connection, "SELECT 1 FROM pg_catalog.pg_stat_replication WHERE sync_state = 'quorum'",
 								   0, NULL, CTL_ANSWER_SECONDS)) == NULL)
 	{
-		if (!ctl_keep_waiting(&wait))
+		if (!ctl_keep_waiting(wait))
 		{
 			pg_log_warning("no standby has followed within %d s", PGRAFT_UPGRADE_HOLD_SECONDS);
 			pg_log_warning_detail("\"pgraft.synchronous_mode\" is %s, so commits %s until one does.", mode,

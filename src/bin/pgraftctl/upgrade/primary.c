@@ -223,10 +223,11 @@ convert(const CtlOptions *options, CtlUpgrade *upgrade, int64 consumer_ms, bool 
 	ControlFileData control;
 	uint32		timeline;
 	PGconn	   *hold;
+	CtlWait		wait = ctl_begin_wait(NULL, consumer_ms, CTL_POLL_MS);
 
 	upgrade->stopped_at = ctl_now_ms();
 	hold = ctl_hold_clients(options);
-	if (hold == NULL || !ctl_await_consumers(options, hold, upgrade->stopped_at + consumer_ms) ||
+	if (hold == NULL || !ctl_await_consumers(options, hold, &wait) ||
 		!ctl_keep_start_options(upgrade))
 	{
 		PQfinish(hold);

@@ -47,8 +47,8 @@ static const Chore analyze_parents = {
 };
 
 static char *upgrade_conninfo(const CtlUpgrade *upgrade, const char *options);
-static bool run_in_all_databases(const char *endpoint, const Chore *chore, int64 deadline);
-static bool run_in_database(const char *endpoint, const char *name, const Chore *chore, int64 deadline);
+static bool run_in_all_databases(const char *endpoint, const Chore *chore, const CtlWait *wait);
+static bool run_in_database(const char *endpoint, const char *name, const Chore *chore, const CtlWait *wait);
 
 /*
  * Returns the connection string for a session that waits neither for the end of the hold nor for a
@@ -64,15 +64,16 @@ upgrade_conninfo(const CtlUpgrade *upgrade, const char *options)
 bool
 ctl_update_extensions(const CtlUpgrade *upgrade)
 {
-	return run_in_all_databases(upgrade_conninfo(upgrade, "-c synchronous_commit=local"), &update_extensions, 0);
+	return run_in_all_databases(upgrade_conninfo(upgrade, "-c synchronous_commit=local"),
+								&update_extensions, NULL);
 }
 
 /*
- * Runs the statements everywhere, also after a failure.  Returns whether all have succeeded.  A deadline
- * of 0 is none.
+ * Runs the statements everywhere, also after a failure.  Returns whether all have succeeded.  The wait
+ * limits the time, and may be NULL.
  */
 static bool
-run_in_all_databases(const char *endpoint, const Chore *chore, int64 deadline)
+run_in_all_databases(const char *endpoint, const Chore *chore, const CtlWait *wait)
 {
 	PGconn	   *connection = ctl_connect_string(endpoint);
 	int			code = CTL_FAILED;
@@ -82,15 +83,15 @@ run_in_all_databases(const char *endpoint, const Chore *chore, int64 deadline)
 
 	PQfinish(connection);
 	for (int i = 0; i < PQntuples(names); i++)
-		done = (deadline == 0 || ctl_now_ms() < deadline) &&
-			run_in_database(endpoint, PQgetvalue(names, i, 0), chore, deadline) && done;
+		done = (wait == NULL || !ctl_wait_is_over(wait)) &&
+			run_in_database(endpoint, PQgetvalue(names, i, 0), chore, wait) && done;
 	PQclear(names);
 	return done;
 }
 
 /* Runs the statements of one database.  Returns false after a warning for each failure. */
 static bool
-run_in_database(const char *endpoint, const char *name, const Chore *chore, int64 deadline)
+run_in_database(const char *endpoint, const char *name, const Chore *chore, const CtlWait *wait)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_with_option(endpoint, "dbname", name));
 	int			code = CTL_FAILED;
@@ -104,11 +105,11 @@ run_in_database(const char *endpoint, const char *name, const Chore *chore, int6
 		PGresult   *result;
 
 		/* what fails now is reported when it is repeated */
-		if (deadline != 0)
+		if (wait != NULL)
 		{
-			done = done && ctl_now_ms() < deadline &&
+			done = done && !ctl_wait_is_over(wait) &&
 				ctl_succeeded(ctl_try_query(connection, PQgetvalue(rows, i, 1), 0, NULL,
-											(int) (deadline - ctl_now_ms()) / 1000 + 1));
+											(int) ctl_wait_left_ms(wait) / 1000 + 1));
 			continue;
 		}
 		ctl_progress("%s \"%s\" in database \"%s\" ...\n", chore->progress, PQgetvalue(rows, i, 0), name);
@@ -137,7 +138,7 @@ ctl_keeps_statistics(const CtlUpgrade *upgrade)
 
 /* As the first stage of "vacuumdb --analyze-in-stages", this samples 300 rows of each table. */
 bool
-ctl_analyze_quickly(const CtlUpgrade *upgrade, int64 deadline)
+ctl_analyze_quickly(const CtlUpgrade *upgrade, CtlWait *wait)
 {
 	bool		kept = ctl_keeps_statistics(upgrade);
 	char	   *endpoint = upgrade_conninfo(upgrade, kept ? "-c synchronous_commit=off" : "-c synchronous_commit=off -c default_statistics_target=1");
@@ -149,14 +150,14 @@ ctl_analyze_quickly(const CtlUpgrade *upgrade, int64 deadline)
 
 	ctl_progress("Collecting first planner statistics ...\n");
 	ctl_spawn(&child, argv);
-	while (!ctl_await_child(&child, CTL_POLL_MS) && ctl_now_ms() < deadline)
-		;
+	while (!ctl_await_child(&child, CTL_POLL_MS) && !ctl_wait_is_over(wait))
+		ctl_report_wait(wait);
 	if (!child.has_exited)
 		(void) ctl_end_child(&child, SIGINT);
-	if (child.code == 0 && run_in_all_databases(endpoint, &analyze_parents, deadline))
+	if (child.code == 0 && run_in_all_databases(endpoint, &analyze_parents, wait))
 		return true;
 	pg_log_warning("clients return before all tables have statistics");
-	if (child.text.len > 0 && ctl_now_ms() < deadline)
+	if (child.text.len > 0 && !ctl_wait_is_over(wait))
 		pg_log_warning_detail("%s", child.text.data);
 	return false;
 }
@@ -178,5 +179,5 @@ ctl_analyze(const CtlUpgrade *upgrade, bool has_statistics)
 	if (ctl_run(argv, CTL_LONG_WORK) != 0)
 		pg_log_warning("could not collect all statistics; run \"vacuumdb --all %s\"",
 					   kept ? "--analyze-only --missing-stats-only" : "--analyze-in-stages");
-	(void) run_in_all_databases(endpoint, &analyze_parents, 0);
+	(void) run_in_all_databases(endpoint, &analyze_parents, NULL);
 }

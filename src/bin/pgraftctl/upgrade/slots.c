@@ -45,11 +45,11 @@ typedef struct Slot
  */
 #define POLLER_MS 15000
 
-static char *await_slots(const CtlOptions *options, PGconn *connection, int64 deadline);
+static char *await_slots(const CtlOptions *options, PGconn *connection, CtlWait *wait);
 static bool await_slot(PGconn *connection, const char *conninfo, const Slot *slot,
-					   const char *end, int64 deadline);
-static bool is_drained(const char *conninfo, const Slot *slot, int64 deadline);
-static int	seconds_until(int64 deadline);
+					   const char *end, CtlWait *wait);
+static bool is_drained(const char *conninfo, const Slot *slot, const CtlWait *wait);
+static int	seconds_left(const CtlWait *wait);
 static Slot *slot_in_row(const PGresult *rows, int row);
 static bool is_named(const char *name);
 static bool accept_loss(bool is_accepted, const char *name, const char *reason);
@@ -87,15 +87,17 @@ ctl_measure_consumers(const CtlOptions *options, PGconn *connection)
 	ctl_progress("Measuring how long the consumers of logical slots take ...\n");
 	for (int round = 0; round < 2; round++)
 	{
-		CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, MEASURE_AGAIN_MS);
+		CtlWait		total = ctl_begin_wait(NULL, CTL_NO_LIMIT, MEASURE_AGAIN_MS);
+		CtlWait		wait;
 		const SimpleStringListCell *last_abandoned = abandoned.tail;
 		const char *late;
 
 		if (round > 0)
-			(void) ctl_keep_waiting(&wait);
-		late = await_slots(options, connection, ctl_deadline(options->timeout_seconds));
+			(void) ctl_keep_waiting(&total);
+		wait = ctl_begin_wait(NULL, CTL_SECONDS(options->timeout_seconds), CTL_POLL_MS);
+		late = await_slots(options, connection, &wait);
 		if (late != NULL || abandoned.tail == last_abandoned)
-			longest = Max(longest, ctl_waited_ms(&wait));
+			longest = Max(longest, ctl_waited_ms(&total));
 		if (late == NULL)
 			continue;
 		pg_log_warning("the consumer of logical replication slot \"%s\" needs more than %d s to confirm a change",
@@ -108,7 +110,7 @@ ctl_measure_consumers(const CtlOptions *options, PGconn *connection)
 }
 
 bool
-ctl_await_consumers(const CtlOptions *options, PGconn *hold, int64 deadline)
+ctl_await_consumers(const CtlOptions *options, PGconn *hold, CtlWait *wait)
 {
 	const char *late;
 
@@ -117,10 +119,10 @@ ctl_await_consumers(const CtlOptions *options, PGconn *hold, int64 deadline)
 	ctl_progress("Waiting for the consumers of logical slots ...\n");
 
 	/* flushes asynchronous commits */
-	PQclear(ctl_try_query(hold, "CHECKPOINT", 0, NULL, seconds_until(deadline)));
+	PQclear(ctl_try_query(hold, "CHECKPOINT", 0, NULL, seconds_left(wait)));
 	if (PQstatus(hold) != CONNECTION_OK || ctl_is_silent(hold))
 		return ctl_fail("could not write a checkpoint while the clients were paused: %s", ctl_reason(hold));
-	late = await_slots(options, hold, deadline);
+	late = await_slots(options, hold, wait);
 	if (late == NULL)
 		return true;
 	pg_log_error("the consumer of logical replication slot \"%s\" has not confirmed all changes in time", late);
@@ -134,11 +136,11 @@ ctl_await_consumers(const CtlOptions *options, PGconn *hold, int64 deadline)
  * NULL.  Before version 17, a slot whose loss the plan has named does not count.
  */
 static char *
-await_slots(const CtlOptions *options, PGconn *connection, int64 deadline)
+await_slots(const CtlOptions *options, PGconn *connection, CtlWait *wait)
 {
 	PGresult   *rows = ctl_query(connection, "SELECT slot_name, plugin, two_phase, database,"
 								 " pg_catalog.pg_current_wal_flush_lsn()" LOGICAL_SLOTS " ORDER BY 1", 0, NULL, NULL);
-	int64		poller_deadline = ctl_now_ms() + POLLER_MS;
+	CtlWait		for_pollers = ctl_begin_wait(NULL, Min(ctl_wait_left_ms(wait), POLLER_MS), CTL_POLL_MS);
 
 	for (int i = 0; i < PQntuples(rows); i++)
 	{
@@ -147,7 +149,7 @@ await_slots(const CtlOptions *options, PGconn *connection, int64 deadline)
 
 		if (simple_string_list_member(&abandoned, name) ||
 			await_slot(connection, ctl_running_conninfo(options), slot_in_row(rows, i),
-					   PQgetvalue(rows, i, 4), may_be_lost ? Min(deadline, poller_deadline) : deadline))
+					   PQgetvalue(rows, i, 4), may_be_lost ? &for_pollers : wait))
 			continue;
 		if (!may_be_lost)
 			return name;
@@ -161,13 +163,12 @@ await_slots(const CtlOptions *options, PGconn *connection, int64 deadline)
  * whether it has.
  */
 static bool
-await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const char *end, int64 deadline)
+await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const char *end, CtlWait *wait)
 {
 	const char *parameters[] = {slot->values[0], end};
 	const char *checked = "";
-	CtlWait		wait = ctl_begin_wait(psprintf("the consumer of slot \"%s\"", slot->values[0]),
-									  deadline - ctl_now_ms(), CTL_POLL_MS);
 
+	wait->what = psprintf("the consumer of slot \"%s\"", slot->values[0]);
 	for (;;)
 	{
 		int			code;
@@ -176,9 +177,9 @@ await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const cha
 
 		if (position == NULL)
 			return code == CTL_OK;
-		if (strcmp(position, checked) != 0 && is_drained(conninfo, slot, deadline))
+		if (strcmp(position, checked) != 0 && is_drained(conninfo, slot, wait))
 			return true;
-		if (!ctl_keep_waiting(&wait))
+		if (!ctl_keep_waiting(wait))
 			return false;
 		checked = position;
 	}
@@ -189,10 +190,10 @@ await_slot(PGconn *connection, const char *conninfo, const Slot *slot, const cha
  * be in use.
  */
 static bool
-is_drained(const char *conninfo, const Slot *slot, int64 deadline)
+is_drained(const char *conninfo, const Slot *slot, const CtlWait *wait)
 {
 	PGconn	   *connection = ctl_connect_within(ctl_with_option(conninfo, "dbname", slot->database), CTL_ANSWER_SECONDS);
-	int			seconds = seconds_until(deadline);
+	int			seconds = seconds_left(wait);
 	const char *copy[] = {psprintf("pgraft_upgrade%d", PQbackendPID(connection)), slot->values[1]};
 	PGresult   *change = NULL;
 	bool		drained;
@@ -208,9 +209,9 @@ is_drained(const char *conninfo, const Slot *slot, int64 deadline)
 
 /* Returns the timeout for a statement, which gets a moment even after the deadline. */
 static int
-seconds_until(int64 deadline)
+seconds_left(const CtlWait *wait)
 {
-	return (int) Max((deadline - ctl_now_ms()) / 1000, CTL_PROBE_SECONDS);
+	return (int) Max(ctl_wait_left_ms(wait) / 1000, CTL_PROBE_SECONDS);
 }
 
 /* Returns the slot of a row that begins with its name, plugin, two_phase and database. */

@@ -321,9 +321,9 @@ extern int64 ctl_measure_consumers(const CtlOptions *options, PGconn *connection
 
 /*
  * Waits until the consumers have confirmed all changes, while `hold` keeps new ones away.  Returns false
- * after an error message if a slot is behind at the deadline, unless the user has accepted its loss.
+ * after an error message if a slot is behind after the wait, unless the user has accepted its loss.
  */
-extern bool ctl_await_consumers(const CtlOptions *options, PGconn *hold, int64 deadline);
+extern bool ctl_await_consumers(const CtlOptions *options, PGconn *hold, CtlWait *wait);
 
 /*
  * Lists the slots of the old private server that can be carried over.  Returns false after an error
@@ -347,7 +347,7 @@ extern bool ctl_keeps_statistics(const CtlUpgrade *upgrade);
  * Collects rough statistics while the clients are held.  Returns false after a warning, as at the
  * deadline.
  */
-extern bool ctl_analyze_quickly(const CtlUpgrade *upgrade, int64 deadline);
+extern bool ctl_analyze_quickly(const CtlUpgrade *upgrade, CtlWait *wait);
 
 /* Completes the planner statistics.  A failure is only a warning. */
 extern void ctl_analyze(const CtlUpgrade *upgrade, bool has_statistics);
