@@ -6,6 +6,7 @@
 #	title, words	for the output, and the command line
 #	machine			where it is typed.  Without one it connects to any member through the network.
 #	target			the member that it is about
+#	demotes			the primary that it turns into a standby
 #	seconds			roughly how long it takes, so that faults come meanwhile
 #	has_effect		a function that tells afterwards whether it did its job
 #
@@ -66,7 +67,7 @@ sub switchover
 {
 	my ($lab) = @_;
 	my $id = pick($lab->candidates) // return;
-	my %more = (seconds => 0.4, stops_member => 1);
+	my %more = (seconds => 0.4, stops_member => 1, demotes => $lab->{primary});
 
 	return pgraftctl('switchover', ['--yes'], %more) if rand() < 0.3;
 	return pgraftctl("switchover $id", ['--yes'], %more, target => $id, has_effect => sub { $lab->{primary} == $id });

@@ -116,7 +116,7 @@ sub give
 	my ($self, $command) = @_;
 
 	# an earlier attempt may have stopped that server
-	local $self->{avoided} = $command->{job} && $command->{stops_member} ? $command->{target} : undef;
+	local $self->{avoided} = $command->{job} && $command->{stops_member} ? $command->{demotes} // $command->{target} : undef;
 	push @{ $command->{attempts} }, $command->{job} = $self->type($command->{machine}, @{ $command->{words} });
 	return;
 }
