@@ -22,7 +22,8 @@ $cluster->query(1, 'CREATE TABLE t (n int)');
 succeeds([ 'join', join_options(2) ], qr/Member 2/, 'join');
 succeeds([ 'join', join_options(3), '--role', 'witness' ], qr/Member 3/, 'join of a witness');
 
-supervise(2);
+$cluster->start_run(2);
+$cluster->wait_until('member 2 is supervised', sub { $cluster->said(2) =~ /taking over/ });
 reinit_of_promoted(1, 2, 'with a supervisor');
 $cluster->kill_run(2);
 reinit_of_promoted(2, 1, 'without a supervisor');
