@@ -145,7 +145,7 @@ static bool
 is_whole(const CtlOptions *options)
 {
 	CtlOptions	wanted = *options;
-	CtlLocalMember member;
+	CtlLocalMember member = {0};
 	const bool *has = member.facts.has;
 
 	if (!ctl_has_data(options->data_directory))
