@@ -15,6 +15,9 @@
 
 #include "pgraft/ha_document.h"
 
+/* Milliseconds for which a repairer waits for the leader to decide on its request. */
+#define PGRAFT_TURN_DECISION_MS 2000
+
 /* Milliseconds for which the cluster waits for a silent repairer, or for a member that is away. */
 #define PGRAFT_REPAIR_PATIENCE_MS 20000
 

@@ -25,7 +25,6 @@
 
 #include "supervisor_internal.h"
 
-#define DECISION_MS 2000		/* for the leader to answer a request */
 #define FAILOVER_MS 10000		/* for a failover that needs nothing from this
 								 * member */
 
@@ -225,7 +224,7 @@ after_checks(SupervisorStep *step)
 					   step->in->result == PGRAFT_ACTION_FAILED ? PGRAFT_JOB_IMPOSSIBLE : PGRAFT_JOB_REFUSED);
 	job->is_checked = true;
 	return job->cause == PGRAFT_JOB_REQUESTED ?
-		within(step, PGRAFT_DO_ASK_TURN, DECISION_MS) : last_check(job);
+		within(step, PGRAFT_DO_ASK_TURN, PGRAFT_TURN_DECISION_MS) : last_check(job);
 }
 
 /* Acts on the leader's answer. */

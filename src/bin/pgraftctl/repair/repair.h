@@ -88,6 +88,9 @@ extern void ctl_init_repairer(CtlRepairer *repairer, const char *data_directory)
 /* Sends the state to the leader.  Returns the member's turn, or why there is none (repair_policy.h). */
 extern int	ctl_tell_leader(CtlRepairer *repairer, PgraftRepairerState state);
 
+/* Like ctl_tell_leader(), but waits up to ms for the leader's first decision. */
+extern int	ctl_await_turn(CtlRepairer *repairer, PgraftRepairerState state, int ms);
+
 /*
  * Asks whether the server may stop for its task right now.  Sets *reason unless that is granted.  It may
  * call ctl_keep_turn().

@@ -28,7 +28,6 @@
 #include "util/spawn.h"
 
 #define KEEPALIVE_MS 2000
-#define DECISION_MS 2000		/* for the leader to answer a request */
 
 static bool ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has_turns);
 static PgraftStopAnswer ask_server(const char *data_directory, int kind, const char **reason);
@@ -100,6 +99,18 @@ ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has
 	return false;
 }
 
+int
+ctl_await_turn(CtlRepairer *repairer, PgraftRepairerState state, int ms)
+{
+	CtlWait		wait = ctl_begin_wait(NULL, ms, CTL_TIGHT_POLL_MS);
+	int			turn;
+
+	do
+		turn = ctl_tell_leader(repairer, state);
+	while (turn == PGRAFT_TURN_NONE && ctl_keep_waiting(&wait));
+	return turn;
+}
+
 PgraftStopAnswer
 ctl_ask_to_stop(const char *data_directory, int kind, const char **reason)
 {
@@ -157,13 +168,10 @@ static bool
 take_repair_turn(const char *data_directory, int kind)
 {
 	CtlRepairer repairer;
-	CtlWait		wait = ctl_begin_wait(NULL, DECISION_MS, CTL_TIGHT_POLL_MS);
 	int			turn;
 
 	ctl_init_repairer(&repairer, data_directory);
-	do
-		turn = ctl_tell_leader(&repairer, PGRAFT_REPAIRER_ASKS);
-	while (turn == PGRAFT_TURN_NONE && ctl_keep_waiting(&wait));
+	turn = ctl_await_turn(&repairer, PGRAFT_REPAIRER_ASKS, PGRAFT_TURN_DECISION_MS);
 
 	/* a restart keeps the data, and needs no primary, which a decision does */
 	if (turn == PGRAFT_TURN_KEEPS_VOTE ||

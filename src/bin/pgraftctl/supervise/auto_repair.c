@@ -90,14 +90,11 @@ static void
 tell_leader(CtlSupervisor *supervisor, PgraftRepairerState state)
 {
 	CtlPolicyHost *host = &supervisor->host;
-	CtlWait		wait = ctl_begin_wait(NULL, host->action.ms, CTL_TIGHT_POLL_MS);
 	CtlRepairer repairer;
 
 	ctl_init_repairer(&repairer, host->directory);
 	repairer.leader = supervisor->leader;
-	do
-		host->input.turn = ctl_tell_leader(&repairer, state);
-	while (host->input.turn == PGRAFT_TURN_NONE && ctl_keep_waiting(&wait));
+	host->input.turn = ctl_await_turn(&repairer, state, host->action.ms);
 	supervisor->leader = repairer.leader;
 	supervisor->awaits = pgraft_turn_waits(host->input.turn) ? repairer.awaits : 0;
 }
