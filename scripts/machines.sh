@@ -3,13 +3,14 @@
 #
 #	ROOTS=...	where scripts/test-packages has its machines (build/roots)
 #	REUSE=1		take the packages that it has built last
+#	IMAGE=...	a layer on that Debian in which systemd and /packages/*.deb are installed already
 #	NICE=...	the command that runs apt (nice)
 #
 # The script sets "unit" to the members' service.
 # shellcheck shell=bash disable=SC2016
 
 if [ $$ -ne 1 ]; then
-	[ -n "${REUSE:-}" ] || SUITES=trixie STEPS=deb scripts/test-packages
+	[ -n "${REUSE:-}${IMAGE:-}" ] || SUITES=trixie STEPS=deb scripts/test-packages
 	area=$(mktemp -d)
 	groups=$(findmnt -nfo TARGET -t cgroup2)$(sed -n 's/^0:://p' /proc/self/cgroup)/pgraft-$$
 	mkdir "$groups"
@@ -37,9 +38,14 @@ overlay() {
 
 # $1: the commands that install /packages/*.deb
 make_image() {
+	mount -t tmpfs tmpfs "$area"
+	[ -n "${IMAGE:-}" ] || install_packages "$1"
+	cp -a "${IMAGE:=$area/image.changes}/var/lib/pgbackrest" "$area/repository"
+}
+
+install_packages() {
 	local image=$area/image
 
-	mount -t tmpfs tmpfs "$area"
 	overlay image "$root"
 	mount -t proc -o ro proc "$image/proc"
 	printf '#!/bin/sh\nexit 101\n' | install /dev/stdin "$image/usr/sbin/policy-rc.d"
@@ -49,15 +55,14 @@ make_image() {
 		apt-get update
 		eval "$0"
 		apt-get clean
-		echo localhost >/etc/hostname
-		echo 127.0.0.1 localhost >/etc/hosts
 		rm /usr/sbin/policy-rc.d' "$1" >"$area/log" 2>&1 || { cat "$area/log"; exit 1; }
-	cp -a "$image/var/lib/pgbackrest" "$area/repository"
 	umount -R "$image"
 }
 
 make_machine() {
-	overlay "$1" "$area/image.changes:$root"
+	overlay "$1" "$IMAGE:$root"
+	echo localhost >"$area/$1/etc/hostname"
+	echo 127.0.0.1 localhost >"$area/$1/etc/hosts"
 	mount --bind "$area/repository" "$area/$1/var/lib/pgbackrest"
 }
 
