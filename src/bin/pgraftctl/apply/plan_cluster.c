@@ -16,9 +16,6 @@
 
 #include "apply/plan.h"
 
-#define BLOCK_BEGIN "# BEGIN cluster file: \"pgraftctl apply\" replaces these lines\n"
-#define BLOCK_END "# END cluster file\n"
-
 /* Without these, a client that awaits a result from a lost machine hangs for two hours. */
 #define KEEPALIVES "keepalives_idle=1 keepalives_interval=1 keepalives_count=10"
 
@@ -108,12 +105,12 @@ ctl_plan_connection(const CtlSpec *spec, bool with_timeouts)
 char *
 ctl_with_block(const char *text, const char *lines)
 {
-	const char *begin = strstr(text, BLOCK_BEGIN);
-	const char *end = begin != NULL ? strstr(begin, "\n" BLOCK_END) : NULL;
+	const char *begin = strstr(text, CTL_BLOCK_BEGIN);
+	const char *end = begin != NULL ? strstr(begin, "\n" CTL_BLOCK_END) : NULL;
 
 	if (end == NULL)
-		return psprintf(BLOCK_BEGIN "%s" BLOCK_END "%s", lines, text);
-	return psprintf("%.*s" BLOCK_BEGIN "%s%s", (int) (begin - text), text, lines, end + 1);
+		return psprintf(CTL_BLOCK_BEGIN "%s" CTL_BLOCK_END "%s", lines, text);
+	return psprintf("%.*s" CTL_BLOCK_BEGIN "%s%s", (int) (begin - text), text, lines, end + 1);
 }
 
 CtlSettings

@@ -183,6 +183,10 @@ extern int	ctl_line_of_setting(const char *text, const char *name);
 
 /* ---- hba.c ---- */
 
+/* The lines around what "apply" writes into the shared rules or a password file */
+#define CTL_BLOCK_BEGIN "# BEGIN cluster file: \"pgraftctl apply\" replaces these lines\n"
+#define CTL_BLOCK_END "# END cluster file\n"
+
 /*
  * Each editor returns a new text, in which the lines that it does not concern are the same to the
  * byte.  Rules are compared by their fields, so indentation, line ends, continuation lines and

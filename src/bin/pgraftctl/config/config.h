@@ -36,6 +36,9 @@ extern int	ctl_read_shared_settings(PGconn *connection, CtlSettings *present);
 /* Lets the server check the changes, and returns the exit code.  `text` is the edited file, or NULL. */
 extern int	ctl_check_settings(PGconn *connection, const CtlSettings *changes, const char *text);
 
+/* Like ctl_check_settings(), but prints nothing, and returns the result as ctl_try_query() does. */
+extern PGresult *ctl_try_settings(PGconn *connection, const CtlSettings *changes);
+
 /* Checks and applies the changes, and prints the outcome.  Exits if that fails. */
 extern void ctl_change_settings(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 								const char *text);

@@ -224,10 +224,16 @@ ctl_change_settings(PGconn *connection, const CtlOptions *options, const CtlSett
 	finish(options, changes, members, n, report_witnesses(connection, changes));
 }
 
+PGresult *
+ctl_try_settings(PGconn *connection, const CtlSettings *changes)
+{
+	return ctl_try_query(connection, check_query, 2, arrays_of(changes), CTL_USER_TIMEOUT);
+}
+
 int
 ctl_check_settings(PGconn *connection, const CtlSettings *changes, const char *text)
 {
-	PGresult   *result = ctl_try_query(connection, check_query, 2, arrays_of(changes), CTL_USER_TIMEOUT);
+	PGresult   *result = ctl_try_settings(connection, changes);
 	bool		is_refused = PQresultStatus(result) != PGRES_TUPLES_OK;
 	bool		is_undefined = ctl_has_state(result, "42704");
 	const char *name = is_refused && (text != NULL || is_undefined) ?
@@ -263,7 +269,7 @@ find_refused(PGconn *connection, const CtlSettings *changes, const PGresult *err
 static bool
 cause_error(PGconn *connection, const CtlSettings *changes, const PGresult *error)
 {
-	PGresult   *result = ctl_try_query(connection, check_query, 2, arrays_of(changes), CTL_USER_TIMEOUT);
+	PGresult   *result = ctl_try_settings(connection, changes);
 	bool		same = ctl_has_state(error, "22021") ? ctl_has_state(result, "22021") :
 		strcmp(PQresultErrorMessage(error), PQresultErrorMessage(result)) == 0;
 

@@ -112,6 +112,14 @@ ctl_kv_dump(CtlOptions *options)
 	return code;
 }
 
+int
+ctl_append_kv_dump(PGconn *connection, const CtlOptions *options, FILE *file, const char *path)
+{
+	DumpEnd		end = {0, NULL};
+
+	return write_stream(connection, options, file, path, &end);
+}
+
 /* An old file stays until the new one is complete and on disk. */
 static int
 replace_file(PGconn *connection, const CtlOptions *options, const char *path, DumpEnd *end)

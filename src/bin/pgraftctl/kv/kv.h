@@ -39,6 +39,9 @@ extern char *ctl_bytea_parameter(const char *data, size_t length);
 /* Writes the keys with options->prefix to the file in the argument, or with "-" to stdout.  Returns an exit code. */
 extern int	ctl_kv_dump(CtlOptions *options);
 
+/* Appends the same to an open file, and closes that.  The path is for messages.  Returns an exit code. */
+extern int	ctl_append_kv_dump(PGconn *connection, const CtlOptions *options, FILE *file, const char *path);
+
 /* ---- dump_file.c ---- */
 
 typedef struct CtlDumpFile
@@ -83,6 +86,9 @@ extern void ctl_close_dump(CtlDumpFile *file);
  * standard input.  Returns an exit code.
  */
 extern int	ctl_kv_restore(CtlOptions *options);
+
+/* Like ctl_kv_restore(), for all keys of an open dump that do not begin with `excluded`. */
+extern int	ctl_restore_keys(PGconn *connection, const CtlDumpFile *file, const char *excluded);
 
 /* ---- watch.c ---- */
 

@@ -86,6 +86,7 @@ typedef struct Restore
 {
 	CtlDumpFile file;
 	const char *prefix;
+	const char *excluded;		/* a prefix, or NULL */
 	PGconn	   *connection;
 	CtlKvAccess access;
 	int			code;			/* of the last query */
@@ -138,9 +139,21 @@ ctl_kv_restore(CtlOptions *options)
 	ctl_confirm_change(options, NULL, NULL, "This overwrites the keys of {cluster} that are in the dump.  Continue?");
 	restore.connection = ctl_connect_to_cluster(options);
 	ctl_exit_unless(check_store(&restore) && check_locks(&restore));
+	ctl_end_on_signals();
 	code = write_all(&restore);
 	ctl_close_dump(&restore.file);
 	return code;
+}
+
+int
+ctl_restore_keys(PGconn *connection, const CtlDumpFile *file, const char *excluded)
+{
+	Restore		restore = {.file = *file, .prefix = "", .excluded = excluded, .connection = connection};
+
+	if (!ctl_scan_dump(&restore.file, measure_entry, &restore) || !check_store(&restore) ||
+		!check_locks(&restore))
+		return CTL_FAILED;
+	return write_all(&restore);
 }
 
 /* ----------------------------------------------------------------
@@ -324,7 +337,6 @@ write_all(Restore *restore)
 
 	/* a silent server must not block the sending of a batch either */
 	(void) PQsetnonblocking(restore->connection, 1);
-	ctl_end_on_signals();
 	do
 	{
 		PQclear(raised);
@@ -474,7 +486,8 @@ report(Restore *restore, const PGresult *result)
 static bool
 is_wanted(const Restore *restore, const CtlDumpEntry *entry)
 {
-	return strncmp(entry->key, restore->prefix, strlen(restore->prefix)) == 0;
+	return strncmp(entry->key, restore->prefix, strlen(restore->prefix)) == 0 &&
+		(restore->excluded == NULL || strncmp(entry->key, restore->excluded, strlen(restore->excluded)) != 0);
 }
 
 static int64
