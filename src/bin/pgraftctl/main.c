@@ -24,6 +24,7 @@
 #include "cluster/cluster.h"
 #include "config/config.h"
 #include "control/control.h"
+#include "dump/dump.h"
 #include "kv/kv.h"
 #include "provision/provision.h"
 #include "proxy/proxy.h"
@@ -110,6 +111,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_run,
 	&ctl_cmd_rejoin,
 	&ctl_cmd_archive,
+	&ctl_cmd_dump,
 	&ctl_cmd_accept,
 	&ctl_cmd_recover,
 	&ctl_cmd_restore,

@@ -25,7 +25,6 @@ extern const CtlCommand ctl_cmd_apply;
 /* Keys in the store */
 #define CTL_APPLY_LOCK_KEY "pgraft/apply/lock"
 #define CTL_MANIFEST_KEY "pgraft/apply/manifest"
-#define CTL_OWNED_SETTINGS_KEY "pgraft/apply/settings"
 #define CTL_OWNED_ROLE_KEY "pgraft/apply/role"
 
 /* Items of the report */

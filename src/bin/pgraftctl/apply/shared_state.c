@@ -17,10 +17,16 @@
 #include "apply/apply.h"
 #include "cluster/cluster.h"
 #include "config/config.h"
+#include "datadir/datadir.h"
+#include "dump/dump.h"
+
+#define DUMP_ITEM "restored keys, settings and rules"
 
 static bool check_bundle(const CtlApply *apply, PGconn *primary);
 static bool check_age(const CtlApply *apply, PGconn *primary);
 static bool check_fixed(const CtlSpec *spec, const char *key, const char *present);
+static PGconn *restart_if_needed(const CtlApply *apply, PGconn *primary);
+static PGconn *load_dump(const CtlApply *apply, PGconn *primary);
 static bool apply_settings(const CtlApply *apply, PGconn *primary);
 static CtlSettings postpone_unloaded(const CtlSpec *spec, PGconn *primary, CtlSettings *settings);
 static bool require_restart(PGconn *primary, const CtlSettings *changes);
@@ -118,17 +124,53 @@ ctl_apply_cluster(const CtlApply *apply)
 	primary = ctl_await_primary(apply, NULL);
 	if (!ctl_prepare_backups(apply, primary) || !apply_settings(apply, primary))
 		return false;
+	if (ctl_staged_dump(apply->facts->data_directory) != CTL_DUMP_NOT_STAGED)
+		primary = load_dump(apply, primary);
 
 	/* a cluster that has never admitted anybody can restart unasked */
 	if (!apply->options->check && ctl_ask(primary, "SELECT coalesce(revision, 0) = 0"
-										  " AND (SELECT count(*) FROM pgraft_get_nodes()) = 1 FROM pgraft_hba()", NULL)[0] == 't' &&
-		ctl_needs_restart(primary))
-	{
-		if (!ctl_restart_pending(apply, primary))
-			return false;
-		primary = ctl_await_primary(apply, NULL);
-	}
+										  " AND (SELECT count(*) FROM pgraft_get_nodes()) = 1 FROM pgraft_hba()", NULL)[0] == 't')
+		primary = restart_if_needed(apply, primary);
 	return apply_rules(apply, primary);
+}
+
+/* Restarts the members whose settings need it, and returns a connection to the primary.  Exits on failure. */
+static PGconn *
+restart_if_needed(const CtlApply *apply, PGconn *primary)
+{
+	if (!ctl_needs_restart(primary))
+		return primary;
+	ctl_exit_unless(ctl_restart_pending(apply, primary));
+	return ctl_await_primary(apply, NULL);
+}
+
+/* Loads the dump of the backup from which the cluster was created.  Returns like restart_if_needed(). */
+static PGconn *
+load_dump(const CtlApply *apply, PGconn *primary)
+{
+	CtlSettings of_file = ctl_spec_section(apply->bundle.spec, "settings.");
+	CtlOptions	options = *apply->options;
+	const char *saved_at;
+
+	if (options.check)
+	{
+		(void) ctl_report_change(true, DUMP_ITEM);
+		return primary;
+	}
+	options.data_directory = apply->facts->data_directory;
+
+	/* the second round is for the settings of libraries */
+	for (int round = 0; round < 2; round++)
+	{
+		ctl_load_dumped_settings(primary, &options, &of_file);
+		primary = restart_if_needed(apply, primary);
+	}
+	saved_at = ctl_load_dump(primary, &options, &of_file);
+	if (saved_at != NULL)
+		(void) ctl_report_item(CTL_ITEM_CHANGED, DUMP_ITEM, psprintf("as of %s", saved_at));
+	else
+		(void) ctl_report_item(CTL_ITEM_SKIPPED, DUMP_ITEM, "the backup has no dump");
+	return primary;
 }
 
 static bool

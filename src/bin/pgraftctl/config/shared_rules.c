@@ -298,14 +298,9 @@ static Rules
 read_rules(PGconn *connection)
 {
 	PGresult   *row = ctl_read(connection, "SELECT rules, revision FROM pgraft_hba()", 0, NULL, NULL);
-	unsigned char *bytes;
-	size_t		length;
 
 	ctl_exit_unless(row != NULL);
-	bytes = PQunescapeBytea((const unsigned char *) PQgetvalue(row, 0, 0), &length);
-	if (bytes == NULL)
-		pg_fatal("out of memory");
-	return (Rules) {psprintf("%.*s", (int) length, (const char *) bytes), PQgetvalue(row, 0, 1)};
+	return (Rules) {ctl_decode_bytea(PQgetvalue(row, 0, 0)), PQgetvalue(row, 0, 1)};
 }
 
 /* Prints one row for each rule of the text. */

@@ -476,6 +476,25 @@ extern bool ctl_has_data(const char *data_directory);
 /* Returns true if the directory is missing, or has only lost+found and temporary files. */
 extern bool ctl_is_free(const char *data_directory);
 
+/* ---- staged_dump.c ---- */
+
+/* Whether a cluster that was created from a backup still has to load that backup's dump. */
+typedef enum CtlStagedDump
+{
+	CTL_DUMP_NOT_STAGED,
+	CTL_DUMP_FOR_REPLACEMENT,
+	CTL_DUMP_FOR_COPY
+} CtlStagedDump;
+
+/* Records that in restored data, even if it has no dump.  Returns false after an error message. */
+extern bool ctl_stage_dump(const char *directory, bool is_copy);
+
+/* Returns what was recorded. */
+extern CtlStagedDump ctl_staged_dump(const char *directory);
+
+/* Records that the dump has been loaded.  Returns false after an error message. */
+extern bool ctl_unstage_dump(const char *directory);
+
 /* ---- flush.c ---- */
 
 /* Flushes a data directory with its WAL and its tablespaces.  Returns false after an error message. */

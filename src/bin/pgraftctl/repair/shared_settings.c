@@ -49,11 +49,7 @@ read_primarys_file(const CtlSource *source)
 	PGconn	   *connection = conninfo != NULL ? ctl_connect_within(conninfo, CTL_ANSWER_SECONDS) : NULL;
 	char	   *escaped = ctl_value(ctl_try_query(connection, "SELECT pg_catalog.pg_read_binary_file('" PGRAFT_CLUSTER_CONF
 												  "', 0, 16 * 1024 * 1024, true)", 0, NULL, CTL_ANSWER_SECONDS));
-	size_t		length = 0;
-	unsigned char *bytes = escaped != NULL ? PQunescapeBytea((unsigned char *) escaped, &length) : NULL;
-	char	   *text = bytes != NULL ? pnstrdup((char *) bytes, length) : NULL;
 
-	PQfreemem(bytes);
 	PQfinish(connection);
-	return text;
+	return escaped != NULL ? ctl_decode_bytea(escaped) : NULL;
 }

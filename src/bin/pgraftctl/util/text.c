@@ -142,3 +142,17 @@ ctl_fill_in(const char *text, CtlPlaceholder replacement, const void *arg)
 	appendPQExpBufferStr(filled, text);
 	return ctl_finish_buffer(filled);
 }
+
+char *
+ctl_decode_bytea(const char *escaped)
+{
+	size_t		length;
+	unsigned char *bytes = PQunescapeBytea((const unsigned char *) escaped, &length);
+	char	   *text;
+
+	if (bytes == NULL)
+		pg_fatal("out of memory");
+	text = pnstrdup((char *) bytes, length);
+	PQfreemem(bytes);
+	return text;
+}

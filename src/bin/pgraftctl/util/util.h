@@ -265,6 +265,9 @@ typedef const char *(*CtlPlaceholder) (const char *name, const void *arg);
 /* Returns the text with each "{name}" replaced.  Braces in a replacement or at the end of a line stay. */
 extern char *ctl_fill_in(const char *text, CtlPlaceholder replacement, const void *arg);
 
+/* Returns a value of type bytea, as the server prints it, as a string. */
+extern char *ctl_decode_bytea(const char *escaped);
+
 /* ---- trees.c ---- */
 
 /*

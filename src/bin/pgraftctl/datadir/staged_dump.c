@@ -1,0 +1,41 @@
+/*-------------------------------------------------------------------------
+ *
+ * staged_dump.c
+ *	  Records that the dump of a restored backup has not been loaded yet.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/datadir/staged_dump.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "datadir/datadir.h"
+
+/* No clone or backup has a file of this name, so no other member loads the dump again. */
+#define MARKER PGRAFT_OWN_INSIDE ".load-dump"
+#define REPLACEMENT "replacement\n"
+
+bool
+ctl_stage_dump(const char *directory, bool is_copy)
+{
+	return ctl_write_file(psprintf("%s/" MARKER, directory), is_copy ? "copy\n" : REPLACEMENT, 0600);
+}
+
+/* A damaged marker counts as that of a copy, which inherits less. */
+CtlStagedDump
+ctl_staged_dump(const char *directory)
+{
+	if (!ctl_exists(directory, MARKER))
+		return CTL_DUMP_NOT_STAGED;
+	return strcmp(ctl_read_or_empty(psprintf("%s/" MARKER, directory)), REPLACEMENT) == 0 ?
+		CTL_DUMP_FOR_REPLACEMENT : CTL_DUMP_FOR_COPY;
+}
+
+bool
+ctl_unstage_dump(const char *directory)
+{
+	return ctl_remove_file(psprintf("%s/" MARKER, directory));
+}

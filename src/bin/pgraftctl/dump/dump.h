@@ -1,0 +1,53 @@
+/*-------------------------------------------------------------------------
+ *
+ * dump.h
+ *	  The dump of the key-value store and the shared settings and rules, which backups contain.
+ *
+ * The first line of the file is a JSON object with all but the keys.  The output of "kv dump" follows.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_DUMP_H
+#define PGRAFTCTL_DUMP_H
+
+#include "cli/options.h"
+#include "conf/conf.h"
+
+extern const CtlCommand ctl_cmd_dump;
+
+/* In the data directory */
+#define CTL_DUMP_FILE "pgraft.dump"
+
+/* The names of the shared settings that come from the cluster file */
+#define CTL_OWNED_SETTINGS_KEY "pgraft/apply/settings"
+
+/* ---- save.c ---- */
+
+/* Replaces the dump of a running member.  Returns false after an error message. */
+extern bool ctl_save_dump(const char *data_directory);
+
+/* ---- load.c ---- */
+
+/* These need a staged dump in options->data_directory, and exit if they fail.  They can be repeated. */
+
+/*
+ * Sets those of the dump's settings that the server accepts, unless they are shared already or are
+ * among `overrides`.  After a restart, the server may accept more.
+ */
+extern void ctl_load_dumped_settings(PGconn *connection, const CtlOptions *options,
+									 const CtlSettings *overrides);
+
+/* Loads the whole dump, and reports what it omits.  Returns its time, or NULL if the backup has none. */
+extern char *ctl_load_dump(PGconn *connection, const CtlOptions *options, const CtlSettings *overrides);
+
+/* ---- inheritance.c ---- */
+
+/* Returns why a new cluster does not get this shared setting of the old one, or NULL if it does. */
+extern const char *ctl_why_not_inherited(const char *name, bool is_copy);
+
+/* Returns the new cluster's shared rules together with the dumped ones.  A repetition changes nothing. */
+extern const char *ctl_inherit_rules(const char *present, const char *dumped);
+
+#endif							/* PGRAFTCTL_DUMP_H */
