@@ -35,9 +35,6 @@ extern const CtlCommand ctl_cmd_apply;
 #define CTL_LOGIN_HINT "If they refuse the login, use current bundles, and apply the primary's first."
 #define CTL_JOURNAL_HINT "\"journalctl -u " CTL_MEMBER_UNIT "\" shows this member's log."
 
-/* A list of arguments that ends with NULL. */
-#define CTL_WORDS(...) ((char *const *) (const char *[]) {__VA_ARGS__, NULL})
-
 /* What the machine's Debian cluster is. */
 typedef enum CtlDatabase
 {

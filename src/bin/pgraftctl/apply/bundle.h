@@ -103,12 +103,6 @@ extern const char *ctl_read_spec_value(CtlSpecType type, const char *text);
 /* Returns a hint that describes the valid values. */
 extern const char *ctl_describe_spec_type(CtlSpecType type);
 
-/* Returns the nonempty items of a comma-separated list, trimmed, up to a NULL.  The list may be NULL. */
-extern char **ctl_split_list(const char *list);
-
-/* Returns a copy of that many bytes, without white space at either end. */
-extern char *ctl_trim(const char *text, size_t length);
-
 /* Parses an IP address into 16 bytes, and returns its length in bits.  Returns 0 for any other text. */
 extern int	ctl_parse_address(const char *text, unsigned char *bytes);
 

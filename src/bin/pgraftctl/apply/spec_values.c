@@ -159,36 +159,6 @@ is_list_of(bool (*is_item) (const char *text), const char *list)
 	return true;
 }
 
-char	  **
-ctl_split_list(const char *list)
-{
-	int			n_items = list != NULL ? ctl_count_items(list) : 0;
-	char	  **items = pg_malloc0(sizeof(char *) * (n_items + 1));
-	int			n = 0;
-
-	for (int i = 0; i < n_items; i++)
-	{
-		size_t		length = strcspn(list, ",");
-		char	   *item = ctl_trim(list, length);
-
-		if (item[0] != '\0')
-			items[n++] = item;
-		list += length + 1;
-	}
-	return items;
-}
-
-char *
-ctl_trim(const char *text, size_t length)
-{
-	static const char blanks[] = " \t\r\n";
-	size_t		first = Min(strspn(text, blanks), length);
-
-	while (length > first && strchr(blanks, text[length - 1]) != NULL)
-		length--;
-	return pnstrdup(text + first, length - first);
-}
-
 int
 ctl_parse_address(const char *text, unsigned char *bytes)
 {

@@ -47,6 +47,9 @@ extern bool ctl_implies_sql_ascii(const char *locale);
 
 /* ---- spawn.c ---- */
 
+/* A list of arguments that ends with NULL. */
+#define CTL_WORDS(...) ((char *const *) (const char *[]) {__VA_ARGS__, NULL})
+
 /* The exit code of a child whose program could not be executed. */
 #define CTL_NOT_EXECUTED 127
 

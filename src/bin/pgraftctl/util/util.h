@@ -256,6 +256,12 @@ extern int	ctl_count_items(const char *list);
 /* Returns an item, counting from 0.  A single item stands for all positions, as in libpq's list of ports. */
 extern char *ctl_item_of(const char *list, int position);
 
+/* Returns the nonempty items of a comma-separated list, trimmed, up to a NULL.  The list may be NULL. */
+extern char **ctl_split_list(const char *list);
+
+/* Returns a copy of that many bytes, without white space at either end. */
+extern char *ctl_trim(const char *text, size_t length);
+
 /* Returns whether the text has exactly this line. */
 extern bool ctl_has_line(const char *text, const char *line);
 
