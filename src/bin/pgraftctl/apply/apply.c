@@ -100,7 +100,15 @@ run_apply(CtlOptions *options)
 	ctl_exit_unless(read_bundle(options->arguments[0], &apply.bundle) && ctl_check_platform());
 	isolate();
 	ctl_begin_report(options);
-	succeeded = check(&apply) && set_up_member(&apply) && set_up_cluster(&apply) && set_up_services(&apply);
+	succeeded = check(&apply) && set_up_member(&apply) && set_up_cluster(&apply) &&
+		ctl_verify_member(&apply) && ctl_retire_former_units(&apply);
+	if (succeeded)
+	{
+		succeeded = set_up_services(&apply);
+
+		/* this can switch over, so it follows the primary's backup */
+		succeeded &= ctl_move_member(&apply);
+	}
 	ctl_end_report(&apply, succeeded);
 	return succeeded ? CTL_OK : CTL_FAILED;
 }
@@ -172,7 +180,8 @@ set_up_member(const CtlApply *apply)
 
 	if (!ctl_apply_component(apply, CTL_CREDENTIALS) || (!apply->options->check && !provide_database(apply)))
 		return false;
-	(void) ctl_report_change(is_new, psprintf("member %s", apply->bundle.self->name));
+	if (is_new)
+		(void) ctl_report_change(true, psprintf("member %s", apply->bundle.self->name));
 	return (!is_new || ctl_as_postgres(ctl_apply_passfile, apply)) && ctl_apply_component(apply, CTL_MEMBER);
 }
 
@@ -204,8 +213,7 @@ set_up_cluster(const CtlApply *apply)
 		!(is_dry_run ? ctl_as_postgres(ctl_apply_cluster, apply) :
 		  ctl_as_postgres(ctl_await_cluster, apply) && ctl_run_locked(ctl_apply_cluster, apply, true)))
 		return false;
-	return (apply->facts->database != CTL_DATABASE_MEMBER || ctl_as_postgres(ctl_apply_passfile, apply)) &&
-		(is_dry_run || ctl_as_postgres(ctl_await_own_member, apply));
+	return apply->facts->database != CTL_DATABASE_MEMBER || ctl_as_postgres(ctl_apply_passfile, apply);
 }
 
 static bool

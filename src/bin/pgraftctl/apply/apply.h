@@ -50,6 +50,7 @@ typedef struct CtlFacts
 	char		data_directory[MAXPGPATH];
 	CtlDatabase database;
 	bool		is_running;		/* the local server */
+	pid_t		supervisor;		/* when it was last looked for, or 0 */
 	bool		has_primary;	/* the cluster, during the checks */
 	bool		is_outdated;	/* the cluster has a newer bundle */
 	bool		needs_backup;	/* which this machine can take */
@@ -124,8 +125,26 @@ extern bool ctl_defer_effect(const CtlApply *apply, const char *unit, CtlEffect 
 /* Returns whether the service still needs it. */
 extern bool ctl_effect_is_due(const char *unit, CtlEffect effect);
 
-/* Enables and starts a unit, and reloads it if that is due.  Does not wait for a start. */
+/* Returns the path of the drop-in that "apply" writes for a unit. */
+extern char *ctl_drop_in_of(const char *unit);
+
+/* Returns the member's units of other major versions that have such a drop-in.  NULL ends the list. */
+extern char **ctl_former_units(void);
+
+/* Returns whether the unit's main process is the member's supervisor. */
+extern bool ctl_unit_runs_member(const CtlApply *apply, const char *unit);
+
+/* Returns the former unit that runs the member, or NULL. */
+extern const char *ctl_former_unit_in_use(const CtlApply *apply);
+
+/*
+ * Enables and starts a unit, and reloads it if that is due.  Does not wait for the member's start.  The units
+ * of the member and the proxy can run without working, so only ctl_report_readiness() calls them unchanged.
+ */
 extern bool ctl_enable_unit(const CtlApply *apply, const char *unit);
+
+/* Reports one of those two units, unless it has been reported as changed. */
+extern void ctl_report_readiness(const char *unit, bool is_ready);
 
 /* Disables and stops a unit. */
 extern bool ctl_disable_unit(const CtlApply *apply, const char *unit);
@@ -178,6 +197,17 @@ extern bool ctl_store(const CtlApply *apply, PGconn *primary, const char *key, c
 /* Runs a step while no other machine runs one. */
 extern bool ctl_run_locked(CtlStep step, const CtlApply *apply, bool as_postgres);
 
+/* ---- member_service.c ---- */
+
+/* Waits until the member works under its service, and reports both. */
+extern bool ctl_verify_member(const CtlApply *apply);
+
+/* Disables the member's services of other major versions, and removes those that do not run it. */
+extern bool ctl_retire_former_units(const CtlApply *apply);
+
+/* Reports that such a service still runs the member, or with --restart moves the member to its own. */
+extern bool ctl_move_member(const CtlApply *apply);
+
 /* ---- proxy_service.c ---- */
 
 /* Sets up the proxy, restarts it on request, and waits until it is ready. */
@@ -219,6 +249,9 @@ extern bool ctl_apply_passfile(const CtlApply *apply);
 
 /* Waits for a primary.  Meanwhile it corrects settings that may keep the local server from starting. */
 extern bool ctl_await_cluster(const CtlApply *apply);
+
+/* Returns whether the local server is the primary, a streaming standby, or a witness that answers. */
+extern bool ctl_member_works(const CtlApply *apply);
 
 /* Waits until the local member works, for as long as it makes progress. */
 extern bool ctl_await_own_member(const CtlApply *apply);

@@ -20,6 +20,7 @@
 #include "server/gate.h"
 
 static bool check_other_versions(void);
+static bool refuse_version(const char *version);
 static bool check_member(const CtlApply *apply);
 
 bool
@@ -36,6 +37,8 @@ ctl_inspect_database(const CtlApply *apply)
 	if (!ctl_admit_command(directory, PGRAFT_FOR_JOIN, &member))
 		return false;
 	facts->is_running = member.facts.is_running;
+	if (member.facts.has[PGRAFT_HAS_FINISHED_UPGRADE] && ctl_has_data(member.upgrade.new_directory))
+		return refuse_version(member.upgrade.major);
 
 	/* a member that has lost its disk is not a new machine */
 	if (member.identity.node_id == 0 && !member.join.unfinished && !ctl_exists(CTL_DEBIAN_CONFIGURATION, "pgraft.conf"))
@@ -54,14 +57,18 @@ static bool
 check_other_versions(void)
 {
 	for (char **version = ctl_list_directory("/etc/postgresql"); *version != NULL; version++)
-	{
-		if (!ctl_exists("/etc/postgresql", psprintf("%s/main/pgraft.conf", *version)))
-			continue;
-		pg_log_error("this machine has a member with PostgreSQL %s, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, *version);
-		pg_log_error_hint("Use \"/usr/lib/postgresql/%s/bin/pgraftctl\".", *version);
-		return false;
-	}
+		if (ctl_exists("/etc/postgresql", psprintf("%s/main/pgraft.conf", *version)))
+			return refuse_version(*version);
 	return true;
+}
+
+/* Reports that the member has another major version.  Returns false. */
+static bool
+refuse_version(const char *version)
+{
+	pg_log_error("this machine has a member with PostgreSQL %s, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, version);
+	pg_log_error_hint("Use \"/usr/lib/postgresql/%s/bin/pgraftctl\".", version);
+	return false;
 }
 
 /* Checks that an existing member is the one of the bundle. */

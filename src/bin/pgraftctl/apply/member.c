@@ -25,7 +25,6 @@
 #define RESTARTS "restart of the members"
 
 static bool correct_own_settings(const CtlApply *apply);
-static bool member_works(const CtlApply *apply);
 static bool would_switch_archiving(const CtlApply *apply);
 
 bool
@@ -96,7 +95,7 @@ ctl_await_own_member(const CtlApply *apply)
 	int64		measurements = 0;
 	uint64		largest = 0;
 
-	while (!member_works(apply))
+	while (!ctl_member_works(apply))
 	{
 		if (ctl_waited_ms(&wait) >= CTL_SECONDS(measurements * PROGRESS_SECONDS))
 		{
@@ -118,8 +117,8 @@ ctl_await_own_member(const CtlApply *apply)
 	return true;
 }
 
-static bool
-member_works(const CtlApply *apply)
+bool
+ctl_member_works(const CtlApply *apply)
 {
 	const char *directory = apply->facts->data_directory;
 	CtlIdentity identity;

@@ -21,16 +21,23 @@
 static bool create_user(const CtlApply *apply);
 static bool restart_proxy(const CtlApply *apply);
 static bool await_proxy(const CtlApply *apply);
+static bool is_ready(void);
 
 bool
 ctl_apply_proxy(const CtlApply *apply)
 {
+	bool		needs_restart;
+	bool		works;
+
 	if (!ctl_has_component(&apply->bundle, CTL_PROXY))
 		return ctl_apply_component(apply, CTL_PROXY);
 	if (!ctl_disable_unit(apply, "pgbouncer.service") || !create_user(apply) || !ctl_apply_component(apply, CTL_PROXY))
 		return false;
-	if (!ctl_effect_is_due(CTL_PROXY_UNIT, CTL_NEEDS_RESTART))
-		return apply->options->check || await_proxy(apply);
+	needs_restart = ctl_effect_is_due(CTL_PROXY_UNIT, CTL_NEEDS_RESTART);
+	works = needs_restart || apply->options->check ? is_ready() : await_proxy(apply);
+	ctl_report_readiness(CTL_PROXY_UNIT, works);
+	if (!needs_restart)
+		return works || apply->options->check;
 	if (!apply->options->restart)
 		return ctl_report_item(CTL_ITEM_PENDING, "restart of the proxy", "use --restart, which disconnects its clients");
 	return (apply->options->check || ctl_run_locked(restart_proxy, apply, false)) &&
@@ -59,10 +66,16 @@ await_proxy(const CtlApply *apply)
 
 	do
 	{
-		if (ctl_capture(CTL_WORDS("curl", "-qfs", "-m", "2", "http://127.0.0.1:8009/readiness")) != NULL)
+		if (is_ready())
 			return true;
 	} while (ctl_keep_waiting(&wait));
 	pg_log_error("the proxy is not ready");
 	pg_log_error_hint("See \"journalctl -u " CTL_PROXY_UNIT "\".");
 	return false;
+}
+
+static bool
+is_ready(void)
+{
+	return ctl_capture(CTL_WORDS("curl", "-qfs", "-m", "2", "http://127.0.0.1:8009/readiness")) != NULL;
 }

@@ -15,16 +15,26 @@
  */
 #include "pgraftctl.h"
 
+#include <fnmatch.h>
+
 #include "apply/apply.h"
+#include "datadir/datadir.h"
 #include "server/server.h"
+
+#define UNITS "/etc/systemd/system"
 
 static char *show(const char *unit, const char *property);
 static char *marker_of(const char *unit, CtlEffect effect);
+static bool find_supervisor(const CtlApply *apply);
+static const char *unit_in_use(const CtlApply *apply, const char *unit);
 static bool start(const char *unit);
 static bool reload(const char *unit);
 
 /* The markers that a dry run would have written, one in each line */
 static const char *predicted = "";
+
+/* The units that await ctl_report_readiness(), one in each line */
+static const char *unreported = "";
 
 const char *
 ctl_component_unit(CtlComponent component)
@@ -67,6 +77,66 @@ ctl_unit_is_started(const char *unit)
 		ctl_has_line(state, "ActiveState=reloading");
 }
 
+char *
+ctl_drop_in_of(const char *unit)
+{
+	return psprintf(UNITS "/%s.d/apply.conf", unit);
+}
+
+char	  **
+ctl_former_units(void)
+{
+	char	  **names = ctl_list_directory(UNITS);
+	int			n = 0;
+
+	for (char **name = names; *name != NULL; name++)
+	{
+		if (fnmatch("pgraft@[0-9][0-9]-main.service.d", *name, 0) != 0)
+			continue;
+		(*name)[strlen(*name) - strlen(".d")] = '\0';
+		if (strcmp(*name, CTL_MEMBER_UNIT) != 0 &&
+			strstr(ctl_read_or_empty(ctl_drop_in_of(*name)), CTL_APPLY_HEADING) != NULL)
+			names[n++] = *name;
+	}
+	names[n] = NULL;
+	return names;
+}
+
+/* Without CAP_SYS_PTRACE, root may not see which files the supervisor has open. */
+bool
+ctl_unit_runs_member(const CtlApply *apply, const char *unit)
+{
+	return ctl_as_postgres(find_supervisor, apply) &&
+		ctl_unit_has(unit, "MainPID", psprintf("%d", (int) apply->facts->supervisor));
+}
+
+/* Records the member's supervisor in the facts.  Returns whether there is one. */
+static bool
+find_supervisor(const CtlApply *apply)
+{
+	apply->facts->supervisor = ctl_supervisor_pid(apply->facts->data_directory);
+	return apply->facts->supervisor != 0;
+}
+
+const char *
+ctl_former_unit_in_use(const CtlApply *apply)
+{
+	char	  **unit = ctl_former_units();
+
+	while (*unit != NULL && !ctl_unit_runs_member(apply, *unit))
+		unit++;
+	return *unit;
+}
+
+/* Returns the unit itself, or the former unit that runs the member in its place. */
+static const char *
+unit_in_use(const CtlApply *apply, const char *unit)
+{
+	const char *former = strcmp(unit, CTL_MEMBER_UNIT) == 0 ? ctl_former_unit_in_use(apply) : NULL;
+
+	return former != NULL ? former : unit;
+}
+
 static char *
 marker_of(const char *unit, CtlEffect effect)
 {
@@ -76,6 +146,7 @@ marker_of(const char *unit, CtlEffect effect)
 bool
 ctl_defer_effect(const CtlApply *apply, const char *unit, CtlEffect effect)
 {
+	unit = unit_in_use(apply, unit);
 	if (effect == CTL_NO_EFFECT || !ctl_unit_is_started(unit))
 		return true;
 	if (!apply->options->check)
@@ -96,17 +167,34 @@ ctl_effect_is_due(const char *unit, CtlEffect effect)
 bool
 ctl_enable_unit(const CtlApply *apply, const char *unit)
 {
+	const char *in_use = unit_in_use(apply, unit);
 	bool		is_stale = ctl_unit_has(unit, "NeedDaemonReload", "yes");
 	bool		enables = !ctl_unit_has(unit, "UnitFileState", "enabled");
-	bool		starts = !ctl_unit_is_started(unit);
-	bool		reloads = ctl_effect_is_due(unit, CTL_NEEDS_RELOAD) && ctl_unit_has(unit, "ActiveState", "active");
+	bool		stops = in_use != unit && ctl_unit_is_started(unit);
+	bool		starts = in_use == unit && (!ctl_unit_is_started(unit) || ctl_unit_has(unit, "SubState", "auto-restart"));
+	bool		reloads = ctl_effect_is_due(in_use, CTL_NEEDS_RELOAD) && ctl_unit_has(in_use, "ActiveState", "active");
+	bool		changes = enables || stops || starts || reloads;
 
 	if (!apply->options->check &&
 		((is_stale && !ctl_run_tool(CTL_WORDS("systemctl", "daemon-reload"))) ||
 		 (enables && !ctl_run_tool(CTL_WORDS("systemctl", "enable", unit))) ||
-		 (starts && !start(unit)) || (reloads && !reload(unit))))
+		 (stops && !ctl_run_tool(CTL_WORDS("systemctl", "stop", unit))) ||
+		 (starts && !start(unit)) || (reloads && !reload(in_use))))
 		return false;
-	return ctl_report_change(enables || starts || reloads, unit);
+	if (changes)
+		return ctl_report_change(true, unit);
+	unreported = psprintf("%s%s\n", unreported, unit);
+	if (strcmp(unit, CTL_MEMBER_UNIT) != 0 && strcmp(unit, CTL_PROXY_UNIT) != 0)
+		ctl_report_readiness(unit, !ctl_unit_has(unit, "ActiveState", "activating"));
+	return true;
+}
+
+void
+ctl_report_readiness(const char *unit, bool is_ready)
+{
+	if (ctl_has_line(unreported, unit))
+		(void) ctl_report_item(is_ready ? CTL_ITEM_UNCHANGED : CTL_ITEM_PENDING, unit,
+							   is_ready ? NULL : psprintf("it is not ready; see \"journalctl -u %s\"", unit));
 }
 
 /* A member's start is complete only when it has its data. */
