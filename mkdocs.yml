@@ -119,6 +119,7 @@ nav:
       - The cluster file: reference/cluster-file.md
       - Starts and repairs: reference/repairs.md
       - WAL archive and restores: reference/archive.md
+      - The backup repository: reference/backup-repository.md
       - REST API: reference/http-api.md
       - Metrics: reference/metrics.md
       - Health checks: reference/health-checks.md

@@ -19,4 +19,13 @@
 /* The id of the member whose backup has failed, followed by the backup's type; or empty. */
 #define PGRAFT_BACKUP_FAILED_KEY "pgraft/backup/failed"
 
+/* Which repository the cluster uses.  Only pgraftctl reads the value. */
+#define PGRAFT_REPOSITORY_KEY "pgraft/backup/repository"
+
+/* With a member's id: its last check, as "UNIX_TIME STATE REPOSITORY_ID ARCHIVE_END". */
+#define PGRAFT_REPOSITORY_REPORT_PREFIX PGRAFT_REPOSITORY_KEY "/"
+
+/* An older report no longer counts. */
+#define PGRAFT_REPOSITORY_REPORT_SECONDS 600
+
 #endif							/* PGRAFT_BACKUP_KEYS_H */

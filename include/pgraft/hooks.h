@@ -422,6 +422,9 @@ extern void pgraft_ha_open_own_archive(PgraftHaArchives what);
  */
 extern bool pgraft_ha_pass_archive_gate(const char *file);
 
+/* Returns false, and logs that `file` must wait, if the backup repository may be another cluster's. */
+extern bool pgraft_ha_may_use_repository(const char *file);
+
 /* ---- archive_refusal.c ---- */
 /* Runs the administrator's command or library.  Returns whether it has archived the file. */
 typedef bool (*PgraftArchiveFile) (const char *name, const char *path);

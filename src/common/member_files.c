@@ -81,6 +81,10 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"archive_refused", 0,
 		"Copies of the [files that the archive has refused](../operate/backups.md#files-that-the-archive-refuses)."
 	},
+	[PGRAFT_FILE_REPOSITORY] = {
+		"repository", 0,
+		"Makes the archiver verify the owner of the [backup repository](backup-repository.md)."
+	},
 	[PGRAFT_FILE_RECOVERED] = {
 		"recovered", 0,
 		"Makes the first promotion after `pgraftctl recover` [skip timeline numbers](../operate/backups.md#timeline-numbers)."

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * backups.c
- *	  Finds overdue and failed backups, by what the backup job records in the store.
+ *	  Finds overdue and failed backups and problems of their repository, by what the jobs record in the store.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -17,15 +17,53 @@
 #include "datatype/timestamp.h"
 
 #include "pgraft/backup_keys.h"
+#include "pgraft/repository_policy.h"
 #include "pgraft/state_machine.h"
 
 #include "internal.h"
 
+static void check_repository(HealthContext *context, uint32 member);
+static void check_schedule(HealthContext *context);
 static const char *stored(const char *key);
 
-/* The times come from two machines' clocks, which is precise enough for hours. */
 void
 pgraft_check_backups(HealthContext *context)
+{
+	for (int i = 0; i < context->members.n_members; i++)
+		check_repository(context, context->members.members[i].member.id);
+	check_schedule(context);
+}
+
+/* Adds the finding of a member's last repository check, if it has made one and still answers. */
+static void
+check_repository(HealthContext *context, uint32 member)
+{
+	static const char *const codes[PGRAFT_N_REPOSITORY_STATES] = {
+		[PGRAFT_REPOSITORY_UNAVAILABLE] = "repository_unavailable",
+		[PGRAFT_REPOSITORY_MISSING] = "repository_missing",
+		[PGRAFT_REPOSITORY_FOREIGN] = "repository_foreign",
+		[PGRAFT_REPOSITORY_DIFFERS] = "repository_differs",
+		[PGRAFT_REPOSITORY_UNCLAIMED] = "repository_unclaimed"
+	};
+	char	   *report = pstrdup(stored(psprintf(PGRAFT_REPOSITORY_REPORT_PREFIX "%u", member)));
+	int64		checked_at = strtoll(strsep(&report, " "), NULL, 10);
+	const char *word = strsep(&report, " ");
+	int			state = 0;
+
+	if (word == NULL || !pgraft_health_answers(context, member))
+		return;
+	while (state < PGRAFT_N_REPOSITORY_STATES && strcmp(word, pgraft_repository_states[state]) != 0)
+		state++;
+	if (state == PGRAFT_N_REPOSITORY_STATES || checked_at < (int64) time(NULL) - PGRAFT_REPOSITORY_REPORT_SECONDS)
+		FIND(context, "repository_unchecked", member, NULL);
+	else if (state != PGRAFT_REPOSITORY_OK)
+		FIND(context, codes[state], member, NULL);
+	context->fine = "No member reports a problem with the backup repository.";
+}
+
+/* Finds failed and overdue backups.  Two machines' clocks are precise enough for hours. */
+static void
+check_schedule(HealthContext *context)
 {
 	int64		max_hours = strtoll(stored(PGRAFT_BACKUP_MAX_AGE_KEY), NULL, 10);
 	const char *failed;

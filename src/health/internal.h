@@ -186,7 +186,7 @@ extern void pgraft_check_site_lag(HealthContext *context);
 
 /* ---- backups.c ---- */
 
-/* Checks for failed and overdue backups.  There is no row unless the store has a maximum age. */
+/* Checks the backups and their repository.  There is no row unless the store has a maximum age or a report. */
 extern void pgraft_check_backups(HealthContext *context);
 
 /* ---- proxies.c ---- */

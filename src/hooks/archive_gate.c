@@ -18,6 +18,9 @@
  * streams from the primary, because all its WAL is the cluster's then.  A request to
  * promote the standby closes the gate before PostgreSQL writes any file of the promotion.
  *
+ * A member with a managed backup repository also verifies that its cluster still owns that
+ * (src/bin/pgraftctl/repository/README.md).
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -27,16 +30,25 @@
  */
 #include "postgres.h"
 
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
+#include "miscadmin.h"
 #include "postmaster/pgarch.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/settings.h"
+#include "pgraft/shmem.h"
 
 #define POLLS 100				/* of a closed gate; a promotion opens it soon */
 #define POLL_US 10000
+#define VERIFIED_MS 1000		/* so that a backlog is archived at full speed */
 
 static bool is_open(void);
+static bool verify_repository(void);
 
 void
 pgraft_ha_open_own_archive(PgraftHaArchives what)
@@ -72,4 +84,46 @@ is_open(void)
 
 	return what == PGRAFT_HA_ARCHIVES_ALL ||
 		(what == PGRAFT_HA_ARCHIVES_RECEIVED && RecoveryInProgress() && !PromoteIsTriggered());
+}
+
+bool
+pgraft_ha_may_use_repository(const char *file)
+{
+	static raft_time verified_until = 0;
+
+	if (pgraft_monotonic_ms() < verified_until ||
+		!pgraft_member_file_exists(pgraft_storage_directory(), PGRAFT_FILE_REPOSITORY))
+		return true;
+	if (!verify_repository())
+	{
+		ereport(LOG,
+				(errmsg("pgraft does not archive \"%s\", because \"pgraftctl repository verify\" has failed", file)));
+		return false;
+	}
+	verified_until = pgraft_monotonic_ms() + VERIFIED_MS;
+	return true;
+}
+
+/* Runs "pgraftctl repository verify", which has its own time limit and writes to the server's log. */
+static bool
+verify_repository(void)
+{
+	char		program[MAXPGPATH];
+	char	   *argv[] = {program, pstrdup("repository"), pstrdup("verify"), pstrdup("-D"), DataDir, NULL};
+	pid_t		child;
+	int			status;
+
+	strlcpy(program, my_exec_path, sizeof(program));
+	get_parent_directory(program);
+	strlcat(program, "/pgraftctl", sizeof(program));
+	errno = posix_spawn(&child, program, NULL, NULL, argv, environ);
+	if (errno != 0)
+	{
+		ereport(LOG, (errmsg("could not execute \"%s\": %m", program)));
+		return false;
+	}
+	while (waitpid(child, &status, 0) < 0)
+		if (errno != EINTR)
+			return false;
+	return status == 0;
 }

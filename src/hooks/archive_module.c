@@ -182,7 +182,7 @@ archive_file(PGRAFT_ARCHIVE_STATE_AND const char *file, const char *path)
 	if (context == NULL)
 		context = AllocSetContextCreate(TopMemoryContext, "pgraft archiver", ALLOCSET_SMALL_SIZES);
 	module_context = MemoryContextSwitchTo(context);
-	done = pgraft_ha_archive_or_keep(file, path, pass_on);
+	done = pgraft_ha_may_use_repository(file) && pgraft_ha_archive_or_keep(file, path, pass_on);
 	MemoryContextSwitchTo(module_context);
 	MemoryContextReset(context);
 	return done;

@@ -29,6 +29,7 @@
 #include "provision/provision.h"
 #include "proxy/proxy.h"
 #include "repair/repair.h"
+#include "repository/repository.h"
 #include "server/server.h"
 #include "status/status.h"
 #include "supervise/supervise.h"
@@ -111,6 +112,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_run,
 	&ctl_cmd_rejoin,
 	&ctl_cmd_archive,
+	&ctl_cmd_repository,
 	&ctl_cmd_dump,
 	&ctl_cmd_accept,
 	&ctl_cmd_recover,

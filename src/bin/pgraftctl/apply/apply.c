@@ -25,7 +25,6 @@
 
 #define MAX_BUNDLE_BYTES (4 * MEGABYTE)
 #define LOCK_FILE "/run/pgraft-apply.lock"
-#define FULL_BACKUP_UNIT "pgraft-backup@full.service"
 
 static bool take_format(CtlOptions *options, const char *value);
 static int	run_apply(CtlOptions *options);
@@ -36,7 +35,6 @@ static bool set_up_member(const CtlApply *apply);
 static bool provide_database(const CtlApply *apply);
 static bool set_up_cluster(const CtlApply *apply);
 static bool set_up_services(const CtlApply *apply);
-static bool take_first_backup(const CtlApply *apply);
 
 static bool create = false;
 static int	timeout_seconds = 600;
@@ -164,8 +162,8 @@ check(CtlApply *apply)
 	bool		passed = ctl_as_postgres(ctl_inspect_database, apply);
 
 	passed &= ctl_check_machine(apply);
-	passed &= ctl_as_postgres(ctl_check_repository, apply);
 	passed &= ctl_as_postgres(ctl_check_cluster, apply);
+	passed &= ctl_as_postgres(ctl_check_repository, apply);
 	if (!passed)
 		pg_log_info("nothing was modified");
 	return passed;
@@ -182,7 +180,8 @@ set_up_member(const CtlApply *apply)
 		return false;
 	if (is_new)
 		(void) ctl_report_change(true, psprintf("member %s", apply->bundle.self->name));
-	return (!is_new || ctl_as_postgres(ctl_apply_passfile, apply)) && ctl_apply_component(apply, CTL_MEMBER);
+	return (!is_new || ctl_as_postgres(ctl_apply_passfile, apply)) &&
+		ctl_as_postgres(ctl_apply_archiver_guard, apply) && ctl_apply_component(apply, CTL_MEMBER);
 }
 
 static bool
@@ -222,24 +221,12 @@ set_up_services(const CtlApply *apply)
 	const CtlOptions *options = apply->options;
 
 	if (!ctl_apply_proxy(apply) || !ctl_apply_component(apply, CTL_KEEPALIVED) ||
-		!ctl_apply_component(apply, CTL_FULL_BACKUPS) || !ctl_apply_component(apply, CTL_INCREMENTAL_BACKUPS))
+		!ctl_apply_component(apply, CTL_FULL_BACKUPS) || !ctl_apply_component(apply, CTL_INCREMENTAL_BACKUPS) ||
+		!ctl_apply_component(apply, CTL_REPOSITORY_CHECKS))
 		return false;
 	if (apply->bundle.self->is_witness || (options->check && !apply->facts->has_primary))
 		return true;
 	return (options->restart && !options->check ? ctl_run_locked(ctl_apply_restarts, apply, true) :
 			ctl_as_postgres(ctl_apply_restarts, apply)) &&
-		(!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS) || take_first_backup(apply));
-}
-
-static bool
-take_first_backup(const CtlApply *apply)
-{
-	if (!ctl_as_postgres(ctl_inspect_first_backup, apply))
-		return false;
-	if (!apply->facts->needs_backup)
-		return true;
-	if (!apply->options->check)
-		ctl_progress("Taking the first backup; \"journalctl -fu " FULL_BACKUP_UNIT "\" shows its progress ...\n");
-	return (apply->options->check || ctl_run_tool(CTL_WORDS("systemctl", "start", FULL_BACKUP_UNIT))) &&
-		ctl_report_change(true, CTL_FIRST_BACKUP);
+		(!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS) || ctl_finish_backups(apply));
 }

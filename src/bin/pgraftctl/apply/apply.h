@@ -54,6 +54,9 @@ typedef struct CtlFacts
 	bool		has_primary;	/* the cluster, during the checks */
 	bool		is_outdated;	/* the cluster has a newer bundle */
 	bool		needs_backup;	/* which this machine can take */
+	bool		changes_repository; /* a member gets its first, or another */
+	bool		prepares_repository;	/* this run changes the stanza */
+	bool		repository_hangs;
 	bool		would_restart;	/* a dry run has found such a setting */
 } CtlFacts;
 
@@ -286,16 +289,22 @@ extern void ctl_apply_roles(const CtlApply *apply, PGconn *primary);
 
 /* ---- backups.c ---- */
 
-/* Queries the repository.  Prints an error if its state is unknown. */
+/* Queries the repository.  Prints a warning if its state is unknown. */
 extern CtlRepository ctl_inspect_repository(const CtlApply *apply);
 
-/* Checks that the repository can be used. */
+/* Checks that the repository can be used, if this run depends on it.  Follows ctl_check_cluster(). */
 extern bool ctl_check_repository(const CtlApply *apply);
 
-/* Tells the health check what to expect, and prepares the repository if this is the primary's machine. */
-extern bool ctl_prepare_backups(const CtlApply *apply, PGconn *primary);
+/* Makes the archiver verify the owner of a repository that is new to it, or ends that without backups. */
+extern bool ctl_apply_archiver_guard(const CtlApply *apply);
 
-/* Reports the first backup, or records in the facts that this machine must take it. */
-extern bool ctl_inspect_first_backup(const CtlApply *apply);
+/* Takes the repository from its owner, and reserves it for the cluster of the bundle. */
+extern bool ctl_lock_out_old_members(const CtlApply *apply);
+
+/* Tells the health check what to expect, and prepares the repository if this is the primary's machine. */
+extern void ctl_prepare_backups(const CtlApply *apply, PGconn *primary);
+
+/* Checks that backups work, and takes the first.  Unlike the others, it runs as root. */
+extern bool ctl_finish_backups(const CtlApply *apply);
 
 #endif							/* PGRAFTCTL_APPLY_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * backups.c
- *	  Inspects and prepares the repository of pgBackRest.
+ *	  The steps that inspect and prepare the backup repository, and take the first backup.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -13,87 +13,173 @@
 #include "pgraftctl.h"
 
 #include <time.h>
-#include <unistd.h>
 
 #include "pgraft/backup_keys.h"
 
 #include "apply/apply.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
+#include "repository/repository.h"
 
-/* The status codes of "pgbackrest info" */
-#define INFO_OK 0
-#define INFO_NO_STANZA 1
-#define INFO_NO_BACKUP 2
-#define INFO_NO_STANZA_DATA 3
-#define INFO_MIXED 4
+#define FULL_BACKUP_UNIT "pgraft-backup@full.service"
+#define REPOSITORY_ITEM "backup repository"
 
-static int	stanza_status(const char *json);
+static const char *planned_config(const CtlApply *apply);
+static CtlStanza read_stanza(const CtlApply *apply);
+static bool needs_repository(const CtlApply *apply, const char *installed);
+static bool check_database(const CtlApply *apply, const CtlStanza *stanza);
+static void locate(const CtlApply *apply, PGconn *primary, CtlRepositoryUser *user);
+static void apply_monitoring(const CtlApply *apply, PGconn *primary);
+static bool inspect_backups(const CtlApply *apply);
+static bool inspect_first_backup(const CtlApply *apply, PGconn *primary, const CtlRepositoryCheck *check);
 
-/* Uses the planned options, because the checks come before the file. */
+/* Returns a file with the planned options, because the checks come before the real one. */
+static const char *
+planned_config(const CtlApply *apply)
+{
+	return ctl_memory_file(psprintf("[global]\n%s", ctl_plan_backup_options(&apply->bundle)));
+}
+
+/* Queries the planned repository.  One that hangs delays a run only once. */
+static CtlStanza
+read_stanza(const CtlApply *apply)
+{
+	CtlStanza	stanza = apply->facts->repository_hangs ? ctl_silent_stanza() : ctl_read_stanza(planned_config(apply));
+
+	apply->facts->repository_hangs = stanza.timed_out;
+	return stanza;
+}
+
 CtlRepository
 ctl_inspect_repository(const CtlApply *apply)
 {
-	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .limit = CTL_STEP};
-	const char *file;
+	CtlStanza	stanza;
 
 	if (!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS))
 		return CTL_REPOSITORY_UNUSED;
-	file = ctl_memory_file(psprintf("[global]\n%s", ctl_plan_backup_options(&apply->bundle)));
-	(void) ctl_run_child(&child, CTL_WORDS("pgbackrest", "info", "--config", file, "--stanza=main", "--output=json",
-										   "--log-level-console=warn"));
-
-	/* a warning before the JSON is about an option that it does not know */
-	switch (child.code == 0 && child.text.data[0] == '[' ? stanza_status(child.text.data) : -1)
+	stanza = read_stanza(apply);
+	if (!ctl_stanza_is_available(&stanza))
 	{
-		case INFO_OK:
-		case INFO_MIXED:
-			return CTL_REPOSITORY_HAS_BACKUP;
-		case INFO_NO_BACKUP:
-			return CTL_REPOSITORY_PREPARED;
-		case INFO_NO_STANZA:
-		case INFO_NO_STANZA_DATA:
-			return CTL_REPOSITORY_UNUSED;
-		default:
-			pg_log_error("could not read the backup repository");
-			pg_log_error_detail("%.1000s", ctl_trim(child.text.data, child.text.len));
-			pg_log_error_hint("Check the keys \"backup.*\" in the cluster file, and \"backup.secrets\" in the secrets directory.");
-			return CTL_REPOSITORY_UNKNOWN;
+		ctl_explain_repository(PG_LOG_WARNING, PGRAFT_REPOSITORY_UNAVAILABLE, &stanza);
+		return CTL_REPOSITORY_UNKNOWN;
 	}
-}
-
-/* Returns the status code of the stanza, which follows those of its repositories, or -1. */
-static int
-stanza_status(const char *json)
-{
-	static const char field[] = "\"status\":{\"code\":";
-	int			code = -1;
-
-	while ((json = strstr(json, field)) != NULL)
-		code = ctl_number_of(json += strlen(field));
-	return code;
+	return stanza.has_backup ? CTL_REPOSITORY_HAS_BACKUP : stanza.exists ? CTL_REPOSITORY_PREPARED : CTL_REPOSITORY_UNUSED;
 }
 
 bool
 ctl_check_repository(const CtlApply *apply)
 {
-	const CtlSpec *spec = apply->bundle.spec;
-	const char *path = ctl_spec_get(spec, "backup.path");
-
-	if (!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS))
-		return true;
-	if (ctl_spec_get(spec, "backup.s3.bucket") == NULL && ctl_spec_get(spec, "backup.options.repo1_type") == NULL &&
-		access(path, W_OK | X_OK) != 0 && (errno != ENOENT || access(ctl_parent(path), W_OK) != 0))
-	{
-		pg_log_error("the user \"postgres\" cannot write to the backup repository \"%s\"", path);
-		pg_log_error_hint("Mount a file system there that all members share, and make \"postgres\" its owner.");
-		return false;
-	}
+	CtlFacts   *facts = apply->facts;
+	const char *installed = ctl_read_or_empty(CTL_BACKUP_CONFIGURATION);
+	CtlStanza	stanza;
 
 	/* a missing package is reported with the others */
-	return ctl_exists("/usr/bin", "pgbackrest") && ctl_inspect_repository(apply) != CTL_REPOSITORY_UNKNOWN;
+	if (!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS) || !ctl_exists("/usr/bin", "pgbackrest"))
+		return true;
+	facts->changes_repository = facts->database == CTL_DATABASE_MEMBER &&
+		strcmp(ctl_repository_location(NULL), ctl_repository_location(planned_config(apply))) != 0;
+	stanza = read_stanza(apply);
+	if (stanza.warning != NULL)
+		stanza.error = stanza.warning;
+	else if (ctl_stanza_is_available(&stanza))
+		return !facts->changes_repository || check_database(apply, &stanza);
+	else if (!needs_repository(apply, installed))
+		return true;
+	ctl_explain_repository(PG_LOG_ERROR, PGRAFT_REPOSITORY_UNAVAILABLE, &stanza);
+	return false;
+}
+
+/* Returns whether this run would create the cluster, choose a repository, or replace options that work. */
+static bool
+needs_repository(const CtlApply *apply, const char *installed)
+{
+	CtlStanza	present;
+
+	if (apply->facts->database != CTL_DATABASE_MEMBER)
+		return apply->may_create && !apply->facts->has_primary;
+	if (apply->facts->changes_repository)
+		return true;
+	if (strstr(installed, psprintf("[global]\n%s\n", ctl_plan_backup_options(&apply->bundle))) != NULL)
+		return false;
+	present = ctl_read_stanza(NULL);
+	return ctl_stanza_is_available(&present);
+}
+
+/* Refuses a stanza that the cluster could not even claim. */
+static bool
+check_database(const CtlApply *apply, const CtlStanza *stanza)
+{
+	CtlRepositoryUser user = {.version = PG_MAJORVERSION_NUM};
+	ControlFileData control;
+
+	if (!stanza->exists || ctl_read_control(apply->facts->data_directory, &control) != CTL_CONTROL_GOOD)
+		return true;
+	user.system_id = psprintf(UINT64_FORMAT, control.system_identifier);
+	return ctl_check_stanza_fits(stanza, &user);
 }
 
 bool
+ctl_apply_archiver_guard(const CtlApply *apply)
+{
+	const CtlFacts *facts = apply->facts;
+
+	if (apply->options->check || facts->database != CTL_DATABASE_MEMBER)
+		return true;
+	if (!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS))
+		return ctl_unguard_archiver(facts->data_directory);
+	return !facts->changes_repository || ctl_guard_archiver(facts->data_directory, PGRAFT_USE_NEW);
+}
+
+bool
+ctl_lock_out_old_members(const CtlApply *apply)
+{
+	const CtlSpec *spec = apply->bundle.spec;
+	CtlRepositoryUser successor = {.name = ctl_spec_get(spec, "cluster"), .addresses = ctl_data_addresses(spec)};
+
+	return ctl_write_owner_file(planned_config(apply), ctl_format_owner(&successor, "", "", false));
+}
+
+void
 ctl_prepare_backups(const CtlApply *apply, PGconn *primary)
+{
+	CtlRepositoryUser user = ctl_read_repository_user(primary);
+	bool		is_wanted = ctl_spec_has_backups(apply->bundle.spec);
+	bool		is_dry_run = apply->options->check;
+
+	if (is_wanted)
+	{
+		locate(apply, primary, &user);
+		if (!is_dry_run)
+			ctl_record_repository(primary, &user);
+	}
+	else if (!is_dry_run && user.location[0] != '\0')
+		(void) ctl_ask(primary, "SELECT pgraft_kv_delete_prefix($1)", PGRAFT_REPOSITORY_KEY);
+	apply_monitoring(apply, primary);
+	if (is_wanted && ctl_is_local(apply, primary))
+	{
+		CtlStanza	stanza = read_stanza(apply);
+		CtlStanzaPlan plan;
+
+		user.addresses = ctl_data_addresses(apply->bundle.spec);
+		plan = ctl_plan_stanza(&stanza, &user, false);
+
+		/* a failure here stops nothing else; the last step finds its effect */
+		if ((is_dry_run || ctl_set_up_stanza(primary, &user, &plan)) && (plan.creates || plan.upgrades || plan.writes_owner))
+			apply->facts->prepares_repository = ctl_report_change(true, REPOSITORY_ITEM);
+	}
+}
+
+/* Gives the cluster the planned location.  A maximum age without a record comes from release 1.4. */
+static void
+locate(const CtlApply *apply, PGconn *primary, CtlRepositoryUser *user)
+{
+	ctl_locate_repository(user, ctl_repository_location(planned_config(apply)),
+						  ctl_stored(primary, PGRAFT_BACKUP_MAX_AGE_KEY)[0] != '\0' && !apply->facts->changes_repository);
+}
+
+/* Tells the health check how old the last backup may be. */
+static void
+apply_monitoring(const CtlApply *apply, PGconn *primary)
 {
 	const CtlSpec *spec = apply->bundle.spec;
 	bool		is_wanted = ctl_spec_has_backups(spec);
@@ -105,32 +191,64 @@ ctl_prepare_backups(const CtlApply *apply, PGconn *primary)
 	changed = ctl_store(apply, primary, PGRAFT_BACKUP_MAX_AGE_KEY, is_wanted ? ctl_spec_get(spec, "backup.max_age_hours") : "");
 	if (is_wanted || changed)
 		(void) ctl_report_change(changed, "backup monitoring");
-	if (!is_wanted || !ctl_is_local(apply, primary) || ctl_inspect_repository(apply) != CTL_REPOSITORY_UNUSED)
-		return true;
-	return (apply->options->check || ctl_run_tool(CTL_WORDS("pgbackrest", "stanza-create", "--stanza=main"))) &&
-		ctl_report_change(true, "backup repository");
 }
 
 bool
-ctl_inspect_first_backup(const CtlApply *apply)
+ctl_finish_backups(const CtlApply *apply)
 {
-	CtlRepository repository = ctl_inspect_repository(apply);
-	PGconn	   *primary;
+	bool		is_dry_run = apply->options->check;
 
-	if (repository == CTL_REPOSITORY_UNKNOWN)
+	/* an unchanged timer does not reload the file of its service */
+	if (!is_dry_run && ctl_unit_has(FULL_BACKUP_UNIT, "NeedDaemonReload", "yes") &&
+		!ctl_run_tool(CTL_WORDS("systemctl", "daemon-reload")))
 		return false;
-	if (repository == CTL_REPOSITORY_HAS_BACKUP)
-		return ctl_report_change(false, CTL_FIRST_BACKUP);
-	primary = ctl_await_primary(apply, NULL);
-	if (repository == CTL_REPOSITORY_UNUSED && !ctl_is_local(apply, primary))
-	{
-		pg_log_warning("the backup repository is empty, as seen from this machine");
-		pg_log_warning_hint("If the primary's machine already has this bundle, the repository is not shared, and a failover would interrupt archiving.");
-	}
+	if (!ctl_as_postgres(inspect_backups, apply))
+		return false;
+	if (!apply->facts->needs_backup)
+		return true;
+	if (!is_dry_run)
+		ctl_progress("Taking the first backup; \"journalctl -fu " FULL_BACKUP_UNIT "\" shows its progress ...\n");
+	return (is_dry_run || ctl_run_tool(CTL_WORDS("systemctl", "start", FULL_BACKUP_UNIT))) &&
+		ctl_report_change(true, CTL_FIRST_BACKUP);
+}
+
+/* Checks the repository as the timer does.  Fails if this member cannot use it, and no later run is to change that. */
+static bool
+inspect_backups(const CtlApply *apply)
+{
+	PGconn	   *primary = ctl_await_primary(apply, NULL);
+	CtlRepositoryCheck check = ctl_begin_repository_check(primary, apply->bundle.self->id);
+	PgraftRepositoryState state;
+	bool		is_tolerated;
+
+	check.stanza = read_stanza(apply);
+	if (apply->options->check)
+		locate(apply, primary, &check.user);
+	else
+		ctl_report_repository(primary, &check, apply->facts->data_directory);
+	state = ctl_judge_repository(&check);
+	if (state == PGRAFT_REPOSITORY_OK || (apply->options->check && apply->facts->prepares_repository) ||
+		(!ctl_is_local(apply, primary) && ctl_plan_stanza(&check.stanza, &check.user, false).creates))
+		return inspect_first_backup(apply, primary, &check);
+	is_tolerated = state == PGRAFT_REPOSITORY_UNCLAIMED || (state == PGRAFT_REPOSITORY_MISSING && !ctl_is_local(apply, primary));
+	ctl_explain_repository(is_tolerated ? PG_LOG_WARNING : PG_LOG_ERROR, state, &check.stanza);
+	apply->facts->needs_backup = false;
+	return ctl_report_item(CTL_ITEM_PENDING, REPOSITORY_ITEM, "everything else is up to date") && is_tolerated;
+}
+
+/* Reports the first backup of the present database, or records in the facts that this machine must take it. */
+static bool
+inspect_first_backup(const CtlApply *apply, PGconn *primary, const CtlRepositoryCheck *check)
+{
+	bool		has_backup = check->stanza.has_current_backup && ctl_stanza_is_current(&check->stanza, &check->user);
+
 	if (!ctl_is_local(apply, primary))
-		return ctl_report_item(CTL_ITEM_PENDING, CTL_FIRST_BACKUP, "\"apply\" takes it on the primary's machine");
+		return has_backup ? ctl_report_change(false, CTL_FIRST_BACKUP) :
+			ctl_report_item(CTL_ITEM_PENDING, CTL_FIRST_BACKUP, "\"apply\" takes it on the primary's machine");
 	if (strcmp(ctl_ask(primary, "SHOW archive_mode", NULL), "off") == 0)
 		return ctl_report_item(CTL_ITEM_PENDING, CTL_FIRST_BACKUP, "archiving needs --restart");
-	apply->facts->needs_backup = true;
-	return true;
+	apply->facts->needs_backup |= !has_backup;
+	return apply->facts->needs_backup ||
+		((apply->options->check || ctl_run_tool(CTL_WORDS("pgbackrest", "check", "--stanza=main"))) &&
+		 ctl_report_change(false, CTL_FIRST_BACKUP));
 }

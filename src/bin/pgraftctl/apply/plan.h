@@ -11,6 +11,7 @@
 #define PGRAFTCTL_APPLY_PLAN_H
 
 #include "apply/bundle.h"
+#include "repository/repository.h"
 
 #define CTL_DEBIAN_CLUSTER PG_MAJORVERSION "/main"
 #define CTL_DEBIAN_CONFIGURATION "/etc/postgresql/" CTL_DEBIAN_CLUSTER
@@ -27,7 +28,6 @@
 #define CTL_MEMBER_CERTIFICATES CTL_APPLY_DIRECTORY "/member"
 #define CTL_PROXY_SECRETS CTL_APPLY_DIRECTORY "/proxy"
 #define CTL_ARCHIVING_CONFIGURATION CTL_DEBIAN_CONFIGURATION "/conf.d/pgraft-archiving.conf"
-#define CTL_BACKUP_CONFIGURATION "/etc/pgbackrest/pgbackrest.conf"
 
 /* ---- plan_files.c ---- */
 
@@ -39,7 +39,8 @@ typedef enum CtlComponent
 	CTL_PROXY,
 	CTL_KEEPALIVED,
 	CTL_FULL_BACKUPS,
-	CTL_INCREMENTAL_BACKUPS
+	CTL_INCREMENTAL_BACKUPS,
+	CTL_REPOSITORY_CHECKS
 } CtlComponent;
 
 /* What a running service needs after a change of the file. */

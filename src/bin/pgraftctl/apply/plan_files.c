@@ -59,7 +59,9 @@ static const Source sources[] = {
 
 	{CTL_FULL_BACKUPS, UNITS "pgraft-backup@.service", "apply/backup.service", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 	{CTL_FULL_BACKUPS, UNITS "pgraft-backup-full.timer", "apply/backup.timer", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
-	{CTL_INCREMENTAL_BACKUPS, UNITS "pgraft-backup-incr.timer", "apply/backup.timer", CTL_PART_SPEC, NULL, CTL_NO_EFFECT}
+	{CTL_INCREMENTAL_BACKUPS, UNITS "pgraft-backup-incr.timer", "apply/backup.timer", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
+	{CTL_REPOSITORY_CHECKS, UNITS "pgraft-repository-check.service", "apply/repository-check.service", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
+	{CTL_REPOSITORY_CHECKS, UNITS "pgraft-repository-check.timer", "apply/repository-check.timer", CTL_PART_SPEC, NULL, CTL_NO_EFFECT}
 };
 
 CtlPlannedFile *
@@ -100,6 +102,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_append_argument(proxy_options, "transaction-port", ctl_spec_get(spec, "proxy.transaction_port"));
 	ctl_put_setting(&values, "proxy_options", proxy_options->data);
 	ctl_put_setting(&values, "cluster", ctl_spec_get(spec, "cluster"));
+	ctl_put_setting(&values, "version", PG_MAJORVERSION);
 	ctl_put_setting(&values, "id", psprintf("%d", bundle->self->id));
 	ctl_put_setting(&values, "name", bundle->self->name);
 	ctl_put_setting(&values, "address", bundle->self->address);
@@ -164,7 +167,7 @@ ctl_has_component(const CtlBundle *bundle, CtlComponent component)
 		return true;
 	if (component == CTL_PROXY)
 		return ctl_needs_part(bundle, CTL_PART_PROXY_KEY);
-	if (component == CTL_FULL_BACKUPS)
+	if (component == CTL_FULL_BACKUPS || component == CTL_REPOSITORY_CHECKS)
 		return ctl_needs_part(bundle, CTL_PART_BACKUP_SECRETS);
 	return !bundle->self->is_witness &&
 		ctl_spec_get(bundle->spec, component == CTL_KEEPALIVED ? "proxy.address" : "backup.incremental_schedule") != NULL;

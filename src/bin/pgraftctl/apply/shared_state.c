@@ -122,7 +122,8 @@ ctl_apply_cluster(const CtlApply *apply)
 	/* further logins take the password of this one */
 	PQfinish(primary);
 	primary = ctl_await_primary(apply, NULL);
-	if (!ctl_prepare_backups(apply, primary) || !apply_settings(apply, primary))
+	ctl_prepare_backups(apply, primary);
+	if (!apply_settings(apply, primary))
 		return false;
 	if (ctl_staged_dump(apply->facts->data_directory) != CTL_DUMP_NOT_STAGED)
 		primary = load_dump(apply, primary);

@@ -45,7 +45,8 @@ ctl_component_unit(CtlComponent component)
 		[CTL_PROXY] = CTL_PROXY_UNIT,
 		[CTL_KEEPALIVED] = "keepalived.service",
 		[CTL_FULL_BACKUPS] = "pgraft-backup-full.timer",
-		[CTL_INCREMENTAL_BACKUPS] = "pgraft-backup-incr.timer"
+		[CTL_INCREMENTAL_BACKUPS] = "pgraft-backup-incr.timer",
+		[CTL_REPOSITORY_CHECKS] = "pgraft-repository-check.timer"
 	};
 
 	return units[component];

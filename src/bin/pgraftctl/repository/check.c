@@ -1,0 +1,118 @@
+/*-------------------------------------------------------------------------
+ *
+ * check.c
+ *	  Checks that a member sees its cluster's repository, and reports the result.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repository/check.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <time.h>
+
+#include "pgraft/backup_keys.h"
+
+#include "cluster/cluster.h"
+#include "repository/repository.h"
+
+#define CLAIM "run \"pgraftctl repository claim\" as \"postgres\" on the primary's machine."
+
+static bool lacks_archived_wal(const CtlRepositoryCheck *check);
+
+CtlRepositoryCheck
+ctl_begin_repository_check(PGconn *connection, int member)
+{
+	CtlRepositoryCheck check = {
+		.user = ctl_read_repository_user(connection),
+		.key = psprintf(PGRAFT_REPOSITORY_REPORT_PREFIX "%d", member)
+	};
+
+	check.reports = ctl_read(connection, "SELECT w[1], w[3], w[4] FROM pgraft_kv_list('" PGRAFT_REPOSITORY_REPORT_PREFIX "'),"
+							 " string_to_array(value, ' ') w WHERE key <> $1 AND w[2] <> 'foreign'", 1, &check.key, CTL_OR_EXIT);
+	return check;
+}
+
+PgraftRepositoryState
+ctl_judge_repository(const CtlRepositoryCheck *check)
+{
+	PgraftRepositoryState state = pgraft_repository_state(ctl_classify_stanza(&check->stanza, &check->user), check->user.use);
+
+	if (state == PGRAFT_REPOSITORY_OK && (ctl_is_other_repository(&check->stanza, &check->user) || lacks_archived_wal(check)))
+		return PGRAFT_REPOSITORY_DIFFERS;
+	return state;
+}
+
+/*
+ * Returns whether another member had seen newer WAL in this repository before we looked.  That reveals a copy,
+ * which has the same owner file.
+ */
+static bool
+lacks_archived_wal(const CtlRepositoryCheck *check)
+{
+	for (int i = 0; i < PQntuples(check->reports); i++)
+		if (strtoll(PQgetvalue(check->reports, i, 0), NULL, 10) > time(NULL) - PGRAFT_REPOSITORY_REPORT_SECONDS &&
+			strcmp(PQgetvalue(check->reports, i, 1), ctl_repository_field(check->stanza.owner, "id")) == 0 &&
+			strcmp(PQgetvalue(check->reports, i, 2), check->stanza.archive_end) > 0)
+			return true;
+	return false;
+}
+
+void
+ctl_report_repository(PGconn *connection, const CtlRepositoryCheck *check, const char *data_directory)
+{
+	const char *parameters[] = {
+		check->key,
+		psprintf(INT64_FORMAT " %s %s %s", (int64) time(NULL), pgraft_repository_states[ctl_judge_repository(check)],
+				 ctl_repository_field(check->stanza.owner, "id"), check->stanza.archive_end)
+	};
+
+	if (check->user.location[0] == '\0')
+		return;
+	ctl_exit_unless(ctl_guard_archiver(data_directory, check->user.use));
+	PQclear(ctl_query(connection, "SELECT pgraft_kv_put($1, $2)", 2, parameters, CTL_OR_EXIT));
+}
+
+void
+ctl_explain_repository(enum pg_log_level level, PgraftRepositoryState state, const CtlStanza *stanza)
+{
+	static const char *const texts[PGRAFT_N_REPOSITORY_STATES][2] = {
+		[PGRAFT_REPOSITORY_UNAVAILABLE] = {
+			"could not read the backup repository",
+			"Check the storage, and the options and secrets of the backups."
+		},
+		[PGRAFT_REPOSITORY_MISSING] = {
+			"the backup repository is empty, as seen from this machine",
+			"Mount the storage that all members share.  If the repository is lost, and you want a new one, " CLAIM
+		},
+		[PGRAFT_REPOSITORY_FOREIGN] = {
+			"the backup repository belongs to another cluster",
+			"Set another \"backup.path\".  Only if this cluster replaces the owner, " CLAIM
+		},
+		[PGRAFT_REPOSITORY_DIFFERS] = {
+			"this machine sees another backup repository than the rest of the cluster",
+			"Mount the same storage on all machines.  If they all have the right one, " CLAIM
+		},
+		[PGRAFT_REPOSITORY_UNCLAIMED] = {
+			"another cluster may be using the backup repository",
+			"If this cluster is a copy, set another \"backup.path\".  Otherwise " CLAIM
+		}
+	};
+
+	if (stanza->is_read_only)
+	{
+		ctl_log(level, PG_LOG_PRIMARY, "the user \"postgres\" cannot write to the backup repository");
+		ctl_log(level, PG_LOG_HINT, "Mount a file system at \"backup.path\" that all members share, and make \"postgres\" its owner.");
+		return;
+	}
+	ctl_log(level, PG_LOG_PRIMARY, "%s", texts[state][0]);
+	if (stanza->error != NULL)
+		ctl_log(level, PG_LOG_DETAIL, "%.1000s", stanza->error);
+	else if (state == PGRAFT_REPOSITORY_FOREIGN && stanza->owner[0] != '\0')
+		ctl_log(level, PG_LOG_DETAIL, "Its owner is cluster \"%s\" at %s.", ctl_repository_field(stanza->owner, "cluster"),
+				ctl_repository_field(stanza->owner, "addresses"));
+	ctl_log(level, PG_LOG_HINT, "%s", texts[state][1]);
+}

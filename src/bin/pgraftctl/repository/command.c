@@ -1,0 +1,215 @@
+/*-------------------------------------------------------------------------
+ *
+ * command.c
+ *	  The command "repository".
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repository/command.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cli/cli.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
+#include "repository/repository.h"
+#include "server/server.h"
+
+static void run_check(PGconn *connection, const CtlOptions *options);
+static void run_claim(PGconn *connection, const CtlOptions *options);
+static void run_setup(PGconn *connection, const CtlOptions *options);
+static int	run_verify(CtlOptions *options);
+static PgraftRepositoryState check_member(PGconn *connection, enum pg_log_level level_of_doubt);
+static CtlRepositoryUser describe_primary(PGconn *connection);
+static char *local_directory(PGconn *connection);
+static char *ask(PGconn *connection, const char *sql);
+
+#define LOCAL_OPTIONS &ctl_opt_local_pgdata, &ctl_opt_local_cluster
+
+static bool is_in_use = false;
+
+static const CtlOption in_use_option = {
+	.name = "in-use",
+	.text = "the cluster already archives there, so do not replace a missing stanza",
+	.kind = CTL_VALUE_FLAG, .variable = &is_in_use
+};
+
+static const CtlCommand check_command = {
+	.name = "repository check",
+	.summary = "check that this member sees the cluster's repository",
+	.details = "Fails unless the repository responds, belongs to this cluster, and is the one that the other members see.  "
+	"Reports the result to the health check `backups`.  `apply` and the Helm chart schedule it for every minute.",
+	.example = "repository check",
+	.options = {LOCAL_OPTIONS},
+	.run_connected = run_check
+};
+
+static const CtlCommand claim_command = {
+	.name = "repository claim",
+	.summary = "make this cluster the only owner of the repository",
+	.details = "Assigns the repository to this cluster, after a confirmation, and creates the stanza if there is none.  "
+	"The previous owner can no longer archive or take scheduled backups.  Run it on the primary's machine.",
+	.example = "repository claim --yes",
+	.options = {LOCAL_OPTIONS, &ctl_opt_yes},
+	.run_connected = run_claim
+};
+
+static const CtlCommand setup_command = {
+	.name = "repository setup",
+	.summary = "create or upgrade the stanza, unless it is another cluster's",
+	.details = "Prepares the repository as `apply` does; the Helm chart runs it on the primary.  "
+	"It does not replace a stanza that has disappeared.",
+	.example = "repository setup",
+	.options = {LOCAL_OPTIONS, &in_use_option},
+	.run_connected = run_setup
+};
+
+static const CtlCommand verify_command = {
+	.name = "repository verify",
+	.required = "-D DIR",
+	.summary = "fail if this member must not write to the repository",
+	.details = "Reads only the repository's owner, and needs no running server.  "
+	"The archiver and the scheduled backups run it before they write.",
+	.example = "repository verify -D /srv/pg/data",
+	.options = {CTL_OPTS_SERVER},
+	.server = CTL_OWNS_SERVER,
+	.run = run_verify
+};
+
+static const CtlCommand *const subcommands[] = {&check_command, &claim_command, &setup_command, &verify_command, NULL};
+
+const CtlCommand ctl_cmd_repository = {
+	.name = "repository",
+	.group = CTL_GROUP_SERVER,
+	.summary = "check or reassign the backup repository",
+	.details = "A pgBackRest repository that `apply` or the Helm chart has set up belongs to one cluster.  "
+	"Run these commands on a member's machine, as the server's user.",
+	.example = "repository check",
+	.see = "[the backup repository](backup-repository.md)",
+	.options = {LOCAL_OPTIONS},
+	.subcommands = subcommands
+};
+
+static void
+run_check(PGconn *connection, const CtlOptions *options)
+{
+	(void) options;
+	ctl_exit_unless(check_member(connection, PG_LOG_ERROR) == PGRAFT_REPOSITORY_OK);
+}
+
+static void
+run_claim(PGconn *connection, const CtlOptions *options)
+{
+	CtlRepositoryUser user = describe_primary(connection);
+	CtlStanza	stanza = ctl_read_stanza(NULL);
+	CtlStanzaPlan plan = ctl_plan_stanza(&stanza, &user, true);
+	const char *found = "The repository has no recorded owner.";
+
+	if (!ctl_stanza_is_available(&stanza))
+	{
+		ctl_explain_repository(PG_LOG_ERROR, PGRAFT_REPOSITORY_UNAVAILABLE, &stanza);
+		exit(CTL_FAILED);
+	}
+	ctl_exit_unless(!stanza.exists || ctl_check_stanza_fits(&stanza, &user));
+	if (!stanza.exists)
+		found = "The repository is empty, which can also mean that it is not mounted.";
+	else if (stanza.owner[0] != '\0')
+		found = psprintf("The repository belongs to cluster \"%s\" at %s.", ctl_repository_field(stanza.owner, "cluster"),
+						 ctl_repository_field(stanza.owner, "addresses"));
+	ctl_exit_unless(ctl_confirm(options, psprintf("%s  Assign it to cluster \"%s\" at %s, and lock all others out?",
+												  found, user.name, user.addresses)));
+	ctl_exit_unless(ctl_set_up_stanza(connection, &user, &plan));
+	run_check(connection, options);
+	printf("Take a full backup now.\n");
+}
+
+static void
+run_setup(PGconn *connection, const CtlOptions *options)
+{
+	CtlRepositoryUser user = describe_primary(connection);
+	CtlStanza	stanza = ctl_read_stanza(NULL);
+	CtlStanzaPlan plan = ctl_plan_stanza(&stanza, &user, false);
+	PgraftRepositoryState state;
+
+	(void) options;
+	ctl_record_repository(connection, &user);
+	ctl_exit_unless(ctl_set_up_stanza(connection, &user, &plan));
+	state = check_member(connection, PG_LOG_WARNING);
+	ctl_exit_unless(state == PGRAFT_REPOSITORY_OK || state == PGRAFT_REPOSITORY_UNCLAIMED);
+}
+
+static int
+run_verify(CtlOptions *options)
+{
+	CtlStanza	stanza = {0};
+	CtlIdentity identity;
+	PgraftStanzaKind kind;
+
+	ctl_exit_unless(ctl_read_identity(options->data_directory, &identity));
+	if (identity.node_id == 0)
+		pg_fatal("the server in \"%s\" is not a member of a cluster", options->data_directory);
+	ctl_read_owner_file(NULL, &stanza);
+
+	/* with these options, pgBackRest has work to do during an outage */
+	if (stanza.error != NULL && ctl_backup_option(NULL, "archive-push-queue-max", NULL) == NULL &&
+		ctl_backup_option(NULL, "repo2-path", NULL) == NULL)
+	{
+		ctl_explain_repository(PG_LOG_ERROR, PGRAFT_REPOSITORY_UNAVAILABLE, &stanza);
+		return CTL_FAILED;
+	}
+	kind = ctl_classify_owner(stanza.owner, ctl_cluster_family(identity.cluster_uid));
+	if (pgraft_repository_state(kind, ctl_guarded_use(identity.directory)) != PGRAFT_REPOSITORY_FOREIGN)
+		return CTL_OK;
+	ctl_explain_repository(PG_LOG_ERROR, PGRAFT_REPOSITORY_FOREIGN, &stanza);
+	return CTL_FAILED;
+}
+
+/* Checks the repository, and prints, reports and returns its state. */
+static PgraftRepositoryState
+check_member(PGconn *connection, enum pg_log_level level_of_doubt)
+{
+	const char *directory = local_directory(connection);
+	CtlRepositoryCheck check = ctl_begin_repository_check(connection, ctl_number_of(ask(connection, "SELECT node_id FROM pg_stat_pgraft")));
+	PgraftRepositoryState state;
+
+	check.stanza = ctl_read_stanza(NULL);
+	state = ctl_judge_repository(&check);
+	if (state == PGRAFT_REPOSITORY_OK)
+		printf("The backup repository belongs to this cluster.\n");
+	else
+		ctl_explain_repository(state == PGRAFT_REPOSITORY_UNCLAIMED ? level_of_doubt : PG_LOG_ERROR, state, &check.stanza);
+	ctl_report_repository(connection, &check, directory);
+	return state;
+}
+
+/* Describes the cluster, with this machine's repository.  Exits unless the server is the local primary. */
+static CtlRepositoryUser
+describe_primary(PGconn *connection)
+{
+	CtlRepositoryUser user = ctl_read_repository_user(connection);
+
+	(void) local_directory(connection);
+	if (ask(connection, "SELECT pgraft_is_primary()")[0] != 't')
+		pg_fatal("this member is not the primary; run the command on the primary's machine");
+	ctl_locate_repository(&user, ctl_repository_location(NULL), is_in_use);
+	return user;
+}
+
+/* Returns the server's data directory.  Exits if PGHOST has led to another machine, which has other mounts. */
+static char *
+local_directory(PGconn *connection)
+{
+	ctl_exit_unless(ctl_check_not_root());
+	if (PQhost(connection)[0] != '/' && !ctl_is_loopback(PQhost(connection)))
+		pg_fatal("this command needs the local member, not the server at \"%s\"", PQhost(connection));
+	return ask(connection, "SHOW data_directory");
+}
+
+static char *
+ask(PGconn *connection, const char *sql)
+{
+	return ctl_value_or_empty(ctl_read(connection, sql, 0, NULL, CTL_OR_EXIT));
+}

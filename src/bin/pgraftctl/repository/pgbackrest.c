@@ -1,0 +1,172 @@
+/*-------------------------------------------------------------------------
+ *
+ * pgbackrest.c
+ *	  Reads and writes the repository through pgBackRest, which knows each kind of storage.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repository/pgbackrest.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "repository/repository.h"
+#include "util/spawn.h"
+
+#define LIMIT_SECONDS 45
+#define FILE_IS_MISSING 1		/* the exit code of "repo-get" */
+#define NO_RESPONSE "The repository does not respond."
+#define ONLY_ERRORS "--log-level-console=off", "--log-level-stderr=error"
+
+static CtlChild run(const char *config, char *const *argv);
+static const char *failure_of(const CtlChild *child);
+static bool is_read_only(const char *config, bool has_stanza);
+static const char *stanza_name(const char *config);
+static char *owner_path(const char *config);
+
+const char *
+ctl_backup_option(const char *config, const char *name, const char *fallback)
+{
+	char	   *variable = psprintf("PGBACKREST_%s", name);
+	const char *file = config != NULL ? config : getenv("PGBACKREST_CONFIG");
+	char	   *rest = pg_strdup(ctl_read_or_empty(file != NULL ? file : CTL_BACKUP_CONFIGURATION));
+	char	   *line;
+
+	for (char *at = variable; *at != '\0'; at++)
+		*at = *at == '-' ? '_' : (char) pg_ascii_toupper((unsigned char) *at);
+	if (getenv(variable) != NULL)
+		return getenv(variable);
+	while ((line = strsep(&rest, "\n")) != NULL)
+	{
+		const char *key = strsep(&line, "=");
+
+		if (line != NULL && strcmp(ctl_trim(key, strlen(key)), name) == 0)
+			return ctl_trim(line, strlen(line));
+	}
+	return fallback;
+}
+
+char *
+ctl_repository_location(const char *config)
+{
+	static const char *const names[] = {
+		"repo1-host", "repo1-sftp-host", "repo1-s3-endpoint", "repo1-s3-bucket", "repo1-gcs-bucket",
+		"repo1-azure-container", "repo1-path"
+	};
+	const char *location = "";
+
+	for (size_t i = 0; i < lengthof(names); i++)
+	{
+		const char *value = ctl_backup_option(config, names[i], NULL);
+
+		if (value != NULL)
+			location = psprintf("%s%s ", location, value);
+	}
+	return psprintf("%s%s", location, stanza_name(config));
+}
+
+CtlStanza
+ctl_read_stanza(const char *config)
+{
+	CtlChild	child = run(config, CTL_WORDS("pgbackrest", "info", "--output=json", "--log-level-console=warn"));
+	CtlStanza	stanza = ctl_parse_stanza(child.text.data);
+
+	stanza.timed_out = child.timed_out;
+	if (child.code != 0)
+		stanza.error = failure_of(&child);
+	if (stanza.error == NULL && stanza.exists)
+		ctl_read_owner_file(config, &stanza);
+	stanza.is_read_only = stanza.error == NULL && is_read_only(config, stanza.exists);
+	return stanza;
+}
+
+CtlStanza
+ctl_silent_stanza(void)
+{
+	CtlStanza	stanza = ctl_parse_stanza("");
+
+	stanza.error = NO_RESPONSE;
+	stanza.timed_out = true;
+	return stanza;
+}
+
+void
+ctl_read_owner_file(const char *config, CtlStanza *stanza)
+{
+	CtlChild	child = run(config, CTL_WORDS("pgbackrest", "repo-get", "--raw", "--ignore-missing", ONLY_ERRORS,
+											  owner_path(config)));
+
+	stanza->timed_out = child.timed_out;
+	stanza->owner = child.code == 0 ? child.text.data : "";
+	if (child.code != 0 && child.code != FILE_IS_MISSING)
+		stanza->error = failure_of(&child);
+}
+
+bool
+ctl_write_owner_file(const char *config, const char *text)
+{
+	CtlChild	child = run(config, CTL_WORDS("sh", "-c", "exec pgbackrest \"$@\" <\"$0\"", ctl_memory_file(text),
+											  "repo-put", "--raw", ONLY_ERRORS, owner_path(config)));
+
+	return child.code == 0 || ctl_fail("could not record the owner of the backup repository: %s", failure_of(&child));
+}
+
+bool
+ctl_change_stanza(const char *command)
+{
+	CtlChild	child = run(NULL, CTL_WORDS("pgbackrest", command, ONLY_ERRORS));
+
+	return child.code == 0 || ctl_fail("command \"pgbackrest %s\" failed: %s", command, failure_of(&child));
+}
+
+/* Runs pgBackRest for our stanza.  As a query, it is abandoned if a hung mount keeps it from dying. */
+static CtlChild
+run(const char *config, char *const *argv)
+{
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .limit = CTL_QUERY, .seconds = LIMIT_SECONDS};
+
+	(void) ctl_run_child(&child, ctl_more_arguments(argv, CTL_WORDS("--stanza", stanza_name(config),
+																	config != NULL ? "--config" : NULL, config)));
+	return child;
+}
+
+static const char *
+failure_of(const CtlChild *child)
+{
+	return child->timed_out ? NO_RESPONSE : ctl_trim(child->text.data, child->text.len);
+}
+
+/* Returns true for a local directory in which we cannot write to the stanza, or create it. */
+static bool
+is_read_only(const char *config, bool has_stanza)
+{
+	const char *path = ctl_backup_option(config, "repo1-path", NULL);
+	const char *type = ctl_backup_option(config, "repo1-type", "posix");
+
+	if (path == NULL || (strcmp(type, "posix") != 0 && strcmp(type, "cifs") != 0) ||
+		ctl_backup_option(config, "repo1-host", NULL) != NULL)
+		return false;
+	if (has_stanza)
+		return access(psprintf("%s/archive/%s", path, stanza_name(config)), W_OK) != 0 ||
+			access(psprintf("%s/backup/%s", path, stanza_name(config)), W_OK) != 0;
+	while (path[0] == '/' && access(path, F_OK) != 0 && errno == ENOENT)
+		path = ctl_parent(path);
+	return access(path, W_OK | X_OK) != 0;
+}
+
+static const char *
+stanza_name(const char *config)
+{
+	return ctl_backup_option(config, "stanza", "main");
+}
+
+/* Returns the path of the owner file.  It lies inside the stanza, so that it moves and disappears with that. */
+static char *
+owner_path(const char *config)
+{
+	return psprintf("backup/%s/pgraft.owner", stanza_name(config));
+}

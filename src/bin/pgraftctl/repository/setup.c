@@ -1,0 +1,77 @@
+/*-------------------------------------------------------------------------
+ *
+ * setup.c
+ *	  Creates, claims and upgrades the stanza.  No other code does.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repository/setup.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "repository/repository.h"
+
+static const char *plan_owner(const CtlStanza *stanza, const CtlRepositoryUser *user, PgraftRepositoryAction action);
+
+void
+ctl_locate_repository(CtlRepositoryUser *user, const char *location, bool is_in_use)
+{
+	if (user->location[0] == '\0')
+		user->use = is_in_use ? PGRAFT_USE_LEGACY : PGRAFT_USE_NEW;
+	else if (user->use != PGRAFT_USE_NEW && strcmp(user->location, location) != 0)
+		user->use = PGRAFT_USE_MOVED;
+	user->location = location;
+}
+
+CtlStanzaPlan
+ctl_plan_stanza(const CtlStanza *stanza, const CtlRepositoryUser *user, bool is_forced)
+{
+	PgraftRepositoryAction action = is_forced ? PGRAFT_REPOSITORY_CLAIM :
+		pgraft_repository_action(ctl_classify_stanza(stanza, user), user->use, ctl_succeeds_owner(stanza, user));
+	CtlStanzaPlan plan = {.owner = plan_owner(stanza, user, action)};
+
+	if (plan.owner == NULL)
+		return plan;
+	plan.writes_owner = strcmp(plan.owner, stanza->owner) != 0;
+	plan.creates = !stanza->exists || stanza->is_incomplete;
+
+	/* an upgrade would stop the archiving of any other owner */
+	plan.upgrades = stanza->exists && ctl_classify_owner(plan.owner, user->family) == PGRAFT_STANZA_OURS &&
+		!ctl_stanza_is_current(stanza, user);
+	return plan;
+}
+
+/* Returns the owner file that results from an action, or NULL if the repository is left alone. */
+static const char *
+plan_owner(const CtlStanza *stanza, const CtlRepositoryUser *user, PgraftRepositoryAction action)
+{
+	const char *id = ctl_repository_field(stanza->owner, "id");
+	const char *owners = ctl_repository_field(stanza->owner, "owners");
+
+	if (action == PGRAFT_REPOSITORY_CLAIM)
+		return ctl_format_owner(user, "", user->family, false);
+	if (action == PGRAFT_REPOSITORY_PRESUME)
+		return ctl_format_owner(user, id, psprintf("%s%s%s", owners, owners[0] != '\0' ? "," : "", user->family), true);
+	if (action == PGRAFT_REPOSITORY_KEEP && !ctl_is_other_repository(stanza, user))
+		return ctl_format_owner(user, id, owners, strcmp(ctl_repository_field(stanza->owner, "presumed"), "on") == 0);
+	return NULL;
+}
+
+/* The record comes last, so that the next run completes an interrupted one. */
+bool
+ctl_set_up_stanza(PGconn *primary, CtlRepositoryUser *user, const CtlStanzaPlan *plan)
+{
+	if (plan->owner == NULL)
+		return true;
+	if ((plan->upgrades && !ctl_change_stanza("stanza-upgrade")) ||
+		(plan->creates && !ctl_change_stanza("stanza-create")) ||
+		(plan->writes_owner && !ctl_write_owner_file(NULL, plan->owner)))
+		return false;
+	user->use = PGRAFT_USE_OWNER;
+	user->repository_id = ctl_repository_field(plan->owner, "id");
+	ctl_record_repository(primary, user);
+	return true;
+}

@@ -1,0 +1,108 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_ctl_repository.c
+ *	  What the setup and the check make of each state of a backup repository.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  test/unit/test_ctl_repository.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "repository/repository.h"
+#include "tap.h"
+
+#define is_text(got, wanted, name) ok(strcmp(got, wanted) == 0, "%s: %s", name, got)
+
+#define DB(id, system, version) "{\"id\":" #id ",\"repo-key\":1,\"system-id\":" #system ",\"version\":\"" #version "\"}"
+#define OF(id) "\"database\":{\"id\":" #id ",\"repo-key\":1}"
+#define BACKUP(id) "{\"annotation\":{\"a/b\":\"c\"}," OF(id) ",\"label\":\"F\"}"
+#define INFO(backups, databases, code) \
+	"[{\"archive\":[{" OF(1) ",\"id\":\"15-1\",\"max\":\"0A\"}],\"backup\":[" backups "],\"db\":[" databases "]," \
+	"\"repo\":[{\"key\":1,\"status\":{\"code\":" #code ",\"message\":\"why\"}}],\"status\":{\"code\":4}}]\n"
+#define IN_USE INFO(BACKUP(1), DB(1, 77, 17), 0)
+#define OLDER INFO(BACKUP(1), DB(1, 55, 15), 0)
+#define UNRELATED INFO(BACKUP(1), DB(1, 55, 17), 0)
+#define OWNER(name, addresses, owners, presumed) \
+	"id = 'i'\ncluster = " name "\naddresses = '" addresses "'\nowners = '" owners "'\npresumed = " presumed "\n"
+
+static const CtlRepositoryUser shop = {"shop", "aa", "h1,h2", "77", 17, PGRAFT_USE_NEW, "/b", "i"};
+
+static void
+test_info(void)
+{
+	const char *text = INFO(BACKUP(1), DB(1, 55, 15) "," DB(2, 77, 17), 0);
+	CtlStanza	stanza = ctl_parse_stanza(text);
+	bool		all_fail = true;
+
+	ok(stanza.error == NULL && stanza.has_backup && !stanza.has_current_backup && ctl_stanza_is_current(&stanza, &shop),
+	   "a backup from before an upgrade is not current");
+	is_text(stanza.archive_end, "0001-0A", "the end of the archive includes its database");
+	ok(ctl_parse_stanza(IN_USE).has_current_backup, "a backup of the newest database is current");
+	is_text(ctl_parse_stanza("WARN: option\n" IN_USE).warning, "WARN: option", "a warning is kept apart");
+	for (size_t length = 0; length < strlen(text) - strlen("]\n"); length++)
+		all_fail &= ctl_parse_stanza(pnstrdup(text, length)).error != NULL;
+	ok(all_fail, "truncated output is an error");
+}
+
+/* Returns the state after a setup, with "+" if that creates the stanza, and "^" if it upgrades it. */
+static char *
+set_up(const char *info, const char *owner, PgraftRepositoryUse use)
+{
+	CtlRepositoryCheck check = {.user = shop, .stanza = ctl_parse_stanza(info)};
+	CtlStanzaPlan plan;
+
+	check.user.use = use;
+	check.stanza.owner = owner;
+	plan = ctl_plan_stanza(&check.stanza, &check.user, false);
+	check.stanza.exists |= plan.creates;
+	check.stanza.owner = plan.writes_owner ? plan.owner : owner;
+	return psprintf("%s%s", pgraft_repository_states[ctl_judge_repository(&check)], plan.creates ? "+" : plan.upgrades ? "^" : "");
+}
+
+static void
+test_setup(void)
+{
+	/* the results are for a cluster that is new, moved, legacy, and an owner */
+	static const char *const rows[][4] = {
+		{"an error", INFO("", "", 99), "", "unavailable unavailable unavailable unavailable"},
+		{"no stanza", INFO("", "", 1), "", "ok+ ok+ missing missing"},
+		{"an interrupted setup", INFO("", DB(1, 77, 17), 2), "", "ok ok ok differs"},
+		{"no owner", IN_USE, "", "unclaimed unclaimed ok differs"},
+		{"no owner, and an older version", OLDER, "", "unclaimed unclaimed ok^ differs"},
+		{"no owner, and another database", UNRELATED, "", "foreign foreign foreign foreign"},
+		{"our stanza", IN_USE, OWNER("shop", "h9", "aa", "off"), "ok ok ok ok"},
+		{"our stanza of an older version", OLDER, OWNER("shop", "h1", "aa", "off"), "ok^ ok^ ok^ ok^"},
+		{"an earlier stanza of ours", IN_USE, OWNER("shop", "h1", "aa", "off") "id = j\n", "ok ok ok differs"},
+		{"a shared stanza", OLDER, OWNER("shop", "h1", "bb,aa", "on"), "unclaimed unclaimed unclaimed unclaimed"},
+		{"a presumed owner", IN_USE, OWNER("test", "h9", "bb", "on"), "foreign foreign unclaimed foreign"},
+		{"a predecessor", IN_USE, OWNER("shop", "h3,h2,h1", "bb", "off"), "ok foreign foreign foreign"},
+		{"a reservation", IN_USE, OWNER("shop", "h1,h2", "", "off"), "ok foreign foreign foreign"},
+		{"another name", IN_USE, OWNER("test", "h1,h2", "bb", "off"), "foreign foreign foreign foreign"},
+		{"another address", IN_USE, OWNER("shop", "h1,h22", "bb", "off"), "foreign foreign foreign foreign"},
+		{"another database", OLDER, OWNER("shop", "h1,h2", "bb", "off"), "foreign foreign foreign foreign"},
+		{"a damaged owner file", IN_USE, "own", "foreign foreign foreign foreign"}
+	};
+
+	for (size_t i = 0; i < lengthof(rows); i++)
+	{
+		const char *results = "";
+
+		for (int use = 0; use < PGRAFT_N_USES; use++)
+			results = psprintf("%s %s", results, set_up(rows[i][1], rows[i][2], use));
+		is_text(results + 1, rows[i][3], psprintf("the setup finds %s", rows[i][0]));
+	}
+}
+
+int
+main(int argc, char **argv)
+{
+	(void) argc;
+	pg_logging_init(argv[0]);
+	test_info();
+	test_setup();
+	return tap_done();
+}
