@@ -31,7 +31,6 @@ extern const CtlCommand ctl_cmd_apply;
 #define CTL_SHARED_ITEMS "settings, rules and roles"
 #define CTL_FIRST_BACKUP "first backup"
 
-#define CTL_CURRENT_BUNDLE_HINT "Run \"pgraftctl bundle\" with the cluster's current file and secrets directory."
 #define CTL_LOGIN_HINT "If they refuse the login, use current bundles, and apply the primary's first."
 #define CTL_JOURNAL_HINT "\"journalctl -u " CTL_MEMBER_UNIT "\" shows this member's log."
 
@@ -165,7 +164,7 @@ extern bool ctl_apply_component(const CtlApply *apply, CtlComponent component);
 /* Checks that this is root on Debian or Ubuntu with systemd and pgraft's packages. */
 extern bool ctl_check_platform(void);
 
-/* Checks programs, ports, files and the earlier bundle, and plans the files.  Reports all findings. */
+/* Checks programs, ports, files and certificates, and plans the files.  Reports all findings. */
 extern bool ctl_check_machine(CtlApply *apply);
 
 /* ---- primary.c ---- */
@@ -267,6 +266,11 @@ extern bool ctl_needs_restart(PGconn *primary);
 
 /* Restarts those members, one at a time.  Closes the connection. */
 extern bool ctl_restart_pending(const CtlApply *apply, PGconn *primary);
+
+/* ---- bundle_age.c ---- */
+
+/* Checks that the bundle may follow those of this machine and of the cluster.  The primary may be NULL. */
+extern bool ctl_check_bundle_age(const CtlApply *apply, PGconn *primary);
 
 /* ---- shared_state.c ---- */
 

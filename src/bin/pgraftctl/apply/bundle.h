@@ -163,9 +163,17 @@ typedef enum CtlAge
 	CTL_NEWER,
 	CTL_CURRENT,
 	CTL_OLDER,
-	CTL_DIVERGED,				/* the same number for other contents */
+	CTL_DIVERGED,				/* from another copy of the directory */
 	CTL_UNRELATED				/* from another secrets directory */
 } CtlAge;
+
+/* Whose record keeps a bundle from being applied. */
+typedef enum CtlObjection
+{
+	CTL_NO_OBJECTION,
+	CTL_CLUSTER_OBJECTS,
+	CTL_MACHINE_OBJECTS
+} CtlObjection;
 
 /* Returns the SHA-256 digest of a text, in hexadecimal. */
 extern char *ctl_digest(const char *text);
@@ -184,6 +192,9 @@ extern char *ctl_next_manifest(const char *old, const CtlSpec *spec, const char 
 
 /* Compares a manifest with the applied one, which may be "". */
 extern CtlAge ctl_compare_manifests(const char *manifest, const char *applied);
+
+/* Decides whether a bundle may follow the applied manifests.  Each is "" if it is absent or unknown. */
+extern CtlObjection ctl_find_objection(const CtlBundle *bundle, const char *of_machine, const char *of_cluster);
 
 /* Returns why a manifest cannot follow the applied one.  `owner` has that, for example "the cluster". */
 extern const char *ctl_describe_age(const char *manifest, const char *applied, const char *owner);

@@ -38,7 +38,6 @@ static bool has_own_backup_options(const char *path);
 static bool has_own_pgbouncer(void);
 static void check_certificate(const CtlApply *apply);
 static void take_text(PgraftTlsText *text, const char *name, const char *data);
-static void check_earlier_bundle(const char *manifest);
 
 static int	n_findings = 0;
 
@@ -69,8 +68,6 @@ ctl_check_machine(CtlApply *apply)
 	check_ports(apply);
 	check_files(apply);
 	check_certificate(apply);
-	if (apply->facts->database != CTL_DATABASE_UNUSED)
-		check_earlier_bundle(apply->bundle.parts[CTL_PART_MANIFEST]);
 	return n_findings == 0;
 }
 
@@ -293,14 +290,4 @@ take_text(PgraftTlsText *text, const char *name, const char *data)
 	text->path = name;
 	text->data = unconstify(char *, data);
 	text->length = strlen(data);
-}
-
-static void
-check_earlier_bundle(const char *manifest)
-{
-	const char *applied = ctl_read_or_empty(CTL_APPLIED_MANIFEST);
-	CtlAge		age = ctl_compare_manifests(manifest, applied);
-
-	if (age != CTL_NEWER && age != CTL_CURRENT)
-		refuse(ctl_describe_age(manifest, applied, "this machine"), CTL_CURRENT_BUNDLE_HINT);
 }

@@ -5,6 +5,7 @@
  *
  * The secrets directory, each bundle, each machine and the store have a manifest, in the syntax of
  * postgresql.conf.  The lists "members" and "settings" only grow, and a member's id is its position.
+ * "history" has the serial number and a fingerprint of each predecessor.  Release 1.4 neither writes nor keeps it.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,6 +21,9 @@
 #include "apply/bundle.h"
 #include "datadir/datadir.h"
 
+static const char *next_history(const char *old, bool has_changed);
+static bool may_descend_from(const char *later, const char *earlier);
+static char *history_entry(const char *manifest);
 static char *repository_of(const CtlSpec *spec);
 static unsigned int serial_of(const char *manifest);
 static const char *all_members(const CtlSpec *spec, const char *manifest);
@@ -68,22 +72,35 @@ ctl_next_manifest(const char *old, const CtlSpec *spec, const char *secrets)
 	PQExpBuffer contents = createPQExpBuffer();
 	const char *machines = "";
 	const char *digest;
+	bool		has_changed;
 
 	appendPQExpBufferStr(contents, secrets);
 	for (int i = 0; i < spec->n_entries; i++)
 		appendPQExpBufferStr(contents, ctl_conf_entry(spec->entries[i].key, spec->entries[i].value));
 	digest = ctl_digest(contents->data);
+	has_changed = strcmp(digest, ctl_manifest_field(old, "digest")) != 0;
 	for (int i = 0; i < settings.n; i++)
 		names = with_item(names, settings.names[i]);
 	for (int i = 0; i < spec->n_machines; i++)
 		machines = with_item(machines, psprintf("%s=%s", spec->machines[i].name, spec->machines[i].address));
 	return psprintf("# Written by \"pgraftctl bundle\".\n"
 					"cluster = '%s'\norigin = '%s'\nserial = %u\ndigest = '%s'\nmembers = '%s'\nsettings = '%s'\nmachines = '%s'\n"
-					"repository = '%s'\n",
+					"repository = '%s'\n%s",
 					ctl_spec_get(spec, "cluster"),
 					old[0] != '\0' ? ctl_manifest_field(old, "origin") : ctl_random_password(),
-					serial_of(old) + (strcmp(digest, ctl_manifest_field(old, "digest")) != 0),
-					digest, all_members(spec, old), names, machines, repository_of(spec));
+					serial_of(old) + has_changed,
+					digest, all_members(spec, old), names, machines, repository_of(spec), next_history(old, has_changed));
+}
+
+/* Returns the line "history" of the manifest that follows `old`, or "" if that list is empty. */
+static const char *
+next_history(const char *old, bool has_changed)
+{
+	const char *history = ctl_manifest_field(old, "history");
+
+	if (has_changed && old[0] != '\0')
+		history = with_item(history, history_entry(old));
+	return history[0] != '\0' ? ctl_conf_entry("history", history) : "";
 }
 
 CtlAge
@@ -93,10 +110,52 @@ ctl_compare_manifests(const char *manifest, const char *applied)
 		return CTL_NEWER;
 	if (strcmp(ctl_manifest_field(manifest, "origin"), ctl_manifest_field(applied, "origin")) != 0)
 		return CTL_UNRELATED;
-	if (serial_of(manifest) != serial_of(applied))
-		return serial_of(manifest) > serial_of(applied) ? CTL_NEWER : CTL_OLDER;
+	if (serial_of(manifest) > serial_of(applied))
+		return may_descend_from(manifest, applied) ? CTL_NEWER : CTL_DIVERGED;
+	if (serial_of(manifest) < serial_of(applied))
+		return may_descend_from(applied, manifest) ? CTL_OLDER : CTL_DIVERGED;
 	return strcmp(ctl_manifest_field(manifest, "digest"), ctl_manifest_field(applied, "digest")) == 0 ?
 		CTL_CURRENT : CTL_DIVERGED;
+}
+
+/* Returns false if the later manifest records another predecessor with the earlier one's serial number. */
+static bool
+may_descend_from(const char *later, const char *earlier)
+{
+	for (char **entry = ctl_split_list(ctl_manifest_field(later, "history")); *entry != NULL; entry++)
+		if (strtoul(*entry, NULL, 10) == serial_of(earlier))
+			return strcmp(*entry, history_entry(earlier)) == 0;
+	return true;
+}
+
+/* Returns "SERIAL:FINGERPRINT". */
+static char *
+history_entry(const char *manifest)
+{
+	return psprintf("%u:%.12s", serial_of(manifest), ctl_manifest_field(manifest, "digest"));
+}
+
+/*
+ * The cluster's record decides between two copies of the secrets directory.  Otherwise a machine that has
+ * accepted a stale bundle during an outage would refuse all current ones.
+ */
+CtlObjection
+ctl_find_objection(const CtlBundle *bundle, const char *of_machine, const char *of_cluster)
+{
+	const char *manifest = bundle->parts[CTL_PART_MANIFEST];
+	CtlAge		in_cluster = ctl_compare_manifests(manifest, of_cluster);
+	CtlAge		on_machine = ctl_compare_manifests(manifest, of_machine);
+
+	/* an old bundle may rebuild a member that archives to the same place */
+	bool		may_rebuild = in_cluster == CTL_OLDER && ctl_manifest_lists(of_cluster, bundle->self) &&
+		strcmp(ctl_manifest_field(manifest, "repository"), ctl_manifest_field(of_cluster, "repository")) == 0;
+
+	if (in_cluster != CTL_NEWER && in_cluster != CTL_CURRENT && !may_rebuild)
+		return CTL_CLUSTER_OBJECTS;
+	if (on_machine == CTL_NEWER || on_machine == CTL_CURRENT ||
+		(!may_rebuild && ctl_compare_manifests(of_machine, of_cluster) == CTL_DIVERGED))
+		return CTL_NO_OBJECTION;
+	return CTL_MACHINE_OBJECTS;
 }
 
 const char *
@@ -107,7 +166,8 @@ ctl_describe_age(const char *manifest, const char *applied, const char *owner)
 	if (age == CTL_UNRELATED)
 		return psprintf("%s was set up from another secrets directory", owner);
 	if (age == CTL_DIVERGED)
-		return psprintf("%s has another bundle with the serial number %u, from a copy of the secrets directory", owner, serial_of(applied));
+		return psprintf("the bundle is from a stale copy of the secrets directory: %s has the serial number %u from another copy",
+						owner, serial_of(applied));
 	return psprintf("the bundle is outdated: its serial number is %u, but %s has %u", serial_of(manifest), owner, serial_of(applied));
 }
 

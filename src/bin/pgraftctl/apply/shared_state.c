@@ -23,7 +23,6 @@
 #define DUMP_ITEM "restored keys, settings and rules"
 
 static bool check_bundle(const CtlApply *apply, PGconn *primary);
-static bool check_age(const CtlApply *apply, PGconn *primary);
 static bool check_fixed(const CtlSpec *spec, const char *key, const char *present);
 static PGconn *restart_if_needed(const CtlApply *apply, PGconn *primary);
 static PGconn *load_dump(const CtlApply *apply, PGconn *primary);
@@ -46,7 +45,9 @@ ctl_check_cluster(const CtlApply *apply)
 	apply->facts->has_primary = primary != NULL;
 	if (primary != NULL && apply->facts->database == CTL_DATABASE_FOUNDING && !ctl_is_local(apply, primary))
 		return ctl_fail("this machine has begun to create the cluster, but %s is already its primary; rebuild this machine", PQhost(primary));
-	return primary == NULL || (check_bundle(apply, primary) && check_rules(apply, primary));
+	if (primary == NULL)
+		return ctl_check_bundle_age(apply, NULL);
+	return check_bundle(apply, primary) && check_rules(apply, primary);
 }
 
 /* Reports all reasons why the bundle does not fit the cluster. */
@@ -55,7 +56,7 @@ check_bundle(const CtlApply *apply, PGconn *primary)
 {
 	const CtlSpec *spec = apply->bundle.spec;
 	CtlSettings settings = ctl_spec_section(spec, "settings.");
-	bool		fits = check_age(apply, primary);
+	bool		fits = ctl_check_bundle_age(apply, primary);
 
 	if (PQserverVersion(primary) / 10000 != PG_MAJORVERSION_NUM)
 		fits = ctl_fail("the cluster runs PostgreSQL %d, but this machine has PostgreSQL " PG_MAJORVERSION,
@@ -68,30 +69,6 @@ check_bundle(const CtlApply *apply, PGconn *primary)
 	(void) postpone_unloaded(spec, primary, &settings);
 	fits &= settings.n == 0 || ctl_check_settings(primary, &settings, NULL) == CTL_OK;
 	return fits;
-}
-
-/* An old bundle may rebuild a member's machine if it archives to the same place, but changes nothing else. */
-static bool
-check_age(const CtlApply *apply, PGconn *primary)
-{
-	const char *manifest = apply->bundle.parts[CTL_PART_MANIFEST];
-	const char *applied = ctl_stored(primary, CTL_MANIFEST_KEY);
-	CtlAge		age = ctl_compare_manifests(manifest, applied);
-
-	apply->facts->is_outdated = age == CTL_OLDER;
-	if (applied[0] == '\0' && apply->facts->database != CTL_DATABASE_MEMBER && !ctl_is_local(apply, primary))
-	{
-		pg_log_error("the running cluster has no record of a bundle, so it is left alone");
-		pg_log_error_hint("If it was set up manually, use \"pgraftctl join\".  Otherwise apply the primary's bundle first.");
-		return false;
-	}
-	if (age == CTL_NEWER || age == CTL_CURRENT ||
-		(age == CTL_OLDER && ctl_manifest_lists(applied, apply->bundle.self) &&
-		 strcmp(ctl_manifest_field(manifest, "repository"), ctl_manifest_field(applied, "repository")) == 0))
-		return true;
-	pg_log_error("%s", ctl_describe_age(manifest, applied, "the cluster"));
-	pg_log_error_hint(CTL_CURRENT_BUNDLE_HINT);
-	return false;
 }
 
 /* Checks a key that takes effect only when the cluster is created. */
