@@ -66,6 +66,8 @@ static bool move_wal_up(const char *data_directory, const char *copy);
 static bool can_restore_beside(const char *data_directory);
 static bool give_up_data(const char *data_directory);
 static bool take_restored_wal(const char *data_directory, const char *copy);
+static bool stage_wal(const char *data_directory, const char *copy);
+static bool move_wal_across(const char *from, const char *to);
 static bool uses_directory(const char *copy, const char *directory);
 static bool remove_control_file(const char *data_directory);
 static bool has_outdated_copy(const char *data_directory);
@@ -117,13 +119,30 @@ ctl_half_copy(const char *data_directory)
 bool
 ctl_accept_copy(const char *data_directory, const char *consensus_directory)
 {
-	if (!ctl_write_auto(psprintf("%s/" HALF, data_directory)))
+	if (!stage_wal(data_directory, ctl_half_copy(data_directory)) ||
+		!ctl_write_auto(psprintf("%s/" HALF, data_directory)))
 		return false;
 
 	/* by that list it would be taken for a copy if it is in a new directory */
 	(void) unlink(psprintf("%s/" HALF "/" PGRAFT_DATA_ENDPOINTS_FILE, data_directory));
 	return rename_copy(data_directory, HALF, WHOLE) && remove_control_file(data_directory) &&
 		ctl_finish_copy(data_directory, consensus_directory);
+}
+
+/* Moves the WAL that initdb has left inside a copy to the disk of the member's pg_wal, if that exists. */
+static bool
+stage_wal(const char *data_directory, const char *copy)
+{
+	const char *link = ctl_paths(copy)->wal;
+	const char *part = psprintf("%s/pg_wal/" PART, data_directory);
+
+	if (!exists(data_directory, "pg_wal") || ctl_read_link(link) != NULL)
+		return true;
+	if (!ctl_make_directory(part, pg_dir_create_mode) || !move_wal_across(link, part) || !ctl_sync_tree(part))
+		return false;
+	if (symlink(part, link) != 0)
+		return ctl_fail("could not create symbolic link \"%s\": %m", link);
+	return fsync_parent_path(part) == 0 && fsync_fname(copy, true) == 0;
 }
 
 /* Makes sure that the old data never starts again.  Returns false after an error message. */
@@ -186,7 +205,9 @@ ctl_is_free(const char *data_directory)
 	bool		empty = true;
 
 	for (char **name = names; *name != NULL; name++)
-		empty = empty && (strcmp(*name, "lost+found") == 0 || strncmp(*name, "pgsql_tmp.", 10) == 0);
+		empty = empty && (strcmp(*name, "lost+found") == 0 || strncmp(*name, "pgsql_tmp.", 10) == 0 ||
+						  (strcmp(*name, "pg_wal") == 0 && exists(data_directory, "pg_wal/.") &&
+						   ctl_is_free(psprintf("%s/pg_wal", data_directory))));
 	ctl_free_list(names);
 	return empty;
 }
@@ -334,7 +355,7 @@ give_up_data(const char *data_directory)
 
 	if (!ctl_mark_repair_begun(data_directory) || !remove_control_file(data_directory))
 		return false;
-	ctl_empty_directory(paths->wal, NULL);
+	ctl_empty_disk(paths->wal, NULL);
 	return true;
 }
 
@@ -367,15 +388,36 @@ ctl_turn_into_copy(const char *data_directory)
 static bool
 take_restored_wal(const char *data_directory, const char *copy)
 {
-	const char *own = ctl_paths(data_directory)->wal;
-	const char *restored = ctl_paths(copy)->wal;
-	char	   *argv[] = {"cp", "-R", "--reflink=auto", "--", psprintf("%s/.", restored), unconstify(char *, own), NULL};
+	return move_wal_across(ctl_paths(copy)->wal, ctl_paths(data_directory)->wal) &&
+		move_wal_down(data_directory, copy);
+}
 
-	if (!ctl_directory_is_empty(restored) && !ctl_is_same_file(restored, own) &&
-		ctl_run(argv, CTL_LONG_WORK) != 0)
-		return ctl_fail("could not copy \"%s\" to \"%s\"", restored, own);
-	(void) ctl_remove_tree(restored);
-	return move_wal_down(data_directory, copy);
+/* Copies WAL into a directory on any disk, and removes `from`.  Returns false after an error message. */
+static bool
+move_wal_across(const char *from, const char *to)
+{
+	char	   *argv[] = {"cp", "-R", "--reflink=auto", "--", psprintf("%s/.", from), unconstify(char *, to), NULL};
+
+	if (!ctl_directory_is_empty(from) && !ctl_is_same_file(from, to) && ctl_run(argv, CTL_LONG_WORK) != 0)
+		return ctl_fail("could not copy \"%s\" to \"%s\"", from, to);
+	(void) ctl_remove_tree(from);
+	return true;
+}
+
+bool
+ctl_move_backup_up(const char *data_directory)
+{
+	const CtlPaths *copy = ctl_paths(ctl_half_copy(data_directory));
+	char	   *settings = ctl_read_or_empty(copy->auto_conf);
+	char	   *at;
+
+	/* backup tools write their target directory into restore_command */
+	while ((at = strstr(settings, "/" HALF)) != NULL)
+		settings = psprintf("%.*s%s", (int) (at - settings), settings, at + strlen("/" HALF));
+	(void) ctl_remove_tree(psprintf("%s/lost+found", copy->directory));
+	return (settings[0] == '\0' || ctl_replace_file(copy->auto_conf, settings)) &&
+		(!exists(data_directory, "pg_wal") || move_wal_across(copy->wal, ctl_paths(data_directory)->wal)) &&
+		ctl_move_contents(copy->directory, data_directory);
 }
 
 /* Returns whether a restored backup has a tablespace there, by a link or by its tablespace_map. */
@@ -462,7 +504,7 @@ remove_data(const char *data_directory, const char *log_directory)
 	if (exists(data_directory, "global"))
 		(void) fsync_fname(psprintf("%s/global", data_directory), true);
 	remove_tablespaces(ctl_paths(data_directory)->tablespaces);
-	ctl_empty_directory(ctl_paths(data_directory)->wal, PART);
+	ctl_empty_disk(ctl_paths(data_directory)->wal, PART);
 	names = ctl_list_directory(data_directory);
 	for (char **name = names; *name != NULL; name++)
 		if (ctl_is_data(*name, log_directory) && strcmp(*name, "PG_VERSION") != 0 &&

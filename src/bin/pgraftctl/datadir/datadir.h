@@ -470,10 +470,16 @@ extern bool ctl_begin_restore(const char *data_directory, bool is_delta);
  */
 extern bool ctl_turn_into_copy(const char *data_directory);
 
+/*
+ * Moves all of a backup from ctl_half_copy() into a free data directory.  The caller must discard what an
+ * interruption leaves.  Returns false after an error message.
+ */
+extern bool ctl_move_backup_up(const char *data_directory);
+
 /* Returns true if the directory has a database, or a copy that ctl_finish_copy() completes. */
 extern bool ctl_has_data(const char *data_directory);
 
-/* Returns true if the directory is missing, or has only lost+found and temporary files. */
+/* Returns true if the directory is missing, or has only lost+found, temporary files and such a pg_wal. */
 extern bool ctl_is_free(const char *data_directory);
 
 /* ---- staged_dump.c ---- */

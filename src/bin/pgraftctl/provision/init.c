@@ -451,7 +451,7 @@ make_cluster_directory(const CtlOptions *options, const NewDatabase *database)
 	return run_initdb(options, database, half) &&
 		ctl_admit_clients(ctl_member_spec(options), half, ctl_superuser(options)) &&
 		ctl_add_settings(psprintf("%s/postgresql.conf", half),
-						 psprintf("max_wal_size = %dMB", largest_wal(half))) &&
+						 psprintf("max_wal_size = %dMB", largest_wal(directory))) &&
 		ctl_accept_copy(directory, consensus_directory) &&
 		chmod(directory, PG_DIR_MODE_OWNER) == 0;
 }
@@ -520,7 +520,7 @@ largest_wal(const char *data_directory)
 {
 	uint64		bytes;
 
-	if (!ctl_free_space(data_directory, &bytes))
+	if (!ctl_free_space(ctl_paths(data_directory)->wal, &bytes) && !ctl_free_space(data_directory, &bytes))
 		return DEFAULT_WAL_MB;
 	return (int) Min(Max(bytes / 8 / MEGABYTE, LEAST_WAL_MB), DEFAULT_WAL_MB);
 }

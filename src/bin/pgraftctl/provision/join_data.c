@@ -6,7 +6,8 @@
  *
  * The command of --with (repair/backup.c) works in the data directory itself, because backup tools write
  * its path into the settings that they restore.  So the file DIR.filling says that what is there may be half
- * a restore.  The next call removes it.
+ * a restore.  The next call removes it.  But they refuse a directory that has the link to a WAL disk or
+ * lost+found, so then the command fills a subdirectory.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -29,6 +30,9 @@
 #include "repair/repair.h"
 #include "server/server.h"
 #include "util/spawn.h"
+
+/* In DIR.filling: pg_wal was there before the restore. */
+#define OWN_WAL "pg_wal"
 
 static bool make_extension(PGconn *connection);
 static bool fill_data_directory(CtlJoin *join);
@@ -249,13 +253,20 @@ void
 ctl_discard_half_restore(const char *data_directory)
 {
 	char	  **names;
+	bool		keeps_wal;
 
 	if (!ctl_has_half_restore(data_directory) || ctl_server_is_running(data_directory))
 		return;
 	pg_log_info("removing what an unfinished restore has left in \"%s\"", data_directory);
+
+	/* a link that the backup has brought may lead to another server's WAL */
+	keeps_wal = ctl_has_line(ctl_read_or_empty(psprintf(CTL_FILLING, data_directory)), OWN_WAL);
+	if (keeps_wal)
+		ctl_empty_disk(ctl_paths(data_directory)->wal, NULL);
 	names = ctl_list_directory(data_directory);
 	for (char **name = names; *name != NULL; name++)
-		if (strcmp(*name, "lost+found") != 0 && strncmp(*name, PGRAFT_OWN_INSIDE, strlen(PGRAFT_OWN_INSIDE)) != 0)
+		if (strcmp(*name, "lost+found") != 0 && !(keeps_wal && strcmp(*name, "pg_wal") == 0) &&
+			strncmp(*name, PGRAFT_OWN_INSIDE, strlen(PGRAFT_OWN_INSIDE)) != 0)
 			(void) ctl_remove_tree(psprintf("%s/%s", data_directory, *name));
 	ctl_free_list(names);
 	(void) unlink(psprintf(CTL_FILLING, data_directory));
@@ -288,12 +299,23 @@ bool
 ctl_run_restore(const CtlOptions *options, const char *conninfo)
 {
 	const char *directory = options->data_directory;
+	const char *target = directory;
+	bool		has_wal = ctl_exists(directory, "pg_wal");
 
 	if (!ctl_is_free(directory))
 		return ctl_fail("directory \"%s\" is not empty", directory);
-	if (!ctl_write_file(psprintf(CTL_FILLING, directory), "", 0600))
+	if (!ctl_write_file(psprintf(CTL_FILLING, directory), has_wal ? OWN_WAL "\n" : "", 0600))
 		return false;
-	return ctl_run_backup_command(ctl_copy_options(options), directory, conninfo) ||
+
+	/* only a command that also serves repairs is known to honor PGDATA */
+	if (has_wal || (options->falls_back && ctl_exists(directory, "lost+found")))
+	{
+		ctl_discard_copy(directory, NULL);
+		target = ctl_half_copy(directory);
+	}
+	return ((target == directory || ctl_make_directory(target, pg_dir_create_mode)) &&
+			ctl_run_backup_command(ctl_copy_options(options), target, conninfo) &&
+			(target == directory || ctl_move_backup_up(directory))) ||
 		ctl_end_restore(directory, false);
 }
 

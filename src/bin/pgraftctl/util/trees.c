@@ -91,6 +91,17 @@ ctl_empty_directory(const char *path, const char *except)
 	ctl_free_list(names);
 }
 
+void
+ctl_empty_disk(const char *path, const char *except)
+{
+	char	  **names = ctl_list_directory(path);
+
+	for (char **name = names; *name != NULL; name++)
+		if (strcmp(*name, "lost+found") != 0 && (except == NULL || strcmp(*name, except) != 0))
+			(void) ctl_remove_tree(psprintf("%s/%s", path, *name));
+	ctl_free_list(names);
+}
+
 bool
 ctl_move_tree(const char *from, const char *to)
 {

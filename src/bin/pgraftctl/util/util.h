@@ -291,6 +291,9 @@ extern bool ctl_remove_tree(const char *path);
 /* Removes all entries of a directory but `except`, which may be NULL.  Failures are ignored. */
 extern void ctl_empty_directory(const char *path, const char *except);
 
+/* The same for a directory that may be a mount point, where lost+found stays. */
+extern void ctl_empty_disk(const char *path, const char *except);
+
 /*
  * Renames a file or a tree, or merges it into a directory that is in the way.  Can be repeated after an
  * interruption.  Returns false after an error message.
