@@ -176,7 +176,8 @@ set_up_member(const CtlApply *apply)
 	const CtlFacts *facts = apply->facts;
 	bool		is_new = facts->database != CTL_DATABASE_MEMBER;
 
-	if (!ctl_apply_component(apply, CTL_CREDENTIALS) || (!apply->options->check && !provide_database(apply)))
+	if (!ctl_apply_component(apply, CTL_CREDENTIALS) || !ctl_apply_disks(apply) ||
+		(!apply->options->check && !provide_database(apply)))
 		return false;
 	if (is_new)
 		(void) ctl_report_change(true, psprintf("member %s", apply->bundle.self->name));

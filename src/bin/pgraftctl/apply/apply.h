@@ -167,6 +167,14 @@ extern bool ctl_check_platform(void);
 /* Checks programs, ports, files and certificates, and plans the files.  Reports all findings. */
 extern bool ctl_check_machine(CtlApply *apply);
 
+/* ---- disks.c ---- */
+
+/* Checks, as postgres, that a new member can use the directories for its data and WAL. */
+extern bool ctl_check_disks(const char *data_directory);
+
+/* Gives postgres access to the mount points among those directories, and to their lost+found. */
+extern bool ctl_apply_disks(const CtlApply *apply);
+
 /* ---- primary.c ---- */
 
 /*
@@ -222,7 +230,16 @@ extern bool ctl_apply_proxy(const CtlApply *apply);
 /* Returns true only if the directory is empty, or is proven to have nothing but what initdb creates. */
 extern bool ctl_is_unused_database(const char *directory);
 
-/* Empties such a directory, whose server is stopped.  After an interruption it still counts as unused. */
+/* Returns the name of a file in the WAL directory that is not this database's, or NULL. */
+extern const char *ctl_find_foreign_wal(const char *directory);
+
+/* Creates the Debian cluster for a data directory, which may be a mount point. */
+extern bool ctl_create_unused_database(const char *directory);
+
+/*
+ * Empties an unused directory, whose server is stopped, and keeps the place of its WAL.  After an
+ * interruption it still counts as unused.
+ */
 extern bool ctl_delete_unused_database(const char *directory);
 
 /* ---- database.c ---- */

@@ -99,6 +99,8 @@ ctl_check_unused(const CtlApply *apply)
 {
 	const char *directory = apply->facts->data_directory;
 
+	if (!ctl_check_disks(directory))
+		return false;
 	if (ctl_is_unused_database(directory))
 		return true;
 	pg_log_error("the database in \"%s\" may have data, so it is left alone", directory);
@@ -112,16 +114,7 @@ ctl_clear_database(const CtlApply *apply)
 {
 	const char *directory = apply->facts->data_directory;
 
-	/*
-	 * a killed pg_createcluster would leave files that nobody can prove
-	 * unused
-	 */
-	CtlChild	child = {.output = CTL_OUTPUT_LOGGED, .lifetime = CTL_DETACHED, .limit = CTL_STEP};
-
-	if (!ctl_is_packaged(CTL_DEBIAN_CLUSTER) &&
-		(!ctl_check_unused(apply) ||
-		 ctl_run_child(&child, CTL_WORDS("pg_createcluster", "--quiet", "--start-conf=manual", "-d", directory,
-										 "-p", CppAsString2(CTL_POSTGRES_PORT), PG_MAJORVERSION, "main")) != 0))
+	if (!ctl_is_packaged(CTL_DEBIAN_CLUSTER) && (!ctl_check_unused(apply) || !ctl_create_unused_database(directory)))
 		return ctl_fail("could not create the Debian cluster " CTL_DEBIAN_CLUSTER);
 	if ((ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK) ||
 		!ctl_check_unused(apply) || !ctl_make_parent(directory) || !ctl_make_directory(directory, 0700) ||

@@ -57,8 +57,10 @@ ctl_check_platform(void)
 bool
 ctl_check_machine(CtlApply *apply)
 {
-	CtlHost		host = {pnstrdup(apply->facts->data_directory, MAXPGPATH), NULL, read_template, 0};
+	CtlHost		host = {pnstrdup(apply->facts->data_directory, MAXPGPATH), NULL, read_template, 0, NULL};
+	char		wal[PATH_MAX];
 
+	host.wal_directory = realpath(psprintf("%s/pg_wal", host.data_directory), wal);
 	if (ctl_has_component(&apply->bundle, CTL_KEEPALIVED))
 		host.interface = find_interface(apply->bundle.spec, &host.prefix_length);
 	apply->files = ctl_plan_files(&apply->bundle, &host);

@@ -67,6 +67,7 @@ typedef struct CtlHost
 	const char *interface;		/* for the virtual IP */
 	const char *(*template_of) (const char *name);	/* a file of deploy/ */
 	int			prefix_length;	/* of its network with that IP; 0 = none */
+	const char *wal_directory;	/* without links; NULL = there is none yet */
 } CtlHost;
 
 /* Returns all files that "apply" manages. */

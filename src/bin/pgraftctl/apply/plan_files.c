@@ -31,6 +31,7 @@ typedef struct Source
 
 static CtlSettings template_values(const CtlBundle *bundle, const CtlHost *host);
 static const char *address_entry(const CtlSpec *spec, const CtlHost *host);
+static const char *quote_for_unit(const char *path);
 static const char *router_id(const CtlSpec *spec);
 static const char *look_up(const char *name, const void *arg);
 
@@ -44,6 +45,7 @@ static const Source sources[] = {
 	{CTL_MEMBER, CTL_ARCHIVING_CONFIGURATION, "apply/archiving.conf", CTL_PART_BACKUP_SECRETS, NULL, CTL_NEEDS_RELOAD},
 	{CTL_MEMBER, CTL_DEBIAN_CONFIGURATION "/conf.d/pgraft-defaults.conf", "apply/defaults.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RELOAD},
 	{CTL_MEMBER, "/etc/sudoers.d/pgraft-apply", "systemd/sudoers-main", CTL_PART_SPEC, "root", CTL_NO_EFFECT},
+	{CTL_MEMBER, UNITS CTL_MEMBER_UNIT ".d/apply-disks.conf", "apply/disks-unit.conf", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 	{CTL_MEMBER, UNITS CTL_MEMBER_UNIT ".d/apply.conf", "apply/member-unit.conf", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 
 	{CTL_PROXY, CTL_PROXY_SECRETS "/ca.crt", NULL, CTL_PART_CA, NULL, CTL_NEEDS_RELOAD},
@@ -93,6 +95,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 {
 	const CtlSpec *spec = bundle->spec;
 	bool		has_backups = ctl_has_component(bundle, CTL_FULL_BACKUPS);
+	const char *wal = host->wal_directory != NULL ? host->wal_directory : psprintf("%s/pg_wal", host->data_directory);
 	PQExpBuffer proxy_options = createPQExpBuffer();
 	CtlSettings values = {0};
 
@@ -112,6 +115,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 					has_backups ? " --delta --with 'pgbackrest --stanza=main --delta --type=standby restore'" : "");
 	ctl_put_setting(&values, "backup_options", has_backups ? ctl_plan_backup_options(bundle) : NULL);
 	ctl_put_setting(&values, "data_directory", host->data_directory);
+	ctl_put_setting(&values, "mounts", psprintf("%s %s", quote_for_unit(host->data_directory), quote_for_unit(wal)));
 	ctl_put_setting(&values, "interface", host->interface);
 	ctl_put_setting(&values, "virtual_ip", address_entry(spec, host));
 	ctl_put_setting(&values, "router_id", router_id(spec));
@@ -136,6 +140,21 @@ address_entry(const CtlSpec *spec, const CtlHost *host)
 		return psprintf("%s preferred_lft 0", address);
 	prefix_length = ctl_number_of(address + strcspn(address, "/") + 1);
 	return host->prefix_length > 0 && host->prefix_length < prefix_length ? psprintf("%s noprefixroute", address) : address;
+}
+
+/* Returns a path as one word of a unit file.  A link that postgres controls must not add a line to it. */
+static const char *
+quote_for_unit(const char *path)
+{
+	PQExpBuffer word = createPQExpBuffer();
+
+	for (const char *at = ctl_escape(path, "\"\\"); (unsigned char) *at >= ' '; at++)
+	{
+		if (*at == '%')
+			appendPQExpBufferChar(word, '%');
+		appendPQExpBufferChar(word, *at);
+	}
+	return psprintf("\"%s\"", word->data);
 }
 
 /* Returns the VRRP router id.  By default it is the last byte of the virtual IP, so clusters differ. */

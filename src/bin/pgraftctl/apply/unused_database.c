@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * unused_database.c
- *	  Proves that a database has only what initdb created, and deletes such a database.
+ *	  Creates a database that has only what initdb puts there, proves that of one, and deletes it.
  *
  * The OID counter would be a simpler proof, but autovacuum advances it within minutes.
  *
@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "access/transam.h"
+#include "access/xlog_internal.h"
 #include "common/file_utils.h"
 
 #include "apply/apply.h"
@@ -27,6 +28,9 @@
 /* A deletion begins by giving the control file this name, and removes it last. */
 #define TOMBSTONE "pgsql_tmp.unused"
 
+/* initdb refuses a mount point, so pg_createcluster gets this subdirectory. */
+#define SCRATCH "pgsql_tmp.initdb"
+
 static bool has_foreign_files(const char *directory);
 static bool has_user_relations(const char *directory);
 static bool has_no_objects(const char *directory, const char *database);
@@ -34,7 +38,7 @@ static bool has_no_objects(const char *directory, const char *database);
 static const char own_names[] =
 "PG_VERSION\nbase\nglobal\nlost+found\npg_commit_ts\npg_dynshmem\npg_logical\npg_multixact\npg_notify\npg_replslot\n"
 "pg_serial\npg_snapshots\npg_stat\npg_stat_tmp\npg_subtrans\npg_tblspc\npg_twophase\npg_wal\npg_xact\n"
-"postgresql.auto.conf\npostmaster.opts\npostmaster.pid\n" TOMBSTONE;
+"postgresql.auto.conf\npostmaster.opts\npostmaster.pid\n" TOMBSTONE "\n" SCRATCH;
 
 /* Fails if any catalog has an object of a user.  Only a large object can have a lower OID. */
 static const char assertion[] =
@@ -51,7 +55,8 @@ ctl_is_unused_database(const char *directory)
 {
 	if (access(directory, R_OK | X_OK) != 0)
 		return errno == ENOENT;
-	if (has_foreign_files(directory) || has_user_relations(psprintf("%s/base", directory)))
+	if (has_foreign_files(directory) || ctl_find_foreign_wal(directory) != NULL ||
+		has_user_relations(psprintf("%s/base", directory)))
 		return false;
 	if (!ctl_exists(directory, CTL_CONTROL_FILE))
 		return ctl_exists(directory, TOMBSTONE) || (ctl_is_free(directory) && !ctl_has_data(directory));
@@ -60,15 +65,29 @@ ctl_is_unused_database(const char *directory)
 		!ctl_exists(directory, "backup_label") && has_no_objects(directory, "postgres") && has_no_objects(directory, "template1");
 }
 
-/* Somebody may keep a dump there, or have linked the WAL to another disk. */
+/* Somebody may keep a dump there.  Only the WAL may be behind a link. */
 static bool
 has_foreign_files(const char *directory)
 {
 	for (char **name = ctl_list_directory(directory); *name != NULL; name++)
-		if (ctl_read_link(psprintf("%s/%s", directory, *name)) != NULL ||
+		if ((ctl_read_link(psprintf("%s/%s", directory, *name)) != NULL && strcmp(*name, "pg_wal") != 0) ||
 			!ctl_has_line(own_names, *name))
 			return true;
 	return false;
+}
+
+/* Without a database, even a segment is somebody else's. */
+const char *
+ctl_find_foreign_wal(const char *directory)
+{
+	bool		has_database = ctl_exists(directory, CTL_CONTROL_FILE) || ctl_exists(directory, TOMBSTONE);
+
+	for (char **name = ctl_list_directory(ctl_paths(directory)->wal); *name != NULL; name++)
+		if (strcmp(*name, "lost+found") != 0 &&
+			!(has_database && (IsXLogFileName(*name) || ctl_has_line("archive_status\nsummaries", *name) ||
+							   strncmp(*name, "xlogtemp.", strlen("xlogtemp.")) == 0)))
+			return *name;
+	return NULL;
 }
 
 /* Returns whether a database or relation below this directory has a number from the range for users. */
@@ -98,15 +117,43 @@ has_no_objects(const char *directory, const char *database)
 	return holds;
 }
 
+/* The child is detached, because a killed pg_createcluster leaves files that nobody can prove unused. */
+bool
+ctl_create_unused_database(const char *directory)
+{
+	static const char script[] =
+		"pg_createcluster --quiet --start-conf=manual -d \"$2\" -p " CppAsString2(CTL_POSTGRES_PORT) " $0 main &&"
+		" pg_conftool $0 main set data_directory \"$1\"";
+	CtlChild	child = {.output = CTL_OUTPUT_LOGGED, .lifetime = CTL_DETACHED, .limit = CTL_STEP};
+	const char *target = !ctl_has_data(directory) && !ctl_directory_is_empty(directory) ?
+		psprintf("%s/" SCRATCH, directory) : directory;
+
+	return ctl_run_child(&child, CTL_WORDS("sh", "-c", script, PG_MAJORVERSION, directory, target)) == 0;
+}
+
 bool
 ctl_delete_unused_database(const char *directory)
 {
 	const char *tombstone = psprintf("%s/" TOMBSTONE, directory);
+	const char *wal = ctl_paths(directory)->wal;
+	const char *scratch_wal = psprintf("%s/" SCRATCH "/pg_wal", directory);
 
+	/* "waldir" in createcluster.conf gives such a link */
+	if (ctl_read_link(scratch_wal) != NULL && !ctl_exists(directory, "pg_wal"))
+	{
+		ctl_empty_disk(scratch_wal, NULL);
+		if (!ctl_move_tree(scratch_wal, wal))
+			return false;
+	}
 	if (ctl_exists(directory, CTL_CONTROL_FILE) && durable_rename(psprintf("%s/" CTL_CONTROL_FILE, directory), tombstone) != 0)
 		return false;
+
+	/* rmdir() leaves a link and a mount point */
+	ctl_empty_disk(wal, NULL);
+	if (rmdir(wal) != 0 && errno != ENOENT && (!ctl_is_free(wal) || fsync_fname(wal, true) != 0))
+		return ctl_fail("could not empty the WAL directory \"%s\"", wal);
 	for (char **name = ctl_list_directory(directory); *name != NULL; name++)
-		if (strcmp(*name, TOMBSTONE) != 0 && strcmp(*name, "lost+found") != 0 &&
+		if (!ctl_has_line(TOMBSTONE "\nlost+found\npg_wal", *name) &&
 			!ctl_remove_tree(psprintf("%s/%s", directory, *name)))
 			return ctl_fail("could not remove \"%s/%s\"", directory, *name);
 	return ctl_remove_file(tombstone);
