@@ -10,6 +10,9 @@
 #ifndef PGRAFT_ARCHIVE_FILES_H
 #define PGRAFT_ARCHIVE_FILES_H
 
+/* Must be "n" when a copy is offered.  In asynchronous mode, pgBackRest pushes only files marked ".ready". */
+#define PGRAFT_ARCHIVE_ASYNC "PGBACKREST_ARCHIVE_ASYNC"
+
 /*
  * Returns archive_command or restore_command with its placeholders replaced.  The result is
  * malloc'd, and NULL if there is no memory.  Neither name nor path is quoted.

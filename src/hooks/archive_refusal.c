@@ -322,8 +322,13 @@ retry_copy(const char *name, PgraftArchiveFile archive)
 
 	if (!archived)
 	{
+		const char *async = getenv(PGRAFT_ARCHIVE_ASYNC);
+
+		async = async != NULL ? pstrdup(async) : NULL;
 		(void) MakePGDirectory(OFFER_DIRECTORY);
+		(void) setenv(PGRAFT_ARCHIVE_ASYNC, "n", 1);
 		archived = pgraft_copy_file(copy, offered, pg_file_create_mode) && archive(name, offered);
+		(void) (async != NULL ? setenv(PGRAFT_ARCHIVE_ASYNC, async, 1) : unsetenv(PGRAFT_ARCHIVE_ASYNC));
 		(void) rmtree(OFFER_DIRECTORY, true);
 	}
 	if (archived && unlink(copy) == 0)

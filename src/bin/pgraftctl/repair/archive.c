@@ -198,8 +198,10 @@ run_command(const Archive *archive, const char *command, const char *name, const
 		"/bin/sh", "-c", "cd -- \"$1\" && exec /bin/sh -c \"$2\"", "sh",
 		unconstify(char *, archive->data_directory), expanded, NULL
 	};
-	bool		succeeded = command[0] != '\0' && expanded != NULL && ctl_run_child(&child, argv) == 0;
+	bool		succeeded;
 
+	ctl_pass_variable(&child, PGRAFT_ARCHIVE_ASYNC, "n");
+	succeeded = command[0] != '\0' && expanded != NULL && ctl_run_child(&child, argv) == 0;
 	free(expanded);
 	return succeeded;
 }
