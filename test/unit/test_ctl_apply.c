@@ -108,6 +108,95 @@ test_manifests(void)
 	   "an old bundle cannot bring a removed member back");
 }
 
+/* Returns the manifest after one change of the secrets for each letter.  A capital is one by release 1.4. */
+static const char *
+after_changes(const char *first, const char *changes)
+{
+	static const char *const unknown_to_1_4[] = {"history", NULL};
+	const char *manifest = changes != NULL ? first : "";
+
+	for (; changes != NULL && *changes != '\0'; changes++)
+	{
+		manifest = ctl_next_manifest(manifest, ctl_parse_spec(EXAMPLE), pnstrdup(changes, 1));
+		if (isupper((unsigned char) *changes))
+			manifest = ctl_conf_remove(manifest, unknown_to_1_4);
+	}
+	return manifest;
+}
+
+static void
+test_stale_copies(void)
+{
+	static const struct
+	{
+		const char *bundle;
+		const char *machine;
+		const char *cluster;
+		CtlObjection expected;
+		const char *name;
+	}			rows[] = {
+		{"abc", "", "a", CTL_NO_OBJECTION, "bundles that were never applied can be skipped"},
+		{"aba", "ab", "ab", CTL_NO_OBJECTION, "a change can be taken back"},
+		{"a", NULL, "abc", CTL_NO_OBJECTION, "an old bundle rebuilds a machine"},
+		{"a", "ab", "ab", CTL_MACHINE_OBJECTS, "an old bundle does not follow a newer one"},
+		{"xy", "a", "a", CTL_CLUSTER_OBJECTS, "a stale copy with a higher number is refused"},
+		{"xy", "", "a", CTL_CLUSTER_OBJECTS, "it is refused on a machine that has missed a bundle"},
+		{"xy", "a", NULL, CTL_MACHINE_OBJECTS, "it is refused while the cluster is down"},
+		{"x", NULL, "ab", CTL_CLUSTER_OBJECTS, "a stale copy with a lower number rebuilds no machine"},
+		{"a", "xy", "a", CTL_NO_OBJECTION, "the cluster's bundle replaces a stale one"},
+		{"", "xy", "a", CTL_MACHINE_OBJECTS, "an old bundle does not replace a stale one"},
+		{"AB", "A", "A", CTL_NO_OBJECTION, "bundles of 1.4 follow each other"},
+		{"aB", "a", "a", CTL_NO_OBJECTION, "a bundle of 1.4 follows one with a history"},
+		{"ABc", "", "A", CTL_NO_OBJECTION, "a history may begin after the applied bundle"},
+		{"xy", "A", "A", CTL_CLUSTER_OBJECTS, "a stale copy is refused by a cluster with a bundle of 1.4"}
+	};
+	CtlBundle	bundle = bundle_of(EXAMPLE, "db1");
+	const char *first = bundle.parts[CTL_PART_MANIFEST];
+
+	for (size_t i = 0; i < lengthof(rows); i++)
+	{
+		bundle.parts[CTL_PART_MANIFEST] = after_changes(first, rows[i].bundle);
+		ok(ctl_find_objection(&bundle, after_changes(first, rows[i].machine), after_changes(first, rows[i].cluster)) ==
+		   rows[i].expected, "%s", rows[i].name);
+	}
+	is_text(after_changes(first, "abb"), after_changes(first, "ab"), "a run without a change adds no history");
+}
+
+static void
+test_tuning(void)
+{
+	CtlBundle	bundle = bundle_of(EXAMPLE, "db1");
+	const char *text = ctl_plan_tuning(bundle.spec, 32768, "shared_buffers = 128MB");
+
+	ok(ctl_has_settings(text, "shared_buffers = 8192MB\neffective_cache_size = 24576MB\nwork_mem = 20MB\n"
+						"maintenance_work_mem = 1024MB\nwal_compression = lz4\nlog_lock_waits = on\n"), "a machine with 32 GB is tuned");
+	ok(ctl_has_settings(ctl_plan_tuning(bundle.spec, 512, ""), "shared_buffers = 128MB\nwork_mem = 4MB\nmaintenance_work_mem = 32MB\n"),
+	   "a small machine gets small values");
+	text = ctl_plan_tuning(ctl_parse_spec(EXAMPLE "settings.max_connections = 400"), 32768, "shared_buffers = 1GB");
+	ok(ctl_has_line(text, "work_mem = 5MB"), "more connections get less memory each");
+	ok(ctl_conf_get(text, "shared_buffers") == NULL, "an administrator's value in postgresql.conf stays in effect");
+	is_text(ctl_plan_backup_tuning(&bundle, 8), "[global:archive-push]\narchive-async=y\nprocess-max=4\n"
+			"[global:backup]\nprocess-max=2\n[global:restore]\nprocess-max=8\n", "pgBackRest's processes follow the processors");
+	bundle = bundle_of(EXAMPLE "backup.options.archive-async = n\nbackup.options.process_max = 1", "db1");
+	ok(strchr(ctl_plan_backup_tuning(&bundle, 8), '=') == NULL, "the cluster file overrides pgBackRest's options");
+}
+
+static void
+test_memory(void)
+{
+	char		root[] = "/tmp/pgraft-memory-XXXXXX";
+	const char *limit;
+
+	ctl_exit_unless(mkdtemp(root) != NULL && pg_mkdir_p(psprintf("%s/proc", root), 0700) == 0 &&
+					pg_mkdir_p(psprintf("%s/sys/fs/cgroup", root), 0700) == 0);
+	limit = psprintf("%s/sys/fs/cgroup/memory.max", root);
+	is_u64(ctl_machine_memory(root), 0, "the memory can be unknown");
+	ok(ctl_write_file(psprintf("%s/proc/meminfo", root), "MemTotal:   8 kB\n", 0600) && ctl_write_file(limit, "max\n", 0600) &&
+	   ctl_machine_memory(root) == 8192, "without a limit, all memory counts");
+	ok(ctl_write_file(limit, "4096\n", 0600) && ctl_machine_memory(root) == 4096, "a container has only its limit");
+	(void) ctl_remove_tree(root);
+}
+
 static void
 test_malformed_bundles(void)
 {
@@ -180,6 +269,8 @@ test_files(void)
 	for (size_t i = 0; i < lengthof(wanted); i++)
 		ok(strstr(plan, wanted[i]) != NULL, "the plan has %s", ctl_trim(wanted[i], strlen(wanted[i])));
 	ok(strstr(plan_of(text, "db2", false), "SECRET") == NULL, "no file that everybody can read has a secret");
+	ok(ctl_has_line(plan, "RequiresMountsFor=\"/data\" \"/w \\\"50%%\\\"\"") && strstr(plan, "\nUser=root") == NULL,
+	   "the member waits for its disks, whose paths stay text");
 	plan = plan_of(text, "w", true);
 	ok(strstr(plan, "--role witness") != NULL && strstr(plan, "pgbackrest") == NULL && strstr(plan, "proxy") == NULL,
 	   "a witness has neither backups nor a proxy");
@@ -247,6 +338,9 @@ main(int argc, char **argv)
 	pg_logging_init(argv[0]);
 	test_mistakes();
 	test_manifests();
+	test_stale_copies();
+	test_tuning();
+	test_memory();
 	test_malformed_bundles();
 	test_creation();
 	test_files();

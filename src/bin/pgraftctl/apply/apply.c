@@ -177,7 +177,7 @@ set_up_member(const CtlApply *apply)
 	bool		is_new = facts->database != CTL_DATABASE_MEMBER;
 
 	if (!ctl_apply_component(apply, CTL_CREDENTIALS) || !ctl_apply_disks(apply) ||
-		(!apply->options->check && !provide_database(apply)))
+		!(apply->options->check ? ctl_apply_tuning(apply) : provide_database(apply)))
 		return false;
 	if (is_new)
 		(void) ctl_report_change(true, psprintf("member %s", apply->bundle.self->name));
@@ -194,6 +194,8 @@ provide_database(const CtlApply *apply)
 		!(ctl_as_postgres(ctl_call_roll, apply) && ctl_as_postgres(ctl_check_cluster, apply) &&
 		  ctl_as_postgres(ctl_check_unused, apply) && ctl_disable_unit(apply, debians_unit) &&
 		  ctl_as_postgres(ctl_clear_database, apply)))
+		return false;
+	if (!ctl_apply_tuning(apply))
 		return false;
 	return apply->facts->database != CTL_DATABASE_FOUNDING || ctl_as_postgres(ctl_found_cluster, apply);
 }

@@ -56,6 +56,7 @@ typedef struct CtlFacts
 	bool		changes_repository; /* a member gets its first, or another */
 	bool		prepares_repository;	/* this run changes the stanza */
 	bool		repository_hangs;
+	bool		is_tuned;		/* the member has settings for its size */
 	bool		would_restart;	/* a dry run has found such a setting */
 } CtlFacts;
 
@@ -174,6 +175,14 @@ extern bool ctl_check_disks(const char *data_directory);
 
 /* Gives postgres access to the mount points among those directories, and to their lost+found. */
 extern bool ctl_apply_disks(const CtlApply *apply);
+
+/* ---- tuning.c ---- */
+
+/* Gives a machine of a new cluster the settings for its size, and reports them. */
+extern bool ctl_apply_tuning(const CtlApply *apply);
+
+/* Returns the bytes of memory that services can use, or 0 if that is unknown.  `root` precedes /proc and /sys. */
+extern uint64 ctl_machine_memory(const char *root);
 
 /* ---- primary.c ---- */
 

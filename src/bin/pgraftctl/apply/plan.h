@@ -108,6 +108,14 @@ extern char *ctl_with_block(const char *text, const char *lines);
 extern CtlSettings ctl_plan_shared_settings(const CtlSpec *spec, const CtlSettings *present,
 											const char *owned);
 
+/* ---- plan_tuning.c ---- */
+
+/* Returns the lines that fit a new member with that much memory.  They omit what was changed in `main_file`. */
+extern char *ctl_plan_tuning(const CtlSpec *spec, uint64 megabytes, const char *main_file);
+
+/* Returns the sections for pgBackRest that fit that many processors.  They omit what the bundle sets. */
+extern char *ctl_plan_backup_tuning(const CtlBundle *bundle, int processors);
+
 /* ---- creation.c ---- */
 
 /* What is known of the other machines.  Of several answers, the last in this list counts. */
