@@ -80,6 +80,7 @@ nav:
       - Supervision: operate/supervision.md
       - Configuration: operate/configuration.md
       - Client authentication: operate/hba.md
+      - The secrets directory: operate/secrets.md
       - Slots and logical replication: operate/replication.md
       - Monitoring: operate/monitoring.md
       - Backups and PITR: operate/backups.md
