@@ -13,9 +13,12 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $archive = PostgreSQL::Test::Utils::tempdir();
+
+# pgBackRest with archive-async takes only files that are marked as ready
+my $is_visible = 'test -e pg_wal/archive_status/%f.ready -o "$PGBACKREST_ARCHIVE_ASYNC" = n';
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, small => 1, conf => <<"CONF");
 archive_mode = on
-archive_command = 'test ! -e $archive/down && test ! -e $archive/%f && cp %p $archive/%f.\$\$ && mv $archive/%f.\$\$ $archive/%f'
+archive_command = '$is_visible && test ! -e $archive/down && test ! -e $archive/%f && cp %p $archive/%f.\$\$ && mv $archive/%f.\$\$ $archive/%f'
 wal_keep_size = 256MB
 CONF
 $cluster->expect_failovers(switchover => 1);

@@ -1,0 +1,83 @@
+# The packages of release 1.4 set up a cluster.  It is upgraded under load, as docs/operate/upgrade-pgraft.md says,
+# and "apply" then changes no password, port, mode or setting.
+# shellcheck shell=bash disable=SC2016,SC2154
+
+# Prints what "apply" must leave as it is.  pgraft computes the omitted settings from the roles and the free space.
+configuration() {
+	local n
+
+	for n in $servers; do
+		enter "$n" postgres "psql -At -c 'SELECT rolname, rolpassword FROM pg_authid WHERE rolcanlogin ORDER BY 1' \
+			-c 'SELECT type, database, user_name, address, netmask, auth_method FROM pg_hba_file_rules' \
+			-c \"SELECT name, setting, pending_restart FROM pg_settings WHERE (source <> 'default' OR pending_restart)
+				AND coalesce(sourcefile, '') !~ 'pgraft.auto.conf|pg_replslot' AND source <> 'override' ORDER BY 1\"
+			cat .pgpass; find /etc/pgbackrest -type f -exec cat {} +" | sed "s/^/$n: /"
+		enter "$n" root 'cat /etc/pgraft/apply/proxy/password; echo; systemctl cat pgraft-proxy | tail -n 2'
+		nsenter --net="/run/netns/m$n" ss -Hltn | awk '{ print $4 }' | sort -u
+	done
+}
+
+set_up_with_1_4() {
+	local n packages=$root.shared/deb-1.4
+
+	[ -d "$packages" ] || SUITES=trixie STEPS=release_1_4 scripts/test-packages
+	bare_machines '/pool_mode/d; s/^settings.*/settings.max_connections = 60/'
+	for n in 1 2 3 4; do
+		cp "$packages"/*.deb "$area/$n/root"
+		as_root $n 'dpkg --purge postgresql-17-pgraft pgraft-common; dpkg --install *.deb; pgraftctl --version | grep -F 1.4.'
+	done
+	bundle 'rm -r secrets'
+	on 4 'cp secrets/proxies/ca.crt first-ca.crt'
+	apply_all --create
+	settled
+	await 4 "$client; psql -c 'CREATE TABLE IF NOT EXISTS orders (id int)'"
+}
+
+upgrade_members() {
+	local n primary
+
+	for n in 1 2 3 4; do as_root $n 'dpkg --install /packages/*pgraft*.deb'; done
+	primary=$(with_role t)
+	for n in $(with_role f) $primary; do
+		[ "$n" != "$primary" ] || { on "$n" 'pgraftctl switchover --yes'; settled; }
+		as_root "$n" "systemctl restart $unit"
+		settled
+		await_rows
+	done
+	on "$(with_role t)" 'psql -c "ALTER EXTENSION pgraft UPDATE"'
+	everywhere "SELECT installed_version = default_version AND default_version <> '1.4' FROM pg_available_extensions WHERE name = 'pgraft'" t
+}
+
+keeps_configuration() {
+	apply_all --restart
+	cat "$area/1/root/said"
+	if grep -E '^(pending|changed +(role|settings|defaults|authentication|restart))' "$area"/[123]/root/said; then exit 1; fi
+	configuration | diff "$area/configuration" -
+}
+
+from_1_4() {
+	local n
+
+	set_up_with_1_4
+	configuration >"$area/configuration"
+	grep -x '3: shared_buffers|16384|f' "$area/configuration"
+	begin_load
+	upgrade_members
+	keeps_configuration
+	bundle true
+	keeps_configuration
+	end_load
+	on 4 'test ! -s failures'
+
+	for n in $servers; do as_root "$n" 'systemctl restart pgraft-proxy'; done
+	await 4 "$client; psql -Atc 'SHOW pgraft.proxy_pool_mode' | grep -x transaction"
+	as_root "$(with_role t)" 'systemctl start pgraft-backup@full'
+	everywhere "SELECT string_agg(DISTINCT status, ',') FROM pgraft_health WHERE check_name = 'backups'" ok
+
+	# a rebuilt machine gets the settings of the others
+	wipe 1
+	bundle true
+	apply 1
+	settled
+	everywhere "SELECT current_setting('shared_buffers'), current_setting('wal_compression')" '128MB|off'
+}
