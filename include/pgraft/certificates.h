@@ -16,11 +16,6 @@
 #define PGRAFT_SERVER_FILE PGRAFT_TLS_FILES
 #define PGRAFT_WATCHED_FILES (PGRAFT_TLS_FILES + 1)
 
-/* Codes of problems that the server which has them describes in more detail. */
-#define PGRAFT_TLS_FAULT_WORD "tls_fault"
-#define PGRAFT_TLS_REFUSED_WORD "tls_refused"
-#define PGRAFT_TLS_RELOAD_WORD "tls_reload"
-
 /* The certificate that PostgreSQL shows to clients; zeros = none. */
 typedef struct PgraftServerCertificate
 {

@@ -14,10 +14,6 @@
 
 #include "pgraft/ha.h"
 
-/* The words are "cloneID=PERCENT", and once the size is known "clone_mbID=SIZE". */
-#define PGRAFT_CLONE_PERCENT "clone"
-#define PGRAFT_CLONE_SIZE "clone_mb"
-
 typedef struct PgraftClone
 {
 	uint32		member;			/* one that joins is not a member yet */
@@ -29,8 +25,8 @@ typedef struct PgraftClone
 extern struct List *pgraft_read_clones(const PgraftHaDocument *document, const PgraftHaLocal *local);
 
 /* ---- src/ha/clones.c ---- */
-/* Adds the words for the running copies to this server's report. */
-extern void pgraft_ha_find_clones(StringInfo text);
+/* Adds the running copies to this server's report. */
+extern void pgraft_ha_find_clones(PgraftProblems *problems);
 
 /* Returns true once after a base backup of this server has begun or ended. */
 extern bool pgraft_ha_backups_have_changed(void);

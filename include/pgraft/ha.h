@@ -73,7 +73,7 @@ typedef struct PgraftHaLocal
 	char		action[128];	/* what it is doing or waiting for; "" =
 								 * nothing */
 	char		failure[256];
-	char		problems[PGRAFT_HA_REASON_SIZE];	/* see ha_problems.h */
+	PgraftProblems problems;	/* its current report */
 	uint64		archive_epoch;	/* the epoch for which archive.c has taken
 								 * over the archive */
 	PgraftTask	task;			/* the last one (src/ha/task.c) */

@@ -47,6 +47,7 @@
 #define PGRAFT_HA_DOCUMENT_H
 
 #include "pgraft/platform.h"
+#include "pgraft/problems.h"
 #include "pgraft/raft.h"
 
 #define PGRAFT_HA_MAX_MEMBERS RAFT_MAX_MEMBERS
@@ -197,8 +198,6 @@ typedef struct PgraftHaMember
 								 * WAL from here on may not be archived yet */
 	char		fingerprint[PGRAFT_HA_SECRET_SIZE]; /* of its walreceiver's
 													 * secret (secret.c) */
-	char		problems[PGRAFT_HA_REASON_SIZE];	/* self-reported
-													 * (problems.c); "" = none */
 	bool		delayed;		/* has recovery_min_apply_delay; chosen only
 								 * if no other member has every commit */
 	uint32		role_flags;		/* PGRAFT_HA_NEVER_PRIMARY and others */
@@ -226,6 +225,8 @@ typedef struct PgraftHaMember
 	uint64		wal_epoch;
 	uint32		timeline;
 	uint64		lsn;
+	/* what it last reported about itself, in any epoch */
+	PgraftProblems problems;
 } PgraftHaMember;
 
 /* A lost member whose successor does not work yet, with the attributes that the successor inherits. */
@@ -417,6 +418,7 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_SCHEDULE,
 	PGRAFT_HA_CANCEL_SCHEDULE,
 	PGRAFT_HA_SWITCHOVER_TARGET,
+	/* `member` reports all its current problems. */
 	PGRAFT_HA_PROBLEMS,
 	PGRAFT_HA_ROLE_FLAGS,
 	/* since format version PGRAFT_SINCE_TIMEOUTS */
@@ -633,12 +635,6 @@ typedef struct PgraftHaSwitchoverTargetCommand
 	uint64		serial;			/* switchover_serial of the document */
 } PgraftHaSwitchoverTargetCommand;
 
-/* `member` reports its current problems. */
-typedef struct PgraftHaProblemsCommand
-{
-	char		problems[PGRAFT_HA_REASON_SIZE];	/* all of them; "" = none */
-} PgraftHaProblemsCommand;
-
 /*
  * `member` announces its role flags and its site.  Older releases skip this command and would
  * choose another primary, so it is proposed only from format version PGRAFT_SINCE_ROLE_FLAGS on
@@ -845,7 +841,7 @@ typedef struct PgraftHaCommand
 		PgraftHaScheduleCommand schedule;
 		PgraftHaCancelScheduleCommand cancel_schedule;
 		PgraftHaSwitchoverTargetCommand switchover_target;
-		PgraftHaProblemsCommand problems;
+		PgraftProblems problems;
 		PgraftHaRoleFlagsCommand role_flags;
 		PgraftHaTimeoutsCommand timeouts;
 		PgraftHaForgiveCommand forgive;
@@ -949,12 +945,6 @@ extern uint32 pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *
 extern int	pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch,
 								uint64 tag, uint32 timeline, uint64 lsn);
 
-/*
- * A key in a member's problems.  Its value is a timeline in the archive that is newer than the
- * cluster's.
- */
-#define PGRAFT_ARCHIVE_TIMELINE "archive_timeline"
-
 /* Returns the greatest timeline of any promotion in the history, including abandoned ones; 0 = none. */
 extern uint32 pgraft_ha_last_timeline(const PgraftHaDocument *document);
 
@@ -1000,29 +990,11 @@ extern uint64 pgraft_ha_shared_wal(const PgraftHaDocument *document, uint64 wal_
 extern int	pgraft_ha_spare_members(const PgraftHaDocument *document, const uint32 *alive,
 									int n);
 
-/*
- * Returns the value of key `word` in the member's problems (ha_problems.h); 0 if absent or `member`
- * is NULL.
- */
-extern uint64 pgraft_reported_value(const PgraftHaMember *member, const char *word);
+/* Returns the last report of member `id`, or an empty one if it is no data member. */
+extern const PgraftProblems *pgraft_ha_problems_of(const PgraftHaDocument *document, uint32 id);
 
-/* The problem of a member that has less WAL than it confirmed.  Its value is the confirmed position. */
-#define PGRAFT_LOST_WAL "lost_wal"
-
-/* The problem of a member whose restored backup may still lack WAL that it has confirmed. */
-#define PGRAFT_RESTORING "restoring"
-
-/* The problem of a standby that has another C library than the primary, and may sort text differently. */
-#define PGRAFT_OTHER_COLLATION "sorts"
-
-/* The problem of a standby that would lose a logical slot as the primary.  Its value stands for the name. */
-#define PGRAFT_SLOT_NOT_READY "slot_not_ready"
-
-/*
- * A key that does not indicate a problem.  Its value is the number of milliseconds by which the
- * primary's replication clients can delay its shutdown checkpoint.
- */
-#define PGRAFT_STOP_DELAY "stop_ms"
+/* Returns the greatest value that a member other than `except` reports for a code, or 0. */
+extern uint64 pgraft_ha_greatest_reported(const PgraftHaDocument *document, PgraftCode code, uint32 except);
 
 /*
  * Compares two candidates that are equally able to take over: by priority, then by whether they

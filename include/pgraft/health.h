@@ -28,7 +28,7 @@ typedef enum PgraftSeverity
 	PGRAFT_CRITICAL
 } PgraftSeverity;
 
-/* The unit of the value that a member reports with a problem (ha_problems.h). */
+/* The unit of the value that a member reports with a problem (problems.h). */
 typedef enum PgraftProblemUnit
 {
 	PGRAFT_UNIT_UNREPORTED = 0, /* members do not report this code */
@@ -39,7 +39,7 @@ typedef enum PgraftProblemUnit
 	PGRAFT_UNIT_SECONDS,
 	PGRAFT_UNIT_TIME,			/* seconds since the Unix epoch */
 	PGRAFT_UNIT_SLOT,			/* see pgraft_hash_slot_name() */
-	PGRAFT_UNIT_SESSION_STATE,	/* see PGRAFT_SESSION_STATE */
+	PGRAFT_UNIT_SESSION_STATE,	/* see PGRAFT_CODE_SESSION_STATE */
 	PGRAFT_UNIT_TLS_FAULT,		/* PgraftTlsFault */
 	PGRAFT_UNIT_TLS_FILES		/* see pgraft_changed_certificates() */
 } PgraftProblemUnit;
@@ -51,7 +51,7 @@ typedef enum PgraftProblemUnit
  */
 typedef struct PgraftHealthRule
 {
-	const char *code;			/* never changes its meaning */
+	PgraftCode	code;
 	const char *check;
 	PgraftSeverity severity;
 	const char *meaning;		/* for the manual */
@@ -107,19 +107,19 @@ extern char *pgraft_finding_text(const PgraftFinding *finding);
 /* Returns "ok", "warning" or "critical". */
 extern const char *pgraft_severity_name(PgraftSeverity severity);
 
-/* Returns the findings in a member's report, without words that this release does not know. */
-extern List *pgraft_read_problems(uint32 member, const char *report);
+/* Returns the findings in a member's report, without codes that have no rule. */
+extern List *pgraft_read_problems(uint32 member, const PgraftProblems *problems);
 
 /* Returns this server's report in mode consensus, where no worker keeps one. */
-extern char *pgraft_find_consensus_problems(void);
+extern PgraftProblems *pgraft_find_consensus_problems(void);
 
 /* ---- slots.c; both add to a report ---- */
 
 /* Reports how much WAL replication slots retain, if it exceeds the threshold. */
-extern void pgraft_find_held_wal(StringInfo text);
+extern void pgraft_find_held_wal(PgraftProblems *problems);
 
 /* Reports how many slots have lost their WAL, not counting those of members. */
-extern void pgraft_find_lost_slots(StringInfo text);
+extern void pgraft_find_lost_slots(PgraftProblems *problems);
 
 /* ---- server.c ---- */
 

@@ -10,10 +10,9 @@
 #ifndef PGRAFT_SESSION_STATE_H
 #define PGRAFT_SESSION_STATE_H
 
-#include "lib/stringinfo.h"
+#include "pgraft/problems.h"
 
-/* The code of the finding.  Its reported value has a role's OID above the bits of that role's kinds. */
-#define PGRAFT_SESSION_STATE "session_state"
+/* The reported value has a role's OID above the bits of that role's kinds. */
 #define PGRAFT_STATE_KIND_BITS 8
 
 /* The numbers are bit positions in the reports of members, so they never change. */
@@ -57,7 +56,7 @@ extern bool pgraft_record_state(PgraftStateKind kind, const char *role_name);
 extern void pgraft_forget_ignored_state(void);
 
 /* Adds the first role with session state to the report, and publishes the server's setting.  For "pgraft ha". */
-extern void pgraft_find_session_state(StringInfo text);
+extern void pgraft_find_session_state(PgraftProblems *problems);
 
 /* Returns a text that names the role and the kinds in a bit mask. */
 extern char *pgraft_describe_state(const char *role_name, uint32 kinds);

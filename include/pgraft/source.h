@@ -15,19 +15,6 @@
 #include "pgraft/ha.h"
 #include "pgraft/source_address.h"
 
-/*
- * Keys in the problems of the member that watches the source.  The first three have a bit for each host.
- * The health checks turn them into findings that name the hosts.
- */
-#define PGRAFT_SOURCE_LACKS_SLOT "src_slot"
-#define PGRAFT_SOURCE_IS_SILENT "src_mute"
-#define PGRAFT_SOURCE_IS_PRIMARY "src_rival"	/* beside the followed host,
-												 * or beside the promoted
-												 * cluster */
-#define PGRAFT_SOURCE_IS_OLDER "src_old"	/* the timeline that is not
-											 * followed */
-#define PGRAFT_SOURCE_HAS_LOST_WAL "src_lost"
-
 /* The connection to one host of the source. */
 typedef struct PgraftSourceLink
 {

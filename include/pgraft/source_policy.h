@@ -18,13 +18,6 @@
 #define PGRAFT_SOURCE_HOSTS 8
 #define PGRAFT_SOURCE_FORKS 32
 
-/* Keys in the problems of members: the relay cannot read from the source, and another member can. */
-#define PGRAFT_SOURCE_IS_LOST "src_none"
-#define PGRAFT_SOURCE_IS_REACHED "src_seen"
-
-/* Key in the problems of all members: the hosts whose later timelines are refused. */
-#define PGRAFT_SOURCE_REFUSAL "src_deny"
-
 /* In place of a relay's id: the upstream is a host of the source, and no member. */
 #define PGRAFT_FROM_SOURCE 0xFFFFFFFFu
 
@@ -76,14 +69,15 @@ typedef struct PgraftSourceSplit
 	uint64		generation;		/* of the epoch and the list of hosts */
 	uint64		first_seen;		/* in ms; 0 = not lately */
 	uint64		last_seen;
-	uint64		refusal;		/* the value of PGRAFT_SOURCE_REFUSAL, or 0 */
+	uint64		refusal;		/* the value of PGRAFT_CODE_SOURCE_REFUSAL, or
+								 * 0 */
 } PgraftSourceSplit;
 
 /* Updates *split with the answers of a poll.  Returns a bit for each host that must not be followed. */
 extern uint32 pgraft_source_refused_hosts(const PgraftHaDocument *document, const PgraftSourceHost *hosts,
 										  int n, uint64 now, PgraftSourceSplit *split);
 
-/* Returns the value of PGRAFT_SOURCE_REFUSAL that is in force according to the members' reports, or 0. */
+/* Returns the value of PGRAFT_CODE_SOURCE_REFUSAL that is in force according to the members' reports, or 0. */
 extern uint64 pgraft_source_reported_refusal(const PgraftHaDocument *document);
 
 /* Returns whether a member watches the source: the relay or primary, and all while the relay has lost it. */
@@ -106,7 +100,7 @@ typedef enum PgraftArchiveProbe
 	PGRAFT_ARCHIVE_PROBES
 } PgraftArchiveProbe;
 
-/* The two faults are values of PGRAFT_SOURCE_IS_LOST, so their numbers never change. */
+/* The two faults are values of PGRAFT_CODE_SOURCE_IS_LOST, so their numbers never change. */
 typedef enum PgraftArchiveState
 {
 	PGRAFT_ARCHIVE_IDLE = 0,	/* or nothing is known */

@@ -232,7 +232,7 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_SCHEDULE, schedule.delay, timeout)},
 	{FIELD(PGRAFT_HA_CANCEL_SCHEDULE, cancel_schedule.reason, reason)},
 	{FIELD(PGRAFT_HA_SWITCHOVER_TARGET, switchover_target.serial, generation)},
-	{FIELD(PGRAFT_HA_PROBLEMS, problems.problems, reason)},
+	{FIELD(PGRAFT_HA_PROBLEMS, problems.text, reason)},
 	{FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags.role_flags, port)},
 	{FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags.sites, state)},
 	{FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags.site, reason)},
@@ -357,9 +357,12 @@ pgraft_ha_command_encode(const PgraftHaCommand *command, unsigned char *buffer)
 {
 	unsigned char *out = buffer;
 	Slots		slots;
+	PgraftHaCommand fitted = *command;
 	int			i;
 
-	fields_to_slots(command, &slots);
+	if (command->kind == PGRAFT_HA_PROBLEMS)
+		pgraft_fit_problems(&fitted.as.problems);
+	fields_to_slots(&fitted, &slots);
 	out = put_u8(out, format_of_command(command));
 	out = put_u8(out, (unsigned int) command->kind);
 	out = put_u8(out, slots.forced ? 1 : 0);
@@ -425,6 +428,8 @@ pgraft_ha_command_decode(PgraftHaCommand *command, const unsigned char *data, si
 		command->as.positions.kept_lsn[i] = take_u64(&reader);
 	if (command->kind == PGRAFT_HA_SOURCE)
 		take_text(&reader, command->as.source.conninfo, sizeof(command->as.source.conninfo));
+	if (command->kind == PGRAFT_HA_PROBLEMS)
+		pgraft_parse_problems(&command->as.problems, slots.reason);
 	return reader.good && reader.left == 0 && command->kind >= PGRAFT_HA_MEMBER;
 }
 
@@ -598,7 +603,7 @@ put_member(unsigned char *out, const PgraftHaMember *member)
 	out = put_u8(out, member->delayed ? 1 : 0);
 	out = put_u64(out, (uint64) member->replay_time);
 	out = put_text(out, member->host);
-	out = put_text(out, member->problems);
+	out = put_text(out, member->problems.text);
 	return put_text(out, member->fingerprint);
 }
 
@@ -606,6 +611,8 @@ put_member(unsigned char *out, const PgraftHaMember *member)
 static void
 take_member(Reader *reader, PgraftHaMember *member, unsigned int format)
 {
+	char		problems[PGRAFT_PROBLEM_TEXT_SIZE] = "";
+
 	member->id = take_u32(reader);
 	member->state = (int) take_u8(reader, PGRAFT_HA_MEMBER_RECLONE);
 	member->reported = take_u8(reader, 1) != 0;
@@ -624,7 +631,8 @@ take_member(Reader *reader, PgraftHaMember *member, unsigned int format)
 	member->delayed = take_u8(reader, 1) != 0;
 	member->replay_time = (int64) take_u64(reader);
 	take_text(reader, member->host, sizeof(member->host));
-	take_text(reader, member->problems, sizeof(member->problems));
+	take_text(reader, problems, sizeof(problems));
+	pgraft_parse_problems(&member->problems, problems);
 	take_text(reader, member->fingerprint, sizeof(member->fingerprint));
 }
 

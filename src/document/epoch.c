@@ -32,7 +32,7 @@ static bool has_every_commit(const PgraftHaDocument *document, const PgraftHaMem
 static const PgraftHaMember *find_best(const PgraftHaDocument *document, Choice among);
 static uint32 choose_successor(const PgraftHaDocument *document);
 static bool is_delayed_outside_sets(const PgraftHaDocument *document, const PgraftHaMember *member);
-static int	compare_problem(const PgraftHaMember *a, const PgraftHaMember *b, const char *problem);
+static int	compare_problem(const PgraftHaMember *a, const PgraftHaMember *b, PgraftCode problem);
 static bool has_long_replay(const PgraftHaMember *member);
 
 void
@@ -266,7 +266,7 @@ pgraft_ha_compare_rank(const PgraftHaDocument *document, const PgraftHaMember *a
 	/* older members ignore the C library, and all must choose alike */
 	if (document->format_version < PGRAFT_SINCE_COLLATION)
 		return 0;
-	return compare_problem(a, b, PGRAFT_OTHER_COLLATION);
+	return compare_problem(a, b, PGRAFT_CODE_OTHER_COLLATION);
 }
 
 int
@@ -276,15 +276,15 @@ pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMem
 	int			order = pgraft_ha_compare_rank(document, a, b);
 
 	if (order == 0 && document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
-		order = compare_problem(a, b, PGRAFT_SLOT_NOT_READY);
+		order = compare_problem(a, b, PGRAFT_CODE_SLOT_NOT_READY);
 	return order;
 }
 
 /* Returns 1 if only `b` reports the problem, -1 if only `a` does, and 0 otherwise. */
 static int
-compare_problem(const PgraftHaMember *a, const PgraftHaMember *b, const char *problem)
+compare_problem(const PgraftHaMember *a, const PgraftHaMember *b, PgraftCode problem)
 {
-	return (pgraft_reported_value(b, problem) != 0) - (pgraft_reported_value(a, problem) != 0);
+	return (b->problems.values[problem] != 0) - (a->problems.values[problem] != 0);
 }
 
 /* Returns whether the member estimates at least PGRAFT_HA_LONG_REPLAY of replay before it could serve. */

@@ -20,14 +20,14 @@ PgraftHaResult
 pgraft_ha_apply_problems(PgraftHaDocument *document, const PgraftHaCommand *command,
 						 const char **why)
 {
-	const char *problems = command->as.problems.problems;
+	PgraftProblems problems = command->as.problems;
 	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
 
 	(void) why;					/* the member itself logs them */
-	if (strcmp(member->problems, problems) == 0)
+	pgraft_fit_problems(&problems);
+	if (pgraft_problems_equal(&member->problems, &problems))
 		return PGRAFT_HA_UNCHANGED;
-	memset(member->problems, 0, sizeof(member->problems));
-	strlcpy(member->problems, problems, sizeof(member->problems));
+	member->problems = problems;
 	return PGRAFT_HA_DONE;
 }
 
@@ -48,7 +48,7 @@ pgraft_ha_spare_members(const PgraftHaDocument *document, const uint32 *alive, i
 	{
 		const PgraftHaMember *member = pgraft_ha_known_member(document, alive[i]);
 
-		if (member != NULL && pgraft_reported_value(member, PGRAFT_RESTORING) != 0)
+		if (member != NULL && member->problems.values[PGRAFT_CODE_RESTORING] != 0)
 			continue;
 		counted[n_counted++] = alive[i];
 		spare += member != NULL && pgraft_ha_may_lead(document, member);

@@ -122,16 +122,10 @@ pgraft_ha_last_timeline(const PgraftHaDocument *document)
 uint32
 pgraft_ha_taken_timeline(const PgraftHaDocument *document)
 {
-	uint32		taken = pgraft_ha_last_timeline(document);
-	int			i;
+	uint32		last = pgraft_ha_last_timeline(document);
+	uint32		archived = (uint32) pgraft_ha_greatest_reported(document, PGRAFT_CODE_ARCHIVE_TIMELINE, 0);
 
-	for (i = 0; i < document->n_members; i++)
-	{
-		uint32		found = (uint32) pgraft_reported_value(&document->members[i], PGRAFT_ARCHIVE_TIMELINE);
-
-		taken = Max(taken, found);
-	}
-	return taken;
+	return Max(last, archived);
 }
 
 uint32
@@ -270,7 +264,7 @@ pgraft_ha_record_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
 		return;
 	for (i = 0; i < document->n_members; i++)
 	{
-		uint64		confirmed = pgraft_reported_value(&document->members[i], PGRAFT_LOST_WAL);
+		uint64		confirmed = document->members[i].problems.values[PGRAFT_CODE_LOST_WAL];
 
 		most = Max(most, Max(confirmed, document->members[i].lsn));
 	}

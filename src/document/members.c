@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * members.c
- *	  Lookup of members and of their reported values, and the names of the document's enum values.
+ *	  Lookup of members and of their reported problems, and the names of the document's enum values.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -45,24 +45,27 @@ pgraft_ha_root_member(const PgraftHaDocument *document)
 	return document->phase == PGRAFT_HA_FOLLOWING ? document->relay : document->primary;
 }
 
-uint64
-pgraft_reported_value(const PgraftHaMember *member, const char *word)
+const PgraftProblems *
+pgraft_ha_problems_of(const PgraftHaDocument *document, uint32 id)
 {
-	size_t		length = strlen(word);
-	uint64		value = 0;
-	const char *at;
+	static const PgraftProblems none = {{0}, {false}, {{0, 0, 0}}, ""};
+	const PgraftHaMember *member = pgraft_ha_known_member(document, id);
 
-	if (member == NULL)
-		return 0;
-	for (at = member->problems; *at != '\0'; at++)
+	return member != NULL ? &member->problems : &none;
+}
+
+uint64
+pgraft_ha_greatest_reported(const PgraftHaDocument *document, PgraftCode code, uint32 except)
+{
+	uint64		greatest = 0;
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
 	{
-		if ((at != member->problems && at[-1] != ' ') || strncmp(at, word, length) != 0 || at[length] != '=')
-			continue;
-		for (at += length + 1; *at >= '0' && *at <= '9'; at++)
-			value = value * 10 + (uint64) (*at - '0');
-		break;
+		if (document->members[i].id != except)
+			greatest = Max(greatest, document->members[i].problems.values[code]);
 	}
-	return value;
+	return greatest;
 }
 
 const char *

@@ -120,7 +120,7 @@ add_replacement(PgraftHaDocument *document, const PgraftHaCommand *command)
 	if (member == NULL)
 		return;
 	record->priority = member->priority;
-	record->delayed = member->delayed && pgraft_reported_value(member, "maintenance") == 0;
+	record->delayed = member->delayed && member->problems.values[PGRAFT_CODE_MAINTENANCE] == 0;
 	record->role_flags = member->role_flags;
 	strlcpy(record->site, member->site, sizeof(record->site));
 }

@@ -25,14 +25,14 @@
 #include "internal.h"
 
 static int	count_backups(void);
-static void add_clone(StringInfo text, const PgBackendStatus *session);
+static void add_clone(PgraftProblems *problems, const PgBackendStatus *session);
 
 /*
  * Adds the progress of each copy for a member to the report.  The list of all sessions is
  * read only while a base backup runs.
  */
 void
-pgraft_ha_find_clones(StringInfo text)
+pgraft_ha_find_clones(PgraftProblems *problems)
 {
 	int			n;
 	int			i;
@@ -42,7 +42,7 @@ pgraft_ha_find_clones(StringInfo text)
 	pgstat_clear_backend_activity_snapshot();
 	n = pgstat_fetch_stat_numbackends();
 	for (i = 1; i <= n; i++)
-		add_clone(text, &pgraft_local_beentry(i)->backendStatus);
+		add_clone(problems, &pgraft_local_beentry(i)->backendStatus);
 	pgstat_clear_backend_activity_snapshot();
 }
 
@@ -72,7 +72,7 @@ count_backups(void)
 
 /* Adds a session's progress to the report if it sends a copy for a member. */
 static void
-add_clone(StringInfo text, const PgBackendStatus *session)
+add_clone(PgraftProblems *problems, const PgBackendStatus *session)
 {
 	int64		total = session->st_progress_param[PROGRESS_BASEBACKUP_BACKUP_TOTAL];
 	int64		sent = session->st_progress_param[PROGRESS_BASEBACKUP_BACKUP_STREAMED];
@@ -81,8 +81,9 @@ add_clone(StringInfo text, const PgBackendStatus *session)
 	if (session->st_progress_command != PROGRESS_COMMAND_BASEBACKUP ||
 		sscanf(session->st_appname, PGRAFT_COPY_SESSION "%*[0-9]_%*[0-9]" PGRAFT_COPY_FOR "%u", &member) != 1)
 		return;
-	pgraft_add_problem(text, psprintf(PGRAFT_CLONE_PERCENT "%u", member),
-					   total > 0 ? (uint64) (Min(sent, total) * 100 / total) : 0);
 	if (total > 0)
-		pgraft_add_problem(text, psprintf(PGRAFT_CLONE_SIZE "%u", member), (uint64) ((total + MEGABYTE - 1) / MEGABYTE));
+		pgraft_add_clone(problems, member, (uint32) (Min(sent, total) * 100 / total),
+						 (uint32) ((total + MEGABYTE - 1) / MEGABYTE));
+	else
+		pgraft_add_clone(problems, member, 0, 0);
 }

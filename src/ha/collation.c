@@ -31,9 +31,7 @@
 #include "pgraft/ha_problems.h"
 #include "pgraft/settings.h"
 
-#define REINDEX "reindex"		/* the problem */
-
-static bool differs_from(const PgraftHaMember *self, uint64 version);
+static bool differs_from(const PgraftProblems *self, uint64 version);
 static uint64 c_library_version(void);
 
 /*
@@ -42,23 +40,23 @@ static uint64 c_library_version(void);
  * that.  A standby keeps its result until a new primary has reported its version.
  */
 void
-pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo text)
+pgraft_ha_find_collation_problems(const PgraftHaDocument *document, PgraftProblems *problems)
 {
-	const PgraftHaMember *primary = pgraft_ha_known_member(document, document->primary);
-	const PgraftHaMember *self = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
-	uint64		of_primary = pgraft_reported_value(primary, PGRAFT_C_LIBRARY);
+	const PgraftProblems *primary = pgraft_ha_problems_of(document, document->primary);
+	const PgraftProblems *self = pgraft_ha_problems_of(document, (uint32) pgraft_node_id);
+	uint64		of_primary = primary->values[PGRAFT_CODE_C_LIBRARY];
 
 	if (document->primary == (uint32) pgraft_node_id)
 	{
 		uint64		version = RecoveryInProgress() ? of_primary : c_library_version();
 
 		if (pgraft_ha_file_exists(PGRAFT_FILE_REINDEX))
-			pgraft_add_problem(text, REINDEX, 1);
+			pgraft_add_problem(problems, PGRAFT_CODE_REINDEX, 1);
 		if (version != 0)
-			pgraft_add_problem(text, PGRAFT_C_LIBRARY, version);
+			pgraft_add_problem(problems, PGRAFT_CODE_C_LIBRARY, version);
 	}
 	else if (differs_from(self, of_primary))
-		pgraft_add_problem(text, PGRAFT_OTHER_COLLATION, 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_OTHER_COLLATION, 1);
 }
 
 /*
@@ -68,26 +66,27 @@ pgraft_ha_find_collation_problems(const PgraftHaDocument *document, StringInfo t
 void
 pgraft_ha_inherit_collation(const PgraftHaDocument *document)
 {
-	const PgraftHaMember *old = pgraft_ha_known_member(document, document->old_primary);
-	const PgraftHaMember *self = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
-	bool		differs = differs_from(self, pgraft_reported_value(old, PGRAFT_C_LIBRARY));
+	const PgraftProblems *old = pgraft_ha_problems_of(document, document->old_primary);
+	const PgraftProblems *self = pgraft_ha_problems_of(document, (uint32) pgraft_node_id);
+	bool		was_primary = document->old_primary == (uint32) pgraft_node_id;
+	bool		differs = differs_from(self, old->values[PGRAFT_CODE_C_LIBRARY]);
 	char	   *path = pgraft_ha_path(PGRAFT_FILE_REINDEX);
 
-	if (differs || (old != self && pgraft_reported_value(old, REINDEX) != 0))
+	if (differs || (!was_primary && old->values[PGRAFT_CODE_REINDEX] != 0))
 		pgraft_ha_create_file(path, "");
-	else if (old != self)
+	else if (!was_primary)
 		pgraft_ha_remove_file(path);
 	pfree(path);
 }
 
 /* Returns whether this member has a different version.  If `version` is 0, its last result counts. */
 static bool
-differs_from(const PgraftHaMember *self, uint64 version)
+differs_from(const PgraftProblems *self, uint64 version)
 {
 	uint64		own = c_library_version();
 
 	if (version == 0)
-		return pgraft_reported_value(self, PGRAFT_OTHER_COLLATION) != 0;
+		return self->values[PGRAFT_CODE_OTHER_COLLATION] != 0;
 	return own != 0 && own != version;
 }
 

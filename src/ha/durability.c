@@ -28,19 +28,19 @@
 #define REMEMBER_MS 60000		/* after a commit that waited for no standby */
 
 static bool sessions_commit_locally(void);
-static void report(StringInfo text, const char *word, const char *setting, bool is_off, bool *was_off);
+static void report(PgraftProblems *problems, PgraftCode code, const char *setting, bool is_off, bool *was_off);
 
 void
-pgraft_ha_find_unsafe_settings(const PgraftHaDocument *document, StringInfo text)
+pgraft_ha_find_unsafe_settings(const PgraftHaDocument *document, PgraftProblems *problems)
 {
 	static bool was_off[4];
 	bool		waits = document->mode != PGRAFT_HA_ASYNC;
 
-	report(text, PGRAFT_LOCAL_COMMIT, "synchronous_commit",
+	report(problems, PGRAFT_CODE_LOCAL_COMMIT, "synchronous_commit",
 		   waits && synchronous_commit <= SYNCHRONOUS_COMMIT_LOCAL_FLUSH, &was_off[0]);
-	report(text, PGRAFT_LOCAL_SESSIONS, "synchronous_commit", sessions_commit_locally() && waits, &was_off[1]);
-	report(text, "no_fsync", "fsync", !enableFsync, &was_off[2]);
-	report(text, "torn_pages", "full_page_writes", !fullPageWrites, &was_off[3]);
+	report(problems, PGRAFT_CODE_LOCAL_SESSIONS, "synchronous_commit", sessions_commit_locally() && waits, &was_off[1]);
+	report(problems, PGRAFT_CODE_NO_FSYNC, "fsync", !enableFsync, &was_off[2]);
+	report(problems, PGRAFT_CODE_TORN_PAGES, "full_page_writes", !fullPageWrites, &was_off[3]);
 }
 
 /*
@@ -59,7 +59,7 @@ sessions_commit_locally(void)
 
 /* Adds a problem to the report if a setting is off, and logs a warning when it has just become so. */
 static void
-report(StringInfo text, const char *word, const char *setting, bool is_off, bool *was_off)
+report(PgraftProblems *problems, PgraftCode code, const char *setting, bool is_off, bool *was_off)
 {
 	if (is_off && !*was_off)
 		ereport(WARNING,
@@ -67,5 +67,5 @@ report(StringInfo text, const char *word, const char *setting, bool is_off, bool
 				 errhint("\"SELECT detail, hint FROM pgraft_health WHERE status <> 'ok'\" says what to change.")));
 	*was_off = is_off;
 	if (is_off)
-		pgraft_add_problem(text, word, 1);
+		pgraft_add_problem(problems, code, 1);
 }

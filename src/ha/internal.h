@@ -251,7 +251,7 @@ extern void pgraft_ha_read_source_archive(void);
 extern XLogRecPtr pgraft_ha_source_position(const PgraftHaDocument *document);
 
 /* Adds the problems of the source to this member's report, if it watches the source. */
-extern void pgraft_ha_find_source_problems(const PgraftHaDocument *document, StringInfo text);
+extern void pgraft_ha_find_source_problems(const PgraftHaDocument *document, PgraftProblems *problems);
 
 /* ---- source_worker.c ---- */
 /* Returns whether this server polls the hosts of the cluster's source, or of its former one. */
@@ -411,7 +411,7 @@ extern void pgraft_ha_record_slots(bool at_once);
 extern void pgraft_ha_drop_unfit_copies(const PgraftHaDocument *document);
 
 /* Adds to the report the logical slots that a failover would lose, and one that nobody reads. */
-extern void pgraft_ha_find_slot_problems(const PgraftHaDocument *document, StringInfo text);
+extern void pgraft_ha_find_slot_problems(const PgraftHaDocument *document, PgraftProblems *problems);
 
 /* ---- archive.c, on the primary ---- */
 /*

@@ -34,7 +34,6 @@
 
 static bool has_poolers(void);
 static uint32 count_reached(const PgraftHaMember *member);
-static uint32 most_reached_by_others(const PgraftHaDocument *document);
 
 void
 pgraft_ha_watch_poolers(void)
@@ -87,7 +86,8 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, uint64 serial, raft_ti
 		const PgraftHaMember *target = pgraft_ha_known_member(document, document->switchover_target);
 
 		if (is_switchover ? count_reached(target) < working :
-			document->n_members > 1 && most_reached_by_others(document) < working)
+			document->n_members > 1 &&
+			pgraft_ha_greatest_reported(document, PGRAFT_CODE_REACHES_POOLERS, pgraft_node_id) < working)
 		{
 			ereport(LOG,
 					(is_switchover ?
@@ -115,20 +115,7 @@ pgraft_ha_pause_poolers(const PgraftHaDocument *document, uint64 serial, raft_ti
 static uint32
 count_reached(const PgraftHaMember *member)
 {
-	return (uint32) pgraft_reported_value(member, PGRAFT_REACHES_POOLERS);
-}
-
-/* Returns the greatest number of pooler processes that another member reaches. */
-static uint32
-most_reached_by_others(const PgraftHaDocument *document)
-{
-	uint32		most = 0;
-	int			i;
-
-	for (i = 0; i < document->n_members; i++)
-		if (document->members[i].id != (uint32) pgraft_node_id)
-			most = Max(most, count_reached(&document->members[i]));
-	return most;
+	return member != NULL ? (uint32) member->problems.values[PGRAFT_CODE_REACHES_POOLERS] : 0;
 }
 
 /*
@@ -138,18 +125,19 @@ most_reached_by_others(const PgraftHaDocument *document)
  * them.
  */
 void
-pgraft_ha_find_pooler_problems(const PgraftHaDocument *document, StringInfo text)
+pgraft_ha_find_pooler_problems(const PgraftHaDocument *document, PgraftProblems *problems)
 {
 	static raft_time unknown_since = 0;
 	uint32		working = pg_atomic_read_u32(&pgraft_ha_shared->poolers_working);
 	uint32		silent = pg_atomic_read_u32(&pgraft_ha_shared->poolers_silent);
 	uint32		refusing = pg_atomic_read_u32(&pgraft_ha_shared->poolers_refusing);
+	uint64		of_others = pgraft_ha_greatest_reported(document, PGRAFT_CODE_REACHES_POOLERS, (uint32) pgraft_node_id);
 	char	   *conninfos[PGRAFT_MAX_POOLERS];
 
 	if (pgraft_poolers[0] == '\0')
 	{
-		if (pgraft_ha_others_say(document, PGRAFT_REACHES_POOLERS))
-			pgraft_add_problem(text, "no_poolers", 1);
+		if (of_others > 0)
+			pgraft_add_problem(problems, PGRAFT_CODE_NO_POOLERS, 1);
 		return;
 	}
 	if (working + silent + refusing > 0)
@@ -162,11 +150,11 @@ pgraft_ha_find_pooler_problems(const PgraftHaDocument *document, StringInfo text
 	else if (unknown_since != 0)
 		silent = (uint32) pgraft_list_poolers(conninfos);
 	if (silent > 0)
-		pgraft_add_problem(text, "poolers", silent);
+		pgraft_add_problem(problems, PGRAFT_CODE_POOLERS, silent);
 	if (refusing > 0)
-		pgraft_add_problem(text, "pooler_login", refusing);
-	if (working > 0 && silent + refusing == 0 && working < most_reached_by_others(document))
-		pgraft_add_problem(text, "few_poolers", most_reached_by_others(document));
+		pgraft_add_problem(problems, PGRAFT_CODE_POOLER_LOGIN, refusing);
+	if (working > 0 && silent + refusing == 0 && working < of_others)
+		pgraft_add_problem(problems, PGRAFT_CODE_FEW_POOLERS, of_others);
 	if (working > 0)
-		pgraft_add_problem(text, PGRAFT_REACHES_POOLERS, working);
+		pgraft_add_problem(problems, PGRAFT_CODE_REACHES_POOLERS, working);
 }

@@ -4,7 +4,7 @@
  *	  Collects the problems of this server, and reports them to the cluster.
  *
  * Called by "pgraft ha" once a second.  The report goes to shared memory for this server's
- * own views, and to the cluster document for all other members.  Each change of the text
+ * own views, and to the cluster document for all other members.  Each change of it
  * changes the document, so values are rounded.  Checks that need system calls run less
  * often, and after each reload.
  *
@@ -64,20 +64,20 @@ typedef struct Disks
 	int			n;
 } Disks;
 
-static void find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text);
-static void find_full_disks(StringInfo text);
+static void find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *problems);
+static void find_full_disks(PgraftProblems *problems);
 static uint64 used_percent(const char *path, Disks *seen);
 static uint64 fullest_tablespace(Disks *seen);
-static void find_in_files(StringInfo text, bool urgent);
-static void find_wal_senders(const PgraftHaDocument *document, StringInfo text);
+static const PgraftProblems *find_in_files(bool has_data);
+static void find_wal_senders(const PgraftHaDocument *document, PgraftProblems *problems);
 static int	count_outside_senders(const PgraftHaDocument *document);
-static void find_receive_lag(const PgraftHaDocument *document, StringInfo text);
-static void find_replay(StringInfo text);
-static void find_archiver(const PgraftHaDocument *document, StringInfo text);
+static void find_receive_lag(const PgraftHaDocument *document, PgraftProblems *problems);
+static void find_replay(PgraftProblems *problems);
+static void find_archiver(const PgraftHaDocument *document, PgraftProblems *problems);
 static bool archiver_fails(void);
-static void find_settings(StringInfo text);
-static void find_overruled(StringInfo text);
-static void find_unreadable(StringInfo text);
+static void find_settings(PgraftProblems *problems);
+static void find_overruled(PgraftProblems *problems);
+static void find_unreadable(PgraftProblems *problems);
 
 void
 pgraft_ha_watch_problems(const PgraftHaDocument *document)
@@ -94,7 +94,6 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 													 (uint32) pgraft_node_id);
 	PgraftHaLocal *local = &pgraft_ha_turn.local;
 	PgraftHaCommand command;
-	StringInfoData text;
 
 	/* report at once, or the member would be taken for a delayed standby */
 	if (local->maintenance && !was_in_maintenance)
@@ -110,131 +109,116 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 
 	/* while clients wait for a primary, report only what explains the wait */
 	if ((!pgraft_ha_is_settled(document) && local->lost_lsn <=
-		 pgraft_reported_value(me, PGRAFT_LOST_WAL)) ||
+		 pgraft_ha_problems_of(document, (uint32) pgraft_node_id)->values[PGRAFT_CODE_LOST_WAL]) ||
 		pgraft_monotonic_ms() - polled_at < POLL_MS)
 		return;
 	polled_at = pgraft_monotonic_ms();
 	if (!RecoveryInProgress())
 		pgraft_ha_close_archive_gap();
-	initStringInfo(&text);
-	find_problems(document, stuck, &text);
-	if (strcmp(local->problems, text.data) != 0)
-	{
-		strlcpy(local->problems, text.data, sizeof(local->problems));
-		pgraft_ha_publish();
-	}
-	if (me == NULL || strcmp(me->problems, local->problems) == 0 ||
-		!pgraft_ha_may_propose_again(&proposed_at))
-		return;
 	memset(&command, 0, sizeof(command));
 	command.kind = PGRAFT_HA_PROBLEMS;
-	strlcpy(command.as.problems.problems, local->problems, sizeof(command.as.problems.problems));
-	(void) pgraft_ha_try_propose_within(&command, PROPOSE_MS);
+	find_problems(document, stuck, &command.as.problems);
+	if (!pgraft_problems_equal(&local->problems, &command.as.problems))
+	{
+		local->problems = command.as.problems;
+		pgraft_ha_publish();
+	}
+	pgraft_fit_problems(&command.as.problems);
+	if (me != NULL && !pgraft_problems_equal(&me->problems, &command.as.problems) &&
+		pgraft_ha_may_propose_again(&proposed_at))
+		(void) pgraft_ha_try_propose_within(&command, PROPOSE_MS);
 }
 
-/*
- * Builds the report.  The most urgent problems come first, because what does not fit into
- * the document is left out.  A witness never becomes the primary, so checks for that role
- * are skipped.
- */
+/* Builds the report.  A witness never becomes the primary, so checks for that role are skipped. */
 static void
-find_problems(const PgraftHaDocument *document, bool stuck, StringInfo text)
+find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *problems)
 {
 	uint32		unreached = pg_atomic_read_u32(&pgraft_ha_shared->unreached);
 	uint64		duplicate = pg_atomic_read_u64(&pgraft_ha_shared->duplicate_heard);
 	bool		has_data = !pgraft_ha_is_witness();
 
+	*problems = *find_in_files(has_data);
 	if (pgraft_ha_turn.local.lost_lsn != InvalidXLogRecPtr)
-		pgraft_add_problem(text, PGRAFT_LOST_WAL, pgraft_ha_turn.local.lost_lsn);
+		pgraft_add_problem(problems, PGRAFT_CODE_LOST_WAL, pgraft_ha_turn.local.lost_lsn);
 	if (pgraft_ha_watch_catch_up())
-		pgraft_add_problem(text, PGRAFT_RESTORING, 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_RESTORING, 1);
 	if (stuck)
-		pgraft_add_problem(text, PGRAFT_COMMITS_WAIT, 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_COMMITS_WAIT, 1);
 	if (unreached != 0)
-		pgraft_add_problem(text, "unreached", unreached);
+		pgraft_add_problem(problems, PGRAFT_CODE_UNREACHED, unreached);
 	if (pgraft_ha_hears_foreign_cluster())
-		pgraft_add_problem(text, "rival", 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_RIVAL, 1);
 	if (duplicate != 0 && pgraft_monotonic_ms() - (raft_time) duplicate < DUPLICATE_MS)
-		pgraft_add_problem(text, "twin", pg_atomic_read_u32(&pgraft_ha_shared->duplicate_of));
-	pgraft_ha_find_source_problems(document, text);
-	find_receive_lag(document, text);
-	pgraft_ha_find_clones(text);
-	find_archiver(document, text);
-	if (has_data && !pgraft_ha_is_set_to_archive() && pgraft_ha_others_say(document, PGRAFT_ARCHIVES))
-		pgraft_add_problem(text, "no_archive", 1);
-	find_in_files(text, true);
+		pgraft_add_problem(problems, PGRAFT_CODE_TWIN, pg_atomic_read_u32(&pgraft_ha_shared->duplicate_of));
+	pgraft_ha_find_source_problems(document, problems);
+	find_receive_lag(document, problems);
+	pgraft_ha_find_clones(problems);
+	find_archiver(document, problems);
+	if (has_data && !pgraft_ha_is_set_to_archive() &&
+		pgraft_ha_greatest_reported(document, PGRAFT_CODE_ARCHIVES, (uint32) pgraft_node_id) != 0)
+		pgraft_add_problem(problems, PGRAFT_CODE_NO_ARCHIVE, 1);
 	if (has_data)
-		find_wal_senders(document, text);
-	pgraft_find_lost_slots(text);
-	pgraft_find_certificate_problems(text);
+		find_wal_senders(document, problems);
+	pgraft_find_lost_slots(problems);
+	pgraft_find_certificate_problems(problems);
 	if (has_data)
 	{
-		pgraft_ha_find_unsafe_settings(document, text);
-		find_replay(text);
-		pgraft_ha_find_slot_problems(document, text);
-		find_in_files(text, false);
+		pgraft_ha_find_unsafe_settings(document, problems);
+		find_replay(problems);
+		pgraft_ha_find_slot_problems(document, problems);
 	}
 	if (pgraft_ha_turn.local.hba_failure[0] != '\0')
-		pgraft_add_problem(text, "hba", 1);
-	find_overruled(text);
+		pgraft_add_problem(problems, PGRAFT_CODE_HBA, 1);
+	find_overruled(problems);
 	if (has_data && pg_atomic_read_u32(&pgraft_ha_shared->probe.lacks_slot) != 0)
-		pgraft_add_problem(text, "no_probe_slot", 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_NO_PROBE_SLOT, 1);
 	if (has_data)
-		pgraft_ha_find_collation_problems(document, text);
+		pgraft_ha_find_collation_problems(document, problems);
 	if (pgraft_ha_turn.local.maintenance)
-		pgraft_add_problem(text, "maintenance", 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_MAINTENANCE, 1);
 	if (has_data)
-		pgraft_ha_find_pooler_problems(document, text);
+		pgraft_ha_find_pooler_problems(document, problems);
 
 	/* with "always" each server has an archive of its own */
 	if (pgraft_ha_is_set_to_archive() && !XLogArchivingAlways())
-		pgraft_add_problem(text, PGRAFT_ARCHIVES, 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVES, 1);
 	if (pgraft_ha_turn.local.pending_restart)
-		pgraft_add_problem(text, PGRAFT_WAITS_FOR_RESTART, 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_RESTART, 1);
 	if (pgraft_http_port != 0)
-		pgraft_add_problem(text, PGRAFT_HTTP_AT, (uint64) pgraft_http_port);
+		pgraft_add_problem(problems, PGRAFT_CODE_HTTP_PORT, (uint64) pgraft_http_port);
 	if (!RecoveryInProgress() && count_outside_senders(document) > 0)
-		pgraft_add_problem(text, PGRAFT_STOP_DELAY, PGRAFT_HA_CLIENTS_STOP_MS);
-	pgraft_find_session_state(text);
+		pgraft_add_problem(problems, PGRAFT_CODE_STOP_DELAY, PGRAFT_HA_CLIENTS_STOP_MS);
+	pgraft_find_session_state(problems);
 }
 
 /*
- * Adds the urgent or the other problems of disks and files.  The results are cached for a
- * few seconds, or until a reload.
+ * Returns the problems of disks and files.  They are cached for a few seconds, or until a reload.  If a
+ * check raises an error, the last result stays.
  */
-static void
-find_in_files(StringInfo text, bool urgent)
+static const PgraftProblems *
+find_in_files(bool has_data)
 {
-	static char found[2][PGRAFT_HA_REASON_SIZE];
-	static raft_time polled_at[2] = {0, 0};
-	static TimestampTz seen_reload[2] = {-1, -1};
-	char	   *rest;
-	char	   *word;
+	static PgraftProblems found;
+	static raft_time polled_at = 0;
+	static TimestampTz seen_reload = -1;
+	PgraftProblems fresh;
 
-	if (seen_reload[urgent] != PgReloadTime || pgraft_monotonic_ms() - polled_at[urgent] >= FILE_POLL_MS)
+	if (seen_reload == PgReloadTime && pgraft_monotonic_ms() - polled_at < FILE_POLL_MS)
+		return &found;
+	polled_at = pgraft_monotonic_ms();
+	seen_reload = PgReloadTime;
+	memset(&fresh, 0, sizeof(fresh));
+	find_full_disks(&fresh);
+	pgraft_find_held_wal(&fresh);
+	if (pgraft_find_config_error() != NULL)
+		pgraft_add_problem(&fresh, PGRAFT_CODE_CONFIG, 1);
+	if (has_data)
 	{
-		StringInfoData fresh;
-
-		polled_at[urgent] = pgraft_monotonic_ms();
-		seen_reload[urgent] = PgReloadTime;
-		initStringInfo(&fresh);
-		if (urgent)
-		{
-			find_full_disks(&fresh);
-			pgraft_find_held_wal(&fresh);
-			if (pgraft_find_config_error() != NULL)
-				pgraft_add_problem(&fresh, PGRAFT_CONFIG_ERROR, 1);
-		}
-		else
-		{
-			find_settings(&fresh);
-			find_unreadable(&fresh);
-		}
-		strlcpy(found[urgent], fresh.data, sizeof(found[urgent]));
+		find_settings(&fresh);
+		find_unreadable(&fresh);
 	}
-	rest = pstrdup(found[urgent]);
-	while ((word = strsep(&rest, "=")) != NULL && rest != NULL)
-		pgraft_add_problem(text, word, strtoull(strsep(&rest, " "), NULL, 10));
+	found = fresh;
+	return &found;
 }
 
 /*
@@ -242,14 +226,14 @@ find_in_files(StringInfo text, bool urgent)
  * only this server's own views show them.
  */
 static void
-find_unreadable(StringInfo text)
+find_unreadable(PgraftProblems *problems)
 {
 	PgraftHaLocal *local = &pgraft_ha_turn.local;
 	char		names[sizeof(local->unreadable)];
 
 	pgraft_ha_find_unreadable(names, sizeof(names));
 	if (names[0] != '\0')
-		pgraft_add_problem(text, PGRAFT_UNREADABLE, 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_UNREADABLE, 1);
 	if (strcmp(names, local->unreadable) != 0)
 	{
 		strlcpy(local->unreadable, names, sizeof(local->unreadable));
@@ -262,12 +246,12 @@ find_unreadable(StringInfo text)
  * one for each other member, and two for a new copy.
  */
 static void
-find_wal_senders(const PgraftHaDocument *document, StringInfo text)
+find_wal_senders(const PgraftHaDocument *document, PgraftProblems *problems)
 {
 	int			foreign = count_outside_senders(document);
 
 	if (foreign > 0 && max_wal_senders - foreign < document->n_members - 1 + 2)
-		pgraft_add_problem(text, "wal_senders", (uint64) foreign);
+		pgraft_add_problem(problems, PGRAFT_CODE_WAL_SENDERS, (uint64) foreign);
 }
 
 /* Returns the number of walsenders that serve no member. */
@@ -290,7 +274,7 @@ count_outside_senders(const PgraftHaDocument *document)
  * the files, so it is counted once per reload.
  */
 static void
-find_overruled(StringInfo text)
+find_overruled(PgraftProblems *problems)
 {
 	static TimestampTz counted_for = -1;
 	static int	lines = 0;
@@ -301,7 +285,7 @@ find_overruled(StringInfo text)
 		lines = list_length(pgraft_find_overruled());
 	}
 	if (lines > 0)
-		pgraft_add_problem(text, "overruled", (uint64) lines);
+		pgraft_add_problem(problems, PGRAFT_CODE_OVERRULED, (uint64) lines);
 }
 
 /* ----------------------------------------------------------------
@@ -311,27 +295,28 @@ find_overruled(StringInfo text)
 
 /* Reports disks that are nearly full, and tablespaces that are kept in the data directory. */
 static void
-find_full_disks(StringInfo text)
+find_full_disks(PgraftProblems *problems)
 {
 	char	   *state = pgraft_storage_directory();
-	const char *const disks[][2] = {{"disk", "."}, {"wal_disk", XLOGDIR}, {"state_disk", state}};
+	const char *const paths[] = {".", XLOGDIR, state};
+	const PgraftCode codes[] = {PGRAFT_CODE_DISK, PGRAFT_CODE_WAL_DISK, PGRAFT_CODE_STATE_DISK};
 	Disks		seen = {{0}, 0};
 	uint64		percent;
 	int			kept;
 	size_t		i;
 
-	for (i = 0; i < lengthof(disks); i++)
+	for (i = 0; i < lengthof(paths); i++)
 	{
-		percent = used_percent(disks[i][1], &seen);
+		percent = used_percent(paths[i], &seen);
 		if (percent >= DISK_PERCENT)
-			pgraft_add_problem(text, disks[i][0], percent / 5 * 5);
+			pgraft_add_problem(problems, codes[i], percent / 5 * 5);
 	}
 	percent = fullest_tablespace(&seen);
 	if (percent >= DISK_PERCENT)
-		pgraft_add_problem(text, "space_disk", percent / 5 * 5);
+		pgraft_add_problem(problems, PGRAFT_CODE_TABLESPACE_DISK, percent / 5 * 5);
 	kept = pgraft_ha_count_kept_tablespaces();
 	if (kept > 0)
-		pgraft_add_problem(text, "kept_spaces", (uint64) kept);
+		pgraft_add_problem(problems, PGRAFT_CODE_KEPT_TABLESPACES, (uint64) kept);
 	pfree(state);
 }
 
@@ -390,19 +375,19 @@ fullest_tablespace(Disks *seen)
 
 /* Reports how many megabytes this standby has yet to receive, if it is far behind. */
 static void
-find_receive_lag(const PgraftHaDocument *document, StringInfo text)
+find_receive_lag(const PgraftHaDocument *document, PgraftProblems *problems)
 {
 	XLogRecPtr	own = pgraft_own_wal_end(&pgraft_ha_turn.local).lsn;
 	XLogRecPtr	of_primary = pgraft_primary_wal_end(document);
 
 	if (pgraft_ha_turn.local.role == PGRAFT_HA_ROLE_STANDBY && own != InvalidXLogRecPtr &&
 		of_primary >= own + PGRAFT_FAR_BEHIND)
-		pgraft_add_problem(text, "receive_lag", pgraft_round_for_report((of_primary - own) / MEGABYTE));
+		pgraft_add_problem(problems, PGRAFT_CODE_RECEIVE_LAG, pgraft_round_for_report((of_primary - own) / MEGABYTE));
 }
 
 /* Reports replay that is paused, delayed, stalled or far behind, and the time that it still needs. */
 static void
-find_replay(StringInfo text)
+find_replay(PgraftProblems *problems)
 {
 	static XLogRecPtr last = InvalidXLogRecPtr;
 	static raft_time moved_at = 0;
@@ -421,21 +406,21 @@ find_replay(StringInfo text)
 		moved_at = pgraft_monotonic_ms();
 	last = replayed;
 	if (GetRecoveryPauseState() != RECOVERY_NOT_PAUSED)
-		pgraft_add_problem(text, "paused", 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_PAUSED, 1);
 	else if (recovery_min_apply_delay > 0)
-		pgraft_add_problem(text, "delayed", (uint64) Max(recovery_min_apply_delay / 1000, 1));
+		pgraft_add_problem(problems, PGRAFT_CODE_DELAYED, (uint64) Max(recovery_min_apply_delay / 1000, 1));
 	else if (pgraft_monotonic_ms() - moved_at >= STALLED_MS)
-		pgraft_add_problem(text, "stands", 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_REPLAY_STALLED, 1);
 	needs = pgraft_ha_estimate_replay(received, replayed);
 	if (needs >= LEAST_REPLAY_MS)
-		pgraft_add_problem(text, PGRAFT_REPLAY_TIME, pgraft_round_for_report(needs));
+		pgraft_add_problem(problems, PGRAFT_CODE_REPLAY_TIME, pgraft_round_for_report(needs));
 	if (received > replayed && received - replayed >= PGRAFT_FAR_BEHIND)
-		pgraft_add_problem(text, "behind", pgraft_round_for_report((received - replayed) / MEGABYTE));
+		pgraft_add_problem(problems, PGRAFT_CODE_BEHIND, pgraft_round_for_report((received - replayed) / MEGABYTE));
 }
 
-/* Reports the archive's problems.  A failing archiver comes before warnings that can last for days. */
+/* Reports the archive's problems. */
 static void
-find_archiver(const PgraftHaDocument *document, StringInfo text)
+find_archiver(const PgraftHaDocument *document, PgraftProblems *problems)
 {
 	TimeLineID	foreign = pgraft_ha_foreign_timeline(document);
 	List	   *refused = pgraft_ha_list_refused();
@@ -444,19 +429,19 @@ find_archiver(const PgraftHaDocument *document, StringInfo text)
 	XLogRecPtr	archived;
 
 	if (missing > 0)
-		pgraft_add_problem(text, "hole", (uint64) missing);
+		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_GAP, (uint64) missing);
 	if (archiver_fails())
-		pgraft_add_problem(text, "archiver", 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVER, 1);
 	if (foreign != 0)
-		pgraft_add_problem(text, PGRAFT_ARCHIVE_TIMELINE, foreign);
+		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_TIMELINE, foreign);
 	if (refused != NIL)
-		pgraft_add_problem(text, "archive_refused", (uint64) list_length(refused));
+		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_REFUSED, (uint64) list_length(refused));
 	if (!XLogArchivingActive() || RecoveryInProgress())
 		return;
 	archived = pgraft_ha_archived_until();
 	flushed = GetFlushRecPtr(NULL);
 	if (flushed > archived && flushed - archived >= (uint64) max_wal_size_mb * MEGABYTE)
-		pgraft_add_problem(text, "unarchived", pgraft_round_for_report((flushed - archived) / MEGABYTE));
+		pgraft_add_problem(problems, PGRAFT_CODE_UNARCHIVED, pgraft_round_for_report((flushed - archived) / MEGABYTE));
 }
 
 /* Returns whether the archiver's last attempt failed.  A standby has one only with archive_mode = always. */
@@ -474,7 +459,7 @@ archiver_fails(void)
 
 /* Reports the settings that size shared memory and differ between this standby and its primary. */
 static void
-find_settings(StringInfo text)
+find_settings(PgraftProblems *problems)
 {
 	PgraftHaSetting settings[PGRAFT_HA_SETTINGS];
 	int			i;
@@ -483,5 +468,5 @@ find_settings(StringInfo text)
 		return;
 	for (i = 0; i < PGRAFT_HA_SETTINGS; i++)
 		if (settings[i].own != settings[i].primary)
-			pgraft_add_problem(text, settings[i].word, (uint64) settings[i].own);
+			pgraft_add_problem(problems, settings[i].code, (uint64) settings[i].own);
 }

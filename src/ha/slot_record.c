@@ -350,7 +350,7 @@ pgraft_ha_drop_unfit_copies(const PgraftHaDocument *document)
 }
 
 void
-pgraft_ha_find_slot_problems(const PgraftHaDocument *document, StringInfo text)
+pgraft_ha_find_slot_problems(const PgraftHaDocument *document, PgraftProblems *problems)
 {
 	bool		standby = RecoveryInProgress();
 	bool		are_copied = (PGRAFT_SYNCS_SLOTS || pgraft_cluster_copies_slots()) && !has_failed &&
@@ -380,11 +380,11 @@ pgraft_ha_find_slot_problems(const PgraftHaDocument *document, StringInfo text)
 	if (standby && not_ready == 0)
 		not_ready = pgraft_ha_find_unsynced_slot();
 	if (lost > 0)
-		pgraft_add_problem(text, "logical", lost);
+		pgraft_add_problem(problems, PGRAFT_CODE_LOGICAL_SLOTS, lost);
 	if (not_ready != 0 && document->phase != PGRAFT_HA_FOLLOWING)
-		pgraft_add_problem(text, PGRAFT_SLOT_NOT_READY, not_ready);
+		pgraft_add_problem(problems, PGRAFT_CODE_SLOT_NOT_READY, not_ready);
 	if (unread != 0)
-		pgraft_add_problem(text, "slot_unread", unread);
+		pgraft_add_problem(problems, PGRAFT_CODE_SLOT_UNREAD, unread);
 }
 
 /* Returns whether consumers get only the commits that a possible next primary has. */

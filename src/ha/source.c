@@ -185,7 +185,7 @@ pgraft_ha_source_position(const PgraftHaDocument *document)
 }
 
 void
-pgraft_ha_find_source_problems(const PgraftHaDocument *document, StringInfo text)
+pgraft_ha_find_source_problems(const PgraftHaDocument *document, PgraftProblems *problems)
 {
 	uint64		refusal = pgraft_source_reported_refusal(document);
 	PgraftSourceState state;
@@ -194,34 +194,34 @@ pgraft_ha_find_source_problems(const PgraftHaDocument *document, StringInfo text
 	if (document->relay == (uint32) pgraft_node_id && state.split.refusal != 0)
 		refusal = state.split.refusal;
 	if (refusal != 0)
-		pgraft_add_problem(text, PGRAFT_SOURCE_REFUSAL, refusal);
+		pgraft_add_problem(problems, PGRAFT_CODE_SOURCE_REFUSAL, refusal);
 	if (archive_state == PGRAFT_ARCHIVE_HAS_MORE)
-		pgraft_add_problem(text, PGRAFT_SOURCE_IS_REACHED, 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_SOURCE_IS_REACHED, 1);
 	else if (archive_state != PGRAFT_ARCHIVE_IDLE)
-		pgraft_add_problem(text, PGRAFT_SOURCE_IS_LOST, archive_state);
+		pgraft_add_problem(problems, PGRAFT_CODE_SOURCE_IS_LOST, archive_state);
 	if (!pgraft_ha_watches_source(document))
 		return;
 	if (pgraft_ha_root_member(document) != (uint32) pgraft_node_id)
 	{
 		if (state.is_reached)
-			pgraft_add_problem(text, PGRAFT_SOURCE_IS_REACHED, 1);
+			pgraft_add_problem(problems, PGRAFT_CODE_SOURCE_IS_REACHED, 1);
 		return;
 	}
 	if (pg_atomic_read_u32(&pgraft_ha_shared->source_worker) == 0)
 		state.is_silent = (1u << PGRAFT_SOURCE_HOSTS) - 1;
 	if (state.is_rival != 0)
-		pgraft_add_problem(text, PGRAFT_SOURCE_IS_PRIMARY, state.is_rival);
+		pgraft_add_problem(problems, PGRAFT_CODE_SOURCE_IS_PRIMARY, state.is_rival);
 	if (document->phase != PGRAFT_HA_FOLLOWING)
 		return;
 	if (state.is_silent != 0)
-		pgraft_add_problem(text, PGRAFT_SOURCE_IS_SILENT, state.is_silent);
+		pgraft_add_problem(problems, PGRAFT_CODE_SOURCE_IS_SILENT, state.is_silent);
 	if (state.is_lost)
-		pgraft_add_problem(text, PGRAFT_SOURCE_IS_LOST, 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_SOURCE_IS_LOST, 1);
 	if (state.lacks_slot != 0)
-		pgraft_add_problem(text, PGRAFT_SOURCE_LACKS_SLOT, state.lacks_slot);
+		pgraft_add_problem(problems, PGRAFT_CODE_SOURCE_LACKS_SLOT, state.lacks_slot);
 	if (state.view.followed.has_lost_wal)
-		pgraft_add_problem(text, PGRAFT_SOURCE_HAS_LOST_WAL, 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_SOURCE_HAS_LOST_WAL, 1);
 	if (state.is_fresh && state.view.followed.timeline < pgraft_ha_find_epoch(document,
 																			  document->epoch)->timeline)
-		pgraft_add_problem(text, PGRAFT_SOURCE_IS_OLDER, state.view.followed.timeline);
+		pgraft_add_problem(problems, PGRAFT_CODE_SOURCE_IS_OLDER, state.view.followed.timeline);
 }

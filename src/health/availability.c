@@ -39,19 +39,19 @@ pgraft_check_primary(HealthContext *context)
 	if (document->phase == PGRAFT_HA_FOLLOWING)
 		pgraft_check_relay(context);
 	else if (context->primary_works && document->phase == PGRAFT_HA_DRAINING)
-		FIND(context, "primary_hands_over", document->primary, epoch);
+		FIND(context, PGRAFT_CODE_PRIMARY_HANDS_OVER, document->primary, epoch);
 	else if (context->primary_works)
 		context->fine = psprintf("Member %u is the primary of epoch %s.", document->primary, epoch);
 	else if (context->majority == PGRAFT_MAJORITY_AWAITED)
-		FIND(context, "primary_awaited", 0, NULL);
+		FIND(context, PGRAFT_CODE_PRIMARY_AWAITED, 0, NULL);
 	else if (document->phase == PGRAFT_HA_SEALING)
 		find_missing_reports(context);
 	else if (document->phase == PGRAFT_HA_NONE || document->phase == PGRAFT_HA_ASSIGNED)
 		find_missing_promotion(context);
 	else if (document->primary == context->self)
-		FIND(context, "primary_fenced", document->primary, epoch);
+		FIND(context, PGRAFT_CODE_PRIMARY_FENCED, document->primary, epoch);
 	else
-		FIND(context, document->paused ? "primary_silent_paused" : "primary_silent", document->primary, epoch);
+		FIND(context, document->paused ? PGRAFT_CODE_PRIMARY_SILENT_PAUSED : PGRAFT_CODE_PRIMARY_SILENT, document->primary, epoch);
 }
 
 /* Reports that no member is promoted yet, and how the chosen one is getting on. */
@@ -60,7 +60,7 @@ find_missing_promotion(HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
 	const char *progress = pgraft_describe_promotion(&context->status.advice, document->primary);
-	PgraftFinding *finding = FIND(context, "no_primary", 0, NUMBER(document->epoch),
+	PgraftFinding *finding = FIND(context, PGRAFT_CODE_NO_PRIMARY, 0, NUMBER(document->epoch),
 								  pgraft_ha_phase_name(document->phase));
 
 	if (progress != NULL)
@@ -89,7 +89,7 @@ find_missing_reports(HealthContext *context)
 			has_manual = true;
 	}
 	append_removed_members(&names, document);
-	finding = FIND(context, has_manual ? "manual_failover" : "reports_missing", 0, NUMBER(document->epoch),
+	finding = FIND(context, has_manual ? PGRAFT_CODE_MANUAL_FAILOVER : PGRAFT_CODE_REPORTS_MISSING, 0, NUMBER(document->epoch),
 				   names.len > 0 ? names.data : "no member");
 	if (context->status.advice.kind == PGRAFT_ADVICE_FORCE)
 		finding->hint = pgraft_advice_hint(&context->status);
@@ -124,7 +124,7 @@ pgraft_check_fence(HealthContext *context)
 		context->fine = psprintf("This server accepts writes.  Its lease lasts for %s ms.",
 								 NUMBER(Max(lease, 0) / 1000));
 	else if (context->local.role == PGRAFT_HA_ROLE_PRIMARY)
-		FIND(context, "no_lease", context->self, NULL);
+		FIND(context, PGRAFT_CODE_NO_LEASE, context->self, NULL);
 	else
 		context->fine = "This server refuses writes.";
 }
@@ -147,7 +147,7 @@ pgraft_check_sync_standbys(HealthContext *context)
 							 document->mode == PGRAFT_HA_ASYNC ? "" : psprintf("%d are wanted, ", document->wanted_k),
 							 pgraft_ha_mode_name(document->mode));
 	if (document->mode != PGRAFT_HA_ASYNC && set->k < document->wanted_k)
-		FIND(context, "few_sync_standbys", 0, context->fine);
+		FIND(context, PGRAFT_CODE_FEW_SYNC_STANDBYS, 0, context->fine);
 	pgraft_find_local_commits(context);
 }
 
@@ -161,7 +161,7 @@ pgraft_check_commits(HealthContext *context)
 	const PgraftHaDocument *document = &context->document;
 	int			waiting = pgraft_ha_count_waiting();
 	int			streaming = 0;
-	bool		reported = pgraft_health_take(context, PGRAFT_COMMITS_WAIT, context->self);
+	bool		reported = pgraft_health_take(context, PGRAFT_CODE_COMMITS_WAIT, context->self);
 	int			i;
 
 	for (i = 0; i < document->n_members; i++)
@@ -170,7 +170,7 @@ pgraft_check_commits(HealthContext *context)
 								document->primary == context->self ? "" : " of this server", streaming);
 	if (waiting > 0 && (reported || streaming < document->sync.k ||
 						pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0))
-		FIND(context, "commits_wait", context->self, NULL);
+		FIND(context, PGRAFT_CODE_COMMITS_WAIT, context->self, NULL);
 }
 
 /* The primary measures the lag itself, because a slow link can also hold up a standby's report. */
@@ -187,9 +187,9 @@ pgraft_check_receive_lag(HealthContext *context)
 
 		if (received == InvalidXLogRecPtr)
 			continue;
-		(void) pgraft_health_take(context, "receive_lag", id);
+		(void) pgraft_health_take(context, PGRAFT_CODE_RECEIVE_LAG, id);
 		if (flushed >= received + PGRAFT_FAR_BEHIND)
-			FIND(context, "receive_lag", id, psprintf("%s MB", NUMBER((flushed - received) / MEGABYTE)));
+			FIND(context, PGRAFT_CODE_RECEIVE_LAG, id, psprintf("%s MB", NUMBER((flushed - received) / MEGABYTE)));
 	}
 }
 
@@ -197,17 +197,18 @@ pgraft_check_receive_lag(HealthContext *context)
 void
 pgraft_check_member_faults(HealthContext *context)
 {
-	static const char *const codes[PGRAFT_HA_LAST_CAUSE + 1] = {
-		[PGRAFT_HA_CAUSE_DISK_HANGS] = "disk_hangs",
-		[PGRAFT_HA_CAUSE_POSTMASTER_HANGS] = "postmaster_hangs",
-		[PGRAFT_HA_CAUSE_UNREACHABLE] = "port_unreachable",
-		[PGRAFT_HA_CAUSE_NO_SPACE] = "no_space",
-		[PGRAFT_HA_CAUSE_NO_SESSIONS] = "no_sessions",
-		[PGRAFT_HA_CAUSE_LOG_BLOCKED] = "log_blocked"
+	static const PgraftCode codes[] = {
+		[PGRAFT_HA_CAUSE_DISK_HANGS] = PGRAFT_CODE_DISK_HANGS,
+		[PGRAFT_HA_CAUSE_POSTMASTER_HANGS] = PGRAFT_CODE_POSTMASTER_HANGS,
+		[PGRAFT_HA_CAUSE_UNREACHABLE] = PGRAFT_CODE_PORT_UNREACHABLE,
+		[PGRAFT_HA_CAUSE_NO_SPACE] = PGRAFT_CODE_NO_SPACE,
+		[PGRAFT_HA_CAUSE_NO_SESSIONS] = PGRAFT_CODE_NO_SESSIONS,
+		[PGRAFT_HA_CAUSE_LOG_BLOCKED] = PGRAFT_CODE_LOG_BLOCKED
 	};
 	int			own = (int) pg_atomic_read_u32(&pgraft_ha_shared->fault);
 	int			i;
 
+	StaticAssertStmt(lengthof(codes) == PGRAFT_HA_LAST_CAUSE + 1, "each fault needs a code");
 	for (i = 0; i < context->document.n_members; i++)
 	{
 		const PgraftHaMember *member = &context->document.members[i];
@@ -215,7 +216,7 @@ pgraft_check_member_faults(HealthContext *context)
 
 		if (member->id == context->self && pgraft_ha_is_fault(own))
 			fault = own;
-		if (!pgraft_ha_is_fault(fault) || codes[fault] == NULL)
+		if (!pgraft_ha_is_fault(fault))
 			continue;
 		if (member->id == context->document.primary)
 			FIND(context, codes[fault], member->id, ", the primary,")->severity = PGRAFT_CRITICAL;
@@ -240,8 +241,7 @@ pgraft_check_failover_time(HealthContext *context)
 		for (i = 0; i < context->document.n_members; i++)
 		{
 			const PgraftHaMember *member = &context->document.members[i];
-			int64		needs = (int64) pgraft_health_reported_value(context, member->id,
-																	 PGRAFT_REPLAY_TIME);
+			int64		needs = (int64) pgraft_health_problems_of(context, member->id)->values[PGRAFT_CODE_REPLAY_TIME];
 
 			if (is_candidate(context, member, delayed != 0) && needs > health->replay_ms)
 			{
@@ -260,7 +260,7 @@ pgraft_check_failover_time(HealthContext *context)
 							 psprintf("about %s", SECONDS(health->replay_ms)), SECONDS(health->failover_ms),
 							 health->replay_ms < 1000 ? "" : psprintf("  Member %u must first replay its WAL.", slowest));
 	if (health->replay_ms >= SLOW_REPLAY_MS)
-		FIND(context, "slow_failover", slowest, context->fine);
+		FIND(context, PGRAFT_CODE_SLOW_FAILOVER, slowest, context->fine);
 }
 
 static bool
@@ -292,7 +292,7 @@ pgraft_check_flapping(HealthContext *context)
 									SECONDS(stall));
 
 	if (backoff_steps > 1)
-		FIND(context, "flapping", 0, NUMBER(backoff_steps), timeouts);
+		FIND(context, PGRAFT_CODE_FLAPPING, 0, NUMBER(backoff_steps), timeouts);
 	else
 		context->fine = psprintf("%s%s", backoff_steps == 1 ? "One recent failover has doubled the timeouts.  " : "", timeouts);
 }
@@ -302,7 +302,7 @@ pgraft_check_maintenance(HealthContext *context)
 {
 	context->fine = "The cluster is not paused.";
 	if (context->document.paused)
-		FIND(context, "cluster_paused", 0, NULL);
+		FIND(context, PGRAFT_CODE_CLUSTER_PAUSED, 0, NULL);
 	if (context->document.scheduled_at != 0)
 		context->summary = psprintf("A switchover is scheduled for %s.", describe_time(context->document.scheduled_at));
 	else if (context->document.missed_at != 0 && context->document.abort_reason[0] != '\0')

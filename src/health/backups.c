@@ -38,12 +38,12 @@ pgraft_check_backups(HealthContext *context)
 static void
 check_repository(HealthContext *context, uint32 member)
 {
-	static const char *const codes[PGRAFT_N_REPOSITORY_STATES] = {
-		[PGRAFT_REPOSITORY_UNAVAILABLE] = "repository_unavailable",
-		[PGRAFT_REPOSITORY_MISSING] = "repository_missing",
-		[PGRAFT_REPOSITORY_FOREIGN] = "repository_foreign",
-		[PGRAFT_REPOSITORY_DIFFERS] = "repository_differs",
-		[PGRAFT_REPOSITORY_UNCLAIMED] = "repository_unclaimed"
+	static const PgraftCode codes[PGRAFT_N_REPOSITORY_STATES] = {
+		[PGRAFT_REPOSITORY_UNAVAILABLE] = PGRAFT_CODE_REPOSITORY_UNAVAILABLE,
+		[PGRAFT_REPOSITORY_MISSING] = PGRAFT_CODE_REPOSITORY_MISSING,
+		[PGRAFT_REPOSITORY_FOREIGN] = PGRAFT_CODE_REPOSITORY_FOREIGN,
+		[PGRAFT_REPOSITORY_DIFFERS] = PGRAFT_CODE_REPOSITORY_DIFFERS,
+		[PGRAFT_REPOSITORY_UNCLAIMED] = PGRAFT_CODE_REPOSITORY_UNCLAIMED
 	};
 	char	   *report = pstrdup(stored(psprintf(PGRAFT_REPOSITORY_REPORT_PREFIX "%u", member)));
 	int64		checked_at = strtoll(strsep(&report, " "), NULL, 10);
@@ -55,7 +55,7 @@ check_repository(HealthContext *context, uint32 member)
 	while (state < PGRAFT_N_REPOSITORY_STATES && strcmp(word, pgraft_repository_states[state]) != 0)
 		state++;
 	if (state == PGRAFT_N_REPOSITORY_STATES || checked_at < (int64) time(NULL) - PGRAFT_REPOSITORY_REPORT_SECONDS)
-		FIND(context, "repository_unchecked", member, NULL);
+		FIND(context, PGRAFT_CODE_REPOSITORY_UNCHECKED, member, NULL);
 	else if (state != PGRAFT_REPOSITORY_OK)
 		FIND(context, codes[state], member, NULL);
 	context->fine = "No member reports a problem with the backup repository.";
@@ -79,10 +79,10 @@ check_schedule(HealthContext *context)
 	{
 		int64		member = strtoll(failed, NULL, 10);
 
-		FIND(context, "backup_failed", 0, NUMBER(member));
+		FIND(context, PGRAFT_CODE_BACKUP_FAILED, 0, NUMBER(member));
 	}
 	if (hours >= max_hours)
-		FIND(context, "backup_overdue", 0, NUMBER(max_hours));
+		FIND(context, PGRAFT_CODE_BACKUP_OVERDUE, 0, NUMBER(max_hours));
 	context->fine = "No backup has failed or is overdue.";
 }
 

@@ -31,22 +31,22 @@ pgraft_check_certificates(HealthContext *context)
 	foreach(cell, context->findings)
 	{
 		PgraftFinding *finding = lfirst(cell);
-		const char *code = finding->rule->code;
+		PgraftCode	code = finding->rule->code;
 		const char *paths;
 
 		if (finding->member != context->self)
 			continue;
-		if (strcmp(code, PGRAFT_TLS_FAULT_WORD) == 0)
+		if (code == PGRAFT_CODE_TLS_FAULT)
 			add_cause(finding, &status.in_use.error);
-		else if (strcmp(code, PGRAFT_TLS_REFUSED_WORD) == 0)
+		else if (code == PGRAFT_CODE_TLS_REFUSED)
 			add_cause(finding, &status.refused.error);
-		else if (strcmp(code, "certificate") == 0)
+		else if (code == PGRAFT_CODE_CERTIFICATE)
 			add_ca(finding, status.in_use.ending_ca[PGRAFT_TLS_CERTIFICATE]);
-		else if (strcmp(code, "authority") == 0)
+		else if (code == PGRAFT_CODE_AUTHORITY)
 			add_ca(finding, status.in_use.ending_ca[PGRAFT_TLS_CA]);
-		else if (strcmp(code, "crl") == 0)
+		else if (code == PGRAFT_CODE_CRL)
 			add_ca(finding, status.in_use.ending_ca[PGRAFT_TLS_CRL]);
-		else if (strcmp(code, PGRAFT_TLS_RELOAD_WORD) == 0 &&
+		else if (code == PGRAFT_CODE_TLS_RELOAD &&
 				 (paths = pgraft_tls_files_text(pgraft_changed_certificates(&status), true))[0] != '\0')
 			finding->detail = psprintf("%s: %s", finding->detail, paths);
 	}

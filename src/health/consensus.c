@@ -25,7 +25,7 @@
 
 #define STORE_PERCENT 80
 
-static void find_missing_majority(HealthContext *context, const char *lost, const char *missing);
+static void find_missing_majority(HealthContext *context, PgraftCode lost, PgraftCode missing);
 static bool hears_primary(const HealthContext *context);
 static void find_replacements(HealthContext *context);
 static List *find_clones(HealthContext *context);
@@ -46,15 +46,15 @@ pgraft_check_worker(HealthContext *context)
 
 	context->fine = "The worker is running.";
 	if (status->replaced)
-		FIND(context, "cluster_replaced", context->self, detail);
+		FIND(context, PGRAFT_CODE_CLUSTER_REPLACED, context->self, detail);
 	else if (status->is_taken_over)
-		FIND(context, "taken_over", context->self, pgraft_shell_word(GetConfigOption("pgraft.site", false, false)));
+		FIND(context, PGRAFT_CODE_TAKEN_OVER, context->self, pgraft_shell_word(GetConfigOption("pgraft.site", false, false)));
 	else if (status->worker_state != PGRAFT_WORKER_RUNNING)
-		FIND(context, starts ? "worker_starting" : "worker_stopped", context->self, detail);
+		FIND(context, starts ? PGRAFT_CODE_WORKER_STARTING : PGRAFT_CODE_WORKER_STOPPED, context->self, detail);
 	else if (status->failure[0] != '\0')
-		FIND(context, "worker_trouble", context->self, detail);
+		FIND(context, PGRAFT_CODE_WORKER_TROUBLE, context->self, detail);
 	else if (status->num_voters > 1 && !starts && idle > 2 * (int64) Max(pgraft_election_timeout, 1000))
-		FIND(context, "worker_silent", context->self, SECONDS(idle), NUMBER(status->worker_pid));
+		FIND(context, PGRAFT_CODE_WORKER_SILENT, context->self, SECONDS(idle), NUMBER(status->worker_pid));
 }
 
 void
@@ -65,18 +65,18 @@ pgraft_check_leader(HealthContext *context)
 	if (context->confirmed)
 		context->fine = psprintf("Member %u leads.", leader);
 	else if (context->majority == PGRAFT_MAJORITY_AWAITED)
-		FIND(context, "leader_awaited", 0, NULL);
+		FIND(context, PGRAFT_CODE_LEADER_AWAITED, 0, NULL);
 	else if (context->status.worker_state != PGRAFT_WORKER_RUNNING)
-		FIND(context, "no_leader", 0, NULL)->hint = NULL;	/* "worker" has it */
+		FIND(context, PGRAFT_CODE_NO_LEADER, 0, NULL)->hint = NULL; /* "worker" has it */
 	else if (leader != 0)
-		FIND(context, "leader_silent", leader, NULL);
+		FIND(context, PGRAFT_CODE_LEADER_SILENT, leader, NULL);
 	else
-		find_missing_majority(context, "leader_lost", "no_leader");
+		find_missing_majority(context, PGRAFT_CODE_LEADER_LOST, PGRAFT_CODE_NO_LEADER);
 }
 
 /* Adds the finding with one of these codes. */
 static void
-find_missing_majority(HealthContext *context, const char *lost, const char *missing)
+find_missing_majority(HealthContext *context, PgraftCode lost, PgraftCode missing)
 {
 	if (pgraft_is_majority_lost(&context->status))
 		FIND(context, lost, 0, NULL)->hint = pgraft_advice_hint(&context->status);
@@ -108,7 +108,7 @@ pgraft_check_store(HealthContext *context)
 							 psprintf(" \"pgraft.max_store_size\" allows more here, but member %u lacks the memory for it.",
 									  smallest));
 	if (store.memory_bytes * 100 >= store.limit_bytes * STORE_PERCENT)
-		FIND(context, "store_full", 0, context->fine);
+		FIND(context, PGRAFT_CODE_STORE_FULL, 0, context->fine);
 }
 
 /* Witnesses and learners count, too.  The check "primary" speaks of a silent primary. */
@@ -140,7 +140,7 @@ pgraft_check_members(HealthContext *context)
 			(data != NULL && find_repair(context, data)) || find_silence(context, member) ||
 			(data != NULL && find_standby(context, data));
 		if (data != NULL && pgraft_turn_waits(data->repair_turn))
-			FIND(context, "repair_waits", data->id, pgraft_health_name(context, data->repair_awaits),
+			FIND(context, PGRAFT_CODE_REPAIR_WAITS, data->id, pgraft_health_name(context, data->repair_awaits),
 				 data->repair_turn == PGRAFT_TURN_KEEPS_VOTE ? "the majority needs its vote" :
 				 data->site[0] != '\0' ? "it has the last copy at its site" : "it has the cluster's last copy");
 		if (data != NULL || !context->ha)
@@ -163,7 +163,7 @@ find_replacements(HealthContext *context)
 	{
 		const PgraftHaReplacement *record = &context->document.replacements[i];
 
-		FIND(context, "member_being_replaced", record->id,
+		FIND(context, PGRAFT_CODE_MEMBER_BEING_REPLACED, record->id,
 			 record->name[0] != '\0' ? record->name : pgraft_health_name(context, record->id));
 	}
 }
@@ -182,7 +182,7 @@ find_clones(HealthContext *context)
 		const PgraftClone *clone = lfirst(cell);
 		bool		is_member = pgraft_ha_known_member(&context->document, clone->member) != NULL;
 
-		FIND(context, "member_cloning", clone->member,
+		FIND(context, PGRAFT_CODE_MEMBER_CLONING, clone->member,
 			 is_member ? pgraft_health_name(context, clone->member) : psprintf("new member %u", clone->member),
 			 clone->progress);
 		ids = lappend_int(ids, (int) clone->member);
@@ -197,7 +197,7 @@ find_repair(HealthContext *context, const PgraftHaMember *member)
 	if (!context->confirmed || !pgraft_turn_is_granted(member->repair_turn) ||
 		member->state == PGRAFT_HA_MEMBER_STREAMING)
 		return false;
-	FIND(context, "member_in_repair", member->id, NULL);
+	FIND(context, PGRAFT_CODE_MEMBER_IN_REPAIR, member->id, NULL);
 	return true;
 }
 
@@ -216,8 +216,8 @@ find_silence(HealthContext *context, const PgraftMemberStatus *member)
 		pg_strftime(silence, sizeof(silence), "has not answered since %Y-%m-%d %H:%M:%S %Z",
 					pg_localtime(&moment, log_timezone));
 	}
-	FIND(context, replicates(context, member->member.id) ? "consensus_unreachable" :
-		 context->confirmed ? "member_down" : "member_out_of_reach",
+	FIND(context, replicates(context, member->member.id) ? PGRAFT_CODE_CONSENSUS_UNREACHABLE :
+		 context->confirmed ? PGRAFT_CODE_MEMBER_DOWN : PGRAFT_CODE_MEMBER_OUT_OF_REACH,
 		 member->member.id, silence, NUMBER(member->member.port));
 	return true;
 }
@@ -243,13 +243,13 @@ find_standby(HealthContext *context, const PgraftHaMember *member)
 	const char *state = pgraft_ha_member_state_name(member->state);
 
 	if (member->is_kept)
-		FIND(context, "member_kept", member->id, NULL);
+		FIND(context, PGRAFT_CODE_MEMBER_KEPT, member->id, NULL);
 	else if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE)
-		FIND(context, member->is_held ? "member_held" : "member_needs_repair", member->id, state);
+		FIND(context, member->is_held ? PGRAFT_CODE_MEMBER_HELD : PGRAFT_CODE_MEMBER_NEEDS_REPAIR, member->id, state);
 	else if (!context->primary_works)
-		FIND(context, "member_without_primary", member->id, NULL);
+		FIND(context, PGRAFT_CODE_MEMBER_WITHOUT_PRIMARY, member->id, NULL);
 	else if (!pgraft_health_streams(context, member))
-		FIND(context, "not_streaming", member->id, NULL);
+		FIND(context, PGRAFT_CODE_NOT_STREAMING, member->id, NULL);
 	else
 		return false;
 	return true;
@@ -274,19 +274,19 @@ pgraft_check_tolerance(HealthContext *context)
 	if (context->ha && context->confirmed)
 		pgraft_find_remote_votes(context);
 	if (context->majority == PGRAFT_MAJORITY_AWAITED)
-		FIND(context, "members_awaited", 0, NULL);
+		FIND(context, PGRAFT_CODE_MEMBERS_AWAITED, 0, NULL);
 	else if (context->local.role == PGRAFT_HA_ROLE_FAILED ||
 			 context->status.worker_state == PGRAFT_WORKER_FAILED)
-		FIND(context, "not_taking_part", 0, NULL);
+		FIND(context, PGRAFT_CODE_NOT_TAKING_PART, 0, NULL);
 	else if (!context->confirmed)
-		find_missing_majority(context, "majority_lost", "no_majority");
+		find_missing_majority(context, PGRAFT_CODE_MAJORITY_LOST, PGRAFT_CODE_NO_MAJORITY);
 	else if (spare > 0)
 		context->fine = spare == 1 ? "The cluster tolerates the failure of 1 more member." :
 			psprintf("The cluster tolerates the failure of %d more members at the same time.", spare);
 	else if (lacks_candidate(&context->document))
-		FIND(context, "no_candidate", 0, NULL)->severity = spare < 0 ? PGRAFT_CRITICAL : PGRAFT_WARNING;
+		FIND(context, PGRAFT_CODE_NO_CANDIDATE, 0, NULL)->severity = spare < 0 ? PGRAFT_CRITICAL : PGRAFT_WARNING;
 	else
-		FIND(context, spare < 0 ? "too_few_members" : "no_spare_member", 0, NULL);
+		FIND(context, spare < 0 ? PGRAFT_CODE_TOO_FEW_MEMBERS : PGRAFT_CODE_NO_SPARE_MEMBER, 0, NULL);
 }
 
 /* Whether there are standbys, and none of them becomes the primary by itself. */

@@ -154,7 +154,7 @@ read_facts(void)
 	if (document->relay != 0)
 		context->primary_works = document->relay == context->self ||
 			pgraft_health_answers(context, document->relay);
-	context->reported = pgraft_read_problems(context->self, context->local.problems);
+	context->reported = pgraft_read_problems(context->self, &context->local.problems);
 	for (i = 0; i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
@@ -162,7 +162,7 @@ read_facts(void)
 
 		if (member->id == context->self)
 			continue;
-		foreach(cell, pgraft_read_problems(member->id, member->problems))
+		foreach(cell, pgraft_read_problems(member->id, &member->problems))
 		{
 			PgraftFinding *finding = lfirst(cell);
 
@@ -173,16 +173,15 @@ read_facts(void)
 	return context;
 }
 
-char *
+PgraftProblems *
 pgraft_find_consensus_problems(void)
 {
-	StringInfoData report;
+	PgraftProblems *problems = palloc0(sizeof(PgraftProblems));
 
-	initStringInfo(&report);
-	pgraft_find_held_wal(&report);
-	pgraft_find_lost_slots(&report);
-	pgraft_find_certificate_problems(&report);
-	return report.data;
+	pgraft_find_held_wal(problems);
+	pgraft_find_lost_slots(problems);
+	pgraft_find_certificate_problems(problems);
+	return problems;
 }
 
 /* ----------------------------------------------------------------
@@ -230,7 +229,7 @@ run_check(HealthContext *context, const Check *check)
 	if (check->run != NULL)
 		check->run(context);
 	if (context->findings == NIL && check->none_reported != NULL && !context->confirmed)
-		FIND(context, "members_unknown", 0, NULL);
+		FIND(context, PGRAFT_CODE_MEMBERS_UNKNOWN, 0, NULL);
 	if (context->findings == NIL && context->summary == NULL && context->fine == NULL)
 		return;
 
@@ -244,7 +243,7 @@ run_check(HealthContext *context, const Check *check)
 		const PgraftFinding *worst = linitial(row->findings);
 
 		row->severity = worst->severity;
-		row->code = worst->rule->code;
+		row->code = pgraft_code_name(worst->rule->code);
 	}
 	context->health->severity = Max(context->health->severity, row->severity);
 	context->health->rows = lappend(context->health->rows, row);

@@ -54,31 +54,26 @@ pgraft_health_name(const HealthContext *context, uint32 member)
 	return psprintf("node%u", member);
 }
 
-uint64
-pgraft_health_reported_value(const HealthContext *context, uint32 member, const char *word)
+const PgraftProblems *
+pgraft_health_problems_of(const HealthContext *context, uint32 member)
 {
-	PgraftHaMember own;
-
-	if (member != context->self)
-		return pgraft_reported_value(pgraft_ha_known_member(&context->document, member), word);
-	strlcpy(own.problems, context->local.problems, sizeof(own.problems));
-	return pgraft_reported_value(&own, word);
+	return member == context->self ? &context->local.problems : pgraft_ha_problems_of(&context->document, member);
 }
 
 PgraftFinding *
-pgraft_health_find(HealthContext *context, const char *code, uint32 member, const char *const *arguments)
+pgraft_health_find(HealthContext *context, PgraftCode code, uint32 member, const char *const *arguments)
 {
 	const PgraftHealthRule *rule = pgraft_health_rule(code);
 
 	if (rule == NULL)
-		elog(ERROR, "unrecognized health code \"%s\"", code);
+		elog(ERROR, "health code \"%s\" has no rule", pgraft_code_name(code));
 	context->findings = lappend(context->findings,
 								make_finding(rule, member, pgraft_health_name(context, member), arguments));
 	return llast(context->findings);
 }
 
 bool
-pgraft_health_take(HealthContext *context, const char *code, uint32 member)
+pgraft_health_take(HealthContext *context, PgraftCode code, uint32 member)
 {
 	ListCell   *cell;
 
@@ -86,7 +81,7 @@ pgraft_health_take(HealthContext *context, const char *code, uint32 member)
 	{
 		const PgraftFinding *finding = lfirst(cell);
 
-		if (finding->member == member && strcmp(finding->rule->code, code) == 0)
+		if (finding->member == member && finding->rule->code == code)
 		{
 			context->findings = list_delete_cell(context->findings, cell);
 			return true;
@@ -96,22 +91,19 @@ pgraft_health_take(HealthContext *context, const char *code, uint32 member)
 }
 
 List *
-pgraft_read_problems(uint32 member, const char *report)
+pgraft_read_problems(uint32 member, const PgraftProblems *problems)
 {
-	char	   *rest = pstrdup(report);
 	List	   *findings = NIL;
-	char	   *word;
 
-	while ((word = strsep(&rest, " ")) != NULL)
+	for (PgraftCode code = 0; code < PGRAFT_N_REPORTED_CODES; code++)
 	{
-		const PgraftHealthRule *rule = pgraft_health_rule(strsep(&word, "="));
+		const PgraftHealthRule *rule = problems->has[code] ? pgraft_health_rule(code) : NULL;
 		const char *arguments[3] = {NULL};
+		int64		value = (int64) problems->values[code];
 		PgraftFinding *finding;
-		int64		value;
 
-		if (word == NULL || rule == NULL || rule->unit == PGRAFT_UNIT_UNREPORTED)
+		if (rule == NULL)
 			continue;
-		value = (int64) strtoll(word, NULL, 10);
 		arguments[0] = value_text(rule, value);
 		finding = make_finding(rule, member, NULL, arguments);
 		if (rule->critical != 0 &&

@@ -70,7 +70,7 @@ typedef struct HealthContext
 /* ---- rules.c ---- */
 
 /* Returns the rule with this code, or NULL. */
-extern const PgraftHealthRule *pgraft_health_rule(const char *code);
+extern const PgraftHealthRule *pgraft_health_rule(PgraftCode code);
 
 /* Returns the rules one by one from position 0, and then NULL. */
 extern const PgraftHealthRule *pgraft_health_rule_at(size_t position);
@@ -87,15 +87,15 @@ extern bool pgraft_health_answers(const HealthContext *context, uint32 member);
 /* Returns the name of a member, or its default name if the member is unknown. */
 extern const char *pgraft_health_name(const HealthContext *context, uint32 member);
 
-/* Returns the value of a word in a member's report, 0 if it has none. */
-extern uint64 pgraft_health_reported_value(const HealthContext *context, uint32 member, const char *word);
+/* Returns the report of a member: the current one of this server, and the last one of another. */
+extern const PgraftProblems *pgraft_health_problems_of(const HealthContext *context, uint32 member);
 
-/* Adds a finding to the current check, and returns it.  Raises an error for an unknown code. */
-extern PgraftFinding *pgraft_health_find(HealthContext *context, const char *code, uint32 member,
+/* Adds a finding to the current check, and returns it.  Raises an error for a code without a rule. */
+extern PgraftFinding *pgraft_health_find(HealthContext *context, PgraftCode code, uint32 member,
 										 const char *const *arguments);
 
 /* Removes a reported finding, because the check can say more.  Returns whether it was there. */
-extern bool pgraft_health_take(HealthContext *context, const char *code, uint32 member);
+extern bool pgraft_health_take(HealthContext *context, PgraftCode code, uint32 member);
 
 /* ---- consensus.c ---- */
 

@@ -28,7 +28,7 @@ pgraft_check_proxies(HealthContext *context)
 	while (pgraft_next_proxy(&position, &proxy))
 	{
 		if (proxy.silent_for >= PGRAFT_PROXY_SILENT_MS)
-			FIND(context, "proxy_silent", 0, proxy.name, SECONDS(proxy.silent_for));
+			FIND(context, PGRAFT_CODE_PROXY_SILENT, 0, proxy.name, SECONDS(proxy.silent_for));
 		else
 			names = names == NULL ? pstrdup(proxy.name) : psprintf("%s, %s", names, proxy.name);
 	}
@@ -42,7 +42,7 @@ pgraft_check_session_state(HealthContext *context)
 {
 	const char *roles = pgraft_describe_own_state();
 
-	(void) pgraft_health_take(context, PGRAFT_SESSION_STATE, context->self);
+	(void) pgraft_health_take(context, PGRAFT_CODE_SESSION_STATE, context->self);
 	if (roles != NULL)
-		FIND(context, PGRAFT_SESSION_STATE, context->self, roles);
+		FIND(context, PGRAFT_CODE_SESSION_STATE, context->self, roles);
 }

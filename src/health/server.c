@@ -24,7 +24,7 @@
 
 #include "internal.h"
 
-static const char *why_no_wal(const HealthContext *context);
+static PgraftCode why_no_wal(const HealthContext *context);
 static bool receives_wal(void);
 static bool is_being_copied(void);
 static bool is_members_role(const HealthContext *context, const char *role);
@@ -41,33 +41,33 @@ pgraft_check_own_server(HealthContext *context)
 	if (local->role == PGRAFT_HA_ROLE_REWIND && own != NULL && own->repair_turn != PGRAFT_TURN_NONE)
 		role = psprintf("%s; its supervisor has begun the repair, so no command is needed", role);
 	if (local->role == PGRAFT_HA_ROLE_REWIND && own != NULL && own->is_held)
-		FIND(context, "needs_decision", context->self, role);
+		FIND(context, PGRAFT_CODE_NEEDS_DECISION, context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_REWIND && local->needs_upgrade && own != NULL && own->is_kept)
 		context->fine = "This server is kept on the old version, for a rollback.  It does not stream.";
 	else if (local->role == PGRAFT_HA_ROLE_REWIND)
-		FIND(context, local->needs_upgrade ? "needs_upgrade" : "needs_rejoin", context->self, role);
+		FIND(context, local->needs_upgrade ? PGRAFT_CODE_NEEDS_UPGRADE : PGRAFT_CODE_NEEDS_REJOIN, context->self, role);
 	else if (context->status.worker_state == PGRAFT_WORKER_REMOVED && !context->status.is_taken_over)
-		FIND(context, "server_removed", context->self, role);
+		FIND(context, PGRAFT_CODE_SERVER_REMOVED, context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_FAILED || local->failure[0] != '\0')
-		FIND(context, "server_failed", context->self, role);
+		FIND(context, PGRAFT_CODE_SERVER_FAILED, context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_STANDBY && !receives_wal() &&
 			 !(pgraft_ha_follows_archive(&context->document) && context->document.relay == context->self))
 		FIND(context, why_no_wal(context), context->self, more);
 	else if (local->role != PGRAFT_HA_ROLE_STANDBY && local->role != PGRAFT_HA_ROLE_PRIMARY &&
 			 local->role != PGRAFT_HA_ROLE_WITNESS)
-		FIND(context, "role_changes", context->self, role);
+		FIND(context, PGRAFT_CODE_ROLE_CHANGES, context->self, role);
 	else
 		context->fine = psprintf("The role of this server is %s.", role);
 }
 
-static const char *
+static PgraftCode
 why_no_wal(const HealthContext *context)
 {
 	if (!context->primary_works)
-		return "no_wal_no_primary";
+		return PGRAFT_CODE_NO_WAL_NO_PRIMARY;
 	if (GetRecoveryPauseState() != RECOVERY_NOT_PAUSED)
-		return "no_wal_paused";
-	return recovery_min_apply_delay > 0 ? "no_wal_delayed" : "no_wal";
+		return PGRAFT_CODE_NO_WAL_PAUSED;
+	return recovery_min_apply_delay > 0 ? PGRAFT_CODE_NO_WAL_DELAYED : PGRAFT_CODE_NO_WAL;
 }
 
 /* As in pg_stat_wal_receiver, a receiver counts once it has connected. */
@@ -112,7 +112,7 @@ pgraft_check_slots(HealthContext *context)
 		}
 		LWLockRelease(ReplicationSlotControlLock);
 		if (!has_wal)
-			FIND(context, slot == NULL ? "slot_missing" : "slot_lost", id, NULL);
+			FIND(context, slot == NULL ? PGRAFT_CODE_SLOT_MISSING : PGRAFT_CODE_SLOT_LOST, id, NULL);
 	}
 	if (others > 0)
 		context->summary = psprintf("%d of %d members' replication slots are healthy",
@@ -143,7 +143,7 @@ pgraft_check_login_roles(HealthContext *context)
 			appendStringInfo(&strangers, "%s%s", strangers.len > 0 ? ", " : "",
 							 quote_identifier(NameStr(roles.names[i])));
 	if (strangers.len > 0)
-		FIND(context, "login_roles", 0, strangers.data);
+		FIND(context, PGRAFT_CODE_LOGIN_ROLES, 0, strangers.data);
 }
 
 void
@@ -152,7 +152,7 @@ pgraft_check_other_workers(HealthContext *context)
 	char	   *names = context->accepts_writes ? pgraft_name_lost_workers() : NULL;
 
 	if (names != NULL)
-		FIND(context, "workers_lost", 0, names);
+		FIND(context, PGRAFT_CODE_WORKERS_LOST, 0, names);
 }
 
 static bool

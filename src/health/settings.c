@@ -80,10 +80,10 @@ find_difference(HealthContext *context, const PgraftHaSetting *setting)
 		int			value = value_of(context, setting, id);
 		PgraftFinding *finding;
 
-		(void) pgraft_health_take(context, setting->word, id);
+		(void) pgraft_health_take(context, setting->code, id);
 		if (value == setting->primary)
 			continue;
-		finding = FIND(context, "setting_differs", id, psprintf("%s is %d", setting->name, value), NUMBER(setting->primary),
+		finding = FIND(context, PGRAFT_CODE_SETTING_DIFFERS, id, psprintf("%s is %d", setting->name, value), NUMBER(setting->primary),
 					   advise_value(context, setting->name, most));
 		if (context->document.phase == PGRAFT_HA_FOLLOWING && value > setting->primary)
 			finding->hint = psprintf("Set %s = %d on the source, and restart it.  Otherwise it cannot follow this cluster after a promotion.",
@@ -113,8 +113,7 @@ advise_value(const HealthContext *context, const char *name, int most)
 			is_shared = parse_int(item->value, &value, 0, NULL);
 	FreeConfigVariables(first);
 	for (i = 0; is_shared && i < context->document.n_members; i++)
-		if (pgraft_health_reported_value(context, context->document.members[i].id,
-										 PGRAFT_WAITS_FOR_RESTART) != 0)
+		if (pgraft_health_problems_of(context, context->document.members[i].id)->values[PGRAFT_CODE_RESTART] != 0)
 			return "";
 	return psprintf("\"pgraftctl config set %s=%d\" sets one value on all members.  ", name, is_shared ? value : most);
 }
@@ -131,8 +130,8 @@ value_of(const HealthContext *context, const PgraftHaSetting *setting, uint32 me
 	{
 		const PgraftFinding *finding = lfirst(cell);
 
-		if (finding->member == member && strcmp(finding->rule->code, setting->word) == 0)
-			return (int) pgraft_health_reported_value(context, member, setting->word);
+		if (finding->member == member && finding->rule->code == setting->code)
+			return (int) pgraft_health_problems_of(context, member)->values[setting->code];
 	}
 	return setting->primary;
 }
@@ -144,10 +143,10 @@ find_pending(HealthContext *context, const PgraftHaSetting *settings)
 	struct config_generic **all = pgraft_all_settings(&n);
 	int			i;
 
-	(void) pgraft_health_take(context, PGRAFT_WAITS_FOR_RESTART, context->self);
+	(void) pgraft_health_take(context, PGRAFT_CODE_RESTART, context->self);
 	for (i = 0; i < n; i++)
 		if (pgraft_setting_is_pending(all[i]))
-			FIND(context, "restart_pending", context->self, all[i]->name,
+			FIND(context, PGRAFT_CODE_RESTART_PENDING, context->self, all[i]->name,
 				 (all[i]->flags & GUC_SUPERUSER_ONLY) != 0 ? "unchanged" :
 				 GetConfigOptionByName(all[i]->name, NULL, false), " until a restart");
 
@@ -157,7 +156,7 @@ find_pending(HealthContext *context, const PgraftHaSetting *settings)
 		const char *next = pstrdup(GetConfigOptionResetString(settings[i].name));
 
 		if (strcmp(next, NUMBER(settings[i].own)) != 0)
-			FIND(context, "restart_pending", context->self, settings[i].name, NUMBER(settings[i].own),
+			FIND(context, PGRAFT_CODE_RESTART_PENDING, context->self, settings[i].name, NUMBER(settings[i].own),
 				 psprintf(".  After the next restart it will be %s", next));
 	}
 }
@@ -167,13 +166,13 @@ find_overridden(HealthContext *context)
 {
 	ListCell   *cell;
 
-	if (!pgraft_health_take(context, "overruled", context->self) && !context->has_database)
+	if (!pgraft_health_take(context, PGRAFT_CODE_OVERRULED, context->self) && !context->has_database)
 		return;
 	foreach(cell, pgraft_find_overruled())
 	{
 		const PgraftOverruled *line = lfirst(cell);
 
-		FIND(context, "setting_overridden", context->self, line->name,
+		FIND(context, PGRAFT_CODE_SETTING_OVERRIDDEN, context->self, line->name,
 			 psprintf("\"%s\", line %d", line->file, line->line), line->advice);
 	}
 }
@@ -190,14 +189,14 @@ pgraft_find_local_commits(HealthContext *context)
 	if (reads_catalogs)
 	{
 		for (i = 0; i < context->document.n_members; i++)
-			(void) pgraft_health_take(context, PGRAFT_LOCAL_SESSIONS, context->document.members[i].id);
+			(void) pgraft_health_take(context, PGRAFT_CODE_LOCAL_SESSIONS, context->document.members[i].id);
 		find_local_defaults(context);
 	}
 	foreach(cell, context->findings)
 	{
 		PgraftFinding *finding = lfirst(cell);
 
-		if (context->document.mode == PGRAFT_HA_STRICT && strcmp(finding->rule->code, "few_sync_standbys") != 0)
+		if (context->document.mode == PGRAFT_HA_STRICT && finding->rule->code != PGRAFT_CODE_FEW_SYNC_STANDBYS)
 			finding->severity = PGRAFT_CRITICAL;
 	}
 
@@ -219,7 +218,7 @@ find_unprotected_origins(HealthContext *context)
 		char	   *name = text_to_cstring(&((Form_pg_replication_origin) GETSTRUCT(tuple))->roname);
 
 		if (!IsReservedName(name))
-			FIND(context, "unprotected_origin", 0, name, quote_literal_cstr(name));
+			FIND(context, PGRAFT_CODE_UNPROTECTED_ORIGIN, 0, name, quote_literal_cstr(name));
 	}
 	systable_endscan(scan);
 	table_close(catalog, AccessShareLock);
@@ -280,28 +279,28 @@ find_local_default(HealthContext *context, Oid database_id, Oid role_id)
 	database = quote_identifier(database);
 	role = quote_identifier(role);
 	if (OidIsValid(role_id) && OidIsValid(database_id))
-		FIND(context, "local_default", 0, psprintf("role %s in database %s", role, database),
+		FIND(context, PGRAFT_CODE_LOCAL_DEFAULT, 0, psprintf("role %s in database %s", role, database),
 			 psprintf("ROLE %s IN DATABASE %s", role, database));
 	else if (OidIsValid(database_id))
-		FIND(context, "local_default", 0, psprintf("database %s", database), psprintf("DATABASE %s", database));
+		FIND(context, PGRAFT_CODE_LOCAL_DEFAULT, 0, psprintf("database %s", database), psprintf("DATABASE %s", database));
 	else if (OidIsValid(role_id))
-		FIND(context, "local_default", 0, psprintf("role %s", role), psprintf("ROLE %s", role));
+		FIND(context, PGRAFT_CODE_LOCAL_DEFAULT, 0, psprintf("role %s", role), psprintf("ROLE %s", role));
 	else
-		FIND(context, "local_default", 0, "all roles", "ROLE ALL");
+		FIND(context, PGRAFT_CODE_LOCAL_DEFAULT, 0, "all roles", "ROLE ALL");
 }
 
 void
 pgraft_check_config_files(HealthContext *context)
 {
-	bool		reported = pgraft_health_take(context, PGRAFT_CONFIG_ERROR, context->self);
+	bool		reported = pgraft_health_take(context, PGRAFT_CODE_CONFIG, context->self);
 	const char *error = reported || context->has_database || !context->ha ? pgraft_find_config_error() : NULL;
 
 	context->fine = "No error in the configuration files blocks a reload.";
 	if (error != NULL)
-		FIND(context, "config_error", context->self, error);
-	(void) pgraft_health_take(context, PGRAFT_UNREADABLE, context->self);
+		FIND(context, PGRAFT_CODE_CONFIG_ERROR, context->self, error);
+	(void) pgraft_health_take(context, PGRAFT_CODE_UNREADABLE, context->self);
 	if (context->local.unreadable[0] != '\0')
-		FIND(context, "unreadable_files", context->self, context->local.unreadable);
+		FIND(context, PGRAFT_CODE_UNREADABLE_FILES, context->self, context->local.unreadable);
 }
 
 void
@@ -327,7 +326,7 @@ pgraft_check_election_timeouts(HealthContext *context)
 	context->fine = psprintf("No member is known to have an election timeout other than %d ms.",
 							 pgraft_election_timeout);
 	if (differ)
-		FIND(context, "election_timeouts_differ", 0, values.data);
+		FIND(context, PGRAFT_CODE_ELECTION_TIMEOUTS_DIFFER, 0, values.data);
 }
 
 void
@@ -337,5 +336,5 @@ pgraft_check_developer_settings(HealthContext *context)
 
 	context->fine = "All mechanisms that keep data safe are active.";
 	if (disabled[0] != '\0')
-		FIND(context, "safety_disabled", context->self, disabled);
+		FIND(context, PGRAFT_CODE_SAFETY_DISABLED, context->self, disabled);
 }

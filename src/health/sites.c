@@ -32,12 +32,12 @@ pgraft_check_site_lag(HealthContext *context)
 		if (site->has_primary)
 			continue;
 		if (site->is_cut_off)
-			FIND(context, "site_cut_off", site->first_member, site->name,
+			FIND(context, PGRAFT_CODE_SITE_CUT_OFF, site->first_member, site->name,
 				 site->heard_at == 0 ? "" : psprintf(" for %s", SECONDS(pgraft_monotonic_ms() - site->heard_at)));
 		else if (context->primary_works &&
 				 (pgraft_site_is_behind(site, (raft_time) pgraft_ha_elapsed_ms()) ||
 				  site->lag_bytes >= (int64) PGRAFT_FAR_BEHIND))
-			FIND(context, "site_behind", site->first_member, describe_lag(site));
+			FIND(context, PGRAFT_CODE_SITE_BEHIND, site->first_member, describe_lag(site));
 		else
 			context->fine = context->fine == NULL ? describe_lag(site) : psprintf("%s  %s", context->fine, describe_lag(site));
 	}

@@ -48,7 +48,7 @@ much_for(const ReplicationSlot *slot)
 
 /* On a small disk, less is much: more than between two checkpoints, and a quarter of the space. */
 void
-pgraft_find_held_wal(StringInfo text)
+pgraft_find_held_wal(PgraftProblems *problems)
 {
 	XLogRecPtr	end = !RecoveryInProgress() ? GetXLogInsertRecPtr() :
 		Max(GetXLogReplayRecPtr(NULL), GetWalRcvFlushRecPtr(NULL, NULL));
@@ -77,14 +77,14 @@ pgraft_find_held_wal(StringInfo text)
 	LWLockRelease(ReplicationSlotControlLock);
 	if (much || (held >= (uint64) max_wal_size_mb * MEGABYTE &&
 				 pgraft_ha_disk_space(XLOGDIR, &total, &available) && held >= (available + held) / 4))
-		pgraft_add_problem(text, "held", pgraft_round_for_report(held / MEGABYTE));
+		pgraft_add_problem(problems, PGRAFT_CODE_HELD_WAL, pgraft_round_for_report(held / MEGABYTE));
 }
 
 /*
  * Slots that belong to no member.  In HA mode the bound of src/ha/space.c holds for them, too.
  */
 void
-pgraft_find_lost_slots(StringInfo text)
+pgraft_find_lost_slots(PgraftProblems *problems)
 {
 	uint64		n = 0;
 	int			i;
@@ -102,5 +102,5 @@ pgraft_find_lost_slots(StringInfo text)
 	}
 	LWLockRelease(ReplicationSlotControlLock);
 	if (n > 0)
-		pgraft_add_problem(text, "lost_slots", n);
+		pgraft_add_problem(problems, PGRAFT_CODE_LOST_SLOTS, n);
 }

@@ -19,7 +19,7 @@
 
 #include "internal.h"
 
-static char *reported_hosts(const HealthContext *context, const char *word);
+static char *reported_hosts(const HealthContext *context, PgraftCode code);
 static char *list_hosts(const char *source, uint64 mask);
 static const char *describe_age(void);
 static const char *describe_lag(const HealthContext *context);
@@ -32,17 +32,17 @@ pgraft_check_relay(HealthContext *context)
 		context->fine = psprintf("This is a standby cluster, and has no primary.  Member %u is its relay.",
 								 context->document.relay);
 	else if (context->majority == PGRAFT_MAJORITY_AWAITED)
-		FIND(context, "primary_awaited", 0, NULL);
+		FIND(context, PGRAFT_CODE_PRIMARY_AWAITED, 0, NULL);
 	else
-		FIND(context, "no_relay", 0, NULL);
+		FIND(context, PGRAFT_CODE_NO_RELAY, 0, NULL);
 }
 
 void
 pgraft_check_source(HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
-	uint64		older = pgraft_health_reported_value(context, document->relay, PGRAFT_SOURCE_IS_OLDER);
-	uint64		lost = pgraft_health_reported_value(context, document->relay, PGRAFT_SOURCE_IS_LOST);
+	uint64		older = pgraft_health_problems_of(context, document->relay)->values[PGRAFT_CODE_SOURCE_IS_OLDER];
+	uint64		lost = pgraft_health_problems_of(context, document->relay)->values[PGRAFT_CODE_SOURCE_IS_LOST];
 	char	   *hosts;
 
 	if (document->phase != PGRAFT_HA_FOLLOWING)
@@ -53,24 +53,24 @@ pgraft_check_source(HealthContext *context)
 	if (!context->primary_works)
 		return;
 	if (pgraft_ha_follows_archive(document) && lost != 0)
-		FIND(context, "source_archive", 0, lost == PGRAFT_ARCHIVE_HAS_GAP ?
+		FIND(context, PGRAFT_CODE_SOURCE_ARCHIVE, 0, lost == PGRAFT_ARCHIVE_HAS_GAP ?
 			 "gets a later WAL segment from the archive, but not the next one" : "cannot read the archive");
-	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_IS_SILENT)) != NULL)
-		FIND(context, "source_silent", 0, hosts);
-	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_IS_PRIMARY)) != NULL)
-		FIND(context, "source_split", 0, hosts,
+	if ((hosts = reported_hosts(context, PGRAFT_CODE_SOURCE_IS_SILENT)) != NULL)
+		FIND(context, PGRAFT_CODE_SOURCE_SILENT, 0, hosts);
+	if ((hosts = reported_hosts(context, PGRAFT_CODE_SOURCE_IS_PRIMARY)) != NULL)
+		FIND(context, PGRAFT_CODE_SOURCE_SPLIT, 0, hosts,
 			 (pgraft_source_reported_refusal(document) &
-			  pgraft_health_reported_value(context, document->relay, PGRAFT_SOURCE_IS_PRIMARY)) != 0 ?
+			  pgraft_health_problems_of(context, document->relay)->values[PGRAFT_CODE_SOURCE_IS_PRIMARY]) != 0 ?
 			 "will not follow even if the first one is down" : "does not follow");
-	if ((hosts = reported_hosts(context, PGRAFT_SOURCE_LACKS_SLOT)) != NULL)
-		FIND(context, "source_slot", 0, hosts, pgraft_source_slot(pgraft_cluster_id));
+	if ((hosts = reported_hosts(context, PGRAFT_CODE_SOURCE_LACKS_SLOT)) != NULL)
+		FIND(context, PGRAFT_CODE_SOURCE_SLOT, 0, hosts, pgraft_source_slot(pgraft_cluster_id));
 	if (older != 0)
-		FIND(context, "source_forked", 0, psprintf("is on timeline %s, which is older than the cluster's", NUMBER(older)));
-	else if (pgraft_health_reported_value(context, document->relay, PGRAFT_SOURCE_HAS_LOST_WAL) != 0)
-		FIND(context, "source_forked", 0, "has lost WAL of this cluster without beginning a new timeline")->hint =
+		FIND(context, PGRAFT_CODE_SOURCE_FORKED, 0, psprintf("is on timeline %s, which is older than the cluster's", NUMBER(older)));
+	else if (pgraft_health_problems_of(context, document->relay)->values[PGRAFT_CODE_SOURCE_HAS_LOST_WAL] != 0)
+		FIND(context, PGRAFT_CODE_SOURCE_FORKED, 0, "has lost WAL of this cluster without beginning a new timeline")->hint =
 			"The source was probably restored from a backup or snapshot.  No rewind can repair that: promote this cluster, or create it again.";
 	else if (has_diverged_member(document))
-		FIND(context, "source_forked", 0, "has discarded WAL that members of this cluster have replayed");
+		FIND(context, PGRAFT_CODE_SOURCE_FORKED, 0, "has discarded WAL that members of this cluster have replayed");
 }
 
 void
@@ -78,23 +78,23 @@ pgraft_check_former_source(HealthContext *context)
 {
 	char	   *hosts = context->primary_works &&
 		context->document.phase != PGRAFT_HA_FOLLOWING ?
-		reported_hosts(context, PGRAFT_SOURCE_IS_PRIMARY) : NULL;
+		reported_hosts(context, PGRAFT_CODE_SOURCE_IS_PRIMARY) : NULL;
 	PgraftFinding *finding;
 
 	if (hosts == NULL)
 		return;
-	finding = FIND(context, "rival", context->document.primary, NULL);
+	finding = FIND(context, PGRAFT_CODE_RIVAL, context->document.primary, NULL);
 	finding->severity = PGRAFT_CRITICAL;
 	finding->detail = psprintf("finds another primary of this database in the former source, at %s (split brain)", hosts);
 	finding->hint = "Stop that server.  It may have transactions that this cluster lacks.";
 }
 
-/* Returns the hosts that the relay or the primary reports under a key, or NULL if there is none. */
+/* Returns the hosts that the relay or the primary reports with a code, or NULL if there is none. */
 static char *
-reported_hosts(const HealthContext *context, const char *word)
+reported_hosts(const HealthContext *context, PgraftCode code)
 {
 	return list_hosts(context->document.source,
-					  pgraft_health_reported_value(context, pgraft_ha_root_member(&context->document), word));
+					  pgraft_health_problems_of(context, pgraft_ha_root_member(&context->document))->values[code]);
 }
 
 /* Returns the hosts of the source that have a bit in the mask, or NULL if there is none. */

@@ -36,13 +36,13 @@ pgraft_find_remote_votes(HealthContext *context)
 		const PgraftHaMember *member = &document->members[i];
 
 		if (follow && member->site[0] == '\0' && member->state == PGRAFT_HA_MEMBER_STREAMING)
-			FIND(context, "site_missing", member->id, NULL);
+			FIND(context, PGRAFT_CODE_SITE_MISSING, member->id, NULL);
 		if (pgraft_ha_are_at_different_sites(member, primary) &&
 			(is_needed(context, member->site, false) || is_needed(context, member->site, true)))
 			needed = member->site;
 	}
 	if (needed != NULL)
-		FIND(context, "votes_elsewhere", primary->id, primary->site, needed,
+		FIND(context, PGRAFT_CODE_VOTES_ELSEWHERE, primary->id, primary->site, needed,
 			 follow ? psprintf("The members of site %s become the voters once a majority of them respond, so start the missing ones", primary->site) :
 			 "\"pgraftctl config set pgraft.standby_sites=on\" makes the members of the primary's site the voters");
 }

@@ -64,6 +64,7 @@ awaited_standbys_have(XLogRecPtr lsn)
 {
 	static XLogRecPtr they_have = InvalidXLogRecPtr;
 	static PgraftHaDocument document;
+	static uint32 version = 0;
 	XLogRecPtr	least;
 
 	if (!PGRAFT_SYNCS_SLOTS || lsn <= they_have || pgraft_ha_shared->document.mode != PGRAFT_HA_ASYNC ||
@@ -72,7 +73,7 @@ awaited_standbys_have(XLogRecPtr lsn)
 
 	/* in this order, a later awaited_lsn is not below the result */
 	least = GetFlushRecPtr(NULL);
-	pgraft_ha_read_document(&document);
+	pgraft_ha_refresh_document(&document, &version);
 	if (document.primary != (uint32) pgraft_node_id)
 		return false;
 	for (int i = 0; i < document.n_members; i++)

@@ -79,7 +79,7 @@ append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember 
 	PgraftHttpPosition position = pgraft_http_position_of(view, member->id);
 	const char *state = state_of(view, member, leads, &position);
 	const PgraftHaEpoch *epoch = pgraft_ha_find_epoch(&view->document, view->document.primary_epoch);
-	int			http_port = (int) pgraft_reported_value(member, PGRAFT_HTTP_AT);
+	int			http_port = (int) member->problems.values[PGRAFT_CODE_HTTP_PORT];
 
 	appendStringInfoChar(text, '{');
 	pgraft_json_string(text, "name", pgraft_http_name_of(view, member->id));
@@ -99,7 +99,7 @@ append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember 
 	if (member->id == (uint32) pgraft_node_id)
 		pgraft_json_true(text, "pending_restart", view->pending_restart);
 	else
-		pgraft_json_true(text, "pending_restart", pgraft_reported_value(member, PGRAFT_WAITS_FOR_RESTART) != 0);
+		pgraft_json_true(text, "pending_restart", member->problems.values[PGRAFT_CODE_RESTART] != 0);
 	pgraft_http_append_tags(text, view, member->id != (uint32) pgraft_node_id ? member : NULL);
 	if (!leads)
 	{

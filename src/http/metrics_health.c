@@ -58,7 +58,7 @@ append_findings(StringInfo text, const PgraftHttpView *view, const PgraftHealthR
 	foreach(cell, row->findings)
 	{
 		const PgraftFinding *finding = lfirst(cell);
-		const char *const labels[] = {"check", row->check, "code", finding->rule->code,
+		const char *const labels[] = {"check", row->check, "code", pgraft_code_name(finding->rule->code),
 			finding->member != 0 ? "member" : NULL, pgraft_http_name_of(view, finding->member), NULL
 		};
 		bool		said = false;
@@ -82,6 +82,7 @@ append_own_problems(StringInfo text, const PgraftHttpView *view)
 
 	pgraft_metric_head(text, "pgraft_problem", "gauge",
 					   "1 for each problem that this server reports about itself.  The label has its health code.");
-	foreach(cell, pgraft_read_problems((uint32) pgraft_node_id, view->local.problems))
-		pgraft_metric_sample(text, "pgraft_problem", "kind", ((PgraftFinding *) lfirst(cell))->rule->code, 1);
+	foreach(cell, pgraft_read_problems((uint32) pgraft_node_id, &view->local.problems))
+		pgraft_metric_sample(text, "pgraft_problem", "kind",
+							 pgraft_code_name(((PgraftFinding *) lfirst(cell))->rule->code), 1);
 }

@@ -247,7 +247,7 @@ append_finding(StringInfo text, const char *check, const PgraftFinding *finding)
 	appendStringInfo(text, "<li><strong class=\"%s\">%s:</strong> ", classes[finding->severity],
 					 finding->severity == PGRAFT_CRITICAL ? "Critical" : "Warning");
 	append_text(text, pgraft_finding_text(finding));
-	appendStringInfo(text, " (%s, <code>%s</code>)", check, finding->rule->code);
+	appendStringInfo(text, " (%s, <code>%s</code>)", check, pgraft_code_name(finding->rule->code));
 	if (finding->hint != NULL)
 	{
 		appendStringInfoString(text, "<br><span class=\"hint\">");

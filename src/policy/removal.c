@@ -217,8 +217,8 @@ keeps_its_wal(const Removal *removal, raft_id id)
 	const struct raft_member *staying = raft_config_find(&removal->after, id);
 
 	return member != NULL && staying != NULL && staying->incarnation == member->incarnation &&
-		is_available(removal, id) && pgraft_reported_value(member, PGRAFT_LOST_WAL) == 0 &&
-		pgraft_reported_value(member, PGRAFT_RESTORING) == 0;
+		is_available(removal, id) && member->problems.values[PGRAFT_CODE_LOST_WAL] == 0 &&
+		member->problems.values[PGRAFT_CODE_RESTORING] == 0;
 }
 
 /* Returns whether the cluster can rely on the member.  One whose disk hangs still answers heartbeats. */

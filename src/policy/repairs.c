@@ -208,11 +208,11 @@ judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience)
 		const PgraftHaMember *other = &document->members[i];
 		Presence	presence = presence_of(step, other->id, patience);
 
-		if (other == member || (presence == PRESENT && pgraft_reported_value(other, PGRAFT_LOST_WAL) != 0))
+		if (other == member || (presence == PRESENT && other->problems.values[PGRAFT_CODE_LOST_WAL] != 0))
 			continue;
 
 		/* a restored backup is a copy only once it has caught up */
-		if (presence == PRESENT && pgraft_reported_value(other, PGRAFT_RESTORING) != 0)
+		if (presence == PRESENT && other->problems.values[PGRAFT_CODE_RESTORING] != 0)
 			presence = other->state == PGRAFT_HA_MEMBER_REWIND || other->state == PGRAFT_HA_MEMBER_RECLONE ?
 				ABSENT : EXPECTED;
 		if (!pgraft_ha_are_at_different_sites(member, other))

@@ -88,7 +88,7 @@ pgraft_role_must_seal(const PgraftHaDocument *document, uint32 id, uint64 open_e
 		return false;
 	return !pgraft_ha_last_wal_may_come(document, id) ||
 		epoch_age >= election_timeout / 2 +
-		pgraft_reported_value(pgraft_ha_known_member(document, document->old_primary), PGRAFT_STOP_DELAY);
+		pgraft_ha_problems_of(document, document->old_primary)->values[PGRAFT_CODE_STOP_DELAY];
 }
 
 /* ----------------------------------------------------------------

@@ -128,7 +128,7 @@ pgraft_source_reported_refusal(const PgraftHaDocument *document)
 
 	for (i = 0; i < document->n_members; i++)
 	{
-		uint64		reported = pgraft_reported_value(&document->members[i], PGRAFT_SOURCE_REFUSAL);
+		uint64		reported = document->members[i].problems.values[PGRAFT_CODE_SOURCE_REFUSAL];
 
 		if (reported >> PGRAFT_SOURCE_HOSTS != generation_of(document))
 			continue;
@@ -152,7 +152,7 @@ pgraft_source_is_watcher(const PgraftHaDocument *document, uint32 id)
 	const PgraftHaMember *relay = pgraft_ha_known_member(document, document->relay);
 
 	return (document->phase == PGRAFT_HA_STEADY ? document->primary : document->relay) == id ||
-		(relay != NULL && pgraft_reported_value(relay, PGRAFT_SOURCE_IS_LOST) != 0 &&
+		(relay != NULL && relay->problems.values[PGRAFT_CODE_SOURCE_IS_LOST] != 0 &&
 		 pgraft_ha_known_member(document, id) != NULL);
 }
 

@@ -78,8 +78,8 @@ fitness(const PgraftHaDocument *document, const PgraftHaMember *member)
 	const PgraftHaMember *relay = pgraft_ha_known_member(document, document->relay);
 
 	return 2 * role_fitness(document, member) +
-		(relay != NULL && relay != member && pgraft_reported_value(relay, PGRAFT_SOURCE_IS_LOST) != 0 &&
-		 pgraft_reported_value(member, PGRAFT_SOURCE_IS_REACHED) != 0);
+		(relay != NULL && relay != member && relay->problems.values[PGRAFT_CODE_SOURCE_IS_LOST] != 0 &&
+		 member->problems.values[PGRAFT_CODE_SOURCE_IS_REACHED] != 0);
 }
 
 /* Returns the part of that which depends on the member alone.  A promotion needs a candidate. */
@@ -89,7 +89,7 @@ role_fitness(const PgraftHaDocument *document, const PgraftHaMember *member)
 	if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE ||
 		member->fault != PGRAFT_HA_CAUSE_NONE)
 		return 0;
-	if (member->delayed || pgraft_reported_value(member, "paused") != 0)
+	if (member->delayed || member->problems.values[PGRAFT_CODE_PAUSED] != 0)
 		return 1;
 	return pgraft_ha_may_lead(document, member) ? 3 : 2;
 }

@@ -33,7 +33,7 @@
 								 * of the file system's clock */
 
 static bool is_refusal_current(const PgraftCertificateStatus *status);
-static void add_expiry(StringInfo text, const char *name, int64 ends);
+static void add_expiry(PgraftProblems *problems, PgraftCode code, int64 ends);
 static uint64 present_fingerprint(int file);
 static bool standbys_bind_logins(void);
 
@@ -42,7 +42,7 @@ static const char *const settings[PGRAFT_WATCHED_FILES] = {
 };
 
 void
-pgraft_find_certificate_problems(StringInfo text)
+pgraft_find_certificate_problems(PgraftProblems *problems)
 {
 	PgraftCertificateStatus status;
 	const PgraftTlsReport *in_use = &status.in_use;
@@ -51,26 +51,26 @@ pgraft_find_certificate_problems(StringInfo text)
 	pgraft_read_certificates(&status);
 	changed = pgraft_changed_certificates(&status);
 
-	/* expiry and a missing list have words of their own */
+	/* expiry and a missing list have codes of their own */
 	if (in_use->fault != PGRAFT_TLS_FINE && in_use->fault != PGRAFT_TLS_EXPIRED &&
 		in_use->fault != PGRAFT_TLS_NO_LIST &&
 		(in_use->fault != PGRAFT_TLS_NOT_YET_VALID || (int64) time(NULL) < in_use->begins))
-		pgraft_add_problem(text, PGRAFT_TLS_FAULT_WORD, in_use->fault);
+		pgraft_add_problem(problems, PGRAFT_CODE_TLS_FAULT, in_use->fault);
 	if (is_refusal_current(&status))
 	{
-		pgraft_add_problem(text, PGRAFT_TLS_REFUSED_WORD, status.refused.fault);
+		pgraft_add_problem(problems, PGRAFT_CODE_TLS_REFUSED, status.refused.fault);
 		changed &= present_fingerprint(PGRAFT_SERVER_FILE) != status.refused.files[PGRAFT_TLS_CERTIFICATE] ?
 			1 << PGRAFT_SERVER_FILE : 0;
 	}
 	if (changed != 0)
-		pgraft_add_problem(text, PGRAFT_TLS_RELOAD_WORD, changed);
-	add_expiry(text, "certificate", in_use->ends[PGRAFT_TLS_CERTIFICATE]);
-	add_expiry(text, "authority", in_use->ends[PGRAFT_TLS_CA]);
-	add_expiry(text, "crl", in_use->ends[PGRAFT_TLS_CRL]);
+		pgraft_add_problem(problems, PGRAFT_CODE_TLS_RELOAD, changed);
+	add_expiry(problems, PGRAFT_CODE_CERTIFICATE, in_use->ends[PGRAFT_TLS_CERTIFICATE]);
+	add_expiry(problems, PGRAFT_CODE_AUTHORITY, in_use->ends[PGRAFT_TLS_CA]);
+	add_expiry(problems, PGRAFT_CODE_CRL, in_use->ends[PGRAFT_TLS_CRL]);
 	if (status.server.file != in_use->files[PGRAFT_TLS_CERTIFICATE])
-		add_expiry(text, "server_certificate", status.server.ends);
+		add_expiry(problems, PGRAFT_CODE_SERVER_CERTIFICATE, status.server.ends);
 	if (in_use->lacks_list)
-		pgraft_add_problem(text, "crl_missing", 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_CRL_MISSING, 1);
 }
 
 /* Whether the files are still those that the last reload has refused. */
@@ -88,10 +88,10 @@ is_refusal_current(const PgraftCertificateStatus *status)
 }
 
 static void
-add_expiry(StringInfo text, const char *name, int64 ends)
+add_expiry(PgraftProblems *problems, PgraftCode code, int64 ends)
 {
 	if (ends != 0 && ends - (int64) time(NULL) < WARN_DAYS * 86400)
-		pgraft_add_problem(text, name, (uint64) ends);
+		pgraft_add_problem(problems, code, (uint64) ends);
 }
 
 /* ----------------------------------------------------------------

@@ -1,8 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * report.c
- *	  Writes the words with which a server reports its problems (ha_problems.h), and reads
- *	  those about clones.
+ *	  Rounds the values of a member's report, and describes the clones in it.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -19,19 +18,7 @@
 #include "pgraft/ha_problems.h"
 #include "pgraft/settings.h"
 
-static List *append_clones(List *clones, const char *problems);
-
-/* A word that does not fit is left out: half of one would mean something else. */
-void
-pgraft_add_problem(StringInfo text, const char *name, uint64 value)
-{
-	char	   *word = psprintf("%s%s=%llu", text->len > 0 ? " " : "", name,
-								(unsigned long long) value);
-
-	if (text->len + strlen(word) < PGRAFT_HA_REASON_SIZE)
-		appendStringInfoString(text, word);
-	pfree(word);
-}
+static List *append_clones(List *clones, const PgraftProblems *problems);
 
 uint64
 pgraft_round_for_report(uint64 value)
@@ -55,53 +42,25 @@ pgraft_read_clones(const PgraftHaDocument *document, const PgraftHaLocal *local)
 
 		if (member->id == document->primary || member->state == PGRAFT_HA_MEMBER_STREAMING)
 			clones = append_clones(clones, member->id == (uint32) pgraft_node_id ?
-								   local->problems : member->problems);
+								   &local->problems : &member->problems);
 	}
 	return clones;
 }
 
 /* Appends the copies in one member's report to a list of PgraftClone, and returns the list. */
 static List *
-append_clones(List *clones, const char *problems)
+append_clones(List *clones, const PgraftProblems *problems)
 {
-	PgraftHaMember source;
-	char	   *rest = pstrdup(problems);
-	char	   *word;
-
-	strlcpy(source.problems, problems, sizeof(source.problems));
-	while ((word = strsep(&rest, " ")) != NULL)
+	for (int i = 0; i < pgraft_count_clones(problems); i++)
 	{
-		PgraftClone *clone;
-		unsigned int member;
-		unsigned int percent;
-		uint64		size;
+		PgraftClone *clone = palloc(sizeof(PgraftClone));
+		uint32		percent = problems->clones[i].percent;
+		uint32		size = problems->clones[i].megabytes;
 
-		if (sscanf(word, PGRAFT_CLONE_PERCENT "%u=%u", &member, &percent) != 2)
-			continue;
-		size = pgraft_reported_value(&source, psprintf(PGRAFT_CLONE_SIZE "%u", member));
-		clone = palloc(sizeof(PgraftClone));
-		clone->member = member;
-		clone->progress = size > 0 ? psprintf("%u %% of " UINT64_FORMAT " MB", percent, size) :
+		clone->member = problems->clones[i].member;
+		clone->progress = size > 0 ? psprintf("%u %% of %u MB", percent, size) :
 			percent > 0 ? psprintf("%u %%", percent) : pstrdup("waiting for a checkpoint and the size of the data");
 		clones = lappend(clones, clone);
 	}
 	return clones;
-}
-
-/*
- * Searches the reports of the other members for a word.  It shows settings that differ
- * between members: if only the old primary was set up to archive, backups end with the
- * failover, and no command fails.
- */
-bool
-pgraft_ha_others_say(const PgraftHaDocument *document, const char *word)
-{
-	char	   *wanted = psprintf("%s=", word);
-	int			i;
-
-	for (i = 0; i < document->n_members; i++)
-		if (document->members[i].id != (uint32) pgraft_node_id &&
-			strstr(document->members[i].problems, wanted) != NULL)
-			return true;
-	return false;
 }

@@ -121,7 +121,7 @@ pgraft_member_tags(const PgraftHaDocument *document, const PgraftHaMember *membe
 	if (is_remote && member->id != document->primary)
 		add_tag(&text, "nosync");
 	if (member->delayed)
-		add_tag(&text, pgraft_reported_value(member, "maintenance") != 0 ? "maintenance" : "delayed");
+		add_tag(&text, member->problems.values[PGRAFT_CODE_MAINTENANCE] != 0 ? "maintenance" : "delayed");
 	if (member->is_kept)
 		add_tag(&text, "old_version");
 	if (member->upstream != 0)

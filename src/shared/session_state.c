@@ -15,6 +15,7 @@
  */
 #include "postgres.h"
 
+#include "lib/stringinfo.h"
 #include "miscadmin.h"
 #include "port/atomics.h"
 #include "storage/lwlock.h"
@@ -243,7 +244,7 @@ now_seconds(void)
 }
 
 void
-pgraft_find_session_state(StringInfo text)
+pgraft_find_session_state(PgraftProblems *problems)
 {
 	pg_atomic_write_u32(&state->ignored, ignored);
 	for (int i = 0; i < N_POOLS; i++)
@@ -253,7 +254,7 @@ pgraft_find_session_state(StringInfo text)
 
 		if (kinds != 0)
 		{
-			pgraft_add_problem(text, PGRAFT_SESSION_STATE, (uint64) role << PGRAFT_STATE_KIND_BITS | kinds);
+			pgraft_add_problem(problems, PGRAFT_CODE_SESSION_STATE, (uint64) role << PGRAFT_STATE_KIND_BITS | kinds);
 			return;
 		}
 	}

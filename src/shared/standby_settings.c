@@ -45,15 +45,15 @@ pgraft_ha_read_settings(PgraftHaSetting *settings)
 
 	for (tries = 0; tries < READ_TRIES && !good; tries++)
 		control = get_controlfile(DataDir, &good);
-	settings[0] = (PgraftHaSetting) {"connections", "max_connections",
+	settings[0] = (PgraftHaSetting) {PGRAFT_CODE_MAX_CONNECTIONS, "max_connections",
 									 MaxConnections, control->MaxConnections};
-	settings[1] = (PgraftHaSetting) {"workers", "max_worker_processes",
+	settings[1] = (PgraftHaSetting) {PGRAFT_CODE_MAX_WORKERS, "max_worker_processes",
 									 max_worker_processes, control->max_worker_processes};
-	settings[2] = (PgraftHaSetting) {"senders", "max_wal_senders",
+	settings[2] = (PgraftHaSetting) {PGRAFT_CODE_MAX_SENDERS, "max_wal_senders",
 									 max_wal_senders, control->max_wal_senders};
-	settings[3] = (PgraftHaSetting) {"prepared", "max_prepared_transactions",
+	settings[3] = (PgraftHaSetting) {PGRAFT_CODE_MAX_PREPARED, "max_prepared_transactions",
 									 max_prepared_xacts, control->max_prepared_xacts};
-	settings[4] = (PgraftHaSetting) {"locks", "max_locks_per_transaction",
+	settings[4] = (PgraftHaSetting) {PGRAFT_CODE_MAX_LOCKS, "max_locks_per_transaction",
 									 max_locks_per_xact, control->max_locks_per_xact};
 	pfree(control);
 	if (pgraft_ha_shared == NULL)

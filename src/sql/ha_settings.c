@@ -30,7 +30,7 @@
 PG_FUNCTION_INFO_V1(pgraft_sql_ha_settings);
 PG_FUNCTION_INFO_V1(pgraft_sql_overruled_settings);
 
-static void add_others(FunctionCallInfo fcinfo, uint32 id, const char *text);
+static void add_others(FunctionCallInfo fcinfo, uint32 id, const PgraftProblems *problems);
 static void store(FunctionCallInfo fcinfo, uint32 id, const PgraftHaSetting *setting, int value);
 
 Datum
@@ -51,25 +51,14 @@ pgraft_sql_ha_settings(PG_FUNCTION_ARGS)
 
 /* The primary may have been restarted with that value since it was said. */
 static void
-add_others(FunctionCallInfo fcinfo, uint32 id, const char *text)
+add_others(FunctionCallInfo fcinfo, uint32 id, const PgraftProblems *problems)
 {
 	PgraftHaSetting settings[PGRAFT_HA_SETTINGS];
-	char	   *copy = pstrdup(text);
-	char	   *rest = copy;
-	char	   *word;
 
 	(void) pgraft_ha_read_settings(settings);
-	while ((word = strsep(&rest, " ")) != NULL)
-	{
-		char	   *equals = strchr(word, '=');
-		int			i;
-
-		for (i = 0; equals != NULL && i < PGRAFT_HA_SETTINGS; i++)
-			if (strlen(settings[i].word) == (size_t) (equals - word) &&
-				strncmp(settings[i].word, word, equals - word) == 0)
-				store(fcinfo, id, &settings[i], (int) strtol(equals + 1, NULL, 10));
-	}
-	pfree(copy);
+	for (int i = 0; i < PGRAFT_HA_SETTINGS; i++)
+		if (problems->has[settings[i].code])
+			store(fcinfo, id, &settings[i], (int) problems->values[settings[i].code]);
 }
 
 static void

@@ -32,7 +32,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_problems);
 PG_FUNCTION_INFO_V1(pgraft_sql_resilience);
 PG_FUNCTION_INFO_V1(pgraft_sql_majority);
 
-static void add_problems(FunctionCallInfo fcinfo, uint32 id, const char *text);
+static void add_problems(FunctionCallInfo fcinfo, uint32 id, const PgraftProblems *problems);
 
 Datum
 pgraft_sql_health_checks(PG_FUNCTION_ARGS)
@@ -77,7 +77,7 @@ pgraft_sql_health_findings(PG_FUNCTION_ARGS)
 			pgraft_row_begin(&row);
 			pgraft_row_string(&row, check->check);
 			pgraft_row_string(&row, pgraft_severity_name(finding->severity));
-			pgraft_row_string(&row, finding->rule->code);
+			pgraft_row_string(&row, pgraft_code_name(finding->rule->code));
 			pgraft_row_id(&row, finding->member);
 			pgraft_row_string(&row, pgraft_finding_text(finding));
 			pgraft_row_string(&row, finding->hint);
@@ -109,7 +109,7 @@ pgraft_sql_problems(PG_FUNCTION_ARGS)
 		return (Datum) 0;
 	}
 	pgraft_ha_read_local(&local);
-	add_problems(fcinfo, (uint32) pgraft_node_id, local.problems);
+	add_problems(fcinfo, (uint32) pgraft_node_id, &local.problems);
 	pgraft_each_report(fcinfo, add_problems);
 	return (Datum) 0;
 }
@@ -131,16 +131,16 @@ pgraft_each_report(FunctionCallInfo fcinfo, PgraftReportReader reader)
 
 		if (member != NULL && member->id != (uint32) pgraft_node_id &&
 			pgraft_member_answers(&status, &members->members[i]))
-			reader(fcinfo, member->id, member->problems);
+			reader(fcinfo, member->id, &member->problems);
 	}
 }
 
 static void
-add_problems(FunctionCallInfo fcinfo, uint32 id, const char *text)
+add_problems(FunctionCallInfo fcinfo, uint32 id, const PgraftProblems *problems)
 {
 	ListCell   *cell;
 
-	foreach(cell, pgraft_read_problems(id, text))
+	foreach(cell, pgraft_read_problems(id, problems))
 	{
 		const PgraftFinding *problem = lfirst(cell);
 		PgraftRow	row;

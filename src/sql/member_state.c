@@ -215,7 +215,7 @@ show_pending_restarts(void)
 	initStringInfo(&text);
 	for (i = 0; i < document->n_members; i++)
 		if (document->members[i].id == (uint32) pgraft_node_id ? local.pending_restart :
-			pgraft_reported_value(&document->members[i], PGRAFT_WAITS_FOR_RESTART) != 0)
+			document->members[i].problems.values[PGRAFT_CODE_RESTART] != 0)
 			appendStringInfo(&text, "%s%u", text.len > 0 ? "," : "", document->members[i].id);
 	pfree(document);
 	return text.data;

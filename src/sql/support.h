@@ -224,7 +224,7 @@ extern PgraftKvReader pgraft_row_reader(FunctionCallInfo fcinfo, bool want_value
 extern PgraftKvReader pgraft_bytes_reader(FunctionCallInfo fcinfo);
 
 /* ---- health.c: what each other member that is there says is out of order with it ---- */
-typedef void (*PgraftReportReader) (FunctionCallInfo fcinfo, uint32 id, const char *text);
+typedef void (*PgraftReportReader) (FunctionCallInfo fcinfo, uint32 id, const PgraftProblems *problems);
 
 /* Calls the reader with the problem report of each other member that answers. */
 extern void pgraft_each_report(FunctionCallInfo fcinfo, PgraftReportReader reader);

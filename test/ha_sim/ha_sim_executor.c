@@ -58,16 +58,16 @@ publish_problems(World *world, Server *server)
 	const PgraftHaMember *me = pgraft_ha_known_member(document, server->id);
 	bool		sorts_otherwise = document->phase == PGRAFT_HA_STEADY ?
 		server->c_library != server_of(world, document->primary)->c_library :
-		pgraft_reported_value(me, PGRAFT_OTHER_COLLATION) != 0;
+		me != NULL && me->problems.values[PGRAFT_CODE_OTHER_COLLATION] != 0;
 	PgraftHaCommand command = {.kind = PGRAFT_HA_PROBLEMS, .member = server->id};
 
 	if (suffers(world, server, FAULT_DAMAGE))
-		snprintf(command.as.problems.problems, PGRAFT_HA_REASON_SIZE, "disk=1 " PGRAFT_LOST_WAL "=%lu",
-				 server->data.wal.lsn);
+		pgraft_add_problem(&command.as.problems, PGRAFT_CODE_LOST_WAL, server->data.wal.lsn);
 	else if (sorts_otherwise)
-		strlcpy(command.as.problems.problems, PGRAFT_OTHER_COLLATION "=1", PGRAFT_HA_REASON_SIZE);
+		pgraft_add_problem(&command.as.problems, PGRAFT_CODE_OTHER_COLLATION, 1);
+	pgraft_fit_problems(&command.as.problems);
 	if (me != NULL && me->incarnation == server->incarnation &&
-		strcmp(me->problems, command.as.problems.problems) != 0 &&
+		!pgraft_problems_equal(&me->problems, &command.as.problems) &&
 		(!suffers(world, server, FAULT_DAMAGE) || one_in(world, 5)))
 		propose(world, server, &command);
 }

@@ -124,7 +124,7 @@ check_collation(World *world, const PgraftHaMember *chosen)
 	const PgraftHaDocument *document = &world->document;
 
 	if (document->format_version < PGRAFT_SINCE_COLLATION ||
-		pgraft_reported_value(chosen, PGRAFT_OTHER_COLLATION) == 0)
+		chosen->problems.values[PGRAFT_CODE_OTHER_COLLATION] == 0)
 		return;
 	for (int i = 0; i < document->n_members; i++)
 	{
@@ -134,7 +134,7 @@ check_collation(World *world, const PgraftHaMember *chosen)
 			other->priority == chosen->priority && other->replay_time <= chosen->replay_time &&
 			other->fault == PGRAFT_HA_CAUSE_NONE && !other->delayed &&
 			pgraft_ha_may_lead(document, other) && pgraft_ha_times_failed(document, other->id) == 0 &&
-			pgraft_reported_value(other, PGRAFT_OTHER_COLLATION) == 0)
+			other->problems.values[PGRAFT_CODE_OTHER_COLLATION] == 0)
 			world->violation = "calm: a member with another C library is chosen needlessly";
 	}
 }

@@ -29,7 +29,7 @@ main(void)
 		bool		critical = rule->severity == PGRAFT_CRITICAL || rule->critical == 1;
 		const char *advice = rule->advice != NULL ? rule->advice : rule->hint;
 
-		printf("%s\t%s\t%s\t", rule->code, rule->check != NULL ? rule->check : "several",
+		printf("%s\t%s\t%s\t", pgraft_code_name(rule->code), rule->check != NULL ? rule->check : "several",
 			   critical ? "critical" : "warning");
 		if (rule->critical > 1)
 			print_threshold(rule);

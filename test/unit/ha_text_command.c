@@ -21,6 +21,7 @@ typedef enum FieldType
 	FLAG,
 	SHORT_TEXT,					/* PGRAFT_HA_REASON_SIZE */
 	HOST,
+	PROBLEMS,
 	WAL,
 	SET,
 	MODE,
@@ -89,7 +90,7 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_SCHEDULE, schedule, delay, I64),
 	FIELD(PGRAFT_HA_CANCEL_SCHEDULE, cancel_schedule, reason, SHORT_TEXT),
 	FIELD(PGRAFT_HA_SWITCHOVER_TARGET, switchover_target, serial, U64),
-	FIELD(PGRAFT_HA_PROBLEMS, problems, problems, SHORT_TEXT),
+	{PGRAFT_HA_PROBLEMS, "problems", offsetof(PgraftHaCommand, as.problems), PROBLEMS},
 	FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags, role_flags, U32),
 	FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags, site, SHORT_TEXT),
 	FIELD(PGRAFT_HA_ROLE_FLAGS, role_flags, sites, SITES),
@@ -337,6 +338,17 @@ set_text(char *field, size_t size, const char *value)
 }
 
 static bool
+set_problems(PgraftProblems *field, const char *value)
+{
+	char		text[PGRAFT_PROBLEM_TEXT_SIZE];
+
+	if (!set_text(text, sizeof(text), value))
+		return false;
+	pgraft_parse_problems(field, text);
+	return true;
+}
+
+static bool
 set_u64(uint64 *field, const char *value)
 {
 	bool		relative = *value == '-';
@@ -373,6 +385,8 @@ set_field(PgraftHaCommand *command, const Field *field, const char *value)
 			break;
 		case SHORT_TEXT:
 			return set_text(place, PGRAFT_HA_REASON_SIZE, value);
+		case PROBLEMS:
+			return set_problems(place, value);
 		case HOST:
 			return set_text(place, PGRAFT_HA_HOST_SIZE, value);
 		case WAL:

@@ -254,7 +254,7 @@ list_members(const PgraftHaDocument *document, Items *items)
 		add_text(items, name, "%s", member->fault != 0 ? pgraft_ha_cause_name(member->fault) : "none");
 		items->items[items->n - 1].of_member = true;
 		snprintf(name, sizeof(name), "%u says", member->id);
-		add_text(items, name, "\"%s\"", member->problems);
+		add_text(items, name, "\"%s\"", member->problems.text);
 		items->items[items->n - 1].of_member = true;
 	}
 	for (i = 0; i < document->n_replacements; i++)

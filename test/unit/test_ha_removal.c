@@ -127,7 +127,7 @@ request(Cluster *cluster, const char *members, PgraftRemovalCheck *check)
 		if (members[id - 1] == 'n')
 			pgraft_ha_find_member(&document, id)->role_flags = PGRAFT_HA_NEVER_PRIMARY;
 		if (members[id - 1] == 'l')
-			strlcpy(pgraft_ha_find_member(&document, id)->problems, PGRAFT_LOST_WAL "=1", PGRAFT_HA_REASON_SIZE);
+			pgraft_add_problem(&pgraft_ha_find_member(&document, id)->problems, PGRAFT_CODE_LOST_WAL, 1);
 	}
 	isolate(cluster, members, 'd');
 	cluster_run(cluster, 2 * ELECTION_MS);

@@ -300,8 +300,8 @@ timelines_of_history_and_archive_are_taken(void)
 {
 	begin_with_unheard_promotions();
 	is_u64(pgraft_ha_taken_timeline(&document), 3, "the timelines of the history are taken");
-	strlcpy(document.members[1].problems, "archive_timeline=7 archives=1", PGRAFT_HA_REASON_SIZE);
-	strlcpy(document.members[2].problems, "archiver=1 archive_timeline=5", PGRAFT_HA_REASON_SIZE);
+	pgraft_parse_problems(&document.members[1].problems, "archive_timeline=7 archives=1");
+	pgraft_parse_problems(&document.members[2].problems, "archiver=1 archive_timeline=5");
 	is_u64(pgraft_ha_taken_timeline(&document), 7, "the newest timeline that any member has found in the archive is taken");
 	is_u64(pgraft_ha_last_timeline(&document), 3, "a timeline of the archive is not the cluster's");
 }

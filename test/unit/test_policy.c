@@ -497,7 +497,7 @@ test_logins(void)
 	   "a standby that shared the mistake must be healthy for the stall timeout");
 
 	begin_locked_out();
-	strlcpy(pgraft_ha_find_member(&document, 2)->problems, PGRAFT_OTHER_COLLATION "=1", PGRAFT_HA_REASON_SIZE);
+	pgraft_add_problem(&pgraft_ha_find_member(&document, 2)->problems, PGRAFT_CODE_OTHER_COLLATION, 1);
 	is_u64(successor(), 3, "of equal successors the one with the primary's C library comes first");
 
 	begin_locked_out();
@@ -765,7 +765,7 @@ test_wait_for_last_wal(void)
 	ok(!pgraft_role_must_seal(&document, 2, 1, ELECTION_MS / 2 - 1, ELECTION_MS) &&
 	   pgraft_role_must_seal(&document, 2, 1, ELECTION_MS / 2, ELECTION_MS),
 	   "a standby waits half an election timeout for the last WAL");
-	strcpy(pgraft_ha_find_member(&document, PRIMARY)->problems, PGRAFT_STOP_DELAY "=3000");
+	pgraft_add_problem(&pgraft_ha_find_member(&document, PRIMARY)->problems, PGRAFT_CODE_STOP_DELAY, 3000);
 	ok(!pgraft_role_must_seal(&document, 2, 1, 3000 + ELECTION_MS / 2 - 1, ELECTION_MS) &&
 	   pgraft_role_must_seal(&document, 2, 1, 3000 + ELECTION_MS / 2, ELECTION_MS),
 	   "a standby also waits for as long as the old primary's clients can delay the last WAL");

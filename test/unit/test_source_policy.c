@@ -108,7 +108,7 @@ main(void)
 
 	begin_split(8, "P1 P2 -0");
 	is_u64(refused_after(60, "-0 P2 S2"), 6, "a host that was silent proves nothing");
-	sprintf(document.members[0].problems, PGRAFT_SOURCE_REFUSAL "=%lu", (unsigned long) split.refusal);
+	document.members[0].problems.values[PGRAFT_CODE_SOURCE_REFUSAL] = split.refusal;
 	memset(&split, 0, sizeof(split));
 	is_u64(refused_after(1, "-0 P2 S2"), 6, "a new relay takes over the refusal");
 	document.switchover_serial++;

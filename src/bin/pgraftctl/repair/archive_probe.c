@@ -135,8 +135,9 @@ ctl_warn_of_later_timeline(PGconn *connection, const char *data_directory)
 	if (data_directory != NULL)
 		later = find_later_timeline(data_directory, known);
 	if (later == 0)
-		later = query_timeline(connection, "SELECT max(substring(detail, 'timeline ([0-9]+)')::bigint)"
-							   " FROM pgraft_health_findings() WHERE code = '" PGRAFT_ARCHIVE_TIMELINE "'");
+		later = query_timeline(connection, psprintf("SELECT max(substring(detail, 'timeline ([0-9]+)')::bigint)"
+													" FROM pgraft_health_findings() WHERE code = '%s'",
+													pgraft_code_name(PGRAFT_CODE_ARCHIVE_TIMELINE)));
 	if (later <= known)
 		return 0;
 	pg_log_warning("the archive has a later timeline than this member will replay: timeline %u", later);
