@@ -57,8 +57,8 @@
 #define PGRAFT_HA_SECRET_SIZE 65	/* 32 bytes as hex digits */
 #define PGRAFT_HA_SITE_SIZE 64
 #define PGRAFT_HA_SOURCE_SIZE 768
-#define PGRAFT_HA_COMMAND_MAX 2048	/* encoded bytes */
-#define PGRAFT_HA_DOCUMENT_MAX 65536	/* encoded bytes */
+#define PGRAFT_HA_COMMAND_MAX 4096	/* encoded bytes */
+#define PGRAFT_HA_DOCUMENT_MAX 131072	/* encoded bytes */
 
 typedef enum PgraftHaPhase
 {

@@ -64,6 +64,7 @@ enum PgraftFormatVersions
 	PGRAFT_SINCE_RECENT_EPOCHS, /* a full history keeps its newest epochs */
 	PGRAFT_SINCE_REPLACEMENTS = PGRAFT_SINCE_RECENT_EPOCHS, /* they are recorded */
 	PGRAFT_SINCE_TASK_TURNS = PGRAFT_SINCE_RECENT_EPOCHS,	/* restart and reinit */
+	PGRAFT_SINCE_FULL_REPORTS = PGRAFT_SINCE_RECENT_EPOCHS, /* room for all problems */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };

@@ -34,7 +34,8 @@
  *	as format 1, then 8 bytes for each member of the sync set
  *
  * Command, format 2 + L: any kind, in a cluster of format version L > 0
- *	as format 2 for POSITIONS, as format 1 for the others; SOURCE ends with text conninfo
+ *	as format 2 for POSITIONS, as format 1 for the others; SOURCE ends with text conninfo;
+ *	since PGRAFT_SINCE_FULL_REPORTS, PROBLEMS ends with its fields (problem_codec.c)
  *
  * So a command has the same slots whatever its kind.  The table field_slots maps each field
  * of a kind to its slot.  The other slots are written as zero and ignored when read, because
@@ -110,6 +111,7 @@
  *		1	role_flags			text name; text site
  * and, since PGRAFT_SINCE_TASK_TURNS
  *	1	task of each member
+ * and, since PGRAFT_SINCE_FULL_REPORTS, the fields of each member's problems (problem_codec.c)
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -130,6 +132,8 @@
 #include "pgraft/task.h"
 #include "pgraft/version.h"
 
+#include "internal.h"
+
 #define COMMAND_FORMAT 1
 #define COMMAND_FORMAT_POSITIONS 2
 #define DOCUMENT_FORMAT_FIRST 2
@@ -138,9 +142,9 @@
 /* The largest encodings must fit into the callers' buffers. */
 #define SET_BYTES (2 + 4 * PGRAFT_HA_MAX_MEMBERS)
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					   8 * PGRAFT_HA_MAX_MEMBERS + 2 + PGRAFT_HA_SOURCE_SIZE)
+					   8 * PGRAFT_HA_MAX_MEMBERS + 2 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_PROBLEMS_BYTES)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 15)
+					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 15 + PGRAFT_PROBLEMS_BYTES)
 #define EPOCH_BYTES (103 + 2 + PGRAFT_HA_REASON_SIZE)
 #define REPLACEMENT_BYTES (11 + 2 + RAFT_NAME_SIZE + 2 + PGRAFT_HA_SITE_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
@@ -298,6 +302,7 @@ static unsigned char *put_awaited(unsigned char *out, const PgraftHaDocument *do
 static void take_awaited(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_replacements(unsigned char *out, const PgraftHaDocument *document);
 static void take_replacements(Reader *reader, PgraftHaDocument *document);
+static void take_additions(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
 static void take_epoch(Reader *reader, PgraftHaEpoch *entry);
@@ -361,7 +366,7 @@ pgraft_ha_command_encode(const PgraftHaCommand *command, unsigned char *buffer)
 	int			i;
 
 	if (command->kind == PGRAFT_HA_PROBLEMS)
-		pgraft_fit_problems(&fitted.as.problems);
+		pgraft_fit_problems(&fitted.as.problems, command->format_version);
 	fields_to_slots(&fitted, &slots);
 	out = put_u8(out, format_of_command(command));
 	out = put_u8(out, (unsigned int) command->kind);
@@ -387,6 +392,8 @@ pgraft_ha_command_encode(const PgraftHaCommand *command, unsigned char *buffer)
 		out = put_u64(out, command->as.positions.kept_lsn[i]);
 	if (command->kind == PGRAFT_HA_SOURCE)
 		out = put_text(out, command->as.source.conninfo);
+	if (command->kind == PGRAFT_HA_PROBLEMS)
+		out = pgraft_put_problems(out, &fitted.as.problems, command->format_version);
 	return (size_t) (out - buffer);
 }
 
@@ -429,7 +436,7 @@ pgraft_ha_command_decode(PgraftHaCommand *command, const unsigned char *data, si
 	if (command->kind == PGRAFT_HA_SOURCE)
 		take_text(&reader, command->as.source.conninfo, sizeof(command->as.source.conninfo));
 	if (command->kind == PGRAFT_HA_PROBLEMS)
-		pgraft_parse_problems(&command->as.problems, slots.reason);
+		pgraft_take_problems(&reader, &command->as.problems, command->format_version);
 	return reader.good && reader.left == 0 && command->kind >= PGRAFT_HA_MEMBER;
 }
 
@@ -501,6 +508,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_replacements(out, document);
 	if (document->format_version >= PGRAFT_SINCE_TASK_TURNS)
 		out = put_tasks(out, document);
+	for (i = 0; i < document->n_members; i++)
+		out = pgraft_put_problems(out, &document->members[i].problems, document->format_version);
 	return (size_t) (out - buffer);
 }
 
@@ -548,37 +557,48 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	document->n_history = (int) take_u8(&reader, PGRAFT_HA_HISTORY);
 	for (i = 0; i < document->n_history; i++)
 		take_epoch(&reader, &document->history[i]);
+	take_additions(&reader, document);
+	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
+}
+
+/* Decodes the fields that format versions have added to the document. */
+static void
+take_additions(Reader *reader, PgraftHaDocument *document)
+{
+	int			i;
+
 	for (i = 0; document->format_version >= PGRAFT_SINCE_ROLE_FLAGS && i < document->n_members; i++)
 	{
 		PgraftHaMember *member = &document->members[i];
 
-		member->role_flags = take_u8(&reader, PGRAFT_HA_ALL_ROLE_FLAGS);
-		member->sites = (int) take_u8(&reader, PGRAFT_HA_SITES_OTHER);
-		take_text(&reader, member->site, sizeof(member->site));
+		member->role_flags = take_u8(reader, PGRAFT_HA_ALL_ROLE_FLAGS);
+		member->sites = (int) take_u8(reader, PGRAFT_HA_SITES_OTHER);
+		take_text(reader, member->site, sizeof(member->site));
 	}
 	if (document->format_version >= PGRAFT_SINCE_TIMEOUTS)
-		take_timeouts(&reader, document);
+		take_timeouts(reader, document);
 	if (document->format_version >= PGRAFT_SINCE_LEASE_BOUND)
-		document->election_timeout = take_u32(&reader);
+		document->election_timeout = take_u32(reader);
 	if (document->format_version >= PGRAFT_SINCE_SITES)
-		take_sites(&reader, document);
+		take_sites(reader, document);
 	if (document->format_version >= PGRAFT_SINCE_UPGRADES)
 	{
-		document->keeps_sync = take_u8(&reader, 1) != 0;
-		document->upgraded_lsn = take_u64(&reader);
-		document->old_identifier = take_u64(&reader);
+		document->keeps_sync = take_u8(reader, 1) != 0;
+		document->upgraded_lsn = take_u64(reader);
+		document->old_identifier = take_u64(reader);
 	}
 	if (document->format_version >= PGRAFT_SINCE_REPAIR_TURNS)
-		take_repair_turns(&reader, document);
+		take_repair_turns(reader, document);
 	if (document->format_version >= PGRAFT_SINCE_SURVEYS)
-		take_surveys(&reader, document);
+		take_surveys(reader, document);
 	if (document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
-		take_awaited(&reader, document);
+		take_awaited(reader, document);
 	if (document->format_version >= PGRAFT_SINCE_REPLACEMENTS)
-		take_replacements(&reader, document);
+		take_replacements(reader, document);
 	if (document->format_version >= PGRAFT_SINCE_TASK_TURNS)
-		take_tasks(&reader, document);
-	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
+		take_tasks(reader, document);
+	for (i = 0; i < document->n_members; i++)
+		pgraft_take_problems(reader, &document->members[i].problems, document->format_version);
 }
 
 /* ----------------------------------------------------------------
@@ -611,8 +631,6 @@ put_member(unsigned char *out, const PgraftHaMember *member)
 static void
 take_member(Reader *reader, PgraftHaMember *member, unsigned int format)
 {
-	char		problems[PGRAFT_PROBLEM_TEXT_SIZE] = "";
-
 	member->id = take_u32(reader);
 	member->state = (int) take_u8(reader, PGRAFT_HA_MEMBER_RECLONE);
 	member->reported = take_u8(reader, 1) != 0;
@@ -631,8 +649,7 @@ take_member(Reader *reader, PgraftHaMember *member, unsigned int format)
 	member->delayed = take_u8(reader, 1) != 0;
 	member->replay_time = (int64) take_u64(reader);
 	take_text(reader, member->host, sizeof(member->host));
-	take_text(reader, problems, sizeof(problems));
-	pgraft_parse_problems(&member->problems, problems);
+	take_text(reader, member->problems.text, sizeof(member->problems.text));
 	take_text(reader, member->fingerprint, sizeof(member->fingerprint));
 }
 

@@ -24,7 +24,7 @@ pgraft_ha_apply_problems(PgraftHaDocument *document, const PgraftHaCommand *comm
 	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
 
 	(void) why;					/* the member itself logs them */
-	pgraft_fit_problems(&problems);
+	pgraft_fit_problems(&problems, document->format_version);
 	if (pgraft_problems_equal(&member->problems, &problems))
 		return PGRAFT_HA_UNCHANGED;
 	member->problems = problems;

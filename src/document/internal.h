@@ -14,6 +14,7 @@
 #ifndef PGRAFT_DOCUMENT_INTERNAL_H
 #define PGRAFT_DOCUMENT_INTERNAL_H
 
+#include "pgraft/fields.h"
 #include "pgraft/ha_document.h"
 
 /* ---- switchover.c ---- */
@@ -350,5 +351,16 @@ extern bool pgraft_ha_lacks_nothing(const PgraftHaDocument *document,
 
 /* Compares two reports by epoch, then by position.  Returns 1 if `a` has more WAL, -1 if less, else 0. */
 extern int	pgraft_ha_compare_reports(const PgraftHaMember *a, const PgraftHaMember *b);
+
+/* ---- problem_codec.c ---- */
+
+/* The most that pgraft_put_problems() writes. */
+#define PGRAFT_PROBLEMS_BYTES (2 + 9 * PGRAFT_MAX_REPORTED_CODES + 12 * PGRAFT_MAX_CLONES)
+
+/* Encodes the fields of a report, unless its text stands for them.  Returns the end of the output. */
+extern unsigned char *pgraft_put_problems(unsigned char *out, const PgraftProblems *problems, int format_version);
+
+/* Fills in the fields of a report that has only its text so far, from that text or from the input. */
+extern void pgraft_take_problems(Reader *reader, PgraftProblems *problems, int format_version);
 
 #endif							/* PGRAFT_DOCUMENT_INTERNAL_H */

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * problems.c
- *	  Builds the report of a member, and converts it to and from text.
+ *	  Builds the report of a member, and converts it to and from the text of older format versions.
  *
  * The text has words NAME=VALUE with a space between them.  A copy for member ID has the words
  * "cloneID=PERCENT" and, once its size is known, "clone_mbID=SIZE".
@@ -16,6 +16,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/problems.h"
+#include "pgraft/version.h"
 
 #define CLONE_PERCENT "clone"
 #define CLONE_SIZE "clone_mb"
@@ -151,12 +152,12 @@ parse_number(const char *digits)
 
 /* The words have the order of release 1.4, so a later code never displaces one that it reads. */
 void
-pgraft_fit_problems(PgraftProblems *problems)
+pgraft_fit_problems(PgraftProblems *problems, int format_version)
 {
 	char		text[PGRAFT_PROBLEM_TEXT_SIZE] = "";
 	int			code;
 
-	if (problems->text[0] != '\0')
+	if (format_version >= PGRAFT_SINCE_FULL_REPORTS || problems->text[0] != '\0')
 		return;
 	for (code = 0; code < PGRAFT_N_REPORTED_CODES; code++)
 	{

@@ -65,7 +65,7 @@ publish_problems(World *world, Server *server)
 		pgraft_add_problem(&command.as.problems, PGRAFT_CODE_LOST_WAL, server->data.wal.lsn);
 	else if (sorts_otherwise)
 		pgraft_add_problem(&command.as.problems, PGRAFT_CODE_OTHER_COLLATION, 1);
-	pgraft_fit_problems(&command.as.problems);
+	pgraft_fit_problems(&command.as.problems, document->format_version);
 	if (me != NULL && me->incarnation == server->incarnation &&
 		!pgraft_problems_equal(&me->problems, &command.as.problems) &&
 		(!suffers(world, server, FAULT_DAMAGE) || one_in(world, 5)))
