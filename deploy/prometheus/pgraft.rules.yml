@@ -42,6 +42,20 @@ groups:
           description: Too few standbys confirm the transactions of the primary.
           action: Start the missing standbys. With pgraft.synchronous_mode = 'quorum' on the primary, commits wait for fewer standbys.
 
+      # The alerts above page for three of the checks.  A member that is cut off finds the fault tolerance
+      # critical although the cluster works, so all members must agree on that check.
+      - alert: PgraftCriticalProblem
+        expr: >-
+          max by (scope, member, check, code) (pgraft_health_finding == 2)
+          unless on (scope, check) (pgraft_health_status{check=~"primary|leader|waiting commits"}
+          or pgraft_health_status{check="fault tolerance"} < 2)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The check "{{ $labels.check }}" of cluster {{ $labels.scope }} is critical with {{ $labels.code }} {{ $labels.member }}
+          description: Data or availability is at risk, for example from a split brain, damaged data, a gap in the archive or a nearly full disk.
+          action: Run "pgraftctl status", on the named member if there is one. It says how to solve the problem.
+
       - alert: PgraftMemberMissing
         expr: max by (scope, member) (pgraft_health_finding{code=~"member_down|consensus_unreachable|primary_silent_paused"})
         for: 1m

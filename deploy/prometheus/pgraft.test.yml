@@ -60,6 +60,44 @@ tests:
           - {labels: '{alertname="PgraftProblem", scope="renewal"}', value: 180}
           - {labels: '{alertname="PgraftFlapping", scope="flapping"}', value: 120}
 
+  # Critical findings page, unless they are brief, or only the view of a member that is cut off.
+  - interval: 10s
+    input_series:
+      - {series: 'pgraft_health_finding{scope="fine", name="d", check="leader", code="no_leader"}', values: '_x12 2+0x60'}
+      - {series: 'pgraft_health_status{scope="fine", name="d", check="leader"}', values: '0+0x11 2+0x60'}
+      - {series: 'pgraft_health_status{scope="fine", name="a", check="leader"}', values: '0+0x72'}
+      - {series: 'pgraft_health_finding{scope="fine", name="d", check="primary", code="primary_silent"}', values: '_x12 2+0x60'}
+      - {series: 'pgraft_health_status{scope="fine", name="d", check="primary"}', values: '0+0x11 2+0x60'}
+      - {series: 'pgraft_health_status{scope="fine", name="a", check="primary"}', values: '0+0x72'}
+      - {series: 'pgraft_health_finding{scope="fine", name="d", check="fault tolerance", code="no_majority"}', values: '_x12 2+0x60'}
+      - {series: 'pgraft_health_status{scope="fine", name="d", check="fault tolerance"}', values: '0+0x11 2+0x60'}
+      - {series: 'pgraft_health_status{scope="fine", name="a", check="fault tolerance"}', values: '1+0x72'}
+      - {series: 'pgraft_health_finding{scope="fine", name="a", check="own server", code="needs_rejoin"}', values: '_x12 2+0x3 stale'}
+
+      - {series: 'pgraft_health_finding{scope="split brain", name="a", check="cluster identity", code="rival"}', values: '_x12 2+0x60'}
+      - {series: 'pgraft_health_status{scope="split brain", name="a", check="cluster identity"}', values: '0+0x11 2+0x60'}
+      - {series: 'pgraft_health_finding{scope="gap", name="a", check="archive", code="hole"}', values: '_x12 2+0x60'}
+      - {series: 'pgraft_health_status{scope="gap", name="a", check="archive"}', values: '0+0x11 2+0x60'}
+      - {series: 'pgraft_health_finding{scope="stopped", name="a", check="worker", code="worker_stopped"}', values: '_x12 2+0x60'}
+      - {series: 'pgraft_health_status{scope="stopped", name="a", check="worker"}', values: '0+0x11 2+0x60'}
+      - {series: 'pgraft_health_finding{scope="too few", name="a", check="fault tolerance", code="too_few_members"}', values: '_x12 2+0x60'}
+      - {series: 'pgraft_health_status{scope="too few", name="a", check="fault tolerance"}', values: '0+0x11 2+0x60'}
+      - {series: 'pgraft_health_finding{scope="no primary", name="a", check="primary", code="no_primary"}', values: '_x12 2+0x60'}
+      - {series: 'pgraft_health_status{scope="no primary", name="a", check="primary"}', values: '0+0x11 2+0x60'}
+      - {series: 'pgraft_health_status{scope="split brain", name="b", check="cluster identity"}', values: '0+0x72'}
+      - {series: 'pgraft_health_finding{scope="certificate", name="a", check="certificates", code="certificate"}', values: '1+0x11 2+0x60'}
+
+    promql_expr_test:
+      - expr: min by (alertname, scope) (min_over_time(timestamp(ALERTS{alertstate="firing", severity="critical"})[10m:10s]))
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="PgraftNoPrimary", scope="no primary"}', value: 130}
+          - {labels: '{alertname="PgraftCriticalProblem", scope="split brain"}', value: 180}
+          - {labels: '{alertname="PgraftCriticalProblem", scope="gap"}', value: 180}
+          - {labels: '{alertname="PgraftCriticalProblem", scope="stopped"}', value: 180}
+          - {labels: '{alertname="PgraftCriticalProblem", scope="too few"}', value: 180}
+          - {labels: '{alertname="PgraftCriticalProblem", scope="certificate"}', value: 180}
+
   # Proxies.  The clusters above have none, and so none of these alerts.
   - interval: 10s
     input_series:
