@@ -90,8 +90,8 @@
 	X(PGRAFT_CODE_RESTART, "restart") \
 	X(PGRAFT_CODE_HTTP_PORT, "http") \
 	X(PGRAFT_CODE_STOP_DELAY, "stop_ms") /* of a shutdown, by replication clients */ \
-	X(PGRAFT_CODE_SESSION_STATE, "session_state")	/* a role's OID above the
-													 * bits of its kinds */
+	X(PGRAFT_CODE_SESSION_STATE, "session_state") \
+	X(PGRAFT_CODE_CHECKSUM_FAILED, "checksum_failed")
 
 /* What the queried server concludes.  The order does not matter. */
 #define PGRAFT_CONCLUDED_CODES(X) \

@@ -404,6 +404,8 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 poolers_working;	/* processes; by "pgraft poolers" */
 	pg_atomic_uint32 poolers_silent;
 	pg_atomic_uint32 poolers_refusing;
+	pg_atomic_uint32 damaged_database;	/* where the prewarm loader has met a
+										 * damaged page; "pgraft ha" resets it */
 	pg_atomic_uint32 commits_locally;	/* boolean: a session skipped the wait
 										 * for standbys by a setting of its
 										 * role or database; "pgraft ha"

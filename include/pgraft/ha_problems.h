@@ -53,6 +53,11 @@ extern void pgraft_ha_find_collation_problems(const PgraftHaDocument *document, 
  */
 extern void pgraft_ha_inherit_collation(const PgraftHaDocument *document);
 
+/* ---- checksums.c ---- */
+
+/* Adds the first database in which this server has read a damaged page to the report. */
+extern void pgraft_ha_find_checksum_failures(PgraftProblems *problems);
+
 /* ---- durability.c ---- */
 
 /* Adds the settings that can lose commits or corrupt data to the report. */

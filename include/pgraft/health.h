@@ -38,6 +38,7 @@ typedef enum PgraftProblemUnit
 	PGRAFT_UNIT_MB,
 	PGRAFT_UNIT_SECONDS,
 	PGRAFT_UNIT_TIME,			/* seconds since the Unix epoch */
+	PGRAFT_UNIT_DATABASE,		/* an OID; 0 = none in particular */
 	PGRAFT_UNIT_SLOT,			/* see pgraft_hash_slot_name() */
 	PGRAFT_UNIT_SESSION_STATE,	/* see PGRAFT_CODE_SESSION_STATE */
 	PGRAFT_UNIT_TLS_FAULT,		/* PgraftTlsFault */

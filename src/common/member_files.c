@@ -93,6 +93,10 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"reindex", 0,
 		"Records that the indexes were written with [another C library](health-checks.md#reindex)."
 	},
+	[PGRAFT_FILE_CHECKSUM_FAILED] = {
+		"checksum_failed", 0,
+		"The databases in which this server has read a [damaged page](health-checks.md#checksum_failed). A clone removes it, but a rewind does not."
+	},
 	[PGRAFT_FILE_TASK] = {
 		"task", 0,
 		"The last restart or re-clone that was requested remotely."

@@ -101,7 +101,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	was_in_maintenance = local->maintenance;
 
 	if (pgraft_ha_backups_have_changed() || stuck != was_stuck || local->lost_lsn != had_lost ||
-		is_restoring != was_restoring)
+		is_restoring != was_restoring || OidIsValid(pg_atomic_read_u32(&pgraft_ha_shared->damaged_database)))
 		polled_at = proposed_at = 0;
 	was_stuck = stuck;
 	was_restoring = is_restoring;
@@ -159,6 +159,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 		pgraft_add_problem(problems, PGRAFT_CODE_NO_ARCHIVE, 1);
 	if (has_data)
 		find_wal_senders(document, problems);
+	pgraft_ha_find_checksum_failures(problems);
 	pgraft_find_lost_slots(problems);
 	pgraft_find_certificate_problems(problems);
 	if (has_data)

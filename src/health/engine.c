@@ -59,6 +59,7 @@ static const Check checks[] = {
 	{"replication lag", HA_ONLY, pgraft_check_receive_lag, "No standby is known to be 256 MB or more behind the primary.", NULL},
 	{"standby sites", HA_ONLY, pgraft_check_site_lag, NULL, NULL},
 	{"replay", HA_ONLY, NULL, "All standbys replay the WAL that they receive.", NULL},
+	{"data checksums", HA_ONLY, NULL, NULL, NULL},
 	{"disk space", HA_ONLY, NULL, "No disk is nearly full.", NULL},
 	{"held WAL", BOTH_MODES, NULL, "Replication slots retain little WAL.", NULL},
 	{"WAL senders", HA_ONLY, NULL, "All members have free WAL senders.", NULL},

@@ -17,7 +17,9 @@
 #include <time.h>
 
 #include "access/xact.h"
+#include "commands/dbcommands.h"
 #include "miscadmin.h"
+#include "utils/lsyscache.h"
 #include "utils/timestamp.h"
 
 #include "pgraft/session_state.h"
@@ -29,6 +31,7 @@ static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, 
 								   const char *const *arguments);
 static char *expand(const char *text, uint32 member, const char *name, const char *const *arguments);
 static const char *value_text(const PgraftHealthRule *rule, int64 value);
+static const char *database_text(Oid database);
 static const char *slot_text(int64 hash);
 static const char *session_state_text(int64 value);
 
@@ -166,6 +169,8 @@ value_text(const PgraftHealthRule *rule, int64 value)
 		case PGRAFT_UNIT_TIME:
 			return psprintf("on %s%s", timestamptz_to_str(time_t_to_timestamptz((pg_time_t) value)),
 							value <= (int64) time(NULL) ? " (it has expired)" : "");
+		case PGRAFT_UNIT_DATABASE:
+			return database_text((Oid) value);
 		case PGRAFT_UNIT_SLOT:
 			return slot_text(value);
 		case PGRAFT_UNIT_SESSION_STATE:
@@ -177,6 +182,18 @@ value_text(const PgraftHealthRule *rule, int64 value)
 		default:
 			return NUMBER(value);
 	}
+}
+
+/* Says where a damaged page is.  Without a catalog, it shows the database's OID. */
+static const char *
+database_text(Oid database)
+{
+	const char *name;
+
+	if (!OidIsValid(database))
+		return "of a shared catalog, or one that replay has read,";
+	name = IsTransactionState() ? get_database_name(database) : NULL;
+	return name != NULL ? psprintf("of database \"%s\"", name) : psprintf("of the database with OID %u", database);
 }
 
 /* Names a slot that a member has reported by its hash.  This server has the same slots. */

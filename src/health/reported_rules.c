@@ -151,6 +151,14 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.hint = "The archive is too slow or does not answer.  See \"archive_command\" and pg_stat_archiver "
 		"on that member.",
 	},
+	{.code = PGRAFT_CODE_CHECKSUM_FAILED, .check = "data checksums", .severity = PGRAFT_CRITICAL,
+		.unit = PGRAFT_UNIT_DATABASE, .persists = true,
+		.meaning = "A member has read a page with a wrong checksum, or prewarming has met an invalid page.",
+		.detail = "has damaged data: a page $1 has failed its checksum or is invalid",
+		.hint = "The server log of member $M names the file.  Check that disk.  If the member is the primary, run "
+		"\"pgraftctl switchover\" first.  \"pgraftctl reinit $M\" then replaces its data.  After any other repair, "
+		"run \"SELECT pg_stat_reset()\" in that database on that member.",
+	},
 	{.code = PGRAFT_CODE_DISK, .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
 		.meaning = "The disk of the data directory is 80% full.",

@@ -17,6 +17,7 @@
 
 #include "access/relation.h"
 #include "access/xact.h"
+#include "miscadmin.h"
 #include "port/pg_bitutils.h"
 #include "storage/buf_internals.h"
 #include "storage/bufmgr.h"
@@ -26,16 +27,24 @@
 #include "utils/rel.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/ha.h"
+#include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
 #include "internal.h"
 
 #define BATCH_MS 5				/* in case the pages have left the page cache */
+#define MAX_DAMAGED_PAGES 16	/* each is logged, and a damaged catalog fails
+								 * every batch */
+#define REPORT_MS 1000
+#define REPORT_POLL_MS 10
 
 PGDLLEXPORT void pgraft_prewarm_loader_main(Datum main_arg);
 
 static bool may_load_more(void);
 static bool next_page(void);
+static uint32 try_batch(void);
+static void report_damage(void);
 static uint32 load_batch(void);
 static Relation lock_relation(const PgraftRelationFork *fork);
 static BlockNumber count_blocks(Relation relation, const PgraftRelationFork *fork);
@@ -44,6 +53,7 @@ static PgraftPageReader reader;
 static uint32 runs_read = 0;
 static PgraftPageRun run;		/* the current one */
 static uint64 missing = 0;		/* its pages that are yet to be loaded */
+static int	damaged_pages = 0;
 
 /* Main function of the loader. */
 void
@@ -60,13 +70,10 @@ pgraft_prewarm_loader_main(Datum main_arg)
 											  BGWORKER_BYPASS_ALLOWCONN);
 	(void) pgraft_scan_buffers();
 	reader = pgraft_prewarm_open_list();
-	while (may_load_more() && next_page())
+	while (damaged_pages < MAX_DAMAGED_PAGES && may_load_more() && next_page())
 	{
-		uint32		pages;
+		uint32		pages = try_batch();
 
-		StartTransactionCommand();
-		pages = load_batch();
-		CommitTransactionCommand();
 		pgraft_prewarm_throttle(pages);
 		pages = Min(pages, pg_atomic_read_u32(&pgraft_prewarm_shared->cached));
 		(void) pg_atomic_fetch_sub_u32(&pgraft_prewarm_shared->cached, (int32) pages);
@@ -96,6 +103,55 @@ next_page(void)
 			missing = PGRAFT_ALL_PAGES(run.count) & ~pgraft_buffered_pages(&run);
 	}
 	return missing != 0;
+}
+
+/* Runs a batch in a transaction, and returns how many pages it has loaded.  A damaged page ends only the batch. */
+static uint32
+try_batch(void)
+{
+	volatile uint32 pages = 0;
+
+	StartTransactionCommand();
+	PG_TRY();
+	{
+		pages = load_batch();
+		CommitTransactionCommand();
+	}
+	PG_CATCH();
+	{
+		if (geterrcode() != ERRCODE_DATA_CORRUPTED)
+			PG_RE_THROW();
+		HOLD_INTERRUPTS();
+		EmitErrorReport();
+		AbortCurrentTransaction();
+		FlushErrorState();
+		RESUME_INTERRUPTS();
+		if (damaged_pages++ == 0)
+			report_damage();
+	}
+	PG_END_TRY();
+	return pages;
+}
+
+/*
+ * Tells "pgraft ha" of a damaged page, and waits briefly until the cluster knows.  A switchover that is
+ * waiting for this loader can then warn of it.
+ */
+static void
+report_damage(void)
+{
+	static PgraftHaDocument document;
+	raft_time	end = pgraft_monotonic_ms() + REPORT_MS;
+	uint32		version = 0;
+
+	pg_atomic_write_u32(&pgraft_ha_shared->damaged_database, MyDatabaseId);
+	pgraft_ha_wake_executor();
+	do
+	{
+		pgraft_prewarm_sleep(REPORT_POLL_MS);
+		pgraft_ha_refresh_document(&document, &version);
+	} while (!pgraft_ha_problems_of(&document, (uint32) pgraft_node_id)->has[PGRAFT_CODE_CHECKSUM_FAILED] &&
+			 pgraft_monotonic_ms() < end);
 }
 
 /* Loads the next pages of one fork, and skips those that do not exist.  Returns how many it has loaded. */

@@ -117,6 +117,7 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_working, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_silent, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_refusing, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->damaged_database, InvalidOid);
 		pg_atomic_init_u32(&pgraft_ha_shared->commits_locally, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->decoding_wants, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->decoding_may, 0);

@@ -46,6 +46,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_resume);
 #define FAILOVER_SECONDS 30		/* that the caller waits for a new primary */
 
 static Datum switch_over(FunctionCallInfo fcinfo, bool prewarms);
+static void warn_of_damage(uint32 target);
 static void warn_of_repairs(const PgraftHaDocument *document);
 static void require_member(PgraftHaDocument *document, uint32 id);
 static void require_report(PgraftHaDocument *document, uint32 id);
@@ -267,6 +268,7 @@ switch_over(FunctionCallInfo fcinfo, bool prewarms)
 					 errhint("To switch over now, omit \"at\".")));
 		command.kind = PGRAFT_HA_SCHEDULE;
 		command.as.schedule.delay = unix_of_timestamp(at) - command.time;
+		warn_of_damage(command.member);
 		pgraft_propose_ha_command(document, &command);
 		PG_RETURN_NULL();
 	}
@@ -276,6 +278,9 @@ switch_over(FunctionCallInfo fcinfo, bool prewarms)
 	pgraft_release_snapshot(fcinfo);
 	if (prewarms)
 		pgraft_await_prewarm(document->epoch, command.member);
+
+	/* only now, because prewarming may have found it */
+	warn_of_damage(command.member);
 	command.time = pgraft_unix_us();
 	pgraft_propose_ha_command(document, &command);
 
@@ -388,6 +393,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 		command.member = pgraft_argument_node_id(fcinfo, 0);
 		require_member(document, command.member);
 		require_report(document, command.member);
+		warn_of_damage(command.member);
 		pgraft_write_epoch_reason(command.as.force.reason, PGRAFT_EPOCH_FORCED, "");
 	}
 	else if (pgraft_has_argument(fcinfo, 0))
@@ -454,6 +460,25 @@ static int64
 unix_of_timestamp(TimestampTz moment)
 {
 	return moment + PGRAFT_UNIX_EPOCH_OFFSET;
+}
+
+/* Warns if the target has read a damaged page.  Without a target, warns of each such candidate. */
+static void
+warn_of_damage(uint32 target)
+{
+	const PgraftHaDocument *document = pgraft_require_document();
+
+	for (int i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+
+		if (member->problems.has[PGRAFT_CODE_CHECKSUM_FAILED] && member->id != document->primary &&
+			(target != 0 ? member->id == target : !member->delayed && pgraft_ha_may_lead(document, member)))
+			ereport(WARNING,
+					(errmsg("member %u has damaged data: a page has failed its checksum", member->id),
+					 errdetail("If it becomes the primary, queries that read this page will fail."),
+					 errhint("Run \"pgraftctl reinit %u\" while that member is a standby.", member->id)));
+	}
 }
 
 /* Warns of each copy and each repair that a change of the primary would interrupt. */

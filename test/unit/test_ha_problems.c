@@ -165,7 +165,7 @@ static void
 test_bytes(void)
 {
 	static const unsigned char wanted[] = {
-		2, 0, 1, 2, 0, 0, 0, 0, 0, 0, 71, 7, 0, 0, 0, 0, 0, 0, 0,
+		2, 0, 1, 2, 0, 0, 0, 0, 0, 0, 72, 7, 0, 0, 0, 0, 0, 0, 0,
 		1, 4, 0, 0, 0, 45, 0, 0, 0, 9, 0, 0, 0
 	};
 	PgraftProblems problems = {0};

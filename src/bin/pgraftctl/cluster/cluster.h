@@ -10,6 +10,8 @@
 #ifndef PGRAFTCTL_CLUSTER_H
 #define PGRAFTCTL_CLUSTER_H
 
+#include "pgraft/codes.h"
+
 #include "cli/options.h"
 
 /* ---- connection.c ---- */
@@ -352,6 +354,12 @@ extern void ctl_await_worker(PGconn *connection, int seconds);
 
 /* Returns the number of the member with this number or name.  Exits if there is none. */
 extern char *ctl_find_member(PGconn *connection, const char *id_or_name);
+
+/*
+ * Returns the detail and the hint of each finding with this code, for one member or, given NULL, for all.
+ * There is no row if the server cannot tell.
+ */
+extern PGresult *ctl_read_findings(PGconn *connection, PgraftCode code, const char *id_or_name);
 
 /* Warns of WAL files that the archive has refused, of which a member that is about to go keeps copies. */
 extern void ctl_warn_of_refused_wal(PGconn *connection, const char *id_or_name);

@@ -114,13 +114,21 @@ ctl_query_member(const char *login, const char *host, const char *port, const ch
 	return answer;
 }
 
+PGresult *
+ctl_read_findings(PGconn *connection, PgraftCode code, const char *id_or_name)
+{
+	const char *parameters[] = {pgraft_code_name(code), id_or_name};
+
+	return ctl_try_query(connection, "SELECT f.detail, f.hint"
+						 " FROM pgraft_health_findings() f JOIN pgraft_ha_member_list() m USING (node_id)"
+						 " WHERE f.code = $1 AND coalesce($2 IN (m.node_id::text, m.name), true)",
+						 lengthof(parameters), parameters, CTL_USER_TIMEOUT);
+}
+
 void
 ctl_warn_of_refused_wal(PGconn *connection, const char *id_or_name)
 {
-	PGresult   *result = ctl_try_query(connection, "SELECT f.detail, f.hint"
-									   " FROM pgraft_health_findings() f JOIN pgraft_ha_member_list() m USING (node_id)"
-									   " WHERE f.code = 'archive_refused' AND $1 IN (m.node_id::text, m.name)",
-									   1, &id_or_name, CTL_USER_TIMEOUT);
+	PGresult   *result = ctl_read_findings(connection, PGRAFT_CODE_ARCHIVE_REFUSED, id_or_name);
 
 	if (PQntuples(result) > 0)
 	{

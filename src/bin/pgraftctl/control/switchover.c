@@ -53,6 +53,7 @@ typedef struct Change
 static int	run_switchover(CtlOptions *options);
 static void switch_sites(PGconn *connection, const CtlOptions *options, const char *target);
 static void warn_of_copies(PGconn *connection);
+static void warn_of_damage(PGconn *connection, const char *target);
 static void choose_date_order(PGconn *connection);
 static void schedule(PGconn *connection, const char *target);
 static int	refuse_time(PGconn *connection, const PGresult *error);
@@ -194,7 +195,10 @@ run_switchover(CtlOptions *options)
 		changes_site = target != NULL && ctl_warn_of_site(connection, target);
 		ctl_warn_of_slots(connection, CTL_RISK_SWITCHOVER, target);
 		if (!options->yes && at == NULL)
+		{
 			warn_of_copies(connection);
+			warn_of_damage(connection, target);
+		}
 		PQfinish(connection);
 	}
 	if (!cancel && at == NULL)
@@ -241,6 +245,20 @@ warn_of_copies(PGconn *connection)
 		pg_log_warning("a switchover would interrupt the copy for member %s (%s)",
 					   PQgetvalue(copies, i, 0), PQgetvalue(copies, i, 1));
 	PQclear(copies);
+}
+
+/* Shows failed checksums before the confirmation: those of the target, or without one of all members. */
+static void
+warn_of_damage(PGconn *connection, const char *target)
+{
+	PGresult   *findings = ctl_read_findings(connection, PGRAFT_CODE_CHECKSUM_FAILED, target);
+
+	for (int i = 0; i < PQntuples(findings); i++)
+	{
+		pg_log_warning("%s", PQgetvalue(findings, i, 0));
+		pg_log_warning_hint("%s", PQgetvalue(findings, i, 1));
+	}
+	PQclear(findings);
 }
 
 /* Lets the session read the date in an order that fits.  Exits if two orders disagree. */

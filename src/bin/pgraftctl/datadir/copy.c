@@ -185,7 +185,8 @@ ctl_finish_copy(const char *data_directory, const char *consensus_directory)
 	if (exists(data_directory, WHOLE))
 	{
 		remove_data(data_directory, log_directory);
-		if (!rename_copy(data_directory, WHOLE, MOVING))
+		if (!ctl_remove_file(pgraft_member_file_path(consensus_directory, PGRAFT_FILE_CHECKSUM_FAILED)) ||
+			!rename_copy(data_directory, WHOLE, MOVING))
 			return false;
 	}
 	if (!move_up(data_directory, copy, log_directory) ||
