@@ -59,7 +59,7 @@ extern bool pgraft_problems_equal(const PgraftProblems *a, const PgraftProblems 
 /* Replaces a report with the one that a text of words NAME=VALUE describes.  Ignores unknown words. */
 extern void pgraft_parse_problems(PgraftProblems *problems, const char *text);
 
-/* Reduces a report to what a format version can carry: before PGRAFT_SINCE_FULL_REPORTS, what fits into the text. */
+/* Reduces a report to what a format version can carry.  Older ones have only the text. */
 extern void pgraft_fit_problems(PgraftProblems *problems, int format_version);
 
 #endif							/* PGRAFT_PROBLEMS_H */

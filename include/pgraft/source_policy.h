@@ -77,7 +77,10 @@ typedef struct PgraftSourceSplit
 extern uint32 pgraft_source_refused_hosts(const PgraftHaDocument *document, const PgraftSourceHost *hosts,
 										  int n, uint64 now, PgraftSourceSplit *split);
 
-/* Returns the value of PGRAFT_CODE_SOURCE_REFUSAL that is in force according to the members' reports, or 0. */
+/*
+ * Returns the value of PGRAFT_CODE_SOURCE_REFUSAL that is in force according to the members'
+ * reports, or 0.
+ */
 extern uint64 pgraft_source_reported_refusal(const PgraftHaDocument *document);
 
 /* Returns whether a member watches the source: the relay or primary, and all while the relay has lost it. */

@@ -358,7 +358,8 @@ extern int	pgraft_ha_compare_reports(const PgraftHaMember *a, const PgraftHaMemb
 #define PGRAFT_PROBLEMS_BYTES (2 + 9 * PGRAFT_MAX_REPORTED_CODES + 12 * PGRAFT_MAX_CLONES)
 
 /* Encodes the fields of a report, unless its text stands for them.  Returns the end of the output. */
-extern unsigned char *pgraft_put_problems(unsigned char *out, const PgraftProblems *problems, int format_version);
+extern unsigned char *pgraft_put_problems(unsigned char *out, const PgraftProblems *problems,
+										  int format_version);
 
 /* Fills in the fields of a report that has only its text so far, from that text or from the input. */
 extern void pgraft_take_problems(Reader *reader, PgraftProblems *problems, int format_version);

@@ -68,7 +68,10 @@ pgraft_ha_find_checksum_failures(PgraftProblems *problems)
 		pgraft_add_problem(problems, PGRAFT_CODE_CHECKSUM_FAILED, atooid(record));
 }
 
-/* Rebuilds the record from the statistics.  `reported` is a database that is known to be damaged, if valid. */
+/*
+ * Rebuilds the record from the statistics.
+ * `reported` is a database that is known to be damaged, if valid.
+ */
 static void
 update_record(Oid reported)
 {

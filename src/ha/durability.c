@@ -28,7 +28,8 @@
 #define REMEMBER_MS 60000		/* after a commit that waited for no standby */
 
 static bool sessions_commit_locally(void);
-static void report(PgraftProblems *problems, PgraftCode code, const char *setting, bool is_off, bool *was_off);
+static void report(PgraftProblems *problems, PgraftCode code, const char *setting, bool is_off,
+				   bool *was_off);
 
 void
 pgraft_ha_find_unsafe_settings(const PgraftHaDocument *document, PgraftProblems *problems)

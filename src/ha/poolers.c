@@ -131,7 +131,8 @@ pgraft_ha_find_pooler_problems(const PgraftHaDocument *document, PgraftProblems 
 	uint32		working = pg_atomic_read_u32(&pgraft_ha_shared->poolers_working);
 	uint32		silent = pg_atomic_read_u32(&pgraft_ha_shared->poolers_silent);
 	uint32		refusing = pg_atomic_read_u32(&pgraft_ha_shared->poolers_refusing);
-	uint64		of_others = pgraft_ha_greatest_reported(document, PGRAFT_CODE_REACHES_POOLERS, (uint32) pgraft_node_id);
+	uint64		of_others =
+		pgraft_ha_greatest_reported(document, PGRAFT_CODE_REACHES_POOLERS, (uint32) pgraft_node_id);
 	char	   *conninfos[PGRAFT_MAX_POOLERS];
 
 	if (pgraft_poolers[0] == '\0')

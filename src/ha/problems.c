@@ -383,7 +383,8 @@ find_receive_lag(const PgraftHaDocument *document, PgraftProblems *problems)
 
 	if (pgraft_ha_turn.local.role == PGRAFT_HA_ROLE_STANDBY && own != InvalidXLogRecPtr &&
 		of_primary >= own + PGRAFT_FAR_BEHIND)
-		pgraft_add_problem(problems, PGRAFT_CODE_RECEIVE_LAG, pgraft_round_for_report((of_primary - own) / MEGABYTE));
+		pgraft_add_problem(problems, PGRAFT_CODE_RECEIVE_LAG,
+						   pgraft_round_for_report((of_primary - own) / MEGABYTE));
 }
 
 /* Reports replay that is paused, delayed, stalled or far behind, and the time that it still needs. */
@@ -416,7 +417,8 @@ find_replay(PgraftProblems *problems)
 	if (needs >= LEAST_REPLAY_MS)
 		pgraft_add_problem(problems, PGRAFT_CODE_REPLAY_TIME, pgraft_round_for_report(needs));
 	if (received > replayed && received - replayed >= PGRAFT_FAR_BEHIND)
-		pgraft_add_problem(problems, PGRAFT_CODE_BEHIND, pgraft_round_for_report((received - replayed) / MEGABYTE));
+		pgraft_add_problem(problems, PGRAFT_CODE_BEHIND,
+						   pgraft_round_for_report((received - replayed) / MEGABYTE));
 }
 
 /* Reports the archive's problems. */
@@ -442,7 +444,8 @@ find_archiver(const PgraftHaDocument *document, PgraftProblems *problems)
 	archived = pgraft_ha_archived_until();
 	flushed = GetFlushRecPtr(NULL);
 	if (flushed > archived && flushed - archived >= (uint64) max_wal_size_mb * MEGABYTE)
-		pgraft_add_problem(problems, PGRAFT_CODE_UNARCHIVED, pgraft_round_for_report((flushed - archived) / MEGABYTE));
+		pgraft_add_problem(problems, PGRAFT_CODE_UNARCHIVED,
+						   pgraft_round_for_report((flushed - archived) / MEGABYTE));
 }
 
 /* Returns whether the archiver's last attempt failed.  A standby has one only with archive_mode = always. */

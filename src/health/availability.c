@@ -51,7 +51,8 @@ pgraft_check_primary(HealthContext *context)
 	else if (document->primary == context->self)
 		FIND(context, PGRAFT_CODE_PRIMARY_FENCED, document->primary, epoch);
 	else
-		FIND(context, document->paused ? PGRAFT_CODE_PRIMARY_SILENT_PAUSED : PGRAFT_CODE_PRIMARY_SILENT, document->primary, epoch);
+		FIND(context, document->paused ? PGRAFT_CODE_PRIMARY_SILENT_PAUSED : PGRAFT_CODE_PRIMARY_SILENT,
+			 document->primary, epoch);
 }
 
 /* Reports that no member is promoted yet, and how the chosen one is getting on. */
@@ -89,8 +90,8 @@ find_missing_reports(HealthContext *context)
 			has_manual = true;
 	}
 	append_removed_members(&names, document);
-	finding = FIND(context, has_manual ? PGRAFT_CODE_MANUAL_FAILOVER : PGRAFT_CODE_REPORTS_MISSING, 0, NUMBER(document->epoch),
-				   names.len > 0 ? names.data : "no member");
+	finding = FIND(context, has_manual ? PGRAFT_CODE_MANUAL_FAILOVER : PGRAFT_CODE_REPORTS_MISSING, 0,
+				   NUMBER(document->epoch), names.len > 0 ? names.data : "no member");
 	if (context->status.advice.kind == PGRAFT_ADVICE_FORCE)
 		finding->hint = pgraft_advice_hint(&context->status);
 }
@@ -241,7 +242,8 @@ pgraft_check_failover_time(HealthContext *context)
 		for (i = 0; i < context->document.n_members; i++)
 		{
 			const PgraftHaMember *member = &context->document.members[i];
-			int64		needs = (int64) pgraft_health_problems_of(context, member->id)->values[PGRAFT_CODE_REPLAY_TIME];
+			int64		needs =
+				(int64) pgraft_health_problems_of(context, member->id)->values[PGRAFT_CODE_REPLAY_TIME];
 
 			if (is_candidate(context, member, delayed != 0) && needs > health->replay_ms)
 			{

@@ -50,7 +50,8 @@ pgraft_check_worker(HealthContext *context)
 	else if (status->is_taken_over)
 		FIND(context, PGRAFT_CODE_TAKEN_OVER, context->self, pgraft_shell_word(GetConfigOption("pgraft.site", false, false)));
 	else if (status->worker_state != PGRAFT_WORKER_RUNNING)
-		FIND(context, starts ? PGRAFT_CODE_WORKER_STARTING : PGRAFT_CODE_WORKER_STOPPED, context->self, detail);
+		FIND(context, starts ? PGRAFT_CODE_WORKER_STARTING : PGRAFT_CODE_WORKER_STOPPED, context->self,
+			 detail);
 	else if (status->failure[0] != '\0')
 		FIND(context, PGRAFT_CODE_WORKER_TROUBLE, context->self, detail);
 	else if (status->num_voters > 1 && !starts && idle > 2 * (int64) Max(pgraft_election_timeout, 1000))
@@ -140,7 +141,8 @@ pgraft_check_members(HealthContext *context)
 			(data != NULL && find_repair(context, data)) || find_silence(context, member) ||
 			(data != NULL && find_standby(context, data));
 		if (data != NULL && pgraft_turn_waits(data->repair_turn))
-			FIND(context, PGRAFT_CODE_REPAIR_WAITS, data->id, pgraft_health_name(context, data->repair_awaits),
+			FIND(context, PGRAFT_CODE_REPAIR_WAITS, data->id,
+				 pgraft_health_name(context, data->repair_awaits),
 				 data->repair_turn == PGRAFT_TURN_KEEPS_VOTE ? "the majority needs its vote" :
 				 data->site[0] != '\0' ? "it has the last copy at its site" : "it has the cluster's last copy");
 		if (data != NULL || !context->ha)
@@ -245,7 +247,8 @@ find_standby(HealthContext *context, const PgraftHaMember *member)
 	if (member->is_kept)
 		FIND(context, PGRAFT_CODE_MEMBER_KEPT, member->id, NULL);
 	else if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE)
-		FIND(context, member->is_held ? PGRAFT_CODE_MEMBER_HELD : PGRAFT_CODE_MEMBER_NEEDS_REPAIR, member->id, state);
+		FIND(context, member->is_held ? PGRAFT_CODE_MEMBER_HELD : PGRAFT_CODE_MEMBER_NEEDS_REPAIR,
+			 member->id, state);
 	else if (!context->primary_works)
 		FIND(context, PGRAFT_CODE_MEMBER_WITHOUT_PRIMARY, member->id, NULL);
 	else if (!pgraft_health_streams(context, member))
@@ -284,7 +287,8 @@ pgraft_check_tolerance(HealthContext *context)
 		context->fine = spare == 1 ? "The cluster tolerates the failure of 1 more member." :
 			psprintf("The cluster tolerates the failure of %d more members at the same time.", spare);
 	else if (lacks_candidate(&context->document))
-		FIND(context, PGRAFT_CODE_NO_CANDIDATE, 0, NULL)->severity = spare < 0 ? PGRAFT_CRITICAL : PGRAFT_WARNING;
+		FIND(context, PGRAFT_CODE_NO_CANDIDATE, 0, NULL)->severity =
+			spare < 0 ? PGRAFT_CRITICAL : PGRAFT_WARNING;
 	else
 		FIND(context, spare < 0 ? PGRAFT_CODE_TOO_FEW_MEMBERS : PGRAFT_CODE_NO_SPARE_MEMBER, 0, NULL);
 }

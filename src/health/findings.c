@@ -60,7 +60,8 @@ pgraft_health_name(const HealthContext *context, uint32 member)
 const PgraftProblems *
 pgraft_health_problems_of(const HealthContext *context, uint32 member)
 {
-	return member == context->self ? &context->local.problems : pgraft_ha_problems_of(&context->document, member);
+	return member == context->self ? &context->local.problems :
+		pgraft_ha_problems_of(&context->document, member);
 }
 
 PgraftFinding *

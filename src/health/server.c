@@ -45,7 +45,8 @@ pgraft_check_own_server(HealthContext *context)
 	else if (local->role == PGRAFT_HA_ROLE_REWIND && local->needs_upgrade && own != NULL && own->is_kept)
 		context->fine = "This server is kept on the old version, for a rollback.  It does not stream.";
 	else if (local->role == PGRAFT_HA_ROLE_REWIND)
-		FIND(context, local->needs_upgrade ? PGRAFT_CODE_NEEDS_UPGRADE : PGRAFT_CODE_NEEDS_REJOIN, context->self, role);
+		FIND(context, local->needs_upgrade ? PGRAFT_CODE_NEEDS_UPGRADE : PGRAFT_CODE_NEEDS_REJOIN,
+			 context->self, role);
 	else if (context->status.worker_state == PGRAFT_WORKER_REMOVED && !context->status.is_taken_over)
 		FIND(context, PGRAFT_CODE_SERVER_REMOVED, context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_FAILED || local->failure[0] != '\0')

@@ -113,7 +113,7 @@ advise_value(const HealthContext *context, const char *name, int most)
 			is_shared = parse_int(item->value, &value, 0, NULL);
 	FreeConfigVariables(first);
 	for (i = 0; is_shared && i < context->document.n_members; i++)
-		if (pgraft_health_problems_of(context, context->document.members[i].id)->values[PGRAFT_CODE_RESTART] != 0)
+		if (pgraft_health_problems_of(context, context->document.members[i].id)->has[PGRAFT_CODE_RESTART])
 			return "";
 	return psprintf("\"pgraftctl config set %s=%d\" sets one value on all members.  ", name, is_shared ? value : most);
 }
@@ -156,7 +156,8 @@ find_pending(HealthContext *context, const PgraftHaSetting *settings)
 		const char *next = pstrdup(GetConfigOptionResetString(settings[i].name));
 
 		if (strcmp(next, NUMBER(settings[i].own)) != 0)
-			FIND(context, PGRAFT_CODE_RESTART_PENDING, context->self, settings[i].name, NUMBER(settings[i].own),
+			FIND(context, PGRAFT_CODE_RESTART_PENDING, context->self, settings[i].name,
+				 NUMBER(settings[i].own),
 				 psprintf(".  After the next restart it will be %s", next));
 	}
 }
@@ -196,7 +197,8 @@ pgraft_find_local_commits(HealthContext *context)
 	{
 		PgraftFinding *finding = lfirst(cell);
 
-		if (context->document.mode == PGRAFT_HA_STRICT && finding->rule->code != PGRAFT_CODE_FEW_SYNC_STANDBYS)
+		if (context->document.mode == PGRAFT_HA_STRICT &&
+			finding->rule->code != PGRAFT_CODE_FEW_SYNC_STANDBYS)
 			finding->severity = PGRAFT_CRITICAL;
 	}
 

@@ -41,8 +41,9 @@ void
 pgraft_check_source(HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
-	uint64		older = pgraft_health_problems_of(context, document->relay)->values[PGRAFT_CODE_SOURCE_IS_OLDER];
-	uint64		lost = pgraft_health_problems_of(context, document->relay)->values[PGRAFT_CODE_SOURCE_IS_LOST];
+	const PgraftProblems *of_relay = pgraft_health_problems_of(context, document->relay);
+	uint64		older = of_relay->values[PGRAFT_CODE_SOURCE_IS_OLDER];
+	uint64		lost = of_relay->values[PGRAFT_CODE_SOURCE_IS_LOST];
 	char	   *hosts;
 
 	if (document->phase != PGRAFT_HA_FOLLOWING)
@@ -60,13 +61,13 @@ pgraft_check_source(HealthContext *context)
 	if ((hosts = reported_hosts(context, PGRAFT_CODE_SOURCE_IS_PRIMARY)) != NULL)
 		FIND(context, PGRAFT_CODE_SOURCE_SPLIT, 0, hosts,
 			 (pgraft_source_reported_refusal(document) &
-			  pgraft_health_problems_of(context, document->relay)->values[PGRAFT_CODE_SOURCE_IS_PRIMARY]) != 0 ?
+			  of_relay->values[PGRAFT_CODE_SOURCE_IS_PRIMARY]) != 0 ?
 			 "will not follow even if the first one is down" : "does not follow");
 	if ((hosts = reported_hosts(context, PGRAFT_CODE_SOURCE_LACKS_SLOT)) != NULL)
 		FIND(context, PGRAFT_CODE_SOURCE_SLOT, 0, hosts, pgraft_source_slot(pgraft_cluster_id));
 	if (older != 0)
 		FIND(context, PGRAFT_CODE_SOURCE_FORKED, 0, psprintf("is on timeline %s, which is older than the cluster's", NUMBER(older)));
-	else if (pgraft_health_problems_of(context, document->relay)->values[PGRAFT_CODE_SOURCE_HAS_LOST_WAL] != 0)
+	else if (of_relay->values[PGRAFT_CODE_SOURCE_HAS_LOST_WAL] != 0)
 		FIND(context, PGRAFT_CODE_SOURCE_FORKED, 0, "has lost WAL of this cluster without beginning a new timeline")->hint =
 			"The source was probably restored from a backup or snapshot.  No rewind can repair that: promote this cluster, or create it again.";
 	else if (has_diverged_member(document))
@@ -93,8 +94,9 @@ pgraft_check_former_source(HealthContext *context)
 static char *
 reported_hosts(const HealthContext *context, PgraftCode code)
 {
-	return list_hosts(context->document.source,
-					  pgraft_health_problems_of(context, pgraft_ha_root_member(&context->document))->values[code]);
+	uint32		root = pgraft_ha_root_member(&context->document);
+
+	return list_hosts(context->document.source, pgraft_health_problems_of(context, root)->values[code]);
 }
 
 /* Returns the hosts of the source that have a bit in the mask, or NULL if there is none. */

@@ -105,7 +105,10 @@ next_page(void)
 	return missing != 0;
 }
 
-/* Runs a batch in a transaction, and returns how many pages it has loaded.  A damaged page ends only the batch. */
+/*
+ * Runs a batch in a transaction, and returns how many pages it has loaded.
+ * A damaged page ends only the batch.
+ */
 static uint32
 try_batch(void)
 {

@@ -254,7 +254,8 @@ pgraft_find_session_state(PgraftProblems *problems)
 
 		if (kinds != 0)
 		{
-			pgraft_add_problem(problems, PGRAFT_CODE_SESSION_STATE, (uint64) role << PGRAFT_STATE_KIND_BITS | kinds);
+			pgraft_add_problem(problems, PGRAFT_CODE_SESSION_STATE,
+							   (uint64) role << PGRAFT_STATE_KIND_BITS | kinds);
 			return;
 		}
 	}

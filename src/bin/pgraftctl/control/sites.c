@@ -42,7 +42,7 @@
 	WITH_MEMBERS "SELECT p.site, (pgraft_primary_facts()).standby_sites," \
 	" f.code IS NULL AND h.next_sync_members IS NULL AND NOT EXISTS (SELECT FROM m WHERE site <> p.site AND (vote = 'voter' OR synchronous" \
 	" AND (h.sync_mode <> 'strict' OR h.wanted_sync_standbys < (SELECT count(*) FROM m WHERE site = p.site AND state <> 'unreachable'))))," \
-	" f.detail, f.hint FROM pg_stat_pgraft_ha h, m p LEFT JOIN pgraft_health_findings() f ON f.code = 'votes_elsewhere'" \
+	" f.detail, f.hint FROM pg_stat_pgraft_ha h, m p LEFT JOIN pgraft_health_findings() f ON f.code = $2" \
 	" WHERE p.node_id = $1::int AND p.role = 'primary' AND p.state = 'steady'"
 
 static void report_dependence(enum pg_log_level level, const PGresult *row);
@@ -83,7 +83,8 @@ void
 ctl_await_votes(CtlAnyMember *any, const char *primary)
 {
 	CtlQuery	query = {
-		.sql = INDEPENDENCE, .n_params = 1, .params = {primary}, .seconds = CTL_ANSWER_SECONDS
+		.sql = INDEPENDENCE, .n_params = 2, .seconds = CTL_ANSWER_SECONDS,
+		.params = {primary, pgraft_code_name(PGRAFT_CODE_VOTES_ELSEWHERE)}
 	};
 	CtlWait		wait = ctl_begin_wait("the votes to move to the primary's site", VOTES_MS, CTL_POLL_MS);
 	PGresult   *row;
