@@ -73,6 +73,10 @@ extern int	pgraft_ha_list_segments_after(XLogSegNo last, PgraftSegment **segment
 extern void pgraft_ha_move_spare_segments(TimeLineID timeline, XLogRecPtr fork, bool is_standby,
 										  void (*on_progress) (void));
 
+/* ---- stray_segments.c: in the postmaster ---- */
+/* With summarize_wal, removes the segments that a gap separates from the WAL that recovery needs. */
+extern void pgraft_ha_remove_stray_segments(void);
+
 /* ---- wal_reader.c ---- */
 /* Returns a palloc'd reader for the segments of *timeline only.  *timeline must outlive the reader. */
 extern XLogReaderState *pgraft_ha_open_wal(XLogReaderRoutine *routine, TimeLineID *timeline);
@@ -81,6 +85,11 @@ extern XLogReaderState *pgraft_ha_open_wal(XLogReaderRoutine *routine, TimeLineI
 extern XLogRecPtr pgraft_ha_record_after(XLogRecPtr lsn);
 
 /* ---- prepared_files.c ---- */
+struct CheckPoint;
+
+/* Reads the checkpoint at which recovery will begin.  Returns false if pg_wal lacks it. */
+extern bool pgraft_ha_read_first_checkpoint(struct CheckPoint *checkpoint);
+
 /*
  * Removes the state files of transactions that were prepared after the checkpoint at which recovery
  * will begin.  Called by the postmaster before there is a startup process.

@@ -33,7 +33,6 @@
 
 static void start_redo(void);
 static void remove_future_files(bool (*read_checkpoint) (CheckPoint *checkpoint));
-static bool read_first_checkpoint(CheckPoint *checkpoint);
 static bool read_control_checkpoint(CheckPoint *checkpoint);
 static bool read_record(TimeLineID timeline, XLogRecPtr position, CheckPoint *checkpoint);
 
@@ -42,7 +41,7 @@ static void (*next_rm_startup) (void) = NULL;
 void
 pgraft_ha_remove_future_prepared(void)
 {
-	remove_future_files(read_first_checkpoint);
+	remove_future_files(pgraft_ha_read_first_checkpoint);
 }
 
 void
@@ -83,9 +82,8 @@ remove_future_files(bool (*read_checkpoint) (CheckPoint *checkpoint))
 	FreeDir(directory);
 }
 
-/* Reads the checkpoint at which recovery will begin.  Returns false if pg_wal lacks it. */
-static bool
-read_first_checkpoint(CheckPoint *checkpoint)
+bool
+pgraft_ha_read_first_checkpoint(CheckPoint *checkpoint)
 {
 	const char *label = pgraft_ha_data_is_claimed() ? NULL : pgraft_ha_read_file(PGRAFT_CLAIM_FILE);
 	unsigned int timeline;

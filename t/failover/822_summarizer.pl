@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # With an archive and summarize_wal, recovery ends only when the WAL summarizer has read the old timeline.
-# A promotion wakes it, instead of waiting for the end of its sleep.
+# A promotion wakes it, instead of waiting for the end of its sleep.  A gap in old WAL does not stop it.
 # Only for PostgreSQL 17 and later.
 
 use strict;
@@ -45,6 +45,21 @@ $cluster->query($new, "INSERT INTO writes VALUES ('after', 1)");
 my $lsn = $cluster->query($new, 'SELECT pg_current_wal_lsn()');
 $cluster->query($new, 'CHECKPOINT');
 $cluster->eventually_is($new, "SELECT summarized_lsn >= '$lsn' FROM pg_get_wal_summarizer_state()", 't', 'the summaries continue on the new timeline');
+
+# what an interrupted checkpoint and a rewind leave: an old segment before a gap, and no summary of it
+my ($standby) = grep { $_ != $new } @standbys;
+my $wal = $cluster->node($standby)->data_dir . '/pg_wal';
+my @segments = map { $cluster->query($new, "INSERT INTO writes VALUES ('gap', $_); SELECT pg_walfile_name(pg_switch_wal())") } 1 .. 3;
+
+$lsn = $cluster->query($new, "INSERT INTO writes VALUES ('gap', 4); SELECT pg_current_wal_lsn()");
+$cluster->query($new, "CHECKPOINT; INSERT INTO writes VALUES ('gap', 5)");
+$cluster->eventually_is($standby, 'SELECT count(*) FROM writes', 7, 'the standby has replayed a checkpoint');
+$cluster->stop($standby, 'fast');
+ok(unlink("$wal/$segments[1]"), 'a segment before that checkpoint is removed');
+unlink(glob("$wal/summaries/*"));
+$cluster->start($standby);
+$cluster->eventually_is($standby, "SELECT summarized_lsn >= '$lsn' FROM pg_get_wal_summarizer_state()", 't', 'the summarizer passes the gap');
+ok(-e "$wal/$segments[2]", 'the WAL after the gap is kept');
 done_testing();
 
 sub switches
