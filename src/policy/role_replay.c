@@ -25,6 +25,7 @@
 
 static bool could_confirm(const PgraftHaDocument *document, const PgraftHaMember *member);
 static bool comes_first(const RoleStep *step, const PgraftHaMember *other, const PgraftHaMember *me);
+static bool may_wait_for(const PgraftHaMember *other, const PgraftHaMember *me);
 
 int64
 pgraft_role_replay_time(const RoleStep *step, uint64 end)
@@ -42,6 +43,7 @@ pgraft_role_pace_replay(RoleStep *step)
 	const PgraftHaMember *me = pgraft_ha_known_member(document, in->id);
 	int			missing = document->mode == PGRAFT_HA_ASYNC ? 0 : document->wanted_k;
 	int			before = 0;
+	int			ties = 0;
 	int			i;
 
 	for (i = 0; me != NULL && i < document->n_members; i++)
@@ -53,7 +55,10 @@ pgraft_role_pace_replay(RoleStep *step)
 		if (other->state == PGRAFT_HA_MEMBER_STREAMING)
 			missing--;
 		else
+		{
 			before += comes_first(step, other, me);
+			ties += comes_first(step, other, me) && may_wait_for(other, me);
+		}
 	}
 	if (missing <= 0 || me == NULL || document->primary == 0 || !could_confirm(document, me) ||
 		me->state == PGRAFT_HA_MEMBER_STREAMING || in->standby.replay_is_held)
@@ -66,8 +71,8 @@ pgraft_role_pace_replay(RoleStep *step)
 	if (in->standby.receives || in->standby.replayed_lsn >= in->confirmed_lsn)
 		return;
 	step->out->next_turn = PGRAFT_NEAR_MS;
-	step->out->hurries_replay =
-		in->now >= step->policy->needed_since + (raft_time) Max(before + 1 - missing, 0) * TURN_MS;
+	step->out->hurries_replay = before < missing ||
+		in->now >= step->policy->needed_since + (raft_time) (before + ties + 1 - missing) * TURN_MS;
 }
 
 /* Returns whether commits may wait for this member once it streams. */
@@ -93,4 +98,15 @@ comes_first(const RoleStep *step, const PgraftHaMember *other, const PgraftHaMem
 		(!other->reported && !pgraft_ha_is_in_sync_set(step->document, other->id)))
 		return false;
 	return other->replay_time != own ? other->replay_time < own : other->id < me->id;
+}
+
+/*
+ * Returns whether the other member may let this one go first, because it takes a missing report for an empty
+ * backlog.  Both would then hurry at the same moment, so this one waits a turn longer.  Of two members
+ * without a report, that is the one with the higher id.
+ */
+static bool
+may_wait_for(const PgraftHaMember *other, const PgraftHaMember *me)
+{
+	return !me->reported && (other->reported ? other->replay_time > 0 : other->id < me->id);
 }
