@@ -260,12 +260,17 @@ confirms(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int membe
 	return input->links[member_no].confirmed != 0 && !is_silent(input, &policy->standbys[member_no]);
 }
 
-/* Returns whether the member at this index disconnected so recently that it stays in the set. */
+/*
+ * Returns whether the member at this index disconnected so recently that it stays in the set.  Commits do
+ * not wait for one that has stopped streaming from this primary for its restart or reinit.
+ */
 static bool
 may_return(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int member_no)
 {
 	const PgraftSyncStandby *standby = &policy->standbys[member_no];
 
+	if (standby->confirmed != 0 && input->document->members[member_no].task != PGRAFT_TASK_NONE)
+		return false;
 	return input->links[member_no].confirmed == 0 && !is_silent(input, standby) &&
 		standby->absent_for < input->election_timeout;
 }

@@ -312,7 +312,10 @@ stands_in_at_site(const Step *step)
 	return one_stops;
 }
 
-/* Returns whether a member is among those.  A frozen one keeps its connection, so it must have been heard. */
+/*
+ * Returns whether a member is among those.  A frozen one keeps its connection, so it must have been heard
+ * lately, and since the request.
+ */
 static bool
 counts(const Step *step, raft_id id, Counted who)
 {
@@ -327,6 +330,7 @@ counts(const Step *step, raft_id id, Counted who)
 	if (step->document->format_version < PGRAFT_SINCE_TIMEOUTS)
 		return peer->up;
 	return peer->up && step->now < peer->last_frame + HEALTH_MESSAGE_FRESH_MS &&
+		peer->last_frame >= step->policy->task.since &&
 		pgraft_policy_fault_of(step, id).cause != PGRAFT_HA_CAUSE_DISK_HANGS;
 }
 

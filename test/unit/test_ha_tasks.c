@@ -10,6 +10,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/policy.h"
+#include "pgraft/sync_policy.h"
 #include "pgraft/version.h"
 
 #include "ha_fixture.h"
@@ -103,7 +104,7 @@ decides(const Row *row, int kind, bool is_forced, PgraftStopObstacle expected)
 		{
 			char		state = row->members[id - 1];
 			PgraftPolicyPeer peer =
-			{.id = id, .up = state != 'd', .last_frame = state == 'f' ? 1 : input.now};
+			{.id = id, .up = state != 'd', .last_frame = state == 'f' ? input.now - ms - 1 : input.now};
 
 			if (id != SELF)
 				input.peers[input.n_peers++] = peer;
@@ -116,6 +117,27 @@ decides(const Row *row, int kind, bool is_forced, PgraftStopObstacle expected)
 								PGRAFT_STOP_GRANTED : PGRAFT_STOP_CANCELLED);
 }
 
+/* Returns whether the primary proposes a sync set without its only standby as soon as that disconnects. */
+static bool
+leaves_sync_set_at_once(int kind, int mode)
+{
+	PgraftSyncPolicy policy = {0};
+	PgraftSyncActions actions;
+	PgraftSyncInput input = {.document = &document, .now = 10000, .has_lease = true, .flushed = 100};
+
+	make_document(&(Row) {.members = "uuw", .k = 1}, kind);
+	input.election_timeout = input.silence_timeout = 1000;
+	input.mode = document.mode = mode;
+	input.wanted_k = document.wanted_k = 1;
+	input.maximum_lag = document.maximum_lag;
+	input.links[SELF - 1].confirmed = input.flushed;
+	pgraft_sync_step(&policy, &input, &actions);
+	input.now += STEP_MS;
+	input.links[SELF - 1].confirmed = 0;
+	pgraft_sync_step(&policy, &input, &actions);
+	return actions.proposes && actions.command.kind == PGRAFT_HA_SYNC_BEGIN;
+}
+
 int
 main(void)
 {
@@ -125,5 +147,8 @@ main(void)
 		ok(decides(row, PGRAFT_TASK_REINIT, false, row->reinit), "reinit: %s", row->name);
 		ok(decides(row, PGRAFT_TASK_RESTART, true, PGRAFT_OBSTACLE_NONE), "forced restart: %s", row->name);
 	}
+	ok(leaves_sync_set_at_once(PGRAFT_TASK_RESTART, PGRAFT_HA_QUORUM), "commits do not wait for a restart");
+	ok(!leaves_sync_set_at_once(PGRAFT_TASK_RESTART, PGRAFT_HA_STRICT), "in mode strict they do");
+	ok(!leaves_sync_set_at_once(PGRAFT_TASK_NONE, PGRAFT_HA_QUORUM), "without a task, the standby may return");
 	return tap_done();
 }
