@@ -45,7 +45,6 @@ static const Source sources[] = {
 	{CTL_MEMBER, CTL_ARCHIVING_CONFIGURATION, "apply/archiving.conf", CTL_PART_BACKUP_SECRETS, NULL, CTL_NEEDS_RELOAD},
 	{CTL_MEMBER, CTL_DEBIAN_CONFIGURATION "/conf.d/pgraft-defaults.conf", "apply/defaults.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RELOAD},
 	{CTL_MEMBER, "/etc/sudoers.d/pgraft-apply", "systemd/sudoers-main", CTL_PART_SPEC, "root", CTL_NO_EFFECT},
-	{CTL_MEMBER, UNITS CTL_MEMBER_UNIT ".d/apply-disks.conf", "apply/disks-unit.conf", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 	{CTL_MEMBER, UNITS CTL_MEMBER_UNIT ".d/apply.conf", "apply/member-unit.conf", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 
 	{CTL_PROXY, CTL_PROXY_SECRETS "/ca.crt", NULL, CTL_PART_CA, NULL, CTL_NEEDS_RELOAD},
