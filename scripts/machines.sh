@@ -70,7 +70,7 @@ make_network() {
 	mount -t tmpfs tmpfs /run
 	ip netns add switch
 	ip -n switch link add bridge0 up type bridge
-	for n in 1 2 3 4; do
+	for n in 1 2 3 4 5 6; do
 		ip netns add "m$n"
 		ip -n switch link add "port$n" up master bridge0 type veth peer name eth0 netns "m$n"
 		ip -n "m$n" address add "10.77.0.$n/24" dev eth0

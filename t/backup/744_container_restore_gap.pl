@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # The restore of the Helm chart (deploy/container/pgraft-restore) ends at a gap in the archive only if it has
-# a target, or if the loss is allowed.
+# a target, or if the loss is allowed.  A target time is reached on the timeline that was in use then.
 
 use strict;
 use warnings FATAL => 'all';
@@ -24,22 +24,43 @@ my %options = (STANZA => 'main', REPO1_PATH => "$directory/repository", LOCK_PAT
 local %ENV = (%ENV, PGHOST => $server->host, PGDATABASE => 'postgres', map { ("PGBACKREST_$_" => $options{$_}) } keys %options);
 
 # the script gets this test's directory and programs in place of the container's
-append("$directory/script", slurp_file("$ENV{PGRAFT_SOURCE}/deploy/container/pgraft-restore") =~ s{/run/secrets/pgraft|/tmp}{$directory}gr =~ s/^PATH=.*//mr);
+append("$directory/script", slurp_file("$ENV{PGRAFT_SOURCE}/deploy/container/pgraft-restore") =~ s{/run/secrets/pgraft}{$directory}gr =~ s/^PATH=.*//mr);
 append("$directory/password", "secret\n");
 
 $server->init('plain');
 $server->append_conf('postgresql.conf', "wal_level = replica\narchive_mode = on\narchive_command = 'pgbackrest archive-push %p'\n");
 $server->start;
 system_or_bail('pgbackrest', $_) for qw(stanza-create backup);
+
+# pgBackRest chooses a backup by whole seconds
+my @times;
+for my $table (qw(first second))
+{
+	push(@times, $server->safe_psql('postgres', "SELECT t FROM date_trunc('second', now() + '1 s') t, pg_sleep_until(t)"));
+	$server->safe_psql('postgres', "CREATE TABLE $table ()");
+}
 my @segments = map { $server->safe_psql('postgres', "SELECT pg_walfile_name(pg_switch_wal()) FROM pg_create_restore_point('point$_')") } 1 .. 3;
 $server->stop;
 
 restore('a complete archive', 0, qr/archive recovery complete/);
 unlink(glob("$directory/repository/archive/main/*/*/$segments[1]-*")) or die "could not remove a segment: $!";
-restore('a gap', 78, qr/ended at a gap after $segments[0], but the archive has $segments[2].*restore.allowDataLoss/s);
+restore('a gap', 78, qr/ended at a gap: the archive lacks $segments[1], but has $segments[2].*restore.allowDataLoss/s);
 restore('an accepted gap', 0, qr/warning: recovery has ended at a gap/, 'PGRAFT_ALLOW_DATA_LOSS=true');
 restore('a target before the gap', 0, qr/point1/, map { "PGBACKREST_$_" } qw(TYPE=name TARGET=point1 TARGET_ACTION=promote));
+restore('a future target', 78, qr/is in the future/, up_to('2999-01-01 00:00:00+00'));
+restore('an early target', 0, qr/recovery stopping before commit/, up_to($times[0]));
+system_or_bail('pgbackrest', 'archive-push', "$directory/an_early_target/pg_wal/00000002.history");
+utime(time + 1, time + 1, glob("$directory/repository/archive/main/*/00000002.history")) or die "could not date the history file: $!";
+restore('a target on the abandoned timeline', 0, qr/following timeline 1.*recovery stopping before commit/s, up_to($times[1]));
+command_fails_like([ qw(pgraftctl restore-backup -D), $server->data_dir ], qr/is not empty/, 'an existing database is not overwritten');
 done_testing();
+
+sub up_to
+{
+	my ($time) = @_;
+
+	return ('PGBACKREST_TYPE=time', "PGBACKREST_TARGET=$time");
+}
 
 # Runs the script with these additional variables, and tests its outcome.
 sub restore

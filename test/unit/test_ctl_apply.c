@@ -15,6 +15,7 @@
 #include "pgtar.h"
 
 #include "apply/apply.h"
+#include "repair/replay.h"
 #include "tap.h"
 
 #define MEMBERS "cluster = shop\nmembers = 'db1=10.0.0.1, db2=10.0.0.2, db3=fd00::3'\n"
@@ -226,32 +227,66 @@ test_malformed_bundles(void)
 	}
 }
 
-/* Each letter is for one combination: neither, --create, founder, and both. */
+/* The letters are for no option, --create, a replacement and a copy: first elsewhere, then on the founder. */
 static void
 test_creation(void)
 {
 	static const char letters[] = {
 		[CTL_JOIN] = 'J',[CTL_CREATE] = 'C',[CTL_WAIT_FOR_PRIMARY] = 'p',[CTL_WAIT_REPOSITORY_IN_USE] = 'r',
 		[CTL_WAIT_FOR_ANSWERS] = 'a',[CTL_WAIT_FOR_FOUNDER] = 'f',[CTL_REFUSE_REPOSITORY_IN_USE] = 'R',
-		[CTL_REFUSE_WITHOUT_OPTION] = 'O'
+		[CTL_REFUSE_WITHOUT_OPTION] = 'O',[CTL_REFUSE_REPOSITORY_UNKNOWN] = 'U',
+		[CTL_REFUSE_WITHOUT_BACKUP] = 'B'
 	};
 	static const char *const expected[][4] = {
 		/* the repository is unknown, unused, prepared, or has a backup */
-		[CTL_ANSWER_EMPTY] = {"RRRR", "ffOC", "RRRR", "RRRR"},
-		[CTL_ANSWER_NONE] = {"rrrr", "aaaa", "rrrr", "rrrr"},
-		[CTL_ANSWER_SERVER] = {"pppp", "pppp", "pppp", "pppp"},
-		[CTL_ANSWER_PRIMARY] = {"JJJJ", "JJJJ", "JJJJ", "JJJJ"}
+		[CTL_ANSWER_EMPTY] = {"UUUUUUUU", "ffffOCBC", "RRfRRRBR", "RRfRRRCR"},
+		[CTL_ANSWER_NONE] = {"aaaaaaaa", "aaaaaaaa", "rrarrrar", "rrarrrar"},
+		[CTL_ANSWER_SERVER] = {"pppppppp", "pppppppp", "pppppppp", "pppppppp"},
+		[CTL_ANSWER_PRIMARY] = {"JJJJJJJJ", "JJJJJJJJ", "JJJJJJJJ", "JJJJJJJJ"}
 	};
 
 	for (int others = 0; others <= CTL_ANSWER_PRIMARY; others++)
 		for (int repository = 0; repository <= CTL_REPOSITORY_HAS_BACKUP; repository++)
 		{
-			char		got[5] = "";
+			char		got[9] = "";
 
-			for (int i = 0; i < 4; i++)
-				got[i] = letters[ctl_decide_creation(others, repository, i >= 2, i % 2 == 1)];
+			for (int i = 0; i < 8; i++)
+				got[i] = letters[ctl_decide_creation(others, repository, i >= 4, i % 4)];
 			is_text(got, expected[others][repository], psprintf("creation with answer %d and repository %d", others, repository));
 		}
+}
+
+static void
+test_target_times(void)
+{
+	static const char *const times[][2] = {
+		{"2030-01-31 14:30:00+00", "2030-01-31 14:30:00+00"}, {"2030-08-09T08:09Z", "2030-08-09 08:09:00+00"},
+		{"2030-01-31 14:30:00.123456789 UTC", "2030-01-31 14:30:00.123456+00"},
+		{"2030-01-01 00:00:00 +0530", "2029-12-31 18:30:00+00"}, {"2032-02-29 23:00-03:30", "2032-03-01 02:30:00+00"},
+		{"2030-01-31 14:30:00", ""}, {"2030-02-29 14:30Z", ""}, {"2030-13-01 14:30Z", ""}, {"2030-01-31 24:30Z", ""},
+		{"2030-01-31 14:30 CET", ""}, {"2030-01-31 14:30Z'", ""}, {"1970-01-01 00:00Z", ""}, {"", ""}
+	};
+
+	for (size_t i = 0; i < lengthof(times); i++)
+	{
+		time_t		seconds;
+		const char *utc = ctl_parse_target_time(times[i][0], &seconds);
+
+		is_text(utc != NULL ? utc : "", times[i][1], psprintf("the target time \"%s\"", times[i][0]));
+	}
+}
+
+static void
+test_restore_source(void)
+{
+	CtlSettings variables = {0};
+
+	ok(ctl_plan_restore_variables("\xEF\xBB\xBF[global]\r\n# old\r\nrepo1-path=/a\r\nrepo1-cipher-pass = a #=b\r\nlink-all=y\r\n"
+								  "[other]\nrepo1-type=s3\n[main]\npg1-path=/data\nrepo1-path=/b", &variables) == 0 && variables.n == 2,
+	   "a restore takes only the repository's options, and none of another stanza");
+	is_text(psprintf("%s=%s %s=%s", variables.names[0], variables.values[0], variables.names[1], variables.values[1]),
+			"PGBACKREST_REPO1_PATH=/b PGBACKREST_REPO1_CIPHER_PASS=a #=b", "the source's options become variables");
+	ok(ctl_plan_restore_variables("[global]\n/backups\n", &variables) == 2, "an invalid line of the source is reported");
 }
 
 static void
@@ -343,6 +378,8 @@ main(int argc, char **argv)
 	test_memory();
 	test_malformed_bundles();
 	test_creation();
+	test_target_times();
+	test_restore_source();
 	test_files();
 	test_proxy();
 	test_shared_state();

@@ -117,6 +117,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_accept,
 	&ctl_cmd_recover,
 	&ctl_cmd_restore,
+	&ctl_cmd_restore_backup,
 	&ctl_cmd_upgrade,
 	&ctl_cmd_perform,
 	&ctl_cmd_proxy,

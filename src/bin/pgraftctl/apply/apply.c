@@ -22,11 +22,13 @@
 
 #include "apply/apply.h"
 #include "cli/cli.h"
+#include "repair/replay.h"
 
 #define MAX_BUNDLE_BYTES (4 * MEGABYTE)
 #define LOCK_FILE "/run/pgraft-apply.lock"
 
 static bool take_format(CtlOptions *options, const char *value);
+static bool take_target_time(CtlOptions *options, const char *value);
 static int	run_apply(CtlOptions *options);
 static bool read_bundle(const char *path, CtlBundle *bundle);
 static void isolate(void);
@@ -37,12 +39,50 @@ static bool set_up_cluster(const CtlApply *apply);
 static bool set_up_services(const CtlApply *apply);
 
 static bool create = false;
+static const char *restore_kind = NULL;
+static CtlRestore restore;
 static int	timeout_seconds = 600;
 
 static const CtlOption create_option = {
 	.name = "create",
 	.text = "create the cluster if all machines and the backup repository are empty",
 	.kind = CTL_VALUE_FLAG, .variable = &create
+};
+
+static const CtlOption restore_option = {
+	.name = "restore", .argument = "KIND", .is_newer = true,
+	.text = "if all machines are empty, create the cluster from a backup: `replace` a lost cluster, or `copy` another one",
+	.kind = CTL_VALUE_TEXT, .variable = &restore_kind, .choices = "replace|copy"
+};
+
+static const CtlOption from_option = {
+	.name = "from", .argument = "PATH", .is_newer = true,
+	.text = "the repository to copy: its directory, or a configuration file of pgBackRest",
+	.kind = CTL_VALUE_PATH, .variable = &restore.from
+};
+
+static const CtlOption target_option = {
+	.name = "target-time", .argument = "TIME", .is_newer = true,
+	.text = "restore up to this time, such as `2030-01-31 14:30:00+00` (default: the end of the archive)",
+	.take = take_target_time
+};
+
+static const CtlOption backup_option = {
+	.name = "backup", .argument = "LABEL", .is_newer = true,
+	.text = "the backup to restore (default: the newest before the target)",
+	.kind = CTL_VALUE_TEXT, .variable = &restore.backup
+};
+
+static const CtlOption loss_option = {
+	.name = "allow-data-loss", .is_newer = true,
+	.text = "let a restore end at a gap in the archive, or repeat the target of an earlier one",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
+};
+
+static const CtlOption yes_option = {
+	.name = "yes", .letter = 'y', .is_newer = true,
+	.text = "confirm that the members of the cluster to replace are permanently gone",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, yes)
 };
 
 static const CtlOption restart_option = {
@@ -71,12 +111,14 @@ const CtlCommand ctl_cmd_apply = {
 	.details = "Sets up the member, its supervisor, backups, the proxy and the application's role, as the cluster file in "
 	"`BUNDLE` describes them, and reports what has changed.  It needs root, on Debian or Ubuntu with systemd.  "
 	"You can interrupt and repeat it at any time; a copy or backup continues in its service.\n"
-	"A machine without data joins the cluster.  A new cluster needs `--create`, and the command waits until it is "
+	"A machine without data joins the cluster.  A new cluster needs `--create` or `--restore`, and the command waits until it is "
 	"running on all machines.  It never deletes a database that has been used, or overwrites a file that it has not written.",
 	.example = "apply db1.bundle --create",
-	.see = "[production setup](../deploy/production.md), [the cluster file](cluster-file.md)",
+	.see = "[production setup](../deploy/production.md), [the cluster file](cluster-file.md), "
+	"[restore or copy a cluster](../operate/restore.md)",
 	.options = {
-		&create_option, &restart_option, &ctl_opt_check, &format_option, &ctl_opt_json, &timeout_option
+		&create_option, &restore_option, &from_option, &target_option, &backup_option, &loss_option,
+		&yes_option, &restart_option, &ctl_opt_check, &format_option, &ctl_opt_json, &timeout_option
 	},
 	.run = run_apply
 };
@@ -87,13 +129,34 @@ take_format(CtlOptions *options, const char *value)
 	return ctl_opt_format.take(options, value);
 }
 
+static bool
+take_target_time(CtlOptions *options, const char *value)
+{
+	time_t		seconds;
+
+	(void) options;
+	if ((restore.target_time = ctl_parse_target_time(value, &seconds)) != NULL)
+		return true;
+	pg_log_error("invalid value \"%s\" for option --target-time", value);
+	pg_log_error_hint("Use a time with its offset from UTC, such as \"2030-01-31 14:30:00+00\".");
+	return false;
+}
+
 static int
 run_apply(CtlOptions *options)
 {
-	CtlApply	apply = {.options = options, .may_create = create,
+	CtlApply	apply = {.options = options, .restore = restore,
 	.facts = ctl_shared_memory(sizeof(CtlFacts))};
 	bool		succeeded;
 
+	if (restore_kind != NULL)
+		apply.intent = pg_strcasecmp(restore_kind, "copy") == 0 ? CTL_MAY_COPY : CTL_MAY_REPLACE;
+	else if (restore.target_time != NULL || restore.backup != NULL || options->allow_data_loss)
+		return ctl_wrong_usage("options --target-time, --backup and --allow-data-loss need --restore");
+	else
+		apply.intent = create ? CTL_MAY_CREATE : CTL_MAY_JOIN;
+	if ((apply.intent == CTL_MAY_COPY) != (restore.from != NULL))
+		return ctl_wrong_usage("options --restore=copy and --from must be used together");
 	options->timeout_seconds = timeout_seconds;
 	ctl_exit_unless(read_bundle(options->arguments[0], &apply.bundle) && ctl_check_platform());
 	isolate();
@@ -164,6 +227,7 @@ check(CtlApply *apply)
 	passed &= ctl_check_machine(apply);
 	passed &= ctl_as_postgres(ctl_check_cluster, apply);
 	passed &= ctl_as_postgres(ctl_check_repository, apply);
+	passed = passed && ctl_check_restore(apply);
 	if (!passed)
 		pg_log_info("nothing was modified");
 	return passed;
@@ -193,7 +257,8 @@ provide_database(const CtlApply *apply)
 	if (apply->facts->database == CTL_DATABASE_UNUSED &&
 		!(ctl_as_postgres(ctl_call_roll, apply) && ctl_as_postgres(ctl_check_cluster, apply) &&
 		  ctl_as_postgres(ctl_check_unused, apply) && ctl_disable_unit(apply, debians_unit) &&
-		  ctl_as_postgres(ctl_clear_database, apply)))
+		  ctl_as_postgres(ctl_clear_database, apply) &&
+		  (!ctl_founds_from_backup(apply) || ctl_restore_database(apply))))
 		return false;
 	if (!ctl_apply_tuning(apply))
 		return false;
@@ -214,6 +279,8 @@ set_up_cluster(const CtlApply *apply)
 	if (!apply->bundle.self->is_witness &&
 		!(is_dry_run ? ctl_as_postgres(ctl_apply_cluster, apply) :
 		  ctl_as_postgres(ctl_await_cluster, apply) && ctl_run_locked(ctl_apply_cluster, apply, true)))
+		return false;
+	if (!is_dry_run && ctl_restores(apply->facts->restore) && !ctl_as_postgres(ctl_forget_restore, apply))
 		return false;
 	return apply->facts->database != CTL_DATABASE_MEMBER || ctl_as_postgres(ctl_apply_passfile, apply);
 }

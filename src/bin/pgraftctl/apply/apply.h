@@ -25,6 +25,8 @@ extern const CtlCommand ctl_cmd_apply;
 /* Keys in the store */
 #define CTL_APPLY_LOCK_KEY "pgraft/apply/lock"
 #define CTL_MANIFEST_KEY "pgraft/apply/manifest"
+#define CTL_RESTORED_KEY "pgraft/apply/restored"	/* the last backup's time
+													 * then */
 #define CTL_OWNED_ROLE_KEY "pgraft/apply/role"
 
 /* Items of the report */
@@ -48,6 +50,7 @@ typedef struct CtlFacts
 {
 	char		data_directory[MAXPGPATH];
 	CtlDatabase database;
+	CtlIntent	restore;		/* an unfinished one; else CTL_MAY_JOIN */
 	bool		is_running;		/* the local server */
 	pid_t		supervisor;		/* when it was last looked for, or 0 */
 	bool		has_primary;	/* the cluster, during the checks */
@@ -60,11 +63,21 @@ typedef struct CtlFacts
 	bool		would_restart;	/* a dry run has found such a setting */
 } CtlFacts;
 
+/* The options that go with --restore.  NULL = not given. */
+typedef struct CtlRestore
+{
+	const char *from;
+	const char *target_time;	/* in UTC */
+	const char *backup;
+	CtlSettings variables;		/* with which pgBackRest finds the source */
+} CtlRestore;
+
 /* One run of "apply". */
 typedef struct CtlApply
 {
 	const CtlOptions *options;
-	bool		may_create;
+	CtlIntent	intent;
+	CtlRestore	restore;
 	CtlBundle	bundle;
 	CtlPlannedFile *files;
 	CtlFacts   *facts;
@@ -232,7 +245,44 @@ extern bool ctl_move_service_service(const CtlApply *apply);
 /* Sets up the proxy, restarts it on request, and waits until it is ready. */
 extern bool ctl_apply_proxy(const CtlApply *apply);
 
+/* ---- restore.c ---- */
+
+/* Checks the source, and asks for confirmation.  If the cluster exists, it drops the options instead. */
+extern bool ctl_check_restore(CtlApply *apply);
+
+/* Returns whether the roll call has chosen this machine for a restore. */
+#define ctl_founds_from_backup(apply) \
+	((apply)->facts->database == CTL_DATABASE_FOUNDING && ctl_restores((apply)->intent))
+
+/* Fills the empty data directory from the backup. */
+extern bool ctl_restore_database(const CtlApply *apply);
+
 /* All of the following run as postgres. */
+
+/* ---- restore_marker.c ---- */
+
+/* Returns the options that determine the restored data, each after a space. */
+extern char *ctl_restore_arguments(const CtlApply *apply);
+
+/* Records these options before the restore's first change. */
+extern bool ctl_record_restore(const CtlApply *apply);
+
+/* Puts an unfinished restore into the facts.  Fails if it has complete data for other options. */
+extern bool ctl_inspect_restore(const CtlApply *apply);
+
+/* Removes that record. */
+extern bool ctl_forget_restore(const CtlApply *apply);
+
+/* ---- restored_data.c ---- */
+
+/* Writes the configuration with which the backup in that directory is recovered. */
+extern bool ctl_configure_recovery(const CtlApply *apply, const char *directory);
+
+/* Removes obsolete passwords, and disables a copy's subscriptions.  Exits if that fails. */
+extern void ctl_adapt_catalogs(const CtlApply *apply, PGconn *connection);
+
+/* Removes the old member's files and settings from the recovered backup, and moves it into place. */
+extern bool ctl_install_restored_data(const CtlApply *apply, const char *directory);
 
 /* ---- unused_database.c ---- */
 
@@ -269,6 +319,9 @@ extern bool ctl_found_cluster(const CtlApply *apply);
 
 /* Waits until this machine may join or create the cluster, and records which in the facts. */
 extern bool ctl_call_roll(const CtlApply *apply);
+
+/* Answers the other machines until it is terminated. */
+extern bool ctl_answer_roll(const CtlApply *apply);
 
 /* ---- member.c ---- */
 
@@ -307,6 +360,9 @@ extern bool ctl_check_cluster(const CtlApply *apply);
 extern bool ctl_apply_cluster(const CtlApply *apply);
 
 /* ---- roles.c ---- */
+
+/* Returns the stored form of a role's password, or "".  Exits if the query fails. */
+extern char *ctl_verifier_of(PGconn *connection, const char *role);
 
 /* Returns whether a SCRAM verifier is that of the password. */
 extern bool ctl_verifier_matches(const char *verifier, const char *password);

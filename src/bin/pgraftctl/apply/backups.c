@@ -96,7 +96,7 @@ needs_repository(const CtlApply *apply, const char *installed)
 	CtlStanza	present;
 
 	if (apply->facts->database != CTL_DATABASE_MEMBER)
-		return apply->may_create && !apply->facts->has_primary;
+		return apply->intent != CTL_MAY_JOIN && !apply->facts->has_primary;
 	if (apply->facts->changes_repository)
 		return true;
 	if (strstr(installed, psprintf("[global]\n%s\n", ctl_plan_backup_options(&apply->bundle))) != NULL)
@@ -188,6 +188,8 @@ apply_monitoring(const CtlApply *apply, PGconn *primary)
 	/* until the first backup, its age counts from now */
 	if (is_wanted && ctl_stored(primary, PGRAFT_BACKUP_LAST_KEY)[0] == '\0')
 		(void) ctl_store(apply, primary, PGRAFT_BACKUP_LAST_KEY, psprintf(INT64_FORMAT, (int64) time(NULL)));
+	if (is_wanted && apply->facts->restore == CTL_MAY_REPLACE)
+		(void) ctl_store(apply, primary, CTL_RESTORED_KEY, ctl_stored(primary, PGRAFT_BACKUP_LAST_KEY));
 	changed = ctl_store(apply, primary, PGRAFT_BACKUP_MAX_AGE_KEY, is_wanted ? ctl_spec_get(spec, "backup.max_age_hours") : "");
 	if (is_wanted || changed)
 		(void) ctl_report_change(changed, "backup monitoring");
@@ -241,7 +243,11 @@ static bool
 inspect_first_backup(const CtlApply *apply, PGconn *primary, const CtlRepositoryCheck *check)
 {
 	bool		has_backup = check->stanza.has_current_backup && ctl_stanza_is_current(&check->stanza, &check->user);
+	const char *restored = ctl_stored(primary, CTL_RESTORED_KEY);
 
+	/* the newest backup of a replaced cluster may be on an abandoned timeline */
+	if (restored[0] != '\0' && strcmp(restored, ctl_stored(primary, PGRAFT_BACKUP_LAST_KEY)) == 0)
+		has_backup = false;
 	if (!ctl_is_local(apply, primary))
 		return has_backup ? ctl_report_change(false, CTL_FIRST_BACKUP) :
 			ctl_report_item(CTL_ITEM_PENDING, CTL_FIRST_BACKUP, "\"apply\" takes it on the primary's machine");

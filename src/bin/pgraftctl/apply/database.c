@@ -22,6 +22,8 @@
 static bool check_other_versions(void);
 static bool refuse_version(const char *version);
 static bool check_member(const CtlApply *apply);
+static bool has_partial_restore(const CtlApply *apply);
+static bool hand_over_restored_data(const CtlApply *apply);
 
 bool
 ctl_inspect_database(const CtlApply *apply)
@@ -34,11 +36,18 @@ ctl_inspect_database(const CtlApply *apply)
 	if (directory == NULL)
 		return ctl_fail("could not read the configuration in \"" CTL_DEBIAN_CONFIGURATION "\"");
 	strlcpy(facts->data_directory, directory, sizeof(facts->data_directory));
-	if (!ctl_admit_command(directory, PGRAFT_FOR_JOIN, &member))
+	if (!ctl_admit_command(directory, PGRAFT_FOR_JOIN, &member) || !ctl_inspect_restore(apply))
 		return false;
 	facts->is_running = member.facts.is_running;
 	if (member.facts.has[PGRAFT_HAS_FINISHED_UPGRADE] && ctl_has_data(member.upgrade.new_directory))
 		return refuse_version(member.upgrade.major);
+
+	/* a restore was interrupted before "init" */
+	if (ctl_restores(facts->restore) && ctl_has_data(directory) && !member.join.exists)
+	{
+		facts->database = CTL_DATABASE_FOUNDING;
+		return check_member(apply);
+	}
 
 	/* a member that has lost its disk is not a new machine */
 	if (member.identity.node_id == 0 && !member.join.unfinished && !ctl_exists(CTL_DEBIAN_CONFIGURATION, "pgraft.conf"))
@@ -94,11 +103,19 @@ check_member(const CtlApply *apply)
 	return false;
 }
 
+static bool
+has_partial_restore(const CtlApply *apply)
+{
+	return ctl_restores(apply->facts->restore) && !ctl_has_data(apply->facts->data_directory);
+}
+
 bool
 ctl_check_unused(const CtlApply *apply)
 {
 	const char *directory = apply->facts->data_directory;
 
+	if (has_partial_restore(apply))
+		return true;
 	if (!ctl_check_disks(directory))
 		return false;
 	if (ctl_is_unused_database(directory))
@@ -114,6 +131,17 @@ ctl_clear_database(const CtlApply *apply)
 {
 	const char *directory = apply->facts->data_directory;
 
+	if (has_partial_restore(apply))
+	{
+		ctl_empty_directory(ctl_paths(directory)->wal, "lost+found");
+
+		/* the next attempt reuses the other files */
+		if (ctl_founds_from_backup(apply) && ctl_is_packaged(CTL_DEBIAN_CLUSTER))
+			return true;
+		ctl_discard_copy(directory, NULL);
+		if (!ctl_forget_restore(apply))
+			return false;
+	}
 	if (!ctl_is_packaged(CTL_DEBIAN_CLUSTER) && (!ctl_check_unused(apply) || !ctl_create_unused_database(directory)))
 		return ctl_fail("could not create the Debian cluster " CTL_DEBIAN_CLUSTER);
 	if ((ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK) ||
@@ -131,8 +159,10 @@ ctl_found_cluster(const CtlApply *apply)
 	const char *directory = apply->facts->data_directory;
 
 	/* an interrupted creation may be resumed much later */
-	if (ctl_inspect_repository(apply) != CTL_REPOSITORY_UNUSED)
+	if (apply->facts->restore != CTL_MAY_REPLACE && ctl_inspect_repository(apply) != CTL_REPOSITORY_UNUSED)
 		return ctl_fail("cannot create the cluster, because the backup repository is no longer known to be empty");
+	if (ctl_restores(apply->facts->restore) && !hand_over_restored_data(apply))
+		return false;
 	ctl_progress("Creating cluster \"%s\" ...\n", ctl_spec_get(spec, "cluster"));
 	return ctl_run_tool(CTL_WORDS(ctl_find_program("pgraftctl"), "init", "--no-start", "-D", directory,
 								  "--cluster-id", ctl_spec_get(spec, "cluster"), "--node-id", psprintf("%d", self->id),
@@ -141,4 +171,23 @@ ctl_found_cluster(const CtlApply *apply)
 								  "--password-file", ctl_memory_file(apply->bundle.parts[CTL_PART_PASSWORD]),
 								  "--locale", ctl_spec_get(spec, "locale"),
 								  ctl_spec_is_on(spec, "data_checksums") ? "--data-checksums" : "--no-data-checksums"));
+}
+
+/*
+ * Stages the dump, and begins the journal of "init", which otherwise refuses data whose configuration is
+ * elsewhere.
+ */
+static bool
+hand_over_restored_data(const CtlApply *apply)
+{
+	const CtlMachine *self = apply->bundle.self;
+	CtlMemberSpec spec = {
+		.data_directory = apply->facts->data_directory, .node_id = self->id, .name = self->name,
+		.address = self->address, .consensus_port = CTL_CONSENSUS_PORT, .postgres_port = CTL_POSTGRES_PORT
+	};
+
+	if (!ctl_has_data(spec.data_directory))
+		return ctl_fail("the restored data in \"%s\" is missing; mount its disk, or rebuild this machine", spec.data_directory);
+	return ctl_stage_dump(spec.data_directory, apply->facts->restore == CTL_MAY_COPY) &&
+		ctl_record_progress(&spec, "", false);
 }

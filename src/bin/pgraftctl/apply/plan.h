@@ -90,6 +90,14 @@ extern int	ctl_read_backup_options(const char *text, CtlSettings *options);
 /* Returns the lines for the section [global] of pgBackRest. */
 extern char *ctl_plan_backup_options(const CtlBundle *bundle);
 
+/* ---- plan_restore.c ---- */
+
+/*
+ * Adds the variables for those options in a configuration file of pgBackRest that a restore needs.
+ * Returns the number of an invalid line, or 0.
+ */
+extern int	ctl_plan_restore_variables(const char *configuration, CtlSettings *variables);
+
 /* ---- plan_cluster.c ---- */
 
 /* Returns the rules for pg_hba.conf.  `unlisted` has the addresses of members that the file lacks. */
@@ -135,6 +143,17 @@ typedef enum CtlRepository
 	CTL_REPOSITORY_HAS_BACKUP
 } CtlRepository;
 
+/* What the command line permits if all machines are empty. */
+typedef enum CtlIntent
+{
+	CTL_MAY_JOIN,
+	CTL_MAY_CREATE,
+	CTL_MAY_REPLACE,			/* the cluster of its own repository */
+	CTL_MAY_COPY				/* that of another one */
+} CtlIntent;
+
+#define ctl_restores(intent) ((intent) >= CTL_MAY_REPLACE)
+
 typedef enum CtlCreation
 {
 	CTL_JOIN,
@@ -144,6 +163,8 @@ typedef enum CtlCreation
 	CTL_WAIT_FOR_ANSWERS,
 	CTL_WAIT_FOR_FOUNDER,
 	CTL_REFUSE_REPOSITORY_IN_USE,
+	CTL_REFUSE_REPOSITORY_UNKNOWN,
+	CTL_REFUSE_WITHOUT_BACKUP,
 	CTL_REFUSE_WITHOUT_OPTION
 } CtlCreation;
 
@@ -152,6 +173,6 @@ extern const CtlMachine *ctl_founder(const CtlSpec *spec);
 
 /* Decides what a machine without data does. */
 extern CtlCreation ctl_decide_creation(CtlAnswer others, CtlRepository repository, bool is_founder,
-									   bool may_create);
+									   CtlIntent intent);
 
 #endif							/* PGRAFTCTL_APPLY_PLAN_H */

@@ -25,12 +25,17 @@
 #include "apply/apply.h"
 #include "cluster/cluster.h"
 
-#define VERIFIER "SELECT rolpassword FROM pg_authid WHERE rolname = $1"
 #define MAX_FIELD 128
 
 static void apply_role(const CtlApply *apply, PGconn *primary, const char *role, const char *password);
 static void execute(const CtlApply *apply, PGconn *primary, const char *sql);
 static const char *quote(PGconn *primary, const char *name);
+
+char *
+ctl_verifier_of(PGconn *connection, const char *role)
+{
+	return ctl_ask(connection, "SELECT rolpassword FROM pg_authid WHERE rolname = $1", role);
+}
 
 /* RFC 5802 defines the server key, and RFC 5803 the verifier's format. */
 bool
@@ -63,7 +68,7 @@ bool
 ctl_check_application(const CtlApply *apply, PGconn *primary)
 {
 	const char *role = ctl_spec_get(apply->bundle.spec, "application.role");
-	const char *verifier = role != NULL ? ctl_ask(primary, VERIFIER, role) : "";
+	const char *verifier = role != NULL ? ctl_verifier_of(primary, role) : "";
 
 	if (verifier[0] == '\0' || strcmp(ctl_stored(primary, CTL_OWNED_ROLE_KEY), role) == 0 ||
 		ctl_verifier_matches(verifier, apply->bundle.parts[CTL_PART_APPLICATION_PASSWORD]))
@@ -101,7 +106,7 @@ ctl_apply_roles(const CtlApply *apply, PGconn *primary)
 static void
 apply_role(const CtlApply *apply, PGconn *primary, const char *role, const char *password)
 {
-	bool		differs = !ctl_verifier_matches(ctl_ask(primary, VERIFIER, role), password);
+	bool		differs = !ctl_verifier_matches(ctl_verifier_of(primary, role), password);
 
 	if (differs)
 	{

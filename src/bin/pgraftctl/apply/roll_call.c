@@ -28,6 +28,7 @@ typedef struct RollCall
 {
 	const CtlSpec *spec;
 	const CtlMachine *self;
+	const char *restore;		/* its options, or "" */
 	PgraftNetOptions options;
 	int			round;
 	CtlAnswer	answers[RAFT_MAX_MEMBERS];
@@ -35,10 +36,11 @@ typedef struct RollCall
 } RollCall;
 
 static PgraftNet *open_port(RollCall *call);
+static RollCall begin_call(const CtlApply *apply);
 static CtlAnswer listen_for_round(RollCall *call, PgraftNet *net);
 static const char *list_machines(const RollCall *call, CtlAnswer answer);
 static const char *describe(const RollCall *call, CtlCreation decision);
-static const char *advise(CtlCreation decision);
+static const char *advise(CtlCreation decision, CtlIntent intent);
 static void record(RollCall *call, raft_id peer, CtlAnswer answer);
 static PgraftHelloStatus on_hello(void *context, const PgraftFrameHeader *header,
 								  const PgraftHello *hello, const char *remote,
@@ -52,7 +54,7 @@ static int	on_frame(void *context, const PgraftFrameHeader *header, const unsign
 bool
 ctl_call_roll(const CtlApply *apply)
 {
-	RollCall	call = {.spec = apply->bundle.spec, .self = apply->bundle.self};
+	RollCall	call = begin_call(apply);
 	CtlRepository repository = ctl_inspect_repository(apply);
 	PgraftNet  *net = open_port(&call);
 	CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(apply->options->timeout_seconds), 0);
@@ -69,12 +71,16 @@ ctl_call_roll(const CtlApply *apply)
 		if (list_machines(&call, CTL_ANSWER_SERVER)[0] != '\0' || apply->facts->has_primary)
 			others = ctl_try_primary(apply, &logins) != NULL ? CTL_ANSWER_PRIMARY : others;
 		decision = ctl_decide_creation(others, repository, call.self == ctl_founder(call.spec),
-									   apply->may_create);
+									   apply->intent);
 		if (decision == CTL_JOIN || decision == CTL_CREATE)
 		{
 			apply->facts->database = decision == CTL_JOIN ? CTL_DATABASE_JOINING : CTL_DATABASE_FOUNDING;
 			return true;
 		}
+
+		/* the founder answers for as long as its restore takes */
+		if (decision == CTL_WAIT_FOR_FOUNDER && ctl_restores(apply->intent))
+			ctl_renew_wait(&wait);
 		state = describe(&call, decision);
 		if (strcmp(state, said) != 0 && decision < CTL_REFUSE_REPOSITORY_IN_USE)
 			pg_log_info("waiting: %s", state);
@@ -83,8 +89,28 @@ ctl_call_roll(const CtlApply *apply)
 	pg_log_error("could neither join nor create the cluster: %s", said);
 	if (logins[0] != '\0')
 		pg_log_error_detail("%s", logins);
-	pg_log_error_hint("%s", advise(decision));
+	pg_log_error_hint("%s", advise(decision, apply->intent));
 	return false;
+}
+
+bool
+ctl_answer_roll(const CtlApply *apply)
+{
+	RollCall	call = begin_call(apply);
+	PgraftNet  *net = open_port(&call);
+
+	while (!ctl_end_requested)
+		(void) listen_for_round(&call, net);
+	return true;
+}
+
+static RollCall
+begin_call(const CtlApply *apply)
+{
+	RollCall	call = {.spec = apply->bundle.spec, .self = apply->bundle.self};
+
+	call.restore = ctl_restore_arguments(apply);
+	return call;
 }
 
 /* Listens, and begins to dial the others.  Exits if that fails. */
@@ -98,7 +124,7 @@ open_port(RollCall *call)
 	PgraftNetOptions *options = &call->options;
 	PgraftNetPeer peers[RAFT_MAX_MEMBERS] = {{0}};
 	CtlOptions	member = {.certificates = CTL_MEMBER_CERTIFICATES};
-	const char *roll = psprintf("%s %d", ctl_spec_get(call->spec, "cluster"), ctl_founder(call->spec)->id);
+	const char *roll = psprintf("%s %d%s", ctl_spec_get(call->spec, "cluster"), ctl_founder(call->spec)->id, call->restore);
 	PgraftError error = {0};
 	PgraftNet  *net;
 	int			n = 0;
@@ -171,13 +197,18 @@ describe(const RollCall *call, CtlCreation decision)
 	switch (decision)
 	{
 		case CTL_WAIT_FOR_ANSWERS:
-			return psprintf("neither a member nor \"pgraftctl apply\" answers on %s", list_machines(call, CTL_ANSWER_NONE));
+			return psprintf("neither a member nor \"pgraftctl apply%s\" answers on %s", call->restore, list_machines(call, CTL_ANSWER_NONE));
 		case CTL_WAIT_FOR_FOUNDER:
-			return psprintf("all machines are empty, and %s has yet to create the cluster", ctl_founder(call->spec)->name);
+			return psprintf("all machines are empty, and %s has yet to %s the cluster", ctl_founder(call->spec)->name,
+							call->restore[0] != '\0' ? "restore" : "create");
 		case CTL_WAIT_REPOSITORY_IN_USE:
 			return "the backup repository shows that the cluster exists, but no member answers";
 		case CTL_REFUSE_REPOSITORY_IN_USE:
 			return "all machines are empty, but the backup repository belongs to an earlier cluster";
+		case CTL_REFUSE_REPOSITORY_UNKNOWN:
+			return "all machines are empty, but the backup repository cannot be used";
+		case CTL_REFUSE_WITHOUT_BACKUP:
+			return "all machines are empty, and so is the backup repository";
 		case CTL_REFUSE_WITHOUT_OPTION:
 			return "all machines are empty, and --create was not given";
 		default:
@@ -186,17 +217,25 @@ describe(const RollCall *call, CtlCreation decision)
 }
 
 static const char *
-advise(CtlCreation decision)
+advise(CtlCreation decision, CtlIntent intent)
 {
 	switch (decision)
 	{
 		case CTL_WAIT_FOR_PRIMARY:
 			return "Start a majority of the members.  " CTL_LOGIN_HINT;
 		case CTL_WAIT_REPOSITORY_IN_USE:
-			return "Start the other members, and run the command again.";
 		case CTL_REFUSE_REPOSITORY_IN_USE:
-			return "To get the data back, see \"Disaster recovery\" in the manual.  For a new cluster, set another \"backup.path\".";
+			if (intent == CTL_MAY_COPY)
+				return "A copy needs an empty repository of its own, so set another \"backup.path\".";
+			return decision == CTL_WAIT_REPOSITORY_IN_USE ?
+				"Start the other members, and run the command again.  If all are lost, use --restore=replace on all machines." :
+				"To get the data back, use --restore=replace on all machines.  For a new cluster, set another \"backup.path\".";
+		case CTL_REFUSE_REPOSITORY_UNKNOWN:
+		case CTL_REFUSE_WITHOUT_BACKUP:
+			return "Check the keys \"backup.*\" in the cluster file, and that the repository is mounted.";
 		default:
+			if (ctl_restores(intent))
+				return "Open port 7001, and run the command on all machines at the same time, with the same options and current bundles.";
 			return "If the cluster exists, start its members.  If it is new, open port 7001, and let \"pgraftctl apply --create\" "
 				"run on all machines at the same time, with current bundles.";
 	}

@@ -51,6 +51,16 @@ ctl_was_restored(const char *data_directory, uint32 timeline)
 }
 
 bool
+ctl_ends_at_target(const char *history)
+{
+	const char *reason = last_reason(pg_strdup(history));
+
+	/* the file of a skipped timeline has the parent 0 */
+	return ctl_number_of(history) != 0 && reason != NULL &&
+		strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
+}
+
+bool
 ctl_may_be_restored(const char *data_directory)
 {
 	char	  **names = ctl_list_directory(psprintf("%s/pg_wal", data_directory));
@@ -99,6 +109,8 @@ ctl_request_restore(const char *data_directory, PgraftRestoreKind kind, uint32 t
 	PgraftRestoreRequest request = {.kind = kind, .timeline = timeline, .kept = saved};
 
 	return ctl_flush_data(data_directory) &&
+		ctl_remove_file(pgraft_member_file_path(ctl_consensus_directory(data_directory),
+												PGRAFT_FILE_CHECKSUM_FAILED)) &&
 		ctl_write_restore_request(ctl_consensus_directory(data_directory), &request);
 }
 

@@ -23,6 +23,8 @@
 extern const CtlCommand ctl_cmd_rejoin;
 extern const CtlCommand ctl_cmd_recover;
 extern const CtlCommand ctl_cmd_restore;
+extern const CtlCommand ctl_cmd_restore_backup;
+extern const CtlOption ctl_opt_allow_gap;
 extern const CtlCommand ctl_cmd_accept;
 extern const CtlCommand ctl_cmd_archive;
 
@@ -446,6 +448,9 @@ extern uint64 ctl_size_to_keep(const char *data_directory, char **parent);
 extern bool ctl_keep_old_data(const char *directory);
 
 /* ---- pitr.c ---- */
+
+/* Returns whether the text of a history file says that the parent timeline was left at a recovery target. */
+extern bool ctl_ends_at_target(const char *history);
 
 /* Returns whether that timeline began at a recovery target, unless the data is a backup from --with. */
 extern bool ctl_was_restored(const char *data_directory, uint32 timeline);

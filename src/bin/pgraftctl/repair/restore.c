@@ -42,7 +42,7 @@ static bool check_end(const CtlOptions *options);
 static int	wait_for_role(const CtlOptions *options);
 static bool is_alone(const char *data_directory);
 
-static const CtlOption loss_option = {
+const CtlOption ctl_opt_allow_gap = {
 	.name = "allow-data-loss", .is_newer = true,
 	.text = "without a recovery target: continue although recovery has ended at a gap in the archive",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
@@ -59,7 +59,7 @@ const CtlCommand ctl_cmd_restore = {
 	" you can start them afterwards.  When recovery has ended, it comments out the `recovery_target` settings.",
 	.example = "restore -D /srv/pg/data --timeout 1h",
 	.see = "[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
-	.options = {CTL_OPTS_SERVER, &loss_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_SERVER, &ctl_opt_allow_gap, &ctl_opt_timeout, &ctl_opt_yes},
 	.server = CTL_FINDS_SERVER,
 	.run = run_restore
 };

@@ -1,0 +1,159 @@
+/*-------------------------------------------------------------------------
+ *
+ * restore.c
+ *	  Gives the founder of a cluster the data of a backup.
+ *
+ * The backup is recovered in a subdirectory, so the machine counts as empty until that is complete.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/apply/restore.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "apply/apply.h"
+#include "datadir/datadir.h"
+#include "repair/replay.h"
+#include "repository/repository.h"
+
+static bool read_source(CtlApply *apply);
+static void export_source(const CtlApply *apply);
+static bool check_source(const CtlApply *apply);
+static bool recover_backup(const CtlApply *apply);
+
+bool
+ctl_check_restore(CtlApply *apply)
+{
+	const CtlBundle *bundle = &apply->bundle;
+
+	if (!ctl_restores(apply->intent) || apply->facts->database == CTL_DATABASE_FOUNDING)
+		return true;
+	if (apply->facts->database != CTL_DATABASE_UNUSED || apply->facts->has_primary)
+	{
+		apply->intent = CTL_MAY_JOIN;
+		apply->restore = (CtlRestore) {0};
+		return ctl_restores(apply->facts->restore) || ctl_report_item(CTL_ITEM_SKIPPED, "restore", "the cluster exists");
+	}
+	if (apply->intent == CTL_MAY_REPLACE && !ctl_spec_has_backups(bundle->spec))
+		return ctl_fail("cannot restore the cluster, because its file names no backup repository");
+	if (bundle->self == ctl_founder(bundle->spec) &&
+		!(read_source(apply) && ctl_as_postgres(check_source, apply)))
+		return false;
+	if (apply->options->check)
+		return ctl_report_item(CTL_ITEM_CHANGED, "restore", "if all machines are empty");
+	return apply->intent == CTL_MAY_COPY ||
+		ctl_confirm(apply->options, psprintf("The old members of cluster \"%s\" will be locked out of its backup repository.  Are they all permanently gone?",
+											 ctl_spec_get(bundle->spec, "cluster")));
+}
+
+/* Collects pgBackRest's options for the repository to restore from.  Only root may be able to read them. */
+static bool
+read_source(CtlApply *apply)
+{
+	const char *path = apply->restore.from;
+	struct stat status;
+	char	   *text;
+	int			line;
+
+	if (path == NULL)
+		text = ctl_plan_backup_options(&apply->bundle);
+	else if (stat(path, &status) == 0 && S_ISDIR(status.st_mode))
+		text = psprintf("repo1-path=%s", path);
+	else if (!ctl_read_file(path, &text))
+		return false;
+	if ((line = ctl_plan_restore_variables(text, &apply->restore.variables)) == 0)
+		return true;
+	pg_log_error("line %d of \"%s\" is not an option of pgBackRest", line, path != NULL ? path : CTL_BACKUP_CONFIGURATION);
+	pg_log_error_hint("Give --from the repository's directory, or a copy of the source's \"" CTL_BACKUP_CONFIGURATION "\".");
+	return false;
+}
+
+/* Puts the source and the target into the environment, in place of pgBackRest's configuration file. */
+static void
+export_source(const CtlApply *apply)
+{
+	const CtlRestore *restore = &apply->restore;
+
+	for (int i = 0; i < restore->variables.n; i++)
+		(void) setenv(restore->variables.names[i], restore->variables.values[i], 1);
+	(void) setenv("PGBACKREST_CONFIG", "/dev/null", 1);
+	(void) setenv("PGBACKREST_STANZA", "main", 1);
+	if (restore->backup != NULL)
+		(void) setenv("PGBACKREST_SET", restore->backup, 1);
+	if (restore->target_time != NULL)
+	{
+		(void) setenv("PGBACKREST_TYPE", "time", 1);
+		(void) setenv("PGBACKREST_TARGET", restore->target_time, 1);
+	}
+}
+
+/* Checks that the source has a backup, and that a replacement does not take another cluster's repository. */
+static bool
+check_source(const CtlApply *apply)
+{
+	const char *cluster = ctl_spec_get(apply->bundle.spec, "cluster");
+	const char *owner;
+	CtlArchiveEnd end;
+	CtlStanza	stanza;
+
+	export_source(apply);
+	if (!ctl_check_target_time())
+		return false;
+	(void) unsetenv("PGBACKREST_TYPE");
+	(void) unsetenv("PGBACKREST_SET");
+	stanza = ctl_read_stanza(NULL);
+	if (stanza.error != NULL || !stanza.has_backup)
+	{
+		pg_log_error("found no backup to restore: %s", stanza.error != NULL ? stanza.error : "the repository has none");
+		pg_log_error_hint("Check %s, and that the repository is mounted.",
+						  apply->intent == CTL_MAY_COPY ? "--from" : "the keys \"backup.*\" and the file \"backup.secrets\"");
+		return false;
+	}
+	owner = ctl_conf_get(stanza.owner, "cluster");
+	if (apply->intent == CTL_MAY_COPY || owner == NULL || strcmp(owner, cluster) == 0)
+		return ctl_read_archive_end(&end);
+	pg_log_error("cluster \"%s\" cannot replace cluster \"%s\", which owns the backup repository", cluster, owner);
+	pg_log_error_hint("A replacement keeps the cluster's name.  For a copy, set another \"backup.path\", and use --restore=copy.");
+	return false;
+}
+
+/* The other machines wait for as long as this one answers the roll call. */
+bool
+ctl_restore_database(const CtlApply *apply)
+{
+	CtlChild	responder = {0};
+	bool		is_restored;
+
+	ctl_start_step(&responder, ctl_answer_roll, apply, true);
+	is_restored = ctl_as_postgres(recover_backup, apply);
+	(void) ctl_end_child(&responder, SIGTERM);
+	return is_restored;
+}
+
+static bool
+recover_backup(const CtlApply *apply)
+{
+	const char *directory = apply->facts->data_directory;
+	const char *target = apply->restore.target_time;
+	CtlReplay	replay = {
+		.directory = ctl_half_copy(directory), .spool = pgraft_own_path(directory, "pgraft-spool"),
+		.allows_loss = apply->options->allow_data_loss, .replaces_source = apply->intent == CTL_MAY_REPLACE
+	};
+
+	if (!ctl_record_restore(apply))
+		return false;
+	export_source(apply);
+	ctl_progress("Restoring the backup ...\n");
+	if (!ctl_fetch_backup(&replay) || !ctl_configure_recovery(apply, replay.directory) ||
+		(replay.replaces_source && !ctl_lock_out_old_members(apply)) || !ctl_replay_archive(&replay))
+		return false;
+	ctl_adapt_catalogs(apply, replay.connection);
+	return ctl_end_replay(&replay) && ctl_install_restored_data(apply, replay.directory) &&
+		ctl_report_item(CTL_ITEM_CHANGED, "restore", psprintf("up to %s", target != NULL ? target : "the end of the archive"));
+}

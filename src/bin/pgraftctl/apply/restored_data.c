@@ -1,0 +1,184 @@
+/*-------------------------------------------------------------------------
+ *
+ * restored_data.c
+ *	  Adapts a restored backup to the bundle, and separates a copy from its source.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/apply/restored_data.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <unistd.h>
+
+#include "common/controldata_utils.h"
+
+#include "apply/apply.h"
+#include "cluster/cluster.h"
+#include "datadir/datadir.h"
+#include "dump/dump.h"
+
+#define LIBRARIES "shared_preload_libraries"
+
+static char *required_settings(const CtlSpec *spec, const ControlFileData *control);
+static void separate_copy(const CtlApply *apply, PGconn *connection);
+static void warn_of_same_password(PGconn *connection, const char *role, const char *password);
+static bool renew_system_identifier(const char *directory);
+
+/* Each member that joins sets a new one.  Unlike DROP ROLE, this cannot fail on a dependency. */
+static const char revoke_member_logins[] =
+"UPDATE pg_authid SET rolpassword = NULL WHERE rolname ~ '^pgraft_' AND NOT rolsuper"
+" AND oid IN (SELECT member FROM pg_auth_members WHERE roleid = to_regrole('pgraft_replication'))";
+
+/*
+ * Without its slot, DROP SUBSCRIPTION does not touch the publisher.  ALTER SUBSCRIPTION would need a
+ * session in each database, which some do not allow.
+ */
+static const char detach_subscriptions[] =
+"WITH s AS (UPDATE pg_subscription SET subenabled = false, subslotname = NULL RETURNING subname)"
+" SELECT string_agg(subname, ', ' ORDER BY subname) FROM s";
+
+static const char remove_passwords[] =
+"WITH r AS (UPDATE pg_authid SET rolpassword = NULL WHERE rolpassword IS NOT NULL RETURNING rolname)"
+" SELECT string_agg(rolname, ', ' ORDER BY rolname) FROM r WHERE rolname NOT IN ('postgres', 'pgraft_proxy', $1)";
+
+/* The old cluster's other settings may not fit this machine. */
+bool
+ctl_configure_recovery(const CtlApply *apply, const char *directory)
+{
+	const CtlSpec *spec = apply->bundle.spec;
+	const CtlPaths *paths = ctl_paths(directory);
+	const char *libraries = ctl_spec_get(spec, "settings." LIBRARIES);
+	CtlSettings settings = ctl_spec_section(spec, "settings.");
+	ControlFileData control;
+	const char *required;
+	char	   *automatic;
+
+	if (ctl_read_control(directory, &control) != CTL_CONTROL_GOOD)
+		return ctl_fail("could not read the control file of the backup");
+	if (!ctl_read_file(paths->auto_conf, &automatic))
+		return false;
+
+	/* ALTER SYSTEM would override the cluster file */
+	for (int i = 0; i < settings.n; i++)
+		if (strcmp(settings.names[i], "restore_command") != 0)
+			automatic = ctl_conf_remove(automatic, (const char *[]) {settings.names[i], NULL});
+
+	/* a library may have WAL records of its own */
+	if (libraries == NULL)
+		libraries = ctl_conf_get(ctl_read_or_empty(paths->cluster_conf), LIBRARIES);
+	required = required_settings(spec, &control);
+	return ctl_replace_file(paths->auto_conf, automatic) &&
+		ctl_write_file(psprintf("%s/pg_ident.conf", directory), "", 0600) &&
+		ctl_write_file(psprintf("%s/postgresql.conf", directory),
+					   psprintf("%s%s", required, ctl_conf_entry(LIBRARIES, ctl_with_pgraft(libraries != NULL ? libraries : ""))), 0600) &&
+		(required[0] == '\0' || ctl_add_settings(ctl_main_file(apply->facts->data_directory), required));
+}
+
+/* Returns the settings without which a start would fail or discard data.  The shared ones come later. */
+static char *
+required_settings(const CtlSpec *spec, const ControlFileData *control)
+{
+	const char *wanted = ctl_spec_get(spec, "settings.max_prepared_transactions");
+	int			prepared = Max(control->max_prepared_xacts, wanted != NULL ? ctl_number_of(wanted) : 0);
+
+	return psprintf("%s%s", prepared > 0 ? psprintf("max_prepared_transactions = %d\n", prepared) : "",
+					control->track_commit_timestamp ? "track_commit_timestamp = on\n" : "");
+}
+
+void
+ctl_adapt_catalogs(const CtlApply *apply, PGconn *connection)
+{
+	const char *role = ctl_spec_get(apply->bundle.spec, "application.role");
+	const char *verifier = role != NULL ? ctl_verifier_of(connection, role) : "";
+
+	PQclear(ctl_query(connection, revoke_member_logins, 0, NULL, CTL_OR_EXIT));
+	if (apply->intent == CTL_MAY_COPY)
+		separate_copy(apply, connection);
+	else if (verifier[0] != '\0' &&
+			 !ctl_verifier_matches(verifier, apply->bundle.parts[CTL_PART_APPLICATION_PASSWORD]))
+	{
+		pg_log_warning("role \"%s\" gets the password of the bundle, which is not the one in the backup", role);
+		pg_log_warning_hint("Give the applications \"application.password\" from the secrets directory.");
+		PQclear(ctl_query(connection, "UPDATE pg_authid SET rolpassword = NULL WHERE rolname = $1", 1, &role, CTL_OR_EXIT));
+	}
+}
+
+/* Disables the subscriptions, and removes the source's passwords.  Exits if that fails. */
+static void
+separate_copy(const CtlApply *apply, PGconn *connection)
+{
+	const char *role = ctl_spec_get(apply->bundle.spec, "application.role");
+	const char *names = ctl_value(ctl_query(connection, detach_subscriptions, 0, NULL, CTL_OR_EXIT));
+
+	if (names != NULL)
+		(void) ctl_report_item(CTL_ITEM_CHANGED, "subscriptions", psprintf("disabled %.1000s", names));
+	warn_of_same_password(connection, "postgres", apply->bundle.parts[CTL_PART_PASSWORD]);
+	if (role != NULL)
+		warn_of_same_password(connection, role, apply->bundle.parts[CTL_PART_APPLICATION_PASSWORD]);
+	else
+		role = "";
+	names = ctl_value(ctl_query(connection, remove_passwords, 1, &role, CTL_OR_EXIT));
+	if (names != NULL)
+		(void) ctl_report_item(CTL_ITEM_CHANGED, "passwords", psprintf("removed from %.1000s", names));
+}
+
+static void
+warn_of_same_password(PGconn *connection, const char *role, const char *password)
+{
+	if (!ctl_verifier_matches(ctl_verifier_of(connection, role), password))
+		return;
+	pg_log_warning("the bundle gives role \"%s\" the same password as in the source", role);
+	pg_log_warning_hint("Delete that password from the copy's secrets directory, and apply new bundles.");
+}
+
+bool
+ctl_install_restored_data(const CtlApply *apply, const char *directory)
+{
+	const char *data_directory = apply->facts->data_directory;
+	bool		is_copy = apply->intent == CTL_MAY_COPY;
+	char	   *automatic;
+
+	if (!ctl_read_file(ctl_paths(directory)->auto_conf, &automatic))
+		return false;
+	for (char **name = ctl_list_directory(directory); *name != NULL; name++)
+		if (strncmp(*name, "pgraft.", strlen("pgraft.")) == 0 && strcmp(*name, CTL_DUMP_FILE) != 0 &&
+			!ctl_remove_tree(psprintf("%s/%s", directory, *name)))
+			return ctl_fail("could not remove \"%s/%s\": %m", directory, *name);
+
+	/*
+	 * The servers of "init" keep their WAL for the archive, so that older
+	 * backups can reach the new timeline.  The planned file replaces this
+	 * one.
+	 */
+	if (!(is_copy ? renew_system_identifier(directory) :
+		  ctl_write_file(CTL_ARCHIVING_CONFIGURATION, CTL_APPLY_HEADING "archive_mode = on\n", 0644)))
+		return false;
+
+	/* the WAL may have a disk of its own, here or in the source */
+	(void) ctl_remove_tree(psprintf("%s/lost+found", ctl_paths(directory)->wal));
+	return (ctl_exists(data_directory, "pg_wal") ? ctl_turn_into_copy(data_directory) : ctl_flush_data(directory)) &&
+		ctl_write_file(ctl_paths(directory)->auto_conf,
+					   ctl_conf_inherit(automatic, CTL_FROM_FOREIGN, false), 0600) &&
+		ctl_accept_copy(data_directory, pgraft_own_path(data_directory, "pgraft"));
+}
+
+/*
+ * Gives a cleanly stopped database a new system identifier, in initdb's format, and WAL that matches it.
+ * PostgreSQL and pgBackRest then refuse to mix it with its source.
+ */
+static bool
+renew_system_identifier(const char *directory)
+{
+	uint64		now = (uint64) ctl_unix_us();
+	ControlFileData control;
+
+	if (ctl_read_control(directory, &control) != CTL_CONTROL_GOOD || control.state != DB_SHUTDOWNED)
+		return ctl_fail("the server in \"%s\" was not shut down cleanly", directory);
+	control.system_identifier = (now / 1000000) << 32 | (now % 1000000) << 12 | (getpid() & 0xFFF);
+	update_controlfile(directory, &control, true);
+	return ctl_run_tool(CTL_WORDS(ctl_find_program("pg_resetwal"), directory));
+}

@@ -1,0 +1,74 @@
+/*-------------------------------------------------------------------------
+ *
+ * replay.h
+ *	  Restores a backup of pgBackRest for a new cluster, and replays the archive.
+ *
+ * The PGBACKREST_* variables name the repository and the recovery target.  The repository is only read.
+ * A function that returns false has printed an error, unless it answers a question.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_REPAIR_REPLAY_H
+#define PGRAFTCTL_REPAIR_REPLAY_H
+
+#include "util/spawn.h"
+
+/* ---- replay_target.c ---- */
+
+/* What the repository has of this major version's WAL. */
+typedef struct CtlArchiveEnd
+{
+	char		id[32];			/* its directory, such as "17-1" */
+	char		segment[25];	/* the newest; "" = there is none */
+} CtlArchiveEnd;
+
+/* Converts a time with a zone to UTC for pgBackRest, and sets *seconds.  Returns NULL if it is invalid. */
+extern char *ctl_parse_target_time(const char *text, time_t *seconds);
+
+/* Returns whether a variable of pgBackRest has this value, or is unset. */
+extern bool ctl_is_unset_or(const char *variable, const char *value);
+
+/* Returns the time that the variables give as the recovery target, or 0. */
+extern time_t ctl_target_time(void);
+
+/* Checks that this time has passed. */
+extern bool ctl_check_target_time(void);
+
+/* Queries the repository for the end of the archive. */
+extern bool ctl_read_archive_end(CtlArchiveEnd *end);
+
+/*
+ * Returns the recovery_target_timeline that leads from a backup's timeline to the target time.  That is
+ * "latest", unless a point-in-time recovery has abandoned the timeline since.  Appends the history files of
+ * such recoveries to `later_restores`.  Returns NULL after an error.
+ */
+extern const char *ctl_choose_target_timeline(const CtlArchiveEnd *end, uint32 of_backup,
+											  PQExpBuffer later_restores);
+
+/* ---- replay.c ---- */
+
+typedef struct CtlReplay
+{
+	/* The caller sets these. */
+	const char *directory;
+	const char *spool;			/* a temporary directory outside of it */
+	bool		allows_loss;
+	bool		replaces_source;	/* and will continue its archive */
+
+	bool		is_refused;		/* a retry would fail, too */
+	CtlChild	postmaster;
+	PGconn	   *connection;		/* of the superuser, after recovery */
+} CtlReplay;
+
+/* Restores the backup's files.  It overwrites the directory, and reuses what an earlier call has fetched. */
+extern bool ctl_fetch_backup(CtlReplay *replay);
+
+/* Replays the archive in a server that only this process can reach, checks for a gap, and connects. */
+extern bool ctl_replay_archive(CtlReplay *replay);
+
+/* Shuts that server down, and removes the settings of the recovery and the old cluster's shared settings. */
+extern bool ctl_end_replay(CtlReplay *replay);
+
+#endif							/* PGRAFTCTL_REPAIR_REPLAY_H */
