@@ -25,7 +25,7 @@
 #define LOST_FOUND "lost+found"
 #define GROUP_READS (S_IRGRP | S_IXGRP)
 
-static bool check_writable(const char *path, const char *purpose);
+static bool check_writable(const char *path, const char *purpose, bool must_own);
 static bool is_dedicated_disk(const char *path, uid_t postgres);
 static bool prepare_disk(const CtlApply *apply, const char *path, bool is_copied);
 static bool share_lost_found(const CtlApply *apply, int disk, const char *path, gid_t group);
@@ -36,10 +36,10 @@ ctl_check_disks(const char *data_directory)
 	const char *wal = ctl_paths(data_directory)->wal;
 	const char *target = ctl_read_link(wal);
 	const char *foreign = ctl_find_foreign_wal(data_directory);
-	bool		passed = check_writable(ctl_parent(data_directory), "the member's files beside the data directory");
+	bool		passed = check_writable(ctl_parent(data_directory), "the member's files beside the data directory", false);
 
-	passed &= check_writable(data_directory, "the data");
-	passed &= check_writable(wal, "the WAL");
+	passed &= check_writable(data_directory, "the data", true);
+	passed &= check_writable(wal, "the WAL", false);
 	if (target != NULL && access(wal, F_OK) != 0)
 	{
 		pg_log_error("could not open the WAL directory \"%s\": %m", target);
@@ -57,11 +57,18 @@ ctl_check_disks(const char *data_directory)
 
 /* Checks that postgres can write to a directory, if it exists, or will be able to. */
 static bool
-check_writable(const char *path, const char *purpose)
+check_writable(const char *path, const char *purpose, bool must_own)
 {
-	if (is_dedicated_disk(path, geteuid()) || access(path, W_OK | X_OK) == 0 || errno == ENOENT)
+	struct stat status;
+
+	if (is_dedicated_disk(path, geteuid()))
 		return true;
-	pg_log_error("user \"postgres\" cannot write %s to \"%s\": %m", purpose, path);
+	if (must_own && stat(path, &status) == 0 && status.st_uid != geteuid())
+		pg_log_error("user \"postgres\" does not own the directory \"%s\" for %s", path, purpose);
+	else if (access(path, W_OK | X_OK) == 0 || errno == ENOENT)
+		return true;
+	else
+		pg_log_error("user \"postgres\" cannot write %s to \"%s\": %m", purpose, path);
 	pg_log_error_hint("If only PostgreSQL uses that directory, run: sudo chown postgres: %s", ctl_shell_word(path));
 	return false;
 }
