@@ -74,8 +74,8 @@ extern void pgraft_ha_move_spare_segments(TimeLineID timeline, XLogRecPtr fork, 
 										  void (*on_progress) (void));
 
 /* ---- stray_segments.c: in the postmaster ---- */
-/* With summarize_wal, removes the segments that a gap separates from the WAL that recovery needs. */
-extern void pgraft_ha_remove_stray_segments(void);
+/* With summarize_wal, renames the segments that a gap separates from the WAL that recovery needs. */
+extern void pgraft_ha_hide_stray_segments(void);
 
 /* ---- wal_reader.c ---- */
 /* Returns a palloc'd reader for the segments of *timeline only.  *timeline must outlive the reader. */

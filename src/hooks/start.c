@@ -100,7 +100,7 @@ pgraft_ha_force_standby(void)
 	as_standby = access(STANDBY_SIGNAL, F_OK) == 0;
 	pgraft_ha_replay_owes = as_standby ? PG_UINT64_MAX : pgraft_ha_recorded_position();
 	pgraft_ha_remove_future_prepared();
-	pgraft_ha_remove_stray_segments();
+	pgraft_ha_hide_stray_segments();
 	pgraft_ha_keep_unlogged(as_standby);
 	pgraft_ha_init_recovery_shmem(as_standby);
 	pgraft_ha_release_data();

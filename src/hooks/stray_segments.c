@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * stray_segments.c
- *	  Removes the old segments of pg_wal that precede a gap, so that the WAL summarizer can run.
+ *	  Hides the old segments of pg_wal that precede a gap, so that the WAL summarizer can run.
  *
  * A checkpoint leaves such a segment if it is interrupted, or if the segment is not marked as archived.
  * The summarizer begins at the oldest segment, and then fails at the gap every ten seconds.  Meanwhile it
@@ -21,15 +21,16 @@
 #include "access/xlog_internal.h"
 #include "access/xlogarchive.h"
 #include "catalog/pg_control.h"
+#include "storage/fd.h"
 #include "utils/guc.h"
 
 #include "pgraft/hooks.h"
 
 static int	compare_descending(const void *a, const void *b);
-static void remove_segment(const PgraftSegment *segment);
+static void hide_segment(const PgraftSegment *segment);
 
 void
-pgraft_ha_remove_stray_segments(void)
+pgraft_ha_hide_stray_segments(void)
 {
 	const char *summarizes = GetConfigOption("summarize_wal", true, false);
 	CheckPoint	checkpoint;
@@ -47,7 +48,7 @@ pgraft_ha_remove_stray_segments(void)
 		if (segments[i].number + 1 == oldest)
 			oldest--;
 		else if (segments[i].number < oldest)
-			remove_segment(&segments[i]);
+			hide_segment(&segments[i]);
 	}
 	pfree(segments);
 }
@@ -61,19 +62,26 @@ compare_descending(const void *a, const void *b)
 	return (first->number < second->number) - (first->number > second->number);
 }
 
-/* Removes a segment, unless it waits for the archiver. */
+/*
+ * Renames a segment to ".partial", unless it waits for the archiver.  The summarizer ignores such a file,
+ * and a checkpoint removes it no sooner than it would have removed the segment.
+ */
 static void
-remove_segment(const PgraftSegment *segment)
+hide_segment(const PgraftSegment *segment)
 {
 	char		name[MAXFNAMELEN];
 	char		path[MAXPGPATH];
+	char		new_path[MAXPGPATH];
 
 	XLogFileName(name, segment->timeline, segment->number, wal_segment_size);
-	if (XLogArchiveIsReady(name))
+	if (XLogArchiveIsReady(name) || (XLogArchivingAlways() && !XLogArchiveIsReadyOrDone(name)))
 		return;
 	XLogFilePath(path, segment->timeline, segment->number, wal_segment_size);
-	pgraft_ha_remove_file(path);
+	snprintf(new_path, sizeof(new_path), XLOGDIR "/%s.partial", name);
+	if (durable_rename(path, new_path, LOG) != 0)
+		return;
+	XLogArchiveForceDone(last_dir_separator(new_path) + 1);
 	XLogArchiveCleanup(name);
 	ereport(LOG,
-			(errmsg("removed old WAL segment \"%s\", which precedes a gap", name)));
+			(errmsg("renamed old WAL segment \"%s\", which precedes a gap, to \"%s\"", path, new_path)));
 }

@@ -60,6 +60,7 @@ unlink(glob("$wal/summaries/*"));
 $cluster->start($standby);
 $cluster->eventually_is($standby, "SELECT summarized_lsn >= '$lsn' FROM pg_get_wal_summarizer_state()", 't', 'the summarizer passes the gap');
 ok(-e "$wal/$segments[2]", 'the WAL after the gap is kept');
+ok(-e "$wal/$segments[0].partial", 'the WAL before it is only renamed');
 done_testing();
 
 sub switches
