@@ -272,7 +272,7 @@ spares_copy(const Step *step, Counted who)
 	return pgraft_ha_spare_members(step->document, others, n) >= 0;
 }
 
-/* Returns whether commits need this standby while another one of the sync set has its turn. */
+/* Returns whether commits need this standby while another one that could confirm them has its turn. */
 static bool
 stands_in_for_standby(const Step *step)
 {
@@ -282,10 +282,13 @@ stands_in_for_standby(const Step *step)
 	int			i;
 
 	for (i = 0; i < set->n; i++)
-	{
 		staying += counts(step, set->members[i], OTHERS_STAYING);
-		if (set->members[i] != step->status.id &&
-			pgraft_ha_is_about_to_stop(pgraft_ha_known_member(step->document, set->members[i])))
+	for (i = 0; i < step->document->n_members; i++)
+	{
+		const PgraftHaMember *other = &step->document->members[i];
+
+		if (other->id != step->status.id && pgraft_ha_is_about_to_stop(other) && other->upstream == 0 &&
+			pgraft_ha_sync_eligibility(step->document, other) != PGRAFT_HA_SYNC_INELIGIBLE)
 			one_stops = true;
 	}
 	return one_stops && staying <= set->k && pgraft_ha_set_contains(set, step->status.id);

@@ -23,7 +23,8 @@
 /*
  * `members` has a letter for each id: up, down, frozen, has a task, is repaired, is a witness, or is being
  * replaced (x).  Member 1 is the primary, and may be in a switchover (s).  Member 2 may have been promoted
- * (p), or be awaited by a forced failover (a).
+ * (p), or be awaited by a forced failover (a).  The last data member may have left the sync set for its
+ * task (l).
  */
 typedef struct Row
 {
@@ -47,6 +48,7 @@ static const Row rows[] = {
 	{"a switchover", "suu", 1, PGRAFT_OBSTACLE_PRIMARY_CHANGES, PGRAFT_OBSTACLE_PRIMARY_CHANGES},
 	{"two members", "uu", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NONE},
 	{"two and a witness", "uuw", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NONE},
+	{"three and two witnesses", "uulww", 1, PGRAFT_OBSTACLE_OTHER_TURN, PGRAFT_OBSTACLE_OTHER_TURN},
 	{"five, another task", "uutuu", 2, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NONE},
 	{"five, another task, k = 1", "uutuu", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_OTHER_TURN},
 	{"five, another task, k = 3", "uutuu", 3, PGRAFT_OBSTACLE_OTHER_TURN, PGRAFT_OBSTACLE_OTHER_TURN},
@@ -71,7 +73,8 @@ make_document(const Row *row, int kind)
 	for (uint32 i = 0; row->members[i] != '\0'; i++)
 	{
 		document.sync.members[i] = i + 1;
-		if (row->members[i] == 't' || i + 1 == SELF)
+		document.sync.n -= row->members[i] == 'l';
+		if (row->members[i] == 't' || row->members[i] == 'l' || i + 1 == SELF)
 			document.members[i].task = kind;
 		else if (row->members[i] == 'r')
 			document.members[i].repair_turn = PGRAFT_TURN_IN_PLACE;
