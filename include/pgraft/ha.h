@@ -251,6 +251,7 @@ typedef struct PgraftHaShared
 									 * is acknowledged; 0 = no limit */
 	pg_atomic_uint64 primary_heard; /* pgraft_monotonic_ms() of the
 									 * walreceiver's last message */
+	pg_atomic_uint64 silent_standbys;	/* bit i: the document's members[i] */
 	pg_atomic_uint32 standbys_late; /* boolean: commits wait for standbys that
 									 * confirm nothing; by "pgraft ha" */
 	PgraftSessionProbe probe;

@@ -29,6 +29,7 @@
 
 static void observe(const PgraftHaDocument *document, PgraftSyncInput *input);
 static bool sender_reads_disk(uint32 member);
+static void publish_silence(const PgraftSyncPolicy *policy);
 static void propose_change(PgraftHaCommand *command);
 
 void
@@ -47,6 +48,7 @@ pgraft_ha_watch_sync(const PgraftHaDocument *document)
 	observe(document, &input);
 	pgraft_sync_step(&policy, &input, &actions);
 	pg_atomic_write_u32(&pgraft_ha_shared->standbys_late, enabled && actions.standbys_late);
+	publish_silence(&policy);
 	if (enabled && actions.proposes)
 		propose_change(&actions.command);
 	if (actions.publishes_state)
@@ -97,6 +99,19 @@ sender_reads_disk(uint32 member)
 	PGPROC	   *sender = BackendPidGetProc(pgraft_ha_sender_of(member));
 
 	return sender != NULL && sender->wait_event_info == WAIT_EVENT_WAL_READ;
+}
+
+/* Publishes which standbys the last step has found connected, but silent. */
+static void
+publish_silence(const PgraftSyncPolicy *policy)
+{
+	uint64		silent = 0;
+
+	StaticAssertStmt(PGRAFT_HA_MAX_MEMBERS <= 64, "each member needs a bit");
+	for (int i = 0; i < PGRAFT_HA_MAX_MEMBERS; i++)
+		if (policy->standbys[i].silent_at == policy->last_step)
+			silent |= UINT64CONST(1) << i;
+	pg_atomic_write_u64(&pgraft_ha_shared->silent_standbys, silent);
 }
 
 /* Proposes a command of the sync policy, and logs the beginning of a change. */

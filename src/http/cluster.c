@@ -24,8 +24,6 @@
 #include "internal.h"
 
 static void append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *member);
-static const char *state_of(const PgraftHttpView *view, const PgraftHaMember *member, bool leads,
-							const PgraftHttpPosition *position);
 static void append_position(StringInfo text, const char *lsn_name, const char *lag_name,
 							XLogRecPtr position, XLogRecPtr end);
 static void append_schedule(StringInfo text, const PgraftHttpView *view);
@@ -53,10 +51,7 @@ pgraft_http_append_cluster(StringInfo text, const PgraftHttpView *view)
 	qsort(members, (size_t) n, sizeof(members[0]), compare_members);
 	appendStringInfoString(text, "{\"members\": [");
 	for (i = 0; i < n; i++)
-	{
-		pgraft_json_next(text);
 		append_member(text, view, members[i]);
-	}
 	appendStringInfoChar(text, ']');
 	pgraft_json_true(text, "pause", view->document.paused);
 	append_schedule(text, view);
@@ -77,16 +72,20 @@ append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember 
 	static const char *const roles[] = {"replica", "quorum_standby", "sync_standby"};
 	bool		leads = view->has_leader && member->id == pgraft_ha_root_member(&view->document);
 	PgraftHttpPosition position = pgraft_http_position_of(view, member->id);
-	const char *state = state_of(view, member, leads, &position);
+	PgraftDisplayState state = pgraft_http_display_state(view, member->id);
+	const char *word = pgraft_display_word(state, member, PGRAFT_IN_CLUSTER);
 	const PgraftHaEpoch *epoch = pgraft_ha_find_epoch(&view->document, view->document.primary_epoch);
 	int			http_port = (int) member->problems.values[PGRAFT_CODE_HTTP_PORT];
 
+	if (word == NULL)
+		return;
+	pgraft_json_next(text);
 	appendStringInfoChar(text, '{');
 	pgraft_json_string(text, "name", pgraft_http_name_of(view, member->id));
 	pgraft_json_string(text, "role",
 					   !leads ? roles[pgraft_http_sync_of(view, member->id)] :
 					   view->document.relay != 0 ? "standby_leader" : "leader");
-	pgraft_json_string(text, "state", state);
+	pgraft_json_string(text, "state", word);
 	pgraft_json_string(text, "api_url",
 					   psprintf("%s://%s:%d/patroni", pgraft_http_ssl ? "https" : "http",
 								member->host, http_port != 0 ? http_port : pgraft_http_port));
@@ -94,7 +93,7 @@ append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember 
 	pgraft_json_number(text, "port", member->port);
 	if (member->id == (uint32) pgraft_node_id)
 		pgraft_json_number(text, "timeline", view->timeline);
-	else if (epoch != NULL && (leads || strcmp(state, "streaming") == 0))
+	else if (epoch != NULL && (leads || pgraft_display_streams(state)))
 		pgraft_json_number(text, "timeline", epoch->timeline);
 	if (member->id == (uint32) pgraft_node_id)
 		pgraft_json_true(text, "pending_restart", view->pending_restart);
@@ -108,25 +107,6 @@ append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember 
 		append_position(text, "replay_lsn", "replay_lag", position.replayed, position.end);
 	}
 	appendStringInfoChar(text, '}');
-}
-
-/* The cluster hears a moment later that somebody follows than the primary sees it. */
-static const char *
-state_of(const PgraftHttpView *view, const PgraftHaMember *member, bool leads,
-		 const PgraftHttpPosition *position)
-{
-	bool		is_self = member->id == (uint32) pgraft_node_id;
-
-	if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE)
-		return pgraft_http_state_name(PGRAFT_HTTP_START_FAILED);
-	if (is_self && view->state != PGRAFT_HTTP_RUNNING)
-		return pgraft_http_state_name(view->state);
-	if (!leads && (is_self ? view->streams :
-				   (view->has_leader && member->state == PGRAFT_HA_MEMBER_STREAMING) ||
-				   position->received != InvalidXLogRecPtr))
-		return "streaming";
-	return is_self && view->from_archive ? "in archive recovery" :
-		pgraft_http_state_name(PGRAFT_HTTP_RUNNING);
 }
 
 PgraftHttpPosition

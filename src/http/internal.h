@@ -27,6 +27,7 @@
 #define PGRAFT_HTTP_INTERNAL_H
 
 #include "lib/stringinfo.h"
+#include "pgraft/display_facts.h"
 #include "pgraft/ha.h"
 #include "pgraft/health.h"
 #include "pgraft/http.h"
@@ -94,6 +95,9 @@ typedef struct PgraftHttpView
 
 /* Reads the current state from shared memory.  The result is static, and valid until the next call. */
 extern PgraftHttpView *pgraft_http_read_view(void);
+
+/* Returns the state that is shown for a member. */
+extern PgraftDisplayState pgraft_http_display_state(const PgraftHttpView *view, uint32 member);
 
 /* Returns whether a member is an asynchronous, quorum or synchronous standby. */
 extern PgraftHttpSync pgraft_http_sync_of(const PgraftHttpView *view, uint32 member);
@@ -186,9 +190,6 @@ extern void pgraft_json_time_value(StringInfo text, int64 unix_us, char separato
 /* ---- node.c ---- */
 /* Whose API this is; tools look for it. */
 #define PGRAFT_HTTP_PATRONI_VERSION "4.1.4"
-
-/* Returns Patroni's name for the state of a server. */
-extern const char *pgraft_http_state_name(PgraftHttpState state);
 
 /* Appends the JSON object of /patroni. */
 extern void pgraft_http_append_node(StringInfo text, const PgraftHttpView *view);

@@ -29,14 +29,16 @@
 
 #include "internal.h"
 
+static const char *state_name(PgraftHttpState state);
 static void append_xlog(StringInfo text, const PgraftHttpView *view);
 static void append_replication(StringInfo text, const PgraftHttpView *view);
 static void append_sender(StringInfo text, const PgraftHttpView *view, const PgraftWalsender *sender);
 static void append_client(StringInfo text, pid_t pid);
 static uint32 member_of_sender(pid_t pid);
 
-const char *
-pgraft_http_state_name(PgraftHttpState state)
+/* Returns Patroni's name for the state of this server's processes. */
+static const char *
+state_name(PgraftHttpState state)
 {
 	return state == PGRAFT_HTTP_STARTING ? "starting" :
 		state == PGRAFT_HTTP_START_FAILED ? "start failed" : "running";
@@ -50,7 +52,7 @@ pgraft_http_append_node(StringInfo text, const PgraftHttpView *view)
 	int64		seen = pgraft_http_last_confirmed(view);
 
 	appendStringInfoChar(text, '{');
-	pgraft_json_string(text, "state", pgraft_http_state_name(view->state));
+	pgraft_json_string(text, "state", state_name(view->state));
 	pgraft_json_time(text, "postmaster_start_time", pgraft_http_unix_us(PgStartTime), ' ');
 	pgraft_json_string(text, "role", roles[view->role]);
 	pgraft_json_name(text, "server_version");

@@ -30,7 +30,6 @@ static void append_member(StringInfo text, const PgraftHttpView *view, const Pgr
 						  const PgraftMemberStatus *member);
 static const char *role_of(const PgraftHttpView *view, const PgraftMemberStatus *member,
 						   const PgraftHaMember *data);
-static const char *state_of(const PgraftHttpView *view, const PgraftHaMember *data, bool answers);
 static PgraftSeverity severity_of(const PgraftHealth *health, uint32 member);
 static const char *lag_of(const PgraftHttpView *view, uint32 member);
 static void append_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity);
@@ -139,7 +138,7 @@ append_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *h
 	append_cell(text, "Role", tags != NULL ? psprintf("%s (%s)", role, tags) : role);
 	appendStringInfo(text, "<td role=\"cell\" data-name=\"State\" class=\"%s\">%s</td>",
 					 classes[severity_of(health, id)],
-					 state_of(view, data, pgraft_member_answers(&view->status, member)));
+					 pgraft_display_word(pgraft_http_display_state(view, id), data, PGRAFT_IN_PAGE));
 	if (view->manages)
 		append_cell(text, "Replay lag",
 					data == NULL || id == view->document.primary || !view->has_leader ? "" : lag_of(view, id));
@@ -163,24 +162,6 @@ role_of(const PgraftHttpView *view, const PgraftMemberStatus *member, const Pgra
 	if (document->phase == PGRAFT_HA_ASSIGNED)
 		return "is being promoted";
 	return view->confirmed && pgraft_http_answers(view, data->id) ? "primary" : "was the primary";
-}
-
-static const char *
-state_of(const PgraftHttpView *view, const PgraftHaMember *data, bool answers)
-{
-	if (!answers)
-		return "does not answer";
-	if (data == NULL)
-		return "answers";
-	if (data->id == view->document.primary)
-		return view->has_leader ? "accepts writes" : "does not accept writes";
-	if (data->is_kept)
-		return "is kept on the old version";
-	if (data->state == PGRAFT_HA_MEMBER_REWIND || data->state == PGRAFT_HA_MEMBER_RECLONE)
-		return "cannot stream from the primary";
-	if (data->state != PGRAFT_HA_MEMBER_STREAMING || !view->has_leader)
-		return "is not streaming";
-	return data->upstream != 0 ? "streams from the relay of its site" : "streams from the primary";
 }
 
 /* Returns the severity of the worst finding about a member. */

@@ -44,6 +44,7 @@ pgraft_http_read_view(void)
 	static PgraftHttpView view;
 	static raft_time began = 0;
 	static uint32 document_version = 0;
+	PgraftOwnFacts own;
 
 	if (began == 0)
 		began = pgraft_monotonic_ms();
@@ -67,10 +68,11 @@ pgraft_http_read_view(void)
 	}
 	view.pending_restart = pending_restart;
 	view.recovers = RecoveryInProgress();
-	view.state = view.recovers && !HotStandbyActive() ? PGRAFT_HTTP_STARTING :
-		view.local.role == PGRAFT_HA_ROLE_REWIND || view.local.role == PGRAFT_HA_ROLE_FAILED ||
-		view.status.replaced ?
-		PGRAFT_HTTP_START_FAILED : PGRAFT_HTTP_RUNNING;
+	own = pgraft_observe_own_facts(&view.status, &view.local);
+	view.state = own.is_starting ? PGRAFT_HTTP_STARTING :
+		own.has_failed ? PGRAFT_HTTP_START_FAILED : PGRAFT_HTTP_RUNNING;
+	view.streams = !own.lacks_stream;
+	view.from_archive = own.reads_archive;
 	view.role = find_role(&view);
 	view.has_leader = knows_leader(&view);
 	if (view.recovers)
@@ -148,16 +150,10 @@ view_standby(PgraftHttpView *view)
 	view->replayed_time = GetLatestXTime();
 	view->paused = GetRecoveryPauseState() != RECOVERY_NOT_PAUSED;
 	SpinLockAcquire(&WalRcv->mutex);
-	view->streams = WalRcv->walRcvState == WALRCV_STREAMING && WalRcv->ready_to_display;
 	view->received = WalRcv->flushedUpto;
 	end = WalRcv->latestWalEnd;
 	SpinLockRelease(&WalRcv->mutex);
 	view->received = Max(view->received, view->replayed);
-
-	/* a receiver that is not to follow anybody waits before it connects */
-	if (view->manages && pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == 0)
-		view->streams = false;
-	view->from_archive = !view->streams && pgraft_ha_archive_is_open();
 
 	/*
 	 * while there is no primary, nobody writes more.  One that is cut off has
@@ -184,6 +180,14 @@ view_standby(PgraftHttpView *view)
  * Members
  * ----------------------------------------------------------------
  */
+
+PgraftDisplayState
+pgraft_http_display_state(const PgraftHttpView *view, uint32 member)
+{
+	PgraftClusterSnapshot snapshot = {&view->status, &view->members, &view->document, &view->local};
+
+	return pgraft_observe_display_state(&snapshot, member);
+}
 
 PgraftHttpSync
 pgraft_http_sync_of(const PgraftHttpView *view, uint32 member)

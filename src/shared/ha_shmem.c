@@ -147,6 +147,7 @@ init_policy(void)
 	pg_atomic_init_u32(&pgraft_ha_shared->fault, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->unreached, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->requests_keepalive, 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->silent_standbys, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->standbys_late, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->acknowledged, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->acknowledged_locally, 0);

@@ -79,6 +79,7 @@
 
 #include "pgraft/clones.h"
 #include "pgraft/compat.h"
+#include "pgraft/display_facts.h"
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
@@ -104,6 +105,7 @@ static bool works_for_copy(void);
 static bool is_stopped(int pid);
 
 static char *member_state = NULL;
+static char *display_states = NULL;
 static char *member_tags = NULL;
 static char *member_clones = NULL;
 static char *pending_restarts = NULL;
@@ -119,6 +121,13 @@ pgraft_ha_define_member_state(void)
 							   "",
 							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
 							   NULL, NULL, show_member_state);
+	DefineCustomStringVariable("pgraft.display_states",
+							   "Shows the state of each member, in the words of the view and of pgraftctl.",
+							   NULL,
+							   &display_states,
+							   "",
+							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							   NULL, NULL, pgraft_show_display_states);
 	DefineCustomStringVariable("pgraft.member_tags",
 							   "Shows the role flags and the site of each member.",
 							   NULL,

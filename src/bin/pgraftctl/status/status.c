@@ -21,6 +21,7 @@
 
 #include "cli/cli.h"
 #include "cluster/cluster.h"
+#include "status/legacy_members.h"
 #include "status/status.h"
 
 #define LOAD_MS 3000
@@ -176,28 +177,22 @@ const CtlCommand ctl_cmd_members = {
 	", CASE WHEN m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ','))" \
 	" THEN '*' END AS \"Pending restart\""
 
-/* A standby is copied while its old server may still run.  Older libraries lack the setting. */
-#define IS_CLONED "current_setting('pgraft.member_clones', true)::json ->> m.node_id::text IS NOT NULL"
-
-/* A standby that "upgrade --keep" has named cannot stream, but needs no repair. */
-#define IS_KEPT \
-	"m.state = 'reclone' AND 'old_version' = ANY (string_to_array(" MEMBER_TAGS ", ','))"
-
 /*
- * A standby's recorded state is not current while the primary does not answer.  The view cannot call
- * it "unknown": programs such as the image's preStop hook take that to mean that there is no majority.
+ * The rows of pgraft_ha_members(), with the server's words for each state.  An older library has none.
+ * The server chooses the branch, because a repeated query can reach another member.
  */
-#define IS_STALE \
-	"m.state = 'streaming' AND bool_or(m.role = 'primary' AND m.state = 'unreachable') OVER ()"
+#define DISPLAY_STATES "current_setting('pgraft.display_states', true)"
+#define MEMBERS \
+	"(SELECT m.*, words ->> 'status' AS status_state, words ->> 'list' AS list_state, words ->> 'list_role' AS list_role" \
+	" FROM pgraft_ha_members() m JOIN json_each(" DISPLAY_STATES "::json) d (id, words) ON d.id = m.node_id::text" \
+	" UNION ALL " CTL_LEGACY_MEMBERS " WHERE " DISPLAY_STATES " IS NULL)"
 
 #define MEMBERS_WITH_LAG(lag) \
 	"SELECT m.node_id AS \"Member\", m.name AS \"Name\", m.host || ':' || m.port::text AS \"Host\"," \
-	" m.role AS \"Role\", CASE WHEN " IS_CLONED " THEN 'cloning' WHEN c.health = 'unreachable' THEN c.health" \
-	" WHEN " IS_KEPT " THEN 'old version' WHEN " IS_STALE " THEN 'unknown'" \
-	" WHEN m.state = 'lagging' THEN 'not streaming' ELSE m.state END AS \"State\"," \
+	" m.role AS \"Role\", m.status_state AS \"State\"," \
 	TIMELINE " CASE WHEN m.role = 'primary' THEN NULL ELSE " lag " END AS \"Lag (bytes)\"," \
 	" m.synchronous AS \"Sync\"," SINCE("c.health", "c.last_contact") PENDING_RESTART TAGS \
-	" FROM pg_stat_pgraft_ha h, pgraft_ha_members() m" \
+	" FROM pg_stat_pgraft_ha h, " MEMBERS " m" \
 	" LEFT JOIN pg_stat_pgraft_members c ON c.node_id = m.node_id ORDER BY m.node_id"
 
 /*
@@ -226,18 +221,15 @@ const CtlCommand ctl_cmd_members = {
 #define LISTED(cluster, member, lag, order) \
 	"SELECT " cluster member " AS \"Member\"," \
 	" m.host || CASE WHEN m.port <> 5432 OR count(*) OVER (PARTITION BY m.host) > 1 THEN ':' || m.port ELSE '' END AS \"Host\"," \
-	" CASE WHEN m.state IN ('steady', 'draining') THEN 'Leader' WHEN m.state = 'following' THEN 'Standby Leader'" \
+	" CASE WHEN m.list_role IS NOT NULL THEN m.list_role" \
 	" WHEN m.role = 'primary' OR NOT m.synchronous THEN 'Replica'" \
 	" WHEN h.sync_standbys >= cardinality(h.sync_members) - 1 THEN 'Sync Standby' ELSE 'Quorum Standby' END AS \"Role\"," \
-	" CASE WHEN " IS_CLONED " THEN 'creating replica' WHEN " IS_STALE " THEN 'unknown'" \
-	" WHEN m.state IN ('steady', 'draining', 'lagging') THEN 'running' WHEN m.state = 'assigned' THEN 'starting'" \
-	" WHEN m.state = 'following' THEN 'streaming' WHEN " IS_KEPT " THEN 'running'" \
-	" WHEN m.state IN ('rewind', 'reclone') THEN 'start failed' ELSE m.state END AS \"State\"," TIMELINE \
+	" m.list_state AS \"State\"," TIMELINE \
 	" CASE WHEN m.role = 'standby' THEN coalesce(m.receive_lsn::text, 'unknown') END AS \"Receive LSN\"," \
 	lag("m.lag_bytes", "Receive Lag") "," \
 	" CASE WHEN m.role = 'standby' THEN coalesce(m.replay_lsn::text, 'unknown') END AS \"Replay LSN\"," \
 	lag("m.replay_lag_bytes", "Replay Lag") PENDING_RESTART TAGS \
-	" FROM pg_stat_pgraft_ha h, pgraft_ha_members() m ORDER BY " order
+	" FROM pg_stat_pgraft_ha h, " MEMBERS " m ORDER BY " order
 
 #define CLUSTER "current_setting('pgraft.cluster_id') AS \"Cluster\","
 #define LIST_ROWS LISTED(CLUSTER, " m.name", LAG_NUMBER, "m.name")
