@@ -53,6 +53,30 @@ sub main
 	exit($passed ? 0 : 1);
 }
 
+# Stages a release in the area's directory "release", and returns its commit.  See bench/release for the variables.
+sub stage_release
+{
+	my ($area) = @_;
+	my $version = $ENV{RELEASE} ? quotemeta($ENV{RELEASE}) : '\S+';
+	my ($commit) = reverse map { /^([0-9a-f]{40})\s+$version\s/ } lines("$PgraftArea::source/test/releases/list");
+
+	die "test/releases/list has no release \"$ENV{RELEASE}\"\n" if !$commit;
+	$area->stage(name => 'release', $ENV{PGRAFT_OLDER} ? (destdir => "$ENV{PGRAFT_OLDER}/" . substr($commit, 0, 7)) : (source => unpack_release($commit)));
+	print "the release is $commit\n\n";
+	return $commit;
+}
+
+# Returns a directory with the sources of that commit.
+sub unpack_release
+{
+	my ($commit) = @_;
+	my $tree = "$PgraftArea::source/$build/release-$commit";
+
+	PgraftArea::run('sh', '-ec', 'mkdir -p "$1"; git -C "$2" archive "$3" | tar -x -C "$1"', 'sh', $tree, $PgraftArea::source, $commit)
+	  if !-e "$tree/Makefile";
+	return $tree;
+}
+
 sub program
 {
 	my ($area, $name) = @_;

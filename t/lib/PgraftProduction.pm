@@ -22,7 +22,8 @@ use constant ROLE => "CREATE ROLE shop LOGIN PASSWORD '" . PASSWORD . "'";
 my @setups;
 
 # Returns a running setup.  The options are those of PgraftCluster, with area and network, and also proxy_options,
-# more words for each proxy, and advert_interval, as in a cluster file.
+# more words for each proxy, advert_interval, as in a cluster file, and templates, instead of deploy/apply.
+# The option numbers also shifts the virtual IP.
 # {cluster} is the PgraftCluster, and {login} has the parameters for libpq.
 sub new
 {
@@ -35,6 +36,8 @@ sub new
 	push @setups, $self;
 	$self->{mode} = $ENV{POOL_MODE} // ($page =~ /^proxy\.pool_mode = '?(\w+)/m)[0] // 'transaction';
 	$self->{login} = { $string =~ /(\w+)=(\S+)/g, password => PASSWORD, sslrootcert => "$cluster->{directory}/front/ca.crt" };
+	$self->{login}{host} =~ s/(\d+)$/$cluster->number($1)/e;
+	$self->{templates} = $options{templates} // $cluster->source('deploy/apply');
 	$self->{proxy_options} = join(' ', '', '--pool-mode', $self->{mode}, @{ $options{proxy_options} // [] });
 	$cluster->form;
 	$self->ctl('hba', 'add', 'hostssl all shop,pgraft_proxy 10.77.0.0/24 scram-sha-256');
@@ -67,7 +70,7 @@ sub template
 {
 	my ($self, $name, %values) = @_;
 
-	return slurp($self->{cluster}->source("deploy/apply/$name")) =~ s{\{(\w+)\}}{$values{$1} // croak "$name needs a value for $1"}ger;
+	return slurp("$self->{templates}/$name") =~ s{\{(\w+)\}}{$values{$1} // croak "$name needs a value for $1"}ger;
 }
 
 # Writes the proxies' secrets and keepalived's configuration.
@@ -77,7 +80,7 @@ sub write_files
 	my $cluster = $self->{cluster};
 	my $directory = $cluster->{directory};
 	my $keepalived = $self->template('keepalived.conf',
-		advert_interval => $advert_interval, interface => 'eth0', router_id => 100, virtual_ip => "$self->{login}{host}/24");
+		advert_interval => $advert_interval, interface => 'eth0', router_id => $cluster->number(100), virtual_ip => "$self->{login}{host}/24");
 
 	$cluster->run("$cluster->{bindir}/pgraftctl", 'tls', "$directory/front", "front=$self->{login}{host}");
 	append("$directory/password", PgraftProxy::PASSWORD);
