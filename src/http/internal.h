@@ -99,6 +99,9 @@ extern PgraftHttpView *pgraft_http_read_view(void);
 /* Returns the state that is shown for a member. */
 extern PgraftDisplayState pgraft_http_display_state(const PgraftHttpView *view, uint32 member);
 
+/* Returns whether this server is shown as streaming.  Health checks route by view->streams instead. */
+extern bool pgraft_http_shows_streaming(const PgraftHttpView *view);
+
 /* Returns whether a member is an asynchronous, quorum or synchronous standby. */
 extern PgraftHttpSync pgraft_http_sync_of(const PgraftHttpView *view, uint32 member);
 

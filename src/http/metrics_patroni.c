@@ -94,7 +94,8 @@ append_wal(StringInfo text, const PgraftHttpView *view)
 						  view->replayed_time != 0 ? pgraft_http_unix_us(view->replayed_time) : 0);
 	pgraft_metric_gauge(text, "patroni_xlog_paused", "Whether replay is paused.", view->paused);
 	pgraft_metric_gauge(text, "patroni_postgres_streaming",
-						"Whether this standby streams from the primary.", view->streams);
+						"Whether this standby streams from the primary.",
+						pgraft_http_shows_streaming(view));
 	pgraft_metric_gauge(text, "patroni_postgres_in_archive_recovery",
 						"Whether this standby reads the archive because it is not streaming.",
 						view->from_archive);

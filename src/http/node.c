@@ -60,7 +60,7 @@ pgraft_http_append_node(StringInfo text, const PgraftHttpView *view)
 	append_xlog(text, view);
 	if (view->timeline != 0)
 		pgraft_json_number(text, "timeline", view->timeline);
-	if (view->streams || view->from_archive)
+	if (pgraft_http_shows_streaming(view) || view->from_archive)
 		pgraft_json_string(text, "replication_state",
 						   view->streams ? "streaming" : "in archive recovery");
 	pgraft_json_true(text, "sync_standby",

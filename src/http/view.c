@@ -189,6 +189,17 @@ pgraft_http_display_state(const PgraftHttpView *view, uint32 member)
 	return pgraft_observe_display_state(&snapshot, member);
 }
 
+bool
+pgraft_http_shows_streaming(const PgraftHttpView *view)
+{
+	PgraftDisplayState state;
+
+	if (!view->streams || !view->manages)
+		return view->streams;
+	state = pgraft_http_display_state(view, (uint32) pgraft_node_id);
+	return pgraft_display_streams(state) || state == PGRAFT_DISPLAY_FOLLOWING;
+}
+
 PgraftHttpSync
 pgraft_http_sync_of(const PgraftHttpView *view, uint32 member)
 {

@@ -34,6 +34,8 @@ $cluster->wait_stable(primary => 1);
 $cluster->query(1, 'SELECT pgraft_pause()');
 $cluster->freeze_all(1);
 shows([ 2, 3 ], 2, 'streaming | unknown | unknown | running | is not streaming', 'the standby of a frozen primary');
+is($cluster->json_of(2, '/patroni')->{replication_state}, undef, '/patroni does not call the standby of a frozen primary streaming');
+is($cluster->metric(2, 'patroni_postgres_streaming'), 0, 'the metric does not call that standby streaming');
 shows([2], 1, 'unreachable | unreachable | unreachable | - | does not answer', 'a frozen primary');
 $cluster->freeze_all(3);
 shows([2], 2, 'unknown | unknown | unknown | running | is not streaming', 'a standby without a majority');
