@@ -41,11 +41,19 @@ typedef enum PgraftRepositoryUse
 	PGRAFT_N_USES
 } PgraftRepositoryUse;
 
+/* Whether a restored cluster replaces the owner. */
+typedef enum PgraftSuccession
+{
+	PGRAFT_NO_SUCCESSOR,
+	PGRAFT_POSSIBLE_SUCCESSOR,
+	PGRAFT_SUCCESSOR
+} PgraftSuccession;
+
 typedef enum PgraftRepositoryAction
 {
 	PGRAFT_REPOSITORY_LEAVE,
 	PGRAFT_REPOSITORY_CLAIM,	/* as the only owner; create it if absent */
-	PGRAFT_REPOSITORY_PRESUME,	/* add us to its presumed owners */
+	PGRAFT_REPOSITORY_PRESUME,	/* add us to its owners */
 	PGRAFT_REPOSITORY_KEEP		/* it is ours already */
 } PgraftRepositoryAction;
 
@@ -63,12 +71,9 @@ typedef enum PgraftRepositoryState
 /* The words for these states in the members' reports. */
 extern const char *const pgraft_repository_states[PGRAFT_N_REPOSITORY_STATES];
 
-/*
- * Decides what the setup does on the primary.  is_successor says that the cluster has the owner's name,
- * addresses and database.
- */
+/* Decides what the setup does on the primary. */
 extern PgraftRepositoryAction pgraft_repository_action(PgraftStanzaKind kind, PgraftRepositoryUse use,
-													   bool is_successor);
+													   PgraftSuccession succession);
 
 /* Returns the state that a member reports. */
 extern PgraftRepositoryState pgraft_repository_state(PgraftStanzaKind kind, PgraftRepositoryUse use);

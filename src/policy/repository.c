@@ -21,13 +21,13 @@ const char *const pgraft_repository_states[PGRAFT_N_REPOSITORY_STATES] = {
 /*-
  * A row for each PgraftStanzaKind, and a column for each PgraftRepositoryUse: new, moved, legacy, owner.
  *
- * '-' leaves the repository alone, 'C' claims it, 'S' claims it for a successor, 'P' presumes, and 'K' keeps.
+ * '-' leaves the repository alone, 'C' claims it, 'S' depends on the succession, 'P' presumes, and 'K' keeps.
  */
 static const char actions[PGRAFT_N_STANZA_KINDS][PGRAFT_N_USES + 1] = {
 	"----",						/* UNAVAILABLE */
 	"CC--",						/* ABSENT */
 	"CCP-",						/* UNUSED */
-	"--P-",						/* UNCLAIMED */
+	"PPP-",						/* UNCLAIMED */
 	"----",						/* UNRELATED */
 	"KKKK",						/* OURS */
 	"----",						/* SHARED */
@@ -36,13 +36,13 @@ static const char actions[PGRAFT_N_STANZA_KINDS][PGRAFT_N_USES + 1] = {
 };
 
 PgraftRepositoryAction
-pgraft_repository_action(PgraftStanzaKind kind, PgraftRepositoryUse use, bool is_successor)
+pgraft_repository_action(PgraftStanzaKind kind, PgraftRepositoryUse use, PgraftSuccession succession)
 {
 	char		action = actions[kind][use];
 
-	if (action == 'C' || (action == 'S' && is_successor))
+	if (action == 'C' || (action == 'S' && succession == PGRAFT_SUCCESSOR))
 		return PGRAFT_REPOSITORY_CLAIM;
-	if (action == 'P')
+	if (action == 'P' || (action == 'S' && succession == PGRAFT_POSSIBLE_SUCCESSOR))
 		return PGRAFT_REPOSITORY_PRESUME;
 	return action == 'K' ? PGRAFT_REPOSITORY_KEEP : PGRAFT_REPOSITORY_LEAVE;
 }

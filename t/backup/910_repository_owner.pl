@@ -17,7 +17,7 @@ my ($major) = `pg_config --version` =~ /(\d+)/;
 plan skip_all => "pgBackRest $release knows no PostgreSQL after 15" if $major > 15 && $release < 2.46;
 
 set_up('repository');
-$cluster->expect_failovers(operator => 'any');
+$cluster->expect_failovers(crash => 1, operator => 'any');
 my ($primary, $standby, $copy) = (1, 2, 3);
 my $mount = "$directory/mount";
 my $owner_file = "$directory/shared/backup/main/pgraft.owner";
@@ -43,7 +43,7 @@ append_to_file("$data{$primary}/postgresql.conf",
 system_or_bail('cp', '-a', $data{$primary}, $data{$copy});
 succeeds([ 'init', member_options($primary) ], qr/Member 1/, 'init');
 succeeds([ 'join', member_options($standby), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ], qr/Member 2/, 'join');
-succeeds([ 'init', member_options($copy), '--address', '127.0.0.3' ], qr/Member 3/, 'init of the copy');
+succeeds([ 'init', member_options($copy) ], qr/Member 3/, 'init of the copy');
 
 like(repository($standby, 'setup'), qr/^1 .*not the primary/, 'a standby creates no stanza');
 like(repository($primary, 'setup'), qr/^0 /, 'the setup creates the stanza');
@@ -99,7 +99,7 @@ subtest 'two clusters have used a repository without an owner' => sub {
 };
 
 succeeds([ 'stop', '-D', $data{$_} ], qr/stopped/, "stop of member $_") for $copy, $standby, $primary;
-succeeds([ 'recover', '--yes', '-D', $data{$primary} ], qr/primary/, 'recover');
+succeeds([ 'recover', '--yes', '-D', $data{$primary} ], qr/Done/, 'recover');
 is(finding($primary), 'ok', 'the recovered cluster owns the repository');
 done_testing();
 

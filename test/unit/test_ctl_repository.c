@@ -29,7 +29,7 @@
 #define OWNER(name, addresses, owners, presumed) \
 	"id = 'i'\ncluster = " name "\naddresses = '" addresses "'\nowners = '" owners "'\npresumed = " presumed "\n"
 
-static const CtlRepositoryUser shop = {"shop", "aa", "h1,h2", "77", 17, PGRAFT_USE_NEW, "/b", "i"};
+static const CtlRepositoryUser shop = {"shop", "aa", "h1,h2", "77", 17, PGRAFT_USE_NEW, "/b", "i", "o", false};
 
 static void
 test_info(void)
@@ -84,6 +84,8 @@ test_setup(void)
 		{"another name", IN_USE, OWNER("test", "h1,h2", "bb", "off"), "foreign foreign foreign foreign"},
 		{"another address", IN_USE, OWNER("shop", "h1,h22", "bb", "off"), "foreign foreign foreign foreign"},
 		{"another database", OLDER, OWNER("shop", "h1,h2", "bb", "off"), "foreign foreign foreign foreign"},
+		{"other addresses and our secrets", IN_USE, OWNER("shop", "h9", "bb", "off") "origin = o\n", "unclaimed foreign foreign foreign"},
+		{"owners of unknown names", IN_USE, "owners = 'unknown,bb'\npresumed = on\n", "unclaimed foreign unclaimed foreign"},
 		{"a damaged owner file", IN_USE, "own", "foreign foreign foreign foreign"}
 	};
 
@@ -97,6 +99,25 @@ test_setup(void)
 	}
 }
 
+static void
+test_succession(void)
+{
+	CtlStanza	stanza = ctl_parse_stanza(IN_USE);
+	CtlRepositoryUser user = shop;
+
+	stanza.owner = OWNER("shop", "h1,h2,h3", "bb", "off");
+	user.sees_owner = true;
+	ok(!ctl_plan_stanza(&stanza, &user, false).writes_owner, "an owner that answers has no successor");
+	user = shop;
+	user.origin = "";
+	ok(!ctl_plan_stanza(&stanza, &user, false).writes_owner, "a cluster without bundles is no successor");
+	user = shop;
+	user.use = PGRAFT_USE_OWNER;
+	ctl_locate_repository(&user, "", false);
+	ctl_locate_repository(&user, "/b", false);
+	ok(!ctl_plan_stanza(&stanza, &user, false).writes_owner, "turning backups off and on makes no successor");
+}
+
 int
 main(int argc, char **argv)
 {
@@ -104,5 +125,6 @@ main(int argc, char **argv)
 	pg_logging_init(argv[0]);
 	test_info();
 	test_setup();
+	test_succession();
 	return tap_done();
 }

@@ -24,7 +24,6 @@ extern const CtlCommand ctl_cmd_apply;
 
 /* Keys in the store */
 #define CTL_APPLY_LOCK_KEY "pgraft/apply/lock"
-#define CTL_MANIFEST_KEY "pgraft/apply/manifest"
 #define CTL_RESTORED_KEY "pgraft/apply/restored"	/* the last backup's time
 													 * then */
 #define CTL_OWNED_ROLE_KEY "pgraft/apply/role"

@@ -77,7 +77,7 @@ ctl_check_repository(const CtlApply *apply)
 	if (!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS) || !ctl_exists("/usr/bin", "pgbackrest"))
 		return true;
 	facts->changes_repository = facts->database == CTL_DATABASE_MEMBER &&
-		strcmp(ctl_repository_location(NULL), ctl_repository_location(planned_config(apply))) != 0;
+		strcmp(ctl_repository_location(CTL_BACKUP_CONFIGURATION), ctl_repository_location(planned_config(apply))) != 0;
 	stanza = read_stanza(apply);
 	if (stanza.warning != NULL)
 		stanza.error = stanza.warning;
@@ -134,7 +134,7 @@ bool
 ctl_lock_out_old_members(const CtlApply *apply)
 {
 	const CtlSpec *spec = apply->bundle.spec;
-	CtlRepositoryUser successor = {.name = ctl_spec_get(spec, "cluster"), .addresses = ctl_data_addresses(spec)};
+	CtlRepositoryUser successor = {.name = ctl_spec_get(spec, "cluster"), .addresses = ctl_data_addresses(spec), .origin = ""};
 
 	return ctl_write_owner_file(planned_config(apply), ctl_format_owner(&successor, "", "", false));
 }
@@ -153,7 +153,12 @@ ctl_prepare_backups(const CtlApply *apply, PGconn *primary)
 			ctl_record_repository(primary, &user);
 	}
 	else if (!is_dry_run && user.location[0] != '\0')
-		(void) ctl_ask(primary, "SELECT pgraft_kv_delete_prefix($1)", PGRAFT_REPOSITORY_KEY);
+	{
+		/* the record stays, or the cluster would count as new again */
+		ctl_locate_repository(&user, "", false);
+		(void) ctl_ask(primary, "SELECT pgraft_kv_delete_prefix($1)", PGRAFT_REPOSITORY_REPORT_PREFIX);
+		ctl_record_repository(primary, &user);
+	}
 	apply_monitoring(apply, primary);
 	if (is_wanted && ctl_is_local(apply, primary))
 	{
@@ -161,6 +166,7 @@ ctl_prepare_backups(const CtlApply *apply, PGconn *primary)
 		CtlStanzaPlan plan;
 
 		user.addresses = ctl_data_addresses(apply->bundle.spec);
+		user.sees_owner = user.use == PGRAFT_USE_NEW && ctl_owner_answers(&stanza, &user, CppAsString2(CTL_POSTGRES_PORT));
 		plan = ctl_plan_stanza(&stanza, &user, false);
 
 		/* a failure here stops nothing else; the last step finds its effect */
@@ -232,10 +238,11 @@ inspect_backups(const CtlApply *apply)
 	if (state == PGRAFT_REPOSITORY_OK || (apply->options->check && apply->facts->prepares_repository) ||
 		(!ctl_is_local(apply, primary) && ctl_plan_stanza(&check.stanza, &check.user, false).creates))
 		return inspect_first_backup(apply, primary, &check);
-	is_tolerated = state == PGRAFT_REPOSITORY_UNCLAIMED || (state == PGRAFT_REPOSITORY_MISSING && !ctl_is_local(apply, primary));
+	is_tolerated = (state == PGRAFT_REPOSITORY_UNCLAIMED && ctl_stanza_is_current(&check.stanza, &check.user)) ||
+		(state == PGRAFT_REPOSITORY_MISSING && !ctl_is_local(apply, primary));
 	ctl_explain_repository(is_tolerated ? PG_LOG_WARNING : PG_LOG_ERROR, state, &check.stanza);
 	apply->facts->needs_backup = false;
-	return ctl_report_item(CTL_ITEM_PENDING, REPOSITORY_ITEM, "everything else is up to date") && is_tolerated;
+	return ctl_report_item(CTL_ITEM_PENDING, REPOSITORY_ITEM, pgraft_repository_states[state]) && is_tolerated;
 }
 
 /* Reports the first backup of the present database, or records in the facts that this machine must take it. */

@@ -23,7 +23,7 @@ static void run_claim(PGconn *connection, const CtlOptions *options);
 static void run_setup(PGconn *connection, const CtlOptions *options);
 static int	run_verify(CtlOptions *options);
 static PgraftRepositoryState check_member(PGconn *connection, enum pg_log_level level_of_doubt);
-static CtlRepositoryUser describe_primary(PGconn *connection);
+static CtlRepositoryUser describe_primary(PGconn *connection, CtlStanza *stanza);
 static char *local_directory(PGconn *connection);
 static char *ask(PGconn *connection, const char *sql);
 
@@ -33,7 +33,7 @@ static bool is_in_use = false;
 
 static const CtlOption in_use_option = {
 	.name = "in-use",
-	.text = "the cluster already archives there, so do not replace a missing stanza",
+	.text = "the cluster has archived before, so a stanza without an owner is its own",
 	.kind = CTL_VALUE_FLAG, .variable = &is_in_use
 };
 
@@ -103,10 +103,10 @@ run_check(PGconn *connection, const CtlOptions *options)
 static void
 run_claim(PGconn *connection, const CtlOptions *options)
 {
-	CtlRepositoryUser user = describe_primary(connection);
-	CtlStanza	stanza = ctl_read_stanza(NULL);
+	CtlStanza	stanza;
+	CtlRepositoryUser user = describe_primary(connection, &stanza);
 	CtlStanzaPlan plan = ctl_plan_stanza(&stanza, &user, true);
-	const char *found = "The repository has no recorded owner.";
+	const char *found = "The repository has no known owner.";
 
 	if (!ctl_stanza_is_available(&stanza))
 	{
@@ -116,9 +116,12 @@ run_claim(PGconn *connection, const CtlOptions *options)
 	ctl_exit_unless(!stanza.exists || ctl_check_stanza_fits(&stanza, &user));
 	if (!stanza.exists)
 		found = "The repository is empty, which can also mean that it is not mounted.";
-	else if (stanza.owner[0] != '\0')
+	else if (ctl_repository_field(stanza.owner, "cluster")[0] != '\0')
 		found = psprintf("The repository belongs to cluster \"%s\" at %s.", ctl_repository_field(stanza.owner, "cluster"),
 						 ctl_repository_field(stanza.owner, "addresses"));
+	if (plan.upgrades)
+		found = psprintf("%s  Its backups are of a PostgreSQL %d database that may be unrelated, and new ones will expire them.",
+						 found, stanza.version);
 	ctl_exit_unless(ctl_confirm(options, psprintf("%s  Assign it to cluster \"%s\" at %s, and lock all others out?",
 												  found, user.name, user.addresses)));
 	ctl_exit_unless(ctl_set_up_stanza(connection, &user, &plan));
@@ -129,8 +132,8 @@ run_claim(PGconn *connection, const CtlOptions *options)
 static void
 run_setup(PGconn *connection, const CtlOptions *options)
 {
-	CtlRepositoryUser user = describe_primary(connection);
-	CtlStanza	stanza = ctl_read_stanza(NULL);
+	CtlStanza	stanza;
+	CtlRepositoryUser user = describe_primary(connection, &stanza);
 	CtlStanzaPlan plan = ctl_plan_stanza(&stanza, &user, false);
 	PgraftRepositoryState state;
 
@@ -138,7 +141,8 @@ run_setup(PGconn *connection, const CtlOptions *options)
 	ctl_record_repository(connection, &user);
 	ctl_exit_unless(ctl_set_up_stanza(connection, &user, &plan));
 	state = check_member(connection, PG_LOG_WARNING);
-	ctl_exit_unless(state == PGRAFT_REPOSITORY_OK || state == PGRAFT_REPOSITORY_UNCLAIMED);
+	ctl_exit_unless(state == PGRAFT_REPOSITORY_OK ||
+					(state == PGRAFT_REPOSITORY_UNCLAIMED && ctl_stanza_is_current(&stanza, &user)));
 }
 
 static int
@@ -185,16 +189,17 @@ check_member(PGconn *connection, enum pg_log_level level_of_doubt)
 	return state;
 }
 
-/* Describes the cluster, with this machine's repository.  Exits unless the server is the local primary. */
+/* Describes the cluster, and reads its stanza.  Exits unless the server is the local primary. */
 static CtlRepositoryUser
-describe_primary(PGconn *connection)
+describe_primary(PGconn *connection, CtlStanza *stanza)
 {
 	CtlRepositoryUser user = ctl_read_repository_user(connection);
 
 	(void) local_directory(connection);
 	if (ask(connection, "SELECT pgraft_is_primary()")[0] != 't')
 		pg_fatal("this member is not the primary; run the command on the primary's machine");
-	ctl_locate_repository(&user, ctl_repository_location(NULL), is_in_use);
+	*stanza = ctl_read_stanza(NULL);
+	ctl_locate_repository(&user, ctl_repository_location(NULL), is_in_use && (stanza->exists || stanza->error != NULL));
 	return user;
 }
 

@@ -14,6 +14,7 @@
 
 #include "pgraft/takeover.h"
 
+#include "cluster/cluster.h"
 #include "conf/conf.h"
 #include "datadir/datadir.h"
 #include "repository/repository.h"
@@ -38,9 +39,10 @@ ctl_repository_field(const char *text, const char *name)
 char *
 ctl_format_owner(const CtlRepositoryUser *user, const char *id, const char *owners, bool is_presumed)
 {
-	return psprintf("# The cluster that may write here.  \"pgraftctl repository claim\" changes it.\n%s%s%s%s%s",
+	return psprintf("# The cluster that may write here.  \"pgraftctl repository claim\" changes it.\n%s%s%s%s%s%s",
 					ctl_conf_entry("id", id[0] != '\0' ? id : psprintf("%.16s", ctl_random_password())),
-					ctl_conf_entry("cluster", user->name), ctl_conf_entry("addresses", user->addresses),
+					user->name != NULL ? ctl_conf_entry("cluster", user->name) : "",
+					ctl_conf_entry("origin", user->origin), ctl_conf_entry("addresses", user->addresses),
 					ctl_conf_entry("owners", owners), ctl_conf_entry("presumed", is_presumed ? "on" : "off"));
 }
 
@@ -97,14 +99,34 @@ fits(const CtlStanza *stanza, const CtlRepositoryUser *user)
 	return ctl_has_line(stanza->system_ids, user->system_id) || stanza->version < user->version;
 }
 
-bool
-ctl_succeeds_owner(const CtlStanza *stanza, const CtlRepositoryUser *user)
+PgraftSuccession
+ctl_judge_succession(const CtlStanza *stanza, const CtlRepositoryUser *user)
 {
+	const char *name = ctl_conf_get(stanza->owner, "cluster");
+	bool		has_same_addresses = true;
+
+	/* in two Kubernetes clusters, a release has the same name and addresses */
+	if (user->origin[0] == '\0' || !ctl_has_line(stanza->system_ids, user->system_id))
+		return PGRAFT_NO_SUCCESSOR;
+	if (name == NULL && ctl_classify_owner(stanza->owner, user->family) == PGRAFT_STANZA_PRESUMED)
+		return PGRAFT_POSSIBLE_SUCCESSOR;
+	if (name == NULL || strcmp(name, user->name) != 0 || user->sees_owner)
+		return PGRAFT_NO_SUCCESSOR;
 	for (char **address = ctl_split_list(user->addresses); *address != NULL; address++)
-		if (!lists(ctl_repository_field(stanza->owner, "addresses"), *address))
-			return false;
-	return strcmp(ctl_repository_field(stanza->owner, "cluster"), user->name) == 0 &&
-		ctl_has_line(stanza->system_ids, user->system_id);
+		has_same_addresses &= lists(ctl_repository_field(stanza->owner, "addresses"), *address);
+	if (has_same_addresses)
+		return PGRAFT_SUCCESSOR;
+	return strcmp(ctl_repository_field(stanza->owner, "origin"), user->origin) == 0 ?
+		PGRAFT_POSSIBLE_SUCCESSOR : PGRAFT_NO_SUCCESSOR;
+}
+
+bool
+ctl_owner_answers(const CtlStanza *stanza, const CtlRepositoryUser *user, const char *port)
+{
+	for (char **address = ctl_split_list(ctl_repository_field(stanza->owner, "addresses")); *address != NULL; address++)
+		if (!lists(user->addresses, *address) && ctl_ping(ctl_endpoint(*address, port)) != PQPING_NO_RESPONSE)
+			return true;
+	return false;
 }
 
 bool

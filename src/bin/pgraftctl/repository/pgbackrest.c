@@ -12,16 +12,19 @@
  */
 #include "pgraftctl.h"
 
+#include <fnmatch.h>
 #include <unistd.h>
 
 #include "repository/repository.h"
 #include "util/spawn.h"
 
+#define INCLUDE_DIRECTORY "/etc/pgbackrest/conf.d"
 #define LIMIT_SECONDS 45
 #define FILE_IS_MISSING 1		/* the exit code of "repo-get" */
 #define NO_RESPONSE "The repository does not respond."
 #define ONLY_ERRORS "--log-level-console=off", "--log-level-stderr=error"
 
+static char *read_config(const char *file);
 static CtlChild run(const char *config, char *const *argv);
 static const char *failure_of(const CtlChild *child);
 static bool is_read_only(const char *config, bool has_stanza);
@@ -32,8 +35,7 @@ const char *
 ctl_backup_option(const char *config, const char *name, const char *fallback)
 {
 	char	   *variable = psprintf("PGBACKREST_%s", name);
-	const char *file = config != NULL ? config : getenv("PGBACKREST_CONFIG");
-	char	   *rest = pg_strdup(ctl_read_or_empty(file != NULL ? file : CTL_BACKUP_CONFIGURATION));
+	char	   *rest = read_config(config != NULL ? config : getenv("PGBACKREST_CONFIG"));
 	char	   *line;
 
 	for (char *at = variable; *at != '\0'; at++)
@@ -48,6 +50,18 @@ ctl_backup_option(const char *config, const char *name, const char *fallback)
 			return ctl_trim(line, strlen(line));
 	}
 	return fallback;
+}
+
+/* Returns the text of that file, or else of the default one and its includes. */
+static char *
+read_config(const char *file)
+{
+	char	   *text = pg_strdup(ctl_read_or_empty(file != NULL ? file : CTL_BACKUP_CONFIGURATION));
+
+	for (char **name = ctl_list_directory(INCLUDE_DIRECTORY); file == NULL && *name != NULL; name++)
+		if (fnmatch("*.conf", *name, 0) == 0)
+			text = psprintf("%s\n%s", text, ctl_read_or_empty(psprintf(INCLUDE_DIRECTORY "/%s", *name)));
+	return text;
 }
 
 char *

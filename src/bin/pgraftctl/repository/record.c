@@ -31,7 +31,8 @@ ctl_read_repository_user(PGconn *connection)
 {
 	PGresult   *row = ctl_read(connection, "SELECT pgraft_kv_get('" PGRAFT_REPOSITORY_KEY "'), cluster_id, cluster_uid,"
 							   " (SELECT string_agg(n.address, ',' ORDER BY n.node_id) FROM pgraft_get_nodes() n),"
-							   " (pg_control_system()).system_identifier FROM pg_stat_pgraft", 0, NULL, CTL_OR_EXIT);
+							   " (pg_control_system()).system_identifier, pgraft_kv_get('" CTL_MANIFEST_KEY "')"
+							   " FROM pg_stat_pgraft", 0, NULL, CTL_OR_EXIT);
 	const char *record = PQgetvalue(row, 0, 0);
 	CtlRepositoryUser user = {
 		.name = pg_strdup(PQgetvalue(row, 0, 1)),
@@ -41,6 +42,7 @@ ctl_read_repository_user(PGconn *connection)
 		.version = PQserverVersion(connection) / 10000,
 		.location = ctl_repository_field(record, "location"),
 		.repository_id = ctl_repository_field(record, "id"),
+		.origin = ctl_repository_field(PQgetvalue(row, 0, 5), "origin"),
 		.use = PGRAFT_USE_NEW
 	};
 
@@ -62,6 +64,14 @@ ctl_record_repository(PGconn *connection, const CtlRepositoryUser *user)
 
 	PQclear(ctl_query(connection, "SELECT pgraft_kv_put($1, $2) WHERE pgraft_kv_get($1) IS DISTINCT FROM $2",
 					  2, parameters, CTL_OR_EXIT));
+}
+
+void
+ctl_expect_repository_reports(PGconn *connection)
+{
+	PQclear(ctl_query(connection, "SELECT pgraft_kv_cas(key, 0, extract(epoch FROM now())::bigint || ' ok')"
+					  " FROM pg_stat_pgraft_members, concat('" PGRAFT_REPOSITORY_REPORT_PREFIX "', node_id) key"
+					  " WHERE role <> 'witness' AND pgraft_kv_get(key) IS NULL", 0, NULL, CTL_OR_EXIT));
 }
 
 bool

@@ -16,6 +16,9 @@
 
 #define CTL_BACKUP_CONFIGURATION "/etc/pgbackrest/pgbackrest.conf"
 
+/* The key in the store with the manifest of the last bundle */
+#define CTL_MANIFEST_KEY "pgraft/apply/manifest"
+
 extern const CtlCommand ctl_cmd_repository;
 
 /* What a repository contains.  All strings but the first two are "" if there is nothing to say. */
@@ -77,8 +80,10 @@ typedef struct CtlRepositoryUser
 	const char *system_id;
 	int			version;
 	PgraftRepositoryUse use;
-	const char *location;		/* "" = the store has no record */
+	const char *location;		/* "" = backups are not set up */
 	const char *repository_id;	/* with PGRAFT_USE_OWNER */
+	const char *origin;			/* of its bundles; "" = it has none */
+	bool		sees_owner;		/* see ctl_owner_answers() */
 } CtlRepositoryUser;
 
 /* Returns the part of cluster_uid that "recover" and takeovers keep. */
@@ -102,8 +107,11 @@ extern bool ctl_check_stanza_fits(const CtlStanza *stanza, const CtlRepositoryUs
 /* Returns whether the stanza's newest database is the cluster's. */
 extern bool ctl_stanza_is_current(const CtlStanza *stanza, const CtlRepositoryUser *user);
 
-/* Returns whether the cluster has the owner's name and database, and no address that the owner lacked. */
-extern bool ctl_succeeds_owner(const CtlStanza *stanza, const CtlRepositoryUser *user);
+/* Compares the cluster's name, database, addresses and secrets with the owner's. */
+extern PgraftSuccession ctl_judge_succession(const CtlStanza *stanza, const CtlRepositoryUser *user);
+
+/* Returns whether a server answers at an address of the owner that the cluster does not have. */
+extern bool ctl_owner_answers(const CtlStanza *stanza, const CtlRepositoryUser *user, const char *port);
 
 /* Returns whether the cluster owns a repository, and the stanza has the id of another. */
 extern bool ctl_is_other_repository(const CtlStanza *stanza, const CtlRepositoryUser *user);
@@ -115,6 +123,9 @@ extern CtlRepositoryUser ctl_read_repository_user(PGconn *connection);
 
 /* Stores its use, location and repository id, unless the store has them. */
 extern void ctl_record_repository(PGconn *connection, const CtlRepositoryUser *user);
+
+/* Gives each data member that has never reported a placeholder, which becomes a finding when it expires. */
+extern void ctl_expect_repository_reports(PGconn *connection);
 
 /* Makes the member's archiver verify the owner.  Returns false after an error message. */
 extern bool ctl_guard_archiver(const char *data_directory, PgraftRepositoryUse use);
