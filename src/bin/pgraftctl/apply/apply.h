@@ -266,8 +266,11 @@ extern char *ctl_restore_arguments(const CtlApply *apply);
 /* Records these options before the restore's first change. */
 extern bool ctl_record_restore(const CtlApply *apply);
 
-/* Puts an unfinished restore into the facts.  Fails if it has complete data for other options. */
-extern bool ctl_inspect_restore(const CtlApply *apply);
+/* Returns the kind of the recorded restore, or CTL_MAY_JOIN if there is none. */
+extern CtlIntent ctl_unfinished_restore(const CtlApply *apply);
+
+/* Fails if this machine is creating the cluster from other data than the options ask for. */
+extern bool ctl_check_same_restore(const CtlApply *apply);
 
 /* Removes that record. */
 extern bool ctl_forget_restore(const CtlApply *apply);

@@ -36,8 +36,9 @@ ctl_inspect_database(const CtlApply *apply)
 	if (directory == NULL)
 		return ctl_fail("could not read the configuration in \"" CTL_DEBIAN_CONFIGURATION "\"");
 	strlcpy(facts->data_directory, directory, sizeof(facts->data_directory));
-	if (!ctl_admit_command(directory, PGRAFT_FOR_JOIN, &member) || !ctl_inspect_restore(apply))
+	if (!ctl_admit_command(directory, PGRAFT_FOR_JOIN, &member))
 		return false;
+	facts->restore = ctl_unfinished_restore(apply);
 	facts->is_running = member.facts.is_running;
 	if (member.facts.has[PGRAFT_HAS_FINISHED_UPGRADE] && ctl_has_data(member.upgrade.new_directory))
 		return refuse_version(member.upgrade.major);

@@ -32,7 +32,11 @@ ctl_check_restore(CtlApply *apply)
 {
 	const CtlBundle *bundle = &apply->bundle;
 
-	if (!ctl_restores(apply->intent) || apply->facts->database == CTL_DATABASE_FOUNDING)
+	if (!ctl_restores(apply->intent))
+		return true;
+	if (!ctl_as_postgres(ctl_check_same_restore, apply))
+		return false;
+	if (apply->facts->database == CTL_DATABASE_FOUNDING)
 		return true;
 	if (apply->facts->database != CTL_DATABASE_UNUSED || apply->facts->has_primary)
 	{

@@ -31,14 +31,23 @@ ctl_restore_arguments(const CtlApply *apply)
 	return text->data;
 }
 
-bool
-ctl_inspect_restore(const CtlApply *apply)
+CtlIntent
+ctl_unfinished_restore(const CtlApply *apply)
 {
 	const char *begun = ctl_read_or_empty(marker_path(apply));
 
-	apply->facts->restore = begun[0] == '\0' ? CTL_MAY_JOIN :
+	return begun[0] == '\0' ? CTL_MAY_JOIN :
 		strncmp(begun, REPLACE_OPTION, strlen(REPLACE_OPTION)) == 0 ? CTL_MAY_REPLACE : CTL_MAY_COPY;
-	if (begun[0] == '\0' || !ctl_restores(apply->intent) || !ctl_has_data(apply->facts->data_directory) ||
+}
+
+bool
+ctl_check_same_restore(const CtlApply *apply)
+{
+	const char *begun = ctl_read_or_empty(marker_path(apply));
+
+	if (begun[0] == '\0' && apply->facts->database == CTL_DATABASE_FOUNDING)
+		return ctl_fail("this machine has begun to create an empty cluster; rebuild it before a restore");
+	if (begun[0] == '\0' || !ctl_has_data(apply->facts->data_directory) ||
 		ctl_has_line(begun, ctl_restore_arguments(apply)))
 		return true;
 	pg_log_error("this machine already has the data of a restore with other options: %s", ctl_trim(begun, strlen(begun)));

@@ -74,7 +74,7 @@ ctl_configure_recovery(const CtlApply *apply, const char *directory)
 	return ctl_replace_file(paths->auto_conf, automatic) &&
 		ctl_write_file(psprintf("%s/pg_ident.conf", directory), "", 0600) &&
 		ctl_write_file(psprintf("%s/postgresql.conf", directory),
-					   psprintf("%s%s", required, ctl_conf_entry(LIBRARIES, ctl_with_pgraft(libraries != NULL ? libraries : ""))), 0600) &&
+					   psprintf("%s%s", required, ctl_conf_entry(LIBRARIES, ctl_without_pgraft(libraries != NULL ? libraries : ""))), 0600) &&
 		(required[0] == '\0' || ctl_add_settings(ctl_main_file(apply->facts->data_directory), required));
 }
 
