@@ -18,6 +18,7 @@ production_files() { find "$area/repository/shop" -printf '%p %s %C@\n' | sort; 
 
 staging() {
 	local n production copy='--restore=copy --from /var/lib/pgbackrest/shop'
+	local own='s,pgbackrest/shop,pgbackrest/staging,; /max_prepared/d'
 
 	bare_machines 's,/var/lib/pgbackrest,&/shop,'
 	on 1 'mkdir /var/lib/pgbackrest/{shop,staging}'
@@ -38,8 +39,15 @@ staging() {
 	bundle_staging ''
 	refused 5 "$replace" 'cannot replace cluster "shop"'
 	refused 5 "$copy --timeout 5" 'repository of its own'
-	bundle_staging 's,pgbackrest/shop,pgbackrest/staging,; /max_prepared/d'
+	bundle_staging "$own"
 	refused 5 '--restore=copy --from /var/lib/pgbackrest/staging' 'no backup to restore'
+	on 4 'cp secrets/application.password staging'
+	bundle_staging "$own"
+	begin 6 "$copy"
+	refused 5 "$copy" 'role "shop" the same password'
+	wipe 6
+	on 4 'rm staging/application.password'
+	bundle_staging "$own"
 	servers='5 6' apply_all "$copy"
 	client=$staging_client has_orders '1 2'
 	[ "$(identifier 5)" != "$production" ]

@@ -36,6 +36,7 @@ static bool check(CtlApply *apply);
 static bool set_up_member(const CtlApply *apply);
 static bool provide_database(const CtlApply *apply);
 static bool set_up_cluster(const CtlApply *apply);
+static bool change_cluster(const CtlApply *apply);
 static bool set_up_services(const CtlApply *apply);
 
 static bool create = false;
@@ -65,6 +66,12 @@ static const CtlOption target_option = {
 	.name = "target-time", .argument = "TIME", .is_newer = true,
 	.text = "restore up to this time, such as `2030-01-31 14:30:00+00` (default: the end of the archive)",
 	.take = take_target_time
+};
+
+static const CtlOption timeline_option = {
+	.name = "target-timeline", .argument = "NUMBER", .is_newer = true,
+	.text = "the timeline to follow; without a target time, a gap in it is not detected",
+	.kind = CTL_VALUE_NUMBER, .maximum = PG_INT32_MAX, .variable = &restore.target_timeline
 };
 
 static const CtlOption backup_option = {
@@ -117,8 +124,9 @@ const CtlCommand ctl_cmd_apply = {
 	.see = "[production setup](../deploy/production.md), [the cluster file](cluster-file.md), "
 	"[restore or copy a cluster](../operate/restore.md)",
 	.options = {
-		&create_option, &restore_option, &from_option, &target_option, &backup_option, &loss_option,
-		&yes_option, &restart_option, &ctl_opt_check, &format_option, &ctl_opt_json, &timeout_option
+		&create_option, &restore_option, &from_option, &target_option, &timeline_option, &backup_option,
+		&loss_option, &yes_option,
+		&restart_option, &ctl_opt_check, &format_option, &ctl_opt_json, &timeout_option
 	},
 	.run = run_apply
 };
@@ -151,8 +159,9 @@ run_apply(CtlOptions *options)
 
 	if (restore_kind != NULL)
 		apply.intent = pg_strcasecmp(restore_kind, "copy") == 0 ? CTL_MAY_COPY : CTL_MAY_REPLACE;
-	else if (restore.target_time != NULL || restore.backup != NULL || options->allow_data_loss)
-		return ctl_wrong_usage("options --target-time, --backup and --allow-data-loss need --restore");
+	else if (restore.target_time != NULL || restore.target_timeline != 0 || restore.backup != NULL ||
+			 options->allow_data_loss)
+		return ctl_wrong_usage("options --target-time, --target-timeline, --backup and --allow-data-loss need --restore");
 	else
 		apply.intent = create ? CTL_MAY_CREATE : CTL_MAY_JOIN;
 	if ((apply.intent == CTL_MAY_COPY) != (restore.from != NULL))
@@ -278,11 +287,21 @@ set_up_cluster(const CtlApply *apply)
 		return ctl_report_item(CTL_ITEM_SKIPPED, CTL_SHARED_ITEMS, "unknown, because no primary answers");
 	if (!apply->bundle.self->is_witness &&
 		!(is_dry_run ? ctl_as_postgres(ctl_apply_cluster, apply) :
-		  ctl_as_postgres(ctl_await_cluster, apply) && ctl_run_locked(ctl_apply_cluster, apply, true)))
-		return false;
-	if (!is_dry_run && ctl_restores(apply->facts->restore) && !ctl_as_postgres(ctl_forget_restore, apply))
+		  ctl_as_postgres(ctl_await_cluster, apply) && change_cluster(apply)))
 		return false;
 	return apply->facts->database != CTL_DATABASE_MEMBER || ctl_as_postgres(ctl_apply_passfile, apply);
+}
+
+/*
+ * Changes what the members share, under the lock.  A restored member is still alone, and its restart can
+ * outlast the lock's lease, because it waits for the archiver.
+ */
+static bool
+change_cluster(const CtlApply *apply)
+{
+	if (!ctl_restores(apply->facts->restore))
+		return ctl_run_locked(ctl_apply_cluster, apply, true);
+	return ctl_as_postgres(ctl_apply_cluster, apply) && ctl_as_postgres(ctl_forget_restore, apply);
 }
 
 static bool

@@ -62,11 +62,12 @@ typedef struct CtlFacts
 	bool		would_restart;	/* a dry run has found such a setting */
 } CtlFacts;
 
-/* The options that go with --restore.  NULL = not given. */
+/* The options that go with --restore.  NULL or 0 = not given. */
 typedef struct CtlRestore
 {
 	const char *from;
 	const char *target_time;	/* in UTC */
+	int			target_timeline;
 	const char *backup;
 	CtlSettings variables;		/* with which pgBackRest finds the source */
 } CtlRestore;
@@ -388,6 +389,9 @@ extern bool ctl_apply_archiver_guard(const CtlApply *apply);
 
 /* Takes the repository from its owner, and reserves it for the cluster of the bundle. */
 extern bool ctl_lock_out_old_members(const CtlApply *apply);
+
+/* Checks that no cluster has claimed the repository since then. */
+extern bool ctl_check_locked_out(const CtlApply *apply);
 
 /* Tells the health check what to expect, and prepares the repository if this is the primary's machine. */
 extern void ctl_prepare_backups(const CtlApply *apply, PGconn *primary);

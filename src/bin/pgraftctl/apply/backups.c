@@ -139,6 +139,17 @@ ctl_lock_out_old_members(const CtlApply *apply)
 	return ctl_write_owner_file(planned_config(apply), ctl_format_owner(&successor, "", "", false));
 }
 
+bool
+ctl_check_locked_out(const CtlApply *apply)
+{
+	CtlStanza	stanza = read_stanza(apply);
+
+	if (stanza.owner[0] == '\0')
+		return ctl_fail("cannot finish the restore, because the owner of the backup repository cannot be read");
+	return ctl_repository_field(stanza.owner, "owners")[0] == '\0' ||
+		ctl_fail("a cluster has claimed the backup repository since this restore began; rebuild this machine");
+}
+
 void
 ctl_prepare_backups(const CtlApply *apply, PGconn *primary)
 {

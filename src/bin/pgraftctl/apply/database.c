@@ -160,6 +160,8 @@ ctl_found_cluster(const CtlApply *apply)
 	const char *directory = apply->facts->data_directory;
 
 	/* an interrupted creation may be resumed much later */
+	if (apply->facts->restore == CTL_MAY_REPLACE && !ctl_check_locked_out(apply))
+		return false;
 	if (apply->facts->restore != CTL_MAY_REPLACE && ctl_inspect_repository(apply) != CTL_REPOSITORY_UNUSED)
 		return ctl_fail("cannot create the cluster, because the backup repository is no longer known to be empty");
 	if (ctl_restores(apply->facts->restore) && !hand_over_restored_data(apply))

@@ -17,15 +17,20 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/string.h"
+
 #include "apply/apply.h"
 #include "datadir/datadir.h"
+#include "dump/dump.h"
 #include "repair/replay.h"
-#include "repository/repository.h"
 
 static bool read_source(CtlApply *apply);
 static void export_source(const CtlApply *apply);
 static bool check_source(const CtlApply *apply);
+static bool check_owner(const CtlApply *apply, const char *owner);
 static bool recover_backup(const CtlApply *apply);
+static bool check_origin(const CtlApply *apply, const char *directory);
+static char *dumped_cluster(const char *directory);
 
 bool
 ctl_check_restore(CtlApply *apply)
@@ -90,6 +95,8 @@ export_source(const CtlApply *apply)
 	(void) setenv("PGBACKREST_STANZA", "main", 1);
 	if (restore->backup != NULL)
 		(void) setenv("PGBACKREST_SET", restore->backup, 1);
+	if (restore->target_timeline != 0)
+		(void) setenv("PGBACKREST_TARGET_TIMELINE", psprintf("%d", restore->target_timeline), 1);
 	if (restore->target_time != NULL)
 	{
 		(void) setenv("PGBACKREST_TYPE", "time", 1);
@@ -97,21 +104,16 @@ export_source(const CtlApply *apply)
 	}
 }
 
-/* Checks that the source has a backup, and that a replacement does not take another cluster's repository. */
+/* Checks that the source has a backup for this cluster. */
 static bool
 check_source(const CtlApply *apply)
 {
-	const char *cluster = ctl_spec_get(apply->bundle.spec, "cluster");
-	const char *owner;
-	CtlArchiveEnd end;
 	CtlStanza	stanza;
 
 	export_source(apply);
 	if (!ctl_check_target_time())
 		return false;
-	(void) unsetenv("PGBACKREST_TYPE");
-	(void) unsetenv("PGBACKREST_SET");
-	stanza = ctl_read_stanza(NULL);
+	stanza = ctl_read_source_stanza();
 	if (stanza.error != NULL || !stanza.has_backup)
 	{
 		pg_log_error("found no backup to restore: %s", stanza.error != NULL ? stanza.error : "the repository has none");
@@ -119,10 +121,34 @@ check_source(const CtlApply *apply)
 						  apply->intent == CTL_MAY_COPY ? "--from" : "the keys \"backup.*\" and the file \"backup.secrets\"");
 		return false;
 	}
-	owner = ctl_conf_get(stanza.owner, "cluster");
-	if (apply->intent == CTL_MAY_COPY || owner == NULL || strcmp(owner, cluster) == 0)
-		return ctl_read_archive_end(&end);
-	pg_log_error("cluster \"%s\" cannot replace cluster \"%s\", which owns the backup repository", cluster, owner);
+	if (stanza.has_current_backup && stanza.version != PG_MAJORVERSION_NUM &&
+		apply->restore.target_time == NULL && apply->restore.backup == NULL)
+		return ctl_fail("the newest backup needs PostgreSQL %d, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, stanza.version);
+	return apply->intent == CTL_MAY_COPY || check_owner(apply, stanza.owner);
+}
+
+/* Checks by the owner file that a replacement gets neither another cluster's repository nor its data. */
+static bool
+check_owner(const CtlApply *apply, const char *owner)
+{
+	const char *cluster = ctl_spec_get(apply->bundle.spec, "cluster");
+	const char *name = ctl_repository_field(owner, "cluster");
+
+	if (ctl_count_items(ctl_repository_field(owner, "owners")) > 1 &&
+		(apply->restore.backup == NULL || apply->restore.target_timeline == 0))
+	{
+		pg_log_error("several clusters have written to the backup repository, so its newest data may be another one's");
+		pg_log_error_hint("Choose with --backup and --target-timeline.  \"pgbackrest info\" lists the backups and their WAL.");
+		return false;
+	}
+	if (strcmp(name, cluster) == 0)
+		return true;
+	if (name[0] == '\0' || strcmp(ctl_repository_field(owner, "presumed"), "on") == 0)
+	{
+		pg_log_warning("the backup repository does not record that it belongs to cluster \"%s\"", cluster);
+		return true;
+	}
+	pg_log_error("cluster \"%s\" cannot replace cluster \"%s\", which owns the backup repository", cluster, name);
 	pg_log_error_hint("A replacement keeps the cluster's name.  For a copy, set another \"backup.path\", and use --restore=copy.");
 	return false;
 }
@@ -155,9 +181,44 @@ recover_backup(const CtlApply *apply)
 	export_source(apply);
 	ctl_progress("Restoring the backup ...\n");
 	if (!ctl_fetch_backup(&replay) || !ctl_configure_recovery(apply, replay.directory) ||
-		(replay.replaces_source && !ctl_lock_out_old_members(apply)) || !ctl_replay_archive(&replay))
+		(replay.replaces_source &&
+		 !(check_origin(apply, replay.directory) && ctl_lock_out_old_members(apply))))
 		return false;
+	if (!ctl_replay_archive(&replay))
+	{
+		if (replay.replaces_source)
+			pg_log_info("the restore has failed, and the old members stay locked out of the backup repository");
+		return false;
+	}
 	ctl_adapt_catalogs(apply, replay.connection);
 	return ctl_end_replay(&replay) && ctl_install_restored_data(apply, replay.directory) &&
 		ctl_report_item(CTL_ITEM_CHANGED, "restore", psprintf("up to %s", target != NULL ? target : "the end of the archive"));
+}
+
+/* Refuses a backup whose dump names another cluster, unless the operator has chosen it. */
+static bool
+check_origin(const CtlApply *apply, const char *directory)
+{
+	const char *cluster = ctl_spec_get(apply->bundle.spec, "cluster");
+	const char *origin = dumped_cluster(directory);
+
+	if (origin == NULL || strcmp(origin, cluster) == 0 || apply->restore.backup != NULL)
+		return true;
+	pg_log_error("the backup was taken by cluster \"%s\", not by \"%s\"", origin, cluster);
+	pg_log_error_hint("Use --restore=copy, or choose this cluster's data with --backup and --target-timeline.");
+	return false;
+}
+
+/* Returns the cluster's name in the first line of a backup's dump, or NULL. */
+static char *
+dumped_cluster(const char *directory)
+{
+	FILE	   *file = fopen(psprintf("%s/" CTL_DUMP_FILE, directory), "r");
+	const char *header = file != NULL ? pg_get_line(file, NULL) : NULL;
+	const char *field = header != NULL ? strstr(header, "\"cluster\"") : NULL;
+	char		name[256];
+
+	if (file != NULL)
+		(void) fclose(file);
+	return field != NULL && sscanf(field, "\"cluster\" : \"%255[^\"]", name) == 1 ? pg_strdup(name) : NULL;
 }

@@ -17,6 +17,7 @@
 
 #define REPLACE_OPTION " --restore replace"
 
+static char *marker_text(const CtlApply *apply);
 static char *marker_path(const CtlApply *apply);
 
 char *
@@ -27,6 +28,8 @@ ctl_restore_arguments(const CtlApply *apply)
 	if (ctl_restores(apply->intent))
 		appendPQExpBufferStr(text, apply->intent == CTL_MAY_REPLACE ? REPLACE_OPTION : " --restore copy");
 	ctl_append_argument(text, "target-time", apply->restore.target_time);
+	if (apply->restore.target_timeline != 0)
+		appendPQExpBuffer(text, " --target-timeline %d", apply->restore.target_timeline);
 	ctl_append_argument(text, "backup", apply->restore.backup);
 	return text->data;
 }
@@ -48,7 +51,7 @@ ctl_check_same_restore(const CtlApply *apply)
 	if (begun[0] == '\0' && apply->facts->database == CTL_DATABASE_FOUNDING)
 		return ctl_fail("this machine has begun to create an empty cluster; rebuild it before a restore");
 	if (begun[0] == '\0' || !ctl_has_data(apply->facts->data_directory) ||
-		ctl_has_line(begun, ctl_restore_arguments(apply)))
+		strcmp(begun, marker_text(apply)) == 0)
 		return true;
 	pg_log_error("this machine already has the data of a restore with other options: %s", ctl_trim(begun, strlen(begun)));
 	pg_log_error_hint("To finish that restore, repeat its command.  For another one, rebuild the machines.");
@@ -59,7 +62,7 @@ bool
 ctl_record_restore(const CtlApply *apply)
 {
 	apply->facts->restore = apply->intent;
-	return ctl_write_file(marker_path(apply), psprintf("%s\n", ctl_restore_arguments(apply)), 0600);
+	return ctl_write_file(marker_path(apply), marker_text(apply), 0600);
 }
 
 bool
@@ -67,6 +70,14 @@ ctl_forget_restore(const CtlApply *apply)
 {
 	apply->facts->restore = CTL_MAY_JOIN;
 	return ctl_remove_file(marker_path(apply));
+}
+
+static char *
+marker_text(const CtlApply *apply)
+{
+	const char *from = apply->restore.from;
+
+	return psprintf("%s%s\n", ctl_restore_arguments(apply), from != NULL ? psprintf(" --from %s", ctl_shell_word(from)) : "");
 }
 
 static char *

@@ -25,7 +25,7 @@
 
 static char *required_settings(const CtlSpec *spec, const ControlFileData *control);
 static void separate_copy(const CtlApply *apply, PGconn *connection);
-static void warn_of_same_password(PGconn *connection, const char *role, const char *password);
+static bool check_new_password(PGconn *connection, const char *role, const char *password);
 static bool renew_system_identifier(const char *directory);
 
 /* Each member that joins sets a new one.  Unlike DROP ROLE, this cannot fail on a dependency. */
@@ -112,27 +112,30 @@ static void
 separate_copy(const CtlApply *apply, PGconn *connection)
 {
 	const char *role = ctl_spec_get(apply->bundle.spec, "application.role");
+	const char *const *parts = apply->bundle.parts;
+	bool		is_separate = check_new_password(connection, "postgres", parts[CTL_PART_PASSWORD]);
 	const char *names = ctl_value(ctl_query(connection, detach_subscriptions, 0, NULL, CTL_OR_EXIT));
 
+	is_separate &= check_new_password(connection, "pgraft_proxy", parts[CTL_PART_PROXY_PASSWORD]);
+	role = role != NULL ? role : "";
+	is_separate &= check_new_password(connection, role, parts[CTL_PART_APPLICATION_PASSWORD]);
+	ctl_exit_unless(is_separate);
 	if (names != NULL)
 		(void) ctl_report_item(CTL_ITEM_CHANGED, "subscriptions", psprintf("disabled %.1000s", names));
-	warn_of_same_password(connection, "postgres", apply->bundle.parts[CTL_PART_PASSWORD]);
-	if (role != NULL)
-		warn_of_same_password(connection, role, apply->bundle.parts[CTL_PART_APPLICATION_PASSWORD]);
-	else
-		role = "";
 	names = ctl_value(ctl_query(connection, remove_passwords, 1, &role, CTL_OR_EXIT));
 	if (names != NULL)
 		(void) ctl_report_item(CTL_ITEM_CHANGED, "passwords", psprintf("removed from %.1000s", names));
 }
 
-static void
-warn_of_same_password(PGconn *connection, const char *role, const char *password)
+/* Checks that the bundle's password for a role, which may be NULL, is not the source's. */
+static bool
+check_new_password(PGconn *connection, const char *role, const char *password)
 {
-	if (!ctl_verifier_matches(ctl_verifier_of(connection, role), password))
-		return;
-	pg_log_warning("the bundle gives role \"%s\" the same password as in the source", role);
-	pg_log_warning_hint("Delete that password from the copy's secrets directory, and apply new bundles.");
+	if (password == NULL || !ctl_verifier_matches(ctl_verifier_of(connection, role), password))
+		return true;
+	pg_log_error("the bundle gives role \"%s\" the same password as in the source", role);
+	pg_log_error_hint("Delete that password from the copy's secrets directory, and retry the command with new bundles.");
+	return false;
 }
 
 bool

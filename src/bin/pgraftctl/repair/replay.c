@@ -171,7 +171,8 @@ check_end(CtlReplay *replay, const char *last_segment)
 	char	   *missing;
 	uint64		end;
 
-	if (ctl_has_line(ctl_read_or_empty(psprintf("%s/" FETCHED_LIST, replay->directory)), last_segment))
+	if (last_segment[0] == '\0' ||
+		ctl_has_line(ctl_read_or_empty(psprintf("%s/" FETCHED_LIST, replay->directory)), last_segment))
 		return true;
 	gap = ctl_find_archive_gap(replay->directory, new_timeline(replay), &end, &missing) != NULL ?
 		psprintf("recovery has ended at a gap: the archive lacks %s, but has %s", missing, last_segment) :

@@ -13,15 +13,16 @@
 #ifndef PGRAFTCTL_REPAIR_REPLAY_H
 #define PGRAFTCTL_REPAIR_REPLAY_H
 
+#include "repository/repository.h"
 #include "util/spawn.h"
 
 /* ---- replay_target.c ---- */
 
-/* What the repository has of this major version's WAL. */
+/* The newest WAL in a repository. */
 typedef struct CtlArchiveEnd
 {
-	char		id[32];			/* its directory, such as "17-1" */
-	char		segment[25];	/* the newest; "" = there is none */
+	int			database;		/* its number in the stanza */
+	char		segment[25];	/* "" = unknown */
 } CtlArchiveEnd;
 
 /* Converts a time with a zone to UTC for pgBackRest, and sets *seconds.  Returns NULL if it is invalid. */
@@ -35,6 +36,9 @@ extern time_t ctl_target_time(void);
 
 /* Checks that this time has passed. */
 extern bool ctl_check_target_time(void);
+
+/* Like ctl_read_stanza(), for the repository of the variables. */
+extern CtlStanza ctl_read_source_stanza(void);
 
 /* Queries the repository for the end of the archive. */
 extern bool ctl_read_archive_end(CtlArchiveEnd *end);

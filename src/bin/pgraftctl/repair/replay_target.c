@@ -103,10 +103,8 @@ static char *
 query_repository(const char *command, const char *argument, const char *path)
 {
 	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .limit = CTL_STEP};
-
-	/* "info" has another meaning for these two options */
 	const char *argv[] = {
-		"env", "-u", "PGBACKREST_TYPE", "-u", "PGBACKREST_SET", "pgbackrest", "--log-level-console=error",
+		"pgbackrest", "--log-level-console=off",
 		"--log-level-stderr=error", command, argument, path, NULL
 	};
 
@@ -117,25 +115,39 @@ query_repository(const char *command, const char *argument, const char *path)
 	return NULL;
 }
 
-/* The archives are listed from the oldest to the newest, once for each repository. */
+/* "pgbackrest info" has another meaning for two of the restore's options. */
+CtlStanza
+ctl_read_source_stanza(void)
+{
+	static const char *const names[] = {"PGBACKREST_TYPE", "PGBACKREST_SET"};
+	char	   *values[lengthof(names)];
+	CtlStanza	stanza;
+
+	for (size_t i = 0; i < lengthof(names); i++)
+	{
+		const char *value = getenv(names[i]);
+
+		values[i] = value != NULL ? pg_strdup(value) : NULL;
+		(void) unsetenv(names[i]);
+	}
+	stanza = ctl_read_stanza(NULL);
+	for (size_t i = 0; i < lengthof(names); i++)
+		if (values[i] != NULL)
+			(void) setenv(names[i], values[i], 1);
+	return stanza;
+}
+
 bool
 ctl_read_archive_end(CtlArchiveEnd *end)
 {
-	const char *json = query_repository("info", "--output=json", NULL);
-	CtlArchiveEnd next;
+	CtlStanza	stanza = ctl_read_source_stanza();
 
 	memset(end, 0, sizeof(*end));
-	if (json == NULL)
-		return false;
-	for (const char *at = json; (at = strstr(at, "\"id\":\"" PG_MAJORVERSION "-")) != NULL; at++)
-		if (sscanf(at, "\"id\":\"%31[-0-9]\",\"max\":\"%24[0-9A-F]", next.id, next.segment) == 2 &&
-			(strcmp(next.id, end->id) != 0 || strcmp(next.segment, end->segment) > 0))
-			*end = next;
-	if (end->segment[0] != '\0')
-		return true;
-	pg_log_error("could not find WAL of PostgreSQL " PG_MAJORVERSION " in the backup repository");
-	pg_log_error_detail("%.1000s", json);
-	return false;
+	if (stanza.error != NULL)
+		return ctl_fail("could not read the backup repository: %s", stanza.error);
+	if (sscanf(stanza.archive_end, "%9d-%24s", &end->database, end->segment) != 2)
+		pg_log_warning("the end of the archive is unknown, so a gap cannot be detected");
+	return true;
 }
 
 /*
@@ -145,7 +157,7 @@ ctl_read_archive_end(CtlArchiveEnd *end)
 const char *
 ctl_choose_target_timeline(const CtlArchiveEnd *end, uint32 of_backup, PQExpBuffer later_restores)
 {
-	const char *archive = psprintf("archive/%s/%s", getenv("PGBACKREST_STANZA"), end->id);
+	const char *archive = psprintf("archive/%s/" PG_MAJORVERSION "-%d", getenv("PGBACKREST_STANZA"), end->database);
 	const char *listing;
 	uint32		current = of_backup;
 
