@@ -109,7 +109,7 @@ enter() (
 	pid=$(first_process "$1")
 	[ "$(cat "/proc/$pid/comm")" = systemd ] || exit 1
 	echo 0 >"/proc/$pid/root/sys/fs/cgroup/init.scope/cgroup.procs" || exit 1
-	exec timeout 240 nsenter -a -t "$pid" systemd-run -q --scope --expand-environment=no runuser -l "$2" -c "set -e; $3" </dev/null
+	exec timeout "${limit:-240}" nsenter -a -t "$pid" systemd-run -q --scope --expand-environment=no runuser -l "$2" -c "set -e; $3" </dev/null
 )
 as_root() { echo "== server $1 # $2"; enter "$1" root "$2"; }
 on() { echo "== server $1 \$ $2"; enter "$1" postgres "$2"; }
