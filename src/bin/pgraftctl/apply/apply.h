@@ -186,6 +186,9 @@ extern bool ctl_check_machine(CtlApply *apply);
 /* Checks, as postgres, that a new member can use the directories for its data and WAL. */
 extern bool ctl_check_disks(const char *data_directory);
 
+/* Checks that pg_wal is not a link to a missing directory. */
+extern bool ctl_check_wal_disk(const char *data_directory);
+
 /* Gives postgres access to the mount points among those directories, and to their lost+found. */
 extern bool ctl_apply_disks(const CtlApply *apply);
 

@@ -59,7 +59,7 @@ ctl_inspect_database(const CtlApply *apply)
 	}
 	facts->database = member.join.unfinished && !member.join.joins ? CTL_DATABASE_FOUNDING :
 		member.join.unfinished || !ctl_has_data(directory) ? CTL_DATABASE_JOINING : CTL_DATABASE_MEMBER;
-	return check_member(apply);
+	return check_member(apply) && ctl_check_wal_disk(directory);
 }
 
 /* The search path leads to the newest pgraftctl, which is not the member's before a major upgrade. */

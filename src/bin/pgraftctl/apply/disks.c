@@ -25,6 +25,7 @@
 #define LOST_FOUND "lost+found"
 #define GROUP_READS (S_IRGRP | S_IXGRP)
 
+static bool check_parent(const char *data_directory);
 static bool check_writable(const char *path, const char *purpose, bool must_own);
 static bool is_dedicated_disk(const char *path, uid_t postgres);
 static bool prepare_disk(const CtlApply *apply, const char *path, bool is_copied);
@@ -36,22 +37,46 @@ ctl_check_disks(const char *data_directory)
 	const char *wal = ctl_paths(data_directory)->wal;
 	const char *target = ctl_read_link(wal);
 	const char *foreign = ctl_find_foreign_wal(data_directory);
-	bool		passed = check_writable(ctl_parent(data_directory), "the member's files beside the data directory", false);
+	bool		passed = check_parent(data_directory);
 
 	passed &= check_writable(data_directory, "the data", true);
 	passed &= check_writable(wal, "the WAL", false);
-	if (target != NULL && access(wal, F_OK) != 0)
-	{
-		pg_log_error("could not open the WAL directory \"%s\": %m", target);
-		pg_log_error_hint("Mount its disk, or correct the link \"%s\".", wal);
+	if (!ctl_check_wal_disk(data_directory))
 		return false;
-	}
 
 	/* history and backup files show a used database, which has its own advice */
 	if (foreign == NULL || (ctl_has_data(data_directory) && foreign[0] == '0'))
 		return passed;
 	pg_log_error("the WAL directory \"%s\" has the foreign file \"%s\", so it is left alone", target != NULL ? target : wal, foreign);
 	pg_log_error_hint("Give the WAL a directory of its own, or move the other files away.");
+	return false;
+}
+
+bool
+ctl_check_wal_disk(const char *data_directory)
+{
+	const char *wal = ctl_paths(data_directory)->wal;
+	const char *target = ctl_read_link(wal);
+
+	if (target == NULL || access(wal, F_OK) == 0)
+		return true;
+	pg_log_error("could not open the WAL directory \"%s\": %m", target);
+	pg_log_error_hint("Mount its disk, or correct the link \"%s\".", wal);
+	return false;
+}
+
+/* Checks that the member can keep files beside its data.  A top-level directory must stay root's. */
+static bool
+check_parent(const char *data_directory)
+{
+	const char *parent = ctl_parent(data_directory);
+	const char *word = ctl_shell_word(data_directory);
+
+	if (strrchr(parent, '/') != parent || is_dedicated_disk(parent, geteuid()) || access(parent, W_OK) == 0 ||
+		errno == ENOENT)
+		return check_writable(parent, "the member's files beside the data directory", false);
+	pg_log_error("user \"postgres\" cannot write the member's files beside the data directory to \"%s\": %m", parent);
+	pg_log_error_hint("Put the data into a subdirectory, such as %s/" CTL_DEBIAN_CLUSTER ": see \"Disks\" in the manual's reference of the cluster file.", word);
 	return false;
 }
 
