@@ -45,11 +45,12 @@ ctl_inherit_configuration(const char *data_directory, PGconn *primary)
 
 	/*
 	 * pg_settings would show what this session has set.  The files that the
-	 * server itself writes are left out: the new member has its own.
+	 * server itself writes are left out: the new member has its own.  So are
+	 * the values that "apply" has chosen for the size of the primary.
 	 */
 	rows = ctl_query(primary, "SELECT DISTINCT ON (lower(name)) name, setting FROM pg_catalog.pg_file_settings"
 					 " WHERE (error IS NULL OR name IN (SELECT name FROM pg_catalog.pg_settings WHERE pending_restart))"
-					 " AND sourcefile !~ '/((postgresql|pgraft)[.](auto|cluster)[.]conf$|pg_replslot/)'"
+					 " AND sourcefile !~ '/((postgresql|pgraft)[.](auto|cluster)[.]conf$|pg_replslot/|00-pgraft-tuning[.]conf$)'"
 					 " AND name !~* '^(pgraft[.]|primary_|recovery_|ssl|unix_socket_|krb_|.*_file$)'"
 					 " AND lower(name) NOT IN ('port', 'listen_addresses', 'cluster_name', 'data_directory',"
 					 " 'synchronous_standby_names', 'stats_temp_directory') ORDER BY lower(name), seqno DESC", 0, NULL, NULL);
