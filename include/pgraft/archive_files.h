@@ -10,7 +10,7 @@
 #ifndef PGRAFT_ARCHIVE_FILES_H
 #define PGRAFT_ARCHIVE_FILES_H
 
-/* Must be "n" when a copy is offered.  In asynchronous mode, pgBackRest pushes only files marked ".ready". */
+/* "n" makes pgBackRest push the named file.  In asynchronous mode it pushes all that are marked ".ready". */
 #define PGRAFT_ARCHIVE_ASYNC "PGBACKREST_ARCHIVE_ASYNC"
 
 /*

@@ -78,6 +78,7 @@ typedef struct Failure
 	int			requests;
 } Failure;
 
+static bool archive_alone(const char *name, const char *path, PgraftArchiveFile archive);
 static bool examine_failure(const char *name, const char *path, PgraftArchiveFile archive);
 static Comparison compare(const char *name, const char *path);
 static bool keep(const char *name, const char *path, Comparison comparison);
@@ -110,11 +111,25 @@ pgraft_ha_archive_or_keep(const char *name, const char *path, PgraftArchiveFile 
 	/* a placeholder must not overwrite the history of a real timeline */
 	if (pgraft_is_placeholder(path) && compare(name, path) == COMPARISON_EQUAL)
 		return true;
-	if (!archive(name, path))
+
+	/* PostgreSQL asks for a segment only when no history file is ready */
+	if (!(IsXLogFileName(name) ? archive(name, path) : archive_alone(name, path, archive)))
 		return !pgraft_is_stopping() && examine_failure(name, path, archive);
 	(void) unlink(pgraft_ha_refused_path(name));
 	retry_copies(archive);
 	return true;
+}
+
+/* Archives exactly this file, even if the tool is configured to take all that are ready. */
+static bool
+archive_alone(const char *name, const char *path, PgraftArchiveFile archive)
+{
+	const char *present = getenv(PGRAFT_ARCHIVE_ASYNC);
+	char	   *saved = present != NULL ? pstrdup(present) : NULL;
+	bool		archived = setenv(PGRAFT_ARCHIVE_ASYNC, "n", 1) == 0 && archive(name, path);
+
+	(void) (saved != NULL ? setenv(PGRAFT_ARCHIVE_ASYNC, saved, 1) : unsetenv(PGRAFT_ARCHIVE_ASYNC));
+	return archived;
 }
 
 /*
@@ -132,7 +147,7 @@ examine_failure(const char *name, const char *path, PgraftArchiveFile archive)
 	{
 		if (!accepts_later_segment(name, archive))
 			return false;
-		if (archive(name, path))
+		if (archive_alone(name, path, archive))
 			return true;
 
 		/* the archive may have been down a moment ago */
@@ -207,7 +222,7 @@ accepts_later_segment(const char *name, PgraftArchiveFile archive)
 	if (pgraft_monotonic_ms() >= failure.next_later.due)
 		choose_later_segment();
 	if (failure.later[0] == '\0' || find_accepted(failure.later) != NULL ||
-		!archive(failure.later, psprintf(XLOGDIR "/%s", failure.later)))
+		!archive_alone(failure.later, psprintf(XLOGDIR "/%s", failure.later), archive))
 		return false;
 	context = MemoryContextSwitchTo(TopMemoryContext);
 	accepted = lappend(accepted, pstrdup(failure.later));
@@ -322,13 +337,8 @@ retry_copy(const char *name, PgraftArchiveFile archive)
 
 	if (!archived)
 	{
-		const char *async = getenv(PGRAFT_ARCHIVE_ASYNC);
-
-		async = async != NULL ? pstrdup(async) : NULL;
 		(void) MakePGDirectory(OFFER_DIRECTORY);
-		(void) setenv(PGRAFT_ARCHIVE_ASYNC, "n", 1);
-		archived = pgraft_copy_file(copy, offered, pg_file_create_mode) && archive(name, offered);
-		(void) (async != NULL ? setenv(PGRAFT_ARCHIVE_ASYNC, async, 1) : unsetenv(PGRAFT_ARCHIVE_ASYNC));
+		archived = pgraft_copy_file(copy, offered, pg_file_create_mode) && archive_alone(name, offered, archive);
 		(void) rmtree(OFFER_DIRECTORY, true);
 	}
 	if (archived && unlink(copy) == 0)

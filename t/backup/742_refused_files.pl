@@ -14,8 +14,8 @@ use Test::More;
 
 my $archive = PostgreSQL::Test::Utils::tempdir();
 
-# pgBackRest with archive-async takes only files that are marked as ready
-my $is_visible = 'test -e pg_wal/archive_status/%f.ready -o "$PGBACKREST_ARCHIVE_ASYNC" = n';
+# pgBackRest with archive-async takes all files that are marked as ready, which is right only for segments
+my $is_visible = 'f=%f; test ${#f} = 24 -a -e pg_wal/archive_status/%f.ready -o "$PGBACKREST_ARCHIVE_ASYNC" = n';
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, small => 1, conf => <<"CONF");
 archive_mode = on
 archive_command = '$is_visible && test ! -e $archive/down && test ! -e $archive/%f && cp %p $archive/%f.\$\$ && mv $archive/%f.\$\$ $archive/%f'
@@ -129,6 +129,7 @@ sub without_restore_command
 
 	# the new primary may offer the same segments, and must not be the one that resolves them
 	wait_done(finish_segment());
+	ok(-e "$archive/" . substr(finish_segment(), 0, 8) . '.history', 'a history file is archived on its own');
 	system_or_bail('pgraftctl', 'archive', 'discard', '--yes', '-D', data($primary));
 	warns('t', 'health still warns after a switchover');
 	command_checks_all([ 'pgraftctl', 'remove', $old, '-d', $cluster->node($primary)->connstr('postgres') ], 1, [],

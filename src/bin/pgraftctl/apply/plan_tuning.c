@@ -59,7 +59,10 @@ size_between(uint64 megabytes, uint64 least, uint64 most)
 	return psprintf(UINT64_FORMAT "MB", Min(Max(megabytes, least), most));
 }
 
-/* archive-get stays synchronous, because pgraft also uses it to ask what the archive has right now. */
+/*
+ * archive-push gets one process, because several would leave a gap in the archive if the machine is lost.
+ * archive-get stays synchronous, because pgraft also uses it to ask what the archive has right now.
+ */
 char *
 ctl_plan_backup_tuning(const CtlBundle *bundle, int processors)
 {
@@ -67,11 +70,10 @@ ctl_plan_backup_tuning(const CtlBundle *bundle, int processors)
 	CtlSettings given = {0};
 
 	(void) ctl_read_backup_options(ctl_plan_backup_options(bundle), &given);
-	appendPQExpBufferStr(text, "[global:archive-push]\n");
 	if (ctl_find_setting(&given, "archive-async") < 0)
-		appendPQExpBufferStr(text, "archive-async=y\n");
+		appendPQExpBufferStr(text, "[global:archive-push]\narchive-async=y\n");
 	if (ctl_find_setting(&given, "process-max") < 0)
-		appendPQExpBuffer(text, "process-max=%d\n[global:backup]\nprocess-max=%d\n[global:restore]\nprocess-max=%d\n",
-						  Min(Max(processors / 2, 2), 8), Min(Max(processors / 4, 1), 8), Min(processors, 16));
+		appendPQExpBuffer(text, "[global:backup]\nprocess-max=%d\n[global:restore]\nprocess-max=%d\n",
+						  Min(Max(processors / 4, 1), 8), Min(processors, 16));
 	return text->data;
 }
