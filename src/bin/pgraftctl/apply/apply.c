@@ -177,7 +177,7 @@ run_apply(CtlOptions *options)
 		succeeded = set_up_services(&apply);
 
 		/* this can switch over, so it follows the primary's backup */
-		succeeded &= ctl_move_service_service(&apply);
+		succeeded &= ctl_move_member_service(&apply);
 	}
 	ctl_end_report(&apply, succeeded);
 	return succeeded ? CTL_OK : CTL_FAILED;

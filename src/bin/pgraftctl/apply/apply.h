@@ -241,7 +241,7 @@ extern bool ctl_verify_member(const CtlApply *apply);
 extern bool ctl_retire_former_units(const CtlApply *apply);
 
 /* Reports that such a service still runs the member, or with --restart moves the member to its own. */
-extern bool ctl_move_service_service(const CtlApply *apply);
+extern bool ctl_move_member_service(const CtlApply *apply);
 
 /* ---- proxy_service.c ---- */
 

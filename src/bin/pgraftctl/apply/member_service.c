@@ -110,7 +110,7 @@ retire(const CtlApply *apply, const char *unit)
 }
 
 bool
-ctl_move_service_service(const CtlApply *apply)
+ctl_move_member_service(const CtlApply *apply)
 {
 	const char *former = ctl_former_unit_in_use(apply);
 
