@@ -63,7 +63,7 @@ is(shared_settings(), '', 'a damaged dump sets nothing');
 # ---- a copy ----
 
 put_dump($saved);
-succeeds([ 'dump', 'save', '-D', $data{2} ], qr/^$/, 'dump save before the load');
+refused([ 'dump', 'save', '-D', $data{2} ], 1, qr/has not loaded/, 'dump save before the load');
 ok(slurp_file("$data{2}/pgraft.dump") eq $saved, 'a dump stays until it has been loaded');
 set_shared(2, 'temp_buffers=11MB');
 succeeds([ @load, '--settings-only' ], qr/needs a restart/, 'the settings alone');

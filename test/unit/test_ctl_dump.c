@@ -52,6 +52,6 @@ main(void)
 	check_rules("", "a\n" OF_FILE("old\n") "b\n", "a\n" OF_FILE("") "b\n", "the old file's rules leave only their position");
 	check_rules(OF_FILE("new\n"), "a\n" OF_FILE("old\n"), "a\n" OF_FILE("new\n"), "the new file's rules take that position");
 	check_rules(OF_CHART("new\n"), OF_CHART("old\n") "a\n", OF_CHART("new\n") "a\n", "the new values win");
-	check_rules("", OF_CHART("old\n"), OF_CHART("old\n"), "values without rules inherit the old ones");
+	check_rules("", OF_CHART("old\n"), OF_CHART(""), "the old values' rules are not inherited");
 	return tap_done();
 }

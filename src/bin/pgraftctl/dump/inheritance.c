@@ -25,12 +25,11 @@ typedef struct Exclusion
 	const char *reason;
 } Exclusion;
 
-/* Rules that a tool manages */
+/* Rules from the cluster file or the Helm values, which only the new ones may set */
 typedef struct Block
 {
 	const char *begin;
 	const char *end;
-	bool		is_inherited;	/* if the new cluster has no such block */
 } Block;
 
 static char *find_block(const char *text, const Block *block);
@@ -50,10 +49,10 @@ static const Exclusion exclusions[] = {
 	{"pgraft.on_role_change", true, AFFECTS_SOURCE}
 };
 
-/* The first admits the old machines.  deploy/container/pgraft-job writes the second. */
+/* deploy/container/pgraft-job writes the second. */
 static const Block blocks[] = {
-	{CTL_BLOCK_BEGIN, CTL_BLOCK_END, false},
-	{"# BEGIN Helm values\n", "# END Helm values\n", true}
+	{CTL_BLOCK_BEGIN, CTL_BLOCK_END},
+	{"# BEGIN Helm values\n", "# END Helm values\n"}
 };
 
 const char *
@@ -83,7 +82,7 @@ ctl_inherit_rules(const char *present, const char *dumped)
 			dumped = replace(dumped, old, current);
 			rest = replace(rest, current, "");
 		}
-		else if (old != NULL && !blocks[i].is_inherited)
+		else if (old != NULL)
 			dumped = replace(dumped, old, psprintf("%s%s", blocks[i].begin, blocks[i].end));
 	}
 	if (strstr(psprintf("\n%s", present), psprintf("\n%s", dumped)) != NULL)

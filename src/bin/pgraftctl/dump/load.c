@@ -139,7 +139,7 @@ load_settings(Load *load, const CtlSettings *overrides)
 	for (int row = 0; row < PQntuples(rows); row++)
 	{
 		const char *name = PQgetvalue(rows, row, 0);
-		const char *reason = PQgetvalue(rows, row, 2)[0] == 't' ? "only the old cluster file has it" :
+		const char *reason = PQgetvalue(rows, row, 2)[0] == 't' ? "it came from the old cluster file or Helm values" :
 			ctl_why_not_inherited(name, is_copy);
 
 		if (ctl_find_setting(overrides, name) >= 0)

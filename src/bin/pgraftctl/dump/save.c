@@ -50,8 +50,9 @@ ctl_save_dump(const char *data_directory)
 
 	if (ctl_staged_dump(data_directory) != CTL_DUMP_NOT_STAGED)
 	{
-		pg_log_warning("keeping the restored dump, because the cluster has not loaded it yet");
-		return true;
+		pg_log_error("the cluster has not loaded the dump of its restored backup yet");
+		pg_log_error_hint("Complete the restore, or run: %s dump load -D %s", ctl_program(), ctl_shell_word(data_directory));
+		return false;
 	}
 	if (!ctl_server_is_running(data_directory))
 		return ctl_fail("no server is running in \"%s\"", data_directory);
