@@ -19,8 +19,15 @@
 static int	run_save(CtlOptions *options);
 static int	run_load(CtlOptions *options);
 
+static bool archives = false;
 static bool settings_only = false;
 static const char *purpose = NULL;
+
+static const CtlOption archive_option = {
+	.name = "archive",
+	.text = "on the primary: also copy it to the WAL archive of pgBackRest's stanza `main` or `$PGBACKREST_STANZA`",
+	.kind = CTL_VALUE_FLAG, .variable = &archives
+};
 
 static const CtlOption settings_option = {
 	.name = "settings-only",
@@ -41,7 +48,7 @@ static const CtlCommand save_command = {
 	.details = "Writes the key-value store, its grants, and the shared settings and rules to `DIR/" CTL_DUMP_FILE "`.  "
 	"Run it right before a backup.  While pgBackRest is backing up this server, it keeps the previous file.",
 	.example = "dump save -D /srv/pg/data",
-	.options = {CTL_OPTS_SERVER},
+	.options = {CTL_OPTS_SERVER, &archive_option},
 	.server = CTL_OWNS_SERVER,
 	.run = run_save
 };
@@ -75,7 +82,7 @@ const CtlCommand ctl_cmd_dump = {
 static int
 run_save(CtlOptions *options)
 {
-	return ctl_save_dump(options->data_directory) ? CTL_OK : CTL_FAILED;
+	return ctl_save_dump(options->data_directory, archives) ? CTL_OK : CTL_FAILED;
 }
 
 static int

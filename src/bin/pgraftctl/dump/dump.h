@@ -14,19 +14,17 @@
 
 #include "cli/options.h"
 #include "conf/conf.h"
+#include "repair/replay.h"
 
 extern const CtlCommand ctl_cmd_dump;
-
-/* In the data directory */
-#define CTL_DUMP_FILE "pgraft.dump"
 
 /* The names of the shared settings that come from the cluster file */
 #define CTL_OWNED_SETTINGS_KEY "pgraft/apply/settings"
 
 /* ---- save.c ---- */
 
-/* Replaces the dump of a running member.  Returns false after an error message. */
-extern bool ctl_save_dump(const char *data_directory);
+/* Replaces the dump of a running member, and archives it on request.  Returns false after an error message. */
+extern bool ctl_save_dump(const char *data_directory, bool archives);
 
 /* ---- load.c ---- */
 

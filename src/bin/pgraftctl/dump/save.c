@@ -37,11 +37,11 @@
 	" 'rules', (SELECT rules FROM pgraft_hba())," \
 	" 'grants', (SELECT coalesce(jsonb_agg(g), '[]') FROM pgraft_kv_get_grants() g))"
 
-static bool replace_dump(PGconn *connection, const char *directory);
+static bool replace_dump(PGconn *connection, const char *directory, bool archives);
 static bool write_dump(PGconn *connection, const char *path, int mode);
 
 bool
-ctl_save_dump(const char *data_directory)
+ctl_save_dump(const char *data_directory, bool archives)
 {
 	const char *lock_path = ctl_paths(data_directory)->version_file;
 	PGconn	   *connection;
@@ -65,7 +65,7 @@ ctl_save_dump(const char *data_directory)
 	if (lock < 0 || flock(lock, LOCK_EX) != 0)
 		is_saved = ctl_fail("could not lock file \"%s\": %m", lock_path);
 	else
-		is_saved = ctl_check_superuser(connection) && replace_dump(connection, data_directory);
+		is_saved = ctl_check_superuser(connection) && replace_dump(connection, data_directory, archives);
 	if (lock >= 0)
 		(void) close(lock);
 	PQfinish(connection);
@@ -77,7 +77,7 @@ ctl_save_dump(const char *data_directory)
  * it had when it was listed, and so could truncate the new dump.
  */
 static bool
-replace_dump(PGconn *connection, const char *directory)
+replace_dump(PGconn *connection, const char *directory, bool archives)
 {
 	const char *temporary = psprintf("%s/" TEMPORARY, directory);
 	PGresult   *backups = NULL;
@@ -90,7 +90,8 @@ replace_dump(PGconn *connection, const char *directory)
 	if (PQntuples(backups) > 0)
 		pg_log_warning("keeping the previous dump, because a backup is running");
 	else if (succeeded)
-		succeeded = durable_rename(temporary, psprintf("%s/" CTL_DUMP_FILE, directory)) == 0;
+		succeeded = durable_rename(temporary, psprintf("%s/" CTL_DUMP_FILE, directory)) == 0 &&
+			(!archives || ctl_archive_dump(connection, directory));
 	PQclear(backups);
 	(void) unlink(temporary);
 	return succeeded;

@@ -108,6 +108,9 @@ ctl_replay_archive(CtlReplay *replay)
 		(void) ctl_end_child(&replay->postmaster, SIGINT);
 		return false;
 	}
+	if (!has_target || chooses_timeline())
+		ctl_fetch_newer_dump(replay->directory, end.database,
+							 ctl_read_or_empty(psprintf("%s/" FETCHED_LIST, replay->directory)));
 	last_commit = ctl_value(ctl_try_query(replay->connection, "SELECT pg_last_xact_replay_timestamp()", 0, NULL, CTL_USER_TIMEOUT));
 	if (last_commit != NULL)
 		ctl_progress("The last restored transaction ended at %s.\n", last_commit);

@@ -51,6 +51,20 @@ extern bool ctl_read_archive_end(CtlArchiveEnd *end);
 extern const char *ctl_choose_target_timeline(const CtlArchiveEnd *end, uint32 of_backup,
 											  PQExpBuffer later_restores);
 
+/* ---- archived_dump.c ---- */
+
+/* In the data directory */
+#define CTL_DUMP_FILE "pgraft.dump"
+
+/* Copies the dump that this primary has just saved to its archive. */
+extern bool ctl_archive_dump(PGconn *primary, const char *directory);
+
+/*
+ * Replaces a backup's dump with the newest one before the target.  `replayed` has the fetched WAL files, one
+ * in each line.  A failure is only a warning.
+ */
+extern void ctl_fetch_newer_dump(const char *directory, int database, const char *replayed);
+
 /* ---- replay.c ---- */
 
 typedef struct CtlReplay
