@@ -4,6 +4,7 @@
 #	ROOTS=...	where scripts/test-packages has its machines (build/roots)
 #	REUSE=1		take the packages that it has built last
 #	IMAGE=...	a layer on that Debian in which systemd and /packages/*.deb are installed already
+#	limit=...	seconds that one command on a machine may take (240)
 #	NICE=...	the command that runs apt (nice)
 #
 # The script sets "unit" to the members' service.

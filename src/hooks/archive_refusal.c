@@ -338,7 +338,8 @@ retry_copy(const char *name, PgraftArchiveFile archive)
 	if (!archived)
 	{
 		(void) MakePGDirectory(OFFER_DIRECTORY);
-		archived = pgraft_copy_file(copy, offered, pg_file_create_mode) && archive_alone(name, offered, archive);
+		archived = pgraft_copy_file(copy, offered, pg_file_create_mode) &&
+			archive_alone(name, offered, archive);
 		(void) rmtree(OFFER_DIRECTORY, true);
 	}
 	if (archived && unlink(copy) == 0)

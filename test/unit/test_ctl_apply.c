@@ -157,8 +157,8 @@ test_stale_copies(void)
 	for (size_t i = 0; i < lengthof(rows); i++)
 	{
 		bundle.parts[CTL_PART_MANIFEST] = after_changes(first, rows[i].bundle);
-		ok(ctl_find_objection(&bundle, after_changes(first, rows[i].machine), after_changes(first, rows[i].cluster)) ==
-		   rows[i].expected, "%s", rows[i].name);
+		ok(ctl_find_objection(&bundle, after_changes(first, rows[i].machine),
+							  after_changes(first, rows[i].cluster)) == rows[i].expected, "%s", rows[i].name);
 	}
 	is_text(after_changes(first, "abb"), after_changes(first, "ab"), "a run without a change adds no history");
 }

@@ -197,7 +197,7 @@ extern bool ctl_apply_disks(const CtlApply *apply);
 /* Gives a machine of a new cluster the settings for its size, and reports them. */
 extern bool ctl_apply_tuning(const CtlApply *apply);
 
-/* Returns the bytes of memory that services can use, or 0 if that is unknown.  `root` precedes /proc and /sys. */
+/* Returns the bytes of memory that services can use, or 0 if unknown.  `root` precedes /proc and /sys. */
 extern uint64 ctl_machine_memory(const char *root);
 
 /* ---- primary.c ---- */

@@ -194,7 +194,8 @@ extern char *ctl_next_manifest(const char *old, const CtlSpec *spec, const char 
 extern CtlAge ctl_compare_manifests(const char *manifest, const char *applied);
 
 /* Decides whether a bundle may follow the applied manifests.  Each is "" if it is absent or unknown. */
-extern CtlObjection ctl_find_objection(const CtlBundle *bundle, const char *of_machine, const char *of_cluster);
+extern CtlObjection ctl_find_objection(const CtlBundle *bundle, const char *of_machine,
+									   const char *of_cluster);
 
 /* Returns why a manifest cannot follow the applied one.  `owner` has that, for example "the cluster". */
 extern const char *ctl_describe_age(const char *manifest, const char *applied, const char *owner);

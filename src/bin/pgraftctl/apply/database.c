@@ -143,7 +143,8 @@ ctl_clear_database(const CtlApply *apply)
 		if (!ctl_forget_restore(apply))
 			return false;
 	}
-	if (!ctl_is_packaged(CTL_DEBIAN_CLUSTER) && (!ctl_check_unused(apply) || !ctl_create_unused_database(directory)))
+	if (!ctl_is_packaged(CTL_DEBIAN_CLUSTER) &&
+		(!ctl_check_unused(apply) || !ctl_create_unused_database(directory)))
 		return ctl_fail("could not create the Debian cluster " CTL_DEBIAN_CLUSTER);
 	if ((ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK) ||
 		!ctl_check_unused(apply) || !ctl_make_parent(directory) || !ctl_make_directory(directory, 0700) ||

@@ -169,7 +169,8 @@ share_lost_found(const CtlApply *apply, int disk, const char *path, gid_t group)
 	}
 	if (fstat(fd, &status) == 0 && status.st_uid == 0 &&
 		(status.st_gid != group || (status.st_mode & GROUP_READS) != GROUP_READS))
-		done = apply->options->check || (fchown(fd, 0, group) == 0 && fchmod(fd, S_IRWXU | GROUP_READS) == 0) ?
+		done = apply->options->check ||
+			(fchown(fd, 0, group) == 0 && fchmod(fd, S_IRWXU | GROUP_READS) == 0) ?
 			ctl_report_item(CTL_ITEM_CHANGED, path, "readable by postgres") :
 			ctl_fail("could not change the permissions of \"%s\": %m", path);
 	(void) close(fd);

@@ -89,7 +89,8 @@ ctl_next_manifest(const char *old, const CtlSpec *spec, const char *secrets)
 					ctl_spec_get(spec, "cluster"),
 					old[0] != '\0' ? ctl_manifest_field(old, "origin") : ctl_random_password(),
 					serial_of(old) + has_changed,
-					digest, all_members(spec, old), names, machines, repository_of(spec), next_history(old, has_changed));
+					digest, all_members(spec, old), names, machines, repository_of(spec),
+					next_history(old, has_changed));
 }
 
 /* Returns the line "history" of the manifest that follows `old`, or "" if that list is empty. */

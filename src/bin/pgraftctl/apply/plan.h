@@ -118,7 +118,7 @@ extern CtlSettings ctl_plan_shared_settings(const CtlSpec *spec, const CtlSettin
 
 /* ---- plan_tuning.c ---- */
 
-/* Returns the lines that fit a new member with that much memory.  They omit what was changed in `main_file`. */
+/* Returns the lines that fit a member with that much memory.  They omit what was changed in `main_file`. */
 extern char *ctl_plan_tuning(const CtlSpec *spec, uint64 megabytes, const char *main_file);
 
 /* Returns the sections for pgBackRest that fit that many processors.  They omit what the bundle sets. */

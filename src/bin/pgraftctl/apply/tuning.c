@@ -3,8 +3,8 @@
  * tuning.c
  *	  Gives the machines of a new cluster settings that fit their size.
  *
- * PostgreSQL's file is written once, so no later release changes the values of a member.  A machine that joins
- * gets one only if the primary has one.
+ * PostgreSQL's file is written once, so no later release changes the values of a member.  A machine that
+ * joins gets one only if the primary has one.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -37,7 +37,7 @@ ctl_apply_tuning(const CtlApply *apply)
 	return apply->bundle.self->is_witness || (ctl_as_postgres(tune_server, apply) && tune_backups(apply));
 }
 
-/* Writes PostgreSQL's file if that is due, reports its values, and records in the facts whether there is one. */
+/* Writes PostgreSQL's file if that is due, reports its values, and records whether there is one. */
 static bool
 tune_server(const CtlApply *apply)
 {
