@@ -23,6 +23,7 @@ $cluster->wait_until('member 3 is supervised', sub { $cluster->said(3) =~ /takin
 second_command();
 repetition_on_stopped_server();
 simultaneous_restarts();
+lost_sessions();
 loss_before_stop();
 changes_of_primary();
 removal_during_rolling_restart();
@@ -92,6 +93,23 @@ sub simultaneous_restarts
 	is(join(', ', slurp_file("$data{1}.log", $offset) =~ /(may stop for a task|task has ended)/g),
 		join(', ', ('may stop for a task', 'task has ended') x 2),
 		'the second restart begins when the first member is back');
+	return;
+}
+
+# The first session ends before it has passed the request on, and the second one afterwards.
+sub lost_sessions
+{
+	$cluster->wait_stable(primary => 1);
+	my $schema = $cluster->query(1, "SELECT extnamespace::regnamespace FROM pg_extension WHERE extname = 'pgraft'");
+
+	$cluster->query(1, qq{CREATE SEQUENCE public.requests;
+		ALTER FUNCTION pgraft_restart_node RENAME TO real_restart;
+		CREATE FUNCTION $schema.pgraft_restart_node(int, boolean) RETURNS bigint LANGUAGE sql AS \$\$
+			SELECT $schema.real_restart(\$1, \$2) WHERE nextval('public.requests') > 1;
+			SELECT 0::bigint FROM pg_terminate_backend(pg_backend_pid()) \$\$});
+	succeeds(command(1, 'restart', 2), qr/Done: member 2 was restarted/, 'a restart outlasts the loss of its sessions');
+	is($cluster->query(1, 'SELECT last_value FROM public.requests'), 2, 'only the request that was lost is repeated');
+	$cluster->query(1, 'DROP FUNCTION pgraft_restart_node; ALTER FUNCTION real_restart RENAME TO pgraft_restart_node');
 	return;
 }
 

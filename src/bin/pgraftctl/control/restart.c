@@ -74,6 +74,10 @@ static int	run_maintenance(CtlOptions *options);
 static char *request_task(const CtlOptions *options, Request request);
 static void give_task(PGconn *connection, const CtlOptions *options, Request request, const char *id,
 					  const char *synchronous);
+static char *read_last_task(PGconn *connection, Request request, const char *id);
+static char *find_lost_task(PGconn *connection, Request request, const char *id, const char *earlier,
+							CtlWait *wait);
+static const char *kind_name(Request request);
 static char *find_running_task(PGconn *connection, Request request, const char *id);
 static bool wait_for_other_restarts(PGconn *connection, const char *id, CtlWait *wait);
 static void wait_for_member(PGconn *connection, const CtlOptions *options, const char *id,
@@ -349,6 +353,8 @@ give_task(PGconn *connection, const CtlOptions *options, Request request, const 
 
 	while (!stops || (task = find_running_task(connection, request, id)) == NULL)
 	{
+		char	   *earlier = stops ? read_last_task(connection, request, id) : NULL;
+		bool		is_sent = PQstatus(connection) == CONNECTION_OK;
 		PGresult   *result =
 			ctl_try_query(connection, task_queries[request], 2, parameters, CTL_USER_TIMEOUT);
 
@@ -357,7 +363,13 @@ give_task(PGconn *connection, const CtlOptions *options, Request request, const 
 			task = ctl_value(result);
 			break;
 		}
-		if (!stops || !ctl_has_state(result, "55000") || !wait_for_other_restarts(connection, id, &wait))
+		if (stops && PQstatus(connection) == CONNECTION_BAD && (earlier != NULL || !is_sent))
+		{
+			task = find_lost_task(connection, request, id, earlier, &wait);
+			if (task != NULL)
+				break;
+		}
+		else if (!stops || !ctl_has_state(result, "55000") || !wait_for_other_restarts(connection, id, &wait))
 			exit(ctl_report(connection, result));
 		PQclear(result);
 	}
@@ -365,12 +377,52 @@ give_task(PGconn *connection, const CtlOptions *options, Request request, const 
 		wait_for_member(connection, options, id, task, synchronous);
 }
 
+/* Returns the id of the member's last task; "" if it has failed or is of another kind; NULL if unknown. */
+static char *
+read_last_task(PGconn *connection, Request request, const char *id)
+{
+	const char *parameters[2] = {id, kind_name(request)};
+
+	return ctl_value(ctl_try_query(connection, "SELECT coalesce(max(task)::text, '') FROM pgraft_node_task($1::int)"
+								   " WHERE kind = $2 AND state <> 'failed'", 2, parameters, CTL_USER_TIMEOUT));
+}
+
+/*
+ * Reconnects after the session has ended during a request, as it does when another command restarts its
+ * server.  Returns the task that the request has begun, or NULL if it can be repeated.  `earlier` is the
+ * member's task before the request, or NULL if that was not sent.  Exits at the timeout.
+ */
+static char *
+find_lost_task(PGconn *connection, Request request, const char *id, const char *earlier, CtlWait *wait)
+{
+	while (ctl_keep_waiting(wait))
+	{
+		char	   *task;
+
+		if (PQstatus(connection) != CONNECTION_OK || ctl_is_silent(connection))
+			ctl_reset(connection);
+		task = read_last_task(connection, request, id);
+		if (task != NULL && ctl_value(ctl_try_query(connection, "SELECT 1 FROM pg_stat_pgraft_ha WHERE loaded",
+													0, NULL, CTL_ANSWER_SECONDS)) != NULL)
+			return earlier != NULL && task[0] != '\0' && strcmp(task, earlier) != 0 ? task : NULL;
+	}
+	pg_log_error("the connection was lost while the %s of member %s was requested", kind_name(request), id);
+	pg_log_error_detail("The outcome of the command is unknown.");
+	pg_log_error_hint("Repeat the command through another member.");
+	exit(CTL_UNKNOWN);
+}
+
+static const char *
+kind_name(Request request)
+{
+	return pgraft_task_kind_name(request == REQUEST_RESTART ? PGRAFT_TASK_RESTART : PGRAFT_TASK_REINIT);
+}
+
 /* Returns the id of the same restart or reinit if an earlier command has begun it, and otherwise NULL. */
 static char *
 find_running_task(PGconn *connection, Request request, const char *id)
 {
-	const char *kind =
-		pgraft_task_kind_name(request == REQUEST_RESTART ? PGRAFT_TASK_RESTART : PGRAFT_TASK_REINIT);
+	const char *kind = kind_name(request);
 	const char *parameters[2] = {id, kind};
 	PGresult   *result = ctl_try_query(connection, "SELECT task FROM pgraft_node_task($1::int)"
 									   " WHERE kind = $2 AND state IN ('asked', 'begun')", 2, parameters, CTL_USER_TIMEOUT);
