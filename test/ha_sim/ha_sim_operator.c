@@ -14,7 +14,7 @@
 
 #define EVERYBODY ((1u << MAX_SERVERS) - 1)
 #define CHECKPOINT_MS 5000		/* a switchover may wait so long for one */
-#define SWITCHOVER_MS (CHECKPOINT_MS + 3000)
+#define NEEDED_CHECKPOINT_MS 15000	/* if commits will need the old primary */
 #define PAUSE_MS 1000			/* of commits in a switchover */
 #define FORGIVE_MS 300000
 
@@ -96,6 +96,14 @@ find_candidates(const Operation *op, bool best)
 	return candidates;
 }
 
+raft_time
+switchover_ms(const World *world)
+{
+	const PgraftHaSyncSet *sync = &world->document.sync;
+
+	return (sync->k > 0 && sync->n < sync->k + 2 ? NEEDED_CHECKPOINT_MS : CHECKPOINT_MS) + 3000;
+}
+
 /* ----------------------------------------------------------------
  * Switchovers
  * ----------------------------------------------------------------
@@ -107,7 +115,7 @@ expect_switchover(Operation *op, uint32 target)
 {
 	unsigned int successors = target != 0 ? bit_of(target) : find_candidates(op, true);
 
-	op->outcome.deadline += successors != 0 ? SWITCHOVER_MS : 10000;
+	op->outcome.deadline += successors != 0 ? switchover_ms(op->world) : 10000;
 	op->outcome.is_aborted = successors == 0;
 	if (successors == 0)
 		return;
@@ -141,7 +149,7 @@ switch_to_unready(Operation *op)
 	if (!submit(op, make_command(op, PGRAFT_HA_SWITCHOVER, op->standby->id)))
 		return;
 	begin_fault(op->world, op->standby, fault, op->world->plan == PLAN_CHAOS ? 5000 : NEVER);
-	op->outcome.deadline += CHECKPOINT_MS + 3000;
+	op->outcome.deadline += switchover_ms(op->world);
 	op->outcome.is_aborted = true;
 	if (fault == FAULT_CUT)
 		op->outcome.longest_pause = 0;
@@ -181,7 +189,7 @@ interrupt_switchover(Operation *op)
 	world->trap = &traps[draw(world, 0, lengthof(traps) - 1)];
 	op->outcome.longest_pause = world->trap->pause +
 		(world->trap->hits_primary ? 0 : 4 * world->longest_election);
-	op->outcome.deadline += SWITCHOVER_MS + op->outcome.longest_pause;
+	op->outcome.deadline += switchover_ms(op->world) + op->outcome.longest_pause;
 	op->outcome.epoch = 0;
 	op->outcome.primaries = EVERYBODY;
 	op->outcome.may_diverge = true;

@@ -109,7 +109,9 @@ check_standby_cluster(World *world, const Server *server)
 {
 	foreach_server(other, world)
 	{
-		if (other != server && is_data_member(other) && other->supervisor.stage != REPAIR_STARTS)
+		/* the stage outlasts the repair, until the leader confirms its end */
+		if (other != server && is_data_member(other) &&
+			(other->supervisor.stage != REPAIR_STARTS || !other->supervisor.action.repairs))
 			return;
 	}
 	world->violation = "safety: all members of a standby cluster are repaired at once";

@@ -378,7 +378,9 @@ check_copies(World *world, const Server *primary, Wal commit)
 	const PgraftHaDocument *document = &primary->worker.document;
 	int			copies = 0;
 
+	/* the previous set is in force until "pgraft ha" acts on the document */
 	if (document->mode != PGRAFT_HA_STRICT || primary->executor.seen_changes != document->changes ||
+		!primary->executor.input.loaded ||
 		document->epoch != primary->data.wal_state.epoch || document->epoch != world->document.epoch)
 		return;
 	for (int i = 0; i < document->n_members; i++)

@@ -11,7 +11,7 @@
 
 #define COMMIT_GAP_MS 200		/* between two commits of a healthy cluster */
 #define LEASE_GAP_MS 100		/* and a round trip, in a leadership transfer */
-#define SWITCHOVER_MS 9000		/* with the wait for its checkpoint */
+#define REMOTE_TARGET_MS 1000	/* that it adds to a switchover */
 #define HANDOVER_GAP_MS 2000	/* between two commits in a switchover */
 
 static const char *const site_names[N_SITES] = {"east", "west"};
@@ -173,7 +173,7 @@ switch_sites(World *world, Server *primary)
 	bool		is_forced = one_in(world, 4);
 
 	order_at(world, primary, is_forced ? PGRAFT_HA_FORCE : PGRAFT_HA_SWITCHOVER, target->id);
-	world->outcome.deadline += SWITCHOVER_MS + 4 * world->longest_election;
+	world->outcome.deadline += switchover_ms(world) + REMOTE_TARGET_MS + 4 * world->longest_election;
 	world->outcome.epoch++;
 	world->outcome.primaries = bit_of(target->id);
 	world->outcome.may_diverge = is_forced;
@@ -217,7 +217,7 @@ abort_switch(World *world, Server *primary)
 
 	begin_fault(world, target, FAULT_REPLAY, NEVER);
 	order_at(world, primary, PGRAFT_HA_SWITCHOVER, target->id);
-	world->outcome.deadline += SWITCHOVER_MS;
+	world->outcome.deadline += switchover_ms(world) + REMOTE_TARGET_MS;
 	world->outcome.is_aborted = true;
 	world->keeps_votes = primary;
 }

@@ -271,6 +271,11 @@ draw_kill(World *world, Server *server)
 	/* these are rare */
 	if (!one_in(world, kind == PGRAFT_DO_END_TASK || kind == PGRAFT_DO_WITHDRAW ? 3 : 20))
 		return;
+
+	/* its turn would outlast the end of all faults */
+	if ((supervisor->action.repairs || supervisor->releases_turn) &&
+		world->now + PGRAFT_REPAIR_PATIENCE_MS > world->heal_at)
+		return;
 	trace(world, "the supervisor of server %u is killed after action %d", server->id, kind);
 	supervisor_kills[kind]++;
 	replace_supervisor(world, server, PGRAFT_MODE_RUN);
