@@ -140,7 +140,8 @@ move_member(const CtlApply *apply)
 		return ctl_fail("could not start the service " CTL_MEMBER_UNIT);
 	if (!ctl_as_postgres(ctl_await_own_member, apply))
 		return false;
-	if (!ctl_wait_for_job(CTL_MEMBER_UNIT, CTL_COMMAND_SECONDS) || !ctl_unit_runs_member(apply, CTL_MEMBER_UNIT))
+	if (!ctl_wait_for_job(CTL_MEMBER_UNIT, CTL_COMMAND_SECONDS) ||
+		!ctl_unit_runs_member(apply, CTL_MEMBER_UNIT))
 		return ctl_fail("the service " CTL_MEMBER_UNIT " has not taken over the member");
 	return ctl_report_change(true, MOVE) && ctl_retire_former_units(apply);
 }

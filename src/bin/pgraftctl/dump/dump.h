@@ -23,7 +23,7 @@ extern const CtlCommand ctl_cmd_dump;
 
 /* ---- save.c ---- */
 
-/* Replaces the dump of a running member, and archives it on request.  Returns false after an error message. */
+/* Replaces a running member's dump, and archives it on request.  Returns false after an error message. */
 extern bool ctl_save_dump(const char *data_directory, bool archives);
 
 /* ---- load.c ---- */
