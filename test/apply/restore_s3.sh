@@ -46,7 +46,7 @@ restore_s3() {
 	servers='5 6' apply_all '--restore=copy --from production.conf'
 	client=$staging_client has_orders '1 2 3'
 	servers='5 6' everywhere 'SHOW archive_mode' off
-	as_root 5 "test ! -e $data.restoring; if grep -rF 'a b#c' said /etc /var/log /var/lib/postgresql; then exit 1; fi"
+	as_root 5 "test ! -e $data.restoring; if grep -r 'a b[#]c' said /etc /var/log /var/lib/postgresql; then exit 1; fi"
 	stop_staging
 	archive_wal
 	kill -KILL "$s3_server"
