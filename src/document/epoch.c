@@ -260,12 +260,11 @@ pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
 int
 pgraft_ha_compare_rank(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b)
 {
-	if (a->priority != b->priority)
-		return a->priority > b->priority ? 1 : -1;
-
 	if (document->format_version >= PGRAFT_SINCE_FULL_REPORTS &&
 		a->problems.has[PGRAFT_CODE_CHECKSUM_FAILED] != b->problems.has[PGRAFT_CODE_CHECKSUM_FAILED])
 		return a->problems.has[PGRAFT_CODE_CHECKSUM_FAILED] ? -1 : 1;
+	if (a->priority != b->priority)
+		return a->priority > b->priority ? 1 : -1;
 
 	/* older members ignore the C library, and all must choose alike */
 	if (document->format_version < PGRAFT_SINCE_COLLATION)

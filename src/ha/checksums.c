@@ -99,11 +99,15 @@ check_database(StringInfo lines, Oid database, bool is_reported)
 {
 	const PgStat_StatDBEntry *entry = pgstat_fetch_stat_dbentry(database);
 	TimestampTz reset_at = entry != NULL ? entry->stat_reset_timestamp : 0;
-	TimestampTz recorded;
+	TimestampTz recorded = 0;
+	bool		is_recorded = find_line(database, &recorded);
 
 	if (is_reported || (entry != NULL && entry->last_checksum_failure != 0) ||
-		(find_line(database, &recorded) && (reset_at == 0 || reset_at == recorded)))
+		(is_recorded && (reset_at == 0 || reset_at == recorded)))
 		appendStringInfo(lines, "%u " INT64_FORMAT "\n", database, reset_at);
+	else if (is_recorded)
+		ereport(LOG,
+				(errmsg("database %u no longer counts as damaged, because its statistics were reset", database)));
 }
 
 /* Returns whether the record has a line for the database, and sets *reset_at to the time in it. */

@@ -193,8 +193,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 }
 
 /*
- * Returns the problems of disks and files.  They are cached for a few seconds, or until a reload.  If a
- * check raises an error, the last result stays.
+ * Returns the problems of disks and files.  They are cached for a few seconds, or until a reload.  A full
+ * disk is recorded first, because it can make the later checks raise errors.
  */
 static const PgraftProblems *
 find_in_files(bool has_data)
@@ -213,12 +213,12 @@ find_in_files(bool has_data)
 	pgraft_find_held_wal(&fresh);
 	if (pgraft_find_config_error() != NULL)
 		pgraft_add_problem(&fresh, PGRAFT_CODE_CONFIG, 1);
+	found = fresh;
 	if (has_data)
 	{
-		find_settings(&fresh);
-		find_unreadable(&fresh);
+		find_settings(&found);
+		find_unreadable(&found);
 	}
-	found = fresh;
 	return &found;
 }
 

@@ -157,7 +157,8 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.detail = "has damaged data: a page $1 has failed its checksum or is invalid",
 		.hint = "The server log of member $M names the file.  Check that disk.  If the member is the primary, run "
 		"\"pgraftctl switchover\" first.  \"pgraftctl reinit $M\" then replaces its data.  After any other repair, "
-		"run \"SELECT pg_stat_reset()\" in that database on that member.",
+		"run \"SELECT pg_stat_reset()\" in that database on that member.  For a page outside any database, stop "
+		"the server in immediate mode instead, and remove the file \"checksum_failed\" in its consensus directory.",
 	},
 	{.code = PGRAFT_CODE_DISK, .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,

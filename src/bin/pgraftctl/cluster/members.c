@@ -121,7 +121,7 @@ ctl_read_findings(PGconn *connection, PgraftCode code, const char *id_or_name)
 
 	return ctl_try_query(connection, "SELECT f.detail, f.hint"
 						 " FROM pgraft_health_findings() f JOIN pgraft_ha_member_list() m USING (node_id)"
-						 " WHERE f.code = $1 AND coalesce($2 IN (m.node_id::text, m.name), true)",
+						 " WHERE f.code = $1 AND $2 IN (m.node_id::text, m.name)",
 						 lengthof(parameters), parameters, CTL_USER_TIMEOUT);
 }
 

@@ -197,7 +197,8 @@ run_switchover(CtlOptions *options)
 		if (!options->yes && at == NULL)
 		{
 			warn_of_copies(connection);
-			warn_of_damage(connection, target);
+			if (target != NULL)
+				warn_of_damage(connection, target);
 		}
 		PQfinish(connection);
 	}
@@ -247,7 +248,7 @@ warn_of_copies(PGconn *connection)
 	PQclear(copies);
 }
 
-/* Shows failed checksums before the confirmation: those of the target, or without one of all members. */
+/* Shows the target's failed checksums before the confirmation. */
 static void
 warn_of_damage(PGconn *connection, const char *target)
 {
