@@ -16,6 +16,7 @@ use constant FINDINGS => "SELECT coalesce(string_agg(node_id || ' ' || status ||
   . " FROM pgraft_health_findings() WHERE code = 'checksum_failed'";
 
 set_up('damaged');
+$cluster->{wanted} = 2;
 $cluster->expect_failovers(switchover => 2);
 system_or_bail('initdb', '-N', '-k', '-A', 'trust', '--wal-segsize', 4, '-D', $data{1});
 append_to_file("$data{1}/postgresql.conf", "autovacuum = off\nallow_in_place_tablespaces = on\n");
