@@ -997,7 +997,7 @@ extern const PgraftProblems *pgraft_ha_problems_of(const PgraftHaDocument *docum
 extern uint64 pgraft_ha_greatest_reported(const PgraftHaDocument *document, PgraftCode code, uint32 except);
 
 /*
- * Compares two candidates that are equally able to take over: by priority, by failed checksums,
+ * Compares two candidates that are equally able to take over: by failed checksums, by priority,
  * and by whether they have the primary's C library.
  * Returns more than 0 if `a` comes first, and 0 for a tie.
  */

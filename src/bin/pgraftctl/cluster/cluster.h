@@ -356,7 +356,7 @@ extern void ctl_await_worker(PGconn *connection, int seconds);
 extern char *ctl_find_member(PGconn *connection, const char *id_or_name);
 
 /*
- * Returns the detail and the hint of each finding with this code, for one member or, given NULL, for all.
+ * Returns the detail and the hint of each finding of a member with this code.
  * There is no row if the server cannot tell.
  */
 extern PGresult *ctl_read_findings(PGconn *connection, PgraftCode code, const char *id_or_name);
