@@ -79,6 +79,7 @@ static void await_promotion(void);
 static bool cannot_write_cache(const char *database);
 static bool may_inspect(const char *user);
 static void end_at_once(SIGNAL_ARGS) pg_attribute_noreturn();
+static void record_unused_session(int code, Datum arg);
 static void yield_to_failover(int code, Datum arg);
 static void reset_read_only(void);
 static void add_hint(void *arg);
@@ -130,6 +131,7 @@ admit_client(Port *port, int status)
 		logged_in_at = pgraft_monotonic_ms();
 		pqsignal(SIGQUIT, end_at_once);
 		before_shmem_exit(yield_to_failover, (Datum) 0);
+		before_shmem_exit(record_unused_session, (Datum) 0);
 		await_promotion();
 	}
 	if (RecoveryInProgress() && !am_walsender && cannot_write_cache(port->database_name))
@@ -249,6 +251,15 @@ end_at_once(SIGNAL_ARGS)
 		whereToSendOutput = DestNone;
 	}
 	quickdie(PGRAFT_SIGNAL_ARGUMENTS);
+}
+
+/* Records a session that has started and ends without a statement, such as a proxy's login check. */
+static void
+record_unused_session(int code, Datum arg)
+{
+	(void) arg;
+	if (code == 0 && logged_in_at != 0 && IsNormalProcessingMode())
+		pgraft_ha_record_session(logged_in_at);
 }
 
 /*

@@ -92,6 +92,7 @@ pgraft_session_probe_main(Datum main_arg)
 	pg_atomic_write_u64(&probe->started_at, pgraft_monotonic_ms());
 	has_ended = true;
 	set_state(PGRAFT_PROBE_SUCCEEDED);
+	on_proc_exit(exit_quietly, (Datum) 0);
 }
 
 /* Publishes the probe's state, after the fields that go with it. */
@@ -149,7 +150,10 @@ is_inconclusive(int sqlerrcode)
 		ERRCODE_TO_CATEGORY(sqlerrcode) == ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION;
 }
 
-/* Exits with status 0, because the postmaster logs any other.  Shared memory is cleaned up by now. */
+/*
+ * Exits with status 0, because the postmaster logs any other.  Shared memory is cleaned up by now.  The
+ * destructors of OpenSSL and other libraries would take a third of the probe's time.
+ */
 static void
 exit_quietly(int code, Datum arg)
 {

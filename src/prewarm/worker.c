@@ -13,11 +13,15 @@
  */
 #include "postgres.h"
 
+#include <unistd.h>
+
 #include "common/relpath.h"
 #include "miscadmin.h"
 #include "nodes/pg_list.h"
 #include "port/pg_bitutils.h"
+#include "storage/ipc.h"
 
+#include "pgraft/compat.h"
 #include "pgraft/shmem.h"
 
 #include "internal.h"
@@ -38,6 +42,7 @@ typedef struct Database
 
 PGDLLEXPORT void pgraft_prewarm_main(Datum main_arg);
 
+static void skip_destructors(int code, Datum arg) pg_attribute_noreturn();
 static void list_pages(void);
 static void prewarm(void);
 static void measure(void);
@@ -65,6 +70,15 @@ pgraft_prewarm_main(Datum main_arg)
 	else
 		prewarm();
 	pg_atomic_write_u32(&pgraft_prewarm_shared->completed, pgraft_prewarm_task.generation);
+	on_proc_exit(skip_destructors, (Datum) 0);
+}
+
+/* Exits once shared memory is cleaned up.  The libraries' destructors cost more than a small job. */
+static void
+skip_destructors(int code, Datum arg)
+{
+	(void) arg;
+	_exit(code);
 }
 
 /* Writes the list into shared memory. */

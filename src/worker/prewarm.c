@@ -16,6 +16,7 @@
 
 #include "miscadmin.h"
 #include "utils/memutils.h"
+#include "utils/pgstat_internal.h"
 
 #include "pgraft/ha.h"
 #include "pgraft/prewarm.h"
@@ -36,9 +37,13 @@
 /* The interval between two lists grows with their cost: about a minute for 8 GB of buffers. */
 #define LIST_INTERVAL_MS ((raft_time) Max(10000, Min(NBuffers / 16, 300000)))
 
+/* An unchanged list is still repeated, because a standby may have lost pages from its page cache. */
+#define UNCHANGED_LIST_MS 30000
+
 static void observe_role(const PgraftNode *node, const PgraftHaDocument *document);
 static void observe_request(const PgraftNode *node, const PgraftHaDocument *document);
 static void observe_worker(const PgraftNode *node);
+static void postpone_unchanged_list(const PgraftNode *node);
 static void start_job(const PgraftNode *node, uint32 pages);
 static void end_job(const PgraftNode *node);
 static uint32 cancel_workers(void);
@@ -71,6 +76,7 @@ pgraft_prewarm_step(PgraftNode *node)
 	input.wanted.role = own->role;
 	input.wanted.request = primary == own ||
 		pgraft_prewarm_is_target(document, own->member, requester->target) ? requester->request : 0;
+	postpone_unchanged_list(node);
 	input.is_due = node->now >= next_job;
 	input.served = own->served;
 	input.primary_served = primary->served;
@@ -159,6 +165,23 @@ observe_worker(const PgraftNode *node)
 	own->buffered = pg_atomic_read_u32(&pgraft_prewarm_shared->buffered);
 	own->cached = pg_atomic_read_u32(&pgraft_prewarm_shared->cached);
 	own->list_bytes = pg_atomic_read_u32(&pgraft_prewarm_shared->list_bytes);
+}
+
+/* Skips a list that is due if the primary has allocated no buffer since the last one. */
+static void
+postpone_unchanged_list(const PgraftNode *node)
+{
+	static PgStat_Counter seen = -1;
+	PgStat_Counter allocations;
+
+	if (own->role != PGRAFT_PREWARM_PRIMARY || worker != NULL || node->now < next_job)
+		return;
+
+	/* pgstat_fetch_stat_bgwriter() could wait for a stopped process */
+	allocations = pgStatLocal.shmem->bgwriter.stats.buf_alloc;
+	if (allocations == seen && own->list != 0 && node->now < started_at + UNCHANGED_LIST_MS)
+		next_job = node->now + LIST_INTERVAL_MS;
+	seen = allocations;
 }
 
 /* Starts a worker for the wanted job.  Without a free slot, the job fails at once. */
