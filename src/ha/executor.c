@@ -51,6 +51,7 @@
 #include "pgraft/shmem.h"
 
 #include "executor_internal.h"
+#include "idle.h"
 
 #define ERROR_PAUSE_MS 100
 #define REPEAT_ERROR_MS 10000
@@ -78,6 +79,7 @@ static void complete_start(const PgraftHaDocument *document, bool in_recovery);
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 static PgraftRolePolicy policy;
 static PgraftRoleInput input;
+static uint32 document_version = 0;
 
 /* ----------------------------------------------------------------
  * Process
@@ -120,12 +122,8 @@ pgraft_ha_main(Datum main_arg)
 		long		pause = run_turn();
 		long		until_retry = pgraft_ha_hasten_reconnect();
 
-		pause = Min(pause, until_retry);
 		MemoryContextReset(context);
-		(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, pause,
-						 pgraft_wait_event());
-		ResetLatch(MyLatch);
-		CHECK_FOR_INTERRUPTS();
+		pgraft_ha_await_turn(Min(pause, until_retry));
 	}
 	if (here->local.promoted_epoch != 0 && ShutdownRequestPending)
 	{
@@ -223,7 +221,7 @@ run_turn(void)
 	 */
 	input.loaded = pgraft_ha_shared->document_loaded != 0;
 	pg_read_barrier();
-	pgraft_ha_read_document(&here->document);
+	pgraft_ha_refresh_document(&here->document, &document_version);
 	reread_wal_state();
 
 	/*

@@ -25,6 +25,7 @@
 #include "miscadmin.h"
 #include "storage/fd.h"
 #include "utils/guc_tables.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
@@ -56,10 +57,12 @@ void
 pgraft_ha_watch_space(const PgraftHaDocument *document)
 {
 	static raft_time polled_at = 0;
+	static TimestampTz parsed_for = -1;
 	raft_time	now = pgraft_monotonic_ms();
 	const char *present;
 	uint64		bound;			/* MB; 0 = none is set */
 	uint64		wanted;
+	bool		fits;
 
 	if (!pgraft_ha_is_settled(document) || (polled_at != 0 && now - polled_at < POLL_MS))
 		return;
@@ -73,10 +76,18 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 						max_slot_wal_keep_size_mb < 0 ? bound_for_slots() * MEGABYTE : 0);
 	present = pgraft_ha_get_auto(SETTING);
 	bound = present != NULL ? strtoul(present, NULL, 10) : 0;
-	wanted = pgraft_ha_is_set_manually(SETTING) ? 0 : bound_for_slots();
+	wanted = bound_for_slots();
 	if (bound != 0)
 		check_in_force();
-	if (wanted != 0 && bound != 0 && wanted >= bound - bound / 8 && wanted <= bound + bound / 2)
+	fits = wanted != 0 && bound != 0 && wanted >= bound - bound / 8 && wanted <= bound + bound / 2;
+
+	/* parsing the files is costly, and an edit needs a reload anyway */
+	if (fits && parsed_for == PgReloadTime)
+		return;
+	parsed_for = PgReloadTime;
+	if (pgraft_ha_is_set_manually(SETTING))
+		wanted = 0;
+	else if (fits)
 		return;
 	pgraft_ha_set_auto(SETTING, wanted == 0 ? NULL : psprintf("%lluMB", (unsigned long long) wanted));
 }

@@ -29,6 +29,7 @@
 #include "nodes/pg_list.h"
 #include "storage/fd.h"
 #include "utils/memutils.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/ha_problems.h"
 
@@ -36,10 +37,12 @@
 
 #define MAX_NAMED 4
 #define SWEEP_MS 5
+#define SWEEP_INTERVAL_MS 30000
 #define ENTRIES_AT_ONCE 64		/* between two reads of the clock */
 #define SPACES "pg_tblspc"
 #define MAX_TAR_NAME 99			/* see tarCreateHeader() */
 
+static bool schedule_sweep(void);
 static void read_top(bool begins_sweep);
 static bool continue_sweep(void);
 static void examine(const char *directory, const struct dirent *entry, bool descend);
@@ -59,7 +62,7 @@ pgraft_ha_find_unreadable(char *names, size_t size)
 	for (int i = 0; i < MAX_NAMED; i++)
 		if (found[i][0] != '\0' && !is_unreadable(found[i]))
 			found[i][0] = '\0';
-	read_top(pending == NIL);
+	read_top(pending == NIL && schedule_sweep());
 	while (continue_sweep() && pgraft_monotonic_ms() < end)
 		;
 	names[0] = '\0';
@@ -71,6 +74,20 @@ pgraft_ha_find_unreadable(char *names, size_t size)
 	for (char *p = names; *p != '\0'; p++)
 		if (*p < ' ' || *p > '~')
 			*p = '?';
+}
+
+/* Returns whether a sweep is due, and if so schedules the next.  A reload makes one due. */
+static bool
+schedule_sweep(void)
+{
+	static raft_time due = 0;
+	static TimestampTz seen_reload = 0;
+
+	if (pgraft_monotonic_ms() < due && seen_reload == PgReloadTime)
+		return false;
+	due = pgraft_monotonic_ms() + SWEEP_INTERVAL_MS;
+	seen_reload = PgReloadTime;
+	return true;
 }
 
 /*

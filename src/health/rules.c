@@ -421,7 +421,8 @@ static const PgraftHealthRule rules[] = {
 		.hint = "Correct that line, and run \"SELECT pg_reload_conf()\".",
 	},
 	{.code = PGRAFT_CODE_UNREADABLE_FILES, .check = "configuration files", .severity = PGRAFT_WARNING,
-		.meaning = "This server cannot copy a file in its data directory, so it cannot be the source of a repair.",
+		.meaning = "This server cannot copy a file in its data directory, so it cannot be the source of a repair.  "
+		"A search of the subdirectories begins at most every 30 s, or after a reload.",
 		.detail = "This server has no permission to read $1 in its data directory, or the path is too long.  "
 		"While it is the primary, no member can be cloned, and base backups fail.",
 		.hint = "Move these files out of the data directory.  Otherwise give the server's user the permission to read "
