@@ -187,8 +187,9 @@ read_frames(PgraftConn *conn)
 				n_bytes += n_read;
 				conn->received_at = conn->net->now;
 
-				/* a read that did not fill the buffer emptied the socket */
-				drained = conn->ssl == NULL && conn->in.end < conn->in.capacity;
+				/* after a short read, epoll reports whatever else arrives */
+				drained = conn->in.end < conn->in.capacity &&
+					(conn->ssl == NULL || (n_read < SSL3_RT_MAX_PLAIN_LENGTH && !SSL_has_pending(conn->ssl)));
 				break;
 			case IO_WAIT:
 				return;

@@ -79,7 +79,12 @@ raft_leader_tick(struct raft *raft)
 	}
 	if (raft->transfer_target != 0 && raft->now >= raft->transfer_deadline)
 		raft_transfer_end(raft);
-	if (raft->now >= raft->upkeep_due)
+
+	/*
+	 * reads shift the heartbeats; an idle leader then wakes once for both
+	 * again
+	 */
+	if (raft->now >= raft->upkeep_due || raft->now >= raft->heartbeat_due)
 	{
 		raft->upkeep_due = raft->now + raft->params.heartbeat_interval_ms;
 

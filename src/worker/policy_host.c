@@ -175,18 +175,20 @@ pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft_index index
 	pgraft_policy_lease_answered(&policy, good, index);
 }
 
+/* Extends the lease.  Nobody waits for one that has not expired, so its renewal wakes nobody. */
 static void
 raise_fence(uint64 until, uint64 epoch)
 {
 	bool		is_first = pg_atomic_read_u64(&pgraft_ha_shared->fence_epoch) != epoch;
+	int64		former;
 
 	if (until <= pg_atomic_read_u64(&pgraft_ha_shared->fence_until))
 		return;
 	pg_atomic_write_u64(&pgraft_ha_shared->fence_epoch, epoch);
 	pg_write_barrier();
-	pg_atomic_write_u64(&pgraft_ha_shared->fence_until, until);
-	pg_memory_barrier();
-	ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
+	former = (int64) pg_atomic_exchange_u64(&pgraft_ha_shared->fence_until, until);
+	if (is_first || former <= pgraft_boottime_us())
+		ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
 	if (is_first)
 		ereport(LOG,
 				(errmsg("pgraft: this server accepts writes as the primary of epoch %llu after %lld ms",
