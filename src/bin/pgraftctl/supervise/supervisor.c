@@ -32,6 +32,7 @@ static int	run_supervisor(CtlOptions *options);
 static int	check(const CtlOptions *options);
 static int	supervise(CtlSupervisor *supervisor);
 static void observe(CtlSupervisor *supervisor);
+static bool resumes_polling(const CtlSupervisor *supervisor);
 static void report_stopped(const CtlPolicyHost *host);
 static PgraftActionResult act(CtlSupervisor *supervisor);
 static PgraftActionResult prepare(CtlSupervisor *supervisor);
@@ -162,6 +163,11 @@ observe(CtlSupervisor *supervisor)
 	PgraftSupervisorInput *input = &host->input;
 
 	ctl_collect_children(supervisor);
+	if (resumes_polling(supervisor))
+	{
+		input->now = (raft_time) ctl_now_ms();
+		return;
+	}
 	ctl_observe(host);
 	input->copy = ctl_copy_state(supervisor);
 
@@ -171,6 +177,16 @@ observe(CtlSupervisor *supervisor)
 	input->task = supervisor->task.kind;
 	if (input->task == PGRAFT_TASK_NONE && supervisor->server.pid != 0)
 		input->task = ctl_requested_task(task_file(host));
+}
+
+/* Returns whether the pause between two polls of a working server has ended.  The next step needs no files. */
+static bool
+resumes_polling(const CtlSupervisor *supervisor)
+{
+	const CtlPolicyHost *host = &supervisor->host;
+
+	return host->action.kind == PGRAFT_DO_WAIT && host->input.task == PGRAFT_TASK_NONE &&
+		supervisor->server.pid != 0 && !ctl_end_requested && (host->own.is_primary || host->own.follows);
 }
 
 /* Prints the policy's notices about a server that has exited. */

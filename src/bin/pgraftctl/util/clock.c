@@ -64,13 +64,17 @@ microseconds(clockid_t clock)
 	return (int64) now.tv_sec * 1000000 + now.tv_nsec / 1000;
 }
 
+/* Signals are blocked until the sleep begins, so that a request to end cannot be missed. */
 void
 ctl_pause(int ms)
 {
-	int64		end = ctl_now_ms() + ms;
-	int64		left;
+	struct timespec length = {.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L};
+	sigset_t	all;
+	sigset_t	former;
 
-	while (!ctl_end_requested && (left = end - ctl_now_ms()) > 0)
-		if (poll(NULL, 0, (int) Min(left, CTL_SLICE_MS)) < 0)
-			return;
+	(void) sigfillset(&all);
+	(void) sigprocmask(SIG_BLOCK, &all, &former);
+	if (!ctl_end_requested && ms > 0)
+		(void) ppoll(NULL, 0, &length, &former);
+	(void) sigprocmask(SIG_SETMASK, &former, NULL);
 }
