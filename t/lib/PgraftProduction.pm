@@ -102,13 +102,16 @@ sub start_services
 	my $unit = $self->template('proxy-unit.conf', name => "db$id", proxy_options => $self->{proxy_options});
 	my ($command) = ($unit =~ s/\\\n//gr) =~ /^ExecStart=(pgraftctl .*)/m;
 
+	# if setgroups() fails, as in a user namespace, keepalived passes its checks without running them
+	my $groups = $cluster->built('preload/pgraft_groups.so');
+
 	$command =~ s{%S/pgraft-proxy}{$directory/proxy$id};
 	$command =~ s{/etc/pgraft/apply/proxy}{$self->{secrets}}g;
 	$command =~ s{\$MEMBERS}{$members};
 	unlink("$directory/keepalived$id.log");
 	$self->{services}{$id} = [
 		spawn("$directory/proxy$id.log", $cluster->at($id), split ' ', "$cluster->{bindir}/$command"),
-		spawn("$directory/keepalived$id.log", $cluster->at($id), qw(env no_proxy=* keepalived --dont-fork --log-console --no-syslog --vrrp),
+		spawn("$directory/keepalived$id.log", $cluster->at($id), 'env', "LD_PRELOAD=$groups", qw(no_proxy=* keepalived --dont-fork --log-console --no-syslog --vrrp),
 			'--use-file', "$directory/keepalived.conf", '--pid', "$directory/keepalived$id.pid", '--vrrp_pid', "$directory/vrrp$id.pid")
 	];
 	return;
