@@ -79,7 +79,8 @@ is_at_rest(void)
 	bool		has_task = task->kind != PGRAFT_TASK_NONE &&
 		(task->state == PGRAFT_TASK_REQUESTED || task->state == PGRAFT_TASK_BEGUN);
 
-	if (document->phase != PGRAFT_HA_STEADY || pgraft_ha_fenced() || has_task || pgraft_ha_task_stops_server())
+	if (document->phase != PGRAFT_HA_STEADY || pgraft_ha_fenced() || has_task ||
+		pgraft_ha_task_stops_server())
 		return false;
 	if (here->local.role == PGRAFT_HA_ROLE_STANDBY)
 		return WalRcvStreaming();

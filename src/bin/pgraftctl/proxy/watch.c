@@ -324,7 +324,8 @@ ask(CtlWatch *watch, Step step, int64 now)
 	else if (step == STEP_PREPARE || step == STEP_MEMBERS)
 		is_sent = PQsendQuery(watch->connection, sql) != 0;
 	else
-		is_sent = PQsendQueryParams(watch->connection, sql, step == STEP_WAIT ? (int) lengthof(parameters) : 1,
+		is_sent = PQsendQueryParams(watch->connection, sql,
+									step == STEP_WAIT ? (int) lengthof(parameters) : 1,
 									NULL, step == STEP_WAIT ? parameters : &argument, NULL, NULL, 0) != 0;
 	pg_free(sql);
 	watch->step = step;
@@ -340,7 +341,8 @@ query_of(const CtlWatch *watch, Step step)
 	if (step == STEP_MEMBERS)
 		return state_of(watch)->service == CTL_SERVES_READERS && ctl_choose_primary(ctl_servers) >= 0 ?
 			"EXECUTE server" : "EXECUTE members";
-	return step == STEP_WAIT ? WAIT : step == STEP_LOGINS ? LOGINS : step == STEP_PREPARE ? PREPARE : IDENTITY;
+	return step == STEP_WAIT ? WAIT : step == STEP_LOGINS ? LOGINS :
+		step == STEP_PREPARE ? PREPARE : IDENTITY;
 }
 
 static void

@@ -179,7 +179,7 @@ observe(CtlSupervisor *supervisor)
 		input->task = ctl_requested_task(task_file(host));
 }
 
-/* Returns whether the pause between two polls of a working server has ended.  The next step needs no files. */
+/* Returns whether the pause between two polls of a working server has ended.  A poll needs no files. */
 static bool
 resumes_polling(const CtlSupervisor *supervisor)
 {
