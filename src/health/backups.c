@@ -54,7 +54,8 @@ check_repository(HealthContext *context, uint32 member)
 		return;
 	while (state < PGRAFT_N_REPOSITORY_STATES && strcmp(word, pgraft_repository_states[state]) != 0)
 		state++;
-	if (state == PGRAFT_N_REPOSITORY_STATES || checked_at < (int64) time(NULL) - PGRAFT_REPOSITORY_REPORT_SECONDS)
+	if (state == PGRAFT_N_REPOSITORY_STATES ||
+		checked_at < (int64) time(NULL) - PGRAFT_REPOSITORY_REPORT_SECONDS)
 		FIND(context, PGRAFT_CODE_REPOSITORY_UNCHECKED, member, NULL);
 	else if (state != PGRAFT_REPOSITORY_OK)
 		FIND(context, codes[state], member, NULL);

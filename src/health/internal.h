@@ -186,7 +186,10 @@ extern void pgraft_check_site_lag(HealthContext *context);
 
 /* ---- backups.c ---- */
 
-/* Checks the backups and their repository.  There is no row unless the store has a maximum age or a report. */
+/*
+ * Checks the backups and their repository.  There is no row unless the store has a maximum age or a
+ * report.
+ */
 extern void pgraft_check_backups(HealthContext *context);
 
 /* ---- proxies.c ---- */

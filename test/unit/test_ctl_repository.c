@@ -38,7 +38,8 @@ test_info(void)
 	CtlStanza	stanza = ctl_parse_stanza(text);
 	bool		all_fail = true;
 
-	ok(stanza.error == NULL && stanza.has_backup && !stanza.has_current_backup && ctl_stanza_is_current(&stanza, &shop),
+	ok(stanza.error == NULL && stanza.has_backup && !stanza.has_current_backup &&
+	   ctl_stanza_is_current(&stanza, &shop),
 	   "a backup from before an upgrade is not current");
 	is_text(stanza.archive_end, "0001-0A", "the end of the archive includes its database");
 	ok(ctl_parse_stanza(IN_USE).has_current_backup, "a backup of the newest database is current");

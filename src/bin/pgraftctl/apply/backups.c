@@ -44,7 +44,8 @@ planned_config(const CtlApply *apply)
 static CtlStanza
 read_stanza(const CtlApply *apply)
 {
-	CtlStanza	stanza = apply->facts->repository_hangs ? ctl_silent_stanza() : ctl_read_stanza(planned_config(apply));
+	CtlStanza	stanza = apply->facts->repository_hangs ? ctl_silent_stanza() :
+		ctl_read_stanza(planned_config(apply));
 
 	apply->facts->repository_hangs = stanza.timed_out;
 	return stanza;
@@ -63,7 +64,8 @@ ctl_inspect_repository(const CtlApply *apply)
 		ctl_explain_repository(PG_LOG_WARNING, PGRAFT_REPOSITORY_UNAVAILABLE, &stanza);
 		return CTL_REPOSITORY_UNKNOWN;
 	}
-	return stanza.has_backup ? CTL_REPOSITORY_HAS_BACKUP : stanza.exists ? CTL_REPOSITORY_PREPARED : CTL_REPOSITORY_UNUSED;
+	return stanza.has_backup ? CTL_REPOSITORY_HAS_BACKUP : stanza.exists ? CTL_REPOSITORY_PREPARED :
+		CTL_REPOSITORY_UNUSED;
 }
 
 bool
@@ -77,7 +79,8 @@ ctl_check_repository(const CtlApply *apply)
 	if (!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS) || !ctl_exists("/usr/bin", "pgbackrest"))
 		return true;
 	facts->changes_repository = facts->database == CTL_DATABASE_MEMBER &&
-		strcmp(ctl_repository_location(CTL_BACKUP_CONFIGURATION), ctl_repository_location(planned_config(apply))) != 0;
+		strcmp(ctl_repository_location(CTL_BACKUP_CONFIGURATION),
+			   ctl_repository_location(planned_config(apply))) != 0;
 	stanza = read_stanza(apply);
 	if (stanza.warning != NULL)
 		stanza.error = stanza.warning;
@@ -177,11 +180,13 @@ ctl_prepare_backups(const CtlApply *apply, PGconn *primary)
 		CtlStanzaPlan plan;
 
 		user.addresses = ctl_data_addresses(apply->bundle.spec);
-		user.sees_owner = user.use == PGRAFT_USE_NEW && ctl_owner_answers(&stanza, &user, CppAsString2(CTL_POSTGRES_PORT));
+		user.sees_owner = user.use == PGRAFT_USE_NEW &&
+			ctl_owner_answers(&stanza, &user, CppAsString2(CTL_POSTGRES_PORT));
 		plan = ctl_plan_stanza(&stanza, &user, false);
 
 		/* a failure here stops nothing else; the last step finds its effect */
-		if ((is_dry_run || ctl_set_up_stanza(primary, &user, &plan)) && (plan.creates || plan.upgrades || plan.writes_owner))
+		if ((is_dry_run || ctl_set_up_stanza(primary, &user, &plan)) &&
+			(plan.creates || plan.upgrades || plan.writes_owner))
 			apply->facts->prepares_repository = ctl_report_change(true, REPOSITORY_ITEM);
 	}
 }
@@ -191,7 +196,8 @@ static void
 locate(const CtlApply *apply, PGconn *primary, CtlRepositoryUser *user)
 {
 	ctl_locate_repository(user, ctl_repository_location(planned_config(apply)),
-						  ctl_stored(primary, PGRAFT_BACKUP_MAX_AGE_KEY)[0] != '\0' && !apply->facts->changes_repository);
+						  ctl_stored(primary, PGRAFT_BACKUP_MAX_AGE_KEY)[0] != '\0' &&
+						  !apply->facts->changes_repository);
 }
 
 /* Tells the health check how old the last backup may be. */
@@ -231,7 +237,10 @@ ctl_finish_backups(const CtlApply *apply)
 		ctl_report_change(true, CTL_FIRST_BACKUP);
 }
 
-/* Checks the repository as the timer does.  Fails if this member cannot use it, and no later run is to change that. */
+/*
+ * Checks the repository as the timer does.  Fails if this member cannot use it, and no later run is to
+ * change that.
+ */
 static bool
 inspect_backups(const CtlApply *apply)
 {
@@ -249,18 +258,24 @@ inspect_backups(const CtlApply *apply)
 	if (state == PGRAFT_REPOSITORY_OK || (apply->options->check && apply->facts->prepares_repository) ||
 		(!ctl_is_local(apply, primary) && ctl_plan_stanza(&check.stanza, &check.user, false).creates))
 		return inspect_first_backup(apply, primary, &check);
-	is_tolerated = (state == PGRAFT_REPOSITORY_UNCLAIMED && ctl_stanza_is_current(&check.stanza, &check.user)) ||
+	is_tolerated = (state == PGRAFT_REPOSITORY_UNCLAIMED &&
+					ctl_stanza_is_current(&check.stanza, &check.user)) ||
 		(state == PGRAFT_REPOSITORY_MISSING && !ctl_is_local(apply, primary));
 	ctl_explain_repository(is_tolerated ? PG_LOG_WARNING : PG_LOG_ERROR, state, &check.stanza);
 	apply->facts->needs_backup = false;
-	return ctl_report_item(CTL_ITEM_PENDING, REPOSITORY_ITEM, pgraft_repository_states[state]) && is_tolerated;
+	return ctl_report_item(CTL_ITEM_PENDING, REPOSITORY_ITEM, pgraft_repository_states[state]) &&
+		is_tolerated;
 }
 
-/* Reports the first backup of the present database, or records in the facts that this machine must take it. */
+/*
+ * Reports the first backup of the present database, or records in the facts that this machine must
+ * take it.
+ */
 static bool
 inspect_first_backup(const CtlApply *apply, PGconn *primary, const CtlRepositoryCheck *check)
 {
-	bool		has_backup = check->stanza.has_current_backup && ctl_stanza_is_current(&check->stanza, &check->user);
+	bool		has_backup = check->stanza.has_current_backup &&
+		ctl_stanza_is_current(&check->stanza, &check->user);
 	const char *restored = ctl_stored(primary, CTL_RESTORED_KEY);
 
 	/* the newest backup of a replaced cluster may be on an abandoned timeline */

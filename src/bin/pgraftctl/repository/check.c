@@ -39,22 +39,25 @@ ctl_begin_repository_check(PGconn *connection, int member)
 PgraftRepositoryState
 ctl_judge_repository(const CtlRepositoryCheck *check)
 {
-	PgraftRepositoryState state = pgraft_repository_state(ctl_classify_stanza(&check->stanza, &check->user), check->user.use);
+	PgraftRepositoryState state = pgraft_repository_state(ctl_classify_stanza(&check->stanza,
+																			  &check->user), check->user.use);
 
-	if (state == PGRAFT_REPOSITORY_OK && (ctl_is_other_repository(&check->stanza, &check->user) || lacks_archived_wal(check)))
+	if (state == PGRAFT_REPOSITORY_OK &&
+		(ctl_is_other_repository(&check->stanza, &check->user) || lacks_archived_wal(check)))
 		return PGRAFT_REPOSITORY_DIFFERS;
 	return state;
 }
 
 /*
- * Returns whether another member had seen newer WAL in this repository before we looked.  That reveals a copy,
- * which has the same owner file.
+ * Returns whether another member had seen newer WAL in this repository before we looked.  That reveals a
+ * copy, which has the same owner file.
  */
 static bool
 lacks_archived_wal(const CtlRepositoryCheck *check)
 {
 	for (int i = 0; i < PQntuples(check->reports); i++)
-		if (strtoll(PQgetvalue(check->reports, i, 0), NULL, 10) > time(NULL) - PGRAFT_REPOSITORY_REPORT_SECONDS &&
+		if (strtoll(PQgetvalue(check->reports, i, 0), NULL, 10) >
+			time(NULL) - PGRAFT_REPOSITORY_REPORT_SECONDS &&
 			strcmp(PQgetvalue(check->reports, i, 1), ctl_repository_field(check->stanza.owner, "id")) == 0 &&
 			strcmp(PQgetvalue(check->reports, i, 2), check->stanza.archive_end) > 0)
 			return true;

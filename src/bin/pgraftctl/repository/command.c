@@ -79,7 +79,9 @@ static const CtlCommand verify_command = {
 	.run = run_verify
 };
 
-static const CtlCommand *const subcommands[] = {&check_command, &claim_command, &setup_command, &verify_command, NULL};
+static const CtlCommand *const subcommands[] = {
+	&check_command, &claim_command, &setup_command, &verify_command, NULL
+};
 
 const CtlCommand ctl_cmd_repository = {
 	.name = "repository",
@@ -184,7 +186,8 @@ check_member(PGconn *connection, enum pg_log_level level_of_doubt)
 	if (state == PGRAFT_REPOSITORY_OK)
 		printf("The backup repository belongs to this cluster.\n");
 	else
-		ctl_explain_repository(state == PGRAFT_REPOSITORY_UNCLAIMED ? level_of_doubt : PG_LOG_ERROR, state, &check.stanza);
+		ctl_explain_repository(state == PGRAFT_REPOSITORY_UNCLAIMED ? level_of_doubt :
+							   PG_LOG_ERROR, state, &check.stanza);
 	ctl_report_repository(connection, &check, directory);
 	return state;
 }
@@ -199,11 +202,15 @@ describe_primary(PGconn *connection, CtlStanza *stanza)
 	if (ask(connection, "SELECT pgraft_is_primary()")[0] != 't')
 		pg_fatal("this member is not the primary; run the command on the primary's machine");
 	*stanza = ctl_read_stanza(NULL);
-	ctl_locate_repository(&user, ctl_repository_location(NULL), is_in_use && (stanza->exists || stanza->error != NULL));
+	ctl_locate_repository(&user, ctl_repository_location(NULL), is_in_use &&
+						  (stanza->exists || stanza->error != NULL));
 	return user;
 }
 
-/* Returns the server's data directory.  Exits if PGHOST has led to another machine, which has other mounts. */
+/*
+ * Returns the server's data directory.  Exits if PGHOST has led to another machine, which has other
+ * mounts.
+ */
 static char *
 local_directory(PGconn *connection)
 {

@@ -178,7 +178,10 @@ stanza_name(const char *config)
 	return ctl_backup_option(config, "stanza", "main");
 }
 
-/* Returns the path of the owner file.  It lies inside the stanza, so that it moves and disappears with that. */
+/*
+ * Returns the path of the owner file.  It lies inside the stanza, so that it moves and disappears with
+ * that.
+ */
 static char *
 owner_path(const char *config)
 {

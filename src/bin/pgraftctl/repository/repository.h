@@ -93,7 +93,8 @@ extern char *ctl_cluster_family(const char *cluster_uid);
 extern const char *ctl_repository_field(const char *text, const char *name);
 
 /* Returns the text of an owner file.  `owners` is a list of families, and an empty id gets a random value. */
-extern char *ctl_format_owner(const CtlRepositoryUser *user, const char *id, const char *owners, bool is_presumed);
+extern char *ctl_format_owner(const CtlRepositoryUser *user, const char *id, const char *owners,
+							  bool is_presumed);
 
 /* Classifies a stanza by its owner file alone. */
 extern PgraftStanzaKind ctl_classify_owner(const char *owner, const char *family);
@@ -174,9 +175,11 @@ extern CtlRepositoryCheck ctl_begin_repository_check(PGconn *connection, int mem
 extern PgraftRepositoryState ctl_judge_repository(const CtlRepositoryCheck *check);
 
 /* Tells the health check and the member's archiver the result.  Does nothing before the first setup. */
-extern void ctl_report_repository(PGconn *connection, const CtlRepositoryCheck *check, const char *data_directory);
+extern void ctl_report_repository(PGconn *connection, const CtlRepositoryCheck *check,
+								  const char *data_directory);
 
 /* Prints a state other than OK, with its cause and a hint. */
-extern void ctl_explain_repository(enum pg_log_level level, PgraftRepositoryState state, const CtlStanza *stanza);
+extern void ctl_explain_repository(enum pg_log_level level, PgraftRepositoryState state,
+								   const CtlStanza *stanza);
 
 #endif							/* PGRAFTCTL_REPOSITORY_H */

@@ -14,7 +14,8 @@
 
 #include "repository/repository.h"
 
-static const char *plan_owner(const CtlStanza *stanza, const CtlRepositoryUser *user, PgraftRepositoryAction action);
+static const char *plan_owner(const CtlStanza *stanza, const CtlRepositoryUser *user,
+							  PgraftRepositoryAction action);
 static const char *add_owner(const char *owner, const CtlRepositoryUser *user);
 
 void
@@ -31,7 +32,8 @@ CtlStanzaPlan
 ctl_plan_stanza(const CtlStanza *stanza, const CtlRepositoryUser *user, bool is_forced)
 {
 	PgraftRepositoryAction action = is_forced ? PGRAFT_REPOSITORY_CLAIM :
-		pgraft_repository_action(ctl_classify_stanza(stanza, user), user->use, ctl_judge_succession(stanza, user));
+		pgraft_repository_action(ctl_classify_stanza(stanza, user), user->use, ctl_judge_succession(stanza,
+																									user));
 	CtlStanzaPlan plan = {.owner = plan_owner(stanza, user, action)};
 
 	if (plan.owner == NULL)
@@ -61,7 +63,10 @@ plan_owner(const CtlStanza *stanza, const CtlRepositoryUser *user, PgraftReposit
 	return NULL;
 }
 
-/* Returns the owner file with one more owner.  It has a cluster's name only if that is known to be everyone's. */
+/*
+ * Returns the owner file with one more owner.  It has a cluster's name only if that is known to be
+ * everyone's.
+ */
 static const char *
 add_owner(const char *owner, const CtlRepositoryUser *user)
 {
