@@ -259,6 +259,7 @@ static void
 draw_kill(World *world, Server *server)
 {
 	Supervisor *supervisor = &server->supervisor;
+	const PgraftHaMember *member = pgraft_ha_known_member(&world->document, server->id);
 	PgraftSupervisorActionKind kind = supervisor->action.kind;
 	bool		is_idle = (kind == PGRAFT_DO_WAIT || kind == PGRAFT_DO_POLL) &&
 		supervisor->stage == REPAIR_NONE;
@@ -273,7 +274,7 @@ draw_kill(World *world, Server *server)
 		return;
 
 	/* its turn would outlast the end of all faults */
-	if ((supervisor->action.repairs || supervisor->releases_turn) &&
+	if (member != NULL && member->repair_turn != PGRAFT_TURN_NONE &&
 		world->now + PGRAFT_REPAIR_PATIENCE_MS > world->heal_at)
 		return;
 	trace(world, "the supervisor of server %u is killed after action %d", server->id, kind);
