@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * backups.c
- *	  Finds overdue and failed backups and problems of their repository, by what the jobs record in the store.
+ *	  Finds overdue and failed backups and problems of their repository, by the jobs' records in the store.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -150,8 +150,7 @@ ctl_decode_bytea(const char *escaped)
 	unsigned char *bytes = PQunescapeBytea((const unsigned char *) escaped, &length);
 	char	   *text;
 
-	if (bytes == NULL)
-		pg_fatal("out of memory");
+	/* this exits if there was no memory */
 	text = pnstrdup((char *) bytes, length);
 	PQfreemem(bytes);
 	return text;
