@@ -59,7 +59,6 @@ disks() {
 		said "$n" "^changed +defaults.*shared_buffers = $((n * 256))MB"
 		on "$n" "psql -At -c'SHOW '{shared_buffers,work_mem,wal_compression,log_lock_waits} | xargs | grep -x '$((n * 256))MB 7MB lz4 on'"
 	done
-	on 1 'grep "command end: completed successfully" /var/log/pgbackrest/main-archive-push-async.log'
 	apply_all
 	if grep -E '^(changed|pending)' "$area"/[123]/root/said; then exit 1; fi
 

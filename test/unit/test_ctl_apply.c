@@ -176,9 +176,9 @@ test_tuning(void)
 	text = ctl_plan_tuning(ctl_parse_spec(EXAMPLE "settings.max_connections = 400"), 32768, "shared_buffers = 1GB");
 	ok(ctl_has_line(text, "work_mem = 5MB"), "more connections get less memory each");
 	ok(ctl_conf_get(text, "shared_buffers") == NULL, "an administrator's value in postgresql.conf stays in effect");
-	is_text(ctl_plan_backup_tuning(&bundle, 8), "[global:archive-push]\narchive-async=y\n"
+	is_text(ctl_plan_backup_tuning(&bundle, 8),
 			"[global:backup]\nprocess-max=2\n[global:restore]\nprocess-max=8\n", "pgBackRest's processes follow the processors");
-	bundle = bundle_of(EXAMPLE "backup.options.archive-async = n\nbackup.options.process_max = 1", "db1");
+	bundle = bundle_of(EXAMPLE "backup.options.process_max = 1", "db1");
 	ok(strchr(ctl_plan_backup_tuning(&bundle, 8), '=') == NULL, "the cluster file overrides pgBackRest's options");
 }
 

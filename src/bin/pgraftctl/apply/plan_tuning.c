@@ -60,8 +60,8 @@ size_between(uint64 megabytes, uint64 least, uint64 most)
 }
 
 /*
- * archive-push gets one process, because several would leave a gap in the archive if the machine is lost.
- * archive-get stays synchronous, because pgraft also uses it to ask what the archive has right now.
+ * Archiving stays synchronous.  An asynchronous batch would bypass the archiver's checks of each file, and
+ * pgraft uses archive-get to ask what the archive has right now.
  */
 char *
 ctl_plan_backup_tuning(const CtlBundle *bundle, int processors)
@@ -70,8 +70,6 @@ ctl_plan_backup_tuning(const CtlBundle *bundle, int processors)
 	CtlSettings given = {0};
 
 	(void) ctl_read_backup_options(ctl_plan_backup_options(bundle), &given);
-	if (ctl_find_setting(&given, "archive-async") < 0)
-		appendPQExpBufferStr(text, "[global:archive-push]\narchive-async=y\n");
 	if (ctl_find_setting(&given, "process-max") < 0)
 		appendPQExpBuffer(text, "[global:backup]\nprocess-max=%d\n[global:restore]\nprocess-max=%d\n",
 						  Min(Max(processors / 4, 1), 8), Min(processors, 16));
