@@ -129,7 +129,8 @@ sub without_restore_command
 
 	# the new primary may offer the same segments, and must not be the one that resolves them
 	wait_done(finish_segment());
-	ok(-e "$archive/" . substr(finish_segment(), 0, 8) . '.history', 'a history file is archived on its own');
+	my $timeline = substr(finish_segment(), 0, 8);
+	ok(-e "$archive/$timeline.history", 'a history file is archived on its own');
 	system_or_bail('pgraftctl', 'archive', 'discard', '--yes', '-D', data($primary));
 	warns('t', 'health still warns after a switchover');
 	command_checks_all([ 'pgraftctl', 'remove', $old, '-d', $cluster->node($primary)->connstr('postgres') ], 1, [],
