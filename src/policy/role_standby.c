@@ -210,7 +210,12 @@ cancels_promotion(RoleStep *step)
 	bool		is_stuck = in->standby.promotion_is_stuck ||
 		(me != NULL && me->fault == PGRAFT_HA_CAUSE_DISK_HANGS);
 	bool		is_replaced = document->phase != PGRAFT_HA_SEALING && document->primary != in->id;
+	int			i;
 
+	/* after another promotion, this one's timeline number would be too low */
+	for (i = 0; i < document->n_history; i++)
+		if (document->history[i].promoted && document->history[i].epoch > in->wal.epoch)
+			is_replaced = true;
 	if (!is_promoting(step) || in->wal.epoch == document->epoch ||
 		!(is_replaced || (document->force_target == in->id && promotion_stalls(step))))
 		return false;
