@@ -95,7 +95,7 @@ static const char *show_member_clones(void);
 static const char *show_pending_restarts(void);
 static const char *show_system_identifier(void);
 static uint64 primary_of(const PgraftHaDocument *document, const PgraftHaLocal *local);
-static bool receives_wal(void);
+static bool receives_wal(const PgraftHaDocument *document);
 static TimeLineID checkpoint_timeline(void);
 static void append_members(StringInfo text, const PgraftHaDocument *document);
 static void append_losses(StringInfo text, const PgraftHaDocument *document);
@@ -275,7 +275,7 @@ show_member_state(void)
 	appendStringInfo(&text, "node=%d role=%s writes=%s follows=%s primary_of=%llu timeline=%u checkpoint_timeline=%u",
 					 pgraft_node_id, pgraft_ha_own_role(document, &local),
 					 !recovers && !pgraft_ha_fenced() ? "on" : "off",
-					 recovers && receives_wal() ? "on" : "off",
+					 recovers && receives_wal(document) ? "on" : "off",
 					 (unsigned long long) primary_of(document, &local),
 					 recovers ? local.timeline : GetWALInsertionTimeLine(),
 					 checkpoint_timeline());
@@ -335,15 +335,23 @@ primary_of(const PgraftHaDocument *document, const PgraftHaLocal *local)
 		local->wal_epoch == document->epoch ? document->epoch : 0;
 }
 
+/*
+ * Returns whether the walreceiver streams.  It has that state while it connects, too.  A supervisor would
+ * then discard its copy beside the data, so during that turn a message must have arrived.
+ */
 static bool
-receives_wal(void)
+receives_wal(const PgraftHaDocument *document)
 {
+	const PgraftHaMember *own = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
 	WalRcvState state;
+	bool		has_message;
 
 	SpinLockAcquire(&WalRcv->mutex);
 	state = WalRcv->walRcvState;
+	has_message = WalRcv->latestWalEnd != InvalidXLogRecPtr;
 	SpinLockRelease(&WalRcv->mutex);
-	return state == WALRCV_STREAMING;
+	return state == WALRCV_STREAMING &&
+		(has_message || own == NULL || own->repair_turn != PGRAFT_TURN_BESIDE);
 }
 
 static TimeLineID
