@@ -12,7 +12,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('prepared');
-$cluster->expect_failovers(crash => 1, switchover => 2);
+$cluster->expect_failovers(crash => 2, switchover => 2);
 my $archive = "$directory/archive";
 
 mkdir($archive) or die "could not create \"$archive\": $!";
