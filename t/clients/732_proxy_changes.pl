@@ -235,6 +235,8 @@ sub transaction_during_change
 
 sub session_mode
 {
+	# the proxy waits only for young sessions, so nothing may delay the switchover once they exist
+	$cluster->wait_stable(repair => 1);
 	my $second = start_proxy('second', '--pool-mode', 'session');
 	my ($idle, $busy) = map { PgraftSession->new($second->connection('write', $login)) } 1 .. 2;
 
