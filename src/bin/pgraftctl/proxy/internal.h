@@ -91,7 +91,6 @@ typedef struct CtlWatch
 	int64		due;			/* of the next step, if none is under way */
 	int64		queried_at;
 	CtlClusterIdentity identity;
-	bool		is_prepared;	/* the session has its prepared statements */
 	bool		is_verified;	/* the session leads to the proxy's cluster */
 	bool		has_failed_logins;	/* the last call of pgraft_proxy_logins() */
 	char		logins_hash[24];

@@ -38,35 +38,22 @@
 	"SELECT cluster_uid, system_identifier, current_setting('pgraft.proxy_pool_mode', true) IS NULL," \
 	" set_config('pgraft_proxy.timeout', $1, false), " CTL_SUPPORTS_SESSIONS \
 	" FROM pgraft_stat(), pg_control_system()"
-#define SERVER \
-	"SELECT pg_conf_load_time()," \
+#define MEMBERS \
+	"SELECT current_setting('pgraft.cluster_id'), state <> 'unknown', state IN ('steady', 'following')," \
+	" host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', pg_conf_load_time()," \
 	" (SELECT cluster_uid FROM pgraft_stat()), (SELECT extversion <> '1.2' FROM pg_extension WHERE extname = 'pgraft')," \
 	" (SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
 	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
-	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL)," \
-	" pg_is_in_recovery() AND (SELECT paused FROM pg_stat_pgraft_ha), current_setting('max_connections')," \
-	" (SELECT count(*) FROM pg_stat_pgraft_proxies)," \
-	" (extract(epoch FROM current_setting('pgraft.pooler_timeout')::interval) * 1000)::int"
-#define MEMBERS \
-	SERVER ", current_setting('pgraft.cluster_id'), state <> 'unknown', state IN ('steady', 'following')," \
-	" host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', " \
-	PGRAFT_SITE_IN_TAGS("tags") " FROM pgraft_ha_members()"
-
-/* Planning these queries costs more than running them. */
-#define PREPARE "PREPARE server AS " SERVER "; PREPARE members AS " MEMBERS
+	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL), " PGRAFT_SITE_IN_TAGS("tags") \
+	", pg_is_in_recovery() AND (SELECT paused FROM pg_stat_pgraft_ha), current_setting('max_connections')" \
+	", (SELECT count(*) FROM pg_stat_pgraft_proxies)," \
+	" (extract(epoch FROM current_setting('pgraft.pooler_timeout')::interval) * 1000)::int" \
+	" FROM pgraft_ha_members()"
 #define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
 
-/* Columns of SERVER, and the further ones of MEMBERS */
+/* Columns of MEMBERS */
 enum
 {
-	SERVER_LOADED_AT,
-	SERVER_CLUSTER,
-	SERVER_LISTS_LOGINS,
-	SERVER_FREE_CONNECTIONS,
-	SERVER_IS_PAUSED,
-	SERVER_MAX_CONNECTIONS,
-	SERVER_PROXIES,
-	SERVER_POOLER_TIMEOUT,
 	MEMBER_CLUSTER_NAME,
 	MEMBER_IS_CONFIRMED,
 	MEMBER_IS_PRIMARY,
@@ -74,7 +61,15 @@ enum
 	MEMBER_PORT,
 	MEMBER_LAG,
 	MEMBER_SHUNS_READERS,
-	MEMBER_SITE
+	MEMBER_LOADED_AT,
+	MEMBER_CLUSTER,
+	MEMBER_LISTS_LOGINS,
+	MEMBER_FREE_CONNECTIONS,
+	MEMBER_SITE,
+	MEMBER_IS_PAUSED,
+	MEMBER_MAX_CONNECTIONS,
+	MEMBER_PROXIES,
+	MEMBER_POOLER_TIMEOUT
 };
 
 typedef enum Step
@@ -84,7 +79,6 @@ typedef enum Step
 	STEP_SETTLE,
 	STEP_IDENTITY,
 	STEP_WAIT,
-	STEP_PREPARE,
 	STEP_MEMBERS,
 	STEP_LOGINS
 } Step;
@@ -96,7 +90,6 @@ static void tend(CtlWatch *watch, bool needs_seeds, int64 now);
 static void begin_login(CtlWatch *watch, int64 now);
 static void continue_login(CtlWatch *watch, int64 now);
 static void ask(CtlWatch *watch, Step step, int64 now);
-static const char *query_of(const CtlWatch *watch, Step step);
 static void hear(CtlWatch *watch, int64 now);
 static void take_answer(CtlWatch *watch, const PGresult *answer, int64 now);
 static bool verify(CtlWatch *watch, const char *uid, int64 now);
@@ -315,34 +308,21 @@ ask(CtlWatch *watch, Step step, int64 now)
 	};
 	char		timeout[16];
 	const char *argument = step == STEP_IDENTITY ? timeout : watch->logins_hash[0] != '\0' ? watch->logins_hash : "0";
-	char	   *sql = ctl_full_names(watch->connection, query_of(watch, step));
+	char	   *sql = ctl_full_names(watch->connection,
+									 step == STEP_WAIT ? WAIT : step == STEP_MEMBERS ? MEMBERS :
+									 step == STEP_LOGINS ? LOGINS : IDENTITY);
 	bool		is_sent;
 
 	snprintf(timeout, sizeof(timeout), "%d", proxy->wait_seconds);
-	if (step == STEP_SETTLE)
-		is_sent = ctl_begin_settling(watch->connection);
-	else if (step == STEP_PREPARE || step == STEP_MEMBERS)
-		is_sent = PQsendQuery(watch->connection, sql) != 0;
-	else
-		is_sent = PQsendQueryParams(watch->connection, sql,
-									step == STEP_WAIT ? (int) lengthof(parameters) : 1,
-									NULL, step == STEP_WAIT ? parameters : &argument, NULL, NULL, 0) != 0;
+	is_sent = step == STEP_SETTLE ? ctl_begin_settling(watch->connection) :
+		PQsendQueryParams(watch->connection, sql,
+						  step == STEP_WAIT ? (int) lengthof(parameters) : step != STEP_MEMBERS, NULL,
+						  step == STEP_WAIT ? parameters : &argument, NULL, NULL, 0) != 0;
 	pg_free(sql);
 	watch->step = step;
 	watch->queried_at = now;
 	if (!is_sent)
 		lose(watch, PQerrorMessage(watch->connection), now);
-}
-
-/* Returns the SQL of a step.  A standby's list of members is of no use while there is a primary. */
-static const char *
-query_of(const CtlWatch *watch, Step step)
-{
-	if (step == STEP_MEMBERS)
-		return state_of(watch)->service == CTL_SERVES_READERS && ctl_choose_primary(ctl_servers) >= 0 ?
-			"EXECUTE server" : "EXECUTE members";
-	return step == STEP_WAIT ? WAIT : step == STEP_LOGINS ? LOGINS :
-		step == STEP_PREPARE ? PREPARE : IDENTITY;
 }
 
 static void
@@ -380,19 +360,14 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 	watch->step = STEP_NONE;
 	if (step == STEP_LOGINS)
 		take_logins(watch, answer);
-	else if (step == STEP_PREPARE && PQresultStatus(answer) == PGRES_COMMAND_OK)
-	{
-		watch->is_prepared = true;
-		ask(watch, STEP_MEMBERS, now);
-	}
 	else if (PQresultStatus(answer) != PGRES_TUPLES_OK)
 		lose(watch, PQresultErrorMessage(answer), now);
 	else if (step == STEP_MEMBERS)
 	{
-		if (PQntuples(answer) == 0 || !verify(watch, PQgetvalue(answer, 0, SERVER_CLUSTER), now))
+		if (PQntuples(answer) == 0 || !verify(watch, PQgetvalue(answer, 0, MEMBER_CLUSTER), now))
 			return;
 		take_members(watch, answer, now);
-		if (watch->connection != NULL && PQgetvalue(answer, 0, SERVER_LISTS_LOGINS)[0] == 't')
+		if (watch->connection != NULL && PQgetvalue(answer, 0, MEMBER_LISTS_LOGINS)[0] == 't')
 			ask(watch, STEP_LOGINS, now);
 		else if (watch->connection != NULL && !watch->is_old)
 			warn_of_old_extension();
@@ -500,7 +475,7 @@ take_service(CtlWatch *watch, const char *row, int64 now)
 
 		/* after a change, the next one may follow at once */
 		if (state_of(watch)->service == before || watch->loaded_at[0] == '\0')
-			ask(watch, watch->is_prepared ? STEP_MEMBERS : STEP_PREPARE, now);
+			ask(watch, STEP_MEMBERS, now);
 	}
 }
 
@@ -512,23 +487,23 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 	int			primary = ctl_choose_primary(ctl_servers);
 	bool		is_listed[CTL_PROXY_SLOTS] = {false};
 	bool		has_site = false;
-	int			proxies = ctl_number_of(PQgetvalue(rows, 0, SERVER_PROXIES));
+	int			proxies = ctl_number_of(PQgetvalue(rows, 0, MEMBER_PROXIES));
 
-	state_of(source)->free_connections = ctl_number_of(PQgetvalue(rows, 0, SERVER_FREE_CONNECTIONS));
-	source->max_connections = ctl_number_of(PQgetvalue(rows, 0, SERVER_MAX_CONNECTIONS));
+	state_of(source)->free_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_FREE_CONNECTIONS));
+	source->max_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_MAX_CONNECTIONS));
 	state_of(source)->session_reserve = PGRAFT_SESSION_RESERVE(source->max_connections, proxies);
-	state_of(source)->pooler_timeout = ctl_number_of(PQgetvalue(rows, 0, SERVER_POOLER_TIMEOUT));
-	if (source->loaded_at[0] != '\0' && strcmp(source->loaded_at, PQgetvalue(rows, 0, SERVER_LOADED_AT)) != 0)
+	state_of(source)->pooler_timeout = ctl_number_of(PQgetvalue(rows, 0, MEMBER_POOLER_TIMEOUT));
+	if (source->loaded_at[0] != '\0' && strcmp(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT)) != 0)
 		source->has_reloaded = true;
-	strlcpy(source->loaded_at, PQgetvalue(rows, 0, SERVER_LOADED_AT), sizeof(source->loaded_at));
+	strlcpy(source->loaded_at, PQgetvalue(rows, 0, MEMBER_LOADED_AT), sizeof(source->loaded_at));
 
-	if (primary_has_left && PQgetvalue(rows, 0, SERVER_IS_PAUSED)[0] == 't')
+	if (primary_has_left && PQgetvalue(rows, 0, MEMBER_IS_PAUSED)[0] == 't')
 		ctl_keep_readers(state_of(source), now);
 
 	/* at the start, the server that the user has named is not a member yet */
 	if (primary < 0 && state_of(source)->service == CTL_SERVES_WRITERS)
 		primary = (int) (source - ctl_watches);
-	if (PQnfields(rows) <= MEMBER_CLUSTER_NAME || (primary >= 0 && source != &ctl_watches[primary]))
+	if (primary >= 0 && source != &ctl_watches[primary])
 		return;
 	take_view(source, rows, now);
 	for (int row = 0; row < PQntuples(rows); row++)
@@ -565,7 +540,7 @@ take_view(CtlWatch *source, const PGresult *rows, int64 now)
 {
 	source->view.at = now;
 	source->view.has_majority = PQgetvalue(rows, 0, MEMBER_IS_CONFIRMED)[0] == 't';
-	source->view.is_paused = PQgetvalue(rows, 0, SERVER_IS_PAUSED)[0] == 't';
+	source->view.is_paused = PQgetvalue(rows, 0, MEMBER_IS_PAUSED)[0] == 't';
 	source->view.primary = CTL_NO_SERVER;
 	strlcpy(ctl_cluster_name, PQgetvalue(rows, 0, MEMBER_CLUSTER_NAME), sizeof(ctl_cluster_name));
 }
@@ -671,5 +646,5 @@ disconnect(CtlWatch *watch)
 	watch->connection = NULL;
 	watch->step = STEP_NONE;
 	state_of(watch)->service = CTL_SERVES_NOBODY;
-	watch->is_released = watch->is_verified = watch->is_prepared = false;
+	watch->is_released = watch->is_verified = false;
 }
