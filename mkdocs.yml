@@ -120,26 +120,23 @@ nav:
       - pgraftctl: reference/pgraftctl.md
       - The cluster file: reference/cluster-file.md
       - Starts and repairs: reference/repairs.md
-      - WAL archive and restores: reference/archive.md
-      - The backup repository: reference/backup-repository.md
+      - Backups and the WAL archive: reference/archive.md
       - REST API: reference/http-api.md
       - Metrics: reference/metrics.md
       - Health checks: reference/health-checks.md
-      - Failover details: reference/failover.md
-      - Replication details: reference/replication.md
-      - Standby site details: reference/sites.md
-      - Standby cluster details: reference/standby-clusters.md
-      - Proxy details: reference/proxy.md
-      - Transaction mode: reference/transaction-mode.md
+      - Failover rules: reference/failover.md
+      - Replication slots: reference/replication.md
+      - Standby sites and clusters: reference/sites.md
+      - The proxy: reference/proxy.md
       - Key-value store details: reference/key-value.md
       - Error codes: reference/error-codes.md
       - Files and ports: reference/files-and-ports.md
-      - Builds and image: reference/packaging.md
+      - Builds, image and systemd unit: reference/packaging.md
       - Helm chart: reference/helm-chart.md
       - TLS and privileges: reference/security.md
       - Security: reference/threats.md
       - Compatibility and upgrades: reference/compatibility.md
-      - Patroni's settings: reference/patroni.md
+      - Patroni's commands and settings: reference/patroni.md
       - Migrate from pgElephant/pgraft: reference/pgelephant.md
       - Support and tested platforms: reference/support.md
       - Release notes: reference/release-notes.md

@@ -83,7 +83,7 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 	},
 	[PGRAFT_FILE_REPOSITORY] = {
 		"repository", 0,
-		"Makes the archiver verify the owner of the [backup repository](backup-repository.md)."
+		"Makes the archiver verify the owner of the [backup repository](archive.md#the-backup-repository)."
 	},
 	[PGRAFT_FILE_RECOVERED] = {
 		"recovered", 0,

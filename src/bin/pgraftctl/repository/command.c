@@ -90,7 +90,7 @@ const CtlCommand ctl_cmd_repository = {
 	.details = "A pgBackRest repository that `apply` or the Helm chart has set up belongs to one cluster.  "
 	"Run these commands on a member's machine, as the server's user.",
 	.example = "repository check",
-	.see = "[the backup repository](backup-repository.md)",
+	.see = "[the backup repository](archive.md#the-backup-repository)",
 	.options = {LOCAL_OPTIONS},
 	.subcommands = subcommands
 };
