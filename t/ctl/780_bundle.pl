@@ -60,7 +60,7 @@ ok(!-e 'secrets', 'a bad file creates nothing');
 put('shop.conf', $checked =~ s/^.*# bad\n//mgr);
 command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [qr/serial number 1/], [qr/\A\z/], 'the other lines are accepted');
 
-my ($fast) = slurp_file("$ENV{PGRAFT_SOURCE}/docs/reference/cluster-file.md") =~ /^### Faster failover.*?^```ini\n(.*?)^```/ms;
+my ($fast) = slurp_file("$ENV{PGRAFT_SOURCE}/docs/concepts/failover.md") =~ /^```ini title="fast profile"\n(.*?)^```/ms;
 put('shop.conf', $example . $fast);
 command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [], [qr/\A\z/], 'the lines for a faster failover are accepted');
 
