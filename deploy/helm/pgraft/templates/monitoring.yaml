@@ -51,6 +51,7 @@ spec:
           annotations:
             summary: Cluster {{ $scope }} has had no backup for {{ $hours }} hours
             action: Read the log with "kubectl logs -n {{ .Release.Namespace }} -l app={{ $name }}-jobs --tail 20".
+            runbook_url: file:///usr/share/doc/pgraft-common/manual/operate/troubleshooting.md#a-backup-has-failed-or-is-overdue
         - alert: PgraftBackupAgeUnknown
           expr: absent({{ $created }})
           for: 15m
@@ -58,5 +59,6 @@ spec:
           annotations:
             summary: The age of the newest backup of cluster {{ $scope }} is unknown
             action: Check that the CronJob {{ $full }} exists, and that Prometheus scrapes kube-state-metrics.
+            runbook_url: file:///usr/share/doc/pgraft-common/manual/operate/troubleshooting.md#a-backup-has-failed-or-is-overdue
 {{- end }}
 {{- end }}
