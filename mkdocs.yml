@@ -60,22 +60,26 @@ nav:
       - Quick start: start/quick-start.md
       - Tutorial: start/tutorial.md
   - Deploy:
-      - Sizing: deploy/sizing.md
-      - Production setup: deploy/production.md
-      - Ansible and cloud-init: deploy/automation.md
-      - Manual production setup: deploy/manual-setup.md
-      - Multi-host setup: deploy/multi-host.md
-      - Debian and Ubuntu: deploy/debian.md
-      - Containers: deploy/containers.md
-      - Kubernetes: deploy/kubernetes.md
-      - Backups on Kubernetes: deploy/kubernetes-backups.md
-      - Adopt an existing database: deploy/existing-database.md
-      - Migrate from another HA tool: deploy/migration.md
-      - Member roles and sites: deploy/member-roles.md
-      - A second site: deploy/second-site.md
-      - Standby cluster: deploy/standby-cluster.md
-      - Certificates: deploy/certificates.md
+      - Choose a setup: deploy/index.md
+      - New machines:
+          - Production setup: deploy/production.md
+          - Manual setup: deploy/manual-setup.md
+      - An existing database:
+          - Adopt an existing database: deploy/existing-database.md
+          - Migrate from another HA tool: deploy/migration.md
+      - Kubernetes:
+          - Kubernetes: deploy/kubernetes.md
+          - Backups on Kubernetes: deploy/kubernetes-backups.md
+          - Containers: deploy/containers.md
+      - Planning:
+          - Sizing: deploy/sizing.md
+          - Certificates: deploy/certificates.md
+      - Sites:
+          - Member roles and sites: deploy/member-roles.md
+          - A second site: deploy/second-site.md
+          - Standby cluster: deploy/standby-cluster.md
   - Operate:
+      - Troubleshooting: operate/troubleshooting.md
       - Switchover and maintenance: operate/maintenance.md
       - Supervision: operate/supervision.md
       - Configuration: operate/configuration.md
@@ -88,7 +92,6 @@ nav:
       - Upgrade pgraft: operate/upgrade-pgraft.md
       - Upgrade PostgreSQL: operate/upgrade-postgresql.md
       - Disaster recovery: operate/disaster-recovery.md
-      - Troubleshooting: operate/troubleshooting.md
   - Connect:
       - To the database:
           - Choose a connection method: connect/index.md
@@ -113,30 +116,36 @@ nav:
       - FAQ: concepts/faq.md
       - Glossary: concepts/glossary.md
   - Reference:
-      - SQL functions: reference/sql.md
-      - Views: reference/views.md
-      - Settings: reference/settings.md
-      - Configuration rules: reference/configuration-rules.md
-      - pgraftctl: reference/pgraftctl.md
-      - The cluster file: reference/cluster-file.md
-      - Starts and repairs: reference/repairs.md
-      - Backups and the WAL archive: reference/archive.md
-      - REST API: reference/http-api.md
-      - Metrics: reference/metrics.md
-      - Health checks: reference/health-checks.md
-      - Failover rules: reference/failover.md
-      - Replication slots: reference/replication.md
-      - Standby sites and clusters: reference/sites.md
-      - The proxy: reference/proxy.md
-      - Key-value store details: reference/key-value.md
-      - Error codes: reference/error-codes.md
-      - Files and ports: reference/files-and-ports.md
-      - Builds, image and systemd unit: reference/packaging.md
-      - Helm chart: reference/helm-chart.md
-      - TLS and privileges: reference/security.md
-      - Security: reference/threats.md
-      - Compatibility and upgrades: reference/compatibility.md
-      - Patroni's commands and settings: reference/patroni.md
-      - Migrate from pgElephant/pgraft: reference/pgelephant.md
-      - Support and tested platforms: reference/support.md
-      - Release notes: reference/release-notes.md
+      - Commands and configuration:
+          - pgraftctl: reference/pgraftctl.md
+          - The cluster file: reference/cluster-file.md
+          - Helm chart: reference/helm-chart.md
+          - Settings: reference/settings.md
+          - Configuration rules: reference/configuration-rules.md
+      - SQL:
+          - SQL functions: reference/sql.md
+          - Views: reference/views.md
+          - Key-value store: reference/key-value.md
+          - Error codes: reference/error-codes.md
+      - Monitoring:
+          - Health checks: reference/health-checks.md
+          - Metrics: reference/metrics.md
+          - REST API: reference/http-api.md
+      - Behaviour:
+          - Failover rules: reference/failover.md
+          - Starts and repairs: reference/repairs.md
+          - Replication slots: reference/replication.md
+          - Standby sites and clusters: reference/sites.md
+          - Backups and the WAL archive: reference/archive.md
+          - The proxy: reference/proxy.md
+      - Installation and security:
+          - Builds, image and systemd unit: reference/packaging.md
+          - Files and ports: reference/files-and-ports.md
+          - TLS and privileges: reference/security.md
+          - Security: reference/threats.md
+      - Releases and migration:
+          - Release notes: reference/release-notes.md
+          - Compatibility and upgrades: reference/compatibility.md
+          - Support and tested platforms: reference/support.md
+          - Patroni's commands and settings: reference/patroni.md
+          - Migrate from pgElephant/pgraft: reference/pgelephant.md

@@ -173,7 +173,7 @@ sub log_of { my ($id, $from) = @_; return slurp_file($cluster->node($id)->logfil
 # Tests
 # ----------------------------------------------------------------
 
-# The role and the database of docs/deploy/multi-host.md
+# The role and the database of docs/deploy/manual-setup.md
 sub application
 {
 	my @psql = ('psql', '-XAtc', 'SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()',

@@ -1,8 +1,9 @@
 # PgraftManual.pm
 #
 # Runs the commands of the manual's pages on machines that are namespaces.  A block marked "sh"
-# runs in the shell of the machine in its title.  A "text" block after it shows lines that must
-# appear in the output, with any numbers.  A test uses PgraftNetwork before this module.
+# runs in the shell of the machine in its title, where "db1" is "server 1".  A "text" block after it
+# shows lines that must appear in the output, with any numbers.
+# A test uses PgraftNetwork before this module.
 
 package PgraftManual;
 
@@ -80,7 +81,7 @@ sub blocks
 	{
 		my ($kind, $where, $text) = ($1, $2 // 'one machine', $3);
 
-		push @blocks, { where => $where, text => $text, wanted => [] } if $kind eq 'sh';
+		push @blocks, { where => $where =~ s/^db(?=\d)/server /r, text => $text, wanted => [] } if $kind eq 'sh';
 		$blocks[-1]{wanted} = [ split /\n/, $text ] if $kind eq 'text';
 	}
 	return @blocks;
@@ -174,7 +175,7 @@ sub start_shell
 	return open_shell($where, @network, qw(unshare --mount --ipc --pid --fork --kill-child --mount-proc bash -c), $enter);
 }
 
-# Provides "scp FILE... 10.77.0.2:DIRECTORY" and "ssh 10.77.0.2 COMMAND", which work in that machine's home.
+# Provides "ssh 10.77.0.2 COMMAND", which works in that machine's home.
 sub make_ssh
 {
 	make_path("$machines/bin");
@@ -183,14 +184,7 @@ sub make_ssh
 home="$machines/server\${1##*.}/home"
 mkdir -p "\$home" && cd "\$home" && exec bash -c "\$2"
 SCRIPT
-	append_to_file("$machines/bin/scp", <<"SCRIPT");
-#!/bin/bash
-to=\${!#}
-number=\${to%%:*}
-mkdir -p "$machines/server\${number##*.}/home"
-exec cp "\${\@:1:\$#-1}" "$machines/server\${number##*.}/home/\${to#*:}"
-SCRIPT
-	chmod(0755, "$machines/bin/scp", "$machines/bin/ssh");
+	chmod(0755, "$machines/bin/ssh");
 	return;
 }
 

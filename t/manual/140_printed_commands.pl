@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # The commands in the manual work as printed.  The test runs each block marked "sh" on the
-# pages quick start, tutorial and three machines, in order, in the shell of the machine in
+# pages quick start, tutorial and manual setup, in order, in the shell of the machine in
 # its title.  A "text" block after it shows lines that must appear in the output, with any
 # numbers.
 
@@ -17,7 +17,7 @@ use Test::More;
 make_machines();
 follow('start/quick-start');
 follow('start/tutorial');
-follow('deploy/multi-host');
+follow('deploy/manual-setup');
 done_testing();
 
 sub follow
@@ -28,6 +28,9 @@ sub follow
 	# the tutorial needs the cluster, so t/manual/517 stops and starts it
 	$text =~ s/^## Stop and start the cluster.*//ms;
 	$text =~ s/^## One address.*?(?=^## )//ms if !PgraftProxy::pgbouncer_version();
+
+	# the rest needs root, and t/manual/149 runs it
+	$text =~ s/^## Supervise the servers.*//ms;
 	my @blocks = blocks($text);
 
 	ok(@blocks > 0, "$page.md has commands");

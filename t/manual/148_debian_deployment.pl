@@ -2,7 +2,7 @@
 
 # A DBA's year, on machines whose servers Debian's own commands have made: adoption, standbys,
 # settings, backups, a minor upgrade, a lost machine, two point-in-time recoveries, a major
-# upgrade, and the way out.  All steps are the blocks of docs/deploy/debian.md.  The test only adds a
+# upgrade, and the way out.  All steps come from programs/debian-steps.  The test only adds a
 # client that writes, the loss of the machine, and a check after each section.
 #
 # The major upgrade needs two versions of PostgreSQL: "make test-upgrade" runs it.
@@ -44,7 +44,8 @@ my %after = (
 	'Leave' => \&check_left);
 
 install();
-my $page = slurp_file("$ENV{PGRAFT_SOURCE}/docs/deploy/debian.md") =~ s/\b(15|17)\b/$1 == 15 ? $old : $new/ger;
+my $page = qx($ENV{PGRAFT_SOURCE}/t/manual/programs/debian-steps $old $new);
+die "debian-steps has failed\n" if $? != 0;
 my (undef, @sections) = split /^## /m, $page;
 my ($delete) = pop(@sections) =~ /^    (pg_dropcluster .*) VERSION NAME$/m or die "the last section deletes no cluster\n";
 follow(shift @sections);
@@ -139,7 +140,7 @@ sub meant
 {
 	my ($title) = @_;
 
-	return $title =~ /\d/g if $title =~ /^servers? \d/;
+	return $title =~ /\d/g if $title =~ /^server \d/;
 	return @servers if $title eq 'each server';
 	my $primary = primary();
 	return $title eq 'the primary' ? $primary : grep { $_ != $primary } @servers;
@@ -222,8 +223,6 @@ sub check_restored_table
 	my $scratch = "/var/lib/postgresql/$old/scratch";
 
 	is(ask($primary, 'TABLE prices'), 42, 'the dropped table is back');
-	misplace($primary, qr/DROP TABLE/);
-	is(ask($primary, 'TABLE prices'), 42, 'the example of an accident does not drop an existing table');
 	succeed($primary, "pg_createcluster $old scratch -- --no-sync && touch $scratch/mine");
 	misplace($primary, qr/scratch/);
 	is((run_in("server $primary", "test -e $scratch/mine\n"))[0], 0, 'the restore keeps an existing cluster named scratch');

@@ -1,7 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
-# The blocks of docs/deploy/manual-setup.md take three Debian machines to production, as printed.  The test
-# then checks what the page promises: the nightly backup, the metrics, the restart of a crashed server, and
+# The blocks of docs/deploy/existing-database.md, and those of manual-setup.md with which it continues, take
+# three Debian machines to production, as printed.
+# The test then checks what the pages promise: the nightly backup, the metrics, the restart of a crashed server, and
 # writes through the one address after the loss of a machine.  It also rotates the members' passwords as
 # docs/operate/maintenance.md says.
 #
@@ -29,17 +30,16 @@ for my $program (qw(pgbackrest pgbouncer keepalived promtool curl))
 
 my $major = PgraftDebian::major();
 my $area = $ENV{TESTDIR};
-my $page = page('deploy/manual-setup');
-my @servers = (3, 2, 1);    # the page asks for db-fra-01 last
+my $adoption = page('deploy/existing-database');
+my ($completion) = page('deploy/manual-setup') =~ /^(## Supervise the servers.*)/ms;
+my $page = $adoption . $completion;
+my @servers = (3, 2, 1);    # the primary changes its service last
 
 install();
-for my $block (blocks($page))
-{
-	# your own account has another shell, which begins in its home
-	my $text = $block->{where} =~ /yourself/ ? "cd\n$block->{text}" : $block->{text};
-
-	step('production', { %$block, where => "server $_", text => $text }) for meant($block->{where});
-}
+create_database();
+follow('existing-database', $adoption);
+supervise();
+follow('manual-setup', $completion);
 await_standbys('the setup');
 check_repeated_secrets();
 check_repeated_installation();
@@ -55,6 +55,39 @@ sub page
 	my ($name) = @_;
 
 	return slurp_file("$ENV{PGRAFT_SOURCE}/docs/$name.md") =~ s/\b17\b/$major/gr;
+}
+
+sub follow
+{
+	my ($name, $part) = @_;
+
+	for my $block (blocks($part))
+	{
+		step($name, { %$block, where => "server $_" }) for meant($block->{where});
+	}
+	return;
+}
+
+sub create_database
+{
+	output(1, <<"END") // die "could not create the database\n";
+pg_createcluster --start $major main -o listen_addresses='*' -- --data-checksums
+psql -c "CREATE ROLE shop LOGIN PASSWORD 'change-me'" -c 'CREATE DATABASE shop OWNER shop'
+psql shop -c 'SET ROLE shop' -c 'CREATE TABLE orders (id int)'
+END
+	return;
+}
+
+sub supervise
+{
+	my ($commands) = page('operate/supervision') =~ /^### With systemd\n.*?((?:^    [^\n]*\n)+)/ms;
+
+	for my $number (@servers)
+	{
+		step('supervision', { where => "server $number", text => $commands, wanted => [] });
+		await_standbys("the change of member ${number}'s service");
+	}
+	return;
 }
 
 # ----------------------------------------------------------------
@@ -106,7 +139,7 @@ mount --bind $directory/home /var/lib/postgresql
 export HOME=/var/lib/postgresql USER=postgres LOGNAME=postgres
 cd
 $password_file
-exec unshare --uts bash -c 'hostname db-fra-0$number && exec bash 2>&1'
+exec unshare --uts bash -c 'hostname db$number && exec bash 2>&1'
 END
 }
 
@@ -114,11 +147,10 @@ END
 sub meant
 {
 	my ($title) = @_;
-	my ($number) = $title =~ /^db-fra-0(\d),/;
 
-	return $number if $number;
+	return $title =~ /\d/g if $title =~ /^server \d/;
 	return @servers if $title =~ /^each machine,/;
-	return primary() if $title =~ /^the primary,/;
+	return primary() if $title eq 'the primary';
 	die "no server is \"$title\"\n";
 }
 
@@ -159,17 +191,20 @@ sub await_standbys
 
 sub check_repeated_secrets
 {
-	my $create = block_with($page, qr/openssl rand/);
-	my $read = 'cat ~/setup/*.password ~/setup/*/ca.key ~/certs/* /etc/pgbackrest.conf | cksum';
+	my $create = join '', map { block_with($page, $_) =~ s/^password=.*//msr } qr{tls ~/certs}, qr{tls ~/proxies};
+	my $read = 'cat ~/certs/* ~/proxies/* /etc/pgraft/* /etc/pgbackrest.conf | cksum';
+	my $read_standby = 'cat ~/certs/* /etc/pgraft/* | cksum';
 
 	output(1, 'sed -i s/retention-full=7/retention-full=30/ /etc/pgbackrest.conf');
 	my $before = output(1, $read) // die "could not read the secrets\n";
+	my $standby_before = output(2, $read_standby) // die "could not read the standby's secrets\n";
 
-	output(1, "cd ~/setup\n$create");
+	output(1, $create);
 	is(output(1, $read), $before, 'creating the secrets again keeps the passwords and CA keys');
-	output(1, "cd && mv setup setup.safe\n${create}cd\n" . block_with($page, qr/tar -c/) . block_with($page, qr/<certs.tar/));
-	output(1, 'rm -r ~/setup && mv ~/setup.safe ~/setup');
-	is(output(1, $read), $before, "files from a second CA do not replace a member's certificates and passwords");
+	output(1, "mkdir safe && mv certs proxies safe\n$create" . block_with($page, qr/>certs.tar/) . block_with($page, qr/>proxy.tar/));
+	output(1, 'rm -r certs proxies && mv safe/* .');
+	output(2, block_with($page, $_)) for qr/<certs.tar/, qr/<proxy.tar/;
+	is(output(2, $read_standby), $standby_before, "files from a second CA do not replace a member's certificates and passwords");
 	output(1, block_with($page, qr/repo1-path/));
 	is(output(1, $read), $before, 'setting up backups again keeps a longer retention');
 	return;
@@ -192,8 +227,9 @@ sub check_repeated_installation
 
 sub check_backup_job
 {
-	output($_, q{sh -c "$(cut -d ' ' -f 7- /etc/cron.d/pgbackrest)"}) for @servers;
+	output($_, q{sh -c "$(cut -s -d ' ' -f 7- /etc/cron.d/pgbackrest)"}) for @servers;
 	is(output(1, "pgbackrest info | grep -c 'full backup'"), 2, 'the nightly job of three machines adds one backup');
+	is(output(1, 'find /var/lib/pgbackrest/backup -name "pgraft.dump*" | wc -l'), 1, 'that backup has a dump of the store');
 	return;
 }
 
@@ -215,15 +251,15 @@ sub check_monitoring
 # On the adopted member and on one that has joined.  A restart would also end the member's supervisor.
 sub check_password_rotation
 {
-	my ($block) = blocks(page('operate/maintenance') =~ /^## Rotate passwords\n(.*?)^## /ms);
+	my ($block) = blocks(page('operate/maintenance') =~ s{/etc/pgraft/apply/member}{~/certs}gr =~ /^## Rotate passwords\n(.*)/ms);
 
 	output(3, $block->{text});
 	ok(defined output(3, "test -s ~/$major/main.pgpass"), "the rotation for another member keeps this member's password");
 	for my $number (1, 2)
 	{
-		my $verifier = "SELECT rolpassword FROM pg_authid WHERE rolname = 'pgraft_db-fra-0$number'";
+		my $verifier = "SELECT rolpassword FROM pg_authid WHERE rolname = 'pgraft_db$number'";
 		my $before = ask(primary(), $verifier);
-		my $text = $block->{text} =~ s/(--node-id |db-fra-0|--address 10\.77\.0\.)2/$1$number/gr;
+		my $text = $block->{text} =~ s/(--node-id |db|--address 10\.77\.0\.)2/$1$number/gr;
 
 		ok(defined output($number, 'pgraftctl switchover --yes'), "member $number becomes a standby") if primary() == $number;
 		await_standbys('a switchover');
