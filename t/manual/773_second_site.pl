@@ -23,6 +23,7 @@ for my $page (qw(deploy/manual-setup deploy/second-site))
 	{
 		await_candidate($block->{where}, $1) if $block->{text} =~ /^pgraftctl switchover .*--site (\w+)/;
 		step($page, $block);
+		check_first_site() if $block->{text} =~ /\Apgraftctl join .*--node-id 5/;
 		await_demotion('server 1') if $block->{text} =~ /^pgraftctl switchover .*--site west/;
 		next if $block->{text} !~ /^pgraftctl switchover .*--site east/;
 		await_demotion("server $_") for 4, 5;
@@ -41,6 +42,15 @@ sub page
 	my ($name) = @_;
 
 	return slurp_file("$ENV{PGRAFT_SOURCE}/docs/$name.md") =~ s/^## Supervise the servers.*//msr =~ s{~/17/main}{~/ha}gr;
+}
+
+# Commits still wait for the members of the first site.
+sub check_first_site
+{
+	my @rows = ('| 1 | db1 | 10.77.0.1:5432 | primary | steady | 2 | | t | | site=east |',
+		map { "| $_ | db$_ | 10.77.0.$_:5432 | standby | streaming | 2 | 0 | t | | site=east |" } 2, 3);
+
+	return step('deploy/second-site', { where => 'server 1', text => "pgraftctl status -D ~/ha\n", wanted => \@rows });
 }
 
 # The trial and the drill use the same directory as these members.
