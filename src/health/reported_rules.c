@@ -35,8 +35,9 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_LOCAL_SESSIONS, .check = "synchronous standbys", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "Such a role or database has committed within the last minute.  Critical in "
-		"\"strict\" mode.  Only over HTTP.",
+		.meaning = "A role or a database with \"synchronous_commit\" set to \"off\" or \"local\" has "
+		"committed within the last minute.  Critical in \"strict\" mode.  Only the HTTP service reports "
+		"this code.",
 		.detail = "has acknowledged commits that a failover can lose, because \"synchronous_commit\" is off "
 		"or local for a role or a database",
 		.hint = "\"pgraftctl status\" names the roles and databases.",
@@ -70,14 +71,15 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_CONFIG, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "Another member has an error that blocks reloads.",
+		.meaning = "A member other than this server has a configuration error that blocks reloads.",
 		.detail = "has an error in its configuration files, so PostgreSQL ignores every reload there",
 		.hint = "\"pgraftctl status\" on member $M shows the line.  "
 		"Correct it, and run \"SELECT pg_reload_conf()\" there.",
 	},
 	{.code = PGRAFT_CODE_UNREADABLE, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "Another member cannot copy a file in its data directory, so it cannot be the source of a repair.",
+		.meaning = "A member other than this server cannot copy a file in its data directory, so it "
+		"cannot be the source of a repair.",
 		.detail = "has no permission to read a file in its data directory, or one with too long a path, so no member "
 		"can be cloned from it",
 		.hint = "\"pgraftctl status\" on member $M names the files.  Move them out of the data directory.",
@@ -105,7 +107,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_ARCHIVE_GAP, .check = "archive", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT, .critical = 1, .persists = true,
-		.meaning = "The WAL archive may have a gap.",
+		.meaning = "The WAL archive may lack segments from before a failover.",
 		.detail = "may have a gap in the archive: it lacks $1 WAL segments that the failed primary had not "
 		"reported as archived",
 		.hint = "Look for these segments in the archive.  The server log of that member names the first "
@@ -115,7 +117,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_ARCHIVE_REFUSED, .check = "archive", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT, .persists = true,
-		.meaning = "The archive has refused WAL files, and is not known to have them.",
+		.meaning = "The archive has refused a member's WAL files, and is not known to have them.",
 		.detail = "keeps copies of WAL files ($1) that the archive has refused, and may lack",
 		.hint = "Run \"pgraftctl archive retry\" with the data directory of member $M.  It archives the files, "
 		"or says why it cannot.  Until then, older backups may not be recoverable beyond these files.",
@@ -132,7 +134,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_ARCHIVER, .check = "archive", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "\"archive_command\" fails.",
+		.meaning = "\"archive_command\" fails on a member.",
 		.detail = "cannot archive: \"archive_command\" fails",
 		.hint = "The server log of that member says why.  WAL is kept until the command succeeds.",
 	},
@@ -146,7 +148,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_UNARCHIVED, .check = "archive", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_MB,
-		.meaning = "More WAL than \"max_wal_size\" is not archived yet.",
+		.meaning = "A member has more WAL than \"max_wal_size\" that is not archived yet.",
 		.detail = "has $1 of WAL that is not archived yet",
 		.hint = "The archive is too slow or does not answer.  See \"archive_command\" and pg_stat_archiver "
 		"on that member.",
@@ -174,7 +176,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_TABLESPACE_DISK, .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
-		.meaning = "The disk of a tablespace is 80% full.",
+		.meaning = "The disk of a member's tablespace is 80% full.",
 		.detail = "has used $1 of the disk of a tablespace",
 		.hint = "\"df pg_tblspc/*/\" in the data directory of that member shows the disk.  Free some disk "
 		"space, or enlarge the disk.  A standby stops when this disk is full.",
@@ -189,14 +191,14 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_STATE_DISK, .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
-		.meaning = "The disk of the consensus directory is 80% full.",
+		.meaning = "The disk of a member's consensus directory is 80% full.",
 		.detail = "has used $1 of the disk of \"pgraft.data_dir\"",
 		.hint = "Free some disk space, or enlarge the disk.  With a full disk that member cannot vote or "
 		"accept commands.",
 	},
 	{.code = PGRAFT_CODE_HELD_WAL, .check = "held WAL", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_MB,
-		.meaning = "A replication slot retains more WAL than the threshold for its kind.",
+		.meaning = "A replication slot on a member retains so much WAL that it may fill the disk.",
 		.detail = "retains $1 of WAL for replication slots",
 		.hint = "\"SELECT slot_name, active FROM pg_replication_slots ORDER BY restart_lsn\" on that member "
 		"shows the slots.  Start the standby or backup tool that needs the WAL, or drop its slot.  "
@@ -204,7 +206,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_LOST_SLOTS, .check = "held WAL", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "A slot that does not belong to a member has lost its WAL.",
+		.meaning = "On a member, the slot of an outside consumer has lost its WAL.",
 		.detail = "has $1 replication slots that lost their WAL, so their subscribers or standbys cannot continue",
 		.hint = "\"SELECT slot_name FROM pg_replication_slots WHERE wal_status = 'lost'\" on that member "
 		"shows the slots.  Drop them.  Each reader needs a new slot and a new copy.  To keep more "
@@ -219,14 +221,15 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_TLS_REFUSED, .check = "certificates", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_TLS_FAULT,
-		.meaning = "A reload has refused new certificate files.  The old certificates stay in use.",
+		.meaning = "A member has refused new certificate files in a reload.  The old certificates stay "
+		"in use.",
 		.detail = "has refused new certificate files, and keeps the old ones ($1)",
 		.hint = "Correct the files on that member, and run \"SELECT pg_reload_conf()\" there.  Its server "
 		"log has the cause.  The next start uses the files as they are.",
 	},
 	{.code = PGRAFT_CODE_TLS_RELOAD, .check = "certificates", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_TLS_FILES,
-		.meaning = "Certificate files have changed, and need a reload.",
+		.meaning = "A member's certificate files have changed, and need a reload.",
 		.detail = "has changed certificate files that need a reload ($1)",
 		.hint = "\"SELECT pg_reload_conf()\" on that member loads the files.",
 	},
@@ -246,21 +249,22 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_AUTHORITY, .check = "certificates", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_TIME, .critical = WEEK,
-		.meaning = "A CA of the member's chain in the CA file expires within 30 days.",
+		.meaning = "A CA in \"pgraft.ssl_ca_file\" that a member's certificate depends on expires within "
+		"30 days.",
 		.detail = "has a CA certificate (\"pgraft.ssl_ca_file\") that expires $1",
 		.hint = "On all members, add the new CA certificate to this file before you replace the "
 		"members' certificates.",
 	},
 	{.code = PGRAFT_CODE_CRL, .check = "certificates", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_TIME, .critical = WEEK,
-		.meaning = "A revocation list expires within 30 days.",
+		.meaning = "A member's revocation list expires within 30 days.",
 		.detail = "has a certificate revocation list (\"pgraft.ssl_crl_file\") that expires $1",
 		.hint = "Replace the file on that member, and run \"SELECT pg_reload_conf()\" there.  An expired "
 		"list still applies, but does not have the certificates that were revoked later.",
 	},
 	{.code = PGRAFT_CODE_SERVER_CERTIFICATE, .check = "certificates", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_TIME, .critical = WEEK,
-		.meaning = "\"ssl_cert_file\" expires within 30 days.",
+		.meaning = "A member's \"ssl_cert_file\" expires within 30 days.",
 		.detail = "has a server certificate (\"ssl_cert_file\") that expires $1",
 		.hint = "Replace the file on that member, and run \"SELECT pg_reload_conf()\" there.  Standbys and "
 		"clients that verify certificates refuse an expired one.",
@@ -323,42 +327,47 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_MAX_CONNECTIONS, .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "\"max_connections\" differs from the primary's.  Only in \"pgraft_problem\".",
+		.meaning = "A member's \"max_connections\" differs from the primary's.  "
+		"Only the metric \"pgraft_problem\" has this code.",
 		.detail = "has max_connections = $1, but the primary has a different value",
 		.hint = "\"pgraftctl config set max_connections=VALUE\" sets one value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},
 	{.code = PGRAFT_CODE_MAX_WORKERS, .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "\"max_worker_processes\" differs from the primary's.  Only in \"pgraft_problem\".",
+		.meaning = "A member's \"max_worker_processes\" differs from the primary's.  "
+		"Only the metric \"pgraft_problem\" has this code.",
 		.detail = "has max_worker_processes = $1, but the primary has a different value",
 		.hint = "\"pgraftctl config set max_worker_processes=VALUE\" sets one value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},
 	{.code = PGRAFT_CODE_MAX_SENDERS, .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "\"max_wal_senders\" differs from the primary's.  Only in \"pgraft_problem\".",
+		.meaning = "A member's \"max_wal_senders\" differs from the primary's.  "
+		"Only the metric \"pgraft_problem\" has this code.",
 		.detail = "has max_wal_senders = $1, but the primary has a different value",
 		.hint = "\"pgraftctl config set max_wal_senders=VALUE\" sets one value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},
 	{.code = PGRAFT_CODE_MAX_PREPARED, .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "\"max_prepared_transactions\" differs from the primary's.  Only in \"pgraft_problem\".",
+		.meaning = "A member's \"max_prepared_transactions\" differs from the primary's.  "
+		"Only the metric \"pgraft_problem\" has this code.",
 		.detail = "has max_prepared_transactions = $1, but the primary has a different value",
 		.hint = "\"pgraftctl config set max_prepared_transactions=VALUE\" sets one value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},
 	{.code = PGRAFT_CODE_MAX_LOCKS, .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "\"max_locks_per_transaction\" differs from the primary's.  Only in \"pgraft_problem\".",
+		.meaning = "A member's \"max_locks_per_transaction\" differs from the primary's.  "
+		"Only the metric \"pgraft_problem\" has this code.",
 		.detail = "has max_locks_per_transaction = $1, but the primary has a different value",
 		.hint = "\"pgraftctl config set max_locks_per_transaction=VALUE\" sets one value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},
 	{.code = PGRAFT_CODE_OVERRULED, .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "Another member has configuration lines that have no effect.",
+		.meaning = "A member other than this server has configuration lines that have no effect.",
 		.detail = "has lines ($1) in its configuration files that have no effect",
 		.hint = "\"pgraftctl status\" on that member shows the lines, and what to do.",
 	},
@@ -382,7 +391,10 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_LOGICAL_SLOTS, .check = "logical slots", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "A failover would lose logical slots.",
+		.meaning = "A failover or a switchover would lose logical slots.",
+		.advice = "In PostgreSQL 17 and later, create the slots with \"failover = true\".  In 15 and 16, "
+		"remove them from \"pgraft.local_slots\".  The cluster also needs one free slot, and a synchronous "
+		"mode other than \"async\".  The subscriber of a lost slot needs a new slot and a new copy.",
 		.detail = "has $1 logical replication slots that do not move to the next primary",
 		.hint = "After a failover or a switchover their subscribers need new slots and a new copy.  In "
 		"PostgreSQL 17 and later, the next primary keeps slots that were created with failover = "
@@ -406,20 +418,20 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_MAINTENANCE, .check = "maintenance", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "A member is in maintenance.",
+		.meaning = "A standby is in maintenance, so it gets no readers and is promoted last.",
 		.detail = "is in maintenance, and does not become the primary while another member can",
 		.hint = "\"pgraftctl maintenance $M off\" ends the maintenance of a member.",
 	},
 	{.code = PGRAFT_CODE_POOLERS, .check = "connection poolers", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "A connection pooler does not answer.",
+		.meaning = "A connection pooler does not answer a member.",
 		.detail = "gets no answer from $1 of the poolers in \"pgraft.poolers\"",
 		.hint = "Clients of these poolers see errors during a switchover.  The server log of that member "
 		"names the poolers, and has the error.",
 	},
 	{.code = PGRAFT_CODE_POOLER_LOGIN, .check = "connection poolers", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
-		.meaning = "A connection pooler refuses the login.",
+		.meaning = "A connection pooler refuses a member's login.",
 		.detail = "is not allowed to pause $1 of the poolers in \"pgraft.poolers\"",
 		.hint = "The user must be in \"admin_users\" of the pooler, and its password in the password file "
 		"(.pgpass) of that server's operating system user.  The server log of that member names the "
@@ -449,7 +461,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_RESTART, .check = "settings", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "Another member has a setting that is pending restart.",
+		.meaning = "A member other than this server has a setting that is pending restart.",
 		.detail = "has a setting that is pending restart",
 		.hint = "\"pgraftctl restart --rolling --pending\" restarts the members that need it, one "
 		"at a time.",

@@ -87,7 +87,7 @@ static const PgraftHealthRule rules[] = {
 		.advice = BRING_BACK_OR_FORCE,
 	},
 	{.code = PGRAFT_CODE_STORE_FULL, .check = "key-value store", .severity = PGRAFT_WARNING,
-		.meaning = "The store is 80% full.",
+		.meaning = "The key-value store is 80% full.",
 		.detail = "$1",
 		.hint = "Delete keys or release leases, or raise \"pgraft.max_store_size\" on all members.  Puts that do "
 		"not fit are refused.  \"SELECT * FROM pgraft_kv_usage\" shows which roles hold the space.",
@@ -143,7 +143,7 @@ static const PgraftHealthRule rules[] = {
 		"\"pgraftctl demote --allow-data-loss --source\".",
 	},
 	{.code = PGRAFT_CODE_REPORTS_MISSING, .check = "primary", .severity = PGRAFT_CRITICAL,
-		.meaning = "A failover is waiting for members.",
+		.meaning = "A failover is waiting for missing members, which may have acknowledged commits.",
 		.detail = "Epoch $1 has no primary yet and is waiting for the reports of $2.",
 		.hint = AWAIT_REPORTS,
 		.advice = BRING_BACK_OR_FORCE,
@@ -238,9 +238,12 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "Commits are acknowledged by fewer standbys than configured.",
 		.detail = "$1",
 		.hint = "If the primary is lost now, a failover may have to wait until it returns.",
+		.advice = "Start or repair the standbys that \"pgraftctl status\" does not show as streaming.  "
+		"If the primary is lost now, a failover may have to wait until it returns.",
 	},
 	{.code = PGRAFT_CODE_LOCAL_DEFAULT, .check = "synchronous standbys", .severity = PGRAFT_WARNING,
-		.meaning = "A role or a database has such a value.  Critical in \"strict\" mode.  Only in SQL.",
+		.meaning = "A role or a database has \"synchronous_commit\" set to \"off\" or \"local\", so a "
+		"failover can lose its commits.  Critical in \"strict\" mode.  Only SQL reports this code.",
 		.detail = "Commits of $1 do not wait for standbys, because \"synchronous_commit\" is off or local.  "
 		"A failover can lose them.",
 		.hint = "Run \"ALTER $2 RESET synchronous_commit\" on the primary, and let the clients connect again.",
@@ -248,7 +251,8 @@ static const PgraftHealthRule rules[] = {
 		"synchronous_commit\" on the primary, and let the clients connect again.",
 	},
 	{.code = PGRAFT_CODE_UNPROTECTED_ORIGIN, .check = "synchronous standbys", .severity = PGRAFT_WARNING,
-		.meaning = "A replication origin belongs to another tool than PostgreSQL's subscriptions, such as pglogical.  Only in SQL.",
+		.meaning = "A tool such as pglogical applies changes here, and can lose rows in a failover.  Its "
+		"replication origin belongs to no subscription.  Only SQL reports this code.",
 		.detail = "Replication origin \"$1\" belongs to a tool such as pglogical, which may confirm rows that no standby has.  "
 		"A failover can lose them.",
 		.hint = "Use CREATE SUBSCRIPTION instead, or copy the tool's tables again after each failover.  If the origin is no "
@@ -305,7 +309,8 @@ static const PgraftHealthRule rules[] = {
 		.advice = "Wait until the repair is complete.  The supervisor's log shows its steps.",
 	},
 	{.code = PGRAFT_CODE_REPAIR_WAITS, .check = "members", .severity = PGRAFT_WARNING,
-		.meaning = "An automatic repair waits, because the cluster needs the member's vote or its copy of the data.",
+		.meaning = "An automatic repair waits, because the cluster needs the member's vote or data while "
+		"another member is away.",
 		.detail = "$N (its repair waits for $1, because $2)",
 		.advice = "Nothing needs to be done.  The repair begins when the other member is back, or is no longer "
 		"expected.",
@@ -336,7 +341,7 @@ static const PgraftHealthRule rules[] = {
 		.hint = "Member $M may have to be cloned again.",
 	},
 	{.code = PGRAFT_CODE_MEMBERS_AWAITED, .check = "fault tolerance", .severity = PGRAFT_WARNING,
-		.meaning = "This server has just started and is looking for the others.",
+		.meaning = "This server has just started and is looking for the other members.",
 		.detail = "This server has just started and is looking for the other members.",
 		.advice = "Wait until the server has reached the other members.",
 	},
@@ -445,7 +450,7 @@ static const PgraftHealthRule rules[] = {
 		"if it is stopped, or restart the server.",
 	},
 	{.code = PGRAFT_CODE_PORT_UNREACHABLE, .check = "member progress", .severity = PGRAFT_WARNING,
-		.meaning = "The others cannot reach a member's PostgreSQL port.  Critical on the primary.",
+		.meaning = "The other members cannot reach a member's PostgreSQL port.  Critical on the primary.",
 		.detail = "Member $M$1 has a PostgreSQL port that the other members cannot reach.",
 		.hint = "Check the firewall, \"listen_addresses\" and \"pgraft.postgres_address\" of that member.",
 	},
@@ -468,7 +473,7 @@ static const PgraftHealthRule rules[] = {
 		"server's standard error, such as journald or a container runtime.",
 	},
 	{.code = PGRAFT_CODE_SLOW_FAILOVER, .check = "failover time", .severity = PGRAFT_WARNING,
-		.meaning = "A candidate needs 5 s or more to replay its WAL.",
+		.meaning = "A standby that may become the primary needs 5 s or more to replay its WAL.",
 		.detail = "$1",
 		.hint = "\"pgraftctl list\" on the primary shows the "
 		"lag.  Look for paused replay, long queries and a slow disk on $N.",
@@ -514,7 +519,7 @@ static const PgraftHealthRule rules[] = {
 		.hint = "Acknowledged transactions can be lost.  Remove the setting, and restart the server.",
 	},
 	{.code = PGRAFT_CODE_BACKUP_FAILED, .check = "backups", .severity = PGRAFT_WARNING,
-		.meaning = "The last scheduled backup has failed.",
+		.meaning = "The last scheduled backup has failed on a machine.",
 		.detail = "The last backup has failed on member $1.",
 		.hint = "Run \"journalctl -u 'pgraft-backup@*'\" on that machine to see the cause.  Then run "
 		"\"systemctl start pgraft-backup@full\" on the primary's machine.",
