@@ -31,7 +31,18 @@ for my $example ($markdown =~ /^Example: `pgraftctl ([^`>]*)/mg)
 for my $command (sort keys %usage)
 {
 	my @words = split(' ', $command);
+	my ($section) = $markdown =~ /^####? \Q$command\E\n(.*?)(?=^##|\z)/ms;
 
+	# a command with subcommands has no example, and leaves its options to them
+	if ($section =~ /^Example:/m)
+	{
+		my %named = map { $_ => 1 } (map { /`--([\w-]+)/g } $section =~ /^(\| `-.*? \||\[\w+ options\].*)/mg),
+		  $section =~ /\(#connect\)/ ? qw(dbname host pg-port port username pgdata cluster) : ();
+		my @options = (pgraftctl(@words, '--help'))[1] =~ /^  (?:-.,|   ) --([\w-]+)/mg;
+
+		# no command declares these two
+		is_deeply([ sort keys %named ], [ sort grep { !/^(?:help|no-password)$/ } @options ], "the reference names the options of $command");
+	}
 	refused(\@words, 2, qr/^pgraftctl: error: \S/, "$command without what it needs") if $usage{$command} =~ /^[^[]/;
 	refused([ @words, 1 .. 4 ], 2, qr/^pgraftctl: error: \S/, "$command with too many arguments")
 	  if $usage{$command} !~ /\.\.\./;

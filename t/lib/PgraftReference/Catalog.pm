@@ -56,6 +56,10 @@ my %UNITS = (
 	kB => [ kB => 1, MB => 1024, GB => 1024 ],
 	MB => [ MB => 1, GB => 1024 ]);
 
+# Many comments have these lines, for the readers of \df+.  sql.md says them once, at its top.
+my $COMMON_NOTE = qr/^ROLLBACK does not undo this command\.\n?/m;
+my $COMMON_ERROR = qr/^(?:55000: not preloaded|25006: READ ONLY transaction|57P03: no leader|40003: outcome unknown)$/;
+
 # The server lowers this default on a small machine.
 my %DEFAULT = ('pgraft.max_store_size' => 'see [shared memory](#shared-memory)');
 
@@ -112,22 +116,34 @@ sub backs_view { my ($object) = @_; return ($object->{comment} // '') =~ /^Retur
 # Functions and views
 # ----------------------------------------------------------------
 
-# The functions with one name share an entry.
+# The functions with one name share an entry.  The columns of a result type are described once.
 sub function_entries
 {
 	my ($self) = @_;
-	my %text;
+	my (%text, %described);
 
 	for my $function (@{ $self->{functions} })
 	{
 		my ($description, $errors) = parts($function);
+		my $name = $function->{name};
+		my @columns;
 
-		$text{ $function->{name} } .= join("\n",
-			'', "```sql\n" . signature($function) . "\n```\n", paragraphs($description, $function->{name}),
-			$function->{columns} && !backs_view($function) ? column_table($function) : (),
-			granted($function), $errors ? error_list($errors) : ());
+		$text{$name} //= "### $name\n";
+		if (backs_view($function))
+		{
+			$text{$name} .= join("\n", '', paragraphs($description, $name), error_list($errors));
+			next;
+		}
+		if ($function->{columns})
+		{
+			my $first = $described{ $function->{result} } //= $name;
+
+			@columns = $first eq $name ? column_table($function) : paragraphs("The columns are those of $first().");
+		}
+		$text{$name} .= join("\n", '', "```sql\n" . signature($function) . "\n```\n",
+			paragraphs($description =~ s/$COMMON_NOTE//r, $name), @columns, granted($function), error_list($errors));
 	}
-	return map { $_ => "### $_\n$text{$_}" } $self->names('functions');
+	return map { $_ => $text{$_} } $self->names('functions');
 }
 
 sub view_entries
@@ -214,8 +230,10 @@ sub granted
 sub error_list
 {
 	my ($text) = @_;
-	my @items = map { markdown(s/^\s+|\.$//gr) =~ s/\b($SQLSTATE)\b/[$1](error-codes.md#\L$1\E)/gr }
-	  split /\n {9}(?=\w)/, $text;
+	my @items = map { markdown($_) =~ s/\b($SQLSTATE)\b/[$1](error-codes.md#\L$1\E)/gr }
+	  grep { !/$COMMON_ERROR/ } map { s/^\s+|\.$//gr } split /\n {9}(?=\w)/, $text;
+
+	return if !@items;
 	my $like = $items[0] =~ s/^:// ? shift @items : '';
 
 	return "**Errors:**$like\n", @items ? join('', map { "- $_\n" } @items) : ();

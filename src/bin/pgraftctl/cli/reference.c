@@ -16,9 +16,39 @@
 
 #include "cli/cli.h"
 
+/* Options that the page describes once, in a section of their own. */
+typedef struct SharedOptions
+{
+	const char *title;
+	const char *anchor;
+	const CtlOption *const *options;	/* ends with NULL */
+} SharedOptions;
+
+static const CtlOption *const connection_options[] = {CTL_OPTS_CONNECTION, NULL};
+
+static const CtlOption *const common_options[] = {
+	CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_from_username, CTL_OPTS_REPAIR,
+	CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat, &ctl_opt_timeout, &ctl_opt_yes, NULL
+};
+
+static const CtlOption *const member_options[] = {
+	CTL_OPTS_MEMBER, &ctl_opt_server_certificate, &ctl_opt_pg_port, &ctl_opt_socket_directory,
+	&ctl_opt_password_file, &ctl_opt_role, &ctl_opt_site, NULL
+};
+
+static const SharedOptions shared[] = {
+	{"Common options", "common-options", common_options},
+	{"Member options", "member-options", member_options}
+};
+
+#define OPTION_TABLE_HEAD "| option | meaning |\n|---|---|\n"
+
 static void print_section(FILE *out, const CtlCommand *command, const char *heading);
-static void print_option_table(FILE *out, const CtlCommand *command);
-static bool is_connection_option(const CtlOption *option);
+static void print_own_options(FILE *out, const CtlCommand *command);
+static void print_option_row(FILE *out, const CtlOption *option);
+static void print_shared_names(FILE *out, const CtlCommand *command, const SharedOptions *set);
+static bool has_connection_options(const CtlCommand *command);
+static bool is_among(const CtlOption *option, const CtlOption *const *list);
 static void print_man_section(FILE *out, const CtlCommand *command);
 static void print_roff(FILE *out, const char *text);
 
@@ -27,6 +57,13 @@ ctl_print_markdown(FILE *out, const CtlCommand *const *commands)
 {
 	const CtlCommand *const *command;
 
+	for (size_t i = 0; i < lengthof(shared); i++)
+	{
+		fprintf(out, "## %s\n\n" OPTION_TABLE_HEAD, shared[i].title);
+		for (const CtlOption *const *option = shared[i].options; *option != NULL; option++)
+			print_option_row(out, *option);
+		fputc('\n', out);
+	}
 	for (int group = 0; group < CTL_N_GROUPS; group++)
 	{
 		fprintf(out, "## %s\n\n", ctl_group_titles[group]);
@@ -55,46 +92,78 @@ print_section(FILE *out, const CtlCommand *command, const char *heading)
 		fprintf(out, "See %s.\n\n", command->see);
 	if (subcommand == NULL)
 	{
-		print_option_table(out, command);
+		print_own_options(out, command);
+		if (has_connection_options(command))
+			fputs("[Connection options](#connect) apply.\n\n", out);
+		for (size_t i = 0; i < lengthof(shared); i++)
+			print_shared_names(out, command, &shared[i]);
 		fprintf(out, "Example: `pgraftctl %s`\n\n", command->example);
 	}
 	for (; subcommand != NULL && *subcommand != NULL; subcommand++)
 		print_section(out, *subcommand, "####");
 }
 
+/* Prints a table of the options that no other section describes, if the command has any. */
 static void
-print_option_table(FILE *out, const CtlCommand *command)
+print_own_options(FILE *out, const CtlCommand *command)
 {
-	const CtlOption *const *option;
-	const char *titles = "| option | meaning |\n|---|---|\n";
+	int			n = 0;
 
-	for (option = command->options; *option != NULL; option++)
+	for (const CtlOption *const *option = command->options; *option != NULL; option++)
 	{
-		if (is_connection_option(*option) && command->options[0] == &ctl_opt_dbname)
-		{
-			if (*option == &ctl_opt_dbname)
-				fprintf(out, "%s| `-h`, `-p`, `-U`, `-d`, `-D`, `--cluster` | the [connection options](#connect) |\n", titles);
-		}
-		else
-			fprintf(out, "%s| %s`--%s%s%s` | %s |\n", option == command->options ? titles : "",
-					(*option)->letter != 0 ? psprintf("`-%c`, ", (*option)->letter) : "", (*option)->name,
-					(*option)->argument != NULL ? " " : "",
-					(*option)->argument != NULL ? (*option)->argument : "", (*option)->text);
+		bool		is_shared = has_connection_options(command) && is_among(*option, connection_options);
+
+		for (size_t i = 0; i < lengthof(shared); i++)
+			is_shared = is_shared || is_among(*option, shared[i].options);
+		if (is_shared)
+			continue;
+		if (n++ == 0)
+			fputs(OPTION_TABLE_HEAD, out);
+		print_option_row(out, *option);
 	}
-	if (option != command->options)
+	if (n > 0)
 		fputc('\n', out);
 }
 
-/* The page describes these options once. */
-static bool
-is_connection_option(const CtlOption *option)
+static void
+print_option_row(FILE *out, const CtlOption *option)
 {
-	static const CtlOption *const all[] = {CTL_OPTS_CONNECTION};
-	size_t		i = 0;
+	fprintf(out, "| %s`--%s%s%s` | %s |\n",
+			option->letter != 0 ? psprintf("`-%c`, ", option->letter) : "", option->name,
+			option->argument != NULL ? " " : "", option->argument != NULL ? option->argument : "",
+			option->text);
+}
 
-	while (i < lengthof(all) && all[i] != option)
-		i++;
-	return i < lengthof(all);
+/* Prints which options of the set the command takes, with a link to their section. */
+static void
+print_shared_names(FILE *out, const CtlCommand *command, const SharedOptions *set)
+{
+	int			n = 0;
+
+	for (const CtlOption *const *option = set->options; *option != NULL; option++)
+	{
+		if (!is_among(*option, command->options))
+			continue;
+		if (n++ == 0)
+			fprintf(out, "[%s](#%s): ", set->title, set->anchor);
+		fprintf(out, "%s`--%s`", n > 1 ? ", " : "", (*option)->name);
+	}
+	if (n > 0)
+		fputs("\n\n", out);
+}
+
+static bool
+has_connection_options(const CtlCommand *command)
+{
+	return is_among(&ctl_opt_dbname, command->options);
+}
+
+static bool
+is_among(const CtlOption *option, const CtlOption *const *list)
+{
+	while (*list != NULL && *list != option)
+		list++;
+	return *list != NULL;
 }
 
 void
