@@ -40,6 +40,7 @@ generated('sql', $catalog->function_entries);
 generated('views', $catalog->view_entries);
 generated('settings', $catalog->setting_entries);
 generated('pgraftctl', PgraftReference::Programs::command_entries($cluster));
+generated('patroni', settings => PgraftReference::Programs::patroni_table(slurp_file($cluster->source('src/bin/pgraftctl/cli/patroni.c'))));
 generated('metrics', PgraftReference::Programs::metric_entries(%metrics));
 generated('health-checks', PgraftReference::Programs::health_entries(@rules));
 generated('files-and-ports', state_files => join('', $cluster->output($cluster->built('reference/member_files'))));
@@ -47,6 +48,8 @@ generated('files-and-ports', state_files => join('', $cluster->output($cluster->
 none('each function, view and column has a comment', $catalog->undescribed);
 none('each health rule has a meaning, and advice without placeholders',
 	map { $_->{code} } grep { !$_->{meaning} || !$_->{advice} || $_->{advice} =~ /\$\d/ } @rules);
+none('no meaning of a health rule refers to the entry before it',
+	map { $_->{code} } grep { $_->{meaning} =~ /\bsuch an?\b|^(?:the same|likewise|that|these|those)\b/i } @rules);
 same('the metrics of a server', [ grep { $metrics{$_}{sampled} } keys %metrics ], [ PgraftReference::Sources::metrics() ]);
 metrics_of_deploy();
 hidden_settings();
@@ -159,7 +162,9 @@ sub dotted_names
 
 sub hidden_settings
 {
-	same('the hidden settings of settings.md', [ page('settings') =~ /^\| `(pgraft\.\w+)` \|/mg ], [ dotted_names(q{'NO_SHOW_ALL' = ANY (flags)}) ]);
+	my $text = slurp_file($cluster->source('src/shared/README.md'));
+
+	same('the hidden settings of src/shared/README.md', [ $text =~ /^\| `(pgraft\.\w+)` \|/mg ], [ dotted_names(q{'NO_SHOW_ALL' = ANY (flags)}) ]);
 	return;
 }
 

@@ -1,7 +1,7 @@
 # PgraftReference/Programs.pm
 #
 # The reference's entries that come from programs: the help of the commands, the table of health rules,
-# and what servers answer on /metrics.
+# the hints for Patroni's settings, and what servers answer on /metrics.
 
 package PgraftReference::Programs;
 
@@ -20,6 +20,22 @@ sub command_entries
 	return (
 		pgraftctl => join('', $cluster->output('pgraftctl', 'help', '--as=markdown')) =~ s/\n*\z/\n/r,
 		pgraft_waldump => join('', "```text\n", $cluster->output('pgraft_waldump', '--help'), "```\n"));
+}
+
+# Returns the hints for Patroni's settings as a table.  $source is the text of cli/patroni.c.
+sub patroni_table
+{
+	my ($source) = @_;
+	my ($entries) = $source =~ /Translation settings\[\] = \{(.*?)^\};/ms;
+	my $table = "| Patroni | pgraft |\n|---|---|\n";
+
+	for my $entry ($entries =~ /\{(.*?)\}/sg)
+	{
+		my ($words, @hint) = map { s/\\(.)/$1/gr } $entry =~ /"((?:[^"\\]|\\.)*)"/g;
+
+		$table .= '| ' . join(', ', map { "`$_`" } split /\|/, $words) . ' | ' . markdown(join('', @hint)) . " |\n";
+	}
+	return $table;
 }
 
 # ----------------------------------------------------------------

@@ -51,7 +51,7 @@ static const Translation options[] = {
 	{"--scheduled", "Use --at TIME.", "switchover"},
 	{"--scheduled", "Only a switchover can be scheduled, with \"pgraftctl switchover --at TIME\".", "restart|failover"},
 	{"--wait", "Omit it: the command always waits for its result.", "pause|resume|reinit|restart|switchover|failover"},
-	{"--from-leader", "Omit it: the copy always comes from the primary.", "reinit"},
+	{"--from-leader", "Omit it: the copy comes from the primary, or from a backup if the member's supervisor has --with.", "reinit"},
 	{"--role|-r|--any|--pg-version", "Name one member, or restart all of them with --rolling.", "restart"},
 	{"--extended|-e", "Omit it: pending restarts are always shown.  \"pgraftctl status\" shows more.", "list|topology"},
 	{"--extended|-e", "Omit it: pending restarts and a scheduled switchover are always shown.", "status"},
@@ -65,6 +65,7 @@ static const Translation options[] = {
 	}
 };
 
+/* "make reference" writes the table of docs/reference/patroni.md from this one. */
 static const Translation settings[] = {
 	{.words = "ttl|retry_timeout",
 		.hint = "\"pgraft.failover_timeout\" sets how long a silent primary keeps its role.  Give a unit, as in \"10s\"."
@@ -73,28 +74,61 @@ static const Translation settings[] = {
 	{.words = "primary_start_timeout|master_start_timeout|primary_stop_timeout|master_stop_timeout",
 		.hint = "A primary that has crashed is replaced at once, and one that hangs after \"pgraft.stall_timeout\"."
 	},
-	{.words = "synchronous_mode", .hint = "Set \"pgraft.synchronous_mode\" to \"quorum\", \"strict\" or \"async\"."},
+	{.words = "synchronous_mode",
+		.hint = "Set \"pgraft.synchronous_mode\" to \"quorum\" (the default) in place of \"true\", or to "
+		"\"async\" in place of \"false\".  With \"async\", a failover can lose commits."
+	},
 	{.words = "synchronous_mode_strict", .hint = "Set \"pgraft.synchronous_mode\" to \"strict\"."},
 	{.words = "synchronous_node_count", .hint = "Use \"pgraft.synchronous_standbys\"."},
-	{.words = "maximum_lag_on_syncnode|failsafe_mode|check_timeline|use_pg_rewind|use_slots|member_slots_ttl|max_timelines_history",
+	{.words = "maximum_lag_on_failover",
+		.hint = "Use \"pgraft.maximum_lag_on_failover\", which applies only in mode \"async\"."
+	},
+	{.words = "use_pg_rewind|use_slots",
+		.hint = "Members always have slots, and \"pgraftctl run\" rewinds a member whenever it can."
+	},
+	{.words = "maximum_lag_on_syncnode|failsafe_mode|check_timeline|member_slots_ttl|max_timelines_history",
 		.hint = "pgraft needs no such setting."
 	},
 	{.words = "etcd|etcd3|consul|zookeeper|kubernetes|namespace", .hint = "pgraft needs no DCS: the members themselves run the consensus protocol."},
 	{.words = "watchdog", .hint = "pgraft needs no watchdog: a primary without a lease fences itself."},
 	{.words = "nofailover", .hint = "Set \"pgraft.primary_candidate\" to \"off\" on that member."},
-	{.words = "failover_priority", .hint = "Set \"pgraft.failover_priority\" on that member."},
-	{.words = "replicatefrom|clonefrom", .hint = "Each standby streams from the primary, and is cloned from it."},
+	{.words = "failover_priority",
+		.hint = "Set \"pgraft.failover_priority\" on that member.  A priority of 0 does not exclude it."
+	},
+	{.words = "replicatefrom|clonefrom",
+		.hint = "You cannot choose a member's source.  Only a standby site or a standby cluster "
+		"cascades, through a relay that pgraft chooses."
+	},
 	{.words = "noloadbalance", .hint = "Set \"pgraft.readers\" to \"off\" on that member."},
-	{.words = "nosync", .hint = "Commits do not wait for a member after \"pgraftctl maintenance NAME on\"."},
+	{.words = "nosync",
+		.hint = "Give that member another \"pgraft.site\" than the rest, and set "
+		"\"pgraft.synchronous_site\" to \"same\".  It is then not promoted automatically.  For a short "
+		"time, use \"pgraftctl maintenance NAME on\"."
+	},
 	{.words = "tags", .hint = "Use \"pgraft.primary_candidate\", \"pgraft.failover_priority\", \"pgraft.readers\" or \"pgraft.http_tags\"."},
-	{.words = "callbacks", .hint = "Use \"pgraft.on_role_change\"."},
+	{.words = "callbacks",
+		.hint = "Use \"pgraft.on_role_change\".  Its command gets environment variables instead of "
+		"arguments."
+	},
 	{.words = "restapi", .hint = "Use \"pgraft.http_port\" and the other settings that begin with \"pgraft.http_\"."},
 	{.words = "pg_hba", .hint = "Use \"pgraftctl hba add\" or \"pgraftctl hba edit\"."},
 	{.words = "pause", .hint = "Use \"pgraftctl pause\" and \"pgraftctl resume\"."},
-	{.words = "scope", .hint = "The name of the cluster is \"pgraft.cluster_id\", which \"pgraftctl init --cluster-id\" sets."},
-	{.words = "create_replica_methods", .hint = "\"pgraftctl join --with COMMAND\" creates a member from a backup."},
-	{.words = "slots|ignore_slots", .hint = "pgraft manages only the slots of its members.  Create other slots on the primary."},
-	{.words = "standby_cluster", .hint = "pgraft has no standby clusters.  \"pgraftctl join --role learner\" adds a remote member that does not vote."}
+	{.words = "scope",
+		.hint = "The name of the cluster is \"pgraft.cluster_id\".  Set it with the option "
+		"\"--cluster-id\" of \"pgraftctl init\" or \"pgraftctl adopt\"."
+	},
+	{.words = "create_replica_methods",
+		.hint = "\"pgraftctl join --with COMMAND\" creates a member from a backup, and \"pgraftctl run "
+		"--with COMMAND\" repairs one.  \"--delta\" replaces \"keep_data\"."
+	},
+	{.words = "slots|ignore_slots",
+		.hint = "Create slots on the primary.  Logical slots move to the next primary, but need "
+		"\"failover = true\" in PostgreSQL 17 and later.  Your own physical slots stay on one server."
+	},
+	{.words = "standby_cluster",
+		.hint = "\"pgraftctl init --source\" creates a standby cluster.  For a second site within one "
+		"cluster, use \"pgraft.standby_sites\"."
+	}
 };
 
 const char *
