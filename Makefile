@@ -609,48 +609,21 @@ sim: $(SIM) $(HA_SIM)
 sim-coverage:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/sim-coverage
 
-.PHONY: sim-mutants
-sim-mutants:
-	@test/sim/mutants.sh
-
-.PHONY: policy-mutants
-policy-mutants:
-	@PG_CONFIG="$(PG_CONFIG)" test/ha_sim/mutants.sh
-
-.PHONY: fuzz-mutants
-fuzz-mutants:
-	@PG_CONFIG="$(PG_CONFIG)" test/fuzz/mutants.sh
-
-.PHONY: raft-mutants
-raft-mutants:
-	@test/unit/raft_mutants.sh
-
-.PHONY: ha-mutants
-ha-mutants:
-	@PG_CONFIG="$(PG_CONFIG)" LIST=test/ha_sim/document_mutants.list test/ha_sim/mutants.sh
-
-.PHONY: store-mutants
-store-mutants:
-	@PG_CONFIG="$(PG_CONFIG)" test/unit/store_mutants.sh
-
-.PHONY: routing-mutants
-routing-mutants:
-	@PG_CONFIG="$(PG_CONFIG)" test/unit/routing_mutants.sh
-
-.PHONY: security-mutants
-security-mutants:
-	@$(MAKE) --no-print-directory -s -j$$(nproc) build-tests
-	@PG_CONFIG="$(PG_CONFIG)" test/unit/security_mutants.sh
+MUTANTS = sim-mutants policy-mutants fuzz-mutants raft-mutants ha-mutants store-mutants routing-mutants security-mutants
+.PHONY: $(MUTANTS)
+$(MUTANTS): %-mutants:
+	@PG_CONFIG="$(PG_CONFIG)" scripts/mutants $*
 
 installcheck:
 	@DESTDIR='$(abspath $(DESTDIR))' $(RUN_TESTS) --installed regress
 
-TAP_PROGRAMS = all $(LAYOUTS) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(REFERENCE_TABLES)
-tap: $(TAP_PROGRAMS)
+.PHONY: tap-programs
+tap-programs: all $(LAYOUTS) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(REFERENCE_TABLES)
+tap: tap-programs
 	@$(RUN_TESTS) tap
 
 .PHONY: regress-and-tap postgres-suites
-regress-and-tap: $(TAP_PROGRAMS)
+regress-and-tap: tap-programs
 	@$(RUN_TESTS) regress tap
 
 postgres-suites: override TAP = test/postgres/suites.pl
