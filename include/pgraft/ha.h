@@ -496,9 +496,6 @@ extern bool pgraft_ha_disabled(const char *mechanism);
  */
 extern bool pgraft_ha_pauses_at(const char *step);
 
-/* Writes the name of a member's replication slot into `name`, which has NAMEDATALEN bytes. */
-extern void pgraft_ha_slot_name(uint32 member, char *name);
-
 /* ---- ha_shmem.c ---- */
 /* Copies the cluster document from shared memory. */
 extern void pgraft_ha_read_document(PgraftHaDocument *document);

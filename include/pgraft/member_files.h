@@ -106,4 +106,7 @@ extern bool pgraft_member_file_exists(const char *consensus_directory, PgraftMem
 /* Returns whether the member has returned after a takeover, and only an operator may have it repaired. */
 extern bool pgraft_member_is_held(const char *consensus_directory);
 
+/* Writes the name of a member's replication slot into `name`, which has NAMEDATALEN bytes. */
+extern void pgraft_ha_slot_name(uint32 member, char *name);
+
 #endif							/* PGRAFT_MEMBER_FILES_H */

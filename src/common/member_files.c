@@ -223,3 +223,9 @@ size_of(const char *consensus_directory, PgraftMemberFile file)
 	pfree(path);
 	return size;
 }
+
+void
+pgraft_ha_slot_name(uint32 member, char *name)
+{
+	snprintf(name, NAMEDATALEN, "%s%u", PGRAFT_HA_SLOT_PREFIX, member);
+}

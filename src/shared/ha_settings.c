@@ -567,9 +567,3 @@ check_known(const char *list, const char *const *known, size_t n_known, const ch
 	}
 	return true;
 }
-
-void
-pgraft_ha_slot_name(uint32 member, char *name)
-{
-	snprintf(name, NAMEDATALEN, "%s%u", PGRAFT_HA_SLOT_PREFIX, member);
-}

@@ -26,6 +26,7 @@
 #include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
+#include "pgraft/member_files.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/slot_sync.h"
