@@ -135,6 +135,7 @@ help:
 #:   make unit                   unit tests of engine, storage, network
 #:   make tap                    only the TAP tests with clusters; TAP=t/ctl or TAP=lost_wal selects some
 #:   make lint                   compilers with -Werror, cppcheck, style rules, layout
+#:   make lint-symbols           only the rules for calls between files, which depend on the PostgreSQL version
 #:   make format                 lay out the C code as PostgreSQL does (pgindent)
 #:   make docs                   the manual, into build/site
 #:   .ci/run                     what a change must pass; ".ci/run --list" names its stages, which also run alone
@@ -266,6 +267,10 @@ test-etcd-clients: deps
 lint:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps lint
 	@PG_CONFIG="$(PG_CONFIG)" scripts/lint
+
+.PHONY: lint-symbols
+lint-symbols:
+	@PG_CONFIG="$(PG_CONFIG)" scripts/lint symbols
 
 .PHONY: format format-check
 format format-check:

@@ -38,11 +38,11 @@ jobs:
         include:
           - {name: x86-64, runner: ubuntu-24.04, stages: test system}
           - {name: arm64, runner: ubuntu-24.04-arm, stages: test system}
-          - {name: PostgreSQL 15, runner: ubuntu-24.04, stages: features, major: 15.x}
-          - {name: PostgreSQL 16, runner: ubuntu-24.04, stages: features, major: 16.x}
-          - {name: PostgreSQL 17, runner: ubuntu-24.04, stages: features, major: 17.x}
-          - {name: PostgreSQL 18, runner: ubuntu-24.04, stages: features, major: 18.x}
-          - {name: PostgreSQL 19, runner: ubuntu-24.04, stages: features, major: "19"}
+          - {name: PostgreSQL 15, runner: ubuntu-24.04, stages: symbols features, major: 15.x}
+          - {name: PostgreSQL 16, runner: ubuntu-24.04, stages: symbols features, major: 16.x}
+          - {name: PostgreSQL 17, runner: ubuntu-24.04, stages: symbols features, major: 17.x}
+          - {name: PostgreSQL 18, runner: ubuntu-24.04, stages: symbols features, major: 18.x}
+          - {name: PostgreSQL 19, runner: ubuntu-24.04, stages: symbols features, major: "19"}
     steps:
       - uses: actions/checkout@v4
       - uses: mamba-org/setup-micromamba@v2
