@@ -34,6 +34,12 @@ sub body_keys { return found('src/http/body.c', qr/\{"(\S+)", PGRAFT_HTTP_\w+_KE
 # Returns the names that begin with "pgraft.".  Each is a setting or a file.
 sub dotted_names { return found('', qr/"(pgraft(?:\.[a-z_]+)+)"/); }
 
+# Returns pairs of a setting's name or pattern, and its owner.
+sub setting_owners
+{
+	return map { split /", pgraft_setting_/, lc } found('src/common/setting_owners.c', qr/\{"(\S+", PGRAFT_SETTING_\w+)/);
+}
+
 sub reserved_names
 {
 	return map { /"(\w+)"/g } found('src/bin/pgraftctl/provision/join_checks.c', qr/reserved\[\] = \{(.*?)\}/s);
