@@ -374,8 +374,12 @@ extern void run_member_commands(World *world);
 /* ---- ha_sim_operator.c ---- */
 extern void operate(World *world);
 
+/* ---- ha_sim_switchovers.c ---- */
+
 /* Returns how long a switchover may take, including its wait for a checkpoint. */
 extern raft_time switchover_ms(const World *world);
+
+/* ---- ha_sim_operation.c ---- */
 
 /* Returns the number of members, or of data members. */
 extern int	count_members(World *world, bool with_data);
