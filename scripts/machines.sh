@@ -146,6 +146,8 @@ await_streaming() {
 
 # All members work, and each one runs in its service.
 settled() {
+	local n
+
 	for n in $servers; do
 		await "$n" "systemctl is-active $unit; grep /$unit.service /proc/\$(head -1 $data/postmaster.pid)/cgroup"
 		await_streaming "$n"
