@@ -68,6 +68,8 @@ subtest 'a member sees something else' => sub {
 		is(finding($standby), 'repository_unavailable', "a repository with mode $mode is a finding");
 	}
 	system_or_bail('chmod', '700', "$directory/local/backup/main");
+	unlink("$directory/local/backup/main/pgraft.owner") or die "could not remove the owner file: $!";
+	like(repository($primary, 'verify'), qr/^1 .*another backup repository/, 'nothing is written to a stanza that was left below the mount');
 	mount('shared');
 
 	$cluster->query($primary, "SELECT pgraft_kv_put('pgraft/backup/repository/$standby', '1 ok')");

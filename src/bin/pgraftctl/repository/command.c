@@ -153,23 +153,24 @@ run_verify(CtlOptions *options)
 	CtlStanza	stanza = {0};
 	CtlIdentity identity;
 	PgraftStanzaKind kind;
+	PgraftRepositoryState state;
 
 	ctl_exit_unless(ctl_read_identity(options->data_directory, &identity));
 	if (identity.node_id == 0)
 		pg_fatal("the server in \"%s\" is not a member of a cluster", options->data_directory);
 	ctl_read_owner_file(NULL, &stanza);
+	kind = stanza.error != NULL ? PGRAFT_STANZA_UNAVAILABLE :
+		ctl_classify_owner(stanza.owner, ctl_cluster_family(identity.cluster_uid));
+	state = pgraft_repository_state(kind, ctl_guarded_use(identity.directory));
+	if (state == PGRAFT_REPOSITORY_OK || state == PGRAFT_REPOSITORY_UNCLAIMED)
+		return CTL_OK;
 
 	/* with these options, pgBackRest has work to do during an outage */
-	if (stanza.error != NULL && ctl_backup_option(NULL, "archive-push-queue-max", NULL) == NULL &&
-		ctl_backup_option(NULL, "repo2-path", NULL) == NULL)
-	{
-		ctl_explain_repository(PG_LOG_ERROR, PGRAFT_REPOSITORY_UNAVAILABLE, &stanza);
-		return CTL_FAILED;
-	}
-	kind = ctl_classify_owner(stanza.owner, ctl_cluster_family(identity.cluster_uid));
-	if (pgraft_repository_state(kind, ctl_guarded_use(identity.directory)) != PGRAFT_REPOSITORY_FOREIGN)
+	if (state != PGRAFT_REPOSITORY_FOREIGN &&
+		(ctl_backup_option(NULL, "archive-push-queue-max", NULL) != NULL ||
+		 ctl_backup_option(NULL, "repo2-path", NULL) != NULL))
 		return CTL_OK;
-	ctl_explain_repository(PG_LOG_ERROR, PGRAFT_REPOSITORY_FOREIGN, &stanza);
+	ctl_explain_repository(PG_LOG_ERROR, state, &stanza);
 	return CTL_FAILED;
 }
 
