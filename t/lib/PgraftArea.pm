@@ -16,6 +16,7 @@ use warnings FATAL => 'all';
 use Cwd qw(abs_path);
 use Errno;
 use File::Basename qw(basename dirname);
+use File::Compare ();
 use File::Copy ();
 use File::Path qw(make_path remove_tree);
 use File::Temp ();
@@ -136,7 +137,18 @@ sub stage
 	# scripts/test-minor brings another build
 	run('cp', $ENV{PGRAFT_LIBRARY}, "$stage$lib/") if $ENV{PGRAFT_LIBRARY};
 	$self->{bindir} = "$stage$bin";
+	check_library("$stage$bin/pg_config", "$stage$lib/pgraft.so");
 	return;
+}
+
+# Dies unless the copied PostgreSQL would load this library.  A copy of conda-forge's build uses the original directories.
+sub check_library
+{
+	my ($pg_config, $library) = @_;
+	my $loaded = config({ pg_config => $pg_config }, 'pkglibdir') . '/pgraft.so';
+
+	return if File::Compare::compare($loaded, $library) == 0;
+	die "this PostgreSQL is not relocatable, and would load \"$loaded\": run \"make install\", or use Debian's to compare two builds\n";
 }
 
 sub link_all
