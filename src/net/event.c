@@ -337,7 +337,7 @@ pgraft_conn_run_deadlines(PgraftConn *conn)
 	}
 	else
 	{
-		if (!conn->ping_outstanding && net->now >= conn->ping_at)
+		if (!conn->ping_outstanding && net->now + PING_SLACK(net) >= conn->ping_at)
 		{
 			conn->ping_at = net->now + net->options.ping_interval_ms;
 			pgraft_conn_send_ping(conn);

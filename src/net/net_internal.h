@@ -35,6 +35,9 @@
 #define MAX_LISTENERS 16
 #define PING_BYTES 8
 
+/* A ping may be this early, so that it shares the wakeup of a heartbeat. */
+#define PING_SLACK(net) ((net)->options.ping_interval_ms / 8)
+
 /* Work done for one connection in one poll, so that none starves the others. */
 #define READ_BUDGET_BYTES (256 * 1024)
 #define FRAME_BUDGET 256

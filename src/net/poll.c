@@ -58,7 +58,7 @@ pgraft_net_poll(PgraftNet *net, raft_time now)
 	if (net->any_ready)
 		run_ready(net);
 	run_events(net);
-	if (net->now >= net->next_deadline)
+	if (net->now + PING_SLACK(net) >= net->next_deadline)
 		run_deadlines(net);
 	pgraft_net_flush(net);
 	pgraft_conn_reap(net);

@@ -978,7 +978,7 @@ extern void pgraft_request_keepalive(void);
 
 /* ---- session_check.c ---- */
 /* Updates what *server says of sessions, and starts a probe if one is due.  Several times a second. */
-extern void pgraft_check_sessions(PgraftPolicyServer *server, raft_time now);
+extern void pgraft_check_sessions(PgraftPolicyServer *server, raft_time now, bool alarmed);
 
 /* ---- log_pipe.c ---- */
 /* Returns since when the server log has been blocked; 0 = it is not. */

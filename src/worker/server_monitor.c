@@ -96,7 +96,7 @@ pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed)
 		server->disk_stuck_since = wal != 0 && data != 0 ? Min(wal, data) : Max(wal, data);
 		server->postmaster_stuck_since = watch_postmaster(now);
 		server->log_blocked_since = pgraft_watch_log_pipe();
-		pgraft_check_sessions(server, now);
+		pgraft_check_sessions(server, now, alarmed);
 		read_wal_position(server);
 	}
 }

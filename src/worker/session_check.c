@@ -32,6 +32,7 @@
 #include "internal.h"
 
 #define PROBES_PER_TIMEOUT 5
+#define STANDBY_PROBES_PER_TIMEOUT 2	/* while no failover is in sight */
 #define LONGEST_INTERVAL_MS 60000
 #define URGENT_INTERVAL_MS 1000 /* while failures run up to the stall timeout */
 #define HUNG_MS 2000			/* a probe that sleeps for so long hangs */
@@ -61,12 +62,13 @@ static void record_failure(raft_time since, raft_time now, const char *reason);
 static Check check;
 
 void
-pgraft_check_sessions(PgraftPolicyServer *server, raft_time now)
+pgraft_check_sessions(PgraftPolicyServer *server, raft_time now, bool alarmed)
 {
 	const PgraftHaDocument *document = pgraft_ha_state_document();
 	raft_time	timeout = pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout);
-	raft_time	interval = Min((timeout >> document->backoff_steps) / PROBES_PER_TIMEOUT,
-							   LONGEST_INTERVAL_MS);
+	bool		is_calm_standby = server->wal_epoch != 0 && !alarmed && check.failures == 0;
+	raft_time	probes = is_calm_standby ? STANDBY_PROBES_PER_TIMEOUT : PROBES_PER_TIMEOUT;
+	raft_time	interval = Min((timeout >> document->backoff_steps) / probes, LONGEST_INTERVAL_MS);
 	raft_time	started;
 
 	if (check.began == 0)
