@@ -134,10 +134,8 @@ check_owner(const CtlApply *apply, const char *owner)
 	const char *cluster = ctl_spec_get(apply->bundle.spec, "cluster");
 	const char *name = ctl_repository_field(owner, "cluster");
 
-	if (ctl_count_items(ctl_repository_field(owner, "owners")) > 1 &&
-		(apply->restore.backup == NULL || apply->restore.target_timeline == 0))
+	if (!ctl_check_single_writer(owner))
 	{
-		pg_log_error("several clusters have written to the backup repository, so its newest data may be another one's");
 		pg_log_error_hint("Choose with --backup and --target-timeline.  \"pgbackrest info\" lists the backups and their WAL.");
 		return false;
 	}

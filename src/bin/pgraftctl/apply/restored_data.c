@@ -12,10 +12,6 @@
  */
 #include "pgraftctl.h"
 
-#include <unistd.h>
-
-#include "common/controldata_utils.h"
-
 #include "apply/apply.h"
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
@@ -23,27 +19,8 @@
 
 #define LIBRARIES "shared_preload_libraries"
 
-static char *required_settings(const CtlSpec *spec, const ControlFileData *control);
 static void separate_copy(const CtlApply *apply, PGconn *connection);
 static bool check_new_password(PGconn *connection, const char *role, const char *password);
-static bool renew_system_identifier(const char *directory);
-
-/* Each member that joins sets a new one.  Unlike DROP ROLE, this cannot fail on a dependency. */
-static const char revoke_member_logins[] =
-"UPDATE pg_authid SET rolpassword = NULL WHERE rolname ~ '^pgraft_' AND NOT rolsuper"
-" AND oid IN (SELECT member FROM pg_auth_members WHERE roleid = to_regrole('pgraft_replication'))";
-
-/*
- * Without its slot, DROP SUBSCRIPTION does not touch the publisher.  ALTER SUBSCRIPTION would need a
- * session in each database, which some do not allow.
- */
-static const char detach_subscriptions[] =
-"WITH s AS (UPDATE pg_subscription SET subenabled = false, subslotname = NULL RETURNING subname)"
-" SELECT string_agg(subname, ', ' ORDER BY subname) FROM s";
-
-static const char remove_passwords[] =
-"WITH r AS (UPDATE pg_authid SET rolpassword = NULL WHERE rolpassword IS NOT NULL RETURNING rolname)"
-" SELECT string_agg(rolname, ', ' ORDER BY rolname) FROM r WHERE rolname NOT IN ('postgres', 'pgraft_proxy', $1)";
 
 /* The old cluster's other settings may not fit this machine. */
 bool
@@ -52,14 +29,12 @@ ctl_configure_recovery(const CtlApply *apply, const char *directory)
 	const CtlSpec *spec = apply->bundle.spec;
 	const CtlPaths *paths = ctl_paths(directory);
 	const char *libraries = ctl_spec_get(spec, "settings." LIBRARIES);
+	const char *prepared = ctl_spec_get(spec, "settings.max_prepared_transactions");
 	CtlSettings settings = ctl_spec_section(spec, "settings.");
-	ControlFileData control;
-	const char *required;
+	const char *required = ctl_required_settings(directory, prepared != NULL ? ctl_number_of(prepared) : 0);
 	char	   *automatic;
 
-	if (ctl_read_control(directory, &control) != CTL_CONTROL_GOOD)
-		return ctl_fail("could not read the control file of the backup");
-	if (!ctl_read_file(paths->auto_conf, &automatic))
+	if (required == NULL || !ctl_read_file(paths->auto_conf, &automatic))
 		return false;
 
 	/* ALTER SYSTEM would override the cluster file */
@@ -70,23 +45,11 @@ ctl_configure_recovery(const CtlApply *apply, const char *directory)
 	/* a library may have WAL records of its own */
 	if (libraries == NULL)
 		libraries = ctl_conf_get(ctl_read_or_empty(paths->cluster_conf), LIBRARIES);
-	required = required_settings(spec, &control);
 	return ctl_replace_file(paths->auto_conf, automatic) &&
 		ctl_write_file(psprintf("%s/pg_ident.conf", directory), "", 0600) &&
 		ctl_write_file(psprintf("%s/postgresql.conf", directory),
 					   psprintf("%s%s", required, ctl_conf_entry(LIBRARIES, ctl_without_pgraft(libraries != NULL ? libraries : ""))), 0600) &&
 		(required[0] == '\0' || ctl_add_settings(ctl_main_file(apply->facts->data_directory), required));
-}
-
-/* Returns the settings without which a start would fail or discard data.  The shared ones come later. */
-static char *
-required_settings(const CtlSpec *spec, const ControlFileData *control)
-{
-	const char *wanted = ctl_spec_get(spec, "settings.max_prepared_transactions");
-	int			prepared = Max(control->max_prepared_xacts, wanted != NULL ? ctl_number_of(wanted) : 0);
-
-	return psprintf("%s%s", prepared > 0 ? psprintf("max_prepared_transactions = %d\n", prepared) : "",
-					control->track_commit_timestamp ? "track_commit_timestamp = on\n" : "");
 }
 
 void
@@ -95,7 +58,7 @@ ctl_adapt_catalogs(const CtlApply *apply, PGconn *connection)
 	const char *role = ctl_spec_get(apply->bundle.spec, "application.role");
 	const char *verifier = role != NULL ? ctl_verifier_of(connection, role) : "";
 
-	PQclear(ctl_query(connection, revoke_member_logins, 0, NULL, CTL_OR_EXIT));
+	ctl_revoke_member_logins(connection);
 	if (apply->intent == CTL_MAY_COPY)
 		separate_copy(apply, connection);
 	else if (verifier[0] != '\0' &&
@@ -114,7 +77,7 @@ separate_copy(const CtlApply *apply, PGconn *connection)
 	const char *role = ctl_spec_get(apply->bundle.spec, "application.role");
 	const char *const *parts = apply->bundle.parts;
 	bool		is_separate = check_new_password(connection, "postgres", parts[CTL_PART_PASSWORD]);
-	const char *names = ctl_value(ctl_query(connection, detach_subscriptions, 0, NULL, CTL_OR_EXIT));
+	const char *names = ctl_detach_subscriptions(connection);
 
 	is_separate &= check_new_password(connection, "pgraft_proxy", parts[CTL_PART_PROXY_PASSWORD]);
 	role = role != NULL ? role : "";
@@ -122,7 +85,7 @@ separate_copy(const CtlApply *apply, PGconn *connection)
 	ctl_exit_unless(is_separate);
 	if (names != NULL)
 		(void) ctl_report_item(CTL_ITEM_CHANGED, "subscriptions", psprintf("disabled %.1000s", names));
-	names = ctl_value(ctl_query(connection, remove_passwords, 1, &role, CTL_OR_EXIT));
+	names = ctl_remove_passwords(connection, role);
 	if (names != NULL)
 		(void) ctl_report_item(CTL_ITEM_CHANGED, "passwords", psprintf("removed from %.1000s", names));
 }
@@ -157,7 +120,7 @@ ctl_install_restored_data(const CtlApply *apply, const char *directory)
 	 * backups can reach the new timeline.  The planned file replaces this
 	 * one.
 	 */
-	if (!(is_copy ? renew_system_identifier(directory) :
+	if (!(is_copy ? ctl_renew_system_identifier(directory) :
 		  ctl_write_file(CTL_ARCHIVING_CONFIGURATION, CTL_APPLY_HEADING "archive_mode = on\n", 0644)))
 		return false;
 
@@ -167,21 +130,4 @@ ctl_install_restored_data(const CtlApply *apply, const char *directory)
 		ctl_write_file(ctl_paths(directory)->auto_conf,
 					   ctl_conf_inherit(automatic, CTL_FROM_FOREIGN, false), 0600) &&
 		ctl_accept_copy(data_directory, pgraft_own_path(data_directory, "pgraft"));
-}
-
-/*
- * Gives a cleanly stopped database a new system identifier, in initdb's format, and WAL that matches it.
- * PostgreSQL and pgBackRest then refuse to mix it with its source.
- */
-static bool
-renew_system_identifier(const char *directory)
-{
-	uint64		now = (uint64) ctl_unix_us();
-	ControlFileData control;
-
-	if (ctl_read_control(directory, &control) != CTL_CONTROL_GOOD || control.state != DB_SHUTDOWNED)
-		return ctl_fail("the server in \"%s\" was not shut down cleanly", directory);
-	control.system_identifier = (now / 1000000) << 32 | (now % 1000000) << 12 | (getpid() & 0xFFF);
-	update_controlfile(directory, &control, true);
-	return ctl_run_tool(CTL_WORDS(ctl_find_program("pg_resetwal"), directory));
 }

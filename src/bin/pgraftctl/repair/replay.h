@@ -65,6 +65,29 @@ extern bool ctl_archive_dump(PGconn *primary, const char *directory);
  */
 extern void ctl_fetch_newer_dump(const char *directory, int database, const char *replayed);
 
+/* ---- separation.c: a failed query exits ---- */
+
+/* Checks that an owner file lists at most one cluster, unless the variables choose a backup and a timeline. */
+extern bool ctl_check_single_writer(const char *owner);
+
+/* Returns the settings without which a start would fail or discard data, or NULL after an error. */
+extern char *ctl_required_settings(const char *directory, int min_prepared);
+
+/* Removes the passwords of the old members. */
+extern void ctl_revoke_member_logins(PGconn *connection);
+
+/* Disables all subscriptions, and detaches them from their slots.  Returns their names, or NULL. */
+extern char *ctl_detach_subscriptions(PGconn *connection);
+
+/* Removes all passwords.  Returns the roles other than the superuser, the proxy and `application`, or NULL. */
+extern char *ctl_remove_passwords(PGconn *connection, const char *application);
+
+/*
+ * Gives a cleanly stopped database a new system identifier, in initdb's format, and WAL that matches it.
+ * PostgreSQL and pgBackRest then refuse to mix it with its source.
+ */
+extern bool ctl_renew_system_identifier(const char *directory);
+
 /* ---- replay.c ---- */
 
 typedef struct CtlReplay
