@@ -30,7 +30,14 @@ append("$directory/password", "secret\n");
 $server->init('plain');
 $server->append_conf('postgresql.conf', "wal_level = replica\narchive_mode = on\narchive_command = 'pgbackrest archive-push %p'\n");
 $server->start;
-system_or_bail('pgbackrest', $_) for qw(stanza-create backup);
+command_like([qw(pgraftctl repository contents)], qr/\Aempty$/, 'a new repository is empty');
+for my $step ([qw(stanza-create stanza)], [qw(backup backups)])
+{
+	system_or_bail('pgbackrest', $step->[0]);
+	command_like([qw(pgraftctl repository contents)], qr/\A$step->[1]$/, "its contents after $step->[0]");
+}
+command_fails_like([ 'env', "PGBACKREST_REPO1_PATH=$directory/script", qw(pgraftctl repository contents) ],
+	qr/backup repository/, 'an unusable repository does not count as empty');
 
 # pgBackRest chooses a backup by whole seconds
 my @times;

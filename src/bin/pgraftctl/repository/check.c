@@ -79,6 +79,15 @@ ctl_report_repository(PGconn *connection, const CtlRepositoryCheck *check, const
 	PQclear(ctl_query(connection, "SELECT pgraft_kv_put($1, $2)", 2, parameters, CTL_OR_EXIT));
 }
 
+bool
+ctl_check_stanza_available(const CtlStanza *stanza)
+{
+	if (ctl_stanza_is_available(stanza))
+		return true;
+	ctl_explain_repository(PG_LOG_ERROR, PGRAFT_REPOSITORY_UNAVAILABLE, stanza);
+	return false;
+}
+
 void
 ctl_explain_repository(enum pg_log_level level, PgraftRepositoryState state, const CtlStanza *stanza)
 {

@@ -20,6 +20,7 @@
 
 static void run_check(PGconn *connection, const CtlOptions *options);
 static void run_claim(PGconn *connection, const CtlOptions *options);
+static int	run_contents(CtlOptions *options);
 static void run_setup(PGconn *connection, const CtlOptions *options);
 static int	run_verify(CtlOptions *options);
 static PgraftRepositoryState check_member(PGconn *connection, enum pg_log_level level_of_doubt);
@@ -57,6 +58,15 @@ static const CtlCommand claim_command = {
 	.run_connected = run_claim
 };
 
+static const CtlCommand contents_command = {
+	.name = "repository contents",
+	.summary = "print whether the repository has a stanza or backups",
+	.details = "Prints `empty`, `stanza` if there is one without a backup of its newest database, or `backups`.  "
+	"Fails if the repository is unavailable.  It needs no server.",
+	.example = "repository contents",
+	.run = run_contents
+};
+
 static const CtlCommand setup_command = {
 	.name = "repository setup",
 	.summary = "create or upgrade the stanza, unless it is another cluster's",
@@ -80,7 +90,7 @@ static const CtlCommand verify_command = {
 };
 
 static const CtlCommand *const subcommands[] = {
-	&check_command, &claim_command, &setup_command, &verify_command, NULL
+	&check_command, &claim_command, &contents_command, &setup_command, &verify_command, NULL
 };
 
 const CtlCommand ctl_cmd_repository = {
@@ -110,11 +120,7 @@ run_claim(PGconn *connection, const CtlOptions *options)
 	CtlStanzaPlan plan = ctl_plan_stanza(&stanza, &user, true);
 	const char *found = "The repository has no known owner.";
 
-	if (!ctl_stanza_is_available(&stanza))
-	{
-		ctl_explain_repository(PG_LOG_ERROR, PGRAFT_REPOSITORY_UNAVAILABLE, &stanza);
-		exit(CTL_FAILED);
-	}
+	ctl_exit_unless(ctl_check_stanza_available(&stanza));
 	ctl_exit_unless(!stanza.exists || ctl_check_stanza_fits(&stanza, &user));
 	if (!stanza.exists)
 		found = "The repository is empty, which can also mean that it is not mounted.";
@@ -129,6 +135,18 @@ run_claim(PGconn *connection, const CtlOptions *options)
 	ctl_exit_unless(ctl_set_up_stanza(connection, &user, &plan));
 	run_check(connection, options);
 	printf("Take a full backup now.\n");
+}
+
+static int
+run_contents(CtlOptions *options)
+{
+	CtlStanza	stanza = ctl_read_stanza(NULL);
+
+	(void) options;
+	if (!ctl_check_stanza_available(&stanza))
+		return CTL_FAILED;
+	printf("%s\n", stanza.has_current_backup ? "backups" : stanza.exists ? "stanza" : "empty");
+	return CTL_OK;
 }
 
 static void

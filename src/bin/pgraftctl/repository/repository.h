@@ -178,6 +178,9 @@ extern PgraftRepositoryState ctl_judge_repository(const CtlRepositoryCheck *chec
 extern void ctl_report_repository(PGconn *connection, const CtlRepositoryCheck *check,
 								  const char *data_directory);
 
+/* Fails with a message if the repository could not be read, or is read-only. */
+extern bool ctl_check_stanza_available(const CtlStanza *stanza);
+
 /* Prints a state other than OK, with its cause and a hint. */
 extern void ctl_explain_repository(enum pg_log_level level, PgraftRepositoryState state,
 								   const CtlStanza *stanza);
