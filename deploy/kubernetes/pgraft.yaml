@@ -157,4 +157,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum 40e65d8cbc1fd8fb
+# checksum eab38d51d7f07cfe

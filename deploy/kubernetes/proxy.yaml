@@ -148,4 +148,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum d5652afca16513d6
+# checksum 0e78f2ee3612bde2

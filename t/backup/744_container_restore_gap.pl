@@ -2,6 +2,7 @@
 
 # The restore of the Helm chart (deploy/container/pgraft-restore) ends at a gap in the archive only if it has
 # a target, or if the loss is allowed.  A target time is reached on the timeline that was in use then.
+# A copy is separated from its source, and a replacement locks the source out of the repository.
 
 use strict;
 use warnings FATAL => 'all';
@@ -28,8 +29,10 @@ append("$directory/script", slurp_file("$ENV{PGRAFT_SOURCE}/deploy/container/pgr
 append("$directory/password", "secret\n");
 
 $server->init('plain');
-$server->append_conf('postgresql.conf', "wal_level = replica\narchive_mode = on\narchive_command = 'pgbackrest archive-push %p'\n");
+$server->append_conf('postgresql.conf', "max_prepared_transactions = 3\nwal_level = replica\narchive_mode = on\narchive_command = 'pgbackrest archive-push %p'\n");
 $server->start;
+$server->safe_psql('postgres', q{CREATE ROLE report PASSWORD 'old'; ALTER SYSTEM SET archive_timeout = '1h';
+	SET client_min_messages = error; CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION p WITH (connect = false)});
 command_like([qw(pgraftctl repository contents)], qr/\Aempty$/, 'a new repository is empty');
 for my $step ([qw(stanza-create stanza)], [qw(backup backups)])
 {
@@ -50,6 +53,7 @@ my @segments = map { $server->safe_psql('postgres', "SELECT pg_walfile_name(pg_s
 $server->stop;
 
 restore('a complete archive', 0, qr/archive recovery complete/);
+modes();
 unlink(glob("$directory/repository/archive/main/*/*/$segments[1]-*")) or die "could not remove a segment: $!";
 restore('a gap', 78, qr/ended at a gap: the archive lacks $segments[1], but has $segments[2].*restore.allowDataLoss/s);
 restore('an accepted gap', 0, qr/warning: recovery has ended at a gap/, 'PGRAFT_ALLOW_DATA_LOSS=true');
@@ -61,6 +65,32 @@ utime(time + 1, time + 1, glob("$directory/repository/archive/main/*/00000002.hi
 restore('a target on the abandoned timeline', 0, qr/following timeline 1.*recovery stopping before commit/s, up_to($times[1]));
 command_fails_like([ qw(pgraftctl restore-backup -D), $server->data_dir ], qr/is not empty/, 'an existing database is not overwritten');
 done_testing();
+
+sub modes
+{
+	my $owner = "$directory/repository/backup/main/pgraft.owner";
+	my $identifier = sub { (`pg_controldata $_[0]` =~ /system identifier: +(\d+)/)[0] };
+	my $plain = "$directory/a_complete_archive";
+
+	is($identifier->($plain), $identifier->($server->data_dir), 'without a mode, the system identifier stays');
+	like(slurp_file("$plain/pg_hba.conf"), qr/\A# BEGIN.*\n.* postgres .*\nhost all all all reject .*\n# END/, 'clients are rejected at first');
+	like(slurp_file("$plain/pgraft.cluster.conf"), qr/^max_prepared_transactions = 3$/m, 'the first start has room for prepared transactions');
+
+	append($owner, "owners = 'aaaaaa,bbbbbb'\n");
+	restore('a copy', 0, qr/Disabled the subscriptions feed.*Removed the passwords of report/s, 'PGRAFT_RESTORE_AS=copy');
+	isnt($identifier->("$directory/a_copy"), $identifier->($plain), 'a copy has its own system identifier');
+	unlike(slurp_file("$directory/a_copy/postgresql.auto.conf"), qr/^archive_/m, 'a copy inherits no archive settings');
+	restore('a shared repository', 78, qr/several clusters have written/, 'PGRAFT_RESTORE_AS=replacement');
+	is(slurp_file($owner), "owners = 'aaaaaa,bbbbbb'\n", 'a copy and a refused replacement leave the owners alone');
+
+	unlink($owner) or die "could not remove the owner file: $!";
+	restore('a replacement', 0, qr/are locked out/, 'PGRAFT_RESTORE_AS=replacement');
+	like(slurp_file($owner), qr/^owners = ''$/m, 'after a replacement, the repository admits no old cluster');
+	restore('a replacement', 0, qr/\A\z/, 'PGRAFT_RESTORE_AS=replacement');
+	IPC::Run::run([ 'bash', "$directory/script", "$directory/a_replacement" ], '<', \"PGRAFT_RESTORE_AS=copy\0", '>&', \my $output);
+	like(exit_code($?) . " $output", qr/^78 .*another restore.mode/, 'a retry cannot turn a replacement into a copy');
+	return;
+}
 
 sub up_to
 {

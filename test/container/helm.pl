@@ -62,6 +62,11 @@ sub without_cluster
 		[ 'restore.claimName=c,restore.targetTime=2030-01-31 14:30:00', qr/time with a zone/ ],
 		[ 'members.storage.size=10GB', qr/size/ ], [ 'proxy.poolMode=statement', qr/poolMode/ ],
 		[ 'proxy.sessionPort=6434,proxy.transactionPort=6434', qr/must differ/ ],
+		[ 'restore.mode=clone', qr/mode/ ], [ 'restore.mode=copy,backup.claimName=c', qr/restore needs a repository/ ],
+		[ 'restore.mode=copy,restore.claimName=c,backup.claimName=c', qr/backup.path to another/ ],
+		[ 'restore.mode=replace', qr/describe it under "backup"/ ],
+		[ 'restore.mode=replace,backup.claimName=c,restore.path=/old', qr/describe it under "backup"/ ],
+		[ 'restore.mode=replace,backup.claimName=c', qr/set restore.oldMembersGoneAsOf/ ],
 		[ 'restore.s3.bucket=b,backup.s3.bucket=b', qr/backup.path to another/ ]);
 
 	is((attempt(qw(helm lint --strict), CHART))[0], 0, 'helm lint finds nothing');

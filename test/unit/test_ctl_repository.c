@@ -112,6 +112,13 @@ test_succession(void)
 	user = shop;
 	user.origin = "";
 	ok(!ctl_plan_stanza(&stanza, &user, false).writes_owner, "a cluster without bundles is no successor");
+	stanza.owner = OWNER("shop", "h1", "bb", "off");
+	ok(!ctl_plan_stanza(&stanza, &user, false).writes_owner, "a release does not inherit from an owner at its address");
+	stanza.owner = OWNER("shop", "h9", "", "off");
+	ok(!ctl_plan_stanza(&stanza, &user, false).writes_owner, "a release does not take what another restore has reserved");
+	stanza.owner = OWNER("shop", "h1", "", "off");
+	ok(ctl_plan_stanza(&stanza, &user, false).writes_owner, "a release takes what its own restore has reserved");
+	stanza.owner = OWNER("shop", "h1,h2,h3", "bb", "off");
 	user = shop;
 	user.use = PGRAFT_USE_OWNER;
 	ctl_locate_repository(&user, "", false);

@@ -50,8 +50,13 @@ backup:
   # With monitoring.enabled, an alert fires when the newest backup is older.
   maxAgeHours: 26
 
-# Creates a new cluster from the backups of another release, if s3.bucket or claimName is set.
+# Creates a new cluster from backups, if mode, s3.bucket or claimName is set.
 restore:
+  # "replace" continues a lost cluster in the repository under "backup".  "copy" only reads the repository below, and
+  # removes the passwords and disables the subscriptions.  Empty is like "copy", but keeps both.
+  mode: ""
+  # For "replace": today's date, such as "2030-01-31", to confirm that the old members are permanently gone.
+  oldMembersGoneAsOf: ""
   s3: {bucket: "", endpoint: "", region: ""}
   claimName: ""
   path: ""

@@ -8,6 +8,15 @@ and "location" is the same for equal repositories.
 {{- $root := first . }}
 {{- $part := last . }}
 {{- $values := get $root.Values $part | default dict }}
+{{- if eq ($values.mode | default "") "replace" }}
+{{- $backup := $root.Values.backup | default dict }}
+{{- if or ($values.s3 | default dict).bucket $values.claimName $values.path $values.existingSecret (not (or ($backup.s3 | default dict).bucket $backup.claimName)) }}
+{{- fail "restore.mode=replace continues the old cluster's repository: describe it under \"backup\", and not under \"restore\"" }}
+{{- else if not $values.oldMembersGoneAsOf }}
+{{- fail "restore.mode=replace locks the old members out of the repository: if they are all permanently gone, set restore.oldMembersGoneAsOf to today's date, such as \"2030-01-31\"" }}
+{{- end }}
+{{- $values = mergeOverwrite (deepCopy $backup) (pick $values "options" "targetTime") }}
+{{- end }}
 {{- $s3 := $values.s3 | default dict }}
 {{- $path := $values.path | default (printf "/%s/%s" $root.Release.Namespace (include "pgraft.name" $root)) | clean }}
 {{- $options := dict "stanza" "main" "pg1-path" "/var/lib/postgresql/data" "log-level-file" "off" }}
@@ -24,7 +33,7 @@ and "location" is the same for equal repositories.
 {{- else if $values.claimName }}
 {{- $location = printf "/var/lib/pgbackrest/%s%s" $values.claimName $path | clean }}
 {{- $_ := set $options "repo1-path" $location }}
-{{- else if or $s3.endpoint $values.path $values.existingSecret $values.targetTime }}
+{{- else if or $s3.endpoint $values.path $values.existingSecret $values.targetTime $values.mode }}
 {{- fail (printf "%s needs a repository: set %s.s3.bucket or %s.claimName" $part $part $part) }}
 {{- end }}
 

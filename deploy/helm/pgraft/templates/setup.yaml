@@ -10,9 +10,11 @@ It is not a hook of Helm: the pods wait for it, and "helm install --wait" runs h
 {{- $applicationSecret := $application.existingSecret | default (print $name "-app") }}
 {{- $backup := include "pgraft.repository" (list . "backup") | fromJson }}
 {{- $restore := include "pgraft.repository" (list . "restore") | fromJson }}
+{{- $mode := (.Values.restore | default dict).mode | default "" }}
+{{- $arguments := empty $mode | ternary (list "setup") (list "restore" (eq $mode "replace" | ternary "replacement" "copy")) }}
 
-{{- if and $backup $restore (eq $backup.location $restore.location) }}
-{{- fail "a restored cluster must not write to the repository that it comes from: set restore.path to that of the old release, and backup.path to another" }}
+{{- if and $backup $restore (ne $mode "replace") (eq $backup.location $restore.location) }}
+{{- fail "a restored cluster must not write to the repository that it comes from: set restore.path to that of the old release, and backup.path to another, or use restore.mode=replace" }}
 {{- end }}
 {{- if regexMatch "^(postgres$|pg_|pgraft_)" ($application.role | default "") }}
 {{- fail (printf "application.role cannot be %q, which is reserved for PostgreSQL or pgraft" $application.role) }}
@@ -63,6 +65,7 @@ data:
   generate-application-secret: {{ and (not (empty $application.role)) (empty $application.existingSecret) | quote }}
   restores: {{ not (empty $restore) | quote }}
   allow-data-loss: {{ eq (toJson (.Values.restore | default dict).allowDataLoss) "true" | quote }}
+  old-members-gone: {{ (.Values.restore | default dict).oldMembersGoneAsOf | default "" | quote }}
   backups: {{ not (empty $backup) | quote }}
 ---
 apiVersion: v1
@@ -93,4 +96,4 @@ metadata:
   annotations:
     argocd.argoproj.io/hook: Sync
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
-spec: {{- include "pgraft.job" (dict "root" . "arguments" (list "setup") "account" "-setup" "values" $setup "repository" $restore) | nindent 2 }}
+spec: {{- include "pgraft.job" (dict "root" . "arguments" $arguments "account" "-setup" "values" $setup "repository" $restore) | nindent 2 }}

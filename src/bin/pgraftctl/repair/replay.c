@@ -32,7 +32,7 @@ static bool prepare_directory(const CtlReplay *replay);
 static bool set_timeline(const char *directory, const CtlArchiveEnd *end, PQExpBuffer later_restores);
 static bool recover(CtlReplay *replay);
 static bool check_end(CtlReplay *replay, const char *last_segment);
-static bool check_repetition(const CtlReplay *replay, const char *later_restores);
+static bool check_repetition(CtlReplay *replay, const char *later_restores);
 static uint32 new_timeline(const CtlReplay *replay);
 
 bool
@@ -193,7 +193,7 @@ check_end(CtlReplay *replay, const char *last_segment)
 
 /* Refuses to take a cluster back to the same point again, because the target may be left in a script. */
 static bool
-check_repetition(const CtlReplay *replay, const char *later_restores)
+check_repetition(CtlReplay *replay, const char *later_restores)
 {
 	const char *history = ctl_read_or_empty(psprintf("%s/pg_wal/%08X.history", replay->directory, new_timeline(replay)));
 
@@ -203,6 +203,7 @@ check_repetition(const CtlReplay *replay, const char *later_restores)
 	if (!replay->replaces_source || replay->allows_loss || reason == NULL ||
 		strstr(later_restores, reason) == NULL)
 		return true;
+	replay->is_refused = true;
 	pg_log_error("the cluster was already restored to this point, and has run since");
 	pg_log_error_hint("To get its newest data, leave out the target.  To go back again, add --allow-data-loss.");
 	return false;

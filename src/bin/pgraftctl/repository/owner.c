@@ -20,6 +20,7 @@
 #include "repository/repository.h"
 
 static bool fits(const CtlStanza *stanza, const CtlRepositoryUser *user);
+static bool is_reserved_for(const char *owner, const CtlRepositoryUser *user);
 static bool lists(const char *list, const char *item);
 
 char *
@@ -105,9 +106,12 @@ ctl_judge_succession(const CtlStanza *stanza, const CtlRepositoryUser *user)
 	const char *name = ctl_conf_get(stanza->owner, "cluster");
 	bool		has_same_addresses = true;
 
-	/* in two Kubernetes clusters, a release has the same name and addresses */
-	if (user->origin[0] == '\0' || !ctl_has_line(stanza->system_ids, user->system_id))
+	if (!ctl_has_line(stanza->system_ids, user->system_id))
 		return PGRAFT_NO_SUCCESSOR;
+
+	/* in two Kubernetes clusters, a release has the same name and addresses */
+	if (user->origin[0] == '\0')
+		return is_reserved_for(stanza->owner, user) ? PGRAFT_SUCCESSOR : PGRAFT_NO_SUCCESSOR;
 	if (name == NULL && ctl_classify_owner(stanza->owner, user->family) == PGRAFT_STANZA_PRESUMED)
 		return PGRAFT_POSSIBLE_SUCCESSOR;
 	if (name == NULL || strcmp(name, user->name) != 0 || user->sees_owner)
@@ -118,6 +122,14 @@ ctl_judge_succession(const CtlStanza *stanza, const CtlRepositoryUser *user)
 		return PGRAFT_SUCCESSOR;
 	return strcmp(ctl_repository_field(stanza->owner, "origin"), user->origin) == 0 ?
 		PGRAFT_POSSIBLE_SUCCESSOR : PGRAFT_NO_SUCCESSOR;
+}
+
+/* Returns whether a restore on one of the cluster's members has removed the owner. */
+static bool
+is_reserved_for(const char *owner, const CtlRepositoryUser *user)
+{
+	return ctl_repository_field(owner, "owners")[0] == '\0' &&
+		lists(user->addresses, ctl_repository_field(owner, "addresses"));
 }
 
 bool
