@@ -29,8 +29,11 @@ sub survivor
 
 	# A machine without power closes no connection, so the survivor still believes in its leader.
 	$cluster->freeze_all($lost);
+	recover_without_executor($cluster, $left) if $role eq 'primary';
 	command_ok([ 'pgraftctl', 'recover', '--yes', '-D', $cluster->node($left)->data_dir ],
 		"the last remaining member, a $role, becomes a cluster");
+	is($cluster->query($left, 'SELECT sync_standbys, next_sync_standbys FROM pg_stat_pgraft_ha'), '0|',
+		"the $role: once the command returns, a restart needs no report of a lost member");
 	$cluster->kill_frozen($lost);
 	is($cluster->wait_primary, $left, "the $role is the primary");
 	my ($ok, undef, $error) = $cluster->try_query($left, 'INSERT INTO kept VALUES (2)', 10);
@@ -50,5 +53,18 @@ sub survivor
 		'--pg-port', $other->port, '--socket-directory', $other->host, '--from', 'host=' . $source->host . ' port=' . $source->port ],
 		qr/belongs to a member of another cluster.*hint: .*empty/s, "the $role: no member restarts the former cluster");
 	$source->stop('immediate');
+	return;
+}
+
+# Only "pgraft ha" takes the lost member out of the sync set.
+sub recover_without_executor
+{
+	my ($cluster, $id) = @_;
+	my $executor = $cluster->worker_pid($id, 'pgraft ha');
+
+	kill('STOP', $executor);
+	command_fails_like([ 'pgraftctl', 'recover', '--yes', '--timeout', 2, '-D', $cluster->node($id)->data_dir ],
+		qr/did not become its primary in time/, 'recover is not done while the sync set has the lost member');
+	kill('CONT', $executor);
 	return;
 }
