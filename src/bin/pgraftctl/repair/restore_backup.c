@@ -98,6 +98,11 @@ lock_out_old_members(CtlReplay *replay, const char *address)
 		pg_log_error_hint("Choose with pgBackRest's options \"set\" and \"target-timeline\".  \"pgbackrest info\" lists the backups and their WAL.");
 		return false;
 	}
+
+	/* the recovery would fail, but only after the lockout */
+	replay->is_refused = !ctl_exists(replay->directory, "postgresql.conf");
+	if (replay->is_refused)
+		return ctl_fail("the backup has no \"postgresql.conf\"; restore its cluster with \"pgraftctl apply --restore\"");
 	if (!ctl_write_owner_file(NULL, ctl_format_owner(&successor, "", "", false)))
 		return false;
 	ctl_progress("The old members are locked out of the backup repository.\n");
