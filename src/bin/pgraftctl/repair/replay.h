@@ -67,7 +67,7 @@ extern void ctl_fetch_newer_dump(const char *directory, int database, const char
 
 /* ---- separation.c: a failed query exits ---- */
 
-/* Checks that an owner file lists at most one cluster, unless the variables choose a backup and a timeline. */
+/* Checks that an owner file lists at most one cluster, unless the variables choose backup and timeline. */
 extern bool ctl_check_single_writer(const char *owner);
 
 /* Returns the settings without which a start would fail or discard data, or NULL after an error. */
@@ -79,7 +79,7 @@ extern void ctl_revoke_member_logins(PGconn *connection);
 /* Disables all subscriptions, and detaches them from their slots.  Returns their names, or NULL. */
 extern char *ctl_detach_subscriptions(PGconn *connection);
 
-/* Removes all passwords.  Returns the roles other than the superuser, the proxy and `application`, or NULL. */
+/* Removes all passwords.  Returns the roles except the superuser, the proxy and `application`, or NULL. */
 extern char *ctl_remove_passwords(PGconn *connection, const char *application);
 
 /*

@@ -56,7 +56,9 @@ static int
 run_restore_backup(CtlOptions *options)
 {
 	bool		is_copy = purpose != NULL && pg_strcasecmp(purpose, "copy") == 0;
-	CtlReplay	replay = {.allows_loss = options->allow_data_loss, .replaces_source = purpose != NULL && !is_copy};
+	CtlReplay	replay = {
+		.allows_loss = options->allow_data_loss, .replaces_source = purpose != NULL && !is_copy
+	};
 
 	if (!ctl_require_directory(&options->data_directory) || !ctl_check_not_root())
 		return CTL_USAGE;
@@ -68,7 +70,8 @@ run_restore_backup(CtlOptions *options)
 		pg_fatal("directory \"%s\" is not empty", replay.directory);
 	ctl_exit_unless(!replay.replaces_source ||
 					ctl_confirm(options, "The old members will be locked out of the backup repository.  Are they all permanently gone?"));
-	if (!ctl_fetch_backup(&replay) || (replay.replaces_source && !lock_out_old_members(&replay, options->address)) ||
+	if (!ctl_fetch_backup(&replay) ||
+		(replay.replaces_source && !lock_out_old_members(&replay, options->address)) ||
 		!ctl_replay_archive(&replay))
 		return replay.is_refused ? CTL_USAGE : CTL_FAILED;
 	if (purpose != NULL)
@@ -135,7 +138,8 @@ set_password(PGconn *connection, const char *password)
 
 /*
  * Writes the first shared settings, stages the dump, and gives a copy its identity.  A replacement keeps its
- * WAL for the archive, so that older backups can reach the new timeline.  Returns false after an error message.
+ * WAL for the archive, so that older backups can reach the new timeline.  Returns false after an error
+ * message.
  */
 static bool
 adapt_files(const CtlReplay *replay, bool is_copy)
