@@ -47,6 +47,7 @@ const CtlCommand ctl_cmd_rejoin = {
 	"The command does nothing if the server can stream from the primary.  It starts a stopped"
 	" server first, because only a running server can tell.  `--from` says where to find the "
 	"primary if the other members do not answer.\n"
+	"With `--no-start`, a stopped server is repaired without that check.\n"
 	"With `--with`, a server that cannot be rewound is restored from a backup, and cloned only if that fails.",
 	.see = "[repair from a backup](../operate/backups.md#repair-from-a-backup)",
 	.example = "rejoin -D /srv/pg/data",
