@@ -4,10 +4,9 @@
 
 s3_secrets='mkdir -pm 700 secrets; umask 077; printf "%s\n" repo1-s3-key=pgraft repo1-s3-key-secret=secret "repo1-cipher-pass=a b#c" >secrets/backup.secrets'
 
-# Sets "s3_server" to its process.
+# Sets "s3_server" to its process.  SeaweedFS has sockets in /tmp, so no other one may run on the host.
 start_s3() {
 	local programs directory=$area/s3
-	local request='curl -fksS --aws-sigv4 aws:amz:us-east-1:s3 --user pgraft:secret https://10.77.0.4:8333/backups'
 
 	programs=$(scripts/get-kubernetes)
 	mkdir "$directory"
@@ -18,9 +17,7 @@ start_s3() {
 		-ip=10.77.0.4 -dir="$directory" -s3.config="$directory/users.json" \
 		-s3.cert.file="$directory/certificate" -s3.key.file="$directory/key" >"$directory/log" 2>&1 &
 	s3_server=$!
-
-	# a request that has failed or timed out may still have created the bucket
-	await 4 "$request -X PUT || $request --head"
+	await 4 'curl -fksS -X PUT --aws-sigv4 aws:amz:us-east-1:s3 --user pgraft:secret https://10.77.0.4:8333/backups'
 }
 
 restore_s3() {
