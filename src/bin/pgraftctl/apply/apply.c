@@ -164,6 +164,8 @@ run_apply(CtlOptions *options)
 		return ctl_wrong_usage("options --target-time, --target-timeline, --backup and --allow-data-loss need --restore");
 	else
 		apply.intent = create ? CTL_MAY_CREATE : CTL_MAY_JOIN;
+	if (apply.intent == CTL_MAY_REPLACE && restore.from != NULL)
+		return ctl_wrong_usage("option --from is only for a copy; a replacement reads the repository of its cluster file");
 	if ((apply.intent == CTL_MAY_COPY) != (restore.from != NULL))
 		return ctl_wrong_usage("options --restore=copy and --from must be used together");
 	options->timeout_seconds = timeout_seconds;

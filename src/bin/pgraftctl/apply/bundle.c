@@ -173,7 +173,7 @@ write_bundles(CtlSpec *spec, const char *text, const char *directory, const char
 	printf("These bundles have the serial number %s.  Copy each to its machine, and run there:\n"
 		   "    sudo pgraftctl apply NAME.bundle%s\n",
 		   ctl_manifest_field(manifest, "serial"), old_manifest[0] == '\0' ? " --create" :
-		   "\nAdd --create if the cluster does not exist yet.");
+		   "\nAdd --create if the cluster does not exist yet, or --restore to create it from a backup.");
 	pg_free(bundles);
 }
 

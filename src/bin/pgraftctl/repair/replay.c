@@ -160,6 +160,7 @@ recover(CtlReplay *replay)
 	replay->is_refused = true;
 	pg_log_error("the recovery has failed");
 	pg_log_error_hint("See the server's messages above.  A target must lie after the end of a backup, and before the last archived commit or a gap.");
+	pg_log_error_hint("If the backup is damaged, choose an older one from \"pgbackrest info\".");
 	return false;
 }
 

@@ -102,7 +102,8 @@ ctl_explain_repository(enum pg_log_level level, PgraftRepositoryState state, con
 		},
 		[PGRAFT_REPOSITORY_FOREIGN] = {
 			"the backup repository belongs to another cluster",
-			"Set another \"backup.path\".  Only if this cluster replaces the owner, " CLAIM
+			"Set another \"backup.path\", or shut this cluster down if the owner has replaced it.  "
+			"Only if this cluster replaces the owner, " CLAIM
 		},
 		[PGRAFT_REPOSITORY_DIFFERS] = {
 			"this machine sees another backup repository than the rest of the cluster",
