@@ -162,9 +162,7 @@ static const PgraftHealthRule rules[] = {
 	{.code = PGRAFT_CODE_PRIMARY_SILENT, .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "The primary does not answer this server.",
 		.detail = "Member $M is the primary of epoch $1, but does not answer this server.",
-		.hint = "If a majority has also lost contact with the primary, another member replaces it.  "
-		"If too few synchronous standbys are left for that, start the primary, or choose a member with "
-		"\"pgraftctl failover --allow-data-loss\".",
+		.hint = "If a majority has also lost contact with the primary, another member replaces it.",
 	},
 	{.code = PGRAFT_CODE_PRIMARY_SILENT_PAUSED, .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "The primary does not answer, and the cluster is paused.",
