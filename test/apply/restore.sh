@@ -7,7 +7,7 @@ replace='--restore=replace --yes'
 add_order() { await 4 "$client; psql -c 'INSERT INTO orders SELECT $1 EXCEPT TABLE orders'"; }
 has_orders() { await 4 "$client; psql -Atc 'TABLE orders ORDER BY 1' | xargs | grep -x '$1'"; }
 archive_wal() { on "$(with_role t)" 'pgbackrest --stanza=main check'; }
-has_no_findings() { everywhere "SELECT coalesce(string_agg(code, ' '), 'none') FROM pgraft_health WHERE status <> 'ok' AND check_name ~ 'archiv|backup|repo'" none; }
+has_no_findings() { everywhere "SELECT coalesce(string_agg(code, ' '), 'none') FROM pgraft_health WHERE status <> 'ok' AND check_name ~ 'archiv|backup|repo|login'" none; }
 
 # pgBackRest chooses a backup by whole seconds, so this prints the beginning of the next one.
 mark_time() { enter 1 postgres "psql -Atc \"SELECT t FROM date_trunc('second', now() + '1 s') t, pg_sleep_until(t)\""; }

@@ -140,7 +140,7 @@ ctl_make_role(PGconn *connection, const char *data_directory, const char *name)
 	if (code == CTL_OK)
 		PQclear(ctl_query(connection, "SET application_name = 'pgraftctl'", 0, NULL, &code));
 	if (code == CTL_OK)
-		PQclear(ctl_query(connection, psprintf("ALTER ROLE %s PASSWORD %s", identifier, literal),
+		PQclear(ctl_query(connection, psprintf("ALTER ROLE %s LOGIN PASSWORD %s", identifier, literal),
 						  0, NULL, &code));
 	PQfreemem(identifier);
 	PQfreemem(encrypted);

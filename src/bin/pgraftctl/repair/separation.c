@@ -20,9 +20,9 @@
 #include "datadir/datadir.h"
 #include "repair/replay.h"
 
-/* Each member that joins sets a new one.  Unlike DROP ROLE, this cannot fail on a dependency. */
+/* Each member that joins gets its login back.  Unlike DROP ROLE, this cannot fail on a dependency. */
 static const char revoke_member_logins[] =
-"UPDATE pg_authid SET rolpassword = NULL WHERE rolname ~ '^pgraft_' AND NOT rolsuper"
+"UPDATE pg_authid SET rolpassword = NULL, rolcanlogin = false WHERE rolname ~ '^pgraft_' AND NOT rolsuper"
 " AND oid IN (SELECT member FROM pg_auth_members WHERE roleid = to_regrole('pgraft_replication'))";
 
 /*
