@@ -434,6 +434,9 @@ extern bool pgraft_ha_pass_archive_gate(const char *file);
 /* Returns false, and logs that `file` must wait, if the backup repository may be another cluster's. */
 extern bool pgraft_ha_may_use_repository(const char *file);
 
+/* Raises an error if this session begins a backup into a repository that may be another cluster's. */
+extern void pgraft_ha_check_backup_start(void);
+
 /* ---- archive_refusal.c ---- */
 /* Runs the administrator's command or library.  Returns whether it has archived the file. */
 typedef bool (*PgraftArchiveFile) (const char *name, const char *path);

@@ -544,7 +544,8 @@ static const PgraftHealthRule rules[] = {
 	{.code = PGRAFT_CODE_REPOSITORY_FOREIGN, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "The backup repository belongs to another cluster, so this one does not write to it.",
 		.detail = "Member $M finds that the backup repository belongs to another cluster.",
-		.hint = "Set another \"backup.path\".  Only if this cluster replaces the owner, run "
+		.hint = "If a restore has replaced this cluster, stop its members.  If it is a copy, set another "
+		"\"backup.path\".  Only if it replaces the owner, run "
 		"\"pgraftctl repository claim\" on the primary's machine.",
 	},
 	{.code = PGRAFT_CODE_REPOSITORY_DIFFERS, .check = "backups", .severity = PGRAFT_WARNING,

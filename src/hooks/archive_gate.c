@@ -19,7 +19,7 @@
  * promote the standby closes the gate before PostgreSQL writes any file of the promotion.
  *
  * A member with a managed backup repository also verifies that its cluster still owns that
- * (src/bin/pgraftctl/repository/README.md).
+ * (src/bin/pgraftctl/repository/README.md), before it archives and before pgBackRest takes a backup.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -38,6 +38,7 @@
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
 #include "postmaster/pgarch.h"
+#include "utils/guc.h"
 
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
@@ -46,6 +47,7 @@
 #define POLLS 100				/* of a closed gate; a promotion opens it soon */
 #define POLL_US 10000
 #define VERIFIED_MS 1000		/* so that a backlog is archived at full speed */
+#define BACKUP_SESSION "pgBackRest [backup]"	/* its application_name */
 
 static bool is_open(void);
 static bool verify_repository(void);
@@ -91,8 +93,7 @@ pgraft_ha_may_use_repository(const char *file)
 {
 	static raft_time verified_until = 0;
 
-	if (pgraft_monotonic_ms() < verified_until ||
-		!pgraft_member_file_exists(pgraft_storage_directory(), PGRAFT_FILE_REPOSITORY))
+	if (pgraft_monotonic_ms() < verified_until)
 		return true;
 	if (!verify_repository())
 	{
@@ -104,15 +105,35 @@ pgraft_ha_may_use_repository(const char *file)
 	return true;
 }
 
-/* Runs "pgraftctl repository verify", which has its own time limit and writes to the server's log. */
+/*
+ * Withholding the WAL is not enough.  pgBackRest checks only the names of a backup's segments, and the owner
+ * can have archived its own under those names.
+ */
+void
+pgraft_ha_check_backup_start(void)
+{
+	if (strcmp(application_name, BACKUP_SESSION) == 0 && !verify_repository())
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("could not verify that the backup repository belongs to this cluster"),
+				 errhint("Run \"pgraftctl repository check\" on this member to see the cause.")));
+}
+
+/*
+ * Runs "pgraftctl repository verify" if the repository is managed.  That has its own time limit, and writes
+ * to the server's log.
+ */
 static bool
 verify_repository(void)
 {
 	char		program[MAXPGPATH];
 	char	   *argv[] = {program, pstrdup("repository"), pstrdup("verify"), pstrdup("-D"), DataDir, NULL};
 	pid_t		child;
+	pid_t		exited;
 	int			status;
 
+	if (!pgraft_member_file_exists(pgraft_storage_directory(), PGRAFT_FILE_REPOSITORY))
+		return true;
 	strlcpy(program, my_exec_path, sizeof(program));
 	get_parent_directory(program);
 	strlcat(program, "/pgraftctl", sizeof(program));
@@ -122,8 +143,11 @@ verify_repository(void)
 		ereport(LOG, (errmsg("could not execute \"%s\": %m", program)));
 		return false;
 	}
-	while (waitpid(child, &status, 0) < 0)
-		if (errno != EINTR)
-			return false;
-	return status == 0;
+	while ((exited = waitpid(child, &status, WNOHANG)) == 0)
+	{
+		/* a session must not hold up a demotion */
+		CHECK_FOR_INTERRUPTS();
+		pg_usleep(POLL_US);
+	}
+	return exited == child && status == 0;
 }

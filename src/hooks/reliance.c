@@ -67,7 +67,10 @@ access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 	if (access != OAT_FUNCTION_EXECUTE || object_id >= FirstNormalObjectId)
 		return;
 	if (object_id == F_PG_BACKUP_START)
+	{
+		pgraft_ha_check_backup_start();
 		pgraft_ha_record_backup();
+	}
 	if (object_id == F_NEXTVAL || object_id == F_CURRVAL || object_id == F_LASTVAL)
 		calls_sequences = true;
 

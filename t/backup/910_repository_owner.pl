@@ -48,6 +48,7 @@ succeeds([ 'init', member_options($copy) ], qr/Member 3/, 'init of the copy');
 like(repository($standby, 'setup'), qr/^1 .*not the primary/, 'a standby creates no stanza');
 like(repository($primary, 'setup'), qr/^0 /, 'the setup creates the stanza');
 ok(archives($primary), 'the owner archives');
+command_ok(backup_command($primary), 'the owner takes a backup');
 is(finding($standby), 'ok', 'its standby sees the same repository');
 
 subtest 'a member sees something else' => sub {
@@ -81,6 +82,9 @@ subtest 'a copy of the cluster' => sub {
 	like(repository($copy, 'setup'), qr/^1 .*belongs to another cluster/, 'its setup is refused');
 	is(finding($copy), 'repository_foreign', 'it has a finding');
 	ok(!archives($copy), 'it archives nothing');
+	command_fails_like(backup_command($copy), qr/could not verify that the backup repository/, 'its manual backup is refused');
+	like($cluster->query($copy, "SELECT (pg_backup_stop(false)).labelfile FROM pg_backup_start('snapshot', true)"),
+		qr/LABEL: snapshot/, 'other tools can still back it up');
 	like(repository($copy, 'claim'), qr/^[12] .*--yes/s, 'a claim needs a confirmation');
 
 	$cluster->query($copy, $_) for "ALTER SYSTEM SET archive_command = 'true'", 'SELECT pg_reload_conf()';
@@ -121,6 +125,15 @@ sub repository
 
 	local @ENV{qw(PGBACKREST_PG1_PATH PGBACKREST_PG1_PORT)} = ($data{$id}, $port{$id});
 	return join(' ', pgraftctl('repository', @arguments, '-D', $data{$id}));
+}
+
+# Returns the command for a backup that does not wait for its WAL, as if the archive had files of those names.
+sub backup_command
+{
+	my ($id) = @_;
+
+	return [ qw(pgbackrest backup --stanza=main --start-fast --no-archive-check --log-level-stderr=error),
+		"--pg1-path=$data{$id}", "--pg1-port=$port{$id}" ];
 }
 
 # Lets a member check the repository, and returns the code that its cluster's primary then shows.
