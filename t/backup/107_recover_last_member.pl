@@ -11,19 +11,21 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 survivor('primary');
+survivor('strict primary');
 survivor('standby');
 done_testing();
 
 sub survivor
 {
 	my ($role) = @_;
-	my $cluster = PgraftCluster->new(ha => 1, nodes => 2, name => $role);
+	my $cluster = PgraftCluster->new(ha => 1, nodes => 2, name => $role =~ tr/ /_/r,
+		conf => $role =~ /strict/ ? "pgraft.synchronous_mode = strict\n" : '');
 
 	$cluster->expect_failovers(crash => 'any', operator => 1);
 	$cluster->form;
 	my $primary = $cluster->wait_primary;
 	my ($standby) = grep { $_ != $primary } 1, 2;
-	my ($left, $lost) = $role eq 'primary' ? ($primary, $standby) : ($standby, $primary);
+	my ($left, $lost) = $role =~ /primary/ ? ($primary, $standby) : ($standby, $primary);
 	$cluster->wait_stable;
 	$cluster->query($primary, 'CREATE TABLE kept AS SELECT 1 AS a');
 

@@ -224,14 +224,15 @@ make_cluster(PGconn *connection, const CtlOptions *options)
  * Nothing to do without HA mode, or in a standby cluster.  Sessions may end while the server changes
  * its role.  One that was the primary is it again by itself, and its data need no other epoch.
  * But a restart would wait for the reports of the lost members until they have left its sync set.
+ * In strict mode, only a forced failover takes them out.
  */
 static void
 become_primary(PGconn *connection, const CtlOptions *options)
 {
 	static const char *const state =
 		"SELECT CASE WHEN current_setting('pgraft.mode') <> 'ha' OR (pgraft_is_primary() AND"
-		" (current_setting('pgraft.synchronous_mode') = 'strict' OR"
-		" (sync_standbys = 0 AND next_sync_standbys IS NULL))) THEN 'done'"
+		" sync_standbys = 0 AND next_sync_standbys IS NULL) THEN 'done'"
+		" WHEN pgraft_is_primary() AND current_setting('pgraft.synchronous_mode') = 'strict' THEN 'force'"
 		" WHEN phase = 'following' THEN 'follows'"
 		" WHEN primary_id = node_id THEN 'wait' ELSE 'force' END FROM pg_stat_pgraft_ha";
 	static const char *const force =
