@@ -24,6 +24,7 @@
 #define SLOW_REPLAY_MS 5000
 
 static char *describe_time(int64 time);
+static void find_silent_primary(HealthContext *context);
 static void find_missing_promotion(HealthContext *context);
 static void append_removed_members(StringInfo names, const PgraftHaDocument *document);
 static void find_missing_reports(HealthContext *context);
@@ -50,9 +51,37 @@ pgraft_check_primary(HealthContext *context)
 		find_missing_promotion(context);
 	else if (document->primary == context->self)
 		FIND(context, PGRAFT_CODE_PRIMARY_FENCED, document->primary, epoch);
+	else if (document->paused)
+		FIND(context, PGRAFT_CODE_PRIMARY_SILENT_PAUSED, document->primary, epoch);
 	else
-		FIND(context, document->paused ? PGRAFT_CODE_PRIMARY_SILENT_PAUSED : PGRAFT_CODE_PRIMARY_SILENT,
-			 document->primary, epoch);
+		find_silent_primary(context);
+}
+
+/*
+ * Reports a silent primary, and whether the others can replace it.  Without another leader, the finding
+ * about the majority has the advice.
+ */
+static void
+find_silent_primary(HealthContext *context)
+{
+	const PgraftHaDocument *document = &context->document;
+	PgraftFinding *finding = FIND(context, PGRAFT_CODE_PRIMARY_SILENT, document->primary, NUMBER(document->epoch));
+	uint32		alive[PGRAFT_HA_MAX_MEMBERS] = {0};
+	int			n = 0;
+
+	if (context->status.raft.leader == 0 || context->status.raft.leader == document->primary)
+		return;
+	for (int i = 0; i < document->n_members; i++)
+	{
+		uint32		id = document->members[i].id;
+
+		if (id != document->primary && pgraft_health_answers(context, id))
+			alive[n++] = id;
+	}
+	if (pgraft_ha_spare_members(document, alive, n) < 0)
+		finding->hint = "There will be no automatic failover, because too few synchronous standbys answer.  "
+			"Start the missing members.  Only if they are permanently lost and switched off, force a "
+			"failover, which can lose transactions: see \"pgraftctl failover --help\".";
 }
 
 /* Reports that no member is promoted yet, and how the chosen one is getting on. */
