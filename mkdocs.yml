@@ -134,7 +134,6 @@ nav:
       - Behaviour:
           - Failover rules: reference/failover.md
           - Starts and repairs: reference/repairs.md
-          - Replication slots: reference/replication.md
           - Standby sites and clusters: reference/sites.md
           - Backups and the WAL archive: reference/archive.md
           - The proxy: reference/proxy.md
