@@ -13,7 +13,7 @@ use IPC::Run;
 use PgraftEventually qw(poll);
 use PgraftSystem qw(exit_code slurp);
 
-our @EXPORT = qw(attempt last_release must old_release released wait_until);
+our @EXPORT = qw(attempt last_release last_version must old_release released wait_until);
 
 use constant WAIT_SECONDS => 180;    # seconds
 
@@ -57,8 +57,16 @@ sub wait_until
 # Returns the commit of release 1.2, whose chart and manifests differ most from today's: they had no Jobs.
 sub old_release { return (slurp('test/releases/list') =~ /^([0-9a-f]{40}) +1\.2 /m)[0]; }
 
-# Returns the commit of release 1.3, whose chart creates clusters without checksums.
-sub last_release { return (slurp('test/releases/list') =~ /^([0-9a-f]{40}) +1\.3 /m)[0]; }
+# Returns the number of the last release, or that in the variable RELEASE.
+sub last_version { return $ENV{RELEASE} // '1.4'; }
+
+# Returns the commit of that release.
+sub last_release
+{
+	my $version = last_version();
+
+	return (slurp('test/releases/list') =~ /^([0-9a-f]{40}) +\Q$version\E /m)[0];
+}
 
 # Returns a file of release 1.2, from the git history.
 sub released

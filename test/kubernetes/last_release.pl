@@ -1,7 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A release of the chart and the image of 1.3 is upgraded under load as the manual says, and can be rolled
+# The chart and the image of the last release are upgraded under load as the manual says, and can be rolled
 # back while pgraft.hold_level is on.  Its cluster has no checksums, and still gains and repairs members.
+# RELEASE=1.3 starts from that release.
 
 use strict;
 use warnings FATAL => 'all';
@@ -13,6 +14,7 @@ use Test::More;
 
 my $shop = PgraftKubernetes->new('last');
 my $page = slurp('docs/deploy/kubernetes.md');
+my $old = last_version();
 my ($level, $secrets);
 
 subtest 'the old release' => \&installation;
@@ -29,10 +31,11 @@ sub installation
 	$shop->helm('install', {
 			image => 'localhost/pgraft:' . last_release(), application => { role => 'shop' },
 			members => { storage => { size => '1.5Gi' } }, proxy => { count => 1 },
+			initOptions => $old eq '1.3' ? [] : ['--no-data-checksums'],
 			backup => { claimName => 'backups' } });
 	$shop->await_setup;
 	is($shop->ask('CREATE TABLE orders AS SELECT 1 AS n'), 'SELECT 1', 'the application writes');
-	is(releases(), '1.3', 'all members run release 1.3');
+	is(releases(), $old, "all members run release $old");
 	($level, $secrets) = (level(), $shop->secrets);
 	return;
 }
@@ -47,12 +50,12 @@ sub rollback
 		sub { $shop->upgrade({ image => IMAGE }); $shop->settle });
 	$shop->run(qw(rollout resume deployment/pgraft-proxy));
 	$shop->await_setup;
-	unlike(releases(), qr/^1[.]3\b/, 'no member runs the old release');
+	unlike(releases(), qr/^\Q$old\E\b/, 'no member runs the old release');
 	is(level(), $level, 'the format version is held');
 
 	must(qw(helm rollback pgraft -n last));
 	$shop->await_setup;
-	is(releases(), '1.3', '"helm rollback" brings back the old release');
+	is(releases(), $old, '"helm rollback" brings back the old release');
 	is($shop->ask('INSERT INTO orders VALUES (2)'), 'INSERT 0 1', 'the application writes');
 	return;
 }
@@ -66,6 +69,8 @@ sub upgrade
 	is(type(qr/ALTER EXTENSION/), 'ALTER EXTENSION', 'the extension is updated');
 	is_deeply($shop->secrets, $secrets, 'the Secrets are the same');
 	is(($shop->try_in($shop->primary, qw(pgbackrest check)))[0], 0, 'WAL is still archived');
+	like($shop->in($shop->primary, qw(pgraftctl repository check)), qr/belongs to this cluster/,
+		'the cluster has become the owner of its repository');
 	return;
 }
 
