@@ -65,7 +65,8 @@ static void
 find_silent_primary(HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
-	PgraftFinding *finding = FIND(context, PGRAFT_CODE_PRIMARY_SILENT, document->primary, NUMBER(document->epoch));
+	PgraftFinding *finding = FIND(context, PGRAFT_CODE_PRIMARY_SILENT, document->primary,
+								  NUMBER(document->epoch));
 	uint32		alive[PGRAFT_HA_MAX_MEMBERS] = {0};
 	int			n = 0;
 
@@ -79,7 +80,8 @@ find_silent_primary(HealthContext *context)
 			alive[n++] = id;
 	}
 	if (pgraft_ha_spare_members(document, alive, n) < 0)
-		finding->hint = "There will be no automatic failover, because too few synchronous standbys answer.  "
+		finding->hint = "There will be no automatic failover, because none of the members that answer is "
+			"both eligible and known to have every commit.  "
 			"Start the missing members.  Only if they are permanently lost and switched off, force a "
 			"failover, which can lose transactions: see \"pgraftctl failover --help\".";
 }

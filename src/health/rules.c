@@ -164,7 +164,8 @@ static const PgraftHealthRule rules[] = {
 		.detail = "Member $M is the primary of epoch $1, but does not answer this server.",
 		.hint = "If a majority has also lost contact with the primary, another member replaces it.",
 		.advice = "If a majority has also lost contact with the primary, another member replaces it.  That "
-		"needs enough synchronous standbys.  If the hint says that too few answer, start the missing members.",
+		"member must be eligible, and known to have every commit.  If the hint says that there is none, "
+		"start the missing members.",
 	},
 	{.code = PGRAFT_CODE_PRIMARY_SILENT_PAUSED, .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "The primary does not answer, and the cluster is paused.",
