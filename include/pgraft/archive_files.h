@@ -13,6 +13,9 @@
 /* "n" makes pgBackRest push the named file.  In asynchronous mode it pushes all that are marked ".ready". */
 #define PGRAFT_ARCHIVE_ASYNC "PGBACKREST_ARCHIVE_ASYNC"
 
+/* The exit status of "pgraftctl repository verify" if another cluster owns the repository. */
+#define PGRAFT_EXIT_FOREIGN 5
+
 /*
  * Returns archive_command or restore_command with its placeholders replaced.  The result is
  * malloc'd, and NULL if there is no memory.  Neither name nor path is quoted.

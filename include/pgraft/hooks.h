@@ -434,7 +434,7 @@ extern bool pgraft_ha_pass_archive_gate(const char *file);
 /* Returns false, and logs that `file` must wait, if the backup repository may be another cluster's. */
 extern bool pgraft_ha_may_use_repository(const char *file);
 
-/* Raises an error if this session begins a backup into a repository that may be another cluster's. */
+/* Raises an error if this session begins a backup into another cluster's repository. */
 extern void pgraft_ha_check_backup_start(void);
 
 /* ---- archive_refusal.c ---- */

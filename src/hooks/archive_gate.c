@@ -40,6 +40,7 @@
 #include "postmaster/pgarch.h"
 #include "utils/guc.h"
 
+#include "pgraft/archive_files.h"
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -50,7 +51,7 @@
 #define BACKUP_SESSION "pgBackRest [backup]"	/* its application_name */
 
 static bool is_open(void);
-static bool verify_repository(void);
+static int	verify_repository(void);
 
 void
 pgraft_ha_open_own_archive(PgraftHaArchives what)
@@ -95,7 +96,7 @@ pgraft_ha_may_use_repository(const char *file)
 
 	if (pgraft_monotonic_ms() < verified_until)
 		return true;
-	if (!verify_repository())
+	if (verify_repository() != 0)
 	{
 		ereport(LOG,
 				(errmsg("pgraft does not archive \"%s\", because \"pgraftctl repository verify\" has failed", file)));
@@ -107,23 +108,24 @@ pgraft_ha_may_use_repository(const char *file)
 
 /*
  * Withholding the WAL is not enough.  pgBackRest checks only the names of a backup's segments, and the owner
- * can have archived its own under those names.
+ * can have archived its own under those names.  An outage refuses nothing, because the backup
+ * may go elsewhere.
  */
 void
 pgraft_ha_check_backup_start(void)
 {
-	if (strcmp(application_name, BACKUP_SESSION) == 0 && !verify_repository())
+	if (strcmp(application_name, BACKUP_SESSION) == 0 && verify_repository() == PGRAFT_EXIT_FOREIGN)
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("could not verify that the backup repository belongs to this cluster"),
-				 errhint("Run \"pgraftctl repository check\" on this member to see the cause.")));
+				 errmsg("cannot take a backup, because the repository belongs to another cluster"),
+				 errhint("Run \"pgraftctl repository check\" on this member to see its owner.")));
 }
 
 /*
- * Runs "pgraftctl repository verify" if the repository is managed.  That has its own time limit, and writes
- * to the server's log.
+ * Runs "pgraftctl repository verify" if the repository is managed, and returns its exit status, or -1.
+ * The command has its own time limit, and writes to the server's log.
  */
-static bool
+static int
 verify_repository(void)
 {
 	char		program[MAXPGPATH];
@@ -133,7 +135,7 @@ verify_repository(void)
 	int			status;
 
 	if (!pgraft_member_file_exists(pgraft_storage_directory(), PGRAFT_FILE_REPOSITORY))
-		return true;
+		return 0;
 	strlcpy(program, my_exec_path, sizeof(program));
 	get_parent_directory(program);
 	strlcat(program, "/pgraftctl", sizeof(program));
@@ -141,7 +143,7 @@ verify_repository(void)
 	if (errno != 0)
 	{
 		ereport(LOG, (errmsg("could not execute \"%s\": %m", program)));
-		return false;
+		return -1;
 	}
 	while ((exited = waitpid(child, &status, WNOHANG)) == 0)
 	{
@@ -149,5 +151,5 @@ verify_repository(void)
 		CHECK_FOR_INTERRUPTS();
 		pg_usleep(POLL_US);
 	}
-	return exited == child && status == 0;
+	return exited == child && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }

@@ -48,7 +48,6 @@ succeeds([ 'init', member_options($copy) ], qr/Member 3/, 'init of the copy');
 like(repository($standby, 'setup'), qr/^1 .*not the primary/, 'a standby creates no stanza');
 like(repository($primary, 'setup'), qr/^0 /, 'the setup creates the stanza');
 ok(archives($primary), 'the owner archives');
-command_ok(backup_command($primary), 'the owner takes a backup');
 is(finding($standby), 'ok', 'its standby sees the same repository');
 
 subtest 'a member sees something else' => sub {
@@ -56,6 +55,7 @@ subtest 'a member sees something else' => sub {
 	is(finding($standby), 'repository_missing', 'a missing mount is a finding');
 	like(repository($primary, 'setup'), qr/^1 .*is empty/, 'the setup fails without the mount');
 	is_deeply([ glob("$directory/local/*") ], [], 'the setup has created nothing on the local disk');
+	command_ok([ @{ backup_command($primary) }, "--repo1-path=$directory/shared" ], 'a backup to another path still works');
 	mount('shared');
 
 	system_or_bail('cp', '-aT', "$directory/shared", "$directory/local");
@@ -82,7 +82,7 @@ subtest 'a copy of the cluster' => sub {
 	like(repository($copy, 'setup'), qr/^1 .*belongs to another cluster/, 'its setup is refused');
 	is(finding($copy), 'repository_foreign', 'it has a finding');
 	ok(!archives($copy), 'it archives nothing');
-	command_fails_like(backup_command($copy), qr/could not verify that the backup repository/, 'its manual backup is refused');
+	command_fails_like(backup_command($copy), qr/belongs to another cluster/, 'its manual backup is refused');
 	like($cluster->query($copy, "SELECT (pg_backup_stop(false)).labelfile FROM pg_backup_start('snapshot', true)"),
 		qr/LABEL: snapshot/, 'other tools can still back it up');
 	like(repository($copy, 'claim'), qr/^[12] .*--yes/s, 'a claim needs a confirmation');
@@ -90,7 +90,7 @@ subtest 'a copy of the cluster' => sub {
 	$cluster->query($copy, $_) for "ALTER SYSTEM SET archive_command = 'true'", 'SELECT pg_reload_conf()';
 	like(repository($copy, 'claim', '--yes'), qr/^0 /, 'one command reassigns the repository');
 	like(repository($primary, 'setup'), qr/^1 .*belongs to another cluster/, 'the former owner does not take it back');
-	like(repository($standby, 'verify'), qr/^1 .*belongs to another cluster/, 'all its members are locked out');
+	like(repository($standby, 'verify'), qr/^5 .*belongs to another cluster/, 'all its members are locked out');
 };
 
 subtest 'two clusters have used a repository without an owner' => sub {

@@ -146,7 +146,7 @@ const CtlCommand ctl_cmd_reinit = {
 	"`--cluster`.  `--max-rate` alone, or `--with ''`, copies the primary.\n"
 	"`ID` is the number or the name of a member.  "
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
-	.example = "reinit -h db1 node3 --timeout 30min",
+	.example = "reinit -h db1 db3 --timeout 30min",
 	.see = "[re-clone a standby](../operate/maintenance.md#re-clone-a-standby)",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_REPAIR, &ctl_opt_timeout, &ctl_opt_yes},
 	.run = run_reinit
@@ -161,7 +161,7 @@ const CtlCommand ctl_cmd_maintenance = {
 	"primary, commits do not wait for it, and load balancers do not send it read-only clients.  It still "
 	"streams from the primary.\n"
 	"`ID` is the number or the name of a member.",
-	.example = "maintenance -h db1 node3 on",
+	.example = "maintenance -h db1 db3 on",
 	.see = "[maintenance of one member](../operate/maintenance.md#maintenance-of-one-member)",
 	.options = {CTL_OPTS_CONNECTION, &ctl_opt_timeout},
 	.run = run_maintenance

@@ -101,7 +101,7 @@ const CtlCommand ctl_cmd_switchover = {
 	"Any other change of the primary cancels a scheduled switchover.  If you repeat the command after an interruption, it "
 	"reports the outcome of a switchover that is still running, or that has promoted `ID`.\n"
 	"`ID` is the number or the name of a member.",
-	.example = "switchover -h db1 node2 --at '2030-01-31 23:00 Europe/Berlin'",
+	.example = "switchover -h db1 db2 --at '2030-01-31 23:00 Europe/Berlin'",
 	.see = "[a second site](../deploy/second-site.md)",
 	.options = {CTL_OPTS_CONNECTION, &site_option, &at_option, &cancel_option, &ctl_opt_yes},
 	.run = run_switchover

@@ -97,7 +97,7 @@ const CtlCommand ctl_cmd_tls = {
 	"certificate needs `ca.crt` and the matching `ca.key`.  To replace a certificate, move its `.crt` and `.key` "
 	"files away and run the command again.  Then copy both new files to the member, and "
 	"reload its server.",
-	.example = "tls /etc/pgraft node1=10.0.0.1,db1.example.com node2 node3",
+	.example = "tls /etc/pgraft db1=10.0.0.1,db1.example.com db2 db3",
 	.run = run_tls
 };
 

@@ -57,7 +57,7 @@ const CtlCommand ctl_cmd_remove = {
 	"the only copy of acknowledged commits.\n"
 	"`ID` is the number or the name of a member.  If its machine is being replaced, the command cancels that.",
 	.see = "[remove a member](../operate/maintenance.md#remove-a-member)",
-	.example = "remove -h db1 node3",
+	.example = "remove -h db1 db3",
 	.options = {CTL_OPTS_CONNECTION, &force_option, &ctl_opt_yes},
 	.run = run_remove
 };

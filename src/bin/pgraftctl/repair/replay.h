@@ -73,7 +73,7 @@ extern bool ctl_check_single_writer(const char *owner);
 /* Returns the settings without which a start would fail or discard data, or NULL after an error. */
 extern char *ctl_required_settings(const char *directory, int min_prepared);
 
-/* Removes the passwords of the old members. */
+/* Takes the passwords and LOGIN from the old members' roles. */
 extern void ctl_revoke_member_logins(PGconn *connection);
 
 /* Disables all subscriptions, and detaches them from their slots.  Returns their names, or NULL. */

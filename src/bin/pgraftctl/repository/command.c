@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/archive_files.h"
+
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
@@ -82,7 +84,8 @@ static const CtlCommand verify_command = {
 	.required = "-D DIR",
 	.summary = "fail if this member must not write to the repository",
 	.details = "Reads only the repository's owner, and needs no running server.  "
-	"The archiver and the scheduled backups run it before they write.",
+	"The archiver and the backups run it before they write.  "
+	"The exit status is 5 if another cluster owns the repository.",
 	.example = "repository verify -D /srv/pg/data",
 	.options = {CTL_OPTS_SERVER},
 	.server = CTL_OWNS_SERVER,
@@ -189,7 +192,7 @@ run_verify(CtlOptions *options)
 		 ctl_backup_option(NULL, "repo2-path", NULL) != NULL))
 		return CTL_OK;
 	ctl_explain_repository(PG_LOG_ERROR, state, &stanza);
-	return CTL_FAILED;
+	return state == PGRAFT_REPOSITORY_FOREIGN ? PGRAFT_EXIT_FOREIGN : CTL_FAILED;
 }
 
 /* Checks the repository, and prints, reports and returns its state. */
