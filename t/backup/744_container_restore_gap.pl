@@ -24,8 +24,9 @@ my %options = (STANZA => 'main', REPO1_PATH => "$directory/repository", LOCK_PAT
 	PG1_PATH => $server->data_dir, PG1_SOCKET_PATH => $server->host, PG1_PORT => $server->port);
 local %ENV = (%ENV, PGHOST => $server->host, PGDATABASE => 'postgres', map { ("PGBACKREST_$_" => $options{$_}) } keys %options);
 
-# the script gets this test's directory and programs in place of the container's
-append("$directory/script", slurp_file("$ENV{PGRAFT_SOURCE}/deploy/container/pgraft-restore") =~ s{/run/secrets/pgraft}{$directory}gr =~ s/^PATH=.*//mr);
+# the script gets this test's directory, programs and address in place of the container's
+append("$directory/script", slurp_file("$ENV{PGRAFT_SOURCE}/deploy/container/pgraft-restore") =~ s{/run/secrets/pgraft}{$directory}gr =~ s/^PATH=.*//mr
+	=~ s/hostname -f/echo localhost/gr);
 append("$directory/password", "secret\n");
 
 $server->init('plain');

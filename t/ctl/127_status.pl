@@ -320,7 +320,7 @@ sub nobody_to_ask
 
 	$watch->pump until $out =~ /node3/;
 	kill('KILL', slurp_file("$data{$id}/postmaster.pid") =~ /^(\d+)/);
-	$watch->pump until $error =~ /\n/;
+	$watch->pump until $error =~ /error: .*\n/;
 	like($error, qr/error: the server did not answer: .*(refused|No such file)/s, 'status says that the server is gone');
 	$watch->kill_kill;
 	refused([ 'status', at($id) ], 1, qr/connection to server/, 'status of a dead server');
