@@ -48,7 +48,7 @@ static void report(const CtlOptions *options, const char *start, bool follows);
 
 static const CtlOption drop_extension_option = {
 	.name = "drop-extension",
-	.text = "also drop the extension, with its keys",
+	.text = "also drop the extension",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, drop_extension)
 };
 
