@@ -226,7 +226,7 @@ test: deps
 test-full:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http clients backup model
 	@$(MAKE) --no-print-directory -k -j1 PG_CONFIG="$(PG_CONFIG)" RUN="--fresh $(FRESH) $(if $(REST),--rest,unit regress) sim tap model" \
-		test-run $(if $(filter-out 1/%,$(SHARD)),,test-pgbouncer)
+		test-run $(if $(SHARD),,test-pgbouncer)
 
 .PHONY: test-release test-cassert
 test-release:
