@@ -43,8 +43,9 @@ for my $command (qw(init adopt join))
 refused([ 'init', '-D', $directory ], 1, qr/neither empty nor a data directory/, 'init in a directory with other files')
   if append_to_file("$directory/other", 'x') || 1;
 refused([ 'join', '-D', "$directory/x" ], 2, qr/--from and --node-id are required/, 'join without a source');
-refused([ 'join', '-D', "$directory/x", '--node-id', 2, '--from', "host=$sockets port=1" ], 1, qr/connection to server/, 'join from a server that does not run');
-refused([ 'join', '-D', "$directory/x", '--node-id', 2, '--from', $_->[0] ], 1, qr/connection to server at "$_->[1]".*port $_->[2] failed/, "join from $_->[0]")
+my @join_from = ('join', '-D', "$directory/x", '--node-id', 2, '--port', $consensus_port{2}, '--pg-port', $port{2}, '--from');
+refused([ @join_from, "host=$sockets port=1" ], 1, qr/connection to server/, 'join from a server that does not run');
+refused([ @join_from, $_->[0] ], 1, qr/connection to server at "$_->[1]".*port $_->[2] failed/, "join from $_->[0]")
   for [ '127.0.0.1:1', '127.0.0.1', 1 ], [ 'localhost:2', 'localhost', 2 ], [ '::1', '::1', '\d+' ];
 ok(!-e "$directory/x", 'no refused command has made a data directory');
 refused([ 'remove' ], 2, qr/wrong number of arguments: "pgraftctl remove ID"/, 'remove without a member');
