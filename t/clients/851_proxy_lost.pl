@@ -87,6 +87,9 @@ sub lost_machine
 	# this one loses its own connection to the proxy
 	push @lost, holder('lost client', 'session', $doing{idle});
 	$lost[-1]{port} = $lost[-1]{socket}->sockport;
+	$lost[-1]->answer;
+	$cluster->wait_until('its answer is acknowledged, so that keepalives apply',
+		sub { PgraftProxy::output(qw(ss -Htno dport =), ":$lost[-1]{port}") =~ /keepalive/ });
 	$network->drop(PgraftNamespaces::CLIENTS, qw(-p tcp -m multiport --ports), join(',', map { $_->{port} } @lost));
 	eventually(\&holders, 'disconnected, patient, slow', 'only the sessions that are lost and have no longer timeout lose their locks');
 	is(length($slow->answer) . $slow->query('COMMIT'), 400 * 100_001 - 1, 'a client that has not read meanwhile gets all rows');
