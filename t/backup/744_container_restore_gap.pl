@@ -69,7 +69,7 @@ done_testing();
 
 sub modes
 {
-	my $owner = "$directory/repository/backup/main/pgraft.owner";
+	my $owner = "$directory/repository/archive/main/$major-1/pgraft.owner";
 	my $identifier = sub { (`pg_controldata $_[0]` =~ /system identifier: +(\d+)/)[0] };
 	my $plain = "$directory/a_complete_archive";
 

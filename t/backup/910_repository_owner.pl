@@ -20,7 +20,7 @@ set_up('repository');
 $cluster->expect_failovers(crash => 1, operator => 'any');
 my ($primary, $standby, $copy) = (1, 2, 3);
 my $mount = "$directory/mount";
-my $owner_file = "$directory/shared/backup/main/pgraft.owner";
+my $owner_file = "$directory/shared/archive/main/$major-1/pgraft.owner";
 local $ENV{PGBACKREST_CONFIG} = "$directory/pgbackrest.conf";
 append_to_file($ENV{PGBACKREST_CONFIG}, <<"CONF");
 [global]
@@ -69,7 +69,7 @@ subtest 'a member sees something else' => sub {
 		is(finding($standby), 'repository_unavailable', "a repository with mode $mode is a finding");
 	}
 	system_or_bail('chmod', '700', "$directory/local/backup/main");
-	unlink("$directory/local/backup/main/pgraft.owner") or die "could not remove the owner file: $!";
+	unlink("$directory/local/archive/main/$major-1/pgraft.owner") or die "could not remove the owner file: $!";
 	like(repository($primary, 'verify'), qr/^1 .*another backup repository/, 'nothing is written to a stanza that was left below the mount');
 	mount('shared');
 
@@ -107,6 +107,23 @@ subtest 'two clusters have used a repository without an owner' => sub {
 succeeds([ 'stop', '-D', $data{$_} ], qr/stopped/, "stop of member $_") for $copy, $standby, $primary;
 succeeds([ 'recover', '--yes', '-D', $data{$primary} ], qr/Done/, 'recover');
 is(finding($primary), 'ok', 'the recovered cluster owns the repository');
+
+subtest 'the stanza is upgraded manually' => sub {
+	my @pgbackrest = (qw(pgbackrest --stanza=main), "--pg1-path=$directory/upgraded");
+
+	# its archiver would race with this test
+	succeeds([ 'stop', '-D', $data{$primary} ], qr/stopped/, 'stop');
+	system_or_bail(qw(initdb --no-sync --wal-segsize=1 -D), "$directory/upgraded");
+	system_or_bail(@pgbackrest, qw(--no-online stanza-upgrade));
+	system_or_bail(@pgbackrest, 'archive-push', (glob("$directory/upgraded/pg_wal/0*"))[0]);
+	like(repository($copy, 'verify'), qr/^5 /, 'the copy is still locked out');
+	{
+		local @ENV{qw(PGBACKREST_ARCHIVE_ASYNC PGBACKREST_ARCHIVE_PUSH_QUEUE_MAX)} = ('y', '1GB');
+		is(repository($primary, 'verify'), '0  ', 'the owner may write, also with a queue');
+	}
+	system_or_bail('rm', '-r', "$directory/shared/archive/main/$major-1");
+	like(repository($copy, 'verify'), qr/^5 /, 'the owner file outlasts the WAL of the old version');
+};
 done_testing();
 
 sub mount

@@ -143,15 +143,13 @@ static int
 run_trial(void *argument)
 {
 	const Trial *trial = argument;
-	const char *temporary = getenv("TMPDIR");
 	char	   *directory;
 	bool		succeeded;
 
 	if (geteuid() == 0)
 		ctl_become_postgres();
 	survive_signals();
-	directory = psprintf("%s/pgraft-check-XXXXXX",
-						 temporary != NULL && temporary[0] == '/' && access(temporary, W_OK) == 0 ? temporary : "/tmp");
+	directory = ctl_temporary_template("check");
 	if (mkdtemp(directory) == NULL || chdir(directory) != 0)
 		pg_fatal("could not create directory \"%s\": %m", directory);
 	succeeded = ctl_run_quietly(CTL_WORDS(trial->initdb, "--no-sync", "--no-locale", "-U", "postgres", "-D", "data"), CTL_STEP) == 0 &&

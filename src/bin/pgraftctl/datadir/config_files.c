@@ -394,9 +394,7 @@ refuse_files(const char *data_directory)
 char *
 ctl_try_start(const char *data_directory, char *const *command, const char *settings)
 {
-	const char *temporary = getenv("TMPDIR");
-	char	   *directory = psprintf("%s/pgraft-start-XXXXXX",
-									 temporary != NULL && temporary[0] == '/' && access(temporary, W_OK | X_OK) == 0 ? temporary : "/tmp");
+	char	   *directory = ctl_temporary_template("start");
 	char	   *more[] = {"-C", "shared_memory_size", "-c", NULL, settings != NULL ? "-D" : NULL, directory, NULL};
 	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .limit = CTL_STEP};
 	char	   *fault = NULL;

@@ -53,7 +53,7 @@ ctl_archive_dump(PGconn *primary, const char *directory)
 	path = psprintf("%s/%s." INT64_FORMAT ".dump", outgoing, segment, (int64) time(NULL));
 	if (symlink("../" CTL_DUMP_FILE, path) != 0)
 		return ctl_fail("could not create symbolic link \"%s\": %m", path);
-	is_archived = ctl_run_quietly(CTL_WORDS(PGBACKREST, "--no-archive-async", "archive-push", path), CTL_LONG_WORK) == 0;
+	is_archived = ctl_run_quietly(CTL_WORDS(PGBACKREST, CTL_PUSH_ONE_FILE, path), CTL_LONG_WORK) == 0;
 	(void) ctl_remove_tree(outgoing);
 	return is_archived || ctl_fail("could not copy the dump to the archive");
 }

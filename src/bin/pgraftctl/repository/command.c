@@ -184,7 +184,12 @@ run_verify(CtlOptions *options)
 		ctl_classify_owner(stanza.owner, ctl_cluster_family(identity.cluster_uid));
 	state = pgraft_repository_state(kind, ctl_guarded_use(identity.directory));
 	if (state == PGRAFT_REPOSITORY_OK || state == PGRAFT_REPOSITORY_UNCLAIMED)
+	{
+		/* after a manual "stanza-upgrade"; the next call retries */
+		if (stanza.owner_will_expire)
+			(void) ctl_write_owner_file(NULL, stanza.owner);
 		return CTL_OK;
+	}
 
 	/* with these options, pgBackRest has work to do during an outage */
 	if (state != PGRAFT_REPOSITORY_FOREIGN &&

@@ -13,23 +13,25 @@
 #include "pgraftctl.h"
 
 #include <fnmatch.h>
+#include <limits.h>
 #include <unistd.h>
 
 #include "repository/repository.h"
 #include "util/spawn.h"
 
 #define INCLUDE_DIRECTORY "/etc/pgbackrest/conf.d"
+#define OWNER_FILE "pgraft.owner"
 #define LIMIT_SECONDS 45
 #define FILE_IS_MISSING 1		/* the exit code of "repo-get" */
 #define NO_RESPONSE "The repository does not respond."
 #define ONLY_ERRORS "--log-level-console=off", "--log-level-stderr=error"
 
 static char *read_config(const char *file);
+static const char *previous_database(const char *listing, int *database);
 static CtlChild run(const char *config, char *const *argv);
 static const char *failure_of(const CtlChild *child);
 static bool is_read_only(const char *config, bool has_stanza);
 static const char *stanza_name(const char *config);
-static char *owner_path(const char *config);
 
 const char *
 ctl_backup_option(const char *config, const char *name, const char *fallback)
@@ -108,25 +110,80 @@ ctl_silent_stanza(void)
 	return stanza;
 }
 
+/* Each major upgrade adds a directory, such as "18-2".  The newest one that has the file counts. */
 void
 ctl_read_owner_file(const char *config, CtlStanza *stanza)
 {
-	CtlChild	child = run(config, CTL_WORDS("pgbackrest", "repo-get", "--raw", "--ignore-missing", ONLY_ERRORS,
-											  owner_path(config)));
+	const char *archive = psprintf("archive/%s", stanza_name(config));
+	CtlChild	child = run(config, CTL_WORDS("pgbackrest", "repo-ls", ONLY_ERRORS, archive));
+	const char *listing = child.code == 0 ? child.text.data : "";
+	bool		has_failed = child.code != 0;
+	int			database = INT_MAX;
+	const char *directory;
 
+	stanza->owner = "";
+	for (int n = 0; !has_failed && (directory = previous_database(listing, &database)) != NULL; n++)
+	{
+		child = run(config, CTL_WORDS("pgbackrest", "repo-get", "--ignore-missing", ONLY_ERRORS,
+									  psprintf("%s/%s/" OWNER_FILE, archive, directory)));
+		if (child.code == 0)
+		{
+			stanza->owner = child.text.data;
+			stanza->owner_will_expire = n > 0;
+			break;
+		}
+		has_failed = child.code != FILE_IS_MISSING;
+	}
 	stanza->timed_out = child.timed_out;
-	stanza->owner = child.code == 0 ? child.text.data : "";
-	if (child.code != 0 && child.code != FILE_IS_MISSING)
+	if (has_failed)
 		stanza->error = failure_of(&child);
 }
 
+/* Returns the listed directory with the highest number below *database, or NULL, and stores that number. */
+static const char *
+previous_database(const char *listing, int *database)
+{
+	char	   *rest = pg_strdup(listing);
+	const char *found = NULL;
+	const char *name;
+	int			limit = *database;
+
+	*database = 0;
+	while ((name = strsep(&rest, "\n")) != NULL)
+	{
+		int			number;
+
+		if (sscanf(name, "%*[0-9.]-%9d", &number) == 1 && number < limit && number > *database)
+		{
+			*database = number;
+			found = name;
+		}
+	}
+	return found;
+}
+
+/* A restore has no database of the stanza's version yet, so pgBackRest must not look for one. */
 bool
 ctl_write_owner_file(const char *config, const char *text)
 {
-	CtlChild	child = run(config, CTL_WORDS("sh", "-c", "exec pgbackrest \"$@\" <\"$0\"", ctl_memory_file(text),
-											  "repo-put", "--raw", ONLY_ERRORS, owner_path(config)));
+	char	   *directory = ctl_temporary_template("owner");
+	const char *path;
+	bool		is_written;
 
-	return child.code == 0 || ctl_fail("could not record the owner of the backup repository: %s", failure_of(&child));
+	if (mkdtemp(directory) == NULL)
+		return ctl_fail("could not create directory \"%s\": %m", directory);
+	path = psprintf("%s/" OWNER_FILE, directory);
+	is_written = ctl_write_file(path, text, 0600);
+	if (is_written)
+	{
+		CtlChild	child = run(config, CTL_WORDS("pgbackrest", CTL_PUSH_ONE_FILE, "--reset-pg1-path",
+												  ONLY_ERRORS, path));
+
+		is_written = child.code == 0 ||
+			ctl_fail("could not record the owner of the backup repository: %s", failure_of(&child));
+	}
+	(void) ctl_remove_tree(directory);
+	return is_written;
 }
 
 bool
@@ -176,14 +233,4 @@ static const char *
 stanza_name(const char *config)
 {
 	return ctl_backup_option(config, "stanza", "main");
-}
-
-/*
- * Returns the path of the owner file.  It lies inside the stanza, so that it moves and disappears with
- * that.
- */
-static char *
-owner_path(const char *config)
-{
-	return psprintf("backup/%s/pgraft.owner", stanza_name(config));
 }

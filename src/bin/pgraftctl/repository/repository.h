@@ -19,6 +19,9 @@
 /* The key in the store with the manifest of the last bundle */
 #define CTL_MANIFEST_KEY "pgraft/apply/manifest"
 
+/* The arguments with which pgBackRest stores a file that is not in pg_wal. */
+#define CTL_PUSH_ONE_FILE "archive-push", "--no-archive-async", "--reset-archive-push-queue-max"
+
 extern const CtlCommand ctl_cmd_repository;
 
 /* What a repository contains.  All strings but the first two are "" if there is nothing to say. */
@@ -37,6 +40,7 @@ typedef struct CtlStanza
 	const char *system_ids;		/* of all its databases, one on each line */
 	const char *archive_end;	/* sorts higher with each archived segment */
 	const char *owner;			/* the text of the owner file */
+	bool		owner_will_expire;	/* with the WAL from before an upgrade */
 } CtlStanza;
 
 #define ctl_stanza_is_available(stanza) ((stanza)->error == NULL && !(stanza)->is_read_only)
@@ -60,7 +64,7 @@ extern CtlStanza ctl_read_stanza(const char *config);
 /* Returns what that yields for a repository that hangs. */
 extern CtlStanza ctl_silent_stanza(void);
 
-/* Sets only stanza->owner, or else stanza->error. */
+/* Sets only the fields about the owner, or else stanza->error. */
 extern void ctl_read_owner_file(const char *config, CtlStanza *stanza);
 
 /* Replaces the owner file atomically.  Returns false after an error message. */

@@ -38,12 +38,12 @@ ctl_plan_stanza(const CtlStanza *stanza, const CtlRepositoryUser *user, bool is_
 
 	if (plan.owner == NULL)
 		return plan;
-	plan.writes_owner = strcmp(plan.owner, stanza->owner) != 0;
 	plan.creates = !stanza->exists || stanza->is_incomplete;
 
 	/* an upgrade would stop the archiving of any other owner */
 	plan.upgrades = stanza->exists && ctl_classify_owner(plan.owner, user->family) == PGRAFT_STANZA_OURS &&
 		!ctl_stanza_is_current(stanza, user);
+	plan.writes_owner = plan.upgrades || strcmp(plan.owner, stanza->owner) != 0;
 	return plan;
 }
 

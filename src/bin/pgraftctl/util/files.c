@@ -134,6 +134,16 @@ ctl_replace_file(const char *path, const char *contents)
 }
 
 char *
+ctl_temporary_template(const char *topic)
+{
+	const char *parent = getenv("TMPDIR");
+
+	if (parent == NULL || parent[0] != '/' || access(parent, W_OK | X_OK) != 0)
+		parent = "/tmp";
+	return psprintf("%s/pgraft-%s-XXXXXX", parent, topic);
+}
+
+char *
 ctl_memory_file(const char *text)
 {
 	int			fd = memfd_create("pgraftctl", 0);

@@ -170,6 +170,9 @@ extern bool ctl_replace_file(const char *path, const char *contents);
 /* Returns a path under which this process and its programs can read the text, which stays off the disk. */
 extern char *ctl_memory_file(const char *text);
 
+/* Returns an absolute template for mkdtemp(), in TMPDIR if we can write there. */
+extern char *ctl_temporary_template(const char *topic);
+
 /* Removes a file durably, if it exists.  Returns false after an error message. */
 extern bool ctl_remove_file(const char *path);
 
