@@ -28,6 +28,7 @@
 
 static char *read_config(const char *file);
 static const char *previous_database(const char *listing, int *database);
+static bool has_owner_file(const char *config, const char *text);
 static CtlChild run(const char *config, char *const *argv);
 static const char *failure_of(const CtlChild *child);
 static bool is_read_only(const char *config, bool has_stanza);
@@ -179,11 +180,21 @@ ctl_write_owner_file(const char *config, const char *text)
 		CtlChild	child = run(config, CTL_WORDS("pgbackrest", CTL_PUSH_ONE_FILE, "--reset-pg1-path",
 												  ONLY_ERRORS, path));
 
-		is_written = child.code == 0 ||
+		is_written = child.code == 0 || (!child.timed_out && has_owner_file(config, text)) ||
 			ctl_fail("could not record the owner of the backup repository: %s", failure_of(&child));
 	}
 	(void) ctl_remove_tree(directory);
 	return is_written;
+}
+
+/* Returns whether the first repository has this owner file.  A push fails if any repository fails. */
+static bool
+has_owner_file(const char *config, const char *text)
+{
+	CtlStanza	stanza = {0};
+
+	ctl_read_owner_file(config, &stanza);
+	return strcmp(stanza.owner, text) == 0 && !stanza.owner_will_expire;
 }
 
 bool
