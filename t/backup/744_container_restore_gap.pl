@@ -65,7 +65,23 @@ system_or_bail('pgbackrest', 'archive-push', "$directory/an_early_target/pg_wal/
 utime(time + 1, time + 1, glob("$directory/repository/archive/main/*/00000002.history")) or die "could not date the history file: $!";
 restore('a target on the abandoned timeline', 0, qr/following timeline 1.*recovery stopping before commit/s, up_to($times[1]));
 command_fails_like([ qw(pgraftctl restore-backup -D), $server->data_dir ], qr/is not empty/, 'an existing database is not overwritten');
+damaged_page();
 done_testing();
+
+sub damaged_page
+{
+	my $data = $server->data_dir;
+	my @target = qw(PGBACKREST_TYPE=immediate PGBACKREST_TARGET_TIMELINE=current);
+
+	system_or_bail(qw(pg_checksums --enable --no-sync), $data) if `pg_controldata $data` =~ /checksum version: +0/;
+	$server->start;
+	my $file = $server->safe_psql('postgres', "SELECT pg_relation_filepath('first')");
+	append("$data/$file", "\0" x 8 . 'x' x 8184);
+	command_like([qw(pgbackrest backup --type=full --log-level-stderr=off --no-archive-check)], qr/invalid page checksum/, 'a backup has a damaged page');
+	$server->stop;
+	restore('an accepted damaged page', 0, qr/is restored/, @target, 'PGRAFT_ALLOW_DATA_LOSS=true');
+	return;
+}
 
 sub modes
 {
@@ -85,7 +101,8 @@ sub modes
 	is(slurp_file($owner), "owners = 'aaaaaa,bbbbbb'\n", 'a copy and a refused replacement leave the owners alone');
 
 	unlink($owner) or die "could not remove the owner file: $!";
-	restore('a replacement', 0, qr/are locked out/, 'PGRAFT_RESTORE_AS=replacement');
+	restore('a replacement', 0, qr/are locked out/, 'PGRAFT_RESTORE_AS=replacement',
+		"PGBACKREST_REPO2_PATH=$directory/lost");
 	like(slurp_file($owner), qr/^owners = ''$/m, 'after a replacement, the repository admits no old cluster');
 	restore('a replacement', 0, qr/\A\z/, 'PGRAFT_RESTORE_AS=replacement');
 	IPC::Run::run([ 'bash', "$directory/script", "$directory/a_replacement" ], '<', \"PGRAFT_RESTORE_AS=copy\0", '>&', \my $output);

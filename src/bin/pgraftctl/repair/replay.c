@@ -22,11 +22,13 @@
 #include "server/server.h"
 
 #define PORT "5499"				/* only names the socket */
+#define CHECKSUM_ERROR 26		/* an exit code of pgBackRest */
 
 /* In the data directory */
 #define HBA_FILE "pgsql_tmp.hba"
 #define FETCHED_LIST "pgsql_tmp.fetched"
 
+static bool refuses_damaged_pages(void);
 static bool chooses_timeline(void);
 static bool prepare_directory(const CtlReplay *replay);
 static bool set_timeline(const char *directory, const CtlArchiveEnd *end, PQExpBuffer later_restores);
@@ -53,12 +55,28 @@ ctl_fetch_backup(CtlReplay *replay)
 	/* pgBackRest may refuse a backup that the latest timeline lacks */
 	if (chooses_timeline())
 		ctl_pass_variable(&child, "PGBACKREST_TARGET_TIMELINE", "current");
+	if (replay->allows_loss && refuses_damaged_pages())
+		ctl_pass_variable(&child, "PGBACKREST_CHECKSUM_PAGE_ERROR", "n");
 	if (ctl_run_child(&child, argv) != 0)
-		return ctl_fail("could not restore the backup");
+	{
+		pg_log_error("could not restore the backup");
+		if (child.code == CHECKSUM_ERROR && !replay->allows_loss && refuses_damaged_pages())
+			pg_log_error_hint("Choose an older backup.  To restore pages with invalid checksums as they are, add --allow-data-loss.");
+		return false;
+	}
 	major = ctl_number_of(ctl_read_or_empty(ctl_paths(directory)->version_file));
 	replay->is_refused = major != PG_MAJORVERSION_NUM;
 	return !replay->is_refused ||
 		ctl_fail("the backup needs PostgreSQL %d, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, major);
+}
+
+/* Returns whether this version of pgBackRest refuses a backup in which it has found invalid pages. */
+static bool
+refuses_damaged_pages(void)
+{
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .limit = CTL_STEP};
+
+	return ctl_run_child(&child, CTL_WORDS("pgbackrest", "help", "restore", "checksum-page-error")) == 0;
 }
 
 /* Returns whether the timeline follows from the target time. */
