@@ -27,7 +27,7 @@ for my $call ('pgraft_remove_node(3)', map { qq{pgraft_change_members('[{"action
 is($cluster->query(1, 'INSERT INTO t VALUES (2) RETURNING n'), 2, 'writes continue after the refusals');
 
 $cluster->freeze_all(1);
-$cluster->start_node(2);
+succeeds([ 'start', '-D', $data{2} ], qr/./, 'start of the standby');
 $cluster->eventually_is(2, q{SELECT hint ~ 'no automatic failover' FROM pgraft_health WHERE code = 'primary_silent'},
 	't', 'the health check promises no failover while the silent primary has the only copy');
 $cluster->kill_frozen(1);
