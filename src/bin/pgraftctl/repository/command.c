@@ -83,7 +83,7 @@ static const CtlCommand verify_command = {
 	.name = "repository verify",
 	.required = "-D DIR",
 	.summary = "fail if this member must not write to the repository",
-	.details = "Reads only the repository's owner, and needs no running server.  "
+	.details = "Checks only the repository's owner, and needs no running server.  "
 	"The archiver and the backups run it before they write.  "
 	"The exit status is 5 if another cluster owns the repository.",
 	.example = "repository verify -D /srv/pg/data",
