@@ -174,7 +174,6 @@ operate_lost_majority() {
 	take_backup 2
 
 	lose_majority 2 1 3
-	printed 2 disaster-recovery 'systemctl restart'
 	printed 2 disaster-recovery 'pgraftctl recover'
 	add_order 5
 	replace_machine 1

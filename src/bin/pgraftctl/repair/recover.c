@@ -33,7 +33,7 @@
 
 static int	run_recover(CtlOptions *options);
 static void make_cluster(PGconn *connection, const CtlOptions *options);
-static void become_primary(PGconn *connection, const CtlOptions *options);
+static void become_primary(PGconn *connection, const CtlOptions *options, const char *old_epoch);
 static bool report_dead_recovery(const char *data_directory);
 
 const CtlCommand ctl_cmd_recover = {
@@ -178,6 +178,7 @@ void
 ctl_recover(PGconn *connection, const CtlOptions *options)
 {
 	char	   *lost;
+	char	   *old_epoch = NULL;
 	uint32		later_timeline;
 
 	ctl_await_worker(connection, options->timeout_seconds);
@@ -185,6 +186,9 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 							   "SELECT string_agg(format('%s (%s:%s)', node_id, address, port), ', ' ORDER BY node_id)"
 							   " FROM pgraft_get_nodes() WHERE node_id <> current_setting('pgraft.node_id')::int",
 							   0, NULL, CTL_OR_EXIT));
+	if (lost != NULL)
+		old_epoch = ctl_query_connected(connection, "SELECT epoch FROM pg_stat_pgraft_ha"
+										" WHERE NOT pg_is_in_recovery() AND current_setting('archive_mode') <> 'off'");
 	ctl_compare_positions(connection, NULL, PGRAFT_EPOCH_FORCED);
 	later_timeline = ctl_warn_of_later_timeline(connection, options->data_directory);
 	pg_log_warning("this member will continue alone, as a new cluster with its own data");
@@ -192,7 +196,7 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 						  lost != NULL ? lost : "all others");
 	ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost, and switched off?");
 	make_cluster(connection, options);
-	become_primary(connection, options);
+	become_primary(connection, options, old_epoch);
 	ctl_warn_of_archive(connection, later_timeline);
 }
 
@@ -221,16 +225,19 @@ make_cluster(PGconn *connection, const CtlOptions *options)
 }
 
 /*
- * Nothing to do without HA mode, or in a standby cluster.  Sessions may end while the server changes
- * its role.  One that was the primary is it again by itself, and its data need no other epoch.
- * But a restart would wait for the reports of the lost members until they have left its sync set.
- * In strict mode, only a forced failover takes them out.
+ * Makes the server the primary, except without HA mode or in a standby cluster.  Sessions may end meanwhile.
+ * A standby needs a forced failover.  A running primary is the primary again by itself, but:
+ *
+ *	it archives, and is still in old_epoch	force: the lost members may have archived a later timeline
+ *	strict mode, lost members in sync set	force: nothing else takes them out
+ *	lost members in sync set				wait: a restart would need their reports
  */
 static void
-become_primary(PGconn *connection, const CtlOptions *options)
+become_primary(PGconn *connection, const CtlOptions *options, const char *old_epoch)
 {
 	static const char *const state =
-		"SELECT CASE WHEN current_setting('pgraft.mode') <> 'ha' OR (pgraft_is_primary() AND"
+		"SELECT CASE WHEN epoch = $1::bigint AND primary_id = node_id THEN 'force'"
+		" WHEN current_setting('pgraft.mode') <> 'ha' OR (pgraft_is_primary() AND"
 		" sync_standbys = 0 AND next_sync_standbys IS NULL) THEN 'done'"
 		" WHEN pgraft_is_primary() AND current_setting('pgraft.synchronous_mode') = 'strict' THEN 'force'"
 		" WHEN phase = 'following' THEN 'follows'"
@@ -249,7 +256,7 @@ become_primary(PGconn *connection, const CtlOptions *options)
 
 		if (PQstatus(connection) != CONNECTION_OK)
 			ctl_reset(connection);
-		result = ctl_try_query(connection, state, 0, NULL, CTL_ANSWER_SECONDS);
+		result = ctl_try_query(connection, state, 1, &old_epoch, CTL_ANSWER_SECONDS);
 		if (PQresultStatus(result) == PGRES_TUPLES_OK)
 			answer = PQntuples(result) == 0 ? "done" : PQgetvalue(result, 0, 0);
 		if (strcmp(answer, "follows") == 0)
