@@ -9,6 +9,16 @@
 -- must use no operator, and call only its own functions, until it has set the search_path.
 -- Replace views, so that the views and privileges of users stay.
 
+COMMENT ON FUNCTION pgraft_recover() IS
+'Creates a new cluster from this member, if a majority of the voters is lost permanently.
+Data that this member lacks is lost.  The new cluster refuses the members of the old one.
+A primary that archives is promoted again, which terminates its sessions.
+ROLLBACK does not undo this command.
+SQLSTATE 55000: not preloaded, not a member, or the cluster has a majority
+         57P03: worker not running
+         40003: outcome unknown
+         25006: READ ONLY transaction.';
+
 COMMENT ON FUNCTION pgraft_remove_node(integer) IS
 'Removes a member.  If this is the leader, it first transfers leadership.
 Refuses to destroy a working majority or the only copy of acknowledged commits,

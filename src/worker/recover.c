@@ -15,6 +15,9 @@
  *
  * What was in the log without a majority's confirmation becomes part of the store.
  *
+ * A running primary that archives needs a new timeline, because the lost members may have archived a later
+ * one.  So a third entry forces a failover to this member.
+ *
  * A takeover (takeover.c) makes its cluster in the same way.  Its configuration keeps the other
  * members as learners, and a third entry has the command TAKEOVER.
  *
@@ -29,9 +32,12 @@
  */
 #include "postgres.h"
 
+#include "access/xlog.h"
+
 #include "pgraft/admission.h"
 #include "pgraft/archive_files.h"
 #include "pgraft/command.h"
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/ha.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
@@ -323,7 +329,7 @@ make_entries(const PgraftNode *node, struct raft_config *config, uint32 steps, s
 	unsigned char *payload = palloc(RAFT_CONFIG_MAX_BYTES);
 	PgraftStoreCommand recover = {.kind = PGRAFT_STORE_RECOVER};
 	PgraftCommand command = {.kind = PGRAFT_COMMAND_KV_RAISE};
-	PgraftHaCommand takeover = {.kind = PGRAFT_HA_TAKEOVER, .member = node->identity.node_id};
+	PgraftHaCommand promote = {.member = node->identity.node_id, .time = pgraft_unix_us()};
 	PgraftKvStats stats;
 	StringInfoData buffer;
 
@@ -338,14 +344,24 @@ make_entries(const PgraftNode *node, struct raft_config *config, uint32 steps, s
 	initStringInfo(&buffer);
 	pgraft_command_encode(&buffer, &command);
 	entries[1] = entry_of(&buffer);
-	if (steps == 0)
-		return 2;
 
-	takeover.time = pgraft_unix_us();
-	takeover.as.takeover.steps = steps;
-	takeover.as.takeover.incarnation = config->index;
+	if (steps > 0)
+	{
+		promote.kind = PGRAFT_HA_TAKEOVER;
+		promote.as.takeover.steps = steps;
+		promote.as.takeover.incarnation = config->index;
+	}
+	else if (pgraft_ha_mode && XLogArchivingActive() && !RecoveryInProgress() &&
+			 pgraft_ha_state_document()->primary == promote.member)
+	{
+		promote.kind = PGRAFT_HA_FORCE;
+		promote.epoch = pgraft_ha_state_document()->epoch;
+		pgraft_write_epoch_reason(promote.as.force.reason, PGRAFT_EPOCH_FORCED, "");
+	}
+	else
+		return 2;
 	initStringInfo(&buffer);
-	pgraft_ha_encode_entry(&buffer, &takeover);
+	pgraft_ha_encode_entry(&buffer, &promote);
 	entries[2] = entry_of(&buffer);
 	return 3;
 }

@@ -87,8 +87,6 @@ sub await_timeline
 	return $cluster->wait_until('the archive has the last timeline', sub { -e history_file($timeline) });
 }
 
-sub history_file { my ($number) = @_; return sprintf('%s/archive/%08X.history', $directory, $number); }
-
 # Returns what "recover" prints before a confirmation that it does not get.
 sub warnings
 {

@@ -14,7 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 our @EXPORT = qw(outrun);
-our @EXPORT_OK = qw(init_with_archive take_backup join_options supervise has_sum);
+our @EXPORT_OK = qw(init_with_archive history_file take_backup join_options supervise has_sum);
 our %EXPORT_TAGS = (backups => \@EXPORT_OK);
 
 # Settings with which a primary soon removes WAL.
@@ -66,6 +66,9 @@ sub init_with_archive
 	$cluster->query($cluster->wait_primary, 'CREATE TABLE t (n int)');
 	return;
 }
+
+# Returns the path of a timeline's history file in that archive.
+sub history_file { my ($number) = @_; return sprintf('%s/archive/%08X.history', $directory, $number); }
 
 # Takes a base backup of a member, and returns the command that restores it.
 sub take_backup

@@ -33,7 +33,7 @@
 
 static int	run_recover(CtlOptions *options);
 static void make_cluster(PGconn *connection, const CtlOptions *options);
-static void become_primary(PGconn *connection, const CtlOptions *options, const char *old_epoch);
+static void become_primary(PGconn *connection, const CtlOptions *options, const char *began_at);
 static bool report_dead_recovery(const char *data_directory);
 
 const CtlCommand ctl_cmd_recover = {
@@ -178,7 +178,7 @@ void
 ctl_recover(PGconn *connection, const CtlOptions *options)
 {
 	char	   *lost;
-	char	   *old_epoch = NULL;
+	char	   *began_at;
 	uint32		later_timeline;
 
 	ctl_await_worker(connection, options->timeout_seconds);
@@ -186,17 +186,15 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 							   "SELECT string_agg(format('%s (%s:%s)', node_id, address, port), ', ' ORDER BY node_id)"
 							   " FROM pgraft_get_nodes() WHERE node_id <> current_setting('pgraft.node_id')::int",
 							   0, NULL, CTL_OR_EXIT));
-	if (lost != NULL)
-		old_epoch = ctl_query_connected(connection, "SELECT epoch FROM pg_stat_pgraft_ha"
-										" WHERE NOT pg_is_in_recovery() AND current_setting('archive_mode') <> 'off'");
+	began_at = ctl_query_connected(connection, "SELECT extract(epoch FROM now())");
 	ctl_compare_positions(connection, NULL, PGRAFT_EPOCH_FORCED);
 	later_timeline = ctl_warn_of_later_timeline(connection, options->data_directory);
 	pg_log_warning("this member will continue alone, as a new cluster with its own data");
-	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.",
+	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  A promotion also empties unlogged tables.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.",
 						  lost != NULL ? lost : "all others");
 	ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost, and switched off?");
 	make_cluster(connection, options);
-	become_primary(connection, options, old_epoch);
+	become_primary(connection, options, began_at);
 	ctl_warn_of_archive(connection, later_timeline);
 }
 
@@ -228,20 +226,21 @@ make_cluster(PGconn *connection, const CtlOptions *options)
  * Makes the server the primary, except without HA mode or in a standby cluster.  Sessions may end meanwhile.
  * A standby needs a forced failover.  A running primary is the primary again by itself, but:
  *
- *	it archives, and is still in old_epoch	force: the lost members may have archived a later timeline
+ *	a failover was forced since began_at	wait: a primary that archives forces one itself
  *	strict mode, lost members in sync set	force: nothing else takes them out
  *	lost members in sync set				wait: a restart would need their reports
  */
 static void
-become_primary(PGconn *connection, const CtlOptions *options, const char *old_epoch)
+become_primary(PGconn *connection, const CtlOptions *options, const char *began_at)
 {
 	static const char *const state =
-		"SELECT CASE WHEN epoch = $1::bigint AND primary_id = node_id THEN 'force'"
-		" WHEN current_setting('pgraft.mode') <> 'ha' OR (pgraft_is_primary() AND"
+		"SELECT CASE WHEN current_setting('pgraft.mode') <> 'ha' OR (pgraft_is_primary() AND"
 		" sync_standbys = 0 AND next_sync_standbys IS NULL) THEN 'done'"
 		" WHEN pgraft_is_primary() AND current_setting('pgraft.synchronous_mode') = 'strict' THEN 'force'"
 		" WHEN phase = 'following' THEN 'follows'"
-		" WHEN primary_id = node_id THEN 'wait' ELSE 'force' END FROM pg_stat_pgraft_ha";
+		" WHEN primary_id = node_id OR epoch IN (SELECT epoch FROM pgraft_history y"
+		" WHERE row_to_json(y) ->> 'cause' = 'operator' AND extract(epoch FROM began_at) >= $1::numeric) THEN 'wait'"
+		" ELSE 'force' END FROM pg_stat_pgraft_ha";
 	static const char *const force =
 		"SELECT pgraft_failover(current_setting('pgraft.node_id')::int, true)";
 	CtlWait		wait = ctl_begin_wait("this server to become the primary",
@@ -256,7 +255,7 @@ become_primary(PGconn *connection, const CtlOptions *options, const char *old_ep
 
 		if (PQstatus(connection) != CONNECTION_OK)
 			ctl_reset(connection);
-		result = ctl_try_query(connection, state, 1, &old_epoch, CTL_ANSWER_SECONDS);
+		result = ctl_try_query(connection, state, 1, &began_at, CTL_ANSWER_SECONDS);
 		if (PQresultStatus(result) == PGRES_TUPLES_OK)
 			answer = PQntuples(result) == 0 ? "done" : PQgetvalue(result, 0, 0);
 		if (strcmp(answer, "follows") == 0)
