@@ -115,6 +115,7 @@ typedef struct PgraftServerFacts
 typedef struct PgraftDataFacts
 {
 	uint64		epoch;			/* see PgraftReplacement */
+	uint64		confirmed_lsn;	/* 0 = unknown */
 	bool		is_held;		/* it may have commits from after a takeover */
 	bool		is_restored;	/* it may be older than the cluster's on
 								 * purpose */
@@ -361,6 +362,7 @@ typedef struct PgraftSupervisorPolicy
 	/* the copy beside the data */
 	bool		has_copy;
 	uint64		copy_epoch;
+	uint64		lsn_before_copy;	/* data.confirmed_lsn when the copy began */
 	raft_time	copied_at;		/* 0 = it is not complete */
 
 	/* mode RUN */

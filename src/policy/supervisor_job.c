@@ -169,8 +169,11 @@ may_replace(SupervisorStep *step)
 		(job_rules[policy->job.cause].is_automatic && pgraft_data_is_protected(&in->data)))
 		return false;
 
-	/* the server drops its request when it streams or is promoted */
-	if (exchanges && !in->data.has_request)
+	/*
+	 * The server drops its request when it streams or is promoted, but it can
+	 * confirm commits a moment earlier.
+	 */
+	if (exchanges && (!in->data.has_request || in->data.confirmed_lsn > policy->lsn_before_copy))
 	{
 		notify(step, PGRAFT_NOTICE_COPY_OUTDATED);
 		return false;
@@ -254,6 +257,7 @@ follow_turn(SupervisorStep *step)
 		return last_check(&policy->job);
 	policy->has_copy = true;
 	policy->copy_epoch = in->source.epoch;
+	policy->lsn_before_copy = in->data.confirmed_lsn;
 	policy->copied_at = 0;
 	return PGRAFT_DO_COPY_BESIDE;
 }

@@ -212,7 +212,8 @@ check_relays(World *world)
 		is_calm &= !has_fault(world, server);
 		check_stream(world, server, member);
 		streams += server->faulty_epoch != document->epoch && !member->delayed && member->upstream == 0 &&
-			!pgraft_ha_is_in_sync_set(document, server->id);
+			!pgraft_ha_is_in_sync_set(document, server->id) &&
+			server->executor.input.role != PGRAFT_HA_ROLE_REWIND;
 	}
 	world->crowded_for = is_calm && streams > 1 ? world->crowded_for + TICK_MS : 0;
 	if (world->crowded_for > CASCADED_MS)

@@ -82,6 +82,7 @@ observe(World *world, Server *server)
 	input->server.runs = !is_down(world, server);
 	input->task = requested_task(server);
 	input->data.epoch = data->wal_state.epoch;
+	input->data.confirmed_lsn = data->wal.lsn;
 	input->data.is_held = server->returning.is_held;
 	input->data.is_restored = data->is_restored;
 	input->data.is_interrupted = input->data.is_destroyed = data->is_destroyed;

@@ -263,6 +263,11 @@ test_exchange(void)
 
 	begin_copy();
 	expect("stop", "it stops");
+	in.data.confirmed_lsn++;
+	expect("wait prepare", "even if it was stopped before it could drop its request");
+
+	begin_copy();
+	expect("stop", "it stops");
 	in.data.is_held = true;
 	expect("wait prepare", "so does one that is held by now");
 

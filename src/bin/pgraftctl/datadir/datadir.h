@@ -356,6 +356,9 @@ extern bool ctl_forget_wal(const char *consensus_directory);
 /* Returns the newest epoch whose WAL the server has confirmed, or 0 if no intact state file says so. */
 extern uint64 ctl_confirmed_epoch(const char *consensus_directory);
 
+/* Returns the LSN up to which it has confirmed WAL, or 0 if that is unknown. */
+extern uint64 ctl_confirmed_lsn(const char *consensus_directory);
+
 /* Returns the path of the file in which the server records that it must be rewound or cloned. */
 extern char *ctl_repair_request_file(const char *data_directory);
 

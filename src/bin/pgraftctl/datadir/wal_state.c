@@ -121,6 +121,17 @@ ctl_confirmed_epoch(const char *consensus_directory)
 	return wal.epoch;
 }
 
+uint64
+ctl_confirmed_lsn(const char *consensus_directory)
+{
+	char	   *text = read_text(consensus_directory, PGRAFT_FILE_POSITION);
+	uint64		lsn;
+	bool		overwritten;
+
+	(void) free_text(text, pgraft_parse_position(text, &lsn, &overwritten));
+	return lsn;
+}
+
 char *
 ctl_repair_request_file(const char *data_directory)
 {

@@ -58,6 +58,7 @@ observe_data(CtlPolicyHost *host, const PgraftMemberFacts *facts)
 
 	memset(data, 0, sizeof(*data));
 	data->epoch = ctl_confirmed_epoch(host->consensus_directory);
+	data->confirmed_lsn = ctl_confirmed_lsn(host->consensus_directory);
 	data->is_held = pgraft_member_is_held(host->consensus_directory);
 	data->is_interrupted = facts->has[PGRAFT_HAS_UNFINISHED_REPAIR];
 	data->is_destroyed = data->is_interrupted && ctl_repair_has_changed_data(directory);
