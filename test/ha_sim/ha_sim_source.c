@@ -15,8 +15,11 @@
 #define N_HOSTS 3
 #define FIRST_PORT 9000
 
-/* From the last fault to the end of the source.  A repair may first wait for the relay. */
-#define CATCH_UP_MS (25000 + PGRAFT_REPAIR_PATIENCE_MS)
+/*
+ * From the last fault to the end of the source.  A repair may first wait for the relay.  If it then stops
+ * the leader, the next leader waits for the relay, too (presence_of() in src/policy/repairs.c).
+ */
+#define CATCH_UP_MS (25000 + 2 * PGRAFT_REPAIR_PATIENCE_MS)
 #define PROMOTION_MS 25000
 
 /* Only `data` of a host is used, and `postgres.in_recovery`. */
