@@ -32,6 +32,7 @@ static struct
 	uint64		epoch;			/* of the primary that dies */
 	Server	   *first;			/* to be chosen; NULL = none yet */
 	raft_time	began_at;		/* its promotion */
+	bool		ended_during_choice;	/* so nobody could cancel it */
 	raft_time	forced_at;
 	int			cancelled;		/* queries on members that were not chosen */
 	int			unblocked;		/* standbys */
@@ -142,6 +143,11 @@ allowed_outage(const World *world)
 	switch (run.scenario)
 	{
 		case HANGS:
+
+			/* commits need its repair, which first awaits the dead member */
+			if (run.ended_during_choice && world->mode == PGRAFT_HA_STRICT &&
+				world->document.primary != run.first->id)
+				return BOUND_MS + PGRAFT_REPAIR_PATIENCE_MS + 2 * slack;
 			return BOUND_MS + slack;
 		case ALL_HANG:
 			return 3 * run.length + 3 * slack;
@@ -186,6 +192,8 @@ run_promotion(World *world)
 		crash_primary(world);
 	if (!world->in_procedure || run.first == NULL)
 		return;
+	run.ended_during_choice |= run.first->postgres.is_started && !run.first->postgres.in_recovery &&
+		run.first->worker.document.phase == PGRAFT_HA_SEALING;
 	check_wait(world);
 	if (run.scenario == IS_FORCED && world->now == run.began_at + 2 * BOUND_MS)
 	{
