@@ -52,7 +52,7 @@ static int	run_join(CtlOptions *options);
 static bool configure_member(const CtlJoin *join);
 static bool start_member(const CtlJoin *join);
 static bool refuse_unrepaired(const CtlJoin *join);
-static int	add_member(const CtlJoin *join, PGconn *connection);
+static int	add_member(const CtlJoin *join, PGconn *connection, bool *is_undone);
 static bool wait_until_it_follows(const CtlJoin *join, PGconn *connection);
 static bool is_following(const CtlJoin *join, PGconn *source, const char *question);
 static bool wait_until_witness(const CtlJoin *join, PGconn *primary);
@@ -195,23 +195,32 @@ start_member(const CtlJoin *join)
 	PGconn	   *connection;
 	int			code = CTL_FAILED;
 	bool		follows;
+	bool		is_undone = false;
+	CtlIdentity identity;
 
 	if (!ctl_start_member(join->directory, PGRAFT_FOR_JOIN, NULL, join->options->timeout_seconds))
 		return false;
 	connection = ctl_connect_to_source(&join->source);
 	if (connection != NULL)
-		code = add_member(join, connection);
+		code = add_member(join, connection, &is_undone);
 	if (join->is_witness)
 		follows = code == CTL_OK && wait_until_witness(join, connection);
 	else
 		follows = code == CTL_OK && !refuse_unrepaired(join) &&
 			wait_until_it_follows(join, connection);
 	PQfinish(connection);
-	if (code == CTL_FAILED && !join->is_complete &&
-		ctl_stop_server(join->directory) == CTL_OK)
-		pg_log_info("the server in \"%s\" was stopped; to continue, retry the command, with the same or other options",
-					join->directory);
-	return follows;
+	if (code != CTL_FAILED || join->is_complete || ctl_stop_server(join->directory) != CTL_OK)
+		return follows;
+
+	/*
+	 * The invitation may have arrived after all.  A supervisor would start
+	 * that removed member instead of joining again.
+	 */
+	if (is_undone && ctl_read_identity(join->directory, &identity) && identity.node_id != 0)
+		(void) ctl_set_aside(&identity);
+	pg_log_info("the server in \"%s\" was stopped; to continue, retry the command, with the same or other options",
+				join->directory);
+	return false;
 }
 
 /* Returns true after an error message if the server needs a repair, and no supervisor will make it. */
@@ -228,9 +237,12 @@ refuse_unrepaired(const CtlJoin *join)
 	return true;
 }
 
-/* Adds the member to the cluster, or updates its address.  Returns the exit code. */
+/*
+ * Adds the member to the cluster, or updates its address.  Returns the exit code.  Sets *is_undone if the
+ * leader could not reach the member, and has removed it again.
+ */
 static int
-add_member(const CtlJoin *join, PGconn *connection)
+add_member(const CtlJoin *join, PGconn *connection, bool *is_undone)
 {
 	const CtlOptions *options = join->options;
 	const char *parameters[] = {
@@ -238,10 +250,17 @@ add_member(const CtlJoin *join, PGconn *connection)
 		join->votes_by_site ? "learner" : options->role
 	};
 	int			code = ctl_move_member(options, join->name, connection);
+	PGresult   *result;
 
-	if (code == CTL_OK)
-		PQclear(ctl_query(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $5, $4)"
-						  " WHERE NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = $1::int)", 5, parameters, &code));
+	if (code != CTL_OK)
+		return code;
+	result = ctl_try_query(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $5, $4)"
+						   " WHERE NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = $1::int)",
+						   5, parameters, CTL_USER_TIMEOUT);
+	*is_undone = ctl_has_state(result, "08001");
+	if (PQresultStatus(result) != PGRES_TUPLES_OK)
+		code = ctl_report(connection, result);
+	PQclear(result);
 	return code;
 }
 
