@@ -945,6 +945,19 @@ extern uint32 pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *
 extern int	pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch,
 								uint64 tag, uint32 timeline, uint64 lsn);
 
+/*
+ * Returns whether a member is on a later timeline than the one that the promotion of `wal_epoch`
+ * created.  That is the case after a manual promotion: the server has WAL of its own, but still
+ * names the promotion that it followed before.
+ *
+ * Returns false for a tag that the epoch does not know.  Such a tag can only come from the epoch's
+ * own primary, which crashed and was promoted again before its first PROMOTED was applied.  That
+ * server has served under neither promotion (lease.c) and has every commit, so its report may
+ * count.
+ */
+extern bool pgraft_ha_left_its_timeline(const PgraftHaDocument *document, uint64 wal_epoch,
+										uint64 tag, uint32 timeline);
+
 /* Returns the greatest timeline of any promotion in the history, including abandoned ones; 0 = none. */
 extern uint32 pgraft_ha_last_timeline(const PgraftHaDocument *document);
 

@@ -145,19 +145,6 @@ extern uint64 pgraft_ha_epoch_of_timeline(const PgraftHaDocument *document, uint
 extern uint64 pgraft_ha_epoch_of_wal(const PgraftHaDocument *document, uint64 epoch,
 									 uint32 timeline, uint64 lsn);
 
-/*
- * Returns whether a member is on a later timeline than the one that the promotion of `wal_epoch`
- * created.  That is the case after a manual promotion: the server has WAL of its own, but still
- * names the promotion that it followed before.
- *
- * Returns false for a tag that the epoch does not know.  Such a tag can only come from the epoch's
- * own primary, which crashed and was promoted again before its first PROMOTED was applied.  That
- * server has served under neither promotion (lease.c) and has every commit, so its report may
- * count.
- */
-extern bool pgraft_ha_left_its_timeline(const PgraftHaDocument *document, uint64 wal_epoch,
-										uint64 tag, uint32 timeline);
-
 /* ---- health.c ---- */
 
 /* Applies PROBLEMS: replaces the member's list of problems. */

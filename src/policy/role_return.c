@@ -22,6 +22,7 @@
 #include "role_internal.h"
 
 static bool has_failed_undo(const RoleStep *step);
+static bool was_catching_up(const RoleStep *step);
 static bool has_followed_rival(const RoleStep *step);
 static bool needs_operator(const RoleStep *step, const PgraftSurplus *surplus);
 
@@ -39,7 +40,7 @@ pgraft_role_account_for_return(RoleStep *step, bool end_counts)
 	surplus.is_known = end_counts &&
 		pgraft_ha_check_wal(document, wal->epoch, wal->tag, wal->timeline, wal->lsn) ==
 		PGRAFT_HA_MEMBER_STREAMING;
-	if (end_counts && !surplus.is_known && !has_failed_undo(step))
+	if (end_counts && !surplus.is_known && !has_failed_undo(step) && !was_catching_up(step))
 	{
 		out->lsn = pgraft_ha_fork_from(document, wal->epoch, &out->timeline);
 		if (out->lsn != 0 && pgraft_role_first(step, PGRAFT_ROLE_COUNT_SURPLUS))
@@ -78,6 +79,20 @@ has_failed_undo(const RoleStep *step)
 {
 	return pgraft_ha_takeover_after(step->document, 0) != NULL &&
 		pgraft_ha_takeover_after(step->document, step->in->wal.epoch) == NULL;
+}
+
+/*
+ * Returns whether this member was passing through timelines that the takeover may have kept.  It records an
+ * epoch only on the primary's timeline, so a count from its recorded epoch could include kept commits.
+ */
+static bool
+was_catching_up(const RoleStep *step)
+{
+	const PgraftHaWalEnd *wal = &step->in->wal;
+	const PgraftHaEpoch *takeover = pgraft_ha_takeover_after(step->document, wal->epoch);
+
+	return takeover != NULL && takeover->base_epoch > wal->epoch &&
+		pgraft_ha_left_its_timeline(step->document, wal->epoch, wal->tag, wal->timeline);
 }
 
 /*
