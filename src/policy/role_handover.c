@@ -113,13 +113,15 @@ prepare(RoleStep *step)
 
 	if (pgraft_role_first(step, PGRAFT_ROLE_CHECKPOINT))
 		return false;
-	if (awaits_checkpoint(step))
+	target = choose_target(step, &obstacle);
+
+	/* without any candidate, a slow checkpoint must not delay the abort */
+	if ((target != 0 || obstacle.member != 0) && awaits_checkpoint(step))
 	{
 		handover->checkpoint_ms = step->in->now - handover->since;
 		return false;
 	}
 	waited = step->in->now - handover->since - handover->checkpoint_ms;
-	target = choose_target(step, &obstacle);
 	if (target != 0 && step->document->switchover_target != 0)
 		return true;
 	if (waited >= FOLLOW_MS || measure_standstill(step) >= STILL_MS)
