@@ -12,7 +12,7 @@
 COMMENT ON FUNCTION pgraft_recover() IS
 'Creates a new cluster from this member, if a majority of the voters is lost permanently.
 Data that this member lacks is lost.  The new cluster refuses the members of the old one.
-A primary that archives is promoted again, which terminates its sessions.
+A primary that archives is promoted again, which empties unlogged tables and can terminate this session.
 ROLLBACK does not undo this command.
 SQLSTATE 55000: not preloaded, not a member, or the cluster has a majority
          57P03: worker not running

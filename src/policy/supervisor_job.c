@@ -173,7 +173,7 @@ may_replace(SupervisorStep *step)
 	 * The server drops its request when it streams or is promoted, but it can
 	 * confirm commits a moment earlier.
 	 */
-	if (exchanges && (!in->data.has_request || in->data.confirmed_lsn > policy->lsn_before_copy))
+	if (exchanges && (!in->data.has_request || in->data.confirmed_lsn != policy->lsn_before_copy))
 	{
 		notify(step, PGRAFT_NOTICE_COPY_OUTDATED);
 		return false;

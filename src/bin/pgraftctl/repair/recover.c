@@ -190,7 +190,7 @@ ctl_recover(PGconn *connection, const CtlOptions *options)
 	ctl_compare_positions(connection, NULL, PGRAFT_EPOCH_FORCED);
 	later_timeline = ctl_warn_of_later_timeline(connection, options->data_directory);
 	pg_log_warning("this member will continue alone, as a new cluster with its own data");
-	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  A promotion also empties unlogged tables.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.",
+	pg_log_warning_detail("Members left out: %s.  Commits and keys that only they have will be lost.  They can return only by \"pgraftctl join\".  If they still work, there will be two clusters.  A promotion empties unlogged tables.",
 						  lost != NULL ? lost : "all others");
 	ctl_confirm_change(options, connection, NULL, "This keeps only {self} of {cluster}.  Are the other members permanently lost, and switched off?");
 	make_cluster(connection, options);
@@ -229,6 +229,8 @@ make_cluster(PGconn *connection, const CtlOptions *options)
  *	a failover was forced since began_at	wait: a primary that archives forces one itself
  *	strict mode, lost members in sync set	force: nothing else takes them out
  *	lost members in sync set				wait: a restart would need their reports
+ *
+ * The SQL objects of old releases lack the column "cause", so the query reads it through JSON.
  */
 static void
 become_primary(PGconn *connection, const CtlOptions *options, const char *began_at)
