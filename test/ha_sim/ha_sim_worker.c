@@ -445,6 +445,7 @@ run_worker(World *world, Server *server)
 	Executor   *executor = &server->executor;
 	bool		has_request = executor->n_proposals > 0 && !executor->proposal_sent;
 	bool		wakes = false;
+	uint64		epoch;
 
 	if (worker->raft == NULL)
 		start_worker(world, server);
@@ -466,7 +467,12 @@ run_worker(World *world, Server *server)
 		executor->proposal_sent = send_command(world, server, executor->proposals[0]);
 	take_updates(world, server);
 	step_policy(world, server);
+	epoch = worker->document.epoch;
 	take_updates(world, server);
 	compact_log(world, server);
 	worker->next_turn = Min(worker->actions.next_step, raft_next_deadline(worker->raft));
+
+	/* the flush of the step's entry wakes the real worker */
+	if (worker->document.epoch != epoch)
+		worker->next_turn = server->clock;
 }
