@@ -32,6 +32,7 @@ static struct
 	uint64		epoch;			/* of the primary that dies */
 	Server	   *first;			/* to be chosen; NULL = none yet */
 	raft_time	began_at;		/* its promotion */
+	bool		awaited_choice; /* in the last tick */
 	bool		ended_during_choice;	/* so nobody could cancel it */
 	raft_time	forced_at;
 	int			cancelled;		/* queries on members that were not chosen */
@@ -193,7 +194,8 @@ run_promotion(World *world)
 	if (!world->in_procedure || run.first == NULL)
 		return;
 	run.ended_during_choice |= run.first->postgres.is_started && !run.first->postgres.in_recovery &&
-		run.first->worker.document.phase == PGRAFT_HA_SEALING;
+		run.awaited_choice;
+	run.awaited_choice = run.first->worker.document.phase == PGRAFT_HA_SEALING;
 	check_wait(world);
 	if (run.scenario == IS_FORCED && world->now == run.began_at + 2 * BOUND_MS)
 	{
