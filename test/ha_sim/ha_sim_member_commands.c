@@ -203,10 +203,13 @@ run_member_commands(World *world)
 {
 	foreach_server(server, world)
 	{
-		Server	   *leader;
-
 		if (runs(world, server))
 			server->ran_at = world->now;
+	}
+	foreach_server(server, world)
+	{
+		Server	   *leader;
+
 		if (server->command.stage == MEMBER_IDLE || world->now < server->command.continues_at ||
 			(leader = find_leader(world)) == NULL)
 			continue;
