@@ -267,7 +267,7 @@ cancel_repair(SupervisorStep *step)
 	bool		waited = policy->request.waits;
 
 	policy->sound_polls = Min(policy->sound_polls + 1, SOUND_POLLS);
-	if (policy->has_copy && (policy->sound_polls == SOUND_POLLS || policy->copied_at != 0))
+	if (policy->has_copy && policy->sound_polls == SOUND_POLLS)
 	{
 		notify(step, PGRAFT_NOTICE_COPY_NEEDLESS);
 		policy->has_copy = false;

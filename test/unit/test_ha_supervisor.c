@@ -267,6 +267,12 @@ test_exchange(void)
 	expect("wait prepare", "even if it was stopped before it could drop its request");
 
 	begin_copy();
+	in.server.role = PGRAFT_POLLED_STREAMING;
+	expect("wait poll", "a walreceiver seems to stream until it is refused");
+	in.server.role = PGRAFT_POLLED_NEEDS_REPAIR;
+	expect("stop save_data exchange", "that does not discard a complete copy");
+
+	begin_copy();
 	expect("stop", "it stops");
 	in.data.is_held = true;
 	expect("wait prepare", "so does one that is held by now");
