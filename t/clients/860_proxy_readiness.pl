@@ -65,18 +65,20 @@ sub certificate
 	$cluster->run('pgraftctl', 'tls', $files, 'front=127.0.0.1');
 	my $front = start_proxy('front', '--certificates', $files);
 	my $shown = sub { strftime('notAfter=%b %e %T %Y GMT', gmtime($front->metric($metric))) };
-	my $x509 = sub { my ($name, @options) = @_; PgraftProxy::output(qw(openssl x509 -in), "$files/$name.crt", @options) };
+	my @renew_front = (qw(req -x509 -days 3 -subj /CN=front -key), "$files/front.key", '-CA', "$files/ca.crt", '-CAkey');
+	my @renew_ca = (qw(x509 -days 2 -in), "$files/ca.crt", '-signkey');
 
 	is($proxy->metric($metric), 'none', 'a proxy without a certificate shows no expiry');
 	cmp_ok($front->metric($metric), '>', time() + 365 * 86_400, 'a proxy shows the expiry of its certificate from the start');
-	for my $change ([ 'front', 'front', 3, '-set_serial', 7, '-CA', "$files/ca.crt", '-CAkey' ], [ 'ca', 'front-ca', 2, '-signkey' ])
+	for my $change ([ 'front', @renew_front ], [ 'front-ca', @renew_ca ])
 	{
-		my ($from, $to, $days, @signer) = @$change;
+		my ($to, @renew) = @$change;
 
-		$x509->($from, '-days', $days, @signer, "$files/ca.key", '-out', "$files/new");
+		$cluster->run('openssl', @renew, "$files/ca.key", '-out', "$files/new");
 		replace("$files/$to.crt", slurp("$files/new"));
 		kill('HUP', $front->{pid});
-		eventually($shown, $x509->($to, qw(-noout -enddate)), "after a reload, the metric has the earlier expiry of $to.crt");
+		eventually($shown, PgraftProxy::output(qw(openssl x509 -noout -enddate -in), "$files/$to.crt"),
+			"after a reload, the metric has the earlier expiry of $to.crt");
 	}
 	my $metrics = $front->get('/metrics')->{content};
 	my @used = map { slurp($_) =~ /\bpgraft_proxy_\w+/g } glob($cluster->source('deploy/{prometheus/*.yml,grafana/*.json}'));
