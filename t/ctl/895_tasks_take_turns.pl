@@ -22,6 +22,7 @@ $cluster->wait_until('member 3 is supervised', sub { $cluster->said(3) =~ /takin
 
 second_command();
 repetition_on_stopped_server();
+repetition_before_start();
 simultaneous_restarts();
 lost_sessions();
 loss_before_stop();
@@ -81,6 +82,27 @@ sub repetition_on_stopped_server
 	kill('CONT', $checkpointer);
 	like($finish->(), qr/^0 .*Done: member 2 was restarted/s, 'a repeated restart with -D waits for its stopped server');
 	is($cluster->query(1, 'SELECT task FROM pgraft_node_task(2)'), $task, 'a repeated restart with -D does not restart it again');
+	return;
+}
+
+# A supervisor records a task as done before it starts the server.  The test holds it, and writes that record for it.
+sub repetition_before_start
+{
+	$cluster->wait_stable(primary => 1);
+	my $checkpointer = $cluster->worker_pid(3, 'checkpointer');
+	my $file = "$data{3}.pgraft/task";
+
+	kill('STOP', $checkpointer);
+	$cluster->query(1, 'SELECT pgraft_restart_node(3)');
+	$cluster->wait_until('server 3 shuts down', sub { !defined $cluster->ask(3, 'SELECT 1') });
+	kill('STOP', $cluster->supervised(3));
+	my $finish = begin(command(3, 'restart', 3, '--timeout', 5), qr/waiting for this server's task/);
+
+	append_to_file("$directory/task", slurp_file($file) =~ s/state \w+/state done/r);
+	rename("$directory/task", $file) or die "could not replace $file: $!";
+	kill('CONT', $checkpointer);
+	like($finish->(), qr/still stopped for an earlier restart/, 'a repeated restart with -D waits for the supervisor to start the server');
+	kill('CONT', $cluster->supervised(3));
 	return;
 }
 

@@ -20,6 +20,7 @@
  */
 #include "pgraftctl.h"
 
+#include <signal.h>
 #include <unistd.h>
 
 #include "pgraft/member_formats.h"
@@ -65,7 +66,7 @@ typedef enum Request
 	REQUEST_MAINTENANCE_OFF
 } Request;
 
-static char *read_begun_task(const char *path, int kind);
+static bool read_live_task(const char *path, PgraftTask *task);
 static void await_membership(const CtlOptions *options);
 static int	run_restart(CtlOptions *options);
 static int	run_reinit(CtlOptions *options);
@@ -185,6 +186,7 @@ ctl_await_local_task(const CtlCommand *command, const CtlOptions *options)
 	int			kind = command == &ctl_cmd_restart ? PGRAFT_TASK_RESTART : PGRAFT_TASK_REINIT;
 	CtlWait		wait = ctl_begin_wait("this server's task", CTL_SECONDS(options->timeout_seconds), CTL_POLL_MS);
 	const char *directory = options->data_directory;
+	PgraftTask	task;
 	char	   *path;
 
 	if (command != &ctl_cmd_restart && command != &ctl_cmd_reinit)
@@ -194,9 +196,12 @@ ctl_await_local_task(const CtlCommand *command, const CtlOptions *options)
 	if (access(directory, X_OK) != 0 || ctl_is_ready(directory))
 		return;
 	path = pgraft_member_file_path(ctl_consensus_directory(directory), PGRAFT_FILE_TASK);
-	local_task = read_begun_task(path, kind);
-	while (local_task != NULL && !ctl_is_ready(directory) &&
-		   (read_begun_task(path, kind) != NULL || ctl_server_is_running(directory)))
+	if (!read_live_task(path, &task) || task.kind != kind || task.state != PGRAFT_TASK_BEGUN)
+		return;
+	local_task = psprintf(UINT64_FORMAT, task.id);
+
+	/* a supervisor records the task as done before it starts the server */
+	while (!ctl_is_ready(directory) && (read_live_task(path, &task) || ctl_server_is_running(directory)))
 	{
 		if (ctl_keep_waiting(&wait))
 			continue;
@@ -206,16 +211,12 @@ ctl_await_local_task(const CtlCommand *command, const CtlOptions *options)
 	}
 }
 
-/* Returns the id of the task in this file if it is of that kind and under way, and otherwise NULL. */
-static char *
-read_begun_task(const char *path, int kind)
+/* Reads a task file.  Returns whether the task has not failed, and the program that took it still runs. */
+static bool
+read_live_task(const char *path, PgraftTask *task)
 {
-	PgraftTask	task;
-
-	if (pgraft_parse_task_file(ctl_read_or_empty(path), &task) != PGRAFT_STATE_FILE_GOOD ||
-		task.kind != kind || task.state != PGRAFT_TASK_BEGUN || !pgraft_task_is_open(&task, ctl_unix_us()))
-		return NULL;
-	return psprintf(UINT64_FORMAT, task.id);
+	return pgraft_parse_task_file(ctl_read_or_empty(path), task) == PGRAFT_STATE_FILE_GOOD &&
+		task->state != PGRAFT_TASK_FAILED && task->pid > 0 && kill(task->pid, 0) == 0;
 }
 
 /* Waits until a server that local_task has just started knows its cluster, and sets local_member. */
