@@ -80,6 +80,8 @@ sub run
 {
 	my @command = @_;
 
+	# a fatal warning would throw in the child, which would then continue as a second caller
+	use warnings NONFATAL => 'exec';
 	system(@command) == 0 or die "failed: @command\n";
 	return;
 }
