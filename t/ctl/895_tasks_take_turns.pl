@@ -58,10 +58,13 @@ sub second_command
 	my $task = $cluster->query(3, 'SELECT pgraft_reinit_node(2)');
 
 	refused(command(1, 'restart', 3), 1, qr/needed until the restart, re-clone or repair of another member/, 'restart during the turn of another member');
+	refused(command(2, 'reinit', 3), 1, qr/needed until the restart/, 'reinit of another member through the one that has the turn');
 	refused(command(1, 'switchover', 2), 1, qr/the target is being re-cloned/, 'switchover to a member that is about to stop');
 	my $finish = begin(command(3, 'reinit', 2), qr/already begun/);
+	my $finish_local = begin(command(2, 'reinit', 'node2'), qr/waiting for/);
 
 	kill('CONT', $checkpointer);
+	like($finish_local->(), qr/^0 pgraftctl: waiting for this server's task.*Done: member 2/s, 'a repeated reinit with -D does not connect to a server that is about to stop');
 	like($finish->(), qr/^0 .*Done: member 2 has a new copy/s, 'a repeated reinit waits for the first one');
 	is($cluster->query(1, 'SELECT task FROM pgraft_node_task(2)'), $task, 'a repeated reinit makes no second copy');
 	$cluster->query(1, 'SELECT pgraft_resume()');
@@ -101,7 +104,7 @@ sub repetition_before_start
 	append_to_file("$directory/task", slurp_file($file) =~ s/state \w+/state done/r);
 	rename("$directory/task", $file) or die "could not replace $file: $!";
 	kill('CONT', $checkpointer);
-	like($finish->(), qr/still stopped for an earlier restart/, 'a repeated restart with -D waits for the supervisor to start the server');
+	like($finish->(), qr/^3 .*earlier restart of the server .* has not finished/s, 'a repeated restart with -D waits for the supervisor to start the server');
 	kill('CONT', $cluster->supervised(3));
 	return;
 }

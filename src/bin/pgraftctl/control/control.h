@@ -56,13 +56,21 @@ extern bool ctl_warn_of_site(PGconn *connection, const char *member);
  */
 extern void ctl_await_votes(CtlAnyMember *any, const char *primary);
 
-/* ---- restart.c ---- */
+/* ---- local_task.c ---- */
 
 /*
- * Waits while the server of -D is stopped for an earlier call of this command, which then reports that
+ * Waits while the server of -D has the task of an earlier call of this command, which then reports that
  * task's result.  Exits at the timeout.  Does nothing for commands other than restart and reinit.
  */
 extern void ctl_await_local_task(const CtlCommand *command, const CtlOptions *options);
+
+/* Waits until the server that such a task has just started knows its cluster. */
+extern void ctl_await_local_member(const CtlOptions *options);
+
+/* Returns the id of the task that the two functions above have waited for on this member, or NULL. */
+extern char *ctl_awaited_task(const char *id);
+
+/* ---- restart.c ---- */
 
 /* Restarts all members in turn, or only those with a pending restart.  Exits if one does not come back. */
 extern void ctl_restart_all(const CtlOptions *options, bool only_pending);

@@ -20,7 +20,6 @@
  */
 #include "pgraftctl.h"
 
-#include <signal.h>
 #include <unistd.h>
 
 #include "pgraft/member_formats.h"
@@ -66,8 +65,6 @@ typedef enum Request
 	REQUEST_MAINTENANCE_OFF
 } Request;
 
-static bool read_live_task(const char *path, PgraftTask *task);
-static void await_membership(const CtlOptions *options);
 static int	run_restart(CtlOptions *options);
 static int	run_reinit(CtlOptions *options);
 static bool is_local_member(const CtlOptions *options);
@@ -176,60 +173,6 @@ static const char *const task_queries[] = {
 	[REQUEST_MAINTENANCE_OFF] = "SELECT pgraft_maintain_node($1::int, false) WHERE $2::boolean IS NOT NULL"
 };
 
-/* The task for which the server of -D was stopped when this command began, and that member. */
-static char *local_task;
-static char *local_member;
-
-void
-ctl_await_local_task(const CtlCommand *command, const CtlOptions *options)
-{
-	int			kind = command == &ctl_cmd_restart ? PGRAFT_TASK_RESTART : PGRAFT_TASK_REINIT;
-	CtlWait		wait = ctl_begin_wait("this server's task", CTL_SECONDS(options->timeout_seconds), CTL_POLL_MS);
-	const char *directory = options->data_directory;
-	PgraftTask	task;
-	char	   *path;
-
-	if (command != &ctl_cmd_restart && command != &ctl_cmd_reinit)
-		return;
-	if (!ctl_locate_server(&directory, options->packaged, options->command_line, false))
-		exit(CTL_USAGE);
-	if (access(directory, X_OK) != 0 || ctl_is_ready(directory))
-		return;
-	path = pgraft_member_file_path(ctl_consensus_directory(directory), PGRAFT_FILE_TASK);
-	if (!read_live_task(path, &task) || task.kind != kind || task.state != PGRAFT_TASK_BEGUN)
-		return;
-	local_task = psprintf(UINT64_FORMAT, task.id);
-
-	/* a supervisor records the task as done before it starts the server */
-	while (!ctl_is_ready(directory) && (read_live_task(path, &task) || ctl_server_is_running(directory)))
-	{
-		if (ctl_keep_waiting(&wait))
-			continue;
-		pg_log_error("the server in \"%s\" is still stopped for an earlier %s", directory, command->name);
-		pg_log_error_hint("That task continues.  Use --timeout to wait longer.");
-		exit(CTL_UNKNOWN);
-	}
-}
-
-/* Reads a task file.  Returns whether the task has not failed, and the program that took it still runs. */
-static bool
-read_live_task(const char *path, PgraftTask *task)
-{
-	return pgraft_parse_task_file(ctl_read_or_empty(path), task) == PGRAFT_STATE_FILE_GOOD &&
-		task->state != PGRAFT_TASK_FAILED && task->pid > 0 && kill(task->pid, 0) == 0;
-}
-
-/* Waits until a server that local_task has just started knows its cluster, and sets local_member. */
-static void
-await_membership(const CtlOptions *options)
-{
-	if (local_task == NULL)
-		return;
-	ctl_exit_unless(ctl_wait_until(ctl_connect_to_cluster(options), "SELECT loaded FROM pg_stat_pgraft_ha",
-								   options->timeout_seconds, "the server to find its cluster"));
-	local_member = ctl_read_member_id(options->data_directory);
-}
-
 static int
 run_restart(CtlOptions *options)
 {
@@ -239,7 +182,7 @@ run_restart(CtlOptions *options)
 		return ctl_wrong_usage("option --rolling cannot be used together with --force or a member");
 	if (!rolling && options->n_arguments == 0)
 		return ctl_wrong_usage("wrong number of arguments: \"pgraftctl restart ID\", or --rolling for all members");
-	await_membership(options);
+	ctl_await_local_member(options);
 	ctl_connect_and_warn_of_slots(options, rolling ? CTL_RISK_SWITCHOVER : CTL_RISK_STOP,
 								  options->arguments[0]);
 	ctl_confirm_change(options, NULL, options->arguments[0],
@@ -262,7 +205,7 @@ run_reinit(CtlOptions *options)
 
 	if (!ctl_check_repair_options(options))
 		return CTL_USAGE;
-	await_membership(options);
+	ctl_await_local_member(options);
 	if (has_method && !is_local_member(options))
 	{
 		pg_log_error("options --with and --max-rate work only on the machine of that member, with its -D or --cluster");
@@ -430,8 +373,8 @@ find_running_task(PGconn *connection, Request request, const char *id)
 	bool		is_away = ctl_has_state(result, "57P03");
 	char	   *task = ctl_value(result);
 
-	if (task == NULL && !rolling && local_member != NULL && strcmp(id, local_member) == 0)
-		task = local_task;
+	if (task == NULL && !rolling && ctl_awaited_task(id) != NULL)
+		task = ctl_awaited_task(id);
 	else if (is_away)
 		task = ctl_value(ctl_try_query(connection, psprintf(HAS_STOPPED_FOR_TASK, PGRAFT_SINCE_TASK_TURNS),
 									   2, parameters, CTL_USER_TIMEOUT));
