@@ -174,8 +174,8 @@ run(const CtlCommand *command, CtlOptions *options)
 		 !ctl_locate_server(&options->data_directory, options->packaged, options->command_line, false)) ||
 		(command->server == CTL_OWNS_SERVER && !ctl_check_not_root()))
 		return CTL_USAGE;
-	if (options->connects_locally)
-		ctl_await_local_task(command, options);
+	if (options->connects_locally && (command == &ctl_cmd_restart || command == &ctl_cmd_reinit))
+		ctl_await_local_task(command == &ctl_cmd_restart ? PGRAFT_TASK_RESTART : PGRAFT_TASK_REINIT, options);
 	if (options->connects_locally && (code = ctl_choose_local_server(options)) != CTL_OK)
 		return code;
 	ctl_allow_statements(options->timeout_seconds);

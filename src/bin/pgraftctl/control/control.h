@@ -60,9 +60,9 @@ extern void ctl_await_votes(CtlAnyMember *any, const char *primary);
 
 /*
  * Waits while the server of -D has the task of an earlier call of this command, which then reports that
- * task's result.  Exits at the timeout.  Does nothing for commands other than restart and reinit.
+ * task's result.  Exits at the timeout.  `kind` is the command's kind of task.
  */
-extern void ctl_await_local_task(const CtlCommand *command, const CtlOptions *options);
+extern void ctl_await_local_task(int kind, const CtlOptions *options);
 
 /* Waits until the server that such a task has just started knows its cluster. */
 extern void ctl_await_local_member(const CtlOptions *options);

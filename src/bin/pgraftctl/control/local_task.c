@@ -31,16 +31,13 @@ static bool read_task_file(const char *path, PgraftTask *task);
 static bool is_busy_with_task(const char *directory, const char *path);
 
 void
-ctl_await_local_task(const CtlCommand *command, const CtlOptions *options)
+ctl_await_local_task(int kind, const CtlOptions *options)
 {
-	int			kind = command == &ctl_cmd_restart ? PGRAFT_TASK_RESTART : PGRAFT_TASK_REINIT;
 	CtlWait		wait = ctl_begin_wait("this server's task", CTL_SECONDS(options->timeout_seconds), CTL_POLL_MS);
 	const char *directory = options->data_directory;
 	PgraftTask	task;
 	char	   *path;
 
-	if (command != &ctl_cmd_restart && command != &ctl_cmd_reinit)
-		return;
 	if (!ctl_locate_server(&directory, options->packaged, options->command_line, false))
 		exit(CTL_USAGE);
 	if (access(directory, X_OK) != 0 || ctl_why_unreadable(directory) != NULL ||
@@ -53,7 +50,8 @@ ctl_await_local_task(const CtlCommand *command, const CtlOptions *options)
 	{
 		if (ctl_keep_waiting(&wait))
 			continue;
-		pg_log_error("an earlier %s of the server in \"%s\" has not finished", command->name, directory);
+		pg_log_error("an earlier %s of the server in \"%s\" has not finished", pgraft_task_kind_name(kind),
+					 directory);
 		pg_log_error_hint("That task continues.  Use --timeout to wait longer.");
 		exit(CTL_UNKNOWN);
 	}
