@@ -9,7 +9,7 @@
  *
  * The recorded position is always the end of a whole record that was flushed, so an intact
  * server never has less.  It is in shared memory and in a file.  The walreceiver raises it
- * after each confirmation, and a walsender after it has released commits.  Both overwrite
+ * with each confirmation, and a walsender after it has released commits.  Both overwrite
  * the file without a flush, which is enough for any crash of processes.  "pgraft ha"
  * flushes the file each second.
  *
