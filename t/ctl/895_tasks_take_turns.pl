@@ -93,7 +93,6 @@ sub repetition_before_start
 {
 	$cluster->wait_stable(primary => 1);
 	my $checkpointer = $cluster->worker_pid(3, 'checkpointer');
-	my $file = "$data{3}.pgraft/task";
 
 	kill('STOP', $checkpointer);
 	$cluster->query(1, 'SELECT pgraft_restart_node(3)');
@@ -101,11 +100,26 @@ sub repetition_before_start
 	kill('STOP', $cluster->supervised(3));
 	my $finish = begin(command(3, 'restart', 3, '--timeout', 5), qr/waiting for this server's task/);
 
-	append_to_file("$directory/task", slurp_file($file) =~ s/state \w+/state done/r);
-	rename("$directory/task", $file) or die "could not replace $file: $!";
+	set_task_state(3, 'done');
 	kill('CONT', $checkpointer);
 	like($finish->(), qr/^3 .*earlier restart of the server .* has not finished/s, 'a repeated restart with -D waits for the supervisor to start the server');
+
+	$cluster->wait_until('server 3 has stopped', sub { !-e "$data{3}/postmaster.pid" });
+	set_task_state(3, 'begun');
+	$finish = begin(command(3, 'restart', 3), qr/waiting for this server's task/);
+	set_task_state(3, 'failed');
+	like($finish->(), qr/^1 .*no server is running/s, 'it stops waiting if the task fails while the server is stopped');
 	kill('CONT', $cluster->supervised(3));
+	return;
+}
+
+sub set_task_state
+{
+	my ($id, $state) = @_;
+	my $file = "$data{$id}.pgraft/task";
+
+	append_to_file("$directory/task", slurp_file($file) =~ s/state \w+/state $state/r);
+	rename("$directory/task", $file) or die "could not replace $file: $!";
 	return;
 }
 

@@ -20,6 +20,7 @@
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "control/control.h"
+#include "datadir/datadir.h"
 #include "server/server.h"
 
 /* The task of the server of -D that this command has waited for, and that member. */
@@ -27,7 +28,6 @@ static char *local_task;
 static char *local_member;
 
 static bool names_member_of(const CtlOptions *options, const char *directory);
-static bool read_task_file(const char *path, PgraftTask *task);
 static bool is_busy_with_task(const char *directory, const char *path);
 
 void
@@ -44,7 +44,7 @@ ctl_await_local_task(int kind, const CtlOptions *options)
 		(ctl_is_ready(directory) && !names_member_of(options, directory)))
 		return;
 	path = pgraft_member_file_path(ctl_consensus_directory(directory), PGRAFT_FILE_TASK);
-	if (!read_task_file(path, &task) || task.kind != kind || !pgraft_task_is_open(&task, ctl_unix_us()))
+	if (!ctl_read_task(path, &task) || task.kind != kind || !pgraft_task_is_open(&task, ctl_unix_us()))
 		return;
 	while (is_busy_with_task(directory, path))
 	{
@@ -57,11 +57,11 @@ ctl_await_local_task(int kind, const CtlOptions *options)
 	}
 
 	/* a later task may have replaced it */
-	if (read_task_file(path, &task) && task.kind == kind)
+	if (ctl_read_task(path, &task) && task.kind == kind)
 		local_task = psprintf(UINT64_FORMAT, task.id);
 }
 
-/* Returns whether the first argument is the number or the name in that directory's configuration. */
+/* Returns whether the first argument is that directory's number or name.  Needs no connection. */
 static bool
 names_member_of(const CtlOptions *options, const char *directory)
 {
@@ -70,12 +70,6 @@ names_member_of(const CtlOptions *options, const char *directory)
 
 	return options->n_arguments > 0 && ((id != NULL && strcmp(options->arguments[0], id) == 0) ||
 										(name != NULL && strcmp(options->arguments[0], name) == 0));
-}
-
-static bool
-read_task_file(const char *path, PgraftTask *task)
-{
-	return pgraft_parse_task_file(ctl_read_or_empty(path), task) == PGRAFT_STATE_FILE_GOOD;
 }
 
 /*
@@ -92,7 +86,7 @@ is_busy_with_task(const char *directory, const char *path)
 {
 	PgraftTask	task;
 
-	if (!read_task_file(path, &task))
+	if (!ctl_read_task(path, &task))
 		return false;
 	if (pgraft_task_is_open(&task, ctl_unix_us()))
 		return true;

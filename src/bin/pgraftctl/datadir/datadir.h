@@ -344,6 +344,9 @@ extern PgraftStateFileStatus ctl_read_source_record(const char *consensus_direct
 extern PgraftStateFileStatus ctl_read_endpoints(const char *consensus_directory,
 												PgraftEndpoints *endpoints);
 
+/* Reads the task file at this path.  Returns false if it is missing or damaged. */
+extern bool ctl_read_task(const char *path, PgraftTask *task);
+
 /* Writes a restore request durably.  Returns false after an error message. */
 extern bool ctl_write_restore_request(const char *consensus_directory, const PgraftRestoreRequest *request);
 

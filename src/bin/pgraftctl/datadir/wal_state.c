@@ -106,6 +106,15 @@ ctl_read_endpoints(const char *consensus_directory, PgraftEndpoints *endpoints)
 }
 
 bool
+ctl_read_task(const char *path, PgraftTask *task)
+{
+	PgraftError error;
+	char	   *text = pgraft_read_state_file(path, &error);
+
+	return free_text(text, pgraft_parse_task_file(text, task)) == PGRAFT_STATE_FILE_GOOD;
+}
+
+bool
 ctl_write_restore_request(const char *consensus_directory, const PgraftRestoreRequest *request)
 {
 	return ctl_write_file(pgraft_member_file_path(consensus_directory, PGRAFT_FILE_RESTORED),

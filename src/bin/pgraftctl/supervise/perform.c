@@ -56,7 +56,6 @@ static bool begin_restart_of(const char *data_directory, const CtlManager *manag
 static PgraftActionResult act(CtlPolicyHost *host);
 static bool stop_for_restart(CtlPolicyHost *host);
 static char *first_error(const char *log);
-static bool read_task(const char *path, PgraftTask *task);
 static bool task_waits(const char *path);
 
 const CtlCommand ctl_cmd_perform = {
@@ -233,26 +232,12 @@ first_error(const char *log)
 	return pnstrdup(found, strcspn(found, "\n"));
 }
 
-static bool
-read_task(const char *path, PgraftTask *task)
-{
-	char	   *line;
-	bool		good;
-
-	memset(task, 0, sizeof(*task));
-	if (access(path, F_OK) != 0 || !ctl_read_file(path, &line))
-		return false;
-	good = pgraft_parse_task_file(line, task) == PGRAFT_STATE_FILE_GOOD;
-	pg_free(line);
-	return good;
-}
-
 PgraftTaskKind
 ctl_requested_task(const char *path)
 {
 	PgraftTask	task;
 
-	return read_task(path, &task) && task.state == PGRAFT_TASK_REQUESTED &&
+	return ctl_read_task(path, &task) && task.state == PGRAFT_TASK_REQUESTED &&
 		pgraft_task_is_open(&task, ctl_unix_us()) ? task.kind : PGRAFT_TASK_NONE;
 }
 
@@ -265,7 +250,7 @@ task_waits(const char *path)
 bool
 ctl_take_task(const char *path, PgraftTask *task)
 {
-	if (!task_waits(path) || !read_task(path, task))
+	if (!task_waits(path) || !ctl_read_task(path, task))
 		return false;
 	task->pid = getpid();
 	ctl_record_task(path, task, PGRAFT_TASK_BEGUN, "");
@@ -277,7 +262,7 @@ ctl_fail_abandoned_task(const char *path)
 {
 	PgraftTask	task;
 
-	if (read_task(path, &task) && task.state == PGRAFT_TASK_BEGUN)
+	if (ctl_read_task(path, &task) && task.state == PGRAFT_TASK_BEGUN)
 		ctl_record_task(path, &task, PGRAFT_TASK_FAILED, "the program that carried out the task was killed");
 }
 
