@@ -21,7 +21,7 @@ use File::Copy ();
 use File::Path qw(make_path remove_tree);
 use File::Temp ();
 use PgraftNamespaces;
-use PgraftSystem qw(children);
+use PgraftSystem qw(children run);
 use POSIX ();
 
 use constant TEST_USER => 'pgraft-test';
@@ -70,14 +70,6 @@ sub test_user
 		@entry = getpwnam(TEST_USER) or die "could not make user " . TEST_USER . "\n";
 	}
 	return { uid => $entry[2], gid => $entry[3] };
-}
-
-sub run
-{
-	my @command = @_;
-
-	system(@command) == 0 or die "failed: @command\n";
-	return;
 }
 
 sub config

@@ -12,6 +12,7 @@ use warnings FATAL => 'all';
 
 use PgraftArea;
 use PgraftCluster;
+use PgraftSystem ();
 use POSIX ();
 
 our $build = $ENV{BUILD} || 'build';
@@ -72,7 +73,7 @@ sub unpack_release
 	my ($commit) = @_;
 	my $tree = "$PgraftArea::source/$build/release-$commit";
 
-	PgraftArea::run('sh', '-ec', 'mkdir -p "$1"; git -C "$2" archive "$3" | tar -x -C "$1"', 'sh', $tree, $PgraftArea::source, $commit)
+	PgraftSystem::run('sh', '-ec', 'mkdir -p "$1"; git -C "$2" archive "$3" | tar -x -C "$1"', 'sh', $tree, $PgraftArea::source, $commit)
 	  if !-e "$tree/Makefile";
 	return $tree;
 }

@@ -15,7 +15,7 @@ use Fcntl qw(O_DIRECTORY O_NOFOLLOW O_RDONLY);
 use File::Temp ();
 use IO::Socket::UNIX;
 use PgraftEventually qw(poll);
-use PgraftSystem qw(append slurp);
+use PgraftSystem qw(append run slurp);
 use POSIX ();
 
 use constant {
@@ -74,16 +74,6 @@ END
 		system('umount', '--lazy', $home);
 		rmdir($home);
 	}
-}
-
-sub run
-{
-	my @command = @_;
-
-	# a fatal warning would throw in the child, which would then continue as a second caller
-	use warnings NONFATAL => 'exec';
-	system(@command) == 0 or die "failed: @command\n";
-	return;
 }
 
 # Answers one request of one line for each connection, until the parent has ended.

@@ -14,7 +14,7 @@ use IO::Socket::INET;
 use POSIX ();
 use Socket qw(AF_UNIX SOCK_STREAM pack_sockaddr_un);
 
-our @EXPORT_OK = qw(append archive_command children exit_code free_port slurp spawn succeeded);
+our @EXPORT_OK = qw(append archive_command children exit_code free_port run slurp spawn succeeded);
 
 # The kernel gives higher ports to outgoing connections, and a killed server must get its port back.
 use constant { FIRST_PORT => 10_200, PORTS => 22_500 };
@@ -38,6 +38,17 @@ sub archive_command
 	my $file = "$directory/%f";
 
 	return "if test -e $file; then cmp %p $file; else cp %p $file.\$\$ && sync $file.\$\$ && mv $file.\$\$ $file && sync $directory; fi";
+}
+
+# Runs a command, and dies if it fails.
+sub run
+{
+	my @command = @_;
+
+	# a fatal warning would throw in the child, which would then continue as a second caller
+	use warnings NONFATAL => 'exec';
+	system(@command) == 0 or die "failed: @command\n";
+	return;
 }
 
 sub append

@@ -25,9 +25,9 @@ sub fetch
 
 	chomp(my $etcd = $ENV{ETCD} || `'$scripts/newest-etcd'`);
 	die "there is no etcd\n" if !-x $etcd;
-	PgraftArea::run("$scripts/unpack-newest", $cache, 'patroni');
-	PgraftArea::run('cp', '-R', "$cache/usr/lib/python3/dist-packages", "$area->{directory}/python");
-	PgraftArea::run('cp', $etcd, "$area->{directory}/etcd");
+	PgraftSystem::run("$scripts/unpack-newest", $cache, 'patroni');
+	PgraftSystem::run('cp', '-R', "$cache/usr/lib/python3/dist-packages", "$area->{directory}/python");
+	PgraftSystem::run('cp', $etcd, "$area->{directory}/etcd");
 	my ($patroni) = `@{[ command($area) ]} --version` =~ /(\d\S*)/ or die "Patroni does not run; try \"scripts/install-deps neighbours\"\n";
 	return "Patroni $patroni with etcd " . (`'$etcd' --version` =~ /(\d\S*)/)[0];
 }
