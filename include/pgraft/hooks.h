@@ -738,6 +738,12 @@ extern void pgraft_ha_recycle_first_segment(TimeLineID timeline, XLogRecPtr star
 /* Remembers where the last complete record in a message from the primary ends. */
 extern void pgraft_ha_record_received(const char *message, int length);
 
+/* Records the replay position, which the first status update of a stream confirms. */
+extern void pgraft_ha_record_stream_start(void);
+
+/* Returns whether a later position has been recorded since then. */
+extern bool pgraft_ha_stream_has_advanced(void);
+
 /* Records the end of the last complete record that this standby status update has confirmed. */
 extern void pgraft_ha_record_confirmed(const char *status);
 

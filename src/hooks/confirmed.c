@@ -7,6 +7,9 @@
  * commit relies on such a part, so it must not count as lost later.  On disk it could not be distinguished
  * from a damaged record.  So the ends of records are taken from the messages as they arrive.
  *
+ * The first progress of a stream is recorded before it is confirmed, because a supervisor that finds the
+ * position unchanged may replace the data with an older copy.  Later commits do not wait for the write.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -18,6 +21,7 @@
 
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
+#include "access/xlogrecovery.h"
 
 #include "pgraft/hooks.h"
 
@@ -29,6 +33,9 @@
  */
 static XLogRecPtr in_all = InvalidXLogRecPtr;
 static XLogRecPtr in_segment = InvalidXLogRecPtr;
+
+/* the recorded position when the stream began */
+static XLogRecPtr recorded_at_start = InvalidXLogRecPtr;
 
 void
 pgraft_ha_record_received(const char *message, int length)
@@ -49,6 +56,19 @@ pgraft_ha_record_received(const char *message, int length)
 	}
 	end = pgraft_last_record_end(message + PGRAFT_WAL_DATA, start, end);
 	in_all = Max(in_all, end);
+}
+
+void
+pgraft_ha_record_stream_start(void)
+{
+	pgraft_ha_record_position(GetXLogReplayRecPtr(NULL));
+	recorded_at_start = pgraft_ha_recorded_position();
+}
+
+bool
+pgraft_ha_stream_has_advanced(void)
+{
+	return pgraft_ha_recorded_position() != recorded_at_start;
 }
 
 void

@@ -114,9 +114,6 @@ static const WalReceiverFunctionsType *const original = &replaced;
 static uint64 connected_epoch = 0;
 static XLogRecPtr requested_lsn = InvalidXLogRecPtr;
 
-/* the recorded position when it began to stream */
-static XLogRecPtr recorded_at_start = InvalidXLogRecPtr;
-
 /* the timeline that it requested, until the first WAL arrives */
 static TimeLineID awaited_timeline = 0;
 
@@ -383,11 +380,11 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	if (has_whole_timeline(timeline, promotion.timeline))
 		return false;
 	requested_lsn = options->startpoint;
-	recorded_at_start = pgraft_ha_recorded_position();
 	awaited_timeline = timeline;
 	reply_request[0] = '\0';
 	if (timeline == promotion.timeline)
 		record_epoch(&promotion);
+	pgraft_ha_record_stream_start();
 
 	/* "pgraft source" maintains the slot there */
 	if (connected_relay == PGRAFT_FROM_SOURCE)
@@ -664,9 +661,6 @@ says_removed(const char *message, uint64 segment)
  * Wraps walrcv_send: checks the seal before sending, and records what a status update has
  * confirmed.
  *
- * The first progress of a stream is recorded before it is confirmed, because a supervisor that finds the
- * position unchanged may replace the data with an older copy.  Later commits do not wait for the write.
- *
  * A standby does not know its lag before the primary's first message, and an idle primary
  * may have nothing to send.  So until then each status update requests a reply, by its last
  * byte.
@@ -692,7 +686,7 @@ send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 		memset(reply_request + STATUS_FLUSH, 0, sizeof(XLogRecPtr));
 	if (WalRcv->latestWalEnd == InvalidXLogRecPtr)
 		reply_request[STATUS_BYTES - 1] = 1;
-	if (pgraft_ha_shared != NULL && pgraft_ha_recorded_position() == recorded_at_start)
+	if (pgraft_ha_shared != NULL && !pgraft_ha_stream_has_advanced())
 		pgraft_ha_record_confirmed(buffer);
 	(original->walrcv_send) (connection, reply_request, STATUS_BYTES);
 	reply_request[STATUS_BYTES - 1] = 1;
