@@ -108,7 +108,7 @@ sub repetition_before_start
 	set_task_state(3, 'begun');
 	$finish = begin(command(3, 'restart', 3), qr/waiting for this server's task/);
 	set_task_state(3, 'failed');
-	like($finish->(), qr/^1 .*no server is running/s, 'it stops waiting if the task fails while the server is stopped');
+	like($finish->(), qr/^1 .*waiting for this server's task.*no server is running/s, 'it stops waiting if the task fails while the server is stopped');
 	kill('CONT', $cluster->supervised(3));
 	return;
 }

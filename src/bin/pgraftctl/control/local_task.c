@@ -61,7 +61,7 @@ ctl_await_local_task(int kind, const CtlOptions *options)
 		local_task = psprintf(UINT64_FORMAT, task.id);
 }
 
-/* Returns whether the first argument is that directory's number or name.  Needs no connection. */
+/* Returns whether the first argument names the member in that directory.  Needs no connection. */
 static bool
 names_member_of(const CtlOptions *options, const char *directory)
 {

@@ -326,7 +326,7 @@ extern bool ctl_write_start_options(const char *data_directory, char *const *arg
 
 /* ---- wal_state.c ---- */
 
-/* Reads which primary wrote the WAL.  Like the other readers here, it prints nothing. */
+/* Reads which primary wrote the WAL.  Like the other readers that return a status, it prints nothing. */
 extern PgraftStateFileStatus ctl_read_wal_state(const char *consensus_directory, PgraftHaWal *wal);
 
 /* Reads the request that the cluster continue with this member's data. */
@@ -344,7 +344,7 @@ extern PgraftStateFileStatus ctl_read_source_record(const char *consensus_direct
 extern PgraftStateFileStatus ctl_read_endpoints(const char *consensus_directory,
 												PgraftEndpoints *endpoints);
 
-/* Reads the task file at this path.  Returns false if it is missing or damaged. */
+/* Reads the task file at this path.  Returns false if it is missing or damaged, or after an error message. */
 extern bool ctl_read_task(const char *path, PgraftTask *task);
 
 /* Writes a restore request durably.  Returns false after an error message. */

@@ -16,6 +16,8 @@
  */
 #include "pgraftctl.h"
 
+#include <unistd.h>
+
 #include "pgraft/repair_wal.h"
 #include "pgraft/state_file.h"
 
@@ -111,6 +113,8 @@ ctl_read_task(const char *path, PgraftTask *task)
 	PgraftError error;
 	char	   *text = pgraft_read_state_file(path, &error);
 
+	if (error.code != PGRAFT_OK && access(path, F_OK) == 0)
+		pg_log_error("%s", error.message);
 	return free_text(text, pgraft_parse_task_file(text, task)) == PGRAFT_STATE_FILE_GOOD;
 }
 
