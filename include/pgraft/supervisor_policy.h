@@ -125,6 +125,7 @@ typedef struct PgraftDataFacts
 	bool		is_in_exchange; /* a complete copy is being moved in */
 	bool		has_request;	/* the server has recorded that it needs a
 								 * repair */
+	uint64		request_epoch;	/* in which it did so; 0 = unknown */
 	uint64		rewind_epoch;	/* whose primary it can be rewound from; 0 =
 								 * none */
 	uint32		timelines[3];	/* of that request, its checkpoint and its

@@ -49,6 +49,7 @@ static const JobRules job_rules[] = {
 
 static void init_job(SupervisorStep *step, PgraftJobCause cause);
 static Next end_job(SupervisorStep *step, PgraftJobOutcome outcome);
+static bool copy_is_outdated(const PgraftSupervisorPolicy *policy, const PgraftDataFacts *data);
 static bool may_replace(SupervisorStep *step);
 static Next find_source(SupervisorStep *step);
 static Next use_source(SupervisorStep *step);
@@ -156,6 +157,21 @@ end_job(SupervisorStep *step, PgraftJobOutcome outcome)
 	return PGRAFT_DO_NOTHING;
 }
 
+/*
+ * Returns whether the member may hold commits of the cluster that its background copy lacks.
+ *
+ *	since the copy began			reason
+ *	the request is gone				the server has streamed, or was promoted
+ *	the position has changed		it can confirm commits just before it drops the request
+ *	the request has a later epoch	a failover may have discarded the copy's timeline
+ */
+static bool
+copy_is_outdated(const PgraftSupervisorPolicy *policy, const PgraftDataFacts *data)
+{
+	return !data->has_request || data->confirmed_lsn != policy->lsn_before_copy ||
+		data->request_epoch > policy->copy_epoch;
+}
+
 /* Returns whether the data may be replaced, by the facts of this moment.  Otherwise reports why not. */
 static bool
 may_replace(SupervisorStep *step)
@@ -168,12 +184,7 @@ may_replace(SupervisorStep *step)
 	if (in->end_requested ||
 		(job_rules[policy->job.cause].is_automatic && pgraft_data_is_protected(&in->data)))
 		return false;
-
-	/*
-	 * The server drops its request when it streams or is promoted, but it can
-	 * confirm commits a moment earlier.
-	 */
-	if (exchanges && (!in->data.has_request || in->data.confirmed_lsn != policy->lsn_before_copy))
+	if (exchanges && copy_is_outdated(policy, &in->data))
 	{
 		notify(step, PGRAFT_NOTICE_COPY_OUTDATED);
 		return false;

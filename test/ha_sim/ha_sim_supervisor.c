@@ -87,6 +87,7 @@ observe(World *world, Server *server)
 	input->data.is_restored = data->is_restored;
 	input->data.is_interrupted = input->data.is_destroyed = data->is_destroyed;
 	input->data.has_request = data->requested_epoch != 0;
+	input->data.request_epoch = data->requested_epoch;
 	input->data.rewind_epoch = data->requested_repair == PGRAFT_HA_MEMBER_REWIND && !data->is_destroyed ?
 		data->requested_epoch : 0;
 	input->data.timelines[0] = timeline_of(world, server);

@@ -267,6 +267,12 @@ test_exchange(void)
 	expect("wait prepare", "even if it was stopped before it could drop its request");
 
 	begin_copy();
+	in.data.request_epoch = in.source.epoch;
+	expect("stop", "a request from the copy's epoch allows the exchange");
+	in.data.request_epoch++;
+	expect("wait prepare", "one from a later epoch does not");
+
+	begin_copy();
 	in.server.role = PGRAFT_POLLED_STREAMING;
 	expect("wait poll", "a walreceiver seems to stream until it is refused");
 	in.server.role = PGRAFT_POLLED_NEEDS_REPAIR;

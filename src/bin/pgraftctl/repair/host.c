@@ -65,6 +65,7 @@ observe_data(CtlPolicyHost *host, const PgraftMemberFacts *facts)
 	data->is_catching_up = ctl_is_catching_up(directory);
 	data->is_in_exchange = facts->has[PGRAFT_HAS_UNFINISHED_EXCHANGE] && ctl_copy_is_complete(directory);
 	data->has_request = request.status != PGRAFT_STATE_FILE_ABSENT;
+	data->request_epoch = request.epoch;
 	if (data->is_interrupted)
 		data->is_restored = ctl_may_be_restored(directory);
 	else if (facts->is_running && host->own.needs_repair)
