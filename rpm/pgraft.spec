@@ -81,7 +81,7 @@ update-alternatives --install %{_bindir}/pgraftctl pgraftctl %{pginstdir}/bin/pg
 %{_unitdir}/pgraft-proxy-%{pgmajorversion}.service
 
 %changelog
-* Fri Jan 01 2027 pgraft contributors - 1.5.0-1
+* Sat Jan 02 2027 pgraft contributors - 1.5.0-1
 - New upstream release. The manual has the release notes.
 
 * Thu Dec 31 2026 pgraft contributors - 1.4.0-1
