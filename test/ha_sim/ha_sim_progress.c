@@ -433,6 +433,25 @@ check_member(World *world, const Server *server, const Server *primary)
 	return NULL;
 }
 
+/* Records whether a new leader must still keep a killed supervisor's turn, which delays other repairs. */
+static void
+watch_abandoned_turns(World *world)
+{
+	const Server *leader = find_leader(world);
+
+	foreach_server(server, world)
+	{
+		const PgraftHaMember *member = pgraft_ha_known_member(&world->document, server->id);
+
+		if (member == NULL || member->repair_turn == PGRAFT_TURN_NONE)
+			server->supervisor.has_abandoned_turn = false;
+		else if (server->supervisor.has_abandoned_turn && pgraft_turn_is_granted(member->repair_turn) &&
+				 leader != NULL &&
+				 leader->clock < leader->worker.policy.leading.since + PGRAFT_REPAIR_PATIENCE_MS)
+			world->abandoned_turn_at = world->now;
+	}
+}
+
 /* Once nothing has happened for a while, the document has the faults and the settings. */
 static void
 check_rest(World *world, unsigned int faulty)
@@ -442,7 +461,7 @@ check_rest(World *world, unsigned int faulty)
 	bool		is_within_timeout = document->format_version >= PGRAFT_SINCE_TIMEOUTS;
 	raft_time	quiet = Max(QUIET_MS, 3 * world->longest_election);
 	bool		is_healthy = faulty == 0 && primary != NULL && document->phase == PGRAFT_HA_STEADY &&
-		world->now >= world->phase_since + quiet;
+		world->now >= Max(world->phase_since, world->abandoned_turn_at) + quiet;
 	bool		alarmed = false;
 
 	if (world->now < world->faults_changed + quiet)
@@ -481,6 +500,7 @@ check_progress(World *world)
 {
 	unsigned int faulty = watch_faults(world);
 
+	watch_abandoned_turns(world);
 	if (world->applied >= MAX_ENTRIES * 3 / 4)
 		world->violation = "calm: the document never comes to rest";
 	if (world->in_procedure && world->now >= world->heal_at)

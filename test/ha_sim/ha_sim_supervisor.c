@@ -281,6 +281,7 @@ draw_kill(World *world, Server *server)
 		return;
 	trace(world, "the supervisor of server %u is killed after action %d", server->id, kind);
 	supervisor_kills[kind]++;
+	supervisor->has_abandoned_turn = member != NULL && member->repair_turn != PGRAFT_TURN_NONE;
 	replace_supervisor(world, server, PGRAFT_MODE_RUN);
 }
 

@@ -355,6 +355,8 @@ typedef struct Supervisor
 	bool		has_task;
 	bool		is_stopped;		/* its server, until it starts that again */
 	bool		releases_turn;
+	bool		has_abandoned_turn; /* it was killed, and the turn still
+									 * exists */
 	raft_time	next_keepalive;
 
 	/* its copies */
@@ -597,6 +599,7 @@ typedef struct World
 	Loss		loss;
 	Outcome		outcome;
 	raft_time	faults_changed; /* or an operator acted */
+	raft_time	abandoned_turn_at;	/* when a new leader last had to keep one */
 	raft_time	phase_since;
 	raft_time	stalled_for;	/* while commits could complete */
 	raft_time	vacant_for;		/* while some primary could work */
