@@ -433,7 +433,7 @@ check_member(World *world, const Server *server, const Server *primary)
 	return NULL;
 }
 
-/* Records whether a new leader must still keep a killed supervisor's turn, which delays other repairs. */
+/* Records whether a repair waits for a killed supervisor's turn, which a new leader must still keep. */
 static void
 watch_abandoned_turns(World *world)
 {
@@ -443,11 +443,12 @@ watch_abandoned_turns(World *world)
 	{
 		const PgraftHaMember *member = pgraft_ha_known_member(&world->document, server->id);
 
-		if (member == NULL || member->repair_turn == PGRAFT_TURN_NONE)
+		if (member == NULL || member->repair_turn == PGRAFT_TURN_NONE ||
+			server->supervisor.stage != REPAIR_NONE)
 			server->supervisor.has_abandoned_turn = false;
-		else if (server->supervisor.has_abandoned_turn && pgraft_turn_is_granted(member->repair_turn) &&
-				 leader != NULL &&
-				 leader->clock < leader->worker.policy.leading.since + PGRAFT_REPAIR_PATIENCE_MS)
+		if (member != NULL && pgraft_turn_waits(member->repair_turn) && member->repair_awaits != 0 &&
+			server_of(world, member->repair_awaits)->supervisor.has_abandoned_turn && leader != NULL &&
+			leader->clock < leader->worker.policy.leading.since + PGRAFT_REPAIR_PATIENCE_MS)
 			world->abandoned_turn_at = world->now;
 	}
 }

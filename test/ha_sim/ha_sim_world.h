@@ -599,7 +599,7 @@ typedef struct World
 	Loss		loss;
 	Outcome		outcome;
 	raft_time	faults_changed; /* or an operator acted */
-	raft_time	abandoned_turn_at;	/* when a new leader last had to keep one */
+	raft_time	abandoned_turn_at;	/* when a repair last waited for one */
 	raft_time	phase_since;
 	raft_time	stalled_for;	/* while commits could complete */
 	raft_time	vacant_for;		/* while some primary could work */
