@@ -162,7 +162,7 @@ end_job(SupervisorStep *step, PgraftJobOutcome outcome)
  *
  *	since the copy began			reason
  *	the request is gone				the server has streamed, or was promoted
- *	the position has changed		it can confirm commits just before it drops the request
+ *	the position has changed		the server can confirm commits just before it drops the request
  *	the request has a later epoch	a failover may have discarded the copy's timeline
  */
 static bool

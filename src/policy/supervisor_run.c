@@ -287,13 +287,20 @@ await_poll(SupervisorStep *step)
 	return step->in->task != PGRAFT_TASK_NONE ? PGRAFT_DO_TAKE_TASK : within(step, PGRAFT_DO_WAIT, POLL_MS);
 }
 
-/* Gives up a copy that has failed, or was not exchanged in time: its slot keeps WAL on the source. */
+/* Gives up a copy that is outdated, has failed or was not exchanged in time: its slot retains WAL. */
 static void
 watch_copy(SupervisorStep *step)
 {
 	const PgraftSupervisorInput *in = step->in;
 	PgraftSupervisorPolicy *policy = step->policy;
 
+	/* the exchange would refuse it, perhaps hours from now */
+	if (policy->has_copy && in->data.request_epoch > policy->copy_epoch)
+	{
+		notify(step, PGRAFT_NOTICE_COPY_OUTDATED);
+		policy->has_copy = false;
+		postpone_repair(step);
+	}
 	if (!policy->has_copy || in->copy == PGRAFT_BESIDE_RUNNING)
 		return;
 	if (policy->copied_at == 0)

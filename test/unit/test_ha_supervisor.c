@@ -273,6 +273,12 @@ test_exchange(void)
 	expect("wait prepare", "one from a later epoch does not");
 
 	begin_copy();
+	in.copy = PGRAFT_BESIDE_RUNNING;
+	in.data.request_epoch = in.source.epoch + 1;
+	expect("wait", "a later epoch postpones the repair");
+	ok(!action.keeps_copy, "the running copy is aborted");
+
+	begin_copy();
 	in.server.role = PGRAFT_POLLED_STREAMING;
 	expect("wait poll", "a walreceiver seems to stream until it is refused");
 	in.server.role = PGRAFT_POLLED_NEEDS_REPAIR;
