@@ -38,6 +38,8 @@
 #define CATCH_UP_MS 3000		/* longest wait for the target to confirm the
 								 * last WAL */
 
+#define HAS_TASK "is being restarted or re-cloned"
+
 /* Why no standby is ready to take over. */
 typedef struct Obstacle
 {
@@ -47,6 +49,7 @@ typedef struct Obstacle
 
 static void enter_stage(RoleStep *step, PgraftHandoverStage stage);
 static bool prepare(RoleStep *step);
+static uint32 find_blocking_task(const RoleStep *step, const PgraftHaSyncSet *set);
 static bool awaits_checkpoint(const RoleStep *step);
 static uint32 choose_target(const RoleStep *step, Obstacle *obstacle);
 static bool is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle);
@@ -110,7 +113,16 @@ prepare(RoleStep *step)
 	PgraftHaCommand *command;
 	Obstacle	obstacle;
 	uint32		target;
+	uint32		stopped = find_blocking_task(step, &step->document->sync);
 
+	/* the sync set cannot change until the switchover has ended */
+	if (stopped == 0)
+		stopped = find_blocking_task(step, &step->document->next_sync);
+	if (stopped != 0)
+	{
+		abort_switchover(step, stopped, HAS_TASK);
+		return false;
+	}
 	if (pgraft_role_first(step, PGRAFT_ROLE_CHECKPOINT))
 		return false;
 	target = choose_target(step, &obstacle);
@@ -133,6 +145,28 @@ prepare(RoleStep *step)
 		command->as.switchover_target.serial = step->document->switchover_serial;
 	}
 	return false;
+}
+
+/* Returns a standby of the set that has stopped for a task, if too few others stream, or else 0. */
+static uint32
+find_blocking_task(const RoleStep *step, const PgraftHaSyncSet *set)
+{
+	uint32		stopped = 0;
+	int			streaming = 0;
+	int			i;
+
+	for (i = 0; i < set->n; i++)
+	{
+		const PgraftHaMember *member = pgraft_ha_known_member(step->document, set->members[i]);
+
+		if (member == NULL || member->id == step->in->id)
+			continue;
+		if (progress_of(step, member)->flushed_lsn != 0)
+			streaming++;
+		else if (member->task != PGRAFT_TASK_NONE)
+			stopped = member->id;
+	}
+	return streaming < set->k ? stopped : 0;
 }
 
 /*
@@ -199,7 +233,7 @@ is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle)
 	if (member->fault != PGRAFT_HA_CAUSE_NONE)
 		obstacle->text = "is unhealthy";
 	else if (member->task != PGRAFT_TASK_NONE)
-		obstacle->text = "is being restarted or re-cloned";
+		obstacle->text = HAS_TASK;
 	else if (!is_close(step, progress_of(step, member)->flushed_lsn))
 		obstacle->text = "does not keep up with the primary";
 	else if (!is_close(step, progress_of(step, member)->replayed_lsn))
