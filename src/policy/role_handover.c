@@ -115,10 +115,10 @@ prepare(RoleStep *step)
 	uint32		target;
 	uint32		stopped = find_blocking_task(step, &step->document->sync);
 
-	/* the sync set cannot change until the switchover has ended */
+	/* the sync set shrinks only after the switchover, and not in strict mode */
 	if (stopped == 0)
 		stopped = find_blocking_task(step, &step->document->next_sync);
-	if (stopped != 0)
+	if (stopped != 0 && step->document->mode != PGRAFT_HA_STRICT)
 	{
 		abort_switchover(step, stopped, HAS_TASK);
 		return false;

@@ -11,6 +11,7 @@
 
 #include "pgraft/role_policy.h"
 #include "pgraft/sync_policy.h"
+#include "pgraft/task.h"
 
 #include "ha_fixture.h"
 #include "tap.h"
@@ -68,9 +69,8 @@ test_lagging_target(void)
 }
 
 /*
- * Returns when the primary names a target,
-		or 0 if it aborts the switchover.  The checkpoint after its promotion ends
- * after `promotion_ms`, and that of the switchover never.  The standbys keep up.
+ * Returns when the primary names a target, or 0 if it aborts the switchover.  The checkpoint after its
+ * promotion ends after `promotion_ms`, and that of the switchover never.  The standbys keep up.
  */
 static raft_time
 time_to_choose(int k, raft_time promotion_ms)
@@ -103,6 +103,37 @@ test_slow_checkpoints(void)
 	is_u64(time_to_choose(1, 0), 5000, "a switchover continues without its checkpoint");
 	is_u64(time_to_choose(2, 0), 15000, "it waits longer if commits will wait for this server's recovery");
 	is_u64(time_to_choose(1, 12000), 12000, "the checkpoint after a promotion does not use up the target's time");
+}
+
+/* Returns whether a switchover is aborted at once if member 2 streams and member 3 does not. */
+static bool
+aborts_at_once(int mode, int k, int next_k, int task)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = begin_primary();
+	PgraftRoleAction action;
+
+	(void) plain(PGRAFT_HA_SWITCHOVER, 0);
+	document.mode = mode;
+	document.next_sync = document.sync;
+	document.sync.k = k;
+	document.next_sync.k = next_k;
+	document.members[2].task = task;
+	input.primary.standbys[1].flushed_lsn = 1000;
+	policy.handover.serial = document.switchover_serial;
+	policy.handover.stage = PGRAFT_HANDOVER_PREPARING;
+	pgraft_role_step(&policy, &input, &action);
+	return action.proposes && action.command.kind == PGRAFT_HA_SWITCHOVER_ABORT;
+}
+
+static void
+test_stopped_standby(void)
+{
+	ok(aborts_at_once(PGRAFT_HA_QUORUM, 2, 1, PGRAFT_TASK_RESTART), "a task that blocks commits aborts it");
+	ok(aborts_at_once(PGRAFT_HA_QUORUM, 1, 2, PGRAFT_TASK_REINIT), "the next sync set counts, too");
+	ok(!aborts_at_once(PGRAFT_HA_QUORUM, 1, 1, PGRAFT_TASK_RESTART), "it continues if enough others stream");
+	ok(!aborts_at_once(PGRAFT_HA_QUORUM, 2, 2, PGRAFT_TASK_NONE), "a standby without a task may reconnect");
+	ok(!aborts_at_once(PGRAFT_HA_STRICT, 2, 2, PGRAFT_TASK_RESTART), "strict mode waits for the standby");
 }
 
 static void
@@ -166,6 +197,7 @@ main(void)
 {
 	test_lagging_target();
 	test_slow_checkpoints();
+	test_stopped_standby();
 	test_deposed_primary();
 	test_restart_after_handover();
 	test_removed_standby();

@@ -149,7 +149,7 @@ ctl_report_repair(CtlSupervisor *supervisor)
 	if (notices[PGRAFT_NOTICE_COPY_NEEDLESS])
 		pg_log_info("the server in \"%s\" no longer needs a repair, discarding the copy", directory);
 	if (notices[PGRAFT_NOTICE_COPY_OUTDATED])
-		pg_log_info("the server in \"%s\" may have commits that the copy lacks, discarding the copy", directory);
+		pg_log_info("the copy for the server in \"%s\" is outdated, discarding the copy", directory);
 	if (notices[PGRAFT_NOTICE_DAMAGE])
 		advise(directory, supervisor->host.action.remedy, supervisor->damage);
 	if (notices[PGRAFT_NOTICE_UNREADABLE_REQUEST])
