@@ -86,20 +86,25 @@ pgraft_majority_name(PgraftMajority majority)
 /*
  * A frozen member keeps its connections.  The leader misses its answers to heartbeats.  Other
  * members send it nothing but pings, so only the connection that carries them counts.
+ * An election resets last_contact, so a new leader also needs pings until the member has confirmed an entry.
  */
 bool
 pgraft_member_answers(const PgraftStatus *status, const PgraftMemberStatus *member)
 {
+	bool		answers_pings = member->net.connected && member->net.unanswered_ms < UNANSWERED_MS;
+
 	if (member->member.id == status->raft.id)
 		return true;
 	if (!member->has_net || (!member->net.connected && !member->net.inbound))
+		return false;
+	if (member->has_progress && member->progress.match_index == 0 && !answers_pings)
 		return false;
 	if (member->has_progress)
 		return pgraft_monotonic_ms() <
 			member->progress.last_contact + 2 * (raft_time) pgraft_election_timeout;
 	if (member->member.id == status->raft.leader && !member->net.connected)
 		return pgraft_is_confirmed(status);
-	return member->net.connected && member->net.unanswered_ms < UNANSWERED_MS;
+	return answers_pings;
 }
 
 int

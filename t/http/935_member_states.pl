@@ -14,7 +14,8 @@ use Test::More;
 
 use constant STREAMING => 'streaming | streaming | streaming | streaming | streams from the primary';
 
-my $cluster = PgraftCluster->new(ha => 1, http => 1, small => 1, nodes => 3);
+# the standbys notice a frozen leader before they replace it
+my $cluster = PgraftCluster->new(ha => 1, http => 1, small => 1, nodes => 3, timers => { election => '4s' });
 
 $cluster->form;
 $cluster->wait_stable(primary => 1);
@@ -31,8 +32,11 @@ $cluster->set_timers(silence => 'never');
 $cluster->thaw(2);
 $cluster->wait_stable(primary => 1);
 
+$cluster->let_primary_lead;
 $cluster->query(1, 'SELECT pgraft_pause()');
 $cluster->freeze_all(1);
+$cluster->wait_until('a standby is the leader', sub { grep { $cluster->query($_, 'SELECT pgraft_is_leader()') eq 't' } 2, 3 });
+is($cluster->json_of($_, '/patroni')->{replication_state}, undef, "an election does not make standby $_ look streaming") for 2, 3;
 shows([ 2, 3 ], 2, 'streaming | unknown | unknown | running | is not streaming', 'the standby of a frozen primary');
 is($cluster->json_of(2, '/patroni')->{replication_state}, undef, '/patroni does not call the standby of a frozen primary streaming');
 is($cluster->metric(2, 'patroni_postgres_streaming'), 0, 'the metric does not call that standby streaming');
