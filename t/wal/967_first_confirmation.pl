@@ -32,8 +32,7 @@ sub confirm_first_commit
 	my $file = "$directory.pgraft/position";
 	my ($receiver, $startup, $executor) = map { $cluster->worker_pid($id, $_) } 'walreceiver', 'startup', 'pgraft ha';
 
-	$cluster->{frozen}{$id} = [ $startup, $executor ];
-	kill('STOP', $startup, $executor);
+	$cluster->suspend($id, $startup, $executor);
 	kill('TERM', $receiver);
 	$cluster->wait_until('the walreceiver has exited', sub { !kill(0, $receiver) });
 	mkfifo("$file.fifo", oct(600)) or die "could not create a FIFO: $!";
@@ -55,6 +54,6 @@ sub confirm_first_commit
 	unlink($file) or die "could not remove $file: $!";
 	$cluster->eventually_is($primary, $confirms, 1, "a $kind commit is confirmed when the write has returned");
 	close($reader);
-	kill('CONT', @{ delete $cluster->{frozen}{$id} });
+	$cluster->thaw($id);
 	return;
 }
