@@ -15,7 +15,7 @@ use Test::More;
 use constant STREAMING => 'streaming | streaming | streaming | streaming | streams from the primary';
 
 # the standbys notice a frozen leader before they replace it
-my $cluster = PgraftCluster->new(ha => 1, http => 1, small => 1, nodes => 3, timers => { election => '4s' });
+my $cluster = PgraftCluster->new(ha => 1, http => 1, small => 1, nodes => 3, timers => { election => '6s' });
 
 $cluster->form;
 $cluster->wait_stable(primary => 1);

@@ -133,7 +133,7 @@ test_stopped_standby(void)
 	ok(aborts_at_once(PGRAFT_HA_QUORUM, 1, 2, PGRAFT_TASK_REINIT), "the next sync set counts, too");
 	ok(!aborts_at_once(PGRAFT_HA_QUORUM, 1, 1, PGRAFT_TASK_RESTART), "it continues if enough others stream");
 	ok(!aborts_at_once(PGRAFT_HA_QUORUM, 2, 2, PGRAFT_TASK_NONE), "a standby without a task may reconnect");
-	ok(!aborts_at_once(PGRAFT_HA_STRICT, 2, 2, PGRAFT_TASK_RESTART), "strict mode waits for the standby");
+	ok(!aborts_at_once(PGRAFT_HA_STRICT, 2, 2, PGRAFT_TASK_RESTART), "strict mode does not abort it");
 }
 
 static void
