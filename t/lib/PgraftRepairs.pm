@@ -41,6 +41,11 @@ sub outrun
 	kill('STOP', @receivers);
 	$write_until_none->("the slots of the servers (@ids) are lost", "pg_replication_slots WHERE slot_name IN ($slots) AND wal_status <> 'lost'");
 
+	# a standby that streams without its slot keeps its walsender
+	$cluster->wait_until('their walsenders have exited', sub {
+		$cluster->query($primary, "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_replication WHERE 'pgraft_' || application_name IN ($slots)") == 0;
+	});
+
 	# the sockets can hold more than a segment, from whose end a standby would continue
 	my $last_sent = $cluster->query($primary, 'SELECT pg_walfile_name(pg_current_wal_lsn())');
 	$write_until_none->('the WAL that they need is gone', "pg_ls_waldir() WHERE name = '$last_sent'");
