@@ -89,7 +89,9 @@ sub start_clients
 
 	$self->{clients} = [];
 	$self->create_registers($self->wait_primary);
-	$self->start_client('set', "$segment.set", '--pause', 100, '--retry-pause', 50);
+
+	# this writer times the steps, so it must not abandon a login that waits for a promotion
+	$self->start_client('set', "$segment.set", '--pause', 100, '--retry-pause', 50, '--connect-timeout', 2000);
 	$self->start_client($_, "$segment.$_", '--pause', 500) for qw(registers two-phase);
 	for my $id ($self->ids)
 	{
@@ -267,7 +269,6 @@ sub print_summary
 	$healed{ $_->{healed} }++ for @steps;
 	$commands{ $_->{name} }++ for map { @{ $_->{commands} } } @steps;
 
-	# in one write, because other layouts share the output
 	print join('',
 		sprintf("\nlayout %s, seed %d: %d steps in %.1f minutes\n", @$self{qw(layout seed)}, scalar @steps, (time() - $self->{started}) / 60),
 		$line->($self->count('is_disturbed'), 'with a fault or Ctrl-C'),
