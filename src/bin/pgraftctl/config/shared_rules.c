@@ -79,7 +79,7 @@ static const CtlOption text_option = {
 
 static const CtlOption before_option = {
 	.name = "before", .argument = "LINE",
-	.text = "put the rule before the rule on this line (default: last)",
+	.text = "put the rule before the rule on this line (default: last, or before `host all all all reject`)",
 	.kind = CTL_VALUE_NUMBER, .maximum = PG_INT32_MAX, .variable = &line_number
 };
 

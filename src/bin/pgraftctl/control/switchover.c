@@ -94,7 +94,7 @@ const CtlCommand ctl_cmd_switchover = {
 	.summary = "make another server the primary, now or at a given time",
 	.details = "Makes another server the primary, and the old primary a standby, without loss of data.  "
 	"Sessions on the old primary are terminated.  Without `ID`, the cluster chooses among the standbys"
-	" that have caught up, first by `pgraft.failover_priority` and then by the amount of WAL.  The target first gets up to "
+	" that have caught up, mainly by `pgraft.failover_priority` and then by the amount of WAL.  The target first gets up to "
 	"30 seconds to load the pages that the primary uses, while clients continue to work.\n"
 	"With `pgraft.standby_sites`, a switchover to another site returns once its members are the "
 	"voters.  If the primary is at that site already, `--site` only waits for that change.\n"
