@@ -90,7 +90,7 @@ sub start_clients
 	$self->{clients} = [];
 	$self->create_registers($self->wait_primary);
 
-	# this writer times the steps, so it must not abandon a login that waits for a promotion
+	# pauses are measured mainly by this writer, so it must not abandon a slow login
 	$self->start_client('set', "$segment.set", '--pause', 100, '--retry-pause', 50, '--connect-timeout', 2000);
 	$self->start_client($_, "$segment.$_", '--pause', 500) for qw(registers two-phase);
 	for my $id ($self->ids)
