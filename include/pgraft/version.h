@@ -22,7 +22,7 @@
 #ifndef PGRAFT_VERSION_H
 #define PGRAFT_VERSION_H
 
-#define PGRAFT_VERSION "1.5.0"
+#define PGRAFT_VERSION "1.6.0"
 #define PGRAFT_RELEASE_SIZE 24	/* of such a text, with the terminating NUL */
 
 /* A store that is recovered or restored skips the revisions that a lost cluster may have given out. */
@@ -61,10 +61,14 @@ enum PgraftFormatVersions
 	PGRAFT_SINCE_PREWARM = 6,	/* members exchange lists of pages */
 
 	/* release 1.5 */
-	PGRAFT_SINCE_RECENT_EPOCHS, /* a full history keeps its newest epochs */
-	PGRAFT_SINCE_REPLACEMENTS = PGRAFT_SINCE_RECENT_EPOCHS, /* they are recorded */
-	PGRAFT_SINCE_TASK_TURNS = PGRAFT_SINCE_RECENT_EPOCHS,	/* restart and reinit */
-	PGRAFT_SINCE_FULL_REPORTS = PGRAFT_SINCE_RECENT_EPOCHS, /* room for all problems */
+	PGRAFT_SINCE_RECENT_EPOCHS = 7, /* a full history keeps its newest epochs */
+	PGRAFT_SINCE_REPLACEMENTS = 7,	/* they are recorded */
+	PGRAFT_SINCE_TASK_TURNS = 7,	/* restart and reinit */
+	PGRAFT_SINCE_FULL_REPORTS = 7,	/* room for all problems */
+
+	/* release 1.6 */
+	PGRAFT_SINCE_FLOOR,			/* nobody is promoted below a confirmed
+								 * position */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };
