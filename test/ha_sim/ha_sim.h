@@ -113,6 +113,27 @@ extern uint64 draw(World *world, uint64 low, uint64 high);
 extern bool one_in(World *world, uint64 n);
 extern void trace(World *world, const char *format,...) __attribute__((format(__printf__, 2, 3)));
 
+/* Performs the runs of the seed.  Returns the message of the check that has failed, or NULL. */
+extern const char *run_seed(unsigned long seed);
+
+/* Prints the last events and the state of the run that has just failed. */
+extern void describe_failure(void);
+
+/* ---- ha_sim_batch.c ---- */
+
+#define MAX_JOBS 256
+
+typedef struct Batch
+{
+	unsigned long *seeds;
+	unsigned long n_seeds;
+	int			n_jobs;			/* processes */
+	unsigned long max_failures; /* no seed begins after so many; 0 = no limit */
+} Batch;
+
+/* Runs the seeds, prints their failures, and adds up their statistics.  Returns how many have failed. */
+extern int	run_batch(const Batch *batch, unsigned long *passed);
+
 /* ---- ha_sim_network.c ---- */
 extern void reset_network(void);
 extern bool link_is_open(const World *world, const Server *from, const Server *to);

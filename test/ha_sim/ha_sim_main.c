@@ -1,9 +1,9 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_main.c
- *	  pgraft_ha_sim [--list FILE] [--seeds N] [--first S] [--step D]
+ *	  The options of the simulator, and the runs of one seed.
  *
- * The same seed gives the same run.  The first failure prints its last events and ends the program.
+ * The same seed gives the same runs.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -52,7 +52,8 @@ static const Plan second_plans[] = {
 	PLAN_UPGRADE, PLAN_RESTORE, PLAN_ARCHIVE, PLAN_UPGRADE, PLAN_TAKEOVER,
 	PLAN_UPGRADE, PLAN_RESTORE, PLAN_ARCHIVE, PLAN_UPGRADE, PLAN_UPGRADE
 };
-static unsigned long passed = 0;
+static World current_world;
+static raft_time trace_from = NEVER;	/* events are printed from then on */
 
 uint64
 draw(World *world, uint64 low, uint64 high)
@@ -77,6 +78,8 @@ trace(World *world, const char *format,...)
 	va_start(args, format);
 	vsnprintf(line + n, sizeof(world->trace[0]) - (size_t) n, format, args);
 	va_end(args);
+	if (world->now >= trace_from)
+		puts(line);
 }
 
 /* Draws the settings of the cluster, and how hard the run is. */
@@ -217,15 +220,19 @@ run_tick(World *world)
 			run_executor(world, server);
 	}
 	check_safety(world);
-	if (world->plan != PLAN_SOURCE)
+
+	/* a failure of progress must not hide one of safety */
+	if (world->plan != PLAN_SOURCE && world->violation == NULL)
 		check_progress(world);
 }
 
-static void
-describe_failure(World *world, unsigned long seed)
+void
+describe_failure(void)
 {
-	for (unsigned long i = world->trace_lines - Min(world->trace_lines,
-													TRACE_LINES); i < world->trace_lines; i++)
+	World	   *world = &current_world;
+	unsigned long n_lines = trace_from != NEVER ? 0 : Min(world->trace_lines, TRACE_LINES);
+
+	for (unsigned long i = world->trace_lines - n_lines; i < world->trace_lines; i++)
 		puts(world->trace[i % TRACE_LINES]);
 	foreach_server(server, world)
 	{
@@ -241,70 +248,65 @@ describe_failure(World *world, unsigned long seed)
 		   world->plan, pgraft_ha_mode_name(world->mode), world->wanted, world->document.format_version,
 		   world->failover_timeout, world->stall_timeout, pgraft_ha_phase_name(world->document.phase),
 		   world->now);
-	printf("seed %lu: %s\n%lu passed, 1 failed\n", seed, world->violation, passed);
 }
 
-/* Performs the seed's first, second or third run, and exits if it fails. */
-static void
-run_world(unsigned long seed, int run)
+/* Performs the seed's first, second or third run, and returns its violation or NULL. */
+static const char *
+run_world(World *world, unsigned long seed, int run)
 {
-	static World world;
-
-	memset(&world, 0, sizeof(world));
-	world.random_state = seed * UINT64CONST(0x9e3779b97f4a7c15);
-	world.plan = seed % LONG_SEEDS == 0 ? PLAN_LONG : plans[seed % lengthof(plans)];
-	world.has_sites = seed % SITE_SEEDS == SITE_SEEDS - 1;
-	if (world.has_sites)
-		world.plan = site_plans[seed % lengthof(site_plans)];
-	else if (seed % SOURCE_SEEDS == 11 && world.plan != PLAN_LONG)
-		world.plan = PLAN_SOURCE;
+	memset(world, 0, sizeof(*world));
+	world->random_state = seed * UINT64CONST(0x9e3779b97f4a7c15);
+	world->plan = seed % LONG_SEEDS == 0 ? PLAN_LONG : plans[seed % lengthof(plans)];
+	world->has_sites = seed % SITE_SEEDS == SITE_SEEDS - 1;
+	if (world->has_sites)
+		world->plan = site_plans[seed % lengthof(site_plans)];
+	else if (seed % SOURCE_SEEDS == 11 && world->plan != PLAN_LONG)
+		world->plan = PLAN_SOURCE;
 	else if (seed % TAKEOVER_SEEDS == 7)
-		world.plan = PLAN_TAKEOVER;
-	if (seed % REPAIR_SEEDS == 5 && world.plan != PLAN_LONG && world.plan != PLAN_SOURCE &&
-		world.plan != PLAN_TAKEOVER)
-		world.plan = PLAN_REPAIRS;
+		world->plan = PLAN_TAKEOVER;
+	if (seed % REPAIR_SEEDS == 5 && world->plan != PLAN_LONG && world->plan != PLAN_SOURCE &&
+		world->plan != PLAN_TAKEOVER)
+		world->plan = PLAN_REPAIRS;
 	if (run > 1)
 	{
-		world.plan = seed % 4 == 3 ? PLAN_REINIT : seed % 4 == 1 ? PLAN_PROMOTION :
+		world->plan = seed % 4 == 3 ? PLAN_REINIT : seed % 4 == 1 ? PLAN_PROMOTION :
 			second_plans[seed / 2 % lengthof(second_plans)];
-		world.has_sites = false;
-		world.cuts_after_switchover = true;
+		world->has_sites = false;
+		world->cuts_after_switchover = true;
 	}
 	if (run == 3)
-		world.plan = PLAN_COMMANDS;
-	world.has_sites |= world.plan == PLAN_TAKEOVER;
+		world->plan = PLAN_COMMANDS;
+	world->has_sites |= world->plan == PLAN_TAKEOVER;
 	reset_network();
 	reset_logs();
-	form_cluster(&world);
-	if (world.plan == PLAN_SOURCE)
-		form_source(&world);
-	else if (world.plan == PLAN_TAKEOVER)
-		form_takeover(&world);
-	else if (world.plan == PLAN_REPAIRS)
-		form_repairs(&world);
-	for (world.now = TICK_MS; world.now < world.end_at && world.violation == NULL; world.now += TICK_MS)
-		run_tick(&world);
-	if (world.violation == NULL && seed % DISASTER_SEEDS == 0 && world.plan <= PLAN_SITES &&
-		begin_disaster(&world))
-		for (; world.now < world.end_at && world.violation == NULL; world.now += TICK_MS)
-			run_tick(&world);
-	if (world.violation != NULL)
-	{
-		describe_failure(&world, seed);
-		exit(1);
-	}
-	foreach_server(server, &world)
+	form_cluster(world);
+	if (world->plan == PLAN_SOURCE)
+		form_source(world);
+	else if (world->plan == PLAN_TAKEOVER)
+		form_takeover(world);
+	else if (world->plan == PLAN_REPAIRS)
+		form_repairs(world);
+	for (world->now = TICK_MS; world->now < world->end_at && world->violation == NULL; world->now += TICK_MS)
+		run_tick(world);
+	if (world->violation == NULL && seed % DISASTER_SEEDS == 0 && world->plan <= PLAN_SITES &&
+		begin_disaster(world))
+		for (; world->now < world->end_at && world->violation == NULL; world->now += TICK_MS)
+			run_tick(world);
+	if (world->violation != NULL)
+		return world->violation;
+	foreach_server(server, world)
 		stop_worker(server);
+	return NULL;
 }
 
-static void
+const char *
 run_seed(unsigned long seed)
 {
-	run_world(seed, 1);
-	run_world(seed, 2);
-	if (seed % COMMAND_SEEDS == 1)
-		run_world(seed, 3);
-	passed++;
+	const char *violation = NULL;
+
+	for (int run = 1; run <= (seed % COMMAND_SEEDS == 1 ? 3 : 2) && violation == NULL; run++)
+		violation = run_world(&current_world, seed, run);
+	return violation;
 }
 
 /* Prints how often each event and each command happened.  Returns how many never did. */
@@ -338,7 +340,20 @@ print_statistics(void)
 }
 
 static void
-run_list(const char *path)
+add_seed(Batch *batch, unsigned long seed)
+{
+	if (batch->n_seeds % 1024 == 0)
+		batch->seeds = realloc(batch->seeds, (batch->n_seeds + 1024) * sizeof(seed));
+	if (batch->seeds == NULL)
+	{
+		perror("realloc");
+		exit(2);
+	}
+	batch->seeds[batch->n_seeds++] = seed;
+}
+
+static void
+add_list(Batch *batch, const char *path)
 {
 	FILE	   *file = fopen(path, "r");
 	char		line[256];
@@ -350,41 +365,59 @@ run_list(const char *path)
 	}
 	while (fgets(line, sizeof(line), file) != NULL)
 		if (line[0] >= '0' && line[0] <= '9')
-			run_seed(strtoul(line, NULL, 10));
+			add_seed(batch, strtoul(line, NULL, 10));
 	fclose(file);
+}
+
+static void
+exit_with_usage(void)
+{
+	fprintf(stderr, "usage: pgraft_ha_sim [--list FILE] [--seeds N] [--first S] [--step D] [--jobs 1..%d]\n"
+			"                     [--max-failures N] [--trace-from MS]\n", MAX_JOBS);
+	exit(2);
 }
 
 int
 main(int argc, char **argv)
 {
+	static Batch batch = {.n_jobs = 1};
 	unsigned long seeds = 200;
 	unsigned long first = 1;
 	unsigned long step = 1;
-	int			missing;
+	unsigned long passed;
+	int			failed;
 
+	if (argc % 2 == 0)
+		exit_with_usage();
 	for (int i = 1; i < argc; i += 2)
 	{
-		if (i + 1 < argc && strcmp(argv[i], "--seeds") == 0)
-			seeds = strtoul(argv[i + 1], NULL, 10);
-		else if (i + 1 < argc && strcmp(argv[i], "--first") == 0)
-			first = strtoul(argv[i + 1], NULL, 10);
-		else if (i + 1 < argc && strcmp(argv[i], "--step") == 0)
-			step = strtoul(argv[i + 1], NULL, 10);
-		else if (i + 1 < argc && strcmp(argv[i], "--list") == 0)
-			run_list(argv[i + 1]);
+		unsigned long number = strtoul(argv[i + 1], NULL, 10);
+
+		if (strcmp(argv[i], "--seeds") == 0)
+			seeds = number;
+		else if (strcmp(argv[i], "--first") == 0)
+			first = number;
+		else if (strcmp(argv[i], "--step") == 0)
+			step = number;
+		else if (strcmp(argv[i], "--list") == 0)
+			add_list(&batch, argv[i + 1]);
+		else if (strcmp(argv[i], "--jobs") == 0 && number >= 1 && number <= MAX_JOBS)
+			batch.n_jobs = (int) number;
+		else if (strcmp(argv[i], "--max-failures") == 0)
+			batch.max_failures = number;
+		else if (strcmp(argv[i], "--trace-from") == 0)
+			trace_from = number;
 		else
-		{
-			fprintf(stderr, "usage: pgraft_ha_sim [--list FILE] [--seeds N] [--first S] [--step D]\n");
-			return 2;
-		}
+			exit_with_usage();
 	}
 	for (unsigned long i = 0; i < seeds; i++)
-		run_seed(first + i * step);
-	missing = print_statistics();
-	if (seeds < SEEDS_FOR_STATISTICS || step != 1)
-		missing = 0;
-	else if (missing > 0)
+		add_seed(&batch, first + i * step);
+	failed = run_batch(&batch, &passed);
+	if (passed > 0 && print_statistics() > 0 && passed >= seeds && seeds >= SEEDS_FOR_STATISTICS && step == 1)
+	{
 		puts("what has the count 0 was not exercised");
-	printf("%lu passed, %d failed\n", passed, missing);
-	return missing > 0;
+		failed++;
+	}
+	printf("%lu passed, %d failed\n", passed, failed);
+	return failed > 0;
 }

@@ -156,15 +156,19 @@ watch_faults(World *world)
 
 	foreach_server(server, world)
 	{
+		uint64		lasting = 0;
+		uint64		just_ended = 0;
+
+		/* without branches, because each tick comes here */
 		for (int fault = 0; fault < N_FAULTS; fault++)
 		{
-			raft_time	until = server->until[fault];
-
-			if (until > world->now && server->membership >= MEMBER)
-				faulty |= bit_of(server->id);
-			else if (until <= world->now && until + TICK_MS > world->now)
-				world->faults_changed = world->now;
+			lasting += server->until[fault] > world->now;
+			just_ended += world->now - server->until[fault] < TICK_MS;
 		}
+		if (lasting > 0 && server->membership >= MEMBER)
+			faulty |= bit_of(server->id);
+		if (just_ended > 0)
+			world->faults_changed = world->now;
 	}
 	return faulty;
 }

@@ -255,7 +255,10 @@ check_command(World *world, const PgraftHaCommand *command)
 	statistics[STAT_REPLACED_CHANGES] += command->kind == PGRAFT_HA_SYNC_BEGIN && before.next_sync.n > 0;
 	trace_command(world, command, why);
 	if (pgraft_ha_document_check(document) != NULL)
-		world->violation = pgraft_ha_document_check(document);
+	{
+		trace(world, "invalid document: %s", pgraft_ha_document_check(document));
+		world->violation = "safety: the document breaks one of its invariants";
+	}
 	if (command->kind == PGRAFT_HA_REPORT &&
 		command->incarnation != pgraft_ha_known_member(document, command->member)->incarnation)
 		world->violation = "safety: the report of a removed member counts";
