@@ -69,6 +69,8 @@ enum PgraftFormatVersions
 	/* release 1.6 */
 	PGRAFT_SINCE_FLOOR,			/* nobody is promoted below a confirmed
 								 * position */
+	PGRAFT_SINCE_FRESH_TURNS = PGRAFT_SINCE_FLOOR,	/* a takeover ends the
+													 * repair turns */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };

@@ -20,10 +20,12 @@
 
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/takeover.h"
+#include "pgraft/version.h"
 
 #include "internal.h"
 
 static void await_counts(PgraftHaDocument *document, const PgraftHaEpoch *entry, uint32 id);
+static void end_repair_turns(PgraftHaDocument *document);
 static bool is_awaited_count(const PgraftHaDocument *document, const PgraftHaMember *member,
 							 const PgraftHaLossCommand *loss);
 static bool adds_to_history(const PgraftHaEpoch *entry, const PgraftHaLossCommand *loss);
@@ -63,6 +65,8 @@ pgraft_ha_apply_takeover(PgraftHaDocument *document, const PgraftHaCommand *comm
 			member->incarnation = Max(member->incarnation, args->incarnation);
 	}
 	await_counts(document, entry, command->member);
+	if (document->format_version >= PGRAFT_SINCE_FRESH_TURNS)
+		end_repair_turns(document);
 	*why = "a new epoch begins: a standby site takes over";
 	return PGRAFT_HA_DONE;
 }
@@ -88,6 +92,23 @@ await_counts(PgraftHaDocument *document, const PgraftHaEpoch *entry, uint32 id)
 			(awaits_all || !pgraft_ha_are_at_different_sites(old, member));
 		document->n_uncounted += member->is_uncounted;
 	}
+}
+
+/*
+ * Ends the turns that the old cluster has granted.  A repairer that has finished tells only that cluster's
+ * leader, so each new leader would wait for it.  One that still works reports to the new leader.
+ */
+static void
+end_repair_turns(PgraftHaDocument *document)
+{
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		document->members[i].repair_turn = PGRAFT_TURN_NONE;
+		document->members[i].repair_awaits = 0;
+	}
+	document->repair_serial++;
 }
 
 PgraftHaResult
