@@ -239,6 +239,9 @@ perform_copy_action(World *world, Server *server, bool is_overdue)
 			return copy_in_place(world, server, supervisor->action.kind == PGRAFT_DO_REWIND);
 		case PGRAFT_DO_EXCHANGE:
 			replace_data(world, server, &supervisor->copy, STAT_COPIES_BESIDE);
+
+			/* pg_basebackup has streamed the WAL that makes it consistent */
+			server->data.wal = supervisor->copy.wal;
 			return true;
 		default:
 			/* the other checks pass, and the rest changes no simulated file */
