@@ -40,6 +40,8 @@ report_position(World *world, Server *server)
 	if (server->clock < postgres->next_report && report.streams == postgres->last_report.streams &&
 		report.wal_epoch == postgres->last_report.wal_epoch)
 		return;
+	if (server->data.wal.branch == server_of(world, primary->id)->data.wal.branch)
+		server->reported_branch = server->data.wal.branch;
 	postgres->last_report = report;
 	postgres->next_report = server->clock + PGRAFT_POSITION_REPORT_MS;
 	send_packet(world, server, primary->id, PACKET_POSITION_REPORT)->as.position_report = report;
@@ -81,6 +83,17 @@ run_relay(World *world, Server *server)
 	}
 }
 
+/*
+ * Returns whether the relay has reached the primary's branch.  It may have left that since its last report,
+ * as by a manual promotion.  No primary can know that, so the walreceiver must refuse such a relay, which
+ * pass_wal_on() checks.
+ */
+static bool
+has_passed_fork(const Server *relay, const Server *primary)
+{
+	return relay->data.wal.branch == primary->data.wal.branch || relay->reported_branch == primary->data.wal.branch;
+}
+
 /* Checks a command UPSTREAM that the primary is about to propose. */
 static void
 check_upstream(World *world, const Server *primary, const PgraftHaCommand *command)
@@ -104,10 +117,20 @@ check_upstream(World *world, const Server *primary, const PgraftHaCommand *comma
 		member->returned_at = world->now;
 		member->returned_epoch = document.epoch;
 	}
-	else if (relay->data.wal.branch != primary->data.wal.branch && world->document.epoch == document.epoch)
+	else if (!has_passed_fork(relay, primary) && world->document.epoch == document.epoch)
 		world->violation = "safety: a relay may have WAL from behind the fork";
 	else if (relay->site != member->site || relay->site == primary->site)
 		world->violation = "truth: a relay is at the wrong site";
+
+	/*
+	 * a member that is slow to replay gets its first relay long after the
+	 * fork
+	 */
+	if (relay != NULL && member->cascaded_epoch != document.epoch)
+	{
+		member->cascaded_epoch = document.epoch;
+		member->cascaded_at = world->now;
+	}
 
 	/* the end of a probation interrupts a stream, long after the fault */
 	for (int i = 0; i < document.n_members && relay != NULL; i++)

@@ -455,6 +455,10 @@ typedef struct Server
 								 * standby site */
 	raft_time	returned_at;	/* from a relay to the primary, */
 	uint64		returned_epoch; /* and in which epoch */
+	raft_time	cascaded_at;	/* when it got its first relay, */
+	uint64		cascaded_epoch; /* and in which epoch */
+	int			reported_branch;	/* the primary's, when it last reported
+									 * from there */
 	Supervisor	supervisor;
 	Task		task;
 	MemberCommand command;
