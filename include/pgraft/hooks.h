@@ -734,6 +734,10 @@ extern void pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten);
 /* Renames a spare segment for a stream that begins a new timeline, just before its first WAL is written. */
 extern void pgraft_ha_recycle_first_segment(TimeLineID timeline, XLogRecPtr start);
 
+/* ---- stream_epoch.c: in the walreceiver ---- */
+/* Durably records the epoch of a timeline of the open epoch's promotion, before streaming begins on it. */
+extern void pgraft_ha_record_stream_epoch(const PgraftHaWal *promotion, TimeLineID timeline);
+
 /* ---- confirmed.c: in the walreceiver ---- */
 /* Remembers where the last complete record in a message from the primary ends. */
 extern void pgraft_ha_record_received(const char *message, int length);

@@ -338,6 +338,14 @@ extern bool pgraft_role_obeys_document(const PgraftRoleInput *input);
 extern bool pgraft_role_must_seal(const PgraftHaDocument *document, uint32 id, uint64 open_epoch,
 								  raft_time epoch_age, raft_time election_timeout);
 
+/*
+ * Returns the epoch that began an earlier timeline of the promotion `open`, or NULL if the history does not
+ * tell.  fork_lsn is where that timeline begins.
+ */
+extern const PgraftHaEpoch *pgraft_role_passed_epoch(const PgraftHaDocument *document,
+													 const PgraftHaWalEnd *open,
+													 uint32 timeline, uint64 fork_lsn);
+
 /* ----------------------------------------------------------------
  * What members publish to the cluster (src/policy/announce.c)
  * ----------------------------------------------------------------

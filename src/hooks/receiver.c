@@ -103,7 +103,6 @@ static void check_relay(TimeLineID timeline);
 static void wait_until_open(void);
 static void wait_a_moment(long milliseconds);
 static void check_open(void);
-static void record_epoch(const PgraftHaWal *promotion);
 static void stop_waiting(int code, Datum arg);
 
 /* The table is changed in place: this server's may be longer than a copy would be. */
@@ -382,8 +381,7 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	requested_lsn = options->startpoint;
 	awaited_timeline = timeline;
 	reply_request[0] = '\0';
-	if (timeline == promotion.timeline)
-		record_epoch(&promotion);
+	pgraft_ha_record_stream_epoch(&promotion, timeline);
 	pgraft_ha_record_stream_start();
 
 	/* "pgraft source" maintains the slot there */
@@ -544,20 +542,6 @@ try_slot(WalReceiverConn *connection, const WalRcvStreamOptions *options, char *
 	}
 	PG_END_TRY();
 	return !refused;
-}
-
-/*
- * Durably records that this server's WAL belongs to the open epoch.  Streaming begins on
- * that epoch's timeline, so all WAL before its fork is here.  The record must be on disk
- * before any new WAL is acknowledged, or after a crash the member would seem to have less.
- */
-static void
-record_epoch(const PgraftHaWal *promotion)
-{
-	if (pg_atomic_read_u64(&pgraft_ha_shared->received_epoch) == promotion->epoch)
-		return;
-	pgraft_ha_write_wal(promotion);
-	pg_atomic_write_u64(&pgraft_ha_shared->received_epoch, promotion->epoch);
 }
 
 /*

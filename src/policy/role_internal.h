@@ -53,6 +53,9 @@ extern void pgraft_role_pace_replay(RoleStep *step);
  */
 extern bool pgraft_role_account_for_return(RoleStep *step, bool end_counts);
 
+/* Returns whether this member has returned, and may have WAL that the takeover has given up. */
+extern bool pgraft_role_predates_takeover(const RoleStep *step);
+
 /* ---- role_source.c ---- */
 
 /* Sets the upstream of a member of a standby cluster: the relay, a host of the source, or none. */

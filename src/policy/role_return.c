@@ -21,7 +21,7 @@
 
 #include "role_internal.h"
 
-static bool has_failed_undo(const RoleStep *step);
+static bool has_later_epoch(const RoleStep *step);
 static bool was_catching_up(const RoleStep *step);
 static bool has_followed_rival(const RoleStep *step);
 static bool needs_operator(const RoleStep *step, const PgraftSurplus *surplus);
@@ -40,7 +40,7 @@ pgraft_role_account_for_return(RoleStep *step, bool end_counts)
 	surplus.is_known = end_counts &&
 		pgraft_ha_check_wal(document, wal->epoch, wal->tag, wal->timeline, wal->lsn) ==
 		PGRAFT_HA_MEMBER_STREAMING;
-	if (end_counts && !surplus.is_known && !has_failed_undo(step) && !was_catching_up(step))
+	if (end_counts && !surplus.is_known && !has_later_epoch(step) && !was_catching_up(step))
 	{
 		out->lsn = pgraft_ha_fork_from(document, wal->epoch, &out->timeline);
 		if (out->lsn != 0 && pgraft_role_first(step, PGRAFT_ROLE_COUNT_SURPLUS))
@@ -70,20 +70,44 @@ pgraft_role_account_for_return(RoleStep *step, bool end_counts)
 }
 
 /*
+ * A return ends only some time after the member has begun to stream or to serve.  By then it may be the last
+ * primary or in a sync set, and a failover needs its report.  That is safe if it was promoted since the
+ * takeover, or has only WAL that such a primary has too.  In that case its count must be in the history,
+ * because a primary sends none.
+ */
+bool
+pgraft_role_predates_takeover(const RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaWalEnd *wal = &step->in->wal;
+	const PgraftHaEpoch *own = pgraft_ha_find_epoch(document, wal->epoch);
+	const PgraftHaMember *me = pgraft_ha_known_member(document, step->in->id);
+
+	if (!step->in->has_returned)
+		return false;
+	if (own != NULL && own->promoted && own->new_primary == step->in->id && has_later_epoch(step))
+		return false;
+	return me == NULL || me->is_uncounted ||
+		pgraft_ha_takeover_after(document, document->primary_epoch) != NULL ||
+		pgraft_ha_check_wal(document, wal->epoch, wal->tag, wal->timeline, wal->lsn) !=
+		PGRAFT_HA_MEMBER_STREAMING;
+}
+
+/*
  * Returns whether this member's WAL has an epoch from after the last takeover, as after an undo whose
  * promotion was never recorded.  The next primary may have taken the same timeline number, so a count from
  * that timeline would miss all commits of the old site.
  */
 static bool
-has_failed_undo(const RoleStep *step)
+has_later_epoch(const RoleStep *step)
 {
 	return pgraft_ha_takeover_after(step->document, 0) != NULL &&
 		pgraft_ha_takeover_after(step->document, step->in->wal.epoch) == NULL;
 }
 
 /*
- * Returns whether this member was passing through timelines that the takeover may have kept.  It records an
- * epoch only on the primary's timeline, so a count from its recorded epoch could include kept commits.
+ * Returns whether this member was passing through timelines that the takeover may have kept.  It may not have
+ * recorded their epochs, as with WAL from an archive, so a count from its epoch could include kept commits.
  */
 static bool
 was_catching_up(const RoleStep *step)

@@ -248,7 +248,7 @@ report(RoleStep *step)
 		wait_sealed(step, "not counted: its copy of the data is not complete", PGRAFT_CALM_MS);
 	else if (has_unknown_wal(step) && step->document->force_target != in->id)
 		wait_sealed(step, "not counted: the timeline of its data is not known", PGRAFT_CALM_MS);
-	else if (in->has_returned && step->document->force_target != in->id)
+	else if (pgraft_role_predates_takeover(step) && step->document->force_target != in->id)
 		wait_sealed(step, "not counted: its data is from before the takeover", PGRAFT_CALM_MS);
 	else if (in->is_catching_up && step->document->force_target != in->id)
 		wait_sealed(step, "not counted: its restored backup has not caught up", PGRAFT_CALM_MS);

@@ -184,6 +184,19 @@ is_open_for(const World *world, const Server *primary, const Server *standby)
 		postgres->open_promotion.tag == world->branches[primary->data.wal.branch].tag;
 }
 
+/* Records the epoch of the earlier timeline that the standby has reached, as src/hooks/receiver.c does. */
+static void
+record_passed_epoch(const World *world, Server *standby)
+{
+	const Branch *branch = &world->branches[standby->data.wal.branch];
+	const PgraftHaEpoch *passed = pgraft_role_passed_epoch(&standby->worker.document,
+														   &standby->postgres.open_promotion,
+														   branch->timeline, branch->fork_lsn);
+
+	if (passed != NULL && passed->epoch > standby->data.wal_state.epoch)
+		standby->data.wal_state = (PgraftHaWalEnd) {passed->epoch, passed->tag, branch->timeline, 0};
+}
+
 void
 receive_wal(World *world, const Server *upstream, Server *standby)
 {
@@ -193,7 +206,10 @@ receive_wal(World *world, const Server *upstream, Server *standby)
 	if (!contains_wal(world, upstream->data.wal, data->wal))
 		world->violation = "safety: a member streams onto diverged WAL";
 	if (data->wal.lsn < fork_lsn)
+	{
 		data->wal = wal_up_to(world, upstream->data.wal, fork_lsn);
+		record_passed_epoch(world, standby);
+	}
 	else if (data->wal_state.epoch != standby->postgres.open_epoch)
 		data->wal_state = standby->postgres.open_promotion;
 	else

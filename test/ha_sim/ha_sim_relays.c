@@ -91,7 +91,8 @@ run_relay(World *world, Server *server)
 static bool
 has_passed_fork(const Server *relay, const Server *primary)
 {
-	return relay->data.wal.branch == primary->data.wal.branch || relay->reported_branch == primary->data.wal.branch;
+	return relay->data.wal.branch == primary->data.wal.branch ||
+		relay->reported_branch == primary->data.wal.branch;
 }
 
 /* Checks a command UPSTREAM that the primary is about to propose. */

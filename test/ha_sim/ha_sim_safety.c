@@ -306,6 +306,26 @@ check_sync_proposal(World *world, const PgraftSyncInput *input, const PgraftHaCo
  */
 
 /*
+ * Returns whether a recorded primary of the server's present cluster has had all its WAL.  Choosing such WAL
+ * brings back nothing that the takeover has given up, even if the server's return has not ended yet.
+ */
+static bool
+has_only_kept_wal(const World *world, const Server *server)
+{
+	const PgraftHaDocument *document = &server->worker.document;
+
+	for (int i = 0; i < document->n_history; i++)
+	{
+		Wal			all = wal_of_promotion(world, document->history[i].tag);
+
+		if (document->history[i].promoted && world->cluster_of_branch[all.branch] == server->cluster &&
+			contains_wal(world, all, server->data.wal))
+			return true;
+	}
+	return false;
+}
+
+/*
  * Checks what the choice of a primary assumes of REPORT and DEMOTED: the member receives no more WAL, and
  * names all that it has confirmed.  An operator may accept less.
  */
@@ -322,7 +342,7 @@ check_report(World *world, const Server *server, const PgraftHaCommand *command)
 		world->violation = "calm: a member confirms its own end-of-recovery record, and will take that for lost WAL";
 	if (document->force_target == server->id)
 		return;
-	if (server->returning.has_returned)
+	if (server->returning.has_returned && !has_only_kept_wal(world, server))
 		world->violation = "safety: a member reports WAL from before a takeover";
 	if (wal->lsn < complete_wal(server).lsn || server->data.overwritten)
 		world->violation = "safety: a member reports less WAL than it has confirmed or needs";

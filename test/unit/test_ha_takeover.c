@@ -434,6 +434,95 @@ run_seed(void)
 	return NULL;
 }
 
+static bool
+reports_after_return(uint32 id, PgraftHaWalEnd wal)
+{
+	uint64		from;
+
+	return run_returned(id, wal, (PgraftSurplus) {0}, wal.lsn, &from).kind == PGRAFT_ROLE_REPORT;
+}
+
+/* A failover begins before the members have noticed that their return has ended. */
+static void
+test_unfinished_return(void)
+{
+	PgraftHaWalEnd at_fork = {1, 11, 2, 300};
+	PgraftHaWalEnd promoted_wal;
+	PgraftHaCommand takeover;
+
+	begin_sites();
+	take_over(3, 1, 300);
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	ok(reports_after_return(4, at_fork), "a returned member reports if the new primary has all its WAL");
+	ok(!reports_after_return(4, (PgraftHaWalEnd) {1, 11, 2, 301}), "it does not report WAL from behind the fork");
+	ok(!reports_after_return(2, at_fork), "it does not report before the history has its count");
+
+	/*
+	 * a promotion has a provisional tag until its server has heard that it is
+	 * recorded
+	 */
+	(void) plain(PGRAFT_HA_FORCE, 1);
+	complete_epoch(1, 900);
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	promoted_wal = (PgraftHaWalEnd) {document.primary_epoch, 1, pgraft_ha_last_timeline(&document), 950};
+	ok(reports_after_return(1, promoted_wal), "the primary of an undo reports in the next failover");
+
+	begin_sites();
+	takeover = make(PGRAFT_HA_TAKEOVER, 3);
+	takeover.as.takeover.steps = 1;
+	(void) apply(takeover);
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	ok(!reports_after_return(4, at_fork) && !reports_after_return(1, at_fork),
+	   "no returned member reports before the new cluster has had a primary");
+}
+
+/* The member has the timeline of epoch 2, but has recorded only epoch 1. */
+static void
+test_return_while_catching_up(void)
+{
+	PgraftHaWalEnd wal = {1, 11, 3, 900};
+	uint64		from = 0;
+
+	begin_sites();
+	(void) plain(PGRAFT_HA_FORCE, 2);
+	complete_epoch(2, 200);
+	take_over(3, 1, 300);
+	(void) run_returned(1, wal, (PgraftSurplus) {true, 700, 9, 0}, wal.lsn, &from);
+	ok(from == 0 && pgraft_ha_takeover_after(&document, 0)->lost_commits != 9,
+	   "commits that the takeover may have kept are not counted as lost");
+}
+
+static uint64
+passed_epoch(uint64 open_tag, uint32 timeline, uint64 fork_lsn)
+{
+	PgraftHaWalEnd open = {document.primary_epoch, open_tag, pgraft_ha_last_timeline(&document), 0};
+	const PgraftHaEpoch *entry = pgraft_role_passed_epoch(&document, &open, timeline, fork_lsn);
+
+	return entry != NULL ? entry->epoch : 0;
+}
+
+/* Epoch 2 is recorded, 3 is a dead end, 4 is promoted without a record, and 5 continues its WAL. */
+static void
+test_passed_epochs(void)
+{
+	begin_sites();
+	(void) plain(PGRAFT_HA_FORCE, 2);
+	(void) report(2, 1, 200);
+	(void) promoted(2, 3, 200, 22);
+	(void) plain(PGRAFT_HA_FORCE, 1);
+	(void) report(1, 2, 350);
+	(void) plain(PGRAFT_HA_FORCE, 3);
+	(void) report(3, 2, 300);
+	(void) plain(PGRAFT_HA_FORCE, 3);
+	(void) report(3, 4, 400);
+	(void) promoted(3, 6, 400, 55);
+	is_u64(passed_epoch(55, 3, 200), 2, "a standby knows the epoch of an earlier timeline");
+	is_u64(passed_epoch(55, 5, 300), 4, "it knows that of a promotion which was never recorded");
+	is_u64(passed_epoch(55, 4, 350), 0, "it passes no epoch that the primary's WAL lacks");
+	is_u64(passed_epoch(55, 3, 250), 0, "a timeline that begins elsewhere is not that epoch's");
+	is_u64(passed_epoch(56, 3, 200), 0, "the history of another promotion tells nothing");
+}
+
 static void
 test_rewind_start(void)
 {
@@ -476,6 +565,9 @@ main(void)
 	test_return();
 	test_return_after_upgrade();
 	test_failed_undo();
+	test_unfinished_return();
+	test_return_while_catching_up();
+	test_passed_epochs();
 	test_follower_of_rival();
 	test_rewind_start();
 	test_forgotten_epoch();
