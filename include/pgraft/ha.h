@@ -231,6 +231,7 @@ typedef struct PgraftHaShared
 
 	/* Conclusions of the policy (policy.h); written by the consensus worker. */
 	pg_atomic_uint32 resignation;	/* PgraftResignation */
+	pg_atomic_uint64 cleared_epoch; /* no earlier primary has a lease */
 	pg_atomic_uint32 superseded;	/* boolean: a newer epoch is known */
 	pg_atomic_uint32 replaceable;	/* boolean: another primary can exist */
 	pg_atomic_uint32 wait_limit;	/* ms that sessions wait for a lease */

@@ -44,7 +44,7 @@
  * ----------------------------------------------------------------
  */
 #define PGRAFT_HEALTH_MESSAGE_NEVER 0xFFFFFFFFu
-#define PGRAFT_HEALTH_MESSAGE_MAX_BYTES (80 + 8 * PGRAFT_HA_MAX_MEMBERS)
+#define PGRAFT_HEALTH_MESSAGE_MAX_BYTES (88 + 8 * PGRAFT_HA_MAX_MEMBERS)
 
 typedef struct PgraftHealthMessagePort
 {
@@ -82,6 +82,8 @@ typedef struct PgraftHealthMessage
 	PgraftCandidacy candidacy;
 	uint32		promotion_idle_for; /* ms since its promotion made progress; 0
 									 * = it has none */
+	uint64		ended_lease;	/* the epoch of the last primary, if its lease
+								 * has ended permanently; else 0 */
 } PgraftHealthMessage;
 
 /* Encodes a health message.  Returns the length, which is at most PGRAFT_HEALTH_MESSAGE_MAX_BYTES. */
@@ -217,6 +219,12 @@ typedef struct PgraftPolicyActions
 	bool		queries_leader; /* request a linearizable read; this replaces
 								 * the last request */
 
+	/*
+	 * For the role policy: no earlier primary has a lease, so PROMOTED may be
+	 * proposed for this epoch.  Publish it after ending the own lease.
+	 */
+	uint64		cleared_epoch;
+
 	/* for pgraft_policy_admit() and the sync policy */
 	bool		superseded;
 	bool		replaceable;
@@ -293,6 +301,15 @@ typedef struct PgraftPolicyLease
 	raft_index	answered_index;
 } PgraftPolicyLease;
 
+/* The lease of the last primary whose epoch has ended. */
+typedef struct PgraftPolicyOldLease
+{
+	uint64		epoch;
+	raft_time	ends_at;		/* at the latest; 0 = it has ended */
+	raft_time	granted_by;		/* on the leader: no lease has started later;
+								 * 0 = not known */
+} PgraftPolicyOldLease;
+
 typedef struct PgraftPolicyProposal
 {
 	int			kind;			/* of the last command; 0 = none */
@@ -335,6 +352,7 @@ typedef struct PgraftPolicy
 	raft_time	assigned_at;	/* and when this member learned of the choice */
 	PgraftPolicyLeadership leading;
 	PgraftPolicyLease lease;
+	PgraftPolicyOldLease old_lease;
 	PgraftPolicyProposal proposed;
 	PgraftPolicyTask task;
 	struct raft_change vote_changes[RAFT_MAX_MEMBERS];	/* of the last step */
@@ -379,10 +397,18 @@ extern void pgraft_policy_hear(PgraftPolicy *policy, raft_id from,
 /*
  * Returns whether this leader may answer a read request from member `from`.  The answer gives a
  * primary its lease, so it is withheld if the leader has not heard from that primary recently, or
- * has proposed to replace it.  `input` is that of the last step.
+ * has proposed to replace it.  It is also withheld while the previous primary may have a lease, because
+ * a successor of an older release does not wait for that.  `input` is that of the last step.
  */
 extern bool pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *input,
 									 raft_id from, raft_time now);
+
+/*
+ * Fills the last health message of a primary whose server ends, which spares its successor the wait for the
+ * lease.  Returns false if this member has nothing to say.  The host must first end the lease, and be sure
+ * that the server can only start again as a standby.  `input` is that of the last step.
+ */
+extern bool pgraft_policy_last_message(const PgraftPolicyInput *input, PgraftHealthMessage *health_message);
 
 /* Records the leader's answer to the last lease request.  If `good`, the log is committed up to `index`. */
 extern void pgraft_policy_lease_answered(PgraftPolicy *policy, bool good, raft_index index);

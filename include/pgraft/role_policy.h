@@ -216,6 +216,7 @@ typedef struct PgraftPrimaryInput
 	bool		raised_wal_level;	/* it could not start as a standby */
 	bool		is_stopping;	/* a smart shutdown waits for clients */
 	bool		others_are_majority;
+	uint64		cleared_epoch;	/* as in PgraftPolicyActions */
 	PgraftStandbyProgress standbys[PGRAFT_HA_MAX_MEMBERS];	/* like
 															 * document->members */
 

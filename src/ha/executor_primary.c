@@ -58,6 +58,7 @@ pgraft_ha_observe_primary(PgraftRoleInput *input)
 	primary->raised_wal_level = pgraft_ha_after_minimal_wal;
 	primary->is_stopping = here->document.phase == PGRAFT_HA_STEADY && pgraft_is_stopping();
 	primary->others_are_majority = pg_atomic_read_u32(&pgraft_ha_shared->others_may_decide) != 0;
+	primary->cleared_epoch = pg_atomic_read_u64(&pgraft_ha_shared->cleared_epoch);
 	for (i = 0; i < here->document.n_members; i++)
 	{
 		XLogRecPtr	positions[NUM_SYNC_REP_WAIT_MODE];

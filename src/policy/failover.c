@@ -9,7 +9,8 @@
  * A silent primary is replaced after the failover timeout.  If its standbys still hear from it, only
  * its consensus worker has failed, and the longer of the failover and stall timeouts applies.
  *
- * No epoch begins for silence while the old primary may have a lease (lease.c).
+ * No epoch begins for silence while the old primary may have a lease (lease.c).  After any other
+ * cause the successor waits for that lease (old_lease.c), because a refusal can come from a firewall.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -20,7 +20,10 @@
  *		1	is_delayed			4	priority
  *		8	wal_epoch			8	lsn
  *		8	missing_bytes		8	last_commit
- *	4	promotion_idle_for, from release 1.5 on, unless it is 0
+ *	4	promotion_idle_for, from release 1.5 on
+ *	8	ended_lease, from release 1.6 on
+ *
+ * The message ends early if the remaining ones of these optional fields are 0.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -42,7 +45,7 @@ static bool has_urgent_change(const PgraftHealthMessage *health_message, const P
 static uint32 age_of(const Step *step, raft_time moment);
 static raft_time moment_of(raft_time now, uint32 ago);
 static unsigned char *put_candidacy(unsigned char *out, const PgraftCandidacy *candidacy);
-static uint32 take_candidacy(Reader reader, PgraftCandidacy *candidacy);
+static void take_extensions(Reader reader, PgraftHealthMessage *health_message);
 
 void
 pgraft_policy_send_health_message(Step *step)
@@ -144,13 +147,17 @@ fill_health_message(const Step *step, PgraftHealthMessage *health_message)
 	}
 }
 
-/* Returns whether the fault or a probe result has changed, so that the message must be sent at once. */
+/*
+ * Returns whether the fault or a probe result has changed, or a lease has ended, so that the message must be
+ * sent at once.
+ */
 static bool
 has_urgent_change(const PgraftHealthMessage *health_message, const PgraftHealthMessage *sent)
 {
 	int			i;
 
-	if (health_message->fault != sent->fault || health_message->n_ports != sent->n_ports)
+	if (health_message->fault != sent->fault || health_message->n_ports != sent->n_ports ||
+		health_message->ended_lease > sent->ended_lease)
 		return true;
 	for (i = 0; i < health_message->n_ports; i++)
 	{
@@ -227,11 +234,13 @@ pgraft_health_message_encode(const PgraftHealthMessage *health_message, unsigned
 		out = put_u32(out, health_message->ports[i].member);
 		out = put_u32(out, health_message->ports[i].missed_for);
 	}
-	if (health_message->candidacy.kind != PGRAFT_ADVICE_UNKNOWN)
+	if (health_message->candidacy.kind != PGRAFT_ADVICE_UNKNOWN || health_message->ended_lease != 0)
 	{
 		out = put_candidacy(put_u8(out, health_message->starts_sessions), &health_message->candidacy);
-		if (health_message->promotion_idle_for != 0)
+		if (health_message->promotion_idle_for != 0 || health_message->ended_lease != 0)
 			out = put_u32(out, health_message->promotion_idle_for);
+		if (health_message->ended_lease != 0)
+			out = put_u64(out, health_message->ended_lease);
 	}
 	else if (health_message->starts_sessions)
 		out = put_u8(out, 1);
@@ -252,12 +261,14 @@ put_candidacy(unsigned char *out, const PgraftCandidacy *candidacy)
 }
 
 /*
- * Reads the candidacy that follows the next byte.  One that is absent, or of a newer kind, is all zeros.
- * Returns the field after it, or 0 if there is none.
+ * Reads the optional fields that follow the next byte.  Those that are absent remain zeros.  So does a
+ * candidacy of a newer kind, with all that follows it.
  */
-static uint32
-take_candidacy(Reader reader, PgraftCandidacy *candidacy)
+static void
+take_extensions(Reader reader, PgraftHealthMessage *health_message)
 {
+	PgraftCandidacy *candidacy = &health_message->candidacy;
+
 	(void) take_u8(&reader, 1);
 	candidacy->kind = (int) take_u8(&reader, PGRAFT_ADVICE_RECOVER);
 	candidacy->is_upstream = take_u8(&reader, 1) != 0;
@@ -269,7 +280,11 @@ take_candidacy(Reader reader, PgraftCandidacy *candidacy)
 	candidacy->last_commit = (int64) take_u64(&reader);
 	if (!reader.good)
 		memset(candidacy, 0, sizeof(*candidacy));
-	return candidacy->kind != PGRAFT_ADVICE_UNKNOWN && reader.left >= 4 ? take_u32(&reader) : 0;
+	else if (reader.left >= 4)
+	{
+		health_message->promotion_idle_for = take_u32(&reader);
+		health_message->ended_lease = reader.left >= 8 ? take_u64(&reader) : 0;
+	}
 }
 
 bool
@@ -292,7 +307,7 @@ pgraft_health_message_decode(PgraftHealthMessage *health_message, const unsigned
 		health_message->ports[i].member = take_u32(&reader);
 		health_message->ports[i].missed_for = take_u32(&reader);
 	}
-	health_message->promotion_idle_for = take_candidacy(reader, &health_message->candidacy);
+	take_extensions(reader, health_message);
 	health_message->starts_sessions = reader.left > 0 && take_u8(&reader, 0xFF) == 1;
 	return reader.good && (health_message->fault == PGRAFT_HA_CAUSE_NONE ||
 						   pgraft_ha_is_fault(health_message->fault));

@@ -165,6 +165,17 @@ extern void pgraft_policy_renew_lease(Step *step);
  */
 extern bool pgraft_policy_lease_has_ended(Step *step, const struct raft_peer_status *primary);
 
+/* Returns the time after which every lease has expired, counted from its start. */
+extern raft_time pgraft_policy_longest_lease(const Step *step);
+
+/* ---- old_lease.c ---- */
+
+/*
+ * On every member: tracks the lease of the last primary.  Once it has ended, sets out->cleared_epoch, and
+ * says so in the health message.
+ */
+extern void pgraft_policy_watch_old_lease(Step *step);
+
 /* ---- sessions.c ---- */
 
 /*

@@ -16,7 +16,8 @@
  *					nothing: the leader may not hear the primary, and may have replaced it.
  *
  * A leader grants no lease to a primary that it does not hear, or whose epoch it has proposed to
- * end.  The last lease from an earlier leader began before the votes for the current one.
+ * end, even if that is itself.  The last lease from an earlier leader began before the votes for the
+ * current one.  A successor waits until the lease has ended (old_lease.c).
  *
  * The engine's clock stops while the machine is suspended, so after a pause only leases that began
  * later count.  No acknowledged commit depends on the lease (src/hooks/receiver.c).  It only keeps
@@ -38,6 +39,7 @@
 
 static bool is_promoted_primary(const Step *step);
 static raft_time shortest_timeout(const Step *step);
+static bool is_deposing(const PgraftPolicy *policy, const struct raft_status *status);
 static raft_time last_earlier_grant(const Step *step, raft_id primary);
 static int64 lease_as_leader(Step *step, raft_time timeout);
 static int64 lease_as_follower(Step *step, raft_time timeout);
@@ -119,6 +121,7 @@ lease_as_leader(Step *step, raft_time timeout)
 
 	/* everything that earlier leaders committed must be applied here */
 	if (!status->own_term_committed || status->applied_index < status->commit_index ||
+		is_deposing(step->policy, status) ||
 		status->lease_until <= step->in->clock + surplus || status->lease_until <= lease->untrusted_until)
 		return 0;
 	return step->in->boottime + (int64) (status->lease_until - surplus - step->in->clock) * 1000;
@@ -162,9 +165,25 @@ pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *in
 	if (from != input->document->primary || raft_peer_status(input->raft, from, &peer) != RAFT_OK)
 		return true;
 	raft_status(input->raft, &status);
-	return policy->leading.term == status.term &&
-		status.applied_index >= Min(policy->leading.deposing_index, status.last_index) &&
+	if (input->document->format_version < PGRAFT_SINCE_FLOOR && now < policy->old_lease.ends_at)
+		return false;
+	return policy->leading.term == status.term && !is_deposing(policy, &status) &&
 		peer.last_contact > policy->leading.since && now < peer.last_contact + input->election_timeout / 2;
+}
+
+/* On the leader: returns whether its proposal to end the epoch awaits the commit. */
+static bool
+is_deposing(const PgraftPolicy *policy, const struct raft_status *status)
+{
+	return status->applied_index < Min(policy->leading.deposing_index, status->last_index);
+}
+
+raft_time
+pgraft_policy_longest_lease(const Step *step)
+{
+	raft_time	recorded = step->document->election_timeout;
+
+	return (recorded != 0 ? recorded : step->in->election_timeout) / 2;
 }
 
 bool
@@ -172,13 +191,13 @@ pgraft_policy_lease_has_ended(Step *step, const struct raft_peer_status *primary
 {
 	raft_time	since = step->policy->leading.since;
 	raft_time	own = step->in->election_timeout;
-	raft_time	timeout = step->document->election_timeout != 0 ? step->document->election_timeout : own;
 	raft_time	granted_at = primary->last_contact > since ? primary->last_contact + own / 2 :
 		last_earlier_grant(step, primary->id);
 
 	if (!step->status.own_term_committed || step->status.applied_index < step->status.commit_index)
 		return false;
-	return !pgraft_policy_has_primary(step) || pgraft_policy_is_due(step, granted_at + timeout / 2);
+	return !pgraft_policy_has_primary(step) ||
+		pgraft_policy_is_due(step, granted_at + pgraft_policy_longest_lease(step));
 }
 
 /*

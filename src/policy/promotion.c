@@ -103,6 +103,9 @@ moved_at(const Step *step)
 {
 	const PgraftPolicyHeard *heard = pgraft_policy_heard(step, step->document->primary);
 
+	/* waiting for the old primary's lease is not a stall */
+	if (step->policy->old_lease.ends_at != 0)
+		return step->now;
 	if (step->document->primary == step->status.id)
 		return step->in->server.promotion_moved_at;
 	if (heard == NULL || heard->health_message.promotion_idle_for == 0)

@@ -147,13 +147,23 @@ demote(RoleStep *step, const char *reason)
 	pgraft_role_act(step, PGRAFT_ROLE_DEMOTE, PGRAFT_CALM_MS);
 }
 
-/* Proposes PROMOTED, and claims the epoch so that the server can get a lease. */
+/*
+ * Claims the epoch so that the server can get a lease, and proposes PROMOTED once the lease of the old
+ * primary has ended (old_lease.c).
+ */
 static void
 report_promotion(RoleStep *step)
 {
 	const PgraftRoleInput *in = step->in;
-	PgraftHaPromotedCommand *promoted = &pgraft_role_propose(step, PGRAFT_HA_PROMOTED)->as.promoted;
+	PgraftHaPromotedCommand *promoted;
 
+	if (in->primary.cleared_epoch != step->document->epoch)
+	{
+		pgraft_role_show(step, PGRAFT_HA_ROLE_PROMOTING, "waiting for the old primary's lease to end");
+		pgraft_role_act(step, PGRAFT_ROLE_CLAIM, PGRAFT_NEAR_MS);
+		return;
+	}
+	promoted = &pgraft_role_propose(step, PGRAFT_HA_PROMOTED)->as.promoted;
 	promoted->timeline = in->wal.timeline;
 	promoted->fork_lsn = in->primary.fork_lsn;
 	promoted->tag = in->wal.tag;

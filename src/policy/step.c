@@ -41,6 +41,7 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 	notice_own_pause(&step);
 	pgraft_policy_watch_leadership(&step);
 	pgraft_policy_watch_primary(&step);
+	pgraft_policy_watch_old_lease(&step);
 	pgraft_policy_observe_self(&step);
 	pgraft_policy_watch_outage(&step);
 	pgraft_policy_watch_task(&step);

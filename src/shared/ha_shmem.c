@@ -140,6 +140,7 @@ init_policy(void)
 {
 	ConditionVariableInit(&pgraft_ha_shared->lease_changed);
 	pg_atomic_init_u32(&pgraft_ha_shared->resignation, 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->cleared_epoch, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->superseded, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->replaceable, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->wait_limit, 0);

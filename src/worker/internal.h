@@ -886,6 +886,9 @@ extern void pgraft_ha_lease_answered(raft_id from, uint64 token, bool good, raft
 /* Returns whether this leader may answer a question of HA mode from that member. */
 extern bool pgraft_ha_may_answer(PgraftNode *node, raft_id from);
 
+/* Fences this server when the worker exits.  If that is permanent, tells the other members. */
+extern void pgraft_ha_give_up_lease(PgraftNode *node);
+
 /* Decodes a peer's health message, and passes it to the policy. */
 extern void pgraft_ha_receive_health_message(PgraftNode *node, raft_id from,
 											 const PgraftWireRequest *request);

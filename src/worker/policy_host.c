@@ -15,6 +15,10 @@
  */
 #include "postgres.h"
 
+#include <sys/stat.h>
+
+#include "storage/pmsignal.h"
+
 #include "pgraft/question.h"
 #include "pgraft/settings.h"
 
@@ -30,7 +34,8 @@ static bool propose(PgraftNode *node, const struct raft_status *status);
 static void log_command(PgraftNode *node, const PgraftHaCommand *command);
 static bool transfer(PgraftNode *node);
 static void move_votes(PgraftNode *node);
-static void send_health_message(PgraftNode *node);
+static void send_health_message(PgraftNode *node, const PgraftHealthMessage *health_message);
+static bool may_resume_as_primary(void);
 
 static PgraftPolicy policy;
 static PgraftPolicyInput input;
@@ -72,7 +77,11 @@ pgraft_ha_step(PgraftNode *node)
 		move_votes(node);
 	pgraft_prober_hurry(actions.alarmed);
 	if (actions.sends_health_message)
-		send_health_message(node);
+	{
+		send_health_message(node, &actions.health_message);
+		if (pgraft_ha_shared != NULL)
+			pgraft_request_keepalive();
+	}
 	next_poll = Min(next_poll, actions.next_step);
 }
 
@@ -148,6 +157,11 @@ carry_out_lease(PgraftNode *node, const struct raft_status *status)
 	}
 	if (ends && (int64) pg_atomic_read_u64(&pgraft_ha_shared->fence_until) > input.boottime)
 		pgraft_ha_fence_now();
+	if (pg_atomic_read_u64(&pgraft_ha_shared->cleared_epoch) != actions.cleared_epoch)
+	{
+		pg_atomic_write_u64(&pgraft_ha_shared->cleared_epoch, actions.cleared_epoch);
+		pgraft_ha_wake_executor();
+	}
 	if (actions.queries_leader)
 	{
 		question.asked = 0;		/* each has a token of its own */
@@ -155,6 +169,40 @@ carry_out_lease(PgraftNode *node, const struct raft_status *status)
 		if (!pgraft_ha_query_leader(node, status, question.token))
 			pgraft_ha_lease_answered(question.asked, question.token, false, 0);
 	}
+}
+
+void
+pgraft_ha_give_up_lease(PgraftNode *node)
+{
+	PgraftHealthMessage health_message;
+
+	pgraft_ha_fence_now();
+	if (node->raft == NULL || node->net == NULL || node->installing || may_resume_as_primary())
+		return;
+
+	/* there may have been no step yet, or none since the engine was replaced */
+	input.raft = node->raft;
+	input.document = pgraft_ha_state_document();
+	input.loaded = input.loaded && pgraft_ha_is_caught_up();
+	if (!pgraft_policy_last_message(&input, &health_message))
+		return;
+	send_health_message(node, &health_message);
+	pgraft_net_flush(node->net);
+}
+
+/*
+ * Returns whether this server may get another lease for its epoch after this worker has exited.  A running
+ * postmaster starts the worker again, and a server that ends before the first checkpoint after its promotion
+ * starts as a primary (src/ha/start.c).
+ */
+static bool
+may_resume_as_primary(void)
+{
+	struct stat status;
+
+	/* PostmasterIsAlive() waits for a signal that comes later than the wakeup */
+	return (PostmasterIsAliveInternal() && !pgraft_is_stopping()) ||
+		lstat(pgraft_ha_path(PGRAFT_FILE_PROMOTION), &status) == 0 || errno != ENOENT;
 }
 
 bool
@@ -299,10 +347,10 @@ move_votes(PgraftNode *node)
 
 /* Members of an older release get none. */
 static void
-send_health_message(PgraftNode *node)
+send_health_message(PgraftNode *node, const PgraftHealthMessage *health_message)
 {
 	unsigned char bytes[PGRAFT_HEALTH_MESSAGE_MAX_BYTES];
-	size_t		length = pgraft_health_message_encode(&actions.health_message, bytes);
+	size_t		length = pgraft_health_message_encode(health_message, bytes);
 	int			i;
 
 	for (i = 0; i < input.n_peers; i++)
@@ -313,8 +361,6 @@ send_health_message(PgraftNode *node)
 									   PGRAFT_NO_QUESTION,
 									   bytes, length);
 	}
-	if (pgraft_ha_shared != NULL)
-		pgraft_request_keepalive();
 }
 
 void

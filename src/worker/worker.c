@@ -100,13 +100,8 @@ worker_exit(int code, Datum arg)
 {
 	(void) code;
 	(void) arg;
-
-	/*
-	 * connections that break look to other members like the end of this
-	 * server
-	 */
 	if (pgraft_ha_shared != NULL)
-		pgraft_ha_fence_now();
+		pgraft_ha_give_up_lease(&node);
 	pgraft_queue_detach_worker(0, (Datum) 0);
 	pgraft_service_fail_all(&node, "The consensus worker of this server ended.");
 	pgraft_queue_wake_answered();

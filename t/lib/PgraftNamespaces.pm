@@ -141,6 +141,15 @@ sub deafen
 	return;
 }
 
+# $to answers each TCP packet of the numbers @from with a reset.
+sub reject
+{
+	my ($self, $to, @from) = @_;
+
+	run(inside($to), qw(iptables -w -A INPUT -p tcp), sent_by(@from), qw(-j REJECT --reject-with tcp-reset));
+	return;
+}
+
 # Drops all packets to these servers, or ends that.  One process does it, so all change at once.
 sub drop_all
 {

@@ -36,6 +36,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	/* these are optional */
 	health_message.starts_sessions = false;
+	health_message.ended_lease = 0;
 	health_message.candidacy.kind = PGRAFT_ADVICE_UNKNOWN;
 	length = pgraft_health_message_encode(&health_message, bytes);
 	demand(!pgraft_health_message_decode(&health_message, data, length - 1), "a truncated health message is accepted");

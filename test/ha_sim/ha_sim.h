@@ -186,6 +186,9 @@ extern Server *find_leader(World *world);
 /* Proposes the command, or sends it to the leader.  Returns false if there is none. */
 extern bool send_command(World *world, Server *server, uint32 number);
 extern void stop_worker(Server *server);
+
+/* Lets the worker of a server that ends say that its lease has ended. */
+extern void send_last_message(World *world, const Server *server);
 extern void run_worker(World *world, Server *server);
 
 /* ---- ha_sim_postgres.c ---- */

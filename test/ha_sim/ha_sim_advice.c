@@ -94,6 +94,7 @@ isolate_standby(World *world)
 	/* only a restart ends its connections, because they have no timeout here */
 	begin_fault(world, standbys[n - 1], FAULT_CRASH, 100);
 	begin_fault(world, standbys[n - 1], FAULT_LINK, NEVER);
+	standbys[n - 1]->rejects = false;
 	standbys[n - 1]->deaf_to = standbys[n - 1]->mute_to =
 		~(bit_of(standbys[n - 1]->id) | bit_of(standbys[n - 2]->id));
 	return true;

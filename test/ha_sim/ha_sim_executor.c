@@ -174,6 +174,7 @@ observe_primary(World *world, Server *server)
 	input->primary.inserted_lsn = input->primary.flushed_lsn = server->data.wal.lsn;
 	input->primary.is_stopping = server->postgres.is_stopping;
 	input->primary.others_are_majority = server->worker.actions.others_are_majority;
+	input->primary.cleared_epoch = server->worker.actions.cleared_epoch;
 	for (int i = 0; i < document->n_members; i++)
 		input->primary.standbys[i] = server->postgres.senders[document->members[i].id - 1];
 }

@@ -26,6 +26,8 @@ begin_fault(World *world, Server *server, Fault fault, raft_time length)
 	world->faults_changed = world->now;
 	if (fault == FAULT_CRASH)
 	{
+		if (one_in(world, 2))
+			send_last_message(world, server);
 		stop_worker(server);
 		memset(&server->postgres, 0, sizeof(server->postgres));
 		memset(&server->executor, 0, sizeof(server->executor));
@@ -41,7 +43,9 @@ begin_fault(World *world, Server *server, Fault fault, raft_time length)
 		some = (world->plan == PLAN_LOSS ? EVERYBODY : some) & ~bit_of(server->id);
 		server->deaf_to = way != 1 ? some : 0;
 		server->mute_to = way != 2 ? some : 0;
-		trace(world, "server %u: deaf to 0x%x, mute to 0x%x", server->id, server->deaf_to, server->mute_to);
+		server->rejects = world->plan <= PLAN_CHAOS && one_in(world, 3);
+		trace(world, "server %u: deaf to 0x%x, mute to 0x%x%s", server->id, server->deaf_to, server->mute_to,
+			  server->rejects ? ", rejects connections" : "");
 	}
 }
 

@@ -279,7 +279,7 @@ check_command(World *world, const PgraftHaCommand *command)
 	cause = command->kind == PGRAFT_HA_BEGIN_EPOCH ? command->as.begin_epoch.cause : -1;
 	if (command->kind == PGRAFT_HA_FORCE || command->kind == PGRAFT_HA_GO_BACK ||
 		command->kind == PGRAFT_HA_UPGRADE ||
-		cause == PGRAFT_HA_CAUSE_NONE || cause == PGRAFT_HA_CAUSE_REMOVED)
+		cause == PGRAFT_HA_CAUSE_NONE || cause == PGRAFT_HA_CAUSE_REMOVED || cause == PGRAFT_HA_CAUSE_DEAD)
 		world->overridden_epoch = before.epoch;
 	check_pause(world, &before, command);
 	check_epoch(world);
@@ -449,7 +449,7 @@ protects_commits(World *world, const PgraftHaSyncSet *set)
 	return lack < set->n - set->k;
 }
 
-/* An operator who ends an epoch does not wait for its lease. */
+/* An operator or a refused connection ends an epoch at once, and then the successor waits for the lease. */
 void
 check_safety(World *world)
 {
@@ -457,11 +457,13 @@ check_safety(World *world)
 
 	foreach_server(server, world)
 	{
-		if (!is_in_winner(world, server) || !has_lease(world, server) ||
-			promoted_epoch(server) <= world->overridden_epoch)
+		if (!is_in_winner(world, server) || !has_lease(world, server))
 			continue;
 		leases++;
-		if (promoted_epoch(server) < world->document.epoch)
+		if (promoted_epoch(server) < world->document.primary_epoch)
+			world->violation = "safety: a promotion is recorded before the old primary's lease has ended";
+		else if (promoted_epoch(server) < world->document.epoch &&
+				 promoted_epoch(server) > world->overridden_epoch)
 			world->violation = "safety: an epoch has begun before the old primary's lease has ended";
 	}
 	if (leases > 1)

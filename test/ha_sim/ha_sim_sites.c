@@ -71,6 +71,7 @@ fail_site(World *world, int site, Fault fault, raft_time length)
 		{
 			server->until[FAULT_LINK] = world->now + length;
 			server->deaf_to = server->mute_to = ~servers_at(world, site);
+			server->rejects = false;
 		}
 	}
 	world->faults_changed = world->now;

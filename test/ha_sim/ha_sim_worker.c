@@ -216,11 +216,14 @@ static bool
 watch_connection(World *world, Server *server, const Server *other)
 {
 	PgraftPolicyPeer *peer = &server->worker.contacts[other->id - 1].peer;
-	bool		gone = is_down(world, other) || other->knows_removal || other->cluster != server->cluster;
-	bool		refused = refuses(other, server) && one_in(world, 10);
+	bool		is_rejected = suffers(world, other, FAULT_LINK) && other->rejects &&
+		(other->deaf_to & bit_of(server->id)) != 0;
+	bool		gone = is_rejected || is_down(world, other) || other->knows_removal ||
+		other->cluster != server->cluster;
+	bool		refused = !is_rejected && refuses(other, server) && one_in(world, 10);
 
 	if (((gone ? peer->refused : peer->up) && !refused) || suffers(world, other, FAULT_PAUSE) ||
-		!are_linked(world, server, other))
+		(!is_rejected && !are_linked(world, server, other)))
 		return false;
 	if (peer->up)
 		peer->last_up = server->clock;
@@ -387,6 +390,23 @@ send_health_message(World *world, Server *server)
 		packet->number = pgraft_health_message_encode(&worker->actions.health_message,
 													  packet->as.health_message);
 		statistics[STAT_HEALTH_MESSAGES]++;
+	}
+}
+
+/* A crash empties the queues, so the message arrives at once or not at all. */
+void
+send_last_message(World *world, const Server *server)
+{
+	PgraftHealthMessage health_message;
+
+	if (server->worker.raft == NULL || server->data.is_promoted || !runs(world, server) ||
+		!pgraft_policy_last_message(&server->worker.input, &health_message))
+		return;
+	foreach_server(other, world)
+	{
+		if (other != server && other->worker.raft != NULL && other->cluster == server->cluster &&
+			link_is_open(world, server, other) && !refuses(other, server))
+			pgraft_policy_hear(&other->worker.policy, server->id, &health_message, other->clock);
 	}
 }
 

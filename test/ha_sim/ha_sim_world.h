@@ -448,6 +448,7 @@ typedef struct Server
 	raft_time	until[N_FAULTS];	/* the end of each fault */
 	unsigned int deaf_to;		/* a bit for each server */
 	unsigned int mute_to;
+	bool		rejects;		/* a firewall refuses those in deaf_to */
 	raft_time	last_wal_at;	/* a shutdown sends it then; 0 = none does */
 	raft_time	stuck_for;		/* it confirms nothing to a working primary */
 	raft_time	refused_until;	/* relays lack the WAL that it needs */
@@ -594,7 +595,8 @@ typedef struct World
 	uint64		chosen_epoch;
 	uint64		void_below;		/* a loss was accepted in that epoch */
 	uint64		recorded_lsn;	/* that the primary has told the cluster */
-	uint64		overridden_epoch;	/* the newest that an operator has ended */
+	uint64		overridden_epoch;	/* the newest that has ended regardless of
+									 * its lease */
 
 	/* for the checks of progress */
 	raft_time	committed_at;

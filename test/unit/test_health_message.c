@@ -107,6 +107,23 @@ test_candidacy(void)
 	   "a candidacy of a newer kind is ignored");
 }
 
+static void
+test_ended_lease(void)
+{
+	unsigned char bytes[2 * PGRAFT_HEALTH_MESSAGE_MAX_BYTES];
+	PgraftHealthMessage sent;
+	PgraftHealthMessage got;
+	size_t		length;
+
+	fill(&sent, PGRAFT_HA_MAX_MEMBERS);
+	sent.ended_lease = UINT64CONST(0x0807060504030201);
+	length = pgraft_health_message_encode(&sent, bytes);
+	ok(length <= PGRAFT_HEALTH_MESSAGE_MAX_BYTES && pgraft_health_message_decode(&got, bytes, length) &&
+	   memcmp(&got, &sent, sizeof(got)) == 0, "the end of a lease arrives unchanged");
+	ok(pgraft_health_message_decode(&got, bytes, length - 8) && got.ended_lease == 0,
+	   "a health message of release 1.5 ends no lease");
+}
+
 static bool
 decodes_with(size_t place, int value)
 {
@@ -127,6 +144,7 @@ main(void)
 	test_round_trip(PGRAFT_HA_MAX_MEMBERS);
 	test_sessions();
 	test_candidacy();
+	test_ended_lease();
 	ok(decodes_with(ALARMED_AT, 0), "a member need not be alarmed");
 	ok(!decodes_with(ALARMED_AT, 2), "an alarm other than 0 or 1 is refused");
 	ok(decodes_with(FAULT_AT, PGRAFT_HA_CAUSE_NONE), "a member need not have a fault");

@@ -44,6 +44,14 @@ sub deafen
 	return $self->{network}->deafen($self->number($to), map { $self->number($_) } @from);
 }
 
+# A firewall on $to resets the connections of @from, and refuses new ones.
+sub reject
+{
+	my ($self, $to, @from) = @_;
+
+	return $self->{network}->reject($self->number($to), map { $self->number($_) } @from);
+}
+
 # Of what @from send to $to, only what belongs to the consensus is lost.
 sub deafen_consensus
 {
