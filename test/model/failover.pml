@@ -2,7 +2,7 @@
  * failover.pml
  *	  A model of pgraft's failover protocol, for the model checker spin.
  *
- * It covers epochs, seals, reports, resignations, the lease and changes of the sync set.  Each
+ * It covers epochs, seals, reports, resignations, the lease, the floor and changes of the sync set.  Each
  * rule names the C function that it stands for.  README.md explains the abstractions, and the
  * script "check" runs the searches.
  *
@@ -11,6 +11,7 @@
  *	-DEPOCHS=3				the last epoch, at most 5
  *	-DWITHOUT=seal			removes this rule
  *	-DPROPERTY=one_history	checks only this property
+ *	-DROLLBACK				rolls back the disks of standbys; only floor_kept can hold then
  *	-DREDUCE				uses the reductions at the end of this file
  *	-DTRAIL					prints each step
  *
@@ -23,12 +24,13 @@ mtype = {
 	one_history,				/* no primary acknowledges a commit that a successor lacks */
 	one_lease,					/* no two servers hold a lease at once */
 	still_counts,				/* a promotion that is overtaken does not pass for lost WAL */
+	floor_kept,					/* each later primary has a commit up to the floor */
 
 	/* the rules that can be removed */
 	seal, catch_up, demotion, fresh_reports, quorum, most_wal, wal_epoch, promoted, guard,
 	primary_in_set, old_set, next_set, barrier, generation, merged_k, merged_members, taking_back,
 	own_sets, resigned_position, resigned_guard, round_trip, time_of_question, patience, prompt_begin,
-	chosen_end
+	chosen_end, successor_wait, first_cause, fence_first, last_message, floor, own_report
 }
 
 #ifndef WITHOUT
@@ -39,6 +41,9 @@ mtype = {
 #endif
 #ifndef REDUCE
 #define REDUCE 0
+#endif
+#ifndef ROLLBACK
+#define ROLLBACK 0
 #endif
 #define RULE(name)		(WITHOUT != name)
 
@@ -93,10 +98,13 @@ SyncSet	sync;
 SyncSet	next;
 short	report[N];				/* the reported WAL; 0 = none */
 short	enough;					/* after a resignation: WAL that has every commit */
+short	floor_wal;				/* WAL that the sync set has confirmed; 0 = none */
+byte	leased = 1;				/* the last promoted epoch, in the search about the lease */
 
 /* Commands on their way. */
 bool	begin_proposed;			/* BEGIN_EPOCH awaits its commit */
 bool	end_copied;				/* a copy of an earlier SYNC_END would count */
+bool	vouched;				/* a cause or a message says that the lease of epoch "leased" has ended */
 
 /* The members. */
 byte	known[N] = 1;			/* the newest epoch on which it has acted */
@@ -275,14 +283,21 @@ inline seal_and_report()
 #define LACKS_NOTHING \
 	((SUFFICE(sync) || (!RULE(old_set) && next.members != 0)) && (SUFFICE(next) || !RULE(next_set)))
 
+/* A report below the floor counts toward no quorum, and its member is not chosen. */
+#define COUNTS(x)		(report[x] >= floor_wal || !RULE(floor))
+
+/* A member with less WAL than it has reported does not promote itself. */
+#define DECLINES(x)		(role[x] != ENDING && wal[x] < report[x] && RULE(own_report))
+
 /* pgraft_ha_choose(), pgraft_ha_assign(): any member may be chosen for which has_every_commit() holds. */
 #define HAS_REPORTED(x)	(phase == SEALING && report[x] != 0)
 inline try_to_choose()
 {
 	vouchers = 0;
-	for (i : 0 .. N - 1) { vouchers = vouchers | (report[i] != 0 && AT_MOST(report[i], report[m])) << i }
+	for (i : 0 .. N - 1) { vouchers = vouchers | (report[i] != 0 && COUNTS(i) && AT_MOST(report[i], report[m])) << i }
+	WITNESS(11, !COUNTS(m), "reached with a rollback: a report is below the floor\n");
 	if
-	:: LACKS_NOTHING || (enough != 0 && HAS(report[m], enough)) ->
+	:: COUNTS(m) && (LACKS_NOTHING || (enough != 0 && HAS(report[m], enough))) ->
 		say("member %d is chosen for epoch %d\n", m, epoch);
 		WHEN(epoch > watched && !HAS(wal[m], COMMIT), superseded = true);
 		REQUIRE(no_commit_lost, !(acknowledged && superseded));
@@ -293,6 +308,7 @@ inline try_to_choose()
 		WITNESS(10, role[m] == ENDING, "reached: a promotion that was overtaken serves a later epoch\n");
 		if
 		:: role[m] == ENDING -> wal[m] = REPLAYED(m) | PROMOTION(epoch)
+		:: DECLINES(m) -> WITNESS(12, true, "reached with a rollback: a chosen member declines\n")
 		:: else -> role[m] = CHOSEN
 		fi;
 		known[m] = epoch;
@@ -320,10 +336,20 @@ inline promote()
 	say("member %d promotes itself for epoch %d\n", m, known[m])
 }
 
-/* PROMOTED: apply_promoted() */
-#define HAS_PROMOTED(x)	(role[x] == PROMOTED && HAS(wal[x], PROMOTION(epoch)))
+/*
+ * PROMOTED: report_promotion(), apply_promoted().  pgraft_policy_watch_old_lease() first needs a proof, or a
+ * wait that outlasts the lease of the last promoted epoch.  It ignores earlier epochs.
+ */
+#define LEASE_RUNS(x)	(lease[x] == GRANTED || lease[x] == HELD)
+#define IS_LAST(x)		(TRUSTS_CLOCKS && role[x] >= PRIMARY && known[x] == leased)
+#define IS_AWAITED(x)	(IS_LAST(x) && LEASE_RUNS(x))
+#define IS_CLEARED		(vouched || COUNT(IS_AWAITED) == 0 || !RULE(successor_wait))
+#define HAS_PROMOTED(x)	(role[x] == PROMOTED && HAS(wal[x], PROMOTION(epoch)) && IS_CLEARED)
 inline commit_promotion()
 {
+	REQUIRE(floor_kept, floor_wal == 0 || HAS(wal[m], COMMIT));
+	WITNESS(13, floor_wal != 0 && epoch == EPOCHS, "reached with a rollback: the last epoch has a primary\n");
+	WHEN(TRUSTS_CLOCKS, leased = epoch; vouched = false);
 	phase = STEADY;
 	role[m] = PRIMARY;
 	enough = 0;
@@ -345,6 +371,7 @@ inline resign()
 		(wal[m] & (PROMOTION(epoch) - 1)) | PROMOTION(1));
 	WHEN(RULE(resigned_guard), role[m] = RESIGNED);
 	lease[m] = NO_LEASE;
+	vouched = TRUSTS_CLOCKS;
 	begin_epoch()
 }
 
@@ -392,6 +419,26 @@ inline acknowledge()
 	acknowledged = true
 }
 
+/* ---- The floor --------------------------------------------------- */
+
+/* The primary records a confirmed position.  A floor below the watched commit would not protect it. */
+#define MAY_RECORD(x) \
+	(ROLLBACK && IS_CURRENT(x) && floor_wal != wal[x] && (epoch == watched -> acknowledged : floor_wal != 0))
+inline record_floor()
+{
+	floor_wal = wal[m];
+	say("member %d records the floor %x\n", m, floor_wal)
+}
+
+/* A standby loses its last record, and does not know that.  Its consensus log stays intact. */
+#define MAY_ROLL_BACK(x) (ROLLBACK && !TRUSTS_CLOCKS && role[x] <= CHOSEN && wal[x] != PROMOTION(1))
+inline roll_back()
+{
+	for (i : 0 .. 8) { WHEN(wal[m] >> i == 1, wal[m] = wal[m] & ~ONLY(i)) }
+	WHEN(RULE(own_report), role[m] = STANDBY);
+	say("the disk of member %d is rolled back to WAL %x\n", m, wal[m])
+}
+
 /* ---- The lease --------------------------------------------------- */
 
 /*
@@ -413,14 +460,36 @@ inline receive_answer()
 	WITNESS(9, HOLDS_LEASE(m) && known[m] == EPOCHS, "reached: the primary of the last epoch holds a lease\n")
 }
 
-#define LEASE_RUNS(x)	(lease[x] == GRANTED || lease[x] == HELD)
 inline expire()
 {
 	lease[m] = (lease[m] == GRANTED -> OVERDUE : NO_LEASE);
 	say("the lease of member %d runs out\n", m)
 }
 
-/* detect_silence(), detect_loss(): the leader's wait outlasts the lease that it has granted. */
+/*
+ * pgraft_ha_give_up_lease(), is_self(): the last primary ends its lease, and then says so.  It does that only
+ * if it can get no other one.
+ */
+#define MAY_TELL(x)		(IS_LAST(x) && !vouched)
+inline tell()
+{
+	WHEN(RULE(fence_first), lease[m] = NO_LEASE);
+	WHEN(RULE(last_message), role[m] = RESIGNED);
+	vouched = true;
+	say("member %d says that its lease has ended\n", m)
+}
+
+/* document_proves_end(): an epoch for silence vouches only for the lease of the epoch that it ends. */
+inline begin_after_silence()
+{
+	WHEN(phase == STEADY || !RULE(first_cause), vouched = true);
+	begin_epoch()
+}
+
+/*
+ * detect_silence(): the leader's wait outlasts the lease that it has granted.  An operator or a refused
+ * connection begins an epoch at any time.
+ */
 #define IS_PROTECTED(x)	(IS_CURRENT(x) && LEASE_RUNS(x))
 #define MAY_SUSPECT		(epoch < EPOCHS && !begin_proposed && (COUNT(IS_PROTECTED) == 0 || !RULE(patience)))
 
@@ -430,7 +499,7 @@ inline expire()
 inline hurry()
 {
 	for (m : 0 .. N - 1) { WHEN(MAY_ACKNOWLEDGE(m), acknowledge()) }
-	for (m : 0 .. N - 1) { WHEN(acknowledged && epoch == EPOCHS && MAY_REPORT(m), seal_and_report()) }
+	for (m : 0 .. N - 1) { WHEN(!ROLLBACK && acknowledged && epoch == EPOCHS && MAY_REPORT(m), seal_and_report()) }
 }
 
 /* Sorts the members, which are interchangeable.  The key holds all that the state says of a member. */
@@ -467,12 +536,12 @@ inline normalize()
 	m = 0; p = 0; i = 0; vouchers = 0; SET(wanted, 0, 0)
 }
 
-/* No property can fail any more: the last primary has the commit, or nobody can acknowledge it. */
+/* No property can fail any more: the last primary has the commit, or nobody can acknowledge or record it. */
 #define MAY_CONFIRM(x)	(IN(awaited.members, x) && !IS_WRITER(x) && (IN(confirmed, x) || known[x] <= watched))
 #define LACKS_STANDBYS	(COUNT(MAY_CONFIRM) < awaited.k && RULE(guard) && RULE(catch_up) && RULE(own_sets))
 #define IS_HOPELESS		(!acknowledged && (COUNT(IS_WRITER) == 0 || LACKS_STANDBYS))
 #define IS_SAFE			(epoch == EPOCHS && phase != SEALING && !superseded)
-#define IS_DECIDED		(watched > 0 && epoch > watched && (IS_SAFE || IS_HOPELESS))
+#define IS_DECIDED		(watched > 0 && epoch > watched && (ROLLBACK -> floor_wal == 0 : IS_SAFE || IS_HOPELESS))
 
 /* STEP(F, action): any member m for which F(m) holds may take the action. */
 #define ONE(v, F, x)	:: x < N && F(x % N) -> v = x
@@ -485,7 +554,7 @@ active proctype cluster()
 {
 	atomic
 	{
-		select (watched : 0 .. EPOCHS - 1);
+		select (watched : ROLLBACK .. EPOCHS - 1);
 		role[0] = PRIMARY;
 		DO(WHEN(!TRUSTS_CLOCKS, SET(sync, ONLY(0), 0)); read_sets(); normalize())
 	}
@@ -496,7 +565,8 @@ end:
 		!(REDUCE && IS_DECIDED);
 		if
 		:: TRUSTS_CLOCKS && MAY_SUSPECT -> begin_proposed = true; say("the leader proposes BEGIN_EPOCH\n")
-		:: begin_proposed || !TRUSTS_CLOCKS && epoch < EPOCHS -> DO(begin_epoch())
+		:: begin_proposed -> DO(begin_after_silence())
+		:: epoch < EPOCHS -> DO(begin_epoch())
 		STEP(MAY_RESTART, restart();
 			WHEN(!RULE(catch_up), known[m] = 1; say("member %d starts with an old document\n", m)))
 		STEP(MAY_REPORT, seal_and_report())
@@ -512,6 +582,9 @@ end:
 		STEP(MAY_GRANT, lease[m] = GRANTED; say("the leader grants member %d a lease\n", m))
 		STEP(IS_ANSWERED, receive_answer())
 		STEP(LEASE_RUNS, expire())
+		STEP(MAY_TELL, tell())
+		STEP(MAY_RECORD, record_floor())
+		STEP(MAY_ROLL_BACK, roll_back())
 		:: PICK(m, MAY_CHANGE); pick_set(); DO(WHEN(IS_NEW(wanted), begin_change()))
 		:: PICK(p, IS_SOURCE); if STEP(MAY_FOLLOW, follow()) :: else fi
 		:: else
