@@ -15,9 +15,9 @@ use Time::HiRes qw(time usleep);
 # what a client waits for must not be what it waits for by its own settings
 our %writer_timeouts = ('--answer-timeout' => 300, '--first-answer-timeout' => 1500, '--connect-timeout' => 1000, '--avoid' => 2000, '--retry-pause' => 20);
 
-# $how is kill, freeze, partition or switchover.  Options: writers (their number), and a condition
-# (PgraftConditions), which holds from before the event until there is a new primary.  The age of
-# an aged cluster is renewed first.
+# $how is kill (the postmaster), kill_all (every process), freeze, partition or switchover.
+# Options: writers (their number), and a condition (PgraftConditions),
+# which holds from before the event until there is a new primary.  The age of an aged cluster is renewed first.
 sub measure
 {
 	my ($lab, $how, $name, %options) = @_;
@@ -36,7 +36,7 @@ sub measure
 	$undo->();
 	die "server $old was no primary any more when it was to fail\n" if $first < $start;
 	my $new = $lab->wait_primary(not => $old);
-	$lab->start($old) if $how eq 'kill';
+	$lab->start($old) if $how =~ /^kill/;
 	$lab->thaw($old) if $how eq 'freeze';
 	$lab->heal if $how eq 'partition';
 	$lab->wait_stable(repair => 1, seconds => 120);
@@ -119,6 +119,10 @@ sub inflict
 		# the command takes effect at its end
 		$lab->cut($old);
 		$start = time();
+	}
+	elsif ($how eq 'kill_all')
+	{
+		$lab->kill_all($old);
 	}
 	elsif ($how eq 'freeze')
 	{
