@@ -143,7 +143,9 @@ promote_manually(Operation *op)
 		return;
 	promote_server(op->world, server);
 	server->postgres.receives = false;
-	op->outcome.deadline += 5000;
+
+	/* its demotion must wait for the checkpoint after the promotion */
+	op->outcome.deadline += server->data.checkpoint_at - op->world->now + 5000;
 	op->outcome.longest_pause = 0;
 	op->outcome.may_diverge = true;
 }

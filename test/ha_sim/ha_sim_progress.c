@@ -12,6 +12,7 @@
 
 #define PROGRESS_MS 3000		/* after the last fault began or ended */
 #define PROMOTION_MS 10000		/* for which a chosen member is awaited */
+#define REPLAY_FACTOR 10		/* times its estimated replay */
 #define TRUTH_MS 600
 #define DURATION_ERROR_MS 1000
 #define PROBE_ROUND_MS 2000		/* a blocked port may go unnoticed for so long */
@@ -300,6 +301,17 @@ could_have_primary(World *world, unsigned int faulty)
 		pgraft_ha_spare_members(document, sound, n) >= 0;
 }
 
+/* Returns whether the leader, which gets no health messages, must assume that the chosen member replays. */
+static bool
+may_still_replay(const World *world)
+{
+	const PgraftHaDocument *document = &world->document;
+
+	return document->phase == PGRAFT_HA_ASSIGNED && document->format_version < PGRAFT_SINCE_TIMEOUTS &&
+		world->now < world->phase_since +
+		REPLAY_FACTOR * (raft_time) pgraft_ha_known_member(document, document->primary)->replay_time / 1000;
+}
+
 static void
 check_vacancy(World *world, unsigned int faulty)
 {
@@ -317,7 +329,7 @@ check_vacancy(World *world, unsigned int faulty)
 			timeout = Max(timeout, promotion << Min(pgraft_ha_unrecorded_timelines(document), 12));
 	}
 	if (serving_primary(world) != NULL || world->faults_changed == world->now ||
-		!could_have_primary(world, faulty))
+		!could_have_primary(world, faulty) || may_still_replay(world))
 		world->vacant_for = 0;
 	else
 		world->vacant_for += TICK_MS;
