@@ -122,7 +122,9 @@ sub inflict
 	}
 	elsif ($how eq 'kill_all')
 	{
-		$lab->kill_all($old);
+		# stopped first, or the consensus worker would see the postmaster die, and say so
+		$lab->freeze_all($old);
+		$lab->kill_frozen($old);
 	}
 	elsif ($how eq 'freeze')
 	{
