@@ -91,7 +91,9 @@
 	X(PGRAFT_CODE_HTTP_PORT, "http") \
 	X(PGRAFT_CODE_STOP_DELAY, "stop_ms") /* of a shutdown, by replication clients */ \
 	X(PGRAFT_CODE_SESSION_STATE, "session_state") \
-	X(PGRAFT_CODE_CHECKSUM_FAILED, "checksum_failed")
+	X(PGRAFT_CODE_CHECKSUM_FAILED, "checksum_failed") \
+	X(PGRAFT_CODE_PRIMARY_LACKS_COMMITS, "primary_lacks_commits") \
+	X(PGRAFT_CODE_POSITION_UNWRITABLE, "position_unwritable")
 
 /* What the queried server concludes.  The order does not matter. */
 #define PGRAFT_CONCLUDED_CODES(X) \

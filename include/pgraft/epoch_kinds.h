@@ -40,6 +40,22 @@ typedef enum PgraftSlotSurvival
 	PGRAFT_NO_SLOT_SURVIVES
 } PgraftSlotSurvival;
 
+/* What an epoch does to the floor (floor.h). */
+typedef enum PgraftFloorRule
+{
+	PGRAFT_KEEPS_FLOOR,			/* its primary must have that WAL */
+	PGRAFT_RESETS_FLOOR			/* its promotion lowers the floor to the WAL
+								 * that it has */
+} PgraftFloorRule;
+
+/* What happens to a member with acknowledged commits that the epoch has dropped. */
+typedef enum PgraftRepairRule
+{
+	PGRAFT_GUARDS_REPAIRS,		/* it keeps its data until an operator decides */
+	PGRAFT_ALLOWS_REPAIRS		/* the loss was accepted, or the kind has its
+								 * own check */
+} PgraftRepairRule;
+
 /* As the saved_member of an epoch: each member that has more. */
 #define PGRAFT_EVERY_MEMBER 0xFFFFFFFFU
 
@@ -54,6 +70,8 @@ typedef struct PgraftEpochRules
 	bool		reads_archive;	/* before the new primary reports */
 	PgraftSlotSurvival slots;
 	uint32		skipped_timelines;	/* for each step (takeover.h) */
+	PgraftFloorRule floor;
+	PgraftRepairRule repairs;
 } PgraftEpochRules;
 
 /* Returns how the epoch began. */
@@ -70,6 +88,10 @@ extern void pgraft_write_epoch_reason(char *reason, PgraftEpochKind kind, const 
 
 /* Returns whether the primary was chosen although it may lack acknowledged commits. */
 extern bool pgraft_epoch_accepts_loss(const PgraftHaEpoch *entry);
+
+/* Return the two rules of the epoch.  Neither applies if it has accepted lag, or completes a takeover. */
+extern bool pgraft_epoch_keeps_floor(const PgraftHaEpoch *entry);
+extern bool pgraft_epoch_guards_repairs(const PgraftHaEpoch *entry);
 
 /* Returns which logical slots are safe after the epoch. */
 extern PgraftSlotSurvival pgraft_epoch_slot_survival(const PgraftHaEpoch *entry);

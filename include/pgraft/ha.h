@@ -65,6 +65,8 @@ typedef struct PgraftHaLocal
 									 * requested; 0 = none was */
 	uint64		lost_lsn;		/* confirmed end of WAL that has since been
 								 * lost; 0 = no known loss */
+	uint64		kept_commits;	/* end of the acknowledged commits that the
+								 * primary lacks; 0 = there are none */
 	bool		recovery_checked;	/* the end of recovery was compared with
 									 * the position file */
 	uint64		sync_generation;	/* the document's generation that is in
@@ -290,6 +292,15 @@ typedef struct PgraftHaShared
 	/* position_file.c: `confirmed` and `overwritten` of PgraftOwnWal */
 	pg_atomic_uint64 recorded_lsn;
 	pg_atomic_uint32 recorded_overwritten;
+	pg_atomic_uint32 recording_fails;	/* the last write or flush has failed */
+	slock_t		recorded_commit_lock;
+	PgraftHaPosition recorded_commit;	/* known to be acknowledged */
+
+	/*
+	 * the end of the last commit that a session has acknowledged to its
+	 * client
+	 */
+	pg_atomic_uint64 last_commit;
 
 	/*
 	 * Written by the walreceiver: how many times in a row the primary of
@@ -575,6 +586,9 @@ extern void pgraft_ha_record_acknowledged(XLogRecPtr lsn);
 /* Records the same for commits that have waited for no standby. */
 extern void pgraft_ha_record_acknowledged_locally(XLogRecPtr lsn);
 
+/* Advances last_commit.  The commit has waited for the sync set, and is about to be acknowledged. */
+extern void pgraft_ha_record_last_commit(XLogRecPtr lsn);
+
 /*
  * Counts the events that may change the answer to a health check: fences, roles, documents
  * and reloads.  NULL without the HTTP service.
@@ -630,6 +644,9 @@ extern bool pgraft_is_stopping(void);
 
 /* Returns the data directory, quoted for a shell if necessary, for commands in hints. */
 extern char *pgraft_ha_data_argument(void);
+
+/* Returns the two commands for a server that keeps acknowledged commits which the primary lacks. */
+extern char *pgraft_ha_kept_commits_hint(void);
 
 /* Returns a word for a command in a hint, quoted if a shell needs that. */
 extern char *pgraft_shell_word(const char *word);

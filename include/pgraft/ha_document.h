@@ -24,6 +24,8 @@
  *				last recorded position.
  *	report		a sealed member's statement that it has the WAL of epoch `wal_epoch` up to
  *				`lsn`, and will never again confirm WAL of an older epoch.
+ *	floor		the end of a commit that the sync set has confirmed.  No member with less
+ *				WAL is chosen, unless the epoch accepts that loss (floor.h).
  *	relay		the member of a standby site from which the others there stream.  Those are
  *				cascaded, and are in no sync set.
  *	source		the servers or the archive outside pgraft that a standby cluster follows.
@@ -295,6 +297,13 @@ typedef struct PgraftHaEpoch
 	char		reason[PGRAFT_HA_REASON_SIZE];
 } PgraftHaEpoch;
 
+/* The end of a WAL record that the primary of an epoch has written or inherited. */
+typedef struct PgraftHaPosition
+{
+	uint64		epoch;			/* 0 = none */
+	uint64		lsn;
+} PgraftHaPosition;
+
 /* The default timeout of a switchover, in microseconds. */
 #define PGRAFT_HA_SWITCHOVER_TIMEOUT INT64CONST(30000000)
 
@@ -316,6 +325,7 @@ typedef struct PgraftHaDocument
 	uint64		maximum_lag;	/* bytes; for async mode */
 	uint64		primary_lsn;	/* the primary's last recorded position */
 	int64		primary_lsn_at; /* when it was recorded */
+	PgraftHaPosition floor;		/* since PGRAFT_SINCE_FLOOR */
 	uint64		changes;		/* commands that changed the document */
 	PgraftHaSyncSet sync;		/* in force */
 	PgraftHaSyncSet next_sync;	/* n = 0, or in force as well */
@@ -596,10 +606,12 @@ typedef struct PgraftHaDrainedCommand
 	int64		stopped_for;	/* microseconds since it accepted writes */
 } PgraftHaDrainedCommand;
 
-/* The primary, `member`, records its WAL position and the WAL that each member still needs. */
+/* The primary, `member`, records its WAL position, the floor, and the WAL that each member still needs. */
 typedef struct PgraftHaPositionsCommand
 {
 	uint64		primary_lsn;	/* end of the primary's WAL */
+	uint64		floor_lsn;		/* end of a commit of this epoch that the sync
+								 * set has flushed; 0 = none */
 	int			n;
 	uint32		members[PGRAFT_HA_MAX_MEMBERS]; /* ids, ascending */
 	uint64		kept_lsn[PGRAFT_HA_MAX_MEMBERS];	/* oldest WAL that each

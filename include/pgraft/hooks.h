@@ -624,10 +624,10 @@ extern bool pgraft_read_own_walsender(PgraftWalsender *sender);
 extern void pgraft_set_walsender_priority(const PgraftWalsender *sender, int priority);
 
 /*
- * Wakes the sessions whose commits end at or before lsn.  Later commits wait.  The caller
- * holds SyncRepLock.
+ * Wakes the sessions whose commits end at or before lsn.  Later commits wait.  Returns where the
+ * last of those commits ends, or Invalid.  The caller holds SyncRepLock.
  */
-extern void pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn);
+extern XLogRecPtr pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn);
 
 /* ---- sender_slots.c ---- */
 /* This many walsenders can authenticate their clients while max_wal_senders others work. */
@@ -714,9 +714,21 @@ extern XLogRecPtr pgraft_ha_recorded_position(void);
 
 /*
  * Advances the recorded position to lsn, which must be the end of a flushed record.  Does
- * not wait for the disk.
+ * not wait for the disk.  Returns whether the position has moved, so that the file was written.
  */
-extern void pgraft_ha_record_position(XLogRecPtr lsn);
+extern bool pgraft_ha_record_position(XLogRecPtr lsn);
+
+/* Returns the last commit of this server's WAL that is known to be acknowledged.  The epoch may be 0. */
+extern PgraftHaPosition pgraft_ha_recorded_commit(void);
+
+/* Advances that commit in shared memory.  The file gets it with its next write.  Returns whether it moved. */
+extern bool pgraft_ha_advance_commit(PgraftHaPosition commit);
+
+/* Writes the position file, without waiting for the disk. */
+extern void pgraft_ha_write_position(void);
+
+/* Returns false from a failed write or flush of the position file until the next successful flush. */
+extern bool pgraft_ha_can_record_position(void);
 
 /*
  * Makes the recorded position durable: at once, or otherwise at most once a second.  Called

@@ -114,13 +114,16 @@ extern PgraftStateFileStatus pgraft_parse_source_record(const char *text, uint32
 
 /* ---- PGRAFT_FILE_POSITION ---- */
 
-#define PGRAFT_POSITION_LINE_SIZE 64
+#define PGRAFT_POSITION_TEXT_SIZE 128
 
-/* Writes the line without allocating memory, and returns its length, which is constant. */
-extern int	pgraft_format_position(char *line, uint64 lsn, bool overwritten);
+/* Writes the text without allocating memory, and returns its length, which is constant. */
+extern int	pgraft_format_position(char *text, uint64 lsn, bool overwritten, PgraftHaPosition acknowledged);
 
-/* Parses that line.  A truncated one still gives a lower bound of the position. */
+/* Parses the first line.  A truncated one still gives a lower bound of the position. */
 extern PgraftStateFileStatus pgraft_parse_position(const char *text, uint64 *lsn, bool *overwritten);
+
+/* Returns the last acknowledged commit, from the second line.  Without that line its epoch is 0. */
+extern PgraftHaPosition pgraft_parse_acknowledged(const char *text);
 
 /* ---- Other files of one line ---- */
 

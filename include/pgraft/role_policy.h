@@ -135,6 +135,8 @@ typedef struct PgraftRoleAction
 	uint64		loss_epoch;		/* AWAIT_REPAIR: it may have commits that an
 								 * operator discarded in this epoch; 0 = none */
 	bool		is_held;		/* AWAIT_REPAIR: only an operator may order it */
+	bool		keeps_commits;	/* AWAIT_REPAIR: the primary lacks commits
+								 * that it knows were acknowledged */
 	uint64		lsn;
 	uint32		timeline;
 	raft_time	since;
@@ -191,6 +193,9 @@ typedef struct PgraftStandbyInput
 								 * refused because it has removed the WAL */
 	uint64		refused_segment;
 	PgraftSurplus surplus;
+	PgraftHaPosition acknowledged;	/* its WAL up to there is known to be */
+	uint64		discarded_epoch;	/* whose loss of that WAL an operator has
+									 * accepted; 0 = none */
 
 	/* on the relay of a standby cluster */
 	PgraftSourceView source;
@@ -380,6 +385,7 @@ typedef struct PgraftPositionsInput
 	const PgraftHaDocument *document;
 	uint64		segment_size;
 	uint64		flushed_lsn;
+	PgraftHaPosition acknowledged;	/* a commit that the sync set has flushed */
 	bool		archives_alone; /* standbys do not archive */
 	bool		hands_over;		/* a switchover begins */
 
@@ -396,7 +402,8 @@ typedef struct PgraftPositionsInput
  *
  * A standby that catches up while the primary is idle needs less WAL, so its progress also makes
  * the command due.  Before a switchover, the archive's progress is published at once.  Otherwise
- * the next primary would report a gap for archived WAL that it lacks.
+ * the next primary would report a gap for archived WAL that it lacks.  The floor follows the commits
+ * once a second, so an idle cluster writes nothing.
  */
 extern bool pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input,
 								  PgraftHaCommand *command);

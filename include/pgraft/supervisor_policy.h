@@ -30,6 +30,7 @@ typedef struct PgraftReplacement
 	bool		is_primary;		/* the member itself is */
 	bool		is_in_use;		/* its server runs, but should be stopped */
 	bool		source_is_lost; /* it is dead or deposed */
+	uint64		unaccepted_loss;	/* see PgraftDataFacts */
 } PgraftReplacement;
 
 typedef enum PgraftReplaceVerdict
@@ -38,7 +39,8 @@ typedef enum PgraftReplaceVerdict
 	PGRAFT_REPLACE_IS_PRIMARY,
 	PGRAFT_REPLACE_IN_USE,
 	PGRAFT_REPLACE_NEWER_DATA,
-	PGRAFT_REPLACE_SOURCE_LOST
+	PGRAFT_REPLACE_SOURCE_LOST,
+	PGRAFT_REPLACE_SOURCE_LACKS_COMMITS
 } PgraftReplaceVerdict;
 
 /*
@@ -116,6 +118,9 @@ typedef struct PgraftDataFacts
 {
 	uint64		epoch;			/* see PgraftReplacement */
 	uint64		confirmed_lsn;	/* 0 = unknown */
+	uint64		unaccepted_loss;	/* the epoch in which the source has
+									 * dropped acknowledged commits of this
+									 * data, unless that was accepted; or 0 */
 	bool		is_held;		/* it may have commits from after a takeover */
 	bool		is_restored;	/* it may be older than the cluster's on
 								 * purpose */

@@ -155,7 +155,7 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 	},
 	[PGRAFT_FILE_POSITION] = {
 		"position", DESCRIBES_DATA,
-		"How much WAL this server has confirmed."
+		"How much WAL this server has confirmed, and the last commit that it knows was acknowledged."
 	},
 	[PGRAFT_FILE_REPAIR] = {
 		"rejoin", DESCRIBES_DATA,

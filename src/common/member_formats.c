@@ -29,6 +29,7 @@
 #define KEPT_LINE "kept %u\n"	/* since release 1.4 */
 #define ENDPOINTS_BEGIN "pgraft-places 1\n"
 #define POSITION_LINE "pgraft-position 1 lsn %08X/%08X overwritten %d\n"
+#define ACKNOWLEDGED_LINE "acknowledged epoch %016llX lsn %08X/%08X\n"	/* since release 1.6 */
 #define DISCARDED_LINE UINT64_FORMAT "\n"
 #define CUT_LINE "pgraft-cut 1 timeline %u lsn %X/%X\n"
 #define ARCHIVE_GAP_LINE "%d until %llX\n"
@@ -268,10 +269,11 @@ pgraft_parse_source_record(const char *text, uint32 *timeline, char **conninfo)
 }
 
 int
-pgraft_format_position(char *line, uint64 lsn, bool overwritten)
+pgraft_format_position(char *text, uint64 lsn, bool overwritten, PgraftHaPosition acknowledged)
 {
-	return snprintf(line, PGRAFT_POSITION_LINE_SIZE, POSITION_LINE, (uint32) (lsn >> 32), (uint32) lsn,
-					overwritten);
+	return snprintf(text, PGRAFT_POSITION_TEXT_SIZE, POSITION_LINE ACKNOWLEDGED_LINE,
+					(uint32) (lsn >> 32), (uint32) lsn, overwritten, (unsigned long long) acknowledged.epoch,
+					(uint32) (acknowledged.lsn >> 32), (uint32) acknowledged.lsn);
 }
 
 /* Older releases neither write nor read the last two words. */
@@ -286,6 +288,20 @@ pgraft_parse_position(const char *text, uint64 *lsn, bool *overwritten)
 	*lsn = has_lsn ? (uint64) high << 32 | low : 0;
 	*overwritten = flag != 0;
 	return has_lsn && is_complete(text) ? PGRAFT_STATE_FILE_GOOD : classify_failure(text);
+}
+
+/* Older releases overwrite only the first line, and the second one stays true. */
+PgraftHaPosition
+pgraft_parse_acknowledged(const char *text)
+{
+	const char *end = is_complete(text) ? strchr(text, '\n') : NULL;
+	unsigned long long epoch;
+	uint32		high;
+	uint32		low;
+
+	if (end == NULL || sscanf(end + 1, ACKNOWLEDGED_LINE, &epoch, &high, &low) != 3)
+		return (PgraftHaPosition) {0, 0};
+	return (PgraftHaPosition) {epoch, (uint64) high << 32 | low};
 }
 
 char *

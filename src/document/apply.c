@@ -21,6 +21,9 @@
  *	- A primary that resigns states where its last acknowledged commit ends, and acknowledges
  *	  nothing afterwards.  One report that reaches this position is then enough (unhealthy.c).
  *
+ * This assumes that each member reports all WAL that it has confirmed.  floor.c limits the damage if
+ * one does not.
+ *
  * A chosen primary that dies before PROMOTED may already have promoted itself.  Its WAL of that
  * epoch then contains no acknowledged commit.  If it reports to a later epoch, it may be chosen
  * with that WAL; otherwise it is rewound (pgraft_ha_check_wal).
@@ -575,6 +578,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	entry->timeline = promotion->timeline;
 	entry->fork_lsn = promotion->fork_lsn;
 	entry->tag = promotion->tag;
+	pgraft_ha_reset_floor(document);
 	*why = "the primary was promoted";
 	return PGRAFT_HA_DONE;
 }

@@ -57,6 +57,8 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 		return "the primary is a data member";
 	if (document->primary_epoch > document->epoch)
 		return "the promoted epoch is not newer than the epoch";
+	if (document->floor.epoch > document->primary_epoch)
+		return "the floor is in a promoted epoch or an older one";
 	if ((document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING) &&
 		(document->primary_epoch != document->epoch ||
 		 !pgraft_ha_set_contains(&document->sync, document->primary) ||

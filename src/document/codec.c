@@ -113,6 +113,9 @@
  *	1	task of each member
  * and, since PGRAFT_SINCE_FULL_REPORTS, the fields of each member's problems (problem_codec.c)
  *
+ * Then, since PGRAFT_SINCE_FLOOR
+ *	8	epoch of the floor		8	its position
+ *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
  *
@@ -148,7 +151,7 @@
 					  PGRAFT_PROBLEMS_BYTES)
 #define EPOCH_BYTES (103 + 2 + PGRAFT_HA_REASON_SIZE)
 #define REPLACEMENT_BYTES (11 + 2 + RAFT_NAME_SIZE + 2 + PGRAFT_HA_SITE_SIZE)
-#define DOCUMENT_BYTES (128 + 26 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
+#define DOCUMENT_BYTES (128 + 26 + 16 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
 						40 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES + 1 + PGRAFT_HA_MAX_MEMBERS * REPLACEMENT_BYTES)
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
@@ -228,6 +231,7 @@ static const FieldSlot field_slots[] = {
 	WAL_FIELDS(PGRAFT_HA_DRAINED, drained.wal),
 	{FIELD(PGRAFT_HA_DRAINED, drained.stopped_for, timeout)},
 	{FIELD(PGRAFT_HA_POSITIONS, positions.primary_lsn, lsn)},
+	{FIELD(PGRAFT_HA_POSITIONS, positions.floor_lsn, generation)},
 	{FIELD(PGRAFT_HA_POSITIONS, positions.n, sync.n)},
 	{FIELD(PGRAFT_HA_POSITIONS, positions.members, sync.members)},
 	{FIELD(PGRAFT_HA_MODE, mode.mode, state)},
@@ -511,6 +515,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = put_tasks(out, document);
 	for (i = 0; i < document->n_members; i++)
 		out = pgraft_put_problems(out, &document->members[i].problems, document->format_version);
+	if (document->format_version >= PGRAFT_SINCE_FLOOR)
+		out = put_u64(put_u64(out, document->floor.epoch), document->floor.lsn);
 	return (size_t) (out - buffer);
 }
 
@@ -600,6 +606,11 @@ take_additions(Reader *reader, PgraftHaDocument *document)
 		take_tasks(reader, document);
 	for (i = 0; i < document->n_members; i++)
 		pgraft_take_problems(reader, &document->members[i].problems, document->format_version);
+	if (document->format_version >= PGRAFT_SINCE_FLOOR)
+	{
+		document->floor.epoch = take_u64(reader);
+		document->floor.lsn = take_u64(reader);
+	}
 }
 
 /* ----------------------------------------------------------------

@@ -15,6 +15,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/epoch_kinds.h"
+#include "pgraft/floor.h"
 #include "pgraft/version.h"
 
 #include "internal.h"
@@ -139,12 +140,12 @@ pgraft_ha_choose(const PgraftHaDocument *document)
 
 /*
  * Returns whether the reports, or the position stated by a resigned primary, prove that the member
- * has every acknowledged commit.  Returns false for NULL.
+ * has every acknowledged commit, and the floor does not contradict them.  Returns false for NULL.
  */
 static bool
 has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
-	return member != NULL &&
+	return member != NULL && pgraft_ha_reaches_floor(document, member) &&
 		(pgraft_ha_lacks_nothing(document, member) ||
 		 (document->resigned &&
 		  pgraft_ha_has_acknowledged(document, document->acknowledged_lsn, member->wal_epoch, member->lsn)));
@@ -229,7 +230,7 @@ static bool
 has_switchover_wal(const PgraftHaDocument *document, const PgraftHaMember *member,
 				   const PgraftHaMember *best)
 {
-	return member->reported &&
+	return member->reported && pgraft_ha_reaches_floor(document, member) &&
 		(pgraft_ha_compare_reports(member, best) >= 0 ||
 		 (document->switchover_lsn != 0 && member->wal_epoch == document->primary_epoch &&
 		  best->wal_epoch == document->primary_epoch && member->lsn >= document->switchover_lsn));

@@ -26,7 +26,6 @@
 #define RECENT_EPOCHS 16
 
 static bool in_lineage(const PgraftHaDocument *document, uint64 epoch);
-static uint64 shared_until(const PgraftHaEpoch *entry);
 
 bool
 pgraft_ha_left_its_timeline(const PgraftHaDocument *document, uint64 wal_epoch, uint64 tag,
@@ -97,9 +96,8 @@ in_lineage(const PgraftHaDocument *document, uint64 epoch)
 	return ancestor == epoch && epoch > 0;
 }
 
-/* Returns the position up to which the WAL of an epoch equals that of its base epoch. */
-static uint64
-shared_until(const PgraftHaEpoch *entry)
+uint64
+pgraft_ha_shared_until(const PgraftHaEpoch *entry)
 {
 	if (!entry->promoted)
 		return entry->base_lsn;
@@ -225,7 +223,7 @@ pgraft_ha_check_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 t
 				has_surplus ? PGRAFT_HA_MEMBER_REWIND : PGRAFT_HA_MEMBER_RECLONE;
 		if (entry->promoted && entry->timeline == timeline)
 			number_clashes = true;
-		has_surplus = lsn > shared_until(entry);
+		has_surplus = lsn > pgraft_ha_shared_until(entry);
 		if (has_surplus)
 			forked_before = true;
 		ancestor = entry->base_epoch;
@@ -299,7 +297,7 @@ pgraft_ha_shared_wal(const PgraftHaDocument *document, uint64 wal_epoch, uint64 
 
 	while (entry != NULL && ancestor > epoch)
 	{
-		lsn = Min(lsn, shared_until(entry));
+		lsn = Min(lsn, pgraft_ha_shared_until(entry));
 		ancestor = entry->base_epoch;
 		entry = pgraft_ha_find_epoch(document, ancestor);
 	}
@@ -317,7 +315,7 @@ pgraft_ha_fork_from(const PgraftHaDocument *document, uint64 wal_epoch, uint32 *
 
 	while (entry != NULL && entry->epoch > wal_epoch)
 	{
-		fork = fork == 0 ? shared_until(entry) : Min(fork, shared_until(entry));
+		fork = fork == 0 ? pgraft_ha_shared_until(entry) : Min(fork, pgraft_ha_shared_until(entry));
 		entry = pgraft_ha_find_epoch(document, entry->base_epoch);
 	}
 	if (entry == NULL || !entry->promoted)

@@ -83,7 +83,7 @@ extern const char *pgraft_ha_check_source(const PgraftHaDocument *document);
 
 /* ---- mode.c ---- */
 
-/* Applies POSITIONS: records the primary's position and each member's kept_lsn. */
+/* Applies POSITIONS: records the primary's position, the floor and each member's kept_lsn. */
 extern PgraftHaResult pgraft_ha_apply_positions(PgraftHaDocument *document,
 												const PgraftHaCommand *command,
 												const char **why);
@@ -114,7 +114,18 @@ extern PgraftHaResult pgraft_ha_apply_sync_end(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
 
+/* ---- floor.c ---- */
+
+/* Raises the floor to a position of the current epoch.  0 changes nothing. */
+extern void pgraft_ha_raise_floor(PgraftHaDocument *document, uint64 lsn);
+
+/* Lowers the floor to the WAL that the newest promoted epoch has kept, if the loss was accepted. */
+extern void pgraft_ha_reset_floor(PgraftHaDocument *document);
+
 /* ---- history.c ---- */
+
+/* Returns the position up to which the WAL of an epoch equals that of its base epoch. */
+extern uint64 pgraft_ha_shared_until(const PgraftHaEpoch *entry);
 
 /* Returns the history entry of document->epoch, which must be greater than 0. */
 extern PgraftHaEpoch *pgraft_ha_current_entry(PgraftHaDocument *document);

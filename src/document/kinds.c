@@ -31,29 +31,44 @@ typedef struct Row
 
 /* In the order of PgraftEpochKind.  The three flags: accepts_loss, saves_old_data, reads_archive. */
 static const Row rows[] = {
-	{{"failover", false, false, false, PGRAFT_SLOTS_SURVIVE, 0}, "", NULL},
-	{{"failover", false, false, false, PGRAFT_SLOTS_SURVIVE, 0}, PGRAFT_HA_PROCESS_GONE, NULL},
-	{{"switchover", false, false, false, PGRAFT_SLOTS_SURVIVE, 0}, "", NULL},
+	{{"failover", false, false, false, PGRAFT_SLOTS_SURVIVE, 0,
+	PGRAFT_KEEPS_FLOOR, PGRAFT_GUARDS_REPAIRS}, "", NULL},
+	{{"failover", false, false, false, PGRAFT_SLOTS_SURVIVE, 0,
+	PGRAFT_KEEPS_FLOOR, PGRAFT_GUARDS_REPAIRS}, PGRAFT_HA_PROCESS_GONE, NULL},
+	{{"switchover", false, false, false, PGRAFT_SLOTS_SURVIVE, 0,
+	PGRAFT_KEEPS_FLOOR, PGRAFT_GUARDS_REPAIRS}, "", NULL},
 
 	/* a cluster may begin with a backup */
-	{{"first", false, false, false, PGRAFT_ORIGINAL_SLOTS_SURVIVE, 0}, "", NULL},
+	{{"first", false, false, false, PGRAFT_ORIGINAL_SLOTS_SURVIVE, 0,
+	PGRAFT_RESETS_FLOOR, PGRAFT_ALLOWS_REPAIRS}, "", NULL},
 
-	/* nothing is known of the source's consumers */
-	{{"source", false, false, false, PGRAFT_NO_SLOT_SURVIVES, 0}, "", NULL},
-	{{"source", true, true, false, PGRAFT_NO_SLOT_SURVIVES, 0}, "returned to an older timeline of the source", NULL},
-	{{"forced_failover", true, true, true, PGRAFT_ORIGINAL_SLOTS_SURVIVE, 0}, PGRAFT_HA_LOSS_ACCEPTED, NULL},
-	{{"takeover", true, true, true, PGRAFT_ORIGINAL_SLOTS_SURVIVE, PGRAFT_TIMELINES_PER_STEP},
-	PGRAFT_HA_LOSS_ACCEPTED, NULL},
-	{{"restore", true, false, false, PGRAFT_NO_SLOT_SURVIVES, 0}, "restored to a point in time", NULL},
-	{{"promotion", false, false, false, PGRAFT_SLOTS_SURVIVE, PGRAFT_TIMELINES_PER_STEP},
-	"the standby cluster was promoted", NULL},
-	{{"forced_promotion", true, true, true, PGRAFT_ORIGINAL_SLOTS_SURVIVE, PGRAFT_TIMELINES_PER_STEP},
-	"the standby cluster was promoted" ACCEPTED, NULL},
-	{{"upgrade", false, false, false, PGRAFT_SLOTS_SURVIVE, 0}, "upgraded to PostgreSQL ", ""},
+	/* nothing is known of the source's consumers, or of what it has lost */
+	{{"source", false, false, false, PGRAFT_NO_SLOT_SURVIVES, 0,
+	PGRAFT_RESETS_FLOOR, PGRAFT_ALLOWS_REPAIRS}, "", NULL},
+	{{"source", true, true, false, PGRAFT_NO_SLOT_SURVIVES, 0,
+	PGRAFT_RESETS_FLOOR, PGRAFT_ALLOWS_REPAIRS}, "returned to an older timeline of the source", NULL},
+	{{"forced_failover", true, true, true, PGRAFT_ORIGINAL_SLOTS_SURVIVE, 0,
+	PGRAFT_RESETS_FLOOR, PGRAFT_ALLOWS_REPAIRS}, PGRAFT_HA_LOSS_ACCEPTED, NULL},
+
+	/* role_return.c holds a member with commits from after the takeover */
+	{{"takeover", true, true, true, PGRAFT_ORIGINAL_SLOTS_SURVIVE, PGRAFT_TIMELINES_PER_STEP,
+	PGRAFT_RESETS_FLOOR, PGRAFT_ALLOWS_REPAIRS}, PGRAFT_HA_LOSS_ACCEPTED, NULL},
+	{{"restore", true, false, false, PGRAFT_NO_SLOT_SURVIVES, 0,
+	PGRAFT_RESETS_FLOOR, PGRAFT_ALLOWS_REPAIRS}, "restored to a point in time", NULL},
+	{{"promotion", false, false, false, PGRAFT_SLOTS_SURVIVE, PGRAFT_TIMELINES_PER_STEP,
+	PGRAFT_KEEPS_FLOOR, PGRAFT_GUARDS_REPAIRS}, "the standby cluster was promoted", NULL},
+	{{"forced_promotion", true, true, true, PGRAFT_ORIGINAL_SLOTS_SURVIVE, PGRAFT_TIMELINES_PER_STEP,
+	PGRAFT_RESETS_FLOOR, PGRAFT_ALLOWS_REPAIRS}, "the standby cluster was promoted" ACCEPTED, NULL},
+
+	/* the positions of two databases cannot be compared */
+	{{"upgrade", false, false, false, PGRAFT_SLOTS_SURVIVE, 0,
+	PGRAFT_RESETS_FLOOR, PGRAFT_ALLOWS_REPAIRS}, "upgraded to PostgreSQL ", ""},
 
 	/* the upgraded members keep their directories */
-	{{"rollback", false, false, false, PGRAFT_SLOTS_SURVIVE, 0}, "went back to PostgreSQL ", ""},
-	{{"forced_rollback", true, false, false, PGRAFT_ORIGINAL_SLOTS_SURVIVE, 0}, "went back to PostgreSQL ", ACCEPTED}
+	{{"rollback", false, false, false, PGRAFT_SLOTS_SURVIVE, 0,
+	PGRAFT_RESETS_FLOOR, PGRAFT_ALLOWS_REPAIRS}, "went back to PostgreSQL ", ""},
+	{{"forced_rollback", true, false, false, PGRAFT_ORIGINAL_SLOTS_SURVIVE, 0,
+	PGRAFT_RESETS_FLOOR, PGRAFT_ALLOWS_REPAIRS}, "went back to PostgreSQL ", ACCEPTED}
 };
 
 StaticAssertDecl(lengthof(rows) == PGRAFT_EPOCH_FORCED_GO_BACK + 1, "each kind needs a row");
@@ -114,6 +129,19 @@ bool
 pgraft_epoch_accepts_loss(const PgraftHaEpoch *entry)
 {
 	return entry->lagged || pgraft_epoch_rules(entry)->accepts_loss;
+}
+
+bool
+pgraft_epoch_keeps_floor(const PgraftHaEpoch *entry)
+{
+	return pgraft_epoch_rules(entry)->floor == PGRAFT_KEEPS_FLOOR && !entry->lagged && !entry->is_takeover;
+}
+
+bool
+pgraft_epoch_guards_repairs(const PgraftHaEpoch *entry)
+{
+	return pgraft_epoch_rules(entry)->repairs == PGRAFT_GUARDS_REPAIRS &&
+		!entry->lagged && !entry->is_takeover;
 }
 
 /* A failover may have lost commits in async mode, or because it has completed a takeover. */

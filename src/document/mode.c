@@ -25,6 +25,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 PgraftHaResult
@@ -40,6 +42,8 @@ pgraft_ha_apply_positions(PgraftHaDocument *document, const PgraftHaCommand *com
 		return PGRAFT_HA_REFUSED;
 	}
 	pgraft_ha_record_primary_lsn(document, args->primary_lsn, command->time);
+	if (document->format_version >= PGRAFT_SINCE_FLOOR && document->phase != PGRAFT_HA_FOLLOWING)
+		pgraft_ha_raise_floor(document, args->floor_lsn);
 	for (i = 0; i < args->n; i++)
 	{
 		PgraftHaMember *member = pgraft_ha_find_member(document, args->members[i]);

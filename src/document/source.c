@@ -159,6 +159,7 @@ begin_timeline(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	entry->fork_lsn = fork->lsn;
 	entry->tag = pgraft_ha_tag_of_fork(fork);
 	entry->base_epoch = base_epoch;
+	pgraft_ha_reset_floor(document);
 }
 
 PgraftHaResult

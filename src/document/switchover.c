@@ -12,6 +12,7 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/floor.h"
 #include "pgraft/task.h"
 #include "pgraft/version.h"
 
@@ -188,7 +189,7 @@ pgraft_ha_apply_demoted(PgraftHaDocument *document, const PgraftHaCommand *comma
  *
  * A primary that was restarted while the cluster is paused is assigned again at once, because the
  * operator expects it back.  No other report is needed: it has the commits that it acknowledged,
- * and had all earlier ones when it was promoted.
+ * and had all earlier ones when it was promoted.  That does not hold if its WAL ends below the floor.
  */
 static void
 demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftHaWalEnd *wal,
@@ -216,7 +217,7 @@ demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftH
 	member->wal_epoch = command->epoch;
 	member->timeline = wal->timeline;
 	member->lsn = wal->lsn;
-	if (document->paused && !planned && member->reported)
+	if (document->paused && !planned && member->reported && pgraft_ha_reaches_floor(document, member))
 	{
 		pgraft_ha_assign(document, command->member);
 		*why = "the primary was restarted while the cluster is paused, and keeps its role";

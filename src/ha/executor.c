@@ -316,6 +316,7 @@ take_step(void)
 {
 	observe_membership();
 	observe();
+	pgraft_ha_watch_commits(&input);
 	if (!pgraft_role_obeys_document(&input))
 		return run_policy();
 	obey_document();

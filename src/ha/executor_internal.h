@@ -100,6 +100,10 @@ extern void pgraft_ha_end_return(void);
 /* Records for the supervisor whether a returned member is held, and logs what an operator can do. */
 extern void pgraft_ha_record_hold(bool is_held);
 
+/* ---- position.c ---- */
+/* Records the last commit that is known to be acknowledged: by this primary, or by the floor. */
+extern void pgraft_ha_watch_commits(const PgraftRoleInput *input);
+
 /* Counts the commits of this sealed server beyond position `fork` of `timeline`. */
 extern PgraftSurplus pgraft_ha_count_surplus(TimeLineID timeline, XLogRecPtr fork);
 

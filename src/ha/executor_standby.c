@@ -94,6 +94,8 @@ pgraft_ha_observe_standby(PgraftRoleInput *input)
 		waiting != 0 && waiting != ended_receiver;
 	standby->refusals = pgraft_ha_count_refusals(here->document.epoch);
 	standby->refused_segment = pg_atomic_read_u64(&shared->removed_segment);
+	standby->acknowledged = pgraft_ha_recorded_commit();
+	standby->discarded_epoch = here->local.role == PGRAFT_HA_ROLE_REWIND ? pgraft_ha_discarded_epoch() : 0;
 	pgraft_ha_observe_source(standby);
 }
 
@@ -316,6 +318,13 @@ promote(const PgraftRoleAction *action)
 
 		/* an operator may have chosen a member that needed a repair */
 		remove_repair_request();
+
+		/*
+		 * the end of recovery is compared with it, and a repair may have
+		 * removed it
+		 */
+		if (here->local.lsn_known)
+			pgraft_ha_record_position(here->local.lsn);
 		pgraft_ha_inherit_collation(&here->document);
 		ereport(LOG,
 				(errmsg("pgraft promotes this server for epoch %llu after %lld ms",
@@ -503,13 +512,17 @@ await_repair(const PgraftRoleAction *action)
 	if (action->loss_epoch != 0)
 		pgraft_ha_record_discarded_wal(action->loss_epoch);
 	pgraft_ha_record_hold(action->is_held);
-	if (here->local.role != PGRAFT_HA_ROLE_REWIND && !action->is_held)
+	pgraft_ha_show_kept_commits(action->keeps_commits);
+	if (action->keeps_commits)
+		pgraft_ha_flush_position(false);
+	if (here->local.role != PGRAFT_HA_ROLE_REWIND && !action->is_held && !action->keeps_commits)
 		log_repair(action->repair);
 	if (checked_epoch != here->document.epoch || here->local.failure[0] == '\0' ||
 		here->local.needed_repair != action->needed_repair || here->local.needs_upgrade != needs_upgrade)
 		pgraft_ha_write_repair_request(action->needed_repair, here->document.epoch, here->local.timeline);
 	checked_epoch = here->document.epoch;
 	strlcpy(here->local.failure, needs_upgrade ? "has the data from before the upgrade of the cluster" :
+			action->keeps_commits ? "has acknowledged commits that the primary lacks" :
 			action->needed_repair == PGRAFT_HA_MEMBER_RECLONE ? "must be cloned again" : "must be rewound",
 			sizeof(here->local.failure));
 	here->local.needed_repair = action->needed_repair;
@@ -565,6 +578,7 @@ remove_repair_request(void)
 {
 	pgraft_ha_write_repair_request(PGRAFT_HA_MEMBER_STREAMING, here->document.epoch, here->local.timeline);
 	here->local.failure[0] = '\0';
+	pgraft_ha_show_kept_commits(false);
 }
 
 /* Seals a server that was removed from the cluster, or has stopped for a takeover. */

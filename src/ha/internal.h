@@ -37,6 +37,12 @@ extern void pgraft_ha_accept_loss(XLogRecPtr fork);
 /* Advances the position file of a serving primary.  Called in each turn. */
 extern void pgraft_ha_record_primary_position(void);
 
+/* Publishes whether this server keeps acknowledged commits that the primary lacks, and logs that once. */
+extern void pgraft_ha_show_kept_commits(bool keeps_commits);
+
+/* Returns the epoch in which an operator agreed to discard this server's WAL, or 0. */
+extern uint64 pgraft_ha_discarded_epoch(void);
+
 /* Returns the end of the last inserted WAL record.  The server must be out of recovery. */
 extern XLogRecPtr pgraft_ha_end_of_records(void);
 

@@ -26,14 +26,17 @@
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
+#include "replication/syncrep.h"
 #include "storage/lwlock.h"
 
+#include "pgraft/floor.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
 #include "executor_internal.h"
 
 static PgraftOwnWal own_wal(XLogRecPtr end);
+static XLogRecPtr last_flushed_commit(void);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
@@ -125,6 +128,66 @@ pgraft_ha_record_primary_position(void)
 		candidate = end;
 	}
 	pgraft_ha_flush_position(false);
+}
+
+/* The WAL of a member that returns after a takeover may have an epoch of another cluster. */
+void
+pgraft_ha_watch_commits(const PgraftRoleInput *input)
+{
+	PgraftHaPosition commit = {here->wal.epoch, pgraft_ha_recorded_position()};
+
+	if (!input->in_recovery)
+		commit.lsn = last_flushed_commit();
+	else if (input->loaded && !input->has_returned)
+		commit = pgraft_ha_acknowledged_part(&here->document, commit);
+	else
+		return;
+	if (commit.lsn != InvalidXLogRecPtr && pgraft_ha_advance_commit(commit))
+		pgraft_ha_write_position();
+}
+
+/*
+ * Returns the end of an acknowledged commit that the sync set has flushed, or Invalid.  With "remote_write"
+ * the last one may never be flushed yet, so an earlier one is remembered.
+ */
+static XLogRecPtr
+last_flushed_commit(void)
+{
+	static XLogRecPtr earlier = InvalidXLogRecPtr;
+	XLogRecPtr	last = pg_atomic_read_u64(&pgraft_ha_shared->last_commit);
+	XLogRecPtr	flushed = pgraft_ha_standbys_have(last, SYNC_REP_WAIT_FLUSH) ? last : earlier;
+
+	if (!pgraft_ha_standbys_have(flushed, SYNC_REP_WAIT_FLUSH))
+		return InvalidXLogRecPtr;
+	earlier = last;
+	return flushed;
+}
+
+void
+pgraft_ha_show_kept_commits(bool keeps_commits)
+{
+	XLogRecPtr	end = keeps_commits ? pgraft_ha_recorded_commit().lsn : InvalidXLogRecPtr;
+
+	if (keeps_commits && here->local.kept_commits == InvalidXLogRecPtr)
+		ereport(LOG,
+				(errcode(ERRCODE_DATA_CORRUPTED),
+				 errmsg("the primary lacks acknowledged commits that this server has, so this server keeps its data"),
+				 errdetail("The last of them ends at %X/%X.", LSN_FORMAT_ARGS(end)),
+				 errhint("%s", pgraft_ha_kept_commits_hint())));
+	if (end == here->local.kept_commits)
+		return;
+	here->local.kept_commits = end;
+	pgraft_ha_publish();
+}
+
+uint64
+pgraft_ha_discarded_epoch(void)
+{
+	char	   *text = pgraft_ha_read_file(pgraft_ha_path(PGRAFT_FILE_DISCARDED_WAL));
+	uint64		epoch;
+
+	(void) pgraft_parse_discarded_epoch(text, &epoch);
+	return epoch;
 }
 
 /*

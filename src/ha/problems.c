@@ -140,6 +140,10 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 	*problems = *find_in_files(has_data);
 	if (pgraft_ha_turn.local.lost_lsn != InvalidXLogRecPtr)
 		pgraft_add_problem(problems, PGRAFT_CODE_LOST_WAL, pgraft_ha_turn.local.lost_lsn);
+	if (pgraft_ha_turn.local.kept_commits != InvalidXLogRecPtr)
+		pgraft_add_problem(problems, PGRAFT_CODE_PRIMARY_LACKS_COMMITS, 1);
+	if (!pgraft_ha_can_record_position())
+		pgraft_add_problem(problems, PGRAFT_CODE_POSITION_UNWRITABLE, 1);
 	if (pgraft_ha_watch_catch_up())
 		pgraft_add_problem(problems, PGRAFT_CODE_RESTORING, 1);
 	if (stuck)

@@ -321,6 +321,7 @@ pgraft_ha_publish_positions(const PgraftHaDocument *document, bool before_handov
 	input.document = document;
 	input.segment_size = (uint64) wal_segment_size;
 	input.flushed_lsn = RecoveryInProgress() ? pgraft_ha_source_position(document) : GetFlushRecPtr(NULL);
+	input.acknowledged = pgraft_ha_disabled("floor") ? (PgraftHaPosition) {0, 0} : pgraft_ha_recorded_commit();
 	input.archives_alone = XLogArchivingActive() && !XLogArchivingAlways();
 	input.hands_over = before_handover;
 	for (i = 0; i < document->n_members; i++)

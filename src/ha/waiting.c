@@ -17,6 +17,7 @@
 
 #include "lib/stringinfo.h"
 
+#include "pgraft/floor.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -87,6 +88,8 @@ describe_wait(const PgraftHaDocument *document, const PgraftHaLocal *local, cons
 								 why_missing(member->id));
 		}
 		appendStringInfoString(&text, n > 0 ? "." : " none.");
+		if (pgraft_ha_floor_blocks_choice(document))
+			appendStringInfo(&text, "  " PGRAFT_BELOW_FLOOR_DETAIL, LSN_FORMAT_ARGS(document->floor.lsn));
 	}
 	if (document->phase == PGRAFT_HA_ASSIGNED && progress != NULL)
 		appendStringInfo(&text, "  %s", progress);

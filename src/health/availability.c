@@ -19,6 +19,8 @@
 #include "pgraft/positions.h"
 #include "pgraft/units.h"
 
+#include "pgraft/floor.h"
+
 #include "internal.h"
 
 #define SLOW_REPLAY_MS 5000
@@ -123,6 +125,8 @@ find_missing_reports(HealthContext *context)
 	append_removed_members(&names, document);
 	finding = FIND(context, has_manual ? PGRAFT_CODE_MANUAL_FAILOVER : PGRAFT_CODE_REPORTS_MISSING, 0,
 				   NUMBER(document->epoch), names.len > 0 ? names.data : "no member");
+	if (pgraft_ha_floor_blocks_choice(document))
+		finding->detail = psprintf("%s  " PGRAFT_BELOW_FLOOR_DETAIL, finding->detail, LSN_FORMAT_ARGS(document->floor.lsn));
 	if (context->status.advice.kind == PGRAFT_ADVICE_FORCE)
 		finding->hint = pgraft_advice_hint(&context->status);
 }

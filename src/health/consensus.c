@@ -246,6 +246,8 @@ find_standby(HealthContext *context, const PgraftHaMember *member)
 
 	if (member->is_kept)
 		FIND(context, PGRAFT_CODE_MEMBER_KEPT, member->id, NULL);
+	else if (member->problems.has[PGRAFT_CODE_PRIMARY_LACKS_COMMITS])
+		FIND(context, PGRAFT_CODE_MEMBER_HELD, member->id, NULL);
 	else if (member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE)
 		FIND(context, member->is_held ? PGRAFT_CODE_MEMBER_HELD : PGRAFT_CODE_MEMBER_NEEDS_REPAIR,
 			 member->id, state);

@@ -278,6 +278,21 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		"again.  Otherwise start the members that are down, or copy intact segments into its pg_wal and "
 		"restart it.  If no intact WAL is left, the check \"primary\" names the command that loses least.",
 	},
+	{.code = PGRAFT_CODE_PRIMARY_LACKS_COMMITS, .check = "replay", .severity = PGRAFT_CRITICAL,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "A member has acknowledged commits that the primary lacks, and nobody has accepted that loss.  "
+		"No repair replaces its data.",
+		.detail = "has acknowledged commits that the primary lacks, and keeps its data until you decide",
+		.hint = "To go back to that data, run \"pgraftctl failover $M --allow-data-loss\", which discards the primary's "
+		"later commits.  To discard that data instead, run \"pgraftctl rejoin --allow-data-loss\" on member $M.  "
+		"Both keep a copy of what they discard.",
+	},
+	{.code = PGRAFT_CODE_POSITION_UNWRITABLE, .check = "replay", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "A member cannot write the file \"position\" in its consensus directory.  As a standby it confirms no commits.",
+		.detail = "cannot write the file \"position\" in its consensus directory, and as a standby confirms no commits",
+		.hint = "The server log of member $M has the error.  Check the owner of that file, and the disk.",
+	},
 	{.code = PGRAFT_CODE_RESTORING, .check = "replay", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member was restored from a backup, and does not count for a failover until it has caught up.",

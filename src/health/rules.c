@@ -196,7 +196,8 @@ static const PgraftHealthRule rules[] = {
 		.hint = "\"pgraftctl rejoin -D $D\" repairs this server, so that it can stream from the primary.",
 	},
 	{.code = PGRAFT_CODE_NEEDS_DECISION, .check = "own server", .severity = PGRAFT_CRITICAL,
-		.meaning = "This server may have commits from after a takeover, and is not repaired automatically.",
+		.meaning = "This server may have commits from after a takeover, or has acknowledged commits that the primary lacks.  "
+		"It is not repaired automatically.",
 		.detail = "The role of this server is $1.",
 		.hint = "\"pgraftctl rejoin -D $D\" discards the commits that this server has made since the takeover, and "
 		"keeps a copy.  \"pgraftctl failover $M --allow-data-loss\" undoes the takeover instead.",
@@ -319,9 +320,9 @@ static const PgraftHealthRule rules[] = {
 		"expected.",
 	},
 	{.code = PGRAFT_CODE_MEMBER_HELD, .check = "members", .severity = PGRAFT_WARNING,
-		.meaning = "A member may have commits from after a takeover, and waits for an operator.",
-		.detail = "$N (awaits a decision after a takeover)",
-		.hint = "On $N, \"pgraftctl status\" says how to discard its commits, or how to undo the takeover.",
+		.meaning = "A member has commits that the primary may lack, as after a takeover, and waits for an operator.",
+		.detail = "$N (awaits a decision)",
+		.hint = "On $N, \"pgraftctl status\" says how to discard its commits, or how to go back to them.",
 	},
 	{.code = PGRAFT_CODE_NOT_STREAMING, .check = "members", .severity = PGRAFT_WARNING,
 		.meaning = "A standby does not stream from the primary.",

@@ -42,6 +42,8 @@ pgraft_check_own_server(HealthContext *context)
 		role = psprintf("%s; its supervisor has begun the repair, so no command is needed", role);
 	if (local->role == PGRAFT_HA_ROLE_REWIND && own != NULL && own->is_held)
 		FIND(context, PGRAFT_CODE_NEEDS_DECISION, context->self, role);
+	else if (local->role == PGRAFT_HA_ROLE_REWIND && local->kept_commits != InvalidXLogRecPtr)
+		FIND(context, PGRAFT_CODE_NEEDS_DECISION, context->self, role)->hint = pgraft_ha_kept_commits_hint();
 	else if (local->role == PGRAFT_HA_ROLE_REWIND && local->needs_upgrade && own != NULL && own->is_kept)
 		context->fine = "This server is kept on the old version, for a rollback.  It does not stream.";
 	else if (local->role == PGRAFT_HA_ROLE_REWIND)

@@ -72,11 +72,15 @@ static void check_reply(void);
 static void record_released(XLogRecPtr lsn);
 static void release_commits(void);
 static void set_confirmed(int wait_mode, XLogRecPtr lsn);
+static bool poll_confirmed(XLogRecPtr lsn, int wait_mode);
 static bool mark_sender(const PgraftWalsender *sender, const PgraftHaSyncSet *awaited);
 static const char *show_names(void);
 
 static const PQcommMethods *original = NULL;
 static PQcommMethods wrapped;
+
+/* the end of the last commit whose wait this process has ended */
+static XLogRecPtr last_released = InvalidXLogRecPtr;
 
 void
 pgraft_ha_install_commit_wait(void)
@@ -190,15 +194,24 @@ check_reply(void)
 }
 
 /*
- * Advances the position file to a confirmed position, after the sessions have been woken.
- * It skips a position at the end of a page, the only kind that can lie within a record.
+ * Advances the position file to a confirmed position and to the last released commit, after the
+ * sessions have been woken.  It skips a position at the end of a page, the only kind that can lie
+ * within a record.
  */
 static void
 record_released(XLogRecPtr lsn)
 {
-	if (lsn % XLOG_BLCKSZ != 0 && pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch) != 0 &&
-		lsn <= GetFlushRecPtr(NULL))
-		pgraft_ha_record_position(lsn);
+	PgraftHaPosition commit = {pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch), last_released};
+	bool		has_commit;
+
+	if (commit.epoch == 0)
+		return;
+	has_commit = commit.lsn % XLOG_BLCKSZ != 0 && pgraft_ha_is_confirmed(commit.lsn, SYNC_REP_WAIT_FLUSH) &&
+		pgraft_ha_advance_commit(commit);
+	if (lsn % XLOG_BLCKSZ != 0 && lsn <= GetFlushRecPtr(NULL) && pgraft_ha_record_position(lsn))
+		return;
+	if (has_commit)
+		pgraft_ha_write_position();
 }
 
 /*
@@ -239,18 +252,31 @@ release_commits(void)
 static void
 set_confirmed(int wait_mode, XLogRecPtr lsn)
 {
+	XLogRecPtr	released;
+
 	pg_atomic_write_u64(&pgraft_ha_shared->confirmed[wait_mode], lsn);
-	pgraft_end_commit_waits(wait_mode, lsn);
+	released = pgraft_end_commit_waits(wait_mode, lsn);
+	last_released = Max(last_released, released);
 }
 
+/* Other positions than those of the session's own records may lie within a record, and cannot be a floor. */
 bool
 pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode)
 {
-	int			polls = 0;
-	bool		confirmed = pgraft_ha_is_confirmed(lsn, wait_mode);
+	if (!pgraft_ha_is_confirmed(lsn, wait_mode) && !poll_confirmed(lsn, wait_mode))
+		return false;
+	if (lsn == XactLastCommitEnd || lsn == XactLastRecEnd)
+		pgraft_ha_record_last_commit(lsn);
+	return true;
+}
 
-	if (confirmed)
-		return true;
+/* Polls until the position is confirmed.  Returns false if the session is cancelled or terminated first. */
+static bool
+poll_confirmed(XLogRecPtr lsn, int wait_mode)
+{
+	int			polls = 0;
+	bool		confirmed = false;
+
 	pgstat_report_wait_start(WAIT_EVENT_SYNC_REP);
 	while (!confirmed && !ProcDiePending && !QueryCancelPending && PostmasterIsAlive())
 	{

@@ -11,7 +11,10 @@
  * server never has less.  It is in shared memory and in a file.  The walreceiver raises it
  * with each confirmation, and a walsender after it has released commits.  Both overwrite
  * the file without a flush, which is enough for any crash of processes.  "pgraft ha"
- * flushes the file each second.
+ * flushes the file each second.  A standby confirms nothing more while that fails.
+ *
+ * That position also counts WAL that no commit rests on.  So the file has a second one: the last commit
+ * that is known to be acknowledged, which no repair may destroy (src/policy/data_safety.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -28,6 +31,7 @@
 #include "common/file_perm.h"
 #include "storage/fd.h"
 
+#include "pgraft/floor.h"
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -55,6 +59,9 @@ pgraft_ha_load_position(void)
 				 errmsg("file \"%s\" is damaged", path)));
 	pg_atomic_init_u64(&pgraft_ha_shared->recorded_lsn, lsn);
 	pg_atomic_init_u32(&pgraft_ha_shared->recorded_overwritten, overwritten);
+	pg_atomic_init_u32(&pgraft_ha_shared->recording_fails, 0);
+	SpinLockInit(&pgraft_ha_shared->recorded_commit_lock);
+	pgraft_ha_shared->recorded_commit = pgraft_parse_acknowledged(line);
 	pfree(path);
 }
 
@@ -64,8 +71,7 @@ pgraft_ha_recorded_position(void)
 	return pg_atomic_read_u64(&pgraft_ha_shared->recorded_lsn);
 }
 
-/* Ignores a failed write, which the next flush repeats and reports. */
-void
+bool
 pgraft_ha_record_position(XLogRecPtr lsn)
 {
 	uint64		recorded = pgraft_ha_recorded_position();
@@ -73,9 +79,50 @@ pgraft_ha_record_position(XLogRecPtr lsn)
 	while (recorded < lsn)
 		if (pg_atomic_compare_exchange_u64(&pgraft_ha_shared->recorded_lsn, &recorded, lsn))
 		{
-			(void) write_position_file();
-			return;
+			pgraft_ha_write_position();
+			return true;
 		}
+	return false;
+}
+
+PgraftHaPosition
+pgraft_ha_recorded_commit(void)
+{
+	PgraftHaPosition commit;
+
+	SpinLockAcquire(&pgraft_ha_shared->recorded_commit_lock);
+	commit = pgraft_ha_shared->recorded_commit;
+	SpinLockRelease(&pgraft_ha_shared->recorded_commit_lock);
+	return commit;
+}
+
+bool
+pgraft_ha_advance_commit(PgraftHaPosition commit)
+{
+	bool		advances;
+
+	SpinLockAcquire(&pgraft_ha_shared->recorded_commit_lock);
+	advances = commit.epoch != 0 && pgraft_position_precedes(pgraft_ha_shared->recorded_commit, commit);
+	if (advances)
+		pgraft_ha_shared->recorded_commit = commit;
+	SpinLockRelease(&pgraft_ha_shared->recorded_commit_lock);
+	return advances;
+}
+
+/* The next flush repeats a failed write, and reports it. */
+void
+pgraft_ha_write_position(void)
+{
+	if (write_position_file())
+		return;
+	pg_atomic_write_u32(&pgraft_ha_shared->recording_fails, 1);
+	close_position_file();
+}
+
+bool
+pgraft_ha_can_record_position(void)
+{
+	return pg_atomic_read_u32(&pgraft_ha_shared->recording_fails) == 0;
 }
 
 void
@@ -87,19 +134,23 @@ pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten)
 }
 
 /*
- * Flushes regardless of the setting "fsync".  A failure is only logged, because a full disk
+ * Flushes regardless of the setting "fsync".  A failure is no error, because a full disk
  * must not keep a member out of a failover.
  */
 void
 pgraft_ha_flush_position(bool at_once)
 {
 	static XLogRecPtr flushed = InvalidXLogRecPtr;
+	static XLogRecPtr flushed_commit = InvalidXLogRecPtr;
 	static raft_time tried_at = 0;
 	static bool failed = false;
 	XLogRecPtr	recorded = pgraft_ha_recorded_position();
+	XLogRecPtr	commit = pgraft_ha_recorded_commit().lsn;
+	bool		is_flushed = recorded == flushed && commit == flushed_commit &&
+		pgraft_ha_can_record_position();
 	bool		good;
 
-	if (!at_once && (recorded == flushed || pgraft_monotonic_ms() - tried_at < FLUSH_MS))
+	if (!at_once && (is_flushed || pgraft_monotonic_ms() - tried_at < FLUSH_MS))
 		return;
 	tried_at = pgraft_monotonic_ms();
 	good = write_position_file() && fdatasync(record_file) == 0;
@@ -108,24 +159,28 @@ pgraft_ha_flush_position(bool at_once)
 				(errcode_for_file_access(),
 				 errmsg("could not write file \"%s\": %m", pgraft_ha_path(PGRAFT_FILE_POSITION))));
 	failed = !good;
+	pg_atomic_write_u32(&pgraft_ha_shared->recording_fails, failed);
 
 	/* the consensus directory may be replaced while the server runs */
 	close_position_file();
 	if (good && flushed == InvalidXLogRecPtr)
 		(void) fsync_fname_ext(pgraft_storage_directory(), true, false, LOG);
-	if (good)
-		flushed = recorded;
+	if (!good)
+		return;
+	flushed = recorded;
+	flushed_commit = commit;
 }
 
 /*
- * Writes the recorded position to the file, without a flush.  Returns false on failure.
- * Several processes may write at once, so each repeats its write if its line has become
+ * Writes the recorded positions to the file, without a flush.  Returns false on failure.
+ * Several processes may write at once, so each repeats its write if its text has become
  * outdated.
  */
 static bool
 write_position_file(void)
 {
 	XLogRecPtr	lsn;
+	PgraftHaPosition commit;
 
 	if (record_file < 0)
 	{
@@ -138,16 +193,18 @@ write_position_file(void)
 		return false;
 	do
 	{
-		char		line[PGRAFT_POSITION_LINE_SIZE];
+		char		text[PGRAFT_POSITION_TEXT_SIZE];
 		int			length;
 
 		lsn = pgraft_ha_recorded_position();
-		length = pgraft_format_position(line, lsn,
-										pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten) != 0);
+		commit = pgraft_ha_recorded_commit();
+		length = pgraft_format_position(text, lsn,
+										pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten) != 0,
+										commit);
 		errno = ENOSPC;			/* for a short write */
-		if (pwrite(record_file, line, (size_t) length, 0) != length)
+		if (pwrite(record_file, text, (size_t) length, 0) != length)
 			return false;
-	} while (lsn != pgraft_ha_recorded_position());
+	} while (lsn != pgraft_ha_recorded_position() || commit.lsn != pgraft_ha_recorded_commit().lsn);
 	return true;
 }
 

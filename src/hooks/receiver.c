@@ -76,6 +76,7 @@
 								 * slot */
 #define SLOT_TRIES 20
 #define STATUS_BYTES 34			/* of a standby status update */
+#define STATUS_TIME 25			/* offset of what follows its positions */
 #define STATUS_FLUSH 9			/* offset of its flush position */
 #define STATUS_SECONDS 10		/* PostgreSQL's default */
 
@@ -380,7 +381,7 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 		return false;
 	requested_lsn = options->startpoint;
 	awaited_timeline = timeline;
-	reply_request[0] = '\0';
+	memset(reply_request, 0, STATUS_BYTES);
 	pgraft_ha_record_stream_epoch(&promotion, timeline);
 	pgraft_ha_record_stream_start();
 
@@ -643,7 +644,7 @@ says_removed(const char *message, uint64 segment)
 
 /*
  * Wraps walrcv_send: checks the seal before sending, and records what a status update has
- * confirmed.
+ * confirmed.  While that record cannot be written, the update repeats the last positions.
  *
  * A standby does not know its lag before the primary's first message, and an idle primary
  * may have nothing to send.  So until then each status update requests a reply, by its last
@@ -665,13 +666,16 @@ send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 			(original->walrcv_send) (connection, buffer, nbytes);
 		return;
 	}
-	memcpy(reply_request, buffer, STATUS_BYTES);
+	if (pgraft_ha_shared != NULL && !pgraft_ha_stream_has_advanced())
+		pgraft_ha_record_confirmed(buffer);
+	if (pgraft_ha_shared == NULL || pgraft_ha_can_record_position())
+		memcpy(reply_request, buffer, STATUS_TIME);
+	reply_request[0] = buffer[0];
+	memcpy(reply_request + STATUS_TIME, buffer + STATUS_TIME, STATUS_BYTES - STATUS_TIME);
 	if (is_to_source)
 		memset(reply_request + STATUS_FLUSH, 0, sizeof(XLogRecPtr));
 	if (WalRcv->latestWalEnd == InvalidXLogRecPtr)
 		reply_request[STATUS_BYTES - 1] = 1;
-	if (pgraft_ha_shared != NULL && !pgraft_ha_stream_has_advanced())
-		pgraft_ha_record_confirmed(buffer);
 	(original->walrcv_send) (connection, reply_request, STATUS_BYTES);
 	reply_request[STATUS_BYTES - 1] = 1;
 	if (pgraft_ha_shared != NULL)

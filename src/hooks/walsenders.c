@@ -92,17 +92,20 @@ pgraft_set_walsender_priority(const PgraftWalsender *sender, int priority)
  * Walks the queue, which is ordered by position.  A session reads its state without the
  * lock, so it must have left the queue before that state changes.
  */
-void
+XLogRecPtr
 pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn)
 {
+	XLogRecPtr	last = InvalidXLogRecPtr;
 	PGPROC	   *session;
 
 	WalSndCtl->lsn[wait_mode] = lsn;
 	while ((session = pgraft_first_waiter(wait_mode)) != NULL && session->waitLSN <= lsn)
 	{
+		last = session->waitLSN;
 		pgraft_remove_waiter(session);
 		pg_write_barrier();
 		session->syncRepState = SYNC_REP_WAIT_COMPLETE;
 		SetLatch(&session->procLatch);
 	}
+	return last;
 }

@@ -13,13 +13,15 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/floor.h"
 #include "pgraft/role_policy.h"
 #include "pgraft/version.h"
 
 #define REPEAT_MS 1000
 #define POSITIONS_MS 5000		/* if a position has moved by a segment */
 #define POSITIONS_OFTEN_MS 1000 /* in async mode, after any progress; also for
-								 * the archive, so that less is archived twice */
+								 * the floor, and for the archive, so that
+								 * less is archived twice */
 
 static bool is_announced(const PgraftHaMember *known, const PgraftAnnouncement *own);
 
@@ -77,6 +79,9 @@ pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input
 	bool		is_async = document->mode == PGRAFT_HA_ASYNC;
 	bool		wal_moved = input->flushed_lsn >= document->primary_lsn +
 		(is_async ? 1 : input->segment_size);
+	bool		floor_moved = document->format_version >= PGRAFT_SINCE_FLOOR &&
+		document->phase != PGRAFT_HA_FOLLOWING && input->acknowledged.epoch == document->epoch &&
+		pgraft_position_precedes(document->floor, input->acknowledged);
 	bool		archive_moved = false;
 	raft_time	interval;
 	int			i;
@@ -86,6 +91,7 @@ pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input
 	command->epoch = document->epoch;
 	command->member = pgraft_ha_root_member(document);
 	positions->primary_lsn = input->flushed_lsn;
+	positions->floor_lsn = floor_moved ? input->acknowledged.lsn : 0;
 	positions->n = document->n_members;
 	for (i = 0; i < document->n_members; i++)
 	{
@@ -102,8 +108,8 @@ pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input
 		positions->members[i] = member->id;
 		positions->kept_lsn[i] = input->kept_lsn[i];
 	}
-	interval = is_async || archive_moved ? POSITIONS_OFTEN_MS : POSITIONS_MS;
-	if (input->hands_over ? !archive_moved : (!wal_moved && !archive_moved) ||
+	interval = is_async || archive_moved || floor_moved ? POSITIONS_OFTEN_MS : POSITIONS_MS;
+	if (input->hands_over ? !archive_moved : (!wal_moved && !archive_moved && !floor_moved) ||
 		input->now - *published_at < interval)
 		return false;
 	*published_at = input->now;

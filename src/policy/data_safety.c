@@ -9,6 +9,9 @@
  * before any commit counts on it (src/shared/local_state.c).  So the state file of a stopped server decides,
  * whatever has happened.
  *
+ * That trusts the election.  In case it was wrong, the member also compares the last acknowledged commit that
+ * it has recorded with the history of the source (floor.h).
+ *
  * The source can also die meanwhile.  The member may then have the only copy of a commit.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -33,6 +36,8 @@ pgraft_judge_replacement(const PgraftReplacement *replacement)
 		return PGRAFT_REPLACE_NEWER_DATA;
 	if (replacement->source_is_lost)
 		return PGRAFT_REPLACE_SOURCE_LOST;
+	if (replacement->unaccepted_loss != 0)
+		return PGRAFT_REPLACE_SOURCE_LACKS_COMMITS;
 	return PGRAFT_REPLACE_ALLOWED;
 }
 

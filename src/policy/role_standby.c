@@ -16,6 +16,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/floor.h"
+
 #include "role_internal.h"
 
 #define MAX_REPORT_DELAY 2		/* election timeouts */
@@ -41,6 +43,7 @@ static void decline_role(RoleStep *step, int cause);
 static void await_primary(RoleStep *step);
 static void follow(RoleStep *step);
 static void check_lineage(RoleStep *step);
+static uint64 find_unaccepted_loss(const RoleStep *step);
 static bool is_forgotten(const PgraftHaDocument *document, uint64 wal_epoch);
 static bool wal_is_removed(RoleStep *step);
 static bool has_older_database(const RoleStep *step);
@@ -310,7 +313,10 @@ delays_report(const RoleStep *step, const PgraftHaMember *me)
 	return document->force_target != me->id && step->in->epoch_age < delay;
 }
 
-/* Chooses the action of the assigned primary: promotes it, or declines the role if it has lost WAL. */
+/*
+ * Chooses the action of the assigned primary: promotes it, or declines the role if it has lost WAL.  A repair
+ * since its report has removed the position file, so the WAL is compared with the report too.
+ */
 static void
 promote(RoleStep *step)
 {
@@ -324,7 +330,8 @@ promote(RoleStep *step)
 		return;
 	if (searches && is_searching(step))
 		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
-	else if (!pgraft_role_recovery_counts(step) || (checks_end && !end_counts(step)))
+	else if (!pgraft_role_recovery_counts(step) ||
+			 (checks_end && !(end_counts(step) && pgraft_ha_reaches_report(step->document, &in->wal))))
 		decline_role(step, PGRAFT_HA_CAUSE_NOT_PROMOTED);
 	else
 	{
@@ -416,7 +423,7 @@ follow(RoleStep *step)
 
 /*
  * Opens the seal if this server's WAL is a prefix of the primary's.  Otherwise truncates the
- * surplus if possible, or waits for a repair.  WAL that may hold commits discarded by an operator
+ * surplus if possible, or waits for a repair.  WAL that may hold acknowledged commits
  * is never truncated.  A server that has lost WAL must be cloned, because pg_rewind would not find
  * the changes of that WAL.
  */
@@ -459,11 +466,21 @@ check_lineage(RoleStep *step)
 		pgraft_role_pace_replay(step);
 		return;
 	}
-	if (needed_repair == PGRAFT_HA_MEMBER_REWIND && out->loss_epoch == 0)
+	if (needed_repair == PGRAFT_HA_MEMBER_REWIND && out->loss_epoch == 0 && find_unaccepted_loss(step) == 0)
 		out->lsn = pgraft_ha_shared_wal(document, wal->epoch, wal->tag, wal->timeline, wal->lsn);
 	if (out->lsn == 0 || !pgraft_role_first(step, PGRAFT_ROLE_CUT_WAL))
 		await_repair(step, is_forgotten(document, wal->epoch) ?
 					 PGRAFT_REPAIR_FORGOTTEN_EPOCH : PGRAFT_REPAIR_DIVERGED, needed_repair);
+}
+
+/* Returns the epoch that has dropped acknowledged commits of this server although it should not, or 0. */
+static uint64
+find_unaccepted_loss(const RoleStep *step)
+{
+	PgraftLineage lineage;
+
+	pgraft_ha_get_lineage(step->document, &lineage);
+	return pgraft_find_unaccepted_loss(&lineage, step->in->standby.acknowledged);
 }
 
 /* Returns whether the history has dropped that epoch, so that nobody knows whether its WAL has diverged. */
@@ -529,14 +546,17 @@ static void
 await_repair(RoleStep *step, PgraftRepairReason reason, int needed_repair)
 {
 	const PgraftHaMember *me = pgraft_ha_known_member(step->document, step->in->id);
+	uint64		loss = find_unaccepted_loss(step);
 
+	step->out->keeps_commits = loss != 0 && loss != step->in->standby.discarded_epoch;
 	step->out->repair = reason;
 	step->out->needed_repair = needed_repair;
 	if (me != NULL && me->state != needed_repair &&
 		pgraft_policy_may_repeat(&step->policy->repair_proposed_at,
 								 step->in->now))
 		pgraft_role_propose(step, PGRAFT_HA_MEMBER_STATE)->as.member_state.state = needed_repair;
-	pgraft_role_show(step, PGRAFT_HA_ROLE_REWIND, step->out->is_held ? "waiting for an operator's decision" :
+	pgraft_role_show(step, PGRAFT_HA_ROLE_REWIND,
+					 step->out->is_held || step->out->keeps_commits ? "waiting for an operator's decision" :
 					 reason == PGRAFT_REPAIR_OLD_DATABASE ? "waiting for pgraftctl upgrade" : "waiting for pgraftctl rejoin");
 	pgraft_role_act(step, PGRAFT_ROLE_AWAIT_REPAIR, PGRAFT_CALM_MS);
 }

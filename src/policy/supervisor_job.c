@@ -194,6 +194,7 @@ may_replace(SupervisorStep *step)
 	replacement.is_primary = !exchanges && in->source.is_self;
 	replacement.is_in_use = policy->job.is_replacing && in->server.runs;
 	replacement.source_is_lost = policy->last == PGRAFT_DO_CHECK_LEASE && !step->done;
+	replacement.unaccepted_loss = in->data.unaccepted_loss;
 	step->out->refusal = pgraft_judge_replacement(&replacement);
 	return step->out->refusal == PGRAFT_REPLACE_ALLOWED;
 }

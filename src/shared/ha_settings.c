@@ -103,7 +103,7 @@ static const struct config_enum_entry synchronous_modes[] = {
 };
 
 /* What pgraft.developer_disable can name. */
-static const char *const mechanisms[] = {"seal", "fence", "guard", "standby", "sync"};
+static const char *const mechanisms[] = {"seal", "fence", "guard", "standby", "sync", "floor"};
 
 /* What pgraft.developer_pause_at can name. */
 static const char *const pauses[] = {
@@ -233,7 +233,7 @@ pgraft_ha_define_settings(void)
 							   NULL, forget_withdrawn_changes, NULL);
 	DefineCustomStringVariable("pgraft.developer_disable",
 							   "Disables mechanisms that keep data safe, to test that each is needed.",
-							   "A list of seal, fence, guard, standby, sync.  Never set it where data matters.",
+							   "A list of seal, fence, guard, standby, sync, floor.  Never set it where data matters.",
 							   &developer_disable,
 							   "",
 							   PGC_POSTMASTER, GUC_NOT_IN_SAMPLE | GUC_LIST_INPUT,

@@ -152,6 +152,7 @@ init_policy(void)
 	pg_atomic_init_u32(&pgraft_ha_shared->standbys_late, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->acknowledged, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->acknowledged_locally, 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->last_commit, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->handed_over, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->primary_heard, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->probe.started_at, 0);
@@ -371,6 +372,12 @@ void
 pgraft_ha_record_acknowledged_locally(XLogRecPtr lsn)
 {
 	advance(&pgraft_ha_shared->acknowledged_locally, lsn);
+}
+
+void
+pgraft_ha_record_last_commit(XLogRecPtr lsn)
+{
+	advance(&pgraft_ha_shared->last_commit, lsn);
 }
 
 bool

@@ -53,6 +53,7 @@
 #include "utils/pidfile.h"
 
 #include "pgraft/copy.h"
+#include "pgraft/floor.h"
 #include "pgraft/ha.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_file.h"
@@ -88,6 +89,13 @@ char *
 pgraft_ha_data_argument(void)
 {
 	return pgraft_shell_word(DataDir);
+}
+
+char *
+pgraft_ha_kept_commits_hint(void)
+{
+	return psprintf(PGRAFT_KEPT_COMMITS_HINT, pgraft_node_id,
+					pgraft_ha_data_argument(), pgraft_ha_data_argument());
 }
 
 char *

@@ -110,6 +110,7 @@ require_report(PgraftHaDocument *document, uint32 id)
 				 pgraft_errremedy(PGRAFT_REMEDY_START_MEMBER),
 				 errhint("If it is stopped, start it.  If it is running, check the firewall for its \"pgraft.port\".  pg_stat_pgraft_ha_members shows the other members.")));
 	if (document->phase == PGRAFT_HA_STEADY && is_connected(document->primary) && !member->is_held &&
+		!member->problems.has[PGRAFT_CODE_PRIMARY_LACKS_COMMITS] &&
 		(member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE))
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

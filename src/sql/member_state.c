@@ -27,6 +27,8 @@
  *		rival				on: this server had contact with another cluster of the same name lately
  *		losses				epochs in which an operator discarded transactions, oldest first; then
  *							those in which only one member is saved, as epoch:id
+ *		lineage				the epochs from which the newest primary descends, newest first, each as
+ *							epoch:base epoch:position:guards repairs (floor.h)
  *		format				the cluster's format version
  *		kept				on: this server has the database from before the last major upgrade;
  *							off: it has yet another one; absent if it has the cluster's
@@ -80,6 +82,7 @@
 #include "pgraft/clones.h"
 #include "pgraft/compat.h"
 #include "pgraft/display_facts.h"
+#include "pgraft/floor.h"
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
@@ -99,6 +102,7 @@ static bool receives_wal(const PgraftHaDocument *document);
 static TimeLineID checkpoint_timeline(void);
 static void append_members(StringInfo text, const PgraftHaDocument *document);
 static void append_losses(StringInfo text, const PgraftHaDocument *document);
+static void append_lineage(StringInfo text, const PgraftHaDocument *document);
 static void append_upgrade(StringInfo text, const PgraftHaDocument *document, const PgraftHaLocal *local);
 static void append_commands(StringInfo text, const PgraftHaDocument *document);
 static bool works_for_copy(void);
@@ -291,6 +295,7 @@ show_member_state(void)
 											  status.worker_state),
 					 pgraft_ha_hears_foreign_cluster() ? "on" : "off");
 	append_losses(&text, document);
+	append_lineage(&text, document);
 	append_upgrade(&text, document, &local);
 	append_commands(&text, document);
 	pgraft_answer_repairer(&text, document, status.raft.state == RAFT_LEADER);
@@ -408,6 +413,18 @@ append_losses(StringInfo text, const PgraftHaDocument *document)
 		separator = ",";
 	}
 	appendStringInfo(text, " format=%d", document->format_version);
+}
+
+/* Appends what a repair needs to check that this server has a member's acknowledged commits. */
+static void
+append_lineage(StringInfo text, const PgraftHaDocument *document)
+{
+	PgraftLineage lineage;
+
+	pgraft_ha_get_lineage(document, &lineage);
+	for (const PgraftForkPoint *fork = lineage.forks; fork < lineage.forks + lineage.n; fork++)
+		appendStringInfo(text, "%s" PGRAFT_FORK_POINT_FORMAT, fork == lineage.forks ? " lineage=" : ",",
+						 fork->epoch, fork->base.epoch, fork->base.lsn, fork->guards_repairs);
 }
 
 /* Appends what "pgraftctl upgrade" needs to know. */

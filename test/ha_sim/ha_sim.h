@@ -226,6 +226,9 @@ extern void promote_server(World *world, Server *server);
 /* Replaces the server's data by a copy of a primary's. */
 extern void copy_data(World *world, Server *server, const Data *source);
 
+/* Returns whether the server has a backup that lacks WAL from before its repair. */
+extern bool is_catching_up(const Server *server);
+
 /* Stops the server in order, for that long. */
 extern void shut_down(World *world, Server *server, raft_time length);
 extern void send_last_wal(World *world, Server *server);
@@ -255,11 +258,17 @@ extern bool perform_copy_action(World *world, Server *server, bool is_overdue);
 /* Completes a copy beside the data at its time. */
 extern void run_copier(World *world, Server *server);
 
+/* Like ctl_find_unaccepted_loss(), for the source that the supervisor has found. */
+extern uint64 find_unaccepted_loss(const Server *server);
+
 /* Checks a server that is about to be stopped for a repair. */
 extern void check_stop_for_repair(World *world, const Server *server);
 
 /* ---- ha_sim_reinit.c ---- */
 extern void run_reinit(World *world);
+
+/* ---- ha_sim_old_data.c ---- */
+extern void run_old_data(World *world);
 
 /* May begin the fault of PLAN_REINIT, after a supervisor has decided on an action. */
 extern void aim_at_action(World *world, Server *server);

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_copies.c
- *	  Models the search for a source, rewinds and clones, and checks each replacement of a member's data.
+ *	  Models the search for a source, rewinds, clones and backups, and checks each replacement of data.
  *
  * A clone takes the supervisor's `length`.  On a small disk it destroys the old data first.
  *
@@ -101,6 +101,9 @@ find_source(World *world, Server *server)
 	if (source == NULL)
 		return false;
 	supervisor->source = source;
+	supervisor->lineage.n = 0;
+	if (!is_host)
+		pgraft_ha_get_lineage(&source->worker.document, &supervisor->lineage);
 	facts->epoch = is_host ? server->data.requested_epoch : query_epoch(world, server, source);
 	facts->covered_epoch = is_host ? own_epoch : facts->epoch;
 	facts->timeline = timeline_of(world, source);
@@ -128,6 +131,15 @@ confirm_source(World *world, const Server *server, bool needs_lease)
 		 (!needs_lease && find_primary(world, server, 0) == NULL));
 }
 
+uint64
+find_unaccepted_loss(const Server *server)
+{
+	const Data *data = &server->data;
+	uint64		loss = pgraft_find_unaccepted_loss(&server->supervisor.lineage, data->acknowledged);
+
+	return data->is_destroyed || loss == data->discarded_epoch ? 0 : loss;
+}
+
 /* Like ctl_may_replace_data().  Otherwise sets the action's result. */
 static bool
 may_replace_data(World *world, Server *server)
@@ -140,6 +152,7 @@ may_replace_data(World *world, Server *server)
 	replacement.is_in_use = !is_down(world, server);
 	replacement.source_is_lost = replacement.own_epoch != 0 ? !source_answers(world, server) :
 		!confirm_source(world, server, false);
+	replacement.unaccepted_loss = find_unaccepted_loss(server);
 	verdict = pgraft_judge_replacement(&replacement);
 	if (verdict != PGRAFT_REPLACE_ALLOWED)
 		input->result = verdict == PGRAFT_REPLACE_SOURCE_LOST ?
@@ -200,6 +213,33 @@ copy_in_place(World *world, Server *server, bool rewinds)
 	return true;
 }
 
+/*
+ * Restores a backup of the stopped server's source, from any time since the second last promotion.  Returns
+ * false until that has ended.
+ */
+static bool
+restore_backup(World *world, Server *server)
+{
+	const Server *source = server->supervisor.source;
+	const Branch *branch = &world->branches[source->data.wal.branch];
+	Data	   *data = &server->data;
+	uint64		oldest = branch->parent == 0 || one_in(world, 2) ? branch->fork_lsn :
+		world->branches[branch->parent].fork_lsn;
+
+	if (!copy_in_place(world, server, false))
+		return false;
+	if (server->supervisor.input.result != PGRAFT_ACTION_DONE)
+		return true;
+	data->wal = wal_up_to(world, source->data.wal, draw(world, oldest + 1, source->data.wal.lsn));
+	data->needed_lsn = data->wal.lsn;
+	if (data->wal.branch != source->data.wal.branch)
+		memset(&data->wal_state, 0, sizeof(data->wal_state));
+	data->catch_up = (PgraftHaPosition) {server->supervisor.input.source.epoch, source->data.wal.lsn};
+	trace(world, "server %u has a backup up to %lu instead", server->id, data->wal.lsn);
+	statistics[STAT_BACKUPS]++;
+	return true;
+}
+
 void
 run_copier(World *world, Server *server)
 {
@@ -237,6 +277,8 @@ perform_copy_action(World *world, Server *server, bool is_overdue)
 		case PGRAFT_DO_REWIND:
 		case PGRAFT_DO_CLONE:
 			return copy_in_place(world, server, supervisor->action.kind == PGRAFT_DO_REWIND);
+		case PGRAFT_DO_RESTORE:
+			return restore_backup(world, server);
 		case PGRAFT_DO_EXCHANGE:
 			replace_data(world, server, &supervisor->copy, STAT_COPIES_BESIDE);
 

@@ -80,6 +80,8 @@ publish_positions(World *world, Server *primary, bool hands_over)
 	PgraftHaCommand command;
 
 	input.flushed_lsn = primary->data.wal.lsn;
+	if (!world->hides_floor)
+		input.acknowledged = primary->data.acknowledged;
 	input.archives_alone = world->has_archive;
 	input.hands_over = hands_over;
 	for (int i = 0; i < document->n_members; i++)
@@ -147,6 +149,8 @@ observe_standby(World *world, Server *server)
 	standby->has_archive = world->has_archive;
 	standby->archive_is_exhausted = server->executor.replay_epoch == server->worker.document.epoch;
 	standby->refusals = postgres->refusals;
+	standby->acknowledged = server->data.acknowledged;
+	standby->discarded_epoch = server->data.discarded_epoch;
 	standby->refused_segment = server->data.wal.lsn / SEGMENT_BYTES;
 }
 
@@ -195,6 +199,7 @@ observe(World *world, Server *server)
 	input->removed = server->knows_removal;
 	input->is_taken_over = server->returning.successor != 0;
 	input->has_returned = server->returning.has_returned;
+	input->is_catching_up = is_catching_up(server);
 	input->in_recovery = server->postgres.in_recovery;
 	input->wal.epoch = server->data.wal_state.epoch;
 	input->wal.tag = server->data.wal_state.tag;
@@ -301,6 +306,7 @@ await_repair(Server *server, const PgraftRoleAction *action)
 	server->postgres.needed_repair = action->needed_repair;
 	server->postgres.repair_epoch = server->worker.document.epoch;
 	server->returning.is_held = action->is_held;
+	server->postgres.keeps_commits = action->keeps_commits;
 }
 
 /* Returns whether the checkpoint after a promotion is complete. */
@@ -495,6 +501,20 @@ serve_request(World *world, Server *server)
 	return server->data.is_restoring || action == PGRAFT_RESTORE_WAIT || action == PGRAFT_RESTORE_PROPOSE;
 }
 
+/* Notes how much of a standby's WAL the floor covers, as src/ha/position.c does. */
+static void
+watch_commits(Server *server)
+{
+	const PgraftRoleInput *input = &server->executor.input;
+	PgraftHaPosition commit = {server->data.wal_state.epoch, server->data.wal.lsn};
+
+	if (!input->in_recovery || !input->loaded || input->has_returned)
+		return;
+	commit = pgraft_ha_acknowledged_part(input->document, commit);
+	if (pgraft_position_precedes(server->data.acknowledged, commit))
+		server->data.acknowledged = commit;
+}
+
 void
 run_executor(World *world, Server *server)
 {
@@ -509,6 +529,7 @@ run_executor(World *world, Server *server)
 		return;
 	executor->seen_changes = document->changes;
 	observe(world, server);
+	watch_commits(server);
 	if (world->plan == PLAN_UPGRADE && watch_upgrade(world, server))
 	{
 		command = (PgraftHaCommand) {.kind = PGRAFT_HA_FIRST_WRITE, .member = server->id};

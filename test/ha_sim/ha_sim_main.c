@@ -33,7 +33,8 @@ static const char *const statistic_names[N_STATISTICS] = {
 	"restores", "rollbacks", "refused_rollbacks", "failed_upgrades", "archive_replays", "hung_archives",
 	"sites_without_votes", "faults_in_takeovers", "faults_in_vote_moves", "faults_in_upgrades",
 	"faults_in_restores", "faults_in_replays", "late_promotions", "cancelled_promotions",
-	"continued_promotions", "cancelled_queries"
+	"continued_promotions", "cancelled_queries", "backups", "declined_backups", "stops_at_floor",
+	"kept_commits", "faults_with_old_data"
 };
 
 /* The plan of a seed, unless it is a multiple of LONG_SEEDS. */
@@ -46,7 +47,7 @@ static const Plan site_plans[] = {
 
 /*
  * Each even seed has a second, shorter run.  Its takeover follows a switchover.  Each odd seed has one of
- * PLAN_PROMOTION or PLAN_REINIT.
+ * PLAN_PROMOTION, PLAN_REINIT or PLAN_OLD_DATA.
  */
 static const Plan second_plans[] = {
 	PLAN_UPGRADE, PLAN_RESTORE, PLAN_ARCHIVE, PLAN_UPGRADE, PLAN_TAKEOVER,
@@ -92,12 +93,13 @@ draw_world(World *world, int n_data)
 	bool		has_faults = world->plan <= PLAN_CHAOS;
 	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS ||
 		world->plan == PLAN_LONG || world->plan == PLAN_REPAIRS || world->plan == PLAN_PROMOTION ||
-		world->plan == PLAN_COMMANDS;
+		world->plan == PLAN_COMMANDS || world->plan == PLAN_OLD_DATA;
 
 	world->damages = has_faults && one_in(world, 3);
 	world->is_stormy = world->plan == PLAN_CHAOS && one_in(world, 2);
 	world->ignores_leases = has_faults && one_in(world, 4);
 	world->has_archive = world->plan == PLAN_LONG || world->plan == PLAN_ARCHIVE || one_in(world, 4);
+	world->has_backups = (has_faults || world->plan == PLAN_REINIT) && one_in(world, 3);
 	world->commit_bytes = one_in(world, 4) ? 100000 : 100;
 	world->mode = (int) draw(world, PGRAFT_HA_QUORUM, is_measured ? PGRAFT_HA_STRICT : PGRAFT_HA_ASYNC);
 	world->wanted = world->plan == PLAN_LONG || one_in(world, 2) ? 1 : n_data / 2;
@@ -189,6 +191,8 @@ run_tick(World *world)
 			run_archive(world);
 		else if (world->plan == PLAN_REINIT)
 			run_reinit(world);
+		else if (world->plan == PLAN_OLD_DATA)
+			run_old_data(world);
 		else if (world->plan == PLAN_PROMOTION)
 			run_promotion(world);
 		else if (world->plan == PLAN_COMMANDS)
@@ -269,7 +273,8 @@ run_world(World *world, unsigned long seed, int run)
 		world->plan = PLAN_REPAIRS;
 	if (run > 1)
 	{
-		world->plan = seed % 4 == 3 ? PLAN_REINIT : seed % 4 == 1 ? PLAN_PROMOTION :
+		world->plan = seed % 8 == 3 ? PLAN_REINIT : seed % 8 == 7 ? PLAN_OLD_DATA :
+			seed % 4 == 1 ? PLAN_PROMOTION :
 			second_plans[seed / 2 % lengthof(second_plans)];
 		world->has_sites = false;
 		world->cuts_after_switchover = true;

@@ -149,6 +149,14 @@ copy_data(World *world, Server *server, const Data *source)
 		server->until[fault] = Min(server->until[fault], world->now);
 }
 
+bool
+is_catching_up(const Server *server)
+{
+	PgraftHaPosition end = {server->data.wal_state.epoch, server->data.wal.lsn};
+
+	return server->data.catch_up.epoch != 0 && pgraft_position_precedes(end, server->data.catch_up);
+}
+
 /* The consensus worker ends first.  The walsenders continue until they have sent the last checkpoint. */
 void
 shut_down(World *world, Server *server, raft_time length)
@@ -435,6 +443,7 @@ answer_commits(World *world, Server *primary)
 	if (newest <= postgres->last_answered || newest < postgres->first_commit)
 		return;
 	postgres->last_answered = newest;
+	primary->data.acknowledged = (PgraftHaPosition) {primary->data.wal_state.epoch, newest};
 	observed->acknowledged_lsn = Max(observed->acknowledged_lsn, newest);
 	if (world->plan == PLAN_TAKEOVER)
 		record_acknowledgment(world, primary, newest);

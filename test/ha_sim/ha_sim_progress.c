@@ -82,6 +82,8 @@ check_action(World *world, const Server *server, const PgraftRoleAction *action)
 																	   server->data.wal_state.epoch,
 																	   server->id) != 0)
 		world->violation = "safety: commits that an operator gave up are cut off without a copy";
+	if (action->keeps_commits && !world->has_old_disks)
+		world->violation = "truth: a member reports lost commits, although the election was right";
 	if (action->kind == PGRAFT_ROLE_AWAIT_REPAIR && action->repair == PGRAFT_REPAIR_REMOVED_WAL &&
 		(postgres->refusals < 2 || (world->has_archive && world->now < world->warm_at + 300000)))
 		world->violation = "calm: a member is cloned although its WAL may still come";

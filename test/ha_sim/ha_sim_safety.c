@@ -50,7 +50,7 @@ can_report(const World *world, const Server *server)
 	return known != NULL && known->incarnation == server->incarnation && !server->knows_removal &&
 		!server->returning.has_returned && database_of(world, server) == world->document.system_identifier &&
 		server->membership >= MEMBER && !server->data.overwritten && !has_own_timeline &&
-		server->data.wal.lsn >= server->data.needed_lsn;
+		server->data.wal.lsn >= server->data.needed_lsn && !is_catching_up(server);
 }
 
 /* ----------------------------------------------------------------
@@ -152,7 +152,7 @@ check_choice(World *world, const PgraftHaDocument *before, const PgraftHaCommand
 	 * report
 	 */
 	if (server->incarnation != member->incarnation || server->membership < MEMBER ||
-		(server->data.overwritten && document->force_target != member->id))
+		((server->data.overwritten || is_catching_up(server)) && document->force_target != member->id))
 		return;
 	world->chosen = wal_up_to(world, server->data.wal, member->reported ? member->lsn : PG_UINT64_MAX);
 	world->chosen_epoch = document->epoch;
@@ -468,7 +468,8 @@ check_safety(World *world)
 	}
 	if (leases > 1)
 		world->violation = "safety: two servers have a lease";
-	if (world->acknowledged.lsn > 0 && !protects_commits(world, &world->document.sync) &&
+	if (world->acknowledged.lsn > 0 && !world->has_old_disks &&
+		!protects_commits(world, &world->document.sync) &&
 		!protects_commits(world, &world->document.next_sync))
 		world->violation = "safety: a failover could miss an acknowledged commit";
 }

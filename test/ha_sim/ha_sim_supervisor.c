@@ -84,6 +84,10 @@ observe(World *world, Server *server)
 	input->data.epoch = data->wal_state.epoch;
 	input->data.confirmed_lsn = data->wal.lsn;
 	input->data.is_held = server->returning.is_held;
+	input->has_backup = world->has_backups;
+	input->data.unaccepted_loss = server->supervisor.action.keeps_source ||
+		server->supervisor.action.kind == PGRAFT_DO_FIND_SOURCE ? find_unaccepted_loss(server) : 0;
+	input->data.is_catching_up = is_catching_up(server);
 	input->data.is_restored = data->is_restored;
 	input->data.is_interrupted = input->data.is_destroyed = data->is_destroyed;
 	input->data.has_request = data->requested_epoch != 0;
@@ -248,6 +252,8 @@ decide(World *world, Server *server)
 	{
 		trace(world, "server %u keeps its data: %d", server->id, action->refusal);
 		statistics[STAT_REFUSED_REPAIRS]++;
+		if (action->refusal == PGRAFT_REPLACE_SOURCE_LACKS_COMMITS && !world->has_old_disks)
+			world->violation = "truth: a repair is refused for lost commits, although the election was right";
 	}
 	if (world->plan == PLAN_REINIT)
 		aim_at_action(world, server);

@@ -10,6 +10,7 @@
 #ifndef HA_SIM_WORLD_H
 #define HA_SIM_WORLD_H
 
+#include "pgraft/floor.h"
 #include "pgraft/relay_policy.h"
 #include "pgraft/removal.h"
 #include "pgraft/restore_policy.h"
@@ -80,6 +81,7 @@ typedef enum Plan
 	PLAN_RESTORE,				/* to a point in time */
 	PLAN_ARCHIVE,				/* a forced failover replays the archive */
 	PLAN_REINIT,				/* the primary fails while a standby is cloned */
+	PLAN_OLD_DATA,				/* standbys get a disk snapshot or a backup */
 	PLAN_COMMANDS,				/* a random walk of operators' commands */
 	PLAN_PROMOTION				/* it is slow, hangs, or meets a query */
 } Plan;
@@ -137,6 +139,11 @@ typedef enum Statistic
 	STAT_CANCELLED_PROMOTIONS,
 	STAT_CONTINUED_PROMOTIONS,	/* for a newer epoch */
 	STAT_CANCELLED_QUERIES,
+	STAT_BACKUPS,				/* that a repair has restored */
+	STAT_DECLINED_BACKUPS,		/* chosen for a report of the old data */
+	STAT_STOPS_AT_FLOOR,		/* failovers that have waited there */
+	STAT_KEPT_COMMITS,			/* after a wrong choice */
+	STAT_FAULTS_WITH_OLD_DATA,
 	N_STATISTICS
 } Statistic;
 
@@ -257,6 +264,9 @@ typedef struct Data
 	bool		is_restoring;	/* recovery has not reached its target */
 	PgraftRestoreRequest request;
 	bool		is_restored;	/* to a point in time */
+	PgraftHaPosition acknowledged;	/* as far as it knows */
+	uint64		discarded_epoch;	/* an operator has accepted its loss */
+	PgraftHaPosition catch_up;	/* what a restored backup must reach */
 	bool		is_destroyed;	/* by a repair that has not ended */
 	int			requested_repair;	/* in the file of the repair request, */
 	uint64		requested_epoch;	/* which is missing if this is 0 */
@@ -291,6 +301,7 @@ typedef struct Postgres
 	raft_time	flushed_at;
 	int			needed_repair;
 	uint64		repair_epoch;
+	bool		keeps_commits;	/* in the last turn in which it awaited that */
 
 	/* as a primary */
 	PgraftStandbyProgress senders[MAX_SERVERS];
@@ -361,6 +372,7 @@ typedef struct Supervisor
 
 	/* its copies */
 	const struct Server *source;
+	PgraftLineage lineage;		/* of that source */
 	Data		copy;			/* beside the data */
 	bool		is_copying;		/* in place */
 	raft_time	ends_at;		/* of either */
@@ -533,6 +545,10 @@ typedef struct World
 	bool		is_stormy;		/* faults and operations are frequent */
 	bool		ignores_leases; /* as if no clock could be trusted */
 	bool		has_archive;
+	bool		has_backups;	/* repairs restore one before they clone */
+	bool		hides_floor;	/* the primary records none, on purpose */
+	bool		has_old_disks;	/* members may report less than they have
+								 * confirmed */
 	uint64		commit_bytes;	/* of one tick */
 
 	/* settings that all servers share */

@@ -83,6 +83,7 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_DRAINED, drained, stopped_for, I64),
 	{PGRAFT_HA_POSITIONS, "kept_lsn", 0, KEPT},
 	FIELD(PGRAFT_HA_POSITIONS, positions, primary_lsn, U64),
+	FIELD(PGRAFT_HA_POSITIONS, positions, floor_lsn, U64),
 	FIELD(PGRAFT_HA_MODE, mode, mode, MODE),
 	FIELD(PGRAFT_HA_MODE, mode, wanted_k, INT),
 	FIELD(PGRAFT_HA_MODE, mode, maximum_lag, U64),

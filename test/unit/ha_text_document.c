@@ -141,6 +141,9 @@ list_items(const PgraftHaDocument *document, Items *items)
 			 document->wanted_k, (unsigned long long) document->maximum_lag);
 	if (document->primary_lsn != 0)
 		add_text(items, "primary at", "%llu", (unsigned long long) document->primary_lsn);
+	if (document->floor.epoch != 0)
+		add_text(items, "floor", "%llu/%llu", (unsigned long long) document->floor.epoch,
+				 (unsigned long long) document->floor.lsn);
 	list_timeouts(document, items);
 	list_members(document, items);
 }

@@ -152,13 +152,17 @@ hosts(const char *text)
 static const char *
 position(const char *text)
 {
-	static char line[PGRAFT_POSITION_LINE_SIZE];
+	static char line[PGRAFT_POSITION_TEXT_SIZE];
 	uint64		lsn;
 	bool		overwritten;
 
 	if (!is_good(pgraft_parse_position(text, &lsn, &overwritten)))
 		return NULL;
-	(void) pgraft_format_position(line, lsn, overwritten);
+	(void) pgraft_format_position(line, lsn, overwritten, pgraft_parse_acknowledged(text));
+
+	/* an older release has written no second line */
+	if (pgraft_parse_acknowledged(text).epoch == 0)
+		strchr(line, '\n')[1] = '\0';
 	return line;
 }
 
@@ -199,6 +203,7 @@ static const Sample samples[] = {
 	{hosts, "host=db1,db2 port=5432,5433\n", 0},
 	{source_record, "34 host=a,b port=5432", sizeof("34 h") - 1},
 	{position, "pgraft-position 1 lsn 0000001A/0B000028 overwritten 1\n", 0},
+	{position, "pgraft-position 1 lsn 0000001A/0B000028 overwritten 0\nacknowledged epoch 00000000000003E9 lsn 0000001A/0A000010\n", 0},
 	{discarded_epoch, "1234\n", 0},
 	{cut, "pgraft-cut 1 timeline 34 lsn 1A/B000028\n", 0},
 	{archive_gap, "12 until 1A0B000000\n", 0},

@@ -255,6 +255,7 @@ typedef struct CtlState
 	char	   *hosts;
 	char	   *ports;
 	char	   *losses;
+	char	   *lineage;
 	char	   *working;		/* "" = it runs an older release */
 	char	   *turn;			/* for a repairer; "" = the cluster has none */
 	char	   *awaits;
@@ -481,6 +482,7 @@ typedef struct CtlSource
 	bool		lacks_room;		/* a copy of it does not fit beside the old
 								 * data */
 	char	   *losses;			/* epochs that discarded transactions */
+	char	   *lineage;		/* as in pgraft.member_state; may be NULL */
 	char	   *cluster;		/* number of its cluster */
 	char	   *ids;			/* of its members, and their memberships */
 	char	   *incarnations;

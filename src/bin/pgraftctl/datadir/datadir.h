@@ -362,6 +362,9 @@ extern uint64 ctl_confirmed_epoch(const char *consensus_directory);
 /* Returns the LSN up to which it has confirmed WAL, or 0 if that is unknown. */
 extern uint64 ctl_confirmed_lsn(const char *consensus_directory);
 
+/* Returns the last commit of the member that it knows was acknowledged.  The epoch is 0 if there is none. */
+extern PgraftHaPosition ctl_acknowledged_commit(const char *consensus_directory);
+
 /* Returns the path of the file in which the server records that it must be rewound or cloned. */
 extern char *ctl_repair_request_file(const char *data_directory);
 

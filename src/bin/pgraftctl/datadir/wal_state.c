@@ -145,6 +145,16 @@ ctl_confirmed_lsn(const char *consensus_directory)
 	return lsn;
 }
 
+PgraftHaPosition
+ctl_acknowledged_commit(const char *consensus_directory)
+{
+	char	   *text = read_text(consensus_directory, PGRAFT_FILE_POSITION);
+	PgraftHaPosition commit = pgraft_parse_acknowledged(text);
+
+	pg_free(text);
+	return commit;
+}
+
 char *
 ctl_repair_request_file(const char *data_directory)
 {

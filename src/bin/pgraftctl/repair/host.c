@@ -15,6 +15,7 @@
 #include "repair/host.h"
 
 static void observe_data(CtlPolicyHost *host, const PgraftMemberFacts *facts);
+static void report_refusal(CtlPolicyHost *host);
 static void report_method(const CtlPolicyHost *host);
 static PgraftPolledRole polled_role(const CtlOwn *own);
 
@@ -59,6 +60,7 @@ observe_data(CtlPolicyHost *host, const PgraftMemberFacts *facts)
 	memset(data, 0, sizeof(*data));
 	data->epoch = ctl_confirmed_epoch(host->consensus_directory);
 	data->confirmed_lsn = ctl_confirmed_lsn(host->consensus_directory);
+	data->unaccepted_loss = ctl_find_unaccepted_loss(directory, host->consensus_directory, &host->source);
 	data->is_held = pgraft_member_is_held(host->consensus_directory);
 	data->is_interrupted = facts->has[PGRAFT_HAS_UNFINISHED_REPAIR];
 	data->is_destroyed = data->is_interrupted && ctl_repair_has_changed_data(directory);
@@ -92,13 +94,25 @@ ctl_decide(CtlPolicyHost *host)
 	pgraft_supervisor_step(&host->policy, &host->input, &host->action);
 	report_method(host);
 	if (action->refusal != PGRAFT_REPLACE_ALLOWED)
-		host->obstacle = ctl_refuse_replacement(host->directory, action->refusal);
+		report_refusal(host);
 	if (!action->keeps_source)
 		ctl_forget_source(&host->source);
 	if (action->repairs)
 		ctl_keep_turn(host->directory);
 	else if (!action->keeps_turn)
 		ctl_release_turn();
+}
+
+/* Prints why the data is not replaced.  An automatic repair keeps retrying, and says so once. */
+static void
+report_refusal(CtlPolicyHost *host)
+{
+	uint64		loss = host->input.data.unaccepted_loss;
+
+	if (loss == 0 || loss != host->reported_loss || host->policy.job.cause == PGRAFT_JOB_REINIT)
+		host->obstacle = ctl_refuse_replacement(host->directory, host->action.refusal);
+	if (host->action.refusal == PGRAFT_REPLACE_SOURCE_LACKS_COMMITS)
+		host->reported_loss = loss;
 }
 
 /* Prints why the data is not rewound, or not restored from a backup. */

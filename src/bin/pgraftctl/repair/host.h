@@ -29,6 +29,7 @@ typedef struct CtlPolicyHost
 	const char *obstacle;		/* why a task fails, or NULL */
 	const char *summary;		/* of a failure that only the log explains */
 	bool		source_was_busy;
+	uint64		reported_loss;	/* the last unaccepted one that was printed */
 } CtlPolicyHost;
 
 static inline PgraftActionResult

@@ -27,6 +27,7 @@
 #include "common/file_utils.h"
 #include "common/relpath.h"
 
+#include "pgraft/floor.h"
 #include "pgraft/takeover.h"
 
 #include "repair/repair.h"
@@ -60,10 +61,46 @@ ctl_record_discarded_wal(const char *data_directory, const CtlSource *source)
 		if (strtou64(epoch, NULL, 10) <= Max(source->confirmed, requested_in) ||
 			(own != NULL && strcmp(member + 1, own) != 0))
 			continue;
-		if (!ctl_write_file(state_file, pgraft_format_discarded_epoch(strtou64(epoch, NULL, 10)), 0600))
+		if (!ctl_accept_loss(data_directory, strtou64(epoch, NULL, 10)))
 			pg_fatal("could not record that the data in \"%s\" must be kept", data_directory);
 		return;
 	}
+}
+
+uint64
+ctl_find_unaccepted_loss(const char *data_directory, const char *consensus_directory, const CtlSource *source)
+{
+	PgraftLineage lineage = {0};
+	uint64		loss;
+	uint64		accepted;
+
+	if (source->lineage == NULL)
+		return 0;
+	for (char **item = ctl_split_list(source->lineage); *item && lineage.n < PGRAFT_HA_HISTORY; item++)
+	{
+		PgraftForkPoint *fork = &lineage.forks[lineage.n];
+		int			guards_repairs;
+
+		if (sscanf(*item, PGRAFT_FORK_POINT_FORMAT, &fork->epoch, &fork->base.epoch, &fork->base.lsn,
+				   &guards_repairs) != 4)
+			break;
+		fork->guards_repairs = guards_repairs != 0;
+		lineage.n++;
+	}
+	loss = pgraft_find_unaccepted_loss(&lineage, ctl_acknowledged_commit(consensus_directory));
+	if (loss == 0 || ctl_repair_has_changed_data(data_directory))
+		return 0;
+	(void) ctl_read_discarded_epoch(consensus_directory, &accepted);
+	return loss == accepted ? 0 : loss;
+}
+
+bool
+ctl_accept_loss(const char *data_directory, uint64 epoch)
+{
+	char	   *directory = ctl_consensus_directory(data_directory);
+
+	return ctl_write_file(pgraft_member_file_path(directory, PGRAFT_FILE_DISCARDED_WAL),
+						  pgraft_format_discarded_epoch(epoch), 0600);
 }
 
 bool

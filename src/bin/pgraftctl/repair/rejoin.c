@@ -21,6 +21,7 @@
 								 * primary */
 
 static int	run_rejoin(CtlOptions *options);
+static bool accept_loss(CtlOptions *options, bool *was_needed);
 static int	rejoin_witness(const CtlOptions *options);
 static PgraftActionResult act(CtlPolicyHost *host);
 static void await_role(CtlPolicyHost *host);
@@ -37,13 +38,20 @@ static const CtlOption force_option = {
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, force)
 };
 
+static const CtlOption allow_data_loss_option = {
+	.name = "allow-data-loss", .is_newer = true,
+	.text = "discard acknowledged commits that the primary lacks, and keep a copy",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
+};
+
 const CtlCommand ctl_cmd_rejoin = {
 	.name = "rejoin",
 	.group = CTL_GROUP_SERVER,
 	.required = "-D DIR",
 	.summary = "repair a server that cannot stream from the primary",
 	.details = "Stops the server in `DIR`, rewinds or clones it, and starts it as a standby.  Use this "
-	"if the server has WAL that the cluster does not have.  That WAL is lost.\n"
+	"if the server has WAL that the cluster does not have.  That WAL is lost.  If it has acknowledged commits whose "
+	"loss nobody has accepted, the command needs `--allow-data-loss`.\n"
 	"The command does nothing if the server can stream from the primary.  It starts a stopped"
 	" server first, because only a running server can tell.  `--from` says where to find the "
 	"primary if the other members do not answer.\n"
@@ -53,7 +61,7 @@ const CtlCommand ctl_cmd_rejoin = {
 	.example = "rejoin -D /srv/pg/data",
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_from_username, &force_option,
-		CTL_OPTS_REPAIR, &ctl_opt_no_start, &ctl_opt_timeout, &ctl_opt_yes
+		&allow_data_loss_option, CTL_OPTS_REPAIR, &ctl_opt_no_start, &ctl_opt_timeout, &ctl_opt_yes
 	},
 	.server = CTL_FINDS_SERVER,
 	.run = run_rejoin
@@ -66,11 +74,19 @@ run_rejoin(CtlOptions *options)
 	const char *directory = options->data_directory;
 	CtlLocalMember member;
 	CtlPolicyHost host;
+	bool		has_accepted = false;
 	int			code;
 
 	if (!ctl_check_repair_options(options))
 		return CTL_USAGE;
 	ctl_exit_unless(ctl_admit_command(directory, PGRAFT_FOR_REJOIN, &member));
+	if (options->allow_data_loss && !member.is_witness && !accept_loss(options, &has_accepted))
+		return CTL_FAILED;
+	if (has_accepted && ctl_supervisor_pid(directory) != 0)
+	{
+		printf("The supervisor now saves the data, and repairs the server.\n");
+		return CTL_OK;
+	}
 	if (!ctl_lock_supervisor(directory))
 	{
 		pg_log_error_hint("That command repairs the server.");
@@ -79,6 +95,30 @@ run_rejoin(CtlOptions *options)
 	ctl_init_host(&host, options, PGRAFT_MODE_REJOIN);
 	code = member.is_witness ? rejoin_witness(options) : ctl_run_host(&host, act);
 	return options->no_start ? code : ctl_resume_supervision(directory, options->timeout_seconds, code);
+}
+
+/*
+ * Records that the operator accepts the loss of the commits that the primary lacks now.  That does not cover
+ * a loss in another epoch.  Returns false if there is no primary, or the operator declines.
+ */
+static bool
+accept_loss(CtlOptions *options, bool *was_needed)
+{
+	const char *directory = options->data_directory;
+	CtlSource	primary;
+	uint64		loss;
+
+	if (!ctl_find_own_primary(options, options->timeout_seconds, false, &primary))
+		return false;
+	loss = ctl_find_unaccepted_loss(directory, ctl_consensus_directory(directory), &primary);
+	ctl_forget_source(&primary);
+	*was_needed = loss != 0;
+	if (loss == 0)
+		return true;
+	if (!ctl_confirm_local(options, "This discards acknowledged commits that {server} has and the primary lacks.  Continue?"))
+		return false;
+	options->yes = true;
+	return ctl_accept_loss(directory, loss);
 }
 
 /* Starts a witness, which has no data to repair.  Returns the exit code. */

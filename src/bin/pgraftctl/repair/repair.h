@@ -435,6 +435,16 @@ extern bool ctl_refuse_witness(const char *data_directory);
  */
 extern void ctl_record_discarded_wal(const char *data_directory, const CtlSource *source);
 
+/*
+ * Returns the epoch in which the source has dropped commits that the member knows were acknowledged.
+ * Returns 0 if there is none, if that loss was accepted, or if a repair has already destroyed the data.
+ */
+extern uint64 ctl_find_unaccepted_loss(const char *data_directory, const char *consensus_directory,
+									   const CtlSource *source);
+
+/* Records that the member's commits that this epoch has dropped may be discarded, after a copy is saved. */
+extern bool ctl_accept_loss(const char *data_directory, uint64 epoch);
+
 /* Returns whether a repair would first copy the old data aside. */
 extern bool ctl_will_keep_old_data(const char *directory);
 

@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * source.c
- *	  Finds the server from which a member is repaired,
-	and checks it again before the member's data changes.
+ *	  Finds the server from which a member is repaired, and checks it again
+ *	  before the member's data changes.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,6 +12,8 @@
  *-------------------------------------------------------------------------
  */
 #include "pgraftctl.h"
+
+#include "pgraft/floor.h"
 
 #include "cluster/source_hosts.h"
 #include "repair/repair.h"
@@ -168,6 +170,8 @@ ctl_may_replace_data(const char *data_directory, CtlSource *source)
 	replacement.source_is_lost = !ctl_repair_has_changed_data(data_directory) && !still_has_commits(source);
 	replacement.is_in_use = ctl_server_is_running(data_directory);
 	replacement.own_epoch = ctl_confirmed_epoch(ctl_consensus_directory(data_directory));
+	replacement.unaccepted_loss =
+		ctl_find_unaccepted_loss(data_directory, ctl_consensus_directory(data_directory), source);
 	verdict = pgraft_judge_replacement(&replacement);
 	if (verdict == PGRAFT_REPLACE_SOURCE_LOST)
 		source->deposed = true;
@@ -203,12 +207,17 @@ ctl_refuse_replacement(const char *data_directory, PgraftReplaceVerdict verdict)
 		[PGRAFT_REPLACE_IS_PRIMARY] = "the server has become the primary",
 		[PGRAFT_REPLACE_IN_USE] = "another program has started the server",
 		[PGRAFT_REPLACE_NEWER_DATA] = "the primary has changed, and the server may have commits that the source of the copy lacks",
-		[PGRAFT_REPLACE_SOURCE_LOST] = "the source of the copy is no longer the primary"
+		[PGRAFT_REPLACE_SOURCE_LOST] = "the source of the copy is no longer the primary",
+		[PGRAFT_REPLACE_SOURCE_LACKS_COMMITS] = "the primary lacks acknowledged commits that this server has"
 	};
 	const char *refusal = psprintf("the data was not replaced, because %s", reasons[verdict]);
 
 	pg_log_error("%s", refusal);
-	pg_log_error_hint("If the server in \"%s\" is a standby that still needs a repair, repeat the command.",
-					  data_directory);
+	if (verdict == PGRAFT_REPLACE_SOURCE_LACKS_COMMITS)
+		pg_log_error_hint(PGRAFT_KEPT_COMMITS_HINT, ctl_number_of(ctl_read_member_id(data_directory)),
+						  ctl_shell_word(data_directory), ctl_shell_word(data_directory));
+	else
+		pg_log_error_hint("If the server in \"%s\" is a standby that still needs a repair, repeat the command.",
+						  data_directory);
 	return refusal;
 }

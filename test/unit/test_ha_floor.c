@@ -1,0 +1,121 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_ha_floor.c
+ *	  Which kinds of epochs keep the floor, and which loss of a commit stops a repair.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/epoch_kinds.h"
+#include "pgraft/floor.h"
+#include "pgraft/version.h"
+
+#include "ha_fixture.h"
+#include "tap.h"
+
+/* Epoch 9 follows 7, which follows 4, which follows 3.  Only epoch 7 has accepted a loss. */
+static const PgraftLineage lineage = {3, {{9, {7, 900}, true}, {7, {4, 700}, false}, {4, {3, 400}, true}}};
+
+static const struct
+{
+	PgraftHaPosition commit;
+	uint64		loss;
+	const char *name;
+}			commits[] = {
+	{{0, 0}, 0, "a member that knows of no commit"},
+	{{9, 2000}, 0, "a commit of the source itself"},
+	{{10, 2000}, 0, "a commit of a newer epoch, which another check covers"},
+	{{7, 900}, 0, "a commit that ends at the fork"},
+	{{7, 901}, 9, "a commit that ends just after the fork"},
+	{{8, 800}, 9, "a commit of an epoch that the source has skipped"},
+	{{4, 701}, 0, "a commit whose loss was accepted"},
+	{{4, 901}, 0, "an accepted loss, although a later fork is earlier than the commit too"},
+	{{5, 500}, 0, "a commit of an epoch that was skipped with the loss accepted"},
+	{{3, 400}, 0, "a commit that three promotions have kept"},
+	{{3, 800}, 4, "a loss that nobody accepted, although a later one was"},
+	{{2, 800}, 0, "a commit of an epoch that the history has forgotten"}
+};
+
+static const struct
+{
+	PgraftEpochKind kind;
+	bool		is_strict;		/* it keeps the floor and guards repairs */
+}			kinds[] = {
+	{PGRAFT_EPOCH_FAILOVER, true}, {PGRAFT_EPOCH_PROCESS_GONE, true}, {PGRAFT_EPOCH_SWITCHOVER, true},
+	{PGRAFT_EPOCH_PROMOTION, true}, {PGRAFT_EPOCH_FIRST, false}, {PGRAFT_EPOCH_SOURCE, false},
+	{PGRAFT_EPOCH_SOURCE_RETURN, false}, {PGRAFT_EPOCH_FORCED, false}, {PGRAFT_EPOCH_TAKEOVER, false},
+	{PGRAFT_EPOCH_RESTORE, false}, {PGRAFT_EPOCH_FORCED_PROMOTION, false}, {PGRAFT_EPOCH_UPGRADE, false},
+	{PGRAFT_EPOCH_GO_BACK, false}, {PGRAFT_EPOCH_FORCED_GO_BACK, false}
+};
+
+static void
+test_kind(PgraftEpochKind kind, bool is_strict)
+{
+	PgraftHaEpoch entry = {.promoted = true, .is_takeover = kind == PGRAFT_EPOCH_TAKEOVER};
+
+	entry.new_primary = kind != PGRAFT_EPOCH_SOURCE && kind != PGRAFT_EPOCH_SOURCE_RETURN;
+	entry.cause = kind == PGRAFT_EPOCH_FIRST ? PGRAFT_HA_CAUSE_FIRST :
+		kind == PGRAFT_EPOCH_SWITCHOVER ? PGRAFT_HA_CAUSE_SWITCHOVER : PGRAFT_HA_CAUSE_OPERATOR;
+	pgraft_write_epoch_reason(entry.reason, kind, "");
+	ok(pgraft_epoch_kind(&entry) == kind && pgraft_epoch_keeps_floor(&entry) == is_strict &&
+	   pgraft_epoch_guards_repairs(&entry) == is_strict, "kind %d, %s, %s", kind, pgraft_epoch_rules(&entry)->name,
+	   is_strict ? "keeps the floor and guards repairs" : "resets the floor and allows repairs");
+	entry.lagged = true;
+	ok(!pgraft_epoch_keeps_floor(&entry) && !pgraft_epoch_guards_repairs(&entry), "kind %d does neither with lag", kind);
+}
+
+static bool
+reaches_report(uint64 epoch, uint64 lsn)
+{
+	PgraftHaWalEnd wal = {epoch, 0, 2, lsn};
+
+	return pgraft_ha_reaches_report(&document, &wal);
+}
+
+/* Member 2 reports, is repaired from a backup, and is chosen. */
+static void
+test_old_report(void)
+{
+	PgraftLineage found;
+
+	begin_quorum(1);
+	document.format_version = PGRAFT_SINCE_FLOOR;
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	(void) report(3, 1, 400);
+	(void) report(2, 1, 500);
+	ok(document.primary == 2 && reaches_report(1, 500), "the chosen member has what it has reported");
+	ok(!reaches_report(1, 499), "a backup of the same epoch is less than the report");
+	ok(reaches_report(2, 500), "a promotion that was recorded locally and has not happened changes nothing");
+	(void) promoted(2, 3, 450, 22);
+	pgraft_ha_get_lineage(&document, &found);
+	is_u64(pgraft_find_unaccepted_loss(&found, (PgraftHaPosition) {1, 460}), 2,
+		   "a repair goes by where the promotion has forked, not by the report");
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	(void) report(3, 2, 600);
+	(void) report(2, 2, 600);
+	ok(document.phase == PGRAFT_HA_ASSIGNED && !reaches_report(1, 900), "more WAL of an older epoch is less than the report");
+}
+
+static void
+test_acknowledged_part(void)
+{
+	document.floor = (PgraftHaPosition) {5, 500};
+	is_u64(pgraft_ha_acknowledged_part(&document, (PgraftHaPosition) {5, 600}).lsn, 500, "WAL after the floor may be unconfirmed");
+	is_u64(pgraft_ha_acknowledged_part(&document, (PgraftHaPosition) {5, 400}).lsn, 400, "a standby that lags knows of its own WAL only");
+	is_u64(pgraft_ha_acknowledged_part(&document, (PgraftHaPosition) {4, 600}).epoch, 0, "the floor says nothing about another epoch's WAL");
+}
+
+int
+main(void)
+{
+	for (size_t i = 0; i < lengthof(commits); i++)
+		is_u64(pgraft_find_unaccepted_loss(&lineage, commits[i].commit), commits[i].loss, commits[i].name);
+	for (size_t i = 0; i < lengthof(kinds); i++)
+		test_kind(kinds[i].kind, kinds[i].is_strict);
+	test_old_report();
+	test_acknowledged_part();
+	return tap_done();
+}
