@@ -217,7 +217,8 @@ test_old_primary(void)
 	(void) report(LEADER, 1, 200);
 	(void) promoted(document.primary, 3, 200, 12);
 	begin_epoch(PGRAFT_HA_CAUSE_DEAD);
-	is_u64(wait_of(OLD), LEASE_MS, "the first primary does not vouch for the lease of the second");
+	tell(OLD, LEADER, &message);
+	is_u64(wait_of(OLD), LEASE_MS, "a proof for the first primary's lease does not count for the second's");
 
 	begin();
 	begin_epoch(PGRAFT_HA_CAUSE_OPERATOR);
