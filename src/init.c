@@ -212,6 +212,7 @@ request_shared_memory(void)
 	{
 		RequestAddinShmemSpace(MAXALIGN(sizeof(PgraftHaShared)));
 		RequestAddinShmemSpace(pgraft_ha_sender_slots_size());
+		RequestAddinShmemSpace(pgraft_ha_visible_commits_size());
 		RequestAddinShmemSpace(pgraft_proxies_shmem_size());
 		RequestAddinShmemSpace(pgraft_result_changes_shmem_size());
 		RequestAddinShmemSpace(pgraft_session_state_shmem_size());
@@ -241,6 +242,7 @@ start_shared_memory(void)
 		return;
 	pgraft_ha_create_shmem();
 	pgraft_ha_create_sender_slots();
+	pgraft_ha_create_visible_commits();
 	pgraft_proxies_create_shmem();
 	pgraft_result_changes_create_shmem();
 	pgraft_session_state_create_shmem();

@@ -414,13 +414,6 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define PGRAFT_EXECUTOR_RUN_ARGUMENTS query, direction, count, execute_once
 #endif
 
-/* 17 can also check for stronger modes.  The includer includes lock.h. */
-#if PG_VERSION_NUM >= 170000
-#define pgraft_holds_lock(tag, mode) LockHeldByMe((tag), (mode), false)
-#else
-#define pgraft_holds_lock(tag, mode) LockHeldByMe((tag), (mode))
-#endif
-
 /* 19 gives the planner the state of EXPLAIN.  The includer includes planner.h. */
 #if PG_VERSION_NUM >= 190000
 #define PGRAFT_PLANNER_PARAMETERS \
@@ -470,6 +463,20 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_has_buffered_input() (pq_buffer_remaining_data() > 0)
 #else
 #define pgraft_has_buffered_input() pq_buffer_has_data()
+#endif
+
+/* 18 added a function that reads a sequence.  The includer includes fmgroids.h. */
+#if PG_VERSION_NUM >= 180000
+#define PGRAFT_SEQUENCE_DATA_FUNCTION F_PG_GET_SEQUENCE_DATA
+#else
+#define PGRAFT_SEQUENCE_DATA_FUNCTION InvalidOid
+#endif
+
+/* The session's replication origin or 0, which 19 moved into a structure.  The includer includes origin.h. */
+#if PG_VERSION_NUM >= 190000
+#define pgraft_session_origin() (replorigin_xact_state.origin)
+#else
+#define pgraft_session_origin() replorigin_session_origin
 #endif
 
 /* 19 renamed the flag. */

@@ -266,11 +266,24 @@ extern int	pgraft_ha_hint_primary(void);
 extern void pgraft_ha_install_precommit(void);
 
 /* ---- sequences.c ---- */
-/*
- * Waits until the sync set has the WAL of the sequences that this transaction has used.
- * Called before a commit.
- */
-extern void pgraft_ha_await_sequences(void);
+/* Returns the OIDs of the sequences that this transaction has locked, as nextval() does. */
+extern List *pgraft_ha_used_sequences(void);
+
+/* Waits until the sync set has the WAL of these sequences.  Called before a commit. */
+extern void pgraft_ha_await_sequences(List *sequences);
+
+/* ---- backup_end.c ---- */
+/* True if this transaction has prepared a call of pg_backup_stop(), and has not waited for it yet. */
+extern bool pgraft_ha_stops_backup;
+
+/* Returns whether the end of this session's base backup must wait for the sync set. */
+extern bool pgraft_ha_backup_must_wait(void);
+
+/* Waits until the sync set has the WAL of the backup that has just ended.  Raises ERROR if it cannot. */
+extern void pgraft_ha_await_backup_wal(void);
+
+/* Waits if necessary, once the prepared call of pg_backup_stop() has ended the backup. */
+extern void pgraft_ha_check_backup_stop(void);
 
 /* ---- decoding.c ---- */
 /* Wraps the decoding functions, so that they wait for the sync set. */
@@ -319,6 +332,57 @@ extern XLogRecPtr pgraft_split_record_end(const char *data, XLogRecPtr start, XL
 /* ---- guard.c ---- */
 /* Installs the hooks that withhold the answer to an unconfirmed commit. */
 extern void pgraft_ha_install_guard(void);
+
+/* ---- visible_commits.c; wait_mode is as in syncrep.h ---- */
+/* Returns the bytes of shared memory that the record of visible commits needs. */
+extern Size pgraft_ha_visible_commits_size(void);
+
+/* Creates that record.  Called in shmem_startup_hook. */
+extern void pgraft_ha_create_visible_commits(void);
+
+/* Announces that this process will commit.  pgraft_ha_end_commit() must follow, also after an error. */
+extern void pgraft_ha_begin_commit(void);
+
+/* Ends the announcement.  The argument is the commit's end if the sync set may lack it, or Invalid. */
+extern void pgraft_ha_end_commit(XLogRecPtr unconfirmed);
+
+/*
+ * Flushes the WAL before `end`, and waits until it may be acknowledged.  Returns false if the process is
+ * cancelled or must exit first.  Raises no error.
+ */
+extern bool pgraft_ha_await_record(XLogRecPtr end, int wait_mode);
+
+/* Does the same for all commits that this process can have seen. */
+extern bool pgraft_ha_await_visible_commits(int wait_mode);
+
+/* ---- retries.c ---- */
+struct Node;
+struct QueryDesc;
+
+/* True if this transaction has tried to change replicated data.  guard.c resets it. */
+extern bool pgraft_ha_tries_to_write;
+
+/* True within CALL and DO.  guard.c sets it. */
+extern bool pgraft_ha_runs_procedure;
+
+/* Sets pgraft_ha_tries_to_write if this query does so.  Called after ExecutorStart(). */
+extern void pgraft_ha_record_query(const struct QueryDesc *query);
+
+/* Returns whether a utility statement tries to change replicated data without the executor. */
+extern bool pgraft_ha_utility_writes(struct Node *statement);
+
+/* Returns whether an ErrorResponse message says that something exists already, or no longer. */
+extern bool pgraft_ha_says_already_done(const char *message, size_t length);
+
+/* ---- origins.c ---- */
+/*
+ * Returns the replication origin under which this process applies changes for another tool.  Returns 0
+ * if there is none, for a subscription, and in mode async.
+ */
+extern int	pgraft_ha_applied_origin(void);
+
+/* Closes the connections that this background worker has opened.  Raises no error. */
+extern void pgraft_ha_disconnect_worker(void);
 
 /* ---- receiver.c ---- */
 /* Wraps the functions in WalReceiverFunctions with those that enforce the seal. */
@@ -545,8 +609,6 @@ extern uint32 pgraft_ha_member_of_login(const char *role, const char *options);
 /* Installs the hook that sees calls of built-in functions. */
 extern void pgraft_ha_install_reliance(void);
 
-struct Node;
-
 /*
  * Returns whether a utility statement relies on the primary.  If so, remembers that until
  * the transaction ends.
@@ -556,8 +618,11 @@ extern bool pgraft_ha_record_reliance(struct Node *statement);
 /* Returns whether this transaction has relied on the primary, or the session holds an advisory lock. */
 extern bool pgraft_ha_transaction_relies(void);
 
-/* Returns whether this transaction has prepared a call of nextval(), currval() or lastval(). */
-extern bool pgraft_ha_calls_sequences(void);
+/*
+ * Returns whether this transaction has read sequences as pg_sequences and pg_dump do, and has called
+ * nothing that could draw from one.  Such a read takes the same lock as nextval().
+ */
+extern bool pgraft_ha_only_reads_sequences(void);
 
 /* Resets what is remembered about the transaction.  Called at its end. */
 extern void pgraft_ha_forget_reliance(void);
@@ -642,8 +707,8 @@ extern Size pgraft_ha_sender_slots_size(void);
 /* Creates that table.  Called in shmem_startup_hook. */
 extern void pgraft_ha_create_sender_slots(void);
 
-/* Records that this walsender has begun a base backup. */
-extern void pgraft_ha_record_base_backup(void);
+/* Records whether this walsender sends a base backup whose WAL stream need not wait for the sync set. */
+extern void pgraft_ha_record_base_backup(bool passes_gate);
 
 /* Returns whether this walsender's client has begun a base backup, in this or an older connection. */
 extern bool pgraft_ha_belongs_to_base_backup(void);

@@ -202,8 +202,8 @@ pgraft_find_local_commits(HealthContext *context)
 			finding->severity = PGRAFT_CRITICAL;
 	}
 
-	/* only a warning, because the origin's tool may wait for standbys itself */
-	if (reads_catalogs)
+	/* a member of release 1.5 or older does not make such a tool wait */
+	if (reads_catalogs && pgraft_cluster_format_version() < PGRAFT_SINCE_FLOOR)
 		find_unprotected_origins(context);
 }
 

@@ -63,7 +63,7 @@ pgraft_ha_install_fence(void)
 	pgraft_ha_install_reliance();
 }
 
-/* Requires the lease before a query that uses tables. */
+/* Requires the lease before a query that uses tables, and notices an attempt to write. */
 static void
 start_executor(QueryDesc *query, int flags)
 {
@@ -77,12 +77,14 @@ start_executor(QueryDesc *query, int flags)
 		previous_executor_start(query, flags);
 	else
 		standard_ExecutorStart(query, flags);
+	if ((flags & EXEC_FLAG_EXPLAIN_ONLY) == 0)
+		pgraft_ha_record_query(query);
 }
 
 /*
  * Checks the lease before and after each execution, including each FETCH, if the
  * transaction relies on the primary.  A cursor that only reads tables continues with its
- * old snapshot.
+ * old snapshot.  An execution that has ended a base backup also waits for the standbys.
  */
 static void
 run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS)
@@ -93,6 +95,8 @@ run_executor(PGRAFT_EXECUTOR_RUN_PARAMETERS)
 		previous_executor_run(PGRAFT_EXECUTOR_RUN_ARGUMENTS);
 	else
 		standard_ExecutorRun(PGRAFT_EXECUTOR_RUN_ARGUMENTS);
+	if (pgraft_ha_stops_backup)
+		pgraft_ha_check_backup_stop();
 	pgraft_ha_check_reliance();
 }
 
@@ -119,6 +123,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 	 * LOCK TABLE may have waited, and PL/pgSQL calls functions without the
 	 * executor
 	 */
+	if (runs_code && pgraft_ha_stops_backup)
+		pgraft_ha_check_backup_stop();
 	if (relies || runs_code)
 		pgraft_ha_check_reliance();
 }

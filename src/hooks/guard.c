@@ -14,6 +14,11 @@
  * lose nothing with the commit record, which is not even flushed for them.  The guard
  * makes the same check (wrote_wal), or it would end healthy sessions.
  *
+ * Two kinds of transactions wait here, because PostgreSQL has not waited for them.  An attempt
+ * to write that has changed nothing (retries.c) waits for the commits that it may have seen, and
+ * so does its error if that says that the work is already done.  A commit under another tool's
+ * replication origin (origins.c) waits whatever synchronous_commit says.
+ *
  * Runs in the committing backend, at the events COMMIT and PREPARE and after COMMIT
  * PREPARED and ROLLBACK PREPARED.  By then the transaction is on disk: no error may be
  * raised.  So the end of the session is only requested, and happens before anything more is
@@ -32,10 +37,15 @@
  */
 #include "postgres.h"
 
+/* struct Port has the same layout without the Kerberos headers, which may be missing */
+#undef ENABLE_GSS
+
 #include "access/xact.h"
 #include "access/xlog.h"
 #include "executor/instrument.h"
+#include "libpq/libpq.h"
 #include "miscadmin.h"
+#include "replication/logicalworker.h"
 #include "replication/syncrep.h"
 #include "replication/walsender.h"
 #include "tcop/dest.h"
@@ -49,20 +59,28 @@
 #define PREPARE_POLL_US 500		/* between two polls of the confirmed position */
 #define PREPARE_WAIT_MS 10000	/* for a position somewhat beyond the PREPARE
 								 * record */
+#define ERROR_RESPONSE 'E'
 
 static void after_transaction(XactEvent event, void *arg);
 static void process_utility(PlannedStmt *statement, const char *query_string,
 							bool read_only_tree, ProcessUtilityContext context,
 							ParamListInfo parameters, QueryEnvironment *environment,
 							DestReceiver *destination, QueryCompletion *completion);
+static void guard_commit(bool tried_to_write);
+static void guard_prepare(void);
+static void guard_record(XLogRecPtr end, bool commit);
+static int	put_message(char type, const char *data, size_t length);
+static bool is_guarded(void);
+static XLogRecPtr unless_confirmed(XLogRecPtr end);
 static void record_local_commit(void);
 static bool wrote_wal(void);
 static int	wait_mode(bool commit);
 static bool wait_for_quorum(XLogRecPtr lsn, int mode);
-static bool wait_for_members(XLogRecPtr lsn, int mode);
 static void withhold_answer(void);
 
 static ProcessUtility_hook_type previous_process_utility = NULL;
+static const PQcommMethods *original = NULL;
+static PQcommMethods wrapped;
 
 /* at XACT_EVENT_PRE_COMMIT of the transaction that commits */
 static bool had_written = false;
@@ -77,6 +95,10 @@ pgraft_ha_install_guard(void)
 	previous_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
 	RegisterXactCallback(after_transaction, NULL);
+	original = PqCommMethods;
+	wrapped = *original;
+	wrapped.putmessage = put_message;
+	PqCommMethods = &wrapped;
 }
 
 /*
@@ -86,13 +108,22 @@ pgraft_ha_install_guard(void)
 static void
 after_transaction(XactEvent event, void *arg)
 {
+	bool		tried_to_write = pgraft_ha_tries_to_write;
+
 	(void) arg;
 	if (event == XACT_EVENT_PRE_COMMIT)
 	{
 		had_written = XactLastRecEnd != InvalidXLogRecPtr;
 		records_before = pgWalUsage.wal_records;
+		if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
+			pgraft_ha_begin_commit();
 	}
-	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_PREPARE)
+	if (event == XACT_EVENT_ABORT)
+		pgraft_ha_end_commit(InvalidXLogRecPtr);
+	else if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_PREPARE)
+		return;
+	pgraft_ha_tries_to_write = false;
+	if (event == XACT_EVENT_ABORT)
 		return;
 
 	/*
@@ -104,39 +135,113 @@ after_transaction(XactEvent event, void *arg)
 	 */
 	if (ProcDiePending)
 		InterruptPending = true;
-	if (RecoveryInProgress())
-		return;
-	if (!SyncRepRequested())
-	{
-		if (event == XACT_EVENT_COMMIT && whereToSendOutput == DestRemote &&
-			TransactionIdIsValid(GetTopTransactionIdIfAny()) && wrote_wal())
-			record_local_commit();
-		return;
-	}
 	if (event == XACT_EVENT_COMMIT)
+		guard_commit(tried_to_write);
+	else if (is_guarded())
+		guard_prepare();
+}
+
+/*
+ * Waits for what a commit rests on.  A tool resumes from the position of its origin, and confirms
+ * that position.  It may be that of an unconfirmed commit, so taking up an origin counts as a retry.
+ */
+static void
+guard_commit(bool tried_to_write)
+{
+	static int	previous_origin = 0;
+	int			origin = pgraft_ha_applied_origin();
+	bool		is_retry = tried_to_write || (origin != 0 && origin != previous_origin);
+
+	previous_origin = origin;
+
+	/* a reader that pruned a page has written WAL, but nothing to lose */
+	if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 	{
-		/* a reader that pruned a page has written WAL, but nothing to lose */
-		if (!TransactionIdIsValid(GetTopTransactionIdIfAny()) || !wrote_wal())
+		if (wrote_wal())
+		{
+			pgraft_ha_end_commit(unless_confirmed(XactLastCommitEnd));
+			if (origin != 0 || (SyncRepRequested() && whereToSendOutput == DestRemote))
+				guard_record(XactLastCommitEnd, true);
+			else if (SyncRepRequested())	/* others can see a worker's
+											 * commit */
+				(void) pgraft_ha_is_confirmed(XactLastCommitEnd, wait_mode(true));
+			else if (whereToSendOutput == DestRemote)
+				record_local_commit();
 			return;
-
-		/* a background worker has no client, but others can see its commit */
-		if (whereToSendOutput != DestRemote)
-			(void) pgraft_ha_is_confirmed(XactLastCommitEnd, wait_mode(true));
-		else if (!wait_for_members(XactLastCommitEnd, wait_mode(true)))
-			withhold_answer();
+		}
+		pgraft_ha_end_commit(InvalidXLogRecPtr);
 	}
-	else if (whereToSendOutput == DestRemote)
+	if (is_retry && is_guarded() && !pgraft_ha_await_visible_commits(wait_mode(true)))
+		withhold_answer();
+}
+
+/*
+ * Withholds the answer to PREPARE unless the sync set has it.
+ *
+ * The flushed WAL may end within another record, which a successor of this primary need not
+ * have.  One whose last whole record ends after the start of the PREPARE has all of it.
+ */
+static void
+guard_prepare(void)
+{
+	XLogRecPtr	flushed = GetFlushRecPtr(NULL);
+
+	if ((!SyncRepRequested() && !pgraft_ha_await_record(ProcLastRecPtr + 1, SYNC_REP_WAIT_FLUSH)) ||
+		!wait_for_quorum(flushed, wait_mode(false)))
+		withhold_answer();
+	else
+		guard_record(ProcLastRecPtr + 1, false);
+}
+
+/*
+ * Withholds the answer to this transaction's own record unless it may be acknowledged.  If
+ * PostgreSQL's wait for standbys was cancelled, it is not begun again.  But the answer waits for
+ * other reasons, for example while the primary resigns.
+ */
+static void
+guard_record(XLogRecPtr end, bool commit)
+{
+	int			mode = wait_mode(commit);
+
+	if ((SyncRepRequested() && !pgraft_ha_standbys_have(end, mode)) ||
+		!pgraft_ha_await_record(end, pgraft_ha_applied_origin() != 0 ? SYNC_REP_WAIT_FLUSH : mode))
+		withhold_answer();
+}
+
+/*
+ * Wraps pq_putmessage(): delays an error that a client may take as the success of its earlier attempt.
+ * No hook sees each error before the client does.
+ */
+static int
+put_message(char type, const char *data, size_t length)
+{
+	if (type == ERROR_RESPONSE && pgraft_ha_tries_to_write && pgraft_ha_says_already_done(data, length) &&
+		is_guarded() && !pgraft_ha_await_visible_commits(wait_mode(true)))
 	{
-		int			mode = wait_mode(false);
-
-		/*
-		 * The flushed WAL may end within another record, which a successor of
-		 * this primary need not have.  One whose last whole record ends after
-		 * the start of the PREPARE has all of it.
-		 */
-		if (!wait_for_quorum(GetFlushRecPtr(NULL), mode) || !wait_for_members(ProcLastRecPtr + 1, mode))
-			withhold_answer();
+		withhold_answer();
+		return 0;
 	}
+	return original->putmessage(type, data, length);
+}
+
+/* Returns whether a client or a publisher relies on the standbys having this process's transactions. */
+static bool
+is_guarded(void)
+{
+	return ((SyncRepRequested() && whereToSendOutput == DestRemote) || pgraft_ha_applied_origin() != 0) &&
+		!RecoveryInProgress();
+}
+
+/*
+ * Returns the end of a commit if a retry must wait for it, and otherwise Invalid.  No retry rests on
+ * the statistics of autovacuum, and a publisher sends the changes of a subscription again.
+ */
+static XLogRecPtr
+unless_confirmed(XLogRecPtr end)
+{
+	if (!SyncRepRequested())
+		return MyBackendType == B_AUTOVAC_WORKER || IsLogicalWorker() ? InvalidXLogRecPtr : end;
+	return pgraft_ha_standbys_have(end, Max(wait_mode(true), SYNC_REP_WAIT_FLUSH)) ? InvalidXLogRecPtr : end;
 }
 
 /*
@@ -177,8 +282,8 @@ wrote_wal(void)
 }
 
 /*
- * Guards COMMIT PREPARED and ROLLBACK PREPARED.  They run in a transaction that has no id
- * and writes nothing itself, so after_transaction() skips them.
+ * Notices attempts to write, and guards COMMIT PREPARED and ROLLBACK PREPARED.  These run in a
+ * transaction that has no id and writes nothing itself, so after_transaction() skips them.
  */
 static void
 process_utility(PlannedStmt *statement, const char *query_string, bool read_only_tree,
@@ -186,23 +291,40 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 				QueryEnvironment *environment, DestReceiver *destination,
 				QueryCompletion *completion)
 {
-	bool		commits = false;
-	bool		rolls_back = false;
+	Node	   *tree = statement->utilityStmt;
+	const bool	commits = IsA(tree, TransactionStmt) &&
+		((TransactionStmt *) tree)->kind == TRANS_STMT_COMMIT_PREPARED;
+	const bool	finishes = commits ||
+		(IsA(tree, TransactionStmt) && ((TransactionStmt *) tree)->kind == TRANS_STMT_ROLLBACK_PREPARED);
 
-	if (IsA(statement->utilityStmt, TransactionStmt))
+	pgraft_ha_tries_to_write |= finishes || pgraft_ha_utility_writes(tree);
+	if (!finishes && (pgraft_ha_runs_procedure || !(IsA(tree, CallStmt) || IsA(tree, DoStmt))))
 	{
-		TransactionStmtKind kind = ((TransactionStmt *) statement->utilityStmt)->kind;
-
-		commits = kind == TRANS_STMT_COMMIT_PREPARED;
-		rolls_back = kind == TRANS_STMT_ROLLBACK_PREPARED;
+		previous_process_utility(statement, query_string, read_only_tree, context,
+								 parameters, environment, destination, completion);
+		return;
 	}
-	previous_process_utility(statement, query_string, read_only_tree, context,
-							 parameters, environment, destination, completion);
+	if (finishes)
+		pgraft_ha_begin_commit();
+	pgraft_ha_runs_procedure = !finishes;
+	PG_TRY();
+	{
+		previous_process_utility(statement, query_string, read_only_tree, context,
+								 parameters, environment, destination, completion);
+	}
+	PG_FINALLY();
+	{
+		pgraft_ha_runs_procedure = false;
+		pgraft_ha_end_commit(finishes ? unless_confirmed(XactLastRecEnd) : InvalidXLogRecPtr);
+	}
+	PG_END_TRY();
+	if (!finishes)
+		return;
+	pgraft_ha_tries_to_write = false;
 	if (commits && !SyncRepRequested())
 		pgraft_ha_record_acknowledged_locally(XactLastRecEnd);
-	if ((commits || rolls_back) && whereToSendOutput == DestRemote && SyncRepRequested() &&
-		!wait_for_members(XactLastRecEnd, wait_mode(commits)))
-		withhold_answer();
+	if (is_guarded())
+		guard_record(XactLastRecEnd, commits);
 }
 
 /*
@@ -244,20 +366,14 @@ wait_for_quorum(XLogRecPtr lsn, int mode)
 }
 
 /*
- * Returns whether the WAL before lsn may be acknowledged.  It waits only if the sync set
- * has that WAL, for example while the primary resigns: a cancelled wait for standbys is not
- * begun again.
+ * Discards all further output to the client, and requests the end of the session.  A background
+ * worker loses its connections, because it could confirm the commit before it notices the request.
  */
-static bool
-wait_for_members(XLogRecPtr lsn, int mode)
-{
-	return pgraft_ha_standbys_have(lsn, mode) && pgraft_ha_wait_confirmed(lsn, mode);
-}
-
-/* Discards all further output to the client, and requests the end of the session. */
 static void
 withhold_answer(void)
 {
+	if (MyBackendType == B_BG_WORKER)
+		pgraft_ha_disconnect_worker();
 	whereToSendOutput = DestNone;
 	ProcDiePending = true;
 	InterruptPending = true;

@@ -147,30 +147,34 @@ register_newest_callback(void)
 }
 
 /*
- * Makes the checks before a commit, once: waits for sequences, and requires the lease.
+ * Makes the checks before a commit, once: waits for sequences and backups, and requires the lease.
  *
  * A transaction that has an id and wrote WAL need not wait for its sequences, because it
- * waits for its commit record, which comes after their records.  Any other with an id does,
- * since an identity column draws numbers without a function call.
+ * waits for its commit record, which comes after their records.
  */
 static void
 check_first(XactEvent event, void *arg)
 {
 	bool		has_id;
+	List	   *sequences = NIL;
 
 	(void) arg;
 	if (is_checked || !is_before_commit(event))
 		return;
 	is_checked = true;
 	has_id = TransactionIdIsValid(GetTopTransactionIdIfAny());
-	if (event == XACT_EVENT_PRE_COMMIT && awaits_sequences &&
-		(has_id ? XactLastRecEnd == InvalidXLogRecPtr : used_wrapper || pgraft_ha_calls_sequences()))
-		pgraft_ha_await_sequences();
+	if (event == XACT_EVENT_PRE_COMMIT &&
+		(has_id ? XactLastRecEnd == InvalidXLogRecPtr : used_wrapper || !pgraft_ha_only_reads_sequences()))
+		sequences = pgraft_ha_used_sequences();
+	if (sequences != NIL && awaits_sequences)
+		pgraft_ha_await_sequences(sequences);
+	if (pgraft_ha_stops_backup)
+		pgraft_ha_check_backup_stop();
 	if (has_id && event != XACT_EVENT_PARALLEL_PRE_COMMIT && holds_commits())
 		await_end_of_hold();
 	if (pgraft_ha_fenced() && (has_id || pgraft_ha_transaction_relies()))
 		pgraft_ha_require_lease();
-	if ((has_id || pgraft_ha_calls_sequences()) && event != XACT_EVENT_PARALLEL_PRE_COMMIT && is_upgrading())
+	if ((has_id || sequences != NIL) && event != XACT_EVENT_PARALLEL_PRE_COMMIT && is_upgrading())
 		await_upgrade();
 }
 

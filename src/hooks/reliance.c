@@ -45,7 +45,10 @@ static object_access_hook_type previous_object_access = NULL;
 
 /* This transaction has locked a table, will notify others, or has prepared such a call. */
 static bool relies = false;
-static bool calls_sequences = false;
+
+/* This transaction has prepared a call that may draw from a sequence, or one that only reads a sequence. */
+static bool may_draw = false;
+static bool reads_sequences = false;
 
 void
 pgraft_ha_install_reliance(void)
@@ -55,8 +58,8 @@ pgraft_ha_install_reliance(void)
 }
 
 /*
- * Sees each call of a built-in function when it is prepared, and checks the lease if the
- * function needs the primary.  Also notices backups and sequence functions.
+ * Sees each call of a function when it is prepared, and checks the lease if it is a built-in one
+ * that needs the primary.  Also notices backups and sequence functions.
  */
 static void
 access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
@@ -64,15 +67,24 @@ access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 	if (previous_object_access)
 		previous_object_access(access, class_id, object_id, sub_id, arg);
 
-	if (access != OAT_FUNCTION_EXECUTE || object_id >= FirstNormalObjectId)
+	if (access != OAT_FUNCTION_EXECUTE)
 		return;
+	if (object_id >= FirstNormalObjectId)
+	{
+		may_draw = true;
+		return;
+	}
 	if (object_id == F_PG_BACKUP_START)
 	{
 		pgraft_ha_check_backup_start();
 		pgraft_ha_record_backup();
 	}
-	if (object_id == F_NEXTVAL || object_id == F_CURRVAL || object_id == F_LASTVAL)
-		calls_sequences = true;
+	else if (object_id == F_PG_BACKUP_STOP)
+		pgraft_ha_stops_backup = true;
+	else if (object_id == F_NEXTVAL || object_id == F_CURRVAL || object_id == F_LASTVAL)
+		may_draw = true;
+	else if (object_id == F_PG_SEQUENCE_LAST_VALUE || object_id == PGRAFT_SEQUENCE_DATA_FUNCTION)
+		reads_sequences = true;
 
 	/* workers of a parallel query are checked with their leader */
 	if (!IsParallelWorker() && needs_primary(object_id))
@@ -148,15 +160,15 @@ pgraft_ha_transaction_relies(void)
 }
 
 bool
-pgraft_ha_calls_sequences(void)
+pgraft_ha_only_reads_sequences(void)
 {
-	return calls_sequences;
+	return reads_sequences && !may_draw;
 }
 
 void
 pgraft_ha_forget_reliance(void)
 {
-	relies = calls_sequences = false;
+	relies = may_draw = reads_sequences = pgraft_ha_stops_backup = false;
 }
 
 bool

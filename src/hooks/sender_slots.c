@@ -69,7 +69,8 @@ typedef struct SenderSlot
 	raft_time	ended_at;		/* when it was signalled to exit; 0 = it was
 								 * not */
 	uint32		client;			/* hash of its role, host and application */
-	bool		sent_backup;	/* it has begun a base backup */
+	bool		sent_backup;	/* it has begun a base backup whose WAL may
+								 * pass */
 } SenderSlot;
 
 typedef struct SenderSlots
@@ -264,10 +265,10 @@ yields_before(const SenderSlot *slot, const SenderSlot *other, const SenderSlot 
 }
 
 void
-pgraft_ha_record_base_backup(void)
+pgraft_ha_record_base_backup(bool passes_gate)
 {
 	SpinLockAcquire(&sender_slots->lock);
-	own_sender_slot->sent_backup = true;
+	own_sender_slot->sent_backup = passes_gate;
 	SpinLockRelease(&sender_slots->lock);
 }
 

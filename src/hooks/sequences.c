@@ -11,7 +11,8 @@
  * So a transaction that has no commit record to wait for waits for the last record of each
  * sequence that it has used.  Usually the standbys already have that record.  The sequences
  * are found by the locks that the transaction holds on them.  They are read from the session's own
- * PGPROC, because GetLockStatusData() would block all other sessions.
+ * PGPROC, because GetLockStatusData() would block all other sessions.  A function in C can draw
+ * a number without passing any hook, so every read looks at its locks.  That must be cheap.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -36,36 +37,47 @@
 
 #include "pgraft/hooks.h"
 
+/* Each fast-path slot has three bits, and the highest stands for RowExclusiveLock. */
+#define BITS_PER_SLOT 3
+#define ROW_EXCLUSIVE_BIT 4
+#define ROW_EXCLUSIVE_BITS UINT64CONST(04444444444444444)
+
+StaticAssertDecl(FP_LOCK_SLOTS_PER_GROUP == 16, "a group has another number of fast-path slots");
+
 static List *list_fast_path_locks(void);
 static List *append_main_table_locks(List *relations);
 static XLogRecPtr last_record(Oid sequence);
 
+List *
+pgraft_ha_used_sequences(void)
+{
+	/* in this order, because others can move a lock to the main table */
+	List	   *relations = append_main_table_locks(list_fast_path_locks());
+	ListCell   *cell;
+
+	if (relations == NIL || !OidIsValid(MyDatabaseId))
+		return NIL;
+	foreach(cell, relations)
+		if (get_rel_relkind(lfirst_oid(cell)) != RELKIND_SEQUENCE)
+		relations = foreach_delete_current(relations, cell);
+	return relations;
+}
+
 void
-pgraft_ha_await_sequences(void)
+pgraft_ha_await_sequences(List *sequences)
 {
 	XLogRecPtr	newest = InvalidXLogRecPtr;
-	List	   *relations;
 	ListCell   *cell;
 	int			polls = 0;
 
-	if (!SyncRepRequested() || !OidIsValid(MyDatabaseId) || RecoveryInProgress())
+	if (!SyncRepRequested() || RecoveryInProgress())
 		return;
-
-	/* in this order, because others can move a lock to the main table */
-	relations = append_main_table_locks(list_fast_path_locks());
-	foreach(cell, relations)
+	foreach(cell, sequences)
 	{
-		LOCKTAG		tag;
-		XLogRecPtr	record;
+		XLogRecPtr	record = last_record(lfirst_oid(cell));
 
-		SET_LOCKTAG_RELATION(tag, MyDatabaseId, lfirst_oid(cell));
-		if (!pgraft_holds_lock(&tag, RowExclusiveLock) ||
-			get_rel_relkind(lfirst_oid(cell)) != RELKIND_SEQUENCE)
-			continue;
-		record = last_record(lfirst_oid(cell));
 		newest = Max(newest, record);
 	}
-	list_free(relations);
 	if (newest == InvalidXLogRecPtr)
 		return;
 	XLogFlush(newest);
@@ -73,7 +85,7 @@ pgraft_ha_await_sequences(void)
 		continue;
 }
 
-/* Returns the relations in this session's fast-path slots.  Some of them may no longer be locked. */
+/* Returns the relations that have a row-exclusive lock in this session's fast-path slots. */
 static List *
 list_fast_path_locks(void)
 {
@@ -82,20 +94,18 @@ list_fast_path_locks(void)
 	LWLockAcquire(&MyProc->fpInfoLock, LW_SHARED);
 	for (int group = 0; group < pgraft_fast_path_groups(); group++)
 	{
-		const Oid  *slots = &MyProc->fpRelId[group * FP_LOCK_SLOTS_PER_GROUP];
+		uint64		bits = pgraft_fast_path_bits(group) & ROW_EXCLUSIVE_BITS;
 
-		if (pgraft_fast_path_bits(group) == 0)
-			continue;
-		for (int i = 0; i < FP_LOCK_SLOTS_PER_GROUP; i++)
-			if (OidIsValid(slots[i]))
-				relations = lappend_oid(relations, slots[i]);
+		for (int slot = group * FP_LOCK_SLOTS_PER_GROUP; bits != 0; slot++, bits >>= BITS_PER_SLOT)
+			if ((bits & ROW_EXCLUSIVE_BIT) != 0)
+				relations = lappend_oid(relations, MyProc->fpRelId[slot]);
 	}
 	LWLockRelease(&MyProc->fpInfoLock);
 	return relations;
 }
 
 /*
- * Appends the relations for which this session has an entry in the main lock table.  An empty partition is
+ * Appends the relations that this session has locked so in the main lock table.  An empty partition is
  * skipped without its lock: an entry that arrives meanwhile comes from a fast-path slot.
  */
 static List *
@@ -115,7 +125,7 @@ append_main_table_locks(List *relations)
 			const PROCLOCK *held = (PROCLOCK *) ((char *) iter.cur - offsetof(PROCLOCK, procLink));
 			const LOCKTAG *tag = &held->tag.myLock->tag;
 
-			if (tag->locktag_type == LOCKTAG_RELATION)
+			if (tag->locktag_type == LOCKTAG_RELATION && (held->holdMask & LOCKBIT_ON(RowExclusiveLock)) != 0)
 				relations = lappend_oid(relations, tag->locktag_field2);
 		}
 		LWLockRelease(LockHashPartitionLockByIndex(partition));

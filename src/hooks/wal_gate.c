@@ -16,6 +16,7 @@
  *
  * Two kinds of clients get all WAL, because the sync set may consist of servers that they are to
  * restore: the walreceivers of members, also of one that joins, and the WAL stream of a base backup.
+ * That stream is held like any other once its backup waits for the sync set (backup_end.c).
  *
  * A keepalive message to a logical client names only such WAL, too.  The client
  * would confirm a later position to the next primary, whose slot would then skip commits.
@@ -130,14 +131,23 @@ install_in_walsender(Port *port, int status)
 	PqCommMethods = &wrapped;
 }
 
-/* Notices the start of a base backup and of a stream.  Logical streams wait in decoding.c. */
+/*
+ * Notices the start of a base backup and of a stream, and delays the end of a backup.  Logical
+ * streams wait in decoding.c.
+ */
 static int
 put_message(char type, const char *data, size_t length)
 {
 	PgraftWalsender sender;
 
 	if (type == ROW_DESCRIPTION && pgraft_read_own_walsender(&sender) && sender.sends_backup)
-		pgraft_ha_record_base_backup();
+		pgraft_ha_record_base_backup(true);
+	if (type == COPY_DONE && pgraft_read_own_walsender(&sender) && sender.sends_backup &&
+		pgraft_ha_backup_must_wait())
+	{
+		pgraft_ha_record_base_backup(false);
+		pgraft_ha_await_backup_wal();
+	}
 	if (type == ROW_DESCRIPTION && !has_streamed && names_next_timeline(data, length))
 		put_empty_stream();
 	if (type == READY_FOR_QUERY)

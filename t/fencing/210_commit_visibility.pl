@@ -24,6 +24,9 @@ my %held = (
 	identity => 'INSERT INTO unlogged DEFAULT VALUES RETURNING n',
 	was_set => "SELECT nextval('cached')",
 	current => "BEGIN; SELECT nextval('current'); ROLLBACK; SELECT currval('current')",
+	from_c => "SELECT next_id('from_c')",
+	from_c_and_view => "SELECT next_id('from_c_and_view'), count(last_value) FROM pg_sequences",
+	from_c_many_locks => "BEGIN; SELECT count(*) FROM wide; SELECT next_id('from_c_many_locks'); COMMIT",
 	late => "SELECT nextval('late')",
 	many_locks => "BEGIN; SELECT count(*) FROM wide; SELECT nextval('many_locks'); COMMIT",
 );
@@ -31,6 +34,8 @@ my %free = (
 	'a confirmed sequence' => "SELECT nextval('confirmed')",
 	'a temporary sequence' => 'INSERT INTO t_serial DEFAULT VALUES',
 	'an unlogged sequence' => "SELECT nextval('unlogged_numbers')",
+	'a read of all sequences' => 'SELECT count(last_value) FROM pg_sequences',
+	'a read of one sequence' => 'SELECT last_value FROM plain',
 	'a rollback' => "BEGIN; SELECT nextval('plain'); ROLLBACK",
 	'synchronous_commit = local' => "BEGIN; SET LOCAL synchronous_commit = local; SELECT nextval('plain'); COMMIT",
 );
@@ -44,7 +49,11 @@ pgraft.synchronous_mode = strict
 CONF
 $cluster->form;
 my $node = $cluster->node(1);
-$cluster->query(1, "CREATE SEQUENCE $_") for qw(plain block savepoint by_name code holdable with_id current confirmed cancelled many_locks);
+$cluster->query(1, "CREATE SEQUENCE $_") for qw(plain block savepoint by_name code holdable with_id current confirmed cancelled many_locks),
+  grep { /^from_c/ } keys %held;
+
+# stands in for a function in C that calls nextval() itself
+$cluster->query(1, "CREATE FUNCTION next_id(regclass) RETURNS bigint LANGUAGE internal STRICT AS 'nextval_oid'");
 
 # a query of this table fills all fast-path slots, so the next lock goes to the main lock table
 $cluster->query(1, join(';', 'CREATE TABLE wide ()', map { "CREATE TABLE wide$_ () INHERITS (wide)" } 1 .. 200));

@@ -11,13 +11,13 @@ use PgraftCluster;
 use Test::More;
 
 my $sync = "FROM pgraft_health WHERE check_name = 'synchronous standbys'";
-my $cluster = PgraftCluster->new(ha => 1, http => 1);
+my $cluster = PgraftCluster->new(ha => 1, http => 1, conf => "pgraft.hold_level = on\n");
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } $cluster->ids;
 
-of_members();
 of_origins();
+of_members();
 of_roles();
 modes();
 done_testing();
@@ -54,6 +54,7 @@ sub of_members
 	return;
 }
 
+# The cluster begins with an old format version, as if a member had not been upgraded.
 sub of_origins
 {
 	$cluster->query($primary, "CREATE SUBSCRIPTION native CONNECTION '' PUBLICATION p WITH (connect = false)");
@@ -62,6 +63,9 @@ sub of_origins
 	$cluster->eventually_is($standby, "SELECT status, code, detail ~ 'pgl_shop' $sync", 'warning|unprotected_origin|t', 'health names the origin of another tool');
 	$cluster->query($primary, $cluster->query($primary, "SELECT hint $sync") =~ /"(SELECT .*)"/);
 	is($cluster->query($primary, "SELECT status $sync"), 'ok', 'the hint ends the warning about an origin');
+	$cluster->query($primary, "SELECT pg_replication_origin_create('pgl_shop')");
+	set($_, 'pgraft.hold_level = off') for $cluster->ids;
+	$cluster->eventually_is($primary, "SELECT status $sync", 'ok', 'the end of the upgrade ends the warning about an origin');
 	return;
 }
 

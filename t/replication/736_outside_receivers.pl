@@ -1,8 +1,8 @@
 # Copyright (c) 2026, pgraft contributors
 
 # pg_receivewal gets only WAL that the sync set has, from the primary and from a standby, so it
-# continues after each failover.  A base backup does not wait for the sync set.  Commits wait for
-# both standbys here, so one of them can have WAL that is not confirmed.
+# continues after each failover.  A base backup ends only when the sync set has its WAL.  Commits wait
+# for both standbys here, so one of them can have WAL that is not confirmed.
 
 use strict;
 use warnings FATAL => 'all';
@@ -65,13 +65,48 @@ sub unconfirmed_wal
 	{
 		$cluster->eventually_is($id, "SELECT wait_event FROM pg_stat_activity WHERE pid = (SELECT pid $sender)",
 			'SyncRep', "the walsender of server $id waits for the sync set");
-		$cluster->node($id)->backup('waiting');
-		ok(-e $cluster->node($id)->backup_dir . '/waiting/backup_manifest', "a base backup of server $id streams its WAL meanwhile");
+		ok(base_backup($id, 'stream', "application_name=pgraftctl_copy_1")->finish, "a copy of server $id for a member does not wait");
 		ok(!has($directory{$id}, 'unconfirmed'), "the client of server $id has not got the unconfirmed commit");
 	}
+	ok(base_backup(1, 'stream', 'options=--synchronous_commit=local')->finish, 'a backup with synchronous_commit = local does not wait');
+	my @finishes = map { waiting_backups($_) } 1, 2;
+
 	kill('CONT', $walreceiver);
 	ok(gets($directory{$_}, 'unconfirmed'), "the client of server $_ gets the commit once the sync set has it") for 1, 2;
+	$_->() for @finishes;
 	return;
+}
+
+# Begins each kind of backup.  Returns functions that check their success.
+sub waiting_backups
+{
+	my ($id) = @_;
+	my $session = $cluster->session($id);
+	my @finishes;
+
+	for my $method (qw(stream fetch none))
+	{
+		my $run = base_backup($id, $method, "application_name=$method");
+
+		$cluster->eventually_is($id, "SELECT wait_event FROM pg_stat_activity JOIN pg_stat_progress_basebackup USING (pid) WHERE application_name = '$method'",
+			'SyncRep', "pg_basebackup -X $method of server $id waits for the sync set");
+		push @finishes, sub { ok($run->finish, "pg_basebackup -X $method of server $id succeeds once the sync set has its WAL") };
+	}
+	$session->say("SELECT pg_backup_start('test', true); BEGIN; SELECT 'stopped' FROM pg_backup_stop(false)");
+	$cluster->eventually_is($id, "SELECT wait_event FROM pg_stat_activity WHERE pid = $session->{pid}",
+		'SyncRep', "pg_backup_stop() on server $id waits for the sync set, also in a transaction block");
+	return @finishes, sub {
+		ok($session->heard(qr/^stopped/m, 30), "pg_backup_stop() on server $id returns once the sync set has its WAL");
+		$session->end;
+	};
+}
+
+sub base_backup
+{
+	my ($id, $method, $parameter) = @_;
+
+	return IPC::Run::start([ 'pg_basebackup', '-X', $method, qw(-c fast --no-sync -D), PostgreSQL::Test::Utils::tempdir(),
+			'-d', $cluster->connection($id) . " $parameter" ], '2>', \my $ignored, IPC::Run::timeout(120));
 }
 
 # The standbys confirm the first part of a record, up to the end of a segment.

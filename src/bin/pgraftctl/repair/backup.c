@@ -105,7 +105,10 @@ ctl_run_backup_command(const CtlCopyOptions *options, const char *directory, con
 	ctl_pass_variable(&child, "PGBACKREST_PG1_PATH", directory);
 	ctl_pass_variable(&child, "PGRAFT_CLUSTER", options->cluster_id != NULL ? options->cluster_id : "");
 	ctl_pass_variable(&child, "PGRAFT_MEMBER", psprintf("%d", options->node_id));
-	ctl_pass_variable(&child, "PGRAFT_PRIMARY", conninfo != NULL ? ctl_complete_conninfo(conninfo) : "");
+
+	/* under these names a base backup does not wait for standbys */
+	ctl_pass_variable(&child, "PGRAFT_PRIMARY", conninfo != NULL ? ctl_complete_conninfo(ctl_name_transfer(conninfo)) : "");
+	ctl_pass_variable(&child, "PGAPPNAME", PGRAFT_COPY_SESSION "command");
 	ctl_spawn(&child, argv);
 	if (options->falls_back && !await_command(&child, directory, options->timeout_seconds))
 	{

@@ -1,0 +1,203 @@
+# Copyright (c) 2026, pgraft contributors
+
+# A retry that meets an unconfirmed commit gets no answer until the standby has that commit.  Reads
+# are answered meanwhile.  A commit under a replication origin waits even if it is asynchronous.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftCluster;
+use Test::More;
+
+my $insert = 'INSERT INTO orders VALUES (1) ON CONFLICT DO NOTHING';
+
+# each with the end of its answer
+my %retries = (
+	'ON CONFLICT DO NOTHING' => [ $insert, 'INSERT 0 0' ],
+	'a transaction block' => [ "BEGIN; $insert; COMMIT", 'COMMIT' ],
+	'a prepared statement' => [ "PREPARE retry AS $insert; EXECUTE retry", 'INSERT 0 0' ],
+	'UPDATE' => [ 'UPDATE orders SET id = 1 WHERE id = 0', 'UPDATE 0' ],
+	'DELETE' => [ 'DELETE FROM orders WHERE id = 0', 'DELETE 0' ],
+	'MERGE' => [ 'MERGE INTO orders USING (SELECT 1 AS n) AS s ON id = n WHEN NOT MATCHED THEN INSERT VALUES (n)', 'MERGE 0' ],
+	'a partitioned table' => [ 'DELETE FROM parts WHERE id = 0', 'DELETE 0' ],
+	'a CTE' => [ "WITH done AS ($insert RETURNING id) SELECT 'rows', count(*) FROM done", 'rows|0' ],
+	'a function' => [ "SELECT 'placed', place()", 'placed' ],
+	'a DO block that checks first' => [ 'DO $$ BEGIN IF NOT EXISTS (TABLE orders) THEN INSERT INTO orders VALUES (1); END IF; END $$', 'DO' ],
+	'SELECT FOR UPDATE' => [ "SELECT 'rows', count(*) FROM (SELECT FROM orders WHERE id = 0 FOR UPDATE) AS s", 'rows|0' ],
+	'COPY' => [ "COPY orders FROM '/dev/null'", 'COPY 0' ],
+	'IF NOT EXISTS' => [ 'CREATE TABLE IF NOT EXISTS orders ()', 'CREATE TABLE' ],
+	'IF EXISTS' => [ 'DROP ROLE IF EXISTS nobody', 'DROP ROLE' ],
+	'a unique violation' => [ 'INSERT INTO orders VALUES (1)', 'ERROR:  23505' ],
+	'a duplicate table' => [ 'CREATE TABLE orders ()', 'ERROR:  42P07' ],
+	'COMMIT PREPARED' => [ "COMMIT PREPARED 'finished'", 'ERROR:  42704' ],
+	'taking up an origin' => [ "SET synchronous_commit = off; SELECT 'resumed', pg_replication_origin_session_setup('resumed')", 'resumed' ],
+);
+my %free = (
+	'a read' => [ "SELECT 'rows', count(*) FROM orders", 'rows|1' ],
+	'a read in a block' => [ "BEGIN; TABLE orders; COMMIT", 'COMMIT' ],
+	'COPY TO' => [ "COPY (SELECT 'copied' FROM orders) TO STDOUT", 'copied' ],
+	'a read-only DO block' => [ 'BEGIN READ ONLY; DO $$ BEGIN PERFORM FROM orders; END $$; COMMIT', 'COMMIT' ],
+	'EXPLAIN' => [ "EXPLAIN $insert", 'Insert on' ],
+	'a rollback' => [ "BEGIN; $insert; ROLLBACK; SELECT 'next'", 'next' ],
+	'an unlogged table' => [ 'DELETE FROM scratch', 'DELETE 0' ],
+	'ALTER SYSTEM' => [ 'ALTER SYSTEM RESET work_mem', 'ALTER SYSTEM' ],
+	'an error of a read' => [ 'TABLE missing', 'ERROR:  42P01' ],
+	'another error of a write' => [ 'INSERT INTO orders VALUES (NULL)', 'ERROR:  23502' ],
+	'an asynchronous retry' => [ "SET synchronous_commit = local; $insert", 'INSERT 0 0' ],
+);
+
+my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 2, conf => <<'CONF');
+max_connections = 60
+max_prepared_transactions = 2
+autovacuum = off
+pgraft.synchronous_mode = strict
+CONF
+$cluster->expect_failovers(crash => 1);
+$cluster->form;
+$cluster->query(1, qq{
+	CREATE TABLE orders (id int PRIMARY KEY);
+	CREATE TABLE parts (id int) PARTITION BY LIST (id);
+	CREATE UNLOGGED TABLE scratch (id int);
+	CREATE FUNCTION place() RETURNS void LANGUAGE plpgsql AS 'BEGIN $insert; END';
+	SELECT pg_replication_origin_create('resumed'), pg_replication_origin_create('applied')});
+
+my $receiver = $cluster->walreceiver(2);
+
+after_cancel();
+after_other_attempts();
+under_origin();
+after_restart();
+done_testing();
+
+sub after_cancel
+{
+	signal_standby('STOP');
+	my $first = waiting($insert, 'the first attempt');
+
+	answered(begun('DELETE FROM orders'), 'DELETE 0', 'a write that changes nothing does not wait for an invisible commit');
+	interrupt($first, 'cancel');
+	answered(begun($free{$_}[0]), $free{$_}[1], "$_ is answered") for sort keys %free;
+	my %session = map { $_ => waiting($retries{$_}[0], $_) } sort keys %retries;
+
+	for my $what ('ON CONFLICT DO NOTHING', 'a unique violation')
+	{
+		my $session = waiting($retries{$what}[0], "$what, again,");
+
+		interrupt($session, 'cancel');
+		unlike($session->{out}, qr/\Q$retries{$what}[1]/, "$what has no answer if its wait is cancelled");
+	}
+	signal_standby('CONT');
+	answered($session{$_}, $retries{$_}[1], "$_ is answered once the standby has the commit") for sort keys %retries;
+	return;
+}
+
+sub after_other_attempts
+{
+	my %attempts = (
+		'a terminated commit' => sub { interrupt(waiting('INSERT INTO orders VALUES (2)', 'a commit'), 'terminate') },
+		'a cancelled COMMIT PREPARED' => sub { interrupt(waiting("COMMIT PREPARED 'first'", 'COMMIT PREPARED'), 'cancel') },
+		'an asynchronous commit' => sub { $cluster->query(1, 'SET synchronous_commit = off; INSERT INTO orders VALUES (4)') });
+
+	$cluster->query(1, "BEGIN; INSERT INTO orders VALUES (3); PREPARE TRANSACTION 'first'");
+	for my $what (sort keys %attempts)
+	{
+		signal_standby('STOP');
+		$attempts{$what}->();
+		my $retry = waiting($insert, "a retry after $what");
+
+		signal_standby('CONT');
+		answered($retry, 'INSERT 0 0', "a retry after $what is answered once the standby has that");
+	}
+	return;
+}
+
+sub under_origin
+{
+	my $tool = begun("SET synchronous_commit = off; SELECT 'ready', pg_replication_origin_session_setup('applied')");
+
+	$tool->heard(qr/^ready/m, 30) or die "could not set up the origin: $tool->{out}";
+	for ([ 'INSERT INTO orders VALUES (5)', 'INSERT 0 1' ],
+		[ "BEGIN; INSERT INTO orders VALUES (6); PREPARE TRANSACTION 'applied'", 'PREPARE TRANSACTION' ],
+		[ "COMMIT PREPARED 'applied'", 'COMMIT PREPARED' ])
+	{
+		my ($sql, $answer) = @$_;
+
+		signal_standby('STOP');
+		$tool->say($sql);
+		waits($tool, "$answer under an origin");
+		signal_standby('CONT');
+		ok($tool->heard(qr/^$answer/m, 30), "$answer under an origin is answered once the standby has it");
+	}
+	signal_standby('STOP');
+	$tool->say('INSERT INTO orders VALUES (7)');
+	waits($tool, 'a commit under an origin');
+	interrupt($tool, 'cancel');
+	unlike($tool->{out}, qr/INSERT/, 'a commit under an origin has no answer if its wait is cancelled');
+	return;
+}
+
+# The standby's walreceiver is still stopped, so it lacks row 7.  Its vote gives the primary a lease.
+sub after_restart
+{
+	$cluster->query(1, 'SELECT pgraft_pause()');
+	$cluster->kill_all(1);
+	$cluster->start_node(1);
+	$cluster->eventually_is(1, 'SELECT count(*) FROM orders WHERE id = 7 AND NOT pg_is_in_recovery()', 1, 'a crash recovery makes the commit visible');
+	my $retry = waiting('INSERT INTO orders VALUES (7) ON CONFLICT DO NOTHING', 'a retry after a crash');
+
+	kill('CONT', $receiver);
+	answered($retry, 'INSERT 0 0', 'a retry after a crash is answered once the standby has the commit');
+	return;
+}
+
+sub signal_standby
+{
+	my ($signal) = @_;
+
+	kill($signal, $receiver) == 1 or die 'could not signal the walreceiver';
+	return;
+}
+
+sub begun
+{
+	my ($sql) = @_;
+	my $session = $cluster->session(1);
+
+	$session->say($sql);
+	return $session;
+}
+
+sub waiting
+{
+	my ($sql, $what) = @_;
+	my $session = begun($sql);
+
+	waits($session, $what);
+	return $session;
+}
+
+sub waits
+{
+	my ($session, $what) = @_;
+
+	return $cluster->eventually_is(1, "SELECT wait_event FROM pg_stat_activity WHERE pid = $session->{pid}", 'SyncRep', "$what waits for the standby");
+}
+
+sub interrupt
+{
+	my ($session, $how) = @_;
+
+	$cluster->query(1, "SELECT pg_${how}_backend($session->{pid})");
+	$session->heard(qr/LOST/, 30) or die "the session has not ended: $session->{out}";
+	$session->end;
+	return;
+}
+
+sub answered
+{
+	my ($session, $answer, $what) = @_;
+
+	ok($session->heard(qr/^\Q$answer\E/m, 30), $what) or diag($session->{out});
+	$session->end;
+	return;
+}
