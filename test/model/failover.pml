@@ -283,10 +283,10 @@ inline seal_and_report()
 #define LACKS_NOTHING \
 	((SUFFICE(sync) || (!RULE(old_set) && next.members != 0)) && (SUFFICE(next) || !RULE(next_set)))
 
-/* A report below the floor counts toward no quorum, and its member is not chosen. */
-#define COUNTS(x)		(report[x] >= floor_wal || !RULE(floor))
+/* pgraft_ha_reaches_floor(): a member below the floor is not chosen, but its report counts. */
+#define REACHES_FLOOR(x) (report[x] >= floor_wal || !RULE(floor))
 
-/* A member with less WAL than it has reported does not promote itself. */
+/* pgraft_ha_reaches_report(): a member with less WAL than it has reported does not promote itself. */
 #define DECLINES(x)		(role[x] != ENDING && wal[x] < report[x] && RULE(own_report))
 
 /* pgraft_ha_choose(), pgraft_ha_assign(): any member may be chosen for which has_every_commit() holds. */
@@ -294,10 +294,10 @@ inline seal_and_report()
 inline try_to_choose()
 {
 	vouchers = 0;
-	for (i : 0 .. N - 1) { vouchers = vouchers | (report[i] != 0 && COUNTS(i) && AT_MOST(report[i], report[m])) << i }
-	WITNESS(11, !COUNTS(m), "reached with a rollback: a report is below the floor\n");
+	for (i : 0 .. N - 1) { vouchers = vouchers | (report[i] != 0 && AT_MOST(report[i], report[m])) << i }
+	WITNESS(11, !REACHES_FLOOR(m), "reached with a rollback: a report is below the floor\n");
 	if
-	:: COUNTS(m) && (LACKS_NOTHING || (enough != 0 && HAS(report[m], enough))) ->
+	:: REACHES_FLOOR(m) && (LACKS_NOTHING || (enough != 0 && HAS(report[m], enough))) ->
 		say("member %d is chosen for epoch %d\n", m, epoch);
 		WHEN(epoch > watched && !HAS(wal[m], COMMIT), superseded = true);
 		REQUIRE(no_commit_lost, !(acknowledged && superseded));
