@@ -38,6 +38,7 @@ install_server(World *world, Server *server, const Data *source)
 		world->longest_election :
 		Min(draw(world, 6, 20) * 100, world->longest_election);
 	memset(&server->supervisor, 0, sizeof(server->supervisor));
+	server->task.kind = PGRAFT_TASK_NONE;
 	draw_settings(world, server);
 	server->settings.role_flags.sites = sites;
 	copy_data(world, server, source);
