@@ -154,6 +154,11 @@ check_choice(World *world, const PgraftHaDocument *before, const PgraftHaCommand
 	if (server->incarnation != member->incarnation || server->membership < MEMBER ||
 		((server->data.overwritten || is_catching_up(server)) && document->force_target != member->id))
 		return;
+
+	/* so does a copy that has replaced that data, and lacks WAL of the report */
+	if (server->data.wal.lsn < Min(server->data.needed_lsn, member->lsn) &&
+		document->force_target != member->id)
+		return;
 	world->chosen = wal_up_to(world, server->data.wal, member->reported ? member->lsn : PG_UINT64_MAX);
 	world->chosen_epoch = document->epoch;
 	if (document->force_target == 0 && document->switchover_target != member->id &&
