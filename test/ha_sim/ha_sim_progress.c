@@ -452,9 +452,24 @@ check_member(World *world, const Server *server, const Server *primary)
 	return NULL;
 }
 
-/* Records whether a repair waits for a killed supervisor's turn, which a new leader must still keep. */
+/* Returns whether a supervisor backs off after a repair that a fault or a new epoch has spoiled. */
+static bool
+repair_backs_off(const World *world, const Server *server)
+{
+	const PgraftSupervisorPolicy *policy = &server->supervisor.policy;
+	raft_time	failed_at = policy->next_repair - (raft_time) policy->repair_backoff;
+	raft_time	calm_since = Max(world->faults_changed, world->phase_since);
+
+	return policy->repair_backoff > 0 && server->clock < policy->next_repair &&
+		world->now + failed_at <= calm_since + PROGRESS_MS + server->clock;
+}
+
+/*
+ * Records whether a repair must wait: for its backoff, or for a killed supervisor's turn, which a new leader
+ * must still keep.
+ */
 static void
-watch_abandoned_turns(World *world)
+watch_repair_waits(World *world)
 {
 	const Server *leader = find_leader(world);
 
@@ -468,6 +483,8 @@ watch_abandoned_turns(World *world)
 		if (member != NULL && pgraft_turn_waits(member->repair_turn) && member->repair_awaits != 0 &&
 			server_of(world, member->repair_awaits)->supervisor.has_abandoned_turn && leader != NULL &&
 			leader->clock < leader->worker.policy.leading.since + PGRAFT_REPAIR_PATIENCE_MS)
+			world->abandoned_turn_at = world->now;
+		if (member != NULL && repair_backs_off(world, server))
 			world->abandoned_turn_at = world->now;
 	}
 }
@@ -520,7 +537,7 @@ check_progress(World *world)
 {
 	unsigned int faulty = watch_faults(world);
 
-	watch_abandoned_turns(world);
+	watch_repair_waits(world);
 	if (world->applied >= MAX_ENTRIES * 3 / 4)
 		world->violation = "calm: the document never comes to rest";
 	if (world->in_procedure && world->now >= world->heal_at)
