@@ -26,6 +26,7 @@
 #include "pgraft/crash_restart.h"
 #include "pgraft/hooks.h"
 #include "pgraft/http.h"
+#include "pgraft/lost_settings.h"
 #include "pgraft/overruled.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/pools.h"
@@ -276,6 +277,7 @@ static void
 install_ha(void)
 {
 	runs_ha = true;
+	pgraft_keep_lost_settings();
 	pgraft_check_table_layouts();
 
 	/* before the fence, so that it acts only on statements that have passed */

@@ -93,7 +93,8 @@
 	X(PGRAFT_CODE_SESSION_STATE, "session_state") \
 	X(PGRAFT_CODE_CHECKSUM_FAILED, "checksum_failed") \
 	X(PGRAFT_CODE_PRIMARY_LACKS_COMMITS, "primary_lacks_commits") \
-	X(PGRAFT_CODE_POSITION_UNWRITABLE, "position_unwritable")
+	X(PGRAFT_CODE_POSITION_UNWRITABLE, "position_unwritable") \
+	X(PGRAFT_CODE_INCLUDES, "includes")
 
 /* What the queried server concludes.  The order does not matter. */
 #define PGRAFT_CONCLUDED_CODES(X) \
@@ -165,6 +166,7 @@
 	X(PGRAFT_CODE_RESTART_PENDING, "restart_pending") \
 	X(PGRAFT_CODE_SETTING_OVERRIDDEN, "setting_overridden") \
 	X(PGRAFT_CODE_CONFIG_ERROR, "config_error") \
+	X(PGRAFT_CODE_SETTINGS_LOST, "settings_lost") \
 	X(PGRAFT_CODE_UNREADABLE_FILES, "unreadable_files") \
 	X(PGRAFT_CODE_ELECTION_TIMEOUTS_DIFFER, "election_timeouts_differ") \
 	X(PGRAFT_CODE_DISK_HANGS, "disk_hangs") \

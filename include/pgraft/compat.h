@@ -260,6 +260,20 @@ pgraft_find_setting(const char *name)
 #endif
 }
 
+/* Does the same for a name from a file, in any case.  Returns NULL if there is no such setting. */
+static inline struct config_generic *
+pgraft_lookup_setting(const char *name)
+{
+#if PG_VERSION_NUM >= 160000
+	return find_option(name, false, true, ERROR);
+#else
+	for (int i = 0; i < GetNumConfigOptions(); i++)
+		if (pg_strcasecmp(get_guc_variables()[i]->name, name) == 0)
+			return get_guc_variables()[i];
+	return NULL;
+#endif
+}
+
 /*
  * What only settings of one type have.  19 put it into the entry, where the entry was a
  * part of it.

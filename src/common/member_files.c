@@ -125,6 +125,14 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"paused_poolers", 0,
 		"The connection poolers that may still be paused."
 	},
+	[PGRAFT_FILE_SAVED_MEMBER_CONF] = {
+		"saved_member.conf", 0,
+		"A copy of `pgraft.conf`, in case [that file is lost](../operate/configuration.md#if-the-include-lines-are-lost)."
+	},
+	[PGRAFT_FILE_SAVED_DURABILITY] = {
+		"saved_durability.conf", 0,
+		"The durability settings of `postgresql.conf`, in case they are lost together with an include line."
+	},
 	[PGRAFT_FILE_HOSTS] = {
 		"hosts", 0,
 		"The addresses of the members' PostgreSQL servers, as a connection string."

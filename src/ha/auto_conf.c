@@ -42,7 +42,6 @@ typedef struct AutoSetting
 
 static AutoSetting *find_setting(const char *name);
 static void read_settings(void);
-static bool includes_values(void);
 
 static AutoSetting settings[] = {
 	{"hot_standby_feedback", NULL},
@@ -129,8 +128,7 @@ pgraft_ha_write_auto(void)
 		return;
 	}
 	pgraft_ha_create_file(PGRAFT_AUTO_VALUES, text.data);
-	if (written == NULL && !includes_values())
-		pgraft_ha_create_file(PGRAFT_AUTO_CONF, PGRAFT_AUTO_CONF_TEXT);
+	(void) pgraft_ha_restore_auto();
 
 	/* each process would log at each reload that it is missing */
 	if (written == NULL && access(PGRAFT_CLUSTER_CONF, F_OK) != 0)
@@ -148,16 +146,15 @@ pgraft_ha_write_auto(void)
 	pfree(text.data);
 }
 
-/*
- * Returns whether pgraft.auto.conf has the expected text.  It may be missing, or from an
- * earlier release.
- */
-static bool
-includes_values(void)
+bool
+pgraft_ha_restore_auto(void)
 {
 	const char *found = pgraft_ha_read_file(PGRAFT_AUTO_CONF);
 
-	return found != NULL && strcmp(found, PGRAFT_AUTO_CONF_TEXT) == 0;
+	if (found != NULL && strcmp(found, PGRAFT_AUTO_CONF_TEXT) == 0)
+		return false;
+	pgraft_ha_create_file(PGRAFT_AUTO_CONF, PGRAFT_AUTO_CONF_TEXT);
+	return true;
 }
 
 bool

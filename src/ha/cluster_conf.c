@@ -24,6 +24,7 @@
 #include <signal.h>
 
 #include "miscadmin.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/cluster_settings.h"
 #include "pgraft/settings.h"
@@ -42,11 +43,16 @@ void
 pgraft_ha_watch_settings(const PgraftHaDocument *document)
 {
 	static uint64 seen = PG_UINT64_MAX;
+	static TimestampTz seen_reload = -1;
 	static raft_time proposed_at = 0;
 	PgraftStatus status;
 	PgraftKvStats stats;
 	PgraftKvEntry entry;
 
+	/* somebody may have changed or deleted the file */
+	if (seen_reload != PgReloadTime)
+		seen = PG_UINT64_MAX;
+	seen_reload = PgReloadTime;
 	pgraft_read_status(&status);
 	pgraft_kv_get_stats(&stats);
 	if (!status.store_loaded || stats.revision == seen ||
@@ -61,6 +67,21 @@ pgraft_ha_watch_settings(const PgraftHaDocument *document)
 	else if (pgraft_ha_root_member(document) == (uint32) pgraft_node_id && pgraft_ha_is_settled(document) &&
 			 pgraft_ha_may_propose_again(&proposed_at) && !put_back())
 		seen = stats.revision;
+}
+
+bool
+pgraft_ha_lacks_shared_settings(void)
+{
+	static uint64 seen = PG_UINT64_MAX;
+	static uint64 stored = 0;	/* 0 = the store has no settings */
+	PgraftKvStats stats;
+	PgraftKvEntry entry;
+
+	pgraft_kv_get_stats(&stats);
+	if (stats.revision != seen)
+		stored = pgraft_kv_lookup(PGRAFT_SETTINGS_KEY, strlen(PGRAFT_SETTINGS_KEY), &entry) ? entry.mod_revision : 0;
+	seen = stats.revision;
+	return stored != 0 && strtou64(GetConfigOption(PGRAFT_SETTINGS_REVISION, false, false), NULL, 10) != stored;
 }
 
 /* Writes the stored settings to the file.  Returns false if it already has them. */

@@ -488,6 +488,7 @@ update_files(void)
 		pgraft_ha_watch_settings(&here->document);
 		write_hosts_file();
 		pgraft_ha_watch_hba();
+		pgraft_ha_watch_includes();
 		failed_at = 0;
 	}
 	PG_CATCH();
@@ -506,6 +507,7 @@ update_files(void)
 static void
 announce(void)
 {
+	const PgraftHaMember *known = pgraft_ha_known_member(&here->document, (uint32) pgraft_node_id);
 	int			role = pgraft_ha_listed_role();
 	PgraftStatus status;
 	PgraftAnnouncement own;
@@ -526,6 +528,11 @@ announce(void)
 	pgraft_ha_own_secret(secret);
 	pgraft_ha_fingerprint(secret, own.member.fingerprint);
 	pgraft_read_own_role_flags(&own.role_flags);
+	if (known != NULL && known->sites != PGRAFT_HA_SITES_ANY && pgraft_ha_lacks_shared_settings())
+	{
+		own.role_flags.sites = known->sites;
+		own.role_flags.role_flags |= known->role_flags & PGRAFT_HA_STANDBY_SITES;
+	}
 	if (here->document.phase == PGRAFT_HA_NONE)
 		pgraft_ha_read_first_source(&own.source);
 	if (pgraft_role_announce(&policy, &input, &own, &command))

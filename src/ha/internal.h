@@ -273,6 +273,9 @@ extern const char *pgraft_ha_get_auto(const char *name);
 /* Writes the file and triggers a reload, if anything has changed.  Raises ERROR on failure. */
 extern void pgraft_ha_write_auto(void);
 
+/* Rewrites pgraft.auto.conf if it is missing, changed or from an earlier release.  Returns whether it did. */
+extern bool pgraft_ha_restore_auto(void);
+
 /*
  * Returns whether postgresql.conf, or a file that it includes other than pgraft.auto.conf,
  * has this setting.  Also returns true if the files have an error, which the postmaster
@@ -280,9 +283,20 @@ extern void pgraft_ha_write_auto(void);
  */
 extern bool pgraft_ha_is_set_manually(const char *name);
 
+/* ---- includes.c ---- */
+
+/* After a reload, saves the configuration if it is complete, and otherwise logs what it has lost. */
+extern void pgraft_ha_watch_includes(void);
+
 /* ---- cluster_conf.c ---- */
 /* Applies the cluster's shared settings to this server.  Called in each turn. */
 extern void pgraft_ha_watch_settings(const PgraftHaDocument *document);
+
+/*
+ * Returns whether this process has not read the cluster's current settings, for example because their
+ * file was deleted.  Its values must not weaken the cluster's durability then.
+ */
+extern bool pgraft_ha_lacks_shared_settings(void);
 
 /* Proposes a value for one of pgraft's own keys, unless it has one.  The caller retries. */
 extern void pgraft_ha_put_back(const char *key, const char *value);

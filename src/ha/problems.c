@@ -37,6 +37,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
+#include "pgraft/lost_settings.h"
 #include "pgraft/overruled.h"
 #include "pgraft/positions.h"
 #include "pgraft/session_state.h"
@@ -217,6 +218,8 @@ find_in_files(bool has_data)
 	pgraft_find_held_wal(&fresh);
 	if (pgraft_find_config_error() != NULL)
 		pgraft_add_problem(&fresh, PGRAFT_CODE_CONFIG, 1);
+	if (pgraft_find_settings_loss()->loss != PGRAFT_LOST_NOTHING)
+		pgraft_add_problem(&fresh, PGRAFT_CODE_INCLUDES, 1);
 	found = fresh;
 	if (has_data)
 	{

@@ -24,11 +24,8 @@
 #include "access/xlog_internal.h"
 #include "miscadmin.h"
 #include "storage/fd.h"
-#include "utils/guc_tables.h"
 #include "utils/timestamp.h"
 
-#include "pgraft/cluster_settings.h"
-#include "pgraft/compat.h"
 #include "pgraft/shmem.h"
 #include "pgraft/units.h"
 
@@ -38,7 +35,6 @@
 #define POLL_MS 5000
 
 static uint64 bound_for_slots(void);
-static void check_in_force(void);
 
 uint64
 pgraft_ha_wal_size(void)
@@ -77,8 +73,6 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 	present = pgraft_ha_get_auto(SETTING);
 	bound = present != NULL ? strtoul(present, NULL, 10) : 0;
 	wanted = bound_for_slots();
-	if (bound != 0)
-		check_in_force();
 	fits = wanted != 0 && bound != 0 && wanted >= bound - bound / 8 && wanted <= bound + bound / 2;
 
 	/* parsing the files is costly, and an edit needs a reload anyway */
@@ -90,26 +84,6 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 	else if (fits)
 		return;
 	pgraft_ha_set_auto(SETTING, wanted == 0 ? NULL : psprintf("%lluMB", (unsigned long long) wanted));
-}
-
-/*
- * Logs once if the setting still has its default value.  The file has had a value since the
- * last check, or since before the server started, so it is then not being read.
- */
-static void
-check_in_force(void)
-{
-	static bool was_missing = false;
-	bool		missing = pgraft_find_setting(SETTING)->source == PGC_S_DEFAULT;
-
-	if (missing && !was_missing)
-		ereport(LOG,
-				(errcode(ERRCODE_CONFIG_FILE_ERROR),
-				 errmsg("the settings in \"%s\" are not in effect", PGRAFT_AUTO_CONF),
-				 errdetail("Nothing limits the WAL that replication slots hold, and \"pgraftctl config\" has no effect on this server."),
-				 errhint("The last line of \"%s\" must be: include_if_exists = '%s/%s'.  No configuration file may have an error.",
-						 ConfigFileName, DataDir, PGRAFT_AUTO_CONF)));
-	was_missing = missing;
 }
 
 /*

@@ -28,6 +28,7 @@
 #include "executor_internal.h"
 
 static void observe(const PgraftHaDocument *document, PgraftSyncInput *input);
+static void keep_durability(const PgraftHaDocument *document, PgraftSyncInput *input);
 static bool sender_reads_disk(uint32 member);
 static void publish_silence(const PgraftSyncPolicy *policy);
 static void propose_change(PgraftHaCommand *command);
@@ -76,6 +77,8 @@ observe(const PgraftHaDocument *document, PgraftSyncInput *input)
 	input->mode = pgraft_synchronous_mode;
 	input->wanted_k = pgraft_ha_wanted_standbys(document);
 	input->maximum_lag = (uint64) pgraft_maximum_lag;
+	if (pgraft_ha_lacks_shared_settings())
+		keep_durability(document, input);
 	input->election_timeout = (raft_time) pgraft_election_timeout;
 	input->silence_timeout = (raft_time) pgraft_silence_timeout;
 	input->has_lease = !pgraft_ha_fenced();
@@ -90,6 +93,16 @@ observe(const PgraftHaDocument *document, PgraftSyncInput *input)
 		link->reads_disk = link->confirmed != InvalidXLogRecPtr && link->confirmed < input->flushed &&
 			sender_reads_disk(document->members[i].id);
 	}
+}
+
+/* Replaces each setting of the input that is weaker than the cluster's current value. */
+static void
+keep_durability(const PgraftHaDocument *document, PgraftSyncInput *input)
+{
+	if (document->mode == PGRAFT_HA_STRICT || input->mode == PGRAFT_HA_ASYNC)
+		input->mode = document->mode;
+	input->wanted_k = Max(input->wanted_k, document->wanted_k);
+	input->maximum_lag = Min(input->maximum_lag, document->maximum_lag);
 }
 
 /* Returns whether the member's walsender is waiting for a read of WAL. */

@@ -24,17 +24,21 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
+#include "pgraft/ha.h"
 #include "pgraft/health.h"
+#include "pgraft/lost_settings.h"
 
 static void parse_files(void);
 static void record_file(const char *path);
 static uint64 stamp_files(void);
 static bool is_recognized(const char *name);
 
-static MemoryContext memory_context = NULL; /* has the next two */
+static MemoryContext memory_context = NULL; /* has the next three */
 static List *files = NIL;
 static const char *first_error = NULL;
+static PgraftLostSettings lost;
 
 const char *
 pgraft_find_config_error(void)
@@ -55,6 +59,13 @@ pgraft_find_config_error(void)
 		parsed_stamp = stamp;
 	}
 	return first_error;
+}
+
+const PgraftLostSettings *
+pgraft_find_settings_loss(void)
+{
+	(void) pgraft_find_config_error();
+	return &lost;
 }
 
 static void
@@ -87,6 +98,13 @@ parse_files(void)
 		if (error != NULL && first_error == NULL)
 			first_error = item->filename == NULL ? error :
 				psprintf("%s in \"%s\", line %d", error, item->filename, item->sourceline);
+	}
+	if (pgraft_ha_mode)
+	{
+		/* an empty file has no item above */
+		record_file(pgraft_member_conf_path());
+		record_file(PGRAFT_AUTO_CONF);
+		lost = pgraft_find_lost_settings();
 	}
 	MemoryContextSwitchTo(caller);
 }

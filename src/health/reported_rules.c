@@ -76,6 +76,12 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.hint = "\"pgraftctl status\" on member $M shows the line.  "
 		"Correct it, and run \"SELECT pg_reload_conf()\" there.",
 	},
+	{.code = PGRAFT_CODE_INCLUDES, .check = "configuration files", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "A member other than this server has lost an include line of pgraft, or its \"pgraft.conf\".",
+		.detail = "has lost \"pgraft.conf\" or an include line of \"postgresql.conf\", and must keep running until that is restored",
+		.hint = "\"pgraftctl status\" on member $M shows the command that restores it.",
+	},
 	{.code = PGRAFT_CODE_UNREADABLE, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member other than this server cannot copy a file in its data directory, so it "

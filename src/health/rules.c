@@ -429,6 +429,14 @@ static const PgraftHealthRule rules[] = {
 		.detail = "PostgreSQL ignores every reload on this server, and would not start again: $1.",
 		.hint = "Correct that line, and run \"SELECT pg_reload_conf()\".",
 	},
+	{.code = PGRAFT_CODE_SETTINGS_LOST, .check = "configuration files", .severity = PGRAFT_WARNING,
+		.meaning = "This server's \"postgresql.conf\" has lost an include line of pgraft, or its \"pgraft.conf\" is "
+		"missing or was emptied.  The lost settings stay in effect, but the server must not be restarted.",
+		.detail = "On this server, $1.  The lost settings stay in effect only while it keeps running.",
+		.hint = "Run on this machine: $2",
+		.advice = "\"pgraftctl status\" on that member shows the command that restores the settings.  "
+		"Also correct the template that has overwritten the file.",
+	},
 	{.code = PGRAFT_CODE_UNREADABLE_FILES, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.meaning = "This server cannot copy a file in its data directory, so it cannot be the source of a repair.  "
 		"A search of the subdirectories begins at most every 30 s, or after a reload.",

@@ -36,6 +36,7 @@
 
 #include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
+#include "pgraft/lost_settings.h"
 #include "pgraft/overruled.h"
 
 #include "internal.h"
@@ -44,6 +45,8 @@ static void find_difference(HealthContext *context, const PgraftHaSetting *setti
 static const char *advise_value(const HealthContext *context, const char *name, int most);
 static int	value_of(const HealthContext *context, const PgraftHaSetting *setting, uint32 member);
 static void find_pending(HealthContext *context, const PgraftHaSetting *settings);
+static const PgraftLostSettings *find_own_loss(const HealthContext *context);
+static void withhold_restart_advice(HealthContext *context);
 static void find_overridden(HealthContext *context);
 static void find_unprotected_origins(HealthContext *context);
 static void find_local_defaults(HealthContext *context);
@@ -63,6 +66,7 @@ pgraft_check_settings(HealthContext *context)
 		for (i = 0; i < PGRAFT_HA_SETTINGS; i++)
 			find_difference(context, &settings[i]);
 	find_pending(context, settings);
+	withhold_restart_advice(context);
 	find_overridden(context);
 }
 
@@ -159,6 +163,35 @@ find_pending(HealthContext *context, const PgraftHaSetting *settings)
 			FIND(context, PGRAFT_CODE_RESTART_PENDING, context->self, settings[i].name,
 				 NUMBER(settings[i].own),
 				 psprintf(".  After the next restart it will be %s", next));
+	}
+}
+
+/* Returns what this server's configuration has lost, or NULL if it is complete. */
+static const PgraftLostSettings *
+find_own_loss(const HealthContext *context)
+{
+	const PgraftLostSettings *lost;
+
+	if (!context->ha || (!context->has_database && !context->local.problems.has[PGRAFT_CODE_INCLUDES]))
+		return NULL;
+	lost = pgraft_find_settings_loss();
+	return lost->loss != PGRAFT_LOST_NOTHING ? lost : NULL;
+}
+
+/* Drops the pending restarts of members that would start without a part of their settings, or not at all. */
+static void
+withhold_restart_advice(HealthContext *context)
+{
+	ListCell   *cell;
+
+	foreach(cell, context->findings)
+	{
+		const PgraftFinding *finding = lfirst(cell);
+
+		if (finding->rule->code == PGRAFT_CODE_RESTART_PENDING ? find_own_loss(context) != NULL :
+			finding->rule->code == PGRAFT_CODE_RESTART &&
+			pgraft_health_problems_of(context, finding->member)->has[PGRAFT_CODE_INCLUDES])
+			context->findings = foreach_delete_current(context->findings, cell);
 	}
 }
 
@@ -296,9 +329,18 @@ pgraft_check_config_files(HealthContext *context)
 {
 	bool		reported = pgraft_health_take(context, PGRAFT_CODE_CONFIG, context->self);
 	const char *error = reported || context->has_database || !context->ha ? pgraft_find_config_error() : NULL;
+	const PgraftLostSettings *lost;
 
 	context->fine = "No error in the configuration files blocks a reload.";
-	if (error != NULL)
+	error = error != NULL ? pstrdup(error) : NULL;
+	lost = find_own_loss(context);
+	(void) pgraft_health_take(context, PGRAFT_CODE_INCLUDES, context->self);
+
+	/* a missing pgraft.conf is an error too, but its line must stay */
+	if (lost != NULL)
+		FIND(context, PGRAFT_CODE_SETTINGS_LOST, context->self, pgraft_describe_lost_settings(lost),
+			 pgraft_restore_settings_command(lost));
+	else if (error != NULL)
 		FIND(context, PGRAFT_CODE_CONFIG_ERROR, context->self, error);
 	(void) pgraft_health_take(context, PGRAFT_CODE_UNREADABLE, context->self);
 	if (context->local.unreadable[0] != '\0')

@@ -100,6 +100,7 @@ write_claim(void)
 								"    shared_preload_libraries = 'pgraft'\n"
 								"    pgraft.mode = 'ha'\n"
 								"    pgraft.node_id = %d\n\n"
+								"pgraftctl writes them to \"pgraft.conf\", which \"postgresql.conf\" must include.\n\n"
 								"To use the data for an independent server, outside the cluster, remove this file.\n"
 								"But if the data was restored from a backup, put the label of that backup here instead:\n"
 								"without it the data would be damaged.\n",
