@@ -89,6 +89,13 @@ extern bool pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_
 /* Returns whether even a stranger from this cluster is told our cluster's number. */
 extern bool pgraft_admission_announces_takeover(const PgraftNetSelf *self, raft_u64 cluster_uid);
 
+/* Returns whether the sender belongs to another cluster of this name, and takes this member for one of its own. */
+extern bool pgraft_admission_is_claim(const PgraftNetSelf *self, const PgraftFrameHeader *header,
+									  const PgraftHello *hello, bool is_tls);
+
+/* Returns whether only a leader sends such a message. */
+extern bool pgraft_admission_proves_leader(const struct raft_message *message);
+
 /* Initializes the header of a frame.  For a stranger it is all zeros, so that it reveals nothing. */
 extern void pgraft_admission_fill_header(const PgraftNetSelf *self, bool is_stranger, raft_id to,
 										 raft_u64 to_incarnation, PgraftFrameHeader *header);

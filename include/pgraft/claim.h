@@ -29,4 +29,10 @@
 /* Or has run as a copy of that member's data (src/shared/copy.c). */
 #define PGRAFT_COPY_LINE "pgraft-copy 1 node %d cluster %s\n"
 
+/* Exists while the cluster has only the database that "init" created, and one member (src/worker/mistaken.c). */
+#define PGRAFT_EMPTY_FILE "pg_replslot/pgraft.created"
+
+/* It has this word once the leader of another cluster has claimed the member's place. */
+#define PGRAFT_EMPTY_CLAIMED "claimed"
+
 #endif							/* PGRAFT_CLAIM_H */

@@ -104,6 +104,7 @@
 	X(PGRAFT_CODE_WORKER_TROUBLE, "worker_trouble") \
 	X(PGRAFT_CODE_WORKER_SILENT, "worker_silent") \
 	X(PGRAFT_CODE_CLUSTER_REPLACED, "cluster_replaced") \
+	X(PGRAFT_CODE_CREATED_BY_MISTAKE, "created_by_mistake") \
 	X(PGRAFT_CODE_LEADER_AWAITED, "leader_awaited") \
 	X(PGRAFT_CODE_NO_LEADER, "no_leader") \
 	X(PGRAFT_CODE_LEADER_SILENT, "leader_silent") \

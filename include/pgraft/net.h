@@ -135,6 +135,16 @@ typedef struct PgraftNetCallbacks
 	 */
 	void		(*peer_refused) (void *context, raft_id peer, PgraftHelloStatus status, raft_u64 cluster_uid);
 
+	/*
+	 * Optional.  A claimant is an authenticated caller from another cluster
+	 * of this name, which expects one of its members here.  Nonzero = accept
+	 * it for a few seconds, and pass its frames to claimant_frame().  It is
+	 * sent only the answers to its handshake and its pings.
+	 */
+	int			(*hears_claimant) (void *context);
+	void		(*claimant_frame) (void *context, const PgraftFrameHeader *header,
+								   const unsigned char *payload, const char *host);
+
 	void		(*log) (void *context, PgraftNetLogLevel level, const char *message);
 } PgraftNetCallbacks;
 

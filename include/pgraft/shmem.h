@@ -50,8 +50,11 @@ typedef struct PgraftStatus
 	int			worker_state;	/* PgraftWorkerState */
 	int			worker_pid;		/* 0 = none */
 	bool		is_taken_over;	/* it has stopped for another site's takeover */
-	bool		replaced;		/* "recover" has made another cluster of this
-								 * one */
+	bool		replaced;		/* it has stopped for another cluster: one
+								 * from "recover", or the claimant's */
+	uint32		claimed_id;		/* the member that another cluster expects
+								 * here; 0 = none */
+	char		claimant[RAFT_ADDRESS_SIZE];	/* that cluster's leader */
 	char		failure[512];	/* worker_state FAILED, or the last refusal to
 								 * start; "" = none */
 	raft_u64	cluster_uid;

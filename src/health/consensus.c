@@ -45,7 +45,10 @@ pgraft_check_worker(HealthContext *context)
 		psprintf("The worker is %s.", starts ? "starting" : pgraft_worker_state_name(status->worker_state));
 
 	context->fine = "The worker is running.";
-	if (status->replaced)
+	if (status->claimed_id != 0)
+		FIND(context, PGRAFT_CODE_CREATED_BY_MISTAKE, context->self, NUMBER(status->claimed_id),
+			 pgraft_shell_word(status->claimant));
+	else if (status->replaced)
 		FIND(context, PGRAFT_CODE_CLUSTER_REPLACED, context->self, detail);
 	else if (status->is_taken_over)
 		FIND(context, PGRAFT_CODE_TAKEN_OVER, context->self, pgraft_shell_word(GetConfigOption("pgraft.site", false, false)));

@@ -66,6 +66,17 @@ static const PgraftHealthRule rules[] = {
 		.hint = "Stop this server and its supervisor, empty its directories, and let it join the new "
 		"cluster.  The server log says how to keep the old one.",
 	},
+	{.code = PGRAFT_CODE_CREATED_BY_MISTAKE, .check = "worker", .severity = PGRAFT_CRITICAL,
+		.meaning = "\"pgraftctl init\" has created this cluster in the place of a member of a running cluster.  "
+		"It has stopped accepting writes, and keeps its data.",
+		.detail = "\"pgraftctl init\" has created this cluster at the address of member $1 of a running cluster of the "
+		"same name.  This server has stopped accepting writes, and keeps its data.",
+		.hint = "Save what clients have written here.  Then stop this server, empty its directories, and use "
+		"\"pgraftctl join\" with the options --node-id $1 --from $2.  To keep this cluster instead, stop the other "
+		"one or remove member $1 from it, and run \"pgraftctl accept -D $D\".",
+		.advice = "Save what clients have written here.  Then stop this server, empty its directories, and let it join "
+		"the other cluster.  To keep this cluster instead, stop the other one, and run \"pgraftctl accept\".",
+	},
 	{.code = PGRAFT_CODE_LEADER_AWAITED, .check = "leader", .severity = PGRAFT_WARNING,
 		.meaning = "This server has just started and does not know the leader yet.",
 		.detail = "This member has just started and is looking for the leader.",

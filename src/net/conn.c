@@ -206,6 +206,14 @@ pgraft_conn_fill_header(const PgraftConn *conn, PgraftFrameType type, size_t len
 								 header);
 	if (conn->is_stranger && pgraft_admission_announces_takeover(&conn->net->self, conn->cluster_uid))
 		header->cluster_uid = conn->net->self.cluster_uid;
+	if (conn->claimant[0] != '\0')
+	{
+		header->cluster_uid = conn->cluster_uid;
+		header->from = conn->to;
+		header->from_incarnation = conn->to_incarnation;
+		header->to = conn->id;
+		header->to_incarnation = conn->incarnation;
+	}
 	header->length = length;
 	header->type = type;
 }

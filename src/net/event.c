@@ -27,6 +27,9 @@
 
 #include "net_internal.h"
 
+#define CLAIMANT_MS 10000		/* for which a caller from another cluster is
+								 * heard */
+
 #define REPLY_MAX_BYTES 64		/* what comes back on a dialed connection */
 
 static void finish_connect(PgraftConn *conn);
@@ -271,6 +274,16 @@ received_on_accepted(PgraftConn *conn, const PgraftFrameHeader *header,
 	PgraftNet  *net = conn->net;
 	PgraftPeer *peer;
 
+	if (conn->claimant[0] != '\0' && net->now >= conn->opened_at + CLAIMANT_MS)
+	{
+		pgraft_conn_end(conn, END_QUIET, "it belongs to another cluster");
+		return;
+	}
+	if (conn->claimant[0] != '\0' && header->type != PGRAFT_FRAME_PING)
+	{
+		net->callbacks.claimant_frame(net->callbacks.context, header, payload, conn->claimant);
+		return;
+	}
 	switch (header->type)
 	{
 		case PGRAFT_FRAME_PING:

@@ -48,6 +48,8 @@ static void set_port(PgraftAddress *address, unsigned int port);
 static void pause_accepting(PgraftNet *net, int error);
 static void add_accepted(PgraftNet *net, int fd, const PgraftAddress *address);
 static void evict_oldest(PgraftNet *net, bool pending);
+static bool accept_claimant(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello *hello);
+static void record_identity(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello *hello);
 static bool check_name(PgraftConn *conn, const PgraftFrameHeader *header,
 					   const PgraftHello *hello);
 static void refuse_old_site(PgraftConn *conn, const PgraftFrameHeader *header);
@@ -416,6 +418,8 @@ pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 		pgraft_conn_end(conn, END_PROTOCOL, "%s", error.message);
 		return;
 	}
+	if (accept_claimant(conn, header, &hello))
+		return;
 	if (!pgraft_admission_is_possible(net->self.node_id, header, &hello))
 	{
 		pgraft_conn_end(conn, END_PROTOCOL, "invalid handshake from member %u",
@@ -428,13 +432,7 @@ pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 	status = check(conn, header, &hello, text, sizeof(text));
 	if (conn->state == CONN_DEAD)
 		return;
-	conn->id = header->from;
-	conn->incarnation = header->from_incarnation;
-	conn->cluster_uid = header->cluster_uid;
-	conn->to = header->to;
-	conn->to_incarnation = header->to_incarnation;
-	conn->bulk = hello.bulk;
-	conn->process = hello.process;
+	record_identity(conn, header, &hello);
 
 	is_known = net->callbacks.expected_name(net->callbacks.context, header->from, name);
 	conn->is_stranger = pgraft_admission_is_stranger(status, is_known);
@@ -445,6 +443,40 @@ pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *header,
 						text[0] != '\0' ? ": " : "", text);
 	else
 		admit(conn);
+}
+
+/* Answers a claimant as the member that it expects, if the host wants to hear it.  Returns whether it did. */
+static bool
+accept_claimant(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello *hello)
+{
+	PgraftNet  *net = conn->net;
+	PeerCertificate certificate = {conn, ""};
+
+	if (net->callbacks.hears_claimant == NULL || !pgraft_admission_is_claim(&net->self, header, hello, conn->ssl != NULL) ||
+		(conn->ssl != NULL && !has_name(&certificate, hello->name)) ||
+		!net->callbacks.hears_claimant(net->callbacks.context))
+		return false;
+	record_identity(conn, header, hello);
+	conn->is_stranger = true;
+	strlcpy(conn->claimant, hello->address, sizeof(conn->claimant));
+	if (pgraft_conn_send_hello(conn, PGRAFT_FRAME_HELLO_REPLY, false, PGRAFT_HELLO_OK))
+		admit(conn);
+	else
+		pgraft_conn_end(conn, END_MEMORY, "out of memory");
+	return true;
+}
+
+/* Records the identities of the handshake, which each later frame must repeat. */
+static void
+record_identity(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello *hello)
+{
+	conn->id = header->from;
+	conn->incarnation = header->from_incarnation;
+	conn->cluster_uid = header->cluster_uid;
+	conn->to = header->to;
+	conn->to_incarnation = header->to_incarnation;
+	conn->bulk = hello->bulk;
+	conn->process = hello->process;
 }
 
 /*

@@ -301,6 +301,24 @@ extern void pgraft_replaced_watch(PgraftNode *node);
 /* Puts the member of a replaced cluster into the failed state until its identity file changes. */
 extern void pgraft_replaced_wait(PgraftNode *node);
 
+/* ---- mistaken.c ---- */
+
+/* Determines whether "init" may have created this cluster by mistake.  Called when the member has opened its log. */
+extern void pgraft_mistaken_begin(PgraftNode *node);
+
+/* Implements hears_claimant() of PgraftNetCallbacks. */
+extern int	pgraft_mistaken_hears(void *context);
+
+/* Implements claimant_frame() of PgraftNetCallbacks. */
+extern void pgraft_mistaken_received(void *context, const PgraftFrameHeader *header, const unsigned char *payload,
+									 const char *host);
+
+/* Stops such a cluster once the leader of another one has claimed its place.  Called in each turn. */
+extern void pgraft_mistaken_watch(PgraftNode *node);
+
+/* Returns whether the cluster has stopped for that reason, and then puts the member into the failed state. */
+extern bool pgraft_mistaken_has_stopped(PgraftNode *node);
+
 /* ---- removed.c ---- */
 
 /* Removes the directories of ended memberships, except the latest. */

@@ -88,6 +88,7 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 	node->status.began = pgraft_monotonic_ms(); /* the log may be long */
 	node->failure[0] = '\0';
 	node->join_full = false;
+	pgraft_mistaken_begin(node);	/* before the mark of "adopt" is replaced */
 	pgraft_lost_record_member(node);
 	node->notices = RAFT_NOTICE_STATE | RAFT_NOTICE_LEADER | RAFT_NOTICE_CONFIG;
 	node->peers_changed = true;

@@ -131,6 +131,8 @@ pgraft_peers_open(PgraftNode *node)
 	callbacks.peer_up = on_peer_up;
 	callbacks.peer_down = on_peer_down;
 	callbacks.peer_refused = on_peer_refused;
+	callbacks.hears_claimant = pgraft_mistaken_hears;
+	callbacks.claimant_frame = pgraft_mistaken_received;
 	callbacks.log = on_log;
 	memset(&error, 0, sizeof(error));
 	if (pgraft_net_create(&node->net, options, &callbacks, node->now, &error) != PGRAFT_OK)

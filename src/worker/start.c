@@ -79,6 +79,8 @@ pgraft_node_begin(PgraftNode *node)
 	node->status.replaced = false;
 	if (code == PGRAFT_OK)
 		node->moved = false;	/* an operator may have said so */
+	if (pgraft_mistaken_has_stopped(node))
+		return;
 	if (identity.replaced_by != 0)
 		pgraft_replaced_wait(node);
 	else if (code != PGRAFT_OK && !pgraft_moved_begin(node, &error))

@@ -529,6 +529,7 @@ pgraft_turn_housekeeping(PgraftNode *node)
 		pgraft_node_restart_as_copy(node);
 	pgraft_moved_watch(node);
 	pgraft_replaced_watch(node);
+	pgraft_mistaken_watch(node);
 	pgraft_takeover_step(node);
 	if (node->raft == NULL || node->installing)
 		return;

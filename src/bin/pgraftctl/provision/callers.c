@@ -20,7 +20,7 @@
 
 #include <poll.h>
 
-#include "pgraft/net.h"
+#include "pgraft/admission.h"
 
 #include "provision/provision.h"
 
@@ -113,8 +113,7 @@ on_frame(void *context, const PgraftFrameHeader *header, const unsigned char *pa
 
 	if (header->type == PGRAFT_FRAME_RAFT &&
 		pgraft_wire_decode_message(header, payload, &scratch, &message, &error) == PGRAFT_OK &&
-		(message.type == RAFT_MSG_APPEND || message.type == RAFT_MSG_HEARTBEAT ||
-		 message.type == RAFT_MSG_SNAPSHOT))
+		pgraft_admission_proves_leader(&message))
 		callers->has_leader = true;
 	pgraft_wire_free_scratch(&scratch);
 	return 0;

@@ -22,6 +22,7 @@
 #include <unistd.h>
 
 #include "common/file_perm.h"
+#include "pgraft/claim.h"
 #include "pgraft/copy.h"
 
 #include "cli/cli.h"
@@ -452,6 +453,7 @@ make_cluster_directory(const CtlOptions *options, const NewDatabase *database)
 		ctl_admit_clients(ctl_member_spec(options), half, ctl_superuser(options)) &&
 		ctl_add_settings(psprintf("%s/postgresql.conf", half),
 						 psprintf("max_wal_size = %dMB", largest_wal(directory))) &&
+		ctl_write_file(psprintf("%s/" PGRAFT_EMPTY_FILE, half), "", 0600) &&
 		ctl_accept_copy(directory, consensus_directory) &&
 		chmod(directory, PG_DIR_MODE_OWNER) == 0;
 }

@@ -10,6 +10,7 @@
  *
  * The same command lets a member continue whose cluster "recover" has replaced by mistake
  * (src/worker/replaced.c), or that was notified of a removal by somebody with a stolen key.
+ * It also keeps a cluster that has stopped because it seems to be a second "init" (src/worker/mistaken.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,12 +21,14 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/claim.h"
 #include "pgraft/storage.h"
 
 #include "repair/repair.h"
 #include "server/server.h"
 
 static int	run(CtlOptions *options);
+static bool keep_created_cluster(CtlOptions *options, const char *mark);
 static bool confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_to);
 
 const CtlCommand ctl_cmd_accept = {
@@ -35,7 +38,8 @@ const CtlCommand ctl_cmd_accept = {
 	.summary = "confirm that a moved consensus directory is the original",
 	.details = "Lets a member vote again after its consensus directory was moved or restored.  First "
 	"make sure that no other server uses a copy of this directory.\n"
-	"It also lets a member continue if `recover` replaced its cluster by mistake.  A "
+	"It also lets a member continue if `recover` replaced its cluster by mistake, or if its cluster has stopped "
+	"because `init` created it in the place of another cluster's member.  A "
 	"member that was notified of its removal forgets the removal at its next start.",
 	.example = "accept -D /srv/pg/data",
 	.see = "[disaster recovery](../operate/disaster-recovery.md)",
@@ -52,14 +56,17 @@ run(CtlOptions *options)
 	PgraftIdentity identity;
 	PgraftErrorCode code;
 	char	   *directory;
+	const char *mark = psprintf("%s/" PGRAFT_EMPTY_FILE, options->data_directory);
+	bool		was_claimed = strstr(ctl_read_or_empty(mark), PGRAFT_EMPTY_CLAIMED) != NULL;
 	bool		was_removed = false;
 
 	ctl_exit_unless(ctl_check_not_root());
+	ctl_exit_unless(!was_claimed || keep_created_cluster(options, mark));
 	directory = ctl_consensus_directory(options->data_directory);
 	memset(&error, 0, sizeof(error));
 	pgraft_io_posix(&io);
 	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
-	if (code == PGRAFT_OK && identity.replaced_by == 0 && !identity.removed)
+	if (code == PGRAFT_OK && identity.replaced_by == 0 && !identity.removed && !was_claimed)
 	{
 		printf("Nothing to do: \"%s\" was not moved.\n", directory);
 		return CTL_OK;
@@ -86,6 +93,14 @@ run(CtlOptions *options)
 	else
 		printf("Accepted.  If the server is running, it returns to the cluster within a second.\n");
 	return CTL_OK;
+}
+
+/* Asks whether a cluster that another one has stopped is to continue, and then removes its mark. */
+static bool
+keep_created_cluster(CtlOptions *options, const char *mark)
+{
+	return ctl_confirm(options, "\"pgraftctl init\" has created this cluster in the place of a member of another one.  If both run, clients can write to either.  Should this cluster accept writes again, and never stop for the other?") &&
+		ctl_remove_file(mark);
 }
 
 /* Asks one question for each record that is taken back.  `moved_to` is NULL for a directory at home. */
