@@ -89,7 +89,7 @@ extern bool pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_
 /* Returns whether even a stranger from this cluster is told our cluster's number. */
 extern bool pgraft_admission_announces_takeover(const PgraftNetSelf *self, raft_u64 cluster_uid);
 
-/* Returns whether the sender belongs to another cluster of this name, and takes this member for one of its own. */
+/* Returns whether the sender belongs to another cluster of this name, and expects its member here. */
 extern bool pgraft_admission_is_claim(const PgraftNetSelf *self, const PgraftFrameHeader *header,
 									  const PgraftHello *hello, bool is_tls);
 

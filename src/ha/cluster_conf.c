@@ -79,9 +79,11 @@ pgraft_ha_lacks_shared_settings(void)
 
 	pgraft_kv_get_stats(&stats);
 	if (stats.revision != seen)
-		stored = pgraft_kv_lookup(PGRAFT_SETTINGS_KEY, strlen(PGRAFT_SETTINGS_KEY), &entry) ? entry.mod_revision : 0;
+		stored = pgraft_kv_lookup(PGRAFT_SETTINGS_KEY, strlen(PGRAFT_SETTINGS_KEY), &entry) ?
+			entry.mod_revision : 0;
 	seen = stats.revision;
-	return stored != 0 && strtou64(GetConfigOption(PGRAFT_SETTINGS_REVISION, false, false), NULL, 10) != stored;
+	return stored != 0 &&
+		strtou64(GetConfigOption(PGRAFT_SETTINGS_REVISION, false, false), NULL, 10) != stored;
 }
 
 /* Writes the stored settings to the file.  Returns false if it already has them. */

@@ -32,7 +32,8 @@ pgraft_ha_watch_includes(void)
 	static TimestampTz checked_for = -1;
 	static raft_time checked_at = 0;
 	static PgraftSettingsLoss known = PGRAFT_LOST_NOTHING;
-	bool		polls = known != PGRAFT_LOST_NOTHING || pgraft_ha_turn.local.problems.has[PGRAFT_CODE_INCLUDES];
+	bool		polls = known != PGRAFT_LOST_NOTHING ||
+		pgraft_ha_turn.local.problems.has[PGRAFT_CODE_INCLUDES];
 	bool		is_restored;
 	PgraftLostSettings lost;
 
@@ -47,7 +48,7 @@ pgraft_ha_watch_includes(void)
 				(errcode(ERRCODE_CONFIG_FILE_ERROR),
 				 errmsg("%s", pgraft_describe_lost_settings(&lost)),
 				 errdetail("pgraft keeps the lost settings in effect, but the server must not be restarted."),
-				 errhint("Run on this machine: %s", pgraft_restore_settings_command(&lost))));
+				 errhint("Run \"%s\" on this machine.", pgraft_restore_settings_command(&lost))));
 	known = lost.loss;
 	if (is_restored)
 		(void) kill(PostmasterPid, SIGHUP);

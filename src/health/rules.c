@@ -444,7 +444,7 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "This server's \"postgresql.conf\" has lost an include line of pgraft, or its \"pgraft.conf\" is "
 		"missing or was emptied.  The lost settings stay in effect, but the server must not be restarted.",
 		.detail = "On this server, $1.  The lost settings stay in effect only while it keeps running.",
-		.hint = "Run on this machine: $2",
+		.hint = "Run \"$2\" on this machine.",
 		.advice = "\"pgraftctl status\" on that member shows the command that restores the settings.  "
 		"Also correct the template that has overwritten the file.",
 	},

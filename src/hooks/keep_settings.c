@@ -77,7 +77,8 @@ apply_lost_settings(bool is_reload)
 		const struct config_generic *setting = pgraft_lookup_setting(entry->name);
 		const ConfigVariable *read = pgraft_last_entry(lost.read, entry->name);
 
-		if (entry != pgraft_last_entry(lost.wanted, entry->name) || pgraft_last_entry(lost.altered, entry->name) != NULL ||
+		if (entry != pgraft_last_entry(lost.wanted, entry->name) ||
+			pgraft_last_entry(lost.altered, entry->name) != NULL ||
 			(setting != NULL && setting->reset_source > PGC_S_FILE))
 			continue;
 		if (setting == NULL || (is_reload && (setting->status & GUC_IS_IN_FILE) == 0))
@@ -85,6 +86,10 @@ apply_lost_settings(bool is_reload)
 		else if (lost.loss != PGRAFT_LOST_NOTHING && (read == NULL || strcmp(read->value, entry->value) != 0))
 			apply_entry(entry, read != NULL && setting->context >= PGC_SIGHUP ? PINNED : PGC_S_FILE);
 	}
+	if (lost.loss != PGRAFT_LOST_NOTHING && is_reload && !IsUnderPostmaster)
+		ereport(LOG,
+				(errmsg("pgraft keeps the removed parameters of its own files in effect, although %s",
+						pgraft_describe_lost_settings(&lost))));
 	MemoryContextSwitchTo(caller);
 	MemoryContextDelete(context);
 }

@@ -62,13 +62,13 @@ pgraft_admission_announces_takeover(const PgraftNetSelf *self, raft_u64 cluster_
 		cluster_uid >> PGRAFT_FAMILY_SHIFT == self->cluster_uid >> PGRAFT_FAMILY_SHIFT;
 }
 
-/* With TLS, the caller has found the name of its member in our certificate.  Otherwise only the id can tell. */
+/* With TLS, the caller has found its member's name in our certificate.  Otherwise only the id can tell. */
 bool
-pgraft_admission_is_claim(const PgraftNetSelf *self, const PgraftFrameHeader *header, const PgraftHello *hello,
-						  bool is_tls)
+pgraft_admission_is_claim(const PgraftNetSelf *self, const PgraftFrameHeader *header,
+						  const PgraftHello *hello, bool is_tls)
 {
-	return header->from != 0 && header->to != 0 && hello->status == 0 && !hello->bulk && hello->address[0] != '\0' &&
-		strcmp(hello->cluster_id, self->cluster_id) == 0 &&
+	return header->from != 0 && header->to != 0 && hello->status == 0 && !hello->bulk &&
+		hello->address[0] != '\0' && strcmp(hello->cluster_id, self->cluster_id) == 0 &&
 		header->cluster_uid != 0 && self->cluster_uid != 0 && header->cluster_uid != self->cluster_uid &&
 		(is_tls || header->to == self->node_id);
 }
@@ -76,7 +76,8 @@ pgraft_admission_is_claim(const PgraftNetSelf *self, const PgraftFrameHeader *he
 bool
 pgraft_admission_proves_leader(const struct raft_message *message)
 {
-	return message->type == RAFT_MSG_APPEND || message->type == RAFT_MSG_HEARTBEAT || message->type == RAFT_MSG_SNAPSHOT;
+	return message->type == RAFT_MSG_APPEND || message->type == RAFT_MSG_HEARTBEAT ||
+		message->type == RAFT_MSG_SNAPSHOT;
 }
 
 /* Begins the header of a frame.  A stranger gets zeros. */

@@ -452,7 +452,8 @@ accept_claimant(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftH
 	PgraftNet  *net = conn->net;
 	PeerCertificate certificate = {conn, ""};
 
-	if (net->callbacks.hears_claimant == NULL || !pgraft_admission_is_claim(&net->self, header, hello, conn->ssl != NULL) ||
+	if (net->callbacks.hears_claimant == NULL ||
+		!pgraft_admission_is_claim(&net->self, header, hello, conn->ssl != NULL) ||
 		(conn->ssl != NULL && !has_name(&certificate, hello->name)) ||
 		!net->callbacks.hears_claimant(net->callbacks.context))
 		return false;

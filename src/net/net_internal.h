@@ -180,8 +180,9 @@ typedef struct PgraftConn
 	bool		bulk;
 	bool		is_stranger;	/* accepted: not proven to be a member, and
 								 * sent no information */
-	char		claimant[RAFT_ADDRESS_SIZE];	/* accepted: the host of a caller
-												 * from another cluster, or "" */
+	char		claimant[RAFT_ADDRESS_SIZE];	/* accepted: the host of a
+												 * caller from another
+												 * cluster, or "" */
 	PgraftHelloStatus refusal;	/* dialed: the HELLO_REPLY that was not OK */
 	raft_u64	refusing_cluster;	/* in the header of that reply */
 

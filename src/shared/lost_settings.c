@@ -60,7 +60,8 @@ pgraft_find_lost_settings(void)
 	(void) parse_file(PG_AUTOCONF_FILENAME, &lost.altered);
 
 	if (names_this_member(member))
-		lost.loss = lost.is_valid && !has_entry_from(lost.read, MEMBER_CONF) ? PGRAFT_LOST_MEMBER_INCLUDE : PGRAFT_LOST_NOTHING;
+		lost.loss = lost.is_valid && !has_entry_from(lost.read, MEMBER_CONF) ?
+			PGRAFT_LOST_MEMBER_INCLUDE : PGRAFT_LOST_NOTHING;
 	else
 	{
 		member = NIL;
@@ -89,7 +90,8 @@ parse_file(const char *path, List **entries)
 {
 	ConfigVariable *first = NULL;
 	ConfigVariable *last = NULL;
-	bool		is_valid = access(path, F_OK) != 0 || ParseConfigFile(path, true, NULL, 0, 0, DEBUG1, &first, &last);
+	bool		is_valid = access(path, F_OK) != 0 ||
+		ParseConfigFile(path, true, NULL, 0, 0, DEBUG1, &first, &last);
 
 	for (ConfigVariable *entry = first; entry != NULL; entry = entry->next)
 		if (!entry->ignore)
@@ -196,7 +198,7 @@ pgraft_restore_settings_command(const PgraftLostSettings *lost)
 	return command.data;
 }
 
-/* Appends a configuration line as one word of a shell.  Double quotes are easier to read, where they are safe. */
+/* Appends a configuration line as one word of a shell. */
 static void
 append_line(StringInfo command, const char *name, const char *value)
 {
@@ -205,10 +207,7 @@ append_line(StringInfo command, const char *name, const char *value)
 	initStringInfo(&line);
 	pgraft_append_setting(&line, name, value);
 	line.data[line.len - 1] = '\0';
-	if (strpbrk(line.data, "\"$`\\!") == NULL)
-		appendStringInfo(command, " \"%s\"", line.data);
-	else
-		appendStringInfo(command, " %s", pgraft_shell_word(line.data));
+	appendStringInfo(command, " %s", pgraft_shell_word(line.data));
 }
 
 void

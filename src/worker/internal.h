@@ -303,15 +303,15 @@ extern void pgraft_replaced_wait(PgraftNode *node);
 
 /* ---- mistaken.c ---- */
 
-/* Determines whether "init" may have created this cluster by mistake.  Called when the member has opened its log. */
+/* Determines whether "init" may have created this cluster by mistake.  Called when its log is opened. */
 extern void pgraft_mistaken_begin(PgraftNode *node);
 
 /* Implements hears_claimant() of PgraftNetCallbacks. */
 extern int	pgraft_mistaken_hears(void *context);
 
 /* Implements claimant_frame() of PgraftNetCallbacks. */
-extern void pgraft_mistaken_received(void *context, const PgraftFrameHeader *header, const unsigned char *payload,
-									 const char *host);
+extern void pgraft_mistaken_received(void *context, const PgraftFrameHeader *header,
+									 const unsigned char *payload, const char *host);
 
 /* Stops such a cluster once the leader of another one has claimed its place.  Called in each turn. */
 extern void pgraft_mistaken_watch(PgraftNode *node);

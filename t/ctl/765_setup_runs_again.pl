@@ -1,17 +1,19 @@
 # Copyright (c) 2026, pgraft contributors
 
 # The commands that have set up a cluster run again.  On its members they change nothing, whichever is the
-# primary.  On a machine that has lost everything they create no second cluster.
+# primary.  On a machine that has lost everything they create no second cluster.  If the first one hangs
+# meanwhile, the second stops when its leader connects.
 
 use strict;
 use warnings FATAL => 'all';
 
 use PgraftCtl;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('again');
-$cluster->expect_failovers(switchover => 1);
+$cluster->expect_failovers(switchover => 1, crash => 'any');
 my @from = ('--from', join(' ', "host=$sockets,$sockets", "port=$port{1},$port{2}"));
 
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
@@ -71,6 +73,96 @@ sub interrupted_restore
 	return;
 }
 
+sub accepts_writes { return ($cluster->try_query(1, 'INSERT INTO orders VALUES (1)', 3))[0]; }
+
+# Runs init for member 1 while the others hang.  Only member 2 continues, so the old cluster has no majority.
+sub create_second_cluster
+{
+	$cluster->freeze_all($_) for 2, 3;
+	succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init beside a cluster that hangs');
+	$cluster->query(1, 'CREATE TABLE orders AS SELECT 42 AS id');
+	$cluster->thaw(2);
+	$cluster->eventually_is(1, "SELECT count(*) FROM pgraft_health WHERE code = 'rival'", 1, 'the new cluster reports the old one');
+	ok(accepts_writes(), 'a caller without a majority does not stop the new cluster');
+	return;
+}
+
+sub remove_second_cluster
+{
+	succeeds([ 'stop', '-D', $data{1} ], qr/stopped/, 'stop of the second cluster');
+	system_or_bail('rm', '-r', glob("$data{1}*"));
+	return;
+}
+
+# Lets the old cluster elect a leader.
+sub restore_majority
+{
+	$cluster->thaw(3);
+	$cluster->wait_until('the old cluster has a leader', sub { ($cluster->try_query(2, "SELECT pgraft_kv_put('led', 'yes')"))[0] });
+	return;
+}
+
+sub beside_hung_cluster
+{
+	my $stopped = "SELECT count(*) FROM pgraft_health WHERE code = 'created_by_mistake'";
+
+	create_second_cluster();
+	restore_majority();
+	$cluster->eventually_is(1, $stopped, 1, 'a leader with a majority stops the new cluster');
+	ok(!accepts_writes(), 'it accepts no writes');
+	like(slurp_file("$data{1}.log"), qr/"pgraftctl init" has created this cluster at the address of member 1.*join.*accept/s, 'the log names both ways on');
+	like((pgraftctl('status', '-D', $data{1}))[1], qr/stopped\s+accepting\s+writes.*--node-id\s+1\s+--from\s+127.0.0.1.*accept\s+-D/s, 'so does status');
+
+	$cluster->freeze_all($_) for 2, 3;
+	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
+	$cluster->eventually_is(1, $stopped, 1, 'it stays stopped after a restart, without contact');
+	is($cluster->query(1, 'SELECT max(id) FROM orders'), 42, 'it keeps its data');
+	succeeds([ 'accept', '--yes', '-D', $data{1} ], qr/Accepted/, 'accept');
+	$cluster->wait_until('the accepted cluster accepts writes', \&accepts_writes);
+	ok(!-e "$data{1}/pg_replslot/pgraft.created", 'it is not stopped again');
+	remove_second_cluster();
+
+	# each of these would be stopped if it still had the mark
+	for my $change (\&add_second_member, \&copy_directories, \&init_on_same_data)
+	{
+		succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
+		ok(-s "$data{1}/pg_replslot/pgraft.created", 'a new cluster has the mark');
+		my $name = $change->();
+		$cluster->wait_until("$name has no mark", sub { !-e "$data{1}/pg_replslot/pgraft.created" });
+		pass("$name is never stopped");
+		remove_second_cluster();
+	}
+	$cluster->thaw($_) for 2, 3;
+	$cluster->wait_primary(not => 1);
+	return;
+}
+
+sub add_second_member
+{
+	my @member = ('-D', "$data{1}_second", '--node-id', 5, '--port', free_port(), '--pg-port', free_port(), '--socket-directory', $sockets);
+
+	succeeds([ 'join', @member, '--from', "host=$sockets port=$port{1}" ], qr/Member 5/, 'join of a second member');
+	succeeds([ 'stop', '-D', "$data{1}_second" ], qr/stopped/, 'stop of the second member');
+	return 'a cluster with a second member';
+}
+
+sub copy_directories
+{
+	succeeds([ 'stop', '-D', $data{1} ], qr/stopped/, 'stop');
+	rename("$data{1}.pgraft", "$data{1}.original") or die "could not rename: $!";
+	system_or_bail('cp', '-a', "$data{1}.original", "$data{1}.pgraft");
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{1}, '-l', "$data{1}.log");
+	return 'a copy';
+}
+
+sub init_on_same_data
+{
+	succeeds([ 'stop', '-D', $data{1} ], qr/stopped/, 'stop');
+	system_or_bail('rm', '-r', "$data{1}.pgraft", "$data{1}/pg_replslot/pgraft.member", "$data{1}/backup_label");
+	succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init of an existing database');
+	return 'a cluster from an existing database';
+}
+
 sub on_a_new_machine
 {
 	my $running = qr/a running cluster "pgraft" has member 1 at this address/;
@@ -87,6 +179,7 @@ sub on_a_new_machine
 	refused([ 'adopt', '--yes', '-D', $data{1}, '--port', $consensus_port{1} ], 1, $running, 'adopt at the address of a lost member');
 	system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{1});
 	system_or_bail('rm', '-r', glob("$data{1}*"));
+	beside_hung_cluster();
 	interrupted_restore();
 	succeeds([ 'join', member_options(1), @from ], qr/Member 1 .* streams/, 'join in its place');
 	return;

@@ -131,7 +131,7 @@ sub include_line_missing
 		sub {
 			return !grep {
 				slurp_file($cluster->node($_)->logfile, $cluster->{logged}{$_}) !~
-				  /the settings in "pgraft.auto.conf" are not in effect.*HINT:  The last line of ".*" must be: include_if_exists = '.*pgraft.auto.conf'/s
+				  /does not include "pgraft.auto.conf".*HINT:  Run "printf .*include_if_exists = .*pgraft.auto.conf/s
 			} @others;
 		});
 	pass('a server without the include line names the missing line');

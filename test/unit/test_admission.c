@@ -276,6 +276,43 @@ test_return(void)
 	   "the inviter can announce the winner's invitation, although its own incarnation has changed");
 }
 
+static void
+test_claims(void)
+{
+	static const struct
+	{
+		const char *name;
+		const char *cluster_id;
+		raft_u64	cluster_uid;
+		raft_id		from;
+		raft_id		to;
+		bool		is_tls;
+		bool		is_claim;
+	}			rows[] = {
+		{"another cluster of this name claims the member's id", "shop", 8, 2, 1, false, true},
+		{"with TLS, the name in the certificate counts instead of the id", "shop", 8, 1, 2, true, true},
+		{"without TLS, a call for another id is no claim", "shop", 8, 3, 2, false, false},
+		{"a cluster of another name has no claim", "staging", 8, 2, 1, true, false},
+		{"a member of the own cluster is no claimant", "shop", 7, 2, 1, true, false},
+		{"a server without a cluster is no claimant", "shop", 0, 2, 1, true, false}
+	};
+	PgraftNetSelf self = {.node_id = 1, .cluster_uid = 7, .cluster_id = "shop"};
+	struct raft_message heartbeat = {.type = RAFT_MSG_HEARTBEAT};
+	struct raft_message vote = {.type = RAFT_MSG_VOTE};
+
+	for (size_t i = 0; i < lengthof(rows); i++)
+	{
+		PgraftFrameHeader header = {.cluster_uid = rows[i].cluster_uid, .to = rows[i].to};
+		PgraftHello hello = {.address = "10.0.0.2"};
+
+		header.from = rows[i].from;
+		strlcpy(hello.cluster_id, rows[i].cluster_id, sizeof(hello.cluster_id));
+		ok(pgraft_admission_is_claim(&self, &header, &hello, rows[i].is_tls) == rows[i].is_claim, "%s", rows[i].name);
+	}
+	ok(pgraft_admission_proves_leader(&heartbeat) && !pgraft_admission_proves_leader(&vote),
+	   "a heartbeat proves a leader, and a request for a vote does not");
+}
+
 int
 main(void)
 {
@@ -285,6 +322,7 @@ main(void)
 	test_inviter();
 	test_replaced_cluster();
 	test_return();
+	test_claims();
 	raft_destroy(engine);
 	return tap_done();
 }

@@ -55,6 +55,7 @@ static void alter_own_values(const CtlMember *member, const PGresult *own, OwnSt
 static bool report_overruled(const CtlMember *member, const CtlSettings *changes);
 static bool report_later_lines(const CtlMember *member, const CtlSettings *changes);
 static bool report_witnesses(PGconn *connection, const CtlSettings *changes);
+static bool report_lost_settings(const CtlMember *member);
 static void finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
 				   bool has_witness);
 static void finish_restarts(PGconn *connection, const CtlOptions *options);
@@ -530,6 +531,18 @@ report_witnesses(PGconn *connection, const CtlSettings *changes)
 	return true;
 }
 
+/* Warns and returns true if the member has lost an include line.  Its views of the files then mislead. */
+static bool
+report_lost_settings(const CtlMember *member)
+{
+	char	   *code = ctl_value(ctl_try_query(member->connection, "SELECT code FROM pgraft_health_findings() WHERE code = 'settings_lost'",
+											   0, NULL, CTL_SLOW_SECONDS));
+
+	if (code != NULL)
+		pg_log_warning("member %s has lost a part of its configuration, and must not be restarted; see \"pgraftctl status\" there", member->id);
+	return code != NULL;
+}
+
 /* Says what waits for a restart, or restarts these members. */
 static void
 finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *members, int n,
@@ -541,7 +554,8 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
 
 	for (int i = 0; i < n; i++)
 	{
-		char	   *names = !members[i].answers ? NULL :
+		bool		is_intact = members[i].answers && !report_lost_settings(&members[i]);
+		char	   *names = !is_intact ? NULL :
 			ctl_value(ctl_try_query(members[i].connection, "SELECT string_agg(name, ', ' ORDER BY name) FROM pg_settings"
 									" WHERE pending_restart AND source NOT IN ('override', 'command line')", 0, NULL, CTL_SLOW_SECONDS));
 
@@ -552,7 +566,7 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
 		}
 		if (members[i].answers && report_overruled(&members[i], changes))
 			overruled = true;
-		if (members[i].answers && report_later_lines(&members[i], changes))
+		if (is_intact && report_later_lines(&members[i], changes))
 			overruled = true;
 		all = all && members[i].answers;
 	}

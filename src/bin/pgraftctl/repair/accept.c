@@ -74,6 +74,8 @@ run(CtlOptions *options)
 	if (code == PGRAFT_OK || code == PGRAFT_ERR_CLONE)
 	{
 		ctl_exit_unless(confirm(options, &identity, code == PGRAFT_ERR_CLONE ? directory : NULL));
+		if (code == PGRAFT_ERR_CLONE)
+			(void) ctl_remove_file(mark);	/* it is a copy, and no mistake */
 		was_removed = identity.removed;
 		identity.replaced_by = 0;
 		identity.removed = false;

@@ -15,10 +15,16 @@
  */
 #include "pgraftctl.h"
 
+#include <unistd.h>
+
+#include "pgraft/cluster_settings.h"
+
+#include "conf/conf.h"
 #include "server/gate.h"
 
 static void report_no_data(const char *directory, PgraftPurpose purpose);
 static void report_upgrade(const CtlUpgrade *upgrade);
+static bool report_lost_settings(const char *directory);
 static void report_claim(const char *directory, PgraftPurpose purpose);
 static void report_no_member(const char *directory, PgraftPurpose purpose);
 static const char *setting_text(const char *directory, const char *name);
@@ -108,6 +114,25 @@ report_upgrade(const CtlUpgrade *upgrade)
 		pg_log_error_hint("\"%s upgrade -D %s\" completes the upgrade.", ctl_program(), ctl_shell_word(upgrade->directory));
 }
 
+/* Prints how to restore pgraft.conf or its include line.  Returns false if neither is lost. */
+static bool
+report_lost_settings(const char *directory)
+{
+	const char *own = ctl_member_file(directory);
+	const char *consensus = ctl_consensus_directory(directory);
+	const char *saved = pgraft_member_file_path(consensus, PGRAFT_FILE_SAVED_MEMBER_CONF);
+	bool		is_intact = ctl_conf_get(ctl_read_or_empty(own), "pgraft.node_id") != NULL;
+
+	if (is_intact ? ctl_has_includes(directory) : access(saved, F_OK) != 0)
+		return false;
+	if (is_intact)
+		pg_log_error_hint("Add these lines to \"%s\", where the one for \"" PGRAFT_AUTO_CONF "\" must come last:%s",
+						  ctl_main_file(directory), ctl_with_includes("", directory));
+	else
+		pg_log_error_hint("To restore the member's settings, run \"cp -p %s %s\".", ctl_shell_word(saved), ctl_shell_word(own));
+	return true;
+}
+
 static void
 report_claim(const char *directory, PgraftPurpose purpose)
 {
@@ -118,7 +143,8 @@ report_claim(const char *directory, PgraftPurpose purpose)
 		pg_log_error("the data in \"%s\" belongs to a member of an HA cluster, but the server would start without HA mode", directory);
 	pg_log_error_detail("\"shared_preload_libraries\" is \"%s\" and \"pgraft.mode\" is \"%s\".",
 						setting_text(directory, "shared_preload_libraries"), setting_text(directory, "pgraft.mode"));
-	pg_log_error_hint("Add \"pgraft\" to \"shared_preload_libraries\" and set \"pgraft.mode\" to \"ha\", also in \"%s/postgresql.auto.conf\".", directory);
+	if (!report_lost_settings(directory))
+		pg_log_error_hint("Add \"pgraft\" to \"shared_preload_libraries\" and set \"pgraft.mode\" to \"ha\", also in \"%s/postgresql.auto.conf\".", directory);
 }
 
 static void

@@ -22,7 +22,6 @@
 #include <sys/wait.h>
 #include <time.h>
 
-#include "pgraft/claim.h"
 #include "utils/pidfile.h"
 
 #include "conf/conf.h"
@@ -33,8 +32,6 @@
 #define SHOWN_LINES 12			/* of the log of a start that has failed */
 
 static char **split_arguments(const char *text, size_t length, const char *data_directory);
-static bool lacks_member_settings(const char *data_directory);
-static void explain_lost_settings(const char *data_directory);
 static char **last_arguments(const char *data_directory);
 static pid_t launch(const char *data_directory, char *const *argv, const char *log_file);
 static bool has_port_setting(const char *data_directory);
@@ -126,18 +123,6 @@ ctl_start_overrides(const char *name)
 	return false;
 }
 
-/* Returns whether the configuration of a member has lost the settings without which its data does not start. */
-static bool
-lacks_member_settings(const char *data_directory)
-{
-	CtlConfiguration configuration = {.for_member = ctl_read_or_empty(ctl_member_file(data_directory))};
-
-	ctl_read_configuration(data_directory, &configuration);
-	return ctl_conf_get(configuration.settings, "pgraft.mode") == NULL && !ctl_start_overrides("pgraft.mode") &&
-		strncmp(ctl_read_or_empty(psprintf("%s/" PGRAFT_CLAIM_FILE, data_directory)), PGRAFT_CLAIM_WORDS,
-				strlen(PGRAFT_CLAIM_WORDS)) == 0;
-}
-
 /* pgraft is not loaded for the dry run, because it would write the files of the running member. */
 char *
 ctl_why_no_restart(const char *data_directory)
@@ -150,8 +135,6 @@ ctl_why_no_restart(const char *data_directory)
 	const char *fault;
 	const char *level;
 
-	if (lacks_member_settings(data_directory))
-		return pg_strdup("the server would not start again: its configuration has lost \"pgraft.conf\"");
 	fault = ctl_try_start(data_directory, ctl_more_arguments(command, others), NULL);
 	if (fault == NULL)
 		return NULL;
@@ -204,22 +187,6 @@ ctl_explain_failed_start(const char *data_directory)
 		pg_log_error_hint("See the log of the server (by default \"%s\") or of its supervisor.", ctl_server_log(data_directory));
 	else if (!shares_output)
 		show_failure(data_directory, last_start.log_file, last_start.log_size, last_start.began);
-	if (lacks_member_settings(data_directory))
-		explain_lost_settings(data_directory);
-}
-
-/* Prints how to restore the settings of a member. */
-static void
-explain_lost_settings(const char *data_directory)
-{
-	const char *own = ctl_member_file(data_directory);
-	const char *saved = pgraft_member_file_path(ctl_consensus_directory(data_directory), PGRAFT_FILE_SAVED_MEMBER_CONF);
-
-	if (ctl_conf_get(ctl_read_or_empty(own), "pgraft.mode") != NULL)
-		pg_log_error_hint("\"%s\" must end with these lines:\n%s", ctl_main_file(data_directory),
-						  ctl_with_includes("", data_directory));
-	else if (access(saved, F_OK) == 0)
-		pg_log_error_hint("Restore the member's settings: cp -p %s %s", ctl_shell_word(saved), ctl_shell_word(own));
 }
 
 /* Shows the end of what the server has logged in this start.  A logging collector names its own file. */
