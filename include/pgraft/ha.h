@@ -408,11 +408,11 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 busy_sessions; /* how many are in a transaction */
 	pg_atomic_uint32 sessions_end;	/* a PgraftSessionsEnd */
 
-	/* after a major upgrade (src/ha/upgrade.c); all are boolean */
+	/* src/ha/upgrade.c; all are boolean */
 	pg_atomic_uint32 upgrade_holds; /* clients wait for "pgraftctl upgrade" */
-	pg_atomic_uint32 awaits_first_write;	/* the document has an
-											 * upgraded_lsn */
-	pg_atomic_uint32 wants_to_write;	/* a commit waits for FIRST_WRITE */
+	pg_atomic_uint32 awaits_first_write;	/* commits wait for FIRST_WRITE */
+	pg_atomic_uint32 wants_to_write;	/* a commit has begun since the last
+										 * one */
 
 	pg_atomic_uint32 poolers_working;	/* processes; by "pgraft poolers" */
 	pg_atomic_uint32 poolers_silent;

@@ -304,6 +304,22 @@ typedef struct PgraftHaPosition
 	uint64		lsn;
 } PgraftHaPosition;
 
+/* Whether the clients of a primary may commit (src/document/writes.c).  These numbers are in snapshots. */
+typedef enum PgraftHaWriteState
+{
+	PGRAFT_WRITES_CLOSED = 0,	/* a commit waits for FIRST_WRITE */
+	PGRAFT_WRITES_OPEN,
+	PGRAFT_WRITES_CLOSING		/* it waits too, but the primary may have
+								 * earlier ones to announce */
+} PgraftHaWriteState;
+
+typedef struct PgraftHaWriteRecord
+{
+	uint64		epoch;			/* the newest that was open; 0 = none */
+	int			state;			/* PgraftHaWriteState of that epoch */
+	int64		last_at;		/* of the last FIRST_WRITE; 0 = unknown */
+} PgraftHaWriteRecord;
+
 /* The default timeout of a switchover, in microseconds. */
 #define PGRAFT_HA_SWITCHOVER_TIMEOUT INT64CONST(30000000)
 
@@ -355,6 +371,7 @@ typedef struct PgraftHaDocument
 								 * upgrade; 0 = none */
 	uint64		upgraded_lsn;	/* where that database's WAL ends, until a
 								 * client writes; else 0 */
+	PgraftHaWriteRecord writes; /* since PGRAFT_SINCE_WRITES */
 	/* set by a resignation, until the next promotion */
 	bool		resigned;
 	uint64		acknowledged_lsn;	/* end of its last acknowledged commit; 0
@@ -447,11 +464,6 @@ typedef enum PgraftHaCommandKind
 	PGRAFT_HA_TAKEOVER,
 	PGRAFT_HA_LOSS,
 	PGRAFT_HA_UPGRADE,
-
-	/*
-	 * The primary, `member`, is about to commit the first write after an
-	 * upgrade.
-	 */
 	PGRAFT_HA_FIRST_WRITE,
 	PGRAFT_HA_GO_BACK,
 	/* since format version PGRAFT_SINCE_REPAIR_TURNS */
@@ -525,6 +537,8 @@ typedef struct PgraftHaPromotedCommand
 	int64		known_for;		/* microseconds since it learned that there is
 								 * no primary */
 	uint64		system_identifier;	/* becomes the cluster's; 0 = unchanged */
+	uint64		streamed_epoch; /* whose WAL the server has received since it
+								 * started; 0 = none */
 } PgraftHaPromotedCommand;
 
 /*
@@ -592,7 +606,20 @@ typedef struct PgraftHaForceCommand
 {
 	char		reason[PGRAFT_HA_REASON_SIZE];
 	uint32		saved_member;	/* see PgraftHaEpoch */
+	int64		unwritten_since;	/* it is valid only if no client has
+									 * written since then; 0 = always */
 } PgraftHaForceCommand;
+
+/*
+ * A client of the primary, `member`, commits.  Before format version PGRAFT_SINCE_WRITES, only the first
+ * commit after an upgrade is announced.
+ */
+typedef struct PgraftHaFirstWriteCommand
+{
+	bool		is_idle;		/* instead, it answers a restore: it has
+								 * announced all commits */
+	uint64		changes;		/* if so, the document's value */
+} PgraftHaFirstWriteCommand;
 
 /*
  * Like DEMOTED, but sent before the demotion.  The primary is fenced and has terminated its
@@ -867,6 +894,7 @@ typedef struct PgraftHaCommand
 		PgraftHaTakeoverCommand takeover;
 		PgraftHaLossCommand loss;
 		PgraftHaUpgradeCommand upgrade;
+		PgraftHaFirstWriteCommand first_write;
 		PgraftHaGoBackCommand go_back;
 		PgraftHaRepairTurnCommand repair_turn;
 		PgraftHaTaskTurnCommand task_turn;
@@ -890,6 +918,23 @@ typedef enum PgraftHaResult
  */
 extern bool pgraft_ha_old_data_suffices(const PgraftHaDocument *document, uint64 system_identifier,
 										uint64 lsn);
+
+/* Whether clients have written since some time. */
+typedef enum PgraftHaWrites
+{
+	PGRAFT_WRITES_NONE,
+	PGRAFT_WRITES_POSSIBLE,		/* the primary must be asked */
+	PGRAFT_WRITES_LIKELY		/* one has, or nobody can rule that out */
+} PgraftHaWrites;
+
+/* Returns whether clients have written since the restore of member `id` began. */
+extern PgraftHaWrites pgraft_ha_writes_since(const PgraftHaDocument *document, uint32 id, int64 since);
+
+/* Returns whether a client's commit must wait for FIRST_WRITE. */
+extern bool pgraft_ha_awaits_first_write(const PgraftHaDocument *document);
+
+/* Returns whether a restore waits for the primary to say whether clients write. */
+extern bool pgraft_ha_asks_for_writes(const PgraftHaDocument *document);
 
 /* Initializes an empty document, in phase NONE. */
 extern void pgraft_ha_document_init(PgraftHaDocument *document);

@@ -3,7 +3,8 @@
  * restore_policy.h
  *	  Decides when restored, upgraded or pre-upgrade data becomes the cluster's (src/policy/restore.c).
  *
- * The code is pure.  Its hosts are "pgraft ha" and the simulator.  Times are monotonic milliseconds.
+ * The code is pure.  Its hosts are "pgraft ha" and the simulator.  A raft_time is in monotonic milliseconds,
+ * and the other times are microseconds since the Unix epoch.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -35,6 +36,8 @@ typedef struct PgraftRestoreRequest
 	uint64		upgraded_lsn;	/* the end of the old WAL; 0 = unknown */
 	bool		has_standbys;	/* that are prepared for the upgrade */
 	uint32		kept;			/* the member whose data is kept; 0 = none */
+	int64		began_at;		/* of the restore, or when it was ordered; 0 =
+								 * unknown, or when the server starts */
 } PgraftRestoreRequest;
 
 typedef struct PgraftRestoreInput
@@ -47,8 +50,8 @@ typedef struct PgraftRestoreInput
 	PgraftHaWalEnd wal;			/* with the timeline that is being replayed; 0
 								 * = none yet */
 	bool		is_restoring;	/* recovery has not reached its target */
-	bool		has_leader;
-	raft_time	epoch_age;
+	bool		is_current;		/* this member has applied its whole log */
+	int64		started_at;		/* of the postmaster */
 } PgraftRestoreInput;
 
 typedef enum PgraftRestoreAction
@@ -58,6 +61,8 @@ typedef enum PgraftRestoreAction
 	/* These replace the turn of the role policy. */
 	PGRAFT_RESTORE_WAIT,
 	PGRAFT_RESTORE_PROPOSE,
+	PGRAFT_RESTORE_ASK,			/* the primary whether clients have written */
+	PGRAFT_RESTORE_WITHDRAW,	/* its epoch has begun too late */
 
 	/* With these the host removes the request. */
 	PGRAFT_RESTORE_TOO_LATE,	/* clients rely on the data of the others */
@@ -66,9 +71,11 @@ typedef enum PgraftRestoreAction
 	PGRAFT_RESTORE_NO_WAY_BACK	/* it lacks commits, or has another database */
 } PgraftRestoreAction;
 
+#define pgraft_restore_proposes(action) \
+	((action) >= PGRAFT_RESTORE_PROPOSE && (action) <= PGRAFT_RESTORE_WITHDRAW)
 #define pgraft_restore_cancels(action) ((action) >= PGRAFT_RESTORE_TOO_LATE)
 
-/* Returns what a server in recovery does about its request.  Fills *command for PROPOSE. */
+/* Returns what a server in recovery does about its request.  Fills *command if it proposes one. */
 extern PgraftRestoreAction pgraft_restore_step(const PgraftRestoreInput *input, PgraftHaCommand *command);
 
 /* Returns whether going back from an upgrade to this database and WAL keeps every acknowledged commit. */
@@ -76,7 +83,7 @@ extern bool pgraft_rollback_is_lossless(const PgraftHaDocument *document, uint64
 										const PgraftHaWalEnd *wal);
 
 /* ----------------------------------------------------------------
- * The upgraded primary (src/policy/upgraded.c)
+ * The clients of a primary, and the upgraded primary (src/policy/upgraded.c)
  * ----------------------------------------------------------------
  */
 
@@ -84,6 +91,7 @@ extern bool pgraft_rollback_is_lossless(const PgraftHaDocument *document, uint64
 typedef struct PgraftUpgradePolicy
 {
 	raft_time	recovered_at;
+	raft_time	announced_at;	/* the last FIRST_WRITE that no commit awaited */
 } PgraftUpgradePolicy;
 
 typedef struct PgraftUpgradeInput
@@ -93,17 +101,20 @@ typedef struct PgraftUpgradeInput
 	uint64		system_identifier;
 	bool		in_recovery;
 	bool		is_locked;		/* "pgraftctl upgrade" wants clients to wait */
-	bool		wants_to_write; /* a client's commit waits */
+	bool		serves;			/* as the primary of the epoch, with a lease */
+	bool		wants_to_write; /* a client has begun to commit since the last
+								 * FIRST_WRITE */
 } PgraftUpgradeInput;
 
 typedef struct PgraftUpgradeActions
 {
 	bool		holds_clients;
 	bool		proposes_first_write;
+	PgraftHaFirstWriteCommand first_write;
 	bool		removes_kit;	/* no member is left to be converted */
 } PgraftUpgradeActions;
 
-/* Returns what a server does for an upgrade in this turn. */
+/* Returns what a server does for an upgrade, and for the record of writes, in this turn. */
 extern PgraftUpgradeActions pgraft_upgrade_step(PgraftUpgradePolicy *policy, const PgraftUpgradeInput *input);
 
 #endif							/* PGRAFT_RESTORE_POLICY_H */

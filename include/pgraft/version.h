@@ -69,6 +69,8 @@ enum PgraftFormatVersions
 	/* release 1.6 */
 	PGRAFT_SINCE_FLOOR,			/* nobody is promoted below a confirmed
 								 * position */
+	PGRAFT_SINCE_WRITES = PGRAFT_SINCE_FLOOR,	/* the time of the last write
+												 * is recorded */
 	PGRAFT_SINCE_FRESH_TURNS = PGRAFT_SINCE_FLOOR,	/* a takeover ends the
 													 * repair turns */
 

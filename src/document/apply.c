@@ -168,6 +168,8 @@ pgraft_ha_document_set_format_version(PgraftHaDocument *document, int format_ver
 		for (i = 0; i < document->n_members; i++)
 			document->members[i].kept_lsn = 0;
 	}
+	if (document->format_version < PGRAFT_SINCE_WRITES && format_version >= PGRAFT_SINCE_WRITES)
+		pgraft_ha_assume_writes(document);
 	document->format_version = format_version;
 }
 
@@ -565,6 +567,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	document->acknowledged_lsn = 0;
 	pgraft_ha_await_nobody(document);
 	pgraft_ha_inherit_archive(document, member);
+	pgraft_ha_inherit_writes(document, promotion->streamed_epoch);
 	pgraft_ha_end_switchover(document);
 	pgraft_ha_include_primary(document, &document->sync, document->primary);
 	if (document->next_sync.n > 0)
@@ -588,7 +591,10 @@ static PgraftHaResult
 apply_force(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const char *reason = command->as.force.reason;
+	PgraftHaResult result;
 
+	if (!pgraft_ha_admit_restore(document, command, &result, why))
+		return result;
 	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR,
 						  reason[0] != '\0' ? reason : "forced by an operator");
 	document->force_target = command->member;

@@ -115,6 +115,9 @@
  *
  * Then, since PGRAFT_SINCE_FLOOR
  *	8	epoch of the floor		8	its position
+ * and, since PGRAFT_SINCE_WRITES
+ *	8	epoch of the writes		8	last_at
+ *	1	their state
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -151,7 +154,7 @@
 					  PGRAFT_PROBLEMS_BYTES)
 #define EPOCH_BYTES (103 + 2 + PGRAFT_HA_REASON_SIZE)
 #define REPLACEMENT_BYTES (11 + 2 + RAFT_NAME_SIZE + 2 + PGRAFT_HA_SITE_SIZE)
-#define DOCUMENT_BYTES (128 + 26 + 16 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
+#define DOCUMENT_BYTES (128 + 26 + 33 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
 						40 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES + 1 + PGRAFT_HA_MAX_MEMBERS * REPLACEMENT_BYTES)
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
@@ -214,6 +217,7 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_PROMOTED, promoted.tag, tag)},
 	{FIELD(PGRAFT_HA_PROMOTED, promoted.known_for, timeout)},
 	{FIELD(PGRAFT_HA_PROMOTED, promoted.system_identifier, system_identifier)},
+	{FIELD(PGRAFT_HA_PROMOTED, promoted.streamed_epoch, wal_epoch)},
 	{FIELD(PGRAFT_HA_SYNC_BEGIN, sync_begin.generation, generation)},
 	{FIELD(PGRAFT_HA_SYNC_BEGIN, sync_begin.next, sync)},
 	{FIELD(PGRAFT_HA_SYNC_END, sync_end.generation, generation)},
@@ -227,6 +231,7 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_SWITCHOVER_ABORT, switchover_abort.reason, reason)},
 	{FIELD(PGRAFT_HA_FORCE, force.reason, reason)},
 	{FIELD(PGRAFT_HA_FORCE, force.saved_member, port)},
+	{FIELD(PGRAFT_HA_FORCE, force.unwritten_since, timeout)},
 	{FIELD(PGRAFT_HA_DRAINED, drained.serial, generation)},
 	WAL_FIELDS(PGRAFT_HA_DRAINED, drained.wal),
 	{FIELD(PGRAFT_HA_DRAINED, drained.stopped_for, timeout)},
@@ -275,6 +280,8 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_UPGRADE, upgrade.lsn, lsn)},
 	{FIELD(PGRAFT_HA_UPGRADE, upgrade.has_standbys, forced)},
 	{FIELD(PGRAFT_HA_UPGRADE, upgrade.kept, port)},
+	{FIELD(PGRAFT_HA_FIRST_WRITE, first_write.is_idle, forced)},
+	{FIELD(PGRAFT_HA_FIRST_WRITE, first_write.changes, generation)},
 	{FIELD(PGRAFT_HA_GO_BACK, go_back.reason, reason)},
 	{FIELD(PGRAFT_HA_GO_BACK, go_back.system_identifier, system_identifier)},
 	{FIELD(PGRAFT_HA_GO_BACK, go_back.lsn, lsn)},
@@ -307,6 +314,8 @@ static unsigned char *put_awaited(unsigned char *out, const PgraftHaDocument *do
 static void take_awaited(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_replacements(unsigned char *out, const PgraftHaDocument *document);
 static void take_replacements(Reader *reader, PgraftHaDocument *document);
+static unsigned char *put_writes(unsigned char *out, const PgraftHaWriteRecord *writes);
+static void take_writes(Reader *reader, PgraftHaWriteRecord *writes);
 static void take_additions(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
@@ -517,6 +526,8 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 		out = pgraft_put_problems(out, &document->members[i].problems, document->format_version);
 	if (document->format_version >= PGRAFT_SINCE_FLOOR)
 		out = put_u64(put_u64(out, document->floor.epoch), document->floor.lsn);
+	if (document->format_version >= PGRAFT_SINCE_WRITES)
+		out = put_writes(out, &document->writes);
 	return (size_t) (out - buffer);
 }
 
@@ -611,6 +622,8 @@ take_additions(Reader *reader, PgraftHaDocument *document)
 		document->floor.epoch = take_u64(reader);
 		document->floor.lsn = take_u64(reader);
 	}
+	if (document->format_version >= PGRAFT_SINCE_WRITES)
+		take_writes(reader, &document->writes);
 }
 
 /* ----------------------------------------------------------------
@@ -922,6 +935,23 @@ take_replacements(Reader *reader, PgraftHaDocument *document)
 		take_text(reader, record->name, sizeof(record->name));
 		take_text(reader, record->site, sizeof(record->site));
 	}
+}
+
+/* Encodes the fields added by PGRAFT_SINCE_WRITES.  Returns the end of the output. */
+static unsigned char *
+put_writes(unsigned char *out, const PgraftHaWriteRecord *writes)
+{
+	out = put_u64(put_u64(out, writes->epoch), (uint64) writes->last_at);
+	return put_u8(out, (unsigned int) writes->state);
+}
+
+/* Decodes what put_writes() writes. */
+static void
+take_writes(Reader *reader, PgraftHaWriteRecord *writes)
+{
+	writes->epoch = take_u64(reader);
+	writes->last_at = (int64) take_u64(reader);
+	writes->state = (int) take_u8(reader, PGRAFT_WRITES_CLOSING);
 }
 
 /* Encodes a sync set.  Returns the end of the output. */

@@ -263,10 +263,6 @@ extern PgraftHaResult pgraft_ha_apply_loss(PgraftHaDocument *document, const Pgr
 extern PgraftHaResult pgraft_ha_apply_upgrade(PgraftHaDocument *document, const PgraftHaCommand *command,
 											  const char **why);
 
-/* Applies FIRST_WRITE: from now on the old data lacks commits. */
-extern PgraftHaResult pgraft_ha_apply_first_write(PgraftHaDocument *document, const PgraftHaCommand *command,
-												  const char **why);
-
 /* Applies GO_BACK: begins an epoch for a member with the old data, unless that loses a commit. */
 extern PgraftHaResult pgraft_ha_apply_go_back(PgraftHaDocument *document, const PgraftHaCommand *command,
 											  const char **why);
@@ -361,5 +357,21 @@ extern unsigned char *pgraft_put_problems(unsigned char *out, const PgraftProble
 
 /* Fills in the fields of a report that has only its text so far, from that text or from the input. */
 extern void pgraft_take_problems(Reader *reader, PgraftProblems *problems, int format_version);
+
+/* ---- writes.c ---- */
+
+/* Applies FIRST_WRITE: from now on restored data, or that from before an upgrade, lacks commits. */
+extern PgraftHaResult pgraft_ha_apply_first_write(PgraftHaDocument *document, const PgraftHaCommand *command,
+												  const char **why);
+
+/* Opens the writes of the last primary, because an older format version has no record of them. */
+extern void pgraft_ha_assume_writes(PgraftHaDocument *document);
+
+/* Opens the writes of the first primary, and of one that has streamed from the last writer. */
+extern void pgraft_ha_inherit_writes(PgraftHaDocument *document, uint64 streamed_epoch);
+
+/* Returns whether FORCE may begin its epoch.  Otherwise sets *result, and may ask the primary. */
+extern bool pgraft_ha_admit_restore(PgraftHaDocument *document, const PgraftHaCommand *command,
+									PgraftHaResult *result, const char **why);
 
 #endif							/* PGRAFT_DOCUMENT_INTERNAL_H */

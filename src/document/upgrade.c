@@ -4,8 +4,8 @@
  *	  Applies the commands of a major upgrade, and of the way back from it.
  *
  * Why GO_BACK loses no commit: while upgraded_lsn is set, a primary commits no client's transaction
- * (src/hooks/precommit.c).  It first proposes FIRST_WRITE.  The log orders the two commands, and whichever
- * comes second has no effect.
+ * (src/hooks/precommit.c).  It first proposes FIRST_WRITE (writes.c).  The log orders the two commands, and
+ * whichever comes second has no effect.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -45,17 +45,6 @@ pgraft_ha_apply_upgrade(PgraftHaDocument *document, const PgraftHaCommand *comma
 	if (kept != NULL && document->format_version >= PGRAFT_SINCE_SURVEYS)
 		kept->is_kept = true;
 	*why = "a new epoch begins: the primary has been upgraded";
-	return PGRAFT_HA_DONE;
-}
-
-PgraftHaResult
-pgraft_ha_apply_first_write(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
-{
-	(void) command;
-	if (document->upgraded_lsn == 0)
-		return PGRAFT_HA_UNCHANGED;
-	document->upgraded_lsn = 0;
-	*why = "a client writes for the first time since the upgrade";
 	return PGRAFT_HA_DONE;
 }
 

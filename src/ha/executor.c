@@ -158,6 +158,7 @@ set_up(void)
 
 	/* cache the answer now: recovery removes the file that it depends on */
 	(void) pgraft_ha_is_restoring();
+	pgraft_ha_accept_restore_order();
 }
 
 /* Removes the worker's latch and pid from shared memory. */

@@ -50,10 +50,10 @@ extern void pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleI
  */
 extern bool pgraft_ha_is_restoring(void);
 
-/*
- * Cancels a request of the kind "alone" if the other members are working.  Called in each
- * turn until recovery has ended.
- */
+/* Binds an order that pgraftctl has left for a stopped server to this start.  Called once. */
+extern void pgraft_ha_accept_restore_order(void);
+
+/* Cancels an unconfirmed restore if clients have written since.  Called in each turn of its recovery. */
 extern void pgraft_ha_watch_restore(void);
 
 /*

@@ -53,6 +53,7 @@ pgraft_ha_observe_primary(PgraftRoleInput *input)
 	input->wal.timeline = GetWALInsertionTimeLine();
 	if (here->document.phase == PGRAFT_HA_ASSIGNED && here->document.primary == (uint32) pgraft_node_id)
 		pgraft_ha_find_fork(&input->wal.timeline, &primary->fork_lsn);
+	primary->streamed_epoch = pg_atomic_read_u64(&pgraft_ha_shared->received_epoch);
 	primary->inserted_lsn = GetXLogInsertRecPtr();
 	primary->flushed_lsn = GetFlushRecPtr(NULL);
 	primary->raised_wal_level = pgraft_ha_after_minimal_wal;

@@ -6,7 +6,8 @@
  * pgraftctl leaves the request in the consensus directory, and src/policy/restore.c decides on it.
  *
  * The timeline of the request is the one that began where recovery ended.  If pgraftctl writes the file
- * before the recovery, the timeline is 0, and this process adds it when recovery has ended.
+ * before the recovery, the timeline is 0, and this process adds it when recovery has ended.  Likewise it
+ * adds the time of the server's start to an order that pgraftctl has left for a stopped server.
  *
  * Called by "pgraft ha" alone.
  *
@@ -24,6 +25,7 @@
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "utils/guc.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/restore_policy.h"
 #include "pgraft/settings.h"
@@ -32,6 +34,7 @@
 #include "executor_internal.h"
 
 static PgraftRestoreAction decide(const PgraftRestoreRequest *request, PgraftHaCommand *command);
+static int64 server_start_time(void);
 static PgraftRestoreRequest read_request(void);
 static void cancel_request(PgraftRestoreAction action);
 
@@ -46,6 +49,17 @@ pgraft_ha_is_restoring(void)
 	if (restoring < 0)
 		restoring = access("recovery.signal", F_OK) == 0 && access("standby.signal", F_OK) != 0;
 	return recoveryTarget != RECOVERY_TARGET_UNSET || restoring == 1;
+}
+
+void
+pgraft_ha_accept_restore_order(void)
+{
+	PgraftRestoreRequest request = read_request();
+
+	if (request.kind != PGRAFT_RESTORE_ALWAYS || request.began_at != 0)
+		return;
+	request.began_at = server_start_time();
+	pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_RESTORED), pgraft_format_restore_request(&request));
 }
 
 void
@@ -87,11 +101,13 @@ pgraft_ha_demand_restored(void)
 	PgraftRestoreAction action = decide(&request, &command);
 
 	if (action == PGRAFT_RESTORE_WAIT)
-		pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, "waiting for pgraftctl restore to accept the restored data");
-	if (action != PGRAFT_RESTORE_PROPOSE)
+		pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, request.kind == PGRAFT_RESTORE_CHECK ?
+						   "waiting for pgraftctl restore to accept the restored data" :
+						   "waiting to learn whether clients have written since the restore began");
+	if (!pgraft_restore_proposes(action))
 		return action == PGRAFT_RESTORE_WAIT;
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, psprintf("waiting for a majority, to make the %s data the cluster's", data));
-	if (pgraft_ha_try_propose(&command))
+	if (pgraft_ha_try_propose(&command) && action == PGRAFT_RESTORE_PROPOSE)
 		ereport(LOG,
 				(errmsg("pgraft: the cluster continues with the %s data of this server", data),
 				 upgraded || goes_back ?
@@ -119,8 +135,8 @@ decide(const PgraftRestoreRequest *request, PgraftHaCommand *command)
 	input.wal.timeline = replayed != InvalidXLogRecPtr ? timeline : 0;
 	input.wal.lsn = Max(here->local.lsn, replayed);
 	input.is_restoring = pgraft_ha_is_restoring();
-	input.has_leader = status.raft.leader != 0;
-	input.epoch_age = (raft_time) pgraft_ha_elapsed_ms();
+	input.is_current = status.raft.applied_index >= status.raft.last_index;
+	input.started_at = server_start_time();
 	action = pgraft_restore_step(&input, command);
 	if (pgraft_restore_cancels(action))
 		cancel_request(action);
@@ -137,6 +153,13 @@ pgraft_ha_end_restore(void)
 	ended = true;
 }
 
+/* Returns when the postmaster started, in microseconds since the Unix epoch.  A demotion keeps it. */
+static int64
+server_start_time(void)
+{
+	return PgStartTime + (int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * USECS_PER_DAY;
+}
+
 /* Returns the contents of the file "restored".  The kind is NONE if it is missing or invalid. */
 static PgraftRestoreRequest
 read_request(void)
@@ -151,7 +174,7 @@ read_request(void)
 static void
 cancel_request(PgraftRestoreAction action)
 {
-	const char *why = action == PGRAFT_RESTORE_TOO_LATE ? "the other members worked before its recovery had ended" :
+	const char *why = action == PGRAFT_RESTORE_TOO_LATE ? "clients may have written since the restore began" :
 		action == PGRAFT_RESTORE_REPLACED ? "another member became the primary during the upgrade" :
 		"this is no longer the data that was restored";
 

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * upgrade.c
- *	  Holds the clients of an upgraded primary, and announces their first write.
+ *	  Holds the clients of an upgraded primary, and announces the writes of any primary's clients.
  *
  * "pgraftctl upgrade" locks the file "restored" before it starts the new server.  It unlocks it when there
  * are statistics and a standby.  Until then proxies and poolers keep their clients, logins wait
@@ -32,6 +32,7 @@
 
 #include "executor_internal.h"
 
+static void announce_writes(const PgraftHaFirstWriteCommand *first_write);
 static bool is_locked(void);
 static void close_lock(void);
 
@@ -42,13 +43,20 @@ pgraft_ha_watch_upgrade(const PgraftHaDocument *document)
 {
 	static PgraftUpgradePolicy policy;
 	static bool kit_is_removed = false;
-	PgraftHaCommand first_write = {.kind = PGRAFT_HA_FIRST_WRITE};
 	PgraftUpgradeInput input = {.now = pgraft_monotonic_ms(), .document = document};
 	PgraftUpgradeActions actions;
 
 	input.system_identifier = GetSystemIdentifier();
 	input.in_recovery = RecoveryInProgress();
 	input.is_locked = is_locked();
+	input.serves = pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch) == document->epoch &&
+		!pgraft_ha_fenced();
+
+	/*
+	 * a commit sets this flag before it checks whether the document lets it
+	 * pass
+	 */
+	pg_memory_barrier();
 	input.wants_to_write = pg_atomic_read_u32(&pgraft_ha_shared->wants_to_write) != 0;
 	actions = pgraft_upgrade_step(&policy, &input);
 	if (input.is_locked && !actions.holds_clients)
@@ -63,16 +71,25 @@ pgraft_ha_watch_upgrade(const PgraftHaDocument *document)
 		pgraft_ha_wake_executor();
 	}
 	if (actions.proposes_first_write)
-	{
-		pg_atomic_write_u32(&pgraft_ha_shared->wants_to_write, 0);
-		(void) pgraft_ha_try_propose(&first_write);
-	}
+		announce_writes(&actions.first_write);
 	if (actions.removes_kit && !kit_is_removed)
 	{
 		(void) unlink(PGRAFT_UPGRADE_KIT);
 		kit_is_removed = true;
 	}
 	return actions.holds_clients;
+}
+
+/* Proposes FIRST_WRITE.  Unless that succeeds, a later turn must still know that a client has written. */
+static void
+announce_writes(const PgraftHaFirstWriteCommand *first_write)
+{
+	PgraftHaCommand command = {.kind = PGRAFT_HA_FIRST_WRITE, .as.first_write = *first_write};
+
+	if (!first_write->is_idle)
+		(void) pg_atomic_exchange_u32(&pgraft_ha_shared->wants_to_write, 0);
+	if (!pgraft_ha_try_propose(&command) && !first_write->is_idle)
+		pg_atomic_write_u32(&pgraft_ha_shared->wants_to_write, 1);
 }
 
 /* Returns whether the file "restored" is locked.  It is opened once, because the promotion removes its name. */

@@ -12,9 +12,9 @@
  * One callback stays for the life of the process.  It is older than the others, so it can remove
  * them while PostgreSQL walks through the list.
  *
- * After a major upgrade, a client's first commit also waits here until the cluster document records it
- * (src/document/upgrade.c).  Before the upgrade, commits wait so that the consumers of logical slots can
- * catch up.
+ * After a major upgrade or a start of the cluster, a client's first commit also waits here until the cluster
+ * document records it (src/document/writes.c).  Before an upgrade, commits wait so that the consumers of
+ * logical slots can catch up.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -50,8 +50,8 @@ static void register_newest_callback(void);
 static void check_first(XactEvent event, void *arg);
 static void await_end_of_hold(void);
 static bool holds_commits(void);
-static void await_upgrade(void);
-static bool is_upgrading(void);
+static void announce_write(void);
+static bool must_await_announcement(void);
 static void check_last(XactEvent event, void *arg);
 static bool is_before_commit(XactEvent event);
 
@@ -113,6 +113,9 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 		(((TransactionStmt *) tree)->kind == TRANS_STMT_COMMIT ||
 		 ((TransactionStmt *) tree)->kind == TRANS_STMT_PREPARE);
 
+	/* its own transaction has no id */
+	if (IsA(tree, TransactionStmt) && ((TransactionStmt *) tree)->kind == TRANS_STMT_COMMIT_PREPARED)
+		announce_write();
 	previous_process_utility(statement, query_string, read_only_tree, context,
 							 parameters, environment, destination, completion);
 	used_wrapper = used_wrapper || may_use_wrapper;
@@ -174,8 +177,8 @@ check_first(XactEvent event, void *arg)
 		await_end_of_hold();
 	if (pgraft_ha_fenced() && (has_id || pgraft_ha_transaction_relies()))
 		pgraft_ha_require_lease();
-	if ((has_id || sequences != NIL) && event != XACT_EVENT_PARALLEL_PRE_COMMIT && is_upgrading())
-		await_upgrade();
+	if ((has_id || sequences != NIL) && event != XACT_EVENT_PARALLEL_PRE_COMMIT)
+		announce_write();
 }
 
 /* Waits until the upgrade gives up.  Otherwise its shutdown ends this session, without a commit. */
@@ -201,18 +204,30 @@ holds_commits(void)
 	return (hold & PGRAFT_HOLDS_COMMITS) != 0 && hold == pg_atomic_read_u64(&pgraft_ha_shared->hold_done);
 }
 
-/* Waits until the cluster knows that a client writes.  Autovacuum and the upgrade itself are no clients. */
+/*
+ * Tells "pgraft ha" that a client commits, and waits if the cluster must know that first.  Autovacuum and an
+ * upgrade itself are no clients.
+ */
 static void
-await_upgrade(void)
+announce_write(void)
 {
-	if (MyBackendType == B_AUTOVAC_WORKER ||
+	if (pgraft_ha_shared == NULL ||
+		(pg_atomic_read_u32(&pgraft_ha_shared->wants_to_write) != 0 && !must_await_announcement()))
+		return;
+	if (RecoveryInProgress() || MyBackendType == B_AUTOVAC_WORKER ||
 		(strcmp(application_name, PGRAFT_UPGRADE_SESSION) == 0 && superuser()))
 		return;
-	while (is_upgrading())
+	for (;;)
 	{
-		pg_atomic_write_u32(&pgraft_ha_shared->wants_to_write, 1);
+		/*
+		 * a full barrier: "pgraft ha" sees the flag, or this process sees
+		 * that it must wait
+		 */
+		(void) pg_atomic_exchange_u32(&pgraft_ha_shared->wants_to_write, 1);
 		if (pg_atomic_read_u32(&pgraft_ha_shared->upgrade_holds) == 0)
 			pgraft_ha_wake_executor();
+		if (!must_await_announcement())
+			break;
 		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, POLL_MS, pgraft_wait_event());
 		if (pgraft_ha_fenced())
 			pgraft_ha_require_lease();
@@ -222,10 +237,10 @@ await_upgrade(void)
 
 /* Returns whether no client may commit yet. */
 static bool
-is_upgrading(void)
+must_await_announcement(void)
 {
-	return pgraft_ha_shared != NULL && (pg_atomic_read_u32(&pgraft_ha_shared->upgrade_holds) != 0 ||
-										pg_atomic_read_u32(&pgraft_ha_shared->awaits_first_write) != 0);
+	return pg_atomic_read_u32(&pgraft_ha_shared->upgrade_holds) != 0 ||
+		pg_atomic_read_u32(&pgraft_ha_shared->awaits_first_write) != 0;
 }
 
 /*

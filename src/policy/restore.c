@@ -7,6 +7,10 @@
  * Left alone, they would choose one of themselves.  So this member proposes an epoch in which only its own
  * report counts.
  *
+ * Only an operator's order discards commits that clients have made since the restore began, and it ends with
+ * the server process that it was given to.  Any other restore names its beginning, the document checks that
+ * (src/document/writes.c), and each member saves its old data.
+ *
  * A request applies to one timeline, so it ends with the promotion.  A member that was the primary with its
  * restored data must not repeat it, nor must one whose restore was abandoned for another.
  *
@@ -23,12 +27,12 @@
 #include "pgraft/restore_policy.h"
 #include "pgraft/version.h"
 
-#define LATE_MS 10000			/* the others may have worked for this long */
-
-static bool others_are_working(const PgraftRestoreInput *in);
+static bool is_unconfirmed(const PgraftRestoreInput *in);
+static bool awaits_restored_data(const PgraftRestoreInput *in);
 static bool may_go_back(const PgraftRestoreInput *in);
 static const PgraftHaEpoch *epoch_before_upgrade(const PgraftHaDocument *document);
 static void fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command);
+static void fill_withdrawal(const PgraftRestoreInput *in, PgraftHaCommand *command);
 
 PgraftRestoreAction
 pgraft_restore_step(const PgraftRestoreInput *input, PgraftHaCommand *command)
@@ -36,10 +40,17 @@ pgraft_restore_step(const PgraftRestoreInput *input, PgraftHaCommand *command)
 	const PgraftHaDocument *document = input->document;
 	PgraftRestoreKind kind = input->request.kind;
 	bool		is_chosen = document->force_target == input->id;
+	PgraftHaWrites writes = is_unconfirmed(input) ?
+		pgraft_ha_writes_since(document, input->id, input->request.began_at) : PGRAFT_WRITES_NONE;
 
 	if (input->is_restoring)
-		return kind == PGRAFT_RESTORE_ALONE && others_are_working(input) ?
+		return writes == PGRAFT_WRITES_LIKELY && input->is_current ?
 			PGRAFT_RESTORE_TOO_LATE : PGRAFT_RESTORE_WAIT;
+	if (is_chosen && writes != PGRAFT_WRITES_NONE && awaits_restored_data(input))
+	{
+		fill_withdrawal(input, command);
+		return PGRAFT_RESTORE_WITHDRAW;
+	}
 	if (kind == PGRAFT_RESTORE_NONE || is_chosen || document->phase == PGRAFT_HA_NONE ||
 		input->wal.timeline == 0)
 		return PGRAFT_RESTORE_IDLE;
@@ -51,16 +62,38 @@ pgraft_restore_step(const PgraftRestoreInput *input, PgraftHaCommand *command)
 		return PGRAFT_RESTORE_WAIT;
 	if (kind >= PGRAFT_RESTORE_BACK && !may_go_back(input))
 		return PGRAFT_RESTORE_NO_WAY_BACK;
+	if (writes == PGRAFT_WRITES_LIKELY)
+		return input->is_current ? PGRAFT_RESTORE_TOO_LATE : PGRAFT_RESTORE_WAIT;
+	if (writes == PGRAFT_WRITES_POSSIBLE && pgraft_ha_asks_for_writes(document))
+		return PGRAFT_RESTORE_WAIT;
 	fill_command(input, command);
-	return PGRAFT_RESTORE_PROPOSE;
+	return writes == PGRAFT_WRITES_POSSIBLE ? PGRAFT_RESTORE_ASK : PGRAFT_RESTORE_PROPOSE;
 }
 
-/* Returns whether another member has been the primary for LATE_MS, and the cluster has a leader. */
+/* Returns whether nobody has ordered the restore, or the server has been started again since. */
 static bool
-others_are_working(const PgraftRestoreInput *in)
+is_unconfirmed(const PgraftRestoreInput *in)
 {
-	return in->has_leader && in->document->phase == PGRAFT_HA_STEADY && in->document->primary != in->id &&
-		in->epoch_age >= LATE_MS;
+	const PgraftRestoreRequest *request = &in->request;
+
+	return request->kind == PGRAFT_RESTORE_ALONE ||
+		(request->kind == PGRAFT_RESTORE_ALWAYS && request->began_at != 0 &&
+		 in->started_at > request->began_at);
+}
+
+/*
+ * Returns whether the epoch is one of a restore, and still waits for this member's report.
+ *
+ * An older format version checks only the epoch of FORCE, so another member can have been promoted just
+ * before it.  The epoch has stopped all writes, and nothing is lost until this member reports.
+ */
+static bool
+awaits_restored_data(const PgraftRestoreInput *in)
+{
+	const PgraftHaDocument *document = in->document;
+
+	return document->phase == PGRAFT_HA_SEALING &&
+		pgraft_epoch_kind(pgraft_ha_find_epoch(document, document->epoch)) == PGRAFT_EPOCH_RESTORE;
 }
 
 /* Returns whether this server has the old database, and loses no more than the request allows. */
@@ -133,7 +166,20 @@ fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command)
 		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_FORCED_GO_BACK, in->version);
 	else
 	{
-		command->as.force.saved_member = request->kept;
+		command->as.force.saved_member = is_unconfirmed(in) ? PGRAFT_EVERY_MEMBER : request->kept;
+		command->as.force.unwritten_since = is_unconfirmed(in) ? Max(request->began_at, 1) : 0;
 		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_RESTORE, "");
 	}
+}
+
+/* Fills in the command that replaces this member's epoch by an ordinary failover. */
+static void
+fill_withdrawal(const PgraftRestoreInput *in, PgraftHaCommand *command)
+{
+	memset(command, 0, sizeof(*command));
+	command->kind = PGRAFT_HA_BEGIN_EPOCH;
+	command->epoch = in->document->epoch;
+	command->member = in->id;
+	command->as.begin_epoch.forced = true;
+	strlcpy(command->as.begin_epoch.reason, "a restore came too late", sizeof(command->as.begin_epoch.reason));
 }

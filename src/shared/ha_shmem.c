@@ -191,12 +191,18 @@ pgraft_ha_publish_document(const PgraftHaDocument *document, bool loaded)
 {
 	if (pgraft_ha_shared == NULL)
 		return;
+
+	/*
+	 * first, so that commits already wait when "pgraft ha" reads that they
+	 * must
+	 */
+	if (pg_atomic_exchange_u32(&pgraft_ha_shared->awaits_first_write,
+							   pgraft_ha_awaits_first_write(document)) != 0)
+		ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
 	pgraft_write_block(&pgraft_ha_shared->document_version, &pgraft_ha_shared->document,
 					   document, sizeof(PgraftHaDocument));
 	pg_write_barrier();
 	pgraft_ha_shared->document_loaded = loaded;
-	if (pg_atomic_exchange_u32(&pgraft_ha_shared->awaits_first_write, document->upgraded_lsn != 0) != 0)
-		ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
 	pgraft_ha_count_role_change();
 }
 

@@ -351,8 +351,8 @@ extern void run_restore(World *world);
 
 /* ---- ha_sim_upgrade.c ---- */
 
-/* Runs pgraft_upgrade_step().  Returns true if FIRST_WRITE is to be proposed. */
-extern bool watch_upgrade(World *world, Server *server);
+/* Runs pgraft_upgrade_step().  Returns true if it has filled in a FIRST_WRITE to propose. */
+extern bool watch_upgrade(World *world, Server *server, PgraftHaCommand *command);
 extern void run_upgrade(World *world);
 
 /* ---- ha_sim_archive.c ---- */

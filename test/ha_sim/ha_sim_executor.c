@@ -175,6 +175,7 @@ observe_primary(World *world, Server *server)
 	server->worker.input.server.promoted_tag = input->wal.tag;
 	input->wal.timeline = branch->timeline;
 	input->primary.fork_lsn = branch->fork_lsn;
+	input->primary.streamed_epoch = server->postgres.streamed_epoch;
 	input->primary.inserted_lsn = input->primary.flushed_lsn = server->data.wal.lsn;
 	input->primary.is_stopping = server->postgres.is_stopping;
 	input->primary.others_are_majority = server->worker.actions.others_are_majority;
@@ -496,9 +497,9 @@ serve_request(World *world, Server *server)
 	PgraftHaCommand command;
 	PgraftRestoreAction action = decide_on_request(world, server, &command);
 
-	if (action == PGRAFT_RESTORE_PROPOSE)
+	if (pgraft_restore_proposes(action))
 		propose(world, server, &command);
-	return server->data.is_restoring || action == PGRAFT_RESTORE_WAIT || action == PGRAFT_RESTORE_PROPOSE;
+	return server->data.is_restoring || action == PGRAFT_RESTORE_WAIT || pgraft_restore_proposes(action);
 }
 
 /* Notes how much of a standby's WAL the floor covers, as src/ha/position.c does. */
@@ -530,12 +531,8 @@ run_executor(World *world, Server *server)
 	executor->seen_changes = document->changes;
 	observe(world, server);
 	watch_commits(server);
-	if (world->plan == PLAN_UPGRADE && watch_upgrade(world, server))
-	{
-		command = (PgraftHaCommand) {.kind = PGRAFT_HA_FIRST_WRITE, .member = server->id};
-		command.epoch = document->epoch;
+	if (watch_upgrade(world, server, &command))
 		propose(world, server, &command);
-	}
 	if (pgraft_role_obeys_document(&executor->input))
 	{
 		pgraft_sync_awaited(document, server->id, &server->postgres.awaited);

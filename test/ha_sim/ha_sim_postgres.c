@@ -291,6 +291,8 @@ replicate(World *world, Server *primary, Server *standby)
 	if (standby->data.wal.lsn == primary->data.wal.lsn &&
 		standby->data.wal_state.epoch != postgres->open_epoch)
 		standby->data.wal_state = postgres->open_promotion;
+	if (standby->data.wal_state.epoch == postgres->open_epoch)
+		postgres->streamed_epoch = postgres->open_epoch;
 	sender->flushed_lsn = standby->data.wal.lsn;
 	sender->replayed_lsn = postgres->replayed_lsn;
 }
@@ -399,11 +401,13 @@ write_wal(World *world, Server *primary)
 	if (!can_write(world, primary) || postgres->held_lsn != 0)
 		return;
 	commits &= !world->clients_are_idle;
-	if (commits && (postgres->holds_clients || primary->worker.document.upgraded_lsn != 0))
+	if (commits)
 	{
 		/* as in src/hooks/precommit.c */
+		commits = !postgres->holds_clients && !pgraft_ha_awaits_first_write(&primary->worker.document);
+		if (!commits && !postgres->holds_clients)
+			primary->executor.next_turn = primary->clock;
 		postgres->wants_to_write = true;
-		commits = false;
 	}
 	if (commits)
 		postgres->last_commit = data->wal.lsn += world->commit_bytes;

@@ -41,7 +41,7 @@ static struct
 }			upgrade;
 
 bool
-watch_upgrade(World *world, Server *server)
+watch_upgrade(World *world, Server *server, PgraftHaCommand *command)
 {
 	Postgres   *postgres = &server->postgres;
 	PgraftUpgradeInput input = {.now = server->clock, .document = &server->worker.document};
@@ -51,11 +51,15 @@ watch_upgrade(World *world, Server *server)
 	input.in_recovery = postgres->in_recovery;
 	input.is_locked = (postgres->holds_clients || server->data.request.kind == PGRAFT_RESTORE_UPGRADE) &&
 		world->now < upgrade.locked_until;
+	input.serves = promoted_epoch(server) == input.document->epoch && has_lease(world, server);
 	input.wants_to_write = postgres->wants_to_write;
 	actions = pgraft_upgrade_step(&server->executor.upgrade, &input);
 	postgres->holds_clients = actions.holds_clients;
 	postgres->wants_to_write &= !actions.proposes_first_write;
-	if (actions.removes_kit && input.system_identifier != SYSTEM_IDENTIFIER &&
+	*command = (PgraftHaCommand) {.kind = PGRAFT_HA_FIRST_WRITE, .member = server->id};
+	command->epoch = input.document->epoch;
+	command->as.first_write = actions.first_write;
+	if (world->plan == PLAN_UPGRADE && actions.removes_kit && input.system_identifier != SYSTEM_IDENTIFIER &&
 		database_of(world, upgrade.kept) == SYSTEM_IDENTIFIER)
 		world->violation = "calm: the kit is removed while a member has the old data";
 	return actions.proposes_first_write;
@@ -124,7 +128,7 @@ convert(World *world)
 	data->wal.branch = world->n_branches;
 	data->needed_lsn = data->wal.lsn = branch.fork_lsn + 1000;
 	data->request = (PgraftRestoreRequest) {PGRAFT_RESTORE_UPGRADE, branch.timeline, upgrade.old_data.wal.lsn,
-											upgrade.has_standbys, upgrade.kept->id};
+											upgrade.has_standbys, upgrade.kept->id, 0};
 	world->branches[world->n_branches++] = branch;
 	world->clients_are_idle = one_in(world, 2);
 	begin_fault(world, upgrade.server, FAULT_CRASH, 500);

@@ -297,6 +297,7 @@ typedef struct Postgres
 	PgraftPositionReport last_report;
 	raft_time	next_report;
 	bool		receives;
+	uint64		streamed_epoch;
 	uint32		refusals;
 	raft_time	flushed_at;
 	int			needed_repair;
@@ -314,7 +315,7 @@ typedef struct Postgres
 	raft_time	missed_at;
 	raft_time	alone_at;
 	bool		holds_clients;	/* for an upgrade */
-	bool		wants_to_write; /* a commit waits for FIRST_WRITE */
+	bool		wants_to_write; /* a commit has begun since FIRST_WRITE */
 
 	/* in a switchover */
 	raft_time	checkpoint_at;

@@ -65,6 +65,7 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_PROMOTED, promoted, tag, U64),
 	FIELD(PGRAFT_HA_PROMOTED, promoted, known_for, I64),
 	FIELD(PGRAFT_HA_PROMOTED, promoted, system_identifier, U64),
+	FIELD(PGRAFT_HA_PROMOTED, promoted, streamed_epoch, U64),
 	FIELD(PGRAFT_HA_SYNC_BEGIN, sync_begin, next, SET),
 	FIELD(PGRAFT_HA_SYNC_BEGIN, sync_begin, generation, U64),
 	FIELD(PGRAFT_HA_SYNC_END, sync_end, primary_lsn, U64),
@@ -78,6 +79,9 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_SWITCHOVER_ABORT, switchover_abort, reason, SHORT_TEXT),
 	FIELD(PGRAFT_HA_FORCE, force, reason, SHORT_TEXT),
 	FIELD(PGRAFT_HA_FORCE, force, saved_member, U32),
+	FIELD(PGRAFT_HA_FORCE, force, unwritten_since, I64),
+	FIELD(PGRAFT_HA_FIRST_WRITE, first_write, is_idle, FLAG),
+	FIELD(PGRAFT_HA_FIRST_WRITE, first_write, changes, U64),
 	FIELD(PGRAFT_HA_DRAINED, drained, wal, WAL),
 	FIELD(PGRAFT_HA_DRAINED, drained, serial, U64),
 	FIELD(PGRAFT_HA_DRAINED, drained, stopped_for, I64),
@@ -236,6 +240,9 @@ fill_defaults(PgraftHaCommand *command)
 			break;
 		case PGRAFT_HA_AWAIT:
 			command->as.await.changes = document.changes;
+			break;
+		case PGRAFT_HA_FIRST_WRITE:
+			command->as.first_write.changes = document.changes;
 			break;
 		case PGRAFT_HA_REPAIR_TURN:
 			command->as.repair_turn.serial = document.repair_serial;

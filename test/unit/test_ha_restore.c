@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * test_ha_restore.c
- *	  Tests that a restore request applies to one timeline.  The simulator tests whole restores.
+ *	  Tests to which data and to which writes a restore request applies.
+ *	  The simulator tests whole restores.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -9,12 +10,98 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/restore_policy.h"
+#include "pgraft/version.h"
 
 #include "ha_fixture.h"
 #include "tap.h"
 
 #define RESTORED_TIMELINE 5
+#define BEGAN_AT 2000
+#define OLD (PGRAFT_SINCE_WRITES - 1)
+#define NEW PGRAFT_SINCE_WRITES
+
+/* Member 1 is the primary, and a client has written there. */
+typedef struct Row
+{
+	const char *name;
+	int			format_version;
+	PgraftRestoreKind kind;
+	uint32		id;
+	int64		started_at;
+	int64		written_at;		/* 0 = before the format version was raised */
+	bool		has_primary;
+	PgraftRestoreAction action;
+} Row;
+
+static const Row rows[] = {
+	{"a later write cancels the restore", NEW, PGRAFT_RESTORE_ALONE, 2, 0, 3000, true, PGRAFT_RESTORE_TOO_LATE},
+	{"a later write cancels the restore after its epoch", NEW, PGRAFT_RESTORE_ALONE, 2, 0, 3000, false, PGRAFT_RESTORE_TOO_LATE},
+	{"an earlier write does not cancel the restore", NEW, PGRAFT_RESTORE_ALONE, 2, 0, 1000, false, PGRAFT_RESTORE_PROPOSE},
+	{"a primary with open writes is asked", NEW, PGRAFT_RESTORE_ALONE, 2, 0, 1000, true, PGRAFT_RESTORE_ASK},
+	{"the primary itself need not ask", NEW, PGRAFT_RESTORE_ALONE, 1, 0, 1000, true, PGRAFT_RESTORE_PROPOSE},
+	{"an order discards writes", NEW, PGRAFT_RESTORE_ALWAYS, 2, BEGAN_AT, 3000, true, PGRAFT_RESTORE_PROPOSE},
+	{"an order expires at the next start", NEW, PGRAFT_RESTORE_ALWAYS, 2, 4000, 3000, true, PGRAFT_RESTORE_TOO_LATE},
+	{"an expired order goes through without writes", NEW, PGRAFT_RESTORE_ALWAYS, 2, 4000, 1000, false, PGRAFT_RESTORE_PROPOSE},
+	{"an unrecorded write cancels the restore", NEW, PGRAFT_RESTORE_ALONE, 2, 0, 0, false, PGRAFT_RESTORE_TOO_LATE},
+	{"older format: the last primary", OLD, PGRAFT_RESTORE_ALONE, 1, 0, 1000, false, PGRAFT_RESTORE_PROPOSE},
+	{"older format: another member", OLD, PGRAFT_RESTORE_ALONE, 2, 0, 1000, false, PGRAFT_RESTORE_TOO_LATE},
+	{"older format: an order", OLD, PGRAFT_RESTORE_ALWAYS, 2, BEGAN_AT, 1000, true, PGRAFT_RESTORE_PROPOSE}
+};
+
+static PgraftRestoreInput
+input_of(uint32 id, PgraftRestoreKind kind)
+{
+	PgraftRestoreInput input = {.id = id, .document = &document, .is_current = true};
+
+	input.request = (PgraftRestoreRequest) {.kind = kind, .timeline = RESTORED_TIMELINE};
+	input.request.began_at = BEGAN_AT;
+	input.wal.timeline = RESTORED_TIMELINE;
+	return input;
+}
+
+static void
+test_row(const Row *row)
+{
+	PgraftRestoreInput input = input_of(row->id, row->kind);
+	PgraftHaCommand command;
+
+	begin_quorum(1);
+	pgraft_ha_document_set_format_version(&document, row->format_version);
+	command = make(PGRAFT_HA_FIRST_WRITE, 1);
+	command.time = row->written_at;
+	if (row->written_at != 0)
+		(void) apply(command);
+	if (!row->has_primary)
+		(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	input.started_at = row->started_at;
+	is_u64(pgraft_restore_step(&input, &command), row->action, row->name);
+}
+
+/* An older format version applies FORCE although another member was promoted after it was proposed. */
+static void
+test_withdrawal(void)
+{
+	PgraftRestoreInput input = input_of(1, PGRAFT_RESTORE_ALONE);
+	PgraftHaCommand command;
+
+	begin_failover();
+	pgraft_ha_document_set_format_version(&document, OLD);
+	is_u64(pgraft_restore_step(&input, &command), PGRAFT_RESTORE_PROPOSE, "the last primary proposes during a failover");
+	is_u64(command.as.force.saved_member, PGRAFT_EVERY_MEMBER, "an unconfirmed restore saves the other members");
+	(void) report(2, 1, 500);
+	(void) report(3, 1, 400);
+	(void) promoted(2, 3, 500, 22);
+	is_u64(apply(command), PGRAFT_HA_DONE, "an older format version applies a late restore");
+	is_u64(pgraft_restore_step(&input, &command), PGRAFT_RESTORE_WITHDRAW, "the member does not report for it");
+	is_u64(apply(command), PGRAFT_HA_DONE, "the member begins another epoch");
+	is_u64(document.force_target, 0, "that epoch is an ordinary failover");
+	input.is_current = false;
+	is_u64(pgraft_restore_step(&input, &command), PGRAFT_RESTORE_WAIT, "the request is kept until the log is applied");
+	input.is_current = true;
+	is_u64(pgraft_restore_step(&input, &command), PGRAFT_RESTORE_TOO_LATE, "then the request ends");
+}
 
 /* Returns what member 2 does about an ordered restore while it replays `timeline`. */
 static PgraftRestoreAction
@@ -38,5 +125,8 @@ main(void)
 	is_u64(action_on(RESTORED_TIMELINE + 1), PGRAFT_RESTORE_OTHER_DATA, "a request ends with the promotion");
 	is_u64(action_on(RESTORED_TIMELINE - 1), PGRAFT_RESTORE_OTHER_DATA,
 		   "a request does not apply to data of an earlier timeline");
+	for (size_t i = 0; i < lengthof(rows); i++)
+		test_row(&rows[i]);
+	test_withdrawal();
 	return tap_done();
 }

@@ -195,6 +195,7 @@ static const Sample samples[] = {
 	{repair_request, "begun\n", 0},
 	{restore_request, "pgraft-restored 1 alone timeline 0\nkept 0\n", 0},
 	{restore_request, "pgraft-restored 1 always timeline 34\nkept 12\n", 0},
+	{restore_request, "pgraft-restored 1 alone timeline 34\nkept 0\nbegan 1900000000123456\n", 0},
 	{restore_request, "pgraft-restored 1 check timeline 34\nkept 0\n", 0},
 	{restore_request, "pgraft-restored 1 upgrade timeline 34\nlsn 98765432100 standbys 1\nkept 12\n", 0},
 	{restore_request, "pgraft-restored 1 back timeline 34\n", 0},

@@ -10,9 +10,10 @@
  *
  * Somebody who stops the whole cluster, restores one member as PostgreSQL's manual says, and
  * starts it first, wants the others to follow it.  So "pgraftctl run" sees to that, but only
- * if each member's address refuses a connection: then nobody works with newer data.  An
- * address that does not answer proves nothing, since the network may be down.  In all other
- * cases an operator decides, by "pgraftctl restore".
+ * if each member's address refuses a connection.  In all other cases an operator decides, by
+ * "pgraftctl restore".  A firewall can refuse connections too, and the others can start later.
+ * So the request says when the restore began, and the cluster refuses it if a client has
+ * written since (src/policy/restore.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -23,17 +24,21 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
+
 #include "pgraft/net.h"
 #include "pgraft/state_file.h"
 
 #include "conf/conf.h"
 #include "repair/repair.h"
+#include "server/server.h"
 #include "util/spawn.h"
 
 #define NO_TARGET "no recovery target specified"
 #define ANSWER_MS 2000
 
 static const char *last_reason(char *history);
+static int64 restore_start_time(const char *data_directory);
 static bool all_are_down(const char *consensus_directory);
 
 /* A history that cannot be read may be that of a restore. */
@@ -108,9 +113,14 @@ ctl_request_restore(const char *data_directory, PgraftRestoreKind kind, uint32 t
 {
 	PgraftRestoreRequest request = {.kind = kind, .timeline = timeline, .kept = saved};
 
-	return ctl_flush_data(data_directory) &&
-		ctl_remove_file(pgraft_member_file_path(ctl_consensus_directory(data_directory),
-												PGRAFT_FILE_CHECKSUM_FAILED)) &&
+	if (!ctl_flush_data(data_directory))
+		return false;
+	if (kind == PGRAFT_RESTORE_ALONE)
+		request.began_at = restore_start_time(data_directory);
+	else if (kind == PGRAFT_RESTORE_ALWAYS && ctl_server_is_running(data_directory))
+		request.began_at = ctl_unix_us();
+	return ctl_remove_file(pgraft_member_file_path(ctl_consensus_directory(data_directory),
+												   PGRAFT_FILE_CHECKSUM_FAILED)) &&
 		ctl_write_restore_request(ctl_consensus_directory(data_directory), &request);
 }
 
@@ -160,12 +170,16 @@ ctl_detect_restore(const char *data_directory)
 	if (!pgraft_member_file_exists(directory, PGRAFT_FILE_ENDPOINTS))
 		return;
 
-	/* one with a timeline is about data that was restored before */
-	if (ctl_read_restore_request(directory, &request) == PGRAFT_STATE_FILE_GOOD && request.timeline == 0)
+	/*
+	 * one with a timeline, or an older one, is about data that was restored
+	 * before
+	 */
+	if (ctl_read_restore_request(directory, &request) == PGRAFT_STATE_FILE_GOOD && request.timeline == 0 &&
+		(request.began_at == 0 || request.began_at >= restore_start_time(data_directory)))
 		return;
 	if (all_are_down(directory))
 	{
-		pg_log_info("the data in \"%s\" is restored to a point in time, and no other member is running: the cluster will continue with this data",
+		pg_log_info("the data in \"%s\" is restored to a point in time, and no other member is running: the cluster will continue with this data, unless a client has written since the restore began",
 					data_directory);
 		(void) ctl_request_restore(data_directory, PGRAFT_RESTORE_ALONE, 0, 0);
 		return;
@@ -192,6 +206,23 @@ ctl_read_target(const char *data_directory)
 			return ctl_conf_entry(names[i], value);
 	}
 	return NULL;
+}
+
+/*
+ * Returns when recovery.signal was created, in microseconds since the Unix epoch, or 0 if that is unknown.
+ * The restore may have been abandoned long before this start.
+ */
+static int64
+restore_start_time(const char *data_directory)
+{
+	struct stat status;
+	int64		created_at;
+	int64		now = ctl_unix_us();
+
+	if (stat(psprintf("%s/recovery.signal", data_directory), &status) != 0)
+		return 0;
+	created_at = (int64) status.st_mtim.tv_sec * 1000000 + status.st_mtim.tv_nsec / 1000;
+	return Min(created_at, now);
 }
 
 /* Returns whether each member refuses connections.  That includes this one, which does not run yet. */

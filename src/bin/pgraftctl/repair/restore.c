@@ -242,12 +242,13 @@ wait_for_role(const CtlOptions *options)
 		if (is_alone(directory))
 		{
 			printf("The data is restored.  Start the other members now, with \"pgraftctl run\" or \"pgraftctl rejoin\".\n"
-				   "This server becomes the primary when a majority is running, and the others get its data.\n");
+				   "This server becomes the primary when a majority is running, and the others get its data.\n"
+				   "If you stop this server before then, and clients write on the others, repeat this command.\n");
 			return CTL_OK;
 		}
 	} while (ctl_keep_waiting(&wait));
 	pg_log_error("the data is restored, but this server did not become the primary in time");
-	pg_log_error_hint("See \"pgraftctl status -D %s\".  The request stays in effect, so the server keeps trying.",
+	pg_log_error_hint("See \"pgraftctl status -D %s\".  The request stays in effect while the server runs, so it keeps trying.",
 					  ctl_shell_word(options->data_directory));
 	return CTL_FAILED;
 }
