@@ -24,6 +24,8 @@
 
 #include "internal.h"
 
+static PgraftHaPosition find_common_end(const PgraftHaDocument *document, PgraftHaPosition a,
+										PgraftHaPosition b);
 static const PgraftForkPoint *find_loss(const PgraftLineage *lineage, PgraftHaPosition commit);
 
 bool
@@ -91,9 +93,29 @@ pgraft_ha_reset_floor(PgraftHaDocument *document)
 	loss = find_loss(&lineage, document->floor);
 	if (loss == NULL || pgraft_epoch_keeps_floor(pgraft_ha_find_epoch(document, loss->epoch)))
 		return;
-	document->floor = loss->base;
-	if (document->floor.epoch == 0)
-		document->floor.lsn = 0;
+	document->floor = find_common_end(document, document->floor, loss->base);
+}
+
+/*
+ * Returns up to where the WAL before two positions is the same, or zeros if the history does not tell.  A
+ * forced member may have WAL that an earlier failover has dropped.  Nobody has confirmed that part.
+ */
+static PgraftHaPosition
+find_common_end(const PgraftHaDocument *document, PgraftHaPosition a, PgraftHaPosition b)
+{
+	PgraftHaPosition none = {0, 0};
+
+	while (a.epoch != b.epoch)
+	{
+		PgraftHaPosition *newer = a.epoch > b.epoch ? &a : &b;
+		const PgraftHaEpoch *entry = pgraft_ha_find_epoch(document, newer->epoch);
+
+		if (entry == NULL || entry->base_epoch >= entry->epoch)
+			return none;
+		newer->epoch = entry->base_epoch;
+		newer->lsn = Min(newer->lsn, pgraft_ha_shared_until(entry));
+	}
+	return a.epoch == 0 ? none : a.lsn < b.lsn ? a : b;
 }
 
 void
