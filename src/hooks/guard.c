@@ -292,9 +292,9 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 				QueryCompletion *completion)
 {
 	Node	   *tree = statement->utilityStmt;
-	const bool	commits = IsA(tree, TransactionStmt) &&
+	volatile bool commits = IsA(tree, TransactionStmt) &&
 		((TransactionStmt *) tree)->kind == TRANS_STMT_COMMIT_PREPARED;
-	const bool	finishes = commits ||
+	volatile bool finishes = commits ||
 		(IsA(tree, TransactionStmt) && ((TransactionStmt *) tree)->kind == TRANS_STMT_ROLLBACK_PREPARED);
 
 	pgraft_ha_tries_to_write |= finishes || pgraft_ha_utility_writes(tree);
