@@ -317,7 +317,8 @@ stands_in_at_site(const Step *step)
 
 /*
  * Returns whether a member is among those.  A frozen one keeps its connection, so it must have been heard
- * lately, and since the request.
+ * lately, and since the request.  One whose disk hangs cannot be relied on, but may still complete a majority
+ * that works, because the disk may be that of its WAL.
  */
 static bool
 counts(const Step *step, raft_id id, Counted who)
@@ -334,7 +335,7 @@ counts(const Step *step, raft_id id, Counted who)
 		return peer->up;
 	return peer->up && step->now < peer->last_frame + HEALTH_MESSAGE_FRESH_MS &&
 		peer->last_frame >= step->policy->task.since &&
-		pgraft_policy_fault_of(step, id).cause != PGRAFT_HA_CAUSE_DISK_HANGS;
+		(who == ANSWERING || pgraft_policy_fault_of(step, id).cause != PGRAFT_HA_CAUSE_DISK_HANGS);
 }
 
 bool

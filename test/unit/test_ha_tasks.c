@@ -21,8 +21,9 @@
 #define STEP_MS 100
 
 /*
- * `members` has a letter for each id: up, down, frozen, has a task, is repaired, is a witness, or is being
- * replaced (x).  Member 1 is the primary, and may be in a switchover (s).  Member 2 may have been promoted
+ * `members` has a letter for each id: up, down, frozen, has a hung disk, has a task, is repaired, is a witness,
+ * or is being replaced (x).
+ * Member 1 is the primary, and may be in a switchover (s).  Member 2 may have been promoted
  * (p), or be awaited by a forced failover (a).  The last data member may have left the sync set for its
  * task (l).
  */
@@ -42,6 +43,7 @@ static const Row rows[] = {
 	{"three, another task", "uut", 0, PGRAFT_OBSTACLE_OTHER_TURN, PGRAFT_OBSTACLE_OTHER_TURN},
 	{"three, a repair", "uur", 1, PGRAFT_OBSTACLE_OTHER_TURN, PGRAFT_OBSTACLE_OTHER_TURN},
 	{"three, a replacement", "uux", 1, PGRAFT_OBSTACLE_REPLACEMENT, PGRAFT_OBSTACLE_REPLACEMENT},
+	{"three, one down, and a hung disk", "hud", 1, PGRAFT_OBSTACLE_VOTE, PGRAFT_OBSTACLE_NO_PRIMARY},
 	{"no majority", "dud", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NO_PRIMARY},
 	{"a promotion", "upu", 1, PGRAFT_OBSTACLE_CHOSEN, PGRAFT_OBSTACLE_CHOSEN},
 	{"a forced failover", "uau", 1, PGRAFT_OBSTACLE_CHOSEN, PGRAFT_OBSTACLE_CHOSEN},
@@ -109,6 +111,9 @@ decides(const Row *row, int kind, bool is_forced, PgraftStopObstacle expected)
 			PgraftPolicyPeer peer =
 			{.id = id, .up = state != 'd', .last_frame = state == 'f' ? input.now - ms - 1 : input.now};
 
+			if (state == 'h')
+				pgraft_policy_hear(&policy, id, &(PgraftHealthMessage) {.fault = PGRAFT_HA_CAUSE_DISK_HANGS},
+								   input.now);
 			if (id != SELF)
 				input.peers[input.n_peers++] = peer;
 		}
