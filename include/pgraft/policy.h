@@ -32,6 +32,7 @@
 #define PGRAFT_POLICY_H
 
 #include "pgraft/advice.h"
+#include "pgraft/removal.h"
 #include "pgraft/repair_policy.h"
 #include "pgraft/takeover.h"
 #include "pgraft/task_policy.h"
@@ -171,6 +172,8 @@ typedef struct PgraftPolicyInput
 	int64		date;			/* microseconds since the Unix epoch */
 	const struct raft *raft;
 	const PgraftHaDocument *document;
+	PgraftCommandReader read_command;	/* for entries that are not applied
+										 * yet */
 	bool		loaded;			/* the document has caught up with the
 								 * cluster's since this process started */
 	bool		log_is_full;	/* no space for the consensus log */
@@ -279,9 +282,7 @@ typedef struct PgraftPolicyLeadership
 									 * leader since then; 0 = it does not */
 	raft_index	deposing_index; /* its BEGIN_EPOCH may be in the log up to
 								 * this index */
-	raft_time	round_since;	/* it has observed the future voters since
-								 * then; 0 = it does not */
-	raft_index	round_index;	/* its commit index at that time */
+	PgraftRemovalCheck round;	/* in which it observes the future voters */
 	uint32		task_holders;	/* a bit for each member of the document that
 								 * has a task's turn, */
 	raft_time	task_holders_since; /* and when that last changed */

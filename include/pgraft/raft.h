@@ -408,6 +408,7 @@ struct raft_params
 	size_t		max_apply_bytes;	/* per update */
 	size_t		snapshot_chunk_bytes;
 	size_t		snapshot_bytes_per_second;	/* per follower; 0 = unlimited */
+	int			host_promotes;	/* boolean: see raft_due_promotions() */
 };
 
 /* Fills everything but id, incarnation and seed with the documented defaults. */
@@ -684,6 +685,7 @@ struct raft_status
 									 * silent for longer than T */
 	raft_u64	uncommitted_bytes;
 	raft_u64	cached_bytes;
+	raft_u64	round;			/* leader: its latest round of heartbeats */
 };
 
 /* Fills in the current status of the engine. */
@@ -719,6 +721,7 @@ struct raft_peer_status
 									 * transfer */
 	raft_u64	snapshot_total;
 	int			connected;		/* boolean: not reported lost */
+	raft_u64	acked_round;	/* the latest round that it has answered */
 };
 
 /*
@@ -730,6 +733,18 @@ int			raft_peer_status(const struct raft *raft, raft_id peer,
 
 /* Finds the term of a log position.  Returns RAFT_E_COMPACTED or RAFT_E_UNAVAILABLE outside the log. */
 int			raft_term_at(const struct raft *raft, raft_index index, raft_term *term);
+
+/*
+ * Fills in an entry of the log, committed or not.  Its payload is valid until the next event.  Returns
+ * RAFT_E_UNAVAILABLE if the entry is not in the cache.
+ */
+int			raft_cached_entry(const struct raft *raft, raft_index index, struct raft_entry *entry);
+
+/*
+ * Fills in a promotion for each learner that is meant to vote and has caught up, and returns their number.
+ * `changes` has room for RAFT_MAX_MEMBERS.  The leader makes them by itself, unless host_promotes is set.
+ */
+size_t		raft_due_promotions(const struct raft *raft, struct raft_change *changes);
 
 /*
  * Checks every invariant that holds between two events (src/raft/invariants.c)

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * removal.h
- *	  Whether the leader may remove members, and what it records about their replacement.
+ *	  Whether the leader may remove members or change their votes, and what it records about a replacement.
  *
  * The code is pure.  Its hosts are the consensus worker and the simulator in test/ha_sim.
  *
@@ -30,10 +30,15 @@ typedef enum PgraftRemovalVerdict
 	PGRAFT_REMOVAL_LOSES_PRIMARY	/* no failover would follow */
 } PgraftRemovalVerdict;
 
+/* Fills in the command of the cluster document that a normal entry holds.  Returns false if it holds none. */
+typedef bool (*PgraftCommandReader) (const struct raft_entry *entry, PgraftHaCommand *command);
+
 typedef struct PgraftRemovalInput
 {
 	const struct raft *raft;	/* the leader's */
-	const PgraftHaDocument *document;	/* in phase NONE without HA mode */
+	const PgraftHaDocument *document;	/* as applied; in phase NONE without
+										 * HA mode */
+	PgraftCommandReader read_command;	/* for the entries after that */
 	const struct raft_change *changes;
 	int			n_changes;
 	raft_time	now;
@@ -47,13 +52,30 @@ typedef struct PgraftRemovalCheck
 	raft_term	term;			/* in which the check began; 0 = it has not */
 	raft_time	since;
 	raft_index	commit_index;	/* these two at that time */
-	raft_index	last_index;
+	raft_u64	round;
 	raft_id		cause;			/* of a refusal: a missing voter, or the
 								 * member that is needed */
 } PgraftRemovalCheck;
 
-/* Decides whether the leader may make these changes.  The answer holds only for the present turn. */
+/* Begins a check, or begins it again.  Only members that answer a later heartbeat will count. */
+extern void pgraft_begin_removal_check(PgraftRemovalCheck *check, const struct raft_status *status,
+									   raft_time now);
+
+/*
+ * Decides whether the leader may make these removals, demotions and promotions.  The answer holds only until
+ * the next entry is appended.
+ */
 extern PgraftRemovalVerdict pgraft_check_removal(PgraftRemovalCheck *check, const PgraftRemovalInput *input);
+
+/*
+ * Fills in the promotion of a learner that has caught up and passes that check.  Returns false if there is
+ * none yet.  The changes in `input` are ignored.
+ */
+extern bool pgraft_choose_promotion(PgraftRemovalCheck *check, const PgraftRemovalInput *input,
+									struct raft_change *change);
+
+/* Returns whether the leader must not append this command, because it would void a removal's check. */
+extern bool pgraft_undermines_removal(const struct raft_config *config, const PgraftHaCommand *command);
 
 /*
  * Fills in the command that the leader proposes right before it removes member `id`.  It begins a
@@ -61,5 +83,9 @@ extern PgraftRemovalVerdict pgraft_check_removal(PgraftRemovalCheck *check, cons
  */
 extern bool pgraft_replacement_command(const PgraftHaDocument *document, const struct raft_config *config,
 									   raft_id id, bool replaces, PgraftHaCommand *command);
+
+/* Returns whether the successor of a lost member will vote, and has no vote in `config` (src/document). */
+extern bool pgraft_ha_is_missing_voter(const PgraftHaDocument *document, const struct raft_config *config,
+									   const PgraftHaReplacement *record);
 
 #endif							/* PGRAFT_REMOVAL_H */

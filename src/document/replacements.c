@@ -15,6 +15,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/removal.h"
+
 #include "internal.h"
 
 static bool votes_in(const struct raft_config *config, uint32 id);
@@ -42,12 +44,15 @@ pgraft_ha_missing_voters(const PgraftHaDocument *document, const struct raft_con
 	int			i;
 
 	for (i = 0; i < document->n_replacements; i++)
-	{
-		if (will_vote(document, &document->replacements[i]) &&
-			!votes_in(config, document->replacements[i].id))
-			missing++;
-	}
+		missing += pgraft_ha_is_missing_voter(document, config, &document->replacements[i]);
 	return missing;
+}
+
+bool
+pgraft_ha_is_missing_voter(const PgraftHaDocument *document, const struct raft_config *config,
+						   const PgraftHaReplacement *record)
+{
+	return will_vote(document, record) && !votes_in(config, record->id);
 }
 
 static bool

@@ -1,12 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * removal.c
- *	  Decides whether the leader may remove members, or take their votes.
+ *	  Decides whether the leader may remove members, or take or give votes.
  *
- * A change needs one row of each part:
+ * Every change of the voters comes here, unless an operator insists.  It needs one row of each part:
  *
- *	majority	no voter that answers loses its vote
- *				the available voters are a majority of the new configuration
+ *	majority	no voter that answers loses its vote, and only available members get one
+ *				the available voters are a majority of the new ones, and of those being replaced
  *
  *	commits		the primary, or the member chosen as the next one, stays and is available
  *				each sync set that loses a member keeps enough available ones for a failover
@@ -14,7 +14,11 @@
  *	primary		no primary that answers is removed
  *				the cluster is not paused, and an available member may become the primary
  *
- * A member is available if it has answered since the request arrived, has the log, and is not about to stop.
+ * A member is available if it has answered a heartbeat that was sent after the request arrived, has the log,
+ * and is not about to stop.  An answer that merely arrives later may have waited through a pause.
+ *
+ * The document that counts is the one after the leader's whole log.  If the change is ever committed, so is
+ * every entry before it.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -33,14 +37,17 @@ typedef struct Removal
 {
 	const PgraftRemovalInput *in;
 	const PgraftRemovalCheck *check;
+	PgraftHaDocument document;	/* after the whole log */
 	const struct raft_config *before;
 	struct raft_config after;
 	struct raft_status status;
 } Removal;
 
+static bool apply_whole_log(Removal *removal);
 static PgraftRemovalVerdict judge(const Removal *removal, raft_id *cause);
 static bool lacks_successor(const Removal *removal);
 static bool takes_live_vote(const Removal *removal);
+static raft_id find_unavailable_promotion(const Removal *removal);
 static raft_id find_missing_voter(const Removal *removal);
 static bool has_majority_now(const Removal *removal);
 static raft_id find_only_copy(const Removal *removal);
@@ -51,6 +58,15 @@ static bool has_confirmed(const Removal *removal, raft_id id);
 static bool answers(const Removal *removal, raft_id id);
 static bool is_removed(const Removal *removal, raft_id id);
 static bool has_vote(const struct raft_member *member);
+
+void
+pgraft_begin_removal_check(PgraftRemovalCheck *check, const struct raft_status *status, raft_time now)
+{
+	check->term = status->term;
+	check->since = now;
+	check->commit_index = status->commit_index;
+	check->round = status->round;
+}
 
 PgraftRemovalVerdict
 pgraft_check_removal(PgraftRemovalCheck *check, const PgraftRemovalInput *input)
@@ -76,15 +92,8 @@ pgraft_check_removal(PgraftRemovalCheck *check, const PgraftRemovalInput *input)
 		raft_config_leave_joint(&removal.after) != RAFT_OK)
 		return PGRAFT_REMOVAL_ALLOWED;
 	if (check->term != removal.status.term)
-	{
-		check->term = removal.status.term;
-		check->since = input->now;
-		check->commit_index = removal.status.commit_index;
-		check->last_index = removal.status.last_index;
-	}
-
-	/* the log may have a turn or a sync set that the document still lacks */
-	if (removal.status.applied_index < (takes_live_vote(&removal) ? check->last_index : check->commit_index))
+		pgraft_begin_removal_check(check, &removal.status, input->now);
+	if (!apply_whole_log(&removal))
 		return PGRAFT_REMOVAL_UNDECIDED;
 	verdict = judge(&removal, &cause);
 	if (verdict == PGRAFT_REMOVAL_ALLOWED)
@@ -97,17 +106,82 @@ pgraft_check_removal(PgraftRemovalCheck *check, const PgraftRemovalInput *input)
 	return verdict;
 }
 
+bool
+pgraft_choose_promotion(PgraftRemovalCheck *check, const PgraftRemovalInput *input, struct raft_change *change)
+{
+	struct raft_change due[RAFT_MAX_MEMBERS];
+	size_t		n = raft_due_promotions(input->raft, due);
+	PgraftRemovalInput one = *input;
+	PgraftRemovalVerdict verdict = PGRAFT_REMOVAL_LOSES_MAJORITY;
+	bool		is_undecided = false;
+	size_t		i;
+
+	one.changes = change;
+	one.n_changes = 1;
+	for (i = 0; i < n && verdict != PGRAFT_REMOVAL_ALLOWED; i++)
+	{
+		*change = due[i];
+		verdict = pgraft_check_removal(check, &one);
+		is_undecided = is_undecided || verdict == PGRAFT_REMOVAL_UNDECIDED;
+	}
+
+	/* the next attempt needs new answers */
+	if (verdict == PGRAFT_REMOVAL_ALLOWED || !is_undecided)
+		check->term = 0;
+	return verdict == PGRAFT_REMOVAL_ALLOWED;
+}
+
+/*
+ * A member learns late of its removal.  Until then it could still propose a sync set that needs its own
+ * report, which it will never give.
+ */
+bool
+pgraft_undermines_removal(const struct raft_config *config, const PgraftHaCommand *command)
+{
+	const struct raft_member *member = raft_config_find(config, command->member);
+
+	return (command->kind == PGRAFT_HA_SYNC_BEGIN || command->kind == PGRAFT_HA_PROMOTED) &&
+		(member == NULL || member->role == RAFT_ROLE_NONE);
+}
+
+/* Fills in the document.  Returns false if an entry has left the cache, and must first be applied. */
+static bool
+apply_whole_log(Removal *removal)
+{
+	PgraftHaDocument *document = &removal->document;
+	raft_index	index;
+
+	*document = *removal->in->document;
+	for (index = removal->status.applied_index + 1; index <= removal->status.last_index; index++)
+	{
+		struct raft_entry entry;
+		PgraftHaCommand command;
+		const char *why;
+
+		if (raft_cached_entry(removal->in->raft, index, &entry) != RAFT_OK)
+			return false;
+		if (entry.type != RAFT_ENTRY_NORMAL || !removal->in->read_command(&entry, &command))
+			continue;
+		(void) pgraft_ha_document_apply(document, &command, &why);
+	}
+	return true;
+}
+
 /* Applies the table above.  Returns the gravest objection, and the member that it is about. */
 static PgraftRemovalVerdict
 judge(const Removal *removal, raft_id *cause)
 {
+	raft_id		promoted = find_unavailable_promotion(removal);
+
 	*cause = find_only_copy(removal);
 	if (*cause != 0)
 		return PGRAFT_REMOVAL_LOSES_COMMITS;
 	*cause = find_missing_voter(removal);
-	if (*cause != 0 && takes_live_vote(removal))
+	if (*cause != 0 && promoted != 0)
+		*cause = promoted;
+	if (*cause != 0 && (promoted != 0 || takes_live_vote(removal)))
 		return PGRAFT_REMOVAL_LOSES_MAJORITY;
-	*cause = removal->in->document->primary;
+	*cause = removal->document.primary;
 	return lacks_successor(removal) ? PGRAFT_REMOVAL_LOSES_PRIMARY : PGRAFT_REMOVAL_ALLOWED;
 }
 
@@ -115,7 +189,7 @@ judge(const Removal *removal, raft_id *cause)
 static bool
 lacks_successor(const Removal *removal)
 {
-	const PgraftHaDocument *document = removal->in->document;
+	const PgraftHaDocument *document = &removal->document;
 	int			i;
 
 	if (!is_removed(removal, document->primary) || !answers(removal, document->primary))
@@ -148,23 +222,58 @@ takes_live_vote(const Removal *removal)
 	return false;
 }
 
-/* Returns 0 if the available voters are a majority after the change, and otherwise one of the others. */
+/* Returns a member that gets a vote and is not available, or 0.  Any other one strengthens the majority. */
 static raft_id
-find_missing_voter(const Removal *removal)
+find_unavailable_promotion(const Removal *removal)
 {
-	int			votes[RAFT_MAX_MEMBERS];
-	raft_id		missing = 0;
 	int			i;
 
 	for (i = 0; i < removal->after.n_members; i++)
 	{
 		const struct raft_member *member = &removal->after.members[i];
 
-		votes[i] = is_available(removal, member->id) ? RAFT_VOTE_YES : RAFT_VOTE_NO;
-		if (votes[i] == RAFT_VOTE_NO && has_vote(member))
-			missing = member->id;
+		if (has_vote(member) && !has_vote(raft_config_find(removal->before, member->id)) &&
+			!is_available(removal, member->id))
+			return member->id;
 	}
-	return raft_vote_result(&removal->after, votes) == RAFT_VOTE_WON ? 0 : missing;
+	return 0;
+}
+
+/*
+ * Returns 0 if the available voters are a majority after the change, and otherwise one of the others.  A
+ * voter that is being replaced counts as it did before its removal, unless the change removes its successor.
+ */
+static raft_id
+find_missing_voter(const Removal *removal)
+{
+	const PgraftHaDocument *document = &removal->document;
+	raft_id		missing = 0;
+	int			margin = 0;
+	int			i;
+
+	for (i = 0; i < document->n_replacements; i++)
+	{
+		const PgraftHaReplacement *record = &document->replacements[i];
+
+		if (pgraft_ha_is_missing_voter(document, &removal->after, record) && !is_removed(removal, record->id))
+		{
+			missing = record->id;
+			margin--;
+		}
+	}
+	for (i = 0; i < removal->after.n_members; i++)
+	{
+		const struct raft_member *member = &removal->after.members[i];
+
+		if (has_vote(member) && is_available(removal, member->id))
+			margin++;
+		else if (has_vote(member))
+		{
+			missing = member->id;
+			margin--;
+		}
+	}
+	return margin > 0 ? 0 : missing;
 }
 
 /* Returns whether a majority of the present voters has answered since the check began. */
@@ -183,7 +292,7 @@ has_majority_now(const Removal *removal)
 static raft_id
 find_only_copy(const Removal *removal)
 {
-	const PgraftHaDocument *document = removal->in->document;
+	const PgraftHaDocument *document = &removal->document;
 	raft_id		needed;
 
 	if (keeps_its_wal(removal, document->primary != 0 ? document->primary : document->force_target))
@@ -213,7 +322,7 @@ find_needed_report(const Removal *removal, const PgraftHaSyncSet *set)
 static bool
 keeps_its_wal(const Removal *removal, raft_id id)
 {
-	const PgraftHaMember *member = pgraft_ha_known_member(removal->in->document, id);
+	const PgraftHaMember *member = pgraft_ha_known_member(&removal->document, id);
 	const struct raft_member *staying = raft_config_find(&removal->after, id);
 
 	return member != NULL && staying != NULL && staying->incarnation == member->incarnation &&
@@ -225,7 +334,7 @@ keeps_its_wal(const Removal *removal, raft_id id)
 static bool
 is_available(const Removal *removal, raft_id id)
 {
-	const PgraftHaMember *member = pgraft_ha_known_member(removal->in->document, id);
+	const PgraftHaMember *member = pgraft_ha_known_member(&removal->document, id);
 
 	return has_confirmed(removal, id) && !pgraft_ha_is_about_to_stop(member) &&
 		(member == NULL || member->fault != PGRAFT_HA_CAUSE_DISK_HANGS);
@@ -239,7 +348,7 @@ has_confirmed(const Removal *removal, raft_id id)
 
 	return id == removal->status.id ||
 		(answers(removal, id) && raft_peer_status(removal->in->raft, id, &peer) == RAFT_OK &&
-		 peer.last_contact >= removal->check->since && peer.match_index >= removal->check->commit_index);
+		 peer.acked_round > removal->check->round && peer.match_index >= removal->check->commit_index);
 }
 
 /* Returns whether the member is the leader, or has answered it within the election timeout. */

@@ -11,7 +11,8 @@
  * then demotes it.
  *
  * A joint configuration needs a majority of the new voters, and cannot be taken back without one.
- * So the leader first observes for one round which of them respond and have the log.
+ * So the leader first observes for one round which of them respond and have the log.  Each step
+ * then passes the check of every change of voters (removal.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -39,6 +40,7 @@ static Electorate survey(const Step *step);
 static bool is_ready(const Step *step, const struct raft_member *member);
 static int	list_changes(const Step *step, struct raft_change *changes);
 static bool has_seat(const Step *step, const struct raft_member *member);
+static bool passes_check(Step *step);
 static void transfer_to_primary(Step *step);
 
 int
@@ -64,17 +66,16 @@ pgraft_policy_move_votes(Step *step)
 		step->status.transfer_target != 0 || !step->status.own_term_committed ||
 		raft_get_config(step->in->raft)->joint || !raft_config_committed(step->in->raft))
 	{
-		leading->round_since = 0;
+		leading->round.term = 0;
 		return false;
 	}
-	if (leading->round_since == 0)
+	if (leading->round.term == 0)
 	{
-		leading->round_since = step->now;
-		leading->round_index = step->status.commit_index;
+		pgraft_begin_removal_check(&leading->round, &step->status, step->now);
 		return false;
 	}
 	if (electorate.ready < electorate.size &&
-		!pgraft_policy_is_due(step, leading->round_since + step->in->election_timeout / 2))
+		!pgraft_policy_is_due(step, leading->round.since + step->in->election_timeout / 2))
 		return false;
 	if (2 * electorate.ready > electorate.size)
 	{
@@ -82,12 +83,14 @@ pgraft_policy_move_votes(Step *step)
 		step->out->n_vote_changes = list_changes(step, step->policy->vote_changes);
 		if (step->out->n_vote_changes == 0)
 			transfer_to_primary(step);
+		else if (!passes_check(step))
+			step->out->n_vote_changes = 0;
 	}
-	leading->round_since = 0;
+	leading->round.term = 0;
 	return step->out->n_vote_changes > 0 || step->out->transfers;
 }
 
-/* Counts the future voters, and finds out whether any role must change. */
+/* Counts the future voters, with those that are being replaced, and finds out whether any role must change. */
 static Electorate
 survey(const Step *step)
 {
@@ -95,6 +98,13 @@ survey(const Step *step)
 	Electorate	electorate = {0, 0, true};
 	int			i;
 
+	for (i = 0; i < step->document->n_replacements; i++)
+	{
+		const PgraftHaReplacement *record = &step->document->replacements[i];
+
+		electorate.size += raft_config_find(config, record->id) == NULL &&
+			pgraft_ha_is_missing_voter(step->document, config, record);
+	}
 	for (i = 0; i < config->n_members; i++)
 	{
 		const struct raft_member *member = &config->members[i];
@@ -115,7 +125,7 @@ survey(const Step *step)
 
 /*
  * Returns whether the member has responded in this round, has what was committed when the round
- * began, and is healthy.  A member whose disk hangs still responds.
+ * began, is healthy, and is not about to stop.  A member whose disk hangs still responds.
  */
 static bool
 is_ready(const Step *step, const struct raft_member *member)
@@ -125,7 +135,8 @@ is_ready(const Step *step, const struct raft_member *member)
 
 	return member->id == step->status.id ||
 		(raft_peer_status(step->in->raft, member->id, &peer) == RAFT_OK &&
-		 peer.last_contact > leading->round_since && peer.match_index >= leading->round_index &&
+		 peer.acked_round > leading->round.round && peer.match_index >= leading->round.commit_index &&
+		 !pgraft_ha_is_about_to_stop(pgraft_ha_known_member(step->document, member->id)) &&
 		 pgraft_policy_fault_of(step, member->id).cause == PGRAFT_HA_CAUSE_NONE);
 }
 
@@ -176,6 +187,23 @@ static bool
 has_seat(const Step *step, const struct raft_member *member)
 {
 	return member->target_role != RAFT_LEARNER || member->id == step->document->primary;
+}
+
+/* Returns whether the leader may make the changes that it has listed. */
+static bool
+passes_check(Step *step)
+{
+	PgraftRemovalInput input;
+
+	input.raft = step->in->raft;
+	input.document = step->document;
+	input.read_command = step->in->read_command;
+	input.changes = step->out->vote_changes;
+	input.n_changes = step->out->n_vote_changes;
+	input.now = step->now;
+	input.election_timeout = step->in->election_timeout;
+	input.patience = 0;
+	return pgraft_check_removal(&step->policy->leading.round, &input) == PGRAFT_REMOVAL_ALLOWED;
 }
 
 /* Requests a leadership transfer to the primary, if this leader is at a standby site. */

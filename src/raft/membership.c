@@ -257,28 +257,40 @@ propose_config(struct raft *raft, const struct raft_config *config, raft_index *
 	return RAFT_OK;
 }
 
-/* At each heartbeat: a learner that keeps up for two rounds is as good as a voter. */
-void
-raft_promote_learners(struct raft *raft)
+/* A learner that keeps up for two rounds is as good as a voter. */
+size_t
+raft_due_promotions(const struct raft *raft, struct raft_change *changes)
 {
+	size_t		n = 0;
 	int			i;
 
-	for (i = 0; i < raft->config.n_members; i++)
+	for (i = 0; raft->state == RAFT_LEADER && i < raft->config.n_members; i++)
 	{
 		const struct raft_member *member = &raft->config.members[i];
 		const struct raft_peer *peer = &raft->peers[i];
-		struct raft_change change;
-		raft_index	index;
 
 		if (member->role != RAFT_LEARNER || member->target_role == RAFT_LEARNER)
 			continue;
 		if (peer->short_rounds < 2 || !raft_keeps_up(raft, peer))
 			continue;
-		memset(&change, 0, sizeof(change));
-		change.type = RAFT_CHANGE_PROMOTE;
-		change.member = *member;
-		change.member.role = member->target_role;
-		if (raft_change_membership(raft, &change, 1, &index) == RAFT_OK)
+		changes[n].type = RAFT_CHANGE_PROMOTE;
+		changes[n].member = *member;
+		changes[n++].member.role = member->target_role;
+	}
+	return n;
+}
+
+void
+raft_promote_learners(struct raft *raft)
+{
+	struct raft_change changes[RAFT_MAX_MEMBERS];
+	size_t		n = raft->params.host_promotes ? 0 : raft_due_promotions(raft, changes);
+	raft_index	index;
+	size_t		c;
+
+	for (c = 0; c < n; c++)
+	{
+		if (raft_change_membership(raft, &changes[c], 1, &index) == RAFT_OK)
 			return;				/* one at a time */
 	}
 }

@@ -51,6 +51,7 @@ raft_status(const struct raft *raft, struct raft_status *status)
 	status->stall_transfers = raft->stall_transfers;
 	status->uncommitted_bytes = raft->uncommitted_bytes;
 	status->cached_bytes = raft->log.bytes_used;
+	status->round = raft->round;
 }
 
 const struct raft_config *
@@ -69,6 +70,18 @@ int
 raft_term_at(const struct raft *raft, raft_index index, raft_term *term)
 {
 	return raft_log_term(&raft->log, index, term);
+}
+
+int
+raft_cached_entry(const struct raft *raft, raft_index index, struct raft_entry *entry)
+{
+	size_t		n_read;
+	int			from_cache;
+
+	if (index + raft->log.n_cached <= raft->log.last ||
+		raft_log_read(&raft->log, index, 1, 0, entry, &n_read, &from_cache) != RAFT_OK)
+		return RAFT_E_UNAVAILABLE;
+	return RAFT_OK;
 }
 
 int
@@ -93,5 +106,6 @@ raft_peer_status(const struct raft *raft, raft_id id, struct raft_peer_status *s
 	status->snapshot_offset = peer->snapshot_offset;
 	status->snapshot_total = peer->snapshot_total;
 	status->connected = peer->connected;
+	status->acked_round = id == raft->params.id ? raft->round : peer->acked_round;
 	return RAFT_OK;
 }

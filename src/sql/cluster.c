@@ -133,9 +133,12 @@ pgraft_sql_update_node(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_promote_learner(PG_FUNCTION_ARGS)
 {
+	PgraftCall	call = {.kind = PGRAFT_REQUEST_PROMOTE_MEMBER, .argument2 = pgraft_removal_flags()};
+
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
-	(void) request(PGRAFT_REQUEST_PROMOTE_MEMBER, pgraft_argument_node_id(fcinfo, 0), NULL);
+	call.argument = pgraft_argument_node_id(fcinfo, 0);
+	pgraft_call(&call);
 	PG_RETURN_BOOL(true);
 }
 

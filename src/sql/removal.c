@@ -36,7 +36,7 @@ void
 pgraft_define_removal_settings(void)
 {
 	DefineCustomBoolVariable("pgraft.force_removal",
-							 "Lets this session remove a member that the majority needs, or that has the only copy of commits.",
+							 "Lets this session change the members even if that loses the majority, or the only copy of commits.",
 							 NULL,
 							 &force_removal,
 							 false,

@@ -46,7 +46,8 @@ pgraft_forward(PgraftNode *node, PgraftOperation *op)
 		request.argument = op->timeout; /* the ids are in the data */
 
 	/* a leader of release 1.4 ignores these flags */
-	if (op->kind == PGRAFT_REQUEST_REMOVE_MEMBER || op->kind == PGRAFT_REQUEST_CHANGE_MEMBERS)
+	if (op->kind == PGRAFT_REQUEST_REMOVE_MEMBER || op->kind == PGRAFT_REQUEST_CHANGE_MEMBERS ||
+		op->kind == PGRAFT_REQUEST_PROMOTE_MEMBER)
 		request.argument |= op->argument2 << 32;
 	if (op->kind == PGRAFT_REQUEST_PROPOSE)
 	{

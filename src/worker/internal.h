@@ -556,7 +556,7 @@ typedef struct PgraftOperation
 	raft_index	goal;			/* CHANGE_MEMBERS, joining: see
 								 * measure_round() */
 	raft_time	round_started;
-	PgraftRemovalCheck removal; /* REMOVE_MEMBER, CHANGE_MEMBERS */
+	PgraftRemovalCheck removal; /* of a change of the voters */
 	PgraftResult undo_result;	/* CHANGE_MEMBERS, undoing: the answer */
 	char		undo_detail[256];
 	PgraftPhase phase;
@@ -704,6 +704,15 @@ extern bool pgraft_send_wire_request(PgraftNode *node, raft_id peer, const Pgraf
  */
 extern PgraftResult pgraft_admit_removal(PgraftNode *node, PgraftOperation *op,
 										 const struct raft_change *changes, int n, char *detail, size_t size);
+
+/* Promotes a learner that is meant to vote, once it has caught up and passes that check. */
+extern void pgraft_promotion_step(PgraftNode *node);
+
+/* This host's PgraftCommandReader. */
+extern bool pgraft_read_ha_command(const struct raft_entry *entry, PgraftHaCommand *command);
+
+/* Returns whether the leader must not append this command, because its author is being removed. */
+extern bool pgraft_proposal_must_wait(const PgraftNode *node, const unsigned char *data, size_t length);
 
 /*
  * Proposes to begin or cancel the replacement of a member that the operation removes, if either is due.

@@ -10,7 +10,7 @@
  * mark "again", which makes an effect that is there already a success.
  *
  * Adding (JOINING): the new member enters as a learner, which cannot hurt the
- * quorum; the leader contacts it; the engine promotes it when it has caught
+ * quorum; the leader contacts it; it is promoted when it has caught
  * up.  Only then the command ends.  A server that does not answer is taken out
  * again (UNDOING) and the command fails.  When the requester goes away meanwhile,
  * the member that received the request still completes it (pgraft_operation_orphan).
@@ -40,6 +40,7 @@ static void begin_update(PgraftNode *node, PgraftOperation *op);
 static void begin_promote(PgraftNode *node, PgraftOperation *op);
 static void begin_transfer(PgraftNode *node, PgraftOperation *op,
 						   const struct raft_status *status);
+static bool admit_change(PgraftNode *node, PgraftOperation *op, const struct raft_change *change);
 static int	propose_change(PgraftNode *node, PgraftOperation *op, int type,
 						   const struct raft_member *member);
 static void watch_join(PgraftNode *node, PgraftOperation *op,
@@ -163,6 +164,20 @@ begin_change(PgraftNode *node, PgraftOperation *op, const struct raft_status *st
 	}
 }
 
+/* Returns whether the change may be made now.  Otherwise the operation is retried, or has been refused. */
+static bool
+admit_change(PgraftNode *node, PgraftOperation *op, const struct raft_change *change)
+{
+	char		detail[256];
+	PgraftResult result = pgraft_admit_removal(node, op, change, 1, detail, sizeof(detail));
+
+	if (result == PGRAFT_RESULT_BUSY)
+		op->retry_at = node->now + RETRY_MS;
+	else if (result != PGRAFT_RESULT_OK)
+		pgraft_operation_answer(node, op, result, detail);
+	return result == PGRAFT_RESULT_OK;
+}
+
 static int
 propose_change(PgraftNode *node, PgraftOperation *op, int type, const struct raft_member *member)
 {
@@ -226,8 +241,6 @@ begin_remove(PgraftNode *node, PgraftOperation *op, const struct raft_status *st
 	const struct raft_config *config = raft_get_config(node->raft);
 	struct raft_change change = {RAFT_CHANGE_REMOVE, {.id = (raft_id) op->argument}};
 	raft_id		id = change.member.id;
-	char		detail[256];
-	PgraftResult admitted;
 	int			other_voters = 0;
 	int			result;
 	int			i;
@@ -242,15 +255,8 @@ begin_remove(PgraftNode *node, PgraftOperation *op, const struct raft_status *st
 			pgraft_member_advance(node, op, pgraft_record_replacement(node, op, id), PGRAFT_PHASE_COMMITTING);
 		return;
 	}
-	admitted = pgraft_admit_removal(node, op, &change, 1, detail, sizeof(detail));
-	if (admitted != PGRAFT_RESULT_OK)
-	{
-		if (admitted == PGRAFT_RESULT_BUSY)
-			op->retry_at = node->now + RETRY_MS;
-		else
-			pgraft_operation_answer(node, op, admitted, detail);
+	if (!admit_change(node, op, &change))
 		return;
-	}
 	for (i = 0; i < config->n_members; i++)
 		if (config->members[i].id != status->id && config->members[i].role == RAFT_VOTER)
 			other_voters++;
@@ -301,7 +307,7 @@ static void
 begin_promote(PgraftNode *node, PgraftOperation *op)
 {
 	const struct raft_member *known;
-	struct raft_member member;
+	struct raft_change change = {.type = RAFT_CHANGE_PROMOTE};
 
 	known = raft_config_find(raft_get_config(node->raft), (raft_id) op->argument);
 	if (known == NULL)
@@ -318,10 +324,10 @@ begin_promote(PgraftNode *node, PgraftOperation *op)
 									"The member is not a learner.");
 		return;
 	}
-	member = *known;
-	member.role = known->target_role == RAFT_LEARNER ? RAFT_VOTER : known->target_role;
-	pgraft_member_advance(node, op, propose_change(node, op, RAFT_CHANGE_PROMOTE, &member),
-						  PGRAFT_PHASE_COMMITTING);
+	change.member = *known;
+	change.member.role = known->target_role == RAFT_LEARNER ? RAFT_VOTER : known->target_role;
+	if (admit_change(node, op, &change))
+		pgraft_member_advance(node, op, pgraft_member_change(node, op, &change, 1), PGRAFT_PHASE_COMMITTING);
 }
 
 static void
@@ -416,8 +422,15 @@ watch_join(PgraftNode *node, PgraftOperation *op, const struct raft_status *stat
 static void
 undo_join(PgraftNode *node, PgraftOperation *op, const struct raft_status *status)
 {
+	const struct raft_member *member = raft_config_find(raft_get_config(node->raft), op->member.id);
 	char		detail[64 + RAFT_ADDRESS_SIZE];
 
+	/* it has answered after all, and its vote must not go without a check */
+	if (op->index == 0 && member != NULL && member->role != RAFT_LEARNER)
+	{
+		op->phase = PGRAFT_PHASE_JOINING;
+		return;
+	}
 	if (op->index == 0)
 	{
 		int			result = propose_change(node, op, RAFT_CHANGE_REMOVE, &op->member);

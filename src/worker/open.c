@@ -117,6 +117,7 @@ create_engine(PgraftNode *node, PgraftError *error)
 	params.heartbeat_interval_ms = (raft_time) pgraft_heartbeat_interval;
 	params.fast_detection = pgraft_fast_detection;
 	params.lease_reads = 0;
+	params.host_promotes = 1;
 	params.max_entry_bytes = (size_t) pgraft_max_entry_size * 1024;
 	params.cache_bytes = (size_t) pgraft_cache_size * 1024;
 	if (params.max_uncommitted_bytes > params.cache_bytes / 2)

@@ -103,6 +103,7 @@ observe(PgraftNode *node)
 	input.date = pgraft_unix_us();
 	input.raft = node->raft;
 	input.document = pgraft_ha_state_document();
+	input.read_command = pgraft_read_ha_command;
 	input.loaded = node->state == PGRAFT_WORKER_RUNNING && pgraft_ha_is_caught_up();
 	input.log_is_full = node->disk_full;
 	input.election_timeout = (raft_time) pgraft_election_timeout;

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * removal.c
- *	  Hosts the rule for removals (src/policy/removal.c) on the leader, and words its refusals.
+ *	  Hosts the check of membership changes (src/policy/removal.c) on the leader, and words its refusals.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -17,22 +17,23 @@
 
 #include "internal.h"
 
+static PgraftRemovalInput observe(const PgraftNode *node);
 static void describe_refusal(PgraftRemovalVerdict verdict, raft_id cause, char *detail, size_t size);
+static const char *describe_absence(const PgraftHaDocument *document, raft_id id);
 
 PgraftResult
 pgraft_admit_removal(PgraftNode *node, PgraftOperation *op, const struct raft_change *changes, int n,
 					 char *detail, size_t size)
 {
-	PgraftRemovalInput input = {
-		.raft = node->raft, .document = pgraft_ha_state_document(), .changes = changes, .n_changes = n,
-		.now = node->now, .election_timeout = (raft_time) pgraft_election_timeout,
-		.patience = Min((raft_time) pgraft_election_timeout, op->timeout / 3)
-	};
+	PgraftRemovalInput input = observe(node);
 	raft_time	since = op->removal.since;
 	PgraftRemovalVerdict verdict;
 
 	if (n == 0 || (op->argument2 & PGRAFT_REMOVAL_FORCED) != 0)
 		return PGRAFT_RESULT_OK;
+	input.changes = changes;
+	input.n_changes = n;
+	input.patience = Min(input.patience, op->timeout / 3);
 	verdict = pgraft_check_removal(&op->removal, &input);
 	if (verdict == PGRAFT_REMOVAL_ALLOWED)
 		return PGRAFT_RESULT_OK;
@@ -47,11 +48,52 @@ pgraft_admit_removal(PgraftNode *node, PgraftOperation *op, const struct raft_ch
 
 	/* an older member shows only the detail, and cannot pass the flag on */
 	if (pgraft_operation_is_remote(op) &&
-		pgraft_contact(node, op->peer)->format_version < PGRAFT_SINCE_REPLACEMENTS)
+		pgraft_contact(node, op->peer)->format_version <
+		(op->kind == PGRAFT_REQUEST_PROMOTE_MEMBER ? PGRAFT_SINCE_FLOOR : PGRAFT_SINCE_REPLACEMENTS))
 		snprintf(detail + strlen(detail), size - strlen(detail),
 				 "  To insist, connect to member %u, and set pgraft.force_removal.", node->identity.node_id);
 	return verdict == PGRAFT_REMOVAL_LOSES_MAJORITY ? PGRAFT_RESULT_LOSES_MAJORITY :
 		PGRAFT_RESULT_LOSES_COMMITS;
+}
+
+void
+pgraft_promotion_step(PgraftNode *node)
+{
+	static PgraftRemovalCheck check;
+	PgraftRemovalInput input = observe(node);
+	struct raft_change change;
+	raft_index	index;
+
+	if (node->raft != NULL && !node->installing && pgraft_choose_promotion(&check, &input, &change))
+		(void) raft_change_membership(node->raft, &change, 1, &index);
+}
+
+bool
+pgraft_read_ha_command(const struct raft_entry *entry, PgraftHaCommand *command)
+{
+	PgraftCommand outer;
+
+	return pgraft_command_decode(entry->data, entry->length, &outer) && outer.kind == PGRAFT_COMMAND_HA &&
+		pgraft_ha_command_decode(command, (const unsigned char *) outer.value, outer.value_length);
+}
+
+bool
+pgraft_proposal_must_wait(const PgraftNode *node, const unsigned char *data, size_t length)
+{
+	struct raft_entry entry = {.data = data, .length = length};
+	PgraftHaCommand command;
+
+	return pgraft_read_ha_command(&entry, &command) &&
+		pgraft_undermines_removal(raft_get_config(node->raft), &command);
+}
+
+/* Returns the input of a check, without the changes. */
+static PgraftRemovalInput
+observe(const PgraftNode *node)
+{
+	return (PgraftRemovalInput) {.raft = node->raft, .document = pgraft_ha_state_document(), .read_command = pgraft_read_ha_command,
+								 .now = node->now, .election_timeout = (raft_time) pgraft_election_timeout,
+								 .patience = (raft_time) pgraft_election_timeout};
 }
 
 static void
@@ -64,8 +106,16 @@ describe_refusal(PgraftRemovalVerdict verdict, raft_id cause, char *detail, size
 				 pgraft_ha_state_document()->paused ? "the cluster is paused" : "no other member may take over");
 	else
 		snprintf(detail, size, "The remaining voters need member %u for a majority, but it %s.", cause,
-				 pgraft_ha_is_about_to_stop(pgraft_ha_known_member(pgraft_ha_state_document(), cause)) ?
-				 "is being restarted or repaired" : "does not answer or lags behind");
+				 describe_absence(pgraft_ha_state_document(), cause));
+}
+
+static const char *
+describe_absence(const PgraftHaDocument *document, raft_id id)
+{
+	if (pgraft_ha_find_replacement(document, id) != NULL)
+		return "is being replaced";
+	return pgraft_ha_is_about_to_stop(pgraft_ha_known_member(document, id)) ?
+		"is being restarted or repaired" : "does not answer or lags behind";
 }
 
 int

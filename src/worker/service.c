@@ -375,13 +375,13 @@ propose_waiting(PgraftNode *node)
 		(void) propose_batch(node, n);
 }
 
-/* False when there is no space; the command is refused or held back then. */
+/* False when there is no space, or the command must wait; it is refused or held back then. */
 static bool
 reserve_quota(PgraftNode *node, PgraftOperation *op, uint64 *quota)
 {
 	PgraftSlot *slot = pgraft_operation_slot(op);
-	PgraftResult result = pgraft_store_quota_reserve(node, pgraft_slot_payload(slot), slot->length,
-													 quota);
+	PgraftResult result = pgraft_proposal_must_wait(node, pgraft_slot_payload(slot), slot->length) ?
+		PGRAFT_RESULT_BUSY : pgraft_store_quota_reserve(node, pgraft_slot_payload(slot), slot->length, quota);
 
 	if (result == PGRAFT_RESULT_OK)
 		return true;

@@ -181,6 +181,7 @@ run_turn(void)
 		pgraft_query_confirmed(&node);
 		pgraft_report_position(&node);
 		pgraft_site_lag_step(&node);
+		pgraft_promotion_step(&node);
 		pgraft_format_version_step(&node);
 		pgraft_revision_step(&node);
 		pgraft_turn_updates(&node);

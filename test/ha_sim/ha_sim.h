@@ -161,6 +161,7 @@ extern void reset_logs(void);
  */
 extern uint32 register_command(World *world, const PgraftHaCommand *command);
 extern const PgraftHaCommand *command_of(uint32 number);
+extern bool read_command(const struct raft_entry *entry, PgraftHaCommand *command);
 
 /* Returns a copy whose payload lasts until the run ends. */
 extern struct raft_entry keep_entry(const struct raft_entry *entry);
@@ -403,6 +404,9 @@ extern void interrupt_member_commands(World *world);
 
 /* Advances these commands by one tick. */
 extern void run_member_commands(World *world);
+
+/* Lets a leader promote a learner that has joined. */
+extern void promote_learner(Server *server);
 
 /* ---- ha_sim_operator.c ---- */
 extern void operate(World *world);

@@ -65,6 +65,16 @@ command_of(uint32 number)
 	return &commands[number];
 }
 
+bool
+read_command(const struct raft_entry *entry, PgraftHaCommand *command)
+{
+	uint32		number;
+
+	memcpy(&number, entry->data, sizeof(number));
+	*command = commands[number];
+	return command->kind != 0;
+}
+
 struct raft_entry
 keep_entry(const struct raft_entry *entry)
 {
@@ -183,6 +193,7 @@ restore_engine(World *world, Server *server)
 	params.election_timeout_ms = worker->input.election_timeout = server->election_timeout;
 	params.heartbeat_interval_ms = worker->input.heartbeat_interval = HEARTBEAT_MS;
 	params.max_message_entries = PACKET_ENTRIES;
+	params.host_promotes = true;
 	good = raft_create(&worker->raft, &params, &plain_allocator, &callbacks) == RAFT_OK &&
 		raft_restore_hard_state(worker->raft, &log->hard_state) == RAFT_OK;
 	if (good && log->snapshot != NULL)

@@ -71,14 +71,17 @@ interrupt_member_commands(World *world)
 	}
 }
 
-/* The voters that have run since the request must stay a majority, if the removal takes one of them. */
+/*
+ * The voters that have run since the request must stay a majority, if the removal takes one of them.  Those
+ * that are being replaced count as missing.
+ */
 static void
 check_majority(World *world, const Server *leader, const Server *removed)
 {
 	const struct raft_config *config = raft_get_config(leader->worker.raft);
 	raft_time	age = leader->worker.input.now - removed->command.check.since + IN_FLIGHT_MS;
 	struct raft_peer_status peer;
-	int			margin = 0;
+	int			margin = -pgraft_ha_missing_voters(&leader->worker.document, config);
 
 	if (raft_config_find(config, removed->id)->role == RAFT_LEARNER ||
 		raft_peer_status(leader->worker.raft, removed->id, &peer) != RAFT_OK || !peer.connected ||
@@ -105,17 +108,32 @@ check_other_copy(World *world, const Server *removed)
 		world->violation = "safety: a removal takes the only copy of an acknowledged commit";
 }
 
+static PgraftRemovalInput
+input_of_check(const Server *leader, const struct raft_change *change)
+{
+	return (PgraftRemovalInput) {.raft = leader->worker.raft, .document = &leader->worker.document, .read_command = read_command,
+								 .changes = change, .n_changes = 1, .now = leader->worker.input.now,
+								 .election_timeout = leader->election_timeout, .patience = leader->election_timeout};
+}
+
+void
+promote_learner(Server *server)
+{
+	struct raft_change change;
+	PgraftRemovalInput input = input_of_check(server, NULL);
+	raft_index	index;
+
+	if (pgraft_choose_promotion(&server->worker.promotion, &input, &change))
+		(void) raft_change_membership(server->worker.raft, &change, 1, &index);
+}
+
 /* Does what the leader's worker does with the request.  Returns false if it refuses. */
 static bool
 request_removal(World *world, Server *leader, Server *server)
 {
 	Worker	   *worker = &leader->worker;
 	struct raft_change change = {RAFT_CHANGE_REMOVE, {.id = server->id}};
-	PgraftRemovalInput input = {
-		.raft = worker->raft, .document = &worker->document, .changes = &change, .n_changes = 1,
-		.now = worker->input.now, .election_timeout = leader->election_timeout,
-		.patience = leader->election_timeout
-	};
+	PgraftRemovalInput input = input_of_check(leader, &change);
 	PgraftRemovalVerdict verdict = pgraft_check_removal(&server->command.check, &input);
 	PgraftHaCommand record;
 	raft_index	index;

@@ -27,6 +27,7 @@ start_worker(World *world, Server *server)
 	restore_engine(world, server);
 	worker->input.raft = worker->raft;
 	worker->input.document = &worker->document;
+	worker->input.read_command = read_command;
 	worker->input.server.managed = !server->is_witness;
 	for (uint32 id = 1; id <= MAX_SERVERS; id++)
 		worker->contacts[id - 1].peer.id = id;
@@ -71,7 +72,8 @@ propose(Server *server, uint32 number)
 	raft_term	term;
 
 	server->worker.next_turn = 0;
-	return raft_propose(server->worker.raft, &proposal, 1, &index, &term) == RAFT_OK;
+	return !pgraft_undermines_removal(raft_get_config(server->worker.raft), command_of(number)) &&
+		raft_propose(server->worker.raft, &proposal, 1, &index, &term) == RAFT_OK;
 }
 
 bool
@@ -487,6 +489,7 @@ run_worker(World *world, Server *server)
 		executor->proposal_sent = send_command(world, server, executor->proposals[0]);
 	take_updates(world, server);
 	step_policy(world, server);
+	promote_learner(server);
 	epoch = worker->document.epoch;
 	take_updates(world, server);
 	compact_log(world, server);

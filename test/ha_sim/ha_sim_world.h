@@ -226,6 +226,7 @@ typedef struct Worker
 	uint64		begun_epoch;	/* the newest that it knows */
 	raft_time	begun_at;
 	raft_time	vacant_at;
+	PgraftRemovalCheck promotion;
 } Worker;
 
 /* ----------------------------------------------------------------
