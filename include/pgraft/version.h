@@ -73,6 +73,7 @@ enum PgraftFormatVersions
 												 * is recorded */
 	PGRAFT_SINCE_FRESH_TURNS = PGRAFT_SINCE_FLOOR,	/* a takeover ends the
 													 * repair turns */
+	PGRAFT_SINCE_TAKEOVER_RANKS = PGRAFT_SINCE_FLOOR,	/* among all members */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };

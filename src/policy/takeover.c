@@ -111,21 +111,28 @@ has_remote_voter(const PgraftHaDocument *document, const struct raft_config *con
 }
 
 /*
- * Only members on the same side count, because each step costs history files in the archive.  The primary's
- * site begins above all others, because those may take over too.  It counts the members of all sites, because
- * after a switchover each of two sites may take itself for the primary's.
+ * The steps are the member's rank among all members, plus a multiple of their number.  So two members differ
+ * even if they disagree on where the primary is, or if only one of them was stopped.  The multiple is as small
+ * as possible, because each step costs history files in the archive.  It puts the primary's site above all
+ * others, and a stopped member above its successor.
+ *
+ * Release 1.5 ranks a member within its side, and so may take any small number.  While a member may run that
+ * release, one more multiple stays clear of those.
  */
 uint32
 pgraft_takeover_steps(const PgraftHaDocument *document, uint32 id, uint64 own, uint64 successor)
 {
 	bool		is_far = pgraft_ha_is_at_standby_site(document, pgraft_ha_known_member(document, id));
-	bool		counts_all = !is_far && successor == 0;
-	uint32		steps = successor != 0 ? generations_ahead(successor, own) : is_far ?
-		0 : (uint32) document->n_members;
-	int			i;
+	uint32		n = (uint32) document->n_members;
+	uint32		above = successor != 0 ? generations_ahead(successor, own) : is_far ? 0 : n;
+	uint32		steps = 0;
 
-	for (i = 0; i < document->n_members && document->members[i].id <= id; i++)
-		steps += counts_all || pgraft_ha_is_at_standby_site(document, &document->members[i]) == is_far;
+	if (document->format_version < PGRAFT_SINCE_TAKEOVER_RANKS)
+		above += n;
+	while (steps < n && document->members[steps].id <= id)
+		steps++;
+	while (steps <= above && n > 0)
+		steps += n;
 	return steps;
 }
 

@@ -186,6 +186,62 @@ test_steps_in_switchover(void)
 	   "two sites take different steps if each believes that it has the primary");
 }
 
+/* What a member believes when it takes over. */
+typedef enum View
+{
+	VIEW_PRIMARY_MOVED = 1,
+	VIEW_OLD_FORMAT = 2,
+	VIEW_STOPPED = 4,
+	N_VIEWS = 8
+} View;
+
+#define STOPPED_BY 7			/* the steps of the successor */
+
+static uint32
+steps_in_view(uint32 id, int view)
+{
+	document.primary = (view & VIEW_PRIMARY_MOVED) != 0 ? 3 : 1;
+	document.format_version = PGRAFT_SINCE_TAKEOVER_RANKS - ((view & VIEW_OLD_FORMAT) != 0);
+	return pgraft_takeover_steps(&document, id, OLD_CLUSTER, (view & VIEW_STOPPED) != 0 ?
+								 pgraft_takeover_cluster(OLD_CLUSTER, STOPPED_BY, 1) : 0);
+}
+
+/* The same in release 1.5. */
+static uint32
+older_steps_in_view(uint32 id, int view)
+{
+	bool		is_far;
+	uint32		rank_in_side = 0;
+
+	document.primary = (view & VIEW_PRIMARY_MOVED) != 0 ? 3 : 1;
+	is_far = pgraft_ha_is_at_standby_site(&document, &document.members[id - 1]);
+	for (uint32 i = 0; i < id; i++)
+		rank_in_side += pgraft_ha_is_at_standby_site(&document, &document.members[i]) == is_far;
+	return (view & VIEW_STOPPED) != 0 ? STOPPED_BY + rank_in_side : is_far ? rank_in_side : N_MEMBERS + id;
+}
+
+static void
+test_distinct_steps(void)
+{
+	int			equal = 0;
+	int			equal_to_older = 0;
+
+	begin_sites();
+	for (uint32 a = 1; a <= N_MEMBERS; a++)
+		for (uint32 b = 1; b <= N_MEMBERS; b++)
+			for (int views = 0; a != b && views < N_VIEWS * N_VIEWS; views++)
+			{
+				int			own = views / N_VIEWS;
+				int			other = views % N_VIEWS;
+
+				equal += steps_in_view(a, own) == steps_in_view(b, other);
+				if ((own & VIEW_OLD_FORMAT) != 0 && (own & VIEW_STOPPED) >= (other & VIEW_STOPPED))
+					equal_to_older += steps_in_view(a, own) == older_steps_in_view(b, other);
+			}
+	is_u64(equal, 0, "two members never take equal steps, whatever each believes");
+	is_u64(equal_to_older, 0, "a member never takes the steps of a member of release 1.5");
+}
+
 static void
 test_obstacles(void)
 {
@@ -559,6 +615,7 @@ main(void)
 
 	test_choice();
 	test_steps_in_switchover();
+	test_distinct_steps();
 	test_obstacles();
 	test_stops();
 	test_exact_loss();
