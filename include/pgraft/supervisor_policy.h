@@ -66,7 +66,7 @@ typedef enum PgraftActionResult
 	PGRAFT_ACTION_DONE = 0,
 	PGRAFT_ACTION_FAILED,
 	PGRAFT_ACTION_LATER,		/* the same action may work soon */
-	PGRAFT_ACTION_NO_ROOM,
+	PGRAFT_ACTION_NO_ROOM,		/* of CHECK_CLONE: only without the old data */
 	PGRAFT_ACTION_SOURCE_LOST,	/* another source may do */
 	PGRAFT_ACTION_REFUSED		/* by pgraft_judge_replacement() */
 } PgraftActionResult;
@@ -287,6 +287,7 @@ typedef struct PgraftSupervisorAction
 	bool		needs_lease;	/* FIND_SOURCE */
 	bool		discards_data;	/* no copy of discarded commits is saved */
 	bool		lacks_room;		/* a second copy is known not to fit */
+	bool		keeps_old_data; /* CLONE: rather ends with NO_ROOM */
 
 	/* before it acts, the host gives up what is not kept */
 	bool		keeps_source;

@@ -35,7 +35,7 @@ pgraft_ha_apply_repair_turn(PgraftHaDocument *document, const PgraftHaCommand *c
 	static const char *const messages[] = {
 		"the repair of a member has ended",
 		"the repair of a member waits, because the majority needs its vote",
-		"the repair of a member waits, because it has the last copy of its site",
+		"the repair of a member waits, because the cluster needs its copy of the data",
 		"a member may stop for its repair",
 		"a member may copy the primary while its server runs",
 		"a member that is needed may stop for its repair, because it has no room for a second copy"

@@ -147,7 +147,7 @@ pgraft_check_members(HealthContext *context)
 			FIND(context, PGRAFT_CODE_REPAIR_WAITS, data->id,
 				 pgraft_health_name(context, data->repair_awaits),
 				 data->repair_turn == PGRAFT_TURN_KEEPS_VOTE ? "the majority needs its vote" :
-				 data->site[0] != '\0' ? "it has the last copy at its site" : "it has the cluster's last copy");
+				 "the cluster needs its copy of the data");
 		if (data != NULL || !context->ha)
 		{
 			counted++;

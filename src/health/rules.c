@@ -325,10 +325,10 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_REPAIR_WAITS, .check = "members", .severity = PGRAFT_WARNING,
 		.meaning = "An automatic repair waits, because the cluster needs the member's vote or data while "
-		"another member is away.",
+		"another member is away or lacks that data.",
 		.detail = "$N (its repair waits for $1, because $2)",
-		.advice = "Nothing needs to be done.  The repair begins when the other member is back, or is no longer "
-		"expected.",
+		.advice = "The repair begins when the other member has caught up, or is no longer expected.  If that member "
+		"makes no progress, see its findings.",
 	},
 	{.code = PGRAFT_CODE_MEMBER_HELD, .check = "members", .severity = PGRAFT_WARNING,
 		.meaning = "A member has commits that the primary may lack, as after a takeover, and waits for an operator.",

@@ -73,7 +73,7 @@ pgraft_policy_send_health_message(Step *step)
  * Returns whether this member has its own reason to be alarmed: there is no primary, it has a
  * fault, its standbys are late, a port probe fails, or the leader is silent (on the leader: the
  * primary).  In a standby cluster the relay takes the place of the primary.  A task alarms too,
- * because a follower otherwise does not hear which members are alive.
+ * because a follower otherwise does not hear which members are alive.  So does a repair without room.
  */
 static bool
 suspects_problem(const Step *step)
@@ -89,7 +89,7 @@ suspects_problem(const Step *step)
 		return false;
 	if ((!pgraft_policy_has_primary(step) && step->document->relay == 0) ||
 		step->observed.cause != PGRAFT_HA_CAUSE_NONE ||
-		in->server.standbys_late)
+		in->server.standbys_late || pgraft_policy_needs_positions(step))
 		return true;
 	for (i = 0; in->server.managed && i < in->n_peers; i++)
 	{

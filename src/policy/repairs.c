@@ -14,6 +14,9 @@
  * "Later" is when the members are back that are being repaired, or have been away only briefly.  A repairer
  * proves that it is alive by a message every few seconds, so a dead one soon stops being awaited.
  *
+ * A member without room deletes its data before it has a new copy.  So it also gets KEEPS_COPY while too few
+ * other standbys have its WAL, and one of them can still get it.  Health messages carry those positions.
+ *
  * A turn that was granted is not withdrawn, because the server may be stopping already.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -49,10 +52,13 @@ typedef struct Verdict
 static bool has_ended(Step *step, const PgraftHaMember *member);
 static bool asks(const Step *step, const PgraftHaMember *member, bool *has_room);
 static bool is_request(const PgraftRepairer *repairer);
-static void choose_turn(const Step *step, const PgraftHaMember *member, bool has_room,
+static bool choose_turn(const Step *step, const PgraftHaMember *member, bool has_room,
 						PgraftHaRepairTurnCommand *answer);
 static Verdict judge_vote(const Step *step, raft_id id, raft_time patience);
 static Verdict judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience);
+static bool find_receiver(const Step *step, const PgraftHaMember *member, raft_id *receiver);
+static bool is_stuck(const Step *step, const PgraftHaMember *other, raft_id waiter);
+static bool read_position(const Step *step, raft_id id, PgraftTakeoverCandidate *position);
 static Presence presence_of(const Step *step, raft_id id, raft_time patience);
 static const PgraftRepairer *repairer_of(const Step *step, raft_id id);
 
@@ -83,9 +89,8 @@ pgraft_policy_decide_repair(Step *step)
 		PgraftHaRepairTurnCommand answer = {PGRAFT_TURN_NONE, 0, 0};
 		bool		has_room;
 
-		if (asks(step, member, &has_room))
-			choose_turn(step, member, has_room, &answer);
-		else if (member->repair_turn == PGRAFT_TURN_NONE || !has_ended(step, member))
+		if (asks(step, member, &has_room) ? !choose_turn(step, member, has_room, &answer) :
+			member->repair_turn == PGRAFT_TURN_NONE || !has_ended(step, member))
 			continue;
 		if (answer.turn == member->repair_turn && answer.awaits == member->repair_awaits)
 			continue;
@@ -95,6 +100,21 @@ pgraft_policy_decide_repair(Step *step)
 		step->out->command.incarnation = member->incarnation;
 		step->out->command.as.repair_turn = answer;
 		return true;
+	}
+	return false;
+}
+
+bool
+pgraft_policy_needs_positions(const Step *step)
+{
+	int			i;
+
+	for (i = 0; step->policy->leading.term != 0 && i < step->document->n_members; i++)
+	{
+		bool		has_room;
+
+		if (asks(step, &step->document->members[i], &has_room) && !has_room)
+			return true;
 	}
 	return false;
 }
@@ -135,14 +155,21 @@ is_request(const PgraftRepairer *repairer)
 	return repairer->state == PGRAFT_REPAIRER_ASKS || repairer->state == PGRAFT_REPAIRER_LACKS_ROOM;
 }
 
-/* Fills in the turn, by the table above. */
-static void
+/* Fills in the turn, by the table above.  Returns false if the members' positions must arrive first. */
+static bool
 choose_turn(const Step *step, const PgraftHaMember *member, bool has_room, PgraftHaRepairTurnCommand *answer)
 {
 	raft_time	patience = has_room ? PGRAFT_REPAIR_PATIENCE_MS : PGRAFT_NO_ROOM_PATIENCE_MS;
 	Verdict		vote = judge_vote(step, member->id, patience);
 	Verdict		copy = judge_copy(step, member, patience);
 
+	if (!has_room && vote.spared_with != EXPECTED && copy.spared_with != EXPECTED)
+	{
+		if (!find_receiver(step, member, &copy.awaits))
+			return false;
+		if (copy.awaits != 0)
+			copy.spared_with = EXPECTED;
+	}
 	if (vote.spared_with == EXPECTED)
 	{
 		answer->turn = PGRAFT_TURN_KEEPS_VOTE;
@@ -157,6 +184,7 @@ choose_turn(const Step *step, const PgraftHaMember *member, bool has_room, Pgraf
 		answer->turn = PGRAFT_TURN_IN_PLACE;
 	else
 		answer->turn = has_room ? PGRAFT_TURN_BESIDE : PGRAFT_TURN_NO_ROOM;
+	return true;
 }
 
 /* Returns when the other voters are a majority without member `id`. */
@@ -231,6 +259,81 @@ judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience)
 	if (verdict.spared_with == ABSENT && is_at_two_sites && !pgraft_ha_is_at_standby_site(document, member))
 		verdict.spared_with = PRESENT;
 	return verdict;
+}
+
+/*
+ * Sets *receiver to a standby that must first get the member's WAL, or to 0 if as many have it as commits wait
+ * for, or no other one can get it.  Returns false if a position is not known yet.
+ */
+static bool
+find_receiver(const Step *step, const PgraftHaMember *member, raft_id *receiver)
+{
+	const PgraftHaDocument *document = step->document;
+	int			lacking = document->mode == PGRAFT_HA_ASYNC ? 1 : Max(document->wanted_k, 1);
+	PgraftTakeoverCandidate own;
+	int			i;
+
+	*receiver = 0;
+	if (!read_position(step, member->id, &own))
+		return false;
+
+	/* the source of a standby cluster has its own copies */
+	if (document->phase == PGRAFT_HA_FOLLOWING || member->problems.values[PGRAFT_CODE_LOST_WAL] != 0)
+		return true;
+	for (i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *other = &document->members[i];
+		Presence	presence = presence_of(step, other->id, PGRAFT_NO_ROOM_PATIENCE_MS);
+		PgraftTakeoverCandidate position;
+
+		if (other == member || other->id == document->primary || presence == ABSENT ||
+			is_stuck(step, other, member->id))
+			continue;
+		if (presence == PRESENT && !read_position(step, other->id, &position))
+			return false;
+		if (presence == PRESENT && other->problems.values[PGRAFT_CODE_RESTORING] == 0 &&
+			other->problems.values[PGRAFT_CODE_LOST_WAL] == 0 &&
+			pgraft_compare_candidate_wal(&position, &own) >= 0)
+			lacking--;
+		else
+			*receiver = other->id;
+	}
+	if (lacking <= 0)
+		*receiver = 0;
+	return true;
+}
+
+/* Returns whether a standby gets no WAL until an operator acts, or until member `waiter` has been repaired. */
+static bool
+is_stuck(const Step *step, const PgraftHaMember *other, raft_id waiter)
+{
+	bool		has_room;
+
+	if (pgraft_ha_is_about_to_stop(other) || pgraft_policy_repairer_works(step, other->id))
+		return false;
+	if (asks(step, other, &has_room))
+		return !has_room || other->repair_awaits == waiter;
+	return other->state == PGRAFT_HA_MEMBER_REWIND || other->state == PGRAFT_HA_MEMBER_RECLONE ||
+		other->is_held || other->is_kept;
+}
+
+/* Fills in the end of a member's WAL, which is zero if it is away.  Returns false if it has yet to tell. */
+static bool
+read_position(const Step *step, raft_id id, PgraftTakeoverCandidate *position)
+{
+	const PgraftPolicyHeard *heard = pgraft_policy_heard(step, id);
+
+	memset(position, 0, sizeof(*position));
+	if (id == step->status.id)
+	{
+		position->wal_epoch = step->in->server.usable_wal.epoch;
+		position->lsn = step->in->server.usable_wal.lsn;
+		return step->policy->is_alarmed;	/* only then it is observed */
+	}
+	if (!pgraft_policy_is_fresh(step, heard))
+		return !pgraft_policy_answers(step, id);
+	*position = heard->health_message.candidacy.data;
+	return true;
 }
 
 /* Returns how far the cluster can rely on a member.  One that is away is EXPECTED for `patience`. */

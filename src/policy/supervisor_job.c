@@ -228,13 +228,23 @@ use_source(SupervisorStep *step)
 				  job_rules[cause].is_automatic ? 0 : PGRAFT_HOST_TIMEOUT);
 }
 
-/* Asks for a turn if the job needs one.  A repair that cannot work asks for none. */
+/*
+ * Asks for a turn if the job needs one.  A repair that cannot work asks for none.  A turn that was granted
+ * before the lack of room was known is given back.
+ */
 static Next
 after_checks(SupervisorStep *step)
 {
 	PgraftSupervisorJob *job = &step->policy->job;
+	bool		lacks_room = step->in->result == PGRAFT_ACTION_NO_ROOM;
 
-	if (!step->done)
+	if (lacks_room && job->cause == PGRAFT_JOB_REQUESTED && !step->policy->request.lacks_room)
+	{
+		pgraft_note_lack_of_room(step);
+		if (step->policy->has_turn)
+			return end_job(step, PGRAFT_JOB_REFUSED);
+	}
+	if (!step->done && !lacks_room)
 		return end_job(step,
 					   step->in->result == PGRAFT_ACTION_FAILED ? PGRAFT_JOB_IMPOSSIBLE : PGRAFT_JOB_REFUSED);
 	job->is_checked = true;
@@ -359,7 +369,7 @@ after_failure(SupervisorStep *step)
 	}
 	if (last == PGRAFT_DO_REWIND)
 		notify(step, PGRAFT_NOTICE_REWIND_POSTPONED);
-	if (job->cause == PGRAFT_JOB_EXCHANGE && in->result == PGRAFT_ACTION_NO_ROOM)
+	if ((job->cause == PGRAFT_JOB_EXCHANGE || last == PGRAFT_DO_CLONE) && in->result == PGRAFT_ACTION_NO_ROOM)
 		pgraft_note_lack_of_room(step);
 	return end_job(step, PGRAFT_JOB_FAILED);
 }
@@ -381,6 +391,10 @@ replace_data(SupervisorStep *step)
 		return PGRAFT_DO_REWIND;
 	if (reason != PGRAFT_N_NOTICES)
 		notify(step, reason);
+
+	/* the leader must know of a repair that deletes a usable copy first */
+	step->out->keeps_old_data = job->cause == PGRAFT_JOB_REQUESTED && !step->policy->request.lacks_room &&
+		!step->in->data.is_interrupted && !step->in->data.is_catching_up;
 	if (!step->in->has_backup || job->skips_backup)
 		return PGRAFT_DO_CLONE;
 	if (!step->in->data.is_catching_up)

@@ -2,7 +2,7 @@
 
 # Both standbys need a copy at once.  The second repair waits, so the primary keeps its majority.  When the
 # first repairer hangs, the second member is copied while its server runs.  Without room for that, the
-# second of two voters is stopped all the same.
+# repair waits for a standby that lags, but the second of two voters is stopped all the same.
 
 use strict;
 use warnings FATAL => 'all';
@@ -69,6 +69,23 @@ $cluster->{disk}{copy} = $first_disk;
 $finish_first->();
 kill('CONT', $run{2});
 $cluster->wait_stable(primary => 1);
+
+# ----------------------------------------------------------------
+# No room, and the other standby lacks commits
+# ----------------------------------------------------------------
+$cluster->kill_run(3);
+$cluster->wait_stable(primary => 1);
+my $receiver = $cluster->walreceiver(2);
+kill('STOP', $receiver);
+$cluster->query(1, 'INSERT INTO t VALUES (4)');
+outrun(1, 3);
+$cluster->start_run(3, LD_PRELOAD => $cluster->built('preload/pgraft_small_disk.so'), PGRAFT_FREE_MB => 30);
+like($cluster->wait_until('the repair without room waits', sub { ($cluster->ask(1, WAITS) // '') =~ /(node3 \(its repair waits.*)/ && $1 }),
+	qr/waits for node2, because the cluster needs its copy/, 'a repair without room waits for the standby that lags');
+is($cluster->query(3, 'SELECT max(n) FROM t'), 4, 'the member keeps its copy of the commit meanwhile');
+kill('CONT', $receiver);
+$cluster->wait_stable(primary => 1);
+like($cluster->said(3), qr/needs this member's copy.*removing the old data first/s, 'the repair begins when that standby has caught up');
 
 # ----------------------------------------------------------------
 # Two voters, and no room

@@ -285,6 +285,9 @@ extern void run_repairs(World *world);
 /* Checks the answer on which the server's supervisor is about to act. */
 extern void check_turn(World *world, const Server *server, int turn);
 
+/* Checks that a member without room may delete its data now. */
+extern void check_deletion(World *world, const Server *server);
+
 /* ---- ha_sim_tasks.c ---- */
 
 /* Requests a restart or a reinit.  Returns false if the server does not accept it. */

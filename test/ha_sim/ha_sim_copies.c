@@ -191,6 +191,8 @@ begin_copy(World *world, Server *server, bool rewinds)
 	check_replacement(world, server, source->data.wal);
 	if (source->id != 0 && is_down(world, source) && !server->data.is_destroyed)
 		world->violation = "safety: data is destroyed although its source is dead";
+	if (!rewinds)
+		check_deletion(world, server);
 	server->data.is_destroyed = true;
 }
 
@@ -202,6 +204,11 @@ copy_in_place(World *world, Server *server, bool rewinds)
 
 	if (!may_replace_data(world, server))
 		return true;
+	if (!rewinds && supervisor->disk_is_small && supervisor->action.keeps_old_data)
+	{
+		supervisor->input.result = PGRAFT_ACTION_NO_ROOM;
+		return true;
+	}
 	if (!supervisor->is_copying)
 		begin_copy(world, server, rewinds);
 	if (world->now < supervisor->ends_at)
@@ -273,6 +280,11 @@ perform_copy_action(World *world, Server *server, bool is_overdue)
 			supervisor->input.copy = supervisor->disk_is_small ?
 				PGRAFT_BESIDE_NO_ROOM : PGRAFT_BESIDE_RUNNING;
 			supervisor->ends_at = world->now + supervisor->length;
+			return true;
+		case PGRAFT_DO_CHECK_CLONE:
+			/* half of the small disks fill only during the copy */
+			if (supervisor->disk_is_small && server->id % 2 == 0)
+				supervisor->input.result = PGRAFT_ACTION_NO_ROOM;
 			return true;
 		case PGRAFT_DO_REWIND:
 		case PGRAFT_DO_CLONE:

@@ -150,6 +150,28 @@ check_turn(World *world, const Server *server, int turn)
 		world->violation = "calm: a member that can be spared is copied beside its data";
 }
 
+void
+check_deletion(World *world, const Server *server)
+{
+	bool		is_on_its_way = false;
+
+	if (world->plan != PLAN_REPAIRS || server->data.is_destroyed)
+		return;
+	foreach_server(other, world)
+	{
+		const Supervisor *supervisor = &other->supervisor;
+
+		if (other == server || !is_data_member(other) || other->id == world->document.primary)
+			continue;
+		if (!other->data.is_destroyed && contains_wal(world, other->data.wal, server->data.wal))
+			return;
+		is_on_its_way |= supervisor->stage >= REPAIR_COPIES && !supervisor->is_dead &&
+			world->now >= supervisor->changed_at + NOTICE_MS;
+	}
+	if (is_on_its_way)
+		world->violation = "safety: a repair deletes a copy that another standby is about to get";
+}
+
 /* A waiting member names one that is away, and stops waiting when its supervisor has ended. */
 static void
 check_waiting(World *world, Server *server)

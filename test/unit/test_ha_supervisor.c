@@ -250,6 +250,33 @@ begin_copy(void)
 }
 
 static void
+test_lack_of_room(void)
+{
+	begin_running(PGRAFT_POLLED_NEEDS_REPAIR);
+	expect("find_source check_clone# ask_turn", "a clone that must remove the old data asks for a turn");
+	ok(action.lacks_room, "and tells the leader that it lacks room");
+	in.turn = PGRAFT_TURN_IN_PLACE;
+	expect("check_lease stop save_data clone", "with that turn it is cloned");
+	ok(!action.keeps_old_data, "and may remove the old data");
+
+	begin_running(PGRAFT_POLLED_NEEDS_REPAIR);
+	in.turn = PGRAFT_TURN_IN_PLACE;
+	expect("find_source check_clone ask_turn check_lease stop save_data clone#", "a disk can fill during a clone");
+	ok(action.keeps_old_data, "the old data then stays");
+	expect("wait prepare start poll", "and its server is started again");
+	in.now += 60000;
+	expect("find_source check_clone ask_turn", "the repair needs another turn");
+	ok(action.lacks_room, "for which the leader learns of the lack of room");
+
+	begin_running(PGRAFT_POLLED_NEEDS_REPAIR);
+	in.turn = PGRAFT_TURN_KEEPS_VOTE;
+	expect("find_source check_clone ask_turn wait poll ask_turn", "a repair with room waits");
+	in.turn = PGRAFT_TURN_IN_PLACE;
+	expect("find_source check_clone# wait", "it does not use its turn if the room has gone meanwhile");
+	ok(!action.keeps_turn, "but gives that turn back");
+}
+
+static void
 test_exchange(void)
 {
 	begin_copy();
@@ -305,6 +332,7 @@ main(void)
 	test_rewinds();
 	test_rejoin();
 	test_newer_data();
+	test_lack_of_room();
 	test_exchange();
 	return tap_done();
 }

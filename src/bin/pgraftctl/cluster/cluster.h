@@ -481,6 +481,7 @@ typedef struct CtlSource
 	bool		busy;			/* it had no free connection for a repair */
 	bool		lacks_room;		/* a copy of it does not fit beside the old
 								 * data */
+	bool		keeps_old_data; /* a clone then fails, and removes nothing */
 	char	   *losses;			/* epochs that discarded transactions */
 	char	   *lineage;		/* as in pgraft.member_state; may be NULL */
 	char	   *cluster;		/* number of its cluster */

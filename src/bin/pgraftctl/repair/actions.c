@@ -104,7 +104,7 @@ check_repair(CtlPolicyHost *host, int seconds)
 	const char *directory = host->directory;
 	CtlSource  *source = &host->source;
 	CtlPlan		plan;
-	bool		remove_old;
+	bool		remove_old = false;
 	bool		is_possible;
 
 	ctl_record_discarded_wal(directory, source);
@@ -120,7 +120,7 @@ check_repair(CtlPolicyHost *host, int seconds)
 		pg_log_info("waiting for a free connection to the primary");
 	host->source_was_busy = source->busy;
 	if (is_possible)
-		return PGRAFT_ACTION_DONE;
+		return remove_old ? PGRAFT_ACTION_NO_ROOM : PGRAFT_ACTION_DONE;
 	if (source->busy)
 		return PGRAFT_ACTION_LATER;
 	return ctl_confirm_primary(source) ? PGRAFT_ACTION_FAILED : PGRAFT_ACTION_SOURCE_LOST;
@@ -186,6 +186,7 @@ replace_data(CtlPolicyHost *host)
 	if (id == NULL)
 		return ctl_result_of(ctl_fail("could not read the configuration in \"%s\"", directory));
 	source->lacks_room = host->action.lacks_room;
+	source->keeps_old_data = host->action.keeps_old_data;
 	if (host->action.kind == PGRAFT_DO_REWIND)
 	{
 		CtlRewind	outcome;
@@ -206,6 +207,12 @@ replace_data(CtlPolicyHost *host)
 		printf("Cloning \"%s\" ...\n", directory);
 		(void) ctl_remove_backup_marker(directory);
 		result = ctl_result_of(ctl_clone(&host->copy, host->consensus_directory, id, source));
+		if (result != PGRAFT_ACTION_DONE && source->lacks_room && source->keeps_old_data)
+		{
+			pg_log_info("not enough space for two copies in \"%s\", asking the leader before the old data is removed",
+						directory);
+			result = PGRAFT_ACTION_NO_ROOM;
+		}
 	}
 	host->obstacle = source->refusal;
 	if (source->refusal != NULL)

@@ -78,7 +78,7 @@ copy_source(const CtlCopyOptions *options, const char *node_id, CtlSource *sourc
 		if (outcome == CTL_TRANSFER_NO_ROOM)
 		{
 			source->lacks_room = true;
-			if (keeps_old)
+			if (keeps_old || source->keeps_old_data)
 				break;
 		}
 		else if (source->relay_conninfo != NULL)
@@ -110,6 +110,8 @@ try_copy(const CtlCopyOptions *options, const char *node_id, CtlSource *source, 
 	remove_old = remove_old || source->lacks_room;
 	kept = keeps_old ? ctl_size_to_keep(data_directory, &parent) : 0;
 	if (keeps_old && (remove_old || (kept > 0 && !ctl_leaves_room(&plan, parent, kept))))
+		return CTL_TRANSFER_NO_ROOM;
+	if (remove_old && source->keeps_old_data)
 		return CTL_TRANSFER_NO_ROOM;
 	if (remove_old && !ctl_may_replace_data(data_directory, source))
 		return CTL_TRANSFER_FAILED;

@@ -181,7 +181,7 @@ report_turn(CtlSupervisor *supervisor)
 	else if (pgraft_turn_waits(turn))
 		pg_log_info("the repair waits for member %d, because %s", awaits,
 					turn == PGRAFT_TURN_KEEPS_VOTE ? "the majority needs this member's vote" :
-					"this member has the last copy of its site or cluster");
+					"the cluster needs this member's copy of the data");
 	else if (turn == PGRAFT_TURN_UNANSWERED && method == PGRAFT_METHOD_WAIT)
 		pg_log_info("the repair waits, because the cluster's leader does not answer");
 	else if (turn == PGRAFT_TURN_NO_ROOM || turn == PGRAFT_TURN_UNANSWERED)
