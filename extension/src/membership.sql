@@ -104,6 +104,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_promote_learner'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_promote_learner(integer) IS
 'Makes a learner a voter.
+Refuses to destroy a working majority, unless pgraft.force_removal is on.
 ROLLBACK does not undo this command.
 SQLSTATE 22023: bad argument, or the member is not a learner
          22004: null argument

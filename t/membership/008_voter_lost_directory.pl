@@ -24,6 +24,17 @@ $cluster->wait_converged;
 # member 2 does not see member 3 become a voter
 is($cluster->query(2, 'SELECT role FROM pgraft_get_nodes() WHERE node_id = 3'), 'learner', 'member 2 knows member 3 as a learner');
 $cluster->node(2)->stop;
+
+# a learner that is down too would take the majority away
+$cluster->node(3)->stop;
+my $leader = $cluster->wait_leader;
+for my $id (1, 4)
+{
+	like(($cluster->try_query($id, 'SELECT pgraft_promote_learner(3)'))[2], qr/55000.*working majority.*need member 3/s,
+		'the promotion of a dead learner is refused through the ' . ($id == $leader ? 'leader' : 'follower'));
+}
+$cluster->start(3);
+$cluster->wait_converged;
 $cluster->query(1, 'SELECT pgraft_promote_learner(3)');
 is($cluster->query(1, 'SELECT role FROM pgraft_get_nodes() WHERE node_id = 3'), 'voter', 'member 3 becomes a voter');
 
