@@ -107,7 +107,8 @@ pgraft_check_removal(PgraftRemovalCheck *check, const PgraftRemovalInput *input)
 }
 
 bool
-pgraft_choose_promotion(PgraftRemovalCheck *check, const PgraftRemovalInput *input, struct raft_change *change)
+pgraft_choose_promotion(PgraftRemovalCheck *check, const PgraftRemovalInput *input,
+						struct raft_change *change)
 {
 	struct raft_change due[RAFT_MAX_MEMBERS];
 	size_t		n = raft_due_promotions(input->raft, due);

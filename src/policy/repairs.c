@@ -262,8 +262,8 @@ judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience)
 }
 
 /*
- * Sets *receiver to a standby that must first get the member's WAL, or to 0 if as many have it as commits wait
- * for, or no other one can get it.  Returns false if a position is not known yet.
+ * Sets *receiver to a standby that must first get the member's WAL, or to 0 if as many have it as commits
+ * wait for, or no other one can get it.  Returns false if a position is not known yet.
  */
 static bool
 find_receiver(const Step *step, const PgraftHaMember *member, raft_id *receiver)
@@ -303,7 +303,7 @@ find_receiver(const Step *step, const PgraftHaMember *member, raft_id *receiver)
 	return true;
 }
 
-/* Returns whether a standby gets no WAL until an operator acts, or until member `waiter` has been repaired. */
+/* Returns whether a standby gets no WAL until an operator acts, or until member `waiter` is repaired. */
 static bool
 is_stuck(const Step *step, const PgraftHaMember *other, raft_id waiter)
 {

@@ -112,9 +112,9 @@ has_remote_voter(const PgraftHaDocument *document, const struct raft_config *con
 
 /*
  * The steps are the member's rank among all members, plus a multiple of their number.  So two members differ
- * even if they disagree on where the primary is, or if only one of them was stopped.  The multiple is as small
- * as possible, because each step costs history files in the archive.  It puts the primary's site above all
- * others, and a stopped member above its successor.
+ * even if they disagree on where the primary is, or if only one of them was stopped.  The multiple is
+ * small, because each step costs history files in the archive.  It puts the primary's site above all others,
+ * and a stopped member above its successor.
  *
  * Release 1.5 ranks a member within its side, and so may take any small number.  While a member may run that
  * release, one more multiple stays clear of those.

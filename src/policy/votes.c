@@ -90,7 +90,7 @@ pgraft_policy_move_votes(Step *step)
 	return step->out->n_vote_changes > 0 || step->out->transfers;
 }
 
-/* Counts the future voters, with those that are being replaced, and finds out whether any role must change. */
+/* Counts the future voters, with those being replaced, and finds out whether any role must change. */
 static Electorate
 survey(const Step *step)
 {

@@ -91,9 +91,13 @@ pgraft_proposal_must_wait(const PgraftNode *node, const unsigned char *data, siz
 static PgraftRemovalInput
 observe(const PgraftNode *node)
 {
-	return (PgraftRemovalInput) {.raft = node->raft, .document = pgraft_ha_state_document(), .read_command = pgraft_read_ha_command,
-								 .now = node->now, .election_timeout = (raft_time) pgraft_election_timeout,
-								 .patience = (raft_time) pgraft_election_timeout};
+	PgraftRemovalInput input = {
+		.raft = node->raft, .document = pgraft_ha_state_document(), .read_command = pgraft_read_ha_command,
+		.now = node->now, .election_timeout = (raft_time) pgraft_election_timeout,
+		.patience = (raft_time) pgraft_election_timeout
+	};
+
+	return input;
 }
 
 static void

@@ -111,9 +111,13 @@ check_other_copy(World *world, const Server *removed)
 static PgraftRemovalInput
 input_of_check(const Server *leader, const struct raft_change *change)
 {
-	return (PgraftRemovalInput) {.raft = leader->worker.raft, .document = &leader->worker.document, .read_command = read_command,
-								 .changes = change, .n_changes = 1, .now = leader->worker.input.now,
-								 .election_timeout = leader->election_timeout, .patience = leader->election_timeout};
+	PgraftRemovalInput input = {
+		.raft = leader->worker.raft, .document = &leader->worker.document, .read_command = read_command,
+		.changes = change, .n_changes = 1, .now = leader->worker.input.now,
+		.election_timeout = leader->election_timeout, .patience = leader->election_timeout
+	};
+
+	return input;
 }
 
 void

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_ha_removal.c
- *	  The rule for changes of the voters as a table.  Real engines run in memory, and member 1 is the primary.
+ *	  The rule for changes of voters as a table.  Real engines run in memory, and member 1 is the primary.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -97,9 +97,13 @@ read_command(const struct raft_entry *entry, PgraftHaCommand *command)
 static PgraftRemovalInput
 input_of(Cluster *cluster, const struct raft_change *changes, int n)
 {
-	return (PgraftRemovalInput) {.raft = cluster->nodes[LEADER].raft, .document = &document, .read_command = read_command,
-								 .changes = changes, .n_changes = n, .now = cluster->now,
-								 .election_timeout = ELECTION_MS, .patience = ELECTION_MS / 2};
+	PgraftRemovalInput input = {
+		.raft = cluster->nodes[LEADER].raft, .document = &document, .read_command = read_command,
+		.changes = changes, .n_changes = n, .now = cluster->now,
+		.election_timeout = ELECTION_MS, .patience = ELECTION_MS / 2
+	};
+
+	return input;
 }
 
 static void

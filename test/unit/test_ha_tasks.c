@@ -21,11 +21,10 @@
 #define STEP_MS 100
 
 /*
- * `members` has a letter for each id: up, down, frozen, has a hung disk, has a task, is repaired, is a witness,
- * or is being replaced (x).
- * Member 1 is the primary, and may be in a switchover (s).  Member 2 may have been promoted
- * (p), or be awaited by a forced failover (a).  The last data member may have left the sync set for its
- * task (l).
+ * `members` has a letter for each id: up, down, frozen, has a hung disk, has a task, is repaired, is a
+ * witness, or is being replaced (x).  Member 1 is the primary, and may be in a switchover (s).  Member 2 may
+ * have been promoted (p), or be awaited by a forced failover (a).  The last data member may have left the
+ * sync set for its task (l).
  */
 typedef struct Row
 {
