@@ -408,6 +408,9 @@ extern void interrupt_member_commands(World *world);
 /* Advances these commands by one tick. */
 extern void run_member_commands(World *world);
 
+/* Checks that another member has every acknowledged commit, unless a loss was accepted. */
+extern void check_other_copy(World *world, const Server *removed);
+
 /* Lets a leader promote a learner that has joined. */
 extern void promote_learner(Server *server);
 

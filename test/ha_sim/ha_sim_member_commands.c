@@ -94,10 +94,15 @@ check_majority(World *world, const Server *leader, const Server *removed)
 		world->violation = "safety: a removal destroys a working majority";
 }
 
-/* Another member must have every acknowledged commit, unless an operator has accepted a loss. */
-static void
+/*
+ * This is checked when the removal is committed, and not when it is allowed.  An earlier entry that accepts a
+ * loss has then been applied, and whatever the member has acknowledged in between counts, too.
+ */
+void
 check_other_copy(World *world, const Server *removed)
 {
+	if (removed->command.stage != MEMBER_REMOVES && removed->command.stage != MEMBER_REPLACES)
+		return;
 	foreach_server(server, world)
 	{
 		if (server != removed && is_data_member(server) &&
@@ -149,7 +154,6 @@ request_removal(World *world, Server *leader, Server *server)
 	if (server->command.check.term == 0)
 		return false;
 	check_majority(world, leader, server);
-	check_other_copy(world, server);
 	if (server == leader)
 		(void) raft_transfer(worker->raft, 0);
 	else if (!pgraft_replacement_command(&worker->document, raft_get_config(worker->raft), server->id,

@@ -62,6 +62,7 @@ follow_config(World *world, const struct raft_config *config)
 		if (server->membership == MEMBER && server->incarnation != server->next_incarnation)
 		{
 			trace(world, "server %u is removed", server->id);
+			check_other_copy(world, server);
 			server->membership = REMOVED;
 		}
 	}
