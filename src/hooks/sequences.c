@@ -45,6 +45,7 @@
 StaticAssertDecl(FP_LOCK_SLOTS_PER_GROUP == 16, "a group has another number of fast-path slots");
 
 static List *list_fast_path_locks(void);
+static bool has_main_table_locks(void);
 static List *append_main_table_locks(List *relations);
 static XLogRecPtr last_record(Oid sequence);
 
@@ -52,9 +53,11 @@ List *
 pgraft_ha_used_sequences(void)
 {
 	/* in this order, because others can move a lock to the main table */
-	List	   *relations = append_main_table_locks(list_fast_path_locks());
+	List	   *relations = list_fast_path_locks();
 	ListCell   *cell;
 
+	if (has_main_table_locks())
+		relations = append_main_table_locks(relations);
 	if (relations == NIL || !OidIsValid(MyDatabaseId))
 		return NIL;
 	foreach(cell, relations)
@@ -90,9 +93,10 @@ static List *
 list_fast_path_locks(void)
 {
 	List	   *relations = NIL;
+	int			groups = pgraft_fast_path_groups();
 
 	LWLockAcquire(&MyProc->fpInfoLock, LW_SHARED);
-	for (int group = 0; group < pgraft_fast_path_groups(); group++)
+	for (int group = 0; group < groups; group++)
 	{
 		uint64		bits = pgraft_fast_path_bits(group) & ROW_EXCLUSIVE_BITS;
 
@@ -102,6 +106,19 @@ list_fast_path_locks(void)
 	}
 	LWLockRelease(&MyProc->fpInfoLock);
 	return relations;
+}
+
+/* Returns whether this session has any entry in the main lock table.  Most reads have none. */
+static bool
+has_main_table_locks(void)
+{
+	const dlist_head *locks = (const dlist_head *) MyProc->myProcLocks;
+
+#pragma GCC unroll 16
+	for (int partition = 0; partition < NUM_LOCK_PARTITIONS; partition++)
+		if (locks[partition].head.next != &locks[partition].head)
+			return true;
+	return false;
 }
 
 /*
