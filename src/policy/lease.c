@@ -162,9 +162,16 @@ pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *in
 	struct raft_status status;
 	struct raft_peer_status peer;
 
-	if (from != input->document->primary || raft_peer_status(input->raft, from, &peer) != RAFT_OK)
+	if (from != input->document->primary)
 		return true;
 	raft_status(input->raft, &status);
+
+	/*
+	 * a removal takes effect when it is appended, perhaps before the new
+	 * epoch is committed
+	 */
+	if (raft_peer_status(input->raft, from, &peer) != RAFT_OK)
+		return status.state != RAFT_LEADER || !is_deposing(policy, &status);
 	if (input->document->format_version < PGRAFT_SINCE_FLOOR && now < policy->old_lease.ends_at)
 		return false;
 	return policy->leading.term == status.term && !is_deposing(policy, &status) &&

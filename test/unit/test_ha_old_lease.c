@@ -252,6 +252,29 @@ test_older_successor(void)
 	   "it gets one when the old lease has ended");
 }
 
+/* The leader's proposal of a new epoch awaits its commit, and the primary has left the configuration. */
+static void
+test_removed_while_deposed(void)
+{
+	Host	   *leader = &hosts[LEADER];
+	struct raft_change removal = {.type = RAFT_CHANGE_REMOVE, .member.id = OLD};
+	raft_index	index;
+
+	begin();
+	move_leadership(LEADER);
+	cluster_run(cluster, ELECTION_MS);
+	if (cluster_change(cluster, LEADER, &removal, 1, &index) != RAFT_OK)
+		abort();
+	cluster_run(cluster, ELECTION_MS);
+	ok(pgraft_policy_may_answer(&leader->policy, &leader->input, OLD, cluster->now),
+	   "a leader answers a removed primary while it proposes no epoch");
+	cluster_isolate(cluster, LEADER);
+	if (cluster_propose(cluster, LEADER, "epoch", &leader->policy.leading.deposing_index) != RAFT_OK)
+		abort();
+	ok(!pgraft_policy_may_answer(&leader->policy, &leader->input, OLD, cluster->now),
+	   "it gives that primary no lease once it has proposed one");
+}
+
 int
 main(void)
 {
@@ -260,6 +283,7 @@ main(void)
 	test_last_grant();
 	test_old_primary();
 	test_older_successor();
+	test_removed_while_deposed();
 	cluster_destroy(cluster);
 	return tap_done();
 }
