@@ -436,6 +436,7 @@ void
 operate(World *world)
 {
 	Operation	op = {.world = world};
+	struct raft_status status;
 
 	admit_servers(world);
 	run_member_commands(world);
@@ -452,6 +453,11 @@ operate(World *world)
 		return;
 	op.leader = find_leader(world);
 	if (op.leader == NULL || op.leader->worker.document.phase == PGRAFT_HA_NONE)
+		return;
+
+	/* a leader that hands over refuses commands, and an operator would retry */
+	raft_status(op.leader->worker.raft, &status);
+	if (world->plan == PLAN_OPERATOR && (status.transfer_target != 0 || status.state != RAFT_LEADER))
 		return;
 	op.document = &op.leader->worker.document;
 	op.primary = server_of(world, op.document->primary != 0 ? op.document->primary :
