@@ -645,12 +645,6 @@ extern void pgraft_ha_install_commit_wait(void);
 /* Makes commits wait for the sync set of this document.  "pgraft ha" calls this in each turn. */
 extern void pgraft_ha_apply_sync(const PgraftHaDocument *document);
 
-/*
- * Waits until pgraft_ha_is_confirmed() is true.  Returns false if the session is cancelled
- * or terminated first.  Usually PostgreSQL has already waited, and this returns at once.
- */
-extern bool pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode);
-
 /* ---- layout.c ---- */
 /*
  * Raises FATAL if the structures of settings or resource managers differ from this build's.

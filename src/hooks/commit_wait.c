@@ -39,11 +39,9 @@
 #include "lib/stringinfo.h"
 #include "libpq/libpq.h"
 #include "miscadmin.h"
-#include "pgstat.h"
 #include "replication/syncrep.h"
 #include "replication/walsender.h"
 #include "storage/lwlock.h"
-#include "storage/pmsignal.h"
 #include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
@@ -58,10 +56,6 @@
 											 * be */
 #define EVERYTHING PG_UINT64_MAX
 
-#define POLL_US 500				/* initial interval between two polls */
-#define POLL_LONG_US 10000
-#define SHORT_POLLS 100
-
 StaticAssertDecl(lengthof(((PgraftHaShared *) 0)->confirmed) == NUM_SYNC_REP_WAIT_MODE,
 				 "there is another kind of wait");
 
@@ -72,7 +66,6 @@ static void check_reply(void);
 static void record_released(XLogRecPtr lsn);
 static void release_commits(void);
 static void set_confirmed(int wait_mode, XLogRecPtr lsn);
-static bool poll_confirmed(XLogRecPtr lsn, int wait_mode);
 static bool mark_sender(const PgraftWalsender *sender, const PgraftHaSyncSet *awaited);
 static const char *show_names(void);
 
@@ -257,34 +250,6 @@ set_confirmed(int wait_mode, XLogRecPtr lsn)
 	pg_atomic_write_u64(&pgraft_ha_shared->confirmed[wait_mode], lsn);
 	released = pgraft_end_commit_waits(wait_mode, lsn);
 	last_released = Max(last_released, released);
-}
-
-/* Other positions than those of the session's own records may lie within a record, and cannot be a floor. */
-bool
-pgraft_ha_wait_confirmed(XLogRecPtr lsn, int wait_mode)
-{
-	if (!pgraft_ha_is_confirmed(lsn, wait_mode) && !poll_confirmed(lsn, wait_mode))
-		return false;
-	if (lsn == XactLastCommitEnd || lsn == XactLastRecEnd)
-		pgraft_ha_record_last_commit(lsn);
-	return true;
-}
-
-/* Polls until the position is confirmed.  Returns false if the session is cancelled or terminated first. */
-static bool
-poll_confirmed(XLogRecPtr lsn, int wait_mode)
-{
-	int			polls = 0;
-	bool		confirmed = false;
-
-	pgstat_report_wait_start(WAIT_EVENT_SYNC_REP);
-	while (!confirmed && !ProcDiePending && !QueryCancelPending && PostmasterIsAlive())
-	{
-		pg_usleep(polls++ < SHORT_POLLS ? POLL_US : POLL_LONG_US);
-		confirmed = pgraft_ha_is_confirmed(lsn, wait_mode);
-	}
-	pgstat_report_wait_end();
-	return confirmed;
 }
 
 /* ----------------------------------------------------------------

@@ -206,6 +206,8 @@ guard_record(XLogRecPtr end, bool commit)
 	if ((SyncRepRequested() && !pgraft_ha_standbys_have(end, mode)) ||
 		!pgraft_ha_await_record(end, pgraft_ha_applied_origin() != 0 ? SYNC_REP_WAIT_FLUSH : mode))
 		withhold_answer();
+	else if (commit)
+		pgraft_ha_record_last_commit(end);
 }
 
 /*

@@ -111,8 +111,7 @@ execute(WalReceiverConn *connection, const char *query, const int n_types, const
 {
 	if (IsLogicalWorker() && pgraft_ha_shared != NULL && XactLastCommitEnd != InvalidXLogRecPtr)
 	{
-		XLogFlush(XactLastCommitEnd);
-		(void) pgraft_ha_wait_confirmed(XactLastCommitEnd, SYNC_REP_WAIT_FLUSH);
+		(void) pgraft_ha_await_record(XactLastCommitEnd, SYNC_REP_WAIT_FLUSH);
 		CHECK_FOR_INTERRUPTS();
 	}
 	return (original->walrcv_exec) (connection, query, n_types, types);
