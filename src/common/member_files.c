@@ -151,7 +151,7 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 	},
 	[PGRAFT_FILE_DISCARDED_WAL] = {
 		"given_up", DESCRIBES_DATA | PGRAFT_REMOVED_BY_TAKEOVER,
-		"The epoch in which an operator agreed to discard this server's WAL."
+		"The epoch in which an operator agreed to discard this server's WAL, or that of commits which the primary lacks. A repair first saves the data."
 	},
 	[PGRAFT_FILE_RETURNED] = {
 		"returned", DESCRIBES_DATA,

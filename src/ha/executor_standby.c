@@ -514,7 +514,14 @@ await_repair(const PgraftRoleAction *action)
 	pgraft_ha_record_hold(action->is_held);
 	pgraft_ha_show_kept_commits(action->keeps_commits);
 	if (action->keeps_commits)
+	{
+		/*
+		 * a later restore ends the wait, and the repair must then save the
+		 * data
+		 */
+		pgraft_ha_record_discarded_wal(pgraft_ha_recorded_commit().epoch);
 		pgraft_ha_flush_position(false);
+	}
 	if (here->local.role != PGRAFT_HA_ROLE_REWIND && !action->is_held && !action->keeps_commits)
 		log_repair(action->repair);
 	if (checked_epoch != here->document.epoch || here->local.failure[0] == '\0' ||
@@ -578,6 +585,8 @@ remove_repair_request(void)
 {
 	pgraft_ha_write_repair_request(PGRAFT_HA_MEMBER_STREAMING, here->document.epoch, here->local.timeline);
 	here->local.failure[0] = '\0';
+	if (here->local.kept_commits != InvalidXLogRecPtr)
+		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_DISCARDED_WAL));
 	pgraft_ha_show_kept_commits(false);
 }
 

@@ -18,8 +18,9 @@ $cluster->expect_failovers(crash => 'any', not_promoted => 1, operator => 1);
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 $cluster->node(1)->append_conf('postgresql.conf', 'wal_keep_size = 256MB');
 $cluster->node(1)->reload;
-succeeds([ 'join', member_options($_), '--from', $cluster->connection(1) ], qr/Member $_/, "join of member $_") for 2, 3;
 $cluster->query(1, 'CREATE TABLE paid (name text)');
+commit_row(1, 'without standbys');
+succeeds([ 'join', member_options($_), '--from', $cluster->connection(1) ], qr/Member $_/, "join of member $_") for 2, 3;
 
 unwritable_position();
 old_report();
@@ -204,6 +205,7 @@ sub elect_wrongly
 	$cluster->eventually_is($new, "SELECT status FROM pgraft_health WHERE code = 'primary_lacks_commits'",
 		'critical', "$name: the primary shows a critical finding");
 	$cluster->eventually_is($old, "SELECT count(*) FROM paid WHERE name = '$name'", 1, "$name: the old primary keeps the commit");
+	ok(-e "$data{$old}.pgraft/given_up", "$name: any later repair must save the data");
 	return ($old, $new, $cluster->wait_until('the old primary has a hint', sub { hint($old) }));
 }
 
@@ -220,6 +222,7 @@ sub go_back
 	succeeds($commands->[0], qr/$old/, 'the first command of the hint');
 	is($cluster->wait_primary(not => $new), $old, 'the old primary is the primary again');
 	is(has_row($old, 'kept'), 1, 'the cluster has the commit');
+	ok(!-e "$data{$old}.pgraft/given_up", 'a later repair need not save the data');
 	return;
 }
 
