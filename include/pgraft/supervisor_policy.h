@@ -164,6 +164,7 @@ typedef struct PgraftSupervisorInput
 	bool		force;			/* the options of rejoin */
 	bool		no_start;
 	bool		has_backup;		/* there is a command that restores one */
+	bool		restore_deletes_data;	/* before it begins; as of CHECK_CLONE */
 
 	raft_time	now;
 	bool		end_requested;
@@ -287,7 +288,7 @@ typedef struct PgraftSupervisorAction
 	bool		needs_lease;	/* FIND_SOURCE */
 	bool		discards_data;	/* no copy of discarded commits is saved */
 	bool		lacks_room;		/* a second copy is known not to fit */
-	bool		keeps_old_data; /* CLONE: rather ends with NO_ROOM */
+	bool		keeps_old_data; /* CLONE, RESTORE: rather ends with NO_ROOM */
 
 	/* before it acts, the host gives up what is not kept */
 	bool		keeps_source;

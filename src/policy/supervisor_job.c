@@ -61,6 +61,7 @@ static Next save_data(SupervisorStep *step);
 static Next continue_replacing(SupervisorStep *step);
 static Next after_failure(SupervisorStep *step);
 static Next replace_data(SupervisorStep *step);
+static bool must_keep_old_data(const SupervisorStep *step);
 static bool can_rewind(const SupervisorStep *step, PgraftNotice *reason);
 
 Next
@@ -272,6 +273,13 @@ follow_turn(SupervisorStep *step)
 	policy->has_turn = !request->waits;
 	if (!request->waits && !policy->job.is_checked)
 		return find_source(step);
+
+	/* such a restore needs the turn of a member without room */
+	if (in->turn == PGRAFT_TURN_IN_PLACE && in->restore_deletes_data && must_keep_old_data(step))
+	{
+		pgraft_note_lack_of_room(step);
+		return end_job(step, PGRAFT_JOB_REFUSED);
+	}
 	notify(step, PGRAFT_NOTICE_TURN);
 	if (request->waits)
 		return end_job(step, PGRAFT_JOB_DEFERRED);
@@ -362,14 +370,15 @@ after_failure(SupervisorStep *step)
 		notify(step, PGRAFT_NOTICE_REWIND_FAILED);
 		return replace_data(step);
 	}
-	if (last == PGRAFT_DO_RESTORE)
+	if (last == PGRAFT_DO_RESTORE && in->result != PGRAFT_ACTION_NO_ROOM)
 	{
 		job->skips_backup = true;
 		return replace_data(step);
 	}
 	if (last == PGRAFT_DO_REWIND)
 		notify(step, PGRAFT_NOTICE_REWIND_POSTPONED);
-	if ((job->cause == PGRAFT_JOB_EXCHANGE || last == PGRAFT_DO_CLONE) && in->result == PGRAFT_ACTION_NO_ROOM)
+	if ((job->cause == PGRAFT_JOB_EXCHANGE || last != PGRAFT_DO_SAVE_DATA) &&
+		in->result == PGRAFT_ACTION_NO_ROOM)
 		pgraft_note_lack_of_room(step);
 	return end_job(step, PGRAFT_JOB_FAILED);
 }
@@ -391,10 +400,7 @@ replace_data(SupervisorStep *step)
 		return PGRAFT_DO_REWIND;
 	if (reason != PGRAFT_N_NOTICES)
 		notify(step, reason);
-
-	/* the leader must know of a repair that deletes a usable copy first */
-	step->out->keeps_old_data = job->cause == PGRAFT_JOB_REQUESTED && !step->policy->request.lacks_room &&
-		!step->in->data.is_interrupted && !step->in->data.is_catching_up;
+	step->out->keeps_old_data = must_keep_old_data(step);
 	if (!step->in->has_backup || job->skips_backup)
 		return PGRAFT_DO_CLONE;
 	if (!step->in->data.is_catching_up)
@@ -402,6 +408,14 @@ replace_data(SupervisorStep *step)
 	notify(step, PGRAFT_NOTICE_USELESS_BACKUP);
 	job->skips_backup = true;
 	return PGRAFT_DO_CLONE;
+}
+
+/* Returns whether the old data stays until the new is complete.  Only the leader can waive that. */
+static bool
+must_keep_old_data(const SupervisorStep *step)
+{
+	return step->policy->job.cause == PGRAFT_JOB_REQUESTED && !step->policy->request.lacks_room &&
+		!step->in->data.is_interrupted && !step->in->data.is_catching_up;
 }
 
 /*

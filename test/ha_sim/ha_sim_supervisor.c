@@ -85,6 +85,7 @@ observe(World *world, Server *server)
 	input->data.confirmed_lsn = data->wal.lsn;
 	input->data.is_held = server->returning.is_held;
 	input->has_backup = world->has_backups;
+	input->restore_deletes_data = world->has_backups && server->supervisor.disk_is_small;
 	input->data.unaccepted_loss = server->supervisor.action.keeps_source ||
 		server->supervisor.action.kind == PGRAFT_DO_FIND_SOURCE ? find_unaccepted_loss(server) : 0;
 	input->data.is_catching_up = is_catching_up(server);

@@ -277,6 +277,34 @@ test_lack_of_room(void)
 }
 
 static void
+test_restore_in_place(void)
+{
+	begin_running(PGRAFT_POLLED_NEEDS_REPAIR);
+	in.has_backup = in.restore_deletes_data = true;
+	in.turn = PGRAFT_TURN_IN_PLACE;
+	expect("find_source check_clone ask_turn wait", "a restore that deletes the old data first gives its turn back");
+	in.now += 1000;
+	expect("poll find_source check_clone ask_turn", "and asks again");
+	ok(action.lacks_room, "like a member without room");
+	expect("check_lease stop save_data restore", "with that turn it restores");
+	ok(!action.keeps_old_data, "and may remove the old data");
+
+	begin_running(PGRAFT_POLLED_NEEDS_REPAIR);
+	in.has_backup = in.restore_deletes_data = true;
+	in.turn = PGRAFT_TURN_BESIDE;
+	expect("find_source check_clone ask_turn copy_beside", "a member that is needed still copies beside its data");
+
+	begin_running(PGRAFT_POLLED_NEEDS_REPAIR);
+	in.has_backup = true;
+	in.turn = PGRAFT_TURN_IN_PLACE;
+	expect("find_source check_clone ask_turn check_lease stop save_data restore#", "the room may go before a restore");
+	expect("wait prepare start poll", "no clone follows, and the server is started again");
+	in.now += 60000;
+	expect("find_source check_clone ask_turn", "the restore needs another turn");
+	ok(action.lacks_room, "of a member without room");
+}
+
+static void
 test_exchange(void)
 {
 	begin_copy();
@@ -333,6 +361,7 @@ main(void)
 	test_rejoin();
 	test_newer_data();
 	test_lack_of_room();
+	test_restore_in_place();
 	test_exchange();
 	return tap_done();
 }

@@ -63,7 +63,6 @@
 static bool rename_copy(const char *data_directory, const char *from, const char *to);
 static bool move_wal_down(const char *data_directory, const char *copy);
 static bool move_wal_up(const char *data_directory, const char *copy);
-static bool can_restore_beside(const char *data_directory);
 static bool give_up_data(const char *data_directory);
 static bool take_restored_wal(const char *data_directory, const char *copy);
 static bool stage_wal(const char *data_directory, const char *copy);
@@ -318,7 +317,7 @@ ctl_begin_restore(const char *data_directory, bool is_delta)
 	char	   *base = psprintf("%s/base", data_directory);
 
 	discard_copy(data_directory);
-	if (!is_delta && can_restore_beside(data_directory))
+	if (ctl_can_restore_beside(data_directory, is_delta))
 		return ctl_make_directory(copy, pg_dir_create_mode);
 	if (!give_up_data(data_directory))
 		return false;
@@ -335,15 +334,14 @@ ctl_begin_restore(const char *data_directory, bool is_delta)
 						 ctl_write_file(ctl_paths(copy)->version_file, PG_MAJORVERSION "\n", pg_file_create_mode));
 }
 
-/* Returns whether a backup should fit beside the old data, and its tool can follow no link into that. */
-static bool
-can_restore_beside(const char *data_directory)
+bool
+ctl_can_restore_beside(const char *data_directory, bool is_delta)
 {
 	const CtlPaths *paths = ctl_paths(data_directory);
 	uint64		free_bytes;
 
-	return exists(data_directory, CTL_CONTROL_FILE) && ctl_directory_is_empty(paths->tablespaces) &&
-		exists(data_directory, "pg_wal") && ctl_read_link(paths->wal) == NULL &&
+	return !is_delta && exists(data_directory, CTL_CONTROL_FILE) && exists(data_directory, "pg_wal") &&
+		ctl_directory_is_empty(paths->tablespaces) && ctl_read_link(paths->wal) == NULL &&
 		ctl_free_space(data_directory, &free_bytes) &&
 		free_bytes / 2 >= ctl_tree_size(psprintf("%s/base/.", data_directory));
 }

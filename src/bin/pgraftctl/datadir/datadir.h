@@ -473,6 +473,9 @@ extern bool ctl_end_rewind(const char *data_directory, bool rewound);
  */
 extern bool ctl_begin_restore(const char *data_directory, bool is_delta);
 
+/* Returns whether a backup should fit beside the old data, and its tool can follow no link into that. */
+extern bool ctl_can_restore_beside(const char *data_directory, bool is_delta);
+
 /*
  * Prepares that restored backup for ctl_accept_copy(), with the member's present shared settings, and flushes
  * it.  Returns false after an error message.

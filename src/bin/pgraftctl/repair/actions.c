@@ -111,6 +111,8 @@ check_repair(CtlPolicyHost *host, int seconds)
 	if (!ctl_check_major(directory, source) ||
 		(!host->action.discards_data && !ctl_can_keep_old_data(directory)))
 		return PGRAFT_ACTION_FAILED;
+	host->input.restore_deletes_data = host->action.kind == PGRAFT_DO_CHECK_CLONE && host->input.has_backup &&
+		!ctl_can_restore_beside(directory, host->copy.delta);
 	if (host->action.kind == PGRAFT_DO_CHECK_REWIND)
 		is_possible = ctl_wait_while_busy(source, ctl_lacks_session, seconds);
 	else
@@ -207,12 +209,12 @@ replace_data(CtlPolicyHost *host)
 		printf("Cloning \"%s\" ...\n", directory);
 		(void) ctl_remove_backup_marker(directory);
 		result = ctl_result_of(ctl_clone(&host->copy, host->consensus_directory, id, source));
-		if (result != PGRAFT_ACTION_DONE && source->lacks_room && source->keeps_old_data)
-		{
-			pg_log_info("not enough space for two copies in \"%s\", asking the leader before the old data is removed",
-						directory);
-			result = PGRAFT_ACTION_NO_ROOM;
-		}
+	}
+	if (result != PGRAFT_ACTION_DONE && source->lacks_room && source->keeps_old_data)
+	{
+		pg_log_info("the repair cannot keep two copies in \"%s\", asking the leader before the old data is removed",
+					directory);
+		result = PGRAFT_ACTION_NO_ROOM;
 	}
 	host->obstacle = source->refusal;
 	if (source->refusal != NULL)

@@ -63,6 +63,11 @@ ctl_repair_from_backup(const CtlCopyOptions *options, const char *node_id, CtlSo
 
 	if (!ctl_read_catch_up_target(source, options->timeout_seconds, &wal))
 		return false;
+	if (source->keeps_old_data && !ctl_can_restore_beside(directory, options->delta))
+	{
+		source->lacks_room = true;
+		return false;
+	}
 	ctl_progress("Restoring a backup into \"%s\" ...\n", directory);
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
 	if (ctl_may_replace_data(directory, source) && ctl_begin_restore(directory, options->delta) &&
