@@ -96,14 +96,18 @@ retry_delay(struct raft *raft)
  * vote is tried again soon, they were reachable a moment ago; but each vote has
  * to be written by a disk that may be as slow as ours was, and if some are
  * slower still, every vain attempt is followed by a longer one.
+ *
+ * The target of a transfer has no rival, so an early retry could only discard
+ * votes that are on their way over a slow link.
  */
 static raft_time
 split_delay(struct raft *raft)
 {
 	raft_time	timeout = raft->params.election_timeout_ms;
 	raft_time	own_write = raft->now - raft->campaign_started;
+	raft_time	shortest = (raft->campaign_flags & RAFT_FLAG_TRANSFER) ? timeout / 4 : timeout / 20;
 
-	return own_write + timeout / 20 + raft_random(raft, timeout / 5 + 1) +
+	return own_write + shortest + raft_random(raft, timeout / 5 + 1) +
 		timeout / 5 * (raft_time) (raft->vain_elections < 5 ? raft->vain_elections : 5);
 }
 

@@ -57,6 +57,29 @@ to_a_named_target(void)
 	cluster_destroy(cluster);
 }
 
+/* The round trip is a tenth of the election timeout.  The candidate's patience is random, hence the seeds. */
+static void
+over_a_slow_link(void)
+{
+	int			repeated = 0;
+	unsigned int seed;
+
+	for (seed = 1; seed <= 20; seed++)
+	{
+		Cluster    *cluster = cluster_begin(3, seed);
+		raft_id		leader = cluster_elect(cluster);
+		raft_id		target = other_than(leader, 0);
+		raft_term	term = cluster_status(cluster, leader)->term;
+
+		cluster->latency = T / 20;
+		(void) transfer(cluster, leader, target);
+		cluster_run(cluster, T);
+		repeated += cluster_leader(cluster) != target || cluster_status(cluster, target)->term != term + 1;
+		cluster_destroy(cluster);
+	}
+	is_u64(repeated, 0, "a transfer over a slow link takes one term");
+}
+
 static void
 refusals(void)
 {
@@ -354,6 +377,7 @@ int
 main(void)
 {
 	to_a_named_target();
+	over_a_slow_link();
 	refusals();
 	to_the_best_target();
 	target_catches_up_first();
