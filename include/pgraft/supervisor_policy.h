@@ -349,6 +349,8 @@ typedef struct PgraftTurnRequest
 	bool		lacks_room;
 	uint64		free_space;		/* that was not enough */
 	raft_time	unanswered_since;	/* 0 = the leader answers */
+	raft_time	withdraws_until;	/* 0 = no withdrawal awaits its
+									 * confirmation */
 } PgraftTurnRequest;
 
 typedef enum PgraftCommandStage

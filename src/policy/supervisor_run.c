@@ -67,7 +67,10 @@ pgraft_continue_run(SupervisorStep *step)
 		case PGRAFT_DO_POLL:
 			return after_poll(step);
 		case PGRAFT_DO_KILL:
+			return await_poll(step);
 		case PGRAFT_DO_WITHDRAW:
+			if (step->in->turn == PGRAFT_TURN_NONE || step->in->turn == PGRAFT_TURN_UNSUPPORTED)
+				policy->request.withdraws_until = 0;
 			return await_poll(step);
 		case PGRAFT_DO_TAKE_TASK:
 			if (!step->done)
@@ -259,12 +262,18 @@ after_poll(SupervisorStep *step)
 	return pgraft_begin_job(step, PGRAFT_JOB_REQUESTED);
 }
 
-/* Gives up the copy and the request of a server that no longer needs a repair. */
+/*
+ * Gives up the copy and the request of a server that no longer needs a repair.
+ *
+ * The withdrawal is repeated until a leader confirms it.  One that is deposed forgets the message, and each
+ * successor would keep the turn for a repairer that it has yet to hear.
+ */
 static Next
 cancel_repair(SupervisorStep *step)
 {
 	PgraftSupervisorPolicy *policy = step->policy;
-	bool		waited = policy->request.waits;
+	raft_time	withdraws_until = policy->request.waits ?
+		step->in->now + PGRAFT_REPAIR_PATIENCE_MS : policy->request.withdraws_until;
 
 	policy->sound_polls = Min(policy->sound_polls + 1, SOUND_POLLS);
 	if (policy->has_copy && policy->sound_polls == SOUND_POLLS)
@@ -275,7 +284,10 @@ cancel_repair(SupervisorStep *step)
 	if (policy->sound_polls < SOUND_POLLS)
 		return await_poll(step);
 	memset(&policy->request, 0, sizeof(policy->request));
-	return waited ? PGRAFT_DO_WITHDRAW : await_poll(step);
+	if (step->in->now >= withdraws_until)
+		return await_poll(step);
+	policy->request.withdraws_until = withdraws_until;
+	return PGRAFT_DO_WITHDRAW;
 }
 
 /* Takes a task, or waits for the next poll. */

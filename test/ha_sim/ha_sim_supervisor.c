@@ -196,7 +196,7 @@ perform(World *world, Server *server)
 			statistics[STAT_WAITS] += pgraft_turn_waits(input->turn);
 			return input->turn != PGRAFT_TURN_NONE || is_overdue;
 		case PGRAFT_DO_WITHDRAW:
-			(void) tell_leader(world, server, PGRAFT_REPAIRER_DONE);
+			input->turn = tell_leader(world, server, PGRAFT_REPAIRER_DONE);
 			return true;
 		case PGRAFT_DO_ASK_TO_STOP:
 			answer = is_down(world, server) ? PGRAFT_STOP_GRANTED : ask_to_stop(world, server);

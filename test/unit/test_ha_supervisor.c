@@ -305,6 +305,36 @@ test_restore_in_place(void)
 }
 
 static void
+test_withdrawal(void)
+{
+	static const struct
+	{
+		int			answer;
+		bool		is_repeated;
+		const char *name;
+	}			cases[] = {
+		{PGRAFT_TURN_NONE, false, "a withdrawal that the leader confirms is not repeated"},
+		{PGRAFT_TURN_UNSUPPORTED, false, "nor is one in a cluster without turns"},
+		{PGRAFT_TURN_UNANSWERED, true, "one that no leader has heard is repeated"},
+		{PGRAFT_TURN_KEEPS_VOTE, true, "so is one whose request is still recorded"},
+		{PGRAFT_TURN_IN_PLACE, true, "and one whose turn was granted meanwhile"},
+	};
+
+	for (size_t i = 0; i < lengthof(cases); i++)
+	{
+		begin_running(PGRAFT_POLLED_NEEDS_REPAIR);
+		in.turn = PGRAFT_TURN_KEEPS_VOTE;
+		expect("find_source check_clone ask_turn wait poll", "a repair waits");
+		in.server.role = PGRAFT_POLLED_STREAMING;
+		expect("wait poll wait poll wait poll wait poll withdraw", "its server streams again");
+		in.turn = cases[i].answer;
+		expect(cases[i].is_repeated ? "wait poll withdraw wait poll" : "wait poll wait poll", cases[i].name);
+		in.now += PGRAFT_REPAIR_PATIENCE_MS;
+		expect("wait poll wait", "no withdrawal goes on forever");
+	}
+}
+
+static void
 test_exchange(void)
 {
 	begin_copy();
@@ -362,6 +392,7 @@ main(void)
 	test_newer_data();
 	test_lack_of_room();
 	test_restore_in_place();
+	test_withdrawal();
 	test_exchange();
 	return tap_done();
 }
