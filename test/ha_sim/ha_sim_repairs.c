@@ -172,6 +172,32 @@ check_deletion(World *world, const Server *server)
 		world->violation = "safety: a repair deletes a copy that another standby is about to get";
 }
 
+/*
+ * Returns whether a member without room waits for a standby that lacks its WAL.  That is right although the
+ * standby runs: the repair would delete commits that it is about to get (check_deletion()).
+ */
+static bool
+awaits_receiver(World *world, const Server *server, const PgraftHaMember *known)
+{
+	return known->repair_turn == PGRAFT_TURN_KEEPS_COPY && server->supervisor.policy.request.lacks_room &&
+		!contains_wal(world, server_of(world, known->repair_awaits)->data.wal, server->data.wal);
+}
+
+/*
+ * Returns whether the leader must still keep the turn of a supervisor that was killed.  Its silence does not
+ * tell it from one that stops its server and cannot reach the leader, so each leader waits for a while.
+ */
+static bool
+keeps_abandoned_turn(World *world, const Server *server)
+{
+	const Server *leader = find_leader(world);
+	const Supervisor *supervisor = &server->supervisor;
+
+	return supervisor->abandoned_at != 0 &&
+		(world->now < supervisor->abandoned_at + PGRAFT_REPAIR_PATIENCE_MS ||
+		 (leader != NULL && leader->clock < leader->worker.policy.leading.since + PGRAFT_REPAIR_PATIENCE_MS));
+}
+
 /* A waiting member names one that is away, and stops waiting when its supervisor has ended. */
 static void
 check_waiting(World *world, Server *server)
@@ -189,9 +215,9 @@ check_waiting(World *world, Server *server)
 	if (known == NULL || serving_primary(world) == NULL || supervisor->is_dead)
 		is_wrong = false;
 	else if (supervisor->stage == REPAIR_NONE)
-		is_wrong = known->repair_turn != PGRAFT_TURN_NONE;
+		is_wrong = known->repair_turn != PGRAFT_TURN_NONE && !keeps_abandoned_turn(world, server);
 	else
-		is_wrong = pgraft_turn_waits(known->repair_turn) &&
+		is_wrong = pgraft_turn_waits(known->repair_turn) && !awaits_receiver(world, server, known) &&
 			counts(world, server_of(world, known->repair_awaits), SURELY_PRESENT, 0) &&
 			!server_of(world, known->repair_awaits)->supervisor.is_dead;
 	supervisor->misled_for = is_wrong ? supervisor->misled_for + TICK_MS : 0;
@@ -284,6 +310,8 @@ disturb_repair(World *world, Server *server)
 	else if (kind == 1)
 	{
 		trace(world, "the repair of server %u begins again", server->id);
+		if (supervisor->stage == REPAIR_ASKS)
+			supervisor->abandoned_at = world->now;
 		replace_supervisor(world, server, PGRAFT_MODE_RUN);
 	}
 	else if (leader != NULL)

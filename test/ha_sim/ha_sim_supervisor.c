@@ -191,6 +191,7 @@ perform(World *world, Server *server)
 			return true;
 		case PGRAFT_DO_ASK_TURN:
 			supervisor->releases_turn = false;
+			supervisor->abandoned_at = 0;
 			input->turn = tell_leader(world, server,
 									  action->lacks_room ? PGRAFT_REPAIRER_LACKS_ROOM : PGRAFT_REPAIRER_ASKS);
 			statistics[STAT_WAITS] += pgraft_turn_waits(input->turn);

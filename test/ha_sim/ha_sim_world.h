@@ -370,6 +370,8 @@ typedef struct Supervisor
 	bool		releases_turn;
 	bool		has_abandoned_turn; /* it was killed, and the turn still
 									 * exists */
+	raft_time	abandoned_at;	/* when it was killed while it asked; 0 = its
+								 * successor has asked again */
 	raft_time	next_keepalive;
 
 	/* its copies */
