@@ -265,6 +265,22 @@ outlast_others(World *world, Server *server)
 	}
 }
 
+/*
+ * Returns whether another member has a complete copy of the data.  change_members() skips the check of
+ * removals, as --force does, and without such a copy no server could ever be promoted.
+ */
+static bool
+leaves_complete_copy(World *world, const Server *removed)
+{
+	foreach_server(server, world)
+	{
+		if (server != removed && is_data_member(server) && !server->data.is_destroyed &&
+			server->data.wal.lsn >= server->data.needed_lsn)
+			return true;
+	}
+	return false;
+}
+
 /* The removed server continues running.  Its replacement has its id, and a copy of the primary from now. */
 static void
 remove_member(Operation *op)
@@ -274,7 +290,7 @@ remove_member(Operation *op)
 	bool		replaces = serving_primary(world) != NULL && one_in(world, 2);
 
 	if (count_members(world, true) < 3 || server->membership != MEMBER ||
-		op->leader->worker.input.n_peers < 2)
+		op->leader->worker.input.n_peers < 2 || !leaves_complete_copy(world, server))
 		return;
 
 	/* older members cannot replace a change that waits for a removed member */
