@@ -99,7 +99,7 @@ pgraft_ha_await_visible_commits(int wait_mode)
 	int			polls = 0;
 
 	pgraft_ha_end_commit(InvalidXLogRecPtr);
-	for (const bool *flag = flags; (flag = memchr(flag, true, MaxBackends - (flag - flags))) != NULL; flag++)
+	for (const bool *flag = flags; (flag = memchr(flag, 1, MaxBackends - (flag - flags))) != NULL; flag++)
 		while (is_unrecorded((int) (flag - flags)))
 			if (!pause_unless_ending(&polls))
 				return false;

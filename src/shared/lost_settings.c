@@ -47,7 +47,7 @@ static const char *const durability_settings[] = {
 PgraftLostSettings
 pgraft_find_lost_settings(void)
 {
-	PgraftLostSettings lost = {PGRAFT_LOST_NOTHING};
+	PgraftLostSettings lost = {0};
 	List	   *shared = NIL;
 	List	   *member = NIL;
 	bool		member_is_valid;
