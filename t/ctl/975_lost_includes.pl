@@ -17,16 +17,25 @@ my $FINDINGS = "SELECT string_agg(code, ',' ORDER BY code) FROM pgraft_health_fi
 set_up('lost includes');
 $cluster->expect_failovers(crash => 1);
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
-succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile='$data{1}.superuser.pgpass'" ],
-	qr/streams from the primary/, "join of member $_") for 2, 3;
+join_member($_) for 2, 3;
 $cluster->wait_stable(primary => 1);
 
 member_file();
 config('pgraft.synchronous_mode=strict', 'synchronous_commit=remote_apply');
 shared_files();
 template();
+stopped_member();
 restart_and_failover();
 done_testing();
+
+sub join_member
+{
+	my ($id) = @_;
+
+	succeeds([ 'join', member_options($id), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile='$data{1}.superuser.pgpass'" ],
+		qr/streams from the primary/, "join of member $id");
+	return;
+}
 
 sub config
 {
@@ -158,6 +167,30 @@ sub template
 	is($cluster->query(1, $SETTINGS), 'strict majority on', 'the restored file has the same settings');
 	is($cluster->query(1, "SELECT source FROM pg_settings WHERE name = 'synchronous_commit'"), 'configuration file', 'they come from files again');
 	$cluster->eventually_is(3, $FINDINGS, '', 'the findings are gone');
+	return;
+}
+
+# The template is noticed only after a reboot.  Its own value of a setting stays, as with the hint of health.
+sub stopped_member
+{
+	my $file = "$data{3}/postgresql.conf";
+	my %restore = (
+		'the hint of start' => sub {
+			append_to_file($file, join('', "\n", (pgraftctl('start', '-D', $data{3}))[2] =~ /^([\w.]+ = .*\n)/gm));
+			succeeds([ 'start', '-D', $data{3} ], qr/is running/, 'start after the hint');
+		},
+		'a repeated join' => sub { join_member(3) });
+
+	for my $way (sort keys %restore)
+	{
+		lose(3, 'pgraft.synchronous_standbys|pgraft.maximum_lag', "pgraft.synchronous_standbys = majority\npgraft.maximum_lag_on_failover = 2MB\n");
+		$cluster->wait_until('the settings are saved', sub { (eval { slurp_file("$data{3}.pgraft/saved_durability.conf") } // '') =~ /majority.*2MB/s });
+		succeeds([ 'stop', '-D', $data{3} ], qr/stopped/, 'stop');
+		rewrite($file, (slurp_file($file) =~ s/^(?:include|pgraft.synchronous_standbys|pgraft.maximum_lag).*\n//gmr) . 'pgraft.maximum_lag_on_failover = 3MB');
+		$restore{$way}->();
+		is($cluster->query(3, "SELECT current_setting('pgraft.synchronous_standbys') || ' ' || current_setting('pgraft.maximum_lag_on_failover')"),
+			'majority 3MB', "$way restores the durability settings that no file sets");
+	}
 	return;
 }
 

@@ -125,7 +125,10 @@ extern bool ctl_check_configuration(const char *data_directory, const CtlConfigu
 /* Returns whether the configuration includes a pgraft.conf with the settings of a member. */
 extern bool ctl_has_includes(const char *data_directory);
 
-/* Returns the text of postgresql.conf with those include lines of a member that are missing. */
+/*
+ * Returns the text of postgresql.conf with those include lines of a member that are missing, and
+ * with the durability settings that were lost together with them.
+ */
 extern char *ctl_with_includes(const char *text, const char *data_directory);
 
 /*
