@@ -71,10 +71,12 @@ static const PgraftHealthRule rules[] = {
 		"It has stopped accepting writes, and keeps its data.",
 		.detail = "\"pgraftctl init\" has created this cluster at the address of member $1 of a running cluster of the "
 		"same name.  This server has stopped accepting writes, and keeps its data.",
-		.hint = "Save what clients have written here.  Then stop this server, empty its directories, and use "
+		.hint = "Run \"pgraftctl stop -D $D && pgraftctl start -D $D\" to make the data readable, and save what clients "
+		"have written here with pg_dump.  Then stop this server, empty its directories, and use "
 		"\"pgraftctl join\" with the options --node-id $1 --from $2.  To keep this cluster instead, stop the other "
 		"one or remove member $1 from it, and run \"pgraftctl accept -D $D\".",
-		.advice = "Save what clients have written here.  Then stop this server, empty its directories, and let it join "
+		.advice = "Restart this server to make the data readable, and save what clients have written here with pg_dump.  "
+		"Then stop this server, empty its directories, and let it join "
 		"the other cluster.  To keep this cluster instead, stop the other one, and run \"pgraftctl accept\".",
 	},
 	{.code = PGRAFT_CODE_LEADER_AWAITED, .check = "leader", .severity = PGRAFT_WARNING,

@@ -17,7 +17,8 @@
  * expected member, and only the types of the messages that follow are read.  A leader that has not heard a
  * majority within an election timeout steps down before it sends anything.
  *
- * No data is changed here.  Event loop only.
+ * No data is changed here.  The fence refuses reads, too, until a restart leaves the server in recovery.
+ * Event loop only.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -170,7 +171,8 @@ enter_stopped_state(PgraftNode *node)
 				 errmsg("%s", message),
 				 errdetail("This server has stopped accepting writes, because the leader of that cluster has connected from %s.  Its data is unchanged.",
 						   caller),
-				 errhint("Save what clients have written here.  Then stop this server, empty its directories, and use \"pgraftctl join\" with the options --node-id %u --from %s.  To keep this cluster instead, stop the other one or remove member %u from it, and run \"pgraftctl accept -D %s\".",
+				 errhint("Run \"pgraftctl stop -D %s && pgraftctl start -D %s\" to make the data readable, and save what clients have written here with pg_dump.  Then stop this server, empty its directories, and use \"pgraftctl join\" with the options --node-id %u --from %s.  To keep this cluster instead, stop the other one or remove member %u from it, and run \"pgraftctl accept -D %s\".",
+						 pgraft_ha_data_argument(), pgraft_ha_data_argument(),
 						 claimed_id, pgraft_shell_word(caller), claimed_id, pgraft_ha_data_argument())));
 	strlcpy(node->failure, message, sizeof(node->failure));
 	node->state = PGRAFT_WORKER_FAILED;

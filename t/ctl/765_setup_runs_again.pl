@@ -110,13 +110,15 @@ sub beside_hung_cluster
 	restore_majority();
 	$cluster->eventually_is(1, $stopped, 1, 'a leader with a majority stops the new cluster');
 	ok(!accepts_writes(), 'it accepts no writes');
-	like(slurp_file("$data{1}.log"), qr/"pgraftctl init" has created this cluster at the address of member 1.*join.*accept/s, 'the log names both ways on');
+	like(slurp_file("$data{1}.log"), qr/"pgraftctl init" has created this cluster at the address of member 1.*pgraftctl stop.*pg_dump.*join.*accept/s, 'the log names both ways on');
 	like((pgraftctl('status', '-D', $data{1}))[1], qr/stopped\s+accepting\s+writes.*--node-id\s+1\s+--from\s+127.0.0.1.*accept\s+-D/s, 'so does status');
 
 	$cluster->freeze_all($_) for 2, 3;
-	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
+	my ($restart) = $cluster->query(1, "SELECT hint FROM pgraft_health WHERE code = 'created_by_mistake'") =~ /"(pgraftctl stop [^"]+)".*pg_dump/;
+	ok(defined $restart && run_log([ 'sh', '-c', $restart ]), 'the hint begins with a restart');
+	command_like([ 'pg_dump', '-h', $sockets, '-p', $port{1}, 'postgres' ], qr/^COPY public.orders .*\n42$/m, 'pg_dump then saves its data');
 	$cluster->eventually_is(1, $stopped, 1, 'it stays stopped after a restart, without contact');
-	is($cluster->query(1, 'SELECT max(id) FROM orders'), 42, 'it keeps its data');
+	ok(!accepts_writes(), 'it still accepts no writes');
 	succeeds([ 'accept', '--yes', '-D', $data{1} ], qr/Accepted/, 'accept');
 	$cluster->wait_until('the accepted cluster accepts writes', \&accepts_writes);
 	ok(!-e "$data{1}/pg_replslot/pgraft.created", 'it is not stopped again');
