@@ -98,7 +98,7 @@ finish_executor(QueryDesc *query)
 }
 
 /*
- * Registers a new callback after COMMIT and PREPARE, and after COPY and TRUNCATE, which
+ * Registers a new callback after COMMIT and PREPARE, and after COPY FROM and TRUNCATE, which
  * reach foreign tables without the executor.
  */
 static void
@@ -108,7 +108,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 				QueryCompletion *completion)
 {
 	Node	   *tree = statement->utilityStmt;
-	bool		may_use_wrapper = IsA(tree, CopyStmt) || IsA(tree, TruncateStmt);
+	bool		may_use_wrapper = IsA(tree, TruncateStmt) ||
+		(IsA(tree, CopyStmt) && ((CopyStmt *) tree)->is_from);
 	bool		commits = IsA(tree, TransactionStmt) &&
 		(((TransactionStmt *) tree)->kind == TRANS_STMT_COMMIT ||
 		 ((TransactionStmt *) tree)->kind == TRANS_STMT_PREPARE);

@@ -25,19 +25,23 @@
  */
 #include "postgres.h"
 
+#include "access/htup_details.h"
 #include "access/parallel.h"
 #include "access/transam.h"
 #include "catalog/objectaccess.h"
+#include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
 #include "miscadmin.h"
 #include "nodes/parsenodes.h"
 #include "storage/lock.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
+#include "utils/syscache.h"
 
 #include "pgraft/hooks.h"
 
 static void access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg);
+static bool is_written_in_c(Oid function);
 static bool needs_primary(Oid function);
 static bool has_name_that_needs_primary(Oid function);
 
@@ -71,7 +75,7 @@ access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 		return;
 	if (object_id >= FirstNormalObjectId)
 	{
-		may_draw = true;
+		may_draw = may_draw || is_written_in_c(object_id);
 		return;
 	}
 	if (object_id == F_PG_BACKUP_START)
@@ -92,6 +96,24 @@ access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 		relies = true;
 		pgraft_ha_check_reliance();
 	}
+}
+
+/*
+ * Returns whether a function can draw from a sequence without passing the hook.  Other languages
+ * call nextval() through the executor, and PL/pgSQL prepares even its simple expressions again in
+ * each transaction.
+ */
+static bool
+is_written_in_c(Oid function)
+{
+	HeapTuple	tuple = SearchSysCache1(PROCOID, ObjectIdGetDatum(function));
+	Oid			language;
+
+	if (!HeapTupleIsValid(tuple))
+		return true;
+	language = ((Form_pg_proc) GETSTRUCT(tuple))->prolang;
+	ReleaseSysCache(tuple);
+	return language == ClanguageId || language == INTERNALlanguageId;
 }
 
 /*

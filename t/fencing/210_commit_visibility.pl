@@ -26,6 +26,9 @@ my %held = (
 	current => "BEGIN; SELECT nextval('current'); ROLLBACK; SELECT currval('current')",
 	from_c => "SELECT next_id('from_c')",
 	from_c_and_view => "SELECT next_id('from_c_and_view'), count(last_value) FROM pg_sequences",
+	from_c_in_code_and_view => "SELECT code_id('from_c_in_code_and_view'), count(last_value) FROM pg_sequences",
+	code_and_view => "SELECT code_next('code_and_view'), count(last_value) FROM pg_sequences",
+	sql_and_view => "SELECT sql_next('sql_and_view'), count(last_value) FROM pg_sequences",
 	from_c_many_locks => "BEGIN; SELECT count(*) FROM wide; SELECT next_id('from_c_many_locks'); COMMIT",
 	late => "SELECT nextval('late')",
 	many_locks => "BEGIN; SELECT count(*) FROM wide; SELECT nextval('many_locks'); COMMIT",
@@ -35,6 +38,9 @@ my %free = (
 	'a temporary sequence' => 'INSERT INTO t_serial DEFAULT VALUES',
 	'an unlogged sequence' => "SELECT nextval('unlogged_numbers')",
 	'a read of all sequences' => 'SELECT count(last_value) FROM pg_sequences',
+	'a read of all sequences with a function in PL/pgSQL' => 'SELECT code_half(max(last_value)) FROM pg_sequences',
+	'a read of all sequences with a function in SQL' => 'SELECT sql_half(max(last_value)) FROM pg_sequences',
+	'a copy of all sequences' => 'COPY (SELECT last_value FROM pg_sequences) TO STDOUT',
 	'a read of one sequence' => 'SELECT last_value FROM plain',
 	'a rollback' => "BEGIN; SELECT nextval('plain'); ROLLBACK",
 	'synchronous_commit = local' => "BEGIN; SET LOCAL synchronous_commit = local; SELECT nextval('plain'); COMMIT",
@@ -50,10 +56,18 @@ CONF
 $cluster->form;
 my $node = $cluster->node(1);
 $cluster->query(1, "CREATE SEQUENCE $_") for qw(plain block savepoint by_name code holdable with_id current confirmed cancelled many_locks),
-  grep { /^from_c/ } keys %held;
+  grep { /^from_c|_and_view$/ } keys %held;
 
 # stands in for a function in C that calls nextval() itself
 $cluster->query(1, "CREATE FUNCTION next_id(regclass) RETURNS bigint LANGUAGE internal STRICT AS 'nextval_oid'");
+
+# the SET clauses prevent inlining
+$cluster->query(1, q{
+	CREATE FUNCTION code_id(s regclass) RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN next_id(s); END';
+	CREATE FUNCTION code_next(s regclass) RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN nextval(s); END';
+	CREATE FUNCTION code_half(n bigint) RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN n / 2; END';
+	CREATE FUNCTION sql_next(s regclass) RETURNS bigint LANGUAGE sql SET work_mem = '1MB' AS 'SELECT nextval(s)';
+	CREATE FUNCTION sql_half(n bigint) RETURNS bigint LANGUAGE sql SET work_mem = '1MB' AS 'SELECT n / 2'});
 
 # a query of this table fills all fast-path slots, so the next lock goes to the main lock table
 $cluster->query(1, join(';', 'CREATE TABLE wide ()', map { "CREATE TABLE wide$_ () INHERITS (wide)" } 1 .. 200));
@@ -76,6 +90,7 @@ answered($session{'a temporary sequence'}, 'CREATE TEMP TABLE t_serial (n serial
 answered($session{late}, "SELECT nextval('confirmed'), nextval('confirmed'); SELECT nextval('confirmed')",
 	'a session draws sequence values while the standby confirms');
 $cluster->query(1, 'CREATE SEQUENCE late');
+answered($session{"${_}_and_view"}, "SELECT ${_}_next('confirmed')", "a session has the plan of ${_}_next()") for qw(code sql);
 answered($session{$_}, $free{$_}, "$_ is answered") for grep { !/rollback|local/ } sort keys %free;
 $cluster->query(1, "INSERT INTO rows VALUES ('first')");
 has_got($_, 'first') for sort keys %reader;
