@@ -48,6 +48,7 @@
 #include "replication/logicalworker.h"
 #include "replication/syncrep.h"
 #include "replication/walsender.h"
+#include "storage/lwlock.h"
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
 #include "tcop/utility.h"
@@ -171,7 +172,7 @@ guard_commit(bool tried_to_write)
 		}
 		pgraft_ha_end_commit(InvalidXLogRecPtr);
 	}
-	if (is_retry && is_guarded() && !pgraft_ha_await_visible_commits(wait_mode(true)))
+	if (is_retry && is_guarded() && !pgraft_ha_await_visible_commits(wait_mode(false)))
 		withhold_answer();
 }
 
@@ -213,15 +214,23 @@ guard_record(XLogRecPtr end, bool commit)
 /*
  * Wraps pq_putmessage(): delays an error that a client may take as the success of its earlier attempt.
  * No hook sees each error before the client does.
+ *
+ * The transaction has not aborted yet, so it still holds the LWLocks under which the error was raised,
+ * and a commit that it waits for may need them.  The abort would begin by releasing them, too.
+ * LWLockReleaseAll() leaves InterruptHoldoffCount as it is.
  */
 static int
 put_message(char type, const char *data, size_t length)
 {
 	if (type == ERROR_RESPONSE && pgraft_ha_tries_to_write && pgraft_ha_says_already_done(data, length) &&
-		is_guarded() && !pgraft_ha_await_visible_commits(wait_mode(true)))
+		is_guarded())
 	{
-		withhold_answer();
-		return 0;
+		LWLockReleaseAll();
+		if (!pgraft_ha_await_visible_commits(wait_mode(false)))
+		{
+			withhold_answer();
+			return 0;
+		}
 	}
 	return original->putmessage(type, data, length);
 }
@@ -331,7 +340,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 
 /*
  * Returns the wait mode for synchronous_commit.  As in SyncRepWaitForLSN(), only a commit
- * waits for replay.
+ * waits for replay.  A retry does not: a standby reports its replay at once only for a commit
+ * that has asked for that.
  */
 static int
 wait_mode(bool commit)

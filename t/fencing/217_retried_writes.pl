@@ -65,6 +65,8 @@ my $receiver = $cluster->walreceiver(2);
 
 after_cancel();
 after_other_attempts();
+without_replay();
+repeated_prepare();
 under_origin();
 after_restart();
 done_testing();
@@ -108,6 +110,35 @@ sub after_other_attempts
 		signal_standby('CONT');
 		answered($retry, 'INSERT 0 0', "a retry after $what is answered once the standby has that");
 	}
+	return;
+}
+
+# A standby reports its replay at once only for a commit that has asked for that.
+sub without_replay
+{
+	my $startup = $cluster->query(2, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'");
+
+	kill('STOP', $startup) == 1 or die 'could not stop the startup process';
+	$cluster->query(1, 'SET synchronous_commit = local; INSERT INTO orders VALUES (8)');
+	answered(begun("SET synchronous_commit = remote_apply; $retries{$_}[0]"), $retries{$_}[1], "$_ does not wait for replay under remote_apply")
+	  for 'ON CONFLICT DO NOTHING', 'a unique violation';
+	kill('CONT', $startup);
+	return;
+}
+
+# PostgreSQL raises this error while it holds TwoPhaseStateLock.
+sub repeated_prepare
+{
+	my $prepare = "BEGIN; INSERT INTO orders SELECT pg_backend_pid() + 100; PREPARE TRANSACTION 'twice'";
+
+	$cluster->query(1, $prepare);
+	signal_standby('STOP');
+	$cluster->query(1, 'SET synchronous_commit = local; INSERT INTO orders VALUES (9)');
+	my $retry = waiting($prepare, 'a repeated PREPARE');
+
+	answered(begun("SET synchronous_commit = local; COMMIT PREPARED 'twice'"), 'COMMIT PREPARED', 'its waiting error does not block COMMIT PREPARED');
+	signal_standby('CONT');
+	answered($retry, 'ERROR:  42710', 'a repeated PREPARE is answered once the standby has the commits');
 	return;
 }
 
