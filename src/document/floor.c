@@ -132,6 +132,13 @@ pgraft_ha_get_lineage(const PgraftHaDocument *document, PgraftLineage *lineage)
 
 		if (entry->epoch != ancestor)
 			continue;
+
+		/*
+		 * The undo of a takeover can choose WAL of an epoch whose primary the
+		 * other site has chosen alone.  Where that has forked is unknown.
+		 */
+		if (!entry->promoted && entry->new_primary == 0)
+			break;
 		fork->epoch = entry->epoch;
 		fork->base.epoch = ancestor = entry->base_epoch;
 		fork->base.lsn = pgraft_ha_shared_until(entry);

@@ -99,6 +99,31 @@ test_old_report(void)
 	ok(document.phase == PGRAFT_HA_ASSIGNED && !reaches_report(1, 900), "more WAL of an older epoch is less than the report");
 }
 
+/* The standby site has seen epoch 2 begin, but not its primary.  It takes over, and that is undone. */
+static void
+test_unknown_fork(void)
+{
+	PgraftHaEpoch *history = document.history;
+	PgraftLineage found;
+
+	memset(&document, 0, sizeof(document));
+	history[0] = (PgraftHaEpoch) {.epoch = 1, .new_primary = 1, .promoted = true};
+	history[1] = (PgraftHaEpoch) {.epoch = 2};
+	history[2] = (PgraftHaEpoch) {.epoch = 1003, .new_primary = 3, .base_epoch = 1, .is_takeover = true};
+	history[3] = (PgraftHaEpoch) {.epoch = 1004, .new_primary = 2, .base_epoch = 2, .base_lsn = 900};
+	pgraft_write_epoch_reason(history[3].reason, PGRAFT_EPOCH_FORCED, "");
+	document.n_history = 4;
+	document.primary_epoch = 1004;
+	pgraft_ha_get_lineage(&document, &found);
+	is_u64(pgraft_find_unaccepted_loss(&found, (PgraftHaPosition) {1, 400}), 0, "an epoch with an unknown fork proves no loss");
+
+	history[1].new_primary = 2;
+	history[1].base_epoch = 1;
+	history[1].base_lsn = 300;
+	pgraft_ha_get_lineage(&document, &found);
+	is_u64(pgraft_find_unaccepted_loss(&found, (PgraftHaPosition) {1, 400}), 2, "one whose choice is recorded does");
+}
+
 static void
 test_acknowledged_part(void)
 {
@@ -116,6 +141,7 @@ main(void)
 	for (size_t i = 0; i < lengthof(kinds); i++)
 		test_kind(kinds[i].kind, kinds[i].is_strict);
 	test_old_report();
+	test_unknown_fork();
 	test_acknowledged_part();
 	return tap_done();
 }
