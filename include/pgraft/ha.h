@@ -565,6 +565,10 @@ extern int64 pgraft_boottime_us(void);
 /* Returns the wall-clock time in microseconds, for the timestamps of commands. */
 extern int64 pgraft_unix_us(void);
 
+/* Microseconds from the Unix epoch to PostgreSQL's. */
+#define PGRAFT_UNIX_EPOCH_OFFSET \
+	((int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * SECS_PER_DAY * USECS_PER_SEC)
+
 /* Returns whether this server is out of recovery and has no lease as the primary. */
 extern bool pgraft_ha_fenced(void);
 

@@ -567,7 +567,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	document->acknowledged_lsn = 0;
 	pgraft_ha_await_nobody(document);
 	pgraft_ha_inherit_archive(document, member);
-	pgraft_ha_inherit_writes(document, promotion->streamed_epoch);
+	pgraft_ha_inherit_writes(document, command);
 	pgraft_ha_end_switchover(document);
 	pgraft_ha_include_primary(document, &document->sync, document->primary);
 	if (document->next_sync.n > 0)

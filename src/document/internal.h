@@ -367,8 +367,11 @@ extern PgraftHaResult pgraft_ha_apply_first_write(PgraftHaDocument *document, co
 /* Opens the writes of the last primary, because an older format version has no record of them. */
 extern void pgraft_ha_assume_writes(PgraftHaDocument *document);
 
-/* Opens the writes of the first primary, and of one that has streamed from the last writer. */
-extern void pgraft_ha_inherit_writes(PgraftHaDocument *document, uint64 streamed_epoch);
+/*
+ * Applies PROMOTED to the writes: records those that the last writer has not announced, and opens the writes
+ * of the first primary, and of one that has streamed from the last writer.
+ */
+extern void pgraft_ha_inherit_writes(PgraftHaDocument *document, const PgraftHaCommand *command);
 
 /* Returns whether FORCE may begin its epoch.  Otherwise sets *result, and may ask the primary. */
 extern bool pgraft_ha_admit_restore(PgraftHaDocument *document, const PgraftHaCommand *command,

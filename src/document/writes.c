@@ -16,6 +16,9 @@
  *
  * So the first commit after a restart of the cluster waits for the log, but not after a failover.
  *
+ * A primary whose writes are not CLOSED can stop before it has announced its last commits.  Its successor has
+ * replayed them, so PROMOTED reports the time of the last one.
+ *
  * A restore begins while its member is stopped, and that member's log may end long before.  So only clocks
  * can order its beginning and the last write.
  *
@@ -77,14 +80,25 @@ pgraft_ha_assume_writes(PgraftHaDocument *document)
 }
 
 void
-pgraft_ha_inherit_writes(PgraftHaDocument *document, uint64 streamed_epoch)
+pgraft_ha_inherit_writes(PgraftHaDocument *document, const PgraftHaCommand *command)
 {
-	/* no restore can have begun before the first primary */
-	if (document->format_version < PGRAFT_SINCE_WRITES ||
-		(document->writes.epoch != 0 && streamed_epoch != document->writes.epoch))
+	const PgraftHaPromotedCommand *promotion = &command->as.promoted;
+	PgraftHaWriteRecord *writes = &document->writes;
+
+	if (document->format_version < PGRAFT_SINCE_WRITES)
 		return;
-	document->writes.epoch = document->epoch;
-	document->writes.state = PGRAFT_WRITES_OPEN;
+
+	/* any other WAL ends with transactions that no client has made */
+	if (writes->state != PGRAFT_WRITES_CLOSED && writes->last_at != 0 &&
+		pgraft_ha_current_entry(document)->base_epoch == writes->epoch)
+		writes->last_at = Max(writes->last_at, Min(promotion->last_commit_at, command->time));
+
+	/* no restore can have begun before the first primary */
+	if (writes->epoch == 0 || promotion->streamed_epoch == writes->epoch)
+	{
+		writes->epoch = document->epoch;
+		writes->state = PGRAFT_WRITES_OPEN;
+	}
 }
 
 PgraftHaResult

@@ -32,7 +32,6 @@
 
 #include "executor_internal.h"
 
-#define UNIX_EPOCH_OFFSET ((POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * USECS_PER_DAY)
 
 static PgraftSurplus read_surplus(XLogRecPtr from, XLogRecPtr end);
 static int	read_history_page(XLogReaderState *reader, XLogRecPtr page, int length, XLogRecPtr target,
@@ -154,5 +153,5 @@ count_record(XLogReaderState *reader, PgraftSurplus *surplus)
 		at = ((xl_xact_prepare *) XLogRecGetData(reader))->prepared_at;
 	else
 		return;
-	surplus->last_commit_at = Max(surplus->last_commit_at, at + UNIX_EPOCH_OFFSET);
+	surplus->last_commit_at = Max(surplus->last_commit_at, at + PGRAFT_UNIX_EPOCH_OFFSET);
 }

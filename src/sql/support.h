@@ -230,10 +230,6 @@ typedef void (*PgraftReportReader) (FunctionCallInfo fcinfo, uint32 id, const Pg
 extern void pgraft_each_report(FunctionCallInfo fcinfo, PgraftReportReader reader);
 
 /* ---- ha.c ---- */
-/* Microseconds from the Unix epoch to PostgreSQL's. */
-#define PGRAFT_UNIX_EPOCH_OFFSET \
-	((int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * SECS_PER_DAY * USECS_PER_SEC)
-
 /* Returns a palloc'd copy of the cluster document. */
 extern PgraftHaDocument *pgraft_copy_document(void);
 

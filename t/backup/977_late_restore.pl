@@ -59,6 +59,22 @@ take_order(4);
 start_unconfirmed();
 is_cancelled(4, 'a commit behind a firewall');
 
+# The primary crashes before it has announced its last commit.
+$cluster->stop_run(3, 'TERM');
+take_order(5);
+restore_files();
+my $writer = $cluster->wait_primary;
+my $announcer = $cluster->worker_pid($writer, 'pgraft ha');
+my $epoch = $cluster->query($writer, 'SELECT epoch FROM pg_stat_pgraft_ha');
+kill('STOP', $announcer) or die "could not stop process $announcer: $!";
+utime(undef, undef, "$data{3}/recovery.signal") or die "could not touch recovery.signal: $!";
+$cluster->query($writer, 'INSERT INTO orders VALUES (6)');
+kill('KILL', $announcer);
+$cluster->wait_until('the next primary serves',
+	sub { grep { ($cluster->ask($_, "SELECT pgraft_is_primary() AND epoch > $epoch FROM pg_stat_pgraft_ha") // '') eq 't' } 1, 2 });
+start_unconfirmed();
+is_cancelled(6, 'a commit that was not announced');
+
 # The same without a commit.  A checkpoint writes WAL, but is no client's commit.
 $cluster->stop_run(3, 'TERM');
 restore_files();
