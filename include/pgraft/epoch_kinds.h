@@ -59,6 +59,9 @@ typedef enum PgraftRepairRule
 /* As the saved_member of an epoch: each member that has more. */
 #define PGRAFT_EVERY_MEMBER 0xFFFFFFFFU
 
+/* The same, but one that cannot keep a copy needs none if another has one.  Since PGRAFT_SINCE_WRITES. */
+#define PGRAFT_ANY_MEMBER 0xFFFFFFFEU
+
 /* One row of the table. */
 typedef struct PgraftEpochRules
 {

@@ -99,6 +99,9 @@ extern const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES];
  */
 extern char *pgraft_own_path(const char *data_directory, const char *ending);
 
+/* Returns the path at which a repair saves the data that this epoch has discarded. */
+extern char *pgraft_saved_data_path(const char *data_directory, uint64 epoch);
+
 /* Returns the path of a state file.  The caller owns the result. */
 extern char *pgraft_member_file_path(const char *consensus_directory, PgraftMemberFile file);
 

@@ -180,6 +180,12 @@ pgraft_own_path(const char *data_directory, const char *ending)
 	return psprintf("%s%s.%s", data_directory, inside ? "/" PGRAFT_OWN_INSIDE : "", ending);
 }
 
+char *
+pgraft_saved_data_path(const char *data_directory, uint64 epoch)
+{
+	return pgraft_own_path(data_directory, psprintf("before-epoch-" UINT64_FORMAT, epoch));
+}
+
 static bool
 exists(const char *directory, const char *rest)
 {

@@ -281,7 +281,7 @@ pgraft_ha_epoch_of_loss(const PgraftHaDocument *document, uint64 wal_epoch, uint
 
 		if (entry->epoch > wal_epoch && in_lineage(document, entry->epoch) &&
 			(pgraft_epoch_rules(entry)->saves_old_data || entry->saved_member == PGRAFT_EVERY_MEMBER ||
-			 (id != 0 && entry->saved_member == id)))
+			 entry->saved_member == PGRAFT_ANY_MEMBER || (id != 0 && entry->saved_member == id)))
 			return entry->epoch;
 	}
 	return 0;

@@ -9,7 +9,7 @@
  *
  * Only an operator's order discards commits that clients have made since the restore began, and it ends with
  * the server process that it was given to.  Any other restore names its beginning, the document checks that
- * (src/document/writes.c), and each member saves its old data.
+ * (src/document/writes.c), and the other members save their old data, at least one of them.
  *
  * A request applies to one timeline, so it ends with the promotion.  A member that was the primary with its
  * restored data must not repeat it, nor must one whose restore was abandoned for another.
@@ -32,6 +32,7 @@ static bool awaits_restored_data(const PgraftRestoreInput *in);
 static bool may_go_back(const PgraftRestoreInput *in);
 static const PgraftHaEpoch *epoch_before_upgrade(const PgraftHaDocument *document);
 static void fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command);
+static uint32 saved_member(const PgraftRestoreInput *in);
 static void fill_withdrawal(const PgraftRestoreInput *in, PgraftHaCommand *command);
 
 PgraftRestoreAction
@@ -166,10 +167,19 @@ fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command)
 		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_FORCED_GO_BACK, in->version);
 	else
 	{
-		command->as.force.saved_member = is_unconfirmed(in) ? PGRAFT_EVERY_MEMBER : request->kept;
+		command->as.force.saved_member = saved_member(in);
 		command->as.force.unwritten_since = is_unconfirmed(in) ? Max(request->began_at, 1) : 0;
 		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_RESTORE, "");
 	}
+}
+
+/* Returns whose data a restore saves.  An older release would save nobody for PGRAFT_ANY_MEMBER. */
+static uint32
+saved_member(const PgraftRestoreInput *in)
+{
+	if (!is_unconfirmed(in))
+		return in->request.kept;
+	return in->document->format_version >= PGRAFT_SINCE_WRITES ? PGRAFT_ANY_MEMBER : PGRAFT_EVERY_MEMBER;
 }
 
 /* Fills in the command that replaces this member's epoch by an ordinary failover. */

@@ -3,7 +3,7 @@
  * member_state.c
  *	  Shows the state of this server to pgraftctl: SHOW pgraft.member_state.
  *
- * Runs in any backend, and reads shared memory only.  The state is a setting, not a
+ * Runs in any backend, and needs no catalog.  The state is a setting, not a
  * function, because SHOW needs no database, no schema, no privilege and no extension,
  * and also works on a replication connection.  So pgraftctl can query a member before it
  * copies or repairs the data, even if the member's databases were hardened, dropped or
@@ -27,6 +27,8 @@
  *		rival				on: this server had contact with another cluster of the same name lately
  *		losses				epochs in which an operator discarded transactions, oldest first; then
  *							those in which only one member is saved, as epoch:id
+ *		saved				epochs for which one saved copy of the old data is enough, if this member has
+ *							such a copy now
  *		lineage				the epochs from which the newest primary descends, newest first, each as
  *							epoch:base epoch:position:guards repairs (floor.h)
  *		format				the cluster's format version
@@ -66,6 +68,8 @@
  */
 #include "postgres.h"
 
+#include <unistd.h>
+
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "catalog/pg_control.h"
@@ -82,10 +86,12 @@
 #include "pgraft/clones.h"
 #include "pgraft/compat.h"
 #include "pgraft/display_facts.h"
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/floor.h"
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
+#include "pgraft/member_files.h"
 #include "pgraft/proxies.h"
 #include "pgraft/restore_policy.h"
 #include "pgraft/role_flags.h"
@@ -102,6 +108,7 @@ static bool receives_wal(const PgraftHaDocument *document);
 static TimeLineID checkpoint_timeline(void);
 static void append_members(StringInfo text, const PgraftHaDocument *document);
 static void append_losses(StringInfo text, const PgraftHaDocument *document);
+static void append_saved(StringInfo text, const PgraftHaDocument *document);
 static void append_lineage(StringInfo text, const PgraftHaDocument *document);
 static void append_upgrade(StringInfo text, const PgraftHaDocument *document, const PgraftHaLocal *local);
 static void append_commands(StringInfo text, const PgraftHaDocument *document);
@@ -295,6 +302,7 @@ show_member_state(void)
 											  status.worker_state),
 					 pgraft_ha_hears_foreign_cluster() ? "on" : "off");
 	append_losses(&text, document);
+	append_saved(&text, document);
 	append_lineage(&text, document);
 	append_upgrade(&text, document, &local);
 	append_commands(&text, document);
@@ -413,6 +421,24 @@ append_losses(StringInfo text, const PgraftHaDocument *document)
 		separator = ",";
 	}
 	appendStringInfo(text, " format=%d", document->format_version);
+}
+
+/* Appends the epochs whose loss a saved copy here covers.  It looks now, because operators delete copies. */
+static void
+append_saved(StringInfo text, const PgraftHaDocument *document)
+{
+	const char *separator = " saved=";
+
+	for (int i = 0; i < document->n_history; i++)
+	{
+		const PgraftHaEpoch *entry = &document->history[i];
+
+		if (entry->saved_member != PGRAFT_ANY_MEMBER ||
+			access(psprintf("%s/global/pg_control", pgraft_saved_data_path(DataDir, entry->epoch)), F_OK) != 0)
+			continue;
+		appendStringInfo(text, "%s" UINT64_FORMAT, separator, entry->epoch);
+		separator = ",";
+	}
 }
 
 /* Appends what a repair needs to check that this server has a member's acknowledged commits. */

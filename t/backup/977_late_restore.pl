@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A standby is restored to a point in time.  Without a valid order, its data becomes the cluster's only if no
-# client has written since the restore began, and then the other members save theirs.
+# client has written since the restore began, and then at least one other member saves its own.
 
 use strict;
 use warnings FATAL => 'all';
@@ -48,7 +48,8 @@ $cluster->stop_run(3, 'TERM');
 $cluster->start_run($_) for 1, 2;
 take_order(2);
 $cluster->stop_run($_, 'TERM') for 2, 1;
-$cluster->start_run($_) for 3, 2, 1;
+$cluster->start_run($_) for 3, 2;
+start_without_room();
 is_cancelled(2, 'one commit between two stops');
 
 # The others only seem to be stopped, and their epoch has had writes before.
@@ -74,16 +75,33 @@ $cluster->wait_until('the next primary serves',
 	sub { grep { ($cluster->ask($_, "SELECT pgraft_is_primary() AND epoch > $epoch FROM pg_stat_pgraft_ha") // '') eq 't' } 1, 2 });
 start_unconfirmed();
 is_cancelled(6, 'a commit that was not announced');
+for my $id (1, 2)
+{
+	$cluster->wait_until("member $id has the commit", sub { ($cluster->ask($id, 'SELECT count(*) FROM orders') // 0) == 6 });
+}
 
 # The same without a commit.  A checkpoint writes WAL, but is no client's commit.
 $cluster->stop_run(3, 'TERM');
 restore_files();
 $cluster->query($cluster->wait_primary, 'CHECKPOINT');
+kill('STOP', $cluster->supervised(2));
 start_unconfirmed();
 $cluster->wait_until('the restored server is the primary', sub { ($cluster->ask(3, 'SELECT pgraft_is_primary()') // '') eq 't' });
+
+# Member 1 has no room for a copy, so it depends on that of member 2.
+keeps_data(1, 'no member has saved its data');
+kill('CONT', $cluster->supervised(2));
+$cluster->wait_until('member 2 is repaired', sub { ($cluster->ask(2, 'SELECT count(*) FROM orders') // '') eq '0' });
+my ($copy) = glob("$data{2}.before-epoch-*");
+ok(defined($copy), 'member 2 has saved its data');
+rename($copy, "$directory/moved") or die "could not move \"$copy\": $!";
+start_without_room();
+keeps_data(2, 'the only copy is gone');
+rename("$directory/moved", $copy) or die "could not move \"$copy\" back: $!";
+start_without_room();
 $cluster->wait_stable(primary => 3);
 is($cluster->query($_, 'SELECT count(*) FROM orders'), 0, "without a commit, member $_ gets the restored data") for 1, 2;
-ok(-d (glob("$data{$_}.before-epoch-*"))[0], "member $_ has saved its data") for 1, 2;
+like($cluster->said(1), qr/because member 2 has saved its own/, 'member 1 is repaired without a copy');
 done_testing();
 
 sub back_up
@@ -131,6 +149,23 @@ sub take_order
 	my ($n) = @_;
 
 	$cluster->query($cluster->wait_primary, "INSERT INTO orders VALUES ($n)");
+	return;
+}
+
+sub start_without_room
+{
+	$cluster->start_run(1, LD_PRELOAD => "$ENV{PGRAFT_PRELOAD}/pgraft_small_disk.so", PGRAFT_FREE_MB => 30);
+	return;
+}
+
+# Waits until member 1 has refused its repair so often, and stops it, because its next attempt is a minute later.
+sub keeps_data
+{
+	my ($refusals, $name) = @_;
+
+	$cluster->wait_until('member 1 refuses its repair', sub { (() = $cluster->said(1) =~ /no space to keep its data/g) >= $refusals });
+	is($cluster->wait_until('member 1 answers', sub { $cluster->ask(1, 'SELECT count(*) FROM orders') }), 6, "$name: member 1 keeps its own");
+	$cluster->stop_run(1, 'TERM');
 	return;
 }
 

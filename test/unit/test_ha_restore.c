@@ -89,7 +89,7 @@ test_withdrawal(void)
 	begin_failover();
 	pgraft_ha_document_set_format_version(&document, OLD);
 	is_u64(pgraft_restore_step(&input, &command), PGRAFT_RESTORE_PROPOSE, "the last primary proposes during a failover");
-	is_u64(command.as.force.saved_member, PGRAFT_EVERY_MEMBER, "an unconfirmed restore saves the other members");
+	is_u64(command.as.force.saved_member, PGRAFT_EVERY_MEMBER, "with an older format version, each member is saved");
 	(void) report(2, 1, 500);
 	(void) report(3, 1, 400);
 	(void) promoted(2, 3, 500, 22);
@@ -101,6 +101,22 @@ test_withdrawal(void)
 	is_u64(pgraft_restore_step(&input, &command), PGRAFT_RESTORE_WAIT, "the request is kept until the log is applied");
 	input.is_current = true;
 	is_u64(pgraft_restore_step(&input, &command), PGRAFT_RESTORE_TOO_LATE, "then the request ends");
+}
+
+static void
+test_saved_members(void)
+{
+	PgraftRestoreInput input = input_of(1, PGRAFT_RESTORE_ALONE);
+	PgraftHaCommand command;
+
+	begin_failover();
+	pgraft_ha_document_set_format_version(&document, PGRAFT_SINCE_WRITES);
+	(void) pgraft_restore_step(&input, &command);
+	is_u64(command.as.force.saved_member, PGRAFT_ANY_MEMBER, "one saved copy is enough for an unconfirmed restore");
+	(void) apply(command);
+	(void) report(1, 1, 300);
+	(void) promoted(1, 3, 300, 22);
+	is_u64(pgraft_ha_epoch_of_loss(&document, 1, 2), document.epoch, "each member still tries to save its data");
 }
 
 /* Returns what member 2 does about an ordered restore while it replays `timeline`. */
@@ -128,5 +144,6 @@ main(void)
 	for (size_t i = 0; i < lengthof(rows); i++)
 		test_row(&rows[i]);
 	test_withdrawal();
+	test_saved_members();
 	return tap_done();
 }

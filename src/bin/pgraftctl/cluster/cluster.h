@@ -255,6 +255,7 @@ typedef struct CtlState
 	char	   *hosts;
 	char	   *ports;
 	char	   *losses;
+	char	   *saved;
 	char	   *lineage;
 	char	   *working;		/* "" = it runs an older release */
 	char	   *turn;			/* for a repairer; "" = the cluster has none */
@@ -514,6 +515,9 @@ extern char *ctl_find_foreign_primary(const char *from, const char *credentials,
  * counts if its epoch is not older than source->confirmed, and no other server is the primary.
  */
 extern bool ctl_confirm_primary(const CtlSource *source);
+
+/* Asks the members for a saved copy that is enough for this epoch's loss.  Returns one's id, or NULL. */
+extern char *ctl_find_saved_copy(const CtlSource *source, uint64 epoch);
 
 /* Closes the connection of the source, and zeroes it. */
 extern void ctl_forget_source(CtlSource *source);

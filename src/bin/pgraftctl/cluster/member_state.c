@@ -97,6 +97,7 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 		state->ids = value_of(text, "ids");
 		state->incarnations = value_of(text, "incarnations");
 		state->losses = value_of(text, "losses");
+		state->saved = value_of(text, "saved");
 		state->lineage = value_of(text, "lineage");
 		state->working = value_of(text, "working");
 		state->turn = value_of(text, "turn");

@@ -61,6 +61,7 @@ typedef struct Candidates
 
 static bool was_password_refused(const Candidates *candidates);
 static void explain_login(const Candidates *candidates);
+static bool query_address(const CtlSource *source, const char *address, CtlState *state);
 static Candidates first_candidates(const char *conninfo, uint64 confirmed, const char *cluster);
 static char *merge_logins(const char *own, const char *given);
 static void add_candidates(Candidates *candidates, const char *hosts, const char *addresses,
@@ -232,6 +233,39 @@ ctl_confirm_primary(const CtlSource *source)
 		}
 		(void) ctl_keep_waiting(&wait);
 	}
+}
+
+char *
+ctl_find_saved_copy(const CtlSource *source, uint64 epoch)
+{
+	CtlState	members;
+	CtlState	state;
+
+	if (source->address == NULL || source->is_source_host ||
+		!query_address(source, source->address, &members))
+		return NULL;
+	for (int i = 0; i < ctl_count_items(members.ids) && !ctl_end_requested; i++)
+	{
+		char	   *address = ctl_endpoint(ctl_item_of(members.hosts, i), ctl_item_of(members.ports, i));
+
+		if (!query_address(source, address, &state))
+			continue;
+		for (char **saved = ctl_split_list(state.saved); *saved != NULL; saved++)
+			if (strtou64(*saved, NULL, 10) == epoch)
+				return state.node;
+	}
+	return NULL;
+}
+
+/* Reads a server's state in a new session.  Returns false unless it answers for the source's cluster. */
+static bool
+query_address(const CtlSource *source, const char *address, CtlState *state)
+{
+	PGconn	   *connection = ctl_connect_to_member(psprintf("%s %s " CONNECT_OPTIONS, source->login, address));
+	bool		answers = ctl_query_state(connection, CTL_ANSWER_SECONDS, state);
+
+	PQfinish(connection);
+	return answers && strcmp(state->cluster, source->cluster) == 0;
 }
 
 bool

@@ -109,7 +109,7 @@ check_repair(CtlPolicyHost *host, int seconds)
 
 	ctl_record_discarded_wal(directory, source);
 	if (!ctl_check_major(directory, source) ||
-		(!host->action.discards_data && !ctl_can_keep_old_data(directory)))
+		(!host->action.discards_data && !ctl_can_keep_old_data(directory, source)))
 		return PGRAFT_ACTION_FAILED;
 	host->input.restore_deletes_data = host->action.kind == PGRAFT_DO_CHECK_CLONE && host->input.has_backup &&
 		!ctl_can_restore_beside(directory, host->copy.delta);
@@ -172,8 +172,8 @@ save_data(CtlPolicyHost *host)
 	}
 	if (host->action.discards_data)
 		return PGRAFT_ACTION_DONE;
-	return ctl_can_keep_old_data(directory) ?
-		ctl_result_of(ctl_keep_old_data(directory)) : PGRAFT_ACTION_NO_ROOM;
+	return ctl_can_keep_old_data(directory, &host->source) ?
+		ctl_result_of(ctl_keep_old_data(directory, &host->source)) : PGRAFT_ACTION_NO_ROOM;
 }
 
 /* Rewinds, restores or clones the stopped server. */

@@ -9,7 +9,9 @@
  * tablespaces, so a server that is started there touches nothing of the member.  The copy gets
  * its name when it is complete and on disk.
  *
- * Without space for the copy there is no repair, unless the operator requests one with --force.
+ * Without space for the copy there is no repair, unless the operator requests one with --force.  After
+ * a restore that nobody has confirmed, another member's copy is enough too.  That member is asked each time,
+ * because its copy may have been deleted.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -34,7 +36,10 @@
 #include "util/spawn.h"
 
 static char *wanted_copy(const char *data_directory);
-static bool check_space(const char *data_directory, const char *copy);
+static bool has_space(const char *data_directory, const char *copy);
+static void report_lack_of_space(const char *data_directory, const char *copy);
+static char *find_other_copy(const char *data_directory, const CtlSource *source);
+static bool save_copy(const char *data_directory, const char *copy);
 static uint64 size_of_data(const char *data_directory);
 static uint64 size_of_entries(const char *directory);
 static bool is_kept(const char *name);
@@ -106,14 +111,20 @@ ctl_accept_loss(const char *data_directory, uint64 epoch)
 bool
 ctl_will_keep_old_data(const char *directory)
 {
-	return wanted_copy(directory) != NULL;
+	char	   *copy = wanted_copy(directory);
+
+	return copy != NULL && has_space(directory, copy);
 }
 
 bool
-ctl_can_keep_old_data(const char *directory)
+ctl_can_keep_old_data(const char *directory, const CtlSource *source)
 {
-	return !ctl_will_keep_old_data(directory) ||
-		check_space(directory, wanted_copy(directory));
+	char	   *copy = wanted_copy(directory);
+
+	if (copy == NULL || has_space(directory, copy) || find_other_copy(directory, source) != NULL)
+		return true;
+	report_lack_of_space(directory, copy);
+	return false;
 }
 
 uint64
@@ -128,21 +139,49 @@ ctl_size_to_keep(const char *data_directory, char **parent)
 }
 
 bool
-ctl_keep_old_data(const char *directory)
+ctl_keep_old_data(const char *directory, const CtlSource *source)
 {
 	char	   *copy = wanted_copy(directory);
-	char	   *half;
+	char	   *other;
+	bool		fits;
 
 	if (copy == NULL)
 		return true;
-	half = psprintf("%s.half", copy);
-	if (!check_space(directory, copy))
-		return false;
+	fits = has_space(directory, copy);
+	if (fits && save_copy(directory, copy))
+		return true;
+	other = find_other_copy(directory, source);
+	if (other != NULL)
+		pg_log_warning("could not keep a copy of the old data, continuing because member %s has saved its own", other);
+	else if (!fits)
+		report_lack_of_space(directory, copy);
+	return other != NULL;
+}
+
+/* Returns the id of a member whose copy is enough instead of this one's, or NULL. */
+static char *
+find_other_copy(const char *data_directory, const CtlSource *source)
+{
+	char	   *directory = ctl_consensus_directory(data_directory);
+	uint64		epoch;
+
+	(void) ctl_read_discarded_epoch(directory, &epoch);
+
+	/* a copy from before an epoch lacks the commits of that epoch */
+	return epoch > ctl_acknowledged_commit(directory).epoch ? ctl_find_saved_copy(source, epoch) : NULL;
+}
+
+/* Makes the copy.  Returns false after an error message, and then leaves no part of it. */
+static bool
+save_copy(const char *data_directory, const char *copy)
+{
+	char	   *half = psprintf("%s.half", copy);
+
 	ctl_progress("A failover has discarded transactions that this server has.  Keeping its data in \"%s\" ...\n", copy);
 	(void) ctl_remove_tree(half);
-	if (!copy_data(directory, half) || !ctl_move_tree(half, copy) || fsync_parent_path(copy) != 0)
+	if (!copy_data(data_directory, half) || !ctl_move_tree(half, copy) || fsync_parent_path(copy) != 0)
 	{
-		pg_log_error("could not copy \"%s\" to \"%s\"", directory, copy);
+		pg_log_error("could not copy \"%s\" to \"%s\"", data_directory, copy);
 		(void) ctl_remove_tree(half);
 		return false;
 	}
@@ -161,24 +200,27 @@ wanted_copy(const char *data_directory)
 								 &epoch) ==
 		PGRAFT_STATE_FILE_ABSENT || ctl_repair_has_changed_data(data_directory))
 		return NULL;
-	copy = pgraft_own_path(data_directory, psprintf("before-epoch-" UINT64_FORMAT, epoch));
+	copy = pgraft_saved_data_path(data_directory, epoch);
 	return access(copy, F_OK) == 0 ? NULL : copy;
 }
 
 static bool
-check_space(const char *data_directory, const char *copy)
+has_space(const char *data_directory, const char *copy)
 {
-	char	   *parent = ctl_parent(copy);
-	uint64		size = size_of_data(data_directory);
 	uint64		free_bytes;
 
-	if (ctl_free_space(parent, &free_bytes) && free_bytes + ctl_tree_size(psprintf("%s.half", copy)) >= size)
-		return true;
+	return ctl_free_space(ctl_parent(copy), &free_bytes) &&
+		free_bytes + ctl_tree_size(psprintf("%s.half", copy)) >= size_of_data(data_directory);
+}
+
+static void
+report_lack_of_space(const char *data_directory, const char *copy)
+{
 	pg_log_error("a failover has discarded transactions that this server has, and there is no space to keep its data");
-	pg_log_error_detail("A copy needs %llu MB in \"%s\".", (unsigned long long) (size / MEGABYTE), parent);
+	pg_log_error_detail("A copy needs %llu MB in \"%s\".",
+						(unsigned long long) (size_of_data(data_directory) / MEGABYTE), ctl_parent(copy));
 	pg_log_error_hint("Free some disk space, or read what you need from this server and then discard its data with \"pgraftctl reinit %s\".",
 					  ctl_read_member_id(data_directory));
-	return false;
 }
 
 /* Returns a tenth more than the copy needs, because the member must keep working. */

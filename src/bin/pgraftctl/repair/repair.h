@@ -445,17 +445,17 @@ extern uint64 ctl_find_unaccepted_loss(const char *data_directory, const char *c
 /* Records that the member's commits that this epoch has dropped may be discarded, after a copy is saved. */
 extern bool ctl_accept_loss(const char *data_directory, uint64 epoch);
 
-/* Returns whether a repair would first copy the old data aside. */
+/* Returns whether a repair would first copy the old data aside, and has room for that. */
 extern bool ctl_will_keep_old_data(const char *directory);
 
-/* Returns false after an error message if that copy is needed, but does not fit. */
-extern bool ctl_can_keep_old_data(const char *directory);
+/* Returns false after an error message if that copy does not fit, and no other member's replaces it. */
+extern bool ctl_can_keep_old_data(const char *directory, const CtlSource *source);
 
 /* Returns the space that the copy needs in the directory *parent, or 0 if there will be none. */
 extern uint64 ctl_size_to_keep(const char *data_directory, char **parent);
 
 /* Makes that copy of a stopped server, if it is needed.  Returns false after an error message. */
-extern bool ctl_keep_old_data(const char *directory);
+extern bool ctl_keep_old_data(const char *directory, const CtlSource *source);
 
 /* ---- pitr.c ---- */
 
