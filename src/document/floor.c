@@ -26,6 +26,7 @@
 
 static PgraftHaPosition find_common_end(const PgraftHaDocument *document, PgraftHaPosition a,
 										PgraftHaPosition b);
+static const PgraftHaEpoch *find_skipped_acceptance(const PgraftHaDocument *document, int entry_no);
 static const PgraftForkPoint *find_loss(const PgraftLineage *lineage, PgraftHaPosition commit);
 
 bool
@@ -129,6 +130,7 @@ pgraft_ha_get_lineage(const PgraftHaDocument *document, PgraftLineage *lineage)
 	{
 		const PgraftHaEpoch *entry = &document->history[i];
 		PgraftForkPoint *fork = &lineage->forks[lineage->n];
+		const PgraftHaEpoch *skipped;
 
 		if (entry->epoch != ancestor)
 			continue;
@@ -140,11 +142,37 @@ pgraft_ha_get_lineage(const PgraftHaDocument *document, PgraftLineage *lineage)
 		if (!entry->promoted && entry->new_primary == 0)
 			break;
 		fork->epoch = entry->epoch;
-		fork->base.epoch = ancestor = entry->base_epoch;
-		fork->base.lsn = pgraft_ha_shared_until(entry);
 		fork->guards_repairs = pgraft_epoch_guards_repairs(entry);
+		skipped = fork->guards_repairs ? find_skipped_acceptance(document, i) : NULL;
+		fork->base.epoch = ancestor = skipped != NULL ? skipped->epoch : entry->base_epoch;
+		fork->base.lsn = pgraft_ha_shared_until(skipped != NULL ? skipped : entry);
 		lineage->n++;
 	}
+}
+
+/*
+ * Returns the newest epoch between this entry and its base that has accepted a loss, if the entry has all
+ * that it has inherited.  Otherwise returns NULL.
+ *
+ * A primary that resigns or hands over before its first commit can have a successor without any WAL of its
+ * epoch.  The loss was accepted all the same, so that successor counts as a descendant.
+ */
+static const PgraftHaEpoch *
+find_skipped_acceptance(const PgraftHaDocument *document, int entry_no)
+{
+	const PgraftHaEpoch *entry = &document->history[entry_no];
+	int			i;
+
+	for (i = entry_no - 1; i >= 0 && document->history[i].epoch > entry->base_epoch; i--)
+	{
+		const PgraftHaEpoch *skipped = &document->history[i];
+
+		if (skipped->promoted && !pgraft_epoch_guards_repairs(skipped) &&
+			skipped->base_epoch == entry->base_epoch &&
+			pgraft_ha_shared_until(skipped) <= pgraft_ha_shared_until(entry))
+			return skipped;
+	}
+	return NULL;
 }
 
 /*

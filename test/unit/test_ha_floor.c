@@ -124,6 +124,42 @@ test_unknown_fork(void)
 	is_u64(pgraft_find_unaccepted_loss(&found, (PgraftHaPosition) {1, 400}), 2, "one whose choice is recorded does");
 }
 
+/* Epoch 2 forks from epoch 1 at 500.  Its primary resigns, and the successor has WAL of epoch 1 only. */
+static void
+test_skipped_epoch(void)
+{
+	static const struct
+	{
+		PgraftEpochKind kind;	/* of epoch 2 */
+		uint64		successor_lsn;
+		PgraftHaPosition commit;
+		uint64		loss;
+		const char *name;
+	}			cases[] = {
+		{PGRAFT_EPOCH_FORCED, 500, {1, 600}, 0, "a loss stays accepted if the successor skips that epoch"},
+		{PGRAFT_EPOCH_FORCED, 550, {1, 540}, 0, "a commit that only the successor has is not lost"},
+		{PGRAFT_EPOCH_FORCED, 550, {2, 520}, 3, "nobody has accepted the loss of the skipped epoch's commits"},
+		{PGRAFT_EPOCH_FORCED, 400, {1, 600}, 3, "nor that of WAL which the skipped epoch has inherited"},
+		{PGRAFT_EPOCH_FAILOVER, 500, {1, 600}, 3, "a skipped failover accepts nothing"},
+	};
+
+	for (size_t i = 0; i < lengthof(cases); i++)
+	{
+		PgraftLineage found;
+
+		memset(&document, 0, sizeof(document));
+		for (int j = 0; j < 3; j++)
+			document.history[j] = (PgraftHaEpoch) {.epoch = j + 1, .new_primary = 1, .promoted = true};
+		document.history[1].base_epoch = document.history[2].base_epoch = 1;
+		document.history[1].fork_lsn = 500;
+		document.history[2].fork_lsn = cases[i].successor_lsn;
+		pgraft_write_epoch_reason(document.history[1].reason, cases[i].kind, "");
+		document.n_history = document.primary_epoch = 3;
+		pgraft_ha_get_lineage(&document, &found);
+		is_u64(pgraft_find_unaccepted_loss(&found, cases[i].commit), cases[i].loss, cases[i].name);
+	}
+}
+
 static void
 test_acknowledged_part(void)
 {
@@ -142,6 +178,7 @@ main(void)
 		test_kind(kinds[i].kind, kinds[i].is_strict);
 	test_old_report();
 	test_unknown_fork();
+	test_skipped_epoch();
 	test_acknowledged_part();
 	return tap_done();
 }
