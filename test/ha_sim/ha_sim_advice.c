@@ -112,16 +112,24 @@ compare_advice(World *world)
 	{
 		const PgraftAdvice *advice = &server->worker.actions.advice;
 
+		/*
+		 * A server that a repair has just started has no document yet, and
+		 * rightly gives no advice.
+		 */
+		bool		has_advice = advice->kind != PGRAFT_ADVICE_UNKNOWN || server->worker.input.loaded ||
+			server->supervisor.stage != REPAIR_STARTS;
+
 		if (!remains(world, server))
 			continue;
 		trace(world, "server %u advises %d for member %u", server->id, advice->kind, advice->member);
-		if (first != NULL && (advice->kind != first->kind || advice->member != first->member))
+		if (first != NULL && has_advice && (advice->kind != first->kind || advice->member != first->member))
 			world->violation = "truth: members in contact give different advice";
 		if (advice->member != 0 && serving_primary(world) != NULL)
 			world->violation = "safety: a forced promotion is advised beside a working primary";
 		if (!server->is_witness)
 			best_lsn = Max(best_lsn, common_wal(world, server->data.wal, acknowledged));
-		first = advice;
+		if (has_advice)
+			first = advice;
 	}
 }
 
