@@ -16,6 +16,7 @@
  *
  * A member without room deletes its data before it has a new copy.  So it also gets KEEPS_COPY while too few
  * other standbys have its WAL, and one of them can still get it.  Health messages carry those positions.
+ * If it has the last copy of its site, it also lets a repair at a third site finish.
  *
  * A turn that was granted is not withdrawn, because the server may be stopping already.
  *
@@ -56,6 +57,7 @@ static bool choose_turn(const Step *step, const PgraftHaMember *member, bool has
 						PgraftHaRepairTurnCommand *answer);
 static Verdict judge_vote(const Step *step, raft_id id, raft_time patience);
 static Verdict judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience);
+static raft_id find_repair_elsewhere(const Step *step, const PgraftHaMember *member);
 static bool find_receiver(const Step *step, const PgraftHaMember *member, raft_id *receiver);
 static bool is_stuck(const Step *step, const PgraftHaMember *other, raft_id waiter);
 static bool read_position(const Step *step, raft_id id, PgraftTakeoverCandidate *position);
@@ -167,6 +169,8 @@ choose_turn(const Step *step, const PgraftHaMember *member, bool has_room, Pgraf
 	{
 		if (!find_receiver(step, member, &copy.awaits))
 			return false;
+		if (copy.awaits == 0 && copy.spared_with == ABSENT)
+			copy.awaits = find_repair_elsewhere(step, member);
 		if (copy.awaits != 0)
 			copy.spared_with = EXPECTED;
 	}
@@ -259,6 +263,29 @@ judge_copy(const Step *step, const PgraftHaMember *member, raft_time patience)
 	if (verdict.spared_with == ABSENT && is_at_two_sites && !pgraft_ha_is_at_standby_site(document, member))
 		verdict.spared_with = PRESENT;
 	return verdict;
+}
+
+/*
+ * Returns a member at a third site that has a turn, or 0.  That turn may rest on the copy of `member`, and
+ * afterwards two other sites have a copy again.
+ */
+static raft_id
+find_repair_elsewhere(const Step *step, const PgraftHaMember *member)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaMember *primary = pgraft_ha_known_member(document, document->primary);
+	int			i;
+
+	for (i = 0; primary != NULL && i < document->n_members; i++)
+	{
+		const PgraftHaMember *other = &document->members[i];
+
+		if (pgraft_turn_is_granted(other->repair_turn) && other->repair_turn != PGRAFT_TURN_BESIDE &&
+			pgraft_ha_are_at_different_sites(other, member) &&
+			pgraft_ha_are_at_different_sites(other, primary))
+			return other->id;
+	}
+	return 0;
 }
 
 /*
