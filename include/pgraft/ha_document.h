@@ -537,8 +537,6 @@ typedef struct PgraftHaPromotedCommand
 	int64		known_for;		/* microseconds since it learned that there is
 								 * no primary */
 	uint64		system_identifier;	/* becomes the cluster's; 0 = unchanged */
-	uint64		streamed_epoch; /* whose WAL the server has received since it
-								 * started; 0 = none */
 	int64		last_commit_at; /* of the last transaction that it has
 								 * replayed; 0 = none */
 } PgraftHaPromotedCommand;

@@ -217,7 +217,6 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_PROMOTED, promoted.tag, tag)},
 	{FIELD(PGRAFT_HA_PROMOTED, promoted.known_for, timeout)},
 	{FIELD(PGRAFT_HA_PROMOTED, promoted.system_identifier, system_identifier)},
-	{FIELD(PGRAFT_HA_PROMOTED, promoted.streamed_epoch, wal_epoch)},
 	{FIELD(PGRAFT_HA_PROMOTED, promoted.last_commit_at, generation)},
 	{FIELD(PGRAFT_HA_SYNC_BEGIN, sync_begin.generation, generation)},
 	{FIELD(PGRAFT_HA_SYNC_BEGIN, sync_begin.next, sync)},

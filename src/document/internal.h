@@ -369,7 +369,7 @@ extern void pgraft_ha_assume_writes(PgraftHaDocument *document);
 
 /*
  * Applies PROMOTED to the writes: records those that the last writer has not announced, and opens the writes
- * of the first primary, and of one that has streamed from the last writer.
+ * of the first primary.
  */
 extern void pgraft_ha_inherit_writes(PgraftHaDocument *document, const PgraftHaCommand *command);
 

@@ -9,12 +9,12 @@
  *
  *	writes		event								becomes
  *	none		PROMOTED							OPEN
- *	any			PROMOTED							CLOSED, or OPEN after streaming from the last writer
+ *	any			PROMOTED							CLOSED
  *	any			FIRST_WRITE							OPEN
  *	OPEN		FORCE of an unconfirmed restore		CLOSING, and no epoch begins
  *	CLOSING		FIRST_WRITE of an idle primary		CLOSED
  *
- * So the first commit after a restart of the cluster waits for the log, but not after a failover.
+ * So the first commit of each later epoch waits for the log.
  *
  * A primary whose writes are not CLOSED can stop before it has announced its last commits.  Its successor has
  * replayed them, so PROMOTED reports the time of the last one.
@@ -94,7 +94,7 @@ pgraft_ha_inherit_writes(PgraftHaDocument *document, const PgraftHaCommand *comm
 		writes->last_at = Max(writes->last_at, Min(promotion->last_commit_at, command->time));
 
 	/* no restore can have begun before the first primary */
-	if (writes->epoch == 0 || promotion->streamed_epoch == writes->epoch)
+	if (writes->epoch == 0)
 	{
 		writes->epoch = document->epoch;
 		writes->state = PGRAFT_WRITES_OPEN;

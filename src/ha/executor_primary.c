@@ -55,7 +55,6 @@ pgraft_ha_observe_primary(PgraftRoleInput *input)
 	input->wal.timeline = GetWALInsertionTimeLine();
 	if (here->document.phase == PGRAFT_HA_ASSIGNED && here->document.primary == (uint32) pgraft_node_id)
 		pgraft_ha_find_fork(&input->wal.timeline, &primary->fork_lsn);
-	primary->streamed_epoch = pg_atomic_read_u64(&pgraft_ha_shared->received_epoch);
 	primary->last_commit_at = replayed_at != 0 ? replayed_at + PGRAFT_UNIX_EPOCH_OFFSET : 0;
 	primary->inserted_lsn = GetXLogInsertRecPtr();
 	primary->flushed_lsn = GetFlushRecPtr(NULL);

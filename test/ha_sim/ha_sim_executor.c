@@ -175,7 +175,6 @@ observe_primary(World *world, Server *server)
 	server->worker.input.server.promoted_tag = input->wal.tag;
 	input->wal.timeline = branch->timeline;
 	input->primary.fork_lsn = branch->fork_lsn;
-	input->primary.streamed_epoch = server->postgres.streamed_epoch;
 	input->primary.last_commit_at = (int64) world->committed_at * 1000;
 	input->primary.inserted_lsn = input->primary.flushed_lsn = server->data.wal.lsn;
 	input->primary.is_stopping = server->postgres.is_stopping;

@@ -291,8 +291,6 @@ replicate(World *world, Server *primary, Server *standby)
 	if (standby->data.wal.lsn == primary->data.wal.lsn &&
 		standby->data.wal_state.epoch != postgres->open_epoch)
 		standby->data.wal_state = postgres->open_promotion;
-	if (standby->data.wal_state.epoch == postgres->open_epoch)
-		postgres->streamed_epoch = postgres->open_epoch;
 	sender->flushed_lsn = standby->data.wal.lsn;
 	sender->replayed_lsn = postgres->replayed_lsn;
 }

@@ -298,7 +298,6 @@ typedef struct Postgres
 	PgraftPositionReport last_report;
 	raft_time	next_report;
 	bool		receives;
-	uint64		streamed_epoch;
 	uint32		refusals;
 	raft_time	flushed_at;
 	int			needed_repair;

@@ -65,7 +65,6 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_PROMOTED, promoted, tag, U64),
 	FIELD(PGRAFT_HA_PROMOTED, promoted, known_for, I64),
 	FIELD(PGRAFT_HA_PROMOTED, promoted, system_identifier, U64),
-	FIELD(PGRAFT_HA_PROMOTED, promoted, streamed_epoch, U64),
 	FIELD(PGRAFT_HA_PROMOTED, promoted, last_commit_at, I64),
 	FIELD(PGRAFT_HA_SYNC_BEGIN, sync_begin, next, SET),
 	FIELD(PGRAFT_HA_SYNC_BEGIN, sync_begin, generation, U64),
