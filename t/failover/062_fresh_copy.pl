@@ -38,6 +38,8 @@ sub replace_by_copy
 	my $data = $cluster->node($id)->data_dir;
 	my $settings = slurp_file("$data/postgresql.conf");
 
+	# under this name a backup does not wait for standbys
+	local $ENV{PGAPPNAME} = 'pgraftctl_copy_test';
 	$cluster->node($source)->backup('fresh');
 	rmtree($data);
 	system('cp', '-a', $cluster->node($source)->backup_dir . '/fresh', $data) == 0 or die 'could not copy the backup';
