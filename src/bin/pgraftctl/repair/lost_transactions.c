@@ -200,6 +200,13 @@ wanted_copy(const char *data_directory)
 								 &epoch) ==
 		PGRAFT_STATE_FILE_ABSENT || ctl_repair_has_changed_data(data_directory))
 		return NULL;
+
+	/*
+	 * for commits that the primary lacks, the file has their own epoch, and a
+	 * copy from before it may exist
+	 */
+	if (epoch == ctl_acknowledged_commit(ctl_consensus_directory(data_directory)).epoch && epoch != 0)
+		epoch++;
 	copy = pgraft_saved_data_path(data_directory, epoch);
 	return access(copy, F_OK) == 0 ? NULL : copy;
 }
