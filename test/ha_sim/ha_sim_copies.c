@@ -25,11 +25,26 @@ check_stop_for_repair(World *world, const Server *server)
 		check_discard(world, server, server->supervisor.source);
 }
 
+/*
+ * Returns the commits that new data must keep.  A later epoch can take up WAL that the source of a copy had
+ * dropped.  It needs new confirmations for that, so a member that has received nothing since does not count.
+ */
+static Wal
+commits_to_keep(const World *world, const Server *server)
+{
+	const Supervisor *supervisor = &server->supervisor;
+
+	if (supervisor->action.kind == PGRAFT_DO_EXCHANGE && server->data.wal.lsn == supervisor->own_lsn_at_copy)
+		return supervisor->acknowledged_at_copy;
+	return world->acknowledged;
+}
+
 /* Checks the first change to the server's data.  `wal` is what will remain of the source. */
 static void
 check_replacement(World *world, const Server *server, Wal wal)
 {
 	bool		is_ordered = server->supervisor.input.mode != PGRAFT_MODE_RUN || server->supervisor.has_task;
+	Wal			commits = commits_to_keep(world, server);
 
 	if (server->data.is_destroyed)
 		return;
@@ -42,8 +57,7 @@ check_replacement(World *world, const Server *server, Wal wal)
 	if (world->plan == PLAN_SOURCE && world->n_branches == 1)
 		world->violation = "calm: a member is repaired although the source has never forked";
 	if (is_in_winner(world, server) &&
-		common_wal(world, wal, world->acknowledged) < common_wal(world, server->data.wal,
-																 world->acknowledged))
+		common_wal(world, wal, commits) < common_wal(world, server->data.wal, commits))
 		world->violation = "safety: data is replaced although its source lacks an acknowledged commit";
 }
 
@@ -256,6 +270,8 @@ run_copier(World *world, Server *server)
 		supervisor->input.copy != PGRAFT_BESIDE_RUNNING || world->now < supervisor->ends_at)
 		return;
 	supervisor->copy = supervisor->source->data;
+	supervisor->acknowledged_at_copy = world->acknowledged;
+	supervisor->own_lsn_at_copy = server->data.wal.lsn;
 	supervisor->input.copy = confirm_source(world, server, false) ?
 		PGRAFT_BESIDE_COMPLETE : PGRAFT_BESIDE_FAILED;
 }

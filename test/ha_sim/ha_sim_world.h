@@ -377,6 +377,8 @@ typedef struct Supervisor
 	const struct Server *source;
 	PgraftLineage lineage;		/* of that source */
 	Data		copy;			/* beside the data */
+	Wal			acknowledged_at_copy;
+	uint64		own_lsn_at_copy;
 	bool		is_copying;		/* in place */
 	raft_time	ends_at;		/* of either */
 	raft_time	length;
