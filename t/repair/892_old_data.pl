@@ -219,7 +219,11 @@ sub go_back
 		'a forced rejoin of the stopped server');
 	$cluster->start($old);
 	$cluster->eventually_is($old, "SELECT count(*) FROM pgraft_health WHERE code = 'primary_lacks_commits'", 1, 'the finding survives a restart');
-	succeeds($commands->[0], qr/$old/, 'the first command of the hint');
+	my ($status, undef, $warnings) = pgraftctl(@{ $commands->[0] });
+
+	is($status, 0, 'the first command of the hint succeeds');
+	like($warnings, qr/member $old has WAL up to/, 'it shows what the old primary has');
+	unlike($warnings, qr/You lose less/, 'it does not advise the member that lacks the commit');
 	is($cluster->wait_primary(not => $new), $old, 'the old primary is the primary again');
 	is(has_row($old, 'kept'), 1, 'the cluster has the commit');
 	ok(!-e "$data{$old}.pgraft/given_up", 'a later repair need not save the data');

@@ -112,6 +112,9 @@ static const char *const members_query =
 	SITE_OF("coalesce(primary_id, old_primary_id)::text") " AS primarys) s" \
 	" WHERE own <> primarys AND current_setting('pgraft.standby_sites')::bool"
 
+#define KEEPS_COMMITS \
+	"SELECT 1 FROM pgraft_health_findings() WHERE code = 'primary_lacks_commits' AND node_id = %s"
+
 /* Has a row from the begin of that replay until the primary is chosen. */
 #define REPLAYS_ARCHIVE \
 	"SELECT 1 FROM pgraft_history y JOIN pg_stat_pgraft_ha USING (epoch)" \
@@ -414,7 +417,10 @@ suggest_better(PGconn *connection, const Position *positions, int n, const Posit
 	for (const Position *other = positions; other < positions + n; other++)
 		if (other->epoch <= newest && has_more(other, best))
 			best = other;
-	if (best != target && target->end != 0)
+
+	/* a later epoch is not more data if it lacks the target's commits */
+	if (best != target && target->end != 0 &&
+		ctl_query_connected(connection, psprintf(KEEPS_COMMITS, target->id)) == NULL)
 		pg_log_warning_hint("Member %s has more data than member %s.  You lose less if you choose member %s%s",
 							best->id, target->id, best->id, command_for(connection, best, kind));
 }
