@@ -92,6 +92,8 @@ run(CtlOptions *options)
 	}
 	if (was_removed)
 		printf("Accepted.  If the server is running, restart it.\n");
+	else if (was_claimed)
+		printf("Accepted.  This cluster accepts writes again, even if the other one still runs.\n");
 	else
 		printf("Accepted.  If the server is running, it returns to the cluster within a second.\n");
 	return CTL_OK;
