@@ -52,8 +52,10 @@ sub confirm_first_commit
 	is($cluster->query($primary, $confirms), 0, "a $kind commit is not confirmed while the write is blocked");
 	open(my $reader, '+<', $file) or die "could not open $file: $!";
 	unlink($file) or die "could not remove $file: $!";
-	$cluster->eventually_is($primary, $confirms, 1, "a $kind commit is confirmed when the write has returned");
-	close($reader);
+
+	# a write to a FIFO fails, and "pgraft ha" repeats it
 	$cluster->thaw($id);
+	$cluster->eventually_is($primary, $confirms, 1, "a $kind commit is confirmed when the position is written");
+	close($reader);
 	return;
 }
