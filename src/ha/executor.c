@@ -323,6 +323,8 @@ take_step(void)
 	obey_document();
 	if (input.in_recovery != RecoveryInProgress())
 		return 0;
+	if (!input.in_recovery && pgraft_ha_is_restoring())
+		pgraft_ha_demand_restored_early();
 	if (!input.in_recovery)
 		return here->document.phase == PGRAFT_HA_DRAINING && pgraft_ha_pauses_at("drain") ?
 			PGRAFT_NEAR_MS : run_policy();

@@ -70,6 +70,9 @@ extern void pgraft_ha_record_restored(void);
  */
 extern bool pgraft_ha_demand_restored(void);
 
+/* Tries that once for an unconfirmed restore whose recovery has ended, before the server is demoted. */
+extern void pgraft_ha_demand_restored_early(void);
+
 /* Removes the request, because this server has become the primary. */
 extern void pgraft_ha_end_restore(void);
 

@@ -33,7 +33,11 @@
 
 #include "executor_internal.h"
 
-static PgraftRestoreAction decide(const PgraftRestoreRequest *request, PgraftHaCommand *command);
+static void propose(const PgraftRestoreRequest *request, PgraftHaCommand *command,
+					PgraftRestoreAction action);
+static const char *name_of_data(const PgraftRestoreRequest *request);
+static PgraftRestoreAction decide(const PgraftRestoreRequest *request, bool has_ended,
+								  PgraftHaCommand *command);
 static int64 server_start_time(void);
 static PgraftRestoreRequest read_request(void);
 static void cancel_request(PgraftRestoreAction action);
@@ -68,7 +72,7 @@ pgraft_ha_watch_restore(void)
 	PgraftRestoreRequest request = read_request();
 	PgraftHaCommand command;
 
-	(void) decide(&request, &command);
+	(void) decide(&request, false, &command);
 }
 
 void
@@ -94,11 +98,9 @@ bool
 pgraft_ha_demand_restored(void)
 {
 	PgraftRestoreRequest request = read_request();
-	bool		upgraded = request.kind == PGRAFT_RESTORE_UPGRADE;
-	bool		goes_back = request.kind >= PGRAFT_RESTORE_BACK;
-	const char *data = upgraded ? "upgraded" : goes_back ? "old" : "restored";
+	const char *data = name_of_data(&request);
 	PgraftHaCommand command;
-	PgraftRestoreAction action = decide(&request, &command);
+	PgraftRestoreAction action = decide(&request, false, &command);
 
 	if (action == PGRAFT_RESTORE_WAIT)
 		pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, request.kind == PGRAFT_RESTORE_CHECK ?
@@ -107,18 +109,50 @@ pgraft_ha_demand_restored(void)
 	if (!pgraft_restore_proposes(action))
 		return action == PGRAFT_RESTORE_WAIT;
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, psprintf("waiting for a majority, to make the %s data the cluster's", data));
-	if (pgraft_ha_try_propose(&command) && action == PGRAFT_RESTORE_PROPOSE)
-		ereport(LOG,
-				(errmsg("pgraft: the cluster continues with the %s data of this server", data),
-				 upgraded || goes_back ?
-				 errdetail("On the other members, run \"pgraftctl upgrade%s\", too.", goes_back ? " --back" : "") :
-				 errdetail("The other members must be rewound or cloned.  \"pgraftctl run\" does this automatically.")));
+	propose(&request, &command, action);
 	return true;
 }
 
-/* Runs the policy, and returns its action.  Removes a request that it cancels. */
+/*
+ * The demotion looks like a crash to the others.  Their failover could accept a write before this server is
+ * back, and that would cancel the restore.
+ */
+void
+pgraft_ha_demand_restored_early(void)
+{
+	PgraftRestoreRequest request;
+	PgraftHaCommand command;
+
+	pgraft_ha_record_restored();
+	request = read_request();
+	if (request.kind == PGRAFT_RESTORE_ALONE && decide(&request, true, &command) == PGRAFT_RESTORE_PROPOSE)
+		propose(&request, &command, PGRAFT_RESTORE_PROPOSE);
+}
+
+/* Proposes the command of an action, and logs if the request has gone through. */
+static void
+propose(const PgraftRestoreRequest *request, PgraftHaCommand *command, PgraftRestoreAction action)
+{
+	bool		goes_back = request->kind >= PGRAFT_RESTORE_BACK;
+
+	if (pgraft_ha_try_propose(command) && action == PGRAFT_RESTORE_PROPOSE)
+		ereport(LOG,
+				(errmsg("pgraft: the cluster continues with the %s data of this server", name_of_data(request)),
+				 request->kind == PGRAFT_RESTORE_UPGRADE || goes_back ?
+				 errdetail("On the other members, run \"pgraftctl upgrade%s\", too.", goes_back ? " --back" : "") :
+				 errdetail("The other members must be rewound or cloned.  \"pgraftctl run\" does this automatically.")));
+}
+
+static const char *
+name_of_data(const PgraftRestoreRequest *request)
+{
+	return request->kind == PGRAFT_RESTORE_UPGRADE ? "upgraded" :
+		request->kind >= PGRAFT_RESTORE_BACK ? "old" : "restored";
+}
+
+/* Runs the policy, in or after recovery, and returns its action.  Removes a request that it cancels. */
 static PgraftRestoreAction
-decide(const PgraftRestoreRequest *request, PgraftHaCommand *command)
+decide(const PgraftRestoreRequest *request, bool has_ended, PgraftHaCommand *command)
 {
 	const char *version = GetConfigOption("server_version", false, false);
 	PgraftRestoreInput input = {.document = &here->document, .request = *request};
@@ -132,9 +166,9 @@ decide(const PgraftRestoreRequest *request, PgraftHaCommand *command)
 	input.system_identifier = GetSystemIdentifier();
 	input.version = pnstrdup(version, strcspn(version, " ,"));
 	input.wal.epoch = here->wal.epoch;
-	input.wal.timeline = replayed != InvalidXLogRecPtr ? timeline : 0;
+	input.wal.timeline = has_ended ? GetWALInsertionTimeLine() : replayed != InvalidXLogRecPtr ? timeline : 0;
 	input.wal.lsn = Max(here->local.lsn, replayed);
-	input.is_restoring = pgraft_ha_is_restoring();
+	input.is_restoring = pgraft_ha_is_restoring() && !has_ended;
 	input.is_current = status.raft.applied_index >= status.raft.last_index;
 	input.started_at = server_start_time();
 	action = pgraft_restore_step(&input, command);
