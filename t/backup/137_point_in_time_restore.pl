@@ -39,12 +39,13 @@ restore_member('first');
 # other tests may use a port that is free, and would answer for these members
 my @held = map { IO::Socket::INET->new(LocalAddr => '127.0.0.1', LocalPort => $port{$_}, Proto => 'tcp') || die "could not hold port $port{$_}: $!" } 2, 3;
 $cluster->start_run(1);
-$cluster->wait_until('the restored server answers', sub { defined $cluster->ask(1, 'SELECT pg_is_in_recovery()') });
+$cluster->wait_until('recovery has ended', sub { $cluster->said(1) =~ /archive recovery complete/ });
 @held = ();
 $cluster->start_run($_) for 2, 3;
 everywhere('first');
 $cluster->wait_until('the supervisor has made the role of the restored member', \&can_log_in);
 like($cluster->said(1), qr/no other member is running: the cluster will continue with this data/, 'the supervisor says why the restored data counts');
+like($cluster->said(1), qr/continues with the restored data.*demotes this server/s, 'the restore begins before a failover can');
 
 drop_table('second');
 $cluster->stop_run(1, 'TERM');
