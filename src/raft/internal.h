@@ -562,6 +562,9 @@ void		raft_check_own_membership(struct raft *raft);
 int			raft_handle_snapshot(struct raft *raft, const struct raft_message *message);
 int			raft_handle_snapshot_reply(struct raft *raft, const struct raft_message *message);
 
+/* Repeats unanswered chunks within T, for a follower that answers heartbeats again. */
+void		raft_snapshot_silence_ended(const struct raft *raft, struct raft_peer *peer);
+
 /* On the leader: queues at most one snapshot chunk that is due. */
 void		raft_generate_snapshot(struct raft *raft);
 

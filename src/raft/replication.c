@@ -206,6 +206,8 @@ raft_handle_heartbeat_reply(struct raft *raft, const struct raft_message *messag
 		return RAFT_E_INVALID;
 	if (message->context > raft->round)
 		return RAFT_E_INVALID;
+	if (raft->now - peer->last_contact > raft->params.election_timeout_ms)
+		raft_snapshot_silence_ended(raft, peer);
 	peer->last_contact = raft->now;
 	if (message->context > peer->acked_round)
 		peer->acked_round = message->context;

@@ -317,6 +317,20 @@ chunk_timed(const struct raft *raft, struct raft_peer *peer)
 		peer->chunk_window *= 2;
 }
 
+/*
+ * Heartbeats queue behind chunks.  So a follower that answers one after a silence has
+ * those chunks, and answers them too, unless it has ignored them: its configuration
+ * may not name this leader.  The timeout stays, because the link may really be slow.
+ */
+void
+raft_snapshot_silence_ended(const struct raft *raft, struct raft_peer *peer)
+{
+	raft_time	latest = raft->now + raft->params.election_timeout_ms;
+
+	if (peer->progress == RAFT_PROGRESS_SNAPSHOT && peer->chunk_heard + peer->chunk_timeout > latest)
+		peer->chunk_heard = latest - peer->chunk_timeout;
+}
+
 int
 raft_handle_snapshot_reply(struct raft *raft, const struct raft_message *message)
 {
