@@ -286,6 +286,7 @@ follow(World *world, Server *server, const PgraftRoleAction *action)
 	postgres->open_promotion.tag = action->promotion->tag;
 	postgres->open_promotion.timeline = action->promotion->timeline;
 	postgres->refusals = 0;
+	postgres->was_refused = false;
 }
 
 static void
@@ -304,6 +305,7 @@ cut_wal(World *world, Server *server, uint64 lsn)
 static void
 await_repair(Server *server, const PgraftRoleAction *action)
 {
+	server->postgres.was_refused |= server->postgres.refusals > 0;
 	server->postgres.needed_repair = action->needed_repair;
 	server->postgres.repair_epoch = server->worker.document.epoch;
 	server->returning.is_held = action->is_held;

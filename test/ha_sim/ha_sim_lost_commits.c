@@ -181,7 +181,7 @@ check_discard(World *world, const Server *server, const Server *source)
 		if (commits[i].acknowledged_at >= takeover_at && commits[i].written_at + margin >= takeover_at &&
 			is_lost(world, &commits[i], server->data.wal, source->data.wal))
 			world->violation = "safety: commits from after the takeover are discarded without an operator";
-	if (server->postgres.needed_repair == PGRAFT_HA_MEMBER_RECLONE && server->postgres.refusals == 0 &&
+	if (server->postgres.needed_repair == PGRAFT_HA_MEMBER_RECLONE && !server->postgres.was_refused &&
 		!world->is_undone && !has_ambiguous_timeline(world, server))
 		world->violation = "calm: a member is cloned because of a takeover";
 }

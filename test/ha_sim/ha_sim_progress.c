@@ -199,12 +199,14 @@ count_healthy_standbys(World *world, const Server *primary)
 		const PgraftHaMember *member = &document->members[i];
 		Server	   *standby = server_of(world, member->id);
 		bool		receives = primary != NULL && can_receive(world, primary, standby);
+		bool		finds_primary = receives && (!suffers(world, standby, FAULT_WORKER) ||
+												 standby->postgres.upstream_port == primary->settings.member.port);
 		bool		is_cascaded = member->upstream != 0 &&
 			can_receive(world, server_of(world, member->upstream), standby);
 
 		standby->stuck_for = primary == NULL || receives || is_cascaded || standby == primary ? 0 :
 			standby->stuck_for + TICK_MS;
-		healthy += receives && standby->postgres.promoted_at == 0 &&
+		healthy += finds_primary && standby->postgres.promoted_at == 0 &&
 			standby->postgres.open_epoch == document->epoch &&
 			pgraft_ha_sync_eligibility(document, member) != PGRAFT_HA_SYNC_INELIGIBLE;
 		if (standby->stuck_for > 2 * PROGRESS_MS && world->now > world->faults_changed + 2 * PROGRESS_MS &&

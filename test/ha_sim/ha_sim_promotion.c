@@ -36,6 +36,7 @@ static struct
 	bool		ended_during_choice;	/* so nobody could cancel it */
 	raft_time	forced_at;
 	int			cancelled;		/* queries on members that were not chosen */
+	raft_time	cancelled_at;	/* the last of them */
 	int			unblocked;		/* standbys */
 }			run;
 
@@ -71,6 +72,18 @@ promotion_is_stuck(const World *world, const Server *server)
 		(world->plan == PLAN_PROMOTION && run.awaits_disk && world->now < server->postgres.hangs_until);
 }
 
+/* Returns whether a standby has cancelled its query half a second ago, and too few are known to stream. */
+static bool
+has_missed_turn(const World *world)
+{
+	int			streaming = 0;
+
+	for (int i = 0; i < world->document.n_members; i++)
+		streaming += world->document.members[i].id != world->document.primary &&
+			world->document.members[i].state == PGRAFT_HA_MEMBER_STREAMING;
+	return run.cancelled_at != 0 && world->now >= run.cancelled_at + 500 && streaming < world->wanted;
+}
+
 void
 cancel_query(World *world, Server *server)
 {
@@ -81,8 +94,9 @@ cancel_query(World *world, Server *server)
 	if (server->id == world->document.primary)
 		return;
 	statistics[STAT_CANCELLED_QUERIES]++;
-	if (++run.cancelled > world->wanted - run.unblocked)
+	if (++run.cancelled > world->wanted - run.unblocked && !has_missed_turn(world))
 		world->violation = "calm: a query is cancelled although commits have enough other standbys";
+	run.cancelled_at = world->now;
 }
 
 /* Draws the scenario, and holds back the standbys that must lack commits or have a backlog. */

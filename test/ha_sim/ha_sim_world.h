@@ -301,6 +301,7 @@ typedef struct Postgres
 	uint32		refusals;
 	raft_time	flushed_at;
 	int			needed_repair;
+	bool		was_refused;	/* WAL, when it asked for that */
 	uint64		repair_epoch;
 	bool		keeps_commits;	/* in the last turn in which it awaited that */
 
