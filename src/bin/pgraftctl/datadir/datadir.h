@@ -122,15 +122,6 @@ extern bool ctl_check_readable(const char *data_directory);
 /* Like ctl_check_readable(), and checks whether it would start with these settings.  The server may run. */
 extern bool ctl_check_configuration(const char *data_directory, const CtlConfiguration *configuration);
 
-/* Returns whether the configuration includes a pgraft.conf with the settings of a member. */
-extern bool ctl_has_includes(const char *data_directory);
-
-/*
- * Returns the text of postgresql.conf with those include lines of a member that are missing, and
- * with the durability settings that were lost together with them.
- */
-extern char *ctl_with_includes(const char *text, const char *data_directory);
-
 /*
  * Gives a child that will run "postgres" the environment of this server.  For a cluster of
  * postgresql-common, that includes the variables of its file "environment".
@@ -151,6 +142,17 @@ extern bool ctl_comment_out_settings(const char *data_directory, const char *pat
  * of its files, unless that is NULL.  Returns what it says against the start, or NULL.
  */
 extern char *ctl_try_start(const char *data_directory, char *const *command, const char *settings);
+
+/* ---- includes.c ---- */
+
+/* Returns whether the configuration includes a pgraft.conf with the settings of a member. */
+extern bool ctl_has_includes(const char *data_directory);
+
+/*
+ * Returns the text of postgresql.conf with those include lines of a member that are missing, and
+ * with the durability settings that were lost together with them.
+ */
+extern char *ctl_with_includes(const char *text, const char *data_directory);
 
 /* ---- settings.c ---- */
 
