@@ -17,6 +17,7 @@
 typedef struct Commit
 {
 	Wal			end;
+	raft_time	admitted_at;	/* it has passed the fence by then */
 	raft_time	written_at;
 	raft_time	acknowledged_at;	/* 0 = never */
 } Commit;
@@ -37,9 +38,11 @@ reset_commits(void)
 void
 record_commit(World *world, const Server *primary)
 {
+	bool		is_fenced = primary->worker.input.server.promoted_epoch == 0;
+
 	if (n_commits == MAX_COMMITS)
 		abort();
-	commits[n_commits++] = (Commit) {primary->data.wal, world->now, 0};
+	commits[n_commits++] = (Commit) {primary->data.wal, is_fenced ? primary->postgres.stopped_at : world->now, world->now, 0};
 }
 
 /* A commit that has passed the fence before the first contact may still be acknowledged. */
@@ -56,7 +59,7 @@ record_acknowledgment(World *world, const Server *primary, uint64 lsn)
 		if (commit->acknowledged_at != 0 || commit->end.lsn < primary->postgres.first_commit)
 			break;
 		commit->acknowledged_at = world->now;
-		if (primary->returning.met_at != 0 && commit->written_at >= primary->returning.met_at)
+		if (primary->returning.met_at != 0 && commit->admitted_at >= primary->returning.met_at)
 			world->violation = "safety: an old primary commits after its first contact with the takeover";
 	}
 }

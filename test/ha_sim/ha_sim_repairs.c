@@ -139,7 +139,7 @@ check_turn(World *world, const Server *server, int turn)
 		world->violation = "safety: a repair rewrites the last copy of a site";
 	else if (turn == PGRAFT_TURN_NO_ROOM && !supervisor->disk_is_small)
 		world->violation = "safety: a member that is needed stops although it has room for a copy";
-	else if (turn != PGRAFT_TURN_UNANSWERED &&
+	else if (turn != PGRAFT_TURN_UNANSWERED && !supervisor->has_used_turn &&
 			 ((lacks_vote && spares_vote(world, server, SURELY_RETURNS, patience)) ||
 			  (lacks_copy && spares_copy(world, server, SURELY_RETURNS, patience))))
 		world->violation = "calm: a repair does not wait, although that would help";

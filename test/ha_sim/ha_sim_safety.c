@@ -47,6 +47,11 @@ can_report(const World *world, const Server *server)
 		return false;
 	if (entry != NULL && !entry->promoted && server->data.wal.lsn < entry->base_lsn)
 		return false;
+
+	/* it was promoted by hand and then forced, and that promotion has failed */
+	if (entry != NULL && !entry->promoted && entry->epoch > 1 && entry->base_epoch == 0 &&
+		server->data.wal.lsn == entry->base_lsn)
+		return false;
 	return known != NULL && known->incarnation == server->incarnation && !server->knows_removal &&
 		!server->returning.has_returned && database_of(world, server) == world->document.system_identifier &&
 		server->membership >= MEMBER && !server->data.overwritten && !has_own_timeline &&

@@ -23,7 +23,7 @@
 #define MAX_SERVERS 7
 #define N_SITES 2
 #define MAX_CLUSTERS 3			/* the first one, and two takeovers */
-#define MAX_ENTRIES 8192
+#define MAX_ENTRIES 12288
 #define MAX_COMMANDS 16384
 #define MAX_BRANCHES 512
 #define MAX_PROPOSALS 8			/* of one turn of "pgraft ha" */
