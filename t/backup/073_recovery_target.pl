@@ -26,7 +26,7 @@ $node->backup('old');
 $cluster->query(1, "INSERT INTO writes VALUES ('before', 1)");
 $cluster->query(1, "SELECT pg_create_restore_point('here')");
 $cluster->query(1, "INSERT INTO writes VALUES ('after', 2)");
-my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal())');
+my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 $cluster->wait_until("$file is archived", sub { -e "$archive/$file" });
 $node->stop('fast');
 

@@ -79,7 +79,7 @@ sub finish_segments
 	for (1 .. $n)
 	{
 		$cluster->query($id, "SELECT pg_logical_emit_message(true, 'fill', 'x')");
-		push @names, $cluster->query($id, 'SELECT substr(pg_walfile_name(pg_switch_wal()), 9)');
+		push @names, $cluster->query($id, 'SELECT substr(pg_walfile_name(pg_switch_wal() - 1), 9)');
 	}
 	$cluster->query($id, 'CHECKPOINT');
 

@@ -29,7 +29,7 @@ $node->backup('old');
 $cluster->query($restored, "INSERT INTO writes VALUES ('before', 1)");
 $cluster->query($restored, "SELECT pg_create_restore_point('here')");
 $cluster->query($restored, 'DELETE FROM writes');
-my $file = $cluster->query($restored, 'SELECT pg_walfile_name(pg_switch_wal())');
+my $file = $cluster->query($restored, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 $cluster->wait_until("$file is archived", sub { -e "$archive/$file" });
 $cluster->node($_)->stop('fast') for $restored, $other;
 

@@ -56,7 +56,7 @@ sub delete_rows
 	system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{1}, '-D', "$directory/backup", '-c', 'fast', '-X', 'none', '--no-sync');
 	$cluster->query(1, "SELECT pg_create_restore_point('before')");
 	$cluster->query(1, 'DROP TABLE precious');
-	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	$cluster->wait_until("$file is archived", sub { -e "$archive/$file" });
 	return;
 }

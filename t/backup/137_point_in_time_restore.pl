@@ -138,7 +138,7 @@ sub drop_table
 	}
 	$cluster->query(1, "SELECT pg_create_restore_point('$table')");
 	$cluster->query(1, "DROP TABLE $table");
-	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	$cluster->wait_until("$file is archived", sub { -e "$archive/$file" });
 	return;
 }

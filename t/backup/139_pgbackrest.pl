@@ -58,7 +58,7 @@ my $primary = $cluster->wait_primary(not => 1);
 $cluster->query($primary, 'INSERT INTO precious VALUES (2)');
 $cluster->query($primary, "SELECT pg_create_restore_point('before')");
 $cluster->query($primary, 'DROP TABLE precious');
-my $file = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
+my $file = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 $cluster->wait_until("the new primary archives $file", sub { ($cluster->ask($primary, "SELECT last_archived_wal >= '$file' COLLATE \"C\" FROM pg_stat_archiver") // '') eq 't' });
 pass('the new primary continues to use the same archive');
 

@@ -92,7 +92,7 @@ sub archive
 	my ($id) = @_;
 
 	$cluster->query($id, "SELECT pg_create_restore_point('more WAL')");
-	my $file = $cluster->query($id, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query($id, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	$cluster->wait_until("server $id archives $file", sub { -e "$data{$id}/pg_wal/archive_status/$file.done" || !-e "$data{$id}/pg_wal/$file" });
 	barman('archive-wal', 'main');
 	return;

@@ -51,7 +51,7 @@ sub insert
 	my ($id, $n) = @_;
 
 	$cluster->query($id, "INSERT INTO t VALUES ($n)");
-	my $file = $cluster->query($id, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query($id, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	$cluster->wait_until("$file is archived", sub { -e "$archive/$file" });
 	return $file;
 }

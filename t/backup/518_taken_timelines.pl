@@ -68,7 +68,7 @@ sub archive_row
 	my ($n) = @_;
 
 	$cluster->query($primary, "INSERT INTO t VALUES ($n)");
-	my $name = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $name = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	$cluster->wait_until("$name is archived", sub { -e $cluster->node($primary)->data_dir . "/pg_wal/archive_status/$name.done" }, 120);
 	return;
 }

@@ -39,7 +39,7 @@ sub is_complete { my ($id, $name) = @_; return compare("$archive/$name", data($i
 sub finish_segment
 {
 	$cluster->query($primary, "SELECT pg_logical_emit_message(true, 'fill', 'x')");
-	return $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
+	return $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 }
 
 # The reload wakes an archiver that has given up for a minute.

@@ -40,7 +40,7 @@ sub archived_row
 	my ($n) = @_;
 
 	$cluster->query(1, "INSERT INTO t VALUES ($n)");
-	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	$cluster->wait_until("row $n is archived", sub { -e "$archive/$file" });
 	return $file;
 }

@@ -50,7 +50,7 @@ for my $table (qw(first second))
 	push(@times, $server->safe_psql('postgres', "SELECT t FROM date_trunc('second', now() + '1 s') t, pg_sleep_until(t)"));
 	$server->safe_psql('postgres', "CREATE TABLE $table ()");
 }
-my @segments = map { $server->safe_psql('postgres', "SELECT pg_walfile_name(pg_switch_wal()) FROM pg_create_restore_point('point$_')") } 1 .. 3;
+my @segments = map { $server->safe_psql('postgres', "SELECT pg_walfile_name(pg_switch_wal() - 1) FROM pg_create_restore_point('point$_')") } 1 .. 3;
 $server->stop;
 
 restore('a complete archive', 0, qr/archive recovery complete/);

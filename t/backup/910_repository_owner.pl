@@ -170,7 +170,7 @@ sub archives
 	my ($id) = @_;
 
 	$cluster->query($id, "SELECT pg_create_restore_point('more WAL')");
-	my $file = $cluster->query($id, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query($id, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	my $is_done = sub { -e "$data{$id}/pg_wal/archive_status/$file.done" };
 
 	$cluster->wait_until("member $id tries to archive $file",

@@ -110,7 +110,7 @@ sub back_up
 	system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{1}, '-D', "$directory/backup", '-c', 'fast', '-X', 'none', '--no-sync');
 	system_or_bail('cp', "$data{3}/pgraft.conf", "$directory/backup");
 	$cluster->query(1, "SELECT pg_create_restore_point('before')");
-	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	$cluster->wait_until("$file is archived", sub { -e "$archive/$file" });
 	append_to_file("$directory/backup/postgresql.conf", <<"CONF");
 restore_command = 'cp "$archive/%f" "%p"'

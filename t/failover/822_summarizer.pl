@@ -49,7 +49,7 @@ $cluster->eventually_is($new, "SELECT summarized_lsn >= '$lsn' FROM pg_get_wal_s
 # what an interrupted checkpoint and a rewind leave: an old segment before a gap, and no summary of it
 my ($standby) = grep { $_ != $new } @standbys;
 my $wal = $cluster->node($standby)->data_dir . '/pg_wal';
-my @segments = map { $cluster->query($new, "INSERT INTO writes VALUES ('gap$_', 1); SELECT pg_walfile_name(pg_switch_wal())") } 1 .. 3;
+my @segments = map { $cluster->query($new, "INSERT INTO writes VALUES ('gap$_', 1); SELECT pg_walfile_name(pg_switch_wal() - 1)") } 1 .. 3;
 
 $lsn = $cluster->query($new, "INSERT INTO writes VALUES ('gap4', 1); SELECT pg_current_wal_lsn()");
 $cluster->query($new, "CHECKPOINT; INSERT INTO writes VALUES ('gap5', 1)");

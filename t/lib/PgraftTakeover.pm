@@ -128,7 +128,7 @@ sub archive_wal
 	my $wal = $cluster->node($id)->data_dir . '/pg_wal';
 
 	$cluster->query($id, "SELECT pg_create_restore_point('more WAL')");
-	my $file = $cluster->query($id, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query($id, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 
 	$cluster->wait_until("server $id archives $file", sub { -e "$wal/archive_status/$file.done" || !-e "$wal/$file" }, 180);
 	return;

@@ -33,7 +33,7 @@ unconfirmed_wal();
 $receiver{2}->kill_kill(grace => 1);
 write_half_record();
 my $primary = fail_over(1, 'a record that is cut at the end of a segment');
-my $segment = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
+my $segment = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 ok($cluster->wait_until('the segment arrives', sub { -e "$directory{1}/$segment" }), 'a switched segment is completed at once');
 fail_over($primary, 'a timeline that ends with a segment');
 $receiver{1}->kill_kill(grace => 1);

@@ -118,7 +118,7 @@ sub archive_only
 	unlink("$archive/asked");
 	$cluster->wait_until('the replica looks into its archive again', sub { -e "$archive/asked" });
 	insert();
-	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	$cluster->run('cp', "$wal/$file", "$archive/new");
 	rename("$archive/new", "$archive/$file") or die "could not archive \"$file\": $!";
 	ok(has_rows($reports), 'it replays what arrives in the archive');

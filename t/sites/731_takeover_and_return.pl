@@ -116,7 +116,7 @@ sub restart_old_primary
 	$cluster->stop(1, 'immediate');
 	$cluster->start_node(1);
 	my $primary = $cluster->wait_primary(not => 4);
-	my $file = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 
 	is(timeline_of($primary), $old_timeline + 1, "the old site stays below the new site's timeline");
 	$cluster->wait_until('the old site has archived its new timeline', sub { -e "$archive/$file" });
@@ -149,7 +149,7 @@ sub old_site_returns
 sub restore
 {
 	mark(4, 7);
-	my $file = $cluster->query(4, 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $cluster->query(4, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 
 	$cluster->wait_until('the new primary has archived its WAL', sub { -e "$archive/$file" });
 	append_to_file("$directory/backup/recovery.signal", '');

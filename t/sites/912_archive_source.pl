@@ -87,7 +87,7 @@ sub send_through_archive
 	my ($sql) = @_;
 
 	$source->safe_psql('postgres', $sql);
-	my $file = $source->safe_psql('postgres', 'SELECT pg_walfile_name(pg_switch_wal())');
+	my $file = $source->safe_psql('postgres', 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 
 	return $cluster->wait_until('the WAL is archived', sub { -e "$archive/$file" });
 }

@@ -37,7 +37,7 @@ is($cluster->query($new, "SELECT pgraft_switchover($new)"), $new, 'another serve
 # no majority gives a lease while the old primary becomes a standby
 $cluster->wait_streaming($old);
 $cluster->query($new, "INSERT INTO writes VALUES ('archived', 1)");
-my $segment = $cluster->query($new, 'SELECT pg_walfile_name(pg_switch_wal())');
+my $segment = $cluster->query($new, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 $cluster->wait_until('the WAL of the new primary is in the archive', sub { -f "$archive/$segment" });
 $cluster->wait_until('the standby is offered the new timeline', \&offered);
 $cluster->node($old)->stop('fast');
