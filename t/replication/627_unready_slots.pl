@@ -133,6 +133,8 @@ sub vacuum_before_record
 {
 	my $old = $primary;
 
+	# the first commit of an epoch needs "pgraft ha"
+	$cluster->query($old, "INSERT INTO writes VALUES ('first of epoch', 1)");
 	create('cdc', ', twophase => true');
 	has_ready($_, 'cdc', "server $_ has a two-phase slot") for standbys();
 	my $worker = $cluster->node($old)->child('pgraft ha');

@@ -39,10 +39,11 @@ void
 record_commit(World *world, const Server *primary)
 {
 	bool		is_fenced = primary->worker.input.server.promoted_epoch == 0;
+	raft_time	admitted_at = is_fenced ? primary->postgres.stopped_at : world->now;
 
 	if (n_commits == MAX_COMMITS)
 		abort();
-	commits[n_commits++] = (Commit) {primary->data.wal, is_fenced ? primary->postgres.stopped_at : world->now, world->now, 0};
+	commits[n_commits++] = (Commit) {primary->data.wal, admitted_at, world->now, 0};
 }
 
 /* A commit that has passed the fence before the first contact may still be acknowledged. */

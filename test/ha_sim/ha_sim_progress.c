@@ -199,8 +199,9 @@ count_healthy_standbys(World *world, const Server *primary)
 		const PgraftHaMember *member = &document->members[i];
 		Server	   *standby = server_of(world, member->id);
 		bool		receives = primary != NULL && can_receive(world, primary, standby);
-		bool		finds_primary = receives && (!suffers(world, standby, FAULT_WORKER) ||
-												 standby->postgres.upstream_port == primary->settings.member.port);
+		bool		finds_primary = receives &&
+			(!suffers(world, standby, FAULT_WORKER) ||
+			 standby->postgres.upstream_port == primary->settings.member.port);
 		bool		is_cascaded = member->upstream != 0 &&
 			can_receive(world, server_of(world, member->upstream), standby);
 

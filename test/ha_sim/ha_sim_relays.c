@@ -185,7 +185,8 @@ disturb_relay(World *world)
 		cascaded->refused_until = world->outcome.deadline;
 	}
 	else
-		begin_fault(world, one_in(world, 4) ? cascaded : server_of(world, pgraft_ha_relay_of(&world->document, cascaded->id)),
+		begin_fault(world, one_in(world, 4) ? cascaded :
+					server_of(world, pgraft_ha_relay_of(&world->document, cascaded->id)),
 					faults[draw(world, 0, lengthof(faults) - 1)], NEVER);
 }
 
