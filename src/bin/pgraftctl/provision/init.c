@@ -455,7 +455,7 @@ make_cluster_directory(const CtlOptions *options, const NewDatabase *database)
 						 psprintf("max_wal_size = %dMB", largest_wal(directory))) &&
 		ctl_write_file(psprintf("%s/" PGRAFT_EMPTY_FILE, half), "", 0600) &&
 		ctl_accept_copy(directory, consensus_directory) &&
-		chmod(directory, PG_DIR_MODE_OWNER) == 0;
+		ctl_set_data_directory_mode(directory);
 }
 
 static bool

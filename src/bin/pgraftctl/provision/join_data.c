@@ -121,7 +121,7 @@ fill_data_directory(CtlJoin *join)
 				return false;
 		}
 	}
-	return chmod(directory, PG_DIR_MODE_OWNER) == 0 &&
+	return ctl_set_data_directory_mode(directory) &&
 		ctl_inherit_settings(ctl_member_spec(options), CTL_FROM_MEMBER);
 }
 

@@ -231,7 +231,7 @@ fill(const CtlOptions *options, const CtlLocalMember *member)
 			return false;
 	}
 	ctl_close_source_hosts(&list);
-	return chmod(directory, PG_DIR_MODE_OWNER) == 0 &&
+	return ctl_set_data_directory_mode(directory) &&
 		(member->identity.node_id != 0 || take_over_configuration(directory));
 }
 

@@ -21,6 +21,8 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "common/file_perm.h"
+
 #include "pgraft/state_file.h"
 
 /* An administrator may have a file of the same name with ".tmp". */
@@ -106,12 +108,31 @@ write_durably(const char *path, const char *contents, int mode, const struct sta
 		ctl_fail("%s", error.message);
 }
 
+/* Returns whether this is a data directory, and its database was created with group access. */
+static bool
+allows_group_access(const char *directory)
+{
+	struct stat status;
+
+	return stat(psprintf("%s/global", directory), &status) == 0 &&
+		(status.st_mode & PG_DIR_MODE_GROUP) == PG_DIR_MODE_GROUP && (status.st_mode & S_IRWXO) == 0;
+}
+
+bool
+ctl_set_data_directory_mode(const char *directory)
+{
+	return chmod(directory, allows_group_access(directory) ? PG_DIR_MODE_GROUP : PG_DIR_MODE_OWNER) == 0 ||
+		ctl_fail("could not change permissions of directory \"%s\": %m", directory);
+}
+
 /* A base backup leaves links out, so each member needs the file itself. */
 bool
 ctl_write_file(const char *path, const char *contents, int mode)
 {
 	char	   *target = ctl_read_link(path);
 
+	if (mode == PG_FILE_MODE_OWNER && allows_group_access(ctl_parent(path)))
+		mode = PG_FILE_MODE_GROUP;
 	if (!write_durably(path, contents, mode, NULL))
 		return false;
 	if (target != NULL)

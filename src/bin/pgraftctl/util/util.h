@@ -164,6 +164,12 @@ extern char *ctl_read_link(const char *path);
 /* Creates or replaces a file durably; a link becomes a file.  Returns false after an error message. */
 extern bool ctl_write_file(const char *path, const char *contents, int mode);
 
+/*
+ * Gives a data directory the mode that its contents have: with or without group access.  ctl_write_file()
+ * extends 0600 in the same way for the files in it.  Returns false after an error message.
+ */
+extern bool ctl_set_data_directory_mode(const char *directory);
+
 /* Like ctl_write_file(), for an existing file that keeps its permissions and its location behind a link. */
 extern bool ctl_replace_file(const char *path, const char *contents);
 
