@@ -114,7 +114,10 @@ extern List *pgraft_read_problems(uint32 member, const PgraftProblems *problems)
 /* Returns this server's report in mode consensus, where no worker keeps one. */
 extern PgraftProblems *pgraft_find_consensus_problems(void);
 
-/* ---- slots.c; both add to a report ---- */
+/* ---- slots.c ---- */
+
+/* Returns how many bytes of WAL the oldest replication slot retains. */
+extern uint64 pgraft_held_wal(void);
 
 /* Reports how much WAL replication slots retain, if it exceeds the threshold. */
 extern void pgraft_find_held_wal(PgraftProblems *problems);

@@ -10,6 +10,7 @@
  *
  * The limit depends on the space that WAL uses plus the free space.  That sum stays the
  * same while retained WAL grows, so the setting changes only when other files do.
+ * src/policy/slot_limit.c has the rule.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -26,7 +27,9 @@
 #include "storage/fd.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/health.h"
 #include "pgraft/shmem.h"
+#include "pgraft/slot_limit.h"
 #include "pgraft/units.h"
 
 #include "internal.h"
@@ -34,7 +37,7 @@
 #define SETTING "max_slot_wal_keep_size"
 #define POLL_MS 5000
 
-static uint64 bound_for_slots(void);
+static uint64 bound_for_slots(uint64 present);
 
 uint64
 pgraft_ha_wal_size(void)
@@ -68,11 +71,12 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 	 * a slot without a limit may fill the primary's disk, but its copies not
 	 * those of all others
 	 */
+	bound = pg_atomic_read_u64(&pgraft_ha_shared->copy_limit) / MEGABYTE;
 	pg_atomic_write_u64(&pgraft_ha_shared->copy_limit,
-						max_slot_wal_keep_size_mb < 0 ? bound_for_slots() * MEGABYTE : 0);
+						max_slot_wal_keep_size_mb < 0 ? bound_for_slots(bound) * MEGABYTE : 0);
 	present = pgraft_ha_get_auto(SETTING);
 	bound = present != NULL ? strtoul(present, NULL, 10) : 0;
-	wanted = bound_for_slots();
+	wanted = bound_for_slots(bound);
 	fits = wanted != 0 && bound != 0 && wanted >= bound - bound / 8 && wanted <= bound + bound / 2;
 
 	/* parsing the files is costly, and an edit needs a reload anyway */
@@ -86,22 +90,20 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 	pgraft_ha_set_auto(SETTING, wanted == 0 ? NULL : psprintf("%lluMB", (unsigned long long) wanted));
 }
 
-/*
- * Returns the limit in MB, or 0 if the size of the disk is unknown.  It is half of the
- * space that WAL could use, so that the data can grow.  It also leaves space for the WAL
- * between two checkpoints, which comes on top.
- */
+/* Returns the limit in MB that follows the present one, or 0 if the size of the disk is unknown. */
 static uint64
-bound_for_slots(void)
+bound_for_slots(uint64 present)
 {
 	uint64		total;
 	uint64		available;
-	uint64		space;
-	uint64		reserve = 2 * (uint64) max_wal_size_mb;
+	PgraftWalSpace space;
 
 	if (!pgraft_ha_disk_space(XLOGDIR, &total, &available))
 		return 0;
-	space = (available + pgraft_ha_wal_size()) / MEGABYTE;
-	space = Max(Min(space / 2, space - Min(space, reserve)), space / 8);
-	return Min(Max(space, 1), (uint64) INT_MAX);
+	space.available = available / MEGABYTE;
+	space.wal = pgraft_ha_wal_size() / MEGABYTE;
+	space.held = pgraft_held_wal() / MEGABYTE;
+	space.max_wal_size = (uint64) max_wal_size_mb;
+	space.segment_size = (uint64) wal_segment_size / MEGABYTE;
+	return pgraft_choose_slot_limit(&space, present);
 }

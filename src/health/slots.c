@@ -46,18 +46,16 @@ much_for(const ReplicationSlot *slot)
 	return megabytes * MEGABYTE;
 }
 
-/* On a small disk, less is much: more than between two checkpoints, and a quarter of the space. */
-void
-pgraft_find_held_wal(PgraftProblems *problems)
+/* Returns how many bytes the oldest slot retains, and sets *much if any slot retains much. */
+static uint64
+measure_slots(bool *much)
 {
 	XLogRecPtr	end = !RecoveryInProgress() ? GetXLogInsertRecPtr() :
 		Max(GetXLogReplayRecPtr(NULL), GetWalRcvFlushRecPtr(NULL, NULL));
 	uint64		held = 0;
-	bool		much = false;
-	uint64		total;
-	uint64		available;
 	int			i;
 
+	*much = false;
 	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
 	for (i = 0; i < max_replication_slots; i++)
 	{
@@ -72,9 +70,29 @@ pgraft_find_held_wal(PgraftProblems *problems)
 		if (begin == InvalidXLogRecPtr || begin >= end)
 			continue;
 		held = Max(held, end - begin);
-		much = much || end - begin >= much_for(slot);
+		*much = *much || end - begin >= much_for(slot);
 	}
 	LWLockRelease(ReplicationSlotControlLock);
+	return held;
+}
+
+uint64
+pgraft_held_wal(void)
+{
+	bool		much;
+
+	return measure_slots(&much);
+}
+
+/* On a small disk, less is much: more than between two checkpoints, and a quarter of the space. */
+void
+pgraft_find_held_wal(PgraftProblems *problems)
+{
+	bool		much;
+	uint64		held = measure_slots(&much);
+	uint64		total;
+	uint64		available;
+
 	if (much || (held >= (uint64) max_wal_size_mb * MEGABYTE &&
 				 pgraft_ha_disk_space(XLOGDIR, &total, &available) && held >= (available + held) / 4))
 		pgraft_add_problem(problems, PGRAFT_CODE_HELD_WAL, pgraft_round_for_report(held / MEGABYTE));
