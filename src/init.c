@@ -77,6 +77,7 @@ _PG_init(void)
 	pgraft_define_ready_slots();
 	pgraft_define_verifier_lookup();
 	pgraft_define_removal_settings();
+	pgraft_define_switchover_settings();
 	pgraft_define_pooled_sessions();
 	define_settings();
 
@@ -294,6 +295,7 @@ install_ha(void)
 	pgraft_ha_install_guard();
 	pgraft_ha_install_decoding();
 	pgraft_ha_install_slot_replay();
+	pgraft_ha_install_catalog_changes();
 	pgraft_ha_install_commit_wait();
 	pgraft_ha_install_seal();
 	pgraft_ha_install_conninfo();

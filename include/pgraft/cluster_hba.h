@@ -13,9 +13,12 @@
 #ifndef PGRAFT_CLUSTER_HBA_H
 #define PGRAFT_CLUSTER_HBA_H
 
+#include <sys/socket.h>
+
 #include "nodes/pg_list.h"
 
 #include "pgraft/cluster_settings.h"
+#include "pgraft/fitness_probe.h"
 
 #define PGRAFT_HBA_KEY PGRAFT_OWN_KEYS "hba"
 
@@ -48,11 +51,36 @@ extern bool pgraft_hba_is_shared(const PgraftHbaPlan *plan, const char *file, in
 extern char *pgraft_name_hba_line(const PgraftHbaPlan *plan, const char *file, int line);
 
 /* ---- src/shared/hba_logins.c ---- */
+
+typedef struct PgraftLogin
+{
+	const char *role;
+	const char *database;		/* NULL = physical replication */
+	struct sockaddr_storage address;
+	bool		ssl;
+	bool		gss;
+	uint32		member;			/* 0 = this session, or a proxy */
+} PgraftLogin;
+
 /* Raises an error if the plan would lock out this session's login, or a member. */
 extern void pgraft_check_hba_logins(const PgraftHbaPlan *plan);
 
-/* These return whether a rule matches a role, and a database of that role.  NULL is physical replication. */
 struct HbaLine;
+
+/* Returns the first rule that matches the login, or NULL. */
+extern const struct HbaLine *pgraft_find_hba_rule(const List *rules, const PgraftLogin *login);
+
+/* Returns whether the rule's method checks the password that the role has in PostgreSQL. */
+extern bool pgraft_hba_asks_for_password(const struct HbaLine *rule);
+
+/* Returns the login's address as getnameinfo() does with these flags, or "" if it has no such form. */
+extern char *pgraft_login_address(const PgraftLogin *login, int flags);
+
+/* Returns the addresses of a member's host as struct sockaddr_storage, or NIL if it has none. */
+extern List *pgraft_resolve_member_host(const char *host);
+
+/* Returns an option of primary_conninfo, or "".  The user has libpq's default. */
+extern const char *pgraft_standby_option(const char *keyword);
 
 /* Returns whether the rule applies to the role, directly or through a group. */
 extern bool pgraft_hba_matches_role(const struct HbaLine *rule, const char *role);
@@ -62,6 +90,14 @@ extern bool pgraft_hba_matches_role(const struct HbaLine *rule, const char *role
  * physical replication.
  */
 extern bool pgraft_hba_matches_database(const struct HbaLine *rule, const char *database, const char *role);
+
+/* ---- src/shared/hba_admission.c ---- */
+
+/* Adds a defect for each member and each proxy that this server would refuse.  Needs a transaction. */
+extern void pgraft_find_refused_logins(PgraftDefects *defects);
+
+/* Returns the hint that admits the roles of pgraftctl's members on all servers. */
+extern char *pgraft_admit_members_hint(void);
 
 /* ---- src/shared/hba_shadow.c ---- */
 /* Warns of each shared rule that can never match, because earlier rules match all of its logins. */

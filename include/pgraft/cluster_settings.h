@@ -82,6 +82,9 @@ extern void pgraft_check_together(const char *text);
 /* Raises ERROR if a library that each session loads is not installed.  Loads none. */
 extern void pgraft_check_session_libraries(void);
 
+/* Returns whether PostgreSQL would find a library's file.  `search_path` is like dynamic_library_path. */
+extern bool pgraft_library_exists(const char *name, const char *search_path);
+
 #endif							/* FRONTEND */
 
 /* Returns the number of replication slots on disk. */

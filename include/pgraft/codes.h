@@ -94,7 +94,14 @@
 	X(PGRAFT_CODE_CHECKSUM_FAILED, "checksum_failed") \
 	X(PGRAFT_CODE_PRIMARY_LACKS_COMMITS, "primary_lacks_commits") \
 	X(PGRAFT_CODE_POSITION_UNWRITABLE, "position_unwritable") \
-	X(PGRAFT_CODE_INCLUDES, "includes")
+	X(PGRAFT_CODE_INCLUDES, "includes") \
+	X(PGRAFT_CODE_LOGINS_REFUSED, "logins_refused") /* these three: a set of defects (fitness.h) */ \
+	X(PGRAFT_CODE_DATABASE_UNUSABLE, "database_unusable") \
+	X(PGRAFT_CODE_LIBRARY_MISSING, "library_missing") \
+	X(PGRAFT_CODE_NO_CONNECTIONS, "no_connections") \
+	X(PGRAFT_CODE_PROFILE, "profile") /* see differences.h */ \
+	X(PGRAFT_CODE_FITNESS_CHECKED, "fitness_checked")	/* see
+														 * pgraft_ha_due_check() */
 
 /* What the queried server concludes.  The order does not matter. */
 #define PGRAFT_CONCLUDED_CODES(X) \
@@ -179,6 +186,8 @@
 	X(PGRAFT_CODE_SLOW_FAILOVER, "slow_failover") \
 	X(PGRAFT_CODE_SITE_CUT_OFF, "site_cut_off") \
 	X(PGRAFT_CODE_SITE_BEHIND, "site_behind") \
+	X(PGRAFT_CODE_MEMBER_DIFFERS, "member_differs") \
+	X(PGRAFT_CODE_WRAPAROUND, "wraparound") \
 	X(PGRAFT_CODE_FLAPPING, "flapping") \
 	X(PGRAFT_CODE_LOGIN_ROLES, "login_roles") \
 	X(PGRAFT_CODE_WORKERS_LOST, "workers_lost") \

@@ -458,6 +458,16 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_xlog_shmem(found) ShmemInitStruct("XLOG Ctl", XLOGShmemSize(), (found))
 #endif
 
+/* 18 looks for the library "$libdir/NAME" of a function in dynamic_library_path. */
+#define PGRAFT_SEARCHES_FOR_LIBDIR (PG_VERSION_NUM >= 180000)
+
+/* 17 has renamed the counters of transactions.  The includer includes transam.h. */
+#if PG_VERSION_NUM >= 170000
+#define PgraftTransamVariables TransamVariables
+#else
+#define PgraftTransamVariables ShmemVariableCache
+#endif
+
 /* 19 gives the callbacks of the system cache an enum.  The includer includes syscache.h. */
 #if PG_VERSION_NUM >= 190000
 #define PgraftCacheId SysCacheIdentifier

@@ -30,6 +30,7 @@
 #include "access/xlogdefs.h"
 #include "datatype/timestamp.h"
 #include "lib/stringinfo.h"
+#include "pgraft/fitness_probe.h"
 #include "pgraft/ha_document.h"
 #include "pgraft/lag.h"
 #include "pgraft/member_formats.h"
@@ -87,6 +88,7 @@ typedef struct PgraftHaLocal
 	char		hba_failure[512];	/* why they are not in force; "" = no
 									 * failure */
 	char		unreadable[512];	/* files that block a copy; "" = none */
+	PgraftDefects defects[PGRAFT_DEFECT_KINDS];
 } PgraftHaLocal;
 
 /* Prefix of the roles with which members log in. */
@@ -258,6 +260,10 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 standbys_late; /* boolean: commits wait for standbys that
 									 * confirm nothing; by "pgraft ha" */
 	PgraftSessionProbe probe;
+	PgraftFitnessShared fitness;
+	pg_atomic_uint32 awaits_snapshot;	/* boolean: recovery lacks some
+										 * subtransactions of the primary
+										 * (first_snapshot.c) */
 
 	/*
 	 * The seal.  The walreceiver may receive and acknowledge WAL only while

@@ -32,6 +32,8 @@
  *				Such a cluster has no primary, and its relay streams from there.
  *	fault		the reason why a responsive member could not work as the primary.  Such a
  *				member is chosen last, and such a primary resigns.
+ *	unfit		a member with a defect that the primary lacks, such as a missing locale
+ *				(fitness.h).  It is chosen after the fit ones.
  *	backoff		the number of recent failovers for silence or a fault.  Each one doubles
  *				the timeouts.
  *
@@ -320,6 +322,14 @@ typedef struct PgraftHaWriteRecord
 	int64		last_at;		/* of the last FIRST_WRITE; 0 = unknown */
 } PgraftHaWriteRecord;
 
+/* How a switchover treats unfit members.  These numbers are in the log. */
+typedef enum PgraftSwitchoverKind
+{
+	PGRAFT_SWITCHOVER_CHECKED = 0,	/* the target must be fit */
+	PGRAFT_SWITCHOVER_FORCED,	/* it may be unfit */
+	PGRAFT_SWITCHOVER_AUTOMATIC /* an unfit primary hands over to a fit one */
+} PgraftSwitchoverKind;
+
 /* The default timeout of a switchover, in microseconds. */
 #define PGRAFT_HA_SWITCHOVER_TIMEOUT INT64CONST(30000000)
 
@@ -361,6 +371,10 @@ typedef struct PgraftHaDocument
 	uint32		scheduled_target;	/* 0 = best */
 	int64		missed_at;		/* the time of a scheduled switchover that has
 								 * not happened, for abort_reason; 0 = none */
+	int			switchover_kind;	/* PgraftSwitchoverKind; these three since
+									 * PGRAFT_SINCE_FITNESS */
+	int			scheduled_kind;
+	bool		primary_is_unfit;	/* and has not tried to hand over */
 	uint32		force_target;	/* becomes the primary once it has reported,
 								 * whatever WAL others have; 0 = none */
 	int			n_uncounted;	/* members with is_uncounted, including
@@ -575,6 +589,7 @@ typedef struct PgraftHaSwitchoverCommand
 								 * late duplicate starts nothing */
 	int64		timeout;		/* microseconds until it is aborted */
 	bool		is_scheduled;
+	int			kind;			/* PgraftSwitchoverKind */
 } PgraftHaSwitchoverCommand;
 
 /*
@@ -659,6 +674,7 @@ typedef struct PgraftHaModeCommand
 typedef struct PgraftHaScheduleCommand
 {
 	int64		delay;			/* microseconds after the command's time */
+	int			kind;			/* PgraftSwitchoverKind */
 } PgraftHaScheduleCommand;
 
 /* Cancels the scheduled switchover. */
@@ -1067,8 +1083,8 @@ extern const PgraftProblems *pgraft_ha_problems_of(const PgraftHaDocument *docum
 extern uint64 pgraft_ha_greatest_reported(const PgraftHaDocument *document, PgraftCode code, uint32 except);
 
 /*
- * Compares two candidates that are equally able to take over: by failed checksums, by priority,
- * and by whether they have the primary's C library.
+ * Compares two candidates that are equally able to take over: by fitness, failed checksums, priority,
+ * and whether they have the primary's C library.
  * Returns more than 0 if `a` comes first, and 0 for a tie.
  */
 extern int	pgraft_ha_compare_rank(const PgraftHaDocument *document, const PgraftHaMember *a,

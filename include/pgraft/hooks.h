@@ -564,6 +564,15 @@ extern void pgraft_ha_install_subscriber(void);
 /* Installs the log hook that captures the errors of the session probe. */
 extern void pgraft_ha_install_session_probe(void);
 
+/* Gets the error that ends a probe.  It is not conclusive if a healthy server can raise it, too. */
+typedef void (*PgraftProbeErrorHandler) (const ErrorData *error, bool is_conclusive);
+
+/* Sets up the signals of a probe's process, and keeps its messages out of the server log. */
+extern void pgraft_begin_probe(PgraftProbeErrorHandler handler);
+
+/* Makes the probe exit quickly and quietly.  Later errors do not reach the handler. */
+extern void pgraft_end_probe(void);
+
 /*
  * Records that a client's session has started successfully.  That proves nothing about the
  * time after its login.

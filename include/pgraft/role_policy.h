@@ -322,6 +322,7 @@ typedef struct PgraftRolePolicy
 	raft_time	role_flags_at;
 	raft_time	repair_proposed_at;
 	raft_time	loss_at;
+	raft_time	switchover_at;
 } PgraftRolePolicy;
 
 /* Runs one step of the role policy for a data member, and fills *action with what to do next. */

@@ -134,4 +134,7 @@ extern int	pgraft_spare_workers(void);
 /* Defines the settings of src/sql/removal.c. */
 extern void pgraft_define_removal_settings(void);
 
+/* Defines the setting of src/sql/ha_commands.c. */
+extern void pgraft_define_switchover_settings(void);
+
 #endif							/* PGRAFT_SETTINGS_H */

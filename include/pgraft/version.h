@@ -74,6 +74,8 @@ enum PgraftFormatVersions
 	PGRAFT_SINCE_FRESH_TURNS = PGRAFT_SINCE_FLOOR,	/* a takeover ends the
 													 * repair turns */
 	PGRAFT_SINCE_TAKEOVER_RANKS = PGRAFT_SINCE_FLOOR,	/* among all members */
+	PGRAFT_SINCE_FITNESS = PGRAFT_SINCE_FLOOR,	/* unfit members are promoted
+												 * last */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };

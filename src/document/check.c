@@ -85,6 +85,8 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 			!pgraft_ha_is_fault(document->members[i].fault))
 			return "each fault of a member is a known one";
 	}
+	if (document->primary_is_unfit && document->phase != PGRAFT_HA_STEADY)
+		return "only a working primary is unfit";
 	if (!pgraft_ha_turns_are_proper(document))
 		return "the repair turns are proper";
 	if (document->backoff_steps > PGRAFT_HA_MAX_BACKOFF_STEPS)

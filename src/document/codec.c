@@ -118,6 +118,9 @@
  * and, since PGRAFT_SINCE_WRITES
  *	8	epoch of the writes		8	last_at
  *	1	their state
+ * and, since PGRAFT_SINCE_FITNESS
+ *	1	switchover_kind			1	scheduled_kind
+ *	1	primary_is_unfit, 0 or 1
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -154,9 +157,10 @@
 					  PGRAFT_PROBLEMS_BYTES)
 #define EPOCH_BYTES (103 + 2 + PGRAFT_HA_REASON_SIZE)
 #define REPLACEMENT_BYTES (11 + 2 + RAFT_NAME_SIZE + 2 + PGRAFT_HA_SITE_SIZE)
-#define DOCUMENT_BYTES (128 + 26 + 33 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
+#define DOCUMENT_BYTES (128 + 26 + 36 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
 						40 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES + 1 + PGRAFT_HA_MAX_MEMBERS * REPLACEMENT_BYTES)
+StaticAssertDecl(PGRAFT_SINCE_FITNESS == PGRAFT_SINCE_WRITES, "their fields are encoded together");
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
 StaticAssertDecl(DOCUMENT_BYTES <= PGRAFT_HA_DOCUMENT_MAX, "document buffers are too small");
 
@@ -226,6 +230,7 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_SWITCHOVER, switchover.serial, generation)},
 	{FIELD(PGRAFT_HA_SWITCHOVER, switchover.timeout, timeout)},
 	{FIELD(PGRAFT_HA_SWITCHOVER, switchover.is_scheduled, forced)},
+	{FIELD(PGRAFT_HA_SWITCHOVER, switchover.kind, priority)},
 	WAL_FIELDS(PGRAFT_HA_DEMOTED, demoted.wal),
 	{FIELD(PGRAFT_HA_DEMOTED, demoted.reason, reason)},
 	{FIELD(PGRAFT_HA_SWITCHOVER_ABORT, switchover_abort.reason, reason)},
@@ -244,6 +249,7 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_MODE, mode.maximum_lag, generation)},
 	{FIELD(PGRAFT_HA_MODE, mode.primary_lsn, lsn)},
 	{FIELD(PGRAFT_HA_SCHEDULE, schedule.delay, timeout)},
+	{FIELD(PGRAFT_HA_SCHEDULE, schedule.kind, priority)},
 	{FIELD(PGRAFT_HA_CANCEL_SCHEDULE, cancel_schedule.reason, reason)},
 	{FIELD(PGRAFT_HA_SWITCHOVER_TARGET, switchover_target.serial, generation)},
 	{FIELD(PGRAFT_HA_PROBLEMS, problems.text, reason)},
@@ -316,6 +322,8 @@ static unsigned char *put_replacements(unsigned char *out, const PgraftHaDocumen
 static void take_replacements(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_writes(unsigned char *out, const PgraftHaWriteRecord *writes);
 static void take_writes(Reader *reader, PgraftHaWriteRecord *writes);
+static unsigned char *put_fitness(unsigned char *out, const PgraftHaDocument *document);
+static void take_fitness(Reader *reader, PgraftHaDocument *document);
 static void take_additions(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
@@ -527,7 +535,7 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 	if (document->format_version >= PGRAFT_SINCE_FLOOR)
 		out = put_u64(put_u64(out, document->floor.epoch), document->floor.lsn);
 	if (document->format_version >= PGRAFT_SINCE_WRITES)
-		out = put_writes(out, &document->writes);
+		out = put_fitness(put_writes(out, &document->writes), document);
 	return (size_t) (out - buffer);
 }
 
@@ -623,7 +631,10 @@ take_additions(Reader *reader, PgraftHaDocument *document)
 		document->floor.lsn = take_u64(reader);
 	}
 	if (document->format_version >= PGRAFT_SINCE_WRITES)
+	{
 		take_writes(reader, &document->writes);
+		take_fitness(reader, document);
+	}
 }
 
 /* ----------------------------------------------------------------
@@ -952,6 +963,24 @@ take_writes(Reader *reader, PgraftHaWriteRecord *writes)
 	writes->epoch = take_u64(reader);
 	writes->last_at = (int64) take_u64(reader);
 	writes->state = (int) take_u8(reader, PGRAFT_WRITES_CLOSING);
+}
+
+/* Encodes the fields of PGRAFT_SINCE_FITNESS.  Returns the end of the output. */
+static unsigned char *
+put_fitness(unsigned char *out, const PgraftHaDocument *document)
+{
+	out = put_u8(out, (unsigned int) document->switchover_kind);
+	out = put_u8(out, (unsigned int) document->scheduled_kind);
+	return put_u8(out, document->primary_is_unfit);
+}
+
+/* Decodes what put_fitness() writes. */
+static void
+take_fitness(Reader *reader, PgraftHaDocument *document)
+{
+	document->switchover_kind = (int) take_u8(reader, PGRAFT_SWITCHOVER_AUTOMATIC);
+	document->scheduled_kind = (int) take_u8(reader, PGRAFT_SWITCHOVER_FORCED);
+	document->primary_is_unfit = take_u8(reader, 1) != 0;
 }
 
 /* Encodes a sync set.  Returns the end of the output. */

@@ -15,6 +15,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/epoch_kinds.h"
+#include "pgraft/fitness.h"
 #include "pgraft/floor.h"
 #include "pgraft/version.h"
 
@@ -24,12 +25,14 @@ typedef enum Choice
 {
 	ALL_MEMBERS,
 	CANDIDATES,					/* those that may become the primary */
-	HEALTHY_CANDIDATES			/* and have no fault */
+	HEALTHY_CANDIDATES,			/* and have no fault */
+	FIT_CANDIDATES				/* and are neither unfit nor delayed */
 } Choice;
 
 static bool has_switchover_wal(const PgraftHaDocument *document, const PgraftHaMember *member,
 							   const PgraftHaMember *best);
 static bool has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member);
+static const PgraftHaMember *find_best_fit(const PgraftHaDocument *document);
 static const PgraftHaMember *find_best(const PgraftHaDocument *document, Choice among);
 static uint32 choose_successor(const PgraftHaDocument *document);
 static bool is_delayed_outside_sets(const PgraftHaDocument *document, const PgraftHaMember *member);
@@ -62,6 +65,7 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 	document->relay = 0;
 	document->force_target = 0;
 	document->keeps_sync = false;
+	document->primary_is_unfit = false;
 	document->successor = 0;
 	pgraft_ha_end_switchover(document);
 	pgraft_ha_miss_schedule(document, "the primary was replaced or restarted before that time");
@@ -110,7 +114,7 @@ pgraft_ha_assign(PgraftHaDocument *document, uint32 id)
 
 /*
  * Chooses a forced member, the target of a switchover, or the successor of a resigned primary, if
- * there is one.  Otherwise prefers the best healthy candidate to the best of all candidates.
+ * there is one.  Otherwise prefers the best fit candidate, then the best healthy one, to the best of all.
  *
  * A member outside the sync sets can be chosen too, but its report does not count toward the
  * quorum.  A member that may not become the primary can have more WAL than the chosen one, provided
@@ -132,6 +136,8 @@ pgraft_ha_choose(const PgraftHaDocument *document)
 	if (best != NULL && !best->reported)
 		return 0;
 	if (!has_every_commit(document, best))
+		best = find_best_fit(document);
+	if (!has_every_commit(document, best))
 		best = find_best(document, HEALTHY_CANDIDATES);
 	if (!has_every_commit(document, best))
 		best = find_best(document, CANDIDATES);
@@ -151,6 +157,15 @@ has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member)
 		  pgraft_ha_has_acknowledged(document, document->acknowledged_lsn, member->wal_epoch, member->lsn)));
 }
 
+/* Returns the best fit candidate if the best healthy one is unfit, and otherwise NULL. */
+static const PgraftHaMember *
+find_best_fit(const PgraftHaDocument *document)
+{
+	const PgraftHaMember *best = find_best(document, HEALTHY_CANDIDATES);
+
+	return best != NULL && pgraft_ha_is_unfit(document, best) ? find_best(document, FIT_CANDIDATES) : NULL;
+}
+
 /*
  * Returns the best member that has reported, among the given group, or NULL.  Delayed members
  * outside the sync sets are ignored: WAL that only they have was never acknowledged, and is not
@@ -168,7 +183,8 @@ find_best(const PgraftHaDocument *document, Choice among)
 
 		if (member->reported && !is_delayed_outside_sets(document, member) &&
 			(among == ALL_MEMBERS || pgraft_ha_may_lead(document, member)) &&
-			(among != HEALTHY_CANDIDATES || member->fault == PGRAFT_HA_CAUSE_NONE) &&
+			(among < HEALTHY_CANDIDATES || member->fault == PGRAFT_HA_CAUSE_NONE) &&
+			(among < FIT_CANDIDATES || (!member->delayed && !pgraft_ha_is_unfit(document, member))) &&
 			pgraft_ha_is_better(document, member, best))
 			best = member;
 	}
@@ -261,6 +277,8 @@ pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
 int
 pgraft_ha_compare_rank(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b)
 {
+	if (pgraft_ha_is_unfit(document, a) != pgraft_ha_is_unfit(document, b))
+		return pgraft_ha_is_unfit(document, a) ? -1 : 1;
 	if (document->format_version >= PGRAFT_SINCE_FULL_REPORTS &&
 		a->problems.has[PGRAFT_CODE_CHECKSUM_FAILED] != b->problems.has[PGRAFT_CODE_CHECKSUM_FAILED])
 		return a->problems.has[PGRAFT_CODE_CHECKSUM_FAILED] ? -1 : 1;
@@ -314,6 +332,7 @@ pgraft_ha_end_schedule(PgraftHaDocument *document)
 {
 	document->scheduled_at = 0;
 	document->scheduled_target = 0;
+	document->scheduled_kind = PGRAFT_SWITCHOVER_CHECKED;
 }
 
 void
@@ -343,9 +362,12 @@ pgraft_ha_has_successor(const PgraftHaDocument *document)
 }
 
 void
-pgraft_ha_begin_switchover(PgraftHaDocument *document, uint32 target, int64 timeout)
+pgraft_ha_begin_switchover(PgraftHaDocument *document, uint32 target, int64 timeout, int kind)
 {
 	document->phase = PGRAFT_HA_DRAINING;
+	if (document->format_version >= PGRAFT_SINCE_FITNESS)
+		document->switchover_kind = kind;
+	document->primary_is_unfit = false;
 	document->switchover_target = target;
 	document->switchover_from = document->primary;
 	document->switchover_timeout = timeout;
@@ -362,5 +384,6 @@ pgraft_ha_end_switchover(PgraftHaDocument *document)
 	document->switchover_from = 0;
 	document->switchover_timeout = 0;
 	document->switchover_lsn = 0;
+	document->switchover_kind = PGRAFT_SWITCHOVER_CHECKED;
 	document->demotes = false;
 }

@@ -27,6 +27,8 @@ pgraft_ha_apply_problems(PgraftHaDocument *document, const PgraftHaCommand *comm
 	pgraft_fit_problems(&problems, document->format_version);
 	if (pgraft_problems_equal(&member->problems, &problems))
 		return PGRAFT_HA_UNCHANGED;
+	if (member->id == document->primary)
+		pgraft_ha_judge_new_primary(document, &problems);
 	member->problems = problems;
 	return PGRAFT_HA_DONE;
 }

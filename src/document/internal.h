@@ -114,6 +114,11 @@ extern PgraftHaResult pgraft_ha_apply_sync_end(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
 
+/* ---- fitness.c ---- */
+
+/* Sets primary_is_unfit if this new report of the primary has its first check after a failover. */
+extern void pgraft_ha_judge_new_primary(PgraftHaDocument *document, const PgraftProblems *problems);
+
 /* ---- floor.c ---- */
 
 /* Raises the floor to a position of the current epoch.  0 changes nothing. */
@@ -231,7 +236,7 @@ extern bool pgraft_ha_settle(PgraftHaDocument *document);
 extern bool pgraft_ha_has_successor(const PgraftHaDocument *document);
 
 /* Enters phase DRAINING, and cancels any schedule.  `target` is 0 for the best member. */
-extern void pgraft_ha_begin_switchover(PgraftHaDocument *document, uint32 target, int64 timeout);
+extern void pgraft_ha_begin_switchover(PgraftHaDocument *document, uint32 target, int64 timeout, int kind);
 
 /* Clears the fields of the running switchover. */
 extern void pgraft_ha_end_switchover(PgraftHaDocument *document);

@@ -91,7 +91,7 @@ begin_demotion(PgraftHaDocument *document, const PgraftHaCommand *command, const
 		return PGRAFT_HA_REFUSED;
 	}
 	pgraft_ha_begin_switchover(document, pgraft_ha_has_successor(document) ? 0 : document->primary,
-							   PGRAFT_HA_SWITCHOVER_TIMEOUT);
+							   PGRAFT_HA_SWITCHOVER_TIMEOUT, PGRAFT_SWITCHOVER_FORCED);
 	document->demotes = true;
 	*why = "the cluster is to follow a source: the primary prepares to stop";
 	return PGRAFT_HA_DONE;

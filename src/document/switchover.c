@@ -12,14 +12,17 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/fitness.h"
 #include "pgraft/floor.h"
 #include "pgraft/task.h"
 #include "pgraft/version.h"
 
 #include "internal.h"
 
-static PgraftHaResult check_target_now(const PgraftHaDocument *document, uint32 target, const char **why);
-static PgraftHaResult check_target(const PgraftHaDocument *document, uint32 target,
+static int	kind_of(const PgraftHaDocument *document, int kind, int last);
+static PgraftHaResult check_target_now(const PgraftHaDocument *document, uint32 target, int kind,
+									   const char **why);
+static PgraftHaResult check_target(const PgraftHaDocument *document, uint32 target, int kind,
 								   const char **why);
 static void make_relay(PgraftHaDocument *document, uint32 target);
 static void demote(PgraftHaDocument *document, const PgraftHaCommand *command,
@@ -31,6 +34,7 @@ pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *co
 						   const char **why)
 {
 	int64		scheduled_at = document->scheduled_at;
+	int			kind = kind_of(document, command->as.switchover.kind, PGRAFT_SWITCHOVER_AUTOMATIC);
 	PgraftHaResult result;
 
 	if (command->as.switchover.serial != document->switchover_serial)
@@ -38,19 +42,34 @@ pgraft_ha_apply_switchover(PgraftHaDocument *document, const PgraftHaCommand *co
 		*why = "there was another switchover since";
 		return PGRAFT_HA_STALE;
 	}
-	result = check_target_now(document, command->member, why);
+	if (kind == PGRAFT_SWITCHOVER_AUTOMATIC &&
+		!pgraft_ha_may_hand_over_to(document, pgraft_ha_known_member(document, command->member)))
+	{
+		*why = "the primary no longer hands over to that member by itself";
+		return PGRAFT_HA_STALE;
+	}
+	result = check_target_now(document, command->member, kind, why);
 	if (result != PGRAFT_HA_DONE)
 		return result;
 	if (command->as.switchover.is_scheduled)
 		pgraft_ha_end_schedule(document);
-	pgraft_ha_begin_switchover(document, command->member, command->as.switchover.timeout);
+	pgraft_ha_begin_switchover(document, command->member, command->as.switchover.timeout, kind);
 
 	/* it counts as missed only once an abort has left a reason */
 	if (command->as.switchover.is_scheduled && document->format_version >= PGRAFT_SINCE_SURVEYS)
 		document->missed_at = scheduled_at;
 	make_relay(document, command->member);
-	*why = "a switchover begins: the primary prepares it";
+	*why = kind == PGRAFT_SWITCHOVER_AUTOMATIC ? "a switchover begins: the primary is unfit, see pgraft_health" :
+		"a switchover begins: the primary prepares it";
 	return PGRAFT_HA_DONE;
+}
+
+/* Returns the kind in a command if it is valid, up to `last`.  Older logs can have any value there. */
+static int
+kind_of(const PgraftHaDocument *document, int kind, int last)
+{
+	return document->format_version >= PGRAFT_SINCE_FITNESS && kind >= 0 && kind <= last ? kind :
+		PGRAFT_SWITCHOVER_CHECKED;
 }
 
 PgraftHaResult
@@ -65,7 +84,7 @@ pgraft_ha_apply_switchover_target(PgraftHaDocument *document, const PgraftHaComm
 		*why = "it is for another switchover";
 		return PGRAFT_HA_STALE;
 	}
-	result = check_target_now(document, command->member, why);
+	result = check_target_now(document, command->member, document->switchover_kind, why);
 	if (result != PGRAFT_HA_DONE)
 		return result;
 	document->switchover_target = command->member;
@@ -76,12 +95,12 @@ pgraft_ha_apply_switchover_target(PgraftHaDocument *document, const PgraftHaComm
 
 /* Like check_target(), for a switchover that begins now.  A task may end before a scheduled one. */
 static PgraftHaResult
-check_target_now(const PgraftHaDocument *document, uint32 target, const char **why)
+check_target_now(const PgraftHaDocument *document, uint32 target, int kind, const char **why)
 {
 	const PgraftHaMember *member = pgraft_ha_known_member(document, target);
 
 	if (member == NULL || member->task == PGRAFT_TASK_NONE)
-		return check_target(document, target, why);
+		return check_target(document, target, kind, why);
 	*why = member->task == PGRAFT_TASK_RESTART ? "the target is being restarted" : "the target is being re-cloned";
 	return PGRAFT_HA_REFUSED;
 }
@@ -91,7 +110,7 @@ check_target_now(const PgraftHaDocument *document, uint32 target, const char **w
  * PGRAFT_HA_DONE if so, and otherwise PGRAFT_HA_REFUSED with the reason in *why.
  */
 static PgraftHaResult
-check_target(const PgraftHaDocument *document, uint32 target, const char **why)
+check_target(const PgraftHaDocument *document, uint32 target, int kind, const char **why)
 {
 	const PgraftHaMember *member = pgraft_ha_known_member(document, target);
 
@@ -136,6 +155,11 @@ check_target(const PgraftHaDocument *document, uint32 target, const char **why)
 		*why = "no other member becomes the primary unless it is named";
 		return PGRAFT_HA_REFUSED;
 	}
+	if (kind != PGRAFT_SWITCHOVER_FORCED && pgraft_ha_find_unfit_target(document, target) != NULL)
+	{
+		*why = "the target is unfit: see the row \"fitness\" of pgraft_health";
+		return PGRAFT_HA_REFUSED;
+	}
 	return PGRAFT_HA_DONE;
 }
 
@@ -143,7 +167,8 @@ PgraftHaResult
 pgraft_ha_apply_schedule(PgraftHaDocument *document, const PgraftHaCommand *command,
 						 const char **why)
 {
-	PgraftHaResult result = check_target(document, command->member, why);
+	int			kind = kind_of(document, command->as.schedule.kind, PGRAFT_SWITCHOVER_FORCED);
+	PgraftHaResult result = check_target(document, command->member, kind, why);
 
 	if (result != PGRAFT_HA_DONE)
 		return result;
@@ -154,6 +179,7 @@ pgraft_ha_apply_schedule(PgraftHaDocument *document, const PgraftHaCommand *comm
 	}
 	document->scheduled_at = command->time + command->as.schedule.delay;
 	document->scheduled_target = command->member;
+	document->scheduled_kind = kind;
 	document->missed_at = 0;
 	*why = "a switchover was scheduled";
 	return PGRAFT_HA_DONE;
@@ -201,8 +227,11 @@ demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftH
 	int64		timeout = document->switchover_timeout;
 	PgraftHaMember *member;
 
-	pgraft_ha_begin_epoch(document, command, cause,
-						  !planned && reason[0] != '\0' ? reason : pgraft_ha_cause_text(cause));
+	if (document->switchover_kind == PGRAFT_SWITCHOVER_AUTOMATIC)
+		reason = "switchover from an unfit primary";
+	else if (planned || reason[0] == '\0')
+		reason = pgraft_ha_cause_text(cause);
+	pgraft_ha_begin_epoch(document, command, cause, reason);
 	if (planned)
 	{
 		document->switchover_target = target;

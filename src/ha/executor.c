@@ -200,6 +200,7 @@ run_turn(void)
 	/* before the document, so that a loaded one is the new cluster's */
 	bool		had_returned = pgraft_ha_has_returned();
 	bool		is_held;
+	long		until_probe;
 	long		pause;
 
 	if (ConfigReloadPending)
@@ -238,7 +239,9 @@ run_turn(void)
 	pgraft_ha_watch_poolers();
 	pgraft_ha_watch_proxies(&here->document, pgraft_ha_task_stops_server());
 	is_held = pgraft_ha_watch_upgrade(&here->document);
+	until_probe = pgraft_ha_watch_fitness(&here->document);
 	pause = take_step();
+	pause = Min(pause, until_probe);
 	if (pgraft_ha_is_settled(&here->document) && here->wal.epoch == here->document.epoch &&
 		(here->local.role == PGRAFT_HA_ROLE_PRIMARY || here->local.role == PGRAFT_HA_ROLE_STANDBY))
 	{

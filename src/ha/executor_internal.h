@@ -43,6 +43,16 @@ extern void pgraft_ha_observe_primary(PgraftRoleInput *input);
 /* Performs an action of the role policy on a server that is out of recovery. */
 extern void pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleInput *input);
 
+/* ---- fitness.c ---- */
+/* Starts the next fitness probe if one is due.  Returns the milliseconds until it needs another turn. */
+extern long pgraft_ha_watch_fitness(const PgraftHaDocument *document);
+
+/* Returns whether the check that the cluster waits for is complete, but not reported yet. */
+extern bool pgraft_ha_has_checked_fitness(const PgraftHaDocument *document);
+
+/* Adds this server's defects to a report, and the number of its last check. */
+extern void pgraft_ha_find_defects(const PgraftHaDocument *document, PgraftProblems *problems);
+
 /* ---- restored.c ---- */
 /*
  * Returns whether this server recovers to a target or to the end of the archive, instead of

@@ -57,6 +57,8 @@
 #define SPACES "pg_tblspc"
 #define STALLED_MS 3000
 #define LEAST_REPLAY_MS 200
+#define NO_CONNECTIONS_MS 2000
+#define CLOSE_BYTES (16 * MEGABYTE)
 
 /* The disks that were already checked, so that each is reported once. */
 typedef struct Disks
@@ -74,6 +76,7 @@ static void find_wal_senders(const PgraftHaDocument *document, PgraftProblems *p
 static int	count_outside_senders(const PgraftHaDocument *document);
 static void find_receive_lag(const PgraftHaDocument *document, PgraftProblems *problems);
 static void find_replay(PgraftProblems *problems);
+static void find_no_connections(PgraftProblems *problems);
 static void find_archiver(const PgraftHaDocument *document, PgraftProblems *problems);
 static bool archiver_fails(void);
 static void find_settings(PgraftProblems *problems);
@@ -89,6 +92,8 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	static bool was_stuck = false;
 	static XLogRecPtr had_lost = InvalidXLogRecPtr;
 	static bool was_restoring = false;
+	static bool had_checked = false;
+	bool		has_checked = pgraft_ha_has_checked_fitness(document);
 	bool		is_restoring = pgraft_ha_watch_catch_up();
 	bool		stuck = pgraft_ha_commits_are_stuck();
 	const PgraftHaMember *me = pgraft_ha_find_member(unconstify(PgraftHaDocument *, document),
@@ -100,6 +105,9 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	if (local->maintenance && !was_in_maintenance)
 		polled_at = proposed_at = 0;
 	was_in_maintenance = local->maintenance;
+	if (has_checked && !had_checked)
+		polled_at = proposed_at = 0;
+	had_checked = has_checked;
 
 	if (pgraft_ha_backups_have_changed() || stuck != was_stuck || local->lost_lsn != had_lost ||
 		is_restoring != was_restoring || OidIsValid(pg_atomic_read_u32(&pgraft_ha_shared->damaged_database)))
@@ -109,7 +117,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	had_lost = local->lost_lsn;
 
 	/* while clients wait for a primary, report only what explains the wait */
-	if ((!pgraft_ha_is_settled(document) && local->lost_lsn <=
+	if ((!pgraft_ha_is_settled(document) && !has_checked && local->lost_lsn <=
 		 pgraft_ha_problems_of(document, (uint32) pgraft_node_id)->values[PGRAFT_CODE_LOST_WAL]) ||
 		pgraft_monotonic_ms() - polled_at < POLL_MS)
 		return;
@@ -171,6 +179,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 	{
 		pgraft_ha_find_unsafe_settings(document, problems);
 		find_replay(problems);
+		find_no_connections(problems);
+		pgraft_ha_find_defects(document, problems);
 		pgraft_ha_find_slot_problems(document, problems);
 	}
 	if (pgraft_ha_turn.local.hba_failure[0] != '\0')
@@ -275,6 +285,23 @@ count_outside_senders(const PgraftHaDocument *document)
 	for (i = 0; i < document->n_members; i++)
 		foreign -= pgraft_ha_sender_of(document->members[i].id) != 0;
 	return foreign;
+}
+
+/* Reports a standby that streams and has caught up, but still accepts no connections. */
+static void
+find_no_connections(PgraftProblems *problems)
+{
+	static raft_time since = 0;
+
+	if (!RecoveryInProgress() || HotStandbyActive())
+		return;
+	if (!WalRcvStreaming() || GetXLogReplayRecPtr(NULL) + CLOSE_BYTES < GetWalRcvFlushRecPtr(NULL, NULL) ||
+		!pg_atomic_read_u32(&pgraft_ha_shared->awaits_snapshot))
+		since = 0;
+	else if (since == 0)
+		since = pgraft_monotonic_ms();
+	else if (pgraft_monotonic_ms() >= since + NO_CONNECTIONS_MS)
+		pgraft_add_problem(problems, PGRAFT_CODE_NO_CONNECTIONS, 1);
 }
 
 /*

@@ -259,6 +259,7 @@ pgraft_check_member_faults(HealthContext *context)
 		else
 			FIND(context, codes[fault], member->id, NULL);
 	}
+	pgraft_name_overflowed_transaction(context);
 }
 
 /*

@@ -31,7 +31,6 @@ static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, 
 								   const char *const *arguments);
 static char *expand(const char *text, uint32 member, const char *name, const char *const *arguments);
 static const char *value_text(const PgraftHealthRule *rule, int64 value);
-static const char *database_text(Oid database);
 static const char *slot_text(int64 hash);
 static const char *session_state_text(int64 value);
 
@@ -171,7 +170,12 @@ value_text(const PgraftHealthRule *rule, int64 value)
 			return psprintf("on %s%s", timestamptz_to_str(time_t_to_timestamptz((pg_time_t) value)),
 							value <= (int64) time(NULL) ? " (it has expired)" : "");
 		case PGRAFT_UNIT_DATABASE:
-			return database_text((Oid) value);
+			return value == InvalidOid ? "of a shared catalog, or one that replay has read," :
+				psprintf("of %s", pgraft_health_database((Oid) value));
+		case PGRAFT_UNIT_DATABASES:
+			return pgraft_health_database(pgraft_defect_subject(value));
+		case PGRAFT_UNIT_LOGINS:
+			return pgraft_defect_subject(value) != 0 ? "members" : "a member or a proxy";
 		case PGRAFT_UNIT_SLOT:
 			return slot_text(value);
 		case PGRAFT_UNIT_SESSION_STATE:
@@ -185,16 +189,12 @@ value_text(const PgraftHealthRule *rule, int64 value)
 	}
 }
 
-/* Says where a damaged page is.  Without a catalog, it shows the database's OID. */
-static const char *
-database_text(Oid database)
+const char *
+pgraft_health_database(Oid database)
 {
-	const char *name;
+	const char *name = IsTransactionState() ? get_database_name(database) : NULL;
 
-	if (!OidIsValid(database))
-		return "of a shared catalog, or one that replay has read,";
-	name = IsTransactionState() ? get_database_name(database) : NULL;
-	return name != NULL ? psprintf("of database \"%s\"", name) : psprintf("of the database with OID %u", database);
+	return name != NULL ? psprintf("database \"%s\"", name) : psprintf("the database with OID %u", database);
 }
 
 /* Names a slot that a member has reported by its hash.  This server has the same slots. */

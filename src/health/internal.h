@@ -12,6 +12,8 @@
  *		availability.c	checks of the primary, of commits and of the next failover
  *		source.c		checks of a standby cluster and of its source
  *		server.c		checks of this server's role, slots and login roles
+ *		fitness.c		explains why a member could not serve as the primary
+ *		transactions.c	checks for wraparound, and names old transactions
  *		slots.c			finds slots that hold much WAL, or have lost it
  *		sites.c			checks of standby sites
  *		settings.c		checks of settings
@@ -87,6 +89,9 @@ extern bool pgraft_health_answers(const HealthContext *context, uint32 member);
 /* Returns the name of a member, or its default name if the member is unknown. */
 extern const char *pgraft_health_name(const HealthContext *context, uint32 member);
 
+/* Returns 'database "NAME"', or without a catalog words with its OID. */
+extern const char *pgraft_health_database(Oid database);
+
 /* Returns the report of a member: the current one of this server, and the last one of another. */
 extern const PgraftProblems *pgraft_health_problems_of(const HealthContext *context, uint32 member);
 
@@ -153,6 +158,19 @@ extern void pgraft_check_flapping(HealthContext *context);
 
 /* Checks whether the cluster is paused, and shows a scheduled switchover. */
 extern void pgraft_check_maintenance(HealthContext *context);
+
+/* ---- fitness.c ---- */
+
+/* Explains the defects that members report, and compares the members. */
+extern void pgraft_check_fitness(HealthContext *context);
+
+/* ---- transactions.c ---- */
+
+/* Checks how close transaction IDs and multixacts are to wraparound. */
+extern void pgraft_check_wraparound(HealthContext *context);
+
+/* On the primary, adds to the findings no_connections which transaction causes them. */
+extern void pgraft_name_overflowed_transaction(HealthContext *context);
 
 /* ---- source.c ---- */
 

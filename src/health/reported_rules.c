@@ -62,6 +62,37 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.advice = "Check the firewall, \"listen_addresses\" and \"pgraft.postgres_address\" of the member "
 		"that cannot be reached.",
 	},
+	{.code = PGRAFT_CODE_NO_CONNECTIONS, .check = "member progress", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "A standby streams but refuses all connections, because it has started during a transaction "
+		"with more than 64 subtransactions.",
+		.detail = "streams but accepts no connections, because a transaction on the primary has more than 64 "
+		"subtransactions",
+		.hint = "\"pgraftctl status\" on the primary names that transaction.  Wait until it ends, or terminate it.  "
+		"\"CHECKPOINT\" on the primary then opens the standby at once.",
+	},
+	{.code = PGRAFT_CODE_LOGINS_REFUSED, .check = "fitness", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_LOGINS,
+		.meaning = "A member's \"pg_hba.conf\" or its setting \"ssl\" would refuse the next login of a member or a proxy.",
+		.detail = "would refuse the next login of $1, because of its \"pg_hba.conf\" or TLS settings",
+		.hint = "\"pgraftctl status\" on member $M names the login, and the command that admits it.",
+		.advice = "Run the \"pgraftctl hba add\" of the hint.  It adds a shared rule, which pgraft restores "
+		"whenever a tool replaces the file.",
+	},
+	{.code = PGRAFT_CODE_DATABASE_UNUSABLE, .check = "fitness", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_DATABASES,
+		.meaning = "A member cannot start a session in a database, or lacks the locale of a collation that is in use there.",
+		.detail = "cannot use $1",
+		.hint = "The server log of member $M has the cause.  If a locale or a library is missing, install it there, "
+		"and run \"pgraftctl restart $M\".  If files are missing or damaged, run \"pgraftctl reinit $M\".",
+	},
+	{.code = PGRAFT_CODE_LIBRARY_MISSING, .check = "fitness", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_DATABASES,
+		.meaning = "A member lacks the library of an installed extension.",
+		.detail = "lacks the library of an extension in $1",
+		.hint = "The server log of member $M names the extension.  Install its package there, in the version that "
+		"the other members have.  \"SELECT pg_reload_conf()\" on that member then checks again at once.",
+	},
 	{.code = PGRAFT_CODE_HBA, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member cannot apply the shared rules of \"pg_hba.conf\".",
@@ -308,7 +339,7 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	{.code = PGRAFT_CODE_NO_PROBE_SLOT, .check = "member progress", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member cannot check whether sessions start, because \"max_worker_processes\" is used up.",
-		.detail = "has no free slot in max_worker_processes for the session probe, so failing logins are not detected",
+		.detail = "has no free slot in max_worker_processes for its probes, so failing logins and missing libraries are not detected",
 		.hint = "\"pgraftctl config set max_worker_processes=VALUE\" sets a higher value on all members, and "
 		"\"pgraftctl restart --rolling\" applies it.",
 	},

@@ -523,6 +523,20 @@ static const PgraftHealthRule rules[] = {
 		"minutes without a failover.  If the primaries were healthy, raise \"pgraft.failover_timeout\" or "
 		"\"pgraft.stall_timeout\".",
 	},
+	{.code = PGRAFT_CODE_MEMBER_DIFFERS, .check = "fitness", .severity = PGRAFT_WARNING,
+		.meaning = "Members differ in data checksums, \"shared_preload_libraries\", \"wal_level\" or the rules of "
+		"\"pg_hba.conf\".",
+		.detail = "Member $M $1.",
+		.hint = "$2",
+		.advice = "\"pgraftctl check\" shows the difference, and the hint says how to remove it.",
+	},
+	{.code = PGRAFT_CODE_WRAPAROUND, .check = "transaction IDs", .severity = PGRAFT_WARNING,
+		.meaning = "Half of the transaction IDs or multixact IDs are in use, or 60% of the multixact members.  Critical from 98% "
+		"on; writes fail before 100%.",
+		.detail = "$1 are in use, and writes fail when they run out (wraparound).  $2",
+		.hint = "$3",
+		.advice = "Remove the oldest holder, which the finding names on the primary.  Then vacuum the oldest database.",
+	},
 	{.code = PGRAFT_CODE_LOGIN_ROLES, .check = "login roles", .severity = PGRAFT_WARNING,
 		.meaning = "A server that is not a member can still log in.",
 		.detail = "Servers that are not members can still log in, as $1.",

@@ -11,7 +11,8 @@
  * The list has every transaction that is really in progress.  So latestCompletedXid can be advanced to the
  * last assigned id, as PostgreSQL does when recovery begins at a shutdown checkpoint.
  *
- * Runs in the startup process.
+ * Runs in the startup process.  It also publishes whether that list lacks subtransactions, because the
+ * server then accepts no connections.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -52,6 +53,8 @@ redo_standby(XLogReaderState *record)
 	TransactionId last;
 
 	next_redo(record);
+	if (pgraft_ha_shared != NULL)
+		pg_atomic_write_u32(&pgraft_ha_shared->awaits_snapshot, standbyState == STANDBY_SNAPSHOT_PENDING);
 	if (!is_first_list || standbyState == STANDBY_INITIALIZED)
 		return;
 	last = ((const xl_running_xacts *) XLogRecGetData(record))->nextXid;

@@ -10,8 +10,8 @@
  * PgBouncer connects again for the next login.
  *
  * The same goes for the session in which "pgraftctl run" polls its server.  It is in the database "postgres",
- * which a script of "pg_dumpall --clean" drops.  The worker "pgraft vacuum counters" is terminated too, and
- * continues later.
+ * which a script of "pg_dumpall --clean" drops.  The workers "pgraft vacuum counters" and "pgraft fitness
+ * probe" are terminated too, and continue later.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -215,7 +215,7 @@ terminate_lookups(Oid database)
 	return n;
 }
 
-/* Signals the supervisor's sessions and "pgraft vacuum counters" in the database.  Returns their number. */
+/* Signals the supervisor's sessions and pgraft's workers in the database.  Returns their number. */
 static int
 terminate_own_sessions(Oid database)
 {
@@ -228,7 +228,8 @@ terminate_own_sessions(Oid database)
 
 		if (session->st_databaseid != database || session->st_procpid == MyProcPid ||
 			(strcmp(session->st_appname, PGRAFT_SUPERVISOR_SESSION) != 0 &&
-			 strcmp(session->st_appname, PGRAFT_VACUUM_COUNTERS_WORKER) != 0))
+			 strcmp(session->st_appname, PGRAFT_VACUUM_COUNTERS_WORKER) != 0 &&
+			 strcmp(session->st_appname, PGRAFT_FITNESS_PROBE) != 0))
 			continue;
 		pgraft_ha_end_session(session->st_procpid);
 		n++;

@@ -7,7 +7,8 @@
  * a database with the code that a client's session runs.  But it is not authenticated and takes none of
  * max_connections.  So it needs no secret, and neither pg_hba.conf nor a full server makes it fail.
  *
- * It writes nothing to the server log.  Its error goes to the consensus worker, which logs it once.
+ * It writes nothing to the server log.  Its error goes to the consensus worker, which logs it once.  The
+ * fitness probe is silenced in the same way.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -37,11 +38,12 @@ PGDLLEXPORT void pgraft_session_probe_main(Datum main_arg);
 
 static void set_state(PgraftProbeState state);
 static void watch_messages(ErrorData *error);
-static void record_error(const ErrorData *error);
+static void record_error(const ErrorData *error, bool is_conclusive);
 static bool is_inconclusive(int sqlerrcode);
 static void exit_quietly(int code, Datum arg) pg_attribute_noreturn();
 
 static emit_log_hook_type previous_log_hook = NULL;
+static PgraftProbeErrorHandler error_handler = NULL;	/* set in a probe */
 static bool has_ended = false;	/* this probe has its result */
 
 void
@@ -75,12 +77,7 @@ pgraft_session_probe_main(Datum main_arg)
 	Oid			clients = pg_atomic_read_u32(&probe->client_database);
 	int			database = DatumGetInt32(main_arg);
 
-	pqsignal(SIGTERM, die);
-	BackgroundWorkerUnblockSignals();
-
-	/* the hook sees only messages that are to be logged */
-	SetConfigOption("log_min_messages", "error", PGC_SUSET, PGC_S_OVERRIDE);
-	PostAuthDelay = 0;
+	pgraft_begin_probe(record_error);
 	pgraft_check_session_libraries();
 	probe->process = MyProc;
 	set_state(PGRAFT_PROBE_CONNECTING);
@@ -90,8 +87,26 @@ pgraft_session_probe_main(Datum main_arg)
 		BackgroundWorkerInitializeConnection(database == PGRAFT_PROBE_POSTGRES ? "postgres" : "template1", NULL,
 											 BGWORKER_BYPASS_ALLOWCONN);
 	pg_atomic_write_u64(&probe->started_at, pgraft_monotonic_ms());
-	has_ended = true;
 	set_state(PGRAFT_PROBE_SUCCEEDED);
+	pgraft_end_probe();
+}
+
+void
+pgraft_begin_probe(PgraftProbeErrorHandler handler)
+{
+	error_handler = handler;
+	pqsignal(SIGTERM, die);
+	BackgroundWorkerUnblockSignals();
+
+	/* the hook sees only messages that are to be logged */
+	SetConfigOption("log_min_messages", "error", PGC_SUSET, PGC_S_OVERRIDE);
+	PostAuthDelay = 0;
+}
+
+void
+pgraft_end_probe(void)
+{
+	has_ended = true;
 	on_proc_exit(exit_quietly, (Datum) 0);
 }
 
@@ -104,19 +119,21 @@ set_state(PgraftProbeState state)
 }
 
 /*
- * Keeps the messages of the probe out of the log.  Also records if the postmaster does not
+ * Keeps the messages of a probe out of the log.  Also records if the postmaster does not
  * start a worker because clients have taken all its slots for processes, which would
  * otherwise look like a failed fork.
  */
 static void
 watch_messages(ErrorData *error)
 {
-	if (MyBgworkerEntry != NULL && error->elevel < PANIC &&
-		strcmp(MyBgworkerEntry->bgw_function_name, PGRAFT_PROBE_FUNCTION) == 0)
+	if (error_handler != NULL && error->elevel < PANIC)
 	{
 		error->output_to_server = false;
-		if (error->elevel >= ERROR)
-			record_error(error);
+		if (error->elevel >= ERROR && !has_ended)
+		{
+			pgraft_end_probe();
+			error_handler(error, !is_inconclusive(error->sqlerrcode));
+		}
 		return;
 	}
 	if (!IsUnderPostmaster && pgraft_ha_shared != NULL && error->elevel == LOG &&
@@ -126,18 +143,14 @@ watch_messages(ErrorData *error)
 		previous_log_hook(error);
 }
 
-/* Records the first error of the probe as its result.  Any error ends the process. */
+/* Records an error as the result of the session probe. */
 static void
-record_error(const ErrorData *error)
+record_error(const ErrorData *error, bool is_conclusive)
 {
 	PgraftSessionProbe *probe = &pgraft_ha_shared->probe;
 
-	on_proc_exit(exit_quietly, (Datum) 0);
-	if (has_ended)
-		return;
-	has_ended = true;
 	strlcpy(probe->error, error->message != NULL ? error->message : "", sizeof(probe->error));
-	set_state(is_inconclusive(error->sqlerrcode) ? PGRAFT_PROBE_INCONCLUSIVE : PGRAFT_PROBE_FAILED);
+	set_state(is_conclusive ? PGRAFT_PROBE_FAILED : PGRAFT_PROBE_INCONCLUSIVE);
 }
 
 /* Returns whether a healthy server can raise this error, too. */

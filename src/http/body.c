@@ -49,6 +49,7 @@ static const Key keys[] = {
 	{"candidate", PGRAFT_HTTP_SWITCHOVER_KEYS, MEMBER, offsetof(PgraftHttpBody, candidate)},
 	{"member", PGRAFT_HTTP_SWITCHOVER_KEYS, MEMBER, offsetof(PgraftHttpBody, candidate)},
 	{"scheduled_at", PGRAFT_HTTP_SWITCHOVER_KEYS, TEXT, offsetof(PgraftHttpBody, scheduled_at)},
+	{"allow_unfit", PGRAFT_HTTP_SWITCHOVER_KEYS, FLAG, offsetof(PgraftHttpBody, force)},
 	{"pause", PGRAFT_HTTP_CONFIG_KEYS, FLAG, offsetof(PgraftHttpBody, pause)},
 	{"role", PGRAFT_HTTP_RESTART_KEYS, TEXT, offsetof(PgraftHttpBody, role)},
 	{"restart_pending", PGRAFT_HTTP_RESTART_KEYS, FLAG, offsetof(PgraftHttpBody, restart_pending)},
@@ -68,7 +69,7 @@ static const struct
 	const char *advice;
 }			others[] = {
 	[PGRAFT_HTTP_NO_KEYS] = {BAD_REQUEST, "this request has no keys"},
-	[PGRAFT_HTTP_SWITCHOVER_KEYS] = {BAD_REQUEST, "use \"leader\", \"candidate\" and \"scheduled_at\""},
+	[PGRAFT_HTTP_SWITCHOVER_KEYS] = {BAD_REQUEST, "use \"leader\", \"candidate\", \"scheduled_at\" and \"allow_unfit\""},
 	[PGRAFT_HTTP_CONFIG_KEYS] = {NOT_IMPLEMENTED, PGRAFT_HTTP_ONLY_PAUSE},
 	[PGRAFT_HTTP_RESTART_KEYS] = {NOT_IMPLEMENTED,
 	"a restart accepts only \"role\", \"restart_pending\" and \"force\", and begins at once"},

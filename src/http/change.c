@@ -68,7 +68,7 @@ static void reinitialize(const PgraftHttpRequest *request, const PgraftHttpBody 
 static void patch_config(const PgraftHttpRequest *request, const PgraftHttpBody *body,
 						 PgraftHttpAnswer *answer, StringInfo text);
 static void begin(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text,
-				  PgraftHttpAction action, uint32 target, const char *at);
+				  PgraftHttpAction action, uint32 target, const PgraftHttpBody *body);
 static bool start_worker(void);
 
 static const Route routes[] = {
@@ -189,10 +189,10 @@ change_primary(const PgraftHttpRequest *request, const PgraftHttpBody *body, Pgr
 		refuse(answer, text, status, fault);
 	else if (body->scheduled_at[0] != '\0')
 		begin(request, answer, text, PGRAFT_HTTP_SCHEDULE,
-			  pgraft_http_member_of(view, body->candidate), body->scheduled_at);
+			  pgraft_http_member_of(view, body->candidate), body);
 	else
 		begin(request, answer, text, failover ? PGRAFT_HTTP_FAILOVER : PGRAFT_HTTP_SWITCHOVER,
-			  pgraft_http_member_of(view, body->candidate), "");
+			  pgraft_http_member_of(view, body->candidate), body);
 }
 
 /* Patroni's words, since programs look for them. */
@@ -231,11 +231,10 @@ static void
 cancel(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpAnswer *answer,
 	   StringInfo text)
 {
-	(void) body;
 	if (strcmp(request->path, "/restart") == 0)
 		refuse(answer, text, 404, "no restart is scheduled");
 	else
-		begin(request, answer, text, PGRAFT_HTTP_CANCEL, 0, "");
+		begin(request, answer, text, PGRAFT_HTTP_CANCEL, 0, body);
 }
 
 /* Restarts this server.  Whoever names the role "primary" means it. */
@@ -255,7 +254,7 @@ restart(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttp
 		refuse(answer, text, 503, "restart conditions are not satisfied");
 	else
 		begin(request, answer, text, body->force || names_primary(body->role) ?
-			  PGRAFT_HTTP_RESTART_PRIMARY : PGRAFT_HTTP_RESTART, 0, "");
+			  PGRAFT_HTTP_RESTART_PRIMARY : PGRAFT_HTTP_RESTART, 0, body);
 }
 
 static bool
@@ -269,8 +268,7 @@ static void
 reinitialize(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttpAnswer *answer,
 			 StringInfo text)
 {
-	(void) body;
-	begin(request, answer, text, PGRAFT_HTTP_REINITIALIZE, 0, "");
+	begin(request, answer, text, PGRAFT_HTTP_REINITIALIZE, 0, body);
 }
 
 /* Maintenance is the one thing in Patroni's configuration that pgraft changes like that. */
@@ -281,7 +279,7 @@ patch_config(const PgraftHttpRequest *request, const PgraftHttpBody *body, Pgraf
 	if (!body->has_keys)
 		refuse(answer, text, 501, PGRAFT_HTTP_ONLY_PAUSE);
 	else
-		begin(request, answer, text, body->pause ? PGRAFT_HTTP_PAUSE : PGRAFT_HTTP_RESUME, 0, "");
+		begin(request, answer, text, body->pause ? PGRAFT_HTTP_PAUSE : PGRAFT_HTTP_RESUME, 0, body);
 }
 
 /* ----------------------------------------------------------------
@@ -291,7 +289,7 @@ patch_config(const PgraftHttpRequest *request, const PgraftHttpBody *body, Pgraf
 
 static void
 begin(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo text,
-	  PgraftHttpAction action, uint32 target, const char *at)
+	  PgraftHttpAction action, uint32 target, const PgraftHttpBody *body)
 {
 	PgraftHttpChange *change = pgraft_http_shared_change;
 
@@ -303,7 +301,8 @@ begin(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo tex
 	}
 	change->action = action;
 	change->target = target;
-	strlcpy(change->at, at, sizeof(change->at));
+	strlcpy(change->at, body->scheduled_at, sizeof(change->at));
+	change->force = body->force;
 	change->status = 0;
 	pg_write_barrier();
 	pg_atomic_write_u32(&change->state, PGRAFT_HTTP_BUSY);

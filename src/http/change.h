@@ -40,6 +40,7 @@ typedef struct PgraftHttpChange
 	int			action;			/* PgraftHttpAction */
 	uint32		target;			/* member; 0 = the best */
 	char		at[PGRAFT_HTTP_VALUE_SIZE]; /* SCHEDULE: as it was given */
+	bool		force;			/* the target may be unfit */
 	int			status;			/* of HTTP; 0 = not known */
 	char		text[1024];
 } PgraftHttpChange;

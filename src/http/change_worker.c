@@ -24,11 +24,13 @@
 #include "storage/latch.h"
 #include "tcop/tcopprot.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/setting_syntax.h"
 #include "pgraft/prewarm.h"
+#include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -154,6 +156,7 @@ call_switchover(const PgraftHttpChange *change, const TimestampTz *at)
 {
 	LOCAL_FCINFO(call, 2);
 
+	SetConfigOption("pgraft.allow_unfit", change->force ? "on" : "off", PGC_USERSET, PGC_S_SESSION);
 	InitFunctionCallInfoData(*call, NULL, 2, InvalidOid, NULL, NULL);
 	call->args[0].value = Int32GetDatum((int32) change->target);
 	call->args[0].isnull = change->target == 0;
@@ -229,8 +232,11 @@ static void
 set_error_result(const ErrorData *error)
 {
 	bool		scheduled = pgraft_http_shared_change->action == PGRAFT_HTTP_SCHEDULE;
+	const char *hint = error->hint;
 	int			status;
 
+	if (error->constraint_name != NULL && strcmp(error->constraint_name, PGRAFT_REMEDY_CURE_OR_FORCE) == 0)
+		hint = "The row \"fitness\" of pgraft_health has the cure.  To insist, add \"allow_unfit\": true.";
 	switch (error->sqlerrcode)
 	{
 		case ERRCODE_INVALID_PARAMETER_VALUE:
@@ -250,7 +256,7 @@ set_error_result(const ErrorData *error)
 	}
 	set_result(status, "%s%s%s%s%s", error->message,
 			   error->detail != NULL ? "\n" : "", error->detail != NULL ? error->detail : "",
-			   error->hint != NULL ? "\n" : "", error->hint != NULL ? error->hint : "");
+			   hint != NULL ? "\n" : "", hint != NULL ? hint : "");
 }
 
 /* Nobody shall wait for an answer that does not come. */

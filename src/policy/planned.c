@@ -147,6 +147,7 @@ decide_schedule(Step *step)
 	command->as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	command->as.switchover.serial = document->switchover_serial;
 	command->as.switchover.is_scheduled = document->format_version >= PGRAFT_SINCE_SURVEYS;
+	command->as.switchover.kind = document->scheduled_kind;
 	copy = *document;
 	if (wait < -(int64) SCHEDULE_LATE_MS * 1000)
 		why = "the cluster had no leader at the scheduled time";

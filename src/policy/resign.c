@@ -19,6 +19,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/fitness.h"
+
 #include "internal.h"
 
 #define SAMPLE_MS 1000			/* a dry run needs a successor about this
@@ -183,7 +185,7 @@ starts_sessions_if_needed(const Step *step, const PgraftPolicyHeard *heard)
 }
 
 /*
- * Returns whether `a` is a better successor than `b`: not delayed, then more WAL, then priority.
+ * Returns whether `a` is a better successor than `b`: not delayed, fit, more WAL, then priority.
  * WAL comes before priority, because a standby that has more WAL than its primary must be rewound.
  */
 static bool
@@ -194,5 +196,7 @@ is_preferred(const Step *step, const PgraftHaMember *a, const PgraftHaMember *b)
 
 	if (a->delayed != b->delayed)
 		return b->delayed;
+	if (pgraft_ha_is_unfit(step->document, a) != pgraft_ha_is_unfit(step->document, b))
+		return pgraft_ha_is_unfit(step->document, b);
 	return has_a != has_b ? has_a > has_b : pgraft_ha_compare_preference(step->document, a, b) > 0;
 }

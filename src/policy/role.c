@@ -190,6 +190,7 @@ serve(RoleStep *step)
 	pgraft_role_show(step, PGRAFT_HA_ROLE_PRIMARY, "");
 	pgraft_role_act(step, PGRAFT_ROLE_SERVE,
 					step->document->next_sync.n > 0 ? PGRAFT_NEAR_MS : PGRAFT_CALM_MS / 2);
+	pgraft_role_replace_unfit_primary(step);
 }
 
 /*

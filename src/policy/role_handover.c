@@ -6,7 +6,7 @@
  * Three stages keep the interruption for clients short:
  *
  *	preparing	Clients continue to write.  A checkpoint shortens the recovery after the
- *				demotion, and a target with little lag is chosen.
+ *				demotion, the members check their fitness, and a target with little lag is chosen.
  *	pausing		Poolers and proxies let transactions end and begin no others, for a bounded time.
  *				Clients without a pooler continue to write.
  *	stopped		The server is fenced, its busy sessions end, and its WAL stops growing.  When the
@@ -24,11 +24,14 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/fitness.h"
+
 #include "role_internal.h"
 
 #define CHECKPOINT_MS 5000		/* longest wait for the checkpoint */
 #define NEEDED_CHECKPOINT_MS 15000	/* the same, if commits will wait for this
 									 * server's recovery */
+#define FITNESS_MS 10000		/* longest wait for the checks of fitness */
 #define CLOSE_BYTES (1024 * 1024)	/* a target that lacks less is close */
 #define FOLLOW_MS 10000			/* longest wait for a target to be ready,
 								 * after the checkpoint */
@@ -39,6 +42,7 @@
 								 * last WAL */
 
 #define HAS_TASK "is being restarted or re-cloned"
+#define IS_UNFIT "is unfit: see the row \"fitness\" of pgraft_health"
 
 /* Why no standby is ready to take over. */
 typedef struct Obstacle
@@ -51,6 +55,8 @@ static void enter_stage(RoleStep *step, PgraftHandoverStage stage);
 static bool prepare(RoleStep *step);
 static uint32 find_blocking_task(const RoleStep *step, const PgraftHaSyncSet *set);
 static bool awaits_checkpoint(const RoleStep *step);
+static bool awaits_checks(const RoleStep *step);
+static const PgraftHaMember *find_unfit_target(const RoleStep *step, uint32 target);
 static uint32 choose_target(const RoleStep *step, Obstacle *obstacle);
 static bool is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle);
 static bool is_close(const RoleStep *step, uint64 lsn);
@@ -88,6 +94,36 @@ pgraft_role_hand_over(RoleStep *step)
 		stop(step);
 }
 
+void
+pgraft_role_replace_unfit_primary(RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaMember *best = NULL;
+	PgraftHaCommand *command;
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		uint64		replayed = step->in->primary.standbys[i].replayed_lsn;
+
+		if (pgraft_ha_may_hand_over_to(document, member) && replayed != 0 &&
+			replayed + CLOSE_BYTES >= step->in->primary.flushed_lsn &&
+			(best == NULL || pgraft_ha_compare_preference(document, member, best) > 0))
+			best = member;
+	}
+
+	/* a switchover would freeze a change of the sync set */
+	if (best == NULL || document->next_sync.n > 0 ||
+		!pgraft_policy_may_repeat(&step->policy->switchover_at, step->in->now))
+		return;
+	command = pgraft_role_propose(step, PGRAFT_HA_SWITCHOVER);
+	command->member = best->id;
+	command->as.switchover.serial = document->switchover_serial;
+	command->as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
+	command->as.switchover.kind = PGRAFT_SWITCHOVER_AUTOMATIC;
+}
+
 /* Moves the switchover to a stage, and records the time. */
 static void
 enter_stage(RoleStep *step, PgraftHandoverStage stage)
@@ -112,6 +148,7 @@ prepare(RoleStep *step)
 	raft_time	waited;
 	PgraftHaCommand *command;
 	Obstacle	obstacle;
+	const PgraftHaMember *unfit = find_unfit_target(step, step->document->switchover_target);
 	uint32		target;
 	uint32		stopped = find_blocking_task(step, &step->document->sync);
 
@@ -125,10 +162,15 @@ prepare(RoleStep *step)
 	}
 	if (pgraft_role_first(step, PGRAFT_ROLE_CHECKPOINT))
 		return false;
+	if (unfit != NULL && !awaits_checks(step))
+	{
+		abort_switchover(step, unfit->id, IS_UNFIT);
+		return false;
+	}
 	target = choose_target(step, &obstacle);
 
 	/* without any candidate, a slow checkpoint must not delay the abort */
-	if ((target != 0 || obstacle.member != 0) && awaits_checkpoint(step))
+	if ((target != 0 || obstacle.member != 0) && (awaits_checkpoint(step) || awaits_checks(step)))
 	{
 		handover->checkpoint_ms = step->in->now - handover->since;
 		return false;
@@ -186,6 +228,36 @@ awaits_checkpoint(const RoleStep *step)
 }
 
 /*
+ * Returns whether the primary or a streaming candidate has yet to check its fitness.  One that has never
+ * done so, or takes too long, is judged by its last report.
+ */
+static bool
+awaits_checks(const RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	raft_time	limit = Min(FITNESS_MS, (raft_time) (document->switchover_timeout / 3000));
+	int			i;
+
+	for (i = 0; i < document->n_members && step->in->now - step->policy->handover.since < limit; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+
+		if (member->problems.has[PGRAFT_CODE_FITNESS_CHECKED] && pgraft_ha_due_check(document, member) != 0 &&
+			progress_of(step, member)->flushed_lsn != 0)
+			return true;
+	}
+	return false;
+}
+
+/* Like pgraft_ha_find_unfit_target(), unless the switchover is forced. */
+static const PgraftHaMember *
+find_unfit_target(const RoleStep *step, uint32 target)
+{
+	return step->document->switchover_kind == PGRAFT_SWITCHOVER_FORCED ? NULL :
+		pgraft_ha_find_unfit_target(step->document, target);
+}
+
+/*
  * Returns the named target if it is ready.  If none was named, returns the preferred member among
  * those that are ready; more WAL breaks a tie.  Returns 0, with the reason in *obstacle, if none is
  * ready.
@@ -224,7 +296,7 @@ choose_target(const RoleStep *step, Obstacle *obstacle)
 }
 
 /*
- * Returns whether the member is healthy, stays up, and has flushed and replayed nearly all WAL.  Else
+ * Returns whether the member is healthy and fit, stays up, and has flushed and replayed nearly all WAL.  Else
  * fills *obstacle.
  */
 static bool
@@ -234,6 +306,8 @@ is_ready(const RoleStep *step, const PgraftHaMember *member, Obstacle *obstacle)
 		obstacle->text = "is unhealthy";
 	else if (member->task != PGRAFT_TASK_NONE)
 		obstacle->text = HAS_TASK;
+	else if (find_unfit_target(step, member->id) != NULL)
+		obstacle->text = IS_UNFIT;
 	else if (!is_close(step, progress_of(step, member)->flushed_lsn))
 		obstacle->text = "does not keep up with the primary";
 	else if (!is_close(step, progress_of(step, member)->replayed_lsn))

@@ -72,6 +72,9 @@ extern void pgraft_role_record_source(RoleStep *step);
 /* Chooses the primary's action in phase DRAINING, and advances the stages of the switchover. */
 extern void pgraft_role_hand_over(RoleStep *step);
 
+/* Proposes a switchover if this primary is unfit, and a fit member has caught up. */
+extern void pgraft_role_replace_unfit_primary(RoleStep *step);
+
 /* Returns whether the next primary could acknowledge nothing without this server as a standby. */
 extern bool pgraft_role_successor_needs_standby(const RoleStep *step);
 

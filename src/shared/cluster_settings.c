@@ -443,7 +443,7 @@ require_libraries(const char *setting, const char *list, const char *search_path
 		const char *base = last_dir_separator(name) != NULL ? last_dir_separator(name) + 1 : name;
 
 		has_pgraft = has_pgraft || strcmp(base, "pgraft") == 0 || strcmp(base, "pgraft" DLSUFFIX) == 0;
-		if (base != name ? !is_library(name) : !is_library_in(search_path, name))
+		if (!pgraft_library_exists(name, search_path))
 			ereport(ERROR,
 					(errcode(ERRCODE_UNDEFINED_FILE),
 					 errmsg("library \"%s\" is not installed", name),
@@ -454,6 +454,12 @@ require_libraries(const char *setting, const char *list, const char *search_path
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("\"shared_preload_libraries\" must contain \"pgraft\"")));
+}
+
+bool
+pgraft_library_exists(const char *name, const char *search_path)
+{
+	return first_dir_separator(name) != NULL ? is_library(name) : is_library_in(search_path, name);
 }
 
 /* `search_path` has directories with colons between them. */

@@ -159,6 +159,9 @@ init_policy(void)
 	pg_atomic_init_u32(&pgraft_ha_shared->probe.client_database, InvalidOid);
 	pg_atomic_init_u32(&pgraft_ha_shared->probe.lacks_slot, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->probe.state, PGRAFT_PROBE_REQUESTED);
+	pg_atomic_init_u64(&pgraft_ha_shared->fitness.changes, 0);
+	SpinLockInit(&pgraft_ha_shared->fitness.lock);
+	pg_atomic_init_u32(&pgraft_ha_shared->awaits_snapshot, 0);
 }
 
 /*

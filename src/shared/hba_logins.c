@@ -40,36 +40,23 @@
 #include "pgraft/ha.h"
 #include "pgraft/hba_text.h"
 
-typedef struct Login
-{
-	const char *role;
-	const char *database;		/* NULL = physical replication */
-	struct sockaddr_storage address;
-	bool		ssl;
-	bool		gss;
-	uint32		member;			/* 0 = this session */
-} Login;
-
 /* The state of a search through this machine's network interfaces. */
 typedef struct Interfaces
 {
-	const Login *login;
+	const PgraftLogin *login;
 	bool		whole_network;
 	bool		found;
 } Interfaces;
 
 static void check_member(const PgraftHbaPlan *plan, const List *present, const PgraftHaMember *member);
 static List *member_roles(bool *ssl);
-static void check_login(const PgraftHbaPlan *plan, const List *present, const Login *login);
-static char *rule_to_keep(const HbaLine *present, const Login *login);
+static void check_login(const PgraftHbaPlan *plan, const List *present, const PgraftLogin *login);
+static char *rule_to_keep(const HbaLine *present, const PgraftLogin *login);
 static bool accepts_same_credentials(const HbaLine *before, const HbaLine *after, const char *role);
-static bool asks_for_password(const HbaLine *rule);
-static char *address_text(const Login *login, int flags);
-static const HbaLine *find_rule(const List *rules, const Login *login);
-static bool matches_type(const HbaLine *rule, const Login *login);
-static bool matches_address(const HbaLine *rule, const Login *login);
+static bool matches_type(const HbaLine *rule, const PgraftLogin *login);
+static bool matches_address(const HbaLine *rule, const PgraftLogin *login);
 static void try_interface(struct sockaddr *address, struct sockaddr *netmask, void *arg);
-static bool is_in_network(const Login *login, const void *address, const void *netmask);
+static bool is_in_network(const PgraftLogin *login, const void *address, const void *netmask);
 static bool matches_name(const AuthToken *token, const char *name);
 static bool is_keyword(const AuthToken *token, const char *keyword);
 static bool belongs_to(const char *role, const char *group);
@@ -79,7 +66,7 @@ pgraft_check_hba_logins(const PgraftHbaPlan *plan)
 {
 	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
 	List	   *present = pgraft_parse_hba(plan->present);
-	Login		login = {0};
+	PgraftLogin login = {0};
 	int			i;
 
 	/*
@@ -105,60 +92,68 @@ pgraft_check_hba_logins(const PgraftHbaPlan *plan)
 static void
 check_member(const PgraftHbaPlan *plan, const List *present, const PgraftHaMember *member)
 {
-	struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-	struct addrinfo *found = NULL;
-	const struct addrinfo *one;
-	List	   *logins = NIL;
-	Login		login = {.member = member->id};
+	PgraftLogin login = {.member = member->id};
 	List	   *roles = member_roles(&login.ssl);
-	ListCell   *cell;
+	ListCell   *address;
+	ListCell   *role;
 
-	/* for a socket, the service is the path */
-	hints.ai_family = is_unixsock_path(member->host) ? AF_UNIX : AF_UNSPEC;
-	if (pg_getaddrinfo_all(member->host, hints.ai_family == AF_UNIX ? "/" : NULL, &hints, &found) != 0)
-		return;
-	for (one = found; one != NULL; one = one->ai_next)
+	foreach(address, pgraft_resolve_member_host(member->host))
 	{
-		memcpy(&login.address, one->ai_addr, one->ai_addrlen);
-		foreach(cell, roles)
+		memcpy(&login.address, lfirst(address), sizeof(login.address));
+		foreach(role, roles)
 		{
-			login.role = lfirst(cell);
-			logins = lappend(logins, memcpy(palloc(sizeof(Login)), &login, sizeof(Login)));
+			login.role = lfirst(role);
+			login.database = NULL;
+			check_login(plan, present, &login);
+			login.database = "postgres";
+			check_login(plan, present, &login);
 		}
 	}
-	pg_freeaddrinfo_all(hints.ai_family, found);
-	foreach(cell, logins)
-	{
-		Login	   *each = lfirst(cell);
+}
 
-		check_login(plan, present, each);
-		each->database = "postgres";
-		check_login(plan, present, each);
-	}
+List *
+pgraft_resolve_member_host(const char *host)
+{
+	struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+	struct addrinfo *found = NULL;
+	List	   *addresses = NIL;
+
+	/* for a socket, the service is the path */
+	hints.ai_family = is_unixsock_path(host) ? AF_UNIX : AF_UNSPEC;
+	if (pg_getaddrinfo_all(host, hints.ai_family == AF_UNIX ? "/" : NULL, &hints, &found) != 0)
+		return NIL;
+	for (const struct addrinfo *one = found; one != NULL; one = one->ai_next)
+		addresses = lappend(addresses,
+							memcpy(palloc0(sizeof(struct sockaddr_storage)), one->ai_addr, one->ai_addrlen));
+	pg_freeaddrinfo_all(hints.ai_family, found);
+	return addresses;
+}
+
+const char *
+pgraft_standby_option(const char *keyword)
+{
+	PQconninfoOption *options = PQconninfoParse(PrimaryConnInfo, NULL);
+	const char *value = NULL;
+	char	   *error;
+
+	for (const PQconninfoOption *option = options; option != NULL && option->keyword != NULL; option++)
+		if (option->val != NULL && strcmp(option->keyword, keyword) == 0)
+			value = pstrdup(option->val);
+	PQconninfoFree(options);
+	if (value == NULL && strcmp(keyword, "user") == 0)
+		value = get_user_name(&error);
+	return value != NULL ? pstrdup(value) : "";
 }
 
 /* Without roles of pgraftctl, the other members are assumed to log in as this one does. */
 static List *
 member_roles(bool *ssl)
 {
-	PQconninfoOption *options = PQconninfoParse(PrimaryConnInfo, NULL);
-	const PQconninfoOption *option;
+	List	   *names = list_make1(pstrdup(pgraft_standby_option("user")));
 	PgraftLoginRoles roles;
-	List	   *names = NIL;
-	char	   *error;
 	int			i;
 
-	*ssl = EnableSSL;
-	for (option = options; option != NULL && option->keyword != NULL; option++)
-	{
-		if (option->val != NULL && strcmp(option->keyword, "user") == 0)
-			names = lappend(names, pstrdup(option->val));
-		if (option->val != NULL && strcmp(option->keyword, "sslmode") == 0 && strcmp(option->val, "disable") == 0)
-			*ssl = false;
-	}
-	PQconninfoFree(options);
-	if (names == NIL && get_user_name(&error) != NULL)
-		names = list_make1(pstrdup(get_user_name(&error)));
+	*ssl = EnableSSL && strcmp(pgraft_standby_option("sslmode"), "disable") != 0;
 	pgraft_read_login_roles(&roles);
 	for (i = 0; i < roles.n; i++)
 		names = lappend(names, pstrdup(NameStr(roles.names[i])));
@@ -166,10 +161,10 @@ member_roles(bool *ssl)
 }
 
 static void
-check_login(const PgraftHbaPlan *plan, const List *present, const Login *login)
+check_login(const PgraftHbaPlan *plan, const List *present, const PgraftLogin *login)
 {
-	const HbaLine *before = find_rule(present, login);
-	const HbaLine *after = find_rule(plan->rules, login);
+	const HbaLine *before = pgraft_find_hba_rule(present, login);
+	const HbaLine *after = pgraft_find_hba_rule(plan->rules, login);
 	const char *cause = "no rule";
 
 	/* a login that the file does not admit now cannot be lost */
@@ -185,14 +180,14 @@ check_login(const PgraftHbaPlan *plan, const List *present, const Login *login)
 			 login->member != 0 ? errmsg("the change would lock out member %u", login->member) :
 			 errmsg("the change would lock out your own login"),
 			 errdetail("Role \"%s\" connects from %s to %s with method \"%s\".  After the change, %s would match.",
-					   login->role, address_text(login, NI_NUMERICHOST), login->database == NULL ? "stream WAL" :
+					   login->role, pgraft_login_address(login, NI_NUMERICHOST), login->database == NULL ? "stream WAL" :
 					   psprintf("database \"%s\"", login->database), hba_authname(before->auth_method), cause),
 			 errhint("Begin the shared rules with: %s", rule_to_keep(before, login))));
 }
 
 /* Returns a rule for this role alone.  It has no secrets, because errors are logged. */
 static char *
-rule_to_keep(const HbaLine *present, const Login *login)
+rule_to_keep(const HbaLine *present, const PgraftLogin *login)
 {
 	PgraftHbaRule rule = pgraft_hba_split(present->rawline);
 	bool		has_secrets = strstr(rule.options, "ldapbindpasswd") != NULL ||
@@ -214,29 +209,28 @@ accepts_same_credentials(const HbaLine *before, const HbaLine *after, const char
 	 * these methods have only options that require a certificate, which may
 	 * be dropped
 	 */
-	bool		asks_less = options[0] == '\0' && (after->auth_method == uaTrust || asks_for_password(after));
+	bool		asks_less = options[0] == '\0' &&
+		(after->auth_method == uaTrust || pgraft_hba_asks_for_password(after));
 
 	if (!asks_less && strcmp(options, pgraft_hba_split(before->rawline).options) != 0)
 		return false;
 	if (after->auth_method == before->auth_method || after->auth_method == uaTrust)
 		return true;
-	if (!asks_for_password(before) || !asks_for_password(after))
+	if (!pgraft_hba_asks_for_password(before) || !pgraft_hba_asks_for_password(after))
 		return false;
 	secret = get_role_password(role, &detail);
 	return after->auth_method != uaSCRAM || secret == NULL ||
 		get_password_type(secret) == PASSWORD_TYPE_SCRAM_SHA_256;
 }
 
-/* These methods check the password that the role has in PostgreSQL. */
-static bool
-asks_for_password(const HbaLine *rule)
+bool
+pgraft_hba_asks_for_password(const HbaLine *rule)
 {
 	return rule->auth_method == uaSCRAM || rule->auth_method == uaMD5 || rule->auth_method == uaPassword;
 }
 
-/* Returns "" if the address has no such form. */
-static char *
-address_text(const Login *login, int flags)
+char *
+pgraft_login_address(const PgraftLogin *login, int flags)
 {
 	char		text[NI_MAXHOST];
 
@@ -252,8 +246,8 @@ address_text(const Login *login, int flags)
  * ----------------------------------------------------------------
  */
 
-static const HbaLine *
-find_rule(const List *rules, const Login *login)
+const HbaLine *
+pgraft_find_hba_rule(const List *rules, const PgraftLogin *login)
 {
 	ListCell   *cell;
 
@@ -270,7 +264,7 @@ find_rule(const List *rules, const Login *login)
 }
 
 static bool
-matches_type(const HbaLine *rule, const Login *login)
+matches_type(const HbaLine *rule, const PgraftLogin *login)
 {
 	if (login->address.ss_family == AF_UNIX)
 		return rule->conntype == ctLocal;
@@ -279,7 +273,7 @@ matches_type(const HbaLine *rule, const Login *login)
 }
 
 static bool
-matches_address(const HbaLine *rule, const Login *login)
+matches_address(const HbaLine *rule, const PgraftLogin *login)
 {
 	Interfaces	interfaces = {login, rule->ip_cmp_method == ipCmpSameNet, false};
 	const char *name;
@@ -292,7 +286,7 @@ matches_address(const HbaLine *rule, const Login *login)
 		return is_in_network(login, &rule->addr, &rule->mask);
 
 	/* a name that begins with a dot is a suffix */
-	name = address_text(login, NI_NAMEREQD);
+	name = pgraft_login_address(login, NI_NAMEREQD);
 	if (rule->hostname[0] == '.' && strlen(name) > strlen(rule->hostname))
 		name += strlen(name) - strlen(rule->hostname);
 	return pg_strcasecmp(name, rule->hostname) == 0;
@@ -310,7 +304,7 @@ try_interface(struct sockaddr *address, struct sockaddr *netmask, void *arg)
 }
 
 static bool
-is_in_network(const Login *login, const void *address, const void *netmask)
+is_in_network(const PgraftLogin *login, const void *address, const void *netmask)
 {
 	return login->address.ss_family == ((const struct sockaddr *) address)->sa_family &&
 		pg_range_sockaddr(&login->address, address, netmask);

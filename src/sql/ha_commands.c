@@ -20,12 +20,14 @@
 #include "miscadmin.h"
 #include "storage/latch.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
 #include "utils/timestamp.h"
 
 #include "pgraft/clones.h"
 #include "pgraft/compat.h"
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/ha.h"
+#include "pgraft/health.h"
 #include "pgraft/prewarm.h"
 #include "pgraft/remedies.h"
 #include "pgraft/settings.h"
@@ -46,6 +48,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_resume);
 #define FAILOVER_SECONDS 30		/* that the caller waits for a new primary */
 
 static Datum switch_over(FunctionCallInfo fcinfo, bool prewarms);
+static void refuse_unfit_target(const PgraftHaDocument *document, uint32 target);
 static void warn_of_damage(uint32 target);
 static void warn_of_repairs(const PgraftHaDocument *document);
 static void require_member(PgraftHaDocument *document, uint32 id);
@@ -60,6 +63,20 @@ static bool is_better_target(const PgraftHaDocument *document, const PgraftHaMem
 							 const PgraftHaMember *b);
 static char *list_sites(const PgraftHaDocument *document);
 static int64 unix_of_timestamp(TimestampTz moment);
+
+static bool allow_unfit = false;
+
+void
+pgraft_define_switchover_settings(void)
+{
+	DefineCustomBoolVariable("pgraft.allow_unfit",
+							 "Lets this session switch over to a member that is unfit to be the primary.",
+							 NULL,
+							 &allow_unfit,
+							 false,
+							 PGC_USERSET, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							 NULL, NULL, NULL);
+}
 
 PgraftHaDocument *
 pgraft_begin_ha_command(PgraftHaCommand *command, PgraftHaCommandKind kind)
@@ -186,10 +203,13 @@ wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command,
 			return document->primary;
 		}
 		if (document->phase == PGRAFT_HA_STEADY && document->epoch == before->epoch)
+		{
+			refuse_unfit_target(document, command->member);
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("the switchover was aborted: %s", document->abort_reason),
 					 errdetail("Member %u is still the primary.", document->primary)));
+		}
 		if (document->n_history > 0 &&
 			document->history[document->n_history - 1].archive_replay == PGRAFT_REPLAY_RUNNING)
 			end = pgraft_monotonic_ms() + (raft_time) seconds * 1000;
@@ -249,6 +269,7 @@ switch_over(FunctionCallInfo fcinfo, bool prewarms)
 {
 	PgraftHaCommand command;
 	PgraftHaDocument *document;
+	int			kind = allow_unfit ? PGRAFT_SWITCHOVER_FORCED : PGRAFT_SWITCHOVER_CHECKED;
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	document = pgraft_begin_ha_command(&command, PGRAFT_HA_SWITCHOVER);
@@ -257,6 +278,7 @@ switch_over(FunctionCallInfo fcinfo, bool prewarms)
 		command.member = pgraft_argument_node_id(fcinfo, 0);
 		require_member(document, command.member);
 	}
+	refuse_unfit_target(document, command.member);
 	if (pgraft_has_argument(fcinfo, 1))
 	{
 		TimestampTz at = PG_GETARG_TIMESTAMPTZ(1);
@@ -269,12 +291,14 @@ switch_over(FunctionCallInfo fcinfo, bool prewarms)
 					 errhint("To switch over now, omit \"at\".")));
 		command.kind = PGRAFT_HA_SCHEDULE;
 		command.as.schedule.delay = unix_of_timestamp(at) - command.time;
+		command.as.schedule.kind = kind;
 		warn_of_damage(command.member);
 		pgraft_propose_ha_command(document, &command);
 		PG_RETURN_NULL();
 	}
 	command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	command.as.switchover.serial = document->switchover_serial;
+	command.as.switchover.kind = kind;
 	warn_of_repairs(document);
 	pgraft_release_snapshot(fcinfo);
 	if (prewarms)
@@ -461,6 +485,30 @@ static int64
 unix_of_timestamp(TimestampTz moment)
 {
 	return moment + PGRAFT_UNIX_EPOCH_OFFSET;
+}
+
+/* Raises ERROR if the target is unfit, or each candidate for target 0, unless the session insists. */
+static void
+refuse_unfit_target(const PgraftHaDocument *document, uint32 target)
+{
+	const PgraftHaMember *member = pgraft_ha_find_unfit_target(document, target);
+	ListCell   *cell;
+
+	if (member == NULL || allow_unfit)
+		return;
+	foreach(cell, pgraft_read_problems(member->id, &member->problems))
+	{
+		const PgraftFinding *finding = lfirst(cell);
+
+		if (finding->rule->code == pgraft_ha_find_defect(document, member))
+			ereport(ERROR,
+					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+					 target != 0 ? errmsg("member %u is unfit to be the primary", target) :
+					 errmsg("no standby is fit to be the primary"),
+					 errdetail("%s  Member %u is still the primary.", pgraft_finding_text(finding), document->primary),
+					 pgraft_errremedy(PGRAFT_REMEDY_CURE_OR_FORCE),
+					 errhint("The row \"fitness\" of pgraft_health has the cure.  To insist, run \"SET pgraft.allow_unfit = on\", and repeat the call in that session.")));
+	}
 }
 
 /* Warns if the target has read a damaged page.  Without a target, warns of each such candidate. */

@@ -233,7 +233,12 @@ pgraft_observe_task(PgraftPolicyServer *server)
 	if (!has_turn())
 		return;
 	pgraft_ha_read_local(&local);
-	server->works = works(&local);
+
+	/*
+	 * no other member waits because a transaction of the primary keeps
+	 * sessions out
+	 */
+	server->works = works(&local) || local.problems.has[PGRAFT_CODE_NO_CONNECTIONS];
 }
 
 /* Returns whether the document has a turn for a task of this server. */

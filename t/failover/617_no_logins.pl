@@ -35,9 +35,9 @@ is($cluster->query(3, 'SELECT epoch, cause, duration >= 5000 FROM pgraft_history
 	'2|no_sessions|t', 'the history has the cause and the wait');
 is($cluster->query(3, 'SELECT strikes FROM pg_stat_pgraft_ha'), 1, 'the failover counts as a backoff step');
 is_deeply(
-	[ $cluster->node(2)->log_content =~ /(session probe.*|library "missing".*)/g ],
-	['session probe failed: library "missing" is not installed.'],
-	'all failed probes of a member make one entry in its log');
+	[ sort $cluster->node(2)->log_content =~ /(session probe.*|library "missing" is not installed)/g ],
+	[ 'library "missing" is not installed', 'session probe failed: library "missing" is not installed.' ],
+	'all failed probes of a member make one entry in its log for its fitness, and one for its sessions');
 $observer->end;
 preload($_, '') for 1, 2;
 $cluster->set_timers(stall => 'never');

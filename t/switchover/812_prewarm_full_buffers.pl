@@ -72,6 +72,13 @@ sub full_buffers
 		return $cluster->query(1, buffered('hot') . ' AND usagecount = 0') > HOT / 2;
 	});
 	in_database($_, use_often('tiny', 0, 19)) for 1 .. DATABASES;
+
+	# The target's fitness probes read catalogs, which would evict pages unless they are among the primary's.
+	$cluster->query(1, 'SELECT pg_reload_conf()');
+	$cluster->wait_until('the primary has probed its databases', sub {
+		$cluster->query(1, "SELECT count(DISTINCT reldatabase) FROM pg_buffercache WHERE relfilenode = pg_relation_filenode('pg_depend_reference_index')")
+		  == DATABASES + 2;
+	});
 	my %counts = (
 		'a large table' => buffered('hot'),
 		'small tables' => "SELECT count(*) FROM pg_buffercache WHERE relfilenode IN (SELECT relfilenode $small)",

@@ -268,6 +268,15 @@ extern void check_stop_for_repair(World *world, const Server *server);
 /* ---- ha_sim_reinit.c ---- */
 extern void run_reinit(World *world);
 
+/* ---- ha_sim_fitness.c ---- */
+extern void run_fitness(World *world);
+
+/* Returns whether the member has a defect that the last primary lacks. */
+extern bool is_unfit(const World *world, uint32 id);
+
+/* Adds what the server has found of its defects to a report, as src/ha/fitness.c does. */
+extern void report_defects(World *world, const Server *server, PgraftProblems *problems);
+
 /* ---- ha_sim_old_data.c ---- */
 extern void run_old_data(World *world);
 

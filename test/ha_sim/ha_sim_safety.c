@@ -137,7 +137,7 @@ check_collation(World *world, const PgraftHaMember *chosen)
 
 		if (other->reported && other->wal_epoch == chosen->wal_epoch && other->lsn == chosen->lsn &&
 			other->priority == chosen->priority && other->replay_time <= chosen->replay_time &&
-			other->fault == PGRAFT_HA_CAUSE_NONE && !other->delayed &&
+			other->fault == PGRAFT_HA_CAUSE_NONE && !other->delayed && !is_unfit(world, other->id) &&
 			pgraft_ha_may_lead(document, other) && pgraft_ha_times_failed(document, other->id) == 0 &&
 			other->problems.values[PGRAFT_CODE_OTHER_COLLATION] == 0)
 			world->violation = "calm: a member with another C library is chosen needlessly";

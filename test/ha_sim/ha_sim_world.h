@@ -83,6 +83,8 @@ typedef enum Plan
 	PLAN_REINIT,				/* the primary fails while a standby is cloned */
 	PLAN_OLD_DATA,				/* standbys get a disk snapshot or a backup */
 	PLAN_COMMANDS,				/* a random walk of operators' commands */
+	PLAN_FITNESS,				/* members have defects, and the primary
+								 * changes */
 	PLAN_PROMOTION				/* it is slow, hangs, or meets a query */
 } Plan;
 
@@ -144,6 +146,9 @@ typedef enum Statistic
 	STAT_STOPS_AT_FLOOR,		/* failovers that have waited there */
 	STAT_KEPT_COMMITS,			/* after a wrong choice */
 	STAT_FAULTS_WITH_OLD_DATA,
+	STAT_UNFIT_PRIMARIES,		/* that a failover has promoted */
+	STAT_UNFIT_TARGETS,			/* of switchovers that were not forced */
+	STAT_FAULTS_WITH_DEFECTS,
 	N_STATISTICS
 } Statistic;
 

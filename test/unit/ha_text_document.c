@@ -200,6 +200,8 @@ list_switchover(const PgraftHaDocument *document, Items *items)
 		if (document->switchover_lsn != 0)
 			append(item->value, " stopped at %llu", (unsigned long long) document->switchover_lsn);
 	}
+	if (document->primary_is_unfit)
+		add_text(items, "unfit primary", "%u", document->primary);
 	if (document->abort_reason[0] != '\0')
 		add_text(items, "failure", "\"%s\"", document->abort_reason);
 	if (document->missed_at != 0)

@@ -46,6 +46,7 @@ static const struct
 	{PGRAFT_REMEDY_SWITCH_OVER_OR_FORCE,
 		"Run {switchover} first, or add --force.  {restart --rolling} restarts all members, the primary last."
 	},
+	{PGRAFT_REMEDY_CURE_OR_FORCE, "{status} shows the cure.  To promote an unfit member anyway, add --allow-unfit to \"pgraftctl switchover\"."},
 	{PGRAFT_REMEDY_OMIT_TIME, "To switch over now, omit --at."},
 	{PGRAFT_REMEDY_UPGRADE_MEMBERS,
 		"Upgrade pgraft on all members, start them all, and turn off \"pgraft.hold_level\".  {check} shows which versions differ."

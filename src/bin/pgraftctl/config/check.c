@@ -16,11 +16,14 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/differences.h"
+
 #include "config/config.h"
 
 static void run(PGconn *connection, const CtlOptions *options);
 static void name_witnesses(PGconn *connection);
 static bool compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
+static char *add_dangers(PGconn *connection, const char *sql);
 static char *add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n);
 
 /*
@@ -34,6 +37,7 @@ static const char *const facts_query =
 " WHEN setting = reset_val THEN current_setting(name) ELSE reset_val END)"
 " FROM pg_settings WHERE pgraft_setting_owner(name) = 'common' AND context <> 'internal'"
 " AND name NOT LIKE 'transaction\\_%'),"
+"'storage', json_build_object('data_checksums', current_setting('data_checksums')),"
 "'pg_hba.conf', (SELECT json_object_agg(rule, 'present') FROM hba),"
 "'order', (SELECT json_build_object('the rules', md5(string_agg(rule, ' ' ORDER BY number))) FROM hba),"
 "'version', json_build_object('PostgreSQL', current_setting('server_version'), 'pgraft', pgraft_get_version()),"
@@ -71,6 +75,7 @@ static const char *const comparison =
 " || '  \"pgraftctl hba\" sets rules for all members.'"
 " WHEN name = 'PostgreSQL' AND (TABLE majors) THEN 'Complete the major upgrade with \"pgraftctl upgrade\".  Nothing else is compared until then.'"
 " WHEN kind = 'version' THEN 'Install the same version on all members, and run \"pgraftctl restart --rolling\".'"
+" WHEN kind = 'storage' THEN 'Run \"pgraftctl reinit\" for each member without checksums, while the primary has them.'"
 " WHEN kind = 'sort order' THEN 'Install the same C library and ICU on all members.  Indexes on text can be wrong: see REINDEX.'"
 " ELSE 'Install the same packages on all members.' END AS \"What to do\""
 " FROM differing d WHERE kind <> 'order' OR NOT EXISTS (SELECT FROM differing o WHERE o.kind = 'pg_hba.conf')"
@@ -81,7 +86,7 @@ const CtlCommand ctl_cmd_check = {
 	.group = CTL_GROUP_SHOW,
 	.summary = "show what differs between the members",
 	.details = "Compares settings, rules of `pg_hba.conf`, versions, files of extensions, and collations"
-	" of the members that have data.  Each row says what to do.  The command needs a "
+	" of the members that have data.  Each row says what to do, and whether the difference endangers a failover; health then reports it too.  The command needs a "
 	"superuser.\n"
 	"Exit status 0 means that all members answer and match, and 1 that they do not.",
 	.example = "check -h db1 -U postgres",
@@ -123,12 +128,38 @@ compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n
 	char	   *answers = ctl_query_all_members(connection, members, n, psprintf("%s%s", hba_query, facts_query));
 	char	   *command = ctl_command(options, "config set");
 	char	   *sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
-	int			differences = ctl_print_query(connection, add_shared_rules(connection, sql, members, n),
+	char	   *with_rules = add_shared_rules(connection, sql, members, n);
+	int			differences = ctl_print_query(connection, add_dangers(connection, with_rules),
 											  options->format, "No differences were found between the members that answer.");
 
 	for (int i = 0; i < n; i++)
 		differences += !members[i].answers;
 	return differences == 0;
+}
+
+/*
+ * Returns the query with a note on each difference that endangers a failover, and with the defects that
+ * only some members have.  An older extension has no findings.
+ */
+static char *
+add_dangers(PGconn *connection, const char *sql)
+{
+	PQExpBuffer rows = createPQExpBuffer();
+	const char *defects = "";
+
+	for (const PgraftDifference *row = pgraft_differences; row->kind != NULL; row++)
+		appendPQExpBuffer(rows, "%s('%s', '%s', '%s')", rows->len > 0 ? ", " : "", row->kind,
+						  row->name != NULL ? row->name : "", pgraft_code_name(row->code));
+	if (ctl_value(ctl_try_query(connection, "SELECT to_regproc('pgraft_health_findings')", 0, NULL, CTL_USER_TIMEOUT)) != NULL)
+		defects = " UNION ALL SELECT d.kind, f.code, f.detail, f.hint"
+			" FROM (SELECT *, count(*) OVER (PARTITION BY code) FROM pgraft_health_findings()) f"
+			" JOIN danger d ON d.kind = 'fitness' AND d.code = f.code"
+			" WHERE f.count < (SELECT count(*) FROM pgraft_ha_member_list())";
+	return psprintf("WITH danger (kind, name, code) AS (VALUES %s)"
+					" SELECT \"What\", \"Name\", \"Difference\", \"What to do\" || coalesce((SELECT"
+					" '  This endangers a failover (health code ' || code || ').' FROM danger"
+					" WHERE kind = \"What\" AND name IN ('', \"Name\")), '') AS \"What to do\" FROM (%s) found%s",
+					ctl_finish_buffer(rows), sql, defects);
 }
 
 /* Returns the query with one more row for each member on which the shared rules are not in force. */

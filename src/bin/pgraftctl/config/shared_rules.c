@@ -79,7 +79,7 @@ static const CtlOption text_option = {
 
 static const CtlOption before_option = {
 	.name = "before", .argument = "LINE",
-	.text = "put the rule before the rule on this line (default: last, or before `host all all all reject`)",
+	.text = "put the rule before the rule on this line, or with 1 first (default: last, or before `host all all all reject`)",
 	.kind = CTL_VALUE_NUMBER, .maximum = PG_INT32_MAX, .variable = &line_number
 };
 
@@ -246,7 +246,8 @@ with_rule(const CtlOptions *options, const char *text, const char *rule)
 	int			found = ctl_hba_find(text, rule);
 	int			position = line_number != 0 ? line_number : ctl_hba_find(text, "host all all all reject");
 
-	if (line_number != 0)
+	/* line 1 is the beginning, even without a rule there */
+	if (line_number > 1)
 		require_line(options, text);
 	if (found != 0 && (position == 0 || found <= position))
 		return pg_strdup(text);

@@ -470,12 +470,22 @@ static int
 report_timeout(PGconn *connection, const CtlOptions *options, const char *id, const char *task,
 			   const char *progress)
 {
+	PGresult   *findings;
+
 	if (task != NULL && progress != NULL)
 	{
 		pg_log_error("the copy for member %s did not finish within %d s", id, options->timeout_seconds);
 		pg_log_error_detail("The copy continues: %s.", progress);
 		pg_log_error_hint("\"%s\" shows its progress.", ctl_command(options, "status"));
 		return CTL_UNKNOWN;
+	}
+	findings = ctl_read_findings(connection, PGRAFT_CODE_NO_CONNECTIONS, id);
+	if (PQntuples(findings) > 0)
+	{
+		pg_log_error("member %s still accepts no connections after %d s", id, options->timeout_seconds);
+		pg_log_error_detail("%s", PQgetvalue(findings, 0, 0));
+		pg_log_error_hint("%s", PQgetvalue(findings, 0, 1));
+		return task == NULL ? CTL_FAILED : CTL_UNKNOWN;
 	}
 	if (task == NULL)
 	{

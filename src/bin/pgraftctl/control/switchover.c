@@ -87,6 +87,14 @@ static const CtlOption cancel_option = {
 	.kind = CTL_VALUE_FLAG, .variable = &cancel
 };
 
+static bool allow_unfit = false;
+
+static const CtlOption unfit_option = {
+	.name = "allow-unfit",
+	.text = "promote the member even if it is unfit to be the primary",
+	.kind = CTL_VALUE_FLAG, .variable = &allow_unfit, .is_newer = true
+};
+
 const CtlCommand ctl_cmd_switchover = {
 	.name = "switchover",
 	.group = CTL_GROUP_PRIMARY,
@@ -96,6 +104,7 @@ const CtlCommand ctl_cmd_switchover = {
 	"Sessions on the old primary are terminated.  Without `ID`, the cluster chooses among the standbys"
 	" that have caught up, mainly by `pgraft.failover_priority` and then by the amount of WAL.  The target first gets up to "
 	"30 seconds to load the pages that the primary uses, while clients continue to work.\n"
+	"A target that is unfit to be the primary is refused, unless you give `--allow-unfit`.\n"
 	"With `pgraft.standby_sites`, a switchover to another site returns once its members are the "
 	"voters.  If the primary is at that site already, `--site` only waits for that change.\n"
 	"Any other change of the primary cancels a scheduled switchover.  If you repeat the command after an interruption, it "
@@ -103,7 +112,7 @@ const CtlCommand ctl_cmd_switchover = {
 	"`ID` is the number or the name of a member.",
 	.example = "switchover -h db1 db2 --at '2030-01-31 23:00 Europe/Berlin'",
 	.see = "[a second site](../deploy/second-site.md)",
-	.options = {CTL_OPTS_CONNECTION, &site_option, &at_option, &cancel_option, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &site_option, &at_option, &cancel_option, &unfit_option, &ctl_opt_yes},
 	.run = run_switchover
 };
 
@@ -209,6 +218,10 @@ run_switchover(CtlOptions *options)
 	connection = ctl_connect_to_cluster(options);
 	if (target != NULL)
 		target = ctl_find_member(connection, target);
+
+	/* an older server lacks the setting, and refuses nobody */
+	if (allow_unfit)
+		PQclear(ctl_try_query(connection, "SET pgraft.allow_unfit = on", 0, NULL, CTL_USER_TIMEOUT));
 	if (cancel)
 		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, CTL_OR_EXIT), "Cancelled.");
 	else if (at != NULL)

@@ -1,0 +1,53 @@
+/*-------------------------------------------------------------------------
+ *
+ * fitness.h
+ *	  Which members are fit to become the primary.
+ *
+ * A defect keeps a member from serving as the primary, although it works as a standby: it would refuse a
+ * member's login, cannot open a database, or lacks a library.  Each kind has a code, whose value is a set of
+ * defects.  A member is unfit if it has a defect that the primary lacks.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_FITNESS_H
+#define PGRAFT_FITNESS_H
+
+#include "pgraft/ha_document.h"
+
+#define PGRAFT_FIRST_DEFECT PGRAFT_CODE_LOGINS_REFUSED
+#define PGRAFT_LAST_DEFECT PGRAFT_CODE_LIBRARY_MISSING
+#define PGRAFT_DEFECT_KINDS (PGRAFT_LAST_DEFECT - PGRAFT_FIRST_DEFECT + 1)
+
+/* Returns what the first defect of a set is about: a database, a member, or 0 for a proxy. */
+#define pgraft_defect_subject(set) ((uint32) (set))
+
+/* Returns a set of one defect.  Equal defects of two members have the same key.  0 is the empty set. */
+extern uint64 pgraft_make_defect(uint32 subject, uint32 key);
+
+/* Returns the union of two sets. */
+extern uint64 pgraft_join_defects(uint64 first, uint64 second);
+
+/*
+ * Returns the code of a defect that the member has and the primary lacks, or PGRAFT_N_CODES.  While there is
+ * no primary, the last one counts.
+ */
+extern PgraftCode pgraft_ha_find_defect(const PgraftHaDocument *document, const PgraftHaMember *member);
+
+/* Returns whether there is such a defect. */
+extern bool pgraft_ha_is_unfit(const PgraftHaDocument *document, const PgraftHaMember *member);
+
+/* Returns an unfit member if that is the target, or if the target is 0 and all candidates are.  Else NULL. */
+extern const PgraftHaMember *pgraft_ha_find_unfit_target(const PgraftHaDocument *document, uint32 target);
+
+/*
+ * Returns the number of the check that a promotion or a switchover needs from the member, or 0.  After a new
+ * check of everything, the member reports that number as PGRAFT_CODE_FITNESS_CHECKED.
+ */
+extern uint64 pgraft_ha_due_check(const PgraftHaDocument *document, const PgraftHaMember *member);
+
+/* Returns whether the primary is unfit, and may now hand over to the member by itself. */
+extern bool pgraft_ha_may_hand_over_to(const PgraftHaDocument *document, const PgraftHaMember *member);
+
+#endif							/* PGRAFT_FITNESS_H */

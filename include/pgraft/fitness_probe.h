@@ -1,0 +1,64 @@
+/*-------------------------------------------------------------------------
+ *
+ * fitness_probe.h
+ *	  How a server finds its own defects (fitness.h).
+ *
+ * "pgraft ha" starts one probe at a time (src/ha/fitness.c).  A probe without a database checks the logins
+ * and lists the databases.  Each other probe checks one database (src/ha/fitness_probe.c).
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFT_FITNESS_PROBE_H
+#define PGRAFT_FITNESS_PROBE_H
+
+#include "pgraft/fitness.h"
+#include "port/atomics.h"
+#include "storage/spin.h"
+
+/* The type of the background worker, and its application_name. */
+#define PGRAFT_FITNESS_PROBE "pgraft fitness probe"
+
+/* The bit of PgraftFitnessShared.changes for a database, or for the list of them if it is InvalidOid. */
+#define PGRAFT_CHANGE_BIT(database) (UINT64CONST(1) << (OidIsValid(database) ? 1 + (database) % 63 : 0))
+
+/* The defects of one kind.  The texts are about the first one. */
+typedef struct PgraftDefects
+{
+	uint64		set;			/* 0 = none */
+	char		detail[256];
+	char		hint[512];		/* "" = that of the code */
+} PgraftDefects;
+
+/* The bgw_extra of a probe. */
+typedef struct PgraftProbeOrder
+{
+	uint32		serial;
+	Oid			database;
+	Oid			listed_until;	/* without a database: list the later ones */
+} PgraftProbeOrder;
+
+typedef struct PgraftProbeResult
+{
+	uint32		serial;			/* of the order */
+	PgraftDefects defects[PGRAFT_DEFECT_KINDS];
+	uint64		profile;		/* without a database: see differences.h */
+	int			n_databases;	/* if the array is full, there may be more */
+	Oid			databases[256]; /* ascending */
+} PgraftProbeResult;
+
+typedef struct PgraftFitnessShared
+{
+	pg_atomic_uint64 changes;	/* that replay has made to the catalogs */
+	slock_t		lock;
+	PgraftProbeResult result;	/* an inconclusive probe writes none */
+} PgraftFitnessShared;
+
+/* Adds a defect.  The texts are kept if it is the first. */
+extern void pgraft_add_defect(PgraftDefects *defects, uint64 defect, const char *detail, const char *hint);
+
+/* Installs the hook by which replay reports new databases and functions (src/hooks/catalog_changes.c). */
+extern void pgraft_ha_install_catalog_changes(void);
+
+#endif							/* PGRAFT_FITNESS_PROBE_H */

@@ -1,0 +1,98 @@
+/*-------------------------------------------------------------------------
+ *
+ * fitness.c
+ *	  Checks whether each data member could serve as the primary.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/health/fitness.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "postgres.h"
+
+#include "pgraft/cluster_hba.h"
+#include "pgraft/differences.h"
+
+#include "internal.h"
+
+static void explain_defects(HealthContext *context);
+static void compare_members(HealthContext *context, const PgraftDifference *row);
+static uint64 value_of(const HealthContext *context, const PgraftDifference *row,
+					   const PgraftHaMember *member);
+
+void
+pgraft_check_fitness(HealthContext *context)
+{
+	explain_defects(context);
+	for (const PgraftDifference *row = pgraft_differences; row->kind != NULL; row++)
+		if (row->code == PGRAFT_CODE_MEMBER_DIFFERS)
+			compare_members(context, row);
+}
+
+/* Adds a finding for each member that has the worse value of a row, unless all have. */
+static void
+compare_members(HealthContext *context, const PgraftDifference *row)
+{
+	const PgraftHaDocument *document = &context->document;
+	uint64		worse = row->worse != NULL ? pgraft_make_profile(row, row->worse) : 0;
+	uint64		wanted = 0;
+
+	for (int i = 0; i < document->n_members; i++)
+	{
+		uint64		value = value_of(context, row, &document->members[i]);
+
+		if (worse != 0 ? value != 0 && value != worse :
+			document->members[i].id == pgraft_ha_root_member(document))
+			wanted = value;
+	}
+	for (int i = 0; i < document->n_members && wanted != 0; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		uint64		value = value_of(context, row, member);
+
+		/* a defect says more about its rules */
+		if (row->name == NULL &&
+			pgraft_health_problems_of(context, member->id)->has[PGRAFT_CODE_LOGINS_REFUSED])
+			continue;
+		if (value != 0 && value != wanted)
+			FIND(context, PGRAFT_CODE_MEMBER_DIFFERS, member->id, row->detail, row->hint);
+	}
+}
+
+/* Returns the hash of a member's value, or 0 if it is unknown or the member does not follow the primary. */
+static uint64
+value_of(const HealthContext *context, const PgraftDifference *row, const PgraftHaMember *member)
+{
+	if (member->state != PGRAFT_HA_MEMBER_STREAMING || !pgraft_health_answers(context, member->id))
+		return 0;
+	return pgraft_profile_field(row,
+								pgraft_health_problems_of(context, member->id)->values[PGRAFT_CODE_PROFILE]);
+}
+
+/* Adds causes and cures to the reported defects.  Of its own, this server knows more than numbers. */
+static void
+explain_defects(HealthContext *context)
+{
+	ListCell   *cell;
+
+	foreach(cell, context->findings)
+	{
+		PgraftFinding *finding = lfirst(cell);
+		PgraftCode	code = finding->rule->code;
+		const PgraftDefects *own;
+
+		if (code < PGRAFT_FIRST_DEFECT || code > PGRAFT_LAST_DEFECT)
+			continue;
+		own = &context->local.defects[code - PGRAFT_FIRST_DEFECT];
+		if (code == PGRAFT_CODE_LOGINS_REFUSED &&
+			pgraft_defect_subject(pgraft_health_problems_of(context, finding->member)->values[code]) != 0)
+			finding->hint = pgraft_admit_members_hint();
+		if (finding->member != context->self || own->set == 0)
+			continue;
+		finding->detail = psprintf("%s: %s", finding->detail, own->detail);
+		if (own->hint[0] != '\0')
+			finding->hint = pstrdup(own->hint);
+	}
+}
