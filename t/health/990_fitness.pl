@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # Each kind of drift on a standby is a finding.  A switchover to that standby is refused, a failover avoids
-# it, and the hint cures it.  If it must be promoted, it hands over.  Probes leave databases alone.
+# it, and the hint cures it.  If it must be promoted, it hands over.  Probes hold up no statement.
 
 use strict;
 use warnings FATAL => 'all';
@@ -13,24 +13,40 @@ use Test::More;
 
 my $FINDINGS = "SELECT coalesce(string_agg(node_id || ' ' || code, ','), '') FROM pgraft_health_findings() WHERE check_name = 'fitness'";
 my $LOGIN = 'admin:secret';
+my $LOCALE = 'xx_XX.utf8';
 
 my $libraries = PostgreSQL::Test::Utils::tempdir();
 my $primary;
 
 set_up('fitness');
-$cluster->expect_failovers(crash => 4, switchover => 10);
+$cluster->expect_failovers(crash => 6, switchover => 13);
+
+# each server looks for locales in its data directory, too
+local $ENV{LOCPATH} = 'locales';
 succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile='$data{1}.superuser.pgpass'" ],
 	qr/streams from the primary/, "join of member $_") for 2, 3;
 $primary = $cluster->wait_stable;
 create_databases();
 
-# {drift} runs on the standby's machine, and {repair} before the hint's command.
+# {drift} runs on the standby's machine, and {repair} before the hint's command.  With {ask_member}, the
+# primary's hint refers to that of the standby.  {restore} undoes the part of the drift that is no defect.
 my @drifts = (
 	{
 		name => 'a template of pg_hba.conf', code => 'logins_refused', cause => qr/no rule admits role "pgraft_\w+" from 127\.0\.0\.1/,
 		drift => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { s/^.*\+pgraft_replication.*\n//gmr }) },
 		command => qr/Run "(pgraftctl hba add [^"]+)"/
+	},
+	{
+		name => 'a template without the proxies', code => 'logins_refused', cause => qr/no rule admits role "pgraft_proxy"/, ask_member => 1,
+		drift => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { s/^(?=host\w*\s+all\s+all)/#gone /gmr }) },
+		restore => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { s/^#gone //gmr }) },
+		command => qr/Run "(pgraftctl hba add [^"]+)"/
+	},
+	{
+		name => 'a missing locale', code => 'database_unusable', cause => qr/database "shop": .*"\Q$LOCALE\E"/,
+		drift => sub { rename(data_file($_[0], 'locales'), "$libraries/locales") }, repair => sub { rename("$libraries/locales", data_file($_[0], 'locales')) },
+		command => qr/"(pgraftctl restart \d+)"/
 	},
 	{
 		name => 'a missing library', code => 'library_missing', cause => qr/database "shop": extension "plpgsql" needs "extra"/,
@@ -45,6 +61,7 @@ my @drifts = (
 
 try_drift($_) for @drifts;
 unnoticed_drift();
+probed_databases();
 overrides();
 handover();
 done_testing();
@@ -89,11 +106,13 @@ sub create_databases
 	{
 		# only the members' own rules admit them
 		edit(data_file($id, 'pg_hba.conf'), sub { s/^host\w*\s+replication\s+all.*\n//gmr });
-		mkdir("$libraries/$id");
+		mkdir($_) for "$libraries/$id", data_file($id, 'locales');
+		system_or_bail('cp', '-R', '/usr/lib/locale/C.utf8', data_file($id, "locales/$LOCALE"));
 		copy("$installed/plpgsql.so", "$libraries/$id/extra.so") or die "could not copy a library: $!";
 		reload_with($id, "dynamic_library_path = '\$libdir:$libraries/$id'");
 	}
-	$cluster->query($primary, "CREATE DATABASE $_") for qw(shop unused);
+	$cluster->query($primary, "CREATE DATABASE $_") for "shop TEMPLATE template0 ENCODING UTF8 LOCALE '$LOCALE'", 'unused';
+	$cluster->query($primary, 'ALTER ROLE pgraft_proxy LOGIN');
 	$cluster->wait_replayed;
 
 	my ($lacking) = standbys();
@@ -153,9 +172,15 @@ sub try_drift
 	is($primary, $fit, "$name: a failover prefers the fit standby");
 	bring_back($old);
 
-	my ($command) = $cluster->query($primary, "SELECT hint FROM pgraft_health WHERE check_name = 'fitness'") =~ $row->{command};
+	my ($command) = $cluster->query($row->{ask_member} ? $unfit : $primary, "SELECT hint FROM pgraft_health WHERE check_name = 'fitness'") =~ $row->{command};
 	$row->{repair}->($unfit) if $row->{repair};
 	paste($command, $unfit);
+	if ($row->{restore})
+	{
+		$cluster->eventually_is($primary, $FINDINGS, "$unfit member_differs", "$name: the hint leaves only the difference in other rules");
+		$row->{restore}->($unfit);
+		$cluster->query($unfit, 'SELECT pg_reload_conf()');
+	}
 	$cluster->eventually_is($primary, $FINDINGS, '', "$name: the hint cures it");
 	$cluster->wait_stable;
 	switch_to($unfit);
@@ -190,6 +215,24 @@ sub unnoticed_drift
 		'a switchover has its target checked first');
 	rename("$libraries/removed", "$libraries/$unfit");
 	$cluster->eventually_is($primary, $FINDINGS, '', 'the member is fit again');
+	return;
+}
+
+# Each reload starts probes in the databases that the next statements need for themselves.
+sub probed_databases
+{
+	my $reload = 'SELECT pg_reload_conf();';
+	my %logged = map { $_ => -s $cluster->node($_)->logfile } $cluster->ids;
+
+	for (1 .. 10)
+	{
+		$cluster->query($_, $reload) for standbys();
+		$cluster->node($primary)->safe_psql('postgres',
+			"$reload CREATE DATABASE copy TEMPLATE unused; $reload ALTER DATABASE copy RENAME TO gone; $reload DROP DATABASE gone");
+	}
+	switch_to((standbys())[0]);
+	unlike(slurp_file($cluster->node($_)->logfile, $logged{$_}), qr/cannot serve as the primary/, "databases that come and go are no defect of member $_")
+	  for $cluster->ids;
 	return;
 }
 

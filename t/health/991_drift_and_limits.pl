@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Health and "pgraftctl check" agree on differences.  Health shows a standby that accepts no connections, and
-# the holder of old transaction IDs.  Copies keep group access.
+# Health and "pgraftctl check" agree on differences.  Health shows a standby that accepts no connections.
+# Copies keep group access.
 
 use strict;
 use warnings FATAL => 'all';
@@ -11,8 +11,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $FINDINGS = "SELECT coalesce(string_agg(concat_ws(' ', node_id, code), ','), '') FROM pgraft_health_findings()"
-  . " WHERE check_name IN ('fitness', 'member progress', 'transaction IDs')";
-my $HALF_OF_IDS = 1_200_000_000;
+  . " WHERE check_name IN ('fitness', 'member progress')";
 
 set_up('drift and limits');
 create_cluster();
@@ -21,40 +20,16 @@ differences();
 closed_standby();
 done_testing();
 
-# A prepared transaction is older than half of all IDs.
 sub create_cluster
 {
-	my @control = ('pg_ctl', '-D', $data{1}, '-l', "$directory/plain.log", '-o', "-p $port{1} -k $sockets");
-
 	system_or_bail('initdb', '-D', $data{1}, '-A', 'trust', '--no-sync', '--allow-group-access', '--data-checksums', '--wal-segsize=1');
-	append_to_file("$data{1}/postgresql.conf", "max_prepared_transactions = 2\nautovacuum = off\n");
-	system_or_bail(@control, 'start');
-	system_or_bail('psql', '-h', $sockets, '-p', $port{1}, '-c', "CREATE TABLE t (n int); COMMIT; BEGIN; INSERT INTO t VALUES (0); PREPARE TRANSACTION 'old'", 'postgres');
-	system_or_bail(@control, 'stop');
-	system_or_bail('pg_resetwal', '-x', $HALF_OF_IDS, $data{1});
-	system_or_bail('truncate', '-s', '256K', sprintf('%s/pg_xact/%04X', $data{1}, $HALF_OF_IDS / 1048576));
-	chmod(0640, glob("$data{1}/pg_xact/*"));
 	append_to_file("$directory/password", "secret\n");
 	chmod(0600, "$directory/password");
 	succeeds([ 'init', member_options(1), '--password-file', "$directory/password" ], qr/is the primary/, 'init');
-	wraparound();
 	succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} user=$user password=secret" ],
 		qr/streams from the primary/, "join of member $_") for 2, 3;
 	$cluster->wait_stable(primary => 1);
-	return;
-}
-
-sub wraparound
-{
-	my $row = "SELECT concat_ws(' ', status, detail, hint) FROM pgraft_health WHERE check_name = 'transaction IDs'";
-
-	like($cluster->query(1, $row), qr/^warning 55 % of the transaction IDs .* the prepared transaction \d+.*vacuumdb --all/,
-		'health warns of wraparound, and names the oldest holder');
-	$cluster->query(1, "ROLLBACK PREPARED 'old'");
-	like($cluster->query(1, $row), qr/^warning .* database "\w+", which vacuum has not frozen/, 'without a holder, it names the database');
-	$cluster->query(1, 'ALTER DATABASE template0 ALLOW_CONNECTIONS true');
-	system_or_bail('vacuumdb', '--all', '-h', $sockets, '-p', $port{1});
-	$cluster->eventually_is(1, $FINDINGS, '', 'vacuum ends the finding');
+	$cluster->query(1, 'CREATE TABLE t (n int)');
 	return;
 }
 

@@ -62,8 +62,7 @@ sub full_buffers
 	$cluster->query(2, use_often('reports', 0, BUFFERS - 1) . use_often('hot', 2000, HOT - 1) . use_often('reports', 0, 2500));
 	cmp_ok($cluster->query(2, buffered('hot')), '<', 1500, 'the standby lacks most of the working set');
 
-	$cluster->query(1, use_often('hot', 0, HOT - 1)) for 1 .. 2;
-	$cluster->query(1, "SELECT pg_prewarm(oid) $small;" x 6 . use_often('hot', 0, HOT - 1));
+	$cluster->query(1, use_often('hot', 0, HOT - 1)) for 1 .. 3;
 
 	# when all buffers are in use, a few reads make the clock sweep reset all usage counts
 	$cluster->wait_until('the usage counts of the primary are 0', sub {
@@ -71,14 +70,10 @@ sub full_buffers
 		$page += 20;
 		return $cluster->query(1, buffered('hot') . ' AND usagecount = 0') > HOT / 2;
 	});
-	in_database($_, use_often('tiny', 0, 19)) for 1 .. DATABASES;
 
-	# The target's fitness probes read catalogs, which would evict pages unless they are among the primary's.
-	$cluster->query(1, 'SELECT pg_reload_conf()');
-	$cluster->wait_until('the primary has probed its databases', sub {
-		$cluster->query(1, "SELECT count(DISTINCT reldatabase) FROM pg_buffercache WHERE relfilenode = pg_relation_filenode('pg_depend_reference_index')")
-		  == DATABASES + 2;
-	});
+	# The target keeps 1% of its buffers in reserve, so a few of the unused pages do not fit.
+	$cluster->query(1, "SELECT pg_prewarm(oid) $small;" x 6);
+	in_database($_, use_often('tiny', 0, 19)) for 1 .. DATABASES;
 	my %counts = (
 		'a large table' => buffered('hot'),
 		'small tables' => "SELECT count(*) FROM pg_buffercache WHERE relfilenode IN (SELECT relfilenode $small)",
