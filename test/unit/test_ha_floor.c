@@ -11,6 +11,7 @@
 
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/floor.h"
+#include "pgraft/role_policy.h"
 #include "pgraft/version.h"
 
 #include "ha_fixture.h"
@@ -99,6 +100,41 @@ test_old_report(void)
 	ok(document.phase == PGRAFT_HA_ASSIGNED && !reaches_report(1, 900), "more WAL of an older epoch is less than the report");
 }
 
+/* Returns whether a standby with WAL beyond the fork cuts it off, if it knows of this commit. */
+static bool
+cuts_wal(uint64 acknowledged)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = {.id = 3, .document = &document, .loaded = true, .in_recovery = true, .now = 1000,
+	.system_identifier = FIXTURE_SYSTEM_IDENTIFIER};
+	PgraftRoleAction action;
+
+	input.wal = (PgraftHaWalEnd) {1, document.history[0].tag, document.history[0].timeline, 600};
+	input.standby.search = PGRAFT_SEARCH_FOUND;
+	input.standby.end_is_known = input.standby.is_consistent = true;
+	input.standby.acknowledged = (PgraftHaPosition) {1, acknowledged};
+	do
+	{
+		pgraft_role_step(&policy, &input, &action);
+		input.performed |= 1u << action.kind;
+	} while (pgraft_role_is_partial(action.kind) && action.kind != PGRAFT_ROLE_CUT_WAL);
+	return action.kind == PGRAFT_ROLE_CUT_WAL;
+}
+
+/* Member 3 misses a failover, and has more WAL than the new primary. */
+static void
+test_cut(void)
+{
+	begin_quorum(1);
+	document.format_version = PGRAFT_SINCE_FLOOR;
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	(void) report(1, 1, 400);
+	(void) report(2, 1, 500);
+	(void) promoted(2, 3, 500, 22);
+	ok(cuts_wal(500), "a standby cuts off WAL that was never acknowledged");
+	ok(!cuts_wal(550), "it keeps WAL with an acknowledged commit");
+}
+
 /* The standby site has seen epoch 2 begin, but not its primary.  It takes over, and that is undone. */
 static void
 test_unknown_fork(void)
@@ -177,6 +213,7 @@ main(void)
 	for (size_t i = 0; i < lengthof(kinds); i++)
 		test_kind(kinds[i].kind, kinds[i].is_strict);
 	test_old_report();
+	test_cut();
 	test_unknown_fork();
 	test_skipped_epoch();
 	test_acknowledged_part();
