@@ -38,7 +38,7 @@ typedef struct PgraftHbaPlan
 /* Returns this server's pg_hba.conf, or NULL with errno set. */
 extern char *pgraft_read_hba(void);
 
-/* Puts clean rules into the text of the file, and has PostgreSQL parse it.  Changes no file. */
+/* Puts clean rules, unless NULL, into the text of the file, and has PostgreSQL parse it.  Changes no file. */
 extern PgraftHbaPlan *pgraft_plan_hba(const char *rules, bool is_witness);
 
 /* Returns the valid rules of a text as HbaLine. */
@@ -94,7 +94,7 @@ extern bool pgraft_hba_matches_database(const struct HbaLine *rule, const char *
 /* ---- src/shared/hba_admission.c ---- */
 
 /* Adds a defect for each member and each proxy that this server would refuse.  Needs a transaction. */
-extern void pgraft_find_refused_logins(PgraftDefects *defects);
+extern void pgraft_find_refused_logins(PgraftDefects *defects, const PgraftHbaPlan *file);
 
 /* Returns the hint that admits the roles of pgraftctl's members on all servers. */
 extern char *pgraft_admit_members_hint(void);

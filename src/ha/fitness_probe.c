@@ -29,6 +29,7 @@
 #include "catalog/pg_proc.h"
 #include "commands/extension.h"
 #include "common/hashfn.h"
+#include "libpq/hba.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "storage/ipc.h"
@@ -51,8 +52,8 @@
 PGDLLEXPORT void pgraft_fitness_probe_main(Datum main_arg);
 
 static void list_databases(void);
-static uint64 make_profile(void);
-static char *read_hba_rules(void);
+static uint64 make_profile(const PgraftHbaPlan *hba);
+static char *join_rules(const PgraftHbaPlan *hba);
 static void check_libraries(void);
 static void check_library(Oid function, const char *library);
 static bool is_installed(const char *library);
@@ -92,9 +93,11 @@ pgraft_fitness_probe_main(Datum main_arg)
 	}
 	else
 	{
+		const PgraftHbaPlan *hba = pgraft_plan_hba(NULL, false);
+
 		list_databases();
-		result.profile = make_profile();
-		pgraft_find_refused_logins(DEFECTS(PGRAFT_CODE_LOGINS_REFUSED));
+		result.profile = make_profile(hba);
+		pgraft_find_refused_logins(DEFECTS(PGRAFT_CODE_LOGINS_REFUSED), hba);
 	}
 	AbortCurrentTransaction();
 	pgraft_end_probe();
@@ -128,7 +131,7 @@ list_databases(void)
 
 /* Returns the hashes of the values that the members compare. */
 static uint64
-make_profile(void)
+make_profile(const PgraftHbaPlan *hba)
 {
 	uint64		profile = 0;
 
@@ -138,27 +141,26 @@ make_profile(void)
 
 		if (row->code != PGRAFT_CODE_MEMBER_DIFFERS)
 			continue;
-		value = row->name != NULL ? GetConfigOption(row->name, true, false) : read_hba_rules();
+		value = row->name != NULL ? GetConfigOption(row->name, true, false) : join_rules(hba);
 		if (value != NULL)
 			profile |= pgraft_make_profile(row, value);
 	}
 	return profile;
 }
 
-/* Returns the rules of pg_hba.conf, or NULL if it cannot be read.  Those for members have their own check. */
+/* Returns the text of all rules, or NULL if the file is invalid.  Those for members have their own check. */
 static char *
-read_hba_rules(void)
+join_rules(const PgraftHbaPlan *hba)
 {
-	const char *text = pgraft_read_hba();
-	PgraftHbaLine line = {0};
 	StringInfoData rules;
+	ListCell   *cell;
 
-	if (text == NULL)
+	if (hba->error != NULL)
 		return NULL;
 	initStringInfo(&rules);
-	while (pgraft_hba_next_line(text, &line))
+	foreach(cell, hba->rules)
 	{
-		PgraftHbaRule rule = pgraft_hba_split(line.joined);
+		PgraftHbaRule rule = pgraft_hba_split(((HbaLine *) lfirst(cell))->rawline);
 
 		if (!pgraft_hba_admits_members(&rule))
 			appendStringInfoString(&rules, rule.text);

@@ -76,22 +76,22 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.meaning = "A member's \"pg_hba.conf\" or its setting \"ssl\" would refuse the next login of a member or a proxy.",
 		.detail = "would refuse the next login of $1, because of its \"pg_hba.conf\" or TLS settings",
 		.hint = "\"pgraftctl status\" on member $M names the login, and the command that admits it.",
-		.advice = "Run the \"pgraftctl hba add\" of the hint.  It adds a shared rule, which pgraft restores "
-		"whenever a tool replaces the file.",
+		.advice = "Follow the hint on that member.  Its \"pgraftctl hba add\" adds a shared rule, which pgraft restores "
+		"whenever a tool replaces the file.  An invalid line, or an earlier one that rejects the login, must be corrected.",
 	},
 	{.code = PGRAFT_CODE_DATABASE_UNUSABLE, .check = "fitness", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_DATABASES,
 		.meaning = "A member cannot start a session in a database, or lacks the locale of a collation that is in use there.",
 		.detail = "cannot use $1",
-		.hint = "The server log of member $M has the cause.  If a locale or a library is missing, install it there, "
+		.hint = "\"pgraftctl status\" on member $M names the cause.  If a locale or a library is missing, install it there, "
 		"and run \"pgraftctl restart $M\".  If files are missing or damaged, run \"pgraftctl reinit $M\".",
 	},
 	{.code = PGRAFT_CODE_LIBRARY_MISSING, .check = "fitness", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_DATABASES,
 		.meaning = "A member lacks the library of an installed extension.",
 		.detail = "lacks the library of an extension in $1",
-		.hint = "The server log of member $M names the extension.  Install its package there, in the version that "
-		"the other members have.  \"SELECT pg_reload_conf()\" on that member then checks again at once.",
+		.hint = "\"pgraftctl status\" on member $M names the extension.  Install its package there, in the same version "
+		"on all members.  \"SELECT pg_reload_conf()\" on that member then checks again at once.",
 	},
 	{.code = PGRAFT_CODE_HBA, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,

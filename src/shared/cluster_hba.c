@@ -64,14 +64,15 @@ pgraft_plan_hba(const char *rules, bool is_witness)
 		plan->error = psprintf("could not read file \"%s\": %m", HbaFileName);
 		return plan;
 	}
-	plan->wanted = pgraft_hba_with_shared(plan->present, rules, is_witness, &plan->first_line);
+	plan->wanted = rules == NULL ? plan->present :
+		pgraft_hba_with_shared(plan->present, rules, is_witness, &plan->first_line);
 	if (plan->wanted == NULL)
 	{
 		plan->error = psprintf("the lines \"# BEGIN pgraft\" and \"# END pgraft\" in \"%s\" do not form one pair",
 							   HbaFileName);
 		return plan;
 	}
-	for (p = rules; *p != '\0'; p++)
+	for (p = rules; p != NULL && *p != '\0'; p++)
 		plan->n_lines += *p == '\n';
 	foreach(cell, tokenize(plan->wanted))
 		if (plan->error == NULL)

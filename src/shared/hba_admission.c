@@ -32,17 +32,22 @@
 #include "pgraft/cluster_hba.h"
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
+#include "pgraft/hba_text.h"
 #include "pgraft/proxies.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
 /* Refused members are one defect, so that servers with equal files have equal defects. */
 #define MEMBERS_KEY 1
+#define FILE_KEY 2
+
+#define FIRST_SHARED_AT_TOP 2	/* the line after their comment */
 
 #define PROXY_ROLE "pgraft_proxy"
 #define IS_PGRAFT_ROLE(role) (strncmp(role, PGRAFT_HA_LOGIN_PREFIX, strlen(PGRAFT_HA_LOGIN_PREFIX)) == 0)
 
-static void check_member(PgraftDefects *defects, const List *rules, const PgraftHaMember *member);
+static void check_member(PgraftDefects *defects, const PgraftHbaPlan *file, const PgraftHaMember *member);
+static const HbaLine *find_early_rule(const PgraftHbaPlan *file, const PgraftLogin *login);
 static char *find_own_role(uint32 member);
 static bool can_log_in(const char *role);
 static bool admits_from(const List *rules, PgraftLogin *login, const List *addresses, const char *sslmode);
@@ -55,36 +60,39 @@ static bool admits_any_proxy(const List *rules);
 static char *rule_for(const PgraftLogin *login, const char *databases);
 static char *hint_to_add(const char *rule);
 
+/* After a reload that has failed, nobody knows which rules are in force. */
 void
-pgraft_find_refused_logins(PgraftDefects *defects)
+pgraft_find_refused_logins(PgraftDefects *defects, const PgraftHbaPlan *file)
 {
 	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
-	const char *text = pgraft_read_hba();
-	List	   *rules;
 
-	if (text == NULL)
+	/* the parser's message could quote a secret */
+	if (file->error != NULL)
 	{
-		pgraft_add_defect(defects, pgraft_make_defect(0, MEMBERS_KEY), psprintf("could not read \"%s\": %m", HbaFileName),
-						  "Let the server's user read that file, and run \"SELECT pg_reload_conf()\" there.");
+		pgraft_add_defect(defects, pgraft_make_defect(0, FILE_KEY),
+						  file->present == NULL ? file->error : "the file is invalid, so the server would not start",
+						  "Correct \"pg_hba.conf\" on that member: \"SELECT * FROM pg_hba_file_rules WHERE error IS NOT NULL\" "
+						  "there names the line.  Then run \"SELECT pg_reload_conf()\".");
 		return;
 	}
-	rules = pgraft_parse_hba(text);
 	pgraft_ha_read_document(document);
 	for (int i = 0; i < document->n_members; i++)
 		if (document->members[i].id != (uint32) pgraft_node_id)
-			check_member(defects, rules, &document->members[i]);
-	check_proxies(defects, rules);
+			check_member(defects, file, &document->members[i]);
+	check_proxies(defects, file->rules);
 }
 
 /* Adds a defect if the member could not stream from here, or could not be rewound. */
 static void
-check_member(PgraftDefects *defects, const List *rules, const PgraftHaMember *member)
+check_member(PgraftDefects *defects, const PgraftHbaPlan *file, const PgraftHaMember *member)
 {
+	const List *rules = file->rules;
 	const char *sslmode = pgraft_standby_option("sslmode");
 	const char *own_role = find_own_role(member->id);
 	PgraftLogin login = {.role = own_role != NULL ? own_role : pgraft_standby_option("user")};
 	List	   *addresses = pgraft_resolve_member_host(member->host);
-	bool		lacks_tls;
+	const HbaLine *early;
+	const char *who;
 	bool		is_admitted;
 
 	if (addresses == NIL || !can_log_in(login.role) ||
@@ -102,15 +110,37 @@ check_member(PgraftDefects *defects, const List *rules, const PgraftHaMember *me
 	}
 	if (is_admitted)
 		return;
-	lacks_tls = needs_tls(sslmode) && !EnableSSL;
-	pgraft_add_defect(defects,
-					  pgraft_make_defect(own_role != NULL && !lacks_tls ? member->id : 0, MEMBERS_KEY),
-					  lacks_tls ? "members need TLS, but \"ssl\" is off" :
-					  psprintf("no rule admits role \"%s\" from %s to %s", login.role,
-							   pgraft_login_address(&login, NI_NUMERICHOST),
-							   login.database == NULL ? "stream WAL" : "database \"postgres\""),
-					  lacks_tls ? "Turn \"ssl\" on in that member's configuration, and run \"SELECT pg_reload_conf()\" there." :
-					  own_role != NULL ? pgraft_admit_members_hint() : hint_to_add(rule_for(&login, "replication")));
+	login.ssl = EnableSSL && strcmp(sslmode, "disable") != 0;
+	early = find_early_rule(file, &login);
+	who = psprintf("role \"%s\" from %s to %s", login.role, pgraft_login_address(&login, NI_NUMERICHOST),
+				   login.database == NULL ? "stream WAL" : "database \"postgres\"");
+	if (needs_tls(sslmode) && !EnableSSL)
+		pgraft_add_defect(defects, pgraft_make_defect(0, MEMBERS_KEY), "members need TLS, but \"ssl\" is off",
+						  "Turn \"ssl\" on in that member's configuration, and run \"SELECT pg_reload_conf()\" there.");
+	else if (early != NULL)
+		pgraft_add_defect(defects, pgraft_make_defect(0, MEMBERS_KEY),
+						  psprintf("line %d does not admit %s", early->linenumber, who),
+						  psprintf("Remove line %d of \"%s\" on that member, or move it to the end.  Then run \"SELECT pg_reload_conf()\" there.",
+								   early->linenumber, pgraft_file_of_rule(early)));
+	else
+		pgraft_add_defect(defects, pgraft_make_defect(own_role != NULL ? member->id : 0, MEMBERS_KEY),
+						  psprintf("no rule admits %s", who),
+						  own_role != NULL ? pgraft_admit_members_hint() : hint_to_add(rule_for(&login, "replication")));
+}
+
+/* Returns the rule that matches the login if it may come before the shared rules, which then cannot help. */
+static const HbaLine *
+find_early_rule(const PgraftHbaPlan *file, const PgraftLogin *login)
+{
+	const HbaLine *rule = pgraft_find_hba_rule(file->rules, login);
+	int			first_shared = PG_INT32_MAX;
+
+	(void) pgraft_hba_with_shared(file->present, "", false, &first_shared);
+	if (rule == NULL || first_shared == FIRST_SHARED_AT_TOP)
+		return NULL;
+	if (strcmp(pgraft_file_of_rule(rule), HbaFileName) != 0)
+		return rule;
+	return rule->linenumber < first_shared - 1 ? rule : NULL;
 }
 
 /* Returns the role that pgraftctl has created for a member, or NULL. */

@@ -19,7 +19,7 @@ my $libraries = PostgreSQL::Test::Utils::tempdir();
 my $primary;
 
 set_up('fitness');
-$cluster->expect_failovers(crash => 6, switchover => 13);
+$cluster->expect_failovers(crash => 8, switchover => 15);
 
 # each server looks for locales in its data directory, too
 local $ENV{LOCPATH} = 'locales';
@@ -42,6 +42,18 @@ my @drifts = (
 		drift => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { s/^(?=host\w*\s+all\s+all)/#gone /gmr }) },
 		restore => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { s/^#gone //gmr }) },
 		command => qr/Run "(pgraftctl hba add [^"]+)"/
+	},
+	{
+		name => 'a rule that rejects all', code => 'logins_refused', cause => qr/line 1 does not admit role "pgraft_\w+"/, ask_member => 1,
+		drift => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { "host all all 0.0.0.0/0 reject\n$_" }) },
+		repair => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { s/.*\n//r }) },
+		command => qr/Remove line 1 of .*"(SELECT pg_reload_conf\(\))"/
+	},
+	{
+		name => 'a typo in pg_hba.conf', code => 'logins_refused', cause => qr/the file is invalid/, ask_member => 1,
+		drift => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { "host all all 10.0.0.0/8 scram-sha256\n$_" }) },
+		repair => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { s/.*\n//r }) },
+		command => qr/pg_hba_file_rules.*"(SELECT pg_reload_conf\(\))"/
 	},
 	{
 		name => 'a missing locale', code => 'database_unusable', cause => qr/database "shop": .*"\Q$LOCALE\E"/,
@@ -166,6 +178,7 @@ sub try_drift
 	prefer($unfit);
 	$cluster->eventually_is($primary, $FINDINGS, "$unfit $row->{code}", "$name: the primary shows the finding");
 	like($cluster->query($unfit, "SELECT detail FROM pgraft_health WHERE check_name = 'fitness'"), $row->{cause}, "$name: the member names the cause");
+	like((pgraftctl('check', at($primary)))[1], qr/$row->{code}.*endangers a failover/, "$name: check agrees");
 	refused([ 'switchover', at($primary), '--yes', $unfit ], 1, qr/member $unfit is unfit.*--allow-unfit/s, "$name: a switchover");
 
 	my $old = fail_over();
@@ -182,6 +195,7 @@ sub try_drift
 		$cluster->query($unfit, 'SELECT pg_reload_conf()');
 	}
 	$cluster->eventually_is($primary, $FINDINGS, '', "$name: the hint cures it");
+	unlike((pgraftctl('check', at($primary)))[1], qr/endangers a failover/, "$name: check agrees again");
 	$cluster->wait_stable;
 	switch_to($unfit);
 	return;

@@ -14,6 +14,7 @@ my $FINDINGS = "SELECT coalesce(string_agg(concat_ws(' ', node_id, code), ','), 
   . " WHERE check_name IN ('fitness', 'member progress')";
 
 set_up('drift and limits');
+$cluster->expect_failovers(switchover => 2);
 create_cluster();
 group_access();
 differences();
@@ -49,12 +50,22 @@ sub differences
 	my $rules = slurp_file("$data{2}/pg_hba.conf");
 	my @check = ('check', '-D', $data{1});
 
+	# the same rules, from version 16 on through an include
 	append_to_file("$data{2}/pg_hba.conf", "# only a comment\n");
+	if ($cluster->query(1, 'SHOW server_version_num') >= 160000)
+	{
+		rename("$data{2}/pg_hba.conf", "$data{2}/rules.conf");
+		append_to_file("$data{2}/pg_hba.conf", "include rules.conf\n");
+	}
 	$cluster->query(2, "ALTER SYSTEM SET work_mem = '5MB'");
 	$cluster->query(2, 'SELECT pg_reload_conf()');
 	$cluster->wait_until('check finds a harmless difference', sub { (pgraftctl(@check))[1] =~ /work_mem/ });
 	unlike((pgraftctl(@check))[1], qr/endangers/, 'check does not call it dangerous');
-	is($cluster->query(1, $FINDINGS), '', 'and health has no finding');
+	is($cluster->query(2, 'SELECT pgraft_switchover(2)'), 2, 'a switchover has the member check itself');
+	$cluster->wait_stable(primary => 2);
+	is($cluster->query(2, $FINDINGS), '', 'and health has no finding');
+	$cluster->query(1, 'SELECT pgraft_switchover(1)');
+	$cluster->wait_stable(primary => 1);
 
 	append_to_file("$data{2}/pg_hba.conf", "host shop shop 10.0.0.0/8 scram-sha-256\n");
 	$cluster->query(2, 'SELECT pg_reload_conf()');

@@ -139,7 +139,7 @@ compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n
 
 /*
  * Returns the query with a note on each difference that endangers a failover, and with the defects that
- * only some members have.  An older extension has no findings.
+ * only some members have.  Those cover the rules for members.  An older extension has no findings.
  */
 static char *
 add_dangers(PGconn *connection, const char *sql)
@@ -150,15 +150,17 @@ add_dangers(PGconn *connection, const char *sql)
 	for (const PgraftDifference *row = pgraft_differences; row->kind != NULL; row++)
 		appendPQExpBuffer(rows, "%s('%s', '%s', '%s')", rows->len > 0 ? ", " : "", row->kind,
 						  row->name != NULL ? row->name : "", pgraft_code_name(row->code));
-	if (ctl_value(ctl_try_query(connection, "SELECT to_regproc('pgraft_health_findings')", 0, NULL, CTL_USER_TIMEOUT)) != NULL)
-		defects = " UNION ALL SELECT d.kind, f.code, f.detail, f.hint"
+	if (ctl_succeeded(ctl_try_query(connection, "SELECT FROM pgraft_health_findings() LIMIT 0", 0, NULL, CTL_USER_TIMEOUT)))
+		defects = " UNION ALL SELECT d.kind, f.code, f.detail, f.hint || '  This endangers a failover.'"
 			" FROM (SELECT *, count(*) OVER (PARTITION BY code) FROM pgraft_health_findings()) f"
 			" JOIN danger d ON d.kind = 'fitness' AND d.code = f.code"
 			" WHERE f.count < (SELECT count(*) FROM pgraft_ha_member_list())";
 	return psprintf("WITH danger (kind, name, code) AS (VALUES %s)"
 					" SELECT \"What\", \"Name\", \"Difference\", \"What to do\" || coalesce((SELECT"
 					" '  This endangers a failover (health code ' || code || ').' FROM danger"
-					" WHERE kind = \"What\" AND name IN ('', \"Name\")), '') AS \"What to do\" FROM (%s) found%s",
+					" WHERE kind = \"What\" AND name IN ('', \"Name\")"
+					" AND \"Name\" !~ '^host(ssl)? (all|postgres|replication) [+]pgraft_replication all scram-sha-256 ?$'), '')"
+					" AS \"What to do\" FROM (%s) found%s",
 					ctl_finish_buffer(rows), sql, defects);
 }
 
