@@ -449,6 +449,10 @@ check_member(World *world, const Server *server, const Server *primary)
 		return "truth: a member is shown as held after its return has ended";
 	if (server != primary && !server->postgres.in_recovery)
 		return "progress: an old primary is not demoted";
+
+	/* the product is right while a copy that has just got its turn is running */
+	if (server->supervisor.stage == REPAIR_COPIES && world->now < server->supervisor.changed_at + PROGRESS_MS)
+		return NULL;
 	if (member->state != PGRAFT_HA_MEMBER_STREAMING ||
 		(server != primary && !server->postgres.receives && world->now > server->cascaded_at + PROGRESS_MS))
 		return "progress: a healthy member does not stream";

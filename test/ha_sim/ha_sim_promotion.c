@@ -72,16 +72,20 @@ promotion_is_stuck(const World *world, const Server *server)
 		(world->plan == PLAN_PROMOTION && run.awaits_disk && world->now < server->postgres.hangs_until);
 }
 
-/* Returns whether a standby has cancelled its query half a second ago, and too few are known to stream. */
+/*
+ * Returns whether too few standbys are known to stream half a second after the promotion, or after the last
+ * cancelled query.  The next standby is then right to cancel its own: it cannot know that the others soon will.
+ */
 static bool
 has_missed_turn(const World *world)
 {
+	raft_time	since = run.cancelled_at != 0 ? run.cancelled_at : world->phase_since;
 	int			streaming = 0;
 
 	for (int i = 0; i < world->document.n_members; i++)
 		streaming += world->document.members[i].id != world->document.primary &&
 			world->document.members[i].state == PGRAFT_HA_MEMBER_STREAMING;
-	return run.cancelled_at != 0 && world->now >= run.cancelled_at + 500 && streaming < world->wanted;
+	return world->now >= since + 500 && streaming < world->wanted;
 }
 
 void
