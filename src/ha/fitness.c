@@ -6,10 +6,14 @@
  * Called by "pgraft ha" alone.  A subject is a database, or the logins together with the list of databases.
  *
  *	a start, a reload, a promotion or a switchover	all subjects
+ *	on the primary: a standby has a new defect		all subjects
  *	a new member or proxy							the logins
  *	replay has changed a database or its functions	the list, or that database
  *	it has a defect, or its probe was inconclusive	that subject, after some seconds
  *	nothing											the next subject, twice a minute
+ *
+ * The primary leaves out databases that nobody has used, except in a check or while a standby has a defect.
+ * From PostgreSQL 18 on, a probe creates statistics, and autovacuum then visits the database every minute.
  *
  * A new defect counts only if a second probe finds it too, after the databases were listed again.  So a
  * database that is being dropped has none.  An inconclusive probe changes nothing.
@@ -28,6 +32,7 @@
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "common/hashfn.h"
+#include "pgstat.h"
 #include "postmaster/bgworker.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
@@ -63,6 +68,8 @@ static uint64 own_due_check(const PgraftHaDocument *document);
 static uint64 take_changes(raft_time now);
 static void mark_due(const PgraftHaDocument *document, raft_time now);
 static uint64 hash_logins(const PgraftHaDocument *document);
+static uint64 hash_standby_defects(const PgraftHaDocument *document);
+static bool is_left_out(const Subject *subject);
 static Subject *find_due(void);
 static void start_probe(Subject *subject, raft_time now);
 static bool probe_has_ended(raft_time now);
@@ -79,6 +86,7 @@ static raft_time probed_at;
 static raft_time no_slot_since = 0;
 static uint64 due_check = 0;	/* that the present round answers */
 static uint64 done_check = 0;
+static uint64 standby_defects = 0;	/* as the primary has last seen them */
 static uint64 profile = 0;
 static bool is_complete = false;	/* each subject was probed since the start */
 
@@ -164,14 +172,17 @@ mark_due(const PgraftHaDocument *document, raft_time now)
 	uint64		check = own_due_check(document);
 	uint64		changes = take_changes(now);
 	uint64		logins = hash_logins(document);
+	uint64		defects = hash_standby_defects(document);
 	ListCell   *cell;
 
-	if (seen_reload != PgReloadTime || (check != 0 && check != due_check))
+	if (seen_reload != PgReloadTime || (check != 0 && check != due_check) ||
+		(defects != 0 && defects != standby_defects))
 		changes = PG_UINT64_MAX;
 	if (logins != seen_logins)
 		changes |= PGRAFT_CHANGE_BIT(InvalidOid);
 	seen_reload = PgReloadTime;
 	seen_logins = logins;
+	standby_defects = defects;
 	due_check = check != 0 ? check : due_check;
 	if (now >= rotated_at + ROTATION_MS)
 	{
@@ -205,6 +216,32 @@ hash_logins(const PgraftHaDocument *document)
 	return hash;
 }
 
+/* Returns a number that changes with the standbys' defects, or 0 if they have none or this is a standby. */
+static uint64
+hash_standby_defects(const PgraftHaDocument *document)
+{
+	uint64		hash = 0;
+
+	for (int i = 0; i < document->n_members && !RecoveryInProgress(); i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+
+		if (member->id != (uint32) pgraft_node_id)
+			hash += member->problems.values[PGRAFT_CODE_DATABASE_UNUSABLE] +
+				member->problems.values[PGRAFT_CODE_LIBRARY_MISSING];
+	}
+	return hash;
+}
+
+/* Returns whether this is the primary, and it has no reason to be the first user of that database. */
+static bool
+is_left_out(const Subject *subject)
+{
+	return OidIsValid(subject->database) && !RecoveryInProgress() && done_check == due_check &&
+		standby_defects == 0 && subject->defects == NULL && !subject->is_suspect &&
+		!pgstat_have_entry(PGSTAT_KIND_DATABASE, subject->database, InvalidOid);
+}
+
 /* Returns the next subject to probe, or NULL.  The list comes first, and then the databases take turns. */
 static Subject *
 find_due(void)
@@ -216,6 +253,11 @@ find_due(void)
 	{
 		Subject    *subject = lfirst(cell);
 
+		if (subject->is_due && is_left_out(subject))
+		{
+			subject->is_due = false;
+			subject->recheck_at = 0;
+		}
 		if (subject->is_due && (!OidIsValid(subject->database) || subject->database > order.database))
 			return subject;
 		if (subject->is_due && first == NULL)

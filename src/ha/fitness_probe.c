@@ -289,8 +289,8 @@ publish(void)
 }
 
 /*
- * Keeps this process from creating statistics for its database.  Autovacuum would then visit a database
- * that nobody uses.  This runs after the last transaction has ended, and before statistics are flushed.
+ * Keeps this process out of the statistics of its database, where it would look like a client.
+ * This runs after the last transaction has ended, and before statistics are flushed.
  */
 static void
 leave_database(int code, Datum arg)

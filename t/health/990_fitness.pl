@@ -123,20 +123,34 @@ sub create_databases
 		copy("$installed/plpgsql.so", "$libraries/$id/extra.so") or die "could not copy a library: $!";
 		reload_with($id, "dynamic_library_path = '\$libdir:$libraries/$id'");
 	}
-	$cluster->query($primary, "CREATE DATABASE $_") for "shop TEMPLATE template0 ENCODING UTF8 LOCALE '$LOCALE'", 'unused';
+	$cluster->query($primary, "CREATE DATABASE $_") for 'unused STRATEGY file_copy', "shop TEMPLATE template0 ENCODING UTF8 LOCALE '$LOCALE'";
 	$cluster->query($primary, 'ALTER ROLE pgraft_proxy LOGIN');
 	$cluster->wait_replayed;
 
 	my ($lacking) = standbys();
+	rename("$libraries/$primary", "$libraries/removed");
+	add_function('first');
+	$cluster->query($primary, 'SELECT pg_reload_conf()');
+	$cluster->eventually_is($primary, $FINDINGS, "$primary library_missing", 'the primary checks itself after a reload');
+	is($cluster->query($primary, "SELECT pg_stat_have_stats('database', oid, 0) FROM pg_database WHERE datname = 'unused'"), 'f',
+		'an unused database has no statistics, which would attract autovacuum');
+	rename("$libraries/removed", "$libraries/$primary");
+
 	rename("$libraries/$lacking", "$libraries/removed");
-	$cluster->node($primary)->safe_psql('shop', "SET check_function_bodies = off; BEGIN;"
-		  . " CREATE FUNCTION extra() RETURNS language_handler AS 'plpgsql', 'plpgsql_call_handler' LANGUAGE C;"
-		  . " UPDATE pg_proc SET probin = 'extra' WHERE proname = 'extra'; ALTER EXTENSION plpgsql ADD FUNCTION extra(); COMMIT");
+	add_function('second');
 	$cluster->eventually_is($primary, $FINDINGS, "$lacking library_missing", 'a standby checks a new function of an extension without a reload');
 	rename("$libraries/removed", "$libraries/$lacking");
 	$cluster->eventually_is($primary, $FINDINGS, '', 'the finding ends by itself');
-	is($cluster->query($primary, "SELECT xact_commit + xact_rollback FROM pg_stat_database WHERE datname = 'unused'"), 0,
-		'probes leave no statistics, which would attract autovacuum');
+	return;
+}
+
+sub add_function
+{
+	my ($name) = @_;
+
+	$cluster->node($primary)->safe_psql('shop', "SET check_function_bodies = off; BEGIN;"
+		  . " CREATE FUNCTION $name() RETURNS language_handler AS 'plpgsql', 'plpgsql_call_handler' LANGUAGE C;"
+		  . " UPDATE pg_proc SET probin = 'extra' WHERE proname = '$name'; ALTER EXTENSION plpgsql ADD FUNCTION $name(); COMMIT");
 	return;
 }
 
