@@ -342,8 +342,14 @@ check_vacancy(World *world, unsigned int faulty)
 		world->violation = "progress: no primary has a lease although one could";
 	if (world->now + TICK_MS == world->warm_at && (leader == NULL || leader != serving_primary(world)))
 		world->violation = "progress: the first primary has not become the leader";
+
+	/*
+	 * the primary waits 15 s for its checkpoint, and then 3 s for a target
+	 * that stands still
+	 */
 	if (document->phase == PGRAFT_HA_DRAINING && faulty == 0 &&
-		world->now > Max(world->phase_since, world->faults_changed) + 15000 + 3 * world->longest_election)
+		world->now > Max(world->phase_since, world->faults_changed) + 15000 + 3000 +
+		3 * world->longest_election)
 		world->violation = "progress: a switchover does not end";
 	if (world->now + TICK_MS == world->end_at && world->now > world->committed_at + PROGRESS_MS)
 		world->violation = "progress: nothing is committed after all faults have ended";

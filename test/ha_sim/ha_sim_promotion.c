@@ -74,7 +74,8 @@ promotion_is_stuck(const World *world, const Server *server)
 
 /*
  * Returns whether too few standbys are known to stream half a second after the promotion, or after the last
- * cancelled query.  The next standby is then right to cancel its own: it cannot know that the others soon will.
+ * cancelled query.  The next standby is then right to cancel its own: it cannot know that the others soon
+ * will.
  */
 static bool
 has_missed_turn(const World *world)
