@@ -11,10 +11,14 @@
  * A failure can also mean that the archive is down.  Then PostgreSQL must retry, and keep the WAL.
  * So a failure is examined:
  *
- * - restore_command returns the same contents: the file is archived.
- * - It returns other contents: the file is refused.
- * - Otherwise the archive is offered a later segment.  If it accepts that one, and then fails
- *   on the file again, the file is refused.  An idle primary completes a segment for this.
+ * - restore_command returns other contents: the file is refused.
+ * - Otherwise the archive is offered a later segment, which an idle primary completes for this.  If it
+ *   fails on that too, it is down.  If it accepts that one, and then fails on the file again, the file is
+ *   archived if restore_command returns the same contents, and otherwise refused.
+ *
+ * The same contents alone prove nothing: a command with two destinations fails if only one has got the file.
+ * They suffice for the files that directly follow one which the command refused to overwrite, and on a
+ * standby, which may share its archive with the primary.
  *
  * A copy of a refused file is kept (archive_copies.c), and PostgreSQL continues with the
  * next.  The copies are offered again at growing intervals, in case the failures were
@@ -80,6 +84,7 @@ typedef struct Failure
 
 static bool archive_alone(const char *name, const char *path, PgraftArchiveFile archive);
 static bool examine_failure(const char *name, const char *path, PgraftArchiveFile archive);
+static bool is_duplicate(const char *name, Comparison comparison);
 static Comparison compare(const char *name, const char *path);
 static bool keep(const char *name, const char *path, Comparison comparison);
 static bool accepts_later_segment(const char *name, PgraftArchiveFile archive);
@@ -92,6 +97,7 @@ static void postpone(Backoff *backoff);
 
 static Failure failure;
 static Backoff next_retry;
+static bool follows_duplicate = false;
 
 /* The names of later segments that the archive has accepted, and that PostgreSQL has yet to request. */
 static List *accepted = NIL;
@@ -110,6 +116,10 @@ pgraft_ha_archive_or_keep(const char *name, const char *path, PgraftArchiveFile 
 
 	/* a placeholder must not overwrite the history of a real timeline */
 	if (pgraft_is_placeholder(path) && compare(name, path) == COMPARISON_EQUAL)
+		return true;
+
+	follows_duplicate = follows_duplicate && is_duplicate(name, compare(name, path));
+	if (follows_duplicate)
 		return true;
 
 	/* PostgreSQL asks for a segment only when no history file is ready */
@@ -143,7 +153,7 @@ examine_failure(const char *name, const char *path, PgraftArchiveFile archive)
 	Comparison	comparison = compare(name, path);
 	bool		answers = pgraft_monotonic_ms() - begun_at < FETCH_MS;
 
-	if (comparison == COMPARISON_UNKNOWN)
+	if (comparison == COMPARISON_UNKNOWN || (comparison == COMPARISON_EQUAL && !RecoveryInProgress()))
 	{
 		if (!accepts_later_segment(name, archive))
 			return false;
@@ -154,11 +164,18 @@ examine_failure(const char *name, const char *path, PgraftArchiveFile archive)
 		if (answers)
 			comparison = compare(name, path);
 	}
-	if (comparison != COMPARISON_EQUAL)
-		return keep(name, path, comparison);
-	ereport(LOG,
-			(errmsg("pgraft: \"restore_command\" shows that the archive already has \"%s\"", name)));
-	return true;
+	follows_duplicate = is_duplicate(name, comparison);
+	return follows_duplicate || keep(name, path, comparison);
+}
+
+/* Returns whether the archive has the same file, and logs that. */
+static bool
+is_duplicate(const char *name, Comparison comparison)
+{
+	if (comparison == COMPARISON_EQUAL)
+		ereport(LOG,
+				(errmsg("pgraft: \"restore_command\" shows that the archive already has \"%s\"", name)));
+	return comparison == COMPARISON_EQUAL;
 }
 
 /* Compares a file with the archive's file of that name, through restore_command. */
