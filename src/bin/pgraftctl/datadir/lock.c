@@ -28,8 +28,14 @@ static int	supervisor_lock = -1;
 bool
 ctl_lock_supervisor(const char *data_directory)
 {
-	if (ctl_try_lock_supervisor(data_directory))
-		return true;
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(1), CTL_TIGHT_POLL_MS);
+
+	/* a process that exits loses its command line before its lock */
+	do
+	{
+		if (ctl_try_lock_supervisor(data_directory))
+			return true;
+	} while (ctl_supervisor_pid(data_directory) == 0 && ctl_keep_waiting(&wait));
 	return ctl_fail("another \"pgraftctl run\" or \"pgraftctl rejoin\" is working on \"%s\"",
 					data_directory);
 }
