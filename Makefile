@@ -182,6 +182,7 @@ help:
 #:   make drivers                the manual's page about drivers, tried with all of them (installs Java, Node.js, PHP)
 #:   make test-applications      real applications behind the proxy, against plain PostgreSQL (also installs Go and Ruby)
 #:   make test-neighbours        moves from Patroni, repmgr and pg_auto_failover; Barman, vip-manager, check_patroni (installs them)
+#:   make test-restores          30 restores to random times, among backups and failovers; SEED=... repeats a run
 #:   make test-extensions        the fitness checks with 200 databases, PostGIS and TimescaleDB (installs them; Debian 12 lacks TimescaleDB)
 #:   make test-etcd-clients      Patroni and the tests of etcd3gw and tooz, against etcd and against the store (installs them)
 #:   make test-packages          packages, sources and README on bare Debian 12 and 13 (as root); SUITES=trixie STEPS="deb upgrade"
@@ -264,6 +265,11 @@ test-neighbours: deps
 test-extensions: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps extensions
 	@PGRAFT_EXTENSIONS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/health/993*" NO_SKIP=1 tap
+
+.PHONY: test-restores
+test-restores: deps
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps backup
+	@FILE_SECONDS=3600 PGRAFT_RESTORES=30 PGRAFT_SEED=$(or $(SEED),$$$$) $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/backup/997*" NO_SKIP=1 tap
 
 .PHONY: test-etcd-clients
 test-etcd-clients: deps

@@ -88,7 +88,7 @@ nav:
       - Slots and logical replication: operate/replication.md
       - Monitoring: operate/monitoring.md
       - Backups and PITR: operate/backups.md
-      - Restore or copy a cluster: operate/restore.md
+      - Restore: operate/restore.md
       - Upgrade pgraft: operate/upgrade-pgraft.md
       - Upgrade PostgreSQL: operate/upgrade-postgresql.md
       - Disaster recovery: operate/disaster-recovery.md

@@ -80,6 +80,7 @@ _PG_init(void)
 	pgraft_define_switchover_settings();
 	pgraft_define_pooled_sessions();
 	define_settings();
+	pgraft_isolate_scratch_tablespaces();
 
 	/* nobody else can write while they run */
 	if (!IsPostmasterEnvironment || IsBinaryUpgrade)

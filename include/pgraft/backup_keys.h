@@ -25,6 +25,9 @@
 /* With a member's id: its last check, as "UNIX_TIME STATE REPOSITORY_ID ARCHIVE_END". */
 #define PGRAFT_REPOSITORY_REPORT_PREFIX PGRAFT_REPOSITORY_KEY "/"
 
+/* The primary's last check of the backups, as "UNIX_TIME UNRECOVERABLE FILLING": each a repository, or 0. */
+#define PGRAFT_REPOSITORY_CONTENTS_KEY PGRAFT_REPOSITORY_KEY "_contents"
+
 /* An older report no longer counts. */
 #define PGRAFT_REPOSITORY_REPORT_SECONDS 600
 

@@ -99,6 +99,7 @@
 	X(PGRAFT_CODE_DATABASE_UNUSABLE, "database_unusable") \
 	X(PGRAFT_CODE_LIBRARY_MISSING, "library_missing") \
 	X(PGRAFT_CODE_NO_CONNECTIONS, "no_connections") \
+	X(PGRAFT_CODE_ARCHIVE_DELAYED, "archive_delayed") \
 	X(PGRAFT_CODE_PROFILE, "profile") /* see differences.h */ \
 	X(PGRAFT_CODE_FITNESS_CHECKED, "fitness_checked")	/* see
 														 * pgraft_ha_due_check() */
@@ -194,6 +195,8 @@
 	X(PGRAFT_CODE_SAFETY_DISABLED, "safety_disabled") \
 	X(PGRAFT_CODE_BACKUP_FAILED, "backup_failed") \
 	X(PGRAFT_CODE_BACKUP_OVERDUE, "backup_overdue") \
+	X(PGRAFT_CODE_BACKUP_UNRECOVERABLE, "backup_unrecoverable") \
+	X(PGRAFT_CODE_REPOSITORY_FILLING, "repository_filling") \
 	X(PGRAFT_CODE_REPOSITORY_UNAVAILABLE, "repository_unavailable") \
 	X(PGRAFT_CODE_REPOSITORY_MISSING, "repository_missing") \
 	X(PGRAFT_CODE_REPOSITORY_FOREIGN, "repository_foreign") \

@@ -16,6 +16,9 @@
 /* Which primary wrote the WAL (src/shared/local_state.c).  This file gets into every copy, too. */
 #define PGRAFT_DATA_EPOCH "pgraft.epoch"
 
+/* Marks the data of "pgraftctl scratch", which must use no directory of a member. */
+#define PGRAFT_SCRATCH_FILE "pgraft.scratch"
+
 /* This server is an ordinary one, although its settings are a member's. */
 extern bool pgraft_is_copy;
 

@@ -590,6 +590,9 @@ extern void pgraft_ha_before_statement(void);
 /* Wraps the redo function for tablespaces. */
 extern void pgraft_ha_install_tablespaces(void);
 
+/* Does so in the server of "pgraftctl scratch", which then uses no location that the WAL names. */
+extern void pgraft_isolate_scratch_tablespaces(void);
+
 /*
  * Returns how many tablespaces this server keeps in its data directory because it could not
  * use their location.

@@ -27,10 +27,12 @@
 #include <unistd.h>
 
 #include "access/timeline.h"
+#include "access/transam.h"
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "access/xlogarchive.h"
 #include "miscadmin.h"
+#include "postmaster/bgwriter.h"
 #include "postmaster/pgarch.h"
 #include "storage/fd.h"
 #include "storage/standby.h"
@@ -69,6 +71,28 @@ pgraft_ha_archived_until(void)
 	if (find_first_unarchived(&segment))
 		first = Min(first, segment);
 	return first * (XLogRecPtr) wal_segment_size;
+}
+
+/* A transaction that takes an ID counts, so that asynchronous commits do too. */
+bool
+pgraft_ha_commits_await_segment(void)
+{
+	static XLogSegNo segment = 0;
+	static TransactionId next_id = InvalidTransactionId;
+	static raft_time since = 0;
+	bool		applies = !RecoveryInProgress() && XLogArchiveTimeout == 0 && pgraft_ha_is_set_to_archive();
+	XLogRecPtr	inserted = applies ? GetXLogInsertRecPtr() : InvalidXLogRecPtr;
+	TransactionId before = next_id;
+
+	next_id = applies ? ReadNextTransactionId() : InvalidTransactionId;
+	if (inserted / wal_segment_size != segment || !applies)
+		since = 0;
+	segment = inserted / wal_segment_size;
+	if (since == 0 && XLogSegmentOffset(inserted, wal_segment_size) > SizeOfXLogLongPHD &&
+		((TransactionIdIsValid(before) && next_id != before) ||
+		 pg_atomic_read_u64(&pgraft_ha_shared->last_commit) > segment * wal_segment_size))
+		since = pgraft_monotonic_ms();
+	return since != 0 && pgraft_monotonic_ms() - since >= (raft_time) CheckPointTimeout * 1000;
 }
 
 /* Finds the first segment that waits for the archive.  Returns false if there is none. */

@@ -440,6 +440,12 @@ extern void pgraft_ha_find_slot_problems(const PgraftHaDocument *document, Pgraf
  */
 extern XLogRecPtr pgraft_ha_archived_until(void);
 
+/*
+ * Returns whether, without archive_timeout, commits have stayed in the open segment for
+ * checkpoint_timeout.
+ */
+extern bool pgraft_ha_commits_await_segment(void);
+
 /* Completes a WAL segment if the archiver needs one to test the archive with.  Called in each turn. */
 extern void pgraft_ha_serve_archiver(void);
 

@@ -473,6 +473,8 @@ find_archiver(const PgraftHaDocument *document, PgraftProblems *problems)
 		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_TIMELINE, foreign);
 	if (refused != NIL)
 		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_REFUSED, (uint64) list_length(refused));
+	if (pgraft_ha_commits_await_segment())
+		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_DELAYED, 1);
 	if (!XLogArchivingActive() || RecoveryInProgress())
 		return;
 	archived = pgraft_ha_archived_until();

@@ -23,6 +23,7 @@
 #include "internal.h"
 
 static void check_repository(HealthContext *context, uint32 member);
+static void check_contents(HealthContext *context);
 static void check_schedule(HealthContext *context);
 static const char *stored(const char *key);
 
@@ -31,6 +32,7 @@ pgraft_check_backups(HealthContext *context)
 {
 	for (int i = 0; i < context->members.n_members; i++)
 		check_repository(context, context->members.members[i].member.id);
+	check_contents(context);
 	check_schedule(context);
 }
 
@@ -60,6 +62,21 @@ check_repository(HealthContext *context, uint32 member)
 	else if (state != PGRAFT_REPOSITORY_OK)
 		FIND(context, codes[state], member, NULL);
 	context->fine = "No member reports a problem with the backup repository.";
+}
+
+/* Adds the findings of the primary's last look at the backups. */
+static void
+check_contents(HealthContext *context)
+{
+	int			unrecoverable;
+	int			filling;
+
+	if (sscanf(stored(PGRAFT_REPOSITORY_CONTENTS_KEY), "%*s %9d %9d", &unrecoverable, &filling) != 2)
+		return;
+	if (unrecoverable > 0)
+		FIND(context, PGRAFT_CODE_BACKUP_UNRECOVERABLE, 0, NUMBER(unrecoverable));
+	if (filling > 0)
+		FIND(context, PGRAFT_CODE_REPOSITORY_FILLING, 0, NUMBER(filling));
 }
 
 /* Finds failed and overdue backups.  Two machines' clocks are precise enough for hours. */

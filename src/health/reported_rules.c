@@ -190,6 +190,12 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.hint = "The archive is too slow or does not answer.  See \"archive_command\" and pg_stat_archiver "
 		"on that member.",
 	},
+	{.code = PGRAFT_CODE_ARCHIVE_DELAYED, .check = "archive", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "Without \"archive_timeout\", commits have waited for the archive for longer than \"checkpoint_timeout\".",
+		.detail = "has commits that are archived only when their WAL segment is full",
+		.hint = "A restore would lack them.  Run \"pgraftctl config set archive_timeout=60s\".",
+	},
 	{.code = PGRAFT_CODE_CHECKSUM_FAILED, .check = "data checksums", .severity = PGRAFT_CRITICAL,
 		.unit = PGRAFT_UNIT_DATABASE, .persists = true,
 		.meaning = "A member has read a page with a wrong checksum, or prewarming has met an invalid page.",

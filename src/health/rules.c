@@ -560,14 +560,25 @@ static const PgraftHealthRule rules[] = {
 	{.code = PGRAFT_CODE_BACKUP_FAILED, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "The last scheduled backup has failed on a machine.",
 		.detail = "The last backup has failed on member $1.",
-		.hint = "Run \"journalctl -u 'pgraft-backup@*'\" on that machine to see the cause.  Then run "
-		"\"systemctl start pgraft-backup@full\" on the primary's machine.",
+		.hint = "The job's output has the cause; with \"apply\", run \"journalctl -u 'pgraft-backup@*'\" on that machine.  "
+		"Then run \"pgraftctl backup\" on the primary's machine.",
 	},
 	{.code = PGRAFT_CODE_BACKUP_OVERDUE, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "No scheduled backup has succeeded within the maximum age.",
 		.detail = "No backup has succeeded in the last $1 hours.",
-		.hint = "Run \"systemctl start pgraft-backup@full\" on the primary's machine, and check the schedule with "
+		.hint = "Run \"pgraftctl backup\" on the primary's machine, and check the schedule; with \"apply\", run "
 		"\"systemctl list-timers 'pgraft-*'\".",
+	},
+	{.code = PGRAFT_CODE_BACKUP_UNRECOVERABLE, .check = "backups", .severity = PGRAFT_WARNING,
+		.meaning = "A repository has no backup in the cluster's history, or lacks WAL that follows it.",
+		.detail = "Repository $1 has no backup that can be recovered up to the present.",
+		.hint = "Run \"pgraftctl backup\" on the primary's machine.",
+	},
+	{.code = PGRAFT_CODE_REPOSITORY_FILLING, .check = "backups", .severity = PGRAFT_WARNING,
+		.meaning = "The file system of a repository lacks room for two full backups and a reserve for WAL.",
+		.detail = "Repository $1 is nearly full.",
+		.hint = "Enlarge it.  Or lower the retention, and run \"pgraftctl backup\" on the primary's machine, which first "
+		"removes the surplus.",
 	},
 	{.code = PGRAFT_CODE_REPOSITORY_UNAVAILABLE, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "A member cannot use the backup repository, which fails, hangs or is read-only.",

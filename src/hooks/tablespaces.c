@@ -12,6 +12,8 @@
  * tablespace in its own data directory, and pgraft_health shows a warning (problems.c).
  * Such a tablespace stays there when the command is replayed again.
  *
+ * A scratch server keeps each new tablespace there, because its location may be in use by a member.
+ *
  * Runs in the startup process, and "pgraft ha" counts such tablespaces.  What survives a crash: the directory or the link, which the
  * next start finds.
  *
@@ -35,6 +37,7 @@
 #include "miscadmin.h"
 #include "storage/fd.h"
 
+#include "pgraft/copy.h"
 #include "pgraft/hooks.h"
 
 /*
@@ -48,10 +51,21 @@ static bool prepare_location(const char *location, const char *link);
 static bool is_kept(const char *link);
 
 static void (*next_redo) (XLogReaderState *record) = NULL;
+static bool is_scratch = false;
+
+void
+pgraft_isolate_scratch_tablespaces(void)
+{
+	is_scratch = access(psprintf("%s/" PGRAFT_SCRATCH_FILE, DataDir), F_OK) == 0;
+	if (is_scratch)
+		pgraft_ha_install_tablespaces();
+}
 
 void
 pgraft_ha_install_tablespaces(void)
 {
+	if (next_redo != NULL)
+		return;
 	next_redo = RmgrTable[RM_TBLSPC_ID].rm_redo;
 	RmgrTable[RM_TBLSPC_ID].rm_redo = replay;
 }
@@ -74,7 +88,7 @@ replay(XLogReaderState *record)
 		return;
 	}
 	link = psprintf("pg_tblspc/%u", tablespace->ts_id);
-	if (!prepare_location(tablespace->ts_path, link))
+	if (is_scratch || !prepare_location(tablespace->ts_path, link))
 	{
 		char	   *own = psprintf("%s/" KEPT_SPACES "/%u", DataDir, tablespace->ts_id);
 		xl_tblspc_create_rec *changed = palloc(offsetof(xl_tblspc_create_rec, ts_path) +

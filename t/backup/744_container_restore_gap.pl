@@ -55,9 +55,23 @@ $server->stop;
 
 restore('a complete archive', 0, qr/archive recovery complete/);
 modes();
-unlink(glob("$directory/repository/archive/main/*/*/$segments[1]-*")) or die "could not remove a segment: $!";
-restore('a gap', 78, qr/ended at a gap: the archive lacks $segments[1], but has $segments[2].*restore.allowDataLoss/s);
-restore('an accepted gap', 0, qr/warning: recovery has ended at a gap/, 'PGRAFT_ALLOW_DATA_LOSS=true');
+my ($lost) = glob("$directory/repository/archive/main/*/*/$segments[1]-*");
+rename($lost, "$directory/segment") or die "could not move a segment: $!";
+restore('a gap', 78, qr/ends at a gap: the archive lacks $segments[1], but has $segments[2].*restore.allowDataLoss/s);
+restore('an accepted gap', 0, qr/warning: recovery ends at a gap/, 'PGRAFT_ALLOW_DATA_LOSS=true');
+{
+	# a restore that has accepted the gap leaves a timeline without a recovery target
+	my ($archive) = glob("$directory/repository/archive/main/*-1");
+
+	mkdir("$archive/0000000300000000") or die "could not create a directory: $!";
+	system_or_bail('pgbackrest', 'archive-push', "$directory/an_accepted_gap/pg_wal/00000002.history");
+	restore('a target before an untargeted restore', 0, qr/following timeline 1, which a restore has abandoned/, up_to($times[1]));
+	unlink("$archive/00000002.history") or die "could not remove the history file: $!";
+	rename("$directory/segment", $lost) or die "could not move the segment back: $!";
+	restore('a timeline without its history', 78, qr/has WAL of timeline 3, but lacks its history file/);
+	rmdir("$archive/0000000300000000") or die "could not remove the directory: $!";
+	unlink($lost) or die "could not remove the segment: $!";
+}
 restore('a target before the gap', 0, qr/point1/, map { "PGBACKREST_$_" } qw(TYPE=name TARGET=point1 TARGET_ACTION=promote));
 restore('a future target', 78, qr/is in the future/, up_to('2999-01-01 00:00:00+00'));
 restore('an early target', 0, qr/recovery stopping before commit/, up_to($times[0]));

@@ -161,7 +161,7 @@ sub finding
 
 	note repository($id, 'check');
 	$cluster->query($asked, "SELECT pgraft_kv_get('a read waits for earlier writes')");
-	return $cluster->query($asked, "SELECT coalesce(code, status) FROM pgraft_health WHERE check_name = 'backups'");
+	return $cluster->query($asked, "SELECT coalesce(string_agg(DISTINCT code, ' '), 'ok') FROM pgraft_health_findings() WHERE code ~ '^repository_'");
 }
 
 # Completes a segment.  Returns true when it is archived, and false when the gate has held it back.

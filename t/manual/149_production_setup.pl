@@ -229,7 +229,7 @@ sub check_backup_job
 {
 	output($_, q{sh -c "$(cut -s -d ' ' -f 7- /etc/cron.d/pgbackrest)"}) for @servers;
 	is(output(1, "pgbackrest info | grep -c 'full backup'"), 2, 'the nightly job of three machines adds one backup');
-	is(output(1, 'find /var/lib/pgbackrest/backup -name "pgraft.dump*" | wc -l'), 1, 'that backup has a dump of the store');
+	is(output(1, 'find /var/lib/pgbackrest/backup -name "pgraft.dump*" | wc -l'), 2, 'both backups have a dump of the store');
 	return;
 }
 

@@ -15,7 +15,7 @@
 #include "pgtar.h"
 
 #include "apply/apply.h"
-#include "repair/replay.h"
+#include "restore/restore.h"
 #include "tap.h"
 
 #define MEMBERS "cluster = shop\nmembers = 'db1=10.0.0.1, db2=10.0.0.2, db3=fd00::3'\n"
@@ -52,7 +52,7 @@ static const char *
 plan_of(const char *text, const char *member, bool with_secrets)
 {
 	CtlBundle	bundle = bundle_of(text, member);
-	CtlHost		host = {"/data", "ens3", read_template, 24, "/w \"50%\"\nUser=root"};
+	CtlHost		host = {"/data", "ens3", read_template, 24, "/w \"50%\"\nUser=root", NULL};
 	const char *all = "";
 
 	bundle.parts[CTL_PART_CA] = bundle.parts[CTL_PART_PROXY_CA] = "public";
@@ -85,6 +85,7 @@ test_mistakes(void)
 	is_u64(ctl_parse_spec(SINGLE)->n_mistakes, 1, "a single machine is refused, because it could ask nobody");
 	is_u64(ctl_parse_spec(SINGLE "witnesses = 'w=10.0.0.4'")->n_mistakes, 0, "a witness counts as a second machine");
 	is_u64(ctl_parse_spec("")->n_mistakes, 3, "an empty file lacks its name, its members and its backups");
+	is_u64(ctl_parse_spec(EXAMPLE "disposable = on")->n_mistakes, 1, "a disposable cluster has no backups");
 	is_u64(ctl_parse_spec(EXAMPLE "backup = none\nproxy.enabled = no")->n_mistakes, 2, "a key without effect is a mistake");
 }
 
@@ -176,10 +177,17 @@ test_tuning(void)
 	text = ctl_plan_tuning(ctl_parse_spec(EXAMPLE "settings.max_connections = 400"), 32768, "shared_buffers = 1GB");
 	ok(ctl_has_line(text, "work_mem = 5MB"), "more connections get less memory each");
 	ok(ctl_conf_get(text, "shared_buffers") == NULL, "an administrator's value in postgresql.conf stays in effect");
-	is_text(ctl_plan_backup_tuning(&bundle, 8),
+	is_text(ctl_plan_backup_tuning(&bundle, 8, ""),
 			"[global:backup]\nprocess-max=2\n[global:restore]\nprocess-max=8\n", "pgBackRest's processes follow the processors");
+	is_text(ctl_plan_backup_tuning(&bundle, 8, "[global:backup]\r\nprocess-max = 3\r\n"),
+			"[global:restore]\nprocess-max=8\n", "the operator's own number replaces the default");
+	ok(strstr(ctl_plan_remaining_options(&bundle, "[global]\ncompress-type=lz4"), "compress-type") == NULL &&
+	   ctl_find_option_conflict(&bundle, "[global]\ncompress-type=lz4\n[main]\nrepo1-path=/c") == NULL,
+	   "no section gets an option twice");
+	is_text(ctl_find_option_conflict(&bundle, "[global]\nrepo1-retention-full=3"), "repo1-retention-full",
+			"an option of the cluster file is a conflict");
 	bundle = bundle_of(EXAMPLE "backup.options.process_max = 1", "db1");
-	ok(strchr(ctl_plan_backup_tuning(&bundle, 8), '=') == NULL, "the cluster file overrides pgBackRest's options");
+	ok(strchr(ctl_plan_backup_tuning(&bundle, 8, ""), '=') == NULL, "the cluster file overrides pgBackRest's options");
 }
 
 static void
@@ -294,7 +302,7 @@ test_files(void)
 {
 	static const char *const wanted[] = {
 		"--node-id 2 --name db2 --address 10.0.0.2", "--with 'pgbackrest", "pg1-path=/data\n", "repo1-path=/b\n",
-		"repo1-s3-key=SECRET:\\\n", "repo1-s3-endpoint=minio:9000\n", "compress-type=lz4\n", "OnCalendar=02:00\n",
+		"repo1-s3-key=SECRET:\\\n", "repo1-s3-endpoint=minio:9000\n", "compress-type=lz4\n", "OnCalendar=04:00\n",
 		"OnCalendar=*:15\n", "global_defs {\n", "interface ens3\n", "virtual_router_id 100\n", " --pool-size 9\n"
 	};
 	const char *text = EXAMPLE "backup.s3.bucket = b\nbackup.s3.endpoint = 'https://minio:9000/'\nproxy.pool_size = 9\n"

@@ -42,7 +42,7 @@ backup:
   # More options of pgBackRest, such as repo1-s3-uri-style: path.
   options: {}
   # When to take full and incremental backups, as in a CronJob.
-  schedule: "0 2 * * *"
+  schedule: "0 4 * * *"
   incrementalSchedule: ""
   timeZone: ""
   # The number of full backups to keep.

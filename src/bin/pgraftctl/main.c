@@ -18,6 +18,7 @@
 #include "pgraft/version.h"
 
 #include "apply/apply.h"
+#include "backup/backup.h"
 #include "cli/cli.h"
 #include "cli/command.h"
 #include "cli/options.h"
@@ -30,6 +31,7 @@
 #include "proxy/proxy.h"
 #include "repair/repair.h"
 #include "repository/repository.h"
+#include "restore/restore.h"
 #include "server/server.h"
 #include "status/status.h"
 #include "supervise/supervise.h"
@@ -89,6 +91,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_log,
 	&ctl_cmd_bundle,
 	&ctl_cmd_apply,
+	&ctl_cmd_discard,
 	&ctl_cmd_init,
 	&ctl_cmd_adopt,
 	&ctl_cmd_join,
@@ -111,12 +114,14 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_stop,
 	&ctl_cmd_run,
 	&ctl_cmd_rejoin,
+	&ctl_cmd_backup,
 	&ctl_cmd_archive,
 	&ctl_cmd_repository,
 	&ctl_cmd_dump,
 	&ctl_cmd_accept,
 	&ctl_cmd_recover,
 	&ctl_cmd_restore,
+	&ctl_cmd_scratch,
 	&ctl_cmd_restore_backup,
 	&ctl_cmd_upgrade,
 	&ctl_cmd_perform,

@@ -22,14 +22,13 @@
 
 #include "apply/apply.h"
 #include "cli/cli.h"
-#include "repair/replay.h"
 
 #define MAX_BUNDLE_BYTES (4 * MEGABYTE)
 #define LOCK_FILE "/run/pgraft-apply.lock"
 
 static bool take_format(CtlOptions *options, const char *value);
-static bool take_target_time(CtlOptions *options, const char *value);
 static int	run_apply(CtlOptions *options);
+static int	run_discard(CtlOptions *options);
 static bool read_bundle(const char *path, CtlBundle *bundle);
 static void isolate(void);
 static bool check(CtlApply *apply);
@@ -60,24 +59,6 @@ static const CtlOption from_option = {
 	.name = "from", .argument = "PATH", .is_newer = true,
 	.text = "the repository to copy: its directory, or a configuration file of pgBackRest",
 	.kind = CTL_VALUE_PATH, .variable = &restore.from
-};
-
-static const CtlOption target_option = {
-	.name = "target-time", .argument = "TIME", .is_newer = true,
-	.text = "restore up to this time, such as `2030-01-31 14:30:00+00` (default: the end of the archive)",
-	.take = take_target_time
-};
-
-static const CtlOption timeline_option = {
-	.name = "target-timeline", .argument = "NUMBER", .is_newer = true,
-	.text = "the timeline to follow; without a target time, a gap in it is not detected",
-	.kind = CTL_VALUE_NUMBER, .maximum = PG_INT32_MAX, .variable = &restore.target_timeline
-};
-
-static const CtlOption backup_option = {
-	.name = "backup", .argument = "LABEL", .is_newer = true,
-	.text = "the backup to restore (default: the newest before the target)",
-	.kind = CTL_VALUE_TEXT, .variable = &restore.backup
 };
 
 static const CtlOption loss_option = {
@@ -122,13 +103,26 @@ const CtlCommand ctl_cmd_apply = {
 	"running on all machines.  It never deletes a database that has been used, or overwrites a file that it has not written.",
 	.example = "apply db1.bundle --create",
 	.see = "[production setup](../deploy/production.md), [the cluster file](cluster-file.md), "
-	"[restore or copy a cluster](../operate/restore.md)",
+	"[restore on new machines](../operate/restore.md#restore-on-new-machines)",
 	.options = {
-		&create_option, &restore_option, &from_option, &target_option, &timeline_option, &backup_option,
+		&create_option, &restore_option, &from_option, CTL_OPTS_TARGET,
 		&loss_option, &yes_option,
 		&restart_option, &ctl_opt_check, &format_option, &ctl_opt_json, &timeout_option
 	},
 	.run = run_apply
+};
+
+const CtlCommand ctl_cmd_discard = {
+	.name = "discard",
+	.group = CTL_GROUP_MEMBERS,
+	.arguments = "BUNDLE",
+	.summary = "delete this machine's member of a disposable cluster",
+	.details = "Stops the services that `apply` has set up, and deletes the member with all of its data, so that "
+	"`apply --restore=copy` can fill the machine again.  It needs root, and `disposable = on` in the cluster file of `BUNDLE`.",
+	.example = "discard db5.bundle --yes",
+	.see = "[refresh a copy](../operate/restore.md#refresh-a-copy)",
+	.options = {&ctl_opt_yes},
+	.run = run_discard
 };
 
 static bool
@@ -137,29 +131,17 @@ take_format(CtlOptions *options, const char *value)
 	return ctl_opt_format.take(options, value);
 }
 
-static bool
-take_target_time(CtlOptions *options, const char *value)
-{
-	time_t		seconds;
-
-	(void) options;
-	if ((restore.target_time = ctl_parse_target_time(value, &seconds)) != NULL)
-		return true;
-	pg_log_error("invalid value \"%s\" for option --target-time", value);
-	pg_log_error_hint("Use a time with its offset from UTC, such as \"2030-01-31 14:30:00+00\".");
-	return false;
-}
-
 static int
 run_apply(CtlOptions *options)
 {
-	CtlApply	apply = {.options = options, .restore = restore,
+	CtlApply	apply = {.options = options, .restore = {.from = restore.from, .target = ctl_given_target},
 	.facts = ctl_shared_memory(sizeof(CtlFacts))};
 	bool		succeeded;
 
 	if (restore_kind != NULL)
 		apply.intent = pg_strcasecmp(restore_kind, "copy") == 0 ? CTL_MAY_COPY : CTL_MAY_REPLACE;
-	else if (restore.target_time != NULL || restore.target_timeline != 0 || restore.backup != NULL ||
+	else if (ctl_given_target.time != NULL || ctl_given_target.timeline != 0 ||
+			 ctl_given_target.backup != NULL ||
 			 options->allow_data_loss)
 		return ctl_wrong_usage("options --target-time, --target-timeline, --backup and --allow-data-loss need --restore");
 	else
@@ -183,6 +165,17 @@ run_apply(CtlOptions *options)
 	}
 	ctl_end_report(&apply, succeeded);
 	return succeeded ? CTL_OK : CTL_FAILED;
+}
+
+static int
+run_discard(CtlOptions *options)
+{
+	CtlApply	apply = {.options = options, .facts = ctl_shared_memory(sizeof(CtlFacts))};
+
+	ctl_exit_unless(read_bundle(options->arguments[0], &apply.bundle) && ctl_check_platform());
+	isolate();
+	ctl_begin_report(options);
+	return ctl_discard_member(&apply) ? CTL_OK : CTL_FAILED;
 }
 
 static bool

@@ -16,9 +16,11 @@
 #include "apply/plan.h"
 #include "cli/options.h"
 #include "util/spawn.h"
+#include "restore/restore.h"
 
 extern const CtlCommand ctl_cmd_bundle;
 extern const CtlCommand ctl_cmd_apply;
+extern const CtlCommand ctl_cmd_discard;
 
 #define CTL_TEMPLATES "/usr/share/pgraft"
 
@@ -66,9 +68,7 @@ typedef struct CtlFacts
 typedef struct CtlRestore
 {
 	const char *from;
-	const char *target_time;	/* in UTC */
-	int			target_timeline;
-	const char *backup;
+	CtlTarget	target;
 	CtlSettings variables;		/* with which pgBackRest finds the source */
 } CtlRestore;
 
@@ -181,6 +181,11 @@ extern bool ctl_check_platform(void);
 /* Checks programs, ports, files and certificates, and plans the files.  Reports all findings. */
 extern bool ctl_check_machine(CtlApply *apply);
 
+/* ---- discard.c ---- */
+
+/* Stops the services of a disposable cluster, and deletes this machine's member, after a confirmation. */
+extern bool ctl_discard_member(const CtlApply *apply);
+
 /* ---- disks.c ---- */
 
 /* Checks, as postgres, that a new member can use the directories for its data and WAL. */
@@ -288,7 +293,7 @@ extern bool ctl_configure_recovery(const CtlApply *apply, const char *directory)
 extern void ctl_adapt_catalogs(const CtlApply *apply, PGconn *connection);
 
 /* Removes the old member's files and settings from the recovered backup, and moves it into place. */
-extern bool ctl_install_restored_data(const CtlApply *apply, const char *directory);
+extern bool ctl_install_restored_data(const CtlApply *apply, const CtlReplay *replay);
 
 /* ---- unused_database.c ---- */
 

@@ -32,6 +32,7 @@ static void locate(const CtlApply *apply, PGconn *primary, CtlRepositoryUser *us
 static void apply_monitoring(const CtlApply *apply, PGconn *primary);
 static bool inspect_backups(const CtlApply *apply);
 static bool inspect_first_backup(const CtlApply *apply, PGconn *primary, const CtlRepositoryCheck *check);
+static bool maintain_contents(const CtlApply *apply, PGconn *primary);
 
 /* Returns a file with the planned options, because the checks come before the real one. */
 static const char *
@@ -73,11 +74,18 @@ ctl_check_repository(const CtlApply *apply)
 {
 	CtlFacts   *facts = apply->facts;
 	const char *installed = ctl_read_or_empty(CTL_BACKUP_CONFIGURATION);
+	const char *conflict;
 	CtlStanza	stanza;
 
 	/* a missing package is reported with the others */
 	if (!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS) || !ctl_exists("/usr/bin", "pgbackrest"))
 		return true;
+	if ((conflict = ctl_find_option_conflict(&apply->bundle, ctl_read_own_options())) != NULL)
+	{
+		pg_log_error("a file in \"" CTL_BACKUP_INCLUDES "\" sets \"%s\" in [global], and so does the cluster file", conflict);
+		pg_log_error_hint("pgBackRest refuses that.  Remove it from that file, or move it to the section [main] there.");
+		return false;
+	}
 	facts->changes_repository = facts->database == CTL_DATABASE_MEMBER &&
 		strcmp(ctl_repository_location(CTL_BACKUP_CONFIGURATION),
 			   ctl_repository_location(planned_config(apply))) != 0;
@@ -102,7 +110,7 @@ needs_repository(const CtlApply *apply, const char *installed)
 		return apply->intent != CTL_MAY_JOIN && !apply->facts->has_primary;
 	if (apply->facts->changes_repository)
 		return true;
-	if (strstr(installed, psprintf("[global]\n%s\n", ctl_plan_backup_options(&apply->bundle))) != NULL)
+	if (strstr(installed, psprintf("[global]\n%s\n", ctl_plan_remaining_options(&apply->bundle, ctl_read_own_options()))) != NULL)
 		return false;
 	present = ctl_read_stanza(NULL);
 	return ctl_stanza_is_available(&present);
@@ -171,6 +179,7 @@ ctl_prepare_backups(const CtlApply *apply, PGconn *primary)
 		/* the record stays, or the cluster would count as new again */
 		ctl_locate_repository(&user, "", false);
 		(void) ctl_ask(primary, "SELECT pgraft_kv_delete_prefix($1)", PGRAFT_REPOSITORY_REPORT_PREFIX);
+		(void) ctl_ask(primary, "SELECT pgraft_kv_delete($1)", PGRAFT_REPOSITORY_CONTENTS_KEY);
 		ctl_record_repository(primary, &user);
 	}
 	apply_monitoring(apply, primary);
@@ -286,8 +295,30 @@ inspect_first_backup(const CtlApply *apply, PGconn *primary, const CtlRepository
 			ctl_report_item(CTL_ITEM_PENDING, CTL_FIRST_BACKUP, "\"apply\" takes it on the primary's machine");
 	if (strcmp(ctl_ask(primary, "SHOW archive_mode", NULL), "off") == 0)
 		return ctl_report_item(CTL_ITEM_PENDING, CTL_FIRST_BACKUP, "archiving needs --restart");
-	apply->facts->needs_backup |= !has_backup;
+	apply->facts->needs_backup |= !has_backup || !maintain_contents(apply, primary);
 	return apply->facts->needs_backup ||
 		((apply->options->check || ctl_run_tool(CTL_WORDS("pgbackrest", "check", "--stanza=main"))) &&
 		 ctl_report_change(false, CTL_FIRST_BACKUP));
+}
+
+/*
+ * Applies a lowered retention.  Returns false if a repository cannot recover the cluster up to the
+ * present.
+ */
+static bool
+maintain_contents(const CtlApply *apply, PGconn *primary)
+{
+	CtlPrimaryWal wal = ctl_read_primary_wal(primary);
+	CtlStanza	stanza = ctl_read_stanza(NULL);
+	CtlContents contents;
+
+	if (!apply->options->check && ctl_expire_surplus(&stanza, &wal))
+	{
+		(void) ctl_report_item(CTL_ITEM_CHANGED, "old backups", "expired");
+		stanza = ctl_read_stanza(NULL);
+	}
+	contents = ctl_check_contents(&stanza, &wal);
+	if (!apply->options->check)
+		ctl_report_contents(primary, &contents, wal.report);
+	return contents.unrecoverable == 0;
 }

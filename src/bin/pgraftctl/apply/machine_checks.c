@@ -57,7 +57,8 @@ ctl_check_platform(void)
 bool
 ctl_check_machine(CtlApply *apply)
 {
-	CtlHost		host = {pnstrdup(apply->facts->data_directory, MAXPGPATH), NULL, read_template, 0, NULL};
+	CtlHost		host = {pnstrdup(apply->facts->data_directory, MAXPGPATH), NULL, read_template, 0, NULL,
+	ctl_read_own_options()};
 	char		wal[PATH_MAX];
 
 	host.wal_directory = realpath(psprintf("%s/pg_wal", host.data_directory), wal);

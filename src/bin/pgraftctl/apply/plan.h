@@ -68,6 +68,7 @@ typedef struct CtlHost
 	const char *(*template_of) (const char *name);	/* a file of deploy/ */
 	int			prefix_length;	/* of its network with that IP; 0 = none */
 	const char *wal_directory;	/* without links; NULL = there is none yet */
+	const char *own_backup_options; /* the operator's files; may be NULL */
 } CtlHost;
 
 /* Returns all files that "apply" manages. */
@@ -89,6 +90,12 @@ extern int	ctl_read_backup_options(const char *text, CtlSettings *options);
 
 /* Returns the lines for the section [global] of pgBackRest. */
 extern char *ctl_plan_backup_options(const CtlBundle *bundle);
+
+/* Returns the same without the defaults that the operator's files set there, which is the text `own`. */
+extern char *ctl_plan_remaining_options(const CtlBundle *bundle, const char *own);
+
+/* Returns one of the remaining options that those files set there too, or NULL. */
+extern const char *ctl_find_option_conflict(const CtlBundle *bundle, const char *own);
 
 /* ---- plan_restore.c ---- */
 
@@ -121,8 +128,11 @@ extern CtlSettings ctl_plan_shared_settings(const CtlSpec *spec, const CtlSettin
 /* Returns the lines that fit a member with that much memory.  They omit what was changed in `main_file`. */
 extern char *ctl_plan_tuning(const CtlSpec *spec, uint64 megabytes, const char *main_file);
 
-/* Returns the sections for pgBackRest that fit that many processors.  They omit what the bundle sets. */
-extern char *ctl_plan_backup_tuning(const CtlBundle *bundle, int processors);
+/*
+ * Returns the sections for pgBackRest that fit that many processors.  They omit what the bundle or `own`
+ * sets.
+ */
+extern char *ctl_plan_backup_tuning(const CtlBundle *bundle, int processors, const char *own);
 
 /* ---- creation.c ---- */
 

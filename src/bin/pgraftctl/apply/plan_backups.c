@@ -13,6 +13,7 @@
 #include "pgraftctl.h"
 
 #include "apply/plan.h"
+#include "repository/repository.h"
 
 static void put_option(CtlSettings *options, const char *name, const char *value);
 
@@ -39,9 +40,28 @@ ctl_read_backup_options(const char *text, CtlSettings *options)
 char *
 ctl_plan_backup_options(const CtlBundle *bundle)
 {
+	return ctl_plan_remaining_options(bundle, "");
+}
+
+const char *
+ctl_find_option_conflict(const CtlBundle *bundle, const char *own)
+{
+	CtlSettings options = {0};
+
+	(void) ctl_read_backup_options(ctl_plan_remaining_options(bundle, own), &options);
+	for (int i = 0; i < options.n; i++)
+		if (ctl_sets_global_option(own, options.names[i]))
+			return options.names[i];
+	return NULL;
+}
+
+char *
+ctl_plan_remaining_options(const CtlBundle *bundle, const char *own)
+{
+	static const char *const defaults[][2] = {{"repo1-bundle", "y"}, {"start-fast", "y"}, {"compress-type", "zst"}};
 	const CtlSpec *spec = bundle->spec;
 	const char *region = ctl_spec_get(spec, "backup.s3.region");
-	CtlSettings own = ctl_spec_section(spec, "backup.options.");
+	CtlSettings given = ctl_spec_section(spec, "backup.options.");
 	CtlSettings options = {0};
 	PQExpBuffer text = createPQExpBuffer();
 
@@ -56,11 +76,11 @@ ctl_plan_backup_options(const CtlBundle *bundle)
 	}
 	put_option(&options, "repo1-path", ctl_spec_get(spec, "backup.path"));
 	put_option(&options, "repo1-retention-full", ctl_spec_get(spec, "backup.retention"));
-	put_option(&options, "repo1-bundle", "y");
-	put_option(&options, "start-fast", "y");
-	put_option(&options, "compress-type", "zst");
-	for (int i = 0; i < own.n; i++)
-		put_option(&options, own.names[i], own.values[i]);
+	for (size_t i = 0; i < lengthof(defaults); i++)
+		if (!ctl_sets_global_option(own, defaults[i][0]))
+			put_option(&options, defaults[i][0], defaults[i][1]);
+	for (int i = 0; i < given.n; i++)
+		put_option(&options, given.names[i], given.values[i]);
 	(void) ctl_read_backup_options(bundle->parts[CTL_PART_BACKUP_SECRETS], &options);
 	for (int i = 0; i < options.n; i++)
 		appendPQExpBuffer(text, "%s=%s\n", options.names[i], options.values[i]);

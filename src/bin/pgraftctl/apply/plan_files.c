@@ -112,7 +112,8 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "role", bundle->self->is_witness ? "witness" : "voter");
 	ctl_put_setting(&values, "restore_options",
 					has_backups ? " --delta --with 'pgbackrest --stanza=main --delta --type=standby restore'" : "");
-	ctl_put_setting(&values, "backup_options", has_backups ? ctl_plan_backup_options(bundle) : NULL);
+	ctl_put_setting(&values, "backup_options", has_backups ?
+					ctl_plan_remaining_options(bundle, host->own_backup_options != NULL ? host->own_backup_options : "") : NULL);
 	ctl_put_setting(&values, "data_directory", host->data_directory);
 	ctl_put_setting(&values, "mounts", psprintf("%s %s", quote_for_unit(host->data_directory), quote_for_unit(wal)));
 	ctl_put_setting(&values, "interface", host->interface);

@@ -15,6 +15,7 @@
 #include "pgraftctl.h"
 
 #include "apply/plan.h"
+#include "repository/repository.h"
 
 #define DEFAULT_CONNECTIONS 100
 #define SORTS_PER_CONNECTION 4
@@ -64,14 +65,17 @@ size_between(uint64 megabytes, uint64 least, uint64 most)
  * pgraft uses archive-get to ask what the archive has right now.
  */
 char *
-ctl_plan_backup_tuning(const CtlBundle *bundle, int processors)
+ctl_plan_backup_tuning(const CtlBundle *bundle, int processors, const char *own)
 {
 	PQExpBuffer text = createPQExpBuffer();
 	CtlSettings given = {0};
 
 	(void) ctl_read_backup_options(ctl_plan_backup_options(bundle), &given);
-	if (ctl_find_setting(&given, "process-max") < 0)
-		appendPQExpBuffer(text, "[global:backup]\nprocess-max=%d\n[global:restore]\nprocess-max=%d\n",
-						  Min(Max(processors / 4, 1), 8), Min(processors, 16));
+	if (ctl_find_setting(&given, "process-max") >= 0)
+		return text->data;
+	if (!ctl_sets_process_limit(own, "backup"))
+		appendPQExpBuffer(text, "[global:backup]\nprocess-max=%d\n", Min(Max(processors / 4, 1), 8));
+	if (!ctl_sets_process_limit(own, "restore"))
+		appendPQExpBuffer(text, "[global:restore]\nprocess-max=%d\n", Min(processors, 16));
 	return text->data;
 }

@@ -22,7 +22,6 @@
 #include "apply/apply.h"
 #include "datadir/datadir.h"
 #include "dump/dump.h"
-#include "repair/replay.h"
 
 static bool read_source(CtlApply *apply);
 static void export_source(const CtlApply *apply);
@@ -83,7 +82,7 @@ read_source(CtlApply *apply)
 	return false;
 }
 
-/* Puts the source and the target into the environment, in place of pgBackRest's configuration file. */
+/* Puts the source into the environment, in place of pgBackRest's configuration file. */
 static void
 export_source(const CtlApply *apply)
 {
@@ -93,27 +92,17 @@ export_source(const CtlApply *apply)
 		(void) setenv(restore->variables.names[i], restore->variables.values[i], 1);
 	(void) setenv("PGBACKREST_CONFIG", "/dev/null", 1);
 	(void) setenv("PGBACKREST_STANZA", "main", 1);
-	if (restore->backup != NULL)
-		(void) setenv("PGBACKREST_SET", restore->backup, 1);
-	if (restore->target_timeline != 0)
-		(void) setenv("PGBACKREST_TARGET_TIMELINE", psprintf("%d", restore->target_timeline), 1);
-	if (restore->target_time != NULL)
-	{
-		(void) setenv("PGBACKREST_TYPE", "time", 1);
-		(void) setenv("PGBACKREST_TARGET", restore->target_time, 1);
-	}
 }
 
-/* Checks that the source has a backup for this cluster. */
+/* Checks that the source has a backup for this cluster, and the WAL from there to the target. */
 static bool
 check_source(const CtlApply *apply)
 {
 	CtlStanza	stanza;
+	CtlRecovery recovery;
 
 	export_source(apply);
-	if (!ctl_check_target_time())
-		return false;
-	stanza = ctl_read_source_stanza();
+	stanza = ctl_read_stanza(NULL);
 	if (stanza.error != NULL || !stanza.has_backup)
 	{
 		pg_log_error("found no backup to restore: %s", stanza.error != NULL ? stanza.error : "the repository has none");
@@ -121,10 +110,8 @@ check_source(const CtlApply *apply)
 						  apply->intent == CTL_MAY_COPY ? "--from" : "the keys \"backup.*\" and the file \"backup.secrets\"");
 		return false;
 	}
-	if (stanza.has_current_backup && stanza.version != PG_MAJORVERSION_NUM &&
-		apply->restore.target_time == NULL && apply->restore.backup == NULL)
-		return ctl_fail("the newest backup needs PostgreSQL %d, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, stanza.version);
-	return apply->intent == CTL_MAY_COPY || check_owner(apply, stanza.owner);
+	return (apply->intent == CTL_MAY_COPY || check_owner(apply, stanza.owner)) &&
+		ctl_plan_recovery(&recovery, &stanza, &apply->restore.target, apply->options->allow_data_loss);
 }
 
 /* Checks by the owner file that a replacement gets neither another cluster's repository nor its data. */
@@ -134,7 +121,7 @@ check_owner(const CtlApply *apply, const char *owner)
 	const char *cluster = ctl_spec_get(apply->bundle.spec, "cluster");
 	const char *name = ctl_repository_field(owner, "cluster");
 
-	if (!ctl_check_single_writer(owner))
+	if (!ctl_check_single_writer(owner, &apply->restore.target))
 	{
 		pg_log_error_hint("Choose with --backup and --target-timeline.  \"pgbackrest info\" lists the backups and their WAL.");
 		return false;
@@ -168,7 +155,7 @@ static bool
 recover_backup(const CtlApply *apply)
 {
 	const char *directory = apply->facts->data_directory;
-	const char *target = apply->restore.target_time;
+	const char *target = apply->restore.target.time;
 	CtlReplay	replay = {
 		.directory = ctl_half_copy(directory), .spool = pgraft_own_path(directory, "pgraft-spool"),
 		.allows_loss = apply->options->allow_data_loss, .replaces_source = apply->intent == CTL_MAY_REPLACE
@@ -178,7 +165,8 @@ recover_backup(const CtlApply *apply)
 		return false;
 	export_source(apply);
 	ctl_progress("Restoring the backup ...\n");
-	if (!ctl_fetch_backup(&replay) || !ctl_configure_recovery(apply, replay.directory) ||
+	if (!ctl_plan_replay(&replay, &apply->restore.target) || !ctl_fetch_backup(&replay) ||
+		!ctl_configure_recovery(apply, replay.directory) ||
 		(replay.replaces_source &&
 		 !(check_origin(apply, replay.directory) && ctl_lock_out_old_members(apply))))
 		return false;
@@ -189,7 +177,7 @@ recover_backup(const CtlApply *apply)
 		return false;
 	}
 	ctl_adapt_catalogs(apply, replay.connection);
-	return ctl_end_replay(&replay) && ctl_install_restored_data(apply, replay.directory) &&
+	return ctl_end_replay(&replay) && ctl_install_restored_data(apply, &replay) &&
 		ctl_report_item(CTL_ITEM_CHANGED, "restore", psprintf("up to %s", target != NULL ? target : "the end of the archive"));
 }
 
@@ -200,7 +188,7 @@ check_origin(const CtlApply *apply, const char *directory)
 	const char *cluster = ctl_spec_get(apply->bundle.spec, "cluster");
 	const char *origin = dumped_cluster(directory);
 
-	if (origin == NULL || strcmp(origin, cluster) == 0 || apply->restore.backup != NULL)
+	if (origin == NULL || strcmp(origin, cluster) == 0 || apply->restore.target.backup != NULL)
 		return true;
 	pg_log_error("the backup was taken by cluster \"%s\", not by \"%s\"", origin, cluster);
 	pg_log_error_hint("Use --restore=copy, or choose this cluster's data with --backup and --target-timeline.");

@@ -27,10 +27,10 @@ ctl_restore_arguments(const CtlApply *apply)
 
 	if (ctl_restores(apply->intent))
 		appendPQExpBufferStr(text, apply->intent == CTL_MAY_REPLACE ? REPLACE_OPTION : " --restore copy");
-	ctl_append_argument(text, "target-time", apply->restore.target_time);
-	if (apply->restore.target_timeline != 0)
-		appendPQExpBuffer(text, " --target-timeline %d", apply->restore.target_timeline);
-	ctl_append_argument(text, "backup", apply->restore.backup);
+	ctl_append_argument(text, "target-time", apply->restore.target.time);
+	if (apply->restore.target.timeline != 0)
+		appendPQExpBuffer(text, " --target-timeline %d", apply->restore.target.timeline);
+	ctl_append_argument(text, "backup", apply->restore.target.backup);
 	return text->data;
 }
 

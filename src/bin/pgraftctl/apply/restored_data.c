@@ -29,12 +29,10 @@ ctl_configure_recovery(const CtlApply *apply, const char *directory)
 	const CtlSpec *spec = apply->bundle.spec;
 	const CtlPaths *paths = ctl_paths(directory);
 	const char *libraries = ctl_spec_get(spec, "settings." LIBRARIES);
-	const char *prepared = ctl_spec_get(spec, "settings.max_prepared_transactions");
 	CtlSettings settings = ctl_spec_section(spec, "settings.");
-	const char *required = ctl_required_settings(directory, prepared != NULL ? ctl_number_of(prepared) : 0);
 	char	   *automatic;
 
-	if (required == NULL || !ctl_read_file(paths->auto_conf, &automatic))
+	if (!ctl_read_file(paths->auto_conf, &automatic))
 		return false;
 
 	/* ALTER SYSTEM would override the cluster file */
@@ -48,8 +46,7 @@ ctl_configure_recovery(const CtlApply *apply, const char *directory)
 	return ctl_replace_file(paths->auto_conf, automatic) &&
 		ctl_write_file(psprintf("%s/pg_ident.conf", directory), "", 0600) &&
 		ctl_write_file(psprintf("%s/postgresql.conf", directory),
-					   psprintf("%s%s", required, ctl_conf_entry(LIBRARIES, ctl_without_pgraft(libraries != NULL ? libraries : ""))), 0600) &&
-		(required[0] == '\0' || ctl_add_settings(ctl_main_file(apply->facts->data_directory), required));
+					   ctl_conf_entry(LIBRARIES, ctl_without_pgraft(libraries != NULL ? libraries : "")), 0600);
 }
 
 void
@@ -102,13 +99,15 @@ check_new_password(PGconn *connection, const char *role, const char *password)
 }
 
 bool
-ctl_install_restored_data(const CtlApply *apply, const char *directory)
+ctl_install_restored_data(const CtlApply *apply, const CtlReplay *replay)
 {
+	const char *directory = replay->directory;
 	const char *data_directory = apply->facts->data_directory;
 	bool		is_copy = apply->intent == CTL_MAY_COPY;
 	char	   *automatic;
 
-	if (!ctl_read_file(ctl_paths(directory)->auto_conf, &automatic))
+	if (!ctl_read_file(ctl_paths(directory)->auto_conf, &automatic) ||
+		(replay->required[0] != '\0' && !ctl_add_settings(ctl_main_file(data_directory), replay->required)))
 		return false;
 	for (char **name = ctl_list_directory(directory); *name != NULL; name++)
 		if (strncmp(*name, "pgraft.", strlen("pgraft.")) == 0 && strcmp(*name, CTL_DUMP_FILE) != 0 &&

@@ -48,6 +48,7 @@ static const Key keys[] = {
 	{"witnesses", CTL_SPEC_TEXT, NULL, NULL},
 	{"locale", CTL_SPEC_IDENTIFIER, "C.UTF-8", NULL},
 	{"data_checksums", CTL_SPEC_BOOLEAN, "on", NULL},
+	{"disposable", CTL_SPEC_BOOLEAN, "off", NULL},
 	{"hba", CTL_SPEC_RULE, NULL, NULL},
 	{"settings.", CTL_SPEC_TEXT, NULL, NULL},
 	{"application.role", CTL_SPEC_ROLE, NULL, NULL},
@@ -68,7 +69,7 @@ static const Key keys[] = {
 	{"backup.s3.bucket", CTL_SPEC_IDENTIFIER, NULL, NULL},
 	{"backup.s3.endpoint", CTL_SPEC_ENDPOINT, NULL, "backup.s3.bucket"},
 	{"backup.s3.region", CTL_SPEC_NAME, "us-east-1", "backup.s3.bucket"},
-	{"backup.schedule", CTL_SPEC_SCHEDULE, "02:00", NULL},
+	{"backup.schedule", CTL_SPEC_SCHEDULE, "04:00", NULL},
 	{"backup.incremental_schedule", CTL_SPEC_SCHEDULE, NULL, NULL},
 	{"backup.retention", CTL_SPEC_NUMBER, "7", NULL},
 	{"backup.max_age_hours", CTL_SPEC_NUMBER, "26", NULL},
@@ -268,6 +269,8 @@ check_combination(CtlSpec *spec, const CtlSpecEntry *entry)
 		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" needs \"%s\"", entry->key, needs), NULL);
 	if (has_prefix(entry, "backup.") && ctl_spec_get(spec, "backup") != NULL)
 		conflict = "backup = none";
+	else if (has_prefix(entry, "backup.") && ctl_spec_is_on(spec, "disposable"))
+		conflict = "disposable = on";
 	if (has_prefix(entry, "proxy.") && !has_prefix(entry, "proxy.enabled") && !ctl_spec_is_on(spec, "proxy.enabled"))
 		conflict = "proxy.enabled = off";
 	if (conflict != NULL)

@@ -23,7 +23,6 @@
 /* All other files in conf.d override this one. */
 #define NAME "00-pgraft-tuning.conf"
 #define SERVER_FILE CTL_DEBIAN_CONFIGURATION "/conf.d/" NAME
-#define BACKUP_FILE "/etc/pgbackrest/conf.d/pgraft-tuning.conf"
 
 static bool tune_server(const CtlApply *apply);
 static bool wants_tuning(const CtlApply *apply);
@@ -99,22 +98,22 @@ static bool
 tune_backups(const CtlApply *apply)
 {
 	bool		is_wanted = apply->facts->is_tuned && ctl_spec_has_backups(apply->bundle.spec);
-	char	   *options = is_wanted ? ctl_plan_backup_tuning(&apply->bundle, count_processors()) : pg_strdup("");
+	char	   *options = is_wanted ? ctl_plan_backup_tuning(&apply->bundle, count_processors(), ctl_read_own_options()) : pg_strdup("");
 	const char *text = is_wanted ? psprintf(CTL_APPLY_HEADING "%s", options) : "";
-	bool		differs = strcmp(text, ctl_read_or_empty(BACKUP_FILE)) != 0;
+	bool		differs = strcmp(text, ctl_read_or_empty(CTL_BACKUP_TUNING)) != 0;
 
-	if (ctl_is_foreign_file(BACKUP_FILE) || (!is_wanted && !differs))
+	if (ctl_is_foreign_file(CTL_BACKUP_TUNING) || (!is_wanted && !differs))
 		return true;
 	if (differs && !apply->options->check)
 	{
-		if (pg_mkdir_p(ctl_parent(BACKUP_FILE), 0755) != 0)
-			return ctl_fail("could not create directory \"%s\": %m", ctl_parent(BACKUP_FILE));
-		if (!(is_wanted ? ctl_write_file(BACKUP_FILE, text, 0644) : ctl_remove_file(BACKUP_FILE)))
+		if (pg_mkdir_p(ctl_parent(CTL_BACKUP_TUNING), 0755) != 0)
+			return ctl_fail("could not create directory \"%s\": %m", ctl_parent(CTL_BACKUP_TUNING));
+		if (!(is_wanted ? ctl_write_file(CTL_BACKUP_TUNING, text, 0644) : ctl_remove_file(CTL_BACKUP_TUNING)))
 			return false;
 	}
 	for (char *at = options; (at = strchr(at, '\n')) != NULL; at++)
 		*at = at[1] != '\0' ? ' ' : '\0';
-	return ctl_report_item(differs ? CTL_ITEM_CHANGED : CTL_ITEM_UNCHANGED, BACKUP_FILE, is_wanted ? options : "removed");
+	return ctl_report_item(differs ? CTL_ITEM_CHANGED : CTL_ITEM_UNCHANGED, CTL_BACKUP_TUNING, is_wanted ? options : "removed");
 }
 
 uint64

@@ -220,7 +220,10 @@ extern char *ctl_hba_with_tls(const char *text);
 /* Puts the rules by which members log in first, unless the text has them.  The type is "host" or "hostssl". */
 extern char *ctl_hba_with_members(const char *text, const char *type);
 
-/* Removes those rules again, and makes the shared rules the server's own. */
+/* Removes the shared rules. */
+extern char *ctl_hba_without_shared_rules(const char *text);
+
+/* Removes the members' rules again, and makes the shared rules the server's own. */
 extern char *ctl_hba_without_cluster(const char *text);
 
 /* Returns the lines that were removed and added, each after "-" or "+". */

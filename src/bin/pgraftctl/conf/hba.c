@@ -155,6 +155,21 @@ ctl_hba_with_members(const char *text, const char *type)
 }
 
 char *
+ctl_hba_without_shared_rules(const char *text)
+{
+	PQExpBuffer result = createPQExpBuffer();
+	PgraftHbaLine line = {0};
+	bool		is_shared = false;
+
+	while (pgraft_hba_next_line(text, &line))
+		if (pgraft_hba_is_marker(&line))
+			is_shared = !is_shared;
+		else if (!is_shared)
+			append_line(result, "", &line);
+	return result->data;
+}
+
+char *
 ctl_hba_without_cluster(const char *text)
 {
 	PQExpBuffer result = createPQExpBuffer();

@@ -188,8 +188,16 @@ ctl_finish_copy(const char *data_directory, const char *consensus_directory)
 			!rename_copy(data_directory, WHOLE, MOVING))
 			return false;
 	}
-	if (!move_up(data_directory, copy, log_directory) ||
-		!ctl_forget_wal(consensus_directory))
+	if (!move_up(data_directory, copy, log_directory))
+		return false;
+
+	/*
+	 * a backup for PITR lacks WAL that the member must remember having
+	 * confirmed
+	 */
+	if (!(exists(data_directory, "recovery.signal") && !exists(data_directory, "standby.signal") ?
+		  ctl_remove_file(pgraft_member_file_path(consensus_directory, PGRAFT_FILE_REPAIR)) :
+		  ctl_forget_wal(consensus_directory)))
 		return false;
 
 	/* what is left in there is the source's and has another name here */

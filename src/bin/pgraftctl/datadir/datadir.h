@@ -394,6 +394,50 @@ extern bool ctl_repair_has_changed_data(const char *data_directory);
  */
 extern char *ctl_recorded_hosts(const char *consensus_directory);
 
+/* ---- timelines.c ---- */
+
+typedef struct CtlHistory
+{
+	uint32		timeline;
+	const char *text;			/* of its history file */
+} CtlHistory;
+
+/* Reads the next entry of a history file: a timeline, and where it ends.  Returns false if there is none. */
+extern bool ctl_next_switch(const char **text, uint32 *timeline, uint64 *lsn);
+
+/* Returns where a history's own timeline begins, or 0. */
+extern uint64 ctl_last_fork(const char *text);
+
+/* Returns why the parent of a history's timeline has ended, or NULL if the text does not say. */
+extern const char *ctl_last_reason(const char *text);
+
+/* Returns whether that is a recovery target. */
+extern bool ctl_ends_at_target(const char *text);
+
+/* Returns the timeline that has the WAL at this position. */
+extern uint32 ctl_timeline_at(CtlHistory history, uint64 lsn);
+
+/* Returns where two histories part: 0 if they share nothing, and PG_UINT64_MAX if they are equal. */
+extern uint64 ctl_find_fork(CtlHistory a, CtlHistory b);
+
+/* Returns the name of a WAL file. */
+extern char *ctl_segment_name(uint32 timeline, uint64 segment, int segment_size);
+
+/* Returns the timeline in the name of a WAL file. */
+extern uint32 ctl_timeline_of(const char *name);
+
+/* Returns the number of the segment in such a name. */
+extern uint64 ctl_segment_number(const char *name, int segment_size);
+
+/* Returns the name of the file that has all of a segment in that history. */
+extern char *ctl_segment_in(CtlHistory history, uint64 segment, int segment_size);
+
+/* Returns whether a walsender with that history may open the file of this timeline and segment. */
+extern bool ctl_serves_segment(CtlHistory history, uint32 timeline, uint64 segment, int segment_size);
+
+/* Returns where the recovery of this data begins, by its backup label or else by its control file. */
+extern uint64 ctl_recovery_start(const char *directory, const ControlFileData *control);
+
 /* ---- own_files.c ---- */
 
 /* Returns the first component of log_directory if that lies in the data directory, and otherwise "". */

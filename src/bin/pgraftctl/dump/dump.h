@@ -14,12 +14,28 @@
 
 #include "cli/options.h"
 #include "conf/conf.h"
-#include "repair/replay.h"
+#include "repository/repository.h"
 
 extern const CtlCommand ctl_cmd_dump;
 
 /* The names of the shared settings that come from the cluster file */
 #define CTL_OWNED_SETTINGS_KEY "pgraft/apply/settings"
+
+/* In the data directory */
+#define CTL_DUMP_FILE "pgraft.dump"
+
+/* ---- archived.c ---- */
+
+/* Copies the dump that this primary has just saved to its archive.  Returns false after an error message. */
+extern bool ctl_archive_dump(PGconn *primary, const char *directory);
+
+/*
+ * Replaces a backup's dump with the newest one before the target time, which may be 0.  `replayed` has the
+ * fetched WAL files, one in each line.  A failure is only a warning.
+ */
+extern void ctl_fetch_newer_dump(const char *directory, const CtlStanzaDatabase *database,
+								 const char *replayed,
+								 time_t target);
 
 /* ---- save.c ---- */
 

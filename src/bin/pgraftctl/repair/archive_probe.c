@@ -45,6 +45,9 @@ typedef struct Archive
 
 static bool read_fork(const char *data_directory, uint32 timeline, uint32 *former, uint64 *fork);
 static char *find_segment(Archive *archive, uint32 former, uint32 newest, XLogSegNo segment);
+static bool continues_after(Archive *archive, uint32 timeline, uint64 fork);
+static bool open_archive(Archive *archive, const char *data_directory);
+static const char *fetch_history(Archive *archive, uint32 timeline);
 static bool has_file(Archive *archive, const char *name);
 static bool fetch_file(Archive *archive, const char *name, int seconds);
 static uint32 find_later_timeline(const char *data_directory, uint32 known);
@@ -159,26 +162,18 @@ query_timeline(PGconn *connection, const char *sql)
 static uint32
 find_later_timeline(const char *data_directory, uint32 known)
 {
-	Archive		archive = {.directory = data_directory};
-	const char *path = psprintf("%s/" PROBE_FILE, data_directory);
+	Archive		archive;
 	uint32		last = known;
 	uint32		later = 0;
-	struct stat status;
 
-	/* the server's command must not run as another user */
-	if (stat(data_directory, &status) != 0 || status.st_uid != geteuid())
-		return 0;
-	archive.command = ctl_peek_setting(data_directory, "restore_command");
-	if (archive.command == NULL || archive.command[0] == '\0')
+	if (!open_archive(&archive, data_directory))
 		return 0;
 	for (uint32 next = known + 1; next <= Min(last + MISSING_TIMELINES, known + MAX_TIMELINES); next++)
 	{
-		const char *history = fetch_file(&archive, psprintf("%08X.history", next), HISTORY_SECONDS) ?
-			ctl_read_or_empty(path) : "";
+		const char *history = fetch_history(&archive, next);
 		uint32		parent = 0;
 		uint64		fork;
 
-		(void) unlink(path);
 		if (ctl_next_switch(&history, &parent, &fork))
 			last = next;
 		if (parent != 0)
@@ -187,6 +182,77 @@ find_later_timeline(const char *data_directory, uint32 known)
 	if (archive.hangs)
 		pg_log_warning("the archive did not answer, so it is unknown which timelines it has");
 	return later;
+}
+
+/* PostgreSQL's search for the latest timeline ends at the first missing file, too. */
+char *
+ctl_find_abandoned_timelines(const char *data_directory)
+{
+	const char *wanted = ctl_peek_setting(data_directory, "recovery_target_timeline");
+	char	   *list = NULL;
+	Archive		archive;
+	ControlFileData control;
+	const char *history;
+	uint32		in_use;
+
+	if (wanted == NULL || strcmp(wanted, "latest") != 0 || !open_archive(&archive, data_directory) ||
+		ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
+		return NULL;
+	in_use = control.checkPointCopy.ThisTimeLineID;
+	archive.segment_size = (int) control.xlog_seg_size;
+	for (uint32 next = in_use + 1, last = in_use + MAX_TIMELINES;
+		 next <= last && (history = fetch_history(&archive, next))[0] != '\0'; next++)
+	{
+		if (ctl_ends_at_target(history) ||
+			(ctl_number_of(history) != 0 && continues_after(&archive, in_use, ctl_last_fork(history))))
+			list = list == NULL ? psprintf("%u", in_use) : psprintf("%s or %u", list, in_use);
+		if (ctl_number_of(history) != 0)
+			in_use = next;
+	}
+	return list;
+}
+
+void
+ctl_warn_of_abandoned_timelines(const char *list)
+{
+	pg_log_warning("recovery follows the latest timeline, but the target may lie on timeline %s, which a restore has abandoned", list);
+	pg_log_warning_hint("In that case, restore the backup again, and set \"recovery_target_timeline\" to that number.");
+}
+
+/*
+ * Returns whether the archive has WAL of a timeline soon after a fork, as after a recovery that ended at a
+ * gap.
+ */
+static bool
+continues_after(Archive *archive, uint32 timeline, uint64 fork)
+{
+	XLogSegNo	segment = fork / archive->segment_size;
+
+	return find_segment(archive, timeline, timeline, segment + 1) != NULL ||
+		find_segment(archive, timeline, timeline, segment + 2) != NULL;
+}
+
+/* Returns whether the server has a restore_command, which must not run as another user than the server's. */
+static bool
+open_archive(Archive *archive, const char *data_directory)
+{
+	struct stat status;
+
+	if (stat(data_directory, &status) != 0 || status.st_uid != geteuid())
+		return false;
+	*archive = (Archive) {.directory = data_directory, .command = ctl_peek_setting(data_directory, "restore_command")};
+	return archive->command != NULL && archive->command[0] != '\0';
+}
+
+/* Returns the text of a timeline's history file, or "". */
+static const char *
+fetch_history(Archive *archive, uint32 timeline)
+{
+	const char *path = psprintf("%s/" PROBE_FILE, archive->directory);
+	const char *text = fetch_file(archive, psprintf("%08X.history", timeline), HISTORY_SECONDS) ? ctl_read_or_empty(path) : "";
+
+	(void) unlink(path);
+	return text;
 }
 
 /* Returns whether the archive supplies a file. */

@@ -34,10 +34,8 @@
 #include "server/server.h"
 #include "util/spawn.h"
 
-#define NO_TARGET "no recovery target specified"
 #define ANSWER_MS 2000
 
-static const char *last_reason(char *history);
 static int64 restore_start_time(const char *data_directory);
 static bool all_are_down(const char *consensus_directory);
 
@@ -47,22 +45,11 @@ ctl_was_restored(const char *data_directory, uint32 timeline)
 {
 	PgraftError error;
 	char	   *history = pgraft_read_state_file(psprintf("%s/pg_wal/%08X.history", data_directory, timeline), &error);
-	const char *reason = history != NULL ? last_reason(history) : NULL;
-	bool		restored = reason != NULL ? strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0 :
-		history != NULL && error.code != PGRAFT_OK;
+	bool		restored = history != NULL &&
+		(ctl_last_reason(history) != NULL ? ctl_ends_at_target(history) : error.code != PGRAFT_OK);
 
 	pg_free(history);
 	return restored && !ctl_is_catching_up(data_directory);
-}
-
-bool
-ctl_ends_at_target(const char *history)
-{
-	const char *reason = last_reason(pg_strdup(history));
-
-	/* the file of a skipped timeline has the parent 0 */
-	return ctl_number_of(history) != 0 && reason != NULL &&
-		strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
 }
 
 bool
@@ -76,25 +63,6 @@ ctl_may_be_restored(const char *data_directory)
 			ctl_was_restored(data_directory, (uint32) strtoul(*name, NULL, 16));
 	ctl_free_list(names);
 	return restored;
-}
-
-/* A line for each older timeline: its number, where it ended, and why.  NULL = there is none. */
-static const char *
-last_reason(char *history)
-{
-	const char *reason = NULL;
-	char	   *rest = NULL;
-	char	   *line;
-
-	for (line = strtok_r(history, "\n", &rest); line != NULL; line = strtok_r(NULL, "\n", &rest))
-	{
-		char	   *end = strchr(line, '\t');
-		char	   *why = end != NULL ? strchr(end + 1, '\t') : NULL;
-
-		if (why != NULL)
-			reason = why + 1;
-	}
-	return reason;
 }
 
 void
@@ -179,6 +147,10 @@ ctl_detect_restore(const char *data_directory)
 		return;
 	if (all_are_down(directory))
 	{
+		const char *abandoned = ctl_find_abandoned_timelines(data_directory);
+
+		if (abandoned != NULL)
+			ctl_warn_of_abandoned_timelines(abandoned);
 		pg_log_info("the data in \"%s\" is restored to a point in time, and no other member is running: the cluster will continue with this data, unless a client has written since the restore began",
 					data_directory);
 		(void) ctl_request_restore(data_directory, PGRAFT_RESTORE_ALONE, 0, 0);

@@ -22,9 +22,6 @@
 
 extern const CtlCommand ctl_cmd_rejoin;
 extern const CtlCommand ctl_cmd_recover;
-extern const CtlCommand ctl_cmd_restore;
-extern const CtlCommand ctl_cmd_restore_backup;
-extern const CtlOption ctl_opt_allow_gap;
 extern const CtlCommand ctl_cmd_accept;
 extern const CtlCommand ctl_cmd_archive;
 
@@ -205,6 +202,16 @@ extern uint64 ctl_total_free_space(const char *data_directory);
 
 /* ---- transfer.c ---- */
 
+typedef struct CtlSourceWal
+{
+	uint64		system_identifier;
+	uint64		end;			/* of the flushed WAL */
+	CtlHistory	history;		/* its text is NULL if it is not known */
+} CtlSourceWal;
+
+/* Queries the source through a replication connection.  Returns false after a warning. */
+extern bool ctl_identify_source(const char *conninfo, CtlSourceWal *wal);
+
 /* A command makes so many attempts before it fails. */
 #define CTL_ATTEMPTS 3
 
@@ -291,45 +298,6 @@ extern bool ctl_check_rewound_checksums(const char *directory, bool had_checksum
 
 /* Returns false after an error message if a restored backup enables checksums that its pages lack. */
 extern bool ctl_check_backup_checksums(const char *directory);
-
-/* ---- timelines.c ---- */
-
-typedef struct CtlHistory
-{
-	uint32		timeline;
-	const char *text;			/* of its history file */
-} CtlHistory;
-
-typedef struct CtlSourceWal
-{
-	uint64		system_identifier;
-	uint64		end;			/* of the flushed WAL */
-	CtlHistory	history;		/* its text is NULL if it is not known */
-} CtlSourceWal;
-
-/* Queries the source through a replication connection.  Returns false after a warning. */
-extern bool ctl_identify_source(const char *conninfo, CtlSourceWal *wal);
-
-/* Reads the next entry of a history file: a timeline, and where it ends.  Returns false if there is none. */
-extern bool ctl_next_switch(const char **text, uint32 *timeline, uint64 *lsn);
-
-/* Returns the timeline that has the WAL at this position. */
-extern uint32 ctl_timeline_at(CtlHistory history, uint64 lsn);
-
-/* Returns where two histories part: 0 if they share nothing, and PG_UINT64_MAX if they are equal. */
-extern uint64 ctl_find_fork(CtlHistory a, CtlHistory b);
-
-/* Returns the name of a WAL file. */
-extern char *ctl_segment_name(uint32 timeline, uint64 segment, int segment_size);
-
-/* Returns the name of the file that has all of a segment in that history. */
-extern char *ctl_segment_in(CtlHistory history, uint64 segment, int segment_size);
-
-/* Returns whether a walsender with that history may open the file of this timeline and segment. */
-extern bool ctl_serves_segment(CtlHistory history, uint32 timeline, uint64 segment, int segment_size);
-
-/* Returns where the recovery of this data begins, by its backup label or else by its control file. */
-extern uint64 ctl_recovery_start(const char *directory, const ControlFileData *control);
 
 /* ---- rewind_wal.c ---- */
 
@@ -459,10 +427,7 @@ extern bool ctl_keep_old_data(const char *directory, const CtlSource *source);
 
 /* ---- pitr.c ---- */
 
-/* Returns whether the text of a history file says that the parent timeline was left at a recovery target. */
-extern bool ctl_ends_at_target(const char *history);
-
-/* Returns whether that timeline began at a recovery target, unless the data is a backup from --with. */
+/* Returns whether a timeline began at a recovery target, unless the data is a backup from --with. */
 extern bool ctl_was_restored(const char *data_directory, uint32 timeline);
 
 /* Returns whether that holds for any timeline in pg_wal.  It is for data whose timeline is unknown. */
@@ -512,6 +477,15 @@ extern char *ctl_find_archive_gap(const char *data_directory, uint32 timeline, u
  * With that member's data directory it searches the archive.  With NULL it relies on the members' reports.
  */
 extern uint32 ctl_warn_of_later_timeline(PGconn *connection, const char *data_directory);
+
+/*
+ * Returns the timelines that restores have abandoned since a restored backup, as text for a message.  Returns
+ * NULL if there are none, or if its recovery is not to follow the latest timeline.
+ */
+extern char *ctl_find_abandoned_timelines(const char *data_directory);
+
+/* Warns that the target may lie on one of these. */
+extern void ctl_warn_of_abandoned_timelines(const char *list);
 
 /* ---- positions.c ---- */
 

@@ -229,3 +229,33 @@ ctl_wait_while_busy(CtlSource *source, bool (*is_busy) (const char *conninfo), i
 	}
 	return !source->busy && !ctl_end_requested;
 }
+
+bool
+ctl_identify_source(const char *conninfo, CtlSourceWal *wal)
+{
+	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
+	PGresult   *result = ctl_try_query(connection, "IDENTIFY_SYSTEM", 0, NULL, CTL_LONG_SECONDS);
+	uint32		high;
+	uint32		low;
+
+	memset(wal, 0, sizeof(*wal));
+	if (PQntuples(result) == 1 && sscanf(PQgetvalue(result, 0, 2), "%X/%X", &high, &low) == 2)
+	{
+		wal->system_identifier = strtou64(PQgetvalue(result, 0, 0), NULL, 10);
+		wal->history.timeline = (uint32) strtoul(PQgetvalue(result, 0, 1), NULL, 10);
+		wal->end = (uint64) high << 32 | low;
+	}
+	else
+		pg_log_warning("could not query the WAL position of the primary: %s", ctl_reason(connection));
+	PQclear(result);
+	if (wal->history.timeline == 1)
+		wal->history.text = "";
+	else if (wal->end != 0)
+	{
+		result = ctl_try_query(connection, psprintf("TIMELINE_HISTORY %u", wal->history.timeline), 0, NULL, CTL_LONG_SECONDS);
+		wal->history.text = PQntuples(result) == 1 ? pg_strdup(PQgetvalue(result, 0, 1)) : NULL;
+		PQclear(result);
+	}
+	PQfinish(connection);
+	return wal->end != 0;
+}

@@ -14,10 +14,12 @@
 
 #include <time.h>
 
+#include "pgraft/archive_files.h"
 #include "pgraft/backup_keys.h"
 
 #include "cluster/cluster.h"
 #include "repository/repository.h"
+#include "server/server.h"
 
 #define CLAIM "run \"pgraftctl repository claim\" as \"postgres\" on the primary's machine."
 
@@ -77,6 +79,47 @@ ctl_report_repository(PGconn *connection, const CtlRepositoryCheck *check, const
 		return;
 	ctl_exit_unless(ctl_guard_archiver(data_directory, check->user.use));
 	PQclear(ctl_query(connection, "SELECT pgraft_kv_put($1, $2)", 2, parameters, CTL_OR_EXIT));
+}
+
+int
+ctl_verify_repository(const char *data_directory)
+{
+	CtlStanza	stanza = {0};
+	CtlIdentity identity;
+	PgraftStanzaKind kind;
+	PgraftRepositoryState state;
+
+	ctl_exit_unless(ctl_read_identity(data_directory, &identity));
+	if (identity.node_id == 0)
+		pg_fatal("the server in \"%s\" is not a member of a cluster", data_directory);
+	ctl_read_owner_file(NULL, &stanza);
+	kind = stanza.error != NULL ? PGRAFT_STANZA_UNAVAILABLE :
+		ctl_classify_owner(stanza.owner, ctl_cluster_family(identity.cluster_uid));
+	state = pgraft_repository_state(kind, ctl_guarded_use(identity.directory));
+	if (state == PGRAFT_REPOSITORY_OK || state == PGRAFT_REPOSITORY_UNCLAIMED)
+	{
+		/* after a manual "stanza-upgrade"; the next call retries */
+		if (stanza.owner_will_expire)
+			(void) ctl_write_owner_file(NULL, stanza.owner);
+		return CTL_OK;
+	}
+
+	/* with these options, pgBackRest has work to do during an outage */
+	if (state != PGRAFT_REPOSITORY_FOREIGN &&
+		(ctl_backup_option(NULL, "archive-push-queue-max", NULL) != NULL ||
+		 ctl_backup_option(NULL, "repo2-path", NULL) != NULL))
+		return CTL_OK;
+	ctl_explain_repository(PG_LOG_ERROR, state, &stanza);
+	return state == PGRAFT_REPOSITORY_FOREIGN ? PGRAFT_EXIT_FOREIGN : CTL_FAILED;
+}
+
+char *
+ctl_local_directory(PGconn *connection)
+{
+	ctl_exit_unless(ctl_check_not_root());
+	if (PQhost(connection)[0] != '/' && !ctl_is_loopback(PQhost(connection)))
+		pg_fatal("this command needs the local member, not the server at \"%s\"", PQhost(connection));
+	return ctl_value_or_empty(ctl_read(connection, "SHOW data_directory", 0, NULL, CTL_OR_EXIT));
 }
 
 bool

@@ -12,13 +12,10 @@
  */
 #include "pgraftctl.h"
 
-#include "pgraft/archive_files.h"
-
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
 #include "repository/repository.h"
-#include "server/server.h"
 
 static void run_check(PGconn *connection, const CtlOptions *options);
 static void run_claim(PGconn *connection, const CtlOptions *options);
@@ -27,7 +24,6 @@ static void run_setup(PGconn *connection, const CtlOptions *options);
 static int	run_verify(CtlOptions *options);
 static PgraftRepositoryState check_member(PGconn *connection, enum pg_log_level level_of_doubt);
 static CtlRepositoryUser describe_primary(PGconn *connection, CtlStanza *stanza);
-static char *local_directory(PGconn *connection);
 static char *ask(PGconn *connection, const char *sql);
 
 #define LOCAL_OPTIONS &ctl_opt_local_pgdata, &ctl_opt_local_cluster
@@ -44,6 +40,7 @@ static const CtlCommand check_command = {
 	.name = "repository check",
 	.summary = "check that this member sees the cluster's repository",
 	.details = "Fails unless the repository responds, belongs to this cluster, and is the one that the other members see.  "
+	"On the primary, it also warns if no backup can be recovered up to the present, or if the repository is nearly full.  "
 	"Reports the result to the health check `backups`.  `apply` and the Helm chart schedule it for every minute.",
 	.example = "repository check",
 	.options = {LOCAL_OPTIONS},
@@ -171,41 +168,17 @@ run_setup(PGconn *connection, const CtlOptions *options)
 static int
 run_verify(CtlOptions *options)
 {
-	CtlStanza	stanza = {0};
-	CtlIdentity identity;
-	PgraftStanzaKind kind;
-	PgraftRepositoryState state;
-
-	ctl_exit_unless(ctl_read_identity(options->data_directory, &identity));
-	if (identity.node_id == 0)
-		pg_fatal("the server in \"%s\" is not a member of a cluster", options->data_directory);
-	ctl_read_owner_file(NULL, &stanza);
-	kind = stanza.error != NULL ? PGRAFT_STANZA_UNAVAILABLE :
-		ctl_classify_owner(stanza.owner, ctl_cluster_family(identity.cluster_uid));
-	state = pgraft_repository_state(kind, ctl_guarded_use(identity.directory));
-	if (state == PGRAFT_REPOSITORY_OK || state == PGRAFT_REPOSITORY_UNCLAIMED)
-	{
-		/* after a manual "stanza-upgrade"; the next call retries */
-		if (stanza.owner_will_expire)
-			(void) ctl_write_owner_file(NULL, stanza.owner);
-		return CTL_OK;
-	}
-
-	/* with these options, pgBackRest has work to do during an outage */
-	if (state != PGRAFT_REPOSITORY_FOREIGN &&
-		(ctl_backup_option(NULL, "archive-push-queue-max", NULL) != NULL ||
-		 ctl_backup_option(NULL, "repo2-path", NULL) != NULL))
-		return CTL_OK;
-	ctl_explain_repository(PG_LOG_ERROR, state, &stanza);
-	return state == PGRAFT_REPOSITORY_FOREIGN ? PGRAFT_EXIT_FOREIGN : CTL_FAILED;
+	return ctl_verify_repository(options->data_directory);
 }
 
 /* Checks the repository, and prints, reports and returns its state. */
 static PgraftRepositoryState
 check_member(PGconn *connection, enum pg_log_level level_of_doubt)
 {
-	const char *directory = local_directory(connection);
+	const char *directory = ctl_local_directory(connection);
 	CtlRepositoryCheck check = ctl_begin_repository_check(connection, ctl_number_of(ask(connection, "SELECT node_id FROM pg_stat_pgraft")));
+	bool		is_primary = ask(connection, "SELECT pgraft_is_primary()")[0] == 't';
+	CtlPrimaryWal wal = is_primary ? ctl_read_primary_wal(connection) : (CtlPrimaryWal) {0};
 	PgraftRepositoryState state;
 
 	check.stanza = ctl_read_stanza(NULL);
@@ -216,6 +189,13 @@ check_member(PGconn *connection, enum pg_log_level level_of_doubt)
 		ctl_explain_repository(state == PGRAFT_REPOSITORY_UNCLAIMED ? level_of_doubt :
 							   PG_LOG_ERROR, state, &check.stanza);
 	ctl_report_repository(connection, &check, directory);
+	if (is_primary && state == PGRAFT_REPOSITORY_OK)
+	{
+		CtlContents contents = ctl_check_contents(&check.stanza, &wal);
+
+		ctl_warn_of_contents(&contents);
+		ctl_report_contents(connection, &contents, wal.report);
+	}
 	return state;
 }
 
@@ -225,26 +205,13 @@ describe_primary(PGconn *connection, CtlStanza *stanza)
 {
 	CtlRepositoryUser user = ctl_read_repository_user(connection);
 
-	(void) local_directory(connection);
+	(void) ctl_local_directory(connection);
 	if (ask(connection, "SELECT pgraft_is_primary()")[0] != 't')
 		pg_fatal("this member is not the primary; run the command on the primary's machine");
 	*stanza = ctl_read_stanza(NULL);
 	ctl_locate_repository(&user, ctl_repository_location(NULL), is_in_use &&
 						  (stanza->exists || stanza->error != NULL));
 	return user;
-}
-
-/*
- * Returns the server's data directory.  Exits if PGHOST has led to another machine, which has other
- * mounts.
- */
-static char *
-local_directory(PGconn *connection)
-{
-	ctl_exit_unless(ctl_check_not_root());
-	if (PQhost(connection)[0] != '/' && !ctl_is_loopback(PQhost(connection)))
-		pg_fatal("this command needs the local member, not the server at \"%s\"", PQhost(connection));
-	return ask(connection, "SHOW data_directory");
 }
 
 static char *

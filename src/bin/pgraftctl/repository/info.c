@@ -13,7 +13,6 @@
 #include "pgraftctl.h"
 
 #include "repository/repository.h"
-#include "util/json_lexer.h"
 
 /* The status codes of a repository */
 #define INFO_OK 0
@@ -25,111 +24,158 @@
 typedef struct Scan
 {
 	CtlStanza	stanza;
-	char		path[MAXPGPATH];	/* of the current value, as "/db/id" */
 	int			repository;
 	int			database;
 	int			status;			/* -1 = none so far */
 	int			newest_backed_up;	/* a database id */
+	CtlBackup	backup;			/* that is being read */
+	const char *system_id;		/* of the database that is being read */
 } Scan;
 
-static bool scan_json(Scan *scan, char *json);
-static void take_value(Scan *scan, const char *value);
+static void take_value(void *arg, const char *path, const char *value);
+static void take_backup_field(Scan *scan, const char *field, const char *value);
+static void take_database(Scan *scan, int version);
 static void take_status(Scan *scan, const char *message);
-static bool is_at(const Scan *scan, const char *suffix);
+static uint64 read_lsn(const char *text);
+static bool ends_with(const char *path, const char *suffix);
 
 CtlStanza
 ctl_parse_stanza(const char *output)
 {
-	Scan		scan = {.stanza = {.system_id = "", .system_ids = "", .archive_end = "", .owner = ""}, .status = -1};
+	Scan		scan = {
+		.stanza = {.system_id = "", .system_ids = "", .archive_end = "", .owner = ""}, .status = -1, .system_id = ""
+	};
 	const char *json = output[0] == '[' ? output : strstr(output, "\n[");
 
-	if (json == NULL || !scan_json(&scan, pg_strdup(json)) || scan.status < 0)
+	if (json == NULL || !ctl_scan_json(json, take_value, &scan) || scan.status < 0)
 		scan.stanza.error = ctl_trim(output, strlen(output));
 	else if (json != output)
 		scan.stanza.warning = ctl_trim(output, json - output);
 	return scan.stanza;
 }
 
-/* Passes each string and number to take_value().  Returns false if the text is damaged or incomplete. */
-static bool
-scan_json(Scan *scan, char *json)
+const CtlStanzaDatabase *
+ctl_database_of(const CtlStanza *stanza, const CtlBackup *backup)
 {
-	JsonLexContext *lex = ctl_create_lexer(json, strlen(json));
-	bool		is_valid;
+	static const CtlStanzaDatabase unknown = {.system_id = ""};
 
-	while ((is_valid = json_lex(lex) == JSON_SUCCESS) && lex->token_type != JSON_TOKEN_END)
-	{
-		char	   *last = strrchr(scan->path, '/');
-
-		if (lex->token_type == JSON_TOKEN_OBJECT_START)
-			strlcat(scan->path, "/", sizeof(scan->path));
-		else if (last == NULL)
-			continue;
-		else if (lex->token_type == JSON_TOKEN_OBJECT_END)
-			*last = '\0';
-		else if (lex->token_type == JSON_TOKEN_STRING && *lex->token_terminator == ':')
-		{
-			/* the key of an annotation can have a slash */
-			last[1] = '\0';
-			strlcat(scan->path, strchr(lex->strval->data, '/') == NULL ? lex->strval->data : "", sizeof(scan->path));
-		}
-		else if (lex->token_type == JSON_TOKEN_STRING)
-			take_value(scan, lex->strval->data);
-		else if (lex->token_type == JSON_TOKEN_NUMBER)
-			take_value(scan, pnstrdup(lex->token_start, lex->token_terminator - lex->token_start));
-	}
-	ctl_free_lexer(lex);
-	return is_valid && scan->path[0] == '\0';
+	for (int i = 0; i < stanza->n_databases; i++)
+		if (stanza->databases[i].repository == backup->repository &&
+			stanza->databases[i].id == backup->database)
+			return &stanza->databases[i];
+	return &unknown;
 }
 
-/* Records a value.  Of further repositories, only the status counts. */
+bool
+ctl_is_same_database(const CtlStanzaDatabase *a, const CtlStanzaDatabase *b)
+{
+	return a->version == b->version && strcmp(a->system_id, b->system_id) == 0;
+}
+
+/* Records one string or number. */
 static void
-take_value(Scan *scan, const char *value)
+take_value(void *arg, const char *path, const char *value)
+{
+	Scan	   *scan = arg;
+
+	if (ends_with(path, "/database/id") || strcmp(path, "/db/id") == 0)
+		scan->database = ctl_number_of(value);
+	else if (ends_with(path, "/repo-key") || strcmp(path, "/repo/key") == 0)
+		scan->repository = ctl_number_of(value);
+	else if (strcmp(path, "/repo/status/code") == 0)
+		scan->status = ctl_number_of(value);
+	else if (strcmp(path, "/repo/status/message") == 0)
+		take_status(scan, value);
+	else if (strcmp(path, "/archive/max") == 0 && scan->repository == 1)
+		scan->stanza.archive_end = psprintf("%04d-%s", scan->database, value);
+	else if (strncmp(path, "/backup/", strlen("/backup/")) == 0)
+		take_backup_field(scan, path + strlen("/backup/"), value);
+	else if (strcmp(path, "/db/system-id") == 0)
+		scan->system_id = pg_strdup(value);
+	else if (strcmp(path, "/db/version") == 0)
+		take_database(scan, ctl_number_of(value));
+}
+
+/* Records a field of a backup.  The type is the last one. */
+static void
+take_backup_field(Scan *scan, const char *field, const char *value)
+{
+	CtlBackup  *backup = &scan->backup;
+
+	if (strcmp(field, "archive/start") == 0)
+		strlcpy(backup->first_segment, value, sizeof(backup->first_segment));
+	else if (strcmp(field, "archive/stop") == 0)
+		strlcpy(backup->last_segment, value, sizeof(backup->last_segment));
+	else if (strcmp(field, "info/repository/delta") == 0)
+		backup->stored_size = strtou64(value, NULL, 10);
+	else if (strcmp(field, "info/size") == 0)
+		backup->size = strtou64(value, NULL, 10);
+	else if (strcmp(field, "lsn/start") == 0)
+		backup->start_lsn = read_lsn(value);
+	else if (strcmp(field, "lsn/stop") == 0)
+		backup->stop_lsn = read_lsn(value);
+	else if (strcmp(field, "timestamp/stop") == 0)
+		backup->stop_time = (time_t) strtoi64(value, NULL, 10);
+	else if (strcmp(field, "label") == 0)
+	{
+		backup->label = pg_strdup(value);
+		backup->repository = scan->repository;
+		backup->database = scan->database;
+		if (scan->repository == 1)
+			scan->newest_backed_up = Max(scan->newest_backed_up, scan->database);
+	}
+	else if (strcmp(field, "type") == 0 && backup->label != NULL)
+	{
+		backup->is_full = strcmp(value, "full") == 0;
+		ctl_append(scan->stanza.backups, scan->stanza.n_backups, *backup);
+		*backup = (CtlBackup) {0};
+	}
+}
+
+static void
+take_database(Scan *scan, int version)
 {
 	CtlStanza  *stanza = &scan->stanza;
+	CtlStanzaDatabase database = {scan->repository, scan->database, version, scan->system_id};
 
-	if (is_at(scan, "/database/id") || is_at(scan, "/db/id"))
-		scan->database = ctl_number_of(value);
-	else if (is_at(scan, "/repo-key") || is_at(scan, "/repo/key"))
-		scan->repository = ctl_number_of(value);
-	else if (is_at(scan, "/repo/status/code"))
-		scan->status = ctl_number_of(value);
-	else if (is_at(scan, "/repo/status/message"))
-		take_status(scan, value);
-	else if (scan->repository != 1)
+	ctl_append(stanza->databases, stanza->n_databases, database);
+	if (scan->repository != 1)
 		return;
-	else if (is_at(scan, "/archive/max"))
-		stanza->archive_end = psprintf("%04d-%s", scan->database, value);
-	else if (is_at(scan, "/backup/label"))
-		scan->newest_backed_up = Max(scan->newest_backed_up, scan->database);
-	else if (is_at(scan, "/db/version"))
-		stanza->version = ctl_number_of(value);
-	else if (is_at(scan, "/db/system-id"))
-	{
-		stanza->system_id = pg_strdup(value);
-		stanza->system_ids = psprintf("%s%s\n", stanza->system_ids, value);
-		stanza->has_current_backup = scan->newest_backed_up == scan->database;
-	}
+	stanza->version = version;
+	stanza->system_id = scan->system_id;
+	stanza->system_ids = psprintf("%s%s\n", stanza->system_ids, scan->system_id);
+	stanza->has_current_backup = scan->newest_backed_up == scan->database;
 }
 
 static void
 take_status(Scan *scan, const char *message)
 {
 	CtlStanza  *stanza = &scan->stanza;
+	CtlRepositoryStatus status = {.key = scan->repository};
 
 	if (scan->status == INFO_OK || scan->status == INFO_NO_BACKUP)
 		stanza->exists |= scan->repository == 1;
 	else if (scan->status == INFO_NO_STANZA || scan->status == INFO_NO_STANZA_DATA)
 		stanza->is_incomplete |= scan->repository != 1;
 	else
-		stanza->error = pg_strdup(message);
+		stanza->error = status.error = pg_strdup(message);
 	stanza->has_backup |= scan->status == INFO_OK;
+	ctl_append(stanza->repositories, stanza->n_repositories, status);
+}
+
+static uint64
+read_lsn(const char *text)
+{
+	uint32		high;
+	uint32		low;
+
+	return sscanf(text, "%X/%X", &high, &low) == 2 ? (uint64) high << 32 | low : 0;
 }
 
 static bool
-is_at(const Scan *scan, const char *suffix)
+ends_with(const char *path, const char *suffix)
 {
-	size_t		length = strlen(scan->path);
+	size_t		length = strlen(path);
 
-	return length >= strlen(suffix) && strcmp(scan->path + length - strlen(suffix), suffix) == 0;
+	return length >= strlen(suffix) && strcmp(path + length - strlen(suffix), suffix) == 0;
 }

@@ -12,79 +12,23 @@
  */
 #include "pgraftctl.h"
 
-#include <fnmatch.h>
 #include <limits.h>
 #include <unistd.h>
 
 #include "repository/repository.h"
 #include "util/spawn.h"
 
-#define INCLUDE_DIRECTORY "/etc/pgbackrest/conf.d"
 #define OWNER_FILE "pgraft.owner"
 #define LIMIT_SECONDS 45
 #define FILE_IS_MISSING 1		/* the exit code of "repo-get" */
 #define NO_RESPONSE "The repository does not respond."
 #define ONLY_ERRORS "--log-level-console=off", "--log-level-stderr=error"
 
-static char *read_config(const char *file);
 static const char *previous_database(const char *listing, int *database);
 static bool has_owner_file(const char *config, const char *text);
 static CtlChild run(const char *config, char *const *argv);
 static const char *failure_of(const CtlChild *child);
 static bool is_read_only(const char *config, bool has_stanza);
-static const char *stanza_name(const char *config);
-
-const char *
-ctl_backup_option(const char *config, const char *name, const char *fallback)
-{
-	char	   *variable = psprintf("PGBACKREST_%s", name);
-	char	   *rest = read_config(config != NULL ? config : getenv("PGBACKREST_CONFIG"));
-	char	   *line;
-
-	for (char *at = variable; *at != '\0'; at++)
-		*at = *at == '-' ? '_' : (char) pg_ascii_toupper((unsigned char) *at);
-	if (getenv(variable) != NULL)
-		return getenv(variable);
-	while ((line = strsep(&rest, "\n")) != NULL)
-	{
-		const char *key = strsep(&line, "=");
-
-		if (line != NULL && strcmp(ctl_trim(key, strlen(key)), name) == 0)
-			return ctl_trim(line, strlen(line));
-	}
-	return fallback;
-}
-
-/* Returns the text of that file, or else of the default one and its includes. */
-static char *
-read_config(const char *file)
-{
-	char	   *text = pg_strdup(ctl_read_or_empty(file != NULL ? file : CTL_BACKUP_CONFIGURATION));
-
-	for (char **name = ctl_list_directory(INCLUDE_DIRECTORY); file == NULL && *name != NULL; name++)
-		if (fnmatch("*.conf", *name, 0) == 0)
-			text = psprintf("%s\n%s", text, ctl_read_or_empty(psprintf(INCLUDE_DIRECTORY "/%s", *name)));
-	return text;
-}
-
-char *
-ctl_repository_location(const char *config)
-{
-	static const char *const names[] = {
-		"repo1-host", "repo1-sftp-host", "repo1-s3-endpoint", "repo1-s3-bucket", "repo1-gcs-bucket",
-		"repo1-azure-container", "repo1-path"
-	};
-	const char *location = "";
-
-	for (size_t i = 0; i < lengthof(names); i++)
-	{
-		const char *value = ctl_backup_option(config, names[i], NULL);
-
-		if (value != NULL)
-			location = psprintf("%s%s ", location, value);
-	}
-	return psprintf("%s%s", location, stanza_name(config));
-}
 
 CtlStanza
 ctl_read_stanza(const char *config)
@@ -115,7 +59,7 @@ ctl_silent_stanza(void)
 void
 ctl_read_owner_file(const char *config, CtlStanza *stanza)
 {
-	const char *archive = psprintf("archive/%s", stanza_name(config));
+	const char *archive = psprintf("archive/%s", ctl_stanza_name(config));
 	CtlChild	child = run(config, CTL_WORDS("pgbackrest", "repo-ls", ONLY_ERRORS, archive));
 	const char *listing = child.code == 0 ? child.text.data : "";
 	bool		has_failed = child.code != 0;
@@ -205,13 +149,33 @@ ctl_change_stanza(const char *command)
 	return child.code == 0 || ctl_fail("command \"pgbackrest %s\" failed: %s", command, failure_of(&child));
 }
 
+const char *
+ctl_query_repository(int repository, char *const *arguments)
+{
+	CtlChild	child = run(NULL, ctl_more_arguments(CTL_WORDS("pgbackrest", ONLY_ERRORS, psprintf("--repo=%d", repository)),
+													 arguments));
+
+	if (child.code == 0)
+		return child.text.data;
+	pg_log_error("could not read backup repository %d", repository);
+	pg_log_error_detail("%s", failure_of(&child));
+	return NULL;
+}
+
+char	  **
+ctl_pgbackrest(int repository, char *const *arguments)
+{
+	return ctl_more_arguments(CTL_WORDS("pgbackrest", "--stanza", ctl_stanza_name(NULL),
+										repository != 0 ? psprintf("--repo=%d", repository) : NULL), arguments);
+}
+
 /* Runs pgBackRest for our stanza.  As a query, it is abandoned if a hung mount keeps it from dying. */
 static CtlChild
 run(const char *config, char *const *argv)
 {
 	CtlChild	child = {.output = CTL_OUTPUT_KEPT, .limit = CTL_QUERY, .seconds = LIMIT_SECONDS};
 
-	(void) ctl_run_child(&child, ctl_more_arguments(argv, CTL_WORDS("--stanza", stanza_name(config),
+	(void) ctl_run_child(&child, ctl_more_arguments(argv, CTL_WORDS("--stanza", ctl_stanza_name(config),
 																	config != NULL ? "--config" : NULL, config)));
 	return child;
 }
@@ -226,22 +190,14 @@ failure_of(const CtlChild *child)
 static bool
 is_read_only(const char *config, bool has_stanza)
 {
-	const char *path = ctl_backup_option(config, "repo1-path", NULL);
-	const char *type = ctl_backup_option(config, "repo1-type", "posix");
+	const char *path = ctl_repository_directory(config, 1);
 
-	if (path == NULL || (strcmp(type, "posix") != 0 && strcmp(type, "cifs") != 0) ||
-		ctl_backup_option(config, "repo1-host", NULL) != NULL)
+	if (path == NULL)
 		return false;
 	if (has_stanza)
-		return access(psprintf("%s/archive/%s", path, stanza_name(config)), W_OK) != 0 ||
-			access(psprintf("%s/backup/%s", path, stanza_name(config)), W_OK) != 0;
+		return access(psprintf("%s/archive/%s", path, ctl_stanza_name(config)), W_OK) != 0 ||
+			access(psprintf("%s/backup/%s", path, ctl_stanza_name(config)), W_OK) != 0;
 	while (path[0] == '/' && access(path, F_OK) != 0 && errno == ENOENT)
 		path = ctl_parent(path);
 	return access(path, W_OK | X_OK) != 0;
-}
-
-static const char *
-stanza_name(const char *config)
-{
-	return ctl_backup_option(config, "stanza", "main");
 }

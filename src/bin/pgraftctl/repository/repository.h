@@ -13,8 +13,15 @@
 #include "pgraft/repository_policy.h"
 
 #include "cli/options.h"
+#include "datadir/datadir.h"
 
 #define CTL_BACKUP_CONFIGURATION "/etc/pgbackrest/pgbackrest.conf"
+#define CTL_BACKUP_INCLUDES "/etc/pgbackrest/conf.d"
+
+/* The one file among those that "apply" writes */
+#define CTL_BACKUP_TUNING CTL_BACKUP_INCLUDES "/pgraft-tuning.conf"
+
+#define CTL_SEGMENT_LENGTH 24
 
 /* The key in the store with the manifest of the last bundle */
 #define CTL_MANIFEST_KEY "pgraft/apply/manifest"
@@ -24,7 +31,40 @@
 
 extern const CtlCommand ctl_cmd_repository;
 
-/* What a repository contains.  All strings but the first two are "" if there is nothing to say. */
+/* One database in the stanza of one repository.  Each major upgrade adds another. */
+typedef struct CtlStanzaDatabase
+{
+	int			repository;		/* N of the options "repoN-..." */
+	int			id;
+	int			version;
+	const char *system_id;
+} CtlStanzaDatabase;
+
+typedef struct CtlBackup
+{
+	int			repository;
+	int			database;
+	const char *label;
+	bool		is_full;
+	time_t		stop_time;
+	char		first_segment[CTL_SEGMENT_LENGTH + 1];
+	char		last_segment[CTL_SEGMENT_LENGTH + 1];
+	uint64		start_lsn;		/* both are 0 if unknown */
+	uint64		stop_lsn;
+	uint64		size;			/* when it is restored */
+	uint64		stored_size;
+} CtlBackup;
+
+typedef struct CtlRepositoryStatus
+{
+	int			key;
+	const char *error;			/* NULL = it could be read */
+} CtlRepositoryStatus;
+
+/*
+ * What the repositories contain.  All strings but the first two are "" if there is nothing to say.  Only the
+ * arrays describe further repositories.
+ */
 typedef struct CtlStanza
 {
 	const char *error;			/* NULL = it could be read */
@@ -41,6 +81,12 @@ typedef struct CtlStanza
 	const char *archive_end;	/* sorts higher with each archived segment */
 	const char *owner;			/* the text of the owner file */
 	bool		owner_will_expire;	/* with the WAL from before an upgrade */
+	CtlRepositoryStatus *repositories;
+	int			n_repositories;
+	CtlStanzaDatabase *databases;
+	int			n_databases;
+	CtlBackup  *backups;		/* the oldest first */
+	int			n_backups;
 } CtlStanza;
 
 #define ctl_stanza_is_available(stanza) ((stanza)->error == NULL && !(stanza)->is_read_only)
@@ -50,13 +96,39 @@ typedef struct CtlStanza
 /* Returns what the output of "pgbackrest info --output=json" says. */
 extern CtlStanza ctl_parse_stanza(const char *output);
 
-/* ---- pgbackrest.c: `config` is pgBackRest's configuration file, or NULL for its default ---- */
+/* Returns the database of a backup. */
+extern const CtlStanzaDatabase *ctl_database_of(const CtlStanza *stanza, const CtlBackup *backup);
+
+/* Returns whether two entries, perhaps of different repositories, are about one database. */
+extern bool ctl_is_same_database(const CtlStanzaDatabase *a, const CtlStanzaDatabase *b);
+
+/* ---- options.c: `config` is pgBackRest's configuration file, or NULL for its default ---- */
 
 /* Returns an option from the environment or that file, or else the fallback. */
 extern const char *ctl_backup_option(const char *config, const char *name, const char *fallback);
 
 /* Returns a text that is equal for two configurations that name the same repository. */
 extern char *ctl_repository_location(const char *config);
+
+/* Returns the name of the stanza. */
+extern const char *ctl_stanza_name(const char *config);
+
+/* Returns the path of a repository that is a directory of this machine, or NULL. */
+extern const char *ctl_repository_directory(const char *config, int repository);
+
+/* Returns the text of the operator's files in CTL_BACKUP_INCLUDES. */
+extern const char *ctl_read_own_options(void);
+
+/* Returns whether such a text has an option in the section [global]. */
+extern bool ctl_sets_global_option(const char *text, const char *name);
+
+/* Returns whether such a text sets "process-max" for a command. */
+extern bool ctl_sets_process_limit(const char *text, const char *command);
+
+/* Lets the operator's "process-max" override CTL_BACKUP_TUNING, instead of conflicting with it. */
+extern void ctl_pass_process_limit(CtlChild *child, const char *command);
+
+/* ---- pgbackrest.c ---- */
 
 /* Queries the repository, within a time limit.  Prints no error. */
 extern CtlStanza ctl_read_stanza(const char *config);
@@ -72,6 +144,119 @@ extern bool ctl_write_owner_file(const char *config, const char *text);
 
 /* Runs a command such as "stanza-create".  Returns false after an error message. */
 extern bool ctl_change_stanza(const char *command);
+
+/* Returns the output of a short command for one repository, or NULL after an error message. */
+extern const char *ctl_query_repository(int repository, char *const *arguments);
+
+/* Returns the command line of pgBackRest for our stanza, and for one repository unless that is 0. */
+extern char **ctl_pgbackrest(int repository, char *const *arguments);
+
+/* ---- wal_archive.c: false or NULL follows an error message, unless it answers a question ---- */
+
+typedef struct CtlArchivedFile
+{
+	const CtlStanzaDatabase *database;
+	char		name[CTL_SEGMENT_LENGTH + 1];
+	time_t		time;			/* of its last modification */
+} CtlArchivedFile;
+
+typedef struct CtlWalArchive
+{
+	CtlArchivedFile *histories;
+	int			n_histories;
+	uint32		last_timeline;	/* that has segments */
+
+	/* private */
+	CtlArchivedFile *directories;	/* a listed one has lost its name */
+	int			n_directories;
+	CtlArchivedFile *segments;
+	int			n_segments;
+} CtlWalArchive;
+
+/* Consecutive segments along a history.  The pointers are valid until the archive is used again. */
+typedef struct CtlWalRun
+{
+	uint64		end;			/* the first segment that is missing */
+	const CtlArchivedFile *last;	/* NULL = there is none */
+	const CtlArchivedFile *later;	/* the first one after a gap, or NULL */
+} CtlWalRun;
+
+/* Lists the history files of a database in one repository, or with 0 in all. */
+extern bool ctl_open_wal_archive(CtlWalArchive *archive, const CtlStanza *stanza,
+								 const CtlStanzaDatabase *database,
+								 int repository);
+
+/* Returns the directory of a database's WAL within its repository. */
+extern char *ctl_archive_path(const CtlStanzaDatabase *database);
+
+/* Returns the history file of a timeline, or NULL without a message if there is none. */
+extern const CtlArchivedFile *ctl_find_history(const CtlWalArchive *archive, uint32 timeline);
+
+/* Returns the text of such a file. */
+extern const char *ctl_read_history(const CtlArchivedFile *file);
+
+/* Returns whether a history has all the WAL of a backup. */
+extern bool ctl_backup_is_in_history(const CtlBackup *backup, CtlHistory history);
+
+/* Finds how far the archive has the segments of a history, from that one on. */
+extern bool ctl_follow_wal(CtlWalArchive *archive, CtlHistory history, int segment_size, uint64 from,
+						   CtlWalRun *run);
+
+/* ---- contents.c: a failed query exits ---- */
+
+/* What the repositories must have.  Read it before the stanza. */
+typedef struct CtlPrimaryWal
+{
+	CtlStanzaDatabase database;
+	CtlHistory	history;
+	int			segment_size;
+	uint64		archived_until; /* the first segment that may still wait */
+	bool		has_unarchived_history;
+	const char *report;			/* the last one, or "" */
+} CtlPrimaryWal;
+
+typedef enum CtlRecoverability
+{
+	CTL_RECOVERABILITY_UNKNOWN, /* after an error message */
+	CTL_UNRECOVERABLE,
+	CTL_RECOVERABLE
+} CtlRecoverability;
+
+/* Each number is the first repository with that problem, or 0. */
+typedef struct CtlContents
+{
+	bool		is_known;		/* all repositories could be read */
+	int			unrecoverable;
+	int			filling;
+} CtlContents;
+
+/* Queries the primary, which must be on this machine. */
+extern CtlPrimaryWal ctl_read_primary_wal(PGconn *primary);
+
+/* Returns a repository's newest backup in the primary's history, or NULL. */
+extern const CtlBackup *ctl_find_newest_backup(const CtlStanza *stanza, int repository,
+											   const CtlPrimaryWal *wal);
+
+/* Checks that a backup, which may be NULL, is followed by all WAL.  Segments before `from` are assumed. */
+extern CtlRecoverability ctl_check_recoverable(const CtlStanza *stanza, const CtlBackup *backup,
+											   const CtlPrimaryWal *wal, uint64 from);
+
+/* Checks all repositories. */
+extern CtlContents ctl_check_contents(const CtlStanza *stanza, const CtlPrimaryWal *wal);
+
+/* Tells the health check a known result.  With `previous`, it keeps a report that is newer than that one. */
+extern void ctl_report_contents(PGconn *primary, const CtlContents *contents, const char *previous);
+
+/* Prints the problems, with their remedies. */
+extern void ctl_warn_of_contents(const CtlContents *contents);
+
+/* ---- expiry.c ---- */
+
+/*
+ * Expires what exceeds the retention, if a good backup stays.  Returns whether it did.  Failures only
+ * warn.
+ */
+extern bool ctl_expire_surplus(const CtlStanza *stanza, const CtlPrimaryWal *wal);
 
 /* ---- owner.c ---- */
 
@@ -181,6 +366,15 @@ extern PgraftRepositoryState ctl_judge_repository(const CtlRepositoryCheck *chec
 /* Tells the health check and the member's archiver the result.  Does nothing before the first setup. */
 extern void ctl_report_repository(PGconn *connection, const CtlRepositoryCheck *check,
 								  const char *data_directory);
+
+/* Checks by the owner file whether a member may write to the repository.  Returns an exit code. */
+extern int	ctl_verify_repository(const char *data_directory);
+
+/*
+ * Returns the server's data directory.  Exits if PGHOST has led to another machine, which has other
+ * mounts.
+ */
+extern char *ctl_local_directory(PGconn *connection);
 
 /* Fails with a message if the repository could not be read, or is read-only. */
 extern bool ctl_check_stanza_available(const CtlStanza *stanza);

@@ -61,7 +61,7 @@ const CtlCommand ctl_cmd_run = {
 	.example = "run -D /srv/pg/data",
 	.see = "[servers under supervision](../operate/supervision.md), "
 	"[repair from a backup](../operate/backups.md#repair-from-a-backup), "
-	"[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
+	"[restore to a point in time](../operate/restore.md#restore-to-a-point-in-time)",
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_username, &ctl_opt_password_file,
 		CTL_OPTS_MEMBER, &ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &ctl_opt_site,

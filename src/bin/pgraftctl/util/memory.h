@@ -44,6 +44,11 @@ extern char *ctl_finish_buffer(PQExpBuffer buffer);
 #define pg_free(block) pg_free(ctl_keep_memory(block))
 #define pfree(block) pfree(ctl_keep_memory(block))
 
+/* Appends an element to an array that begins as NULL, and increments the count n. */
+#define ctl_append(array, n, element) \
+	((array) = ((n) & ((n) - 1)) == 0 ? pg_realloc(array, sizeof(*(array)) * Max(2 * (n), 1)) : (array), \
+	 (array)[(n)++] = (element))
+
 /* These functions of src/common allocate their results. */
 #define pgraft_own_path(...) ((char *) ctl_track_memory(pgraft_own_path(__VA_ARGS__)))
 #define pgraft_member_file_path(...) ((char *) ctl_track_memory(pgraft_member_file_path(__VA_ARGS__)))

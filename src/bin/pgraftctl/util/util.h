@@ -217,6 +217,14 @@ extern void ctl_defer_interrupt(void);
 /* Ends the deferral, and the program if that signal has arrived. */
 extern void ctl_allow_interrupt(void);
 
+/* ---- json_scan.c ---- */
+
+/* The path has the keys of the enclosing objects, as "/db/id".  A key with a slash appears as empty. */
+typedef void (*CtlJsonVisitor) (void *arg, const char *path, const char *value);
+
+/* Visits each string and number of compact JSON.  Returns false if the text is damaged or incomplete. */
+extern bool ctl_scan_json(const char *json, CtlJsonVisitor visit, void *arg);
+
 /* ---- log.c ---- */
 
 /* Prints a message as text or JSON.  pg_log_error() and its relatives call this. */

@@ -6,7 +6,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/bin/pgraftctl/repair/timelines.c
+ *	  src/bin/pgraftctl/datadir/timelines.c
  *
  *-------------------------------------------------------------------------
  */
@@ -14,39 +14,11 @@
 
 #include "access/xlog_internal.h"
 
-#include "repair/repair.h"
+#include "datadir/datadir.h"
+
+#define NO_TARGET "no recovery target specified"
 
 static void next_timeline(CtlHistory *rest, uint32 *timeline, uint64 *end);
-
-bool
-ctl_identify_source(const char *conninfo, CtlSourceWal *wal)
-{
-	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
-	PGresult   *result = ctl_try_query(connection, "IDENTIFY_SYSTEM", 0, NULL, CTL_LONG_SECONDS);
-	uint32		high;
-	uint32		low;
-
-	memset(wal, 0, sizeof(*wal));
-	if (PQntuples(result) == 1 && sscanf(PQgetvalue(result, 0, 2), "%X/%X", &high, &low) == 2)
-	{
-		wal->system_identifier = strtou64(PQgetvalue(result, 0, 0), NULL, 10);
-		wal->history.timeline = (uint32) strtoul(PQgetvalue(result, 0, 1), NULL, 10);
-		wal->end = (uint64) high << 32 | low;
-	}
-	else
-		pg_log_warning("could not query the WAL position of the primary: %s", ctl_reason(connection));
-	PQclear(result);
-	if (wal->history.timeline == 1)
-		wal->history.text = "";
-	else if (wal->end != 0)
-	{
-		result = ctl_try_query(connection, psprintf("TIMELINE_HISTORY %u", wal->history.timeline), 0, NULL, CTL_LONG_SECONDS);
-		wal->history.text = PQntuples(result) == 1 ? pg_strdup(PQgetvalue(result, 0, 1)) : NULL;
-		PQclear(result);
-	}
-	PQfinish(connection);
-	return wal->end != 0;
-}
 
 bool
 ctl_next_switch(const char **text, uint32 *timeline, uint64 *lsn)
@@ -68,6 +40,45 @@ ctl_next_switch(const char **text, uint32 *timeline, uint64 *lsn)
 		}
 	}
 	return false;
+}
+
+uint64
+ctl_last_fork(const char *text)
+{
+	uint32		parent;
+	uint64		fork = 0;
+
+	while (ctl_next_switch(&text, &parent, &fork))
+		continue;
+	return fork;
+}
+
+/* Each older timeline has a line with its number, where it ended, and why. */
+const char *
+ctl_last_reason(const char *text)
+{
+	char	   *rest = pg_strdup(text);
+	const char *reason = NULL;
+	const char *line;
+
+	while ((line = strsep(&rest, "\n")) != NULL)
+	{
+		const char *end = strchr(line, '\t');
+		const char *why = end != NULL ? strchr(end + 1, '\t') : NULL;
+
+		if (why != NULL)
+			reason = why + 1;
+	}
+	return reason;
+}
+
+bool
+ctl_ends_at_target(const char *text)
+{
+	const char *reason = ctl_last_reason(text);
+
+	/* the file of a skipped timeline has the parent 0 */
+	return ctl_number_of(text) != 0 && reason != NULL && strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
 }
 
 /* Takes the oldest timeline from a history.  The newest one has no end. */
@@ -121,6 +132,23 @@ ctl_segment_name(uint32 timeline, uint64 segment, int segment_size)
 
 	XLogFileName(name, timeline, segment, segment_size);
 	return pg_strdup(name);
+}
+
+uint32
+ctl_timeline_of(const char *name)
+{
+	uint32		timeline = 0;
+
+	return sscanf(name, "%8X", &timeline) == 1 ? timeline : 0;
+}
+
+uint64
+ctl_segment_number(const char *name, int segment_size)
+{
+	uint32		high = 0;
+	uint32		low = 0;
+
+	return sscanf(name, "%*8X%8X%8X", &high, &low) == 2 ? high * XLogSegmentsPerXLogId(segment_size) + low : 0;
 }
 
 char *

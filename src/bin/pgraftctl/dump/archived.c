@@ -1,6 +1,6 @@
 /*-------------------------------------------------------------------------
  *
- * archived_dump.c
+ * archived.c
  *	  Keeps copies of the dump in pgBackRest's WAL archive, and fetches the newest one for a restore.
  *
  * A recovery can pass dumps that are newer than its backup, as when the target lies within the next backup.
@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/bin/pgraftctl/repair/archived_dump.c
+ *	  src/bin/pgraftctl/dump/archived.c
  *
  *-------------------------------------------------------------------------
  */
@@ -22,11 +22,10 @@
 
 #include "common/file_utils.h"
 
-#include "repair/repair.h"
-#include "repair/replay.h"
+#include "cluster/cluster.h"
+#include "dump/dump.h"
 #include "repository/repository.h"
 
-#define SEGMENT_LENGTH 24
 #define DIRECTORY_LENGTH 16		/* the part that names its directory */
 #define PATTERN "^[0-9A-F]{24}[.][0-9]+[.]dump$"
 
@@ -34,10 +33,11 @@
 #define OUTGOING "pgsql_tmp.dump-archive"
 #define INCOMING "pgsql_tmp.dump-fetched"
 
-#define PGBACKREST "pgbackrest", "--stanza", ctl_backup_option(NULL, "stanza", "main")
+#define PGBACKREST "pgbackrest", "--stanza", ctl_stanza_name(NULL)
 
-static bool find_newest(int database, const char *replayed, const char **newest);
-static bool precedes_target(const char *name, const char *replayed);
+static bool find_newest(const CtlStanzaDatabase *database, const char *replayed, time_t target,
+						const char **newest);
+static bool precedes_target(const char *name, const char *replayed, time_t target);
 
 bool
 ctl_archive_dump(PGconn *primary, const char *directory)
@@ -59,11 +59,12 @@ ctl_archive_dump(PGconn *primary, const char *directory)
 }
 
 void
-ctl_fetch_newer_dump(const char *directory, int database, const char *replayed)
+ctl_fetch_newer_dump(const char *directory, const CtlStanzaDatabase *database, const char *replayed,
+					 time_t target)
 {
 	const char *incoming = psprintf("%s/" INCOMING, directory);
 	const char *name = "";
-	bool		succeeded = find_newest(database, replayed, &name);
+	bool		succeeded = find_newest(database, replayed, target, &name);
 
 	if (succeeded && name[0] != '\0')
 		succeeded = ctl_run_quietly(CTL_WORDS(PGBACKREST, "--no-archive-async", "archive-get", name, incoming), CTL_LONG_WORK) == 0 &&
@@ -75,7 +76,7 @@ ctl_fetch_newer_dump(const char *directory, int database, const char *replayed)
 
 /* Raises *newest to the last dump that the recovery has passed.  Returns false if a listing fails. */
 static bool
-find_newest(int database, const char *replayed, const char **newest)
+find_newest(const CtlStanzaDatabase *database, const char *replayed, time_t target, const char **newest)
 {
 	char	   *segments = pg_strdup(replayed);
 	const char *listed = "";
@@ -87,14 +88,15 @@ find_newest(int database, const char *replayed, const char **newest)
 		const char *path;
 		const char *name;
 
-		if (strlen(segment) != SEGMENT_LENGTH || strncmp(segment, listed, DIRECTORY_LENGTH) == 0)
+		if (strlen(segment) != CTL_SEGMENT_LENGTH || strncmp(segment, listed, DIRECTORY_LENGTH) == 0)
 			continue;
 		listed = segment;
-		path = psprintf("archive/%s/" PG_MAJORVERSION "-%d/%.*s", ctl_backup_option(NULL, "stanza", "main"), database, DIRECTORY_LENGTH, segment);
-		if (ctl_run_child(&child, CTL_WORDS(PGBACKREST, "--log-level-console=off", "--filter", PATTERN, "repo-ls", path)) != 0)
+		path = psprintf("%s/%.*s", ctl_archive_path(database), DIRECTORY_LENGTH, segment);
+		if (ctl_run_child(&child, ctl_pgbackrest(database->repository,
+												 CTL_WORDS("--log-level-console=off", "--filter", PATTERN, "repo-ls", path))) != 0)
 			return false;
 		for (char *names = child.text.data; (name = strsep(&names, "\n")) != NULL;)
-			if (strcmp(name, *newest) > 0 && precedes_target(name, replayed))
+			if (strcmp(name, *newest) > 0 && precedes_target(name, replayed, target))
 				*newest = name;
 	}
 	return true;
@@ -102,8 +104,8 @@ find_newest(int database, const char *replayed, const char **newest)
 
 /* Returns whether a dump was saved on a replayed timeline, and before the target time if there is one. */
 static bool
-precedes_target(const char *name, const char *replayed)
+precedes_target(const char *name, const char *replayed, time_t target)
 {
-	return strlen(name) > SEGMENT_LENGTH && ctl_has_line(replayed, pnstrdup(name, SEGMENT_LENGTH)) &&
-		(ctl_target_time() == 0 || strtoi64(name + SEGMENT_LENGTH + 1, NULL, 10) < ctl_target_time());
+	return strlen(name) > CTL_SEGMENT_LENGTH && ctl_has_line(replayed, pnstrdup(name, CTL_SEGMENT_LENGTH)) &&
+		(target == 0 || strtoi64(name + CTL_SEGMENT_LENGTH + 1, NULL, 10) < target);
 }

@@ -1,20 +1,20 @@
 /*-------------------------------------------------------------------------
  *
- * restore.c
+ * command.c
  *	  pgraftctl restore: lets the cluster continue with the data of a member that was
  *	  restored to a point in time.
  *
- * The administrator, or a backup tool, has restored a backup into the member's data directory
- * and made recovery.signal.  This command leaves a request in the consensus directory, starts
- * the server and waits until recovery has ended.  The server does the rest
- * (src/ha/restored.c): it becomes the primary as soon as there is a majority.
+ * With --target-time, it first restores a backup of pgBackRest (in_place.c).  Otherwise the administrator
+ * has restored one into the member's data directory, and created recovery.signal.  This command leaves a
+ * request in the consensus directory, starts the server and waits until recovery has ended.  The server
+ * does the rest (src/ha/restored.c): it becomes the primary as soon as there is a majority.
  *
  * So the command can come before the other members are started, and can be repeated.
  *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/bin/pgraftctl/repair/restore.c
+ *	  src/bin/pgraftctl/restore/command.c
  *
  *-------------------------------------------------------------------------
  */
@@ -25,14 +25,23 @@
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 
+#include "cli/cli.h"
 #include "repair/repair.h"
+#include "restore/restore.h"
 #include "server/gate.h"
 #include "util/spawn.h"
 
 #define ALONE_MS 3000			/* without a leader, until the others count as
 								 * absent */
+#define RECOVERY_SECONDS (7 * 24 * 3600)	/* in effect, no limit */
 
 static int	run_restore(CtlOptions *options);
+static int	restore_backup(CtlOptions *options);
+static int	accept_restored(const CtlOptions *options);
+static bool may_miss_timeline(const char *data_directory);
+static int	take_over(const CtlOptions *options);
+static void report_failure(const char *data_directory);
+static void print_way_back(const char *data_directory);
 static void print_target(const char *data_directory);
 static bool recover_to_target(const CtlOptions *options);
 static bool find_restored(const char *data_directory, uint32 *timeline);
@@ -42,33 +51,62 @@ static bool check_end(const CtlOptions *options);
 static int	wait_for_role(const CtlOptions *options);
 static bool is_alone(const char *data_directory);
 
-const CtlOption ctl_opt_allow_gap = {
-	.name = "allow-data-loss", .is_newer = true,
-	.text = "without a recovery target: continue although recovery has ended at a gap in the archive",
-	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
-};
-
 const CtlCommand ctl_cmd_restore = {
 	.name = "restore",
 	.group = CTL_GROUP_SERVER,
 	.required = "-D DIR",
-	.summary = "continue with data that was restored to a point in time",
-	.details = "Makes the server in `DIR` the primary, after a backup was restored into `DIR` with "
-	"`recovery.signal` and a recovery target (PITR).  Starts the server if it is not running."
-	"  The other members get its data, and lose anything newer.  They may be running, or"
-	" you can start them afterwards.  When recovery has ended, it comments out the `recovery_target` settings.",
-	.example = "restore -D /srv/pg/data --timeout 1h",
-	.see = "[restore to a point in time](../operate/backups.md#restore-to-a-point-in-time)",
-	.options = {CTL_OPTS_SERVER, &ctl_opt_allow_gap, &ctl_opt_timeout, &ctl_opt_yes},
+	.summary = "restore the cluster to a point in time",
+	.details = "With `--target-time`, it chooses a backup of pgBackRest, checks the archive, stops the server in `DIR`, "
+	"and recovers it to that time (PITR).  That server becomes the primary.  The other members get its data, and lose "
+	"anything newer.  They may be running, or you can start them afterwards.\n"
+	"Without that option, it continues after you have restored a backup into `DIR` with `recovery.signal` and a "
+	"recovery target.  When recovery has ended, it comments out the `recovery_target` settings.",
+	.example = "restore --cluster 17/main --target-time '2030-01-31 14:30:00+00'",
+	.see = "[restore to a point in time](../operate/restore.md#restore-to-a-point-in-time)",
+	.options = {CTL_OPTS_SERVER, CTL_OPTS_TARGET, &ctl_opt_allow_gap, &ctl_opt_timeout, &ctl_opt_yes},
 	.server = CTL_FINDS_SERVER,
 	.run = run_restore
 };
 
-/* Makes the restored server the primary.  Returns the exit code. */
 static int
 run_restore(CtlOptions *options)
 {
+	if (ctl_given_target.time != NULL)
+		return restore_backup(options);
+	if (ctl_given_target.timeline != 0 || ctl_given_target.backup != NULL)
+		return ctl_wrong_usage("options --target-timeline and --backup need --target-time");
+	return accept_restored(options);
+}
+
+/* Restores a backup, and makes the server the primary.  Returns the exit code. */
+static int
+restore_backup(CtlOptions *options)
+{
+	CtlOptions	patient = *options;
+	CtlRecovery recovery;
+
+	patient.timeout_seconds = Max(options->timeout_seconds, RECOVERY_SECONDS);
+	ctl_exit_unless(ctl_restore_in_place(options, "All members will lose each transaction after that time, beginning with {server}.  Continue?",
+										 &recovery) &&
+					ctl_request_restore(options->data_directory, PGRAFT_RESTORE_ALWAYS, 0, 0));
+	ctl_progress("Replaying the archive ...\n");
+	if (recover_to_target(&patient))
+		return take_over(options);
+	if (ctl_recovery_has_died(options->data_directory))
+	{
+		report_failure(options->data_directory);
+		ctl_explain_missed_target(&recovery, false);
+		print_way_back(options->data_directory);
+	}
+	return CTL_FAILED;
+}
+
+/* Makes a server the primary that the administrator has restored.  Returns the exit code. */
+static int
+accept_restored(const CtlOptions *options)
+{
 	const char *directory = options->data_directory;
+	const char *abandoned = NULL;
 	CtlLocalMember member;
 	uint32		timeline;
 	bool		needs_check;
@@ -78,36 +116,66 @@ run_restore(CtlOptions *options)
 	if (!find_restored(directory, &timeline))
 	{
 		pg_log_error("the data in \"%s\" was not restored to a point in time", directory);
-		pg_log_error_hint("Stop the server, restore a backup into this directory with \"recovery.signal\" and a recovery target, and retry the command.");
+		pg_log_error_hint("With pgBackRest, add --target-time.  Otherwise stop the server, restore a backup into this directory with \"recovery.signal\" and a recovery target, and retry the command.");
 		return CTL_FAILED;
 	}
 	if (timeline == 0)
 		print_target(directory);
+	if (timeline == 0 && ctl_read_target(directory) != NULL)
+		abandoned = ctl_find_abandoned_timelines(directory);
+	if (abandoned != NULL && !may_miss_timeline(directory))
+		ctl_warn_of_abandoned_timelines(abandoned);
 	needs_check = timeline == 0 ?
-		ctl_read_target(directory) == NULL : timeline == unchecked_timeline(directory);
+		ctl_read_target(directory) == NULL || (abandoned != NULL && may_miss_timeline(directory)) :
+		timeline == unchecked_timeline(directory) || may_miss_timeline(directory);
 	ctl_warn_of_slots_at_restore(directory);
 	ctl_exit_unless(ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") &&
 					ctl_request_restore(directory, needs_check ?
 										PGRAFT_RESTORE_CHECK : PGRAFT_RESTORE_ALWAYS, timeline, 0));
 	if (recover_to_target(options))
-	{
-		if (needs_check && !check_end(options))
-			return CTL_FAILED;
-		ctl_forget_target(directory);
-		return ctl_resume_supervision(directory, options->timeout_seconds, wait_for_role(options));
-	}
+		return !needs_check || check_end(options) ? take_over(options) : CTL_FAILED;
 	if (ctl_recovery_has_died(directory))
 	{
-		/*
-		 * the next backup in this directory may be restored for another
-		 * purpose
-		 */
-		(void) unlink(pgraft_member_file_path(ctl_consensus_directory(directory), PGRAFT_FILE_RESTORED));
-		pg_log_error("recovery has failed, and the other members keep their data");
+		report_failure(directory);
 		pg_log_error_hint("Check the recovery target, \"restore_command\" and the files in the archive, restore the backup again, and retry the command.");
-		pg_log_error_hint("To make this server a standby instead, run: %s rejoin --force -D %s", ctl_program(), ctl_shell_word(directory));
+		if (abandoned != NULL)
+			pg_log_error_hint("If the target lies on timeline %s, set \"recovery_target_timeline\" to that number.", abandoned);
+		print_way_back(directory);
 	}
 	return CTL_FAILED;
+}
+
+/* Returns whether recovery follows the latest timeline up to a time. */
+static bool
+may_miss_timeline(const char *data_directory)
+{
+	const char *time = ctl_peek_setting(data_directory, "recovery_target_time");
+	const char *timeline = ctl_peek_setting(data_directory, "recovery_target_timeline");
+
+	return time != NULL && time[0] != '\0' && timeline != NULL && strcmp(timeline, "latest") == 0;
+}
+
+/* Waits until the recovered server is the primary.  Returns the exit code. */
+static int
+take_over(const CtlOptions *options)
+{
+	ctl_forget_target(options->data_directory);
+	return ctl_resume_supervision(options->data_directory, options->timeout_seconds, wait_for_role(options));
+}
+
+/* Withdraws the request, because the next backup in this directory may be restored for another purpose. */
+static void
+report_failure(const char *data_directory)
+{
+	(void) unlink(pgraft_member_file_path(ctl_consensus_directory(data_directory), PGRAFT_FILE_RESTORED));
+	pg_log_error("recovery has failed, and the other members keep their data");
+}
+
+static void
+print_way_back(const char *data_directory)
+{
+	pg_log_error_hint("To make this server a standby instead, run: %s rejoin --force -D %s", ctl_program(),
+					  ctl_shell_word(data_directory));
 }
 
 /* It may be left from an earlier restore, or commented out after one. */
@@ -187,8 +255,8 @@ awaits_check(const char *data_directory)
 }
 
 /*
- * Looks for later WAL than a recovery without a target has found, in the archive and on the other members.
- * Then lets the server continue.  Returns false after an error message.
+ * Checks the timeline of a recovery with a target time.  For one without a target, looks for later WAL in the
+ * archive and on the other members.  Then lets the server continue.  Returns false after an error message.
  */
 static bool
 check_end(const CtlOptions *options)
@@ -205,6 +273,9 @@ check_end(const CtlOptions *options)
 						  "recovery to reach its target", CTL_SECONDS(options->timeout_seconds)))
 		return ctl_fail("the server in \"%s\" has not ended its recovery yet, so retry the command later", directory);
 	timeline = unchecked_timeline(directory);
+	if (may_miss_timeline(directory))
+		return ctl_check_followed_timeline(directory, timeline, options->allow_data_loss) &&
+			ctl_request_restore(directory, PGRAFT_RESTORE_ALWAYS, timeline, 0);
 	later = ctl_find_archive_gap(directory, timeline, &end, &missing);
 	if (later != NULL && !options->allow_data_loss)
 	{
@@ -212,7 +283,7 @@ check_end(const CtlOptions *options)
 		pg_log_error_detail("The other members keep their data.");
 		pg_log_error_hint("Put the missing file into the archive, and restore the backup again.  To lose what follows the gap, run: %s restore --allow-data-loss -D %s",
 						  ctl_program(), ctl_shell_word(directory));
-		pg_log_error_hint("To make this server a standby instead, run: %s rejoin --force -D %s", ctl_program(), ctl_shell_word(directory));
+		print_way_back(directory);
 		return false;
 	}
 	if (later != NULL)

@@ -1,12 +1,12 @@
 /*-------------------------------------------------------------------------
  *
  * separation.c
- *	  Separates a restored database from its source cluster, for "apply" and "restore-backup".
+ *	  Separates a restored database from its source cluster, for "apply", "restore-backup" and "scratch".
  *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/bin/pgraftctl/repair/separation.c
+ *	  src/bin/pgraftctl/restore/separation.c
  *
  *-------------------------------------------------------------------------
  */
@@ -18,7 +18,7 @@
 
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
-#include "repair/replay.h"
+#include "restore/restore.h"
 
 /* Each member that joins gets its login back.  Unlike DROP ROLE, this cannot fail on a dependency. */
 static const char revoke_member_logins[] =
@@ -38,27 +38,11 @@ static const char remove_passwords[] =
 " SELECT string_agg(rolname, ', ' ORDER BY rolname) FROM r WHERE rolname NOT IN ('postgres', 'pgraft_proxy', $1)";
 
 bool
-ctl_check_single_writer(const char *owner)
+ctl_check_single_writer(const char *owner, const CtlTarget *target)
 {
 	return ctl_count_items(ctl_repository_field(owner, "owners")) <= 1 ||
-		(getenv("PGBACKREST_SET") != NULL && !ctl_is_unset_or("PGBACKREST_TARGET_TIMELINE", "latest")) ||
+		(target->backup != NULL && target->timeline != 0 && target->timeline != CTL_LATEST_TIMELINE) ||
 		ctl_fail("several clusters have written to the backup repository, so its newest data may be another one's");
-}
-
-char *
-ctl_required_settings(const char *directory, int min_prepared)
-{
-	ControlFileData control;
-	int			prepared;
-
-	if (ctl_read_control(directory, &control) != CTL_CONTROL_GOOD)
-	{
-		pg_log_error("could not read the control file of the backup");
-		return NULL;
-	}
-	prepared = Max(control.max_prepared_xacts, min_prepared);
-	return psprintf("%s%s", prepared > 0 ? psprintf("max_prepared_transactions = %d\n", prepared) : "",
-					control.track_commit_timestamp ? "track_commit_timestamp = on\n" : "");
 }
 
 void

@@ -6,16 +6,16 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/bin/pgraftctl/repair/restore_backup.c
+ *	  src/bin/pgraftctl/restore/restore_backup.c
  *
  *-------------------------------------------------------------------------
  */
 #include "pgraftctl.h"
 
 #include "cli/cli.h"
+#include "cluster/cluster.h"
 #include "conf/conf.h"
-#include "repair/repair.h"
-#include "repair/replay.h"
+#include "restore/restore.h"
 #include "server/server.h"
 
 static int	run_restore_backup(CtlOptions *options);
@@ -59,6 +59,7 @@ run_restore_backup(CtlOptions *options)
 	CtlReplay	replay = {
 		.allows_loss = options->allow_data_loss, .replaces_source = purpose != NULL && !is_copy
 	};
+	CtlTarget	target = ctl_take_target_variables();
 
 	if (!ctl_require_directory(&options->data_directory) || !ctl_check_not_root())
 		return CTL_USAGE;
@@ -70,7 +71,7 @@ run_restore_backup(CtlOptions *options)
 		pg_fatal("directory \"%s\" is not empty", replay.directory);
 	ctl_exit_unless(!replay.replaces_source ||
 					ctl_confirm(options, "The old members will be locked out of the backup repository.  Are they all permanently gone?"));
-	if (!ctl_fetch_backup(&replay) ||
+	if (!ctl_plan_replay(&replay, &target) || !ctl_fetch_backup(&replay) ||
 		(replay.replaces_source && !lock_out_old_members(&replay, options->address)) ||
 		!ctl_replay_archive(&replay))
 		return replay.is_refused ? CTL_USAGE : CTL_FAILED;
@@ -88,14 +89,14 @@ run_restore_backup(CtlOptions *options)
 static bool
 lock_out_old_members(CtlReplay *replay, const char *address)
 {
-	CtlStanza	stanza = ctl_read_source_stanza();
+	CtlStanza	stanza = ctl_read_stanza(NULL);
 	CtlRepositoryUser successor = {
 		.name = ctl_repository_field(stanza.owner, "cluster"), .addresses = address, .origin = ""
 	};
 
 	if (!ctl_check_stanza_available(&stanza))
 		return false;
-	replay->is_refused = !ctl_check_single_writer(stanza.owner);
+	replay->is_refused = !ctl_check_single_writer(stanza.owner, &replay->recovery.target);
 	if (replay->is_refused)
 	{
 		pg_log_error_hint("Choose with pgBackRest's options \"set\" and \"target-timeline\".  \"pgbackrest info\" lists the backups and their WAL.");
@@ -145,11 +146,10 @@ static bool
 adapt_files(const CtlReplay *replay, bool is_copy)
 {
 	const CtlPaths *paths = ctl_paths(replay->directory);
-	const char *required = ctl_required_settings(replay->directory, 0);
 	char	   *automatic;
 
-	if (required == NULL || !ctl_stage_dump(replay->directory, !replay->replaces_source) ||
-		!ctl_write_file(paths->cluster_conf, psprintf("%s%s", required, replay->replaces_source ? "archive_mode = on\n" : ""), 0600))
+	if (!ctl_stage_dump(replay->directory, !replay->replaces_source) ||
+		!ctl_write_file(paths->cluster_conf, psprintf("%s%s", replay->required, replay->replaces_source ? "archive_mode = on\n" : ""), 0600))
 		return false;
 	return !is_copy ||
 		(ctl_read_file(paths->auto_conf, &automatic) &&

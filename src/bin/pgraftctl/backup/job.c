@@ -1,0 +1,241 @@
+/*-------------------------------------------------------------------------
+ *
+ * job.c
+ *	  pgraftctl backup: saves the dump, backs up to each repository, and reports to the health check.
+ *
+ * Each member runs it at the same time, so that it works wherever the primary is.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/backup/job.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <time.h>
+
+#include "pgraft/backup_keys.h"
+
+#include "backup/backup.h"
+#include "cluster/cluster.h"
+#include "dump/dump.h"
+#include "repository/repository.h"
+
+#define DEFAULT_MAX_AGE "26"
+
+/* Only a full backup ends the finding about a failed full one. */
+#define RECORD_OUTCOME \
+	"SELECT pgraft_kv_put(key, $1) FROM (VALUES ('" PGRAFT_BACKUP_FAILED_KEY "')) v (key)" \
+	" WHERE $2 = 'full' OR coalesce(pgraft_kv_get(key), '') NOT LIKE '%full'"
+
+static void run_backup(PGconn *connection, const CtlOptions *options);
+static bool is_in_recovery(PGconn *connection);
+static void await_other_job(const char *directory);
+static void begin_monitoring(PGconn *connection);
+static bool back_up(PGconn *connection, const char *directory);
+static bool needs_backup(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal);
+static bool back_up_to(int repository);
+static bool check_result(PGconn *connection);
+static void record_success(PGconn *connection);
+static void record_failure(void);
+
+static const char *type = "full";
+static int	max_age_hours = 0;
+static bool only_if_needed = false;
+
+/* While this is set, an exit counts as a failure of the job. */
+static PGconn *running_job = NULL;
+static const char *failure;
+
+static const CtlOption type_option = {
+	.name = "type", .argument = "TYPE",
+	.text = "`full` (the default), `diff` or `incr`",
+	.kind = CTL_VALUE_TEXT, .variable = &type, .choices = "full|diff|incr"
+};
+
+static const CtlOption age_option = {
+	.name = "max-age", .argument = "HOURS",
+	.text = "from now on, the age at which the last backup is overdue (at first " DEFAULT_MAX_AGE ")",
+	.kind = CTL_VALUE_NUMBER, .maximum = 1000000, .variable = &max_age_hours
+};
+
+static const CtlOption needed_option = {
+	.name = "if-needed",
+	.text = "skip each repository that can recover the cluster up to the present",
+	.kind = CTL_VALUE_FLAG, .variable = &only_if_needed
+};
+
+const CtlCommand ctl_cmd_backup = {
+	.name = "backup",
+	.group = CTL_GROUP_SERVER,
+	.summary = "take a backup with pgBackRest, if this member is the primary",
+	.details = "Verifies that the repository is this cluster's, saves the dump, and takes a backup in each repository of "
+	"pgBackRest's stanza `main` or `$PGBACKREST_STANZA`.  If the retention was lowered, it first expires the surplus, "
+	"provided that the newest full backup is intact.  The outcome goes to the health check `backups`.\n"
+	"On a standby it only saves the dump, so schedule it on all members.  Run it as the server's user.",
+	.example = "backup --type incr",
+	.see = "[take a backup](../operate/backups.md#take-a-backup)",
+	.options = {&ctl_opt_local_pgdata, &ctl_opt_local_cluster, &type_option, &age_option, &needed_option},
+	.run_connected = run_backup
+};
+
+static void
+run_backup(PGconn *connection, const CtlOptions *options)
+{
+	const char *directory = ctl_local_directory(connection);
+	char	   *lower = pg_strdup(type);
+
+	(void) options;
+	for (char *at = lower; *at != '\0'; at++)
+		*at = (char) pg_ascii_tolower((unsigned char) *at);
+	type = lower;
+	await_other_job(directory);
+	if (ctl_is_witness(directory) || is_in_recovery(connection))
+	{
+		/* this dump is for manual backups after a failover */
+		if (!ctl_is_witness(directory))
+			(void) ctl_save_dump(directory, false);
+		printf("This member is not the primary.\n");
+		return;
+	}
+	ctl_exit_unless(ctl_check_superuser(connection));
+	begin_monitoring(connection);
+	failure = psprintf("%s %s", ctl_read_member_id(directory), type);
+	running_job = connection;
+	(void) atexit(record_failure);
+	ctl_end_on_signals();
+	ctl_exit_unless(ctl_verify_repository(directory) == CTL_OK && back_up(connection, directory));
+	running_job = NULL;
+}
+
+static bool
+is_in_recovery(PGconn *connection)
+{
+	return ctl_value_or_empty(ctl_read(connection, "SELECT pg_is_in_recovery()", 0, NULL, CTL_OR_EXIT))[0] == 't';
+}
+
+/* Takes a lock until this process exits.  A full and an incremental backup can be due at the same time. */
+static void
+await_other_job(const char *directory)
+{
+	const char *path = psprintf("%s/global", directory);
+	int			lock = open(path, O_RDONLY | O_CLOEXEC);
+
+	if (lock < 0)
+		pg_fatal("could not open directory \"%s\": %m", path);
+	if (flock(lock, LOCK_EX | LOCK_NB) == 0)
+		return;
+	ctl_progress("Waiting for another backup to end ...\n");
+	if (flock(lock, LOCK_EX) != 0)
+		pg_fatal("could not lock directory \"%s\": %m", path);
+}
+
+/* Turns the health check on.  Until the first success, the age counts from now. */
+static void
+begin_monitoring(PGconn *connection)
+{
+	const char *parameters[] = {
+		max_age_hours != 0 ? psprintf("%d", max_age_hours) : NULL, psprintf(INT64_FORMAT, (int64) time(NULL))
+	};
+
+	PQclear(ctl_read(connection, "SELECT pgraft_kv_put(key, coalesce(given, initial)) FROM (VALUES"
+					 " ('" PGRAFT_BACKUP_LAST_KEY "', NULL, $2), ('" PGRAFT_BACKUP_MAX_AGE_KEY "', $1, '" DEFAULT_MAX_AGE "'))"
+					 " v (key, given, initial) WHERE given IS NOT NULL OR coalesce(pgraft_kv_get(key), '') = ''",
+					 2, parameters, CTL_OR_EXIT));
+}
+
+/*
+ * Takes the backups, and records their success.  Returns false after an error message.  Without a new dump,
+ * or if a repository fails, the others still get the tables.
+ */
+static bool
+back_up(PGconn *connection, const char *directory)
+{
+	CtlPrimaryWal wal = ctl_read_primary_wal(connection);
+	CtlStanza	stanza = ctl_read_stanza(NULL);
+	bool		succeeded = true;
+	int			n_taken = 0;
+
+	if (stanza.n_repositories == 0)
+		return ctl_check_stanza_available(&stanza) && ctl_fail("pgBackRest has no repository");
+	if (ctl_expire_surplus(&stanza, &wal))
+		ctl_progress("The backups beyond the retention have expired.\n");
+	for (int i = 0; i < stanza.n_repositories && !ctl_end_requested; i++)
+	{
+		if (!needs_backup(&stanza, stanza.repositories[i].key, &wal))
+			continue;
+		if (n_taken++ == 0 && !ctl_save_dump(directory, true))
+			succeeded = ctl_fail("the backup may lack the current key-value store, settings and rules");
+		succeeded &= back_up_to(stanza.repositories[i].key);
+	}
+	if (ctl_end_requested || !check_result(connection) || !succeeded)
+		return false;
+	if (n_taken > 0)
+		record_success(connection);
+	printf(n_taken > 0 ? "The backup is complete.\n" : "Nothing to do: the backups can be recovered up to the present.\n");
+	return true;
+}
+
+static bool
+needs_backup(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal)
+{
+	return !only_if_needed ||
+		ctl_check_recoverable(stanza, ctl_find_newest_backup(stanza, repository, wal), wal,
+							  0) != CTL_RECOVERABLE;
+}
+
+/* Runs pgBackRest, which then also expires that repository.  Returns false after an error message. */
+static bool
+back_up_to(int repository)
+{
+	CtlChild	child = {.limit = CTL_LONG_WORK};
+
+	fflush(stdout);
+	ctl_pass_process_limit(&child, "backup");
+	return ctl_run_child(&child, ctl_pgbackrest(repository, CTL_WORDS("backup", "--type", type, "--log-level-console=info"))) == 0 ||
+		ctl_fail("the backup to repository %d has failed", repository);
+}
+
+/* Reports what the repositories hold now.  Returns false after a message if one is of no use. */
+static bool
+check_result(PGconn *connection)
+{
+	CtlPrimaryWal wal;
+	CtlStanza	stanza;
+	CtlContents contents;
+
+	/* the next primary checks a backup that ended just before a switchover */
+	if (is_in_recovery(connection))
+		return true;
+	wal = ctl_read_primary_wal(connection);
+	stanza = ctl_read_stanza(NULL);
+	contents = ctl_check_contents(&stanza, &wal);
+	ctl_warn_of_contents(&contents);
+	ctl_report_contents(connection, &contents, NULL);
+	return contents.unrecoverable == 0;
+}
+
+static void
+record_success(PGconn *connection)
+{
+	const char *now = psprintf(INT64_FORMAT, (int64) time(NULL));
+	const char *parameters[] = {"", type};
+
+	PQclear(ctl_read(connection, "SELECT pgraft_kv_put('" PGRAFT_BACKUP_LAST_KEY "', $1)", 1, &now, CTL_OR_EXIT));
+	PQclear(ctl_read(connection, RECORD_OUTCOME, 2, parameters, CTL_OR_EXIT));
+}
+
+/* Runs at exit. */
+static void
+record_failure(void)
+{
+	const char *parameters[] = {failure, type};
+
+	ctl_end_requested = false;
+	if (running_job != NULL)
+		PQclear(ctl_read(running_job, RECORD_OUTCOME, 2, parameters, NULL));
+}

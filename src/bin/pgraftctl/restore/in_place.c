@@ -1,0 +1,142 @@
+/*-------------------------------------------------------------------------
+ *
+ * in_place.c
+ *	  Gives a member the files of a backup, and the settings that recover it to a point in time.
+ *
+ * The backup replaces the data as in a repair (datadir/copy.c).  So the member keeps its configuration and
+ * its disks, and after an interruption it is cloned, or restored by another call.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/restore/in_place.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "cluster/cluster.h"
+#include "repair/repair.h"
+#include "restore/restore.h"
+#include "server/gate.h"
+#include "supervise/supervise.h"
+
+static bool admit(const char *directory, CtlLocalMember *member);
+static bool plan(const CtlOptions *options, CtlRecovery *recovery);
+static bool check_member(const char *directory, const CtlRecovery *recovery);
+static bool replace_data(const CtlOptions *options, const CtlLocalMember *member,
+						 const CtlRecovery *recovery);
+static bool write_target(const char *directory, const CtlRecovery *recovery);
+
+bool
+ctl_restore_in_place(CtlOptions *options, const char *question, CtlRecovery *recovery)
+{
+	const char *directory = options->data_directory;
+	CtlLocalMember member;
+
+	if (!ctl_check_not_root() || !admit(directory, &member))
+		return false;
+	if (!plan(options, recovery) || !check_member(directory, recovery))
+	{
+		pg_log_info("nothing was modified");
+		return false;
+	}
+	ctl_print_recovery(recovery);
+	ctl_warn_of_slots_at_restore(directory);
+	if (!ctl_confirm_local(options, question) || ctl_cmd_stop.run(options) != CTL_OK ||
+		!(ctl_has_supervisor_lock() || ctl_lock_supervisor(directory)) || !admit(directory, &member))
+		return false;
+	if (member.facts.is_running)
+		return ctl_fail("the server in \"%s\" was started again", directory);
+	if (replace_data(options, &member, recovery))
+		return true;
+	pg_log_error_hint("Retry the command, perhaps with an older backup.  To make this server a standby instead, run: %s rejoin --force -D %s",
+					  ctl_program(), ctl_shell_word(directory));
+	return false;
+}
+
+/* Passes the gate.  What an interrupted repair or restore has left is about to be replaced. */
+static bool
+admit(const char *directory, CtlLocalMember *member)
+{
+	ctl_inspect_member(directory, member);
+	member->facts.has[PGRAFT_HAS_UNFINISHED_REPAIR] = false;
+	member->facts.has[PGRAFT_HAS_UNFINISHED_EXCHANGE] = false;
+	if (member->is_witness)
+		return ctl_fail("the server in \"%s\" is a witness, which has no data to restore", directory);
+	return ctl_check_member(member, PGRAFT_FOR_RESTORE);
+}
+
+/* Gets the newest commits archived, and chooses the backup. */
+static bool
+plan(const CtlOptions *options, CtlRecovery *recovery)
+{
+	PGconn	   *connection = ctl_connect_to_own(options->data_directory);
+	CtlStanza  *stanza = pg_malloc(sizeof(CtlStanza));
+	bool		is_archived = ctl_consult_primary(connection, &ctl_given_target, options->timeout_seconds);
+
+	PQfinish(connection);
+	if (!is_archived && !options->allow_data_loss)
+	{
+		pg_log_error("a restore would delete WAL that is not archived yet");
+		pg_log_error_hint("Repair archiving, or raise --timeout.  To lose that WAL, add --allow-data-loss.");
+		return false;
+	}
+	*stanza = ctl_read_stanza(NULL);
+	return ctl_plan_recovery(recovery, stanza, &ctl_given_target, options->allow_data_loss);
+}
+
+/* Checks that the backup is of this database, and that the member can fetch its WAL. */
+static bool
+check_member(const char *directory, const CtlRecovery *recovery)
+{
+	const char *command = ctl_read_setting(directory, "restore_command");
+	ControlFileData control;
+	bool		has_data = ctl_read_control(directory, &control) == CTL_CONTROL_GOOD;
+
+	if (has_data && strcmp(psprintf(UINT64_FORMAT, control.system_identifier),
+						   recovery->database->system_id) != 0)
+	{
+		pg_log_error("backup %s belongs to a different database", recovery->backup->label);
+		pg_log_error_hint("To read it, use \"%s scratch open\".", ctl_program());
+		return false;
+	}
+	if (command != NULL && command[0] != '\0' &&
+		(!has_data || ctl_archive_may_have(directory, recovery->backup->first_segment)))
+		return true;
+	pg_log_error("this member's \"restore_command\" does not supply %s, the first WAL of the backup", recovery->backup->first_segment);
+	pg_log_error_hint("Run: %s config set restore_command='pgbackrest --stanza=%s archive-get %%f \"%%p\"'", ctl_program(),
+					  ctl_stanza_name(NULL));
+	return false;
+}
+
+/* A sole member has no other copy, so it keeps its data until the backup is complete, if there is room. */
+static bool
+replace_data(const CtlOptions *options, const CtlLocalMember *member, const CtlRecovery *recovery)
+{
+	const char *directory = options->data_directory;
+	const char *copy = ctl_half_copy(directory);
+
+	if (!ctl_finish_copy(directory, member->identity.directory) ||
+		!ctl_begin_restore(directory,
+						   !(ctl_is_alone(&member->identity) && ctl_can_restore_beside(directory, false))))
+		return false;
+	return ctl_restore_files(recovery, copy, options->allow_data_loss, CTL_WORDS(NULL)) &&
+		ctl_turn_into_copy(directory) &&
+		write_target(directory, recovery) && ctl_write_file(psprintf("%s/recovery.signal", copy), "", 0600) &&
+		ctl_accept_copy(directory, member->identity.directory);
+}
+
+/* Replaces any target that an earlier restore has left in the member's configuration. */
+static bool
+write_target(const char *directory, const CtlRecovery *recovery)
+{
+	static const char *const targets[] = {"recovery_target*", NULL};
+	const char *path = ctl_paths(directory)->auto_conf;
+	const char *others = ctl_conf_remove(ctl_read_or_empty(path), targets);
+
+	return ctl_comment_out_settings(directory, targets[0]) &&
+		ctl_write_file(path, ctl_conf_append(others, psprintf("%s%s%s", ctl_conf_entry("recovery_target_time", recovery->target.time),
+															  ctl_conf_entry("recovery_target_timeline", ctl_target_timeline(recovery)),
+															  ctl_conf_entry("recovery_target_action", "promote"))), 0600);
+}

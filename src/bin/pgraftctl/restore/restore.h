@@ -1,0 +1,198 @@
+/*-------------------------------------------------------------------------
+ *
+ * restore.h
+ *	  Restores backups: in a member, in a scratch server, and for a new cluster.  README.md has the design.
+ *
+ * pgBackRest's configuration and variables name the repository, which is only read.  A function that returns
+ * false has printed an error, unless it answers a question.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/restore/restore.h
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_RESTORE_H
+#define PGRAFTCTL_RESTORE_H
+
+#include "repository/repository.h"
+#include "util/spawn.h"
+
+extern const CtlCommand ctl_cmd_restore;
+extern const CtlCommand ctl_cmd_restore_backup;
+extern const CtlCommand ctl_cmd_scratch;
+
+/* ---- target.c ---- */
+
+/* As CtlTarget.timeline: PostgreSQL's "current" and "latest" */
+#define CTL_BACKUP_TIMELINE (-1)
+#define CTL_LATEST_TIMELINE (-2)
+
+/* Where a recovery is to end.  NULL or 0 = not given. */
+typedef struct CtlTarget
+{
+	const char *time;			/* in UTC */
+	time_t		seconds;		/* the same, rounded down */
+	int			timeline;
+	const char *backup;			/* its label */
+	const char *other_type;		/* of a target that only pgBackRest reads */
+
+	/* see ctl_consult_primary() */
+	const char *system_id;
+	uint32		last_timeline;	/* that had begun at that time */
+} CtlTarget;
+
+/* What the next three options have set */
+extern CtlTarget ctl_given_target;
+
+extern const CtlOption ctl_opt_target_time;
+extern const CtlOption ctl_opt_target_timeline;
+extern const CtlOption ctl_opt_backup;
+extern const CtlOption ctl_opt_allow_gap;
+
+#define CTL_OPTS_TARGET &ctl_opt_target_time, &ctl_opt_target_timeline, &ctl_opt_backup
+
+/* Converts a time with a zone to UTC for pgBackRest, and sets *seconds.  Returns NULL if it is invalid. */
+extern char *ctl_parse_target_time(const char *text, time_t *seconds);
+
+/* Returns the target in pgBackRest's variables, and removes those that "pgbackrest info" would misread. */
+extern CtlTarget ctl_take_target_variables(void);
+
+/*
+ * Asks the primary of this server's cluster for the target's timeline, and waits until it has archived its
+ * newest commits.  The connection may be NULL.  Failures are only warnings.  Returns false if the archiver
+ * lags.
+ */
+extern bool ctl_consult_primary(PGconn *connection, CtlTarget *target, int seconds);
+
+/* ---- plan.c ---- */
+
+/* How a target is reached. */
+typedef struct CtlRecovery
+{
+	CtlTarget	target;
+	const CtlBackup *backup;	/* NULL = pgBackRest chooses all */
+	const CtlStanzaDatabase *database;
+	uint32		timeline;
+	uint32		next_timeline;	/* of the restore that has abandoned it, or 0 */
+	const char *later_restores; /* their history files since the target */
+	const char *last_segment;	/* before any gap; "" = unknown */
+	const char *gap;			/* a message; NULL = there is none */
+	bool		is_unreadable;	/* the plan has failed, but a retry may not */
+} CtlRecovery;
+
+/* Chooses the backup and the timeline, and checks that the archive leads from there to the target. */
+extern bool ctl_plan_recovery(CtlRecovery *recovery, const CtlStanza *stanza, const CtlTarget *target,
+							  bool allows_loss);
+
+/* Prints that choice. */
+extern void ctl_print_recovery(const CtlRecovery *recovery);
+
+/* Returns the value of recovery_target_timeline for it. */
+extern const char *ctl_target_timeline(const CtlRecovery *recovery);
+
+/* Prints why a recovery may have ended before its target time, with hints. */
+extern void ctl_explain_missed_target(const CtlRecovery *recovery, bool has_read_all);
+
+/* Lets pgBackRest restore the files, and reuse those in the directory.  `options` ends with NULL. */
+extern bool ctl_restore_files(const CtlRecovery *recovery, const char *directory, bool allows_loss,
+							  char *const *options);
+
+/* ---- limits.c ---- */
+
+/* The settings that the replay of WAL and prepared transactions depend on.  Zero it before the first use. */
+typedef struct CtlLimits
+{
+	int			connections;
+	int			prepared;
+	int			locks;
+	bool		tracks_commits;
+} CtlLimits;
+
+/* Raises the limits to those in a control file.  Returns whether one has changed. */
+extern bool ctl_raise_limits(CtlLimits *limits, const char *directory);
+
+/* Adds the settings with which a server can replay any WAL within these limits. */
+extern void ctl_put_limits(CtlSettings *settings, const CtlLimits *limits);
+
+/* Returns the entries without which the recovered database would not start, or would discard data. */
+extern char *ctl_required_settings(const CtlLimits *limits, PGconn *recovered, const char *directory);
+
+/* ---- separation.c: a failed query exits ---- */
+
+/* Checks that an owner file lists at most one cluster, unless the target names backup and timeline. */
+extern bool ctl_check_single_writer(const char *owner, const CtlTarget *target);
+
+/* Takes the passwords and LOGIN from the old members' roles. */
+extern void ctl_revoke_member_logins(PGconn *connection);
+
+/* Disables all subscriptions, and detaches them from their slots.  Returns their names, or NULL. */
+extern char *ctl_detach_subscriptions(PGconn *connection);
+
+/* Removes all passwords.  Returns the roles except the superuser, the proxy and `application`, or NULL. */
+extern char *ctl_remove_passwords(PGconn *connection, const char *application);
+
+/*
+ * Gives a cleanly stopped database a new system identifier, in initdb's format, and WAL that matches it.
+ * PostgreSQL and pgBackRest then refuse to mix it with its source.
+ */
+extern bool ctl_renew_system_identifier(const char *directory);
+
+/* ---- replay.c ---- */
+
+/* It only names the socket of a server without a member. */
+#define CTL_REPLAY_PORT "5499"
+
+typedef struct CtlReplay
+{
+	/* The caller sets these. */
+	const char *directory;
+	const char *spool;			/* a temporary directory outside of it */
+	const char *tablespaces;	/* a directory for all; NULL = their own */
+	bool		allows_loss;
+	bool		replaces_source;	/* and will continue its archive */
+
+	CtlRecovery recovery;
+	bool		is_refused;		/* a retry would fail, too */
+	CtlLimits	limits;
+	CtlChild	postmaster;
+	PGconn	   *connection;		/* of the superuser, after recovery */
+	const char *required;		/* see ctl_required_settings() */
+} CtlReplay;
+
+/* Plans the recovery. */
+extern bool ctl_plan_replay(CtlReplay *replay, const CtlTarget *target);
+
+/* Restores the backup's files.  It overwrites the directory, and reuses what an earlier call has fetched. */
+extern bool ctl_fetch_backup(CtlReplay *replay);
+
+/* Returns the settings that keep a server on that data from affecting anything else. */
+extern CtlSettings ctl_isolating_settings(const CtlReplay *replay);
+
+/* Replays the archive in a server that only this process can reach, checks for a gap, and connects. */
+extern bool ctl_replay_archive(CtlReplay *replay);
+
+/* Shuts that server down, and removes the settings of the recovery and the old cluster's shared settings. */
+extern bool ctl_end_replay(CtlReplay *replay);
+
+/* Starts the recovered server with its own configuration, and leaves it running. */
+extern bool ctl_start_replayed(CtlReplay *replay, const char *log_file);
+
+/* ---- in_place.c ---- */
+
+/*
+ * Plans the recovery to ctl_given_target, asks `question`, stops the member, and gives it the backup's
+ * files and the settings of that recovery.  The supervisor's lock stays with this process.
+ */
+extern bool ctl_restore_in_place(CtlOptions *options, const char *question, CtlRecovery *recovery);
+
+/* ---- abandoned.c ---- */
+
+/*
+ * Checks that the recovery which has begun `timeline` on a running member has not followed a restore from
+ * after its target time.  With allows_loss, or if that is unknown, it only warns.
+ */
+extern bool ctl_check_followed_timeline(const char *data_directory, uint32 timeline, bool allows_loss);
+
+#endif							/* PGRAFTCTL_RESTORE_H */

@@ -1,0 +1,154 @@
+# Copyright (c) 2026, pgraft contributors
+
+# "restore --target-time" and "scratch" return the rows of their target, also after earlier restores, or refuse before
+# they change anything.  A scratch server has the limits of its source, and touches nothing of a member.
+
+use strict;
+use warnings FATAL => 'all';
+
+use PgraftBackups;
+use PgraftCtl;
+use PostgreSQL::Test::Utils;
+use Test::More;
+
+my $ROWS = "SELECT string_agg(n::text, ' ' ORDER BY n) FROM t";
+
+require_pgbackrest();
+set_up('restore_command');
+$cluster->expect_failovers(crash => 'any', operator => 'any');
+form_with_backups(3);
+$cluster->start_run($_) for 2, 3;
+my $scratch = "$sockets/scratch";
+my $before_backups = next_second(1);
+like(back_up(1), qr/^0 .*The backup is complete/s, 'the first backup');
+my @times = map { commit($_) } 1, 2;
+like(back_up(1), qr/^0 /, 'a backup that the first restore abandons');
+push(@times, commit(3));
+
+refusals();
+restores();
+scratch_server();
+done_testing();
+
+END
+{
+	local $? = 0;
+	pgraftctl(qw(scratch remove), $scratch) if $scratch;
+}
+
+# Inserts a row, and returns a time after it.
+sub commit
+{
+	my ($n) = @_;
+
+	$cluster->query(1, "INSERT INTO t VALUES ($n)");
+	return next_second(1);
+}
+
+sub restore_to
+{
+	my ($time, @options) = @_;
+
+	return [ qw(restore --yes -D), $data{1}, '--target-time', $time, @options ];
+}
+
+sub refusals
+{
+	my $started = $cluster->query(1, 'SELECT pg_postmaster_start_time()');
+
+	refused(restore_to('2999-01-01 00:00+00'), 1, qr/is in the future/, 'a future target');
+	refused(restore_to($before_backups), 1, qr/no backup ended before the target: the earliest target is 2/, 'a target before all backups');
+	refused(restore_to($times[0], '--backup', (backups(1))[1]), 1, qr/ended at .* after the target/, 'a backup after the target');
+	refused(restore_to($times[0], '--backup', 'none'), 1, qr/has no backup "none"/, 'an unknown backup');
+	refused([ qw(restore --backup x -D), $data{1} ], 2, qr/need --target-time/, 'a backup without a target');
+
+	my ($segment) = glob("$directory/repo1/archive/main/*/*/" . archive_all(1) . '-*');
+	rename($segment, "$directory/segment") or die "could not move a segment: $!";
+	refused(restore_to(commit(4)), 1, qr/ends at a gap: the archive lacks.*nothing was modified/s, 'a gap before the target');
+	rename("$directory/segment", $segment) or die "could not move the segment back: $!";
+	chmod(0, "$directory/repo1") or die "could not lock the repository: $!";
+	refused(restore_to($times[0], '--timeout', 1), 1, qr/would delete WAL that is not archived yet/, 'an archiver that lags');
+	chmod(0750, "$directory/repo1") or die "could not unlock the repository: $!";
+	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $started, 'no refusal has stopped the server');
+	return;
+}
+
+sub restores
+{
+	my ($bundle) = glob("$directory/repo1/backup/main/*F/bundle/1");
+
+	$cluster->query(1, "ALTER SYSTEM SET work_mem = '5MB'");
+	rename($bundle, "$directory/bundle") or die "could not move a bundle: $!";
+	refused(restore_to($times[0]), 1, qr/could not restore the backup.*Retry the command/s, 'a damaged backup');
+	rename("$directory/bundle", $bundle) or die "could not move the bundle back: $!";
+	is($cluster->query($cluster->wait_primary(not => 1), $ROWS), '1 2 3 4', 'the other members keep their data');
+	restored($times[0], '1', qr/Recovery leads from backup/, 'the first restore');
+	is($cluster->query(1, 'SHOW work_mem'), '5MB', 'the member keeps its own configuration');
+	my $after_restore = commit(5);
+
+	restored($times[2], '1 2 3', qr/which a restore has abandoned since/, 'a later target on the abandoned timeline');
+	restored($after_restore, '1 5', qr/from backup @{[ (backups(1))[0] ]} /, 'a target whose newest backup is on another timeline');
+	return;
+}
+
+sub restored
+{
+	my ($time, $rows, $said, $name) = @_;
+
+	succeeds(restore_to($time), qr/$said.*is the primary, with the restored data/s, $name);
+	$cluster->wait_stable(primary => 1);
+	$cluster->eventually_is($_, $ROWS, $rows, "$name: member $_ has the rows of the target") for 1, 2, 3;
+	return;
+}
+
+# One tablespace is in the backup, and replay creates the other.  The members share a machine, so only one stays.
+sub scratch_server
+{
+	my $origins = $cluster->query(1, 'SHOW server_version_num') >= 180000 ? 'max_active_replication_origins' : 'max_replication_slots';
+
+	for my $id (2, 3)
+	{
+		$cluster->stop_run($id, 'TERM');
+		succeeds([ qw(remove --yes -D), $data{1}, $id ], qr/./, "the removal of member $id");
+	}
+	add_tablespace('early');
+	$cluster->query(1, "SET client_min_messages = error; CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION p WITH (connect = false)");
+	like(back_up(1), qr/^0 /, 'a backup with a tablespace');
+	append_to_file("$data{1}/postgresql.auto.conf", "max_prepared_transactions = 2\n$origins = 40\n");
+	system_or_bail('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
+	$cluster->wait_primary;
+	$cluster->query(1, $_) for "BEGIN; INSERT INTO t VALUES (9); PREPARE TRANSACTION 'open'",
+	  "SELECT pg_replication_origin_create('o' || i), pg_replication_origin_advance('o' || i, '1/0') FROM generate_series(1, 20) i";
+	add_tablespace('late');
+	my $time = next_second(1);
+	$cluster->query(1, $_) for 'UPDATE early SET n = 2', 'DROP TABLE late', 'CHECKPOINT';
+
+	my $files = sub { scalar `find $directory/early $directory/late $directory/repo1 -type f ! -name '0*-*' -printf '%p %T@\\n' | sort` };
+	my $before = $files->();
+	configure_backups('tablespace-map' => "early=$directory/early");
+	succeeds([ qw(scratch open), $scratch, '--target-time', $time, '-D', $data{1} ], qr/higher limits.*is running/s, 'scratch open');
+	is(scratch_query($scratch, 'SELECT early.n, late.n FROM early, late'), '1|1', 'the scratch server has both tablespaces as of the target');
+	is(scratch_query($scratch, 'SELECT gid, (SELECT count(*) FROM pg_replication_origin_status) FROM pg_prepared_xacts'), 'open|20',
+		'it has the limits that were raised after the backup');
+	is(scratch_query($scratch, "SELECT subenabled, subslotname, current_setting('archive_mode') FROM pg_subscription"), 'f||off',
+		'it neither subscribes nor archives');
+	is(scratch_query($scratch, 'DROP TABLE early, late') . scratch_query($scratch, 'CHECKPOINT'), '', 'its tables can be dropped');
+	is($files->(), $before, "the member's tablespaces and the repository are untouched");
+
+	succeeds([ qw(scratch open), $scratch, '-D', $data{1} ], qr/the end of the archive.*is running/s, 'a second scratch open');
+	is(scratch_query($scratch, "SELECT n, to_regclass('late') FROM early"), '2|', 'it has the newest commits');
+	refused([ qw(scratch open), $directory ], 1, qr/is not empty/, 'a directory with other files');
+	refused([ qw(scratch remove), $data{1} ], 1, qr/is not that of a scratch server/, 'the removal of a member');
+	succeeds([ qw(scratch remove), $scratch ], qr/is removed\.$/, 'scratch remove');
+	ok(!-e $scratch, 'the directory is gone');
+	return;
+}
+
+sub add_tablespace
+{
+	my ($name) = @_;
+
+	mkdir("$directory/$name") or die "could not create a directory: $!";
+	$cluster->query(1, $_) for "CREATE TABLESPACE $name LOCATION '$directory/$name'", "CREATE TABLE $name TABLESPACE $name AS SELECT 1 AS n";
+	return;
+}
