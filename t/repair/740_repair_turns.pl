@@ -83,6 +83,7 @@ $cluster->start_run(3, LD_PRELOAD => $cluster->built('preload/pgraft_small_disk.
 like($cluster->wait_until('the repair without room waits', sub { ($cluster->ask(1, WAITS) // '') =~ /(node3 \(its repair waits.*)/ && $1 }),
 	qr/waits for node2, because the cluster needs its copy/, 'a repair without room waits for the standby that lags');
 is($cluster->query(3, 'SELECT max(n) FROM t'), 4, 'the member keeps its copy of the commit meanwhile');
+$cluster->wait_until('the supervisor has seen the wait', sub { $cluster->said(3) =~ /needs this member's copy/ });
 kill('CONT', $receiver);
 $cluster->wait_stable(primary => 1);
 like($cluster->said(3), qr/needs this member's copy.*removing the old data first/s, 'the repair begins when that standby has caught up');
