@@ -157,4 +157,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum eab38d51d7f07cfe
+# checksum 8a2c2ad5f45de0e2

@@ -148,4 +148,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum 0e78f2ee3612bde2
+# checksum 3dfee727390d8080
