@@ -124,6 +124,8 @@ sub scratch_server
 	$cluster->query(1, $_) for 'UPDATE early SET n = 2', 'DROP TABLE late', 'CHECKPOINT';
 
 	my $files = sub { scalar `find $directory/early $directory/late $directory/repo1 -type f ! -name '0*-*' -printf '%p %T@\\n' | sort` };
+	$cluster->eventually_is(1, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.history.ready'", 0,
+		'the member has archived its history file');
 	my $before = $files->();
 	configure_backups('tablespace-map' => "early=$directory/early");
 	succeeds([ qw(scratch open), $scratch, '--target-time', $time, '-D', $data{1} ], qr/higher limits.*is running/s, 'scratch open');
@@ -132,6 +134,7 @@ sub scratch_server
 		'it has the limits that were raised after the backup');
 	is(scratch_query($scratch, "SELECT subenabled, subslotname, current_setting('archive_mode') FROM pg_subscription"), 'f||off',
 		'it neither subscribes nor archives');
+	is($files->(), $before, "it has no file in the member's tablespaces");
 	is(scratch_query($scratch, 'DROP TABLE early, late') . scratch_query($scratch, 'CHECKPOINT'), '', 'its tables can be dropped');
 	is($files->(), $before, "the member's tablespaces and the repository are untouched");
 
