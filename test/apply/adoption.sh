@@ -40,12 +40,16 @@ used_server() {
 		END
 		pgbackrest --stanza=legacy stanza-create; pgbackrest --stanza=legacy backup; psql shop -c 'DROP TABLE prices'"
 	cp -p "$area"/{1,4}/var/lib/postgresql/own-ca.crt
-	as_root 1 'pgraftctl describe --cluster 17/main >shop.conf; cat shop.conf'
+	: >"$area/typed"
+	typed as_root 1 'pgraftctl describe --cluster 17/main >shop.conf; cat shop.conf'
 	{
 		sed '/^members/d; /^proxy.pool_mode/d' "$area/1/root/shop.conf"
 		sed -n '/^```ini/,/^```/{/^```/d; p}' docs/deploy/existing-database.md
 	} | install -m 666 /dev/stdin "$area/4/var/lib/postgresql/shop.conf"
 }
+
+# Runs one of the commands that the adoption needs.  All others only test it.
+typed() { echo "$*" >>"$area/typed"; "$@"; }
 
 # The user's files, and the logins.
 user_state() {
@@ -95,20 +99,28 @@ adoption() {
 	user_state >"$area/before"
 
 	# nothing of the user's is overwritten
-	bundle 'cp shop.conf draft.conf; sed -i "/work_mem/d; /host crm/d; s/^backup.stanza.*/application.role = shop/" shop.conf'
+	on 4 'cp shop.conf draft.conf'
+	bundle 'sed -i "/work_mem/d; /host crm/d; s/^backup.stanza.*/application.role = shop/; s,/srv/fast,/mnt/absent/fast," shop.conf'
 	refused 1 --adopt 'nothing was modified'
 	for finding in '^\+settings.work_mem' '^\+hba = .host crm' 'backup.stanza = .legacy' 'role "shop" has a password' server-ca.crt; do
 		said 1 "$finding"
 	done
 	refused 1 --create 'use --adopt'
 	refused 2 --adopt 'database is empty'
+	refused 2 --check 'lacks the directory "/mnt/absent/fast"'
+	as_root 2 'ln -s /etc /mnt/absent'
+	refused 2 --check 'lacks the directory "/mnt/absent/fast"'
 
 	on 1 'pgbackrest --stanza=legacy --type=full --no-expire-auto backup'
 	bundle 'cp draft.conf shop.conf; cp own-ca.crt secrets/server-ca.crt'
 	refused 1 --adopt 'backup.retention = 2'
-	bundle 'sed -i "/^backup.retention/s/1/2/" shop.conf'
-	refused 2 --check 'lacks the directory "/srv/fast"'
-	for n in 2 3; do as_root $n "$(enter 2 root "sed -n 's/.*Run: sudo //p' said")"; done
+	on 4 'rm -r secrets; sed -i "/^backup.retention/s/1/2/" shop.conf'
+
+	typed on 4 'install -D own-ca.crt secrets/server-ca.crt'
+	typed bundle true
+	apply 2 --check
+	said 2 '^would change +/srv/fast'
+	as_root 2 'test ! -e /srv/fast'
 	apply 1 '--adopt --check'
 	said 1 'refuses role "crm", because it has an MD5 hash'
 	said 1 '/etc/cron.d/own-backup'
@@ -116,9 +128,9 @@ adoption() {
 	user_state | diff "$area/before" -
 	on 4 'test ! -s failures'
 
-	apply 1 --adopt
+	typed apply 1 --adopt
 	restarted=$(started)
-	for n in 2 3; do apply $n; done
+	for n in 2 3; do typed apply $n; done
 	settled
 	everywhere "SELECT current_setting('work_mem'), current_setting('shared_preload_libraries') ~ 'pg_stat_statements'" '5MB|t'
 	limit=600 enter 4 postgres "$old_address; PGAPPNAME=till psql -U shop -c 'SELECT pg_sleep(600)'" &
@@ -132,7 +144,9 @@ adoption() {
 	await 1 "psql -Atc \"SELECT detail FROM pgraft_health WHERE status <> 'ok'\" | (! grep .)"
 
 	# from here on it is a cluster like any other
-	on 1 "psql -c \"SET password_encryption = 'scram-sha-256'\" -c \"ALTER ROLE crm PASSWORD 'secret'\""
+	typed on 1 "psql -c \"SET password_encryption = 'scram-sha-256'\" -c \"ALTER ROLE crm PASSWORD 'secret'\""
+	cat "$area/typed"
+	[ $((3 + $(wc -l <"$area/typed"))) -le 10 ]	# with the installation of the packages on each machine
 	on 1 "psql -c \"SELECT pg_terminate_backend(pid, 9000) FROM pg_stat_activity WHERE application_name = 'till'\""
 	begin_applications "$new_address"
 	apply 1 --adopt

@@ -29,7 +29,7 @@ adoption_undo() {
 	began=$SECONDS
 	apply 1 --adopt
 	duration=$((SECONDS - began))
-	for n in 2 3; do as_root $n 'install -d -o postgres -m 700 /srv/fast'; apply $n; done
+	for n in 2 3; do apply $n; done
 	refused 1 '--undo --yes' 'has other members'
 	for n in 3 2 1; do apply $n '--undo --yes'; done
 	is_as_before
@@ -49,6 +49,14 @@ adoption_undo() {
 		apply 1 '--undo --yes'
 		is_as_before
 	done
+
+	# a shutdown that hangs ends neither in an undo nor in a wait without limit
+	on 1 'kill -STOP $(pgrep -f "^postgres: .*walwriter" | tee stopped)'
+	refused 1 '--adopt --timeout 10' 'its restart continues'
+	refused 1 '--undo --yes --timeout 2' 'its restart continues'
+	on 1 'kill -CONT $(cat stopped)'
+	apply 1 '--undo --yes'
+	is_as_before
 
 	# a bundle that was not checked cannot finish it
 	as_root 1 "pgraftctl apply db1.bundle --adopt &

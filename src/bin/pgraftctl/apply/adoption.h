@@ -49,6 +49,9 @@ extern void ctl_warn_of_backup_jobs(void);
 /* Checks that a new machine has what the keys "requires.*" and the settings name.  Reports all findings. */
 extern bool ctl_check_requirements(const CtlApply *apply);
 
+/* Creates, as root, those of a new machine's "requires.directories" that are missing. */
+extern bool ctl_apply_directories(const CtlApply *apply);
+
 /* ---- adoption_record.c ---- */
 
 /* The record is a directory beside the data.  All of these functions run as postgres. */
@@ -90,13 +93,13 @@ extern PGconn *ctl_connect_to_postgres(const char *data_directory);
 /* Returns the words of "pgraftctl adopt" for this machine, with these certificates and one more option. */
 extern char **ctl_adopt_command(const CtlApply *apply, const char *certificates, const char *option);
 
-/* Waits for the restart of the adoption, which continues if its command is killed. */
-extern void ctl_await_adoption_restart(void);
+/* Waits for the adoption's restart, which outlives its command.  Returns false after an error message. */
+extern bool ctl_await_adoption_restart(const CtlApply *apply);
 
 typedef enum CtlAdoptionResult
 {
 	CTL_ADOPTION_WORKS,
-	CTL_ADOPTION_FAILED,		/* and the server keeps running */
+	CTL_ADOPTION_FAILED,		/* and the server keeps running, or restarting */
 	CTL_ADOPTION_BROKEN			/* the server has not come back */
 } CtlAdoptionResult;
 

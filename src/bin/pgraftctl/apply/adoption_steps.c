@@ -81,7 +81,13 @@ ctl_adopt_database(const CtlApply *apply)
 	{
 		if (!ctl_as_postgres(prepare_server, apply))
 			return CTL_ADOPTION_FAILED;
-		if (!restart_under_supervisor(apply) || !ctl_as_postgres(await_primary, apply))
+		if (!restart_under_supervisor(apply))
+			return CTL_ADOPTION_BROKEN;
+
+		/* a slow shutdown is no reason to undo, and the restart would continue meanwhile */
+		if (!ctl_await_adoption_restart(apply))
+			return CTL_ADOPTION_FAILED;
+		if (!ctl_as_postgres(await_primary, apply))
 			return CTL_ADOPTION_BROKEN;
 		if (!ctl_as_postgres(complete_server, apply))
 			return CTL_ADOPTION_FAILED;
@@ -117,26 +123,29 @@ prepare_restart(const CtlApply *apply)
 static bool
 restart_under_supervisor(const CtlApply *apply)
 {
-	if (!ctl_unit_is_started(RESTART_UNIT) && !ctl_unit_is_started(CTL_MEMBER_UNIT))
-	{
-		ctl_progress("Restarting the server ...\n");
-		if (!ctl_run_tool(CTL_WORDS("systemctl", "daemon-reload")) ||
-			!ctl_run_tool(CTL_WORDS("systemctl", "enable", ctl_component_unit(CTL_MEMBER))) ||
-			!ctl_as_postgres(prepare_restart, apply) ||
-			!ctl_run_tool(CTL_WORDS("systemd-run", "--collect", "--unit", RESTART_UNIT, "sh", "-c", (SWITCH_SERVICES))))
-			return false;
-	}
-	ctl_await_adoption_restart();
-	return true;
+	if (ctl_unit_is_started(RESTART_UNIT) || ctl_unit_is_started(CTL_MEMBER_UNIT))
+		return true;
+	ctl_progress("Restarting the server ...\n");
+	return ctl_run_tool(CTL_WORDS("systemctl", "daemon-reload")) &&
+		ctl_run_tool(CTL_WORDS("systemctl", "enable", ctl_component_unit(CTL_MEMBER))) &&
+		ctl_as_postgres(prepare_restart, apply) &&
+		ctl_run_tool(CTL_WORDS("systemd-run", "--collect", "--unit", RESTART_UNIT, "sh", "-c", (SWITCH_SERVICES)));
 }
 
-void
-ctl_await_adoption_restart(void)
+bool
+ctl_await_adoption_restart(const CtlApply *apply)
 {
-	CtlWait		wait = ctl_begin_wait("the restart of the server", CTL_NO_LIMIT, CTL_POLL_MS);
+	CtlWait		wait = ctl_begin_wait("the restart of the server",
+									  CTL_SECONDS(apply->options->timeout_seconds), CTL_POLL_MS);
 
 	while (ctl_unit_is_started(RESTART_UNIT))
-		(void) ctl_keep_waiting(&wait);
+		if (!ctl_keep_waiting(&wait))
+		{
+			pg_log_error("gave up waiting for the server to shut down; its restart continues");
+			pg_log_error_hint("See what delays it with: sudo systemctl status " CTL_DEBIAN_UNIT);
+			return false;
+		}
+	return true;
 }
 
 /* Waits until the server is the primary.  One that stays down has failed before the timeout. */

@@ -27,6 +27,7 @@
 
 static bool undo_other_member(const CtlApply *apply);
 static bool check_other_member(const CtlApply *apply);
+static bool check_primary(const CtlApply *apply, PGconn *primary);
 static bool is_this_member(const CtlApply *apply, PGconn *connection);
 static bool leave_cluster(const CtlApply *apply);
 static bool remove_services(const CtlApply *apply);
@@ -73,12 +74,16 @@ undo_other_member(const CtlApply *apply)
 		remove_own_files(apply) && ctl_report_item(CTL_ITEM_CHANGED, "member", "deleted");
 }
 
-/* Checks that the adopted server is the primary, and is on another machine. */
 static bool
 check_other_member(const CtlApply *apply)
 {
-	PGconn	   *primary = ctl_await_primary(apply, NULL);
+	return check_primary(apply, ctl_await_primary(apply, NULL));
+}
 
+/* Checks that the primary is the adopted server, and is on another machine. */
+static bool
+check_primary(const CtlApply *apply, PGconn *primary)
+{
 	if (ctl_primary_was_adopted(apply, primary) && !is_this_member(apply, primary))
 		return ctl_check_bundle_age(apply, primary);
 	pg_log_error("the primary is not an adopted server, so there is no adoption to undo");
@@ -98,7 +103,7 @@ leave_cluster(const CtlApply *apply)
 	PGconn	   *primary = ctl_await_primary(apply, NULL);
 	const char *id = psprintf("%d", apply->bundle.self->id);
 
-	return check_other_member(apply) &&
+	return check_primary(apply, primary) &&
 		(ctl_ask(primary, "SELECT 1 FROM pgraft_get_nodes() WHERE node_id::text = $1", id)[0] == '\0' ||
 		 ctl_run_tool(CTL_WORDS(ctl_find_program("pgraftctl"), "remove", "-d", ctl_primary_conninfo(primary), "--yes", id)));
 }

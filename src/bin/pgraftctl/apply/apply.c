@@ -175,8 +175,11 @@ run_apply(CtlOptions *options)
 	ctl_exit_unless(read_bundle(options->arguments[0], &apply.bundle) && ctl_check_platform());
 	isolate();
 	ctl_begin_report(options);
-	if (apply.adopts)
-		ctl_await_adoption_restart();
+	if (apply.adopts && !ctl_await_adoption_restart(&apply))
+	{
+		ctl_end_report(&apply, false);
+		return CTL_FAILED;
+	}
 	if (options->undo)
 		return undo(&apply);
 	succeeded = check(&apply) && set_up_member(&apply) && set_up_cluster(&apply) &&
@@ -328,7 +331,7 @@ set_up_member(const CtlApply *apply)
 
 	if (facts->database == CTL_DATABASE_TO_ADOPT)
 		return adopt_database(apply);
-	if (!ctl_apply_component(apply, CTL_CREDENTIALS) || !ctl_apply_disks(apply) ||
+	if (!ctl_apply_component(apply, CTL_CREDENTIALS) || !ctl_apply_disks(apply) || !ctl_apply_directories(apply) ||
 		!(apply->options->check ? ctl_apply_tuning(apply) : provide_database(apply)))
 		return false;
 	if (is_new)

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * requirements.c
- *	  Checks that a new machine has what the cluster's data and settings need.
+ *	  Checks that a new machine has what the cluster's data and settings need, and creates their directories.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,7 +12,10 @@
  */
 #include "pgraftctl.h"
 
+#include <fcntl.h>
 #include <locale.h>
+#include <pwd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "apply/adoption.h"
@@ -30,10 +33,13 @@ typedef struct Requirement
 	const char *hint;
 } Requirement;
 
+static bool applies(const CtlApply *apply);
 static bool has_extension(const char *name);
 static bool has_library(const char *name);
 static bool has_locale(const char *name);
 static bool has_directory(const char *path);
+static bool is_creatable(const char *path);
+static bool create_directory(const char *path);
 static bool has_file(const char *path);
 static bool check_space(const CtlApply *apply);
 
@@ -53,7 +59,7 @@ ctl_check_requirements(const CtlApply *apply)
 {
 	bool		passed = true;
 
-	if (apply->facts->database != CTL_DATABASE_UNUSED || apply->bundle.self->is_witness)
+	if (!applies(apply))
 		return true;
 	for (const Requirement *one = requirements; one < requirements + lengthof(requirements); one++)
 		for (char **item = ctl_split_list(ctl_spec_get(apply->bundle.spec, one->key)); *item != NULL; item++)
@@ -63,9 +69,31 @@ ctl_check_requirements(const CtlApply *apply)
 				continue;
 			passed = ctl_fail("this machine lacks the %s \"%s\"", one->what, *item);
 			pg_log_error_hint("%s", one->hint != NULL ? one->hint :
-							  psprintf("Run: sudo install -d -o postgres -g postgres -m 700 %s", ctl_shell_word(*item)));
+							  psprintf("Mount its disk, if it has one, and run: sudo install -d -o postgres -g postgres -m 700 %s", ctl_shell_word(*item)));
 		}
 	return check_space(apply) && passed;
+}
+
+bool
+ctl_apply_directories(const CtlApply *apply)
+{
+	if (!applies(apply))
+		return true;
+	for (char **path = ctl_split_list(ctl_spec_get(apply->bundle.spec, "requires.directories")); *path != NULL; path++)
+	{
+		canonicalize_path(*path);
+		if (is_creatable(*path) &&
+			!((apply->options->check || create_directory(*path)) &&
+			  ctl_report_item(CTL_ITEM_CHANGED, *path, psprintf("created on the disk of %s", ctl_parent(*path)))))
+			return false;
+	}
+	return true;
+}
+
+static bool
+applies(const CtlApply *apply)
+{
+	return apply->facts->database == CTL_DATABASE_UNUSED && !apply->bundle.self->is_witness;
 }
 
 static bool
@@ -100,7 +128,43 @@ has_locale(const char *name)
 static bool
 has_directory(const char *path)
 {
-	return access(psprintf("%s/.", path), W_OK) == 0;
+	return access(psprintf("%s/.", path), W_OK) == 0 || is_creatable(path);
+}
+
+/*
+ * Returns whether only the last component of a path is missing.  A missing parent may be a disk that is not
+ * mounted, and a symbolic link may be one with which postgres directs root elsewhere.
+ */
+static bool
+is_creatable(const char *path)
+{
+	char		parent[PATH_MAX];
+	struct stat status;
+
+	return lstat(path, &status) != 0 && errno == ENOENT && realpath(ctl_parent(path), parent) != NULL &&
+		strcmp(parent, ctl_parent(path)) == 0;
+}
+
+/* Creates a directory for postgres.  It gets its name last, so that an interruption leaves none of root's. */
+static bool
+create_directory(const char *path)
+{
+	const struct passwd *user = getpwnam("postgres");
+	int			parent = open(ctl_parent(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	const char *opened = ctl_read_link(psprintf("/proc/self/fd/%d", parent));
+	const char *name = strrchr(path, '/') + 1;
+	const char *temporary = psprintf("%s.pgraft-tmp", name);
+	int			fd = -1;
+	bool		done;
+
+	if (user != NULL && opened != NULL && strcmp(opened, ctl_parent(path)) == 0 &&
+		(mkdirat(parent, temporary, S_IRWXU) == 0 || errno == EEXIST))
+		fd = openat(parent, temporary, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	done = (fd >= 0 && fchown(fd, user->pw_uid, user->pw_gid) == 0 && renameat(parent, temporary, parent, name) == 0) ||
+		ctl_fail("could not create directory \"%s\": %m", path);
+	(void) close(fd);
+	(void) close(parent);
+	return done;
 }
 
 static bool
