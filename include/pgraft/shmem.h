@@ -302,7 +302,9 @@ typedef enum PgraftResult
 								 * says why */
 	PGRAFT_RESULT_AWAY,			/* 57P03 the target member does not answer */
 	PGRAFT_RESULT_LOSES_MAJORITY,	/* 55000 a removal is refused */
-	PGRAFT_RESULT_LOSES_COMMITS /* 55000 the same */
+	PGRAFT_RESULT_LOSES_COMMITS,	/* 55000 the same */
+	PGRAFT_RESULT_FOREIGN,		/* 08001 the server to add has another cluster */
+	PGRAFT_RESULT_NAME_TAKEN	/* 42710 */
 } PgraftResult;
 
 typedef struct PgraftCall

@@ -203,6 +203,8 @@ find_fault(const PgraftHttpBody *body, bool failover, const PgraftHttpView *view
 	uint32		candidate = pgraft_http_member_of(view, body->candidate);
 
 	*status = 400;
+	if (leader == PGRAFT_HTTP_AMBIGUOUS || candidate == PGRAFT_HTTP_AMBIGUOUS)
+		return "several members have that name, so give the member's id";
 	if (!failover && body->leader[0] == '\0')
 		return "Switchover could be performed only from a specific leader";
 	if (failover && body->candidate[0] == '\0')

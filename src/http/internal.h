@@ -114,7 +114,9 @@ extern bool pgraft_http_answers(const PgraftHttpView *view, uint32 member);
 /* Returns the status of a member, or NULL if there is no such member. */
 extern const PgraftMemberStatus *pgraft_http_status_of(const PgraftHttpView *view, uint32 member);
 
-/* Finds a member by its name, or else by its id.  Returns 0 if there is none. */
+#define PGRAFT_HTTP_AMBIGUOUS PG_UINT32_MAX
+
+/* Finds a member by its name, or else by its id.  Returns 0 if there is none, or PGRAFT_HTTP_AMBIGUOUS. */
 extern uint32 pgraft_http_member_of(const PgraftHttpView *view, const char *name);
 
 /* Records whether a setting is pending restart.  Call it after the configuration files were read. */

@@ -235,6 +235,7 @@ pgraft_http_member_of(const PgraftHttpView *view, const char *name)
 	char	   *end;
 	double		number = strtod(name, &end);	/* some tools write 2 as 2.0 */
 	uint32		by_id = 0;
+	uint32		by_name = 0;
 	int			i;
 
 	for (i = 0; i < view->document.n_members; i++)
@@ -242,11 +243,11 @@ pgraft_http_member_of(const PgraftHttpView *view, const char *name)
 		uint32		id = view->document.members[i].id;
 
 		if (strcmp(pgraft_http_name_of(view, id), name) == 0)
-			return id;
+			by_name = by_name == 0 ? id : PGRAFT_HTTP_AMBIGUOUS;
 		if (*end == '\0' && number == id)
 			by_id = id;
 	}
-	return by_id;
+	return by_name != 0 ? by_name : by_id;
 }
 
 int64

@@ -141,6 +141,14 @@ static const struct
 		"the cluster could not fail over safely without that member",
 		"If it is the primary, call pgraft_switchover() first.  If members are down, start them.  To insist, run \"SET pgraft.force_removal = on\", and repeat the call in that session."
 	},
+	{PGRAFT_RESULT_FOREIGN, ERRCODE_SQLCLIENT_UNABLE_TO_ESTABLISH_SQLCONNECTION,
+		"the new member belongs to another cluster",
+		"Its \"pgraft.cluster_id\" must be this cluster's, and pgraft_init() is only for the first server.  To discard a cluster of its own, stop that server, delete its consensus directory, and start it again."
+	},
+	{PGRAFT_RESULT_NAME_TAKEN, ERRCODE_DUPLICATE_OBJECT,
+		"the cluster already has a member with that name",
+		"Choose another name.  Commands and certificates identify a member by it."
+	},
 	{PGRAFT_RESULT_FAILED, ERRCODE_INTERNAL_ERROR,
 		"the pgraft consensus worker could not execute the command",
 		NULL
@@ -197,23 +205,24 @@ pgraft_call(PgraftCall *call)
 	(void) pgraft_dsa();
 	deadline = pgraft_monotonic_ms() + (raft_time) timeout_ms;
 
-	waiting.slot = claim_slot(deadline, timeout_ms);
+	waiting.slot = NULL;
 	waiting.abandoned = false;
 	waiting.no_worker = false;
+	context.callback = explain_cancel;
+	context.arg = &waiting;
+	context.previous = error_context_stack;
+	error_context_stack = &context;
+	waiting.slot = claim_slot(deadline, timeout_ms);
 
 	/* also when this session is terminated: FATAL passes PG_TRY by */
 	PG_ENSURE_ERROR_CLEANUP(abandon_at_exit, PointerGetDatum(&waiting));
 	{
 		fill_slot(waiting.slot, call, timeout_ms);
-		context.callback = explain_cancel;
-		context.arg = &waiting;
-		context.previous = error_context_stack;
-		error_context_stack = &context;
 		submit_slot(waiting.slot);
 		answered = wait_for_answer(&waiting, deadline);
-		error_context_stack = context.previous;
 	}
 	PG_END_ENSURE_ERROR_CLEANUP(abandon_at_exit, PointerGetDatum(&waiting));
+	error_context_stack = context.previous;
 
 	if (!answered)
 	{
@@ -418,9 +427,15 @@ explain_cancel(void *waiting)
 	Waiting    *abandoned = (Waiting *) waiting;
 	PgraftSlot *slot = abandoned->slot;
 
-	if (abandoned->abandoned || geterrcode() != ERRCODE_QUERY_CANCELED ||
-		slot->kind == PGRAFT_REQUEST_READ_BARRIER || slot->kind == PGRAFT_REQUEST_LOG_READ)
+	if (abandoned->abandoned || geterrcode() != ERRCODE_QUERY_CANCELED)
 		return;
+
+	/* a write can begin with a read, as of the grants or of an absent key */
+	if (slot == NULL || slot->kind == PGRAFT_REQUEST_READ_BARRIER || slot->kind == PGRAFT_REQUEST_LOG_READ)
+	{
+		errdetail("Nothing was changed.");
+		return;
+	}
 	switch (abandon(slot))
 	{
 		case PGRAFT_SLOT_PROPOSED:

@@ -29,6 +29,7 @@
 
 #include "pgraft/cluster_settings.h"
 #include "pgraft/ha.h"
+#include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 
 #include "support.h"
@@ -229,12 +230,16 @@ present_settings(uint64 *revision)
 	return unconstify(char *, entry.value);
 }
 
-/* New ones come last.  Of a name that is given twice, the last value counts. */
+/*
+ * Returns the changed settings.  New ones come last.  Of a name that is given twice, the last value counts.  Raises an error if they
+ * would not fit into one entry of the log.
+ */
 static char *
 change_settings(const char *present, const Changes *changes)
 {
 	ConfigVariable *items = pgraft_parse_settings(present);
 	const ConfigVariable *item;
+	int			limit = pgraft_max_entry_size * 1024 - PGRAFT_COMMAND_HEADER_BYTES - (int) strlen(PGRAFT_SETTINGS_KEY);
 	StringInfoData text;
 	int			i;
 
@@ -256,6 +261,11 @@ change_settings(const char *present, const Changes *changes)
 			pgraft_append_setting(&text, changes->names[i], changes->values[i]);
 	}
 	FreeConfigVariables(items);
+	if (text.len > limit)
+		ereport(ERROR,
+				(errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED),
+				 errmsg("the shared settings are too large"),
+				 errdetail("Together they have %d bytes; \"pgraft.max_entry_size\" allows %d.", text.len, limit)));
 	return text.data;
 }
 

@@ -34,6 +34,7 @@
 
 #define RETRY_MS 10
 
+static const char *name_of(const struct raft_member *member, char *buffer);
 static bool accept_changes(PgraftNode *node, PgraftOperation *op);
 static bool shares_address(const PgraftOperation *op, int number);
 static const char *find_objection(const struct raft_config *config,
@@ -44,8 +45,7 @@ static int	missing_members(const struct raft_config *config, const PgraftOperati
 static int	final_changes(const struct raft_config *config, const PgraftOperation *op,
 						  struct raft_change *changes);
 static bool admit_final(PgraftNode *node, PgraftOperation *op);
-static bool anybody_silent(PgraftNode *node, const PgraftOperation *op, char *detail,
-						   size_t size);
+static const struct raft_member *find_silent(PgraftNode *node, const PgraftOperation *op);
 static bool measure_round(PgraftNode *node, PgraftOperation *op, const struct raft_status *status,
 						  char *detail, size_t size);
 static void begin_undo(PgraftOperation *op, PgraftResult result, const char *detail);
@@ -133,6 +133,51 @@ pgraft_member_advance(PgraftNode *node, PgraftOperation *op, int result, PgraftP
 	}
 }
 
+/* A member keeps a name that an earlier release has let it share.  One that the operation removes frees its own. */
+bool
+pgraft_refuse_taken_name(PgraftNode *node, PgraftOperation *op, const struct raft_member *wanted)
+{
+	const struct raft_config *config = raft_get_config(node->raft);
+	const struct raft_member *own = raft_config_find(config, wanted->id);
+	char		buffers[2][RAFT_NAME_SIZE];
+	const char *name = name_of(wanted, buffers[0]);
+
+	if (own != NULL && strcmp(name_of(own, buffers[1]), name) == 0)
+		return false;
+	for (int i = 0; i < config->n_members + op->n_changes; i++)
+	{
+		const struct raft_change *change = i < config->n_members ? NULL : &op->changes[i - config->n_members];
+		const struct raft_member *other = change != NULL ? &change->member : &config->members[i];
+		char		detail[64 + RAFT_NAME_SIZE];
+
+		if (other->id == wanted->id || strcmp(name_of(other, buffers[1]), name) != 0 ||
+			(change != NULL ? change->type != RAFT_CHANGE_ADD : pgraft_changes_include_removal(op, other->id)))
+			continue;
+		snprintf(detail, sizeof(detail), "Member %u has the name \"%s\".", other->id, name);
+		pgraft_operation_answer(node, op, PGRAFT_RESULT_NAME_TAKEN, detail);
+		return true;
+	}
+	return false;
+}
+
+/* Returns a member's name, or else its default in a buffer of RAFT_NAME_SIZE. */
+static const char *
+name_of(const struct raft_member *member, char *buffer)
+{
+	snprintf(buffer, RAFT_NAME_SIZE, "node%u", member->id);
+	return member->name[0] != '\0' ? member->name : buffer;
+}
+
+PgraftResult
+pgraft_explain_silence(PgraftNode *node, const struct raft_member *member, char *detail, size_t size)
+{
+	bool		is_foreign = pgraft_contact(node, member->id)->is_foreign;
+
+	snprintf(detail, size, is_foreign ? "The server at %s:%u answered, but has a cluster of its own, or another cluster's name." :
+			 "No suitable server answered at %s:%u.", member->address, member->port);
+	return is_foreign ? PGRAFT_RESULT_FOREIGN : PGRAFT_RESULT_UNREACHABLE;
+}
+
 /* ----------------------------------------------------------------
  * Beginning
  * ----------------------------------------------------------------
@@ -173,7 +218,7 @@ pgraft_changes_begin(PgraftNode *node, PgraftOperation *op)
 
 		/* what was known about an earlier member of that id says nothing */
 		contact->up = false;
-		contact->refused = false;
+		contact->refused = contact->is_foreign = false;
 	}
 }
 
@@ -197,6 +242,8 @@ accept_changes(PgraftNode *node, PgraftOperation *op)
 			pgraft_operation_answer(node, op, result, detail);
 			return false;
 		}
+		if (op->changes[i].type == RAFT_CHANGE_ADD && pgraft_refuse_taken_name(node, op, &op->changes[i].member))
+			return false;
 	}
 	error = try_changes(config, op);
 	if (error == RAFT_OK)
@@ -344,15 +391,18 @@ final_changes(const struct raft_config *config, const PgraftOperation *op,
 void
 pgraft_changes_watch(PgraftNode *node, PgraftOperation *op, const struct raft_status *status)
 {
-	char		detail[64 + RAFT_ADDRESS_SIZE];
+	char		detail[sizeof(op->undo_detail)];
 	raft_time	elapsed = node->now - op->started;
+	const struct raft_member *silent = find_silent(node, op);
 
 	if (raft_get_config(node->raft)->joint || !raft_config_committed(node->raft))
 		return;
-	if (anybody_silent(node, op, detail, sizeof(detail)))
+	if (silent != NULL)
 	{
-		if (elapsed >= op->timeout * 6 / 10)
-			begin_undo(op, PGRAFT_RESULT_UNREACHABLE, detail);
+		PgraftResult result = pgraft_explain_silence(node, silent, detail, sizeof(detail));
+
+		if (result == PGRAFT_RESULT_FOREIGN || elapsed >= op->timeout * 6 / 10)
+			begin_undo(op, result, detail);
 	}
 	else if (!measure_round(node, op, status, detail, sizeof(detail)))
 	{
@@ -376,8 +426,9 @@ admit_final(PgraftNode *node, PgraftOperation *op)
 	return result == PGRAFT_RESULT_OK;
 }
 
-static bool
-anybody_silent(PgraftNode *node, const PgraftOperation *op, char *detail, size_t size)
+/* Returns a new member that has not accepted the leader's connection, or NULL. */
+static const struct raft_member *
+find_silent(PgraftNode *node, const PgraftOperation *op)
 {
 	const struct raft_config *config = raft_get_config(node->raft);
 	int			i;
@@ -386,14 +437,11 @@ anybody_silent(PgraftNode *node, const PgraftOperation *op, char *detail, size_t
 	{
 		const struct raft_member *known = raft_config_find(config, op->changes[i].member.id);
 
-		if (op->changes[i].type != RAFT_CHANGE_ADD || known == NULL ||
-			known->role != RAFT_LEARNER || pgraft_contact(node, known->id)->up)
-			continue;
-		snprintf(detail, size, "No suitable server answered at %s:%u.", known->address,
-				 known->port);
-		return true;
+		if (op->changes[i].type == RAFT_CHANGE_ADD && known != NULL &&
+			known->role == RAFT_LEARNER && !pgraft_contact(node, known->id)->up)
+			return known;
 	}
-	return false;
+	return NULL;
 }
 
 /*

@@ -53,6 +53,8 @@ typedef struct PgraftPeerContact
 								 * taken over */
 	bool		up;				/* our connection to it is usable */
 	bool		refused;		/* nobody listens there */
+	bool		is_foreign;		/* it belongs to another cluster, and will
+								 * stay there */
 	uint64		store_bytes;	/* capacity of its key-value store; 0 = it has
 								 * not said so */
 	raft_u64	process;		/* random number of its process */
@@ -748,6 +750,13 @@ extern void pgraft_changes_undo(PgraftNode *node, PgraftOperation *op);
 /* Submits n changes to the engine as one; op->index is their entry. */
 extern int	pgraft_member_change(PgraftNode *node, PgraftOperation *op,
 								 const struct raft_change *changes, int n);
+
+/* Answers the operation and returns true if another member has the name that this one is to get. */
+extern bool pgraft_refuse_taken_name(PgraftNode *node, PgraftOperation *op, const struct raft_member *wanted);
+
+/* Returns the error for a new member that has not accepted the leader's connection, and fills in its detail. */
+extern PgraftResult pgraft_explain_silence(PgraftNode *node, const struct raft_member *member, char *detail,
+										   size_t size);
 
 /* Advances to `phase`, waits when it is not possible just now, or answers. */
 extern void pgraft_member_advance(PgraftNode *node, PgraftOperation *op, int result,

@@ -222,6 +222,8 @@ begin_add(PgraftNode *node, PgraftOperation *op)
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_MEMBER_EXISTS, detail);
 		return;
 	}
+	if (pgraft_refuse_taken_name(node, op, &op->member))
+		return;
 	pgraft_member_advance(node, op, propose_change(node, op, RAFT_CHANGE_ADD, &op->member),
 						  PGRAFT_PHASE_JOINING);
 	if (op->used && op->phase == PGRAFT_PHASE_JOINING)
@@ -230,7 +232,7 @@ begin_add(PgraftNode *node, PgraftOperation *op)
 
 		/* what was known about an earlier member of that id says nothing */
 		contact->up = false;
-		contact->refused = false;
+		contact->refused = contact->is_foreign = false;
 		op->started = node->now;
 	}
 }
@@ -298,6 +300,8 @@ begin_update(PgraftNode *node, PgraftOperation *op)
 			return;
 		}
 	}
+	if (op->member.name[0] != '\0' && pgraft_refuse_taken_name(node, op, &op->member))
+		return;
 	op->member.priority = -1;	/* keep */
 	pgraft_member_advance(node, op, propose_change(node, op, RAFT_CHANGE_UPDATE, &op->member),
 						  PGRAFT_PHASE_COMMITTING);
@@ -385,7 +389,7 @@ begin_transfer(PgraftNode *node, PgraftOperation *op, const struct raft_status *
 /*
  * Done when the new member has the role that it was added for.  One that has
  * answered but not caught up in nine tenths of the time stays, as a learner;
- * one that has not answered in six tenths is taken out again.
+ * one that has not answered in six tenths, or has another cluster, is taken out again.
  */
 static void
 watch_join(PgraftNode *node, PgraftOperation *op, const struct raft_status *status)
@@ -411,8 +415,9 @@ watch_join(PgraftNode *node, PgraftOperation *op, const struct raft_status *stat
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_OK, NULL);
 		return;
 	}
-	if (!contact->up && member->role == RAFT_LEARNER && elapsed >= limit * 6 / 10)
+	if (!contact->up && member->role == RAFT_LEARNER && (contact->is_foreign || elapsed >= limit * 6 / 10))
 	{
+		op->undo_result = pgraft_explain_silence(node, member, op->undo_detail, sizeof(op->undo_detail));
 		op->phase = PGRAFT_PHASE_UNDOING;
 		op->index = 0;
 		undo_join(node, op, status);
@@ -423,7 +428,6 @@ static void
 undo_join(PgraftNode *node, PgraftOperation *op, const struct raft_status *status)
 {
 	const struct raft_member *member = raft_config_find(raft_get_config(node->raft), op->member.id);
-	char		detail[64 + RAFT_ADDRESS_SIZE];
 
 	/* it has answered after all, and its vote must not go without a check */
 	if (op->index == 0 && member != NULL && member->role != RAFT_LEARNER)
@@ -446,8 +450,6 @@ undo_join(PgraftNode *node, PgraftOperation *op, const struct raft_status *statu
 	}
 	if (status->commit_index < op->index)
 		return;
-	snprintf(detail, sizeof(detail), "No suitable server answered at %s:%u.",
-			 op->member.address, op->member.port);
 	op->index = 0;
-	pgraft_operation_answer(node, op, PGRAFT_RESULT_UNREACHABLE, detail);
+	pgraft_operation_answer(node, op, op->undo_result, op->undo_detail);
 }

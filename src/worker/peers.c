@@ -26,6 +26,7 @@
 #include "pgraft/admission.h"
 #include "pgraft/certificates.h"
 #include "pgraft/settings.h"
+#include "pgraft/takeover.h"
 
 #include "internal.h"
 
@@ -417,7 +418,7 @@ on_peer_up(void *context, raft_id peer)
 
 	contact->up = true;
 	contact->up_since = node->now;
-	contact->refused = false;
+	contact->refused = contact->is_foreign = false;
 	node->members_published = 0;	/* sessions decide by who answers */
 	if (node->raft == NULL)
 		return;
@@ -467,6 +468,8 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status, raft_u64 
 				 errhint("If it lost its state, remove it and add it again.") : 0));
 	contact->up = false;
 	contact->refused = true;
+	contact->is_foreign = (status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED) &&
+		!pgraft_takeover_wins(node->identity.cluster_uid, cluster_uid);
 	if ((status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED) &&
 		pgraft_takeover_heard(node, peer, cluster_uid))
 		return;

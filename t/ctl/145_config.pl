@@ -31,11 +31,24 @@ editor();
 as_typed();
 lost_store();
 together();
+large_values();
 lowered();
 full_store();
 not_started();
 left();
 done_testing();
+
+# A value of 12 kB does not fit into the packet of a login.
+sub large_values
+{
+	my $file = "$directory/large.conf";
+
+	succeeds([ 'config', 'set', at(1), 'search_path=public, ' . 'x' x 12_000 ], qr/^Done/, 'config set of a long value');
+	succeeds([ 'config', 'set', at(1), qw(--reset search_path) ], qr/^Done/, 'config set --reset of a long value');
+	append_to_file($file, "search_path = '" . 'x' x 2_000_000 . "'\n");
+	refused([ 'config', 'edit', '--yes', at(1), $file ], 1, qr/settings are too large.*max_entry_size/s, 'a value beyond the size of an entry');
+	return;
+}
 
 # Without a terminal the question is an error.
 sub risks

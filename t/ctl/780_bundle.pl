@@ -54,6 +54,10 @@ like($mistakes, qr/method "scrm".*Available values: .*strict/s, "the server's ex
 unlike($mistakes, qr/hunter2/, 'a refused value is not shown');
 put('shop.conf', $example . "settings.pgraft.heartbeat_interval = 3s\n");
 command_fails_like(\@bundle, qr/line 10: .*election_timeout/, 'settings are also checked against each other');
+put('shop.conf', $example . "witnesses = '" . join(',', map { "w$_=10.77.1.$_" } 4 .. 16) . "'\n");
+command_fails_like(\@bundle, qr/at most 15 machines/, 'witnesses count towards the limit of voters');
+put('shop.conf', 'x' x (16 * 1024 * 1024 + 1));
+command_fails_like(\@bundle, qr/"shop.conf" is too large/, 'a huge file is refused');
 is_deeply([ glob("$ENV{TMPDIR}/*") ], [], 'the temporary database is removed');
 ok(!-e 'secrets', 'a bad file creates nothing');
 

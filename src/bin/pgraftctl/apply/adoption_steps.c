@@ -84,7 +84,10 @@ ctl_adopt_database(const CtlApply *apply)
 		if (!restart_under_supervisor(apply))
 			return CTL_ADOPTION_BROKEN;
 
-		/* a slow shutdown is no reason to undo, and the restart would continue meanwhile */
+		/*
+		 * a slow shutdown is no reason to undo, and the restart would
+		 * continue meanwhile
+		 */
 		if (!ctl_await_adoption_restart(apply))
 			return CTL_ADOPTION_FAILED;
 		if (!ctl_as_postgres(await_primary, apply))

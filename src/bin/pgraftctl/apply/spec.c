@@ -242,11 +242,9 @@ add_machine(CtlSpec *spec, int line, const CtlMachine *machine)
 	}
 	if (spec->n_machines < RAFT_MAX_MEMBERS)
 		spec->machines[spec->n_machines++] = *machine;
-	else
-		ctl_add_mistake(spec, line, psprintf("a cluster has at most %d members", RAFT_MAX_MEMBERS), NULL);
 }
 
-/* Refuses a single machine.  After a rebuild, it could ask nobody whether its cluster exists. */
+/* Refuses too many voters, and a single machine: after a rebuild, it could ask nobody whether its cluster exists. */
 static void
 check_size(CtlSpec *spec)
 {
@@ -256,6 +254,9 @@ check_size(CtlSpec *spec)
 	if (members != NULL && listed[0] != NULL && listed[1] == NULL && ctl_split_list(ctl_spec_get(spec, "witnesses"))[0] == NULL)
 		ctl_add_mistake(spec, members->line, "a cluster file needs at least two machines",
 						"Add a member or a witness.  To begin with a single machine, use \"pgraftctl init\".");
+	if (members != NULL && spec->n_machines > RAFT_MAX_VOTERS)
+		ctl_add_mistake(spec, members->line, psprintf("a cluster file can have at most %d machines", RAFT_MAX_VOTERS),
+						"Each member and witness votes.  Add further standbys with \"pgraftctl join --role learner\".");
 }
 
 static int

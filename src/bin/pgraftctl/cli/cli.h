@@ -141,9 +141,12 @@ extern FILE *ctl_open_input(const char *path);
 
 /*
  * Returns the whole text without a byte order mark.  Returns NULL after an error, also for UTF-16
- * and for other text with zero bytes.
+ * and other text with zero bytes, and for more than 16 MB.
  */
 extern char *ctl_read_input(const char *path);
+
+/* Like ctl_read_input(), but keeps each byte. */
+extern char *ctl_read_verbatim(const char *path);
 
 /* Checks an input that would replace all of `what`.  Returns false after an error message if it is blank. */
 extern bool ctl_check_not_blank(const char *text, const char *path, const char *what);

@@ -18,6 +18,10 @@
 
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 
+/* No entry of the consensus log can be larger. */
+#define MAX_INPUT_MB 16
+#define MAX_INPUT_BYTES ((size_t) MAX_INPUT_MB * 1024 * 1024)
+
 static const char *described(const char *path);
 
 bool
@@ -39,6 +43,16 @@ ctl_open_input(const char *path)
 char *
 ctl_read_input(const char *path)
 {
+	char	   *text = ctl_read_verbatim(path);
+
+	if (text != NULL && strncmp(text, BYTE_ORDER_MARK, 3) == 0)
+		memmove(text, text + 3, strlen(text) - 2);
+	return text;
+}
+
+char *
+ctl_read_verbatim(const char *path)
+{
 	FILE	   *file = ctl_open_input(path);
 	PQExpBufferData text;
 	char		block[8192];
@@ -49,7 +63,7 @@ ctl_read_input(const char *path)
 	if (file == NULL)
 		return NULL;
 	initPQExpBuffer(&text);
-	while (is_text && (n = fread(block, 1, sizeof(block), file)) > 0)
+	while (is_text && text.len <= MAX_INPUT_BYTES && (n = fread(block, 1, sizeof(block), file)) > 0)
 	{
 		is_text = memchr(block, '\0', n) == NULL;
 		appendBinaryPQExpBuffer(&text, block, n);
@@ -57,6 +71,11 @@ ctl_read_input(const char *path)
 	failed = ferror(file) != 0;
 	if (failed)
 		pg_log_error("could not read %s: %m", described(path));
+	else if (is_text && text.len > MAX_INPUT_BYTES)
+	{
+		pg_log_error("%s is too large: it may have at most %d MB", described(path), MAX_INPUT_MB);
+		failed = true;
+	}
 	if (file != stdin)
 		(void) fclose(file);
 	if (PQExpBufferDataBroken(text))
@@ -75,8 +94,6 @@ ctl_read_input(const char *path)
 		termPQExpBuffer(&text);
 		return NULL;
 	}
-	if (strncmp(text.data, BYTE_ORDER_MARK, 3) == 0)
-		memmove(text.data, text.data + 3, text.len - 2);
 	return text.data;
 }
 

@@ -57,8 +57,9 @@ ctl_find_member(PGconn *connection, const char *id_or_name)
 	const char *sql = "SELECT min(node_id) FILTER (WHERE node_id::text = $1),"
 		" min(node_id) FILTER (WHERE name = $1),"
 		" string_agg(format('%s (%s)', node_id, name), ', ' ORDER BY node_id),"
-		" current_setting('pgraft.cluster_id') FROM pgraft_get_nodes()";
+		" current_setting('pgraft.cluster_id'), count(*) FILTER (WHERE name = $1) > 1 FROM pgraft_get_nodes()";
 	PGresult   *found = ctl_read(connection, sql, 1, &id_or_name, NULL);
+	bool		is_ambiguous;
 
 	if (found != NULL && PQgetisnull(found, 0, 2))
 	{
@@ -67,12 +68,16 @@ ctl_find_member(PGconn *connection, const char *id_or_name)
 		found = ctl_read(connection, sql, 1, &id_or_name, NULL);
 	}
 	ctl_exit_unless(found != NULL);
-	if (!PQgetisnull(found, 0, 0) || !PQgetisnull(found, 0, 1))
+	is_ambiguous = PQgetvalue(found, 0, 4)[0] == 't';
+	if (!PQgetisnull(found, 0, 0) || (!PQgetisnull(found, 0, 1) && !is_ambiguous))
 		return PQgetvalue(found, 0, PQgetisnull(found, 0, 0) ? 1 : 0);
-	pg_log_error("there is no member \"%s\" in cluster \"%s\"", id_or_name, PQgetvalue(found, 0, 3));
+	pg_log_error(is_ambiguous ? "several members have the name \"%s\" in cluster \"%s\"" :
+				 "there is no member \"%s\" in cluster \"%s\"", id_or_name, PQgetvalue(found, 0, 3));
 	if (!PQgetisnull(found, 0, 2))
 		pg_log_error_detail("The members are: %s.", PQgetvalue(found, 0, 2));
-	if (strcmp(id_or_name, PQgetvalue(found, 0, 3)) == 0)
+	if (is_ambiguous)
+		pg_log_error_hint("Give the member's number instead.");
+	else if (strcmp(id_or_name, PQgetvalue(found, 0, 3)) == 0)
 		pg_log_error_hint("That is the name of the cluster.  Omit it: the connection chooses the cluster.");
 	exit(CTL_FAILED);
 }

@@ -21,6 +21,9 @@
 
 #define NO_LOGIN (-1)
 
+/* A server closes a connection whose startup packet exceeds 10,000 bytes.  The rest is for other options. */
+#define MAX_OPTIONS_BYTES 8000
+
 /* The result says for each value whether a connection can bring it along as an option. */
 #define KINDS_QUERY \
 	"SELECT s.name, c.value, c.value IS NOT NULL AND (s.context IN ('user', 'backend') OR" \
@@ -40,8 +43,10 @@ ctl_try_logins(PGconn *connection, const char *const *arrays, CtlLoginCheck *che
 	ctl_exit_unless(rows != NULL);
 	for (int i = 0; i < n; i++)
 	{
-		if (PQgetvalue(rows, i, 2)[0] == 't')
-			appendPQExpBuffer(options, " -c %s=%s", PQgetvalue(rows, i, 0), ctl_escape(PQgetvalue(rows, i, 1), " \t\r\f\v\\"));
+		char	   *option = psprintf(" -c %s=%s", PQgetvalue(rows, i, 0), ctl_escape(PQgetvalue(rows, i, 1), " \t\r\f\v\\"));
+
+		if (PQgetvalue(rows, i, 2)[0] == 't' && options->len + strlen(option) <= MAX_OPTIONS_BYTES)
+			appendPQExpBufferStr(options, option);
 		else
 			check->incomplete = true;
 	}

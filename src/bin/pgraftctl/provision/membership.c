@@ -116,14 +116,15 @@ run_remove(CtlOptions *options)
 
 /*
  * Returns a row with the member's id, its name, and whether only the record of its replacement is left.
- * There is no row if it is unknown, or if the server was removed and its list is outdated.
+ * There is no row if it is unknown or ambiguous, or if the server was removed and its list is outdated.
  */
 static PGresult *
 find_target(PGconn *connection, const char *id_or_name, int *code)
 {
 	return ctl_read(connection, "SELECT * FROM (SELECT node_id, name, false FROM pgraft_get_nodes()"
 					" UNION ALL SELECT node_id, name, true FROM " CTL_REPLACEMENTS ") m"
-					" WHERE $1 IN (node_id::text, name) AND pgraft_get_worker_state() <> 'removed'"
+					" WHERE (node_id::text = $1 OR name = $1 AND (SELECT count(*) FROM pgraft_get_nodes() WHERE name = $1) < 2)"
+					" AND pgraft_get_worker_state() <> 'removed'"
 					" ORDER BY node_id::text <> $1, 3 LIMIT 1", 1, &id_or_name, code);
 }
 
