@@ -122,6 +122,7 @@ SELECT * FROM pgraft_kv_changes('', :start);
 SELECT * FROM pgraft_kv_changes('fx', :start);
 CALL pgraft_kv_watch('');
 CALL pgraft_kv_watch('', :start);
+CALL pgraft_kv_stream('', :start, '0');
 CALL pgraft_kv_wait('', :start);
 CALL pgraft_kv_wait('', :last - 1, '10 ms');
 SELECT pgraft_kv_revision() = :last;

@@ -18,13 +18,15 @@ typedef struct Session
 {
 	PGconn	   *connection;
 	char		number[24];		/* the lease of a lock, or a waiter's position */
+	bool		is_streaming;	/* a waiter's one call has been sent */
+	int			n_changes;		/* that it has got since it last waited */
 } Session;
 
 static int	open_session(Client *client, int port);
 static void send_statement(Client *client);
 static bool receive_result(Client *client);
 static bool take_result(Client *client, const PGresult *result);
-static bool is_one_put(const char *changes);
+static void take_change(void *session, const PGresult *notice);
 static PGresult *checked(PGresult *result);
 
 const Store load_pgraft = {open_session, send_statement, receive_result};
@@ -36,7 +38,7 @@ static const char *const statements[][2] = {
 	[WORK_WRITE] = {"SELECT revision FROM pgraft_kv_write($1)"},
 	[WORK_LOCK] = {"SELECT pgraft_lock($1, $1)", "SELECT pgraft_release($1)"},
 	[WORK_LEASE] = {"SELECT pgraft_kv_put($1, $2, interval '1 day')"},
-	[WORK_WAIT] = {"CALL pgraft_kv_watch($1, $2, '1 hour')"}
+	[WORK_WAIT] = {"CALL pgraft_kv_stream($1, $2, '1 hour')"}
 };
 static const char *const statement_names[] = {"first", "second"};
 
@@ -63,6 +65,7 @@ open_session(Client *client, int port)
 
 		strlcpy(session->number, PQgetvalue(result, 0, 0), sizeof(session->number));
 		PQclear(result);
+		(void) PQsetNoticeReceiver(session->connection, take_change, session);
 	}
 	return PQsocket(session->connection);
 }
@@ -93,6 +96,10 @@ send_statement(Client *client)
 				values[0] = session->number;
 			break;
 		case WORK_WAIT:
+			session->n_changes = 0;
+			if (session->is_streaming)
+				return;
+			session->is_streaming = true;
 			values[n++] = session->number;
 			break;
 		case WORK_GET:
@@ -127,7 +134,7 @@ receive_result(Client *client)
 			pg_fatal("wrong answer to \"%s\"", statements[client->work][client->step]);
 		PQclear(result);
 	}
-	return false;
+	return ((Session *) client->connection)->n_changes > 0;
 }
 
 /* Returns whether the answer is right. */
@@ -143,16 +150,17 @@ take_result(Client *client, const PGresult *result)
 	if (client->work == WORK_LOCK && client->step == 1)
 		return PQgetvalue(result, 0, 0)[0] == 't';
 	strlcpy(session->number, PQgetvalue(result, 0, 0), sizeof(session->number));
-	return client->work != WORK_WAIT || is_one_put(PQgetvalue(result, 0, 1));
+	return client->work != WORK_WAIT;
 }
 
-/* Returns whether the first change of a watch has the value, and is the last one. */
-static bool
-is_one_put(const char *changes)
+/* Counts a pushed change, which must be the only one, and have the value. */
+static void
+take_change(void *session, const PGresult *notice)
 {
-	const char *value = strstr(changes, "\"value\"");
+	const char *value = strstr(PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY), "\"value\"");
 
-	return value != NULL && strcmp(value, "\"value\": \"" LOAD_VALUE "\"}]") == 0;
+	if (value == NULL || strcmp(value, "\"value\": \"" LOAD_VALUE "\"}]}") != 0 || ((Session *) session)->n_changes++ > 0)
+		pg_fatal("wrong change: %s", PQresultErrorMessage(notice));
 }
 
 static PGresult *

@@ -51,3 +51,14 @@ An answer never splits a revision.  The procedure commits first, so it holds no 
 SQLSTATE: like pgraft_kv_wait(); also 42501 if the role may read no key with this prefix.';
 REVOKE EXECUTE ON PROCEDURE pgraft_kv_watch(text, bigint, interval, json) FROM PUBLIC;
 GRANT EXECUTE ON PROCEDURE pgraft_kv_watch(text, bigint, interval, json) TO pgraft_reader;
+
+CREATE PROCEDURE pgraft_kv_stream(prefix text, INOUT after bigint DEFAULT NULL, timeout interval DEFAULT '30 seconds')
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_stream'
+LANGUAGE C;
+COMMENT ON PROCEDURE pgraft_kv_stream(text, bigint, interval) IS
+'Pushes the changes of keys with this prefix to the client as they happen, until the timeout.
+Each answer that pgraft_kv_watch() would give is a notice with SQLSTATE 00RF1.  Its message is a JSON object
+with "after" and "changes".  Pass the last "after", of a notice or of the result, to the next call.
+SQLSTATE: like pgraft_kv_watch(); also 0A000 in a background worker.';
+REVOKE EXECUTE ON PROCEDURE pgraft_kv_stream(text, bigint, interval) FROM PUBLIC;
+GRANT EXECUTE ON PROCEDURE pgraft_kv_stream(text, bigint, interval) TO pgraft_reader;

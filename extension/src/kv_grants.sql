@@ -89,7 +89,7 @@ BEGIN
 				'pgraft_kv_write', 'pgraft_kv_get', 'pgraft_kv_get_bytes', 'pgraft_kv_entry', 'pgraft_kv_exists',
 				'pgraft_kv_entries', 'pgraft_kv_list', 'pgraft_kv_list_keys', 'pgraft_kv_dump', 'pgraft_kv_dump_bytes',
 				'pgraft_lease', 'pgraft_lock', 'pgraft_renew', 'pgraft_release', 'pgraft_get_leases',
-				'pgraft_kv_revision', 'pgraft_kv_changes', 'pgraft_kv_wait', 'pgraft_kv_watch'))
+				'pgraft_kv_revision', 'pgraft_kv_changes', 'pgraft_kv_wait', 'pgraft_kv_watch', 'pgraft_kv_stream'))
 	LOOP
 		IF object.proowner IS NULL THEN
 			EXECUTE format('GRANT SELECT ON %s TO PUBLIC', object.objid::regclass);

@@ -48,6 +48,20 @@ SQLSTATE 55000: not in HA mode
 REVOKE EXECUTE ON FUNCTION pgraft_proxy_wait(text, text, boolean, integer) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_proxy_wait(text, text, boolean, integer) TO pgraft_proxy;
 
+CREATE FUNCTION pgraft_proxy_watch(name text, seen text, released boolean, timeout_ms integer,
+	OUT service text, OUT epoch bigint, OUT nodes bigint, OUT logins bigint, OUT used integer)
+RETURNS record
+AS 'MODULE_PATHNAME', 'pgraft_sql_proxy_watch'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_proxy_watch(text, text, boolean, integer) IS
+'Waits as pgraft_proxy_wait() does, and also returns what spares an idle proxy its other queries.
+It is meant for "pgraftctl proxy".  "nodes" is a hash of the cluster document, a primary''s WAL position,
+the last reload and the number of proxies.  "logins" is the hash of pgraft_proxy_logins(), and "used"
+counts the connections.  These three are null if the service has changed, or is leaving.
+SQLSTATE: like pgraft_proxy_wait().';
+REVOKE EXECUTE ON FUNCTION pgraft_proxy_watch(text, text, boolean, integer) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_proxy_watch(text, text, boolean, integer) TO pgraft_proxy;
+
 CREATE FUNCTION pgraft_proxy_logins(known bigint, OUT kind text, OUT name text, OUT settings bigint,
 	OUT salt bigint, OUT terminations bigint, OUT connlimit integer, OUT changes bigint)
 RETURNS SETOF record

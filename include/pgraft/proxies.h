@@ -162,4 +162,9 @@ extern void pgraft_define_verifier_lookup(void);
 /* Returns whether this session has the privileges of pgraft_proxy, and a superuser has trusted that role. */
 extern bool pgraft_is_trusted_proxy(void);
 
+/* ---- src/sql/proxy_logins.c ---- */
+
+/* Returns the hash in the first row of pgraft_proxy_logins(), or 0 if that has no rows. */
+extern uint64 pgraft_hash_logins(void);
+
 #endif							/* PGRAFT_PROXIES_H */

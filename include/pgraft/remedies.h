@@ -42,4 +42,7 @@
 #define PGRAFT_REMEDY_UPGRADE_MEMBERS "pgraft_upgrade_members"
 #define PGRAFT_REMEDY_AWAIT_LOCK "pgraft_await_lock"
 
+/* The SQLSTATE of the notices in which pgraft_kv_stream() sends changes. */
+#define PGRAFT_PUSHED_CHANGES "00RF1"
+
 #endif							/* PGRAFT_REMEDIES_H */

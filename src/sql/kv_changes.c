@@ -28,6 +28,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
+#include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 
 #include "kv_support.h"
@@ -36,6 +37,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_revision);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_changes);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_wait);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_watch);
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_stream);
 
 #define SNAPSHOT_TIMEOUT_MS 60000	/* as pgraft_kv_dump() has by default */
 
@@ -62,11 +64,11 @@ typedef struct Rows
 	MemoryContext context;		/* of one row */
 } Rows;
 
-/* The result of pgraft_kv_watch(). */
+/* The result of pgraft_kv_watch(), or one message of pgraft_kv_stream(). */
 typedef struct Batch
 {
 	StringInfoData json;		/* an array without its closing bracket */
-	bool		may_end_early;
+	bool		has_position;	/* else it has all present keys */
 	bool		has_ended_early;
 	uint64		revision;		/* of the last element */
 } Batch;
@@ -87,6 +89,8 @@ static uint64 read_present_keys(const PgraftPrefixes *keys, Output *output);
 static void add_entry(void *arg, const PgraftKvEntry *entry);
 static void clear_output(void *arg);
 static bool read_changes(const PgraftPrefixes *keys, uint64 *position, const Output *output);
+static bool read_batch(FunctionCallInfo fcinfo, Wait *wait, Batch *batch);
+static void begin_batches(FunctionCallInfo fcinfo, const char *procedure, Wait *wait, Batch *batch);
 static TupleDesc watch_result_type(void);
 static bool wait_for_changes(FunctionCallInfo fcinfo, Wait *wait, const Output *output);
 static void add_row(void *arg, const PgraftChange *change);
@@ -247,39 +251,90 @@ pgraft_sql_kv_wait(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_kv_watch(PG_FUNCTION_ARGS)
 {
-	PgraftText	prefix = pgraft_text_of(pgraft_argument_key(fcinfo, 0, "prefix", true));
-	Wait		wait = {.prefix = prefix, .deadline = pgraft_argument_deadline(fcinfo, 2), .elevel = ERROR};
-	Batch		batch = {.may_end_early = pgraft_has_argument(fcinfo, 1)};
-	Output		output = {BATCH_CHANGES, add_to_batch, clear_batch, &batch};
-	const PgraftAccess *access;
+	Wait		wait;
+	Batch		batch;
 	PgraftRow	row;
 
-	(void) pgraft_access(fcinfo, true);
-	pgraft_require_preloaded();
-	pgraft_commit_before_wait(fcinfo, "pgraft_kv_watch");
-
-	/* a trigger that the commit has run may have outdated the first result */
-	access = pgraft_access(fcinfo, false);
-	(void) pgraft_report_hidden_prefix(access, prefix, ERROR);
-	initStringInfo(&batch.json);
-	clear_batch(&batch);
-	if (pgraft_has_argument(fcinfo, 1))
-	{
-		wait.quiet_until = pgraft_argument_count(fcinfo, 1, "after");
-		(void) wait_for_changes(fcinfo, &wait, &output);
-	}
-	else
-	{
-		PgraftPrefixes keys = pgraft_prefixes_within(&access->readable, &prefix);
-
-		wait.read_until = read_present_keys(&keys, &output);
-	}
-	appendStringInfoChar(&batch.json, ']');
-
+	begin_batches(fcinfo, "pgraft_kv_watch", &wait, &batch);
+	(void) read_batch(fcinfo, &wait, &batch);
 	pgraft_row_begin(&row);
-	pgraft_row_u64(&row, batch.has_ended_early ? batch.revision : wait.read_until);
+	pgraft_row_u64(&row, wait.quiet_until);
 	pgraft_row_datum(&row, PointerGetDatum(cstring_to_text_with_len(batch.json.data, batch.json.len)));
 	return HeapTupleGetDatum(heap_form_tuple(watch_result_type(), row.values, row.nulls));
+}
+
+/* Sends what repeated calls of pgraft_kv_watch() would return, until the deadline. */
+Datum
+pgraft_sql_kv_stream(PG_FUNCTION_ARGS)
+{
+	Wait		wait;
+	Batch		batch;
+	MemoryContext context;
+	MemoryContext old_context;
+	PgraftRow	row;
+
+	begin_batches(fcinfo, "pgraft_kv_stream", &wait, &batch);
+
+	/* the first block is kept, and has room for reading the history */
+	context = AllocSetContextCreate(CurrentMemoryContext, "pgraft stream", 64 * 1024, 64 * 1024, ALLOCSET_DEFAULT_MAXSIZE);
+	old_context = MemoryContextSwitchTo(context);
+	while (read_batch(fcinfo, &wait, &batch))
+	{
+		pgraft_push_notice(PGRAFT_PUSHED_CHANGES,
+						   psprintf("{\"after\": " UINT64_FORMAT ", \"changes\": %s}", wait.quiet_until, batch.json.data));
+		MemoryContextReset(context);
+		if (pgraft_monotonic_ms() >= wait.deadline || pgraft_ha_is_draining())
+			break;
+		AcceptInvalidationMessages();
+	}
+	MemoryContextSwitchTo(old_context);
+	pgraft_row_begin(&row);
+	pgraft_row_u64(&row, wait.quiet_until);
+	return pgraft_row_result(&row, fcinfo);
+}
+
+/* Takes the arguments prefix, after and timeout, checks the privileges, and commits. */
+static void
+begin_batches(FunctionCallInfo fcinfo, const char *procedure, Wait *wait, Batch *batch)
+{
+	PgraftText	prefix = pgraft_text_of(pgraft_argument_key(fcinfo, 0, "prefix", true));
+
+	*wait = (Wait) {.prefix = prefix, .deadline = pgraft_argument_deadline(fcinfo, 2), .elevel = ERROR};
+	*batch = (Batch) {.has_position = pgraft_has_argument(fcinfo, 1)};
+	(void) pgraft_access(fcinfo, true);
+	pgraft_require_preloaded();
+	pgraft_commit_before_wait(fcinfo, procedure);
+
+	/* a trigger that the commit has run may have outdated the first result */
+	(void) pgraft_report_hidden_prefix(pgraft_access(fcinfo, false), prefix, ERROR);
+	if (batch->has_position)
+		wait->quiet_until = pgraft_argument_count(fcinfo, 1, "after");
+	initStringInfo(&batch->json);
+}
+
+/*
+ * Fills the batch with the next changes, or without a position with the present keys, and moves
+ * wait->quiet_until past them.  Returns false if there is no change at the deadline.
+ */
+static bool
+read_batch(FunctionCallInfo fcinfo, Wait *wait, Batch *batch)
+{
+	Output		output = {BATCH_CHANGES, add_to_batch, clear_batch, batch};
+	bool		has_changes = true;
+
+	clear_batch(batch);
+	if (batch->has_position)
+		has_changes = wait_for_changes(fcinfo, wait, &output);
+	else
+	{
+		PgraftPrefixes keys = pgraft_prefixes_within(&pgraft_access(fcinfo, false)->readable, &wait->prefix);
+
+		wait->read_until = read_present_keys(&keys, &output);
+	}
+	appendStringInfoChar(&batch->json, ']');
+	wait->quiet_until = batch->has_ended_early ? batch->revision : wait->read_until;
+	batch->has_position = true;
+	return has_changes;
 }
 
 /*
@@ -388,7 +443,7 @@ add_to_batch(void *arg, const PgraftChange *change)
 {
 	Batch	   *batch = arg;
 
-	if (batch->may_end_early && batch->json.len > BATCH_BYTES && change->revision != batch->revision)
+	if (batch->has_position && batch->json.len > BATCH_BYTES && change->revision != batch->revision)
 	{
 		batch->has_ended_early = true;
 		return;

@@ -143,6 +143,11 @@ extern bool pgraft_await_lease(uint64 number, PgraftLease *lease);
 /* Returns whether the lease exists.  Raises an error if it belongs to another role. */
 extern bool pgraft_require_own_lease(uint64 number);
 
+/* ---- push.c ---- */
+
+/* Sends a notice to the client, and waits without a snapshot until its socket has taken all of it. */
+extern void pgraft_push_notice(const char *sqlstate, const char *text);
+
 /* ---- kv_dump.c: reads a range at exactly one revision, after all earlier committed writes ---- */
 
 /* Scans the store, or a snapshot if concurrent writes disturb the scan. */

@@ -14,10 +14,13 @@
 
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
+#include "common/hashfn.h"
 #include "miscadmin.h"
+#include "pgstat.h"
 #include "postmaster/interrupt.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
+#include "utils/timestamp.h"
 
 #include "storage/ipc.h"
 
@@ -36,9 +39,13 @@
 #define HOLD_MARK (UINT64CONST(1) << 63)
 
 PG_FUNCTION_INFO_V1(pgraft_sql_proxy_wait);
+PG_FUNCTION_INFO_V1(pgraft_sql_proxy_watch);
 PG_FUNCTION_INFO_V1(pgraft_sql_hold_clients);
 PG_FUNCTION_INFO_V1(pgraft_sql_stat_proxies);
 
+static bool await_service(FunctionCallInfo fcinfo, PgraftRow *row);
+static uint64 hash_members(void);
+static int	count_sessions(void);
 static const char *find_service(void);
 static bool has_every_commit(void);
 static bool is_relay(void);
@@ -47,6 +54,30 @@ static void end_hold(int code, Datum arg);
 Datum
 pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
 {
+	PgraftRow	row;
+
+	(void) await_service(fcinfo, &row);
+	return pgraft_row_result(&row, fcinfo);
+}
+
+Datum
+pgraft_sql_proxy_watch(PG_FUNCTION_ARGS)
+{
+	PgraftRow	row;
+
+	if (await_service(fcinfo, &row))
+	{
+		pgraft_row_u64(&row, hash_members());
+		pgraft_row_u64(&row, pgraft_hash_logins());
+		pgraft_row_int(&row, count_sessions());
+	}
+	return pgraft_row_result(&row, fcinfo);
+}
+
+/* Waits, and begins the row with the service and the epoch.  Returns false if the proxy must hear at once. */
+static bool
+await_service(FunctionCallInfo fcinfo, PgraftRow *row)
+{
 	static const char *const arguments[] = {"name", "seen", "released", "timeout_ms"};
 	char	   *name;
 	char	   *seen;
@@ -54,7 +85,6 @@ pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
 	raft_time	end;
 	const char *service;
 	raft_time	now;
-	PgraftRow	row;
 
 	pgraft_require_role(fcinfo, "pgraft_proxy");
 	if (pgraft_ha_shared == NULL)
@@ -79,10 +109,43 @@ pgraft_sql_proxy_wait(PG_FUNCTION_ARGS)
 
 	/* after any other answer the proxy may use this server again */
 	pgraft_record_proxy(name, released && strcmp(service, "leaving") == 0);
-	pgraft_row_begin(&row);
-	pgraft_row_string(&row, service);
-	pgraft_row_u64(&row, pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch));
-	return pgraft_row_result(&row, fcinfo);
+	pgraft_row_begin(row);
+	pgraft_row_string(row, service);
+	pgraft_row_u64(row, pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch));
+	return strcmp(service, seen) == 0 && strcmp(service, "leaving") != 0 && !ConfigReloadPending;
+}
+
+/* Returns a hash of what a proxy's query of the members depends on, while no standby lags. */
+static uint64
+hash_members(void)
+{
+	PgraftStatus status;
+	PgraftProxy proxy;
+	uint64		facts[] = {
+		0, 0, pg_atomic_read_u32(&pgraft_ha_shared->document_version), (uint64) PgReloadTime,
+		RecoveryInProgress() ? InvalidXLogRecPtr : GetFlushRecPtr(NULL)
+	};
+
+	pgraft_read_status(&status);
+	facts[0] = status.cluster_uid;
+	for (int position = 0; pgraft_next_proxy(&position, &proxy);)
+		facts[1]++;
+	return hash_bytes_extended((const unsigned char *) facts, sizeof(facts), 0);
+}
+
+/* Counts the rows of pg_stat_activity that have a database and a user. */
+static int
+count_sessions(void)
+{
+	int			sessions = 0;
+
+	for (int i = pgstat_fetch_stat_numbackends(); i > 0; i--)
+	{
+		const PgBackendStatus *session = &pgraft_local_beentry(i)->backendStatus;
+
+		sessions += OidIsValid(session->st_databaseid) && OidIsValid(session->st_userid);
+	}
+	return sessions;
 }
 
 static const char *

@@ -65,7 +65,7 @@ typedef void (*RowReader) (Logins *logins, HeapTuple tuple, TupleDesc descriptor
 
 PG_FUNCTION_INFO_V1(pgraft_sql_proxy_logins);
 
-static void read_logins(Logins *logins);
+static uint64 read_logins(Logins *logins);
 static void read_catalog(Logins *logins, Oid id, Snapshot snapshot, RowReader reader);
 static void read_role(Logins *logins, HeapTuple tuple, TupleDesc descriptor);
 static void read_database(Logins *logins, HeapTuple tuple, TupleDesc descriptor);
@@ -87,10 +87,7 @@ pgraft_sql_proxy_logins(PG_FUNCTION_ARGS)
 	InitMaterializedSRF(fcinfo, 0);
 	if (!pgraft_is_trusted_proxy())
 		return (Datum) 0;
-	read_logins(&logins);
-	foreach(cell, logins.rows)
-		all.settings += hash_row(lfirst(cell));
-	all.settings = Max(all.settings, 1);
+	all.settings = read_logins(&logins);
 	store_row(fcinfo, &all);
 	if (pgraft_has_argument(fcinfo, 0) && (uint64) PG_GETARG_INT64(0) == all.settings)
 		return (Datum) 0;
@@ -99,9 +96,19 @@ pgraft_sql_proxy_logins(PG_FUNCTION_ARGS)
 	return (Datum) 0;
 }
 
-static void
+uint64
+pgraft_hash_logins(void)
+{
+	Logins		logins = {0};
+
+	return pgraft_is_trusted_proxy() ? read_logins(&logins) : 0;
+}
+
+/* Reads the rows, and returns the hash of all, which is never 0. */
+static uint64
 read_logins(Logins *logins)
 {
+	uint64		hash = 0;
 	HASHCTL		options = {.keysize = sizeof(Oid), .entrysize = sizeof(Entry),
 	.hcxt = CurrentMemoryContext};
 	Snapshot	snapshot = RegisterSnapshot(GetLatestSnapshot());
@@ -120,7 +127,9 @@ read_logins(Logins *logins)
 
 		if (strcmp(entry->kind, "role") == 0)
 			entry->settings += logins->common_settings + hash_groups(entry);
+		hash += hash_row(entry);
 	}
+	return Max(hash, 1);
 }
 
 static void

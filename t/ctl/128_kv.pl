@@ -50,6 +50,7 @@ kv('del', @at, 'c');
 kv('del', @at, 'c');
 
 standard_readers();
+like_etcdctl();
 
 my $file = PostgreSQL::Test::Utils::tempdir() . '/dump';
 kv('dump', @at, $file);
@@ -69,10 +70,10 @@ dump_while_a_client_writes();
 restore_into_a_full_store();
 
 # each hint names a command that exists
-for my $command (qw(get put del ls watch dump restore))
+for my $command (qw(get put cas del ls watch dump restore))
 {
 	refused([ 'kv', $command, '--nonsense' ], 2, qr/Try "pgraftctl kv $command --help"/, "kv $command with a wrong option");
-	refused([ 'kv', $command, 'a', 'b', 'c' ], 2, qr/wrong number of arguments.*Try "pgraftctl kv $command --help"/s, "kv $command with too many arguments");
+	refused([ 'kv', $command, qw(a b c d) ], 2, qr/wrong number of arguments.*Try "pgraftctl kv $command --help"/s, "kv $command with too many arguments");
 	like(kv($command, '--help'), qr/^Usage:\n  pgraftctl kv $command \[OPTION\]\.\.\. \S.*\n\n[A-Z]/, "kv $command --help describes the command");
 }
 refused([ 'kv', 'nonsense' ], 2, qr/needs one of get, put.*Try "pgraftctl kv --help"/s, 'kv with an unknown subcommand');
@@ -83,6 +84,36 @@ for my $command ($out =~ /^  (?!pgraftctl)([a-z]+) /mg)
 	like($out, qr/^Usage:\n  pgraftctl $command .*\n\n[A-Z]/, "$command --help describes the command");
 }
 done_testing();
+
+# Values from standard input, conditions, and the deletion of a prefix.
+sub like_etcdctl
+{
+	my $value = "\xef\xbb\xbftwo\r\nlines\n";
+	my $piped = sub { my ($input, @words) = @_; IPC::Run::run([ 'pgraftctl', 'kv', @at, @words ], \$input, '>&', \my $said); return $? >> 8; };
+
+	is($piped->($value, qw(put s/a)) . kv('get', @at, 's/a'), "0$value\n", 'put takes each byte of standard input');
+	is($piped->($value, qw(put s/a -)) . kv('get', @at, 's/a'), "0-\n", 'a dash is still a value');
+	is($piped->(@$_[ 0, 1, 2 ]), $_->[3], "put refuses $_->[4]")
+	  for [ '', qw(put s/a), 2, 'empty input' ], [ "a\0b", qw(put s/a), 1, 'a null byte' ];
+	command_fails_like([ 'sh', '-c', 'yes | pgraftctl kv put "$@" s/a', '-', @at ], qr/too large.*at most 16 MB/, 'put refuses endless input');
+
+	my ($revision, $present) = split /\n/, kv('get', @at, qw(--with-revision s/a));
+	is($present, '-', 'the refused puts have changed nothing');
+	refused([ 'kv', 'get', @at, qw(--with-revision s/none) ], 4, qr/no key/, 'the revision of a missing key');
+	refused([ 'kv', 'cas', @at, 's/a', $_, 'x' ], 6, qr/not have the expected revision/, "cas with revision $_") for 0, $revision + 1;
+	refused([ 'kv', 'cas', @at, qw(s/a old new) ], 2, qr/add --by-value/, 'cas with a value in place of the revision');
+	refused([ 'kv', 'cas', @at, qw(--by-value s/a old new) ], 6, qr/not have the expected value/, 'cas with another value');
+	cmp_ok(kv('cas', @at, 's/a', $revision, '"1"'), '>', $revision, 'cas prints the new revision');
+	is($piped->('2', qw(cas --by-value s/a "1")) . kv('get', @at, 's/a'), "02\n", 'cas compares a value, and takes standard input');
+	refused([ 'kv', 'del', @at, '--if-revision', $revision, 's/a' ], 6, qr/nothing was changed/, 'del with an old revision');
+	is(kv('del', @at, '--if-revision', kv('cas', @at, qw(s/new 0 x)) + 0, 's/new'), "Deleted.\n", 'cas creates a key, and del takes its revision');
+
+	kv('put', @at, $_, 'x') for 's/b', 'st';
+	refused([ 'kv', 'del', @at, '--prefix', '' ], 2, qr/must not be empty/, 'an empty prefix');
+	is(kv('del', @at, qw(s/ --prefix)) . kv('ls', @at, 's'), "Deleted 2 keys.\nst\n", 'del deletes a prefix');
+	kv('del', @at, 'st');
+	return;
+}
 
 # Returns the path of a new dump with these keys and values.
 sub dump_of

@@ -29,6 +29,9 @@ locks();
 begins_again();
 denied_prefix();
 without_procedure();
+slow_reader();
+json_notices();
+nearly_full_store();
 interrupted();
 older_objects();
 done_testing();
@@ -158,13 +161,77 @@ sub denied_prefix
 	return;
 }
 
+# The pipe fills, and then the socket.  The history of 16 MB does not hold the second burst.
+sub slow_reader
+{
+	my $blocked = "SELECT backend_xmin IS NULL FROM pg_stat_activity WHERE query LIKE 'CALL %kv_stream%' AND wait_event = 'ClientWrite'";
+	my $burst = sub { $cluster->query(1, "SELECT count(pgraft_kv_put('slow/a', i || repeat('x', 100000))) FROM generate_series(1, $_[0]) i") };
+	my $pid = open(my $lines, '-|', 'sh', '-c', 'exec pgraftctl kv watch "$@" slow/ 2>/dev/null', '-', @at)    ## no critic (RequireBriefOpen)
+	  or die "could not start pgraftctl: $!";
+
+	like(scalar <$lines>, qr/position/, 'a slow reader has begun');
+	$burst->(50);
+	$cluster->eventually_is(1, $blocked, 't', 'its session waits without a snapshot');
+	is($cluster->query(1, 'CREATE DATABASE passing STRATEGY file_copy; DROP DATABASE passing'), '', 'it delays no command that waits for all sessions');
+	is_deeply([ map { <$lines> =~ /\t(\d+)x/ } 1 .. 50 ], [ 1 .. 50 ], 'it then gets each change once and in order');
+
+	$burst->(250);
+	my ($next, $line) = (1);
+	$next++ while ($line = <$lines>) =~ /\t${next}x/;
+	like($line, qr/^\treset\t/, 'a reader that has fallen behind the history is told so at the first gap');
+	kill('TERM', $pid);
+	close($lines);
+	$cluster->query(1, "SELECT pgraft_kv_delete('slow/a')");
+	return;
+}
+
+sub json_notices
+{
+	my $watch = PgraftBackground->new('kv', 'watch', @at, '--json', 'crash/');
+
+	$watch->prints(qr/position/);
+	$cluster->wait_until('the watcher waits', sub { $cluster->ask(1, "SELECT 1 FROM pg_stat_activity WHERE query LIKE 'CALL %' AND state = 'active'") });
+	kill('KILL', $cluster->worker_pid(1));
+	$cluster->wait_until('the watcher is warned', sub { $watch->errors });
+	$cluster->kill_all(1);
+	$cluster->start_node(1);
+	$cluster->wait_until('a key is written', sub { $cluster->ask(1, "SELECT pgraft_kv_put('crash/a', '')") });
+	$watch->prints(qr/crash\/a/);
+	$watch->signal('TERM');
+	$watch->finish;
+	ok((grep { $json->decode($_)->{warning} =~ /terminating connection/ } split /\n/, $watch->errors), "a server's warning is JSON, like all other lines");
+	return;
+}
+
+# Keys that would not fit as new ones are looked up first, in batches.
+sub nearly_full_store
+{
+	my $queries = sub { scalar(() = $cluster->node(1)->log_content =~ /LOG:  (?:statement|execute)/g) };
+	my $bytes = $cluster->query(1, 'SELECT max_memory_bytes / 2000 * 11 / 20 FROM pgraft_kv_get_stats()');
+	my @restore = restore_of(map { [ "full/$_", '@' ] } 1000 .. 2999);
+
+	# JSON::PP is slow with long values
+	system_or_bail($^X, '-pi', '-e', "s/\\@/'x' x $bytes/e", $file);
+	$cluster->query(1, "CREATE ROLE narrow LOGIN; SELECT pgraft_kv_grant('full/', 'narrow', 'write')");
+	refused([ @restore, qw(-U narrow -d postgres) ], 1, qr/permission denied to restore.*GRANT pgraft_admin TO narrow;/s, 'a restore with a grant on the prefix');
+	$cluster->query(1, "GRANT pgraft_admin TO narrow; ALTER ROLE narrow SET log_statement = 'all'; ALTER ROLE narrow SET log_parameter_max_length = 0");
+	is((pgraftctl(@restore))[0], 0, 'a dump fills more than half of the store');
+	my $before = $queries->();
+	is((pgraftctl(@restore, qw(-U narrow -d postgres)))[0], 0, 'the hint of the refusal helps');
+	cmp_ok($queries->() - $before, '<', 200, 'a second restore takes far fewer queries than it has keys');
+	$cluster->query(1, "SELECT pgraft_kv_delete_prefix('full/')");
+	return;
+}
+
 # In SJIS the second byte of that character is a backslash.
 sub without_procedure
 {
-	$cluster->query(1, 'CREATE ROLE direct LOGIN; GRANT EXECUTE ON ROUTINE pgraft_kv_changes, pgraft_kv_wait TO direct');
+	$cluster->query(1, 'CREATE ROLE direct LOGIN; GRANT EXECUTE ON ROUTINE pgraft_kv_changes, pgraft_kv_wait TO direct;
+		CREATE ROLE watcher LOGIN; GRANT EXECUTE ON ROUTINE pgraft_kv_changes, pgraft_kv_watch TO watcher');
 	system_or_bail('psql', '-Xq', @at, '-d', 'latin', '-c', "DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '1.2'");
 	for my $case (
-		[ 'usually', 'watch', 'v', 'v' ],
+		[ 'usually', 'stream', 'v', 'v' ],
+		[ 'with privileges on the call of release 1.3', 'watch', 'v', 'v', qw(-U watcher -d postgres) ],
 		[ 'with SQL version 1.2', 'wait', 'v', 'v', qw(-d latin) ],
 		[ 'with privileges on the older calls', 'wait', 'v', 'v', qw(-U direct -d postgres) ],
 		[ 'with a client-only encoding', 'wait', '\8868', "\x95\x5c", '-d', 'client_encoding=SJIS' ])

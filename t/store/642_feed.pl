@@ -18,6 +18,7 @@ my $waiter = $cluster->session(2);
 woken();
 short_history();
 watch();
+stream();
 new_leader();
 cut_off();
 done_testing();
@@ -92,6 +93,25 @@ sub watch
 	return;
 }
 
+sub stream
+{
+	my $put;
+
+	begin_wait("'watched/', NULL, '1 hour'", 'pgraft_kv_stream');
+	ok($waiter->heard(qr/INFO:  00RF1: \{"after": \d+, "changes": \[\{[^}]*"watched\/a"/, 100), 'a stream begins with the present keys');
+	for my $value (2, 3)
+	{
+		$put = $cluster->query(3, "SELECT pgraft_kv_put('watched/a', '$value')");
+		ok($waiter->heard(qr/\{"after": $put, "changes": \[\{"revision": $put, "kind": "put", "key": "watched\/a", "value": "$value"\}\]\}/, 100),
+			"the same call pushes change $value");
+	}
+	is($cluster->query(2, "SELECT backend_xmin IS NULL FROM pg_stat_activity WHERE pid = $waiter->{pid}"), 't', 'a stream holds no snapshot');
+	$cluster->query(2, "SELECT pg_cancel_backend($waiter->{pid})");
+	like(answer(), qr/ERROR:  57014/, 'a stream can be cancelled');
+	is($cluster->query(2, "CALL pgraft_kv_stream('watched/', $put - 1, '10ms')"), $put, 'a stream returns its position after the timeout');
+	return;
+}
+
 # One reader goes from member to member with its position.
 sub new_leader
 {
@@ -134,6 +154,10 @@ sub cut_off
 	like(answer(), qr/ERROR:  57P03/, 'a wait on a member that is cut off fails with 57P03');
 	$waiter->say("CALL pgraft_kv_watch('n/', $after, '10ms')");
 	like(answer(), qr/ERROR:  57P03/, 'a watch on a member that is cut off fails with 57P03');
+	$waiter->say("CALL pgraft_kv_stream('n/', $after, '10ms')");
+	like(answer(), qr/ERROR:  57P03/, 'a stream on a member that is cut off fails with 57P03');
+	like(($cluster->try_query(2, "SET statement_timeout = '1s'; SELECT pgraft_kv_delete('absent')"))[2],
+		qr/ERROR:  57014.*DETAIL:  Nothing was changed/s, 'a cancelled write that was still reading tells its outcome');
 	$waiter->say("CALL pgraft_kv_wait('n/', $after - 1)");
 	is(answer(), ($after - 1) . '|t', 'a member that is cut off still has the committed changes');
 	$cluster->thaw($_) for 1, 3;

@@ -122,12 +122,15 @@ sub waiting
 	{
 		my ($name, $give, $take) = @$loss;
 
-		$give->();
-		$cluster->wait_converged;
-		send_to($session, "CALL pgraft_kv_watch('app/', " . $cluster->query($leader, 'SELECT pgraft_kv_revision()') . ", '1 hour')");
-		$take->();
-		$cluster->query($leader, q{SELECT pgraft_kv_put('app/own', 'own')});
-		is(answer($session), '42501', "a watch fails when it loses $name");
+		for my $call (qw(watch stream))
+		{
+			$give->();
+			$cluster->wait_converged;
+			send_to($session, "CALL pgraft_kv_$call('app/', " . $cluster->query($leader, 'SELECT pgraft_kv_revision()') . ", '1 hour')");
+			$take->();
+			$cluster->query($leader, q{SELECT pgraft_kv_put('app/own', 'own')});
+			is(answer($session), '42501', "a $call fails when it loses $name");
+		}
 	}
 	$session->end;
 	return;

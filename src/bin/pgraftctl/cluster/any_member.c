@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * any_member.c
- *	  Keeps a connection to any member that answers, for a command that runs for long.
+ *	  Runs queries on any member that works.
  *
- * The candidates are the hosts that the user has named, and in HA mode the members that those know.  A member
- * that fails a query is left for the next one, also if it only has no leader: it may be cut off.
+ * The candidates are the hosts that the user has named, and in HA mode the members that those know.  The
+ * table "outcomes" decides whether a member that fails a query is left for the next one.
  *
  * An address that the cluster names can lead to another server from here, as 127.0.0.1 does.  So such a
  * server must show the cluster's system identifier.
@@ -18,6 +18,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/remedies.h"
+
 #include "cluster/cluster.h"
 
 #define MEMBERS \
@@ -29,54 +31,97 @@
 #define MOST_ROUNDS 10			/* that make pauses and deadlines longer */
 #define QUIET_MS 3000			/* a shorter outage needs no warning */
 
-static void add_endpoints(CtlAnyMember *any, const char *hosts, const char *addresses, const char *ports);
+/* Passes only on a member that reaches its leader. */
+#define READ_BARRIER "SELECT pgraft_kv_revision()"
+
+/* What has become of a query.  Those up to OUTCOME_REFUSED have done nothing, or all of it. */
+typedef enum Outcome
+{
+	OUTCOME_ANSWERED,			/* as every member would */
+	OUTCOME_UNREACHABLE,		/* the member has not got it */
+	OUTCOME_NOT_NOW,			/* the member may be cut off, or await an
+								 * election */
+	OUTCOME_NO_MEMBER,			/* the server was removed or rebuilt */
+	OUTCOME_DENIED,				/* to this role, as by a rebuilt server */
+	OUTCOME_REFUSED,			/* for a reason that another member may not
+								 * have */
+	OUTCOME_FAILED,				/* the same, but it may have taken effect */
+	OUTCOME_UNKNOWN				/* it was interrupted */
+} Outcome;
+
+/* The first row whose text begins the SQLSTATE decides. */
+static const struct
+{
+	const char *state;
+	Outcome		outcome;
+}			outcomes[] = {
+	{"22", OUTCOME_ANSWERED},	/* bad data */
+	{"54", OUTCOME_ANSWERED},	/* past a limit */
+	{"55P03", OUTCOME_ANSWERED},	/* the key is a lock */
+	{"RF", OUTCOME_ANSWERED},	/* the lease has ended, or the history */
+	{"57P03", OUTCOME_NOT_NOW},
+	{"42501", OUTCOME_DENIED},
+	{"42", OUTCOME_NO_MEMBER},	/* it lacks the function */
+	{"53100", OUTCOME_REFUSED}, /* a full disk */
+	{"53400", OUTCOME_REFUSED}, /* a full store or queue */
+	{"55000", OUTCOME_REFUSED},
+	{"08", OUTCOME_UNKNOWN},
+	{"40", OUTCOME_UNKNOWN},
+	{"57", OUTCOME_UNKNOWN},
+	{"", OUTCOME_FAILED}
+};
+
+/* The most telling error of one round through all members. */
+typedef struct Refusal
+{
+	PGresult   *error;			/* NULL = there was none */
+	Outcome		outcome;
+	PGconn	   *connection;
+	int			endpoint;
+	bool		may_pass;		/* another member may work in a moment */
+} Refusal;
+
+static void add_endpoints(CtlAnyMember *any, const char *conninfo);
 static bool learn_members(CtlAnyMember *any, int seconds);
-static PGresult *attempt(CtlAnyMember *any, CtlQuery *question, int seconds);
-static bool is_final(const CtlAnyMember *any, const PGresult *result);
-static void leave_member(CtlAnyMember *any, const char *problem);
+static Outcome attempt(CtlAnyMember *any, CtlQuery *question, int seconds, PGresult **result);
+static Outcome send_question(CtlAnyMember *any, CtlQuery *question, int seconds, PGresult **result);
+static Outcome outcome_of(const PGresult *result);
+static void leave_member(CtlAnyMember *any, Outcome outcome, PGresult *result, Refusal *refusal);
+static PGresult *end_round(CtlAnyMember *any, Refusal *refusal, bool may_answer);
+static void record_problem(CtlAnyMember *any, const char *problem);
 static void forget_problems(CtlAnyMember *any);
+static CtlQuery for_short_command(CtlQuery question);
 
 bool
 ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
 {
-	PQconninfoOption *all;
-	const char *lists[3] = {"", "", ""};
-	static const char *const keywords[] = {"host", "hostaddr", "port"};
+	const char *conninfo;
 
 	memset(any, 0, sizeof(*any));
-	ctl_allow_poolers();
-	if ((any->connection = ctl_connect(options)) == NULL)
+	if ((any->connection = ctl_connect_to_any_host(options, &conninfo)) == NULL)
 		return false;
-	all = PQconninfo(any->connection);
-	for (const PQconninfoOption *option = all; option != NULL && option->keyword != NULL; option++)
-		for (size_t i = 0; i < lengthof(keywords); i++)
-			if (option->val != NULL && strcmp(option->keyword, keywords[i]) == 0)
-				lists[i] = option->val;
-	add_endpoints(any, lists[0], lists[1], lists[2]);
+	add_endpoints(any, conninfo);
 	any->n_given = any->n_endpoints;
-	for (int i = 0; i < any->n_given; i++)
-		if (strcmp(any->endpoints[i], ctl_endpoint(PQhost(any->connection), PQport(any->connection))) == 0)
+	for (int i = any->n_given - 1; i >= 0; i--)
+		if (ctl_is_connected_to(any->connection, any->endpoints[i]))
 			any->current = i;
-	any->login = ctl_login(all, true);
+	any->login = ctl_login(PQconninfo(any->connection), true);
 	any->is_pooled = ctl_is_pooled(any->connection, CTL_ANSWER_SECONDS);
 	(void) learn_members(any, CTL_ANSWER_SECONDS);
 	return true;
 }
 
-/* Takes libpq's lists. */
 static void
-add_endpoints(CtlAnyMember *any, const char *hosts, const char *addresses, const char *ports)
+add_endpoints(CtlAnyMember *any, const char *conninfo)
 {
-	for (int i = 0; i < Max(ctl_count_items(hosts), ctl_count_items(addresses)); i++)
+	for (const CtlListCell *endpoint = ctl_endpoints_of(conninfo).head; endpoint != NULL; endpoint = endpoint->next)
 	{
-		char	   *endpoint = ctl_with_option(ctl_endpoint(ctl_item_of(hosts, i), ctl_item_of(ports, i)),
-											   "hostaddr", ctl_item_of(addresses, i));
 		int			known = 0;
 
-		while (known < any->n_endpoints && strcmp(any->endpoints[known], endpoint) != 0)
+		while (known < any->n_endpoints && strcmp(any->endpoints[known], endpoint->text) != 0)
 			known++;
 		if (known == any->n_endpoints && known < CTL_MAX_ENDPOINTS)
-			any->endpoints[any->n_endpoints++] = endpoint;
+			any->endpoints[any->n_endpoints++] = pg_strdup(endpoint->text);
 	}
 }
 
@@ -93,8 +138,7 @@ learn_members(CtlAnyMember *any, int seconds)
 			any->system_identifier = pg_strdup(PQgetvalue(row, 0, 1));
 		is_ours = strcmp(any->system_identifier, PQgetvalue(row, 0, 1)) == 0;
 		if (is_ours)
-			add_endpoints(any, ctl_option_of(PQgetvalue(row, 0, 0), "host"), "",
-						  ctl_option_of(PQgetvalue(row, 0, 0), "port"));
+			add_endpoints(any, PQgetvalue(row, 0, 0));
 	}
 	PQclear(row);
 	return is_ours;
@@ -105,21 +149,34 @@ PGresult *
 ctl_query_any_member(CtlAnyMember *any, CtlQuery *question)
 {
 	CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, 0);
+	Refusal		refusal = {0};
 	bool		has_warned = false;
 	int			silences = 0;
 
-	for (int failures = 0;; failures++)
+	for (int failures = 1;; failures++)
 	{
-		int			rounds = Min(failures / any->n_endpoints, MOST_ROUNDS);
+		int			rounds = Min((failures - 1) / any->n_endpoints, MOST_ROUNDS);
 		int			seconds = question->seconds + Min(silences / any->n_endpoints, MOST_ROUNDS);
 		int64		began = ctl_uptime_ms();
-		PGresult   *result = attempt(any, question, seconds);
+		PGresult   *result = NULL;
+		Outcome		outcome = attempt(any, question, seconds, &result);
 
-		if (result != NULL || ctl_end_requested ||
-			(question->deadline != 0 && ctl_uptime_ms() >= question->deadline))
+		any->is_in_doubt = question->runs_once && outcome == OUTCOME_UNKNOWN;
+		if (outcome == OUTCOME_ANSWERED || (question->runs_once && outcome > OUTCOME_REFUSED))
+		{
+			(void) end_round(any, &refusal, false);
+			any->has_answered = true;
+			forget_problems(any);
 			return result;
+		}
+		leave_member(any, outcome, result, &refusal);
+		if (failures % any->n_endpoints == 0 && (result = end_round(any, &refusal, true)) != NULL)
+			return result;
+		if (ctl_end_requested || (question->deadline != 0 && ctl_uptime_ms() >= question->deadline &&
+								  (!question->tries_all || failures >= any->n_endpoints)))
+			return end_round(any, &refusal, false);
 		silences += ctl_uptime_ms() - began >= seconds * SERVER_MS_PER_SECOND;
-		if (rounds > 0 && !has_warned && ctl_waited_ms(&wait) >= QUIET_MS)
+		if (rounds > 0 && !has_warned && !question->tries_all && ctl_waited_ms(&wait) >= QUIET_MS)
 		{
 			pg_log_warning("no member of the cluster can serve the request; retrying");
 			pg_log_warning_detail("%s", any->problem);
@@ -131,14 +188,10 @@ ctl_query_any_member(CtlAnyMember *any, CtlQuery *question)
 	}
 }
 
-/* Returns NULL if the next member must be queried. */
-static PGresult *
-attempt(CtlAnyMember *any, CtlQuery *question, int seconds)
+/* Connects to the current member if necessary, and queries it. */
+static Outcome
+attempt(CtlAnyMember *any, CtlQuery *question, int seconds, PGresult **result)
 {
-	PGresult   *result;
-	const char *params[lengthof(question->params) + 1];
-	char		timeout[16];
-
 	if (any->connection == NULL)
 	{
 		char	   *conninfo = psprintf("%s %s", any->login, any->endpoints[any->current]);
@@ -147,62 +200,141 @@ attempt(CtlAnyMember *any, CtlQuery *question, int seconds)
 		pg_free(conninfo);
 		if (PQtransactionStatus(any->connection) == PQTRANS_IDLE && !learn_members(any, seconds))
 		{
-			leave_member(any, "it does not show that it belongs to the cluster");
-			return NULL;
+			record_problem(any, "it does not show that it belongs to the cluster");
+			PQfinish(any->connection);
+			any->connection = NULL;
 		}
+		if (PQtransactionStatus(any->connection) != PQTRANS_IDLE)
+			return OUTCOME_UNREACHABLE;
 	}
+
+	/*
+	 * A member that has just been cut off would take a write, and never know
+	 * its outcome.
+	 */
+	if (question->runs_once)
+	{
+		Outcome		outcome;
+
+		*result = ctl_try_query(any->connection, READ_BARRIER, 0, NULL, seconds + question->waits_ms / 1000);
+		outcome = outcome_of(*result);
+		if (outcome == OUTCOME_NOT_NOW || outcome == OUTCOME_UNKNOWN)
+			return OUTCOME_NOT_NOW;
+		PQclear(*result);
+	}
+	return send_question(any, question, seconds, result);
+}
+
+/* A member that pushes changes is not silent, however long their reader takes. */
+static Outcome
+send_question(CtlAnyMember *any, CtlQuery *question, int seconds, PGresult **result)
+{
+	const char *params[lengthof(question->params) + 1];
+	int			limit = seconds + (question->waits_ms + 999) / 1000;
+	char		timeout[16];
+
 	question->sent = ctl_uptime_ms();
 	question->n_sent += PQstatus(any->connection) == CONNECTION_OK;
 	snprintf(timeout, sizeof(timeout), "%d", seconds * SERVER_MS_PER_SECOND);
 	memcpy(params, question->params, sizeof(question->params));
 	params[question->n_params] = timeout;
-	result = ctl_try_query(any->connection, question->sql, question->n_params + question->takes_timeout,
-						   params, seconds + (question->waits_ms + 999) / 1000);
-	if (is_final(any, result) || (question->is_optional && ctl_has_state(result, "42883")))
+	ctl_push_changes_to(any->connection, question->take_changes != NULL ? question : NULL);
+	*result = ctl_try_query(any->connection, question->sql, question->n_params + question->takes_timeout,
+							params, limit);
+	while (*result == NULL && question->was_pushed && ctl_is_silent(any->connection) && !ctl_end_requested)
 	{
-		any->has_answered = true;
-		forget_problems(any);
-		return result;
+		question->was_pushed = false;
+		*result = ctl_await_answer(any->connection, limit);
 	}
-	leave_member(any, ctl_has_state(result, "") ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) :
-				 ctl_reason(any->connection));
-	PQclear(result);
+	question->was_pushed = false;
+	ctl_push_changes_to(any->connection, NULL);
+	if (question->is_optional && ctl_knows_schema(any->connection) &&
+		(ctl_has_state(*result, "42883") || ctl_has_state(*result, "42501")))
+		return OUTCOME_ANSWERED;
+	return outcome_of(*result);
+}
+
+static Outcome
+outcome_of(const PGresult *result)
+{
+	const char *remedy = PQresultErrorField(result, PGRAFT_REMEDY_FIELD);
+	int			row = 0;
+
+	if (!ctl_has_state(result, ""))
+		return PQresultStatus(result) == PGRES_TUPLES_OK ? OUTCOME_ANSWERED : OUTCOME_UNKNOWN;
+	if (remedy != NULL &&
+		(strcmp(remedy, PGRAFT_REMEDY_JOIN_AGAIN) == 0 || strcmp(remedy, PGRAFT_REMEDY_BECOME_MEMBER) == 0))
+		return OUTCOME_NO_MEMBER;
+	while (!ctl_has_state(result, outcomes[row].state))
+		row++;
+	return outcomes[row].outcome;
+}
+
+/* Goes on to the next member.  The refusal takes the result and the connection, if they tell more. */
+static void
+leave_member(CtlAnyMember *any, Outcome outcome, PGresult *result, Refusal *refusal)
+{
+	Refusal		spent = {result, outcome, any->connection, any->current, refusal->may_pass};
+
+	if (any->connection != NULL)
+		record_problem(any, ctl_has_state(result, "") ? PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY) :
+					   ctl_reason(any->connection));
+	if (outcome == OUTCOME_NOT_NOW || outcome == OUTCOME_UNKNOWN)
+		refusal->may_pass = true;
+	else if (outcome != OUTCOME_UNREACHABLE && outcome > refusal->outcome)
+	{
+		Refusal		weaker = *refusal;
+
+		*refusal = spent;
+		spent = weaker;
+	}
+	PQclear(spent.error);
+	PQfinish(spent.connection);
+	any->connection = NULL;
+	if (!ctl_end_requested)
+		any->current = (any->current + 1) % any->n_endpoints;
+}
+
+/*
+ * Returns the refusal as the cluster's answer, with its connection, or else forgets it.  A command that has
+ * worked before outlasts any refusal but the loss of a privilege.
+ */
+static PGresult *
+end_round(CtlAnyMember *any, Refusal *refusal, bool may_answer)
+{
+	Refusal		last = *refusal;
+
+	*refusal = (Refusal) {0};
+	if (may_answer && last.error != NULL && !last.may_pass &&
+		(!any->has_answered || last.outcome == OUTCOME_DENIED))
+	{
+		any->connection = last.connection;
+		any->current = last.endpoint;
+		return last.error;
+	}
+	PQclear(last.error);
+	PQfinish(last.connection);
 	return NULL;
 }
 
-/* Once a member has answered, a missing function or a full queue is the fault of the member that says so. */
-static bool
-is_final(const CtlAnyMember *any, const PGresult *result)
-{
-	if (!ctl_has_state(result, ""))
-		return PQresultStatus(result) == PGRES_TUPLES_OK;
-	if (ctl_has_state(result, "08") || ctl_has_state(result, "40") || ctl_has_state(result, "57"))
-		return false;
-	return !any->has_answered || ctl_has_state(result, "22") || ctl_has_state(result, "RF") ||
-		ctl_has_state(result, "42501") || ctl_has_state(result, "54");
-}
-
+/* Records the first line of the current member's problem, unless a signal has caused it. */
 static void
-leave_member(CtlAnyMember *any, const char *problem)
+record_problem(CtlAnyMember *any, const char *problem)
 {
-	if (!ctl_end_requested)
-	{
-		PQExpBufferData all;
+	PQExpBufferData all;
 
-		pg_free(any->problems[any->current]);
-		any->problems[any->current] = pnstrdup(problem, strcspn(problem, "\n"));
-		initPQExpBuffer(&all);
-		for (int i = 0; i < any->n_endpoints; i++)
-			if (any->problems[i] != NULL)
-				appendPQExpBuffer(&all, "%sAt \"%s\": %s", all.len > 0 ? "\n" : "", any->endpoints[i],
-								  any->problems[i]);
-		pg_free(any->problem);
-		any->problem = pg_strdup(all.data);
-		termPQExpBuffer(&all);
-		any->current = (any->current + 1) % any->n_endpoints;
-	}
-	PQfinish(any->connection);
-	any->connection = NULL;
+	if (ctl_end_requested)
+		return;
+	pg_free(any->problems[any->current]);
+	any->problems[any->current] = pnstrdup(problem, strcspn(problem, "\n"));
+	initPQExpBuffer(&all);
+	for (int i = 0; i < any->n_endpoints; i++)
+		if (any->problems[i] != NULL)
+			appendPQExpBuffer(&all, "%sAt \"%s\": %s", all.len > 0 ? "\n" : "", any->endpoints[i],
+							  any->problems[i]);
+	pg_free(any->problem);
+	any->problem = pg_strdup(all.data);
+	termPQExpBuffer(&all);
 }
 
 static void
@@ -217,15 +349,70 @@ forget_problems(CtlAnyMember *any)
 	any->problem = NULL;
 }
 
-void
+int
 ctl_report_any_member(const CtlAnyMember *any, PGresult *result)
 {
-	if (result != NULL)
-		(void) ctl_report(any->connection, result);
+	int			code = CTL_FAILED;
+
+	if (result != NULL || any->is_in_doubt)
+		code = ctl_report(any->connection, result);
 	else
 	{
 		pg_log_error("no member of the cluster could serve the request in time");
 		pg_log_error_detail("%s", any->problem);
 	}
+	if (any->is_in_doubt && code != CTL_UNKNOWN)
+		pg_log_error_detail("The outcome of the command is unknown.");
 	PQclear(result);
+	return any->is_in_doubt ? CTL_UNKNOWN : code;
+}
+
+PGconn *
+ctl_connect_to_working_member(const CtlOptions *options)
+{
+	CtlQuery	question = for_short_command((CtlQuery) {.sql = READ_BARRIER});
+	CtlAnyMember any;
+	PGresult   *result;
+
+	ctl_exit_unless(ctl_connect_any_member(&any, options));
+	result = ctl_query_any_member(&any, &question);
+
+	/*
+	 * the command's own functions may exist, and be allowed, although this
+	 * one is not
+	 */
+	if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_has_state(result, "42"))
+		exit(ctl_report_any_member(&any, result));
+	PQclear(result);
+	ctl_close_at_exit(any.connection);
+	return any.connection;
+}
+
+PGresult *
+ctl_query_cluster(const CtlOptions *options, CtlQuery question)
+{
+	CtlAnyMember any;
+	PGresult   *result;
+	int			code = CTL_OK;
+
+	question = for_short_command(question);
+	ctl_exit_unless(ctl_connect_any_member(&any, options));
+	result = ctl_query_any_member(&any, &question);
+	if (PQresultStatus(result) != PGRES_TUPLES_OK)
+		code = ctl_report_any_member(&any, result);
+	PQfinish(any.connection);
+	if (code != CTL_OK)
+		exit(code);
+	return result;
+}
+
+/* Sets the limits of a query.  A member decides by its own pgraft.request_timeout when to give up. */
+static CtlQuery
+for_short_command(CtlQuery question)
+{
+	question.seconds = CTL_ANSWER_SECONDS;
+	question.waits_ms = (int) CTL_SECONDS(CTL_COMMAND_SECONDS);
+	question.deadline = ctl_uptime_ms() + CTL_RECONNECT_MS;
+	question.tries_all = true;
+	return question;
 }

@@ -25,6 +25,15 @@
  */
 extern PGconn *ctl_connect(const CtlOptions *options);
 
+/*
+ * Like ctl_connect(), but goes on to the next host if one refuses the login or lacks the extension.  Sets
+ * *conninfo to the string with all hosts.
+ */
+extern PGconn *ctl_connect_to_any_host(const CtlOptions *options, const char **conninfo);
+
+/* Returns whether an item of ctl_endpoints_of() is the host that the connection has tried last. */
+extern bool ctl_is_connected_to(PGconn *connection, const char *endpoint);
+
 /* Like ctl_connect(), to the server of a connection string alone. */
 extern PGconn *ctl_connect_to_extension(const char *conninfo);
 
@@ -104,6 +113,10 @@ extern void ctl_fail_at_denied_prefix(void);
 /* Returns whether that error message was printed. */
 extern bool ctl_prefix_was_denied(void);
 
+/* Lets the query take the changes that the server pushes, or with NULL ends that. */
+struct CtlQuery;
+extern void ctl_push_changes_to(PGconn *connection, struct CtlQuery *question);
+
 /* Returns true if a connection pooler is in between, or the server does not answer. */
 extern bool ctl_is_pooled(PGconn *connection, int seconds);
 
@@ -154,6 +167,9 @@ extern void ctl_allow_statements(int seconds);
  */
 extern PGresult *ctl_try_query(PGconn *connection, const char *sql, int n_params,
 							   const char *const *params, int seconds);
+
+/* Gives a server that is silent more time for the answer to ctl_try_query(). */
+extern PGresult *ctl_await_answer(PGconn *connection, int seconds);
 
 /* Like ctl_try_query(), for n statements in one string.  Returns the number of results that came. */
 extern int	ctl_try_batch(PGconn *connection, const char *sql, int seconds, int n, PGresult **answers);
@@ -354,7 +370,7 @@ extern PGconn *ctl_connect_to_cluster(const CtlOptions *options);
 /* Waits until the server has read its consensus log, which can be after its first sessions, or exits. */
 extern void ctl_await_worker(PGconn *connection, int seconds);
 
-/* Returns the number of the member with this number or name.  Exits if there is none. */
+/* Returns the number of the member with this number or name.  Exits unless there is exactly one. */
 extern char *ctl_find_member(PGconn *connection, const char *id_or_name);
 
 /*
@@ -423,9 +439,10 @@ typedef struct CtlAnyMember
 	int			current;
 	char	   *system_identifier;
 	bool		has_answered;
+	bool		is_in_doubt;	/* the outcome of the last query is unknown */
 } CtlAnyMember;
 
-/* A query that may be repeated.  It must work with any search path, because a pooler may be in between. */
+/* A query for any member.  It must work with any search path if a pooler may be in between. */
 typedef struct CtlQuery
 {
 	const char *sql;
@@ -435,24 +452,44 @@ typedef struct CtlQuery
 	int			waits_ms;		/* what the query itself may wait beyond that */
 	bool		takes_timeout;	/* in one more parameter, for
 								 * pgraft.request_timeout */
-	bool		is_optional;	/* a missing function is an answer */
+	bool		is_optional;	/* a missing function or privilege is an
+								 * answer */
+	bool		runs_once;		/* it is not repeated if its outcome is
+								 * unknown */
 	int64		deadline;		/* by ctl_uptime_ms(); 0 = never */
+	bool		tries_all;		/* each member once, even after the deadline */
+
+	/*
+	 * Takes each message of pgraft_kv_stream().  It may change the parameters
+	 * for the next attempt.
+	 */
+	void		(*take_changes) (const char *json, void *argument);
+	void	   *argument;
+	bool		was_pushed;		/* private */
+
 	int64		sent;			/* set to the time before the last attempt */
 	int			n_sent;			/* counts the attempts that may have reached a
 								 * server */
 } CtlQuery;
 
-/* Opens the first connection as ctl_connect() does.  Returns false after an error message. */
+/* Opens the first connection as ctl_connect_to_any_host() does.  Returns false after an error message. */
 extern bool ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options);
 
 /*
  * Retries the query until a member answers, at least once.  Returns the rows, or an error that no other
- * member would avoid.  Returns NULL if the deadline has passed, or ctl_end_requested is set.
+ * member would avoid.  Returns NULL if the deadline has passed, if ctl_end_requested is set, or if a query
+ * that runs once gets no answer.
  */
 extern PGresult *ctl_query_any_member(CtlAnyMember *any, CtlQuery *question);
 
-/* Prints why the result of ctl_query_any_member() has no rows, and frees it. */
-extern void ctl_report_any_member(const CtlAnyMember *any, PGresult *result);
+/* Connects to a member that reaches its leader, for a command that keeps to one session.  Exits otherwise. */
+extern PGconn *ctl_connect_to_working_member(const CtlOptions *options);
+
+/* Runs the query of a short command on any member, and returns its rows.  Exits if that fails. */
+extern PGresult *ctl_query_cluster(const CtlOptions *options, CtlQuery question);
+
+/* Prints why the result of ctl_query_any_member() has no rows, and frees it.  Returns the exit code. */
+extern int	ctl_report_any_member(const CtlAnyMember *any, PGresult *result);
 
 /* ---- primary.c ---- */
 

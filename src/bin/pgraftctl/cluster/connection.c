@@ -42,9 +42,13 @@ typedef struct HeldOutput
 static PGconn *open_connection(const char *conninfo, int seconds, PGVerbosity verbosity);
 static void await_login(PGconn *connection, int64 deadline);
 static char *chosen_conninfo(const CtlOptions *options);
-static PGconn *open_with_retries(const char *conninfo, const char *first_database);
+static const char *first_database_of(const char *conninfo);
+static PGconn *open_with_retries(const char *conninfo, const char *first_database, bool skips_hosts);
+static PGconn *open_at_usable_host(const char *conninfo, const char *first_database);
+static char *without_tried_hosts(const char *conninfo, PGconn *connection);
 static PGconn *open_anywhere(const char *conninfo, const char *first_database);
 static const char *try_database(PGconn **best, const char *conninfo, const char *database);
+static void keep_better(PGconn **best, PGconn *other);
 static PGconn *open_blocking(const char *conninfo);
 static HeldOutput hold_stderr(const char *complete);
 static char *release_stderr(HeldOutput held);
@@ -60,9 +64,23 @@ PGconn *
 ctl_connect(const CtlOptions *options)
 {
 	char	   *conninfo = chosen_conninfo(options);
+
+	return open_with_retries(conninfo, first_database_of(conninfo), false);
+}
+
+PGconn *
+ctl_connect_to_any_host(const CtlOptions *options, const char **conninfo)
+{
+	*conninfo = chosen_conninfo(options);
+	return open_with_retries(*conninfo, first_database_of(*conninfo), true);
+}
+
+static const char *
+first_database_of(const char *conninfo)
+{
 	const char *database = ctl_option_of(ctl_complete_conninfo(conninfo), "dbname");
 
-	return open_with_retries(conninfo, database != NULL ? database : ctl_user_variable("PGDATABASE"));
+	return database != NULL ? database : ctl_user_variable("PGDATABASE");
 }
 
 /* The options override the string.  That overrides the service, and the service the variables. */
@@ -107,15 +125,16 @@ chosen_conninfo(const CtlOptions *options)
 PGconn *
 ctl_connect_to_extension(const char *conninfo)
 {
-	return open_with_retries(conninfo, NULL);
+	return open_with_retries(conninfo, NULL, false);
 }
 
 /* A server that changes its role, or starts, lets nobody in for a moment. */
 static PGconn *
-open_with_retries(const char *conninfo, const char *first_database)
+open_with_retries(const char *conninfo, const char *first_database, bool skips_hosts)
 {
+	PGconn	   *(*attempt) (const char *, const char *) = skips_hosts ? open_at_usable_host : open_anywhere;
 	CtlWait		wait = ctl_begin_wait("the server to accept connections", CTL_RECONNECT_MS, CTL_POLL_MS);
-	PGconn	   *connection = open_anywhere(conninfo, first_database);
+	PGconn	   *connection = attempt(conninfo, first_database);
 	bool		has_spare_try = true;
 	const char *endpoint = NULL;
 
@@ -133,10 +152,10 @@ open_with_retries(const char *conninfo, const char *first_database)
 			break;
 		has_spare_try = changes;
 		PQfinish(connection);
-		connection = open_anywhere(conninfo, first_database);
+		connection = attempt(conninfo, first_database);
 	}
 	if (PQstatus(connection) != CONNECTION_OK)
-		fputs(printed_by_failure, stderr);
+		ctl_relay_text(printed_by_failure);
 	if (PQstatus(connection) != CONNECTION_OK && !PQconnectionNeedsPassword(connection) &&
 		!PQconnectionUsedPassword(connection) && !ctl_wait_is_over(&wait))
 		endpoint = ctl_endpoint_of(connection);
@@ -144,6 +163,63 @@ open_with_retries(const char *conninfo, const char *first_database)
 	if (endpoint != NULL)
 		ctl_hint_at_port(endpoint);
 	return connection;
+}
+
+/*
+ * Connects to the first host that admits the login and has the extension.  libpq stops at the first one that
+ * answers, which may have been rebuilt.  Without such a host, an open connection is better than the first
+ * failure.
+ */
+static PGconn *
+open_at_usable_host(const char *conninfo, const char *first_database)
+{
+	PGconn	   *best = NULL;
+
+	while (conninfo != NULL && !has_extension(best))
+	{
+		PGconn	   *other = open_anywhere(conninfo, first_database);
+
+		conninfo = without_tried_hosts(conninfo, other);
+		keep_better(&best, other);
+	}
+	return best;
+}
+
+/* Returns the string with the hosts that follow that of the connection, or NULL if there are none. */
+static char *
+without_tried_hosts(const char *conninfo, PGconn *connection)
+{
+	CtlList		endpoints = ctl_endpoints_of(conninfo);
+	const CtlListCell *last = endpoints.head;
+	char	   *rest = pg_strdup(conninfo);
+	static const char *const keywords[] = {"host", "hostaddr", "port"};
+	int			n_tried = 1;
+
+	for (; last != NULL && !ctl_is_connected_to(connection, last->text); last = last->next)
+		n_tried++;
+	if (last == NULL || last->next == NULL)
+		return NULL;
+	for (size_t i = 0; i < lengthof(keywords); i++)
+	{
+		const char *list = ctl_option_of(conninfo, keywords[i]);
+
+		for (int n = 0; n < n_tried && list != NULL && strchr(list, ',') != NULL; n++)
+			list = strchr(list, ',') + 1;
+		rest = ctl_with_option(ctl_without_option(rest, keywords[i]), keywords[i], list);
+	}
+	return rest;
+}
+
+bool
+ctl_is_connected_to(PGconn *connection, const char *endpoint)
+{
+	const char *host = ctl_option_of(endpoint, "host");
+	const char *port = ctl_option_of(endpoint, "port");
+
+	if (host == NULL)
+		host = ctl_option_of(endpoint, "hostaddr");
+	return (host == NULL ? is_absolute_path(PQhost(connection)) : strcmp(host, PQhost(connection)) == 0) &&
+		(port == NULL || strcmp(port, PQport(connection)) == 0);
 }
 
 /*
@@ -180,10 +256,7 @@ open_anywhere(const char *conninfo, const char *first_database)
 	return best;
 }
 
-/*
- * Connects to a database, unless *best has the extension.  Returns the reason of a failure, or NULL.
- * A connection with the extension is better than an open one, and that than the first failure.
- */
+/* Connects to a database, unless *best has the extension.  Returns the reason of a failure, or NULL. */
 static const char *
 try_database(PGconn **best, const char *conninfo, const char *database)
 {
@@ -194,6 +267,14 @@ try_database(PGconn **best, const char *conninfo, const char *database)
 		return NULL;
 	other = open_blocking(ctl_with_option(conninfo, "dbname", database));
 	failure = PQstatus(other) != CONNECTION_OK ? pg_strdup(PQerrorMessage(other)) : NULL;
+	keep_better(best, other);
+	return failure;
+}
+
+/* Closes the worse connection.  One with the extension beats an open one, and that the first failure. */
+static void
+keep_better(PGconn **best, PGconn *other)
+{
 	if (*best == NULL || has_extension(other) ||
 		(PQstatus(*best) != CONNECTION_OK && PQstatus(other) == CONNECTION_OK))
 	{
@@ -202,7 +283,6 @@ try_database(PGconn **best, const char *conninfo, const char *database)
 	}
 	else
 		PQfinish(other);
-	return failure;
 }
 
 /*
@@ -222,7 +302,7 @@ open_blocking(const char *conninfo)
 		pg_fatal("out of memory");
 	ctl_settle_session(connection, CTL_ANSWER_SECONDS);
 	if (PQstatus(connection) == CONNECTION_OK)
-		fputs(printed, stderr);
+		ctl_relay_text(printed);
 	else
 		printed_by_failure = printed;
 	return connection;

@@ -42,6 +42,12 @@ ctl_try_query(PGconn *connection, const char *sql, int n_params, const char *con
 	return send_query(connection, sql, n_params, params) ? take_answer(connection, seconds, 0) : NULL;
 }
 
+PGresult *
+ctl_await_answer(PGconn *connection, int seconds)
+{
+	return take_answer(connection, seconds, 0);
+}
+
 char *
 ctl_value(PGresult *result)
 {

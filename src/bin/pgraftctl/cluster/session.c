@@ -22,6 +22,8 @@
 
 #include "libpq-events.h"
 
+#include "pgraft/remedies.h"
+
 #include "cluster/cluster.h"
 
 #define SETTINGS \
@@ -138,6 +140,12 @@ find_schema(PGconn *connection, int seconds)
 	PQclear(result);
 }
 
+void
+ctl_push_changes_to(PGconn *connection, CtlQuery *question)
+{
+	(void) PQsetNoticeReceiver(connection, print_notice, question);
+}
+
 /*
  * A server that changes its role ends idle sessions, which libpq would print at once.  The
  * next query detects that, and retries or reports it.
@@ -147,8 +155,14 @@ print_notice(void *arg, const PGresult *notice)
 {
 	const char *severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
 	const char *state = PQresultErrorField(notice, PG_DIAG_SQLSTATE);
+	CtlQuery   *question = arg;
 
-	(void) arg;
+	if (question != NULL && state != NULL && strcmp(state, PGRAFT_PUSHED_CHANGES) == 0)
+	{
+		question->was_pushed = true;
+		question->take_changes(PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY), question->argument);
+		return;
+	}
 	if (state != NULL && strcmp(state, "57P01") == 0)	/* admin_shutdown */
 		return;
 	if (fails_at_denied_prefix && state != NULL && strcmp(state, "42501") == 0)
@@ -161,7 +175,7 @@ print_notice(void *arg, const PGresult *notice)
 		prefix_was_denied = true;
 	}
 	else if (severity == NULL || strcmp(severity, "FATAL") != 0)
-		fputs(PQresultErrorMessage(notice), stderr);
+		ctl_relay_notice(notice);
 }
 
 /* Such a connection has no database, and takes no SET. */

@@ -95,7 +95,7 @@ ctl_await_votes(CtlAnyMember *any, const char *primary)
 		row = ctl_query_any_member(any, &query);
 		if (PQresultStatus(row) != PGRES_TUPLES_OK)
 		{
-			ctl_report_any_member(any, row);
+			(void) ctl_report_any_member(any, row);
 			exit(CTL_UNKNOWN);
 		}
 		if (PQntuples(row) > 0 && (PQgetvalue(row, 0, 1)[0] != 't' || PQgetvalue(row, 0, 2)[0] == 't'))

@@ -240,6 +240,7 @@ switch_sites(PGconn *connection, const CtlOptions *options, const char *target)
 	CtlAnyMember any;
 
 	/* first, because this server may be the old primary, which restarts */
+	ctl_allow_poolers();
 	ctl_exit_unless(ctl_connect_any_member(&any, options));
 	if (connection != NULL)
 		ctl_switch_over(connection, options, target, true);

@@ -101,7 +101,7 @@ ctl_kv_dump(CtlOptions *options)
 
 	if (exists && !is_stream && !ctl_confirm(options, psprintf("File \"%s\" exists.  Overwrite it?", path)))
 		return CTL_FAILED;
-	connection = ctl_connect_to_cluster(options);
+	connection = ctl_connect_to_working_member(options);
 	ctl_fail_at_denied_prefix();
 	if (is_stream)
 		code = write_stream(connection, options, to_stdout ? fdopen(dup(STDOUT_FILENO), "w") : fopen(path, "w"), path, &end);

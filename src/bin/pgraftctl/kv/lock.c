@@ -224,6 +224,7 @@ run_locked(const CtlOptions *options, const LockOptions *choices, const char *ke
 
 	/* several members can be tried between a renewal and SIGTERM */
 	lock.seconds = Max(Min(lock.ttl_ms / 6000, LONGEST_ANSWER_SECONDS), 1);
+	ctl_allow_poolers();
 	ctl_fail_at_denied_prefix();
 	if (!ctl_connect_any_member(&lock.any, options) || !acquire(&lock, choices))
 		code = CTL_FAILED;
@@ -259,7 +260,7 @@ acquire(Lock *lock, const LockOptions *choices)
 
 		if (PQresultStatus(row) != PGRES_TUPLES_OK)
 		{
-			ctl_report_any_member(&lock->any, row);
+			(void) ctl_report_any_member(&lock->any, row);
 			return false;
 		}
 		is_taken = PQgetisnull(row, 0, 0);
@@ -299,7 +300,7 @@ await_change(Lock *lock, char **position, int64 end)
 		row = ctl_kv_wait(&lock->any, question, lock->key, *position);
 		if (PQresultStatus(row) != PGRES_TUPLES_OK && !ctl_has_state(row, "RF002"))
 		{
-			ctl_report_any_member(&lock->any, row);
+			(void) ctl_report_any_member(&lock->any, row);
 			return false;
 		}
 		pg_free(*position);
@@ -367,7 +368,7 @@ prepare_run(Lock *lock, const LockOptions *choices, int *code)
 		row = put_fenced(lock, start_key, psprintf(INT64_FORMAT, lock->started), end_of_lease(lock));
 		if (PQntuples(row) != 1)
 		{
-			ctl_report_any_member(&lock->any, row);
+			(void) ctl_report_any_member(&lock->any, row);
 			*code = CTL_FAILED;
 			return false;
 		}
@@ -404,7 +405,7 @@ is_due(Lock *lock, const LockOptions *choices, const char *start_key, int *code)
 	*code = CTL_FAILED;
 	if (PQntuples(row) != 1)
 	{
-		ctl_report_any_member(&lock->any, row);
+		(void) ctl_report_any_member(&lock->any, row);
 		return false;
 	}
 	last = strtoll(PQgetvalue(row, 0, 0), &end, 10);

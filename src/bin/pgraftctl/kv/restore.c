@@ -43,10 +43,19 @@
 #define PUT_BYTES "SELECT pgraft_kv_put_bytes($1::bytea, $2::bytea)"
 #define PUT_TEXT "SELECT pgraft_kv_put(" AS_TEXT("$1") ", " AS_TEXT("$2") ")"
 
-/* The length of the present value.  The second column fails if the database cannot represent $2. */
-#define LENGTH_BYTES "SELECT octet_length(pgraft_kv_get_bytes($1::bytea, 'local')), $2::bytea"
-#define LENGTH_TEXT \
-	"SELECT octet_length(convert_to(pgraft_kv_get(" AS_TEXT("$1") ", 'local'), 'UTF8')), " AS_TEXT("$2") " IS NULL"
+/*
+ * The lengths of the present values, for an array of keys.  The second column fails if the database cannot
+ * represent a value of $2.
+ */
+#define FROM_ENTRIES " FROM ROWS FROM (unnest($1::bytea[]), unnest($2::bytea[])) WITH ORDINALITY e (k, v, n) ORDER BY n"
+#define LENGTHS_BYTES "SELECT octet_length(pgraft_kv_get_bytes(k, 'local'))" FROM_ENTRIES
+#define LENGTHS_TEXT \
+	"SELECT octet_length(convert_to(pgraft_kv_get(" AS_TEXT("k") ", 'local'), 'UTF8')), " AS_TEXT("v") " IS NULL" FROM_ENTRIES
+
+/* Has a row if the role may not raise the revision. */
+#define LACKS_PRIVILEGE \
+	"SELECT quote_ident(current_user) FROM pg_extension e JOIN pg_proc p ON pronamespace = extnamespace" \
+	" WHERE extname = 'pgraft' AND proname = 'pgraft_kv_raise_revision' AND NOT has_function_privilege(p.oid, 'EXECUTE')"
 
 #define LIMITS \
 	"SELECT memory_bytes, max_memory_bytes, setting::bigint * 1024" \
@@ -105,6 +114,9 @@ typedef struct Restore
 	/* step 3 */
 	long long	restored;
 	int			n_unknown;		/* keys of a command with an unknown outcome */
+
+	/* steps 2 and 3 */
+	bool		(*take_batch) (struct Restore *restore);
 	size_t		batch_limit;	/* in bytes; 0 = the server takes no batches */
 	size_t		batch_bytes;
 	int			n_batched;
@@ -112,14 +124,19 @@ typedef struct Restore
 } Restore;
 
 static bool measure_entry(const CtlDumpEntry *entry, void *arg);
+static bool check_privilege(Restore *restore);
 static bool check_store(Restore *restore);
-static bool try_entry(const CtlDumpEntry *entry, void *arg);
+static bool try_batch(Restore *restore);
+static PGresult *read_lengths(Restore *restore, const CtlDumpEntry *entries, int n);
+static void count_growth(Restore *restore, const CtlDumpEntry *entry, const char *present_length);
 static bool check_locks(Restore *restore);
 static bool try_lock(const CtlDumpEntry *entry, void *arg);
 static bool is_leased(const PGresult *leased, const CtlDumpEntry *entry);
 static int	write_all(Restore *restore);
+static bool scan_in_batches(Restore *restore, bool (*take_batch) (Restore *restore));
 static bool add_entry(const CtlDumpEntry *entry, void *arg);
 static bool flush_batch(Restore *restore);
+static bool write_entries(Restore *restore);
 static bool write_batch(Restore *restore);
 static PGresult *query_entry(Restore *restore, const char *sql, const CtlDumpEntry *entry, bool with_value);
 static PGresult *query(Restore *restore, const char *sql, const char *const *parameters);
@@ -136,9 +153,15 @@ ctl_kv_restore(CtlOptions *options)
 
 	ctl_exit_unless(ctl_open_dump(path, &restore.file) &&
 					ctl_scan_dump(&restore.file, measure_entry, &restore));
-	ctl_confirm_change(options, NULL, NULL, "This overwrites the keys of {cluster} that are in the dump.  Continue?");
-	restore.connection = ctl_connect_to_cluster(options);
-	ctl_exit_unless(check_store(&restore) && check_locks(&restore));
+	if (!options->yes)
+		restore.connection = ctl_connect_to_working_member(options);
+	ctl_confirm_change(options, restore.connection, NULL,
+					   "This overwrites the keys of {cluster} that are in the dump.  Continue?");
+
+	/* the member may have failed while the user was thinking */
+	PQfinish(restore.connection);
+	restore.connection = ctl_connect_to_working_member(options);
+	ctl_exit_unless(check_privilege(&restore) && check_store(&restore) && check_locks(&restore));
 	ctl_end_on_signals();
 	code = write_all(&restore);
 	ctl_close_dump(&restore.file);
@@ -180,23 +203,43 @@ measure_entry(const CtlDumpEntry *entry, void *arg)
 	return true;
 }
 
+/* A restore changes the revision of the whole store, so a grant on a prefix is not enough. */
+static bool
+check_privilege(Restore *restore)
+{
+	const char *role = ctl_value(ctl_query(restore->connection, LACKS_PRIVILEGE, 0, NULL, &restore->code));
+
+	if (role == NULL)
+		return restore->code == CTL_OK;
+	pg_log_error("permission denied to restore keys");
+	pg_log_error_detail("A restore calls pgraft_kv_raise_revision(), which affects the watchers of all keys.");
+	pg_log_error_hint("Connect as a member of pgraft_admin, or run: GRANT pgraft_admin TO %s;", role);
+	return false;
+}
+
 /* Returns false after an error message if the store would refuse a key. */
 static bool
 check_store(Restore *restore)
 {
 	PGresult   *limits = NULL;
+	const char *key;
 	int64		capacity;
 	int64		entry_limit;
 
 	if (ctl_find_kv_access(restore->connection, &restore->access) != CTL_OK)
 		return false;
 
+	/* the role may have grants only on the keys of the dump */
+	key = restore->last_key[0] != '\0' && restore->access != CTL_KV_CONVERTED ? restore->last_key : "-";
+	key = ctl_bytea_parameter(key, strlen(key));
+
 	/*
 	 * after a linearizable read, this member's copy of the store is up to
 	 * date
 	 */
 	PQclear(ctl_query(restore->connection, restore->access == CTL_KV_BYTES ?
-					  "SELECT pgraft_kv_get_bytes('-') IS NULL" : "SELECT pgraft_kv_exists('-')", 0, NULL, &restore->code));
+					  "SELECT pgraft_kv_get_bytes($1::bytea) IS NULL" : "SELECT pgraft_kv_exists(" AS_TEXT("$1") ")",
+					  1, &key, &restore->code));
 	if (restore->code != CTL_OK || (limits = ctl_query(restore->connection, LIMITS, 0, NULL,
 													   &restore->code)) == NULL)
 		return false;
@@ -217,7 +260,7 @@ check_store(Restore *restore)
 	/* no key needs to be looked up if all of them would fit as new ones */
 	if (restore->used + restore->memory <= capacity && restore->access != CTL_KV_CONVERTED)
 		return true;
-	if (!ctl_scan_dump(&restore->file, try_entry, restore))
+	if (!scan_in_batches(restore, try_batch))
 		return false;
 	if (restore->needed <= capacity)
 		return true;
@@ -229,28 +272,73 @@ check_store(Restore *restore)
 	return false;
 }
 
-/* Counts what writing the entry would do to the memory of the store. */
+/* Counts what writing the batch would do to the memory of the store.  Single keys show an error's line. */
 static bool
-try_entry(const CtlDumpEntry *entry, void *arg)
+try_batch(Restore *restore)
 {
-	Restore    *restore = arg;
-	int64		growth = memory_of(entry->key_length + entry->value_length);
-	PGresult   *present;
+	PGresult   *lengths = read_lengths(restore, restore->batch, restore->n_batched);
+	bool		is_whole = !ctl_has_state(lengths, "22");
 
-	if (!is_wanted(restore, entry))
-		return true;
-	present = query_entry(restore, restore->access == CTL_KV_BYTES ? LENGTH_BYTES : LENGTH_TEXT, entry,
-						  restore->access == CTL_KV_CONVERTED);
-	if (present == NULL)
+	for (int i = 0; i < restore->n_batched; i++)
 	{
-		pg_log_error_detail("This happened while line %lld was checked.  No key was restored.", entry->line);
-		if (restore->access == CTL_KV_CONVERTED)
-			pg_log_error_hint("If this database's encoding lacks a character, run \"ALTER EXTENSION pgraft UPDATE\" in it.");
-		return false;
+		int			row = is_whole ? i : 0;
+
+		if (!is_whole)
+		{
+			PQclear(lengths);
+			lengths = read_lengths(restore, &restore->batch[i], 1);
+		}
+		if (PQresultStatus(lengths) != PGRES_TUPLES_OK)
+		{
+			report(restore, lengths);
+			pg_log_error_detail("This happened while line %lld was checked.  No key was restored.", restore->batch[i].line);
+			if (restore->access == CTL_KV_CONVERTED)
+				pg_log_error_hint("If this database's encoding lacks a character, run \"ALTER EXTENSION pgraft UPDATE\" in it.");
+			break;
+		}
+		count_growth(restore, &restore->batch[i], PQgetisnull(lengths, row, 0) ? NULL : PQgetvalue(lengths, row, 0));
 	}
-	if (!PQgetisnull(present, 0, 0))
-		growth -= memory_of(entry->key_length + strtoul(PQgetvalue(present, 0, 0), NULL, 10));
-	PQclear(present);
+	PQclear(lengths);
+	return restore->code == CTL_OK;
+}
+
+/* Returns a row for each entry with the length of its present value, or an error. */
+static PGresult *
+read_lengths(Restore *restore, const CtlDumpEntry *entries, int n)
+{
+	PQExpBuffer arrays[] = {createPQExpBuffer(), createPQExpBuffer()};
+	PGresult   *lengths;
+
+	for (int values = 0; values < (int) lengthof(arrays); values++)
+	{
+		appendPQExpBufferChar(arrays[values], '{');
+		for (int i = 0; i < n && (!values || restore->access == CTL_KV_CONVERTED); i++)
+		{
+			const char *text = values ? entries[i].value : entries[i].key;
+			char	   *bytes = ctl_bytea_parameter(text, strlen(text));
+
+			appendPQExpBuffer(arrays[values], "%s\\%s", i > 0 ? "," : "", bytes);
+			pg_free(bytes);
+		}
+		appendPQExpBufferChar(arrays[values], '}');
+		if (PQExpBufferBroken(arrays[values]))
+			pg_fatal("out of memory");
+	}
+	lengths = ctl_try_query(restore->connection, restore->access == CTL_KV_BYTES ? LENGTHS_BYTES : LENGTHS_TEXT, 2,
+							(const char *[]) {arrays[0]->data, arrays[1]->data}, UNTIL_SIGNAL);
+	destroyPQExpBuffer(arrays[0]);
+	destroyPQExpBuffer(arrays[1]);
+	return lengths;
+}
+
+/* Counts the memory that an entry adds.  The length is NULL for a new key. */
+static void
+count_growth(Restore *restore, const CtlDumpEntry *entry, const char *present_length)
+{
+	int64		growth = memory_of(entry->key_length + entry->value_length);
+
+	if (present_length != NULL)
+		growth -= memory_of(entry->key_length + strtoul(present_length, NULL, 10));
 
 	/*
 	 * a key that appears twice frees the memory of its present value only
@@ -260,7 +348,6 @@ try_entry(const CtlDumpEntry *entry, void *arg)
 		restore->used += growth;
 	if (growth > 0)
 		restore->needed = Max(restore->needed, restore->used);
-	return true;
 }
 
 /* Returns false after an error message if a key of the dump is a lock.  Older SQL objects know no leases. */
@@ -343,7 +430,7 @@ write_all(Restore *restore)
 		raised = query(restore, RAISE, parameters);
 	} while (PQntuples(raised) == 1 && PQgetvalue(raised, 0, 0)[0] == 'f');
 	PQclear(raised);
-	if (restore->code == CTL_OK && ctl_scan_dump(&restore->file, add_entry, restore) && flush_batch(restore))
+	if (restore->code == CTL_OK && scan_in_batches(restore, write_entries))
 	{
 		printf("Restored %lld keys.\n", restore->restored);
 		return CTL_OK;
@@ -352,6 +439,14 @@ write_all(Restore *restore)
 	if (restore->n_unknown > 1)
 		pg_log_error_detail("Of the next %d keys, either all or none were restored.", restore->n_unknown);
 	return restore->code != CTL_OK ? restore->code : CTL_FAILED;
+}
+
+/* Calls a function for each batch of the wanted keys.  Returns false after an error message. */
+static bool
+scan_in_batches(Restore *restore, bool (*take_batch) (Restore *restore))
+{
+	restore->take_batch = take_batch;
+	return ctl_scan_dump(&restore->file, add_entry, restore) && flush_batch(restore);
 }
 
 /* An entry that is too large for a batch stays alone, and a put has less overhead. */
@@ -375,30 +470,37 @@ add_entry(const CtlDumpEntry *entry, void *arg)
 	return true;
 }
 
-/* Returns false after an error message. */
+/* Hands the batch over, and empties it. */
 static bool
 flush_batch(Restore *restore)
+{
+	bool		succeeded = restore->n_batched == 0 || restore->take_batch(restore);
+
+	for (int i = 0; i < restore->n_batched; i++)
+	{
+		pg_free(unconstify(char *, restore->batch[i].key));
+		pg_free(unconstify(char *, restore->batch[i].value));
+	}
+	restore->n_batched = 0;
+	restore->batch_bytes = 0;
+	return succeeded;
+}
+
+/* Writes the batch at once, or else its keys one by one.  Returns false after an error message. */
+static bool
+write_entries(Restore *restore)
 {
 	const char *put = restore->access == CTL_KV_BYTES ? PUT_BYTES : PUT_TEXT;
 	bool		is_written = restore->n_batched > 1 && !ctl_end_requested && write_batch(restore);
 
 	for (int i = 0; i < restore->n_batched && restore->code == CTL_OK; i++)
 	{
-		CtlDumpEntry *entry = &restore->batch[i];
-
 		if (!is_written && ctl_end_requested)
-		{
-			pg_log_error("the restore was interrupted");
-			return false;
-		}
+			return ctl_fail("the restore was interrupted");
 		if (!is_written)
-			PQclear(query_entry(restore, put, entry, true));
+			PQclear(query_entry(restore, put, &restore->batch[i], true));
 		restore->restored += restore->code == CTL_OK;
-		pg_free(unconstify(char *, entry->key));
-		pg_free(unconstify(char *, entry->value));
 	}
-	restore->n_batched = 0;
-	restore->batch_bytes = 0;
 	return restore->code == CTL_OK;
 }
 

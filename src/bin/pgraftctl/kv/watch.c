@@ -6,8 +6,8 @@
  * The position moves only with a whole answer, and any member can continue from it.  So each change is
  * printed once, however often the connection is lost.
  *
- * pgraft_kv_changes() gives the present keys, because it has no limit on their size.  pgraft_kv_watch() gives
- * the changes.  Where that procedure cannot be used, pgraft_kv_wait() and pgraft_kv_changes() take its place.
+ * pgraft_kv_changes() gives the present keys, because it has no limit on their size.  The changes come by the
+ * first Method that the server and the role's privileges allow.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -33,6 +33,7 @@
 /* A wait ends well before the session's statement_timeout.  LEAST ignores a null. */
 #define TIMEOUT "LEAST($3::interval, NULLIF(pg_catalog.current_setting('statement_timeout'), '0')::interval / 2)"
 #define WAIT "CALL pgraft_kv_wait($1::pg_catalog.text, $2::bigint, " TIMEOUT ", NULL::boolean)"
+#define STREAM "CALL pgraft_kv_stream($1::pg_catalog.text, $2::bigint, " TIMEOUT ")"
 #define WATCH "CALL pgraft_kv_watch($1::pg_catalog.text, $2::bigint, " TIMEOUT ", NULL::pg_catalog.json)"
 
 #define MEMBER_SECONDS 3
@@ -41,6 +42,13 @@
 /* A wait takes one of a pooler's few connections, for which the holder of a lock may be queued. */
 #define POOLED_WAIT_MS 250
 
+typedef enum Method
+{
+	BY_STREAM,					/* pgraft_kv_stream(), since version 1.6 */
+	BY_WATCH,					/* pgraft_kv_watch(), since version 1.3 */
+	BY_WAIT						/* pgraft_kv_wait() and pgraft_kv_changes() */
+} Method;
+
 typedef struct Watch
 {
 	CtlAnyMember any;
@@ -48,12 +56,14 @@ typedef struct Watch
 	CtlFormat	format;
 	char		position[32];	/* empty: the present keys come next */
 	bool		has_begun;		/* to print */
-	bool		waits_separately;	/* instead of calling pgraft_kv_watch() */
+	Method		method;
 } Watch;
 
 static PGresult *print_changes(Watch *watch);
 static PGresult *fetch_changes(Watch *watch);
-static PGresult *parse_changes(const PGresult *answer);
+static void take_pushed_changes(const char *json, void *watch);
+static void print_rows(Watch *watch, PGresult *rows);
+static PGresult *parse_changes(const char *json, const char *position);
 static void set_value(PGresult *rows, int row, int column, const char *value, size_t length);
 static PGresult *await_change(Watch *watch);
 static PGresult *call_with_timeout(CtlAnyMember *any, CtlQuery question, const char *prefix,
@@ -69,6 +79,7 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 	Watch		watch = {.prefix = prefix, .format = options->format};
 	int			code = CTL_OK;
 
+	ctl_allow_poolers();
 	if (!ctl_connect_any_member(&watch.any, options))
 		return CTL_FAILED;
 
@@ -76,7 +87,7 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 	 * in an encoding that only clients have, a byte of a character can look
 	 * like JSON's backslash
 	 */
-	watch.waits_separately = !pg_valid_server_encoding_id(PQclientEncoding(watch.any.connection));
+	watch.method = pg_valid_server_encoding_id(PQclientEncoding(watch.any.connection)) ? BY_STREAM : BY_WAIT;
 	strlcpy(watch.position, after != NULL ? after : "", sizeof(watch.position));
 	ctl_fail_at_denied_prefix();
 	ctl_end_on_signals();
@@ -87,15 +98,13 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 	{
 		PGresult   *error = print_changes(&watch);
 
-		if (ferror(stdout) && errno != EPIPE && !ctl_end_requested)
-			pg_fatal("could not write to standard output: %m");
-		if (error == NULL && watch.waits_separately)
+		if (error == NULL && watch.method == BY_WAIT)
 			error = await_change(&watch);
 		if (error == NULL)
 			continue;
 		if (!ctl_has_state(error, "RF002"))
 		{
-			ctl_report_any_member(&watch.any, error);
+			(void) ctl_report_any_member(&watch.any, error);
 			code = CTL_FAILED;
 			break;
 		}
@@ -120,17 +129,36 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 static PGresult *
 print_changes(Watch *watch)
 {
-	bool		all_keys = watch->position[0] == '\0';
 	PGresult   *rows = fetch_changes(watch);
-	int			last = PQntuples(rows) - 1;
 
 	if (PQresultStatus(rows) != PGRES_TUPLES_OK)
 		return rows;
 	if (ctl_prefix_was_denied())
-	{
 		PQclear(rows);
-		return NULL;
-	}
+	else
+		print_rows(watch, rows);
+	return NULL;
+}
+
+static void
+take_pushed_changes(const char *json, void *watch)
+{
+	char		position[32];
+	int			length = 0;
+
+	if (sscanf(json, "{\"after\": %31[0-9], \"changes\": %n", position, &length) != 1 || length == 0)
+		pg_fatal("the server has sent changes without a position");
+	if (continues())
+		print_rows(watch, parse_changes(json + length, position));
+}
+
+/* Prints and frees the rows of pgraft_kv_changes(), and takes the position from the last one. */
+static void
+print_rows(Watch *watch, PGresult *rows)
+{
+	bool		all_keys = watch->position[0] == '\0';
+	int			last = PQntuples(rows) - 1;
+
 	if (!watch->has_begun && (watch->format == CTL_CSV || watch->format == CTL_TSV))
 		ctl_print_line(rows, -1, watch->format);
 	if (watch->has_begun && all_keys)
@@ -141,10 +169,11 @@ print_changes(Watch *watch)
 	for (int i = 0; i < last + all_keys && !ferror(stdout); i++)
 		print_row(rows, i, watch->format);
 	strlcpy(watch->position, PQgetvalue(rows, last, 0), sizeof(watch->position));
+	if ((ferror(stdout) || fflush(stdout) != 0) && errno != EPIPE && !ctl_end_requested)
+		pg_fatal("could not write to standard output: %m");
+	if (ferror(stdout))
+		ctl_end_requested = 1;
 	PQclear(rows);
-	if (!ferror(stdout))
-		(void) fflush(stdout);
-	return NULL;
 }
 
 /* Returns the next changes as pgraft_kv_changes() does, or an error.  Returns NULL after a signal. */
@@ -155,48 +184,44 @@ fetch_changes(Watch *watch)
 	CtlQuery	question = {CHANGES, 2, {watch->prefix, all_keys ? NULL : watch->position},
 	.seconds = MEMBER_SECONDS, .waits_ms = all_keys ? ALL_KEYS_MS : CTL_KV_WAIT_MS};
 
-	if (!all_keys && !watch->waits_separately)
+	for (; !all_keys && watch->method != BY_WAIT; watch->method++)
 	{
-		CtlQuery	call = {WATCH, .seconds = MEMBER_SECONDS, .is_optional = true,
-		.waits_ms = watch->has_begun ? CTL_KV_WAIT_MS : 0};
+		CtlQuery	call = {watch->method == BY_STREAM ? STREAM : WATCH, .seconds = MEMBER_SECONDS,
+			.waits_ms = watch->has_begun ? CTL_KV_WAIT_MS : 0, .is_optional = true,
+		.take_changes = take_pushed_changes, .argument = watch};
 		PGresult   *answer = call_with_timeout(&watch->any, call, watch->prefix, watch->position);
 
 		if (PQntuples(answer) == 1)
 		{
-			PGresult   *rows = parse_changes(answer);
+			PGresult   *rows = parse_changes(watch->method == BY_STREAM ? "[]" : PQgetvalue(answer, 0, 1),
+											 PQgetvalue(answer, 0, 0));
 
 			PQclear(answer);
 			return rows;
 		}
-
-		/*
-		 * release 1.2 lacks the procedure, and a role may have privileges on
-		 * the older ones only
-		 */
 		if (!ctl_has_state(answer, "42883") && !ctl_has_state(answer, "42501"))
 			return answer;
 		PQclear(answer);
-		watch->waits_separately = true;
 	}
 	return ctl_query_any_member(&watch->any, &question);
 }
 
-/* Turns an answer of pgraft_kv_watch() into a row for each change, and a last one with the position. */
+/* Turns a JSON array into a row for each change, and a last one with the position. */
 static PGresult *
-parse_changes(const PGresult *answer)
+parse_changes(const char *json, const char *position)
 {
 	static PGresAttDesc columns[] = {{.name = "revision"}, {.name = "kind"}, {.name = "key"}, {.name = "value"}};
 	PGresult   *rows = PQmakeEmptyPGresult(NULL, PGRES_TUPLES_OK);
-	JsonLexContext *lex = ctl_create_lexer(PQgetvalue(answer, 0, 1), PQgetlength(answer, 0, 1));
+	JsonLexContext *lex = ctl_create_lexer(unconstify(char *, json), (int) strlen(json));
 	JsonTokenType previous = JSON_TOKEN_INVALID;
 	int			row = 0;
 	int			column = -1;
 
 	if (rows == NULL || !PQsetResultAttrs(rows, lengthof(columns), columns))
 		pg_fatal("out of memory");
-	while (previous != JSON_TOKEN_END)
+	while (previous != JSON_TOKEN_ARRAY_END)
 	{
-		if (json_lex(lex) != JSON_SUCCESS)
+		if (json_lex(lex) != JSON_SUCCESS || lex->token_type == JSON_TOKEN_END)
 			pg_fatal("the server has sent changes that are not valid JSON");
 		if (lex->token_type == JSON_TOKEN_OBJECT_END)
 			row++;
@@ -209,7 +234,7 @@ parse_changes(const PGresult *answer)
 		previous = lex->token_type;
 	}
 	ctl_free_lexer(lex);
-	set_value(rows, row, 0, PQgetvalue(answer, 0, 0), PQgetlength(answer, 0, 0));
+	set_value(rows, row, 0, position, strlen(position));
 	return rows;
 }
 
@@ -308,7 +333,7 @@ print_row(const PGresult *rows, int row, CtlFormat format)
 static bool
 continues(void)
 {
-	return !ctl_end_requested && !ferror(stdout) && !ctl_prefix_was_denied();
+	return !ctl_end_requested && !ctl_prefix_was_denied();
 }
 
 /* Notices a closed pipe without a write, so that "| head -1" ends also if nothing more changes. */

@@ -21,7 +21,6 @@
 #include <microhttpd.h>
 #include <netdb.h>
 
-#define MAX_DAEMONS 16
 #define MAX_CONNECTIONS 64
 #define IDLE_SECONDS 5
 
@@ -35,7 +34,7 @@ static enum MHD_Result answer(void *proxy, struct MHD_Connection *connection, co
 static enum MHD_Result answer_readiness(struct MHD_Connection *connection);
 static enum MHD_Result respond(struct MHD_Connection *connection, unsigned int status, const char *text);
 
-static struct MHD_Daemon *daemons[MAX_DAEMONS];
+static struct MHD_Daemon *daemons[CTL_MAX_HTTP_DAEMONS];
 static int	n_daemons = 0;
 
 bool
@@ -65,7 +64,7 @@ listen_on(const CtlProxy *proxy, const char *host)
 
 	if (getaddrinfo(strcmp(host, "*") != 0 ? host : NULL, psprintf("%d", proxy->http_port), &hints, &addresses) != 0)
 		addresses = NULL;
-	for (const struct addrinfo *address = addresses; address != NULL && n_daemons < MAX_DAEMONS;
+	for (const struct addrinfo *address = addresses; address != NULL && n_daemons < CTL_MAX_HTTP_DAEMONS;
 		 address = address->ai_next)
 	{
 		daemons[n_daemons] = MHD_start_daemon(MHD_USE_AUTO | (address->ai_family == AF_INET6 ?
@@ -94,6 +93,23 @@ ctl_serve_proxy_http(void)
 {
 	for (int i = 0; i < n_daemons * PASSES; i++)
 		(void) MHD_run(daemons[i / PASSES]);
+}
+
+int
+ctl_proxy_http_sockets(struct pollfd *sockets, int *ms)
+{
+	for (int i = 0; i < n_daemons; i++)
+	{
+		const union MHD_DaemonInfo *info = MHD_get_daemon_info(daemons[i], MHD_DAEMON_INFO_EPOLL_FD);
+		MHD_UNSIGNED_LONG_LONG left;
+
+		sockets[i] = (struct pollfd) {.fd = info != NULL ? info->epoll_fd : -1, .events = POLLIN};
+		if (sockets[i].fd < 0)
+			*ms = Min(*ms, CTL_BUSY_TURN_MS);
+		else if (MHD_get_timeout(daemons[i], &left) == MHD_YES && left < (unsigned) *ms)
+			*ms = Max((int) left, 1);
+	}
+	return n_daemons;
 }
 
 static enum MHD_Result
@@ -170,6 +186,14 @@ ctl_start_proxy_http(const CtlProxy *proxy)
 void
 ctl_serve_proxy_http(void)
 {
+}
+
+int
+ctl_proxy_http_sockets(struct pollfd *sockets, int *ms)
+{
+	(void) sockets;
+	(void) ms;
+	return 0;
 }
 
 #endif							/* HAVE_MICROHTTPD */

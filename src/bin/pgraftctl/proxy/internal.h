@@ -10,6 +10,8 @@
 #ifndef PGRAFTCTL_PROXY_INTERNAL_H
 #define PGRAFTCTL_PROXY_INTERNAL_H
 
+#include <poll.h>
+
 #include "proxy/proxy.h"
 #include "proxy/readiness_rule.h"
 #include "proxy/routing.h"
@@ -20,6 +22,13 @@
 #define CTL_RULES_FILE "hba.conf"
 #define CTL_TRACK_SETTING "track_extra_parameters"
 #define CTL_MAX_CLIENTS 10000	/* of one PgBouncer */
+
+/* The longest sleep of the main loop while something is changing. */
+#define CTL_BUSY_TURN_MS 50
+
+/* The main loop also waits for the HTTP servers, and for the login check. */
+#define CTL_MAX_HTTP_DAEMONS 16
+#define CTL_MAX_OTHER_SOCKETS (CTL_MAX_HTTP_DAEMONS + 1)
 
 /* SQL: whether the server understands include/pgraft/session_mode.h. */
 #define CTL_SUPPORTS_SESSIONS "pgraft_get_version() !~ '^1[.][0-4][.]'"
@@ -94,6 +103,9 @@ typedef struct CtlWatch
 	bool		is_verified;	/* the session leads to the proxy's cluster */
 	bool		has_failed_logins;	/* the last call of pgraft_proxy_logins() */
 	char		logins_hash[24];
+	bool		has_current_logins; /* the last wait has returned that hash */
+	PGresult   *members;		/* the last answer in this session, or NULL */
+	int64		members_hash;	/* from the wait before it; 0 = none */
 	char	   *complaint;		/* the last one that was logged */
 } CtlWatch;
 
@@ -374,8 +386,8 @@ extern void ctl_watch_server(const char *host, int port, bool is_seed, int64 due
 /* Returns the connection string for a server. */
 extern const char *ctl_watch_conninfo(CtlWatch *watch);
 
-/* Waits for up to ms milliseconds for news, and takes them in. */
-extern void ctl_await_news(int ms);
+/* Waits for up to ms milliseconds for news, and takes them in.  The other sockets only end the wait. */
+extern void ctl_await_news(int ms, const struct pollfd *others, int n_others);
 
 /* Returns true once after each change of the members or of the cluster's identity. */
 extern bool ctl_members_have_changed(void);
@@ -390,6 +402,9 @@ extern void ctl_schedule_password_check(void);
 
 /* Begins or continues a login at the primary, if there is one and a check is due.  Does not wait. */
 extern void ctl_check_login(const CtlProxy *proxy, int primary, int64 now);
+
+/* Returns what the login in progress waits for.  Without one, the descriptor is negative. */
+extern struct pollfd ctl_login_socket(void);
 
 /* These return what the checks have found. */
 extern CtlLoginResult ctl_login_result(void);
@@ -480,5 +495,8 @@ extern bool ctl_start_proxy_http(const CtlProxy *proxy);
 
 /* Answers the requests that have arrived, without waiting. */
 extern void ctl_serve_proxy_http(void);
+
+/* Fills in the descriptors that announce a request, and returns their number.  Lowers *ms if work is left. */
+extern int	ctl_proxy_http_sockets(struct pollfd *sockets, int *ms);
 
 #endif							/* PGRAFTCTL_PROXY_INTERNAL_H */

@@ -79,6 +79,12 @@ ctl_check_login(const CtlProxy *proxy, int primary, int64 now)
 	end_login(now + (PQstatus(login) == CONNECTION_OK ? PERIOD_MS : RETRY_MS));
 }
 
+struct pollfd
+ctl_login_socket(void)
+{
+	return (struct pollfd) {.fd = PQsocket(login), .events = login_events};
+}
+
 CtlLoginResult
 ctl_login_result(void)
 {
@@ -124,7 +130,7 @@ continue_login(void)
 {
 	while (PQstatus(login) != CONNECTION_OK && PQstatus(login) != CONNECTION_BAD)
 	{
-		struct pollfd input = {.fd = PQsocket(login), .events = login_events};
+		struct pollfd input = ctl_login_socket();
 
 		if (poll(&input, 1, 0) <= 0)
 			return false;

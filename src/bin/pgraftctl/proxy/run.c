@@ -51,12 +51,16 @@ ctl_run_proxy(const CtlOptions *options, CtlProxy *proxy)
 	{
 		bool		had_old_member = proxy->has_old_member;
 		int			ms = ctl_steer();
+		struct pollfd sockets[CTL_MAX_OTHER_SOCKETS];
+		int			n_sockets;
 
 		if (ctl_members_have_changed())
 			ctl_remember_members(proxy, options->from);
 		ctl_update_readiness(proxy);
 		ctl_serve_proxy_http();
-		ctl_await_news(ms);
+		n_sockets = ctl_proxy_http_sockets(sockets, &ms);
+		sockets[n_sockets++] = ctl_login_socket();
+		ctl_await_news(ms, sockets, n_sockets);
 		if (proxy->has_old_member && !had_old_member)
 			adapt_to_old_member(proxy);
 		if (reload_requested)
@@ -83,6 +87,7 @@ start(CtlProxy *proxy)
 	(void) signal(SIGTERM, record_signal);
 	(void) signal(SIGINT, record_signal);
 	(void) signal(SIGHUP, record_signal);
+	(void) signal(SIGCHLD, record_signal);
 	if (!claim_directory(proxy->directory))
 		return false;
 	proxy->directory = own_directory;
@@ -210,11 +215,12 @@ clean_up(void)
 		(void) unlink(psprintf("%s/" CTL_USERS_FILE, own_directory));
 }
 
+/* Records a request.  SIGCHLD only ends the main loop's sleep, because a PgBouncer may have exited. */
 static void
 record_signal(int signal_number)
 {
 	if (signal_number == SIGHUP)
 		reload_requested = 1;
-	else
+	else if (signal_number != SIGCHLD)
 		ctl_end_requested = 1;
 }

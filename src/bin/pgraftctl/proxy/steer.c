@@ -103,6 +103,8 @@ ctl_steer(void)
 		ctl_share_among_databases(proxy, pooler, now);
 		apply_tunables(pooler);
 		wake_at = Min(wake_at, pooler->sharing.check_at);
+		if (!pooler->is_running || !ctl_route_is_settled(&pooler->route, now))
+			wake_at = Min(wake_at, now + CTL_BUSY_TURN_MS);
 	}
 	return polls ? POLL_MS : (int) Max(wake_at - ctl_now_ms(), POLL_MS);
 }

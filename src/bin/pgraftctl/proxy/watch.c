@@ -3,9 +3,10 @@
  * watch.c
  *	  The sessions in which a proxy watches all members at once.
  *
- * A session first checks which cluster its server belongs to.  Then it repeats three queries.  The first
- * waits in the server until its service changes, for at most half a second.  So a new primary is known at
- * once, and a silent one soon.  The others read the members with their lag, and the roles and databases.
+ * A session first checks which cluster its server belongs to.  Then it repeats a query that waits in the
+ * server until its service changes, for at most half a second.  So a new primary is known at once, and a
+ * silent one soon.  Two more queries read the members with their lag, and the roles and databases.  They run
+ * only if the wait reports a change, or if the server is too old to tell.
  * Nothing here waits for one server, except for the lookup of a host name.
  *
  * A proxy runs for years, so a turn must leave no memory behind.
@@ -34,6 +35,7 @@
 #define RETRY_MS 1000
 
 #define WAIT "SELECT pgraft_proxy_wait($1, $2, $3, $4)"
+#define WATCH "SELECT pgraft_proxy_watch($1, $2, $3, $4)"
 #define IDENTITY \
 	"SELECT cluster_uid, system_identifier, current_setting('pgraft.proxy_pool_mode', true) IS NULL," \
 	" set_config('pgraft_proxy.timeout', $1, false), " CTL_SUPPORTS_SESSIONS \
@@ -42,12 +44,15 @@
 	"SELECT current_setting('pgraft.cluster_id'), state <> 'unknown', state IN ('steady', 'following')," \
 	" host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', pg_conf_load_time()," \
 	" (SELECT cluster_uid FROM pgraft_stat()), (SELECT extversion <> '1.2' FROM pg_extension WHERE extname = 'pgraft')," \
-	" (SELECT current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
-	" coalesce(current_setting('reserved_connections', true)::int, 0) - count(*) FROM pg_stat_get_activity(NULL)" \
-	" WHERE datid IS NOT NULL AND usesysid IS NOT NULL), " PGRAFT_SITE_IN_TAGS("tags") \
+	" current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
+	" coalesce(current_setting('reserved_connections', true)::int, 0)," \
+	" (SELECT count(*) FROM pg_stat_get_activity(NULL) WHERE datid IS NOT NULL AND usesysid IS NOT NULL), " PGRAFT_SITE_IN_TAGS("tags") \
 	", pg_is_in_recovery() AND (SELECT paused FROM pg_stat_pgraft_ha), current_setting('max_connections')" \
 	", (SELECT count(*) FROM pg_stat_pgraft_proxies)," \
-	" (extract(epoch FROM current_setting('pgraft.pooler_timeout')::interval) * 1000)::int" \
+	" (extract(epoch FROM current_setting('pgraft.pooler_timeout')::interval) * 1000)::int," \
+	" pgraft_get_version() !~ '^1[.][0-5][.]' AND EXISTS (SELECT FROM pg_proc p, pg_extension e" \
+	" WHERE proname = 'pgraft_proxy_watch' AND extname = 'pgraft' AND pronamespace = extnamespace" \
+	" AND has_function_privilege(p.oid, 'EXECUTE'))" \
 	" FROM pgraft_ha_members()"
 #define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
 
@@ -64,12 +69,14 @@ enum
 	MEMBER_LOADED_AT,
 	MEMBER_CLUSTER,
 	MEMBER_LISTS_LOGINS,
-	MEMBER_FREE_CONNECTIONS,
+	MEMBER_USABLE_CONNECTIONS,
+	MEMBER_SESSIONS,
 	MEMBER_SITE,
 	MEMBER_IS_PAUSED,
 	MEMBER_MAX_CONNECTIONS,
 	MEMBER_PROXIES,
-	MEMBER_POOLER_TIMEOUT
+	MEMBER_POOLER_TIMEOUT,
+	MEMBER_REPORTS_CHANGES
 };
 
 typedef enum Step
@@ -85,6 +92,7 @@ typedef enum Step
 
 static CtlServerState *state_of(const CtlWatch *watch);
 static CtlWatch *find_or_add(const char *host, int port);
+static bool is_calm(const CtlWatch *watch, int64 now);
 static bool was_heard_lately(const CtlWatch *watch, int64 now);
 static void tend(CtlWatch *watch, bool needs_seeds, int64 now);
 static void begin_login(CtlWatch *watch, int64 now);
@@ -95,7 +103,9 @@ static void take_answer(CtlWatch *watch, const PGresult *answer, int64 now);
 static bool verify(CtlWatch *watch, const char *uid, int64 now);
 static CtlClusterContact find_contact(const CtlWatch *except);
 static void take_service(CtlWatch *watch, const char *row, int64 now);
-static void take_members(CtlWatch *source, const PGresult *rows, int64 now);
+static bool has_current_members(const CtlWatch *watch);
+static void take_members(CtlWatch *source, const PGresult *rows, int sessions, int64 now);
+static void ask_for_logins(CtlWatch *watch, int64 now);
 static void take_view(CtlWatch *source, const PGresult *rows, int64 now);
 static void take_lag(CtlWatch *watch, const PGresult *rows, int row, int64 now);
 static void take_logins(CtlWatch *watch, const PGresult *rows);
@@ -205,9 +215,9 @@ ctl_members_have_changed(void)
 
 /* Silence is checked after reading, because it may be this process that was held up. */
 void
-ctl_await_news(int ms)
+ctl_await_news(int ms, const struct pollfd *others, int n_others)
 {
-	struct pollfd sockets[CTL_PROXY_SLOTS];
+	struct pollfd sockets[CTL_PROXY_SLOTS + CTL_MAX_OTHER_SOCKETS];
 	int64		now = ctl_now_ms();
 	bool		needs_seeds = !ctl_is_logged_in();
 
@@ -217,11 +227,14 @@ ctl_await_news(int ms)
 
 		if (watch->host != NULL)
 			tend(watch, needs_seeds, now);
+		if (watch->host != NULL && (ctl_servers[i].is_member || needs_seeds) && !is_calm(watch, now))
+			ms = Min(ms, CTL_BUSY_TURN_MS);
 		sockets[i].fd = watch->connection != NULL ? PQsocket(watch->connection) : -1;
 		sockets[i].events = watch->events;
 		sockets[i].revents = 0;
 	}
-	if (poll(sockets, CTL_PROXY_SLOTS, Min(ms, EAGER_RETRY_MS)) < 0)
+	memcpy(&sockets[CTL_PROXY_SLOTS], others, sizeof(*others) * n_others);
+	if (poll(sockets, CTL_PROXY_SLOTS + n_others, Min(ms, WAIT_MS)) < 0)
 		return;
 	now = ctl_now_ms();
 	for (int i = 0; i < CTL_PROXY_SLOTS; i++)
@@ -237,6 +250,13 @@ ctl_await_news(int ms)
 		else if (watch->step != STEP_NONE && now - watch->queried_at >= SILENT_MS)
 			state_of(watch)->service = CTL_SERVES_NOBODY;
 	}
+}
+
+/* Returns whether no timer of this session can expire within WAIT_MS. */
+static bool
+is_calm(const CtlWatch *watch, int64 now)
+{
+	return watch->step == STEP_WAIT && now - watch->queried_at < SILENT_MS - WAIT_MS;
 }
 
 static bool
@@ -308,8 +328,9 @@ ask(CtlWatch *watch, Step step, int64 now)
 	};
 	char		timeout[16];
 	const char *argument = step == STEP_IDENTITY ? timeout : watch->logins_hash[0] != '\0' ? watch->logins_hash : "0";
+	bool		reports_changes = watch->members != NULL && PQgetvalue(watch->members, 0, MEMBER_REPORTS_CHANGES)[0] == 't';
 	char	   *sql = ctl_full_names(watch->connection,
-									 step == STEP_WAIT ? WAIT : step == STEP_MEMBERS ? MEMBERS :
+									 step == STEP_WAIT ? (reports_changes ? WATCH : WAIT) : step == STEP_MEMBERS ? MEMBERS :
 									 step == STEP_LOGINS ? LOGINS : IDENTITY);
 	bool		is_sent;
 
@@ -364,13 +385,15 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 		lose(watch, PQresultErrorMessage(answer), now);
 	else if (step == STEP_MEMBERS)
 	{
+		if (PQntuples(answer) == 0)
+			watch->members_hash = 0;
 		if (PQntuples(answer) == 0 || !verify(watch, PQgetvalue(answer, 0, MEMBER_CLUSTER), now))
 			return;
-		take_members(watch, answer, now);
-		if (watch->connection != NULL && PQgetvalue(answer, 0, MEMBER_LISTS_LOGINS)[0] == 't')
-			ask(watch, STEP_LOGINS, now);
-		else if (watch->connection != NULL && !watch->is_old)
-			warn_of_old_extension();
+		PQclear(watch->members);
+		if ((watch->members = PQcopyResult(answer, PG_COPYRES_TUPLES)) == NULL)
+			pg_fatal("out of memory");
+		take_members(watch, answer, ctl_number_of(PQgetvalue(answer, 0, MEMBER_SESSIONS)), now);
+		ask_for_logins(watch, now);
 	}
 	else if (PQntuples(answer) != 1)
 		lose(watch, "the database lacks the extension; name another one with --dbname", now);
@@ -446,19 +469,25 @@ find_contact(const CtlWatch *except)
 	return contact;
 }
 
-/* The row is "(service,epoch)".  Only a call that is the whole statement waits without a snapshot. */
+/*
+ * Takes the row "(service,epoch)", which may continue with the columns of pgraft_proxy_watch().  Only a call that is the whole statement waits without a snapshot.
+ */
 static void
 take_service(CtlWatch *watch, const char *row, int64 now)
 {
 	CtlService	before = state_of(watch)->service;
 	char		name[16] = "";
 	long long	epoch = 0;
+	long long	members_hash = 0;
+	long long	logins_hash = 0;
+	int			sessions = 0;
+	int			n_fields = sscanf(row, "(%15[a-z],%lld,%lld,%lld,%d)", name, &epoch, &members_hash, &logins_hash, &sessions);
 
 	state_of(watch)->service = CTL_SERVES_NOBODY;
-	if (sscanf(row, "(%15[a-z],%lld)", name, &epoch) == 2)
-		for (int i = 0; i < (int) lengthof(service_names); i++)
-			if (strcmp(name, service_names[i]) == 0)
-				state_of(watch)->service = (CtlService) i;
+	for (int i = 0; i < (int) lengthof(service_names) && n_fields >= 2; i++)
+		if (strcmp(name, service_names[i]) == 0)
+			state_of(watch)->service = (CtlService) i;
+	watch->has_current_logins = n_fields > 2 && logins_hash == strtoi64(watch->logins_hash, NULL, 10);
 	if (state_of(watch)->service == CTL_SERVES_WRITERS || before == CTL_SERVES_WRITERS)
 		primary_has_left = state_of(watch)->service == CTL_IS_LEAVING;
 	state_of(watch)->epoch = epoch;
@@ -469,19 +498,56 @@ take_service(CtlWatch *watch, const char *row, int64 now)
 	pg_free(watch->complaint);
 	watch->complaint = NULL;
 	watch->due = state_of(watch)->service == CTL_IS_LEAVING ? now + WAIT_MS : now;
-	if (state_of(watch)->service != CTL_IS_LEAVING)
+	if (state_of(watch)->service == CTL_IS_LEAVING)
+		return;
+	watch->is_released = false;
+	if (members_hash != 0 && members_hash == watch->members_hash && has_current_members(watch))
 	{
-		watch->is_released = false;
-
-		/* after a change, the next one may follow at once */
-		if (state_of(watch)->service == before || watch->loaded_at[0] == '\0')
-			ask(watch, STEP_MEMBERS, now);
+		take_members(watch, watch->members, sessions, now);
+		ask_for_logins(watch, now);
+		return;
 	}
+	watch->members_hash = members_hash;
+
+	/* after a change, the next one may follow at once */
+	if (state_of(watch)->service == before || watch->loaded_at[0] == '\0')
+		ask(watch, STEP_MEMBERS, now);
+}
+
+/*
+ * Returns whether the last answer to MEMBERS stays true while its hash does.  That hash has neither the
+ * standbys' progress, nor the members' states, which matter only without a primary.
+ */
+static bool
+has_current_members(const CtlWatch *watch)
+{
+	int			primary = ctl_choose_primary(ctl_servers);
+
+	if (primary == CTL_NO_SERVER || watch->members == NULL)
+		return false;
+	for (int row = 0; row < PQntuples(watch->members) && watch == &ctl_watches[primary]; row++)
+		if (PQgetvalue(watch->members, row, MEMBER_IS_PRIMARY)[0] != 't' &&
+			PQgetvalue(watch->members, row, MEMBER_SHUNS_READERS)[0] != 't' &&
+			strcmp(PQgetvalue(watch->members, row, MEMBER_LAG), "0") != 0)
+			return false;
+	return true;
+}
+
+/* Reads the roles and databases, unless they are known, or the session has ended. */
+static void
+ask_for_logins(CtlWatch *watch, int64 now)
+{
+	if (watch->connection == NULL || watch->has_current_logins)
+		return;
+	if (PQgetvalue(watch->members, 0, MEMBER_LISTS_LOGINS)[0] == 't')
+		ask(watch, STEP_LOGINS, now);
+	else if (!watch->is_old)
+		warn_of_old_extension();
 }
 
 /* Any server can add a member.  Only the primary removes one, and knows the lag of all. */
 static void
-take_members(CtlWatch *source, const PGresult *rows, int64 now)
+take_members(CtlWatch *source, const PGresult *rows, int sessions, int64 now)
 {
 	static bool had_site = true;
 	int			primary = ctl_choose_primary(ctl_servers);
@@ -489,7 +555,7 @@ take_members(CtlWatch *source, const PGresult *rows, int64 now)
 	bool		has_site = false;
 	int			proxies = ctl_number_of(PQgetvalue(rows, 0, MEMBER_PROXIES));
 
-	state_of(source)->free_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_FREE_CONNECTIONS));
+	state_of(source)->free_connections = Max(ctl_number_of(PQgetvalue(rows, 0, MEMBER_USABLE_CONNECTIONS)) - sessions, 0);
 	source->max_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_MAX_CONNECTIONS));
 	state_of(source)->session_reserve = PGRAFT_SESSION_RESERVE(source->max_connections, proxies);
 	state_of(source)->pooler_timeout = ctl_number_of(PQgetvalue(rows, 0, MEMBER_POOLER_TIMEOUT));
@@ -641,8 +707,9 @@ static void
 disconnect(CtlWatch *watch)
 {
 	PQclear(watch->answer);
+	PQclear(watch->members);
 	PQfinish(watch->connection);
-	watch->answer = NULL;
+	watch->answer = watch->members = NULL;
 	watch->connection = NULL;
 	watch->step = STEP_NONE;
 	state_of(watch)->service = CTL_SERVES_NOBODY;

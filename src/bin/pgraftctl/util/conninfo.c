@@ -113,6 +113,22 @@ chooses_server(const char *keyword)
 		strcmp(keyword, "target_session_attrs") == 0;
 }
 
+CtlList
+ctl_endpoints_of(const char *conninfo)
+{
+	static const char *const keywords[] = {"host", "hostaddr", "port"};
+	const char *lists[lengthof(keywords)];
+	CtlList		endpoints = {NULL, NULL};
+
+	for (size_t i = 0; i < lengthof(keywords); i++)
+		if ((lists[i] = ctl_option_of(conninfo, keywords[i])) == NULL)
+			lists[i] = "";
+	for (int i = 0; i < Max(ctl_count_items(lists[0]), ctl_count_items(lists[1])); i++)
+		ctl_list_add_text(&endpoints, ctl_with_option(ctl_endpoint(ctl_item_of(lists[0], i), ctl_item_of(lists[2], i)),
+													  "hostaddr", ctl_item_of(lists[1], i)));
+	return endpoints;
+}
+
 /* The order is libpq's: the string overrides the service, and that the variables. */
 char *
 ctl_choose_server(const char *conninfo)

@@ -83,6 +83,39 @@ ctl_end_error(void)
 	resetPQExpBuffer(error);
 }
 
+void
+ctl_relay_notice(const PGresult *notice)
+{
+	const char *severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
+	const char *message = PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
+	const char *detail = PQresultErrorField(notice, PG_DIAG_MESSAGE_DETAIL);
+	const char *hint = PQresultErrorField(notice, PG_DIAG_MESSAGE_HINT);
+
+	if (error == NULL || severity == NULL || message == NULL)
+	{
+		ctl_relay_text(PQresultErrorMessage(notice));
+		return;
+	}
+	ctl_log(strcmp(severity, "WARNING") == 0 ? PG_LOG_WARNING : PG_LOG_INFO, PG_LOG_PRIMARY, "%s", message);
+	if (detail != NULL)
+		ctl_log(PG_LOG_WARNING, PG_LOG_DETAIL, "%s", detail);
+	if (hint != NULL)
+		ctl_log(PG_LOG_WARNING, PG_LOG_HINT, "%s", hint);
+	ctl_end_error();
+}
+
+void
+ctl_relay_text(const char *text)
+{
+	if (error == NULL || text[0] == '\0')
+	{
+		fputs(text, stderr);
+		return;
+	}
+	ctl_log(PG_LOG_WARNING, PG_LOG_PRIMARY, "%s", text);
+	ctl_end_error();
+}
+
 /* Moves the text, if there is one, into the object of the last error. */
 static void
 append_part(const char *key, char **text)

@@ -98,6 +98,28 @@ extern int64 ctl_waited_ms(const CtlWait *wait);
 /* Returns the time until the limit, or 0 after it. */
 extern int64 ctl_wait_left_ms(const CtlWait *wait);
 
+/* ---- list.c ---- */
+
+typedef struct CtlListCell
+{
+	struct CtlListCell *next;
+	void	   *pointer;
+	char		text[FLEXIBLE_ARRAY_MEMBER];
+} CtlListCell;
+
+/* Zero it before the first use.  Its cells outlast ctl_reset_memory(). */
+typedef struct CtlList
+{
+	CtlListCell *head;
+	CtlListCell *tail;
+} CtlList;
+
+/* These append a copy of the text, or the pointer. */
+extern void ctl_list_add_text(CtlList *list, const char *text);
+extern void ctl_list_add_pointer(CtlList *list, void *pointer);
+
+extern bool ctl_list_has_text(const CtlList *list, const char *text);
+
 /* ---- conninfo.c ---- */
 
 /* Appends an option, quoted if necessary.  NULL is left out, and so is "", except as a password. */
@@ -108,6 +130,9 @@ extern char *ctl_with_option(const char *conninfo, const char *name, const char 
 
 /* Returns "host=... port=...". */
 extern char *ctl_endpoint(const char *host, const char *port);
+
+/* Returns the options that choose a server, for each host of a connection string. */
+extern CtlList ctl_endpoints_of(const char *conninfo);
 
 /* Returns whether the host is this machine's loopback interface. */
 extern bool ctl_is_loopback(const char *host);
@@ -225,28 +250,6 @@ typedef void (*CtlJsonVisitor) (void *arg, const char *path, const char *value);
 /* Visits each string and number of compact JSON.  Returns false if the text is damaged or incomplete. */
 extern bool ctl_scan_json(const char *json, CtlJsonVisitor visit, void *arg);
 
-/* ---- list.c ---- */
-
-typedef struct CtlListCell
-{
-	struct CtlListCell *next;
-	void	   *pointer;
-	char		text[FLEXIBLE_ARRAY_MEMBER];
-} CtlListCell;
-
-/* Zero it before the first use.  Its cells outlast ctl_reset_memory(). */
-typedef struct CtlList
-{
-	CtlListCell *head;
-	CtlListCell *tail;
-} CtlList;
-
-/* These append a copy of the text, or the pointer. */
-extern void ctl_list_add_text(CtlList *list, const char *text);
-extern void ctl_list_add_pointer(CtlList *list, void *pointer);
-
-extern bool ctl_list_has_text(const CtlList *list, const char *text);
-
 /* ---- log.c ---- */
 
 /* Prints a message as text or JSON.  pg_log_error() and its relatives call this. */
@@ -271,6 +274,10 @@ extern void ctl_say_errors_as_json(void);
 
 /* Prints the JSON object of the last message now, instead of before the next one or at exit. */
 extern void ctl_end_error(void);
+
+/* These pass on a server's notice, and what libpq has printed: unchanged, or as JSON. */
+extern void ctl_relay_notice(const PGresult *notice);
+extern void ctl_relay_text(const char *text);
 
 /* ---- text.c ---- */
 
