@@ -7,6 +7,9 @@
  * login there.  A member that does not answer so, or runs an older release, is queried through its
  * PostgreSQL port.  If that fails too, its last known position is shown as such, or none.
  *
+ * A takeover chooses among the members of one site.  The others only inform the user, and are usually lost.
+ * So they get less time than the chosen member needs to find that no majority lives.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -50,15 +53,18 @@ typedef struct Position
 	const char *host;			/* of PostgreSQL; NULL = not known */
 	const char *port;
 	const char *login;
+	const char *connected;		/* that server, if the child asks it first */
+	bool		is_candidate;	/* the command could choose it */
 	CtlChild	child;			/* that queries it there */
 } Position;
 
 static PGresult *read_members(PGconn *connection);
 static bool has_older_format(PGconn *connection);
 static void announce_archive(PGconn *connection, const Position *target);
-static Position *survey(PGconn *connection, const PGresult *members);
+static Position *survey(PGconn *connection, const PGresult *members, const PGresult *site);
+static bool has_member(const PGresult *site, const char *id);
 static void begin_query(PGconn *connection, const PGresult *members, int row, Position *position);
-static int	query_directly(void *argument);
+static int	query_in_child(void *argument);
 static bool parse_position(const char *text, Position *position);
 static char *command_for(PGconn *connection, const Position *position, PgraftEpochKind kind);
 static uint64 newest_usable_epoch(PGconn *connection, const Position *target, PgraftEpochKind kind);
@@ -102,6 +108,9 @@ static const char *const members_query =
 				   " ELSE greatest(h.lsn, pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) END", "s.last_index") \
 	" FROM pg_stat_pgraft s LEFT JOIN pg_stat_pgraft_ha h ON true WHERE current_setting('pgraft.node_id')::int = %s"
 
+/* A second less than the wait of src/worker/takeover.c. */
+#define LISTENING_MS "SELECT 2 * setting::int FROM pg_settings WHERE name = 'pgraft.election_timeout'"
+
 #define TIME_AND_AGE "SELECT date_trunc('second', t) || ', ' || date_trunc('second', now() - t) || ' ago' FROM "
 
 #define SITE_OF(id) PGRAFT_SITE_IN_TAGS("current_setting('pgraft.member_tags')::json ->> " id)
@@ -140,7 +149,7 @@ ctl_compare_positions(PGconn *connection, const char *target, PgraftEpochKind ki
 {
 	const Position *chosen = NULL;
 	PGresult   *members = read_members(connection);
-	Position   *positions = survey(connection, members);
+	Position   *positions = survey(connection, members, NULL);
 
 	for (int i = 0; i < PQntuples(members); i++)
 	{
@@ -161,7 +170,7 @@ const char *
 ctl_compare_site(PGconn *connection, const PGresult *site)
 {
 	PGresult   *members = read_members(connection);
-	Position   *positions = survey(connection, members);
+	Position   *positions = survey(connection, members, site);
 	PgraftTakeoverCandidate candidates[PGRAFT_HA_MAX_MEMBERS] = {0};
 	int			best;
 
@@ -198,7 +207,7 @@ ctl_find_later_wal(PGconn *connection, uint64 lsn)
 
 	if (is_unknown)
 		pg_log_warning("could not find out whether another member has later WAL: %s", ctl_reason(connection));
-	positions = survey(connection, members);
+	positions = survey(connection, members, NULL);
 	for (int i = 0; i < PQntuples(members); i++)
 	{
 		const Position *other = &positions[i];
@@ -238,24 +247,47 @@ has_older_format(PGconn *connection)
 		state.format_version < PGRAFT_SINCE_SURVEYS;
 }
 
-/* Returns the position of each member, at any site.  Those that are lost time out together. */
+/*
+ * Returns the position of each member, at any site.  Those that are lost time out together.  `site` has the
+ * ids of the candidates, or is NULL for all.
+ */
 static Position *
-survey(PGconn *connection, const PGresult *members)
+survey(PGconn *connection, const PGresult *members, const PGresult *site)
 {
 	Position   *positions = pg_malloc0(sizeof(Position) * PQntuples(members));
+	const char *listens = site != NULL ? ctl_query_connected(connection, LISTENING_MS) : NULL;
+	CtlWait		others = ctl_begin_wait(NULL, Max(CTL_SECONDS(CTL_PROBE_SECONDS), listens != NULL ? ctl_number_of(listens) : 0), 0);
 
 	for (int i = 0; i < PQntuples(members); i++)
-		begin_query(connection, members, i, &positions[i]);
+		positions[i].is_candidate = site == NULL || has_member(site, PQgetvalue(members, i, MEMBER_ID));
+
+	/* the candidates come last, because this process waits for their answers */
+	for (int are_candidates = 0; are_candidates <= 1; are_candidates++)
+		for (int i = 0; i < PQntuples(members); i++)
+			if (positions[i].is_candidate == are_candidates)
+				begin_query(connection, members, i, &positions[i]);
 	for (int i = 0; i < PQntuples(members); i++)
 	{
 		Position   *position = &positions[i];
+		CtlChild   *child = &position->child;
 
-		if (position->child.pid != 0 && ctl_wait_for_child(&position->child) == CTL_OK)
-			position->answers = parse_position(position->child.text.data, position);
+		if (child->pid != 0 && !position->is_candidate && !ctl_await_child(child, (int) ctl_wait_left_ms(&others)))
+			(void) ctl_end_child(child, SIGKILL);
+		else if (child->pid != 0 && ctl_wait_for_child(child) == CTL_OK)
+			position->answers = parse_position(child->text.data, position);
 		if (!position->answers)
 			(void) parse_position(PQgetvalue(members, i, MEMBER_LAST_KNOWN), position);
 	}
 	return positions;
+}
+
+static bool
+has_member(const PGresult *site, const char *id)
+{
+	for (int row = 0; row < PQntuples(site); row++)
+		if (strcmp(PQgetvalue(site, row, 0), id) == 0)
+			return true;
+	return false;
 }
 
 /* Returns the rows of members_query, or exits. */
@@ -280,31 +312,42 @@ static void
 begin_query(PGconn *connection, const PGresult *members, int row, Position *position)
 {
 	bool		is_self = PQgetvalue(members, row, MEMBER_IS_SELF)[0] == 't';
-	char	   *answer;
+	bool		is_reachable = PQgetvalue(members, row, MEMBER_IS_UNREACHABLE)[0] != 't';
+	char	   *answer = NULL;
 
 	position->id = PQgetvalue(members, row, MEMBER_ID);
 	position->name = PQgetvalue(members, row, MEMBER_NAME);
 	position->host = PQgetisnull(members, row, MEMBER_HOST) ? NULL : PQgetvalue(members, row, MEMBER_HOST);
 	position->port = PQgetvalue(members, row, MEMBER_PORT);
 	position->login = ctl_login_of(connection);
-	answer = is_self || PQgetvalue(members, row, MEMBER_IS_UNREACHABLE)[0] != 't' ?
-		ctl_query_connected(connection, psprintf(NODE_QUERY, position->id)) : NULL;
+	if (is_self || (is_reachable && (position->is_candidate || position->host == NULL)))
+		answer = ctl_query_connected(connection, psprintf(NODE_QUERY, position->id));
+	else if (is_reachable)
+		position->connected = ctl_endpoint_of(connection);
 	if (answer == NULL && is_self)
 		answer = ctl_query_connected(connection, psprintf(LOGIN_QUERY, position->id));
 	position->answers = answer != NULL && parse_position(answer, position);
 	position->child = (CtlChild) {.output = CTL_OUTPUT_KEPT, .limit = CTL_STEP, .program = "pgraftctl"};
 	if (answer == NULL && !is_self && position->host != NULL)
-		ctl_spawn_function(&position->child, query_directly, position);
+		ctl_spawn_function(&position->child, query_in_child, position);
 }
 
 /* Runs in a child, and prints the member's answer.  Returns the exit code. */
 static int
-query_directly(void *argument)
+query_in_child(void *argument)
 {
 	const Position *position = argument;
-	char	   *answer = ctl_query_member(position->login, position->host, position->port,
-										  psprintf(LOGIN_QUERY, position->id));
+	char	   *answer = NULL;
 
+	if (position->connected != NULL)
+	{
+		PGconn	   *connection = ctl_connect_within(psprintf("%s %s", position->login, position->connected), CTL_ANSWER_SECONDS);
+
+		answer = ctl_value(ctl_try_query(connection, psprintf(NODE_QUERY, position->id), 0, NULL, CTL_SLOW_SECONDS));
+		PQfinish(connection);
+	}
+	if (answer == NULL)
+		answer = ctl_query_member(position->login, position->host, position->port, psprintf(LOGIN_QUERY, position->id));
 	if (answer == NULL)
 		return CTL_FAILED;
 	printf("%s\n", answer);
