@@ -164,6 +164,7 @@ typedef struct PgraftSessionProbe
 {
 	pg_atomic_uint64 started_at;	/* pgraft_monotonic_ms() when a client or
 									 * the probe last started a session */
+	pg_atomic_uint64 attempted_at;	/* when a client last tried, or may have */
 	pg_atomic_uint32 client_database;
 	pg_atomic_uint32 lacks_slot;	/* boolean: for a stall timeout, no probe
 									 * got a worker slot and no client logged

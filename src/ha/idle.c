@@ -3,8 +3,8 @@
  * idle.c
  *	  Sleeps between the turns of "pgraft ha", and skips most turns of an idle server.
  *
- * A turn reads several files.  An idle server still wakes as often as the role policy asks, but only checks
- * that nothing urgent has changed.  So it reacts to a commit, a lost connection or a shutdown as promptly.
+ * A turn reads several files.  An idle server still wakes five times a second, but only checks that nothing
+ * urgent has changed, such as a commit, a lost connection or a shutdown.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -60,6 +60,7 @@ pgraft_ha_await_turn(long pause)
 		seen = activity;
 		if (now < active_at + IDLE_AFTER_MS || now >= began + IDLE_TURN_MS)
 			return;
+		pause = PGRAFT_CALM_MS;
 		if (here->local.role != PGRAFT_HA_ROLE_PRIMARY)
 			continue;
 		if (pgraft_is_stopping())

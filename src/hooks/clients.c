@@ -129,6 +129,7 @@ admit_client(Port *port, int status)
 	if (!am_walsender)
 	{
 		logged_in_at = pgraft_monotonic_ms();
+		pg_atomic_write_u64(&pgraft_ha_shared->probe.attempted_at, logged_in_at);
 		pqsignal(SIGQUIT, end_at_once);
 		before_shmem_exit(yield_to_failover, (Datum) 0);
 		before_shmem_exit(record_unused_session, (Datum) 0);

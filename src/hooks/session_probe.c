@@ -122,6 +122,9 @@ set_state(PgraftProbeState state)
  * Keeps the messages of a probe out of the log.  Also records if the postmaster does not
  * start a worker because clients have taken all its slots for processes, which would
  * otherwise look like a failed fork.
+ *
+ * A login can fail before the authentication hook.  That shows as an error of its process, or as a message
+ * of the postmaster.
  */
 static void
 watch_messages(ErrorData *error)
@@ -139,6 +142,8 @@ watch_messages(ErrorData *error)
 	if (!IsUnderPostmaster && pgraft_ha_shared != NULL && error->elevel == LOG &&
 		error->sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED)
 		set_state(PGRAFT_PROBE_INCONCLUSIVE);
+	if (pgraft_ha_shared != NULL && (!IsUnderPostmaster || (error->elevel == FATAL && IsInitProcessingMode())))
+		pg_atomic_write_u64(&pgraft_ha_shared->probe.attempted_at, pgraft_monotonic_ms());
 	if (previous_log_hook != NULL)
 		previous_log_hook(error);
 }

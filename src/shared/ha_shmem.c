@@ -156,6 +156,7 @@ init_policy(void)
 	pg_atomic_init_u64(&pgraft_ha_shared->handed_over, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->primary_heard, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->probe.started_at, 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->probe.attempted_at, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->probe.client_database, InvalidOid);
 	pg_atomic_init_u32(&pgraft_ha_shared->probe.lacks_slot, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->probe.state, PGRAFT_PROBE_REQUESTED);

@@ -4,7 +4,8 @@
  *	  Finds out for the policy whether this server can start sessions.
  *
  * Event loop only.  A client that starts a session proves it.  Without one, a probe is started several
- * times in each stall timeout (src/hooks/session_probe.c).  One database may be damaged or missing, so after
+ * times in each stall timeout (src/hooks/session_probe.c), and more often after a login that may have
+ * failed.  One database may be damaged or missing, so after
  * a failure the next probe tries another one, and only several failures in a row count.
  *
  * A probe fails if it is not forked, if it gets an error, or if it hangs in the kernel.  One that is slow,
@@ -32,7 +33,7 @@
 #include "internal.h"
 
 #define PROBES_PER_TIMEOUT 5
-#define STANDBY_PROBES_PER_TIMEOUT 2	/* while no failover is in sight */
+#define CALM_PROBES_PER_TIMEOUT 2	/* while nothing seems wrong */
 #define LONGEST_INTERVAL_MS 60000
 #define URGENT_INTERVAL_MS 1000 /* while failures run up to the stall timeout */
 #define HUNG_MS 2000			/* a probe that sleeps for so long hangs */
@@ -66,8 +67,9 @@ pgraft_check_sessions(PgraftPolicyServer *server, raft_time now, bool alarmed)
 {
 	const PgraftHaDocument *document = pgraft_ha_state_document();
 	raft_time	timeout = pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout);
-	bool		is_calm_standby = server->wal_epoch != 0 && !alarmed && check.failures == 0;
-	raft_time	probes = is_calm_standby ? STANDBY_PROBES_PER_TIMEOUT : PROBES_PER_TIMEOUT;
+	bool		is_calm = !alarmed && check.failures == 0 && pg_atomic_read_u64(&pgraft_ha_shared->probe.attempted_at) <=
+		pg_atomic_read_u64(&pgraft_ha_shared->probe.started_at);
+	raft_time	probes = is_calm ? CALM_PROBES_PER_TIMEOUT : PROBES_PER_TIMEOUT;
 	raft_time	interval = Min((timeout >> document->backoff_steps) / probes, LONGEST_INTERVAL_MS);
 	raft_time	started;
 

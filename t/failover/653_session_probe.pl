@@ -28,6 +28,9 @@ restart_with("max_worker_processes = 3\nshared_preload_libraries = 'pgraft'");
 is($cluster->query(2, 'SHOW max_worker_processes'), 4, 'pgraft adds a slot for the probe to those of its other workers');
 ok(await_finding('has no free slot', 'ends'), 'the warning about the missing worker slot ends');
 
+# the fitness probe can hang too, and then keeps its slot
+restart_with('max_worker_processes = 5');
+
 # each new session reads this file, which now becomes a pipe
 my $cache = $standby->data_dir . '/base/' . $cluster->query(2, 'SELECT oid FROM pg_database WHERE datname = current_database()') . '/pg_internal.init';
 my $bytes = slurp_file($cache);
@@ -60,6 +63,15 @@ unlink($cache) or die "could not remove the pipe: $!";
 $psql->kill_kill(grace => 1);
 close($pipe);
 $cluster->eventually_logs(2, qr/can start sessions again/, 'the probe succeeds in the end', $offset);
+
+# calm probes would be 24 s apart
+$cluster->set_timers(stall => '48s');
+$standby->append_conf('postgresql.conf', "session_preload_libraries = 'absent'");
+$cluster->query(2, 'SELECT pg_reload_conf()');
+my $last_login = time;
+$cluster->wait_until('a login fails', sub { !($cluster->try_query(2, 'SELECT 1'))[0] });
+$cluster->eventually_logs(2, qr/cannot start sessions\n.*absent/, 'the probe finds what a client has run into', $offset);
+cmp_ok(time - $last_login, '<', 23, 'a failed login brings the next probe forward');
 done_testing();
 
 sub restart_with

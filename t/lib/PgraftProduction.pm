@@ -87,8 +87,10 @@ sub write_files
 	$cluster->run(qw(install -D -m 600 -t), $self->{secrets}, map { "$directory/$_" } qw(password tls/ca.crt front/front.crt front/front.key));
 
 	# a user namespace has no second user who could run the check
-	append("$directory/keepalived.conf", $keepalived =~ s/^ *(?:enable_script_security|script_user .*)\n//mgr);
-	$self->{checks} = [ $keepalived =~ /^vrrp_script (\w+)/mg ];
+	$keepalived =~ s/^ *(?:enable_script_security|(?:script_)?user .*)\n//mg;
+	$keepalived =~ s{/usr/share/pgraft/apply}{$self->{templates}}g;
+	append("$directory/keepalived$_.conf", $keepalived =~ s{/run/pgraft-proxy}{$directory/tracked$_/proxy}gr) for $cluster->ids;
+	$self->{tracks_files} = $keepalived =~ /^track_file/m;
 	return;
 }
 
@@ -109,10 +111,11 @@ sub start_services
 	$command =~ s{/etc/pgraft/apply/proxy}{$self->{secrets}}g;
 	$command =~ s{\$MEMBERS}{$members};
 	unlink("$directory/keepalived$id.log");
+	$cluster->run('sh', '-ec', 'rm -rf "$0"; mkdir "$0"', "$directory/tracked$id");
 	$self->{services}{$id} = [
 		spawn("$directory/proxy$id.log", $cluster->at($id), split ' ', "$cluster->{bindir}/$command"),
 		spawn("$directory/keepalived$id.log", $cluster->at($id), 'env', "LD_PRELOAD=$groups", qw(no_proxy=* keepalived --dont-fork --log-console --no-syslog --vrrp),
-			'--use-file', "$directory/keepalived.conf", '--pid', "$directory/keepalived$id.pid", '--vrrp_pid', "$directory/vrrp$id.pid")
+			'--use-file', "$directory/keepalived$id.conf", '--pid', "$directory/keepalived$id.pid", '--vrrp_pid', "$directory/vrrp$id.pid")
 	];
 	return;
 }
@@ -133,13 +136,21 @@ sub wait_ready
 
 	for my $id ($cluster->ids)
 	{
-		for my $check (@{ $self->{checks} })
-		{
-			$cluster->wait_until("machine $id passes the check $check",
-				sub { ((slurp("$cluster->{directory}/keepalived$id.log") =~ /VRRP_Script\($check\) (\w+)/g)[-1] // '') eq 'succeeded' });
-		}
+		$cluster->wait_until("machine $id passes its checks", sub { $self->passes_checks($id) });
 	}
 	return $cluster->wait_until('one machine has the virtual IP', sub { my @ids = $self->holders; @ids == 1 && $ids[0] });
+}
+
+# Returns whether keepalived knows that the proxy is ready.  Up to release 1.5, each check was a script.
+sub passes_checks
+{
+	my ($self, $id) = @_;
+	my $directory = $self->{cluster}{directory};
+	my $prefix = "$directory/tracked$id/proxy";
+	my %last = slurp("$directory/keepalived$id.log") =~ /VRRP_Script\((\w+)\) (\w+)/g;
+
+	return -e "$prefix.ready-at" && slurp("$prefix.down") . slurp("$prefix.refused") eq "0\n0\n" if $self->{tracks_files};
+	return 2 == grep { $_ eq 'succeeded' } values %last;
 }
 
 # Moves the primary to the machine with the virtual IP, and returns its id.
