@@ -14,6 +14,8 @@ import sys
 import threading
 import time
 import traceback
+import types
+import uuid
 
 import psycopg
 
@@ -21,9 +23,11 @@ page = open(sys.argv[1], encoding="utf-8").read()
 
 
 def load(text):
-    functions = {"json": json, "psycopg": psycopg}
-    for block in re.findall(r"^```python.*?\n(.*?)^```", text, re.S | re.M):
-        exec(block, functions)
+    functions = {}
+    for name, block in re.findall(r'^```python title="(\w+).py"\n(.*?)^```', text, re.S | re.M):
+        module = sys.modules[name] = types.ModuleType(name)
+        exec(block, vars(module))
+        functions.update(vars(module))
     return functions
 
 
@@ -186,7 +190,7 @@ def failing_mover(conn, name, fault):
             return self.own.execute(*arguments)
 
     def move(own):
-        return recipes["move_quota"](own, f"{name}/a", f"{name}/b", 1)
+        return recipes["move_quota"](own, f"{name}/a", f"{name}/b", 1, f"receipt/{uuid.uuid4()}")
 
     conn.execute("SELECT pgraft_kv_put(%s, '1')", [f"{name}/a"])
     victim = Victim(lambda own: move(Interrupted(own)), fault)
@@ -264,7 +268,8 @@ def moved_table(conn):
 def quota(conn):
     def client():
         own = connect()
-        moved.extend(recipes["move_quota"](own, "quota/a", "quota/b", 1) for _ in range(10))
+        moved.extend(recipes["move_quota"](own, "quota/a", "quota/b", 1, f"receipt/{uuid.uuid4()}")
+                     for _ in range(10))
 
     moved = []
     conn.execute("SELECT pgraft_kv_put('quota/a', '25')")
