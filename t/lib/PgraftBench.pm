@@ -67,6 +67,14 @@ sub stage_release
 	return $commit;
 }
 
+# Returns an area whose servers run the programs of stage_release().
+sub release_area
+{
+	my ($area) = @_;
+
+	return bless { %$area, bindir => "$area->{directory}/release" . $area->config('bindir') }, ref $area;
+}
+
 # Returns a directory with the sources of that commit.
 sub unpack_release
 {
