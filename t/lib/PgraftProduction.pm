@@ -149,7 +149,7 @@ sub passes_checks
 	my $prefix = "$directory/tracked$id/proxy";
 	my %last = slurp("$directory/keepalived$id.log") =~ /VRRP_Script\((\w+)\) (\w+)/g;
 
-	return -e "$prefix.ready-at" && slurp("$prefix.down") . slurp("$prefix.refused") eq "0\n0\n" if $self->{tracks_files};
+	return -e "$prefix.failures" && slurp("$prefix.down") . slurp("$prefix.refused") eq "0\n0\n" if $self->{tracks_files};
 	return 2 == grep { $_ eq 'succeeded' } values %last;
 }
 
