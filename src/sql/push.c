@@ -29,6 +29,8 @@
 
 #include "kv_support.h"
 
+static bool is_blocked(void);
+static void wait_for_client(void);
 static void append_field(StringInfo message, char field, const char *text);
 
 void
@@ -49,23 +51,51 @@ pgraft_push_notice(const char *sqlstate, const char *text)
 	pq_sendbyte(&message, '\0');
 	pq_putmessage_noblock('N', message.data, message.len);
 	pfree(message.data);
-	for (;;)
-	{
-		WaitEvent	event;
+	if (is_blocked())
+		wait_for_client();
+	CHECK_FOR_INTERRUPTS();
+}
 
-		if (pq_flush_if_writable() != 0)
-			ClientConnectionLost = InterruptPending = true;
-		CHECK_FOR_INTERRUPTS();
-		if (!pq_is_send_pending())
-			return;
-		AcceptInvalidationMessages();
-		InvalidateCatalogSnapshot();
-		ModifyWaitEvent(FeBeWaitSet, FeBeWaitSetSocketPos, WL_SOCKET_WRITEABLE, NULL);
-		if (WaitEventSetWait(FeBeWaitSet, -1, &event, 1, WAIT_EVENT_CLIENT_WRITE) == 1 &&
-			(event.events & WL_POSTMASTER_DEATH) != 0)
-			proc_exit(1);
-		ResetLatch(MyLatch);
+/* Sends what the socket accepts, and returns whether data is left. */
+static bool
+is_blocked(void)
+{
+	if (pq_flush_if_writable() != 0)
+		ClientConnectionLost = InterruptPending = true;
+	return !ClientConnectionLost && pq_is_send_pending();
+}
+
+/*
+ * Waits until the client has taken the data.  An error message would block as well, and with interrupts held.
+ * So a cancel takes effect afterwards, as in any statement, and a terminated session says nothing.
+ */
+static void
+wait_for_client(void)
+{
+	HOLD_CANCEL_INTERRUPTS();
+	whereToSendOutput = DestNone;
+	PG_TRY();
+	{
+		do
+		{
+			WaitEvent	event;
+
+			CHECK_FOR_INTERRUPTS();
+			AcceptInvalidationMessages();
+			InvalidateCatalogSnapshot();
+			ModifyWaitEvent(FeBeWaitSet, FeBeWaitSetSocketPos, WL_SOCKET_WRITEABLE, NULL);
+			if (WaitEventSetWait(FeBeWaitSet, -1, &event, 1, WAIT_EVENT_CLIENT_WRITE) == 1 &&
+				(event.events & WL_POSTMASTER_DEATH) != 0)
+				proc_exit(1);
+			ResetLatch(MyLatch);
+		} while (is_blocked());
 	}
+	PG_FINALLY();
+	{
+		whereToSendOutput = DestRemote;
+	}
+	PG_END_TRY();
+	RESUME_CANCEL_INTERRUPTS();
 }
 
 static void

@@ -164,7 +164,8 @@ sub denied_prefix
 # The pipe fills, and then the socket.  The history of 16 MB does not hold the second burst.
 sub slow_reader
 {
-	my $blocked = "SELECT backend_xmin IS NULL FROM pg_stat_activity WHERE query LIKE 'CALL %kv_stream%' AND wait_event = 'ClientWrite'";
+	my $streams = "FROM pg_stat_activity WHERE query LIKE 'CALL %kv_stream%'";
+	my $blocked = "SELECT backend_xmin IS NULL $streams AND wait_event = 'ClientWrite'";
 	my $burst = sub { $cluster->query(1, "SELECT count(pgraft_kv_put('slow/a', i || repeat('x', 100000))) FROM generate_series(1, $_[0]) i") };
 	my $pid = open(my $lines, '-|', 'sh', '-c', 'exec pgraftctl kv watch "$@" slow/ 2>/dev/null', '-', @at)    ## no critic (RequireBriefOpen)
 	  or die "could not start pgraftctl: $!";
@@ -181,6 +182,16 @@ sub slow_reader
 	like($line, qr/^\treset\t/, 'a reader that has fallen behind the history is told so at the first gap');
 	kill('TERM', $pid);
 	close($lines);
+
+	my $stopped = PgraftBackground->new('kv', 'watch', @at, 'slow/');
+	$stopped->prints(qr/position/);
+	$cluster->wait_until('the watcher waits', sub { $cluster->ask(1, "SELECT count(*) = 1 $streams AND state = 'active'") eq 't' });
+	$stopped->signal('STOP');
+	$burst->(50);
+	$cluster->eventually_is(1, "SELECT pg_cancel_backend(pid) $streams AND wait_event = 'ClientWrite'", 't', 'a blocked session gets a cancel');
+	is($cluster->query(1, "SELECT pg_terminate_backend(pid, 20000) $streams AND wait_event = 'ClientWrite'"), 't', 'it can still be terminated');
+	$stopped->signal('KILL');
+	$stopped->finish;
 	$cluster->query(1, "SELECT pgraft_kv_delete('slow/a')");
 	return;
 }
