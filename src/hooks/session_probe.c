@@ -142,7 +142,8 @@ watch_messages(ErrorData *error)
 	if (!IsUnderPostmaster && pgraft_ha_shared != NULL && error->elevel == LOG &&
 		error->sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED)
 		set_state(PGRAFT_PROBE_INCONCLUSIVE);
-	if (pgraft_ha_shared != NULL && (!IsUnderPostmaster || (error->elevel == FATAL && IsInitProcessingMode())))
+	if (pgraft_ha_shared != NULL &&
+		(!IsUnderPostmaster || (error->elevel == FATAL && IsInitProcessingMode())))
 		pg_atomic_write_u64(&pgraft_ha_shared->probe.attempted_at, pgraft_monotonic_ms());
 	if (previous_log_hook != NULL)
 		previous_log_hook(error);

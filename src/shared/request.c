@@ -433,7 +433,7 @@ explain_cancel(void *waiting)
 	/* a write can begin with a read, as of the grants or of an absent key */
 	if (slot == NULL || slot->kind == PGRAFT_REQUEST_READ_BARRIER || slot->kind == PGRAFT_REQUEST_LOG_READ)
 	{
-		errdetail("Nothing was changed.");
+		errdetail("Nothing was changed by this call.");
 		return;
 	}
 	switch (abandon(slot))

@@ -231,15 +231,16 @@ present_settings(uint64 *revision)
 }
 
 /*
- * Returns the changed settings.  New ones come last.  Of a name that is given twice, the last value counts.  Raises an error if they
- * would not fit into one entry of the log.
+ * Returns the changed settings.  New ones come last.  Of a name that is given twice, the last value counts.
+ * Raises an error if they would not fit into one entry of the log.
  */
 static char *
 change_settings(const char *present, const Changes *changes)
 {
 	ConfigVariable *items = pgraft_parse_settings(present);
 	const ConfigVariable *item;
-	int			limit = pgraft_max_entry_size * 1024 - PGRAFT_COMMAND_HEADER_BYTES - (int) strlen(PGRAFT_SETTINGS_KEY);
+	int			limit = pgraft_max_entry_size * 1024 - PGRAFT_COMMAND_HEADER_BYTES -
+		(int) strlen(PGRAFT_SETTINGS_KEY);
 	StringInfoData text;
 	int			i;
 

@@ -133,7 +133,10 @@ pgraft_member_advance(PgraftNode *node, PgraftOperation *op, int result, PgraftP
 	}
 }
 
-/* A member keeps a name that an earlier release has let it share.  One that the operation removes frees its own. */
+/*
+ * A member keeps a name that an earlier release has let it share.  One that the operation removes frees its
+ * own.
+ */
 bool
 pgraft_refuse_taken_name(PgraftNode *node, PgraftOperation *op, const struct raft_member *wanted)
 {
@@ -151,7 +154,8 @@ pgraft_refuse_taken_name(PgraftNode *node, PgraftOperation *op, const struct raf
 		char		detail[64 + RAFT_NAME_SIZE];
 
 		if (other->id == wanted->id || strcmp(name_of(other, buffers[1]), name) != 0 ||
-			(change != NULL ? change->type != RAFT_CHANGE_ADD : pgraft_changes_include_removal(op, other->id)))
+			(change != NULL ? change->type != RAFT_CHANGE_ADD :
+			 pgraft_changes_include_removal(op, other->id)))
 			continue;
 		snprintf(detail, sizeof(detail), "Member %u has the name \"%s\".", other->id, name);
 		pgraft_operation_answer(node, op, PGRAFT_RESULT_NAME_TAKEN, detail);
@@ -242,7 +246,8 @@ accept_changes(PgraftNode *node, PgraftOperation *op)
 			pgraft_operation_answer(node, op, result, detail);
 			return false;
 		}
-		if (op->changes[i].type == RAFT_CHANGE_ADD && pgraft_refuse_taken_name(node, op, &op->changes[i].member))
+		if (op->changes[i].type == RAFT_CHANGE_ADD &&
+			pgraft_refuse_taken_name(node, op, &op->changes[i].member))
 			return false;
 	}
 	error = try_changes(config, op);

@@ -754,7 +754,7 @@ extern int	pgraft_member_change(PgraftNode *node, PgraftOperation *op,
 /* Answers the operation and returns true if another member has the name that this one is to get. */
 extern bool pgraft_refuse_taken_name(PgraftNode *node, PgraftOperation *op, const struct raft_member *wanted);
 
-/* Returns the error for a new member that has not accepted the leader's connection, and fills in its detail. */
+/* Returns the error for a new member that has not accepted the leader's connection, with its detail. */
 extern PgraftResult pgraft_explain_silence(PgraftNode *node, const struct raft_member *member, char *detail,
 										   size_t size);
 

@@ -249,10 +249,13 @@ pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 {
 	PgraftSlot *slot = pgraft_operation_slot(op);
 
-	/* a refusal says nothing about an attempt that was not answered */
+	/*
+	 * a refusal says nothing about an attempt that was not answered, or that
+	 * was applied
+	 */
 	if (slot != NULL && result != PGRAFT_RESULT_OK && pgraft_slot_proposed(slot) &&
 		(op->phase == PGRAFT_PHASE_FORWARDED || op->phase == PGRAFT_PHASE_PROPOSED ||
-		 (op->kind == PGRAFT_REQUEST_PROPOSE && op->again)))
+		 (op->kind == PGRAFT_REQUEST_PROPOSE && (op->again || op->phase == PGRAFT_PHASE_APPLYING))))
 		result = PGRAFT_RESULT_UNKNOWN;
 
 	if (op->orphan)

@@ -67,7 +67,8 @@ pgraft_check_sessions(PgraftPolicyServer *server, raft_time now, bool alarmed)
 {
 	const PgraftHaDocument *document = pgraft_ha_state_document();
 	raft_time	timeout = pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout);
-	bool		is_calm = !alarmed && check.failures == 0 && pg_atomic_read_u64(&pgraft_ha_shared->probe.attempted_at) <=
+	bool		is_calm = !alarmed && check.failures == 0 &&
+		pg_atomic_read_u64(&pgraft_ha_shared->probe.attempted_at) <=
 		pg_atomic_read_u64(&pgraft_ha_shared->probe.started_at);
 	raft_time	probes = is_calm ? CALM_PROBES_PER_TIMEOUT : PROBES_PER_TIMEOUT;
 	raft_time	interval = Min((timeout >> document->backoff_steps) / probes, LONGEST_INTERVAL_MS);

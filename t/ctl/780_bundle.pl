@@ -58,6 +58,10 @@ put('shop.conf', $example . "witnesses = '" . join(',', map { "w$_=10.77.1.$_" }
 command_fails_like(\@bundle, qr/at most 15 machines/, 'witnesses count towards the limit of voters');
 put('shop.conf', 'x' x (16 * 1024 * 1024 + 1));
 command_fails_like(\@bundle, qr/"shop.conf" is too large/, 'a huge file is refused');
+put('shop.conf', "work_mem = 4MB\n" x 1_000_000);
+command_fails_like(\@bundle, qr/line 101: too many mistakes/, 'a wrong file is not read to its end');
+put('shop.conf', join('', map { "settings.a.k$_ = 1\n" } 1 .. 500_000));
+command_fails_like(\@bundle, qr/line 2001: a file can have at most 2000 keys/, 'the number of keys is limited');
 is_deeply([ glob("$ENV{TMPDIR}/*") ], [], 'the temporary database is removed');
 ok(!-e 'secrets', 'a bad file creates nothing');
 

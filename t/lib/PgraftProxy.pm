@@ -111,7 +111,7 @@ sub wait_for_roles
 		my $now = $cluster->wait_until("member $id answers", sub { $cluster->ask($id, 'SELECT now()') });
 
 		$cluster->wait_until('the proxy has asked again', sub {
-			$cluster->query($id, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgraftctl proxy' AND query_start > '$now' AND query ~ 'proxy_wait'");
+			$cluster->query($id, "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'pgraftctl proxy' AND query_start > '$now' AND query ~ 'proxy_wa(it|tch)'");
 		});
 	}
 	return;

@@ -331,7 +331,8 @@ set_up_member(const CtlApply *apply)
 
 	if (facts->database == CTL_DATABASE_TO_ADOPT)
 		return adopt_database(apply);
-	if (!ctl_apply_component(apply, CTL_CREDENTIALS) || !ctl_apply_disks(apply) || !ctl_apply_directories(apply) ||
+	if (!ctl_apply_component(apply, CTL_CREDENTIALS) || !ctl_apply_disks(apply) ||
+		!ctl_apply_directories(apply) ||
 		!(apply->options->check ? ctl_apply_tuning(apply) : provide_database(apply)))
 		return false;
 	if (is_new)

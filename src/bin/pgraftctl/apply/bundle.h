@@ -43,6 +43,7 @@ typedef struct CtlSpec
 {
 	CtlSpecEntry *entries;
 	int			n_entries;
+	int			n_keys;			/* entries that are not rules */
 	CtlMachine	machines[RAFT_MAX_MEMBERS]; /* sorted by name */
 	int			n_machines;
 	CtlMistake *mistakes;		/* sorted by line */

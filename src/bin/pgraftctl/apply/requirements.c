@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * requirements.c
- *	  Checks that a new machine has what the cluster's data and settings need, and creates their directories.
+ *	  Checks that a new machine has what the data and settings need, and creates their directories.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -160,7 +160,8 @@ create_directory(const char *path)
 	if (user != NULL && opened != NULL && strcmp(opened, ctl_parent(path)) == 0 &&
 		(mkdirat(parent, temporary, S_IRWXU) == 0 || errno == EEXIST))
 		fd = openat(parent, temporary, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	done = (fd >= 0 && fchown(fd, user->pw_uid, user->pw_gid) == 0 && renameat(parent, temporary, parent, name) == 0) ||
+	done = (fd >= 0 && fchown(fd, user->pw_uid, user->pw_gid) == 0 &&
+			renameat(parent, temporary, parent, name) == 0) ||
 		ctl_fail("could not create directory \"%s\": %m", path);
 	(void) close(fd);
 	(void) close(parent);

@@ -18,6 +18,7 @@
 #include "cli/cli.h"
 #include "provision/provision.h"
 
+#define MAX_MISTAKES 100
 #define KEY_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
 typedef struct Key
@@ -28,6 +29,7 @@ typedef struct Key
 	const char *needs;			/* another key */
 } Key;
 
+static CtlSpec *give_up(CtlSpec *spec, int line);
 static void read_line(CtlSpec *spec, int number, const char *text);
 static const Key *find_key(const char *name);
 static bool is_prefix(const Key *key);
@@ -89,8 +91,12 @@ ctl_parse_spec(const char *text)
 	CtlConfLine line = {0};
 
 	while (ctl_conf_next(text, &line))
+	{
 		if (line.name != NULL || line.error != NULL)
 			read_line(spec, line.number, ctl_trim(line.start, line.end - line.start));
+		if (spec->n_mistakes > MAX_MISTAKES || spec->n_keys > CTL_MAX_SETTINGS)
+			return give_up(spec, line.number);
+	}
 	read_machines(spec, "members", false);
 	read_machines(spec, "witnesses", true);
 	check_size(spec);
@@ -105,6 +111,17 @@ ctl_parse_spec(const char *text)
 	if (find_entry(spec, "backup") == NULL && !ctl_spec_has_backups(spec))
 		ctl_add_mistake(spec, 0, "there is no backup repository",
 						"Set \"backup.path\" or \"backup.s3.bucket\".  To do without backups, write: backup = none");
+	return spec;
+}
+
+/* Ends the reading of a file that exceeds a limit, and drops its entries, so that nothing checks them. */
+static CtlSpec *
+give_up(CtlSpec *spec, int line)
+{
+	ctl_add_mistake(spec, line, spec->n_mistakes > MAX_MISTAKES ? "too many mistakes" :
+					"a file can have at most " CppAsString2(CTL_MAX_SETTINGS) " keys",
+					"Check that this is the cluster file.");
+	spec->n_entries = 0;
 	return spec;
 }
 
@@ -144,6 +161,7 @@ read_line(CtlSpec *spec, int number, const char *text)
 		ctl_add_mistake(spec, number, psprintf("\"%s\" is already set in line %d", entry.key, earlier->line), NULL);
 	spec->entries = pg_realloc(spec->entries, sizeof(CtlSpecEntry) * (spec->n_entries + 1));
 	spec->entries[spec->n_entries++] = entry;
+	spec->n_keys += key->type != CTL_SPEC_RULE;
 }
 
 static const Key *
@@ -244,7 +262,10 @@ add_machine(CtlSpec *spec, int line, const CtlMachine *machine)
 		spec->machines[spec->n_machines++] = *machine;
 }
 
-/* Refuses too many voters, and a single machine: after a rebuild, it could ask nobody whether its cluster exists. */
+/*
+ * Refuses too many voters, and a single machine: after a rebuild, it could ask nobody whether its cluster
+ * exists.
+ */
 static void
 check_size(CtlSpec *spec)
 {

@@ -114,7 +114,9 @@ ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
 static void
 add_endpoints(CtlAnyMember *any, const char *conninfo)
 {
-	for (const CtlListCell *endpoint = ctl_endpoints_of(conninfo).head; endpoint != NULL; endpoint = endpoint->next)
+	CtlList		endpoints = ctl_endpoints_of(conninfo);
+
+	for (const CtlListCell *endpoint = endpoints.head; endpoint != NULL; endpoint = endpoint->next)
 	{
 		int			known = 0;
 

@@ -32,6 +32,8 @@
 #define TEMPLATE "# Rules for all members, as in pg_hba.conf.  The first rule that matches decides.\n" \
 	"# TYPE  DATABASE  USER  ADDRESS  METHOD  [OPTIONS]\n"
 
+#define EXCEEDS_ENTRY_SIZE "SELECT 1 FROM pg_settings WHERE name = 'pgraft.max_entry_size' AND setting::bigint * 1024 < %zu"
+
 /* Returns the new text.  Exits if the change does not fit the old one. */
 typedef char *(*Change) (const CtlOptions *options, const char *text, const char *rule);
 
@@ -357,6 +359,13 @@ replace_rules(PGconn *connection, const CtlOptions *options, const Rules *presen
 	{
 		printf("Nothing was changed.\n");
 		return true;
+	}
+	if (ctl_value(ctl_try_query(connection, psprintf(EXCEEDS_ENTRY_SIZE, strlen(wanted)), 0, NULL,
+								CTL_ANSWER_SECONDS)) != NULL)
+	{
+		pg_log_error("the rules are too large");
+		pg_log_error_detail("They have %zu bytes, which is more than \"pgraft.max_entry_size\".", strlen(wanted));
+		exit(CTL_FAILED);
 	}
 	ctl_progress("%s", ctl_hba_diff(present->text, wanted));
 	appendPQExpBufferStr(bytes, "\\x");

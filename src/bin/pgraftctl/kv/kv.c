@@ -337,7 +337,7 @@ read_value(const char *argument)
 	value = isatty(STDIN_FILENO) ? "" : ctl_read_verbatim("-");
 	ctl_exit_unless(value != NULL);
 	if (value[0] == '\0')
-		exit(ctl_wrong_usage("wrong number of arguments: give VALUE, or provide it on standard input"));
+		exit(ctl_wrong_usage("wrong number of arguments: VALUE is missing, and standard input has none"));
 	return value;
 }
 

@@ -140,7 +140,7 @@ static bool write_entries(Restore *restore);
 static bool write_batch(Restore *restore);
 static PGresult *query_entry(Restore *restore, const char *sql, const CtlDumpEntry *entry, bool with_value);
 static PGresult *query(Restore *restore, const char *sql, const char *const *parameters);
-static void report(Restore *restore, const PGresult *result);
+static void report(Restore *restore, const PGresult *result, bool is_write);
 static bool is_wanted(const Restore *restore, const CtlDumpEntry *entry);
 static int64 memory_of(size_t bytes);
 
@@ -290,13 +290,14 @@ try_batch(Restore *restore)
 		}
 		if (PQresultStatus(lengths) != PGRES_TUPLES_OK)
 		{
-			report(restore, lengths);
+			report(restore, lengths, false);
 			pg_log_error_detail("This happened while line %lld was checked.  No key was restored.", restore->batch[i].line);
 			if (restore->access == CTL_KV_CONVERTED)
 				pg_log_error_hint("If this database's encoding lacks a character, run \"ALTER EXTENSION pgraft UPDATE\" in it.");
 			break;
 		}
-		count_growth(restore, &restore->batch[i], PQgetisnull(lengths, row, 0) ? NULL : PQgetvalue(lengths, row, 0));
+		count_growth(restore, &restore->batch[i],
+					 PQgetisnull(lengths, row, 0) ? NULL : PQgetvalue(lengths, row, 0));
 	}
 	PQclear(lengths);
 	return restore->code == CTL_OK;
@@ -324,7 +325,8 @@ read_lengths(Restore *restore, const CtlDumpEntry *entries, int n)
 		if (PQExpBufferBroken(arrays[values]))
 			pg_fatal("out of memory");
 	}
-	lengths = ctl_try_query(restore->connection, restore->access == CTL_KV_BYTES ? LENGTHS_BYTES : LENGTHS_TEXT, 2,
+	lengths = ctl_try_query(restore->connection,
+							restore->access == CTL_KV_BYTES ? LENGTHS_BYTES : LENGTHS_TEXT, 2,
 							(const char *[]) {arrays[0]->data, arrays[1]->data}, UNTIL_SIGNAL);
 	destroyPQExpBuffer(arrays[0]);
 	destroyPQExpBuffer(arrays[1]);
@@ -533,10 +535,8 @@ write_batch(Restore *restore)
 	else if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_has_state(result, "22") &&
 			 !ctl_has_state(result, "53400") && !ctl_has_state(result, "54"))
 	{
-		report(restore, result);
-
-		/* a session can also be ended after its write */
-		if (restore->code == CTL_UNKNOWN || ctl_has_state(result, "57P01"))
+		report(restore, result, true);
+		if (restore->code == CTL_UNKNOWN)
 			restore->n_unknown = restore->n_batched;
 	}
 	PQclear(result);
@@ -567,17 +567,21 @@ query(Restore *restore, const char *sql, const char *const *parameters)
 
 	if (PQresultStatus(result) == PGRES_TUPLES_OK)
 		return result;
-	report(restore, result);
+	report(restore, result, parameters[1] != NULL);
 	PQclear(result);
 	return NULL;
 }
 
 static void
-report(Restore *restore, const PGresult *result)
+report(Restore *restore, const PGresult *result, bool is_write)
 {
 	if (result != NULL || !ctl_end_requested)
 	{
 		restore->code = ctl_report(restore->connection, result);
+
+		/* a session can also be terminated after its write */
+		if (is_write && ctl_has_state(result, "57P01"))
+			restore->code = CTL_UNKNOWN;
 		return;
 	}
 	pg_log_error("the restore was interrupted");

@@ -23,61 +23,16 @@
 #include <poll.h>
 
 #include "pgraft/lookups.h"
-#include "pgraft/site_name.h"
 
 #include "cluster/cluster.h"
 #include "internal.h"
+#include "queries.h"
 
 #define WAIT_MS 500
 #define SILENT_MS 1500			/* then a server gets no new work */
 #define ABANDON_MS 5000			/* then its session is opened again */
 #define EAGER_RETRY_MS 50		/* within ABANDON_MS of its last answer */
 #define RETRY_MS 1000
-
-#define WAIT "SELECT pgraft_proxy_wait($1, $2, $3, $4)"
-#define WATCH "SELECT pgraft_proxy_watch($1, $2, $3, $4)"
-#define IDENTITY \
-	"SELECT cluster_uid, system_identifier, current_setting('pgraft.proxy_pool_mode', true) IS NULL," \
-	" set_config('pgraft_proxy.timeout', $1, false), " CTL_SUPPORTS_SESSIONS \
-	" FROM pgraft_stat(), pg_control_system()"
-#define MEMBERS \
-	"SELECT current_setting('pgraft.cluster_id'), state <> 'unknown', state IN ('steady', 'following')," \
-	" host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', pg_conf_load_time()," \
-	" (SELECT cluster_uid FROM pgraft_stat()), (SELECT extversion <> '1.2' FROM pg_extension WHERE extname = 'pgraft')," \
-	" current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
-	" coalesce(current_setting('reserved_connections', true)::int, 0)," \
-	" (SELECT count(*) FROM pg_stat_get_activity(NULL) WHERE datid IS NOT NULL AND usesysid IS NOT NULL), " PGRAFT_SITE_IN_TAGS("tags") \
-	", pg_is_in_recovery() AND (SELECT paused FROM pg_stat_pgraft_ha), current_setting('max_connections')" \
-	", (SELECT count(*) FROM pg_stat_pgraft_proxies)," \
-	" (extract(epoch FROM current_setting('pgraft.pooler_timeout')::interval) * 1000)::int," \
-	" pgraft_get_version() !~ '^1[.][0-5][.]' AND EXISTS (SELECT FROM pg_proc p, pg_extension e" \
-	" WHERE proname = 'pgraft_proxy_watch' AND extname = 'pgraft' AND pronamespace = extnamespace" \
-	" AND has_function_privilege(p.oid, 'EXECUTE'))" \
-	" FROM pgraft_ha_members()"
-#define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
-
-/* Columns of MEMBERS */
-enum
-{
-	MEMBER_CLUSTER_NAME,
-	MEMBER_IS_CONFIRMED,
-	MEMBER_IS_PRIMARY,
-	MEMBER_HOST,
-	MEMBER_PORT,
-	MEMBER_LAG,
-	MEMBER_SHUNS_READERS,
-	MEMBER_LOADED_AT,
-	MEMBER_CLUSTER,
-	MEMBER_LISTS_LOGINS,
-	MEMBER_USABLE_CONNECTIONS,
-	MEMBER_SESSIONS,
-	MEMBER_SITE,
-	MEMBER_IS_PAUSED,
-	MEMBER_MAX_CONNECTIONS,
-	MEMBER_PROXIES,
-	MEMBER_POOLER_TIMEOUT,
-	MEMBER_REPORTS_CHANGES
-};
 
 typedef enum Step
 {
@@ -328,9 +283,11 @@ ask(CtlWatch *watch, Step step, int64 now)
 	};
 	char		timeout[16];
 	const char *argument = step == STEP_IDENTITY ? timeout : watch->logins_hash[0] != '\0' ? watch->logins_hash : "0";
-	bool		reports_changes = watch->members != NULL && PQgetvalue(watch->members, 0, MEMBER_REPORTS_CHANGES)[0] == 't';
+	bool		reports_changes = watch->members != NULL &&
+		PQgetvalue(watch->members, 0, MEMBER_REPORTS_CHANGES)[0] == 't';
 	char	   *sql = ctl_full_names(watch->connection,
-									 step == STEP_WAIT ? (reports_changes ? WATCH : WAIT) : step == STEP_MEMBERS ? MEMBERS :
+									 step == STEP_WAIT ? (reports_changes ? WATCH : WAIT) :
+									 step == STEP_MEMBERS ? MEMBERS :
 									 step == STEP_LOGINS ? LOGINS : IDENTITY);
 	bool		is_sent;
 
@@ -470,7 +427,8 @@ find_contact(const CtlWatch *except)
 }
 
 /*
- * Takes the row "(service,epoch)", which may continue with the columns of pgraft_proxy_watch().  Only a call that is the whole statement waits without a snapshot.
+ * Takes the row "(service,epoch)", which may continue with the columns of pgraft_proxy_watch().  Only a call
+ * that is the whole statement waits without a snapshot.
  */
 static void
 take_service(CtlWatch *watch, const char *row, int64 now)
@@ -507,11 +465,15 @@ take_service(CtlWatch *watch, const char *row, int64 now)
 		ask_for_logins(watch, now);
 		return;
 	}
-	watch->members_hash = members_hash;
 
 	/* after a change, the next one may follow at once */
-	if (state_of(watch)->service == before || watch->loaded_at[0] == '\0')
-		ask(watch, STEP_MEMBERS, now);
+	if (state_of(watch)->service != before && watch->loaded_at[0] != '\0')
+	{
+		watch->members_hash = 0;
+		return;
+	}
+	watch->members_hash = members_hash;
+	ask(watch, STEP_MEMBERS, now);
 }
 
 /*
@@ -554,8 +516,9 @@ take_members(CtlWatch *source, const PGresult *rows, int sessions, int64 now)
 	bool		is_listed[CTL_PROXY_SLOTS] = {false};
 	bool		has_site = false;
 	int			proxies = ctl_number_of(PQgetvalue(rows, 0, MEMBER_PROXIES));
+	int			usable = ctl_number_of(PQgetvalue(rows, 0, MEMBER_USABLE_CONNECTIONS));
 
-	state_of(source)->free_connections = Max(ctl_number_of(PQgetvalue(rows, 0, MEMBER_USABLE_CONNECTIONS)) - sessions, 0);
+	state_of(source)->free_connections = Max(usable - sessions, 0);
 	source->max_connections = ctl_number_of(PQgetvalue(rows, 0, MEMBER_MAX_CONNECTIONS));
 	state_of(source)->session_reserve = PGRAFT_SESSION_RESERVE(source->max_connections, proxies);
 	state_of(source)->pooler_timeout = ctl_number_of(PQgetvalue(rows, 0, MEMBER_POOLER_TIMEOUT));

@@ -101,6 +101,8 @@ static const char *const members_query =
 #define NODE_QUERY \
 	"SELECT " POSITION("wal_epoch", "lsn", "last_index") " FROM pgraft_node_position(%s)"
 
+#define UNREACHABLE_QUERY "SELECT 1 FROM pg_stat_pgraft_members WHERE node_id = %s AND health = 'unreachable'"
+
 /* In release 1.2, h.lsn does not advance while a standby streams. */
 #define LOGIN_QUERY \
 	"SELECT " POSITION("h.wal_epoch", "CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn()" \
@@ -248,15 +250,16 @@ has_older_format(PGconn *connection)
 }
 
 /*
- * Returns the position of each member, at any site.  Those that are lost time out together.  `site` has the
- * ids of the candidates, or is NULL for all.
+ * Returns the position of each member, at any site.  Those that are lost time out together, and early if
+ * they are no candidates.  `site` has the ids of the candidates, or is NULL for all.
  */
 static Position *
 survey(PGconn *connection, const PGresult *members, const PGresult *site)
 {
 	Position   *positions = pg_malloc0(sizeof(Position) * PQntuples(members));
 	const char *listens = site != NULL ? ctl_query_connected(connection, LISTENING_MS) : NULL;
-	CtlWait		others = ctl_begin_wait(NULL, Max(CTL_SECONDS(CTL_PROBE_SECONDS), listens != NULL ? ctl_number_of(listens) : 0), 0);
+	int			listening_ms = listens != NULL ? ctl_number_of(listens) : 0;
+	CtlWait		others = ctl_begin_wait(NULL, Max(CTL_SECONDS(CTL_PROBE_SECONDS), listening_ms), 0);
 
 	for (int i = 0; i < PQntuples(members); i++)
 		positions[i].is_candidate = site == NULL || has_member(site, PQgetvalue(members, i, MEMBER_ID));
@@ -271,7 +274,9 @@ survey(PGconn *connection, const PGresult *members, const PGresult *site)
 		Position   *position = &positions[i];
 		CtlChild   *child = &position->child;
 
-		if (child->pid != 0 && !position->is_candidate && !ctl_await_child(child, (int) ctl_wait_left_ms(&others)))
+		if (child->pid != 0 && !position->is_candidate &&
+			!ctl_await_child(child, (int) ctl_wait_left_ms(&others)) &&
+			ctl_query_connected(connection, psprintf(UNREACHABLE_QUERY, position->id)) != NULL)
 			(void) ctl_end_child(child, SIGKILL);
 		else if (child->pid != 0 && ctl_wait_for_child(child) == CTL_OK)
 			position->answers = parse_position(child->text.data, position);
@@ -343,11 +348,13 @@ query_in_child(void *argument)
 	{
 		PGconn	   *connection = ctl_connect_within(psprintf("%s %s", position->login, position->connected), CTL_ANSWER_SECONDS);
 
-		answer = ctl_value(ctl_try_query(connection, psprintf(NODE_QUERY, position->id), 0, NULL, CTL_SLOW_SECONDS));
+		answer = ctl_value(ctl_try_query(connection, psprintf(NODE_QUERY, position->id), 0, NULL,
+										 CTL_SLOW_SECONDS));
 		PQfinish(connection);
 	}
 	if (answer == NULL)
-		answer = ctl_query_member(position->login, position->host, position->port, psprintf(LOGIN_QUERY, position->id));
+		answer = ctl_query_member(position->login, position->host, position->port,
+								  psprintf(LOGIN_QUERY, position->id));
 	if (answer == NULL)
 		return CTL_FAILED;
 	printf("%s\n", answer);

@@ -124,8 +124,9 @@ ctl_endpoints_of(const char *conninfo)
 		if ((lists[i] = ctl_option_of(conninfo, keywords[i])) == NULL)
 			lists[i] = "";
 	for (int i = 0; i < Max(ctl_count_items(lists[0]), ctl_count_items(lists[1])); i++)
-		ctl_list_add_text(&endpoints, ctl_with_option(ctl_endpoint(ctl_item_of(lists[0], i), ctl_item_of(lists[2], i)),
-													  "hostaddr", ctl_item_of(lists[1], i)));
+		ctl_list_add_text(&endpoints,
+						  ctl_with_option(ctl_endpoint(ctl_item_of(lists[0], i), ctl_item_of(lists[2], i)),
+										  "hostaddr", ctl_item_of(lists[1], i)));
 	return endpoints;
 }
 
