@@ -411,7 +411,7 @@ typedef struct PgraftHaShared
 	pg_atomic_uint64 hold_requested;
 	pg_atomic_uint64 hold_done;
 
-	/* the sessions of proxies in session mode (src/hooks/session_drain.c) */
+	/* the sessions of proxies in session mode (src/proxy/session_drain.c) */
 	pg_atomic_uint32 busy_sessions; /* how many are in a transaction */
 	pg_atomic_uint32 sessions_end;	/* a PgraftSessionsEnd */
 

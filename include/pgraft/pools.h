@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * pools.h
- *	  What a backend does as part of a proxy's pool.  See src/hooks/POOLS.md.
+ *	  What a backend does as part of a proxy's pool.  See src/proxy/README.md.
  *
  * Each pgraft_start_...() function installs hooks in the calling backend only.
  *
@@ -22,12 +22,12 @@ typedef struct PgraftClientTag
 								 * that it has been sent */
 } PgraftClientTag;
 
-/* ---- src/hooks/pool_messages.c ---- */
+/* ---- src/proxy/pool_messages.c ---- */
 
 /* Starts all mechanisms of a pool in this mode.  Must be called in a transaction. */
 extern void pgraft_start_pooling(bool transaction_mode);
 
-/* ---- src/hooks/lost_proxy.c ---- */
+/* ---- src/proxy/lost_proxy.c ---- */
 
 /* Shortens the defaults of this session's TCP keepalives, and starts to check its connection. */
 extern void pgraft_start_connection_check(void);
@@ -35,7 +35,7 @@ extern void pgraft_start_connection_check(void);
 /* Starts the timer of that check again if an error has canceled it. */
 extern void pgraft_resume_connection_check(void);
 
-/* ---- src/hooks/client_tag.c ---- */
+/* ---- src/proxy/client_tag.c ---- */
 
 /* The tag of the current client.  Changes reach PgBouncer with pgraft_report_client_tag(). */
 extern PgraftClientTag pgraft_client_tag;
@@ -52,7 +52,7 @@ extern bool pgraft_client_tag_has_changed(void);
 /* Sends the tag to PgBouncer. */
 extern void pgraft_report_client_tag(void);
 
-/* ---- src/hooks/unnamed_statement.c ---- */
+/* ---- src/proxy/unnamed_statement.c ---- */
 
 /* Records a statement that has just been parsed if it is the unnamed one.  Returns whether it is. */
 extern bool pgraft_track_unnamed(CachedPlanSource *statement);
@@ -66,7 +66,7 @@ extern void pgraft_stop_awaiting_bind(void);
  */
 extern bool pgraft_pin_or_expire_unnamed(void);
 
-/* ---- src/hooks/named_statements.c ---- */
+/* ---- src/proxy/named_statements.c ---- */
 
 /* Returns the statement that was saved in the plan cache last. */
 extern CachedPlanSource *pgraft_last_saved_statement(void);
@@ -86,7 +86,7 @@ extern void pgraft_switch_named_statements(void);
 /* Prepares an empty statement with this name unless the name exists. */
 extern void pgraft_ensure_statement(const char *name);
 
-/* ---- src/hooks/parameter_types.c ---- */
+/* ---- src/proxy/parameter_types.c ---- */
 
 /* Notes the encoding in which the client's next request is read. */
 extern void pgraft_note_encoding(void);
@@ -97,7 +97,7 @@ extern Oid *pgraft_declared_parameters(const CachedPlanSource *source);
 /* Replaces the inferred parameter types if the old ones could alter values.  Returns whether it did. */
 extern bool pgraft_update_parameters(CachedPlanSource *source, const Oid *declared);
 
-/* ---- src/hooks/result_types.c ---- */
+/* ---- src/proxy/result_types.c ---- */
 
 /* Lets the result type of one of PgBouncer's statements change from now on. */
 extern void pgraft_track_result_type(CachedPlanSource *statement);
@@ -120,7 +120,7 @@ extern void pgraft_check_result_type(void);
 /* Removes the result types from the client's tag once no change is recent. */
 extern void pgraft_expire_described_types(void);
 
-/* ---- src/hooks/session_state.c ---- */
+/* ---- src/proxy/session_state.c ---- */
 
 /* Starts to detect session state.  Must be called in a transaction. */
 extern void pgraft_start_state_detection(void);

@@ -71,7 +71,7 @@ extern void pgraft_record_proxy(const char *name, bool released);
 /* Copies the next proxy.  *position is 0 at first.  Returns false after the last one. */
 extern bool pgraft_next_proxy(int *position, PgraftProxy *proxy);
 
-/* Returns the array of reservations.  src/hooks/proxy_admission.c has its lock. */
+/* Returns the array of reservations.  src/proxy/proxy_admission.c has its lock. */
 extern PgraftPoolReservation *pgraft_pool_reservations(void);
 
 /* Returns whether this server is about to stop, and wants proxies to release it. */
@@ -86,7 +86,7 @@ extern void pgraft_count_for_proxies(PgraftProxyCounter counter, Oid object);
 /* Returns the count since the server started, or 0 outside HA mode. */
 extern uint32 pgraft_read_proxy_counter(PgraftProxyCounter counter, Oid object);
 
-/* ---- src/hooks/pooled_sessions.c ---- */
+/* ---- src/proxy/pooled_sessions.c ---- */
 
 /* Defines the settings by which a proxy marks its pooled sessions. */
 extern void pgraft_define_pooled_sessions(void);
@@ -94,7 +94,7 @@ extern void pgraft_define_pooled_sessions(void);
 /* Installs the hooks for pooled sessions. */
 extern void pgraft_ha_install_pooled_sessions(void);
 
-/* ---- src/hooks/startup_settings.c ---- */
+/* ---- src/proxy/startup_settings.c ---- */
 
 /* Keeps PgBouncer from applying a client's settings to this session, which looks up passwords. */
 extern void pgraft_hide_startup_settings(void);
@@ -114,12 +114,12 @@ extern void pgraft_adopt_startup_settings(const char *query);
 /* Undoes that for the next client.  Returns false if it cannot. */
 extern bool pgraft_forget_startup_settings(void);
 
-/* ---- src/hooks/session_mode.c ---- */
+/* ---- src/proxy/session_mode.c ---- */
 
 /* Installs the hooks for the sessions of a pool in session mode. */
 extern void pgraft_ha_install_session_mode(void);
 
-/* ---- src/hooks/session_drain.c ---- */
+/* ---- src/proxy/session_drain.c ---- */
 
 /* Makes a planned stop of the server wait for this session's transaction.  See PGRAFT_DRAINS. */
 extern void pgraft_enable_session_drain(bool by_age);
@@ -130,12 +130,12 @@ extern void pgraft_expect_next_client(void);
 /* Counts such a session as busy before a statement, or ends it if it may not begin a transaction. */
 extern void pgraft_mark_session_busy(void);
 
-/* ---- src/hooks/login_changes.c ---- */
+/* ---- src/proxy/login_changes.c ---- */
 
 /* Installs the utility hook that counts changes of roles and databases for proxies. */
 extern void pgraft_ha_install_login_changes(void);
 
-/* ---- src/hooks/lookup_sessions.c ---- */
+/* ---- src/proxy/lookup_sessions.c ---- */
 
 /*
  * Installs the utility hook that terminates proxies' password lookups if they would block a statement
@@ -146,7 +146,7 @@ extern void pgraft_ha_install_lookup_sessions(void);
 /* Returns whether the role has the privileges of pgraft_proxy, and is not a superuser. */
 extern bool pgraft_is_proxy_role(Oid role);
 
-/* ---- src/hooks/proxy_admission.c ---- */
+/* ---- src/proxy/proxy_admission.c ---- */
 
 /* In a proxy's session, waits until the role has a connection to this database or can get one. */
 extern void pgraft_await_free_connection(Oid role);

@@ -5,7 +5,7 @@
  *
  * It connects to a database with the code that a client's session runs, and reads catalogs.  It runs no query
  * and loads no library, so it runs no code of users.  It waits only briefly for a lock, and a statement that
- * needs the database without sessions terminates it (src/hooks/lookup_sessions.c).
+ * needs the database without sessions terminates it (src/proxy/lookup_sessions.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *

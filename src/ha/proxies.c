@@ -6,7 +6,7 @@
  * The server only announces that it is leaving.  Each proxy waits for such news in a
  * session (src/sql/proxies.c), and answers when it has released the server.  Nobody has to
  * resume a proxy: it continues as soon as a server says that it is the primary.
- * The server then waits for the transactions of long-lived sessions (src/hooks/session_drain.c).
+ * The server then waits for the transactions of long-lived sessions (src/proxy/session_drain.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -47,7 +47,7 @@ typedef struct Entry
 	uint64		settings;
 	uint64		password;
 	uint64		terminations;
-	uint64		changes;		/* see src/hooks/login_changes.c */
+	uint64		changes;		/* see src/proxy/login_changes.c */
 	int			connection_limit;
 	List	   *groups;			/* the roles of which it is a direct member */
 	Oid			visited_for;	/* see hash_groups() */

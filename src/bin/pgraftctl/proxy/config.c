@@ -57,7 +57,7 @@ ctl_pgbouncer_text(const CtlProxy *proxy, const CtlPoolerConfig *config)
 	return take_text(text);
 }
 
-/* The query notifies the server that the session is pooled (src/hooks/pooled_sessions.c). */
+/* The query notifies the server that the session is pooled (src/proxy/pooled_sessions.c). */
 static void
 append_server(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *config)
 {

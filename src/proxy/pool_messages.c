@@ -4,12 +4,12 @@
  *	  Follows the protocol messages and utility statements of a pooled backend.
  *
  * Runs in sessions.  PostgreSQL has no hook for the messages that it receives, but each has a reply.
- * This file passes the events on to the mechanisms that POOLS.md describes.
+ * This file passes the events on to the mechanisms that README.md describes.
  *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/pool_messages.c
+ *	  src/proxy/pool_messages.c
  *
  *-------------------------------------------------------------------------
  */

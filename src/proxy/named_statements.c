@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/named_statements.c
+ *	  src/proxy/named_statements.c
  *
  *-------------------------------------------------------------------------
  */

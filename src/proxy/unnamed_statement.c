@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/unnamed_statement.c
+ *	  src/proxy/unnamed_statement.c
  *
  *-------------------------------------------------------------------------
  */

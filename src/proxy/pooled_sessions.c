@@ -14,7 +14,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/pooled_sessions.c
+ *	  src/proxy/pooled_sessions.c
  *
  *-------------------------------------------------------------------------
  */

@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/session_state.c
+ *	  src/proxy/session_state.c
  *
  *-------------------------------------------------------------------------
  */

@@ -16,7 +16,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/lookup_sessions.c
+ *	  src/proxy/lookup_sessions.c
  *
  *-------------------------------------------------------------------------
  */

@@ -9,7 +9,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/parameter_types.c
+ *	  src/proxy/parameter_types.c
  *
  *-------------------------------------------------------------------------
  */

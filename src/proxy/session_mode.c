@@ -9,7 +9,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/session_mode.c
+ *	  src/proxy/session_mode.c
  *
  *-------------------------------------------------------------------------
  */

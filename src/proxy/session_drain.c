@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/session_drain.c
+ *	  src/proxy/session_drain.c
  *
  *-------------------------------------------------------------------------
  */

@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/client_tag.c
+ *	  src/proxy/client_tag.c
  *
  *-------------------------------------------------------------------------
  */

@@ -14,7 +14,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/proxy_admission.c
+ *	  src/proxy/proxy_admission.c
  *
  *-------------------------------------------------------------------------
  */

@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/result_types.c
+ *	  src/proxy/result_types.c
  *
  *-------------------------------------------------------------------------
  */

@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/login_changes.c
+ *	  src/proxy/login_changes.c
  *
  *-------------------------------------------------------------------------
  */

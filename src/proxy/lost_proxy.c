@@ -5,12 +5,12 @@
  *
  * Runs in the sessions of a pool.  Keepalives cover only an idle connection, and a backend notices their
  * failure only when it uses the socket.  So a timer also reads the kernel's state of the connection.
- * POOLS.md says why PostgreSQL's own settings do not suffice.
+ * README.md says why PostgreSQL's own settings do not suffice.
  *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/lost_proxy.c
+ *	  src/proxy/lost_proxy.c
  *
  *-------------------------------------------------------------------------
  */

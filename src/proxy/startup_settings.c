@@ -9,7 +9,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/startup_settings.c
+ *	  src/proxy/startup_settings.c
  *
  *-------------------------------------------------------------------------
  */
