@@ -23,40 +23,23 @@
 #include "storage/spin.h"
 
 #include "pgraft/shmem.h"
+#include "pgraft/walreceiver.h"
 
 #include "internal.h"
 
-static pid_t walreceiver_pid(void);
 static void set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay);
 
 /* the last walreceiver that could stream has ended; later ones start and exit without any WAL */
 static bool receiver_has_stopped = false;
 
-/* Returns the pid of the walreceiver, or 0 if there is none. */
-static pid_t
-walreceiver_pid(void)
-{
-	pid_t		pid;
-
-	SpinLockAcquire(&WalRcv->mutex);
-	pid = WalRcv->pid;
-	SpinLockRelease(&WalRcv->mutex);
-	return pid;
-}
-
 bool
 pgraft_ha_receives(void)
 {
-	pid_t		receiver;
-	bool		streams;
+	PgraftReceiver receiver = pgraft_read_receiver();
 
-	SpinLockAcquire(&WalRcv->mutex);
-	receiver = WalRcv->pid;
-	streams = WalRcv->walRcvState == WALRCV_STREAMING && WalRcv->ready_to_display;
-	SpinLockRelease(&WalRcv->mutex);
-	return receiver != 0 && streams &&
+	return receiver.pid != 0 && receiver.is_streaming &&
 		pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) != 0 &&
-		(pid_t) pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) != receiver;
+		(pid_t) pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver) != receiver.pid;
 }
 
 bool
@@ -71,7 +54,7 @@ pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
 	if (upstream_epoch != epoch)
 		pg_atomic_write_u64(&pgraft_ha_shared->upstream_epoch, 0);
 	pg_memory_barrier();
-	receiver = walreceiver_pid();
+	receiver = pgraft_read_receiver().pid;
 	waiting = (pid_t) pg_atomic_read_u32(&pgraft_ha_shared->waiting_receiver);
 	if (receiver != 0 && waiting != receiver && pgraft_ha_disabled("seal"))
 	{
@@ -105,7 +88,7 @@ pgraft_ha_seal(uint64 epoch, XLogRecPtr *lsn, TimeLineID *timeline)
 bool
 pgraft_ha_is_sealed(void)
 {
-	pid_t		receiver = walreceiver_pid();
+	pid_t		receiver = pgraft_read_receiver().pid;
 
 	return pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == 0 && !pgraft_ha_archive_is_open() &&
 		(receiver_has_stopped || receiver == 0 ||
@@ -135,7 +118,7 @@ set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay)
 		pg_atomic_write_u32(&pgraft_ha_shared->removed_times, 0);
 	pg_memory_barrier();
 	moved = pg_atomic_exchange_u64(&pgraft_ha_shared->upstream_epoch, port != 0 ? epoch : 0) != 0 && moved;
-	receiver = walreceiver_pid();
+	receiver = pgraft_read_receiver().pid;
 	if (moved && receiver != 0)
 		(void) kill(receiver, SIGTERM);
 }
@@ -143,7 +126,7 @@ set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay)
 void
 pgraft_ha_redirect_receiver(const char *host)
 {
-	pid_t		receiver = walreceiver_pid();
+	pid_t		receiver = pgraft_read_receiver().pid;
 
 	if (pgraft_ha_receives() || !pgraft_ha_upstream_has_moved(host, receiver))
 		return;

@@ -30,11 +30,11 @@
 #include "access/xlog_internal.h"
 #include "access/xlogreader.h"
 #include "access/xlogrecovery.h"
-#include "replication/walreceiver.h"
 #include "storage/spin.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/shmem.h"
+#include "pgraft/walreceiver.h"
 
 #include "internal.h"
 
@@ -223,15 +223,11 @@ skip_streamed(TimeLineID timeline)
 {
 	XLogReaderRoutine routine;
 	XLogReaderState *reader;
-	XLogRecPtr	received;
+	PgraftReceiver receiver = pgraft_read_receiver();
+	XLogRecPtr	received = receiver.flushed;
 	XLogRecPtr	found;
-	TimeLineID	received_timeline;
 
-	SpinLockAcquire(&WalRcv->mutex);
-	received = WalRcv->flushedUpto;
-	received_timeline = WalRcv->receivedTLI;
-	SpinLockRelease(&WalRcv->mutex);
-	if (received_timeline != timeline || received < reached + SKIP_BYTES)
+	if (receiver.flushed_timeline != timeline || received < reached + SKIP_BYTES)
 		return;
 	reader = pgraft_ha_open_wal(&routine, &timeline);
 	found = pgraft_find_next_record(reader, received - LAST_PART);

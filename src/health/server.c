@@ -14,13 +14,13 @@
 
 #include "access/xlogrecovery.h"
 #include "replication/slot.h"
-#include "replication/walreceiver.h"
 #include "storage/lwlock.h"
 #include "utils/builtins.h"
 
 #include "pgraft/clones.h"
 #include "pgraft/compat.h"
 #include "pgraft/crash_restart.h"
+#include "pgraft/walreceiver.h"
 
 #include "internal.h"
 
@@ -77,12 +77,9 @@ why_no_wal(const HealthContext *context)
 static bool
 receives_wal(void)
 {
-	bool		receives;
+	PgraftReceiver receiver = pgraft_read_receiver();
 
-	SpinLockAcquire(&WalRcv->mutex);
-	receives = WalRcv->pid != 0 && WalRcv->ready_to_display;
-	SpinLockRelease(&WalRcv->mutex);
-	return receives;
+	return receiver.pid != 0 && receiver.is_connected;
 }
 
 /* Each data member keeps a slot for each other one.  "held WAL" says if one keeps much. */

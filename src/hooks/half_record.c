@@ -33,11 +33,11 @@
 #include "access/xlog_internal.h"
 #include "access/xlogrecovery.h"
 #include "common/file_perm.h"
-#include "replication/walreceiver.h"
 #include "storage/ipc.h"
 #include "storage/spin.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/walreceiver.h"
 
 static void write_empty_segment(TimeLineID timeline, XLogSegNo segment);
 
@@ -45,13 +45,10 @@ void
 pgraft_ha_refuse_half_record(void)
 {
 	XLogRecPtr	replayed = GetXLogReplayRecPtr(NULL);
-	XLogRecPtr	start;
-	TimeLineID	timeline;
+	PgraftReceiver receiver = pgraft_read_receiver();
+	XLogRecPtr	start = receiver.start;
+	TimeLineID	timeline = receiver.start_timeline;
 
-	SpinLockAcquire(&WalRcv->mutex);
-	start = WalRcv->receiveStart;
-	timeline = WalRcv->receiveStartTLI;
-	SpinLockRelease(&WalRcv->mutex);
 	if (replayed == InvalidXLogRecPtr ||
 		start / wal_segment_size <= replayed / wal_segment_size)
 		return;

@@ -69,6 +69,7 @@
 #include "pgraft/shmem.h"
 #include "pgraft/slot_sync.h"
 #include "pgraft/source_address.h"
+#include "pgraft/walreceiver.h"
 
 #define WAIT_MS 5				/* between two polls of upstream_epoch */
 #define WAIT_CONNECTED_MS 1		/* and of open_epoch, which is about to be set */
@@ -674,7 +675,7 @@ send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 	memcpy(reply_request + STATUS_TIME, buffer + STATUS_TIME, STATUS_BYTES - STATUS_TIME);
 	if (is_to_source)
 		memset(reply_request + STATUS_FLUSH, 0, sizeof(XLogRecPtr));
-	if (WalRcv->latestWalEnd == InvalidXLogRecPtr)
+	if (!pgraft_receiver_has_message())
 		reply_request[STATUS_BYTES - 1] = 1;
 	(original->walrcv_send) (connection, reply_request, STATUS_BYTES);
 	reply_request[STATUS_BYTES - 1] = 1;

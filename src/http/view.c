@@ -19,7 +19,6 @@
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
-#include "replication/walreceiver.h"
 #include "storage/spin.h"
 
 #include "pgraft/compat.h"
@@ -27,6 +26,7 @@
 #include "pgraft/positions.h"
 #include "pgraft/settings.h"
 #include "pgraft/source.h"
+#include "pgraft/walreceiver.h"
 
 #include "internal.h"
 
@@ -143,17 +143,16 @@ static void
 view_standby(PgraftHttpView *view)
 {
 	TimeLineID	timeline;
+	PgraftReceiver receiver;
 	XLogRecPtr	end;
 
 	view->replayed = GetXLogReplayRecPtr(&timeline);
 	view->timeline = timeline;
 	view->replayed_time = GetLatestXTime();
 	view->paused = GetRecoveryPauseState() != RECOVERY_NOT_PAUSED;
-	SpinLockAcquire(&WalRcv->mutex);
-	view->received = WalRcv->flushedUpto;
-	end = WalRcv->latestWalEnd;
-	SpinLockRelease(&WalRcv->mutex);
-	view->received = Max(view->received, view->replayed);
+	receiver = pgraft_read_receiver();
+	view->received = Max(receiver.flushed, view->replayed);
+	end = receiver.upstream_end;
 
 	/*
 	 * while there is no primary, nobody writes more.  One that is cut off has

@@ -21,6 +21,7 @@
 #include "pgraft/positions.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
+#include "pgraft/walreceiver.h"
 
 static void raise_to_present(const PgraftHaLocal *local, PgraftHaWalEnd *end);
 static uint64 lag_of_relay(const PgraftHaDocument *document);
@@ -97,11 +98,8 @@ raise_to_present(const PgraftHaLocal *local, PgraftHaWalEnd *end)
 XLogRecPtr
 pgraft_primary_wal_end(const PgraftHaDocument *document)
 {
-	XLogRecPtr	heard;
+	XLogRecPtr	heard = pgraft_read_receiver().upstream_end;
 
-	SpinLockAcquire(&WalRcv->mutex);
-	heard = WalRcv->latestWalEnd;
-	SpinLockRelease(&WalRcv->mutex);
 	if (heard != InvalidXLogRecPtr)
 		heard += lag_of_relay(document);
 	return Max(heard, document->primary_lsn);

@@ -18,12 +18,12 @@
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "nodes/pg_list.h"
-#include "replication/walreceiver.h"
 
 #include "pgraft/clones.h"
 #include "pgraft/display_facts.h"
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
+#include "pgraft/walreceiver.h"
 
 #include "support.h"
 
@@ -38,9 +38,7 @@ pgraft_observe_own_facts(const PgraftStatus *status, const PgraftHaLocal *local)
 	bool		recovers = RecoveryInProgress();
 	PgraftOwnFacts own;
 
-	SpinLockAcquire(&WalRcv->mutex);
-	own.lacks_stream = WalRcv->walRcvState != WALRCV_STREAMING || !WalRcv->ready_to_display;
-	SpinLockRelease(&WalRcv->mutex);
+	own.lacks_stream = !pgraft_read_receiver().is_streaming;
 
 	/* a receiver that is not to follow anybody waits before it connects */
 	if (pgraft_ha_shared != NULL && pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == 0)

@@ -75,7 +75,6 @@
 #include "catalog/pg_control.h"
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
-#include "replication/walreceiver.h"
 #include "storage/fd.h"
 #include "storage/proc.h"
 #include "storage/procarray.h"
@@ -97,6 +96,7 @@
 #include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/walreceiver.h"
 
 static const char *show_member_state(void);
 static const char *show_member_tags(void);
@@ -356,15 +356,10 @@ static bool
 receives_wal(const PgraftHaDocument *document)
 {
 	const PgraftHaMember *own = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
-	WalRcvState state;
-	bool		has_message;
+	PgraftReceiver receiver = pgraft_read_receiver();
 
-	SpinLockAcquire(&WalRcv->mutex);
-	state = WalRcv->walRcvState;
-	has_message = WalRcv->latestWalEnd != InvalidXLogRecPtr;
-	SpinLockRelease(&WalRcv->mutex);
-	return state == WALRCV_STREAMING &&
-		(has_message || own == NULL || own->repair_turn != PGRAFT_TURN_BESIDE);
+	return receiver.is_started &&
+		(receiver.upstream_end != InvalidXLogRecPtr || own == NULL || own->repair_turn != PGRAFT_TURN_BESIDE);
 }
 
 static TimeLineID

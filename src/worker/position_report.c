@@ -24,12 +24,12 @@
 
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
-#include "replication/walreceiver.h"
 
 #include "pgraft/fields.h"
 #include "pgraft/ha.h"
 #include "pgraft/question.h"
 #include "pgraft/state_machine.h"
+#include "pgraft/walreceiver.h"
 
 #include "internal.h"
 
@@ -89,15 +89,15 @@ observe(const PgraftHaDocument *document, PgraftPositionReport *report)
 {
 	PgraftHaShared *shared = pgraft_ha_shared;
 	PgraftHaLocal local;
+	PgraftReceiver receiver;
 
 	pgraft_ha_read_local(&local);
 	report->wal_epoch = local.wal_epoch;
 	report->replayed_lsn = GetXLogReplayRecPtr(NULL);
 	report->replay_paused = GetRecoveryPauseState() != RECOVERY_NOT_PAUSED;
-	SpinLockAcquire(&WalRcv->mutex);
-	report->flushed_lsn = Max(WalRcv->flushedUpto, report->replayed_lsn);
-	report->streams = WalRcv->walRcvState == WALRCV_STREAMING && WalRcv->ready_to_display;
-	SpinLockRelease(&WalRcv->mutex);
+	receiver = pgraft_read_receiver();
+	report->flushed_lsn = Max(receiver.flushed, report->replayed_lsn);
+	report->streams = receiver.is_streaming;
 	if (pg_atomic_read_u64(&shared->open_epoch) != document->epoch)
 		report->streams = false;
 	SpinLockAcquire(&shared->upstream_lock);

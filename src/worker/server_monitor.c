@@ -34,6 +34,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/positions.h"
+#include "pgraft/walreceiver.h"
 
 #include "internal.h"
 
@@ -114,7 +115,7 @@ read_wal_position(PgraftPolicyServer *server)
 void
 pgraft_request_keepalive(void)
 {
-	PGPROC	   *receiver = AuxiliaryPidGetProc(WalRcv->pid);
+	PGPROC	   *receiver = AuxiliaryPidGetProc(pgraft_read_receiver().pid);
 
 	if (receiver == NULL)
 		return;

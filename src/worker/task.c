@@ -37,12 +37,12 @@
 
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
-#include "replication/walreceiver.h"
 
 #include "pgraft/ha.h"
 #include "pgraft/positions.h"
 #include "pgraft/settings.h"
 #include "pgraft/version.h"
+#include "pgraft/walreceiver.h"
 
 #include "internal.h"
 
@@ -368,21 +368,13 @@ works(const PgraftHaLocal *local)
 static bool
 follows_closely(void)
 {
-	bool		streams;
-	XLogRecPtr	end;
-	XLogRecPtr	received;
-
-	SpinLockAcquire(&WalRcv->mutex);
-	streams = WalRcv->walRcvState == WALRCV_STREAMING && WalRcv->ready_to_display;
-	end = WalRcv->latestWalEnd;
-	received = WalRcv->flushedUpto;
-	SpinLockRelease(&WalRcv->mutex);
+	PgraftReceiver receiver = pgraft_read_receiver();
 
 	/* after a restart, only missing WAL is sent (receiver.c) */
-	received = Max(received, GetXLogReplayRecPtr(NULL));
+	XLogRecPtr	received = Max(receiver.flushed, GetXLogReplayRecPtr(NULL));
 
 	/* one that must not follow yet is only connected */
-	return streams && end != InvalidXLogRecPtr &&
+	return receiver.is_streaming && receiver.upstream_end != InvalidXLogRecPtr &&
 		pgraft_primary_wal_end(pgraft_ha_state_document()) < received + CLOSE_BYTES &&
 		pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == pgraft_ha_state_document()->epoch;
 }
