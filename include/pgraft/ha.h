@@ -640,9 +640,6 @@ extern int	pgraft_count_spare_members(const struct PgraftStatus *status,
 									   const struct PgraftMembers *members,
 									   PgraftHaDocument *document);
 
-/* Returns the number of sessions whose commits wait for standbys. */
-extern int	pgraft_ha_count_waiting(void);
-
 /* ---- local_state.c ---- */
 /* Returns the palloc'd path of a file in the consensus directory. */
 extern char *pgraft_ha_path(PgraftMemberFile file);

@@ -17,10 +17,9 @@
 
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
-#include "replication/syncrep.h"
-#include "storage/proc.h"
 
 #include "pgraft/ha_problems.h"
+#include "pgraft/processes.h"
 #include "pgraft/shmem.h"
 
 #include "executor_internal.h"
@@ -28,8 +27,6 @@
 #define STUCK_MS 1000
 #define SAMPLE_MS 100
 #define MEMORY 0.9				/* weight of the earlier samples of replay */
-
-static XLogRecPtr oldest_wait(XLogRecPtr *newest);
 
 /*
  * Detects a long wait by sampling, because PostgreSQL does not record when a wait began.
@@ -56,42 +53,16 @@ pgraft_ha_commits_are_stuck(void)
 	}
 	if (now - sampled_at >= SAMPLE_MS && (mark != InvalidXLogRecPtr || now - flushed_at < 5 * STUCK_MS))
 	{
-		XLogRecPtr	newest;
-		XLogRecPtr	oldest = oldest_wait(&newest);
+		PgraftCommitWaits waits = pgraft_read_commit_waits();
 
 		sampled_at = now;
-		if (oldest == InvalidXLogRecPtr || oldest > mark)
+		if (waits.oldest == InvalidXLogRecPtr || waits.oldest > mark)
 		{
-			mark = newest;
+			mark = waits.newest;
 			marked_at = now;
 		}
 	}
 	return mark != InvalidXLogRecPtr && sampled_at - marked_at >= STUCK_MS;
-}
-
-/*
- * Returns the oldest position for which a session waits, and stores the newest.  Both are
- * Invalid if no session waits.
- */
-static XLogRecPtr
-oldest_wait(XLogRecPtr *newest)
-{
-	XLogRecPtr	oldest = InvalidXLogRecPtr;
-	uint32		i;
-
-	*newest = InvalidXLogRecPtr;
-	for (i = 0; i < ProcGlobal->allProcCount; i++)
-	{
-		const volatile PGPROC *session = &ProcGlobal->allProcs[i];
-		XLogRecPtr	lsn = session->waitLSN;
-
-		if (session->pid == 0 || session->syncRepState != SYNC_REP_WAITING || lsn == InvalidXLogRecPtr)
-			continue;
-		*newest = Max(*newest, lsn);
-		if (oldest == InvalidXLogRecPtr || lsn < oldest)
-			oldest = lsn;
-	}
-	return oldest;
 }
 
 /*

@@ -26,8 +26,8 @@
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
 #include "replication/walreceiver.h"
-#include "storage/proc.h"
 
+#include "pgraft/processes.h"
 #include "pgraft/shmem.h"
 
 #include "executor_internal.h"
@@ -94,11 +94,9 @@ pgraft_ha_hasten_reconnect(void)
 static bool
 recovery_sleeps(void)
 {
-	uint32		i;
-
 	/* the auxiliary processes come last */
-	for (i = (uint32) MaxBackends; i < ProcGlobal->allProcCount; i++)
-		if (ProcGlobal->allProcs[i].wait_event_info == WAIT_EVENT_RECOVERY_RETRIEVE_RETRY_INTERVAL)
+	for (int i = MaxBackends; i < pgraft_process_entries(); i++)
+		if (pgraft_read_wait_event(i) == WAIT_EVENT_RECOVERY_RETRIEVE_RETRY_INTERVAL)
 			return true;
 	return false;
 }

@@ -20,6 +20,7 @@
 #include "pgraft/units.h"
 
 #include "pgraft/floor.h"
+#include "pgraft/processes.h"
 
 #include "internal.h"
 
@@ -195,7 +196,7 @@ void
 pgraft_check_commits(HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
-	int			waiting = pgraft_ha_count_waiting();
+	int			waiting = pgraft_read_commit_waits().n;
 	int			streaming = 0;
 	bool		reported = pgraft_health_take(context, PGRAFT_CODE_COMMITS_WAIT, context->self);
 	int			i;

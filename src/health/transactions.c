@@ -25,9 +25,9 @@
 #include "postmaster/autovacuum.h"
 #include "replication/slot.h"
 #include "storage/fd.h"
-#include "storage/proc.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/processes.h"
 #include "pgraft/slot_copies.h"
 
 #include "internal.h"
@@ -54,8 +54,6 @@ static uint64 count_members(MultiXactId oldest, MultiXactId next, uint64 next_of
 static Holder find_oldest_holder(void);
 static void consider_processes(Holder *oldest, bool snapshots);
 static void consider(Holder *oldest, TransactionId xid, const char *name, const char *cure);
-static TransactionId running_xid(const volatile PGPROC *process);
-static int	count_processes(void);
 
 /* A standby knows the counters too, as of its last checkpoint record. */
 void
@@ -185,14 +183,14 @@ find_oldest_holder(void)
 static void
 consider_processes(Holder *oldest, bool snapshots)
 {
-	for (int i = 0; i < count_processes(); i++)
+	for (int i = 0; i < pgraft_transaction_entries(); i++)
 	{
-		const volatile PGPROC *process = &ProcGlobal->allProcs[i];
-		int			pid = process->pid;
-		TransactionId xid = snapshots ? process->xmin : running_xid(process);
+		PgraftTransaction transaction = pgraft_read_transaction(i);
+		int			pid = transaction.pid;
+		TransactionId xid = snapshots ? transaction.xmin : transaction.xid;
 
 		if (!TransactionIdIsNormal(xid) ||
-			(snapshots && (pid == 0 || (process->statusFlags & PROC_IN_VACUUM) != 0)))
+			(snapshots && (pid == 0 || transaction.is_vacuum)))
 			continue;
 		if (pid == 0)
 			consider(oldest, xid, psprintf("the prepared transaction %u", xid),
@@ -211,36 +209,20 @@ consider(Holder *oldest, TransactionId xid, const char *name, const char *cure)
 		*oldest = (Holder) {xid, name, cure};
 }
 
-/* Returns the process's transaction ID, or 0.  A finished prepared transaction keeps its field. */
-static TransactionId
-running_xid(const volatile PGPROC *process)
-{
-	TransactionId xid = process->xid;
-
-	return TransactionIdIsNormal(xid) && process->pgxactoff >= 0 &&
-		ProcGlobal->xids[process->pgxactoff] == xid ? xid : InvalidTransactionId;
-}
-
-/* Returns the length of allProcs.  Prepared transactions come last. */
-static int
-count_processes(void)
-{
-	return (int) ProcGlobal->allProcCount + max_prepared_xacts;
-}
-
 void
 pgraft_name_overflowed_transaction(HealthContext *context)
 {
+	int			entries = pgraft_transaction_entries();
 	Holder		oldest = {0};
 	ListCell   *cell;
 
-	for (int i = 0; i < count_processes() && context->findings != NIL && !RecoveryInProgress(); i++)
+	for (int i = 0; i < entries && context->findings != NIL && !RecoveryInProgress(); i++)
 	{
-		const volatile PGPROC *process = &ProcGlobal->allProcs[i];
-		TransactionId xid = running_xid(process);
-		int			pid = process->pid;
+		PgraftTransaction transaction = pgraft_read_transaction(i);
+		TransactionId xid = transaction.xid;
+		int			pid = transaction.pid;
 
-		if (process->subxidStatus.overflowed)
+		if (transaction.has_overflowed)
 			consider(&oldest, xid, pid != 0 ? psprintf("transaction %u of process %d", xid, pid) :
 					 psprintf("the prepared transaction %u", xid),
 					 pid != 0 ? psprintf("run \"SELECT pg_terminate_backend(%d)\"", pid) : "roll it back");

@@ -30,7 +30,9 @@
 #include "storage/proc.h"
 #include "storage/shmem.h"
 
+#include "pgraft/compat.h"
 #include "pgraft/hooks.h"
+#include "pgraft/processes.h"
 
 #define POLL_US 200				/* initial interval between two polls */
 #define POLL_LONG_US 10000
@@ -72,7 +74,7 @@ pgraft_ha_create_visible_commits(void)
 void
 pgraft_ha_begin_commit(void)
 {
-	commits->is_committing[MyProc - ProcGlobal->allProcs] = true;
+	commits->is_committing[pgraft_own_process()] = true;
 }
 
 void
@@ -86,7 +88,7 @@ pgraft_ha_end_commit(XLogRecPtr unconfirmed)
 			continue;
 		pg_memory_barrier();
 	}
-	commits->is_committing[MyProc - ProcGlobal->allProcs] = false;
+	commits->is_committing[pgraft_own_process()] = false;
 }
 
 /* The replay position stays at the end of recovery, so it covers the commits of a restart or a promotion. */
@@ -116,11 +118,8 @@ pgraft_ha_await_visible_commits(int wait_mode)
 static bool
 is_unrecorded(int backend)
 {
-	const volatile PGPROC *process = &ProcGlobal->allProcs[backend];
-
 	pg_read_barrier();
-	return commits->is_committing[backend] && !TransactionIdIsValid(process->xid) &&
-		process->waitLSN == InvalidXLogRecPtr;
+	return commits->is_committing[backend] && !pgraft_commit_is_invisible(backend);
 }
 
 bool

@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "pgraft/processes.h"
 #include "pgraft/settings.h"
 #include "pgraft/source.h"
 
@@ -160,7 +161,7 @@ append_standbys(StringInfo text, const PgraftHttpView *view)
 						"How many standbys commits should wait for: pgraft.synchronous_standbys of the primary.",
 						view->document.wanted_k);
 	pgraft_metric_gauge(text, "pgraft_commits_waiting", "Sessions whose commits wait for standbys.  A busy primary always has some.",
-						pgraft_ha_count_waiting());
+						pgraft_read_commit_waits().n);
 	append_lag(text, view, "pgraft_standby_lag_bytes",
 			   "WAL of the primary that a standby does not have on disk yet.", false);
 	append_lag(text, view, "pgraft_standby_replay_lag_bytes",

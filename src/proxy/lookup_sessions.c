@@ -31,7 +31,6 @@
 #include "miscadmin.h"
 #include "storage/latch.h"
 #include "storage/lmgr.h"
-#include "storage/proc.h"
 #include "storage/procarray.h"
 #include "tcop/utility.h"
 #include "utils/acl.h"
@@ -39,6 +38,7 @@
 #include "utils/syscache.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/processes.h"
 #include "pgraft/proxies.h"
 #include "pgraft/shmem.h"
 #include "pgraft/task.h"
@@ -193,20 +193,17 @@ terminate_lookups(Oid database)
 {
 	int			n = 0;
 
-	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
+	for (int i = 0; i < pgraft_process_entries(); i++)
 	{
-		const volatile PGPROC *process = &ProcGlobal->allProcs[i];
-		int			pid = process->pid;
+		PgraftProcess process = pgraft_read_process(i);
+		int			pid = process.pid;
 
-		if (pid == 0 || pid == MyProcPid || process->databaseId != database)
+		if (pid == 0 || pid == MyProcPid || process.database != database || pgraft_find_process(pid) != i)
 			continue;
 
-		/*
-		 * a process that is just starting still has the fields of the last
-		 * one
-		 */
-		if (BackendPidGetProc(pid) == process && process->databaseId == database &&
-			pgraft_is_proxy_role(process->roleId) && !is_watch_session(pid))
+		/* a process that was just starting still had the fields of the last one */
+		process = pgraft_read_process(i);
+		if (process.database == database && pgraft_is_proxy_role(process.role) && !is_watch_session(pid))
 		{
 			pgraft_ha_end_session(pid);
 			n++;

@@ -35,6 +35,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/lookups.h"
+#include "pgraft/processes.h"
 #include "pgraft/proxies.h"
 #include "pgraft/shmem.h"
 
@@ -206,15 +207,14 @@ list_sessions(Usage *usage)
 	usage->n = usage->own = 0;
 	for (int i = 0; i < MaxConnections; i++)
 	{
-		const volatile PGPROC *process = &ProcGlobal->allProcs[i];
+		PgraftProcess process = pgraft_read_process(i);
 
-		/* in older versions, a free entry keeps its last pid */
-		if (process->procLatch.owner_pid == 0)
+		if (!process.is_running)
 			continue;
-		if (process->roleId == MyProc->roleId)
+		if (process.role == MyProc->roleId)
 			usage->own++;
 		else
-			usage->pools[usage->n++] = POOL(process->databaseId, process->roleId);
+			usage->pools[usage->n++] = POOL(process.database, process.role);
 	}
 }
 

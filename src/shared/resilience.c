@@ -15,9 +15,6 @@
  */
 #include "postgres.h"
 
-#include "replication/syncrep.h"
-#include "storage/proc.h"
-
 #include "pgraft/ha.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -131,19 +128,4 @@ pgraft_count_spare_members(const PgraftStatus *status, const PgraftMembers *memb
 	if (document->phase != PGRAFT_HA_NONE)
 		spare = Min(spare, pgraft_ha_spare_members(document, alive, n_alive));
 	return spare;
-}
-
-int
-pgraft_ha_count_waiting(void)
-{
-	int			n = 0;
-	uint32		i;
-
-	for (i = 0; i < ProcGlobal->allProcCount; i++)
-	{
-		if (ProcGlobal->allProcs[i].pid != 0 &&
-			ProcGlobal->allProcs[i].syncRepState == SYNC_REP_WAITING)
-			n++;
-	}
-	return n;
 }

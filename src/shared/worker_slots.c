@@ -14,8 +14,8 @@
 
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
-#include "storage/proc.h"
 
+#include "pgraft/processes.h"
 #include "pgraft/settings.h"
 #include "pgraft/worker_slots.h"
 
@@ -24,9 +24,9 @@ pgraft_count_workers(const char *type)
 {
 	int			n = 0;
 
-	for (uint32 i = 0; i < ProcGlobal->allProcCount; i++)
+	for (int i = 0; i < pgraft_process_entries(); i++)
 	{
-		pid_t		pid = ProcGlobal->allProcs[i].pid;
+		pid_t		pid = pgraft_read_process(i).pid;
 		const char *found = pid != 0 ? GetBackgroundWorkerTypeByPid(pid) : NULL;
 
 		if (found != NULL && (type == NULL || strcmp(found, type) == 0))

@@ -26,6 +26,7 @@
 #include "pgraft/ha.h"
 #include "pgraft/health.h"
 #include "pgraft/positions.h"
+#include "pgraft/processes.h"
 #include "pgraft/settings.h"
 
 #include "support.h"
@@ -108,7 +109,7 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 	pgraft_row_id(&row, pg_atomic_read_u64(&pgraft_ha_shared->open_epoch));
 	pgraft_row_u64(&row, pg_atomic_read_u64(&pgraft_ha_shared->guarded));
 	pgraft_row_u64(&row, pg_atomic_read_u64(&pgraft_ha_shared->refused));
-	pgraft_row_int(&row, pgraft_ha_count_waiting());
+	pgraft_row_int(&row, pgraft_read_commit_waits().n);
 	pgraft_row_u64(&row, pgraft_ha_failover_timeout(document, (raft_time) pgraft_failover_timeout));
 	pgraft_row_u64(&row, pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout));
 	pgraft_row_int(&row, (int) document->backoff_steps);

@@ -73,7 +73,6 @@ static PgraftFeedStep read_piece(PgraftFeedReader *reader, const PgraftPrefixes 
 								 uint64 *found);
 static bool concerns(const PgraftChange *change, const PgraftPrefixes *keys);
 static void hand_over(StringInfo piece, void (*take) (void *arg, const PgraftChange *change), void *arg);
-static int	own_watch_slot(void);
 static uint64 own_bit(void);
 
 /* Inherited from the postmaster */
@@ -284,16 +283,10 @@ pgraft_kv_history_floor(void)
  * ----------------------------------------------------------------
  */
 
-static int
-own_watch_slot(void)
-{
-	return (int) (MyProc - ProcGlobal->allProcs);
-}
-
 static uint64
 own_bit(void)
 {
-	return UINT64CONST(1) << own_watch_slot() % 64;
+	return UINT64CONST(1) << pgraft_own_process() % 64;
 }
 
 void
@@ -301,13 +294,13 @@ pgraft_kv_watch(PgraftText prefix)
 {
 	Watch	   *watch;
 
-	if (own_watch_slot() >= history->n_processes)
+	if (pgraft_own_process() >= history->n_processes)
 		elog(ERROR, "this process cannot wait for changes");
-	watch = &history->watches[own_watch_slot()];
+	watch = &history->watches[pgraft_own_process()];
 	pgraft_kv_read_lock();
 	watch->length = Min(prefix.length, (uint32) sizeof(watch->prefix));
 	memcpy(watch->prefix, prefix.data, watch->length);
-	(void) pg_atomic_fetch_or_u64(&history->waiting[own_watch_slot() / 64], own_bit());
+	(void) pg_atomic_fetch_or_u64(&history->waiting[pgraft_own_process() / 64], own_bit());
 	pgraft_kv_read_unlock();
 }
 
@@ -319,13 +312,13 @@ pgraft_kv_sleep(raft_time deadline)
 
 	for (;;)
 	{
-		uint32		ticket = pgraft_wakeup_ticket(&history->wakeup, own_watch_slot());
+		uint32		ticket = pgraft_wakeup_ticket(&history->wakeup, pgraft_own_process());
 		raft_time	now = pgraft_monotonic_ms();
 
 		CHECK_FOR_INTERRUPTS();
 		if (!PostmasterIsAlive())
 			proc_exit(1);
-		if ((pg_atomic_read_u64(&history->waiting[own_watch_slot() / 64]) & own_bit()) == 0)
+		if ((pg_atomic_read_u64(&history->waiting[pgraft_own_process() / 64]) & own_bit()) == 0)
 			return true;
 		if (now >= deadline)
 			return false;
@@ -341,7 +334,7 @@ pgraft_kv_sleep(raft_time deadline)
 			continue;
 		}
 		pgstat_report_wait_start(pgraft_wait_event());
-		pgraft_wakeup_wait(&history->wakeup, own_watch_slot(), ticket,
+		pgraft_wakeup_wait(&history->wakeup, pgraft_own_process(), ticket,
 						   (int) Min(deadline - now, SIGNAL_POLL_MS));
 		pgstat_report_wait_end();
 	}
@@ -355,10 +348,10 @@ pgraft_kv_unwatch(void)
 
 	pgraft_kv_read_lock();
 	pgraft_kv_read_stats(&stats);
-	if (pg_atomic_fetch_and_u64(&history->waiting[own_watch_slot() / 64], ~own_bit()) & own_bit())
+	if (pg_atomic_fetch_and_u64(&history->waiting[pgraft_own_process() / 64], ~own_bit()) & own_bit())
 		quiet_until = stats.revision;
 	else
-		quiet_until = history->watches[own_watch_slot()].quiet_until;
+		quiet_until = history->watches[pgraft_own_process()].quiet_until;
 	pgraft_kv_read_unlock();
 	return quiet_until;
 }

@@ -34,6 +34,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/positions.h"
+#include "pgraft/processes.h"
 #include "pgraft/walreceiver.h"
 
 #include "internal.h"
@@ -44,7 +45,7 @@
 /* The process whose wait is being watched. */
 typedef struct Waiter
 {
-	uint32		proc_number;	/* in ProcGlobal->allProcs */
+	int			proc_number;	/* as in processes.h */
 	int			pid;			/* 0 = none */
 	uint32		event;
 	uint64		progress;		/* as it was at `since` */
@@ -172,20 +173,18 @@ watch_data(raft_time now)
 static bool
 keep_waiter(Waiter *waiter, bool (*is_wanted) (uint32 event))
 {
-	volatile PGPROC *processes = ProcGlobal->allProcs;
-	uint32		n = ProcGlobal->allProcCount;
-	uint32		i;
+	int			n = pgraft_process_entries();
 
-	if (waiter->pid != 0 && processes[waiter->proc_number].pid == waiter->pid &&
-		processes[waiter->proc_number].wait_event_info == waiter->event && is_wanted(waiter->event))
+	if (waiter->pid != 0 && pgraft_read_process(waiter->proc_number).pid == waiter->pid &&
+		pgraft_read_wait_event(waiter->proc_number) == waiter->event && is_wanted(waiter->event))
 		return true;
 	waiter->pid = 0;
-	for (i = 0; i < n && waiter->pid == 0; i++)
+	for (int i = 0; i < n && waiter->pid == 0; i++)
 	{
 		waiter->proc_number = (waiter->proc_number + 1) % n;
-		waiter->event = processes[waiter->proc_number].wait_event_info;
+		waiter->event = pgraft_read_wait_event(waiter->proc_number);
 		if (is_wanted(waiter->event))
-			waiter->pid = processes[waiter->proc_number].pid;
+			waiter->pid = pgraft_read_process(waiter->proc_number).pid;
 	}
 	return false;
 }

@@ -26,9 +26,9 @@
 #include "libpq/pqcomm.h"
 #include "miscadmin.h"
 #include "postmaster/postmaster.h"
-#include "storage/proc.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/processes.h"
 
 #include "internal.h"
 
@@ -50,25 +50,23 @@ pgraft_disconnect_stuck_clients(raft_time now)
 	static raft_time polled_at = 0;
 	uint32		fault = pg_atomic_read_u32(&pgraft_ha_shared->fault);
 	bool		log_is_blocked = fault == PGRAFT_HA_CAUSE_LOG_BLOCKED;
-	uint32		i;
 
 	if ((fault != PGRAFT_HA_CAUSE_DISK_HANGS && !log_is_blocked) ||
 		now - polled_at < POLL_MS || pgraft_ha_admit(NULL) != PGRAFT_ADMIT_DISMISS)
 		return;
 	polled_at = now;
-	for (i = 0; i < ProcGlobal->allProcCount; i++)
+	for (int i = 0; i < pgraft_process_entries(); i++)
 	{
-		const PGPROC *process = &ProcGlobal->allProcs[i];
-		uint32		wait_class = process->wait_event_info & 0xFF000000;
-		int			pid = process->pid;
+		uint32		wait_class = pgraft_read_wait_event(i) & 0xFF000000;
+		PgraftProcess process = pgraft_read_process(i);
 
 		/*
 		 * a session that waits for its client gets an error at its next
 		 * statement; a write to the server log has no wait event
 		 */
-		if (pid != 0 && OidIsValid(process->databaseId) && wait_class != PG_WAIT_CLIENT &&
+		if (process.pid != 0 && OidIsValid(process.database) && wait_class != PG_WAIT_CLIENT &&
 			(wait_class != 0 || log_is_blocked))
-			disconnect_client(pid);
+			disconnect_client(process.pid);
 	}
 }
 
