@@ -239,14 +239,12 @@ pgraft_wait_event(void)
 #endif
 
 /*
- * A setting's own entry, and its value as a check hook replaces it.  16 made the
- * lookup public and gave such values memory of their own.  For those who include
- * guc_tables.h first.
+ * The entries of the settings, for src/shared/setting_entries.c.  16 made their lookup public.
  */
 #ifdef GUC_TABLES_H
 /* Returns PostgreSQL's entry for a setting, which must exist. */
 static inline struct config_generic *
-pgraft_find_setting(const char *name)
+pgraft_guc_find(const char *name)
 {
 #if PG_VERSION_NUM >= 160000
 	return find_option(name, false, false, ERROR);
@@ -262,7 +260,7 @@ pgraft_find_setting(const char *name)
 
 /* Does the same for a name from a file, in any case.  Returns NULL if there is no such setting. */
 static inline struct config_generic *
-pgraft_lookup_setting(const char *name)
+pgraft_guc_lookup(const char *name)
 {
 #if PG_VERSION_NUM >= 160000
 	return find_option(name, false, true, ERROR);
@@ -280,15 +278,13 @@ pgraft_lookup_setting(const char *name)
  */
 #if PG_VERSION_NUM >= 190000
 #define pgraft_string_part(setting) (&(setting)->_string)
-#define pgraft_bool_part(setting) (&(setting)->_bool)
 #else
 #define pgraft_string_part(setting) ((struct config_string *) (setting))
-#define pgraft_bool_part(setting) ((struct config_bool *) (setting))
 #endif
 
 /* Returns the array of all settings, and its length in *n. */
 static inline struct config_generic **
-pgraft_all_settings(int *n)
+pgraft_guc_all(int *n)
 {
 #if PG_VERSION_NUM >= 160000
 	return get_guc_variables(n);
@@ -303,7 +299,7 @@ pgraft_all_settings(int *n)
  * settings expensive, but links these in a ring.  Its head is the one node that belongs to no setting.
  */
 static inline void
-pgraft_visit_changed_settings(void (*visit) (struct config_generic *setting))
+pgraft_guc_visit_changed(void (*visit) (struct config_generic *setting))
 {
 	int			n;
 #if PG_VERSION_NUM >= 160000
@@ -311,10 +307,10 @@ pgraft_visit_changed_settings(void (*visit) (struct config_generic *setting))
 
 	if (head == NULL)
 	{
-		struct config_generic **settings = pgraft_all_settings(&n);
+		struct config_generic **settings = pgraft_guc_all(&n);
 		int			i;
 
-		head = &pgraft_find_setting("data_directory")->nondef_link;
+		head = &pgraft_guc_find("data_directory")->nondef_link;
 		do
 		{
 			head = head->prev;
@@ -326,13 +322,15 @@ pgraft_visit_changed_settings(void (*visit) (struct config_generic *setting))
 	for (dlist_node *node = head->next; node != head; node = node->next)
 		visit(dlist_container(struct config_generic, nondef_link, node));
 #else
-	struct config_generic **settings = pgraft_all_settings(&n);
+	struct config_generic **settings = pgraft_guc_all(&n);
 
 	for (int i = 0; i < n; i++)
 		visit(settings[i]);
 #endif
 }
+#endif							/* GUC_TABLES_H */
 
+#ifdef GUC_H
 /* Replaces a string value in a check hook, with the allocator of this PostgreSQL version. */
 static inline void
 pgraft_replace_setting(char **value, const char *text)
@@ -345,7 +343,7 @@ pgraft_replace_setting(char **value, const char *text)
 	*value = strdup(text);
 #endif
 }
-#endif							/* GUC_TABLES_H */
+#endif							/* GUC_H */
 
 /* The number of this process's entry, as in processes.h.  The includer includes proc.h. */
 #define pgraft_own_process() ((int) (MyProc - ProcGlobal->allProcs))

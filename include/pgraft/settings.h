@@ -76,15 +76,6 @@ extern void pgraft_check_configured_settings(void);
  */
 extern bool pgraft_tolerate(const char *value);
 
-/* ---- pending_restart.c ---- */
-struct config_generic;
-
-/* Returns whether a restart would change the value of the setting. */
-extern bool pgraft_setting_is_pending(const struct config_generic *setting);
-
-/* Returns whether a restart would change any setting, as of this process's last reload. */
-extern bool pgraft_has_pending_restart(void);
-
 /* ---- address_settings.c: check hooks ---- */
 #ifdef GUC_H
 /* Checks and normalizes a setting that holds one host or the directory of a Unix socket. */

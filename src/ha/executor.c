@@ -47,6 +47,7 @@
 #include "pgraft/ha_problems.h"
 #include "pgraft/role_flags.h"
 #include "pgraft/overruled.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 

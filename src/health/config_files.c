@@ -20,7 +20,6 @@
 #include <unistd.h>
 
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
@@ -29,6 +28,7 @@
 #include "pgraft/ha.h"
 #include "pgraft/health.h"
 #include "pgraft/lost_settings.h"
+#include "pgraft/setting_entries.h"
 
 static void parse_files(void);
 static void record_file(const char *path);
@@ -142,7 +142,7 @@ stamp_files(void)
 static bool
 is_recognized(const char *name)
 {
-	struct config_generic **all;
+	PgraftSettingEntry **all;
 	int			n;
 	int			i;
 
@@ -150,7 +150,7 @@ is_recognized(const char *name)
 		return true;
 	all = pgraft_all_settings(&n);
 	for (i = 0; i < n; i++)
-		if (pg_strcasecmp(all[i]->name, name) == 0)
+		if (pg_strcasecmp(pgraft_read_entry(all[i]).name, name) == 0)
 			return true;
 	return false;
 }

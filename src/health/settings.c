@@ -30,7 +30,6 @@
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 #include "utils/lsyscache.h"
 #include "utils/rel.h"
 
@@ -38,6 +37,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/lost_settings.h"
 #include "pgraft/overruled.h"
+#include "pgraft/setting_entries.h"
 
 #include "internal.h"
 
@@ -144,15 +144,19 @@ static void
 find_pending(HealthContext *context, const PgraftHaSetting *settings)
 {
 	int			n;
-	struct config_generic **all = pgraft_all_settings(&n);
+	PgraftSettingEntry **all = pgraft_all_settings(&n);
 	int			i;
 
 	(void) pgraft_health_take(context, PGRAFT_CODE_RESTART, context->self);
 	for (i = 0; i < n; i++)
-		if (pgraft_setting_is_pending(all[i]))
-			FIND(context, PGRAFT_CODE_RESTART_PENDING, context->self, all[i]->name,
-				 (all[i]->flags & GUC_SUPERUSER_ONLY) != 0 ? "unchanged" :
-				 GetConfigOptionByName(all[i]->name, NULL, false), " until a restart");
+	{
+		PgraftSetting setting = pgraft_read_entry(all[i]);
+
+		if (setting.is_pending)
+			FIND(context, PGRAFT_CODE_RESTART_PENDING, context->self, setting.name,
+				 (setting.flags & GUC_SUPERUSER_ONLY) != 0 ? "unchanged" :
+				 GetConfigOptionByName(setting.name, NULL, false), " until a restart");
+	}
 
 	/* src/hooks/recovery_shmem.c raises a value until the next restart */
 	for (i = 0; i < PGRAFT_HA_SETTINGS; i++)

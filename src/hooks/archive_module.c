@@ -27,7 +27,6 @@
 #include "storage/fd.h"
 #include "storage/lwlock.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 #include "utils/hsearch.h"
 #include "utils/memutils.h"
 #include "utils/resowner.h"
@@ -35,6 +34,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
+#include "pgraft/setting_entries.h"
 
 static void take_over(const char *name, char **variable, char **own, char *value);
 static void load_module(void);
@@ -74,18 +74,15 @@ pgraft_ha_install_archive_module(void)
 static void
 take_over(const char *name, char **variable, char **own, char *value)
 {
-	struct config_string *setting = pgraft_string_part(pgraft_find_setting(name));
-
-	if (setting->variable != variable)
+	if (!pgraft_redirect_setting(name, variable, own))
 		ereport(FATAL,
 				(errmsg("this PostgreSQL stores the setting \"%s\" differently from the one that pgraft was built for", name),
 				 errhint("Rebuild pgraft for this server.")));
 	*own = *variable;
 	*variable = value;
-	setting->variable = own;
 
 	/* PostgreSQL's hook would show its own variable */
-	setting->show_hook = NULL;
+	pgraft_set_show_hook(name, NULL);
 }
 
 bool

@@ -56,12 +56,12 @@
 #include "tcop/tcopprot.h"
 #include "utils/acl.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 #include "utils/relcache.h"
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -330,17 +330,17 @@ pgraft_ha_before_statement(void)
 static void
 reset_read_only(void)
 {
-	struct config_generic *setting = pgraft_find_setting(READ_ONLY);
-	GucSource	source = Max(setting->reset_source, PGC_S_DYNAMIC_DEFAULT);
+	PgraftSettingEntry *entry = pgraft_find_setting(READ_ONLY);
+	PgraftSetting setting = pgraft_read_entry(entry);
+	GucSource	source = Max(setting.reset_source, PGC_S_DYNAMIC_DEFAULT);
 
-	if (setting->stack != NULL || IsInParallelMode())
+	if (setting.is_stacked || IsInParallelMode())
 		return;
 	forced_read_only = false;
-	if (setting->source != PGC_S_INTERACTIVE)
+	if (setting.source != PGC_S_INTERACTIVE)
 		return;					/* the session has set it itself */
-	setting->source = source;
-	SetConfigOption(READ_ONLY, pgraft_bool_part(setting)->reset_val ? "on" : "off", setting->reset_scontext,
-					source);
+	pgraft_set_source(entry, source);
+	SetConfigOption(READ_ONLY, GetConfigOptionResetString(READ_ONLY), setting.reset_context, source);
 }
 
 /* Adds the hint about the primary to a read-only error on a standby. */

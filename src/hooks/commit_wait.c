@@ -42,12 +42,13 @@
 #include "replication/syncrep.h"
 #include "replication/walsender.h"
 #include "storage/lwlock.h"
-#include "utils/guc_tables.h"
+#include "utils/guc.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 #include "pgraft/policy.h"
 #include "pgraft/request.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/sync_policy.h"
 
@@ -79,7 +80,7 @@ void
 pgraft_ha_install_commit_wait(void)
 {
 	SetConfigOption(SETTING, NEVER_ENOUGH, PGC_POSTMASTER, PGC_S_OVERRIDE);
-	pgraft_string_part(pgraft_find_setting(SETTING))->show_hook = show_names;
+	pgraft_set_show_hook(SETTING, show_names);
 	original = PqCommMethods;
 	wrapped = *original;
 	wrapped.is_send_pending = is_send_pending;

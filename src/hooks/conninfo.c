@@ -26,10 +26,10 @@
 #include "libpq-fe.h"
 #include "utils/formatting.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 
 #define DEFAULT_NAME "walreceiver"	/* PostgreSQL's */
@@ -50,8 +50,7 @@ static char for_empty[RAFT_NAME_SIZE + 64];
 void
 pgraft_ha_install_conninfo(void)
 {
-	struct config_generic *entry = pgraft_find_setting("primary_conninfo");
-	struct config_string *setting = pgraft_string_part(entry);
+	GucSource	source = pgraft_read_setting("primary_conninfo").source;
 	char		name[RAFT_NAME_SIZE];
 	char	   *detail = find_parse_error(PrimaryConnInfo);
 
@@ -62,12 +61,11 @@ pgraft_ha_install_conninfo(void)
 				 errmsg("invalid value for parameter \"%s\"", "primary_conninfo"),
 				 errdetail("%s", detail),
 				 errhint(HINT)));
-	next_check = setting->check_hook;
-	setting->check_hook = check_conninfo;
+	next_check = pgraft_set_check_hook("primary_conninfo", check_conninfo);
 	pgraft_own_name(name);
 	snprintf(for_empty, sizeof(for_empty), "application_name=%s dbname=postgres", name);
 	if (PrimaryConnInfo == NULL || PrimaryConnInfo[0] == '\0')
-		SetConfigOption("primary_conninfo", for_empty, PGC_POSTMASTER, entry->source);
+		SetConfigOption("primary_conninfo", for_empty, PGC_POSTMASTER, source);
 }
 
 /*

@@ -52,10 +52,11 @@
 #include "tcop/dest.h"
 #include "tcop/tcopprot.h"
 #include "tcop/utility.h"
-#include "utils/guc_tables.h"
+#include "utils/guc.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
+#include "pgraft/setting_entries.h"
 
 #define PREPARE_POLL_US 500		/* between two polls of the confirmed position */
 #define PREPARE_WAIT_MS 10000	/* for a position somewhat beyond the PREPARE
@@ -263,15 +264,15 @@ unless_confirmed(XLogRecPtr end)
 static void
 record_local_commit(void)
 {
-	static const struct config_generic *setting = NULL;
+	static const GucSource *source = NULL;
 
 	/*
 	 * src/ha/durability.c reports this, unless the session has chosen the
 	 * value itself
 	 */
-	if (setting == NULL)
-		setting = pgraft_find_setting("synchronous_commit");
-	if (setting->source >= PGC_S_GLOBAL && setting->source <= PGC_S_DATABASE_USER &&
+	if (source == NULL)
+		source = pgraft_source_address("synchronous_commit");
+	if (*source >= PGC_S_GLOBAL && *source <= PGC_S_DATABASE_USER &&
 		pg_atomic_read_u32(&pgraft_ha_shared->commits_locally) == 0)
 		pg_atomic_write_u32(&pgraft_ha_shared->commits_locally, 1);
 	pgraft_ha_record_acknowledged_locally(XactLastCommitEnd);

@@ -21,12 +21,13 @@
 #include "postgres.h"
 
 #include "access/parallel.h"
+#include "utils/guc.h"
 #include "miscadmin.h"
-#include "utils/guc_tables.h"
 #include "utils/memutils.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/lost_settings.h"
+#include "pgraft/setting_entries.h"
 
 #define PINNED PGC_S_ARGV
 
@@ -41,10 +42,7 @@ static List *pinned = NIL;		/* of names */
 void
 pgraft_keep_lost_settings(void)
 {
-	struct config_string *setting = pgraft_string_part(pgraft_find_setting("timezone_abbreviations"));
-
-	next_check = setting->check_hook;
-	setting->check_hook = check_in_reload;
+	next_check = pgraft_set_check_hook("timezone_abbreviations", check_in_reload);
 	apply_lost_settings(false);
 }
 
@@ -74,17 +72,18 @@ apply_lost_settings(bool is_reload)
 	for (int i = 0; i < list_length(lost.wanted); i++)
 	{
 		const ConfigVariable *entry = list_nth(lost.wanted, i);
-		const struct config_generic *setting = pgraft_lookup_setting(entry->name);
+		const PgraftSettingEntry *known = pgraft_lookup_setting(entry->name);
+		PgraftSetting setting = known != NULL ? pgraft_read_entry(known) : (PgraftSetting) {0};
 		const ConfigVariable *read = pgraft_last_entry(lost.read, entry->name);
 
 		if (entry != pgraft_last_entry(lost.wanted, entry->name) ||
 			pgraft_last_entry(lost.altered, entry->name) != NULL ||
-			(setting != NULL && setting->reset_source > PGC_S_FILE))
+			setting.reset_source > PGC_S_FILE)
 			continue;
-		if (setting == NULL || (is_reload && (setting->status & GUC_IS_IN_FILE) == 0))
+		if (known == NULL || (is_reload && !setting.is_in_file))
 			apply_entry(entry, PGC_S_FILE);
 		else if (lost.loss != PGRAFT_LOST_NOTHING && (read == NULL || strcmp(read->value, entry->value) != 0))
-			apply_entry(entry, read != NULL && setting->context >= PGC_SIGHUP ? PINNED : PGC_S_FILE);
+			apply_entry(entry, read != NULL && setting.context >= PGC_SIGHUP ? PINNED : PGC_S_FILE);
 	}
 	if (lost.loss != PGRAFT_LOST_NOTHING && is_reload && !IsUnderPostmaster)
 		ereport(LOG,
@@ -115,17 +114,10 @@ release_pinned(void)
 {
 	for (int i = 0; i < list_length(pinned); i++)
 	{
-		struct config_generic *setting = pgraft_lookup_setting(list_nth(pinned, i));
+		PgraftSettingEntry *entry = pgraft_lookup_setting(list_nth(pinned, i));
 
-		if (setting == NULL)
-			continue;
-		if (setting->reset_source == PINNED)
-			setting->reset_source = PGC_S_FILE;
-		if (setting->source == PINNED)
-			setting->source = PGC_S_FILE;
-		for (GucStack *stack = setting->stack; stack != NULL; stack = stack->prev)
-			if (stack->source == PINNED)
-				stack->source = PGC_S_FILE;
+		if (entry != NULL)
+			pgraft_replace_source(entry, PINNED, PGC_S_FILE);
 	}
 	list_free_deep(pinned);
 	pinned = NIL;

@@ -48,7 +48,7 @@ static bool senders_agree(void);
 void
 pgraft_check_table_layouts(void)
 {
-	require(pgraft_string_part(pgraft_find_setting("restore_command"))->variable == &recoveryRestoreCommand,
+	require(pgraft_string_part(pgraft_guc_find("restore_command"))->variable == &recoveryRestoreCommand,
 			"config_generic");
 	require(RmgrTable[RM_TBLSPC_ID].rm_identify == tblspc_identify, "RmgrData");
 }

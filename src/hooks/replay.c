@@ -68,10 +68,10 @@
 #include "storage/standby.h"
 #include "utils/backend_status.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/shmem.h"
 
 #define CLOSED_FILE "pgraft.archive_closed"
@@ -103,19 +103,15 @@ static GucStringCheckHook next_check = NULL;
 void
 pgraft_ha_install_replay(void)
 {
-	struct config_generic *setting = pgraft_find_setting("restore_command");
-	struct config_string *command = pgraft_string_part(setting);
-
 	next_rm_startup = RmgrTable[RM_XLOG_ID].rm_startup;
 	RmgrTable[RM_XLOG_ID].rm_startup = prepare_startup_process;
-	next_check = command->check_hook;
-	command->check_hook = wrap_command;
-	command->show_hook = pgraft_ha_restore_command;
+	next_check = pgraft_set_check_hook("restore_command", wrap_command);
+	pgraft_set_show_hook("restore_command", pgraft_ha_restore_command);
 
 	/* no check hook has seen the current value yet */
 	if (recoveryRestoreCommand != NULL && recoveryRestoreCommand[0] != '\0')
 		SetConfigOption("restore_command", pstrdup(recoveryRestoreCommand), PGC_POSTMASTER,
-						setting->source);
+						pgraft_read_setting("restore_command").source);
 }
 
 /* ----------------------------------------------------------------

@@ -54,7 +54,7 @@
 #include "common/string.h"
 #include "miscadmin.h"
 #include "storage/fd.h"
-#include "utils/guc_tables.h"
+#include "utils/guc.h"
 
 #include "pgraft/archive_files.h"
 #include "pgraft/claim.h"
@@ -63,6 +63,7 @@
 #include "pgraft/copy.h"
 #include "pgraft/hooks.h"
 #include "pgraft/restored.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 
 #define STANDBY_SIGNAL "standby.signal"
@@ -217,12 +218,16 @@ static void
 pin_target(void)
 {
 	int			n;
-	struct config_generic **settings = pgraft_all_settings(&n);
+	PgraftSettingEntry **settings = pgraft_all_settings(&n);
 
 	for (int i = 0; i < n; i++)
-		if (settings[i]->reset_source == PGC_S_FILE &&
-			strncmp(settings[i]->name, TARGET_PREFIX, strlen(TARGET_PREFIX)) == 0)
-			settings[i]->reset_source = PGC_S_OVERRIDE;
+	{
+		PgraftSetting setting = pgraft_read_entry(settings[i]);
+
+		if (setting.reset_source == PGC_S_FILE &&
+			strncmp(setting.name, TARGET_PREFIX, strlen(TARGET_PREFIX)) == 0)
+			pgraft_set_reset_source(settings[i], PGC_S_OVERRIDE);
+	}
 }
 
 /*

@@ -24,6 +24,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 #include "pgraft/positions.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/source.h"
 #include "pgraft/walreceiver.h"

@@ -31,11 +31,11 @@
 #include "utils/builtins.h"
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/pools.h"
 #include "pgraft/proxies.h"
+#include "pgraft/setting_entries.h"
 
 #define FLAGS (GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL | GUC_NO_RESET_ALL)
 #define WORKER_PREFIX "pgraft "
@@ -101,7 +101,7 @@ void
 pgraft_ha_install_pooled_sessions(void)
 {
 	/* PostgreSQL 18 reports it to each client, right after the login's commit */
-	needs_setup = (pgraft_find_setting("search_path")->flags & GUC_REPORT) != 0;
+	needs_setup = (pgraft_read_setting("search_path").flags & GUC_REPORT) != 0;
 	RegisterXactCallback(before_commit, NULL);
 	previous_analysis = post_parse_analyze_hook;
 	post_parse_analyze_hook = after_analysis;

@@ -23,11 +23,11 @@
 #include "tcop/utility.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/proxies.h"
 #include "pgraft/session_mode.h"
+#include "pgraft/setting_entries.h"
 
 static void start_executor(QueryDesc *query, int flags);
 static void process_utility(PlannedStmt *statement, const char *query_string,
@@ -135,11 +135,15 @@ static int
 count_custom_settings(void)
 {
 	int			n;
-	struct config_generic **settings = pgraft_all_settings(&n);
+	PgraftSettingEntry **settings = pgraft_all_settings(&n);
 	int			count = 0;
 
 	for (int i = 0; i < n; i++)
-		count += (settings[i]->flags & GUC_CUSTOM_PLACEHOLDER) != 0 &&
-			strncmp(settings[i]->name, PGRAFT_PROXY_PREFIX, strlen(PGRAFT_PROXY_PREFIX)) != 0;
+	{
+		PgraftSetting setting = pgraft_read_entry(settings[i]);
+
+		count += (setting.flags & GUC_CUSTOM_PLACEHOLDER) != 0 &&
+			strncmp(setting.name, PGRAFT_PROXY_PREFIX, strlen(PGRAFT_PROXY_PREFIX)) != 0;
+	}
 	return count;
 }

@@ -23,7 +23,7 @@
 #include "miscadmin.h"
 #include "storage/proc.h"
 #include "utils/fmgroids.h"
-#include "utils/guc_tables.h"
+#include "utils/guc.h"
 #include "utils/hsearch.h"
 #include "utils/lsyscache.h"
 #include "utils/portal.h"
@@ -32,6 +32,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/pools.h"
 #include "pgraft/session_state.h"
+#include "pgraft/setting_entries.h"
 
 /* What each version of PgBouncer keeps for each client. */
 #define ALWAYS_TRACKED "application_name, client_encoding, DateStyle, standard_conforming_strings, TimeZone"
@@ -45,8 +46,8 @@
 
 static void access_object(ObjectAccessType access, Oid class, Oid object, int column, void *arg);
 static void end_transaction(XactEvent event, void *arg);
-static void check_setting(struct config_generic *setting);
-static bool is_exempt(const struct config_generic *setting);
+static void check_setting(const PgraftSetting *setting);
+static bool is_exempt(const PgraftSetting *setting);
 static bool holds_locks(void);
 static bool holds_cursors(void);
 static void report(PgraftStateKind kind, const char *setting);
@@ -153,7 +154,7 @@ void
 pgraft_report_session_state(void)
 {
 	if (may_have_settings)
-		pgraft_visit_changed_settings(check_setting);
+		pgraft_visit_session_settings(check_setting);
 	if (listens)
 		report(PGRAFT_STATE_LISTEN, NULL);
 	if (holds_locks())
@@ -170,9 +171,9 @@ pgraft_report_session_state(void)
 
 /* Reports a setting if the next client would inherit it. */
 static void
-check_setting(struct config_generic *setting)
+check_setting(const PgraftSetting *setting)
 {
-	if (setting->source != PGC_S_SESSION || is_exempt(setting))
+	if (is_exempt(setting))
 		return;
 	if (strcmp(setting->name, "role") != 0)
 		report(PGRAFT_STATE_SET, setting->name);
@@ -185,7 +186,7 @@ check_setting(struct config_generic *setting)
  * does not say what is tracked, so all that the session reports is assumed to be.
  */
 static bool
-is_exempt(const struct config_generic *setting)
+is_exempt(const PgraftSetting *setting)
 {
 	ListCell   *cell;
 

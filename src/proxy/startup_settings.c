@@ -24,12 +24,12 @@
 #include "parser/parser.h"
 #include "tcop/tcopprot.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 #include "utils/memutils.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/proxies.h"
 #include "pgraft/session_mode.h"
+#include "pgraft/setting_entries.h"
 
 #define PARAMETER_STATUS 'S'
 #define NAMES_PER_SEGMENT 30
@@ -40,7 +40,7 @@
 /* What RESET returned to before a client's startup setting. */
 typedef struct SavedDefault
 {
-	struct config_generic *setting; /* NULL = a module may replace its entry */
+	PgraftSettingEntry *setting; /* NULL = a module may replace its entry */
 	GucSource	source;
 	GucContext	context;
 	Oid			role;
@@ -65,7 +65,7 @@ void
 pgraft_hide_startup_settings(void)
 {
 	for (int i = 0; i < (int) lengthof(tracked_settings); i++)
-		pgraft_find_setting(tracked_settings[i])->flags &= ~GUC_REPORT;
+		pgraft_set_reported(tracked_settings[i], false);
 }
 
 void
@@ -81,7 +81,7 @@ pgraft_report_startup_settings(void)
 static void
 report_setting(const char *name)
 {
-	pgraft_find_setting(name)->flags |= GUC_REPORT;
+	pgraft_set_reported(name, true);
 	send_status(name, GetConfigOptionByName(name, NULL, false));
 }
 
@@ -167,21 +167,23 @@ static void
 save_default(const char *name)
 {
 	const char *value;
-	struct config_generic *setting;
+	PgraftSettingEntry *entry;
+	PgraftSetting setting;
 	SavedDefault *saved;
 	MemoryContext caller;
 
 	/* the parser has folded the name to lower case */
 	(void) GetConfigOptionByName(name, &name, false);
-	setting = pgraft_find_setting(name);
+	entry = pgraft_find_setting(name);
+	setting = pgraft_read_entry(entry);
 	if ((value = GetConfigOptionResetString(name)) == NULL)
 		value = "";
 	caller = MemoryContextSwitchTo(TopMemoryContext);
 	saved = palloc(sizeof(SavedDefault) + strlen(value) + 1);
-	saved->setting = (setting->flags & GUC_CUSTOM_PLACEHOLDER) == 0 ? setting : NULL;
-	saved->source = setting->reset_source;
-	saved->context = setting->reset_scontext;
-	saved->role = setting->reset_srole;
+	saved->setting = (setting.flags & GUC_CUSTOM_PLACEHOLDER) == 0 ? entry : NULL;
+	saved->source = setting.reset_source;
+	saved->context = setting.reset_context;
+	saved->role = setting.reset_role;
 	memcpy(saved->value, value, strlen(value) + 1);
 	saved_defaults = lcons(saved, saved_defaults);
 	MemoryContextSwitchTo(caller);
@@ -195,15 +197,17 @@ pgraft_forget_startup_settings(void)
 	foreach(cell, saved_defaults)
 	{
 		const SavedDefault *saved = lfirst(cell);
+		const char *name;
 
 		if (saved->setting == NULL)
 			return false;
+		name = pgraft_read_entry(saved->setting).name;
 
 		/* PostgreSQL would keep the value from the higher source */
-		saved->setting->reset_source = PGC_S_DEFAULT;
-		(void) set_config_option_ext(saved->setting->name, saved->value, saved->context, saved->source,
+		pgraft_set_reset_source(saved->setting, PGC_S_DEFAULT);
+		(void) set_config_option_ext(name, saved->value, saved->context, saved->source,
 									 saved->role, GUC_ACTION_SET, true, ERROR, false);
-		SetConfigOption(saved->setting->name, NULL, PGC_SUSET, PGC_S_SESSION);
+		SetConfigOption(name, NULL, PGC_SUSET, PGC_S_SESSION);
 	}
 	list_free_deep(saved_defaults);
 	saved_defaults = NIL;

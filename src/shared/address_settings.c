@@ -17,7 +17,6 @@
 
 #include "lib/stringinfo.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/setting_syntax.h"

@@ -26,18 +26,19 @@
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
-#include "utils/guc_tables.h"
+#include "utils/guc.h"
 #include "utils/varlena.h"
 
 #include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/units.h"
 
 #define LEAST_SENDERS 2
 #define LEAST_TIMEOUT_MS 100
 
-static const struct config_generic *find_setting(const char *name, bool missing_ok);
+static PgraftSetting find_setting(const char *name, bool missing_ok);
 static void check_own_settings(const ConfigVariable *common);
 static void check_certificates(const List *lines);
 static const char *require_file(const List *lines, const char *name, const char *by_default);
@@ -105,7 +106,7 @@ pgraft_check_setting(const char *name, const char *value, const ConfigVariable *
 	 * the library of a shared setting may be gone, and a reset must still
 	 * work
 	 */
-	const struct config_generic *setting = find_setting(name, value == NULL && has_setting(shared, name));
+	PgraftSetting setting = find_setting(name, value == NULL && has_setting(shared, name));
 	const char *hint = NULL;
 	PgraftSettingOwner owner = pgraft_setting_owner(name, &hint);
 	const char *allowed = GetConfigOption("allow_alter_system", true, false);	/* since 17 */
@@ -120,30 +121,30 @@ pgraft_check_setting(const char *name, const char *value, const ConfigVariable *
 				(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 				 errmsg("permission denied to set parameter \"%s\"", name),
 				 errhint("Connect as a superuser, or as a role with the privilege ALTER SYSTEM on this parameter.")));
-	if (setting == NULL)
+	if (setting.name == NULL)
 		return name;
 	if (owner == PGRAFT_SETTING_PGRAFT || owner == PGRAFT_SETTING_MEMBER)
 		ereport(ERROR,
 				(errcode(ERRCODE_CANT_CHANGE_RUNTIME_PARAM),
 				 errmsg(owner == PGRAFT_SETTING_PGRAFT ? "parameter \"%s\" belongs to pgraft" :
-						"parameter \"%s\" cannot have one value for all members", setting->name),
+						"parameter \"%s\" cannot have one value for all members", setting.name),
 				 hint != NULL ? errhint("%s", hint) : 0));
-	if (setting->context == PGC_INTERNAL ||
-		(setting->flags & (GUC_DISALLOW_IN_FILE | GUC_DISALLOW_IN_AUTO_FILE)) != 0)
+	if (setting.context == PGC_INTERNAL ||
+		(setting.flags & (GUC_DISALLOW_IN_FILE | GUC_DISALLOW_IN_AUTO_FILE)) != 0)
 		ereport(ERROR,
 				(errcode(ERRCODE_CANT_CHANGE_RUNTIME_PARAM),
-				 errmsg("parameter \"%s\" cannot be changed", setting->name)));
+				 errmsg("parameter \"%s\" cannot be changed", setting.name)));
 	if (value == NULL)
-		return setting->name;
+		return setting.name;
 	if (strchr(value, '\n') != NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("the value of parameter \"%s\" must not contain a newline", setting->name)));
+				 errmsg("the value of parameter \"%s\" must not contain a newline", setting.name)));
 
 	/* only checks */
 	(void) set_config_option(name, value, PGC_POSTMASTER, PGC_S_FILE, GUC_ACTION_SET, false, ERROR, false);
-	check_timeout(setting->name, value);
-	return setting->name;
+	check_timeout(setting.name, value);
+	return setting.name;
 }
 
 /* Such a limit ends every session, statement or replication connection.  It is usually meant in seconds. */
@@ -164,19 +165,23 @@ check_timeout(const char *name, const char *value)
 						 LEAST_TIMEOUT_MS, of_clients ? "  ALTER ROLE can give one role less." : "")));
 }
 
-static const struct config_generic *
+/* Returns a defined setting, by its name in any case.  With `missing_ok`, an unknown one has the name NULL. */
+static PgraftSetting
 find_setting(const char *name, bool missing_ok)
 {
 	int			n;
-	struct config_generic **settings = pgraft_all_settings(&n);
-	int			i;
+	PgraftSettingEntry **settings = pgraft_all_settings(&n);
+	PgraftSetting none = {0};
 
-	for (i = 0; i < n; i++)
-		if (pg_strcasecmp(settings[i]->name, name) == 0 &&
-			(settings[i]->flags & GUC_CUSTOM_PLACEHOLDER) == 0)
-			return settings[i];
+	for (int i = 0; i < n; i++)
+	{
+		PgraftSetting setting = pgraft_read_entry(settings[i]);
+
+		if (pg_strcasecmp(setting.name, name) == 0 && (setting.flags & GUC_CUSTOM_PLACEHOLDER) == 0)
+			return setting;
+	}
 	if (missing_ok)
-		return NULL;
+		return none;
 	ereport(ERROR,
 			(errcode(ERRCODE_UNDEFINED_OBJECT),
 			 errmsg("unrecognized configuration parameter \"%s\"", name),
@@ -184,7 +189,7 @@ find_setting(const char *name, bool missing_ok)
 			 errhint("\"SELECT name FROM pg_settings WHERE name LIKE 'pgraft.%%'\" lists the settings of pgraft.") :
 			 strchr(name, '.') != NULL ?
 			 errhint("The library that defines it must be in \"shared_preload_libraries\" of each member.") : 0));
-	return NULL;				/* keeps compilers quiet */
+	return none;				/* keeps compilers quiet */
 }
 
 /* PostgreSQL or pgraft would not let the server start. */
@@ -394,7 +399,7 @@ next_value(const List *lines, const char *name)
 	const char *value = "";
 	ListCell   *cell;
 
-	if (find_setting(name, false)->source == PGC_S_ARGV)
+	if (find_setting(name, false).source == PGC_S_ARGV)
 		return pstrdup(GetConfigOption(name, false, false));
 	foreach(cell, lines)
 	{
@@ -411,7 +416,7 @@ next_number(const List *lines, const char *name, int by_default)
 {
 	int			number;
 
-	return parse_int(next_value(lines, name), &number, find_setting(name, false)->flags, NULL) ?
+	return parse_int(next_value(lines, name), &number, find_setting(name, false).flags, NULL) ?
 		number : by_default;
 }
 

@@ -26,11 +26,11 @@
 #include "miscadmin.h"
 #include "nodes/pg_list.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 #include "utils/memutils.h"
 #include "utils/varlena.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 
 #define PREFIX "pgraft."
@@ -65,14 +65,18 @@ static List *
 settings_like_ours(bool defined)
 {
 	int			n;
-	struct config_generic **settings = pgraft_all_settings(&n);
+	PgraftSettingEntry **settings = pgraft_all_settings(&n);
 	List	   *names = NIL;
 	int			i;
 
 	for (i = 0; i < n; i++)
-		if (((settings[i]->flags & GUC_CUSTOM_PLACEHOLDER) == 0) == defined &&
-			pg_strncasecmp(settings[i]->name, PREFIX, strlen(PREFIX)) == 0)
-			names = lappend(names, pstrdup(settings[i]->name));
+	{
+		PgraftSetting setting = pgraft_read_entry(settings[i]);
+
+		if (((setting.flags & GUC_CUSTOM_PLACEHOLDER) == 0) == defined &&
+			pg_strncasecmp(setting.name, PREFIX, strlen(PREFIX)) == 0)
+			names = lappend(names, pstrdup(setting.name));
+	}
 	return names;
 }
 

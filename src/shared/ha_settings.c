@@ -26,7 +26,6 @@
 #include "replication/walsender.h"
 #include "storage/fd.h"
 #include "utils/guc.h"
-#include "utils/guc_tables.h"
 #include "utils/varlena.h"
 
 #include "pgraft/cluster_settings.h"
@@ -34,6 +33,7 @@
 #include "pgraft/copy.h"
 #include "pgraft/ha.h"
 #include "pgraft/pooler_settings.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/slot_sync.h"
 #include "pgraft/sync_policy.h"
@@ -357,12 +357,7 @@ pgraft_ha_apply_settings(void)
 static void
 forget_withdrawn_changes(const char *newval pg_attribute_unused(), void *extra pg_attribute_unused())
 {
-	int			n;
-	struct config_generic **settings = pgraft_all_settings(&n);
-
-	for (int i = 0; i < n; i++)
-		if ((settings[i]->status & GUC_IS_IN_FILE) == 0 && settings[i]->reset_source != PGC_S_FILE)
-			settings[i]->status &= ~GUC_PENDING_RESTART;
+	pgraft_forget_withdrawn_changes();
 }
 
 /* Better values than PostgreSQL's own.  Whatever an administrator sets, anywhere, counts. */
@@ -469,7 +464,7 @@ force(const char *name, const char *value)
 {
 	const char *wanted = GetConfigOptionByName(name, NULL, false);
 
-	if (pgraft_find_setting(name)->source >= PGC_S_FILE && strcmp(wanted, value) != 0)
+	if (pgraft_read_setting(name).source >= PGC_S_FILE && strcmp(wanted, value) != 0)
 		ereport(LOG,
 				(errmsg("pgraft sets \"%s\" to %s instead of %s, because failovers depend on it",
 						name, value, wanted)));

@@ -21,12 +21,13 @@
 #include "access/xlogrecovery.h"
 #include "common/string.h"
 #include "replication/slot.h"
-#include "utils/guc_tables.h"
+#include "utils/guc.h"
 
 #include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/member_files.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/slot_sync.h"
@@ -101,10 +102,10 @@ is_declined(void)
 static bool
 administrator_has_set(const char *name, const char *value)
 {
-	const struct config_generic *setting = pgraft_find_setting(name);
+	PgraftSetting setting = pgraft_read_setting(name);
 
-	if (setting->source == PGC_S_FILE && setting->sourcefile != NULL &&
-		pg_str_endswith(setting->sourcefile, PGRAFT_AUTO_VALUES))
+	if (setting.source == PGC_S_FILE && setting.file != NULL &&
+		pg_str_endswith(setting.file, PGRAFT_AUTO_VALUES))
 		return false;
-	return setting->source >= PGC_S_FILE && strcmp(GetConfigOption(name, false, false), value) == 0;
+	return setting.source >= PGC_S_FILE && strcmp(GetConfigOption(name, false, false), value) == 0;
 }

@@ -29,7 +29,7 @@
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/builtins.h"
-#include "utils/guc_tables.h"
+#include "utils/guc.h"
 #include "utils/pg_lsn.h"
 #include "utils/timestamp.h"
 #include "utils/tuplestore.h"
@@ -37,6 +37,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/remedies.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 
@@ -467,8 +468,8 @@ pgraft_await_committed(void)
 static bool
 wants_read_only(void)
 {
-	static struct config_generic *present = NULL;
-	static struct config_generic *usual = NULL;
+	static PgraftSettingEntry *present = NULL;
+	static PgraftSettingEntry *usual = NULL;
 
 	if (!XactReadOnly)
 		return false;
@@ -479,8 +480,11 @@ wants_read_only(void)
 		usual = pgraft_find_setting("default_transaction_read_only");
 		present = pgraft_find_setting("transaction_read_only");
 	}
-	return present->stack != NULL ||
-		(usual->source == PGC_S_INTERACTIVE ? pgraft_bool_part(usual)->reset_val : DefaultXactReadOnly);
+	if (pgraft_read_entry(present).is_stacked)
+		return true;
+	if (pgraft_read_entry(usual).source != PGC_S_INTERACTIVE)
+		return DefaultXactReadOnly;
+	return strcmp(GetConfigOptionResetString("default_transaction_read_only"), "on") == 0;
 }
 
 /* As PostgreSQL does for nextval(). */

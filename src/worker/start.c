@@ -17,9 +17,11 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
-#include "utils/guc_tables.h"
+
+#include "utils/guc.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 
@@ -52,7 +54,7 @@ pgraft_node_begin(PgraftNode *node)
 		strlcpy(node->failure, "\"pgraft.node_id\" is not set", sizeof(node->failure));
 
 		/* pgraftctl and a copy of a member turn the id off on purpose */
-		if (pgraft_find_setting("pgraft.node_id")->source <= PGC_S_FILE)
+		if (pgraft_read_setting("pgraft.node_id").source <= PGC_S_FILE)
 			ereport(LOG,
 					(errmsg("this server belongs to no pgraft cluster, because it has no member id"),
 					 errhint("%s", pgraft_no_member_hint())));

@@ -40,6 +40,7 @@
 
 #include "pgraft/ha.h"
 #include "pgraft/positions.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/version.h"
 #include "pgraft/walreceiver.h"
