@@ -26,12 +26,13 @@ sub select_files
 	return map { substr($_, length "$source/") } @files;
 }
 
-# Returns the files in a section of t/schedule.
+# Returns the files in a section of t/schedule.  The section "private" has the tests that src/hooks/PRIVATE.md names.
 sub section
 {
 	my ($self, $name) = @_;
 	my (undef, %sections) = split /^\[(\w+)\]/m, slurp("$self->{source}/t/schedule") =~ s/#.*//gr;
 
+	$sections{private} = join ' ', map { "$_*" } slurp("$self->{source}/src/hooks/PRIVATE.md") =~ m{\b(t/[a-z]+/\d{3})\b}g if $name eq 'private';
 	die "t/schedule has no section \"$name\", only: @{[ sort keys %sections ]}\n" if !defined $sections{$name};
 	return map { $self->select_files($_) } split ' ', $sections{$name};
 }
