@@ -39,13 +39,13 @@ FRESH ?= 20
 BUILD ?= build
 FUZZ_SECONDS ?= 60
 
-ifneq ($(and $(SRC),$(filter-out all install% uninstall% clean distclean help $(BUILD)/% %.so %.a,$(MAKECMDGOALS))),)
+ifneq ($(and $(SRC),$(filter-out all install% uninstall% clean distclean help% $(BUILD)/% %.so %.a,$(MAKECMDGOALS))),)
 $(error run "make $(MAKECMDGOALS)" in $(SRC); all, install, installcheck, uninstall and clean work here)
 endif
 
 MODULE_big = pgraft
 EXTENSION = pgraft
-# The first two parts of PGRAFT_VERSION.  CONTRIBUTING.md says how the SQL objects change.
+# The first two parts of PGRAFT_VERSION.  extension/README.md says how the SQL objects change.
 SQL_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" $(SRC)pgraft.control)
 SQL_TOPICS = begin roles membership cluster log kv kv_write kv_lease kv_changes kv_grants kv_usage statistics ha replay_wait settings ha_views legacy_state ha_members sites prewarm proxies source health end
 DATA = $(call sources,extension/released/pgraft--*.sql extension/pgraft--*.sql)
@@ -126,8 +126,12 @@ EXTRA_CLEAN = build pgraft_http*.so libpgraft_raft.a libpgraft_front.a tmp_check
 # Targets that need no PostgreSQL yet
 # ----------------------------------------------------------------
 
-.PHONY: help deps docs test test-full model demo drivers lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd test-apply
+.PHONY: help help-all deps docs test test-full model demo drivers lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd test-apply
 help:
+	@sed -n '/^#: Tests without servers/q; s/^#: \{0,1\}//p' $(SRC)Makefile
+	@echo '"make help-all" adds the long tests, the other versions and the documentation.'
+
+help-all:
 	@sed -n 's/^#: \{0,1\}//p' $(SRC)Makefile
 
 #: Every day
@@ -137,7 +141,6 @@ help:
 #:   make unit                   unit tests of engine, storage, network
 #:   make tap                    only the TAP tests with clusters; TAP=t/ctl or TAP=lost_wal selects some
 #:   make lint                   compilers with -Werror, cppcheck, style rules, layout
-#:   make lint-symbols           only the rules for calls between files, which depend on the PostgreSQL version
 #:   make format                 lay out the C code as PostgreSQL does (pgindent)
 #:   make docs                   the manual, into build/site
 #:   .ci/run                     what a change must pass; ".ci/run --list" names its stages, which also run alone
@@ -149,7 +152,6 @@ help:
 #:   make installcheck           pg_regress on a temporary instance of that installation
 #:   make deb                    Debian packages for that PostgreSQL, into build/deb; VERSIONS="15 17"
 #:   make dist                   the sources as a tarball, into build
-#:   make examples               the engine embedded in another program
 #:   make hook                   install a git hook that checks style and layout before each commit
 #:   make compile_commands.json  options of each file, for editors and clang tools
 #:
@@ -161,6 +163,8 @@ help:
 #:   make test-sanitize          unit tests and simulator under ASan and UBSan
 #:   make coverage               line coverage of unit tests and simulator
 #:   make sim-coverage           what the simulator of HA mode reaches: commands of the document, and lines of each file
+#:   make lint-symbols           only the rules for calls between files, which depend on the PostgreSQL version
+#:   make examples               the engine embedded in another program
 #:   make format-check           show what "make format" would change, and fail if it is anything
 #:
 #: Long tests

@@ -4,7 +4,7 @@
 # Members are named by their node id, 1..n, and each is a PgraftServer.
 #
 # This file creates, starts, kills and asks servers, and waits.  The files in PgraftCluster/ add
-# methods by subject, and override none.  CONTRIBUTING.md has the rules for tests that cannot race.
+# methods by subject, and override none.  t/README.md has the rules for tests that cannot race.
 
 package PgraftCluster;
 
