@@ -112,8 +112,7 @@ note_fork(void)
 		forks_with_log_pipe = Min(forks_with_log_pipe + 1, 2);
 }
 
-/* Releases the rings in a new child if that is the logger,
-		which is the first one after its pipe was created. */
+/* Releases the rings in the logger, which is the first child after its pipe was created. */
 static void
 release_in_logger(void)
 {

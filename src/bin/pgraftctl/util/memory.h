@@ -2,7 +2,7 @@
  *
  * memory.h
  *	  Lets a loop that runs for years free all that one round has allocated,
-	like a memory context of the server.
+ *	  like a memory context of the server.
  *
  * Most of pgraftctl frees nothing, because a command soon exits.  The macros below record each allocation
  * once ctl_reset_memory() has been called.  So a function that "pgraftctl run" calls must pass a pointer through
