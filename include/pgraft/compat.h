@@ -346,7 +346,7 @@ pgraft_replace_setting(char **value, const char *text)
 #endif							/* GUC_H */
 
 /* The number of this process's entry, as in processes.h.  The includer includes proc.h. */
-#define pgraft_own_process() ((int) (MyProc - ProcGlobal->allProcs))
+#define pgraft_own_process() (MyProc - ProcGlobal->allProcs)
 
 /*
  * Takes a process structure out of the list of the free ones for walsenders, which 16

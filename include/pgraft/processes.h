@@ -21,7 +21,8 @@
 typedef struct PgraftProcess
 {
 	int			pid;			/* 0 = free; but see is_running */
-	bool		is_running;		/* in older versions, a free entry keeps its pid */
+	bool		is_running;		/* in older versions, a free entry keeps its
+								 * pid */
 	Oid			database;
 	Oid			role;
 } PgraftProcess;

@@ -17,7 +17,7 @@
 
 #include "utils/guc.h"
 
-/* A module that defines a custom setting replaces its entry.  All other entries last as long as the process. */
+/* A module that defines a custom setting replaces its entry.  All others last as long as the process. */
 typedef struct config_generic PgraftSettingEntry;
 
 /* What PostgreSQL knows of a setting, besides its value. */
@@ -49,7 +49,7 @@ extern PgraftSettingEntry **pgraft_all_settings(int *n);
 extern PgraftSetting pgraft_read_entry(const PgraftSettingEntry *entry);
 extern PgraftSetting pgraft_read_setting(const char *name);
 
-/* Returns where the source of a core setting is kept, for a caller that cannot afford a call for each read. */
+/* Returns where the source of a core setting is kept, for a caller that reads it in each commit. */
 extern const GucSource *pgraft_source_address(const char *name);
 
 /* Calls a function for each setting that the session has changed with SET. */
@@ -79,7 +79,7 @@ extern GucStringCheckHook pgraft_set_check_hook(const char *name, GucStringCheck
 
 extern void pgraft_set_show_hook(const char *name, GucShowHook hook);
 
-/* Lets the setting write to another variable.  Returns false, and changes nothing, unless it uses `present`. */
+/* Lets the setting write to another variable.  Fails, and changes nothing, unless it uses `present`. */
 extern bool pgraft_redirect_setting(const char *name, char **present, char **wanted);
 
 #endif							/* PGRAFT_SETTING_ENTRIES_H */

@@ -26,7 +26,8 @@ typedef struct PgraftReceiver
 	TimeLineID	start_timeline;
 	XLogRecPtr	flushed;
 	TimeLineID	flushed_timeline;
-	XLogRecPtr	upstream_end;	/* from the last message; invalid before the first */
+	XLogRecPtr	upstream_end;	/* from the last message; invalid before the
+								 * first */
 } PgraftReceiver;
 
 /* Returns a consistent copy of the walreceiver's state.  Takes its spinlock. */

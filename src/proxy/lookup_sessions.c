@@ -201,7 +201,10 @@ terminate_lookups(Oid database)
 		if (pid == 0 || pid == MyProcPid || process.database != database || pgraft_find_process(pid) != i)
 			continue;
 
-		/* a process that was just starting still had the fields of the last one */
+		/*
+		 * a process that was just starting still had the fields of the last
+		 * one
+		 */
 		process = pgraft_read_process(i);
 		if (process.database == database && pgraft_is_proxy_role(process.role) && !is_watch_session(pid))
 		{

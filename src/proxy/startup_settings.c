@@ -40,7 +40,7 @@
 /* What RESET returned to before a client's startup setting. */
 typedef struct SavedDefault
 {
-	PgraftSettingEntry *setting; /* NULL = a module may replace its entry */
+	PgraftSettingEntry *setting;	/* NULL = a module may replace its entry */
 	GucSource	source;
 	GucContext	context;
 	Oid			role;

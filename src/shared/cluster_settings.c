@@ -165,7 +165,7 @@ check_timeout(const char *name, const char *value)
 						 LEAST_TIMEOUT_MS, of_clients ? "  ALTER ROLE can give one role less." : "")));
 }
 
-/* Returns a defined setting, by its name in any case.  With `missing_ok`, an unknown one has the name NULL. */
+/* Returns a defined setting, by its name in any case.  With `missing_ok`, an unknown one has no name. */
 static PgraftSetting
 find_setting(const char *name, bool missing_ok)
 {

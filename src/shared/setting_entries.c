@@ -45,22 +45,22 @@ pgraft_all_settings(int *n)
 PgraftSetting
 pgraft_read_entry(const PgraftSettingEntry *entry)
 {
-	return (PgraftSetting)
-	{
-		.name = entry->name,
-		.context = entry->context,
-		.flags = entry->flags,
-		.source = entry->source,
-		.file = entry->sourcefile,
-		.reset_source = entry->reset_source,
-		.reset_context = entry->reset_scontext,
-		.reset_role = entry->reset_srole,
-		.is_stacked = entry->stack != NULL,
-		.is_in_file = (entry->status & GUC_IS_IN_FILE) != 0,
+	PgraftSetting setting;
 
-		/* what pgraft has set stays as it is after a restart, too */
-		.is_pending = (entry->status & GUC_PENDING_RESTART) != 0 && entry->source != PGC_S_OVERRIDE
-	};
+	setting.name = entry->name;
+	setting.context = entry->context;
+	setting.flags = entry->flags;
+	setting.source = entry->source;
+	setting.file = entry->sourcefile;
+	setting.reset_source = entry->reset_source;
+	setting.reset_context = entry->reset_scontext;
+	setting.reset_role = entry->reset_srole;
+	setting.is_stacked = entry->stack != NULL;
+	setting.is_in_file = (entry->status & GUC_IS_IN_FILE) != 0;
+
+	/* what pgraft has set stays as it is after a restart, too */
+	setting.is_pending = (entry->status & GUC_PENDING_RESTART) != 0 && entry->source != PGC_S_OVERRIDE;
+	return setting;
 }
 
 PgraftSetting
