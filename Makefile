@@ -1,7 +1,7 @@
 # Makefile
 #
 # The extension is an ordinary PGXS build: make, make install, make installcheck.
-# "make help" lists the other targets.  "make test" and "make demo" also work on
+# "make help-all" lists the other targets.  "make test" and "make demo" also work on
 # a machine that has no PostgreSQL yet: they install what is missing first.
 #
 #	PG_CONFIG=...	which PostgreSQL (15 to 19) to build for

@@ -239,7 +239,8 @@ pgraft_wait_event(void)
 #endif
 
 /*
- * The entries of the settings, for src/shared/setting_entries.c.  16 made their lookup public.
+ * The entries of the settings, for src/shared/setting_entries.c and src/hooks/layout.c.  16 made their
+ * lookup public.
  */
 #ifdef GUC_TABLES_H
 /* Returns PostgreSQL's entry for a setting, which must exist. */
@@ -344,9 +345,6 @@ pgraft_replace_setting(char **value, const char *text)
 #endif
 }
 #endif							/* GUC_H */
-
-/* The number of this process's entry, as in processes.h.  The includer includes proc.h. */
-#define pgraft_own_process() (MyProc - ProcGlobal->allProcs)
 
 /*
  * Takes a process structure out of the list of the free ones for walsenders, which 16

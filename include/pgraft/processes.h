@@ -44,13 +44,16 @@ typedef struct PgraftCommitWaits
 	XLogRecPtr	newest;
 } PgraftCommitWaits;
 
+/* The number of this process's entry.  It is a macro because each commit uses it.  Include proc.h first. */
+#define pgraft_own_process() (MyProc - ProcGlobal->allProcs)
+
 /* Returns the number of entries for processes. */
 extern int	pgraft_process_entries(void);
 
-/* Returns the number of entries with those of prepared transactions, which only have a transaction. */
+/* Returns the number of entries, including those of prepared transactions. */
 extern int	pgraft_transaction_entries(void);
 
-/* Returns the number of a backend's entry, or -1 if it is still starting.  Takes ProcArrayLock. */
+/* Returns the number of a backend's entry, or -1 if it is starting or has ended.  Takes ProcArrayLock. */
 extern int	pgraft_find_process(int pid);
 
 extern PgraftProcess pgraft_read_process(int number);

@@ -32,7 +32,7 @@ typedef struct PgraftSetting
 	GucContext	reset_context;
 	Oid			reset_role;
 	bool		is_stacked;		/* the transaction has changed it */
-	bool		is_in_file;		/* in the current or last reload */
+	bool		is_in_file;		/* the last reload found it in a file */
 	bool		is_pending;		/* a restart would change its value */
 } PgraftSetting;
 

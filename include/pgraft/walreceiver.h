@@ -21,7 +21,7 @@ typedef struct PgraftReceiver
 	pid_t		pid;			/* 0 = there is none */
 	bool		is_connected;	/* pg_stat_wal_receiver shows it */
 	bool		is_started;		/* it streams, or still connects to do so */
-	bool		is_streaming;	/* both of these */
+	bool		is_streaming;	/* is_connected and is_started */
 	XLogRecPtr	start;			/* where the startup process told it to begin */
 	TimeLineID	start_timeline;
 	XLogRecPtr	flushed;

@@ -30,7 +30,6 @@
 #include "access/xlog_internal.h"
 #include "access/xlogreader.h"
 #include "access/xlogrecovery.h"
-#include "storage/spin.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/shmem.h"

@@ -34,7 +34,6 @@
 #include "access/xlogrecovery.h"
 #include "common/file_perm.h"
 #include "storage/ipc.h"
-#include "storage/spin.h"
 
 #include "pgraft/hooks.h"
 #include "pgraft/walreceiver.h"

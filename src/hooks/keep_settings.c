@@ -21,8 +21,8 @@
 #include "postgres.h"
 
 #include "access/parallel.h"
-#include "utils/guc.h"
 #include "miscadmin.h"
+#include "utils/guc.h"
 #include "utils/memutils.h"
 
 #include "pgraft/compat.h"

@@ -30,7 +30,6 @@
 #include "storage/proc.h"
 #include "storage/shmem.h"
 
-#include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 #include "pgraft/processes.h"
 

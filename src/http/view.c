@@ -19,7 +19,6 @@
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
-#include "storage/spin.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"

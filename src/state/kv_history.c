@@ -38,6 +38,7 @@
 #include "pgraft/wakeup.h"
 #include "pgraft/compat.h"
 #include "pgraft/feed.h"
+#include "pgraft/processes.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 

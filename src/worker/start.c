@@ -17,7 +17,6 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
-
 #include "utils/guc.h"
 
 #include "pgraft/compat.h"

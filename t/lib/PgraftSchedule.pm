@@ -32,7 +32,7 @@ sub section
 	my ($self, $name) = @_;
 	my (undef, %sections) = split /^\[(\w+)\]/m, slurp("$self->{source}/t/schedule") =~ s/#.*//gr;
 
-	$sections{private} = join ' ', map { "$_*" } slurp("$self->{source}/src/hooks/PRIVATE.md") =~ m{\b(t/[a-z]+/\d{3})\b}g if $name eq 'private';
+	$sections{private} = join ' ', map { "$_*" } slurp("$self->{source}/src/hooks/PRIVATE.md") =~ m{\b(t/[a-z]+/\d{3})\b}g;
 	die "t/schedule has no section \"$name\", only: @{[ sort keys %sections ]}\n" if !defined $sections{$name};
 	return map { $self->select_files($_) } split ' ', $sections{$name};
 }
