@@ -99,12 +99,14 @@ static int	list_processes(pid_t (*processes)[2]);
 
 static void (*next_rm_startup) (void) = NULL;
 static GucStringCheckHook next_check = NULL;
+static bool has_begun_redo = false;
 
 void
 pgraft_ha_install_replay(void)
 {
 	next_rm_startup = RmgrTable[RM_XLOG_ID].rm_startup;
 	RmgrTable[RM_XLOG_ID].rm_startup = prepare_startup_process;
+	(void) atexit(end_early_shutdown);
 	next_check = pgraft_set_check_hook("restore_command", wrap_command);
 	pgraft_set_show_hook("restore_command", pgraft_ha_restore_command);
 
@@ -126,11 +128,14 @@ pgraft_ha_install_replay(void)
  * shutdown, and for which it waits forever.  A demotion is such a restart, so a server that
  * is stopped right after a switchover would hang.  An immediate shutdown loses nothing,
  * because the next start begins with the same recovery.
+ *
+ * Runs when redo begins, and when the process exits before that, as it does in "restore_command".
  */
 static void
 end_early_shutdown(void)
 {
-	if (!AmStartupProcess() || !pgraft_is_stopping())
+	if (!AmStartupProcess() || has_begun_redo || pgraft_ha_shared == NULL ||
+		!pgraft_ha_shared->starts_again || !pgraft_is_stopping())
 		return;
 	ereport(LOG,
 			(errmsg("pgraft makes the shutdown of this server an immediate one, because its recovery has not begun")));
@@ -143,8 +148,8 @@ prepare_startup_process(void)
 {
 	if (next_rm_startup != NULL)
 		next_rm_startup();
-	if (pgraft_ha_shared != NULL && pgraft_ha_shared->starts_again)
-		end_early_shutdown();
+	end_early_shutdown();
+	has_begun_redo = true;
 	if (AmStartupProcess() && pgraft_ha_shared != NULL)
 		pqsignal(SIGWINCH, change_pace);
 }

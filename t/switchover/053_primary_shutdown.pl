@@ -66,17 +66,32 @@ $node->stop('fast');
 $node->append_conf('postgresql.conf', "fsync = on\n");
 $cluster->make_disk($standby, undef, "$data/global");
 $cluster->start_node($standby);
-my $receiver = $cluster->walreceiver($standby);
-$cluster->disk($standby, stall => 1);
-kill('KILL', $receiver) == 1 or die 'could not kill the walreceiver';
-$cluster->wait_until('the next recovery waits for its disk', sub { slurp_file($node->logfile) =~ /terminated; reinitializing(?!.*redo starts)/s && $cluster->disk_count($standby, 'waiting') > 0 });
-kill('INT', $node->{_pid}) == 1 or die 'could not ask for a shutdown';
-$cluster->wait_until('the server stops', sub { slurp_file("$data/postmaster.pid") =~ /^stopping/m });
-$cluster->disk($standby, stall => 0);
-$cluster->wait_until('the server has stopped', sub { !-e "$data/postmaster.pid" });
-pass('a server stops although its recovery has not begun');
-$node->{_pid} = undef;
-$cluster->start_node($standby);
+stops_before_redo('');
+
+# this startup process exits when it looks for a history file
+$node->append_conf('postgresql.conf', "restore_command = 'false'\nrecovery_init_sync_method = fsync\n");
+$node->reload;
+stops_before_redo(', and would begin with the archive');
 $cluster->check_same_rows('in the end', $writer->stop);
 is($cluster->query($cluster->wait_primary, "SELECT count(*) FROM writes WHERE name = 'open'"), 0, 'a transaction that was open at the shutdown is not committed');
 done_testing();
+
+sub stops_before_redo
+{
+	my ($name) = @_;
+	my $receiver = $cluster->walreceiver($standby);
+	my $offset = -s $node->logfile;
+
+	$cluster->disk($standby, stall => 1);
+	kill('KILL', $receiver) == 1 or die 'could not kill the walreceiver';
+	$cluster->wait_until('the next recovery waits for its disk',
+		sub { slurp_file($node->logfile, $offset) =~ /terminated; reinitializing(?!.*redo starts)/s && $cluster->disk_count($standby, 'waiting') > 0 });
+	kill('INT', $node->{_pid}) == 1 or die 'could not ask for a shutdown';
+	$cluster->wait_until('the server stops', sub { slurp_file("$data/postmaster.pid") =~ /^stopping/m });
+	$cluster->disk($standby, stall => 0);
+	$cluster->wait_until('the server has stopped', sub { !-e "$data/postmaster.pid" });
+	pass("a server stops although its recovery has not begun$name");
+	$node->{_pid} = undef;
+	$cluster->start_node($standby);
+	return;
+}
