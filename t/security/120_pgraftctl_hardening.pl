@@ -120,8 +120,10 @@ sub edit
 # have the server that is about to join, and asks again and again.
 sub invite_from_elsewhere
 {
-	my $add = "SELECT pgraft_add_node(2, '127.0.0.1', $consensus_port{2}, name => 'node2')";
+	my $add = "PERFORM pgraft_add_node(2, '127.0.0.1', $consensus_port{2}, name => 'node2')";
+	my $loop = "DO \$\$ BEGIN LOOP BEGIN $add; EXCEPTION WHEN OTHERS THEN PERFORM pg_sleep(0.05); END; END LOOP; END \$\$";
 
-	return IPC::Run::start([ 'psql', '-Xq', '-d', $cluster->connection(3), map { ('-c', $_) } "SET pgraft.request_timeout = '100s'", ($add) x 100 ],
+	return IPC::Run::start([ 'psql', '-Xq', '-d', $cluster->connection(3),
+			map { ('-c', $_) } "SET pgraft.request_timeout = '100s'; SET client_connection_check_interval = 100", $loop ],
 		'<', '/dev/null', '>', \my $said, '2>', \my $error);
 }
