@@ -780,6 +780,9 @@ extern void pgraft_ha_admit_members(PgraftHaDocument *document);
 /* Loads the position file into shared memory.  Called by the postmaster. */
 extern void pgraft_ha_load_position(void);
 
+/* Returns the end of the last inserted WAL record.  The server must be out of recovery. */
+extern XLogRecPtr pgraft_ha_end_of_records(void);
+
 /* Returns the recorded position, which may be from before a restart, or Invalid if there is none. */
 extern XLogRecPtr pgraft_ha_recorded_position(void);
 

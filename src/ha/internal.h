@@ -43,9 +43,6 @@ extern void pgraft_ha_show_kept_commits(bool keeps_commits);
 /* Returns the epoch in which an operator agreed to discard this server's WAL, or 0. */
 extern uint64 pgraft_ha_discarded_epoch(void);
 
-/* Returns the end of the last inserted WAL record.  The server must be out of recovery. */
-extern XLogRecPtr pgraft_ha_end_of_records(void);
-
 /*
  * Returns the position up to which the data files have changes, and sets *backup_ended if
  * the end of the base backup has been replayed.  A copy whose WAL ends before that position

@@ -190,22 +190,6 @@ pgraft_ha_discarded_epoch(void)
 	return epoch;
 }
 
-/*
- * Derives the end from the insert position, which lies after a page header if the last
- * record ended with its page.
- */
-XLogRecPtr
-pgraft_ha_end_of_records(void)
-{
-	XLogRecPtr	insert = GetXLogInsertRecPtr();
-
-	if (XLogSegmentOffset(insert, wal_segment_size) == SizeOfXLogLongPHD)
-		return insert - SizeOfXLogLongPHD;
-	if (insert % XLOG_BLCKSZ == SizeOfXLogShortPHD)
-		return insert - SizeOfXLogShortPHD;
-	return insert;
-}
-
 XLogRecPtr
 pgraft_ha_needed_position(bool *backup_ended)
 {

@@ -28,6 +28,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "access/xlog.h"
+#include "access/xlog_internal.h"
 #include "common/file_perm.h"
 #include "storage/fd.h"
 
@@ -63,6 +65,22 @@ pgraft_ha_load_position(void)
 	SpinLockInit(&pgraft_ha_shared->recorded_commit_lock);
 	pgraft_ha_shared->recorded_commit = pgraft_parse_acknowledged(line);
 	pfree(path);
+}
+
+/*
+ * Derives the end from the insert position, which lies after a page header if the last
+ * record ended with its page.
+ */
+XLogRecPtr
+pgraft_ha_end_of_records(void)
+{
+	XLogRecPtr	insert = GetXLogInsertRecPtr();
+
+	if (XLogSegmentOffset(insert, wal_segment_size) == SizeOfXLogLongPHD)
+		return insert - SizeOfXLogLongPHD;
+	if (insert % XLOG_BLCKSZ == SizeOfXLogShortPHD)
+		return insert - SizeOfXLogShortPHD;
+	return insert;
 }
 
 XLogRecPtr

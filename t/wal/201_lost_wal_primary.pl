@@ -7,7 +7,9 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftEventually qw(eventually);
 use PgraftLostWal;
+use PgraftSystem qw(slurp);
 use Test::More;
 
 my $cluster = PgraftLostWal->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n");
@@ -26,6 +28,7 @@ sub old_primary_returns
 	$cluster->let_primary_lead;
 	$cluster->kill_all($behind);
 	kill('STOP', $cluster->worker_pid($old, 'pgraft ha'));
+	commit_at_page_end($old);
 	my $place = $cluster->commit_row('returns');
 	$cluster->wait_replayed($complete);
 	$cluster->kill_all($_) for $complete, $old;
@@ -38,6 +41,22 @@ sub old_primary_returns
 	is($cluster->has_row($complete, 'returns'), 1, 'the promoted member has the last commit');
 	is($cluster->follows_or_rewound($old), 'reclone', 'the old primary is cloned');
 	$cluster->wait_stable(repair => 1);
+	return;
+}
+
+# The message and the commit record take 95 bytes besides the text.
+sub commit_at_page_end
+{
+	my ($id) = @_;
+	my $end = $cluster->wait_until('a commit ends with its page', sub {
+		$cluster->query($id, q{SELECT pg_logical_emit_message(true, 'f', repeat('a', CASE WHEN room > 400 THEN room - 95 ELSE 1000 END))
+			FROM CAST(8192 - (pg_current_wal_insert_lsn() - '0/0') % 8192 AS int) room});
+		return $cluster->query($id, q{SELECT lsn FROM pg_current_wal_flush_lsn() lsn WHERE (lsn - '0/0') % 8192 = 0});
+	});
+	my $lsn = sprintf('%08X/%08X', map { hex } split m{/}, $end);
+
+	eventually(sub { slurp($cluster->node($id)->data_dir . '.pgraft/position') }, qr/^acknowledged .* \Q$lsn\E/m,
+		'a commit that ends with its page is recorded');
 	return;
 }
 
