@@ -118,7 +118,7 @@ mkdir -p etc/{sudoers.d,cron.d,keepalived}
 cp -RP /etc/{alternatives,hosts,ld.so.cache,nsswitch.conf,postgresql-common} etc
 [ ! -e /etc/keepalived/keepalived.config-opts ] || cp /etc/keepalived/keepalived.config-opts etc/keepalived
 rm -rf etc/postgresql-common/createcluster.d
-for user in postgres pgraft-proxy nobody; do echo "\$user:x:$<:${group}::/var/lib/postgresql:/bin/bash"; done >etc/passwd
+for user in postgres pgraft-proxy nobody root; do echo "\$user:x:$<:${group}::/var/lib/postgresql:/bin/bash"; done >etc/passwd
 printf '%s:x:$group:\\n' postgres adm >etc/group
 END
 	system_or_bail('bash', '-ec', PgraftDebian::stand_in_for_sudo("$area/bin"));
