@@ -37,9 +37,11 @@
 #define FOREIGN_CLUSTER_MS 30000	/* members connect more often than that */
 
 static void init_policy(void);
+static void note_detachment(int code, Datum arg);
 static int64 clock_us(clockid_t clock);
 
 PgraftHaShared *pgraft_ha_shared = NULL;
+bool		pgraft_ha_is_attached = false;
 pg_atomic_uint32 *pgraft_ha_role_changes = NULL;
 
 static const char *const role_names[] = {
@@ -56,8 +58,10 @@ pgraft_ha_create_shmem(void)
 	pgraft_ha_shared = NULL;
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
 	pgraft_ha_shared = ShmemInitStruct("pgraft ha", sizeof(PgraftHaShared), &found);
+	pgraft_ha_is_attached = true;
 	if (!found)
 	{
+		on_shmem_exit(note_detachment, (Datum) 0);
 		memset(pgraft_ha_shared, 0, sizeof(PgraftHaShared));
 		pgraft_ha_shared->starts_again = made_before;
 		made_before = true;
@@ -133,6 +137,13 @@ pgraft_ha_create_shmem(void)
 	/* before a worker can take pgraft's copies for its own */
 	if (!found && pgraft_has_recorded_slots())
 		pgraft_stop_slot_sync();
+}
+
+/* Runs in the postmaster before it releases shared memory, at its exit and after a crash. */
+static void
+note_detachment(int code pg_attribute_unused(), Datum arg pg_attribute_unused())
+{
+	pgraft_ha_is_attached = false;
 }
 
 static void
