@@ -476,9 +476,6 @@ typedef struct PgraftHaShared
 
 extern PgraftHaShared *pgraft_ha_shared;	/* NULL: not in HA mode */
 
-/* False while the postmaster has released that memory.  It still logs messages then. */
-extern bool pgraft_ha_is_attached;
-
 /* ---- ha_settings.c ---- */
 extern bool pgraft_ha_mode;		/* pgraft.mode = 'ha', fixed at start */
 extern int	pgraft_synchronous_mode;	/* PgraftHaSyncMode */

@@ -139,10 +139,10 @@ watch_messages(ErrorData *error)
 		}
 		return;
 	}
-	if (!IsUnderPostmaster && pgraft_ha_is_attached && error->elevel == LOG &&
+	if (!IsUnderPostmaster && pgraft_ha_shared != NULL && error->elevel == LOG &&
 		error->sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED)
 		set_state(PGRAFT_PROBE_INCONCLUSIVE);
-	if (pgraft_ha_is_attached && MyBackendType != B_LOGGER &&
+	if (pgraft_ha_shared != NULL && MyBackendType != B_LOGGER &&
 		(!IsUnderPostmaster || (error->elevel == FATAL && IsInitProcessingMode())))
 		pg_atomic_write_u64(&pgraft_ha_shared->probe.attempted_at, pgraft_monotonic_ms());
 	if (previous_log_hook != NULL)

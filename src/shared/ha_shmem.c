@@ -37,11 +37,10 @@
 #define FOREIGN_CLUSTER_MS 30000	/* members connect more often than that */
 
 static void init_policy(void);
-static void note_detachment(int code, Datum arg);
+static void forget_shmem(int code, Datum arg);
 static int64 clock_us(clockid_t clock);
 
 PgraftHaShared *pgraft_ha_shared = NULL;
-bool		pgraft_ha_is_attached = false;
 pg_atomic_uint32 *pgraft_ha_role_changes = NULL;
 
 static const char *const role_names[] = {
@@ -55,13 +54,11 @@ pgraft_ha_create_shmem(void)
 	bool		found;
 	int			i;
 
-	pgraft_ha_shared = NULL;
 	LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
 	pgraft_ha_shared = ShmemInitStruct("pgraft ha", sizeof(PgraftHaShared), &found);
-	pgraft_ha_is_attached = true;
 	if (!found)
 	{
-		on_shmem_exit(note_detachment, (Datum) 0);
+		on_shmem_exit(forget_shmem, (Datum) 0);
 		memset(pgraft_ha_shared, 0, sizeof(PgraftHaShared));
 		pgraft_ha_shared->starts_again = made_before;
 		made_before = true;
@@ -139,11 +136,14 @@ pgraft_ha_create_shmem(void)
 		pgraft_stop_slot_sync();
 }
 
-/* Runs in the postmaster before it releases shared memory, at its exit and after a crash. */
+/*
+ * Clears the pointer before the postmaster releases shared memory, at its exit and after a crash.  It still
+ * logs messages then, and so runs hooks.  Callbacks that were registered later have run by now.
+ */
 static void
-note_detachment(int code pg_attribute_unused(), Datum arg pg_attribute_unused())
+forget_shmem(int code pg_attribute_unused(), Datum arg pg_attribute_unused())
 {
-	pgraft_ha_is_attached = false;
+	pgraft_ha_shared = NULL;
 }
 
 static void
