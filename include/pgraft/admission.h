@@ -156,6 +156,9 @@ extern int	pgraft_admission_list_peers(const PgraftAdmission *own, PgraftNetPeer
 extern bool pgraft_admission_confirms_removal(const PgraftAdmission *own, raft_id peer,
 											  PgraftHelloStatus refusal);
 
+/* Copies a member's name, or else its default, into a buffer of RAFT_NAME_SIZE. */
+extern void pgraft_copy_member_name(const struct raft_member *member, char *name);
+
 /* Returns the sender of an invitation as a member, for the new member's identity file. */
 extern struct raft_member pgraft_admission_inviter(const PgraftFrameHeader *header,
 												   const PgraftHello *hello);

@@ -77,7 +77,6 @@ static bool has_lost_sponsor(const PgraftAdmission *own, const PgraftNetPeer *ne
 static const struct raft_member *find_member(const PgraftAdmission *own, raft_id id);
 static const PgraftNetPeer *find_handshake(const PgraftAdmission *own, raft_id id);
 static PgraftNetPeer make_newcomer(const struct raft_member *member);
-static void copy_name(const struct raft_member *member, char *name);
 static PgraftNetPeer *find_entry(const PgraftPeerTable *table, raft_id id);
 static PgraftNetPeer *get_entry(const PgraftPeerTable *table, raft_id id);
 static void drop_entry(const PgraftPeerTable *table, int i);
@@ -95,7 +94,7 @@ pgraft_admission_expected_name(const PgraftAdmission *own, raft_id id, char *nam
 	const PgraftNetPeer *newcomer = find_entry(&own->newcomers, id);
 
 	if (member != NULL)
-		copy_name(member, name);
+		pgraft_copy_member_name(member, name);
 	else if (newcomer != NULL && own->raft != NULL)
 		strlcpy(name, newcomer->name, RAFT_NAME_SIZE);
 	else
@@ -392,7 +391,7 @@ settle_newcomer(const PgraftAdmission *own, const PgraftNetPeer *newcomer)
 	char		name[RAFT_NAME_SIZE];
 	int			i;
 
-	copy_name(find_member(own, newcomer->id), name);
+	pgraft_copy_member_name(find_member(own, newcomer->id), name);
 	if (strcmp(name, newcomer->name) != 0)
 	{
 		for (i = 0; i < *own->newcomers.n; i++)
@@ -637,12 +636,12 @@ make_newcomer(const struct raft_member *member)
 
 	peer.sponsor = member->id;
 	strlcpy(peer.address, member->address, sizeof(peer.address));
-	copy_name(member, peer.name);
+	pgraft_copy_member_name(member, peer.name);
 	return peer;
 }
 
-static void
-copy_name(const struct raft_member *member, char *name)
+void
+pgraft_copy_member_name(const struct raft_member *member, char *name)
 {
 	if (member->name[0] != '\0')
 		strlcpy(name, member->name, RAFT_NAME_SIZE);

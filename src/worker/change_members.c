@@ -34,7 +34,7 @@
 
 #define RETRY_MS 10
 
-static const char *name_of(const struct raft_member *member, char *buffer);
+static bool has_name(const struct raft_member *member, const char *name);
 static bool accept_changes(PgraftNode *node, PgraftOperation *op);
 static bool shares_address(const PgraftOperation *op, int number);
 static const char *find_objection(const struct raft_config *config,
@@ -142,10 +142,10 @@ pgraft_refuse_taken_name(PgraftNode *node, PgraftOperation *op, const struct raf
 {
 	const struct raft_config *config = raft_get_config(node->raft);
 	const struct raft_member *own = raft_config_find(config, wanted->id);
-	char		buffers[2][RAFT_NAME_SIZE];
-	const char *name = name_of(wanted, buffers[0]);
+	char		name[RAFT_NAME_SIZE];
 
-	if (own != NULL && strcmp(name_of(own, buffers[1]), name) == 0)
+	pgraft_copy_member_name(wanted, name);
+	if (own != NULL && has_name(own, name))
 		return false;
 	for (int i = 0; i < config->n_members + op->n_changes; i++)
 	{
@@ -153,7 +153,7 @@ pgraft_refuse_taken_name(PgraftNode *node, PgraftOperation *op, const struct raf
 		const struct raft_member *other = change != NULL ? &change->member : &config->members[i];
 		char		detail[64 + RAFT_NAME_SIZE];
 
-		if (other->id == wanted->id || strcmp(name_of(other, buffers[1]), name) != 0 ||
+		if (other->id == wanted->id || !has_name(other, name) ||
 			(change != NULL ? change->type != RAFT_CHANGE_ADD :
 			 pgraft_changes_include_removal(op, other->id)))
 			continue;
@@ -164,12 +164,13 @@ pgraft_refuse_taken_name(PgraftNode *node, PgraftOperation *op, const struct raf
 	return false;
 }
 
-/* Returns a member's name, or else its default in a buffer of RAFT_NAME_SIZE. */
-static const char *
-name_of(const struct raft_member *member, char *buffer)
+static bool
+has_name(const struct raft_member *member, const char *name)
 {
-	snprintf(buffer, RAFT_NAME_SIZE, "node%u", member->id);
-	return member->name[0] != '\0' ? member->name : buffer;
+	char		own[RAFT_NAME_SIZE];
+
+	pgraft_copy_member_name(member, own);
+	return strcmp(own, name) == 0;
 }
 
 PgraftResult

@@ -258,8 +258,7 @@ fill_member(PgraftNode *node, PgraftMemberStatus *target, const struct raft_memb
 
 	memset(target, 0, sizeof(*target));
 	target->member = *member;
-	if (target->member.name[0] == '\0')
-		snprintf(target->member.name, RAFT_NAME_SIZE, "node%u", member->id);
+	pgraft_copy_member_name(member, target->member.name);
 	raft_status(node->raft, &status);
 	target->lag_bytes = -1;
 	if (member->id == node->identity.node_id)
