@@ -65,7 +65,6 @@ static void read_awaited(PgraftHaSyncSet *awaited);
 static bool is_send_pending(void);
 static void check_reply(void);
 static void record_released(XLogRecPtr lsn);
-static bool ends_record(XLogRecPtr lsn);
 static void release_commits(void);
 static void set_confirmed(int wait_mode, XLogRecPtr lsn);
 static bool mark_sender(const PgraftWalsender *sender, const PgraftHaSyncSet *awaited);
@@ -190,7 +189,8 @@ check_reply(void)
 
 /*
  * Advances the position file to a confirmed position and to the last released commit, after the
- * sessions have been woken.
+ * sessions have been woken.  The file takes only ends of records.  A commit ends with its record, but a
+ * confirmed position at the end of a page can lie within one.
  */
 static void
 record_released(XLogRecPtr lsn)
@@ -200,19 +200,14 @@ record_released(XLogRecPtr lsn)
 
 	if (commit.epoch == 0)
 		return;
-	has_commit = ends_record(commit.lsn) && pgraft_ha_is_confirmed(commit.lsn, SYNC_REP_WAIT_FLUSH) &&
+	if (lsn % XLOG_BLCKSZ == 0 && lsn != pgraft_ha_end_of_records())
+		lsn = commit.lsn;
+	has_commit = commit.lsn != InvalidXLogRecPtr && pgraft_ha_is_confirmed(commit.lsn, SYNC_REP_WAIT_FLUSH) &&
 		pgraft_ha_advance_commit(commit);
-	if (ends_record(lsn) && lsn <= GetFlushRecPtr(NULL) && pgraft_ha_record_position(lsn))
+	if (lsn <= GetFlushRecPtr(NULL) && pgraft_ha_record_position(lsn))
 		return;
 	if (has_commit)
 		pgraft_ha_write_position();
-}
-
-/* Returns whether a position is known to end a record.  Only the end of a page can lie within one. */
-static bool
-ends_record(XLogRecPtr lsn)
-{
-	return lsn % XLOG_BLCKSZ != 0 || lsn == pgraft_ha_end_of_records();
 }
 
 /*

@@ -7,7 +7,6 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftEventually qw(eventually);
 use PgraftLostWal;
 use PgraftSystem qw(slurp);
 use Test::More;
@@ -28,7 +27,7 @@ sub old_primary_returns
 	$cluster->let_primary_lead;
 	$cluster->kill_all($behind);
 	kill('STOP', $cluster->worker_pid($old, 'pgraft ha'));
-	commit_at_page_end($old);
+	commit_at_page_end($old, $complete);
 	my $place = $cluster->commit_row('returns');
 	$cluster->wait_replayed($complete);
 	$cluster->kill_all($_) for $complete, $old;
@@ -44,19 +43,30 @@ sub old_primary_returns
 	return;
 }
 
-# The message and the commit record take 95 bytes besides the text.
+# The message and the commit record take 95 bytes besides the text.  WAL of another process can get in between, so
+# several commits may be needed.  More WAL follows each one before the standby confirms it.
 sub commit_at_page_end
 {
-	my ($id) = @_;
-	my $end = $cluster->wait_until('a commit ends with its page', sub {
-		$cluster->query($id, q{SELECT pg_logical_emit_message(true, 'f', repeat('a', CASE WHEN room > 400 THEN room - 95 ELSE 1000 END))
-			FROM CAST(8192 - (pg_current_wal_insert_lsn() - '0/0') % 8192 AS int) room});
-		return $cluster->query($id, q{SELECT lsn FROM pg_current_wal_flush_lsn() lsn WHERE (lsn - '0/0') % 8192 = 0});
-	});
-	my $lsn = sprintf('%08X/%08X', map { hex } split m{/}, $end);
+	my ($id, $standby) = @_;
+	my $receiver = $cluster->walreceiver($standby);
+	my $session = $cluster->session($id);
+	my $waits = "SELECT count(*) FROM pg_stat_activity WHERE pid = $session->{pid} AND wait_event = 'SyncRep'";
+	my $recorded = sub { slurp($cluster->node($id)->data_dir . '.pgraft/position') =~ /^acknowledged .*\/(\w+)/m && hex($1) };
+	my $commit = sub {
+		my $before = $recorded->();
 
-	eventually(sub { slurp($cluster->node($id)->data_dir . '.pgraft/position') }, qr/^acknowledged .* \Q$lsn\E/m,
+		kill('STOP', $receiver);
+		$session->say(q{SELECT pg_logical_emit_message(true, 'f', repeat('a', CASE WHEN room > 400 THEN room - 95 ELSE 1000 END))
+			FROM CAST(8192 - (pg_current_wal_insert_lsn() - '0/0') % 8192 AS int) room});
+		$cluster->wait_until('the commit waits', sub { $cluster->query($id, $waits) });
+		$cluster->query($id, q{SELECT pg_logical_emit_message(false, 'f', 'more')});
+		kill('CONT', $receiver);
+		return $cluster->wait_until('the commit is recorded', sub { my $lsn = $recorded->(); $lsn > $before && $lsn });
+	};
+
+	ok($cluster->wait_until('a commit ends with its page', sub { $commit->() % 8192 == 0 }),
 		'a commit that ends with its page is recorded');
+	$session->end;
 	return;
 }
 
