@@ -63,6 +63,8 @@ HTTP_PARSERS = src/httpd/parse.c src/http/body.c
 OBJS = $(SERVER_SOURCES:src/%.c=$(BUILD)/server/%.o)
 RAFT_OBJS = $(RAFT_SOURCES:src/%.c=$(BUILD)/%.o)
 FRONT_OBJS = $(patsubst src/%.c,$(BUILD)/front/%.o,$(FRONT_SOURCES) $(HTTP_PARSERS))
+# the policy with its assertions, for the unit tests and the simulator of HA mode
+ASSERTING_OBJS = $(patsubst src/%.c,$(BUILD)/asserting/%.o,$(call sources,src/policy/*.c))
 HTTPD_OBJS = $(HTTPD_SOURCES:src/%.c=$(BUILD)/%.o)
 
 # the libraries of the normal build lie at the top, those of a sanitizer or
@@ -463,6 +465,10 @@ $(BUILD)/front/%.o: src/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -fPIC $(FRONT_CPPFLAGS) -c -o $@ $<
 
+$(BUILD)/asserting/%.o: src/%.c
+	@$(MAKEDIR)
+	$(CC) $(CFLAGS) -DUSE_ASSERT_CHECKING=1 $(FRONT_CPPFLAGS) -c -o $@ $<
+
 $(FRONT_LIB): $(FRONT_OBJS)
 	@$(MAKEDIR)
 	@rm -f $@
@@ -559,7 +565,7 @@ $(BUILD)/history/history_client: test/history/client.c $(HISTORY_OBJS)
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -I$(includedir) -o $@ $< $(HISTORY_OBJS) $(LDFLAGS) $(libpq_pgport) $(FRONT_LIBS)
 
-$(UNIT_LIB): $(UNIT_HELPERS) $(HISTORY_OBJS)
+$(UNIT_LIB): $(UNIT_HELPERS) $(HISTORY_OBJS) $(ASSERTING_OBJS)
 	@$(MAKEDIR)
 	@rm -f $@
 	$(AR) rcs $@ $^
@@ -581,7 +587,7 @@ $(BUILD)/ha_sim/%.o: test/ha_sim/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -Itest/unit $(FRONT_CPPFLAGS) -c -o $@ $<
 
-$(BUILD)/sim/pgraft_ha_sim: $(HA_SIM_OBJS) $(FRONT_LIB) $(RAFT_LIB)
+$(BUILD)/sim/pgraft_ha_sim: $(HA_SIM_OBJS) $(ASSERTING_OBJS) $(FRONT_LIB) $(RAFT_LIB)
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -o $@ $^ $(LDFLAGS) $(FRONT_LIBS)
 
@@ -747,7 +753,7 @@ coverage-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM)
 # ----------------------------------------------------------------
 
 # what the compiler makes directly from a C file
-COMPILED = $(OBJS) $(HTTPD_OBJS) $(RAFT_OBJS) $(FRONT_OBJS) $(CTL_OBJS) $(filter-out %/pgraftctl,$(PROGRAMS)) \
+COMPILED = $(OBJS) $(HTTPD_OBJS) $(RAFT_OBJS) $(FRONT_OBJS) $(ASSERTING_OBJS) $(CTL_OBJS) $(filter-out %/pgraftctl,$(PROGRAMS)) \
 	$(UNIT_HELPERS) $(UNIT_TESTS:=.o) $(FUZZ_OBJS) $(HISTORY_OBJS) $(SIM_OBJS) $(HA_SIM_OBJS) $(PRELOADS) \
 	$(BUILD)/history/check_history.o $(BUILD)/history/history_client \
 	$(BENCH_PROGRAMS) $(PATIENT) $(KV_LOAD_OBJS) $(TORTURE_CLIENT) $(EXAMPLES) $(REFERENCE_TABLES)

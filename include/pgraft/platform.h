@@ -23,6 +23,7 @@
  * scripts/lint compiles src/document, src/policy and src/store this way, too.  That proves that
  * they are C89, and need no more of PostgreSQL than these names.
  */
+#include <assert.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -39,6 +40,7 @@ typedef long int64;
 #define Max(x, y) ((x) > (y) ? (x) : (y))
 #define Min(x, y) ((x) < (y) ? (x) : (y))
 #define lengthof(array) (sizeof(array) / sizeof((array)[0]))
+#define Assert(condition) assert(condition)
 #define StaticAssertDecl(condition, text) extern void static_assertion(int fails[(condition) ? 1 : -1])
 
 /* Copies a string with truncation, and returns the length of the source. */

@@ -222,6 +222,8 @@ release_commits(void)
 	int			mode;
 	int			i;
 
+	Assert(LWLockHeldByMeInMode(SyncRepLock, LW_EXCLUSIVE));
+	Assert(awaited->k <= awaited->n && !pgraft_ha_set_contains(awaited, (uint32) pgraft_node_id));
 	for (i = 0; i < awaited->n; i++)
 	{
 		XLogRecPtr	positions[NUM_SYNC_REP_WAIT_MODE];
@@ -250,6 +252,8 @@ set_confirmed(int wait_mode, XLogRecPtr lsn)
 {
 	XLogRecPtr	released;
 
+	Assert(LWLockHeldByMeInMode(SyncRepLock, LW_EXCLUSIVE));
+	Assert(lsn != EVERYTHING || pgraft_ha_shared->awaited.k == 0);
 	pg_atomic_write_u64(&pgraft_ha_shared->confirmed[wait_mode], lsn);
 	released = pgraft_end_commit_waits(wait_mode, lsn);
 	last_released = Max(last_released, released);

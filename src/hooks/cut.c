@@ -54,6 +54,7 @@ pgraft_ha_plan_cut(TimeLineID timeline, XLogRecPtr end)
 	ControlFileData *control;
 	bool		good;
 
+	Assert(RecoveryInProgress() && pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == 0);
 	LWLockAcquire(ControlFileLock, LW_SHARED);
 	control = get_controlfile(DataDir, &good);
 	LWLockRelease(ControlFileLock);
@@ -82,6 +83,7 @@ pgraft_ha_cut_wal(void)
 	XLogRecPtr	end;
 	bool		good;
 
+	Assert(!IsUnderPostmaster);
 	if (access(path, F_OK) != 0)
 	{
 		pfree(path);

@@ -385,6 +385,7 @@ wait_for_quorum(XLogRecPtr lsn, int mode)
 static void
 withhold_answer(void)
 {
+	Assert(!RecoveryInProgress());
 	if (MyBackendType == B_BG_WORKER)
 		pgraft_ha_disconnect_worker();
 	whereToSendOutput = DestNone;

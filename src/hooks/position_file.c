@@ -76,6 +76,7 @@ pgraft_ha_end_of_records(void)
 {
 	XLogRecPtr	insert = GetXLogInsertRecPtr();
 
+	Assert(!RecoveryInProgress());
 	if (XLogSegmentOffset(insert, wal_segment_size) == SizeOfXLogLongPHD)
 		return insert - SizeOfXLogLongPHD;
 	if (insert % XLOG_BLCKSZ == SizeOfXLogShortPHD)
@@ -94,6 +95,8 @@ pgraft_ha_record_position(XLogRecPtr lsn)
 {
 	uint64		recorded = pgraft_ha_recorded_position();
 
+	Assert(lsn % MAXIMUM_ALIGNOF == 0);
+	Assert(RecoveryInProgress() || lsn <= GetFlushRecPtr(NULL));
 	while (recorded < lsn)
 		if (pg_atomic_compare_exchange_u64(&pgraft_ha_shared->recorded_lsn, &recorded, lsn))
 		{

@@ -58,6 +58,7 @@ pgraft_ha_undo_promotion(const char *marker)
 	TimeLineID	newest;
 	XLogRecPtr	fork;
 
+	Assert(!IsUnderPostmaster);
 	if (length <= 0 ||
 		(control->state != DB_IN_ARCHIVE_RECOVERY && control->state != DB_SHUTDOWNED_IN_RECOVERY))
 		return false;

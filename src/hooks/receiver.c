@@ -384,6 +384,8 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	awaited_timeline = timeline;
 	memset(reply_request, 0, STATUS_BYTES);
 	pgraft_ha_record_stream_epoch(&promotion, timeline);
+	Assert(timeline != promotion.timeline ||
+		   pg_atomic_read_u64(&pgraft_ha_shared->received_epoch) == connected_epoch);
 	pgraft_ha_record_stream_start();
 
 	/* "pgraft source" maintains the slot there */
@@ -667,6 +669,10 @@ send_bytes(WalReceiverConn *connection, const char *buffer, int nbytes)
 			(original->walrcv_send) (connection, buffer, nbytes);
 		return;
 	}
+
+	/* a position that is read after sealing covers all that was acknowledged */
+	Assert(pgraft_read_lsn(buffer + STATUS_FLUSH) <=
+		   Max(GetWalRcvFlushRecPtr(NULL, NULL), GetXLogReplayRecPtr(NULL)));
 	if (pgraft_ha_shared != NULL && !pgraft_ha_stream_has_advanced())
 		pgraft_ha_record_confirmed(buffer);
 	if (pgraft_ha_shared == NULL || pgraft_ha_can_record_position())

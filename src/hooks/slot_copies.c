@@ -204,6 +204,7 @@ pgraft_set_slot(const ReplicationSlotPersistentData *data, bool durably)
 {
 	ReplicationSlot *slot;
 
+	Assert(MyReplicationSlot == NULL);
 	LWLockAcquire(ReplicationSlotAllocationLock, LW_SHARED);
 	slot = SearchNamedReplicationSlot(NameStr(data->name), true);
 	if (slot != NULL)

@@ -95,6 +95,11 @@ pgraft_ha_force_standby(void)
 {
 	bool		as_standby;
 
+	/* new shared memory means fenced and sealed */
+	Assert(!IsUnderPostmaster);
+	Assert(pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == 0);
+	Assert(pg_atomic_read_u64(&pgraft_ha_shared->fence_epoch) == 0);
+
 	pgraft_ha_after_minimal_wal = false;
 	pgraft_ha_load_position();
 	enter_standby_mode();
@@ -379,6 +384,7 @@ pgraft_ha_set_segments_aside(XLogRecPtr from)
 	List	   *history;
 	int			i;
 
+	Assert(pg_atomic_read_u64(&pgraft_ha_shared->open_epoch) == 0);
 	if (!good)
 		return;					/* the startup process will say so */
 	history = readTimeLineHistory(pgraft_ha_newest_timeline(control->checkPointCopy.ThisTimeLineID));

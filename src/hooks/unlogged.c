@@ -96,6 +96,7 @@ pgraft_ha_keep_unlogged(bool as_standby)
 	ControlFileData *control = get_controlfile(DataDir, &good);
 	bool		listed = access(LIST_FILE, F_OK) == 0;
 
+	Assert(!IsUnderPostmaster);
 	pgraft_ha_shared->unlogged = PGRAFT_HA_UNLOGGED_NONE;
 	if (as_standby && control->state == DB_SHUTDOWNED)
 		set_unlogged_aside(control);
@@ -223,6 +224,7 @@ pgraft_ha_put_unlogged_back(void)
 void
 pgraft_ha_complete_unlogged(void)
 {
+	Assert(!RecoveryInProgress());
 	switch (pgraft_ha_shared->unlogged)
 	{
 		case PGRAFT_HA_UNLOGGED_ASIDE:
@@ -248,6 +250,7 @@ pgraft_ha_complete_unlogged(void)
 void
 pgraft_ha_forget_unlogged(void)
 {
+	Assert(AmStartupProcess());
 	if (pgraft_ha_shared->unlogged == PGRAFT_HA_UNLOGGED_NONE)
 		return;
 	LWLockAcquire(ControlFileLock, LW_EXCLUSIVE);

@@ -73,6 +73,7 @@ pgraft_ha_create_visible_commits(void)
 void
 pgraft_ha_begin_commit(void)
 {
+	Assert(pgraft_own_process() >= 0 && pgraft_own_process() < MaxBackends);
 	commits->is_committing[pgraft_own_process()] = true;
 }
 

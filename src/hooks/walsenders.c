@@ -22,6 +22,7 @@
 
 #include "replication/walsender.h"
 #include "replication/walsender_private.h"
+#include "storage/lwlock.h"
 #include "storage/proc.h"
 
 #include "pgraft/compat.h"
@@ -37,6 +38,7 @@ pgraft_read_walsender(int index, PgraftWalsender *sender)
 {
 	WalSnd	   *entry = &WalSndCtl->walsnds[index];
 
+	Assert(index >= 0 && index < max_wal_senders);
 	SpinLockAcquire(&entry->mutex);
 	describe(entry, sender);
 	SpinLockRelease(&entry->mutex);
@@ -98,9 +100,11 @@ pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn)
 	XLogRecPtr	last = InvalidXLogRecPtr;
 	PGPROC	   *session;
 
+	Assert(LWLockHeldByMeInMode(SyncRepLock, LW_EXCLUSIVE));
 	WalSndCtl->lsn[wait_mode] = lsn;
 	while ((session = pgraft_first_waiter(wait_mode)) != NULL && session->waitLSN <= lsn)
 	{
+		Assert(session->syncRepState == SYNC_REP_WAITING && session->waitLSN >= last);
 		last = session->waitLSN;
 		pgraft_remove_waiter(session);
 		pg_write_barrier();

@@ -68,6 +68,7 @@ pgraft_policy_renew_lease(Step *step)
 	timeout = shortest_timeout(step);
 	step->out->lease_until = step->status.state == RAFT_LEADER ? lease_as_leader(step, timeout) :
 		lease_as_follower(step, timeout);
+	Assert(step->out->lease_until <= in->boottime + (int64) pgraft_policy_longest_lease(step) * 1000);
 	(void) pgraft_policy_is_due(step, step->now + Min(in->heartbeat_interval, timeout / 3));
 }
 
@@ -201,6 +202,7 @@ pgraft_policy_lease_has_ended(Step *step, const struct raft_peer_status *primary
 	raft_time	granted_at = primary->last_contact > since ? primary->last_contact + own / 2 :
 		last_earlier_grant(step, primary->id);
 
+	Assert(step->status.state == RAFT_LEADER);
 	if (!step->status.own_term_committed || step->status.applied_index < step->status.commit_index)
 		return false;
 	return !pgraft_policy_has_primary(step) ||

@@ -63,6 +63,9 @@ pgraft_policy_decide_resign(Step *step)
 	}
 	if (out->resignation != PGRAFT_RESIGNATION_FINAL)
 		return false;
+
+	/* the dry run has stopped the commits, so that position is the last */
+	Assert(server->resignation != PGRAFT_RESIGNATION_NONE);
 	out->command.kind = PGRAFT_HA_RESIGN;
 	out->command.member = step->status.id;
 	out->command.as.resign = policy->resignation;

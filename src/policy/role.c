@@ -26,6 +26,9 @@
 
 #define SUCCESSOR_MS 1000		/* for the next primary's first standby */
 
+#ifdef USE_ASSERT_CHECKING
+static void check_action(const RoleStep *step);
+#endif
 static void step_primary(RoleStep *step);
 static bool awaits_successor(RoleStep *step);
 static void demote(RoleStep *step, const char *reason);
@@ -63,6 +66,10 @@ pgraft_role_step(PgraftRolePolicy *policy, const PgraftRoleInput *input, PgraftR
 		pgraft_role_step_standby(&step);
 	else
 		step_primary(&step);
+
+#ifdef USE_ASSERT_CHECKING
+	check_action(&step);
+#endif
 }
 
 bool
@@ -73,6 +80,48 @@ pgraft_role_obeys_document(const PgraftRoleInput *input)
 	return input->loaded && !input->removed &&
 		(input->in_recovery || (document->primary == input->id && input->wal.epoch == document->epoch));
 }
+
+#ifdef USE_ASSERT_CHECKING
+/* Asserts what must hold for each action that can promote a server, open its seal or its fence, or remove WAL. */
+static void
+check_action(const RoleStep *step)
+{
+	const PgraftRoleInput *in = step->in;
+	const PgraftRoleAction *out = step->out;
+	const PgraftHaDocument *document = step->document;
+	bool		is_chosen = in->loaded && !in->removed && document->primary == in->id;
+	bool		has_sealed = (in->performed & 1u << PGRAFT_ROLE_SEAL) != 0;
+
+	Assert(!pgraft_role_is_partial(out->kind) || (in->performed & 1u << out->kind) == 0);
+	switch (out->kind)
+	{
+		case PGRAFT_ROLE_REPORT:
+			Assert(in->in_recovery && (has_sealed || in->standby.promotion_moved_at != 0));
+			Assert(pgraft_role_wal_counts(step, in->wal.lsn));
+			break;
+		case PGRAFT_ROLE_PROMOTE:
+			Assert(is_chosen && in->in_recovery && document->phase == PGRAFT_HA_ASSIGNED);
+			break;
+		case PGRAFT_ROLE_FOLLOW:
+			Assert(in->in_recovery && has_sealed && pgraft_role_wal_counts(step, in->wal.lsn));
+			Assert(document->phase != PGRAFT_HA_SEALING && document->phase != PGRAFT_HA_ASSIGNED);
+			break;
+		case PGRAFT_ROLE_CUT_WAL:
+			Assert(in->in_recovery && has_sealed && out->loss_epoch == 0 && out->lsn <= in->wal.lsn);
+			break;
+		case PGRAFT_ROLE_CLAIM:
+		case PGRAFT_ROLE_SERVE:
+			Assert(is_chosen && !in->in_recovery && in->wal.epoch == document->epoch);
+			break;
+		default:
+			break;
+	}
+	if (out->proposes && out->command.kind == PGRAFT_HA_PROMOTED)
+		Assert(in->primary.cleared_epoch == document->epoch);
+	if (out->proposes && out->command.kind == PGRAFT_HA_DRAINED)
+		Assert(in->primary.held_lsn != 0 && out->command.as.drained.wal.lsn == in->primary.held_lsn);
+}
+#endif
 
 /* Chooses the action of a server that is out of recovery. */
 static void

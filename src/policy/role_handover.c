@@ -334,6 +334,8 @@ progress_of(const RoleStep *step, const PgraftHaMember *member)
 {
 	PgraftStandbyProgress *own = &step->policy->handover.own;
 
+	Assert(member == pgraft_ha_known_member(step->document, member->id));
+
 	/* in a demotion the primary may be its own target */
 	own->flushed_lsn = own->replayed_lsn = step->in->primary.flushed_lsn;
 	return member->id == step->in->id ? own : &step->in->primary.standbys[member - step->document->members];

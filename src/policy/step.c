@@ -53,6 +53,17 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 	pgraft_policy_check_sessions(&step);
 	pgraft_policy_send_health_message(&step);
 	pgraft_policy_advise(&step);
+
+	/* one command, or one move of the leadership or the votes */
+	Assert(actions->proposes + actions->transfers + actions->steps_down + (actions->n_vote_changes > 0) <= 1);
+	Assert(step.status.state == RAFT_LEADER ||
+		   !(actions->transfers || actions->steps_down || actions->n_vote_changes > 0));
+
+	/* a server that extends its lease neither resigns nor admits a successor */
+	Assert(actions->lease_until == 0 ||
+		   (actions->resignation == PGRAFT_RESIGNATION_NONE && actions->cleared_epoch == 0));
+	Assert(input->server.resignation != PGRAFT_RESIGNATION_FINAL ||
+		   (actions->resignation == PGRAFT_RESIGNATION_FINAL && actions->ends_lease));
 }
 
 /*

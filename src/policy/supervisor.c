@@ -37,6 +37,13 @@ pgraft_supervisor_step(PgraftSupervisorPolicy *policy, const PgraftSupervisorInp
 	if (next == PGRAFT_DO_NOTHING)
 		next = supervises ? pgraft_run_after_job(&step) : pgraft_command_after_job(&step);
 
+	Assert(next != PGRAFT_DO_NOTHING);
+
+	/* data changes only in a job with a turn, while no server runs on it */
+	Assert(next < PGRAFT_DO_SAVE_DATA ||
+		   (policy->job.is_active && policy->has_turn && !input->server.runs && !input->end_requested));
+	Assert(next < PGRAFT_DO_SAVE_DATA || input->data.unaccepted_loss == 0);
+
 	action->kind = policy->last = next;
 	action->lacks_room = policy->request.lacks_room && policy->job.cause == PGRAFT_JOB_REQUESTED;
 	if (next == PGRAFT_DO_EXIT)

@@ -153,6 +153,7 @@ pgraft_sync_awaited(const PgraftHaDocument *document, uint32 id, PgraftHaSyncSet
 			awaited->members[awaited->n++] = set->members[i];
 	}
 	awaited->k = Min(set->k, awaited->n);
+	Assert(document->mode != PGRAFT_HA_STRICT || document->primary != id || awaited->k == set->k);
 }
 
 bool
@@ -377,6 +378,7 @@ choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftH
 	int			confirming;
 	int			i;
 
+	Assert(document->mode == input->mode && document->wanted_k == input->wanted_k);
 	for (i = 0; i < document->n_members; i++)
 		ranked[rank_of(policy, input, i)]++;
 	confirming = ranked[RANK_GOOD];
@@ -460,6 +462,8 @@ propose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, const 
 {
 	const PgraftHaSyncSet *awaited = awaited_set(input->document);
 
+	Assert(pgraft_ha_set_contains(next, input->document->primary));
+	Assert(next->k >= fewest_standbys(input) && next->k < next->n);
 	if (next->k == awaited->k &&
 		(next->k == 0 ||
 		 (next->n == awaited->n &&
