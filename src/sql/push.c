@@ -23,11 +23,13 @@
 #include "miscadmin.h"
 #include "pgstat.h"
 #include "storage/ipc.h"
+#include "storage/latch.h"
 #include "tcop/tcopprot.h"
 #include "utils/inval.h"
 #include "utils/snapmgr.h"
 
 #include "kv_support.h"
+#include "utils/wait_event.h"
 
 static bool is_blocked(void);
 static void wait_for_client(void);
