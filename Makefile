@@ -128,7 +128,7 @@ EXTRA_CLEAN = build pgraft_http*.so libpgraft_raft.a libpgraft_front.a tmp_check
 # Targets that need no PostgreSQL yet
 # ----------------------------------------------------------------
 
-.PHONY: help help-all deps docs test test-full model demo drivers lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd test-apply
+.PHONY: help help-all deps docs test test-full model demo lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd test-apply
 help:
 	@sed -n '/^#: Tests without servers/q; s/^#: \{0,1\}//p' $(SRC)Makefile
 	@echo '"make help-all" adds the long tests, the other versions and the documentation.'
@@ -174,6 +174,7 @@ help-all:
 #:   make test-release           what a release must pass besides CI (as root); PARTS=--list, PARTS="cassert older"
 #:   make torture MINUTES=N      random faults on an HA cluster; nothing may be lost; SEED=N SERVERS=3
 #:   make torture STEPS=N        random commands of operators that meet faults; SEED=N LAYOUT="three five witness"
+#:   make test-sanitize-ctl      the tests of repairs, with a pgraftctl under ASan and UBSan; TAP=t/ctl
 #:   make test-power             real power cuts during init, join, repairs and upgrades; needs root; SEED=N
 #:   make bench                  benchmarks (bench/README.md)
 #:
@@ -253,36 +254,11 @@ demo:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps proxy
 	@$(MAKE) --no-print-directory -s -j$$(nproc) PG_CONFIG="$(PG_CONFIG)" demo-run
 
-drivers:
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps drivers
-	@PGRAFT_DRIVERS=all $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/clients/165*" tap
-
-.PHONY: test-applications
-test-applications: deps
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http drivers applications
-	@scripts/get-applications "$(BUILD)/applications"
-	@PGRAFT_APPLICATIONS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/applications)" NO_SKIP=1 tap
-	@PGRAFT_APPLICATIONS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/applications)" NO_SKIP=1 test-pgbouncer
-
-.PHONY: test-neighbours
-test-neighbours: deps
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps neighbours
-	@PGRAFT_NEIGHBOURS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/migration/17* t/backup/173* t/clients/174* t/sites/396* t/sites/913*)" JOBS=$(or $(JOBS),1) tap
-
-.PHONY: test-extensions
-test-extensions: deps
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps extensions
-	@PGRAFT_EXTENSIONS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/health/993*" NO_SKIP=1 tap
-
-.PHONY: test-restores
-test-restores: deps
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps backup
-	@FILE_SECONDS=3600 PGRAFT_RESTORES=30 PGRAFT_SEED=$(or $(SEED),$$$$) $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="t/backup/997*" NO_SKIP=1 tap
-
-.PHONY: test-etcd-clients
-test-etcd-clients: deps
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps etcd-clients
-	@PGRAFT_ETCD_CLIENTS=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/etcd)" tap
+LONG_TESTS = drivers test-applications test-pgbouncer test-neighbours test-extensions test-restores test-etcd-clients \
+	test-older test-power test-image test-helm
+.PHONY: $(LONG_TESTS)
+$(LONG_TESTS): deps
+	@MAKE="$(MAKE)" PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" scripts/long-test $@
 
 lint:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps lint
@@ -315,29 +291,6 @@ screenshots:
 	@$(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" all
 	@PG_CONFIG="$(PG_CONFIG)" scripts/manual/screenshots
 
-.PHONY: test-older
-test-older:
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http
-	@PG_CONFIG="$(PG_CONFIG)" scripts/older-release "$(BUILD)/older"
-	@status=0; for release in $$(awk '/^[0-9a-f]/ && $$2 != "1.0" && $$2 != "1.1" { print $$2 }' test/releases/list); do \
-		echo "from release $$release"; \
-		PGRAFT_OLDER=1 PGRAFT_RELEASE=$$release $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" \
-			TAP="t/releases/147* t/releases/148* t/releases/219* t/releases/762*" tap || status=1; \
-	done; exit $$status
-
-.PHONY: test-power
-test-power:
-	@POWER=1 $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/power)" tap
-
-.PHONY: test-pgbouncer
-test-pgbouncer: deps
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http
-	@set -e; for suite in $(or $(SUITES),trixie sid); do \
-		SUITE=$$suite scripts/get-pgbouncer "$(BUILD)/pgbouncer/$$suite"; \
-		"$(BUILD)/pgbouncer/$$suite/pgbouncer" --version; \
-		PGRAFT_PGBOUNCER=$$suite $(MAKE) --no-print-directory -s PG_CONFIG="$(PG_CONFIG)" TAP="$(or $(TAP),t/clients/*_proxy_*)" SHARD= tap; \
-	done
-
 test-matrix: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-matrix $(DO)
 
@@ -347,16 +300,7 @@ test-upgrade:
 test-systemd test-apply: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/$@
 
-.PHONY: test-image test-helm test-kubernetes
-test-image:
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps image
-	@scripts/build-image $(BUILD)/image
-	@PERL5LIB=t/lib unshare --net --mount prove -v test/container/image.pl :: $(BUILD)/image/bundle
-
-test-helm: deps
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http
-	@tools=$$(scripts/get-kubernetes) && PATH=$$tools:$$PATH PERL5LIB=t/lib prove -v test/container/helm.pl
-
+.PHONY: test-kubernetes
 test-kubernetes: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps image kubernetes
 	@PATH="$(bindir):$$PATH" scripts/test-kubernetes $(BUILD)/image $(TAP)
@@ -729,6 +673,13 @@ test-sanitize:
 sanitize-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM)
 	@ASAN_OPTIONS=abort_on_error=0 $(RUN_TESTS) --slow 4 unit sim
 
+# Its runtime is linked statically, because it must come before the libraries that tests preload.
+.PHONY: test-sanitize-ctl
+test-sanitize-ctl: deps
+	@$(MAKE) --no-print-directory -s BUILD=build/sanitize-ctl EXTRA_CFLAGS="$(SANITIZE) -static-libasan -static-libubsan" \
+		build/sanitize-ctl/bin/pgraftctl
+	@SANITIZED_CTL=build/sanitize-ctl/bin/pgraftctl $(MAKE) --no-print-directory -s TAP="$(or $(TAP),t/repair)" tap
+
 # assertions on, and the compiler's own flags: those of PG_CONFIG may be gcc's
 fuzz:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps fuzz
@@ -784,7 +735,7 @@ else
 # ----------------------------------------------------------------
 
 .PHONY: all install installcheck unit sim tap torture test-run demo-run bench clean
-all install installcheck unit sim tap torture test-run demo-run bench coverage test-sanitize:
+all install installcheck unit sim tap torture test-run demo-run bench coverage test-sanitize test-sanitize-ctl:
 	@echo "\"$(PG_CONFIG)\" has no PGXS makefile or server headers: install the server development" >&2
 	@echo "package (scripts/install-deps does on Debian) or set PG_CONFIG." >&2
 	@exit 1

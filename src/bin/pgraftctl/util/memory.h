@@ -7,7 +7,7 @@
  * Most of pgraftctl frees nothing, because a command soon exits.  The macros below record each allocation
  * once ctl_reset_memory() has been called.  So a function that "pgraftctl run" calls must pass a pointer through
  * ctl_keep_memory() before it stores that in a static variable or a connection, and must not release one
- * with free().
+ * with free().  "make test-sanitize-ctl" finds such mistakes.
  *
  * Copyright (c) 2026, pgraft contributors
  *
