@@ -152,6 +152,15 @@ sub maximum { return (sorted(@_))[-1]; }
 sub median { my @values = sorted(@_); return ($values[ $#values / 2 ] + $values[ @values / 2 ]) / 2; }
 sub percentile { my ($p, @values) = @_; @values = sorted(@values); return $values[ POSIX::ceil(@values * $p / 100) - 1 ]; }
 
+# Prints the named figures of a trial that has just ended, so that an interrupted run has results.  Returns its hash.
+sub trial
+{
+	my ($title, $figures, @names) = @_;
+
+	print "trial: $title:", (map { " $_=" . sprintf('%.6g', $figures->{$_}) } @names), "\n";
+	return $figures;
+}
+
 # "  name   min   median   p90   max unit"
 sub spread
 {

@@ -68,7 +68,8 @@ sub compare
 			my ($title, $lab) = @$side;
 			my @clients = $options{load} ? $options{load}->($lab) : ();
 
-			push @{ $rounds{$title} }, { measure($lab, $how, "$how$round", writers => $options{writers}) };
+			push @{ $rounds{$title} },
+			  PgraftBench::trial("$title, $how $round", { measure($lab, $how, "$how$round", writers => $options{writers}) }, qw(outage gap));
 			kill('KILL', @clients);
 			waitpid($_, 0) for @clients;
 		}

@@ -55,7 +55,7 @@ sub measure
 			print "\nmachines are not unplugged: that needs a network of its own\n";
 			next;
 		}
-		report($what, [ sort keys %clients ], map { one_event($lab, $what, %clients) } 1 .. $times);
+		report($what, [ sort keys %clients ], map { print_trial("$what $_", one_event($lab, $what, %clients)) } 1 .. $times);
 	}
 	$_->stop for values %clients;
 	return;
@@ -180,6 +180,15 @@ sub judge
 	};
 }
 
+# Prints each client's longest gap in a round, and returns the round.
+sub print_trial
+{
+	my ($title, $round) = @_;
+
+	PgraftBench::trial("$title, longest gap", { map { $_ => $round->{$_}{gap} } keys %$round }, sort keys %$round);
+	return $round;
+}
+
 sub report
 {
 	my ($what, $names, @rounds) = @_;
@@ -255,7 +264,8 @@ sub throughput
 		my @commands = map { [ "$lab->{bindir}/pgbench", '-n', '-b', $script, '-M', $protocol, '-c', 8, $_ ] } @ways;
 
 		$lab->run(@$_, '-t', 100) for @commands;
-		my @ratios = map { interleaved_ratio($lab, $seconds, $_ % 2, @commands) } 1 .. $rounds;
+		my @ratios =
+		  map { PgraftBench::trial("$script, $protocol", { ratio => interleaved_ratio($lab, $seconds, $_ % 2, @commands) }, 'ratio')->{ratio} } 1 .. $rounds;
 
 		PgraftBench::spread("$script, $protocol protocol", '%7.3f', '', @ratios);
 	}
