@@ -82,7 +82,7 @@ pgraft_role_obeys_document(const PgraftRoleInput *input)
 }
 
 #ifdef USE_ASSERT_CHECKING
-/* Asserts what must hold for each action that can promote a server, open its seal or its fence, or remove WAL. */
+/* Asserts the conditions of each action that can promote a server, open its seal or fence, or remove WAL. */
 static void
 check_action(const RoleStep *step)
 {

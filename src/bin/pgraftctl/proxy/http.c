@@ -14,6 +14,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/ports.h"
+
 #include "internal.h"
 
 #ifdef HAVE_MICROHTTPD
@@ -60,9 +62,15 @@ listen_on(const CtlProxy *proxy, const char *host)
 	struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
 	struct addrinfo *addresses;
 	int			before = n_daemons;
-	int			error = EADDRNOTAVAIL;
+	const char *node = strcmp(host, "*") != 0 ? host : NULL;
 
-	if (getaddrinfo(strcmp(host, "*") != 0 ? host : NULL, psprintf("%d", proxy->http_port), &hints, &addresses) != 0)
+	/*
+	 * libmicrohttpd does not say why it fails, and from 1.0 on overwrites
+	 * errno
+	 */
+	if ((errno = pgraft_try_port(node, proxy->http_port)) != 0)
+		return false;
+	if (getaddrinfo(node, psprintf("%d", proxy->http_port), &hints, &addresses) != 0)
 		addresses = NULL;
 	for (const struct addrinfo *address = addresses; address != NULL && n_daemons < CTL_MAX_HTTP_DAEMONS;
 		 address = address->ai_next)
@@ -79,13 +87,11 @@ listen_on(const CtlProxy *proxy, const char *host)
 											  MHD_OPTION_END);
 		if (daemons[n_daemons] != NULL)
 			n_daemons++;
-		else if (error != EADDRINUSE)
-			error = errno;
 	}
 	if (addresses != NULL)
 		freeaddrinfo(addresses);
-	errno = error;
-	return n_daemons > before && error != EADDRINUSE;
+	errno = EADDRNOTAVAIL;
+	return n_daemons > before;
 }
 
 void
