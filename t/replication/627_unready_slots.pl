@@ -14,7 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 my $cluster = PgraftCluster->new(ha => 1, small => 1, nodes => 2, conf => "wal_level = logical\nautovacuum = off\nwal_keep_size = 0\nmax_prepared_transactions = 1\n");
-$cluster->expect_failovers(crash => 3, switchover => 2, operator => 1);
+$cluster->expect_failovers(crash => 4, switchover => 2, operator => 1);
 $cluster->form;
 my $primary = 1;
 my $ready = "SELECT string_agg(s, ',' ORDER BY s) FROM unnest(string_to_array(current_setting('pgraft.ready_slots'), ',')) s";
@@ -80,6 +80,22 @@ sub restart_of_primary
 	$cluster->start_node($primary);
 	$primary = $cluster->wait_stable;
 	$cluster->query($primary, "SELECT pg_drop_replication_slot('last')");
+	stop_of_last_member();
+	return;
+}
+
+sub stop_of_last_member
+{
+	my ($standby) = standbys();
+
+	has_ready($standby, 'cdc', 'the standby has the remaining slot');
+	$cluster->stop($standby, 'fast');
+	my (undef, $warnings) = run_command([ qw(pgraftctl stop -D), $cluster->node($primary)->data_dir ]);
+	like($warnings, qr/could not query a standby/, 'without a standby, the fate of a slot is unknown');
+	unlike($warnings, qr/loses these/, 'and it is not called lost');
+	delete $cluster->node($primary)->{_pid};
+	$cluster->start_node($_) for $cluster->ids;
+	$primary = $cluster->wait_stable;
 	return;
 }
 

@@ -28,9 +28,10 @@
 #define SLOTS \
 	"SELECT coalesce(pg_catalog.string_agg(slot_name::text, ', ' ORDER BY slot_name), '')" \
 	" FROM pg_catalog.pg_replication_slots s WHERE slot_type = 'logical' AND NOT temporary"
+#define IS_READY \
+	"(slot_name = ANY (pg_catalog.string_to_array(pg_catalog.current_setting('pgraft.ready_slots', true), ',')))"
 #define IS_SYNCED \
-	"(pg_catalog.pg_is_in_recovery() AND (pg_catalog.to_jsonb(s) ->> 'synced' = 'true' OR slot_name =" \
-	" ANY (pg_catalog.string_to_array(pg_catalog.current_setting('pgraft.ready_slots', true), ','))) IS TRUE)"
+	"(pg_catalog.pg_is_in_recovery() AND (pg_catalog.to_jsonb(s) ->> 'synced' = 'true' OR " IS_READY ") IS TRUE)"
 
 /* The columns of members_query.  $1 is the member that the command names. */
 enum
@@ -112,6 +113,7 @@ warn_of_primary(PGconn *connection, const PGresult *members, int primary, int ta
 {
 	char	   *slots = query_member(connection, members, primary, SLOTS " AND NOT " IS_SYNCED);
 	char	   *lost = NULL;
+	bool		is_known;
 
 	if (slots == NULL && has_logical_wal(connection))
 	{
@@ -136,7 +138,17 @@ warn_of_primary(PGconn *connection, const PGresult *members, int primary, int ta
 		if (lost != NULL && strcmp(lost, slots) == 0)
 			break;
 	}
+
+	/* without an answer, only the slots that never move are known to be lost */
+	is_known = lost != NULL || accepts_loss;
+	if (!is_known)
+		lost = query_member(connection, members, primary, SLOTS " AND " IS_READY " IS NOT TRUE");
 	warn("a change of the primary", lost != NULL ? lost : slots);
+	if (!is_known && lost != NULL && strcmp(lost, slots) != 0)
+	{
+		pg_log_warning("could not query a standby for its copies of the logical replication slots");
+		pg_log_warning_detail("A change of the primary loses them, unless the next primary has ready copies.");
+	}
 }
 
 /* Returns the only value that a member answers, or NULL.  Members on one machine share a socket directory. */
