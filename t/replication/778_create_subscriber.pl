@@ -6,7 +6,6 @@
 use strict;
 use warnings FATAL => 'all';
 
-use IPC::Run;
 use PgraftCluster;
 use PgraftManual qw(block_with);
 use PgraftServer;
@@ -18,40 +17,48 @@ my ($major) = `pg_config --version` =~ /(\d+)/;
 plan skip_all => 'pg_createsubscriber came with PostgreSQL 17' if $major < 17;
 
 my $page = slurp("$ENV{PGRAFT_SOURCE}/docs/operate/replication.md");
-my $cluster = PgraftCluster->new(ha => 1, small => 1, conf => "wal_level = logical\narchive_mode = on\narchive_command = 'true'\n");
+my $cluster = PgraftCluster->new(ha => 1, small => 1, conf => <<'CONF');
+wal_level = logical
+archive_mode = on
+archive_command = 'true'
+synchronous_standby_names = 'left_over'
+primary_slot_name = 'left_over'
+CONF
 my $subscriber = PgraftServer->new('analytics');
 
 $cluster->expect_failovers(crash => 1);
 $cluster->form;
 $cluster->query(1, 'CREATE DATABASE shop');
 $cluster->node(1)->safe_psql('shop', 'CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1)');
+$cluster->query(1, "CREATE SUBSCRIPTION inherited CONNECTION 'host=$ENV{TESTDIR}/none' PUBLICATION p WITH (connect = false)");
+$cluster->query(1, 'ALTER SUBSCRIPTION inherited ENABLE');
 my $hosts = sprintf('host=%s port=%s target_session_attrs=read-write',
 	join(',', map { $cluster->node($_)->host } 1 .. 3), join(',', map { $cluster->node($_)->port } 1 .. 3));
 
-run_blocks('the copy is converted', qr/^cluster=/m, qr/^pg_createsubscriber/m);
-$subscriber->configure_socket;
-$subscriber->start;
-is($subscriber->safe_psql('shop', 'SHOW archive_mode'), 'off', "it does not write to the cluster's archive");
+ok(follow_manual(), "the manual's commands succeed");
+is($subscriber->safe_psql('shop', 'SHOW archive_mode'), 'off', "the subscriber does not write to the cluster's archive");
+is($subscriber->safe_psql('shop', "SELECT subenabled, subslotname FROM pg_subscription WHERE subname = 'inherited'"),
+	'f|', "it does not use the slot of the cluster's own subscription");
 receives(1, 2, 'it applies changes');
-
-run_blocks('its slot is told to fail over', qr/^psql shop .*failover = true/m);
 $cluster->eventually_is($_, 'SHOW pgraft.ready_slots', 'analytics', "member $_ has a copy of the slot") for 2, 3;
 $cluster->kill_primary;
 receives($cluster->wait_primary(not => 1), 3, 'it applies the changes of the next primary');
-$subscriber->stop;
 done_testing();
 
-# Runs blocks of the manual in one shell.  pg_createsubscriber puts a socket into the working directory.
-sub run_blocks
-{
-	my ($name, @patterns) = @_;
-	my $data = $subscriber->data_dir;
-	my $commands = join('', map { block_with($page, $_) } @patterns) =~ s/^cluster=.*/cluster='$hosts'/mr =~ s{~/analytics}{$data}gr;
-	my $directory = PostgreSQL::Test::Utils::tempdir_short();
-	local @ENV{qw(PGHOST PGPORT)} = ($subscriber->host, $subscriber->port);
-	my $output;
+# The manual starts the server, so the harness does not know it.
+END { local $? = 0; run_command([ 'pg_ctl', 'stop', '-m', 'immediate', '-D', $subscriber->data_dir ]) if $subscriber && $cluster->{owner} == $$; }
 
-	return ok(IPC::Run::run([ 'bash', '-ec', "cd $directory; $commands" ], '>&', \$output), $name) || diag($output);
+# Runs both blocks in one shell.  pg_createsubscriber puts a socket into the working directory.
+sub follow_manual
+{
+	my ($data, $host, $port) = map { $subscriber->$_ } qw(data_dir host port);
+	my $commands = join("printf '%s\\n' port=$port \"unix_socket_directories='$host'\" >>~/analytics/postgresql.auto.conf\n",
+		map { block_with($page, $_) } qr/^cluster=/m, qr/^pg_createsubscriber/m);
+	my $directory = PostgreSQL::Test::Utils::tempdir_short();
+	local @ENV{qw(PGHOST PGPORT)} = ($host, $port);
+
+	$commands = $commands =~ s/^cluster=.*/cluster='$hosts'/mr =~ s{~/analytics}{$data}gr;
+	return run_log([ 'bash', '-e', '-o', 'pipefail', '-c', "cd $directory; $commands" ]);
 }
 
 sub receives
