@@ -258,7 +258,7 @@ LONG_TESTS = drivers test-applications test-pgbouncer test-neighbours test-exten
 	test-older test-power test-image test-helm
 .PHONY: $(LONG_TESTS)
 $(LONG_TESTS): deps
-	@MAKE="$(MAKE)" PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" scripts/long-test $@
+	@PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" scripts/long-test $@
 
 lint:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps lint

@@ -190,7 +190,8 @@ check_reply(void)
 /*
  * Advances the position file to a confirmed position and to the last released commit, after the
  * sessions have been woken.  The file takes only ends of records.  A commit ends with its record, but a
- * confirmed position at the end of a page can lie within one.
+ * confirmed position at the end of a page can lie within one.  The commit then takes its place: it was
+ * flushed here before it waited.  "pgraft ha" records the commits that were confirmed before they could wait.
  */
 static void
 record_released(XLogRecPtr lsn)

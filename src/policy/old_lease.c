@@ -89,7 +89,6 @@ pgraft_policy_watch_old_lease(Step *step)
 		old->ends_at = 0;
 	if (is_vacant && old->ends_at == 0)
 	{
-		Assert(old->epoch == document->primary_epoch);
 		step->out->cleared_epoch = document->epoch;
 		step->out->health_message.ended_lease = old->epoch;
 	}

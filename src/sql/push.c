@@ -27,9 +27,9 @@
 #include "tcop/tcopprot.h"
 #include "utils/inval.h"
 #include "utils/snapmgr.h"
+#include "utils/wait_event.h"
 
 #include "kv_support.h"
-#include "utils/wait_event.h"
 
 static bool is_blocked(void);
 static void wait_for_client(void);

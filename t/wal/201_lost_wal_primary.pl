@@ -61,6 +61,7 @@ sub commit_at_page_end
 		$cluster->wait_until('the commit waits', sub { $cluster->query($id, $waits) });
 		$cluster->query($id, q{SELECT pg_logical_emit_message(false, 'f', 'more')});
 		kill('CONT', $receiver);
+		$session->heard(qr{^\w+/\w+$}m, 60) or die "the commit was not answered: $session->{out}\n";
 		return $cluster->wait_until('the commit is recorded', sub { my $lsn = $recorded->(); $lsn > $before && $lsn });
 	};
 
