@@ -23,7 +23,7 @@ static void record_passed_epoch(const PgraftHaWal *promotion, TimeLineID timelin
 void
 pgraft_ha_record_stream_epoch(const PgraftHaWal *promotion, TimeLineID timeline)
 {
-	Assert(pgraft_am_walreceiver() && timeline <= promotion->timeline);
+	Assert(timeline <= promotion->timeline);
 	if (timeline == promotion->timeline)
 		record_epoch(promotion);
 	else
