@@ -70,6 +70,10 @@ $finish_first->();
 kill('CONT', $run{2});
 $cluster->wait_stable(primary => 1);
 
+# A member streams before its supervisor has given the turn back.
+$cluster->wait_until('the turn of member 2 has ended',
+	sub { ($cluster->node(1)->log_content =~ /(may stop for its repair|repair of a member has ended) \(member 2\)/g)[-1] =~ /ended/ });
+
 # ----------------------------------------------------------------
 # No room, and the other standby lacks commits
 # ----------------------------------------------------------------

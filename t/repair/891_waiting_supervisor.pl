@@ -38,7 +38,13 @@ sub stays_flat
 
 	supervise(2, @options);
 	my $before = memory_after(300);
-	cmp_ok(memory_after(1500) - $before, '<=', 16, "$name: the supervisor does not grow");
+	my $growth = memory_after(1500) - $before;
+
+  SKIP:
+	{
+		skip('ASan holds freed memory back', 1) if $ENV{SANITIZED_CTL};
+		cmp_ok($growth, '<=', 16, "$name: the supervisor does not grow");
+	}
 	$cluster->stop_run(2, 'TERM');
 	return;
 }
