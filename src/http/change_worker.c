@@ -156,7 +156,8 @@ call_switchover(const PgraftHttpChange *change, const TimestampTz *at)
 {
 	LOCAL_FCINFO(call, 2);
 
-	SetConfigOption("pgraft.allow_unfit", change->force ? "on" : "off", PGC_USERSET, PGC_S_SESSION);
+	/* PGC_S_SESSION would need a user, and this worker has none */
+	SetConfigOption("pgraft.allow_unfit", change->force ? "on" : "off", PGC_USERSET, PGC_S_OVERRIDE);
 	InitFunctionCallInfoData(*call, NULL, 2, InvalidOid, NULL, NULL);
 	call->args[0].value = Int32GetDatum((int32) change->target);
 	call->args[0].isnull = change->target == 0;
