@@ -81,7 +81,7 @@ static bool may_inspect(const char *user);
 static void end_at_once(SIGNAL_ARGS) pg_attribute_noreturn();
 static void record_unused_session(int code, Datum arg);
 static void yield_to_failover(int code, Datum arg);
-static void reset_read_only(void);
+static pg_noinline void reset_read_only(void);
 static void add_hint(void *arg);
 
 static ClientAuthentication_hook_type previous_authentication = NULL;
@@ -325,9 +325,9 @@ pgraft_ha_before_statement(void)
  * Resets default_transaction_read_only to the value that the session would have without
  * pgraft, from the next transaction on.  The value is set as an initial one, so it survives
  * a rollback.  Does nothing while the transaction has changed the setting, as SET LOCAL
- * does.
+ * does.  Inlined, its stack frame would cost each statement.
  */
-static void
+static pg_noinline void
 reset_read_only(void)
 {
 	PgraftSettingEntry *entry = pgraft_find_setting(READ_ONLY);
