@@ -72,7 +72,7 @@ static long run_policy(void);
 static bool pauses_before(const PgraftRoleAction *action);
 static bool propose(PgraftHaCommand *command);
 static void update_files(void);
-static void announce(void);
+static bool announce(void);
 static void write_hosts_file(void);
 static void reread_wal_state(void);
 static void complete_start(const PgraftHaDocument *document, bool in_recovery);
@@ -325,7 +325,12 @@ take_step(void)
 	if (!pgraft_role_obeys_document(&input))
 		return run_policy();
 	obey_document();
-	if (input.in_recovery != RecoveryInProgress())
+
+	/*
+	 * An announcement may take two commands.  A new member that streamed
+	 * between them would enter the sync set before its site is known.
+	 */
+	if (announce() || input.in_recovery != RecoveryInProgress())
 		return 0;
 	if (!input.in_recovery && pgraft_ha_is_restoring())
 		pgraft_ha_demand_restored_early();
@@ -388,7 +393,7 @@ observe_membership(void)
 	input.has_returned = pgraft_ha_has_returned();
 }
 
-/* Applies the cluster's sync set and settings, and reports this member's problems and settings. */
+/* Applies the cluster's sync set and settings, and reports this member's problems. */
 static void
 obey_document(void)
 {
@@ -400,7 +405,6 @@ obey_document(void)
 	}
 	update_files();
 	pgraft_ha_watch_problems(&here->document);
-	announce();
 }
 
 /* Performs the actions of the role policy until one ends the turn.  Returns like take_step(). */
@@ -510,8 +514,11 @@ update_files(void)
 	PG_END_TRY();
 }
 
-/* Proposes this server's address and settings for the document, once it is a data member. */
-static void
+/*
+ * Proposes this server's address and settings for the document, once it is a data member.  Returns
+ * true if a command was applied.
+ */
+static bool
 announce(void)
 {
 	const PgraftHaMember *known = pgraft_ha_known_member(&here->document, (uint32) pgraft_node_id);
@@ -523,7 +530,7 @@ announce(void)
 
 	pgraft_read_status(&status);
 	if (status.worker_state != PGRAFT_WORKER_RUNNING || role == RAFT_ROLE_NONE || role == RAFT_WITNESS)
-		return;
+		return false;
 	memset(&own, 0, sizeof(own));
 	own.incarnation = status.raft.incarnation;
 	own.member.system_identifier = GetSystemIdentifier();
@@ -542,8 +549,7 @@ announce(void)
 	}
 	if (here->document.phase == PGRAFT_HA_NONE)
 		pgraft_ha_read_first_source(&own.source);
-	if (pgraft_role_announce(&policy, &input, &own, &command))
-		(void) pgraft_ha_try_propose(&command);
+	return pgraft_role_announce(&policy, &input, &own, &command) && pgraft_ha_try_propose(&command);
 }
 
 /*

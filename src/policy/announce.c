@@ -50,10 +50,15 @@ pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, con
 		command->kind = PGRAFT_HA_MEMBER;
 		command->as.member = own->member;
 	}
-	else if (known != NULL && input->document->format_version >= PGRAFT_SINCE_ROLE_FLAGS &&
-			 (known->role_flags != role_flags || known->sites != own->role_flags.sites ||
-			  strcmp(known->site, own->role_flags.site) != 0) &&
-			 pgraft_policy_may_repeat(&policy->role_flags_at, input->now))
+	else if (known == NULL || input->document->format_version < PGRAFT_SINCE_ROLE_FLAGS)
+		return false;
+	else if (known->role_flags == role_flags && known->sites == own->role_flags.sites &&
+			 strcmp(known->site, own->role_flags.site) == 0)
+	{
+		/* only a retry waits: the next change is announced at once */
+		policy->role_flags_at = 0;
+	}
+	else if (pgraft_policy_may_repeat(&policy->role_flags_at, input->now))
 	{
 		command->kind = PGRAFT_HA_ROLE_FLAGS;
 		command->as.role_flags = own->role_flags;

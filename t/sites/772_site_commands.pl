@@ -59,6 +59,7 @@ sub joining
 	is($cluster->query(1, "SELECT DISTINCT role, target_role FROM pg_stat_pgraft_members WHERE node_id > 1"), 'learner|learner', 'members of a standby site are learners');
 	unlike($cluster->node(1)->log_content, qr/makes member \d a learner/, 'members of a standby site never had a vote');
 	is($cluster->query(1, 'SELECT sync_generation FROM pg_stat_pgraft_ha'), $generation, 'members of a standby site never enter the sync set');
+	like($cluster->node($_)->log_content, qr/\A(?:(?!this server streams from).)*a new site \(member $_\)/s, "member $_ announces its site before it streams") for 2, 3;
 
 	$cluster->shut_down(3);
 	system('rm', '-rf', $data{3}, "$data{3}.pgraft");
