@@ -155,10 +155,10 @@ typedef struct PgraftPolicyServer
 	bool		works;			/* it serves as the primary, or follows
 								 * closely; needed only while it has a task's
 								 * turn */
-
-	/* these are needed only while it is alarmed */
 	PgraftHaWalEnd usable_wal;	/* in any role; no position if it could not be
 								 * promoted */
+
+	/* these are needed only while it is alarmed */
 	int64		last_commit;	/* as in PgraftAdvice */
 	bool		hears_foreign_cluster;
 } PgraftPolicyServer;
@@ -286,6 +286,8 @@ typedef struct PgraftPolicyLeadership
 	uint32		task_holders;	/* a bit for each member of the document that
 								 * has a task's turn, */
 	raft_time	task_holders_since; /* and when that last changed */
+	raft_time	needs_positions_since;	/* for a repair without room; 0 = it
+										 * does not */
 } PgraftPolicyLeadership;
 
 typedef struct PgraftPolicyLease

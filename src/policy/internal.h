@@ -90,8 +90,8 @@ extern bool pgraft_policy_decide_task(Step *step);
 /* On the leader: returns whether the member's repairer has recently said that it works. */
 extern bool pgraft_policy_repairer_works(const Step *step, raft_id id);
 
-/* Returns whether this is the leader, and needs the members' WAL positions to answer a repairer. */
-extern bool pgraft_policy_needs_positions(const Step *step);
+/* Records since when this leader needs the members' WAL positions to answer a repairer. */
+extern void pgraft_policy_watch_repairers(Step *step);
 
 /* On the leader: proposes REPAIR_TURN to answer a repairer, or to end the turn of a silent one. */
 extern bool pgraft_policy_decide_repair(Step *step);

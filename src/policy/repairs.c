@@ -106,19 +106,24 @@ pgraft_policy_decide_repair(Step *step)
 	return false;
 }
 
-bool
-pgraft_policy_needs_positions(const Step *step)
+void
+pgraft_policy_watch_repairers(Step *step)
 {
+	PgraftPolicyLeadership *leading = &step->policy->leading;
+	bool		needs_positions = false;
 	int			i;
 
-	for (i = 0; step->policy->leading.term != 0 && i < step->document->n_members; i++)
+	for (i = 0; leading->term != 0 && i < step->document->n_members; i++)
 	{
 		bool		has_room;
 
 		if (asks(step, &step->document->members[i], &has_room) && !has_room)
-			return true;
+			needs_positions = true;
 	}
-	return false;
+	if (!needs_positions)
+		leading->needs_positions_since = 0;
+	else if (leading->needs_positions_since == 0)
+		leading->needs_positions_since = step->now;
 }
 
 /*
@@ -355,12 +360,14 @@ read_position(const Step *step, raft_id id, PgraftTakeoverCandidate *position)
 	{
 		position->wal_epoch = step->in->server.usable_wal.epoch;
 		position->lsn = step->in->server.usable_wal.lsn;
-		return step->policy->is_alarmed;	/* only then it is observed */
+		return true;
 	}
 	if (!pgraft_policy_is_fresh(step, heard))
 		return !pgraft_policy_answers(step, id);
 	*position = heard->health_message.candidacy.data;
-	return true;
+
+	/* a message from before the request may lack the member's last commits */
+	return heard->at > step->policy->leading.needs_positions_since;
 }
 
 /* Returns how far the cluster can rely on a member.  One that is away is EXPECTED for `patience`. */

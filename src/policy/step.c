@@ -45,6 +45,7 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 	pgraft_policy_observe_self(&step);
 	pgraft_policy_watch_outage(&step);
 	pgraft_policy_watch_task(&step);
+	pgraft_policy_watch_repairers(&step);
 	if (decide(&step))
 		actions->proposes = !is_repetition(&step);
 	else if (policy->leading.term != 0 && !pgraft_policy_move_votes(&step))

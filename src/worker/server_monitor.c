@@ -80,12 +80,14 @@ pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed)
 		pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0;
 	server->primary_heard = pg_atomic_read_u64(&pgraft_ha_shared->primary_heard);
 	server->wal_epoch = local.role == PGRAFT_HA_ROLE_STANDBY ? local.wal_epoch : 0;
+
+	/* this step may begin an alarm, whose first message has the position */
+	server->usable_wal = pgraft_own_wal_end(&local);
+	if (RecoveryInProgress() && !HotStandbyActive())
+		server->usable_wal.lsn = InvalidXLogRecPtr;
 	if (alarmed)
 	{
 		read_wal_position(server);
-		server->usable_wal = pgraft_own_wal_end(&local);
-		if (RecoveryInProgress() && !HotStandbyActive())
-			server->usable_wal.lsn = InvalidXLogRecPtr;
 		server->last_commit = pgraft_last_replayed_commit();
 		server->hears_foreign_cluster = pgraft_ha_hears_foreign_cluster();
 	}

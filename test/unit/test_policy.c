@@ -790,6 +790,33 @@ test_repair_without_leader(void)
 	   "a lost leader does not block a repair for ever");
 }
 
+static void
+report_positions(uint64 second, uint64 third)
+{
+	hosts[2].health_message.candidacy.data = (PgraftTakeoverCandidate) {.wal_epoch = document.epoch, .lsn = second};
+	hosts[3].health_message.candidacy.data = (PgraftTakeoverCandidate) {.wal_epoch = document.epoch, .lsn = third};
+	hosts[2].health_messages = hosts[3].health_messages = true;
+	run(STEP_MS);
+	hosts[2].health_messages = hosts[3].health_messages = false;
+}
+
+/* Member 3 acknowledges a commit after an alarm has ended, and then needs a repair. */
+static void
+test_repair_without_room(void)
+{
+	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_REPAIR_TURN);
+	document.format_version = PGRAFT_SINCE_REPAIR_TURNS;
+	report_positions(ACKNOWLEDGED, ACKNOWLEDGED);
+	run(500);
+	primary->input.repairers[0] = (PgraftRepairer) {3, PGRAFT_REPAIRER_LACKS_ROOM, cluster->now};
+	run(100);
+	is_u64(primary->proposals, 0, "positions from before its request do not let a member delete its data");
+	ok(primary->actions.health_message.alarmed, "the leader asks for new positions");
+	report_positions(ACKNOWLEDGED, ACKNOWLEDGED + 1);
+	ok(primary->proposals == 1 && primary->proposal.as.repair_turn.turn == PGRAFT_TURN_KEEPS_COPY,
+	   "the repair waits for the standby that lacks the commit");
+}
+
 int
 main(void)
 {
@@ -816,6 +843,7 @@ main(void)
 	test_wait_for_last_wal();
 	test_timeouts();
 	test_repair_without_leader();
+	test_repair_without_room();
 	test_outage(false);
 	test_outage(true);
 	test_switchover_in_alarm();
