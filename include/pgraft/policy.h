@@ -286,8 +286,9 @@ typedef struct PgraftPolicyLeadership
 	uint32		task_holders;	/* a bit for each member of the document that
 								 * has a task's turn, */
 	raft_time	task_holders_since; /* and when that last changed */
-	raft_time	needs_positions_since;	/* for a repair without room; 0 = it
-										 * does not */
+	uint32		without_room;	/* a bit for each that asks for a repair
+								 * without room, */
+	raft_time	without_room_since; /* and when the last one began */
 } PgraftPolicyLeadership;
 
 typedef struct PgraftPolicyLease

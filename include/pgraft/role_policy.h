@@ -8,7 +8,8 @@
  * worker "pgraft ha" and the simulator in test/ha_sim.  A host's turn looks like this:
  *
  *	if (pgraft_role_obeys_document(&input))
- *		apply the sync set, and propose what pgraft_role_announce() returns
+ *		apply the sync set, and propose what pgraft_role_announce() returns;
+ *		if that was applied, begin the next turn
  *	do
  *		observe, pgraft_role_step(), perform the action
  *	while (pgraft_role_is_partial(action.kind));

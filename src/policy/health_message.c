@@ -89,7 +89,7 @@ suspects_problem(const Step *step)
 		return false;
 	if ((!pgraft_policy_has_primary(step) && step->document->relay == 0) ||
 		step->observed.cause != PGRAFT_HA_CAUSE_NONE ||
-		in->server.standbys_late || step->policy->leading.needs_positions_since != 0)
+		in->server.standbys_late || step->policy->leading.without_room != 0)
 		return true;
 	for (i = 0; in->server.managed && i < in->n_peers; i++)
 	{

@@ -90,7 +90,7 @@ extern bool pgraft_policy_decide_task(Step *step);
 /* On the leader: returns whether the member's repairer has recently said that it works. */
 extern bool pgraft_policy_repairer_works(const Step *step, raft_id id);
 
-/* Records since when this leader needs the members' WAL positions to answer a repairer. */
+/* Records which members ask for a repair without room.  The leader needs new WAL positions for them. */
 extern void pgraft_policy_watch_repairers(Step *step);
 
 /* On the leader: proposes REPAIR_TURN to answer a repairer, or to end the turn of a silent one. */

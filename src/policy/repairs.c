@@ -33,6 +33,7 @@
 
 #define REQUEST_MS 3000			/* a repairer asks again within that time */
 #define CONNECTED_MS 2000		/* a server that cannot start answers for less */
+#define POSITION_DELAY_MS (2 * HEALTH_MESSAGE_MS)	/* after a request */
 
 /* How far the cluster can rely on another member. */
 typedef enum Presence
@@ -110,7 +111,7 @@ void
 pgraft_policy_watch_repairers(Step *step)
 {
 	PgraftPolicyLeadership *leading = &step->policy->leading;
-	bool		needs_positions = false;
+	uint32		without_room = 0;
 	int			i;
 
 	for (i = 0; leading->term != 0 && i < step->document->n_members; i++)
@@ -118,12 +119,11 @@ pgraft_policy_watch_repairers(Step *step)
 		bool		has_room;
 
 		if (asks(step, &step->document->members[i], &has_room) && !has_room)
-			needs_positions = true;
+			without_room |= (uint32) 1 << i;
 	}
-	if (!needs_positions)
-		leading->needs_positions_since = 0;
-	else if (leading->needs_positions_since == 0)
-		leading->needs_positions_since = step->now;
+	if ((without_room & ~leading->without_room) != 0)
+		leading->without_room_since = step->now;
+	leading->without_room = without_room;
 }
 
 /*
@@ -366,8 +366,12 @@ read_position(const Step *step, raft_id id, PgraftTakeoverCandidate *position)
 		return !pgraft_policy_answers(step, id);
 	*position = heard->health_message.candidacy.data;
 
-	/* a message from before the request may lack the member's last commits */
-	return heard->at > step->policy->leading.needs_positions_since;
+	/*
+	 * An earlier message may lack the member's last commits: it was in flight
+	 * at the request, or is the first of the alarm, in which release 1.5
+	 * repeats an old position.
+	 */
+	return heard->at > step->policy->leading.without_room_since + POSITION_DELAY_MS;
 }
 
 /* Returns how far the cluster can rely on a member.  One that is away is EXPECTED for `patience`. */

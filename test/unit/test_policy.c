@@ -812,9 +812,22 @@ test_repair_without_room(void)
 	run(100);
 	is_u64(primary->proposals, 0, "positions from before its request do not let a member delete its data");
 	ok(primary->actions.health_message.alarmed, "the leader asks for new positions");
+	report_positions(ACKNOWLEDGED, ACKNOWLEDGED);
+	is_u64(primary->proposals, 0, "the first positions of the alarm do not count, because release 1.5 sends old ones");
+	run(500);
 	report_positions(ACKNOWLEDGED, ACKNOWLEDGED + 1);
 	ok(primary->proposals == 1 && primary->proposal.as.repair_turn.turn == PGRAFT_TURN_KEEPS_COPY,
 	   "the repair waits for the standby that lacks the commit");
+
+	document.members[2].repair_turn = PGRAFT_TURN_KEEPS_COPY;
+	document.members[2].repair_awaits = 2;
+	document.repair_serial++;
+	primary->input.repairers[1] = (PgraftRepairer) {2, PGRAFT_REPAIRER_LACKS_ROOM, cluster->now};
+	run(100);
+	is_u64(primary->proposals, 1, "a second member without room needs new positions, too");
+	run(500);
+	report_positions(ACKNOWLEDGED, ACKNOWLEDGED + 1);
+	is_u64(primary->proposals, 2, "the leader decides when they have arrived");
 }
 
 int
