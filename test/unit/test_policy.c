@@ -793,8 +793,11 @@ test_repair_without_leader(void)
 static void
 report_positions(uint64 second, uint64 third)
 {
-	hosts[2].health_message.candidacy.data = (PgraftTakeoverCandidate) {.wal_epoch = document.epoch, .lsn = second};
-	hosts[3].health_message.candidacy.data = (PgraftTakeoverCandidate) {.wal_epoch = document.epoch, .lsn = third};
+	for (raft_id id = 2; id <= 3; id++)
+	{
+		hosts[id].health_message.candidacy.data.wal_epoch = document.epoch;
+		hosts[id].health_message.candidacy.data.lsn = id == 2 ? second : third;
+	}
 	hosts[2].health_messages = hosts[3].health_messages = true;
 	run(STEP_MS);
 	hosts[2].health_messages = hosts[3].health_messages = false;
