@@ -309,6 +309,13 @@ find_receiver(const Step *step, const PgraftHaMember *member, raft_id *receiver)
 	if (!read_position(step, member->id, &own))
 		return false;
 
+	/* a member that cannot tell its position may have any acknowledged commit */
+	if (own.lsn == 0 && !pgraft_policy_answers(step, member->id))
+	{
+		own.wal_epoch = document->floor.epoch;
+		own.lsn = document->floor.lsn;
+	}
+
 	/* the source of a standby cluster has its own copies */
 	if (document->phase == PGRAFT_HA_FOLLOWING || member->problems.values[PGRAFT_CODE_LOST_WAL] != 0)
 		return true;
