@@ -48,7 +48,8 @@ link($file, "$directory/unchanged") or die "could not link $file: $!";
 
 outrun(1, 2, 3);
 append_to_file("$data{$_}/postgresql.conf", "restore_command = '$tool --pg1-path=$data{$_} archive-get %f %p'\n") for 2, 3;
-append_to_file("$data{3}.pgraft/given_up", "3\n");    # its own data is of epoch 2
+my $next_epoch = $cluster->query(1, 'SELECT epoch + 1 FROM pg_stat_pgraft_ha');
+append_to_file("$data{3}.pgraft/given_up", "$next_epoch\n");
 my @with = ('--delta', '--with', "until test -e $gate; do sleep 0.1; done; $tool --delta --type=standby restore");
 supervise(2, '-D', $data{2}, @with);
 $cluster->wait_until('the first restore has begun', sub { $cluster->said(2) =~ /Restoring/ });
@@ -64,6 +65,6 @@ for my $id (2, 3)
 	like($cluster->said($id), qr/Restoring(?!.*Cloning)/s, "member $id has not copied the primary");
 }
 is((stat $file)[1], (stat "$directory/unchanged")[1], 'a file without changes stays');
-ok(-e "$data{3}.before-epoch-3/global/pg_control", 'the old data was saved before the restore');
+ok(-e "$data{3}.before-epoch-$next_epoch/global/pg_control", 'the old data was saved before the restore');
 $cluster->stop_run($_, 'TERM') for 2, 3;
 done_testing();
