@@ -67,7 +67,7 @@ operate_maintenance() {
 		/usr/lib/postgresql/17/bin/pg_ctl start -D reports -l reports.log"
 }
 
-# The part "from_1_4" has packages that differ.  The read replica follows the switchover.
+# The part "earlier_releases" has packages that differ.  The read replica follows the switchover.
 operate_upgrade() {
 	local n
 

@@ -13,7 +13,7 @@
 #	pgxn		pgxnclient installs the tarball.
 #	rpm		Debian's rpmbuild builds the spec, and rpm installs the result.
 #	readme		"make demo" and a short "make test" on a machine without make.
-#	release_1_4	Only on request: builds the packages of that release, for scripts/test-apply.
+#	release		Only on request: builds the packages of the release in $RELEASE, for scripts/test-apply.
 
 use strict;
 use warnings FATAL => 'all';
@@ -27,7 +27,7 @@ use Test::More;
 my @steps = (
 	deb => \&deb, checks => \&checks, package => \&packaged, upgrade => \&upgrade, majors => \&majors,
 	clone => \&clone, tarball => \&tarball, pgxn => \&pgxn, rpm => \&rpm, readme => \&readme);
-my %step = (@steps, release_1_4 => \&release_1_4);
+my %step = (@steps, release => \&release);
 my ($name, $version) = basename($ENV{TARBALL}) =~ /^(pgraft-(.*))\.tar\.gz$/;
 my $shared = PgraftBare::shared();
 my $unpack = "tar -xf /shared/$name.tar.gz\ncd $name\n";
@@ -119,17 +119,18 @@ dpkg-deb --field /shared/deb/postgresql-*.deb Depends | grep -F "postgresql-${mi
 SH
 }
 
-sub release_1_4
+sub release
 {
-	my ($commit) = slurp_file('test/releases/list') =~ /^([0-9a-f]{40}) +1\.4 /m;
+	my $release = $ENV{RELEASE} // '';
+	my ($commit) = slurp_file('test/releases/list') =~ /^([0-9a-f]{40}) +\Q$release\E /m or die "there is no release \"$release\"\n";
 
 	system_or_bail('git', 'archive', '--prefix=release/', '-o', "$shared/release.tar", $commit);
-	return ok(machine('release', $prerequisites, $packager)->build(<<"SH"), 'make deb builds the packages of release 1.4');
+	return ok(machine('release', $prerequisites, $packager)->build(<<"SH"), "make deb builds the packages of release $release");
 tar -xf /shared/release.tar
 cd release
 DEB_BUILD_OPTIONS='nocheck noopt noautodbgsym' DEB_CFLAGS_APPEND=-g0 make deb
-rm -rf /shared/release.tar /shared/deb-1.4
-cp -R build/deb /shared/deb-1.4
+rm -rf /shared/release.tar /shared/deb-$release
+cp -R build/deb /shared/deb-$release
 SH
 }
 

@@ -1,4 +1,4 @@
-# The packages of release 1.4 set up a cluster.  It is upgraded under load, as docs/operate/upgrade-pgraft.md says,
+# The packages of release 1.4 or 1.5 set up a cluster.  It is upgraded under load, as docs/operate/upgrade-pgraft.md says,
 # and "apply" then changes no password, port, mode or setting.
 # shellcheck shell=bash disable=SC2016,SC2154
 
@@ -17,14 +17,15 @@ configuration() {
 	done
 }
 
-set_up_with_1_4() {
-	local n packages=$root.shared/deb-1.4
+# $1: the release; $2: a script for sed that changes the page's file
+set_up_with_release() {
+	local n packages=$root.shared/deb-$1
 
-	[ -d "$packages" ] || SUITES=trixie STEPS=release_1_4 scripts/test-packages
-	bare_machines '/pool_mode/d; s/^settings.*/settings.max_connections = 60/'
+	[ -d "$packages" ] || SUITES=trixie STEPS=release RELEASE=$1 scripts/test-packages
+	bare_machines "$2"
 	for n in 1 2 3 4; do
 		cp "$packages"/*.deb "$area/$n/root"
-		as_root $n 'dpkg --purge postgresql-17-pgraft pgraft-common; dpkg --install *.deb; pgraftctl --version | grep -F 1.4.'
+		as_root $n "dpkg --purge postgresql-17-pgraft pgraft-common; dpkg --install *.deb; pgraftctl --version | grep -F $1."
 	done
 	bundle 'rm -r secrets'
 	on 4 'cp secrets/proxies/ca.crt first-ca.crt'
@@ -33,6 +34,7 @@ set_up_with_1_4() {
 	await 4 "$client; psql -c 'CREATE TABLE IF NOT EXISTS orders (id int)'"
 }
 
+# $1: the release that they run
 upgrade_members() {
 	local n primary
 
@@ -45,7 +47,7 @@ upgrade_members() {
 		await_rows
 	done
 	on "$(with_role t)" 'psql -c "ALTER EXTENSION pgraft UPDATE"'
-	everywhere "SELECT installed_version = default_version AND default_version <> '1.4' FROM pg_available_extensions WHERE name = 'pgraft'" t
+	everywhere "SELECT installed_version = default_version AND default_version <> '$1' FROM pg_available_extensions WHERE name = 'pgraft'" t
 }
 
 keeps_configuration() {
@@ -55,14 +57,16 @@ keeps_configuration() {
 	configuration | diff "$area/configuration" -
 }
 
-from_1_4() {
-	local n
+# $1 and $2: as for set_up_with_release; $3: the resulting pool mode; $4: shared_buffers and wal_compression
+upgrade_from() {
+	local n tuning="SELECT current_setting('shared_buffers'), current_setting('wal_compression')"
 
-	set_up_with_1_4
+	set_up_with_release "$1" "$2"
+	everywhere "$tuning" "$4"
 	configuration >"$area/configuration"
-	grep -x '3: shared_buffers|16384|f' "$area/configuration"
+	grep '^3: shared_buffers|' "$area/configuration"
 	begin_load
-	upgrade_members
+	upgrade_members "$1"
 	keeps_configuration
 	bundle true
 	keeps_configuration
@@ -70,7 +74,7 @@ from_1_4() {
 	on 4 'test ! -s failures'
 
 	for n in $servers; do as_root "$n" 'systemctl restart pgraft-proxy'; done
-	await 4 "$client; psql -Atc 'SHOW pgraft.proxy_pool_mode' | grep -x transaction"
+	await 4 "$client; psql -Atc 'SHOW pgraft.proxy_pool_mode' | grep -x $3"
 	as_root "$(with_role t)" 'systemctl start pgraft-backup@full'
 	everywhere "SELECT string_agg(DISTINCT status, ',') FROM pgraft_health WHERE check_name = 'backups'" ok
 
@@ -79,5 +83,10 @@ from_1_4() {
 	bundle true
 	apply 1
 	settled
-	everywhere "SELECT current_setting('shared_buffers'), current_setting('wal_compression')" '128MB|off'
+	everywhere "$tuning" "$4"
+}
+
+earlier_releases() {
+	upgrade_from 1.5 '' session '32MB|lz4'
+	upgrade_from 1.4 '/pool_mode/d; s/^settings.*/settings.max_connections = 60/' transaction '128MB|off'
 }
