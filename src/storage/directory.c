@@ -90,7 +90,9 @@ pgraft_is_temporary_name(const char *name)
 {
 	size_t		length = strlen(name);
 
-	return length > 4 && strcmp(name + length - 4, ".tmp") == 0;
+	return strcmp(name, "identity.tmp") == 0 || strcmp(name, "segment.tmp") == 0 ||
+		strcmp(name, "incoming.tmp") == 0 ||
+		(strncmp(name, "snapshot-", 9) == 0 && strcmp(name + length - 4, ".tmp") == 0);
 }
 
 static void

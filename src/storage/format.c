@@ -29,7 +29,7 @@
  *						digits only tell files apart; the order is in the header
  *	snapshot-I-T		snapshot covering entry I of term T, 16 hex digits each
  *						(snapshot.c)
- *	*.tmp				unfinished; removed when the storage is opened
+ *	*.tmp				unfinished; the storage removes its own when it is opened
  *	removed				an ended membership that had to stay in this directory (set_aside.c)
  *
  * Any other name is ignored.

@@ -452,8 +452,10 @@ static void
 extra_files(void)
 {
 	static const char *const ignored[] = {
-		"log-1", "log-0000000g", "log-00000001.bak", "snapshot-1-1", "notes", ".tmp"
+		"log-1", "log-0000000g", "log-00000001.bak", "snapshot-1-1", "notes", ".tmp",
+		"task.obstacle.tmp"
 	};
+	static const char *const unfinished[] = {"identity.tmp", "incoming.tmp", "segment.tmp", "snapshot-7.tmp"};
 	char		path[300];
 	size_t		size;
 	size_t		i;
@@ -465,8 +467,11 @@ extra_files(void)
 		snprintf(path, sizeof(path), "%s/%s", FIXTURE_DIRECTORY, ignored[i]);
 		faulty_disk_put(f.disk, path, (const unsigned char *) "text", 4);
 	}
-	faulty_disk_put(f.disk, FIXTURE_DIRECTORY "/incoming.tmp",
-					(const unsigned char *) "half", 4);
+	for (i = 0; i < lengthof(unfinished); i++)
+	{
+		snprintf(path, sizeof(path), "%s/%s", FIXTURE_DIRECTORY, unfinished[i]);
+		faulty_disk_put(f.disk, path, (const unsigned char *) "half", 4);
+	}
 	faulty_disk_put(f.disk, FIXTURE_DIRECTORY
 					"/snapshot-0000000000000001-0000000000000001",
 					(const unsigned char *) "old", 3);
@@ -477,8 +482,11 @@ extra_files(void)
 		kept += faulty_disk_data(f.disk, path, &size) != NULL;
 	}
 	is_u64(kept, lengthof(ignored), "foreign files are left alone");
-	ok(faulty_disk_data(f.disk, FIXTURE_DIRECTORY "/incoming.tmp", &size) == NULL,
-	   "unfinished files are removed");
+	for (i = 0; i < lengthof(unfinished); i++)
+	{
+		snprintf(path, sizeof(path), "%s/%s", FIXTURE_DIRECTORY, unfinished[i]);
+		ok(faulty_disk_data(f.disk, path, &size) == NULL, "the unfinished file %s is removed", unfinished[i]);
+	}
 	ok(faulty_disk_data(f.disk, FIXTURE_DIRECTORY
 						"/snapshot-0000000000000001-0000000000000001", &size) == NULL,
 	   "snapshots that the log does not name are removed");
