@@ -11,6 +11,7 @@
  * holds all WAL from the beginning of the copy on.  It is dropped
  *
  *	- when the member streams: its own slot holds what it needs from then on;
+ *	- when the member is removed, unless it is being replaced;
  *	- on a standby, at once: a copy of a server that was deposed is thrown away;
  *	- when nobody has used or advanced it for hours and no member has the id: pgraftctl
  *	  was killed.  During a copy from a relay the slot is inactive, but pgraftctl advances it.
@@ -43,88 +44,85 @@
 /* A slot that was unused at the last check. */
 typedef struct Idle
 {
-	uint32		id;				/* 0 = free */
+	uint32		id;				/* 0 = dropped */
 	raft_time	since;
 	XLogRecPtr	restart_lsn;	/* unchanged since then */
+	bool		had_member;		/* the cluster has known the id since then */
 } Idle;
 
-static bool watch_idle_slot(PgraftHaDocument *document, uint32 id, XLogRecPtr restart_lsn);
-static Idle *find_idle(uint32 id);
+static void find_idle_slots(void);
+static Idle recall_idle_slot(uint32 id, XLogRecPtr restart_lsn);
+static bool watch_idle_slot(const PgraftHaDocument *document, Idle *slot);
 
 static Idle idle[PGRAFT_HA_MAX_MEMBERS];
+static int	n_idle = 0;
 
 void
 pgraft_ha_watch_reservations(PgraftHaDocument *document)
 {
-	uint32		over[PGRAFT_HA_MAX_MEMBERS];
+	find_idle_slots();
+	for (int i = 0; i < n_idle; i++)
+	{
+		if (!watch_idle_slot(document, &idle[i]))
+			continue;
+		pgraft_ha_drop_slot(psprintf("%s%u", PGRAFT_HA_COPY_SLOT_PREFIX, idle[i].id));
+		idle[i].id = 0;
+	}
+}
+
+/* Lists the unused slots in idle[].  Forgets all others, so that a new slot inherits nothing from one of its name. */
+static void
+find_idle_slots(void)
+{
+	Idle		found[lengthof(idle)];
 	size_t		prefix = strlen(PGRAFT_HA_COPY_SLOT_PREFIX);
 	int			n = 0;
-	int			i;
 
 	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
-	for (i = 0; i < max_replication_slots && n < (int) lengthof(over); i++)
+	for (int i = 0; i < max_replication_slots && n < (int) lengthof(found); i++)
 	{
 		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
-		uint32		id;
 		XLogRecPtr	restart_lsn;
 
-		if (!slot->in_use ||
+		if (!slot->in_use || pgraft_slot_is_active(slot) ||
 			strncmp(NameStr(slot->data.name), PGRAFT_HA_COPY_SLOT_PREFIX, prefix) != 0)
 			continue;
-		id = (uint32) strtoul(NameStr(slot->data.name) + prefix, NULL, 10);
 		SpinLockAcquire(&slot->mutex);
 		restart_lsn = slot->data.restart_lsn;
 		SpinLockRelease(&slot->mutex);
-		if (pgraft_slot_is_active(slot))
-		{
-			Idle	   *known = find_idle(id);
-
-			if (known != NULL)
-				known->id = 0;
-		}
-		else if (watch_idle_slot(document, id, restart_lsn))
-			over[n++] = id;
+		found[n++] = recall_idle_slot((uint32) strtoul(NameStr(slot->data.name) + prefix, NULL, 10), restart_lsn);
 	}
 	LWLockRelease(ReplicationSlotControlLock);
-	for (i = 0; i < n; i++)
-		pgraft_ha_drop_slot(psprintf("%s%u", PGRAFT_HA_COPY_SLOT_PREFIX, over[i]));
+	for (n_idle = 0; n_idle < n; n_idle++)
+		idle[n_idle] = found[n_idle];
 }
 
-/* Tracks how long a slot has been unused.  Returns true if it should be dropped. */
-static bool
-watch_idle_slot(PgraftHaDocument *document, uint32 id, XLogRecPtr restart_lsn)
+/* Returns a slot's entry of the last check, or a new one if it has none or has advanced. */
+static Idle
+recall_idle_slot(uint32 id, XLogRecPtr restart_lsn)
 {
-	Idle	   *known = find_idle(id);
-	raft_time	unused;
+	for (int i = 0; i < n_idle; i++)
+	{
+		if (idle[i].id == id && idle[i].restart_lsn == restart_lsn)
+			return idle[i];
+	}
+	return (Idle) {.id = id, .since = pgraft_monotonic_ms(), .restart_lsn = restart_lsn};
+}
+
+/* Tracks the member of an unused slot.  Returns true if the slot should be dropped. */
+static bool
+watch_idle_slot(const PgraftHaDocument *document, Idle *slot)
+{
+	raft_time	unused = pgraft_monotonic_ms() - slot->since;
+	bool		is_member = pgraft_ha_known_member(document, slot->id) != NULL;
 
 	if (RecoveryInProgress() && document->relay != (uint32) pgraft_node_id)
 		return true;
-	if (known == NULL || known->restart_lsn != restart_lsn)
-	{
-		if (known == NULL)
-			known = find_idle(0);
-		if (known != NULL)
-		{
-			known->id = id;
-			known->since = pgraft_monotonic_ms();
-			known->restart_lsn = restart_lsn;
-		}
-		return false;
-	}
-	unused = pgraft_monotonic_ms() - known->since;
-	if (pgraft_ha_member_progress(id).flushed_lsn != InvalidXLogRecPtr)
+	if (is_member || pgraft_ha_find_replacement(document, slot->id) != NULL)
+		slot->had_member = true;
+	else if (slot->had_member)
+		return true;
+	if (pgraft_ha_member_progress(slot->id).flushed_lsn != InvalidXLogRecPtr)
 		return unused >= SETTLED_MS;
-	return unused >= ABANDONED_MS && pgraft_ha_find_member(document, id) == NULL;
-}
-
-/* Returns the entry for this member id, or NULL.  Id 0 finds a free entry. */
-static Idle *
-find_idle(uint32 id)
-{
-	int			i;
-
-	for (i = 0; i < (int) lengthof(idle); i++)
-		if (idle[i].id == id)
-			return &idle[i];
-	return NULL;
+	return unused >= ABANDONED_MS && !is_member;
 }
