@@ -34,14 +34,23 @@ set_up_with_release() {
 	await 4 "$client; psql -c 'CREATE TABLE IF NOT EXISTS orders (id int)'"
 }
 
-# $1: the release that they run
+# $1: the pool mode.  In session mode, a switchover ends the sessions of pgbench and of one insert at most.
+switch_over() {
+	on 4 'test ! -s failures'
+	on "$(with_role t)" 'pgraftctl switchover --yes'
+	settled
+	await_rows
+	[ "$1" != session ] || on 4 'test $(wc -l <failures) -le 2; : >failures'
+}
+
+# $1: the release that they run; $2: the pool mode
 upgrade_members() {
 	local n primary
 
 	for n in 1 2 3 4; do as_root $n 'dpkg --install /packages/*pgraft*.deb'; done
 	primary=$(with_role t)
 	for n in $(with_role f) $primary; do
-		[ "$n" != "$primary" ] || { on "$n" 'pgraftctl switchover --yes'; settled; }
+		[ "$n" != "$primary" ] || switch_over "$2"
 		as_root "$n" "systemctl restart $unit"
 		settled
 		await_rows
@@ -66,7 +75,7 @@ upgrade_from() {
 	configuration >"$area/configuration"
 	grep '^3: shared_buffers|' "$area/configuration"
 	begin_load
-	upgrade_members "$1"
+	upgrade_members "$1" "$3"
 	keeps_configuration
 	bundle true
 	keeps_configuration
