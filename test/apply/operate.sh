@@ -1,5 +1,6 @@
 # The procedures of docs/operate work as printed, one after another on one cluster.  The part fails if it has not run
-# each "sh" block of those pages.  The part "secrets" runs that page, and t/manual/148 the block after a major upgrade.
+# each "sh" block of those pages.  The part "secrets" runs that page, t/manual/148 the block after a major upgrade,
+# t/backup/989 the one with "restore-backup", and t/replication/778 those for pg_createsubscriber.
 # shellcheck shell=bash disable=SC2016,SC2154
 
 # Answers the questions that a reader would answer at a terminal.
@@ -23,7 +24,7 @@ prints() { printed "${@:2}" >"$area/output" || { cat "$area/output"; exit 1; }; 
 make_primary() { [ "$(with_role t)" = "$1" ] || on "$1" "pgraftctl switchover --yes $1"; settled; }
 apply_as_printed() { printed "$1" maintenance 'pgraftctl apply' "s/db3/db$1/"; }
 replace_machine() { wipe "$1"; bundle true; apply_as_printed "$1"; }
-take_backup() { prints 'status: ok' "$1" backups pgraft-backup@; has_no_findings; }
+take_backup() { prints 'status: ok' "$1" backups 'pgraftctl backup'; has_no_findings; }
 
 operate_diagnosis() {
 	local text
@@ -104,14 +105,15 @@ operate_restores() {
 
 	# the archive ends before this target, when there is another table of that name
 	on "$n" "psql shop -c 'CREATE TABLE prices ()'"
-	if printed "$n" backups scratch "s/2030-01-31/$(date -d '2 days' +%F)/"; then exit 1; fi
-	on "$n" "grep 'recovery ended before' /var/log/postgresql/*scratch.log; test ! -e 17/scratch/table.sql
-		pg_dropcluster --stop 17 scratch; psql shop -c 'DROP TABLE prices'"
-	printed "$n" backups scratch "$target"
+	if printed "$n" restore scratch "s/2030-01-31/$(date -d '2 days' +%F)/" >"$area/output" 2>&1; then exit 1; fi
+	grep 'in the future' "$area/output"
+	on "$n" "test ! -e scratch/postmaster.pid; psql shop -c 'DROP TABLE prices'"
+	printed "$n" restore scratch "$target"
+	on "$n" 'test ! -e scratch'
 	on 4 "$client; psql -Atc 'TABLE prices' | grep -x 2"
 	has_orders '1 2'
 
-	printed "$n" backups 'pgraftctl restore' "$target"
+	printed "$n" restore 'pgraftctl restore' "$target"
 	for n in $servers; do await "$n" "psql shop -Atc 'TABLE orders' | xargs | grep -x 1"; done
 	await_streaming "$(with_role t)"
 	on 1 'pgraftctl restart --rolling --yes'
@@ -200,6 +202,13 @@ operate_members() {
 	add_order 6
 }
 
+# Prints the page and line of each block that no other test runs.
+blocks_to_run() {
+	awk '/^ *```sh/ { block = FILENAME ":" FNR; next }
+		/restore-backup|analytics/ { block = "" }
+		/^ *```/ && block { print block; block = "" }' docs/operate/*.md | grep -vE '/(secrets|upgrade-postgresql)\.md:'
+}
+
 operate() {
 	new_cluster
 	operate_diagnosis
@@ -209,7 +218,7 @@ operate() {
 	operate_forced_failover
 	operate_lost_majority
 	operate_members
-	if grep -n '^ *```sh' --exclude={secrets,upgrade-postgresql}.md docs/operate/*.md | cut -d: -f1,2 | grep -vxFf "$area/printed"; then
+	if blocks_to_run | grep -vxFf "$area/printed"; then
 		echo 'These blocks have not run.'
 		exit 1
 	fi
