@@ -145,6 +145,9 @@ operate_forced_failover() {
 	settled
 	printed 3 disaster-recovery pg_dump "s/main.old/$(basename "$area/3$data".before-epoch-*[0-9])/"
 	on 3 'grep -x 2 orders.sql'
+
+	# db3 was unfit with that rule, and remains so until it has checked again
+	everywhere "SELECT string_agg(DISTINCT status, ',') FROM pgraft_health WHERE check_name = 'fitness'" ok
 }
 
 # $1: the remaining member; the others: the lost ones
