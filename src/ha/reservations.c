@@ -70,7 +70,7 @@ pgraft_ha_watch_reservations(PgraftHaDocument *document)
 	}
 }
 
-/* Lists the unused slots in idle[].  Forgets all others, so that a new slot inherits nothing from one of its name. */
+/* Lists the unused slots in idle[].  Forgets all others, because their names can be reused. */
 static void
 find_idle_slots(void)
 {
@@ -90,7 +90,8 @@ find_idle_slots(void)
 		SpinLockAcquire(&slot->mutex);
 		restart_lsn = slot->data.restart_lsn;
 		SpinLockRelease(&slot->mutex);
-		found[n++] = recall_idle_slot((uint32) strtoul(NameStr(slot->data.name) + prefix, NULL, 10), restart_lsn);
+		found[n++] = recall_idle_slot((uint32) strtoul(NameStr(slot->data.name) + prefix, NULL, 10),
+									  restart_lsn);
 	}
 	LWLockRelease(ReplicationSlotControlLock);
 	for (n_idle = 0; n_idle < n; n_idle++)

@@ -100,7 +100,7 @@ extern bool pgraft_parse_segment_name(const char *name, uint32 *slot);
 extern bool pgraft_parse_snapshot_name(const char *name, raft_index *index,
 									   raft_term *term);
 
-/* Returns whether this is a temporary file of the storage.  Other processes write theirs in the same directory. */
+/* Returns whether this is a temporary file of the storage, and not one of another process. */
 extern bool pgraft_is_temporary_name(const char *name);
 
 /* Formats the name of a segment file. */
