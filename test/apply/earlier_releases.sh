@@ -40,7 +40,7 @@ switch_over() {
 	on "$(with_role t)" 'pgraftctl switchover --yes'
 	settled
 	await_rows
-	[ "$1" != session ] || on 4 'test $(wc -l <failures) -le 2; : >failures'
+	[ "$1" != session ] || on 4 'test $(grep -cx pgbench failures) -le 1; test $(grep -cvx pgbench failures) -le 1; : >failures'
 }
 
 # $1: the release that they run; $2: the pool mode

@@ -103,11 +103,10 @@ operate_restores() {
 	add_order 2
 	n=$(with_role t)
 
-	# the archive ends before this target, when there is another table of that name
-	on "$n" "psql shop -c 'CREATE TABLE prices ()'"
+	# a refused target restores no table
 	if printed "$n" restore scratch "s/2030-01-31/$(date -d '2 days' +%F)/" >"$area/output" 2>&1; then exit 1; fi
 	grep 'in the future' "$area/output"
-	on "$n" "test ! -e scratch/postmaster.pid; psql shop -c 'DROP TABLE prices'"
+	on "$n" "psql shop -Atc \"SELECT to_regclass('prices') IS NULL\" | grep -x t"
 	printed "$n" restore scratch "$target"
 	on "$n" 'test ! -e scratch'
 	on 4 "$client; psql -Atc 'TABLE prices' | grep -x 2"
@@ -208,7 +207,7 @@ operate_members() {
 # Prints the page and line of each block that no other test runs.
 blocks_to_run() {
 	awk '/^ *```sh/ { block = FILENAME ":" FNR; next }
-		/restore-backup|analytics/ { block = "" }
+		FILENAME ~ /disaster-recovery/ && /restore-backup/ || FILENAME ~ /replication/ && /~\/analytics/ { block = "" }
 		/^ *```/ && block { print block; block = "" }' docs/operate/*.md | grep -vE '/(secrets|upgrade-postgresql)\.md:'
 }
 
