@@ -36,45 +36,47 @@
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/version.h"
 
 #define SETTLED_MS 10000		/* the connection may predate the copy */
 #define ABANDONED_MS (3 * 3600 * 1000)	/* replay of a copy's WAL may take
 										 * this long */
 
-/* A slot that was unused at the last check. */
-typedef struct Idle
+/* The slot of a copy, as of the last check. */
+typedef struct Reservation
 {
 	uint32		id;				/* 0 = dropped */
-	raft_time	since;
-	XLogRecPtr	restart_lsn;	/* unchanged since then */
-	bool		had_member;		/* the cluster has known the id since then */
-} Idle;
+	bool		is_active;
+	XLogRecPtr	restart_lsn;
+	raft_time	used_at;		/* when it was last active or advanced */
+	bool		had_member;		/* the cluster has known the id meanwhile */
+} Reservation;
 
-static void find_idle_slots(void);
-static Idle recall_idle_slot(uint32 id, XLogRecPtr restart_lsn);
-static bool watch_idle_slot(const PgraftHaDocument *document, Idle *slot);
+static void list_reservations(void);
+static Reservation recall_reservation(uint32 id);
+static bool watch_reservation(const PgraftHaDocument *document, Reservation *slot);
 
-static Idle idle[PGRAFT_HA_MAX_MEMBERS];
-static int	n_idle = 0;
+static Reservation reservations[PGRAFT_HA_MAX_MEMBERS];
+static int	n_reservations = 0;
 
 void
 pgraft_ha_watch_reservations(PgraftHaDocument *document)
 {
-	find_idle_slots();
-	for (int i = 0; i < n_idle; i++)
+	list_reservations();
+	for (int i = 0; i < n_reservations; i++)
 	{
-		if (!watch_idle_slot(document, &idle[i]))
+		if (!watch_reservation(document, &reservations[i]))
 			continue;
-		pgraft_ha_drop_slot(psprintf("%s%u", PGRAFT_HA_COPY_SLOT_PREFIX, idle[i].id));
-		idle[i].id = 0;
+		pgraft_ha_drop_slot(psprintf("%s%u", PGRAFT_HA_COPY_SLOT_PREFIX, reservations[i].id));
+		reservations[i].id = 0;
 	}
 }
 
-/* Lists the unused slots in idle[].  Forgets all others, because their names can be reused. */
+/* Updates reservations[].  Forgets slots that are gone, because their names can be reused. */
 static void
-find_idle_slots(void)
+list_reservations(void)
 {
-	Idle		found[lengthof(idle)];
+	Reservation found[lengthof(reservations)];
 	size_t		prefix = strlen(PGRAFT_HA_COPY_SLOT_PREFIX);
 	int			n = 0;
 
@@ -82,46 +84,54 @@ find_idle_slots(void)
 	for (int i = 0; i < max_replication_slots && n < (int) lengthof(found); i++)
 	{
 		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
+		Reservation entry;
 		XLogRecPtr	restart_lsn;
 
-		if (!slot->in_use || pgraft_slot_is_active(slot) ||
+		if (!slot->in_use ||
 			strncmp(NameStr(slot->data.name), PGRAFT_HA_COPY_SLOT_PREFIX, prefix) != 0)
 			continue;
+		entry = recall_reservation((uint32) strtoul(NameStr(slot->data.name) + prefix, NULL, 10));
 		SpinLockAcquire(&slot->mutex);
 		restart_lsn = slot->data.restart_lsn;
 		SpinLockRelease(&slot->mutex);
-		found[n++] = recall_idle_slot((uint32) strtoul(NameStr(slot->data.name) + prefix, NULL, 10),
-									  restart_lsn);
+		if (entry.is_active || entry.restart_lsn != restart_lsn)
+			entry.used_at = pgraft_monotonic_ms();
+		entry.is_active = pgraft_slot_is_active(slot);
+		entry.restart_lsn = restart_lsn;
+		found[n++] = entry;
 	}
 	LWLockRelease(ReplicationSlotControlLock);
-	for (n_idle = 0; n_idle < n; n_idle++)
-		idle[n_idle] = found[n_idle];
+	for (n_reservations = 0; n_reservations < n; n_reservations++)
+		reservations[n_reservations] = found[n_reservations];
 }
 
-/* Returns a slot's entry of the last check, or a new one if it has none or has advanced. */
-static Idle
-recall_idle_slot(uint32 id, XLogRecPtr restart_lsn)
+/* Returns a slot's entry of the last check, or a new one. */
+static Reservation
+recall_reservation(uint32 id)
 {
-	for (int i = 0; i < n_idle; i++)
+	for (int i = 0; i < n_reservations; i++)
 	{
-		if (idle[i].id == id && idle[i].restart_lsn == restart_lsn)
-			return idle[i];
+		if (reservations[i].id == id)
+			return reservations[i];
 	}
-	return (Idle) {.id = id, .since = pgraft_monotonic_ms(), .restart_lsn = restart_lsn};
+	return (Reservation) {.id = id, .used_at = pgraft_monotonic_ms()};
 }
 
-/* Tracks the member of an unused slot.  Returns true if the slot should be dropped. */
+/* Tracks the member of a slot.  Returns true if the slot should be dropped. */
 static bool
-watch_idle_slot(const PgraftHaDocument *document, Idle *slot)
+watch_reservation(const PgraftHaDocument *document, Reservation *slot)
 {
-	raft_time	unused = pgraft_monotonic_ms() - slot->since;
+	raft_time	unused = pgraft_monotonic_ms() - slot->used_at;
 	bool		is_member = pgraft_ha_known_member(document, slot->id) != NULL;
+	bool		is_expected = is_member || pgraft_ha_find_replacement(document, slot->id) != NULL;
 
-	if (RecoveryInProgress() && document->relay != (uint32) pgraft_node_id)
-		return true;
-	if (is_member || pgraft_ha_find_replacement(document, slot->id) != NULL)
+	/* an older format cannot tell a removal from a replacement */
+	if (is_expected && document->format_version >= PGRAFT_SINCE_REPLACEMENTS)
 		slot->had_member = true;
-	else if (slot->had_member)
+	if (slot->is_active)
+		return false;
+	if ((RecoveryInProgress() && document->relay != (uint32) pgraft_node_id) ||
+		(slot->had_member && !is_expected))
 		return true;
 	if (pgraft_ha_member_progress(slot->id).flushed_lsn != InvalidXLogRecPtr)
 		return unused >= SETTLED_MS;

@@ -6,7 +6,9 @@
 use strict;
 use warnings FATAL => 'all';
 
+use IPC::Run;
 use PgraftCtl;
+use PostgreSQL::Test::Utils;
 use Test::More;
 
 use constant SLOTS => q{SELECT string_agg(slot_name, ' ' ORDER BY slot_name) FROM pg_replication_slots WHERE slot_name ~ '^pgraft_copy[37]'};
@@ -15,6 +17,7 @@ set_up('slots');
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 succeeds([ 'join', member_options($_), '--from', $cluster->connection(1) ], qr/Member $_/, "join of $_") for 2, 3;
 $cluster->wait_stable(primary => 1);
+$cluster->eventually_is(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name ~ '^pgraft_copy'", 0, 'slots are dropped when their members stream');
 
 # member 3 is lost during a repair, while server 7 copies the data to join
 $cluster->stop(3, 'fast');
@@ -33,14 +36,24 @@ $cluster->eventually_is(1, SLOTS, 'pgraft_copy7', 'it is dropped when the member
 create_slot('pgraft_copy3');
 await_check();
 is($cluster->query(1, SLOTS), 'pgraft_copy3 pgraft_copy7', 'a new server with the same id keeps its slot');
+
+# the copy of member 2 still streams when that member is removed
+create_slot('pgraft_copy2');
+my $wal = PostgreSQL::Test::Utils::tempdir();
+my $copy = IPC::Run::start([ 'pg_receivewal', '--no-loop', '--slot=pgraft_copy2', '-D', $wal, '-d', $cluster->connection(1) ], '>&', \my $said);
+$cluster->eventually_is(1, "SELECT active FROM pg_replication_slots WHERE slot_name = 'pgraft_copy2'", 't', 'a copy uses its slot');
+await_check();
+succeeds([ 'remove', 2, '--yes', '-d', $cluster->connection(1) ], qr/Removed/, 'remove during a copy');
+await_check();
+$copy->kill_kill;
+$cluster->eventually_is(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgraft_copy2'", 0, 'the slot is dropped when that copy ends');
 done_testing();
 
 sub create_slot
 {
 	my ($name) = @_;
 
-	return $cluster->query(1,
-		"SELECT pg_create_physical_replication_slot('$name', true) WHERE '$name' NOT IN (SELECT slot_name FROM pg_replication_slots)");
+	return $cluster->query(1, "SELECT pg_create_physical_replication_slot('$name', true)");
 }
 
 # Waits until the primary has completed a check of its slots.  Each check begins by dropping those of nonmembers.
