@@ -73,7 +73,7 @@ upgrade_from() {
 	set_up_with_release "$1" "$2"
 	everywhere "$tuning" "$4"
 	configuration >"$area/configuration"
-	grep '^3: shared_buffers|' "$area/configuration"
+	grep -x "3: shared_buffers|$((${4%%MB*} * 128))|f" "$area/configuration"
 	begin_load
 	upgrade_members "$1" "$3"
 	keeps_configuration
