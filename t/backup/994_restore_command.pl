@@ -84,6 +84,10 @@ sub restores
 	rename("$directory/bundle", $bundle) or die "could not move the bundle back: $!";
 	is($cluster->query($cluster->wait_primary(not => 1), $ROWS), '1 2 3 4', 'the other members keep their data');
 	interrupted();
+	my $after_last_commit = next_second($cluster->wait_primary);
+	archive_all($cluster->wait_primary);
+	refused(restore_to($after_last_commit), 1, qr/has no commit after the target.*Choose an earlier one/s, 'a target after the last commit');
+	is($cluster->query($cluster->wait_primary(not => 1), $ROWS), '1 2 3 4', 'the other members keep their data again');
 	restored($times[0], '1', qr/Recovery leads from backup/, 'the first restore');
 	is($cluster->query(1, 'SHOW work_mem'), '5MB', 'the member keeps its own configuration');
 	my $after_restore = commit(5);
