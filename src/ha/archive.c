@@ -9,7 +9,8 @@
  * A standby marks each segment that it receives as archived (".done"), since archiving is
  * the primary's job.  So the primary records in the cluster document where its archive
  * stops being complete (its own kept_lsn, in POSITIONS).  Standbys keep the WAL from there
- * on, as for an absent member, and whichever is promoted marks it ".ready".
+ * on, as for an absent member, and whichever is promoted marks it ".ready".  A clone gets
+ * that WAL from pgraftctl (repair/unarchived_wal.c).
  *
  * The archive may already have some of these segments: see src/hooks/archive_refusal.c.
  *

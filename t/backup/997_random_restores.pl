@@ -126,9 +126,5 @@ sub restore
 	$cluster->start_run($id);
 	$primary = $cluster->wait_stable(primary => $id);
 	$cluster->eventually_is($_, $ROWS, "@rows", "$name: member $_ has the rows of the target") for 1, 2, 3;
-
-	# PostgreSQL restarts its archiver after 10 s.  The clones lack the backlog, so their promotion would leave a gap (see Limits).
-	$cluster->wait_until('the restored primary has archived its backlog',
-		sub { $cluster->query($primary, q{SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'}) eq '0' });
 	return;
 }

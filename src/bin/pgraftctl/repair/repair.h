@@ -337,6 +337,17 @@ extern PGresult *ctl_read_chunk(PGconn *primary, const char *path, int64 offset,
  */
 extern char *ctl_fetch_file(PGconn *primary, const char *data, const char *path, int64 limit, off_t size);
 
+/*
+ * Copies a segment of `size` bytes, or with 0 a history file, into the directory `data` durably.  Returns
+ * false, and leaves no file, if that fails.
+ */
+extern bool ctl_fetch_wal_file(const char *conninfo, const char *data, const char *path, int size);
+
+/* ---- unarchived_wal.c ---- */
+
+/* Adds the primary's unarchived WAL to a base backup.  A failure only warns: the copy is still usable. */
+extern void ctl_fetch_unarchived_wal(const char *copy, const char *conninfo);
+
 /* ---- backup.c ---- */
 
 /* Checks CTL_OPTS_REPAIR, and lets a backup fall back to a clone.  Returns false after an error message. */

@@ -46,7 +46,6 @@ static bool is_shared(const char *name, const CtlSharedWal *shared, uint64 fork)
 static void fetch_to_checkpoint(OwnWal *wal);
 static bool read_header(OwnWal *wal, uint64 lsn, XLogRecord *header);
 static bool load_segment(OwnWal *wal, uint64 segment);
-static bool fetch_segment(const char *conninfo, const char *directory, const char *path, int size);
 
 void
 ctl_keep_shared_wal(const char *data_directory, const char *directory, const char *conninfo,
@@ -164,7 +163,7 @@ load_segment(OwnWal *wal, uint64 segment)
 		path = psprintf(XLOGDIR "/%s", ctl_segment_in(wal->history, next - 1, wal->segment_size));
 		if (!ctl_exists(wal->directory, path) &&
 			(next > wal->fork / wal->segment_size ||
-			 !fetch_segment(wal->conninfo, wal->directory, path, wal->segment_size)))
+			 !ctl_fetch_wal_file(wal->conninfo, wal->directory, path, wal->segment_size)))
 			return false;
 	}
 	fd = open(psprintf("%s/%s", wal->directory, path), O_RDONLY | O_CLOEXEC);
@@ -219,25 +218,8 @@ ctl_complete_wal(const char *data_directory, const char *directory, const char *
 		char	   *path = psprintf(XLOGDIR "/%s", name);
 
 		if (!ctl_exists(data_directory, path) && !ctl_exists(directory, path) &&
-			!fetch_segment(conninfo, directory, path, size))
+			!ctl_fetch_wal_file(conninfo, directory, path, size))
 			return name;
 	}
 	return NULL;
-}
-
-/* Copies a segment of the source durably.  Returns false, and leaves no file, if that fails. */
-static bool
-fetch_segment(const char *conninfo, const char *directory, const char *path, int size)
-{
-	PGconn	   *connection = ctl_connect_within(ctl_name_transfer(conninfo), CTL_SLOW_SECONDS);
-	const char *failure = ctl_fetch_file(connection, directory, path, size, size);
-	const char *target = psprintf("%s/%s", directory, path);
-
-	PQfinish(connection);
-	if (failure != NULL)
-		pg_log_info("%s", failure);
-	else if (ctl_sync_tree(target))
-		return true;
-	(void) unlink(target);
-	return false;
 }
