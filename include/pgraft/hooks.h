@@ -147,10 +147,13 @@ extern void pgraft_ha_install_first_snapshot(void);
  * Writes the missing segment of each timeline that began and ended in one segment, in the history of
  * `timeline`.  Call it after a promotion, before a standby can request that WAL.  Raises ERROR on failure.
  */
-extern void pgraft_ha_keep_brief_timelines(TimeLineID timeline);
+extern void pgraft_ha_keep_timeline_ends(TimeLineID timeline);
 
-/* Does the same on a standby, once for each timeline that it replays. */
-extern void pgraft_ha_watch_brief_timelines(void);
+/*
+ * Does the same on a standby, once for each timeline that it replays, and also for a longer timeline of which
+ * only the end is missing.
+ */
+extern void pgraft_ha_watch_timeline_ends(void);
 
 /*
  * Writes the last segment of the timeline that is being replayed, if it exists only under a

@@ -260,7 +260,7 @@ run_turn(void)
 		pgraft_ha_watch_source(&here->document);
 	}
 	if (here->local.role == PGRAFT_HA_ROLE_STANDBY)
-		pgraft_ha_watch_brief_timelines();
+		pgraft_ha_watch_timeline_ends();
 	return is_held ? Min(pause, PGRAFT_NEAR_MS) : pause;
 }
 

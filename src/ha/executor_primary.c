@@ -153,7 +153,7 @@ claim_epoch(const PgraftRoleInput *input)
 	pgraft_ha_accept_loss(fork);
 	pgraft_ha_drop_unfit_copies(&here->document);
 	if (here->local.promoted_epoch != here->document.epoch)
-		pgraft_ha_keep_brief_timelines(input->wal.timeline);
+		pgraft_ha_keep_timeline_ends(input->wal.timeline);
 
 	/* the commits of earlier primaries end at the fork (last_commit.c) */
 	pgraft_ha_record_acknowledged_locally(fork);

@@ -5,12 +5,15 @@
  *
  * A timeline ends in the middle of a segment.  The next one begins with a copy of that
  * segment, and an archive has the copy only.  PostgreSQL usually copes with that, except in
- * two cases:
+ * three cases:
  *
  * - Two promotions in quick succession make a timeline that begins and ends in one segment.  A
  *   walsender that sends the timeline before it looks for the segment under the name of this
  *   one, and says that the WAL was removed.  So "pgraft ha" writes that file if it is missing,
  *   as it can be after a promotion, a rewind, or replay from the archive.
+ * - The WAL summarizer reads each timeline to its end under that timeline's name, and blocks a
+ *   promotion while it cannot.  A standby lacks that file if it got the WAL from the archive, or
+ *   with a clone.  So "pgraft ha" writes it there, too.
  * - A standby that replays the copy reads prepared transactions again at each checkpoint
  *   record, under the name of the timeline that it replays.  Without that file it fails, and
  *   fails again after each start.  So the startup process writes the file before it replays
@@ -52,7 +55,7 @@ static void copy_wal(int to, int from, size_t length);
 
 /* The history has the newest timeline first.  The newest one that begins in a segment has all of it. */
 void
-pgraft_ha_keep_brief_timelines(TimeLineID timeline)
+pgraft_ha_keep_timeline_ends(TimeLineID timeline)
 {
 	List	   *history = readTimeLineHistory(timeline);
 	TimeLineID	source = timeline;
@@ -61,18 +64,22 @@ pgraft_ha_keep_brief_timelines(TimeLineID timeline)
 	foreach(cell, history)
 	{
 		const TimeLineHistoryEntry *entry = lfirst(cell);
-		XLogSegNo	segment = entry->begin / wal_segment_size;
+		XLogSegNo	segment = entry->end / wal_segment_size;
+		bool		is_brief = entry->end != InvalidXLogRecPtr && entry->begin / wal_segment_size == segment;
+		bool		has_earlier_wal = entry->end % wal_segment_size != 0 && RecoveryInProgress() &&
+			has_segment(entry->tli, segment - 1);
 
-		if (entry->end == InvalidXLogRecPtr || entry->end / wal_segment_size != segment)
-			source = entry->tli;
-		else if (has_segment(source, segment) && !has_segment(entry->tli, segment))
+		if ((is_brief || has_earlier_wal) && has_segment(source, segment) &&
+			!has_segment(entry->tli, segment))
 			write_end(entry->tli, entry->end, source);
+		if (!is_brief)
+			source = entry->tli;
 	}
 	list_free_deep(history);
 }
 
 void
-pgraft_ha_watch_brief_timelines(void)
+pgraft_ha_watch_timeline_ends(void)
 {
 	static TimeLineID checked = 0;
 	TimeLineID	replayed;
@@ -82,7 +89,7 @@ pgraft_ha_watch_brief_timelines(void)
 
 	/* first, so that a full disk fails only one turn */
 	checked = replayed;
-	pgraft_ha_keep_brief_timelines(replayed);
+	pgraft_ha_keep_timeline_ends(replayed);
 }
 
 void

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A clone takes the WAL that the primary has not archived, so its promotion leaves no gap in the archive.  Without
-# room for that WAL, the clone still succeeds, with a warning.
+# room for that WAL, the clone still succeeds, with a warning.  The WAL summarizer can read what the clone has taken.
 
 use strict;
 use warnings FATAL => 'all';
@@ -34,6 +34,7 @@ switch_over(1, 2);
 finish_segments(1, 1);
 succeeds([ 'join', member_options(3), '--from', $cluster->connection(1) ], qr/Member 3/, 'join during the outage of the archive');
 $cluster->wait_stable(primary => 1);
+summarize_all(3) if $cluster->query(3, 'SHOW server_version_num') >= 170000;
 pass_restartpoint(3, 1);
 switch_over(3, 1, 2);
 is_archived_by(3, 'after a switchover to a new member');
@@ -53,8 +54,11 @@ $cluster->wait_stable(primary => 3);
 
 for my $id (1, 2)
 {
-	($status, $out, $error) = pgraftctl(qw(rejoin --yes --force -D), $data{$id});
+	my @how = $id == 1 ? () : ('--with', 'pg_basebackup --checkpoint=fast -D "$PGDATA" -d "$PGRAFT_PRIMARY"');
+
+	($status, $out, $error) = pgraftctl(qw(rejoin --yes --force -D), $data{$id}, @how);
 	is($status, 0, "member $id is cloned again") or diag($error);
+	ok(-e "$data{$id}/pg_wal/$backlog[0]", "member $id has the oldest unarchived segment");
 	unlike($error, qr/warning/, 'a clone with room does not warn');
 	$cluster->wait_stable(primary => 3);
 }
@@ -83,6 +87,17 @@ sub switch_over
 	succeeds([ qw(switchover --yes), $id, '-D', $data{$id} ], qr/./, "switchover to member $id");
 	$cluster->wait_stable(primary => $id, standbys => \@standbys);
 	push(@backlog, $cluster->query($id, "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8) || '.history'"));
+	return;
+}
+
+# Starts the WAL summarizer of a standby, which begins with its oldest segment, and checks that it gets through.
+sub summarize_all
+{
+	my ($id) = @_;
+
+	$cluster->query($id, $_) for 'ALTER SYSTEM SET summarize_wal = on', 'SELECT pg_reload_conf()';
+	$cluster->eventually_is($id, 'SELECT summarized_tli = timeline_id FROM pg_get_wal_summarizer_state(), pg_control_checkpoint()',
+		't', "the summarizer of member $id reaches the current timeline");
 	return;
 }
 

@@ -205,6 +205,7 @@ ctl_admit_backup(const char *directory, const CtlSource *source, const CtlSource
 	}
 	if (!ctl_check_backup_checksums(directory))
 		return false;
+	ctl_fetch_unarchived_wal(directory, source, 0);
 	return ctl_write_file(psprintf("%s/" PGRAFT_CATCH_UP_FILE, directory),
 						  pgraft_format_catch_up(source->epoch, wal->end),
 						  pg_file_create_mode);

@@ -128,8 +128,8 @@ try_copy(const CtlCopyOptions *options, const char *node_id, CtlSource *source, 
 		outcome = CTL_TRANSFER_NO_ROOM;
 	if (outcome != CTL_TRANSFER_DONE)
 		ctl_discard_copy(data_directory, &plan);
-	else if (!source->is_source_host)
-		ctl_fetch_unarchived_wal(ctl_half_copy(data_directory), source->conninfo);
+	else
+		ctl_fetch_unarchived_wal(ctl_half_copy(data_directory), source, kept);
 	source->deposed = !ctl_end_requested && !ctl_confirm_primary(source);
 	if (outcome == CTL_TRANSFER_DONE &&
 		(source->deposed || ctl_end_requested ||

@@ -65,13 +65,11 @@ ctl_fetch_file(PGconn *primary, const char *data, const char *path, int64 limit,
 }
 
 bool
-ctl_fetch_wal_file(const char *conninfo, const char *data, const char *path, int size)
+ctl_fetch_wal_file(PGconn *primary, const char *data, const char *path, int size)
 {
-	PGconn	   *connection = ctl_connect_within(ctl_name_transfer(conninfo), CTL_SLOW_SECONDS);
-	const char *failure = ctl_fetch_file(connection, data, path, size != 0 ? size : PG_INT32_MAX, size);
+	const char *failure = ctl_fetch_file(primary, data, path, size != 0 ? size : PG_INT32_MAX, size);
 	const char *target = psprintf("%s/%s", data, path);
 
-	PQfinish(connection);
 	if (failure != NULL)
 		pg_log_info("%s", failure);
 	else if (ctl_sync_tree(target))

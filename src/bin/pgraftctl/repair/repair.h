@@ -341,12 +341,15 @@ extern char *ctl_fetch_file(PGconn *primary, const char *data, const char *path,
  * Copies a segment of `size` bytes, or with 0 a history file, into the directory `data` durably.  Returns
  * false, and leaves no file, if that fails.
  */
-extern bool ctl_fetch_wal_file(const char *conninfo, const char *data, const char *path, int size);
+extern bool ctl_fetch_wal_file(PGconn *primary, const char *data, const char *path, int size);
 
 /* ---- unarchived_wal.c ---- */
 
-/* Adds the primary's unarchived WAL to a base backup.  A failure only warns: the copy is still usable. */
-extern void ctl_fetch_unarchived_wal(const char *copy, const char *conninfo);
+/*
+ * Adds the primary's unarchived WAL to a base backup, in at most half of the free space beyond `reserved`
+ * bytes.  A failure only warns, because the copy is still usable.
+ */
+extern void ctl_fetch_unarchived_wal(const char *copy, const CtlSource *source, uint64 reserved);
 
 /* ---- backup.c ---- */
 
@@ -370,8 +373,8 @@ extern bool ctl_run_backup_command(const CtlCopyOptions *options, const char *di
 								   const char *conninfo);
 
 /*
- * Checks that a restored backup is from the source's past, and records that target in it.  Returns false
- * after an error message.
+ * Checks that a restored backup is from the source's past, adds the unarchived WAL from before it, and
+ * records that target in it.  Returns false after an error message.
  */
 extern bool ctl_admit_backup(const char *directory, const CtlSource *source, const CtlSourceWal *wal);
 

@@ -46,6 +46,7 @@ static bool is_shared(const char *name, const CtlSharedWal *shared, uint64 fork)
 static void fetch_to_checkpoint(OwnWal *wal);
 static bool read_header(OwnWal *wal, uint64 lsn, XLogRecord *header);
 static bool load_segment(OwnWal *wal, uint64 segment);
+static bool fetch_segment(const char *conninfo, const char *directory, const char *path, int size);
 
 void
 ctl_keep_shared_wal(const char *data_directory, const char *directory, const char *conninfo,
@@ -163,7 +164,7 @@ load_segment(OwnWal *wal, uint64 segment)
 		path = psprintf(XLOGDIR "/%s", ctl_segment_in(wal->history, next - 1, wal->segment_size));
 		if (!ctl_exists(wal->directory, path) &&
 			(next > wal->fork / wal->segment_size ||
-			 !ctl_fetch_wal_file(wal->conninfo, wal->directory, path, wal->segment_size)))
+			 !fetch_segment(wal->conninfo, wal->directory, path, wal->segment_size)))
 			return false;
 	}
 	fd = open(psprintf("%s/%s", wal->directory, path), O_RDONLY | O_CLOEXEC);
@@ -218,8 +219,19 @@ ctl_complete_wal(const char *data_directory, const char *directory, const char *
 		char	   *path = psprintf(XLOGDIR "/%s", name);
 
 		if (!ctl_exists(data_directory, path) && !ctl_exists(directory, path) &&
-			!ctl_fetch_wal_file(conninfo, directory, path, size))
+			!fetch_segment(conninfo, directory, path, size))
 			return name;
 	}
 	return NULL;
+}
+
+/* Calls ctl_fetch_wal_file() with a session of its own. */
+static bool
+fetch_segment(const char *conninfo, const char *directory, const char *path, int size)
+{
+	PGconn	   *connection = ctl_connect_within(ctl_name_transfer(conninfo), CTL_SLOW_SECONDS);
+	bool		is_fetched = ctl_fetch_wal_file(connection, directory, path, size);
+
+	PQfinish(connection);
+	return is_fetched;
 }
