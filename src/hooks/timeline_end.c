@@ -11,9 +11,9 @@
  *   walsender that sends the timeline before it looks for the segment under the name of this
  *   one, and says that the WAL was removed.  So "pgraft ha" writes that file if it is missing,
  *   as it can be after a promotion, a rewind, or replay from the archive.
- * - The WAL summarizer reads each timeline to its end under that timeline's name, and blocks a
- *   promotion while it cannot.  A standby lacks that file if it got the WAL from the archive, or
- *   with a clone.  So "pgraft ha" writes it there, too.
+ * - The WAL summarizer of older minor releases, such as 18.0, reads each timeline to its end under
+ *   that timeline's name, and blocks a promotion while it cannot.  A standby lacks that file if it
+ *   got the WAL from the archive, or with a clone.  So "pgraft ha" writes it there, too.
  * - A standby that replays the copy reads prepared transactions again at each checkpoint
  *   record, under the name of the timeline that it replays.  Without that file it fails, and
  *   fails again after each start.  So the startup process writes the file before it replays
