@@ -229,7 +229,7 @@ awaits_checkpoint(const RoleStep *step)
 
 /*
  * Returns whether the primary or a streaming candidate has yet to check its fitness.  One that has never
- * done so, or takes too long, is judged by its last report.
+ * done so, is unhealthy, or takes too long, is judged by its last report.  A hung postmaster starts no probe.
  */
 static bool
 awaits_checks(const RoleStep *step)
@@ -243,7 +243,7 @@ awaits_checks(const RoleStep *step)
 		const PgraftHaMember *member = &document->members[i];
 
 		if (member->problems.has[PGRAFT_CODE_FITNESS_CHECKED] && pgraft_ha_due_check(document, member) != 0 &&
-			progress_of(step, member)->flushed_lsn != 0)
+			member->fault == PGRAFT_HA_CAUSE_NONE && progress_of(step, member)->flushed_lsn != 0)
 			return true;
 	}
 	return false;

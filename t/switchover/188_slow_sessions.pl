@@ -49,7 +49,7 @@ sub switch_over
 	my $logged = -s $log;
 
 	is($cluster->wait_primary, $old, "$what: server $old is the primary");
-	is($cluster->ask($target, "SELECT pgraft_switchover($target)", 60), $target, "$what: the switchover ends at its target");
+	is($cluster->ask($target, "SELECT pgraft_switchover($target)"), $target, "$what: the switchover ends at its target");
 	$heal->();
 	$cluster->wait_stable(repair => 1);
 	is($cluster->query($target, 'SELECT reason FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),

@@ -1,6 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A switchover from a primary whose checkpointer or postmaster is stopped ends at its target.
+# A switchover from a primary whose checkpointer or postmaster is stopped ends at its target.  It does not wait 10 s
+# for a fitness check that the postmaster cannot start.
 
 use strict;
 use warnings FATAL => 'all';
@@ -27,7 +28,7 @@ for my $process (qw(checkpointer postmaster))
 	$stopped = $process eq 'postmaster' ? $cluster->node($old)->{_pid} :
 	  $cluster->query($old, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
 	kill('STOP', $stopped) == 1 or die "could not stop the $process: $!";
-	is($cluster->ask($target, "SELECT pgraft_switchover($target)", 20), $target, "stopped $process: the switchover ends at its target");
+	is($cluster->ask($target, "SELECT pgraft_switchover($target)"), $target, "stopped $process: the switchover ends at its target");
 	is($cluster->query($target, 'SELECT reason FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
 		'switchover', "stopped $process: the history has a switchover");
 	kill('CONT', $stopped);
