@@ -338,15 +338,15 @@ repeat_command(World *world)
 	}
 }
 
-/* In PLAN_CHAOS a joint configuration may also replace a member. */
+/* A joint configuration may also replace a member. */
 void
 count_second_fault(World *world)
 {
 	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(&world->document, world->document.epoch);
 
 	statistics[STAT_FAULTS_IN_TAKEOVERS] += entry != NULL && entry->is_takeover && !entry->promoted;
-	statistics[STAT_FAULTS_IN_VOTE_MOVES] += world->has_sites && world->plan != PLAN_CHAOS &&
-		votes_move(world);
+	statistics[STAT_FAULTS_IN_VOTE_MOVES] += world->has_sites && votes_move(world) &&
+		raft_get_config(find_leader(world)->worker.raft)->index == world->vote_move;
 }
 
 static void

@@ -96,7 +96,8 @@ draw_defects(World *world)
 
 	run.primary = world->document.primary;
 	run.epoch = world->document.epoch;
-	run.event = one_in(world, 2) ? EVENT_CRASH : (Event) draw(world, EVENT_CRASH, EVENT_OPERATOR_FAILOVER);
+	run.event = one_in(world, 2) ? EVENT_CRASH : one_in(world, 2) ? EVENT_SWITCHOVER :
+		(Event) draw(world, EVENT_CRASH, EVENT_OPERATOR_FAILOVER);
 	foreach_server(server, world)
 	{
 		Check	   *check = &run.checks[server->id - 1];
@@ -125,7 +126,7 @@ begin_event(World *world)
 		order(world, PGRAFT_HA_BEGIN_EPOCH, 0);
 	else if (leader != NULL)
 	{
-		run.target = command.member = one_in(world, 2) ? draw_standby(world)->id : 0;
+		run.target = command.member = one_in(world, 4) ? 0 : draw_standby(world)->id;
 		command.as.switchover.serial = world->document.switchover_serial;
 		command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 		if (run.event == EVENT_FORCED_SWITCHOVER)

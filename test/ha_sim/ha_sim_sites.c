@@ -97,7 +97,7 @@ votes_move(World *world)
 static void
 inject_site_faults(World *world)
 {
-	if (!one_in(world, votes_move(world) ? 20 : 1000))
+	if (!one_in(world, votes_move(world) ? 4 : 1000))
 		return;
 	count_second_fault(world);
 	fail_site(world, (int) draw(world, 0, N_SITES - 1), draw_site_fault(world), draw(world, 100, 8000));

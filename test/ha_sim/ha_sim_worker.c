@@ -455,6 +455,7 @@ step_policy(World *world, Server *server)
 	{
 		trace(world, "server %u changes %d roles", server->id, actions->n_vote_changes);
 		statistics[STAT_VOTE_MOVES]++;
+		world->vote_move = index;
 	}
 	if (actions->sends_health_message)
 		send_health_message(world, server);

@@ -589,6 +589,7 @@ typedef struct World
 	bool		has_sites;
 	bool		has_standby_sites;	/* the setting */
 	raft_time	link_delay;		/* of packets between the sites, each way */
+	raft_index	vote_move;		/* the entry of the last move of the votes */
 	raft_time	next_site_operation;
 	raft_time	crowded_for;	/* while a site has more streams than needed */
 	const Server *keeps_votes;	/* this voter must stay one; NULL = any */
