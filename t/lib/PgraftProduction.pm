@@ -115,7 +115,8 @@ sub start_services
 	$self->{services}{$id} = [
 		spawn("$directory/proxy$id.log", $cluster->at($id), split ' ', "$cluster->{bindir}/$command"),
 		spawn("$directory/keepalived$id.log", $cluster->at($id), 'env', "LD_PRELOAD=$groups", qw(no_proxy=* keepalived --dont-fork --log-console --no-syslog --vrrp),
-			'--use-file', "$directory/keepalived$id.conf", '--pid', "$directory/keepalived$id.pid", '--vrrp_pid', "$directory/vrrp$id.pid")
+			'--use-file', "$directory/keepalived$id.conf", '--pid', "$directory/keepalived$id.pid",
+			map { ("--${_}_pid", "$directory/$_$id.pid") } qw(vrrp bfd checkers))
 	];
 	return;
 }
