@@ -28,6 +28,12 @@ set_up('random_restores');
 srand($seed);
 $cluster->expect_failovers(crash => 'any', operator => 'any', switchover => 'any');
 form_with_backups(3, 'repo1-retention-full' => 3);
+
+# PostgreSQL restarts its archiver only 10 s after a restore, and the standbys must be able to retain that backlog
+for my $id (1, 2, 3)
+{
+	$cluster->query($id, $_) for "ALTER SYSTEM SET max_slot_wal_keep_size = '1GB'", 'SELECT pg_reload_conf()';
+}
 $cluster->start_run($_) for 1, 2, 3;
 my $scratch = "$sockets/scratch";
 my $primary = $cluster->wait_stable;
