@@ -107,7 +107,7 @@ pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input
 			input->kept_lsn[i] / input->segment_size < member->kept_lsn / input->segment_size;
 
 		if (member->id == document->primary)
-			archive_moved = moved && input->archives_alone;
+			archive_moved = (moved || moved_back) && input->archives_alone;
 		else
 			wal_moved = wal_moved || moved || moved_back;
 		positions->members[i] = member->id;

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_ha_announce.c
- *	  Tests when a member announces its role flags.
+ *	  Tests when a member announces its role flags, and a primary the position of its archive.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -29,6 +29,21 @@ announces(raft_time now, uint32 known_flags, uint32 own_flags)
 	return pgraft_role_announce(&policy, &input, &own, &command) && command.kind == PGRAFT_HA_ROLE_FLAGS;
 }
 
+/* Returns whether an idle primary publishes the archive's position `own`, where the document has `known`. */
+static bool
+publishes_archive(uint64 known, uint64 own)
+{
+	PgraftPositionsInput input = {.document = &document, .now = 1000, .segment_size = 100};
+	PgraftHaCommand command;
+	raft_time	published_at = 0;
+
+	document.primary = 1;
+	document.members[0] = (PgraftHaMember) {.id = 1, .kept_lsn = known};
+	input.archives_alone = true;
+	input.kept_lsn[0] = own;
+	return pgraft_role_positions(&published_at, &input, &command) && command.as.positions.kept_lsn[0] == own;
+}
+
 int
 main(void)
 {
@@ -44,5 +59,9 @@ main(void)
 	ok(announces(6000, 0, on), "a member retries after a second");
 	ok(!announces(6010, on, on), "a member does not announce flags that the document has");
 	ok(announces(6020, on, 0), "the next change is announced at once");
+
+	ok(!publishes_archive(500, 500), "a primary does not repeat the position of its archive");
+	ok(publishes_archive(500, 600), "it publishes progress of the archive");
+	ok(publishes_archive(500, 300), "it publishes a position that a restore has moved back");
 	return tap_done();
 }
