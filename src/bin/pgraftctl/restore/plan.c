@@ -21,6 +21,7 @@
 #include "datatype/timestamp.h"
 
 #include "restore/restore.h"
+#include "server/server.h"
 
 #define CHECKSUM_ERROR 26		/* an exit code of pgBackRest */
 
@@ -164,6 +165,8 @@ check_database(const Planner *planner)
 		}
 	if (database->version == PG_MAJORVERSION_NUM)
 		return true;
+	if (planner->target->command_line != NULL)
+		ctl_exec_program_of(psprintf("%d", database->version), NULL, planner->target->command_line);
 	pg_log_error("the backup needs PostgreSQL %d, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, database->version);
 	pg_log_error_hint("Install pgraft for PostgreSQL %d, and use its pgraftctl.", database->version);
 	return false;

@@ -37,6 +37,8 @@ typedef struct CtlTarget
 	int			timeline;
 	const char *backup;			/* its label */
 	const char *other_type;		/* of a target that only pgBackRest reads */
+	char	  **command_line;	/* for the pgraftctl of the backup's major
+								 * version */
 
 	/* see ctl_consult_primary() */
 	const char *system_id;

@@ -89,6 +89,9 @@ run_open(CtlOptions *options)
 		return CTL_USAGE;
 	ctl_exit_unless(check_directory(directory));
 	libraries = prepare_cluster(options);
+
+	/* a server that the options name has chosen the program already */
+	ctl_given_target.command_line = options->connects_locally ? NULL : options->command_line;
 	ctl_exit_unless(ctl_plan_replay(&replay, &ctl_given_target) && check_space(directory, &replay) &&
 					ctl_make_directory(directory, 0700) &&
 					ctl_write_file(psprintf("%s/" PGRAFT_SCRATCH_FILE, directory), "", 0600));

@@ -28,7 +28,6 @@
 
 static bool is_cluster_name(const char *text);
 static char *major_of_server(const char *data_directory, const char *packaged);
-static void exec_program_of(const char *major, const char *data_directory, char **argv);
 static char *program_of_last_start(const char *data_directory);
 static bool take_cluster(const char **data_directory, const char *packaged, bool may_be_new);
 
@@ -51,7 +50,7 @@ ctl_locate_server(const char **data_directory, const char *packaged, char **comm
 	major = major_of_server(*data_directory, packaged);
 	if (major != NULL && strcmp(major, PG_MAJORVERSION) != 0 && geteuid() != 0)
 	{
-		exec_program_of(major, *data_directory, command_line);
+		ctl_exec_program_of(major, *data_directory, command_line);
 		pg_log_error("the server has PostgreSQL %s, but this pgraftctl belongs to PostgreSQL " PG_MAJORVERSION, major);
 		pg_log_error_hint("Install pgraft for PostgreSQL %s, and use the pgraftctl in its bin directory.", major);
 		return false;
@@ -104,9 +103,9 @@ major_of_server(const char *data_directory, const char *packaged)
 	return digits > 0 ? pnstrdup(text, digits) : NULL;
 }
 
-/* Returns only if there is no such program.  Packages have the version in their paths. */
-static void
-exec_program_of(const char *major, const char *data_directory, char **argv)
+/* Packages have the version in their paths. */
+void
+ctl_exec_program_of(const char *major, const char *data_directory, char **argv)
 {
 	char	   *own = ctl_find_program("pgraftctl");
 	char	   *programs[] = {

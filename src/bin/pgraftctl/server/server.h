@@ -48,6 +48,12 @@ typedef struct CtlManager
 extern bool ctl_locate_server(const char **data_directory, const char *packaged, char **command_line,
 							  bool may_be_new);
 
+/*
+ * Runs the command line with the pgraftctl of another major version, or with the one beside the program that
+ * last ran `data_directory`, which may be NULL.  Returns only if there is none.
+ */
+extern void ctl_exec_program_of(const char *major, const char *data_directory, char **argv);
+
 /* Takes the data directory from PGDATA unless --pgdata was given.  Returns false after an error of usage. */
 extern bool ctl_require_directory(const char **data_directory);
 
