@@ -105,9 +105,13 @@ sub killed_in_pg_upgrade
 sub killed_after_promotion
 {
 	$cluster->query(2, 'SELECT pg_wal_replay_pause()');
-	my $command = start_job('', 'pgraftctl', upgrade_command(1));
 
-	await_output($command, qr/Collecting first planner statistics/);
+	# the upgrade takes the next timeline, and the promotion the one after it
+	my $promoted = sprintf('%08X.history', 2 + hex($cluster->query(1, 'SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)')));
+	my $command = start_job('', 'env', "LD_PRELOAD=$ENV{PGRAFT_PRELOAD}/pgraft_kill.so", "PGRAFT_HOLD_WHEN=$new_data{1}/pg_wal/$promoted",
+		'pgraftctl', upgrade_command(1));
+
+	$cluster->wait_until('the command stops after the promotion', sub { slurp_file("/proc/$command->{pid}/stat") =~ /\) T/ }, 180);
 	finish_job($command, 'KILL');
 	$data{1} = $new_data{1};
 	eventually(sub { -e "$old_data{1}.upgrade.log" ? slurp_file("$old_data{1}.upgrade.log") : '' },
