@@ -135,6 +135,38 @@ test_cut(void)
 	ok(!cuts_wal(550), "it keeps WAL with an acknowledged commit");
 }
 
+/* Returns whether member 2, whose WAL ends at 500, promotes itself after it has confirmed that LSN. */
+static bool
+promotes(uint64 confirmed)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = {.now = 1000, .id = 2, .document = &document, .loaded = true, .in_recovery = true,
+	.system_identifier = FIXTURE_SYSTEM_IDENTIFIER, .confirmed_lsn = confirmed};
+	PgraftRoleAction action;
+
+	input.wal = (PgraftHaWalEnd) {1, document.history[0].tag, document.history[0].timeline, 500};
+	input.standby.search = PGRAFT_SEARCH_FOUND;
+	input.standby.end_is_known = input.standby.is_consistent = true;
+	do
+	{
+		pgraft_role_step(&policy, &input, &action);
+		input.performed |= 1u << action.kind;
+	} while (pgraft_role_is_partial(action.kind) && action.kind != PGRAFT_ROLE_PROMOTE);
+	return action.kind == PGRAFT_ROLE_PROMOTE;
+}
+
+/* Member 2 is assigned.  Its WAL reaches its report, so only its own record can show a loss. */
+static void
+test_lost_wal(void)
+{
+	begin_quorum(1);
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	(void) report(1, 1, 400);
+	(void) report(2, 1, 500);
+	ok(promotes(500), "the assigned member promotes itself");
+	ok(!promotes(600), "it does not if it has lost WAL that it has confirmed");
+}
+
 /* The standby site has seen epoch 2 begin, but not its primary.  It takes over, and that is undone. */
 static void
 test_unknown_fork(void)
@@ -214,6 +246,7 @@ main(void)
 		test_kind(kinds[i].kind, kinds[i].is_strict);
 	test_old_report();
 	test_cut();
+	test_lost_wal();
 	test_unknown_fork();
 	test_skipped_epoch();
 	test_acknowledged_part();
