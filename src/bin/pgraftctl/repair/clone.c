@@ -6,9 +6,7 @@
  * The member's own files stay (datadir/own_files.c).  The consensus directory lies outside the data
  * directory and is not changed, except for its state files about the replaced WAL.
  *
- * A replication slot on the source keeps the WAL for this member from before the copy
- * until the member streams.  Then the source drops the slot itself
- * (src/ha/reservations.c).
+ * A replication slot on the source keeps the WAL for this member (copy_slot.c).
  *
  * The files may come from a relay instead.  The slot is still on the primary, because a new member
  * first streams from there.  pg_basebackup cannot advance it then, so ctl_run_transfer() does.
@@ -208,35 +206,4 @@ ctl_lacks_senders(const char *conninfo)
 	PQfinish(first);
 	PQfinish(second);
 	return lacks;
-}
-
-char *
-ctl_create_copy_slot(const char *conninfo, const char *node_id)
-{
-	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
-	char	   *slot = psprintf("pgraft_copy%s", node_id);
-	char	   *create = psprintf("CREATE_REPLICATION_SLOT %s PHYSICAL RESERVE_WAL", slot);
-
-	/* of a copy that was interrupted */
-	PQclear(ctl_try_query(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), 0, NULL, CTL_SLOW_SECONDS));
-	if (ctl_value(ctl_try_query(connection, create, 0, NULL, CTL_SLOW_SECONDS)) == NULL)
-	{
-		pg_log_warning("the primary does not keep WAL for this member during the copy: %s",
-					   ctl_reason(connection));
-		slot = NULL;
-	}
-	PQfinish(connection);
-	return slot;
-}
-
-void
-ctl_drop_copy_slot(const char *conninfo, const char *slot)
-{
-	PGconn	   *connection;
-
-	if (slot == NULL)
-		return;
-	connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
-	PQclear(ctl_try_query(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), 0, NULL, CTL_SLOW_SECONDS));
-	PQfinish(connection);
 }

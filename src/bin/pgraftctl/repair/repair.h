@@ -179,6 +179,8 @@ extern bool ctl_exchange_data(const char *data_directory, const char *consensus_
 /* Returns true if the source is too busy for a copy now. */
 extern bool ctl_lacks_senders(const char *conninfo);
 
+/* ---- copy_slot.c ---- */
+
 /* Creates a replication slot on the source, and returns its name.  Returns NULL after a warning. */
 extern char *ctl_create_copy_slot(const char *conninfo, const char *node_id);
 
