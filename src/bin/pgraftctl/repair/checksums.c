@@ -52,8 +52,7 @@ ctl_only_source_has_checksums(const char *data_directory, const CtlSource *sourc
 	setting = query_setting(source->connection);
 	if (setting == NULL)
 	{
-		PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(source->conninfo)),
-													CTL_SLOW_SECONDS);
+		PGconn	   *connection = ctl_connect_sender(source->conninfo);
 
 		setting = query_setting(connection);
 		PQfinish(connection);

@@ -21,7 +21,7 @@
 char *
 ctl_create_copy_slot(const char *conninfo, const char *node_id)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
+	PGconn	   *connection = ctl_connect_sender(conninfo);
 	char	   *slot = psprintf("pgraft_copy%s", node_id);
 	char	   *create = psprintf("CREATE_REPLICATION_SLOT %s PHYSICAL RESERVE_WAL", slot);
 
@@ -44,7 +44,7 @@ ctl_drop_copy_slot(const char *conninfo, const char *slot)
 
 	if (slot == NULL)
 		return;
-	connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
+	connection = ctl_connect_sender(conninfo);
 	PQclear(ctl_try_query(connection, psprintf("DROP_REPLICATION_SLOT %s", slot), 0, NULL, CTL_SLOW_SECONDS));
 	PQfinish(connection);
 }

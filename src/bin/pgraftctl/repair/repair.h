@@ -228,6 +228,9 @@ typedef enum CtlTransfer
 /* Returns the connection string with a new application_name, by which the source knows one transfer. */
 extern char *ctl_name_transfer(const char *conninfo);
 
+/* Opens a physical replication connection, with a name from ctl_name_transfer(). */
+extern PGconn *ctl_connect_sender(const char *conninfo);
+
 /*
  * Like ctl_name_transfer(), for a base backup, which then shows as a clone of that member.  node_id may be
  * NULL.

@@ -230,10 +230,16 @@ ctl_wait_while_busy(CtlSource *source, bool (*is_busy) (const char *conninfo), i
 	return !source->busy && !ctl_end_requested;
 }
 
+PGconn *
+ctl_connect_sender(const char *conninfo)
+{
+	return ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
+}
+
 bool
 ctl_identify_source(const char *conninfo, CtlSourceWal *wal)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("%s replication=true", ctl_name_transfer(conninfo)), CTL_SLOW_SECONDS);
+	PGconn	   *connection = ctl_connect_sender(conninfo);
 	PGresult   *result = ctl_try_query(connection, "IDENTIFY_SYSTEM", 0, NULL, CTL_LONG_SECONDS);
 	uint32		high;
 	uint32		low;

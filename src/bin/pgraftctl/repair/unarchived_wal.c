@@ -54,8 +54,7 @@ ctl_fetch_unarchived_wal(const char *copy, const CtlSource *source, uint64 reser
 static bool
 archives_alone(const char *conninfo)
 {
-	char	   *sender = psprintf("%s replication=true", ctl_name_transfer(conninfo));
-	PGconn	   *connection = ctl_connect_within(sender, CTL_SLOW_SECONDS);
+	PGconn	   *connection = ctl_connect_sender(conninfo);
 	const char *mode = ctl_value(ctl_try_query(connection, "SHOW archive_mode", 0, NULL, CTL_SLOW_SECONDS));
 
 	PQfinish(connection);
