@@ -310,7 +310,7 @@ find_receiver(const Step *step, const PgraftHaMember *member, raft_id *receiver)
 		return false;
 
 	/* a member that cannot tell its position may have any acknowledged commit */
-	if (own.lsn == 0 && !pgraft_policy_answers(step, member->id))
+	if (own.lsn == 0)
 	{
 		own.wal_epoch = document->floor.epoch;
 		own.lsn = document->floor.lsn;

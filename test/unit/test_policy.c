@@ -833,9 +833,12 @@ test_repair_without_room(void)
 	is_u64(primary->proposals, 2, "the leader decides when they have arrived");
 }
 
-/* The consensus worker of member 3 hangs, while its supervisor asks for a repair without room. */
+/*
+ * The supervisor of member 3 asks for a repair without room.  The member cannot tell its position: its
+ * consensus worker hangs, or its recovery has not reached a consistent state.
+ */
 static void
-test_repair_of_silent_member(void)
+test_repair_without_position(bool is_silent)
 {
 	for (uint64 lag = 0; lag <= 1; lag++)
 	{
@@ -843,14 +846,15 @@ test_repair_of_silent_member(void)
 		document.format_version = PGRAFT_SINCE_REPAIR_TURNS;
 		document.floor.epoch = document.epoch;
 		document.floor.lsn = ACKNOWLEDGED;
-		cluster_isolate(cluster, 3);
+		if (is_silent)
+			cluster_isolate(cluster, 3);
 		run(FAILOVER_MS);
 		primary->input.repairers[0] = (PgraftRepairer) {3, PGRAFT_REPAIRER_LACKS_ROOM, cluster->now};
 		run(600);
 		report_positions(ACKNOWLEDGED - lag, 0);
 		is_u64(primary->proposal.as.repair_turn.turn, lag ? PGRAFT_TURN_KEEPS_COPY : PGRAFT_TURN_IN_PLACE,
-			   lag ? "a silent member keeps its copy while the other standby lacks acknowledged commits" :
-			   "a silent member is repaired once the other standby has them");
+			   lag ? "a member without a position keeps its copy while the other standby lacks acknowledged commits" :
+			   "it is repaired once the other standby has them");
 	}
 }
 
@@ -881,7 +885,8 @@ main(void)
 	test_timeouts();
 	test_repair_without_leader();
 	test_repair_without_room();
-	test_repair_of_silent_member();
+	test_repair_without_position(true);
+	test_repair_without_position(false);
 	test_outage(false);
 	test_outage(true);
 	test_switchover_in_alarm();
