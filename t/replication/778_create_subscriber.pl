@@ -35,7 +35,10 @@ $cluster->query(1, 'ALTER SUBSCRIPTION inherited ENABLE');
 my $hosts = sprintf('host=%s port=%s target_session_attrs=read-write',
 	join(',', map { $cluster->node($_)->host } 1 .. 3), join(',', map { $cluster->node($_)->port } 1 .. 3));
 
-ok(follow_manual(), "the manual's commands succeed");
+ok(follow_manual($subscriber->port, qr/^cluster=/m, qr/^pg_createsubscriber/m), "the manual's commands convert a copy");
+ok(!follow_manual($cluster->node(2)->port, qr/^commands=/m), 'the last block fails with the port of a standby');
+is($subscriber->safe_psql('shop', 'SHOW max_logical_replication_workers'), 0, 'the copy then still has no workers');
+ok(follow_manual($subscriber->port, qr/^commands=/m), "it succeeds with the copy's port, run $_") for 1, 2;
 is($subscriber->safe_psql('shop', 'SHOW archive_mode'), 'off', "the subscriber does not write to the cluster's archive");
 is($subscriber->safe_psql('shop', "SELECT subenabled, subslotname FROM pg_subscription WHERE subname = 'inherited'"),
 	'f|', "it does not use the slot of the cluster's own subscription");
@@ -48,17 +51,19 @@ done_testing();
 # The manual starts the server, so the harness does not know it.
 END { local $? = 0; run_command([ 'pg_ctl', 'stop', '-m', 'immediate', '-D', $subscriber->data_dir ]) if $subscriber && $cluster->{owner} == $$; }
 
-# Runs both blocks in one shell.  pg_createsubscriber puts a socket into the working directory.
+# Runs blocks in one shell, as if they were pasted: an error does not end it.
+# pg_createsubscriber puts a socket into the working directory.
 sub follow_manual
 {
+	my ($pgport, @blocks) = @_;
 	my ($data, $host, $port) = map { $subscriber->$_ } qw(data_dir host port);
 	my $commands = join("printf '%s\\n' port=$port \"unix_socket_directories='$host'\" >>~/analytics/postgresql.auto.conf\n",
-		map { block_with($page, $_) } qr/^cluster=/m, qr/^pg_createsubscriber/m);
+		map { block_with($page, $_) } @blocks);
 	my $directory = PostgreSQL::Test::Utils::tempdir_short();
-	local @ENV{qw(PGHOST PGPORT)} = ($host, $port);
+	local @ENV{qw(PGHOST PGPORT)} = ($host, $pgport);
 
 	$commands = $commands =~ s/^cluster=.*/cluster='$hosts'/mr =~ s{~/analytics}{$data}gr;
-	return run_log([ 'bash', '-e', '-o', 'pipefail', '-c', "cd $directory; $commands" ]);
+	return run_log([ 'bash', '-c', "cd $directory; $commands" ]);
 }
 
 sub receives
