@@ -25,6 +25,7 @@ is_deeply([ map { scalar(my @labels = backups($_)) } 1, 2 ], [ 2, 1 ], 'each rep
 ok(-e "$data{1}/pgraft.dump", 'the job has saved the dump');
 like(back_up(1, '--if-needed'), qr/^0 Nothing to do/, 'no further backup is needed');
 
+missing_program();
 outage();
 gap();
 failure();
@@ -35,6 +36,17 @@ done_testing();
 sub check_repository
 {
 	return join(' ', on_member(1, sub { pgraftctl(qw(repository check -D), $data{1}) }));
+}
+
+sub missing_program
+{
+	my ($installation) = grep { -x "$_/pgraftctl" } split(/:/, $ENV{PATH});
+	{
+		local $ENV{PATH} = $installation;
+		like(back_up(1), qr/^1 .*hint: Install pgBackRest/s, 'without pgBackRest, the hint says so');
+	}
+	like(back_up(1), qr/^0 /, 'the next backup succeeds');
+	return;
 }
 
 sub outage

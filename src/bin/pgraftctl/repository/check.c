@@ -170,5 +170,5 @@ ctl_explain_repository(enum pg_log_level level, PgraftRepositoryState state, con
 	else if (state == PGRAFT_REPOSITORY_FOREIGN && stanza->owner[0] != '\0')
 		ctl_log(level, PG_LOG_DETAIL, "Its owner is cluster \"%s\" at %s.", ctl_repository_field(stanza->owner, "cluster"),
 				ctl_repository_field(stanza->owner, "addresses"));
-	ctl_log(level, PG_LOG_HINT, "%s", texts[state][1]);
+	ctl_log(level, PG_LOG_HINT, "%s", stanza->lacks_program ? "Install pgBackRest, and put it into PATH." : texts[state][1]);
 }

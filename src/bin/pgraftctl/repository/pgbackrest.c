@@ -37,6 +37,7 @@ ctl_read_stanza(const char *config)
 	CtlStanza	stanza = ctl_parse_stanza(child.text.data);
 
 	stanza.timed_out = child.timed_out;
+	stanza.lacks_program = child.code == CTL_NOT_EXECUTED;
 	if (child.code != 0)
 		stanza.error = failure_of(&child);
 	if (stanza.error == NULL && stanza.exists)

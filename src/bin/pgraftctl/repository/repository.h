@@ -70,6 +70,7 @@ typedef struct CtlStanza
 	const char *error;			/* NULL = it could be read */
 	const char *warning;		/* about pgBackRest's options, or NULL */
 	bool		timed_out;
+	bool		lacks_program;	/* pgBackRest could not be executed */
 	bool		is_read_only;	/* known only for a directory */
 	bool		exists;
 	bool		is_incomplete;	/* a further repository lacks it */
