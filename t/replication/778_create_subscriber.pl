@@ -52,12 +52,13 @@ done_testing();
 END { local $? = 0; run_command([ 'pg_ctl', 'stop', '-m', 'immediate', '-D', $subscriber->data_dir ]) if $subscriber && $cluster->{owner} == $$; }
 
 # Runs blocks in one shell, as if they were pasted: an error does not end it.
-# pg_createsubscriber puts a socket into the working directory.
+# The copy's settings name a certificate that its machine lacks.  pg_createsubscriber puts a socket into the working directory.
 sub follow_manual
 {
 	my ($pgport, @blocks) = @_;
 	my ($data, $host, $port) = map { $subscriber->$_ } qw(data_dir host port);
-	my $commands = join("printf '%s\\n' port=$port \"unix_socket_directories='$host'\" >>~/analytics/postgresql.auto.conf\n",
+	my $commands = join("printf '%s\\n' port=$port \"unix_socket_directories='$host'\" >>~/analytics/postgresql.auto.conf\n"
+		  . "printf '%s\\n' ssl=on ssl_cert_file=absent >>~/analytics/postgresql.conf\n",
 		map { block_with($page, $_) } @blocks);
 	my $directory = PostgreSQL::Test::Utils::tempdir_short();
 	local @ENV{qw(PGHOST PGPORT)} = ($host, $pgport);
