@@ -98,7 +98,9 @@ sub archiving
 
 	$shop->ask(q{INSERT INTO orders VALUES ('[2]')});
 	$shop->in($primary, qw(pgbackrest check));
-	like($shop->in($primary, qw(ls /var/spool/pgbackrest/archive/main/out)), qr/[.]ok$/m,
+
+	# pgBackRest writes the status file after the check has seen the segment
+	eventually(sub { $shop->in($primary, qw(ls /var/spool/pgbackrest/archive/main/out)) }, qr/[.]ok$/m,
 		'after a change of primary, WAL is archived through the spool directory');
 	eventually(sub { $shop->sql($primary, q{SELECT code FROM pgraft_health WHERE status <> 'ok'}) }, '',
 		'the cluster is healthy');
