@@ -103,7 +103,6 @@ sub parameters
 	my $conf = $cluster->node($standby);
 	my %codes = (
 		'/replica?lag=10MB' => 200,
-		'/replica?lag=0' => 200,
 		'/replica?lag=1.5+gb' => 200,
 		'/replica?lag=much' => 400,
 		'/readiness?mode=wrote' => 400,
@@ -120,6 +119,12 @@ sub parameters
 	$conf->append_conf('postgresql.conf', "pgraft.http_tags = ' Zone = \"a\", backup,'\n");
 	$conf->reload;
 	$cluster->wait_codes($standby, %codes);
+
+	# without a commit, the flushed WAL can end within a record, which no standby can replay
+	eventually(sub {
+			$cluster->query($primary, q{SELECT pg_logical_emit_message(true, 'test', 'flush')});
+			return $cluster->status_of($standby, '/replica?lag=0');
+		}, 200, 'a standby that has replayed the last commit has no lag');
 	like($cluster->http($standby, '/replica?lag=much')->{text}, qr/^invalid parameter "lag": use a size/,
 		'the answer to an invalid query string explains the error');
 	is($cluster->status_of($primary, '/primary?lag=much'), 200, 'an invalid query string does not affect a check that ignores it');
