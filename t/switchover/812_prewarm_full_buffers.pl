@@ -53,6 +53,20 @@ sub switch_to
 	return $notices;
 }
 
+# Makes the primary discard its list of pages, which can be ten seconds old.
+sub forget_list
+{
+	my ($id) = @_;
+
+	for my $step ([ off => 'off' ], [ on => 'primary' ])
+	{
+		$cluster->node($id)->append_conf('postgresql.conf', "pgraft.prewarm = $step->[0]");
+		$cluster->query($id, 'SELECT pg_reload_conf()');
+		$cluster->wait_until("member $id has the state $step->[1]", sub { $cluster->query($id, warmth($id, 'state')) eq $step->[1] });
+	}
+	return;
+}
+
 sub full_buffers
 {
 	my $small = "FROM pg_class WHERE relname ~ '^small'";
@@ -96,6 +110,7 @@ sub huge_table
 	my $file = $cluster->node(1)->data_dir . '/' . $cluster->query(1, "SELECT pg_relation_filepath('hot')");
 
 	$cluster->query(2, use_often('hot', 0, HOT - 1) . 'CHECKPOINT');
+	forget_list(2);
 	$cluster->wait_replayed;
 	$cluster->stop(1);
 	$cluster->run('truncate', '-s', '1G', $file, map { "$file.$_" } 1 .. SEGMENTS);
