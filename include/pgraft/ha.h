@@ -421,6 +421,8 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 wants_to_write;	/* a commit has begun since the last
 										 * one */
 
+	pg_atomic_uint64 announced_at;	/* for pgraft_ha_awaits_first_write() */
+
 	pg_atomic_uint32 poolers_working;	/* processes; by "pgraft poolers" */
 	pg_atomic_uint32 poolers_silent;
 	pg_atomic_uint32 poolers_refusing;

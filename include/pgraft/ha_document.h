@@ -946,8 +946,11 @@ typedef enum PgraftHaWrites
 /* Returns whether clients have written since the restore of member `id` began. */
 extern PgraftHaWrites pgraft_ha_writes_since(const PgraftHaDocument *document, uint32 id, int64 since);
 
-/* Returns whether a client's commit must wait for FIRST_WRITE. */
-extern bool pgraft_ha_awaits_first_write(const PgraftHaDocument *document);
+/*
+ * Returns whether a client's commit must wait for FIRST_WRITE.  `announced_at` is the earliest time at which
+ * the server has proposed that command since it started, or 0.
+ */
+extern bool pgraft_ha_awaits_first_write(const PgraftHaDocument *document, int64 announced_at);
 
 /* Returns whether a restore waits for the primary to say whether clients write. */
 extern bool pgraft_ha_asks_for_writes(const PgraftHaDocument *document);

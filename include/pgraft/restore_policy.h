@@ -91,7 +91,7 @@ extern bool pgraft_rollback_is_lossless(const PgraftHaDocument *document, uint64
 typedef struct PgraftUpgradePolicy
 {
 	raft_time	recovered_at;
-	raft_time	announced_at;	/* the last FIRST_WRITE that no commit awaited */
+	raft_time	repeated_at;	/* the last FIRST_WRITE that no commit awaited */
 } PgraftUpgradePolicy;
 
 typedef struct PgraftUpgradeInput
@@ -104,6 +104,7 @@ typedef struct PgraftUpgradeInput
 	bool		serves;			/* as the primary of the epoch, with a lease */
 	bool		wants_to_write; /* a client has begun to commit since the last
 								 * FIRST_WRITE */
+	int64		announced_at;	/* for pgraft_ha_awaits_first_write() */
 } PgraftUpgradeInput;
 
 typedef struct PgraftUpgradeActions

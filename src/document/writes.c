@@ -14,7 +14,8 @@
  *	OPEN		FORCE of an unconfirmed restore		CLOSING, and no epoch begins
  *	CLOSING		FIRST_WRITE of an idle primary		CLOSED
  *
- * So the first commit of each later epoch waits for the log.
+ * So the first commit of each later epoch waits for the log.  So does the first one after each start of the
+ * server: a primary that stopped right after its promotion resumes its epoch, and finds the writes OPEN.
  *
  * A primary whose writes are not CLOSED can stop before it has announced its last commits.  Its successor has
  * replayed them, so PROMOTED reports the time of the last one.
@@ -38,10 +39,19 @@
 static int	current_state(const PgraftHaDocument *document);
 
 bool
-pgraft_ha_awaits_first_write(const PgraftHaDocument *document)
+pgraft_ha_awaits_first_write(const PgraftHaDocument *document, int64 announced_at)
 {
-	return document->upgraded_lsn != 0 ||
-		(document->format_version >= PGRAFT_SINCE_WRITES && current_state(document) != PGRAFT_WRITES_OPEN);
+	int64		last_at = document->writes.last_at;
+
+	if (document->upgraded_lsn != 0)
+		return true;
+	if (document->format_version < PGRAFT_SINCE_WRITES)
+		return false;
+	if (current_state(document) != PGRAFT_WRITES_OPEN)
+		return true;
+
+	/* writes without a time cancel any restore */
+	return last_at != 0 && (announced_at == 0 || last_at < announced_at);
 }
 
 bool

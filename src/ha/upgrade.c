@@ -58,6 +58,7 @@ pgraft_ha_watch_upgrade(const PgraftHaDocument *document)
 	 */
 	pg_memory_barrier();
 	input.wants_to_write = pg_atomic_read_u32(&pgraft_ha_shared->wants_to_write) != 0;
+	input.announced_at = (int64) pg_atomic_read_u64(&pgraft_ha_shared->announced_at);
 	actions = pgraft_upgrade_step(&policy, &input);
 	if (input.is_locked && !actions.holds_clients)
 		ereport(LOG,
@@ -85,9 +86,15 @@ static void
 announce_writes(const PgraftHaFirstWriteCommand *first_write)
 {
 	PgraftHaCommand command = {.kind = PGRAFT_HA_FIRST_WRITE, .as.first_write = *first_write};
+	uint64		earliest = pg_atomic_read_u64(&pgraft_ha_shared->announced_at);
+	uint64		now = (uint64) pgraft_unix_us();
 
 	if (!first_write->is_idle)
+	{
+		/* the clock may have been set back */
+		pg_atomic_write_u64(&pgraft_ha_shared->announced_at, earliest == 0 ? now : Min(earliest, now));
 		(void) pg_atomic_exchange_u32(&pgraft_ha_shared->wants_to_write, 0);
+	}
 	if (!pgraft_ha_try_propose(&command) && !first_write->is_idle)
 		pg_atomic_write_u32(&pgraft_ha_shared->wants_to_write, 1);
 }

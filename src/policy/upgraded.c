@@ -50,9 +50,9 @@ announces_write(PgraftUpgradePolicy *policy, const PgraftUpgradeInput *input)
 {
 	const PgraftHaDocument *document = input->document;
 
-	return pgraft_ha_awaits_first_write(document) ||
+	return pgraft_ha_awaits_first_write(document, input->announced_at) ||
 		(document->format_version >= PGRAFT_SINCE_WRITES && document->phase == PGRAFT_HA_STEADY &&
-		 pgraft_policy_may_repeat(&policy->announced_at, input->now));
+		 pgraft_policy_may_repeat(&policy->repeated_at, input->now));
 }
 
 /* Returns whether there is a primary, and all other data members stream. */

@@ -402,7 +402,8 @@ write_wal(World *world, Server *primary)
 	if (commits)
 	{
 		/* as in src/hooks/precommit.c */
-		commits = !postgres->holds_clients && !pgraft_ha_awaits_first_write(&primary->worker.document);
+		commits = !postgres->holds_clients &&
+			!pgraft_ha_awaits_first_write(&primary->worker.document, postgres->announced_at);
 		if (!commits && !postgres->holds_clients)
 			primary->executor.next_turn = primary->clock;
 		postgres->wants_to_write = true;

@@ -322,6 +322,7 @@ typedef struct Postgres
 	raft_time	alone_at;
 	bool		holds_clients;	/* for an upgrade */
 	bool		wants_to_write; /* a commit has begun since FIRST_WRITE */
+	int64		announced_at;	/* its first FIRST_WRITE */
 
 	/* in a switchover */
 	raft_time	checkpoint_at;

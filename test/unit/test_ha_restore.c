@@ -79,6 +79,41 @@ test_row(const Row *row)
 	is_u64(pgraft_restore_step(&input, &command), row->action, row->name);
 }
 
+/* The first commit after a start of the primary waits for the log, although the epoch's writes are open. */
+static void
+test_restarted_primary(void)
+{
+	static const struct
+	{
+		const char *name;
+		int			format_version;
+		int64		written_at;
+		int64		announced_at;
+		bool		waits;
+	}			starts[] = {
+		{"a restarted primary announces its first commit", NEW, 1000, 0, true},
+		{"that commit waits until the announcement is applied", NEW, 1000, 3000, true},
+		{"later commits do not wait", NEW, 3000, 3000, false},
+		{"nor do they after the clock was set back", NEW, 3000, 1000, false},
+		{"nor while any restore counts as too late", NEW, 0, 0, false},
+		{"nor with an older format version", OLD, 1000, 0, false}
+	};
+
+	for (size_t i = 0; i < lengthof(starts); i++)
+	{
+		PgraftHaCommand command;
+
+		begin_quorum(1);
+		pgraft_ha_document_set_format_version(&document, starts[i].format_version);
+		command = make(PGRAFT_HA_FIRST_WRITE, 1);
+		command.time = starts[i].written_at;
+		if (starts[i].written_at != 0)
+			(void) apply(command);
+		is_u64(pgraft_ha_awaits_first_write(&document, starts[i].announced_at), starts[i].waits,
+			   starts[i].name);
+	}
+}
+
 /* An older format version applies FORCE although another member was promoted after it was proposed. */
 static void
 test_withdrawal(void)
@@ -143,6 +178,7 @@ main(void)
 		   "a request does not apply to data of an earlier timeline");
 	for (size_t i = 0; i < lengthof(rows); i++)
 		test_row(&rows[i]);
+	test_restarted_primary();
 	test_withdrawal();
 	test_saved_members();
 	return tap_done();
