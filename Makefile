@@ -409,9 +409,10 @@ $(BUILD)/front/%.o: src/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -fPIC $(FRONT_CPPFLAGS) -c -o $@ $<
 
+# some builds of PostgreSQL pass on -DNDEBUG, which disables a frontend's Assert()
 $(BUILD)/asserting/%.o: src/%.c
 	@$(MAKEDIR)
-	$(CC) $(CFLAGS) -DUSE_ASSERT_CHECKING=1 $(FRONT_CPPFLAGS) -c -o $@ $<
+	$(CC) $(CFLAGS) -DUSE_ASSERT_CHECKING=1 $(FRONT_CPPFLAGS) -UNDEBUG -c -o $@ $<
 
 $(FRONT_LIB): $(FRONT_OBJS)
 	@$(MAKEDIR)
