@@ -28,7 +28,7 @@ sub fetch
 	PgraftSystem::run("$scripts/unpack-newest", $cache, 'patroni');
 	PgraftSystem::run('cp', '-R', "$cache/usr/lib/python3/dist-packages", "$area->{directory}/python");
 	PgraftSystem::run('cp', $etcd, "$area->{directory}/etcd");
-	my ($patroni) = `@{[ command($area) ]} --version` =~ /(\d\S*)/ or die "Patroni does not run; try \"scripts/install-deps neighbours\"\n";
+	my ($patroni) = `@{[ command($area) ]} --version` =~ / (\d\S*)$/ or die "Patroni does not run; try \"scripts/install-deps neighbours\"\n";
 	return "Patroni $patroni with etcd " . (`'$etcd' --version` =~ /(\d\S*)/)[0];
 }
 
