@@ -77,8 +77,7 @@ $session->say("SELECT pgraft_switchover($target)");
 $cluster->wait_paused('drained', $old);
 
 # a target that alone has the last WAL is chosen again while the old primary restarts
-my $end = $cluster->query($old, 'SELECT pg_current_wal_flush_lsn()');
-$cluster->wait_until("server $third has all WAL", sub { $cluster->query($third, "SELECT pg_last_wal_receive_lsn() >= '$end'") eq 't' });
+$cluster->wait_replayed_from($old, $third);
 $cluster->pause_at($old);
 $cluster->wait_paused('promote', $target);
 $new = $cluster->wait_primary(not => $target, seconds => 20);
