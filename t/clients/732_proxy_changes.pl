@@ -235,14 +235,15 @@ sub transaction_during_change
 
 sub session_mode
 {
-	# the proxy waits only for young sessions, so nothing may delay the switchover once they exist
-	$cluster->wait_stable(repair => 1);
+	# The proxy waits only for young sessions, so nothing may delay the switchover once they exist.
+	# wait_stable() can: standbys replay an open transaction's last record only when it has been flushed.
+	my $old = $cluster->wait_stable(repair => 1);
 	my $second = start_proxy('second', '--pool-mode', 'session');
 	my ($idle, $busy) = map { PgraftSession->new($second->connection('write', $login)) } 1 .. 2;
 
 	$busy->say("BEGIN; INSERT INTO writes VALUES ('session', 1)");
 	$busy->heard(qr/INSERT 0 1/, 60);
-	my ($old, $run) = begin_switchover();
+	my (undef, $run) = begin_switchover($old);
 	$cluster->eventually_is($old, "SELECT string_agg(name || ' ' || state, ', ' ORDER BY name) FROM pg_stat_pgraft_proxies",
 		'front paused, second working', 'a switchover waits for a transaction of the second proxy');
 	$busy->say('COMMIT');
