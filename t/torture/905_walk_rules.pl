@@ -6,6 +6,8 @@
 use strict;
 use warnings FATAL => 'all';
 
+use PgraftWalk;
+use PgraftWalk::Commands;
 use PgraftWalk::Rules;
 use Test::More;
 
@@ -40,6 +42,26 @@ for my $row (
 	my %step = (commands => [$reinit], gap => 1, code => 0, has_effect => 1, %facts, before => { voters => 3, copies => 3, strict_standbys => 0, %facts });
 
 	like(eval { PgraftWalk::Rules::judge(\%step, 3); '' } // $@, $expected, "$name " . ($expected == $passes ? 'passes' : 'fails the step'));
+}
+
+# A switchover without a target is interrupted on primary 1, and its repetition fails.
+for my $row (
+	[ 'the old primary is in maintenance', $passes, 2, { 1 => 'maintenance' } ],
+	[ 'the primary has not changed', qr/no effect/, 1, { 1 => 'maintenance' } ],
+	[ 'the old primary is a candidate', qr/failed without a fault/, 2, {} ],
+	[ 'a third member is a candidate', qr/failed without a fault/, 2, { 1 => 'maintenance' }, 3 ])
+{
+	my ($name, $expected, $primary, $tags, @others) = @$row;
+	my %members = map { $_ => 'voter' } 1, 2, @others;
+	my $lab = bless { primary => 1, nodes => \%members, roles => \%members, tags => $tags }, 'PgraftWalk';
+	my $command;
+
+	$command = PgraftWalk::Commands::switchover($lab) while !$command || $command->{target};
+	$lab->{primary} = $primary;
+	my %step = (commands => [$command], gap => 1, code => 1, is_interrupted => 1, before => { voters => 3, copies => 3, strict_standbys => 0 },
+		has_effect => $command->{has_effect} && $command->{has_effect}->());
+
+	like(eval { PgraftWalk::Rules::judge(\%step, 3); '' } // $@, $expected, "a repeated switchover is refused, and $name");
 }
 
 for my $row (
