@@ -122,7 +122,7 @@ sub long_timeout
 {
 	my ($id) = grep { $_ != $primary } 2, 3;
 	my $checkpointer = checkpointer($id);
-	my $child;
+	my $environment;
 
 	kill('STOP', $checkpointer);
 	my $rejoin = $cluster->launch($id, qw(pgraftctl rejoin --force --yes --timeout 10min -D), $cluster->node($id)->data_dir);
@@ -130,9 +130,12 @@ sub long_timeout
 	$cluster->wait_until(
 		'pgraftctl waits for the shutdown',
 		sub {
-			($child) = grep { (readlink("/proc/$_/exe") // '') =~ /pg_ctl$/ } split(' ', slurp_file("/proc/$rejoin/task/$rejoin/children"));
+			my ($child) = grep { (readlink("/proc/$_/exe") // '') =~ /pg_ctl$/ } split(' ', slurp_file("/proc/$rejoin/task/$rejoin/children"));
+
+			# the environment is empty during execve(), and after the exit
+			return $environment = $child && eval { slurp_file("/proc/$child/environ") };
 		});
-	like(slurp_file("/proc/$child/environ"), qr/\bPGCTLTIMEOUT=600\0/, 'a shutdown may take as long as --timeout says');
+	like($environment, qr/\bPGCTLTIMEOUT=600\0/, 'a shutdown may take as long as --timeout says');
 	kill('CONT', $checkpointer);
 	waitpid($rejoin, 0);
 	is($?, 0, 'the repair succeeds after a slow shutdown');
