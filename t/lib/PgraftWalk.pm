@@ -212,6 +212,7 @@ sub perform
 	$step->{healed} = $self->recover(@{ $step->{commands} });
 	if ($step->{is_interrupted} && $first->{job}->code != 0 && @{ $first->{attempts} } == 1)
 	{
+		$step->{lacks_candidate} = !$self->candidates;
 		$self->give($first);
 		$step->{healed} = PgraftWalk::Rules::most_effort($step->{healed}, $self->recover($first));
 	}

@@ -6,14 +6,13 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftWalk;
-use PgraftWalk::Commands;
 use PgraftWalk::Rules;
 use Test::More;
 
 my $reinit = { name => 'reinit', stops_member => 1 };
 my $remove = { name => 'remove', has_removed => 1, fails_if_done => 1 };
 my $replace = { name => 'replace', loses_machine => 1 };
+my %switchover = (is_interrupted => 1, commands => [ { name => 'switchover', needs_candidate => 1 } ]);
 my ($passes, $stalls) = (qr/^$/, qr/no commit for 9.0 s/);
 
 for my $row (
@@ -36,32 +35,17 @@ for my $row (
 	[ 'a long pause after a removal beside a stopped member', $stalls, gap => 9, commands => [ $reinit, { %$remove, meets_stopped_member => 1 } ] ],
 	[ 'a repeated removal that finds its job done', $passes, code => 1, is_interrupted => 1, commands => [$remove] ],
 	[ 'a repeated reinit that is refused', qr/failed without a fault/, code => 1, is_interrupted => 1 ],
+	[ 'a repeated reinit that is refused without a candidate', qr/failed without a fault/, code => 1, is_interrupted => 1, lacks_candidate => 1 ],
+	[ 'a repeated switchover that fails with a candidate', qr/failed without a fault/, %switchover, code => 1 ],
+	[ 'a repeated switchover that is refused without a candidate', $passes, %switchover, code => 1, has_effect => 0, lacks_candidate => 1 ],
+	[ 'a repeated switchover that succeeds without a candidate', qr/not refused/, %switchover, lacks_candidate => 1 ],
+	[ 'a repeated switchover with an unknown outcome without a candidate', qr/not refused/, %switchover, code => 3, lacks_candidate => 1 ],
 	[ 'a repeated command that leaves its job undone', qr/no effect/, is_interrupted => 1, has_effect => 0 ])
 {
 	my ($name, $expected, %facts) = @$row;
 	my %step = (commands => [$reinit], gap => 1, code => 0, has_effect => 1, %facts, before => { voters => 3, copies => 3, strict_standbys => 0, %facts });
 
 	like(eval { PgraftWalk::Rules::judge(\%step, 3); '' } // $@, $expected, "$name " . ($expected == $passes ? 'passes' : 'fails the step'));
-}
-
-# A switchover without a target is interrupted on primary 1, and its repetition fails.
-for my $row (
-	[ 'the old primary is in maintenance', $passes, 2, { 1 => 'maintenance' } ],
-	[ 'the primary has not changed', qr/no effect/, 1, { 1 => 'maintenance' } ],
-	[ 'the old primary is a candidate', qr/failed without a fault/, 2, {} ],
-	[ 'a third member is a candidate', qr/failed without a fault/, 2, { 1 => 'maintenance' }, 3 ])
-{
-	my ($name, $expected, $primary, $tags, @others) = @$row;
-	my %members = map { $_ => 'voter' } 1, 2, @others;
-	my $lab = bless { primary => 1, nodes => \%members, roles => \%members, tags => $tags }, 'PgraftWalk';
-	my $command;
-
-	$command = PgraftWalk::Commands::switchover($lab) while !$command || $command->{target};
-	$lab->{primary} = $primary;
-	my %step = (commands => [$command], gap => 1, code => 1, is_interrupted => 1, before => { voters => 3, copies => 3, strict_standbys => 0 },
-		has_effect => $command->{has_effect} && $command->{has_effect}->());
-
-	like(eval { PgraftWalk::Rules::judge(\%step, 3); '' } // $@, $expected, "a repeated switchover is refused, and $name");
 }
 
 for my $row (

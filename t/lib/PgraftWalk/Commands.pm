@@ -63,26 +63,14 @@ sub pgraftctl
 	return { title => $title, words => [ 'pgraftctl', split(' ', $title), @$options ], seconds => 1, %more };
 }
 
-# Returns whether no candidate is left after a switchover.  A failover can promote a member that is in maintenance.
-sub uses_last_candidate
-{
-	my ($lab) = @_;
-
-	return $lab->candidates == 1 && $lab->is_restricted($lab->{primary});
-}
-
 sub switchover
 {
 	my ($lab) = @_;
 	my $id = pick($lab->candidates) // return;
 	my %more = (seconds => 0.4, stops_member => 1, demotes => $lab->{primary});
-	my $is_primary = sub { $lab->{primary} == $id };
 
-	# without a target, a repeated command requests another switchover
-	my %repeated = uses_last_candidate($lab) ? (fails_if_done => 1, has_effect => $is_primary) : ();
-
-	return pgraftctl('switchover', ['--yes'], %more, %repeated) if rand() < 0.3;
-	return pgraftctl("switchover $id", ['--yes'], %more, target => $id, has_effect => $is_primary);
+	return pgraftctl('switchover', ['--yes'], %more, needs_candidate => 1) if rand() < 0.3;
+	return pgraftctl("switchover $id", ['--yes'], %more, target => $id, has_effect => sub { $lab->{primary} == $id });
 }
 
 sub restart
@@ -103,7 +91,7 @@ sub restart_all
 	my %postmaster = map { $_ => $lab->up($_) } $lab->data_members;
 
 	return if !$lab->candidates;
-	return pgraftctl('restart --rolling', [ '--yes', TIMEOUT ], fails_if_done => uses_last_candidate($lab),
+	return pgraftctl('restart --rolling', [ '--yes', TIMEOUT ], needs_candidate => 1,
 		seconds => 2, stops_member => 1, has_effect => sub { !grep { $lab->up($_) == $postmaster{$_} } keys %postmaster });
 }
 

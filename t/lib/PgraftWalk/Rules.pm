@@ -46,7 +46,8 @@ sub must_keep_writing
 
 # Dies if a step stopped writes without need, or if a command that met nothing but Ctrl-C did not do its job.
 # A step has gap (seconds without a commit), failovers (their causes), and the first command's has_effect
-# and exit code: after Ctrl-C, that of its last attempt.
+# and exit code: after Ctrl-C, that of its last attempt.  lacks_candidate means that no standby could be promoted
+# when the command was repeated, because the first attempt had switched over from a primary in maintenance.
 sub judge
 {
 	my ($step, $bound) = @_;
@@ -59,6 +60,11 @@ sub judge
 
 	# after a forced restart, the old primary may need a rewind
 	return if $step->{fault} || @{ $step->{commands} } > 1 || $step->{commands}[0]{is_forced};
+	if ($step->{lacks_candidate} && $step->{commands}[0]{needs_candidate})
+	{
+		die "the command was not refused without a candidate\n" if $step->{code} != 1;
+		return;
+	}
 	return if $step->{code} == 1 && $step->{commands}[0]{may_be_refused};
 	die "the command failed without a fault\n" if $step->{code} != 0 && !($step->{is_interrupted} && $step->{commands}[0]{fails_if_done});
 	die "the command had no effect\n" if !$step->{has_effect};
