@@ -531,6 +531,9 @@ extern void pgraft_ha_refresh_document(PgraftHaDocument *document, uint32 *versi
 /* Copies the state that "pgraft ha" has published for this server. */
 extern void pgraft_ha_read_local(PgraftHaLocal *local);
 
+/* Returns whether this server counts as a delayed standby, as it also does in maintenance. */
+extern bool pgraft_ha_is_delayed(const PgraftHaLocal *local);
+
 /* Returns whether enough members of the sync set have the WAL before lsn (commit_wait.c). */
 extern bool pgraft_ha_standbys_have(XLogRecPtr lsn, int wait_mode);
 

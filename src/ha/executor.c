@@ -536,7 +536,7 @@ announce(void)
 	own.member.system_identifier = GetSystemIdentifier();
 	own.member.port = (uint32) PostPortNumber;
 	own.member.priority = pgraft_failover_priority;
-	own.member.delayed = recovery_min_apply_delay > 0 || here->local.maintenance;
+	own.member.delayed = pgraft_ha_is_delayed(&here->local);
 	strlcpy(own.member.host, pgraft_postgres_address[0] != '\0' ? pgraft_postgres_address : pgraft_address,
 			sizeof(own.member.host));
 	pgraft_ha_own_secret(secret);

@@ -23,6 +23,7 @@
 #include <time.h>
 
 #include "access/xlog.h"
+#include "access/xlogrecovery.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
 #include "storage/lwlock.h"
@@ -267,6 +268,12 @@ pgraft_ha_read_local(PgraftHaLocal *local)
 {
 	pgraft_read_block(&pgraft_ha_shared->local_version, &pgraft_ha_shared->local,
 					  local, sizeof(PgraftHaLocal));
+}
+
+bool
+pgraft_ha_is_delayed(const PgraftHaLocal *local)
+{
+	return recovery_min_apply_delay > 0 || local->maintenance;
 }
 
 void

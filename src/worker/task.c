@@ -49,6 +49,8 @@
 
 #define ANSWER_MS 2000			/* that the member has to answer */
 #define POLL_MS 5				/* for the decision on a local request */
+#define ANNOUNCE_US (10 * USECS_PER_SEC)	/* for the cluster to learn of a
+											 * change of maintenance */
 #define CLOSE_BYTES (1024 * 1024)	/* a standby that lacks less follows
 									 * closely */
 
@@ -72,6 +74,7 @@ static PgraftResult take_task(PgraftNode *node, raft_id from, uint64 wanted, uin
 							  char *detail, size_t size);
 static const char *find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local);
 static void describe(const PgraftHaLocal *local, char *text, size_t size);
+static bool awaits_announcement(const PgraftHaLocal *local);
 static void describe_position(char *text, size_t size);
 static bool works(const PgraftHaLocal *local);
 static bool follows_closely(void);
@@ -330,13 +333,34 @@ describe(const PgraftHaLocal *local, char *text, size_t size)
 {
 	char		line[PGRAFT_TASK_LINE_SIZE];
 	PgraftStopRequest request = pgraft_read_stop_request();
-	PgraftTask	accepted = {.id = request.id, .kind = request.kind};
+	PgraftTask	task = local->task;
 
 	/* whoever waits for this server may need the turn next */
 	bool		is_returning = request.id == 0 && has_turn();
 
-	pgraft_task_format(request.id != 0 && request.id != local->task.id ? &accepted : &local->task, line);
+	if (request.id != 0 && request.id != task.id)
+		task = (PgraftTask) {.id = request.id, .kind = request.kind};
+	else if (awaits_announcement(local))
+		task.state = PGRAFT_TASK_BEGUN;
+	pgraft_task_format(&task, line);
 	snprintf(text, size, "%d %d %s", works(local) && !is_returning, pgraft_has_pending_restart(), line);
+}
+
+/*
+ * Returns whether the last task has begun or ended the maintenance, and the document does not show that yet.
+ * Until it does, a switchover would act on the old state.  The wait is limited, because the task must also
+ * finish without a majority.
+ */
+static bool
+awaits_announcement(const PgraftHaLocal *local)
+{
+	const PgraftHaMember *own = pgraft_ha_known_member(pgraft_ha_state_document(), (uint32) pgraft_node_id);
+	const PgraftTask *task = &local->task;
+
+	if (task->kind < PGRAFT_TASK_MAINTENANCE_ON || task->state != PGRAFT_TASK_DONE)
+		return false;
+	return own != NULL && own->delayed != pgraft_ha_is_delayed(local) &&
+		pgraft_unix_us() - (int64) task->id < ANNOUNCE_US;
 }
 
 static void

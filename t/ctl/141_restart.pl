@@ -254,6 +254,12 @@ sub maintenance
 	succeeds([ 'maintenance', at($id), $id, 'off' ], qr/^The maintenance of member $id has ended/, 'maintenance off');
 	$cluster->wait_stable(primary => $other, standbys => [$id]);
 	eventually(sub { $cluster->status_of($id, '/replica') }, 200, 'readers come back after the maintenance');
+
+	# A member announces at most one change per second, so the cluster learns of one of these two late.
+	succeeds([ 'maintenance', at($other), $id, 'on' ], qr/is in maintenance/, 'a short maintenance begins');
+	refused([ 'switchover', '--yes', at($other), $id ], 1, qr/is in maintenance/, 'switchover right after "maintenance on"');
+	succeeds([ 'maintenance', at($other), $id, 'off' ], qr/has ended/, 'the short maintenance ends');
+	succeeds([ 'switchover', '--yes', at($other), $id ], qr/member $id is the primary/, 'switchover right after "maintenance off"');
 	return;
 }
 
@@ -308,6 +314,9 @@ sub no_primary
 	}
 	refused([ 'reinit', '--yes', at($id), $other ], 1, qr/no primary whose data member $other could copy/, 'reinit without a primary');
 	refused([ 'restart', '--yes', '--force', at($id), $primary ], 1, qr/does not answer/, 'restart of a server that does not run');
+
+	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$other});
+	succeeds([ 'maintenance', at($id), $id, 'on' ], qr/is in maintenance/, 'maintenance without a majority');
 	return;
 }
 
