@@ -40,10 +40,10 @@ END
 # Inserts a row, and returns a time after it.
 sub commit
 {
-	my ($n) = @_;
+	my ($n, $primary) = @_;
 
-	$cluster->query(1, "INSERT INTO t VALUES ($n)");
-	return next_second(1);
+	$cluster->query($primary // 1, "INSERT INTO t VALUES ($n)");
+	return next_second($primary // 1);
 }
 
 sub restore_to
@@ -84,16 +84,36 @@ sub restores
 	rename("$directory/bundle", $bundle) or die "could not move the bundle back: $!";
 	is($cluster->query($cluster->wait_primary(not => 1), $ROWS), '1 2 3 4', 'the other members keep their data');
 	interrupted();
-	my $after_last_commit = next_second($cluster->wait_primary);
-	archive_all($cluster->wait_primary);
-	refused(restore_to($after_last_commit), 1, qr/has no commit after the target.*Choose an earlier one/s, 'a target after the last commit');
-	is($cluster->query($cluster->wait_primary(not => 1), $ROWS), '1 2 3 4', 'the other members keep their data again');
+	without_primary();
+
+	# member 1 is stopped, and the primary has not archived this commit
+	my $unarchived = commit(6, $cluster->wait_primary(not => 1));
+	{
+		local $ENV{PGUSER} = 'missing';
+		refused(restore_to($times[0]), 1, qr/could not log in to the primary.*would delete WAL.*nothing was modified/s, 'a refused login');
+	}
 	restored($times[0], '1', qr/Recovery leads from backup/, 'the first restore');
 	is($cluster->query(1, 'SHOW work_mem'), '5MB', 'the member keeps its own configuration');
 	my $after_restore = commit(5);
 
 	restored($times[2], '1 2 3', qr/which a restore has abandoned since/, 'a later target on the abandoned timeline');
+	restored($unarchived, '1 2 3 4 6', qr/Recovery leads from backup/, 'a target that was not archived before the first restore');
 	restored($after_restore, '1 5', qr/from backup @{[ (backups(1))[0] ]} /, 'a target whose newest backup is on another timeline');
+	return;
+}
+
+# A primary would add a commit after the target.
+sub without_primary
+{
+	my $primary = $cluster->wait_primary(not => 1);
+	my $after_last_commit = next_second($primary);
+
+	archive_all($primary);
+	$cluster->stop_run($_, 'TERM') for 5 - $primary, $primary;
+	refused(restore_to($after_last_commit), 1, qr/there is no primary.*has no commit after the target.*Choose an earlier one/s,
+		'a target after the last commit');
+	$cluster->start_run($_) for 2, 3;
+	is($cluster->query($cluster->wait_primary(not => 1), $ROWS), '1 2 3 4', 'the other members keep their data again');
 	return;
 }
 

@@ -90,7 +90,7 @@ restore_backup(CtlOptions *options)
 	bool		was_interrupted;
 
 	patient.timeout_seconds = Max(options->timeout_seconds, RECOVERY_SECONDS);
-	ctl_exit_unless(ctl_restore_in_place(options, "All members will lose each transaction after that time, beginning with {server}.  Continue?",
+	ctl_exit_unless(ctl_restore_in_place(options, "This restores {server}, and all members lose each transaction after the target.  Continue?",
 										 &recovery) &&
 					ctl_request_restore(options->data_directory, PGRAFT_RESTORE_ALWAYS, 0, 0));
 	ctl_end_on_signals();

@@ -62,11 +62,10 @@ extern char *ctl_parse_target_time(const char *text, time_t *seconds);
 extern CtlTarget ctl_take_target_variables(void);
 
 /*
- * Asks the primary of this server's cluster for the target's timeline, and waits until it has archived its
- * newest commits.  The connection may be NULL.  Failures are only warnings.  Returns false if the archiver
- * lags.
+ * Asks the primary for the target's timeline, and waits until it has archived its newest commits.  Returns
+ * false after a warning if it has not.
  */
-extern bool ctl_consult_primary(PGconn *connection, CtlTarget *target, int seconds);
+extern bool ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds);
 
 /* ---- plan.c ---- */
 

@@ -156,9 +156,14 @@ prepare_cluster(const CtlOptions *options)
 		ctl_connect_to_member(ctl_choose_server(""));
 	const char *libraries = PQstatus(connection) == CONNECTION_OK ?
 		ctl_value(ctl_try_query(connection, "SHOW " LIBRARIES, 0, NULL, CTL_ANSWER_SECONDS)) : NULL;
+	bool		may_appear;
+	PGconn	   *primary = libraries != NULL ? ctl_find_writable_member(connection, "", &may_appear) : NULL;
 
-	if (libraries != NULL)
-		(void) ctl_consult_primary(connection, &ctl_given_target, options->timeout_seconds);
+	if (primary != NULL)
+		(void) ctl_consult_primary(primary, &ctl_given_target, options->timeout_seconds);
+	else if (libraries != NULL)
+		pg_log_warning("no primary could be asked to archive its newest commits");
+	PQfinish(primary);
 	PQfinish(connection);
 	return libraries;
 }

@@ -151,27 +151,22 @@ take_variable(const char *name)
 
 /* Recovery stops only at a commit after its target, so an idle cluster needs one. */
 bool
-ctl_consult_primary(PGconn *connection, CtlTarget *target, int seconds)
+ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds)
 {
-	bool		may_appear;
-	PGconn	   *primary = PQstatus(connection) == CONNECTION_OK ?
-		ctl_find_writable_member(connection, "", &may_appear) : NULL;
 	const char *segment = NULL;
-	bool		lags;
 
-	if (primary != NULL && target->time != NULL)
+	if (target->time != NULL)
 		find_last_timeline(primary, target);
-	if (primary != NULL &&
-		ctl_succeeded(ctl_try_query(primary, "SELECT set_config('synchronous_commit', 'local', true), pg_current_xact_id()",
+	if (ctl_succeeded(ctl_try_query(primary, "SELECT set_config('synchronous_commit', 'local', true), pg_current_xact_id()",
 									0, NULL, CTL_SLOW_SECONDS)))
 		segment = ctl_value(ctl_try_query(primary, "SELECT pg_walfile_name(pg_switch_wal() - 1)", 0, NULL, CTL_LONG_SECONDS));
-	lags = segment != NULL && !await_archiver(primary, segment, seconds);
+	if (segment != NULL && await_archiver(primary, segment, seconds))
+		return true;
 	if (segment == NULL)
-		pg_log_warning("no primary could be asked to archive its newest commits");
-	if (lags)
+		pg_log_warning("could not ask the primary to archive its newest commits: %s", ctl_reason(primary));
+	else
 		pg_log_warning("the primary has not archived its newest commits");
-	PQfinish(primary);
-	return !lags;
+	return false;
 }
 
 /* Completes the target by the cluster's history, if that reaches back far enough. */
