@@ -73,7 +73,7 @@ static void give_up(PgraftNode *node, PgraftOperation *op);
 static PgraftResult take_task(PgraftNode *node, raft_id from, uint64 wanted, uint64 *id,
 							  char *detail, size_t size);
 static const char *find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local);
-static void describe(const PgraftHaLocal *local, char *text, size_t size);
+static void describe(const PgraftNode *node, const PgraftHaLocal *local, char *text, size_t size);
 static bool awaits_announcement(const PgraftHaLocal *local);
 static void describe_position(char *text, size_t size);
 static bool works(const PgraftHaLocal *local);
@@ -282,7 +282,7 @@ take_task(PgraftNode *node, raft_id from, uint64 wanted, uint64 *id, char *detai
 	pgraft_ha_read_local(&local);
 	if (kind == PGRAFT_TASK_NONE)
 	{
-		describe(&local, detail, size);
+		describe(node, &local, detail, size);
 		return PGRAFT_RESULT_OK;
 	}
 	is_primary = pgraft_ha_state_document()->primary == (uint32) pgraft_node_id || !RecoveryInProgress();
@@ -329,7 +329,7 @@ find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local
  * only the first answer after a reload can be outdated.
  */
 static void
-describe(const PgraftHaLocal *local, char *text, size_t size)
+describe(const PgraftNode *node, const PgraftHaLocal *local, char *text, size_t size)
 {
 	char		line[PGRAFT_TASK_LINE_SIZE];
 	PgraftStopRequest request = pgraft_read_stop_request();
@@ -340,7 +340,7 @@ describe(const PgraftHaLocal *local, char *text, size_t size)
 
 	if (request.id != 0 && request.id != task.id)
 		task = (PgraftTask) {.id = request.id, .kind = request.kind};
-	else if (awaits_announcement(local))
+	else if (pgraft_current_leader(node) != 0 && awaits_announcement(local))
 		task.state = PGRAFT_TASK_BEGUN;
 	pgraft_task_format(&task, line);
 	snprintf(text, size, "%d %d %s", works(local) && !is_returning, pgraft_has_pending_restart(), line);
@@ -348,8 +348,8 @@ describe(const PgraftHaLocal *local, char *text, size_t size)
 
 /*
  * Returns whether the last task has begun or ended the maintenance, and the document does not show that yet.
- * Until it does, a switchover would act on the old state.  The wait is limited, because the task must also
- * finish without a majority.
+ * Until it does, a switchover would act on the old state.  The wait is limited, because a deposed primary
+ * announces nothing.
  */
 static bool
 awaits_announcement(const PgraftHaLocal *local)

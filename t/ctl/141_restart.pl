@@ -316,7 +316,8 @@ sub no_primary
 	refused([ 'restart', '--yes', '--force', at($id), $primary ], 1, qr/does not answer/, 'restart of a server that does not run');
 
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{$other});
-	succeeds([ 'maintenance', at($id), $id, 'on' ], qr/is in maintenance/, 'maintenance without a majority');
+	$cluster->wait_until('the member has no leader', sub { ($cluster->ask($id, 'SELECT pgraft_get_leader() IS NULL') // '') eq 't' });
+	succeeds([ 'maintenance', '--timeout', 8, at($id), $id, 'on' ], qr/is in maintenance/, 'maintenance without a majority');
 	return;
 }
 

@@ -283,7 +283,7 @@ request_task(const CtlOptions *options, Request request)
 
 /*
  * Waits until the member works again, and with synchronous = "t" until commits count it.  NULL means
- * that the task stops nothing, and only has to be done.
+ * that the task stops nothing, and only has to be done or followed by another.
  */
 static void
 give_task(PGconn *connection, const CtlOptions *options, Request request, const char *id,
@@ -416,7 +416,8 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 	do
 	{
 		PGresult   *result = ctl_try_query(connection,
-										   "SELECT ($2::bigint IS NULL OR $2 IN (t.task, " CURRENT_TASK ") AND t.state = 'done')"
+										   "SELECT ($2::bigint IS NULL OR $2 IN (t.task, " CURRENT_TASK ") AND t.state = 'done'"
+										   " OR $3::boolean IS NULL AND t.task > $2)"
 										   " AND ($3::boolean IS NULL OR t.works AND (m.synchronous OR NOT $3::boolean OR " IS_IN_MAINTENANCE "))"
 										   " AND ($2::bigint IS NOT NULL OR t.pending_restart OR NOT " REPORTS_RESTART "),"
 										   " CASE WHEN $2 IN (t.task, " CURRENT_TASK ") AND t.state = 'failed' THEN coalesce(t.reason, 'see its server log') END"
