@@ -85,13 +85,10 @@ sub restores
 	is($cluster->query($cluster->wait_primary(not => 1), $ROWS), '1 2 3 4', 'the other members keep their data');
 	interrupted();
 	without_primary();
+	unknown_primary();
 
 	# member 1 is stopped, and the primary has not archived this commit
 	my $unarchived = commit(6, $cluster->wait_primary(not => 1));
-	{
-		local $ENV{PGUSER} = 'missing';
-		refused(restore_to($times[0]), 1, qr/could not log in to the primary.*would delete WAL.*nothing was modified/s, 'a refused login');
-	}
 	restored($times[0], '1', qr/Recovery leads from backup/, 'the first restore');
 	is($cluster->query(1, 'SHOW work_mem'), '5MB', 'the member keeps its own configuration');
 	my $after_restore = commit(5);
@@ -99,6 +96,27 @@ sub restores
 	restored($times[2], '1 2 3', qr/which a restore has abandoned since/, 'a later target on the abandoned timeline');
 	restored($unarchived, '1 2 3 4 6', qr/Recovery leads from backup/, 'a target that was not archived before the first restore');
 	restored($after_restore, '1 5', qr/from backup @{[ (backups(1))[0] ]} /, 'a target whose newest backup is on another timeline');
+	return;
+}
+
+# The primary runs, but the command gets no superuser's session there.
+sub unknown_primary
+{
+	my $primary = $cluster->wait_primary(not => 1);
+	my $saved = "$data{1}.superuser.pgpass";
+
+	$cluster->query($primary, "CREATE ROLE reader LOGIN PASSWORD 'secret'");
+	$cluster->eventually_is(5 - $primary, "SELECT to_regrole('reader')", 'reader', 'the standby has the role');
+	rename($saved, "$saved.hidden") or die "could not move the password file: $!";
+	for my $row ([ 'missing', qr/member [23], which may be the primary/ ], [ 'reader', qr/member $primary, .* is not a superuser/ ])
+	{
+		local @ENV{qw(PGUSER PGPASSWORD)} = ($row->[0], 'secret');
+		refused(restore_to($times[0]), 1, qr/$row->[1].*might delete WAL.*nothing was modified/s, "a restore as role $row->[0]");
+	}
+	rename("$saved.hidden", $saved) or die "could not move the password file back: $!";
+
+	local $ENV{PGUSER} = 'missing';
+	refused(restore_to($before_backups), 1, qr/\A[^\n]*no backup ended before the target/, 'the saved superuser reaches the primary');
 	return;
 }
 
@@ -110,7 +128,7 @@ sub without_primary
 
 	archive_all($primary);
 	$cluster->stop_run($_, 'TERM') for 5 - $primary, $primary;
-	refused(restore_to($after_last_commit), 1, qr/there is no primary.*has no commit after the target.*Choose an earlier one/s,
+	refused(restore_to($after_last_commit), 1, qr/no primary could be asked.*has no commit after the target.*Choose an earlier one/s,
 		'a target after the last commit');
 	$cluster->start_run($_) for 2, 3;
 	is($cluster->query($cluster->wait_primary(not => 1), $ROWS), '1 2 3 4', 'the other members keep their data again');

@@ -413,12 +413,6 @@ extern int	ctl_connect_members(PGconn *connection, CtlMember **members);
 extern PGconn *ctl_find_writable_member(PGconn *connection, const char *except_name, bool *may_appear);
 
 /*
- * Like ctl_find_writable_member(), among the members that a data directory has recorded, whose own server need
- * not run.  Sets *is_refused to whether a running member has refused the login.
- */
-extern PGconn *ctl_find_recorded_primary(const char *data_directory, bool *is_refused);
-
-/*
  * Runs a query whose value is a JSON object on each member that answers.  Returns the JSON array of these
  * objects, as a literal for a query on `connection`.  Exits if one of the queries fails.
  */

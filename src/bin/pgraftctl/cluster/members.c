@@ -21,8 +21,6 @@
 #include "pgraft/claim.h"
 
 #include "cluster/cluster.h"
-#include "conf/conf.h"
-#include "datadir/datadir.h"
 
 static PGconn *connect_to_other(PGconn *first, const CtlMember *member, const char *host, const char *port);
 static bool accepts_writes(PGconn *connection);
@@ -212,43 +210,6 @@ ctl_find_writable_member(PGconn *connection, const char *except_name, bool *may_
 	}
 	PQclear(rows);
 	return found;
-}
-
-PGconn *
-ctl_find_recorded_primary(const char *data_directory, bool *is_refused)
-{
-	const char *sockets = ctl_peek_setting(data_directory, "unix_socket_directories");
-	const char *local = sockets != NULL ? ctl_conf_next_directory(&sockets) : "";
-	PgraftEndpoints list;
-
-	*is_refused = false;
-	if (ctl_read_endpoints(ctl_consensus_directory(data_directory), &list) != PGRAFT_STATE_FILE_GOOD)
-		return NULL;
-	for (int i = 0; i < list.n; i++)
-	{
-		CtlMember	member = {.id = psprintf("%u", list.members[i].id)};
-		const char *port = psprintf("%u", list.members[i].port);
-		const char *endpoint = ctl_endpoint(list.members[i].host, port);
-		const char *ways[] = {
-			endpoint, ctl_endpoint(local[0] != '\0' ? local : "localhost", port),
-			ctl_with_option(endpoint, "passfile", pgraft_own_path(data_directory, "superuser.pgpass"))
-		};
-		PGconn	   *connection = NULL;
-
-		if (ctl_ping(endpoint) != PQPING_OK)
-			continue;
-		for (size_t way = 0; way < lengthof(ways) && PQstatus(connection) != CONNECTION_OK; way++)
-		{
-			PQfinish(connection);
-			connection = connect_to(&member, "dbname=postgres", ways[way]);
-		}
-		if (accepts_writes(connection))
-			return connection;
-		if (connection != NULL && PQstatus(connection) != CONNECTION_OK)
-			*is_refused = true;
-		PQfinish(connection);
-	}
-	return NULL;
 }
 
 static bool

@@ -23,7 +23,6 @@
 
 static bool admit(const char *directory, CtlLocalMember *member);
 static bool plan(const CtlOptions *options, CtlRecovery *recovery);
-static bool archive_newest_commits(const CtlOptions *options);
 static bool check_member(const char *directory, const CtlRecovery *recovery);
 static bool replace_data(const CtlOptions *options, const CtlLocalMember *member,
 						 const CtlRecovery *recovery);
@@ -37,7 +36,8 @@ ctl_restore_in_place(CtlOptions *options, const char *question, CtlRecovery *rec
 
 	if (!ctl_check_not_root() || !admit(directory, &member))
 		return false;
-	if (!plan(options, recovery) || !check_member(directory, recovery))
+	if (!ctl_archive_newest_commits(options, &member.identity) || !plan(options, recovery) ||
+		!check_member(directory, recovery))
 	{
 		pg_log_info("nothing was modified");
 		return false;
@@ -68,55 +68,14 @@ admit(const char *directory, CtlLocalMember *member)
 	return ctl_check_member(member, PGRAFT_FOR_RESTORE);
 }
 
-/* Gets the newest commits archived, and chooses the backup. */
+/* Chooses the backup. */
 static bool
 plan(const CtlOptions *options, CtlRecovery *recovery)
 {
 	CtlStanza  *stanza = pg_malloc(sizeof(CtlStanza));
 
-	if (!archive_newest_commits(options))
-		return false;
 	*stanza = ctl_read_stanza(NULL);
 	return ctl_plan_recovery(recovery, stanza, &ctl_given_target, options->allow_data_loss);
-}
-
-/*
- * Has the primary archive its newest commits, which the restore deletes on all members.  Returns false after an
- * error message if it may have some that it has not archived.  Without a primary, it only warns.
- */
-static bool
-archive_newest_commits(const CtlOptions *options)
-{
-	PGconn	   *own = ctl_connect_to_own(options->data_directory);
-	bool		may_appear;
-	bool		is_refused = false;
-	PGconn	   *primary = PQstatus(own) == CONNECTION_OK ? ctl_find_writable_member(own, "", &may_appear) : NULL;
-	bool		is_archived;
-
-	PQfinish(own);
-	if (primary == NULL)
-		primary = ctl_find_recorded_primary(options->data_directory, &is_refused);
-	if (primary == NULL && !is_refused)
-	{
-		pg_log_warning("there is no primary to archive the newest commits");
-		pg_log_warning_detail("A commit that is not archived cannot be a target, and the restore deletes it permanently.");
-		pg_log_warning_hint("To keep such commits, first start a majority of the members.");
-		return true;
-	}
-	if (primary == NULL)
-		pg_log_warning("could not log in to the primary to have its newest commits archived");
-	is_archived = primary != NULL && ctl_consult_primary(primary, &ctl_given_target, options->timeout_seconds);
-	if (!is_archived && !options->allow_data_loss)
-	{
-		pg_log_error("a restore would delete WAL that is not archived yet");
-		if (primary == NULL)
-			pg_log_error_hint("Put the superuser's password into ~/.pgpass, or run the command on the primary's machine.");
-		else
-			pg_log_error_hint("Repair archiving, or raise --timeout.");
-		pg_log_error_hint("To lose that WAL, add --allow-data-loss.");
-	}
-	PQfinish(primary);
-	return is_archived || options->allow_data_loss;
 }
 
 /* Checks that the backup is of this database, and that the member can fetch its WAL. */

@@ -16,6 +16,7 @@
 #ifndef PGRAFTCTL_RESTORE_H
 #define PGRAFTCTL_RESTORE_H
 
+#include "datadir/datadir.h"
 #include "repository/repository.h"
 #include "util/spawn.h"
 
@@ -179,6 +180,14 @@ extern bool ctl_end_replay(CtlReplay *replay);
 
 /* Starts the recovered server with its own configuration, and leaves it running. */
 extern bool ctl_start_replayed(CtlReplay *replay, const char *log_file);
+
+/* ---- unarchived.c ---- */
+
+/*
+ * Finds the primary, and consults it about ctl_given_target.  Returns false after an error message if a
+ * running member may have commits that are not archived.  Without a primary, it only warns.
+ */
+extern bool ctl_archive_newest_commits(const CtlOptions *options, const CtlIdentity *identity);
 
 /* ---- in_place.c ---- */
 
