@@ -11,7 +11,7 @@
 %global pgbuiltfor %((%{pginstdir}/bin/pg_config --version 2>/dev/null || echo %{pgmajorversion}) | grep -oE '[0-9][0-9.]*' | head -n 1)
 
 Name:		%{sname}_%{pgmajorversion}
-Version:	1.6.0
+Version:	1.7.0
 Release:	1%{?dist}
 Summary:	High availability and Raft consensus for PostgreSQL %{pgmajorversion}
 License:	MIT
@@ -83,6 +83,9 @@ update-alternatives --install %{_bindir}/pgraftctl pgraftctl %{pginstdir}/bin/pg
 %{_unitdir}/pgraft-proxy-%{pgmajorversion}.service
 
 %changelog
+* Tue Jan 05 2027 pgraft contributors - 1.7.0-1
+- New upstream release. The manual has the release notes.
+
 * Sun Jan 03 2027 pgraft contributors - 1.6.0-1
 - New upstream release. The manual has the release notes.
 

@@ -22,7 +22,7 @@
 #ifndef PGRAFT_VERSION_H
 #define PGRAFT_VERSION_H
 
-#define PGRAFT_VERSION "1.6.0"
+#define PGRAFT_VERSION "1.7.0"
 #define PGRAFT_RELEASE_SIZE 24	/* of such a text, with the terminating NUL */
 
 /* A store that is recovered or restored skips the revisions that a lost cluster may have given out. */
@@ -67,15 +67,12 @@ enum PgraftFormatVersions
 	PGRAFT_SINCE_FULL_REPORTS = 7,	/* room for all problems */
 
 	/* release 1.6 */
-	PGRAFT_SINCE_FLOOR,			/* nobody is promoted below a confirmed
+	PGRAFT_SINCE_FLOOR = 8,		/* nobody is promoted below a confirmed
 								 * position */
-	PGRAFT_SINCE_WRITES = PGRAFT_SINCE_FLOOR,	/* the time of the last write
-												 * is recorded */
-	PGRAFT_SINCE_FRESH_TURNS = PGRAFT_SINCE_FLOOR,	/* a takeover ends the
-													 * repair turns */
-	PGRAFT_SINCE_TAKEOVER_RANKS = PGRAFT_SINCE_FLOOR,	/* among all members */
-	PGRAFT_SINCE_FITNESS = PGRAFT_SINCE_FLOOR,	/* unfit members are promoted
-												 * last */
+	PGRAFT_SINCE_WRITES = 8,	/* the time of the last write is recorded */
+	PGRAFT_SINCE_FRESH_TURNS = 8,	/* a takeover ends the repair turns */
+	PGRAFT_SINCE_TAKEOVER_RANKS = 8,	/* among all members */
+	PGRAFT_SINCE_FITNESS = 8,	/* unfit members are promoted last */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };
