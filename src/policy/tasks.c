@@ -8,7 +8,7 @@
  *	situation									restart		reinit
  *	chosen as the primary since the request		cancel		cancel
  *	forced										stop
- *	the members that answer are no majority		delay		wait
+ *	no majority is known to exist				delay		wait
  *	a switchover is under way					wait		wait
  *	there is no primary							see below	wait
  *	the majority needs its vote					wait		wait
@@ -52,6 +52,7 @@ static bool is_chosen(const Step *step);
 static PgraftStopObstacle find_obstacle(const Step *step);
 static PgraftStopObstacle find_delay(const Step *step);
 static bool spares_vote(const Step *step, Counted who);
+static bool knows_of_majority(const Step *step);
 static bool is_majority(const Step *step, Counted who);
 static bool spares_copy(const Step *step, Counted who);
 static bool stands_in_for_standby(const Step *step);
@@ -125,7 +126,7 @@ judge_task(Step *step)
 	raft_time	deadline = task->granted_at != 0 ? task->granted_at + PGRAFT_REPAIR_PATIENCE_MS :
 		task->since + PGRAFT_TASK_TURN_MS;
 
-	if (obstacle == PGRAFT_OBSTACLE_NONE && (request->is_forced || is_majority(step, ANSWERING)))
+	if (obstacle == PGRAFT_OBSTACLE_NONE && (request->is_forced || knows_of_majority(step)))
 		task->turn = request->kind;
 	if (obstacle == PGRAFT_OBSTACLE_NONE && !request->is_forced)
 		delay = find_delay(step);
@@ -175,7 +176,7 @@ find_obstacle(const Step *step)
 		return PGRAFT_OBSTACLE_CHOSEN;
 	if (request->is_forced)
 		return PGRAFT_OBSTACLE_NONE;
-	if (!is_majority(step, ANSWERING))
+	if (!knows_of_majority(step))
 		return copies ? PGRAFT_OBSTACLE_NO_PRIMARY : PGRAFT_OBSTACLE_NONE;
 	if (document->switchover_from != 0)
 		return PGRAFT_OBSTACLE_PRIMARY_CHANGES;
@@ -204,7 +205,7 @@ find_delay(const Step *step)
 	const PgraftHaMember *own = pgraft_ha_known_member(document, step->status.id);
 	const PgraftHaMember *old = pgraft_ha_known_member(document, document->old_primary);
 
-	if (!is_majority(step, ANSWERING) || !step->in->loaded ||
+	if (!knows_of_majority(step) || !step->in->loaded ||
 		(document->format_version >= PGRAFT_SINCE_TASK_TURNS &&
 		 (own == NULL || own->task != step->in->server.task.kind)))
 		return PGRAFT_OBSTACLE_NO_TURN;
@@ -241,6 +242,20 @@ spares_vote(const Step *step, Counted who)
 			missing++;
 	}
 	return missing == 0 || (present > missing + 1 && is_majority(step, who));
+}
+
+/*
+ * Returns whether a majority answers this member or its leader.  A leader steps down without one, so its
+ * heartbeats stand for voters that this member cannot hear.
+ */
+static bool
+knows_of_majority(const Step *step)
+{
+	const struct raft_status *status = &step->status;
+
+	return is_majority(step, ANSWERING) ||
+		(status->leader != 0 && status->leader != status->id && counts(step, status->leader, ANSWERING) &&
+		 step->now < status->leader_contact + step->in->election_timeout);
 }
 
 /* Returns whether those members are a majority, in both halves of a joint configuration. */
