@@ -58,6 +58,7 @@ typedef struct PgraftSyncStandby
 	uint32		id;
 	uint64		confirmed;
 	bool		owes;			/* it lacked flushed WAL at the last step */
+	bool		is_absent;		/* it was not connected at the last step */
 	raft_time	late_for;		/* lacking WAL, or not connected */
 	raft_time	silent_for;		/* connected and lacking WAL, while the
 								 * primary is healthy */

@@ -219,11 +219,16 @@ observe_standby(PgraftSyncStandby *standby, const PgraftSyncInput *input, const 
 				raft_time elapsed)
 {
 	bool		was_silent = is_silent(input, standby);
+	bool		was_absent = standby->is_absent;
 
-	if (link->confirmed == 0)
+	standby->is_absent = link->confirmed == 0;
+	if (standby->is_absent)
 	{
 		standby->late_for += elapsed;
-		standby->absent_for += elapsed;
+
+		/* it may have been connected until just before this step */
+		if (was_absent)
+			standby->absent_for += elapsed;
 		return;
 	}
 	if (link->confirmed > standby->confirmed || link->confirmed >= input->flushed)

@@ -12,6 +12,7 @@
 #include "ha_sim.h"
 
 #define RECORD_BYTES 50			/* of a record that nobody waits for */
+#define RECONNECT_MS 300		/* half of the shortest election timeout */
 #define REPLAY_BYTES (PGRAFT_REPLAY_BYTES_PER_US * 1000 * TICK_MS)
 
 /* ----------------------------------------------------------------
@@ -242,6 +243,13 @@ send_last_wal(World *world, Server *server)
 	}
 }
 
+/* Draws whether a standby tries in this tick.  Bad luck must not turn a short disturbance into a long one. */
+static bool
+tries_to_connect(World *world, const Server *standby)
+{
+	return one_in(world, 3) || (world->keeps_set && world->now >= standby->until[FAULT_CUT] + RECONNECT_MS);
+}
+
 /* Only a member that the upstream knows by its present incarnation can prove who it is. */
 void
 connect_standby(World *world, Server *upstream, Server *standby)
@@ -252,7 +260,7 @@ connect_standby(World *world, Server *upstream, Server *standby)
 		standby->postgres.promoted_at != 0 ||
 		(suffers(world, standby, FAULT_QUERY) && standby->postgres.replayed_lsn < standby->data.wal.lsn) ||
 		standby->postgres.upstream_port != upstream->settings.member.port ||
-		!port_answers(world, standby, upstream) || !one_in(world, 3))
+		!port_answers(world, standby, upstream) || !tries_to_connect(world, standby))
 		return;
 	if (suffers(world, standby, FAULT_REMOVED_WAL))
 		standby->postgres.refusals++;

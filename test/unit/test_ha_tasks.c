@@ -24,7 +24,8 @@
  * `members` has a letter for each id: up, down, frozen, has a hung disk, has a task, is repaired, is a
  * witness, or is being replaced (x).  Member 1 is the primary, and may be in a switchover (s).  Member 2 may
  * have been promoted (p), or be awaited by a forced failover (a).  The last data member may have left the
- * sync set for its task (l).
+ * sync set for its task (l).  Another member may be the elected leader (e), or have led until it lost its
+ * majority (o).  A member that is down for member 2 may still answer that leader.
  */
 typedef struct Row
 {
@@ -44,6 +45,9 @@ static const Row rows[] = {
 	{"three, a replacement", "uux", 1, PGRAFT_OBSTACLE_REPLACEMENT, PGRAFT_OBSTACLE_REPLACEMENT},
 	{"three, one down, and a hung disk", "hud", 1, PGRAFT_OBSTACLE_VOTE, PGRAFT_OBSTACLE_NO_PRIMARY},
 	{"no majority", "dud", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NO_PRIMARY},
+	{"four, only the leader answers", "dued", 1, PGRAFT_OBSTACLE_VOTE, PGRAFT_OBSTACLE_NO_PRIMARY},
+	{"five, only the leading primary answers", "eudff", 1, PGRAFT_OBSTACLE_VOTE, PGRAFT_OBSTACLE_VOTE},
+	{"five, only a former leader answers", "ouddd", 1, PGRAFT_OBSTACLE_NONE, PGRAFT_OBSTACLE_NO_PRIMARY},
 	{"a promotion", "upu", 1, PGRAFT_OBSTACLE_CHOSEN, PGRAFT_OBSTACLE_CHOSEN},
 	{"a forced failover", "uau", 1, PGRAFT_OBSTACLE_CHOSEN, PGRAFT_OBSTACLE_CHOSEN},
 	{"a switchover", "suu", 1, PGRAFT_OBSTACLE_PRIMARY_CHANGES, PGRAFT_OBSTACLE_PRIMARY_CHANGES},
@@ -85,24 +89,41 @@ make_document(const Row *row, int kind)
 	}
 }
 
+/* Returns engines that have elected `leader`, or that have no leader yet if that is 0. */
+static Cluster *
+begin_engines(uint32 n_voters, raft_id leader)
+{
+	for (raft_u64 seed = 1;; seed++)
+	{
+		Cluster    *cluster = cluster_begin((int) n_voters, seed);
+
+		if (leader == 0 || cluster_elect(cluster) == leader)
+			return cluster;
+		cluster_destroy(cluster);
+	}
+}
+
 /* Returns whether the task is cancelled for that obstacle in time, or granted if there is none. */
 static bool
 decides(const Row *row, int kind, bool is_forced, PgraftStopObstacle expected)
 {
-	Cluster    *cluster = cluster_create(1);
 	uint32		n_voters = (uint32) strcspn(row->members, "x");
+	const char *leader = strpbrk(row->members, "eo");
+	Cluster    *cluster = begin_engines(n_voters, leader != NULL ? (raft_id) (leader - row->members) + 1 : 0);
+	raft_time	began = cluster->now + 10000;
 	PgraftPolicy policy = {0};
 	PgraftPolicyActions actions = {0};
 	PgraftPolicyInput input = {.document = &document, .loaded = true, .election_timeout = 1000};
 
-	cluster_start(cluster, (int) n_voters);
 	make_document(row, kind);
 	input.raft = cluster->nodes[SELF].raft;
 	input.server.task = (PgraftStopRequest) {1, kind, is_forced, is_forced && document.primary == SELF};
 	for (raft_time ms = 0; ms <= PGRAFT_TASK_TURN_MS &&
 		 actions.stop.answer == PGRAFT_STOP_WAIT; ms += STEP_MS)
 	{
-		input.now = input.clock = cluster->now + 10000 + ms;
+		input.now = input.clock = began + ms;
+		if (leader != NULL && *leader == 'e')
+			cluster_run(cluster, input.now - cluster->now);
 		input.n_peers = 0;
 		for (uint32 id = 1; id <= n_voters; id++)
 		{
@@ -124,9 +145,12 @@ decides(const Row *row, int kind, bool is_forced, PgraftStopObstacle expected)
 								PGRAFT_STOP_GRANTED : PGRAFT_STOP_CANCELLED);
 }
 
-/* Returns whether the primary proposes a sync set without its only standby as soon as that disconnects. */
-static bool
-leaves_sync_set_at_once(int kind, int mode)
+/*
+ * Returns after how many milliseconds the primary proposes a sync set without its only standby, or -1 if it
+ * keeps the set.  The standby disconnects just before a step, which comes `idle` ms after the previous one.
+ */
+static int
+leaves_sync_set_after(int kind, int mode, raft_time idle)
 {
 	PgraftSyncPolicy policy = {0};
 	PgraftSyncActions actions;
@@ -139,10 +163,15 @@ leaves_sync_set_at_once(int kind, int mode)
 	input.maximum_lag = document.maximum_lag;
 	input.links[SELF - 1].confirmed = input.flushed;
 	pgraft_sync_step(&policy, &input, &actions);
-	input.now += STEP_MS;
+	input.now += idle;
 	input.links[SELF - 1].confirmed = 0;
-	pgraft_sync_step(&policy, &input, &actions);
-	return actions.proposes && actions.command.kind == PGRAFT_HA_SYNC_BEGIN;
+	for (int ms = 0; ms <= 5000; ms += STEP_MS, input.now += STEP_MS)
+	{
+		pgraft_sync_step(&policy, &input, &actions);
+		if (actions.proposes && actions.command.kind == PGRAFT_HA_SYNC_BEGIN)
+			return ms;
+	}
+	return -1;
 }
 
 int
@@ -154,8 +183,11 @@ main(void)
 		ok(decides(row, PGRAFT_TASK_REINIT, false, row->reinit), "reinit: %s", row->name);
 		ok(decides(row, PGRAFT_TASK_RESTART, true, PGRAFT_OBSTACLE_NONE), "forced restart: %s", row->name);
 	}
-	ok(leaves_sync_set_at_once(PGRAFT_TASK_RESTART, PGRAFT_HA_QUORUM), "commits do not wait for a restart");
-	ok(!leaves_sync_set_at_once(PGRAFT_TASK_RESTART, PGRAFT_HA_STRICT), "in mode strict they do");
-	ok(!leaves_sync_set_at_once(PGRAFT_TASK_NONE, PGRAFT_HA_QUORUM), "without a task, the standby may return");
+	ok(leaves_sync_set_after(PGRAFT_TASK_RESTART, PGRAFT_HA_QUORUM, STEP_MS) == 0, "commits do not wait for a restart");
+	ok(leaves_sync_set_after(PGRAFT_TASK_RESTART, PGRAFT_HA_STRICT, STEP_MS) < 0, "in mode strict they do");
+	is_u64(leaves_sync_set_after(PGRAFT_TASK_NONE, PGRAFT_HA_QUORUM, STEP_MS), 1000,
+		   "without a task, the standby has an election timeout to return");
+	is_u64(leaves_sync_set_after(PGRAFT_TASK_NONE, PGRAFT_HA_QUORUM, 500), 1000,
+		   "the time before the standby is seen to be absent does not count");
 	return tap_done();
 }
