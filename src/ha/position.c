@@ -37,6 +37,7 @@
 
 static PgraftOwnWal own_wal(XLogRecPtr end);
 static XLogRecPtr last_flushed_commit(void);
+static bool is_flushed(XLogRecPtr lsn);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
@@ -147,20 +148,27 @@ pgraft_ha_watch_commits(const PgraftRoleInput *input)
 }
 
 /*
- * Returns the end of an acknowledged commit that the sync set has flushed, or Invalid.  With "remote_write"
- * the last one may never be flushed yet, so an earlier one is remembered.
+ * Returns the end of an acknowledged commit that this server and the sync set have flushed, or Invalid.  With
+ * "remote_write" the last one may never be flushed yet, so an earlier one is remembered.
  */
 static XLogRecPtr
 last_flushed_commit(void)
 {
 	static XLogRecPtr earlier = InvalidXLogRecPtr;
 	XLogRecPtr	last = pg_atomic_read_u64(&pgraft_ha_shared->last_commit);
-	XLogRecPtr	flushed = pgraft_ha_standbys_have(last, SYNC_REP_WAIT_FLUSH) ? last : earlier;
+	XLogRecPtr	flushed = is_flushed(last) ? last : earlier;
 
-	if (!pgraft_ha_standbys_have(flushed, SYNC_REP_WAIT_FLUSH))
+	if (!is_flushed(flushed))
 		return InvalidXLogRecPtr;
 	earlier = last;
 	return flushed;
+}
+
+/* Returns whether this primary and its sync set, which may be empty, have flushed the WAL before lsn. */
+static bool
+is_flushed(XLogRecPtr lsn)
+{
+	return lsn <= GetFlushRecPtr(NULL) && pgraft_ha_standbys_have(lsn, SYNC_REP_WAIT_FLUSH);
 }
 
 void

@@ -122,13 +122,12 @@ is_unrecorded(int backend)
 	return commits->is_committing[backend] && !pgraft_commit_is_invisible(backend);
 }
 
+/* The flush comes first, because an empty sync set confirms every position, flushed or not. */
 bool
 pgraft_ha_await_record(XLogRecPtr end, int wait_mode)
 {
 	int			polls = 0;
 
-	if (pgraft_ha_is_confirmed(end, wait_mode))
-		return true;
 	XLogFlush(end);
 	while (!pgraft_ha_is_confirmed(end, wait_mode))
 		if (!pause_unless_ending(&polls))
