@@ -121,7 +121,7 @@ sub cluster_is_down
 	$cluster->stop(1);
 	$proxy = PgraftProxy->new(
 		from => '127.0.0.1:' . free_port() . ", 127.0.0.1:$port{1}", log => "$directory/proxy.log", password => PASSWORD,
-		more_ports => ['http'], options => [ @options, '--directory', $own ]);
+		more_ports => ['http'], options => [ @options, '--pool-mode', 'transaction', '--directory', $own ]);
 	my $client = IPC::Run::start([ 'psql', '-XAtw', '-d', $proxy->connection('write', $shop), '-c', 'SELECT current_user' ],
 		'<', \'', '>&', \$out, IPC::Run::timeout(60));
 	eventually(sub { $proxy->console('SHOW CLIENTS') }, qr/\|postgres\|(none\|)?waiting\|/, 'a client waits while the cluster is down');

@@ -68,7 +68,7 @@ sub start_proxy
 {
 	my ($name, @options) = @_;
 
-	return PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/$name.log", options => [ '--name', $name, @options ]);
+	return PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/$name.log", options => [ '--pool-mode', 'transaction', '--name', $name, @options ]);
 }
 
 sub ports { my @ids = @_; return join ' ', sort { $a <=> $b } @port{@ids}; }

@@ -69,7 +69,7 @@ sub make_cluster
 	$proxy = PgraftProxy->new(
 		from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", password => 'not this one', more_ports => [qw(session http)],
 		options => [ '--password-file', $password_file, '--directory', "$sockets/proxy", '--pool-size', 4, '--log-logins',
-			'--pgbouncer-setting', 'max_client_conn = 777' ]);
+			'--pool-mode', 'transaction', '--pgbouncer-setting', 'max_client_conn = 777' ]);
 	is(through($shop, 'CREATE TABLE orders AS SELECT 1 AS id'), '', 'a client can log in through the proxy');
 	like($proxy->said, qr/shop\@127\.0\.0\.1:\d+ login attempt/, "the proxy's log has the client's address");
 	like($proxy->console('SHOW CONFIG'), qr/^max_client_conn\|777\|/m, 'PgBouncer has a further setting');

@@ -26,7 +26,8 @@ my $shop = 'user=shop password=one';
 
 create_cluster(1, 'own');
 my $proxy = PgraftProxy->new(
-	from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", more_ports => ['http'], options => [ '--directory', "$sockets/proxy" ]);
+	from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", more_ports => ['http'],
+	options => [ '--pool-mode', 'transaction', '--directory', "$sockets/proxy" ]);
 is(reached(), 'own', 'the proxy leads to its cluster');
 recover();
 restore();

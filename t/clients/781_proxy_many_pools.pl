@@ -25,7 +25,8 @@ $cluster->run('pg_ctl', 'restart', '-s', '-D', $data{1}, '-l', "$data{1}.log");
 $cluster->wait_primary;
 $cluster->query(1, join(';', PgraftProxy::ROLE, map { "CREATE ROLE r$_ LOGIN PASSWORD 'one'" } 1 .. 4));
 $cluster->query(1, "CREATE DATABASE d$_ STRATEGY file_copy") for 1 .. 22;
-my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--timeout', 120, '--directory', "$sockets/proxy" ]);
+my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log",
+	options => [ '--pool-mode', 'transaction', '--timeout', 120, '--directory', "$sockets/proxy" ]);
 my @logins = map { sprintf('dbname=d%d user=r%d password=one', $_ % 6 + 1, $_ / 6 + 1) } 0 .. 23;
 my $pooled = "SELECT count(*) FROM pg_stat_activity WHERE usename ~ '^r[0-9]'";
 

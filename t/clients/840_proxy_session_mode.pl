@@ -31,8 +31,8 @@ $cluster->query(1, PgraftProxy::ROLE . "; CREATE ROLE clerk; CREATE ROLE shop LO
 
 # the list of settings has the greatest length that the proxy accepts
 my @proxies = map { start_proxy(@$_) } (
-	[ 'first', '--pool-mode', 'session', '--pgbouncer-setting', 'track_extra_parameters=app.region' . ',app.other' x 29 ],
-	[ 'second', '--pool-mode', 'transaction', '--pool-size', 200 ], ['third']);
+	[ 'first', '--pgbouncer-setting', 'track_extra_parameters=app.region' . ',app.other' x 29 ],
+	[ 'second', '--pool-mode', 'transaction', '--pool-size', 200 ], [ 'third', '--pool-mode', 'transaction' ]);
 my $proxy = $proxies[0];
 my ($idle, $used, $busy, $old) = map { PgraftSession->new($proxy->connection('write', $login)) } 1 .. 4;
 
@@ -90,11 +90,10 @@ sub answer
 sub modes
 {
 	is(join(' ', map { $proxy->ask($_, $login, 'SHOW pgraft.proxy_pool_mode') } qw(write read session transaction)),
-		'session session session transaction', 'each port has its mode');
+		'session session session transaction', 'the main ports are in session mode by default, and each further port has its mode');
 	like(PgraftProxy::output('pg_dump', '-d', $proxy->connection('transaction', $login)), qr/Connect to port $proxy->{ports}{write} /,
 		'the transaction port sends pg_dump to the main port');
-	like($proxies[2]->said, qr/wrong results.*Add "--pool-mode session"/s, 'a proxy without a mode names the risk and the option');
-	unlike($proxies[0]->said . $proxies[1]->said, qr/--pool-mode/, 'a proxy with either mode does not warn');
+	is($proxies[1]->ask('write', $login, 'SHOW pgraft.proxy_pool_mode'), 'transaction', 'the operator can choose transaction mode');
 	return;
 }
 

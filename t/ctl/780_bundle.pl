@@ -74,11 +74,11 @@ command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [], [qr/\A\z/], '
 
 # without settings, no further command needs a temporary database
 $example =~ s/^settings.*\n//m;
-like($example, qr/^proxy.pool_mode = session/m, 'the production page chooses session mode');
-my $risk = qr/warning: .*transaction mode.*wrong results.*"proxy.pool_mode = session"/s;
 put('shop.conf', $example =~ s/^proxy.pool_mode.*\n//mr);
-command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [], [$risk], 'without a pool mode, bundle names the risk and the line to add');
-command_fails_like([qw(pgraftctl apply --check other/db2.bundle)], $risk, 'without a pool mode, apply names the risk and the line to add');
+command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [], [qr/\A\z/], 'a new cluster needs no pool mode');
+put('other/manifest', slurp_file('other/manifest') =~ s/^default_pool_mode.*\n//mr);
+command_checks_all([qw(pgraftctl bundle shop.conf other/)], 0, [], [qr/"apply" will refuse.*"proxy.pool_mode = session"/s],
+	'bundle asks a cluster of release 1.6 for its pool mode');
 for my $line ('proxy.pool_mode = transaction', 'proxy.enabled = off')
 {
 	put('shop.conf', $example =~ s/^proxy.*\n//mgr . "$line\n");

@@ -34,7 +34,7 @@ sub new
 	my ($string) = $page =~ /^(host=.*)$/m or croak 'the production page has no connection string';
 
 	push @setups, $self;
-	$self->{mode} = $ENV{POOL_MODE} // ($page =~ /^proxy\.pool_mode = '?(\w+)/m)[0] // 'transaction';
+	$self->{mode} = $ENV{POOL_MODE} // ($page =~ /^proxy\.pool_mode = '?(\w+)/m)[0] // 'session';
 	$self->{login} = { $string =~ /(\w+)=(\S+)/g, password => PASSWORD, sslrootcert => "$cluster->{directory}/front/ca.crt" };
 	$self->{login}{host} =~ s/(\d+)$/$cluster->number($1)/e;
 	$self->{templates} = $options{templates} // $cluster->source('deploy/apply');

@@ -25,7 +25,7 @@ $cluster->{wanted} = 1;
 succeeds([ 'init', member_options(1), '--networks', '127.0.0.0/8' ], qr/Member 1/, 'init');
 $cluster->query(1, PgraftProxy::ROLE . "; CREATE ROLE shop LOGIN PASSWORD 'one'; CREATE TABLE \"Orders\" (n int) PARTITION BY LIST (n);"
 	  . ' CREATE TABLE rest PARTITION OF "Orders" DEFAULT; GRANT ALL ON "Orders" TO shop');
-my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--timeout', 180 ]);
+my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--pool-mode', 'transaction', '--timeout', 180 ]);
 my @running = start_pooler();
 END { local $? = 0; $_->kill_kill(grace => 1) for @running; }
 is($proxy->ask('write', 'user=shop password=one', 'INSERT INTO "Orders" VALUES (1) RETURNING n'), 1, 'the proxy leads to the primary');

@@ -27,7 +27,7 @@ use constant SUMS => 'SELECT count(*), sum(delta), (SELECT sum(abalance) FROM pg
 plan(skip_all => 'there is no PgBouncer') if !PgraftProxy::pgbouncer_version();
 make_members('in_place', "wal_level = logical\n");
 fill();
-my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--timeout', 180 ]);
+my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--pool-mode', 'transaction', '--timeout', 180 ]);
 my %prepared = map { $_ => start_job('', 'pgraftctl', upgrade_command($_, '--prepare')) } 2, 3;
 
 await_output($_, qr/Waiting for the upgrade of the primary/) for values %prepared;
@@ -57,7 +57,7 @@ sub fill
 
 sub look_first
 {
-	my $hasty = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/hasty.log", options => [ '--timeout', 2 ]);
+	my $hasty = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/hasty.log", options => [ '--pool-mode', 'transaction', '--timeout', 2 ]);
 
 	$cluster->wait_until('both proxies watch the primary', sub { $cluster->query(1, 'SELECT count(*) FROM pg_stat_pgraft_proxies') == 2 });
 	my ($status, $said, $error) = pgraftctl('upgrade', '--check', '-D', $data{1}, '--to', $new_bin, '--keep', 3);

@@ -32,7 +32,8 @@ $cluster->run("$older/pgraftctl", 'join', member_options($_), '--from', "host=$s
 $cluster->wait_stable(primary => 1);
 
 my %proxies = map {
-	$_ => PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/$_.log", options => [ '--name', $_, '--directory', "$sockets/$_" ],
+	$_ => PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/$_.log",
+		options => [ '--pool-mode', 'transaction', '--name', $_, '--directory', "$sockets/$_" ],
 		program => $_ eq 'old' ? "$older/pgraftctl" : undef)
 } qw(old new);
 eventually(sub { $proxies{new}->said }, qr/a member runs release 1\.2/, 'the new proxy warns of old members') if $release->{sql_version} eq '1.2';

@@ -46,7 +46,7 @@ SKIP:
 {
 	skip('there is no PgBouncer', 2) if !PgraftProxy::pgbouncer_version();
 	$cluster->query(1, PgraftProxy::ROLE);
-	my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--timeout', 5 ]);
+	my $proxy = PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/proxy.log", options => [ '--pool-mode', 'transaction', '--timeout', 5 ]);
 
 	$proxy->wait_for_roles($cluster, 1);
 

@@ -66,6 +66,14 @@ keeps_configuration() {
 	configuration | diff "$area/configuration" -
 }
 
+# "apply" stops until the file names a mode.  $1: the mode that the proxies have had
+choose_pool_mode() {
+	snapshot 1 >"$area/before"
+	refused 1 --restart 'names no pool mode'
+	snapshot 1 | diff "$area/before" -
+	bundle "echo 'proxy.pool_mode = $1' >>shop.conf"
+}
+
 # $1 and $2: as for set_up_with_release; $3: the resulting pool mode; $4: shared_buffers and wal_compression
 upgrade_from() {
 	local n tuning="SELECT current_setting('shared_buffers'), current_setting('wal_compression')"
@@ -76,6 +84,7 @@ upgrade_from() {
 	grep -x "3: shared_buffers|$((${4%%MB*} * 128))|f" "$area/configuration"
 	begin_load
 	upgrade_members "$1" "$3"
+	grep -q '^proxy.pool_mode' "$area/4/var/lib/postgresql/shop.conf" || choose_pool_mode "$3"
 	keeps_configuration
 	bundle true
 	keeps_configuration

@@ -327,7 +327,8 @@ test_proxy(void)
 	const char *plan = plan_of(EXAMPLE, "db1", false);
 	const char *list = ctl_plan_connection(ctl_parse_spec(MEMBERS), true);
 
-	ok(strstr(plan, "--pool-mode") == NULL && strstr(plan, "advert_int 0.5\n") != NULL, "absent keys keep their meaning");
+	ok(strstr(plan, " --pool-mode session\n") != NULL, "the unit names session mode if the file names none");
+	ok(strstr(plan, "advert_int 0.5\n") != NULL, "keepalived has its default interval");
 	plan = plan_of(EXAMPLE "proxy.poolMode = Session\nproxy.transactionPort = 6434\nproxy.advert_interval = 0.2", "db1", false);
 	ok(strstr(plan, " --pool-mode session --transaction-port 6434\n") != NULL, "the proxy gets its mode and its further port");
 	ok(strstr(plan, "advert_int 0.2\n") != NULL, "keepalived gets its interval");
@@ -346,6 +347,28 @@ test_proxy(void)
 	is_text(ctl_plan_connection(ctl_parse_spec(MEMBERS "proxy.enabled = off"), false),
 			"host=10.0.0.1,10.0.0.2,fd00::3 target_session_attrs=read-write sslmode=verify-full sslrootcert=ca.crt",
 			"the string for other drivers has no keepalives");
+}
+
+static void
+test_pool_mode_choice(void)
+{
+	static const char *const former_default[] = {"default_pool_mode", NULL};
+	const CtlSpec *plain = ctl_parse_spec(EXAMPLE);
+	const CtlSpec *named = ctl_parse_spec(EXAMPLE "proxy.pool_mode = transaction");
+	const char *fresh = ctl_next_manifest("", plain, "");
+	const char *old = ctl_conf_remove(fresh, former_default);
+	const char *old_unit = "ExecStart=pgraftctl proxy --password-file /password --pool-size 5\n";
+
+	ok(!ctl_must_choose_pool_mode(plain, fresh, ""), "a new cluster needs no pool mode");
+	ok(!ctl_must_choose_pool_mode(plain, ctl_next_manifest(fresh, plain, "x"), plan_of(EXAMPLE, "db1", false)),
+	   "a cluster that began in session mode needs no pool mode later");
+	ok(ctl_must_choose_pool_mode(plain, old, ""), "an old bundle needs a pool mode, also on an empty machine");
+	ok(ctl_must_choose_pool_mode(plain, ctl_next_manifest(old, plain, "x"), ""), "a new bundle of an old cluster needs a pool mode");
+	ok(ctl_must_choose_pool_mode(plain, fresh, old_unit), "a proxy that was set up without a pool mode needs one");
+	ok(!ctl_must_choose_pool_mode(named, old, old_unit), "a named pool mode is enough");
+	ok(!ctl_must_choose_pool_mode(ctl_parse_spec(MEMBERS "proxy.enabled = off"), old, old_unit),
+	   "a cluster without proxies needs no pool mode");
+	ok(!ctl_must_choose_pool_mode(plain, ctl_next_manifest(old, named, ""), ""), "the pool mode is asked for only once");
 }
 
 static void
@@ -391,6 +414,7 @@ main(int argc, char **argv)
 	test_restore_source();
 	test_files();
 	test_proxy();
+	test_pool_mode_choice();
 	test_shared_state();
 	return tap_done();
 }

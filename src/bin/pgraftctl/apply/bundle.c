@@ -172,6 +172,11 @@ write_bundles(CtlSpec *spec, const char *text, const char *directory, const char
 			pg_fatal("%s", error.message);
 		printf("%s is for member %d at %s.\n", path, spec->machines[i].id, spec->machines[i].address);
 	}
+	if (ctl_must_choose_pool_mode(spec, manifest, ""))
+	{
+		pg_log_warning("\"apply\" will refuse these bundles: " CTL_NO_POOL_MODE);
+		pg_log_warning_hint(CTL_POOL_MODE_HINT);
+	}
 	printf("These bundles have the serial number %s.  Copy each to its machine, and run there:\n"
 		   "    sudo pgraftctl apply NAME.bundle%s\n",
 		   ctl_manifest_field(manifest, "serial"), ctl_spec_section(spec, "requires.").n > 0 ?

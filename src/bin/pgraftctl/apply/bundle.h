@@ -195,6 +195,18 @@ extern void ctl_assign_ids(CtlSpec *spec, const char *manifest);
 /* Returns the manifest that follows `old`, which may be "".  Its number rises if anything has changed. */
 extern char *ctl_next_manifest(const char *old, const CtlSpec *spec, const char *secrets);
 
+/*
+ * Returns whether the file names no pool mode for proxies that may be in transaction mode, the default up to
+ * release 1.6.  `proxy_unit` is the machine's present drop-in, or "".
+ */
+extern bool ctl_must_choose_pool_mode(const CtlSpec *spec, const char *manifest, const char *proxy_unit);
+
+#define CTL_NO_POOL_MODE \
+	"the cluster file names no pool mode, and the default has changed from transaction to session mode"
+#define CTL_POOL_MODE_HINT \
+	"Add \"proxy.pool_mode = session\" if \"max_connections\" has room for all clients, or " \
+	"\"proxy.pool_mode = transaction\" to keep that mode.  Then create the bundles again."
+
 /* Compares a manifest with the applied one, which may be "". */
 extern CtlAge ctl_compare_manifests(const char *manifest, const char *applied);
 

@@ -76,6 +76,9 @@ ctl_check_machine(CtlApply *apply)
 		check_locale(ctl_spec_get(apply->bundle.spec, "locale"));
 	check_ports(apply);
 	check_files(apply);
+	if (ctl_must_choose_pool_mode(apply->bundle.spec, apply->bundle.parts[CTL_PART_MANIFEST],
+								  ctl_read_or_empty(CTL_PROXY_DROP_IN)))
+		refuse(CTL_NO_POOL_MODE, CTL_POOL_MODE_HINT);
 	check_certificate(apply);
 	return n_findings == 0;
 }

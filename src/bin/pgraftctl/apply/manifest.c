@@ -6,6 +6,7 @@
  * The secrets directory, each bundle, each machine and the store have a manifest, in the syntax of
  * postgresql.conf.  The lists "members" and "settings" only grow, and a member's id is its position.
  * "history" has the serial number and a fingerprint of each predecessor.  Release 1.4 neither writes nor keeps it.
+ * "default_pool_mode" is absent while the cluster may rely on transaction mode, the default up to release 1.6.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,6 +21,8 @@
 
 #include "apply/bundle.h"
 #include "datadir/datadir.h"
+
+#define DEFAULT_POOL_MODE "default_pool_mode"
 
 static const char *next_history(const char *old, bool has_changed);
 static bool may_descend_from(const char *later, const char *earlier);
@@ -85,12 +88,23 @@ ctl_next_manifest(const char *old, const CtlSpec *spec, const char *secrets)
 		machines = with_item(machines, psprintf("%s=%s", spec->machines[i].name, spec->machines[i].address));
 	return psprintf("# Written by \"pgraftctl bundle\".\n"
 					"cluster = '%s'\norigin = '%s'\nserial = %u\ndigest = '%s'\nmembers = '%s'\nsettings = '%s'\nmachines = '%s'\n"
-					"repository = '%s'\n%s",
+					"repository = '%s'\n%s%s",
 					ctl_spec_get(spec, "cluster"),
 					old[0] != '\0' ? ctl_manifest_field(old, "origin") : ctl_random_password(),
 					serial_of(old) + has_changed,
 					digest, all_members(spec, old), names, machines, repository_of(spec),
+					old[0] != '\0' && ctl_must_choose_pool_mode(spec, old, "") ? "" : DEFAULT_POOL_MODE " = 'session'\n",
 					next_history(old, has_changed));
+}
+
+/* The manifest tells it on a machine that is rebuilt or restored, and the unit with any bundle. */
+bool
+ctl_must_choose_pool_mode(const CtlSpec *spec, const char *manifest, const char *proxy_unit)
+{
+	if (!ctl_spec_is_on(spec, "proxy.enabled") || ctl_spec_get(spec, "proxy.pool_mode") != NULL)
+		return false;
+	return ctl_manifest_field(manifest, DEFAULT_POOL_MODE)[0] == '\0' ||
+		(proxy_unit[0] != '\0' && strstr(proxy_unit, " --pool-mode ") == NULL);
 }
 
 /* Returns the line "history" of the manifest that follows `old`, or "" if that list is empty. */

@@ -17,6 +17,7 @@
 #define CTL_DEBIAN_CONFIGURATION "/etc/postgresql/" CTL_DEBIAN_CLUSTER
 #define CTL_MEMBER_UNIT "pgraft@" PG_MAJORVERSION "-main.service"
 #define CTL_PROXY_UNIT "pgraft-proxy.service"
+#define CTL_PROXY_DROP_IN "/etc/systemd/system/" CTL_PROXY_UNIT ".d/apply.conf"
 #define CTL_PROXY_USER "pgraft-proxy"
 #define CTL_POSTGRES_PORT 5432
 #define CTL_CONSENSUS_PORT 7001

@@ -54,7 +54,7 @@ static const Source sources[] = {
 	{CTL_PROXY, CTL_PROXY_SECRETS "/front.crt", NULL, CTL_PART_PROXY_CERTIFICATE, CTL_PROXY_USER, CTL_NEEDS_RELOAD},
 	{CTL_PROXY, CTL_PROXY_SECRETS "/password", NULL, CTL_PART_PROXY_PASSWORD, CTL_PROXY_USER, CTL_NEEDS_RELOAD},
 	{CTL_PROXY, CTL_PROXY_SECRETS "/members.env", "apply/members.env", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
-	{CTL_PROXY, UNITS CTL_PROXY_UNIT ".d/apply.conf", "apply/proxy-unit.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RESTART},
+	{CTL_PROXY, CTL_PROXY_DROP_IN, "apply/proxy-unit.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RESTART},
 
 	{CTL_KEEPALIVED, "/etc/keepalived/keepalived.conf", "apply/keepalived.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RELOAD},
 	{CTL_KEEPALIVED, UNITS "keepalived.service.d/apply.conf", "apply/keepalived-unit.conf", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
@@ -102,10 +102,12 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	bool		has_backups = ctl_has_component(bundle, CTL_FULL_BACKUPS);
 	const char *wal = host->wal_directory != NULL ? host->wal_directory : psprintf("%s/pg_wal", host->data_directory);
 	const char *stanza = ctl_spec_get(spec, "backup.stanza");
+	const char *pool_mode = ctl_spec_get(spec, "proxy.pool_mode");
 	PQExpBuffer proxy_options = createPQExpBuffer();
 	CtlSettings values = {0};
 
-	ctl_append_argument(proxy_options, "pool-mode", ctl_spec_get(spec, "proxy.pool_mode"));
+	/* a unit without a mode is one of release 1.6 or earlier */
+	ctl_append_argument(proxy_options, "pool-mode", pool_mode != NULL ? pool_mode : "session");
 	ctl_append_argument(proxy_options, "pool-size", ctl_spec_get(spec, "proxy.pool_size"));
 	ctl_append_argument(proxy_options, "session-port", ctl_spec_get(spec, "proxy.session_port"));
 	ctl_append_argument(proxy_options, "transaction-port", ctl_spec_get(spec, "proxy.transaction_port"));

@@ -20,7 +20,6 @@
 
 #define PREFIX "settings."
 
-static void warn_of_default_pool_mode(const CtlSpec *spec, const char *file_name);
 static void check_setting(CtlSpec *spec, const CtlSpecEntry *entry);
 static void check_pgraft_name(CtlSpec *spec, int line, const char *name);
 static bool is_refused(const char *name, const char *configuration);
@@ -45,20 +44,7 @@ ctl_check_spec(CtlSpec *spec, const char *file_name, bool is_thorough)
 		if (mistake->hint != NULL)
 			pg_log_error_hint("%s", mistake->hint);
 	}
-	if (spec->n_mistakes == 0)
-		warn_of_default_pool_mode(spec, file_name);
 	return spec->n_mistakes == 0;
-}
-
-/* Warns if the proxies use transaction mode although nobody has chosen it. */
-static void
-warn_of_default_pool_mode(const CtlSpec *spec, const char *file_name)
-{
-	if (!ctl_spec_is_on(spec, "proxy.enabled") || ctl_spec_get(spec, "proxy.pool_mode") != NULL)
-		return;
-	pg_log_warning("%s does not set \"proxy.pool_mode\", so the proxies use transaction mode", file_name);
-	pg_log_warning_detail("Clients then share server sessions.  An application that uses SET, LISTEN, advisory locks or temporary tables can silently get wrong results.");
-	pg_log_warning_hint("Add the line \"proxy.pool_mode = session\".  To keep transaction mode without this warning, add \"proxy.pool_mode = transaction\".");
 }
 
 /* Records a mistake in a setting.  This needs no database, and so skips the values of an extension's. */

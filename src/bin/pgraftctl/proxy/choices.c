@@ -39,7 +39,7 @@ ctl_has_session_mode(const CtlProxy *proxy, CtlPort port)
 {
 	if (port == CTL_SESSION_PORT || port == CTL_TRANSACTION_PORT)
 		return port == CTL_SESSION_PORT;
-	return proxy->pool_mode != NULL && strcmp(proxy->pool_mode, "session") == 0;
+	return proxy->pool_mode == NULL || strcmp(proxy->pool_mode, "transaction") != 0;
 }
 
 bool

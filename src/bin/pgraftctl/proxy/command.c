@@ -115,7 +115,7 @@ static const CtlOption site = {
 
 static const CtlOption pool_mode = {
 	.name = "pool-mode", .argument = "MODE",
-	.text = "assign a server connection to a client for its `session` (recommended) or for a `transaction` (default)",
+	.text = "assign a server connection to a client for its `session` (default) or for a `transaction`",
 	.kind = CTL_VALUE_TEXT, .variable = &proxy.pool_mode, .choices = "transaction|session"
 };
 
@@ -173,7 +173,7 @@ const CtlCommand ctl_cmd_proxy = {
 	"The proxy finds all members through `--from`, and waits if none answers.  With `--directory` it "
 	"remembers them for its next start with the same `--from`.  SIGTERM stops it.  SIGHUP reloads its password and its certificate.\n"
 	"With `--print` and `--directory`, the files are written into `DIR`.",
-	.example = "proxy --pool-mode session --from 10.0.0.1 --certificates /etc/pgraft --password-file /etc/pgraft/proxy.password",
+	.example = "proxy --from 10.0.0.1 --certificates /etc/pgraft --password-file /etc/pgraft/proxy.password",
 	.see = "[one address with the proxy](../connect/proxy.md)",
 	.options = {
 		CTL_OPTS_FROM, &ctl_opt_from_port, &username, &password_file, &certificates, &name, &tls_name,

@@ -237,9 +237,6 @@ extern char *ctl_reload_proxy_password(const CtlOptions *options, CtlProxy *prox
 extern bool ctl_check_proxy_texts(const CtlProxy *proxy);
 extern bool ctl_check_proxy_files_and_ports(const CtlProxy *proxy);
 
-/* Logs the risk of transaction mode, unless the user has chosen a mode. */
-extern void ctl_warn_of_default_pool_mode(const CtlProxy *proxy);
-
 /* ---- choices.c ---- */
 
 extern const char *const ctl_tunable_names[CTL_N_TUNABLES];

@@ -96,7 +96,6 @@ ctl_print_proxy(const CtlOptions *options, CtlProxy *proxy)
 		if (!read_checked_member(proxy, login, &members[i]))
 			return CTL_FAILED;
 	}
-	ctl_warn_of_default_pool_mode(proxy);
 	if (!writes)
 		proxy->password = "write the password here";
 	else if (mkdir(proxy->directory, 0700) != 0 && errno != EEXIST)

@@ -35,7 +35,7 @@ typedef struct CtlProxy
 	int			ports[CTL_N_PORTS]; /* 0 = there is none */
 	int			http_port;		/* 0 = there is none */
 	int			haproxy_port;	/* the first of two; 0 without --print */
-	const char *pool_mode;		/* NULL = not given, so transaction mode */
+	const char *pool_mode;		/* NULL = not given, so session mode */
 	int			pool_size;		/* 0 = the default of each port's mode */
 	int			wait_seconds;
 	int			max_lag_mb;

@@ -95,7 +95,6 @@ start(CtlProxy *proxy)
 		(proxy->http_port != 0 && !ctl_start_proxy_http(proxy)) || !write_login_files(proxy) ||
 		!ctl_begin_steering(proxy))
 		return false;
-	ctl_warn_of_default_pool_mode(proxy);
 	ctl_read_proxy_certificate(proxy);
 	warn_of_old_pgbouncer(proxy);
 	pg_log_info("listening on %s: port %d for the primary, port %d for readers%s%s", proxy->listen,

@@ -142,17 +142,6 @@ ctl_check_proxy_files_and_ports(const CtlProxy *proxy)
 	return check_tls_files(proxy) && check_ports(proxy);
 }
 
-void
-ctl_warn_of_default_pool_mode(const CtlProxy *proxy)
-{
-	if (proxy->pool_mode != NULL)
-		return;
-	pg_log_warning("without --pool-mode, ports %d and %d are in transaction mode, in which applications can silently get wrong results",
-				   proxy->ports[CTL_WRITE_PORT], proxy->ports[CTL_READ_PORT]);
-	pg_log_warning_detail("Session state, such as SET, SET ROLE, LISTEN, advisory locks and temporary tables, is lost or passes to other clients.");
-	pg_log_warning_hint("Add \"--pool-mode session\".  If no application keeps session state, add \"--pool-mode transaction\" instead.");
-}
-
 /* Without its CA a proxy would run, and never reach a server. */
 static bool
 check_tls_files(const CtlProxy *proxy)
