@@ -241,6 +241,7 @@ sub standby_that_leaves
 	is($cluster->query(1, 'SELECT count(*) FROM pgraft_get_nodes()'), 1, 'the cluster no longer counts a standby that has left');
 	is($cluster->query(1, "SELECT count(*) FROM pg_roles WHERE rolname = 'pgraft_node2'"), 0, 'the role of a standby that has left is dropped');
 	system_or_bail('pg_ctl', 'start', '-s', '-w', '-D', $data{2}, '-l', "$data{2}.log");
+	system_or_bail('pg_ctl', 'promote', '-s', '-w', '-D', $data{2});
 	is($cluster->query(2, "INSERT INTO orders VALUES ('own') RETURNING name"), 'own', 'the copy is a server of its own');
 	is($cluster->query(2, 'SHOW shared_preload_libraries'), 'auto_explain', 'the copy runs without pgraft');
 	is($cluster->query(2, 'SELECT subenabled, subslotname IS NULL FROM pg_subscription'), 'f|t', "the copy takes no changes from the cluster's subscription");

@@ -4,13 +4,13 @@
  *	  pgraftctl leave: a member becomes an ordinary PostgreSQL server again.
  *
  *		the last member		continues as the primary that it is, after one restart
- *		a standby			leaves the cluster, is promoted apart from all clients, and stays
- *							stopped: clients that look for a primary among all servers would
- *							find two
+ *		a standby			leaves the cluster, is promoted apart from all clients, and becomes
+ *							a stopped standby of nobody, which does not archive
  *		another primary		is refused; after a switchover it is a standby
  *
  * The promotion gives the copy a timeline of its own, so that its WAL is never taken for that
- * of the cluster.
+ * of the cluster.  It then returns to recovery, because clients that look for a primary among all
+ * servers would find two, and each session can override default_transaction_read_only.
  *
  * The journal DIR.leave (datadir/journal.c) exists from when the cluster no longer counts the
  * server until all is done.  A call that finds it continues.
@@ -24,8 +24,11 @@
  */
 #include "pgraftctl.h"
 
+#include <unistd.h>
+
 #include "pgraft/slot_policy.h"
 
+#include "conf/conf.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
 #include "server/gate.h"
@@ -41,6 +44,7 @@ static void keep_supervisor_away(const CtlOptions *options);
 static PGconn *connect_to_primary(const CtlOptions *options);
 static void continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows);
 static bool remove_slot_copies(const char *data_directory);
+static bool disconnect_from_cluster(const char *data_directory);
 static bool promote_apart(const CtlOptions *options);
 static bool detach_subscriptions(PGconn *connection, const char *endpoint);
 static bool wait_until_ready(const CtlOptions *options);
@@ -58,8 +62,8 @@ const CtlCommand ctl_cmd_leave = {
 	.required = "-D DIR",
 	.summary = "make a member an ordinary PostgreSQL server again",
 	.details = "Takes the server of `DIR` out of its cluster.  The last member continues as an ordinary "
-	"primary, after one restart.  A standby becomes an independent copy, and stays stopped, "
-	"so that clients do not mistake it for the primary.\n"
+	"primary, after one restart.  A standby becomes an independent copy, and stays stopped.  "
+	"It archives nothing, and is read-only until you promote it.\n"
 	"`--from` specifies a superuser connection to the primary, which is needed to drop a standby's login "
 	"role.",
 	.example = "leave -D /srv/pg/data --drop-extension",
@@ -190,7 +194,7 @@ leave_as_standby(const CtlOptions *options, const CtlIdentity *identity, const C
 
 /*
  * Takes the supervisor's lock.  Exits if a supervisor runs, or its service is enabled: it would start the
- * promoted server, and clients would find two primaries.
+ * server while this command promotes it, and clients would find two primaries.
  */
 static void
 keep_supervisor_away(const CtlOptions *options)
@@ -255,7 +259,8 @@ continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 	ctl_exit_unless((!follows || remove_slot_copies(directory)) &&
 					ctl_make_plain(directory, record, follows));
 	if (follows)
-		ctl_exit_unless(promote_apart(options));
+		ctl_exit_unless(disconnect_from_cluster(directory) && promote_apart(options) &&
+						ctl_write_file(ctl_paths(directory)->standby_signal, "", 0600));
 	else if (!ctl_server_is_running(directory))
 		ctl_exit_unless(ctl_restart_member(directory, PGRAFT_FOR_LEAVE, unit, options->timeout_seconds));
 	connection = ctl_connect_string(ctl_running_conninfo(options));
@@ -291,13 +296,32 @@ remove_slot_copies(const char *data_directory)
 	return done;
 }
 
-/* Reachable through its socket only, and without an effect on the cluster's archive and subscriptions. */
+/* Keeps a former standby from exchanging WAL with the cluster.  Returns false after an error message. */
+static bool
+disconnect_from_cluster(const char *data_directory)
+{
+	static const char *const names[] = {"archive_mode", "primary_conninfo", "restore_command", NULL};
+	const char *path = ctl_paths(data_directory)->auto_conf;
+	bool		exists = access(path, F_OK) == 0;
+	char	   *text = pg_strdup("");
+
+	if (exists && !ctl_read_file(path, &text))
+		return false;
+	text = ctl_conf_append(ctl_conf_remove(text, names),
+						   "archive_mode = 'off'\nprimary_conninfo = ''\nrestore_command = ''\n");
+	return exists ? ctl_replace_file(path, text) : ctl_write_file(path, text, 0600);
+}
+
+/*
+ * Promotes the server, reachable through its socket only, and without an effect on the cluster's
+ * subscriptions.  It could not return to recovery after a run with wal_level = minimal.
+ */
 static bool
 promote_apart(const CtlOptions *options)
 {
 	static const char *const apart[] = {
-		"listen_addresses=", "hot_standby=off", "archive_mode=off", "primary_conninfo=",
-		"restore_command=", "synchronous_standby_names=", "max_logical_replication_workers=0", NULL
+		"listen_addresses=", "hot_standby=off", "wal_level=logical", "synchronous_standby_names=",
+		"max_logical_replication_workers=0", NULL
 	};
 	char	   *directory = unconstify(char *, options->data_directory);
 	char	   *argv[] = {
@@ -365,11 +389,13 @@ report(const CtlOptions *options, const char *start, bool follows)
 		printf("The server in \"%s\" is now an ordinary PostgreSQL server.\n", options->data_directory);
 		return;
 	}
-	printf("The data in \"%s\" now belongs to an ordinary PostgreSQL server, which accepts writes.  It is "
-		   "stopped.\n"
-		   "Before you start it, remove it from the connection strings of the cluster's clients, and let it\n"
-		   "archive its WAL to a different location than the cluster does.  To start it, run:\n  %s\n",
-		   options->data_directory, start);
+	printf("The data in \"%s\" now belongs to an ordinary PostgreSQL server, which is read-only and does not\n"
+		   "archive.  It is stopped.  To start it, run:\n  %s\n"
+		   "To let it accept writes, first remove it from the connection strings of the cluster's clients.  Then run:\n"
+		   "  %s promote -D %s\n"
+		   "To let it archive, choose another location than the cluster's, and run: ALTER SYSTEM SET archive_mode = on\n",
+		   options->data_directory, start, ctl_shell_word(ctl_find_program("pg_ctl")),
+		   ctl_shell_word(options->data_directory));
 }
 
 /* Returns the command with which the user starts the server.  The unit may be "". */
