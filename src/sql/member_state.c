@@ -53,6 +53,8 @@
  * SHOW pgraft.member_clones has the progress of each copy that the primary sends to a member, as a
  * JSON object with their ids as names.
  *
+ * SHOW pgraft.current_cluster has the number of the cluster in which this server takes part, in any mode.
+ *
  * SHOW pgraft.system_identifier has that of the cluster's data, which a witness does not have.
  *
  * SHOW pgraft.member_tags has the tags of all members that have any, as a JSON object with
@@ -93,6 +95,7 @@
 #include "pgraft/member_files.h"
 #include "pgraft/proxies.h"
 #include "pgraft/restore_policy.h"
+#include "pgraft/request.h"
 #include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -103,6 +106,7 @@ static const char *show_member_tags(void);
 static const char *show_member_clones(void);
 static const char *show_pending_restarts(void);
 static const char *show_system_identifier(void);
+static const char *show_current_cluster(void);
 static uint64 primary_of(const PgraftHaDocument *document, const PgraftHaLocal *local);
 static bool receives_wal(const PgraftHaDocument *document);
 static TimeLineID checkpoint_timeline(void);
@@ -121,6 +125,7 @@ static char *member_tags = NULL;
 static char *member_clones = NULL;
 static char *pending_restarts = NULL;
 static char *system_identifier = NULL;
+static char *current_cluster = NULL;
 
 void
 pgraft_ha_define_member_state(void)
@@ -167,6 +172,24 @@ pgraft_ha_define_member_state(void)
 							   "",
 							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
 							   NULL, NULL, show_system_identifier);
+	DefineCustomStringVariable("pgraft.current_cluster",
+							   "Shows the number of the cluster in which this server takes part.",
+							   NULL,
+							   &current_cluster,
+							   "",
+							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							   NULL, NULL, show_current_cluster);
+}
+
+static const char *
+show_current_cluster(void)
+{
+	PgraftStatus status;
+
+	if (pgraft_shared == NULL)
+		return "";
+	pgraft_read_status(&status);
+	return status.worker_state == PGRAFT_WORKER_RUNNING ? psprintf("%016lx", status.cluster_uid) : "";
 }
 
 static const char *

@@ -2,6 +2,7 @@
 
 # Each "pgraftctl kv" command and "lock" passes over a first host that cannot serve it, whatever the reason is.  A
 # write whose outcome is unknown is not repeated.  A server that cannot become a member gets its true reason.
+# Hosts of different clusters are refused.
 
 use strict;
 use warnings FATAL => 'all';
@@ -76,7 +77,19 @@ sub own_cluster
 {
 	my $port = $cluster->port(3);
 
+	my $watch = PgraftBackground->new('kv', 'watch', at(1, 3, 2), 'k/');
+
+	$watch->prints(qr/position/);
 	$cluster->query(3, "SET pgraft.request_timeout = '1min'; SELECT pgraft_init()");
+	refused([ 'lock', at(3, 1, 2), qw(-U app --no-wait k/lock -- echo ran) ], 1, qr/different clusters/, 'a lock with a first host of another cluster');
+	refused([ 'kv', 'put', at(1, 2, 3), qw(k/a 1) ], 1, qr/different clusters/, 'a put with a last host of another cluster');
+	$cluster->wait_until('the watcher loses its session',
+		sub { $cluster->ask(1, "SELECT bool_or(pg_terminate_backend(pid, 10000)) FROM pg_stat_activity WHERE query ~ '^CALL'") });
+	$cluster->query(2, "SELECT pgraft_kv_put('k/later', 'ours')");
+	$cluster->query(2, "SELECT pgraft_kv_delete('k/later')");
+	ok($watch->prints(qr/\tk\/later\tours$/m), 'a running command passes over a host that has become another cluster');
+	$watch->signal('TERM');
+	$watch->finish;
 	like(error_of("SELECT pgraft_add_node(3, '127.0.0.1', $port)"), qr/08001.*belongs to another cluster/, 'a server with a cluster of its own is refused');
 	like(error_of("SELECT pgraft_change_members('[" . addition(3, 'node3') . "]')"), qr/08001.*belongs to another cluster/, 'also in a list of changes');
 	$cluster->stop(3, 'fast');

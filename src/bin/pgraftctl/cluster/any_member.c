@@ -7,7 +7,8 @@
  * table "outcomes" decides whether a member that fails a query is left for the next one.
  *
  * An address that the cluster names can lead to another server from here, as 127.0.0.1 does.  So such a
- * server must show the cluster's system identifier.
+ * server must show the cluster's system identifier.  A named host may have been rebuilt as a cluster of
+ * its own, with other keys and locks.  So the named hosts must all show one cluster's number.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -18,6 +19,7 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/admission.h"
 #include "pgraft/remedies.h"
 
 #include "cluster/cluster.h"
@@ -82,6 +84,8 @@ typedef struct Refusal
 } Refusal;
 
 static void add_endpoints(CtlAnyMember *any, const char *conninfo);
+static bool choose_cluster(CtlAnyMember *any);
+static bool stays_in_cluster(CtlAnyMember *any, int seconds);
 static bool learn_members(CtlAnyMember *any, int seconds);
 static Outcome attempt(CtlAnyMember *any, CtlQuery *question, int seconds, PGresult **result);
 static Outcome send_question(CtlAnyMember *any, CtlQuery *question, int seconds, PGresult **result);
@@ -107,8 +111,57 @@ ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
 			any->current = i;
 	any->login = ctl_login(PQconninfo(any->connection), true);
 	any->is_pooled = ctl_is_pooled(any->connection, CTL_ANSWER_SECONDS);
+	if (any->n_given > 1 && !choose_cluster(any))
+	{
+		PQfinish(any->connection);
+		any->connection = NULL;
+		return false;
+	}
 	(void) learn_members(any, CTL_ANSWER_SECONDS);
 	return true;
+}
+
+/* Records the cluster of the named hosts.  Returns false after an error message if they have several. */
+static bool
+choose_cluster(CtlAnyMember *any)
+{
+	char	   *clusters[CTL_MAX_ENDPOINTS] = {0};
+	const char *listing = "";
+	bool		differ = false;
+
+	clusters[any->current] = ctl_query_current_cluster(any->connection, CTL_ANSWER_SECONDS);
+	ctl_query_current_clusters(any->login, any->endpoints, any->n_given, any->current, clusters);
+	for (int i = 0; i < any->n_given; i++)
+	{
+		if (clusters[i] == NULL || clusters[i][0] == '\0')
+			continue;
+		listing = psprintf("%s\nAt \"%s\": cluster %s", listing, any->endpoints[i], clusters[i]);
+		differ |= any->cluster != NULL && strcmp(any->cluster, clusters[i]) != 0;
+		any->cluster = clusters[i];
+	}
+	if (!differ)
+		return true;
+	pg_log_error("the hosts belong to different clusters, each with its own keys and locks");
+	pg_log_error_detail("%s", listing + 1);
+	pg_log_error_hint("Name only the members of one cluster.  Rebuild a lost member with \"pgraftctl join\", not with \"init\".");
+	return false;
+}
+
+/*
+ * Returns false if a new connection leads to another cluster than before.  The command follows its cluster
+ * through "recover" and takeovers.
+ */
+static bool
+stays_in_cluster(CtlAnyMember *any, int seconds)
+{
+	char	   *cluster = any->n_given > 1 ? ctl_query_current_cluster(any->connection, seconds) : NULL;
+
+	if (cluster == NULL || cluster[0] == '\0')
+		return true;
+	if (any->cluster == NULL ||
+		pgraft_admission_has_replaced(strtoull(cluster, NULL, 16), strtoull(any->cluster, NULL, 16)))
+		any->cluster = cluster;
+	return strcmp(any->cluster, cluster) == 0;
 }
 
 static void
@@ -200,7 +253,8 @@ attempt(CtlAnyMember *any, CtlQuery *question, int seconds, PGresult **result)
 
 		any->connection = ctl_connect_within(conninfo, seconds);
 		pg_free(conninfo);
-		if (PQtransactionStatus(any->connection) == PQTRANS_IDLE && !learn_members(any, seconds))
+		if (PQtransactionStatus(any->connection) == PQTRANS_IDLE &&
+			(!stays_in_cluster(any, seconds) || !learn_members(any, seconds)))
 		{
 			record_problem(any, "it does not show that it belongs to the cluster");
 			PQfinish(any->connection);

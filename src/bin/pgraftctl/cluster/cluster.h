@@ -418,9 +418,21 @@ extern PGconn *ctl_find_writable_member(PGconn *connection, const char *except_n
  */
 extern char *ctl_query_all_members(PGconn *connection, CtlMember *members, int n, const char *sql);
 
-/* ---- any_member.c ---- */
+/* ---- host_clusters.c ---- */
 
 #define CTL_MAX_ENDPOINTS 64
+
+/* Returns the number of the cluster in which a server takes part, "" if none, or NULL if it does not tell. */
+extern char *ctl_query_current_cluster(PGconn *connection, int seconds);
+
+/*
+ * Asks n hosts the same, and stores the answers that come in time.  The caller has the answer of the host
+ * `first`, which is the first one that it could use.  Prints no message.
+ */
+extern void ctl_query_current_clusters(const char *login, char *const *endpoints, int n, int first,
+									   char **clusters);
+
+/* ---- any_member.c ---- */
 
 typedef struct CtlAnyMember
 {
@@ -438,6 +450,7 @@ typedef struct CtlAnyMember
 	int			n_given;
 	int			current;
 	char	   *system_identifier;
+	char	   *cluster;		/* its number; NULL = no host has told it */
 	bool		has_answered;
 	bool		is_in_doubt;	/* the outcome of the last query is unknown */
 } CtlAnyMember;
