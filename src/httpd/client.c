@@ -83,10 +83,13 @@ char		pgraft_httpd_error[PGRAFT_HTTP_MESSAGE_SIZE] = "";
 struct MHD_Daemon *
 pgraft_httpd_start(const PgraftHttpOptions *options)
 {
+	/* the default of GnuTLS includes versions before TLS 1.2 */
+	static char priorities[] = "NORMAL:-VERS-SSL3.0:-VERS-TLS1.0:-VERS-TLS1.1";
 	struct MHD_OptionItem tls[] = {
 		{MHD_OPTION_HTTPS_MEM_CERT, 0, options->certificate},
 		{MHD_OPTION_HTTPS_MEM_KEY, 0, options->key},
 		{MHD_OPTION_HTTPS_MEM_TRUST, 0, options->ca_certificates},
+		{MHD_OPTION_HTTPS_PRIORITIES, 0, priorities},
 		{MHD_OPTION_END, 0, NULL}
 	};
 	unsigned int flags = MHD_USE_EPOLL | MHD_USE_NO_LISTEN_SOCKET | MHD_ALLOW_SUSPEND_RESUME |

@@ -35,6 +35,7 @@ CONF
 $cluster->form;
 
 metrics();
+versions();
 clients();
 renewals();
 done_testing();
@@ -59,6 +60,20 @@ sub metrics
 	eventually(sub { expiry('server') }, expiry_of('node1'), 'the reload changes its expiry');
 	is(pending(), '', 'no file waits after the reload');
 	$cluster->wait_primary;
+	return;
+}
+
+# The client's own configuration must not be what refuses an old version.
+sub versions
+{
+	local $ENV{OPENSSL_CONF} = '/dev/null';
+
+	for my $version (qw(1 1_1 1_2 1_3))
+	{
+		my $status = $cluster->status_of(1, '/liveness', tls => [ @verify, "-tls$version", '-cipher', 'DEFAULT@SECLEVEL=0' ]);
+
+		is($status == 200 ? 'answered' : 'refused', $version ge '1_2' ? 'answered' : 'refused', "the service's answer to -tls$version");
+	}
 	return;
 }
 
