@@ -239,6 +239,26 @@ SELECT count(*) FROM (SELECT pgraft_kv_write(jsonb_agg(jsonb_build_object('key',
 SET ROLE regress_app;
 SELECT left(key, 5), count(*), count(DISTINCT key) FROM pgraft_kv GROUP BY 1 ORDER BY 1;
 
+-- a grant never passes to the next role of that name
+RESET ROLE;
+CREATE ROLE regress_alex;
+SELECT pgraft_kv_grant('z', 'regress_alex', 'read');
+\set VERBOSITY default
+DROP OWNED BY regress_alex;
+DROP ROLE regress_alex;
+DROP USER IF EXISTS regress_absent, regress_nobody, regress_alex;
+SELECT outcome('DROP GROUP regress_alex');
+ALTER ROLE regress_alex RENAME TO regress_former;
+SELECT pgraft_kv_grant(prefix, 'regress_former', privilege), pgraft_kv_revoke(prefix, role) FROM pgraft_kv_grants WHERE role = 'regress_alex';
+DROP ROLE IF EXISTS regress_former;
+ALTER ROLE regress_alex RENAME TO regress_former;
+SET ROLE regress_former;
+SELECT pgraft_kv_get('z');
+RESET ROLE;
+SELECT pgraft_kv_revoke(prefix, role) FROM pgraft_kv_grants WHERE role = 'regress_former';
+DROP ROLE regress_former;
+\set VERBOSITY terse
+
 -- a reset keeps the grants, and their number is limited
 RESET ROLE;
 SELECT pgraft_kv_reset() > 0, (SELECT count(*) FROM pgraft_kv_grants);

@@ -21,6 +21,8 @@ SELECT * FROM pgraft_kv_changes('', 20000005);
 SELECT failure(format($$SELECT pgraft_kv_put('a', '', %s)$$, :lease));
 SELECT failure(format($$SELECT pgraft_kv_write('{"key": "a", "value": ""}', %s)$$, :lease));
 SELECT failure($$SELECT pgraft_kv_write('{"key": "a", "value": ""}', 0)$$);
+SELECT failure($$SELECT pgraft_kv_write('{"key": "a", "value": ""}', -1)$$);
+SELECT failure($$SELECT pgraft_kv_write('{"key": "a", "value": ""}', fence => nullif(1, 1))$$);
 
 -- a key that was deleted with its prefix and has come back is not the lease's
 SELECT pgraft_lease('1 hour') AS lease \gset

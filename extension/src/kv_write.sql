@@ -1,14 +1,16 @@
 -- ----------------------------------------------------------------
 -- Writes with conditions
 -- ----------------------------------------------------------------
-CREATE FUNCTION pgraft_kv_write(changes jsonb, fence bigint DEFAULT NULL, OUT revision bigint, OUT failed_key text)
+CREATE FUNCTION pgraft_kv_write(changes jsonb, fence bigint DEFAULT '-9223372036854775808',
+	OUT revision bigint, OUT failed_key text)
 RETURNS record
-AS 'MODULE_PATHNAME', 'pgraft_sql_kv_write'
+AS 'MODULE_PATHNAME', 'pgraft_sql_kv_write_fenced'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_kv_write(jsonb, bigint) IS
 'Changes several keys at one revision if all conditions hold, and else none.
 changes is an array of objects.  Each has key, and may have value or delete, if_revision (0: the
 key is absent), if_value and lease.  With a fence, the write happens only while that lease lives.
+The default of fence stands for none.  A null fence is an error.
 Returns the revision, or the key of the first condition that failed.
 ROLLBACK does not undo this command.
 SQLSTATE: like pgraft_kv_put(); also

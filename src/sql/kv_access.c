@@ -7,7 +7,7 @@
  * the functions, through an entry of their ACLs that pgraft_grantor has granted to PUBLIC.  That
  * entry gives no key.  Any other entry that applies to the current user gives all keys.  So a GRANT by an
  * administrator, also one to PUBLIC, means the same with and without our entry.  privileges.c reads the
- * ACLs, and does not let a routine grant write.
+ * ACLs, and does not let a routine grant count.
  *
  * A session keeps its decisions until a function, a role or a grant changes.
  *
@@ -47,10 +47,10 @@ typedef struct Granted
 	PgraftAccess access;
 } Granted;
 
-static const PgraftAccess *granted_access(FunctionCallInfo fcinfo, Oid user, bool linearizable);
+static const PgraftAccess *granted_access(FunctionCallInfo fcinfo, Oid user, const char *role, bool linearizable);
 static bool is_member(void);
 static void collect_grants(Oid user);
-static void deny_function(FunctionCallInfo fcinfo, Oid user, const char *privilege);
+static void deny_function(FunctionCallInfo fcinfo, Oid user, const char *role, const char *privilege);
 static void deny_keys(const PgraftAccess *access, PgraftText key, bool is_prefix, bool to_write, int elevel);
 static bool has_sql_version(const char *version);
 
@@ -71,7 +71,7 @@ pgraft_access(FunctionCallInfo fcinfo, bool linearizable)
 
 	if (pgraft_has_all_keys(fcinfo->flinfo->fn_oid, user))
 		return &unlimited;
-	return granted_access(fcinfo, user, linearizable);
+	return granted_access(fcinfo, user, "pgraft_reader", linearizable);
 }
 
 const PgraftAccess *
@@ -88,10 +88,10 @@ const PgraftAccess *
 pgraft_access_to_write(FunctionCallInfo fcinfo)
 {
 	const PgraftAccess *access = pgraft_may_act_as(fcinfo, "pgraft_writer") ? &unlimited :
-		granted_access(fcinfo, pgraft_query_starter(fcinfo), true);
+		granted_access(fcinfo, pgraft_query_starter(fcinfo), "pgraft_writer", true);
 
 	if (access->writable.n == 0)
-		deny_function(fcinfo, access->user, "write");
+		deny_function(fcinfo, access->user, "pgraft_writer", "write");
 	return access;
 }
 
@@ -101,17 +101,18 @@ pgraft_access_is_current(const PgraftAccess *access)
 	return !access->by_grants || granted.revision == pgraft_grants_revision();
 }
 
+/* Returns what the grants by prefix give.  `role` is the one that has the called function with all keys. */
 static const PgraftAccess *
-granted_access(FunctionCallInfo fcinfo, Oid user, bool linearizable)
+granted_access(FunctionCallInfo fcinfo, Oid user, const char *role, bool linearizable)
 {
 	if (!is_member())
-		deny_function(fcinfo, user, "use");
+		deny_function(fcinfo, user, role, "use");
 	pgraft_prepare_read(linearizable);
 	if (granted.catalogs != pgraft_catalog_changes() || granted.access.user != user ||
 		granted.revision != pgraft_grants_revision())
 		collect_grants(user);
 	if (granted.access.readable.n == 0)
-		deny_function(fcinfo, user, "use");
+		deny_function(fcinfo, user, role, "use");
 	return &granted.access;
 }
 
@@ -186,12 +187,12 @@ pgraft_has_privileges_of(const char *role)
 
 /* Raises the error of PostgreSQL's own check.  A user with a routine grant learns why that is not enough. */
 static void
-deny_function(FunctionCallInfo fcinfo, Oid user, const char *privilege)
+deny_function(FunctionCallInfo fcinfo, Oid user, const char *role, const char *privilege)
 {
 	Oid			function = fcinfo->flinfo->fn_oid;
 
-	if (pgraft_has_all_keys(function, user))
-		pgraft_require_role(fcinfo, "pgraft_writer");
+	if (pgraft_has_ordinary_grant(function, user))
+		pgraft_require_role(fcinfo, role);
 	ereport(ERROR,
 			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 			 errmsg("permission denied for %s %s",

@@ -96,6 +96,7 @@ pgraft_kv_install_hook(void)
 	previous_hook = set_rel_pathlist_hook;
 	set_rel_pathlist_hook = set_pathlist;
 	pgraft_record_query_starters();
+	pgraft_watch_roles_with_grants();
 }
 
 static void

@@ -76,6 +76,11 @@ extern void pgraft_row_prefix(PgraftRow *row, PgraftText prefix);
 /* Adds the name of a role as a column, or null if it is invalid in this database's encoding. */
 extern void pgraft_row_role(PgraftRow *row, const char *role);
 
+/* ---- kv_roles.c ---- */
+
+/* Installs the hook that refuses to drop or rename a role while it has a grant by prefix. */
+extern void pgraft_watch_roles_with_grants(void);
+
 /* ---- kv_cursor.c ---- */
 
 /* Installs the executor hook that records which user has started a query. */

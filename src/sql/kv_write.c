@@ -17,6 +17,7 @@
 #include <ctype.h>
 
 #include "mb/pg_wchar.h"
+#include "nodes/primnodes.h"
 #include "utils/builtins.h"
 #include "utils/jsonb.h"
 #include "utils/numeric.h"
@@ -24,11 +25,18 @@
 #include "kv_support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_write);
+PG_FUNCTION_INFO_V1(pgraft_sql_kv_write_fenced);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_delete_if);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_put_with_lease);
 
+/* The default of argument "fence".  A program without a lock may well pass null, 0 or -1, but not this. */
+#define NO_FENCE PG_INT64_MIN
+
 #define EXAMPLE "Write the changes like '[{\"key\": \"a\", \"value\": \"1\", \"if_revision\": 0}, {\"key\": \"b\", \"delete\": true}]'."
 
+static bool may_be_default(FunctionCallInfo fcinfo, int n);
+static Datum write_changes(FunctionCallInfo fcinfo, bool has_fence);
+static uint64 argument_fence(FunctionCallInfo fcinfo);
 static bool write_items(FunctionCallInfo fcinfo, PgraftStoreCommand *change, const char *function,
 						uint64 *number);
 static void require_keys(const PgraftAccess *access, const PgraftStoreCommand *change);
@@ -43,7 +51,37 @@ static int	compare_keys(const void *a, const void *b);
 static void refuse_item(int position, const char *detail);
 
 Datum
+pgraft_sql_kv_write_fenced(PG_FUNCTION_ARGS)
+{
+	return write_changes(fcinfo, PG_ARGISNULL(1) || PG_GETARG_INT64(1) != NO_FENCE);
+}
+
+/* Serves the SQL versions up to 1.6, in which the default of the fence is null. */
+Datum
 pgraft_sql_kv_write(PG_FUNCTION_ARGS)
+{
+	return write_changes(fcinfo, !PG_ARGISNULL(1) || !may_be_default(fcinfo, 1));
+}
+
+/*
+ * Returns false if the caller has certainly given argument n.  The planner inserts a default as a constant
+ * without a position in the query's text.  Only a constant that it has computed, or one of a stored
+ * definition, looks the same.
+ */
+static bool
+may_be_default(FunctionCallInfo fcinfo, int n)
+{
+	const Node *call = fcinfo->flinfo->fn_expr;
+	const Node *argument;
+
+	if (call == NULL || !IsA(call, FuncExpr) || list_length(((const FuncExpr *) call)->args) <= n)
+		return true;
+	argument = list_nth(((const FuncExpr *) call)->args, n);
+	return IsA(argument, Const) && ((const Const *) argument)->location < 0;
+}
+
+static Datum
+write_changes(FunctionCallInfo fcinfo, bool has_fence)
 {
 	PgraftStoreCommand change = {.kind = PGRAFT_STORE_WRITE};
 	PgraftRow	row;
@@ -52,8 +90,8 @@ pgraft_sql_kv_write(PG_FUNCTION_ARGS)
 	pgraft_argument_required(fcinfo, 0, "changes");
 	read_items(PG_GETARG_JSONB_P(0), &change);
 	refuse_repeated_key(&change);
-	if (pgraft_has_argument(fcinfo, 1) && (change.number = pgraft_argument_count(fcinfo, 1, "fence")) == 0)
-		pgraft_raise_lease_ended(0);
+	if (has_fence)
+		change.number = argument_fence(fcinfo);
 
 	pgraft_row_begin(&row);
 	if (write_items(fcinfo, &change, "kv_write", &number))
@@ -64,6 +102,24 @@ pgraft_sql_kv_write(PG_FUNCTION_ARGS)
 		pgraft_row_datum(&row, pgraft_text_datum(change.items[number].key));
 	}
 	return pgraft_row_result(&row, fcinfo);
+}
+
+/* Returns the lease of the fence.  Raises an error for null, which is what the loser of a lock has. */
+static uint64
+argument_fence(FunctionCallInfo fcinfo)
+{
+	uint64		lease;
+
+	if (PG_ARGISNULL(1))
+		ereport(ERROR,
+				(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
+				 errmsg("argument \"%s\" must not be null", "fence"),
+				 errdetail("Nothing was changed.  pgraft_lock() returns null if another holder has the lock."),
+				 errhint("To write without a fence, omit the argument.")));
+	lease = pgraft_argument_count(fcinfo, 1, "fence");
+	if (lease == 0)
+		pgraft_raise_lease_ended(0);
+	return lease;
 }
 
 Datum

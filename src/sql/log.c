@@ -105,6 +105,7 @@ pgraft_sql_log_get_entry(PG_FUNCTION_ARGS)
 {
 	uint64		log_index = argument_index(fcinfo, 0, "index");
 
+	pgraft_require_role(fcinfo, "pgraft_reader");
 	InitMaterializedSRF(fcinfo, 0);
 	store_entries(fcinfo, log_index, log_index);
 	return (Datum) 0;
@@ -116,6 +117,7 @@ pgraft_sql_log_entries(PG_FUNCTION_ARGS)
 	uint64		from = argument_index(fcinfo, 0, "from_index");
 	uint64		to = argument_index(fcinfo, 1, "to_index");
 
+	pgraft_require_role(fcinfo, "pgraft_reader");
 	if (from > to)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),

@@ -4,13 +4,14 @@
  *	  Decides what the ACL of one of pgraft's functions gives to a user.
  *
  * Applications routinely get EXECUTE ON ALL FUNCTIONS IN SCHEMA, or default privileges, and pgraft's
- * functions are often in that schema.  Such a routine grant lets a role read.  It gives none of the
- * functions of pgraft_admin, pgraft_writer and pgraft_proxy.  A grant of single functions does.
+ * functions are often in that schema.  Such a routine grant gives the functions of pgraft_monitor, but none
+ * of pgraft_admin, pgraft_reader, pgraft_writer and pgraft_proxy.  A grant of single functions does.
  *
  * An ACL does not say which command has written an entry.  So an entry counts as routine if its grantee
  *	- is named on most functions of the extension,
  *	- is named on many functions of pgraft_admin, and on many that everybody has anyway.  That remains of
- *	  a routine grant in a dump of an old version, or after the functions of the store were revoked.  Or it
+ *	  a routine grant in a dump of an old version, or after the functions of the store were revoked,
+ *	- is named on this procedure and on those that everybody has anyway, as after ON ALL PROCEDURES, or
  *	- got the function by default privileges, and still has most of the functions that it got that way.
  *	  An update of the extension gives it only the new ones.
  * That needs no SQL object, so it holds for each SQL version, and after an update or a restore.
@@ -57,7 +58,6 @@ typedef struct Decision
 	uint64		catalogs;		/* catalog_changes when it was made */
 	Oid			function;
 	Oid			user;
-	bool		for_role;		/* routine grants did not count */
 	bool		allowed;
 } Decision;
 
@@ -74,6 +74,8 @@ static void watch_catalogs(void);
 static void count_change(Datum arg, PgraftCacheId cache, uint32 hash);
 static bool acl_allows(Oid function, Oid user, const char *role);
 static bool is_routine(const Privileges *privileges, Oid grantee, const char *role);
+static bool has_all_procedures(Oid procedure, Oid grantee);
+static bool was_created_open(const Privileges *privileges);
 static bool has_grant(const Acl *acl, Oid owner, Oid grantee);
 static Privileges read_privileges(Oid function);
 static Acl *read_initial_acl(Oid function);
@@ -86,7 +88,13 @@ static int	next_decision = 0;
 bool
 pgraft_has_all_keys(Oid function, Oid user)
 {
-	return decide(function, user, NULL);
+	return decide(function, user, "pgraft_reader");
+}
+
+bool
+pgraft_has_ordinary_grant(Oid function, Oid user)
+{
+	return acl_allows(function, user, NULL);
 }
 
 bool
@@ -126,12 +134,12 @@ static bool
 decide(Oid function, Oid user, const char *role)
 {
 	/* a change that arrives while the catalogs are read outdates the result */
-	Decision	decision = {pgraft_catalog_changes(), function, user, role != NULL, false};
+	Decision	decision = {pgraft_catalog_changes(), function, user, false};
 	int			i;
 
 	for (i = 0; i < DECISIONS; i++)
 		if (decisions[i].function == function && decisions[i].user == user &&
-			decisions[i].for_role == decision.for_role && decisions[i].catalogs == decision.catalogs)
+			decisions[i].catalogs == decision.catalogs)
 			return decisions[i].allowed;
 	decision.allowed = superuser_arg(user) || acl_allows(function, user, role);
 	decisions[next_decision] = decision;
@@ -160,13 +168,12 @@ count_change(Datum arg, PgraftCacheId cache, uint32 hash)
 }
 
 /*
- * Returns whether an entry of the ACL applies to the user.  If the function is one of a role, routine grants
+ * Returns whether an entry of the ACL applies to the user.  If a role is given, routine grants
  * do not count, and neither does what their grantees have passed on.
  *
  * The entry that opens a function to PUBLIC (kv_access.c) never counts.  A mistake about it would give all
  * keys to everybody, so either of two signs is enough.  The grantor can be renamed, and some administrators
- * delete the initial privileges before pg_upgrade.  Older SQL versions never had that entry.  There
- * PostgreSQL's own check is the whole one for a read.
+ * delete the initial privileges before pg_upgrade.
  */
 static bool
 acl_allows(Oid function, Oid user, const char *role)
@@ -174,25 +181,23 @@ acl_allows(Oid function, Oid user, const char *role)
 	Privileges	privileges = read_privileges(function);
 	Oid			named = get_role_oid("pgraft_grantor", true);
 	Oid			initial = InvalidOid;
-	bool		was_opened;
 	int			i;
 
 	for (i = 0; i < ACL_NUM(privileges.initial); i++)
 		if (ACL_DAT(privileges.initial)[i].ai_grantee == ACL_ID_PUBLIC)
 			initial = ACL_DAT(privileges.initial)[i].ai_grantor;
-	was_opened = OidIsValid(initial);
 	for (i = 0; i < ACL_NUM(privileges.present); i++)
 	{
 		const AclItem *item = &ACL_DAT(privileges.present)[i];
 
 		if (item->ai_grantee == ACL_ID_PUBLIC && (item->ai_grantor == named || item->ai_grantor == initial))
-			was_opened = true;
-		else if ((item->ai_grantee == ACL_ID_PUBLIC || has_privs_of_role(user, item->ai_grantee)) &&
-				 (role == NULL || (!is_routine(&privileges, item->ai_grantee, role) &&
-								   !is_routine(&privileges, item->ai_grantor, role))))
+			continue;
+		if ((item->ai_grantee == ACL_ID_PUBLIC || has_privs_of_role(user, item->ai_grantee)) &&
+			(role == NULL || (!is_routine(&privileges, item->ai_grantee, role) &&
+							  !is_routine(&privileges, item->ai_grantor, role))))
 			return true;
 	}
-	return !was_opened && role == NULL;
+	return false;
 }
 
 /* Returns whether the grantee has this function of the role by a routine grant. */
@@ -209,6 +214,9 @@ is_routine(const Privileges *privileges, Oid grantee, const char *role)
 
 	if (grantee != ACL_ID_PUBLIC && (grantee == privileges->owner || grantee == own || grantee == admin))
 		return false;
+	if (get_func_prokind(privileges->function) == PROKIND_PROCEDURE &&
+		has_all_procedures(privileges->function, grantee))
+		return true;
 	foreach(cell, functions_of_extension(privileges->function))
 	{
 		Privileges	other = read_privileges(lfirst_oid(cell));
@@ -219,7 +227,7 @@ is_routine(const Privileges *privileges, Oid grantee, const char *role)
 			by_default += vote;
 		if (vote < 0)
 			continue;
-		if (ACL_NUM(other.initial) == 0 || has_grant(other.initial, other.owner, ACL_ID_PUBLIC))
+		if (was_created_open(&other))
 			needless++;
 		else if (OidIsValid(admin) && has_grant(other.initial, other.owner, admin))
 			of_admin++;
@@ -229,6 +237,38 @@ is_routine(const Privileges *privileges, Oid grantee, const char *role)
 	return all > 0 || (of_admin >= MANY && needless >= MANY) ||
 		(by_default > 0 && has_grant(privileges->initial, privileges->owner, grantee) &&
 		 OidIsValid(own) && has_grant(privileges->initial, privileges->owner, own));
+}
+
+/*
+ * Returns whether the grantee has the extension's procedures by one grant on all of them.  An update may have
+ * added others since, so those that were created open are the sign.  PUBLIC always has these.
+ */
+static bool
+has_all_procedures(Oid procedure, Oid grantee)
+{
+	int			needless = 0;
+	ListCell   *cell;
+
+	foreach(cell, functions_of_extension(procedure))
+	{
+		Privileges	other;
+
+		if (get_func_prokind(lfirst_oid(cell)) != PROKIND_PROCEDURE)
+			continue;
+		other = read_privileges(lfirst_oid(cell));
+		if (has_grant(other.present, other.owner, grantee))
+			needless += was_created_open(&other) ? 1 : 0;
+		else if (was_created_open(&other) || grantee == ACL_ID_PUBLIC)
+			return false;
+	}
+	return needless > 0;
+}
+
+/* Returns whether the extension's scripts have left the function to everybody. */
+static bool
+was_created_open(const Privileges *privileges)
+{
+	return ACL_NUM(privileges->initial) == 0 || has_grant(privileges->initial, privileges->owner, ACL_ID_PUBLIC);
 }
 
 /* Returns whether the ACL names the grantee.  For PUBLIC, only the owner's grants count. */

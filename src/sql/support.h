@@ -200,15 +200,18 @@ extern void pgraft_drop_snapshots_before_wait(FunctionCallInfo fcinfo, const cha
 
 /* ---- privileges.c ---- */
 
-/* Returns whether a function that the user may execute gives all keys to read. */
+/* Returns whether the user has this function of pgraft_reader by more than a routine grant. */
 extern bool pgraft_has_all_keys(Oid function, Oid user);
+
+/* Returns whether any GRANT gives the function to the user, also a routine one. */
+extern bool pgraft_has_ordinary_grant(Oid function, Oid user);
 
 /* Returns whether the caller has this function of that role by more than a routine grant. */
 extern bool pgraft_may_act_as(FunctionCallInfo fcinfo, const char *role);
 
 /*
- * Raises an error unless pgraft_may_act_as() is true.  Each function of pgraft_admin, pgraft_writer
- * and pgraft_proxy begins with this, unless it calls pgraft_access_to_write().
+ * Raises an error unless pgraft_may_act_as() is true.  Each function of pgraft_admin, pgraft_reader,
+ * pgraft_writer and pgraft_proxy begins with this, unless it checks keys (pgraft_access()).
  */
 extern void pgraft_require_role(FunctionCallInfo fcinfo, const char *role);
 

@@ -54,8 +54,8 @@ for my $version (grep { $_ ne '1.0' } @released)
 		  . 'GRANT SELECT ON ALL TABLES IN SCHEMA public TO watcher; GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO watcher');
 	$node->safe_psql($database, 'ALTER EXTENSION pgraft UPDATE');
 
-	# a grant on all functions gives none of pgraft_admin
-	$node->safe_psql($database, 'GRANT EXECUTE ON FUNCTION pgraft_kv_get_grants(), pgraft_kv_get_usage() TO auditor');
+	# a grant on all functions gives none of pgraft_admin and pgraft_reader
+	$node->safe_psql($database, 'GRANT EXECUTE ON FUNCTION pgraft_kv_get_grants(), pgraft_kv_get_usage(), pgraft_kv_list, pgraft_get_leases() TO auditor');
 	is(($node->psql($database, "SET ROLE watcher; SELECT * FROM $_; SELECT * FROM my_$_"))[2], '',
 		"$version: a user's privilege on $_ and a view of it survive the update")
 	  for @views;
@@ -70,6 +70,19 @@ my $leases = install('leases', '1.2');
 $node->safe_psql($leases, q{CREATE VIEW mine AS SELECT * FROM pgraft_get_leases(); SELECT pgraft_lock('k', 'me', '1 hour')});
 is($node->safe_psql($leases, 'ALTER EXTENSION pgraft UPDATE; SELECT m.keys, l.role = user FROM mine m JOIN pgraft_leases l USING (lease)'),
 	'{k}|t', 'a view of a function that gets a column survives the update');
+
+# Version 1.6 has null as the default of the fence.  The lock above is taken.
+my $fenced = install('fenced', '1.6');
+my $write = q{SELECT revision > 0 FROM pgraft_kv_write('{"key": "report", "value": ""}'};
+for my $when (qw(before after))
+{
+	like(($node->psql($fenced, $_->[1]))[2], qr/"fence" must not be null/, "$when the update from 1.6, $_->[0] is refused as a fence")
+	  for [ 'a lock that is taken', "$write, fence => pgraft_lock('k', 'other'))" ], [ 'NULL', "$write, NULL)" ],
+	  [ 'a null parameter', "PREPARE p (bigint) AS $write, \$1); EXECUTE p (NULL)" ],
+	  [ 'a null variable', 'DO $$ DECLARE token bigint; BEGIN ' . ($write =~ s/SELECT/PERFORM/r) . ', fence => token); END $$' ];
+	is($node->safe_psql($fenced, "$write); " . ($write =~ s/\(/(changes => /r) . ')'), "t\nt", "$when the update from 1.6, a write needs no fence");
+	$node->safe_psql($fenced, 'ALTER EXTENSION pgraft UPDATE');
+}
 
 my $renamed = install('renamed', '1.2');
 is( $node->safe_psql($renamed, q{BEGIN; ALTER ROLE pgraft_grantor RENAME TO opener; ALTER EXTENSION pgraft UPDATE;

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A grant on all functions, or by default privileges, changes neither the cluster nor the store.  That holds for
-# each SQL version, and after an update.  A grant of one function works.
+# A grant on all functions, or by default privileges, changes nothing, and reads neither keys nor the log.  That
+# holds for each SQL version, and after an update.  A grant of one function works.
 
 use strict;
 use warnings FATAL => 'all';
@@ -14,16 +14,18 @@ use constant ALL => 'GRANT EXECUTE ON ALL ROUTINES IN SCHEMA public TO';
 use constant DEFAULTS => 'ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO shop';
 use constant UPDATE => 'ALTER EXTENSION pgraft UPDATE';
 
-# A call of each function that only pgraft_admin or pgraft_writer has, and of the one that delays a switchover
+# A call of each function that only pgraft_admin, pgraft_reader or pgraft_writer has, and of the one that delays a switchover
 use constant CALLS => q{
-	SELECT format('SELECT %s(%s)', proname, (SELECT string_agg(quote_literal(CASE
+	SELECT format('%s %s(%s)', CASE prokind WHEN 'p' THEN 'CALL' ELSE 'SELECT' END, proname, (SELECT string_agg(quote_literal(CASE
 				WHEN proargnames[n] = 'ttl' THEN '1 hour'
+				WHEN proargnames[n] = 'consistency' THEN 'local'
+				WHEN type = 'text[]'::regtype THEN '{billing/rate}'
 				WHEN type = 'jsonb'::regtype THEN '{"key": "billing/rate", "value": ""}'
 				WHEN type = 'timestamptz'::regtype THEN 'now'
 				ELSE '1' END) || '::' || type::regtype, ', ' ORDER BY n)
 			FROM unnest(proargtypes) WITH ORDINALITY a (type, n)))
 		FROM pg_proc p, LATERAL (SELECT array_agg(grantee::regrole::text) FROM pg_init_privs, aclexplode(initprivs) WHERE objoid = p.oid) g (roles)
-		WHERE roles && '{pgraft_admin,pgraft_writer}' AND NOT roles && '{pgraft_reader,pgraft_monitor}' OR proname = 'pgraft_proxy_wait'};
+		WHERE roles && '{pgraft_admin,pgraft_reader,pgraft_writer}' AND NOT roles && '{pgraft_monitor}' OR proname = 'pgraft_proxy_wait'};
 
 my $cluster = PgraftCluster->new(ha => 1, nodes => 1, small => 1);
 $cluster->form;
@@ -38,8 +40,10 @@ routine('a grant without the functions that everybody has', create(), ALL . ' sh
 routine('a grant without the store and the statistics', create(), ALL . ' shop', revoke(q{proacl::text ~ 'pgraft_(reader|writer|monitor)'}));
 routine('a grant in a dump of version 1.0', create(), dumped_grants('1.0'));
 routine('a grant that was passed on', create(), ALL . ' shop WITH GRANT OPTION', 'SET ROLE shop', 'GRANT EXECUTE ON FUNCTION pgraft_pause TO team', 'RESET ROLE');
+routine("a grant on all procedures to $_", create(), "GRANT EXECUTE ON ALL PROCEDURES IN SCHEMA public TO $_") for qw(shop PUBLIC);
+routine('a grant on all procedures before an update', create('1.2'), 'GRANT EXECUTE ON ALL PROCEDURES IN SCHEMA public TO shop', UPDATE);
 routine('default privileges', DEFAULTS, create());
-for my $version (qw(1.0 1.1 1.2))
+for my $version (qw(1.0 1.1 1.2 1.6))
 {
 	routine("a grant in version $version", create($version), ALL . ' shop');
 	routine("a grant before an update from $version", create($version), ALL . ' shop', UPDATE);
@@ -123,7 +127,7 @@ sub routine
 {
 	my ($name, @commands) = @_;
 
-	is(scalar dry_run(@commands, not_refused(CALLS)), '', "$name gives no function that changes anything");
+	is(scalar dry_run(@commands, not_refused(CALLS)), '', "$name gives no function that reads keys or changes anything");
 	return;
 }
 
@@ -132,7 +136,7 @@ sub deliberate
 	my ($name, @commands) = @_;
 
 	is(scalar dry_run(@commands, not_refused(CALLS . q{ EXCEPT SELECT $c$SELECT pgraft_kv_revoke('1'::text, '1'::text)$c$}), q{SELECT pgraft_kv_revoke('a', 'b')}),
-		'f', "$name gives pgraft_kv_revoke() and no other function that changes anything");
+		'f', "$name gives pgraft_kv_revoke() and no other function of a role");
 	return;
 }
 
@@ -140,6 +144,7 @@ sub roles_and_prefixes
 {
 	my @shop = (create(), ALL . ' shop', 'SET ROLE shop');
 	my $put = q{SELECT pgraft_kv_put('shop/1', '') > 0};
+	my $get = q{SELECT pgraft_kv_get('billing/rate')};
 
 	like(scalar dry_run(@shop, $put), qr/DETAIL:  A grant on all functions.*HINT:  Run "GRANT pgraft_writer TO shop"/s,
 		'a refused write explains that a grant on all functions is not enough');
@@ -149,8 +154,22 @@ sub roles_and_prefixes
 	like(scalar dry_run('GRANT pgraft_writer TO shop', create(), ALL . ' pgraft_writer', 'SET ROLE shop', $put, 'SELECT pgraft_kv_reset()'),
 		qr/\At.*permission denied for function pgraft_kv_reset/, 'a routine grant leaves pgraft_writer a writer');
 	is(scalar dry_run(create(), 'ALTER ROLE pgraft_writer RENAME TO renamed', 'SET ROLE renamed', $put), 't', 'a renamed role keeps its functions');
-	is(scalar dry_run(@shop, q{SELECT pgraft_kv_get('billing/rate'), paused FROM pgraft_stat_ha()}), '7|f', 'a routine grant lets a role read');
+	is(scalar dry_run(@shop, 'SELECT paused FROM pgraft_stat_ha()'), 'f', 'a routine grant lets a role monitor');
+	like(scalar dry_run(@shop, $get), qr/DETAIL:  A grant on all functions.*HINT:  Run "GRANT pgraft_reader TO shop"/s,
+		'a refused read explains that a grant on all functions is not enough');
+	is(scalar dry_run('GRANT pgraft_reader TO shop', @shop, $get), '7', 'the GRANT in the hint allows the read');
+	is(scalar dry_run(create(), 'GRANT EXECUTE ON FUNCTION pgraft_kv_get TO shop', 'SET ROLE shop', $get), '7',
+		'a grant of one function reads all keys');
+	for my $grantee (qw(shop PUBLIC))
+	{
+		$cluster->query(1, "GRANT EXECUTE ON PROCEDURE pgraft_kv_watch TO $grantee");
+		like(($node->psql('postgres', q{SET ROLE shop; CALL pgraft_kv_watch('billing/')}))[1], qr{billing/rate},
+			"a grant of one procedure to $grantee reads all keys");
+		$cluster->query(1, "REVOKE EXECUTE ON PROCEDURE pgraft_kv_watch FROM $grantee");
+	}
 	$cluster->query(1, q{SELECT pgraft_kv_grant('shop/', 'shop', 'write')});
 	like(scalar dry_run(@shop, $put, q{SELECT pgraft_kv_delete_prefix('b')}), qr/\At.*permission denied to write "b"/, 'a role with a prefix writes only there');
+	is((dry_run(@shop, 'SELECT key FROM pgraft_kv', q{SELECT key FROM pgraft_kv WHERE key IN ('billing/rate', 'shop/1')}))[0],
+		"shop/1\nshop/1", 'a role with a prefix reads only there');
 	return;
 }
