@@ -30,6 +30,7 @@
 #define PGRAFT_REMEDY_REMOVE_LOST "pgraft_remove_lost"
 #define PGRAFT_REMEDY_KEEP_MAJORITY "pgraft_keep_majority"
 #define PGRAFT_REMEDY_KEEP_COMMITS "pgraft_keep_commits"
+#define PGRAFT_REMEDY_KEEP_WAL "pgraft_keep_wal"
 #define PGRAFT_REMEDY_RESTORE_MAJORITY "pgraft_restore_majority"
 #define PGRAFT_REMEDY_AWAIT_PRIMARY "pgraft_await_primary"
 #define PGRAFT_REMEDY_START_MEMBER "pgraft_start_member"

@@ -77,6 +77,9 @@ pgraft_sql_change_members(PG_FUNCTION_ARGS)
 	pgraft_argument_required(fcinfo, 0, "changes");
 	changes = palloc0(sizeof(struct raft_change) * RAFT_MAX_MEMBERS);
 	n = read_changes(PG_GETARG_JSONB_P(0), changes);
+	for (int i = 0; i < n; i++)
+		if (changes[i].type == RAFT_CHANGE_REMOVE)
+			pgraft_require_no_refused_wal(changes[i].member.id);
 
 	memset(&call, 0, sizeof(call));
 	call.kind = PGRAFT_REQUEST_CHANGE_MEMBERS;

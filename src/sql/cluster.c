@@ -108,6 +108,7 @@ pgraft_sql_remove_node(PG_FUNCTION_ARGS)
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	call.argument = pgraft_argument_node_id(fcinfo, 0);
+	pgraft_require_no_refused_wal((uint32) call.argument);
 	pgraft_call(&call);
 	PG_RETURN_BOOL(true);
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * removal.c
- *	  The settings that qualify a removal, and the one that shows unfinished replacements.
+ *	  The settings that qualify a removal or show unfinished replacements, and the check for refused WAL.
  *
  * They are settings and not arguments or views, because a database may have the SQL objects of an older
  * release, and cannot update them while it has no primary.
@@ -19,6 +19,7 @@
 #include "utils/json.h"
 
 #include "pgraft/ha.h"
+#include "pgraft/remedies.h"
 #include "pgraft/removal.h"
 #include "pgraft/settings.h"
 
@@ -62,6 +63,26 @@ uint64
 pgraft_removal_flags(void)
 {
 	return (force_removal ? PGRAFT_REMOVAL_FORCED : 0) | (replace_member ? PGRAFT_REMOVAL_REPLACES : 0);
+}
+
+/* A machine that is being replaced has lost those files already. */
+void
+pgraft_require_no_refused_wal(uint32 member)
+{
+	PgraftHaDocument *document;
+
+	if (pgraft_ha_shared == NULL || force_removal || replace_member)
+		return;
+	document = palloc(sizeof(PgraftHaDocument));
+	pgraft_ha_read_document(document);
+	if (pgraft_ha_problems_of(document, member)->has[PGRAFT_CODE_ARCHIVE_REFUSED])
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("member %u may have the only copy of WAL files that the archive has refused", member),
+				 errdetail("Older backups cannot be recovered beyond a missing file."),
+				 errhint("Run \"pgraftctl archive retry\" on that member's machine.  To insist, run \"SET pgraft.force_removal = on\", and repeat the call in that session."),
+				 pgraft_errremedy(PGRAFT_REMEDY_KEEP_WAL)));
+	pfree(document);
 }
 
 /* Returns a JSON array with an object for each replacement. */

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A file that the archive refuses is compared through restore_command, or a copy is kept.  Later
-# files are archived, and health warns until the copy is archived or discarded.  An archive
+# files are archived.  Until the copy is archived or discarded, health warns and the member is not removed.  An archive
 # that is down refuses nothing.  The manual's archive_command leaves no part of a file.
 
 use strict;
@@ -21,7 +21,7 @@ archive_mode = on
 archive_command = '$is_visible && test ! -e $archive/down && test ! -e $archive/%f && cp %p $archive/%f.\$\$ && mv $archive/%f.\$\$ $archive/%f'
 wal_keep_size = 256MB
 CONF
-$cluster->expect_failovers(switchover => 1);
+$cluster->expect_failovers(switchover => 2);
 $cluster->form;
 my $primary = $cluster->wait_stable;
 
@@ -139,6 +139,10 @@ sub without_restore_command
 	$cluster->wait_until('the old primary counts as down',
 		sub { ($cluster->ask($primary, "SELECT state FROM pg_stat_pgraft_ha_members WHERE node_id = $old") // '') eq 'unreachable' });
 	warns('t', 'health still warns while that member is down');
+	command_checks_all([ 'pgraftctl', 'remove', $old, '--yes', '-d', $cluster->node($primary)->connstr('postgres') ], 1, [],
+		[qr/error: .*only copy of WAL files.*remove $old --force --yes/s], 'remove refuses a member that keeps copies');
+	like(($cluster->try_query($primary, "SELECT $_"))[2], qr/55000.*only copy of WAL files/s, "$_ is refused")
+	  for "pgraft_remove_node($old)", qq{pgraft_change_members('[{"action": "remove", "node_id": $old}]')};
 	$cluster->start($old);
 	$cluster->wait_stable(primary => $primary);
 	command_checks_all([ 'pgraftctl', 'archive', 'retry', '-D', data($old) ], 1, [qr/^$name: archive_command fails/m],
@@ -180,5 +184,14 @@ sub with_library
 	warns('t', 'health warns of a segment that a library refuses');
 	command_like([ 'pgraftctl', 'archive', 'discard', '--yes', '-D', data($primary) ], qr/^$name$/m, 'discard names the copy');
 	warns('f', 'discard ends the warning');
+
+	my $old = $primary;
+	my ($new) = grep { $_ != $old } $cluster->ids;
+	refuse_segment();
+	warns('t', 'health warns of another refused segment');
+	$primary = $cluster->query($new, "SELECT pgraft_switchover($new)");
+	$cluster->wait_stable(primary => $primary);
+	command_checks_all([ 'pgraftctl', 'remove', $old, '--force', '--yes', '-d', $cluster->node($primary)->connstr('postgres') ], 0,
+		[qr/Removed/], [qr/warning: .*keeps copies/], 'remove --force removes a member that keeps copies');
 	return;
 }

@@ -35,6 +35,7 @@ static const struct
 	{PGRAFT_REMEDY_REMOVE_LOST, "{members} shows the members.  {remove ID} removes one that is permanently lost."},
 	{PGRAFT_REMEDY_KEEP_MAJORITY, "Bring the missing member back first.  If it is permanently lost, remove or replace that one first."},
 	{PGRAFT_REMEDY_KEEP_COMMITS, "If it is the primary, run {switchover} first.  If members are down, start them."},
+	{PGRAFT_REMEDY_KEEP_WAL, "Run \"pgraftctl archive retry\" on that member's machine, while its server is running."},
 	{PGRAFT_REMEDY_RESTORE_MAJORITY, "A majority of the voters must be running and reach each other; {status} shows which do not answer."},
 	{PGRAFT_REMEDY_AWAIT_PRIMARY, "Wait until {status} shows a primary."},
 	{PGRAFT_REMEDY_START_MEMBER,

@@ -27,7 +27,7 @@ static int	report_refusal(PGconn *connection, const CtlOptions *options, const c
 
 static const CtlOption force_option = {
 	.name = "force",
-	.text = "remove it even if the majority or acknowledged commits can be lost",
+	.text = "remove it even if the majority, acknowledged commits or refused WAL files can be lost",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, force), .is_newer = true
 };
 
@@ -54,7 +54,7 @@ const CtlCommand ctl_cmd_remove = {
 	"terminated on all members.  `pgraft_remove_node()` leaves the role, and `pgraft_health` "
 	"on the primary reports it.\n"
 	"The command refuses if the remaining voters would have no working majority, or if the member may have "
-	"the only copy of acknowledged commits.\n"
+	"the only copy of acknowledged commits, or of WAL files that the archive has refused.\n"
 	"`ID` is the number or the name of a member.  If its machine is being replaced, the command cancels that.",
 	.see = "[remove a member](../operate/maintenance.md#remove-a-member)",
 	.example = "remove -h db1 db3",
@@ -213,15 +213,18 @@ report_refusal(PGconn *connection, const CtlOptions *options, const char *id, co
 	CtlOptions	same_server = {
 		.host = PQhost(connection), .port = PQport(connection), .user = PQuser(connection)
 	};
+	bool		keeps_wal = remedy != NULL && strcmp(remedy, PGRAFT_REMEDY_KEEP_WAL) == 0;
 	int			code = ctl_report(connection, error);
 
 	if (remedy == NULL ||
-		(strcmp(remedy, PGRAFT_REMEDY_KEEP_MAJORITY) != 0 && strcmp(remedy, PGRAFT_REMEDY_KEEP_COMMITS) != 0))
+		(!keeps_wal && strcmp(remedy, PGRAFT_REMEDY_KEEP_MAJORITY) != 0 && strcmp(remedy, PGRAFT_REMEDY_KEEP_COMMITS) != 0))
 		return code;
 	if (options != NULL)
 		same_server.conninfo = options->conninfo;
-	pg_log_error_hint("To remove it anyway, run \"%s\".  The cluster may then have no primary until you follow the advice in its status.",
-					  ctl_command(&same_server, psprintf("remove %s --force%s", id, options != NULL && options->yes ? " --yes" : "")));
+	pg_log_error_hint("To remove it anyway, run \"%s\".  %s",
+					  ctl_command(&same_server, psprintf("remove %s --force%s", id, options != NULL && options->yes ? " --yes" : "")),
+					  keeps_wal ? "Then take a new backup." :
+					  "The cluster may then have no primary until you follow the advice in its status.");
 	return code;
 }
 
