@@ -286,7 +286,6 @@ typedef struct PgraftSupervisorAction
 	int			ms;
 	bool		succeeded;
 	bool		needs_lease;	/* FIND_SOURCE */
-	bool		discards_data;	/* no copy of discarded commits is saved */
 	bool		lacks_room;		/* a second copy is known not to fit */
 	bool		keeps_old_data; /* CLONE, RESTORE: rather ends with NO_ROOM */
 

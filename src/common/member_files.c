@@ -153,6 +153,10 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"given_up", DESCRIBES_DATA | PGRAFT_REMOVED_BY_TAKEOVER,
 		"The epoch in which an operator agreed to discard this server's WAL, or that of commits which the primary lacks. A repair first saves the data."
 	},
+	[PGRAFT_FILE_NO_SAVE] = {
+		"no_save", DESCRIBES_DATA | PGRAFT_REMOVED_BY_TAKEOVER,
+		"The epoch of `given_up`, if `pgraftctl rejoin --no-save` has allowed a repair without saving the data."
+	},
 	[PGRAFT_FILE_RETURNED] = {
 		"returned", DESCRIBES_DATA,
 		"Exists while a member has returned after a takeover and still has its old WAL. While it is empty, the supervisor does not repair the member."

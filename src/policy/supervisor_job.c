@@ -32,7 +32,7 @@ typedef struct JobRules
 {
 	bool		is_automatic;	/* no operator has ordered it */
 	bool		is_task;
-	bool		is_forced;		/* it neither rewinds nor saves the data */
+	bool		is_forced;		/* it does not rewind */
 } JobRules;
 
 /* In the order of PgraftJobCause. */
@@ -224,7 +224,6 @@ use_source(SupervisorStep *step)
 		return save_data(step);
 	if (!may_replace(step))
 		return end_job(step, PGRAFT_JOB_REFUSED);
-	step->out->discards_data = job_rules[cause].is_forced;
 	return within(step, can_rewind(step, &reason) ? PGRAFT_DO_CHECK_REWIND : PGRAFT_DO_CHECK_CLONE,
 				  job_rules[cause].is_automatic ? 0 : PGRAFT_HOST_TIMEOUT);
 }
@@ -330,7 +329,6 @@ save_data(SupervisorStep *step)
 		return end_job(step, PGRAFT_JOB_FAILED);
 	policy->has_turn = true;
 	policy->has_copy = policy->job.cause == PGRAFT_JOB_EXCHANGE;
-	step->out->discards_data = job_rules[policy->job.cause].is_forced;
 	return PGRAFT_DO_SAVE_DATA;
 }
 

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A failover with --allow-data-loss gives up a row.  The members that have the row keep a copy
-# of their data before they are repaired, and the row can be read there.  A member whose
+# of their data before any kind of repair, and the row can be read there.  A member whose
 # container has a volume at the data directory only stays a member in a new container.  So does
 # a member whose disk has another device number after a reboot.
 
@@ -27,7 +27,8 @@ succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 succeeds([ 'join', member_options($_), '--from', $cluster->connection(1) ], qr/Member $_/, "join of member $_") for 2, 3;
 $cluster->wait_stable(primary => 1);
 lose_row();
-check_copy($_) for 1, 2;
+check_copy(1, 'reinit');
+check_copy(2, 'rejoin');
 replace_container();
 renumber_disk();
 lose_during_copy();
@@ -84,16 +85,18 @@ sub lose_row
 
 sub check_copy
 {
-	my ($id) = @_;
+	my ($id, $command) = @_;
 
 	$cluster->wait_until("member $id cannot follow", sub { ($cluster->ask($id, 'SHOW pgraft.member_state') // '') =~ /role=(rewind|reclone)/ });
 	{
 		local @ENV{qw(LD_PRELOAD PGRAFT_FREE_MB)} = ("$ENV{PGRAFT_PRELOAD}/pgraft_small_disk.so", 10);
-		refused([ 'rejoin', '--yes', '-D', $data{$id} ], 1, qr/no space to keep its data.*pgraftctl reinit $id/s, "rejoin of member $id without space for a copy");
+		refused([ 'rejoin', '--yes', @$_, '-D', $data{$id} ], 1, qr/no space to keep its data.*rejoin -D \S+ --no-save/s,
+			join(' ', 'rejoin', @$_, "of member $id without space for a copy")) for [], ['--force'];
 	}
-	my ($status, $said, $error) = pgraftctl('rejoin', '--yes', '-D', $data{$id});
-	is($status, 0, "member $id is repaired") or diag($said, $error);
-	$data{4} = ($said =~ /Keeping its data in "(.*before-epoch-\d+)"/)[0] // die "rejoin names no copy: $said";
+	my ($status, $said, $error) = pgraftctl($command, '--yes', '-D', $data{$id}, $command eq 'reinit' ? $id : ());
+	$said = slurp_file("$data{$id}.pgraft/task.log") if $command eq 'reinit';
+	is($status, 0, "$command repairs member $id") or diag($said, $error);
+	$data{4} = ($said =~ /Keeping its data in "(.*before-epoch-\d+)"/)[0] // die "$command names no copy: $said";
 	$cluster->wait_stable(primary => 3, standbys => [$id]);
 
 	$port{4} = free_port();
@@ -160,9 +163,14 @@ sub lose_after_repair_request
 	append_to_file("$data{1}.pgraft/rejoin", "rewind epoch $epoch timeline 1\n");
 	$cluster->wait_until('member 3 takes part', sub { ($cluster->ask(3, 'SELECT epoch FROM pg_stat_pgraft_ha') || 0) == $epoch });
 	succeeds([ 'failover', 2, '--allow-data-loss', '--yes', '-h', $sockets, '-p', $port{2} ], qr/2/, 'failover after a repair request');
-	succeeds([ 'rejoin', '--yes', '--no-start', '-D', $data{1} ], qr/Keeping its data in/, 'rejoin with a repair request from before the loss');
+	succeeds([ 'rejoin', '--force', '--yes', '--no-start', '-D', $data{1} ], qr/Keeping its data in/, 'rejoin --force with a repair request from before the loss');
 
-	# a held member, whose state files cannot be read
+	append_to_file("$data{1}.pgraft/given_up", "100\n");
+	succeeds([ 'rejoin', '--no-save', '--yes', '--no-start', '-D', $data{1} ], qr/\A(?!.*Keeping).*Cloning/s, 'rejoin --no-save');
+	ok(!-e "$data{1}.before-epoch-100", 'rejoin --no-save leaves no copy');
+
+	# a held member, whose state files cannot be read, and whose operator has waived the copy of another epoch
+	append_to_file("$data{1}.pgraft/no_save", "100\n");
 	append_to_file("$data{1}.pgraft/$_", '') for qw(rejoin returned given_up);
 	chmod(0, "$data{1}.pgraft/given_up") or die "could not change the mode: $!";
 	refused([ 'run', '-D', $data{1} ], 1, qr/rejoin" is damaged.*not repaired automatically/s, 'run with a damaged repair request');

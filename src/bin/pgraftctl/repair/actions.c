@@ -17,6 +17,7 @@
 static bool has_judged_backup(const char *data_directory);
 static bool find_source(CtlPolicyHost *host, int seconds);
 static PgraftActionResult check_repair(CtlPolicyHost *host, int seconds);
+static bool can_save_data(CtlPolicyHost *host);
 static bool has_lease(const CtlSource *source);
 static PgraftActionResult ask_to_stop(CtlPolicyHost *host);
 static PgraftActionResult save_data(CtlPolicyHost *host);
@@ -108,8 +109,7 @@ check_repair(CtlPolicyHost *host, int seconds)
 	bool		is_possible;
 
 	ctl_record_discarded_wal(directory, source);
-	if (!ctl_check_major(directory, source) ||
-		(!host->action.discards_data && !ctl_can_keep_old_data(directory, source)))
+	if (!ctl_check_major(directory, source) || !can_save_data(host))
 		return PGRAFT_ACTION_FAILED;
 	host->input.restore_deletes_data = host->action.kind == PGRAFT_DO_CHECK_CLONE && host->input.has_backup &&
 		!ctl_can_restore_beside(directory, host->copy.delta);
@@ -126,6 +126,16 @@ check_repair(CtlPolicyHost *host, int seconds)
 	if (source->busy)
 		return PGRAFT_ACTION_LATER;
 	return ctl_confirm_primary(source) ? PGRAFT_ACTION_FAILED : PGRAFT_ACTION_SOURCE_LOST;
+}
+
+/* Like ctl_can_keep_old_data(), and also gives the reason to the operator of a task. */
+static bool
+can_save_data(CtlPolicyHost *host)
+{
+	if (ctl_can_keep_old_data(host->directory, &host->source))
+		return true;
+	host->summary = "there is no space to save the transactions that a failover has discarded";
+	return false;
 }
 
 /* Returns whether the source is still the primary, and has a lease. */
@@ -170,9 +180,7 @@ save_data(CtlPolicyHost *host)
 		if (!ctl_check_major(directory, &host->source))
 			return PGRAFT_ACTION_FAILED;
 	}
-	if (host->action.discards_data)
-		return PGRAFT_ACTION_DONE;
-	return ctl_can_keep_old_data(directory, &host->source) ?
+	return can_save_data(host) ?
 		ctl_result_of(ctl_keep_old_data(directory, &host->source)) : PGRAFT_ACTION_NO_ROOM;
 }
 

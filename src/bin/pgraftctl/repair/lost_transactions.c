@@ -9,7 +9,7 @@
  * tablespaces, so a server that is started there touches nothing of the member.  The copy gets
  * its name when it is complete and on disk.
  *
- * Without space for the copy there is no repair, unless the operator requests one with --force.  After
+ * Without space for the copy there is no repair, unless the operator waives it with --no-save.  After
  * a restore that nobody has confirmed, another member's copy is enough too.  That member is asked each time,
  * because its copy may have been deleted.
  *
@@ -36,8 +36,10 @@
 #include "util/spawn.h"
 
 static char *wanted_copy(const char *data_directory);
+static char *waiver_path(const char *data_directory);
 static bool has_space(const char *data_directory, const char *copy);
 static void report_lack_of_space(const char *data_directory, const char *copy);
+static void suggest_waiver(const char *data_directory);
 static char *find_other_copy(const char *data_directory, const CtlSource *source);
 static bool save_copy(const char *data_directory, const char *copy);
 static uint64 size_of_data(const char *data_directory);
@@ -109,6 +111,21 @@ ctl_accept_loss(const char *data_directory, uint64 epoch)
 }
 
 bool
+ctl_must_keep_old_data(const char *data_directory)
+{
+	return wanted_copy(data_directory) != NULL;
+}
+
+bool
+ctl_waive_old_data(const char *data_directory)
+{
+	uint64		epoch;
+
+	(void) ctl_read_discarded_epoch(ctl_consensus_directory(data_directory), &epoch);
+	return ctl_write_file(waiver_path(data_directory), pgraft_format_discarded_epoch(epoch), 0600);
+}
+
+bool
 ctl_will_keep_old_data(const char *directory)
 {
 	char	   *copy = wanted_copy(directory);
@@ -155,6 +172,8 @@ ctl_keep_old_data(const char *directory, const CtlSource *source)
 		pg_log_warning("could not keep a copy of the old data, continuing because member %s has saved its own", other);
 	else if (!fits)
 		report_lack_of_space(directory, copy);
+	else
+		suggest_waiver(directory);
 	return other != NULL;
 }
 
@@ -198,7 +217,8 @@ wanted_copy(const char *data_directory)
 
 	if (ctl_read_discarded_epoch(ctl_consensus_directory(data_directory),
 								 &epoch) ==
-		PGRAFT_STATE_FILE_ABSENT || ctl_repair_has_changed_data(data_directory))
+		PGRAFT_STATE_FILE_ABSENT || ctl_repair_has_changed_data(data_directory) ||
+		strcmp(ctl_read_or_empty(waiver_path(data_directory)), pgraft_format_discarded_epoch(epoch)) == 0)
 		return NULL;
 
 	/*
@@ -209,6 +229,12 @@ wanted_copy(const char *data_directory)
 		epoch++;
 	copy = pgraft_saved_data_path(data_directory, epoch);
 	return access(copy, F_OK) == 0 ? NULL : copy;
+}
+
+static char *
+waiver_path(const char *data_directory)
+{
+	return pgraft_member_file_path(ctl_consensus_directory(data_directory), PGRAFT_FILE_NO_SAVE);
 }
 
 static bool
@@ -224,10 +250,16 @@ static void
 report_lack_of_space(const char *data_directory, const char *copy)
 {
 	pg_log_error("a failover has discarded transactions that this server has, and there is no space to keep its data");
-	pg_log_error_detail("A copy needs %llu MB in \"%s\".",
+	pg_log_error_detail("A copy needs %llu MB of free space in \"%s\".",
 						(unsigned long long) (size_of_data(data_directory) / MEGABYTE), ctl_parent(copy));
-	pg_log_error_hint("Free some disk space, or read what you need from this server and then discard its data with \"pgraftctl reinit %s\".",
-					  ctl_read_member_id(data_directory));
+	suggest_waiver(data_directory);
+}
+
+static void
+suggest_waiver(const char *data_directory)
+{
+	pg_log_error_hint("To do without a copy, read what you need from this server, and then run: %s rejoin -D %s --no-save",
+					  ctl_program(), ctl_shell_word(data_directory));
 }
 
 /* Returns a tenth more than the copy needs, because the member must keep working. */

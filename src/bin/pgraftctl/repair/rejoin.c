@@ -22,6 +22,7 @@
 
 static int	run_rejoin(CtlOptions *options);
 static bool accept_loss(CtlOptions *options, bool *was_needed);
+static bool waive_copy(CtlOptions *options, bool *was_needed);
 static int	rejoin_witness(const CtlOptions *options);
 static PgraftActionResult act(CtlPolicyHost *host);
 static void await_role(CtlPolicyHost *host);
@@ -31,6 +32,8 @@ static PgraftActionResult find_source(CtlPolicyHost *host);
 static void report(const CtlPolicyHost *host);
 static void report_unknown_role(const CtlPolicyHost *host);
 static bool report_foreign_primary(const CtlOptions *options);
+
+static bool no_save = false;
 
 static const CtlOption force_option = {
 	.name = "force",
@@ -42,6 +45,12 @@ static const CtlOption allow_data_loss_option = {
 	.name = "allow-data-loss", .is_newer = true,
 	.text = "discard acknowledged commits that the primary lacks, and keep a copy",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
+};
+
+static const CtlOption no_save_option = {
+	.name = "no-save", .is_newer = true,
+	.text = "keep no copy of the transactions that a failover has discarded",
+	.kind = CTL_VALUE_FLAG, .variable = &no_save
 };
 
 const CtlCommand ctl_cmd_rejoin = {
@@ -61,7 +70,7 @@ const CtlCommand ctl_cmd_rejoin = {
 	.example = "rejoin -D /srv/pg/data",
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_from_username, &force_option,
-		&allow_data_loss_option, CTL_OPTS_REPAIR, &ctl_opt_no_start, &ctl_opt_timeout, &ctl_opt_yes
+		&allow_data_loss_option, &no_save_option, CTL_OPTS_REPAIR, &ctl_opt_no_start, &ctl_opt_timeout, &ctl_opt_yes
 	},
 	.server = CTL_FINDS_SERVER,
 	.run = run_rejoin
@@ -75,6 +84,7 @@ run_rejoin(CtlOptions *options)
 	CtlLocalMember member;
 	CtlPolicyHost host;
 	bool		has_accepted = false;
+	bool		has_waived = false;
 	int			code;
 
 	if (!ctl_check_repair_options(options))
@@ -82,9 +92,12 @@ run_rejoin(CtlOptions *options)
 	ctl_exit_unless(ctl_admit_command(directory, PGRAFT_FOR_REJOIN, &member));
 	if (options->allow_data_loss && !member.is_witness && !accept_loss(options, &has_accepted))
 		return CTL_FAILED;
-	if (has_accepted && ctl_supervisor_pid(directory) != 0)
+	if (no_save && !member.is_witness && !waive_copy(options, &has_waived))
+		return CTL_FAILED;
+	if ((has_accepted || has_waived) && ctl_supervisor_pid(directory) != 0)
 	{
-		printf("The supervisor now saves the data, and repairs the server.\n");
+		printf(has_waived ? "The next repair, by the supervisor or by \"reinit\", does not save the data.\n" :
+			   "The supervisor now saves the data, and repairs the server.\n");
 		return CTL_OK;
 	}
 	if (!ctl_lock_supervisor(directory))
@@ -119,6 +132,29 @@ accept_loss(CtlOptions *options, bool *was_needed)
 		return false;
 	options->yes = true;
 	return ctl_accept_loss(directory, loss);
+}
+
+/*
+ * Records that the operator needs no copy of what a failover has discarded so far.  That does not cover a
+ * later loss.  Returns false if there is no primary, or the operator declines.
+ */
+static bool
+waive_copy(CtlOptions *options, bool *was_needed)
+{
+	const char *directory = options->data_directory;
+	CtlSource	source = {0};
+
+	if (!ctl_find_source(options, options->timeout_seconds, !ctl_server_is_running(directory), &source))
+		return false;
+	ctl_record_discarded_wal(directory, &source);
+	ctl_forget_source(&source);
+	*was_needed = ctl_must_keep_old_data(directory);
+	if (!*was_needed)
+		return true;
+	if (!ctl_confirm_local(options, "A failover has discarded transactions that {server} has.  Repair it without keeping a copy of them?"))
+		return false;
+	options->yes = true;
+	return ctl_waive_old_data(directory);
 }
 
 /* Starts a witness, which has no data to repair.  Returns the exit code. */
@@ -227,7 +263,7 @@ ask_operator(const CtlPolicyHost *host)
 	if (host->input.data.is_held)
 		pg_log_warning("this server may have acknowledged commits after another site had taken over");
 	ctl_warn_of_slots_at_repair(host->directory);
-	return ctl_confirm_local(host->options, !host->options->force && ctl_will_keep_old_data(host->directory) ?
+	return ctl_confirm_local(host->options, ctl_will_keep_old_data(host->directory) ?
 							 "This replaces the data of {server} with the primary's, and keeps a copy of the old data.  Continue?" :
 							 "This repairs {server}.  Data that only this server has will be lost.  Continue?");
 }

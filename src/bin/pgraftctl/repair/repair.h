@@ -432,6 +432,12 @@ extern uint64 ctl_find_unaccepted_loss(const char *data_directory, const char *c
 /* Records that the member's commits that this epoch has dropped may be discarded, after a copy is saved. */
 extern bool ctl_accept_loss(const char *data_directory, uint64 epoch);
 
+/* Returns whether a repair must first copy the old data aside. */
+extern bool ctl_must_keep_old_data(const char *data_directory);
+
+/* Records that no copy is needed for the loss that is recorded now.  Returns false after an error message. */
+extern bool ctl_waive_old_data(const char *data_directory);
+
 /* Returns whether a repair would first copy the old data aside, and has room for that. */
 extern bool ctl_will_keep_old_data(const char *directory);
 
