@@ -259,7 +259,7 @@ extern void pgraft_await_prewarm(uint64 epoch, uint32 target);
 /* Returns the flags (removal.h) that the settings of this session give a removal. */
 extern uint64 pgraft_removal_flags(void);
 
-/* Raises an error if the member keeps WAL files that the archive has refused, unless those flags allow that. */
+/* Raises an error if the member keeps WAL files that the archive has refused, unless a flag is set. */
 extern void pgraft_require_no_refused_wal(uint32 member);
 
 #endif							/* PGRAFT_SQL_SUPPORT_H */

@@ -217,7 +217,8 @@ report_refusal(PGconn *connection, const CtlOptions *options, const char *id, co
 	int			code = ctl_report(connection, error);
 
 	if (remedy == NULL ||
-		(!keeps_wal && strcmp(remedy, PGRAFT_REMEDY_KEEP_MAJORITY) != 0 && strcmp(remedy, PGRAFT_REMEDY_KEEP_COMMITS) != 0))
+		(!keeps_wal && strcmp(remedy, PGRAFT_REMEDY_KEEP_MAJORITY) != 0 &&
+		 strcmp(remedy, PGRAFT_REMEDY_KEEP_COMMITS) != 0))
 		return code;
 	if (options != NULL)
 		same_server.conninfo = options->conninfo;

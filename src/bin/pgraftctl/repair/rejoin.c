@@ -70,7 +70,8 @@ const CtlCommand ctl_cmd_rejoin = {
 	.example = "rejoin -D /srv/pg/data",
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_from_username, &force_option,
-		&allow_data_loss_option, &no_save_option, CTL_OPTS_REPAIR, &ctl_opt_no_start, &ctl_opt_timeout, &ctl_opt_yes
+		&allow_data_loss_option, &no_save_option, CTL_OPTS_REPAIR, &ctl_opt_no_start, &ctl_opt_timeout,
+		&ctl_opt_yes
 	},
 	.server = CTL_FINDS_SERVER,
 	.run = run_rejoin
