@@ -47,7 +47,8 @@ typedef struct Granted
 	PgraftAccess access;
 } Granted;
 
-static const PgraftAccess *granted_access(FunctionCallInfo fcinfo, Oid user, const char *role, bool linearizable);
+static const PgraftAccess *granted_access(FunctionCallInfo fcinfo, Oid user, const char *role,
+										  bool linearizable);
 static bool is_member(void);
 static void collect_grants(Oid user);
 static void deny_function(FunctionCallInfo fcinfo, Oid user, const char *role, const char *privilege);

@@ -175,5 +175,6 @@ report_grant(const Node *statement, const char *role)
 				 errmsg("role \"%s\" cannot be renamed because it has grants in the key-value store", role),
 				 errdetail("They would pass to the next role of that name."),
 				 errhint("A member of pgraft_admin can first move them with \"SELECT pgraft_kv_grant(prefix, %s, privilege), pgraft_kv_revoke(prefix, role)" OF_ROLE "\".",
-						 quote_literal_cstr(((const RenameStmt *) statement)->newname), quote_literal_cstr(role))));
+						 quote_literal_cstr(((const RenameStmt *) statement)->newname),
+						 quote_literal_cstr(role))));
 }

@@ -53,14 +53,14 @@ static void refuse_item(int position, const char *detail);
 Datum
 pgraft_sql_kv_write_fenced(PG_FUNCTION_ARGS)
 {
-	return write_changes(fcinfo, PG_ARGISNULL(1) || PG_GETARG_INT64(1) != NO_FENCE);
+	return write_changes(fcinfo, !pgraft_has_argument(fcinfo, 1) || PG_GETARG_INT64(1) != NO_FENCE);
 }
 
 /* Serves the SQL versions up to 1.6, in which the default of the fence is null. */
 Datum
 pgraft_sql_kv_write(PG_FUNCTION_ARGS)
 {
-	return write_changes(fcinfo, !PG_ARGISNULL(1) || !may_be_default(fcinfo, 1));
+	return write_changes(fcinfo, pgraft_has_argument(fcinfo, 1) || !may_be_default(fcinfo, 1));
 }
 
 /*
@@ -110,7 +110,7 @@ argument_fence(FunctionCallInfo fcinfo)
 {
 	uint64		lease;
 
-	if (PG_ARGISNULL(1))
+	if (!pgraft_has_argument(fcinfo, 1))
 		ereport(ERROR,
 				(errcode(ERRCODE_NULL_VALUE_NOT_ALLOWED),
 				 errmsg("argument \"%s\" must not be null", "fence"),

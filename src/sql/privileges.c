@@ -268,7 +268,8 @@ has_all_procedures(Oid procedure, Oid grantee)
 static bool
 was_created_open(const Privileges *privileges)
 {
-	return ACL_NUM(privileges->initial) == 0 || has_grant(privileges->initial, privileges->owner, ACL_ID_PUBLIC);
+	return ACL_NUM(privileges->initial) == 0 ||
+		has_grant(privileges->initial, privileges->owner, ACL_ID_PUBLIC);
 }
 
 /* Returns whether the ACL names the grantee.  For PUBLIC, only the owner's grants count. */
