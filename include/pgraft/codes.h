@@ -109,6 +109,8 @@
 	X(PGRAFT_CODE_WORKER_STARTING, "worker_starting") \
 	X(PGRAFT_CODE_WORKER_STOPPED, "worker_stopped") \
 	X(PGRAFT_CODE_TAKEN_OVER, "taken_over") \
+	X(PGRAFT_CODE_ROLLED_BACK, "rolled_back") \
+	X(PGRAFT_CODE_HISTORIES_DIFFER, "histories_differ") \
 	X(PGRAFT_CODE_WORKER_TROUBLE, "worker_trouble") \
 	X(PGRAFT_CODE_WORKER_SILENT, "worker_silent") \
 	X(PGRAFT_CODE_CLUSTER_REPLACED, "cluster_replaced") \

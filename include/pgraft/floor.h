@@ -58,6 +58,21 @@ extern void pgraft_ha_get_lineage(const PgraftHaDocument *document, PgraftLineag
  */
 extern uint64 pgraft_find_unaccepted_loss(const PgraftLineage *lineage, PgraftHaPosition acknowledged);
 
+/* How a member's last acknowledged record compares with the source's WAL at that position. */
+typedef enum PgraftRecordComparison
+{
+	PGRAFT_RECORD_UNKNOWN,		/* one of them has lost or recycled it */
+	PGRAFT_RECORD_SAME,
+	PGRAFT_RECORD_DIFFERS
+} PgraftRecordComparison;
+
+/*
+ * Like pgraft_find_unaccepted_loss(), but does not take equal epochs for equal WAL.  Returns the commit's own
+ * epoch if the history has kept the commit but the records differ, or they are unknown and `is_suspect`.
+ */
+extern uint64 pgraft_find_lacking_epoch(const PgraftLineage *lineage, PgraftHaPosition acknowledged,
+										PgraftRecordComparison records, bool is_suspect);
+
 /* The ways out for a member with such commits.  The arguments are its id, and its data directory twice. */
 #define PGRAFT_KEPT_COMMITS_HINT \
 	"To go back to this data, run \"pgraftctl failover %d --allow-data-loss -D %s\", which discards the primary's later commits.  " \

@@ -299,6 +299,7 @@ typedef struct PgraftHaShared
 	/* position_file.c: `confirmed` and `overwritten` of PgraftOwnWal */
 	pg_atomic_uint64 recorded_lsn;
 	pg_atomic_uint32 recorded_overwritten;
+	pg_atomic_uint32 has_old_wal;	/* PGRAFT_FILE_OLD_WAL exists */
 	pg_atomic_uint32 recording_fails;	/* the last write or flush has failed */
 	slock_t		recorded_commit_lock;
 	PgraftHaPosition recorded_commit;	/* known to be acknowledged */

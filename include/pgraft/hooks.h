@@ -840,6 +840,10 @@ extern bool pgraft_ha_stream_has_advanced(void);
 /* Records the end of the last complete record that this standby status update has confirmed. */
 extern void pgraft_ha_record_confirmed(const char *status);
 
+/* ---- resent_wal.c ---- */
+/* Raises FATAL in the walreceiver if this message would replace an intact, confirmed record with another. */
+extern void pgraft_ha_check_resent_wal(TimeLineID timeline, const char *message, int length);
+
 /* ---- half_record.c ---- */
 /*
  * Exits the walreceiver if it was asked to start after the beginning of an incomplete

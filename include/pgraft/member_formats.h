@@ -13,6 +13,7 @@
 #ifndef PGRAFT_MEMBER_FORMATS_H
 #define PGRAFT_MEMBER_FORMATS_H
 
+#include "pgraft/marks.h"
 #include "pgraft/member_files.h"
 #include "pgraft/restore_policy.h"
 #include "pgraft/task_policy.h"
@@ -126,6 +127,12 @@ extern PgraftStateFileStatus pgraft_parse_position(const char *text, uint64 *lsn
 extern PgraftHaPosition pgraft_parse_acknowledged(const char *text);
 
 /* ---- Other files of one line ---- */
+
+/* Formats PGRAFT_FILE_ROLLED_BACK. */
+extern char *pgraft_format_rollback(uint64 cluster, uint64 incarnation, bool is_accepted);
+
+/* Returns what PGRAFT_FILE_ROLLED_BACK says of this membership.  A damaged file counts as a rollback. */
+extern PgraftRollbackState pgraft_parse_rollback(const char *text, uint64 cluster, uint64 incarnation);
 
 /* Formats PGRAFT_FILE_DISCARDED_WAL. */
 extern char *pgraft_format_discarded_epoch(uint64 epoch);

@@ -218,6 +218,8 @@ typedef struct PgraftPolicyActions
 	/* the lease of this server, in this order */
 	int			resignation;	/* PgraftResignation to enter */
 	bool		ends_lease;		/* make it expire now */
+	bool		is_below_floor; /* of its own epoch: record that its WAL is
+								 * overwritten (PgraftOwnWal) */
 	int64		lease_until;	/* extend it to this boottime; 0 = no change */
 	bool		queries_leader; /* request a linearizable read; this replaces
 								 * the last request */

@@ -529,6 +529,12 @@ int			raft_transfer(struct raft *raft, raft_id target);
 /* Makes the leader a follower at once.  It does not campaign for T. */
 int			raft_step_down(struct raft *raft);
 
+/*
+ * Makes the member a follower, and truncates the entries that it does not know to be committed.  That breaks
+ * its promises, so the host must keep it out of elections until it has caught up with a leader.
+ */
+void		raft_discard_uncommitted(struct raft *raft);
+
 /* Reports that the updates up to this write epoch are durable. */
 void		raft_persisted(struct raft *raft, raft_u64 epoch);
 
@@ -730,6 +736,9 @@ struct raft_peer_status
  */
 int			raft_peer_status(const struct raft *raft, raft_id peer,
 							 struct raft_peer_status *status);
+
+/* Returns whether the host has reported the current term and vote as durable. */
+int			raft_term_is_durable(const struct raft *raft);
 
 /* Finds the term of a log position.  Returns RAFT_E_COMPACTED or RAFT_E_UNAVAILABLE outside the log. */
 int			raft_term_at(const struct raft *raft, raft_index index, raft_term *term);

@@ -114,6 +114,7 @@ typedef struct PgraftRoleAction
 								 * unchanged */
 	long		next_turn;		/* milliseconds */
 	bool		hurries_replay; /* cancel the queries that block it */
+	bool		has_caught_up;	/* its WAL is no longer old */
 
 	/*
 	 * Propose it after the action.  The host adds the time, and its
@@ -183,6 +184,8 @@ typedef struct PgraftStandbyInput
 	bool		promotion_is_stuck; /* once overtaken: its process would not
 									 * exit at a signal */
 	bool		receives;		/* its walreceiver streams */
+	uint64		upstream_lsn;	/* with old WAL: where that of its sender
+								 * ends; 0 = not known */
 	uint64		open_epoch;		/* of the seal; 0 = closed */
 	char		upstream_host[PGRAFT_HA_HOST_SIZE];
 	uint32		upstream_port;
@@ -195,6 +198,7 @@ typedef struct PgraftStandbyInput
 	uint64		refused_segment;
 	PgraftSurplus surplus;
 	PgraftHaPosition acknowledged;	/* its WAL up to there is known to be */
+	bool		has_diverged;	/* a repair has found other WAL there */
 	uint64		discarded_epoch;	/* whose loss of that WAL an operator has
 									 * accepted; 0 = none */
 
@@ -251,6 +255,7 @@ typedef struct PgraftRoleInput
 								 * cluster yet */
 	bool		is_catching_up; /* from a backup, which may lack WAL that it
 								 * has confirmed */
+	bool		has_old_wal;	/* the same, from a snapshot (marks.h) */
 	bool		in_recovery;
 	int			role;			/* PgraftHaRole */
 	unsigned int performed;		/* 1 << kind, for each action of this turn */
@@ -312,6 +317,8 @@ typedef struct PgraftRolePolicy
 	bool		shuts_down_fast;
 	raft_time	needed_since;	/* commits lack a standby, and this one is
 								 * still replaying; 0 = not so */
+	PgraftHaPosition catch_up;	/* what old WAL must reach; epoch 0 = not
+								 * known */
 	uint64		refused_epoch;	/* 0 = no WAL is refused */
 	uint64		refused_segment;
 	raft_time	refused_at;		/* when that began */
@@ -335,6 +342,9 @@ extern void pgraft_role_step(PgraftRolePolicy *policy, const PgraftRoleInput *in
  * release commits which the cluster does not have.
  */
 extern bool pgraft_role_obeys_document(const PgraftRoleInput *input);
+
+/* Returns how much of a standby's WAL is known to be acknowledged now.  The epoch is 0 if nothing is. */
+extern PgraftHaPosition pgraft_role_acknowledged_part(const PgraftRoleInput *input);
 
 /*
  * Returns whether a seal that is open for `open_epoch` must be closed now.  The consensus worker

@@ -52,6 +52,9 @@ typedef struct PgraftStatus
 	bool		is_taken_over;	/* it has stopped for another site's takeover */
 	bool		replaced;		/* it has stopped for another cluster: one
 								 * from "recover", or the claimant's */
+	uint32		rolled_back;	/* a member that is catching up after a
+								 * rollback; 0 = none is known */
+	uint32		conflicts_with; /* one with another history; 0 = none */
 	uint32		claimed_id;		/* the member that another cluster expects
 								 * here; 0 = none */
 	char		claimant[RAFT_ADDRESS_SIZE];	/* that cluster's leader */
@@ -266,7 +269,8 @@ typedef enum PgraftRequestKind
 	PGRAFT_REQUEST_POSITION_REPORT, /* between members only
 									 * (position_report.c) */
 	PGRAFT_REQUEST_SITE_LAG,	/* between members only (site_lag.c) */
-	PGRAFT_REQUEST_PREWARM		/* between members only (prewarm_messages.c) */
+	PGRAFT_REQUEST_PREWARM,		/* between members only (prewarm_messages.c) */
+	PGRAFT_REQUEST_MARKS		/* between members only (rollback.c) */
 } PgraftRequestKind;
 
 /* These numbers are sent between members, so they are never reused. */

@@ -41,6 +41,14 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"certificate", 0,
 		"With a member's id as its suffix: the last certificate that the member presented, which is checked against revocation lists."
 	},
+	[PGRAFT_FILE_MARKS] = {
+		"marks", 0,
+		"The highest term and committed entry that each other member has had on disk, by which a [rollback](failover.md#rollbacks) is noticed."
+	},
+	[PGRAFT_FILE_ROLLED_BACK] = {
+		"rolled_back", 0,
+		"Exists until the log of a member that was rolled back, or accepted by an operator, has caught up."
+	},
 	[PGRAFT_FILE_WITNESS] = {
 		"witness", 0,
 		"Marks a witness."
@@ -156,6 +164,14 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 	[PGRAFT_FILE_NO_SAVE] = {
 		"no_save", DESCRIBES_DATA | PGRAFT_REMOVED_BY_TAKEOVER,
 		"The epoch of `given_up`, if `pgraftctl rejoin --no-save` has allowed a repair without saving the data."
+	},
+	[PGRAFT_FILE_OLD_WAL] = {
+		"old_wal", DESCRIBES_DATA,
+		"Exists until the WAL of a member that was rolled back has caught up."
+	},
+	[PGRAFT_FILE_DIVERGED] = {
+		"diverged", DESCRIBES_DATA,
+		"A repair has found that the primary has other WAL in the place of this server's last acknowledged commit."
 	},
 	[PGRAFT_FILE_RETURNED] = {
 		"returned", DESCRIBES_DATA,

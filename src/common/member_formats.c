@@ -32,6 +32,7 @@
 #define POSITION_LINE "pgraft-position 1 lsn %08X/%08X overwritten %d\n"
 #define ACKNOWLEDGED_LINE "acknowledged epoch %016llX lsn %08X/%08X\n"	/* since release 1.6 */
 #define DISCARDED_LINE UINT64_FORMAT "\n"
+#define ROLLBACK_LINE "pgraft-rollback 1 cluster " UINT64_FORMAT " incarnation " UINT64_FORMAT " accepted %d\n"
 #define CUT_LINE "pgraft-cut 1 timeline %u lsn %X/%X\n"
 #define ARCHIVE_GAP_LINE "%d until %llX\n"
 #define DAMAGE_COPIES_LINE "%d %d\n"
@@ -308,6 +309,28 @@ pgraft_parse_acknowledged(const char *text)
 	if (end == NULL || sscanf(end + 1, ACKNOWLEDGED_LINE, &epoch, &high, &low) != 3)
 		return (PgraftHaPosition) {0, 0};
 	return (PgraftHaPosition) {epoch, (uint64) high << 32 | low};
+}
+
+char *
+pgraft_format_rollback(uint64 cluster, uint64 incarnation, bool is_accepted)
+{
+	return psprintf(ROLLBACK_LINE, cluster, incarnation, is_accepted);
+}
+
+PgraftRollbackState
+pgraft_parse_rollback(const char *text, uint64 cluster, uint64 incarnation)
+{
+	uint64		its_cluster;
+	uint64		its_incarnation;
+	int			is_accepted;
+
+	if (text == NULL)
+		return PGRAFT_ROLLBACK_NONE;
+	if (!is_complete(text) || sscanf(text, ROLLBACK_LINE, &its_cluster, &its_incarnation, &is_accepted) != 3)
+		return PGRAFT_ROLLBACK_NOTICED;
+	if (its_cluster != cluster || its_incarnation != incarnation)
+		return PGRAFT_ROLLBACK_NONE;
+	return is_accepted ? PGRAFT_ROLLBACK_ACCEPTED : PGRAFT_ROLLBACK_NOTICED;
 }
 
 char *

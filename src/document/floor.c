@@ -207,6 +207,19 @@ pgraft_find_unaccepted_loss(const PgraftLineage *lineage, PgraftHaPosition ackno
 	return loss != NULL && loss->guards_repairs ? loss->epoch : 0;
 }
 
+/* Another record proves nothing behind a fork that has dropped the commit, or one that the history has forgotten. */
+uint64
+pgraft_find_lacking_epoch(const PgraftLineage *lineage, PgraftHaPosition acknowledged,
+						  PgraftRecordComparison records, bool is_suspect)
+{
+	if (find_loss(lineage, acknowledged) != NULL)
+		return pgraft_find_unaccepted_loss(lineage, acknowledged);
+	if (records == PGRAFT_RECORD_UNKNOWN)
+		return is_suspect ? acknowledged.epoch : 0;
+	return records == PGRAFT_RECORD_DIFFERS && lineage->n > 0 &&
+		lineage->forks[lineage->n - 1].base.epoch <= acknowledged.epoch ? acknowledged.epoch : 0;
+}
+
 PgraftHaPosition
 pgraft_ha_acknowledged_part(const PgraftHaDocument *document, PgraftHaPosition end)
 {

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * catch_up.c
- *	  Finds out when a member that was restored from a backup has caught up.
+ *	  Finds out when a member that was restored from a backup, or rolled back, has caught up.
  *
  * Called by "pgraft ha" alone.  A backup lacks commits that the member has confirmed with its old data, so
  * its report could elect a primary without them.  pgraftctl leaves a file with the primary's position from
@@ -54,6 +54,15 @@ pgraft_ha_watch_catch_up(void)
 	ereport(LOG,
 			(errmsg("pgraft: the restored backup has caught up with the primary")));
 	return false;
+}
+
+void
+pgraft_ha_end_old_wal(void)
+{
+	pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_OLD_WAL));
+	pg_atomic_write_u32(&pgraft_ha_shared->has_old_wal, 0);
+	ereport(LOG,
+			(errmsg("pgraft: this server counts in failovers again after its rollback")));
 }
 
 /* Reads the file, and returns false if there is none.  If it is damaged, only a later epoch will do. */

@@ -368,6 +368,7 @@ observe(void)
 	input.wal.epoch = here->wal.epoch;
 	input.wal.tag = here->wal.tag;
 	input.confirmed_lsn = pgraft_ha_recorded_position();
+	input.has_old_wal = pg_atomic_read_u32(&pgraft_ha_shared->has_old_wal) != 0;
 	input.overwritten = pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten) != 0;
 }
 
@@ -431,6 +432,8 @@ run_policy(void)
 			pgraft_ha_act_as_standby(&action, &input.standby);
 		else
 			pgraft_ha_act_as_primary(&action, &input);
+		if (action.has_caught_up)
+			pgraft_ha_end_old_wal();
 		pgraft_ha_set_role(action.role, action.activity);
 		input.performed |= 1u << action.kind;
 	} while (pgraft_role_is_partial(action.kind));

@@ -103,6 +103,9 @@ extern void pgraft_ha_drop_logical_slots(void);
 /* Returns true while a restored backup may lack WAL that was confirmed.  Then removes its file. */
 extern bool pgraft_ha_watch_catch_up(void);
 
+/* Records that the WAL of a member that was rolled back is no longer old. */
+extern void pgraft_ha_end_old_wal(void);
+
 /* ---- returned.c ---- */
 /* Returns whether this member has returned after a takeover, and has no WAL of the new cluster yet. */
 extern bool pgraft_ha_has_returned(void);

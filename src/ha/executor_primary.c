@@ -151,6 +151,8 @@ claim_epoch(const PgraftRoleInput *input)
 	XLogRecPtr	fork = input->primary.fork_lsn;
 
 	pgraft_ha_accept_loss(fork);
+	if (input->has_old_wal && !input->overwritten)
+		pgraft_ha_end_old_wal();
 	pgraft_ha_drop_unfit_copies(&here->document);
 	if (here->local.promoted_epoch != here->document.epoch)
 		pgraft_ha_keep_timeline_ends(input->wal.timeline);

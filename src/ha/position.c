@@ -131,18 +131,15 @@ pgraft_ha_record_primary_position(void)
 	pgraft_ha_flush_position(false);
 }
 
-/* The WAL of a member that returns after a takeover may have an epoch of another cluster. */
 void
 pgraft_ha_watch_commits(const PgraftRoleInput *input)
 {
-	PgraftHaPosition commit = {here->wal.epoch, pgraft_ha_recorded_position()};
+	PgraftHaPosition commit = {here->wal.epoch, InvalidXLogRecPtr};
 
 	if (!input->in_recovery)
 		commit.lsn = last_flushed_commit();
-	else if (input->loaded && !input->has_returned)
-		commit = pgraft_ha_acknowledged_part(&here->document, commit);
 	else
-		return;
+		commit = pgraft_role_acknowledged_part(input);
 	if (commit.lsn != InvalidXLogRecPtr && pgraft_ha_advance_commit(commit))
 		pgraft_ha_write_position();
 }

@@ -61,6 +61,19 @@ pgraft_check_worker(HealthContext *context)
 		FIND(context, PGRAFT_CODE_WORKER_SILENT, context->self, SECONDS(idle), NUMBER(status->worker_pid));
 }
 
+/* The hint of a conflict is about the member that the side with a leader lacks. */
+void
+pgraft_check_rollback(HealthContext *context)
+{
+	const PgraftStatus *status = &context->status;
+
+	if (status->conflicts_with != 0)
+		FIND(context, PGRAFT_CODE_HISTORIES_DIFFER, context->confirmed ? status->conflicts_with : context->self,
+			 NUMBER(context->self), NUMBER(status->conflicts_with));
+	else if (status->rolled_back != 0)
+		FIND(context, PGRAFT_CODE_ROLLED_BACK, status->rolled_back, NULL);
+}
+
 void
 pgraft_check_leader(HealthContext *context)
 {

@@ -41,6 +41,7 @@ static char *join_hints(const List *findings);
 
 static const Check checks[] = {
 	{"worker", BOTH_MODES, pgraft_check_worker, NULL, NULL},
+	{"rollback", BOTH_MODES, pgraft_check_rollback, NULL, NULL},
 	{"leader", BOTH_MODES, pgraft_check_leader, NULL, NULL},
 	{"key-value store", BOTH_MODES, pgraft_check_store, NULL, NULL},
 	{"primary", HA_ONLY, pgraft_check_primary, NULL, NULL},

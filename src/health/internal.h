@@ -107,6 +107,9 @@ extern bool pgraft_health_take(HealthContext *context, PgraftCode code, uint32 m
 /* Checks that the consensus worker is running and making progress. */
 extern void pgraft_check_worker(HealthContext *context);
 
+/* Checks that no member is known to be rolled back, or to have another history. */
+extern void pgraft_check_rollback(HealthContext *context);
+
 /* Checks that there is a leader with a majority. */
 extern void pgraft_check_leader(HealthContext *context);
 

@@ -79,6 +79,20 @@ static const PgraftHealthRule rules[] = {
 		"Then stop this server, empty its directories, and let it join "
 		"the other cluster.  To keep this cluster instead, stop the other one, and run \"pgraftctl accept\".",
 	},
+	{.code = PGRAFT_CODE_ROLLED_BACK, .check = "rollback", .severity = PGRAFT_CRITICAL,
+		.meaning = "A member was rolled back to a snapshot.  It takes no part in elections until it has caught up.",
+		.detail = "Member $M was rolled back to a snapshot, and has not caught up.",
+		.hint = "Start the missing members, and it catches up by itself.  Only if those are lost or rolled back too, "
+		"run \"pgraftctl accept\" on member $M.  That can lose transactions.",
+	},
+	{.code = PGRAFT_CODE_HISTORIES_DIFFER, .check = "rollback", .severity = PGRAFT_CRITICAL,
+		.meaning = "A majority was rolled back and has continued, so members have different histories.  "
+		"Each side keeps its data, and may have transactions that the other lacks.",
+		.detail = "Members $1 and $2 have different histories, because a majority was rolled back and has continued.",
+		.hint = "Save what you need from both sides, and choose one.  To keep the history of member $M, stop all other "
+		"members, run \"pgraftctl recover\" there, and let them join again.  To keep the other one, stop member $M, "
+		"move its directories aside, and let it join again.",
+	},
 	{.code = PGRAFT_CODE_LEADER_AWAITED, .check = "leader", .severity = PGRAFT_WARNING,
 		.meaning = "This server has just started and does not know the leader yet.",
 		.detail = "This member has just started and is looking for the leader.",

@@ -230,6 +230,10 @@ release_commits(void)
 		XLogRecPtr	positions[NUM_SYNC_REP_WAIT_MODE];
 
 		pgraft_ha_standby_positions(awaited->members[i], positions);
+
+		/* this server was rolled back, and that standby has other WAL */
+		if (!RecoveryInProgress() && positions[SYNC_REP_WAIT_FLUSH] > GetFlushRecPtr(NULL))
+			memset(positions, 0, sizeof(positions));
 		for (mode = 0; mode < NUM_SYNC_REP_WAIT_MODE; mode++)
 		{
 			int			j = i;

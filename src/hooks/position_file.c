@@ -61,6 +61,7 @@ pgraft_ha_load_position(void)
 				 errmsg("file \"%s\" is damaged", path)));
 	pg_atomic_init_u64(&pgraft_ha_shared->recorded_lsn, lsn);
 	pg_atomic_init_u32(&pgraft_ha_shared->recorded_overwritten, overwritten);
+	pg_atomic_init_u32(&pgraft_ha_shared->has_old_wal, pgraft_ha_file_exists(PGRAFT_FILE_OLD_WAL));
 	pg_atomic_init_u32(&pgraft_ha_shared->recording_fails, 0);
 	SpinLockInit(&pgraft_ha_shared->recorded_commit_lock);
 	pgraft_ha_shared->recorded_commit = pgraft_parse_acknowledged(line);

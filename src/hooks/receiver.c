@@ -114,6 +114,7 @@ static const WalReceiverFunctionsType *const original = &replaced;
 /* in the walreceiver: the epoch for which it connected, and the position that it requested */
 static uint64 connected_epoch = 0;
 static XLogRecPtr requested_lsn = InvalidXLogRecPtr;
+static TimeLineID requested_timeline = 0;
 
 /* the timeline that it requested, until the first WAL arrives */
 static TimeLineID awaited_timeline = 0;
@@ -381,7 +382,7 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	if (has_whole_timeline(timeline, promotion.timeline))
 		return false;
 	requested_lsn = options->startpoint;
-	awaited_timeline = timeline;
+	awaited_timeline = requested_timeline = timeline;
 	memset(reply_request, 0, STATUS_BYTES);
 	pgraft_ha_record_stream_epoch(&promotion, timeline);
 	Assert(timeline != promotion.timeline ||
@@ -587,6 +588,7 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	if (length > 0 && connected_relay == 0)
 		pg_atomic_write_u64(&pgraft_ha_shared->primary_heard, pgraft_monotonic_ms());
 
+	pgraft_ha_check_resent_wal(requested_timeline, *buffer, length);
 	pgraft_ha_record_received(*buffer, length);
 
 	/* the rest is for WAL, not for a keepalive */

@@ -38,6 +38,7 @@
 #define SKEW_MS 5				/* between two clocks that are read in turn */
 
 static bool is_promoted_primary(const Step *step);
+static bool is_below_floor(const Step *step);
 static raft_time shortest_timeout(const Step *step);
 static bool is_deposing(const PgraftPolicy *policy, const struct raft_status *status);
 static raft_time last_earlier_grant(const Step *step, raft_id primary);
@@ -58,8 +59,10 @@ pgraft_policy_renew_lease(Step *step)
 	lease->last_step = in->boottime;
 	lease->last_clock = in->clock;
 
+	step->out->is_below_floor = is_promoted_primary(step) && is_below_floor(step);
+
 	/* without a connected majority nothing can be confirmed */
-	if (!is_promoted_primary(step) || step->out->resignation != PGRAFT_RESIGNATION_NONE ||
+	if (!is_promoted_primary(step) || step->out->is_below_floor || step->out->resignation != PGRAFT_RESIGNATION_NONE ||
 		!pgraft_policy_is_majority(step, CONNECTED_WITH_SELF))
 	{
 		step->out->ends_lease = true;
@@ -87,6 +90,16 @@ is_promoted_primary(const Step *step)
 		return false;
 	entry = pgraft_ha_find_epoch(document, document->epoch);
 	return entry != NULL && entry->tag == step->in->server.promoted_tag;
+}
+
+/* Returns whether this primary has less WAL than it has acknowledged, which only a rollback explains. */
+static bool
+is_below_floor(const Step *step)
+{
+	uint64		flushed = step->in->server.usable_wal.lsn;
+
+	return step->document->floor.epoch == step->document->epoch && flushed != 0 &&
+		flushed < step->document->floor.lsn;
 }
 
 /*

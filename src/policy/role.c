@@ -56,6 +56,8 @@ pgraft_role_step(PgraftRolePolicy *policy, const PgraftRoleInput *input, PgraftR
 	}
 	else if (input->removed)
 		demote(&step, input->is_taken_over ? "another site has taken over" : "it was removed from the cluster");
+	else if (!input->loaded && !input->in_recovery && input->has_old_wal && input->overwritten)
+		demote(&step, "it was rolled back");
 	else if (!input->loaded)
 	{
 		if (input->role != PGRAFT_HA_ROLE_PRIMARY)
@@ -145,7 +147,8 @@ step_primary(RoleStep *step)
 	else if (demotion != NULL)
 		demote(step, demotion);
 	else if (!pgraft_role_recovery_counts(step))
-		demote(step, "its recovery ended before the WAL that it has confirmed");
+		demote(step, step->in->has_old_wal ? "it was rolled back" :
+			   "its recovery ended before the WAL that it has confirmed");
 	else if (document->phase == PGRAFT_HA_ASSIGNED)
 		report_promotion(step);
 	else if (document->phase == PGRAFT_HA_DRAINING)

@@ -35,6 +35,7 @@ static bool is_promoting(const RoleStep *step);
 static bool promotion_stalls(const RoleStep *step);
 static bool cancels_promotion(RoleStep *step);
 static void report(RoleStep *step);
+static bool old_wal_is_harmless(const RoleStep *step);
 static bool finds_end(RoleStep *step);
 static bool delays_report(const RoleStep *step, const PgraftHaMember *me);
 static void promote(RoleStep *step);
@@ -42,6 +43,7 @@ static void report_demotion(RoleStep *step);
 static void decline_role(RoleStep *step, int cause);
 static void await_primary(RoleStep *step);
 static void follow(RoleStep *step);
+static bool has_caught_up(RoleStep *step);
 static void check_lineage(RoleStep *step);
 static uint64 find_unaccepted_loss(const RoleStep *step);
 static bool is_forgotten(const PgraftHaDocument *document, uint64 wal_epoch);
@@ -92,6 +94,25 @@ pgraft_role_must_seal(const PgraftHaDocument *document, uint32 id, uint64 open_e
 	return !pgraft_ha_last_wal_may_come(document, id) ||
 		epoch_age >= election_timeout / 2 +
 		pgraft_ha_problems_of(document, document->old_primary)->values[PGRAFT_CODE_STOP_DELAY];
+}
+
+/*
+ * The floor covers only WAL that the epoch's primary has written.  A member may have other WAL under that
+ * epoch: after a takeover, a rollback, or a promotion by hand.
+ */
+PgraftHaPosition
+pgraft_role_acknowledged_part(const PgraftRoleInput *input)
+{
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(input->document, input->wal.epoch);
+	PgraftHaPosition end = {0, 0};
+
+	if (!input->in_recovery || !input->loaded || input->has_returned || input->has_old_wal || entry == NULL ||
+		(input->standby.open_epoch != entry->epoch &&
+		 !(input->standby.end_is_known && input->wal.timeline == entry->timeline)))
+		return end;
+	end.epoch = entry->epoch;
+	end.lsn = input->confirmed_lsn;
+	return pgraft_ha_acknowledged_part(input->document, end);
 }
 
 /* ----------------------------------------------------------------
@@ -255,6 +276,8 @@ report(RoleStep *step)
 		wait_sealed(step, "not counted: its data is from before the takeover", PGRAFT_CALM_MS);
 	else if (in->is_catching_up && step->document->force_target != in->id)
 		wait_sealed(step, "not counted: its restored backup has not caught up", PGRAFT_CALM_MS);
+	else if (in->has_old_wal && !old_wal_is_harmless(step))
+		wait_sealed(step, "not counted: it was rolled back, and has not caught up", PGRAFT_NEAR_MS);
 	else if (me == NULL || me->reported || delays_report(step, me))
 		wait_sealed(step, "waiting for the choice of a primary", PGRAFT_NEAR_MS);
 	else if (is_promoting(step) || !pgraft_role_begin_archive(step))
@@ -273,6 +296,21 @@ report(RoleStep *step)
 		pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "waiting for the choice of a primary");
 		pgraft_role_act(step, PGRAFT_ROLE_REPORT, PGRAFT_SOON_MS);
 	}
+}
+
+/*
+ * Returns whether a member that was rolled back may report, although it may have less than it has confirmed.
+ * It may once the last primary has reported, because that one has every acknowledged commit.
+ */
+static bool
+old_wal_is_harmless(const RoleStep *step)
+{
+	const PgraftHaDocument *document = step->document;
+	const PgraftHaEpoch *last = pgraft_ha_find_epoch(document, document->primary_epoch);
+	const PgraftHaMember *primary = last != NULL ? pgraft_ha_known_member(document, last->new_primary) : NULL;
+
+	return document->force_target != 0 ||
+		(primary != NULL && primary->reported && primary->wal_epoch == document->primary_epoch);
 }
 
 /* Returns true once the search for the end of the WAL is over.  Until then it chooses the action. */
@@ -353,7 +391,7 @@ report_demotion(RoleStep *step)
 		return;
 	if (is_searching(step))
 		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
-	else if (!end_counts(step))
+	else if (!end_counts(step) || step->in->has_old_wal)
 		decline_role(step, PGRAFT_HA_CAUSE_RESTARTED);
 	else
 	{
@@ -406,7 +444,8 @@ follow(RoleStep *step)
 	if (document->phase == PGRAFT_HA_FOLLOWING)
 		pgraft_role_choose_source_upstream(step);
 	if (standby->open_epoch != document->epoch || standby->upstream_port != out->upstream->port ||
-		strcmp(standby->upstream_host, out->upstream->host) != 0 || standby->meets_damage)
+		strcmp(standby->upstream_host, out->upstream->host) != 0 || standby->meets_damage ||
+		step->in->overwritten)
 	{
 		if (!seals(step, true))
 			check_lineage(step);
@@ -418,7 +457,27 @@ follow(RoleStep *step)
 		pgraft_role_show(step, PGRAFT_HA_ROLE_STANDBY, "");
 		pgraft_role_act(step, PGRAFT_ROLE_KEEP_FOLLOWING, PGRAFT_CALM_MS);
 		pgraft_role_pace_replay(step);
+		out->has_caught_up = step->in->has_old_wal && has_caught_up(step);
 	}
+}
+
+/* Returns whether this server has all WAL that its sender had at some time after the rollback, and the floor. */
+static bool
+has_caught_up(RoleStep *step)
+{
+	const PgraftRoleInput *in = step->in;
+	PgraftHaPosition *target = &step->policy->catch_up;
+
+	if (target->epoch != step->document->epoch && in->standby.receives && in->standby.upstream_lsn != 0 &&
+		in->wal.epoch == step->document->epoch)
+	{
+		target->epoch = step->document->epoch;
+		target->lsn = Max(in->standby.upstream_lsn, step->document->floor.lsn);
+	}
+	if (target->epoch != step->document->epoch || Max(in->confirmed_lsn, in->standby.replayed_lsn) < target->lsn)
+		return false;
+	target->epoch = 0;
+	return true;
 }
 
 /*
@@ -480,7 +539,8 @@ find_unaccepted_loss(const RoleStep *step)
 	PgraftLineage lineage;
 
 	pgraft_ha_get_lineage(step->document, &lineage);
-	return pgraft_find_unaccepted_loss(&lineage, step->in->standby.acknowledged);
+	return pgraft_find_lacking_epoch(&lineage, step->in->standby.acknowledged,
+									 step->in->standby.has_diverged ? PGRAFT_RECORD_DIFFERS : PGRAFT_RECORD_UNKNOWN, false);
 }
 
 /* Returns whether the history has dropped that epoch, so that nobody knows whether its WAL has diverged. */

@@ -79,3 +79,9 @@ raft_state_undurable(const struct raft *raft)
 {
 	return raft->hard_state_dirty || raft->hard_state_epoch != 0;
 }
+
+int
+raft_term_is_durable(const struct raft *raft)
+{
+	return !raft_state_undurable(raft);
+}

@@ -20,6 +20,7 @@
 static int	check_entries(const struct raft_message *message);
 static int	accept_entries(struct raft *raft, const struct raft_message *message,
 						   raft_index *matched);
+static void truncate_log(struct raft *raft, raft_index from);
 static int	append_new(struct raft *raft, const struct raft_message *message, size_t first);
 static void reject_append(struct raft *raft, const struct raft_message *message);
 static void append_accepted(struct raft *raft, struct raft_peer *peer,
@@ -500,13 +501,32 @@ accept_entries(struct raft *raft, const struct raft_message *message, raft_index
 			return RAFT_E_INVALID;
 
 		/* also when the cache is full: this is what empties it */
-		raft_trace(raft, "truncate", from, raft->log.last);
-		raft_revert_config(raft, from);
-		raft_log_truncate(&raft->log, from);
-		raft_forget_undurable(raft, from);
+		truncate_log(raft, from);
 	}
 	*matched += (raft_index) append_new(raft, message, i);
 	return RAFT_OK;
+}
+
+static void
+truncate_log(struct raft *raft, raft_index from)
+{
+	raft_trace(raft, "truncate", from, raft->log.last);
+	raft_revert_config(raft, from);
+	raft_log_truncate(&raft->log, from);
+	raft_forget_undurable(raft, from);
+}
+
+/* The commit index may be an old hint, and only the last configuration can be taken back. */
+void
+raft_discard_uncommitted(struct raft *raft)
+{
+	raft_index	kept = raft->has_previous ? raft->previous.index : raft->config.index;
+
+	raft_become_follower(raft, raft->term, 0);
+	if (kept < raft->commit)
+		kept = raft->commit;
+	if (kept < raft->log.last)
+		truncate_log(raft, kept + 1);
 }
 
 /* Returns how many were appended; the leader sends the others again. */

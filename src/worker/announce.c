@@ -14,6 +14,7 @@
  *			4	its default for that limit, as in PgraftIdentity.store_size
  *				address hints (src/net/hint.c), each a host name and an address with their NULs
  *			1	NUL, which ends the hints
+ *			1	1, which says that the sender exchanges marks (marks.h); release 1.6 ends before it
  *
  * A newer sender may add more data.  The request is sent again after a reload.  Only a
  * member of the first release answers it (first_release.c).
@@ -40,7 +41,7 @@
 
 #include "internal.h"
 
-#define DATA_BYTES (4 + PGRAFT_RELEASE_SIZE + 12 + PGRAFT_HINTS_BYTES + 1)
+#define DATA_BYTES (4 + PGRAFT_RELEASE_SIZE + 12 + PGRAFT_HINTS_BYTES + 2)
 
 static size_t encode(const PgraftNode *node, raft_id peer, unsigned char *buffer);
 static size_t measure_hints(const char *hints, size_t length);
@@ -92,7 +93,8 @@ encode(const PgraftNode *node, raft_id peer, unsigned char *buffer)
 	pgraft_put_u32(rest + 4, (uint32) pgraft_store_size());
 	pgraft_put_u32(rest + 8, node->identity.store_size);
 	rest[12 + hints] = '\0';
-	return 4 + sizeof(PGRAFT_VERSION) + 12 + hints + 1;
+	rest[13 + hints] = 1;
+	return 4 + sizeof(PGRAFT_VERSION) + 12 + hints + 2;
 }
 
 /* Returns the length of the hints before the empty string that ends them, or 0 if there is none. */
@@ -113,17 +115,19 @@ pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest
 	const unsigned char *end = request->length < 4 ? NULL :
 		memchr(request->data + 4, '\0', request->length - 4);
 	ptrdiff_t	rest = end != NULL ? request->data + request->length - (end + 1) : 0;
+	size_t		hints = rest > 12 ? measure_hints((const char *) end + 13, Min(rest - 12, PGRAFT_HINTS_BYTES + 1)) : 0;
 	char	   *c;
 
 	if (rest >= 12)
 		inherit_store_size(node, pgraft_get_u32(end + 5), pgraft_get_u32(end + 9));
 	else
 		inherit_store_size(node, PGRAFT_STORE_SIZE_FORMER, PGRAFT_STORE_SIZE_FORMER);
+	if (rest < 14 + (ptrdiff_t) hints)
+		pgraft_marks_forget(&node->marks, node->raft, peer);
 	if (request->length < 4)
 		return;
 	if (rest > 12)
-		pgraft_net_take_hints(node->net, peer, (const char *) end + 13,
-							  measure_hints((const char *) end + 13, Min(rest - 12, PGRAFT_HINTS_BYTES + 1)));
+		pgraft_net_take_hints(node->net, peer, (const char *) end + 13, hints);
 	if (rest >= 4)
 		contact->election_timeout = pgraft_get_u32(end + 1);
 	contact->format_version = (int) Min(pgraft_get_u32(request->data), PG_INT16_MAX);

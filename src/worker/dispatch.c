@@ -50,6 +50,13 @@ pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 		pgraft_announce_received(node, header->from, &request);
 		return 0;
 	}
+	if (request.kind == PGRAFT_REQUEST_MARKS)
+	{
+		pgraft_rollback_receive(node, header, &request);
+		return 0;
+	}
+	if (!pgraft_marks_may_receive(&node->marks, node->raft, header->from, NULL))
+		return 0;
 	member = raft_config_find(raft_get_config(node->raft), header->from);
 	if (member == NULL || member->incarnation != header->from_incarnation)
 	{

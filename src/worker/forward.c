@@ -82,7 +82,8 @@ pgraft_forward(PgraftNode *node, PgraftOperation *op)
 	 */
 	if (op->kind != PGRAFT_REQUEST_READ_BARRIER && !pgraft_operation_set_proposed(op))
 		return false;			/* its backend has gone */
-	if (!pgraft_net_send_frame(node->net, leader, PGRAFT_FRAME_REQUEST, buffer, length))
+	if (!pgraft_marks_may_send(&node->marks, node->raft, leader, NULL) ||
+		!pgraft_net_send_frame(node->net, leader, PGRAFT_FRAME_REQUEST, buffer, length))
 	{
 		if (op->attempts == 0 && slot != NULL)
 			pgraft_slot_clear_proposed(slot);

@@ -28,6 +28,7 @@
 #include "pgraft/ha.h"
 #include "pgraft/held.h"
 #include "pgraft/log_size.h"
+#include "pgraft/marks.h"
 #include "pgraft/net.h"
 #include "pgraft/policy.h"
 #include "pgraft/raft.h"
@@ -141,6 +142,7 @@ typedef struct PgraftNode
 	raft_u64	announced;		/* see PgraftAdmission */
 	PgraftPeerContact contacts[RAFT_MAX_MEMBERS * 2];
 	int			n_contacts;
+	PgraftMarks marks;			/* valid while there is an engine */
 	PgraftWireScratch scratch;
 
 	/* counters for the status */
@@ -176,6 +178,38 @@ extern bool pgraft_moved_ignores(const PgraftNode *node, const struct raft_messa
  * Called in each turn.
  */
 extern void pgraft_moved_watch(PgraftNode *node);
+
+/* ---- rollback.c ---- */
+
+/* Loads the marks, and the record of a rollback.  Called when the log is opened. */
+extern void pgraft_rollback_begin(PgraftNode *node);
+
+/* Sends and saves new marks, and ends a rollback once the member has caught up.  Called in each turn. */
+extern void pgraft_rollback_step(PgraftNode *node);
+
+/* Holds back the traffic to a peer whose connection is new or lost, and asks it for its marks. */
+extern void pgraft_rollback_reconnect(PgraftNode *node, raft_id peer);
+
+/* Handles a peer's marks.  The member may have failed afterwards. */
+extern void pgraft_rollback_receive(PgraftNode *node, const PgraftFrameHeader *header,
+									const PgraftWireRequest *request);
+
+/*
+ * Stops this server from acting on WAL that may be old, or may have forked from the cluster's.  Returns false
+ * if that could not be recorded.
+ */
+extern bool pgraft_distrust_wal(bool has_forked);
+
+/* ---- mark_file.c ---- */
+
+/* Opens the file, and restores the records from it. */
+extern void pgraft_mark_file_open(PgraftNode *node);
+
+/* Begins to write the records, if they have changed and that is due. */
+extern void pgraft_mark_file_step(PgraftNode *node);
+
+/* Writes the last changes unless the disk hangs, and closes the file. */
+extern void pgraft_mark_file_close(PgraftNode *node);
 
 /* ---- lost.c ---- */
 

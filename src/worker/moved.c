@@ -9,13 +9,10 @@
  *
  *	1. The member listens and does nothing else, until another member looks for it
  *	   at this address.  The original of a copy has the address of its own.
- *	2. Then it follows, but neither votes nor stands for election, until it has all
- *	   that the leader has committed, an entry of the leader's own term included.
- *	   What it had acknowledged to earlier leaders is among that.
+ *	2. Then it is passive until it has caught up (src/policy/rollback.c).
  *	3. Then the directory is at home here, which the identity file records.
  *
- * A crash before 3. leads back to 1.  Of two voters, the other one has all that was
- * ever committed, so the moved one may vote for it.  A member that is a cluster by itself has
+ * A crash before 3. leads back to 1.  A member that is a cluster by itself has
  * nobody to disagree with, and continues at once.  Where no leader can be elected
  * without such members, an operator says that they are the originals: "pgraftctl
  * accept" writes the identity file, which is read every second, in 2. as well: the
@@ -42,7 +39,6 @@
 #define RECHECK_MS 1000
 
 static bool was_accepted(PgraftNode *node);
-static bool is_one_of_two(const PgraftNode *node);
 
 bool
 pgraft_moved_begin(PgraftNode *node, const PgraftError *error)
@@ -89,63 +85,28 @@ pgraft_moved_on_handshake(PgraftNode *node, const PgraftFrameHeader *header)
 	node->open_again_at = node->now;
 }
 
-/* Whether the cluster has two voters. */
-static bool
-is_one_of_two(const PgraftNode *node)
-{
-	const struct raft_config *config = raft_get_config(node->raft);
-	int			voters = 0;
-	int			i;
-
-	for (i = 0; i < config->n_members; i++)
-		voters += config->members[i].role == RAFT_VOTER;
-	return !config->joint && voters == 2;
-}
-
 void
 pgraft_moved_record_commit(PgraftNode *node, const struct raft_message *message)
 {
-	if (node->moved &&
-		(message->type == RAFT_MSG_APPEND || message->type == RAFT_MSG_HEARTBEAT))
-		node->moved_commit = Max(node->moved_commit, message->commit);
+	if (node->moved)
+		node->moved_commit = pgraft_passive_hear_commit(node->moved_commit, message);
 }
 
 bool
 pgraft_moved_ignores(const PgraftNode *node, const struct raft_message *message)
 {
-	bool		from_here = message->from == node->identity.node_id;
-
-	if (!node->moved)
-		return false;
-	switch (message->type)
-	{
-		case RAFT_MSG_PREVOTE:
-		case RAFT_MSG_VOTE:
-			return from_here || !is_one_of_two(node);
-		case RAFT_MSG_PREVOTE_REPLY:
-		case RAFT_MSG_VOTE_REPLY:
-			return !from_here || !is_one_of_two(node);
-		case RAFT_MSG_TIMEOUT_NOW:
-			return true;
-		default:
-			return false;
-	}
+	return node->moved && pgraft_passive_ignores(node->raft, node->identity.node_id, message);
 }
 
 void
 pgraft_moved_watch(PgraftNode *node)
 {
-	struct raft_status status;
-	raft_term	term;
 	PgraftError error;
 
 	if (!node->moved || node->raft == NULL)
 		return;
-	raft_status(node->raft, &status);
 	if (!pgraft_moved_is_alone(node) && !was_accepted(node) &&
-		(status.leader == 0 || status.leader == status.id ||
-		 status.commit_index < node->moved_commit ||
-		 raft_term_at(node->raft, status.commit_index, &term) != RAFT_OK || term != status.term))
+		!pgraft_passive_has_caught_up(node->raft, node->moved_commit))
 		return;
 	memset(&error, 0, sizeof(error));
 	if (pgraft_storage_write_identity(&node->io, node->directory, &node->identity,

@@ -85,6 +85,9 @@ pgraft_node_close(PgraftNode *node)
 		ereport(LOG,
 				(errmsg("pgraft leaves a write of its log unfinished because the disk does not answer"),
 				 errdetail("No client was told that this write was done.")));
+	node->disk_stalled |= !whole;
+	pgraft_mark_file_close(node);
+	memset(&node->marks, 0, sizeof(node->marks));
 	node->flush = NULL;
 	node->disk_full = false;
 	node->disk_stalled = false;

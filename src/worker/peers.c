@@ -378,6 +378,8 @@ on_frame(void *context, const PgraftFrameHeader *header, const unsigned char *pa
 				pgraft_report(LOG, &error);
 				return 1;
 			}
+			if (!pgraft_marks_may_receive(&node->marks, node->raft, header->from, &message))
+				return 0;
 			pgraft_moved_record_commit(node, &message);
 			if (!pgraft_moved_ignores(node, &message) && !pgraft_replaced_ignores(&message))
 				log_refused(node, &message, raft_receive(node->raft, &message));
@@ -423,6 +425,7 @@ on_peer_up(void *context, raft_id peer)
 	if (node->raft == NULL)
 		return;
 	pgraft_announce(node, peer);
+	pgraft_rollback_reconnect(node, peer);
 	raft_peer_found(node->raft, peer);
 	pgraft_service_peer_changed(node, peer);
 }
@@ -442,6 +445,7 @@ on_peer_down(void *context, raft_id peer, int refused)
 	contact->refused = refused != 0;
 	if (node->raft == NULL)
 		return;
+	pgraft_rollback_reconnect(node, peer);
 	if (refused)
 		raft_peer_lost(node->raft, peer);
 	pgraft_service_peer_changed(node, peer);

@@ -28,6 +28,7 @@
 
 static void observe(PgraftNode *node);
 static void carry_out_lease(PgraftNode *node, const struct raft_status *status);
+static void give_up_old_wal(void);
 static void raise_fence(uint64 until, uint64 epoch);
 static void publish_conclusions(void);
 static bool propose(PgraftNode *node, const struct raft_status *status);
@@ -54,7 +55,8 @@ pgraft_ha_step(PgraftNode *node)
 		return;
 	raft_status(node->raft, &status);
 	pgraft_ha_state_obey();
-	next_poll = pgraft_ha_catch_up(node, &status);
+	if (node->marks.state != PGRAFT_ROLLBACK_NOTICED)
+		next_poll = pgraft_ha_catch_up(node, &status);
 	observe(node);
 	pgraft_policy_step(&policy, &input, &actions);
 	node->status.advice = actions.advice;
@@ -65,6 +67,8 @@ pgraft_ha_step(PgraftNode *node)
 			pgraft_publish_stop_decision(input.server.task.id, actions.stop);
 		pgraft_task_reply(node);
 		carry_out_lease(node, &status);
+		if (actions.is_below_floor)
+			give_up_old_wal();
 		pgraft_disconnect_stuck_clients(node->now);
 	}
 	if ((actions.proposes && !propose(node, &status)) || (actions.transfers && !transfer(node)))
@@ -170,6 +174,20 @@ carry_out_lease(PgraftNode *node, const struct raft_status *status)
 		if (!pgraft_ha_query_leader(node, status, question.token))
 			pgraft_ha_lease_answered(question.asked, question.token, false, 0);
 	}
+}
+
+/* Has a primary demoted that lacks acknowledged commits of its own epoch. */
+static void
+give_up_old_wal(void)
+{
+	if (pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten) != 0)
+		return;
+	ereport(LOG,
+			(errcode(ERRCODE_DATA_CORRUPTED),
+			 errmsg("pgraft: this server was rolled back, and cannot remain the primary"),
+			 errdetail("It has acknowledged commits up to %X/%X, but its WAL ends at %X/%X.",
+					   LSN_FORMAT_ARGS(input.document->floor.lsn), LSN_FORMAT_ARGS(input.server.usable_wal.lsn))));
+	(void) pgraft_distrust_wal(true);
 }
 
 void

@@ -42,7 +42,8 @@ pgraft_send_wire_request(PgraftNode *node, raft_id peer, const PgraftWireRequest
 	size_t		bytes = pgraft_wire_request_bytes(request);
 	unsigned char *buffer = pgraft_send_buffer(bytes);
 
-	if (node->net == NULL || peer == 0)
+	if (node->net == NULL || peer == 0 ||
+		(request->kind != PGRAFT_REQUEST_MARKS && !pgraft_marks_may_send(&node->marks, node->raft, peer, NULL)))
 		return false;
 	pgraft_wire_encode_request(buffer, request);
 	return pgraft_net_send_frame(node->net, peer, PGRAFT_FRAME_REQUEST, buffer, bytes);

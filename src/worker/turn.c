@@ -112,7 +112,8 @@ static void
 send_message(PgraftNode *node, const struct raft_message *message)
 {
 	if (node->net != NULL && !pgraft_moved_ignores(node, message) &&
-		!pgraft_replaced_ignores(message) && pgraft_release_fits(node, message->to))
+		!pgraft_replaced_ignores(message) && pgraft_release_fits(node, message->to) &&
+		pgraft_marks_may_send(&node->marks, node->raft, message->to, message))
 		(void) pgraft_net_send_message(node->net, message);
 }
 

@@ -199,6 +199,7 @@ run_turn(void)
 		pgraft_peers_refresh(&node);
 	} while (applied != node.status.entries_applied);
 
+	pgraft_rollback_step(&node);
 	pgraft_prewarm_step(&node);
 	if (node.net != NULL)
 		pgraft_net_flush(node.net);

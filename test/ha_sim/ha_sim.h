@@ -179,6 +179,38 @@ extern void restore_engine(World *world, Server *server);
 extern void write_batch(World *world, Server *server, const struct raft_update *update);
 extern void compact_log(World *world, Server *server);
 
+/* Reads entries for the engine and for the marks.  The context is the server. */
+extern int	read_log_entries(void *context, raft_index first, size_t max_entries, size_t max_bytes,
+							 struct raft_entry *entries, size_t *n_read);
+
+/* ---- ha_sim_memory.c ---- */
+
+/* Frees the memory of the last run's engines. */
+extern void reset_memory(void);
+extern struct raft_allocator allocator_of(const Server *server);
+
+/* Takes a snapshot of the engine's memory.  After that engine or a later one has ended, it can resume once. */
+extern void save_engine(const Server *server);
+extern void resume_engine(const Server *server);
+
+/* ---- ha_sim_marks.c ---- */
+extern void begin_marks(Server *server);
+extern void reconnect_marks(World *world, Server *server, const Server *other);
+extern void receive_mark(World *world, Server *server, raft_id from, const Packet *packet);
+extern void step_marks(World *world, Server *server);
+
+/* Like pgraft_distrust_wal(). */
+extern void distrust_wal(World *world, Server *server, bool has_forked);
+
+/* ---- ha_sim_rollback.c ---- */
+extern void run_rollback(World *world);
+
+/* Checks a Raft message that the server sends. */
+extern void check_vote(World *world, const Server *server, const struct raft_message *message);
+
+/* Notes a commit that a primary has acknowledged after it has resumed from a memory snapshot. */
+extern void record_ghost_commit(World *world, const Server *primary, uint64 lsn);
+
 /* ---- ha_sim_worker.c ---- */
 
 /* Returns a leader of the winning cluster whose worker runs, or NULL. */

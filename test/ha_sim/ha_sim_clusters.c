@@ -41,6 +41,7 @@ enter_cluster(Server *server, int cluster)
 	server->worker.input.server = observed;
 	server->executor.n_proposals = 0;
 	server->cluster = cluster;
+	memset(&server->marks, 0, sizeof(server->marks));
 	server->knows_removal = false;
 	server->returning.successor = server->returning.met_at = 0;
 }

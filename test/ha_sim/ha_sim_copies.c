@@ -102,6 +102,23 @@ find_primary(World *world, const Server *server, uint64 confirmed)
 	return fenced;
 }
 
+/* Like ctl_compare_last_record(). */
+static void
+compare_last_record(World *world, Server *server, const Server *source)
+{
+	Data	   *data = &server->data;
+	PgraftRecordComparison *records = &server->supervisor.records;
+
+	*records = PGRAFT_RECORD_UNKNOWN;
+	if (data->acknowledged.epoch == 0 || data->acknowledged.epoch > source->data.wal_state.epoch ||
+		data->is_destroyed || readable_wal(world, server).lsn < data->acknowledged.lsn)
+		return;
+	*records = contains_wal(world, source->data.wal, wal_up_to(world, data->wal, data->acknowledged.lsn)) ?
+		PGRAFT_RECORD_SAME : PGRAFT_RECORD_DIFFERS;
+	data->has_diverged |= pgraft_find_lacking_epoch(&server->supervisor.lineage, data->acknowledged, *records,
+													false) == data->acknowledged.epoch;
+}
+
 static bool
 find_source(World *world, Server *server)
 {
@@ -118,6 +135,7 @@ find_source(World *world, Server *server)
 	supervisor->lineage.n = 0;
 	if (!is_host)
 		pgraft_ha_get_lineage(&source->worker.document, &supervisor->lineage);
+	compare_last_record(world, server, source);
 	facts->epoch = is_host ? server->data.requested_epoch : query_epoch(world, server, source);
 	facts->covered_epoch = is_host ? own_epoch : facts->epoch;
 	facts->timeline = timeline_of(world, source);
@@ -149,7 +167,8 @@ uint64
 find_unaccepted_loss(const Server *server)
 {
 	const Data *data = &server->data;
-	uint64		loss = pgraft_find_unaccepted_loss(&server->supervisor.lineage, data->acknowledged);
+	uint64		loss = pgraft_find_lacking_epoch(&server->supervisor.lineage, data->acknowledged,
+												 server->supervisor.records, data->has_diverged);
 
 	return data->is_destroyed || loss == data->discarded_epoch ? 0 : loss;
 }

@@ -152,6 +152,8 @@ observe_standby(World *world, Server *server)
 	standby->archive_is_exhausted = server->executor.replay_epoch == server->worker.document.epoch;
 	standby->refusals = postgres->refusals;
 	standby->acknowledged = server->data.acknowledged;
+	standby->has_diverged = server->data.has_diverged;
+	standby->upstream_lsn = standby->receives && server->data.has_old_wal ? server_of(world, postgres->upstream)->data.wal.lsn : 0;
 	standby->discarded_epoch = server->data.discarded_epoch;
 	standby->refused_segment = server->data.wal.lsn / SEGMENT_BYTES;
 }
@@ -203,6 +205,7 @@ observe(World *world, Server *server)
 	input->is_taken_over = server->returning.successor != 0;
 	input->has_returned = server->returning.has_returned;
 	input->is_catching_up = is_catching_up(server);
+	input->has_old_wal = server->data.has_old_wal;
 	input->in_recovery = server->postgres.in_recovery;
 	input->wal.epoch = server->data.wal_state.epoch;
 	input->wal.tag = server->data.wal_state.tag;
@@ -398,6 +401,7 @@ static void
 perform(World *world, Server *server, const PgraftRoleAction *action)
 {
 	server->postgres.is_held = action->kind == PGRAFT_ROLE_HOLD_PROMOTION;
+	server->data.has_old_wal &= !action->has_caught_up;
 	if (action->hurries_replay)
 		cancel_query(world, server);
 	switch (action->kind)
@@ -439,7 +443,7 @@ perform(World *world, Server *server, const PgraftRoleAction *action)
 			await_repair(server, action);
 			break;
 		case PGRAFT_ROLE_CLAIM:
-			server->data.overwritten = false;
+			server->data.overwritten = server->data.has_old_wal = false;
 			server->worker.input.server.promoted_epoch = server->worker.document.epoch;
 			break;
 		case PGRAFT_ROLE_SERVE:
@@ -510,12 +514,8 @@ serve_request(World *world, Server *server)
 static void
 watch_commits(Server *server)
 {
-	const PgraftRoleInput *input = &server->executor.input;
-	PgraftHaPosition commit = {server->data.wal_state.epoch, server->data.wal.lsn};
+	PgraftHaPosition commit = pgraft_role_acknowledged_part(&server->executor.input);
 
-	if (!input->in_recovery || !input->loaded || input->has_returned)
-		return;
-	commit = pgraft_ha_acknowledged_part(input->document, commit);
 	if (pgraft_position_precedes(server->data.acknowledged, commit))
 		server->data.acknowledged = commit;
 }

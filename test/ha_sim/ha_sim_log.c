@@ -8,7 +8,6 @@
  *-------------------------------------------------------------------------
  */
 #include "ha_sim.h"
-#include "plain_allocator.h"
 
 #define HEARTBEAT_MS 100
 #define SNAPSHOT_ENTRIES 40		/* between two snapshots of a server */
@@ -152,9 +151,9 @@ load_snapshot(World *world, Server *server)
 		world->violation = "safety: a snapshot cannot be decoded";
 }
 
-static int
-read_entries(void *context, raft_index first, size_t max_entries, size_t max_bytes,
-			 struct raft_entry *entries, size_t *n_read)
+int
+read_log_entries(void *context, raft_index first, size_t max_entries, size_t max_bytes,
+				 struct raft_entry *entries, size_t *n_read)
 {
 	(void) max_entries;
 	(void) max_bytes;
@@ -180,9 +179,10 @@ read_snapshot(void *context, raft_index index, raft_u64 offset, size_t max_bytes
 void
 restore_engine(World *world, Server *server)
 {
-	struct raft_callbacks callbacks = {.context = server, .read_entries = read_entries,
+	struct raft_callbacks callbacks = {.context = server, .read_entries = read_log_entries,
 	.read_snapshot = read_snapshot};
 	struct raft_params params = {.id = server->id, .incarnation = server->incarnation};
+	struct raft_allocator allocator = allocator_of(server);
 	Worker	   *worker = &server->worker;
 	const Log  *log = &server->log;
 	raft_index	index = 1;
@@ -194,7 +194,7 @@ restore_engine(World *world, Server *server)
 	params.heartbeat_interval_ms = worker->input.heartbeat_interval = HEARTBEAT_MS;
 	params.max_message_entries = PACKET_ENTRIES;
 	params.host_promotes = true;
-	good = raft_create(&worker->raft, &params, &plain_allocator, &callbacks) == RAFT_OK &&
+	good = raft_create(&worker->raft, &params, &allocator, &callbacks) == RAFT_OK &&
 		raft_restore_hard_state(worker->raft, &log->hard_state) == RAFT_OK;
 	if (good && log->snapshot != NULL)
 	{

@@ -19,8 +19,6 @@
 #define REPAIR_SEEDS 13			/* and one of so many long repairs */
 #define DISASTER_SEEDS 3		/* and one of so many ends with a disaster */
 #define TAKEOVER_SEEDS 20		/* and one of so many a takeover */
-#define COMMAND_SEEDS 6			/* and two of so many a third run, of commands
-								 * or fitness */
 
 unsigned long statistics[N_STATISTICS];
 unsigned long applied_commands[PGRAFT_HA_LAST_KIND + 1];
@@ -35,7 +33,8 @@ static const char *const statistic_names[N_STATISTICS] = {
 	"sites_without_votes", "faults_in_takeovers", "faults_in_vote_moves", "faults_in_upgrades",
 	"faults_in_restores", "faults_in_replays", "late_promotions", "cancelled_promotions",
 	"continued_promotions", "cancelled_queries", "backups", "declined_backups", "stops_at_floor",
-	"kept_commits", "faults_with_old_data", "unfit_primaries", "unfit_targets", "faults_with_defects"
+	"kept_commits", "faults_with_old_data", "disk_snapshots", "memory_snapshots", "noticed_snapshots",
+	"unfit_primaries", "unfit_targets", "faults_with_defects"
 };
 
 /* The plan of a seed, unless it is a multiple of LONG_SEEDS. */
@@ -53,6 +52,11 @@ static const Plan site_plans[] = {
 static const Plan second_plans[] = {
 	PLAN_UPGRADE, PLAN_RESTORE, PLAN_ARCHIVE, PLAN_UPGRADE, PLAN_TAKEOVER,
 	PLAN_UPGRADE, PLAN_RESTORE, PLAN_ARCHIVE, PLAN_UPGRADE, PLAN_UPGRADE
+};
+
+/* The plan of a seed's third run.  With PLAN_RANDOM it has none. */
+static const Plan third_plans[] = {
+	PLAN_RANDOM, PLAN_COMMANDS, PLAN_ROLLBACK, PLAN_RANDOM, PLAN_FITNESS, PLAN_RANDOM
 };
 static World current_world;
 static raft_time trace_from = NEVER;	/* events are printed from then on */
@@ -94,7 +98,8 @@ draw_world(World *world, int n_data)
 	bool		has_faults = world->plan <= PLAN_CHAOS;
 	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS ||
 		world->plan == PLAN_LONG || world->plan == PLAN_REPAIRS || world->plan == PLAN_PROMOTION ||
-		world->plan == PLAN_COMMANDS || world->plan == PLAN_OLD_DATA || world->plan == PLAN_FITNESS;
+		world->plan == PLAN_COMMANDS || world->plan == PLAN_OLD_DATA || world->plan == PLAN_ROLLBACK ||
+		world->plan == PLAN_FITNESS;
 
 	world->damages = has_faults && one_in(world, 3);
 	world->is_stormy = world->plan == PLAN_CHAOS && one_in(world, 2);
@@ -194,6 +199,8 @@ run_tick(World *world)
 			run_reinit(world);
 		else if (world->plan == PLAN_OLD_DATA)
 			run_old_data(world);
+		else if (world->plan == PLAN_ROLLBACK)
+			run_rollback(world);
 		else if (world->plan == PLAN_PROMOTION)
 			run_promotion(world);
 		else if (world->plan == PLAN_COMMANDS)
@@ -283,10 +290,11 @@ run_world(World *world, unsigned long seed, int run)
 		world->cuts_after_switchover = true;
 	}
 	if (run == 3)
-		world->plan = seed % COMMAND_SEEDS == 1 ? PLAN_COMMANDS : PLAN_FITNESS;
+		world->plan = third_plans[seed % lengthof(third_plans)];
 	world->has_sites |= world->plan == PLAN_TAKEOVER;
 	reset_network();
 	reset_logs();
+	reset_memory();
 	form_cluster(world);
 	if (world->plan == PLAN_SOURCE)
 		form_source(world);
@@ -312,7 +320,7 @@ run_seed(unsigned long seed)
 {
 	const char *violation = NULL;
 
-	for (int run = 1; run <= (seed % (COMMAND_SEEDS / 2) == 1 ? 3 : 2) && violation == NULL; run++)
+	for (int run = 1; run <= (third_plans[seed % lengthof(third_plans)] != PLAN_RANDOM ? 3 : 2) && violation == NULL; run++)
 		violation = run_world(&current_world, seed, run);
 	return violation;
 }

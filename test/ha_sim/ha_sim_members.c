@@ -32,6 +32,7 @@ install_server(World *world, Server *server, const Data *source)
 	memset(&server->log.hard_state, 0, sizeof(server->log.hard_state));
 	server->log.snapshot = NULL;
 	server->log.last = 0;
+	memset(&server->marks, 0, sizeof(server->marks));
 	server->membership = JOINING;
 	server->knows_removal = server->is_witness = false;
 	server->next_election_timeout = world->document.format_version < PGRAFT_SINCE_LEASE_BOUND ?

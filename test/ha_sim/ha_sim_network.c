@@ -92,6 +92,9 @@ put_on_link(World *world, const Server *from, raft_id to, PacketKind kind, bool 
 Packet *
 send_packet(World *world, const Server *from, raft_id to, PacketKind kind)
 {
+	if (kind != PACKET_MARKS && kind != PACKET_ANSWER &&
+		!pgraft_marks_may_send(&from->worker.marks, from->worker.raft, to, NULL))
+		return &lost;
 	return put_on_link(world, from, to, kind, false);
 }
 
@@ -102,9 +105,13 @@ send_messages(World *world, const Server *from, const struct raft_message *messa
 	for (size_t i = 0; i < n; i++)
 	{
 		bool		uses_reserve = may_use_reserve(&messages[i]);
-		Packet	   *packet = after_flush ? append(&unflushed[from->id - 1], uses_reserve) :
-			put_on_link(world, from, messages[i].to, PACKET_RAFT, uses_reserve);
+		Packet	   *packet;
 
+		if (!pgraft_marks_may_send(&from->worker.marks, from->worker.raft, messages[i].to, &messages[i]))
+			continue;
+		check_vote(world, from, &messages[i]);
+		packet = after_flush ? append(&unflushed[from->id - 1], uses_reserve) :
+			put_on_link(world, from, messages[i].to, PACKET_RAFT, uses_reserve);
 		packet->kind = PACKET_RAFT;
 		packet->message = messages[i];
 		for (size_t j = 0; j < messages[i].n_entries; j++)

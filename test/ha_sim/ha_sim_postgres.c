@@ -53,7 +53,7 @@ wal_of_promotion(const World *world, uint64 tag)
 {
 	Wal			all = {world->n_branches - 1, PG_UINT64_MAX};
 
-	while (all.branch > 0 && world->branches[all.branch].tag != tag)
+	while (all.branch > 0 && (world->branches[all.branch].tag != tag || world->branches[all.branch].is_ghost))
 		all.branch--;
 	return all;
 }
@@ -262,6 +262,11 @@ connect_standby(World *world, Server *upstream, Server *standby)
 		standby->postgres.upstream_port != upstream->settings.member.port ||
 		!port_answers(world, standby, upstream) || !tries_to_connect(world, standby))
 		return;
+
+	/* as in src/hooks/resent_wal.c */
+	if (world->branches[upstream->data.wal.branch].is_ghost &&
+		!contains_wal(world, upstream->data.wal, standby->data.wal))
+		return;
 	if (suffers(world, standby, FAULT_REMOVED_WAL))
 		standby->postgres.refusals++;
 	else if (can_receive(world, upstream, standby))
@@ -458,7 +463,9 @@ answer_commits(World *world, Server *primary)
 	observed->acknowledged_lsn = Max(observed->acknowledged_lsn, newest);
 	if (world->plan == PLAN_TAKEOVER)
 		record_acknowledgment(world, primary, newest);
-	if (is_in_winner(world, primary))
+	if (world->branches[primary->data.wal.branch].is_ghost)
+		record_ghost_commit(world, primary, newest);
+	else if (is_in_winner(world, primary))
 		check_commit(world, primary, newest);
 }
 
@@ -509,5 +516,6 @@ run_postgres(World *world, Server *server)
 			replicate(world, server, standby);
 	}
 	write_wal(world, server);
+	observed->usable_wal.lsn = server->data.wal.lsn;
 	answer_commits(world, server);
 }

@@ -31,6 +31,7 @@ start_worker(World *world, Server *server)
 	worker->input.server.managed = !server->is_witness;
 	for (uint32 id = 1; id <= MAX_SERVERS; id++)
 		worker->contacts[id - 1].peer.id = id;
+	begin_marks(server);
 }
 
 void
@@ -118,8 +119,11 @@ handle_packet(World *world, Server *server, raft_id from, const Packet *packet)
 		struct raft_message message = packet->message;
 
 		message.entries = message.n_entries > 0 ? packet->as.entries : NULL;
-		(void) raft_receive(worker->raft, &message);
+		if (pgraft_marks_may_receive(&worker->marks, worker->raft, from, &message))
+			(void) raft_receive(worker->raft, &message);
 	}
+	else if (packet->kind == PACKET_MARKS)
+		receive_mark(world, server, from, packet);
 	else if (packet->kind == PACKET_PROPOSAL)
 		(void) propose(server, (uint32) number);
 	else if (packet->kind == PACKET_QUESTION)
@@ -233,6 +237,7 @@ watch_connection(World *world, Server *server, const Server *other)
 		peer->up_since = server->clock;
 	peer->up = !gone;
 	peer->refused = gone;
+	reconnect_marks(world, server, other);
 	raft_tick(server->worker.raft, server->clock);
 	if (refused)
 		raft_told_removed(server->worker.raft, other->id);
@@ -424,7 +429,8 @@ step_policy(World *world, Server *server)
 
 	raft_status(worker->raft, &status);
 	obey_document(world, server);
-	catch_up(world, server, &status);
+	if (worker->marks.state != PGRAFT_ROLLBACK_NOTICED)
+		catch_up(world, server, &status);
 	observe(world, server);
 	pgraft_policy_step(&worker->policy, input, actions);
 	if (input->server.resignation != actions->resignation)
@@ -437,6 +443,8 @@ step_policy(World *world, Server *server)
 		*lease_until = (raft_time) actions->lease_until / 1000;
 		input->server.leased_epoch = worker->document.epoch;
 	}
+	if (actions->is_below_floor && !server->data.overwritten)
+		distrust_wal(world, server, true);
 	if (actions->queries_leader)
 		worker->lease_token = query_leader(world, server, status.leader);
 	if (actions->proposes)
@@ -476,6 +484,8 @@ run_worker(World *world, Server *server)
 		return;
 	foreach_server(other, world)
 	{
+		if (other != server && worker->contacts[other->id - 1].connections != other->connections)
+			reconnect_marks(world, server, other);
 		if (other != server)
 			wakes |= watch_connection(world, server, other);
 		wakes |= receive(world, server, other);
@@ -493,6 +503,7 @@ run_worker(World *world, Server *server)
 	promote_learner(server);
 	epoch = worker->document.epoch;
 	take_updates(world, server);
+	step_marks(world, server);
 	compact_log(world, server);
 	worker->next_turn = Min(worker->actions.next_step, raft_next_deadline(worker->raft));
 

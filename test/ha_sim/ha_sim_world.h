@@ -11,6 +11,7 @@
 #define HA_SIM_WORLD_H
 
 #include "pgraft/floor.h"
+#include "pgraft/marks.h"
 #include "pgraft/relay_policy.h"
 #include "pgraft/removal.h"
 #include "pgraft/restore_policy.h"
@@ -82,6 +83,7 @@ typedef enum Plan
 	PLAN_ARCHIVE,				/* a forced failover replays the archive */
 	PLAN_REINIT,				/* the primary fails while a standby is cloned */
 	PLAN_OLD_DATA,				/* standbys get a disk snapshot or a backup */
+	PLAN_ROLLBACK,				/* whole machines of a minority get one */
 	PLAN_COMMANDS,				/* a random walk of operators' commands */
 	PLAN_FITNESS,				/* members have defects, and the primary
 								 * changes */
@@ -146,6 +148,9 @@ typedef enum Statistic
 	STAT_STOPS_AT_FLOOR,		/* failovers that have waited there */
 	STAT_KEPT_COMMITS,			/* after a wrong choice */
 	STAT_FAULTS_WITH_OLD_DATA,
+	STAT_DISK_SNAPSHOTS,		/* to which a machine was rolled back */
+	STAT_MEMORY_SNAPSHOTS,
+	STAT_NOTICED_SNAPSHOTS,
 	STAT_UNFIT_PRIMARIES,		/* that a failover has promoted */
 	STAT_UNFIT_TARGETS,			/* of switchovers that were not forced */
 	STAT_FAULTS_WITH_DEFECTS,
@@ -180,6 +185,7 @@ typedef enum PacketKind
 	PACKET_QUESTION,
 	PACKET_ANSWER,
 	PACKET_HEALTH_MESSAGE,
+	PACKET_MARKS,
 	PACKET_POSITION_REPORT
 } PacketKind;
 
@@ -195,6 +201,7 @@ typedef struct Packet
 	{
 		struct raft_entry entries[PACKET_ENTRIES];
 		unsigned char health_message[PGRAFT_HEALTH_MESSAGE_MAX_BYTES];
+		unsigned char marks[PGRAFT_MARK_MESSAGE_BYTES];
 		PgraftPositionReport position_report;
 	}			as;
 } Packet;
@@ -211,6 +218,7 @@ typedef struct Contact
 	PgraftPolicyPeer peer;
 	raft_time	probe_began;
 	bool		probe_waits;
+	unsigned int connections;	/* of that server, when this one was made */
 } Contact;
 
 typedef struct Worker
@@ -232,7 +240,17 @@ typedef struct Worker
 	raft_time	begun_at;
 	raft_time	vacant_at;
 	PgraftRemovalCheck promotion;
+	PgraftMarks marks;
+	raft_time	marks_saved_at;
+	bool		has_acted;		/* it has had a current document */
 } Worker;
+
+/* The files "marks" and "rolled_back". */
+typedef struct MarkFiles
+{
+	unsigned char records[PGRAFT_MARK_FILE_BYTES];
+	bool		is_rolled_back;
+} MarkFiles;
 
 /* ----------------------------------------------------------------
  * PostgreSQL and "pgraft ha"
@@ -247,6 +265,8 @@ typedef struct Branch
 	uint32		timeline;		/* two branches can have one number */
 	uint64		tag;
 	bool		is_upgraded;	/* it has the database of pg_upgrade */
+	bool		is_ghost;		/* no promotion: its parent's primary has
+								 * resumed from a memory snapshot */
 } Branch;
 
 /* All WAL of a branch and of its ancestors, up to a position. */
@@ -273,6 +293,9 @@ typedef struct Data
 	PgraftHaPosition acknowledged;	/* as far as it knows */
 	uint64		discarded_epoch;	/* an operator has accepted its loss */
 	PgraftHaPosition catch_up;	/* what a restored backup must reach */
+	bool		has_old_wal;	/* it has noticed a rollback */
+	bool		has_diverged;	/* a repair has found other WAL at
+								 * `acknowledged` */
 	bool		is_destroyed;	/* by a repair that has not ended */
 	int			requested_repair;	/* in the file of the repair request, */
 	uint64		requested_epoch;	/* which is missing if this is 0 */
@@ -383,6 +406,7 @@ typedef struct Supervisor
 	/* its copies */
 	const struct Server *source;
 	PgraftLineage lineage;		/* of that source */
+	PgraftRecordComparison records;
 	Data		copy;			/* beside the data */
 	Wal			acknowledged_at_copy;
 	uint64		own_lsn_at_copy;
@@ -490,6 +514,9 @@ typedef struct Server
 	raft_time	ran_at;			/* the last tick in which it ran */
 	Data		data;
 	Log			log;
+	MarkFiles	marks;
+	bool		was_rolled_back;
+	unsigned int connections;	/* counts how often it has lost them all */
 	Log			durable;		/* while a batch is unflushed */
 
 	/* a crash erases these */

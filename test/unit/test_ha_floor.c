@@ -42,6 +42,24 @@ static const struct
 
 static const struct
 {
+	PgraftHaPosition commit;
+	PgraftRecordComparison records;
+	bool		is_suspect;
+	uint64		loss;
+	const char *name;
+}			contents[] = {
+	{{9, 2000}, PGRAFT_RECORD_DIFFERS, false, 9, "another record in the source's own epoch"},
+	{{7, 900}, PGRAFT_RECORD_DIFFERS, false, 7, "another record where the history has kept the commit"},
+	{{9, 2000}, PGRAFT_RECORD_SAME, true, 0, "an equal record ends a suspicion"},
+	{{9, 2000}, PGRAFT_RECORD_UNKNOWN, false, 0, "a damaged or recycled record holds up no ordinary repair"},
+	{{9, 2000}, PGRAFT_RECORD_UNKNOWN, true, 9, "but it does after a rollback"},
+	{{4, 701}, PGRAFT_RECORD_DIFFERS, true, 0, "another record where the loss was accepted"},
+	{{7, 901}, PGRAFT_RECORD_DIFFERS, false, 9, "a loss at a fork has the fork's epoch"},
+	{{2, 800}, PGRAFT_RECORD_DIFFERS, false, 0, "another record behind a fork that the history has forgotten"}
+};
+
+static const struct
+{
 	PgraftEpochKind kind;
 	bool		is_strict;		/* it keeps the floor and guards repairs */
 }			kinds[] = {
@@ -242,6 +260,9 @@ main(void)
 {
 	for (size_t i = 0; i < lengthof(commits); i++)
 		is_u64(pgraft_find_unaccepted_loss(&lineage, commits[i].commit), commits[i].loss, commits[i].name);
+	for (size_t i = 0; i < lengthof(contents); i++)
+		is_u64(pgraft_find_lacking_epoch(&lineage, contents[i].commit, contents[i].records, contents[i].is_suspect),
+			   contents[i].loss, contents[i].name);
 	for (size_t i = 0; i < lengthof(kinds); i++)
 		test_kind(kinds[i].kind, kinds[i].is_strict);
 	test_old_report();

@@ -10,6 +10,7 @@
 #ifndef PGRAFTCTL_CLUSTER_H
 #define PGRAFTCTL_CLUSTER_H
 
+#include "pgraft/floor.h"
 #include "pgraft/codes.h"
 
 #include "cli/options.h"
@@ -535,6 +536,8 @@ typedef struct CtlSource
 	bool		keeps_old_data; /* a clone then fails, and removes nothing */
 	char	   *losses;			/* epochs that discarded transactions */
 	char	   *lineage;		/* as in pgraft.member_state; may be NULL */
+	bool		is_compared;	/* with the member to be repaired, */
+	PgraftRecordComparison records; /* and with this result */
 	char	   *cluster;		/* number of its cluster */
 	char	   *ids;			/* of its members, and their memberships */
 	char	   *incarnations;

@@ -22,6 +22,7 @@
 #include "pgraftctl.h"
 
 #include "pgraft/claim.h"
+#include "pgraft/member_formats.h"
 #include "pgraft/storage.h"
 
 #include "repair/repair.h"
@@ -29,6 +30,7 @@
 
 static int	run(CtlOptions *options);
 static bool keep_created_cluster(CtlOptions *options, const char *mark);
+static bool confirm_rollback(CtlOptions *options, const char *directory, const PgraftIdentity *identity);
 static bool confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_to);
 
 const CtlCommand ctl_cmd_accept = {
@@ -37,7 +39,8 @@ const CtlCommand ctl_cmd_accept = {
 	.required = "-D DIR",
 	.summary = "confirm that a moved consensus directory is the original",
 	.details = "Lets a member vote again after its consensus directory was moved or restored.  First "
-	"make sure that no other server uses a copy of this directory.\n"
+	"make sure that no other server uses a copy of this directory.  A member that was rolled back to a snapshot "
+	"needs this only if no member can lead without it.\n"
 	"It also lets a member continue if `recover` replaced its cluster by mistake, or if its cluster has stopped "
 	"because `init` created it in the place of another cluster's member.  A "
 	"member that was notified of its removal forgets the removal at its next start.",
@@ -59,6 +62,7 @@ run(CtlOptions *options)
 	const char *mark = psprintf("%s/" PGRAFT_EMPTY_FILE, options->data_directory);
 	bool		was_claimed = strstr(ctl_read_or_empty(mark), PGRAFT_EMPTY_CLAIMED) != NULL;
 	bool		was_removed = false;
+	bool		was_rolled_back = false;
 
 	ctl_exit_unless(ctl_check_not_root());
 	ctl_exit_unless(!was_claimed || keep_created_cluster(options, mark));
@@ -66,7 +70,9 @@ run(CtlOptions *options)
 	memset(&error, 0, sizeof(error));
 	pgraft_io_posix(&io);
 	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
-	if (code == PGRAFT_OK && identity.replaced_by == 0 && !identity.removed && !was_claimed)
+	if (code == PGRAFT_OK || code == PGRAFT_ERR_CLONE)
+		was_rolled_back = confirm_rollback(options, directory, &identity);
+	if (code == PGRAFT_OK && !was_rolled_back && identity.replaced_by == 0 && !identity.removed && !was_claimed)
 	{
 		printf("Nothing to do: \"%s\" was not moved.\n", directory);
 		return CTL_OK;
@@ -76,6 +82,9 @@ run(CtlOptions *options)
 		ctl_exit_unless(confirm(options, &identity, code == PGRAFT_ERR_CLONE ? directory : NULL));
 		if (code == PGRAFT_ERR_CLONE)
 			(void) ctl_remove_file(mark);	/* it is a copy, and no mistake */
+		if (code == PGRAFT_ERR_CLONE || was_rolled_back)
+			ctl_exit_unless(ctl_write_file(pgraft_member_file_path(directory, PGRAFT_FILE_ROLLED_BACK),
+										   pgraft_format_rollback(identity.cluster_uid, identity.incarnation, true), 0600));
 		was_removed = identity.removed;
 		identity.replaced_by = 0;
 		identity.removed = false;
@@ -105,6 +114,21 @@ keep_created_cluster(CtlOptions *options, const char *mark)
 {
 	return ctl_confirm(options, "\"pgraftctl init\" has created this cluster in the place of a member of another one.  If both run, clients can write to either.  Should this cluster accept writes again, and never stop for the other?") &&
 		ctl_remove_file(mark);
+}
+
+/* Returns whether the member has noticed a rollback.  Exits if the operator does not let it vote then. */
+static bool
+confirm_rollback(CtlOptions *options, const char *directory, const PgraftIdentity *identity)
+{
+	PgraftError error = {0};
+	const char *text = pgraft_read_state_file(pgraft_member_file_path(directory, PGRAFT_FILE_ROLLED_BACK), &error);
+
+	if (pgraft_parse_rollback(text, identity->cluster_uid, identity->incarnation) != PGRAFT_ROLLBACK_NOTICED)
+		return false;
+	ctl_exit_unless(ctl_confirm(options,
+								psprintf("Member %u was rolled back to a snapshot.  If it votes before it has caught up, changes that only the missing members have are lost.  Are those members lost, or rolled back too?",
+										 identity->node_id)));
+	return true;
 }
 
 /* Asks one question for each record that is taken back.  `moved_to` is NULL for a directory at home. */

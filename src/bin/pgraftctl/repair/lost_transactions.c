@@ -75,13 +75,15 @@ ctl_record_discarded_wal(const char *data_directory, const CtlSource *source)
 }
 
 uint64
-ctl_find_unaccepted_loss(const char *data_directory, const char *consensus_directory, const CtlSource *source)
+ctl_find_unaccepted_loss(const char *data_directory, const char *consensus_directory, CtlSource *source)
 {
+	PgraftHaPosition acknowledged = ctl_acknowledged_commit(consensus_directory);
 	PgraftLineage lineage = {0};
+	PgraftRecordComparison records;
 	uint64		loss;
 	uint64		accepted;
 
-	if (source->lineage == NULL)
+	if (source->lineage == NULL || ctl_repair_has_changed_data(data_directory))
 		return 0;
 	for (char **item = ctl_split_list(source->lineage); *item && lineage.n < PGRAFT_HA_HISTORY; item++)
 	{
@@ -94,9 +96,13 @@ ctl_find_unaccepted_loss(const char *data_directory, const char *consensus_direc
 		fork->guards_repairs = guards_repairs != 0;
 		lineage.n++;
 	}
-	loss = pgraft_find_unaccepted_loss(&lineage, ctl_acknowledged_commit(consensus_directory));
-	if (loss == 0 || ctl_repair_has_changed_data(data_directory))
-		return 0;
+	records = ctl_compare_last_record(data_directory, source, acknowledged);
+	loss = pgraft_find_lacking_epoch(&lineage, acknowledged, records, ctl_has_other_history(consensus_directory));
+
+	/* the server cannot find that out, and is the one to report it */
+	if (loss != 0 && loss == acknowledged.epoch && records == PGRAFT_RECORD_DIFFERS &&
+		!pgraft_member_file_exists(consensus_directory, PGRAFT_FILE_DIVERGED))
+		(void) ctl_write_file(pgraft_member_file_path(consensus_directory, PGRAFT_FILE_DIVERGED), "", 0600);
 	(void) ctl_read_discarded_epoch(consensus_directory, &accepted);
 	return loss == accepted ? 0 : loss;
 }

@@ -331,6 +331,15 @@ extern void ctl_remove_truncated_wal(const char *data_directory, const CtlShared
 extern char *ctl_complete_wal(const char *data_directory, const char *directory, const char *conninfo,
 							  const CtlSharedWal *shared);
 
+/* ---- last_record.c ---- */
+
+/* Returns how the member's last acknowledged record compares with the source's WAL at that position. */
+extern PgraftRecordComparison ctl_compare_last_record(const char *data_directory, CtlSource *source,
+													  PgraftHaPosition acknowledged);
+
+/* Returns whether the member is known to have another history than some other member. */
+extern bool ctl_has_other_history(const char *consensus_directory);
+
 /* ---- fetch.c ---- */
 
 /* Reads a part of a file on the primary.  Returns NULL after a failure.  A missing file has a null value. */
@@ -427,7 +436,7 @@ extern void ctl_record_discarded_wal(const char *data_directory, const CtlSource
  * Returns 0 if there is none, if that loss was accepted, or if a repair has already destroyed the data.
  */
 extern uint64 ctl_find_unaccepted_loss(const char *data_directory, const char *consensus_directory,
-									   const CtlSource *source);
+									   CtlSource *source);
 
 /* Records that the member's commits that this epoch has dropped may be discarded, after a copy is saved. */
 extern bool ctl_accept_loss(const char *data_directory, uint64 epoch);

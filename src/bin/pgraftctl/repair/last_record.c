@@ -1,0 +1,256 @@
+/*-------------------------------------------------------------------------
+ *
+ * last_record.c
+ *	  Compares a member's last acknowledged record with the source's WAL at that position.
+ *
+ * Equal epochs and positions do not prove equal WAL, because servers that were rolled back use them again.
+ * A record counts only if its checksum is right.  So WAL that is damaged or recycled, on either server, gives
+ * "unknown" and never "differs".
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/repair/last_record.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "access/xlog_internal.h"
+#include "catalog/pg_control.h"
+
+#include "pgraft/marks.h"
+#include "pgraft/storage.h"
+
+#include "repair/repair.h"
+
+/* The acknowledged record is a commit, so a larger one is not worth reading page by page. */
+#define MAX_RECORD_BYTES (16 * 1024 * 1024)
+
+/* Reads the WAL of one history, from the source or from a local directory. */
+typedef struct WalReader
+{
+	PGconn	   *connection;		/* NULL = the files are local */
+	const char *directory;
+	CtlHistory	history;
+	int			segment_size;
+	uint64		page_lsn;		/* of `page`; 0 = none */
+	PGAlignedXLogBlock page;
+} WalReader;
+
+/* What tells two records apart. */
+typedef struct Record
+{
+	uint64		start;
+	pg_crc32c	checksum;
+} Record;
+
+static PgraftRecordComparison compare(const char *data_directory, const CtlSource *source, uint64 lsn);
+static bool describe_source(const CtlSource *source, WalReader *reader, uint64 *flushed);
+static PgraftRecordComparison compare_own_timelines(WalReader *own, uint64 lsn, const Record *other);
+static bool find_record(WalReader *reader, uint64 lsn, Record *record);
+static bool read_record(WalReader *reader, uint64 *lsn, Record *record);
+static bool read_bytes(WalReader *reader, uint64 *lsn, char *bytes, size_t length);
+static bool load_page(WalReader *reader, uint64 lsn);
+
+/* The result is kept with the source.  If the member gets later commits meanwhile, they come from there. */
+PgraftRecordComparison
+ctl_compare_last_record(const char *data_directory, CtlSource *source, PgraftHaPosition acknowledged)
+{
+	if (!source->is_compared && acknowledged.epoch != 0 && acknowledged.epoch <= source->epoch)
+		source->records = compare(data_directory, source, acknowledged.lsn);
+	source->is_compared = true;
+	return source->records;
+}
+
+bool
+ctl_has_other_history(const char *consensus_directory)
+{
+	PgraftMarks marks;
+	unsigned char data[PGRAFT_MARK_FILE_BYTES];
+	int			fd = open(pgraft_member_file_path(consensus_directory, PGRAFT_FILE_MARKS), O_RDONLY | O_CLOEXEC);
+	ssize_t		length = fd >= 0 ? read(fd, data, sizeof(data)) : 0;
+	PgraftIdentity identity = {0};
+	PgraftError error = {0};
+	PgraftIo	io;
+
+	if (fd >= 0)
+		close(fd);
+	pgraft_io_posix(&io);
+	(void) pgraft_storage_read_identity(&io, consensus_directory, &identity, &error);
+	pgraft_mark_records_decode(&marks, identity.cluster_uid, data, (size_t) Max(length, 0));
+	return pgraft_marks_have_conflict(&marks) || pgraft_member_file_exists(consensus_directory, PGRAFT_FILE_DIVERGED);
+}
+
+/* Compares the records that have the byte before `lsn`. */
+static PgraftRecordComparison
+compare(const char *data_directory, const CtlSource *source, uint64 lsn)
+{
+	WalReader	own = {.directory = data_directory};
+	WalReader	other = {.connection = source->connection};
+	ControlFileData control;
+	Record		record;
+	uint64		flushed;
+
+	if (ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD || !describe_source(source, &other, &flushed))
+		return PGRAFT_RECORD_UNKNOWN;
+	if (flushed < lsn)
+		return PGRAFT_RECORD_DIFFERS;
+	own.segment_size = other.segment_size = (int) control.xlog_seg_size;
+	return find_record(&other, lsn, &record) ? compare_own_timelines(&own, lsn, &record) : PGRAFT_RECORD_UNKNOWN;
+}
+
+/* Gets the source's history and the end of its flushed WAL.  Returns false if it is no primary, or fails. */
+static bool
+describe_source(const CtlSource *source, WalReader *reader, uint64 *flushed)
+{
+	PGresult   *result;
+	bool		is_known;
+
+	if (source->connection == NULL)
+		return false;
+	result = ctl_try_query(source->connection,
+						   "SELECT pg_catalog.pg_wal_lsn_diff(lsn, '0/0'), timeline, pg_catalog.encode("
+						   "pg_catalog.pg_read_binary_file('pg_wal/' || timeline || '.history', 0, 10000000, true), 'escape')"
+						   " FROM pg_catalog.pg_current_wal_flush_lsn() lsn,"
+						   " pg_catalog.left(pg_catalog.pg_walfile_name(lsn), 8) timeline",
+						   0, NULL, CTL_SLOW_SECONDS);
+	is_known = PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 1;
+	if (is_known)
+	{
+		*flushed = strtou64(PQgetvalue(result, 0, 0), NULL, 10);
+		reader->history.timeline = (uint32) strtoul(PQgetvalue(result, 0, 1), NULL, 16);
+		reader->history.text = pg_strdup(PQgetvalue(result, 0, 2));
+	}
+	PQclear(result);
+	return is_known;
+}
+
+/* Compares the record before `lsn` in each local timeline that has a file there.  One equal record is enough. */
+static PgraftRecordComparison
+compare_own_timelines(WalReader *own, uint64 lsn, const Record *other)
+{
+	const char *wal = ctl_paths(own->directory)->wal;
+	char	  **names = ctl_list_directory(wal);
+	PgraftRecordComparison result = PGRAFT_RECORD_UNKNOWN;
+
+	for (char **name = names; *name != NULL && result != PGRAFT_RECORD_SAME; name++)
+	{
+		Record		record;
+
+		if (!IsXLogFileName(*name) || ctl_segment_number(*name, own->segment_size) != (lsn - 1) / own->segment_size)
+			continue;
+		own->history.timeline = (uint32) strtoul(psprintf("%.8s", *name), NULL, 16);
+		own->history.text = ctl_read_or_empty(psprintf("%s/%.8s.history", wal, *name));
+		own->page_lsn = 0;
+		if (find_record(own, lsn, &record))
+			result = record.start == other->start && record.checksum == other->checksum ?
+				PGRAFT_RECORD_SAME : PGRAFT_RECORD_DIFFERS;
+	}
+	ctl_free_list(names);
+	return result;
+}
+
+/* Finds the intact record that has the byte before `lsn`.  Returns false if there is none. */
+static bool
+find_record(WalReader *reader, uint64 lsn, Record *record)
+{
+	const XLogPageHeaderData *header = (const XLogPageHeaderData *) reader->page.data;
+	uint64		page = (lsn - 1) - (lsn - 1) % XLOG_BLCKSZ;
+	uint64		next;
+
+	/* go back to a page on which a record begins before that byte */
+	for (;; page -= XLOG_BLCKSZ)
+	{
+		if (lsn - page > MAX_RECORD_BYTES || !load_page(reader, page))
+			return false;
+		next = page + XLogPageHeaderSize(header) + MAXALIGN(header->xlp_rem_len);
+		if (next < Min(lsn, page + XLOG_BLCKSZ))
+			break;
+	}
+	while (next < lsn)
+		if (!read_record(reader, &next, record))
+			return false;
+	return true;
+}
+
+/* Reads the record at *lsn, and advances that to its end.  Returns false unless its checksum is right. */
+static bool
+read_record(WalReader *reader, uint64 *lsn, Record *record)
+{
+	XLogRecord	header;
+	char		bytes[XLOG_BLCKSZ];
+
+	record->start = *lsn;
+	if (!read_bytes(reader, lsn, (char *) &header, SizeOfXLogRecord) || header.xl_tot_len < SizeOfXLogRecord ||
+		header.xl_tot_len > MAX_RECORD_BYTES)
+		return false;
+	INIT_CRC32C(record->checksum);
+	for (size_t rest = header.xl_tot_len - SizeOfXLogRecord, length; rest > 0; rest -= length)
+	{
+		length = Min(rest, sizeof(bytes));
+		if (!read_bytes(reader, lsn, bytes, length))
+			return false;
+		COMP_CRC32C(record->checksum, bytes, length);
+	}
+	COMP_CRC32C(record->checksum, &header, offsetof(XLogRecord, xl_crc));
+	FIN_CRC32C(record->checksum);
+	*lsn = MAXALIGN64(*lsn);
+	return EQ_CRC32C(record->checksum, header.xl_crc);
+}
+
+/* Reads bytes from *lsn on without the page headers, and advances it. */
+static bool
+read_bytes(WalReader *reader, uint64 *lsn, char *bytes, size_t length)
+{
+	while (length > 0)
+	{
+		size_t		part;
+
+		if (!load_page(reader, *lsn - *lsn % XLOG_BLCKSZ))
+			return false;
+		if (*lsn % XLOG_BLCKSZ == 0)
+			*lsn += XLogPageHeaderSize((const XLogPageHeaderData *) reader->page.data);
+		part = Min(length, XLOG_BLCKSZ - *lsn % XLOG_BLCKSZ);
+		memcpy(bytes, reader->page.data + *lsn % XLOG_BLCKSZ, part);
+		bytes += part;
+		length -= part;
+		*lsn += part;
+	}
+	return true;
+}
+
+/* Reads the page that begins at `lsn`.  Returns false if it is missing, or is that of a recycled segment. */
+static bool
+load_page(WalReader *reader, uint64 lsn)
+{
+	off_t		offset = (off_t) (lsn % reader->segment_size);
+	const char *path;
+	bool		is_read;
+
+	if (lsn == reader->page_lsn)
+		return lsn != 0;
+	path = psprintf(XLOGDIR "/%s", ctl_segment_in(reader->history, lsn / reader->segment_size, reader->segment_size));
+	if (reader->connection != NULL)
+	{
+		PGresult   *chunk = ctl_read_chunk(reader->connection, path, offset, XLOG_BLCKSZ);
+
+		is_read = chunk != NULL && PQgetlength(chunk, 0, 0) == XLOG_BLCKSZ;
+		if (is_read)
+			memcpy(reader->page.data, PQgetvalue(chunk, 0, 0), XLOG_BLCKSZ);
+		PQclear(chunk);
+	}
+	else
+	{
+		int			fd = open(psprintf("%s/%s", reader->directory, path), O_RDONLY | O_CLOEXEC);
+
+		is_read = fd >= 0 && pread(fd, reader->page.data, XLOG_BLCKSZ, offset) == XLOG_BLCKSZ;
+		if (fd >= 0)
+			close(fd);
+	}
+	reader->page_lsn = is_read && ((const XLogPageHeaderData *) reader->page.data)->xlp_pageaddr == lsn ? lsn : 0;
+	return reader->page_lsn != 0;
+}
