@@ -79,12 +79,10 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       affinity:
         podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: {app: "pgraft"}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: "pgraft"}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
@@ -157,4 +155,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum 8a2c2ad5f45de0e2
+# checksum c1e9dee0b918c8a8

@@ -148,4 +148,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum 3dfee727390d8080
+# checksum 4cb538b35d21e1c6

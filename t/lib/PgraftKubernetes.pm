@@ -115,12 +115,13 @@ sub secrets
 	return { map { $_->{metadata}{name} => $_->{data} } @{ $self->object(qw(secrets -l app.kubernetes.io/name=pgraft))->{items} } };
 }
 
-# Runs helm with a hash of values.  Returns the exit code and the output.
+# Runs helm with a hash of values, for a single node.  Returns the exit code and the output.
 sub try_helm
 {
 	my ($self, $command, $values, @options) = @_;
 
-	return attempt(\encode_json($values), 'helm', $command, 'pgraft', $self->{chart} // CHART, '-n', $self->{namespace}, qw(-f -), @options);
+	return attempt(\encode_json($values), 'helm', $command, 'pgraft', $self->{chart} // CHART, '-n', $self->{namespace},
+		qw(-f - --set members.antiAffinity=preferred), @options);
 }
 
 sub helm

@@ -29,11 +29,13 @@ without_cluster();
 monitoring();
 start_control_plane();
 pool_modes();
+printed_connections();
 pod_security();
 placement_and_eviction();
 all_values();
 changed_storage();
 from_old_release();
+unnamed_pool_mode();
 done_testing();
 
 END
@@ -100,18 +102,17 @@ sub pool_modes
 {
 	my @rows = (
 
-		# the values of "proxy", its options, the ports of the Service, the printed port, and whether the notes warn
-		[ {}, '--session-port=6434', '5432 6434', 6434, 1 ],
-		[ { poolMode => undef, transactionPort => undef, options => undef }, '--session-port=6434', '5432 6434', 6434, 1 ],
-		[ { sessionPort => 7000 }, '--session-port=7000', '5432 7000', 7000, 1 ],
-		[ { transactionPort => 6434 }, '--session-port=6435 --transaction-port=6434', '5432 6435 6434', 6435, 1 ],
-		[ { options => ['--session-port=7000'] }, '--session-port=7000 --session-port=7000', '5432 7000', 7000, 1 ],
-		[ { httpPort => 0 }, '', '5432', 5432, 1 ],
-		[ { poolMode => 'session' }, '--pool-mode=session', '5432', 5432, 0 ],
-		[ { poolMode => 'session', transactionPort => 6435 }, '--pool-mode=session --transaction-port=6435', '5432 6435', 5432, 0 ],
-		[ { poolMode => 'transaction' }, '--pool-mode=transaction', '5432', 5432, 0 ],
-		[ { options => ['--pool-mode=session'] }, '--pool-mode=session', '5432', 5432, 0 ],
-		[ { options => [qw(--pool-mode session)] }, '--pool-mode session', '5432', 5432, 0 ]);
+		# the values of "proxy", its options, and the ports of the Service
+		[ {}, '--pool-mode=session', '5432' ],
+		[ { poolMode => undef, transactionPort => undef, options => undef }, '--pool-mode=session', '5432' ],
+		[ { sessionPort => 7000 }, '--pool-mode=session --session-port=7000', '5432 7000' ],
+		[ { transactionPort => 6434 }, '--pool-mode=session --transaction-port=6434', '5432 6434' ],
+		[ { options => ['--pool-mode=transaction'] }, '--pool-mode=transaction', '5432' ],
+		[ { poolMode => 'session' }, '--pool-mode=session', '5432' ],
+		[ { poolMode => 'session', transactionPort => 6435 }, '--pool-mode=session --transaction-port=6435', '5432 6435' ],
+		[ { poolMode => 'transaction' }, '--pool-mode=transaction', '5432' ],
+		[ { options => ['--pool-mode=session'] }, '--pool-mode=session', '5432' ],
+		[ { options => [qw(--pool-mode session)] }, '--pool-mode session', '5432' ]);
 
 	for my $row (@rows)
 	{
@@ -122,9 +123,44 @@ sub pool_modes
 		my @options = grep { /pool-mode|session|transaction/ } @{ $spec{'Deployment pgraft-proxy'}{template}{spec}{containers}[0]{command} };
 		my @ports = map { $_->{port} } @{ $spec{'Service pgraft-primary'}{ports} };
 
-		is_deeply([ "@options", "@ports", $notes =~ /host=\S+ port=(\d+) .*keepalives_idle=1/, $notes =~ /reaches other clients.*poolMode: session/s ? 1 : 0 ],
-			\@expected, "the pool modes of $values");
+		is_deeply([ "@options", "@ports", $notes =~ /host=\S+ port=(\d+) .*keepalives_idle=1/ ], [ @expected, 5432 ], "the pool modes of $values");
 	}
+	return;
+}
+
+sub printed_connections
+{
+	for my $row ([ 'true', 'pgraft-proxy' ], [ 'false', 'pgraft' ])
+	{
+		my ($has_proxy, $secret) = @$row;
+
+		like(must(qw(helm install pgraft --dry-run=client --set), "proxy.enabled=$has_proxy", CHART),
+			qr/^NOTES:.* sslmode=verify-full sslrootcert=ca\.crt .*get secret -n \S+ $secret -o .*>ca\.crt$/ms,
+			"the printed connection verifies the server with the CA in the Secret $secret");
+	}
+	return;
+}
+
+# The last release's default was transaction mode.
+sub unnamed_pool_mode
+{
+	my @upgrade = (qw(helm upgrade pgraft), CHART, qw(-n modes));
+	my $versions = sub { join ' ', map { $_->{metadata}{generation} } @{ get('modes', 'statefulsets,deployments')->{items} } };
+	my $asks = qr/name no pool mode.*proxy\.poolMode=session.*proxy\.poolMode=transaction/s;
+
+	create_namespace('modes', 'restricted');
+	must(qw(helm install pgraft -n modes), released_chart('b44608cd'));
+	my $before = $versions->();
+
+	like((attempt(@upgrade))[1], $asks, 'an upgrade of proxies without a pool mode asks for one');
+	like((attempt(@upgrade, '--reuse-values'))[1], $asks, 'an upgrade with --reuse-values asks, too');
+	like((attempt(qw(helm template pgraft --is-upgrade), CHART))[1], $asks, 'an upgrade that cannot read the cluster asks, too');
+	is($versions->(), $before, 'those upgrades have changed nothing');
+	is((attempt(@upgrade, qw(--set proxy.poolMode=session)))[0], 0, 'an upgrade with a pool mode succeeds');
+	is((attempt(@upgrade, '--reset-values'))[0], 0, 'proxies that have had a pool mode need none');
+	must(@upgrade, qw(--set proxy.enabled=false));
+	is((attempt(@upgrade, '--reset-values'))[0], 0, 'new proxies of an existing release need no pool mode');
+	must(qw(helm uninstall pgraft -n modes));
 	return;
 }
 
@@ -165,7 +201,7 @@ sub monitoring
 sub pod_security
 {
 	create_namespace('shop', 'restricted');
-	my ($status, $said) = attempt(qw(helm install pgraft), CHART, qw(-n shop --set members.antiAffinity=required));
+	my ($status, $said) = attempt(qw(helm install pgraft), CHART, qw(-n shop));
 
 	is($status, 0, 'the chart is installed') or BAIL_OUT($said);
 	unlike($said, qr/warning|violate/i, 'the chart is installed without a warning');

@@ -15,6 +15,7 @@ use Test::More;
 my $shop = PgraftKubernetes->new('last');
 my $page = slurp('docs/deploy/kubernetes.md');
 my $old = last_version();
+my %new_values = (image => IMAGE, proxy => { poolMode => 'transaction' });
 my ($level, $secrets);
 
 subtest 'the old release' => \&installation;
@@ -47,7 +48,7 @@ sub rollback
 	# a replaced proxy closes its connections
 	$shop->run(qw(rollout pause deployment/pgraft-proxy));
 	$shop->under_load('an upgrade with --reuse-values',
-		sub { $shop->upgrade({ image => IMAGE }); $shop->settle });
+		sub { $shop->upgrade(\%new_values); $shop->settle });
 	$shop->run(qw(rollout resume deployment/pgraft-proxy));
 	$shop->await_setup;
 	unlike(releases(), qr/^\Q$old\E\b/, 'no member runs the old release');
@@ -62,7 +63,7 @@ sub rollback
 
 sub upgrade
 {
-	$shop->upgrade({ image => IMAGE });
+	$shop->upgrade(\%new_values);
 	$shop->await_setup;
 	type(qr/--reset pgraft.hold_level/);
 	ok(wait_until('the format version rises', sub { level() > $level }), 'the format version rises');

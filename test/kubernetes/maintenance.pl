@@ -28,7 +28,7 @@ sub installation
 	$shop->create_claim('backups');
 	$shop->helm('install', {
 			image => $image, initOptions => ['--locale=en_US.UTF-8'], application => { role => 'shop' },
-			members => { storage => { size => '1Gi' } }, proxy => { count => 1 }, backup => \%repository });
+			members => { storage => { size => '1Gi' } }, proxy => { count => 1, poolMode => 'transaction' }, backup => \%repository });
 	$shop->await_setup;
 	is($shop->sql($_, 'SHOW data_checksums'), 'on', "$_ has checksums") for $shop->members;
 	is($shop->ask(q{SELECT 'a' < 'B'}), 't', 'the database sorts by the added locale');

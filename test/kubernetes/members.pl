@@ -15,6 +15,7 @@ my $shop = PgraftKubernetes->new('shop');
 my $role = q{It's "$(HOME)" Shop};
 my %values = (
 	image => IMAGE,
+	proxy => { poolMode => 'transaction' },
 	initOptions => ['--data-checksums'],
 	settings => { shared_buffers => '24MB', work_mem => '5MB', log_line_prefix => '%m $$ $(HOME) ', 'pgraft.pooler_timeout' => '10s' },
 	hba => ['hostssl all outsider all reject'],

@@ -30,17 +30,18 @@ sub chart
 	delete $shop->{chart};
 	create_cluster($shop);
 	my $secrets = $shop->secrets;
+	my %values = (image => IMAGE, proxy => { poolMode => 'transaction' });
 
 	must(qw(kubectl cordon node1));
 	$shop->run(qw(delete pod pgraft-0));
 	wait_until('two members are ready', sub { $shop->object(qw(statefulset pgraft))->{status}{readyReplicas} == 2 });
-	like(($shop->try_helm('upgrade', { image => IMAGE }))[1], qr/only 2 of 3 members are ready/, 'old pods are not upgraded while a member is down');
+	like(($shop->try_helm('upgrade', \%values))[1], qr/only 2 of 3 members are ready/, 'old pods are not upgraded while a member is down');
 	must(qw(kubectl uncordon node1));
 	$shop->settle;
 
 	# a replaced proxy closes its connections
 	$shop->run(qw(rollout pause deployment/pgraft-proxy));
-	$shop->under_load('the upgrade of the members', sub { $shop->upgrade({ image => IMAGE }); $shop->settle });
+	$shop->under_load('the upgrade of the members', sub { $shop->upgrade(\%values); $shop->settle });
 	$shop->run(qw(rollout resume deployment/pgraft-proxy));
 	$shop->await_setup;
 	is_deeply($shop->secrets, $secrets, 'the Secrets are the same');
@@ -86,13 +87,16 @@ sub manifests
 	like(($shop->try_in('pgraft-0', qw(pgraft admit-proxy)))[1], qr/is missing or empty/, 'admit-proxy needs the Secret of the proxies');
 
 	$create_secret->('pgraft-proxy', qq{"it's" \\ `another`\n}, 'front=pgraft-primary,pgraft-readers');
-	$apply->(slurp("deploy/kubernetes/$_.yaml")) for qw(pgraft proxy);
+	$apply->(on_one_node(slurp("deploy/kubernetes/$_.yaml"))) for qw(pgraft proxy);
 	$shop->settle;
 	$shop->in(($shop->standbys)[0], qw(pgraft admit-proxy));
 	eventually(sub { $shop->ask('CREATE TABLE orders (n int)') }, 'CREATE TABLE', 'with the new manifests, the cluster gets proxies');
 	$shop->run(qw(delete statefulset/pgraft deployment/pgraft-proxy));
 	return;
 }
+
+# Removes the block "affinity", as the manual says for a trial.
+sub on_one_node { my ($manifest) = @_; return $manifest =~ s/^( +)affinity:\n(?:\1 .*\n)+//mgr; }
 
 sub manual_creation
 {

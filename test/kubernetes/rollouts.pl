@@ -11,7 +11,7 @@ use PgraftKubernetes;
 use Test::More;
 
 my $shop = PgraftKubernetes->new('rollouts');
-my %values = (image => IMAGE, application => { role => 'shop' }, proxy => { count => 1 });
+my %values = (image => IMAGE, application => { role => 'shop' }, proxy => { count => 1, poolMode => 'transaction' });
 my %vector = (image => 'localhost/pgraft:extended',
 	settings => { shared_preload_libraries => 'pgraft,vector', 'hnsw.ef_search' => 50 });
 

@@ -84,8 +84,8 @@ members:
     className: ""
   # HTTPS if pgraft.http_ssl is on.
   probeScheme: HTTP
-  # With "required", two members never share a node.
-  antiAffinity: preferred
+  # Two members never share a node.  A trial on fewer nodes needs "preferred".
+  antiAffinity: required
   # How long a deleted pod may keep running while another member is down: 30 days.
   terminationGracePeriodSeconds: 2592000
   # For a cloud identity with access to the backups.  The members need no access to the Kubernetes API.
@@ -108,8 +108,8 @@ proxy:
   existingSecret: ""
   # More host names for the generated certificate, such as that of a load balancer.
   hostNames: []
-  # Set "poolMode: session", in which applications work as they do on a server.  With "transaction" they must not keep
-  # session state.  Empty means transaction mode with a warning, and with 6434 as the default of sessionPort.
+  # In "session" mode, applications work as they do on a server.  With "transaction" they must not keep session state.
+  # Empty means session mode, except that proxies of release 1.6 or earlier that have had no mode need one.
   poolMode: ""
   # Further ports of the Service for the primary, each in that mode.  0 means none.
   sessionPort: 0

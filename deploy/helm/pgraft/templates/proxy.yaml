@@ -1,4 +1,5 @@
 {{- if .Values.proxy.enabled }}
+{{- include "pgraft.checkPoolMode" . }}
 {{- $app := printf "%s-proxy" (include "pgraft.name" .) }}
 {{- $pods := dict "root" . "app" $app "values" .Values.proxy }}
 {{- $modePorts := include "pgraft.modePorts" . | fromJson }}
@@ -58,8 +59,8 @@ spec:
             - --certificates=/run/secrets/pgraft
             - --tls-name=front
             - --password-file=/run/secrets/pgraft/password
-            {{- with .Values.proxy.poolMode }}
-            - --pool-mode={{ . }}
+            {{- if or .Values.proxy.poolMode (not (include "pgraft.poolMode" .)) }}
+            - --pool-mode={{ .Values.proxy.poolMode | default "session" }}
             {{- end }}
             {{- range $mode, $number := $modePorts }}
             - --{{ $mode }}-port={{ $number }}
