@@ -12,6 +12,7 @@
 #ifndef PGRAFT_POOLS_H
 #define PGRAFT_POOLS_H
 
+#include "nodes/parsenodes.h"
 #include "utils/plancache.h"
 
 /* What PgBouncer carries from backend to backend for a client.  A new client's tag is all zeros. */
@@ -34,6 +35,40 @@ extern void pgraft_start_connection_check(void);
 
 /* Starts the timer of that check again if an error has canceled it. */
 extern void pgraft_resume_connection_check(void);
+
+/* ---- src/proxy/lasting_state.c ---- */
+
+/* Starts to detect what DISCARD ALL cannot reset.  The present state counts as clean. */
+extern void pgraft_start_lasting_state_detection(void);
+
+/* Notes that the client runs LOAD. */
+extern void pgraft_note_loaded_library(void);
+
+/* Returns whether DISCARD ALL may leave something that the next client would notice. */
+extern bool pgraft_has_lasting_state(void);
+
+/* ---- src/proxy/startup_checks.c ---- */
+
+/* Acts on PGRAFT_STARTUP_CHECKS. */
+extern void pgraft_start_startup_checks(void);
+
+/* Notes that the current query ends a client. */
+extern void pgraft_restart_startup_checks(void);
+
+/* Returns whether a SET of PgBouncer has a token, which means that the client has passed no value. */
+extern bool pgraft_sets_startup_token(VariableSetStmt *statement);
+
+/* Returns whether a PgBouncer that cannot track the marker applies a client's settings with this query. */
+extern bool pgraft_is_unmarked_startup_query(const char *query);
+
+/* Raises an error if PgBouncer has skipped a startup value.  Takes the list of its SET statements. */
+extern void pgraft_check_startup_settings(List *statements);
+
+/*
+ * Sends what is due before a ReadyForQuery.  Returns whether this is a new session that can check only a
+ * client that has logged in before it.
+ */
+extern bool pgraft_advance_startup_checks(void);
 
 /* ---- src/proxy/client_tag.c ---- */
 

@@ -11,6 +11,7 @@
 #define PGRAFT_PROXIES_H
 
 #include "datatype/timestamp.h"
+#include "nodes/pg_list.h"
 
 #include "pgraft/ha.h"
 
@@ -104,6 +105,18 @@ extern void pgraft_report_startup_settings(void);
 
 /* Takes the value of PGRAFT_STARTUP_SETTINGS, before either of those two. */
 extern void pgraft_expect_startup_settings(const char *names);
+
+/* Returns the names of the settings that PgBouncer tracks without getting their real values. */
+extern List *pgraft_further_startup_settings(void);
+
+/* Returns whether the operator has added this custom setting to those. */
+extern bool pgraft_is_added_startup_setting(const char *name);
+
+/* Sends a ParameterStatus message. */
+extern void pgraft_send_parameter_status(const char *name, const char *value);
+
+/* Sends such a message with this value for each name in the list. */
+extern void pgraft_report_values(List *names, const char *value);
 
 /* In a password lookup, makes PgBouncer add PGRAFT_STARTUP_MARKER to the settings of the client. */
 extern void pgraft_mark_new_client(void);

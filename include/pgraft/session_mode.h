@@ -29,6 +29,16 @@
 /* The last tracked setting.  It marks the query in which PgBouncer applies a client's startup settings. */
 #define PGRAFT_STARTUP_MARKER PGRAFT_PROXY_PREFIX "startup"
 
+/*
+ * Set on a new connection, after PGRAFT_STARTUP_SETTINGS, if PgBouncer tracks all names that this announces.
+ * PgBouncer must then end each client with PGRAFT_RESET_QUERY.  Without the marker, it may send no other
+ * query between two clients.
+ */
+#define PGRAFT_STARTUP_CHECKS PGRAFT_PROXY_PREFIX "checks"
+
+/* Reported instead of a value, so that PgBouncer sets whatever value a client has. */
+#define PGRAFT_NOT_REPORTED "?"
+
 /* PgBouncer's server_reset_query, which differs from a client's own DISCARD ALL. */
 #define PGRAFT_RESET_QUERY "DISCARD ALL /* pgraft proxy */"
 

@@ -31,6 +31,7 @@ typedef struct PgraftSetting
 	GucSource	reset_source;	/* of the value to which RESET returns */
 	GucContext	reset_context;
 	Oid			reset_role;
+	bool		is_string;		/* its type */
 	bool		is_stacked;		/* the transaction has changed it */
 	bool		is_in_file;		/* the last reload found it in a file */
 	bool		is_pending;		/* a restart would change its value */

@@ -74,6 +74,9 @@ enum PgraftFormatVersions
 	PGRAFT_SINCE_TAKEOVER_RANKS = 8,	/* among all members */
 	PGRAFT_SINCE_FITNESS = 8,	/* unfit members are promoted last */
 
+	/* release 1.7 */
+	PGRAFT_SINCE_STARTUP_CHECKS = 9,	/* pooled sessions report tokens */
+
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };
 

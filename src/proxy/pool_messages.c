@@ -41,6 +41,7 @@
 #define SMALL_REPLY 1000
 
 static int	put_message(char type, const char *body, size_t length);
+static int	put_in_session_mode(char type, const char *body, size_t length);
 static int	put_in_transaction_mode(char type, const char *body, size_t length);
 static void follow_message(char type);
 static int	put_idle(const char *body, size_t length);
@@ -65,10 +66,13 @@ pgraft_start_pooling(bool transaction_mode)
 	pgraft_start_connection_check();
 	original = PqCommMethods;
 	wrapped = *original;
-	wrapped.putmessage = transaction_mode ? put_in_transaction_mode : put_message;
+	wrapped.putmessage = transaction_mode ? put_in_transaction_mode : put_in_session_mode;
 	PqCommMethods = &wrapped;
 	if (!transaction_mode)
+	{
+		pgraft_start_lasting_state_detection();
 		return;
+	}
 	previous_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
 	ProcessUtility_hook = process_utility;
 	pgraft_start_state_detection();
@@ -82,6 +86,22 @@ put_message(char type, const char *body, size_t length)
 		pgraft_resume_connection_check();
 	reply_size += HEADER_SIZE + length;
 	return original->putmessage(type, body, length);
+}
+
+/*
+ * Sends a message in session mode.  PgBouncer closes a new connection if a message follows ReadyForQuery,
+ * unless it has already given the connection to a client that was waiting with a query.
+ */
+static int
+put_in_session_mode(char type, const char *body, size_t length)
+{
+	static const char trailer[] = "pgraft.pinned\0off";
+	bool		needs_waiting_client = type == READY_FOR_QUERY && pgraft_advance_startup_checks();
+	int			result = put_message(type, body, length);
+
+	if (needs_waiting_client && result == 0)
+		result = put_message(PARAMETER_STATUS, trailer, sizeof(trailer));
+	return result;
 }
 
 /* Acts on a message, and sends it. */

@@ -35,7 +35,6 @@
 #include "pgraft/compat.h"
 #include "pgraft/pools.h"
 #include "pgraft/proxies.h"
-#include "pgraft/setting_entries.h"
 
 #define FLAGS (GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL | GUC_NO_RESET_ALL)
 #define WORKER_PREFIX "pgraft "
@@ -100,8 +99,8 @@ pgraft_define_pooled_sessions(void)
 void
 pgraft_ha_install_pooled_sessions(void)
 {
-	/* PostgreSQL 18 reports it to each client, right after the login's commit */
-	needs_setup = (pgraft_read_setting("search_path").flags & GUC_REPORT) != 0;
+	/* PostgreSQL sends its first reports right after the login's commit */
+	needs_setup = true;
 	RegisterXactCallback(before_commit, NULL);
 	previous_analysis = post_parse_analyze_hook;
 	post_parse_analyze_hook = after_analysis;

@@ -110,8 +110,9 @@ put_message(char type, const char *body, size_t length)
 	{
 		if (is_between_clients)
 			client_began = 0;
+		else
+			(void) original->flush();
 		is_between_clients = false;
-		(void) original->flush();
 		mark_idle(0, (Datum) 0);
 	}
 	return result;

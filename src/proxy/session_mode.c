@@ -18,16 +18,15 @@
 #include "common/pg_prng.h"
 #include "executor/executor.h"
 #include "miscadmin.h"
-#include "storage/bufmgr.h"
 #include "storage/ipc.h"
 #include "tcop/utility.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/pools.h"
 #include "pgraft/proxies.h"
 #include "pgraft/session_mode.h"
-#include "pgraft/setting_entries.h"
 
 static void start_executor(QueryDesc *query, int flags);
 static void process_utility(PlannedStmt *statement, const char *query_string,
@@ -35,14 +34,13 @@ static void process_utility(PlannedStmt *statement, const char *query_string,
 							ParamListInfo parameters, QueryEnvironment *environment,
 							DestReceiver *destination, QueryCompletion *completion);
 static bool take_announcement(VariableSetStmt *statement, const char *query);
+static bool take_startup_setting(VariableSetStmt *statement, const char *query);
 static void end_client(void);
-static int	count_custom_settings(void);
 
 static ExecutorStart_hook_type previous_executor_start = NULL;
 static ProcessUtility_hook_type previous_process_utility = NULL;
 
 static bool serves_clients = false; /* it is in session mode, and no lookup */
-static int	custom_settings = 0;	/* before its first client */
 
 void
 pgraft_ha_install_session_mode(void)
@@ -75,6 +73,8 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 	if (IsA(node, VariableSetStmt) && context == PROCESS_UTILITY_TOPLEVEL && MyBackendType == B_BACKEND &&
 		take_announcement((VariableSetStmt *) node, query_string))
 		return;
+	if (IsA(node, LoadStmt))
+		pgraft_note_loaded_library();
 	PG_TRY();
 	{
 		if (is_reset)
@@ -105,45 +105,38 @@ take_announcement(VariableSetStmt *statement, const char *query)
 		serves_clients = !pgraft_is_proxy_role(GetAuthenticatedUserId());
 		if (serves_clients)
 			pgraft_admit_pooled_session();
-		custom_settings = count_custom_settings();
 		pgraft_expect_startup_settings(ExtractSetVariableArgs(statement));
 	}
 	else if (serves_clients && strcmp(statement->name, PGRAFT_DRAINS) == 0)
 		pgraft_enable_session_drain(strcmp(ExtractSetVariableArgs(statement), "by_age") == 0);
 	else if (serves_clients && strcmp(statement->name, PGRAFT_STARTUP_MARKER) == 0)
 		pgraft_adopt_startup_settings(query);
+	else if (strcmp(statement->name, PGRAFT_STARTUP_CHECKS) == 0)
+	{
+		if (serves_clients)
+			pgraft_start_startup_checks();
+	}
 	else
-		return false;
+		return serves_clients && take_startup_setting(statement, query);
 	return true;
 }
 
-/*
- * Removes what DISCARD ALL would leave of a client, or else exits.  A custom setting would stay
- * defined as an empty string, and "temp_buffers" cannot change after the first temporary table.
- */
+/* Acts on a SET that may have a client's startup value.  Returns whether it has only a token instead. */
+static bool
+take_startup_setting(VariableSetStmt *statement, const char *query)
+{
+	if (pgraft_is_unmarked_startup_query(query))
+		pgraft_adopt_startup_settings(query);
+	return pgraft_sets_startup_token(statement);
+}
+
+/* Prepares the session for its next client, or exits if DISCARD ALL would leave something of the last. */
 static void
 end_client(void)
 {
-	if (count_custom_settings() != custom_settings || NLocBuffer > 0 || !pgraft_forget_startup_settings())
+	if (pgraft_has_lasting_state() || !pgraft_forget_startup_settings())
 		proc_exit(0);
 	pgraft_expect_next_client();
+	pgraft_restart_startup_checks();
 	(void) DirectFunctionCall1(setseed, Float8GetDatum(2 * pg_prng_double(&pg_global_prng_state) - 1));
-}
-
-/* Returns the number of settings that no module has defined, without the proxy's. */
-static int
-count_custom_settings(void)
-{
-	int			n;
-	PgraftSettingEntry **settings = pgraft_all_settings(&n);
-	int			count = 0;
-
-	for (int i = 0; i < n; i++)
-	{
-		PgraftSetting setting = pgraft_read_entry(settings[i]);
-
-		count += (setting.flags & GUC_CUSTOM_PLACEHOLDER) != 0 &&
-			strncmp(setting.name, PGRAFT_PROXY_PREFIX, strlen(PGRAFT_PROXY_PREFIX)) != 0;
-	}
-	return count;
 }

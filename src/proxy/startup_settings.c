@@ -27,15 +27,13 @@
 #include "utils/memutils.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/pools.h"
 #include "pgraft/proxies.h"
 #include "pgraft/session_mode.h"
 #include "pgraft/setting_entries.h"
 
 #define PARAMETER_STATUS 'S'
 #define NAMES_PER_SEGMENT 30
-
-/* Reported instead of a value, so that PgBouncer sets whatever value a client has. */
-#define NOT_REPORTED "?"
 
 /* What RESET returned to before a client's startup setting. */
 typedef struct SavedDefault
@@ -48,8 +46,10 @@ typedef struct SavedDefault
 } SavedDefault;
 
 static void report_setting(const char *name);
-static void send_status(const char *name, const char *value);
 static void report_further_settings(void);
+static bool is_tracked(const char *name);
+static List *split_names(const char *names);
+static List *parse_settings(const char *query);
 static void save_default(const char *name);
 
 static const char *const tracked_settings[] = {
@@ -66,6 +66,9 @@ pgraft_hide_startup_settings(void)
 {
 	for (int i = 0; i < (int) lengthof(tracked_settings); i++)
 		pgraft_set_reported(tracked_settings[i], false);
+
+	/* PgBouncer would replace a client's name that is too long by this one's */
+	pgraft_set_reported("application_name", false);
 }
 
 void
@@ -73,8 +76,7 @@ pgraft_report_startup_settings(void)
 {
 	for (int i = 0; i < (int) lengthof(tracked_settings); i++)
 		report_setting(tracked_settings[i]);
-	if (further_names != NULL)
-		report_further_settings();
+	report_further_settings();
 }
 
 /* Sends the current value, and lets PostgreSQL send each later one. */
@@ -82,12 +84,11 @@ static void
 report_setting(const char *name)
 {
 	pgraft_set_reported(name, true);
-	send_status(name, GetConfigOptionByName(name, NULL, false));
+	pgraft_send_parameter_status(name, GetConfigOptionByName(name, NULL, false));
 }
 
-/* Sends a ParameterStatus message. */
-static void
-send_status(const char *name, const char *value)
+void
+pgraft_send_parameter_status(const char *name, const char *value)
 {
 	StringInfoData message;
 
@@ -112,23 +113,81 @@ pgraft_expect_startup_settings(const char *names)
 /*
  * Reports the further settings of session mode, also those that this server does not know, so that their
  * SET fails and is not skipped.
- *
- * PgBouncer fails a login if it reads part of a message, except a short one at the end of its buffer.  So
- * these short ones come last, and are sent in portions that fit into a TCP segment.
  */
 static void
 report_further_settings(void)
 {
-	char	   *rest = psprintf("%s%s%s", PGRAFT_USER_SETTINGS, PGRAFT_OTHER_SETTINGS, further_names);
-	const char *name;
+	if (further_names == NULL)
+		return;
+	(void) pq_flush();
+	pgraft_report_values(pgraft_further_startup_settings(), PGRAFT_NOT_REPORTED);
+	(void) pq_flush();
+}
 
-	for (int i = 0; (name = strsep(&rest, ", ")) != NULL; i++)
+/*
+ * PgBouncer fails a login if it reads part of a message, except a short one at the end of its buffer.  So
+ * these short ones come last, and are sent in portions that fit into a TCP segment.
+ */
+void
+pgraft_report_values(List *names, const char *value)
+{
+	for (int i = 0; i < list_length(names); i++)
 	{
-		if (i % NAMES_PER_SEGMENT == 0)
+		if (i > 0 && i % NAMES_PER_SEGMENT == 0)
 			(void) pq_flush();
-		if (name[0] != '\0' && (GetConfigOptionFlags(name, true) & GUC_REPORT) == 0)
-			send_status(name, NOT_REPORTED);
+		pgraft_send_parameter_status(list_nth(names, i), value);
 	}
+}
+
+List *
+pgraft_further_startup_settings(void)
+{
+	List	   *names = NIL;
+	ListCell   *cell;
+
+	if (further_names == NULL)
+		return NIL;
+	foreach(cell, split_names(psprintf("%s%s%s", PGRAFT_USER_SETTINGS, PGRAFT_OTHER_SETTINGS, further_names)))
+		if ((GetConfigOptionFlags(lfirst(cell), true) & GUC_REPORT) == 0 && !is_tracked(lfirst(cell)))
+		names = lappend(names, lfirst(cell));
+	return names;
+}
+
+/* Returns whether each pooled session reports the real value of this setting. */
+static bool
+is_tracked(const char *name)
+{
+	for (int i = 0; i < (int) lengthof(tracked_settings); i++)
+		if (strcmp(name, tracked_settings[i]) == 0)
+			return true;
+	return false;
+}
+
+bool
+pgraft_is_added_startup_setting(const char *name)
+{
+	ListCell   *cell;
+
+	if (strchr(name, '.') == NULL || strcmp(name, PGRAFT_STARTUP_MARKER) == 0)
+		return false;
+	foreach(cell, split_names(further_names))
+		if (strcmp(lfirst(cell), name) == 0)
+		return true;
+	return false;
+}
+
+/* Returns the names in a text that separates them by commas or spaces. */
+static List *
+split_names(const char *names)
+{
+	char	   *rest = pstrdup(names);
+	char	   *name;
+	List	   *list = NIL;
+
+	while ((name = strsep(&rest, ", ")) != NULL)
+		if (name[0] != '\0')
+			list = lappend(list, name);
+	return list;
 }
 
 /* PgBouncer stores a reported value for the client that uses the session. */
@@ -136,19 +195,40 @@ void
 pgraft_mark_new_client(void)
 {
 	if (marks_clients)
-		send_status(PGRAFT_STARTUP_MARKER, "on");
+		pgraft_send_parameter_status(PGRAFT_STARTUP_MARKER, "on");
 }
 
 /* The source PGC_S_CLIENT, which a startup packet has, also sets the value for RESET. */
 void
 pgraft_adopt_startup_settings(const char *query)
 {
+	List	   *statements = parse_settings(query);
 	ListCell   *cell;
 
 	if (saved_defaults != NIL)
 		ereport(FATAL,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("this pooled session was not reset after its last client")));
+	foreach(cell, statements)
+	{
+		VariableSetStmt *set = lfirst(cell);
+
+		if (pgraft_sets_startup_token(set))
+			continue;
+		save_default(set->name);
+		(void) set_config_option_ext(set->name, ExtractSetVariableArgs(set), PGC_USERSET, PGC_S_CLIENT,
+									 GetSessionUserId(), GUC_ACTION_SET, true, ERROR, false);
+	}
+	pgraft_check_startup_settings(statements);
+}
+
+/* Returns the SET statements with which a query begins, up to PGRAFT_STARTUP_MARKER. */
+static List *
+parse_settings(const char *query)
+{
+	List	   *statements = NIL;
+	ListCell   *cell;
+
 	foreach(cell, raw_parser(query, RAW_PARSE_DEFAULT))
 	{
 		VariableSetStmt *set = (VariableSetStmt *) lfirst_node(RawStmt, cell)->stmt;
@@ -156,10 +236,9 @@ pgraft_adopt_startup_settings(const char *query)
 		if (!IsA(set, VariableSetStmt) || set->kind != VAR_SET_VALUE ||
 			strcmp(set->name, PGRAFT_STARTUP_MARKER) == 0)
 			break;
-		save_default(set->name);
-		(void) set_config_option_ext(set->name, ExtractSetVariableArgs(set), PGC_USERSET, PGC_S_CLIENT,
-									 GetSessionUserId(), GUC_ACTION_SET, true, ERROR, false);
+		statements = lappend(statements, set);
 	}
+	return statements;
 }
 
 /* Adds what RESET returns to now to saved_defaults. */

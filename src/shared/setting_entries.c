@@ -55,6 +55,7 @@ pgraft_read_entry(const PgraftSettingEntry *entry)
 	setting.reset_source = entry->reset_source;
 	setting.reset_context = entry->reset_scontext;
 	setting.reset_role = entry->reset_srole;
+	setting.is_string = entry->vartype == PGC_STRING;
 	setting.is_stacked = entry->stack != NULL;
 	setting.is_in_file = (entry->status & GUC_IS_IN_FILE) != 0;
 

@@ -19,6 +19,7 @@ my $version = PgraftProxy::pgbouncer_version();
 plan(skip_all => 'there is no PgBouncer') if !$version;
 
 my $login = 'user=shop password=one';
+my $sockets = PostgreSQL::Test::Utils::tempdir_short();
 
 set_up('sessions');
 $cluster->expect_failovers(crash => 1);
@@ -31,14 +32,18 @@ $cluster->query(1, PgraftProxy::ROLE . "; CREATE ROLE clerk; CREATE ROLE shop LO
 
 # the list of settings has the greatest length that the proxy accepts
 my @proxies = map { start_proxy(@$_) } (
-	[ 'first', '--pgbouncer-setting', 'track_extra_parameters=app.region' . ',app.other' x 29 ],
+	[ 'first', '--pgbouncer-setting', 'track_extra_parameters=app.region' . ',app.other' x 29,
+		'--pgbouncer-setting', 'ignore_startup_parameters=of_driver' ],
 	[ 'second', '--pool-mode', 'transaction', '--pool-size', 200 ], [ 'third', '--pool-mode', 'transaction' ]);
 my $proxy = $proxies[0];
 my ($idle, $used, $busy, $old) = map { PgraftSession->new($proxy->connection('write', $login)) } 1 .. 4;
 
 modes();
 leftovers();
+leftovers_of_code();
+common_settings();
 startup_settings() if $version >= 120;
+long_values() if $version >= 120;
 capacity('at one of three proxies', $proxy);
 capacity('at three proxies', @proxies);
 planned_stop();
@@ -52,7 +57,7 @@ sub start_proxy
 	# a client that waits for five seconds would get a notice
 	push @options, '--pgbouncer-setting', 'query_wait_notify=0' if $version >= 125;
 	return PgraftProxy->new(from => "127.0.0.1:$port{1}", log => "$directory/$name.log",
-		more_ports => [qw(session transaction)], options => [ '--name', $name, '--timeout', 120, @options ]);
+		more_ports => [qw(session transaction)], options => [ '--name', $name, '--directory', "$sockets/$name", '--timeout', 120, @options ]);
 }
 
 # Returns what a new client with these startup options sees of its statements.
@@ -105,6 +110,85 @@ sub leftovers
 	is(client('', "SET temp_buffers = '9MB'"), '', "a client's temporary table does not fix temp_buffers for the next one");
 	my ($seeded, $drawn) = reuse('', 'SET seed = 0.5; SELECT random(); SET seed = 0.5', 'SELECT random()');
 	isnt($drawn, $seeded, "a client's seed does not reach the next one");
+	return;
+}
+
+# The next client is not served by a session that has run code with a memory.
+sub leftovers_of_code
+{
+	my @rows = (
+
+		# what a client runs, and whether its session may serve another one
+		[ 'SELECT in_sql(), stamp(), to_tsvector(\'english\', \'cats\')', 1 ], [ 'DO $$DECLARE n int; BEGIN END$$', 1 ],
+		[ 'SELECT in_library()', 0 ], [ 'SELECT as_definer()', 0 ], [ 'SELECT with_setting()', 0 ], [ 'SELECT load_it()', 0 ],
+		[ 'SELECT with_variable()', 0 ], [ 'SELECT take_slot()', 0 ], [ 'CREATE TEMP VIEW mine AS SELECT 1', 0 ],
+		[ "SET pgraft.proxy_pool_mode = 'transaction'", 0 ], [ 'SET pgraft_proxy.mine = 1', 0 ]);
+	my $in_c = q{RETURNS text LANGUAGE c AS '$libdir/pgraft', 'pgraft_sql_get_version'};
+
+	$cluster->query(1, <<"SQL");
+CREATE FUNCTION in_sql() RETURNS int LANGUAGE sql SECURITY DEFINER AS 'SELECT 1';
+CREATE FUNCTION stamp() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';
+CREATE FUNCTION in_library() $in_c;
+CREATE FUNCTION as_definer() $in_c SECURITY DEFINER;
+CREATE FUNCTION with_setting() $in_c SET work_mem = '1MB';
+CREATE FUNCTION load_it() RETURNS void LANGUAGE sql SECURITY DEFINER AS 'LOAD ''auto_explain'' ';
+CREATE FUNCTION with_variable() RETURNS int LANGUAGE plpgsql AS 'DECLARE r pg_am; BEGIN RETURN 1; END';
+CREATE FUNCTION take_slot() RETURNS void LANGUAGE sql SECURITY DEFINER AS 'SELECT pg_create_physical_replication_slot(''mine'', false, true)';
+SQL
+	for my $row (@rows)
+	{
+		my ($sql, $is_reused) = @$row;
+		my $said = client('', 'SELECT pg_backend_pid()', $sql);
+		my ($pid) = $said =~ /^(\d+)/;
+
+		unlike($said, qr/ERROR/, "a client can run: $sql");
+		$cluster->eventually_is(1, "SELECT coalesce(max(state || left(query, 11)), 'ended') FROM pg_stat_activity WHERE pid = $pid",
+			$is_reused ? 'idleDISCARD ALL' : 'ended', ($is_reused ? 'a session is kept after: ' : 'a session ends after: ') . $sql);
+	}
+	return;
+}
+
+# Each version of PgBouncer has these settings.
+sub common_settings
+{
+	my $show = "SELECT current_setting('TimeZone'), current_setting('client_encoding'), current_setting('application_name')";
+	my $as = sub { PgraftProxy::output('psql', '-XAtwq', '-d', $proxy->connection('write', "$login $_[0]"), map { ('-c', $_) } @_[ 1 .. $#_ ]) };
+	my $defaults = client('', $show);
+
+	for my $reset ('RESET ALL', 'DISCARD ALL')
+	{
+		local $ENV{PGTZ} = 'Asia/Tokyo';
+		is($as->('client_encoding=LATIN1 application_name=till', "SET TimeZone='UTC';", $reset, $show),
+			'Asia/Tokyo|LATIN1|till', "$reset returns to the common startup settings");
+	}
+	is(client('', 'RESET ALL', $show), $defaults, 'the next client has none of them');
+	is($as->("application_name=''", "SET TimeZone='Asia/Tokyo';", 'RESET ALL', $show), $defaults =~ s/[^|]*$//r,
+		'a client without startup settings has the defaults, and its first SET is none');
+	{
+		local $ENV{PGTZ} = 'Asia/Tokyo';
+		like($as->('application_name=' . 'x' x 200, 'SHOW application_name'), qr/\AWARNING: .*"application_name"|^x{63}$/m,
+			'a long application_name is neither refused nor silently lost');
+	}
+	like(PgraftProxy::output('psql', '-XAtwq', '-d', $proxy->connection('write', $login), '-c', 'SELECT 1'), qr/\A1\z/, 'a short one causes no warning');
+	like(slurp_file("$sockets/first/primary.ini"), qr/\A(?!.*^ignore_startup_parameters=).*^ignore_startup_parameters = extra_float_digits, .*of_driver$/ms,
+		"the operator's ignored names add to those that drivers always send") if $version < 120;
+	return;
+}
+
+# A value is applied or refused, also for the first client of a pool.
+sub long_values
+{
+	my $long = 'x' x 200;
+
+	$cluster->query(1, "CREATE ROLE fresh LOGIN PASSWORD 'one'");
+	for my $user (qw(fresh shop shop))
+	{
+		like($proxy->ask('write', "user=$user password=one options='-c app.region=$long'", "SELECT current_setting('app.region', true)"),
+			qr/invalid server parameter|\A$long\z/, "a long custom value of role $user is not lost");
+		is(client('', 'SELECT 1'), 1, 'the next client is served');
+	}
+	like(client("-c default_text_search_config=$long", 'SELECT 1'), qr/invalid server parameter/, 'a long built-in value is not lost');
+	is(client('-c app.region=' . 'x' x 125, "SELECT length(current_setting('app.region'))"), 125, 'a value of 125 bytes is applied');
 	return;
 }
 

@@ -138,7 +138,8 @@ append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *
 						  "client_tls_key_file = %s\nclient_tls_ca_file = %s\n",
 						  proxy->certificate, proxy->key, proxy->ca_file);
 	for (const CtlListCell *cell = proxy->settings.head; cell != NULL; cell = cell->next)
-		if (strncmp(cell->text, CTL_TRACK_SETTING "=", strlen(CTL_TRACK_SETTING "=")) != 0)
+		if (strncmp(cell->text, CTL_TRACK_SETTING "=", strlen(CTL_TRACK_SETTING "=")) != 0 &&
+			strncmp(cell->text, CTL_IGNORE_SETTING "=", strlen(CTL_IGNORE_SETTING "=")) != 0)
 			appendPQExpBuffer(text, "%s\n", cell->text);
 	for (int i = 0; i < CTL_N_TUNABLES; i++)
 		appendPQExpBuffer(text, "%s = %d\n", ctl_tunable_names[i], config->tunables[i]);

@@ -21,6 +21,7 @@
 #define CTL_USERS_FILE "userlist.txt"
 #define CTL_RULES_FILE "hba.conf"
 #define CTL_TRACK_SETTING "track_extra_parameters"
+#define CTL_IGNORE_SETTING "ignore_startup_parameters"
 #define CTL_MAX_CLIENTS 10000	/* of one PgBouncer */
 
 /* The longest sleep of the main loop while something is changing. */

@@ -31,7 +31,10 @@
 #define LAST " role " PGRAFT_STARTUP_MARKER
 
 static bool tracks(const CtlProxy *proxy);
+static void append_ignored(PQExpBuffer text, const CtlProxy *proxy, const char *names);
+static bool can_check(const CtlProxy *proxy, const CtlPoolerConfig *config);
 static void append_further(PQExpBuffer text, const CtlProxy *proxy);
+static char *further_names(const CtlProxy *proxy);
 static const char *own_names(const CtlProxy *proxy);
 static bool is_listed(const char *list, const char *name);
 
@@ -61,15 +64,48 @@ ctl_append_startup_config(PQExpBuffer text, const CtlProxy *proxy, const CtlPool
 
 	if (ctl_has_session_mode(proxy, config->port))
 		appendPQExpBufferStr(text, "server_reset_query = " PGRAFT_RESET_QUERY "\n");
+	if (!config->tracks_all && can_check(proxy, config))
+		appendPQExpBufferStr(text, "server_check_query = " PGRAFT_RESET_QUERY "\n");
+	append_ignored(text, proxy, !tracks(proxy) ? "extra_float_digits, " KEEPALIVES : ignores_safely ? KEEPALIVES : "");
 	if (!tracks(proxy))
-		appendPQExpBufferStr(text, "ignore_startup_parameters = extra_float_digits, " KEEPALIVES);
-	else if (ignores_safely)
-		appendPQExpBufferStr(text, "ignore_startup_parameters = " KEEPALIVES "\n" CTL_TRACK_SETTING " = " REPORTED);
-	else
-		appendPQExpBufferStr(text, CTL_TRACK_SETTING " = " REPORTED ", " KEEPALIVES);
+		return;
+	appendPQExpBuffer(text, CTL_TRACK_SETTING " = " REPORTED "%s", ignores_safely ? "" : ", " KEEPALIVES);
 	if (config->tracks_all)
 		append_further(text, proxy);
 	appendPQExpBufferChar(text, '\n');
+}
+
+/* Appends the line of the ignored names.  The user's add to those that drivers send unasked. */
+static void
+append_ignored(PQExpBuffer text, const CtlProxy *proxy, const char *names)
+{
+	const char *added = ctl_pgbouncer_setting(proxy, CTL_IGNORE_SETTING);
+
+	if (added == NULL)
+		added = "";
+	appendPQExpBuffer(text, CTL_IGNORE_SETTING " = %s%s%s\n", names,
+					  names[0] != '\0' && added[0] != '\0' ? ", " : "", added);
+}
+
+/* Returns whether the user's settings leave PgBouncer as PGRAFT_STARTUP_CHECKS describes it. */
+static bool
+can_check(const CtlProxy *proxy, const CtlPoolerConfig *config)
+{
+	const char *ignored = ctl_pgbouncer_setting(proxy, CTL_IGNORE_SETTING);
+	char	   *names;
+	char	   *rest;
+	const char *name = NULL;
+
+	if (!ctl_has_session_mode(proxy, config->port) || ctl_pgbouncer_setting(proxy, "server_reset_query") != NULL)
+		return false;
+	if (!config->tracks_all)
+		return !tracks(proxy) && ctl_pgbouncer_setting(proxy, "server_check_query") == NULL;
+	rest = names = further_names(proxy);
+	while (ignored != NULL && (name = strsep(&rest, ", ")) != NULL)
+		if (name[0] != '\0' && is_listed(ignored, name) && !is_listed(KEEPALIVES, name))
+			break;
+	pg_free(names);
+	return name == NULL;
 }
 
 void
@@ -84,6 +120,8 @@ ctl_append_startup_query(PQExpBuffer text, const CtlProxy *proxy, const CtlPoole
 	if (config->tracks_all)
 		appendPQExpBuffer(text, "%s" LAST, own_names(proxy));
 	appendPQExpBufferStr(text, "''; ");
+	if (can_check(proxy, config))
+		appendPQExpBufferStr(text, "SET " PGRAFT_STARTUP_CHECKS "=on;");
 }
 
 /*
@@ -93,8 +131,8 @@ ctl_append_startup_query(PQExpBuffer text, const CtlProxy *proxy, const CtlPoole
 static void
 append_further(PQExpBuffer text, const CtlProxy *proxy)
 {
-	const char *ignored = ctl_pgbouncer_setting(proxy, "ignore_startup_parameters");
-	char	   *names = psprintf("%s%s%s" LAST, PGRAFT_USER_SETTINGS, PGRAFT_OTHER_SETTINGS, own_names(proxy));
+	const char *ignored = ctl_pgbouncer_setting(proxy, CTL_IGNORE_SETTING);
+	char	   *names = further_names(proxy);
 	char	   *rest = names;
 	const char *name;
 
@@ -102,6 +140,13 @@ append_further(PQExpBuffer text, const CtlProxy *proxy)
 		if (name[0] != '\0' && (ignored == NULL || !is_listed(ignored, name)))
 			appendPQExpBuffer(text, ", %s", name);
 	pg_free(names);
+}
+
+/* Returns the names that only session mode tracks, separated by commas or spaces. */
+static char *
+further_names(const CtlProxy *proxy)
+{
+	return psprintf("%s%s%s" LAST, PGRAFT_USER_SETTINGS, PGRAFT_OTHER_SETTINGS, own_names(proxy));
 }
 
 /* Returns the names that the user has added. */
