@@ -502,6 +502,13 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_session_origin() replorigin_session_origin
 #endif
 
+/* This process's log_min_messages, which 19 keeps for each type of process.  The includer includes guc.h. */
+#if PG_VERSION_NUM >= 190000
+#define pgraft_log_min_messages (log_min_messages[MyBackendType])
+#else
+#define pgraft_log_min_messages log_min_messages
+#endif
+
 /* 19 renamed the flag. */
 #if PG_VERSION_NUM < 190000
 #define CHECKPOINT_FAST CHECKPOINT_IMMEDIATE

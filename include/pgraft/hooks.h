@@ -336,6 +336,16 @@ extern XLogRecPtr pgraft_split_record_end(const char *data, XLogRecPtr start, XL
 /* Installs the hooks that withhold the answer to an unconfirmed commit. */
 extern void pgraft_ha_install_guard(void);
 
+/* ---- cancelled_commits.c ---- */
+/* Installs the hook that keeps a cancelled commit waiting. */
+extern void pgraft_ha_install_cancelled_commits(void);
+
+/* Makes that hook work at any log_min_messages.  Called before a record that may wait for standbys. */
+extern void pgraft_ha_watch_for_cancel(void);
+
+/* Undoes that after the wait, and after an error. */
+extern void pgraft_ha_stop_watching_for_cancel(void);
+
 /* ---- visible_commits.c; wait_mode is as in syncrep.h ---- */
 /* Returns the bytes of shared memory that the record of visible commits needs. */
 extern Size pgraft_ha_visible_commits_size(void);
@@ -702,6 +712,9 @@ extern void pgraft_set_walsender_priority(const PgraftWalsender *sender, int pri
  * last of those commits ends, or Invalid.  The caller holds SyncRepLock.
  */
 extern XLogRecPtr pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn);
+
+/* Returns whether this process is in the queue of the commits that wait for standbys. */
+extern bool pgraft_own_commit_waits(void);
 
 /* ---- sender_slots.c ---- */
 /* This many walsenders can authenticate their clients while max_wal_senders others work. */

@@ -4,10 +4,10 @@
  *	  Prevents false acknowledgements: a client must not be told COMMIT for a transaction
  *	  that the sync set does not have.
  *
- * PostgreSQL lets a synchronous wait be cancelled, and reports success with a warning.
- * This file compares the position that the sync set has confirmed with the commit's.  If it
- * falls short, the client loses its connection without an answer, which correctly leaves
- * the outcome unknown.
+ * The end of PostgreSQL's synchronous wait proves nothing by itself.  So this file compares
+ * the position that the sync set has confirmed with the commit's.  If it falls short, the
+ * client loses its connection without an answer, which correctly leaves the outcome unknown.
+ * cancelled_commits.c keeps a query cancel from ending that wait.
  *
  * PostgreSQL waits only for a transaction that has an id and wrote WAL before its
  * commit record.  NOTIFY, txid_current() and writes to temporary or unlogged tables
@@ -25,7 +25,7 @@
  * sent.
  *
  * In the extended protocol the command's completion is in the send buffer
- * before the commit begins, and PostgreSQL's warning of the cancelled wait sends
+ * before the commit begins, and the warning of a cancelled wait sends
  * it off.  There the acknowledgement is ReadyForQuery, which does not come.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -101,6 +101,7 @@ pgraft_ha_install_guard(void)
 	wrapped = *original;
 	wrapped.putmessage = put_message;
 	PqCommMethods = &wrapped;
+	pgraft_ha_install_cancelled_commits();
 }
 
 /*
@@ -118,15 +119,22 @@ after_transaction(XactEvent event, void *arg)
 		had_written = XactLastRecEnd != InvalidXLogRecPtr;
 		records_before = pgWalUsage.wal_records;
 		if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
+		{
 			pgraft_ha_begin_commit();
+			pgraft_ha_watch_for_cancel();
+		}
 	}
-	if (event == XACT_EVENT_ABORT)
-		pgraft_ha_end_commit(InvalidXLogRecPtr);
-	else if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_PREPARE)
+	else if (event == XACT_EVENT_PRE_PREPARE)
+		pgraft_ha_watch_for_cancel();
+	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_PREPARE && event != XACT_EVENT_ABORT)
 		return;
+	pgraft_ha_stop_watching_for_cancel();
 	pgraft_ha_tries_to_write = false;
 	if (event == XACT_EVENT_ABORT)
+	{
+		pgraft_ha_end_commit(InvalidXLogRecPtr);
 		return;
+	}
 
 	/*
 	 * A synchronous wait that saw the postmaster die has abandoned its client
@@ -197,7 +205,7 @@ guard_prepare(void)
 
 /*
  * Withholds the answer to this transaction's own record unless it may be acknowledged.  If
- * PostgreSQL's wait for standbys was cancelled, it is not begun again.  But the answer waits for
+ * PostgreSQL's wait for standbys has ended early, it is not begun again.  But the answer waits for
  * other reasons, for example while the primary resigns.
  */
 static void
@@ -317,7 +325,10 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 		return;
 	}
 	if (finishes)
+	{
 		pgraft_ha_begin_commit();
+		pgraft_ha_watch_for_cancel();
+	}
 	pgraft_ha_runs_procedure = !finishes;
 	PG_TRY();
 	{
@@ -327,6 +338,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 	PG_FINALLY();
 	{
 		pgraft_ha_runs_procedure = false;
+		pgraft_ha_stop_watching_for_cancel();
 		pgraft_ha_end_commit(finishes ? unless_confirmed(XactLastRecEnd) : InvalidXLogRecPtr);
 	}
 	PG_END_TRY();

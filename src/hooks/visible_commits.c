@@ -3,7 +3,7 @@
  * visible_commits.c
  *	  Tracks the commits that other sessions can see before the sync set has them.
  *
- * A commit becomes visible unconfirmed if its wait is cancelled, if it is asynchronous, or if
+ * A commit becomes visible unconfirmed if its process is terminated, if it is asynchronous, or if
  * recovery replays it.  One position covers them all: the end of the newest such commit.
  *
  * PostgreSQL has no hook between the end of the wait and the moment when the commit becomes

@@ -9,7 +9,7 @@
  * verifies at each start that it is as this file expects.  The flags in WalSndCtl are left
  * to PostgreSQL: 15.13 changed their meaning in place, which no check could notice.
  *
- * Runs in walsenders and in pgraft's workers.
+ * Runs in walsenders, in pgraft's workers, and in processes that commit.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -112,4 +112,11 @@ pgraft_end_commit_waits(int wait_mode, XLogRecPtr lsn)
 		SetLatch(&session->procLatch);
 	}
 	return last;
+}
+
+bool
+pgraft_own_commit_waits(void)
+{
+	pg_read_barrier();
+	return MyProc != NULL && MyProc->syncRepState == SYNC_REP_WAITING;
 }

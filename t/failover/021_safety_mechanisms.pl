@@ -96,6 +96,7 @@ sub guard
 	$ha->query($primary, "INSERT INTO writes VALUES ('guard over', 1)");
 	pass('the primary continues when standbys confirm again');
 	is($ha->query($primary, 'SELECT pgraft_is_primary()'), 't', 'the primary keeps its role');
+	$ha->eventually_is($primary, "SELECT count(*) FROM pg_stat_activity WHERE pid IN ($pids) AND state = 'active'", 0, 'the cancelled commits end');
 	$ha->query($primary, "ROLLBACK PREPARED 'later'");
 	$_->end for values %session, $observer;
 	return;

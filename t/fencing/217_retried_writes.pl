@@ -63,7 +63,7 @@ $cluster->query(1, qq{
 
 my $receiver = $cluster->walreceiver(2);
 
-after_cancel();
+after_termination();
 after_other_attempts();
 without_replay();
 repeated_prepare();
@@ -71,13 +71,13 @@ under_origin();
 after_restart();
 done_testing();
 
-sub after_cancel
+sub after_termination
 {
 	signal_standby('STOP');
 	my $first = waiting($insert, 'the first attempt');
 
 	answered(begun('DELETE FROM orders'), 'DELETE 0', 'a write that changes nothing does not wait for an invisible commit');
-	interrupt($first, 'cancel');
+	interrupt($first, 'terminate');
 	answered(begun($free{$_}[0]), $free{$_}[1], "$_ is answered") for sort keys %free;
 	my %session = map { $_ => waiting($retries{$_}[0], $_) } sort keys %retries;
 
@@ -96,8 +96,8 @@ sub after_cancel
 sub after_other_attempts
 {
 	my %attempts = (
-		'a terminated commit' => sub { interrupt(waiting('INSERT INTO orders VALUES (2)', 'a commit'), 'terminate') },
-		'a cancelled COMMIT PREPARED' => sub { interrupt(waiting("COMMIT PREPARED 'first'", 'COMMIT PREPARED'), 'cancel') },
+		'a cancelled and terminated commit' => sub { interrupt(waiting('INSERT INTO orders VALUES (2)', 'a commit'), 'cancel', 'terminate') },
+		'a terminated COMMIT PREPARED' => sub { interrupt(waiting("COMMIT PREPARED 'first'", 'COMMIT PREPARED'), 'terminate') },
 		'an asynchronous commit' => sub { $cluster->query(1, 'SET synchronous_commit = off; INSERT INTO orders VALUES (4)') });
 
 	$cluster->query(1, "BEGIN; INSERT INTO orders VALUES (3); PREPARE TRANSACTION 'first'");
@@ -216,10 +216,14 @@ sub waits
 
 sub interrupt
 {
-	my ($session, $how) = @_;
+	my ($session, @ways) = @_;
 
-	$cluster->query(1, "SELECT pg_${how}_backend($session->{pid})");
-	$session->heard(qr/LOST/, 30) or die "the session has not ended: $session->{out}";
+	for my $how (@ways)
+	{
+		$cluster->query(1, "SELECT pg_${how}_backend($session->{pid})");
+		$session->heard(qr/LOST/, 30) or die "the session has not ended: $session->{out}";
+	}
+	$cluster->wait_until('the backend exits', sub { !kill(0, $session->{pid}) });
 	$session->end;
 	return;
 }
