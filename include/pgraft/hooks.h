@@ -372,14 +372,32 @@ extern bool pgraft_ha_await_visible_commits(int wait_mode);
 struct Node;
 struct QueryDesc;
 
-/* True if this transaction has tried to change replicated data.  guard.c resets it. */
-extern bool pgraft_ha_tries_to_write;
+/* What a transaction has tried to do. */
+typedef struct PgraftAttempt
+{
+	bool		writes;			/* to change replicated data */
+	bool		opens_object;	/* lo_open(), whose mode no hook can see */
+	bool		reads_object;	/* loread() */
+} PgraftAttempt;
+
+/* That of the current transaction.  guard.c resets it. */
+extern PgraftAttempt pgraft_ha_attempt;
+
+/* Returns whether this transaction may be the retry of a write.  Opening a large object only to read it is none. */
+static inline bool
+pgraft_ha_tries_to_write(void)
+{
+	return pgraft_ha_attempt.writes || (pgraft_ha_attempt.opens_object && !pgraft_ha_attempt.reads_object);
+}
 
 /* True within CALL and DO.  guard.c sets it. */
 extern bool pgraft_ha_runs_procedure;
 
-/* Sets pgraft_ha_tries_to_write if this query does so.  Called after ExecutorStart(). */
+/* Adds a query to pgraft_ha_attempt.  Called after ExecutorStart(). */
 extern void pgraft_ha_record_query(const struct QueryDesc *query);
+
+/* Adds the call of a built-in function to pgraft_ha_attempt, if it is one for large objects. */
+extern void pgraft_ha_record_call(Oid function);
 
 /* Returns whether a utility statement tries to change replicated data without the executor. */
 extern bool pgraft_ha_utility_writes(struct Node *statement);

@@ -111,7 +111,7 @@ pgraft_ha_install_guard(void)
 static void
 after_transaction(XactEvent event, void *arg)
 {
-	bool		tried_to_write = pgraft_ha_tries_to_write;
+	bool		tried_to_write;
 
 	(void) arg;
 	if (event == XACT_EVENT_PRE_COMMIT)
@@ -129,7 +129,8 @@ after_transaction(XactEvent event, void *arg)
 	if (event != XACT_EVENT_COMMIT && event != XACT_EVENT_PREPARE && event != XACT_EVENT_ABORT)
 		return;
 	pgraft_ha_stop_watching_for_cancel();
-	pgraft_ha_tries_to_write = false;
+	tried_to_write = pgraft_ha_tries_to_write();
+	pgraft_ha_attempt = (PgraftAttempt) {0};
 	if (event == XACT_EVENT_ABORT)
 	{
 		pgraft_ha_end_commit(InvalidXLogRecPtr);
@@ -231,7 +232,7 @@ guard_record(XLogRecPtr end, bool commit)
 static int
 put_message(char type, const char *data, size_t length)
 {
-	if (type == ERROR_RESPONSE && pgraft_ha_tries_to_write && pgraft_ha_says_already_done(data, length) &&
+	if (type == ERROR_RESPONSE && pgraft_ha_tries_to_write() && pgraft_ha_says_already_done(data, length) &&
 		is_guarded())
 	{
 		LWLockReleaseAll();
@@ -317,7 +318,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 	volatile bool finishes = commits ||
 		(IsA(tree, TransactionStmt) && ((TransactionStmt *) tree)->kind == TRANS_STMT_ROLLBACK_PREPARED);
 
-	pgraft_ha_tries_to_write |= finishes || pgraft_ha_utility_writes(tree);
+	pgraft_ha_attempt.writes |= finishes || pgraft_ha_utility_writes(tree);
 	if (!finishes && (pgraft_ha_runs_procedure || !(IsA(tree, CallStmt) || IsA(tree, DoStmt))))
 	{
 		previous_process_utility(statement, query_string, read_only_tree, context,
@@ -344,7 +345,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 	PG_END_TRY();
 	if (!finishes)
 		return;
-	pgraft_ha_tries_to_write = false;
+	pgraft_ha_attempt.writes = false;
 	if (commits && !SyncRepRequested())
 		pgraft_ha_record_acknowledged_locally(XactLastRecEnd);
 	if (is_guarded())

@@ -63,7 +63,7 @@ pgraft_ha_install_reliance(void)
 
 /*
  * Sees each call of a function when it is prepared, and checks the lease if it is a built-in one
- * that needs the primary.  Also notices backups and sequence functions.
+ * that needs the primary.  Also notices backups, sequences and large objects.
  */
 static void
 access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, void *arg)
@@ -95,6 +95,7 @@ access_object(ObjectAccessType access, Oid class_id, Oid object_id, int sub_id, 
 	{
 		relies = true;
 		pgraft_ha_check_reliance();
+		pgraft_ha_record_call(object_id);
 	}
 }
 

@@ -24,6 +24,7 @@
 #include "catalog/namespace.h"
 #include "executor/executor.h"
 #include "tcop/utility.h"
+#include "utils/fmgroids.h"
 #include "utils/rel.h"
 #include "utils/syscache.h"
 
@@ -33,7 +34,7 @@ static bool uses_replicated_table(const EState *state, LOCKMODE at_least);
 static bool copies_into_replicated_table(const CopyStmt *copy);
 static bool is_replicated(const FormData_pg_class * relation);
 
-bool		pgraft_ha_tries_to_write = false;
+PgraftAttempt pgraft_ha_attempt;
 bool		pgraft_ha_runs_procedure = false;
 
 /*
@@ -46,9 +47,9 @@ pgraft_ha_record_query(const QueryDesc *query)
 	const PlannedStmt *plan = query->plannedstmt;
 
 	if (pgraft_ha_runs_procedure && !XactReadOnly)
-		pgraft_ha_tries_to_write |= uses_replicated_table(query->estate, AccessShareLock);
+		pgraft_ha_attempt.writes |= uses_replicated_table(query->estate, AccessShareLock);
 	else if (plan->commandType != CMD_SELECT || plan->hasModifyingCTE || plan->rowMarks != NIL)
-		pgraft_ha_tries_to_write |= uses_replicated_table(query->estate, RowShareLock);
+		pgraft_ha_attempt.writes |= uses_replicated_table(query->estate, RowShareLock);
 }
 
 /* Returns whether a query has opened a replicated relation with such a lock. */
@@ -64,6 +65,43 @@ uses_replicated_table(const EState *state, LOCKMODE at_least)
 			return true;
 	}
 	return false;
+}
+
+/* The functions for large objects write without the executor.  The fast path of libpq calls the same ones. */
+void
+pgraft_ha_record_call(Oid function)
+{
+	bool		read_counts = pgraft_ha_runs_procedure && !XactReadOnly;
+
+	switch (function)
+	{
+		case F_LO_CREAT:
+		case F_LO_CREATE:
+		case F_LO_FROM_BYTEA:
+		case F_LO_IMPORT_TEXT:
+		case F_LO_IMPORT_TEXT_OID:
+		case F_LO_PUT:
+		case F_LO_TRUNCATE:
+		case F_LO_TRUNCATE64:
+		case F_LO_UNLINK:
+		case F_LOWRITE:
+			pgraft_ha_attempt.writes = true;
+			break;
+		case F_LO_OPEN:
+			pgraft_ha_attempt.opens_object |= !XactReadOnly;
+			pgraft_ha_attempt.writes |= read_counts;
+			break;
+		case F_LOREAD:
+			pgraft_ha_attempt.reads_object = true;
+			break;
+		case F_LO_EXPORT:
+		case F_LO_GET_OID:
+		case F_LO_GET_OID_INT8_INT4:
+			pgraft_ha_attempt.writes |= read_counts;
+			break;
+		default:
+			break;
+	}
 }
 
 bool

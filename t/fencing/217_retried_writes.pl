@@ -30,6 +30,15 @@ my %retries = (
 	'a unique violation' => [ 'INSERT INTO orders VALUES (1)', 'ERROR:  23505' ],
 	'a duplicate table' => [ 'CREATE TABLE orders ()', 'ERROR:  42P07' ],
 	'COMMIT PREPARED' => [ "COMMIT PREPARED 'finished'", 'ERROR:  42704' ],
+	'lo_from_bytea()' => [ "SELECT lo_from_bytea(6000, 'scan')", 'ERROR:  23505' ],
+	'lo_create()' => [ 'SELECT lo_create(6000)', 'ERROR:  23505' ],
+	'lo_import()' => [ "SELECT lo_import('/dev/null', 6000)", 'ERROR:  23505' ],
+	'lo_unlink()' => [ 'SELECT lo_unlink(6001)', 'ERROR:  42704' ],
+	'lo_put()' => [ "SELECT lo_put(6001, 0, 'scan')", 'ERROR:  42704' ],
+	'lo_unlink() of no row' => [ "SELECT 'rows', count(lo_unlink(oid)) FROM pg_largeobject_metadata WHERE oid = 6001", 'rows|0' ],
+	'lo_open()' => [ "SELECT 'opened', lo_open(6000, x'20000'::int)", 'opened' ],
+	'a DO block that reads a large object' => [ 'DO $$ BEGIN PERFORM lo_get(6000); END $$', 'DO' ],
+	'the fast path' => [ "\\lo_unlink 6002\n", 'ERROR:  42704' ],
 	'taking up an origin' => [ "SET synchronous_commit = off; SELECT 'resumed', pg_replication_origin_session_setup('resumed')", 'resumed' ],
 );
 my %free = (
@@ -37,6 +46,10 @@ my %free = (
 	'a read in a block' => [ "BEGIN; TABLE orders; COMMIT", 'COMMIT' ],
 	'COPY TO' => [ "COPY (SELECT 'copied' FROM orders) TO STDOUT", 'copied' ],
 	'a read-only DO block' => [ 'BEGIN READ ONLY; DO $$ BEGIN PERFORM FROM orders; END $$; COMMIT', 'COMMIT' ],
+	'lo_get()' => [ "SELECT encode(lo_get(6000), 'escape')", 'scan' ],
+	'loread()' => [ "SELECT encode(loread(lo_open(6000, x'40000'::int), 4), 'escape')", 'scan' ],
+	'a read on the fast path' => [ "\\lo_export 6000 /dev/null\n", 'lo_export' ],
+	'a read-only lo_open()' => [ "BEGIN READ ONLY; SELECT lo_open(6000, x'40000'::int); COMMIT", 'COMMIT' ],
 	'EXPLAIN' => [ "EXPLAIN $insert", 'Insert on' ],
 	'a rollback' => [ "BEGIN; $insert; ROLLBACK; SELECT 'next'", 'next' ],
 	'an unlogged table' => [ 'DELETE FROM scratch', 'DELETE 0' ],
@@ -58,6 +71,7 @@ $cluster->query(1, qq{
 	CREATE TABLE orders (id int PRIMARY KEY);
 	CREATE TABLE parts (id int) PARTITION BY LIST (id);
 	CREATE UNLOGGED TABLE scratch (id int);
+	SELECT lo_from_bytea(6000, 'scan');
 	CREATE FUNCTION place() RETURNS void LANGUAGE plpgsql AS 'BEGIN $insert; END';
 	SELECT pg_replication_origin_create('resumed'), pg_replication_origin_create('applied')});
 
