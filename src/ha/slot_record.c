@@ -180,12 +180,13 @@ collect_slots(void)
 	return slots;
 }
 
-/* Returns whether the slot is valid and meant to fail over: by its option, or else by pgraft.local_slots. */
+/* Returns whether the slot is valid and meant to fail over.  Its option matters only to PostgreSQL's synchronization. */
 static bool
 fails_over(const PgraftLogicalSlot *slot)
 {
-	return slot->is_valid && pgraft_slot_wants_failover(&slot->data) &&
-		(PGRAFT_SYNCS_SLOTS || !pgraft_ha_is_local_slot(NameStr(slot->data.name)));
+	if (!pgraft_cluster_copies_slots())
+		return slot->is_valid && pgraft_slot_wants_failover(&slot->data);
+	return slot->is_valid && !pgraft_ha_is_local_slot(NameStr(slot->data.name));
 }
 
 /* Returns the Tracked with this name, or NULL. */

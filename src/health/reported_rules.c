@@ -450,14 +450,12 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	{.code = PGRAFT_CODE_LOGICAL_SLOTS, .check = "logical slots", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "A failover or a switchover would lose logical slots.",
-		.advice = "In PostgreSQL 17 and later, create the slots with \"failover = true\".  In 15 and 16, "
-		"remove them from \"pgraft.local_slots\".  The cluster also needs one free slot, and a synchronous "
+		.advice = "Remove the slots from \"pgraft.local_slots\".  The cluster also needs one free slot, and a synchronous "
 		"mode other than \"async\".  The subscriber of a lost slot needs a new slot and a new copy.",
 		.detail = "has $1 logical replication slots that do not move to the next primary",
-		.hint = "After a failover or a switchover their subscribers need new slots and a new copy.  In "
-		"PostgreSQL 17 and later, the next primary keeps slots that were created with failover = "
-		"true.  In 15 and 16, it keeps valid slots that \"pgraft.local_slots\" does not name.  All versions need one "
-		"more free slot, release 1.3 on all members, and a synchronous mode other than \"async\".",
+		.hint = "After a failover or a switchover their subscribers need new slots and a new copy.  The "
+		"next primary keeps the valid slots that \"pgraft.local_slots\" does not name.  That needs one "
+		"more free slot, and a synchronous mode other than \"async\".",
 	},
 	{.code = PGRAFT_CODE_SLOT_NOT_READY, .check = "logical slots", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_SLOT,

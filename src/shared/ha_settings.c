@@ -136,7 +136,7 @@ define_local_slots(void)
 {
 	DefineCustomStringVariable("pgraft.local_slots",
 							   "Lists the logical replication slots that do not move to the next primary.",
-							   "It has no effect in PostgreSQL 17 and later, where each slot has the option \"failover\".  The primary's setting applies.",
+							   "All other permanent logical slots move, whatever their option \"failover\" says.  The primary's setting applies.",
 							   &local_slots,
 							   "",
 							   PGC_SIGHUP, GUC_LIST_INPUT,

@@ -72,13 +72,9 @@ announces("recovery_target_tme = '2030-01-31'", qr/recovery target is unknown/, 
 restore_member('second');
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/ends at recovery_target_name = 'second'.*is the primary, with the restored data/s, 'restore while the other members work');
 everywhere('second');
-SKIP:
-{
-	skip('pgraft copies logical slots only before PostgreSQL 17', 2) if $cluster->query(1, 'SHOW server_version_num') >= 170000;
-	is($cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'second'"), 0, 'a restore keeps no logical slot');
-	like(slurp_file($cluster->node(1)->logfile) . $cluster->said(1), qr/dropped the logical replication slot "second".*\n.*may have received commits/,
-		'the restored primary logs why it dropped the copy that its archive brought');
-}
+is($cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'second'"), 0, 'a restore keeps no logical slot');
+like(slurp_file($cluster->node(1)->logfile) . $cluster->said(1), qr/dropped the logical replication slot "second".*\n.*may have received commits/,
+	'the restored primary logs why it dropped the copy that its archive brought');
 ok(!-e "$data{1}.pgraft/restored", 'the restore request is removed when the restore is complete');
 before_the_roles();
 $cluster->stop_run(2, 'TERM');
@@ -131,7 +127,7 @@ sub drop_table
 
 	$cluster->query(1, "CREATE TABLE $table AS SELECT 1 AS n");
 	system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{1}, '-D', "$directory/$table", '-c', 'fast', '-X', 'none', '--no-sync');
-	if ($table eq 'second' && $cluster->query(1, 'SHOW server_version_num') < 170000)
+	if ($table eq 'second')
 	{
 		$cluster->query(1, "SELECT pg_create_logical_replication_slot('second', 'pgoutput')");
 		$cluster->wait_until('the slot is in the WAL', sub { $cluster->ask(2, 'SHOW pgraft.ready_slots') });

@@ -27,7 +27,8 @@ my %running;
 
 sub has_failover_option { my ($cluster, $id) = @_; return $cluster->query($id, 'SHOW server_version_num') >= 170000; }
 
-# Returns the statement that creates a logical slot which fails over.  $arguments are those of the SQL function.
+# Returns the statement that creates a logical slot which PostgreSQL's own synchronization copies, too.
+# $arguments are those of the SQL function.
 sub slot_sql
 {
 	my ($cluster, $id, $arguments) = @_;
@@ -41,10 +42,7 @@ sub set_failover
 	my ($cluster, $id, $slot, $fails_over) = @_;
 	my $change = $fails_over ? 'RESET pgraft.local_slots' : "SET pgraft.local_slots = unused, $slot";
 
-	return $cluster->query($id, "ALTER SYSTEM $change; SELECT pg_reload_conf()") if !has_failover_option($cluster, $id);
-	my ($status, undef, $errors) = $cluster->node($id)->psql('postgres', "ALTER_REPLICATION_SLOT $slot (FAILOVER $fails_over)", login => 'replication=database');
-	die $errors if $status != 0;
-	return;
+	return $cluster->query($id, "ALTER SYSTEM $change; SELECT pg_reload_conf()");
 }
 
 # Creates both slots, and starts their consumers.  Options: cluster, subscriber (a running PgraftServer),
@@ -55,7 +53,6 @@ sub new
 	my $self = bless {%options}, $class;
 	my $cluster = $self->{cluster};
 	my $primary = $cluster->wait_primary;
-	my $with = has_failover_option($cluster, $primary) ? ' WITH (failover = true)' : '';
 	my $conninfo = sprintf('host=%s port=%s dbname=postgres target_session_attrs=read-write connect_timeout=2',
 		join(',', map { $_->host } @{ $self->{members} }), join(',', map { $_->port } @{ $self->{members} }));
 
@@ -67,7 +64,7 @@ sub new
 	$running{ $self->{pid} } = $$;
 
 	# without a key, a row that comes twice is stored twice
-	$self->on_subscriber($_) for 'CREATE TABLE writes (name text)', "CREATE SUBSCRIPTION subscriber CONNECTION '$conninfo' PUBLICATION consumed$with";
+	$self->on_subscriber($_) for 'CREATE TABLE writes (name text)', "CREATE SUBSCRIPTION subscriber CONNECTION '$conninfo' PUBLICATION consumed";
 	$cluster->wait_until('the subscriber has copied the table',
 		sub { $self->on_subscriber("SELECT count(*) FROM pg_subscription_rel WHERE srsubstate IN ('s', 'r')") });
 	return $self;

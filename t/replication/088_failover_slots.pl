@@ -91,8 +91,10 @@ sub own_setting
 	is($cluster->query(3, "SELECT current_setting('pgraft.ready_slots') FROM pg_sync_replication_slots()"), 'capture', 'the SQL function keeps the copies');
 	$cluster->query(1, "SELECT pg_create_logical_replication_slot('plain', 'pgoutput'); CREATE DATABASE shop");
 	$cluster->node(1)->safe_psql('shop', slot_sql($cluster, 1, "'shop', 'pgoutput'"));
-	has_synced(3, 'capture shop', 'only slots with failover = true are copied');
-	eventually(sub { $cluster->ask(1, $health) }, qr/Member 1 has 1 logical replication slots that do not move/, 'health counts the other slot');
+	has_synced(3, 'capture plain shop', 'slots are copied with and without failover = true');
+	$cluster->query(1, "ALTER SYSTEM SET pgraft.local_slots = plain; SELECT pg_reload_conf()");
+	has_synced(3, 'capture shop', 'a slot in pgraft.local_slots loses its copy');
+	eventually(sub { $cluster->ask(1, $health) }, qr/Member 1 has 1 logical replication slots that do not move/, 'health counts the local slot');
 	$cluster->query(1, 'DROP DATABASE shop');
 	has_synced(3, 'capture', 'a copy goes with its database');
 	$cluster->kill_primary;

@@ -97,9 +97,6 @@ sub changed_slots
 	$cluster->query(1, "CHECKPOINT; SELECT pg_replication_slot_advance('other', pg_current_wal_lsn())") for 1, 2;
 	copies_agree('a copy advances');
 	$cluster->query(1, "SELECT pg_drop_replication_slot('other'); SELECT pg_copy_logical_replication_slot('cdc', 'other')");
-
-	# PostgreSQL does not copy the option
-	set_failover($cluster, 1, 'other', 1);
 	copies_agree('a copy moves back with its slot');
 	$cluster->query(1, "SELECT pg_drop_replication_slot('other'); CREATE DATABASE shop");
 	$cluster->node(1)->safe_psql('shop', slot_sql($cluster, 1, "'shop', 'pgoutput'"));

@@ -60,7 +60,7 @@ sub awaited_standbys
 	insert('lost');
 	$cluster->query(1, "SELECT pg_copy_logical_replication_slot('capture', 'spare'); SELECT pg_drop_replication_slot('capture')");
 	$cluster->query(1, "SELECT pg_copy_logical_replication_slot('spare', 'capture')");
-	is($cluster->query(1, "$position AND failover"), '', 'the slot no longer fails over, but the standbys do not know that');
+	is($cluster->query(1, "$position AND failover"), '', 'the slot is replaced by one without the option failover, and the standbys do not know that');
 	like(($cluster->try_query(1, "SET statement_timeout = '1s'; SELECT pg_logical_slot_get_changes('capture', NULL, NULL)"))[2],
 		qr/statement timeout/, 'its consumer still waits for them');
 	fail_over();

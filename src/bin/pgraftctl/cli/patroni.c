@@ -122,8 +122,8 @@ static const Translation settings[] = {
 		"--with COMMAND\" repairs one.  \"--delta\" replaces \"keep_data\"."
 	},
 	{.words = "slots|ignore_slots",
-		.hint = "Create slots on the primary.  Logical slots move to the next primary, but need "
-		"\"failover = true\" in PostgreSQL 17 and later.  Your own physical slots stay on one server."
+		.hint = "Create slots on the primary.  Logical slots move to the next primary, except those in "
+		"\"pgraft.local_slots\".  Your own physical slots stay on one server."
 	},
 	{.words = "standby_cluster",
 		.hint = "\"pgraftctl init --source\" creates a standby cluster.  For a second site within one "
