@@ -62,6 +62,7 @@
 #define PGRAFT_HA_SITE_SIZE 64
 #define PGRAFT_HA_SOURCE_SIZE 768
 #define PGRAFT_HA_COMMAND_MAX 4096	/* encoded bytes */
+#define PGRAFT_HA_RETIRED_RANKS 7	/* of the members that were removed last */
 #define PGRAFT_HA_DOCUMENT_MAX 131072	/* encoded bytes */
 
 typedef enum PgraftHaPhase
@@ -223,6 +224,7 @@ typedef struct PgraftHaMember
 	uint32		repair_awaits;	/* the member for which its repair waits */
 	int			task;			/* PgraftTaskKind for which it has the turn to
 								 * stop */
+	uint32		takeover_rank;	/* since PGRAFT_SINCE_FIXED_RANKS; else 0 */
 	/* its report for document.epoch */
 	bool		reported;
 	int64		replay_time;	/* estimated microseconds to replay its WAL */
@@ -410,6 +412,8 @@ typedef struct PgraftHaDocument
 	uint64		repair_serial;	/* incremented when any turn changes */
 	int			n_members;
 	PgraftHaMember members[PGRAFT_HA_MAX_MEMBERS];	/* ascending id */
+	uint32		retired_ranks[PGRAFT_HA_RETIRED_RANKS]; /* oldest first; 0 =
+														 * none */
 	int			n_replacements;
 	PgraftHaReplacement replacements[PGRAFT_HA_MAX_MEMBERS];	/* oldest first */
 	int			n_history;

@@ -33,6 +33,9 @@
 #define PGRAFT_EPOCHS_PER_STEP 1000
 #define PGRAFT_TIMELINES_PER_STEP (2 * PGRAFT_RECOVERY_MARGIN)
 
+/* Ranks up to this one take the fewest steps.  That suffices for five members and the retired ranks. */
+#define PGRAFT_LOW_RANKS (5 + PGRAFT_HA_RETIRED_RANKS)
+
 /* Microseconds by which the clocks of two sites may differ. */
 #define PGRAFT_TAKEOVER_CLOCK_MARGIN INT64CONST(5000000)
 

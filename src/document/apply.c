@@ -170,6 +170,8 @@ pgraft_ha_document_set_format_version(PgraftHaDocument *document, int format_ver
 	}
 	if (document->format_version < PGRAFT_SINCE_WRITES && format_version >= PGRAFT_SINCE_WRITES)
 		pgraft_ha_assume_writes(document);
+	if (document->format_version < PGRAFT_SINCE_FIXED_RANKS && format_version >= PGRAFT_SINCE_FIXED_RANKS)
+		pgraft_ha_begin_ranks(document);
 	document->format_version = format_version;
 }
 
@@ -296,6 +298,7 @@ apply_member(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 			return PGRAFT_HA_REFUSED;
 		}
 		mark_member_gone(document, member->id);
+		pgraft_ha_retire_rank(document, member);
 		memset(member, 0, sizeof(*member));
 		*why = "a data member came back under another incarnation";
 	}
@@ -303,6 +306,7 @@ apply_member(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 		*why = "a data member has a new address, priority, delay or secret";
 	document->system_identifier = args->system_identifier;
 	member->id = command->member;
+	pgraft_ha_assign_rank(document, member);
 	member->incarnation = command->incarnation;
 	member->priority = args->priority;
 	member->port = args->port;
@@ -326,6 +330,7 @@ apply_forget(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 		return PGRAFT_HA_REFUSED;
 	}
 	mark_member_gone(document, member->id);
+	pgraft_ha_retire_rank(document, member);
 	document->n_members--;
 	memmove(member, member + 1,
 			(size_t) (document->n_members - position) * sizeof(PgraftHaMember));

@@ -122,6 +122,9 @@
  *	1	switchover_kind			1	scheduled_kind
  *	1	primary_is_unfit, 0 or 1
  *
+ * Then, since PGRAFT_SINCE_FIXED_RANKS
+ *	1	takeover_rank of each member; then 1 for each of retired_ranks
+ *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
  *
@@ -153,11 +156,12 @@
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					   8 * PGRAFT_HA_MAX_MEMBERS + 2 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_PROBLEMS_BYTES)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 15 + \
+					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 16 + \
 					  PGRAFT_PROBLEMS_BYTES)
 #define EPOCH_BYTES (103 + 2 + PGRAFT_HA_REASON_SIZE)
 #define REPLACEMENT_BYTES (11 + 2 + RAFT_NAME_SIZE + 2 + PGRAFT_HA_SITE_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 36 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
+						PGRAFT_HA_RETIRED_RANKS + \
 						40 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES + 1 + PGRAFT_HA_MAX_MEMBERS * REPLACEMENT_BYTES)
 StaticAssertDecl(PGRAFT_SINCE_FITNESS == PGRAFT_SINCE_WRITES, "their fields are encoded together");
@@ -320,10 +324,13 @@ static unsigned char *put_awaited(unsigned char *out, const PgraftHaDocument *do
 static void take_awaited(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_replacements(unsigned char *out, const PgraftHaDocument *document);
 static void take_replacements(Reader *reader, PgraftHaDocument *document);
+static unsigned char *put_ranks(unsigned char *out, const PgraftHaDocument *document);
+static void take_ranks(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_writes(unsigned char *out, const PgraftHaWriteRecord *writes);
 static void take_writes(Reader *reader, PgraftHaWriteRecord *writes);
 static unsigned char *put_fitness(unsigned char *out, const PgraftHaDocument *document);
 static void take_fitness(Reader *reader, PgraftHaDocument *document);
+static unsigned char *put_additions(unsigned char *out, const PgraftHaDocument *document);
 static void take_additions(Reader *reader, PgraftHaDocument *document);
 static void take_set(Reader *reader, PgraftHaSyncSet *set);
 static void take_member(Reader *reader, PgraftHaMember *member, unsigned int format);
@@ -505,37 +512,7 @@ pgraft_ha_document_encode(const PgraftHaDocument *document, unsigned char *buffe
 	out = put_u8(out, (unsigned int) document->n_history);
 	for (i = 0; i < document->n_history; i++)
 		out = put_epoch(out, &document->history[i]);
-	for (i = 0; document->format_version >= PGRAFT_SINCE_ROLE_FLAGS && i < document->n_members; i++)
-	{
-		out = put_u8(out, document->members[i].role_flags);
-		out = put_u8(out, (unsigned int) document->members[i].sites);
-		out = put_text(out, document->members[i].site);
-	}
-	if (document->format_version >= PGRAFT_SINCE_TIMEOUTS)
-		out = put_timeouts(out, document);
-	if (document->format_version >= PGRAFT_SINCE_LEASE_BOUND)
-		out = put_u32(out, document->election_timeout);
-	if (document->format_version >= PGRAFT_SINCE_SITES)
-		out = put_sites(out, document);
-	if (document->format_version >= PGRAFT_SINCE_UPGRADES)
-		out = put_u64(put_u64(put_u8(out, document->keeps_sync), document->upgraded_lsn),
-					  document->old_identifier);
-	if (document->format_version >= PGRAFT_SINCE_REPAIR_TURNS)
-		out = put_repair_turns(out, document);
-	if (document->format_version >= PGRAFT_SINCE_SURVEYS)
-		out = put_surveys(out, document);
-	if (document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
-		out = put_awaited(out, document);
-	if (document->format_version >= PGRAFT_SINCE_REPLACEMENTS)
-		out = put_replacements(out, document);
-	if (document->format_version >= PGRAFT_SINCE_TASK_TURNS)
-		out = put_tasks(out, document);
-	for (i = 0; i < document->n_members; i++)
-		out = pgraft_put_problems(out, &document->members[i].problems, document->format_version);
-	if (document->format_version >= PGRAFT_SINCE_FLOOR)
-		out = put_u64(put_u64(out, document->floor.epoch), document->floor.lsn);
-	if (document->format_version >= PGRAFT_SINCE_WRITES)
-		out = put_fitness(put_writes(out, &document->writes), document);
+	out = put_additions(out, document);
 	return (size_t) (out - buffer);
 }
 
@@ -587,6 +564,48 @@ pgraft_ha_document_decode(PgraftHaDocument *document, const unsigned char *data,
 	return reader.good && reader.left == 0 && pgraft_ha_document_check(document) == NULL;
 }
 
+/* Encodes the fields that format versions have added to the document.  Returns the end of the output. */
+static unsigned char *
+put_additions(unsigned char *out, const PgraftHaDocument *document)
+{
+	int			i;
+
+	for (i = 0; document->format_version >= PGRAFT_SINCE_ROLE_FLAGS && i < document->n_members; i++)
+	{
+		out = put_u8(out, document->members[i].role_flags);
+		out = put_u8(out, (unsigned int) document->members[i].sites);
+		out = put_text(out, document->members[i].site);
+	}
+	if (document->format_version >= PGRAFT_SINCE_TIMEOUTS)
+		out = put_timeouts(out, document);
+	if (document->format_version >= PGRAFT_SINCE_LEASE_BOUND)
+		out = put_u32(out, document->election_timeout);
+	if (document->format_version >= PGRAFT_SINCE_SITES)
+		out = put_sites(out, document);
+	if (document->format_version >= PGRAFT_SINCE_UPGRADES)
+		out = put_u64(put_u64(put_u8(out, document->keeps_sync), document->upgraded_lsn),
+					  document->old_identifier);
+	if (document->format_version >= PGRAFT_SINCE_REPAIR_TURNS)
+		out = put_repair_turns(out, document);
+	if (document->format_version >= PGRAFT_SINCE_SURVEYS)
+		out = put_surveys(out, document);
+	if (document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
+		out = put_awaited(out, document);
+	if (document->format_version >= PGRAFT_SINCE_REPLACEMENTS)
+		out = put_replacements(out, document);
+	if (document->format_version >= PGRAFT_SINCE_TASK_TURNS)
+		out = put_tasks(out, document);
+	for (i = 0; i < document->n_members; i++)
+		out = pgraft_put_problems(out, &document->members[i].problems, document->format_version);
+	if (document->format_version >= PGRAFT_SINCE_FLOOR)
+		out = put_u64(put_u64(out, document->floor.epoch), document->floor.lsn);
+	if (document->format_version >= PGRAFT_SINCE_WRITES)
+		out = put_fitness(put_writes(out, &document->writes), document);
+	if (document->format_version >= PGRAFT_SINCE_FIXED_RANKS)
+		out = put_ranks(out, document);
+	return out;
+}
+
 /* Decodes the fields that format versions have added to the document. */
 static void
 take_additions(Reader *reader, PgraftHaDocument *document)
@@ -635,6 +654,8 @@ take_additions(Reader *reader, PgraftHaDocument *document)
 		take_writes(reader, &document->writes);
 		take_fitness(reader, document);
 	}
+	if (document->format_version >= PGRAFT_SINCE_FIXED_RANKS)
+		take_ranks(reader, document);
 }
 
 /* ----------------------------------------------------------------
@@ -981,6 +1002,31 @@ take_fitness(Reader *reader, PgraftHaDocument *document)
 	document->switchover_kind = (int) take_u8(reader, PGRAFT_SWITCHOVER_AUTOMATIC);
 	document->scheduled_kind = (int) take_u8(reader, PGRAFT_SWITCHOVER_FORCED);
 	document->primary_is_unfit = take_u8(reader, 1) != 0;
+}
+
+/* Encodes the fields added by PGRAFT_SINCE_FIXED_RANKS.  Returns the end of the output. */
+static unsigned char *
+put_ranks(unsigned char *out, const PgraftHaDocument *document)
+{
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		out = put_u8(out, document->members[i].takeover_rank);
+	for (i = 0; i < PGRAFT_HA_RETIRED_RANKS; i++)
+		out = put_u8(out, document->retired_ranks[i]);
+	return out;
+}
+
+/* Decodes what put_ranks() writes. */
+static void
+take_ranks(Reader *reader, PgraftHaDocument *document)
+{
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		document->members[i].takeover_rank = take_u8(reader, PGRAFT_HA_MAX_MEMBERS);
+	for (i = 0; i < PGRAFT_HA_RETIRED_RANKS; i++)
+		document->retired_ranks[i] = take_u8(reader, PGRAFT_HA_MAX_MEMBERS);
 }
 
 /* Encodes a sync set.  Returns the end of the output. */

@@ -252,6 +252,17 @@ extern void pgraft_ha_miss_schedule(PgraftHaDocument *document, const char *reas
 /* Advances the primary's recorded position.  A lower one is ignored: commands can arrive out of order. */
 extern void pgraft_ha_record_primary_lsn(PgraftHaDocument *document, uint64 lsn, int64 time);
 
+/* ---- takeover_ranks.c ---- */
+
+/* Gives all members their ranks.  Call it just before the document reaches PGRAFT_SINCE_FIXED_RANKS. */
+extern void pgraft_ha_begin_ranks(PgraftHaDocument *document);
+
+/* Gives a new member its rank, if the document has ranks. */
+extern void pgraft_ha_assign_rank(const PgraftHaDocument *document, PgraftHaMember *member);
+
+/* Takes the rank from a member that is removed or replaced. */
+extern void pgraft_ha_retire_rank(PgraftHaDocument *document, PgraftHaMember *member);
+
 /* ---- takeover.c ---- */
 
 /* Applies TAKEOVER: skips epochs and timelines, and begins an epoch in which one member's report counts. */

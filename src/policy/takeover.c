@@ -27,6 +27,8 @@
 #define BELOW_MARK 0xFFFFU
 
 static bool has_remote_voter(const PgraftHaDocument *document, const struct raft_config *config);
+static uint32 steps_by_rank(uint32 rank, uint32 above);
+static uint32 steps_by_position(const PgraftHaDocument *document, uint32 id, uint32 above);
 static uint32 generations_ahead(uint64 cluster, uint64 other);
 
 int
@@ -110,21 +112,54 @@ has_remote_voter(const PgraftHaDocument *document, const struct raft_config *con
 	return false;
 }
 
+/* The primary's site goes above all other members, and a stopped member above its successor. */
+uint32
+pgraft_takeover_steps(const PgraftHaDocument *document, uint32 id, uint64 own, uint64 successor)
+{
+	const PgraftHaMember *member = pgraft_ha_known_member(document, id);
+	bool		goes_above_all = successor == 0 && !pgraft_ha_is_at_standby_site(document, member);
+	uint32		above = successor != 0 ? generations_ahead(successor, own) : 0;
+	int			i;
+
+	if (document->format_version < PGRAFT_SINCE_FIXED_RANKS)
+		return steps_by_position(document, id, goes_above_all ? (uint32) document->n_members : above);
+	for (i = 0; goes_above_all && i < document->n_members; i++)
+		above = Max(above, steps_by_rank(document->members[i].takeover_rank, 0));
+	return steps_by_rank(member->takeover_rank, above);
+}
+
 /*
- * The steps are the member's rank among all members, plus a multiple of their number.  So two members differ
- * even if they disagree on where the primary is, or if only one of them was stopped.  The multiple is
- * small, because each step costs history files in the archive.  It puts the primary's site above all others,
- * and a stopped member above its successor.
+ * Returns the smallest number of steps above `above` that belongs to this rank.
+ *
+ * The numbers are dealt out in rounds, one to each rank.  That depends on nothing else in the document, so
+ * two members differ whatever each believes.  The first round leaves out the high ranks, because each step
+ * costs history files in the archive.
+ */
+static uint32
+steps_by_rank(uint32 rank, uint32 above)
+{
+	uint32		dealt = 0;
+	uint32		ranks = PGRAFT_LOW_RANKS;
+
+	while (rank > ranks || dealt + rank <= above)
+	{
+		dealt += ranks;
+		ranks = PGRAFT_HA_MAX_MEMBERS;
+	}
+	return dealt + rank;
+}
+
+/*
+ * Returns the steps in a document without ranks: the member's position among all members, plus a multiple of
+ * their number.  Two members differ only if they know the same members.
  *
  * Release 1.5 ranks a member within its side, and so may take any small number.  While a member may run that
  * release, one more multiple stays clear of those.
  */
-uint32
-pgraft_takeover_steps(const PgraftHaDocument *document, uint32 id, uint64 own, uint64 successor)
+static uint32
+steps_by_position(const PgraftHaDocument *document, uint32 id, uint32 above)
 {
-	bool		is_far = pgraft_ha_is_at_standby_site(document, pgraft_ha_known_member(document, id));
 	uint32		n = (uint32) document->n_members;
-	uint32		above = successor != 0 ? generations_ahead(successor, own) : is_far ? 0 : n;
 	uint32		steps = 0;
 
 	if (document->format_version < PGRAFT_SINCE_TAKEOVER_RANKS)
