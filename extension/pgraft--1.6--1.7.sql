@@ -27,3 +27,17 @@ SQLSTATE: like pgraft_kv_put(); also
          RF001: the fence or a lease has ended
          42501: the lease belongs to another role
          55000: members of an older release.';
+
+CREATE FUNCTION pgraft_commit_alone()
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_commit_alone'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_commit_alone() IS
+'Lets the primary commit without a standby until one has caught up.
+Waiting commits complete.  They and all later ones have a single copy until then.
+Returns false if commits wait for no standby already.
+SQLSTATE 55000: not in HA mode, no primary, or strict mode
+         57P03: no leader
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_commit_alone() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_commit_alone() TO pgraft_admin;

@@ -8,6 +8,7 @@ SELECT failure('SELECT pgraft_cancel_switchover()');
 SELECT failure('SELECT pgraft_failover(2, true)');
 SELECT failure('SELECT pgraft_fence()');
 SELECT failure('SELECT pgraft_pause()');
+SELECT failure('SELECT pgraft_commit_alone()');
 SELECT failure('SELECT pgraft_resume()');
 SELECT failure('SELECT pgraft_restart_node(1)');
 SELECT failure('SELECT pgraft_reinit_node(1)');

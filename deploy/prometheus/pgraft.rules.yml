@@ -44,7 +44,7 @@ groups:
         annotations:
           summary: Commits in cluster {{ $labels.scope }} wait for standbys
           description: Too few standbys confirm the transactions of the primary.
-          action: Start the missing standbys. With pgraft.synchronous_mode = 'quorum' on the primary, commits wait for fewer standbys.
+          action: Start or repair the standbys. To accept a single copy of each commit until one is back, run pgraftctl commit-alone.
           runbook_url: file:///usr/share/doc/pgraft-common/manual/operate/troubleshooting.md#commits-hang
 
       # The alerts above page for three of the checks.  A member that is cut off finds the fault tolerance

@@ -109,6 +109,20 @@ SQLSTATE 55000: not in HA mode
 REVOKE EXECUTE ON FUNCTION pgraft_resume() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_resume() TO pgraft_admin;
 
+CREATE FUNCTION pgraft_commit_alone()
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_commit_alone'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_commit_alone() IS
+'Lets the primary commit without a standby until one has caught up.
+Waiting commits complete.  They and all later ones have a single copy until then.
+Returns false if commits wait for no standby already.
+SQLSTATE 55000: not in HA mode, no primary, or strict mode
+         57P03: no leader
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_commit_alone() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_commit_alone() TO pgraft_admin;
+
 CREATE FUNCTION pgraft_restart_node(node_id integer, force boolean DEFAULT false)
 RETURNS bigint
 AS 'MODULE_PATHNAME', 'pgraft_sql_restart_node'

@@ -242,6 +242,8 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 wait_limit;	/* ms that sessions wait for a lease */
 	pg_atomic_uint32 keeps_standbys;	/* boolean: commits must not stop
 										 * waiting for standbys */
+	pg_atomic_uint32 may_commit_alone;	/* boolean: the sync set may lose its
+										 * last standby */
 	pg_atomic_uint32 fault;		/* PgraftHaCause, of this server */
 	pg_atomic_uint32 unreached; /* a member whose PostgreSQL port this server
 								 * cannot reach; 0 = none */
@@ -257,6 +259,8 @@ typedef struct PgraftHaShared
 									 * is acknowledged; 0 = no limit */
 	pg_atomic_uint64 primary_heard; /* pgraft_monotonic_ms() of the
 									 * walreceiver's last message */
+	pg_atomic_uint64 wal_asked_at;	/* the same of its last attempt to
+									 * connect, or request for a keepalive */
 	pg_atomic_uint64 silent_standbys;	/* bit i: the document's members[i] */
 	pg_atomic_uint32 standbys_late; /* boolean: commits wait for standbys that
 									 * confirm nothing; by "pgraft ha" */
@@ -482,6 +486,7 @@ extern PgraftHaShared *pgraft_ha_shared;	/* NULL: not in HA mode */
 /* ---- ha_settings.c ---- */
 extern bool pgraft_ha_mode;		/* pgraft.mode = 'ha', fixed at start */
 extern int	pgraft_synchronous_mode;	/* PgraftHaSyncMode */
+extern bool pgraft_commit_alone;
 extern int	pgraft_maximum_lag; /* bytes, of mode async */
 extern int	pgraft_silence_timeout; /* ms, of a standby in the sync set */
 extern int	pgraft_failover_priority;

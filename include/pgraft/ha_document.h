@@ -155,10 +155,13 @@ typedef enum PgraftHaCause
 	PGRAFT_HA_CAUSE_NO_SPACE,
 	/* since format version PGRAFT_SINCE_LOGINS */
 	PGRAFT_HA_CAUSE_NO_SESSIONS,
-	PGRAFT_HA_CAUSE_LOG_BLOCKED
+	PGRAFT_HA_CAUSE_LOG_BLOCKED,
+	/* no fault, but a reason to resign; since PGRAFT_SINCE_LAST_STANDBY */
+	PGRAFT_HA_CAUSE_NO_STANDBYS
 } PgraftHaCause;
 
-#define PGRAFT_HA_LAST_CAUSE PGRAFT_HA_CAUSE_LOG_BLOCKED
+#define PGRAFT_HA_LAST_FAULT PGRAFT_HA_CAUSE_LOG_BLOCKED
+#define PGRAFT_HA_LAST_CAUSE PGRAFT_HA_CAUSE_NO_STANDBYS
 #define PGRAFT_HA_MAX_BACKOFF_STEPS 3
 
 /* Returns a stable code such as "disk_hangs"; "unknown" for PGRAFT_HA_CAUSE_NONE. */
@@ -1132,6 +1135,12 @@ typedef enum PgraftHaSyncEligibility
  */
 extern PgraftHaSyncEligibility pgraft_ha_sync_eligibility(const PgraftHaDocument *document,
 														  const PgraftHaMember *member);
+
+/*
+ * Returns whether the member is meant to confirm commits: it is not the primary, not delayed, not at a
+ * standby site, and its site may be used.
+ */
+extern bool pgraft_ha_is_regular_standby(const PgraftHaDocument *document, const PgraftHaMember *member);
 
 /* Return the data member with this id, read-only or writable, or NULL if there is none. */
 extern const PgraftHaMember *pgraft_ha_known_member(const PgraftHaDocument *document, uint32 id);

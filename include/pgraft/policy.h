@@ -45,7 +45,7 @@
  * ----------------------------------------------------------------
  */
 #define PGRAFT_HEALTH_MESSAGE_NEVER 0xFFFFFFFFu
-#define PGRAFT_HEALTH_MESSAGE_MAX_BYTES (88 + 8 * PGRAFT_HA_MAX_MEMBERS)
+#define PGRAFT_HEALTH_MESSAGE_MAX_BYTES (89 + 8 * PGRAFT_HA_MAX_MEMBERS)
 
 typedef struct PgraftHealthMessagePort
 {
@@ -85,6 +85,8 @@ typedef struct PgraftHealthMessage
 									 * = it has none */
 	uint64		ended_lease;	/* the epoch of the last primary, if its lease
 								 * has ended permanently; else 0 */
+	bool		asks_for_wal;	/* its walreceiver has just tried to reach the
+								 * primary */
 } PgraftHealthMessage;
 
 /* Encodes a health message.  Returns the length, which is at most PGRAFT_HEALTH_MESSAGE_MAX_BYTES. */
@@ -128,6 +130,7 @@ typedef enum PgraftResignation
 typedef struct PgraftPolicyServer
 {
 	bool		managed;		/* it runs in HA mode */
+	bool		commit_alone;	/* the setting pgraft.commit_alone */
 	uint64		promoted_epoch; /* it serves as the primary of that epoch */
 	uint64		promoted_tag;
 	uint64		leased_epoch;	/* it has had a lease for that epoch since it
@@ -140,6 +143,8 @@ typedef struct PgraftPolicyServer
 	uint64		wal_epoch;		/* end of its WAL as a standby */
 	uint64		wal_lsn;
 	raft_time	primary_heard;	/* last message to its walreceiver */
+	raft_time	wal_asked_at;	/* its walreceiver last began to connect, or
+								 * requested a keepalive */
 	raft_time	promotion_moved_at; /* last progress of its promotion */
 	raft_time	disk_stuck_since;	/* a write has been waiting since then,
 									 * and none to that disk has completed */
@@ -236,6 +241,7 @@ typedef struct PgraftPolicyActions
 	bool		others_are_majority;	/* those not known to be down */
 	raft_time	wait_limit;
 	bool		keeps_standbys;
+	bool		may_commit_alone;
 
 	/* whether the server may stop for its task, if it has one */
 	PgraftStopDecision stop;
@@ -379,6 +385,7 @@ typedef struct PgraftPolicy
 	uint64		earlier_lsn;	/* acknowledged_lsn at the last two samples */
 	uint64		later_lsn;
 	raft_time	sampled_at;
+	raft_time	prompt_at;		/* when its standbys were last not late */
 	raft_time	dry_run_at;		/* when its last dry run began */
 	PgraftHaResignCommand resignation;
 

@@ -38,6 +38,7 @@ typedef struct PgraftSyncInput
 	bool		has_lease;
 	bool		disk_hangs;		/* the primary's own */
 	bool		keeps_standbys; /* k must not be lowered */
+	bool		may_commit_alone;	/* k may be lowered to 0 */
 	uint64		flushed;		/* end of the primary's durable WAL */
 	PgraftSyncLink links[PGRAFT_HA_MAX_MEMBERS];	/* like document->members */
 } PgraftSyncInput;
@@ -74,6 +75,8 @@ typedef struct PgraftSyncPolicy
 	uint64		epoch;
 	raft_time	last_step;
 	raft_time	unsettled_at;	/* last step without a lease, or after a pause */
+	bool		is_alone;		/* it has committed alone, and no standby has
+								 * caught up since */
 	uint64		generation;		/* of the change that has the barrier */
 	uint64		barrier;		/* what the next set must confirm */
 	PgraftSyncStandby standbys[PGRAFT_HA_MAX_MEMBERS];	/* like
@@ -86,8 +89,8 @@ extern void pgraft_sync_step(PgraftSyncPolicy *policy, const PgraftSyncInput *in
 
 /*
  * Fills *awaited with the standbys that the commits of primary `id` wait for, and with how many of
- * them must confirm.  In strict mode a removed member stays in the result until the set changes,
- * although it confirms nothing.
+ * them must confirm.  In strict mode, or if no other standby is left, a removed member stays in the
+ * result until the set changes, although it confirms nothing.
  */
 extern void pgraft_sync_awaited(const PgraftHaDocument *document, uint32 id, PgraftHaSyncSet *awaited);
 

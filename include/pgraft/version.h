@@ -77,6 +77,8 @@ enum PgraftFormatVersions
 	/* release 1.7 */
 	PGRAFT_SINCE_STARTUP_CHECKS = 9,	/* pooled sessions report tokens */
 	PGRAFT_SINCE_FIXED_RANKS = 9,	/* each member keeps its takeover rank */
+	PGRAFT_SINCE_LAST_STANDBY = 9,	/* a forced failover awaits a standby; the
+									 * cause no_standbys */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };

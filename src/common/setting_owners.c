@@ -69,6 +69,7 @@ static const OwnerRule rules[] = {
 	{"pgraft.max_store_size", PGRAFT_SETTING_ANY, NULL},
 	{"pgraft.batch_size", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.cache_size", PGRAFT_SETTING_COMMON, NULL},
+	{"pgraft.commit_alone", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.election_timeout", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.failover_timeout", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.fast_detection", PGRAFT_SETTING_COMMON, NULL},

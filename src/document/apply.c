@@ -561,11 +561,7 @@ apply_promoted(PgraftHaDocument *document, const PgraftHaCommand *command, const
 	member->state = PGRAFT_HA_MEMBER_STREAMING;
 	member->is_held = member->is_kept = false;
 	if (document->force_target == document->primary && !document->keeps_sync)
-	{
-		memset(&document->sync, 0, sizeof(document->sync));
-		memset(&document->next_sync, 0, sizeof(document->next_sync));
-		document->sync_generation++;
-	}
+		pgraft_ha_restart_sync(document);
 	document->force_target = 0;
 	document->keeps_sync = false;
 	document->resigned = false;

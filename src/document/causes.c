@@ -40,7 +40,8 @@ static const struct
 	{"unreachable", "the primary's PostgreSQL port was unreachable"},
 	{"no_space", "the primary's disk was full"},
 	{"no_sessions", "the primary could not start sessions"},
-	{"log_blocked", "the primary's server log was blocked"}
+	{"log_blocked", "the primary's server log was blocked"},
+	{"no_standbys", "the primary's WAL reached no standby"}
 };
 
 StaticAssertDecl(lengthof(causes) == PGRAFT_HA_LAST_CAUSE + 1, "each cause needs a name");
@@ -60,7 +61,7 @@ pgraft_ha_cause_text(int cause)
 bool
 pgraft_ha_is_fault(int cause)
 {
-	return cause >= PGRAFT_HA_CAUSE_DISK_HANGS && cause <= PGRAFT_HA_LAST_CAUSE;
+	return cause >= PGRAFT_HA_CAUSE_DISK_HANGS && cause <= PGRAFT_HA_LAST_FAULT;
 }
 
 void

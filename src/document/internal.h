@@ -114,6 +114,12 @@ extern PgraftHaResult pgraft_ha_apply_sync_end(PgraftHaDocument *document,
 											   const PgraftHaCommand *command,
 											   const char **why);
 
+/*
+ * Empties the sync sets at a forced promotion; the caller adds the primary.  After a forced failover in a
+ * cluster with two regular standbys, also begins a change to a set with them.
+ */
+extern void pgraft_ha_restart_sync(PgraftHaDocument *document);
+
 /* ---- fitness.c ---- */
 
 /* Sets primary_is_unfit if this new report of the primary has its first check after a failover. */

@@ -80,3 +80,15 @@ pgraft_ha_sync_eligibility(const PgraftHaDocument *document, const PgraftHaMembe
 	return member->delayed || (member->role_flags & PGRAFT_HA_NEVER_PRIMARY) != 0 ?
 		PGRAFT_HA_SYNC_LAST_RESORT : PGRAFT_HA_SYNC_ELIGIBLE;
 }
+
+/* Maintenance also sets `delayed`, so the member must report the delay, or a pause that would hide it. */
+bool
+pgraft_ha_is_regular_standby(const PgraftHaDocument *document, const PgraftHaMember *member)
+{
+	const bool *reports = member->problems.has;
+
+	return member->id != document->primary &&
+		!(member->delayed && (reports[PGRAFT_CODE_DELAYED] || reports[PGRAFT_CODE_PAUSED])) &&
+		!pgraft_ha_is_at_standby_site(document, member) &&
+		pgraft_ha_sync_eligibility(document, member) != PGRAFT_HA_SYNC_INELIGIBLE;
+}

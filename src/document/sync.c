@@ -15,6 +15,7 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/epoch_kinds.h"
 #include "pgraft/version.h"
 
 #include "internal.h"
@@ -116,6 +117,31 @@ pgraft_ha_apply_sync_end(PgraftHaDocument *document, const PgraftHaCommand *comm
 	/* so that the lag in async mode includes commits under the old set */
 	pgraft_ha_record_primary_lsn(document, command->as.sync_end.primary_lsn, command->time);
 	return PGRAFT_HA_DONE;
+}
+
+/*
+ * The old sets prove nothing about the new history, so the next failover needs the primary's report until
+ * SYNC_END.  Commits need not be acknowledged alone for that: they wait for the pending set.
+ */
+void
+pgraft_ha_restart_sync(PgraftHaDocument *document)
+{
+	bool		had_standbys = document->sync.k > 0 || document->next_sync.k > 0;
+	PgraftHaSyncSet standbys;
+	int			i;
+
+	memset(&standbys, 0, sizeof(standbys));
+	document->sync = document->next_sync = standbys;
+	document->sync_generation++;
+	if (document->format_version < PGRAFT_SINCE_LAST_STANDBY || !had_standbys ||
+		pgraft_epoch_kind(pgraft_ha_current_entry(document)) != PGRAFT_EPOCH_FORCED)
+		return;
+	for (i = 0; i < document->n_members; i++)
+		if (pgraft_ha_is_regular_standby(document, &document->members[i]))
+			pgraft_ha_set_add(&standbys, document->members[i].id);
+	standbys.k = 1;
+	if (standbys.n >= 2)
+		document->next_sync = standbys;
 }
 
 /*

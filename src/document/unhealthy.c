@@ -56,13 +56,16 @@ PgraftHaResult
 pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const PgraftHaResignCommand *args = &command->as.resign;
+	bool		lacks_standbys = args->fault == PGRAFT_HA_CAUSE_NO_STANDBYS &&
+		document->format_version >= PGRAFT_SINCE_LAST_STANDBY;
 
-	if (!is_known_fault(document, args->fault))
+	if (!lacks_standbys && !is_known_fault(document, args->fault))
 	{
 		*why = "this release does not know the fault";
 		return PGRAFT_HA_REFUSED;
 	}
-	pgraft_ha_find_member(document, command->member)->fault = args->fault;
+	if (!lacks_standbys)
+		pgraft_ha_find_member(document, command->member)->fault = args->fault;
 	pgraft_ha_begin_epoch(document, command, args->fault, pgraft_ha_cause_text(args->fault));
 	pgraft_ha_current_entry(document)->duration = Max(args->unhealthy_for, 0);
 	document->resigned = true;

@@ -84,6 +84,7 @@ observe(const PgraftHaDocument *document, PgraftSyncInput *input)
 	input->has_lease = !pgraft_ha_fenced();
 	input->disk_hangs = pg_atomic_read_u32(&pgraft_ha_shared->fault) == PGRAFT_HA_CAUSE_DISK_HANGS;
 	input->keeps_standbys = pg_atomic_read_u32(&pgraft_ha_shared->keeps_standbys) != 0;
+	input->may_commit_alone = pg_atomic_read_u32(&pgraft_ha_shared->may_commit_alone) != 0;
 	input->flushed = GetFlushRecPtr(NULL);
 	for (i = 0; i < document->n_members; i++)
 	{

@@ -245,7 +245,7 @@ pgraft_check_member_faults(HealthContext *context)
 	int			own = (int) pg_atomic_read_u32(&pgraft_ha_shared->fault);
 	int			i;
 
-	StaticAssertStmt(lengthof(codes) == PGRAFT_HA_LAST_CAUSE + 1, "each fault needs a code");
+	StaticAssertStmt(lengthof(codes) == PGRAFT_HA_LAST_FAULT + 1, "each fault needs a code");
 	for (i = 0; i < context->document.n_members; i++)
 	{
 		const PgraftHaMember *member = &context->document.members[i];

@@ -23,8 +23,10 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A commit has waited for standbys for a second, or the standbys that it needs are missing.",
 		.detail = "has commits that wait for standbys that do not confirm them",
-		.hint = "\"pgraftctl status\" on the primary shows which standbys lag.  Start or repair them.  In "
-		"strict mode you can also lower \"pgraft.synchronous_standbys\" with \"pgraftctl config set\".",
+		.hint = "\"pgraftctl status\" on the primary shows which standbys lag.  Start or repair them.  "
+		"To accept a single copy of each commit until a standby has caught up, run \"pgraftctl commit-alone\".  "
+		"To accept that whenever no standby is available, run \"pgraftctl config set pgraft.commit_alone=on\".  "
+		"In strict mode, lower \"pgraft.synchronous_standbys\" or change the mode instead.",
 	},
 	{.code = PGRAFT_CODE_LOCAL_COMMIT, .check = "synchronous standbys", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,

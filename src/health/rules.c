@@ -266,7 +266,7 @@ static const PgraftHealthRule rules[] = {
 		.hint = "The primary must reach a majority of the voters.",
 	},
 	{.code = PGRAFT_CODE_FEW_SYNC_STANDBYS, .check = "synchronous standbys", .severity = PGRAFT_WARNING,
-		.meaning = "Commits are acknowledged by fewer standbys than configured.",
+		.meaning = "Commits are acknowledged by fewer standbys than configured, or by none.",
 		.detail = "$1",
 		.hint = "If the primary is lost now, a failover may have to wait until it returns.",
 		.advice = "Start or repair the standbys that \"pgraftctl status\" does not show as streaming.  "

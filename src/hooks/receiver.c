@@ -190,6 +190,8 @@ connect_to_upstream(PGRAFT_WALRCV_CONNECT_PARAMETERS)
 	full = connected_relay == PGRAFT_FROM_SOURCE ? source_conninfo(conninfo, host, port) :
 		pgraft_ha_complete_conninfo(conninfo, host, pgraft_ha_choose_upstream_address(host), port,
 									pgraft_am_walreceiver() ? name : NULL);
+	if (pgraft_am_walreceiver())
+		pg_atomic_write_u64(&pgraft_ha_shared->wal_asked_at, pgraft_monotonic_ms());
 	return (original->walrcv_connect) (PGRAFT_WALRCV_CONNECT_ARGUMENTS(full));
 }
 
@@ -570,6 +572,7 @@ receive(WalReceiverConn *connection, char **buffer, pgsocket *wait_fd)
 	if (pg_atomic_read_u32(&pgraft_ha_shared->requests_keepalive) != 0 && reply_request[0] != '\0')
 	{
 		pg_atomic_write_u32(&pgraft_ha_shared->requests_keepalive, 0);
+		pg_atomic_write_u64(&pgraft_ha_shared->wal_asked_at, pgraft_monotonic_ms());
 		(original->walrcv_send) (connection, reply_request, STATUS_BYTES);
 	}
 	PG_TRY();

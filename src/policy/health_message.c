@@ -22,6 +22,7 @@
  *		8	missing_bytes		8	last_commit
  *	4	promotion_idle_for, from release 1.5 on
  *	8	ended_lease, from release 1.6 on
+ *	1	asks_for_wal, from release 1.7 on
  *
  * The message ends early if the remaining ones of these optional fields are 0.
  *
@@ -37,6 +38,8 @@
 #include "pgraft/fields.h"
 
 #include "internal.h"
+
+#define ASKS_MS 3000			/* a walreceiver retries more often */
 
 static bool suspects_problem(const Step *step);
 static bool hears_alarm(const Step *step);
@@ -131,6 +134,7 @@ fill_health_message(const Step *step, PgraftHealthMessage *health_message)
 	health_message->wal_lsn = in->server.wal_lsn;
 	health_message->starts_sessions = in->server.session_started_at != 0 &&
 		step->now < in->server.session_started_at + pgraft_policy_stall_timeout(step);
+	health_message->asks_for_wal = age_of(step, in->server.wal_asked_at) < ASKS_MS;
 	pgraft_policy_fill_candidacy(step, &health_message->candidacy);
 	if (in->server.promotion_moved_at != 0)
 		health_message->promotion_idle_for = Max(age_of(step, in->server.promotion_moved_at), 1);
@@ -218,6 +222,7 @@ pgraft_policy_hear(PgraftPolicy *policy, raft_id from, const PgraftHealthMessage
 size_t
 pgraft_health_message_encode(const PgraftHealthMessage *health_message, unsigned char *buffer)
 {
+	bool		has_lease_field = health_message->ended_lease != 0 || health_message->asks_for_wal;
 	unsigned char *out = buffer;
 	int			i;
 
@@ -234,13 +239,15 @@ pgraft_health_message_encode(const PgraftHealthMessage *health_message, unsigned
 		out = put_u32(out, health_message->ports[i].member);
 		out = put_u32(out, health_message->ports[i].missed_for);
 	}
-	if (health_message->candidacy.kind != PGRAFT_ADVICE_UNKNOWN || health_message->ended_lease != 0)
+	if (health_message->candidacy.kind != PGRAFT_ADVICE_UNKNOWN || has_lease_field)
 	{
 		out = put_candidacy(put_u8(out, health_message->starts_sessions), &health_message->candidacy);
-		if (health_message->promotion_idle_for != 0 || health_message->ended_lease != 0)
+		if (health_message->promotion_idle_for != 0 || has_lease_field)
 			out = put_u32(out, health_message->promotion_idle_for);
-		if (health_message->ended_lease != 0)
+		if (has_lease_field)
 			out = put_u64(out, health_message->ended_lease);
+		if (health_message->asks_for_wal)
+			out = put_u8(out, 1);
 	}
 	else if (health_message->starts_sessions)
 		out = put_u8(out, 1);
@@ -283,7 +290,10 @@ take_extensions(Reader reader, PgraftHealthMessage *health_message)
 	else if (reader.left >= 4)
 	{
 		health_message->promotion_idle_for = take_u32(&reader);
-		health_message->ended_lease = reader.left >= 8 ? take_u64(&reader) : 0;
+		if (reader.left < 8)
+			return;
+		health_message->ended_lease = take_u64(&reader);
+		health_message->asks_for_wal = reader.left > 0 && take_u8(&reader, 0xFF) == 1;
 	}
 }
 

@@ -128,6 +128,14 @@ extern void pgraft_policy_move_leadership(Step *step);
  */
 extern bool pgraft_policy_move_votes(Step *step);
 
+/* ---- last_standby.c ---- */
+
+/* Sets out->may_commit_alone. */
+extern void pgraft_policy_count_standbys(Step *step);
+
+/* Like pgraft_ha_is_regular_standby(), but a learner or a removed member is none. */
+extern bool pgraft_policy_is_regular_standby(const Step *step, const PgraftHaMember *member);
+
 /* ---- resign.c ---- */
 
 /* On the primary: sets out->resignation, and proposes RESIGN once the resignation is final. */

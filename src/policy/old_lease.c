@@ -44,7 +44,8 @@ static const bool follows_lease[] = {
 	true,						/* unreachable: likewise */
 	true,						/* no_space: likewise */
 	true,						/* no_sessions: likewise */
-	true						/* log_blocked: likewise */
+	true,						/* log_blocked: likewise */
+	true						/* no_standbys: likewise */
 };
 
 StaticAssertDecl(lengthof(follows_lease) == PGRAFT_HA_LAST_CAUSE + 1, "each cause needs a row");

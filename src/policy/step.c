@@ -43,6 +43,7 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 	pgraft_policy_watch_primary(&step);
 	pgraft_policy_watch_old_lease(&step);
 	pgraft_policy_observe_self(&step);
+	pgraft_policy_count_standbys(&step);
 	pgraft_policy_watch_outage(&step);
 	pgraft_policy_watch_task(&step);
 	pgraft_policy_watch_repairers(&step);

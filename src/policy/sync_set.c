@@ -5,7 +5,8 @@
  *
  * A standby belongs to the sync set while it confirms WAL.  It leaves when it is silent, or has
  * been disconnected for the election timeout.  If the set kept a member that is down, the next
- * failover would need the reports of all others, and could not tolerate a second failure.
+ * failover would need the reports of all others, and could not tolerate a second failure.  But the
+ * set loses its last standby only if the primary may commit alone (last_standby.c).
  *
  * A change of the set takes two committed commands.  SYNC_BEGIN puts the next set in force
  * alongside the old one: both count in a failover, and commits wait for the next set.  SYNC_END
@@ -40,6 +41,7 @@ typedef enum Rank
 	RANK_GOOD,
 	RANK_RESERVE,				/* it should not be the next primary */
 	RANK_LAST_RESORT,			/* used only to avoid lowering k */
+	RANK_FAR_BEHIND,			/* used only if k must not be lowered */
 	RANK_NONE
 } Rank;
 
@@ -57,7 +59,7 @@ static bool standbys_are_late(const PgraftSyncPolicy *policy, const PgraftSyncIn
 static bool can_confirm(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 						const PgraftHaSyncSet *set);
 static int	wanted_standbys(const PgraftSyncInput *input);
-static int	fewest_standbys(const PgraftSyncInput *input);
+static int	fewest_standbys(const PgraftSyncPolicy *policy, const PgraftSyncInput *input);
 static Rank rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int member_no);
 static bool choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 					   PgraftHaSyncSet *next);
@@ -143,13 +145,15 @@ void
 pgraft_sync_awaited(const PgraftHaDocument *document, uint32 id, PgraftHaSyncSet *awaited)
 {
 	const PgraftHaSyncSet *set = awaited_set(document);
+	bool		skips_removed = false;
 	int			i;
 
+	for (i = 0; document->mode != PGRAFT_HA_STRICT && i < set->n; i++)
+		skips_removed |= set->members[i] != id && (set->members[i] & PGRAFT_HA_GONE) == 0;
 	memset(awaited, 0, sizeof(*awaited));
 	for (i = 0; set->k > 0 && i < set->n; i++)
 	{
-		if (set->members[i] != id &&
-			((set->members[i] & PGRAFT_HA_GONE) == 0 || document->mode == PGRAFT_HA_STRICT))
+		if (set->members[i] != id && ((set->members[i] & PGRAFT_HA_GONE) == 0 || !skips_removed))
 			awaited->members[awaited->n++] = set->members[i];
 	}
 	awaited->k = Min(set->k, awaited->n);
@@ -189,6 +193,8 @@ observe(PgraftSyncPolicy *policy, const PgraftSyncInput *input)
 		policy->epoch = document->epoch;
 		policy->last_step = input->now;
 	}
+	if (document->sync.k > 0 || document->next_sync.n == 0)
+		policy->is_alone = document->sync.k == 0;
 	elapsed = input->now - policy->last_step;
 	policy->last_step = input->now;
 	if (!input->has_lease || elapsed > PAUSE_MS)
@@ -339,13 +345,16 @@ wanted_standbys(const PgraftSyncInput *input)
 
 /* Returns the smallest k that a new set may have. */
 static int
-fewest_standbys(const PgraftSyncInput *input)
+fewest_standbys(const PgraftSyncPolicy *policy, const PgraftSyncInput *input)
 {
 	const PgraftHaDocument *document = input->document;
+	int			present = Min(wanted_standbys(input), awaited_set(document)->k);
 
 	if (document->mode == PGRAFT_HA_STRICT)
 		return Min(wanted_standbys(input), Max(document->sync.k, document->next_sync.k));
-	return input->keeps_standbys ? Min(wanted_standbys(input), awaited_set(document)->k) : 0;
+	if (input->keeps_standbys)
+		return present;
+	return input->may_commit_alone || policy->is_alone ? 0 : Min(present, 1);
 }
 
 /* Returns how suitable the member at this index is for the next sync set. */
@@ -362,7 +371,7 @@ rank_of(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, int member
 	if (!is_standby_in(document, awaited_set(document), member_no))
 	{
 		if (standby->confirmed + JOIN_LAG < input->flushed)
-			return fewest_standbys(input) > 0 ? RANK_LAST_RESORT : RANK_NONE;
+			return RANK_FAR_BEHIND;
 		if (input->now - standby->silent_at < standby->probation)
 			return RANK_LAST_RESORT;
 	}
@@ -392,9 +401,14 @@ choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftH
 		worst = RANK_RESERVE;
 		confirming += ranked[worst];
 	}
-	if (confirming < Min(wanted_standbys(input), Max(awaited->k, fewest_standbys(input))))
+	if (confirming < Min(wanted_standbys(input), Max(awaited->k, fewest_standbys(policy, input))))
 	{
 		worst = RANK_LAST_RESORT;
+		confirming += ranked[worst];
+	}
+	if (confirming < fewest_standbys(policy, input))
+	{
+		worst = RANK_FAR_BEHIND;
 		confirming += ranked[worst];
 	}
 
@@ -409,7 +423,7 @@ choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftH
 			next->members[next->n++] = member->id;
 	}
 	next->k = Min(wanted_standbys(input), next->n - 1);
-	return confirming >= next->k && next->k >= fewest_standbys(input);
+	return confirming >= next->k && next->k >= fewest_standbys(policy, input);
 }
 
 /* Proposes SYNC_END once the next set has caught up.  If it cannot, proposes another set instead. */
@@ -450,11 +464,11 @@ choose_interim_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 	const PgraftHaDocument *document = input->document;
 
 	*next = document->sync;
-	if (next->k >= fewest_standbys(input) && pgraft_sync_has_confirmed(input, next, policy->barrier))
+	if (next->k >= fewest_standbys(policy, input) && pgraft_sync_has_confirmed(input, next, policy->barrier))
 		return true;
 	memset(next, 0, sizeof(*next));
 	next->members[next->n++] = document->primary;
-	return fewest_standbys(input) == 0;
+	return fewest_standbys(policy, input) == 0;
 }
 
 /*
@@ -468,7 +482,7 @@ propose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, const 
 	const PgraftHaSyncSet *awaited = awaited_set(input->document);
 
 	Assert(pgraft_ha_set_contains(next, input->document->primary));
-	Assert(next->k >= fewest_standbys(input) && next->k < next->n);
+	Assert(next->k >= fewest_standbys(policy, input) && next->k < next->n);
 	if (next->k == awaited->k &&
 		(next->k == 0 ||
 		 (next->n == awaited->n &&

@@ -72,6 +72,7 @@ static bool names(const char *list, const char *name);
 
 bool		pgraft_ha_mode = false;
 int			pgraft_synchronous_mode = PGRAFT_HA_QUORUM;
+bool		pgraft_commit_alone = false;
 int			pgraft_maximum_lag = 1024 * 1024;
 int			pgraft_failover_priority = 0;
 int			pgraft_failover_timeout = 3000;
@@ -132,6 +133,32 @@ define_timeouts(void)
 }
 
 static void
+define_synchronous_settings(void)
+{
+	DefineCustomStringVariable("pgraft.synchronous_standbys",
+							   "Sets how many standbys must have a transaction before its commit is acknowledged.",
+							   "A number, or \"majority\" for as many standbys as form a majority of the data members with the primary.  The primary's setting applies.",
+							   &standbys_text,
+							   "1",
+							   PGC_SIGHUP, 0,
+							   check_standbys, assign_standbys, NULL);
+	DefineCustomEnumVariable("pgraft.synchronous_mode",
+							 "Sets what happens to commits when too few standbys confirm WAL.",
+							 "With \"quorum\", commits wait for fewer standbys, as far as pgraft.commit_alone allows; with \"strict\", commits wait until there are enough; with \"async\", commits never wait, and a failover may lose some.  The primary's setting applies.",
+							 &pgraft_synchronous_mode,
+							 PGRAFT_HA_QUORUM, synchronous_modes,
+							 PGC_SIGHUP, 0,
+							 NULL, NULL, NULL);
+	DefineCustomBoolVariable("pgraft.commit_alone",
+							 "Lets the primary commit without a standby, although two or more members could be one.",
+							 "In quorum mode, commits then continue when no standby confirms WAL, and are lost if the primary's machine is.  The primary's setting applies.",
+							 &pgraft_commit_alone,
+							 false,
+							 PGC_SIGHUP, 0,
+							 NULL, NULL, NULL);
+}
+
+static void
 define_local_slots(void)
 {
 	DefineCustomStringVariable("pgraft.local_slots",
@@ -167,6 +194,7 @@ void
 pgraft_ha_define_settings(void)
 {
 	define_timeouts();
+	define_synchronous_settings();
 	define_local_slots();
 	DefineCustomEnumVariable("pgraft.mode",
 							 "Sets whether pgraft also decides which server is the PostgreSQL primary.",
@@ -174,20 +202,6 @@ pgraft_ha_define_settings(void)
 							 &mode,
 							 PGRAFT_MODE_CONSENSUS, modes,
 							 PGC_POSTMASTER, 0,
-							 NULL, NULL, NULL);
-	DefineCustomStringVariable("pgraft.synchronous_standbys",
-							   "Sets how many standbys must have a transaction before its commit is acknowledged.",
-							   "A number, or \"majority\" for as many standbys as form a majority of the data members with the primary.  The primary's setting applies.",
-							   &standbys_text,
-							   "1",
-							   PGC_SIGHUP, 0,
-							   check_standbys, assign_standbys, NULL);
-	DefineCustomEnumVariable("pgraft.synchronous_mode",
-							 "Sets what happens to commits when too few standbys confirm WAL.",
-							 "With \"quorum\", commits wait for fewer standbys; with \"strict\", commits wait until there are enough; with \"async\", commits never wait, and a failover may lose some.  The primary's setting applies.",
-							 &pgraft_synchronous_mode,
-							 PGRAFT_HA_QUORUM, synchronous_modes,
-							 PGC_SIGHUP, 0,
 							 NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.maximum_lag_on_failover",
 							"Sets the maximum lag of a member that may replace the primary in async mode.",

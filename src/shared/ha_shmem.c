@@ -158,6 +158,8 @@ init_policy(void)
 	pg_atomic_init_u32(&pgraft_ha_shared->replaceable, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->wait_limit, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->keeps_standbys, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->may_commit_alone, 0);
+	pg_atomic_init_u64(&pgraft_ha_shared->wal_asked_at, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->fault, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->unreached, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->requests_keepalive, 0);

@@ -39,7 +39,7 @@ static void save_file(PgraftMemberFile file, const char *text);
 
 /* The settings that decide which standbys have a commit, and which of them may be promoted. */
 static const char *const durability_settings[] = {
-	"pgraft.synchronous_mode", "pgraft.synchronous_standbys", "pgraft.synchronous_site",
+	"pgraft.synchronous_mode", "pgraft.synchronous_standbys", "pgraft.synchronous_site", "pgraft.commit_alone",
 	"pgraft.standby_sites", "pgraft.site", "pgraft.primary_candidate", "pgraft.maximum_lag_on_failover"
 };
 

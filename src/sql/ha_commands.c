@@ -2,7 +2,7 @@
  *
  * ha_commands.c
  *	  SQL functions for an operator's commands in HA mode: switchover, failover, fence,
- *	  pause.
+ *	  pause, and committing alone.
  *
  * Called in backends, on the primary and on standbys.  Each function proposes a command for
  * the cluster document.  If the command changes the primary, the function waits until there
@@ -41,6 +41,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_failover);
 PG_FUNCTION_INFO_V1(pgraft_sql_fence);
 PG_FUNCTION_INFO_V1(pgraft_sql_pause);
 PG_FUNCTION_INFO_V1(pgraft_sql_resume);
+PG_FUNCTION_INFO_V1(pgraft_sql_commit_alone);
 
 #define POLL_MS 20				/* between two polls of the document */
 /* then the old primary is primary again */
@@ -479,6 +480,40 @@ pgraft_sql_resume(PG_FUNCTION_ARGS)
 {
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	PG_RETURN_BOOL(set_paused(PGRAFT_HA_RESUME));
+}
+
+/*
+ * Begins a change of the sync set to the primary alone, which the primary completes.  Its policy keeps a
+ * last standby but demands no first one, so nothing has to be undone later.  Returns false if commits wait
+ * for none.
+ */
+Datum
+pgraft_sql_commit_alone(PG_FUNCTION_ARGS)
+{
+	PgraftHaCommand command;
+	PgraftHaDocument *document;
+
+	pgraft_require_role(fcinfo, "pgraft_admin");
+	document = pgraft_begin_ha_command(&command, PGRAFT_HA_SYNC_BEGIN);
+	if (document->phase != PGRAFT_HA_STEADY)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the cluster has no primary, or is changing it"),
+				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
+				 errhint("See pgraft_health.")));
+	if ((document->next_sync.n > 0 ? document->next_sync.k : document->sync.k) == 0)
+		PG_RETURN_BOOL(false);
+	if (document->mode == PGRAFT_HA_STRICT)
+		ereport(ERROR,
+				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+				 errmsg("the primary cannot commit alone in strict mode"),
+				 errhint("Run \"pgraftctl config set pgraft.synchronous_mode=quorum\" first.")));
+	command.member = document->primary;
+	command.as.sync_begin.generation = document->sync_generation;
+	command.as.sync_begin.next.n = 1;
+	command.as.sync_begin.next.members[0] = document->primary;
+	pgraft_propose_ha_command(document, &command);
+	PG_RETURN_BOOL(true);
 }
 
 static int64

@@ -273,6 +273,7 @@ publish_conclusions(void)
 	pg_atomic_write_u32(&shared->others_may_decide, actions.others_are_majority);
 	pg_atomic_write_u32(&shared->wait_limit, (uint32) actions.wait_limit);
 	pg_atomic_write_u32(&shared->keeps_standbys, actions.keeps_standbys);
+	pg_atomic_write_u32(&shared->may_commit_alone, actions.may_commit_alone);
 	pg_atomic_write_u32(&shared->fault, (uint32) actions.fault);
 	pg_atomic_write_u32(&shared->unreached, actions.unreached);
 

@@ -70,6 +70,7 @@ pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed)
 
 	pgraft_ha_read_local(&local);
 	server->managed = true;
+	server->commit_alone = pgraft_commit_alone;
 	server->promoted_epoch = local.promoted_epoch;
 	server->promoted_tag = local.wal_tag;
 	server->promotion_moved_at = local.promotion_moved_at;
@@ -79,6 +80,7 @@ pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed)
 	server->standbys_late = local.promoted_epoch != 0 &&
 		pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0;
 	server->primary_heard = pg_atomic_read_u64(&pgraft_ha_shared->primary_heard);
+	server->wal_asked_at = pg_atomic_read_u64(&pgraft_ha_shared->wal_asked_at);
 	server->wal_epoch = local.role == PGRAFT_HA_ROLE_STANDBY ? local.wal_epoch : 0;
 
 	/* this step may begin an alarm, whose first message has the position */

@@ -36,7 +36,8 @@ sub bound
 # voters, and candidates: the members at the primary's site.  Otherwise all members are both.
 #
 # Commits could proceed if a majority votes, and either the primary works, or a candidate is healthy
-# and each commit has waited for at least one healthy member.
+# and each commit has waited for at least one healthy member.  If the primary must keep a standby,
+# WAL must also be able to pass between two members.
 sub could_proceed
 {
 	my ($states, $document) = @_;
@@ -44,8 +45,13 @@ sub could_proceed
 	my @voters = @{ $document->{voters} // [ keys %$states ] };
 
 	return 0 if 2 * grep({ ($states->{$_} // 'impaired') ne 'impaired' } @voters) <= @voters;
+	my @candidates = @{ $document->{candidates} // [ keys %$states ] };
+	my $healthy = grep { ($states->{$_} // 'impaired') eq 'healthy' } @candidates;
+	my $keeps_standby = @candidates > 2 && grep { $_->[0] > 0 } @{ $document->{sets} };
+
+	return 0 if $keeps_standby && $healthy < 2;
 	return 1 if $primary eq 'healthy' || ($primary eq 'unreplicated' && $document->{steady});
-	return 0 if !grep { ($states->{$_} // 'impaired') eq 'healthy' } @{ $document->{candidates} // [ keys %$states ] };
+	return 0 if !$healthy;
 	for my $set (@{ $document->{sets} })
 	{
 		my ($waited_for, @members) = @$set;

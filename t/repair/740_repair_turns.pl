@@ -3,6 +3,7 @@
 # Both standbys need a copy at once.  The second repair waits, so the primary keeps its majority.  When the
 # first repairer hangs, the second member is copied while its server runs.  Without room for that, the
 # repair waits for a standby that lags, but the second of two voters is stopped all the same.
+# The primary may commit alone, so that its commits show that it has a majority.
 
 use strict;
 use warnings FATAL => 'all';
@@ -17,7 +18,7 @@ use constant WAITS => q{SELECT detail FROM pgraft_health WHERE check_name = 'mem
 set_up('turns');
 $cluster->expect_failovers(crash => 'any');
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
-append_to_file("$data{1}/postgresql.conf", PgraftRepairs::SETTINGS);
+append_to_file("$data{1}/postgresql.conf", PgraftRepairs::SETTINGS . "pgraft.commit_alone = on\n");
 $cluster->query(1, 'SELECT pg_reload_conf(); CREATE TABLE t (n int)');
 succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass" ],
 	qr/Member $_/, "join of member $_")

@@ -46,6 +46,8 @@ $cluster->query(1, 'INSERT INTO t VALUES (1)');
 my $file = "$data{2}/" . $cluster->query(1, "SELECT pg_relation_filepath('pg_description')");
 link($file, "$directory/unchanged") or die "could not link $file: $!";
 
+# commits without a standby show that the primary keeps its majority
+$cluster->query(1, $_) for 'ALTER SYSTEM SET pgraft.commit_alone = on', 'SELECT pg_reload_conf()';
 outrun(1, 2, 3);
 append_to_file("$data{$_}/postgresql.conf", "restore_command = '$tool --pg1-path=$data{$_} archive-get %f %p'\n") for 2, 3;
 my $next_epoch = $cluster->query(1, 'SELECT epoch + 1 FROM pg_stat_pgraft_ha');

@@ -158,7 +158,9 @@ my %states = (h => 'healthy', u => 'unreplicated', i => 'impaired');
 for my $case (
 	[ 'the primary is lost', 1, 'ihh', 1, [ 1, 1 .. 3 ] ],
 	[ 'no majority is left', 0, 'hii', 1, [ 1, 1 .. 3 ] ],
-	[ 'no standby receives WAL', 1, 'huu', 1, [ 1, 1 .. 3 ] ],
+	[ 'no standby receives WAL', 0, 'huu', 1, [ 1, 1 .. 3 ] ],
+	[ 'the only standby receives no WAL', 1, 'hu', 1, [ 1, 1, 2 ] ],
+	[ 'the primary sends no WAL, and can resign', 1, 'uhh', 1, [ 1, 1 .. 3 ] ],
 	[ 'the lost primary committed alone', 0, 'ihh', 1, [ 0, 1 ] ],
 	[ 'a standby that hangs may have the only copy', 0, 'iuh', 1, [ 1, 1 .. 3 ] ],
 	[ 'two of five are lost, and commits had three copies', 1, 'iihhh', 1, [ 2, 1 .. 5 ] ],

@@ -577,6 +577,9 @@ extern bool can_report(const World *world, const Server *server);
 /* Applies a command that no server has applied before to the world's document. */
 extern void check_command(World *world, const PgraftHaCommand *command);
 extern void check_sync_proposal(World *world, const PgraftSyncInput *input, const PgraftHaCommand *command);
+
+/* Returns whether the settings, and the members that the primary knows, forbid it to commit alone. */
+extern bool needs_standby(const World *world, const Server *primary);
 extern void check_report(World *world, const Server *server, const PgraftHaCommand *command);
 extern void check_promotion(World *world, const Server *server);
 extern void check_following(World *world, const Server *server, const PgraftHaEpoch *promotion);

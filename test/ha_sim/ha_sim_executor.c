@@ -108,6 +108,7 @@ watch_sync(World *world, Server *primary)
 	input.has_lease = has_lease(world, primary);
 	input.disk_hangs = worker->actions.fault == PGRAFT_HA_CAUSE_DISK_HANGS;
 	input.keeps_standbys = worker->actions.keeps_standbys;
+	input.may_commit_alone = worker->actions.may_commit_alone;
 	input.flushed = primary->data.wal.lsn;
 	for (int i = 0; i < worker->document.n_members; i++)
 	{

@@ -14,6 +14,8 @@
 #define SEEDS_FOR_STATISTICS 400	/* so many must exercise everything */
 #define ACTIONS_FOR_KILL 200	/* and a kill must follow one of so many */
 #define LONG_SEEDS 100
+#define ALONE_SEEDS 7			/* one seed of so many sets
+								 * pgraft.commit_alone */
 #define SITE_SEEDS 5			/* one seed of so many has two sites */
 #define SOURCE_SEEDS 23			/* and one of so many a standby cluster */
 #define REPAIR_SEEDS 13			/* and one of so many long repairs */
@@ -271,6 +273,7 @@ run_world(World *world, unsigned long seed, int run)
 	memset(world, 0, sizeof(*world));
 	world->random_state = seed * UINT64CONST(0x9e3779b97f4a7c15);
 	world->plan = seed % LONG_SEEDS == 0 ? PLAN_LONG : plans[seed % lengthof(plans)];
+	world->commit_alone = seed % ALONE_SEEDS == 0;
 	world->has_sites = seed % SITE_SEEDS == SITE_SEEDS - 1;
 	if (world->has_sites)
 		world->plan = site_plans[seed % lengthof(site_plans)];

@@ -495,6 +495,8 @@ run_postgres(World *world, Server *server)
 	watch(server, fails_logins && has_probe, &observed->no_sessions_since);
 	if (!fails_logins && has_probe)
 		observed->session_started_at = server->clock;
+	if (server->postgres.in_recovery && !suffers(world, server, FAULT_RECEIVER))
+		observed->wal_asked_at = server->clock;
 	observed->consensus_disk_is_full = suffers(world, server, FAULT_CONSENSUS_FULL);
 	observed->wal_epoch = server->executor.input.role == PGRAFT_HA_ROLE_STANDBY ?
 		server->data.wal_state.epoch : 0;

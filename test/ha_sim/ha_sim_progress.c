@@ -247,6 +247,8 @@ check_standbys(World *world)
 		needed = document->format_version < PGRAFT_SINCE_TIMEOUTS ?
 			Max(document->n_members - 1, world->wanted) :
 			Max(document->sync.k, document->next_sync.k);
+	else if (needs_standby(world, primary))
+		needed = document->format_version < PGRAFT_SINCE_TIMEOUTS ? document->n_members - 1 : 1;
 	world->stalled_for = healthy < needed || world->faults_changed == world->now ? 0 :
 		world->stalled_for + TICK_MS;
 	if (world->stalled_for > Max(bound, primary->election_timeout + 1000))

@@ -104,6 +104,13 @@ cancel_query(World *world, Server *server)
 	run.cancelled_at = world->now;
 }
 
+/* Returns whether commits may need the member that is chosen first, once the old primary is gone. */
+static bool
+needs_first_choice(const World *world)
+{
+	return world->mode == PGRAFT_HA_STRICT || (!world->commit_alone && world->document.n_members == 3);
+}
+
 /* Draws the scenario, and holds back the standbys that must lack commits or have a backlog. */
 static void
 prepare(World *world)
@@ -124,7 +131,7 @@ prepare(World *world)
 	run.length = BOUND_MS + draw(world, 0, one_in(world, 2) ? 600 : 15000);
 	if (run.scenario == IS_FORCED || (run.scenario == HANGS && one_in(world, 3)))
 		run.length = 60000;
-	run.awaits_disk = run.scenario == HANGS && world->mode != PGRAFT_HA_STRICT && one_in(world, 3);
+	run.awaits_disk = run.scenario == HANGS && !needs_first_choice(world) && one_in(world, 3);
 	run.epoch = world->document.epoch;
 	foreach_server(server, world)
 	{
@@ -165,7 +172,7 @@ allowed_outage(const World *world)
 		case HANGS:
 
 			/* commits need its repair, which first awaits the dead member */
-			if (run.ended_during_choice && world->mode == PGRAFT_HA_STRICT &&
+			if (run.ended_during_choice && needs_first_choice(world) &&
 				world->document.primary != run.first->id)
 				return BOUND_MS + PGRAFT_REPAIR_PATIENCE_MS + 2 * slack;
 			return BOUND_MS + slack;

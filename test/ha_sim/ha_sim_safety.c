@@ -295,6 +295,32 @@ check_command(World *world, const PgraftHaCommand *command)
 	check_epoch(world);
 }
 
+/* A delayed server counts, because it reports no delay here, like one in maintenance. */
+bool
+needs_standby(const World *world, const Server *primary)
+{
+	const PgraftHaDocument *document = &primary->worker.document;
+	const PgraftHaMember *own = pgraft_ha_known_member(document, primary->id);
+	int			others = 0;
+
+	if (world->commit_alone || world->mode == PGRAFT_HA_ASYNC || world->wanted == 0 || own == NULL)
+		return false;
+	for (int i = 0; i < document->n_members; i++)
+	{
+		const PgraftHaMember *member = &document->members[i];
+		const struct raft_member *voter = raft_config_find(raft_get_config(primary->worker.raft), member->id);
+		bool		has_standby_sites = (own->role_flags & PGRAFT_HA_STANDBY_SITES) != 0;
+
+		if (member == own || voter == NULL ||
+			((has_standby_sites || own->sites == PGRAFT_HA_SITES_SAME) &&
+			 pgraft_ha_are_at_different_sites(member, own)))
+			continue;
+		others += voter->target_role == RAFT_VOTER ||
+			(has_standby_sites && own->site[0] != '\0' && member->site[0] != '\0');
+	}
+	return others >= 2;
+}
+
 void
 check_sync_proposal(World *world, const PgraftSyncInput *input, const PgraftHaCommand *command)
 {
@@ -308,6 +334,9 @@ check_sync_proposal(World *world, const PgraftSyncInput *input, const PgraftHaCo
 	if (world->mode != PGRAFT_HA_ASYNC && (input->keeps_standbys || world->mode == PGRAFT_HA_STRICT) &&
 		command->as.sync_begin.next.k < Min(awaited->k, world->wanted))
 		world->violation = "safety: commits are to wait for fewer standbys";
+	if (document->sync.k > 0 && command->as.sync_begin.next.k == 0 &&
+		needs_standby(world, server_of(world, document->primary)))
+		world->violation = "safety: a primary with two standbys is to commit alone";
 }
 
 /* ----------------------------------------------------------------
@@ -404,21 +433,22 @@ check_rewind(World *world, const Server *server, const Server *source)
 		world->violation = "safety: a member that has lost WAL is rewound";
 }
 
-/* In mode strict a commit is on as many present members as the sets say. */
+/* A commit is on a present standby if the sets have one, and in mode strict on as many as they say. */
 static void
 check_copies(World *world, const Server *primary, Wal commit)
 {
 	const PgraftHaDocument *document = &primary->worker.document;
+	int			k = document->next_sync.n > 0 ? document->next_sync.k : document->sync.k;
 	int			copies = 0;
 
 	/* the previous set is in force until "pgraft ha" acts on the document */
-	if (document->mode != PGRAFT_HA_STRICT || primary->executor.seen_changes != document->changes ||
+	if (primary->executor.seen_changes != document->changes ||
 		!primary->executor.input.loaded ||
 		document->epoch != primary->data.wal_state.epoch || document->epoch != world->document.epoch)
 		return;
 	for (int i = 0; i < document->n_members; i++)
 		copies += contains_wal(world, complete_wal(server_of(world, document->members[i].id)), commit);
-	if (copies <= (document->next_sync.n > 0 ? document->next_sync.k : document->sync.k))
+	if (k > 0 && copies <= (document->mode == PGRAFT_HA_STRICT ? k : 1))
 		world->violation = "safety: a removed member counts for a commit";
 }
 

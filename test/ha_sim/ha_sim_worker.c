@@ -375,6 +375,7 @@ observe(World *world, Server *server)
 	input->boottime = input->date = (int64) world->now * 1000;
 	input->failover_timeout = world->failover_timeout;
 	input->stall_timeout = world->stall_timeout;
+	input->server.commit_alone = world->commit_alone;
 	input->n_peers = 0;
 	for (int i = 0; i < config->n_members; i++)
 		if (config->members[i].id != server->id)

@@ -593,6 +593,7 @@ typedef struct World
 	/* settings that all servers share */
 	int			mode;
 	int			wanted;
+	bool		commit_alone;
 	uint64		maximum_lag;
 	raft_time	failover_timeout;
 	raft_time	stall_timeout;

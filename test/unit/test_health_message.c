@@ -122,6 +122,13 @@ test_ended_lease(void)
 	   memcmp(&got, &sent, sizeof(got)) == 0, "the end of a lease arrives unchanged");
 	ok(pgraft_health_message_decode(&got, bytes, length - 8) && got.ended_lease == 0,
 	   "a health message of release 1.5 ends no lease");
+	sent.ended_lease = 0;
+	sent.asks_for_wal = true;
+	length = pgraft_health_message_encode(&sent, bytes);
+	ok(length <= PGRAFT_HEALTH_MESSAGE_MAX_BYTES && pgraft_health_message_decode(&got, bytes, length) &&
+	   memcmp(&got, &sent, sizeof(got)) == 0, "a health message tells that the walreceiver asks for WAL");
+	ok(pgraft_health_message_decode(&got, bytes, length - 1) && !got.asks_for_wal,
+	   "a health message of release 1.6 does not tell that");
 }
 
 static bool

@@ -107,6 +107,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_demote,
 	&ctl_cmd_pause,
 	&ctl_cmd_resume,
+	&ctl_cmd_commit_alone,
 	&ctl_cmd_restart,
 	&ctl_cmd_reinit,
 	&ctl_cmd_maintenance,

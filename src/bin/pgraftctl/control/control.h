@@ -20,6 +20,7 @@ extern const CtlCommand ctl_cmd_promote;
 extern const CtlCommand ctl_cmd_demote;
 extern const CtlCommand ctl_cmd_pause;
 extern const CtlCommand ctl_cmd_resume;
+extern const CtlCommand ctl_cmd_commit_alone;
 extern const CtlCommand ctl_cmd_restart;
 extern const CtlCommand ctl_cmd_reinit;
 extern const CtlCommand ctl_cmd_maintenance;

@@ -92,7 +92,7 @@ add_patroni(PQExpBuffer text, const PGresult *patroni, bool has_standby_names)
 	const char *slots = value_of(patroni, PATRONI_SLOTS);
 
 	if (value_of(patroni, PATRONI_STRICT) != NULL)
-		appendPQExpBufferStr(text, "  - Patroni's synchronous_mode_strict.  Commits continue when no standby is left.\n"
+		appendPQExpBufferStr(text, "  - Patroni's synchronous_mode_strict.  With two servers, commits continue without the standby.\n"
 							 "    To make them wait, run after the first join: " SET_STRICT "\n");
 	if (value_of(patroni, PATRONI_ASYNC) != NULL && !has_standby_names)
 		appendPQExpBufferStr(text, "  - Patroni's asynchronous replication.  Commits wait for a standby as soon as one has joined.\n"
@@ -124,7 +124,7 @@ ctl_report_former_standby(const CtlOptions *options, const char *name, PGconn *p
 	if (value_of(patroni, PATRONI_STRICT) != NULL &&
 		ctl_value(ctl_try_query(primary, "SELECT 1 WHERE current_setting('pgraft.synchronous_mode') <> 'strict'", 0, NULL, CTL_SLOW_SECONDS)) != NULL)
 	{
-		pg_log_warning("Patroni's synchronous_mode_strict does not carry over: commits continue when no standby is left");
+		pg_log_warning("Patroni's synchronous_mode_strict does not carry over: with two servers, commits continue without the standby");
 		pg_log_warning_hint("To make them wait, run after this join: " SET_STRICT);
 	}
 	PQclear(patroni);

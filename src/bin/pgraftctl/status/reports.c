@@ -70,7 +70,8 @@ const CtlCommand ctl_cmd_history = {
 static const char *const settings_query =
 "SELECT name AS \"Setting\", current_setting(name) AS \"Value\","
 " CASE WHEN name IN (" PRIMARY_SETTINGS ", 'pgraft.maximum_lag_on_failover',"
-" 'pgraft.synchronous_site', 'pgraft.standby_sites') THEN 'cluster: the primary''s value applies'"
+" 'pgraft.commit_alone', 'pgraft.synchronous_site', 'pgraft.standby_sites')"
+" THEN 'cluster: the primary''s value applies'"
 " WHEN name IN ('pgraft.cluster_id', 'wal_segment_size', 'data_checksums')"
 " THEN 'cluster: all members need the same'"
 " WHEN sourcefile LIKE '%/" PGRAFT_CLUSTER_CONF "' THEN 'cluster: pgraftctl config'"
