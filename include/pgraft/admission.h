@@ -21,6 +21,12 @@
 /* The most that a member dials: its configuration, and as many newcomers. */
 #define PGRAFT_MAX_PEERS (2 * RAFT_MAX_MEMBERS)
 
+/*
+ * A handshake that expects an incarnation with this bit is an objection to a recovery.  The other bits are the
+ * length of the sender's streak (succession.h).
+ */
+#define PGRAFT_OBJECTION (UINT64CONST(1) << 63)
+
 /* A table that the host owns, with room for RAFT_MAX_MEMBERS. */
 typedef struct PgraftPeerTable
 {
@@ -87,7 +93,7 @@ extern const char *pgraft_admission_missing_name(const char *expected, const Pgr
 extern bool pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_known);
 
 /* Returns whether even a stranger from this cluster is told our cluster's number. */
-extern bool pgraft_admission_announces_takeover(const PgraftNetSelf *self, raft_u64 cluster_uid);
+extern bool pgraft_admission_announces_cluster(const PgraftNetSelf *self, raft_u64 cluster_uid);
 
 /* Returns whether the sender belongs to another cluster of this name, and expects its member here. */
 extern bool pgraft_admission_is_claim(const PgraftNetSelf *self, const PgraftFrameHeader *header,

@@ -529,6 +529,12 @@ extern bool pgraft_ha_pass_archive_gate(const char *file);
 /* Returns false, and logs that `file` must wait, if the backup repository may be another cluster's. */
 extern bool pgraft_ha_may_use_repository(const char *file);
 
+/*
+ * Starts "pgraftctl repository verify", with an option unless that is NULL.  The command has its own time limit,
+ * and writes to the server's log.  Returns its process id, or 0 after a line in the log.
+ */
+extern pid_t pgraft_ha_spawn_repository_verify(char *option);
+
 /* Raises an error if this session begins a backup into another cluster's repository. */
 extern void pgraft_ha_check_backup_start(void);
 

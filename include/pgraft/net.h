@@ -55,6 +55,7 @@ typedef struct PgraftNetSelf
 	raft_u64	process;		/* random, the same as long as the process
 								 * lives */
 	bool		has_taken_over; /* a takeover has created its cluster */
+	bool		never_yields;	/* to a cluster that its own has replaced */
 	char		cluster_id[64];
 	char		name[RAFT_NAME_SIZE];
 	char		address[RAFT_ADDRESS_SIZE]; /* advertised */

@@ -96,8 +96,9 @@ typedef struct PgraftIdentity
 	char		cluster_id[64]; /* pgraft.cluster_id when the cluster was made */
 	int			format_version; /* of the cluster, as far as the member has
 								 * applied the log (version.h) */
-	raft_id		replaced_by;	/* who has said that "recover" has replaced
-								 * this cluster; 0 = nobody */
+	raft_id		replaced_by;	/* the member whose cluster continues in the
+								 * place of this one; the own id = a restored
+								 * cluster does; 0 = none */
 	raft_u64	successor;		/* the cluster whose takeover has stopped this
 								 * member; 0 = none */
 	bool		removed;		/* the member knows that its membership has

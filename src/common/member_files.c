@@ -93,9 +93,21 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"repository", 0,
 		"Makes the archiver verify the owner of the [backup repository](archive.md#the-backup-repository)."
 	},
+	[PGRAFT_FILE_SERVICE] = {
+		"service", 0,
+		"When a cluster with a backup repository has last served without a break."
+	},
+	[PGRAFT_FILE_OUTLIVED] = {
+		"outlived", 0,
+		"The date of a replacement in the backup repository that [does not stop this cluster](repairs.md#old-members-after-a-restore)."
+	},
 	[PGRAFT_FILE_RECOVERED] = {
 		"recovered", 0,
 		"Makes the first promotion after `pgraftctl recover` [skip timeline numbers](../operate/backups.md#timeline-numbers)."
+	},
+	[PGRAFT_FILE_PROVISIONAL] = {
+		"provisional", 0,
+		"Marks a cluster from `pgraftctl recover` that [may still yield](repairs.md#old-members-after-a-recovery) to the old one."
 	},
 	[PGRAFT_FILE_REINDEX] = {
 		"reindex", 0,

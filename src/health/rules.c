@@ -61,10 +61,11 @@ static const PgraftHealthRule rules[] = {
 		"for a disk.",
 	},
 	{.code = PGRAFT_CODE_CLUSTER_REPLACED, .check = "worker", .severity = PGRAFT_CRITICAL,
-		.meaning = "\"pgraftctl recover\" has replaced this server's cluster.",
+		.meaning = "After \"pgraftctl recover\" or a restore, another cluster continues in the place of this server's.  "
+		"This server has stopped accepting writes, and keeps its data.",
 		.detail = "$1",
-		.hint = "Stop this server and its supervisor, empty its directories, and let it join the new "
-		"cluster.  The server log says how to keep the old one.",
+		.hint = "Save what only this server has.  Then stop it and its supervisor, empty its directories, and let it "
+		"join the other cluster.  The server log says how to keep this one.",
 	},
 	{.code = PGRAFT_CODE_CREATED_BY_MISTAKE, .check = "worker", .severity = PGRAFT_CRITICAL,
 		.meaning = "\"pgraftctl init\" has created this cluster in the place of a member of a running cluster.  "

@@ -121,30 +121,35 @@ pgraft_ha_check_backup_start(void)
 				 errhint("Run \"pgraftctl repository check\" on this member to see its owner.")));
 }
 
-/*
- * Runs "pgraftctl repository verify" if the repository is managed, and returns its exit status, or -1.
- * The command has its own time limit, and writes to the server's log.
- */
+pid_t
+pgraft_ha_spawn_repository_verify(char *option)
+{
+	char		program[MAXPGPATH];
+	char	   *argv[] = {program, pstrdup("repository"), pstrdup("verify"), pstrdup("-D"), DataDir, option, NULL};
+	pid_t		child;
+
+	strlcpy(program, my_exec_path, sizeof(program));
+	get_parent_directory(program);
+	strlcat(program, "/pgraftctl", sizeof(program));
+	errno = posix_spawn(&child, program, NULL, NULL, argv, environ);
+	if (errno == 0)
+		return child;
+	ereport(LOG, (errmsg("could not execute \"%s\": %m", program)));
+	return 0;
+}
+
+/* Runs "pgraftctl repository verify" if the repository is managed, and returns its exit status, or -1. */
 static int
 verify_repository(void)
 {
-	char		program[MAXPGPATH];
-	char	   *argv[] = {program, pstrdup("repository"), pstrdup("verify"), pstrdup("-D"), DataDir, NULL};
 	pid_t		child;
 	pid_t		exited;
 	int			status;
 
 	if (!pgraft_member_file_exists(pgraft_storage_directory(), PGRAFT_FILE_REPOSITORY))
 		return 0;
-	strlcpy(program, my_exec_path, sizeof(program));
-	get_parent_directory(program);
-	strlcat(program, "/pgraftctl", sizeof(program));
-	errno = posix_spawn(&child, program, NULL, NULL, argv, environ);
-	if (errno != 0)
-	{
-		ereport(LOG, (errmsg("could not execute \"%s\": %m", program)));
+	if ((child = pgraft_ha_spawn_repository_verify(NULL)) == 0)
 		return -1;
-	}
 	while ((exited = waitpid(child, &status, WNOHANG)) == 0)
 	{
 		/* a session must not hold up a demotion */

@@ -204,7 +204,7 @@ pgraft_conn_fill_header(const PgraftConn *conn, PgraftFrameType type, size_t len
 {
 	pgraft_admission_fill_header(&conn->net->self, conn->is_stranger, conn->id, conn->incarnation,
 								 header);
-	if (conn->is_stranger && pgraft_admission_announces_takeover(&conn->net->self, conn->cluster_uid))
+	if (conn->is_stranger && pgraft_admission_announces_cluster(&conn->net->self, conn->cluster_uid))
 		header->cluster_uid = conn->net->self.cluster_uid;
 	if (conn->claimant[0] != '\0')
 	{

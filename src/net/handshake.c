@@ -54,10 +54,15 @@ pgraft_admission_is_stranger(PgraftHelloStatus status, bool name_is_known)
 	return status != PGRAFT_HELLO_OK && !name_is_known;
 }
 
-/* The old site can learn of the takeover in no other way if its members were removed here. */
+/*
+ * The old site can learn of the takeover in no other way if its members were removed here.  After "recover",
+ * the number tells the old members that this cluster never yields.
+ */
 bool
-pgraft_admission_announces_takeover(const PgraftNetSelf *self, raft_u64 cluster_uid)
+pgraft_admission_announces_cluster(const PgraftNetSelf *self, raft_u64 cluster_uid)
 {
+	if (self->never_yields && pgraft_admission_has_replaced(self->cluster_uid, cluster_uid))
+		return true;
 	return self->has_taken_over && cluster_uid != self->cluster_uid &&
 		cluster_uid >> PGRAFT_FAMILY_SHIFT == self->cluster_uid >> PGRAFT_FAMILY_SHIFT;
 }

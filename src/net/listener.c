@@ -497,7 +497,7 @@ check_name(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello 
 	if (conn->state == CONN_DEAD)
 		return false;
 	missing = pgraft_admission_missing_name(expected, hello, has_name, &certificate);
-	if (missing != NULL && pgraft_admission_announces_takeover(&net->self, header->cluster_uid))
+	if (missing != NULL && pgraft_admission_announces_cluster(&net->self, header->cluster_uid))
 		refuse_old_site(conn, header);
 	else if (missing == expected)
 		pgraft_conn_end(conn, END_NAME,
@@ -509,7 +509,7 @@ check_name(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello 
 	return missing == NULL;
 }
 
-/* Tells a member of the old site of the takeover, although another member has its id now. */
+/* Tells a member of the old cluster of the takeover or the recovery, although another member has its id now. */
 static void
 refuse_old_site(PgraftConn *conn, const PgraftFrameHeader *header)
 {

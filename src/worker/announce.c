@@ -14,10 +14,11 @@
  *			4	its default for that limit, as in PgraftIdentity.store_size
  *				address hints (src/net/hint.c), each a host name and an address with their NULs
  *			1	NUL, which ends the hints
- *			1	1, which says that the sender exchanges marks (marks.h); release 1.6 ends before it
+ *			8	the length of its streak in milliseconds (src/policy/streak.c)
  *
- * A newer sender may add more data.  The request is sent again after a reload.  Only a
- * member of the first release answers it (first_release.c).
+ * Release 1.6 ends before the streak, and exchanges no marks (marks.h).  A newer sender may add more data.
+ * The request is sent again after a reload, and when the streak changes.  Only a member of the first release
+ * answers it (first_release.c).
  *
  * A member that joins takes the limit of the first member that it hears, normally the
  * leader, as its own default (src/shared/store_size.c).
@@ -41,7 +42,7 @@
 
 #include "internal.h"
 
-#define DATA_BYTES (4 + PGRAFT_RELEASE_SIZE + 12 + PGRAFT_HINTS_BYTES + 2)
+#define DATA_BYTES (4 + PGRAFT_RELEASE_SIZE + 12 + PGRAFT_HINTS_BYTES + 1 + 8)
 
 static size_t encode(const PgraftNode *node, raft_id peer, unsigned char *buffer);
 static size_t measure_hints(const char *hints, size_t length);
@@ -93,8 +94,8 @@ encode(const PgraftNode *node, raft_id peer, unsigned char *buffer)
 	pgraft_put_u32(rest + 4, (uint32) pgraft_store_size());
 	pgraft_put_u32(rest + 8, node->identity.store_size);
 	rest[12 + hints] = '\0';
-	rest[13 + hints] = 1;
-	return 4 + sizeof(PGRAFT_VERSION) + 12 + hints + 2;
+	pgraft_put_u64(rest + 12 + hints + 1, (uint64) pgraft_streak_length(&node->streak, pgraft_boottime_us() / 1000));
+	return 4 + sizeof(PGRAFT_VERSION) + 12 + hints + 1 + 8;
 }
 
 /* Returns the length of the hints before the empty string that ends them, or 0 if there is none. */
@@ -122,8 +123,10 @@ pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest
 		inherit_store_size(node, pgraft_get_u32(end + 5), pgraft_get_u32(end + 9));
 	else
 		inherit_store_size(node, PGRAFT_STORE_SIZE_FORMER, PGRAFT_STORE_SIZE_FORMER);
-	if (rest < 14 + (ptrdiff_t) hints)
+	if (rest < 21 + (ptrdiff_t) hints)
 		pgraft_marks_forget(&node->marks, node->raft, peer);
+	else if (pgraft_streak_hear(&node->streak, pgraft_boottime_us() / 1000, (int64) pgraft_get_u64(end + 14 + hints)))
+		pgraft_announce_to_all(node);
 	if (request->length < 4)
 		return;
 	if (rest > 12)

@@ -35,6 +35,7 @@
 #include "pgraft/removal.h"
 #include "pgraft/request.h"
 #include "pgraft/storage.h"
+#include "pgraft/succession.h"
 #include "pgraft/version.h"
 
 #define PGRAFT_RECONNECT_MS 1000	/* between two attempts to reach a member */
@@ -93,6 +94,8 @@ typedef struct PgraftNode
 	bool		is_copy;		/* another member says so: to be acted on */
 	raft_index	moved_commit;	/* what the leader has committed, as heard
 								 * since */
+	bool		is_provisional; /* its cluster may yield: see provisional.c */
+	PgraftStreak streak;		/* by pgraft_boottime_us(), in ms */
 	bool		lost;			/* the directory is missing: see lost.c */
 	uint64		lost_cluster;	/* blank: whose data this server has; 0 = not
 								 * known */
@@ -316,11 +319,18 @@ extern void pgraft_node_restart_as_copy(PgraftNode *node);
 
 /* ---- replaced.c ---- */
 
-/* Resets the detection of a replaced cluster.  Called when the member opens its log. */
-extern void pgraft_replaced_begin(void);
+/* Resets the detection of a replaced cluster.  Called before the member opens its log. */
+extern void pgraft_replaced_begin(PgraftNode *node);
 
-/* Records that `peer` has refused this member because "recover" replaced its cluster. */
-extern void pgraft_replaced_reported(PgraftNode *node, raft_id peer);
+/* Keeps node->streak current.  Called in each turn, before any message is read. */
+extern void pgraft_replaced_observe(PgraftNode *node);
+
+/* Records the answer of `peer` to a handshake.  `cluster_uid` is 0 unless a refusal has told it. */
+extern void pgraft_replaced_answered(PgraftNode *node, raft_id peer, PgraftHelloStatus status,
+									 raft_u64 cluster_uid);
+
+/* Makes the handshakes with a peer objections, if this member objects to the cluster that answers there. */
+extern void pgraft_replaced_add_objection(PgraftNetPeer *peer);
 
 /*
  * Returns whether this incoming or outgoing message must be dropped, because it could start an
@@ -328,14 +338,45 @@ extern void pgraft_replaced_reported(PgraftNode *node, raft_id peer);
  */
 extern bool pgraft_replaced_ignores(const struct raft_message *message);
 
-/*
- * Stops the member if its cluster was reported as replaced and no other leader appears.  Called in
- * each turn.
- */
+/* Stops the member if another cluster is to continue in the place of its own.  Called in each turn. */
 extern void pgraft_replaced_watch(PgraftNode *node);
 
 /* Puts the member of a replaced cluster into the failed state until its identity file changes. */
 extern void pgraft_replaced_wait(PgraftNode *node);
+
+/* ---- provisional.c ---- */
+
+/* Records that "recover" makes the cluster with this number from the member's.  Logs a failure. */
+extern bool pgraft_provisional_record(const PgraftNode *node, raft_u64 cluster_uid);
+
+/* Sets node->is_provisional. */
+extern void pgraft_provisional_begin(PgraftNode *node);
+
+/*
+ * Judges the handshake of a member of a replaced cluster, if it is an objection.  Returns true while a
+ * decision waits for pgraft_provisional_step().  No old member may be notified meanwhile.
+ */
+extern bool pgraft_provisional_hears(PgraftNode *node, const PgraftFrameHeader *header);
+
+/* Returns the member to whose objection this cluster yields, or 0.  Records that it never will. */
+extern raft_id pgraft_provisional_step(PgraftNode *node);
+
+/* ---- owner_check.c ---- */
+
+/* Reads when the cluster has last served.  The log must not have been opened yet. */
+extern void pgraft_owner_check_begin(const PgraftNode *node);
+
+/*
+ * Begins the check if one is due, and returns whether the member must wait for its result.  The member's
+ * store must be current.
+ */
+extern bool pgraft_owner_check_holds(const PgraftNode *node);
+
+/* Returns whether the repository has said that this cluster was replaced.  Called in each turn. */
+extern bool pgraft_owner_check_step(PgraftNode *node);
+
+/* Records until when the cluster has served.  Called when the worker exits. */
+extern void pgraft_owner_check_end(const PgraftNode *node);
 
 /* ---- mistaken.c ---- */
 

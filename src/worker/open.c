@@ -43,7 +43,7 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 	PgraftRecovery recovery;
 	PgraftStorageStats stats;
 
-	pgraft_replaced_begin();
+	pgraft_replaced_begin(node);
 	pgraft_ha_restart_catch_up();
 	memset(&node->log_sizes, 0, sizeof(node->log_sizes));
 

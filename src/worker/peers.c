@@ -213,7 +213,10 @@ pgraft_peers_refresh(PgraftNode *node)
 	n = pgraft_admission_list_peers(&own, peers);
 	for (i = 0; i < n; i++)
 		if (pgraft_is_member(node, peers[i].id))
+		{
 			pgraft_use_initial_endpoint(&peers[i]);
+			pgraft_replaced_add_objection(&peers[i]);
+		}
 	memset(&error, 0, sizeof(error));
 	if (pgraft_net_set_peers(node->net, peers, n, &error) != PGRAFT_OK)
 		pgraft_report(LOG, &error);
@@ -265,6 +268,8 @@ on_hello(void *context, const PgraftFrameHeader *header, const PgraftHello *hell
 	if (result.step == PGRAFT_ADMISSION_FOREIGN_CLUSTER &&
 		!pgraft_takeover_heard(node, header->from, header->cluster_uid))
 		pgraft_record_foreign_peer(node, header->from, header->cluster_uid);
+	if (result.status == PGRAFT_HELLO_REPLACED && pgraft_provisional_hears(node, header))
+		return PGRAFT_HELLO_BUSY;
 	if (result.step == PGRAFT_ADMISSION_QUERY_MEMBERS)
 		pgraft_query_who_is(node, header->from);
 	if (result.status != PGRAFT_HELLO_OK)
@@ -424,6 +429,7 @@ on_peer_up(void *context, raft_id peer)
 	node->members_published = 0;	/* sessions decide by who answers */
 	if (node->raft == NULL)
 		return;
+	pgraft_replaced_answered(node, peer, PGRAFT_HELLO_OK, 0);
 	pgraft_announce(node, peer);
 	pgraft_rollback_reconnect(node, peer);
 	raft_peer_found(node->raft, peer);
@@ -477,8 +483,7 @@ on_peer_refused(void *context, raft_id peer, PgraftHelloStatus status, raft_u64 
 	if ((status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED) &&
 		pgraft_takeover_heard(node, peer, cluster_uid))
 		return;
-	if (status == PGRAFT_HELLO_REPLACED)
-		pgraft_replaced_reported(node, peer);
+	pgraft_replaced_answered(node, peer, status, cluster_uid);
 	if (status == PGRAFT_HELLO_WRONG_CLUSTER || status == PGRAFT_HELLO_REPLACED)
 		pgraft_record_foreign_peer(node, peer, cluster_uid);
 	if (status == PGRAFT_HELLO_DUPLICATE && node->raft != NULL)

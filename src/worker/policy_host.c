@@ -152,8 +152,10 @@ static void
 carry_out_lease(PgraftNode *node, const struct raft_status *status)
 {
 	bool		ends = actions.ends_lease;
+	bool		is_held = input.loaded && (actions.lease_until > 0 || pgraft_streak_has_leader(&node->streak)) &&
+		pgraft_owner_check_holds(node);
 
-	if (actions.lease_until > 0)
+	if (actions.lease_until > 0 && !is_held)
 	{
 		raise_fence((uint64) actions.lease_until, input.document->epoch);
 

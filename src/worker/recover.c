@@ -6,8 +6,8 @@
  *
  * Two entries are added to its log: a configuration that has this member alone, and a
  * revision well above all that the lost members can have given out.  The cluster gets
- * a new number first.  So members of the old one that turn up again are refused, and stop
- * (replaced.c).  A crash between the two steps leaves a member without a majority, as
+ * a new number first.  So members of the old one that turn up again are refused, and one of
+ * the clusters stops (replaced.c).  A crash between the two steps leaves a member without a majority, as
  * before, and the command can be given again.
  *
  * A moved directory that nobody has found (moved.c) speaks to nobody before it has its new
@@ -63,6 +63,7 @@ static bool listens_longer(PgraftNode *node, const struct raft_status *status,
 static bool can_elect(PgraftNode *node, raft_time heard_since);
 static void change_configuration(struct raft_config *config, raft_id self, bool keeps_others);
 static raft_u64 draw_cluster(raft_u64 own, uint32 steps);
+static bool record_provisional(const PgraftNode *node, raft_u64 cluster_uid, PgraftError *error);
 static bool append_beginning(PgraftNode *node, struct raft_config *config, uint32 steps, PgraftError *error);
 static int	make_entries(const PgraftNode *node, struct raft_config *config, uint32 steps,
 						 struct raft_entry *entries);
@@ -228,7 +229,8 @@ pgraft_make_cluster(PgraftNode *node, uint32 steps, PgraftError *error)
 	identity.cluster_uid = draw_cluster(identity.cluster_uid, steps);
 	identity.removed = false;
 	identity.successor = 0;
-	if (pgraft_storage_write_identity(&node->io, node->directory, &identity, error) != PGRAFT_OK ||
+	if ((steps == 0 && !record_provisional(node, identity.cluster_uid, error)) ||
+		pgraft_storage_write_identity(&node->io, node->directory, &identity, error) != PGRAFT_OK ||
 		!append_beginning(node, &config, steps, error))
 	{
 		pgraft_node_fail(node, error, "its new cluster could not be created");
@@ -263,6 +265,15 @@ draw_cluster(raft_u64 own, uint32 steps)
 		number = pgraft_admission_next_cluster(own, pgraft_random_u64());
 	while (pgraft_is_takeover(number));
 	return number;
+}
+
+static bool
+record_provisional(const PgraftNode *node, raft_u64 cluster_uid, PgraftError *error)
+{
+	if (pgraft_provisional_record(node, cluster_uid))
+		return true;
+	pgraft_error(error, PGRAFT_ERR_IO, "could not create file \"%s\"", pgraft_ha_path(PGRAFT_FILE_PROVISIONAL));
+	return false;
 }
 
 /* In one batch: all of it is there after a crash, or nothing. */

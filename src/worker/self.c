@@ -27,6 +27,7 @@ pgraft_self_fill(const PgraftNode *node, PgraftNetSelf *self)
 	self->incarnation = node->storage != NULL ? node->identity.incarnation : 0;
 	self->cluster_uid = node->storage != NULL ? node->identity.cluster_uid : 0;
 	self->has_taken_over = pgraft_is_takeover(self->cluster_uid);
+	self->never_yields = !node->is_provisional;
 	self->process = node->boot_session;
 	strlcpy(self->cluster_id, pgraft_cluster_id, sizeof(self->cluster_id));
 	pgraft_own_name(self->name);

@@ -105,6 +105,7 @@ worker_exit(int code, Datum arg)
 	pgraft_queue_detach_worker(0, (Datum) 0);
 	pgraft_service_fail_all(&node, "The consensus worker of this server ended.");
 	pgraft_queue_wake_answered();
+	pgraft_owner_check_end(&node);
 	pgraft_node_end(&node);
 	memset(&node.status.raft, 0, sizeof(node.status.raft));
 	node.status.worker_state = PGRAFT_WORKER_STOPPED;
@@ -157,6 +158,7 @@ run_turn(void)
 		raft_tick(node.raft, node.now);
 		raft_set_date(node.raft, (raft_time) Max(time(NULL), 0) * 1000);
 	}
+	pgraft_replaced_observe(&node);
 	if (node.net != NULL)
 		pgraft_net_poll(node.net, node.now);
 	if (node.net != NULL && !pgraft_peers_should_listen(&node))

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # Members that return after "pgraftctl recover" stop, and elect no second primary.  A cluster
-# that has worked all the time continues.
+# that has worked all the time continues, and the recovered one stops, until an operator accepts it.
 
 use strict;
 use warnings FATAL => 'all';
@@ -20,7 +20,7 @@ recover_after_epochs();
 old_members_return();
 operator_takes_it_back();
 working_cluster_goes_on();
-frozen_cluster_stops();
+operator_prefers_recovered_cluster();
 done_testing();
 
 # The worker replays its log.  It logs the changes of a document that the server may act on.
@@ -87,26 +87,24 @@ sub working_cluster_goes_on
 {
 	my $primary = $cluster->wait_primary;
 	my $standby = 4 - $primary;
-	my $began = time;
 
-	$cluster->wait_until('the members no longer count as just returned', sub { time > $began + 11 });
 	$cluster->start_node(2);
-	$cluster->eventually_is($_, "SELECT DISTINCT status FROM pgraft_health WHERE check_name = 'cluster identity'", 'critical', "member $_ reports the other cluster") for 1, 3;
+	$cluster->eventually_is(2, $stopped =~ s/LIKE .*/LIKE '%has worked all the time%'/r, 'critical', 'the recovered cluster yields to the one that the operator has chosen');
+	ok(!($cluster->try_query(2, 'INSERT INTO kept VALUES (10)', 10))[0], 'the cluster that has yielded accepts no write');
+	ok(($cluster->try_query($primary, 'INSERT INTO kept VALUES (10)', 10))[0], 'the old cluster accepts writes');
 	$cluster->query($standby, "SELECT pgraft_switchover($standby)");
 	$cluster->wait_until('the new primary leads', sub { $cluster->ask($standby, "SELECT pgraft_transfer_leadership($standby)") });
 	is($cluster->query($standby, $stopped), '', 'a cluster that has worked meanwhile continues, and can elect a leader');
 	return;
 }
 
-sub frozen_cluster_stops
+sub operator_prefers_recovered_cluster
 {
-	my $began;
+	my ($command) = slurp_file($cluster->node(2)->logfile) =~ /HINT: .* run: (pgraftctl accept .*)/;
 
-	$cluster->eventually_is($_, 'SELECT pgraft_get_leader() IS NOT NULL', 't', "member $_ has a leader") for 1, 3;
-	$cluster->freeze_all($_) for 1, 3;
-	$began = time;
-	$cluster->wait_until('more time has passed than an election takes', sub { time > $began + 6 });
-	$cluster->thaw($_) for 1, 3;
-	$cluster->eventually_is($_, $stopped, 'critical', "member $_ stops after it was frozen") for 1, 3;
+	command_ok([ 'sh', '-c', "$command --yes" ], 'the command in the log of the recovered member works');
+	$cluster->eventually_is($_, $stopped, 'critical', "old member $_ stops for the accepted cluster") for 1, 3;
+	$cluster->eventually_is(2, 'SELECT accepts_writes FROM pg_stat_pgraft_ha', 't', 'the recovered cluster accepts writes again');
+	is($cluster->query(2, 'SELECT sum(a) FROM kept'), 103, 'it has kept its data');
 	return;
 }

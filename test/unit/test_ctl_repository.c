@@ -126,6 +126,31 @@ test_succession(void)
 	ok(!ctl_plan_stanza(&stanza, &user, false).writes_owner, "turning backups off and on makes no successor");
 }
 
+static void
+test_replaced(void)
+{
+	CtlStanza	stanza = ctl_parse_stanza(IN_USE);
+	CtlRepositoryUser user = shop;
+	const char *predecessor = OWNER("shop", "h1,h2", "bb", "off") "replaced = 'cc:5'\n";
+	int64		date;
+
+	stanza.owner = ctl_format_reservation(&shop, predecessor);
+	date = ctl_replaced_at(stanza.owner, "bb");
+	ok(date > 5 && ctl_replaced_at(stanza.owner, "cc") == 5, "a reservation adds the owner to the replaced clusters");
+	is_text(ctl_repository_field(ctl_format_reservation(&shop, stanza.owner), "replaced"),
+			ctl_repository_field(stanza.owner, "replaced"), "a repeated restore keeps them");
+	stanza.owner = ctl_plan_stanza(&stanza, &user, false).owner;
+	ok(ctl_replaced_at(stanza.owner, "bb") == date && ctl_replaced_at(stanza.owner, "aa") == 0, "the successor keeps them");
+	ok(!ctl_plan_stanza(&stanza, &user, false).writes_owner, "its next setup changes nothing");
+	user.family = "bb";
+	stanza.owner = ctl_plan_stanza(&stanza, &user, true).owner;
+	is_text(ctl_repository_field(stanza.owner, "replaced"), "cc:5", "a claim clears its cluster, and replaces no other");
+	stanza.owner = predecessor;
+	ok(ctl_replaced_at(ctl_plan_stanza(&stanza, &shop, false).owner, "bb") > 5, "the successor from a manual restore replaces the owner");
+	ok(ctl_replaced_at(ctl_format_reservation(&shop, OWNER("shop", "h1", "bb,cc", "on")), "bb") == 0,
+	   "of two owners, none counts as replaced");
+}
+
 int
 main(int argc, char **argv)
 {
@@ -133,6 +158,7 @@ main(int argc, char **argv)
 	pg_logging_init(argv[0]);
 	test_info();
 	test_setup();
+	test_replaced();
 	test_succession();
 	return tap_done();
 }

@@ -8,7 +8,7 @@
  * can do that.  Then an operator must confirm that no other server uses them.  The
  * server may run: it reads the identity file every second.
  *
- * The same command lets a member continue whose cluster "recover" has replaced by mistake
+ * The same command lets a member continue that has stopped for another cluster after "recover" or a restore
  * (src/worker/replaced.c), or that was notified of a removal by somebody with a stolen key.
  * It also keeps a cluster that has stopped because it seems to be a second "init" (src/worker/mistaken.c).
  *
@@ -31,6 +31,7 @@
 static int	run(CtlOptions *options);
 static bool keep_created_cluster(CtlOptions *options, const char *mark);
 static bool confirm_rollback(CtlOptions *options, const char *directory, const PgraftIdentity *identity);
+static bool keep_stopped_cluster(CtlOptions *options, const PgraftIdentity *identity, const char *directory);
 static bool confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_to);
 
 const CtlCommand ctl_cmd_accept = {
@@ -41,7 +42,7 @@ const CtlCommand ctl_cmd_accept = {
 	.details = "Lets a member vote again after its consensus directory was moved or restored.  First "
 	"make sure that no other server uses a copy of this directory.  A member that was rolled back to a snapshot "
 	"needs this only if no member can lead without it.\n"
-	"It also lets a member continue if `recover` replaced its cluster by mistake, or if its cluster has stopped "
+	"It also lets a member continue if it has stopped for another cluster after `recover` or a restore, or if its cluster has stopped "
 	"because `init` created it in the place of another cluster's member.  A "
 	"member that was notified of its removal forgets the removal at its next start.",
 	.example = "accept -D /srv/pg/data",
@@ -80,6 +81,7 @@ run(CtlOptions *options)
 	if (code == PGRAFT_OK || code == PGRAFT_ERR_CLONE)
 	{
 		ctl_exit_unless(confirm(options, &identity, code == PGRAFT_ERR_CLONE ? directory : NULL));
+		ctl_exit_unless(identity.replaced_by == 0 || keep_stopped_cluster(options, &identity, directory));
 		if (code == PGRAFT_ERR_CLONE)
 			(void) ctl_remove_file(mark);	/* it is a copy, and no mistake */
 		if (code == PGRAFT_ERR_CLONE || was_rolled_back)
@@ -131,15 +133,31 @@ confirm_rollback(CtlOptions *options, const char *directory, const PgraftIdentit
 	return true;
 }
 
+/* Asks whether a cluster is to continue instead of the other, and removes the cause of its stop if it can. */
+static bool
+keep_stopped_cluster(CtlOptions *options, const PgraftIdentity *identity, const char *directory)
+{
+	/* the cluster counts as having served at any time, until it serves again */
+	if (identity->replaced_by == identity->node_id)
+		return ctl_confirm(options,
+						   psprintf("A restore has replaced cluster \"%s\" of member %u.  The old cluster lacks the data written to the new one, and does not stop it.  Are all members of the new one stopped, and their directories emptied?",
+									identity->cluster_id, identity->node_id)) &&
+			ctl_write_file(pgraft_member_file_path(directory, PGRAFT_FILE_SERVICE),
+						   psprintf("0 " INT64_FORMAT "\n", PG_INT64_MAX), 0600);
+	if (pgraft_member_file_exists(directory, PGRAFT_FILE_PROVISIONAL))
+		return ctl_confirm(options,
+						   psprintf("\"pgraftctl recover\" has created this cluster \"%s\" while the one of member %u went on working.  This cluster lacks the data written to that one.  Should it accept writes again, and stop that one instead?",
+									identity->cluster_id, identity->replaced_by)) &&
+			ctl_remove_file(pgraft_member_file_path(directory, PGRAFT_FILE_PROVISIONAL));
+	return ctl_confirm(options,
+					   psprintf("\"pgraftctl recover\" has replaced cluster \"%s\" of member %u, and member %u belongs to the new one.  The old cluster lacks the data written to the new one.  If a member of the new cluster starts again, it is a second primary and can stop the old cluster.  Are they all stopped, and their directories emptied?",
+								identity->cluster_id, identity->node_id, identity->replaced_by));
+}
+
 /* Asks one question for each record that is taken back.  `moved_to` is NULL for a directory at home. */
 static bool
 confirm(CtlOptions *options, const PgraftIdentity *identity, const char *moved_to)
 {
-	if (identity->replaced_by != 0 &&
-		!ctl_confirm(options,
-					 psprintf("\"pgraftctl recover\" has replaced cluster \"%s\" of member %u, and member %u belongs to the new one.  The old cluster lacks the data written to the new one.  If a member of the new cluster starts again, it is a second primary and can stop the old cluster.  Are they all stopped, and their directories emptied?",
-							  identity->cluster_id, identity->node_id, identity->replaced_by)))
-		return false;
 	if (identity->successor != 0 &&
 		!ctl_confirm(options,
 					 psprintf("Another site has taken over cluster \"%s\" of member %u.  If that site still works, it will stop this member again.  Should the member forget the takeover?",

@@ -16,6 +16,7 @@
 
 #include "pgraft/archive_files.h"
 #include "pgraft/backup_keys.h"
+#include "pgraft/succession.h"
 
 #include "cluster/cluster.h"
 #include "repository/repository.h"
@@ -24,6 +25,7 @@
 #define CLAIM "run \"pgraftctl repository claim\" as \"postgres\" on the primary's machine."
 
 static bool lacks_archived_wal(const CtlRepositoryCheck *check);
+static CtlIdentity read_member(const char *data_directory);
 
 CtlRepositoryCheck
 ctl_begin_repository_check(PGconn *connection, int member)
@@ -85,13 +87,10 @@ int
 ctl_verify_repository(const char *data_directory)
 {
 	CtlStanza	stanza = {0};
-	CtlIdentity identity;
+	CtlIdentity identity = read_member(data_directory);
 	PgraftStanzaKind kind;
 	PgraftRepositoryState state;
 
-	ctl_exit_unless(ctl_read_identity(data_directory, &identity));
-	if (identity.node_id == 0)
-		pg_fatal("the server in \"%s\" is not a member of a cluster", data_directory);
 	ctl_read_owner_file(NULL, &stanza);
 	kind = stanza.error != NULL ? PGRAFT_STANZA_UNAVAILABLE :
 		ctl_classify_owner(stanza.owner, ctl_cluster_family(identity.cluster_uid));
@@ -111,6 +110,44 @@ ctl_verify_repository(const char *data_directory)
 		return CTL_OK;
 	ctl_explain_repository(PG_LOG_ERROR, state, &stanza);
 	return state == PGRAFT_REPOSITORY_FOREIGN ? PGRAFT_EXIT_FOREIGN : CTL_FAILED;
+}
+
+/* The record outlasts the streak that has shown the replacement to be a rehearsal. */
+int
+ctl_verify_not_replaced(const char *data_directory, int64 since, int64 until)
+{
+	CtlStanza	stanza = {0};
+	CtlIdentity identity = read_member(data_directory);
+	const char *record = pgraft_member_file_path(identity.directory, PGRAFT_FILE_OUTLIVED);
+	int64		outlived = strtoll(ctl_read_or_empty(record), NULL, 10);
+	int64		replaced_at;
+
+	ctl_read_owner_file(NULL, &stanza);
+	if (stanza.error != NULL)
+	{
+		ctl_explain_repository(PG_LOG_WARNING, PGRAFT_REPOSITORY_UNAVAILABLE, &stanza);
+		return CTL_FAILED;
+	}
+	replaced_at = ctl_replaced_at(stanza.owner, ctl_cluster_family(identity.cluster_uid));
+	if (pgraft_succession_repository_stops(replaced_at, outlived, since, until))
+	{
+		pg_log_error("a restore has replaced this cluster with one at %s", ctl_repository_field(stanza.owner, "addresses"));
+		return PGRAFT_EXIT_FOREIGN;
+	}
+	return replaced_at == 0 || replaced_at == outlived ||
+		ctl_write_file(record, psprintf(INT64_FORMAT "\n", replaced_at), 0600) ? CTL_OK : CTL_FAILED;
+}
+
+/* Returns the identity of a member, or exits. */
+static CtlIdentity
+read_member(const char *data_directory)
+{
+	CtlIdentity identity;
+
+	ctl_exit_unless(ctl_read_identity(data_directory, &identity));
+	if (identity.node_id == 0)
+		pg_fatal("the server in \"%s\" is not a member of a cluster", data_directory);
+	return identity;
 }
 
 char *

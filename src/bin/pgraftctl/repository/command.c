@@ -36,6 +36,16 @@ static const CtlOption in_use_option = {
 	.kind = CTL_VALUE_FLAG, .variable = &is_in_use
 };
 
+static const char *last_service = NULL;
+
+static const CtlOption last_service_option = {
+	.name = "last-service",
+	.argument = "FROM,TO",
+	.text = "check only whether a restore has replaced the cluster, which has last served at these times, in ms since 1970; "
+	"a member does that after a break",
+	.kind = CTL_VALUE_TEXT, .variable = &last_service, .is_newer = true
+};
+
 static const CtlCommand check_command = {
 	.name = "repository check",
 	.summary = "check that this member sees the cluster's repository",
@@ -84,7 +94,7 @@ static const CtlCommand verify_command = {
 	"The archiver and the backups run it before they write.  "
 	"The exit status is 5 if another cluster owns the repository.",
 	.example = "repository verify -D /srv/pg/data",
-	.options = {CTL_OPTS_SERVER},
+	.options = {CTL_OPTS_SERVER, &last_service_option},
 	.server = CTL_OWNS_SERVER,
 	.run = run_verify
 };
@@ -168,7 +178,18 @@ run_setup(PGconn *connection, const CtlOptions *options)
 static int
 run_verify(CtlOptions *options)
 {
-	return ctl_verify_repository(options->data_directory);
+	long long	since;
+	long long	until;
+	char		rest;
+
+	if (last_service == NULL)
+		return ctl_verify_repository(options->data_directory);
+	if (sscanf(last_service, "%lld,%lld%c", &since, &until, &rest) != 2)
+	{
+		pg_log_error("invalid value \"%s\" for option --last-service, which takes two numbers with a comma between", last_service);
+		return CTL_USAGE;
+	}
+	return ctl_verify_not_replaced(options->data_directory, since, until);
 }
 
 /* Checks the repository, and prints, reports and returns its state. */

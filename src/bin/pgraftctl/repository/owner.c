@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/time.h>
+
 #include "pgraft/takeover.h"
 
 #include "cluster/cluster.h"
@@ -45,6 +47,38 @@ ctl_format_owner(const CtlRepositoryUser *user, const char *id, const char *owne
 					user->name != NULL ? ctl_conf_entry("cluster", user->name) : "",
 					ctl_conf_entry("origin", user->origin), ctl_conf_entry("addresses", user->addresses),
 					ctl_conf_entry("owners", owners), ctl_conf_entry("presumed", is_presumed ? "on" : "off"));
+}
+
+/* The field "replaced" is a list of "family:date". */
+char *
+ctl_with_replaced(const char *owner, const char *former, bool replaces)
+{
+	const char *owners = ctl_repository_field(former, "owners");
+	const char *all = ctl_repository_field(former, "replaced");
+	const char *kept = "";
+	struct timeval now;
+
+	gettimeofday(&now, NULL);
+	if (replaces && owners[0] != '\0' && ctl_count_items(owners) == 1)
+		all = psprintf("%s:%lld%s%s", owners, now.tv_sec * 1000LL + now.tv_usec / 1000, all[0] != '\0' ? "," : "", all);
+	for (char **item = ctl_split_list(all); *item != NULL; item++)
+		if (!lists(ctl_repository_field(owner, "owners"), pnstrdup(*item, strcspn(*item, ":"))))
+			kept = psprintf("%s,%s", kept, *item);
+	return psprintf("%s%s", owner, kept[0] != '\0' ? ctl_conf_entry("replaced", kept + 1) : "");
+}
+
+int64
+ctl_replaced_at(const char *owner, const char *family)
+{
+	const char *item = strstr(psprintf(",%s", ctl_repository_field(owner, "replaced")), psprintf(",%s:", family));
+
+	return item != NULL ? strtoll(strchr(item, ':') + 1, NULL, 10) : 0;
+}
+
+char *
+ctl_format_reservation(const CtlRepositoryUser *successor, const char *former)
+{
+	return ctl_with_replaced(ctl_format_owner(successor, "", "", false), former, true);
 }
 
 PgraftStanzaKind

@@ -292,6 +292,18 @@ extern const char *ctl_repository_field(const char *text, const char *name);
 extern char *ctl_format_owner(const CtlRepositoryUser *user, const char *id, const char *owners,
 							  bool is_presumed);
 
+/*
+ * Returns a new owner file with the replaced clusters that the former one lists, except the owners of the new.
+ * With `replaces`, the only owner of the former joins them.
+ */
+extern char *ctl_with_replaced(const char *owner, const char *former, bool replaces);
+
+/* Returns the date in ms at which a restore has replaced the cluster of this family, or 0. */
+extern int64 ctl_replaced_at(const char *owner, const char *family);
+
+/* Returns the owner file that locks the old members out, and reserves the repository for their successor. */
+extern char *ctl_format_reservation(const CtlRepositoryUser *successor, const char *former);
+
 /* Classifies a stanza by its owner file alone. */
 extern PgraftStanzaKind ctl_classify_owner(const char *owner, const char *family);
 
@@ -376,6 +388,12 @@ extern void ctl_report_repository(PGconn *connection, const CtlRepositoryCheck *
 
 /* Checks by the owner file whether a member may write to the repository.  Returns an exit code. */
 extern int	ctl_verify_repository(const char *data_directory);
+
+/*
+ * Checks by the owner file whether a restore has replaced a member's cluster, which has last served between
+ * these dates.  Returns an exit code.
+ */
+extern int	ctl_verify_not_replaced(const char *data_directory, int64 since, int64 until);
 
 /*
  * Returns the server's data directory.  Exits if PGHOST has led to another machine, which has other

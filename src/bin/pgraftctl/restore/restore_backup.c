@@ -111,7 +111,7 @@ lock_out_old_members(CtlReplay *replay, const char *address)
 	replay->is_refused = !ctl_exists(replay->directory, "postgresql.conf");
 	if (replay->is_refused)
 		return ctl_fail("the backup has no \"postgresql.conf\"; restore its cluster with \"pgraftctl apply --restore\"");
-	if (!ctl_write_owner_file(NULL, ctl_format_owner(&successor, "", "", false)))
+	if (!ctl_write_owner_file(NULL, ctl_format_reservation(&successor, stanza.owner)))
 		return false;
 	ctl_progress("The old members are locked out of the backup repository.\n");
 	return true;
