@@ -2,14 +2,14 @@
 
 # The restore of the Helm chart (deploy/container/pgraft-restore) ends at a gap in the archive only if it has
 # a target, or if the loss is allowed.  A target time is reached on the timeline that was in use then.
-# A copy is separated from its source, and a replacement locks the source out of the repository.
+# A copy reaches nothing outside until its operator allows it, and a replacement locks the source out of the repository.
 
 use strict;
 use warnings FATAL => 'all';
 
 use IPC::Run;
 use PgraftServer;
-use PgraftSystem qw(append exit_code);
+use PgraftSystem qw(append exit_code free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -34,6 +34,7 @@ $server->append_conf('postgresql.conf', "max_prepared_transactions = 3\nwal_leve
 $server->start;
 $server->safe_psql('postgres', q{CREATE ROLE report PASSWORD 'old'; ALTER SYSTEM SET archive_timeout = '1h';
 	SET client_min_messages = error; CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION p WITH (connect = false)});
+reach_outside();
 command_like([qw(pgraftctl repository contents)], qr/\Aempty$/, 'a new repository is empty');
 for my $step ([qw(stanza-create stanza)], [qw(backup backups)])
 {
@@ -53,7 +54,7 @@ for my $table (qw(first second))
 my @segments = map { $server->safe_psql('postgres', "SELECT pg_walfile_name(pg_switch_wal() - 1) FROM pg_create_restore_point('point$_')") } 1 .. 3;
 $server->stop;
 
-restore('a complete archive', 0, qr/archive recovery complete/);
+restore('a complete archive', 0, qr/archive recovery complete.*Disabled the subscriptions feed.*Disabled foreign tables/s);
 modes();
 my ($lost) = glob("$directory/repository/archive/main/*/*/$segments[1]-*");
 rename($lost, "$directory/segment") or die "could not move a segment: $!";
@@ -82,6 +83,81 @@ command_fails_like([ qw(pgraftctl restore-backup -D), $server->data_dir ], qr/is
 damaged_page();
 done_testing();
 
+# Gives the source ways to reach other servers.  The tables and the language stand in for those of extensions.
+sub reach_outside
+{
+	my ($host, $port) = ($server->host, $server->port);
+
+	append("$directory/outside.conf", "recovery_end_command = 'true'\n");
+	$server->append_conf('postgresql.conf', "archive_cleanup_command = 'true'\ninclude '$directory/outside.conf'\n");
+	$server->safe_psql('postgres', 'CREATE TABLE origin AS SELECT 7 AS n; CREATE DATABASE "a shop"');
+	$server->safe_psql('a shop', <<"SQL");
+CREATE EXTENSION postgres_fdw;
+CREATE EXTENSION dblink;
+CREATE SERVER source FOREIGN DATA WRAPPER postgres_fdw OPTIONS (host '$host', port '$port', dbname 'postgres');
+CREATE USER MAPPING FOR PUBLIC SERVER source;
+CREATE FOREIGN TABLE by_fdw (n int) SERVER source OPTIONS (table_name 'origin');
+CREATE VIEW by_dblink AS SELECT * FROM dblink('host=$host port=$port dbname=postgres', 'TABLE origin') t (n int);
+CREATE FUNCTION handler() RETURNS language_handler LANGUAGE c AS '\$libdir/plpgsql', 'plpgsql_call_handler';
+CREATE LANGUAGE untrusted HANDLER handler;
+CREATE FUNCTION script() RETURNS int LANGUAGE untrusted AS 'BEGIN RETURN 7; END';
+CREATE VIEW by_script AS SELECT script();
+CREATE SCHEMA cron CREATE TABLE job (jobid bigint, active bool);
+CREATE SCHEMA pglogical CREATE TABLE subscription (sub_id oid, sub_enabled bool);
+ALTER EXTENSION dblink ADD TABLE cron.job;
+ALTER EXTENSION dblink ADD TABLE pglogical.subscription;
+INSERT INTO cron.job VALUES (1, true), (2, false), (3, true);
+INSERT INTO pglogical.subscription VALUES (1, true);
+CREATE VIEW running AS SELECT string_agg(jobid::text, ' ' ORDER BY jobid), (SELECT sub_enabled FROM pglogical.subscription) FROM cron.job WHERE active;
+SQL
+	$server->safe_psql('postgres', 'ALTER DATABASE "a shop" ALLOW_CONNECTIONS false');
+	return;
+}
+
+# Starts a restored directory beside its source, and returns a function that runs a statement there.
+sub open_restored
+{
+	my ($data, $port) = @_;
+	my $in = sub {
+		my ($database, $sql) = @_;
+
+		IPC::Run::run([ 'psql', '-XAt', '-p', $port, '-d', $database, '-c', $sql ], '>&', \my $output);
+		return $output =~ s/\n\z//r;
+	};
+
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $data, '-l', "$data.log", '-o', "-p $port -c archive_mode=off -c hba_file=" . $server->data_dir . '/pg_hba.conf');
+	like($in->('a shop', 'SELECT'), qr/not currently accepting/, 'a closed database is still closed');
+	$in->('postgres', 'ALTER DATABASE "a shop" ALLOW_CONNECTIONS true');
+	return sub { $in->('a shop', @_) };
+}
+
+sub isolation
+{
+	my ($data) = @_;
+	my $port = free_port();
+	my $ask = open_restored($data, $port);
+	my @connect = (qw(pgraftctl connect-copy --yes -h), $server->host, '-p', $port);
+
+	$server->start;
+	like($ask->("TABLE $_"), qr/disabled in a copy.*pgraftctl connect-copy/, "a copy refuses the query $_") for qw(by_fdw by_dblink by_script);
+	is($ask->('TABLE running'), '|f', 'a copy runs no job and no subscription of an extension');
+	is($ask->(q{SELECT string_agg(name, ' ') FROM pg_file_settings WHERE name ~ '^archive_|_command$' AND applied AND setting <> ''}), '',
+		"a copy runs none of its source's commands");
+	is(slurp_file("$directory/outside.conf"), "recovery_end_command = 'true'\n", "a file outside the copy's directory is unchanged");
+
+	command_like([ @connect, '--only', 'jobs' ], qr/^Enabled jobs of pg_cron in "a shop"[.]$/, 'connect-copy --only jobs');
+	is($ask->('TABLE running'), '1 3|f', 'only the jobs that were active run again');
+	like($ask->('TABLE by_fdw'), qr/disabled in a copy/, 'foreign tables are still disabled');
+	$ask->('UPDATE cron.job SET active = false WHERE jobid = 3');
+	command_like(\@connect, qr/^Enabled foreign tables/, 'connect-copy');
+	is($ask->("TABLE $_"), 7, "after connect-copy, the query $_ works") for qw(by_fdw by_dblink by_script);
+	is($ask->('TABLE running'), '1|f', 'a job that the operator has paused since stays paused');
+	command_like(\@connect, qr/^Nothing to do/, 'a second connect-copy');
+	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data);
+	$server->stop;
+	return;
+}
+
 sub damaged_page
 {
 	my $data = $server->data_dir;
@@ -108,14 +184,15 @@ sub modes
 	like(slurp_file("$plain/pgraft.cluster.conf"), qr/^max_prepared_transactions = 3$/m, 'the first start has room for prepared transactions');
 
 	append($owner, "owners = 'aaaaaa,bbbbbb'\n");
-	restore('a copy', 0, qr/Disabled the subscriptions feed.*Removed the passwords of report/s, 'PGRAFT_RESTORE_AS=copy');
+	restore('a copy', 0, qr/Disabled the subscriptions feed.*run: pgraftctl connect-copy.*Removed the passwords of report/s, 'PGRAFT_RESTORE_AS=copy');
 	isnt($identifier->("$directory/a_copy"), $identifier->($plain), 'a copy has its own system identifier');
 	unlike(slurp_file("$directory/a_copy/postgresql.auto.conf"), qr/^archive_/m, 'a copy inherits no archive settings');
+	isolation("$directory/a_copy");
 	restore('a shared repository', 78, qr/several clusters have written/, 'PGRAFT_RESTORE_AS=replacement');
 	is(slurp_file($owner), "owners = 'aaaaaa,bbbbbb'\n", 'a copy and a refused replacement leave the owners alone');
 
 	unlink($owner) or die "could not remove the owner file: $!";
-	restore('a replacement', 0, qr/are locked out/, 'PGRAFT_RESTORE_AS=replacement',
+	restore('a replacement', 0, qr/are locked out(?!.*Disabled)/s, 'PGRAFT_RESTORE_AS=replacement',
 		"PGBACKREST_REPO2_PATH=$directory/lost");
 	like(slurp_file($owner), qr/^owners = ''$/m, 'after a replacement, the repository admits no old cluster');
 	restore('a replacement', 0, qr/\A\z/, 'PGRAFT_RESTORE_AS=replacement');

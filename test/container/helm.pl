@@ -61,7 +61,7 @@ sub without_cluster
 		[ "hba[0]=one\ntwo", qr/hba/ ], [ "settings.work_mem=1\n2", qr/work_mem/ ],
 		[ 'backup.s3.bucket=b,backup.claimName=c', qr/cannot both be set/ ], [ 'backup.s3.bucket=b,backup.s3.endpoint=http://s3', qr/must use HTTPS/ ],
 		[ 'restore.targetTime=2030-01-31 14:30:00+00', qr/restore needs a repository/ ],
-		[ 'restore.claimName=c,restore.targetTime=2030-01-31 14:30:00', qr/time with a zone/ ],
+		[ 'restore.mode=copy,restore.claimName=c,restore.targetTime=2030-01-31 14:30:00', qr/time with a zone/ ],
 		[ 'members.storage.size=10GB', qr/size/ ], [ 'proxy.poolMode=statement', qr/poolMode/ ],
 		[ 'proxy.sessionPort=6434,proxy.transactionPort=6434', qr/must differ/ ],
 		[ 'restore.mode=clone', qr/mode/ ], [ 'restore.mode=copy,backup.claimName=c', qr/restore needs a repository/ ],
@@ -69,7 +69,8 @@ sub without_cluster
 		[ 'restore.mode=replace', qr/describe it under "backup"/ ],
 		[ 'restore.mode=replace,backup.claimName=c,restore.path=/old', qr/describe it under "backup"/ ],
 		[ 'restore.mode=replace,backup.claimName=c', qr/set restore.oldMembersGoneAsOf/ ],
-		[ 'restore.s3.bucket=b,backup.s3.bucket=b', qr/backup.path to another/ ]);
+		[ 'restore.claimName=c', qr/set restore.mode/ ], [ 'restore.s3.bucket=b', qr/set restore.mode/ ],
+		[ 'restore.mode=copy,restore.s3.bucket=b,backup.s3.bucket=b', qr/backup.path to another/ ]);
 
 	is((attempt(qw(helm lint --strict), CHART))[0], 0, 'helm lint finds nothing');
 	for my $refusal (@refusals)
@@ -82,7 +83,7 @@ sub without_cluster
 	my @template = (qw(helm template pgraft), CHART, qw(--set application.role=shop));
 	is(must(@template), must(@template), '"helm template" gives the same text each time');
 	like(must(@template), qr/allow-data-loss: "false"/, 'a restore accepts no loss by default');
-	like(must(@template, '--set', 'restore.claimName=c,restore.allowDataLoss=true'), qr/allow-data-loss: "true"/, 'the Job gets restore.allowDataLoss');
+	like(must(@template, '--set', 'restore.mode=copy,restore.claimName=c,restore.allowDataLoss=true'), qr/allow-data-loss: "true"/, 'the Job gets restore.allowDataLoss');
 
 	for my $own ('/other', '/var/spool/pgbackrest/')
 	{

@@ -202,10 +202,10 @@ sub volume
 
 	$shop->in('pgraft-0', qw(psql -Xc), q{CREATE ROLE report LOGIN PASSWORD 'old'});
 	$shop->in('pgraft-0', qw(pgbackrest check));
-	my %restored = (%values, fullnameOverride => 'restored', proxy => { enabled => \0 }, restore => { claimName => 'backups', path => '/volume/pgraft' });
+	my %restored = (%values, fullnameOverride => 'restored', proxy => { enabled => \0 }, restore => { mode => 'copy', claimName => 'backups', path => '/volume/pgraft' });
 	must(\encode_json(\%restored), qw(helm install restored -n volume --wait --wait-for-jobs -f -), CHART);
 	is($shop->in('restored-0', qw(psql -XAt shop -c), 'TABLE orders'), 1, 'another release is restored from the same volume, to the end of the archive');
-	is(report_login($shop, 'restored-0'), "report\n", 'without restore.mode, other roles keep their passwords');
+	like(report_login($shop, 'restored-0'), qr/password authentication failed/, "the source's passwords do not work there");
 	return;
 }
 

@@ -104,7 +104,7 @@ sub archiving
 		'after a change of primary, WAL is archived through the spool directory');
 	eventually(sub { $shop->sql($primary, q{SELECT code FROM pgraft_health WHERE status <> 'ok'}) }, '',
 		'the cluster is healthy');
-	install_single('restored', restore => { %repository, path => '/maintained/pgraft' });
+	install_single('restored', restore => { %repository, mode => 'copy', path => '/maintained/pgraft' });
 	is($shop->in('restored-0', qw(psql -XAt shop -c), 'SELECT count(*) FROM orders'), 2,
 		'a restore with the same options has all rows');
 	must(qw(helm uninstall -n maintained pgraft restored));
@@ -115,7 +115,7 @@ sub no_checksums
 {
 	install_single('plain', initOptions => ['--no-data-checksums'], backup => { claimName => 'backups' });
 	is($shop->sql('plain-0', 'SHOW data_checksums'), 'off', 'the values can decline checksums');
-	install_single('copy', restore => { claimName => 'backups', path => '/maintained/plain' });
+	install_single('copy', restore => { mode => 'copy', claimName => 'backups', path => '/maintained/plain' });
 	is($shop->sql('copy-0', 'SHOW data_checksums'), 'off', 'a restored cluster is like its backup');
 	return;
 }

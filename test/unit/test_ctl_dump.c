@@ -40,6 +40,8 @@ main(void)
 	check_setting("pgraft.synchronous_mode", true, true);
 	check_setting("pgraft.poolers", true, false);
 	check_setting("pgraft.on_role_change", true, false);
+	check_setting("archive_cleanup_command", true, false);
+	check_setting("recovery_end_command", true, false);
 	check_setting("archive_timeout", true, false);
 	check_setting("Archive_Command", false, false);
 	check_setting("archive_library", false, false);

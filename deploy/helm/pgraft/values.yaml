@@ -50,10 +50,10 @@ backup:
   # With monitoring.enabled, an alert fires when the newest backup is older.
   maxAgeHours: 26
 
-# Creates a new cluster from backups, if mode, s3.bucket or claimName is set.
+# Creates a new cluster from backups, if mode is set.
 restore:
-  # "replace" continues a lost cluster in the repository under "backup".  "copy" only reads the repository below, and
-  # removes the passwords and disables the subscriptions.  Empty is like "copy", but keeps both.
+  # "replace" continues a lost cluster in the repository under "backup".  "copy" only reads the repository below,
+  # removes the passwords, and disables subscriptions, foreign tables and scheduled jobs.  A restore needs one of them.
   mode: ""
   # For "replace": today's date, such as "2030-01-31", to confirm that the old members are permanently gone.
   oldMembersGoneAsOf: ""

@@ -36,6 +36,9 @@ and "location" is the same for equal repositories.
 {{- else if or $s3.endpoint $values.path $values.existingSecret $values.targetTime $values.mode }}
 {{- fail (printf "%s needs a repository: set %s.s3.bucket or %s.claimName" $part $part $part) }}
 {{- end }}
+{{- if and (eq $part "restore") $location (not (get $root.Values $part).mode) }}
+{{- fail "set restore.mode to \"copy\" for a separate cluster, or to \"replace\" to continue a lost one; if this release was restored already, remove the values under \"restore\"" }}
+{{- end }}
 
 {{- if eq $part "backup" }}
 {{- $_ := merge $options (dict "repo1-retention-full" ($values.retention | default 7) "repo1-bundle" "y" "start-fast" "y" "compress-type" "zst") }}

@@ -66,7 +66,7 @@ ctl_adapt_catalogs(const CtlApply *apply, PGconn *connection)
 	}
 }
 
-/* Disables the subscriptions, and removes the source's passwords.  Exits if that fails. */
+/* Disables what reaches other servers, and removes the source's passwords.  Exits if that fails. */
 static void
 separate_copy(const CtlApply *apply, PGconn *connection)
 {
@@ -81,6 +81,9 @@ separate_copy(const CtlApply *apply, PGconn *connection)
 	ctl_exit_unless(is_separate);
 	if (names != NULL)
 		(void) ctl_report_item(CTL_ITEM_CHANGED, "subscriptions", psprintf("disabled %.1000s", names));
+	names = ctl_isolate_databases(connection);
+	if (names != NULL)
+		(void) ctl_report_item(CTL_ITEM_CHANGED, "isolation", psprintf("disabled %.1000s.  " CTL_CONNECT_COPY_HINT, names));
 	names = ctl_remove_passwords(connection, role);
 	if (names != NULL)
 		(void) ctl_report_item(CTL_ITEM_CHANGED, "passwords", psprintf("removed from %.1000s", names));

@@ -45,6 +45,8 @@ static const Exclusion exclusions[] = {
 	{"pgraft.hold_level", false, OLD_MEMBERS},
 	{"pgraft.standby_sites", false, OLD_MEMBERS},
 	{"pgraft.synchronous_site", false, OLD_MEMBERS},
+	{"archive_cleanup_command", true, AFFECTS_SOURCE},
+	{"recovery_end_command", true, AFFECTS_SOURCE},
 	{"pgraft.poolers", true, AFFECTS_SOURCE},
 	{"pgraft.on_role_change", true, AFFECTS_SOURCE}
 };

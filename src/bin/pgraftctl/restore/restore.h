@@ -20,6 +20,7 @@
 #include "repository/repository.h"
 #include "util/spawn.h"
 
+extern const CtlCommand ctl_cmd_connect_copy;
 extern const CtlCommand ctl_cmd_restore;
 extern const CtlCommand ctl_cmd_restore_backup;
 extern const CtlCommand ctl_cmd_scratch;
@@ -135,11 +136,25 @@ extern char *ctl_detach_subscriptions(PGconn *connection);
 /* Removes all passwords.  Returns the roles except the superuser, the proxy and `application`, or NULL. */
 extern char *ctl_remove_passwords(PGconn *connection, const char *application);
 
+/* Takes the commands that act on the source's archive or poolers out of a stopped server's configuration. */
+extern bool ctl_drop_source_commands(const char *directory);
+
 /*
  * Gives a cleanly stopped database a new system identifier, in initdb's format, and WAL that matches it.
  * PostgreSQL and pgBackRest then refuse to mix it with its source.
  */
 extern bool ctl_renew_system_identifier(const char *directory);
+
+/* ---- isolation.c ---- */
+
+/* What the operator is told after ctl_isolate_databases() has disabled something. */
+#define CTL_CONNECT_COPY_HINT "To enable them, run: pgraftctl connect-copy"
+
+/*
+ * Disables foreign tables, client functions, untrusted languages and scheduled jobs in all databases.  Returns
+ * a list of what it has found, or NULL.  Exits if that fails.
+ */
+extern char *ctl_isolate_databases(PGconn *connection);
 
 /* ---- replay.c ---- */
 

@@ -20,7 +20,7 @@
 
 static int	run_restore_backup(CtlOptions *options);
 static bool lock_out_old_members(CtlReplay *replay, const char *address);
-static void separate_copy(PGconn *connection);
+static void separate_from_source(PGconn *connection, bool is_copy);
 static bool set_password(PGconn *connection, const char *password);
 static bool adapt_files(const CtlReplay *replay, bool is_copy);
 
@@ -29,7 +29,7 @@ static const char *purpose = NULL;
 static const CtlOption purpose_option = {
 	.name = "as", .argument = "KIND",
 	.text = "`replacement` locks the old members out of the repository, for a new cluster with a member at --address; "
-	"`copy` removes all passwords, disables subscriptions, and changes the system identifier",
+	"`copy` removes all passwords, and changes the system identifier",
 	.kind = CTL_VALUE_TEXT, .variable = &purpose, .choices = "replacement|copy"
 };
 
@@ -40,6 +40,8 @@ const CtlCommand ctl_cmd_restore_backup = {
 	.summary = "restore a pgBackRest backup for a new cluster",
 	.details = "Restores a backup into the empty directory `DIR`, replays the archive, and leaves a stopped database "
 	"for `pgraftctl init`.  The Helm chart runs this command; with a cluster file, use `pgraftctl apply --restore`.\n"
+	"Only a replacement reaches other servers.  Any other database loses its archive commands, and its subscriptions, "
+	"foreign tables and scheduled jobs are disabled.  See `pgraftctl connect-copy`.\n"
 	"`PGBACKREST_STANZA` and the other variables of pgBackRest name the repository and the recovery target.  The "
 	"backup must contain `postgresql.conf`.  `--password-file` replaces the superuser's "
 	"password.  The exit status is 2 if recovery misses its target or ends at a gap.  After a failure, delete `DIR`.",
@@ -81,8 +83,8 @@ run_restore_backup(CtlOptions *options)
 		return replay.is_refused ? CTL_USAGE : CTL_FAILED;
 	if (purpose != NULL)
 		ctl_revoke_member_logins(replay.connection);
-	if (is_copy)
-		separate_copy(replay.connection);
+	if (!replay.replaces_source)
+		separate_from_source(replay.connection, is_copy);
 	ctl_exit_unless((options->password == NULL || set_password(replay.connection, options->password)) &&
 					ctl_end_replay(&replay) && adapt_files(&replay, is_copy));
 	printf("The backup is restored in \"%s\".\n", replay.directory);
@@ -117,15 +119,18 @@ lock_out_old_members(CtlReplay *replay, const char *address)
 	return true;
 }
 
-/* Disables the subscriptions, and removes the source's passwords.  Exits if that fails. */
+/* Disables what reaches other servers, and removes the source's passwords from a copy.  Exits if that fails. */
 static void
-separate_copy(PGconn *connection)
+separate_from_source(PGconn *connection, bool is_copy)
 {
 	const char *subscriptions = ctl_detach_subscriptions(connection);
-	const char *roles = ctl_remove_passwords(connection, "");
+	const char *disabled = ctl_isolate_databases(connection);
+	const char *roles = is_copy ? ctl_remove_passwords(connection, "") : NULL;
 
 	if (subscriptions != NULL)
 		ctl_progress("Disabled the subscriptions %.1000s.\n", subscriptions);
+	if (disabled != NULL)
+		ctl_progress("Disabled %.1000s.\n" CTL_CONNECT_COPY_HINT "\n", disabled);
 	if (roles != NULL)
 		ctl_progress("Removed the passwords of %.1000s.\n", roles);
 }
@@ -155,8 +160,10 @@ adapt_files(const CtlReplay *replay, bool is_copy)
 	if (!ctl_stage_dump(replay->directory, !replay->replaces_source) ||
 		!ctl_write_file(paths->cluster_conf, psprintf("%s%s", replay->required, replay->replaces_source ? "archive_mode = on\n" : ""), 0600))
 		return false;
-	return !is_copy ||
-		(ctl_read_file(paths->auto_conf, &automatic) &&
-		 ctl_replace_file(paths->auto_conf, ctl_conf_inherit(automatic, CTL_FROM_FOREIGN, false)) &&
-		 ctl_renew_system_identifier(replay->directory));
+	if (is_copy &&
+		!(ctl_read_file(paths->auto_conf, &automatic) &&
+		  ctl_replace_file(paths->auto_conf, ctl_conf_inherit(automatic, CTL_FROM_FOREIGN, false)) &&
+		  ctl_renew_system_identifier(replay->directory)))
+		return false;
+	return replay->replaces_source || ctl_drop_source_commands(replay->directory);
 }

@@ -17,6 +17,7 @@
 #include "common/controldata_utils.h"
 
 #include "cluster/cluster.h"
+#include "conf/conf.h"
 #include "datadir/datadir.h"
 #include "restore/restore.h"
 
@@ -36,6 +37,14 @@ static const char detach_subscriptions[] =
 static const char remove_passwords[] =
 "WITH r AS (UPDATE pg_authid SET rolpassword = NULL WHERE rolpassword IS NOT NULL RETURNING rolname)"
 " SELECT string_agg(rolname, ', ' ORDER BY rolname) FROM r WHERE rolname NOT IN ('postgres', 'pgraft_proxy', $1)";
+
+/* The settings by which a server acts on its source's archive or poolers, with the values that turn them off. */
+static const char *const source_commands[][2] = {
+	{"archive_mode", "off"}, {"archive_command", ""}, {"archive_library", ""}, {"archive_cleanup_command", ""},
+	{"restore_command", ""}, {"recovery_end_command", ""}, {"pgraft.poolers", ""}, {"pgraft.on_role_change", ""}
+};
+
+static bool is_inside(const char *directory, const char *path);
 
 bool
 ctl_check_single_writer(const char *owner, const CtlTarget *target)
@@ -61,6 +70,47 @@ char *
 ctl_remove_passwords(PGconn *connection, const char *application)
 {
 	return ctl_value(ctl_query(connection, remove_passwords, 1, &application, CTL_OR_EXIT));
+}
+
+/* An included file outside the directory may be the source's own, so its entries are overridden instead. */
+bool
+ctl_drop_source_commands(const char *directory)
+{
+	CtlConfiguration configuration = {0};
+	const char *overrides = "";
+
+	ctl_read_configuration(directory, &configuration);
+	for (const CtlListCell *file = configuration.files.head; file != NULL; file = file->next)
+	{
+		const char *text = ctl_read_or_empty(file->text);
+		const char *kept = text;
+
+		for (size_t i = 0; i < lengthof(source_commands); i++)
+		{
+			const char *name = source_commands[i][0];
+
+			if (ctl_conf_get(text, name) == NULL)
+				continue;
+			if (is_inside(directory, file->text))
+				kept = ctl_conf_remove(kept, (const char *[]) {name, NULL});
+			else
+				overrides = psprintf("%s%s", overrides, ctl_conf_entry(name, source_commands[i][1]));
+		}
+		if (kept != text && !ctl_replace_file(file->text, kept))
+			return false;
+	}
+	return overrides[0] == '\0' || ctl_add_settings(ctl_paths(directory)->auto_conf, overrides);
+}
+
+/* Returns whether a file is known to lie in the directory, after links are resolved. */
+static bool
+is_inside(const char *directory, const char *path)
+{
+	char		real_directory[PATH_MAX];
+	char		real_path[PATH_MAX];
+
+	return realpath(directory, real_directory) != NULL && realpath(path, real_path) != NULL &&
+		path_is_prefix_of_path(real_directory, real_path);
 }
 
 bool
