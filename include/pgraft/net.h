@@ -19,7 +19,7 @@
  * Peers are untrusted until TLS (when configured) has verified their chain and
  * their certificate names the member, and HELLO names the same member, this
  * cluster and this member.  Without certificates the listener binds loopback
- * addresses only and accepts loopback peers only.
+ * addresses only and speaks only to sockets of its own user.
  *
  * malloc/free only; time is the caller's monotonic milliseconds.
  *

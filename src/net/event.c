@@ -95,7 +95,10 @@ finish_connect(PgraftConn *conn)
 		conn->deadline = conn->opened_at + conn->net->options.handshake_timeout_ms;
 		pgraft_net_due(conn->net, conn->deadline);
 		if (conn->net->tls == NULL)
-			pgraft_peer_secured(conn);
+		{
+			if (pgraft_conn_check_owner(conn, &conn->address))
+				pgraft_peer_secured(conn);
+		}
 		else if (pgraft_tls_start(conn, false))
 			conn->state = CONN_TLS_HANDSHAKE;
 		else

@@ -5,8 +5,8 @@
  *
  * An accepted connection is not trusted.  Until its HELLO is accepted, it costs at most
  * a few kilobytes and handshake_timeout_ms.  There are at most max_pending such
- * connections, and a new one replaces the oldest.  Without TLS, only loopback addresses
- * may connect.  With TLS, every connection must use TLS.  After TLS has verified the
+ * connections, and a new one replaces the oldest.  Without TLS, only this user may connect,
+ * over a loopback address.  With TLS, every connection must use TLS.  After TLS has verified the
  * certificate chain, the certificate must contain the name in HELLO.  For the id of a
  * known member it must contain that member's name.  Then the host decides.  If it
  * refuses an unknown caller, the refusal contains no information about this member.
@@ -337,6 +337,8 @@ add_accepted(PgraftNet *net, int fd, const PgraftAddress *address)
 	net->n_pending++;
 	conn->deadline = net->now + net->options.handshake_timeout_ms;
 	pgraft_net_due(net, conn->deadline);
+	if (net->tls == NULL)
+		(void) pgraft_conn_check_owner(conn, address);
 }
 
 /* Of the pending, or of the open accepted connections; those in front are newer. */

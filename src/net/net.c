@@ -76,6 +76,7 @@ start(PgraftNet *net, PgraftError *error)
 	net->report = pgraft_report_create();
 	if (net->report == NULL)
 		return pgraft_error(error, PGRAFT_ERR_NOMEM, "out of memory");
+	net->user = geteuid();
 	net->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
 	if (net->epoll_fd < 0)
 		return pgraft_error(error, PGRAFT_ERR_IO, "could not create an epoll descriptor: %s",

@@ -93,6 +93,7 @@ typedef enum PgraftEnd
 	END_PROTOCOL,				/* violation after that */
 	END_LIMIT,					/* too many connections */
 	END_NOT_LOOPBACK,			/* remote without TLS */
+	END_FOREIGN_USER,			/* another local user without TLS */
 	END_ACCEPT,					/* accept() failed */
 	END_MEMORY,
 	END_QUIET					/* our own decision, nothing to report */
@@ -294,6 +295,7 @@ struct PgraftNet
 	PgraftNetSelf self;
 	PgraftNetCallbacks callbacks;
 	int			epoll_fd;
+	uid_t		user;			/* of this process */
 	raft_time	now;			/* of the last poll */
 	raft_time	next_deadline;	/* nothing is due before; may be too early */
 	bool		any_ready;		/* a connection has ready or broken set */
@@ -568,6 +570,9 @@ extern PgraftPeer *pgraft_peer_find(PgraftNet *net, raft_id id);
 
 /* Returns whether this is an IPv4 or IPv6 loopback address. */
 extern bool pgraft_is_loopback(const struct sockaddr *addr);
+
+/* Ends a plaintext connection and returns false, unless its other end belongs to this user or to root. */
+extern bool pgraft_conn_check_owner(PgraftConn *conn, const PgraftAddress *remote);
 
 /* Returns whether two addresses are equal, including their ports. */
 extern bool pgraft_address_equal(const PgraftAddress *one, const PgraftAddress *other);

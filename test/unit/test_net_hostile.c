@@ -504,6 +504,29 @@ test_unread_answers(void)
 	stop_all();
 }
 
+/* Gives up root, whose sockets are trusted, so it must be the last test. */
+static void
+test_other_user(void)
+{
+	unsigned char frame[2048];
+
+	ok(geteuid() != 0 || setuid(65534) == 0, "the test runs as an ordinary user");
+	start_cluster(1);
+	members[1].net->user++;
+	ok(is_refused(frame, raw_hello(frame, 2, 1, false)), "a plaintext connection of another user is closed");
+	is_u64(members[1].n_hello, 0, "another user's handshake does not reach the host");
+	is_u64(logged(&members[1], "members of different users need certificates"), 1, "another user's connection is logged");
+	stop_all();
+
+	start_cluster(2);
+	members[1].net->user++;
+	member_stop(2);
+	ok(member_start(2, NULL) == PGRAFT_OK && UNTIL(logged(&members[1], "belongs to user") > 0),
+	   "a member notices another user's listener on the port of its peer");
+	is_u64(members[2].n_hello, 0, "another user's listener gets no handshake");
+	stop_all();
+}
+
 int
 main(void)
 {
@@ -517,5 +540,6 @@ main(void)
 	test_descriptors();
 	test_fairness();
 	test_unread_answers();
+	test_other_user();
 	return tap_done();
 }
