@@ -32,6 +32,7 @@ extern int	pgraft_request_timeout; /* ms */
 extern int	pgraft_max_requests;	/* slots of the request queue */
 extern bool pgraft_fast_detection;
 extern int	pgraft_segment_size;	/* kB; 0 for the storage's default */
+extern bool pgraft_small_revisions;
 extern bool pgraft_hold_format_version; /* the cluster's format version stays
 										 * as it is */
 extern int	pgraft_readable_format_version; /* the greatest that this member

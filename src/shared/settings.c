@@ -53,6 +53,7 @@ int			pgraft_request_timeout = 5000;
 int			pgraft_max_requests = 256;
 bool		pgraft_fast_detection = true;
 int			pgraft_segment_size = 0;
+bool		pgraft_small_revisions = false;
 bool		pgraft_hold_format_version = false;
 int			pgraft_readable_format_version = PGRAFT_MAX_FORMAT_VERSION;
 char	   *pgraft_ssl_cert_file = NULL;
@@ -254,6 +255,13 @@ define_format_version_settings(void)
 							PGRAFT_MAX_FORMAT_VERSION, 0, PGRAFT_MAX_FORMAT_VERSION,
 							PGC_POSTMASTER, GUC_NOT_IN_SAMPLE,
 							NULL, NULL, NULL);
+	DefineCustomBoolVariable("pgraft.developer_small_revisions",
+							 "Begins a new cluster's revisions at 1, for tests with expected output.",
+							 NULL,
+							 &pgraft_small_revisions,
+							 false,
+							 PGC_POSTMASTER, GUC_NOT_IN_SAMPLE,
+							 NULL, NULL, NULL);
 	DefineCustomIntVariable("pgraft.developer_segment_size",
 							"Sets the size of new consensus log files, for tests.",
 							"0 selects the default size.",

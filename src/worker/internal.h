@@ -230,7 +230,7 @@ extern bool pgraft_lost_is_founder(void);
 /* Records the store's revision in the data directory, unless the recorded one is recent enough. */
 extern void pgraft_revision_step(const PgraftNode *node);
 
-/* Returns the revision with which a new cluster begins, or 0 if the data never belonged to a member. */
+/* Returns the revision with which a new cluster begins. */
 extern uint64 pgraft_first_revision(void);
 
 /* ---- initial.c ---- */

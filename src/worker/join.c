@@ -55,7 +55,6 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 {
 	struct raft_config *config = palloc0(sizeof(struct raft_config));
 	unsigned char *payload = palloc(RAFT_CONFIG_MAX_BYTES);
-	uint64		revision = pgraft_first_revision();
 	struct raft_entry entries[2];
 	struct raft_hard_state hard_state;
 	PgraftIdentity identity;
@@ -69,8 +68,7 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 	entries[0].type = RAFT_ENTRY_CONFIG;
 	entries[0].data = payload;
 	entries[0].length = raft_config_encode(config, payload, RAFT_CONFIG_MAX_BYTES);
-	if (revision > 0)
-		entries[1] = raise_entry(revision);
+	entries[1] = raise_entry(pgraft_first_revision());
 	memset(&hard_state, 0, sizeof(hard_state));
 	hard_state.term = 1;
 
@@ -82,7 +80,7 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 	identity.member_uid = pgraft_random_u64();
 	strlcpy(identity.cluster_id, pgraft_cluster_id, sizeof(identity.cluster_id));
 	if (pgraft_storage_create(&node->io, node->directory, &node->storage_options, &identity,
-							  &hard_state, entries, revision > 0 ? 2 : 1, error) != PGRAFT_OK)
+							  &hard_state, entries, lengthof(entries), error) != PGRAFT_OK)
 		return error->code == PGRAFT_ERR_NO_SPACE ? wait_for_space(node, error) : false;
 	node->identity = identity;
 	if (!pgraft_node_open(node, error))
@@ -97,10 +95,6 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 	ereport(LOG,
 			(errmsg("pgraft created cluster \"%s\" with %d initial members",
 					pgraft_cluster_id, config->n_members)));
-	if (revision > 0)
-		ereport(LOG,
-				(errmsg("pgraft begins the key-value store at revision %llu, because the data has belonged to another cluster",
-						(unsigned long long) revision)));
 	pfree(config);
 	pfree(payload);
 	pgraft_self_changed(node);

@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * revision.c
- *	  The first revision of a cluster that is created on a former member's data.
+ *	  The first revision of a new cluster.
  *
- * Revisions are fencing numbers, and tables keep them.  A backup has those tables, but not the store.  So
- * each member leaves a line in its data directory, from where it gets into every physical copy:
+ * Revisions are fencing numbers, and tables keep them.  A backup or a dump has those tables, but not the
+ * store.  So each member leaves a line in its data directory, from where it gets into every physical copy:
  *
  *		pgraft-revision 1 <a revision, 20 digits>
  *
@@ -12,9 +12,9 @@
  * recovery or a raise.  It need not be durable, because the next start writes it again.
  *
  * The former cluster may have continued after the copy.  Writes are slower than a clock in microseconds, and
- * "pgraftctl kv restore" continues just above that clock.  So the new cluster begins above both the line and
- * the clock.  The margin covers a thousand recoveries, or a clock that is eleven days late.  The numbers stay
- * below 2^53, which JSON and JavaScript represent exactly.
+ * "pgraftctl kv restore" continues just above that clock.  So each new cluster begins above the clock, and
+ * above the line if it has one.  The margin covers a thousand recoveries, or a clock that is eleven days
+ * late.  The numbers stay below 2^53, which JSON and JavaScript represent exactly.
  *
  * Event loop only; the worker's working directory is the data directory.
  *
@@ -31,11 +31,9 @@
 #include <unistd.h>
 
 #include "common/file_perm.h"
-#include "utils/timestamp.h"
 
-#include "pgraft/claim.h"
-#include "pgraft/copy.h"
 #include "pgraft/kv_store.h"
+#include "pgraft/settings.h"
 #include "pgraft/version.h"
 
 #include "internal.h"
@@ -71,15 +69,12 @@ pgraft_revision_step(const PgraftNode *node)
 uint64
 pgraft_first_revision(void)
 {
-	uint64		clock = (uint64) Max(timestamptz_to_time_t (GetCurrentTimestamp()), 0) * USECS_PER_SEC;
+	uint64		clock = (uint64) Max(pgraft_unix_us(), 0);
 	uint64		recorded;
 
-	if (read_revision(&recorded))
-		return Max(recorded, clock) + MARGIN;
-	if (access(REVISION_FILE, F_OK) == 0 || access(PGRAFT_DATA_EPOCH, F_OK) == 0 ||
-		pgraft_data_are_marked(PGRAFT_MEMBER_LINE, NULL))
-		return clock + MARGIN;
-	return 0;
+	if (pgraft_small_revisions)
+		return 0;
+	return (read_revision(&recorded) ? Max(recorded, clock) : clock) + MARGIN;
 }
 
 /* Returns false if the file is missing, or has no revision that can be used. */

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Fencing numbers never go back: not in a cluster that is created on a member's data, not after the manual's
-# move by pg_dump, and not by an overflow.  A fresh cluster has small ones.
+# Fencing numbers never go back: not in a cluster that is created on a member's data, not after a move by
+# pg_dump, and not by an overflow.
 
 use strict;
 use warnings FATAL => 'all';
@@ -20,8 +20,7 @@ $cluster->start;
 $cluster->form;
 my $old = $cluster->node(1);
 
-is(fence($old), 1, 'a fresh cluster begins with small numbers');
-$old->safe_psql('postgres', 'CREATE TABLE job AS SELECT pgraft_kv_raise_revision(500) AS fence');
+$old->safe_psql('postgres', 'CREATE TABLE job (fence) AS ' . LOCK);
 $old->backup('early');
 logical_move();
 physical_copies();
@@ -57,9 +56,12 @@ sub logical_move
 	$fresh->form;
 	my $new = $fresh->node(1);
 	$new->safe_psql('postgres', $dump);
+	cmp_ok(fence($new), '>', fence($old), 'a cluster that pg_dump has filled continues above the old numbers');
+	$old->safe_psql('postgres', 'UPDATE job SET fence = pgraft_kv_raise_revision(fence + 100000000000)');
+	$new->safe_psql('postgres', 'UPDATE job SET fence = ' . $old->safe_psql('postgres', 'TABLE job'));
 	$new->safe_psql('postgres', $raise);
 	cmp_ok(fence($new), '>', fence($old), "the manual's query raises the numbers above those of a table");
-	$old->safe_psql('postgres', 'SELECT pgraft_kv_raise_revision(5000000000)');
+	$old->safe_psql('postgres', 'SELECT pgraft_kv_raise_revision(pgraft_kv_revision() + 5000000000)');
 	move_store($old, $new);
 	cmp_ok(fence($new), '>', fence($old), 'a restore without keys raises the fencing numbers');
 	$new->stop('immediate');
