@@ -202,7 +202,7 @@ check_result(const Caller *caller, PgraftAdmissionResult result)
 static void
 check_answer(const Caller *caller, bool is_stranger)
 {
-	static const PgraftNetSelf selves[2] = {{0}, {OWN_ID, 2, 3, 4, false, CLUSTER, "node1", "host", 5}};
+	static const PgraftNetSelf selves[2] = {{0}, {OWN_ID, 2, 3, 4, false, false, CLUSTER, "node1", "host", 5}};
 	unsigned char frames[2][PGRAFT_FRAME_HEADER_BYTES + PGRAFT_HELLO_MAX_BYTES] = {{0}};
 	int			i;
 

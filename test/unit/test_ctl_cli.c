@@ -159,7 +159,7 @@ test_suggested_settings(void)
 		{"synchronous_mode", "\"quorum\""}, {"synchronous_mode_strict", "to \"strict\""},
 		{"tags.nofailover", "\"pgraft.primary_candidate\" to"}, {"tags.failover_priority", "\"pgraft.failover_priority\" on"},
 		{"watchdog.mode", "no watchdog"}, {"etcd3.port", "no DCS"}, {"restapi.port", "\"pgraft.http_port\""},
-		{"standby_cluster.host", "init --source"}, {"tags.replicatefrom", "relay"}, {"slots", "failover = true"},
+		{"standby_cluster.host", "init --source"}, {"tags.replicatefrom", "relay"}, {"slots", "local_slots"},
 		{"postgresql.callbacks.on_start", "\"pgraft.on_role_change\""}
 	};
 	char		endless[300] = "";

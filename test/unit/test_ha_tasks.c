@@ -157,6 +157,7 @@ leaves_sync_set_after(int kind, int mode, raft_time idle)
 	PgraftSyncInput input = {.document = &document, .now = 10000, .has_lease = true, .flushed = 100};
 
 	make_document(&(Row) {.members = "uuw", .k = 1}, kind);
+	input.may_commit_alone = true;
 	input.election_timeout = input.silence_timeout = 1000;
 	input.mode = document.mode = mode;
 	input.wanted_k = document.wanted_k = 1;

@@ -67,7 +67,8 @@ static const Functions functions[] = {
 	{"foreign", "client functions",
 		"oid IN (SELECT objid FROM pg_depend d JOIN pg_extension e ON e.oid = d.refobjid"
 		" WHERE classid = 'pg_proc'::regclass AND refclassid = 'pg_extension'::regclass AND deptype = 'e'"
-	" AND extname IN ('dblink', 'http', 'pg_curl')) AND oid NOT IN (SELECT fdwvalidator FROM pg_foreign_data_wrapper)"},
+		" AND extname IN ('dblink', 'http', 'pg_curl')) AND oid NOT IN (SELECT fdwvalidator FROM pg_foreign_data_wrapper)"
+	},
 	{"languages", "untrusted languages", "oid IN (SELECT lanplcallfoid FROM pg_language WHERE NOT lanpltrusted)"}
 };
 
@@ -185,7 +186,7 @@ isolate_database(PGconn *database, PQExpBuffer changes)
 {
 	for (size_t i = 0; i < lengthof(functions); i++)
 		if (run_sql(database, psprintf("UPDATE pg_proc SET prosrc = $1 || replace(prosrc, $1, '')"
-											" WHERE probin IS NOT NULL AND %s", functions[i].condition), DISABLED))
+									   " WHERE probin IS NOT NULL AND %s", functions[i].condition), DISABLED))
 			note_change(changes, database, functions[i].description);
 	for (size_t i = 0; i < lengthof(schedules); i++)
 		if (has_schedule(database, &schedules[i]) && pause_jobs(database, &schedules[i]))
@@ -200,7 +201,7 @@ connect_database(PGconn *database, PQExpBuffer changes)
 	for (size_t i = 0; i < lengthof(functions); i++)
 		if (is_chosen(functions[i].kind) &&
 			run_sql(database, psprintf("UPDATE pg_proc SET prosrc = replace(prosrc, $1, '')"
-											" WHERE starts_with(prosrc, $1) AND %s", functions[i].condition), DISABLED))
+									   " WHERE starts_with(prosrc, $1) AND %s", functions[i].condition), DISABLED))
 			note_change(changes, database, functions[i].description);
 	for (size_t i = 0; i < lengthof(schedules); i++)
 		if (is_chosen("jobs") && has_schedule(database, &schedules[i]) && resume_jobs(database, &schedules[i]))
@@ -219,7 +220,7 @@ static bool
 has_schedule(PGconn *database, const Schedule *schedule)
 {
 	return run_sql(database, "SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e'"
-						" AND objid = to_regclass($1)", psprintf("%s.%s", schedule->schema, schedule->table));
+				   " AND objid = to_regclass($1)", psprintf("%s.%s", schedule->schema, schedule->table));
 }
 
 /* Clears the flags, and adds the keys to the setting.  Returns whether any flag was set. */
@@ -232,8 +233,8 @@ pause_jobs(PGconn *database, const Schedule *schedule)
 	if (schedule->setting == NULL)
 		return run_sql(database, update, NULL);
 	if (!run_sql(database, psprintf("WITH j AS (%s RETURNING %s::text AS id)"
-										 " SELECT set_config($1, concat_ws(' ', current_setting($1, true), string_agg(id, ' ')), false)"
-										 " FROM j HAVING count(*) > 0", update, schedule->key), schedule->setting))
+									" SELECT set_config($1, concat_ws(' ', current_setting($1, true), string_agg(id, ' ')), false)"
+									" FROM j HAVING count(*) > 0", update, schedule->key), schedule->setting))
 		return false;
 	(void) run_sql(database, alter_database(database, psprintf("SET %s FROM CURRENT", schedule->setting)), NULL);
 	return true;
@@ -248,9 +249,9 @@ resume_jobs(PGconn *database, const Schedule *schedule)
 	if (schedule->setting == NULL || !run_sql(database, "SELECT WHERE current_setting($1, true) <> ''", schedule->setting))
 		return false;
 	has_resumed = run_sql(database, psprintf("UPDATE %s.%s SET %s = true WHERE NOT %s"
-												  " AND %s::text = ANY (string_to_array(current_setting($1), ' '))",
-												  schedule->schema, schedule->table, schedule->flag, schedule->flag,
-												  schedule->key), schedule->setting);
+											 " AND %s::text = ANY (string_to_array(current_setting($1), ' '))",
+											 schedule->schema, schedule->table, schedule->flag, schedule->flag,
+											 schedule->key), schedule->setting);
 	(void) run_sql(database, alter_database(database, psprintf("RESET %s", schedule->setting)), NULL);
 	return has_resumed;
 }
