@@ -99,8 +99,11 @@ extern bool pgraft_admission_announces_cluster(const PgraftNetSelf *self, raft_u
 extern bool pgraft_admission_is_claim(const PgraftNetSelf *self, const PgraftFrameHeader *header,
 									  const PgraftHello *hello, bool is_tls);
 
-/* Returns whether only a leader sends such a message. */
-extern bool pgraft_admission_proves_leader(const struct raft_message *message);
+/* The kind of request that carries marks (marks.h).  Its argument is 1 if the sender leads. */
+#define PGRAFT_MARKS_REQUEST 24
+
+/* Returns whether only a leader sends such a frame.  One that has marks of the receiver sends nothing else. */
+extern bool pgraft_admission_proves_leader(const PgraftFrameHeader *header, const unsigned char *payload);
 
 /* Initializes the header of a frame.  For a stranger it is all zeros, so that it reveals nothing. */
 extern void pgraft_admission_fill_header(const PgraftNetSelf *self, bool is_stranger, raft_id to,

@@ -143,6 +143,9 @@ extern bool pgraft_marks_may_send(const PgraftMarks *marks, const struct raft *r
 extern bool pgraft_marks_may_receive(PgraftMarks *marks, const struct raft *raft, raft_id from,
 									 const struct raft_message *message);
 
+/* Returns whether only a leader sends such a message. */
+extern bool pgraft_is_from_leader(const struct raft_message *message);
+
 /* Returns whether a passive member must drop this incoming or outgoing message. */
 extern bool pgraft_passive_ignores(const struct raft *raft, raft_id self, const struct raft_message *message);
 

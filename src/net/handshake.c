@@ -16,6 +16,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/admission.h"
+#include "pgraft/marks.h"
 #include "pgraft/takeover.h"
 
 /* A handshake that no other member could have sent gets no answer. */
@@ -79,10 +80,21 @@ pgraft_admission_is_claim(const PgraftNetSelf *self, const PgraftFrameHeader *he
 }
 
 bool
-pgraft_admission_proves_leader(const struct raft_message *message)
+pgraft_admission_proves_leader(const PgraftFrameHeader *header, const unsigned char *payload)
 {
-	return message->type == RAFT_MSG_APPEND || message->type == RAFT_MSG_HEARTBEAT ||
-		message->type == RAFT_MSG_SNAPSHOT;
+	PgraftWireScratch scratch = {0};
+	PgraftWireRequest request;
+	PgraftError error = {0};
+	struct raft_message message;
+	bool		is_decoded;
+
+	if (header->type == PGRAFT_FRAME_REQUEST)
+		return pgraft_wire_decode_request(payload, header->length, &request, &error) == PGRAFT_OK &&
+			request.kind == PGRAFT_MARKS_REQUEST && request.argument == 1;
+	is_decoded = header->type == PGRAFT_FRAME_RAFT &&
+		pgraft_wire_decode_message(header, payload, &scratch, &message, &error) == PGRAFT_OK;
+	pgraft_wire_free_scratch(&scratch);
+	return is_decoded && pgraft_is_from_leader(&message);
 }
 
 /* Begins the header of a frame.  A stranger gets zeros. */

@@ -25,7 +25,6 @@
 #include "internal.h"
 
 static const PgraftMarkPeer *find_peer(const PgraftMarks *marks, raft_id id);
-static bool is_from_leader(const struct raft_message *message);
 static bool hears_better_candidate(const PgraftMarks *marks, const struct raft *raft);
 static bool is_one_of_two(const struct raft *raft);
 
@@ -50,7 +49,7 @@ pgraft_marks_may_send(const PgraftMarks *marks, const struct raft *raft, raft_id
 	if (message == NULL || marks->state == PGRAFT_ROLLBACK_NONE)
 		return true;
 	if (marks->state == PGRAFT_ROLLBACK_NOTICED)
-		return !is_from_leader(message) && !pgraft_passive_ignores(raft, message->from, message);
+		return !pgraft_is_from_leader(message) && !pgraft_passive_ignores(raft, message->from, message);
 	return (message->type != RAFT_MSG_PREVOTE && message->type != RAFT_MSG_VOTE) ||
 		!hears_better_candidate(marks, raft);
 }
@@ -68,7 +67,7 @@ pgraft_marks_may_receive(PgraftMarks *marks, const struct raft *raft, raft_id fr
 		return true;
 	if (marks->state == PGRAFT_ROLLBACK_NOTICED &&
 		(pgraft_passive_ignores(raft, message->to, message) ||
-		 (is_from_leader(message) && message->term < marks->forgotten_term)))
+		 (pgraft_is_from_leader(message) && message->term < marks->forgotten_term)))
 		return false;
 	marks->leader_commit = pgraft_passive_hear_commit(marks->leader_commit, message);
 	return true;
@@ -88,8 +87,8 @@ find_peer(const PgraftMarks *marks, raft_id id)
 	return NULL;
 }
 
-static bool
-is_from_leader(const struct raft_message *message)
+bool
+pgraft_is_from_leader(const struct raft_message *message)
 {
 	return message->type == RAFT_MSG_APPEND || message->type == RAFT_MSG_HEARTBEAT ||
 		message->type == RAFT_MSG_SNAPSHOT;

@@ -102,13 +102,8 @@ void
 pgraft_mistaken_received(void *context, const PgraftFrameHeader *header, const unsigned char *payload,
 						 const char *host)
 {
-	PgraftNode *node = context;
-	struct raft_message message;
-	PgraftError error = {0};
-
-	if (claimed_id != 0 || header->type != PGRAFT_FRAME_RAFT ||
-		pgraft_wire_decode_message(header, payload, &node->scratch, &message, &error) != PGRAFT_OK ||
-		!pgraft_admission_proves_leader(&message))
+	(void) context;
+	if (claimed_id != 0 || !pgraft_admission_proves_leader(header, payload))
 		return;
 	claimed_id = header->to;
 	strlcpy(caller, host, sizeof(caller));

@@ -101,11 +101,16 @@ send_mark(PgraftNode *node, raft_id peer)
 	PgraftMarksInput input = observe(node);
 	PgraftMarkMessage message;
 	unsigned char bytes[PGRAFT_MARK_MESSAGE_BYTES];
+	PgraftWireRequest request = {.request = PGRAFT_NO_QUESTION, .kind = PGRAFT_REQUEST_MARKS, .length = sizeof(bytes), .data = bytes};
+	struct raft_status status;
 
+	StaticAssertStmt(PGRAFT_REQUEST_MARKS == PGRAFT_MARKS_REQUEST, "admission.h has the number");
 	if (!pgraft_contact(node, peer)->up || !pgraft_marks_message(&node->marks, &input, peer, &message))
 		return;
 	pgraft_mark_message_encode(&message, bytes);
-	(void) pgraft_send_request(node, peer, PGRAFT_REQUEST_MARKS, PGRAFT_NO_QUESTION, bytes, sizeof(bytes));
+	raft_status(node->raft, &status);
+	request.argument = status.state == RAFT_LEADER;
+	(void) pgraft_send_wire_request(node, peer, &request);
 }
 
 void

@@ -297,8 +297,6 @@ test_claims(void)
 		{"a server without a cluster is no claimant", "shop", 0, 2, 1, true, false}
 	};
 	PgraftNetSelf self = {.node_id = 1, .cluster_uid = 7, .cluster_id = "shop"};
-	struct raft_message heartbeat = {.type = RAFT_MSG_HEARTBEAT};
-	struct raft_message vote = {.type = RAFT_MSG_VOTE};
 
 	for (size_t i = 0; i < lengthof(rows); i++)
 	{
@@ -309,8 +307,39 @@ test_claims(void)
 		strlcpy(hello.cluster_id, rows[i].cluster_id, sizeof(hello.cluster_id));
 		ok(pgraft_admission_is_claim(&self, &header, &hello, rows[i].is_tls) == rows[i].is_claim, "%s", rows[i].name);
 	}
-	ok(pgraft_admission_proves_leader(&heartbeat) && !pgraft_admission_proves_leader(&vote),
+}
+
+static bool
+message_proves_leader(enum raft_message_type type)
+{
+	struct raft_message message = {.type = type, .from = 2, .to = 1, .term = 1};
+	PgraftFrameHeader header = {.type = PGRAFT_FRAME_RAFT, .from = 2, .to = 1};
+	unsigned char payload[256];
+
+	header.length = pgraft_wire_message_bytes(&message);
+	pgraft_wire_encode_message(payload, &message);
+	return pgraft_admission_proves_leader(&header, payload);
+}
+
+static bool
+request_proves_leader(int kind, raft_u64 argument)
+{
+	PgraftWireRequest request = {.kind = kind, .argument = argument};
+	PgraftFrameHeader header = {.type = PGRAFT_FRAME_REQUEST, .length = pgraft_wire_request_bytes(&request)};
+	unsigned char payload[256];
+
+	pgraft_wire_encode_request(payload, &request);
+	return pgraft_admission_proves_leader(&header, payload);
+}
+
+static void
+test_proof_of_leader(void)
+{
+	ok(message_proves_leader(RAFT_MSG_HEARTBEAT) && !message_proves_leader(RAFT_MSG_VOTE),
 	   "a heartbeat proves a leader, and a request for a vote does not");
+	ok(request_proves_leader(PGRAFT_MARKS_REQUEST, 1) && !request_proves_leader(PGRAFT_MARKS_REQUEST, 0),
+	   "a leader's marks prove it, and a follower's do not");
+	ok(!request_proves_leader(PGRAFT_MARKS_REQUEST - 1, 1), "another request proves no leader");
 }
 
 int
@@ -324,5 +353,6 @@ main(void)
 	test_return();
 	test_claims();
 	raft_destroy(engine);
+	test_proof_of_leader();
 	return tap_done();
 }

@@ -107,15 +107,8 @@ static int
 on_frame(void *context, const PgraftFrameHeader *header, const unsigned char *payload)
 {
 	Callers    *callers = context;
-	PgraftWireScratch scratch = {0};
-	PgraftError error = {0};
-	struct raft_message message;
 
-	if (header->type == PGRAFT_FRAME_RAFT &&
-		pgraft_wire_decode_message(header, payload, &scratch, &message, &error) == PGRAFT_OK &&
-		pgraft_admission_proves_leader(&message))
-		callers->has_leader = true;
-	pgraft_wire_free_scratch(&scratch);
+	callers->has_leader |= pgraft_admission_proves_leader(header, payload);
 	return 0;
 }
 
