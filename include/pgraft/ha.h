@@ -56,6 +56,7 @@ typedef struct PgraftHaLocal
 	int			worker_pid;		/* of "pgraft ha"; 0 = none */
 	uint64		promoted_epoch; /* the epoch for which this server was
 								 * promoted; 0 = none */
+	uint64		promoted_behind;	/* as in PGRAFT_FILE_PROMOTED_BEHIND */
 	uint64		wal_epoch;		/* epoch and tag of the primary whose WAL it
 								 * has */
 	uint64		wal_tag;

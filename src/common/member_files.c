@@ -181,9 +181,13 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"old_wal", DESCRIBES_DATA,
 		"Exists until the WAL of a member that was rolled back has caught up."
 	},
+	[PGRAFT_FILE_PROMOTED_BEHIND] = {
+		"promoted_behind", DESCRIBES_DATA,
+		"The epoch in which this server was promoted after a rollback, before its WAL had caught up."
+	},
 	[PGRAFT_FILE_DIVERGED] = {
 		"diverged", DESCRIBES_DATA,
-		"A repair has found that the primary has other WAL in the place of this server's last acknowledged commit."
+		"A repair has found that the primary has, or may have, other WAL in the place of this server's last acknowledged commit."
 	},
 	[PGRAFT_FILE_RETURNED] = {
 		"returned", DESCRIBES_DATA,

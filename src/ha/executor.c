@@ -154,6 +154,7 @@ set_up(void)
 	pgraft_ha_read_local(&here->local);
 	here->local.worker_pid = MyProcPid;
 	here->local.pending_restart = pgraft_has_pending_restart();
+	here->local.promoted_behind = pgraft_ha_read_epoch(PGRAFT_FILE_PROMOTED_BEHIND);
 	(void) pgraft_ha_read_wal(&here->wal);
 	pgraft_ha_publish();
 

@@ -151,8 +151,14 @@ claim_epoch(const PgraftRoleInput *input)
 	XLogRecPtr	fork = input->primary.fork_lsn;
 
 	pgraft_ha_accept_loss(fork);
-	if (input->has_old_wal && !input->overwritten)
+	if (input->has_old_wal && pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten) == 0)
+	{
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_PROMOTED_BEHIND), pgraft_format_discarded_epoch(here->document.epoch));
+		here->local.promoted_behind = here->document.epoch;
 		pgraft_ha_end_old_wal();
+	}
+	if (pgraft_ha_file_exists(PGRAFT_FILE_DIVERGED))
+		pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_DIVERGED));
 	pgraft_ha_drop_unfit_copies(&here->document);
 	if (here->local.promoted_epoch != here->document.epoch)
 		pgraft_ha_keep_timeline_ends(input->wal.timeline);

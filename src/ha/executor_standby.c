@@ -98,7 +98,7 @@ pgraft_ha_observe_standby(PgraftRoleInput *input)
 	standby->acknowledged = pgraft_ha_recorded_commit();
 	standby->upstream_lsn = pg_atomic_read_u32(&shared->has_old_wal) != 0 ? pgraft_read_receiver().upstream_end : 0;
 	standby->has_diverged = here->local.role == PGRAFT_HA_ROLE_REWIND && pgraft_ha_file_exists(PGRAFT_FILE_DIVERGED);
-	standby->discarded_epoch = here->local.role == PGRAFT_HA_ROLE_REWIND ? pgraft_ha_discarded_epoch() : 0;
+	standby->discarded_epoch = here->local.role == PGRAFT_HA_ROLE_REWIND ? pgraft_ha_read_epoch(PGRAFT_FILE_DISCARDED_WAL) : 0;
 	pgraft_ha_observe_source(standby);
 }
 

@@ -40,8 +40,8 @@ extern void pgraft_ha_record_primary_position(void);
 /* Publishes whether this server keeps acknowledged commits that the primary lacks, and logs that once. */
 extern void pgraft_ha_show_kept_commits(bool keeps_commits);
 
-/* Returns the epoch in which an operator agreed to discard this server's WAL, or 0. */
-extern uint64 pgraft_ha_discarded_epoch(void);
+/* Returns the epoch in a state file that has nothing else, or 0. */
+extern uint64 pgraft_ha_read_epoch(PgraftMemberFile file);
 
 /*
  * Returns the position up to which the data files have changes, and sets *backup_ended if

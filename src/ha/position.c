@@ -186,9 +186,9 @@ pgraft_ha_show_kept_commits(bool keeps_commits)
 }
 
 uint64
-pgraft_ha_discarded_epoch(void)
+pgraft_ha_read_epoch(PgraftMemberFile file)
 {
-	char	   *text = pgraft_ha_read_file(pgraft_ha_path(PGRAFT_FILE_DISCARDED_WAL));
+	char	   *text = pgraft_ha_read_file(pgraft_ha_path(file));
 	uint64		epoch;
 
 	(void) pgraft_parse_discarded_epoch(text, &epoch);

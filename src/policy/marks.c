@@ -284,6 +284,10 @@ pgraft_marks_message(PgraftMarks *marks, const PgraftMarksInput *input, raft_id 
 		(peer->awaits_answer ? PGRAFT_MARK_ANSWERS : 0);
 	message->own = marks->own;
 	message->seen = peer->record.mark;
+
+	/* the question may have come from the predecessor of a rebuilt member */
+	if (raft_membership_ended(input->raft, to, peer->record.incarnation))
+		memset(&message->seen, 0, sizeof(message->seen));
 	peer->awaits_answer = false;
 	peer->sent = *message;
 	peer->sent_at = Max(input->now, 1);

@@ -31,6 +31,7 @@
  *							such a copy now
  *		lineage				the epochs from which the newest primary descends, newest first, each as
  *							epoch:base epoch:position:guards repairs (floor.h)
+ *		promoted_behind		epoch in which this server was promoted with WAL from before a rollback, or 0
  *		format				the cluster's format version
  *		kept				on: this server has the database from before the last major upgrade;
  *							off: it has yet another one; absent if it has the cluster's
@@ -327,6 +328,7 @@ show_member_state(void)
 	append_losses(&text, document);
 	append_saved(&text, document);
 	append_lineage(&text, document);
+	appendStringInfo(&text, " promoted_behind=" UINT64_FORMAT, local.promoted_behind);
 	append_upgrade(&text, document, &local);
 	append_commands(&text, document);
 	pgraft_answer_repairer(&text, document, status.raft.state == RAFT_LEADER);

@@ -187,6 +187,9 @@ extern void pgraft_moved_watch(PgraftNode *node);
 /* Loads the marks, and the record of a rollback.  Called when the log is opened. */
 extern void pgraft_rollback_begin(PgraftNode *node);
 
+/* Takes over a record of "pgraftctl accept", which then ends when the member has caught up. */
+extern void pgraft_rollback_check_accepted(PgraftNode *node);
+
 /* Sends and saves new marks, and ends a rollback once the member has caught up.  Called in each turn. */
 extern void pgraft_rollback_step(PgraftNode *node);
 

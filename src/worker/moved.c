@@ -117,6 +117,7 @@ pgraft_moved_watch(PgraftNode *node)
 	}
 	node->moved = false;
 	node->moved_found = false;
+	pgraft_rollback_check_accepted(node);
 	ereport(LOG,
 			(errmsg("pgraft member %u continues in directory \"%s\", to which its state was moved",
 					node->identity.node_id, node->directory)));

@@ -10,6 +10,9 @@
  * ms, as "<since> <until>".  The second is 0 while the streak runs.  After a crash, the last write to the log
  * stands in for it, so that the event loop need not write the file again and again.
  *
+ * A new streak replaces those dates only after the command has judged by them, or a rehearsal in the last streak
+ * would be forgotten.  So a member that serves without that answer repeats the check, and stops for no result.
+ *
  * Event loop only.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -35,6 +38,7 @@
 #include "internal.h"
 
 #define ANSWER_MS 10000
+#define REPEAT_MS 60000			/* between two checks while the cluster serves */
 #define RECORD_MS 1000			/* between two looks at the streak */
 
 typedef enum CheckState
@@ -46,6 +50,7 @@ typedef enum CheckState
 } CheckState;
 
 static bool has_repository(void);
+static void start_check(const PgraftNode *node);
 static void collect_answer(const PgraftNode *node);
 static void note_service(const PgraftNode *node);
 static void record_service(long long until);
@@ -53,7 +58,8 @@ static long long last_log_write(const char *directory);
 
 static CheckState state = CHECK_DUE;
 static pid_t child = 0;			/* 0 = none; it may outlive its check */
-static raft_time deadline = 0;
+static raft_time started_at = 0;
+static bool is_judged = false;	/* a check has answered since the last break */
 static raft_time noted_at = 0;
 static long long served_since = 0;
 static long long served_until = 0;
@@ -66,9 +72,13 @@ pgraft_owner_check_begin(const PgraftNode *node)
 	const char *text = pgraft_ha_read_file(pgraft_ha_path(PGRAFT_FILE_SERVICE));
 
 	state = CHECK_DUE;
-	is_recorded = false;
+	is_recorded = is_judged = false;
 	if (text == NULL || sscanf(text, "%lld %lld", &served_since, &served_until) != 2)
-		served_since = served_until = 0;
+	{
+		/* dates that cannot be read may cover any rehearsal */
+		served_since = 0;
+		served_until = text == NULL ? 0 : PG_INT64_MAX;
+	}
 	else if (served_until == 0)
 	{
 		served_until = last_log_write(node->directory);
@@ -83,10 +93,9 @@ pgraft_owner_check_holds(const PgraftNode *node)
 		return false;
 	if (state != CHECK_DUE)
 		return state != CHECK_PASSED;
-	if (child == 0 && has_repository())
-		child = pgraft_ha_spawn_repository_verify(psprintf("--last-service=%lld,%lld", served_since, served_until));
+	is_judged = false;
+	start_check(node);
 	state = child != 0 ? CHECK_RUNNING : CHECK_PASSED;
-	deadline = node->now + ANSWER_MS;
 	return state == CHECK_RUNNING;
 }
 
@@ -97,7 +106,11 @@ pgraft_owner_check_step(PgraftNode *node)
 		collect_answer(node);
 	if (node->streak.is_running || (state == CHECK_PASSED && !pgraft_streak_has_leader(&node->streak)))
 		state = CHECK_DUE;
-	if (node->streak.is_running && node->now >= noted_at + RECORD_MS)
+	if (!node->streak.is_running && !pgraft_streak_has_leader(&node->streak))
+		is_judged = false;
+	if (node->streak.is_running && !is_judged && (started_at == 0 || node->now >= started_at + REPEAT_MS))
+		start_check(node);
+	if (node->streak.is_running && is_judged && node->now >= noted_at + RECORD_MS)
 	{
 		noted_at = node->now;
 		note_service(node);
@@ -116,7 +129,7 @@ pgraft_owner_check_end(const PgraftNode *node)
 {
 	if (!is_recorded || node->raft == NULL || node->disk_stalled)
 		return;
-	if (node->streak.is_running)
+	if (node->streak.is_running && is_judged)
 		note_service(node);
 	record_service(served_until);
 }
@@ -129,16 +142,29 @@ has_repository(void)
 		!pgraft_ha_file_exists(PGRAFT_FILE_WITNESS);
 }
 
+/* A member without dates that finds its cluster serving takes that cluster's word for the past. */
+static void
+start_check(const PgraftNode *node)
+{
+	long long	until = served_until == 0 && node->streak.is_running ? PG_INT64_MAX : served_until;
+
+	if (child != 0 || node->disk_stalled || !has_repository())
+		return;
+	started_at = node->now;
+	child = pgraft_ha_spawn_repository_verify(psprintf("--last-service=%lld,%lld", served_since, until));
+}
+
 static void
 collect_answer(const PgraftNode *node)
 {
 	int			status;
 	pid_t		exited = waitpid(child, &status, WNOHANG);
+	int			code = exited == child && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 
+	is_judged |= code == 0 || code == PGRAFT_EXIT_FOREIGN;
 	if (state == CHECK_RUNNING && exited != 0)
-		state = exited == child && WIFEXITED(status) && WEXITSTATUS(status) == PGRAFT_EXIT_FOREIGN ?
-			CHECK_REPLACED : CHECK_PASSED;
-	else if (state == CHECK_RUNNING && node->now >= deadline)
+		state = code == PGRAFT_EXIT_FOREIGN ? CHECK_REPLACED : CHECK_PASSED;
+	else if (state == CHECK_RUNNING && node->now >= started_at + ANSWER_MS)
 	{
 		state = CHECK_PASSED;
 		ereport(LOG,

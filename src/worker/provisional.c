@@ -33,6 +33,7 @@ static void end_provisional_time(PgraftNode *node);
 
 static unsigned long long predecessor = 0;
 static long long recovered_at = 0;
+static bool is_unreadable = false;	/* the file, so nothing is decided */
 static bool has_judged = false;
 static raft_id yields_to = 0;	/* 0 = nobody */
 
@@ -40,10 +41,12 @@ static raft_id yields_to = 0;	/* 0 = nobody */
 bool
 pgraft_provisional_record(const PgraftNode *node, raft_u64 cluster_uid)
 {
+	bool		is_repeated = node->is_provisional && !is_unreadable;
+
 	return pgraft_ha_try_create_file(pgraft_ha_path(PGRAFT_FILE_PROVISIONAL),
 									 psprintf(LINE_FORMAT, (unsigned long long) cluster_uid,
-											  node->is_provisional ? predecessor : node->identity.cluster_uid,
-											  node->is_provisional ? recovered_at : pgraft_unix_us() / 1000));
+											  is_repeated ? predecessor : node->identity.cluster_uid,
+											  is_repeated ? recovered_at : pgraft_unix_us() / 1000));
 }
 
 void
@@ -54,17 +57,21 @@ pgraft_provisional_begin(PgraftNode *node)
 
 	has_judged = false;
 	yields_to = 0;
-	node->is_provisional = text != NULL && sscanf(text, LINE_FORMAT, &cluster, &predecessor, &recovered_at) == 3 &&
-		cluster == node->identity.cluster_uid;
-	if (text != NULL && !node->is_provisional)
+	node->is_provisional = text != NULL;
+	is_unreadable = text != NULL && sscanf(text, LINE_FORMAT, &cluster, &predecessor, &recovered_at) != 3;
+	if (text != NULL && !is_unreadable && cluster != node->identity.cluster_uid)
 		end_provisional_time(node);
 }
 
 bool
 pgraft_provisional_hears(PgraftNode *node, const PgraftFrameHeader *header)
 {
+	if (node->is_provisional && is_unreadable)
+		pgraft_provisional_begin(node);
 	if (!node->is_provisional)
 		return false;
+	if (is_unreadable)
+		return true;
 	if (!has_judged && (header->to_incarnation & PGRAFT_OBJECTION) != 0)
 	{
 		has_judged = true;

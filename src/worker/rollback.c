@@ -72,6 +72,13 @@ read_state(const PgraftNode *node)
 }
 
 void
+pgraft_rollback_check_accepted(PgraftNode *node)
+{
+	if (read_state(node) == PGRAFT_ROLLBACK_ACCEPTED)
+		node->marks.state = PGRAFT_ROLLBACK_ACCEPTED;
+}
+
+void
 pgraft_rollback_step(PgraftNode *node)
 {
 	PgraftMarksInput input = observe(node);
@@ -82,8 +89,7 @@ pgraft_rollback_step(PgraftNode *node)
 		if (node->marks.state == PGRAFT_ROLLBACK_NOTICED && node->now >= check_at)
 		{
 			check_at = node->now + RECHECK_MS;
-			if (read_state(node) == PGRAFT_ROLLBACK_ACCEPTED)
-				node->marks.state = PGRAFT_ROLLBACK_ACCEPTED;
+			pgraft_rollback_check_accepted(node);
 		}
 		if (pgraft_marks_step(&node->marks, &input))
 			end_rollback(node);

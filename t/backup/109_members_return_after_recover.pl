@@ -90,7 +90,7 @@ sub working_cluster_goes_on
 
 	$cluster->start_node(2);
 	$cluster->eventually_is(2, $stopped =~ s/LIKE .*/LIKE '%has worked all the time%'/r, 'critical', 'the recovered cluster yields to the one that the operator has chosen');
-	ok(!($cluster->try_query(2, 'INSERT INTO kept VALUES (10)', 10))[0], 'the cluster that has yielded accepts no write');
+	ok(!($cluster->try_query(2, "SET statement_timeout = '1s'; INSERT INTO kept VALUES (10)", 10))[0], 'the cluster that has yielded accepts no write');
 	ok(($cluster->try_query($primary, 'INSERT INTO kept VALUES (10)', 10))[0], 'the old cluster accepts writes');
 	$cluster->query($standby, "SELECT pgraft_switchover($standby)");
 	$cluster->wait_until('the new primary leads', sub { $cluster->ask($standby, "SELECT pgraft_transfer_leadership($standby)") });

@@ -13,7 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('rollback');
-$cluster->expect_failovers(crash => 'any', operator => 'any', switchover => 1);
+$cluster->expect_failovers(crash => 'any', operator => 'any', switchover => 3, forced => 1);
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 $cluster->node(1)->append_conf('postgresql.conf', 'wal_keep_size = 256MB');
 $cluster->node(1)->reload;
@@ -23,8 +23,10 @@ join_member($_, 1) for 2, 3;
 no_rollback();
 standby_alone();
 resumed_primary();
+forced_primary();
 majority_waits();
 majority_continues();
+same_epoch();
 done_testing();
 
 sub join_member
@@ -163,7 +165,8 @@ sub standby_alone
 }
 
 # Before its first checkpoint, a primary starts again as the primary of its epoch, like one from a memory snapshot.
-sub resumed_primary
+# Makes such a primary in a paused cluster, and returns the members like roles().
+sub resumable_primary
 {
 	my ($old, $primary, $other) = roles();
 
@@ -171,11 +174,26 @@ sub resumed_primary
 	$cluster->query($other, "SELECT pgraft_switchover($primary)");
 	$cluster->wait_streaming($_) for $old, $other;
 	$cluster->query($primary, 'SELECT pgraft_pause()');
+	return ($primary, $other, $old);
+}
+
+sub resume_snapshot
+{
+	my ($id) = @_;
+
+	roll_back($id);
+	$cluster->node($id)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
+	return;
+}
+
+sub resumed_primary
+{
+	my ($primary, $other) = resumable_primary();
+
 	take_snapshot($primary);
 	commit($primary, 'resumed', 1 .. 3);
 	$cluster->kill_all($primary);
-	roll_back($primary);
-	$cluster->node($primary)->append_conf('postgresql.conf', "pgraft.developer_pause_at = ''");
+	resume_snapshot($primary);
 	$cluster->start_run($primary);
 	$cluster->wait_until('the primary is demoted', sub { $cluster->said($primary) =~ /demotes this server.*it was rolled back/ });
 	$cluster->query($other, 'SELECT pgraft_resume()');
@@ -187,6 +205,26 @@ sub resumed_primary
 	unlike($cluster->said($primary), qr/accepts writes/, 'it has never served its old data');
 	$cluster->stop_run($primary, 'TERM');
 	$cluster->start($primary);
+	return;
+}
+
+# The operator wants the snapshot's data.
+sub forced_primary
+{
+	my ($primary, @others) = resumable_primary();
+
+	take_snapshot($primary);
+	commit($primary, 'unwanted', 1 .. 3);
+	$cluster->kill_all($primary);
+	resume_snapshot($primary);
+	$cluster->start($primary);
+	$cluster->eventually_is($primary, "SELECT count(*) > 0 FROM pgraft_health WHERE code = 'lost_wal'", 't', 'the primary gives up its role');
+	succeeds([ 'failover', $primary, '--allow-data-loss', '--yes', '-d', $cluster->connection($primary) ], qr/primary/, 'a forced failover to it');
+	ok(!-e "$data{$primary}.pgraft/old_wal", 'the forced member counts in failovers again');
+	like($cluster->query($primary, 'SHOW pgraft.member_state'), qr/promoted_behind=[1-9]/, 'it tells repairs that its WAL is from a snapshot');
+	$cluster->query($primary, 'SELECT pgraft_resume()');
+	succeeds([ 'rejoin', '--allow-data-loss', '--force', '--yes', '-D', $data{$_} ], qr/Done/, "member $_ gives up the other history") for @others;
+	is(has_row($cluster->wait_stable(primary => $primary), 'unwanted'), 0, 'the cluster continues from the snapshot');
 	return;
 }
 
@@ -242,5 +280,25 @@ sub majority_continues
 	rename("$data{$old}$_", "$directory/aside$_") or die "could not rename: $!" for '', '.pgraft';
 	join_member($old, $cluster->wait_primary);
 	$cluster->eventually_is($_, finding('histories_differ'), '', "the operator's choice ends it on member $_") for 1 .. 3;
+	return;
+}
+
+# The third member is stopped and never learns of the conflict.  The epochs are equal, and the primary has more WAL.
+sub same_epoch
+{
+	my ($primary, $standby, $witness) = resumable_primary();
+	my $epoch = 'SELECT max(epoch) FROM pgraft_history';
+	my $before = $cluster->query($primary, $epoch);
+
+	take_snapshot($_) for $standby, $primary;
+	commit($primary, 'overwritten', 1 .. 3);
+	$cluster->kill_all($_) for 1 .. 3;
+	resume_snapshot($_) for $standby, $primary;
+	$cluster->start($_) for $standby, $primary;
+	$cluster->wait_primary;
+	$cluster->query($primary, "INSERT INTO paid SELECT 'later' FROM generate_series(1, 10000)");
+	is($cluster->query($primary, $epoch), $before, 'a majority continues in the epoch of its snapshots');
+	refused([ 'rejoin', '--force', '--yes', '-D', $data{$witness} ], 1, qr/primary lacks acknowledged commits/, 'a repair from other WAL of that epoch');
+	ok(-e "$data{$witness}.pgraft/diverged", 'the repair has compared the records');
 	return;
 }

@@ -281,7 +281,7 @@ test_table(void)
 	for (int file = 0; file < PGRAFT_MEMBER_FILES; file++)
 		if (unlink(pgraft_member_files[file].name) != 0)
 			appendPQExpBuffer(removed, " %s", pgraft_member_files[file].name);
-	ok(is_text(removed->data, " places restored ha_state given_up no_save old_wal diverged returned promotion position rejoin"),
+	ok(is_text(removed->data, " places restored ha_state given_up no_save old_wal promoted_behind diverged returned promotion position rejoin"),
 	   "a repair removes the files that describe the data, and its own marker last");
 }
 

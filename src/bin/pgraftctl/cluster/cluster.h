@@ -274,6 +274,7 @@ typedef struct CtlState
 	char	   *losses;
 	char	   *saved;
 	char	   *lineage;
+	uint64		promoted_behind;
 	char	   *working;		/* "" = it runs an older release */
 	char	   *turn;			/* for a repairer; "" = the cluster has none */
 	char	   *awaits;
@@ -536,8 +537,10 @@ typedef struct CtlSource
 	bool		keeps_old_data; /* a clone then fails, and removes nothing */
 	char	   *losses;			/* epochs that discarded transactions */
 	char	   *lineage;		/* as in pgraft.member_state; may be NULL */
+	uint64		promoted_behind;	/* likewise */
 	bool		is_compared;	/* with the member to be repaired, */
 	PgraftRecordComparison records; /* and with this result */
+	bool		failed_comparison;	/* it gave no answer at the last attempt */
 	char	   *cluster;		/* number of its cluster */
 	char	   *ids;			/* of its members, and their memberships */
 	char	   *incarnations;

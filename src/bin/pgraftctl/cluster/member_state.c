@@ -97,6 +97,7 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 		state->losses = value_of(text, "losses");
 		state->saved = value_of(text, "saved");
 		state->lineage = value_of(text, "lineage");
+		state->promoted_behind = strtou64(value_of(text, "promoted_behind"), NULL, 10);
 		state->working = value_of(text, "working");
 		state->turn = value_of(text, "turn");
 		state->awaits = value_of(text, "awaits");

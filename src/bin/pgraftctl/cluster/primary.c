@@ -421,6 +421,7 @@ take_source(CtlSource *source, PGconn *connection, const char *login, const char
 	source->cluster = state->cluster;
 	source->losses = state->losses;
 	source->lineage = state->lineage;
+	source->promoted_behind = state->promoted_behind;
 	source->ids = state->ids;
 	source->incarnations = state->incarnations;
 	for (int i = 0; i < ctl_count_items(state->ids); i++)

@@ -39,6 +39,7 @@ typedef struct WalReader
 	int			segment_size;
 	uint64		page_lsn;		/* of `page`; 0 = none */
 	PGAlignedXLogBlock page;
+	bool		has_failed;		/* the source has not answered */
 } WalReader;
 
 /* What tells two records apart. */
@@ -48,8 +49,8 @@ typedef struct Record
 	pg_crc32c	checksum;
 } Record;
 
-static PgraftRecordComparison compare(const char *data_directory, const CtlSource *source, uint64 lsn);
-static bool describe_source(const CtlSource *source, WalReader *reader, uint64 *flushed);
+static PgraftRecordComparison compare(const char *data_directory, WalReader *other, uint64 lsn);
+static bool describe_source(WalReader *reader, uint64 *flushed);
 static PgraftRecordComparison compare_own_timelines(WalReader *own, uint64 lsn, const Record *other);
 static bool find_record(WalReader *reader, uint64 lsn, Record *record);
 static bool read_record(WalReader *reader, uint64 *lsn, Record *record);
@@ -60,64 +61,76 @@ static bool load_page(WalReader *reader, uint64 lsn);
 PgraftRecordComparison
 ctl_compare_last_record(const char *data_directory, CtlSource *source, PgraftHaPosition acknowledged)
 {
-	if (!source->is_compared && acknowledged.epoch != 0 && acknowledged.epoch <= source->epoch)
-		source->records = compare(data_directory, source, acknowledged.lsn);
-	source->is_compared = true;
+	WalReader	other = {.connection = source->connection};
+
+	if (source->is_compared || source->is_relay || source->is_source_host || acknowledged.epoch == 0 ||
+		acknowledged.epoch > source->epoch)
+		return source->records;
+	if (source->connection == NULL)
+		other.connection = ctl_connect_to_member(psprintf("%s %s target_session_attrs=any", source->login, source->address));
+	source->records = compare(data_directory, &other, acknowledged.lsn);
+	source->failed_comparison = other.has_failed;
+	source->is_compared = !other.has_failed;
+	if (source->connection == NULL)
+		PQfinish(other.connection);
 	return source->records;
 }
 
+/* A file that cannot be read may record a conflict. */
 bool
 ctl_has_other_history(const char *consensus_directory)
 {
 	PgraftMarks marks;
 	unsigned char data[PGRAFT_MARK_FILE_BYTES];
 	int			fd = open(pgraft_member_file_path(consensus_directory, PGRAFT_FILE_MARKS), O_RDONLY | O_CLOEXEC);
-	ssize_t		length = fd >= 0 ? read(fd, data, sizeof(data)) : 0;
+	ssize_t		length = fd >= 0 ? read(fd, data, sizeof(data)) : errno == ENOENT ? 0 : -1;
 	PgraftIdentity identity = {0};
 	PgraftError error = {0};
+	PgraftErrorCode code;
 	PgraftIo	io;
 
 	if (fd >= 0)
 		close(fd);
 	pgraft_io_posix(&io);
-	(void) pgraft_storage_read_identity(&io, consensus_directory, &identity, &error);
-	pgraft_mark_records_decode(&marks, identity.cluster_uid, data, (size_t) Max(length, 0));
+	code = pgraft_storage_read_identity(&io, consensus_directory, &identity, &error);
+	if (length < 0 || (length > 0 && code == PGRAFT_ERR_IO))
+		return true;
+	pgraft_mark_records_decode(&marks, identity.cluster_uid, data, (size_t) length);
 	return pgraft_marks_have_conflict(&marks) || pgraft_member_file_exists(consensus_directory, PGRAFT_FILE_DIVERGED);
 }
 
 /* Compares the records that have the byte before `lsn`. */
 static PgraftRecordComparison
-compare(const char *data_directory, const CtlSource *source, uint64 lsn)
+compare(const char *data_directory, WalReader *other, uint64 lsn)
 {
 	WalReader	own = {.directory = data_directory};
-	WalReader	other = {.connection = source->connection};
 	ControlFileData control;
 	Record		record;
 	uint64		flushed;
 
-	if (ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD || !describe_source(source, &other, &flushed))
+	if (ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD || !describe_source(other, &flushed))
 		return PGRAFT_RECORD_UNKNOWN;
 	if (flushed < lsn)
 		return PGRAFT_RECORD_DIFFERS;
-	own.segment_size = other.segment_size = (int) control.xlog_seg_size;
-	return find_record(&other, lsn, &record) ? compare_own_timelines(&own, lsn, &record) : PGRAFT_RECORD_UNKNOWN;
+	own.segment_size = other->segment_size = (int) control.xlog_seg_size;
+	return find_record(other, lsn, &record) ? compare_own_timelines(&own, lsn, &record) : PGRAFT_RECORD_UNKNOWN;
 }
 
-/* Gets the source's history and the end of its flushed WAL.  Returns false if it is no primary, or fails. */
+/* Gets the source's history and the end of its flushed WAL.  Returns false if it fails, or the role may not. */
 static bool
-describe_source(const CtlSource *source, WalReader *reader, uint64 *flushed)
+describe_source(WalReader *reader, uint64 *flushed)
 {
-	PGresult   *result;
+	PGresult   *result = NULL;
+	const char *code;
 	bool		is_known;
 
-	if (source->connection == NULL)
-		return false;
-	result = ctl_try_query(source->connection,
-						   "SELECT pg_catalog.pg_wal_lsn_diff(lsn, '0/0'), timeline, pg_catalog.encode("
-						   "pg_catalog.pg_read_binary_file('pg_wal/' || timeline || '.history', 0, 10000000, true), 'escape')"
-						   " FROM pg_catalog.pg_current_wal_flush_lsn() lsn,"
-						   " pg_catalog.left(pg_catalog.pg_walfile_name(lsn), 8) timeline",
-						   0, NULL, CTL_SLOW_SECONDS);
+	if (PQstatus(reader->connection) == CONNECTION_OK)
+		result = ctl_try_query(reader->connection,
+							   "SELECT pg_catalog.pg_wal_lsn_diff(lsn, '0/0'), timeline, pg_catalog.encode("
+							   "pg_catalog.pg_read_binary_file('pg_wal/' || timeline || '.history', 0, 10000000, true), 'escape')"
+							   " FROM pg_catalog.pg_current_wal_flush_lsn() lsn,"
+							   " pg_catalog.left(pg_catalog.pg_walfile_name(lsn), 8) timeline",
+							   0, NULL, CTL_SLOW_SECONDS);
 	is_known = PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 1;
 	if (is_known)
 	{
@@ -125,6 +138,8 @@ describe_source(const CtlSource *source, WalReader *reader, uint64 *flushed)
 		reader->history.timeline = (uint32) strtoul(PQgetvalue(result, 0, 1), NULL, 16);
 		reader->history.text = pg_strdup(PQgetvalue(result, 0, 2));
 	}
+	code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+	reader->has_failed = !is_known && (code == NULL || strcmp(code, "42501") != 0);
 	PQclear(result);
 	return is_known;
 }
@@ -238,6 +253,7 @@ load_page(WalReader *reader, uint64 lsn)
 	{
 		PGresult   *chunk = ctl_read_chunk(reader->connection, path, offset, XLOG_BLCKSZ);
 
+		reader->has_failed |= chunk == NULL;
 		is_read = chunk != NULL && PQgetlength(chunk, 0, 0) == XLOG_BLCKSZ;
 		if (is_read)
 			memcpy(reader->page.data, PQgetvalue(chunk, 0, 0), XLOG_BLCKSZ);

@@ -80,6 +80,7 @@ ctl_find_unaccepted_loss(const char *data_directory, const char *consensus_direc
 	PgraftHaPosition acknowledged = ctl_acknowledged_commit(consensus_directory);
 	PgraftLineage lineage = {0};
 	PgraftRecordComparison records;
+	bool		is_doubtful;
 	uint64		loss;
 	uint64		accepted;
 
@@ -97,10 +98,11 @@ ctl_find_unaccepted_loss(const char *data_directory, const char *consensus_direc
 		lineage.n++;
 	}
 	records = ctl_compare_last_record(data_directory, source, acknowledged);
-	loss = pgraft_find_lacking_epoch(&lineage, acknowledged, records, ctl_has_other_history(consensus_directory));
+	is_doubtful = acknowledged.epoch < source->promoted_behind && !source->failed_comparison;
+	loss = pgraft_find_lacking_epoch(&lineage, acknowledged, records, is_doubtful || ctl_has_other_history(consensus_directory));
 
 	/* the server cannot find that out, and is the one to report it */
-	if (loss != 0 && loss == acknowledged.epoch && records == PGRAFT_RECORD_DIFFERS &&
+	if (loss != 0 && loss == acknowledged.epoch && (records == PGRAFT_RECORD_DIFFERS || is_doubtful) &&
 		!pgraft_member_file_exists(consensus_directory, PGRAFT_FILE_DIVERGED))
 		(void) ctl_write_file(pgraft_member_file_path(consensus_directory, PGRAFT_FILE_DIVERGED), "", 0600);
 	(void) ctl_read_discarded_epoch(consensus_directory, &accepted);

@@ -333,7 +333,10 @@ extern char *ctl_complete_wal(const char *data_directory, const char *directory,
 
 /* ---- last_record.c ---- */
 
-/* Returns how the member's last acknowledged record compares with the source's WAL at that position. */
+/*
+ * Returns how the member's last acknowledged record compares with the source's WAL at that position.  Sets
+ * source->failed_comparison if the result is unknown only because the source has not answered.
+ */
 extern PgraftRecordComparison ctl_compare_last_record(const char *data_directory, CtlSource *source,
 													  PgraftHaPosition acknowledged);
 

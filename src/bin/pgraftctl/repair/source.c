@@ -172,6 +172,7 @@ ctl_may_replace_data(const char *data_directory, CtlSource *source)
 	replacement.own_epoch = ctl_confirmed_epoch(ctl_consensus_directory(data_directory));
 	replacement.unaccepted_loss =
 		ctl_find_unaccepted_loss(data_directory, ctl_consensus_directory(data_directory), source);
+	replacement.source_is_lost |= source->failed_comparison && !ctl_repair_has_changed_data(data_directory);
 	verdict = pgraft_judge_replacement(&replacement);
 	if (verdict == PGRAFT_REPLACE_SOURCE_LOST)
 		source->deposed = true;
