@@ -670,4 +670,7 @@ pgraft_summarizer_pid(uint64 *position)
 
 #endif							/* FRONTEND */
 
+/* Whether pg_control records the signedness of char, which pg_trgm then uses on each platform. */
+#define PGRAFT_RECORDS_CHAR (PG_VERSION_NUM >= 180000)
+
 #endif							/* PGRAFT_COMPAT_H */

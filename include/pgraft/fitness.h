@@ -4,8 +4,8 @@
  *	  Which members are fit to become the primary.
  *
  * A defect keeps a member from serving as the primary, although it works as a standby: it would refuse a
- * member's login, cannot open a database, or lacks a library.  Each kind has a code, whose value is a set of
- * defects.  A member is unfit if it has a defect that the primary lacks.
+ * member's login, cannot open a database or would misread its indexes, or lacks a library.  Each kind has a
+ * code, whose value is a set of defects.  A member is unfit if it has a defect that the primary lacks.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -22,6 +22,9 @@
 
 /* Returns what the first defect of a set is about: a database, a member, or 0 for a proxy. */
 #define pgraft_defect_subject(set) ((uint32) (set))
+
+/* Returns the epoch in the number of a check. */
+#define PGRAFT_EPOCH_OF_CHECK(check) ((check) >> 32)
 
 /* Returns a set of one defect.  Equal defects of two members have the same key.  0 is the empty set. */
 extern uint64 pgraft_make_defect(uint32 subject, uint32 key);

@@ -37,12 +37,15 @@ typedef struct PgraftProbeOrder
 	uint32		serial;
 	Oid			database;
 	Oid			listed_until;	/* without a database: list the later ones */
+	bool		checks_sort_order;
+	bool		has_other_char; /* than the server that built the indexes */
 } PgraftProbeOrder;
 
 typedef struct PgraftProbeResult
 {
 	uint32		serial;			/* of the order */
 	PgraftDefects defects[PGRAFT_DEFECT_KINDS];
+	uint64		misread;		/* those defects that are about the sort order */
 	uint64		profile;		/* without a database: see differences.h */
 	int			n_databases;	/* if the array is full, there may be more */
 	Oid			databases[256]; /* ascending */
@@ -58,7 +61,10 @@ typedef struct PgraftFitnessShared
 /* Adds a defect.  The texts are kept if it is the first. */
 extern void pgraft_add_defect(PgraftDefects *defects, uint64 defect, const char *detail, const char *hint);
 
-/* Installs the hook by which replay reports new databases and functions (src/hooks/catalog_changes.c). */
+/* Adds the defects that make this server misread indexes of the probe's database (src/ha/sort_order.c). */
+extern void pgraft_check_sort_order(PgraftDefects *defects, bool has_other_char);
+
+/* Installs the hook by which replay reports changes of the catalogs (src/hooks/catalog_changes.c). */
 extern void pgraft_ha_install_catalog_changes(void);
 
 #endif							/* PGRAFT_FITNESS_PROBE_H */

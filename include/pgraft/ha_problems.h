@@ -53,6 +53,12 @@ extern void pgraft_ha_find_collation_problems(const PgraftHaDocument *document, 
  */
 extern void pgraft_ha_inherit_collation(const PgraftHaDocument *document);
 
+/* Returns whether the indexes are known to be built with another signedness of char, and that can matter. */
+extern bool pgraft_ha_has_other_char(const PgraftHaDocument *document);
+
+/* Records that a new primary needs a REINDEX, if the old one lacks these defects.  Can raise an error. */
+extern void pgraft_ha_note_misread_indexes(const PgraftHaDocument *document, uint64 defects);
+
 /* ---- checksums.c ---- */
 
 /* Adds the first database in which this server has read a damaged page to the report. */

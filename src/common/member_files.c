@@ -111,7 +111,7 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 	},
 	[PGRAFT_FILE_REINDEX] = {
 		"reindex", 0,
-		"Records that the indexes were written with [another C library](health-checks.md#reindex)."
+		"Records that the indexes were written with [another sort order](health-checks.md#reindex)."
 	},
 	[PGRAFT_FILE_CHECKSUM_FAILED] = {
 		"checksum_failed", 0,

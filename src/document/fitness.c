@@ -33,7 +33,6 @@
 #include "internal.h"
 
 #define FILTER_OF(set) ((set) >> 32)
-#define EPOCH_OF(check) ((check) >> 32)
 
 static PgraftCode find_extra_defect(const PgraftProblems *problems, const PgraftProblems *others);
 static bool is_automatic_failover(const PgraftHaEpoch *entry);
@@ -116,7 +115,7 @@ pgraft_ha_due_check(const PgraftHaDocument *document, const PgraftHaMember *memb
 	if (document->format_version < PGRAFT_SINCE_FITNESS || checked == check)
 		return 0;
 	if (document->phase == PGRAFT_HA_STEADY)
-		return is_primary && EPOCH_OF(checked) != EPOCH_OF(check) ? check : 0;
+		return is_primary && PGRAFT_EPOCH_OF_CHECK(checked) != PGRAFT_EPOCH_OF_CHECK(check) ? check : 0;
 	if (document->phase != PGRAFT_HA_DRAINING || document->switchover_kind == PGRAFT_SWITCHOVER_FORCED)
 		return 0;
 	if (document->switchover_target != 0)
@@ -131,7 +130,7 @@ pgraft_ha_judge_new_primary(PgraftHaDocument *document, const PgraftProblems *pr
 	uint64		check = pgraft_ha_due_check(document, primary);
 
 	if (document->phase != PGRAFT_HA_STEADY || check == 0 ||
-		EPOCH_OF(problems->values[PGRAFT_CODE_FITNESS_CHECKED]) != EPOCH_OF(check))
+		PGRAFT_EPOCH_OF_CHECK(problems->values[PGRAFT_CODE_FITNESS_CHECKED]) != PGRAFT_EPOCH_OF_CHECK(check))
 		return;
 	document->primary_is_unfit = is_automatic_failover(pgraft_ha_current_entry(document)) &&
 		find_extra_defect(problems, pgraft_ha_problems_of(document, document->old_primary)) != PGRAFT_N_CODES;

@@ -7,8 +7,10 @@
  *
  *	a start, a reload, a promotion or a switchover	all subjects
  *	on the primary: a standby has a new defect		all subjects
+ *	on a standby: the primary's databases are cured	all subjects
+ *	the rules for the sort order have changed		all subjects
  *	a new member or proxy							the logins
- *	replay has changed a database or its functions	the list, or that database
+ *	replay has changed the catalogs					the list, or that database
  *	it has a defect, or its probe was inconclusive	that subject, after some seconds
  *	nothing											the next subject, twice a minute
  *
@@ -37,6 +39,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/ha_problems.h"
 #include "pgraft/proxies.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
@@ -67,6 +70,7 @@ static bool may_probe(const PgraftHaDocument *document);
 static uint64 own_due_check(const PgraftHaDocument *document);
 static uint64 take_changes(raft_time now);
 static void mark_due(const PgraftHaDocument *document, raft_time now);
+static bool update_sort_order(const PgraftHaDocument *document);
 static uint64 hash_logins(const PgraftHaDocument *document);
 static uint64 hash_standby_defects(const PgraftHaDocument *document);
 static bool is_left_out(const Subject *subject);
@@ -175,7 +179,7 @@ mark_due(const PgraftHaDocument *document, raft_time now)
 	uint64		defects = hash_standby_defects(document);
 	ListCell   *cell;
 
-	if (seen_reload != PgReloadTime || (check != 0 && check != due_check) ||
+	if (update_sort_order(document) || seen_reload != PgReloadTime || (check != 0 && check != due_check) ||
 		(defects != 0 && defects != standby_defects))
 		changes = PG_UINT64_MAX;
 	if (logins != seen_logins)
@@ -198,6 +202,28 @@ mark_due(const PgraftHaDocument *document, raft_time now)
 			(subject->recheck_at != 0 && now >= subject->recheck_at))
 			subject->is_due = true;
 	}
+}
+
+/*
+ * Tells later probes how to check the sort order, and returns whether earlier results may be outdated.  Older
+ * members report no such defects, so the others would look unfit if all were alike.  A primary is cured by
+ * recording its own version of a collation, which a standby may lack.
+ */
+static bool
+update_sort_order(const PgraftHaDocument *document)
+{
+	static bool had_defect = false;
+	const PgraftProblems *primary = pgraft_ha_problems_of(document, document->primary);
+	bool		has_defect = primary->has[PGRAFT_CODE_DATABASE_UNUSABLE];
+	bool		checks = document->format_version >= PGRAFT_SINCE_SORT_ORDER;
+	bool		has_other_char = pgraft_ha_has_other_char(document);
+	bool		has_changed = checks != order.checks_sort_order || has_other_char != order.has_other_char ||
+		(had_defect && !has_defect && RecoveryInProgress());
+
+	had_defect = has_defect;
+	order.checks_sort_order = checks;
+	order.has_other_char = has_other_char;
+	return has_changed;
 }
 
 /* Returns a number that changes with the members' addresses, and with the proxies that are connected. */
@@ -347,6 +373,8 @@ take_result(const PgraftProbeResult *result, raft_time now)
 		probed->is_due = true;
 		return;
 	}
+	if (result->misread != 0)
+		pgraft_ha_note_misread_indexes(&pgraft_ha_turn.document, result->misread);
 	if (probed->defects != NULL)
 		pfree(probed->defects);
 	probed->defects = !has_defects ? NULL :

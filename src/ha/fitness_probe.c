@@ -90,6 +90,9 @@ pgraft_fitness_probe_main(Datum main_arg)
 		pgraft_check_session_libraries();
 		check_libraries();
 		check_collations();
+		if (order.checks_sort_order)
+			pgraft_check_sort_order(DEFECTS(PGRAFT_CODE_DATABASE_UNUSABLE), order.has_other_char);
+		result.misread = DEFECTS(PGRAFT_CODE_DATABASE_UNUSABLE)->set;
 	}
 	else
 	{

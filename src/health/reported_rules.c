@@ -83,10 +83,12 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_DATABASE_UNUSABLE, .check = "fitness", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_DATABASES,
-		.meaning = "A member cannot start a session in a database, or lacks the locale of a collation that is in use there.",
-		.detail = "cannot use $1",
+		.meaning = "A member cannot start a session in a database, lacks the locale of a collation that is in use there, "
+		"or sorts differently than the server that built its indexes.",
+		.detail = "cannot safely use $1",
 		.hint = "\"pgraftctl status\" on member $M names the cause.  If a locale or a library is missing, install it there, "
-		"and run \"pgraftctl restart $M\".  If files are missing or damaged, run \"pgraftctl reinit $M\".",
+		"and run \"pgraftctl restart $M\".  If files are missing or damaged, run \"pgraftctl reinit $M\".  "
+		"If it sorts differently, give it the primary's operating system, or follow the hint on that member.",
 	},
 	{.code = PGRAFT_CODE_LIBRARY_MISSING, .check = "fitness", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_DATABASES,
@@ -437,16 +439,16 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.detail = "has a different version of the C library than the primary, and may sort text differently",
 		.hint = "If that member becomes the primary, queries can miss rows, because indexes on text are in "
 		"the order of the old primary.  Install the same release of the operating system on all "
-		"members.  If that is not possible, run \"REINDEX DATABASE\" in each database right after "
-		"the change of the primary.",
+		"members.  Meanwhile the member is unfit if a database uses a collation of that library.",
 	},
 	{.code = PGRAFT_CODE_REINDEX, .check = "sort order", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
-		.meaning = "The primary has taken over indexes that were written with a different C library.",
-		.detail = "has become the primary with indexes that were written with a different version of the C "
-		"library, so queries can miss rows until a REINDEX",
+		.meaning = "The primary has taken over indexes that were written with a different C library, ICU or signedness of char.",
+		.detail = "has become the primary with indexes that were written with a different C library, ICU or "
+		"signedness of char, so queries can miss rows until a REINDEX",
 		.hint = "Run \"REINDEX DATABASE\" and \"ALTER DATABASE ... REFRESH COLLATION VERSION\" in each database that uses "
-		"a collation of the C library other than \"C\".  Then remove the file \"reindex\" in that member's consensus "
+		"pg_trgm, or a collation of ICU or of the C library other than \"C\".  Run \"ALTER COLLATION ... REFRESH VERSION\" "
+		"for the collations of columns and indexes.  Then remove the file \"reindex\" in that member's consensus "
 		"directory.",
 	},
 	{.code = PGRAFT_CODE_LOGICAL_SLOTS, .check = "logical slots", .severity = PGRAFT_WARNING,

@@ -47,7 +47,7 @@ replay(XLogReaderState *record)
 		return;
 	ParseCommitRecord(XLogRecGetInfo(record), (xl_xact_commit *) XLogRecGetData(record), &commit);
 	for (int i = 0; i < commit.nmsgs; i++)
-		if (commit.msgs[i].id == PROCOID || commit.msgs[i].id == DATABASEOID)
+		if (commit.msgs[i].id == PROCOID || commit.msgs[i].id == COLLOID || commit.msgs[i].id == DATABASEOID)
 			changes |= PGRAFT_CHANGE_BIT(commit.msgs[i].cc.dbId);
 	if (changes != 0 && pgraft_ha_shared != NULL)
 		pg_atomic_fetch_or_u64(&pgraft_ha_shared->fitness.changes, changes);

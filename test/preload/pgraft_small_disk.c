@@ -7,7 +7,8 @@
  * PGRAFT_FREE_MB says how many megabytes statvfs() finds free.  With PGRAFT_FULL all file
  * systems have the size of the first one, and where a path begins with its value nothing is
  * free.  PGRAFT_MEMORY_MB says how much memory sysconf() finds, and PGRAFT_LIBC which version
- * the C library says that it has.
+ * the C library says that it has.  With PGRAFT_OTHER_CHAR, pgraft finds the opposite signedness
+ * of char.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,6 +21,7 @@
 #define _GNU_SOURCE
 #endif
 #include <dlfcn.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
@@ -28,6 +30,19 @@
 int			statvfs(const char *path, struct statvfs *result);
 long		sysconf(int name);
 const char *gnu_get_libc_version(void);
+
+/* Replaces the variable of src/ha/collation.c. */
+extern int	pgraft_char_min;
+int			pgraft_char_min = CHAR_MIN;
+
+static void choose_char(void) __attribute__((constructor));
+
+static void
+choose_char(void)
+{
+	if (getenv("PGRAFT_OTHER_CHAR") != NULL)
+		pgraft_char_min = CHAR_MIN < 0 ? 0 : SCHAR_MIN;
+}
 
 const char *
 gnu_get_libc_version(void)
