@@ -529,12 +529,6 @@ extern bool pgraft_ha_pass_archive_gate(const char *file);
 /* Returns false, and logs that `file` must wait, if the backup repository may be another cluster's. */
 extern bool pgraft_ha_may_use_repository(const char *file);
 
-/*
- * Starts "pgraftctl repository verify", with an option unless that is NULL.  The command has its own time limit,
- * and writes to the server's log.  Returns its process id, or 0 after a line in the log.
- */
-extern pid_t pgraft_ha_spawn_repository_verify(char *option);
-
 /* Raises an error if this session begins a backup into another cluster's repository. */
 extern void pgraft_ha_check_backup_start(void);
 
@@ -815,46 +809,6 @@ extern char *pgraft_ha_own_options(void);
  * each turn.
  */
 extern void pgraft_ha_admit_members(PgraftHaDocument *document);
-
-/* ---- position_file.c: how far the WAL of this data directory has reached ---- */
-/* Loads the position file into shared memory.  Called by the postmaster. */
-extern void pgraft_ha_load_position(void);
-
-/* Returns the end of the last inserted WAL record.  The server must be out of recovery. */
-extern XLogRecPtr pgraft_ha_end_of_records(void);
-
-/* Returns the recorded position, which may be from before a restart, or Invalid if there is none. */
-extern XLogRecPtr pgraft_ha_recorded_position(void);
-
-/*
- * Advances the recorded position to lsn, which must be the end of a flushed record.  Does
- * not wait for the disk.  Returns whether the position has moved, so that the file was written.
- */
-extern bool pgraft_ha_record_position(XLogRecPtr lsn);
-
-/* Returns the last commit of this server's WAL that is known to be acknowledged.  The epoch may be 0. */
-extern PgraftHaPosition pgraft_ha_recorded_commit(void);
-
-/* Advances that commit in shared memory.  The file gets it with its next write.  Returns whether it moved. */
-extern bool pgraft_ha_advance_commit(PgraftHaPosition commit);
-
-/* Writes the position file, without waiting for the disk. */
-extern void pgraft_ha_write_position(void);
-
-/* Returns false from a failed write or flush of the position file until the next successful flush. */
-extern bool pgraft_ha_can_record_position(void);
-
-/*
- * Makes the recorded position durable: at once, or otherwise at most once a second.  Called
- * by "pgraft ha".
- */
-extern void pgraft_ha_flush_position(bool at_once);
-
-/*
- * Durably sets the recorded position, even to a lower value.  No other process may advance
- * it meanwhile.
- */
-extern void pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten);
 
 /* ---- first_segment.c: in the walreceiver ---- */
 /* Renames a spare segment for a stream that begins a new timeline, just before its first WAL is written. */

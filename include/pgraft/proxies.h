@@ -121,6 +121,8 @@ extern void pgraft_report_values(List *names, const char *value);
 /* In a password lookup, makes PgBouncer add PGRAFT_STARTUP_MARKER to the settings of the client. */
 extern void pgraft_mark_new_client(void);
 
+/* ---- src/proxy/startup_defaults.c ---- */
+
 /* Makes the values in PgBouncer's SET statements those that RESET returns to. */
 extern void pgraft_adopt_startup_settings(const char *query);
 

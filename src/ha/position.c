@@ -3,7 +3,7 @@
  * position.c
  *	  Compares this server's WAL with what it has confirmed, and with what its data files need.
  *
- * Called by "pgraft ha" alone.  src/hooks/position_file.c knows what was confirmed, and
+ * Called by "pgraft ha" alone.  src/shared/position_file.c knows what was confirmed, and
  * src/policy/own_wal.c decides what follows from a loss.
  *
  * A standby compares whenever it has found the end of its WAL.  But damage can come later,

@@ -30,7 +30,6 @@
  */
 #include "postgres.h"
 
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -119,23 +118,6 @@ pgraft_ha_check_backup_start(void)
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 				 errmsg("cannot take a backup, because the repository belongs to another cluster"),
 				 errhint("Run \"pgraftctl repository check\" on this member to see its owner.")));
-}
-
-pid_t
-pgraft_ha_spawn_repository_verify(char *option)
-{
-	char		program[MAXPGPATH];
-	char	   *argv[] = {program, pstrdup("repository"), pstrdup("verify"), pstrdup("-D"), DataDir, option, NULL};
-	pid_t		child;
-
-	strlcpy(program, my_exec_path, sizeof(program));
-	get_parent_directory(program);
-	strlcat(program, "/pgraftctl", sizeof(program));
-	errno = posix_spawn(&child, program, NULL, NULL, argv, environ);
-	if (errno == 0)
-		return child;
-	ereport(LOG, (errmsg("could not execute \"%s\": %m", program)));
-	return 0;
 }
 
 /* Runs "pgraftctl repository verify" if the repository is managed, and returns its exit status, or -1. */

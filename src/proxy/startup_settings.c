@@ -21,7 +21,6 @@
 #include "libpq/libpq.h"
 #include "libpq/pqformat.h"
 #include "miscadmin.h"
-#include "parser/parser.h"
 #include "tcop/tcopprot.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
@@ -35,22 +34,10 @@
 #define PARAMETER_STATUS 'S'
 #define NAMES_PER_SEGMENT 30
 
-/* What RESET returned to before a client's startup setting. */
-typedef struct SavedDefault
-{
-	PgraftSettingEntry *setting;	/* NULL = a module may replace its entry */
-	GucSource	source;
-	GucContext	context;
-	Oid			role;
-	char		value[FLEXIBLE_ARRAY_MEMBER];
-} SavedDefault;
-
 static void report_setting(const char *name);
 static void report_further_settings(void);
 static bool is_tracked(const char *name);
 static List *split_names(const char *names);
-static List *parse_settings(const char *query);
-static void save_default(const char *name);
 
 static const char *const tracked_settings[] = {
 	"extra_float_digits", "search_path", "statement_timeout", "lock_timeout",
@@ -59,7 +46,6 @@ static const char *const tracked_settings[] = {
 
 static char *further_names = NULL;	/* the value of PGRAFT_STARTUP_SETTINGS */
 static bool marks_clients = false;
-static List *saved_defaults = NIL;	/* the latest first */
 
 void
 pgraft_hide_startup_settings(void)
@@ -196,99 +182,4 @@ pgraft_mark_new_client(void)
 {
 	if (marks_clients)
 		pgraft_send_parameter_status(PGRAFT_STARTUP_MARKER, "on");
-}
-
-/* The source PGC_S_CLIENT, which a startup packet has, also sets the value for RESET. */
-void
-pgraft_adopt_startup_settings(const char *query)
-{
-	List	   *statements = parse_settings(query);
-	ListCell   *cell;
-
-	if (saved_defaults != NIL)
-		ereport(FATAL,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("this pooled session was not reset after its last client")));
-	foreach(cell, statements)
-	{
-		VariableSetStmt *set = lfirst(cell);
-
-		if (pgraft_sets_startup_token(set))
-			continue;
-		save_default(set->name);
-		(void) set_config_option_ext(set->name, ExtractSetVariableArgs(set), PGC_USERSET, PGC_S_CLIENT,
-									 GetSessionUserId(), GUC_ACTION_SET, true, ERROR, false);
-	}
-	pgraft_check_startup_settings(statements);
-}
-
-/* Returns the SET statements with which a query begins, up to PGRAFT_STARTUP_MARKER. */
-static List *
-parse_settings(const char *query)
-{
-	List	   *statements = NIL;
-	ListCell   *cell;
-
-	foreach(cell, raw_parser(query, RAW_PARSE_DEFAULT))
-	{
-		VariableSetStmt *set = (VariableSetStmt *) lfirst_node(RawStmt, cell)->stmt;
-
-		if (!IsA(set, VariableSetStmt) || set->kind != VAR_SET_VALUE ||
-			strcmp(set->name, PGRAFT_STARTUP_MARKER) == 0)
-			break;
-		statements = lappend(statements, set);
-	}
-	return statements;
-}
-
-/* Adds what RESET returns to now to saved_defaults. */
-static void
-save_default(const char *name)
-{
-	const char *value;
-	PgraftSettingEntry *entry;
-	PgraftSetting setting;
-	SavedDefault *saved;
-	MemoryContext caller;
-
-	/* the parser has folded the name to lower case */
-	(void) GetConfigOptionByName(name, &name, false);
-	entry = pgraft_find_setting(name);
-	setting = pgraft_read_entry(entry);
-	if ((value = GetConfigOptionResetString(name)) == NULL)
-		value = "";
-	caller = MemoryContextSwitchTo(TopMemoryContext);
-	saved = palloc(sizeof(SavedDefault) + strlen(value) + 1);
-	saved->setting = (setting.flags & GUC_CUSTOM_PLACEHOLDER) == 0 ? entry : NULL;
-	saved->source = setting.reset_source;
-	saved->context = setting.reset_context;
-	saved->role = setting.reset_role;
-	memcpy(saved->value, value, strlen(value) + 1);
-	saved_defaults = lcons(saved, saved_defaults);
-	MemoryContextSwitchTo(caller);
-}
-
-bool
-pgraft_forget_startup_settings(void)
-{
-	ListCell   *cell;
-
-	foreach(cell, saved_defaults)
-	{
-		const SavedDefault *saved = lfirst(cell);
-		const char *name;
-
-		if (saved->setting == NULL)
-			return false;
-		name = pgraft_read_entry(saved->setting).name;
-
-		/* PostgreSQL would keep the value from the higher source */
-		pgraft_set_reset_source(saved->setting, PGC_S_DEFAULT);
-		(void) set_config_option_ext(name, saved->value, saved->context, saved->source,
-									 saved->role, GUC_ACTION_SET, true, ERROR, false);
-		SetConfigOption(name, NULL, PGC_SUSET, PGC_S_SESSION);
-	}
-	list_free_deep(saved_defaults);
-	saved_defaults = NIL;
-	return true;
 }

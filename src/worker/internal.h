@@ -293,12 +293,7 @@ extern bool pgraft_node_open(PgraftNode *node, PgraftError *error);
  */
 extern bool pgraft_node_load_snapshot(PgraftNode *node, PgraftError *error);
 
-/* Reads log entries for the engine.  The context is the node. */
-extern int	pgraft_read_entries_callback(void *context, raft_index first, size_t max_entries,
-										 size_t max_bytes, struct raft_entry *entries,
-										 size_t *n_read);
-
-/* Reads a piece of a snapshot for the engine. */
+/* Reads a piece of a snapshot for the engine.  The context is the node. */
 extern int	pgraft_read_snapshot_callback(void *context, raft_index index, raft_u64 offset,
 										  size_t max_bytes, const unsigned char **data,
 										  size_t *n_read, raft_u64 *total);
@@ -841,6 +836,11 @@ extern void pgraft_member_advance(PgraftNode *node, PgraftOperation *op, int res
 								  PgraftPhase phase);
 
 /* ---- log_read.c ---- */
+
+/* Reads log entries for the engine.  The context is the node. */
+extern int	pgraft_read_entries_callback(void *context, raft_index first, size_t max_entries,
+										 size_t max_bytes, struct raft_entry *entries,
+										 size_t *n_read);
 
 /*
  * Reads the entries from argument to argument2 for a backend, as far as they are applied and durable

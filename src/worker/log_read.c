@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * log_read.c
- *	  Reads entries of this member's log for a session (src/sql/log.c).
+ *	  Reads entries of this member's log for the engine, the marks, and a session (src/sql/log.c).
  *
  * Event loop only.
  *
@@ -20,6 +20,19 @@
 #define LOG_READ_CHUNK 64		/* entries per read */
 
 static bool collect_log(PgraftNode *node, PgraftSlot *slot, uint64 first, uint64 last);
+
+/* Takes the node as its context, because the storage opens after the engine. */
+int
+pgraft_read_entries_callback(void *context, raft_index first, size_t max_entries,
+							 size_t max_bytes, struct raft_entry *entries, size_t *n_read)
+{
+	PgraftNode *node = context;
+
+	if (node->storage == NULL)
+		return RAFT_E_IO;
+	return pgraft_storage_read_entries(node->storage, first, max_entries, max_bytes,
+									   entries, n_read);
+}
 
 /* Entries argument..argument2 as far as they are applied and durable here. */
 void

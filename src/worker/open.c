@@ -192,18 +192,6 @@ consume_snapshot(void *arg, const unsigned char *data, size_t length)
 
 /* The callbacks are given the node: the storage opens after the engine. */
 int
-pgraft_read_entries_callback(void *context, raft_index first, size_t max_entries,
-							 size_t max_bytes, struct raft_entry *entries, size_t *n_read)
-{
-	PgraftNode *node = context;
-
-	if (node->storage == NULL)
-		return RAFT_E_IO;
-	return pgraft_storage_read_entries(node->storage, first, max_entries, max_bytes,
-									   entries, n_read);
-}
-
-int
 pgraft_read_snapshot_callback(void *context, raft_index index, raft_u64 offset,
 							  size_t max_bytes, const unsigned char **data,
 							  size_t *n_read, raft_u64 *total)

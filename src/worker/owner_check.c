@@ -31,7 +31,7 @@
 
 #include "pgraft/archive_files.h"
 #include "pgraft/backup_keys.h"
-#include "pgraft/hooks.h"
+#include "pgraft/ha.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 

@@ -20,7 +20,7 @@
 
 #include "access/xlog.h"
 
-#include "pgraft/hooks.h"
+#include "pgraft/ha.h"
 #include "pgraft/member_formats.h"
 #include "pgraft/question.h"
 #include "pgraft/settings.h"

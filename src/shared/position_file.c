@@ -19,7 +19,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/position_file.c
+ *	  src/shared/position_file.c
  *
  *-------------------------------------------------------------------------
  */
@@ -34,7 +34,7 @@
 #include "storage/fd.h"
 
 #include "pgraft/floor.h"
-#include "pgraft/hooks.h"
+#include "pgraft/ha.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
