@@ -22,8 +22,8 @@
 #define PGRAFT_MAX_PEERS (2 * RAFT_MAX_MEMBERS)
 
 /*
- * A handshake that expects an incarnation with this bit is an objection to a recovery.  The other bits are the
- * length of the sender's streak (succession.h).
+ * A handshake that expects an incarnation with this bit is an objection to a recovery.  The other bits are
+ * the length of the sender's streak (succession.h).
  */
 #define PGRAFT_OBJECTION (UINT64CONST(1) << 63)
 
@@ -102,7 +102,10 @@ extern bool pgraft_admission_is_claim(const PgraftNetSelf *self, const PgraftFra
 /* The kind of request that carries marks (marks.h).  Its argument is 1 if the sender leads. */
 #define PGRAFT_MARKS_REQUEST 24
 
-/* Returns whether only a leader sends such a frame.  One that has marks of the receiver sends nothing else. */
+/*
+ * Returns whether only a leader sends such a frame.  One that has marks of the receiver sends
+ * nothing else.
+ */
 extern bool pgraft_admission_proves_leader(const PgraftFrameHeader *header, const unsigned char *payload);
 
 /* Initializes the header of a frame.  For a stranger it is all zeros, so that it reveals nothing. */

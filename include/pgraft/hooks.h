@@ -383,7 +383,10 @@ typedef struct PgraftAttempt
 /* That of the current transaction.  guard.c resets it. */
 extern PgraftAttempt pgraft_ha_attempt;
 
-/* Returns whether this transaction may be the retry of a write.  Opening a large object only to read it is none. */
+/*
+ * Returns whether this transaction may be the retry of a write.  Opening a large object only
+ * to read it is none.
+ */
 static inline bool
 pgraft_ha_tries_to_write(void)
 {

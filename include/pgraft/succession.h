@@ -104,8 +104,8 @@ extern bool pgraft_succession_yields(bool is_provisional, bool is_predecessor, i
 
 /*
  * Returns whether a cluster that returns from a break stops for a replacement in its backup repository.  The
- * arguments are dates: of that replacement, of the last that the cluster has outlived, and of its last streak.
- * 0 means none.
+ * arguments are dates: of that replacement, of the last that the cluster has outlived, and of its last
+ * streak.  0 means none.
  */
 extern bool pgraft_succession_repository_stops(int64 replaced_at, int64 outlived, int64 since, int64 until);
 

@@ -153,7 +153,8 @@ claim_epoch(const PgraftRoleInput *input)
 	pgraft_ha_accept_loss(fork);
 	if (input->has_old_wal && pg_atomic_read_u32(&pgraft_ha_shared->recorded_overwritten) == 0)
 	{
-		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_PROMOTED_BEHIND), pgraft_format_discarded_epoch(here->document.epoch));
+		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_PROMOTED_BEHIND),
+							  pgraft_format_discarded_epoch(here->document.epoch));
 		here->local.promoted_behind = here->document.epoch;
 		pgraft_ha_end_old_wal();
 	}

@@ -96,9 +96,12 @@ pgraft_ha_observe_standby(PgraftRoleInput *input)
 	standby->refusals = pgraft_ha_count_refusals(here->document.epoch);
 	standby->refused_segment = pg_atomic_read_u64(&shared->removed_segment);
 	standby->acknowledged = pgraft_ha_recorded_commit();
-	standby->upstream_lsn = pg_atomic_read_u32(&shared->has_old_wal) != 0 ? pgraft_read_receiver().upstream_end : 0;
-	standby->has_diverged = here->local.role == PGRAFT_HA_ROLE_REWIND && pgraft_ha_file_exists(PGRAFT_FILE_DIVERGED);
-	standby->discarded_epoch = here->local.role == PGRAFT_HA_ROLE_REWIND ? pgraft_ha_read_epoch(PGRAFT_FILE_DISCARDED_WAL) : 0;
+	standby->upstream_lsn = pg_atomic_read_u32(&shared->has_old_wal) != 0 ?
+		pgraft_read_receiver().upstream_end : 0;
+	standby->has_diverged = here->local.role == PGRAFT_HA_ROLE_REWIND &&
+		pgraft_ha_file_exists(PGRAFT_FILE_DIVERGED);
+	standby->discarded_epoch = here->local.role == PGRAFT_HA_ROLE_REWIND ?
+		pgraft_ha_read_epoch(PGRAFT_FILE_DISCARDED_WAL) : 0;
 	pgraft_ha_observe_source(standby);
 }
 

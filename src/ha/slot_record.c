@@ -180,7 +180,10 @@ collect_slots(void)
 	return slots;
 }
 
-/* Returns whether the slot is valid and meant to fail over.  Its option matters only to PostgreSQL's synchronization. */
+/*
+ * Returns whether the slot is valid and meant to fail over.  Its option matters only to
+ * PostgreSQL's synchronization.
+ */
 static bool
 fails_over(const PgraftLogicalSlot *slot)
 {

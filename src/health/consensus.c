@@ -68,7 +68,8 @@ pgraft_check_rollback(HealthContext *context)
 	const PgraftStatus *status = &context->status;
 
 	if (status->conflicts_with != 0)
-		FIND(context, PGRAFT_CODE_HISTORIES_DIFFER, context->confirmed ? status->conflicts_with : context->self,
+		FIND(context, PGRAFT_CODE_HISTORIES_DIFFER,
+			 context->confirmed ? status->conflicts_with : context->self,
 			 NUMBER(context->self), NUMBER(status->conflicts_with));
 	else if (status->rolled_back != 0)
 		FIND(context, PGRAFT_CODE_ROLLED_BACK, status->rolled_back, NULL);

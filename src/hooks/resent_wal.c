@@ -3,9 +3,9 @@
  * resent_wal.c
  *	  Keeps a stream from overwriting this standby's WAL with other records.
  *
- * A stream begins with the start of a segment, so it repeats WAL that the standby has confirmed.  A primary that
- * has resumed from a memory snapshot has the same epoch and timeline as before, but other WAL there.  Bytes that
- * merely differ may be local damage, which the stream repairs.  So only an intact record counts.
+ * A stream begins with the start of a segment, so it repeats WAL that the standby has confirmed.  A primary
+ * that has resumed from a memory snapshot has the same epoch and timeline as before, but other WAL there.
+ * Bytes that merely differ may be local damage, which the stream repairs.  So only an intact record counts.
  *
  * Walreceiver only.
  *

@@ -511,7 +511,10 @@ check_name(PgraftConn *conn, const PgraftFrameHeader *header, const PgraftHello 
 	return missing == NULL;
 }
 
-/* Tells a member of the old cluster of the takeover or the recovery, although another member has its id now. */
+/*
+ * Tells a member of the old cluster of the takeover or the recovery, although another member
+ * has its id now.
+ */
 static void
 refuse_old_site(PgraftConn *conn, const PgraftFrameHeader *header)
 {

@@ -32,7 +32,9 @@ bool
 pgraft_conn_check_owner(PgraftConn *conn, const PgraftAddress *remote)
 {
 	bool		is_dialed = conn->kind != CONN_ACCEPTED;
-	struct inet_diag_req_v2 query = {.sdiag_family = (__u8) remote->addr.ss_family, .sdiag_protocol = IPPROTO_TCP};
+	struct inet_diag_req_v2 query = {
+		.sdiag_family = (__u8) remote->addr.ss_family, .sdiag_protocol = IPPROTO_TCP
+	};
 	struct inet_diag_msg found = {0};
 	PgraftAddress own = {.length = sizeof(own.addr)};
 	int			error;
@@ -47,7 +49,8 @@ pgraft_conn_check_owner(PgraftConn *conn, const PgraftAddress *remote)
 	 * without such a connection, the kernel answers with a listener on that
 	 * port
 	 */
-	if (error == ENOENT || (error == 0 && (found.idiag_inode == 0 || (found.idiag_state == TCP_LISTEN) != is_dialed)))
+	if (error == ENOENT ||
+		(error == 0 && (found.idiag_inode == 0 || (found.idiag_state == TCP_LISTEN) != is_dialed)))
 		pgraft_conn_end(conn, END_CLOSED, "the other end has closed its socket, or the kernel lacks the module \"tcp_diag\"");
 	else if (error != 0)
 		pgraft_conn_end(conn, END_FOREIGN_USER, "could not find the user at the other end, so members need certificates: %s",
@@ -86,7 +89,10 @@ find_socket(const struct inet_diag_req_v2 *query, struct inet_diag_msg *found)
 	{
 		struct nlmsghdr header;
 		struct inet_diag_req_v2 query;
-	}			request = {{.nlmsg_len = sizeof(request), .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST}, *query};
+	}			request = {
+		{.nlmsg_len = sizeof(request), .nlmsg_type = SOCK_DIAG_BY_FAMILY, .nlmsg_flags = NLM_F_REQUEST},
+		*query
+	};
 	struct
 	{
 		struct nlmsghdr header;
@@ -105,8 +111,10 @@ find_socket(const struct inet_diag_req_v2 *query, struct inet_diag_msg *found)
 		error = errno;
 	else if (answer.header.nlmsg_type == SOCK_DIAG_BY_FAMILY)
 		*found = answer.body.socket;
+	else if (answer.header.nlmsg_type == NLMSG_ERROR && answer.body.failure.error < 0)
+		error = -answer.body.failure.error;
 	else
-		error = answer.header.nlmsg_type == NLMSG_ERROR && answer.body.failure.error < 0 ? -answer.body.failure.error : EPROTO;
+		error = EPROTO;
 	close(fd);
 	return error;
 }

@@ -137,7 +137,8 @@ static bool
 declares_variables(HeapTuple function)
 {
 	bool		is_null;
-	char	   *source = TextDatumGetCString(SysCacheGetAttr(PROCOID, function, Anum_pg_proc_prosrc, &is_null));
+	Datum		prosrc = SysCacheGetAttr(PROCOID, function, Anum_pg_proc_prosrc, &is_null);
+	char	   *source = TextDatumGetCString(prosrc);
 	char	   *lower = asc_tolower(source, strlen(source));
 	bool		found = strstr(lower, "declare") != NULL;
 

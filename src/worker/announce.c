@@ -94,7 +94,8 @@ encode(const PgraftNode *node, raft_id peer, unsigned char *buffer)
 	pgraft_put_u32(rest + 4, (uint32) pgraft_store_size());
 	pgraft_put_u32(rest + 8, node->identity.store_size);
 	rest[12 + hints] = '\0';
-	pgraft_put_u64(rest + 12 + hints + 1, (uint64) pgraft_streak_length(&node->streak, pgraft_boottime_us() / 1000));
+	pgraft_put_u64(rest + 12 + hints + 1,
+				   (uint64) pgraft_streak_length(&node->streak, pgraft_boottime_us() / 1000));
 	return 4 + sizeof(PGRAFT_VERSION) + 12 + hints + 1 + 8;
 }
 
@@ -116,7 +117,8 @@ pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest
 	const unsigned char *end = request->length < 4 ? NULL :
 		memchr(request->data + 4, '\0', request->length - 4);
 	ptrdiff_t	rest = end != NULL ? request->data + request->length - (end + 1) : 0;
-	size_t		hints = rest > 12 ? measure_hints((const char *) end + 13, Min(rest - 12, PGRAFT_HINTS_BYTES + 1)) : 0;
+	size_t		hints = rest > 12 ?
+		measure_hints((const char *) end + 13, Min(rest - 12, PGRAFT_HINTS_BYTES + 1)) : 0;
 	char	   *c;
 
 	if (rest >= 12)
@@ -125,7 +127,8 @@ pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest
 		inherit_store_size(node, PGRAFT_STORE_SIZE_FORMER, PGRAFT_STORE_SIZE_FORMER);
 	if (rest < 21 + (ptrdiff_t) hints)
 		pgraft_marks_forget(&node->marks, node->raft, peer);
-	else if (pgraft_streak_hear(&node->streak, pgraft_boottime_us() / 1000, (int64) pgraft_get_u64(end + 14 + hints)))
+	else if (pgraft_streak_hear(&node->streak, pgraft_boottime_us() / 1000,
+								(int64) pgraft_get_u64(end + 14 + hints)))
 		pgraft_announce_to_all(node);
 	if (request->length < 4)
 		return;

@@ -10,8 +10,9 @@
  * ms, as "<since> <until>".  The second is 0 while the streak runs.  After a crash, the last write to the log
  * stands in for it, so that the event loop need not write the file again and again.
  *
- * A new streak replaces those dates only after the command has judged by them, or a rehearsal in the last streak
- * would be forgotten.  So a member that serves without that answer repeats the check, and stops for no result.
+ * A new streak replaces those dates only after the command has judged by them, or a rehearsal in the last
+ * streak would be forgotten.  So a member that serves without that answer repeats the check, and stops for
+ * no result.
  *
  * Event loop only.
  *
@@ -114,7 +115,8 @@ pgraft_owner_check_step(PgraftNode *node)
 	{
 		noted_at = node->now;
 		note_service(node);
-		if ((!is_recorded || recorded_streak != node->streak.since) && !node->disk_stalled && has_repository())
+		if ((!is_recorded || recorded_streak != node->streak.since) &&
+			!node->disk_stalled && has_repository())
 		{
 			is_recorded = true;
 			recorded_streak = node->streak.since;

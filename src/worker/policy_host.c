@@ -152,7 +152,8 @@ static void
 carry_out_lease(PgraftNode *node, const struct raft_status *status)
 {
 	bool		ends = actions.ends_lease;
-	bool		is_held = input.loaded && (actions.lease_until > 0 || pgraft_streak_has_leader(&node->streak)) &&
+	bool		is_held = input.loaded &&
+		(actions.lease_until > 0 || pgraft_streak_has_leader(&node->streak)) &&
 		pgraft_owner_check_holds(node);
 
 	if (actions.lease_until > 0 && !is_held)
@@ -188,7 +189,8 @@ give_up_old_wal(void)
 			(errcode(ERRCODE_DATA_CORRUPTED),
 			 errmsg("pgraft: this server was rolled back, and cannot remain the primary"),
 			 errdetail("It has acknowledged commits up to %X/%X, but its WAL ends at %X/%X.",
-					   LSN_FORMAT_ARGS(input.document->floor.lsn), LSN_FORMAT_ARGS(input.server.usable_wal.lsn))));
+					   LSN_FORMAT_ARGS(input.document->floor.lsn),
+					   LSN_FORMAT_ARGS(input.server.usable_wal.lsn))));
 	(void) pgraft_distrust_wal(true);
 }
 

@@ -110,7 +110,8 @@ pgraft_replaced_answered(PgraftNode *node, raft_id peer, PgraftHelloStatus statu
 	told_by = peer;
 	told_last = node->now;
 	notice = is_final ? PGRAFT_NOTICE_FINAL : has_objected ? PGRAFT_NOTICE_DEAF : PGRAFT_NOTICE_OPEN;
-	abstains = pgraft_succession_react(find_standing(node), PGRAFT_NOTICE_OUTDATED) == PGRAFT_REACTION_ABSTAIN;
+	abstains = pgraft_succession_react(find_standing(node), PGRAFT_NOTICE_OUTDATED) ==
+		PGRAFT_REACTION_ABSTAIN;
 }
 
 void
@@ -251,7 +252,8 @@ react(PgraftNode *node)
 		withdraw_objection(node);
 	else if (objection == 0)
 	{
-		objection = PGRAFT_OBJECTION | (raft_u64) pgraft_streak_length(&node->streak, pgraft_boottime_us() / 1000);
+		objection = PGRAFT_OBJECTION |
+			(raft_u64) pgraft_streak_length(&node->streak, pgraft_boottime_us() / 1000);
 		node->peers_changed = true;
 	}
 	if (reaction == PGRAFT_REACTION_STOP)

@@ -107,7 +107,9 @@ send_mark(PgraftNode *node, raft_id peer)
 	PgraftMarksInput input = observe(node);
 	PgraftMarkMessage message;
 	unsigned char bytes[PGRAFT_MARK_MESSAGE_BYTES];
-	PgraftWireRequest request = {.request = PGRAFT_NO_QUESTION, .kind = PGRAFT_REQUEST_MARKS, .length = sizeof(bytes), .data = bytes};
+	PgraftWireRequest request = {
+		.request = PGRAFT_NO_QUESTION, .kind = PGRAFT_REQUEST_MARKS, .length = sizeof(bytes), .data = bytes
+	};
 	struct raft_status status;
 
 	StaticAssertStmt(PGRAFT_REQUEST_MARKS == PGRAFT_MARKS_REQUEST, "admission.h has the number");
@@ -164,6 +166,7 @@ notice_rollback(PgraftNode *node, raft_id peer, const PgraftMark *seen)
 	const PgraftIdentity *identity = &node->identity;
 	struct raft_status status;
 	PgraftError error = {0};
+	bool		has_forked;
 
 	node->marks.state = read_state(node);
 	if (node->marks.state == PGRAFT_ROLLBACK_ACCEPTED)
@@ -175,9 +178,11 @@ notice_rollback(PgraftNode *node, raft_id peer, const PgraftMark *seen)
 			 errdetail("Member %u has seen it with term %lu and the committed entry %lu, but it has term %lu and has committed up to entry %lu.",
 					   peer, seen->term, seen->index, status.term, status.commit_index)));
 	pgraft_service_fail_all(node, "This member was rolled back to a snapshot.");
-	if (!pgraft_distrust_wal(pgraft_rollback_forks_wal(pgraft_ha_state_document(), identity->node_id, has_acted)) ||
+	has_forked = pgraft_rollback_forks_wal(pgraft_ha_state_document(), identity->node_id, has_acted);
+	if (!pgraft_distrust_wal(has_forked) ||
 		!pgraft_ha_try_create_file(pgraft_ha_path(PGRAFT_FILE_ROLLED_BACK),
-								   pgraft_format_rollback(identity->cluster_uid, identity->incarnation, false)))
+								   pgraft_format_rollback(identity->cluster_uid,
+														  identity->incarnation, false)))
 	{
 		pgraft_error(&error, PGRAFT_ERR_IO, "could not record the rollback in directory \"%s\"", node->directory);
 		pgraft_node_fail(node, &error, "it was rolled back");

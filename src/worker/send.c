@@ -43,7 +43,8 @@ pgraft_send_wire_request(PgraftNode *node, raft_id peer, const PgraftWireRequest
 	unsigned char *buffer = pgraft_send_buffer(bytes);
 
 	if (node->net == NULL || peer == 0 ||
-		(request->kind != PGRAFT_REQUEST_MARKS && !pgraft_marks_may_send(&node->marks, node->raft, peer, NULL)))
+		(request->kind != PGRAFT_REQUEST_MARKS &&
+		 !pgraft_marks_may_send(&node->marks, node->raft, peer, NULL)))
 		return false;
 	pgraft_wire_encode_request(buffer, request);
 	return pgraft_net_send_frame(node->net, peer, PGRAFT_FRAME_REQUEST, buffer, bytes);

@@ -261,7 +261,8 @@ main(void)
 	for (size_t i = 0; i < lengthof(commits); i++)
 		is_u64(pgraft_find_unaccepted_loss(&lineage, commits[i].commit), commits[i].loss, commits[i].name);
 	for (size_t i = 0; i < lengthof(contents); i++)
-		is_u64(pgraft_find_lacking_epoch(&lineage, contents[i].commit, contents[i].records, contents[i].is_suspect),
+		is_u64(pgraft_find_lacking_epoch(&lineage, contents[i].commit, contents[i].records,
+										 contents[i].is_suspect),
 			   contents[i].loss, contents[i].name);
 	for (size_t i = 0; i < lengthof(kinds); i++)
 		test_kind(kinds[i].kind, kinds[i].is_strict);

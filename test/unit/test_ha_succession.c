@@ -37,7 +37,9 @@ run(int64 duration, bool has_leader, bool has_primary)
 	{
 		for (int i = 0; i < 3; i++)
 		{
-			PgraftStreakInput in = {now += 50, SPAN, has_leader ? 0 : -1, has_primary, has_leader && has_primary && i == 0};
+			PgraftStreakInput in = {
+				now += 50, SPAN, has_leader ? 0 : -1, has_primary, has_leader && has_primary && i == 0
+			};
 
 			if (!is_stalled[i] && pgraft_streak_step(&members[i], &in))
 				announce(i);

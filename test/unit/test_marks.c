@@ -25,7 +25,10 @@
 static PgraftMarks marks;
 static PgraftMarksInput input;
 
-/* The member is in term 5.  It has a snapshot at 10 of term 2, then 11 to 14 of term 3, committed up to 12. */
+/*
+ * The member is in term 5.  It has a snapshot at 10 of term 2, then 11 to 14 of term 3,
+ * committed up to 12.
+ */
 static const struct
 {
 	PgraftMark	own;			/* of the peer; digest 0 = as in the log */
@@ -61,14 +64,17 @@ start_member(int n_voters)
 	if (input.raft != NULL)
 		raft_destroy(input.raft);
 	memset(&marks, 0, sizeof(marks));
-	meta = (struct raft_snapshot_meta) {.index = 10, .term = 2, .config = {.index = 1, .n_members = n_voters}};
+	meta = (struct raft_snapshot_meta) {.index = 10, .term = 2,
+										.config = {.index = 1, .n_members = n_voters}};
 	for (int i = 0; i < n_voters; i++)
-		meta.config.members[i] = (struct raft_member) {.id = (raft_id) i + 1, .incarnation = 1, .role = RAFT_VOTER,
-													   .target_role = RAFT_VOTER, .port = 7000, .address = "host"};
+		meta.config.members[i] = (struct raft_member) {.id = (raft_id) i + 1, .incarnation = 1,
+													   .role = RAFT_VOTER, .target_role = RAFT_VOTER,
+													   .port = 7000, .address = "host"};
 	raft_params_default(&params);
 	good = raft_create(&input.raft, &params, &plain_allocator, &input.log) == RAFT_OK &&
 		raft_restore_hard_state(input.raft, &hard_state) == RAFT_OK &&
-		raft_restore_snapshot(input.raft, &meta) == RAFT_OK && raft_restore_log_start(input.raft, 10, 2) == RAFT_OK;
+		raft_restore_snapshot(input.raft, &meta) == RAFT_OK &&
+		raft_restore_log_start(input.raft, 10, 2) == RAFT_OK;
 	for (raft_index index = 11; good && index <= 14; index++)
 	{
 		struct raft_entry entry = {.index = index, .term = 3, .type = RAFT_ENTRY_NORMAL, .length = 1};
@@ -83,8 +89,8 @@ start_member(int n_voters)
 }
 
 static int
-read_entries(void *context, raft_index first, size_t max_entries, size_t max_bytes, struct raft_entry *entries,
-			 size_t *n_read)
+read_entries(void *context, raft_index first, size_t max_entries, size_t max_bytes,
+			 struct raft_entry *entries, size_t *n_read)
 {
 	(void) context;
 	(void) max_entries;
@@ -113,14 +119,16 @@ receive(uint32 flags, PgraftMark own, PgraftMark seen, raft_u64 incarnation)
 static bool
 may_send(int type)
 {
-	return pgraft_marks_may_send(&marks, input.raft, PEER, &(struct raft_message) {.type = type, .from = 1, .to = PEER});
+	return pgraft_marks_may_send(&marks, input.raft, PEER,
+								 &(struct raft_message) {.type = type, .from = 1, .to = PEER});
 }
 
 static bool
 may_receive(int type, raft_term term)
 {
 	return pgraft_marks_may_receive(&marks, input.raft, PEER,
-									&(struct raft_message) {.type = type, .from = PEER, .to = 1, .term = term});
+									&(struct raft_message) {.type = type, .from = PEER, .to = 1,
+															.term = term});
 }
 
 static void
@@ -204,8 +212,8 @@ main(void)
 	for (size_t i = 0; i < lengthof(answers); i++)
 	{
 		start_member(3);
-		is_u64(receive(answers[i].flags | PGRAFT_MARK_ANSWERS, answers[i].own, answers[i].seen, 1), answers[i].learned,
-			   answers[i].name);
+		is_u64(receive(answers[i].flags | PGRAFT_MARK_ANSWERS, answers[i].own, answers[i].seen, 1),
+			   answers[i].learned, answers[i].name);
 	}
 	test_exchange();
 	test_passive();

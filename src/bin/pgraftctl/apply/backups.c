@@ -213,7 +213,8 @@ ctl_lock_out_old_members(const CtlApply *apply)
 	const CtlSpec *spec = apply->bundle.spec;
 	CtlRepositoryUser successor = {.name = ctl_spec_get(spec, "cluster"), .addresses = ctl_data_addresses(spec), .origin = ""};
 
-	return ctl_write_owner_file(planned_config(apply), ctl_format_reservation(&successor, read_stanza(apply).owner));
+	return ctl_write_owner_file(planned_config(apply),
+								ctl_format_reservation(&successor, read_stanza(apply).owner));
 }
 
 bool

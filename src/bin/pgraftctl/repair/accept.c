@@ -73,7 +73,8 @@ run(CtlOptions *options)
 	code = pgraft_storage_read_identity(&io, directory, &identity, &error);
 	if (code == PGRAFT_OK || code == PGRAFT_ERR_CLONE)
 		was_rolled_back = confirm_rollback(options, directory, &identity);
-	if (code == PGRAFT_OK && !was_rolled_back && identity.replaced_by == 0 && !identity.removed && !was_claimed)
+	if (code == PGRAFT_OK && !was_rolled_back && identity.replaced_by == 0 && !identity.removed &&
+		!was_claimed)
 	{
 		printf("Nothing to do: \"%s\" was not moved.\n", directory);
 		return CTL_OK;
@@ -86,7 +87,8 @@ run(CtlOptions *options)
 			(void) ctl_remove_file(mark);	/* it is a copy, and no mistake */
 		if (code == PGRAFT_ERR_CLONE || was_rolled_back)
 			ctl_exit_unless(ctl_write_file(pgraft_member_file_path(directory, PGRAFT_FILE_ROLLED_BACK),
-										   pgraft_format_rollback(identity.cluster_uid, identity.incarnation, true), 0600));
+										   pgraft_format_rollback(identity.cluster_uid,
+																  identity.incarnation, true), 0600));
 		was_removed = identity.removed;
 		identity.replaced_by = 0;
 		identity.removed = false;
@@ -123,7 +125,8 @@ static bool
 confirm_rollback(CtlOptions *options, const char *directory, const PgraftIdentity *identity)
 {
 	PgraftError error = {0};
-	const char *text = pgraft_read_state_file(pgraft_member_file_path(directory, PGRAFT_FILE_ROLLED_BACK), &error);
+	const char *path = pgraft_member_file_path(directory, PGRAFT_FILE_ROLLED_BACK);
+	const char *text = pgraft_read_state_file(path, &error);
 
 	if (pgraft_parse_rollback(text, identity->cluster_uid, identity->incarnation) != PGRAFT_ROLLBACK_NOTICED)
 		return false;

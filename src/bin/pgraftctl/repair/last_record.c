@@ -82,7 +82,8 @@ ctl_has_other_history(const char *consensus_directory)
 {
 	PgraftMarks marks;
 	unsigned char data[PGRAFT_MARK_FILE_BYTES];
-	int			fd = open(pgraft_member_file_path(consensus_directory, PGRAFT_FILE_MARKS), O_RDONLY | O_CLOEXEC);
+	const char *path = pgraft_member_file_path(consensus_directory, PGRAFT_FILE_MARKS);
+	int			fd = open(path, O_RDONLY | O_CLOEXEC);
 	ssize_t		length = fd >= 0 ? read(fd, data, sizeof(data)) : errno == ENOENT ? 0 : -1;
 	PgraftIdentity identity = {0};
 	PgraftError error = {0};
@@ -96,7 +97,8 @@ ctl_has_other_history(const char *consensus_directory)
 	if (length < 0 || (length > 0 && code == PGRAFT_ERR_IO))
 		return true;
 	pgraft_mark_records_decode(&marks, identity.cluster_uid, data, (size_t) length);
-	return pgraft_marks_have_conflict(&marks) || pgraft_member_file_exists(consensus_directory, PGRAFT_FILE_DIVERGED);
+	return pgraft_marks_have_conflict(&marks) ||
+		pgraft_member_file_exists(consensus_directory, PGRAFT_FILE_DIVERGED);
 }
 
 /* Compares the records that have the byte before `lsn`. */
@@ -113,10 +115,15 @@ compare(const char *data_directory, WalReader *other, uint64 lsn)
 	if (flushed < lsn)
 		return PGRAFT_RECORD_DIFFERS;
 	own.segment_size = other->segment_size = (int) control.xlog_seg_size;
-	return find_record(other, lsn, &record) ? compare_own_timelines(&own, lsn, &record) : PGRAFT_RECORD_UNKNOWN;
+	if (!find_record(other, lsn, &record))
+		return PGRAFT_RECORD_UNKNOWN;
+	return compare_own_timelines(&own, lsn, &record);
 }
 
-/* Gets the source's history and the end of its flushed WAL.  Returns false if it fails, or the role may not. */
+/*
+ * Gets the source's history and the end of its flushed WAL.  Returns false if it fails, or the
+ * role may not.
+ */
 static bool
 describe_source(WalReader *reader, uint64 *flushed)
 {
@@ -144,7 +151,10 @@ describe_source(WalReader *reader, uint64 *flushed)
 	return is_known;
 }
 
-/* Compares the record before `lsn` in each local timeline that has a file there.  One equal record is enough. */
+/*
+ * Compares the record before `lsn` in each local timeline that has a file there.  One equal
+ * record is enough.
+ */
 static PgraftRecordComparison
 compare_own_timelines(WalReader *own, uint64 lsn, const Record *other)
 {
@@ -156,7 +166,8 @@ compare_own_timelines(WalReader *own, uint64 lsn, const Record *other)
 	{
 		Record		record;
 
-		if (!IsXLogFileName(*name) || ctl_segment_number(*name, own->segment_size) != (lsn - 1) / own->segment_size)
+		if (!IsXLogFileName(*name) ||
+			ctl_segment_number(*name, own->segment_size) != (lsn - 1) / own->segment_size)
 			continue;
 		own->history.timeline = (uint32) strtoul(psprintf("%.8s", *name), NULL, 16);
 		own->history.text = ctl_read_or_empty(psprintf("%s/%.8s.history", wal, *name));
@@ -200,8 +211,8 @@ read_record(WalReader *reader, uint64 *lsn, Record *record)
 	char		bytes[XLOG_BLCKSZ];
 
 	record->start = *lsn;
-	if (!read_bytes(reader, lsn, (char *) &header, SizeOfXLogRecord) || header.xl_tot_len < SizeOfXLogRecord ||
-		header.xl_tot_len > MAX_RECORD_BYTES)
+	if (!read_bytes(reader, lsn, (char *) &header, SizeOfXLogRecord) ||
+		header.xl_tot_len < SizeOfXLogRecord || header.xl_tot_len > MAX_RECORD_BYTES)
 		return false;
 	INIT_CRC32C(record->checksum);
 	for (size_t rest = header.xl_tot_len - SizeOfXLogRecord, length; rest > 0; rest -= length)
@@ -267,6 +278,7 @@ load_page(WalReader *reader, uint64 lsn)
 		if (fd >= 0)
 			close(fd);
 	}
-	reader->page_lsn = is_read && ((const XLogPageHeaderData *) reader->page.data)->xlp_pageaddr == lsn ? lsn : 0;
+	is_read = is_read && ((const XLogPageHeaderData *) reader->page.data)->xlp_pageaddr == lsn;
+	reader->page_lsn = is_read ? lsn : 0;
 	return reader->page_lsn != 0;
 }

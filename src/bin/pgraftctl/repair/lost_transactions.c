@@ -99,7 +99,8 @@ ctl_find_unaccepted_loss(const char *data_directory, const char *consensus_direc
 	}
 	records = ctl_compare_last_record(data_directory, source, acknowledged);
 	is_doubtful = acknowledged.epoch < source->promoted_behind && !source->failed_comparison;
-	loss = pgraft_find_lacking_epoch(&lineage, acknowledged, records, is_doubtful || ctl_has_other_history(consensus_directory));
+	loss = pgraft_find_lacking_epoch(&lineage, acknowledged, records,
+									 is_doubtful || ctl_has_other_history(consensus_directory));
 
 	/* the server cannot find that out, and is the one to report it */
 	if (loss != 0 && loss == acknowledged.epoch && (records == PGRAFT_RECORD_DIFFERS || is_doubtful) &&

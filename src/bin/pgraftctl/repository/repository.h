@@ -293,8 +293,8 @@ extern char *ctl_format_owner(const CtlRepositoryUser *user, const char *id, con
 							  bool is_presumed);
 
 /*
- * Returns a new owner file with the replaced clusters that the former one lists, except the owners of the new.
- * With `replaces`, the only owner of the former joins them.
+ * Returns a new owner file with the replaced clusters that the former one lists, except the owners of the
+ * new.  With `replaces`, the only owner of the former joins them.
  */
 extern char *ctl_with_replaced(const char *owner, const char *former, bool replaces);
 

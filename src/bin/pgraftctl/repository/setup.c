@@ -40,7 +40,8 @@ ctl_plan_stanza(const CtlStanza *stanza, const CtlRepositoryUser *user, bool is_
 		return plan;
 
 	/* a forced claim may be that of a copy */
-	plan.owner = ctl_with_replaced(plan.owner, stanza->owner, action == PGRAFT_REPOSITORY_CLAIM && !is_forced);
+	plan.owner = ctl_with_replaced(plan.owner, stanza->owner,
+								   action == PGRAFT_REPOSITORY_CLAIM && !is_forced);
 	plan.creates = !stanza->exists || stanza->is_incomplete;
 
 	/* an upgrade would stop the archiving of any other owner */

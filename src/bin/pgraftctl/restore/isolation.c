@@ -3,8 +3,8 @@
  * isolation.c
  *	  Keeps the databases of a copy from reaching other servers, until "pgraftctl connect-copy" allows it.
  *
- * A function that connects gets a prefix before its C symbol, so each call fails with an error that quotes the
- * prefix.  A job is paused in its scheduler's table, and a setting of the database lists the paused ones.
+ * A function that connects gets a prefix before its C symbol, so each call fails with an error that quotes
+ * the prefix.  A job is paused in its scheduler's table, and a setting of the database lists the paused ones.
  * Both changes are in the data, so they hold on each member, and neither fires an event trigger.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -167,7 +167,10 @@ connect_to_primary(const CtlOptions *options)
 	return connection;
 }
 
-/* Connects to another database of the server, without its default role or login triggers.  Exits if that fails. */
+/*
+ * Connects to another database of the server, without its default role or login triggers.
+ * Exits if that fails.
+ */
 static PGconn *
 open_database(PGconn *connection, const char *name, const char *options)
 {
@@ -215,7 +218,10 @@ is_chosen(const char *kind)
 	return only == NULL || pg_strcasecmp(only, kind) == 0;
 }
 
-/* Returns whether an extension has that table.  One that a user has created could run code as the superuser. */
+/*
+ * Returns whether an extension has that table.  One that a user has created could run code as
+ * the superuser.
+ */
 static bool
 has_schedule(PGconn *database, const Schedule *schedule)
 {
@@ -250,8 +256,8 @@ resume_jobs(PGconn *database, const Schedule *schedule)
 		return false;
 	has_resumed = run_sql(database, psprintf("UPDATE %s.%s SET %s = true WHERE NOT %s"
 											 " AND %s::text = ANY (string_to_array(current_setting($1), ' '))",
-											 schedule->schema, schedule->table, schedule->flag, schedule->flag,
-											 schedule->key), schedule->setting);
+											 schedule->schema, schedule->table, schedule->flag,
+											 schedule->flag, schedule->key), schedule->setting);
 	(void) run_sql(database, alter_database(database, psprintf("RESET %s", schedule->setting)), NULL);
 	return has_resumed;
 }

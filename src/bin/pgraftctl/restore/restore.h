@@ -151,8 +151,8 @@ extern bool ctl_renew_system_identifier(const char *directory);
 #define CTL_CONNECT_COPY_HINT "To enable them, run: pgraftctl connect-copy"
 
 /*
- * Disables foreign tables, client functions, untrusted languages and scheduled jobs in all databases.  Returns
- * a list of what it has found, or NULL.  Exits if that fails.
+ * Disables foreign tables, client functions, untrusted languages and scheduled jobs in all databases.
+ * Returns a list of what it has found, or NULL.  Exits if that fails.
  */
 extern char *ctl_isolate_databases(PGconn *connection);
 

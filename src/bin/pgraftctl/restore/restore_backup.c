@@ -119,7 +119,10 @@ lock_out_old_members(CtlReplay *replay, const char *address)
 	return true;
 }
 
-/* Disables what reaches other servers, and removes the source's passwords from a copy.  Exits if that fails. */
+/*
+ * Disables what reaches other servers, and removes the source's passwords from a copy.  Exits
+ * if that fails.
+ */
 static void
 separate_from_source(PGconn *connection, bool is_copy)
 {

@@ -38,7 +38,10 @@ static const char remove_passwords[] =
 "WITH r AS (UPDATE pg_authid SET rolpassword = NULL WHERE rolpassword IS NOT NULL RETURNING rolname)"
 " SELECT string_agg(rolname, ', ' ORDER BY rolname) FROM r WHERE rolname NOT IN ('postgres', 'pgraft_proxy', $1)";
 
-/* The settings by which a server acts on its source's archive or poolers, with the values that turn them off. */
+/*
+ * The settings by which a server acts on its source's archive or poolers, with the values that
+ * turn them off.
+ */
 static const char *const source_commands[][2] = {
 	{"archive_mode", "off"}, {"archive_command", ""}, {"archive_library", ""}, {"archive_cleanup_command", ""},
 	{"restore_command", ""}, {"recovery_end_command", ""}, {"pgraft.poolers", ""}, {"pgraft.on_role_change", ""}
