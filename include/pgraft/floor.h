@@ -67,6 +67,12 @@ typedef enum PgraftRecordComparison
 } PgraftRecordComparison;
 
 /*
+ * Judges two different records in the place of a member's last acknowledged commit, by their timelines.  One
+ * on a later timeline is not that commit: the member was promoted before it, after damage or a restore.
+ */
+extern PgraftRecordComparison pgraft_judge_other_record(uint32 timeline, uint32 source_timeline);
+
+/*
  * Like pgraft_find_unaccepted_loss(), but does not take equal epochs for equal WAL.  Returns the commit's own
  * epoch if the history has kept the commit but the records differ, or they are unknown and `is_suspect`.
  */

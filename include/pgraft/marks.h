@@ -4,8 +4,8 @@
  *	  How members notice that one of them was rolled back to a snapshot (src/policy/marks.c).
  *
  * A *mark* is what a member has on disk and Raft never takes back: its term, and a committed entry.  Members
- * tell each other their marks, and keep the highest that they have heard.  On each new connection they compare
- * before they exchange anything else.
+ * tell each other their marks, and keep the highest that they have heard.  On each new connection they
+ * compare before they exchange anything else.
  *
  * The code is pure.  Its hosts are the consensus worker and the simulator in test/ha_sim.  A host calls:
  *
@@ -21,7 +21,7 @@
 #ifndef PGRAFT_MARKS_H
 #define PGRAFT_MARKS_H
 
-#include "pgraft/ha_document.h"
+#include "pgraft/platform.h"
 #include "pgraft/raft.h"
 
 #define PGRAFT_MARK_PEERS (2 * RAFT_MAX_MEMBERS)
@@ -80,7 +80,7 @@ typedef enum PgraftRollbackState
 typedef struct PgraftMarks
 {
 	PgraftRollbackState state;	/* until the member has caught up */
-	raft_term	forgotten_term; /* the highest that others have seen here */
+	PgraftMark	forgotten;		/* the highest that others have seen here */
 	raft_index	leader_commit;	/* as heard since the rollback was noticed */
 	PgraftMark	own;
 	raft_time	own_at;			/* when that last changed */
@@ -128,7 +128,7 @@ extern bool pgraft_marks_conflict(const PgraftMarkRecord *record, const struct r
 extern bool pgraft_marks_have_conflict(const PgraftMarks *marks);
 
 /* ----------------------------------------------------------------
- * A member that may have forgotten votes and entries (src/policy/rollback.c)
+ * A member that may have forgotten votes and entries (src/policy/rollback.c, passive.c)
  * ----------------------------------------------------------------
  */
 
@@ -143,9 +143,6 @@ extern bool pgraft_marks_may_send(const PgraftMarks *marks, const struct raft *r
 extern bool pgraft_marks_may_receive(PgraftMarks *marks, const struct raft *raft, raft_id from,
 									 const struct raft_message *message);
 
-/* Returns whether only a leader sends such a message. */
-extern bool pgraft_is_from_leader(const struct raft_message *message);
-
 /* Returns whether a passive member must drop this incoming or outgoing message. */
 extern bool pgraft_passive_ignores(const struct raft *raft, raft_id self, const struct raft_message *message);
 
@@ -154,12 +151,6 @@ extern raft_index pgraft_passive_hear_commit(raft_index commit, const struct raf
 
 /* Returns whether the member has all that a leader has committed, an entry of the leader's term included. */
 extern bool pgraft_passive_has_caught_up(const struct raft *raft, raft_index leader_commit);
-
-/*
- * Returns whether a member that was rolled back may have WAL that nobody else has had, so that it must be
- * cloned.  `has_acted` says that its server has had a current document since it started.
- */
-extern bool pgraft_rollback_forks_wal(const PgraftHaDocument *document, uint32 id, bool has_acted);
 
 /* ----------------------------------------------------------------
  * Formats (src/policy/mark_codec.c)

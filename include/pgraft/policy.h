@@ -138,6 +138,7 @@ typedef struct PgraftPolicyServer
 	int			resignation;	/* PgraftResignation, as last performed */
 	uint64		acknowledged_lsn;	/* end of its newest acknowledged commit;
 									 * read after `resignation` */
+	bool		has_old_wal;	/* it was rolled back, so that is not known */
 	bool		standbys_late;	/* commits wait for standbys that confirm
 								 * nothing */
 	uint64		wal_epoch;		/* end of its WAL as a standby */

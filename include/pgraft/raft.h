@@ -535,6 +535,9 @@ int			raft_step_down(struct raft *raft);
  */
 void		raft_discard_uncommitted(struct raft *raft);
 
+/* Returns whether only a leader sends messages of this type. */
+int			raft_is_leader_message(int type);
+
 /* Reports that the updates up to this write epoch are durable. */
 void		raft_persisted(struct raft *raft, raft_u64 epoch);
 

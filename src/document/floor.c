@@ -207,7 +207,13 @@ pgraft_find_unaccepted_loss(const PgraftLineage *lineage, PgraftHaPosition ackno
 	return loss != NULL && loss->guards_repairs ? loss->epoch : 0;
 }
 
-/* Another record proves nothing behind a fork that has dropped the commit, or one that the history has forgotten. */
+PgraftRecordComparison
+pgraft_judge_other_record(uint32 timeline, uint32 source_timeline)
+{
+	return timeline > source_timeline ? PGRAFT_RECORD_UNKNOWN : PGRAFT_RECORD_DIFFERS;
+}
+
+/* Another record proves nothing behind a fork that has dropped the commit, or that the history forgot. */
 uint64
 pgraft_find_lacking_epoch(const PgraftLineage *lineage, PgraftHaPosition acknowledged,
 						  PgraftRecordComparison records, bool is_suspect)

@@ -16,7 +16,6 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/admission.h"
-#include "pgraft/marks.h"
 #include "pgraft/takeover.h"
 
 /* A handshake that no other member could have sent gets no answer. */
@@ -94,7 +93,7 @@ pgraft_admission_proves_leader(const PgraftFrameHeader *header, const unsigned c
 	is_decoded = header->type == PGRAFT_FRAME_RAFT &&
 		pgraft_wire_decode_message(header, payload, &scratch, &message, &error) == PGRAFT_OK;
 	pgraft_wire_free_scratch(&scratch);
-	return is_decoded && pgraft_is_from_leader(&message);
+	return is_decoded && raft_is_leader_message(message.type);
 }
 
 /* Begins the header of a frame.  A stranger gets zeros. */

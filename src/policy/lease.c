@@ -62,7 +62,8 @@ pgraft_policy_renew_lease(Step *step)
 	step->out->is_below_floor = is_promoted_primary(step) && is_below_floor(step);
 
 	/* without a connected majority nothing can be confirmed */
-	if (!is_promoted_primary(step) || step->out->is_below_floor || step->out->resignation != PGRAFT_RESIGNATION_NONE ||
+	if (!is_promoted_primary(step) || step->out->is_below_floor ||
+		step->out->resignation != PGRAFT_RESIGNATION_NONE ||
 		!pgraft_policy_is_majority(step, CONNECTED_WITH_SELF))
 	{
 		step->out->ends_lease = true;

@@ -143,8 +143,20 @@ pgraft_marks_receive(PgraftMarks *marks, const PgraftMarksInput *input, raft_id 
 	raft_status(input->raft, &status);
 	if (!answers || (seen != ENTRY_IS_MISSING && message->seen.term <= status.term))
 		return learned;
-	marks->forgotten_term = Max(marks->forgotten_term, message->seen.term);
+
+	/* what it has taken meanwhile may come from an outdated leader */
+	if (raise_mark(&marks->forgotten, &message->seen) && marks->state == PGRAFT_ROLLBACK_NOTICED)
+		pgraft_marks_roll_back(marks, input->raft);
 	return marks->state == PGRAFT_ROLLBACK_NONE ? learned | PGRAFT_MARKS_BEHIND : learned;
+}
+
+/* The uncommitted entries may repeat indexes within their term, and no leader would notice that. */
+void
+pgraft_marks_roll_back(PgraftMarks *marks, struct raft *raft)
+{
+	marks->state = PGRAFT_ROLLBACK_NOTICED;
+	marks->leader_commit = 0;
+	raft_discard_uncommitted(raft);
 }
 
 /*
@@ -205,7 +217,8 @@ digest_entry(const PgraftMarksInput *input, raft_index index, bool reads_disk)
 	{
 		raft_status(input->raft, &status);
 		if (!reads_disk || index < status.first_index || index > status.durable_index ||
-			input->log.read_entries(input->log.context, index, 1, 1, &entry, &n_read) != RAFT_OK || n_read == 0)
+			input->log.read_entries(input->log.context, index, 1, 1, &entry, &n_read) != RAFT_OK ||
+			n_read == 0)
 			return 0;
 	}
 	return pgraft_digest_bytes((uint64) entry.type + 1, entry.data, entry.length);
@@ -230,7 +243,8 @@ pgraft_marks_step(PgraftMarks *marks, const PgraftMarksInput *input)
 	PgraftMark	mark = {0, 0, 0, 0};
 	struct raft_status status;
 
-	if (marks->own_at != 0 && input->now < marks->own_at + INTERVAL_MS && marks->state == PGRAFT_ROLLBACK_NONE)
+	if (marks->own_at != 0 && input->now < marks->own_at + INTERVAL_MS &&
+		marks->state == PGRAFT_ROLLBACK_NONE)
 		return false;
 	forget_ended_conflicts(marks, input->raft);
 	raft_status(input->raft, &status);
@@ -268,12 +282,14 @@ forget_ended_conflicts(PgraftMarks *marks, const struct raft *raft)
 
 /* A peer that has never sent a mark is asked only once, because its release may not know them. */
 bool
-pgraft_marks_message(PgraftMarks *marks, const PgraftMarksInput *input, raft_id to, PgraftMarkMessage *message)
+pgraft_marks_message(PgraftMarks *marks, const PgraftMarksInput *input, raft_id to,
+					 PgraftMarkMessage *message)
 {
 	PgraftMarkPeer *peer = pgraft_marks_peer(marks, input->raft, to);
 	uint32		state = (peer->record.finds_conflict ? PGRAFT_MARK_CONFLICT : 0) |
 		(marks->state == PGRAFT_ROLLBACK_NOTICED ? PGRAFT_MARK_ROLLED_BACK : 0);
-	bool		has_news = marks->own.term != peer->sent.own.term || marks->own.index != peer->sent.own.index ||
+	bool		has_news = marks->own.term != peer->sent.own.term ||
+		marks->own.index != peer->sent.own.index ||
 		state != (peer->sent.flags & (PGRAFT_MARK_CONFLICT | PGRAFT_MARK_ROLLED_BACK));
 	bool		asks_again = !peer->has_answered && input->now >= peer->sent_at + REPEAT_MS;
 

@@ -8,7 +8,7 @@
  * acknowledged.  That position advances while it serves, so it first stops for a dry run: it is
  * fenced, acknowledges nothing, and its sessions wait.  If a member then has every commit, the
  * resignation is final, and RESIGN is proposed until the epoch has ended.  If no member catches up
- * in time, the primary continues.
+ * in time, the primary continues.  One that was rolled back does not know that position, and never resigns.
  *
  * A primary that may not commit alone also resigns if its WAL reaches no standby.  That helps only if
  * the successor will have a standby:
@@ -64,7 +64,7 @@ pgraft_policy_decide_resign(Step *step)
 	if (server->resignation == PGRAFT_RESIGNATION_FINAL)
 		out->resignation = PGRAFT_RESIGNATION_FINAL;
 	if (!step->in->loaded || !pgraft_policy_has_primary(step) || document->primary != step->status.id ||
-		Max(server->promoted_epoch, server->leased_epoch) != document->epoch)
+		Max(server->promoted_epoch, server->leased_epoch) != document->epoch || server->has_old_wal)
 		return false;
 	sample_acknowledged(step);
 	fault = find_reason(step);

@@ -45,6 +45,7 @@ static void await_primary(RoleStep *step);
 static void follow(RoleStep *step);
 static bool has_caught_up(RoleStep *step);
 static void check_lineage(RoleStep *step);
+static bool is_rolled_back_primary(const RoleStep *step);
 static uint64 find_unaccepted_loss(const RoleStep *step);
 static bool is_forgotten(const PgraftHaDocument *document, uint64 wal_epoch);
 static bool wal_is_removed(RoleStep *step);
@@ -461,7 +462,7 @@ follow(RoleStep *step)
 	}
 }
 
-/* Returns whether this server has all WAL that its sender had at some time after the rollback, and the floor. */
+/* Returns whether this server has the floor, and all WAL that its sender had after the rollback. */
 static bool
 has_caught_up(RoleStep *step)
 {
@@ -474,7 +475,8 @@ has_caught_up(RoleStep *step)
 		target->epoch = step->document->epoch;
 		target->lsn = Max(in->standby.upstream_lsn, step->document->floor.lsn);
 	}
-	if (target->epoch != step->document->epoch || Max(in->confirmed_lsn, in->standby.replayed_lsn) < target->lsn)
+	if (target->epoch != step->document->epoch ||
+		Max(in->confirmed_lsn, in->standby.replayed_lsn) < target->lsn)
 		return false;
 	target->epoch = 0;
 	return true;
@@ -507,7 +509,7 @@ check_lineage(RoleStep *step)
 	out->loss_epoch = pgraft_ha_epoch_of_loss(document, wal->epoch, step->in->id);
 	if (step->in->has_returned && !pgraft_role_account_for_return(step, end_counts(step)))
 		return;
-	if (!end_counts(step))
+	if (!end_counts(step) || is_rolled_back_primary(step))
 	{
 		await_repair(step, PGRAFT_REPAIR_LOST_WAL, PGRAFT_HA_MEMBER_RECLONE);
 		return;
@@ -532,15 +534,28 @@ check_lineage(RoleStep *step)
 					 PGRAFT_REPAIR_FORGOTTEN_EPOCH : PGRAFT_REPAIR_DIVERGED, needed_repair);
 }
 
+/*
+ * Returns whether this server was the primary of its WAL, and was rolled back.  It may have been resumed from
+ * memory before its last start, and have written other WAL then.
+ */
+static bool
+is_rolled_back_primary(const RoleStep *step)
+{
+	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(step->document, step->in->wal.epoch);
+
+	return step->in->has_old_wal && entry != NULL && entry->new_primary == step->in->id;
+}
+
 /* Returns the epoch that has dropped acknowledged commits of this server although it should not, or 0. */
 static uint64
 find_unaccepted_loss(const RoleStep *step)
 {
+	const PgraftStandbyInput *standby = &step->in->standby;
+	PgraftRecordComparison records = standby->has_diverged ? PGRAFT_RECORD_DIFFERS : PGRAFT_RECORD_UNKNOWN;
 	PgraftLineage lineage;
 
 	pgraft_ha_get_lineage(step->document, &lineage);
-	return pgraft_find_lacking_epoch(&lineage, step->in->standby.acknowledged,
-									 step->in->standby.has_diverged ? PGRAFT_RECORD_DIFFERS : PGRAFT_RECORD_UNKNOWN, false);
+	return pgraft_find_lacking_epoch(&lineage, standby->acknowledged, records, false);
 }
 
 /* Returns whether the history has dropped that epoch, so that nobody knows whether its WAL has diverged. */

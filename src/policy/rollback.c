@@ -1,15 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * rollback.c
- *	  Decides what a member may do while it may have forgotten votes and acknowledged entries.
+ *	  Decides which messages may pass between two members, by what their marks have shown.
  *
- * Such a member is *passive*: it follows a leader, but neither votes nor stands for election.  That ends when
- * it has all that the leader has committed, an entry of the leader's own term included.  What it had
- * acknowledged to earlier leaders is among that.  Of two voters, the other one has all that was ever
- * committed, so the passive one may vote for it.
- *
- * The rule serves a member that was rolled back (marks.c), and one whose directory was moved or copied
- * (src/worker/moved.c).
+ * Nothing is sent before the marks are compared, and nothing passes between different histories.  A member
+ * that was rolled back is passive (passive.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -25,17 +20,8 @@
 #include "internal.h"
 
 static const PgraftMarkPeer *find_peer(const PgraftMarks *marks, raft_id id);
+static bool is_outdated(const PgraftMarks *marks, const PgraftMarkPeer *leader, raft_term term);
 static bool hears_better_candidate(const PgraftMarks *marks, const struct raft *raft);
-static bool is_one_of_two(const struct raft *raft);
-
-/* The uncommitted entries may repeat indexes within their term, and no leader would notice that. */
-void
-pgraft_marks_roll_back(PgraftMarks *marks, struct raft *raft)
-{
-	marks->state = PGRAFT_ROLLBACK_NOTICED;
-	marks->leader_commit = 0;
-	raft_discard_uncommitted(raft);
-}
 
 bool
 pgraft_marks_may_send(const PgraftMarks *marks, const struct raft *raft, raft_id to,
@@ -49,12 +35,12 @@ pgraft_marks_may_send(const PgraftMarks *marks, const struct raft *raft, raft_id
 	if (message == NULL || marks->state == PGRAFT_ROLLBACK_NONE)
 		return true;
 	if (marks->state == PGRAFT_ROLLBACK_NOTICED)
-		return !pgraft_is_from_leader(message) && !pgraft_passive_ignores(raft, message->from, message);
+		return !raft_is_leader_message(message->type) &&
+			!pgraft_passive_ignores(raft, message->from, message);
 	return (message->type != RAFT_MSG_PREVOTE && message->type != RAFT_MSG_VOTE) ||
 		!hears_better_candidate(marks, raft);
 }
 
-/* A leader of a term that this member has forgotten to have left could commit with its help. */
 bool
 pgraft_marks_may_receive(PgraftMarks *marks, const struct raft *raft, raft_id from,
 						 const struct raft_message *message)
@@ -67,7 +53,7 @@ pgraft_marks_may_receive(PgraftMarks *marks, const struct raft *raft, raft_id fr
 		return true;
 	if (marks->state == PGRAFT_ROLLBACK_NOTICED &&
 		(pgraft_passive_ignores(raft, message->to, message) ||
-		 (pgraft_is_from_leader(message) && message->term < marks->forgotten_term)))
+		 (raft_is_leader_message(message->type) && is_outdated(marks, peer, message->term))))
 		return false;
 	marks->leader_commit = pgraft_passive_hear_commit(marks->leader_commit, message);
 	return true;
@@ -87,14 +73,19 @@ find_peer(const PgraftMarks *marks, raft_id id)
 	return NULL;
 }
 
-bool
-pgraft_is_from_leader(const struct raft_message *message)
+/*
+ * Returns whether a leader is behind what this member has forgotten.  One of an earlier term could commit
+ * with its help.  One with fewer committed entries may have been rolled back too, and reuses indexes.
+ */
+static bool
+is_outdated(const PgraftMarks *marks, const PgraftMarkPeer *leader, raft_term term)
 {
-	return message->type == RAFT_MSG_APPEND || message->type == RAFT_MSG_HEARTBEAT ||
-		message->type == RAFT_MSG_SNAPSHOT;
+	return term < marks->forgotten.term ||
+		(term == marks->forgotten.term && leader != NULL && leader->record.incarnation != 0 &&
+		 leader->record.mark.index < marks->forgotten.index);
 }
 
-/* Returns whether a connected voter that may stand for election has committed entries that this member lacks. */
+/* Returns whether a connected voter that is not passive has committed entries that this member lacks. */
 static bool
 hears_better_candidate(const PgraftMarks *marks, const struct raft *raft)
 {
@@ -112,64 +103,4 @@ hears_better_candidate(const PgraftMarks *marks, const struct raft *raft)
 			return true;
 	}
 	return false;
-}
-
-bool
-pgraft_passive_ignores(const struct raft *raft, raft_id self, const struct raft_message *message)
-{
-	switch (message->type)
-	{
-		case RAFT_MSG_PREVOTE:
-		case RAFT_MSG_VOTE:
-			return message->from == self || !is_one_of_two(raft);
-		case RAFT_MSG_PREVOTE_REPLY:
-		case RAFT_MSG_VOTE_REPLY:
-			return message->from != self || !is_one_of_two(raft);
-		case RAFT_MSG_TIMEOUT_NOW:
-			return true;
-		default:
-			return false;
-	}
-}
-
-/* Returns whether the cluster has two voters. */
-static bool
-is_one_of_two(const struct raft *raft)
-{
-	const struct raft_config *config = raft_get_config(raft);
-	int			voters = 0;
-	int			i;
-
-	for (i = 0; i < config->n_members; i++)
-		voters += config->members[i].role == RAFT_VOTER;
-	return !config->joint && voters == 2;
-}
-
-raft_index
-pgraft_passive_hear_commit(raft_index commit, const struct raft_message *message)
-{
-	return message->type == RAFT_MSG_APPEND || message->type == RAFT_MSG_HEARTBEAT ?
-		Max(commit, message->commit) : commit;
-}
-
-bool
-pgraft_passive_has_caught_up(const struct raft *raft, raft_index leader_commit)
-{
-	struct raft_status status;
-	raft_term	term;
-
-	raft_status(raft, &status);
-	return status.leader != 0 && status.leader != status.id && leader_commit != 0 &&
-		Min(status.commit_index, status.durable_index) >= leader_commit &&
-		raft_term_at(raft, status.commit_index, &term) == RAFT_OK && term == status.term;
-}
-
-/*
- * A server from a disk snapshot stays sealed until it has a current document, so its WAL is merely short.
- * A primary may have been resumed from a memory snapshot before that start, and have written WAL then.
- */
-bool
-pgraft_rollback_forks_wal(const PgraftHaDocument *document, uint32 id, bool has_acted)
-{
-	return has_acted || document->primary == id;
 }

@@ -51,7 +51,8 @@ pgraft_streak_step(PgraftStreak *streak, const PgraftStreakInput *in)
 		run_since(streak, in->now, 0);
 
 	/* the others correct a member that has lost the streak alone */
-	return streak->leader_seen != 0 && (!had_leader || (pgraft_streak_length(streak, in->now) > 0) != has_attested);
+	return streak->leader_seen != 0 &&
+		(!had_leader || (pgraft_streak_length(streak, in->now) > 0) != has_attested);
 }
 
 bool
@@ -64,7 +65,8 @@ pgraft_streak_has_leader(const PgraftStreak *streak)
 int64
 pgraft_streak_length(const PgraftStreak *streak, int64 now)
 {
-	if (!streak->is_running || streak->leader_seen == 0 || now - streak->primary_seen >= PGRAFT_STREAK_PRIMARY_MS / 2)
+	if (!streak->is_running || streak->leader_seen == 0 ||
+		now - streak->primary_seen >= PGRAFT_STREAK_PRIMARY_MS / 2)
 		return 0;
 	return Min(Max(now - streak->since, 1), LONGEST_MS);
 }

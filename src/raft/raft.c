@@ -23,7 +23,6 @@ static int	refuse_ended_membership(struct raft *raft, const struct raft_message 
 static int	handle_higher_term(struct raft *raft, const struct raft_message *message);
 static int	handle_lower_term(struct raft *raft, const struct raft_message *message);
 static int	dispatch(struct raft *raft, const struct raft_message *message);
-static int	is_leader_message(int type);
 
 /* ----------------------------------------------------------------
  * Time
@@ -87,8 +86,8 @@ raft_next_deadline(const struct raft *raft)
  * ----------------------------------------------------------------
  */
 
-static int
-is_leader_message(int type)
+int
+raft_is_leader_message(int type)
 {
 	return type == RAFT_MSG_APPEND || type == RAFT_MSG_HEARTBEAT ||
 		type == RAFT_MSG_SNAPSHOT;
@@ -159,7 +158,7 @@ refuse_ended_membership(struct raft *raft, const struct raft_message *message)
 				   message->from_incarnation)->index = raft->config.index;
 
 	/* an old leader that does not know yet may still bring us the log */
-	return !is_leader_message(message->type);
+	return !raft_is_leader_message(message->type);
 }
 
 static int
@@ -188,7 +187,7 @@ handle_higher_term(struct raft *raft, const struct raft_message *message)
 			break;
 		default:
 			raft_become_follower(raft, message->term,
-								 is_leader_message(message->type) ? message->from : 0);
+								 raft_is_leader_message(message->type) ? message->from : 0);
 			break;
 	}
 	return dispatch(raft, message);
@@ -228,7 +227,7 @@ static int
 dispatch(struct raft *raft, const struct raft_message *message)
 {
 	/* two leaders in one term cannot be: it is garbage, or worse */
-	if (is_leader_message(message->type) && raft->state == RAFT_LEADER)
+	if (raft_is_leader_message(message->type) && raft->state == RAFT_LEADER)
 		return RAFT_E_INVALID;
 	switch (message->type)
 	{

@@ -166,7 +166,6 @@ notice_rollback(PgraftNode *node, raft_id peer, const PgraftMark *seen)
 	const PgraftIdentity *identity = &node->identity;
 	struct raft_status status;
 	PgraftError error = {0};
-	bool		has_forked;
 
 	node->marks.state = read_state(node);
 	if (node->marks.state == PGRAFT_ROLLBACK_ACCEPTED)
@@ -178,8 +177,7 @@ notice_rollback(PgraftNode *node, raft_id peer, const PgraftMark *seen)
 			 errdetail("Member %u has seen it with term %lu and the committed entry %lu, but it has term %lu and has committed up to entry %lu.",
 					   peer, seen->term, seen->index, status.term, status.commit_index)));
 	pgraft_service_fail_all(node, "This member was rolled back to a snapshot.");
-	has_forked = pgraft_rollback_forks_wal(pgraft_ha_state_document(), identity->node_id, has_acted);
-	if (!pgraft_distrust_wal(has_forked) ||
+	if (!pgraft_distrust_wal(has_acted) ||
 		!pgraft_ha_try_create_file(pgraft_ha_path(PGRAFT_FILE_ROLLED_BACK),
 								   pgraft_format_rollback(identity->cluster_uid,
 														  identity->incarnation, false)))

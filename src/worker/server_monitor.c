@@ -77,6 +77,7 @@ pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed)
 	server->leased_epoch = pg_atomic_read_u64(&pgraft_ha_shared->fence_epoch);
 	server->resignation = (int) pg_atomic_read_u32(&pgraft_ha_shared->resignation);
 	server->acknowledged_lsn = pg_atomic_read_u64(&pgraft_ha_shared->acknowledged);
+	server->has_old_wal = pg_atomic_read_u32(&pgraft_ha_shared->has_old_wal) != 0;
 	server->standbys_late = local.promoted_epoch != 0 &&
 		pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0;
 	server->primary_heard = pg_atomic_read_u64(&pgraft_ha_shared->primary_heard);

@@ -189,7 +189,7 @@ extern int	read_log_entries(void *context, raft_index first, size_t max_entries,
 extern void reset_memory(void);
 extern struct raft_allocator allocator_of(const Server *server);
 
-/* Takes a snapshot of the engine's memory.  After that engine or a later one has ended, it can resume once. */
+/* Takes a snapshot of the engine's memory.  It can resume once, after the running engine has ended. */
 extern void save_engine(const Server *server);
 extern void resume_engine(const Server *server);
 

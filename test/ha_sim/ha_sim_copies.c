@@ -108,13 +108,22 @@ compare_last_record(World *world, Server *server, const Server *source)
 {
 	Data	   *data = &server->data;
 	PgraftRecordComparison *records = &server->supervisor.records;
+	Wal			own;
+	Wal			other;
 
 	*records = PGRAFT_RECORD_UNKNOWN;
 	if (data->acknowledged.epoch == 0 || data->acknowledged.epoch > source->data.wal_state.epoch ||
 		data->is_destroyed || readable_wal(world, server).lsn < data->acknowledged.lsn)
 		return;
-	*records = contains_wal(world, source->data.wal, wal_up_to(world, data->wal, data->acknowledged.lsn)) ?
-		PGRAFT_RECORD_SAME : PGRAFT_RECORD_DIFFERS;
+	own = wal_up_to(world, data->wal, data->acknowledged.lsn);
+	other = wal_up_to(world, source->data.wal, own.lsn);
+	if (contains_wal(world, source->data.wal, own))
+		*records = PGRAFT_RECORD_SAME;
+	else if (other.lsn < own.lsn)
+		*records = PGRAFT_RECORD_DIFFERS;
+	else
+		*records = pgraft_judge_other_record(world->branches[own.branch].timeline,
+											 world->branches[other.branch].timeline);
 	data->has_diverged |= pgraft_find_lacking_epoch(&server->supervisor.lineage, data->acknowledged, *records,
 													false) == data->acknowledged.epoch;
 }

@@ -154,7 +154,8 @@ observe_standby(World *world, Server *server)
 	standby->refusals = postgres->refusals;
 	standby->acknowledged = server->data.acknowledged;
 	standby->has_diverged = server->data.has_diverged;
-	standby->upstream_lsn = standby->receives && server->data.has_old_wal ? server_of(world, postgres->upstream)->data.wal.lsn : 0;
+	standby->upstream_lsn = standby->receives && server->data.has_old_wal ?
+		server_of(world, postgres->upstream)->data.wal.lsn : 0;
 	standby->discarded_epoch = server->data.discarded_epoch;
 	standby->refused_segment = server->data.wal.lsn / SEGMENT_BYTES;
 }
@@ -402,7 +403,6 @@ static void
 perform(World *world, Server *server, const PgraftRoleAction *action)
 {
 	server->postgres.is_held = action->kind == PGRAFT_ROLE_HOLD_PROMOTION;
-	server->data.has_old_wal &= !action->has_caught_up;
 	if (action->hurries_replay)
 		cancel_query(world, server);
 	switch (action->kind)
@@ -489,6 +489,7 @@ run_policy(World *world, Server *server)
 			trace(world, "server %u: role %d: %s", server->id, action.role, action.activity);
 		if (action.activity != NULL)
 			executor->input.role = action.role;
+		server->data.has_old_wal &= !action.has_caught_up;
 		perform(world, server, &action);
 		if (is_down(world, server))
 			return;

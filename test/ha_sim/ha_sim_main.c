@@ -322,8 +322,9 @@ const char *
 run_seed(unsigned long seed)
 {
 	const char *violation = NULL;
+	int			runs = third_plans[seed % lengthof(third_plans)] != PLAN_RANDOM ? 3 : 2;
 
-	for (int run = 1; run <= (third_plans[seed % lengthof(third_plans)] != PLAN_RANDOM ? 3 : 2) && violation == NULL; run++)
+	for (int run = 1; run <= runs && violation == NULL; run++)
 		violation = run_world(&current_world, seed, run);
 	return violation;
 }

@@ -40,7 +40,8 @@ send_mark(World *world, Server *server, raft_id to)
 	PgraftMarksInput input = observe(server);
 	PgraftMarkMessage message;
 
-	if (server->worker.contacts[to - 1].peer.up && pgraft_marks_message(&server->worker.marks, &input, to, &message))
+	if (server->worker.contacts[to - 1].peer.up &&
+		pgraft_marks_message(&server->worker.marks, &input, to, &message))
 		pgraft_mark_message_encode(&message, send_packet(world, server, to, PACKET_MARKS)->as.marks);
 }
 
@@ -80,12 +81,13 @@ receive_mark(World *world, Server *server, raft_id from, const Packet *packet)
 	unsigned int learned;
 
 	(void) pgraft_mark_message_decode(&message, packet->as.marks, sizeof(packet->as.marks));
-	learned = pgraft_marks_receive(&worker->marks, &input, from, server_of(world, from)->incarnation, &message);
+	learned = pgraft_marks_receive(&worker->marks, &input, from, server_of(world, from)->incarnation,
+								   &message);
 	if ((learned & PGRAFT_MARKS_NEW_CONFLICT) != 0)
 		world->violation = "truth: members find a conflict, although no majority was rolled back";
 	if ((learned & PGRAFT_MARKS_BEHIND) != 0)
 	{
-		distrust_wal(world, server, pgraft_rollback_forks_wal(&worker->document, server->id, worker->has_acted));
+		distrust_wal(world, server, worker->has_acted);
 		server->marks.is_rolled_back = true;
 		pgraft_marks_roll_back(&worker->marks, worker->raft);
 		statistics[STAT_NOTICED_SNAPSHOTS]++;

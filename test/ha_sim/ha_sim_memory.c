@@ -3,8 +3,8 @@
  * ha_sim_memory.c
  *	  Allocates the memory of the engines, so that a memory snapshot can include it.
  *
- * An engine has pointers to its blocks.  So a block that is in a snapshot keeps its address, even if its engine
- * is destroyed meanwhile.
+ * An engine has pointers to its blocks.  So a block that is in a snapshot keeps its address, even if its
+ * engine is destroyed meanwhile.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -32,6 +32,7 @@ static struct
 	uint64		epoch;			/* of the primary that dies */
 	Server	   *first;			/* to be chosen; NULL = none yet */
 	raft_time	began_at;		/* its promotion */
+	bool		awaits_repair;	/* of `first`, which is the only standby */
 	bool		awaited_choice; /* in the last tick */
 	bool		ended_during_choice;	/* so nobody could cancel it */
 	raft_time	forced_at;
@@ -179,7 +180,7 @@ allowed_outage(const World *world)
 		case ALL_HANG:
 			return 3 * run.length + 3 * slack;
 		case IS_FORCED:
-			return 2 * BOUND_MS + 2 * slack;
+			return 2 * BOUND_MS + 2 * slack + (run.awaits_repair ? PGRAFT_REPAIR_PATIENCE_MS : 0);
 		case MEETS_QUERIES:
 			return 2000;
 		default:
@@ -222,6 +223,7 @@ run_promotion(World *world)
 	run.ended_during_choice |= run.first->postgres.is_started && !run.first->postgres.in_recovery &&
 		run.awaited_choice;
 	run.awaited_choice = run.first->worker.document.phase == PGRAFT_HA_SEALING;
+	run.awaits_repair |= needs_first_choice(world) && run.first->executor.input.role == PGRAFT_HA_ROLE_REWIND;
 	check_wait(world);
 	if (run.scenario == IS_FORCED && world->now == run.began_at + 2 * BOUND_MS)
 	{

@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_rollback.c
- *	  PLAN_ROLLBACK: the machines of a minority are put back to snapshots of their disks or of their whole memory.
+ *	  PLAN_ROLLBACK: a minority is put back to snapshots of its disks, or of its whole memory.
  *
- * The checks of every run stay in force, so a commit is lost only if an operator accepts that.  A primary that
- * resumes from memory writes other WAL than it did the first time, on a branch that the product cannot tell
- * from the original.  For the rest of its lease, it may even acknowledge commits there.
+ * The checks of every run stay in force, so a commit is lost only if an operator accepts that.  A primary
+ * that resumes from memory writes other WAL than it did the first time, on a branch that the product cannot
+ * tell from the original.  For the rest of its lease, it may even acknowledge commits there.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -46,7 +46,8 @@ take_snapshots(World *world)
 	plan.stuck_since = 0;
 	while (n > 0)
 	{
-		Server	   *server = one_in(world, 3) ? server_of(world, world->document.primary) : draw_server(world);
+		Server	   *server = one_in(world, 3) ? server_of(world, world->document.primary) :
+			draw_server(world);
 
 		if (server->membership != MEMBER || is_victim(server))
 			continue;
@@ -61,7 +62,8 @@ take_snapshots(World *world)
 	trace(world, "snapshots of 0x%x, with the memory of 0x%x", plan.victims, plan.from_memory);
 	plan.taken_at = world->now;
 	plan.crash_at = one_in(world, 3) ? world->now + draw(world, 1, 100) * TICK_MS : 0;
-	plan.back_at = world->now + (plan.crash_at != 0 ? 2 * SETTLE_MS : 0) + draw(world, MIN_AGE_MS / TICK_MS, 1000) * TICK_MS;
+	plan.back_at = world->now + (plan.crash_at != 0 ? 2 * SETTLE_MS : 0) +
+		draw(world, MIN_AGE_MS / TICK_MS, 1000) * TICK_MS;
 }
 
 /* Lets the machine continue where it was.  Its clock has stood still, and its connections are dead. */
@@ -97,14 +99,16 @@ roll_back(World *world, Server *server)
 {
 	const Server *image = &plan.images[server->id - 1];
 	bool		from_memory = (plan.from_memory & bit_of(server->id)) != 0;
+	raft_index *witnessed = &plan.witnessed[server->id - 1];
 
-	plan.witnessed[server->id - 1] = PG_UINT64_MAX;
+	*witnessed = PG_UINT64_MAX;
 	foreach_server(other, world)
 	{
-		if (other->membership == MEMBER && !is_victim(other) && other->worker.raft != NULL)
-			plan.witnessed[server->id - 1] =
-				Min(plan.witnessed[server->id - 1],
-					pgraft_marks_peer(&other->worker.marks, other->worker.raft, server->id)->record.mark.index);
+		Worker	   *worker = &other->worker;
+
+		if (other->membership == MEMBER && !is_victim(other) && worker->raft != NULL)
+			*witnessed = Min(*witnessed,
+							 pgraft_marks_peer(&worker->marks, worker->raft, server->id)->record.mark.index);
 	}
 	trace(world, "server %u is rolled back to entry %lu and WAL %lu%s", server->id, image->log.last,
 		  image->data.wal.lsn, from_memory ? ", with its memory" : "");
@@ -164,13 +168,14 @@ static bool
 lacks_reports(World *world)
 {
 	const PgraftHaDocument *document = &world->document;
+	int			k = document->sync.k;
 	int			uncounted = 0;
 
 	foreach_server(server, world)
 		uncounted += is_victim(server) && server->data.has_old_wal;
-	return document->phase == PGRAFT_HA_SEALING &&
-		(pgraft_ha_floor_blocks_choice(document) ||
-		 uncounted > (document->next_sync.n > 0 ? Min(document->sync.k, document->next_sync.k) : document->sync.k));
+	if (document->next_sync.n > 0)
+		k = Min(k, document->next_sync.k);
+	return document->phase == PGRAFT_HA_SEALING && (pgraft_ha_floor_blocks_choice(document) || uncounted > k);
 }
 
 /* The operator forces the member with the most WAL, or accepts the loss on each member that asks. */
@@ -201,7 +206,7 @@ decide(World *world)
 	order(world, PGRAFT_HA_FORCE, best->id);
 }
 
-/* Ends the procedure once all members have caught up.  Until then a disk must keep the last ghost's commit. */
+/* Ends the procedure once all have caught up.  Until then a disk must keep the last ghost's commit. */
 static void
 await_recovery(World *world)
 {
@@ -250,7 +255,8 @@ run_rollback(World *world)
 	else if (world->now > plan.back_at)
 	{
 		if (world->now < plan.back_at + SETTLE_MS)
-			disturb_procedure(world, server_of(world, Max(world->document.primary, 1)), STAT_FAULTS_WITH_OLD_DATA);
+			disturb_procedure(world, server_of(world, Max(world->document.primary, 1)),
+							  STAT_FAULTS_WITH_OLD_DATA);
 		await_recovery(world);
 	}
 }

@@ -376,6 +376,7 @@ observe(World *world, Server *server)
 	input->failover_timeout = world->failover_timeout;
 	input->stall_timeout = world->stall_timeout;
 	input->server.commit_alone = world->commit_alone;
+	input->server.has_old_wal = server->data.has_old_wal;
 	input->n_peers = 0;
 	for (int i = 0; i < config->n_members; i++)
 		if (config->members[i].id != server->id)

@@ -266,6 +266,9 @@ main(void)
 			   contents[i].loss, contents[i].name);
 	for (size_t i = 0; i < lengthof(kinds); i++)
 		test_kind(kinds[i].kind, kinds[i].is_strict);
+	ok(pgraft_judge_other_record(4, 4) == PGRAFT_RECORD_DIFFERS &&
+	   pgraft_judge_other_record(3, 4) == PGRAFT_RECORD_DIFFERS, "another record proves other WAL");
+	ok(pgraft_judge_other_record(5, 4) == PGRAFT_RECORD_UNKNOWN, "but not after the member's own promotion");
 	test_old_report();
 	test_cut();
 	test_lost_wal();

@@ -169,6 +169,9 @@ test_passive(void)
 	is_u64(status.last_index, 12, "a member that was rolled back drops its uncommitted entries");
 	ok(!may_send(RAFT_MSG_PREVOTE) && !may_send(RAFT_MSG_VOTE_REPLY) && !may_send(RAFT_MSG_APPEND) &&
 	   !may_receive(RAFT_MSG_VOTE, 8), "it takes no part in elections");
+	marks.peers[0].record.mark.index = 19;
+	ok(!may_receive(RAFT_MSG_APPEND, 7), "it ignores a leader that lacks what it has forgotten");
+	marks.peers[0].record.mark.index = 20;
 	ok(may_receive(RAFT_MSG_APPEND, 7) && may_send(RAFT_MSG_APPEND_REPLY), "it follows a leader");
 	ok(!may_receive(RAFT_MSG_APPEND, 6), "but none from before the term that it has forgotten");
 	ok(!pgraft_marks_step(&marks, &input), "without a leader it does not catch up");

@@ -46,6 +46,7 @@ typedef struct WalReader
 typedef struct Record
 {
 	uint64		start;
+	uint32		timeline;
 	pg_crc32c	checksum;
 } Record;
 
@@ -172,9 +173,12 @@ compare_own_timelines(WalReader *own, uint64 lsn, const Record *other)
 		own->history.timeline = (uint32) strtoul(psprintf("%.8s", *name), NULL, 16);
 		own->history.text = ctl_read_or_empty(psprintf("%s/%.8s.history", wal, *name));
 		own->page_lsn = 0;
-		if (find_record(own, lsn, &record))
-			result = record.start == other->start && record.checksum == other->checksum ?
-				PGRAFT_RECORD_SAME : PGRAFT_RECORD_DIFFERS;
+		if (!find_record(own, lsn, &record))
+			continue;
+		if (record.start == other->start && record.checksum == other->checksum)
+			result = PGRAFT_RECORD_SAME;
+		else if (result == PGRAFT_RECORD_UNKNOWN)
+			result = pgraft_judge_other_record(record.timeline, other->timeline);
 	}
 	ctl_free_list(names);
 	return result;
@@ -200,6 +204,7 @@ find_record(WalReader *reader, uint64 lsn, Record *record)
 	while (next < lsn)
 		if (!read_record(reader, &next, record))
 			return false;
+	record->timeline = ctl_timeline_at(reader->history, lsn - 1);
 	return true;
 }
 
