@@ -155,4 +155,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum c1e9dee0b918c8a8
+# checksum 5abc51c12ee89ec4

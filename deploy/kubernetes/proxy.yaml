@@ -148,4 +148,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum 4cb538b35d21e1c6
+# checksum a7e21f7c14788d58
