@@ -12,9 +12,10 @@
  * recovery or a raise.  It need not be durable, because the next start writes it again.
  *
  * The former cluster may have continued after the copy.  Writes are slower than a clock in microseconds, and
- * "pgraftctl kv restore" continues just above that clock.  So each new cluster begins above the clock, and
- * above the line if it has one.  The margin covers a thousand recoveries, or a clock that is eleven days
- * late.  The numbers stay below 2^53, which JSON and JavaScript represent exactly.
+ * "pgraftctl kv restore" continues just above that clock.  So a new cluster begins at the clock.  On a
+ * member's data it begins above both the line and the clock, by a margin that covers a thousand recoveries,
+ * or a clock that is eleven days late.  The numbers stay below 2^53, which JSON and JavaScript represent
+ * exactly.
  *
  * Event loop only; the worker's working directory is the data directory.
  *
@@ -32,6 +33,8 @@
 
 #include "common/file_perm.h"
 
+#include "pgraft/claim.h"
+#include "pgraft/copy.h"
 #include "pgraft/kv_store.h"
 #include "pgraft/settings.h"
 #include "pgraft/version.h"
@@ -74,7 +77,12 @@ pgraft_first_revision(void)
 
 	if (pgraft_small_revisions)
 		return 0;
-	return (read_revision(&recorded) ? Max(recorded, clock) : clock) + MARGIN;
+	if (read_revision(&recorded))
+		return Max(recorded, clock) + MARGIN;
+	if (access(REVISION_FILE, F_OK) == 0 || access(PGRAFT_DATA_EPOCH, F_OK) == 0 ||
+		pgraft_data_are_marked(PGRAFT_MEMBER_LINE, NULL))
+		return clock + MARGIN;
+	return clock;
 }
 
 /* Returns false if the file is missing, or has no revision that can be used. */

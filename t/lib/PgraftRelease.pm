@@ -92,7 +92,8 @@ sub superseded
 sub run_sql_tests
 {
 	my ($release, $directory) = @_;
-	my $cluster = PgraftCluster->new(nodes => 1, name => "sql_$release->{name}_", conf => slurp_file("$directory/regress.conf"));
+	my $conf = slurp_file("$directory/regress.conf") . "pgraft.developer_small_revisions = on\n";
+	my $cluster = PgraftCluster->new(nodes => 1, name => "sql_$release->{name}_", conf => $conf);
 	my $node = $cluster->node(1);
 	my @results;
 
