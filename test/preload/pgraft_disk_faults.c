@@ -221,6 +221,15 @@ is_snapshot(int fd)
 		strstr(path, ".tmp/") != NULL;
 }
 
+/* Returns whether it is the file of marks, which a thread flushes at times of its own. */
+static int
+is_mark_file(int fd)
+{
+	char		path[PATH_MAX];
+
+	return file_name(fd, path) > 0 && strstr(path, "/marks/") != NULL;
+}
+
 /* Is it the temporary file that each checkpoint and restartpoint flushes? */
 static int
 is_checkpoint_file(int fd)
@@ -254,6 +263,13 @@ before_sync(int fd)
 {
 	volatile int64_t *to_fail;
 
+	/* that flush hangs with the disk, but no test counts it or aims at it */
+	if (is_mark_file(fd))
+	{
+		while (control->stall)
+			sleep_ns(POLL_NS);
+		return 0;
+	}
 	if (control->stall)
 	{
 		__sync_fetch_and_add(&control->waiting, 1);
