@@ -84,6 +84,9 @@ extern uint64 pgraft_find_lacking_epoch(const PgraftLineage *lineage, PgraftHaPo
 	"To go back to this data, run \"pgraftctl failover %d --allow-data-loss -D %s\", which discards the primary's later commits.  " \
 	"To discard this data instead, run \"pgraftctl rejoin --allow-data-loss -D %s\".  Both keep a copy of what they discard."
 
+/* Returns up to where that epoch's primary has flushed WAL unless it was rolled back, or 0. */
+extern uint64 pgraft_ha_floor_of_primary(const PgraftHaDocument *document, uint64 epoch);
+
 /* Returns how much of a standby's WAL is known to be acknowledged, by the floor.  The epoch may be 0. */
 extern PgraftHaPosition pgraft_ha_acknowledged_part(const PgraftHaDocument *document, PgraftHaPosition end);
 

@@ -318,6 +318,7 @@ extern void pgraft_ha_await_durable_wal(int *polls);
 /* ---- wal_messages.c ---- */
 /* Offsets in a WAL data message: of its start position, and of the WAL itself. */
 #define PGRAFT_WAL_START 1
+#define PGRAFT_WAL_SENDER_END 9
 #define PGRAFT_WAL_DATA 25
 
 /* Returns the LSN that is stored at `bytes` in network byte order. */
@@ -835,7 +836,13 @@ extern bool pgraft_ha_stream_has_advanced(void);
 extern void pgraft_ha_record_confirmed(const char *status);
 
 /* ---- resent_wal.c ---- */
-/* Raises FATAL in the walreceiver if this message would replace an intact, confirmed record with another. */
+/* Notes the floor before a stream of that epoch's own timeline from its primary.  0 = any other stream. */
+extern void pgraft_ha_expect_floor(uint64 epoch);
+
+/*
+ * Raises FATAL in the walreceiver if the sender of this message is below that floor, or if the message would
+ * replace an intact, confirmed record with another.
+ */
 extern void pgraft_ha_check_resent_wal(TimeLineID timeline, const char *message, int length);
 
 /* ---- half_record.c ---- */

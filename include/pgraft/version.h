@@ -79,6 +79,7 @@ enum PgraftFormatVersions
 	PGRAFT_SINCE_FIXED_RANKS = 9,	/* each member keeps its takeover rank */
 	PGRAFT_SINCE_LAST_STANDBY = 9,	/* a forced failover awaits a standby; the
 									 * cause no_standbys */
+	PGRAFT_SINCE_FLUSHED_FLOOR = 9, /* the floor is within the flushed WAL */
 	PGRAFT_SINCE_SORT_ORDER = 9,	/* another sort order is a defect */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */

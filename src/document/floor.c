@@ -21,6 +21,7 @@
 
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/floor.h"
+#include "pgraft/version.h"
 
 #include "internal.h"
 
@@ -224,6 +225,13 @@ pgraft_find_lacking_epoch(const PgraftLineage *lineage, PgraftHaPosition acknowl
 		return is_suspect ? acknowledged.epoch : 0;
 	return records == PGRAFT_RECORD_DIFFERS && lineage->n > 0 &&
 		lineage->forks[lineage->n - 1].base.epoch <= acknowledged.epoch ? acknowledged.epoch : 0;
+}
+
+uint64
+pgraft_ha_floor_of_primary(const PgraftHaDocument *document, uint64 epoch)
+{
+	return document->floor.epoch == epoch && document->format_version >= PGRAFT_SINCE_FLUSHED_FLOOR ?
+		document->floor.lsn : 0;
 }
 
 PgraftHaPosition

@@ -390,6 +390,7 @@ start_streaming(WalReceiverConn *connection, const WalRcvStreamOptions *options)
 	Assert(timeline != promotion.timeline ||
 		   pg_atomic_read_u64(&pgraft_ha_shared->received_epoch) == connected_epoch);
 	pgraft_ha_record_stream_start();
+	pgraft_ha_expect_floor(connected_relay == 0 && timeline == promotion.timeline ? connected_epoch : 0);
 
 	/* "pgraft source" maintains the slot there */
 	if (connected_relay == PGRAFT_FROM_SOURCE)

@@ -1,11 +1,13 @@
 /*-------------------------------------------------------------------------
  *
  * resent_wal.c
- *	  Keeps a stream from overwriting this standby's WAL with other records.
+ *	  Keeps a standby from streaming the WAL of a primary that was rolled back.
  *
  * A stream begins with the start of a segment, so it repeats WAL that the standby has confirmed.  A primary
  * that has resumed from a memory snapshot has the same epoch and timeline as before, but other WAL there.
  * Bytes that merely differ may be local damage, which the stream repairs.  So only an intact record counts.
+ *
+ * A standby that lags has nothing to compare.  It checks that the primary's WAL reaches the floor instead.
  *
  * Walreceiver only.
  *
@@ -24,10 +26,24 @@
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 
+#include "pgraft/floor.h"
 #include "pgraft/hooks.h"
 
 static bool file_differs(TimeLineID timeline, const char *data, XLogRecPtr start, XLogRecPtr end);
 static XLogRecPtr find_other_record(TimeLineID timeline, const char *data, XLogRecPtr start, XLogRecPtr end);
+
+/* from before the stream, because a later floor can overtake a message */
+static XLogRecPtr expected_floor = InvalidXLogRecPtr;
+
+void
+pgraft_ha_expect_floor(uint64 epoch)
+{
+	PgraftHaDocument *document = palloc(sizeof(*document));
+
+	pgraft_ha_read_document(document);
+	expected_floor = pgraft_ha_floor_of_primary(document, epoch);
+	pfree(document);
+}
 
 void
 pgraft_ha_check_resent_wal(TimeLineID timeline, const char *message, int length)
@@ -39,6 +55,13 @@ pgraft_ha_check_resent_wal(TimeLineID timeline, const char *message, int length)
 
 	if (length <= PGRAFT_WAL_DATA || message[0] != 'w')
 		return;
+	end = pgraft_read_lsn(message + PGRAFT_WAL_SENDER_END);
+	if (end < expected_floor)
+		ereport(FATAL,
+				(errcode(ERRCODE_DATA_CORRUPTED),
+				 errmsg("walreceiver ends: the primary has WAL up to %X/%X, but has acknowledged a commit at %X/%X",
+						LSN_FORMAT_ARGS(end), LSN_FORMAT_ARGS(expected_floor)),
+				 errdetail("The primary was rolled back to a snapshot, or has lost WAL.")));
 	start = pgraft_read_lsn(message + PGRAFT_WAL_START);
 	end = Min(start + (length - PGRAFT_WAL_DATA), pgraft_ha_recorded_position());
 	if (start >= end || !file_differs(timeline, data, start, end))

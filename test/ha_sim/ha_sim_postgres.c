@@ -265,7 +265,9 @@ connect_standby(World *world, Server *upstream, Server *standby)
 
 	/* as in src/hooks/resent_wal.c */
 	if (world->branches[upstream->data.wal.branch].is_ghost &&
-		!contains_wal(world, upstream->data.wal, standby->data.wal))
+		(!contains_wal(world, upstream->data.wal, standby->data.wal) ||
+		 upstream->data.wal.lsn < pgraft_ha_floor_of_primary(&standby->worker.document,
+															 standby->postgres.open_epoch)))
 		return;
 	if (suffers(world, standby, FAULT_REMOVED_WAL))
 		standby->postgres.refusals++;

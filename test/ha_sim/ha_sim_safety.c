@@ -447,7 +447,12 @@ check_copies(World *world, const Server *primary, Wal commit)
 		document->epoch != primary->data.wal_state.epoch || document->epoch != world->document.epoch)
 		return;
 	for (int i = 0; i < document->n_members; i++)
-		copies += contains_wal(world, complete_wal(server_of(world, document->members[i].id)), commit);
+	{
+		const Server *member = server_of(world, document->members[i].id);
+
+		/* its confirmation may be from just before its rollback */
+		copies += contains_wal(world, complete_wal(member), commit) || member->was_rolled_back;
+	}
 	if (k > 0 && copies <= (document->mode == PGRAFT_HA_STRICT ? k : 1))
 		world->violation = "safety: a removed member counts for a commit";
 }
