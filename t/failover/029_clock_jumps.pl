@@ -15,7 +15,7 @@ use Time::HiRes qw(time usleep);
 
 use constant HOUR => 3600;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, clocks => 1, conf => "wal_keep_size = 512MB\npgraft.commit_alone = on\n");
 
 # after an aborted switchover the old primary may restart while it is assigned, which counts as a crash
 $cluster->expect_failovers(crash => 4, switchover => 3);

@@ -29,6 +29,7 @@
 
 /* The acknowledged record is a commit, so a larger one is not worth reading page by page. */
 #define MAX_RECORD_BYTES (16 * 1024 * 1024)
+#define MAX_HISTORY_BYTES (10 * 1024 * 1024)
 
 /* Reads the WAL of one history, from the source or from a local directory. */
 typedef struct WalReader
@@ -62,18 +63,28 @@ static bool load_page(WalReader *reader, uint64 lsn);
 PgraftRecordComparison
 ctl_compare_last_record(const char *data_directory, CtlSource *source, PgraftHaPosition acknowledged)
 {
-	WalReader	other = {.connection = source->connection};
+	const char *conninfo = psprintf("%s %s target_session_attrs=any", source->login, source->address);
+	WalReader	other = {0};
+	CtlAccess	access;
+	char	   *database;
 
 	if (source->is_compared || source->is_relay || source->is_source_host || acknowledged.epoch == 0 ||
 		acknowledged.epoch > source->epoch)
 		return source->records;
-	if (source->connection == NULL)
-		other.connection = ctl_connect_to_member(psprintf("%s %s target_session_attrs=any", source->login, source->address));
-	source->records = compare(data_directory, &other, acknowledged.lsn);
+	access = ctl_find_database(conninfo, &database);
+	source->records = PGRAFT_RECORD_UNKNOWN;
+	other.has_failed = access > CTL_ACCESS_DENIED;
+	if (access == CTL_ACCESS_GRANTED)
+	{
+		other.connection = ctl_connect_within(ctl_with_option(conninfo, "dbname", database), CTL_SLOW_SECONDS);
+		source->records = compare(data_directory, &other, acknowledged.lsn);
+		PQfinish(other.connection);
+	}
+	if (other.has_failed && !ctl_end_requested)
+		pg_log_warning("could not compare this member's last commit with the primary, which %s",
+					   access == CTL_ACCESS_BUSY ? "has no free connection" : "did not answer");
 	source->failed_comparison = other.has_failed;
 	source->is_compared = !other.has_failed;
-	if (source->connection == NULL)
-		PQfinish(other.connection);
 	return source->records;
 }
 
@@ -109,7 +120,7 @@ compare(const char *data_directory, WalReader *other, uint64 lsn)
 	WalReader	own = {.directory = data_directory};
 	ControlFileData control;
 	Record		record;
-	uint64		flushed;
+	uint64		flushed = 0;
 
 	if (ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD || !describe_source(other, &flushed))
 		return PGRAFT_RECORD_UNKNOWN;
@@ -122,34 +133,34 @@ compare(const char *data_directory, WalReader *other, uint64 lsn)
 }
 
 /*
- * Gets the source's history and the end of its flushed WAL.  Returns false if it fails, or the
- * role may not.
+ * Gets the source's history and the end of its flushed WAL.  Returns false if it fails.  A member may read a
+ * file only in a query that does nothing else.
  */
 static bool
 describe_source(WalReader *reader, uint64 *flushed)
 {
 	PGresult   *result = NULL;
-	const char *code;
-	bool		is_known;
+	PGresult   *history = NULL;
 
 	if (PQstatus(reader->connection) == CONNECTION_OK)
 		result = ctl_try_query(reader->connection,
-							   "SELECT pg_catalog.pg_wal_lsn_diff(lsn, '0/0'), timeline, pg_catalog.encode("
-							   "pg_catalog.pg_read_binary_file('pg_wal/' || timeline || '.history', 0, 10000000, true), 'escape')"
-							   " FROM pg_catalog.pg_current_wal_flush_lsn() lsn,"
-							   " pg_catalog.left(pg_catalog.pg_walfile_name(lsn), 8) timeline",
-							   0, NULL, CTL_SLOW_SECONDS);
-	is_known = PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 1;
-	if (is_known)
+							   "SELECT pg_catalog.pg_wal_lsn_diff(lsn, '0/0'), pg_catalog.left(pg_catalog.pg_walfile_name(lsn), 8)"
+							   " FROM pg_catalog.pg_current_wal_flush_lsn() lsn", 0, NULL, CTL_SLOW_SECONDS);
+	if (PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 1)
 	{
+		const char *timeline = PQgetvalue(result, 0, 1);
+
 		*flushed = strtou64(PQgetvalue(result, 0, 0), NULL, 10);
-		reader->history.timeline = (uint32) strtoul(PQgetvalue(result, 0, 1), NULL, 16);
-		reader->history.text = pg_strdup(PQgetvalue(result, 0, 2));
+		reader->history.timeline = (uint32) strtoul(timeline, NULL, 16);
+		history = ctl_read_chunk(reader->connection, psprintf(XLOGDIR "/%s.history", timeline), 0,
+								 MAX_HISTORY_BYTES);
 	}
-	code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
-	reader->has_failed = !is_known && (code == NULL || strcmp(code, "42501") != 0);
+	reader->has_failed = history == NULL;
+	if (history != NULL)
+		reader->history.text = pg_strdup(PQgetvalue(history, 0, 0));
+	PQclear(history);
 	PQclear(result);
-	return is_known;
+	return !reader->has_failed;
 }
 
 /*

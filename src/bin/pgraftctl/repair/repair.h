@@ -278,6 +278,21 @@ typedef enum CtlRewind
 extern CtlRewind ctl_rewind(const char *data_directory, const char *consensus_directory,
 							const char *node_id, CtlSource *source, int seconds);
 
+/* Whether a login may read the files of a server (file_access.c). */
+typedef enum CtlAccess
+{
+	CTL_ACCESS_GRANTED,
+	CTL_ACCESS_DENIED,
+	CTL_ACCESS_BUSY,
+	CTL_ACCESS_NO_ANSWER
+} CtlAccess;
+
+/* Tries the database that `conninfo` names.  If it denies the files, *names gets the other ones. */
+extern CtlAccess ctl_try_database(const char *conninfo, PGresult **names);
+
+/* Tries all databases.  *database is NULL unless access is granted.  It is denied only if each denies it. */
+extern CtlAccess ctl_find_database(const char *conninfo, char **database);
+
 /* Returns true if the source is too busy for a rewind now. */
 extern bool ctl_lacks_session(const char *conninfo);
 

@@ -23,18 +23,8 @@
 #include "repair/repair.h"
 #include "util/spawn.h"
 
-typedef enum Access
-{
-	ACCESS_GRANTED,
-	ACCESS_DENIED,
-	ACCESS_BUSY,
-	ACCESS_NO_ANSWER
-} Access;
-
 static CtlRewind rewind_in(const char *data_directory, const char *directory, const char *conninfo,
 						   CtlSource *source, int seconds, CtlSharedWal *shared);
-static Access find_database(const char *conninfo, char **database);
-static Access try_database(const char *conninfo, PGresult **names);
 static bool end_recovery(const char *data_directory);
 static bool was_rewound(const char *copy, const char *data_directory, const char *conninfo,
 						const CtlSharedWal *shared);
@@ -60,7 +50,7 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 
 	if (!ctl_wait_while_busy(source, ctl_lacks_session, seconds))
 		return CTL_REWIND_LATER;
-	if (find_database(source->conninfo, &database) == ACCESS_DENIED)
+	if (ctl_find_database(source->conninfo, &database) == CTL_ACCESS_DENIED)
 	{
 		pg_log_info("the role of this member may not read the primary's files in any database");
 		return CTL_REWIND_FAILED;
@@ -121,7 +111,7 @@ rewind_in(const char *data_directory, const char *directory, const char *conninf
 			return CTL_REWIND_DONE;
 		if (ctl_data_fingerprint(directory) != before)
 			break;
-		if (outcome == CTL_TRANSFER_FAILED && try_database(conninfo, NULL) <= ACCESS_DENIED)
+		if (outcome == CTL_TRANSFER_FAILED && ctl_try_database(conninfo, NULL) <= CTL_ACCESS_DENIED)
 			failures++;
 		else if (++postponed == CTL_ATTEMPTS || !ctl_wait_while_busy(source, ctl_lacks_session, seconds))
 			return CTL_REWIND_LATER;
@@ -140,76 +130,6 @@ ctl_data_fingerprint(const char *directory)
 		sum += ctl_tree_fingerprint(psprintf("%s/pg_tblspc/%s/.", directory, *name));
 	ctl_free_list(names);
 	return sum;
-}
-
-bool
-ctl_lacks_session(const char *conninfo)
-{
-	char	   *database;
-
-	return find_database(conninfo, &database) == ACCESS_BUSY;
-}
-
-char *
-ctl_find_file_access(const char *conninfo)
-{
-	char	   *database;
-
-	return find_database(conninfo, &database) == ACCESS_GRANTED ? ctl_with_option(conninfo, "dbname", database) : NULL;
-}
-
-/*
- * pg_rewind reads the source's files by functions, through any database where the member's role may
- * call them.  *database is NULL unless access is granted.  It is denied only if each one denies it.
- */
-static Access
-find_database(const char *conninfo, char **database)
-{
-	static const char *const first[] = {"postgres", "template1"};
-	PGresult   *names = NULL;
-	Access		best = ACCESS_DENIED;
-
-	*database = NULL;
-	for (int i = 0; i < (int) lengthof(first) + PQntuples(names) && best != ACCESS_NO_ANSWER; i++)
-	{
-		const char *name = i < (int) lengthof(first) ? first[i] :
-			PQgetvalue(names, i - (int) lengthof(first), 0);
-		Access		found = try_database(ctl_with_option(conninfo, "dbname", name), names == NULL ? &names : NULL);
-
-		if (found != ACCESS_DENIED)
-			best = found;
-		if (found == ACCESS_GRANTED)
-		{
-			*database = pg_strdup(name);
-			break;
-		}
-	}
-	PQclear(names);
-	return best;
-}
-
-/* If it gets in and may read no files, it sets *names to the other databases. */
-static Access
-try_database(const char *conninfo, PGresult **names)
-{
-	PGconn	   *connection = ctl_connect_within(ctl_name_transfer(conninfo), CTL_SLOW_SECONDS);
-	Access		found = ACCESS_NO_ANSWER;
-	PGresult   *result = NULL;
-
-	if (PQstatus(connection) == CONNECTION_OK)
-		result = ctl_try_query(connection, "SELECT true FROM pg_catalog.pg_stat_file('PG_VERSION', false),"
-							   " pg_catalog.pg_read_binary_file('PG_VERSION', 0, 1, false)", 0, NULL, CTL_SLOW_SECONDS);
-	else if (!ctl_is_silent(connection))
-		found = ctl_is_busy(conninfo) ? ACCESS_BUSY :
-			ctl_ping(conninfo) == PQPING_OK ? ACCESS_DENIED : ACCESS_NO_ANSWER;
-	if (result != NULL && PQstatus(connection) == CONNECTION_OK)
-		found = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't' ? ACCESS_GRANTED : ACCESS_DENIED;
-	if (result != NULL && found == ACCESS_DENIED && names != NULL)
-		*names = ctl_try_query(connection, "SELECT datname FROM pg_catalog.pg_database"
-							   " WHERE datallowconn AND NOT datistemplate", 0, NULL, CTL_SLOW_SECONDS);
-	PQclear(result);
-	PQfinish(connection);
-	return found;
 }
 
 /*
