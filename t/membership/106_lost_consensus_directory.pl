@@ -13,7 +13,9 @@ use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(timers => { election => '1s' }, conf => "pgraft.heartbeat_interval = 100ms\npgraft.request_timeout = 10s\n");
+# The revisions are far behind the clock, as in any cluster that is older than an hour.
+my $cluster = PgraftCluster->new(timers => { election => '1s' },
+	conf => "pgraft.heartbeat_interval = 100ms\npgraft.request_timeout = 10s\npgraft.developer_small_revisions = on\n");
 $cluster->start;
 $cluster->form;
 $cluster->query(1, "SELECT pgraft_kv_put('a', 'precious')");

@@ -11,7 +11,8 @@ use PgraftCluster;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'wait', conf => "pgraft.synchronous_standbys = 2\nwal_keep_size = 256MB\n");
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, name => 'wait',
+	conf => "pgraft.synchronous_standbys = 2\npgraft.commit_alone = on\nwal_keep_size = 256MB\n");
 $cluster->expect_failovers(crash => 1);
 $cluster->form;
 my $witness = $cluster->add_witness(4);
