@@ -89,6 +89,9 @@ sub join_without_log
 	add_learner();
 	$cluster->stop($_, 'fast') for LEARNER, 1;
 	remove_tree($directory);
+
+	# as if it had never had a log, which would be a rollback
+	unlink($cluster->node(1)->data_dir . '.pgraft/marks') or die "could not remove the leader's marks: $!";
 	append_to_file($kill_order, '/creating');
 	$cluster->start(LEARNER, 1);
 	$cluster->wait_until('the learner dies', sub { !-e $kill_order && !-e $learner->data_dir . '/postmaster.pid' });
