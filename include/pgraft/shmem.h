@@ -215,6 +215,9 @@ extern bool pgraft_is_majority_lost(const PgraftStatus *status);
 /* Returns status->advice as a hint.  The majority must be lost, unless the advice is a forced failover. */
 extern char *pgraft_advice_hint(const PgraftStatus *status);
 
+/* The same for a failover that lacks reports although no member is missing. */
+extern char *pgraft_uncounted_hint(const PgraftStatus *status);
+
 /* Returns a sentence about the promotion of member `chosen`, or NULL if nothing is known of its progress. */
 extern char *pgraft_describe_promotion(const PgraftAdvice *advice, uint32 chosen);
 

@@ -108,6 +108,7 @@ find_missing_reports(HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
 	bool		has_manual = false;
+	bool		all_answer = true;
 	PgraftFinding *finding;
 	StringInfoData names;
 	int			i;
@@ -122,6 +123,7 @@ find_missing_reports(HealthContext *context)
 							 pgraft_health_answers(context, member->id) ? "" : " (does not answer)");
 		else if (pgraft_health_is_manual(document, member))
 			has_manual = true;
+		all_answer &= pgraft_health_answers(context, member->id);
 	}
 	append_removed_members(&names, document);
 	finding = FIND(context, has_manual ? PGRAFT_CODE_MANUAL_FAILOVER : PGRAFT_CODE_REPORTS_MISSING, 0,
@@ -129,7 +131,8 @@ find_missing_reports(HealthContext *context)
 	if (pgraft_ha_floor_blocks_choice(document))
 		finding->detail = psprintf("%s  " PGRAFT_BELOW_FLOOR_DETAIL, finding->detail, LSN_FORMAT_ARGS(document->floor.lsn));
 	if (context->status.advice.kind == PGRAFT_ADVICE_FORCE)
-		finding->hint = pgraft_advice_hint(&context->status);
+		finding->hint = all_answer ? pgraft_uncounted_hint(&context->status) :
+			pgraft_advice_hint(&context->status);
 }
 
 /* Appends the members that still count in a sync set, but can never report. */
@@ -184,7 +187,8 @@ pgraft_check_sync_standbys(HealthContext *context)
 							 document->mode == PGRAFT_HA_ASYNC ? "" : psprintf("%d are wanted, ", document->wanted_k),
 							 pgraft_ha_mode_name(document->mode));
 	if (document->mode != PGRAFT_HA_ASYNC && set->k < document->wanted_k)
-		FIND(context, PGRAFT_CODE_FEW_SYNC_STANDBYS, 0, context->fine);
+		FIND(context, PGRAFT_CODE_FEW_SYNC_STANDBYS, 0, set->k > 0 ? context->fine :
+			 "The primary commits alone until a standby has caught up.  If its machine is lost, so are those commits.");
 	pgraft_find_local_commits(context);
 }
 

@@ -90,7 +90,8 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "A majority was rolled back and has continued, so members have different histories.  "
 		"Each side keeps its data, and may have transactions that the other lacks.",
 		.detail = "Members $1 and $2 have different histories, because a majority was rolled back and has continued.",
-		.hint = "Restart member $M, and save what you need from both sides.  To keep the history of member $M, stop all other "
+		.hint = "Save what you need from both sides; if member $M refuses queries, stop and start its server.  "
+		"To keep the history of member $M, stop all other "
 		"members, run \"pgraftctl recover\" there, and let them join again.  To keep the other one, stop member $M, "
 		"move its directories aside, and let it join again.",
 	},

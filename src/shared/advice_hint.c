@@ -22,6 +22,7 @@
 #define BRING_BACK "Start the missing members, or restore the network to them: that loses nothing.  "
 #define ONLY_IF_OFF BRING_BACK "Only if they are permanently lost and switched off, "
 
+static char *word_advice(const PgraftStatus *status, const char *condition);
 static char *describe_command(const PgraftStatus *status, const PgraftHaMember *member);
 static char *describe_loss(const PgraftAdvice *advice);
 
@@ -49,14 +50,28 @@ pgraft_hint_no_leader(void)
 char *
 pgraft_advice_hint(const PgraftStatus *status)
 {
+	return word_advice(status, ONLY_IF_OFF);
+}
+
+char *
+pgraft_uncounted_hint(const PgraftStatus *status)
+{
+	return word_advice(status, "All members answer, and \"pgraftctl status\" on each says why it does not report.  "
+					   "If that cannot be cured, as after a rollback of several members, ");
+}
+
+/* Returns the advice, after the beginning of a sentence that says when it applies. */
+static char *
+word_advice(const PgraftStatus *status, const char *condition)
+{
 	const PgraftAdvice *advice = &status->advice;
 	const PgraftHaMember *member;
 	PgraftHaDocument *document;
 	char	   *hint;
 
 	if (advice->kind == PGRAFT_ADVICE_UNKNOWN)
-		return psprintf(ONLY_IF_OFF "create a new cluster from the member with the most data: \"pgraftctl recover -D %s\" compares this member with the others before it asks.",
-						pgraft_ha_data_argument());
+		return psprintf("%screate a new cluster from the member with the most data: \"pgraftctl recover -D %s\" compares this member with the others before it asks.",
+						condition, pgraft_ha_data_argument());
 	if (advice->member == 0)
 		return pstrdup(BRING_BACK "No member in contact is known to have usable data.");
 	document = palloc0(sizeof(PgraftHaDocument));
@@ -64,9 +79,9 @@ pgraft_advice_hint(const PgraftStatus *status)
 		pgraft_ha_read_document(document);
 	member = pgraft_ha_known_member(document, advice->member);
 	if (member == NULL)
-		hint = psprintf(ONLY_IF_OFF "follow the advice of \"pgraftctl status\" on member %u.", advice->member);
+		hint = psprintf("%sfollow the advice of \"pgraftctl status\" on member %u.", condition, advice->member);
 	else
-		hint = psprintf(ONLY_IF_OFF "%s.  %s", describe_command(status, member), describe_loss(advice));
+		hint = psprintf("%s%s.  %s", condition, describe_command(status, member), describe_loss(advice));
 	pfree(document);
 	return hint;
 }

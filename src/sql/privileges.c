@@ -117,8 +117,9 @@ pgraft_require_role(FunctionCallInfo fcinfo, const char *role)
 			 errmsg("permission denied for function %s", get_func_name(fcinfo->flinfo->fn_oid)),
 			 errdetail("A grant on all functions of a schema, or by default privileges, does not give the functions of %s.",
 					   role),
-			 errhint("Run \"GRANT %s TO %s\", or grant this function to a new role and that role to %s.",
-					 role, user, user)));
+			 errhint("Run \"GRANT %s TO %s\", or grant this function to a new role and that role to %s.%s",
+					 role, user, user, strcmp(role, "pgraft_reader") != 0 ? "" :
+					 "  Either opens all keys; pgraft_kv_grant() opens only a prefix.")));
 }
 
 uint64

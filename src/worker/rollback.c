@@ -144,7 +144,7 @@ pgraft_rollback_receive(PgraftNode *node, const PgraftFrameHeader *header, const
 				(errcode(ERRCODE_DATA_CORRUPTED),
 				 errmsg("pgraft members %u and %u have different histories", node->identity.node_id, header->from),
 				 errdetail("A majority of the members was rolled back, and has continued from there.  The two sides ignore each other, and both keep their data."),
-				 errhint("\"pgraftctl check\" says how to choose one of them.")));
+				 errhint("\"pgraftctl status\" says how to choose one of them.")));
 		stop_acting();
 	}
 	if (learned & PGRAFT_MARKS_BEHIND)

@@ -13,7 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('rollback');
-$cluster->expect_failovers(crash => 'any', operator => 'any', switchover => 3, forced => 1);
+$cluster->expect_failovers(crash => 'any', operator => 'any', switchover => 3, forced => 2);
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 $cluster->node(1)->append_conf('postgresql.conf', 'wal_keep_size = 256MB');
 $cluster->node(1)->reload;
@@ -25,6 +25,7 @@ standby_alone();
 resumed_primary();
 forced_primary();
 majority_waits();
+majority_with_primary();
 majority_continues();
 same_epoch();
 done_testing();
@@ -89,13 +90,14 @@ sub roll_back
 	return;
 }
 
-# Returns the committed index that a member has saved for another one.
-sub saved_mark
+# Returns the flags and the committed index that a member has saved for another one.
+sub saved_record
 {
 	my ($id, $other) = @_;
-	my %index = map { unpack('V x28 Q<', $_) } unpack('(a64)*', slurp_file("$data{$id}.pgraft/marks"));
+	my ($record) = grep { unpack('V', $_) == $other } unpack('(a64)*', slurp_file("$data{$id}.pgraft/marks"));
+	my ($flags, $index) = $record ? unpack('x4 V x24 Q<', $record) : (0, 0);
 
-	return $index{$other} // 0;
+	return { flags => $flags, index => $index };
 }
 
 # Commits a row, and waits until these members know that it was acknowledged, and have saved each other's marks.
@@ -119,7 +121,7 @@ sub commit
 
 	for my $id (@ids)
 	{
-		$cluster->wait_until("member $id has the mark of $_", sub { saved_mark($id, $_) >= $index }) for grep { $_ != $id } @ids;
+		$cluster->wait_until("member $id has the mark of $_", sub { saved_record($id, $_)->{index} >= $index }) for grep { $_ != $id } @ids;
 	}
 	return;
 }
@@ -256,6 +258,29 @@ sub majority_waits
 	return;
 }
 
+# The intact member has every commit, but its report alone cannot prove that.
+sub majority_with_primary
+{
+	my ($primary, $standby, $intact) = roles();
+
+	take_snapshot($_) for $standby, $primary;
+	commit($primary, 'intact', 1 .. 3);
+	$cluster->kill_all($_) for 1 .. 3;
+	roll_back($_) for $standby, $primary;
+	$cluster->start($intact);
+	for my $id ($standby, $primary)
+	{
+		$cluster->start($id);
+		$cluster->wait_until("member $id has noticed its rollback", sub { -e "$data{$id}.pgraft/rolled_back" });
+	}
+	succeeds([ 'accept', '--yes', '-D', $data{$standby} ], qr/Accepted/, 'accept on the standby');
+	$cluster->eventually_is($intact, "SELECT hint ~ '^All members answer.*promote member $intact' FROM pgraft_health WHERE code = 'reports_missing'",
+		't', 'the hint asks for no member to be started or switched off');
+	succeeds([ 'failover', $intact, '--allow-data-loss', '--yes', '-d', $cluster->connection($intact) ], qr/primary/, 'the failover of that hint');
+	is(has_row($cluster->wait_stable(repair => 1), 'intact'), 1, 'it loses nothing');
+	return;
+}
+
 sub majority_continues
 {
 	my ($old, @standbys) = lose_majority('first history');
@@ -268,8 +293,11 @@ sub majority_continues
 	$cluster->eventually_is($_, finding('histories_differ'), 'critical', "member $_ reports the conflict") for 1 .. 3;
 	like($cluster->query($_, "SELECT hint FROM pgraft_health WHERE code = 'histories_differ'"),
 		qr/history of member $old,/, "the hint of member $_ names the same member") for $old, $new;
-	refused([ 'rejoin', '--force', '--yes', '-D', $data{$old} ], 1, qr/primary lacks acknowledged commits/, 'a repair of that member');
-	$cluster->start($old) if !$cluster->postmaster($old);
+	$cluster->wait_until('it has saved the conflict', sub { saved_record($old, $new)->{flags} });
+	refused([ 'rejoin', $_, '--yes', '-D', $data{$old} ], 1, qr/another history than the primary/, "rejoin $_ of that member")
+	  for '--force', '--allow-data-loss';
+	$cluster->stop($old);
+	$cluster->start($old);
 	$cluster->eventually_is($old, "SELECT count(*) FROM paid WHERE name = 'first history'", 1, 'it keeps its commits');
 	is(has_row($new, 'second history'), 1, 'and so does the majority');
 

@@ -32,8 +32,10 @@ sub level
 	$cluster->query($_, q{CREATE FUNCTION sqlstate_of(command text) RETURNS text LANGUAGE plpgsql
 		AS 'BEGIN EXECUTE command; RETURN NULL; EXCEPTION WHEN OTHERS THEN RETURN SQLSTATE; END'}) for 1 .. 3;
 	is(sqlstate(2, q{pgraft_lock('a', 'me')}), '55000', 'a lock needs a newer format version');
-	is($cluster->query(2, q{SELECT pgraft_kv_put('old', 'works')}), 1, 'a put works with the older format version');
-	is($cluster->query(3, q{SELECT key FROM pgraft_kv_changes('', 0) WHERE kind = 'put'}), 'old',
+	my $first = $cluster->query(2, 'SELECT pgraft_kv_revision()');
+
+	is($cluster->query(2, q{SELECT pgraft_kv_put('old', 'works')}), $first + 1, 'a put works with the older format version');
+	is($cluster->query(3, qq{SELECT key FROM pgraft_kv_changes('', $first) WHERE kind = 'put'}), 'old',
 		'the change feed works with the older format version');
 	for my $id (1 .. 3)
 	{

@@ -22,9 +22,6 @@
 #include "access/xlog_internal.h"
 #include "catalog/pg_control.h"
 
-#include "pgraft/marks.h"
-#include "pgraft/storage.h"
-
 #include "repair/repair.h"
 
 /* The acknowledged record is a commit, so a larger one is not worth reading page by page. */
@@ -86,31 +83,6 @@ ctl_compare_last_record(const char *data_directory, CtlSource *source, PgraftHaP
 	source->failed_comparison = other.has_failed;
 	source->is_compared = !other.has_failed;
 	return source->records;
-}
-
-/* A file that cannot be read may record a conflict. */
-bool
-ctl_has_other_history(const char *consensus_directory)
-{
-	PgraftMarks marks;
-	unsigned char data[PGRAFT_MARK_FILE_BYTES];
-	const char *path = pgraft_member_file_path(consensus_directory, PGRAFT_FILE_MARKS);
-	int			fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t		length = fd >= 0 ? read(fd, data, sizeof(data)) : errno == ENOENT ? 0 : -1;
-	PgraftIdentity identity = {0};
-	PgraftError error = {0};
-	PgraftErrorCode code;
-	PgraftIo	io;
-
-	if (fd >= 0)
-		close(fd);
-	pgraft_io_posix(&io);
-	code = pgraft_storage_read_identity(&io, consensus_directory, &identity, &error);
-	if (length < 0 || (length > 0 && code == PGRAFT_ERR_IO))
-		return true;
-	pgraft_mark_records_decode(&marks, identity.cluster_uid, data, (size_t) length);
-	return pgraft_marks_have_conflict(&marks) ||
-		pgraft_member_file_exists(consensus_directory, PGRAFT_FILE_DIVERGED);
 }
 
 /* Compares the records that have the byte before `lsn`. */

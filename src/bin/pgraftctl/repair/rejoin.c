@@ -91,6 +91,8 @@ run_rejoin(CtlOptions *options)
 	if (!ctl_check_repair_options(options))
 		return CTL_USAGE;
 	ctl_exit_unless(ctl_admit_command(directory, PGRAFT_FOR_REJOIN, &member));
+	if (!ctl_check_same_history(options))
+		return CTL_FAILED;
 	if (options->allow_data_loss && !member.is_witness && !accept_loss(options, &has_accepted))
 		return CTL_FAILED;
 	if (no_save && !member.is_witness && !waive_copy(options, &has_waived))

@@ -355,8 +355,13 @@ extern char *ctl_complete_wal(const char *data_directory, const char *directory,
 extern PgraftRecordComparison ctl_compare_last_record(const char *data_directory, CtlSource *source,
 													  PgraftHaPosition acknowledged);
 
+/* ---- histories.c ---- */
+
 /* Returns whether the member is known to have another history than some other member. */
 extern bool ctl_has_other_history(const char *consensus_directory);
+
+/* Returns false after an error message if its log conflicts with the primary's, which no repair cures. */
+extern bool ctl_check_same_history(CtlOptions *options);
 
 /* ---- fetch.c ---- */
 
