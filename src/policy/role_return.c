@@ -106,8 +106,9 @@ has_later_epoch(const RoleStep *step)
 }
 
 /*
- * Returns whether this member was passing through timelines that the takeover may have kept.  It may not have
- * recorded their epochs, as with WAL from an archive, so a count from its epoch could include kept commits.
+ * Returns whether this member was passing through timelines that the takeover may have kept, or has created.
+ * It may not have recorded their epochs, as with WAL from an archive, so a count from its epoch could include
+ * kept commits.
  */
 static bool
 was_catching_up(const RoleStep *step)
@@ -115,7 +116,8 @@ was_catching_up(const RoleStep *step)
 	const PgraftHaWalEnd *wal = &step->in->wal;
 	const PgraftHaEpoch *takeover = pgraft_ha_takeover_after(step->document, wal->epoch);
 
-	return takeover != NULL && takeover->base_epoch > wal->epoch &&
+	return takeover != NULL &&
+		(takeover->base_epoch > wal->epoch || (takeover->promoted && wal->timeline >= takeover->timeline)) &&
 		pgraft_ha_left_its_timeline(step->document, wal->epoch, wal->tag, wal->timeline);
 }
 
