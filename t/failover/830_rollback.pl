@@ -13,7 +13,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 set_up('rollback');
-$cluster->expect_failovers(crash => 'any', operator => 'any', switchover => 3, forced => 2);
+$cluster->expect_failovers(crash => 'any', operator => 'any', not_promoted => 1, switchover => 3, forced => 2);
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
 $cluster->node(1)->append_conf('postgresql.conf', 'wal_keep_size = 256MB');
 $cluster->node(1)->reload;

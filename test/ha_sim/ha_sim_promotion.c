@@ -32,7 +32,7 @@ static struct
 	uint64		epoch;			/* of the primary that dies */
 	Server	   *first;			/* to be chosen; NULL = none yet */
 	raft_time	began_at;		/* its promotion */
-	bool		awaits_repair;	/* of `first`, which is the only standby */
+	bool		awaits_repair;	/* by commits_await_repair(), ever */
 	bool		awaited_choice; /* in the last tick */
 	bool		ended_during_choice;	/* so nobody could cancel it */
 	raft_time	forced_at;
@@ -110,6 +110,19 @@ static bool
 needs_first_choice(const World *world)
 {
 	return world->mode == PGRAFT_HA_STRICT || (!world->commit_alone && world->document.n_members == 3);
+}
+
+/* Returns whether commits need a standby, and each one that runs needs a repair. */
+static bool
+commits_await_repair(World *world)
+{
+	foreach_server(server, world)
+	{
+		if (is_data_member(server) && !is_down(world, server) && server->id != world->document.primary &&
+			server->executor.input.role != PGRAFT_HA_ROLE_REWIND)
+			return false;
+	}
+	return world->mode == PGRAFT_HA_STRICT || !world->commit_alone;
 }
 
 /* Draws the scenario, and holds back the standbys that must lack commits or have a backlog. */
@@ -223,7 +236,7 @@ run_promotion(World *world)
 	run.ended_during_choice |= run.first->postgres.is_started && !run.first->postgres.in_recovery &&
 		run.awaited_choice;
 	run.awaited_choice = run.first->worker.document.phase == PGRAFT_HA_SEALING;
-	run.awaits_repair |= needs_first_choice(world) && run.first->executor.input.role == PGRAFT_HA_ROLE_REWIND;
+	run.awaits_repair |= commits_await_repair(world);
 	check_wait(world);
 	if (run.scenario == IS_FORCED && world->now == run.began_at + 2 * BOUND_MS)
 	{
