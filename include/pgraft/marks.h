@@ -45,6 +45,7 @@ typedef struct PgraftMarkMessage
 	uint32		flags;
 	PgraftMark	own;
 	PgraftMark	seen;			/* the highest that the receiver has named */
+	raft_u64	seen_incarnation;	/* or a predecessor with the same id */
 } PgraftMarkMessage;
 
 /* What a member keeps on disk about another one. */
@@ -156,7 +157,7 @@ extern bool pgraft_passive_has_caught_up(const struct raft *raft, raft_index lea
  * Formats (src/policy/mark_codec.c)
  * ----------------------------------------------------------------
  */
-#define PGRAFT_MARK_MESSAGE_BYTES 68
+#define PGRAFT_MARK_MESSAGE_BYTES 76
 #define PGRAFT_MARK_RECORD_BYTES 64
 #define PGRAFT_MARK_FILE_BYTES (PGRAFT_MARK_PEERS * PGRAFT_MARK_RECORD_BYTES)
 

@@ -5,7 +5,8 @@
  *
  * Integers are little-endian.  A mark has 32 bytes: term, index, the entry's term and its digest.
  *
- * A message has 4 bytes of flags, the sender's mark, and the one that it has seen of the receiver.
+ * A message has 4 bytes of flags, the sender's mark, the one that it has seen of the receiver, and 8 bytes
+ * with the incarnation of that one.
  *
  * The file is overwritten in place, so each record has its own checksum:
  *
@@ -61,6 +62,7 @@ pgraft_mark_message_encode(const PgraftMarkMessage *message, unsigned char *buff
 	pgraft_put_u32(buffer, message->flags);
 	put_mark(buffer + 4, &message->own);
 	put_mark(buffer + 4 + MARK_BYTES, &message->seen);
+	pgraft_put_u64(buffer + 4 + 2 * MARK_BYTES, message->seen_incarnation);
 }
 
 bool
@@ -71,6 +73,7 @@ pgraft_mark_message_decode(PgraftMarkMessage *message, const unsigned char *data
 	message->flags = pgraft_get_u32(data);
 	message->own = get_mark(data + 4);
 	message->seen = get_mark(data + 4 + MARK_BYTES);
+	message->seen_incarnation = pgraft_get_u64(data + 4 + 2 * MARK_BYTES);
 	return true;
 }
 

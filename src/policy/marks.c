@@ -44,6 +44,7 @@ static Comparison compare(const PgraftMarksInput *input, const PgraftMark *mark,
 static uint64 digest_entry(const PgraftMarksInput *input, raft_index index, bool reads_disk);
 static bool raise_mark(PgraftMark *mark, const PgraftMark *other);
 static void forget_ended_conflicts(PgraftMarks *marks, const struct raft *raft);
+static bool is_answer(const struct raft *raft, const PgraftMarkMessage *message);
 static void record_message(PgraftMarks *marks, PgraftMarkRecord *record, const PgraftMarkMessage *message,
 						   Comparison own, Comparison seen);
 
@@ -115,7 +116,7 @@ pgraft_marks_receive(PgraftMarks *marks, const PgraftMarksInput *input, raft_id 
 					 const PgraftMarkMessage *message)
 {
 	PgraftMarkPeer *peer = pgraft_marks_peer(marks, input->raft, from);
-	bool		answers = (message->flags & PGRAFT_MARK_ANSWERS) != 0;
+	bool		answers = is_answer(input->raft, message);
 	bool		asks = (message->flags & PGRAFT_MARK_ASKS) != 0;
 	Comparison	seen = answers ? compare(input, &message->seen, true) : ENTRY_IS_SAME;
 	unsigned int learned = answers && !peer->has_answered ? PGRAFT_MARKS_CLEARED : 0;
@@ -157,6 +158,16 @@ pgraft_marks_roll_back(PgraftMarks *marks, struct raft *raft)
 	marks->state = PGRAFT_ROLLBACK_NOTICED;
 	marks->leader_commit = 0;
 	raft_discard_uncommitted(raft);
+}
+
+/* Returns whether a message answers this member, and not a question of its predecessor. */
+static bool
+is_answer(const struct raft *raft, const PgraftMarkMessage *message)
+{
+	struct raft_status status;
+
+	raft_status(raft, &status);
+	return (message->flags & PGRAFT_MARK_ANSWERS) != 0 && message->seen_incarnation == status.incarnation;
 }
 
 /*
@@ -300,10 +311,7 @@ pgraft_marks_message(PgraftMarks *marks, const PgraftMarksInput *input, raft_id 
 		(peer->awaits_answer ? PGRAFT_MARK_ANSWERS : 0);
 	message->own = marks->own;
 	message->seen = peer->record.mark;
-
-	/* the question may have come from the predecessor of a rebuilt member */
-	if (raft_membership_ended(input->raft, to, peer->record.incarnation))
-		memset(&message->seen, 0, sizeof(message->seen));
+	message->seen_incarnation = peer->record.incarnation;
 	peer->awaits_answer = false;
 	peer->sent = *message;
 	peer->sent_at = Max(input->now, 1);

@@ -172,7 +172,8 @@ lacks_reports(World *world)
 	int			uncounted = 0;
 
 	foreach_server(server, world)
-		uncounted += is_victim(server) && server->data.has_old_wal;
+		uncounted += is_victim(server) &&
+		(server->data.has_old_wal || server->data.wal.lsn < server->data.needed_lsn);
 	if (document->next_sync.n > 0)
 		k = Min(k, document->next_sync.k);
 	return document->phase == PGRAFT_HA_SEALING && (pgraft_ha_floor_blocks_choice(document) || uncounted > k);

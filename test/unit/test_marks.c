@@ -101,10 +101,12 @@ read_entries(void *context, raft_index first, size_t max_entries, size_t max_byt
 	return RAFT_OK;
 }
 
+static raft_u64 addressee = 1;	/* the incarnation that the peer answers */
+
 static unsigned int
 receive(uint32 flags, PgraftMark own, PgraftMark seen, raft_u64 incarnation)
 {
-	PgraftMarkMessage message = {flags, own, seen};
+	PgraftMarkMessage message = {flags, own, seen, addressee};
 	unsigned char bytes[PGRAFT_MARK_MESSAGE_BYTES];
 
 	message.own.digest = own.digest != 0 ? own.digest : marks.own.digest;
@@ -148,6 +150,9 @@ test_exchange(void)
 	ok(!may_send(RAFT_MSG_APPEND) && !pgraft_marks_may_send(&marks, input.raft, PEER, NULL), "all else waits for the answer");
 	ok(pgraft_marks_message(&marks, &input, PEER, &message) && message.seen.index == 20 &&
 	   message.flags == (PGRAFT_MARK_ASKS | PGRAFT_MARK_ANSWERS), "the answer has the peer's mark, and asks again");
+	addressee = 7;
+	is_u64(receive(PGRAFT_MARK_ANSWERS, ahead, ahead, 1), 0, "an answer to another incarnation proves no rollback");
+	addressee = 1;
 	(void) receive(PGRAFT_MARK_ANSWERS, marks.own, marks.own, 1);
 	ok(may_send(RAFT_MSG_APPEND), "the answer lets the traffic begin");
 	is_u64(marks.peers[0].record.mark.index, 20, "a record never goes down");
