@@ -74,8 +74,9 @@ RAFT_LIB = $(ARCHIVES)libpgraft_raft.a
 FRONT_LIB = $(ARCHIVES)libpgraft_front.a
 EXPORTS = $(BUILD)/exports.map
 
-# PostgreSQL's headers need this dialect of C.  The engine is strict C89, and UBSan must see its overflows.
-DIALECT = -fno-strict-aliasing -fwrapv
+# C23, by the name that the compilers of Debian 12 and RHEL 9 know too, because they build the packages there.
+# PostgreSQL's headers need the other two options.  The engine is strict C89, and UBSan must see its overflows.
+DIALECT = -std=gnu2x -fno-strict-aliasing -fwrapv
 RAFT_CFLAGS = $(filter-out $(DIALECT),$(CFLAGS)) -std=c89 -pedantic -Wconversion
 WARNINGS = -Wall -Wextra -Wshadow
 
@@ -188,7 +189,7 @@ help-all:
 #:
 #: Other programs and platforms
 #:   make test-pgbouncer         the tests of the proxy with PgBouncer 1.24 and the newest (SUITES="trixie sid"); part of "make test-full"
-#:   make drivers                the manual's page about drivers, tried with all of them (installs Java, Node.js, PHP)
+#:   make drivers                the manual's page about drivers, tried with all of them (installs Java and PHP; needs Node.js)
 #:   make test-applications      real applications behind the proxy, against plain PostgreSQL (also installs Go and Ruby)
 #:   make test-neighbours        moves from Patroni, repmgr and pg_auto_failover; Barman, vip-manager, check_patroni (installs them)
 #:   make test-restores          30 restores to random times, among backups and failovers; SEED=... repeats a run
@@ -658,7 +659,7 @@ bench: all bench-programs
 EXAMPLES = $(patsubst examples/%.c,$(BUILD)/examples/%,$(call sources,examples/*.c))
 $(BUILD)/examples/%: examples/%.c $(RAFT_LIB)
 	@$(MAKEDIR)
-	$(CC) -std=c99 -g $(WARNINGS) $(COPT) $(EXTRA_CFLAGS) -Iinclude -MMD -MP -o $@ $< $(RAFT_LIB)
+	$(CC) -std=c2x -g $(WARNINGS) $(COPT) $(EXTRA_CFLAGS) -Iinclude -MMD -MP -o $@ $< $(RAFT_LIB)
 
 .PHONY: examples
 examples: $(EXAMPLES)

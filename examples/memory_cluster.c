@@ -3,7 +3,7 @@
  * memory_cluster.c
  *	  Three Raft members in one process: what a host of the engine has to do.
  *
- *		cc -std=c99 -I include -o memory_cluster examples/memory_cluster.c libpgraft_raft.a
+ *		cc -std=c23 -I include -o memory_cluster examples/memory_cluster.c libpgraft_raft.a
  *
  * Disk and network are memory here.  A real host writes each update as one batch,
  * flushes it, and only then sends messages_after and calls raft_persisted().

@@ -26,6 +26,14 @@ jobs:
           apt-get update && apt-get install -y git ca-certificates
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with: {node-version: 26}
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Install GCC 16, for Debian's headers and libraries
+        run: |
+          micromamba create -y -q -p /opt/gcc -c conda-forge gcc_impl_linux-64=16
+          printf '#!/bin/sh\nexec /opt/gcc/bin/x86_64-conda-linux-gnu-gcc --sysroot=/ "$@"\n' >/usr/local/bin/gcc
+          chmod +x /usr/local/bin/gcc
       - run: .ci/run build lint docs sim
 
   clusters:

@@ -62,6 +62,18 @@ pgraft_parse_json(const char *text, size_t length, JsonSemAction *actions, int *
 #endif
 
 /*
+ * 16 gave the callbacks of the tree walkers a prototype.  In C23, the earlier declarations say that they
+ * take no arguments.  For those who include nodeFuncs.h first.
+ */
+#if PG_VERSION_NUM < 160000 && defined(NODEFUNCS_H)
+#define PGRAFT_WALKER(function) ((bool (*) (void)) (pg_funcptr_t) (function))
+#define expression_tree_walker(node, walker, context) \
+	expression_tree_walker(node, PGRAFT_WALKER(walker), context)
+#define query_tree_walker(query, walker, context, flags) \
+	query_tree_walker(query, PGRAFT_WALKER(walker), context, flags)
+#endif
+
+/*
  * 17 replaced the memory context argument of CreateWaitEventSet() with a
  * resource owner, where NULL means "until freed".
  */
