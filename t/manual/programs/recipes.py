@@ -286,7 +286,8 @@ def flags(conn):
     states = recipes["follow"](connect(sys.argv[3]), "flag/")
     seen = [next(states)]
     for change in ("pgraft_kv_put('flag/b', 'off')", "pgraft_kv_delete('flag/a')",
-                   "pgraft_kv_delete_prefix('fl')", "pgraft_kv_raise_revision(pgraft_kv_revision() + 1000000)"):
+                   "pgraft_kv_delete_prefix('fl')",
+                   "pgraft_kv_raise_revision(pgraft_kv_revision() + 1000000)"):
         conn.execute(f"SELECT {change}")
         seen.append(next(states))
     say("flags", seen)

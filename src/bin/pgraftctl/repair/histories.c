@@ -33,32 +33,19 @@ ctl_has_other_history(const char *consensus_directory)
 }
 
 bool
-ctl_check_same_history(CtlOptions *options)
+ctl_has_conflict_with(const char *consensus_directory, int id)
 {
-	const char *directory = options->data_directory;
 	PgraftMarks marks;
-	CtlSource	primary;
-	bool		differs = false;
 
-	if (!read_marks(ctl_consensus_directory(directory), &marks) || !pgraft_marks_have_conflict(&marks))
-		return true;
-	if (!ctl_find_own_primary(options, options->timeout_seconds, false, &primary))
+	if (!read_marks(consensus_directory, &marks))
 		return false;
 	for (int i = 0; i < marks.n_peers; i++)
 	{
 		const PgraftMarkRecord *record = &marks.peers[i].record;
 
-		if (primary.node != NULL && record->id == (raft_id) ctl_number_of(primary.node))
-			differs = record->finds_conflict || record->reports_conflict;
+		if (record->id == (raft_id) id)
+			return record->finds_conflict || record->reports_conflict;
 	}
-	ctl_forget_source(&primary);
-	if (!differs)
-		return true;
-	pg_log_error("this member cannot be repaired, because it has another history than the primary");
-	pg_log_error_detail("A majority was rolled back and has continued.  Each side may have commits that the other lacks.");
-	pg_log_error_hint("To keep the primary's history, stop this member, move its directories aside, and let it join again.  "
-					  "To keep its own, stop all other members, and run \"pgraftctl recover -D %s\".",
-					  ctl_shell_word(directory));
 	return false;
 }
 

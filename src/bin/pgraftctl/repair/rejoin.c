@@ -21,6 +21,7 @@
 								 * primary */
 
 static int	run_rejoin(CtlOptions *options);
+static bool check_history(CtlOptions *options);
 static bool accept_loss(CtlOptions *options, bool *was_needed);
 static bool waive_copy(CtlOptions *options, bool *was_needed);
 static int	rejoin_witness(const CtlOptions *options);
@@ -91,7 +92,7 @@ run_rejoin(CtlOptions *options)
 	if (!ctl_check_repair_options(options))
 		return CTL_USAGE;
 	ctl_exit_unless(ctl_admit_command(directory, PGRAFT_FOR_REJOIN, &member));
-	if (!ctl_check_same_history(options))
+	if (!check_history(options))
 		return CTL_FAILED;
 	if (options->allow_data_loss && !member.is_witness && !accept_loss(options, &has_accepted))
 		return CTL_FAILED;
@@ -111,6 +112,30 @@ run_rejoin(CtlOptions *options)
 	ctl_init_host(&host, options, PGRAFT_MODE_REJOIN);
 	code = member.is_witness ? rejoin_witness(options) : ctl_run_host(&host, act);
 	return options->no_start ? code : ctl_resume_supervision(directory, options->timeout_seconds, code);
+}
+
+/* Returns false after an error message if the log conflicts with the primary's, which no repair cures. */
+static bool
+check_history(CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+	CtlSource	primary;
+	bool		differs;
+
+	if (!ctl_has_other_history(ctl_consensus_directory(directory)))
+		return true;
+	if (!ctl_find_own_primary(options, options->timeout_seconds, false, &primary))
+		return false;
+	differs = ctl_has_conflict_with(ctl_consensus_directory(directory), ctl_number_of(primary.node));
+	ctl_forget_source(&primary);
+	if (!differs)
+		return true;
+	pg_log_error("this member cannot be repaired, because it has another history than the primary");
+	pg_log_error_detail("A majority was rolled back and has continued.  Each side may have commits that the other lacks.");
+	pg_log_error_hint("To keep the primary's history, stop this member, move its directories aside, and let it join again.  "
+					  "To keep its own, stop all other members, and run \"pgraftctl recover -D %s\".",
+					  ctl_shell_word(directory));
+	return false;
 }
 
 /*

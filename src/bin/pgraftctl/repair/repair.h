@@ -360,8 +360,8 @@ extern PgraftRecordComparison ctl_compare_last_record(const char *data_directory
 /* Returns whether the member is known to have another history than some other member. */
 extern bool ctl_has_other_history(const char *consensus_directory);
 
-/* Returns false after an error message if its log conflicts with the primary's, which no repair cures. */
-extern bool ctl_check_same_history(CtlOptions *options);
+/* Returns whether its log is known to conflict with that member's. */
+extern bool ctl_has_conflict_with(const char *consensus_directory, int id);
 
 /* ---- fetch.c ---- */
 
