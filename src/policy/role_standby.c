@@ -160,10 +160,15 @@ was_promoted_early(const RoleStep *step)
 	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(step->document, step->in->wal.epoch);
 	uint64		fork_lsn = step->in->standby.fork_lsn;
 
-	if (entry == NULL || entry->promoted || fork_lsn == 0 || fork_lsn >= entry->base_lsn)
+	if (entry == NULL || entry->promoted || fork_lsn == 0)
 		return false;
-	while (entry != NULL && !entry->promoted)
-		entry = pgraft_ha_find_epoch(step->document, entry->base_epoch);
+
+	/* the timeline may be that of an earlier promotion that is unrecorded too */
+	for (; entry != NULL && !entry->promoted; entry = pgraft_ha_find_epoch(step->document, entry->base_epoch))
+	{
+		if (fork_lsn >= entry->base_lsn)
+			return false;
+	}
 	return entry != NULL && step->in->wal.timeline > entry->timeline;
 }
 
@@ -174,7 +179,7 @@ was_promoted_early(const RoleStep *step)
  *
  * The same holds for a member that has less WAL than it was chosen with, if its promotion was never
  * recorded.  The document would conclude that there was none, but the promotion may have happened
- * at an earlier position, at a damaged record.
+ * at an earlier position, at a damaged record.  Its WAL can also have grown past that position since.
  */
 static bool
 has_unknown_wal(const RoleStep *step)
@@ -185,7 +190,8 @@ has_unknown_wal(const RoleStep *step)
 	int			i;
 
 	if (wal->epoch != 0)
-		return recorded != NULL && !recorded->promoted && wal->lsn < recorded->base_lsn;
+		return was_promoted_early(step) ||
+			(recorded != NULL && !recorded->promoted && wal->lsn < recorded->base_lsn);
 	if (pgraft_ha_epoch_of_clone(document, wal->timeline) != 0)
 		return false;
 	for (i = 0; i < document->n_history; i++)
