@@ -76,10 +76,9 @@ async function graphileWorker(serves) {
   const options = { pgPool, logger, taskList: { order }, pollInterval: serves ? 2000 : 10 * DELIVERY_MS }
   pgPool.on('error', () => {}).on('connect', (client) => client.on('error', () => {}))
 
-  // A worker that cannot record a result exits, and nothing else replaces it.
-  const start = async (concurrency) => (await run({ ...options, concurrency })).events.on('worker:fatalError', replace)
-  const replace = () => start(1).catch(() => setTimeout(replace, 1000))
-  await start(CLIENTS)
+  // Nothing awaits the recording of a result, so its failure would end the process.
+  if (serves) process.on('unhandledRejection', (error) => console.error(error.message))
+  await run({ ...options, concurrency: CLIENTS })
   const { addJob } = await makeWorkerUtils({ pgPool, logger })
   if (!serves) return countArrivals('jobs', ran, (name) => addJob('order', { name }))
   return serve((name) => roundTrip(events, name, () => addJob('order', { name })))
