@@ -123,6 +123,7 @@ sub stage
 	{
 		local $ENV{MAKEFLAGS} = $make_variables;
 		run('make', '-s', '-C', $options{source} // $source, 'install', "DESTDIR=$stage",
+			$options{source} ? 'COPT=-std=gnu17' : (),    # releases up to 1.6 do not compile as C23
 			"PG_CONFIG=$self->{pg_config}");
 	}
 
