@@ -39,6 +39,7 @@ sub judge
 	$lab->wait_replayed($_) for $lab->ids;
 	push @figures, same_data($lab);
 	same_origin($lab);
+	no_rollback($lab);
 	push @figures, lost_wal($lab);
 	indexes($lab);
 	return @figures;
@@ -471,6 +472,22 @@ sub same_origin
 		push @{ $said{ sha256_hex(do { local $/ = undef; <$in> }) } }, $id;
 	}
 	die "history files of timeline $timeline differ: " . join('; ', map { "@$_" } values %said) . "\n" if keys %said > 1;
+	return;
+}
+
+# No fault puts a member back to a snapshot, so none may report a rollback or a conflict of histories.
+sub no_rollback
+{
+	my ($lab) = @_;
+
+	for my $id ($lab->ids)
+	{
+		my $log = $lab->node($id)->log_content . $lab->said($id);
+
+		die "the log of server $id has no message of pgraft\n" if $log !~ /pgraft member/;
+		die "server $id reports a false rollback: $1\n"
+		  if $log =~ /^(.*(?:(?:member \d+|this server) was rolled back|have different histories).*)$/m;
+	}
 	return;
 }
 
