@@ -293,7 +293,7 @@ sub majority_continues
 	$cluster->eventually_is($_, finding('histories_differ'), 'critical', "member $_ reports the conflict") for 1 .. 3;
 	like($cluster->query($_, "SELECT hint FROM pgraft_health WHERE code = 'histories_differ'"),
 		qr/history of member $old,/, "the hint of member $_ names the same member") for $old, $new;
-	$cluster->wait_until('it has saved the conflict', sub { saved_record($old, $new)->{flags} });
+	$cluster->wait_until('both have saved the conflict', sub { saved_record($old, $new)->{flags} && saved_record($new, $old)->{flags} });
 	refused([ 'rejoin', $_, '--yes', '-D', $data{$old} ], 1, qr/another history than the primary/, "rejoin $_ of that member")
 	  for '--force', '--allow-data-loss';
 	$cluster->stop($old);

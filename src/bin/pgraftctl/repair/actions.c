@@ -17,6 +17,7 @@
 static bool has_judged_backup(const char *data_directory);
 static bool find_source(CtlPolicyHost *host, int seconds);
 static PgraftActionResult check_repair(CtlPolicyHost *host, int seconds);
+static bool await_comparison(CtlPolicyHost *host, int seconds);
 static bool can_save_data(CtlPolicyHost *host);
 static bool has_lease(const CtlSource *source);
 static PgraftActionResult ask_to_stop(CtlPolicyHost *host);
@@ -116,7 +117,8 @@ check_repair(CtlPolicyHost *host, int seconds)
 	if (host->action.kind == PGRAFT_DO_CHECK_REWIND)
 		is_possible = ctl_wait_while_busy(source, ctl_lacks_session, seconds);
 	else
-		is_possible = ctl_wait_while_busy(source, ctl_lacks_senders, seconds) &&
+		is_possible = await_comparison(host, seconds) &&
+			ctl_wait_while_busy(source, ctl_lacks_senders, seconds) &&
 			ctl_plan_copy(directory, source->conninfo, ctl_read_member_id(directory), &plan, &remove_old);
 	if (source->busy && !host->source_was_busy && seconds == 0)
 		pg_log_info("waiting for a free connection to the primary");
@@ -126,6 +128,20 @@ check_repair(CtlPolicyHost *host, int seconds)
 	if (source->busy)
 		return PGRAFT_ACTION_LATER;
 	return ctl_confirm_primary(source) ? PGRAFT_ACTION_FAILED : PGRAFT_ACTION_SOURCE_LOST;
+}
+
+/* Repeats a failed comparison of the last record, once a session is free.  No copy counts without it. */
+static bool
+await_comparison(CtlPolicyHost *host, int seconds)
+{
+	CtlSource  *source = &host->source;
+
+	if (!source->failed_comparison || ctl_repair_has_changed_data(host->directory))
+		return true;
+	if (!ctl_wait_while_busy(source, ctl_lacks_session, seconds))
+		return false;
+	(void) ctl_find_unaccepted_loss(host->directory, host->consensus_directory, source);
+	return !source->failed_comparison;
 }
 
 /* Like ctl_can_keep_old_data(), and also gives the reason to the operator of a task. */

@@ -7,6 +7,9 @@
  * A record counts only if its checksum is right.  So WAL that is damaged or recycled, on either server, gives
  * "unknown" and never "differs".
  *
+ * The source's files are read through a session.  Commits that wait for this very member can take all of
+ * those, so a replication connection finds out whether there is anything to read.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -77,9 +80,10 @@ ctl_compare_last_record(const char *data_directory, CtlSource *source, PgraftHaP
 		source->records = compare(data_directory, &other, acknowledged.lsn);
 		PQfinish(other.connection);
 	}
-	if (other.has_failed && !ctl_end_requested)
-		pg_log_warning("could not compare this member's last commit with the primary, which %s",
-					   access == CTL_ACCESS_BUSY ? "has no free connection" : "did not answer");
+	else if (access == CTL_ACCESS_BUSY)
+		other.has_failed = !ctl_has_recycled_wal(conninfo, acknowledged.lsn - 1);
+	if (other.has_failed && access != CTL_ACCESS_BUSY && !ctl_end_requested)
+		pg_log_warning("could not compare this member's last commit with the primary, which did not answer");
 	source->failed_comparison = other.has_failed;
 	source->is_compared = !other.has_failed;
 	return source->records;

@@ -214,6 +214,9 @@ typedef struct CtlSourceWal
 /* Queries the source through a replication connection.  Returns false after a warning. */
 extern bool ctl_identify_source(const char *conninfo, CtlSourceWal *wal);
 
+/* Returns whether the source is known to have removed the WAL at this position.  That needs no session. */
+extern bool ctl_has_recycled_wal(const char *conninfo, uint64 lsn);
+
 /* A command makes so many attempts before it fails. */
 #define CTL_ATTEMPTS 3
 

@@ -17,11 +17,13 @@
  */
 #include "pgraftctl.h"
 
+#include <poll.h>
 #include <unistd.h>
 
 #include "repair/repair.h"
 #include "util/spawn.h"
 
+#define UNDEFINED_FILE "58P01"	/* the SQLSTATE of a removed segment */
 #define POLL_SECONDS 1
 #define ADVANCE_MS 10000
 
@@ -264,4 +266,45 @@ ctl_identify_source(const char *conninfo, CtlSourceWal *wal)
 	}
 	PQfinish(connection);
 	return wal->end != 0;
+}
+
+/* The server fails as soon as it reads a missing segment, even if it would hold that WAL back. */
+bool
+ctl_has_recycled_wal(const char *conninfo, uint64 lsn)
+{
+	int64		deadline;
+	CtlSourceWal wal;
+	PGconn	   *connection;
+	PGresult   *result;
+	const char *code;
+	bool		is_recycled;
+
+	if (!ctl_identify_source(conninfo, &wal) || wal.history.text == NULL || wal.end <= lsn)
+		return false;
+	connection = ctl_connect_sender(conninfo);
+	result = PQsendQuery(connection, psprintf("START_REPLICATION PHYSICAL %X/%X TIMELINE %u",
+											  LSN_FORMAT_ARGS(lsn), ctl_timeline_at(wal.history, lsn))) ?
+		ctl_next_result(connection, CTL_SLOW_SECONDS) : NULL;
+	deadline = ctl_deadline(CTL_ANSWER_SECONDS);
+	while (PQresultStatus(result) == PGRES_COPY_BOTH)
+	{
+		char	   *message = NULL;
+		int			length = PQgetCopyData(connection, &message, true);
+		bool		is_wal = length > 0 && message[0] == 'w';
+
+		PQfreemem(message);
+		if (length < 0)
+		{
+			PQclear(result);
+			result = ctl_next_result(connection, CTL_ANSWER_SECONDS);
+		}
+		if (length < 0 || is_wal ||
+			(length == 0 && !(ctl_await_socket(connection, POLLIN, deadline) && PQconsumeInput(connection))))
+			break;
+	}
+	code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+	is_recycled = code != NULL && strcmp(code, UNDEFINED_FILE) == 0;
+	PQclear(result);
+	PQfinish(connection);
+	return is_recycled;
 }
