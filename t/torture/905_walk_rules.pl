@@ -53,6 +53,7 @@ for my $row (
 	[ 'To repair it, run: /bin/pgraftctl rejoin -D /data', '/bin/pgraftctl rejoin -D /data' ],
 	[ 'Run "DROP ROLE pgraft_node2" here.', 'DROP ROLE pgraft_node2' ],
 	[ '"pgraftctl config set max_connections=VALUE" sets it, and "pgraftctl restart --rolling" applies it.', 'pgraftctl restart --rolling' ],
+	['To accept that, run "pgraftctl config set pgraft.commit_alone=on".'],
 	['If it is permanently lost, "pgraftctl remove 2" removes it.'],
 	['Run "pgraftctl rejoin --force -D /data", or "pgraftctl failover 2 --allow-data-loss".'])
 {

@@ -72,12 +72,12 @@ sub judge
 }
 
 # Returns the commands and SQL statements in a hint that an operator can paste without a decision.  Those
-# that give up a member or data, or that have a placeholder, need a person.
+# that give up a member, a copy or data, or that have a placeholder, need a person.
 sub commands_in
 {
 	my ($hint) = @_;
 
-	return grep { /^DROP ROLE / || /^\S*pgraftctl (?:start|rejoin|restart|reinit|config set) / && !/--allow-data-loss|--force|\b(?:ID|DIR|NAME|VALUE)\b/ }
+	return grep { /^DROP ROLE / || /^\S*pgraftctl (?:start|rejoin|restart|reinit|config set) / && !/--allow-data-loss|--force|commit_alone|\b(?:ID|DIR|NAME|VALUE)\b/ }
 	  $hint =~ /"([^"\n]+)"/g, $hint =~ /run: (.+)$/mg;
 }
 
