@@ -14,6 +14,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 static bool reports_suffice_for(const PgraftHaDocument *document, const PgraftHaSyncSet *set,
@@ -95,11 +97,16 @@ pgraft_ha_reports_suffice(const PgraftHaDocument *document)
 	return pgraft_ha_lacks_nothing(document, NULL);
 }
 
+/*
+ * A primary that is alone in the current set must report, and has all commits of the pending one.  After a
+ * forced failover, the other members of that one may be unable to report until a primary has repaired them.
+ */
 bool
 pgraft_ha_lacks_nothing(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
 	return reports_suffice_for(document, &document->sync, member) &&
-		reports_suffice_for(document, &document->next_sync, member);
+		((document->sync.n == 1 && document->format_version >= PGRAFT_SINCE_LAST_STANDBY) ||
+		 reports_suffice_for(document, &document->next_sync, member));
 }
 
 /*
