@@ -18,6 +18,8 @@
  */
 #include "postgres.h"
 
+#include <unistd.h>
+
 #include "access/xlog.h"
 
 #include "pgraft/ha.h"
@@ -195,7 +197,9 @@ pgraft_distrust_wal(bool has_forked)
 	stop_acting();
 	if (pgraft_ha_shared == NULL || pgraft_ha_file_exists(PGRAFT_FILE_WITNESS))
 		return true;
-	if (has_forked || !RecoveryInProgress())
+
+	/* a server without that file ends its crash recovery as a primary */
+	if (has_forked || !RecoveryInProgress() || access(STANDBY_SIGNAL_FILE, F_OK) != 0)
 		pgraft_ha_replace_position(pgraft_ha_recorded_position(), true);
 	pg_atomic_write_u32(&pgraft_ha_shared->has_old_wal, 1);
 	pgraft_ha_wake_executor();
