@@ -227,7 +227,9 @@ check_standbys(World *world)
 		primary->worker.unflushed == 0 && !suffers(world, primary, FAULT_POSTMASTER) &&
 		primary->worker.document.changes == document->changes;
 	int			healthy = count_healthy_standbys(world, works ? primary : NULL);
-	raft_time	slow_flush = anybody_suffers(world, FAULT_SLOW) ? SLOW_FLUSH_MS : 0;
+	raft_time	bound = PROGRESS_MS + (anybody_suffers(world, FAULT_SLOW) ? SLOW_FLUSH_MS : 0);
+	bool		awaits_slow_flush = works && primary->executor.n_proposals > 0 &&
+		anybody_suffers(world, FAULT_SLOW);
 	int			needed = 0;
 	uint64		confirmed = 0;
 
@@ -251,7 +253,7 @@ check_standbys(World *world)
 		needed = document->format_version < PGRAFT_SINCE_TIMEOUTS ? document->n_members - 1 : 1;
 	world->stalled_for = healthy < needed || world->faults_changed == world->now ? 0 :
 		world->stalled_for + TICK_MS;
-	if (world->stalled_for > Max(PROGRESS_MS + slow_flush, primary->election_timeout + 1000))
+	if (world->stalled_for > Max(bound, primary->election_timeout + 1000))
 		world->violation = document->next_sync.n > 0 ?
 			"progress: commits wait for a change of the sync set that cannot complete" :
 			"progress: commits wait although they could complete";
@@ -260,9 +262,9 @@ check_standbys(World *world)
 		if (primary->postgres.awaited.members[i] <= MAX_SERVERS)
 			confirmed += primary->postgres.senders[primary->postgres.awaited.members[i] - 1].flushed_lsn;
 	world->hidden_for = primary->worker.input.server.standbys_late || confirmed != world->confirmed_sum ? 0 :
-		world->hidden_for + TICK_MS;
+		world->hidden_for + (awaits_slow_flush ? 0 : TICK_MS);
 	world->confirmed_sum = confirmed;
-	if (world->hidden_for > TRUTH_MS + slow_flush)
+	if (world->hidden_for > TRUTH_MS)
 		world->violation = "truth: commits wait, and the standbys are not called late";
 }
 
