@@ -106,16 +106,7 @@ sub commit
 	my ($primary, $name, @ids) = @_;
 	my $begin = $cluster->query($primary, "INSERT INTO paid VALUES ('$name') RETURNING pg_current_wal_insert_lsn()");
 
-	for my $id (@ids)
-	{
-		$cluster->wait_until(
-			"member $id has recorded the commit",
-			sub {
-				my ($end) = slurp_file("$data{$id}.pgraft/position") =~ /^acknowledged .* lsn (\S+)$/m;
-
-				return $cluster->query($primary, "SELECT pg_lsn '$end' > '$begin'") eq 't';
-			});
-	}
+	$cluster->wait_recorded($primary, $begin, @ids);
 	$cluster->query($primary, "SELECT pgraft_kv_put('$name', '$_')") for 1 .. 20;
 	my $index = $cluster->status($primary, 'commit_index');
 

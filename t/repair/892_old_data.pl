@@ -74,13 +74,7 @@ sub commit_row
 	my ($primary, $name) = @_;
 	my $begin = $cluster->query($primary, "INSERT INTO paid VALUES ('$name') RETURNING pg_current_wal_insert_lsn()");
 
-	$cluster->wait_until(
-		'the primary has recorded the commit',
-		sub {
-			my ($end) = slurp_file("$data{$primary}.pgraft/position") =~ /^acknowledged .* lsn (\S+)$/m;
-
-			return $cluster->query($primary, "SELECT pg_lsn '$end' > '$begin'") eq 't';
-		});
+	$cluster->wait_recorded($primary, $begin, $primary);
 	return;
 }
 

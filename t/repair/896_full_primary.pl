@@ -20,13 +20,7 @@ succeeds([ 'join', join_options(3) ], qr/Member 3/, 'join of a third member');
 $cluster->wait_stable(primary => 1);
 my $begin = $cluster->query(1, 'SELECT pg_current_wal_insert_lsn()');
 $cluster->query(1, 'CREATE TABLE acknowledged ()');
-$cluster->wait_until(
-	'member 2 has recorded the commit',
-	sub {
-		my ($end) = slurp_file("$data{2}.pgraft/position") =~ /^acknowledged .* lsn (\S+)$/m;
-
-		return $end && $cluster->query(1, "SELECT pg_lsn '$end' > '$begin'") eq 't';
-	});
+$cluster->wait_recorded(1, $begin, 2);
 
 # these limits refuse a member's sessions as max_connections does, and not its replication connections
 $cluster->query(1, "ALTER DATABASE $_ CONNECTION LIMIT 0") for qw(postgres template1);

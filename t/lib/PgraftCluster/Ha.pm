@@ -186,6 +186,26 @@ sub wait_replayed_from
 	return;
 }
 
+# Waits until these servers have recorded an acknowledged commit that ends after $lsn.
+sub wait_recorded
+{
+	my ($self, $primary, $lsn, @ids) = @_;
+
+	for my $id (@ids)
+	{
+		my $file = $self->node($id)->data_dir . '.pgraft/position';
+
+		$self->wait_until(
+			"server $id has recorded a commit after $lsn",
+			sub {
+				my ($end) = slurp($file) =~ /^acknowledged .* lsn (\S+)$/m;
+
+				return $end && $self->query($primary, "SELECT pg_lsn '$end' > '$lsn'") eq 't';
+			});
+	}
+	return;
+}
+
 # Returns whether a server streams from the primary, or from the relay of its standby site.
 sub streams
 {
