@@ -87,9 +87,8 @@ sub standby_restored
 	$cluster->kill_all($primary);
 	$cluster->start_node($restored);
 	$cluster->start_node($away);
-	$cluster->wait_until('the restored server says that it is older',
+	$cluster->wait_ok('a standby whose data was replaced with an old backup reports the missing WAL',
 		sub { slurp_file($cluster->node($restored)->logfile, $logged) =~ /the data of this server is older than the WAL that it has confirmed.*HINT:  "pgraftctl rejoin/s });
-	pass('a standby whose data was replaced with an old backup reports the missing WAL');
 	$cluster->wait_until('the other has reported',
 		sub { ($cluster->ask($away, "SELECT h.phase <> 'steady' AND m.reported FROM pg_stat_pgraft_ha h, pgraft_ha_member_list() m WHERE m.node_id = $away") // '') eq 't' });
 	is($cluster->query($away, "SELECT phase, (SELECT reported FROM pgraft_ha_member_list() WHERE node_id = $restored) FROM pg_stat_pgraft_ha"),
@@ -126,9 +125,8 @@ sub all_restored
 	restore($_) for $cluster->ids;
 	my %logged = map { $_ => -s $cluster->node($_)->logfile } $cluster->ids;
 	$cluster->start_node($_) for $cluster->ids;
-	$cluster->wait_until('all say that they are older',
+	$cluster->wait_ok('if all servers were restored, each reports the missing WAL and names the next step',
 		sub { return !grep { slurp_file($cluster->node($_)->logfile, $logged{$_}) !~ /the data of this server is older.*pgraft_failover\($_, true\)/s } $cluster->ids });
-	pass('if all servers were restored, each reports the missing WAL and names the next step');
 	$cluster->wait_phase($_, $epoch, 'sealing') for 1, 2;
 	is($cluster->query(1, 'SELECT count(*) FROM pgraft_ha_member_list() WHERE reported'), 0, 'no restored server is counted');
 
@@ -137,7 +135,6 @@ sub all_restored
 	is($cluster->query(2, "SELECT string_agg(name, ' ') FROM writes"), 'before', 'the new primary has the data of the backup');
 	$cluster->wait_stable(repair => 1);
 	$cluster->query(2, "INSERT INTO writes VALUES ('after', 1)");
-	$cluster->wait_until("server $_ has what is written now", sub { ($cluster->ask($_, "SELECT count(*) FROM writes WHERE name = 'after'") // -1) == 1 }) for $cluster->ids;
-	pass('the other servers follow the new primary');
+	$cluster->wait_ok("server $_ follows the new primary", sub { ($cluster->ask($_, "SELECT count(*) FROM writes WHERE name = 'after'") // -1) == 1 }) for $cluster->ids;
 	return;
 }

@@ -93,8 +93,7 @@ sub must_be_rewound
 {
 	my ($id, $when) = @_;
 
-	$cluster->wait_until("server $id says that it must be rewound",
+	$cluster->wait_ok("$when: server $id is up, and reports that it must be rewound",
 		sub { ($cluster->ask($id, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'rewind' });
-	pass("$when: server $id is up, and reports that it must be rewound");
 	return;
 }

@@ -62,8 +62,7 @@ sub not_set_up
 		append_to_file($conf, $before{$id});
 		$cluster->node($id)->reload;
 	}
-	$cluster->wait_until('all members would archive', sub { $shown->($old) =~ /^ok: / });
-	pass('pgraft_health names members that are not set up to archive');
+	$cluster->wait_ok('pgraft_health names members that are not set up to archive', sub { $shown->($old) =~ /^ok: / });
 	$cluster->wait_stable(primary => $new);
 	unlike(slurp_file($cluster->node($new)->logfile), qr/may not have archived/, 'after a switchover no archived segment is offered again');
 	$cluster->wait_stable;
@@ -93,11 +92,10 @@ sub wait_archived
 	my ($what, @names) = @_;
 
 	# PostgreSQL's archiver may miss a file until it looks again, after 60 s
-	$cluster->wait_until($what, sub {
+	$cluster->wait_ok($what, sub {
 		my %there = map { /([0-9A-F]{16})$/ ? ($1 => 1) : () } glob("$directory/*");
 		return !grep { !$there{$_} } @names;
 	}, 120);
-	pass($what);
 	return;
 }
 
@@ -190,8 +188,7 @@ sub already_there
 	{
 		system_or_bail('pgraftctl', 'archive', 'discard', '--yes', '-D', $member);
 	}
-	$cluster->wait_until('all is archived', sub { ($cluster->ask($new, "SELECT status FROM pgraft_health WHERE check_name = 'archive'") // '') eq 'ok' });
-	pass('the archive is complete');
+	$cluster->wait_ok('the archive is complete', sub { ($cluster->ask($new, "SELECT status FROM pgraft_health WHERE check_name = 'archive'") // '') eq 'ok' });
 	return;
 }
 
@@ -239,9 +236,8 @@ sub hole
 	$cluster->kill_all($old);
 	unlink("$directory/broken");
 	my $new = $cluster->wait_primary(not => $old);
-	$cluster->wait_until('pgraft_health speaks of the hole',
+	$cluster->wait_ok('the log reports the gap with a hint',
 		sub { ($cluster->ask($new, "SELECT detail FROM pgraft_health WHERE check_name = 'archive' AND status = 'critical'") // '') =~ /gap in the archive/ });
-	pass('the log reports the gap with a hint');
 
 	# without a pause the other member could take over
 	$cluster->query($new, 'SELECT pgraft_pause()');
@@ -259,7 +255,6 @@ sub hole
 	is($told->($new), '1', 'a copy for another member does not end the warning');
 	unlink("$directory/broken");
 	$cluster->node($new)->backup('after the gap');
-	$cluster->wait_until('a base backup ends the warning', sub { $told->($new) eq '0' });
-	pass('pgraft_health reports the gap until there is a new base backup');
+	$cluster->wait_ok('pgraft_health reports the gap until there is a new base backup', sub { $told->($new) eq '0' });
 	return;
 }

@@ -48,7 +48,6 @@ $cluster->query($restored, "INSERT INTO writes VALUES ('after', 2)");
 $cluster->start_node($other);
 isnt($cluster->follows_or_rewound($other), 'standby', 'the other server must be rewound or cloned');
 $cluster->wait_stable(repair => 1);
-$cluster->wait_until('the other server has the same rows',
+$cluster->wait_ok('the other server follows after the repair',
 	sub { ($cluster->ask($other, "SELECT string_agg(name, ' ' ORDER BY value) FROM writes") // '') eq 'before after' });
-pass('the other server follows after the repair');
 done_testing();

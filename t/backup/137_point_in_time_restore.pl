@@ -172,8 +172,7 @@ sub everywhere
 	$cluster->wait_until('the restored server is the primary', sub { ($cluster->ask(1, 'SELECT pgraft_is_primary()') // '') eq 't' });
 	$cluster->wait_stable(primary => 1);
 	is($cluster->query(1, "INSERT INTO $table VALUES (2) RETURNING n"), 2, "the table \"$table\" is there again and accepts writes");
-	$cluster->wait_until("server $_ has the table \"$table\"", sub { ($cluster->ask($_, "SELECT sum(n) FROM $table") // '') eq '3' }) for 2, 3;
-	pass('the other members have the restored data');
+	$cluster->wait_ok("server $_ has the restored table \"$table\"", sub { ($cluster->ask($_, "SELECT sum(n) FROM $table") // '') eq '3' }) for 2, 3;
 	without_target();
 	return;
 }

@@ -59,8 +59,7 @@ $cluster->query($primary, 'INSERT INTO precious VALUES (2)');
 $cluster->query($primary, "SELECT pg_create_restore_point('before')");
 $cluster->query($primary, 'DROP TABLE precious');
 my $file = $cluster->query($primary, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
-$cluster->wait_until("the new primary archives $file", sub { ($cluster->ask($primary, "SELECT last_archived_wal >= '$file' COLLATE \"C\" FROM pg_stat_archiver") // '') eq 't' });
-pass('the new primary continues to use the same archive');
+$cluster->wait_ok('the new primary continues to use the same archive', sub { ($cluster->ask($primary, "SELECT last_archived_wal >= '$file' COLLATE \"C\" FROM pg_stat_archiver") // '') eq 't' });
 
 pgbackrest(1, '--delta', '--type=name', '--target=before', '--target-action=promote', 'restore');
 succeeds([ 'restore', '--yes', '-D', $data{1} ], qr/is the primary, with the restored data/, 'restore to a point after the failover');

@@ -44,8 +44,7 @@ sub all_archive
 	$cluster->query(1, "SELECT pg_logical_emit_message(true, 'fill', 'x')");
 	my $file = $cluster->query(1, 'SELECT pg_walfile_name(pg_switch_wal() - 1)');
 	$cluster->query(1, "SELECT pg_logical_emit_message(true, 'fill', 'x')");
-	$cluster->wait_until("server $_ has archived $file", sub { -e "$area/$_/$file" }) for 1 .. 3;
-	pass($what);
+	$cluster->wait_ok("$what: server $_ archives the last segment", sub { -e "$area/$_/$file" }) for 1 .. 3;
 	return;
 }
 

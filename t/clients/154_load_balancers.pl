@@ -131,11 +131,9 @@ sub routes
 
 	for my $name (@ways)
 	{
-		$cluster->wait_until("something answers on the port \"$name\"", sub { (ask_port($port{$name}, $which) // '') eq $primary }, 20);
+		$cluster->wait_ok("the port \"$name\" leads to the primary", sub { (ask_port($port{$name}, $which) // '') eq $primary }, 20);
 	}
-	pass('each way to write leads to the primary');
-	$cluster->wait_until('readers are spread', sub { $seen{ ask_port($port{read}, $which) // 0 } = 1; return keys %seen >= 3 }, 20);
-	pass('readers reach all members');
+	$cluster->wait_ok('readers reach all members', sub { $seen{ ask_port($port{read}, $which) // 0 } = 1; return keys %seen >= 3 }, 20);
 	return;
 }
 

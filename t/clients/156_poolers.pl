@@ -83,7 +83,7 @@ sub wait_health
 
 sub switch
 {
-	my ($target) = @_;
+	my ($target, $name) = @_;
 	my $old = $cluster->wait_primary;
 
 	# after the last change the member that is asked may know of no primary yet
@@ -92,7 +92,7 @@ sub switch
 	# a standby that is promoted may cancel the statement, and a leader that has just changed
 	# may refuse it; without a target, the repeated statement could switch back
 	$target //= $old % 3 + 1;
-	$cluster->wait_until('a switchover',
+	$cluster->wait_ok($name // 'a switchover ends',
 		sub {
 			return defined $cluster->ask($old == 1 ? 2 : 1, "SELECT pgraft_switchover($target)")
 			  || ($cluster->ask($old, 'SELECT pgraft_is_primary()') // 'f') ne 't';
@@ -250,14 +250,12 @@ sub frozen
 
 	$cluster->wait_stable;
 	$poolers->signal('STOP', 'pgbouncer');
-	switch();
-	pass('a switchover ends while a pooler is frozen');
+	switch(undef, 'a switchover ends while a pooler is frozen');
 	$poolers->signal('CONT', 'pgbouncer');
 	# it depends on when the pooler was asked last whether the primary knows already
 	like(log_of($primary, $size), qr/although connection poolers have not paused within|pooler "127\.0\.0\.1:$port{pool}" does not answer/,
 		'the primary notices that a pooler is frozen');
-	$cluster->wait_writes($_, 10) for @writers;
-	pass('the clients of a frozen pooler continue when it resumes');
+	$cluster->wait_ok('the clients of a frozen pooler continue when it resumes', sub { $cluster->wait_writes($_, 10) for @writers; 1 });
 	$_->stop for @writers;
 	wait_health('ok', qr/No member/);
 	return;

@@ -184,18 +184,16 @@ sub interrupted
 
 	# of the rows before, one may still be on its way
 	my %before = count_rows();
-	$cluster->wait_until("all drivers write again after $what", sub {
+	$cluster->wait_ok("all drivers write again after $what", sub {
 		my %rows = count_rows();
 
 		$took{$_} //= time() - $start for grep { $rows{$_} > $before{$_} + 1 } @drivers;
 		return keys %took == @drivers;
 	});
-	pass("$_ writes again after $what") for @drivers;
 	if (@keepalived)
 	{
-		$cluster->wait_until("the virtual address leads to the new primary after $what", sub { at_virtual_address() eq $cluster->wait_primary });
+		$cluster->wait_ok("the virtual address leads to the new primary after $what", sub { at_virtual_address() eq $cluster->wait_primary });
 		$took{keepalived} = time() - $start;
-		pass("the virtual address leads to the new primary after $what");
 	}
 	note(sprintf('%s after %s: %.1f s', $_, $what, $took{$_})) for sort keys %took;
 	return;

@@ -62,8 +62,8 @@ sub address_moves
 	my ($event, $id) = @_;
 	my $start = time();
 
-	$cluster->wait_until("only server $id has the address", sub { join(' ', grep { has_address($_) } 1 .. 3) eq $id });
-	pass(sprintf 'after %s only the primary has the address; the test waited %.1f s', $event, time() - $start);
+	$cluster->wait_ok("after $event only the primary has the address", sub { join(' ', grep { has_address($_) } 1 .. 3) eq $id });
+	note(sprintf 'the test waited %.1f s', time() - $start);
 	return;
 }
 
@@ -71,9 +71,8 @@ sub checks
 {
 	my ($id, $wanted, $service) = @_;
 
-	$cluster->wait_until("$service ends with $wanted",
+	$cluster->wait_ok("check_patroni $service ends with $wanted on server $id",
 		sub { system('check_patroni', '--timeout', 30, '-e', "http://10.77.0.$id:8008", split(' ', $service)) == $wanted << 8 });
-	pass("check_patroni $service ends with $wanted on server $id");
 	return;
 }
 

@@ -31,16 +31,14 @@ is($cluster->query(1, $list), $expected, 'the first server lists all three membe
 for my $id (2, 3)
 {
 	$cluster->query($id, 'CREATE EXTENSION pgraft');
-	$cluster->wait_until("server $id lists all", sub { ($cluster->ask($id, $list) // '') eq $expected });
-	pass("server $id lists all three members");
+	$cluster->wait_ok("server $id lists all three members", sub { ($cluster->ask($id, $list) // '') eq $expected });
 	is($cluster->query($id, 'SELECT pgraft_is_leader()'), 'f', "server $id does not lead");
 	is($cluster->query($id, 'SELECT pgraft_get_leader()'), 1, "server $id knows the leader");
 	is( $cluster->query($id, 'SELECT node_id, leader_id, state, num_nodes FROM pgraft_get_cluster_status()'),
 		"$id|1|follower|3",
 		"server $id shows its own status");
 }
-$cluster->wait_voters(3);
-pass('all three members vote');
+$cluster->wait_ok('all three members vote', sub { $cluster->wait_voters(3) });
 
 is($cluster->query(1, 'SELECT pgraft_init()'), 'f', 'a second pgraft_init changes nothing');
 
@@ -63,7 +61,6 @@ is($cluster->query(3, "SELECT pgraft_add_node(4, '127.0.0.1', $port[4])"), 't', 
 $cluster->query(4, 'CREATE EXTENSION pgraft');
 $cluster->wait_voters(4);
 $cluster->eventually_is(4, "SELECT pgraft_kv_get('greeting', 'local')", 'hello', 'the fourth server has the data');
-$cluster->wait_converged;
-pass('all four members have the same state');
+$cluster->wait_ok('all four members have the same state', sub { $cluster->wait_converged });
 
 done_testing();

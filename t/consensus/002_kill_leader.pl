@@ -73,8 +73,7 @@ note(sprintf 'first write acknowledged after (ms): min %.0f median %.0f max %.0f
 $cluster->wait_writes($writers[0], 20);
 my @record = map { $_->stop } @writers;
 note(counts(@record));
-my $state = $cluster->wait_converged;
-pass("all members have the same state: $state");
+$cluster->wait_ok('all members have the same state', sub { $cluster->wait_converged });
 $cluster->check_record('after the kills', @record);
 
 # the whole cluster at once, in the middle of writing

@@ -123,8 +123,7 @@ my $started = time();
 is($cluster->query($leader, q{SELECT count(pgraft_kv_put('after_terminated' || i, 'x')) FROM generate_series(1, 50) AS i}), 50,
 	'the queue of 16 takes new calls');
 cmp_ok(time() - $started, '<', 25, 'the queue takes new calls before any timeout');
-$cluster->wait_until('nothing is left in the queue', sub { $cluster->status($leader, 'queue_depth') == 0 });
-pass('no request is left in the queue');
+$cluster->wait_ok('no request is left in the queue', sub { $cluster->status($leader, 'queue_depth') == 0 });
 
 # as many at once as there are slots: each has one
 kill('STOP', $worker);
@@ -151,6 +150,5 @@ like($err, qr/ERROR: +57P03: .*worker is not running.*HINT: .*server log/s, 'wit
 cmp_ok(time() - $started, '<', 10, 'without a worker the error comes long before the timeout');
 
 $cluster->drop_node(4);
-$cluster->wait_converged;
-pass('all members have the same state');
+$cluster->wait_ok('all members have the same state', sub { $cluster->wait_converged });
 done_testing();

@@ -27,9 +27,8 @@ sub member
 # Lag
 # ----------------------------------------------------------------
 $cluster->query($leader, q{SELECT pgraft_kv_put('before', 'x')});
-$cluster->wait_until('no member lags',
+$cluster->wait_ok('no member lags',
 	sub { $cluster->query($leader, 'SELECT count(*) FROM pg_stat_pgraft_members WHERE lag_entries = 0 AND lag_bytes = 0 AND lag_time = 0') == 3 });
-pass('no member lags');
 $cluster->freeze($slow);
 my $started = time();
 $cluster->query($leader, q{SELECT count(pgraft_kv_put('key' || i, repeat('v', 1000))) FROM generate_series(1, 100) AS i});
@@ -46,8 +45,7 @@ cmp_ok($ms, '<=', $most, 'the lag time of the frozen follower is at most the tim
 $cluster->eventually_is($leader, "SELECT lag_bytes FROM pg_stat_pgraft_members WHERE node_id = $other", 0, 'the other follower does not lag');
 is(member('coalesce(lag_bytes, lag_time)', $other, $other), '', 'a follower does not know the lag of others');
 $cluster->thaw($slow);
-$cluster->wait_until('the frozen follower catches up', sub { member('lag_bytes = 0 AND lag_time = 0', $slow) eq 't' });
-pass('the frozen follower catches up');
+$cluster->wait_ok('the frozen follower catches up', sub { member('lag_bytes = 0 AND lag_time = 0', $slow) eq 't' });
 
 # ----------------------------------------------------------------
 # Counters of the network
@@ -56,16 +54,14 @@ cmp_ok($cluster->status($leader, 'connections_accepted'), '>=', 2, 'the connecti
 my $rejected = $cluster->status($leader, 'connections_rejected');
 my $socket = IO::Socket::INET->new(PeerAddr => '127.0.0.1', PeerPort => $cluster->port($leader)) or die "could not connect: $!";
 print $socket "GET / HTTP/1.0\r\n\r\n" . ('x' x 4096);
-$cluster->wait_until('a stranger is counted', sub { $cluster->status($leader, 'connections_rejected') > $rejected });
-pass('a refused connection is counted');
+$cluster->wait_ok('a refused connection is counted', sub { $cluster->status($leader, 'connections_rejected') > $rejected });
 close($socket);
 
 my $sent = $cluster->query($leader, "SELECT sum(bytes_sent) FROM pg_stat_pgraft_network");
 cmp_ok($sent, '>', 200_000, 'sent bytes are counted');
 $cluster->query($leader, 'SELECT pgraft_reset_stats()');
-$cluster->wait_until('pgraft_reset_stats() resets the counters of messages',
+$cluster->wait_ok('pgraft_reset_stats() resets the counters of messages',
 	sub { $cluster->query($leader, 'SELECT sum(bytes_sent) FROM pg_stat_pgraft_network') < 100_000 });
-pass('pgraft_reset_stats() resets the counters of messages');
 is($cluster->query($leader, 'SELECT connections_accepted + connections_rejected FROM pg_stat_pgraft'), 0, 'pgraft_reset_stats() resets the counters of connections');
 is($cluster->query($leader, 'SELECT sum(connects) FROM pg_stat_pgraft_network'), 0, 'pgraft_reset_stats() resets the counters of each peer');
 

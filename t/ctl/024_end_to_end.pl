@@ -292,8 +292,7 @@ sub wait_role
 {
 	my ($id, $role) = @_;
 
-	$cluster->wait_until("server $id is $role", sub { ($cluster->ask($id, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq $role });
-	pass("server $id is $role");
+	$cluster->wait_ok("server $id is $role", sub { ($cluster->ask($id, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq $role });
 	return;
 }
 
@@ -303,9 +302,8 @@ sub wait_following
 
 	for my $id (@ids)
 	{
-		$cluster->wait_until("server $id follows $primary",
+		$cluster->wait_ok("server $id follows $primary",
 			sub { ($cluster->ask($primary, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") // 0) == 1 });
-		pass("server $id follows $primary");
 	}
 	return;
 }

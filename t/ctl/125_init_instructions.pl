@@ -100,9 +100,8 @@ sub old_lock_file
 	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'fast', '-D', $data{2});
 	append_to_file($lock, $old =~ s/^\d+/$pid/r);
 	$cluster->start_run(2);
-	$cluster->wait_until('"run" starts a server although its old lock file names another process',
+	$cluster->wait_ok('"run" starts a server although its old lock file names another process',
 		sub { (eval { slurp_file($lock) } // '') =~ /\A(?!$pid\b)\d+.*^ready/ms });
-	pass('"run" starts a server although its old lock file names another process');
 	unlike($cluster->said(2), qr/Is another postmaster/, 'run starts the server without complaints about another postmaster');
 	$sleep->kill_kill;
 	$cluster->stop_run(2, 'TERM');

@@ -292,9 +292,8 @@ sub dead_standby
 		# the last answer came a little before the kill, and the time is shown in whole seconds
 		ok($since > $killed - 3 && $since < time() + 1,
 			"server $id knows since when the dead member has not answered") or diag("$since, killed at $killed");
-		$cluster->wait_until("the problems on server $id name it", sub {
+		$cluster->wait_ok("server $id lists the dead member among the problems", sub {
 				(pgraftctl('status', at($id)))[1] =~ /^warning: members: node$dead \(has not answered since 2\d\d\d-.* \[member_down\]$/m });
-		pass("server $id lists the dead member among the problems");
 	}
 	return;
 }

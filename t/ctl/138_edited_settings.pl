@@ -47,8 +47,7 @@ is($cluster->query(1, 'SELECT count(*) FROM pgraft_overruled_settings()'), 0, 'a
 $text =~ s/^port = 1$/#port = 1/m;
 rewrite($main, $text);
 system_or_bail('pg_ctl', 'reload', '-s', '-D', $data{1});
-$cluster->wait_until('pgraft_health is content', sub { ($cluster->ask(1, $health) // '') =~ /^ok/ });
-pass('the problem ends when the line is removed');
+$cluster->wait_ok('the problem ends when the line is removed', sub { ($cluster->ask(1, $health) // '') =~ /^ok/ });
 
 rewrite($main, "ssl_cert_file = '/etc/ssl/certs/ssl-cert-snakeoil.pem'\nssl_key_file = 'own.key'\n$text");
 append_to_file($own, "ssl_cert_file = 'node1.crt'\nssl_key_file = 'node1.key'\n");

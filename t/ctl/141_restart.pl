@@ -226,8 +226,7 @@ sub by_http
 	my $answer;
 	$cluster->wait_until('the restarted standby has heard all members', sub { ($answer = $ask->($id, '/reinitialize')) !~ /^503 .* is needed/ });
 	is($answer, "200 reinitialize started\n", 'POST /reinitialize of a standby');
-	$cluster->wait_until('the standby has a new copy', sub { ($cluster->ask($primary, "SELECT works AND kind = 'reinit' AND state = 'done' FROM pgraft_node_task($id)") // '') eq 't' });
-	pass('the standby has a new copy');
+	$cluster->wait_ok('the standby has a new copy', sub { ($cluster->ask($primary, "SELECT works AND kind = 'reinit' AND state = 'done' FROM pgraft_node_task($id)") // '') eq 't' });
 	return;
 }
 

@@ -207,8 +207,7 @@ sub away
 	($status, $said) = pgraftctl('check', at($primary));
 	is($status, 1, 'check reports a member that does not answer as a difference');
 	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{$absent}, '-l', "$data{$absent}.log", '-o', '-c superuser_reserved_connections=30 -c geqo=on');
-	$cluster->wait_until('the member has the new value', sub { ($cluster->ask($absent, 'SHOW work_mem') // '') eq '6MB' });
-	pass('a member that was away gets the new value');
+	$cluster->wait_ok('a member that was away gets the new value', sub { ($cluster->ask($absent, 'SHOW work_mem') // '') eq '6MB' });
 	refused([ 'config', 'set', at($primary), 'max_connections=25' ], 1,
 		qr/greater than the number of reserved connections, which is 30.*member $absent refused the change, and no member was changed/s,
 		'a change that one member refuses');
@@ -310,8 +309,7 @@ sub as_typed
 sub lost_store
 {
 	$cluster->query(1, 'SELECT pgraft_kv_reset()');
-	$cluster->wait_until('the primary has put the settings back', sub { $cluster->query(1, "SELECT count(*) FROM pgraft_common_settings() WHERE value = '7MB'") == 1 });
-	pass('settings survive an emptied store');
+	$cluster->wait_ok('settings survive an emptied store', sub { $cluster->query(1, "SELECT count(*) FROM pgraft_common_settings() WHERE value = '7MB'") == 1 });
 	return;
 }
 
@@ -390,8 +388,7 @@ sub not_started
 	system_or_bail('sed', '-i', '/^unix_socket_directories /d', "$data{$other}/postgresql.auto.conf");
 	chmod(0700, $files[0]);
 	system_or_bail('env', "TMPDIR=$files[0]", 'pg_ctl', 'start', '-s', '-D', $data{$other}, '-l', "$data{$other}.log");
-	$cluster->wait_stable;
-	pass('the member starts after the wrong line was removed');
+	$cluster->wait_ok('the member starts after the wrong line was removed', sub { $cluster->wait_stable });
 
 	# its TMPDIR is a file
 	is((pgraftctl('restart', '--yes', at($id), $other))[0], 0, 'restart without a temporary directory');

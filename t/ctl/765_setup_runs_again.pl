@@ -130,8 +130,7 @@ sub beside_hung_cluster
 		succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 		ok(-s "$data{1}/pg_replslot/pgraft.created", 'a new cluster has the mark');
 		my $name = $change->();
-		$cluster->wait_until("$name has no mark", sub { !-e "$data{1}/pg_replslot/pgraft.created" });
-		pass("$name is never stopped");
+		$cluster->wait_ok("$name is never stopped", sub { !-e "$data{1}/pg_replslot/pgraft.created" });
 		remove_second_cluster();
 	}
 	$cluster->thaw($_) for 2, 3;

@@ -73,8 +73,7 @@ for my $round (1 .. 2)
 	is($cluster->query($target, "SELECT pgraft_switchover($target)"), $target, "pgraft_switchover() to server $target returns its target");
 	note(sprintf 'switchover took %.0f ms', (time() - $since) * 1000);
 	is($cluster->wait_primary(not => $old), $target, 'the target of the switchover is the primary');
-	$cluster->wait_streaming($old);
-	pass("the old primary, server $old, streams from the new primary");
+	$cluster->wait_ok("the old primary, server $old, streams from the new primary", sub { $cluster->wait_streaming($old) });
 	$cluster->wait_writes($writers[0], 20);
 	$cluster->wait_stable;
 }

@@ -93,8 +93,7 @@ sub guard
 	}
 	is($ha->query($primary, 'SELECT guarded FROM pg_stat_pgraft_ha') - $before, $on ? 3 : 0, 'prevented false acknowledgements are counted');
 	kill('CONT', @receivers);
-	$ha->query($primary, "INSERT INTO writes VALUES ('guard over', 1)");
-	pass('the primary continues when standbys confirm again');
+	is($ha->query($primary, "INSERT INTO writes VALUES ('guard over', 1) RETURNING value"), 1, 'the primary continues when standbys confirm again');
 	is($ha->query($primary, 'SELECT pgraft_is_primary()'), 't', 'the primary keeps its role');
 	$ha->eventually_is($primary, "SELECT count(*) FROM pg_stat_activity WHERE pid IN ($pids) AND state = 'active'", 0, 'the cancelled commits end');
 	$ha->query($primary, "ROLLBACK PREPARED 'later'");
@@ -181,8 +180,7 @@ sub seal
 	if ($on)
 	{
 		ok(!$session->heard(qr/^INSERT 0 1/m, $never), 'the old primary acknowledges no write');
-		$ha->query($new, "INSERT INTO writes VALUES ('seal new', 1)");
-		pass('the new primary acknowledges a write');
+		is($ha->query($new, "INSERT INTO writes VALUES ('seal new', 1) RETURNING value"), 1, 'the new primary acknowledges a write');
 	}
 	else
 	{

@@ -28,9 +28,8 @@ my $old = $cluster->wait_primary;
 my $epoch = $cluster->query($old, 'SELECT epoch FROM pg_stat_pgraft_ha');
 my $session = $cluster->session($old);
 kill('KILL', $session->{pid}) == 1 or die 'could not kill a backend';
-$cluster->wait_until('a newer epoch is steady',
+$cluster->wait_ok('after the crash of a backend a newer epoch has a primary',
 	sub { ($cluster->ask(($cluster->wait_primary)[0], "SELECT epoch > $epoch AND phase = 'steady' FROM pg_stat_pgraft_ha") // '') eq 't' }, 30);
-pass('after the crash of a backend a newer epoch has a primary');
 $session->end;
 recovers('after the crash of a backend');
 
@@ -103,7 +102,6 @@ sub rows_continue
 {
 	my ($what) = @_;
 
-	$cluster->wait_writes($_, 10) for @writers;
-	pass("the writer continues $what");
+	$cluster->wait_ok("the writer continues $what", sub { $cluster->wait_writes($_, 10) for @writers; 1 });
 	return;
 }

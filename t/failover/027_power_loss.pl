@@ -81,8 +81,7 @@ sub lose_power
 	$cluster->kill_all($_) for $cluster->running;
 	$cluster->pause_at($_) for $cluster->ids;
 	$cluster->start_node($_) for $cluster->ids;
-	my $primary = $cluster->wait_primary;
-	pass("$what: there is a primary again");
+	$cluster->wait_ok("$what: there is a primary again", sub { $cluster->wait_primary });
 	$cluster->wait_stable(repair => 1);
 	$cluster->wait_writes($writers[0], 20);
 	$cluster->check_rows($what, map { $_->record } @writers);

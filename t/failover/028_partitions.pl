@@ -76,8 +76,7 @@ sub cut_off
 	cmp_ok($last_good // 0, '<', $new_at, "$what: server $old served its last read before another, $new, was seen to be primary");
 	note(sprintf '%s: last read %.0f ms, first refusal %.0f ms, another primary seen %.0f ms after the cut',
 		$what, map { 1000 * (($_ || $cut_at) - $cut_at) } $last_good, $refused_at, $new_at);
-	$cluster->wait_writes($writers[ $new - 1 ], 10);
-	pass("$what: clients of server $new write");
+	$cluster->wait_ok("$what: clients of server $new write", sub { $cluster->wait_writes($writers[ $new - 1 ], 10) });
 
 	# its sessions are terminated at about this time, which is neither a result nor a refusal
 	my ($ok, $in_recovery, $error);

@@ -141,15 +141,14 @@ sub promotion_completes
 	my $marker = $cluster->node($new)->data_dir . '.pgraft/promotion';
 	ok(-l $marker, 'the promotion is not complete before its checkpoint');
 	$cluster->pause_at($_) for @others;
-	$cluster->wait_until(
-		'the checkpoint after the promotion is complete',
+	$cluster->wait_ok(
+		'the promotion completes although the clock goes back',
 		sub {
 			# each time farther, so that it never catches up with what was seen before
 			$behind += HOUR;
 			$cluster->set_clock($_, -$behind) for @others;
 			return !-l $marker;
 		});
-	pass('the promotion completes although the clock goes back');
 	all_clocks(0);
 	$cluster->start_node($old);
 	$cluster->wait_stable(repair => 1);

@@ -63,10 +63,10 @@ sub health
 	my ($id, $check, $status, $detail) = @_;
 	my $found = '';
 
-	$cluster->wait_until("\"$check\" is $status on server $id", sub {
+	$cluster->wait_ok("\"$check\" is $status on server $id", sub {
 		$found = $cluster->ask($id, "SELECT status || ': ' || detail FROM pgraft_health WHERE check_name = '$check'") // '';
 		return $found =~ /^$status: / && substr($found, length($status) + 2) =~ $detail;
 	});
-	pass("server $id, $check: $found");
+	note($found);
 	return;
 }

@@ -38,7 +38,6 @@ ok($session->heard(qr/the fence is/, 10), 'the session sees that the consensus w
 kill('CONT', $cluster->node(1)->{_pid});
 like($session->{out}, qr/the fence is closed/, 'the end of the worker closes the fence') or diag($session->{out});
 $session->end;
-$cluster->wait_until('the next worker has a lease', sub { ($cluster->ask(1, 'SELECT accepts_writes FROM pg_stat_pgraft_ha') // '') eq 't' });
-$cluster->query(1, "INSERT INTO writes VALUES ('after', 1)");
-pass('writes continue with the next worker');
+$cluster->wait_ok('the next worker has a lease', sub { ($cluster->ask(1, 'SELECT accepts_writes FROM pg_stat_pgraft_ha') // '') eq 't' });
+is($cluster->query(1, "INSERT INTO writes VALUES ('after', 1) RETURNING value"), 1, 'writes continue with the next worker');
 done_testing();

@@ -131,9 +131,8 @@ sub wait_standbys
 {
 	my ($id, $names, $what) = @_;
 
-	$cluster->wait_until($what, sub { ($cluster->ask($id, 'SHOW synchronous_standby_names') // '') eq $names });
+	$cluster->wait_ok($what, sub { ($cluster->ask($id, 'SHOW synchronous_standby_names') // '') eq $names });
 	$cluster->wait_until('the change of the sync set has ended', sub { $cluster->ask($id, 'SELECT count(*) FROM pg_stat_pgraft_ha WHERE next_sync_members IS NULL') });
-	pass($what);
 	return;
 }
 

@@ -33,8 +33,7 @@ my $primary = $cluster->wait_primary(not => 1);
 my $other = 5 - $primary;
 $cluster->wait_streaming($other);
 $cluster->start_node(1);
-$cluster->wait_stable;
-pass('both standbys follow the new primary');
+$cluster->wait_ok('both standbys follow the new primary', sub { $cluster->wait_stable });
 
 # ---- a subscription that fails
 
@@ -68,13 +67,11 @@ cmp_ok(count_in_log(1, $full), '<=', 8, 'the standby with the full disk has give
 cmp_ok(count_in_log($primary, $conflict), '<=', 2, 'the subscription waits for the interval');
 
 reload_with($other, "primary_conninfo = ''");
-$cluster->wait_streaming($other);
-pass('primary_conninfo follows a reload, and may become empty');
+$cluster->wait_ok('primary_conninfo follows a reload, and may become empty', sub { $cluster->wait_streaming($other) });
 
 $cluster->disk(1, no_space => 0);
 reload_with(1, 'wal_retrieve_retry_interval = 1s');
-$cluster->wait_streaming(1);
-pass('the standby follows when its disk has space again');
+$cluster->wait_ok('the standby follows when its disk has space again', sub { $cluster->wait_streaming(1) });
 done_testing();
 
 sub reload_with

@@ -27,7 +27,6 @@ preload($_, 'missing') for 2, 3;
 wait_locked_out(2, 3);
 preload(1, 'missing');
 wait_locked_out(1, 2, 3);
-pass('health names each member that cannot start sessions');
 
 preload(3, '');
 is($cluster->wait_primary(not => 1), 3, 'the standby that can start sessions takes over');
@@ -72,6 +71,7 @@ sub wait_locked_out
 	$observer->say("DO 'BEGIN WHILE NOT EXISTS (SELECT FROM pgraft_health WHERE code = ''no_sessions'' AND detail ~ ''$named'') "
 		  . "LOOP PERFORM pg_sleep(0.1); END LOOP; END'");
 	$observer->say("SELECT 'named @ids'");
-	$observer->heard(qr/^named @ids$/m, $cluster->{wait_seconds}) or die "health does not name members @ids";
+	ok($observer->heard(qr/^named @ids$/m, $cluster->{wait_seconds}), "health names the members that cannot start sessions: @ids")
+	  or die 'the observer is still waiting';
 	return;
 }

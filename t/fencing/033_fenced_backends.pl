@@ -165,15 +165,14 @@ for my $what (sort keys %statement)
 # it reaches no executor hook: any transaction of it is refused, here or when it began
 # to wait for the next one (and then the new primary's has the slot)
 $publisher->safe_psql('postgres', 'INSERT INTO replicated VALUES (2)');
-$cluster->wait_until(
-	'the subscription is refused',
+$cluster->wait_ok(
+	'a subscription applies nothing without a lease',
 	sub {
 		my $log = slurp_file($node->logfile);
 		my $late = substr($log, $logged);
 		return grep { $late =~ /\[$_\] ERROR:  cannot execute statement because this server is not the primary/ }
 			$log =~ /\[(\d+)\] LOG:  logical replication apply worker for subscription "s" has started/g;
 	});
-pass('a subscription applies nothing without a lease');
 
 # ----------------------------------------------------------------
 # afterwards

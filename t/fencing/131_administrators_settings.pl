@@ -18,8 +18,7 @@ my $uri = 'postgresql://192.0.2.1:1/postgres?service=old&connect_timeout=7&targe
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "primary_conninfo = '$uri'\n");
 $cluster->expect_failovers(crash => 'any');
 $cluster->form;
-pass('standbys follow with a URI in primary_conninfo');
-my $primary = $cluster->wait_primary;
+my $primary = $cluster->wait_ok('standbys follow with a URI in primary_conninfo', sub { $cluster->wait_stable });
 my ($standby, $other) = grep { $_ != $primary } $cluster->ids;
 
 connection_string();
@@ -105,8 +104,7 @@ sub room_for_clients
 		$cluster->node($id)->restart;
 		$cluster->wait_streaming($id);
 	}
-	settings($_, 'ok') for $cluster->ids;
-	pass('the command in the hint solves the problem');
+	$cluster->wait_ok('the command in the hint solves the problem', sub { settings($_, 'ok') for $cluster->ids; 1 });
 	return;
 }
 

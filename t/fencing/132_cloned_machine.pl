@@ -102,12 +102,11 @@ sub copy_takes_over
 	$original->stop('immediate');
 	accept_copy($copy);
 	$cluster->wait_until('the copy is the member', sub { copy_says() =~ /^running/ });
-	$cluster->wait_until('the copy follows', sub {
+	$cluster->wait_ok('the copy of a lost member can replace that member', sub {
 		my $found = '';
 		(undef, $found) = $copy->psql('postgres', "SELECT name FROM writes WHERE name = 'beside a copy'");
 		return $found eq 'beside a copy';
 	});
-	pass('the copy of a lost member can replace that member');
 	$copy->stop('immediate');
 	return;
 }

@@ -54,9 +54,8 @@ sub directory_missing
 		$cluster->wait_until("server $id has the table", sub { ($cluster->ask($id, 'SELECT n FROM there') || 0) == 1 });
 	}
 	ok(-d "$data{$free}/deep/fast", 'a standby makes the directory of a new tablespace');
-	$cluster->wait_until('pgraft_health names the standby that could not make it', sub {
+	$cluster->wait_ok('a standby without the directory keeps the tablespace in its data directory', sub {
 		($cluster->ask($primary, "SELECT detail FROM pgraft_health WHERE check_name = 'disk space'") // '') =~ /^Member $locked keeps new tablespaces \(1\)/ });
-	pass('a standby without the directory keeps the tablespace in its data directory');
 	$cluster->kill9($locked);
 	$cluster->start_node($locked);
 	$cluster->wait_until('the standby has the table after a crash', sub { ($cluster->ask($locked, 'SELECT n FROM there') || 0) == 1 });
@@ -126,15 +125,14 @@ sub include_line_missing
 		$cluster->start_node($id);
 		$cluster->follows_or_rewound($id);
 	}
-	$cluster->wait_until(
-		'they say that a line is missing',
+	$cluster->wait_ok(
+		'a server without the include line names the missing line',
 		sub {
 			return !grep {
 				slurp_file($cluster->node($_)->logfile, $cluster->{logged}{$_}) !~
 				  /does not include "pgraft.auto.conf".*HINT:  Run "printf .*include_if_exists = .*pgraft.auto.conf/s
 			} @others;
 		});
-	pass('a server without the include line names the missing line');
 	$cluster->wait_stable;
 	$cluster->kill_all($old);
 	my $new = $cluster->wait_primary(not => $old);
@@ -177,8 +175,7 @@ sub another_cluster
 	$theirs->node(1)->append_conf('postgresql.conf', "pgraft.port = $cluster->{ports}{1}\n");
 	$theirs->expect_failovers(crash => 1);
 	$theirs->start_node(1);
-	$theirs->wait_until('the other cluster says that the port is taken', sub { $theirs->failure(1) =~ /$cluster->{ports}{1}.*(in use|Address already)/ });
-	pass('a server whose port is taken by another cluster reports the conflict');
+	$theirs->wait_ok('a server whose port is taken by another cluster reports the conflict', sub { $theirs->failure(1) =~ /$cluster->{ports}{1}.*(in use|Address already)/ });
 	$theirs->node(1)->append_conf('postgresql.conf', "pgraft.port = $theirs->{ports}{1}\n");
 	$theirs->node(1)->stop('fast');
 	$theirs->start_node(1);
@@ -190,13 +187,12 @@ sub another_cluster
 	my $ours_logged = -s $cluster->node(2)->logfile;
 	my ($ok, undef, $error) = $theirs->try_query(1, "SELECT pgraft_add_node(2, '127.0.0.1', $cluster->{ports}{2})");
 	note($error);
-	$theirs->wait_until(
-		'one of the two says that they do not belong together',
+	$theirs->wait_ok(
+		'a member of another cluster that is added is told apart',
 		sub {
 			return (slurp_file($theirs->node(1)->logfile, $logged) . slurp_file($cluster->node(2)->logfile, $ours_logged)) =~
 			  /pgraft.*(another cluster|not the same cluster|incarnation|different cluster|does not know|is not a member)/;
 		});
-	pass('a member of another cluster that is added is told apart');
 	unharmed('another cluster', $primary, $epoch);
 	is($cluster->query(2, 'SELECT count(*) FROM pgraft_get_nodes()'), 3, 'our member still knows the members of its own cluster');
 	$theirs->node(1)->stop('immediate');
@@ -263,19 +259,16 @@ sub password_changed
 	$node->reload;
 	$cluster->node($id)->append_conf('postgresql.conf', "primary_conninfo = 'application_name=node$id user=standby password=right'\n");
 	$cluster->node($id)->reload;
-	$cluster->wait_until('the standby streams with its password', sub { $streams->() == 1 });
-	pass('a standby streams with a password');
+	$cluster->wait_ok('a standby streams with a password', sub { $streams->() == 1 });
 
 	$logged = -s $cluster->node($id)->logfile;
 	$cluster->query($primary, "ALTER ROLE standby PASSWORD 'other'");
 	$cluster->query($primary, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name = 'node$id'");
-	$cluster->wait_until('the standby says that its password is wrong',
+	$cluster->wait_ok('a standby whose password is wrong reports the failed login',
 		sub { slurp_file($cluster->node($id)->logfile, $logged) =~ /could not connect to the primary server.*password authentication failed for user "standby"/ });
-	pass('a standby whose password is wrong reports the failed login');
 	$cluster->wait_until('the primary does not count a standby with a wrong password',
 		sub { ($cluster->ask($primary, "SELECT state = 'lagging' FROM pgraft_ha_member_list() WHERE node_id = $id") // '') eq 't' });
-	$cluster->wait_writes($writer, 20);
-	pass('commits continue with the other standby');
+	$cluster->wait_ok('commits continue with the other standby', sub { $cluster->wait_writes($writer, 20) });
 	$cluster->node($id)->append_conf('postgresql.conf', "primary_conninfo = 'application_name=node$id user=standby password=other'\n");
 	$cluster->node($id)->reload;
 	$cluster->wait_until('the standby streams with the new password', sub { $streams->() == 1 });

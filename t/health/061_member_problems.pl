@@ -37,11 +37,11 @@ sub health
 	my ($id, $check, $status, $detail) = @_;
 	my $found = '';
 
-	$cluster->wait_until("\"$check\" is $status on server $id", sub {
+	$cluster->wait_ok("\"$check\" is $status on server $id", sub {
 		$found = watch($id, "SELECT status || ': ' || detail FROM pgraft_health WHERE check_name = '$check'");
 		return $found =~ /^$status: / && substr($found, length($status) + 2) =~ $detail;
 	});
-	pass("server $id, $check: $found");
+	note($found);
 	return;
 }
 
@@ -70,9 +70,8 @@ sub lag
 	kill('STOP', $receiver) == 1 or die 'could not stop the walreceiver';
 	$cluster->query($primary, q{SELECT pg_logical_emit_message(true, 'test', repeat('x', 200000))});
 	%expected = ($primary => '-', $standby => 'false', $other => 'true');
-	$cluster->wait_until('a standby that receives nothing lags',
+	$cluster->wait_ok('pg_stat_pgraft_ha_members shows the lag of each standby',
 		sub { watch($primary, $lags) eq join(' ', map { $expected{$_} } $cluster->ids) });
-	pass('pg_stat_pgraft_ha_members shows the lag of each standby');
 	kill('CONT', $receiver);
 	return;
 }

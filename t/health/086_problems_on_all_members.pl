@@ -38,11 +38,11 @@ sub health
 	my ($id, $check, $status, $detail) = @_;
 	my $found = '';
 
-	$cluster->wait_until("\"$check\" is $status on server $id", sub {
+	$cluster->wait_ok("\"$check\" is $status on server $id", sub {
 		$found = $cluster->ask($id, "SELECT status || ': ' || detail FROM pgraft_health WHERE check_name = '$check'") // '';
 		return $found =~ /^$status: / && substr($found, length($status) + 2) =~ $detail;
 	});
-	pass("server $id, $check: $found");
+	note($found);
 	return;
 }
 
@@ -175,9 +175,8 @@ sub frozen_target
 
 	$cluster->freeze_all($other);
 	$cluster->try_query($standby, "SELECT pgraft_failover($other, true)");
-	my $now = $cluster->wait_primary;
+	my $now = $cluster->wait_ok('the cluster gives up a forced target that does not report', sub { $cluster->wait_primary });
 	$cluster->query($now, "INSERT INTO writes VALUES ('after a forced choice that failed', 1)");
-	pass('the cluster gives up a forced target that does not report');
 	eventually(sub { slurp_file($cluster->node($standby)->logfile, $offset) },
 		qr/has no primary after.*\n.*waits for reports about the WAL of these members.*\b$other\b/, 'the log names the member for which the cluster waited');
 	$cluster->thaw($other);

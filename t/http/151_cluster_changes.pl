@@ -56,8 +56,7 @@ sub access
 	append_to_file($password_file, "\xEF\xBB\xBF\r\n$login\r\n");
 	chmod(0644, $password_file);
 	set($_, "pgraft.http_password_file = '$password_file'\n") for $cluster->ids;
-	$cluster->wait_until('the file is looked at', sub { $reload->() =~ /^403 the password file .* cannot be used/ });
-	pass('a password file that others can read is not used');
+	$cluster->wait_ok('a password file that others can read is not used', sub { $reload->() =~ /^403 the password file .* cannot be used/ });
 	chmod(0600, $password_file);
 	like($reload->(login => undef), qr/^401 /, 'a change without a password gets 401');
 	like($reload->(login => 'admin:a secreT'), qr/^401 /, 'a change with a wrong password gets 401');
@@ -207,8 +206,7 @@ sub encrypted
 
 	$cluster->make_certificates($directory, 'application');
 	set($id, "pgraft.http_ssl = on\n");
-	$cluster->wait_until('the service is encrypted', sub { $cluster->http($id, '/primary', tls => \@tls)->{status} == 200 });
-	pass('the service is encrypted with the certificate of the member');
+	$cluster->wait_ok('the service is encrypted with the certificate of the member', sub { $cluster->http($id, '/primary', tls => \@tls)->{status} == 200 });
 	is($cluster->status_of($id, '/primary'), 0, 'the encrypted service does not answer plain HTTP');
 	is(join(' ', map { $cluster->status_of($id, '/primary', method => 'HEAD', tls => \@tls) } 1, 2), '200 200',
 		'repeated health checks are answered over TLS');

@@ -214,8 +214,7 @@ sub shutdown_at_once
 
 	$front = front();
 	$cluster->kill9(1);
-	$cluster->wait_until('it ends after a killed postmaster, too', sub { !kill(0, $front) });
-	pass('the HTTP process ends when the postmaster is killed');
+	$cluster->wait_ok('the HTTP process ends when the postmaster is killed', sub { !kill(0, $front) });
 	return;
 }
 

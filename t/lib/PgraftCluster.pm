@@ -495,6 +495,19 @@ sub wait_until
 	croak 'timed out while waiting until ' . (ref $what ? $what->() : $what);
 }
 
+# Waits as wait_until() does, and reports the outcome as the test $name.  $condition may itself be a wait, such as
+# wait_stable().  Dies after a failure, because the steps that follow depend on the condition.
+sub wait_ok
+{
+	my ($self, $name, $condition, $seconds) = @_;
+	my $result = eval { $self->wait_until($name, $condition, $seconds) };
+	my $error = $@;
+	local $Test::Builder::Level = $Test::Builder::Level + 1;
+
+	ok($result, $name) or die $error;    ## no critic (RequireCarping)
+	return $result;
+}
+
 # Tests that a server comes to give this answer.  Not for what must hold at once.
 sub eventually_is
 {

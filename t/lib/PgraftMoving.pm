@@ -94,9 +94,9 @@ sub writes_continue
 	my ($event) = @_;
 	my $goal = $writer->acknowledged + 10;
 
-	$cluster->wait_until("the client writes after $event", sub { $writer->acknowledged > $goal });
+	$cluster->wait_ok("the client writes after $event", sub { $writer->acknowledged > $goal });
 	my @ends = map { $_->{end} } grep { $_->{outcome} eq 'ack' } $writer->record;
-	pass(sprintf 'the client writes after %s, and waited %.2f s at most', $event, max(map { $ends[$_] - $ends[ $_ - 1 ] } $reported + 1 .. $#ends));
+	note(sprintf 'the client waited %.2f s at most', max(map { $ends[$_] - $ends[ $_ - 1 ] } $reported + 1 .. $#ends));
 	$reported = $#ends;
 	return;
 }

@@ -55,7 +55,6 @@ $cluster->wait_leader;
 is($cluster->query(1, 'SELECT pgraft_remove_node(3)'), 't', 'pgraft_remove_node() removes member 3');
 is($cluster->add(1, 3), 't', 'member 3 is added again');
 $cluster->wait_voters(4);
-$cluster->wait_converged;
-pass('all four members have the same state');
+$cluster->wait_ok('all four members have the same state', sub { $cluster->wait_converged });
 
 done_testing();

@@ -58,9 +58,8 @@ for my $round (1 .. @plan)
 	change($plan[ $round - 1 ], $cluster->wait_one_leader("round $round", 20 * T), sort $cluster->ids);
 	$cluster->wait_writes($writer, 5);
 	$cluster->wait_voters(scalar $cluster->ids);
-	$cluster->wait_one_leader("round $round", 20 * T);
-	pass(sprintf 'round %d: %s: %d members agree after %.1f s',
-		$round, $plan[ $round - 1 ], scalar $cluster->ids, time() - $begin);
+	$cluster->wait_ok("round $round: $plan[ $round - 1 ]: all members follow one leader", sub { $cluster->wait_one_leader("round $round", 20 * T) });
+	note(sprintf '%d members agree after %.1f s', scalar $cluster->ids, time() - $begin);
 }
 
 my $leader = $cluster->wait_one_leader('in the end', 20 * T);

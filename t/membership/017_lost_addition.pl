@@ -43,8 +43,7 @@ is($cluster->add($new, 4), 't', 'the next leader adds member 4');
 $cluster->wait_until('member 4 votes', sub { ($cluster->ask(4, "SELECT role FROM pgraft_get_nodes() WHERE node_id = 4") // '') eq 'voter' });
 $cluster->start($old);
 $cluster->wait_voters(4);
-$cluster->wait_converged;
-pass('all four members have the same state');
+$cluster->wait_ok('all four members have the same state', sub { $cluster->wait_converged });
 done_testing();
 
 # a call on the old leader that nobody waits for

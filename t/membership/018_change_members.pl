@@ -93,9 +93,8 @@ is(join(' ', configurations($stays, $index)), 'joint simple joint simple',
 $cluster->wait_leader(not => $leader);
 for my $id ($leader, $goes)
 {
-	$cluster->wait_until("removed member $id knows that it was removed",
+	$cluster->wait_ok("removed member $id knows that it was removed",
 		sub { ($cluster->ask($id, 'SELECT pgraft_get_worker_state()') // '') eq 'removed' });
-	pass("removed member $id knows that it was removed");
 }
 $cluster->wait_writes($writer, 200);
 my @record = $writer->stop;
@@ -127,7 +126,6 @@ ok($ok, 'the last voter is replaced by two learners that become voters') or diag
 is(members($leader), join(', ', map { "$_ voter" } sort { $a <=> $b } $leader, $other), 'the two former learners are the members');
 $cluster->drop_node($last);
 $cluster->query($leader, q{SELECT pgraft_kv_put('still', 'works')});
-$cluster->wait_converged;
-pass('both members have the same state');
+$cluster->wait_ok('both members have the same state', sub { $cluster->wait_converged });
 
 done_testing();

@@ -69,8 +69,7 @@ sub nobody_joins
 
 	begin_replacement($asked, $leader, '5s');
 	$cluster->wait_until('the newcomer is a member no more', sub { members($leader) eq $before });
-	$cluster->wait_until('the log tells it', sub { log_of($asked) =~ /aborted the membership change whose client was no longer waiting\n.*No suitable server answered/ });
-	pass('a new member that never answers is removed again');
+	$cluster->wait_ok('a new member that never answers is removed again', sub { log_of($asked) =~ /aborted the membership change whose client was no longer waiting\n.*No suitable server answered/ });
 	return;
 }
 
@@ -105,10 +104,8 @@ sub expect_replaced
 	my $at = $asked == $gone ? (grep { $_ != $gone && $_ != $new } $cluster->ids)[0] : $asked;
 	my $expected = join(', ', map { "$_ voter" } grep { $_ != $gone } $cluster->ids);
 
-	$cluster->wait_until("$what: the newcomer is a voter and the other one is gone", sub { members($at) eq $expected });
-	pass("$what: the change is complete");
-	$cluster->wait_until('the log tells it', sub { log_of($asked) =~ /completed the membership change whose client was no longer waiting/ });
-	pass('the log of the asked member reports the end of the change');
+	$cluster->wait_ok("$what: the change is complete", sub { members($at) eq $expected });
+	$cluster->wait_ok('the log of the asked member reports the end of the change', sub { log_of($asked) =~ /completed the membership change whose client was no longer waiting/ });
 	$cluster->query($at, "SELECT pgraft_kv_put('after', '$new')");
 	$cluster->drop_node($gone);
 	$cluster->query($new, 'CREATE EXTENSION pgraft');

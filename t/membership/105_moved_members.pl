@@ -135,7 +135,6 @@ sub other_addresses
 			"pgraft.initial_cluster = '" . join(',', map { "node$_=127.0.0.1:$new{$_}" } 1 .. 3) . "'\n");
 		$cluster->node($id)->reload;
 	}
-	$cluster->wait_until('the members find each other', sub { reads(1) && reads(2) && reads(3) });
-	pass('a reload tells members where the others are');
+	$cluster->wait_ok('a reload tells members where the others are', sub { reads(1) && reads(2) && reads(3) });
 	return;
 }

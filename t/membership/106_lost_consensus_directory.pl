@@ -49,8 +49,7 @@ sub directory_is_missing
 	$node->stop;
 	rename("$directory.elsewhere", $directory) or die "could not rename: $!";
 	$cluster->start_node(3);
-	$cluster->wait_until('the member continues', sub { ($cluster->ask(3, "SELECT pgraft_kv_get('a')") // '') eq 'precious' });
-	pass('the member continues when its directory is back');
+	$cluster->wait_ok('the member continues when its directory is back', sub { ($cluster->ask(3, "SELECT pgraft_kv_get('a')") // '') eq 'precious' });
 	return;
 }
 
@@ -109,8 +108,7 @@ sub command_is_named
 	my (undef, undef, $error) = $cluster->try_query(1, "SELECT pgraft_kv_put('b', 'x')");
 	like($error, qr/had no leader.*HINT: .*\Q$command\E/s, 'errors name the command');
 	command_like([ 'pgraftctl', 'status', '-h', $node->host, '-p', $node->port ], qr/^critical: leader: .*\Q$command\E/ms, 'pgraftctl status names the command');
-	$cluster->wait_until('the log does', sub { slurp_file($node->logfile) =~ /has been without a leader for 10 s.*HINT: .*\Q$command\E/s });
-	pass('the server log names the command');
+	$cluster->wait_ok('the server log names the command', sub { slurp_file($node->logfile) =~ /has been without a leader for 10 s.*HINT: .*\Q$command\E/s });
 	return;
 }
 
@@ -127,8 +125,7 @@ sub old_members_turn_up
 	$cluster->start_node(2);
 	$cluster->add(1, 2);
 	$cluster->query(2, 'CREATE EXTENSION pgraft');
-	$cluster->wait_until('a new one joins', sub { ($cluster->ask(2, "SELECT pgraft_kv_get('b')") // '') eq 'd' });
-	pass('a new member joins the recovered cluster');
+	$cluster->wait_ok('a new member joins the recovered cluster', sub { ($cluster->ask(2, "SELECT pgraft_kv_get('b')") // '') eq 'd' });
 	return;
 }
 
@@ -143,8 +140,7 @@ sub one_of_two_moved
 	rename($directory, "$directory.before") or die "could not rename: $!";
 	system_or_bail('cp', '-a', "$directory.before", $directory);
 	$cluster->start_node(2);
-	$cluster->wait_until('both members work', sub { ($cluster->ask(2, "SELECT pgraft_kv_get('b')") // '') eq 'd' });
-	pass('one of two members continues in a moved directory');
+	$cluster->wait_ok('one of two members continues in a moved directory', sub { ($cluster->ask(2, "SELECT pgraft_kv_get('b')") // '') eq 'd' });
 	return;
 }
 

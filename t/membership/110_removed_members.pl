@@ -99,8 +99,7 @@ sub leader
 	ok($cluster->wait_until('the removed leader knows after a restart that it was removed', removed($leader), 15), 'a leader that removed itself knows that after a restart');
 
 	$cluster->add($other, $_) for 3, $leader;
-	$cluster->wait_voters(3);
-	pass('all removed members can be added again');
+	$cluster->wait_ok('all removed members can be added again', sub { $cluster->wait_voters(3) });
 	$cluster->wait_converged;
 	return;
 }

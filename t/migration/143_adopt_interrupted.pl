@@ -175,8 +175,7 @@ sub killed_until_it_is_a_member
 	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $started, 'the killed calls of adopt have not restarted the server');
 
 	system_or_bail('pg_ctl', 'restart', '-s', '-w', '-D', $data{1}, '-l', "$data{1}.log");
-	$cluster->wait_primary;
-	pass('a manual restart makes the server a member and the primary');
+	$cluster->wait_ok('a manual restart makes the server a member and the primary', sub { $cluster->wait_primary });
 	succeeds([@adopt], qr/was interrupted|is the primary/, 'adopt after an interrupted adopt');
 	is($cluster->query(1, "SELECT name FROM pg_settings WHERE source = 'command line'"), 'work_mem', 'only the option that repeated the files is gone');
 	is($cluster->query(1, 'INSERT INTO kept VALUES (2) RETURNING n'), 2, 'the adopted server accepts writes');

@@ -155,8 +155,7 @@ sub restart
 
 	start_as($id, $release);
 	$cluster->wait_stable;
-	$cluster->wait_writes($writer, 50);
-	pass("server $id works with the $release release");
+	$cluster->wait_ok("server $id works with the $release release", sub { $cluster->wait_writes($writer, 50) });
 	return;
 }
 

@@ -63,8 +63,7 @@ refused([ 'rejoin', '--yes', '-D', $data{2} ], 1, qr/That command repairs the se
 
 append_to_file("$data{2}/pgraft.conf", "log_min_duration_statement = 12345\nwal_log_hints = off\n");
 kill('HUP', $run{2});
-$cluster->wait_until('SIGHUP is passed on to the server', sub { ($cluster->ask(2, 'SHOW log_min_duration_statement') // '') eq '12345ms' });
-pass('SIGHUP reloads the server');
+$cluster->wait_ok('SIGHUP reloads the server', sub { ($cluster->ask(2, 'SHOW log_min_duration_statement') // '') eq '12345ms' });
 
 $cluster->stop_run(2, 'TERM');
 like(control(2), qr/cluster state: +shut down/, 'SIGTERM shut the server down');
@@ -123,8 +122,7 @@ rename("$data{3}/$_", "$data{3}/pgsql_tmp.rewind/$_") or die "could not rename: 
 append_to_file("$data{3}/pgsql_tmp.rewind/pgraft.conf", slurp_file("$data{1}/pgraft.conf"));
 append_to_file("$data{3}.pgraft/rejoin", "begun\n");
 $cluster->start_run(3);
-$cluster->wait_until('server 3 is back', sub { ($cluster->ask(3, "SELECT current_setting('pgraft.node_id') || ' ' || own_role FROM pg_stat_pgraft_ha") // '') =~ /^3 standby/ });
-pass('an interrupted rewind is followed by a clone that keeps the own settings');
+$cluster->wait_ok('an interrupted rewind is followed by a clone that keeps the own settings', sub { ($cluster->ask(3, "SELECT current_setting('pgraft.node_id') || ' ' || own_role FROM pg_stat_pgraft_ha") // '') =~ /^3 standby/ });
 $cluster->wait_stable(primary => $cluster->wait_primary(not => 3), standbys => [3]);
 
 # ----------------------------------------------------------------
@@ -145,8 +143,7 @@ kill('STOP', @receivers);
 my $writer = IPC::Run::start([ 'psql', '-XAtq', '-d', $cluster->connection(1), '-c', 'INSERT INTO t VALUES (9)' ], '<', \'', '>&', \my $answer);
 my $backend = $cluster->wait_until('a commit waits', sub { $cluster->ask(1, "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'") });
 kill('KILL', $cluster->postmaster(1));
-$cluster->wait_until('the session ends', sub { !kill(0, $backend) });
-pass('a session that waits when its postmaster is killed ends, whatever the standard input of the server is');
+$cluster->wait_ok('a session that waits when its postmaster is killed ends, whatever the standard input of the server is', sub { !kill(0, $backend) });
 $writer->finish;
 unlike($answer, qr/INSERT/, 'the client of the killed server got no acknowledgement');
 kill('CONT', @receivers);

@@ -63,8 +63,7 @@ $cluster->wait_until('the primary refuses the segment in its language', sub { sl
 $cluster->wait_until('the server has to be cloned', sub { ($cluster->ask(3, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'reclone' });
 rename("$directory/$segment", "$data{1}/pg_wal/$segment") or die "could not rename: $!";
 $cluster->wait_stable(primary => 1, standbys => [3]);
-$cluster->wait_until('server 3 follows again', sub { ($cluster->ask(3, "SELECT own_role = 'standby' AND failure IS NULL FROM pg_stat_pgraft_ha") // '') eq 't' });
-pass('a server whose WAL is available again follows without a clone');
+$cluster->wait_ok('a server whose WAL is available again follows without a clone', sub { ($cluster->ask(3, "SELECT own_role = 'standby' AND failure IS NULL FROM pg_stat_pgraft_ha") // '') eq 't' });
 
 # ----------------------------------------------------------------
 # WAL that is gone everywhere

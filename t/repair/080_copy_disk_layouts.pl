@@ -43,8 +43,7 @@ while ($join->pumpable)
 $join->finish;
 is($?, 0, 'a server joins although the primary has removed WAL during the copy') or diag($joined);
 $cluster->wait_stable(primary => 1, standbys => [2]);
-$cluster->wait_until('the slot for the copy goes', sub { $cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft_copy%'") eq '0' });
-pass('the slot for the copy is dropped when the member follows');
+$cluster->wait_ok('the slot for the copy is dropped when the member follows', sub { $cluster->query(1, "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'pgraft_copy%'") eq '0' });
 
 # ----------------------------------------------------------------
 # links, own files, a tablespace

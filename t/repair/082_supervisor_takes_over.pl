@@ -62,9 +62,8 @@ for my $id (2, 3)
 	my $killed = $cluster->postmaster($id);
 
 	kill('KILL', $killed);
-	$cluster->wait_until("server $id is started again", sub { ($cluster->postmaster($id) // $killed) != $killed && $cluster->ask($id, 'SELECT 1') });
+	$cluster->wait_ok("server $id, which was taken over, is restarted after a kill", sub { ($cluster->postmaster($id) // $killed) != $killed && $cluster->ask($id, 'SELECT 1') });
 }
-pass('a server that was taken over is restarted after a kill');
 $cluster->wait_stable;
 $cluster->stop_run(3, 'TERM');
 $cluster->start_run(3);
@@ -101,13 +100,11 @@ my $since = time();
 my $new = $cluster->wait_primary(not => $primary);
 $input .= "INSERT INTO t VALUES (1);\n";
 $client->pump_nb;
-$cluster->wait_until('the client is freed', sub { $client->pump_nb; $error =~ /closed the connection|connection to server was lost|could not receive/ });
+$cluster->wait_ok('the client of a frozen primary loses its connection', sub { $client->pump_nb; $error =~ /closed the connection|connection to server was lost|could not receive/ });
 note(sprintf 'after %.1f s', time() - $since);
-pass('the client of a frozen primary loses its connection');
 $client->kill_kill;
 like($cluster->said($primary), qr/does not answer and was replaced as the primary, killing it/, 'the supervisor reports that it kills the frozen primary');
 delete $cluster->{frozen}{$primary};
-$cluster->wait_stable(primary => $new);
-pass('the frozen server becomes a standby');
+$cluster->wait_ok('the frozen server becomes a standby', sub { $cluster->wait_stable(primary => $new) });
 $cluster->stop_run($_, 'TERM') for grep({ $_ != $new } 1 .. 3), $new;
 done_testing();

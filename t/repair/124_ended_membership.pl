@@ -112,8 +112,7 @@ sub run_as_printed
 	my $said = `$command 2>&1`;
 
 	is($?, 0, 'the named command works as printed') or diag("$command: $said");
-	$cluster->wait_until("server $id follows", sub { $cluster->query(1, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") == 1 });
-	pass("server $id is a standby again");
+	$cluster->wait_ok("server $id is a standby again", sub { $cluster->query(1, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node$id' AND state = 'streaming'") == 1 });
 	return;
 }
 

@@ -48,14 +48,13 @@ sub wait_set
 {
 	my ($what, $k, $n) = @_;
 
-	$cluster->wait_until(
+	$cluster->wait_ok(
 		"$what: commits wait for $k of $n standbys",
 		sub {
 			my $set = $cluster->ask(scalar $cluster->wait_primary,
 				"SELECT sync_standbys, (SELECT count(*) FROM unnest(sync_members) m WHERE m < 1000) - 1 FROM pg_stat_pgraft_ha WHERE cardinality(coalesce(next_sync_members, '{}')) = 0");
 			return defined $set && $set eq "$k|$n";
 		});
-	pass("$what: commits wait for $k of $n standbys");
 
 	# the writers know only those that were there when they began
 	$cluster->wait_until(

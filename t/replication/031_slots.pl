@@ -99,11 +99,10 @@ sub standbys_let_go
 	{
 		my ($on, $of) = @$pair;
 
-		$cluster->wait_until("server $on lets go of what server $of has",
+		$cluster->wait_ok("the slot for server $of advances on server $on",
 			sub { ($cluster->ask($on, "SELECT restart_lsn > '$lsn' AND restart_lsn <= pg_last_wal_replay_lsn()
 				FROM pg_replication_slots WHERE slot_name = 'pgraft_node$of'") // '') eq 't' });
 	}
-	pass('the slots of standbys advance');
 	return;
 }
 
@@ -158,8 +157,7 @@ sub half_open
 	die $error if !$ended;
 	my $lsn = $cluster->query($primary, 'SELECT pg_current_wal_lsn()');
 	write_segments($primary);
-	$cluster->wait_until('the slot moves on', sub { ($cluster->ask($primary, "SELECT restart_lsn > '$lsn' $slot") // '') eq 't' });
-	pass('a half-open connection does not keep a member from connecting');
+	$cluster->wait_ok('a half-open connection does not keep a member from connecting', sub { ($cluster->ask($primary, "SELECT restart_lsn > '$lsn' $slot") // '') eq 't' });
 	return;
 }
 

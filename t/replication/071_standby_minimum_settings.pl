@@ -46,8 +46,7 @@ everywhere_in_force();
 my ($standby) = grep { $_ != $cluster->wait_primary } $cluster->ids;
 $cluster->node($standby)->append_conf('postgresql.conf', 'max_replication_slots = 1');
 restart_with($standby, %low, max_worker_processes => 0);
-$cluster->wait_streaming($standby);
-pass("server $standby follows, although its settings allow no background worker and fewer slots than it has");
+$cluster->wait_ok("server $standby follows, although its settings allow no background worker and fewer slots than it has", sub { $cluster->wait_streaming($standby) });
 done_testing();
 
 sub settings

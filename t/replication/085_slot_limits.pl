@@ -56,19 +56,18 @@ sub own_bound
 	my $conf = $cluster->node($id)->data_dir . '/postgresql.conf';
 	my $before = slurp_file($conf);
 	my $shows = sub {
-		my ($value) = @_;
-		$cluster->wait_until("max_slot_wal_keep_size is $value", sub { $cluster->ask($id, 'SHOW max_slot_wal_keep_size') =~ $value }, 30);
+		my ($value, $name) = @_;
+		$cluster->wait_ok($name, sub { $cluster->ask($id, 'SHOW max_slot_wal_keep_size') =~ $value }, 30);
 	};
 
 	unlink($conf);
 	append_to_file($conf, "max_slot_wal_keep_size = 77MB\n$before");
 	$cluster->node($id)->reload;
-	$shows->(qr/^77MB$/);
-	pass('the value of an administrator is used, wherever it is set');
+	$shows->(qr/^77MB$/, 'the value of an administrator is used, wherever it is set');
 	unlink($conf);
 	append_to_file($conf, $before);
 	$cluster->node($id)->reload;
-	$shows->(qr/^(?!77MB|-1)/);
+	$shows->(qr/^(?!77MB|-1)/, 'the default limit returns without that value');
 	return;
 }
 
@@ -90,8 +89,7 @@ sub no_old_xmin
 	my ($away) = grep { $_ != $old && $_ != $primary } $cluster->ids;
 	$cluster->wait_until('the new one does', sub { ($cluster->ask($primary, $xmins) // '') eq '2' });
 	$cluster->node($away)->stop('fast');
-	$cluster->wait_until('none is kept for a member that is away', sub { ($cluster->ask($primary, $xmins) // '') eq '1' });
-	pass('slots keep row versions for connected members only');
+	$cluster->wait_ok('slots keep row versions for connected members only', sub { ($cluster->ask($primary, $xmins) // '') eq '1' });
 	$cluster->start_node($away);
 	$cluster->wait_streaming($away);
 	return;
@@ -160,9 +158,8 @@ sub lost_slot
 	}
 	for my $id ($primary, $other)
 	{
-		$cluster->wait_until("server $id lets go", sub { $cluster->ask($id, 'CHECKPOINT'); ($cluster->ask($id, "SELECT restart_lsn IS NULL $slot") // '') eq 't' });
+		$cluster->wait_ok("server $id gives up WAL beyond the limit", sub { $cluster->ask($id, 'CHECKPOINT'); ($cluster->ask($id, "SELECT restart_lsn IS NULL $slot") // '') eq 't' });
 	}
-	pass('all servers give up WAL beyond the limit');
 	my $shown = sub { $cluster->ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'held WAL' AND status = 'warning'") // 'unknown' };
 	$cluster->wait_until('a standby shows the lost slot', sub { $shown->() =~ /ember $primary has 1 replication slots that lost their WAL/ });
 	$cluster->query($primary, "SELECT pg_drop_replication_slot('reports')");

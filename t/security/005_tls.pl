@@ -50,13 +50,12 @@ is($cluster->query($_, "SELECT pgraft_kv_get('over')"), 'tls', "server $_ answer
 my ($follower) = grep { $_ != $leader } 1 .. 3;
 $cluster->node($follower)->restart;
 $cluster->query($follower, "SELECT pgraft_kv_put('meanwhile', 'written')");
-$cluster->wait_until(
+$cluster->wait_ok(
 	'half-open connections are closed by the server',
 	sub {
 		@silent = grep { defined && !closed($_) } @silent;
 		return @silent == 0;
 	});
-pass('half-open connections are closed by the server');
 
 # real servers: one whose certificate names somebody else, one of another CA
 my $offset = -s $log;
@@ -104,13 +103,12 @@ sub refused
 	my @lines;
 
 	$attack->() for 1 .. 3;
-	$cluster->wait_until(
-		"the log says why ($what)",
+	$cluster->wait_ok(
+		"$what: the server is refused, and the log gives the reason",
 		sub {
 			@lines = grep { /127\.0\.0\.1/ } split /\n/, slurp_file($log, $from);
 			return scalar @lines;
 		});
-	pass("$what: the server is refused, and the log gives the reason");
 	cmp_ok(scalar @lines, '<=', 2, "$what: the log names the refusal once, not for each attempt");
 	note($lines[0] // '');
 	return;

@@ -100,11 +100,8 @@ $node->append_conf('postgresql.conf', "pgraft.data_dir = '$copy'\n");
 # as soon as others answer, they say that no original runs, and the member continues
 $cluster->freeze($_) for grep { $_ != $torn } 1 .. 3;
 $node->start;
-$cluster->wait_until(
-	'a copied directory is refused',
-	sub { $cluster->failure($torn) =~ /cop(y|ied)/ });
+$cluster->wait_ok('the status says that the directory was copied', sub { $cluster->failure($torn) =~ /cop(y|ied)/ });
 $cluster->thaw($_) for grep { $_ != $torn } 1 .. 3;
-pass('the status says that the directory was copied');
 like(slurp_file($node->logfile, $offset), qr/cop(y|ied).*HINT: /s, 'the log says that the directory was copied, with a hint');
 $cluster->query($leader, "SELECT pgraft_kv_put('after', 'copy')");
 $node->append_conf('postgresql.conf', "pgraft.data_dir = ''\n");

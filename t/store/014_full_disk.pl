@@ -269,9 +269,8 @@ sub accepts
 {
 	my ($id, $what) = @_;
 
-	$cluster->wait_until("$what: server $id accepts commands",
+	$cluster->wait_ok("$what accepts commands again",
 		sub { return ($cluster->try_query($id, "SELECT pgraft_kv_put('accepted$id', 'x')"))[0] });
-	pass("$what accepts commands again");
 	return;
 }
 

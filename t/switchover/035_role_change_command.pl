@@ -91,8 +91,7 @@ $cluster->start_node(2);
 # even a query can leave WAL that only the killed server has; "rewind" may be told first then
 wait_told(2, $cluster->follows_or_rewound(2) eq 'rewind' ? '>standby' : 'primary>standby');
 wait_hanging(2);
-$cluster->wait_stable;
-pass('a killed primary is told when it has become a standby');
+$cluster->wait_ok('a killed primary is told when it has become a standby', sub { $cluster->wait_stable });
 
 my ($target) = grep { $_ != $new && $_ != 2 } 1 .. 3;
 switchover($target, 'a switchover while the command for the last role hangs');
@@ -262,7 +261,6 @@ sub wait_log
 {
 	my ($id, $pattern, $what) = @_;
 
-	$cluster->wait_until("the log of server $id says $what", sub { slurp_file($cluster->node($id)->logfile) =~ $pattern });
-	pass("the log says $what");
+	$cluster->wait_ok("the log says $what", sub { slurp_file($cluster->node($id)->logfile) =~ $pattern });
 	return;
 }

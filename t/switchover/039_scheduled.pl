@@ -29,9 +29,8 @@ sub wait_scheduled
 
 	for my $id ($cluster->running)
 	{
-		$cluster->wait_until("server $id shows \"$wanted\" as scheduled", sub { ($cluster->ask($id, $scheduled) // '') eq $wanted });
+		$cluster->wait_ok("server $id: $what", sub { ($cluster->ask($id, $scheduled) // '') eq $wanted });
 	}
-	pass($what);
 	return;
 }
 

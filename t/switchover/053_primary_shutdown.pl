@@ -89,8 +89,7 @@ sub stops_before_redo
 	kill('INT', $node->{_pid}) == 1 or die 'could not ask for a shutdown';
 	$cluster->wait_until('the server stops', sub { slurp_file("$data/postmaster.pid") =~ /^stopping/m });
 	$cluster->disk($standby, stall => 0);
-	$cluster->wait_until('the server has stopped', sub { !-e "$data/postmaster.pid" });
-	pass("a server stops although its recovery has not begun$name");
+	$cluster->wait_ok("a server stops although its recovery has not begun$name", sub { !-e "$data/postmaster.pid" });
 	$node->{_pid} = undef;
 	$cluster->start_node($standby);
 	return;

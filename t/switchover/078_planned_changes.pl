@@ -112,10 +112,9 @@ sub removed
 	is($cluster->query($primary, "SELECT count(*) FROM pg_roles WHERE rolname = 'pgraft_node$removed'"), 0, 'the login role of the removed member is dropped');
 	for my $id ($primary, $other)
 	{
-		$cluster->wait_until("server $id has no slot for it",
+		$cluster->wait_ok("server $id keeps no WAL for the removed member",
 			sub { ($cluster->ask($id, "SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'pgraft_node$removed'") // 1) == 0 });
 	}
-	pass('no server keeps WAL for the removed member');
 	eventually(sub { slurp_file($node->logfile) }, qr/pgraft terminates walsender \d+: member $removed is no longer in the cluster/,
 		'the primary ends the connection of a member that does not know of its removal');
 	kill('CONT', $worker);

@@ -51,8 +51,7 @@ system_or_bail('sed', '-i', sprintf('s|lsn [0-9A-F/]*|lsn %08X/%08X|', hex($high
 
 my $logged = -s $node->logfile;
 $cluster->start_node($standby);
-$cluster->wait_streaming($standby);
-pass('the standby starts with an incomplete segment and follows');
+$cluster->wait_ok('the standby starts with an incomplete segment and follows', sub { $cluster->wait_streaming($standby) });
 like(slurp_file($node->logfile, $logged), qr/set WAL segment "pg_wal\/$timeline\w{16}" aside/, 'the log reports that the incomplete segment was set aside');
 $cluster->start_node($old);
 $cluster->check_same_rows('in the end', $writer->stop);

@@ -71,8 +71,7 @@ is($cluster->query($new, "SELECT count(*) FROM pg_stat_replication WHERE applica
 	'a standby that does not know the epoch of a primary does not stream from it');
 is($cluster->query($deaf, 'SELECT count(*) FROM writes'), 1, 'a standby that does not know the epoch has no rows of that primary');
 kill('CONT', $worker);
-$cluster->wait_streaming($deaf);
-pass('the standby follows without a clone when it learns of the epoch');
+$cluster->wait_ok('the standby follows without a clone when it learns of the epoch', sub { $cluster->wait_streaming($deaf) });
 $cluster->wait_stable(repair => 1);
 done_testing();
 

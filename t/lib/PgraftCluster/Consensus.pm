@@ -135,7 +135,7 @@ sub wait_voters
 	my ($self, $n) = @_;
 	my @ids = $self->running;
 
-	$self->wait_until(
+	return $self->wait_until(
 		"$n members vote on every server",
 		sub {
 			for my $id (@ids)
@@ -145,7 +145,6 @@ sub wait_voters
 			}
 			return 1;
 		});
-	return;
 }
 
 sub status

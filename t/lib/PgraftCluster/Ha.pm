@@ -224,7 +224,7 @@ sub wait_streaming
 	# a server that was demoted receives WAL before it lets clients in
 	$self->wait_until("server $id accepts connections", sub { ($self->try_query($id, 'SELECT 1', 10))[2] !~ /the database system is/ })
 	  if $self->node($id) && !$self->{frozen}{$id};
-	return;
+	return 1;
 }
 
 # the pid of its walreceiver, once there is one

@@ -118,9 +118,8 @@ sub wait_writes
 	my ($self, $writer, $n) = @_;
 	my $goal = $writer->acknowledged + $n;
 
-	$self->wait_until("$n more writes of $writer->{prefix} are acknowledged",
+	return $self->wait_until("$n more writes of $writer->{prefix} are acknowledged",
 		sub { return $writer->acknowledged >= $goal });
-	return;
 }
 
 # Starts a client whose history is judged in the end (test/history/client.c).  It tries the servers
