@@ -41,3 +41,133 @@ SQLSTATE 55000: not in HA mode, no primary, or strict mode
          25006: READ ONLY transaction.';
 REVOKE EXECUTE ON FUNCTION pgraft_commit_alone() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_commit_alone() TO pgraft_admin;
+
+-- New comments, most of which mark a function as internal.
+COMMENT ON FUNCTION pgraft_node_position(integer) IS
+'Asks a member how much data it has.  This also works without a majority.
+It is for internal use.
+wal_epoch and lsn are those of pg_stat_pgraft_ha on that member, and last_index is the end of its
+consensus log.  Null means unknown.  A witness has no WAL, and neither has a member outside HA mode.
+SQLSTATE 55000: not preloaded
+         22023: invalid node id
+         42704: no such member
+         57P03: the member does not answer.';
+COMMENT ON FUNCTION pgraft_node_replay_timestamp(integer) IS
+'Asks a standby for its pg_last_xact_replay_timestamp().  This also works without a majority.
+It is for internal use.
+The result is null if the time is unknown, as on a primary.
+SQLSTATE 55000: not preloaded
+         22023: invalid node id
+         42704: no such member
+         57P03: the member does not answer.';
+COMMENT ON FUNCTION pgraft_ha_members() IS
+'Returns the rows of the view pg_stat_pgraft_ha_members.
+It is for internal use.
+SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_stat_ha() IS
+'Returns the row of the view pg_stat_pgraft_ha.
+It is for internal use.
+SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_ha_member_list() IS
+'Returns the members that can become the primary, as in the cluster document.
+See also the view pg_stat_pgraft_ha_members.  Find a member in pg_stat_replication by sender_pid,
+because any program can use a member''s application_name.
+SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_cascaded_standbys() IS
+'Returns the members that stream from a relay, with the positions that they have last reported.
+It is for internal use.
+They report once a second, and only to the primary.  The view pg_stat_pgraft_ha_members includes these rows.';
+COMMENT ON FUNCTION pgraft_primary_facts() IS
+'Returns what this server knows about the primary.
+It is for internal use.
+wal_lsn is the end of the primary''s WAL.  On a standby it is an estimate, which includes the lag of its relay.
+standby_sites is true if standby sites are in effect, whatever pgraft.standby_sites is on this server.
+Both are null outside HA mode.';
+COMMENT ON FUNCTION pgraft_ha_history() IS
+'Returns the rows of the view pgraft_history.
+It is for internal use.
+SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_health_checks() IS
+'Returns the rows of the view pgraft_health.
+It is for internal use.
+SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_kv_get_grants() IS
+'Returns the rows of the view pgraft_kv_grants.
+It is for internal use.
+SQLSTATE 55000: not a member of a cluster
+         57P03: the store is not loaded yet.';
+COMMENT ON FUNCTION pgraft_get_leases() IS
+'Returns the rows of the view pgraft_leases.
+It is for internal use.
+SQLSTATE 55000: not a member of a cluster
+         57P03: the store is not loaded yet.';
+COMMENT ON FUNCTION pgraft_kv_get_usage() IS
+'Returns the rows of the view pgraft_kv_usage.
+It is for internal use.
+SQLSTATE 55000: not a member of a cluster
+         57P03: the store is not loaded yet.';
+COMMENT ON FUNCTION pgraft_stat_prewarm() IS
+'Returns the rows of the view pg_stat_pgraft_prewarm.
+It is for internal use.';
+COMMENT ON FUNCTION pgraft_proxy_wait(text, text, boolean, integer) IS
+'Announces a proxy, and waits until the service of this server differs from "seen".
+It is for internal use.  service is primary, standby, none, or leaving before a switchover
+or a restart.  A server that is leaving waits until each proxy calls with "released", or for
+pgraft.pooler_timeout.  epoch is that of a primary.  The timeout and a reload end the wait, too.
+SQLSTATE 55000: not in HA mode
+         22004: null argument
+         22023: invalid name.';
+COMMENT ON FUNCTION pgraft_proxy_watch(text, text, boolean, integer) IS
+'Waits as pgraft_proxy_wait() does, and also returns what spares an idle proxy its other queries.
+It is for internal use.  "nodes" is a hash of the cluster document, a primary''s WAL position,
+the last reload and the number of proxies.  "logins" is the hash of pgraft_proxy_logins(), and "used"
+counts the connections.  These three are null if the service has changed, or is leaving.
+SQLSTATE: like pgraft_proxy_wait().';
+COMMENT ON FUNCTION pgraft_proxy_logins(bigint) IS
+'Returns hashes from which a proxy learns that roles or databases have changed.
+It is for internal use, and returns no row unless pgraft_proxy has pgraft.trusted_proxy.
+The first row has the kind all, and in "settings" a hash of the other rows, which is never 0.  They
+follow only if "known" differs from it.  Each role with a password has a row of the kind role: "settings"
+changes with its memberships and ALTER ROLE SET, and "salt" with the salt of its verifier.
+"terminations" counts its pooled sessions that were terminated on this server.  Roles may share that
+counter.  Each database has a row of the kind database: "settings" changes with ALTER DATABASE SET.
+"changes" rises with each statement on this server that affects "settings", even if it is undone later.';
+COMMENT ON FUNCTION pgraft_hold_clients() IS
+'Makes proxies and poolers stop using this server, so that its shutdown fails no transaction.
+It is for internal use by "pgraftctl upgrade".  It returns when their transactions have ended, or after
+pgraft.pooler_timeout.  Their clients wait or move until the session ends.  If the server is stopped
+first, they do so until it is back.  Poolers are paused only by the primary.
+SQLSTATE 55000: not in HA mode
+         55006: another session has paused the clients.';
+COMMENT ON FUNCTION pgraft_stat_proxies() IS
+'Returns the rows of the view pg_stat_pgraft_proxies.
+It is for internal use.';
+COMMENT ON FUNCTION pgraft_setting_owner(text) IS
+'Returns who decides the value of a setting of PostgreSQL.
+It is for internal use.
+"common": all members should have the same value.  "any": members may have different values.
+"member": each member needs its own value.  "pgraft": pgraft sets the value.
+SQLSTATE 22004: null argument.';
+COMMENT ON FUNCTION pgraft_stat_sites() IS
+'Returns the rows of the view pg_stat_pgraft_sites.
+It is for internal use.';
+COMMENT ON FUNCTION pgraft_stat_source() IS
+'Returns the rows of the view pg_stat_pgraft_source.
+It is for internal use.
+SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_stat() IS
+'Returns the row of the view pg_stat_pgraft.
+It is for internal use.
+SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_stat_members() IS
+'Returns the rows of the view pg_stat_pgraft_members.
+It is for internal use.
+SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_stat_network() IS
+'Returns the rows of the view pg_stat_pgraft_network.
+It is for internal use.
+SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_stat_storage() IS
+'Returns the row of the view pg_stat_pgraft_storage.
+It is for internal use.
+SQLSTATE 55000: not preloaded.';

@@ -188,9 +188,10 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_node_position'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_node_position(integer) IS
 'Asks a member how much data it has.  This also works without a majority.
+It is for internal use.
 wal_epoch and lsn are those of pg_stat_pgraft_ha on that member, and last_index is the end of its
 consensus log.  Null means unknown.  A witness has no WAL, and neither has a member outside HA mode.
-SQLSTATE 55000: the member runs an older release, or not preloaded
+SQLSTATE 55000: not preloaded
          22023: invalid node id
          42704: no such member
          57P03: the member does not answer.';
@@ -203,8 +204,9 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_node_replay_timestamp'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_node_replay_timestamp(integer) IS
 'Asks a standby for its pg_last_xact_replay_timestamp().  This also works without a majority.
-The result is null if the time is unknown, as on a primary or with release 1.3.
-SQLSTATE 55000: the member runs a release before 1.3, or not preloaded
+It is for internal use.
+The result is null if the time is unknown, as on a primary.
+SQLSTATE 55000: not preloaded
          22023: invalid node id
          42704: no such member
          57P03: the member does not answer.';

@@ -43,6 +43,7 @@ BEGIN ATOMIC
 END;
 COMMENT ON FUNCTION pgraft_ha_members() IS
 'Returns the rows of the view pg_stat_pgraft_ha_members.
+It is for internal use.
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_ha_members() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_ha_members() TO pgraft_monitor;

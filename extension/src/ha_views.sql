@@ -19,6 +19,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_stat_ha'
 LANGUAGE C VOLATILE PARALLEL SAFE ROWS 1;
 COMMENT ON FUNCTION pgraft_stat_ha() IS
 'Returns the row of the view pg_stat_pgraft_ha.
+It is for internal use.
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_stat_ha() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_stat_ha() TO pgraft_monitor;
@@ -117,8 +118,8 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_ha_member_list'
 LANGUAGE C VOLATILE PARALLEL SAFE ROWS 5;
 COMMENT ON FUNCTION pgraft_ha_member_list() IS
 'Returns the members that can become the primary, as in the cluster document.
-See also pgraft_ha_members().  Find a member in pg_stat_replication by sender_pid, because any
-program can use a member''s application_name.
+See also the view pg_stat_pgraft_ha_members.  Find a member in pg_stat_replication by sender_pid,
+because any program can use a member''s application_name.
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_ha_member_list() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_ha_member_list() TO pgraft_monitor;
@@ -157,6 +158,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_cascaded_standbys'
 LANGUAGE C VOLATILE PARALLEL SAFE ROWS 2;
 COMMENT ON FUNCTION pgraft_cascaded_standbys() IS
 'Returns the members that stream from a relay, with the positions that they have last reported.
+It is for internal use.
 They report once a second, and only to the primary.  The view pg_stat_pgraft_ha_members includes these rows.';
 REVOKE EXECUTE ON FUNCTION pgraft_cascaded_standbys() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_cascaded_standbys() TO pgraft_monitor;
@@ -167,6 +169,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_primary_facts'
 LANGUAGE C VOLATILE PARALLEL SAFE;
 COMMENT ON FUNCTION pgraft_primary_facts() IS
 'Returns what this server knows about the primary.
+It is for internal use.
 wal_lsn is the end of the primary''s WAL.  On a standby it is an estimate, which includes the lag of its relay.
 standby_sites is true if standby sites are in effect, whatever pgraft.standby_sites is on this server.
 Both are null outside HA mode.';
@@ -184,6 +187,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_ha_history'
 LANGUAGE C VOLATILE PARALLEL SAFE ROWS 64;
 COMMENT ON FUNCTION pgraft_ha_history() IS
 'Returns the rows of the view pgraft_history.
+It is for internal use.
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_ha_history() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_ha_history() TO pgraft_monitor;

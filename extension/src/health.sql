@@ -20,6 +20,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_health_checks'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 30;
 COMMENT ON FUNCTION pgraft_health_checks() IS
 'Returns the rows of the view pgraft_health.
+It is for internal use.
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_health_checks() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_health_checks() TO pgraft_monitor;

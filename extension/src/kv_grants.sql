@@ -33,6 +33,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_kv_get_grants'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED;
 COMMENT ON FUNCTION pgraft_kv_get_grants() IS
 'Returns the rows of the view pgraft_kv_grants.
+It is for internal use.
 SQLSTATE 55000: not a member of a cluster
          57P03: the store is not loaded yet.';
 REVOKE EXECUTE ON FUNCTION pgraft_kv_get_grants() FROM PUBLIC;

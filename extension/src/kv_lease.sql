@@ -89,6 +89,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_get_leases'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED;
 COMMENT ON FUNCTION pgraft_get_leases() IS
 'Returns the rows of the view pgraft_leases.
+It is for internal use.
 SQLSTATE 55000: not a member of a cluster
          57P03: the store is not loaded yet.';
 REVOKE EXECUTE ON FUNCTION pgraft_get_leases() FROM PUBLIC;

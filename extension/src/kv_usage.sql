@@ -8,6 +8,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_kv_get_usage'
 LANGUAGE C VOLATILE PARALLEL RESTRICTED ROWS 20;
 COMMENT ON FUNCTION pgraft_kv_get_usage() IS
 'Returns the rows of the view pgraft_kv_usage.
+It is for internal use.
 SQLSTATE 55000: not a member of a cluster
          57P03: the store is not loaded yet.';
 REVOKE EXECUTE ON FUNCTION pgraft_kv_get_usage() FROM PUBLIC;

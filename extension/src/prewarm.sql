@@ -9,7 +9,8 @@ RETURNS SETOF pgraft_stat_prewarm_row
 AS 'MODULE_PATHNAME', 'pgraft_sql_stat_prewarm'
 LANGUAGE C VOLATILE PARALLEL SAFE ROWS 3;
 COMMENT ON FUNCTION pgraft_stat_prewarm() IS
-'Returns the rows of the view pg_stat_pgraft_prewarm.';
+'Returns the rows of the view pg_stat_pgraft_prewarm.
+It is for internal use.';
 REVOKE EXECUTE ON FUNCTION pgraft_stat_prewarm() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_stat_prewarm() TO pgraft_monitor;
 

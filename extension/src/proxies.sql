@@ -39,7 +39,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_proxy_wait'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_proxy_wait(text, text, boolean, integer) IS
 'Announces a proxy, and waits until the service of this server differs from "seen".
-It is meant for "pgraftctl proxy".  service is primary, standby, none, or leaving before a switchover
+It is for internal use.  service is primary, standby, none, or leaving before a switchover
 or a restart.  A server that is leaving waits until each proxy calls with "released", or for
 pgraft.pooler_timeout.  epoch is that of a primary.  The timeout and a reload end the wait, too.
 SQLSTATE 55000: not in HA mode
@@ -55,7 +55,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_proxy_watch'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_proxy_watch(text, text, boolean, integer) IS
 'Waits as pgraft_proxy_wait() does, and also returns what spares an idle proxy its other queries.
-It is meant for "pgraftctl proxy".  "nodes" is a hash of the cluster document, a primary''s WAL position,
+It is for internal use.  "nodes" is a hash of the cluster document, a primary''s WAL position,
 the last reload and the number of proxies.  "logins" is the hash of pgraft_proxy_logins(), and "used"
 counts the connections.  These three are null if the service has changed, or is leaving.
 SQLSTATE: like pgraft_proxy_wait().';
@@ -69,7 +69,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_proxy_logins'
 LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 50;
 COMMENT ON FUNCTION pgraft_proxy_logins(bigint) IS
 'Returns hashes from which a proxy learns that roles or databases have changed.
-It is meant for "pgraftctl proxy", and returns no row unless pgraft_proxy has pgraft.trusted_proxy.
+It is for internal use, and returns no row unless pgraft_proxy has pgraft.trusted_proxy.
 The first row has the kind all, and in "settings" a hash of the other rows, which is never 0.  They
 follow only if "known" differs from it.  Each role with a password has a row of the kind role: "settings"
 changes with its memberships and ALTER ROLE SET, and "salt" with the salt of its verifier.
@@ -85,7 +85,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_hold_clients'
 LANGUAGE C VOLATILE PARALLEL UNSAFE;
 COMMENT ON FUNCTION pgraft_hold_clients() IS
 'Makes proxies and poolers stop using this server, so that its shutdown fails no transaction.
-It is meant for "pgraftctl upgrade".  It returns when their transactions have ended, or after
+It is for internal use by "pgraftctl upgrade".  It returns when their transactions have ended, or after
 pgraft.pooler_timeout.  Their clients wait or move until the session ends.  If the server is stopped
 first, they do so until it is back.  Poolers are paused only by the primary.
 SQLSTATE 55000: not in HA mode
@@ -98,7 +98,8 @@ RETURNS SETOF record
 AS 'MODULE_PATHNAME', 'pgraft_sql_stat_proxies'
 LANGUAGE C VOLATILE PARALLEL SAFE ROWS 5;
 COMMENT ON FUNCTION pgraft_stat_proxies() IS
-'Returns the rows of the view pg_stat_pgraft_proxies.';
+'Returns the rows of the view pg_stat_pgraft_proxies.
+It is for internal use.';
 REVOKE EXECUTE ON FUNCTION pgraft_stat_proxies() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_stat_proxies() TO pgraft_monitor;
 

@@ -40,6 +40,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_setting_owner'
 LANGUAGE C VOLATILE PARALLEL SAFE;
 COMMENT ON FUNCTION pgraft_setting_owner(text) IS
 'Returns who decides the value of a setting of PostgreSQL.
+It is for internal use.
 "common": all members should have the same value.  "any": members may have different values.
 "member": each member needs its own value.  "pgraft": pgraft sets the value.
 SQLSTATE 22004: null argument.';

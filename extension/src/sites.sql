@@ -9,7 +9,8 @@ RETURNS SETOF pgraft_stat_sites_row
 AS 'MODULE_PATHNAME', 'pgraft_sql_stat_sites'
 LANGUAGE C VOLATILE PARALLEL SAFE ROWS 2;
 COMMENT ON FUNCTION pgraft_stat_sites() IS
-'Returns the rows of the view pg_stat_pgraft_sites.';
+'Returns the rows of the view pg_stat_pgraft_sites.
+It is for internal use.';
 REVOKE EXECUTE ON FUNCTION pgraft_stat_sites() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_stat_sites() TO pgraft_monitor;
 

@@ -63,6 +63,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_stat_source'
 LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 3;
 COMMENT ON FUNCTION pgraft_stat_source() IS
 'Returns the rows of the view pg_stat_pgraft_source.
+It is for internal use.
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_stat_source() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_stat_source() TO pgraft_monitor;

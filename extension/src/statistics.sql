@@ -22,6 +22,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_stat'
 LANGUAGE C VOLATILE PARALLEL SAFE;
 COMMENT ON FUNCTION pgraft_stat() IS
 'Returns the row of the view pg_stat_pgraft.
+It is for internal use.
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_stat() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_stat() TO pgraft_monitor;
@@ -103,6 +104,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_stat_members'
 LANGUAGE C VOLATILE PARALLEL SAFE ROWS 5;
 COMMENT ON FUNCTION pgraft_stat_members() IS
 'Returns the rows of the view pg_stat_pgraft_members.
+It is for internal use.
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_stat_members() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_stat_members() TO pgraft_monitor;
@@ -157,6 +159,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_stat_network'
 LANGUAGE C VOLATILE PARALLEL SAFE ROWS 5;
 COMMENT ON FUNCTION pgraft_stat_network() IS
 'Returns the rows of the view pg_stat_pgraft_network.
+It is for internal use.
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_stat_network() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_stat_network() TO pgraft_monitor;
@@ -200,6 +203,7 @@ AS 'MODULE_PATHNAME', 'pgraft_sql_stat_storage'
 LANGUAGE C VOLATILE PARALLEL SAFE;
 COMMENT ON FUNCTION pgraft_stat_storage() IS
 'Returns the row of the view pg_stat_pgraft_storage.
+It is for internal use.
 SQLSTATE 55000: not preloaded.';
 REVOKE EXECUTE ON FUNCTION pgraft_stat_storage() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_stat_storage() TO pgraft_monitor;

@@ -107,7 +107,7 @@ require_member(PgraftHaDocument *document, uint32 id)
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("member %u has no PostgreSQL server that can become the primary", id),
 				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
-				 errhint("See pgraft_ha_members().")));
+				 errhint("See pg_stat_pgraft_ha_members.")));
 }
 
 /*
@@ -182,7 +182,7 @@ pgraft_propose_ha_command(const PgraftHaDocument *document, const PgraftHaComman
 					pgraft_ha_command_name(command->kind)),
 			 errdetail("The reason is: %s.", why),
 			 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
-			 errhint("See pg_stat_pgraft_ha and pgraft_ha_members().")));
+			 errhint("See pg_stat_pgraft_ha and pg_stat_pgraft_ha_members.")));
 }
 
 /*
@@ -349,7 +349,7 @@ pgraft_sql_site_candidate(PG_FUNCTION_ARGS)
 			 errmsg("no member at site \"%s\" can become the primary", site),
 			 errdetail("A candidate must be streaming, healthy, not delayed or in maintenance, and have \"pgraft.primary_candidate\" on."),
 			 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
-			 errhint("See pgraft_ha_members().")));
+			 errhint("See pg_stat_pgraft_ha_members.")));
 	PG_RETURN_NULL();
 }
 

@@ -71,7 +71,7 @@ sub new
 	my $self = { map { $_ => decode_json($query->("SELECT json_agg(q) FROM ($queries{$_}) q")) } keys %queries };
 
 	bless $self, $class;
-	link_names('sql.md', $self->names('functions'));
+	link_names('sql.md', map { $_->{name} } grep { !is_internal($_) } @{ $self->{functions} });
 	link_names('views.md', $self->names('views'));
 	link_names('settings.md', $self->names('settings'));
 	return $self;
@@ -95,45 +95,41 @@ sub sqlstates
 	return uniq map { (parts($_))[1] =~ /\b($SQLSTATE)\b/g } @{ $self->{functions} };
 }
 
-# Returns the functions, views and columns that have no comment.  The view describes the columns of its
-# function.
+# Returns the functions, views and columns that have no comment.  The columns of an internal function need none.
 sub undescribed
 {
 	my ($self) = @_;
 	my @objects = map { @{ $self->{$_} } } qw(functions views);
 	my @found = map { $_->{name} } grep { !$_->{comment} } @objects;
 
-	for my $object (grep { !backs_view($_) } @objects)
+	for my $object (grep { !is_internal($_) } @objects)
 	{
 		push @found, map { "$object->{name}.$_->{name}" } grep { !$_->{comment} } @{ $object->{columns} // [] };
 	}
 	return @found;
 }
 
-sub backs_view { my ($object) = @_; return ($object->{comment} // '') =~ /^Returns the rows? of the view /; }
+sub is_internal { my ($object) = @_; return ($object->{comment} // '') =~ /^It is for internal use\b/m; }
 
 # ----------------------------------------------------------------
 # Functions and views
 # ----------------------------------------------------------------
 
-# The functions with one name share an entry.  The columns of a result type are described once.
+# The functions with one name share an entry.  The columns of a result type are described once.  The internal
+# functions share the entry "internal".
 sub function_entries
 {
 	my ($self) = @_;
+	my @promised = grep { !is_internal($_) } @{ $self->{functions} };
 	my (%text, %described);
 
-	for my $function (@{ $self->{functions} })
+	for my $function (@promised)
 	{
 		my ($description, $errors) = parts($function);
 		my $name = $function->{name};
 		my @columns;
 
 		$text{$name} //= "### $name\n";
-		if (backs_view($function))
-		{
-			$text{$name} .= join("\n", '', paragraphs($description, $name), error_list($errors));
-			next;
-		}
 		if ($function->{columns})
 		{
 			my $first = $described{ $function->{result} } //= $name;
@@ -143,7 +139,17 @@ sub function_entries
 		$text{$name} .= join("\n", '', "```sql\n" . signature($function) . "\n```\n",
 			paragraphs($description =~ s/$COMMON_NOTE//r, $name), @columns, granted($function), error_list($errors));
 	}
-	return map { $_ => $text{$_} } $self->names('functions');
+	return (map { $_ => $text{$_} } uniq map { $_->{name} } @promised), internal => $self->internal_table;
+}
+
+# Returns a table with the name of each internal function, and the first sentence of its comment.
+sub internal_table
+{
+	my ($self) = @_;
+	my @functions = sort { $a->{name} cmp $b->{name} } grep { is_internal($_) } @{ $self->{functions} };
+
+	return join('', "| function | purpose |\n|---|---|\n",
+		map { "| `$_->{name}` | " . markdown($_->{comment} =~ s/(?<=\.)\s.*//sr) . " |\n" } @functions);
 }
 
 sub view_entries
