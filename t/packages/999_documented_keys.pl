@@ -10,7 +10,7 @@ use JSON::PP qw(decode_json);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my @keys = sort map { s/[.]$//r } source('src/bin/pgraftctl/apply/spec.c') =~ /^\t[{]"([\w.]+)", CTL_SPEC_/mg;
+my @keys = sort map { s/[.]$//r } source('src/bin/pgraftctl/bundle/spec.c') =~ /^\t[{]"([\w.]+)", CTL_SPEC_/mg;
 my $schema = decode_json(source('deploy/helm/pgraft/values.schema.json'));
 my @values = sort grep { $_ ne 'global' } leaves($schema, '');
 

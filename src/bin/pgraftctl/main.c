@@ -17,7 +17,8 @@
 
 #include "pgraft/version.h"
 
-#include "apply/adoption.h"
+#include "adoption/adoption.h"
+#include "apply/apply.h"
 #include "backup/backup.h"
 #include "chart/chart.h"
 #include "cli/cli.h"

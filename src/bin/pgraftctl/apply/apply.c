@@ -20,7 +20,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "apply/adoption.h"
+#include "adoption/adoption.h"
+#include "apply/apply.h"
 #include "cli/cli.h"
 
 #define MAX_BUNDLE_BYTES (4 * MEGABYTE)

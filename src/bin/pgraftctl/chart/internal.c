@@ -15,11 +15,11 @@
  */
 #include "pgraftctl.h"
 
-#include "apply/apply.h"
 #include "chart/chart.h"
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "datadir/journal.h"
+#include "machine/machine.h"
 #include "server/server.h"
 
 static int	run_volume(CtlOptions *options);

@@ -27,13 +27,13 @@
  */
 #include "pgraftctl.h"
 
-#include "apply/apply.h"
 #include "chart/chart.h"
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "config/config.h"
 #include "datadir/datadir.h"
 #include "dump/dump.h"
+#include "machine/machine.h"
 #include "server/server.h"
 
 #define STEPS "rollout|settings|dump|rules|role|restart"

@@ -23,6 +23,7 @@
 #include "pgraft/site_name.h"
 
 #include "cli/cli.h"
+#include "util/spawn.h"
 
 #define MAX_PORT 65535
 

@@ -156,9 +156,6 @@ extern const char *ctl_host_conninfo(const char *value);
 /* Returns "pgraftctl COMMAND" with the connection options, ready to be pasted into a shell. */
 extern char *ctl_command(const CtlOptions *options, const char *command);
 
-/* What such a command begins with, in the children that "apply" runs as another user. */
-#define CTL_HINT_PREFIX_VARIABLE "PGRAFT_HINT_PREFIX"
-
 /* Asks on the terminal, unless --yes was given.  Returns false after an error line. */
 extern bool ctl_confirm(const CtlOptions *options, const char *question);
 

@@ -16,7 +16,9 @@
 #include "pgraftctl.h"
 
 #include <fcntl.h>
+#include <grp.h>
 #include <poll.h>
+#include <pwd.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -505,4 +507,19 @@ ctl_more_arguments(char *const *argv, char *const *more)
 	memcpy(all, argv, sizeof(char *) * n);
 	memcpy(all + n, more, sizeof(char *) * (m + 1));
 	return all;
+}
+
+void
+ctl_become_postgres(void)
+{
+	const struct passwd *user = getpwnam("postgres");
+	pid_t		parent = getppid();
+
+	if (user == NULL || setenv("HOME", user->pw_dir, 1) != 0 ||
+		setenv(CTL_HINT_PREFIX_VARIABLE, "sudo -u postgres ", 1) != 0 || initgroups("postgres", user->pw_gid) != 0 ||
+		setgid(user->pw_gid) != 0 || setuid(user->pw_uid) != 0)
+		pg_fatal("could not switch to the user \"postgres\": %m");
+
+	/* setuid() has cleared this signal */
+	ctl_exit_unless(prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent);
 }

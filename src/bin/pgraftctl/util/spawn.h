@@ -179,6 +179,12 @@ extern void ctl_exec(char *const *argv);
 /* Returns a new list with the words of both.  Each list ends with NULL. */
 extern char **ctl_more_arguments(char *const *argv, char *const *more);
 
+/* What the command in a hint begins with, in the children that "apply" runs as another user. */
+#define CTL_HINT_PREFIX_VARIABLE "PGRAFT_HINT_PREFIX"
+
+/* Gives up root's privileges in a child process.  Exits if that fails. */
+extern void ctl_become_postgres(void);
+
 /* ---- guard.c ---- */
 
 /* How a guarded program has ended. */

@@ -1,0 +1,117 @@
+/*-------------------------------------------------------------------------
+ *
+ * spec_checks.c
+ *	  Lets the installed PostgreSQL check the settings of a cluster file, and prints all mistakes.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/bundle/spec_checks.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "pgraft/cluster_settings.h"
+
+#include "bundle/bundle.h"
+#include "cli/cli.h"
+#include "util/spawn.h"
+
+#define PREFIX "settings."
+
+static void check_setting(CtlSpec *spec, const CtlSpecEntry *entry);
+static void check_pgraft_name(CtlSpec *spec, int line, const char *name);
+static bool is_refused(const char *name, const char *configuration);
+static const char *suggest_setting(const char *name);
+
+bool
+ctl_check_spec(CtlSpec *spec, const char *file_name, bool is_thorough)
+{
+	for (int i = 0; i < spec->n_entries; i++)
+		if (spec->entries[i].value != NULL && strncmp(spec->entries[i].key, PREFIX, strlen(PREFIX)) == 0)
+			check_setting(spec, &spec->entries[i]);
+	if (is_thorough)
+		ctl_try_spec(spec);
+	for (int i = 0; i < spec->n_mistakes; i++)
+	{
+		const CtlMistake *mistake = &spec->mistakes[i];
+
+		if (mistake->line > 0)
+			pg_log_error("%s, line %d: %s", file_name, mistake->line, mistake->message);
+		else
+			pg_log_error("%s: %s", file_name, mistake->message);
+		if (mistake->hint != NULL)
+			pg_log_error_hint("%s", mistake->hint);
+	}
+	return spec->n_mistakes == 0;
+}
+
+/* Records a mistake in a setting.  This needs no database, and so skips the values of an extension's. */
+static void
+check_setting(CtlSpec *spec, const CtlSpecEntry *entry)
+{
+	static const char *const own[] = {"ssl", "include*", NULL};
+	static const char *const archiving[] = {"archive_mode", "archive_command", "archive_library", "restore_command", NULL};
+	const char *name = entry->key + strlen(PREFIX);
+	const char *text = ctl_conf_entry(name, entry->value);
+	PgraftSettingOwner owner = pgraft_setting_owner(name, NULL);
+	CtlConfLine line = {0};
+
+	(void) ctl_conf_next(text, &line);
+	if (owner == PGRAFT_SETTING_PGRAFT || ctl_conf_is_any(&line, own) ||
+		(ctl_spec_has_backups(spec) && ctl_conf_is_any(&line, archiving)))
+		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" cannot be set here, because pgraft manages it", name), NULL);
+	else if (owner == PGRAFT_SETTING_MEMBER)
+		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" cannot be set here, because each member has its own value", name), NULL);
+	else if (ctl_conf_is(&line, "pgraft.*"))
+		check_pgraft_name(spec, entry->line, name);
+	else if (!is_refused("port", text))
+		return;
+	else if (is_refused(name, ""))
+		ctl_add_mistake(spec, entry->line, psprintf("PostgreSQL " PG_MAJORVERSION " has no setting \"%s\"", name),
+						suggest_setting(name));
+	else
+		ctl_add_mistake(spec, entry->line, psprintf("invalid value for \"%s\"", entry->key),
+						"PostgreSQL " PG_MAJORVERSION " refuses it.  Units are case-sensitive, as in 8GB, 64kB or 5min.");
+}
+
+/* Records a mistake unless pgraft has a setting of that name. */
+static void
+check_pgraft_name(CtlSpec *spec, int line, const char *name)
+{
+	const char *names[CTL_MAX_SETTINGS + 1] = {NULL};
+
+	for (size_t i = 0; (names[i] = pgraft_listed_setting(i)) != NULL; i++)
+		if (pg_strcasecmp(names[i], name) == 0)
+			return;
+	ctl_add_mistake(spec, line, psprintf("pgraft has no setting \"%s\"", name), ctl_suggest_setting(names, name));
+}
+
+/* Returns whether PostgreSQL is installed, and refuses to show a setting with this configuration. */
+static bool
+is_refused(const char *name, const char *configuration)
+{
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
+	char	   *argv[] = {
+		ctl_find_program("postgres"), "-C", unconstify(char *, name), "-D", "/",
+		psprintf("--config-file=%s", ctl_memory_file(configuration)), NULL
+	};
+
+	return ctl_run_child(&child, argv) == 1;
+}
+
+static const char *
+suggest_setting(const char *name)
+{
+	char	   *argv[] = {ctl_find_program("postgres"), "--describe-config", NULL};
+	char	   *table = ctl_capture(argv);
+	const char *names[CTL_MAX_SETTINGS + 1] = {NULL};
+
+	for (int n = 0; table != NULL && *table != '\0' && n < CTL_MAX_SETTINGS; n++)
+	{
+		names[n] = strsep(&table, "\t");
+		(void) strsep(&table, "\n");
+	}
+	return ctl_suggest_setting(names, name);
+}
