@@ -54,7 +54,7 @@ PGFILEDESC = "pgraft - Raft consensus inside PostgreSQL"
 
 RAFT_SOURCES = $(call sources,src/raft/*.c)
 FRONT_SOURCES = $(call sources,src/common/*.c src/storage/*.c src/net/*.c src/document/*.c src/policy/*.c src/store/*.c)
-SERVER_SOURCES = $(FRONT_SOURCES) $(call sources,src/*.c src/shared/*.c src/state/*.c src/worker/*.c src/ha/*.c src/hooks/*.c src/proxy/*.c src/health/*.c src/sql/*.c src/http/*.c src/poolers/*.c src/prewarm/*.c)
+SERVER_SOURCES = $(FRONT_SOURCES) $(call sources,src/*.c src/shared/*.c src/hba/*.c src/state/*.c src/worker/*.c src/ha/*.c src/hooks/*.c src/proxy/*.c src/health/*.c src/sql/*.c src/http/*.c src/poolers/*.c src/prewarm/*.c)
 # the process that talks to HTTP clients is a library of its own
 HTTPD_SOURCES = $(call sources,src/httpd/*.c)
 # the unit tests and the fuzzer link these

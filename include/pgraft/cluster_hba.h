@@ -34,7 +34,7 @@ typedef struct PgraftHbaPlan
 	char	   *useless;		/* names a shared rule that can never match */
 } PgraftHbaPlan;
 
-/* ---- src/shared/cluster_hba.c ---- */
+/* ---- src/hba/cluster_hba.c ---- */
 /* Returns this server's pg_hba.conf, or NULL with errno set. */
 extern char *pgraft_read_hba(void);
 
@@ -50,7 +50,7 @@ extern bool pgraft_hba_is_shared(const PgraftHbaPlan *plan, const char *file, in
 /* Returns "line 3 of the shared rules", or the same for a line of the member's own. */
 extern char *pgraft_name_hba_line(const PgraftHbaPlan *plan, const char *file, int line);
 
-/* ---- src/shared/hba_logins.c ---- */
+/* ---- src/hba/hba_logins.c ---- */
 
 typedef struct PgraftLogin
 {
@@ -91,7 +91,7 @@ extern bool pgraft_hba_matches_role(const struct HbaLine *rule, const char *role
  */
 extern bool pgraft_hba_matches_database(const struct HbaLine *rule, const char *database, const char *role);
 
-/* ---- src/shared/hba_admission.c ---- */
+/* ---- src/hba/hba_admission.c ---- */
 
 /* Adds a defect for each member and each proxy that this server would refuse.  Needs a transaction. */
 extern void pgraft_find_refused_logins(PgraftDefects *defects, const PgraftHbaPlan *file);
@@ -99,7 +99,7 @@ extern void pgraft_find_refused_logins(PgraftDefects *defects, const PgraftHbaPl
 /* Returns the hint that admits the roles of pgraftctl's members on all servers. */
 extern char *pgraft_admit_members_hint(void);
 
-/* ---- src/shared/hba_shadow.c ---- */
+/* ---- src/hba/hba_shadow.c ---- */
 /* Warns of each shared rule that can never match, because earlier rules match all of its logins. */
 extern void pgraft_warn_of_shadowed_rules(const PgraftHbaPlan *plan);
 

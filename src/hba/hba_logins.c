@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/shared/hba_logins.c
+ *	  src/hba/hba_logins.c
  *
  *-------------------------------------------------------------------------
  */

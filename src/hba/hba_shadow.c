@@ -12,7 +12,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/shared/hba_shadow.c
+ *	  src/hba/hba_shadow.c
  *
  *-------------------------------------------------------------------------
  */

@@ -9,7 +9,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/shared/cluster_hba.c
+ *	  src/hba/cluster_hba.c
  *
  *-------------------------------------------------------------------------
  */

@@ -10,7 +10,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/shared/hba_admission.c
+ *	  src/hba/hba_admission.c
  *
  *-------------------------------------------------------------------------
  */
