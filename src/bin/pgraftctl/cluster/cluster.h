@@ -88,6 +88,9 @@ extern char *ctl_login_of(PGconn *connection);
 /* Returns the options that lead to the same server again. */
 extern char *ctl_endpoint_of(PGconn *connection);
 
+/* Returns the string for another database of that server, without its default role or event triggers. */
+extern char *ctl_database_conninfo(PGconn *connection, const char *name, const char *options);
+
 /*
  * Returns the name of a database of that server that has the extension, or NULL.  Sets *refusal to the
  * reason why a database could not be searched, or to NULL.
@@ -129,7 +132,7 @@ extern void ctl_find_schema(PGconn *connection);
 
 /*
  * Sends the settings for a session that is never idle for long, and returns at once.  The last result
- * has the schema for ctl_store_schema(), or no row.
+ * has the row for ctl_store_schema(), or none.
  */
 extern bool ctl_begin_settling(PGconn *connection);
 
@@ -141,8 +144,11 @@ extern bool ctl_knows_schema(PGconn *connection);
 /* Returns the query with that schema before the names of the extension's functions and views. */
 extern char *ctl_full_names(PGconn *connection, const char *sql);
 
-/* Stores the quoted name of the extension's schema with the connection. */
-extern void ctl_store_schema(PGconn *connection, const char *schema);
+/* Stores a row with the extension's quoted schema and its version with the connection. */
+extern void ctl_store_schema(PGconn *connection, const PGresult *row);
+
+/* Returns that version, or "" if the database lacks the extension. */
+extern const char *ctl_objects_version(PGconn *connection);
 
 /* ---- deadline.c ---- */
 

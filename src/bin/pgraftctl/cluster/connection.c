@@ -504,3 +504,12 @@ ctl_endpoint_of(PGconn *connection)
 	return ctl_with_option(ctl_endpoint(PQhost(connection), PQport(connection)), "hostaddr",
 						   PQhostaddr(connection));
 }
+
+char *
+ctl_database_conninfo(PGconn *connection, const char *name, const char *options)
+{
+	char	   *conninfo = psprintf("%s %s", ctl_login_of(connection), ctl_endpoint_of(connection));
+
+	options = psprintf("-c role=none %s%s", PQserverVersion(connection) >= 170000 ? "-c event_triggers=off " : "", options);
+	return ctl_with_option(ctl_with_option(conninfo, "dbname", name), "options", options);
+}

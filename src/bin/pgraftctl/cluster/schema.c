@@ -24,22 +24,41 @@
 
 #include "cluster/cluster.h"
 
+/* What is stored with a connection whose database has the extension. */
+typedef struct Extension
+{
+	char		schema[4 * NAMEDATALEN];	/* quoted, in the client's encoding */
+	char		version[NAMEDATALEN];
+} Extension;
+
 static int	keep_schema(PGEventId event, void *info, void *pass_through);
 static bool is_ours(const char *sql, const char *name, size_t length);
 static bool is_part(char c);
 
 void
-ctl_store_schema(PGconn *connection, const char *schema)
+ctl_store_schema(PGconn *connection, const PGresult *row)
 {
+	Extension  *extension = ctl_keep_memory(pg_malloc(sizeof(Extension)));
+
+	strlcpy(extension->schema, PQgetvalue(row, 0, 0), sizeof(extension->schema));
+	strlcpy(extension->version, PQgetvalue(row, 0, 1), sizeof(extension->version));
 	(void) PQregisterEventProc(connection, keep_schema, "schema of pgraft", NULL);
 	pg_free(PQinstanceData(connection, keep_schema));
-	(void) PQsetInstanceData(connection, keep_schema, ctl_keep_memory(pg_strdup(schema)));
+	(void) PQsetInstanceData(connection, keep_schema, extension);
 }
 
 bool
 ctl_knows_schema(PGconn *connection)
 {
 	return PQinstanceData(connection, keep_schema) != NULL;
+}
+
+const char *
+ctl_objects_version(PGconn *connection)
+{
+	const Extension *extension = PQinstanceData(connection, keep_schema);
+
+	return extension != NULL ? extension->version : "";
 }
 
 /* libpq keeps data for a connection only with a function like this. */
@@ -55,7 +74,7 @@ keep_schema(PGEventId event, void *info, void *pass_through)
 char *
 ctl_full_names(PGconn *connection, const char *sql)
 {
-	const char *schema = PQinstanceData(connection, keep_schema);
+	const Extension *extension = PQinstanceData(connection, keep_schema);
 	PQExpBuffer text = createPQExpBuffer();
 	const char *p = sql;
 	char	   *full;
@@ -70,8 +89,8 @@ ctl_full_names(PGconn *connection, const char *sql)
 			while (is_part(p[length]))
 				length++;
 		length = strnlen(p, Max(length, 1));
-		if (schema != NULL && is_ours(sql, p, length))
-			appendPQExpBuffer(text, "%s.", schema);
+		if (extension != NULL && is_ours(sql, p, length))
+			appendPQExpBuffer(text, "%s.", extension->schema);
 		appendBinaryPQExpBuffer(text, p, length);
 		p += length;
 	}

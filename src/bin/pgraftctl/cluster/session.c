@@ -48,7 +48,7 @@
 	"SET idle_in_transaction_session_timeout = 0;"
 
 #define SCHEMA \
-	"SELECT pg_catalog.quote_ident(n.nspname::pg_catalog.text)" \
+	"SELECT pg_catalog.quote_ident(n.nspname::pg_catalog.text), e.extversion" \
 	" FROM pg_catalog.pg_extension e JOIN pg_catalog.pg_namespace n" \
 	" ON n.oid = e.extnamespace WHERE e.extname = 'pgraft'"
 
@@ -136,7 +136,7 @@ find_schema(PGconn *connection, int seconds)
 	PGresult   *result = ctl_try_query(connection, SCHEMA, 0, NULL, seconds);
 
 	if (PQntuples(result) == 1)
-		ctl_store_schema(connection, PQgetvalue(result, 0, 0));
+		ctl_store_schema(connection, result);
 	PQclear(result);
 }
 

@@ -13,6 +13,7 @@
 #include "pgraftctl.h"
 
 #include "cluster/cluster.h"
+#include "cluster/release.h"
 #include "datadir/datadir.h"
 #include "dump/dump.h"
 
@@ -97,13 +98,15 @@ run_load(CtlOptions *options)
 		return CTL_OK;
 	}
 	ctl_exit_unless(ctl_choose_local_server(options) == CTL_OK);
-	connection = ctl_connect_to_cluster(options);
-	ctl_exit_unless(ctl_check_superuser(connection));
+	connection = ctl_connect(options);
+	ctl_close_at_exit(connection);
+	ctl_exit_unless(connection != NULL && ctl_check_superuser(connection));
 	if (purpose != NULL)
 	{
 		ctl_confirm_change(options, connection, NULL, "This overwrites the keys of {cluster} that are in the dump.  Continue?");
 		ctl_exit_unless(ctl_stage_dump(options->data_directory, pg_strcasecmp(purpose, "copy") == 0));
 	}
+	ctl_update_old_objects(connection);
 	if (settings_only)
 		ctl_load_dumped_settings(connection, options, &none);
 	else

@@ -365,7 +365,7 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 			proxy->has_old_member = true;
 	}
 	else
-		ctl_store_schema(watch->connection, PQgetvalue(answer, 0, 0));
+		ctl_store_schema(watch->connection, answer);
 }
 
 /*

@@ -26,6 +26,7 @@
 #include "common/controldata_utils.h"
 
 #include "cli/cli.h"
+#include "cluster/release.h"
 #include "repair/repair.h"
 #include "restore/restore.h"
 #include "server/gate.h"
@@ -345,6 +346,10 @@ wait_for_role(const CtlOptions *options)
 		ctl_poll_own(directory, &own);
 		if (own.is_primary && ctl_renew_login(directory))
 		{
+			PGconn	   *connection = ctl_connect_to_own(directory);
+
+			ctl_update_old_objects(connection);
+			PQfinish(connection);
 			printf("Done.  This server is the primary, with the restored data.\n"
 				   "The other members now repair themselves, or without a supervisor need \"pgraftctl rejoin\".  Then take a backup.\n");
 			return CTL_OK;

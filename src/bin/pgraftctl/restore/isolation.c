@@ -167,18 +167,12 @@ connect_to_primary(const CtlOptions *options)
 	return connection;
 }
 
-/*
- * Connects to another database of the server, without its default role or login triggers.
- * Exits if that fails.
- */
+/* Connects to another database of the server.  Exits if that fails. */
 static PGconn *
 open_database(PGconn *connection, const char *name, const char *options)
 {
-	char	   *conninfo = psprintf("%s %s", ctl_login_of(connection), ctl_endpoint_of(connection));
-	PGconn	   *database;
+	PGconn	   *database = ctl_connect_string(ctl_database_conninfo(connection, name, options));
 
-	options = psprintf("-c role=none %s%s", PQserverVersion(connection) >= 170000 ? "-c event_triggers=off " : "", options);
-	database = ctl_connect_string(ctl_with_option(ctl_with_option(conninfo, "dbname", name), "options", options));
 	ctl_exit_unless(database != NULL);
 	return database;
 }

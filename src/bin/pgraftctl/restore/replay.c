@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "cluster/cluster.h"
+#include "cluster/release.h"
 #include "dump/dump.h"
 #include "restore/restore.h"
 #include "server/server.h"
@@ -249,6 +250,7 @@ new_timeline(const CtlReplay *replay)
 	return (uint32) strtoul(ctl_value_or_empty(result), NULL, 16);
 }
 
+/* The update comes last, so that a copy is isolated before an event trigger can run. */
 bool
 ctl_end_replay(CtlReplay *replay)
 {
@@ -256,6 +258,7 @@ ctl_end_replay(CtlReplay *replay)
 	const CtlPaths *paths = ctl_paths(replay->directory);
 	char	   *automatic;
 
+	ctl_update_old_objects(replay->connection);
 	PQfinish(replay->connection);
 	if (ctl_end_child(&replay->postmaster, SIGINT) != 0)
 		return ctl_fail("could not shut down the server in \"%s\"", replay->directory);

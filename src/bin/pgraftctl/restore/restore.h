@@ -190,7 +190,10 @@ extern CtlSettings ctl_isolating_settings(const CtlReplay *replay);
 /* Replays the archive in a server that only this process can reach, checks for a gap, and connects. */
 extern bool ctl_replay_archive(CtlReplay *replay);
 
-/* Shuts that server down, and removes the settings of the recovery and the old cluster's shared settings. */
+/*
+ * Updates old SQL objects, shuts that server down, and removes the settings of the recovery and the old
+ * cluster's shared settings.
+ */
 extern bool ctl_end_replay(CtlReplay *replay);
 
 /* Starts the recovered server with its own configuration, and leaves it running. */

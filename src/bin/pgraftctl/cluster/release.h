@@ -1,0 +1,25 @@
+/*-------------------------------------------------------------------------
+ *
+ * release.h
+ *	  The oldest release that pgraftctl supports, and the update of older SQL objects.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#ifndef PGRAFTCTL_RELEASE_H
+#define PGRAFTCTL_RELEASE_H
+
+/* Of a server's library, and of the SQL objects in its database */
+#define CTL_OLDEST_RELEASE "1.6"
+
+/* Returns whether the version of a library or of SQL objects precedes that release.  "" does not. */
+extern bool ctl_is_too_old(const char *version);
+
+/*
+ * Updates the extension in each database of the server in which it is too old.  The connection is a
+ * superuser's.  A failure is only a warning, because the restored data is usable without the update.
+ */
+extern void ctl_update_old_objects(PGconn *connection);
+
+#endif							/* PGRAFTCTL_RELEASE_H */
