@@ -138,6 +138,7 @@ nav:
           - Standby sites and clusters: reference/sites.md
           - Backups and the WAL archive: reference/archive.md
           - The proxy: reference/proxy.md
+          - Major upgrades of PostgreSQL: reference/major-upgrades.md
       - Installation and security:
           - Builds, image and systemd unit: reference/packaging.md
           - Files and ports: reference/files-and-ports.md
@@ -145,7 +146,7 @@ nav:
           - Security: reference/threats.md
       - Releases and migration:
           - Release notes: reference/release-notes.md
-          - Compatibility and upgrades: reference/compatibility.md
+          - Compatibility: reference/compatibility.md
           - Support and tested platforms: reference/support.md
           - Patroni's commands and settings: reference/patroni.md
           - Migrate from pgElephant/pgraft: reference/pgelephant.md
