@@ -68,7 +68,7 @@ update-alternatives --install %{_bindir}/pgraftctl pgraftctl %{pginstdir}/bin/pg
 
 %files
 %license LICENSE
-%doc README.md docs
+%doc README.md CHANGELOG.md docs
 %{pginstdir}/bin/pgraftctl
 %{pginstdir}/bin/pgraft_waldump
 %{pginstdir}/lib/pgraft.so
