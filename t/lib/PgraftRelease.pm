@@ -11,6 +11,7 @@ use warnings FATAL => 'all';
 use IPC::Run;
 use PgraftCluster;
 use PostgreSQL::Test::Utils;
+use version;
 
 # What a member has stored, in columns that each release has.  Later epochs and entries add lines.
 # PostgreSQL 19 pads an LSN with zeros.
@@ -28,7 +29,19 @@ use constant MEMBER_STATE => q{
 	UNION ALL SELECT concat_ws(' ', 'setting', name, setting) FROM pg_settings
 		WHERE name LIKE 'pgraft.%' AND source = 'configuration file' AND name !~ 'port|address|file|timeout'};
 
-# Returns the releases, oldest first: { name, directory, sql_version, upgrade, header }
+# What a member knows without a leader.  It applies no further entry then, so the hash can be compared.
+use constant REPLAYED_STATE => q{
+	SELECT concat_ws(' ', 'hash', applied_index, state_hash) FROM pgraft_kv_get_stats()
+	UNION ALL SELECT concat_ws(' ', 'identity', node_id, cluster_id, cluster_uid) FROM pg_stat_pgraft
+	UNION ALL SELECT concat_ws(' ', 'member', node_id, name, role, incarnation) FROM pg_stat_pgraft_members
+	UNION ALL SELECT concat_ws(' ', 'store', keys, bytes, revision, log_entries, sessions) FROM pgraft_kv_get_stats()
+	UNION ALL SELECT concat_ws(' ', 'epoch', epoch, reason, old_primary, new_primary, timeline,
+		regexp_replace(fork_lsn::text, '/0+(.)', '/\1'), extract(epoch FROM began_at), round(duration)) FROM pgraft_history
+	UNION ALL SELECT concat_ws(' ', 'document', epoch, phase, primary_id, paused, sync_mode, wanted_sync_standbys) FROM pg_stat_pgraft_ha
+	UNION ALL SELECT concat_ws(' ', 'sync set', sync_generation, sync_standbys, sync_members, next_sync_standbys, next_sync_members)
+		FROM pg_stat_pgraft_ha};
+
+# Returns the releases, oldest first: { name, directory, sql_version, upgrade }
 sub all
 {
 	my @releases;
@@ -37,13 +50,27 @@ sub all
 	{
 		my %release;
 
-		@release{qw(commit sql_version upgrade header)} = split ' ', $line;
+		@release{qw(commit sql_version upgrade)} = split ' ', $line;
 		$release{name} = substr($release{commit}, 0, 7);
 		$release{directory} = "$ENV{PGRAFT_SOURCE}/test/releases/$release{name}";
 		push @releases, \%release;
 	}
 	die "test/releases/list is empty\n" if !@releases;
 	return @releases;
+}
+
+# Returns the releases whose programs and SQL objects work beside this one.  Of the others, only the data opens.
+sub supported
+{
+	return grep { $_->{upgrade} eq 'rolling' } all();
+}
+
+# Returns whether a release is the given one or a later one.
+sub is_at_least
+{
+	my ($release, $version) = @_;
+
+	return version->parse("v$release->{sql_version}") >= version->parse("v$version");
 }
 
 # Returns the release from which "make test-older" upgrades in this round.
@@ -59,13 +86,42 @@ sub upgrade_source
 sub install
 {
 	my ($release) = @_;
-	my $copy = PostgreSQL::Test::Utils::tempdir() . "/$release->{name}";
+	my ($copy, $programs) = copy_installation('pgraft*');
+
+	system_or_bail('cp', '-R', "$ENV{PGRAFT_OLDER}/$release->{name}/.", $copy);
+	return $programs;
+}
+
+# Copies the installation as users have it, without the install scripts of old releases.  Returns the directory of
+# its programs.
+sub install_as_packaged
+{
+	return (copy_installation(map { s{.*/}{}r } glob("$ENV{PGRAFT_SOURCE}/test/releases/extension/*.sql")))[1];
+}
+
+# Copies the installation except for the files of these names.  Returns its root and the directory of its programs.
+sub copy_installation
+{
+	my (@names) = @_;
+	my $copy = PostgreSQL::Test::Utils::tempdir() . '/stage';
 	my ($bin) = grep { index($_, $ENV{PGRAFT_STAGE}) == 0 } split /:/, $ENV{PATH};
 
 	system_or_bail('cp', '-al', $ENV{PGRAFT_STAGE}, $copy);
-	system_or_bail('find', $copy, '-name', 'pgraft*', '!', '-type', 'd', '-delete');
-	system_or_bail('cp', '-R', "$ENV{PGRAFT_OLDER}/$release->{name}/.", $copy);
-	return $copy . substr($bin, length $ENV{PGRAFT_STAGE});
+	system_or_bail('find', $copy, '-name', $_, '!', '-type', 'd', '-delete') for @names;
+	return ($copy, $copy . substr($bin, length $ENV{PGRAFT_STAGE}));
+}
+
+# Returns the query for what the key-value store holds, in the columns that the release has.
+sub store_query
+{
+	my ($release) = @_;
+
+	return q{SELECT concat_ws(' ', 'key', key, md5(value), create_revision, mod_revision, version) FROM pgraft_kv WHERE key NOT LIKE 'pgraft/%'}
+	  . (is_at_least($release, '1.1') ? q{ UNION ALL SELECT concat_ws(' ', 'setting', name, value) FROM pgraft_common_settings()} : '')
+	  . (is_at_least($release, '1.2') ? q{
+		UNION ALL SELECT concat_ws(' ', 'lease', lease, ttl, keys) FROM pgraft_get_leases()
+		UNION ALL SELECT concat_ws(' ', 'grant', prefix, role, privilege) FROM pgraft_kv_get_grants()
+		UNION ALL SELECT concat_ws(' ', 'rules', md5(rules)) FROM pgraft_hba()} : '');
 }
 
 # Returns the lines of the first text that the second one lacks.

@@ -1,6 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# The SQL tests of each release pass with its SQL objects and the present library.
+# The SQL tests of each supported release pass with its SQL objects and the present library.
 
 use strict;
 use warnings FATAL => 'all';
@@ -10,7 +10,7 @@ use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-for my $release (PgraftRelease::all())
+for my $release (PgraftRelease::supported())
 {
 	my $directory = "$release->{directory}/sql";
 

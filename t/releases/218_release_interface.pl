@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Nothing disappears that a release has offered: functions, columns, privileges, settings, commands, options,
-# exit codes, routes and metrics.  The structs of raft.h grow only at their end, and its constants and
+# Nothing disappears that a supported release has offered: functions, columns, privileges, settings, commands,
+# options, exit codes, routes and metrics.  The structs of raft.h grow only at their end, and its constants and
 # functions stay.
 
 use strict;
@@ -12,12 +12,12 @@ use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my %recorded = map { $_->{name} => slurp_file("$_->{directory}/interface.txt") } PgraftRelease::all();
+my %recorded = map { $_->{name} => slurp_file("$_->{directory}/interface.txt") } PgraftRelease::supported();
 my $header = slurp_file("$ENV{PGRAFT_SOURCE}/include/pgraft/raft.h");
 
 PgraftInterface::form_cluster();
 my $present = join("\n", PgraftInterface::of_cluster(join('', values %recorded)), PgraftInterface::of_header($header));
-for my $release (PgraftRelease::all())
+for my $release (PgraftRelease::supported())
 {
 	is(join('', map { "-$_\n" } PgraftRelease::missing($recorded{ $release->{name} }, $present)),
 		PgraftRelease::superseded($release, 'interface'), "the whole interface of release $release->{name} still exists");

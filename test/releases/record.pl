@@ -14,14 +14,23 @@ use Test::More;
 
 my ($release) = grep { $_->{name} eq $ENV{PGRAFT_RECORD} } PgraftRelease::all();
 my ($source, $record) = map { "$ENV{PGRAFT_RECORD_IN}/$_" } qw(source record);
+my $is_supported = grep { $_->{name} eq $release->{name} } PgraftRelease::supported();
 
 $ENV{PATH} = PgraftRelease::install($release) . ":$ENV{PATH}";
 PgraftInterface::form_cluster();
 $cluster->expect_failovers(switchover => 4);
-record_interface();
+record_interface() if $is_supported;
 record_member();
-append_to_file("$record/sql/$_->[0].out", $_->[1]) for PgraftRelease::run_sql_tests($release, "$record/sql");
+record_sql_tests() if $is_supported;
 done_testing();
+
+sub record_sql_tests
+{
+	system_or_bail('cp', '-R', "$source/sql", $record);
+	system_or_bail('cp', "$source/test/regress.conf", "$record/sql");
+	append_to_file("$record/sql/$_->[0].out", $_->[1]) for PgraftRelease::run_sql_tests($release, "$record/sql");
+	return;
+}
 
 sub record_interface
 {
@@ -29,7 +38,7 @@ sub record_interface
 
 	File::Find::find(sub { $mentions .= slurp_file($_) if /\.md$/ }, "$source/docs") if -d "$source/docs";
 	my @lines = PgraftInterface::of_cluster($mentions);
-	push @lines, PgraftInterface::of_header(slurp_file("$source/include/pgraft/raft.h")) if $release->{header} eq 'stable';
+	push @lines, PgraftInterface::of_header(slurp_file("$source/include/pgraft/raft.h"));
 	append_to_file("$record/interface.txt", join('', map { "$_\n" } @lines));
 	return;
 }
