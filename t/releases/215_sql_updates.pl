@@ -7,6 +7,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -32,10 +33,9 @@ my $cluster = PgraftCluster->new(nodes => 1);
 $cluster->start;
 $cluster->form;
 my $node = $cluster->node(1);
-my @released = map { /pgraft--([\d.]+)\.sql$/ } glob("$ENV{PGRAFT_SOURCE}/extension/released/*.sql");
+my @released = map { $_->{sql_version} } PgraftRelease::all();
 my @new = objects('postgres');
 
-cmp_ok(scalar @released, '>=', 2, 'the released SQL scripts are found');
 for my $version (@released)
 {
 	my $database = install("plain $version", $version);

@@ -170,7 +170,7 @@ sub catalogs
 		GRANT USAGE ON SCHEMA moved TO app, direct, nobody});
 	is(rights($node, 'updated'), RIGHTS, 'privileges from before and after an update give all keys');
 
-	my $released = join('', map { slurp_file("$ENV{PGRAFT_SOURCE}/extension/released/pgraft--$_.sql") } '1.0', '1.1');
+	my $released = join('', map { slurp_file("$ENV{PGRAFT_SOURCE}/test/releases/extension/pgraft--$_.sql") } '1.0', '1.1');
 	my @opened = split /\n/, $node->safe_psql('updated', q{SELECT prosrc FROM pg_proc, aclexplode(proacl) WHERE grantor = 'pgraft_grantor'::regrole});
 	ok(@opened && !grep({ $released =~ /'$_'/ } @opened), 'an older library, which checks no key, has none of the opened functions');
 
