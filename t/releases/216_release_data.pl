@@ -6,9 +6,7 @@
 use strict;
 use warnings FATAL => 'all';
 
-use PgraftChecksum qw(crc32c);
-use PgraftCluster;
-use PgraftInit;
+use PgraftFixture;
 use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -17,10 +15,11 @@ my ($cluster, $node, $name);
 
 for my $release (PgraftRelease::all())
 {
-	my $recorded = slurp_file("$release->{directory}/member.txt");
-
 	$name = $release->{name};
-	restore($release, $recorded);
+	$cluster = PgraftFixture::restore($release, 'member');
+	$node = $cluster->node(1);
+	my $recorded = $cluster->{recorded};
+
 	check_state('as it was stored', $recorded);
 	check_old_objects();
 
@@ -38,62 +37,6 @@ for my $release (PgraftRelease::all())
 	$node->stop;
 }
 done_testing();
-
-# Puts pgraft's files around a new database, which gets the system identifier and the timeline of the old one.
-sub restore
-{
-	my ($release, $recorded) = @_;
-	my $unpacked = PostgreSQL::Test::Utils::tempdir();
-
-	$cluster = PgraftCluster->new(nodes => 1, name => "member_${name}_");
-	$node = $cluster->node(1);
-	my $data = $node->data_dir;
-	my ($timeline, $fork) = ($recorded =~ /^epoch .* (\d+) 0\/(\w+) [\d.]+ \d+$/mg)[ -2, -1 ];
-
-	PgraftInit::identify($data, $recorded =~ /^system (\d+)$/m);
-	system_or_bail('pg_resetwal', '-l', sprintf('%08X%016X', $timeline, (hex($fork) >> 24) + 2), $data);
-	$node->append_conf('postgresql.conf', "wal_level = replica\nmax_wal_senders = 10\nfsync = on\n");
-	$node->start;
-	$node->safe_psql('postgres', "CREATE EXTENSION pgraft VERSION '$release->{sql_version}'");
-	$node->stop;
-
-	system_or_bail('tar', '-xzf', "$release->{directory}/member.tar.gz", '-C', $unpacked);
-	system_or_bail('sed', '-i', "s|\@DIRECTORY\@|$unpacked|g", grep { -f && -T } glob("$unpacked/*/*"));
-
-	# with its old ports on record, the member would take itself for a copy
-	system_or_bail('rm', '-rf', "$data.pgraft", "$unpacked/data/pgraft.places", "$unpacked/data.pgraft/places");
-	system_or_bail('cp', '-R', "$unpacked/data/.", $data);
-	system_or_bail('mv', "$unpacked/data.pgraft", "$data.pgraft");
-	chmod(0700, $data, "$data.pgraft");
-	claim("$data.pgraft");
-	$node->append_conf('postgresql.conf', slurp_file("$unpacked/settings.conf")) if -e "$unpacked/settings.conf";
-	$node->append_conf('postgresql.conf', <<"CONF");
-include = 'pgraft.conf'
-listen_addresses = ''
-port = @{[ $node->port ]}
-unix_socket_directories = '@{[ $node->host ]}'
-pgraft.postgres_address = '@{[ $node->host ]}'
-pgraft.port = @{[ $cluster->port(1) ]}
-pgraft.http_port = 0
-include_if_exists = 'pgraft.auto.conf'
-CONF
-	return;
-}
-
-# An upgrade leaves the consensus directory in its place.  So its identity gets the inode of the unpacked
-# directory, and no birth time (src/storage/identity.c).
-sub claim
-{
-	my ($directory) = @_;
-	my $identity = slurp_file("$directory/identity");
-
-	substr($identity, 48, 8) = pack('Q<', (stat $directory)[1]);
-	substr($identity, 120, 8) = pack('Q<', 0);
-	substr($identity, 252, 4) = pack('L<', crc32c(substr($identity, 0, 252)));
-	unlink("$directory/identity");
-	append_to_file("$directory/identity", $identity);
-	return;
-}
 
 sub check_state
 {
