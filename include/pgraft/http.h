@@ -176,11 +176,15 @@ extern int	pgraft_httpd_run(const PgraftHttpOptions *options);
 
 /* ---- src/httpd/parse.c: pure ---- */
 
-/* Parses the raw target of a request line into the path and the query fields of the request. */
-extern void pgraft_http_parse_target(const char *target, PgraftHttpRequest *request);
+/*
+ * Adds one decoded parameter to the query fields of the request, whose path must be set.  An invalid
+ * parameter sets query_fault.  Name and value must each be followed by a NUL.
+ */
+extern void pgraft_http_parse_parameter(const char *name, size_t name_length, const char *value,
+										size_t value_length, PgraftHttpRequest *request);
 
-/* Extracts user and password from a Basic Authorization header.  Leaves both empty for any other value. */
-extern void pgraft_http_parse_authorization(const char *value, PgraftHttpRequest *request);
+/* Stores a decoded login.  Leaves user and password empty if either is NULL or too long. */
+extern void pgraft_http_set_login(const char *user, const char *password, PgraftHttpRequest *request);
 
 /* Returns whether the Accept header prefers HTML to JSON. */
 extern bool pgraft_http_prefers_page(const char *accept);

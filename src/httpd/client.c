@@ -50,10 +50,14 @@ static PgraftClient *find_oldest(void);
 static void drop(PgraftClient *client);
 static bool is_local(const struct sockaddr_storage *address);
 static PgraftClient *client_of(struct MHD_Connection *connection);
-static void *take_target(void *unused, const char *target, struct MHD_Connection *connection);
+static void *check_target(void *unused, const char *target, struct MHD_Connection *connection);
 static enum MHD_Result serve(void *unused, struct MHD_Connection *connection, const char *url,
 							 const char *method, const char *version, const char *data,
 							 size_t *size, void **request);
+static void take_target(PgraftClient *client, const char *path);
+static enum MHD_Result take_parameter(void *request, enum MHD_ValueKind kind, const char *name,
+									  size_t name_length, const char *value, size_t value_length);
+static void take_login(PgraftClient *client);
 static void take_headers(PgraftClient *client, const char *method);
 static int	method_of_name(const char *name);
 static void take_body(PgraftClient *client, const char *data, size_t size);
@@ -104,7 +108,7 @@ pgraft_httpd_start(const PgraftHttpOptions *options)
 	pgraft_httpd_trust(options->identify);
 	daemon = MHD_start_daemon(flags, 0, NULL, NULL, serve, NULL,
 							  MHD_OPTION_EXTERNAL_LOGGER, record_error, NULL,
-							  MHD_OPTION_URI_LOG_CALLBACK, take_target, NULL,
+							  MHD_OPTION_URI_LOG_CALLBACK, check_target, NULL,
 							  MHD_OPTION_NOTIFY_CONNECTION, follow_connection, NULL,
 							  MHD_OPTION_CONNECTION_LIMIT, 2 * PGRAFT_HTTPD_MAX_CLIENTS,
 							  MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t) CONNECTION_MEMORY,
@@ -302,14 +306,15 @@ client_of(struct MHD_Connection *connection)
 	return info != NULL ? info->socket_context : NULL;
 }
 
+/* Looks for %00 in the raw path.  The decoded path would end there, and could pass for a route. */
 static void *
-take_target(void *unused, const char *target, struct MHD_Connection *connection)
+check_target(void *unused, const char *target, struct MHD_Connection *connection)
 {
 	PgraftClient *client = client_of(connection);
 
 	(void) unused;
 	if (client != NULL)
-		pgraft_http_parse_target(target, &client->request);
+		client->path_has_nul = memmem(target, strcspn(target, "?"), "%00", 3) != NULL;
 	return NULL;
 }
 
@@ -324,7 +329,6 @@ serve(void *unused, struct MHD_Connection *connection, const char *url, const ch
 	PgraftClient *client = client_of(connection);
 
 	(void) unused;
-	(void) url;
 	(void) request;
 	if (client == NULL || client->state == PGRAFT_CLIENT_DROPPED)
 		return MHD_NO;
@@ -333,6 +337,8 @@ serve(void *unused, struct MHD_Connection *connection, const char *url, const ch
 	if (!client->has_headers)
 	{
 		client->has_headers = true;
+		take_target(client, url);
+		take_login(client);
 		take_headers(client, method);
 		return MHD_YES;
 	}
@@ -350,6 +356,37 @@ serve(void *unused, struct MHD_Connection *connection, const char *url, const ch
 	return MHD_YES;
 }
 
+/* Stores the path and the query.  A path that cannot be stored whole stays "", which is no route. */
+static void
+take_target(PgraftClient *client, const char *path)
+{
+	PgraftHttpRequest *request = &client->request;
+
+	if (!client->path_has_nul && strlen(path) < sizeof(request->path))
+		memcpy(request->path, path, strlen(path) + 1);
+	(void) MHD_get_connection_values_n(client->connection, MHD_GET_ARGUMENT_KIND, take_parameter, request);
+}
+
+static enum MHD_Result
+take_parameter(void *request, enum MHD_ValueKind kind, const char *name, size_t name_length,
+			   const char *value, size_t value_length)
+{
+	(void) kind;
+	pgraft_http_parse_parameter(name, name_length, value != NULL ? value : "", value_length, request);
+	return MHD_YES;
+}
+
+static void
+take_login(PgraftClient *client)
+{
+	char	   *password = NULL;
+	char	   *user = MHD_basic_auth_get_username_password(client->connection, &password);
+
+	pgraft_http_set_login(user, password, &client->request);
+	MHD_free(user);
+	MHD_free(password);
+}
+
 static void
 take_headers(PgraftClient *client, const char *method)
 {
@@ -360,9 +397,6 @@ take_headers(PgraftClient *client, const char *method)
 	client->request.wants_page =
 		pgraft_http_prefers_page(MHD_lookup_connection_value(client->connection, MHD_HEADER_KIND,
 															 MHD_HTTP_HEADER_ACCEPT));
-	pgraft_http_parse_authorization(MHD_lookup_connection_value(client->connection, MHD_HEADER_KIND,
-																MHD_HTTP_HEADER_AUTHORIZATION),
-									&client->request);
 	client->request.length_known = length != NULL ||
 		MHD_lookup_connection_value(client->connection, MHD_HEADER_KIND,
 									MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;

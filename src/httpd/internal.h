@@ -48,6 +48,7 @@ typedef struct PgraftClient
 	long long	deadline;		/* pgraft_httpd_now() */
 	struct MHD_Connection *connection;
 	bool		has_headers;	/* the headers of its request are there */
+	bool		path_has_nul;	/* its path contains %00 */
 	bool		speaks_1_0;		/* the version of HTTP */
 	bool		opening_is_all; /* of its request, and no more */
 	PgraftOpening opening;

@@ -1,11 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * parse.c
- *	  Parses a client's request: its target and two headers.
+ *	  Interprets the parts of a request that libmicrohttpd has decoded.
  *
- * Pure: no I/O, no allocation, no PostgreSQL.  Every byte may be an attacker's.  What is
- * too long or cannot be read is never cut short, which would make something else of it: a
- * path becomes "", which is none of ours, and a query gets a fault that says why.
+ * The functions are pure: they use no I/O, no allocation and nothing of PostgreSQL.  Every byte may be
+ * an attacker's.  A value that is too long is never truncated, because that would change its meaning.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -26,56 +25,40 @@
 #define READINESS "/readiness"	/* the only check that has a mode */
 #define BLANKS " \t\r\n"
 
-static void parse_parameter(const char *name, const char *value, PgraftHttpRequest *request);
+static void take_parameter(const char *name, const char *value, PgraftHttpRequest *request);
 static void add_tag(const char *name, const char *value, PgraftHttpRequest *request);
 static bool parse_size(const char *text, unsigned long long *bytes);
 static void refuse(PgraftHttpRequest *request, const char *name, const char *reason);
 static char *trim(char *text);
-static const char *decode(const char *from, const char *ends, char *buffer, size_t size);
-static int	hex_value(char digit);
-static int	base64_value(char digit);
 static bool copy(char *buffer, size_t size, const char *from);
 static double quality(const char *accept, const char *type);
 
 /* ----------------------------------------------------------------
- * Target
+ * The query
  * ----------------------------------------------------------------
  */
 
 void
-pgraft_http_parse_target(const char *target, PgraftHttpRequest *request)
+pgraft_http_parse_parameter(const char *name, size_t name_length, const char *value, size_t value_length,
+							PgraftHttpRequest *request)
 {
-	char		name[PGRAFT_HTTP_NAME_SIZE + sizeof(TAG_PREFIX)];
-	char		value[PGRAFT_HTTP_VALUE_SIZE];
-	const char *rest = decode(target, "?#", request->path, sizeof(request->path));
+	char		own_name[PGRAFT_HTTP_NAME_SIZE + sizeof(TAG_PREFIX)];
+	char		own_value[PGRAFT_HTTP_VALUE_SIZE];
 
-	if (rest == NULL)
-	{
-		request->path[0] = '\0';
-		rest = target + strcspn(target, "?#");
-	}
-	while (*rest == '?' || *rest == '&')
-	{
-		const char *end = rest + 1 + strcspn(rest + 1, "&#");
-		const char *equals = decode(rest + 1, "=&#", name, sizeof(name));
-
-		value[0] = '\0';
-		if (equals == NULL)
-			snprintf(name, sizeof(name), "%.*s", (int) (end - rest - 1), rest + 1);
-		if (request->parameter[0] == '\0')
-			snprintf(request->parameter, sizeof(request->parameter), "%.*s", PGRAFT_HTTP_NAME_SIZE - 1, name);
-		if (equals == NULL ||
-			(*equals == '=' && decode(equals + 1, "&#", value, sizeof(value)) == NULL))
-			refuse(request, name, "it is too long, or its percent-encoding is invalid");
-		else
-			parse_parameter(trim(name), trim(value), request);
-		rest = end;
-	}
+	if (request->parameter[0] == '\0')
+		snprintf(request->parameter, sizeof(request->parameter), "%.*s", PGRAFT_HTTP_NAME_SIZE - 1,
+				 name[0] == '\0' && name_length > 0 ? "%00" : name);
+	if (strlen(name) != name_length || strlen(value) != value_length)
+		refuse(request, name, "it contains %00");
+	else if (!copy(own_name, sizeof(own_name), name) || !copy(own_value, sizeof(own_value), value))
+		refuse(request, name, "it is too long");
+	else
+		take_parameter(trim(own_name), trim(own_value), request);
 }
 
 /* Ignores unknown parameters, because clients add their own to bypass caches. */
 static void
-parse_parameter(const char *name, const char *value, PgraftHttpRequest *request)
+take_parameter(const char *name, const char *value, PgraftHttpRequest *request)
 {
 	if (strcasecmp(name, "lag") == 0)
 	{
@@ -149,7 +132,7 @@ static void
 refuse(PgraftHttpRequest *request, const char *name, const char *reason)
 {
 	if (request->query_fault[0] == '\0')
-		snprintf(request->query_fault, sizeof(request->query_fault), "invalid parameter \"%s\": %s",
+		snprintf(request->query_fault, sizeof(request->query_fault), "invalid parameter \"%.80s\": %s",
 				 name, reason);
 }
 
@@ -161,49 +144,6 @@ trim(char *text)
 	while (length > 0 && strchr(BLANKS, text[length - 1]) != NULL)
 		text[--length] = '\0';
 	return text + strspn(text, BLANKS);
-}
-
-/*
- * Copies up to the first character of `ends` or the end, which it returns.  NULL: too
- * long, or not a proper encoding.
- */
-static const char *
-decode(const char *from, const char *ends, char *buffer, size_t size)
-{
-	size_t		n = 0;
-
-	for (; *from != '\0' && strchr(ends, *from) == NULL; from++)
-	{
-		char		byte = *from;
-
-		if (byte == '%')
-		{
-			int			high = hex_value(from[1]);
-			int			low = high < 0 ? -1 : hex_value(from[2]);
-
-			if (low < 0 || (high == 0 && low == 0))
-				return NULL;
-			byte = (char) (high * 16 + low);
-			from += 2;
-		}
-		else if (byte == '+')
-			byte = ' ';
-		if (n == size - 1)
-			return NULL;
-		buffer[n++] = byte;
-	}
-	buffer[n] = '\0';
-	return from;
-}
-
-static int
-hex_value(char digit)
-{
-	if (digit >= '0' && digit <= '9')
-		return digit - '0';
-	if (digit >= 'a' && digit <= 'f')
-		return digit - 'a' + 10;
-	return digit >= 'A' && digit <= 'F' ? digit - 'A' + 10 : -1;
 }
 
 /* False and "" if it does not fit. */
@@ -224,52 +164,12 @@ copy(char *buffer, size_t size, const char *from)
  * ----------------------------------------------------------------
  */
 
-/* "Basic " and the base64 of user:password.  Anything else leaves both empty. */
 void
-pgraft_http_parse_authorization(const char *value, PgraftHttpRequest *request)
+pgraft_http_set_login(const char *user, const char *password, PgraftHttpRequest *request)
 {
-	char		decoded[PGRAFT_HTTP_NAME_SIZE + PGRAFT_HTTP_VALUE_SIZE];
-	unsigned int bits = 0;
-	int			n_bits = 0;
-	size_t		n = 0;
-	char	   *colon;
-
-	request->user[0] = request->password[0] = '\0';
-	if (value == NULL || strncasecmp(value, "Basic ", 6) != 0)
-		return;
-	for (value += 6; *value != '\0' && *value != '='; value++)
-	{
-		int			digit = base64_value(*value);
-
-		if (digit < 0 || n == sizeof(decoded) - 1)
-			return;
-		bits = (bits << 6 | (unsigned int) digit) & 0xffffff;
-		n_bits += 6;
-		if (n_bits < 8)
-			continue;
-		n_bits -= 8;
-		decoded[n] = (char) (bits >> n_bits & 0xff);
-		if (decoded[n++] == '\0')
-			return;
-	}
-	decoded[n] = '\0';
-	colon = strchr(decoded, ':');
-	if (colon == NULL)
-		return;
-	*colon = '\0';
-	if (!copy(request->user, sizeof(request->user), decoded) ||
-		!copy(request->password, sizeof(request->password), colon + 1))
+	if (user == NULL || password == NULL || !copy(request->user, sizeof(request->user), user) ||
+		!copy(request->password, sizeof(request->password), password))
 		request->user[0] = request->password[0] = '\0';
-}
-
-static int
-base64_value(char digit)
-{
-	static const char digits[] =
-		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-	const char *found = digit != '\0' ? strchr(digits, digit) : NULL;
-
-	return found != NULL ? (int) (found - digits) : -1;
 }
 
 /* A type that only a wildcard covers was not requested. */

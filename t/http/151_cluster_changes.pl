@@ -61,6 +61,8 @@ sub access
 	like($reload->(login => undef), qr/^401 /, 'a change without a password gets 401');
 	like($reload->(login => 'admin:a secreT'), qr/^401 /, 'a change with a wrong password gets 401');
 	like($reload->(login => 'admin:a secret '), qr/^401 /, 'a change with a trailing blank in the password gets 401');
+	like($reload->(login => undef, head => "Authorization: $_\r\n"), qr/^401 /, "a change with the login \"$_\" gets 401")
+	  for 'Basic', 'Basic YWRtaW4=', 'Basic ****', 'Bearer YWRtaW46YSBzZWNyZXQ=';
 	like($cluster->http($standby, '/reload', method => 'POST')->{head}, qr/^WWW-Authenticate: Basic realm="Patroni"\r?$/m,
 		'the answer 401 asks for basic authentication');
 	is($reload->(), "202 reload scheduled\n", 'a change with the right password is accepted');

@@ -3,9 +3,9 @@
  * fuzz_http.c
  *	  Fuzz target: what the HTTP service itself parses of a request.
  *
- * The first byte of an input chooses what the rest is: a target, one of two headers, or a
- * body.  Whatever comes in, strings end and counts are within their bounds, and parsing the
- * same again gives the same.
+ * The first byte of an input chooses what the rest is: the lines of a query, a login, an Accept
+ * header, or a body.  libmicrohttpd has decoded the first two.  Whatever comes in, strings end and
+ * counts are within their bounds, and parsing the same again gives the same.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,6 +20,7 @@
 #define MAX_INPUT_BYTES 65536
 
 static void parse(int kind, const char *text, size_t length, PgraftHttpRequest *request);
+static void parse_query(const char *text, size_t length, PgraftHttpRequest *request);
 static void check(const PgraftHttpRequest *request);
 static void check_body(const char *text, size_t length);
 
@@ -56,10 +57,10 @@ parse(int kind, const char *text, size_t length, PgraftHttpRequest *request)
 	switch (kind)
 	{
 		case 0:
-			pgraft_http_parse_target(text, request);
+			parse_query(text, length, request);
 			break;
 		case 1:
-			pgraft_http_parse_authorization(text, request);
+			pgraft_http_set_login(text, strchr(text, ':'), request);
 			break;
 		case 2:
 			request->wants_page = pgraft_http_prefers_page(text);
@@ -69,6 +70,35 @@ parse(int kind, const char *text, size_t length, PgraftHttpRequest *request)
 				check_body(text, length);
 			break;
 	}
+}
+
+/* Takes each line for "name=value". */
+static void
+parse_query(const char *text, size_t length, PgraftHttpRequest *request)
+{
+	char	   *copy = palloc(length + 1);
+	char	   *end;
+
+	memcpy(copy, text, length);
+	copy[length] = '\n';
+	strlcpy(request->path, "/readiness", sizeof(request->path));
+	for (char *name = copy; name < copy + length; name = end + 1)
+	{
+		char	   *equals;
+
+		end = memchr(name, '\n', (size_t) (copy + length + 1 - name));
+		equals = memchr(name, '=', (size_t) (end - name));
+		*end = '\0';
+		if (equals == NULL)
+			pgraft_http_parse_parameter(name, (size_t) (end - name), "", 0, request);
+		else
+		{
+			*equals = '\0';
+			pgraft_http_parse_parameter(name, (size_t) (equals - name), equals + 1,
+										(size_t) (end - equals - 1), request);
+		}
+	}
+	pfree(copy);
 }
 
 static void
@@ -114,11 +144,11 @@ void
 fuzz_write_seeds(const char *directory)
 {
 	static const char *const seeds[][2] = {
-		{"target", "0/replica?lag=10MB&tag_zone=a%20b&mode=write&replication_state=streaming"},
-		{"encoded", "0/%70rimary%00x?lag=99999999999TB&tag_=%f"},
-		{"fraction", "0/readiness?LAG=+1.5e1%20gb&mode=Apply&tag_on"},
+		{"query", "0lag=10MB\ntag_zone=a b\nmode=write\nreplication_state=streaming"},
+		{"large", "0lag=99999999999TB\ntag_="},
+		{"fraction", "0LAG= 1.5e1 gb\nmode=Apply\ntag_on"},
 		{"escapes", "3\xEF\xBB\xBF{\r\n\"le\\u0061der\": \"\\ud83d\\ude00\\/\", \"member\": 2.0}"},
-		{"login", "1Basic dXNlcjpwYXNzOndvcmQ="},
+		{"login", "1user:pass:word"},
 		{"accept", "2text/html,application/xhtml+xml;q=0.9,application/json;q=0.95"},
 		{"body", "3{\"leader\": \"a\", \"member\": \"n\\\"2\", \"x\": {\"y\": [1, \"]\"]}, \"pause\": null}"}
 	};

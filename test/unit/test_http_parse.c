@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_http_parse.c
- *	  What the HTTP service makes of targets, headers and bodies.
+ *	  What the HTTP service makes of parameters, headers and bodies.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -20,10 +20,16 @@ static PgraftHttpRequest request;
 static PgraftHttpBody body;
 
 static void
-parse(const char *target)
+begin(const char *path)
 {
 	memset(&request, 0, sizeof(request));
-	pgraft_http_parse_target(target, &request);
+	strlcpy(request.path, path, sizeof(request.path));
+}
+
+static void
+add(const char *name, const char *value)
+{
+	pgraft_http_parse_parameter(name, strlen(name), value, strlen(value), &request);
 }
 
 static bool
@@ -33,44 +39,54 @@ has_fault(void)
 }
 
 static void
-test_target(void)
+test_parameters(void)
 {
-	char		long_path[200];
-
-	parse("/replica?lag=10MB&tag_zone=a%20b&tag_on&replication_state=in+archive+recovery&mode=write&x=y#end");
-	ok(strcmp(request.path, "/replica") == 0, "a path ends before the query");
-	ok(request.lag_given && !has_fault(), "a limit is found");
+	begin("/replica");
+	add("Mode", " WRITE ");
+	add("lag", "10MB");
+	add("TAG_zone", " a b ");
+	add("tag_on", "");
+	add("replication_state", "in archive recovery");
+	add("x", "y");
+	ok(request.lag_given && !has_fault(), "a limit is found, and an unknown parameter is ignored");
 	is_u64(request.lag, 10 * 1024 * 1024, "a lag of 10MB is converted to bytes");
 	ok(request.n_tags == 2 && strcmp(request.tags[0].name, "zone") == 0 &&
-	   strcmp(request.tags[0].value, "a b") == 0, "a tag is decoded");
+	   strcmp(request.tags[0].value, "a b") == 0, "a tag loses the blanks around its value");
 	ok(strcmp(request.tags[1].name, "on") == 0 && request.tags[1].value[0] == '\0',
 	   "a tag can be without a value");
-	ok(strcmp(request.replication_state, "in archive recovery") == 0, "a plus sign is a blank");
-	ok(request.write_mode, "the mode is found");
-	parse("/%70rimary");
-	ok(strcmp(request.path, "/primary") == 0, "a path is decoded");
-
-	memset(long_path, 'x', sizeof(long_path) - 1);
-	long_path[0] = '/';
-	long_path[sizeof(long_path) - 1] = '\0';
-	parse(long_path);
-	ok(request.path[0] == '\0', "a path that is too long is not cut short");
-	parse("/primary%00/x?lag=1");
-	ok(request.path[0] == '\0' && request.lag_given, "a path with a NUL is none of ours");
-	parse("/replica?tag_a=%4");
-	ok(has_fault(), "half an encoding is a fault");
-	parse("/r?tag_1&tag_2&tag_3&tag_4&tag_5&tag_6&tag_7&tag_8&tag_9");
-	ok(request.n_tags == PGRAFT_HTTP_MAX_TAGS && has_fault(), "there can be too many tags");
-	parse("/r?Mode=+WRITE+&TAG_zone=+a+&replication_state=Streaming");
-	ok(request.write_mode && strcmp(request.tags[0].value, "a") == 0 && !has_fault(),
-	   "a query can have blanks and capitals");
+	ok(strcmp(request.replication_state, "in archive recovery") == 0, "the state is found");
+	ok(request.write_mode, "the mode can have blanks and capitals");
 	ok(strcmp(request.parameter, "Mode") == 0, "the first parameter is known by name");
-	parse("/readiness?mode=wrote");
+	begin("/replica");
+	add("mode", "ro");
+	ok(!has_fault(), "checks other than /readiness ignore the mode");
+}
+
+static void
+test_refused_parameters(void)
+{
+	begin("/replica");
+	for (int i = 0; i <= PGRAFT_HTTP_MAX_TAGS; i++)
+		add("tag_a", "");
+	ok(request.n_tags == PGRAFT_HTTP_MAX_TAGS && has_fault(), "there can be too many tags");
+	begin("/readiness");
+	add("mode", "wrote");
 	ok(strstr(request.query_fault, "\"mode\"") != NULL, "an unknown mode is no silent default");
-	parse("/replica?mode=ro");
-	ok(!has_fault(), "other checks have no mode, and ignore that parameter");
-	parse("/r?replication_state=stream");
+	begin("/replica");
+	add("replication_state", "stream");
 	ok(strstr(request.query_fault, "\"replication_state\"") != NULL, "an unknown state is named");
+	begin("/replica");
+	add("tag_a", psprintf("%0*d", PGRAFT_HTTP_VALUE_SIZE, 0));
+	ok(request.n_tags == 0 && strstr(request.query_fault, "too long") != NULL, "a long value is not truncated");
+	begin("/replica");
+	add(psprintf("tag_%01000d", 0), "a");
+	ok(request.n_tags == 0 && strstr(request.query_fault, "too long") != NULL, "a long name is not truncated");
+	begin("/replica");
+	pgraft_http_parse_parameter("lag", 3, "1\0kB", 4, &request);
+	ok(!request.lag_given && strstr(request.query_fault, "%00") != NULL, "a value with a NUL is refused");
+	begin("/switchover");
+	pgraft_http_parse_parameter("\0a", 2, "", 0, &request);
+	ok(has_fault() && request.parameter[0] != '\0', "a name with a NUL is refused, and counts as a parameter");
 }
 
 static void
@@ -78,50 +94,45 @@ test_sizes(void)
 {
 	static const struct
 	{
-		const char *target;
+		const char *value;
 		bool		good;
 		unsigned long long bytes;
 	}			cases[] = {
-		{"/?lag=0", true, 0}, {"/?lag=1024", true, 1024}, {"/?lag=1kB", true, 1024},
-		{"/?lag=1kb", true, 1024}, {"/?lag=2%20GB", true, 2ULL << 30}, {"/?lag=1TB", true, 1ULL << 40},
-		{"/?lag=", false, 0}, {"/?lag=-1", false, 0}, {"/?lag=1,5MB", false, 0}, {"/?lag=1PB", false, 0},
-		{"/?lag=1.5MB", true, 3 << 19}, {"/?lag=.5+gb", true, 1 << 29}, {"/?lag=+1%2E5kB%20", true, 1536},
-		{"/?lag=%2B1e3", true, 1000}, {"/?lag=0x10", true, 16}, {"/?LAG=7.6+bytes", true, 8},
-		{"/?lag=nan", false, 0}, {"/?lag=inf", false, 0}, {"/?lag=MB", false, 0}, {"/?lag=1M", false, 0},
-		{"/?lag=99999999999999999999", false, 0}, {"/?lag=99999999999TB", false, 0}
+		{"0", true, 0}, {"1024", true, 1024}, {"1kB", true, 1024},
+		{"1kb", true, 1024}, {"2 GB", true, 2ULL << 30}, {"1TB", true, 1ULL << 40},
+		{"", false, 0}, {"-1", false, 0}, {"1,5MB", false, 0}, {"1PB", false, 0},
+		{"1.5MB", true, 3 << 19}, {".5 gb", true, 1 << 29}, {" 1.5kB ", true, 1536},
+		{"+1e3", true, 1000}, {"0x10", true, 16}, {"7.6 bytes", true, 8},
+		{"nan", false, 0}, {"inf", false, 0}, {"MB", false, 0}, {"1M", false, 0},
+		{"99999999999999999999", false, 0}, {"99999999999TB", false, 0}
 	};
 	size_t		i;
 
 	for (i = 0; i < lengthof(cases); i++)
 	{
-		parse(cases[i].target);
+		begin("/");
+		add("LAG", cases[i].value);
 		ok(request.lag_given == cases[i].good && has_fault() == !cases[i].good &&
-		   (!cases[i].good || request.lag == cases[i].bytes), "size in \"%s\"", cases[i].target);
+		   (!cases[i].good || request.lag == cases[i].bytes), "size \"%s\"", cases[i].value);
 	}
 }
 
 static bool
-has_login(const char *value, const char *user, const char *password)
+is_stored(const char *user, const char *password)
 {
 	memset(&request, 'x', sizeof(request));
-	pgraft_http_parse_authorization(value, &request);
-	return strcmp(request.user, user) == 0 && strcmp(request.password, password) == 0;
+	pgraft_http_set_login(user, password, &request);
+	return request.user[0] != '\0' || request.password[0] != '\0';
 }
 
 static void
 test_headers(void)
 {
-	char		huge[1000] = "Basic ";
-
-	ok(has_login("Basic dXNlcjpwYXNzOndvcmQ=", "user", "pass:word"), "a password can have a colon");
-	ok(has_login("basic dXNlcjo=", "user", ""), "a password can be empty");
-	ok(has_login(NULL, "", ""), "no header, no login");
-	ok(has_login("Bearer dXNlcjpwYXNz", "", ""), "another kind of login is none");
-	ok(has_login("Basic dXNlcg==", "", ""), "a user alone is none");
-	ok(has_login("Basic dXNl*jpwYXNz", "", ""), "what is no base64 is none");
-	ok(has_login("Basic dXNlcjpwYQBzcw==", "", ""), "one with a NUL is none");
-	memset(huge + 6, 'Q', sizeof(huge) - 7);
-	ok(has_login(huge, "", ""), "one that is too long is none");
+	ok(is_stored("user", "pass:word") && strcmp(request.user, "user") == 0 &&
+	   strcmp(request.password, "pass:word") == 0, "a login is stored");
+	ok(!is_stored(NULL, NULL), "a request without the header has no login");
+	ok(!is_stored(psprintf("%0*d", PGRAFT_HTTP_NAME_SIZE, 0), "a"), "a long user name is not truncated");
+	ok(!is_stored("a", psprintf("%0*d", PGRAFT_HTTP_VALUE_SIZE, 0)), "a long password is not truncated");
 
 	ok(pgraft_http_prefers_page("text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"),
 	   "a browser wants a page");
@@ -222,7 +233,8 @@ test_refused_bodies(void)
 int
 main(void)
 {
-	test_target();
+	test_parameters();
+	test_refused_parameters();
 	test_sizes();
 	test_headers();
 	test_bodies();
