@@ -26,8 +26,6 @@
 #include "tls_internal.h"
 
 #define MAX_FILE_BYTES (256 * 1024 * 1024)
-#define BYTE_ORDER_MARK "\xEF\xBB\xBF"
-#define MARK_LENGTH 3
 
 static int	read_text(const char *path, PgraftTlsText *text);
 static void free_text(PgraftTlsText *text);
@@ -35,6 +33,7 @@ static uint64 fingerprint_of(const PgraftTlsText *text);
 static PgraftErrorCode check_key_permissions(const char *file, PgraftError *error);
 static PgraftTlsFault parse_certificates(PgraftCredentials *credentials, const PgraftTlsText *texts,
 										 PgraftTlsFile file, PgraftError *error);
+static int	count_certificates(const PgraftTlsText *text);
 static PgraftTlsFault parse_key(PgraftCredentials *credentials, const PgraftTlsText *texts,
 								PgraftError *error);
 static bool parse_lists(PgraftLists *lists, const PgraftTlsText *text);
@@ -252,14 +251,10 @@ static PgraftTlsFault
 parse_certificates(PgraftCredentials *credentials, const PgraftTlsText *texts, PgraftTlsFile file,
 				   PgraftError *error)
 {
-	static const char hidden[] = BYTE_ORDER_MARK "-----BEGIN CERTIFICATE";
 	const PgraftTlsText *text = &texts[file];
 	PgraftCertificates *all = sk_X509_new_null();
 	BIO		   *input = BIO_new_mem_buf(text->data, (int) text->length);
-	const char *rest = text->data;
-	size_t		left = text->length;
 	X509	   *certificate;
-	int			n_written = 0;
 
 	*(file == PGRAFT_TLS_CA ? &credentials->ca_certificates : &credentials->own) = all;
 	ERR_clear_error();
@@ -273,16 +268,29 @@ parse_certificates(PgraftCredentials *credentials, const PgraftTlsText *texts, P
 	if (sk_X509_num(all) < 1 || !is_end_of_pem())
 		return refuse_text(texts, file, error);
 	ERR_clear_error();
-
-	/* OpenSSL skips a mark in some positions only */
-	while ((rest = memmem(rest, left, hidden + MARK_LENGTH, strlen(hidden) - MARK_LENGTH)) != NULL)
-	{
-		left = text->length - (size_t) (++rest - text->data);
-		n_written++;
-	}
-	credentials->has_stray_mark[file] = n_written > sk_X509_num(all) &&
-		memmem(text->data, text->length, hidden, strlen(hidden)) != NULL;
+	credentials->has_unread_certificate[file] = count_certificates(text) > sk_X509_num(all);
 	return PGRAFT_TLS_FINE;
+}
+
+/*
+ * Counts the certificates in a text, except those that are commented out.  OpenSSL silently skips one that
+ * has anything before its first dash, such as indentation or the byte order mark of a concatenated file.
+ */
+static int
+count_certificates(const PgraftTlsText *text)
+{
+	static const char begin[] = "-----BEGIN CERTIFICATE-----";
+	const char *end = text->data + text->length;
+	const char *at = text->data;
+	int			n = 0;
+
+	for (; (at = memmem(at, (size_t) (end - at), begin, strlen(begin))) != NULL; at++)
+	{
+		const char *newline = memrchr(text->data, '\n', (size_t) (at - text->data));
+
+		n += (newline != NULL ? newline[1] : text->data[0]) != '#';
+	}
+	return n;
 }
 
 static PgraftTlsFault

@@ -32,8 +32,7 @@ typedef struct PgraftCredentials
 	EVP_PKEY   *key;
 	PgraftCertificates *ca_certificates;
 	PgraftLists *lists;
-	bool		has_stray_mark[PGRAFT_TLS_FILES];	/* a byte order mark hides
-													 * a certificate */
+	bool		has_unread_certificate[PGRAFT_TLS_FILES];
 } PgraftCredentials;
 
 struct PgraftTls

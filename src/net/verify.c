@@ -61,7 +61,7 @@ static PgraftTlsFault explain(const Verification *verification, X509_STORE_CTX *
 							  PgraftError *error);
 static PgraftTlsFault check_dates(const Verification *verification, PgraftError *error);
 static bool has_name(const Verification *verification, const char *name, PgraftError *error);
-static PgraftTlsFault check_marks(const PgraftTls *tls, PgraftError *error);
+static PgraftTlsFault check_all_read(const PgraftTls *tls, PgraftError *error);
 static PgraftTlsFault check_binding(const Verification *verification, PgraftError *error);
 static PgraftTlsFault check_handshake(const PgraftTls *tls, PgraftError *error);
 static bool visit_names(X509 *certificate, NameVisitor visit, void *argument);
@@ -183,8 +183,8 @@ pgraft_verify_own(const PgraftTls *tls, uint32 ignored, PgraftCertificates **cha
 	PgraftTlsFault of_dates = check_dates(&verification, NULL);
 	PgraftTlsFault fault = unless_ignored(of_chain, ignored);
 
-	if (unless_ignored(check_marks(tls, NULL), ignored) != PGRAFT_TLS_FINE)
-		fault = check_marks(tls, error);
+	if (unless_ignored(check_all_read(tls, NULL), ignored) != PGRAFT_TLS_FINE)
+		fault = check_all_read(tls, error);
 	if (fault == PGRAFT_TLS_FINE)
 		fault = unless_ignored(check_dates(&verification, error), ignored);
 
@@ -368,15 +368,15 @@ has_name(const Verification *verification, const char *name, PgraftError *error)
 }
 
 static PgraftTlsFault
-check_marks(const PgraftTls *tls, PgraftError *error)
+check_all_read(const PgraftTls *tls, PgraftError *error)
 {
-	const bool *marks = tls->credentials.has_stray_mark;
+	const bool *unread = tls->credentials.has_unread_certificate;
 
-	if (!marks[PGRAFT_TLS_CERTIFICATE] && !marks[PGRAFT_TLS_CA])
+	if (!unread[PGRAFT_TLS_CERTIFICATE] && !unread[PGRAFT_TLS_CA])
 		return PGRAFT_TLS_FINE;
-	pgraft_error(error, PGRAFT_ERR_CONFIG, "a byte order mark in file \"%s\" hides a certificate from OpenSSL",
-				 marks[PGRAFT_TLS_CA] ? tls->options.ssl_ca_file : tls->options.ssl_cert_file);
-	pgraft_error_hint(error, "Remove the byte order marks from the file.");
+	pgraft_error(error, PGRAFT_ERR_CONFIG, "file \"%s\" contains a certificate that OpenSSL does not read",
+				 unread[PGRAFT_TLS_CA] ? tls->options.ssl_ca_file : tls->options.ssl_cert_file);
+	pgraft_error_hint(error, "Remove whatever precedes \"-----BEGIN\" in its line, such as spaces or a byte order mark.");
 	return PGRAFT_TLS_UNUSABLE;
 }
 

@@ -52,6 +52,7 @@ sub accepted_forms
 	loads('the chain in the CA file', FINE, crt => $own, ca => $issuing . $root . $policy);
 	loads('a chain in another order, with its root', FINE, crt => $own . $root . $policy . $issuing);
 	loads('CRLF and a byte order mark', FINE, map { $_ => MARK . $good{$_} =~ s/\n/\r\n/gr } keys %good);
+	loads('a CA that is commented out', FINE, ca => $root . $new_root =~ s/^/# /gmr);
 	loads('a list in DER', FINE, crl => as_der($list));
 	loads('lists in DER and PEM', FINE, crl => as_der(revocation_list('root')) . revocation_list('policy') . as_der($list));
 	loads('lists with byte order marks', FINE, crl => MARK . revocation_list('root') . MARK . $list);
@@ -81,7 +82,8 @@ sub refused_forms
 		[ 'the CA before the certificate', qr/Put the member's certificate first/, crt => $issuing . $own . $policy ],
 		[ 'a curve that TLS does not offer', qr/a TLS handshake with certificate file .* fails/, renewed(key => 'ec -pkeyopt ec_paramgen_curve:secp256k1') ],
 		[ 'a certificate in DER', qr/DER format.*"openssl x509 -inform DER -in '\Q$volume\E\/crt'"/, crt => as_der($own) ],
-		[ 'a CA behind a byte order mark', qr/byte order mark/, ca => $root . "# new\n" . MARK . $new_root ],
+		[ 'a CA behind a byte order mark', qr/certificate that OpenSSL does not read/, ca => $root . "# new\n" . MARK . $new_root ],
+		[ 'an indented CA', qr/certificate that OpenSSL does not read/, ca => $root . $new_root =~ s/^/  /gmr ],
 		[ 'half of a list', qr/could not load certificate revocation list/, crl => $list . substr($list, 0, 100) ],
 		[ 'the list of another CA', qr/has no list of the CA that issued/, crl => revocation_list('new root') ],
 		[ 'its own revocation', qr/"CN=node1" is revoked/, crl => revocation_list('issuing', revoked => ['node1']) ],
