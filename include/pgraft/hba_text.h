@@ -53,13 +53,10 @@ extern bool pgraft_hba_admits_members(const PgraftHbaRule *rule);
 /* Returns these two rules as lines.  The type is "host" or "hostssl". */
 extern char *pgraft_hba_member_lines(const char *type);
 
-/* Returns the text after its byte order mark, which PostgreSQL cannot read. */
-extern const char *pgraft_hba_skip_bom(const char *text);
-
 /*
- * Returns a user's text as it is stored: without a byte order mark, and with a newline at the end
- * of each line.  The lines keep their numbers.  The result cannot end the block of shared rules,
- * nor continue after it.  A text of only white space gives "".
+ * Returns a user's text as it is stored, with a newline at the end of each line.  The lines keep
+ * their numbers.  The result cannot end the block of shared rules, nor continue after it.  A text
+ * of only white space gives "".
  */
 extern char *pgraft_hba_clean(const char *text);
 

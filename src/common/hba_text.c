@@ -19,7 +19,6 @@
 #include "lib/stringinfo.h"
 
 #define BLANKS " \t\r"
-#define BOM "\xEF\xBB\xBF"
 #define BLOCK_BEGIN "# BEGIN pgraft shared rules"
 #define BLOCK_END "# END pgraft shared rules"
 #define BLOCK_COMMENT ": changes here are overwritten.  Use \"pgraftctl hba\"."
@@ -152,14 +151,6 @@ pgraft_hba_member_lines(const char *type)
  * ----------------------------------------------------------------
  */
 
-const char *
-pgraft_hba_skip_bom(const char *text)
-{
-	while (strncmp(text, BOM, strlen(BOM)) == 0)
-		text += strlen(BOM);
-	return text;
-}
-
 char *
 pgraft_hba_clean(const char *text)
 {
@@ -169,9 +160,7 @@ pgraft_hba_clean(const char *text)
 
 	initStringInfo(&lines);
 	initStringInfo(&clean);
-
-	/* files that were concatenated have a byte order mark in later lines */
-	while (*(text = pgraft_hba_skip_bom(text)) != '\0')
+	while (*text != '\0')
 	{
 		size_t		length = strcspn(text, "\r\n");
 

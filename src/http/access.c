@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "pgraft/settings.h"
+#include "pgraft/text.h"
 
 #include "internal.h"
 
@@ -32,7 +33,7 @@
 
 static bool is_member(const PgraftHttpRequest *request);
 static bool read_secret(char *secret);
-static bool take_line(const char *path, char *content, char *secret);
+static bool take_line(const char *path, char *content, size_t length, char *secret);
 static bool is_equal(const char *a, const char *b);
 
 bool
@@ -99,6 +100,7 @@ read_secret(char *secret)
 	struct stat status;
 	char		content[4 * SECRET_SIZE] = "";
 	bool		good = false;
+	ssize_t		length;
 	int			fd;
 
 	memset(secret, 0, SECRET_SIZE);
@@ -118,12 +120,12 @@ read_secret(char *secret)
 		ereport(LOG,
 				(errmsg("password file \"%s\" is not used because others have access to it", path),
 				 errhint("\"chmod 0600\" on it fixes that.")));
-	else if (read(fd, content, sizeof(content) - 1) < 0)
+	else if ((length = read(fd, content, sizeof(content) - 1)) < 0)
 		ereport(LOG,
 				(errcode_for_file_access(),
 				 errmsg("could not read password file \"%s\": %m", path)));
 	else
-		good = take_line(path, content, secret);
+		good = take_line(path, content, (size_t) length, secret);
 	close(fd);
 	explicit_bzero(content, sizeof(content));
 	return good;
@@ -131,18 +133,27 @@ read_secret(char *secret)
 
 /* Copies the first line that is not empty, without a byte order mark or indentation. */
 static bool
-take_line(const char *path, char *content, char *secret)
+take_line(const char *path, char *content, size_t length, char *secret)
 {
-	char	   *line = content + (strncmp(content, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0);
+	PgraftError error;
+	const char *start = pgraft_accept_text(content, length, PG_SQL_ASCII, psprintf("password file \"%s\"", path), 1, &error);
+	char	   *line = unconstify(char *, start);
 	char	   *colon;
 
+	if (start == NULL)
+	{
+		ereport(LOG,
+				(errmsg("%s", error.message),
+				 errhint("%s", error.hint)));
+		return false;
+	}
 	line += strspn(line, " \t\r\n");
 	line[strcspn(line, "\r\n")] = '\0';
 	colon = strchr(line, ':');
 	if (colon == NULL || colon == line || colon[1] == '\0')
 		ereport(LOG,
 				(errmsg("password file \"%s\" does not begin with USER:PASSWORD", path),
-				 errhint("Save the file in UTF-8, with a first line like \"admin:secret\".")));
+				 errhint("Write a first line like \"admin:secret\".")));
 	else if (colon - line >= PGRAFT_HTTP_NAME_SIZE || strlen(colon + 1) >= PGRAFT_HTTP_VALUE_SIZE)
 		ereport(LOG,
 				(errmsg("the user or the password in file \"%s\" is too long", path),

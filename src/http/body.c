@@ -23,6 +23,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/http.h"
+#include "pgraft/text.h"
 
 #define BAD_REQUEST 400
 #define NOT_IMPLEMENTED 501
@@ -100,17 +101,16 @@ pgraft_http_parse_body(const char *data, size_t length, PgraftHttpKeys group, Pg
 {
 	Reader		reader = {.group = group, .body = body};
 	JsonSemAction actions = {0};
-	size_t		mark = strncmp(data, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
+	PgraftError error;
+	const char *text = pgraft_accept_text(data, length, PG_UTF8, "the body", 1, &error);
 	int			line;
 
 	memset(body, 0, sizeof(*body));
-	data += mark;
-	length -= mark;
-	if (strspn(data, " \t\r\n") == length)
+	if (text == NULL)
+		refuse(body, BAD_REQUEST, "%s", error.message);
+	else if (text[strspn(text, " \t\r\n")] == '\0')
 		return;
-	if (strlen(data) != length)
-		refuse(body, BAD_REQUEST, "the body contains a null byte: send JSON in UTF-8, without compression");
-	else if (!pgraft_parse_json(data, length, &actions, &line))
+	else if (!pgraft_parse_json(text, strlen(text), &actions, &line))
 		refuse(body, BAD_REQUEST, "the body is not valid JSON: syntax error on line %d", line);
 	else
 	{
@@ -119,7 +119,7 @@ pgraft_http_parse_body(const char *data, size_t length, PgraftHttpKeys group, Pg
 		actions.array_start = begin_array;
 		actions.object_field_start = take_key;
 		actions.scalar = take_scalar;
-		(void) pgraft_parse_json(data, length, &actions, &line);
+		(void) pgraft_parse_json(text, strlen(text), &actions, &line);
 	}
 }
 

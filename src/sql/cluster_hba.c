@@ -26,6 +26,7 @@
 #include "pgraft/hba_text.h"
 #include "pgraft/remedies.h"
 #include "pgraft/settings.h"
+#include "pgraft/text.h"
 #include "pgraft/version.h"
 
 #include "support.h"
@@ -134,6 +135,8 @@ check_rules(FunctionCallInfo fcinfo, bool warn)
 	PgraftHaLocal local;
 	PgraftHbaPlan *plan;
 	PgraftBytes given;
+	PgraftError error;
+	const char *start;
 	char	   *rules;
 
 	if (!superuser())
@@ -151,12 +154,13 @@ check_rules(FunctionCallInfo fcinfo, bool warn)
 				 errhint("Upgrade pgraft on all members, and turn off \"pgraft.hold_level\".  "
 						 "\"SELECT * FROM pgraft_releases()\" shows the members' releases.")));
 	given = pgraft_argument_bytea(fcinfo, 0, "rules");
-	if (memchr(given.data, '\0', given.length) != NULL)
+	start = pgraft_accept_text(given.data, given.length, PG_SQL_ASCII, "the rules", 1, &error);
+	if (start == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
-				 errmsg("the rules contain a null byte"),
-				 errhint("Save them as UTF-8, not as UTF-16.")));
-	rules = pgraft_hba_clean(pnstrdup(given.data, given.length));
+				 errmsg("%s", error.message),
+				 errhint("%s", error.hint)));
+	rules = pgraft_hba_clean(pnstrdup(start, given.length - (size_t) (start - given.data)));
 	pgraft_ha_read_local(&local);
 	plan = pgraft_plan_hba(rules, local.role == PGRAFT_HA_ROLE_WITNESS);
 	if (plan->error != NULL || plan->useless != NULL)

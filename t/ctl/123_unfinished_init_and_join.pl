@@ -56,7 +56,7 @@ sub init_with_unreadable_configuration
 	my $file = "$existing/postgresql.conf";
 
 	system_or_bail('initdb', '--no-sync', '-D', $existing);
-	for my $form ([ 'a typo', "work_mem = 'much\n", qr/syntax error .* line 1/ ], [ 'a null byte', "#\n#\0\nport = 1\n", qr/line 2 .* null byte/ ],
+	for my $form ([ 'a typo', "work_mem = 'much\n", qr/syntax error .* line 1/ ], [ 'a null byte', "#\n#\0\nport = 1\n", qr/line 2 .* is not text/ ],
 		[ 'a byte order mark', "\xEF\xBB\xBFport = 1\n", qr/byte order mark/ ])
 	{
 		my ($what, $text, $cause) = @$form;

@@ -288,7 +288,7 @@ sub as_typed
 		"0.2|a, 'b'", 'blanks and quotes are not part of the values');
 	local $ENV{EDITOR} = "cp $file";
 	append_to_file($file, "\0w\0o\0r\0k");
-	refused([ 'config', 'edit', '--yes', at(1) ], 1, qr/line 1 .* null byte/, 'config edit of a file in UTF-16');
+	refused([ 'config', 'edit', '--yes', at(1) ], 1, qr/line 1 .* is not text/, 'config edit of a file in UTF-16');
 	for my $line ('work_mem = much', 'wrok_mem = 5MB', "application_name = 'caf\xE9'", 'wal_level = minimal')
 	{
 		# the two sizes are good only together

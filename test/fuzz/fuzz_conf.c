@@ -32,7 +32,7 @@ static void
 check_reader(const char *text)
 {
 	CtlConfLine line = {0};
-	const char *end = text + (ctl_conf_has_mark(text) ? 3 : 0);
+	const char *end = text;
 	char	   *entry = ctl_conf_entry("a", text);
 
 	while (ctl_conf_next(text, &line))
@@ -66,9 +66,7 @@ check_editors(const char *text)
 	/* a carriage return at the very end joins the new line feed */
 	if (*text == '\0' || text[strlen(text) - 1] != '\r')
 		demand_text(ctl_conf_take_back(longer, &line), text, "an appended line is not taken back exactly");
-
-	/* a byte order mark in a later line can come first now */
-	demand(ctl_conf_has_mark(removed) || ctl_conf_get(removed, "wal_level") == NULL, "a removed entry is still there");
+	demand(ctl_conf_get(removed, "wal_level") == NULL, "a removed entry is still there");
 	pg_free(removed);
 	pg_free(replaced);
 	pg_free(longer);
@@ -115,7 +113,7 @@ fuzz_write_seeds(const char *directory)
 {
 	static const char *const seeds[][2] = {
 		{"plain", "# comment\nwal_level = logical\ninclude_dir 'conf.d'\npgraft.port=7001\n"},
-		{"windows", "\xEF\xBB\xBF  WAL_LEVEL 'minimal' # why\r\n\tshared_preload_libraries = '\"$libdir/pgraft\", b'"},
+		{"windows", "  WAL_LEVEL 'minimal' # why\r\n\tshared_preload_libraries = '\"$libdir/pgraft\", b'"},
 		{"values", "a = 'it''s \\t\\101\\''\nb -1.5e+3\nc 0x1fkB\nd = a.b\ne = x/y:z\n"},
 		{"errors", "a\nb = 'x\nc = 'x' y\n= 1\nd = 5 MB\n"}
 	};

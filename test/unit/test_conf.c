@@ -16,7 +16,6 @@
 
 #include "tap.h"
 
-#define MARK "\xEF\xBB\xBF"
 
 /* Frees `got`. */
 static void
@@ -34,7 +33,7 @@ test_values(void)
 		{"a = 1\n", "1", "a plain entry"},
 		{" \tA\t5MB", "5MB", "indentation, capitals, no equals sign and no final newline"},
 		{"a='x'\r\n", "x", "CRLF"},
-		{MARK "a = on # off\n", "on", "a byte order mark and a comment"},
+		{"a = on # off\n", "on", "a comment"},
 		{"a = 'it''s # \\'so\\''", "it's # 'so'", "quotes within quotes"},
 		{"a = '\\t\\\\\\101\\1011\\q'", "\t\\AA1q", "backslash escapes"},
 		{"a = ''", "", "an empty value"},
@@ -84,13 +83,13 @@ static void
 test_editors(void)
 {
 	static const char *const names[] = {"a", "p_*", NULL};
-	static const char *const texts[] = {"", "a = 1", "a = 1\n", "a = 1\r\n", "a = 1\r\nb = 2", "\n\n", MARK};
+	static const char *const texts[] = {"", "a = 1", "a = 1\n", "a = 1\r\n", "a = 1\r\nb = 2", "\n\n"};
 	size_t		i;
 
 	is_text(ctl_conf_entry("a", "it's\\\n"), "a = 'it''s\\\\\\n'\n", "an entry is quoted");
 	is_text(ctl_conf_replace("  A 1 # why\r\nb = 2\r\na='3'", "a", "x"), "  A 'x' # why\r\nb = 2\r\na='x'",
 			"only the values are replaced");
-	is_text(ctl_conf_remove(MARK " A = 1\r\n#a = 2\r\nab = 3\r\nP_x 4", names), MARK "#a = 2\r\nab = 3\r\n",
+	is_text(ctl_conf_remove(" A = 1\r\n#a = 2\r\nab = 3\r\nP_x 4", names), "#a = 2\r\nab = 3\r\n",
 			"only the entries are removed");
 	is_text(ctl_conf_comment_out("a = 1\r\n b = 2\r\n", 2, " old:"), "a = 1\r\n# old: b = 2\r\n", "a line becomes a comment");
 	is_text(ctl_conf_append("a = 1\r\n", "b = 2\nc = 3"), "a = 1\r\n\r\nb = 2\r\nc = 3\r\n", "new lines end as the others do");
@@ -163,7 +162,7 @@ test_arguments(void)
 		{"a=x # y ", "x # y "}, {"a=", ""}, {"a=c:\\t", "c:\\t"}, {"a=1\r", "1"}, {" a = 5 MB", "5 MB"},
 		{"a = 5MB # why", "5MB"}, {"a='it''s\\t' # why\r", "it's\t"}, {"a='/my cp' %p '/to'", "'/my cp' %p '/to'"},
 		{"search_path=\"$user\"", "\"$user\""}, {"a='\"x\"'", "\"x\""},
-		{"a=\"x\"", NULL}, {"a='x", NULL}, {"a=\xE2\x80\x98x\xE2\x80\x99", NULL}, {"=1", NULL}, {"a b=1", NULL},
+		{"a=\"x\"", NULL}, {"a='x", NULL}, {"=1", NULL}, {"a b=1", NULL},
 		{"search_path='a','b'", NULL}, {"search_path='a,b'", "a,b"}
 	};
 	size_t		i;
@@ -184,13 +183,13 @@ test_edited_files(void)
 {
 	static const char *const faults[][2] = {
 		{"\ninclude 'x'", "cannot include"}, {"\n# old Mac\ra = 1\r", "carriage return"},
-		{"\na =\xC2\xA0x", "no-break space"}, {"\na = 5 MB", "single quotes"}
+		{"\na = 5 MB", "single quotes"}
 	};
 	CtlSettings settings = {0};
 	int			number = 0;
 	size_t		i;
 
-	ok(ctl_read_edited(MARK "a = 1\r\n b 1.5min\r\n\r\nA = '\\t'", &settings, &number) == NULL && settings.n == 2 &&
+	ok(ctl_read_edited("a = 1\r\n b 1.5min\r\n\r\nA = '\\t'", &settings, &number) == NULL && settings.n == 2 &&
 	   strcmp(settings.values[0], "\t") == 0 && strcmp(settings.values[1], "1.5min") == 0,
 	   "an edited file is read as Windows saves it");
 	for (i = 0; i < lengthof(faults); i++)

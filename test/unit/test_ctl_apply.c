@@ -93,7 +93,7 @@ static void
 test_manifests(void)
 {
 	const char *first = ctl_next_manifest("", ctl_parse_spec(EXAMPLE), "");
-	CtlSpec    *untidy = ctl_parse_spec("\xEF\xBB\xBF" "CLUSTER shop # ours\r\n\r\n\tMembers='db1=10.0.0.1, db2=10.0.0.2, db3=fd00::3'\r\n"
+	CtlSpec    *untidy = ctl_parse_spec("CLUSTER shop # ours\r\n\r\n\tMembers='db1=10.0.0.1, db2=10.0.0.2, db3=fd00::3'\r\n"
 										"Application.Role = 'shop'\r\nproxy.address = 10.0.0.100/24\r\nbackup.path = /b/\r\nSettings.Work_Mem = 8MB");
 	CtlSpec    *later = ctl_parse_spec("cluster = shop\nmembers = 'a=10.0.0.9, db2=10.0.0.2'\nbackup = none");
 	const char *second = ctl_next_manifest(first, later, "");
@@ -289,7 +289,7 @@ test_restore_source(void)
 {
 	CtlSettings variables = {0};
 
-	ok(ctl_plan_restore_variables("\xEF\xBB\xBF[global]\r\n# old\r\nrepo1-path=/a\r\nrepo1-cipher-pass = a #=b\r\nlink-all=y\r\n"
+	ok(ctl_plan_restore_variables("[global]\r\n# old\r\nrepo1-path=/a\r\nrepo1-cipher-pass = a #=b\r\nlink-all=y\r\n"
 								  "[other]\nrepo1-type=s3\n[main]\npg1-path=/data\nrepo1-path=/b", &variables) == 0 && variables.n == 2,
 	   "a restore takes only the repository's options, and none of another stanza");
 	is_text(psprintf("%s=%s %s=%s", variables.names[0], variables.values[0], variables.names[1], variables.values[1]),

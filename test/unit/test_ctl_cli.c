@@ -224,7 +224,9 @@ test_passwords(void)
 {
 	ok(same(password_in("\xEF\xBB\xBFpw\r\nx", 8), "pw"), "a byte order mark and CRLF are no part of a password");
 	ok(same(password_in(" p w ", 5), " p w "), "blanks are, and no final newline is needed");
-	ok(strstr(password_in("\xFF\xFEp\0w\0", 6), "UTF-16") != NULL, "UTF-16 is refused");
+	ok(strstr(password_in("\xFF\xFEp\0w\0", 6), "line 1 of standard input is not text in UTF-8") != NULL,
+	   "UTF-16 is refused");
+	ok(same(password_in("caf\xE9\n", 5), "caf\xE9"), "a password need not be UTF-8");
 	ok(strstr(password_in("\xEF\xBB\xBF\npw", 6), "no password") != NULL, "an empty first line is refused");
 }
 

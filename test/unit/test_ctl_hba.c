@@ -72,8 +72,8 @@ test_fields(void)
 static void
 test_clean(void)
 {
-	is_text(pgraft_hba_clean("\xEF\xBB\xBF# a\r\n\r\n\xEF\xBB\xBF  b \\\r\r\n c"), "# a\n\n  b \\\n c\n",
-			"line ends and byte order marks are cleaned, and the lines keep their numbers");
+	is_text(pgraft_hba_clean("# a\r\n\r\n  b \\\r\r\n c"), "# a\n\n  b \\\n c\n",
+			"line ends are cleaned, and the lines keep their numbers");
 	is_text(pgraft_hba_clean("# a\rb\r"), "# a\nb\n", "a comment does not hide the lines after a CR");
 	is_text(pgraft_hba_clean(" \r\n\n"), "", "white space is no rule");
 	is_text(pgraft_hba_clean("a \\"), "a \\\n\n", "the last line cannot continue");
@@ -138,7 +138,7 @@ test_members(void)
 	const char *saved = "\thost  replication +pgraft_replication all scram-sha-256 # a\r\n"
 		"host all +pgraft_replication \\\r\n all scram-sha-256\r\nlocal all all peer\r\n";
 
-	is_text(ctl_hba_with_members("\xEF\xBB\xBF" OWN, "host"), MEMBERS OWN, "the members' rules come first");
+	is_text(ctl_hba_with_members(OWN, "host"), MEMBERS OWN, "the members' rules come first");
 	is_text(ctl_hba_with_members(saved, "host"), saved,
 			"the members' rules are recognized in another layout");
 	is_text(ctl_hba_with_members("# a \\\n" MEMBERS, "host"), MEMBERS "# a \\\n" MEMBERS,

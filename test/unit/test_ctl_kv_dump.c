@@ -112,12 +112,11 @@ test_bad_files(void)
 	char	   *text = psprintf(WITH("{\"key\":\"%01025d\",\"value\":\"\"}"), 0);
 
 	REFUSED("", 0, "is not a dump");
-	REFUSED("PGDMP\0\0\0", 0, "is not a dump");
+	REFUSED("key,value\n", 0, "is not a dump");
 	REFUSED("{\"name\": 1}", 0, "is not a dump");
 	REFUSED(FIRST "\n" END, 0, "is not a dump");
-	REFUSED("\xff\xfe{\0\"\0", 0, "is in UTF-16");
-	REFUSED("{\0\"\0p\0", 0, "UTF-16LE");
-	REFUSED("\x1f\x8b\x08\0", 0, "gzip");
+	REFUSED("\xff\xfe{\0\"\0", 1, "is not text in UTF-8");
+	REFUSED("\x1f\x8b\x08\0", 1, "is not text in UTF-8");
 	REFUSED("{\"pgraft_kv_dump\":2}", 1, "format version 2");
 	REFUSED(WITH("{\"Key\":\"b\",\"value\":\"\"}"), 3, "unknown field \"Key\"");
 	REFUSED(WITH("{\n\"key\":\"b\",\n\"value\":null}"), 5, "\"value\" must be a string");
@@ -126,8 +125,8 @@ test_bad_files(void)
 	REFUSED(WITH("{\"key\":\"b\",\"value\":\"\",\"key\":\"c\"}"), 3, "\"key\" appears twice");
 	REFUSED(WITH("{\"key\":\"\",\"value\":\"\"}"), 3, "the key has 0 bytes");
 	is_refused(text, strlen(text), 3, "the key has 1025 bytes");
-	REFUSED(WITH("{\"key\":\"b\",\"value\":\"caf\xe9\"}"), 3, "byte 0xe9 is not valid");
-	REFUSED(WITH("{\"key\":\"b\",\"value\":\"\0\"}"), 3, "byte 0x00 is not valid");
+	REFUSED(WITH("{\"key\":\"b\",\"value\":\"caf\xe9\"}"), 3, "is not text in UTF-8: it contains byte 0xe9");
+	REFUSED(WITH("{\"key\":\"b\",\"value\":\"\0\"}"), 3, "is not text in UTF-8: it contains byte 0x00");
 	REFUSED(WITH("{\"key\":\"b\",\"value\":\"\\u0000\"}"), 3, "\\u0000");
 	REFUSED(WITH("{\"key\":\"b\",\"value\":\"\\ud83d\"}"), 3, "half of a surrogate pair");
 	REFUSED(WITH("{\"key\":\"b\",\"value\":\"C:\\data\"}"), 3, "invalid escape");

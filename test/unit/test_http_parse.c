@@ -228,6 +228,9 @@ test_refused_bodies(void)
 		   strstr(body.fault, cases[i].fault) != NULL, "refused with: %s", cases[i].fault);
 	pgraft_http_parse_body("\xFF\xFE{\0}\0", 6, PGRAFT_HTTP_NO_KEYS, &body);
 	ok(strstr(body.fault, "UTF-8") != NULL, "UTF-16 is refused by its cause");
+	ok(!accepts(PGRAFT_HTTP_SWITCHOVER_KEYS, "{\n\"leader\": \"caf\xE9\"}") &&
+	   strcmp(body.fault, "line 2 of the body is not text in UTF-8: it contains byte 0xe9") == 0,
+	   "a body in another encoding is refused with its line");
 }
 
 int

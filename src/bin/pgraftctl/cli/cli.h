@@ -140,8 +140,8 @@ extern bool ctl_is_stream(const char *path);
 extern FILE *ctl_open_input(const char *path);
 
 /*
- * Returns the whole text without a byte order mark.  Returns NULL after an error, also for UTF-16
- * and other text with zero bytes, and for more than 16 MB.
+ * Returns the whole text without a byte order mark.  Returns NULL after an error message, also if the
+ * file contains a NUL or exceeds 16 MB.
  */
 extern char *ctl_read_input(const char *path);
 

@@ -14,14 +14,15 @@
 
 #include <sys/stat.h>
 
-#include "cli/cli.h"
+#include "pgraft/text.h"
 
-#define BYTE_ORDER_MARK "\xEF\xBB\xBF"
+#include "cli/cli.h"
 
 /* No entry of the consensus log can be larger. */
 #define MAX_INPUT_MB 16
 #define MAX_INPUT_BYTES ((size_t) MAX_INPUT_MB * 1024 * 1024)
 
+static char *read_text(const char *path, bool keeps_mark);
 static const char *described(const char *path);
 
 bool
@@ -43,58 +44,49 @@ ctl_open_input(const char *path)
 char *
 ctl_read_input(const char *path)
 {
-	char	   *text = ctl_read_verbatim(path);
-
-	if (text != NULL && strncmp(text, BYTE_ORDER_MARK, 3) == 0)
-		memmove(text, text + 3, strlen(text) - 2);
-	return text;
+	return read_text(path, false);
 }
 
 char *
 ctl_read_verbatim(const char *path)
 {
+	return read_text(path, true);
+}
+
+/* Reads a whole file.  Returns NULL after an error message. */
+static char *
+read_text(const char *path, bool keeps_mark)
+{
 	FILE	   *file = ctl_open_input(path);
-	PQExpBufferData text;
+	PQExpBufferData data;
+	PgraftError error;
 	char		block[8192];
+	const char *start;
+	char	   *text = NULL;
 	size_t		n;
-	bool		is_text = true;
-	bool		failed;
 
 	if (file == NULL)
 		return NULL;
-	initPQExpBuffer(&text);
-	while (is_text && text.len <= MAX_INPUT_BYTES && (n = fread(block, 1, sizeof(block), file)) > 0)
+	initPQExpBuffer(&data);
+	while (data.len <= MAX_INPUT_BYTES && (n = fread(block, 1, sizeof(block), file)) > 0)
 	{
-		is_text = memchr(block, '\0', n) == NULL;
-		appendBinaryPQExpBuffer(&text, block, n);
+		appendBinaryPQExpBuffer(&data, block, n);
+		if (PQExpBufferDataBroken(data))
+			pg_fatal("out of memory");
 	}
-	failed = ferror(file) != 0;
-	if (failed)
+	if (ferror(file))
 		pg_log_error("could not read %s: %m", described(path));
-	else if (is_text && text.len > MAX_INPUT_BYTES)
-	{
+	else if ((start = pgraft_accept_text(data.data, data.len, PG_SQL_ASCII, described(path), 1,
+										 &error)) == NULL)
+		(void) ctl_file_error(NULL, error.message, error.hint);
+	else if (data.len > MAX_INPUT_BYTES)
 		pg_log_error("%s is too large: it may have at most %d MB", described(path), MAX_INPUT_MB);
-		failed = true;
-	}
+	else
+		text = pg_strdup(keeps_mark ? data.data : start);
 	if (file != stdin)
 		(void) fclose(file);
-	if (PQExpBufferDataBroken(text))
-		pg_fatal("out of memory");
-	if (!is_text)
-	{
-		int			number = 1;
-
-		for (const char *at = text.data; *at != '\0'; at++)
-			number += *at == '\n';
-		pg_log_error("line %d of %s contains null bytes", number, described(path));
-		pg_log_error_hint("If the text is in UTF-16, save it as UTF-8.");
-	}
-	if (failed || !is_text)
-	{
-		termPQExpBuffer(&text);
-		return NULL;
-	}
-	return text.data;
+	termPQExpBuffer(&data);
+	return text;
 }
 
 /* The program that was to write the text has probably failed. */

@@ -27,13 +27,10 @@ typedef struct CtlConfLine
 
 /*
  * Moves to the next line, and returns false behind the last one.  Zero `line` before the first
- * call.  A byte order mark is skipped.  A line with an error is no entry, unless its only fault is
- * that a value of one word lacks quotes.
+ * call.  A line with an error is no entry, unless its only fault is that a value of one word lacks
+ * quotes.
  */
 extern bool ctl_conf_next(const char *text, CtlConfLine *line);
-
-/* Returns whether the text begins with a byte order mark, which PostgreSQL refuses. */
-extern bool ctl_conf_has_mark(const char *text);
 
 /*
  * These return whether the line is an entry with such a name, in any case.  A pattern that ends

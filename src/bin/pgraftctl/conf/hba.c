@@ -148,7 +148,6 @@ ctl_hba_with_members(const char *text, const char *type)
 {
 	char	   *lines = pgraft_hba_member_lines(type);
 
-	text = pgraft_hba_skip_bom(text);
 	if (ctl_hba_find(text, lines) != 0 && ctl_hba_find(text, strchr(lines, '\n') + 1) != 0)
 		return pg_strdup(text);
 	return psprintf("%s%s", lines, text);

@@ -19,7 +19,6 @@
 
 #include "conf/conf.h"
 
-#define MARK "\xEF\xBB\xBF"
 #define BLANKS " \t\r"
 #define DIGITS "0123456789"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -42,15 +41,9 @@ static const char *line_break(const char *text);
  */
 
 bool
-ctl_conf_has_mark(const char *text)
-{
-	return strncmp(text, MARK, strlen(MARK)) == 0;
-}
-
-bool
 ctl_conf_next(const char *text, CtlConfLine *line)
 {
-	const char *start = line->number > 0 ? line->end : text + (ctl_conf_has_mark(text) ? strlen(MARK) : 0);
+	const char *start = line->number > 0 ? line->end : text;
 	size_t		length = strcspn(start, "\n");
 
 	if (*start == '\0')

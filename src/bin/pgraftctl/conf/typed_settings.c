@@ -21,7 +21,6 @@
 
 static const char *check_line(const CtlConfLine *line);
 static const char *check_literal(const char *name, const char *value);
-static bool has_typography(const char *text, size_t length);
 static void put_entry(CtlSettings *settings, const CtlConfLine *line);
 
 void
@@ -120,24 +119,11 @@ check_literal(const char *name, const char *value)
 
 	if (value[0] == '\'' && closing == NULL)
 		return "the closing quote is missing";
-	if (has_typography(value, Min(strlen(value), 3)))
-		return "the value begins with a typographic quote or a no-break space";
 	if (value[0] == '\'' && is_list)
 		return "the single quotes would become part of the names";
 	if (value[0] == '"' && closing != NULL && closing[1] == '\0' && !is_list)
 		return "the double quotes would become part of the value";
 	return NULL;
-}
-
-/* Looks for a no-break space and for curly quotes in UTF-8, which PostgreSQL takes for letters. */
-static bool
-has_typography(const char *text, size_t length)
-{
-	for (size_t i = 0; i < length; i++)
-		if (strncmp(text + i, "\xC2\xA0", 2) == 0 ||
-			(strncmp(text + i, "\xE2\x80", 2) == 0 && ((unsigned char) text[i + 2] & 0xF8) == 0x98))
-			return true;
-	return false;
 }
 
 /* A word without quotes is accepted even where PostgreSQL wants them, because its meaning is clear. */
@@ -153,9 +139,6 @@ check_line(const CtlConfLine *line)
 		return line->error;
 	if (ctl_conf_is_include(line))
 		return "the settings for all members cannot include a file";
-	if (has_typography(line->name, line->name_length) ||
-		(line->value[0] != '\'' && has_typography(line->value, line->value_length)))
-		return "the line has a typographic quote or a no-break space";
 	return NULL;
 }
 

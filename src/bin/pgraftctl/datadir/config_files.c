@@ -20,6 +20,7 @@
 
 #include "pgraft/claim.h"
 #include "pgraft/cluster_settings.h"
+#include "pgraft/text.h"
 
 #include "conf/conf.h"
 #include "datadir/datadir.h"
@@ -255,21 +256,25 @@ variable_value(const CtlConfLine *line)
  * ----------------------------------------------------------------
  */
 
-/* Returns false after an error message if the file has a zero byte, where the text ends. */
+/* Checks the text that was read from a configuration file.  Returns false after an error message. */
 static bool
 check_text(const char *path, const char *text)
 {
 	struct stat status;
-	int			number = 1;
+	PgraftError error;
+	size_t		length = strlen(text);
+	const char *start;
 
-	if (stat(path, &status) != 0 || !S_ISREG(status.st_mode) || access(path, R_OK) != 0 ||
-		(size_t) status.st_size <= strlen(text))
-		return true;
-	for (; *text != '\0'; text++)
-		number += *text == '\n';
-	pg_log_error("line %d of \"%s\" contains a null byte, as text in UTF-16 does", number, path);
-	pg_log_error_hint("Save the file as UTF-8, and retry the command.");
-	return false;
+	/* a text that is shorter than its file ends at a NUL of that file */
+	if (stat(path, &status) == 0 && S_ISREG(status.st_mode) && access(path, R_OK) == 0 &&
+		(size_t) status.st_size > length)
+		length++;
+	start = pgraft_accept_text(text, length, PG_SQL_ASCII, psprintf("file \"%s\"", path), 1, &error);
+	if (start == NULL)
+		return ctl_file_error(NULL, error.message, error.hint);
+	return start == text ||
+		ctl_file_error(NULL, psprintf("line 1 of \"%s\" begins with a byte order mark, which PostgreSQL cannot read", path),
+					   "Save the file as UTF-8 without a byte order mark, and retry the command.");
 }
 
 bool
@@ -324,17 +329,8 @@ ctl_check_readable(const char *data_directory)
 	fflush(stdout);
 	ctl_read_configuration(data_directory, &configuration);
 	for (file = configuration.files.head; file != NULL; file = file->next)
-	{
-		const char *text = ctl_read_or_empty(file->text);
-
-		if (!check_text(file->text, text))
+		if (!check_text(file->text, ctl_read_or_empty(file->text)))
 			return false;
-		if (!ctl_conf_has_mark(text))
-			continue;
-		pg_log_error("line 1 of \"%s\" begins with a byte order mark, which PostgreSQL cannot read", file->text);
-		pg_log_error_hint("Save the file as UTF-8 without a byte order mark, and retry the command.");
-		return false;
-	}
 	return ctl_run_quietly(argv, CTL_QUERY) == 0 || refuse_files(data_directory);
 }
 

@@ -21,8 +21,8 @@
 #include <unistd.h>
 
 #include "lib/stringinfo.h"
-#include "mb/pg_wchar.h"
 #include "pgraft/command.h"
+#include "pgraft/text.h"
 
 #include "cli/cli.h"
 #include "kv/kv.h"
@@ -86,7 +86,6 @@ static bool open_copy(CtlDumpFile *file);
 static bool rewind_dump(CtlDumpFile *file);
 static bool scan_all(Scan *scan, CtlDumpVisitor visitor, void *arg);
 static bool read_header(Scan *scan);
-static bool check_signature(Scan *scan);
 static bool read_end(Scan *scan, long long keys);
 static bool visit(Scan *scan, CtlDumpVisitor visitor, void *arg);
 static bool check_fields(Scan *scan, unsigned required, unsigned optional);
@@ -97,6 +96,7 @@ static bool parse_field(Scan *scan, JsonLexContext *lex);
 static bool parse_number(const JsonLexContext *lex, int64 *number);
 static bool next_token(Scan *scan, JsonLexContext *lex);
 static long long line_of(const Scan *scan, const char *position);
+static const char *accept_text(Scan *scan, const char *data, size_t length, int encoding, long long line);
 static int	peek(Scan *scan);
 static int	skip_blanks(Scan *scan);
 static bool take(Scan *scan, char wanted);
@@ -221,8 +221,17 @@ scan_all(Scan *scan, CtlDumpVisitor visitor, void *arg)
 static bool
 read_header(Scan *scan)
 {
-	if (!check_signature(scan))
+	const char *start;
+
+	/*
+	 * the first block may end within a character, so read_object() checks the
+	 * encoding
+	 */
+	(void) peek(scan);
+	start = accept_text(scan, scan->block, scan->filled, PG_SQL_ASCII, 1);
+	if (start == NULL)
 		return false;
+	scan->at = (size_t) (start - scan->block);
 	scan->in_array = take(scan, '[');
 	if (!read_object(scan) || !check_fields(scan, HAS(FIELD_FORMAT), HAS(FIELD_PREFIX)))
 		return false;
@@ -230,33 +239,6 @@ read_header(Scan *scan)
 	return scan->numbers[FIELD_FORMAT] == 1 ||
 		refuse(scan, scan->first_line, "the dump has format version %lld, but this pgraftctl reads only version 1",
 			   (long long) scan->numbers[FIELD_FORMAT]);
-}
-
-/* Skips a byte order mark, and names the forms of a dump that must be converted first. */
-static bool
-check_signature(Scan *scan)
-{
-	const char *start = scan->block;
-
-	if (peek(scan) == EOF || scan->filled < 4)
-		return true;
-	if (memcmp(start, "\xef\xbb\xbf", 3) == 0)
-		scan->at = 3;
-	else if (memcmp(start, "\xff\xfe", 2) == 0 || memcmp(start, "\xfe\xff", 2) == 0 ||
-			 memcmp(start, "{\0", 2) == 0 || memcmp(start, "\0{", 2) == 0)
-	{
-		pg_log_error("%s is in UTF-16, but a dump must be in UTF-8", scan->file->name);
-		pg_log_error_hint("Convert it with \"iconv -f UTF-16%s -t UTF-8\".",
-						  start[0] == '{' ? "LE" : start[0] == '\0' ? "BE" : "");
-		return false;
-	}
-	else if (memcmp(start, "\x1f\x8b", 2) == 0)
-	{
-		pg_log_error("%s is not a dump of a key-value store, but compressed with gzip", scan->file->name);
-		pg_log_error_hint("Decompress it with \"gzip -dc\".  \"pgraftctl kv restore --yes -\" reads from a pipe.");
-		return false;
-	}
-	return true;
 }
 
 static bool
@@ -319,15 +301,12 @@ static bool
 read_object(Scan *scan)
 {
 	JsonLexContext *lex;
-	int			valid_bytes;
 	bool		parsed;
 
 	if (!frame_object(scan))
 		return false;
-	valid_bytes = pg_encoding_verifymbstr(PG_UTF8, scan->text.data, scan->text.len);
-	if (valid_bytes < scan->text.len)
-		return refuse(scan, line_of(scan, scan->text.data + valid_bytes), "byte 0x%02x is not valid in UTF-8 text",
-					  (unsigned char) scan->text.data[valid_bytes]);
+	if (accept_text(scan, scan->text.data, scan->text.len, PG_UTF8, scan->first_line) == NULL)
+		return false;
 	lex = ctl_create_lexer(scan->text.data, scan->text.len);
 	parsed = parse_fields(scan, lex);
 	ctl_free_lexer(lex);
@@ -489,6 +468,21 @@ line_of(const Scan *scan, const char *position)
  * Bytes and messages
  * ----------------------------------------------------------------
  */
+
+/* Returns where the text begins in a part of the dump, or NULL after an error message. */
+static const char *
+accept_text(Scan *scan, const char *data, size_t length, int encoding, long long line)
+{
+	PgraftError error;
+	const char *start = pgraft_accept_text(data, length, encoding, scan->file->name, line, &error);
+
+	if (start == NULL && !scan->failed)
+	{
+		(void) ctl_file_error(NULL, error.message, error.hint);
+		scan->failed = true;
+	}
+	return start;
+}
 
 /* Returns the next byte without taking it.  Returns EOF at the end, and after an error message. */
 static int
