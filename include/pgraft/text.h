@@ -25,4 +25,7 @@
 extern const char *pgraft_accept_text(const char *data, size_t length, int encoding, const char *source,
 									  long long first_line, PgraftError *error);
 
+/* Returns the value as a JSON string, with its quotes.  The caller owns the result. */
+extern char *pgraft_quote_json(const char *value);
+
 #endif							/* PGRAFT_TEXT_H */

@@ -25,6 +25,7 @@
 #include <getopt.h>
 
 #include "pgraft/storage.h"
+#include "pgraft/text.h"
 #include "pgraft/version.h"
 
 #define EXIT_INTACT 0
@@ -112,19 +113,10 @@ print_payload(const struct raft_entry *entry)
 static void
 print_json_string(const char *string)
 {
-	putchar('"');
-	for (; *string != '\0'; string++)
-	{
-		unsigned char c = (unsigned char) *string;
+	char	   *quoted = pgraft_quote_json(string);
 
-		if (c == '"' || c == '\\')
-			printf("\\%c", c);
-		else if (c < 0x20)
-			printf("\\u%04x", c);
-		else
-			putchar(c);
-	}
-	putchar('"');
+	fputs(quoted, stdout);
+	pfree(quoted);
 }
 
 static int

@@ -12,6 +12,8 @@
  */
 #include "pgraft/text.h"
 
+#include "lib/stringinfo.h"
+
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 
 const char *
@@ -30,4 +32,28 @@ pgraft_accept_text(const char *data, size_t length, int encoding, const char *so
 				 source, (unsigned char) data[valid]);
 	pgraft_error_hint(error, "Save it as plain text in UTF-8.");
 	return NULL;
+}
+
+/* PostgreSQL's escape_json() exists only in the server. */
+char *
+pgraft_quote_json(const char *value)
+{
+	static const char special[] = "\"\\\b\f\n\r\t";
+	StringInfoData text;
+
+	initStringInfo(&text);
+	appendStringInfoChar(&text, '"');
+	for (; *value != '\0'; value++)
+	{
+		const char *found = strchr(special, *value);
+
+		if (found != NULL)
+			appendStringInfo(&text, "\\%c", "\"\\bfnrt"[found - special]);
+		else if ((unsigned char) *value < ' ')
+			appendStringInfo(&text, "\\u%04x", (unsigned) *value);
+		else
+			appendStringInfoChar(&text, *value);
+	}
+	appendStringInfoChar(&text, '"');
+	return text.data;
 }

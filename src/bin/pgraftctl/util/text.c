@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/text.h"
+
 #define NEEDS_NO_QUOTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:"
 
 char *
@@ -47,21 +49,10 @@ ctl_append_argument(PQExpBuffer text, const char *name, const char *value)
 void
 ctl_append_json_string(PQExpBuffer text, const char *value)
 {
-	static const char special[] = "\"\\\b\f\n\r\t";
+	char	   *string = pgraft_quote_json(value);
 
-	appendPQExpBufferChar(text, '"');
-	for (; *value != '\0'; value++)
-	{
-		const char *found = strchr(special, *value);
-
-		if (found != NULL)
-			appendPQExpBuffer(text, "\\%c", "\"\\bfnrt"[found - special]);
-		else if ((unsigned char) *value < ' ')
-			appendPQExpBuffer(text, "\\u%04x", (unsigned) *value);
-		else
-			appendPQExpBufferChar(text, *value);
-	}
-	appendPQExpBufferChar(text, '"');
+	appendPQExpBufferStr(text, string);
+	pfree(string);
 }
 
 char *
