@@ -17,20 +17,21 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/text.h"
+
 #include "cli/cli.h"
+#include "util/json_lexer.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 /* YAML allows 1024 characters without a "?", and an escape makes six of one byte. */
 #define LONGEST_SIMPLE_KEY 170
 
-static const char *print_yaml(const char *p, int indent, bool after_key);
-static const char *skip_blanks(const char *p);
-static const char *scalar_end(const char *p);
-static void print_key(const char *key, int length, int indent);
-static void print_scalar(const char *p, const char *end);
-static void print_string(const char *p, const char *end);
-static unsigned int hex_at(const char *p);
+static void print_yaml(JsonLexContext *lex, int indent, bool after_key);
+static JsonTokenType next_token(JsonLexContext *lex);
+static void print_key(const char *key, int indent);
+static void print_scalar(const JsonLexContext *lex);
+static void print_string(const char *value);
 static void print_csv_value(const char *value, bool is_null);
 static void print_tsv_value(const char *value);
 static void print_with_title(const char *table, const char *title);
@@ -43,108 +44,103 @@ static void print_with_title(const char *table, const char *title);
 void
 ctl_print_json(const char *json, CtlFormat format)
 {
-	if (format == CTL_YAML)
-		(void) print_yaml(skip_blanks(json), 0, false);
-	else
+	JsonLexContext *lex;
+
+	if (format != CTL_YAML)
+	{
 		puts(json);
+		return;
+	}
+	lex = ctl_create_lexer(unconstify(char *, json), (int) strlen(json));
+	(void) next_token(lex);
+	print_yaml(lex, 0, false);
+	ctl_free_lexer(lex);
 }
 
 /*
- * Prints the value at p, which is valid JSON, and returns what is behind it.  Its keys and
- * items begin at column `indent`.  Without after_key the line is already there.
+ * Prints the value that begins with the current token, and stops at its last token.  Its keys and
+ * items begin at column `indent`.  Without after_key, the first line is already indented.
  */
-static const char *
-print_yaml(const char *p, int indent, bool after_key)
+static void
+print_yaml(JsonLexContext *lex, int indent, bool after_key)
 {
-	bool		is_object = *p == '{';
-	bool		is_first = !after_key;
-	const char *end;
+	bool		is_object = lex->token_type == JSON_TOKEN_OBJECT_START;
+	JsonTokenType closing = is_object ? JSON_TOKEN_OBJECT_END : JSON_TOKEN_ARRAY_END;
 
-	if ((!is_object && *p != '[') || *skip_blanks(p + 1) == '}' || *skip_blanks(p + 1) == ']')
+	if ((!is_object && lex->token_type != JSON_TOKEN_ARRAY_START) || next_token(lex) == closing)
 	{
-		end = scalar_end(p);
 		if (after_key)
 			putchar(' ');
-		print_scalar(p, end);
+		print_scalar(lex);
 		putchar('\n');
-		return end;
+		return;
 	}
 	if (after_key)
-		putchar('\n');
-	do
+		printf("\n%*s", indent, "");
+	for (;;)
 	{
-		p = skip_blanks(p + 1);
-		if (!is_first)
-			printf("%*s", indent, "");
-		is_first = false;
 		if (is_object)
 		{
-			end = scalar_end(p);
-			print_key(p, (int) (end - p), indent);
-			p = skip_blanks(end);	/* the colon */
-			p = skip_blanks(p + 1);
+			print_key(lex->strval->data, indent);
+			(void) next_token(lex); /* the colon */
+			(void) next_token(lex);
 		}
 		else
 			printf("- ");
-		p = skip_blanks(print_yaml(p, indent + 2, is_object));
-	} while (*p == ',');
-	return p + 1;
+		print_yaml(lex, indent + 2, is_object);
+		if (next_token(lex) != JSON_TOKEN_COMMA)
+			return;
+		(void) next_token(lex);
+		printf("%*s", indent, "");
+	}
 }
 
-static const char *
-skip_blanks(const char *p)
+static JsonTokenType
+next_token(JsonLexContext *lex)
 {
-	return p + strspn(p, " \t\r\n");
+	if (json_lex(lex) != JSON_SUCCESS)
+		pg_fatal("could not convert the result to YAML: it is not valid JSON");
+	return lex->token_type;
 }
 
-/* Also of an empty object or array. */
-static const char *
-scalar_end(const char *p)
-{
-	if (*p == '{' || *p == '[')
-		return skip_blanks(p + 1) + 1;
-	if (*p != '"')
-		return p + strcspn(p, ",]} \t\r\n");
-	for (p++; *p != '"' && *p != '\0'; p++)
-		if (*p == '\\' && p[1] != '\0')
-			p++;
-	return *p != '\0' ? p + 1 : p;
-}
-
-/* A key loses its quotes if it consists of words, and no reader takes it for a boolean or null. */
+/* Prints a key.  It needs no quotes if it consists of words, and no reader takes it for a boolean or null. */
 static void
-print_key(const char *key, int length, int indent)
+print_key(const char *key, int indent)
 {
 	static const char *const reserved[] = {"y", "n", "yes", "no", "on", "off", "true", "false", "null"};
-	char	   *name = pnstrdup(key + 1, length - 2);
+	size_t		length = strlen(key);
 	bool		is_long = length > LONGEST_SIMPLE_KEY;
-	bool		is_plain = strspn(name, LETTERS) > 0 && name[strspn(name, LETTERS "0123456789_ ")] == '\0' &&
-		key[length - 2] != ' ';
+	bool		is_plain = strspn(key, LETTERS) > 0 && strspn(key, LETTERS "0123456789_ ") == length &&
+		key[length - 1] != ' ';
 
 	for (size_t i = 0; i < lengthof(reserved); i++)
-		is_plain = is_plain && pg_strcasecmp(name, reserved[i]) != 0;
+		is_plain = is_plain && pg_strcasecmp(key, reserved[i]) != 0;
 	if (is_long)
 		fputs("? ", stdout);
 	if (is_plain)
-		fputs(name, stdout);
+		fputs(key, stdout);
 	else
-		print_string(key, key + length);
+		print_string(key);
 	if (is_long)
 		printf("\n%*s", indent, "");
 	putchar(':');
-	pg_free(name);
 }
 
-/* In YAML 1.1 a number with an exponent needs a decimal point and a sign, or else it is a string. */
+/*
+ * Prints the current token, or the empty object or array that it ends.  In YAML 1.1 a number with an
+ * exponent needs a decimal point and a sign, or else it is a string.
+ */
 static void
-print_scalar(const char *p, const char *end)
+print_scalar(const JsonLexContext *lex)
 {
+	const char *p = lex->token_start;
+	const char *end = lex->token_terminator;
 	const char *exponent = p + strspn(p, "-.0123456789");
 
-	if (*p == '"')
-		print_string(p, end);
-	else if (*p == '{' || *p == '[')
-		printf("%c%c", *p, end[-1]);
+	if (lex->token_type == JSON_TOKEN_STRING)
+		print_string(lex->strval->data);
+	else if (lex->token_type == JSON_TOKEN_OBJECT_END || lex->token_type == JSON_TOKEN_ARRAY_END)
+		fputs(lex->token_type == JSON_TOKEN_OBJECT_END ? "{}" : "[]", stdout);
 	else if (exponent < end && (*exponent == 'e' || *exponent == 'E'))
 		printf("%.*s%se%s%.*s", (int) (exponent - p), p, memchr(p, '.', exponent - p) != NULL ? "" : ".0",
 			   isdigit((unsigned char) exponent[1]) ? "+" : "", (int) (end - exponent - 1), exponent + 1);
@@ -152,49 +148,27 @@ print_scalar(const char *p, const char *end)
 		printf("%.*s", (int) (end - p), p);
 }
 
-/*
- * Prints a JSON string.  YAML forbids some characters that JSON allows, takes others for line ends, and
- * knows no surrogate pairs.
- */
+/* Prints a string as JSON does, and also escapes the characters that YAML forbids or takes for line ends. */
 static void
-print_string(const char *p, const char *end)
+print_string(const char *value)
 {
-	while (p < end)
-	{
-		const unsigned char *bytes = (const unsigned char *) p;
-		unsigned int code = bytes[0];
-		int			length = *p == '\\' ? 2 : 1 + (code >= 0xC0) + (code >= 0xE0) + (code >= 0xF0);
-		unsigned int low;
+	char	   *quoted = pgraft_quote_json(value);
+	const char *end = quoted + strlen(quoted);
+	int			length;
 
-		if (length > end - p)
-			length = 1;
-		else if (code >= 0xE0 && length == 3)
-			code = (code & 0x0F) << 12 | (bytes[1] & 0x3F) << 6 | (bytes[2] & 0x3F);
-		else if (code >= 0xC0 && length == 2)
-			code = (code & 0x1F) << 6 | (bytes[1] & 0x3F);
-		if (*p == '\\' && end - p > 12 && p[1] == 'u' && p[6] == '\\' && p[7] == 'u' &&
-			(code = hex_at(p + 2)) >> 10 == 0xD800 >> 10 && (low = hex_at(p + 8)) >> 10 == 0xDC00 >> 10)
-		{
-			printf("\\U%08x", 0x10000 + ((code & 0x3FF) << 10 | (low & 0x3FF)));
-			length = 12;
-		}
-		else if (*p != '\\' && ((code >= 0x7F && code <= 0x9F) || code == 0x2028 || code == 0x2029 ||
-								code == 0xFEFF || code >= 0xFFFE))
+	for (const char *p = quoted; p < end; p += Max(length, 1))
+	{
+		unsigned int code;
+
+		length = pg_encoding_verifymbchar(PG_UTF8, p, (int) (end - p));
+		code = length > 0 ? utf8_to_unicode((const unsigned char *) p) : 0;
+		if ((code >= 0x7F && code <= 0x9F) || code == 0x2028 || code == 0x2029 || code == 0xFEFF ||
+			code == 0xFFFE || code == 0xFFFF)
 			printf("\\u%04x", code);
 		else
-			fwrite(p, 1, length, stdout);
-		p += length;
+			fwrite(p, 1, Max(length, 1), stdout);
 	}
-}
-
-/* Reads four hexadecimal digits. */
-static unsigned int
-hex_at(const char *p)
-{
-	char		digits[5] = {0};
-
-	memcpy(digits, p, 4);
-	return (unsigned int) strtoul(digits, NULL, 16);
+	pfree(quoted);
 }
 
 /* ----------------------------------------------------------------
