@@ -29,6 +29,7 @@
 #include <openssl/evp.h>
 
 #include "miscadmin.h"
+#include "utils/builtins.h"
 
 #include "pgraft/hooks.h"
 
@@ -36,7 +37,6 @@
 
 static bool read_secret(const char *path, char *secret);
 static void make_secret(const char *path);
-static void to_hex(const uint8 *bytes, int n, char *text);
 
 void
 pgraft_ha_own_secret(char *secret)
@@ -99,7 +99,7 @@ make_secret(const char *path)
 		ereport(ERROR,
 				(errcode(ERRCODE_INTERNAL_ERROR),
 				 errmsg("could not generate random values")));
-	to_hex(bytes, SECRET_BYTES, secret);
+	secret[hex_encode((const char *) bytes, SECRET_BYTES, secret)] = '\0';
 	pgraft_ha_create_file(own, secret);
 	result = link(own, path);
 	save_errno = errno;
@@ -124,16 +124,7 @@ pgraft_ha_fingerprint(const char *secret, char *fingerprint)
 
 	fingerprint[0] = '\0';
 	if (EVP_Digest(secret, strlen(secret), hash, &length, EVP_sha256(), NULL) == 1)
-		to_hex(hash, (int) length, fingerprint);
-}
-
-static void
-to_hex(const uint8 *bytes, int n, char *text)
-{
-	int			i;
-
-	for (i = 0; i < n; i++)
-		snprintf(text + 2 * i, 3, "%02x", bytes[i]);
+		fingerprint[hex_encode((const char *) hash, length, fingerprint)] = '\0';
 }
 
 void

@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include "common/string.h"
+
 #include "repository/repository.h"
 
 /* The status codes of a repository */
@@ -37,7 +39,6 @@ static void take_backup_field(Scan *scan, const char *field, const char *value);
 static void take_database(Scan *scan, int version);
 static void take_status(Scan *scan, const char *message);
 static uint64 read_lsn(const char *text);
-static bool ends_with(const char *path, const char *suffix);
 
 CtlStanza
 ctl_parse_stanza(const char *output)
@@ -78,9 +79,9 @@ take_value(void *arg, const char *path, const char *value)
 {
 	Scan	   *scan = arg;
 
-	if (ends_with(path, "/database/id") || strcmp(path, "/db/id") == 0)
+	if (pg_str_endswith(path, "/database/id") || strcmp(path, "/db/id") == 0)
 		scan->database = ctl_number_of(value);
-	else if (ends_with(path, "/repo-key") || strcmp(path, "/repo/key") == 0)
+	else if (pg_str_endswith(path, "/repo-key") || strcmp(path, "/repo/key") == 0)
 		scan->repository = ctl_number_of(value);
 	else if (strcmp(path, "/repo/status/code") == 0)
 		scan->status = ctl_number_of(value);
@@ -170,12 +171,4 @@ read_lsn(const char *text)
 	uint32		low;
 
 	return sscanf(text, "%X/%X", &high, &low) == 2 ? (uint64) high << 32 | low : 0;
-}
-
-static bool
-ends_with(const char *path, const char *suffix)
-{
-	size_t		length = strlen(path);
-
-	return length >= strlen(suffix) && strcmp(path + length - strlen(suffix), suffix) == 0;
 }
