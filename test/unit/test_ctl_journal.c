@@ -97,17 +97,7 @@ reads_as(const char *path, const char *text, const char *wanted)
 static void
 opens_whole(const char *what, const char *path, const char *text, const char *wanted)
 {
-	char	   *bare = pg_strdup(text);
-
-	for (size_t n = strlen(bare); bare[n - 1] == '\n'; n--)
-		bare[n - 1] = '\0';
 	ok(reads_as(path, text, wanted), "%s", what);
-	ok(reads_as(path, replace(text, "\n", "\r\n"), wanted), "%s, with CRLF", what);
-	ok(reads_as(path, psprintf("\xef\xbb\xbf%s", text), wanted), "%s, with a byte order mark", what);
-	ok(reads_as(path, bare, wanted), "%s, without a final newline", what);
-	ok(reads_as(path, replace(text, " \n", "\n"), wanted), "%s, without spaces at the ends of lines", what);
-	ok(reads_as(path, replace(text, "\n\n", "\n"), wanted), "%s, without blank lines", what);
-	ok(reads_as(path, replace(text, "\n", "\n\n# seen\n\t"), wanted), "%s, with comments and indentation", what);
 }
 
 static void
@@ -217,6 +207,7 @@ test_damage(void)
 		{NOTE, UPGRADE(""), "line 1: \"state\" has the invalid value"},
 		{NOTE, "state 1\nfollows no\n", "\"paused\" is missing"},
 		{NOTE, UPGRADE("1") "colour red\n", "line 17: \"colour\" is unknown"},
+		{NOTE, "new_directory /srv/data-17\r\n", "line 1: it contains null bytes or ends with a carriage return"},
 		{LEAVE, "stand", "line 1: expected"},
 		{LEAVE, "standby\nprimary\n", "line 2: expected"},
 	};

@@ -163,7 +163,7 @@ read_journal(Reader *reader, bool *exists)
 	return valid;
 }
 
-/* Drops what an editor adds: a byte order mark, carriage returns, indentation, blank lines and comments. */
+/* Passes each line that is not blank to the reader.  pgraftctl writes neither NUL nor CRLF. */
 static bool
 read_lines(Reader *reader, FILE *file)
 {
@@ -177,14 +177,12 @@ read_lines(Reader *reader, FILE *file)
 		char	   *line = buffer;
 
 		reader->line++;
-		if (strlen(line) != (size_t) length)
-			valid = damaged(reader, "it contains null bytes, or was saved as UTF-16");
-		while (length > 0 && (line[length - 1] == '\n' || line[length - 1] == '\r'))
+		if (line[length - 1] == '\n')
 			line[--length] = '\0';
-		if (reader->line == 1 && strncmp(line, "\xef\xbb\xbf", 3) == 0)
-			line += 3;
+		if (strlen(line) != (size_t) length || (length > 0 && line[length - 1] == '\r'))
+			valid = damaged(reader, "it contains null bytes or ends with a carriage return");
 		line += strspn(line, BLANKS);
-		if (valid && line[0] != '\0' && line[0] != '#')
+		if (valid && line[0] != '\0')
 			valid = reader->read_line(reader, line);
 	}
 	if (valid && !feof(file))
