@@ -130,6 +130,7 @@ sub roles
 			"\"$password\" with \"$policy\" $effect the verifier");
 	}
 
+	is(internal("\xEF\xBB\xBF caf\xE9\r\nmore", 'password'), "0  caf\xE9\n", 'the scripts get a password without a byte order mark or a CR');
 	my $statements = internal("\xEF\xBB\xBFthree\r\n", qw(password-sql), $role) =~ s/^0 //r;
 	IPC::Run::run([ qw(psql -Xq -d postgres -h), $sockets, '-p', $port{1} ], '<', \$statements, '>', \my $ignored);
 	like($apply->('three', 'refuse'), qr/^0 unchanged +role/, 'the printed SQL sets a password');

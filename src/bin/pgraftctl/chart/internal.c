@@ -24,6 +24,7 @@
 
 static int	run_volume(CtlOptions *options);
 static int	run_begin_init(CtlOptions *options);
+static int	run_password(CtlOptions *options);
 static int	run_password_sql(CtlOptions *options);
 
 static const CtlCommand volume_command = {
@@ -48,6 +49,15 @@ static const CtlCommand begin_init_command = {
 	.run = run_begin_init
 };
 
+static const CtlCommand password_command = {
+	.name = "internal password",
+	.summary = "print the password in a password file",
+	.details = "Reads the file from standard input, as `--password-file` does.",
+	.example = "internal password",
+	.only_prints = true,
+	.run = run_password
+};
+
 static const CtlCommand password_sql_command = {
 	.name = "internal password-sql",
 	.arguments = "ROLE",
@@ -59,7 +69,8 @@ static const CtlCommand password_sql_command = {
 };
 
 static const CtlCommand *const subcommands[] = {
-	&ctl_cmd_apply_values, &volume_command, &begin_init_command, &password_sql_command, NULL
+	&ctl_cmd_apply_values, &volume_command, &begin_init_command, &password_command,
+	&password_sql_command, NULL
 };
 
 const CtlCommand ctl_cmd_internal = {
@@ -100,6 +111,18 @@ run_begin_init(CtlOptions *options)
 		return CTL_USAGE;
 	spec.data_directory = options->data_directory;
 	return ctl_record_progress(&spec, "", false) ? CTL_OK : CTL_FAILED;
+}
+
+static int
+run_password(CtlOptions *options)
+{
+	const char *password = ctl_read_password("-");
+
+	(void) options;
+	if (password == NULL)
+		return CTL_USAGE;
+	puts(password);
+	return CTL_OK;
 }
 
 static int
