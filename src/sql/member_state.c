@@ -32,7 +32,7 @@
  *		lineage				the epochs from which the newest primary descends, newest first, each as
  *							epoch:base epoch:position:guards repairs (floor.h)
  *		promoted_behind		epoch in which this server was promoted with WAL from before a rollback, or 0
- *		format				the cluster's format version
+ *		format				the cluster's format version, for the pgraftctl of release 1.6
  *		kept				on: this server has the database from before the last major upgrade;
  *							off: it has yet another one; absent if it has the cluster's
  *		lossless			on: that database lacks no commit
@@ -42,7 +42,6 @@
  *		turn, awaits		only for a repairer (repairers.c): its member's turn, and for whom it waits;
  *							"elsewhere" if this is not the leader, "unknown" before it has caught up
  *		stop, obstacle		whether this server may stop for its task now, as numbers of task_policy.h
- *		forced				on: that task waits for no turn
  *		restart, reinit		ids of the members that have the turn for such a task
  *		switchovers			how many have begun
  *		switchover_to		only during one: its target; 0 = it is not chosen yet
@@ -344,8 +343,7 @@ append_commands(StringInfo text, const PgraftHaDocument *document)
 {
 	PgraftStopDecision decision = pgraft_read_stop_decision();
 
-	appendStringInfo(text, " stop=%d obstacle=%d forced=%s", (int) decision.answer, (int) decision.obstacle,
-					 pgraft_read_stop_request().is_forced ? "on" : "off");
+	appendStringInfo(text, " stop=%d obstacle=%d", (int) decision.answer, (int) decision.obstacle);
 	for (int kind = PGRAFT_TASK_RESTART; kind <= PGRAFT_TASK_REINIT; kind++)
 	{
 		int			n = 0;

@@ -1,8 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # pgraftctl kv watch prints what can be parsed, and ends cleanly.  kv restore writes in batches, finds locks
-# beforehand, and makes watchers begin again.  With older members or SQL objects it still works, and the new
-# commands say what to run.
+# beforehand, and makes watchers begin again.
 
 use strict;
 use warnings FATAL => 'all';
@@ -15,25 +14,23 @@ use PgraftCtl qw(pgraftctl refused);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(nodes => 1, conf => "pgraft.hold_level = on\n");
+my $cluster = PgraftCluster->new(nodes => 1);
 $cluster->start;
 $cluster->form;
 my @at = ('-h', $cluster->node(1)->host, '-p', $cluster->node(1)->port);
 my $json = JSON::PP->new->ascii;
 my $file = PostgreSQL::Test::Utils::tempdir() . '/dump';
 
-older_level();
 formats();
 batches();
 locks();
 begins_again();
 denied_prefix();
-without_procedure();
+client_encodings();
 slow_reader();
 json_notices();
 nearly_full_store();
 interrupted();
-older_objects();
 done_testing();
 
 # Returns the command that restores these keys and values.
@@ -49,18 +46,6 @@ sub restore_of
 
 sub revision { return $cluster->query(1, 'SELECT pgraft_kv_revision()'); }
 sub writes_of { my ($prefix) = @_; return $cluster->query(1, "SELECT count(*), count(DISTINCT mod_revision) FROM pgraft_kv_list('$prefix')"); }
-
-sub older_level
-{
-	is(join('', pgraftctl(restore_of(map { [ "h/$_", '' ] } 1 .. 3))), "0Restored 3 keys.\n",
-		'kv restore works in a cluster with an older format version');
-	is(writes_of('h/'), '3|3', 'kv restore uses single puts with an older format version');
-	refused([ 'lock', @at, qw(k -- true) ], 1, qr/older release.*hold_level/s, 'lock with an older format version');
-	$cluster->query(1, 'ALTER SYSTEM SET pgraft.hold_level = off');
-	$cluster->query(1, 'SELECT pg_reload_conf()');
-	$cluster->wait_until('the level rises', sub { $cluster->ask(1, "SELECT pgraft_release(pgraft_lease('1h'))") });
-	return;
-}
 
 sub formats
 {
@@ -235,16 +220,10 @@ sub nearly_full_store
 }
 
 # In SJIS the second byte of that character is a backslash.
-sub without_procedure
+sub client_encodings
 {
-	$cluster->query(1, 'CREATE ROLE direct LOGIN; GRANT EXECUTE ON ROUTINE pgraft_kv_changes, pgraft_kv_wait TO direct;
-		CREATE ROLE watcher LOGIN; GRANT EXECUTE ON ROUTINE pgraft_kv_changes, pgraft_kv_watch TO watcher');
-	system_or_bail('psql', '-Xq', @at, '-d', 'latin', '-c', "DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '1.2'");
 	for my $case (
 		[ 'usually', 'stream', 'v', 'v' ],
-		[ 'with privileges on the call of release 1.3', 'watch', 'v', 'v', qw(-U watcher -d postgres) ],
-		[ 'with SQL version 1.2', 'wait', 'v', 'v', qw(-d latin) ],
-		[ 'with privileges on the older calls', 'wait', 'v', 'v', qw(-U direct -d postgres) ],
 		[ 'with a client-only encoding', 'wait', '\8868', "\x95\x5c", '-d', 'client_encoding=SJIS' ])
 	{
 		my ($name, $procedure, $value, $printed, @options) = @$case;
@@ -290,17 +269,5 @@ SQL
 	is(writes_of('i/'), '1000|1', 'an interrupted restore reports the exact number of restored keys');
 	$cluster->query(1, "SELECT pgraft_kv_delete('hold')");
 	$cluster->eventually_is(1, "SELECT count(*) FROM pgraft_kv_list('i/')", 2000, 'the server can still write the batch whose outcome was unknown');
-	return;
-}
-
-sub older_objects
-{
-	my @old = ('-d', 'latin');
-
-	system_or_bail('psql', '-Xq', @at, @old, '-c', "DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '1.1'");
-	is(join('', pgraftctl(restore_of(map { [ "o/$_", '' ] } 1 .. 3), @old)), "0Restored 3 keys.\n", 'kv restore works with older SQL objects');
-	is(writes_of('o/'), '3|3', 'kv restore uses single puts with older SQL objects');
-	refused([ 'kv', 'watch', @at, @old ], 1, qr/ALTER EXTENSION pgraft UPDATE/, 'watch with older SQL objects');
-	refused([ 'lock', @at, @old, qw(k -- true) ], 1, qr/ALTER EXTENSION pgraft UPDATE/, 'lock with older SQL objects');
 	return;
 }

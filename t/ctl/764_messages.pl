@@ -23,7 +23,6 @@ questions();
 cluster_argument();
 local_server();
 settings();
-single_grants();
 wrong_port();
 hints();
 done_testing();
@@ -102,16 +101,6 @@ sub settings
 		refused([ 'config', 'show', @at, 'work_mem', $name ], 1, $said, "config show $name");
 	}
 	unlike((pgraftctl('config', 'show', @at, 'wrok_mem'))[1], qr/There are no shared settings/, 'config show says nothing of other settings');
-	return;
-}
-
-# A role that was granted each object of an older release, and so lacks the newest function.
-sub single_grants
-{
-	$cluster->query(1, $_) for 'CREATE ROLE watcher LOGIN', 'GRANT SELECT ON ALL TABLES IN SCHEMA public TO watcher',
-	  'GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA public TO watcher', 'REVOKE EXECUTE ON FUNCTION pgraft_health_findings() FROM watcher';
-	local $ENV{PGOPTIONS} = '-c role=watcher';
-	succeeds([ 'status', @at ], qr/\[(?:no_spare_member|too_few_members)\]$/m, 'status without the privilege for the findings');
 	return;
 }
 

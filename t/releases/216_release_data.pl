@@ -54,7 +54,6 @@ sub check_state
 # The SQL tests of the release (t/releases/217) do not run in HA mode.
 sub check_old_objects
 {
-	my @at_member = ('-d', $node->connstr('postgres'));
 	my $readers = q{
 		SELECT viewname FROM pg_views WHERE schemaname = 'public'
 		UNION ALL SELECT proname || '()' FROM pg_proc WHERE proname LIKE 'pgraft\_%' AND pronargs = pronargdefaults AND proparallel <> 'u'};
@@ -63,10 +62,5 @@ sub check_old_objects
 		"$name: each view and each function that only reads answers in HA mode");
 	is($cluster->query(1, q{SELECT concat_ws(' ', name, role, state, priority) FROM pg_stat_pgraft_ha_members}), 'node1 primary steady 70',
 		"$name: the columns have their values");
-	command_like([ 'pgraftctl', $_, @at_member ], qr/node1/, "$name: pgraftctl $_ works with the old objects") for qw(status members history);
-	return if $name ne '2d40b9f';
-	command_fails_like([ 'pgraftctl', @$_, @at_member ], qr/hint: This command needs newer SQL objects.*"ALTER EXTENSION pgraft UPDATE".*"postgres"/,
-		"$name: pgraftctl @$_ says what to do")
-	  for ['list'], [ 'config', 'show' ];
 	return;
 }

@@ -23,6 +23,7 @@
 #include "pgraft/remedies.h"
 
 #include "cluster/cluster.h"
+#include "cluster/release.h"
 
 #define MEMBERS \
 	"SELECT pgraft_connection_string('read-write'::pg_catalog.text), system_identifier" \
@@ -111,7 +112,7 @@ ctl_connect_any_member(CtlAnyMember *any, const CtlOptions *options)
 			any->current = i;
 	any->login = ctl_login(PQconninfo(any->connection), true);
 	any->is_pooled = ctl_is_pooled(any->connection, CTL_ANSWER_SECONDS);
-	if (any->n_given > 1 && !choose_cluster(any))
+	if ((any->n_given > 1 && !choose_cluster(any)) || !ctl_check_objects(any->connection))
 	{
 		PQfinish(any->connection);
 		any->connection = NULL;
@@ -304,9 +305,6 @@ send_question(CtlAnyMember *any, CtlQuery *question, int seconds, PGresult **res
 	}
 	question->was_pushed = false;
 	ctl_push_changes_to(any->connection, NULL);
-	if (question->is_optional && ctl_knows_schema(any->connection) &&
-		(ctl_has_state(*result, "42883") || ctl_has_state(*result, "42501")))
-		return OUTCOME_ANSWERED;
 	return outcome_of(*result);
 }
 

@@ -12,6 +12,7 @@
 
 #include "pgraft/floor.h"
 #include "pgraft/codes.h"
+#include "pgraft/task_policy.h"
 
 #include "cli/options.h"
 
@@ -22,7 +23,8 @@
 
 /*
  * Opens the user's first connection, which the options and the PG* variables choose.  If they
- * name no database, it finds one with the extension.  Returns NULL after an error message.
+ * name no database, it finds one with the extension.  Returns NULL after an error message, also if the
+ * server's library is too old.
  */
 extern PGconn *ctl_connect(const CtlOptions *options);
 
@@ -281,17 +283,14 @@ typedef struct CtlState
 	char	   *saved;
 	char	   *lineage;
 	uint64		promoted_behind;
-	char	   *working;		/* "" = it runs an older release */
-	char	   *turn;			/* for a repairer; "" = the cluster has none */
+	char	   *working;		/* only for the session of a copy */
+	char	   *turn;			/* only for a repairer */
 	char	   *awaits;
-	char	   *stop;			/* PgraftStopAnswer; "" = an older release */
+	PgraftStopAnswer stop;
 	int			obstacle;		/* PgraftStopObstacle */
-	bool		is_forced;
 	bool		has_other_database; /* than the cluster, as after an upgrade */
 	bool		is_kept;		/* it is the one from before that upgrade */
 	bool		is_lossless;	/* and lacks no commit */
-	int			format_version; /* of the cluster; 0 = it runs an older
-								 * release */
 	int			proxy_timeout;	/* seconds; 0 = there is no proxy */
 } CtlState;
 
@@ -370,8 +369,8 @@ extern bool ctl_require_role(const char *data_directory, CtlOwn *own);
 /* ---- members.c ---- */
 
 /*
- * Like ctl_connect(), but exits if that fails, or if the argument CLUSTER names another cluster.  The
- * connection is closed at exit, unless the caller has closed it.
+ * Like ctl_connect(), but exits if that or ctl_check_objects() fails, or if the argument CLUSTER names
+ * another cluster.  The connection is closed at exit, unless the caller has closed it.
  */
 extern PGconn *ctl_connect_to_cluster(const CtlOptions *options);
 
@@ -473,8 +472,6 @@ typedef struct CtlQuery
 	int			waits_ms;		/* what the query itself may wait beyond that */
 	bool		takes_timeout;	/* in one more parameter, for
 								 * pgraft.request_timeout */
-	bool		is_optional;	/* a missing function or privilege is an
-								 * answer */
 	bool		runs_once;		/* it is not repeated if its outcome is
 								 * unknown */
 	int64		deadline;		/* by ctl_uptime_ms(); 0 = never */

@@ -24,6 +24,7 @@
 #include "pgraft/net.h"
 
 #include "cluster/cluster.h"
+#include "cluster/release.h"
 #include "util/spawn.h"
 
 #define INVALID_AUTHORIZATION "28000"
@@ -162,7 +163,10 @@ open_with_retries(const char *conninfo, const char *first_database, bool skips_h
 	connection = report_failure(connection);
 	if (endpoint != NULL)
 		ctl_hint_at_port(endpoint);
-	return connection;
+	if (connection == NULL || ctl_check_library(connection))
+		return connection;
+	PQfinish(connection);
+	return NULL;
 }
 
 /*

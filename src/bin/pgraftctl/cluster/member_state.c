@@ -101,14 +101,12 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 		state->working = value_of(text, "working");
 		state->turn = value_of(text, "turn");
 		state->awaits = value_of(text, "awaits");
-		state->stop = value_of(text, "stop");
+		state->stop = (PgraftStopAnswer) ctl_number_of(value_of(text, "stop"));
 		state->obstacle = ctl_number_of(value_of(text, "obstacle"));
-		state->is_forced = strcmp(value_of(text, "forced"), "on") == 0;
 		state->has_other_database = value_of(text, "kept")[0] != '\0';
 		state->is_kept = strcmp(value_of(text, "kept"), "on") == 0;
 		state->is_lossless = strcmp(value_of(text, "lossless"), "on") == 0;
 		state->proxy_timeout = ctl_number_of(value_of(text, "proxy_timeout"));
-		state->format_version = ctl_number_of(value_of(text, "format"));
 		state->hosts = value_of(text, "hosts");
 		state->ports = value_of(text, "ports");
 	}

@@ -21,6 +21,7 @@
 #include "pgraft/claim.h"
 
 #include "cluster/cluster.h"
+#include "cluster/release.h"
 
 static PGconn *connect_to_other(PGconn *first, const CtlMember *member, const char *host, const char *port);
 static bool accepts_writes(PGconn *connection);
@@ -35,6 +36,7 @@ ctl_connect_to_cluster(const CtlOptions *options)
 
 	ctl_exit_unless(connection != NULL);
 	ctl_close_at_exit(connection);
+	ctl_exit_unless(ctl_check_objects(connection));
 	if (options->cluster_name == NULL)
 		return connection;
 	name = ctl_value(ctl_read(connection, "SELECT current_setting('pgraft.cluster_id')", 0, NULL, NULL));

@@ -1,7 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * release.c
- *	  Updates the SQL objects of a restored backup.
+ *	  Refuses servers and SQL objects that are too old, and updates the objects of a restored backup.
+ *
+ * Only a server that accepts writes can update its objects, so only there are old ones refused.  After an
+ * upgrade with a full stop, the commands that lead to a primary must work with the objects of any release.
+ * A witness keeps the objects with which it was created.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -14,6 +18,7 @@
 
 #include "cluster/cluster.h"
 #include "cluster/release.h"
+#include "util/spawn.h"
 
 #define UPDATE "ALTER EXTENSION pgraft UPDATE"
 
@@ -21,6 +26,8 @@
 #define UPDATE_OPTIONS "-c synchronous_commit=local -c session_replication_role=replica -c lock_timeout=30s"
 
 static int	release_number(const char *version);
+static bool accepts_writes(PGconn *connection);
+static char *update_command(PGconn *connection);
 static void update_database(PGconn *connection, const char *name);
 
 bool
@@ -39,6 +46,66 @@ release_number(const char *version)
 	int			minor;
 
 	return sscanf(version, "%3d.%3d", &major, &minor) == 2 ? major * 1000 + minor : 0;
+}
+
+/* Every role may call the function.  Without the extension, the command's own queries report the problem. */
+bool
+ctl_check_library(PGconn *connection)
+{
+	const char *version = !ctl_knows_schema(connection) ? "" :
+		ctl_value_or_empty(ctl_try_query(connection, "SELECT pgraft_get_version()", 0, NULL, CTL_ANSWER_SECONDS));
+
+	if (!ctl_is_too_old(version))
+		return true;
+	pg_log_error("the server at \"%s\", port %s, runs pgraft %s, but this pgraftctl needs " CTL_OLDEST_RELEASE " or later",
+				 PQhost(connection), PQport(connection), version);
+	pg_log_error_hint("Stop all members, install this release on each, and start them.  Until then, use the pgraftctl of release %s.",
+					  version);
+	return false;
+}
+
+bool
+ctl_check_objects(PGconn *connection)
+{
+	const char *version = ctl_objects_version(connection);
+
+	if (!ctl_is_too_old(version) || !accepts_writes(connection))
+		return true;
+	pg_log_error("the extension has version %s in database \"%s\", but this pgraftctl needs " CTL_OLDEST_RELEASE " or later",
+				 version, PQdb(connection));
+	pg_log_error_hint("Run: %s", update_command(connection));
+	return false;
+}
+
+/* Returns whether the server is a primary with a lease, or outside HA mode is not in recovery. */
+static bool
+accepts_writes(PGconn *connection)
+{
+	CtlState	state;
+
+	if (ctl_query_state(connection, CTL_ANSWER_SECONDS, &state))
+		return state.writes;
+	return ctl_value(ctl_try_query(connection, "SELECT 1 WHERE NOT pg_catalog.pg_is_in_recovery()",
+								   0, NULL, CTL_ANSWER_SECONDS)) != NULL;
+}
+
+/* Returns the shell command with which the extension's owner updates it in the connected database. */
+static char *
+update_command(PGconn *connection)
+{
+	const char *prefix = getenv(CTL_HINT_PREFIX_VARIABLE);
+	PQExpBuffer text = createPQExpBuffer();
+
+	appendPQExpBuffer(text, "%spsql", prefix != NULL ? prefix : "");
+	ctl_append_argument(text, "host", PQhost(connection));
+	ctl_append_argument(text, "port", PQport(connection));
+	ctl_append_argument(text, "username",
+						ctl_value(ctl_try_query(connection, "SELECT pg_catalog.pg_get_userbyid(extowner)"
+												" FROM pg_catalog.pg_extension WHERE extname = 'pgraft'",
+												0, NULL, CTL_ANSWER_SECONDS)));
+	ctl_append_argument(text, "dbname", PQdb(connection));
+	ctl_append_argument(text, "command", UPDATE);
+	return ctl_finish_buffer(text);
 }
 
 /* Supported objects stay as they are, because other members may still run their release. */
@@ -60,7 +127,8 @@ ctl_update_old_objects(PGconn *connection)
 static void
 update_database(PGconn *connection, const char *name)
 {
-	PGconn	   *database = ctl_connect_within(ctl_database_conninfo(connection, name, UPDATE_OPTIONS), CTL_LONG_SECONDS);
+	char	   *conninfo = ctl_database_conninfo(connection, name, UPDATE_OPTIONS);
+	PGconn	   *database = ctl_connect_within(conninfo, CTL_LONG_SECONDS);
 	const char *version = ctl_objects_version(database);
 
 	if (PQstatus(database) != CONNECTION_OK)

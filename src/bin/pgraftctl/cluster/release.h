@@ -16,6 +16,15 @@
 /* Returns whether the version of a library or of SQL objects precedes that release.  "" does not. */
 extern bool ctl_is_too_old(const char *version);
 
+/* Returns false after an error message if the server's library is too old. */
+extern bool ctl_check_library(PGconn *connection);
+
+/*
+ * Returns false after an error message if the SQL objects are too old, and this server can update them.
+ * Any other server passes.  A query that needs a newer object then fails with a hint (query.c).
+ */
+extern bool ctl_check_objects(PGconn *connection);
+
 /*
  * Updates the extension in each database of the server in which it is too old.  The connection is a
  * superuser's.  A failure is only a warning, because the restored data is usable without the update.

@@ -27,7 +27,8 @@
 /* What is stored with a connection whose database has the extension. */
 typedef struct Extension
 {
-	char		schema[4 * NAMEDATALEN];	/* quoted, in the client's encoding */
+	char		schema[4 * NAMEDATALEN];	/* quoted, in the client's
+											 * encoding */
 	char		version[NAMEDATALEN];
 } Extension;
 

@@ -23,7 +23,7 @@
 static void run(PGconn *connection, const CtlOptions *options);
 static void name_witnesses(PGconn *connection);
 static bool compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
-static char *add_dangers(PGconn *connection, const char *sql);
+static char *add_dangers(const char *sql);
 static char *add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n);
 
 /*
@@ -129,7 +129,7 @@ compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n
 	char	   *command = ctl_command(options, "config set");
 	char	   *sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
 	char	   *with_rules = add_shared_rules(connection, sql, members, n);
-	int			differences = ctl_print_query(connection, add_dangers(connection, with_rules),
+	int			differences = ctl_print_query(connection, add_dangers(with_rules),
 											  options->format, "No differences were found between the members that answer.");
 
 	for (int i = 0; i < n; i++)
@@ -139,29 +139,27 @@ compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n
 
 /*
  * Returns the query with a note on each difference that endangers a failover, and with the defects that
- * only some members have.  Those cover the rules for members.  An older extension has no findings.
+ * only some members have.  Those cover the rules for members.
  */
 static char *
-add_dangers(PGconn *connection, const char *sql)
+add_dangers(const char *sql)
 {
 	PQExpBuffer rows = createPQExpBuffer();
-	const char *defects = "";
 
 	for (const PgraftDifference *row = pgraft_differences; row->kind != NULL; row++)
 		appendPQExpBuffer(rows, "%s('%s', '%s', '%s')", rows->len > 0 ? ", " : "", row->kind,
 						  row->name != NULL ? row->name : "", pgraft_code_name(row->code));
-	if (ctl_succeeded(ctl_try_query(connection, "SELECT FROM pgraft_health_findings() LIMIT 0", 0, NULL, CTL_USER_TIMEOUT)))
-		defects = " UNION ALL SELECT d.kind, f.code, f.detail, f.hint || '  This endangers a failover.'"
-			" FROM (SELECT *, count(*) OVER (PARTITION BY code) FROM pgraft_health_findings()) f"
-			" JOIN danger d ON d.kind = 'fitness' AND d.code = f.code"
-			" WHERE f.count < (SELECT count(*) FROM pgraft_ha_member_list())";
 	return psprintf("WITH danger (kind, name, code) AS (VALUES %s)"
 					" SELECT \"What\", \"Name\", \"Difference\", \"What to do\" || coalesce((SELECT"
 					" '  This endangers a failover (health code ' || code || ').' FROM danger"
 					" WHERE kind = \"What\" AND name IN ('', \"Name\")"
 					" AND \"Name\" !~ '^host(ssl)? (all|postgres|replication) [+]pgraft_replication all scram-sha-256 ?$'), '')"
-					" AS \"What to do\" FROM (%s) found%s",
-					ctl_finish_buffer(rows), sql, defects);
+					" AS \"What to do\" FROM (%s) found"
+					" UNION ALL SELECT d.kind, f.code, f.detail, f.hint || '  This endangers a failover.'"
+					" FROM (SELECT *, count(*) OVER (PARTITION BY code) FROM pgraft_health_findings()) f"
+					" JOIN danger d ON d.kind = 'fitness' AND d.code = f.code"
+					" WHERE f.count < (SELECT count(*) FROM pgraft_ha_member_list())",
+					ctl_finish_buffer(rows), sql);
 }
 
 /* Returns the query with one more row for each member on which the shared rules are not in force. */

@@ -463,7 +463,6 @@ store(PGconn *connection, const CtlOptions *options, const char *const *paramete
 	return true;
 }
 
-/* The query fails on a member of an older release.  Such a cluster has no shared rules. */
 char	  **
 ctl_find_rules_not_in_force(const CtlMember *members, int n)
 {

@@ -25,9 +25,9 @@ extern const CtlCommand ctl_cmd_restart;
 extern const CtlCommand ctl_cmd_reinit;
 extern const CtlCommand ctl_cmd_maintenance;
 
-/* An SQL expression for numbers in pgraft.member_state.  It is null without any, as in an older release. */
+/* An SQL expression for numbers in pgraft.member_state.  It is null without any. */
 #define CTL_STATE_NUMBERS(name) \
-	"pg_catalog.substring(pg_catalog.current_setting('pgraft.member_state', true), ' " name "=([0-9,]+)')"
+	"pg_catalog.substring(pg_catalog.current_setting('pgraft.member_state'), ' " name "=([0-9,]+)')"
 
 /* ---- switchover.c ---- */
 

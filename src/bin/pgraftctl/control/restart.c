@@ -23,7 +23,6 @@
 #include <unistd.h>
 
 #include "pgraft/member_formats.h"
-#include "pgraft/version.h"
 
 #include "cli/cli.h"
 #include "cluster/cluster.h"
@@ -33,21 +32,19 @@
 
 /* A restarted member withdraws this report a moment after it works. */
 #define REPORTS_RESTART \
-	"coalesce(m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ',')), false)"
+	"coalesce(m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts'), ',')), false)"
 
-/* Commits may never count such a member again. */
+/* A member in maintenance may stay out of the sync set, so a restart does not wait for its return there. */
 #define IS_IN_MAINTENANCE \
-	"coalesce(nullif(current_setting('pgraft.member_tags', true), '')::json ->> m.node_id::text ~ '(^|,)maintenance', false)"
+	"coalesce(nullif(current_setting('pgraft.member_tags'), '')::json ->> m.node_id::text ~ '(^|,)maintenance', false)"
 
 /* In place of an id: the task of a member that cannot be asked, because it has stopped for that task. */
 #define CURRENT_TASK "0"
 
-/* $1 is the member, and $2 the kind of task.  With older members, only the copy shows a reinit. */
+/* $1 is the member, and $2 the kind of task. */
 #define HAS_STOPPED_FOR_TASK \
 	"SELECT " CURRENT_TASK " WHERE $1::text = ANY (string_to_array(CASE $2::text WHEN 'restart' THEN " \
-	CTL_STATE_NUMBERS("restart") " ELSE " CTL_STATE_NUMBERS("reinit") " END, ','))" \
-	" OR $2 = 'reinit' AND " CTL_STATE_NUMBERS("format") "::int < %d" \
-	" AND current_setting('pgraft.member_clones', true)::json ->> $1 IS NOT NULL"
+	CTL_STATE_NUMBERS("restart") " ELSE " CTL_STATE_NUMBERS("reinit") " END, ','))"
 
 /* A member of a rolling restart. */
 typedef struct Member
@@ -376,8 +373,7 @@ find_running_task(PGconn *connection, Request request, const char *id)
 	if (task == NULL && !rolling && ctl_awaited_task(id) != NULL)
 		task = ctl_awaited_task(id);
 	else if (is_away)
-		task = ctl_value(ctl_try_query(connection, psprintf(HAS_STOPPED_FOR_TASK, PGRAFT_SINCE_TASK_TURNS),
-									   2, parameters, CTL_USER_TIMEOUT));
+		task = ctl_value(ctl_try_query(connection, HAS_STOPPED_FOR_TASK, 2, parameters, CTL_USER_TIMEOUT));
 	if (task != NULL)
 		ctl_progress("The %s of member %s has already begun, waiting for it ...\n", kind, id);
 	return task;
@@ -428,7 +424,7 @@ wait_for_member(PGconn *connection, const CtlOptions *options, const char *id, c
 		char	   *reason = PQntuples(result) == 1 && !PQgetisnull(result, 0, 1) ?
 			pg_strdup(PQgetvalue(result, 0, 1)) : NULL;
 
-		/* the SQL objects are of an older release */
+		/* waiting does not help with SQL objects that are too old */
 		if (ctl_has_state(result, "42883"))
 			exit(ctl_report(connection, result));
 		PQclear(result);
@@ -460,7 +456,7 @@ was_removed(PGconn *connection, const char *id)
 static char *
 query_progress(PGconn *connection, const char *id)
 {
-	char	   *sql = psprintf("SELECT current_setting('pgraft.member_clones', true)::json ->> '%s'", id);
+	char	   *sql = psprintf("SELECT current_setting('pgraft.member_clones')::json ->> '%s'", id);
 	char	   *progress = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_ANSWER_SECONDS));
 
 	pg_free(sql);
@@ -588,15 +584,14 @@ wait_for_primary(PGconn *connection, const CtlOptions *options)
 
 /*
  * Whether commits count a member with a site or another tag depends on who is the primary.  So
- * such a member only has to work from here on.  Older releases have no column for tags.
+ * such a member only has to work from here on.
  */
 static void
 switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n)
 {
 	for (int i = 0; i < n; i++)
 	{
-		char	   *tags = read_text(connection, "SELECT max(pg_catalog.to_jsonb(m) ->> 'tags') FROM pgraft_ha_members() m"
-									 " WHERE node_id = $1::int", members[i].id);
+		char	   *tags = read_text(connection, "SELECT max(tags) FROM pgraft_ha_members() WHERE node_id = $1::int", members[i].id);
 
 		if (tags[0] != '\0')
 			members[i].synchronous = "f";

@@ -218,10 +218,8 @@ run_switchover(CtlOptions *options)
 	connection = ctl_connect_to_cluster(options);
 	if (target != NULL)
 		target = ctl_find_member(connection, target);
-
-	/* an older server lacks the setting, and refuses nobody */
 	if (allow_unfit)
-		PQclear(ctl_try_query(connection, "SET pgraft.allow_unfit = on", 0, NULL, CTL_USER_TIMEOUT));
+		PQclear(ctl_query(connection, "SET pgraft.allow_unfit = on", 0, NULL, CTL_OR_EXIT));
 	if (cancel)
 		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, CTL_OR_EXIT), "Cancelled.");
 	else if (at != NULL)
@@ -253,7 +251,7 @@ static void
 warn_of_copies(PGconn *connection)
 {
 	PGresult   *copies = ctl_try_query(connection, "SELECT key, value FROM pg_catalog.json_each_text("
-									   "pg_catalog.current_setting('pgraft.member_clones', true)::pg_catalog.json)",
+									   "pg_catalog.current_setting('pgraft.member_clones')::pg_catalog.json)",
 									   0, NULL, CTL_USER_TIMEOUT);
 
 	for (int i = 0; i < PQntuples(copies); i++)

@@ -107,6 +107,7 @@ run_load(CtlOptions *options)
 		ctl_exit_unless(ctl_stage_dump(options->data_directory, pg_strcasecmp(purpose, "copy") == 0));
 	}
 	ctl_update_old_objects(connection);
+	ctl_exit_unless(ctl_check_objects(connection));
 	if (settings_only)
 		ctl_load_dumped_settings(connection, options, &none);
 	else

@@ -50,20 +50,12 @@ static int	write_stream(PGconn *connection, const CtlOptions *options, FILE *fil
 static int	write_keys(PGconn *connection, int seconds, FILE *file, DumpEnd *end);
 
 /* The functions for text stay in use where they suffice, because roles may have grants on them alone. */
-int
-ctl_find_kv_access(PGconn *connection, CtlKvAccess *access)
+bool
+ctl_kv_needs_bytes(PGconn *connection)
 {
 	const char *encoding = PQparameterStatus(connection, "server_encoding");
-	char	   *is_old;
-	int			code;
 
-	*access = CTL_KV_TEXT;
-	if (encoding == NULL || strcmp(encoding, "UTF8") == 0 || strcmp(encoding, "SQL_ASCII") == 0)
-		return CTL_OK;
-	is_old = ctl_value(ctl_query(connection, "SELECT extversion IN ('1.0', '1.1') FROM pg_extension WHERE extname = 'pgraft'",
-								 0, NULL, &code));
-	*access = is_old != NULL && strcmp(is_old, "f") == 0 ? CTL_KV_BYTES : CTL_KV_CONVERTED;
-	return code;
+	return encoding != NULL && strcmp(encoding, "UTF8") != 0 && strcmp(encoding, "SQL_ASCII") != 0;
 }
 
 char *
@@ -141,8 +133,8 @@ write_stream(PGconn *connection, const CtlOptions *options, FILE *file, const ch
 {
 	const char *prefix = options->prefix != NULL ? options->prefix : "";
 	const char *parameters[2];
-	CtlKvAccess access;
-	int			code;
+	const char *sql = ctl_kv_needs_bytes(connection) ? DUMP_BYTES : DUMP_TEXT;
+	int			code = CTL_OK;
 	bool		written;
 
 	if (file == NULL)
@@ -152,11 +144,7 @@ write_stream(PGconn *connection, const CtlOptions *options, FILE *file, const ch
 	}
 	parameters[0] = ctl_bytea_parameter(prefix, strlen(prefix));
 	parameters[1] = psprintf("%d", options->timeout_seconds * 1000);
-	code = ctl_find_kv_access(connection, &access);
-	if (code == CTL_OK &&
-		!PQsendQueryParams(connection, ctl_full_names(connection, access == CTL_KV_BYTES ? DUMP_BYTES :
-													  DUMP_TEXT),
-						   2, NULL, parameters, NULL, NULL, 1))
+	if (!PQsendQueryParams(connection, ctl_full_names(connection, sql), 2, NULL, parameters, NULL, NULL, 1))
 		code = ctl_report(connection, NULL);
 	if (code == CTL_OK)
 	{

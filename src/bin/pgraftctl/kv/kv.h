@@ -21,17 +21,8 @@ extern const CtlCommand ctl_cmd_lock;
 
 /* ---- dump.c ---- */
 
-/* How the key-value store is reached through the database of a connection. */
-typedef enum CtlKvAccess
-{
-	CTL_KV_TEXT,				/* as text, which holds UTF-8 unchanged */
-	CTL_KV_BYTES,				/* by the functions for bytea */
-	CTL_KV_CONVERTED			/* as text in another encoding, because the
-								 * extension is older than those functions */
-} CtlKvAccess;
-
-/* Queries the database for that.  Returns an exit code. */
-extern int	ctl_find_kv_access(PGconn *connection, CtlKvAccess *access);
+/* Returns whether keys need the functions for bytea, because the database's encoding would change them. */
+extern bool ctl_kv_needs_bytes(PGconn *connection);
 
 /* Returns the bytes as a parameter of type bytea, in allocated memory. */
 extern char *ctl_bytea_parameter(const char *data, size_t length);

@@ -19,8 +19,8 @@
  *
  * Keys that are not in the dump stay.  The others are written in batches, so an interrupted restore
  * must be repeated from the beginning.  A batch that the server refuses has changed nothing, and its keys
- * are then put one by one.  That covers a key that appears twice, a character that the database lacks, a
- * store that has space only after the batch has shrunk a value, and older releases.
+ * are then put one by one.  That covers a key that appears twice, a character that the database lacks, and a
+ * store that has space only after the batch has shrunk a value.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -43,14 +43,10 @@
 #define PUT_BYTES "SELECT pgraft_kv_put_bytes($1::bytea, $2::bytea)"
 #define PUT_TEXT "SELECT pgraft_kv_put(" AS_TEXT("$1") ", " AS_TEXT("$2") ")"
 
-/*
- * The lengths of the present values, for an array of keys.  The second column fails if the database cannot
- * represent a value of $2.
- */
-#define FROM_ENTRIES " FROM ROWS FROM (unnest($1::bytea[]), unnest($2::bytea[])) WITH ORDINALITY e (k, v, n) ORDER BY n"
-#define LENGTHS_BYTES "SELECT octet_length(pgraft_kv_get_bytes(k, 'local'))" FROM_ENTRIES
-#define LENGTHS_TEXT \
-	"SELECT octet_length(convert_to(pgraft_kv_get(" AS_TEXT("k") ", 'local'), 'UTF8')), " AS_TEXT("v") " IS NULL" FROM_ENTRIES
+/* The lengths of the present values, for an array of keys. */
+#define FROM_KEYS " FROM unnest($1::bytea[]) WITH ORDINALITY e (k, n) ORDER BY n"
+#define LENGTHS_BYTES "SELECT octet_length(pgraft_kv_get_bytes(k, 'local'))" FROM_KEYS
+#define LENGTHS_TEXT "SELECT octet_length(convert_to(pgraft_kv_get(" AS_TEXT("k") ", 'local'), 'UTF8'))" FROM_KEYS
 
 /* Has a row if the role may not raise the revision. */
 #define LACKS_PRIVILEGE \
@@ -97,7 +93,7 @@ typedef struct Restore
 	const char *prefix;
 	const char *excluded;		/* a prefix, or NULL */
 	PGconn	   *connection;
-	CtlKvAccess access;
+	bool		needs_bytes;	/* see ctl_kv_needs_bytes() */
 	int			code;			/* of the last query */
 
 	/* about the keys with the prefix, from step 1 */
@@ -117,7 +113,7 @@ typedef struct Restore
 
 	/* steps 2 and 3 */
 	bool		(*take_batch) (struct Restore *restore);
-	size_t		batch_limit;	/* in bytes; 0 = the server takes no batches */
+	size_t		batch_limit;	/* in bytes; 0 = the role may write no batches */
 	size_t		batch_bytes;
 	int			n_batched;
 	CtlDumpEntry batch[PGRAFT_WRITE_MAX_ITEMS];
@@ -127,7 +123,7 @@ static bool measure_entry(const CtlDumpEntry *entry, void *arg);
 static bool check_privilege(Restore *restore);
 static bool check_store(Restore *restore);
 static bool try_batch(Restore *restore);
-static PGresult *read_lengths(Restore *restore, const CtlDumpEntry *entries, int n);
+static PGresult *read_lengths(Restore *restore);
 static void count_growth(Restore *restore, const CtlDumpEntry *entry, const char *present_length);
 static bool check_locks(Restore *restore);
 static bool try_lock(const CtlDumpEntry *entry, void *arg);
@@ -226,18 +222,17 @@ check_store(Restore *restore)
 	int64		capacity;
 	int64		entry_limit;
 
-	if (ctl_find_kv_access(restore->connection, &restore->access) != CTL_OK)
-		return false;
+	restore->needs_bytes = ctl_kv_needs_bytes(restore->connection);
 
 	/* the role may have grants only on the keys of the dump */
-	key = restore->last_key[0] != '\0' && restore->access != CTL_KV_CONVERTED ? restore->last_key : "-";
+	key = restore->last_key[0] != '\0' ? restore->last_key : "-";
 	key = ctl_bytea_parameter(key, strlen(key));
 
 	/*
 	 * after a linearizable read, this member's copy of the store is up to
 	 * date
 	 */
-	PQclear(ctl_query(restore->connection, restore->access == CTL_KV_BYTES ?
+	PQclear(ctl_query(restore->connection, restore->needs_bytes ?
 					  "SELECT pgraft_kv_get_bytes($1::bytea) IS NULL" : "SELECT pgraft_kv_exists(" AS_TEXT("$1") ")",
 					  1, &key, &restore->code));
 	if (restore->code != CTL_OK || (limits = ctl_query(restore->connection, LIMITS, 0, NULL,
@@ -258,7 +253,7 @@ check_store(Restore *restore)
 	}
 
 	/* no key needs to be looked up if all of them would fit as new ones */
-	if (restore->used + restore->memory <= capacity && restore->access != CTL_KV_CONVERTED)
+	if (restore->used + restore->memory <= capacity)
 		return true;
 	if (!scan_in_batches(restore, try_batch))
 		return false;
@@ -272,64 +267,46 @@ check_store(Restore *restore)
 	return false;
 }
 
-/* Counts what writing the batch would do to the memory of the store.  Single keys show an error's line. */
+/* Counts what the batch would add to the store's memory.  Returns false after an error message. */
 static bool
 try_batch(Restore *restore)
 {
-	PGresult   *lengths = read_lengths(restore, restore->batch, restore->n_batched);
-	bool		is_whole = !ctl_has_state(lengths, "22");
+	PGresult   *lengths = read_lengths(restore);
 
-	for (int i = 0; i < restore->n_batched; i++)
+	if (PQresultStatus(lengths) != PGRES_TUPLES_OK)
 	{
-		int			row = is_whole ? i : 0;
-
-		if (!is_whole)
-		{
-			PQclear(lengths);
-			lengths = read_lengths(restore, &restore->batch[i], 1);
-		}
-		if (PQresultStatus(lengths) != PGRES_TUPLES_OK)
-		{
-			report(restore, lengths, false);
-			pg_log_error_detail("This happened while line %lld was checked.  No key was restored.", restore->batch[i].line);
-			if (restore->access == CTL_KV_CONVERTED)
-				pg_log_error_hint("If this database's encoding lacks a character, run \"ALTER EXTENSION pgraft UPDATE\" in it.");
-			break;
-		}
-		count_growth(restore, &restore->batch[i],
-					 PQgetisnull(lengths, row, 0) ? NULL : PQgetvalue(lengths, row, 0));
+		report(restore, lengths, false);
+		pg_log_error_detail("This happened while lines %lld to %lld were checked.  No key was restored.",
+							restore->batch[0].line, restore->batch[restore->n_batched - 1].line);
 	}
+	for (int i = 0; i < PQntuples(lengths); i++)
+		count_growth(restore, &restore->batch[i],
+					 PQgetisnull(lengths, i, 0) ? NULL : PQgetvalue(lengths, i, 0));
 	PQclear(lengths);
 	return restore->code == CTL_OK;
 }
 
-/* Returns a row for each entry with the length of its present value, or an error. */
+/* Returns a row for each entry of the batch with the length of its present value, or an error. */
 static PGresult *
-read_lengths(Restore *restore, const CtlDumpEntry *entries, int n)
+read_lengths(Restore *restore)
 {
-	PQExpBuffer arrays[] = {createPQExpBuffer(), createPQExpBuffer()};
+	PQExpBuffer keys = createPQExpBuffer();
 	PGresult   *lengths;
 
-	for (int values = 0; values < (int) lengthof(arrays); values++)
+	appendPQExpBufferChar(keys, '{');
+	for (int i = 0; i < restore->n_batched; i++)
 	{
-		appendPQExpBufferChar(arrays[values], '{');
-		for (int i = 0; i < n && (!values || restore->access == CTL_KV_CONVERTED); i++)
-		{
-			const char *text = values ? entries[i].value : entries[i].key;
-			char	   *bytes = ctl_bytea_parameter(text, strlen(text));
+		char	   *bytes = ctl_bytea_parameter(restore->batch[i].key, restore->batch[i].key_length);
 
-			appendPQExpBuffer(arrays[values], "%s\\%s", i > 0 ? "," : "", bytes);
-			pg_free(bytes);
-		}
-		appendPQExpBufferChar(arrays[values], '}');
-		if (PQExpBufferBroken(arrays[values]))
-			pg_fatal("out of memory");
+		appendPQExpBuffer(keys, "%s\\%s", i > 0 ? "," : "", bytes);
+		pg_free(bytes);
 	}
-	lengths = ctl_try_query(restore->connection,
-							restore->access == CTL_KV_BYTES ? LENGTHS_BYTES : LENGTHS_TEXT, 2,
-							(const char *[]) {arrays[0]->data, arrays[1]->data}, UNTIL_SIGNAL);
-	destroyPQExpBuffer(arrays[0]);
-	destroyPQExpBuffer(arrays[1]);
+	appendPQExpBufferChar(keys, '}');
+	if (PQExpBufferBroken(keys))
+		pg_fatal("out of memory");
+	lengths = ctl_try_query(restore->connection, restore->needs_bytes ? LENGTHS_BYTES : LENGTHS_TEXT, 1,
+							(const char *[]) {keys->data}, UNTIL_SIGNAL);
+	destroyPQExpBuffer(keys);
 	return lengths;
 }
 
@@ -352,14 +329,14 @@ count_growth(Restore *restore, const CtlDumpEntry *entry, const char *present_le
 		restore->needed = Max(restore->needed, restore->used);
 }
 
-/* Returns false after an error message if a key of the dump is a lock.  Older SQL objects know no leases. */
+/* Returns false after an error message if a key of the dump is a lock.  Not every role may see leases. */
 static bool
 check_locks(Restore *restore)
 {
 	bool		is_free;
 
 	restore->leased = ctl_try_query(restore->connection, LEASED_KEYS, 0, NULL, CTL_COMMAND_SECONDS);
-	is_free = PQresultStatus(restore->leased) == PGRES_TUPLES_OK || ctl_has_state(restore->leased, "42");
+	is_free = PQresultStatus(restore->leased) == PGRES_TUPLES_OK || ctl_has_state(restore->leased, "42501");
 	if (!is_free)
 		restore->code = ctl_report(restore->connection, restore->leased);
 	else if (PQntuples(restore->leased) > 0)
@@ -492,7 +469,7 @@ flush_batch(Restore *restore)
 static bool
 write_entries(Restore *restore)
 {
-	const char *put = restore->access == CTL_KV_BYTES ? PUT_BYTES : PUT_TEXT;
+	const char *put = restore->needs_bytes ? PUT_BYTES : PUT_TEXT;
 	bool		is_written = restore->n_batched > 1 && !ctl_end_requested && write_batch(restore);
 
 	for (int i = 0; i < restore->n_batched && restore->code == CTL_OK; i++)
@@ -529,8 +506,8 @@ write_batch(Restore *restore)
 	result = ctl_try_query(restore->connection, WRITE_BATCH, 1, (const char *[]) {bytes}, UNTIL_SIGNAL);
 	is_written = PQntuples(result) == 1;
 
-	/* old SQL objects or members stay so */
-	if (ctl_has_state(result, "42") || ctl_has_state(result, "55000"))
+	/* a role may have the privilege for single puts only */
+	if (ctl_has_state(result, "42501"))
 		restore->batch_limit = 0;
 	else if (PQresultStatus(result) != PGRES_TUPLES_OK && !ctl_has_state(result, "22") &&
 			 !ctl_has_state(result, "53400") && !ctl_has_state(result, "54"))

@@ -6,8 +6,8 @@
  * The position moves only with a whole answer, and any member can continue from it.  So each change is
  * printed once, however often the connection is lost.
  *
- * pgraft_kv_changes() gives the present keys, because it has no limit on their size.  The changes come by the
- * first Method that the server and the role's privileges allow.
+ * pgraft_kv_changes() gives the present keys, because it has no limit on their size.  pgraft_kv_stream()
+ * pushes the changes as JSON, unless the client's encoding could break that.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -34,20 +34,12 @@
 #define TIMEOUT "LEAST($3::interval, NULLIF(pg_catalog.current_setting('statement_timeout'), '0')::interval / 2)"
 #define WAIT "CALL pgraft_kv_wait($1::pg_catalog.text, $2::bigint, " TIMEOUT ", NULL::boolean)"
 #define STREAM "CALL pgraft_kv_stream($1::pg_catalog.text, $2::bigint, " TIMEOUT ")"
-#define WATCH "CALL pgraft_kv_watch($1::pg_catalog.text, $2::bigint, " TIMEOUT ", NULL::pg_catalog.json)"
 
 #define MEMBER_SECONDS 3
 #define ALL_KEYS_MS 60000		/* the member may need a snapshot for them */
 
 /* A wait takes one of a pooler's few connections, for which the holder of a lock may be queued. */
 #define POOLED_WAIT_MS 250
-
-typedef enum Method
-{
-	BY_STREAM,					/* pgraft_kv_stream(), since version 1.6 */
-	BY_WATCH,					/* pgraft_kv_watch(), since version 1.3 */
-	BY_WAIT						/* pgraft_kv_wait() and pgraft_kv_changes() */
-} Method;
 
 typedef struct Watch
 {
@@ -56,7 +48,7 @@ typedef struct Watch
 	CtlFormat	format;
 	char		position[32];	/* empty: the present keys come next */
 	bool		has_begun;		/* to print */
-	Method		method;
+	bool		streams;		/* or else it waits, and then reads */
 } Watch;
 
 static PGresult *print_changes(Watch *watch);
@@ -87,7 +79,7 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 	 * in an encoding that only clients have, a byte of a character can look
 	 * like JSON's backslash
 	 */
-	watch.method = pg_valid_server_encoding_id(PQclientEncoding(watch.any.connection)) ? BY_STREAM : BY_WAIT;
+	watch.streams = pg_valid_server_encoding_id(PQclientEncoding(watch.any.connection));
 	strlcpy(watch.position, after != NULL ? after : "", sizeof(watch.position));
 	ctl_fail_at_denied_prefix();
 	ctl_end_on_signals();
@@ -98,7 +90,7 @@ ctl_kv_watch(const CtlOptions *options, const char *prefix, const char *after)
 	{
 		PGresult   *error = print_changes(&watch);
 
-		if (error == NULL && watch.method == BY_WAIT)
+		if (error == NULL && !watch.streams)
 			error = await_change(&watch);
 		if (error == NULL)
 			continue;
@@ -183,27 +175,19 @@ fetch_changes(Watch *watch)
 	bool		all_keys = watch->position[0] == '\0';
 	CtlQuery	question = {CHANGES, 2, {watch->prefix, all_keys ? NULL : watch->position},
 	.seconds = MEMBER_SECONDS, .waits_ms = all_keys ? ALL_KEYS_MS : CTL_KV_WAIT_MS};
+	CtlQuery	call = {STREAM, .seconds = MEMBER_SECONDS, .waits_ms = watch->has_begun ? CTL_KV_WAIT_MS : 0,
+	.take_changes = take_pushed_changes, .argument = watch};
+	PGresult   *answer;
+	PGresult   *rows;
 
-	for (; !all_keys && watch->method != BY_WAIT; watch->method++)
-	{
-		CtlQuery	call = {watch->method == BY_STREAM ? STREAM : WATCH, .seconds = MEMBER_SECONDS,
-			.waits_ms = watch->has_begun ? CTL_KV_WAIT_MS : 0, .is_optional = true,
-		.take_changes = take_pushed_changes, .argument = watch};
-		PGresult   *answer = call_with_timeout(&watch->any, call, watch->prefix, watch->position);
-
-		if (PQntuples(answer) == 1)
-		{
-			PGresult   *rows = parse_changes(watch->method == BY_STREAM ? "[]" : PQgetvalue(answer, 0, 1),
-											 PQgetvalue(answer, 0, 0));
-
-			PQclear(answer);
-			return rows;
-		}
-		if (!ctl_has_state(answer, "42883") && !ctl_has_state(answer, "42501"))
-			return answer;
-		PQclear(answer);
-	}
-	return ctl_query_any_member(&watch->any, &question);
+	if (all_keys || !watch->streams)
+		return ctl_query_any_member(&watch->any, &question);
+	answer = call_with_timeout(&watch->any, call, watch->prefix, watch->position);
+	if (PQntuples(answer) != 1)
+		return answer;
+	rows = parse_changes("[]", PQgetvalue(answer, 0, 0));
+	PQclear(answer);
+	return rows;
 }
 
 /* Turns a JSON array into a row for each change, and a last one with the position. */

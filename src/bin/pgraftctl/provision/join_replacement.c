@@ -4,7 +4,7 @@
  *	  Replaces a lost member, and gives its attributes to the server that joins under its id.
  *
  * The first call finds them in the list of members, and a repeated one in the cluster's record of the
- * replacement.  A cluster with members of release 1.4 has no such record, so the journal stands in for it.
+ * replacement.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -17,14 +17,13 @@
 
 #include "pgraft/cluster_settings.h"
 #include "pgraft/site_name.h"
-#include "pgraft/version.h"
 
 #include "provision/provision.h"
 
 #define ROLE_AND_SITE \
 	"SELECT 1, role, site FROM " CTL_REPLACEMENTS " WHERE node_id = $1::int UNION ALL" \
 	" SELECT 2, CASE role WHEN 'learner' THEN coalesce(target_role, role) ELSE role END, " \
-	PGRAFT_SITE_IN_TAGS("nullif(current_setting('pgraft.member_tags', true), '')::json ->> node_id::text") \
+	PGRAFT_SITE_IN_TAGS("nullif(current_setting('pgraft.member_tags'), '')::json ->> node_id::text") \
 	" FROM pgraft_stat_members() WHERE node_id = $1::int ORDER BY 1"
 
 /* A setting that all members share needs no line. */
@@ -41,10 +40,8 @@ static bool read_own_settings(CtlJoin *join, PGconn *primary);
 bool
 ctl_find_predecessor(CtlJoin *join, PGconn *primary)
 {
-	const CtlJoinJournal *journal = &join->member.join;
 	CtlPredecessor *predecessor = &join->predecessor;
 	PGresult   *rows = ctl_query(primary, ROLE_AND_SITE, 1, &join->id, NULL);
-	CtlState	state;
 
 	if (rows == NULL)
 		return false;
@@ -52,13 +49,6 @@ ctl_find_predecessor(CtlJoin *join, PGconn *primary)
 	{
 		predecessor->role = pg_strdup(PQgetvalue(rows, 0, 1));
 		predecessor->site = PQgetlength(rows, 0, 2) > 0 ? pg_strdup(PQgetvalue(rows, 0, 2)) : NULL;
-	}
-	else if (journal->unfinished && journal->spec.node_id == join->options->node_id &&
-			 ctl_query_state(primary, CTL_ANSWER_SECONDS, &state) &&
-			 state.format_version < PGRAFT_SINCE_REPLACEMENTS)
-	{
-		predecessor->role = journal->spec.role;
-		predecessor->site = journal->spec.site;
 	}
 	PQclear(rows);
 	return true;

@@ -232,8 +232,7 @@ report_refusal(PGconn *connection, const CtlOptions *options, const char *id, co
 bool
 ctl_enable_setting(PGconn *connection, const char *name)
 {
-	return ctl_succeeded(ctl_query(connection, "SELECT set_config($1, 'on', false) WHERE current_setting($1, true) IS NOT NULL",
-								   1, &name, NULL));
+	return ctl_succeeded(ctl_query(connection, "SELECT set_config($1, 'on', false)", 1, &name, NULL));
 }
 
 int

@@ -103,12 +103,12 @@ extern bool ctl_wait_until_primary(const CtlOptions *options);
 /* Removes a member and the role that join created for it, and prints `done`.  Returns the exit code. */
 extern int	ctl_remove_member(PGconn *connection, const char *id, const char *done);
 
-/* Turns a setting on for the session, if the server has it.  Returns false after an error message. */
+/* Turns a setting on for the session.  Returns false after an error message. */
 extern bool ctl_enable_setting(PGconn *connection, const char *name);
 
-/* The members that are being replaced, for a FROM clause.  An older server has none. */
+/* The members that are being replaced, for a FROM clause. */
 #define CTL_REPLACEMENTS \
-	"json_to_recordset(current_setting('pgraft.member_replacements', true)::json) r (node_id int, name text," \
+	"json_to_recordset(current_setting('pgraft.member_replacements')::json) r (node_id int, name text," \
 	" role text, site text, failover_priority int, primary_candidate bool, readers bool, delayed bool)"
 
 /* Gives the cluster the address and port that the member has now.  Returns an exit code. */

@@ -177,7 +177,7 @@ ask_to_stop(CtlPolicyHost *host)
 		host->summary = "the server could not be started again";
 		return PGRAFT_ACTION_FAILED;
 	}
-	answer = ctl_ask_to_stop(host->directory, host->input.task, &reason);
+	answer = ctl_ask_to_stop(host->directory, &reason);
 	if (answer == PGRAFT_STOP_CANCELLED)
 		host->obstacle = reason;
 	return answer == PGRAFT_STOP_WAIT ? PGRAFT_ACTION_LATER : ctl_result_of(answer == PGRAFT_STOP_GRANTED);

@@ -4,8 +4,11 @@
  *	  The survey: shows what each member has, before a command discards data.
  *
  * The connected member queries the others through their consensus port.  That needs no majority, and no
- * login there.  A member that does not answer so, or runs an older release, is queried through its
- * PostgreSQL port.  If that fails too, its last known position is shown as such, or none.
+ * login there.  A member that does not answer so is queried through its PostgreSQL port.
+ * If that fails too, its last known position is shown as such, or none.
+ *
+ * Without a primary the SQL objects may be of any release (cluster/release.c).  So newer columns are read
+ * through JSON, and a query that fails only leaves out its answer.
  *
  * A takeover chooses among the members of one site.  The others only inform the user, and are usually lost.
  * So they get less time than the chosen member needs to find that no majority lives.
@@ -21,7 +24,6 @@
 
 #include "pgraft/site_name.h"
 #include "pgraft/takeover.h"
-#include "pgraft/version.h"
 
 #include "repair/repair.h"
 #include "util/spawn.h"
@@ -59,7 +61,6 @@ typedef struct Position
 } Position;
 
 static PGresult *read_members(PGconn *connection);
-static bool has_older_format(PGconn *connection);
 static void announce_archive(PGconn *connection, const Position *target);
 static Position *survey(PGconn *connection, const PGresult *members, const PGresult *site);
 static bool has_member(const PGresult *site, const char *id);
@@ -95,7 +96,8 @@ static const char *const members_query =
 " WHEN NOT pg_is_in_recovery() THEN " POSITION("h.wal_epoch", "s.flush_lsn", "0") " END,"
 " c.health = 'unreachable'"
 " FROM pg_stat_pgraft_members c LEFT JOIN pg_stat_pgraft_ha h ON true"
-" LEFT JOIN pgraft_ha_member_list() m ON m.node_id = c.node_id LEFT JOIN pg_stat_replication s ON s.pid = m.sender_pid"
+" LEFT JOIN pgraft_ha_member_list() m ON m.node_id = c.node_id"
+" LEFT JOIN pg_stat_replication s ON s.pid::text = row_to_json(m) ->> 'sender_pid'"
 " WHERE c.role <> 'witness' ORDER BY c.node_id";
 
 #define NODE_QUERY \
@@ -103,7 +105,7 @@ static const char *const members_query =
 
 #define UNREACHABLE_QUERY "SELECT 1 FROM pg_stat_pgraft_members WHERE node_id = %s AND health = 'unreachable'"
 
-/* In release 1.2, h.lsn does not advance while a standby streams. */
+/* The position of the server that runs the query, if it is that member. */
 #define LOGIN_QUERY \
 	"SELECT " POSITION("h.wal_epoch", "CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn()" \
 				   " WHEN h.own_role = 'sealed' AND h.lsn IS NOT NULL THEN h.lsn" \
@@ -231,22 +233,9 @@ ctl_find_later_wal(PGconn *connection, uint64 lsn)
 		pg_log_warning("member %s has %llu bytes of later WAL than the restored data", best->id, best->end - lsn);
 		print_last_commit(connection, best);
 	}
-	if (has_older_format(connection))
-		pg_log_warning_detail("No data is saved, because the cluster has the format version of an older release.");
-	else
-		pg_log_warning_detail("%s is saved next to its data directory, before it is replaced.",
-							  best != NULL ? "Its data" : "The data of each member that may have more");
+	pg_log_warning_detail("%s is saved next to its data directory, before it is replaced.",
+						  best != NULL ? "Its data" : "The data of each member that may have more");
 	return best != NULL ? (uint32) strtoul(best->id, NULL, 10) : PGRAFT_EVERY_MEMBER;
-}
-
-/* Returns whether the cluster's history can record neither a saved member nor a replay of the archive. */
-static bool
-has_older_format(PGconn *connection)
-{
-	CtlState	state;
-
-	return ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) &&
-		state.format_version < PGRAFT_SINCE_SURVEYS;
 }
 
 /*
@@ -393,8 +382,7 @@ announce_archive(PGconn *connection, const Position *target)
 {
 	surveyed_end = target->end;
 	if (ctl_query_connected(connection, "SELECT 1 FROM pg_stat_pgraft_ha WHERE current_setting('restore_command') <> ''") != NULL)
-		pg_log_warning_detail("These figures do not include the archive, which member %s replays first%s.", target->id,
-							  has_older_format(connection) ? ", but only for 6 s with the format version of an older release" : "");
+		pg_log_warning_detail("These figures do not include the archive, which member %s replays first.", target->id);
 }
 
 /* restore_command has no exit code that tells a missing file from a failure. */

@@ -25,6 +25,7 @@
 
 #include <unistd.h>
 
+#include "cluster/release.h"
 #include "repair/repair.h"
 #include "server/gate.h"
 
@@ -65,7 +66,7 @@ run_recover(CtlOptions *options)
 	connection = ctl_wait_for_own(options);
 	ctl_exit_unless(connection != NULL);
 	ctl_close_at_exit(connection);
-	ctl_exit_unless(ctl_has_reached_target(connection, options));
+	ctl_exit_unless(ctl_check_library(connection) && ctl_has_reached_target(connection, options));
 	ctl_recover(connection, options);
 
 	/* in mode consensus a standby still stops at its target */
@@ -235,7 +236,7 @@ make_cluster(PGconn *connection, const CtlOptions *options)
  *	strict mode, lost members in sync set	force: nothing else takes them out
  *	lost members in sync set				wait: a restart would need their reports
  *
- * The SQL objects of old releases lack the column "cause", so the query reads it through JSON.
+ * The query reads the column "cause" through JSON, because old SQL objects lack it (cluster/release.c).
  */
 static void
 become_primary(PGconn *connection, const CtlOptions *options, const char *began_at)

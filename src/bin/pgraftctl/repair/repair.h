@@ -90,11 +90,8 @@ extern int	ctl_tell_leader(CtlRepairer *repairer, PgraftRepairerState state);
 /* Like ctl_tell_leader(), but waits up to ms for the leader's first decision. */
 extern int	ctl_await_turn(CtlRepairer *repairer, PgraftRepairerState state, int ms);
 
-/*
- * Asks whether the server may stop for its task right now.  Sets *reason unless that is granted.  It may
- * call ctl_keep_turn().
- */
-extern PgraftStopAnswer ctl_ask_to_stop(const char *data_directory, int kind, const char **reason);
+/* Asks whether the server may stop for its task right now.  Sets *reason unless that is granted. */
+extern PgraftStopAnswer ctl_ask_to_stop(const char *data_directory, const char **reason);
 
 /* Tells the leader from now on that this member is being repaired, so that other repairs wait for it. */
 extern void ctl_keep_turn(const char *data_directory);
@@ -148,7 +145,7 @@ typedef enum CtlPeer
 {
 	CTL_PEER_WORKS,				/* at a checkpoint, for example */
 	CTL_PEER_IDLE,				/* or it does not answer at all */
-	CTL_PEER_UNKNOWN			/* it is busy, or runs an older release */
+	CTL_PEER_UNKNOWN			/* it is busy, or does not say */
 } CtlPeer;
 
 /* Returns true if it is time to query the source. */

@@ -53,8 +53,8 @@ static void request_directly(PGconn *connection, const char *member);
 #define MEMBERS_ELSEWHERE "(SELECT m.node_id FROM pgraft_ha_member_list() m WHERE " SITE_OF_MEMBER " IS DISTINCT FROM $1)"
 
 /*
- * Is true if site $1 got the primary by a takeover or a forced failover, and has kept it since.  The view of
- * version 1.3 has no column "kind".
+ * Is true if site $1 got the primary by a takeover or a forced failover, and has kept it since.  Old SQL
+ * objects lack the columns "kind" and "held", and cannot be updated without a primary.
  */
 #define SITE_HAS_TAKEN_OVER \
 	"EXISTS (SELECT FROM pgraft_history e WHERE (e.takeover OR" \

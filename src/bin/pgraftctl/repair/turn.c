@@ -22,17 +22,15 @@
 #include <unistd.h>
 
 #include "pgraft/member_formats.h"
-#include "pgraft/version.h"
 
 #include "repair/repair.h"
 #include "util/spawn.h"
 
 #define KEEPALIVE_MS 2000
 
-static bool ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has_turns);
-static PgraftStopAnswer ask_server(const char *data_directory, int kind, const char **reason);
+static bool ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state);
+static PgraftStopAnswer ask_server(const char *data_directory, const char **reason);
 static PgraftStopAnswer read_recorded_answer(const char *data_directory, const char **reason);
-static bool take_repair_turn(const char *data_directory, int kind);
 static int	send_keepalives(void *argument);
 
 static CtlChild keepalive = {.output = CTL_OUTPUT_LOGGED, .log_file = "/dev/null", .lifetime = CTL_STOPS_WITH_US};
@@ -53,24 +51,22 @@ ctl_init_repairer(CtlRepairer *repairer, const char *data_directory)
 	repairer->ports = ctl_option_of(hosts, "port");
 }
 
-/* One member with the format version outweighs any number without it: those have not caught up. */
 int
 ctl_tell_leader(CtlRepairer *repairer, PgraftRepairerState state)
 {
 	int			n = repairer->hosts != NULL &&
 		repairer->ports != NULL ? ctl_count_items(repairer->hosts) : 0;
-	bool		has_turns = false;
 
 	repairer->turn = PGRAFT_TURN_UNANSWERED;
 	for (int i = 0; i < n && !ctl_end_requested; i++)
-		if (ask_member(repairer, (repairer->leader + i) % n, state, &has_turns))
-			return repairer->turn;
-	return has_turns ? PGRAFT_TURN_UNANSWERED : repairer->turn;
+		if (ask_member(repairer, (repairer->leader + i) % n, state))
+			break;
+	return repairer->turn;
 }
 
 /* Sends the state to one member.  Returns true, with its answer, if that is the leader. */
 static bool
-ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has_turns)
+ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state)
 {
 	char	   *conninfo = psprintf("%s %s target_session_attrs=any application_name=" PGRAFT_REPAIRER_SESSION,
 									repairer->login,
@@ -85,9 +81,6 @@ ask_member(CtlRepairer *repairer, int host, PgraftRepairerState state, bool *has
 	pg_free(conninfo);
 	if (!answers || (repairer->cluster != NULL && strcmp(answer.cluster, repairer->cluster) != 0))
 		return false;
-	if (answer.turn[0] == '\0')
-		repairer->turn = PGRAFT_TURN_UNSUPPORTED;
-	*has_turns = *has_turns || strcmp(answer.turn, "elsewhere") == 0;
 	for (int turn = PGRAFT_TURN_NONE; turn <= PGRAFT_LAST_TURN; turn++)
 		if (strcmp(answer.turn, pgraft_ha_turn_name(turn)) == 0)
 		{
@@ -112,10 +105,10 @@ ctl_await_turn(CtlRepairer *repairer, PgraftRepairerState state, int ms)
 }
 
 PgraftStopAnswer
-ctl_ask_to_stop(const char *data_directory, int kind, const char **reason)
+ctl_ask_to_stop(const char *data_directory, const char **reason)
 {
 	static bool was_waiting = false;
-	PgraftStopAnswer answer = ask_server(data_directory, kind, reason);
+	PgraftStopAnswer answer = ask_server(data_directory, reason);
 
 	if (answer == PGRAFT_STOP_WAIT && !was_waiting)
 		pg_log_info("the task waits: %s", *reason);
@@ -123,27 +116,19 @@ ctl_ask_to_stop(const char *data_directory, int kind, const char **reason)
 	return answer;
 }
 
-/* Returns the decision of the member's own server, and with older members also that of the leader. */
+/* Returns the decision of the member's own server. */
 static PgraftStopAnswer
-ask_server(const char *data_directory, int kind, const char **reason)
+ask_server(const char *data_directory, const char **reason)
 {
 	PGconn	   *connection = ctl_connect_to_own(data_directory);
 	CtlState	state;
 	bool		answers = connection != NULL && ctl_query_state(connection, CTL_ANSWER_SECONDS, &state);
-	bool		may_be_forced;
 
 	PQfinish(connection);
 	if (!answers)
 		return read_recorded_answer(data_directory, reason);
 	*reason = pgraft_stop_obstacle_text(state.obstacle);
-	if (state.stop[0] != '\0' && ctl_number_of(state.stop) != PGRAFT_STOP_GRANTED)
-		return ctl_number_of(state.stop) == PGRAFT_STOP_WAIT ? PGRAFT_STOP_WAIT : PGRAFT_STOP_CANCELLED;
-	may_be_forced = state.stop[0] != '\0' ? state.is_forced : kind == PGRAFT_TASK_RESTART;
-	if (may_be_forced || state.format_version >= PGRAFT_SINCE_TASK_TURNS ||
-		take_repair_turn(data_directory, kind))
-		return PGRAFT_STOP_GRANTED;
-	*reason = pgraft_stop_obstacle_text(PGRAFT_OBSTACLE_OTHER_TURN);
-	return PGRAFT_STOP_WAIT;
+	return state.stop;
 }
 
 /* Returns the last answer of a server that admits no session.  The task may be its cure. */
@@ -161,24 +146,6 @@ read_recorded_answer(const char *data_directory, const char **reason)
 		decision.answer = PGRAFT_STOP_CANCELLED;
 	*reason = pgraft_stop_obstacle_text((int) decision.obstacle);
 	return decision.answer;
-}
-
-/* Asks for a repair's turn, the only kind that release 1.4 knows.  Returns false if the task must wait. */
-static bool
-take_repair_turn(const char *data_directory, int kind)
-{
-	CtlRepairer repairer;
-	int			turn;
-
-	ctl_init_repairer(&repairer, data_directory);
-	turn = ctl_await_turn(&repairer, PGRAFT_REPAIRER_ASKS, PGRAFT_TURN_DECISION_MS);
-
-	/* a restart keeps the data, and needs no primary, which a decision does */
-	if (turn == PGRAFT_TURN_KEEPS_VOTE ||
-		(kind == PGRAFT_TASK_REINIT && (turn == PGRAFT_TURN_KEEPS_COPY || turn == PGRAFT_TURN_NONE)))
-		return false;
-	ctl_keep_turn(data_directory);
-	return true;
 }
 
 void
@@ -212,9 +179,8 @@ send_keepalives(void *argument)
 
 	while (!ctl_end_requested)
 	{
-		if (!ctl_tree_hangs(parent, &switches) &&
-			ctl_tell_leader(repairer, PGRAFT_REPAIRER_WORKS) == PGRAFT_TURN_UNSUPPORTED)
-			return CTL_OK;
+		if (!ctl_tree_hangs(parent, &switches))
+			(void) ctl_tell_leader(repairer, PGRAFT_REPAIRER_WORKS);
 		(void) ctl_keep_waiting(&wait);
 	}
 
@@ -224,7 +190,6 @@ send_keepalives(void *argument)
 	ctl_end_requested = 0;
 	wait = ctl_begin_wait(NULL, PGRAFT_REPAIR_PATIENCE_MS, CTL_SLOW_POLL_MS);
 	while (ctl_tell_leader(repairer, PGRAFT_REPAIRER_DONE) != PGRAFT_TURN_NONE &&
-		   repairer->turn != PGRAFT_TURN_UNSUPPORTED &&
 		   (repairer->turn != PGRAFT_TURN_UNANSWERED || getppid() == parent))
 		if (!ctl_keep_waiting(&wait))
 			break;

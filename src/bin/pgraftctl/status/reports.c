@@ -13,7 +13,6 @@
 #include "pgraftctl.h"
 
 #include "pgraft/cluster_settings.h"
-#include "pgraft/ha_document.h"
 
 #include "cli/cli.h"
 #include "cluster/cluster.h"
@@ -29,19 +28,12 @@ static int	run_log(CtlOptions *options);
 
 static const char *const data_query = "SELECT *, " NEW_PRIMARY_NAME " FROM pgraft_history";
 
-/*
- * The view of version 1.1 has no column "cause".  That of 1.2 has no "loss_accepted", and its library
- * shows an unknown loss as 0.
- */
 static const char *const table_query =
 "SELECT epoch, reason, old_primary, new_primary, " NEW_PRIMARY_NAME ", promoted, began_at, ended_at,"
 " round(duration)::text || ' ms' AS duration, timeline, fork_lsn,"
-" CASE WHEN row_to_json(h) ->> 'lost_commits' IS NOT NULL"
-" THEN format('%s commits, %s bytes', row_to_json(h) ->> 'lost_commits', possible_loss)"
-" WHEN coalesce((row_to_json(h) ->> 'loss_accepted')::boolean,"
-" reason = '" PGRAFT_HA_LOSS_ACCEPTED "' OR possible_loss IS NOT NULL)"
-" THEN coalesce('at least ' || nullif(possible_loss, 0)::text || ' bytes', 'unknown') END AS possible_loss,"
-" row_to_json(h) ->> 'cause' AS cause FROM pgraft_history h";
+" CASE WHEN lost_commits IS NOT NULL THEN format('%s commits, %s bytes', lost_commits, possible_loss)"
+" WHEN loss_accepted THEN coalesce('at least ' || nullif(possible_loss, 0)::text || ' bytes', 'unknown')"
+" END AS possible_loss, cause FROM pgraft_history";
 
 const CtlCommand ctl_cmd_history = {
 	.name = "history",

@@ -8,6 +8,8 @@
  * the cluster for a moment.  So all queries are run together, in one session, until the
  * server has found the cluster.  Only then is anything printed.
  *
+ * "status" and "members" must work with the SQL objects of any release (cluster/release.c).
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -21,7 +23,7 @@
 
 #include "cli/cli.h"
 #include "cluster/cluster.h"
-#include "status/legacy_members.h"
+#include "cluster/release.h"
 #include "status/status.h"
 
 #define LOAD_MS 3000
@@ -142,9 +144,8 @@ const CtlCommand ctl_cmd_members = {
 	.run_connected = run_members
 };
 
-/* A witness has a database of its own.  Older libraries lack the setting. */
-#define SYSTEM_IDENTIFIER \
-	"coalesce(current_setting('pgraft.system_identifier', true), (SELECT system_identifier::text FROM pg_control_system()))"
+/* A witness has a database of its own, whose control file has another identifier. */
+#define SYSTEM_IDENTIFIER "current_setting('pgraft.system_identifier')"
 
 #define STATE \
 	"SELECT h.loaded AND worker = 'running', worker IN ('stopped', 'starting', 'running')," \
@@ -165,27 +166,20 @@ const CtlCommand ctl_cmd_members = {
 	" WHEN EXISTS (SELECT 1 FROM pg_stat_replication s WHERE s.application_name = m.name AND s.state = 'streaming')" \
 	" THEN h.timeline END AS \"TL\","
 
-/*
- * Shown only if a member has any, as with patronictl.  The view has tags only if the extension
- * was created by a release that knows them.
- */
-#define MEMBER_TAGS "nullif(current_setting('pgraft.member_tags', true), '')::json ->> m.node_id::text"
+/* Shown only if a member has any, as with patronictl. */
+#define MEMBER_TAGS "nullif(current_setting('pgraft.member_tags'), '')::json ->> m.node_id::text"
 #define TAGS ", replace(" MEMBER_TAGS ", ',', ', ') AS \"Tags\""
 
 /* Likewise. */
 #define PENDING_RESTART \
-	", CASE WHEN m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts', true), ','))" \
+	", CASE WHEN m.node_id::text = ANY (string_to_array(current_setting('pgraft.pending_restarts'), ','))" \
 	" THEN '*' END AS \"Pending restart\""
 
-/*
- * The rows of pgraft_ha_members(), with the server's words for each state.  An older library has none.
- * The server chooses the branch, because a repeated query can reach another member.
- */
-#define DISPLAY_STATES "current_setting('pgraft.display_states', true)"
+/* The rows of pgraft_ha_members(), with the server's words for each state. */
 #define MEMBERS \
 	"(SELECT m.*, words ->> 'status' AS status_state, words ->> 'list' AS list_state, words ->> 'list_role' AS list_role" \
-	" FROM pgraft_ha_members() m JOIN json_each(" DISPLAY_STATES "::json) d (id, words) ON d.id = m.node_id::text" \
-	" UNION ALL " CTL_LEGACY_MEMBERS " WHERE " DISPLAY_STATES " IS NULL)"
+	" FROM pgraft_ha_members() m JOIN json_each(current_setting('pgraft.display_states')::json) d (id, words)" \
+	" ON d.id = m.node_id::text)"
 
 #define MEMBERS_WITH_LAG(lag) \
 	"SELECT m.node_id AS \"Member\", m.name AS \"Name\", m.host || ':' || m.port::text AS \"Host\"," \
@@ -245,26 +239,8 @@ const CtlCommand ctl_cmd_members = {
 	"SELECT status, check_name, detail, hint, code FROM pgraft_health_findings() WITH ORDINALITY" \
 	" WHERE code <> 'members_unknown' ORDER BY status, check_name, ordinality"
 
-/*
- * That function came with version 1.3 of the SQL objects and of the library, like the setting.  A
- * role that was granted single objects before then may not call it.
- */
-#define HAS_FINDINGS \
-	"SELECT 1 FROM pg_proc p JOIN pg_extension e ON e.extnamespace = p.pronamespace WHERE e.extname = 'pgraft'" \
-	" AND p.proname = 'pgraft_health_findings' AND has_function_privilege(p.oid, 'EXECUTE')" \
-	" AND current_setting('pgraft.member_clones', true) IS NOT NULL"
-
-/*
- * Older versions join the findings of a check.  The view of version 1.1 has no codes, but its text
- * can no longer change.  Up to that version, the view calls a running worker "ok" even if it reports a failure.
- */
-#define JOINED_FINDINGS \
-	"SELECT status, check_name, detail, hint, row_to_json(h) ->> 'code' FROM pgraft_health h WHERE status <> 'ok'" \
-	" AND coalesce(row_to_json(h) ->> 'code' <> 'members_unknown'," \
-	" detail <> 'The state of the other members is unknown.')" \
-	" UNION ALL SELECT 'warning', check_name, detail, hint, NULL FROM pgraft_health" \
-	" WHERE check_name = 'worker' AND status = 'ok' AND detail = (SELECT failure FROM pg_stat_pgraft)" \
-	" ORDER BY status, check_name"
+/* With SQL objects that are too old, each check has one line and no code. */
+#define FAILED_CHECKS "SELECT status, check_name, detail, hint, NULL FROM pgraft_health WHERE status <> 'ok' ORDER BY 1, 2"
 
 #define PROBLEMS_AS_JSON ROWS_AS_JSON("SELECT * FROM pgraft_health WHERE status <> 'ok'")
 
@@ -414,24 +390,13 @@ read_state(PGconn *connection, const CtlOptions *options, const View *view, PGre
 		[PART_HA] = json ? view->ha_json : options->format != CTL_PRETTY ? view->tsv : view->table,
 		[PART_CONSENSUS] = json ? view->consensus_json : CONSENSUS_MEMBERS,
 		[PART_NOTES] = view->notes,
-		[PART_PROBLEMS] = JOINED_FINDINGS
+		[PART_PROBLEMS] = ctl_is_too_old(ctl_objects_version(connection)) ? FAILED_CHECKS : FINDINGS
 	};
 	int			n = options->format != CTL_PRETTY ? PART_NOTES :
 		view->problems ? N_PARTS : PART_PROBLEMS;
 	int			session = 0;
 	CtlWait		wait = ctl_begin_wait(NULL, LOAD_MS, CTL_POLL_MS);
 
-	if (n == N_PARTS)
-	{
-		int			code;
-		PGresult   *has_findings = ctl_read(connection, HAS_FINDINGS, 0, NULL, &code);
-
-		if (has_findings == NULL)
-			return code;
-		if (PQntuples(has_findings) > 0)
-			questions[PART_PROBLEMS] = FINDINGS;
-		PQclear(has_findings);
-	}
 	for (;;)
 	{
 		int			code = ctl_read_batch(connection, questions, n, parts);

@@ -190,11 +190,6 @@ report_turn(CtlSupervisor *supervisor)
 					   data_directory);
 		pg_log_warning_detail("The cluster needs this member's vote or its data, and lacks them until the repair is complete.");
 	}
-	else if (turn == PGRAFT_TURN_UNSUPPORTED)
-	{
-		pg_log_warning("this repair does not wait for its turn, because the cluster has the format version of an older release");
-		pg_log_warning_hint("Repairs take turns when all members run release 1.4, and \"pgraft.hold_level\" is off.");
-	}
 }
 
 /* Reports the damage, and what is done about it. */

@@ -152,7 +152,7 @@ redirect_output(const char *path)
 
 /*
  * False when a supervisor has taken the task.  Without a lock in the end, whoever has it
- * does not know of tasks: "pgraftctl rejoin", or a supervisor of an older release.
+ * does not know of tasks, as "pgraftctl rejoin" does not.
  */
 static bool
 lock_or_leave(const char *data_directory, const char *path, bool *locked)
