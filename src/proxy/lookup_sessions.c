@@ -184,10 +184,7 @@ may_create_databases(void)
 	return allowed || superuser();
 }
 
-/*
- * Signals the lookup sessions in the database, and returns their number.  They are recognized by their
- * role, because a proxy of release 1.2 does not mark them.
- */
+/* Signals the lookup sessions in the database, which it recognizes by their role.  Returns their number. */
 static int
 terminate_lookups(Oid database)
 {

@@ -55,7 +55,6 @@ static void report(PgraftStateKind kind, const char *setting);
 static object_access_hook_type previous_access = NULL;
 static char *role_name = NULL;
 static List *exempt_settings = NIL;
-static bool knows_tracked = false;
 
 /* Of the current transaction. */
 static List *new_relations = NIL;
@@ -76,9 +75,8 @@ pgraft_start_state_detection(void)
 	MemoryContext caller = MemoryContextSwitchTo(TopMemoryContext);
 
 	role_name = pstrdup(name);
-	knows_tracked = tracked != NULL;
 	(void) SplitIdentifierString(psprintf(OF_PROXY "," ALWAYS_TRACKED "," HARMLESS ",%s",
-										  knows_tracked ? tracked : "none"),
+										  tracked != NULL ? tracked : "none"),
 								 ',', &exempt_settings);
 	MemoryContextSwitchTo(caller);
 	previous_access = object_access_hook;
@@ -181,10 +179,7 @@ check_setting(const PgraftSetting *setting)
 		report(PGRAFT_STATE_ROLE, NULL);
 }
 
-/*
- * Returns whether a setting is tracked by PgBouncer, harmless, or the proxy's own.  A proxy before 1.5
- * does not say what is tracked, so all that the session reports is assumed to be.
- */
+/* Returns whether a setting is tracked by PgBouncer, harmless, or the proxy's own. */
 static bool
 is_exempt(const PgraftSetting *setting)
 {
@@ -197,7 +192,7 @@ is_exempt(const PgraftSetting *setting)
 		if (pg_strcasecmp(setting->name, lfirst(cell)) == 0)
 			return true;
 	}
-	return !knows_tracked && (setting->flags & GUC_REPORT) != 0;
+	return false;
 }
 
 /* Returns whether the backend holds any lock.  Between transactions it can only be an advisory one. */

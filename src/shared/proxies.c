@@ -25,7 +25,7 @@
 #include "pgraft/proxies.h"
 #include "pgraft/shmem.h"
 
-#define DEFAULT_TIMEOUT 60		/* a proxy of release 1.2 does not say its own */
+#define DEFAULT_TIMEOUT 60		/* for a session that has not set its own */
 #define N_COUNTERS 1021			/* a prime, so that the first OID does not
 								 * share the counter of InvalidOid */
 

@@ -21,8 +21,7 @@ plan(skip_all => "there is no @missing") if @missing;
 
 set_up('older_proxy');
 $cluster->expect_failovers(switchover => 2);
-my $release = PgraftRelease::upgrade_source();
-my $older = PgraftRelease::install($release);
+my $older = PgraftRelease::install(PgraftRelease::upgrade_source());
 my $login = 'user=client password=one';
 
 $cluster->run("$older/pgraftctl", 'init', member_options(1), '--networks', '127.0.0.0/8');
@@ -36,7 +35,6 @@ my %proxies = map {
 		options => [ '--pool-mode', 'transaction', '--name', $_, '--directory', "$sockets/$_" ],
 		program => $_ eq 'old' ? "$older/pgraftctl" : undef)
 } qw(old new);
-eventually(sub { $proxies{new}->said }, qr/a member runs release 1\.2/, 'the new proxy warns of old members') if $release->{sql_version} eq '1.2';
 eventually(sub { $proxies{$_}->ask('write', $login) }, 'client', "the $_ proxy serves a client") for qw(old new);
 my %writers = map {
 	$_ => PgraftWriter->new(program => $cluster->built('bench/writer'), file => "$directory/$_", prefix => $_,
@@ -52,7 +50,7 @@ switch_to(3);
 is(scalar(grep { $_->{outcome} ne 'ack' } $writers{$_}->stop), 0, "no write through the $_ proxy has failed") for qw(old new);
 eventually(sub { $proxies{old}->ask('read', $login, 'SELECT pg_is_in_recovery()') }, 't', 'the old proxy leads readers to an upgraded standby');
 like(PgraftProxy::output('pg_dump', '-d', $proxies{new}->connection('write', $login)), qr/needs its own session/,
-	'the new proxy refuses pg_dump once the members are upgraded');
+	'the new proxy refuses pg_dump in transaction mode');
 
 my $proxy = $proxies{old};
 $proxy->stop;

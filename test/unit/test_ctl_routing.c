@@ -102,7 +102,6 @@ typedef struct World
 	int64		resumed_at;
 	int			pool_size;
 	int			min_pool_size;
-	bool		fast_close;
 
 	/* the proxy */
 	CtlRoute	route;
@@ -122,7 +121,6 @@ typedef struct Totals
 	int			stuck;
 	int			cut_early;
 	int			cut_requests;
-	int			cut_bystanders; /* sessions on a server that stays */
 	int			long_pauses;
 } Totals;
 
@@ -278,18 +276,8 @@ run_janitor(Pool *pool)
 {
 	for (Connection *connection = pool->connections; connection < pool->connections + CONNECTIONS;
 		 connection++)
-	{
-		bool		closes = connection->state == ACTIVE && connection->idle_since != 0 &&
-			connection->close_needed && w.fast_close;
-
-		if (closes && w.servers[connection->server].service == CTL_IS_LEAVING)
-			totals.cut_requests += IS_REQUEST(connection->client);
-		else if (closes)
-			totals.cut_bystanders += w.servers[connection->server].supports_sessions;
-		if (closes ||
-			(connection->state == IDLE && (connection->close_needed || connected(pool) > w.pool_size)))
+		if (connection->state == IDLE && (connection->close_needed || connected(pool) > w.pool_size))
 			disconnect(pool, connection);
-	}
 	if (!w.is_paused && connected(pool) < w.min_pool_size)
 		launch(pool);
 }
@@ -402,7 +390,6 @@ steer(void)
 		{
 			w.pool_size = w.route.stops_growth ? 1 : w.sessions ? CLIENTS : POOL_SIZE;
 			w.min_pool_size = w.route.refills;
-			w.fast_close = w.route.closes_sessions;
 		}
 		run_command(action, &state);
 	} while (action > CTL_ROUTE_POLL);
@@ -503,17 +490,14 @@ check_handover(int server, int64 began)
 static void
 stop_as_planned(int server)
 {
-	bool		hands_over = w.sessions && w.servers[server].supports_sessions;
 	int64		began = w.now;
-
-	/* server_fast_close needs a few rounds of the janitor */
-	int64		deadline = began + POOLER_TIMEOUT + (w.sessions && !hands_over ? 4 * JANITOR_MS : 0);
+	int64		deadline = began + POOLER_TIMEOUT;
 
 	announce(server, CTL_IS_LEAVING);
 	while (!w.is_released && w.now < deadline)
 		pass(1);
 	totals.late_releases += !w.is_released;
-	if (hands_over)
+	if (w.sessions)
 		check_handover(server, began);
 	else
 		totals.aborted += transactions_on(server);
@@ -569,7 +553,6 @@ run_seed(int seed)
 	{
 		w.servers[i].is_member = true;
 		w.servers[i].pooler_timeout = POOLER_TIMEOUT;
-		w.servers[i].supports_sessions = seed % 4 != 0;
 		announce(i, i == 0 ? CTL_SERVES_WRITERS : CTL_SERVES_READERS);
 	}
 	ctl_begin_route(&w.route, w.writes, w.sessions, w.servers, CTL_NO_SERVER, w.now);
@@ -605,7 +588,6 @@ test_model(int first, int last)
 	is_u64(totals.cut_early, 0, "no transaction on a working server is cut");
 	is_u64(totals.cut_requests, 0, "short sessions finish before a planned stop");
 	is_u64(totals.long_pauses, 0, "long-lived sessions do not delay a planned stop");
-	is_u64(totals.cut_bystanders, 0, "a planned stop ends no session on another server");
 	is_u64(totals.stuck, 0, "transactions on a frozen server are cut, and the route ends on the right server");
 }
 

@@ -21,8 +21,7 @@
 static bool is_reserved(const char *name);
 
 const char *const ctl_tunable_names[CTL_N_TUNABLES] = {
-	"default_pool_size", "min_pool_size", "server_fast_close", "server_lifetime", "server_idle_timeout",
-	"max_db_connections"
+	"default_pool_size", "min_pool_size", "server_lifetime", "server_idle_timeout", "max_db_connections"
 };
 
 bool
@@ -102,7 +101,6 @@ ctl_default_tunables(const CtlProxy *proxy, CtlPort port, int *tunables)
 	tunables[CTL_POOL_SIZE] = proxy->pool_size != 0 ? proxy->pool_size :
 		ctl_has_session_mode(proxy, port) ? CTL_MAX_CLIENTS : TRANSACTION_POOL_SIZE;
 	tunables[CTL_MIN_POOL_SIZE] = 0;
-	tunables[CTL_FAST_CLOSE] = 0;
 	tunables[CTL_SERVER_LIFETIME] = 3600;
 	tunables[CTL_SERVER_IDLE_TIMEOUT] = 600;
 	tunables[CTL_MAX_DB_CONNECTIONS] = 0;

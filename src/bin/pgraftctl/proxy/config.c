@@ -66,8 +66,6 @@ append_server(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *co
 
 	appendPQExpBuffer(text, "host=%s port=%d auth_user=", config->host, config->server_port);
 	ctl_append_quoted(text, proxy->user, '\'', "''");
-	if (config->has_old_server)
-		return;
 	appendPQExpBufferStr(text, " connect_query='");
 	ctl_append_startup_query(text, proxy, config);
 	if (ctl_has_session_mode(proxy, config->port) && proxy->haproxy_port == 0)

@@ -31,9 +31,6 @@
 #define CTL_MAX_HTTP_DAEMONS 16
 #define CTL_MAX_OTHER_SOCKETS (CTL_MAX_HTTP_DAEMONS + 1)
 
-/* SQL: whether the server understands include/pgraft/session_mode.h. */
-#define CTL_SUPPORTS_SESSIONS "pgraft_get_version() !~ '^1[.][0-4][.]'"
-
 /* The readers' port has a PgBouncer for each standby, and each other port has one. */
 #define CTL_MAX_READERS 16
 #define CTL_MAX_POOLERS (CTL_MAX_READERS + CTL_N_PORTS - 1)
@@ -81,7 +78,6 @@ typedef struct CtlWatch
 	char	   *host;			/* NULL = the entry is free */
 	int			port;
 	char		address[CTL_ADDRESS_SIZE];	/* of the host, as a number */
-	bool		is_old;			/* of release 1.2, without pooled sessions */
 	int			max_connections;	/* 0 = not known yet */
 	bool		is_released;	/* set by the caller, while it is leaving */
 	char		loaded_at[64];	/* its configuration */
@@ -115,7 +111,6 @@ typedef enum CtlTunable
 {
 	CTL_POOL_SIZE = 0,
 	CTL_MIN_POOL_SIZE,
-	CTL_FAST_CLOSE,
 	CTL_SERVER_LIFETIME,
 	CTL_SERVER_IDLE_TIMEOUT,
 	CTL_MAX_DB_CONNECTIONS,
@@ -130,7 +125,6 @@ typedef struct CtlPoolerConfig
 								 * = it has the port alone */
 	const char *host;			/* of its server */
 	int			server_port;
-	bool		has_old_server; /* as in CtlWatch */
 	bool		tracks_all;		/* startup settings; fixed while it runs */
 	int			max_lookups;	/* connections of the proxy's role; 0 = any */
 	int			tunables[CTL_N_TUNABLES];

@@ -56,15 +56,14 @@ typedef struct CheckedMember
 	const char *port;
 	const char *http_port;
 	bool		https;
-	bool		supports_sessions;
 } CheckedMember;
 
-static bool read_checked_member(CtlProxy *proxy, const char *login, CheckedMember *member);
+static bool read_checked_member(const char *login, CheckedMember *member);
 static char *haproxy_text(const CtlProxy *proxy, const CheckedMember *members, int n);
 static void append_checked_servers(PQExpBuffer text, const CtlProxy *proxy, const CheckedMember *members,
 								   int n);
 static void append_haproxy_word(PQExpBuffer text, const char *value);
-static bool print_pgbouncer_files(const CtlProxy *proxy, bool writes, const CheckedMember *members, int n);
+static bool print_pgbouncer_files(const CtlProxy *proxy, bool writes);
 static bool print_file(const CtlProxy *proxy, bool writes, const char *name, const char *text);
 
 int
@@ -93,7 +92,7 @@ ctl_print_proxy(const CtlOptions *options, CtlProxy *proxy)
 	{
 		members[i].host = PQgetvalue(rows, i, 0);
 		members[i].port = PQgetvalue(rows, i, 1);
-		if (!read_checked_member(proxy, login, &members[i]))
+		if (!read_checked_member(login, &members[i]))
 			return CTL_FAILED;
 	}
 	if (!writes)
@@ -102,17 +101,15 @@ ctl_print_proxy(const CtlOptions *options, CtlProxy *proxy)
 		pg_fatal("could not create directory \"%s\": %m", proxy->directory);
 	return print_file(proxy, writes, "haproxy.cfg", haproxy_text(proxy, members, PQntuples(rows))) &&
 		print_file(proxy, writes, WAIT_FILE, WAIT_SCRIPT) &&
-		print_pgbouncer_files(proxy, writes, members, PQntuples(rows)) &&
-		ctl_finish_output() ? CTL_OK : CTL_FAILED;
+		print_pgbouncer_files(proxy, writes) && ctl_finish_output() ? CTL_OK : CTL_FAILED;
 }
 
 static bool
-read_checked_member(CtlProxy *proxy, const char *login, CheckedMember *member)
+read_checked_member(const char *login, CheckedMember *member)
 {
 	PGconn	   *connection = ctl_connect_to_extension(psprintf("%s %s", login, ctl_endpoint(member->host, member->port)));
 	PGresult   *row = connection == NULL ? NULL :
-		ctl_read(connection, "SELECT current_setting('pgraft.http_port'), current_setting('pgraft.http_ssl')::boolean,"
-				 " current_setting('pgraft.proxy_pool_mode', true) IS NULL, " CTL_SUPPORTS_SESSIONS,
+		ctl_read(connection, "SELECT current_setting('pgraft.http_port'), current_setting('pgraft.http_ssl')::boolean",
 				 0, NULL, NULL);
 
 	PQfinish(connection);
@@ -120,8 +117,6 @@ read_checked_member(CtlProxy *proxy, const char *login, CheckedMember *member)
 		return false;
 	member->http_port = PQgetvalue(row, 0, 0);
 	member->https = PQgetvalue(row, 0, 1)[0] == 't';
-	member->supports_sessions = PQgetvalue(row, 0, 3)[0] == 't';
-	proxy->has_old_member = proxy->has_old_member || PQgetvalue(row, 0, 2)[0] == 't';
 	if (ctl_number_of(member->http_port) != 0)
 		return true;
 	pg_log_error("server %s:%s does not answer health checks", member->host, member->port);
@@ -182,18 +177,16 @@ append_haproxy_word(PQExpBuffer text, const char *value)
 }
 
 static bool
-print_pgbouncer_files(const CtlProxy *proxy, bool writes, const CheckedMember *members, int n)
+print_pgbouncer_files(const CtlProxy *proxy, bool writes)
 {
 	for (int port = 0; port < CTL_N_PORTS; port++)
 	{
 		CtlPoolerConfig config = {
 			.port = (CtlPort) port, .host = "127.0.0.1", .server_port = proxy->haproxy_port + (port == CTL_READ_PORT),
-			.has_old_server = proxy->has_old_member, .tracks_all = ctl_can_track_all(proxy, (CtlPort) port)
+			.tracks_all = ctl_can_track_all(proxy, (CtlPort) port)
 		};
 
 		ctl_default_tunables(proxy, config.port, config.tunables);
-		for (int i = 0; i < n; i++)
-			config.tracks_all = config.tracks_all && members[i].supports_sessions;
 		if (proxy->ports[port] != 0 &&
 			!print_file(proxy, writes, psprintf("%s.ini", ctl_port_names[port]), ctl_pgbouncer_text(proxy, &config)))
 			return false;

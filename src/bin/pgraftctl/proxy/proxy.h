@@ -52,7 +52,6 @@ typedef struct CtlProxy
 	const char *key;
 	int			version;		/* of PgBouncer: 118 is 1.18; 0 = unknown */
 	int			patch_level;	/* the third part of that version */
-	bool		has_old_member; /* it has seen one of release 1.2 */
 } CtlProxy;
 
 /* Adds "name=value" to the settings of PgBouncer.  Returns false after an error message. */

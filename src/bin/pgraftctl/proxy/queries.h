@@ -3,7 +3,7 @@
  * queries.h
  *	  The queries with which a proxy watches a member.
  *
- * They must work on the members of each release since 1.2.
+ * IDENTITY must also work on a member that is too old, so that the proxy can say so.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -18,25 +18,20 @@
 #include "pgraft/lookups.h"
 #include "pgraft/site_name.h"
 
-#define WAIT "SELECT pgraft_proxy_wait($1, $2, $3, $4)"
 #define WATCH "SELECT pgraft_proxy_watch($1, $2, $3, $4)"
 #define IDENTITY \
-	"SELECT cluster_uid, system_identifier, current_setting('pgraft.proxy_pool_mode', true) IS NULL," \
-	" set_config('pgraft_proxy.timeout', $1, false), " CTL_SUPPORTS_SESSIONS \
+	"SELECT cluster_uid, system_identifier, pgraft_get_version(), set_config('pgraft_proxy.timeout', $1, false)" \
 	" FROM pgraft_stat(), pg_control_system()"
 #define MEMBERS \
 	"SELECT current_setting('pgraft.cluster_id'), state <> 'unknown', state IN ('steady', 'following')," \
 	" host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', pg_conf_load_time()," \
-	" (SELECT cluster_uid FROM pgraft_stat()), (SELECT extversion <> '1.2' FROM pg_extension WHERE extname = 'pgraft')," \
+	" (SELECT cluster_uid FROM pgraft_stat())," \
 	" current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int -" \
 	" coalesce(current_setting('reserved_connections', true)::int, 0)," \
 	" (SELECT count(*) FROM pg_stat_get_activity(NULL) WHERE datid IS NOT NULL AND usesysid IS NOT NULL), " PGRAFT_SITE_IN_TAGS("tags") \
 	", pg_is_in_recovery() AND (SELECT paused FROM pg_stat_pgraft_ha), current_setting('max_connections')" \
 	", (SELECT count(*) FROM pg_stat_pgraft_proxies)," \
-	" (extract(epoch FROM current_setting('pgraft.pooler_timeout')::interval) * 1000)::int," \
-	" pgraft_get_version() !~ '^1[.][0-5][.]' AND EXISTS (SELECT FROM pg_proc p, pg_extension e" \
-	" WHERE proname = 'pgraft_proxy_watch' AND extname = 'pgraft' AND pronamespace = extnamespace" \
-	" AND has_function_privilege(p.oid, 'EXECUTE'))" \
+	" (extract(epoch FROM current_setting('pgraft.pooler_timeout')::interval) * 1000)::int" \
 	" FROM pgraft_ha_members()"
 #define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
 
@@ -52,15 +47,13 @@ enum
 	MEMBER_SHUNS_READERS,
 	MEMBER_LOADED_AT,
 	MEMBER_CLUSTER,
-	MEMBER_LISTS_LOGINS,
 	MEMBER_USABLE_CONNECTIONS,
 	MEMBER_SESSIONS,
 	MEMBER_SITE,
 	MEMBER_IS_PAUSED,
 	MEMBER_MAX_CONNECTIONS,
 	MEMBER_PROXIES,
-	MEMBER_POOLER_TIMEOUT,
-	MEMBER_REPORTS_CHANGES
+	MEMBER_POOLER_TIMEOUT
 };
 
 #endif							/* PGRAFTCTL_PROXY_QUERIES_H */

@@ -204,8 +204,8 @@ has_lost_server(const CtlRoute *route, const CtlServerState *servers, int wanted
 }
 
 /*
- * Records the effect of a command.  RECONNECT follows each PAUSE, because server_fast_close ends only marked
- * sessions, and because new clients then wait for a login of their pool instead of being refused.
+ * Records the effect of a command.  RECONNECT follows each PAUSE, because new clients then wait for a
+ * login of their pool instead of being refused.
  */
 static void
 make_change(CtlRoute *route, const CtlServerState *servers, int wanted, CtlRouteAction change, int64 now)
@@ -257,7 +257,6 @@ leave_former_servers(CtlRoute *route, const CtlServerState *servers, const CtlPo
 		cuts = cuts || route->cuts[i];
 		drains = drain(route, servers, i, pools, now) || drains;
 	}
-	route->closes_sessions = route->closes_sessions && drains;
 	if (!cuts && !drains)
 		return CTL_ROUTE_IDLE;
 	if (pools == NULL)
@@ -288,12 +287,7 @@ drain(CtlRoute *route, const CtlServerState *servers, int server, const CtlPoolS
 	if (route->sessions && pools != NULL &&
 		(!pools->has_short_session[server] ||
 		 now - route->drains_since[server] >= servers[server].pooler_timeout * 9 / 10))
-	{
-		if (servers[server].supports_sessions)
-			route->is_handed_over[server] = true;
-		else
-			route->closes_sessions = true;
-	}
+		route->is_handed_over[server] = true;
 	return !route->is_handed_over[server];
 }
 

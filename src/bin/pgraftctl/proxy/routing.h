@@ -42,8 +42,6 @@ typedef struct CtlServerState
 	int			free_connections;	/* within max_connections */
 	int			session_reserve;	/* those of them that session mode leaves */
 	int			pooler_timeout; /* its pgraft.pooler_timeout */
-	bool		supports_sessions;	/* from release 1.5 on: it waits for their
-									 * transactions itself */
 	uint32		address_serial; /* changes when the index gets another address */
 } CtlServerState;
 
@@ -91,7 +89,6 @@ typedef struct CtlRoute
 	 */
 	bool		stops_growth;	/* default_pool_size = 1, min_pool_size = 0 */
 	bool		refills;		/* min_pool_size is at least 1 */
-	bool		closes_sessions;	/* server_fast_close = 1 */
 
 	/* private */
 	bool		writes;

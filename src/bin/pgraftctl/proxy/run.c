@@ -26,7 +26,6 @@ static bool start(CtlProxy *proxy);
 static bool write_login_files(const CtlProxy *proxy);
 static void warn_of_old_pgbouncer(const CtlProxy *proxy);
 static void reload(const CtlOptions *options, CtlProxy *proxy);
-static void adapt_to_old_member(const CtlProxy *proxy);
 static bool claim_directory(const char *directory);
 static void clean_up(void);
 static void record_signal(int signal_number);
@@ -49,7 +48,6 @@ ctl_run_proxy(const CtlOptions *options, CtlProxy *proxy)
 	ctl_watch_first_servers(proxy, options->from);
 	while (!ctl_end_requested)
 	{
-		bool		had_old_member = proxy->has_old_member;
 		int			ms = ctl_steer();
 		struct pollfd sockets[CTL_MAX_OTHER_SOCKETS];
 		int			n_sockets;
@@ -61,8 +59,6 @@ ctl_run_proxy(const CtlOptions *options, CtlProxy *proxy)
 		n_sockets = ctl_proxy_http_sockets(sockets, &ms);
 		sockets[n_sockets++] = ctl_login_socket();
 		ctl_await_news(ms, sockets, n_sockets);
-		if (proxy->has_old_member && !had_old_member)
-			adapt_to_old_member(proxy);
 		if (reload_requested)
 			reload(options, proxy);
 	}
@@ -151,24 +147,6 @@ reload(const CtlOptions *options, CtlProxy *proxy)
 	ctl_read_proxy_certificate(proxy);
 	for (int i = 0; i < ctl_n_poolers; i++)
 		ctl_poolers[i].route.needs_reload = true;
-}
-
-/*
- * Configures the PgBouncers for a member that reports no settings to them.  They would accept startup
- * parameters without applying them, and only a restart changes that.
- */
-static void
-adapt_to_old_member(const CtlProxy *proxy)
-{
-	pg_log_warning("a member runs release 1.2 of pgraft, so the proxy does not accept additional startup parameters");
-	pg_log_warning_detail("That member does not refuse pg_dump in transaction mode.");
-	pg_log_warning_hint("Upgrade all members, and then restart the proxy.");
-	for (int i = 0; i < ctl_n_poolers && proxy->version >= CTL_PGBOUNCER_TRACKS; i++)
-	{
-		ctl_poolers[i].config.tracks_all = false;
-		ctl_poolers[i].starts_at = 0;
-		ctl_kill_pooler(&ctl_poolers[i]);
-	}
 }
 
 /* The directory has the password and the consoles, so nobody else may enter it.  NULL = a temporary one. */

@@ -50,7 +50,7 @@ ctl_can_track_all(const CtlProxy *proxy, CtlPort port)
 static bool
 tracks(const CtlProxy *proxy)
 {
-	return proxy->version >= CTL_PGBOUNCER_TRACKS && !proxy->has_old_member;
+	return proxy->version >= CTL_PGBOUNCER_TRACKS;
 }
 
 /*

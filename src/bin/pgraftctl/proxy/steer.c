@@ -23,7 +23,6 @@
 #define CROWDED_IDLE_SECONDS 1
 
 static bool check_pools(CtlPooler *pooler, int64 now);
-static void adapt_to_older_server(CtlPooler *pooler, int server);
 static void follow_full_server(CtlPooler *pooler);
 static CtlPoolerLoad measure_load(const CtlPooler *pooler, const PGresult *pools);
 static void choose_servers(int *wanted, int64 now);
@@ -77,10 +76,8 @@ ctl_steer(void)
 		/* PostgreSQL applies a changed pg_hba.conf only to new connections */
 		if (server != CTL_NO_SERVER && ctl_watches[server].has_reloaded)
 			pooler->route.needs_reconnect = true;
-		if (server != CTL_NO_SERVER && (ctl_watches[server].is_old != pooler->config.has_old_server ||
-										max_lookups(server) != pooler->config.max_lookups))
+		if (server != CTL_NO_SERVER && max_lookups(server) != pooler->config.max_lookups)
 			pooler->route.needs_reload = true;
-		adapt_to_older_server(pooler, wanted[i]);
 		if (pooler->is_running)
 			polls = follow_route(pooler, wanted[i]) || polls;
 	}
@@ -107,23 +104,6 @@ ctl_steer(void)
 			wake_at = Min(wake_at, now + CTL_BUSY_TURN_MS);
 	}
 	return polls ? POLL_MS : (int) Max(wake_at - ctl_now_ms(), POLL_MS);
-}
-
-/*
- * Restarts a PgBouncer with fewer startup settings before it uses a server that cannot take them all.  It
- * would accept them without applying them.
- */
-static void
-adapt_to_older_server(CtlPooler *pooler, int server)
-{
-	if (!pooler->config.tracks_all || server == CTL_NO_SERVER || ctl_servers[server].supports_sessions)
-		return;
-	pg_log_warning("server %s:%d runs a release of pgraft before 1.5, so port %d accepts only the basic startup parameters",
-				   ctl_watches[server].host, ctl_watches[server].port, proxy->ports[pooler->config.port]);
-	pg_log_warning_hint("Upgrade all members, and then restart the proxy.");
-	pooler->config.tracks_all = false;
-	pooler->starts_at = 0;
-	ctl_kill_pooler(pooler);
 }
 
 /* Does the periodic work for a PgBouncer.  Returns true if a password lookup waits. */
@@ -296,7 +276,6 @@ configure(CtlPooler *pooler)
 
 	pooler->config.host = server != CTL_NO_SERVER ? ctl_watches[server].address : "/dev/null";
 	pooler->config.server_port = server != CTL_NO_SERVER ? ctl_watches[server].port : DEF_PGPORT;
-	pooler->config.has_old_server = server != CTL_NO_SERVER && ctl_watches[server].is_old;
 	pooler->config.max_lookups = server != CTL_NO_SERVER ? max_lookups(server) : 0;
 	pooler->config.limits = ctl_connection_limits();
 	choose_tunables(pooler, pooler->config.tunables);
@@ -324,7 +303,6 @@ choose_tunables(const CtlPooler *pooler, int *tunables)
 	tunables[CTL_POOL_SIZE] = route->stops_growth ? 1 : Max(tunables[CTL_POOL_SIZE], 1);
 	tunables[CTL_MIN_POOL_SIZE] = route->stops_growth ? 0 :
 		Max(tunables[CTL_MIN_POOL_SIZE], (int) route->refills);
-	tunables[CTL_FAST_CLOSE] = route->closes_sessions;
 	if (pooler->n_old_clients > 0)
 		tunables[CTL_SERVER_LIFETIME] = tunables[CTL_SERVER_IDLE_TIMEOUT] = UNLIMITED_SECONDS;
 	if (route->server != CTL_NO_SERVER && ctl_watches[route->server].max_connections > 0)

@@ -25,6 +25,7 @@
 #include "pgraft/lookups.h"
 
 #include "cluster/cluster.h"
+#include "cluster/release.h"
 #include "internal.h"
 #include "queries.h"
 
@@ -55,6 +56,7 @@ static void continue_login(CtlWatch *watch, int64 now);
 static void ask(CtlWatch *watch, Step step, int64 now);
 static void hear(CtlWatch *watch, int64 now);
 static void take_answer(CtlWatch *watch, const PGresult *answer, int64 now);
+static bool check_release(CtlWatch *watch, const char *library, int64 now);
 static bool verify(CtlWatch *watch, const char *uid, int64 now);
 static CtlClusterContact find_contact(const CtlWatch *except);
 static void take_service(CtlWatch *watch, const char *row, int64 now);
@@ -64,7 +66,6 @@ static void ask_for_logins(CtlWatch *watch, int64 now);
 static void take_view(CtlWatch *source, const PGresult *rows, int64 now);
 static void take_lag(CtlWatch *watch, const PGresult *rows, int row, int64 now);
 static void take_logins(CtlWatch *watch, const PGresult *rows);
-static void warn_of_old_extension(void);
 static void drop_member(CtlWatch *watch);
 static void lose(CtlWatch *watch, const char *reason, int64 now);
 static void disconnect(CtlWatch *watch);
@@ -283,10 +284,8 @@ ask(CtlWatch *watch, Step step, int64 now)
 	};
 	char		timeout[16];
 	const char *argument = step == STEP_IDENTITY ? timeout : watch->logins_hash[0] != '\0' ? watch->logins_hash : "0";
-	bool		reports_changes = watch->members != NULL &&
-		PQgetvalue(watch->members, 0, MEMBER_REPORTS_CHANGES)[0] == 't';
 	char	   *sql = ctl_full_names(watch->connection,
-									 step == STEP_WAIT ? (reports_changes ? WATCH : WAIT) :
+									 step == STEP_WAIT ? WATCH :
 									 step == STEP_MEMBERS ? MEMBERS :
 									 step == STEP_LOGINS ? LOGINS : IDENTITY);
 	bool		is_sent;
@@ -358,14 +357,30 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 		take_service(watch, PQgetvalue(answer, 0, 0), now);
 	else if (step == STEP_IDENTITY)
 	{
-		watch->is_old = PQgetvalue(answer, 0, 2)[0] == 't';
-		state_of(watch)->supports_sessions = PQgetvalue(answer, 0, 4)[0] == 't';
 		watch->identity.system_identifier = strtou64(PQgetvalue(answer, 0, 1), NULL, 10);
-		if (verify(watch, PQgetvalue(answer, 0, 0), now) && watch->is_old)
-			proxy->has_old_member = true;
+		if (check_release(watch, PQgetvalue(answer, 0, 2), now))
+			(void) verify(watch, PQgetvalue(answer, 0, 0), now);
 	}
 	else
 		ctl_store_schema(watch->connection, answer);
+}
+
+/* Ends the session, and returns false, if the server's library or its SQL objects are too old. */
+static bool
+check_release(CtlWatch *watch, const char *library, int64 now)
+{
+	const char *objects = ctl_objects_version(watch->connection);
+	char		reason[256];
+
+	if (ctl_is_too_old(library))
+		snprintf(reason, sizeof(reason), "it runs pgraft %s, but this proxy needs " CTL_OLDEST_RELEASE " or later", library);
+	else if (ctl_is_too_old(objects))
+		snprintf(reason, sizeof(reason), "the extension has version %s; run \"ALTER EXTENSION pgraft UPDATE\" "
+				 "on the primary, in database \"%s\"", objects, PQdb(watch->connection));
+	else
+		return true;
+	lose(watch, reason, now);
+	return false;
 }
 
 /*
@@ -427,8 +442,8 @@ find_contact(const CtlWatch *except)
 }
 
 /*
- * Takes the row "(service,epoch)", which may continue with the columns of pgraft_proxy_watch().  Only a call
- * that is the whole statement waits without a snapshot.
+ * Takes the row of pgraft_proxy_watch(), whose last three fields may be null.  Only a call that is the whole
+ * statement waits without a snapshot.
  */
 static void
 take_service(CtlWatch *watch, const char *row, int64 now)
@@ -499,12 +514,8 @@ has_current_members(const CtlWatch *watch)
 static void
 ask_for_logins(CtlWatch *watch, int64 now)
 {
-	if (watch->connection == NULL || watch->has_current_logins)
-		return;
-	if (PQgetvalue(watch->members, 0, MEMBER_LISTS_LOGINS)[0] == 't')
+	if (watch->connection != NULL && !watch->has_current_logins)
 		ask(watch, STEP_LOGINS, now);
-	else if (!watch->is_old)
-		warn_of_old_extension();
 }
 
 /* Any server can add a member.  Only the primary removes one, and knows the lag of all. */
@@ -615,18 +626,6 @@ take_logins(CtlWatch *watch, const PGresult *rows)
 		object->connection_limit = ctl_number_of(PQgetvalue(rows, row, 5));
 		object->changes = strtoi64(PQgetvalue(rows, row, 6), NULL, 10);
 	}
-}
-
-static void
-warn_of_old_extension(void)
-{
-	static bool has_warned = false;
-
-	if (has_warned)
-		return;
-	has_warned = true;
-	pg_log_warning("the extension has version 1.2, so changes of roles do not reach pooled sessions");
-	pg_log_warning_hint("When all members are upgraded, run \"ALTER EXTENSION pgraft UPDATE\" on the primary.");
 }
 
 static void
