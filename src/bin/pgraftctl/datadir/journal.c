@@ -35,43 +35,13 @@
 
 #include "datadir/datadir.h"
 #include "datadir/journal.h"
+#include "datadir/journal_format.h"
 #include "util/spawn.h"
 
-#define BLANKS " \t"
 #define ABOUT "about"
 #define UNFINISHED "unfinished"
 #define KEEPS_DATA "keeps the data"
 #define JOINS "joins"
-
-typedef enum FieldType
-{
-	TEXT,						/* char * */
-	OPTIONAL_TEXT,				/* char *; NULL is not written */
-	NUMBER,						/* int, not negative */
-	STEP,						/* CtlUpgradeState */
-	FLAG						/* bool, as yes or no */
-} FieldType;
-
-/* A table of these ends with a NULL name. */
-typedef struct Field
-{
-	const char *name;
-	FieldType	type;
-	size_t		offset;
-} Field;
-
-/* A journal while it is read. */
-typedef struct Reader
-{
-	const char *path;
-	const Field *fields;
-	void	   *record;
-	bool		(*read_line) (struct Reader *reader, char *line);
-	const char *hint;			/* for a damaged one */
-	CtlFileError *error;		/* NULL = print it */
-	int			line;			/* 0 = the file as a whole */
-	uint32		seen;			/* a bit for each field */
-} Reader;
 
 #define OPTION(member) offsetof(CtlJoinJournal, spec.member)
 
@@ -122,91 +92,15 @@ static const Field upgrade_fields[] = {
 
 static const Field no_fields[] = {{NULL, TEXT, 0}};
 
-static bool read_journal(Reader *reader, bool *exists);
-static bool read_lines(Reader *reader, FILE *file);
-static bool read_field_line(Reader *reader, char *line);
 static bool read_member_line(Reader *reader, char *line);
 static bool read_leave_line(Reader *reader, char *line);
 static bool read_options(Reader *reader, char *line);
-static bool set_field(Reader *reader, const char *name, const char *value);
-static char *take_word(Reader *reader, char **rest);
-static bool damaged(const Reader *reader, const char *cause);
-static const char *field_value(const Field *field, const void *record);
-static bool write_journal(const char *path, const Field *fields, const void *record);
 static bool copy_file(const char *from, const char *directory, const char *name);
 
 /* ----------------------------------------------------------------
- * Reading
+ * Lines that are not fields
  * ----------------------------------------------------------------
  */
-
-/* Only a file that is not there is absent.  A link to a disk that is not mounted is not. */
-static bool
-read_journal(Reader *reader, bool *exists)
-{
-	FILE	   *file = fopen(reader->path, "r");
-	int			cause = errno;
-	struct stat status;
-	bool		valid;
-
-	if (file == NULL && cause == ENOENT && (lstat(reader->path, &status) != 0 || !S_ISLNK(status.st_mode)))
-		return true;
-	if (file == NULL)
-		return ctl_file_error(reader->error, psprintf("could not open file \"%s\": %s", reader->path, strerror(cause)), NULL);
-	valid = read_lines(reader, file);
-	fclose(file);
-	reader->line = 0;
-	for (int i = 0; valid && reader->fields[i].name != NULL; i++)
-		if (reader->fields[i].type != OPTIONAL_TEXT && (reader->seen & (1U << i)) == 0)
-			valid = damaged(reader, psprintf("\"%s\" is missing", reader->fields[i].name));
-	*exists = valid;
-	return valid;
-}
-
-/* Passes each line that is not blank to the reader.  pgraftctl writes neither NUL nor CRLF. */
-static bool
-read_lines(Reader *reader, FILE *file)
-{
-	char	   *buffer = NULL;
-	size_t		size = 0;
-	ssize_t		length;
-	bool		valid = true;
-
-	while (valid && (length = getline(&buffer, &size, file)) >= 0)
-	{
-		char	   *line = buffer;
-
-		reader->line++;
-		if (line[length - 1] == '\n')
-			line[--length] = '\0';
-		if (strlen(line) != (size_t) length || (length > 0 && line[length - 1] == '\r'))
-			valid = damaged(reader, "it contains null bytes or ends with a carriage return");
-		line += strspn(line, BLANKS);
-		if (valid && line[0] != '\0')
-			valid = reader->read_line(reader, line);
-	}
-	if (valid && !feof(file))
-		valid = ctl_file_error(reader->error, psprintf("could not read file \"%s\": %m", reader->path), NULL);
-	free(buffer);
-	return valid;
-}
-
-/* Reads "name value" or "name=word".  An editor may have dropped the space before an empty value. */
-static bool
-read_field_line(Reader *reader, char *line)
-{
-	char	   *value = line + strcspn(line, " =");
-	char		separator = *value;
-	char	   *word;
-
-	if (separator != '\0')
-		*value++ = '\0';
-	if (separator != '=')
-		return set_field(reader, line, value);
-	if ((word = take_word(reader, &value)) == NULL)
-		return false;
-	return *value == '\0' ? set_field(reader, line, word) : damaged(reader, "there is text after the value");
-}
 
 static bool
 read_member_line(Reader *reader, char *line)
@@ -223,7 +117,7 @@ read_member_line(Reader *reader, char *line)
 	else if (strcmp(line, JOINS) == 0 && journal->unfinished)
 		journal->joins = true;
 	else if (line[0] != '-' && strchr(line, '=') != NULL && journal->login[0] == '\0')
-		return (journal->login = line[0] == '$' ? take_word(reader, &line) : pg_strdup(line)) != NULL;
+		return (journal->login = line[0] == '$' ? ctl_take_word(reader, &line) : pg_strdup(line)) != NULL;
 	else
 		return read_options(reader, line);
 	return true;
@@ -233,13 +127,13 @@ static bool
 read_leave_line(Reader *reader, char *line)
 {
 	CtlLeaving *leaving = reader->record;
-	const char *word = take_word(reader, &line);
+	const char *word = ctl_take_word(reader, &line);
 
 	if (word == NULL)
 		return false;
 	if (*leaving != CTL_LEAVING_NONE || *line != '\0' ||
 		(strcmp(word, "standby") != 0 && strcmp(word, "primary") != 0))
-		return damaged(reader, "expected only \"standby\" or \"primary\"");
+		return ctl_damaged_journal(reader, "expected only \"standby\" or \"primary\"");
 	*leaving = strcmp(word, "standby") == 0 ? CTL_LEAVING_STANDBY : CTL_LEAVING_PRIMARY;
 	return true;
 }
@@ -249,146 +143,26 @@ read_options(Reader *reader, char *line)
 {
 	while (*line != '\0')
 	{
-		char	   *name = take_word(reader, &line);
+		char	   *name = ctl_take_word(reader, &line);
 		char	   *value;
 
 		if (name == NULL)
 			return false;
 		if (strncmp(name, "--", 2) != 0 || *line == '\0')
-			return damaged(reader, "expected an option and its value");
-		value = take_word(reader, &line);
+			return ctl_damaged_journal(reader, "expected an option and its value");
+		value = ctl_take_word(reader, &line);
 
 		/* an older "upgrade" wrote a new path with spaces without quotes */
 		while (value != NULL && strcmp(name, "--pgdata") == 0 && *line != '\0' && strncmp(line, "--", 2) != 0)
 		{
-			char	   *more = take_word(reader, &line);
+			char	   *more = ctl_take_word(reader, &line);
 
 			value = more != NULL ? psprintf("%s %s", value, more) : NULL;
 		}
-		if (value == NULL || !set_field(reader, name + 2, value))
+		if (value == NULL || !ctl_set_field(reader, name + 2, value))
 			return false;
 	}
 	return true;
-}
-
-/* An option may be repeated, as in a command.  Any other field that appears twice is ambiguous. */
-static bool
-set_field(Reader *reader, const char *name, const char *value)
-{
-	const Field *field = reader->fields;
-	void	   *target;
-	uint32		bit;
-	char	   *end;
-	long		number = strtol(value, &end, 10);
-
-	while (field->name != NULL && strcmp(field->name, name) != 0)
-		field++;
-	if (field->name == NULL)
-		return damaged(reader, psprintf("\"%.40s\" is unknown", name));
-	bit = 1U << (field - reader->fields);
-	if ((reader->seen & bit) != 0 && reader->fields != member_fields)
-		return damaged(reader, psprintf("\"%s\" appears twice", name));
-	reader->seen |= bit;
-	target = (char *) reader->record + field->offset;
-	if (field->type == TEXT || field->type == OPTIONAL_TEXT)
-		*(char **) target = pg_strdup(value);
-	else if (field->type == FLAG && (strcmp(value, "yes") == 0 || strcmp(value, "no") == 0))
-		*(bool *) target = value[0] == 'y';
-	else if (field->type == FLAG || end == value || *end != '\0' || number < 0 ||
-			 number > (field->type == STEP ? CTL_UPGRADE_KEPT : PG_INT32_MAX))
-		return damaged(reader, psprintf("\"%s\" has the invalid value \"%.40s\"", name, value));
-	else if (field->type == STEP)
-		*(CtlUpgradeState *) target = (CtlUpgradeState) number;
-	else
-		*(int *) target = (int) number;
-	return true;
-}
-
-/*
- * Reads a word that ctl_shell_word() has quoted, and the blanks after it.  Returns NULL after an
- * error message.
- */
-static char *
-take_word(Reader *reader, char **rest)
-{
-	char	   *word = pg_malloc0(strlen(*rest) + 1);
-	char	   *to = word;
-	char		quote = '\0';
-	bool		has_escapes = false;
-	char	   *at;
-
-	for (at = *rest; *at != '\0' && (quote != '\0' || strchr(BLANKS, *at) == NULL); at++)
-	{
-		if (*at == quote)
-			quote = '\0';
-		else if (quote == '\0' && (*at == '\'' || *at == '"' || (*at == '$' && at[1] == '\'')))
-		{
-			has_escapes = *at == '$';
-			at += has_escapes;
-			quote = *at;
-		}
-		else if (quote != '\0' && has_escapes && *at == '\\' && at[1] != '\0')
-		{
-			at++;
-			*to++ = *at == 'n' ? '\n' : *at == 'r' ? '\r' : *at;
-		}
-		else
-			*to++ = *at;
-	}
-	*rest = at + strspn(at, BLANKS);
-	if (quote == '\0')
-		return word;
-	(void) damaged(reader, "a quote is not closed");
-	return NULL;
-}
-
-/* Reports the cause, and returns false. */
-static bool
-damaged(const Reader *reader, const char *cause)
-{
-	const char *place = reader->line > 0 ? psprintf(" at line %d", reader->line) : "";
-
-	return ctl_file_error(reader->error, psprintf("journal \"%s\" is damaged%s: %s", reader->path, place, cause),
-						  psprintf("Correct the file, or restore it from a backup.  %s", reader->hint));
-}
-
-/* ----------------------------------------------------------------
- * Writing
- * ----------------------------------------------------------------
- */
-
-/* Returns NULL for an optional field that is not set. */
-static const char *
-field_value(const Field *field, const void *record)
-{
-	const void *target = (const char *) record + field->offset;
-
-	if (field->type == FLAG)
-		return *(const bool *) target ? "yes" : "no";
-	if (field->type == NUMBER || field->type == STEP)
-		return psprintf("%d", field->type == STEP ? (int) *(const CtlUpgradeState *) target : *(const int *) target);
-	return *(char *const *) target == NULL && field->type == TEXT ? "" : *(char *const *) target;
-}
-
-static bool
-write_journal(const char *path, const Field *fields, const void *record)
-{
-	char	   *text = "";
-
-	for (const Field *field = fields; field->name != NULL; field++)
-	{
-		const char *value = field_value(field, record);
-
-		if (value == NULL)
-			continue;
-
-		/* editors drop blanks at the end of a line */
-		if (strpbrk(value, "\r\n") != NULL || (value[0] != '\0' && strchr(BLANKS, value[strlen(value) - 1]) != NULL))
-			text = psprintf("%s%s=%s\n", text, field->name, ctl_shell_word(value));
-		else
-			text = psprintf("%s%s %s\n", text, field->name, value);
-	}
-	return ctl_write_file(path, text, 0600);
 }
 
 /* ----------------------------------------------------------------
@@ -404,13 +178,14 @@ ctl_read_join_journal(const char *data_directory, CtlJoinJournal *journal, CtlFi
 		.fields = member_fields,
 		.record = journal,
 		.read_line = read_member_line,
+		.allows_repeats = true,
 		.error = error,
 		.hint = "If the last \"init\" or \"join\" here has finished, you can remove it instead."
 	};
 
 	memset(journal, 0, sizeof(*journal));
 	journal->login = "";
-	if (!read_journal(&reader, &journal->exists))
+	if (!ctl_read_journal(&reader, &journal->exists))
 		return false;
 	journal->unfinished = journal->unfinished || ctl_has_old_join_marker(data_directory);
 	return true;
@@ -429,7 +204,7 @@ ctl_recorded_arguments(const CtlJoinJournal *journal)
 	PQExpBuffer text = createPQExpBuffer();
 
 	for (const Field *field = member_fields; field->name != NULL; field++)
-		ctl_append_argument(text, field->name, field_value(field, journal));
+		ctl_append_argument(text, field->name, ctl_field_value(field, journal));
 	return ctl_finish_buffer(text);
 }
 
@@ -514,14 +289,14 @@ ctl_read_record(const char *data_directory, CtlRecord *record, CtlFileError *err
 		.path = psprintf("%s/" ABOUT, ctl_record_directory(data_directory)),
 		.fields = adopt_fields,
 		.record = record,
-		.read_line = read_field_line,
+		.read_line = ctl_read_field_line,
 		.error = error,
 		.hint = "The files next to it are the server's configuration from before \"pgraftctl adopt\"."
 	};
 
 	memset(record, 0, sizeof(*record));
 	record->directory = ctl_record_directory(data_directory);
-	return read_journal(&reader, &record->exists);
+	return ctl_read_journal(&reader, &record->exists);
 }
 
 /* The directory is filled under another name, and then renamed. */
@@ -538,7 +313,7 @@ ctl_begin_record(const char *data_directory, CtlRecord *record, const char *sett
 		!copy_file(record->hba_file, fresh, "pg_hba.conf") ||
 		(access(automatic, F_OK) == 0 && !copy_file(automatic, fresh, "postgresql.auto.conf")) ||
 		!ctl_write_file(psprintf("%s/pgraft.conf", fresh), settings, 0600) ||
-		!write_journal(psprintf("%s/" ABOUT, fresh), adopt_fields, record))
+		!ctl_write_journal(psprintf("%s/" ABOUT, fresh), adopt_fields, record))
 	{
 		(void) ctl_remove_tree(fresh);
 		return false;
@@ -565,7 +340,7 @@ bool
 ctl_finish_record(CtlRecord *record)
 {
 	record->finished = true;
-	return write_journal(psprintf("%s/" ABOUT, record->directory), adopt_fields, record);
+	return ctl_write_journal(psprintf("%s/" ABOUT, record->directory), adopt_fields, record);
 }
 
 /* The journal goes first: without it there is no record. */
@@ -600,7 +375,7 @@ ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade, CtlFileError *
 		.path = psprintf("%s.upgrade", data_directory),
 		.fields = upgrade_fields,
 		.record = upgrade,
-		.read_line = read_field_line,
+		.read_line = ctl_read_field_line,
 		.error = error,
 		.hint = "Remove it only if the last \"pgraftctl upgrade\" here has finished or was undone."
 	};
@@ -608,7 +383,7 @@ ctl_read_upgrade(const char *data_directory, CtlUpgrade *upgrade, CtlFileError *
 
 	memset(upgrade, 0, sizeof(*upgrade));
 	upgrade->directory = pg_strdup(data_directory);
-	if (!read_journal(&reader, &exists))
+	if (!ctl_read_journal(&reader, &exists))
 		return false;
 	if (exists && upgrade->state == CTL_UPGRADE_DONE && ctl_exists(data_directory, CTL_CONTROL_FILE))
 	{
@@ -628,7 +403,7 @@ ctl_record_upgrade(CtlUpgrade *upgrade, CtlUpgradeState state)
 
 	upgrade->state = state;
 	upgrade->exists = true;
-	if (write_journal(psprintf("%s.upgrade", upgrade->directory), upgrade_fields, upgrade))
+	if (ctl_write_journal(psprintf("%s.upgrade", upgrade->directory), upgrade_fields, upgrade))
 		return true;
 
 	/* the caller undoes what belongs to that state */
@@ -668,8 +443,8 @@ ctl_read_leaving(const char *data_directory, CtlLeaving *leaving, CtlFileError *
 	bool		exists = false;
 
 	*leaving = CTL_LEAVING_NONE;
-	return read_journal(&reader, &exists) &&
-		(!exists || *leaving != CTL_LEAVING_NONE || damaged(&reader, "the server's role is missing"));
+	return ctl_read_journal(&reader, &exists) &&
+		(!exists || *leaving != CTL_LEAVING_NONE || ctl_damaged_journal(&reader, "the server's role is missing"));
 }
 
 bool
