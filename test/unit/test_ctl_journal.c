@@ -34,7 +34,11 @@
 	"state " state "\nfollows no\npaused yes\nnew_directory /srv/data-17\nbindir /pg/17/bin\nold_bindir /pg/15/bin\n" \
 	"old_major 15\nmajor 17\nmode link\nuser postgres\nold_unit postgresql@15-main.service\nunit \n" \
 	"configuration \nnew_configuration \nconsensus /srv/data.pgraft\nnew_consensus /srv/data-17.pgraft\n"
+#define STATE(cluster) \
+	"state = 'begun'\nsystem_id = '7301234567890123456'\ncluster_uid = '" cluster "'\nbundle = '0a1b'\n" \
+	"had_password = 'off'\nhad_pgbouncer = 'on'\nhad_keepalived = 'off'\n"
 
+#define APPLY "state"
 #define JOIN "data.join"
 #define ADOPT "data.adopt/about"
 #define NOTE "data.upgrade"
@@ -69,6 +73,7 @@ rewritten(const char *path)
 	CtlRecord	record;
 	CtlUpgrade	upgrade;
 	CtlLeaving	leaving;
+	CtlApplyJournal applied;
 	char	   *text = NULL;
 	bool		done;
 
@@ -76,6 +81,9 @@ rewritten(const char *path)
 		done = ctl_read_join_journal("data", &note, NULL) && (!note.exists || ctl_write_join_journal("data", &note));
 	else if (strcmp(path, ADOPT) == 0)
 		done = ctl_read_record("data", &record, NULL) && (!record.exists || ctl_finish_record(&record));
+	else if (strcmp(path, APPLY) == 0)
+		done = ctl_read_apply_journal(path, NULL, &applied) &&
+			(!applied.exists || ctl_write_apply_journal(path, &applied));
 	else if (strcmp(path, LEAVE) == 0)
 		done = ctl_read_leaving("data", &leaving, NULL) &&
 			(leaving == CTL_LEAVING_NONE || ctl_record_leaving("data", leaving));
@@ -259,6 +267,24 @@ test_progress(void)
 	   "a finished upgrade is forgotten when its directory has a database again");
 }
 
+static void
+test_apply(void)
+{
+	CtlApplyJournal journal;
+
+	ok(ctl_read_apply_journal(APPLY, NULL, &journal) && !journal.exists, "an absent journal of apply is no error");
+	opens_whole("an adoption of release 1.6", APPLY, STATE("00000000000000ab"), STATE("00000000000000ab"));
+	opens_whole("an adoption of release 1.6, before its restart", APPLY, STATE(""), STATE(""));
+	ok(ctl_read_apply_journal("db1:state", STATE(""), &journal) && journal.exists && journal.had_pgbouncer &&
+	   !journal.had_password && strcmp(journal.system_id, "7301234567890123456") == 0, "the journal of another machine is read");
+	ok(!ctl_read_apply_journal("db1:state", "", &journal), "an empty journal of another machine is refused");
+	ok(!ctl_read_apply_journal("db1:state", replace(STATE(""), "'on'", "'1'"), &journal), "an invalid flag is refused");
+	put(APPLY, STATE(""), strlen("state = 'begun'\n"));
+	ok(!ctl_read_apply_journal(APPLY, NULL, &journal), "a journal of apply without a system identifier is refused");
+	ok(unlink(APPLY) == 0 && symlink("unmounted/state", APPLY) == 0 && !ctl_read_apply_journal(APPLY, NULL, &journal),
+	   "a journal of apply behind a broken link is not absent");
+}
+
 int
 main(int argc, char **argv)
 {
@@ -272,6 +298,7 @@ main(int argc, char **argv)
 	test_any_value();
 	test_damage();
 	test_progress();
+	test_apply();
 	(void) ctl_remove_tree(directory);
 	return tap_done();
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * journal.c
- *	  The journals of init, join, adopt, upgrade and leave: what a command has begun, and how far it is.
+ *	  The journals of init, join, adopt, apply, upgrade and leave: how far a command is.
  *
  * A command writes its journal before it changes anything, and after each step that decides how
  * it is continued or undone.  Each write replaces the whole file, atomically and durably.
@@ -10,6 +10,7 @@
  *						because the configuration is lost with the data directory.
  *		DIR.adopt/		the journal "about", the server's three configuration files as they were,
  *						and pgraft.conf as it was written.  It stays until the server leaves.
+ *		DIR.before-apply/	the journal "state" of "apply --adopt", and the files that an undo restores.
  *		DIR.upgrade		the step, and the old and new paths.  It stays to say where the server is.
  *		DIR.leave		one word, "standby" or "primary": what the server was when it left.
  *
@@ -18,6 +19,7 @@
  * copied into a command, so it has its fields in one line of options, "--name value".  The rest of
  * --from follows in a line, then "unfinished" and "keeps the data" if they apply.  All releases
  * read and write these forms.  From release 1.4 on, an unfinished "join" adds "joins".
+ * The journal of "apply" has lines "name = 'value'", and "on" or "off" for a flag.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -70,6 +72,17 @@ static const Field adopt_fields[] = {
 	{NULL, TEXT, 0}
 };
 
+static const Field apply_fields[] = {
+	{"state", TEXT, offsetof(CtlApplyJournal, state)},
+	{"system_id", TEXT, offsetof(CtlApplyJournal, system_id)},
+	{"cluster_uid", TEXT, offsetof(CtlApplyJournal, cluster_uid)},
+	{"bundle", TEXT, offsetof(CtlApplyJournal, bundle)},
+	{"had_password", SWITCH, offsetof(CtlApplyJournal, had_password)},
+	{"had_pgbouncer", SWITCH, offsetof(CtlApplyJournal, had_pgbouncer)},
+	{"had_keepalived", SWITCH, offsetof(CtlApplyJournal, had_keepalived)},
+	{NULL, TEXT, 0}
+};
+
 static const Field upgrade_fields[] = {
 	{"state", STEP, offsetof(CtlUpgrade, state)},
 	{"follows", FLAG, offsetof(CtlUpgrade, follows)},
@@ -93,6 +106,7 @@ static const Field upgrade_fields[] = {
 static const Field no_fields[] = {{NULL, TEXT, 0}};
 
 static bool read_member_line(Reader *reader, char *line);
+static bool read_apply_line(Reader *reader, char *line);
 static bool read_leave_line(Reader *reader, char *line);
 static bool read_options(Reader *reader, char *line);
 static bool copy_file(const char *from, const char *directory, const char *name);
@@ -121,6 +135,15 @@ read_member_line(Reader *reader, char *line)
 	else
 		return read_options(reader, line);
 	return true;
+}
+
+static bool
+read_apply_line(Reader *reader, char *line)
+{
+	char	   *separator = strstr(line, " = ");
+
+	return separator == NULL ? ctl_damaged_journal(reader, "expected a name and its value") :
+		ctl_read_field_line(reader, psprintf("%.*s=%s", (int) (separator - line), line, separator + strlen(" = ")));
 }
 
 static bool
@@ -361,6 +384,37 @@ char *
 ctl_recorded_file(const CtlRecord *record, const char *name)
 {
 	return record->exists ? ctl_read_optional(psprintf("%s/%s", record->directory, name)) : NULL;
+}
+
+/* ----------------------------------------------------------------
+ * apply --adopt
+ * ----------------------------------------------------------------
+ */
+
+bool
+ctl_read_apply_journal(const char *path, const char *text, CtlApplyJournal *journal)
+{
+	Reader		reader = {
+		.path = path,
+		.text = text,
+		.fields = apply_fields,
+		.record = journal,
+		.read_line = read_apply_line,
+		.hint = "The files next to it are the server's configuration from before \"pgraftctl apply --adopt\"."
+	};
+
+	memset(journal, 0, sizeof(*journal));
+	return ctl_read_journal(&reader, &journal->exists);
+}
+
+bool
+ctl_write_apply_journal(const char *path, const CtlApplyJournal *journal)
+{
+	const char *text = "";
+
+	for (const Field *field = apply_fields; field->name != NULL; field++)
+		text = psprintf("%s%s = '%s'\n", text, field->name, ctl_field_value(field, journal));
+	return ctl_write_file(path, text, 0600);
 }
 
 /* ----------------------------------------------------------------

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * journal.h
- *	  The journals of init, join, adopt, upgrade and leave: what a command has begun, and how far it is.
+ *	  The journals of init, join, adopt, apply, upgrade and leave: how far a command is.
  *
  * Each function that returns bool returns false after an error message.  A journal that does not
  * exist is not an error for a reader: the field "exists" says so.  A damaged one is.  A reader stores
@@ -89,6 +89,27 @@ extern bool ctl_remove_record(CtlRecord *record);
  * such file.
  */
 extern char *ctl_recorded_file(const CtlRecord *record, const char *name);
+
+/* ---- apply --adopt: DIR.before-apply ---- */
+
+/* No text has a quote or a line break. */
+typedef struct CtlApplyJournal
+{
+	bool		exists;
+	const char *state;
+	const char *system_id;		/* of the adopted database */
+	const char *cluster_uid;	/* "" = it is not a member yet */
+	const char *bundle;			/* the digest of the manifest */
+	bool		had_password;
+	bool		had_pgbouncer;
+	bool		had_keepalived;
+} CtlApplyJournal;
+
+/* Reads that journal.  For a file of another machine, `text` has its contents; otherwise it is NULL. */
+extern bool ctl_read_apply_journal(const char *path, const char *text, CtlApplyJournal *journal);
+
+/* Replaces it. */
+extern bool ctl_write_apply_journal(const char *path, const CtlApplyJournal *journal);
 
 /* ---- upgrade: DIR.upgrade ---- */
 

@@ -26,7 +26,8 @@ static bool read_lines(Reader *reader, FILE *file);
 bool
 ctl_read_journal(Reader *reader, bool *exists)
 {
-	FILE	   *file = fopen(reader->path, "r");
+	FILE	   *file = reader->text == NULL ? fopen(reader->path, "r") :
+		fmemopen(unconstify(char *, reader->text), strlen(reader->text), "r");
 	int			cause = errno;
 	struct stat status;
 	bool		valid;
@@ -112,7 +113,9 @@ ctl_set_field(Reader *reader, const char *name, const char *value)
 		*(char **) target = pg_strdup(value);
 	else if (field->type == FLAG && (strcmp(value, "yes") == 0 || strcmp(value, "no") == 0))
 		*(bool *) target = value[0] == 'y';
-	else if (field->type == FLAG || end == value || *end != '\0' || number < 0 ||
+	else if (field->type == SWITCH && (strcmp(value, "on") == 0 || strcmp(value, "off") == 0))
+		*(bool *) target = strcmp(value, "on") == 0;
+	else if (field->type == FLAG || field->type == SWITCH || end == value || *end != '\0' || number < 0 ||
 			 number > (field->type == STEP ? CTL_UPGRADE_KEPT : PG_INT32_MAX))
 		return ctl_damaged_journal(reader, psprintf("\"%s\" has the invalid value \"%.40s\"", name, value));
 	else if (field->type == STEP)
@@ -172,6 +175,8 @@ ctl_field_value(const Field *field, const void *record)
 
 	if (field->type == FLAG)
 		return *(const bool *) target ? "yes" : "no";
+	if (field->type == SWITCH)
+		return *(const bool *) target ? "on" : "off";
 	if (field->type == NUMBER || field->type == STEP)
 		return psprintf("%d", field->type == STEP ? (int) *(const CtlUpgradeState *) target : *(const int *) target);
 	return *(char *const *) target == NULL && field->type == TEXT ? "" : *(char *const *) target;

@@ -16,7 +16,8 @@ typedef enum FieldType
 	OPTIONAL_TEXT,				/* char *; NULL is not written */
 	NUMBER,						/* int, not negative */
 	STEP,						/* CtlUpgradeState */
-	FLAG						/* bool, as yes or no */
+	FLAG,						/* bool, as yes or no */
+	SWITCH						/* bool, as on or off */
 } FieldType;
 
 /* A table of these ends with a NULL name. */
@@ -31,6 +32,7 @@ typedef struct Field
 typedef struct Reader
 {
 	const char *path;
+	const char *text;			/* read in place of the file, or NULL */
 	const Field *fields;
 	void	   *record;
 	bool		(*read_line) (struct Reader *reader, char *line);
@@ -50,7 +52,7 @@ extern bool ctl_read_field_line(Reader *reader, char *line);
 /* Stores the value of a field.  Returns false after an error message. */
 extern bool ctl_set_field(Reader *reader, const char *name, const char *value);
 
-/* Reads a word that ctl_shell_word() has quoted, and the blanks after it.  Returns NULL after an error message. */
+/* Reads a word of ctl_shell_word(), and the blanks after it.  Returns NULL after an error message. */
 extern char *ctl_take_word(Reader *reader, char **rest);
 
 /* Reports the cause, and returns false. */

@@ -19,13 +19,13 @@
 #include <unistd.h>
 
 #include "cluster/cluster.h"
+#include "datadir/journal.h"
 #include "machine/machine.h"
 
 #define ENDING ".before-apply"
 #define N_FILES 5
 
-static CtlAdoption state_of(const char *text);
-static bool fits_cluster(const char *text, const CtlIdentity *identity);
+static CtlAdoption read_state(const char *path, const char *text, CtlApplyJournal *journal);
 static const char *read_system_id(const CtlApply *apply);
 static const char *bundle_digest(const CtlApply *apply);
 static const char *record_file(const CtlApply *apply, const char *name);
@@ -41,38 +41,46 @@ void
 ctl_read_adoption(const CtlApply *apply, const CtlIdentity *identity)
 {
 	CtlFacts   *facts = apply->facts;
-	const char *path = record_file(apply, "state");
-	const char *text = ctl_read_or_empty(path);
-	CtlAdoption state = state_of(text);
+	CtlApplyJournal journal;
+	CtlAdoption state = read_state(record_file(apply, "state"), NULL, &journal);
 
-	if (state == CTL_NO_ADOPTION && access(path, F_OK) == 0)
-		pg_fatal("file \"%s\" is damaged, or was written by a newer release", path);
 	facts->adoption = CTL_NO_ADOPTION;
-	if (state == CTL_NO_ADOPTION || strcmp(ctl_manifest_field(text, "system_id"), read_system_id(apply)) != 0 ||
-		(state == CTL_ADOPTION_DONE && (identity->node_id == 0 || !fits_cluster(text, identity))))
+	if (state == CTL_NO_ADOPTION || strcmp(journal.system_id, read_system_id(apply)) != 0 ||
+		(state == CTL_ADOPTION_DONE &&
+		 (identity->node_id == 0 || strcmp(journal.cluster_uid, identity->cluster_uid) != 0)))
 		return;
 	facts->adoption = state;
-	facts->had_password = strcmp(ctl_manifest_field(text, "had_password"), "off") != 0;
-	facts->had_pgbouncer = strcmp(ctl_manifest_field(text, "had_pgbouncer"), "on") == 0;
-	facts->had_keepalived = strcmp(ctl_manifest_field(text, "had_keepalived"), "on") == 0;
+	facts->had_password = journal.had_password;
+	facts->had_pgbouncer = journal.had_pgbouncer;
+	facts->had_keepalived = journal.had_keepalived;
 }
 
 bool
 ctl_primary_was_adopted(const CtlApply *apply, PGconn *primary)
 {
-	const char *text = ctl_ask(primary, "SELECT pg_read_file(current_setting('data_directory') || '" ENDING "/state', 0, 9999, true)", NULL);
+	const char *path = psprintf("%s" ENDING "/state", ctl_ask(primary, "SHOW data_directory", NULL));
+	PGresult   *file = ctl_read(primary, "SELECT pg_read_file($1, 0, 9999, true)", 1, &path, CTL_OR_EXIT);
+	CtlApplyJournal journal;
+	CtlAdoption state;
 	CtlIdentity identity;
 
+	if (PQgetisnull(file, 0, 0))
+		return false;
+	state = read_state(psprintf("%s:%s", PQhost(primary), path), ctl_value(file), &journal);
 	ctl_exit_unless(ctl_read_identity(apply->facts->data_directory, &identity));
-	return strcmp(ctl_manifest_field(text, "system_id"), ctl_ask(primary, "SELECT system_identifier FROM pg_control_system()", NULL)) == 0 &&
-		(state_of(text) != CTL_ADOPTION_DONE || identity.node_id == 0 || fits_cluster(text, &identity));
+	return strcmp(journal.system_id, ctl_ask(primary, "SELECT system_identifier FROM pg_control_system()", NULL)) == 0 &&
+		(state != CTL_ADOPTION_DONE || identity.node_id == 0 ||
+		 strcmp(journal.cluster_uid, identity.cluster_uid) == 0);
 }
 
 bool
 ctl_check_same_bundle(const CtlApply *apply)
 {
+	CtlApplyJournal journal;
+
 	if (apply->facts->adoption != CTL_ADOPTION_BEGUN ||
-		strcmp(ctl_manifest_field(ctl_read_or_empty(record_file(apply, "state")), "bundle"), bundle_digest(apply)) == 0)
+		(read_state(record_file(apply, "state"), NULL, &journal) != CTL_NO_ADOPTION &&
+		 strcmp(journal.bundle, bundle_digest(apply)) == 0))
 		return true;
 	pg_log_error("the unfinished adoption has begun with another bundle");
 	pg_log_error_hint("Finish it with that one, or first use --undo.");
@@ -102,20 +110,18 @@ bool
 ctl_advance_adoption(const CtlApply *apply, CtlAdoption state)
 {
 	CtlFacts   *facts = apply->facts;
-	PQExpBuffer text = createPQExpBuffer();
+	CtlApplyJournal journal = {
+		.state = states[state], .system_id = read_system_id(apply), .bundle = bundle_digest(apply),
+		.had_password = facts->had_password, .had_pgbouncer = facts->had_pgbouncer,
+		.had_keepalived = facts->had_keepalived
+	};
 	CtlIdentity identity;
 
 	if (!ctl_read_identity(facts->data_directory, &identity))
 		return false;
-	appendPQExpBufferStr(text, ctl_conf_entry("state", states[state]));
-	appendPQExpBufferStr(text, ctl_conf_entry("system_id", read_system_id(apply)));
-	appendPQExpBufferStr(text, ctl_conf_entry("cluster_uid", identity.node_id != 0 ? identity.cluster_uid : ""));
-	appendPQExpBufferStr(text, ctl_conf_entry("bundle", bundle_digest(apply)));
-	appendPQExpBufferStr(text, ctl_conf_entry("had_password", facts->had_password ? "on" : "off"));
-	appendPQExpBufferStr(text, ctl_conf_entry("had_pgbouncer", facts->had_pgbouncer ? "on" : "off"));
-	appendPQExpBufferStr(text, ctl_conf_entry("had_keepalived", facts->had_keepalived ? "on" : "off"));
+	journal.cluster_uid = identity.cluster_uid;
 	facts->adoption = state;
-	return ctl_write_file(record_file(apply, "state"), text->data, 0600);
+	return ctl_write_apply_journal(record_file(apply, "state"), &journal);
 }
 
 bool
@@ -160,19 +166,17 @@ ctl_end_adoption(const CtlApply *apply)
 	return true;
 }
 
+/* Reads the journal as ctl_read_apply_journal() does, and returns its state.  Exits if it is unreadable. */
 static CtlAdoption
-state_of(const char *text)
+read_state(const char *path, const char *text, CtlApplyJournal *journal)
 {
+	ctl_exit_unless(ctl_read_apply_journal(path, text, journal));
+	if (!journal->exists)
+		return CTL_NO_ADOPTION;
 	for (CtlAdoption i = CTL_ADOPTION_BEGUN; i < lengthof(states); i++)
-		if (strcmp(ctl_manifest_field(text, "state"), states[i]) == 0)
+		if (strcmp(journal->state, states[i]) == 0)
 			return i;
-	return CTL_NO_ADOPTION;
-}
-
-static bool
-fits_cluster(const char *text, const CtlIdentity *identity)
-{
-	return strcmp(ctl_manifest_field(text, "cluster_uid"), identity->cluster_uid) == 0;
+	pg_fatal("file \"%s\" is damaged, or was written by a newer release", path);
 }
 
 /* Returns the system identifier, or "" without data.  It comes first in pg_control, and never changes. */
