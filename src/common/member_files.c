@@ -175,7 +175,7 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 	},
 	[PGRAFT_FILE_NO_SAVE] = {
 		"no_save", DESCRIBES_DATA | PGRAFT_REMOVED_BY_TAKEOVER,
-		"The epoch of `given_up`, if `pgraftctl rejoin --no-save` has allowed a repair without saving the data."
+		"The epoch of `given_up`, if `pgraftctl rejoin --skip-save` has allowed a repair without saving the data."
 	},
 	[PGRAFT_FILE_OLD_WAL] = {
 		"old_wal", DESCRIBES_DATA,

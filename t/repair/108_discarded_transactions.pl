@@ -90,7 +90,7 @@ sub check_copy
 	$cluster->wait_until("member $id cannot follow", sub { ($cluster->ask($id, 'SHOW pgraft.member_state') // '') =~ /role=(rewind|reclone)/ });
 	{
 		local @ENV{qw(LD_PRELOAD PGRAFT_FREE_MB)} = ("$ENV{PGRAFT_PRELOAD}/pgraft_small_disk.so", 10);
-		refused([ 'rejoin', '--yes', @$_, '-D', $data{$id} ], 1, qr/no space to keep its data.*rejoin -D \S+ --no-save/s,
+		refused([ 'rejoin', '--yes', @$_, '-D', $data{$id} ], 1, qr/no space to keep its data.*rejoin -D \S+ --skip-save/s,
 			join(' ', 'rejoin', @$_, "of member $id without space for a copy")) for [], ['--force'];
 	}
 	my ($status, $said, $error) = pgraftctl($command, '--yes', '-D', $data{$id}, $command eq 'reinit' ? $id : ());
@@ -166,8 +166,8 @@ sub lose_after_repair_request
 	succeeds([ 'rejoin', '--force', '--yes', '--no-start', '-D', $data{1} ], qr/Keeping its data in/, 'rejoin --force with a repair request from before the loss');
 
 	append_to_file("$data{1}.pgraft/given_up", "100\n");
-	succeeds([ 'rejoin', '--no-save', '--yes', '--no-start', '-D', $data{1} ], qr/\A(?!.*Keeping).*Cloning/s, 'rejoin --no-save');
-	ok(!-e "$data{1}.before-epoch-100", 'rejoin --no-save leaves no copy');
+	succeeds([ 'rejoin', '--skip-save', '--yes', '--no-start', '-D', $data{1} ], qr/\A(?!.*Keeping).*Cloning/s, 'rejoin --skip-save');
+	ok(!-e "$data{1}.before-epoch-100", 'rejoin --skip-save leaves no copy');
 
 	# a held member, whose state files cannot be read, and whose operator has waived the copy of another epoch
 	append_to_file("$data{1}.pgraft/no_save", "100\n");

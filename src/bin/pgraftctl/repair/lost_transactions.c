@@ -9,7 +9,7 @@
  * tablespaces, so a server that is started there touches nothing of the member.  The copy gets
  * its name when it is complete and on disk.
  *
- * Without space for the copy there is no repair, unless the operator waives it with --no-save.  After
+ * Without space for the copy there is no repair, unless the operator waives it with --skip-save.  After
  * a restore that nobody has confirmed, another member's copy is enough too.  That member is asked each time,
  * because its copy may have been deleted.
  *
@@ -267,7 +267,7 @@ report_lack_of_space(const char *data_directory, const char *copy)
 static void
 suggest_waiver(const char *data_directory)
 {
-	pg_log_error_hint("To do without a copy, read what you need from this server, and then run: %s rejoin -D %s --no-save",
+	pg_log_error_hint("To do without a copy, read what you need from this server, and then run: %s rejoin -D %s --skip-save",
 					  ctl_program(), ctl_shell_word(data_directory));
 }
 

@@ -49,7 +49,7 @@ static const CtlOption allow_data_loss_option = {
 };
 
 static const CtlOption no_save_option = {
-	.name = "no-save", .is_newer = true,
+	.name = "skip-save", .is_newer = true,
 	.text = "keep no copy of the transactions that a failover has discarded",
 	.kind = CTL_VALUE_FLAG, .variable = &no_save
 };
