@@ -124,8 +124,7 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              # the image of release 1.2 has only the second command
-              exec: {command: [sh, -c, pgraft pre-stop || pgraft hand-over]}
+              exec: {command: [pgraft, pre-stop]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/postgresql}
             - {name: secrets, mountPath: /run/secrets/pgraft, readOnly: true}
@@ -155,4 +154,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum 5abc51c12ee89ec4
+# checksum 34447565ac42e09b

@@ -148,4 +148,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum a7e21f7c14788d58
+# checksum f93190ff751d61eb

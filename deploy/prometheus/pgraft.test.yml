@@ -112,7 +112,7 @@ tests:
 
       - {series: 'pgraft_proxy_info{job="own", instance="a", scope="not ready"}', values: '1+0x60'}
       - {series: 'pgraft_proxy_ready{job="own", instance="a"}', values: '1+0x11 0+0x60'}
-      - {series: 'pgraft_proxy_ready{job="release 1.4", instance="a"}', values: '1+0x11 stale'}
+      - {series: 'pgraft_proxy_ready{job="unnamed", instance="a"}', values: '1+0x11 stale'}
       - {series: 'up{job="pgraft-proxy", instance="never started"}', values: '_x12 0+0x60'}
       - {series: 'pgraft_proxy_ready_for_logins{job="refused", instance="a"}', values: '1+0x11 0+0x60'}
       # 30 days and 115 seconds
@@ -124,7 +124,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="PgraftNoProxy", job="shared", scope="stopped"}', value: 150}
           - {labels: '{alertname="PgraftNoProxy", job="own", scope="not ready"}', value: 150}
-          - {labels: '{alertname="PgraftNoProxy", job="release 1.4"}', value: 150}
+          - {labels: '{alertname="PgraftNoProxy", job="unnamed"}', value: 150}
           - {labels: '{alertname="PgraftNoProxy", job="pgraft-proxy"}', value: 150}
           - {labels: '{alertname="PgraftProxyLoginsFail", job="refused"}', value: 180}
           - {labels: '{alertname="PgraftProxyCertificateExpires", job="certificate"}', value: 120}

@@ -13,7 +13,7 @@ use IPC::Run;
 use PgraftEventually qw(poll);
 use PgraftSystem qw(exit_code slurp);
 
-our @EXPORT = qw(attempt last_release last_version must old_release released wait_until);
+our @EXPORT = qw(attempt last_release last_version must released wait_until);
 
 use constant WAIT_SECONDS => 180;    # seconds
 
@@ -54,11 +54,8 @@ sub wait_until
 	return poll($condition, $seconds // WAIT_SECONDS, 0.2) || croak "timed out while waiting until $what";
 }
 
-# Returns the commit of release 1.2, whose chart and manifests differ most from today's: they had no Jobs.
-sub old_release { return (slurp('test/releases/list') =~ /^([0-9a-f]{40}) +1\.2 /m)[0]; }
-
-# Returns the number of the last release, or that in the variable RELEASE.
-sub last_version { return $ENV{RELEASE} // '1.5'; }
+# Returns the number of the last release.
+sub last_version { return (slurp('test/releases/list') =~ /^[0-9a-f]{40} +(\S+)/mg)[-1]; }
 
 # Returns the commit of that release.
 sub last_release
@@ -68,12 +65,12 @@ sub last_release
 	return (slurp('test/releases/list') =~ /^([0-9a-f]{40}) +\Q$version\E /m)[0];
 }
 
-# Returns a file of release 1.2, from the git history.
+# Returns a file of the last release, from the git history.
 sub released
 {
 	my ($path) = @_;
 
-	return must('git', 'show', old_release() . ":$path") . "\n";
+	return must('git', 'show', last_release() . ":$path") . "\n";
 }
 
 1;

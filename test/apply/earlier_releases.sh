@@ -1,4 +1,4 @@
-# The packages of release 1.4 or 1.5 set up a cluster.  It is upgraded under load, as docs/operate/upgrade-pgraft.md says,
+# The packages of release 1.6 set up a cluster.  It is upgraded under load, as docs/operate/upgrade-pgraft.md says,
 # and "apply" then changes no password, port, mode or setting.
 # shellcheck shell=bash disable=SC2016,SC2154
 
@@ -105,6 +105,6 @@ upgrade_from() {
 }
 
 earlier_releases() {
-	upgrade_from 1.5 '' session '32MB|lz4'
-	upgrade_from 1.4 '/pool_mode/d; s/^settings.*/settings.max_connections = 60/' transaction '128MB|off'
+	upgrade_from 1.6 '' session '32MB|lz4'
+	upgrade_from 1.6 '/pool_mode/d' transaction '32MB|lz4'
 }

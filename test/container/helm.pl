@@ -324,7 +324,7 @@ sub from_old_release
 	my @before = map { $uid->($_) } qw(plain adopted);
 
 	my ($status, $said) = attempt(qw(kubectl apply -n plain -f deploy/kubernetes));
-	is($status, 0, 'the plain manifests can be applied over those of release 1.2') or diag($said);
+	is($status, 0, 'the plain manifests can be applied over those of the last release') or diag($said);
 	kubectl(qw(plain label --overwrite namespace plain pod-security.kubernetes.io/enforce=restricted));
 	eventually(sub { pod_names('plain') }, qr/^pgraft-0 pgraft-1 pgraft-2 pgraft-proxy-\S+ pgraft-proxy-\S+$/,
 		'the pods of the plain manifests exist');
@@ -333,7 +333,7 @@ sub from_old_release
 		"new pods of the plain manifests meet the level \"restricted\"");
 
 	($status, $said) = attempt(@adopt, qw(--set members.existingSecret=pgraft));
-	is($status, 0, 'the chart takes over the objects of release 1.2') or diag($said);
+	is($status, 0, 'the chart takes over the objects of the last release') or diag($said);
 	ok(get(qw(adopted statefulset pgraft))->{spec}{template}{spec}{containers}[0]{securityContext}{readOnlyRootFilesystem},
 		'the chart updates the objects that it takes over');
 	is_deeply([ map { $uid->($_) } qw(plain adopted) ], \@before, 'no StatefulSet was replaced');

@@ -2,7 +2,6 @@
 
 # The chart and the image of the last release are upgraded under load as the manual says, and can be rolled
 # back while pgraft.hold_level is on.  Its cluster has no checksums, and still gains and repairs members.
-# RELEASE=1.3 starts from that release.
 
 use strict;
 use warnings FATAL => 'all';
@@ -32,7 +31,7 @@ sub installation
 	$shop->helm('install', {
 			image => 'localhost/pgraft:' . last_release(), application => { role => 'shop' },
 			members => { storage => { size => '1.5Gi' } }, proxy => { count => 1 },
-			initOptions => $old eq '1.3' ? [] : ['--no-data-checksums'],
+			initOptions => ['--no-data-checksums'],
 			backup => { claimName => 'backups' } });
 	$shop->await_setup;
 	is($shop->ask('CREATE TABLE orders AS SELECT 1 AS n'), 'SELECT 1', 'the application writes');
@@ -71,7 +70,7 @@ sub upgrade
 	is_deeply($shop->secrets, $secrets, 'the Secrets are the same');
 	is(($shop->try_in($shop->primary, qw(pgbackrest check)))[0], 0, 'WAL is still archived');
 	like($shop->in($shop->primary, qw(pgraftctl repository check)), qr/belongs to this cluster/,
-		'the cluster has become the owner of its repository');
+		'the cluster is still the owner of its repository');
 	return;
 }
 

@@ -114,7 +114,7 @@ proxy:
   # Further ports of the Service for the primary, each in that mode.  0 means none.
   sessionPort: 0
   transactionPort: 0
-  # The port of the pods for /readiness and /metrics.  An image of release 1.2 needs 0, which means none.
+  # The port of the pods for /readiness and /metrics.  0 means none.
   httpPort: 8009
   # Log each login with the client's address.
   logLogins: false

@@ -12,12 +12,6 @@
 
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- include "pgraft.checkStorage" (list $ .) }}
-
-{{- /* The pods of an older chart stop although another member is down. */}}
-{{- $ready := dig "status" "readyReplicas" 0 . | int }}
-{{- if and (not (contains "pre-stop" (toJson .spec.template.spec.containers))) (lt 0 $ready) (lt $ready (int .spec.replicas)) }}
-{{- fail (printf "only %d of %d members are ready, and this upgrade would stop another one: repair them first (see \"kubectl get pods -n %s -l app=%s\")" $ready (int .spec.replicas) $.Release.Namespace $name) }}
-{{- end }}
 {{- end -}}
 apiVersion: v1
 kind: ConfigMap
@@ -97,8 +91,7 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              # the image of release 1.2 has only the second command
-              exec: {command: [sh, -c, pgraft pre-stop || pgraft hand-over]}
+              exec: {command: [pgraft, pre-stop]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/postgresql}
             - {name: secrets, mountPath: /run/secrets/pgraft, readOnly: true}

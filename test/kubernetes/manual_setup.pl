@@ -1,7 +1,6 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Release 1.2's chart and image are upgraded under load, and so are its plain manifests.  Its
-# procedures still work.
+# An operator sets up clusters with the plain manifests, with "pgraft init", and with certificates of their own.
 
 use strict;
 use warnings FATAL => 'all';
@@ -15,51 +14,10 @@ use Test::More;
 
 my $directory = tempdir(CLEANUP => 1);
 
-subtest 'the chart' => \&chart;
 subtest 'the plain manifests' => \&manifests;
 subtest 'a cluster that an operator creates' => \&manual_creation;
 subtest "an operator's certificate in a generated Secret" => \&own_certificate;
 done_testing();
-
-sub chart
-{
-	my $shop = PgraftKubernetes->new('older');
-
-	$shop->{chart} = released_chart(old_release());
-	$shop->helm('install', { image => 'localhost/pgraft:' . old_release() });
-	delete $shop->{chart};
-	create_cluster($shop);
-	my $secrets = $shop->secrets;
-	my %values = (image => IMAGE, proxy => { poolMode => 'transaction' });
-
-	must(qw(kubectl cordon node1));
-	$shop->run(qw(delete pod pgraft-0));
-	wait_until('two members are ready', sub { $shop->object(qw(statefulset pgraft))->{status}{readyReplicas} == 2 });
-	like(($shop->try_helm('upgrade', \%values))[1], qr/only 2 of 3 members are ready/, 'old pods are not upgraded while a member is down');
-	must(qw(kubectl uncordon node1));
-	$shop->settle;
-
-	# a replaced proxy closes its connections
-	$shop->run(qw(rollout pause deployment/pgraft-proxy));
-	$shop->under_load('the upgrade of the members', sub { $shop->upgrade(\%values); $shop->settle });
-	$shop->run(qw(rollout resume deployment/pgraft-proxy));
-	$shop->await_setup;
-	is_deeply($shop->secrets, $secrets, 'the Secrets are the same');
-	ok($shop->object(qw(configmap pgraft-state))->{data}{created}, 'the existing cluster has its marker');
-	$shop->under_load('before ALTER EXTENSION, the deletion of two pods', sub { $shop->run(qw(delete pod pgraft-0 pgraft-1)); $shop->settle });
-
-	$shop->{count} = 4;
-	$shop->upgrade({ members => { count => 4 }, proxy => { hostNames => ['db.example.com'] } });
-	$shop->await_setup;
-	my $more = $shop->secrets;
-
-	is_deeply({ map { $_ => $more->{pgraft}{$_} } keys %{ $secrets->{pgraft} } }, $secrets->{pgraft},
-		'a fourth member joins with a certificate of the old CA, and the old keys and the password stay');
-	eventually(sub { (attempt(qw(psql -XAtw -c), 'SELECT 1', $shop->connection('primary') . ' host=db.example.com'))[1] },
-		"1\n", 'the proxies have a certificate of their old CA with a new host name');
-	must(qw(helm uninstall pgraft -n older));
-	return;
-}
 
 # With Secrets as the manual creates them
 sub manifests
@@ -79,18 +37,17 @@ sub manifests
 		$shop->run(qw(create secret generic), $name, "--from-file=$directory/$name");
 	};
 
-	$shop->run(qw(label --overwrite namespace plain pod-security.kubernetes.io/enforce=baseline));
 	$create_secret->('pgraft', "it's a:\\ \$ecret\r\n", qw(node1 node2 node3));
-	$apply->(released('deploy/kubernetes/pgraft.yaml'));
+	$apply->(on_one_node(slurp('deploy/kubernetes/pgraft.yaml')));
 	create_cluster($shop);
-	is(($shop->try_in('pgraft-2', qw(pgraftctl check)))[0], 0, "release 1.2's manifest runs this image, with any characters in the password");
+	is(($shop->try_in('pgraft-2', qw(pgraftctl check)))[0], 0, 'the manifest works with any characters in the password');
 	like(($shop->try_in('pgraft-0', qw(pgraft admit-proxy)))[1], qr/is missing or empty/, 'admit-proxy needs the Secret of the proxies');
 
 	$create_secret->('pgraft-proxy', qq{"it's" \\ `another`\n}, 'front=pgraft-primary,pgraft-readers');
-	$apply->(on_one_node(slurp("deploy/kubernetes/$_.yaml"))) for qw(pgraft proxy);
+	$apply->(on_one_node(slurp('deploy/kubernetes/proxy.yaml')));
 	$shop->settle;
-	$shop->in(($shop->standbys)[0], qw(pgraft admit-proxy));
-	eventually(sub { $shop->ask('CREATE TABLE orders (n int)') }, 'CREATE TABLE', 'with the new manifests, the cluster gets proxies');
+	wait_until('the Secret has reached the pod', sub { ($shop->try_in(($shop->standbys)[0], qw(pgraft admit-proxy)))[0] == 0 });
+	eventually(sub { $shop->ask('CREATE TABLE orders (n int)') }, 'CREATE TABLE', 'the cluster gets proxies');
 	$shop->run(qw(delete statefulset/pgraft deployment/pgraft-proxy));
 	return;
 }
