@@ -103,8 +103,7 @@ test_accepted(void)
 	   "the value of an option is no subcommand, and omitted arguments are NULL");
 	ok(same(parse(&put, "k -yp5433 v --user=-x"), "") && options.yes && same(options.port, "5433") &&
 	   same(options.user, "-x"), "letters are bundled, and names abbreviated");
-	ok(same(parse(&list, "--p 1"), "") && same(parse(&list, "--h a"), "") && same(parse(&list, "--po 1,2"), ""),
-	   "a newer option takes no abbreviation from an older one");
+	ok(same(parse(&list, "--hos a"), "") && same(parse(&list, "--po 1,2"), ""), "a unique abbreviation is accepted");
 	ok(same(parse(&put, "k v -r WITNESS -t 0.5"), "") && same(options.role, "witness") &&
 	   options.timeout_seconds == 1, "a choice may have capitals, and a timeout is rounded up");
 	ok(same(parse(&repair, "-U it's -f postgresql://a:1/b -p 2"), "") &&
@@ -132,7 +131,8 @@ test_refused(void)
 		{&store, "list 1 2 3", "\"pgraftctl store list [FROM [TO]]\""}, {&repair, "x", "takes no arguments"},
 		{&put, "k --port=1", "put \"--\" between"}, {&put, "-x v", "unrecognized option \"-x\""},
 		{&list, "--host", "needs a value"}, {&repair, "--check=no", "takes no value"},
-		{&repair, "--c", "is ambiguous"}, {&repair, "--=", "unrecognized option"},
+		{&repair, "--c", "is ambiguous"}, {&list, "--p 1", "is ambiguous"},
+		{&repair, "--=", "unrecognized option"},
 		{&list, "-p 65536", "from 1 to 65535"}, {&list, "-p 1,", "from 1 to 65535"},
 		{&repair, "--pgdata=", "its value is empty"}, {&repair, "-h a -d b=", "invalid connection string"}
 	};

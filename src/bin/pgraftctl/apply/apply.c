@@ -55,37 +55,37 @@ static const CtlOption create_option = {
 };
 
 static const CtlOption adopt_option = {
-	.name = "adopt", .is_newer = true,
+	.name = "adopt",
 	.text = "create the cluster from the database that runs on this machine, with one restart",
 	.kind = CTL_VALUE_FLAG, .variable = &adopt
 };
 
 static const CtlOption undo_option = {
-	.name = "undo", .is_newer = true,
+	.name = "undo",
 	.text = "undo an adoption: first on the other machines, whose copies it deletes, and then on the adopted one",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, undo)
 };
 
 static const CtlOption restore_option = {
-	.name = "restore", .argument = "KIND", .is_newer = true,
+	.name = "restore", .argument = "KIND",
 	.text = "if all machines are empty, create the cluster from a backup: `replace` a lost cluster, or `copy` another one",
 	.kind = CTL_VALUE_TEXT, .variable = &restore_kind, .choices = "replace|copy"
 };
 
 static const CtlOption from_option = {
-	.name = "from", .argument = "PATH", .is_newer = true,
+	.name = "from", .argument = "PATH",
 	.text = "the repository to copy: its directory, or a configuration file of pgBackRest",
 	.kind = CTL_VALUE_PATH, .variable = &restore.from
 };
 
 static const CtlOption loss_option = {
-	.name = "allow-data-loss", .is_newer = true,
+	.name = "allow-data-loss",
 	.text = "let a restore end at a gap in the archive, or repeat the target of an earlier one",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
 };
 
 static const CtlOption yes_option = {
-	.name = "yes", .letter = 'y', .is_newer = true,
+	.name = "yes", .letter = 'y',
 	.text = "confirm that the members of the cluster to replace are permanently gone, or confirm --undo",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, yes)
 };

@@ -141,8 +141,8 @@ const CtlOption *
 ctl_option_at(const CtlCommand *command, int position)
 {
 	static const CtlOption no_password[] = {
-		{.name = "no-password", .letter = 'w', .text = NO_PASSWORD, .is_newer = true},
-		{.name = "no-password", .text = NO_PASSWORD, .is_newer = true}
+		{.name = "no-password", .letter = 'w', .text = NO_PASSWORD},
+		{.name = "no-password", .text = NO_PASSWORD}
 	};
 	bool		logs_in = false;
 	bool		has_letter = false;

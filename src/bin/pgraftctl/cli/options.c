@@ -52,8 +52,7 @@ static bool has_password(const char *conninfo);
 
 const CtlOption ctl_opt_help = {
 	.name = "help", .letter = '?',
-	.text = "show this help, then exit",
-	.is_newer = true
+	.text = "show this help, then exit"
 };
 
 const CtlOption ctl_opt_dbname = {
@@ -77,7 +76,7 @@ const CtlOption ctl_opt_server_port = {
 const CtlOption ctl_opt_psql_port = {
 	.name = "port", .argument = "PORT",
 	.text = "the same as `--pg-port`",
-	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, port), .take = check_ports, .is_newer = true
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, port), .take = check_ports
 };
 
 const CtlOption ctl_opt_username = {
@@ -90,14 +89,14 @@ const CtlOption ctl_opt_local_pgdata = {
 	.name = "pgdata", .letter = 'D', .argument = "DIR",
 	.text = "connect to the server of this data directory",
 	.kind = CTL_VALUE_PATH, .field = offsetof(CtlOptions, data_directory), .take = take_local_server,
-	.is_newer = true, .yields_to_value = true
+	.yields_to_value = true
 };
 
 const CtlOption ctl_opt_local_cluster = {
 	.name = "cluster", .argument = "VERSION/NAME",
 	.text = "connect to this cluster of Debian's `postgresql-common`",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, packaged), .take = take_local_server,
-	.is_newer = true, .yields_to_value = true
+	.yields_to_value = true
 };
 
 const CtlOption ctl_opt_format = {
@@ -197,7 +196,7 @@ const CtlOption ctl_opt_server_certificate = {
 	.text = "with `--certificates`: `keep` the certificate that PostgreSQL presents to its clients (default), "
 	"or `replace` it with the member's",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, server_certificate),
-	.choices = "keep|replace", .is_newer = true
+	.choices = "keep|replace"
 };
 
 const CtlOption ctl_opt_password_file = {
@@ -217,7 +216,7 @@ const CtlOption ctl_opt_site = {
 	.name = "site", .argument = "NAME",
 	.text = "site of the member, such as its region (`pgraft.site`)",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, site),
-	.take = check_site, .is_newer = true
+	.take = check_site
 };
 
 const CtlOption ctl_opt_from = {
@@ -229,44 +228,44 @@ const CtlOption ctl_opt_from = {
 const CtlOption ctl_opt_from_host = {
 	.name = "host", .letter = 'h', .argument = "HOST",
 	.text = "the host of `--from`",
-	.take = take_from_host, .is_newer = true
+	.take = take_from_host
 };
 
 const CtlOption ctl_opt_from_port = {
 	.name = "port", .letter = 'p', .argument = "PORT",
 	.text = "the port of `--from`",
-	.take = take_from_port, .is_newer = true
+	.take = take_from_port
 };
 
 const CtlOption ctl_opt_from_username = {
 	.name = "username", .letter = 'U', .argument = "NAME",
 	.text = "the role of `--from`",
-	.take = take_from_username, .is_newer = true
+	.take = take_from_username
 };
 
 const CtlOption ctl_opt_from_dbname = {
 	.name = "dbname", .letter = 'd', .argument = "CONNINFO",
 	.text = "the database or connection string of `--from`",
-	.take = take_from_dbname, .is_newer = true
+	.take = take_from_dbname
 };
 
 const CtlOption ctl_opt_with = {
 	.name = "with", .argument = "COMMAND",
 	.text = "restore a backup with a shell command instead of copying the primary",
-	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, with), .is_newer = true
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, with)
 };
 
 const CtlOption ctl_opt_delta = {
 	.name = "delta",
 	.text = "leave the old files for the command of --with, which makes a delta restore",
-	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, delta), .is_newer = true
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, delta)
 };
 
 const CtlOption ctl_opt_max_rate = {
 	.name = "max-rate", .argument = "RATE",
 	.text = "limit a copy of the primary to this many kB/s, or MB/s with the suffix M",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, max_rate),
-	.take = check_rate, .is_newer = true
+	.take = check_rate
 };
 
 const CtlOption ctl_opt_no_start = {

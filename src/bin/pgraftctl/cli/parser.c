@@ -5,7 +5,7 @@
  *
  * The syntax is that of GNU getopt_long(): options and arguments in any order, unique
  * abbreviations, bundled letters, and "--" before arguments that look like options.  Unlike
- * there, a negative number is an argument, and a new option leaves old abbreviations valid.
+ * there, a negative number is an argument.
  *
  * The line is split first and evaluated afterwards, so that even its first error has the
  * format that a later option selects.
@@ -294,10 +294,10 @@ find_long(const CtlCommand *command, const char *word, int *matches)
 {
 	const char *name = word + 2;
 	size_t		length = strcspn(name, "=");
-	const CtlOption *found[2] = {NULL, NULL};
-	int			n[2] = {0, 0};
+	const CtlOption *found = NULL;
 	const CtlOption *option;
 
+	*matches = 0;
 	for (int i = 0; (option = ctl_option_at(command, i)) != NULL; i++)
 	{
 		if (length == 0 || strncmp(option->name, name, length) != 0)
@@ -307,11 +307,10 @@ find_long(const CtlCommand *command, const char *word, int *matches)
 			*matches = 1;
 			return option;
 		}
-		found[option->is_newer] = option;
-		n[option->is_newer]++;
+		found = option;
+		(*matches)++;
 	}
-	*matches = n[n[0] == 0];
-	return found[n[0] == 0];
+	return found;
 }
 
 static const CtlOption *

@@ -78,7 +78,7 @@ static const CtlOption at_option = {
 static const CtlOption site_option = {
 	.name = "site", .argument = "NAME",
 	.text = "promote the best member of this site",
-	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, site), .is_newer = true
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, site)
 };
 
 static const CtlOption cancel_option = {
@@ -92,7 +92,7 @@ static bool allow_unfit = false;
 static const CtlOption unfit_option = {
 	.name = "allow-unfit",
 	.text = "promote the member even if it is unfit to be the primary",
-	.kind = CTL_VALUE_FLAG, .variable = &allow_unfit, .is_newer = true
+	.kind = CTL_VALUE_FLAG, .variable = &allow_unfit
 };
 
 const CtlCommand ctl_cmd_switchover = {

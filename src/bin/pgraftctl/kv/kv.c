@@ -58,7 +58,7 @@ static const CtlOption after = {
 static bool with_revision = false;
 
 static const CtlOption with_revision_option = {
-	.name = "with-revision", .is_newer = true,
+	.name = "with-revision",
 	.text = "print the key's revision on a line before the value, for `kv cas`",
 	.kind = CTL_VALUE_FLAG, .variable = &with_revision
 };
@@ -74,7 +74,7 @@ static const CtlOption by_value_option = {
 static bool is_prefix = false;
 
 static const CtlOption is_prefix_option = {
-	.name = "prefix", .is_newer = true,
+	.name = "prefix",
 	.text = "delete all keys that begin with `KEY`, at one revision",
 	.kind = CTL_VALUE_FLAG, .variable = &is_prefix
 };
@@ -82,7 +82,7 @@ static const CtlOption is_prefix_option = {
 static const char *if_revision = NULL;
 
 static const CtlOption if_revision_option = {
-	.name = "if-revision", .argument = "REVISION", .is_newer = true,
+	.name = "if-revision", .argument = "REVISION",
 	.text = "delete the key only if it has this revision; otherwise the exit status is 6",
 	.take = take_if_revision
 };

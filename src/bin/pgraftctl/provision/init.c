@@ -75,38 +75,38 @@ static NewDatabase new_database;
 static const CtlOption encoding_option = {
 	.name = "encoding", .letter = 'E', .argument = "ENCODING",
 	.text = "encoding of a new database (default: that of the locale, and UTF8 for the locale C)",
-	.kind = CTL_VALUE_TEXT, .variable = &new_database.encoding, .is_newer = true
+	.kind = CTL_VALUE_TEXT, .variable = &new_database.encoding
 };
 
 static const CtlOption locale_option = {
 	.name = "locale", .argument = "LOCALE",
 	.text = "locale of a new database (default: from the environment)",
-	.kind = CTL_VALUE_TEXT, .variable = &new_database.locale, .is_newer = true
+	.kind = CTL_VALUE_TEXT, .variable = &new_database.locale
 };
 
 static const CtlOption locale_provider_option = {
 	.name = "locale-provider", .argument = "NAME",
 	.text = "`libc`, `icu`, or `builtin` (PostgreSQL 17 and later)",
 	.kind = CTL_VALUE_TEXT, .variable = &new_database.locale_provider,
-	.choices = "libc|icu|builtin", .is_newer = true
+	.choices = "libc|icu|builtin"
 };
 
 static const CtlOption icu_locale_option = {
 	.name = "icu-locale", .argument = "LOCALE",
 	.text = "ICU locale of a new database",
-	.kind = CTL_VALUE_TEXT, .variable = &new_database.icu_locale, .is_newer = true
+	.kind = CTL_VALUE_TEXT, .variable = &new_database.icu_locale
 };
 
 static const CtlOption checksums_option = {
 	.name = "data-checksums",
 	.text = "use checksums on data pages (default in PostgreSQL 18 and later)",
-	.kind = CTL_VALUE_FLAG, .variable = &new_database.checksums, .is_newer = true
+	.kind = CTL_VALUE_FLAG, .variable = &new_database.checksums
 };
 
 static const CtlOption no_checksums_option = {
 	.name = "no-data-checksums",
 	.text = "do not use checksums on data pages",
-	.kind = CTL_VALUE_FLAG, .variable = &new_database.no_checksums, .is_newer = true
+	.kind = CTL_VALUE_FLAG, .variable = &new_database.no_checksums
 };
 
 static const CtlOption superuser_option = {
@@ -132,13 +132,13 @@ static const CtlOption members_option = {
 static const CtlOption source_option = {
 	.name = "source", .argument = "CONNINFO",
 	.text = "create a standby cluster that follows these hosts, such as `host=a,b,c user=postgres`, or `archive`",
-	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, source), .is_newer = true
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, source)
 };
 
 static const CtlOption with_option = {
 	.name = "with", .argument = "COMMAND",
 	.text = "with --source, restore a backup with a shell command instead of copying the source",
-	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, with), .is_newer = true
+	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, with)
 };
 
 const CtlCommand ctl_cmd_init = {

@@ -84,21 +84,19 @@ static const CtlOption read_port = {
 static const CtlOption session_port = {
 	.name = "session-port", .argument = "PORT",
 	.text = "an additional port for the primary in session mode, for dumps, migrations and `LISTEN` (default: none)",
-	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_SESSION_PORT],
-	.is_newer = true
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_SESSION_PORT]
 };
 
 static const CtlOption transaction_port = {
 	.name = "transaction-port", .argument = "PORT",
 	.text = "an additional port for the primary in transaction mode, for clients without session state (default: none)",
-	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_TRANSACTION_PORT],
-	.is_newer = true
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.ports[CTL_TRANSACTION_PORT]
 };
 
 static const CtlOption http_port = {
 	.name = "http-port", .argument = "PORT",
 	.text = "port for `/readiness`, `/liveness` and `/metrics`, on the addresses of `--listen` (default: none)",
-	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.http_port, .is_newer = true
+	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.http_port
 };
 
 static const CtlOption max_lag = {
@@ -110,7 +108,7 @@ static const CtlOption max_lag = {
 static const CtlOption site = {
 	.name = "site", .argument = "NAME",
 	.text = "send readers to the servers of this site while one of them can serve them",
-	.kind = CTL_VALUE_TEXT, .variable = &proxy.site, .is_newer = true
+	.kind = CTL_VALUE_TEXT, .variable = &proxy.site
 };
 
 static const CtlOption pool_mode = {
@@ -140,13 +138,13 @@ static const CtlOption directory = {
 static const CtlOption log_logins = {
 	.name = "log-logins",
 	.text = "log each login with the client's address",
-	.kind = CTL_VALUE_FLAG, .variable = &proxy.logs_logins, .is_newer = true
+	.kind = CTL_VALUE_FLAG, .variable = &proxy.logs_logins
 };
 
 static const CtlOption pgbouncer_setting = {
 	.name = "pgbouncer-setting", .argument = "NAME=VALUE",
 	.text = "an additional PgBouncer setting; can be repeated",
-	.take = take_setting, .is_newer = true
+	.take = take_setting
 };
 
 static const CtlOption print = {

@@ -43,13 +43,13 @@ static const CtlOption force_option = {
 };
 
 static const CtlOption allow_data_loss_option = {
-	.name = "allow-data-loss", .is_newer = true,
+	.name = "allow-data-loss",
 	.text = "discard acknowledged commits that the primary lacks, and keep a copy",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
 };
 
 static const CtlOption no_save_option = {
-	.name = "skip-save", .is_newer = true,
+	.name = "skip-save",
 	.text = "keep no copy of the transactions that a failover has discarded",
 	.kind = CTL_VALUE_FLAG, .variable = &no_save
 };

@@ -43,7 +43,7 @@ static const CtlOption last_service_option = {
 	.argument = "FROM,TO",
 	.text = "check only whether a restore has replaced the cluster, which has last served at these times, in ms since 1970; "
 	"a member does that after a break",
-	.kind = CTL_VALUE_TEXT, .variable = &last_service, .is_newer = true
+	.kind = CTL_VALUE_TEXT, .variable = &last_service
 };
 
 static const CtlCommand check_command = {

@@ -37,25 +37,25 @@ static bool await_archiver(PGconn *primary, const char *segment, int seconds);
 CtlTarget	ctl_given_target;
 
 const CtlOption ctl_opt_target_time = {
-	.name = "target-time", .argument = "TIME", .is_newer = true,
+	.name = "target-time", .argument = "TIME",
 	.text = "restore up to this time, such as `2030-01-31 14:30:00+00`",
 	.take = take_time
 };
 
 const CtlOption ctl_opt_target_timeline = {
-	.name = "target-timeline", .argument = "NUMBER", .is_newer = true,
+	.name = "target-timeline", .argument = "NUMBER",
 	.text = "the timeline to follow (default: the one in use at the target)",
 	.kind = CTL_VALUE_NUMBER, .maximum = PG_INT32_MAX, .variable = &ctl_given_target.timeline
 };
 
 const CtlOption ctl_opt_backup = {
-	.name = "backup", .argument = "LABEL", .is_newer = true,
+	.name = "backup", .argument = "LABEL",
 	.text = "the backup to restore (default: the newest that leads to the target)",
 	.kind = CTL_VALUE_TEXT, .variable = &ctl_given_target.backup
 };
 
 const CtlOption ctl_opt_allow_gap = {
-	.name = "allow-data-loss", .is_newer = true,
+	.name = "allow-data-loss",
 	.text = "continue although the archive is incomplete, or recovery misses the timeline of its target",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
 };

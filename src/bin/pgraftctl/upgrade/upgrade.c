@@ -64,31 +64,31 @@ static const CtlOption undo_option = {
 };
 
 static const CtlOption prepare_option = {
-	.name = "prepare", .is_newer = true,
+	.name = "prepare",
 	.text = "on a standby: wait for the primary's upgrade, and follow at once",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, prepare)
 };
 
 static const CtlOption keep_option = {
-	.name = "keep", .argument = "MEMBER", .is_newer = true,
+	.name = "keep", .argument = "MEMBER",
 	.text = "on the primary: keep this standby on the old version, for readers and for a rollback",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, keep)
 };
 
 static const CtlOption finish_option = {
-	.name = "finish", .is_newer = true,
+	.name = "finish",
 	.text = "upgrade the standby on the old version; after that you cannot roll back",
 	.kind = CTL_VALUE_FLAG, .variable = &finishes
 };
 
 static const CtlOption back_option = {
-	.name = "back", .is_newer = true,
+	.name = "back",
 	.text = "roll back: first on a standby that runs the old version, then on the others",
 	.kind = CTL_VALUE_FLAG, .variable = &goes_back
 };
 
 static const CtlOption loss_option = {
-	.name = "allow-data-loss", .is_newer = true,
+	.name = "allow-data-loss",
 	.text = "with `--back`: accept that all commits since the upgrade are lost",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
 };
