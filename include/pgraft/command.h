@@ -74,6 +74,16 @@ extern PgraftCommand pgraft_command_of_store(const PgraftStoreCommand *change);
  */
 extern bool pgraft_command_for_store(const PgraftCommand *command, PgraftStoreCommand *change);
 
+/* Translates likewise, by the rules of the format version that the log has at this command. */
+extern bool pgraft_command_to_apply(const PgraftCommand *command, int format_version,
+									PgraftStoreCommand *change);
+
+/*
+ * Returns whether members skip a command that they cannot read, instead of stopping at it.  Release 1.0 has
+ * skipped such commands, so a replay of its log must skip them too.
+ */
+extern bool pgraft_skips_unknown_commands(int format_version);
+
 /* Returns "log", "kv_put", "lease" and so on, or NULL for a kind that this release does not know. */
 extern const char *pgraft_command_name(const PgraftCommand *command);
 

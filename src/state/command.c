@@ -52,6 +52,7 @@
 
 #include "pgraft/command.h"
 #include "pgraft/bytes.h"
+#include "pgraft/version.h"
 
 #define COMMAND_FORMAT 1
 
@@ -187,6 +188,31 @@ pgraft_command_for_store(const PgraftCommand *command, PgraftStoreCommand *chang
 			return true;
 	}
 	return false;
+}
+
+bool
+pgraft_command_to_apply(const PgraftCommand *command, int format_version, PgraftStoreCommand *change)
+{
+	static PgraftItem everything = {.flags = PGRAFT_ITEM_DELETE, .key = {"", 0}};
+	bool		has_leases = format_version >= PGRAFT_SINCE_LEASES;
+
+	if ((command->kind == PGRAFT_COMMAND_STORE && !has_leases) || !pgraft_command_for_store(command, change))
+		return false;
+
+	/* a reset in an older log deletes pgraft's own keys, too */
+	if (change->kind == PGRAFT_STORE_RESET && !has_leases)
+	{
+		change->kind = PGRAFT_STORE_DELETE_PREFIX;
+		change->items = &everything;
+		change->n_items = 1;
+	}
+	return true;
+}
+
+bool
+pgraft_skips_unknown_commands(int format_version)
+{
+	return format_version < PGRAFT_SINCE_FORMAT_VERSIONS;
 }
 
 const char *

@@ -35,7 +35,6 @@
 #include "pgraft/kv_store.h"
 #include "pgraft/session.h"
 #include "pgraft/settings.h"
-#include "pgraft/version.h"
 
 #include "state_internal.h"
 
@@ -144,14 +143,11 @@ pgraft_state_apply(const struct raft_entry *entry, PgraftApplyResult *result)
 	return applied;
 }
 
-/*
- * This library cannot read an entry.  Without a format version, members of several releases may have
- * the entry in their logs, and those that could not read it have skipped it.
- */
+/* Skips an entry that this library cannot read, or returns false if the member must stop at it. */
 static bool
 pass_over(uint64 index)
 {
-	if (state.format_version >= PGRAFT_SINCE_FORMAT_VERSIONS)
+	if (!pgraft_skips_unknown_commands(state.format_version))
 	{
 		is_newer = true;
 		return false;
@@ -232,21 +228,11 @@ apply_format_version(uint64 format_version)
 static bool
 apply_store(const PgraftCommand *command, PgraftApplyResult *result)
 {
-	PgraftItem	everything = {.flags = PGRAFT_ITEM_DELETE, .key = {"", 0}};
-	bool		has_leases = state.format_version >= PGRAFT_SINCE_LEASES;
 	PgraftStoreCommand change;
 	PgraftStoreResult outcome;
 
-	if ((command->kind == PGRAFT_COMMAND_STORE && !has_leases) || !pgraft_command_for_store(command, &change))
+	if (!pgraft_command_to_apply(command, state.format_version, &change))
 		return pass_over(result->index);
-
-	/* older members delete pgraft's own keys, too */
-	if (change.kind == PGRAFT_STORE_RESET && !has_leases)
-	{
-		change.kind = PGRAFT_STORE_DELETE_PREFIX;
-		change.items = &everything;
-		change.n_items = 1;
-	}
 	prefetch_items(&change);
 	pgraft_store_apply(&pgraft_kv_store, &change, &outcome);
 	state.revision = pgraft_kv_store.revision;

@@ -326,6 +326,28 @@ test_digest(void)
 	   "the digest counts trailing zero bytes");
 }
 
+/* The numbers are those of released format versions, and must not follow a change of version.h. */
+static void
+test_format_versions(void)
+{
+	PgraftStoreCommand recovery = {.kind = PGRAFT_STORE_RECOVER, .number = 7};
+	PgraftCommand command = pgraft_command_of_store(&recovery);
+	PgraftStoreCommand change;
+
+	ok(pgraft_skips_unknown_commands(0), "an unknown command in a log of format 0 is skipped");
+	ok(!pgraft_skips_unknown_commands(1), "a member stops at an unknown command from format 1 on");
+	ok(!pgraft_command_to_apply(&command, 3, &change), "a command of kind STORE is unknown in format 3");
+	ok(pgraft_command_to_apply(&command, 4, &change) && change.kind == PGRAFT_STORE_RECOVER,
+	   "a command of kind STORE is applied from format 4 on");
+	pfree(unconstify(char *, command.value));
+
+	fill(&command, PGRAFT_COMMAND_KV_RESET, "", "");
+	ok(pgraft_command_to_apply(&command, 3, &change) && change.kind == PGRAFT_STORE_DELETE_PREFIX &&
+	   change.n_items == 1 && change.items->key.length == 0, "a reset in format 3 deletes every key");
+	ok(pgraft_command_to_apply(&command, 4, &change) && change.kind == PGRAFT_STORE_RESET,
+	   "a reset spares pgraft's own keys from format 4 on");
+}
+
 int
 main(void)
 {
@@ -333,6 +355,7 @@ main(void)
 	test_damage();
 	test_store_commands();
 	test_older_commands();
+	test_format_versions();
 	test_sessions();
 	test_eviction();
 	test_digest();
