@@ -89,6 +89,7 @@ sub answer
 		return $code ? "ERROR $code" : join(',', @rows) if $type eq 'Z';
 		push @rows, PgraftSql::row($body) if $type eq 'D';
 		$self->{notices} .= PgraftSql::report($body, 0) . "\n" if $type eq 'N';
+		$self->{parameters}{ unpack('Z*', $body) } = (unpack('Z*Z*', $body))[1] if $type eq 'S';
 		next if $type ne 'E' || $code;
 		($code) = $body =~ /\0C(\w{5})\0/;
 		$self->{error} = $body =~ tr/\0/\n/r;
