@@ -21,7 +21,6 @@
 
 #include "pgraft/site_name.h"
 
-#include "pgraft/ha_document.h"
 
 #include "repair/repair.h"
 
@@ -58,7 +57,7 @@ static void request_directly(PGconn *connection, const char *member);
  */
 #define SITE_HAS_TAKEN_OVER \
 	"EXISTS (SELECT FROM pgraft_history e WHERE (e.takeover OR" \
-	" coalesce(row_to_json(e) ->> 'kind' = 'forced_failover', e.reason = '" PGRAFT_HA_LOSS_ACCEPTED "')" \
+	" coalesce(row_to_json(e) ->> 'kind' = 'forced_failover', e.loss_accepted AND e.cause = 'operator')" \
 	" AND e.old_primary IN " MEMBERS_ELSEWHERE ")" \
 	" AND e.epoch > ALL (SELECT epoch FROM pgraft_history WHERE promoted AND new_primary IN " MEMBERS_ELSEWHERE "))"
 
