@@ -97,6 +97,8 @@ SIM_OBJS = $(patsubst test/sim/%.c,$(BUILD)/sim/%.o,$(call sources,test/sim/*.c)
 SIM = $(if $(SIM_OBJS),$(BUILD)/sim/pgraft_sim)
 HA_SIM_OBJS = $(patsubst test/ha_sim/%.c,$(BUILD)/ha_sim/%.o,$(call sources,test/ha_sim/*.c))
 HA_SIM = $(if $(HA_SIM_OBJS),$(BUILD)/sim/pgraft_ha_sim)
+# the same, but it prints the steps for test/document/recordings
+HA_RECORDER = $(if $(HA_SIM_OBJS),$(BUILD)/sim/pgraft_ha_recorder)
 # a client that tests, demo and benchmarks share, and that of the torture test
 WRITER = $(BUILD)/bench/writer
 LINK_DELAY = $(BUILD)/bench/link_delay
@@ -533,6 +535,14 @@ $(BUILD)/ha_sim/%.o: test/ha_sim/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -Itest/unit $(FRONT_CPPFLAGS) -c -o $@ $<
 
+$(BUILD)/ha_sim/recorder.o: test/document/recordings/recorder.c
+	@$(MAKEDIR)
+	$(CC) $(CFLAGS) -Itest/ha_sim $(FRONT_CPPFLAGS) -c -o $@ $<
+
+$(HA_RECORDER): $(BUILD)/ha_sim/recorder.o $(HA_SIM_OBJS) $(ASSERTING_OBJS) $(FRONT_LIB) $(RAFT_LIB)
+	@$(MAKEDIR)
+	$(CC) $(CFLAGS) -Wl,--wrap=run_seed,--wrap=check_command -o $@ $^ $(LDFLAGS) $(FRONT_LIBS)
+
 $(BUILD)/sim/pgraft_ha_sim: $(HA_SIM_OBJS) $(ASSERTING_OBJS) $(FRONT_LIB) $(RAFT_LIB)
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -o $@ $^ $(LDFLAGS) $(FRONT_LIBS)
@@ -566,7 +576,7 @@ $(BUILD)/fuzz/fuzz_%: $(BUILD)/fuzz/fuzz_%.o $(FUZZ_LINK)
 .SECONDARY: $(UNIT_TESTS:=.o) $(FUZZ_OBJS)
 
 .PHONY: build-tests unit fuzz-replay sim installcheck tap torture test-run demo-run bench bench-programs
-build-tests: all examples $(LAYOUTS) $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(REFERENCE_TABLES)
+build-tests: all examples $(LAYOUTS) $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(HA_RECORDER) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(REFERENCE_TABLES)
 
 RUN_TESTS = PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" REGRESS="$(REGRESS)" TAP="$(TAP)" \
 	$(SRC)scripts/run-tests $(if $(SEEDS),--seeds $(SEEDS)) --first $(FIRST)
@@ -708,7 +718,7 @@ coverage-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM)
 # what the compiler makes directly from a C file
 COMPILED = $(OBJS) $(HTTPD_OBJS) $(RAFT_OBJS) $(FRONT_OBJS) $(ASSERTING_OBJS) $(CTL_OBJS) $(filter-out %/pgraftctl,$(PROGRAMS)) \
 	$(UNIT_HELPERS) $(UNIT_TESTS:=.o) $(FUZZ_OBJS) $(HISTORY_OBJS) $(SIM_OBJS) $(HA_SIM_OBJS) $(PRELOADS) \
-	$(BUILD)/history/check_history.o $(BUILD)/history/history_client \
+	$(BUILD)/ha_sim/recorder.o $(BUILD)/history/check_history.o $(BUILD)/history/history_client \
 	$(BENCH_PROGRAMS) $(PATIENT) $(KV_LOAD_OBJS) $(TORTURE_CLIENT) $(EXAMPLES) $(REFERENCE_TABLES)
 -include $(addsuffix .d,$(basename $(COMPILED)))
 
