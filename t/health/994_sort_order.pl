@@ -108,6 +108,10 @@ sub older_members
 	switch_to(1);
 	restart_with(3);
 	defective_are('1,2,3', 'all members report it once the last one is upgraded');
+
+	# If the format rose before the new primary's first check, that check has found a defect which its predecessor
+	# could not report, and rightly asks for a REINDEX.
+	unlink($cluster->node($primary)->data_dir . '.pgraft/reindex');
 	is_refused(2, 'a member that differs from both the catalog and the primary is unfit');
 	change('DROP DATABASE shop');
 	defective_are('', 'databases with the collation C have no defect');
