@@ -13,7 +13,10 @@
  *
  * Whatever older members cannot read begins with a new format version: add a line to the enum, and
  * write the new field or command only if the cluster has that format version (src/document/codec.c
- * shows how).  Nothing else is needed.
+ * shows how).
+ *
+ * A cluster works only at PGRAFT_MIN_FORMAT_VERSION or above.  Lower versions occur only while stored data is
+ * replayed, so "scripts/lint style" allows the names up to the minimum only in src/document and src/state.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -84,6 +87,10 @@ enum PgraftFormatVersions
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };
+
+/* That of the oldest release which can run beside this one.  Nothing is proposed below it. */
+#define PGRAFT_MIN_FORMAT_VERSION 8
+#define PGRAFT_MIN_RELEASE "1.6"
 
 /* The greatest that this library can read */
 #define PGRAFT_MAX_FORMAT_VERSION (PGRAFT_FORMAT_VERSIONS_END - 1)

@@ -17,9 +17,12 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 static void notice_own_pause(Step *step);
+static void act(Step *step);
 static bool decide(Step *step);
 static bool is_repetition(Step *step);
 
@@ -47,10 +50,8 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 	pgraft_policy_watch_outage(&step);
 	pgraft_policy_watch_task(&step);
 	pgraft_policy_watch_repairers(&step);
-	if (decide(&step))
-		actions->proposes = !is_repetition(&step);
-	else if (policy->leading.term != 0 && !pgraft_policy_move_votes(&step))
-		pgraft_policy_move_leadership(&step);
+	if (step.document->format_version >= PGRAFT_MIN_FORMAT_VERSION)
+		act(&step);
 	pgraft_policy_renew_lease(&step);
 	pgraft_policy_check_sessions(&step);
 	pgraft_policy_send_health_message(&step);
@@ -86,6 +87,16 @@ notice_own_pause(Step *step)
 	step->out->next_step = step->now + Min(interval, 2 * HEALTH_MESSAGE_MS);
 }
 
+/* Proposes a command, or else moves the votes or the leadership. */
+static void
+act(Step *step)
+{
+	if (decide(step))
+		step->out->proposes = !is_repetition(step);
+	else if (step->policy->leading.term != 0 && !pgraft_policy_move_votes(step))
+		pgraft_policy_move_leadership(step);
+}
+
 /* Chooses the most urgent command to propose.  Returns false if there is none. */
 static bool
 decide(Step *step)
@@ -98,8 +109,6 @@ decide(Step *step)
 		return true;
 	if (leads && (pgraft_policy_decide_source_relay(step) || pgraft_policy_decide_replacement(step)))
 		return true;
-	if (step->document->format_version < PGRAFT_SINCE_TIMEOUTS)
-		return false;
 	if (leads && (pgraft_policy_decide_fault(step) || pgraft_policy_decide_outage(step) ||
 				  pgraft_policy_decide_forgive(step) || pgraft_policy_decide_repair(step)))
 		return true;

@@ -19,6 +19,7 @@
 #include "pgraft/ha.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/version.h"
 
 /* Appends the encoded entry for the log. */
 void
@@ -28,7 +29,8 @@ pgraft_ha_encode_entry(StringInfo buffer, const PgraftHaCommand *command)
 	PgraftHaCommand leveled = *command;
 	PgraftCommand outer;
 
-	leveled.format_version = pgraft_cluster_format_version();
+	/* the worker holds the entry back until the cluster has the minimum */
+	leveled.format_version = Max(pgraft_cluster_format_version(), PGRAFT_MIN_FORMAT_VERSION);
 	memset(&outer, 0, sizeof(outer));
 	outer.kind = PGRAFT_COMMAND_HA;
 	outer.value = (const char *) value;

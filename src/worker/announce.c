@@ -8,7 +8,7 @@
  *
  *		 0	4	the highest format version that the sender can read (format_version.c)
  *		 4		its release, as text
- *			1	NUL; older senders end before it
+ *			1	NUL
  *			4	its election timeout in milliseconds, which limits leases
  *			4	the limit of its store in MB, and
  *			4	its default for that limit, as in PgraftIdentity.store_size
@@ -17,8 +17,7 @@
  *			8	the length of its streak in milliseconds (src/policy/streak.c)
  *
  * Release 1.6 ends before the streak, and exchanges no marks (marks.h).  A newer sender may add more data.
- * The request is sent again after a reload, and when the streak changes.  Only a member of the first release
- * answers it (first_release.c).
+ * The request is sent again after a reload, and when the streak changes.  It has no answer.
  *
  * A member that joins takes the limit of the first member that it hears, normally the
  * leader, as its own default (src/shared/store_size.c).
@@ -46,6 +45,7 @@
 
 static size_t encode(const PgraftNode *node, raft_id peer, unsigned char *buffer);
 static size_t measure_hints(const char *hints, size_t length);
+static void read_release(PgraftPeerContact *contact, const PgraftWireRequest *request);
 static void inherit_store_size(PgraftNode *node, uint32 limit, uint32 by_default);
 
 void
@@ -56,8 +56,7 @@ pgraft_announce(PgraftNode *node, raft_id peer)
 	unsigned char readable[DATA_BYTES];
 
 	memset(&request, 0, sizeof(request));
-	request.request = PGRAFT_RELEASE_TOKEN;
-	Assert(pgraft_question_token(request.request));
+	request.request = PGRAFT_NO_QUESTION;
 	request.kind = PGRAFT_REQUEST_STORE_QUOTA;
 	request.argument = pgraft_kv_store_capacity();
 	request.length = encode(node, peer, readable);
@@ -86,9 +85,9 @@ encode(const PgraftNode *node, raft_id peer, unsigned char *buffer)
 {
 	unsigned char *rest = buffer + 4 + sizeof(PGRAFT_VERSION);
 	size_t		hints = pgraft_net_write_hints(node->net, peer, (char *) rest + 12);
+	int			held = Max(pgraft_cluster_format_version(), PGRAFT_MIN_FORMAT_VERSION);
 
-	pgraft_put_u32(buffer, (uint32) (pgraft_hold_format_version ? pgraft_cluster_format_version() :
-									 pgraft_readable_format_version));
+	pgraft_put_u32(buffer, (uint32) (pgraft_hold_format_version ? held : pgraft_readable_format_version));
 	memcpy(buffer + 4, PGRAFT_VERSION, sizeof(PGRAFT_VERSION));
 	pgraft_put_u32(rest, (uint32) pgraft_election_timeout);
 	pgraft_put_u32(rest + 4, (uint32) pgraft_store_size());
@@ -119,30 +118,35 @@ pgraft_announce_received(PgraftNode *node, raft_id peer, const PgraftWireRequest
 	ptrdiff_t	rest = end != NULL ? request->data + request->length - (end + 1) : 0;
 	size_t		hints = rest > 12 ?
 		measure_hints((const char *) end + 13, Min(rest - 12, PGRAFT_HINTS_BYTES + 1)) : 0;
-	char	   *c;
 
-	if (rest >= 12)
-		inherit_store_size(node, pgraft_get_u32(end + 5), pgraft_get_u32(end + 9));
-	else
-		inherit_store_size(node, PGRAFT_STORE_SIZE_FORMER, PGRAFT_STORE_SIZE_FORMER);
+	read_release(contact, request);
+	pgraft_release_announced(node, peer);
+	if (!pgraft_release_fits(node, peer) || rest < 12)
+		return;
+	contact->election_timeout = pgraft_get_u32(end + 1);
+	inherit_store_size(node, pgraft_get_u32(end + 5), pgraft_get_u32(end + 9));
+	if (rest > 12)
+		pgraft_net_take_hints(node->net, peer, (const char *) end + 13, hints);
 	if (rest < 21 + (ptrdiff_t) hints)
 		pgraft_marks_forget(&node->marks, node->raft, peer);
 	else if (pgraft_streak_hear(&node->streak, pgraft_boottime_us() / 1000,
 								(int64) pgraft_get_u64(end + 14 + hints)))
 		pgraft_announce_to_all(node);
+}
+
+/* Stores the format version and the release of an announcement, if it has them. */
+static void
+read_release(PgraftPeerContact *contact, const PgraftWireRequest *request)
+{
 	if (request->length < 4)
 		return;
-	if (rest > 12)
-		pgraft_net_take_hints(node->net, peer, (const char *) end + 13, hints);
-	if (rest >= 4)
-		contact->election_timeout = pgraft_get_u32(end + 1);
 	contact->format_version = (int) Min(pgraft_get_u32(request->data), PG_INT16_MAX);
 	memset(contact->release, 0, sizeof(contact->release));
 	memcpy(contact->release, request->data + 4,
 		   Min(request->length - 4, sizeof(contact->release) - 1));
 
 	/* it will be shown to people */
-	for (c = contact->release; *c != '\0'; c++)
+	for (char *c = contact->release; *c != '\0'; c++)
 	{
 		if (*c <= ' ' || *c > '~')
 			*c = '?';
@@ -181,7 +185,5 @@ pgraft_announce_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process)
 	contact->process = process;
 	contact->format_version = 0;
 	contact->release[0] = '\0';
-	contact->unnamed_since = 0;
-	contact->is_first_release = false;
-	contact->was_reported = false;
+	contact->release_state = PGRAFT_RELEASE_UNKNOWN;
 }

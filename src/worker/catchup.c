@@ -51,7 +51,8 @@ pgraft_ha_catch_up(PgraftNode *node, const struct raft_status *status)
 {
 	raft_time	timeout = (raft_time) pgraft_heartbeat_interval * 2;
 
-	if (!caught_up && wanted > 0 && status->applied_index >= wanted && !pgraft_owner_check_holds(node))
+	if (!caught_up && wanted > 0 && status->applied_index >= wanted && pgraft_has_min_format_version() &&
+		!pgraft_owner_check_holds(node))
 	{
 		caught_up = true;
 		pgraft_ha_state_set_loaded(true);

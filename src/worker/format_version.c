@@ -5,12 +5,16 @@
  *
  * During an upgrade members of two releases work together.  Each member announces to every other the
  * greatest format version that its library can read, in the first message on each connection (announce.c).
- * Members of the first release say nothing, which is format version 0 (first_release.c).
  *
  * The leader raises the cluster's format version to the greatest that all members can read: voters,
  * learners and witnesses.  It does so only while all of them are connected, because a member
  * that is away may return with another release.  A log entry records the new format version, so the
  * format version begins at the same position in the log for every member.
+ *
+ * Stored data can be below the minimum format version.  The leader then raises it to the minimum at once,
+ * whoever is away, and no member proposes anything else before it has applied that entry.  A member that
+ * cannot read the minimum gets no Raft message, and is not heard: release 1.0 would skip entries that it
+ * cannot read.  To each side the other one is silent, as in a network partition.
  *
  * The identity file records the format version, too.  A library that cannot read it then refuses the
  * directory at its start (src/storage/identity.c).  One that is given a new entry by the
@@ -32,9 +36,14 @@
 
 #include "internal.h"
 
+#define PEER_IS_TOO_OLD "member %u runs a release of pgraft that is too old for a rolling upgrade"
+#define STOP_ALL "Stop all members, install this release of pgraft on each, and start them."
+
 static void record(PgraftNode *node);
 static int	find_common_format_version(PgraftNode *node);
 static void raise_format_version(PgraftNode *node, const struct raft_status *status, int format_version);
+static bool runs_min_release(const PgraftPeerContact *contact);
+static void refuse(PgraftPeerContact *contact);
 
 /* ----------------------------------------------------------------
  * The cluster's format version
@@ -55,9 +64,15 @@ pgraft_format_version_step(PgraftNode *node)
 	raft_status(node->raft, &status);
 	if (status.state != RAFT_LEADER || !status.own_term_committed)
 		return;
-	common = find_common_format_version(node);
+	common = Max(find_common_format_version(node), PGRAFT_MIN_FORMAT_VERSION);
 	if (common > pgraft_state_format_version())
 		raise_format_version(node, &status, common);
+}
+
+bool
+pgraft_has_min_format_version(void)
+{
+	return pgraft_state_format_version() >= PGRAFT_MIN_FORMAT_VERSION;
 }
 
 /* While the log is read after a start, the identity file knows more than the state. */
@@ -67,7 +82,7 @@ record(PgraftNode *node)
 	PgraftError error;
 	int			format_version = pgraft_state_format_version();
 
-	/* to write the file of a moved directory is to accept it (moved.c) */
+	/* a new identity file would mark a moved directory as accepted (moved.c) */
 	if (format_version > node->identity.format_version && !node->moved)
 	{
 		node->identity.format_version = format_version;
@@ -129,6 +144,92 @@ raise_format_version(PgraftNode *node, const struct raft_status *status, int for
 		proposed_format_version = format_version;
 	}
 	pfree(buffer.data);
+}
+
+/* ----------------------------------------------------------------
+ * Members that are too old
+ * ----------------------------------------------------------------
+ */
+
+void
+pgraft_release_announced(PgraftNode *node, raft_id peer)
+{
+	PgraftPeerContact *contact = pgraft_contact(node, peer);
+
+	/* with pgraft.hold_level, release 1.6 announces less than it can read */
+	if (contact->format_version < PGRAFT_MIN_FORMAT_VERSION && !runs_min_release(contact))
+		refuse(contact);
+	else if (contact->release_state != PGRAFT_RELEASE_FITS)
+	{
+		contact->release_state = PGRAFT_RELEASE_FITS;
+		if (contact->up)
+			raft_peer_found(node->raft, peer);
+	}
+}
+
+bool
+pgraft_release_fits(PgraftNode *node, raft_id peer)
+{
+	return pgraft_contact(node, peer)->release_state == PGRAFT_RELEASE_FITS;
+}
+
+bool
+pgraft_release_admits(PgraftNode *node, const PgraftFrameHeader *header, const unsigned char *payload)
+{
+	PgraftWireRequest request;
+	PgraftError error = {0};
+
+	if (pgraft_release_fits(node, header->from))
+		return true;
+	if (header->type == PGRAFT_FRAME_REQUEST &&
+		pgraft_wire_decode_request(payload, header->length, &request, &error) == PGRAFT_OK &&
+		request.kind == PGRAFT_REQUEST_STORE_QUOTA)
+		return true;
+
+	/* only release 1.0 begins a connection without an announcement */
+	refuse(pgraft_contact(node, header->from));
+	return false;
+}
+
+void
+pgraft_release_trouble(PgraftNode *node, char *text, size_t size)
+{
+	struct raft_status status;
+
+	for (int i = 0; i < node->n_contacts; i++)
+	{
+		if (node->contacts[i].release_state == PGRAFT_RELEASE_TOO_OLD && node->contacts[i].up)
+			snprintf(text, size, PEER_IS_TOO_OLD ".  " STOP_ALL, node->contacts[i].id);
+	}
+	if (node->raft == NULL || pgraft_has_min_format_version())
+		return;
+
+	/* a leader of release 1.6 does not insist on the minimum */
+	raft_status(node->raft, &status);
+	if (status.leader != 0 && status.leader != status.id && runs_min_release(pgraft_contact(node, status.leader)) &&
+		status.applied_index > 0 && status.applied_index >= status.commit_index)
+		snprintf(text, size, "the cluster has format version %d, which is too old for a rolling upgrade.  " STOP_ALL,
+				 pgraft_state_format_version());
+}
+
+/* Returns whether a member has announced the oldest release that can run beside this one. */
+static bool
+runs_min_release(const PgraftPeerContact *contact)
+{
+	return strncmp(contact->release, PGRAFT_MIN_RELEASE ".", strlen(PGRAFT_MIN_RELEASE ".")) == 0;
+}
+
+/* Marks a member as too old, and logs that once for each of its processes. */
+static void
+refuse(PgraftPeerContact *contact)
+{
+	if (contact->release_state != PGRAFT_RELEASE_TOO_OLD)
+		ereport(WARNING,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg(PEER_IS_TOO_OLD, contact->id),
+				 errdetail("This member works only with members of release %s or later.", PGRAFT_MIN_RELEASE),
+				 errhint(STOP_ALL)));
+	contact->release_state = PGRAFT_RELEASE_TOO_OLD;
 }
 
 /* ----------------------------------------------------------------

@@ -45,6 +45,13 @@
  * The member
  * ----------------------------------------------------------------
  */
+typedef enum PgraftReleaseState
+{
+	PGRAFT_RELEASE_UNKNOWN = 0,
+	PGRAFT_RELEASE_FITS,
+	PGRAFT_RELEASE_TOO_OLD		/* it cannot read the minimum format version */
+} PgraftReleaseState;
+
 typedef struct PgraftPeerContact
 {
 	raft_id		id;
@@ -64,10 +71,7 @@ typedef struct PgraftPeerContact
 								 * also if it has not said so */
 	char		release[PGRAFT_RELEASE_SIZE];	/* the same */
 	raft_time	election_timeout;	/* as it has said last; 0 = it has not */
-	raft_time	unnamed_since;	/* first frame of a process that had not named
-								 * its release; 0 = none */
-	bool		is_first_release;	/* that process runs the first release */
-	bool		was_reported;	/* and the server log has said so */
+	PgraftReleaseState release_state;	/* of that process */
 } PgraftPeerContact;
 
 typedef struct PgraftNode
@@ -547,22 +551,23 @@ extern void pgraft_announce_received(PgraftNode *node, raft_id peer, const Pgraf
 /* Forgets a peer's announcement if a new process has connected, which may run a different release. */
 extern void pgraft_announce_on_handshake(PgraftNode *node, raft_id peer, raft_u64 process);
 
-/* The token of the request in which a member names its release.  It is the token of no question. */
-#define PGRAFT_RELEASE_TOKEN PG_UINT32_MAX
+/* ---- format_version.c ---- */
 
-/* ---- first_release.c ---- */
+/* Admits or refuses a member by the release that it has just announced. */
+extern void pgraft_release_announced(PgraftNode *node, raft_id peer);
 
 /* Returns whether this member exchanges messages with that one, as far as its release is concerned. */
 extern bool pgraft_release_fits(PgraftNode *node, raft_id peer);
 
-/* Learns the sender's release from a frame.  Returns false if the frame must be ignored. */
+/* Returns false if a frame must be ignored because of its sender's release. */
 extern bool pgraft_release_admits(PgraftNode *node, const PgraftFrameHeader *header,
 								  const unsigned char *payload);
 
-/* Writes what to do if a connected member is ignored for its release.  Else leaves the text alone. */
+/* Writes what to do if a member or the cluster is too old for this one.  Otherwise leaves the text alone. */
 extern void pgraft_release_trouble(PgraftNode *node, char *text, size_t size);
 
-/* ---- format_version.c ---- */
+/* Returns whether this member has applied the minimum format version.  Until then it proposes no command. */
+extern bool pgraft_has_min_format_version(void);
 
 /*
  * Records the cluster's format version, and on the leader raises it once all members can read more.

@@ -25,7 +25,7 @@
 #include "internal.h"
 
 static bool wait_for_space(PgraftNode *node, const PgraftError *error);
-static struct raft_entry raise_entry(uint64 revision);
+static struct raft_entry first_entry(raft_index index, int kind, uint64 number);
 
 static bool
 wait_for_space(PgraftNode *node, const PgraftError *error)
@@ -35,12 +35,12 @@ wait_for_space(PgraftNode *node, const PgraftError *error)
 	return false;
 }
 
-/* Returns the second entry of a new log, which sets the store's revision before any client can write. */
+/* Returns an entry of a new log, which sets the format version or the revision before any client can write. */
 static struct raft_entry
-raise_entry(uint64 revision)
+first_entry(raft_index index, int kind, uint64 number)
 {
-	PgraftCommand command = {.kind = PGRAFT_COMMAND_KV_RAISE, .expected = revision};
-	struct raft_entry entry = {.index = 2, .term = 1, .type = RAFT_ENTRY_NORMAL};
+	PgraftCommand command = {.kind = kind, .expected = number};
+	struct raft_entry entry = {.index = index, .term = 1, .type = RAFT_ENTRY_NORMAL};
 	StringInfoData buffer;
 
 	initStringInfo(&buffer);
@@ -55,7 +55,7 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 {
 	struct raft_config *config = palloc0(sizeof(struct raft_config));
 	unsigned char *payload = palloc(RAFT_CONFIG_MAX_BYTES);
-	struct raft_entry entries[2];
+	struct raft_entry entries[3];
 	struct raft_hard_state hard_state;
 	PgraftIdentity identity;
 
@@ -68,7 +68,8 @@ pgraft_node_bootstrap(PgraftNode *node, PgraftError *error)
 	entries[0].type = RAFT_ENTRY_CONFIG;
 	entries[0].data = payload;
 	entries[0].length = raft_config_encode(config, payload, RAFT_CONFIG_MAX_BYTES);
-	entries[1] = raise_entry(pgraft_first_revision());
+	entries[1] = first_entry(2, PGRAFT_COMMAND_FORMAT_VERSION, PGRAFT_MIN_FORMAT_VERSION);
+	entries[2] = first_entry(3, PGRAFT_COMMAND_KV_RAISE, pgraft_first_revision());
 	memset(&hard_state, 0, sizeof(hard_state));
 	hard_state.term = 1;
 

@@ -280,7 +280,7 @@ record_provisional(const PgraftNode *node, raft_u64 cluster_uid, PgraftError *er
 static bool
 append_beginning(PgraftNode *node, struct raft_config *config, uint32 steps, PgraftError *error)
 {
-	struct raft_entry entries[3] = {0};
+	struct raft_entry entries[4] = {0};
 	struct raft_update update;
 	PgraftRecovery recovery;
 	PgraftStorage *storage;
@@ -339,7 +339,7 @@ make_entries(const PgraftNode *node, struct raft_config *config, uint32 steps, s
 {
 	unsigned char *payload = palloc(RAFT_CONFIG_MAX_BYTES);
 	PgraftStoreCommand recover = {.kind = PGRAFT_STORE_RECOVER};
-	PgraftCommand command = {.kind = PGRAFT_COMMAND_KV_RAISE};
+	PgraftCommand command = {.kind = PGRAFT_COMMAND_FORMAT_VERSION, .expected = PGRAFT_MIN_FORMAT_VERSION};
 	PgraftHaCommand promote = {.member = node->identity.node_id, .time = pgraft_unix_us()};
 	PgraftKvStats stats;
 	StringInfoData buffer;
@@ -348,13 +348,17 @@ make_entries(const PgraftNode *node, struct raft_config *config, uint32 steps, s
 	entries[0].data = payload;
 	entries[0].length = raft_config_encode(config, payload, RAFT_CONFIG_MAX_BYTES);
 
-	pgraft_kv_get_stats(&stats);
-	recover.number = command.expected = stats.revision + (uint64) Max(steps, 1) * PGRAFT_REVISIONS_SKIPPED;
-	if (node->identity.format_version >= PGRAFT_SINCE_LEASES)
-		command = pgraft_command_of_store(&recover);
+	/* the log may be from an old release */
 	initStringInfo(&buffer);
 	pgraft_command_encode(&buffer, &command);
 	entries[1] = entry_of(&buffer);
+
+	pgraft_kv_get_stats(&stats);
+	recover.number = stats.revision + (uint64) Max(steps, 1) * PGRAFT_REVISIONS_SKIPPED;
+	command = pgraft_command_of_store(&recover);
+	initStringInfo(&buffer);
+	pgraft_command_encode(&buffer, &command);
+	entries[2] = entry_of(&buffer);
 
 	if (steps > 0)
 	{
@@ -370,11 +374,11 @@ make_entries(const PgraftNode *node, struct raft_config *config, uint32 steps, s
 		pgraft_write_epoch_reason(promote.as.force.reason, PGRAFT_EPOCH_FORCED, "");
 	}
 	else
-		return 2;
+		return 3;
 	initStringInfo(&buffer);
 	pgraft_ha_encode_entry(&buffer, &promote);
-	entries[2] = entry_of(&buffer);
-	return 3;
+	entries[3] = entry_of(&buffer);
+	return 4;
 }
 
 /* Returns an entry with the encoded command in `buffer`. */

@@ -294,6 +294,11 @@ step_waiting(PgraftNode *node, PgraftOperation *op)
 		default:
 			break;
 	}
+	if (op->kind != PGRAFT_REQUEST_READ_BARRIER && !pgraft_has_min_format_version())
+	{
+		op->retry_at = node->now + RETRY_MS;
+		return;
+	}
 	if (pgraft_is_leader_here(node))
 	{
 		if (op->kind == PGRAFT_REQUEST_READ_BARRIER)
@@ -346,7 +351,8 @@ propose_waiting(PgraftNode *node)
 	int			n = 0;
 	int			i;
 
-	if (node->raft == NULL || pgraft_operation_count() == 0 || !pgraft_is_leader_here(node))
+	if (node->raft == NULL || pgraft_operation_count() == 0 || !pgraft_is_leader_here(node) ||
+		!pgraft_has_min_format_version())
 		return;
 
 	/* backwards, because some may be answered here */

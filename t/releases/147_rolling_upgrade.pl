@@ -1,13 +1,13 @@
 # Copyright (c) 2026, pgraft contributors
 
-# Members of an older release and of this one work together.  Under load, one member after
+# Members of the last release and of this one work together.  Under load, one member after
 # the other gets this release, one of them goes back in between, and the primary moves from
 # the old release to the new one.  Nothing that was acknowledged is lost.  New contents of
 # the log begin when all members can read them, and not while pgraft.hold_level is on.  From
 # then on the older release refuses the log and says why.
 #
-# "make test-older" runs this test with the library of each release from 1.2 on (test/releases/list).
-# Without it, the older members are of this release, but read only what an older one reads.
+# "make test-older" runs this test with the real library of the last release.
+# Without it, the older members are of this release, but read only the minimum format version.
 
 use strict;
 use warnings FATAL => 'all';
@@ -18,30 +18,19 @@ use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $older = $ENV{PGRAFT_OLDER} ? PgraftRelease::install(PgraftRelease::upgrade_source()) : undef;
+my $older = $ENV{PGRAFT_OLDER} ? PgraftRelease::install((PgraftRelease::supported())[0]) : undef;
 my $path = $ENV{PATH};
-
-# older releases say "level"
-my $raised = qr/the cluster has (?:level|format version) \d+ now/;
+my $raised = qr/the cluster has format version (?!8 )\d+ now/;
 
 $ENV{PATH} = "$older:$path" if $older;
-my $cluster = PgraftCluster->new(ha => 1, nodes => 3, timers => { $older ? (silence => undef) : () },
-	conf => "wal_keep_size = 512MB\n" . ($older ? '' : "pgraft.developer_level = 0\n"));
-$cluster->expect_failovers(($older ? 'switchover' : 'unknown') => 1);
+my $cluster = PgraftCluster->new(ha => 1, nodes => 3, conf => "wal_keep_size = 512MB\n" . ($older ? '' : "pgraft.developer_level = 8\n"));
+$cluster->expect_failovers(switchover => 1);
 $cluster->form;
 $ENV{PATH} = $path;
-age_extension();
+age_extension(1, '1.6');
 my $writer = $cluster->start_sql_writer('w');
 $cluster->wait_writes($writer, 50);
-
-# the older release raises the cluster to its own format version first
-my $level = 0;
-if ($older)
-{
-	$cluster->wait_until("server $_ has the older level", sub { log_of($_) =~ $raised }) for 1 .. 3;
-	$level = $cluster->query(1, 'SELECT max(level) FROM pgraft_releases()');
-	$raised = qr/the cluster has (?:level|format version) (?!$level )\d+ now/;
-}
+$cluster->eventually_is($_, 'SELECT max(cluster_level) FROM pgraft_releases()', 8, "server $_ is ready for a rolling upgrade") for 1 .. 3;
 
 # ----------------------------------------------------------------
 # A rolling upgrade
@@ -49,7 +38,7 @@ if ($older)
 restart(3, 'new');
 
 # a release need not bring a format version
-my $has_new_format = !$older || $cluster->query(3, 'SELECT max(level) FROM pgraft_releases()') > $level;
+my $has_new_format = $cluster->query(3, 'SELECT max(level) FROM pgraft_releases()') > 8;
 note('this release has ' . ($has_new_format ? 'a new' : 'the same') . ' format version');
 restart(3, 'old');
 restart(3, 'new');
@@ -66,12 +55,6 @@ $cluster->wait_until('server 2 holds the level', sub { ($cluster->ask(2, 'SHOW p
 restart(1, 'new');
 unlike(log_of($_), $raised, "server $_: the format version of the cluster stays while one member holds it back") for 1 .. 3;
 
-# The SQL objects are still those of the older release.  The real releases know shared rules.
-like(($cluster->try_query(2, q{CREATE FUNCTION pg_temp.check_hba(bytea) RETURNS void AS 'pgraft', 'pgraft_sql_check_hba' LANGUAGE C;
-	SELECT pg_temp.check_hba('')}))[2], qr/older release of pgraft would ignore shared rules/,
-	'pg_hba.conf is not shared before the new format version')
-  if !$older;
-
 $cluster->query(2, 'ALTER SYSTEM RESET pgraft.hold_level');
 $cluster->query(2, 'SELECT pg_reload_conf()');
 for my $id ($has_new_format ? (1 .. 3) : ())
@@ -84,11 +67,13 @@ for my $id ($has_new_format ? (1 .. 3) : ())
 # ----------------------------------------------------------------
 my $health = q{SELECT string_agg(check_name, ', ') FROM pgraft_health WHERE status <> 'ok'};
 my @at_primary = ('-h', $cluster->node(2)->host, '-p', $cluster->node(2)->port);
-is($cluster->query(2, q{SELECT extversion FROM pg_extension WHERE extname = 'pgraft'}), '1.1', 'the database has the released objects');
+is($cluster->query(2, q{SELECT extversion FROM pg_extension WHERE extname = 'pgraft'}), '1.6', 'the database has the released objects');
 $cluster->eventually_is(2, $health, '', 'the health view of the released objects works with the new library');
 command_like([ 'pgraftctl', @$_, @at_primary ], qr/node2/, "pgraftctl @$_ works with the released objects")
   for ['status'], [ 'status', '--json' ], ['history'], ['list'];
 
+# a cluster of the last release can still have much older objects
+age_extension(2, '1.1');
 $cluster->query(2, "CREATE VIEW my_$_ AS SELECT * FROM $_") for qw(pgraft_health pgraft_history pg_stat_pgraft_ha);
 $cluster->query(2, 'CREATE ROLE watcher; GRANT SELECT ON pgraft_health TO watcher; GRANT EXECUTE ON FUNCTION pgraft_problems() TO watcher');
 
@@ -143,7 +128,7 @@ sub start_as
 	$node->stop('fast');
 	local $ENV{PATH} = $release eq 'old' && $older ? "$older:$path" : $path;
 	$node->adjust_conf('postgresql.conf', 'pgraft.developer_level', undef) if !$older;
-	$node->append_conf('postgresql.conf', 'pgraft.developer_level = 0') if !$older && $release eq 'old';
+	$node->append_conf('postgresql.conf', 'pgraft.developer_level = 8') if !$older && $release eq 'old';
 	$cluster->start_node($id);
 	return;
 }
@@ -159,10 +144,11 @@ sub restart
 	return;
 }
 
-# The database has the SQL objects of the older release.
+# Gives the database the SQL objects of a release.
 sub age_extension
 {
-	$cluster->query(1, 'DROP EXTENSION pgraft');
-	$cluster->query(1, q{CREATE EXTENSION pgraft VERSION '1.1'});
+	my ($primary, $version) = @_;
+
+	$cluster->query($primary, "DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '$version'");
 	return;
 }

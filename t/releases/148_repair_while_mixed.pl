@@ -1,11 +1,11 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A supervised cluster of an older release is upgraded member by member.  While the releases are mixed, each
-# repairs its member.  Beside a release before 1.4 this release has no turn, and says so.  Afterwards repairs take turns.
+# A supervised cluster of the last release is upgraded member by member.  While the releases are mixed, each
+# repairs its member in its turn.
 # The "reinit" of each release copies an older primary to a newer standby, and the other way round.
 #
-# "make test-older" runs this test with the programs of each release from 1.2 on.  Without it, the older
-# members are of this release, but read only what release 1.3 reads.
+# "make test-older" runs this test with the real programs of the last release.  Without it, the older
+# members are of this release, but read only the minimum format version.
 
 use strict;
 use warnings FATAL => 'all';
@@ -16,15 +16,13 @@ use PgraftRepairs;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-use constant OLDER_FORMAT => "pgraft.developer_level = 5\n";
+use constant OLDER_FORMAT => "pgraft.developer_level = 8\n";
 
 my $path = $ENV{PATH};
-my $old_path = $ENV{PGRAFT_OLDER} ? PgraftRelease::install(PgraftRelease::upgrade_source()) . ":$path" : $path;
+my $old_path = $ENV{PGRAFT_OLDER} ? PgraftRelease::install((PgraftRelease::supported())[0]) . ":$path" : $path;
 my %paths = ('this release' => $path, $ENV{PGRAFT_OLDER} ? ('the older release' => $old_path) : ());
-my $older_has_turns = $ENV{PGRAFT_OLDER} && PgraftRelease::upgrade_source()->{sql_version} !~ /^1\.[23]$/;
 
 set_up('mixed');
-$cluster->{timers} = { silence => undef } if $ENV{PGRAFT_OLDER};
 $cluster->expect_failovers(switchover => 1);
 {
 	local $ENV{PATH} = $old_path;
@@ -38,8 +36,8 @@ $cluster->query(1, 'CREATE TABLE t AS SELECT 1 AS n');
 upgrade(3);
 $cluster->eventually_is(3, 'SELECT count(DISTINCT (release, level)) FROM pgraft_releases()', 2, 'the members run different releases');
 repair(1, 3, $path);
-like($cluster->node(3)->log_content . $cluster->said(3), $older_has_turns ? qr/a member may stop for its repair/ : qr/does not wait for its turn.*older release.*Cloning/s,
-	'this release repairs from an older primary, and says whether it has a turn');
+like($cluster->node(3)->log_content . $cluster->said(3), qr/a member may stop for its repair/,
+	'this release gets its turn from an older primary');
 reinit(1, 3, $_, 'a newer standby of an older primary') for sort keys %paths;
 $cluster->query(3, 'SELECT pgraft_switchover(3)');
 $cluster->wait_stable(primary => 3);
@@ -49,7 +47,7 @@ reinit(3, 2, $_, 'an older standby of a newer primary') for sort keys %paths;
 reinit(3, 1, 'this release', 'an older standby without a supervisor') if $ENV{PGRAFT_OLDER};
 
 upgrade($_) for 1, 2;
-$cluster->wait_until('the format version of the cluster allows turns', sub { $cluster->query(1, 'SELECT max(cluster_level) FROM pgraft_releases()') >= 6 });
+$cluster->wait_until('the format version rises', sub { $cluster->query(1, 'SELECT max(cluster_level) FROM pgraft_releases()') > 8 });
 repair(3, 1, $path);
 like($cluster->said(3), qr/a member may stop for its repair \(member 1\)/, 'after the upgrade a repair gets its turn');
 reinit(3, 2, $_, 'an upgraded standby with the older SQL objects') for $ENV{PGRAFT_OLDER} ? sort keys %paths : ();

@@ -14,7 +14,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 # of include/pgraft/wire.h
-use constant { HELLO => 1, PING => 3, MESSAGE => 5, REQUEST => 6, PROMOTE => 7, HEADER => 56, BULK => 1, INVITE => 2 };
+use constant { HELLO => 1, PING => 3, MESSAGE => 5, REQUEST => 6, PROMOTE => 7, ANNOUNCEMENT => 16, HEADER => 56, BULK => 1, INVITE => 2 };
 use constant { CLOSED => -1, ACCEPTED => 0, REMOVED => 4, BUSY => 5, UNPROVEN => 6 };
 use constant { HEARTBEAT => 7, FAR_TERM => 1_000_000, DATED_TERM => 1 << 33, LAST_TERM => 1 << 60, LATER => 1 << 40 };
 
@@ -221,7 +221,7 @@ sub dial
 			'-cert', "$certificates/$from->{name}.crt", '-key', "$certificates/$from->{name}.key" ],
 		'<pipe', $call->{input}, '>', \$call->{said}, '2>', \my $errors, IPC::Run::timeout(120));
 	binmode($call->{input});
-	syswrite($call->{input}, frame($call, HELLO, $hello) . ($options{then} ? frame($call, $options{kind} // MESSAGE, $options{then}) : ''));
+	syswrite($call->{input}, frame($call, HELLO, $hello) . ($options{then} ? announcement($call) . frame($call, $options{kind} // MESSAGE, $options{then}) : ''));
 	my $answer = receive($call) // return $call;
 	@$call{qw(uid incarnation status body)} = unpack('x16 Q x8 Q x17 C a*', $answer);
 
@@ -266,6 +266,15 @@ sub frame
 		$from->{incarnation}, $to->{incarnation}, 0);
 
 	return $header . pack('L', crc32c($header)) . $body;
+}
+
+# A member is heard only after it has announced its format version and release.
+sub announcement
+{
+	my ($call) = @_;
+	my $data = pack('LZ*', 8, '1.6.0');
+
+	return frame($call, REQUEST, pack('QLLQ', 0xFFFFFFFF, ANNOUNCEMENT, length($data), 0) . $data);
 }
 
 sub heartbeat
