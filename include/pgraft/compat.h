@@ -226,7 +226,6 @@ pgraft_wait_event(void)
 	walrcv_connect(conninfo, false, false, false, name, error)
 #define pgraft_slot_is_synced(data) ((data)->synced != 0)
 #define pgraft_slot_set_synced(data, value) ((data)->synced = (value))
-#define pgraft_slot_wants_failover(data) ((data)->failover)
 #define pgraft_slot_set_idle_since(slot, time) ((slot)->inactive_since = (time))
 #else
 #define PGRAFT_SYNCS_SLOTS false
@@ -236,7 +235,6 @@ pgraft_wait_event(void)
 #define pgraft_connect_for_queries(conninfo, name, error) NULL
 #define pgraft_slot_is_synced(data) false
 #define pgraft_slot_set_synced(data, value) ((void) (value))
-#define pgraft_slot_wants_failover(data) true
 #define pgraft_slot_set_idle_since(slot, time) ((void) (time))
 #endif
 

@@ -45,9 +45,7 @@ static void read_settings(void);
 
 static AutoSetting settings[] = {
 	{"hot_standby_feedback", NULL},
-	{"max_slot_wal_keep_size", NULL},
-	{"sync_replication_slots", NULL},
-	{"synchronized_standby_slots", NULL}
+	{"max_slot_wal_keep_size", NULL}
 };
 static char *written = NULL;	/* the text that this process has last written */
 

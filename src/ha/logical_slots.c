@@ -29,7 +29,6 @@
 
 #include "access/transam.h"
 #include "access/xlog.h"
-#include "lib/stringinfo.h"
 #include "miscadmin.h"
 #include "replication/slot.h"
 #include "storage/lwlock.h"
@@ -47,8 +46,6 @@
 
 static void record_awaited(const PgraftHaDocument *document);
 static void adjust_default(const char *name, bool is_on);
-static void name_synchronized_standbys(const PgraftHaDocument *document);
-static bool has_failover_slot(void);
 static XLogRecPtr replaced_at(const PgraftHaDocument *document);
 static void forget_left_xmins(XLogRecPtr end);
 static bool find_left_slot(XLogRecPtr end, bool logical, char *name);
@@ -66,8 +63,7 @@ pgraft_ha_drop_left_slots(const PgraftHaDocument *document)
 	forget_left_xmins(end);
 
 	/* a former copy may be older, and become local on the primary */
-	found = (RecoveryInProgress() || (PGRAFT_SYNCS_SLOTS && !pgraft_cluster_copies_slots())) &&
-		find_left_slot(end, true, name);
+	found = RecoveryInProgress() && find_left_slot(end, true, name);
 	while (found)
 	{
 		pgraft_touch_slot(name, false);
@@ -172,24 +168,20 @@ pgraft_ha_find_unsynced_slot(void)
 	return found;
 }
 
-/* The defaults are adjusted only when they may have changed, because that parses the configuration files. */
+/* The default is adjusted only after a reload, because that parses the configuration files. */
 void
 pgraft_ha_watch_failover_slots(const PgraftHaDocument *document)
 {
 	static TimestampTz seen_reload = -1;
-	static bool wanted_sync = false;
 
 	if (!PGRAFT_SYNCS_SLOTS)
 		return;
-	name_synchronized_standbys(document);
 	if (document->primary == (uint32) pgraft_node_id && !RecoveryInProgress())
 		record_awaited(document);
-	if (seen_reload == PgReloadTime && wanted_sync == pgraft_wants_slot_sync())
+	if (seen_reload == PgReloadTime)
 		return;
 	seen_reload = PgReloadTime;
-	wanted_sync = pgraft_wants_slot_sync();
 	adjust_default("hot_standby_feedback", pgraft_wants_feedback());
-	adjust_default("sync_replication_slots", wanted_sync);
 }
 
 /* Proposes the next step that makes the cluster document agree with synchronized_standby_slots. */
@@ -224,54 +216,4 @@ adjust_default(const char *name, bool is_on)
 
 	if (pgraft_ha_get_auto(name) != NULL || strcmp(GetConfigOption(name, false, false), value) != 0)
 		pgraft_ha_set_auto(name, pgraft_ha_is_set_manually(name) ? NULL : value);
-}
-
-/*
- * Sets synchronized_standby_slots to the connected standbys that may become the primary,
- * because a subscriber must not have what the next primary lacks.  An absent standby would
- * hold up all subscribers, and a distant one that is only promoted manually would slow them
- * down.  On a standby the setting is cleared, so that old names are not in force after a
- * promotion.  pgraft's own copies do not need it.
- */
-static void
-name_synchronized_standbys(const PgraftHaDocument *document)
-{
-	bool		waits = !RecoveryInProgress() && !pgraft_cluster_copies_slots() && has_failover_slot();
-	StringInfoData names;
-	int			i;
-
-	initStringInfo(&names);
-	for (i = 0; i < document->n_members && waits; i++)
-	{
-		uint32		id = document->members[i].id;
-		char		name[NAMEDATALEN];
-
-		if (id == (uint32) pgraft_node_id || !pgraft_ha_may_lead(document, &document->members[i]) ||
-			pgraft_ha_standby_flush(id) == InvalidXLogRecPtr)
-			continue;
-		pgraft_ha_slot_name(id, name);
-		if (pgraft_ha_slot_is_active(name))
-			appendStringInfo(&names, "%s%s", names.len > 0 ? ", " : "", name);
-	}
-	pgraft_ha_set_auto("synchronized_standby_slots",
-					   names.len > 0 && !pgraft_ha_is_set_manually("synchronized_standby_slots") ?
-					   names.data : NULL);
-	pfree(names.data);
-}
-
-static bool
-has_failover_slot(void)
-{
-	bool		found = false;
-	int			i;
-
-	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
-	for (i = 0; i < max_replication_slots && !found; i++)
-	{
-		ReplicationSlot *slot = &ReplicationSlotCtl->replication_slots[i];
-
-		found = slot->in_use && SlotIsLogical(slot) && pgraft_slot_wants_failover(&slot->data);
-	}
-	LWLockRelease(ReplicationSlotControlLock);
-	return found;
 }

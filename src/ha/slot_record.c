@@ -67,7 +67,7 @@ pgraft_ha_record_slots(bool at_once)
 {
 	MemoryContext context = CurrentMemoryContext;
 
-	if (!pgraft_cluster_copies_slots() || pg_atomic_read_u32(&pgraft_ha_shared->owns_slots) == 0 ||
+	if (pg_atomic_read_u32(&pgraft_ha_shared->owns_slots) == 0 ||
 		pg_atomic_read_u64(&pgraft_ha_shared->handed_over) != 0 ||
 		(wal_level < WAL_LEVEL_LOGICAL && !pgraft_ha_slot_state(PGRAFT_CATALOG_SLOT).exists))
 		return;
@@ -180,15 +180,10 @@ collect_slots(void)
 	return slots;
 }
 
-/*
- * Returns whether the slot is valid and meant to fail over.  Its option matters only to
- * PostgreSQL's synchronization.
- */
+/* Returns whether the slot is valid and meant to fail over. */
 static bool
 fails_over(const PgraftLogicalSlot *slot)
 {
-	if (!pgraft_cluster_copies_slots())
-		return slot->is_valid && pgraft_slot_wants_failover(&slot->data);
 	return slot->is_valid && !pgraft_ha_is_local_slot(NameStr(slot->data.name));
 }
 
@@ -357,8 +352,7 @@ void
 pgraft_ha_find_slot_problems(const PgraftHaDocument *document, PgraftProblems *problems)
 {
 	bool		standby = RecoveryInProgress();
-	bool		are_copied = (PGRAFT_SYNCS_SLOTS || pgraft_cluster_copies_slots()) && !has_failed &&
-		!lacks_catalog_slot && consumers_wait(document);
+	bool		are_copied = !has_failed && !lacks_catalog_slot && consumers_wait(document);
 	List	   *slots = pgraft_list_logical_slots();
 	uint32		not_ready = standby ? pg_atomic_read_u32(&pgraft_ha_shared->missing_slot) : 0;
 	uint32		unread = 0;

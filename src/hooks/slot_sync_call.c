@@ -98,7 +98,6 @@ replace_calls(Node *node, void *has_replaced)
 	if (IsA(node, Query))
 		return query_tree_walker((Query *) node, replace_calls, has_replaced, 0);
 	if (IsA(node, FuncExpr) && call->funcid == PGRAFT_SYNC_SLOTS_FUNCTION &&
-		(pgraft_cluster_copies_slots() || pgraft_has_recorded_slots()) &&
 		pgraft_function_aclcheck(call->funcid, GetUserId(), ACL_EXECUTE) == ACLCHECK_OK)
 	{
 		List	   *arguments = list_make3(make_text(SETTING), make_text(""), makeBoolConst(true, false));

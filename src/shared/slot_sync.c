@@ -1,10 +1,9 @@
 /*-------------------------------------------------------------------------
  *
  * slot_sync.c
- *	  Chooses between pgraft's copies of logical slots and the slot synchronization of PostgreSQL 17.
+ *	  Keeps the slot synchronization of PostgreSQL 17 away from pgraft's copies of logical slots.
  *
- * Release 1.3 relies on that synchronization, so it runs until all members have a later release.  The
- * two must never change the same slot.  See src/hooks/README.md.
+ * An administrator may have turned it on, and the two must never change the same slot.  See src/hooks/README.md.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -29,20 +28,10 @@
 #include "pgraft/member_files.h"
 #include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
-#include "pgraft/shmem.h"
 #include "pgraft/slot_sync.h"
-#include "pgraft/version.h"
 
 static bool is_declined(void);
 static bool administrator_has_set(const char *name, const char *value);
-
-/* A primary of an older release would remove catalog rows that the copies need. */
-bool
-pgraft_cluster_copies_slots(void)
-{
-	return pgraft_cluster_format_version() >=
-		(PGRAFT_SYNCS_SLOTS ? PGRAFT_SINCE_SLOT_COPIES : PGRAFT_SINCE_LEASE_BOUND);
-}
 
 bool
 pgraft_has_recorded_slots(void)
@@ -50,7 +39,7 @@ pgraft_has_recorded_slots(void)
 	return access("pg_replslot/" PGRAFT_CATALOG_SLOT, F_OK) == 0;
 }
 
-/* The format version is not known yet.  "pgraft ha" adjusts the values (src/ha/logical_slots.c). */
+/* After a reload, "pgraft ha" adjusts the feedback (src/ha/logical_slots.c). */
 void
 pgraft_set_slot_sync_defaults(void)
 {
@@ -60,10 +49,8 @@ pgraft_set_slot_sync_defaults(void)
 		return;
 	pgraft_ha_slot_name((uint32) pgraft_node_id, slot);
 	SetConfigOption("primary_slot_name", slot, PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
-	if (!pgraft_wants_feedback())
-		return;
-	SetConfigOption("hot_standby_feedback", "on", PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
-	SetConfigOption("sync_replication_slots", "on", PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
+	if (pgraft_wants_feedback())
+		SetConfigOption("hot_standby_feedback", "on", PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
 }
 
 /*
@@ -75,12 +62,6 @@ pgraft_wants_feedback(void)
 {
 	return wal_level >= WAL_LEVEL_LOGICAL && !is_declined() &&
 		(recovery_min_apply_delay == 0 || administrator_has_set("sync_replication_slots", "on"));
-}
-
-bool
-pgraft_wants_slot_sync(void)
-{
-	return pgraft_wants_feedback() && !pgraft_cluster_copies_slots();
 }
 
 /* A promotion uses the same function.  A worker that starts afterwards exits at once. */
