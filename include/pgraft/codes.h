@@ -147,7 +147,6 @@
 	X(PGRAFT_CODE_NO_LEASE, "no_lease") \
 	X(PGRAFT_CODE_FEW_SYNC_STANDBYS, "few_sync_standbys") \
 	X(PGRAFT_CODE_LOCAL_DEFAULT, "local_default") \
-	X(PGRAFT_CODE_UNPROTECTED_ORIGIN, "unprotected_origin") \
 	X(PGRAFT_CODE_MEMBER_DOWN, "member_down") \
 	X(PGRAFT_CODE_CONSENSUS_UNREACHABLE, "consensus_unreachable") \
 	X(PGRAFT_CODE_MEMBER_CLONING, "member_cloning") \

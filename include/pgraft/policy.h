@@ -411,8 +411,7 @@ extern void pgraft_policy_hear(PgraftPolicy *policy, raft_id from,
 /*
  * Returns whether this leader may answer a read request from member `from`.  The answer gives a
  * primary its lease, so it is withheld if the leader has not heard from that primary recently, or
- * has proposed to replace it.  It is also withheld while the previous primary may have a lease, because
- * a successor of an older release does not wait for that.  `input` is that of the last step.
+ * has proposed to replace it.  `input` is that of the last step.
  */
 extern bool pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *input,
 									 raft_id from, raft_time now);

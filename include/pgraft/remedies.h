@@ -40,7 +40,6 @@
 #define PGRAFT_REMEDY_SWITCH_OVER_OR_FORCE "pgraft_switch_over_or_force"
 #define PGRAFT_REMEDY_CURE_OR_FORCE "pgraft_cure_or_force"
 #define PGRAFT_REMEDY_OMIT_TIME "pgraft_omit_time"
-#define PGRAFT_REMEDY_UPGRADE_MEMBERS "pgraft_upgrade_members"
 #define PGRAFT_REMEDY_AWAIT_LOCK "pgraft_await_lock"
 
 /* The SQLSTATE of the notices in which pgraft_kv_stream() sends changes. */

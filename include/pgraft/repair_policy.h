@@ -47,10 +47,8 @@ typedef struct PgraftRepairer
 	raft_time	heard_at;
 } PgraftRepairer;
 
-/* Answers that are no PgraftRepairTurn. */
+/* An answer that is no PgraftRepairTurn. */
 #define PGRAFT_TURN_UNANSWERED (-1) /* no leader has answered */
-#define PGRAFT_TURN_UNSUPPORTED (-2)	/* the cluster lacks the format
-										 * version */
 
 typedef enum PgraftRepairMethod
 {

@@ -384,9 +384,6 @@ typedef struct PgraftAnnouncement
  * Fills *command with MEMBER or ROLE_FLAGS and returns true, if the document lacks one of this member's
  * settings.  Each command is repeated at most once a second.  The first member of a standby cluster
  * proposes SOURCE first, because as a data member it would become the first primary.
- *
- * Role flags are announced only once the cluster's format version has them.  Older members would
- * ignore them in their choice, and two servers could consider themselves the primary of one epoch.
  */
 extern bool pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input,
 								 const PgraftAnnouncement *own, PgraftHaCommand *command);

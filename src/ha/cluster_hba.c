@@ -32,7 +32,6 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/state_machine.h"
-#include "pgraft/version.h"
 
 #include "executor_internal.h"
 
@@ -204,7 +203,6 @@ put_back(void)
 	publish(0, "");
 	if (rules == NULL || rules[0] == '\0')
 		return true;
-	if (pgraft_cluster_format_version() >= PGRAFT_SINCE_TIMEOUTS)
-		pgraft_ha_put_back(PGRAFT_HBA_KEY, rules);
+	pgraft_ha_put_back(PGRAFT_HBA_KEY, rules);
 	return false;
 }

@@ -475,12 +475,9 @@ pgraft_ha_find_defects(const PgraftHaDocument *document, PgraftProblems *problem
 		if (set != 0)
 			pgraft_add_problem(problems, code, set);
 	}
-	if (document->format_version >= PGRAFT_SINCE_FITNESS)
-	{
-		pgraft_add_problem(problems, PGRAFT_CODE_FITNESS_CHECKED,
-						   Max(done_check, last->values[PGRAFT_CODE_FITNESS_CHECKED]));
-		pgraft_add_problem(problems, PGRAFT_CODE_PROFILE, profile);
-	}
+	pgraft_add_problem(problems, PGRAFT_CODE_FITNESS_CHECKED,
+					   Max(done_check, last->values[PGRAFT_CODE_FITNESS_CHECKED]));
+	pgraft_add_problem(problems, PGRAFT_CODE_PROFILE, profile);
 	if (no_slot_since != 0 && pgraft_monotonic_ms() > no_slot_since + SLOT_WARNING_MS)
 		pgraft_add_problem(problems, PGRAFT_CODE_NO_PROBE_SLOT, 1);
 }

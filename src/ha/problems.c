@@ -132,7 +132,6 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 		local->problems = command.as.problems;
 		pgraft_ha_publish();
 	}
-	pgraft_fit_problems(&command.as.problems, document->format_version);
 	if (me != NULL && !pgraft_problems_equal(&me->problems, &command.as.problems) &&
 		pgraft_ha_may_propose_again(&proposed_at))
 		(void) pgraft_ha_try_propose_within(&command, PROPOSE_MS);

@@ -36,7 +36,6 @@
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
-#include "pgraft/version.h"
 
 #define SETTLED_MS 10000		/* the connection may predate the copy */
 #define ABANDONED_MS (3 * 3600 * 1000)	/* replay of a copy's WAL may take
@@ -125,8 +124,7 @@ watch_reservation(const PgraftHaDocument *document, Reservation *slot)
 	bool		is_member = pgraft_ha_known_member(document, slot->id) != NULL;
 	bool		is_expected = is_member || pgraft_ha_find_replacement(document, slot->id) != NULL;
 
-	/* an older format cannot tell a removal from a replacement */
-	if (is_expected && document->format_version >= PGRAFT_SINCE_REPLACEMENTS)
+	if (is_expected)
 		slot->had_member = true;
 	if (slot->is_active)
 		return false;

@@ -283,16 +283,6 @@ static const PgraftHealthRule rules[] = {
 		.advice = "Run \"ALTER ROLE NAME RESET synchronous_commit\" or \"ALTER DATABASE NAME RESET "
 		"synchronous_commit\" on the primary, and let the clients connect again.",
 	},
-	{.code = PGRAFT_CODE_UNPROTECTED_ORIGIN, .check = "synchronous standbys", .severity = PGRAFT_WARNING,
-		.meaning = "A tool such as pglogical applies changes here, and the upgrade from release 1.5 or older is not "
-		"complete.  A primary with the old release can lose the tool's rows in a failover.  Only SQL reports this code.",
-		.detail = "Replication origin \"$1\" belongs to a tool such as pglogical.  On a primary of release 1.5 or older, "
-		"it may confirm rows that no standby has.  A failover can lose them.",
-		.hint = "Upgrade pgraft on all members, and reset \"pgraft.hold_level\".  If the origin is no "
-		"longer used, run \"SELECT pg_replication_origin_drop($2)\" on the primary.",
-		.advice = "Upgrade pgraft on all members, and reset \"pgraft.hold_level\".  Drop an origin "
-		"that is no longer used.",
-	},
 	{.code = PGRAFT_CODE_MEMBER_DOWN, .check = "members", .severity = PGRAFT_WARNING,
 		.meaning = "A member, which can be a witness or a learner, is down or frozen.",
 		.detail = "$N ($1)",

@@ -21,9 +21,7 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
-#include "catalog/catalog.h"
 #include "catalog/pg_db_role_setting.h"
-#include "catalog/pg_replication_origin.h"
 #include "catalog/pg_type.h"
 #include "commands/dbcommands.h"
 #include "miscadmin.h"
@@ -48,7 +46,6 @@ static void find_pending(HealthContext *context, const PgraftHaSetting *settings
 static const PgraftLostSettings *find_own_loss(const HealthContext *context);
 static void withhold_restart_advice(HealthContext *context);
 static void find_overridden(HealthContext *context);
-static void find_unprotected_origins(HealthContext *context);
 static void find_local_defaults(HealthContext *context);
 static bool commits_locally(ArrayType *settings);
 static void find_local_default(HealthContext *context, Oid database_id, Oid role_id);
@@ -238,29 +235,6 @@ pgraft_find_local_commits(HealthContext *context)
 			finding->rule->code != PGRAFT_CODE_FEW_SYNC_STANDBYS)
 			finding->severity = PGRAFT_CRITICAL;
 	}
-
-	/* a member of release 1.5 or older does not make such a tool wait */
-	if (reads_catalogs && pgraft_cluster_format_version() < PGRAFT_SINCE_FLOOR)
-		find_unprotected_origins(context);
-}
-
-/* Finds the replication origins of other tools.  PostgreSQL reserves the prefix "pg_" for its subscriptions. */
-static void
-find_unprotected_origins(HealthContext *context)
-{
-	Relation	catalog = table_open(ReplicationOriginRelationId, AccessShareLock);
-	SysScanDesc scan = systable_beginscan(catalog, InvalidOid, false, NULL, 0, NULL);
-	HeapTuple	tuple;
-
-	while (HeapTupleIsValid(tuple = systable_getnext(scan)))
-	{
-		char	   *name = text_to_cstring(&((Form_pg_replication_origin) GETSTRUCT(tuple))->roname);
-
-		if (!IsReservedName(name))
-			FIND(context, PGRAFT_CODE_UNPROTECTED_ORIGIN, 0, name, quote_literal_cstr(name));
-	}
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
 }
 
 /* This catalog is the same in all databases and on all data members. */

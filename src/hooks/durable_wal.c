@@ -36,11 +36,8 @@ pgraft_ha_durable_wal(void)
 	XLogRecPtr	confirmed;
 	XLogRecPtr	flushed;
 
-	/* a primary of an older release cannot answer */
 	if (RecoveryInProgress())
-		return pgraft_cluster_format_version() > 0 &&
-			pgraft_cluster_format_version() < PGRAFT_SINCE_TIMEOUTS ?
-			PG_UINT64_MAX : pg_atomic_read_u64(&pgraft_ha_shared->decoding_may);
+		return pg_atomic_read_u64(&pgraft_ha_shared->decoding_may);
 	flushed = GetFlushRecPtr(NULL);
 	confirmed = pg_atomic_read_u64(&pgraft_ha_shared->confirmed[SYNC_REP_WAIT_FLUSH]);
 	return Min(confirmed, flushed);

@@ -66,20 +66,13 @@ pgraft_ha_define_standby(void)
 							   NULL, register_sender, NULL);
 }
 
-/*
- * Puts a harmless value before the secret.  In the first release pgraft.standby is an
- * integer, and such a primary would log the secret as an invalid value.  It now ends the
- * connection at the first value, which later releases ignore.  That name is in capitals,
- * because they search the options for the lowercase one.
- */
 char *
 pgraft_ha_own_options(void)
 {
 	char		secret[PGRAFT_HA_SECRET_SIZE];
 
 	pgraft_ha_own_secret(secret);
-	return psprintf("-c PGRAFT.STANDBY=upgrade_pgraft_on_all_members -c " PGRAFT_HA_STANDBY "=%d:%s",
-					pgraft_node_id, secret);
+	return psprintf("-c " PGRAFT_HA_STANDBY "=%d:%s", pgraft_node_id, secret);
 }
 
 /*

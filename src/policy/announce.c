@@ -15,7 +15,6 @@
 
 #include "pgraft/floor.h"
 #include "pgraft/role_policy.h"
-#include "pgraft/version.h"
 
 #define REPEAT_MS 1000
 #define POSITIONS_MS 5000		/* if a position has moved by a segment */
@@ -30,17 +29,13 @@ pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, con
 					 PgraftHaCommand *command)
 {
 	const PgraftHaMember *known = pgraft_ha_known_member(input->document, input->id);
-	uint32		role_flags = own->role_flags.role_flags;
 
-	if (input->document->format_version < PGRAFT_SINCE_SITES)
-		role_flags &= ~(uint32) PGRAFT_HA_STANDBY_SITES;
 	memset(command, 0, sizeof(*command));
 	command->epoch = input->document->epoch;
 	command->member = input->id;
 	if (input->document->phase == PGRAFT_HA_NONE && own->source.conninfo[0] != '\0')
 	{
-		if (own->source.first.timeline == 0 || input->document->format_version < PGRAFT_SINCE_SITES ||
-			!pgraft_policy_may_repeat(&policy->role_flags_at, input->now))
+		if (own->source.first.timeline == 0 || !pgraft_policy_may_repeat(&policy->role_flags_at, input->now))
 			return false;
 		command->kind = PGRAFT_HA_SOURCE;
 		command->as.source = own->source;
@@ -50,9 +45,9 @@ pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, con
 		command->kind = PGRAFT_HA_MEMBER;
 		command->as.member = own->member;
 	}
-	else if (known == NULL || input->document->format_version < PGRAFT_SINCE_ROLE_FLAGS)
+	else if (known == NULL)
 		return false;
-	else if (known->role_flags == role_flags && known->sites == own->role_flags.sites &&
+	else if (known->role_flags == own->role_flags.role_flags && known->sites == own->role_flags.sites &&
 			 strcmp(known->site, own->role_flags.site) == 0)
 	{
 		/* only a retry waits: the next change is announced at once */
@@ -62,7 +57,6 @@ pgraft_role_announce(PgraftRolePolicy *policy, const PgraftRoleInput *input, con
 	{
 		command->kind = PGRAFT_HA_ROLE_FLAGS;
 		command->as.role_flags = own->role_flags;
-		command->as.role_flags.role_flags = role_flags;
 	}
 	return command->kind != 0;
 }
@@ -84,8 +78,7 @@ pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input
 	bool		is_async = document->mode == PGRAFT_HA_ASYNC;
 	bool		wal_moved = input->flushed_lsn >= document->primary_lsn +
 		(is_async ? 1 : input->segment_size);
-	bool		floor_moved = document->format_version >= PGRAFT_SINCE_FLOOR &&
-		document->phase != PGRAFT_HA_FOLLOWING && input->acknowledged.epoch == document->epoch &&
+	bool		floor_moved = document->phase != PGRAFT_HA_FOLLOWING && input->acknowledged.epoch == document->epoch &&
 		pgraft_position_precedes(document->floor, input->acknowledged);
 	bool		archive_moved = false;
 	raft_time	interval;

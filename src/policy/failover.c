@@ -255,14 +255,12 @@ pgraft_policy_decide_timeouts(Step *step)
 	const PgraftHaDocument *document = step->document;
 	const PgraftPolicyInput *in = step->in;
 	PgraftHaCommand *command = &step->out->command;
-	raft_time	election_timeout = document->format_version >= PGRAFT_SINCE_LEASE_BOUND ?
-		in->election_timeout : 0;
 
 	if (document->phase != PGRAFT_HA_STEADY || document->primary != step->status.id || !in->loaded ||
 		in->server.promoted_epoch != document->epoch)
 		return false;
 	if (document->failover_timeout == in->failover_timeout && document->stall_timeout == in->stall_timeout &&
-		document->election_timeout == election_timeout)
+		document->election_timeout == in->election_timeout)
 	{
 		step->policy->timeouts_epoch = document->epoch;
 		return false;
@@ -272,6 +270,6 @@ pgraft_policy_decide_timeouts(Step *step)
 	command->member = step->status.id;
 	command->as.timeouts.failover_timeout = (uint32) in->failover_timeout;
 	command->as.timeouts.stall_timeout = (uint32) in->stall_timeout;
-	command->as.timeouts.election_timeout = (uint32) election_timeout;
+	command->as.timeouts.election_timeout = (uint32) in->election_timeout;
 	return true;
 }

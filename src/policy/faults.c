@@ -54,8 +54,7 @@ pgraft_policy_observe_self(Step *step)
 	/* a slow disk also delays log writes, but it completes some */
 	if (step->status.disk_waiting_since != 0 && !in->log_is_full)
 		consider(step, PGRAFT_HA_CAUSE_DISK_HANGS, Max(step->status.disk_waiting_since, policy->durable_at));
-	if (step->document->format_version >= PGRAFT_SINCE_LOGINS)
-		consider_logins(step);
+	consider_logins(step);
 	consider_consensus_disk(step);
 	step->out->fault = confirmed(pgraft_policy_fault_of(step, step->status.id));
 	for (i = 0; i < in->n_peers; i++)

@@ -14,14 +14,14 @@
  *	8	wal_epoch				8	wal_lsn
  *	1	number of ports, then for each:
  *		4	member				4	missed_for
- *	1	starts_sessions.  Release 1.2 ends before this byte, and so does 1.3 if it is 0.
- *	the candidacy, from release 1.4 on:
+ *	1	starts_sessions
+ *	the candidacy:
  *		1	kind				1	is_upstream
  *		1	is_delayed			4	priority
  *		8	wal_epoch			8	lsn
  *		8	missing_bytes		8	last_commit
- *	4	promotion_idle_for, from release 1.5 on
- *	8	ended_lease, from release 1.6 on
+ *	4	promotion_idle_for
+ *	8	ended_lease
  *	1	asks_for_wal, from release 1.7 on
  *
  * The message ends early if the remaining ones of these optional fields are 0.

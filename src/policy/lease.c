@@ -6,8 +6,8 @@
  *
  * A lease is shorter than half of the primary's election timeout, as recorded in the document.  So
  * every leader knows how long to wait, whatever its own settings are and whatever the voters have
- * forgotten in a restart.  Before format version PGRAFT_SINCE_LEASE_BOUND, leaders wait according
- * to their own timeout, so a lease is also shorter than half of any member's.  To tolerate a longer
+ * forgotten in a restart.  Until the document has that timeout, leaders wait according
+ * to their own, so a lease is also shorter than half of any member's.  To tolerate a longer
  * silence, sessions wait (sessions.c); the lease is never made longer.  It starts
  *
  *	on the leader	when the newest heartbeat round that a quorum has answered was sent
@@ -187,8 +187,6 @@ pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPolicyInput *in
 	 */
 	if (raft_peer_status(input->raft, from, &peer) != RAFT_OK)
 		return status.state != RAFT_LEADER || !is_deposing(policy, &status);
-	if (input->document->format_version < PGRAFT_SINCE_FLOOR && now < policy->old_lease.ends_at)
-		return false;
 	return policy->leading.term == status.term && !is_deposing(policy, &status) &&
 		peer.last_contact > policy->leading.since && now < peer.last_contact + input->election_timeout / 2;
 }

@@ -15,7 +15,6 @@
 
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/slot_policy.h"
-#include "pgraft/version.h"
 
 #define UNREAD_MS 60000
 #define UNREAD_FAR_BEHIND_MS 5000
@@ -110,7 +109,7 @@ pgraft_choose_await(const PgraftHaDocument *document, const PgraftHaMember *memb
 	command->as.await.lsn = lsn;
 	command->as.await.changes = document->changes;
 	return lsn != member->awaited_lsn && document->mode == PGRAFT_HA_ASYNC &&
-		document->phase == PGRAFT_HA_STEADY && document->format_version >= PGRAFT_SINCE_SLOT_COPIES;
+		document->phase == PGRAFT_HA_STEADY;
 }
 
 bool

@@ -29,8 +29,7 @@ pgraft_replacement_command(const PgraftHaDocument *document, const struct raft_c
 	command->member = id;
 	if (!replaces)
 		return pgraft_ha_find_replacement(document, id) != NULL;
-	if (member == NULL || document->phase == PGRAFT_HA_NONE ||
-		document->format_version < PGRAFT_SINCE_REPLACEMENTS)
+	if (member == NULL || document->phase == PGRAFT_HA_NONE)
 		return false;
 	command->as.replacement.role = member->role == RAFT_LEARNER ? member->target_role : member->role;
 	strlcpy(command->as.replacement.name, member->name, sizeof(command->as.replacement.name));

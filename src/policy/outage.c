@@ -19,8 +19,6 @@
  */
 #include "pgraft/platform.h"
 
-#include "pgraft/version.h"
-
 #include "internal.h"
 
 #define CORRECTION_MS 500		/* a smaller error is not worth a log entry */
@@ -126,7 +124,7 @@ pgraft_policy_decide_outage(Step *step)
 static bool
 has_unknown_start(const Step *step, const PgraftHaEpoch *entry)
 {
-	return step->document->format_version >= PGRAFT_SINCE_SURVEYS && entry->old_primary != 0 &&
+	return entry->old_primary != 0 &&
 		(entry->cause == PGRAFT_HA_CAUSE_OPERATOR ||
 		 (entry->old_primary != step->status.id &&
 		  pgraft_policy_peer(step, entry->old_primary)->last_frame == 0));

@@ -13,8 +13,6 @@
  */
 #include "pgraft/platform.h"
 
-#include "pgraft/version.h"
-
 #include "internal.h"
 
 #define FORCED_MS 10000			/* a member that was forced must have reported
@@ -146,7 +144,7 @@ decide_schedule(Step *step)
 	command->member = document->scheduled_target;
 	command->as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	command->as.switchover.serial = document->switchover_serial;
-	command->as.switchover.is_scheduled = document->format_version >= PGRAFT_SINCE_SURVEYS;
+	command->as.switchover.is_scheduled = true;
 	command->as.switchover.kind = document->scheduled_kind;
 	copy = *document;
 	if (wait < -(int64) SCHEDULE_LATE_MS * 1000)

@@ -13,7 +13,6 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/prewarm_policy.h"
-#include "pgraft/version.h"
 
 static bool is_candidate(const PgraftHaDocument *document, const PgraftHaMember *member);
 
@@ -27,7 +26,7 @@ pgraft_prewarm_role(const PgraftHaDocument *document, uint32 id)
 	const PgraftHaMember *member = pgraft_ha_known_member(document, id);
 
 	if (member == NULL || document->phase != PGRAFT_HA_STEADY || document->n_members < 2 ||
-		document->format_version < PGRAFT_SINCE_PREWARM || member->fault != PGRAFT_HA_CAUSE_NONE)
+		member->fault != PGRAFT_HA_CAUSE_NONE)
 		return PGRAFT_PREWARM_OFF;
 	if (id == document->primary)
 		return PGRAFT_PREWARM_PRIMARY;

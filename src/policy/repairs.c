@@ -70,7 +70,7 @@ pgraft_repair_method(int turn, bool has_room, bool is_consistent, raft_time unan
 {
 	bool		has_no_leader = turn == PGRAFT_TURN_UNANSWERED && unanswered_for >= PGRAFT_UNANSWERED_MS;
 
-	if (turn == PGRAFT_TURN_IN_PLACE || turn == PGRAFT_TURN_NO_ROOM || turn == PGRAFT_TURN_UNSUPPORTED)
+	if (turn == PGRAFT_TURN_IN_PLACE || turn == PGRAFT_TURN_NO_ROOM)
 		return PGRAFT_METHOD_IN_PLACE;
 	if (has_room && (turn == PGRAFT_TURN_BESIDE || has_no_leader))
 		return PGRAFT_METHOD_BESIDE;
@@ -86,7 +86,7 @@ pgraft_policy_decide_repair(Step *step)
 	const PgraftHaDocument *document = step->document;
 	int			i;
 
-	for (i = 0; document->format_version >= PGRAFT_SINCE_REPAIR_TURNS && i < document->n_members; i++)
+	for (i = 0; i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
 		PgraftHaRepairTurnCommand answer = {PGRAFT_TURN_NONE, 0, 0};
@@ -373,11 +373,7 @@ read_position(const Step *step, raft_id id, PgraftTakeoverCandidate *position)
 		return !pgraft_policy_answers(step, id);
 	*position = heard->health_message.candidacy.data;
 
-	/*
-	 * An earlier message may lack the member's last commits: it was in flight
-	 * at the request, or is the first of the alarm, in which release 1.5
-	 * repeats an old position.
-	 */
+	/* a message that was in flight at the request may lack the last commits */
 	return heard->at > step->policy->leading.without_room_since + POSITION_DELAY_MS;
 }
 

@@ -155,8 +155,7 @@ starved_for(const Step *step)
 static bool
 may_resign(const Step *step, MemberFault fault)
 {
-	return fault.cause != PGRAFT_HA_CAUSE_NONE && step->document->format_version >= PGRAFT_SINCE_TIMEOUTS &&
-		!step->document->paused &&
+	return fault.cause != PGRAFT_HA_CAUSE_NONE && !step->document->paused &&
 		pgraft_policy_is_majority(step, fault.cause == PGRAFT_HA_CAUSE_UNREACHABLE ? CONNECTED_WITH_SELF :
 								  CONNECTED_WITHOUT_SELF);
 }

@@ -25,14 +25,12 @@
 
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/restore_policy.h"
-#include "pgraft/version.h"
 
 static bool is_unconfirmed(const PgraftRestoreInput *in);
 static bool awaits_restored_data(const PgraftRestoreInput *in);
 static bool may_go_back(const PgraftRestoreInput *in);
 static const PgraftHaEpoch *epoch_before_upgrade(const PgraftHaDocument *document);
 static void fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command);
-static uint32 saved_member(const PgraftRestoreInput *in);
 static void fill_withdrawal(const PgraftRestoreInput *in, PgraftHaCommand *command);
 
 PgraftRestoreAction
@@ -85,8 +83,8 @@ is_unconfirmed(const PgraftRestoreInput *in)
 /*
  * Returns whether the epoch is one of a restore, and still waits for this member's report.
  *
- * An older format version checks only the epoch of FORCE, so another member can have been promoted just
- * before it.  The epoch has stopped all writes, and nothing is lost until this member reports.
+ * Stored data of an older format version can end in such an epoch although clients wrote just before it.
+ * The epoch has stopped all writes, and nothing is lost until this member reports.
  */
 static bool
 awaits_restored_data(const PgraftRestoreInput *in)
@@ -146,7 +144,7 @@ fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command)
 	command->kind = PGRAFT_HA_FORCE;
 	command->epoch = in->document->epoch;
 	command->member = in->id;
-	if (request->kind == PGRAFT_RESTORE_UPGRADE && in->document->format_version >= PGRAFT_SINCE_UPGRADES)
+	if (request->kind == PGRAFT_RESTORE_UPGRADE)
 	{
 		command->kind = PGRAFT_HA_UPGRADE;
 		command->as.upgrade.lsn = request->upgraded_lsn;
@@ -154,8 +152,6 @@ fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command)
 		command->as.upgrade.kept = request->kept;
 		pgraft_write_epoch_reason(command->as.upgrade.reason, PGRAFT_EPOCH_UPGRADE, in->version);
 	}
-	else if (request->kind == PGRAFT_RESTORE_UPGRADE)
-		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_UPGRADE, in->version);
 	else if (request->kind == PGRAFT_RESTORE_BACK)
 	{
 		command->kind = PGRAFT_HA_GO_BACK;
@@ -167,19 +163,10 @@ fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command)
 		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_FORCED_GO_BACK, in->version);
 	else
 	{
-		command->as.force.saved_member = saved_member(in);
+		command->as.force.saved_member = is_unconfirmed(in) ? PGRAFT_ANY_MEMBER : request->kept;
 		command->as.force.unwritten_since = is_unconfirmed(in) ? Max(request->began_at, 1) : 0;
 		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_RESTORE, "");
 	}
-}
-
-/* Returns whose data a restore saves.  An older release would save nobody for PGRAFT_ANY_MEMBER. */
-static uint32
-saved_member(const PgraftRestoreInput *in)
-{
-	if (!is_unconfirmed(in))
-		return in->request.kept;
-	return in->document->format_version >= PGRAFT_SINCE_WRITES ? PGRAFT_ANY_MEMBER : PGRAFT_EVERY_MEMBER;
 }
 
 /* Fills in the command that replaces this member's epoch by an ordinary failover. */

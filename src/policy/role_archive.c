@@ -17,12 +17,10 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/epoch_kinds.h"
-#include "pgraft/version.h"
 
 #include "role_internal.h"
 
 #define STALL_MS 15000			/* without any replay */
-#define UNANNOUNCED_MS 6000		/* of the epoch, if the leader cannot be told */
 
 static uint32 newest_own_timeline(const RoleStep *step);
 static void replay(RoleStep *step);
@@ -64,9 +62,7 @@ pgraft_role_continue_archive(RoleStep *step)
 	archive->replayed_lsn = in->standby.replayed_lsn;
 	if (in->standby.archive_is_exhausted)
 		archive->state = PGRAFT_REPLAY_COMPLETE;
-	else if (in->now >= archive->replayed_at + STALL_MS ||
-			 (step->document->format_version < PGRAFT_SINCE_SURVEYS &&
-			  in->epoch_age >= UNANNOUNCED_MS))
+	else if (in->now >= archive->replayed_at + STALL_MS)
 		archive->state = PGRAFT_REPLAY_TIMED_OUT;
 	else
 		replay(step);
@@ -107,8 +103,7 @@ announces(RoleStep *step)
 	const PgraftHaDocument *document = step->document;
 	PgraftArchiveProgress *archive = &step->policy->archive;
 
-	if (document->format_version < PGRAFT_SINCE_SURVEYS ||
-		pgraft_ha_find_epoch(document, document->epoch)->archive_replay == archive->state)
+	if (pgraft_ha_find_epoch(document, document->epoch)->archive_replay == archive->state)
 		return false;
 	if (archive->state != PGRAFT_REPLAY_RUNNING ||
 		pgraft_policy_may_repeat(&archive->proposed_at, step->in->now))

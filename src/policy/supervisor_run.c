@@ -69,7 +69,7 @@ pgraft_continue_run(SupervisorStep *step)
 		case PGRAFT_DO_KILL:
 			return await_poll(step);
 		case PGRAFT_DO_WITHDRAW:
-			if (step->in->turn == PGRAFT_TURN_NONE || step->in->turn == PGRAFT_TURN_UNSUPPORTED)
+			if (step->in->turn == PGRAFT_TURN_NONE)
 				policy->request.withdraws_until = 0;
 			return await_poll(step);
 		case PGRAFT_DO_TAKE_TASK:

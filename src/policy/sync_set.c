@@ -25,7 +25,6 @@
 
 #include "pgraft/role_policy.h"
 #include "pgraft/sync_policy.h"
-#include "pgraft/version.h"
 
 #define JOIN_LAG (16 * 1024 * 1024) /* a standby with less lag may join */
 #define LATE_MS 300				/* without a confirmation, until the primary
@@ -65,8 +64,6 @@ static bool choose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *in
 					   PgraftHaSyncSet *next);
 static void continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 							PgraftSyncActions *actions);
-static bool choose_interim_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
-							   PgraftHaSyncSet *next);
 static void propose_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input,
 						const PgraftHaSyncSet *next, PgraftSyncActions *actions);
 
@@ -446,29 +443,8 @@ continue_change(PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftSy
 		actions->command.as.sync_end.primary_lsn = input->flushed;
 		return;
 	}
-	if (can_confirm(policy, input, &document->next_sync) || !choose_set(policy, input, &next))
-		return;
-	if (document->format_version < PGRAFT_SINCE_TIMEOUTS && !choose_interim_set(policy, input, &next))
-		return;
-	propose_set(policy, input, &next, actions);
-}
-
-/*
- * Fills *next with a replacement for the pending change that older members accept: the old set, or
- * the primary alone.  A further change then leads to the desired set.  Returns false if neither is
- * possible.
- */
-static bool
-choose_interim_set(const PgraftSyncPolicy *policy, const PgraftSyncInput *input, PgraftHaSyncSet *next)
-{
-	const PgraftHaDocument *document = input->document;
-
-	*next = document->sync;
-	if (next->k >= fewest_standbys(policy, input) && pgraft_sync_has_confirmed(input, next, policy->barrier))
-		return true;
-	memset(next, 0, sizeof(*next));
-	next->members[next->n++] = document->primary;
-	return fewest_standbys(policy, input) == 0;
+	if (!can_confirm(policy, input, &document->next_sync) && choose_set(policy, input, &next))
+		propose_set(policy, input, &next, actions);
 }
 
 /*

@@ -81,8 +81,6 @@ pgraft_takeover_obstacle(const PgraftHaDocument *document, const struct raft_con
 {
 	const PgraftHaMember *member = pgraft_ha_known_member(document, id);
 
-	if (document->format_version < PGRAFT_SINCE_SITES)
-		return "not all members were upgraded to a release that has takeovers";
 	if (member == NULL)
 		return "it has no PostgreSQL server that can become the primary";
 	if (document->phase == PGRAFT_HA_FOLLOWING)
@@ -152,9 +150,6 @@ steps_by_rank(uint32 rank, uint32 above)
 /*
  * Returns the steps in a document without ranks: the member's position among all members, plus a multiple of
  * their number.  Two members differ only if they know the same members.
- *
- * Release 1.5 ranks a member within its side, and so may take any small number.  While a member may run that
- * release, one more multiple stays clear of those.
  */
 static uint32
 steps_by_position(const PgraftHaDocument *document, uint32 id, uint32 above)
@@ -162,8 +157,6 @@ steps_by_position(const PgraftHaDocument *document, uint32 id, uint32 above)
 	uint32		n = (uint32) document->n_members;
 	uint32		steps = 0;
 
-	if (document->format_version < PGRAFT_SINCE_TAKEOVER_RANKS)
-		above += n;
 	while (steps < n && document->members[steps].id <= id)
 		steps++;
 	while (steps <= above && n > 0)

@@ -30,8 +30,6 @@
  */
 #include "pgraft/platform.h"
 
-#include "pgraft/version.h"
-
 #include "internal.h"
 
 #define DELAY_MS 3000
@@ -187,10 +185,6 @@ find_obstacle(const Step *step)
 			PGRAFT_OBSTACLE_REPLACEMENT : PGRAFT_OBSTACLE_VOTE;
 	if (copies && !spares_copy(step, OTHERS_ANSWERING))
 		return PGRAFT_OBSTACLE_COPY;
-
-	/* with older members, pgraftctl waits for the turn of a repair instead */
-	if (document->format_version < PGRAFT_SINCE_TASK_TURNS)
-		return PGRAFT_OBSTACLE_NONE;
 	if (!spares_vote(step, OTHERS_STAYING) || stands_in_for_standby(step) ||
 		(copies && (!spares_copy(step, OTHERS_STAYING) || stands_in_at_site(step))))
 		return PGRAFT_OBSTACLE_OTHER_TURN;
@@ -206,8 +200,7 @@ find_delay(const Step *step)
 	const PgraftHaMember *old = pgraft_ha_known_member(document, document->old_primary);
 
 	if (!knows_of_majority(step) || !step->in->loaded ||
-		(document->format_version >= PGRAFT_SINCE_TASK_TURNS &&
-		 (own == NULL || own->task != step->in->server.task.kind)))
+		own == NULL || own->task != step->in->server.task.kind)
 		return PGRAFT_OBSTACLE_NO_TURN;
 	if (!pgraft_ha_is_settled(document) ||
 		(old != NULL && old->state == PGRAFT_HA_MEMBER_LAGGING && counts(step, old->id, OTHERS_ANSWERING)))
@@ -344,10 +337,6 @@ counts(const Step *step, raft_id id, Counted who)
 		return who == ANSWERING;
 	if (who == OTHERS_STAYING && pgraft_ha_is_about_to_stop(pgraft_ha_known_member(step->document, id)))
 		return false;
-
-	/* older members send no health messages */
-	if (step->document->format_version < PGRAFT_SINCE_TIMEOUTS)
-		return peer->up;
 	return peer->up && step->now < peer->last_frame + HEALTH_MESSAGE_FRESH_MS &&
 		peer->last_frame >= step->policy->task.since &&
 		(who == ANSWERING || pgraft_policy_fault_of(step, id).cause != PGRAFT_HA_CAUSE_DISK_HANGS);
@@ -360,7 +349,7 @@ pgraft_policy_decide_task(Step *step)
 	PgraftHaCommand *command = &step->out->command;
 	int			i;
 
-	if (document->format_version < PGRAFT_SINCE_TASK_TURNS || !step->in->loaded || step->status.leader == 0)
+	if (!step->in->loaded || step->status.leader == 0)
 		return false;
 	for (i = 0; i < document->n_members; i++)
 	{

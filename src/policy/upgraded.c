@@ -18,7 +18,6 @@
 #include "pgraft/restore_policy.h"
 #include "pgraft/restored.h"
 #include "pgraft/role_policy.h"
-#include "pgraft/version.h"
 
 /* for a command that hangs */
 #define MAX_HOLD_MS ((PGRAFT_UPGRADE_HOLD_SECONDS + 5) * 1000)
@@ -51,7 +50,7 @@ announces_write(PgraftUpgradePolicy *policy, const PgraftUpgradeInput *input)
 	const PgraftHaDocument *document = input->document;
 
 	return pgraft_ha_awaits_first_write(document, input->announced_at) ||
-		(document->format_version >= PGRAFT_SINCE_WRITES && document->phase == PGRAFT_HA_STEADY &&
+		(document->phase == PGRAFT_HA_STEADY &&
 		 pgraft_policy_may_repeat(&policy->repeated_at, input->now));
 }
 

@@ -27,7 +27,6 @@
 #include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 #include "pgraft/text.h"
-#include "pgraft/version.h"
 
 #include "support.h"
 
@@ -146,13 +145,6 @@ check_rules(FunctionCallInfo fcinfo, bool warn)
 				 errhint("Connect as a superuser.")));
 	require_ha_mode();
 	pgraft_prepare_read(true);
-	if (pgraft_cluster_format_version() < PGRAFT_SINCE_TIMEOUTS)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("members of an older release of pgraft would ignore shared rules"),
-				 pgraft_errremedy(PGRAFT_REMEDY_UPGRADE_MEMBERS),
-				 errhint("Upgrade pgraft on all members, and turn off \"pgraft.hold_level\".  "
-						 "\"SELECT * FROM pgraft_releases()\" shows the members' releases.")));
 	given = pgraft_argument_bytea(fcinfo, 0, "rules");
 	start = pgraft_accept_text(given.data, given.length, PG_SQL_ASCII, "the rules", 1, &error);
 	if (start == NULL)

@@ -16,13 +16,8 @@
 
 #include "pgraft/remedies.h"
 #include "pgraft/settings.h"
-#include "pgraft/version.h"
 
 #include "kv_support.h"
-
-/* A cluster gets its format version a moment after it was created, or after its last member was upgraded. */
-#define FORMAT_VERSION_WAIT_MS 500
-#define FORMAT_VERSION_POLL_MS 20
 
 static char *key_for_message(PgraftText key);
 
@@ -40,26 +35,9 @@ pgraft_argument_count(FunctionCallInfo fcinfo, int n, const char *name)
 void
 pgraft_prepare_change(const char *function)
 {
-	raft_time	end;
-
 	pgraft_require_preloaded();
 	pgraft_refuse_parallel();
 	pgraft_refuse_read_only(function);
-	if (pgraft_cluster_format_version() >= PGRAFT_SINCE_LEASES)
-		return;
-	pgraft_prepare_read(true);
-	end = pgraft_monotonic_ms() + FORMAT_VERSION_WAIT_MS;
-	while (pgraft_cluster_format_version() < PGRAFT_SINCE_LEASES)
-	{
-		if (pgraft_monotonic_ms() >= end)
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 errmsg("members of an older release of pgraft could not apply pgraft_%s()", function),
-					 pgraft_errremedy(PGRAFT_REMEDY_UPGRADE_MEMBERS),
-					 errhint("Upgrade pgraft on all members, start them all, and turn off \"pgraft.hold_level\".  "
-							 "\"SELECT * FROM pgraft_releases()\" shows the members' releases.")));
-		(void) pgraft_wait_for_status(pgraft_status_applied_index() + 1, false, FORMAT_VERSION_POLL_MS);
-	}
 }
 
 bool

@@ -23,7 +23,6 @@
 #include "pgraft/ha.h"
 #include "pgraft/request.h"
 #include "pgraft/shmem.h"
-#include "pgraft/version.h"
 
 static void record_message(uint32 member, int state);
 
@@ -39,8 +38,6 @@ pgraft_answer_repairer(StringInfo text, const PgraftHaDocument *document, bool i
 	member = pgraft_ha_known_member(document, id);
 	if (!pgraft_ha_shared->document_loaded)
 		appendStringInfoString(text, " turn=unknown");
-	else if (document->format_version < PGRAFT_SINCE_REPAIR_TURNS)
-		return;
 	else if (!is_leader || member == NULL || state < PGRAFT_REPAIRER_DONE || state > PGRAFT_REPAIRER_WORKS ||
 			 !(am_walsender || (IsTransactionState() && has_rolreplication(GetUserId()))))
 		appendStringInfoString(text, " turn=elsewhere");

@@ -28,7 +28,6 @@
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/settings.h"
-#include "pgraft/version.h"
 
 #include "support.h"
 
@@ -159,8 +158,6 @@ raise_timeout(const Wait *wait)
 			 wait->epoch != 0 ?
 			 errdetail("It has replayed %X/%X, and needs %X/%X.",
 					   LSN_FORMAT_ARGS(replayed), LSN_FORMAT_ARGS(wait->target)) :
-			 pgraft_cluster_format_version() < PGRAFT_SINCE_LEASES ?
-			 errdetail("No primary has answered.  One that runs an older release of pgraft cannot.") :
 			 errdetail("It does not stream from a primary that answers and has a lease."),
 			 errhint("Read on the primary or on another standby.  \"SELECT * FROM pgraft_health\" shows the problem.")));
 }

@@ -23,7 +23,6 @@
 #include "pgraft/compat.h"
 #include "pgraft/settings.h"
 #include "pgraft/source.h"
-#include "pgraft/version.h"
 
 #include "support.h"
 
@@ -351,11 +350,6 @@ find_return(const PgraftHaDocument *document, const char *source, Answers *answe
 						 answers->hosts[i].timeline)));
 		return (PgraftHaFork) {0};
 	}
-	if (document->format_version < PGRAFT_SINCE_SURVEYS)
-		ereport(ERROR,
-				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-				 errmsg("a return to an older timeline requires the format version of pgraft 1.4"),
-				 errhint("Finish the upgrade of pgraft on all members.")));
 	PG_TRY();
 	{
 		if (!pgraft_source_poll(&answers->links[i], source, &answers->hosts[i]) ||

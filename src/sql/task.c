@@ -7,7 +7,7 @@
  * Called in backends of any member.  The request goes to the member itself
  * (src/worker/task.c), which answers once it has its turn, and carries it out afterwards.  That
  * member decides whether the cluster can spare it.  The plain cases are also refused here, where a
- * hint can be given, and because a member of release 1.4 does not check them.
+ * hint can be given.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -45,7 +45,7 @@ pgraft_forward(PgraftNode *node, PgraftOperation *op)
 	if (op->kind == PGRAFT_REQUEST_ADD_MEMBER || op->kind == PGRAFT_REQUEST_CHANGE_MEMBERS)
 		request.argument = op->timeout; /* the ids are in the data */
 
-	/* a leader of release 1.4 ignores these flags */
+	/* the flags of the request */
 	if (op->kind == PGRAFT_REQUEST_REMOVE_MEMBER || op->kind == PGRAFT_REQUEST_CHANGE_MEMBERS ||
 		op->kind == PGRAFT_REQUEST_PROMOTE_MEMBER)
 		request.argument |= op->argument2 << 32;

@@ -369,7 +369,7 @@ move_votes(PgraftNode *node)
 						primary->site)));
 }
 
-/* Members of an older release get none. */
+/* Sends the message to all connected members. */
 static void
 send_health_message(PgraftNode *node, const PgraftHealthMessage *health_message)
 {
@@ -379,8 +379,7 @@ send_health_message(PgraftNode *node, const PgraftHealthMessage *health_message)
 
 	for (i = 0; i < input.n_peers; i++)
 	{
-		if (input.peers[i].up && pgraft_contact(node, input.peers[i].id)->format_version >=
-			PGRAFT_SINCE_TIMEOUTS)
+		if (input.peers[i].up)
 			(void) pgraft_send_request(node, input.peers[i].id, PGRAFT_REQUEST_HEALTH_MESSAGE,
 									   PGRAFT_NO_QUESTION,
 									   bytes, length);

@@ -71,7 +71,7 @@ pgraft_position_report_deadline(raft_time latest)
 	return next_report != 0 ? Min(next_report, latest) : latest;
 }
 
-/* Returns whether this server is a standby at another site than a primary that can read its reports. */
+/* Returns whether this server is a standby at another site than the primary. */
 static bool
 owes_reports(const PgraftNode *node, const PgraftHaDocument *document)
 {
@@ -79,7 +79,7 @@ owes_reports(const PgraftNode *node, const PgraftHaDocument *document)
 	const PgraftHaMember *primary = pgraft_ha_known_member(document, document->primary);
 
 	return pgraft_ha_shared != NULL && me != NULL && primary != NULL &&
-		document->format_version >= PGRAFT_SINCE_SITES && pgraft_ha_are_at_different_sites(me, primary) &&
+		pgraft_ha_are_at_different_sites(me, primary) &&
 		RecoveryInProgress();
 }
 

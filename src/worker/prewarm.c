@@ -62,8 +62,7 @@ pgraft_prewarm_step(PgraftNode *node)
 	const PgraftPrewarmReport *primary;
 	const PgraftPrewarmReport *requester;
 
-	if (pgraft_prewarm_shared == NULL || !pgraft_ha_shared->document_loaded ||
-		document->format_version < PGRAFT_SINCE_PREWARM)
+	if (pgraft_prewarm_shared == NULL || !pgraft_ha_shared->document_loaded)
 		return;
 	observe_role(node, document);
 	observe_request(node, document);

@@ -13,7 +13,6 @@
 #include "postgres.h"
 
 #include "pgraft/settings.h"
-#include "pgraft/version.h"
 
 #include "internal.h"
 
@@ -45,13 +44,6 @@ pgraft_admit_removal(PgraftNode *node, PgraftOperation *op, const struct raft_ch
 		return PGRAFT_RESULT_BUSY;
 	}
 	describe_refusal(verdict, op->removal.cause, detail, size);
-
-	/* an older member shows only the detail, and cannot pass the flag on */
-	if (pgraft_operation_is_remote(op) &&
-		pgraft_contact(node, op->peer)->format_version <
-		(op->kind == PGRAFT_REQUEST_PROMOTE_MEMBER ? PGRAFT_SINCE_FLOOR : PGRAFT_SINCE_REPLACEMENTS))
-		snprintf(detail + strlen(detail), size - strlen(detail),
-				 "  To insist, connect to member %u, and set pgraft.force_removal.", node->identity.node_id);
 	return verdict == PGRAFT_REMOVAL_LOSES_MAJORITY ? PGRAFT_RESULT_LOSES_MAJORITY :
 		PGRAFT_RESULT_LOSES_COMMITS;
 }

@@ -40,8 +40,7 @@ pgraft_site_lag_step(PgraftNode *node)
 {
 	static raft_time next_send = 0;
 	const PgraftHaDocument *document = pgraft_ha_state_document();
-	bool		is_used = pgraft_ha_shared != NULL && document->format_version >= PGRAFT_SINCE_SITES &&
-		pgraft_has_several_sites(document);
+	bool		is_used = pgraft_ha_shared != NULL && pgraft_has_several_sites(document);
 
 	if (is_used != (table.begun_at != 0))
 	{

@@ -49,8 +49,7 @@ pgraft_query_confirmed(PgraftNode *node)
 	/* no member of a standby cluster can tell what its source will keep */
 	if (document->phase == PGRAFT_HA_FOLLOWING)
 		pg_atomic_write_u64(&pgraft_ha_shared->decoding_may, wanted);
-	else if (document->primary != node->identity.node_id &&
-			 pgraft_cluster_format_version() >= PGRAFT_SINCE_TIMEOUTS)
+	else if (document->primary != node->identity.node_id)
 		send_position(node, document->primary, PGRAFT_REQUEST_QUERY_CONFIRMED, document->epoch, wanted);
 }
 

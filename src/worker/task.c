@@ -19,12 +19,9 @@
  * text: whether the server works as a member should, whether a setting waits for a
  * restart (both 0 or 1), and the last task as task.h describes it.  That to PGRAFT_TASK_POSITION
  * has four numbers: the epoch and the end of the WAL, the last index of the consensus log, and
- * pgraft_last_replayed_commit(), which release 1.3 omits.
+ * pgraft_last_replayed_commit().
  * Each is 0 if it is unknown.  The index of the answer to PGRAFT_TASK_TAKE_OVER is 1 if the member
  * accepts (takeover.c).
- *
- * A member of an older release answers that it is not the leader, or that it does not
- * understand.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -42,7 +39,6 @@
 #include "pgraft/positions.h"
 #include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
-#include "pgraft/version.h"
 #include "pgraft/walreceiver.h"
 
 #include "internal.h"
@@ -60,7 +56,6 @@ typedef struct Requester
 	raft_id		member;			/* 0 = none */
 	raft_u64	request;
 	uint64		task;
-	raft_time	since;
 } Requester;
 
 static bool needs_turn(uint64 wanted);
@@ -187,11 +182,7 @@ pgraft_task_answered(PgraftNode *node, PgraftOperation *op, const PgraftWireRepl
 					 const char *detail)
 {
 	op->index = reply->index;
-	if (reply->result == PGRAFT_RESULT_NOT_LEADER || reply->result == PGRAFT_RESULT_INVALID)
-		pgraft_operation_answer(node, op, PGRAFT_RESULT_REFUSED,
-								"That member runs an older release of pgraft, which cannot do this.");
-	else
-		pgraft_operation_answer(node, op, (PgraftResult) reply->result, detail);
+	pgraft_operation_answer(node, op, (PgraftResult) reply->result, detail);
 }
 
 /* A request of another member. */
@@ -201,7 +192,7 @@ pgraft_task_requested(PgraftNode *node, raft_id from, const PgraftWireRequest *r
 	char		detail[PGRAFT_TASK_LINE_SIZE] = "";
 	uint64		id = 0;
 	PgraftResult result = take_task(node, from, request->argument, &id, detail, sizeof(detail));
-	Requester	waiting = {from, request->request, id, node->now};
+	Requester	waiting = {from, request->request, id};
 
 	if (result == PGRAFT_RESULT_OK && needs_turn(request->argument))
 		requester = waiting;
@@ -209,7 +200,6 @@ pgraft_task_requested(PgraftNode *node, raft_id from, const PgraftWireRequest *r
 		pgraft_send_reply(node, from, request->request, result, id, detail);
 }
 
-/* An older member waits only for ANSWER_MS, and then learns of a refusal as a failed task. */
 void
 pgraft_task_reply(PgraftNode *node)
 {
@@ -219,9 +209,7 @@ pgraft_task_reply(PgraftNode *node)
 	if (requester.member == 0)
 		return;
 	detail[0] = '\0';
-	if (!is_decided(&result, detail, sizeof(detail)) &&
-		(pgraft_ha_state_document()->format_version >= PGRAFT_SINCE_TASK_TURNS ||
-		 node->now < requester.since + ANSWER_MS / 2))
+	if (!is_decided(&result, detail, sizeof(detail)))
 		return;
 	pgraft_send_reply(node, requester.member, requester.request, result, requester.task, detail);
 	requester.member = 0;

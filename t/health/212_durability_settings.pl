@@ -11,12 +11,11 @@ use PgraftCluster;
 use Test::More;
 
 my $sync = "FROM pgraft_health WHERE check_name = 'synchronous standbys'";
-my $cluster = PgraftCluster->new(ha => 1, http => 1, conf => "pgraft.hold_level = on\n");
+my $cluster = PgraftCluster->new(ha => 1, http => 1);
 $cluster->form;
 my $primary = $cluster->wait_primary;
 my ($standby) = grep { $_ != $primary } $cluster->ids;
 
-of_origins();
 of_members();
 of_roles();
 modes();
@@ -51,21 +50,6 @@ sub of_members
 	set($standby, map { "$_ = on" } qw(synchronous_commit fsync full_page_writes));
 	$cluster->eventually_is($primary, "SELECT count(*) FROM pgraft_health WHERE status <> 'ok'", 0,
 		'the warnings about durability end when the settings are corrected');
-	return;
-}
-
-# The cluster begins with an old format version, as if a member had not been upgraded.
-sub of_origins
-{
-	$cluster->query($primary, "CREATE SUBSCRIPTION native CONNECTION '' PUBLICATION p WITH (connect = false)");
-	is($cluster->query($primary, "SELECT status $sync"), 'ok', "health does not warn of a subscription's origin");
-	$cluster->query($primary, "SELECT pg_replication_origin_create('pgl_shop''s')");
-	$cluster->eventually_is($standby, "SELECT status, code, detail ~ 'pgl_shop' $sync", 'warning|unprotected_origin|t', 'health names the origin of another tool');
-	$cluster->query($primary, $cluster->query($primary, "SELECT hint $sync") =~ /"(SELECT .*)"/);
-	is($cluster->query($primary, "SELECT status $sync"), 'ok', 'the hint ends the warning about an origin');
-	$cluster->query($primary, "SELECT pg_replication_origin_create('pgl_shop')");
-	set($_, 'pgraft.hold_level = off') for $cluster->ids;
-	$cluster->eventually_is($primary, "SELECT status $sync", 'ok', 'the end of the upgrade ends the warning about an origin');
 	return;
 }
 

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # The time of leases on real servers: none ends early, and each ends.  Leases survive elections,
-# restarts and snapshots.  A full store renews and releases them.  They need the cluster's format version.
+# restarts and snapshots.  A full store renews and releases them.
 # Runs alone: leases last for 2 s.
 
 use strict;
@@ -13,11 +13,12 @@ use Time::HiRes qw(clock_gettime CLOCK_MONOTONIC);
 
 use constant TTL => 2;    # seconds: the shortest, at the default election timeout
 
-my $cluster = PgraftCluster->new(timers => { election => '1s' }, small => 1, conf => "pgraft.hold_level = on\npgraft.max_store_size = 1MB\npgraft.request_timeout = 60s\n");
+my $cluster = PgraftCluster->new(timers => { election => '1s' }, small => 1, conf => "pgraft.max_store_size = 1MB\npgraft.request_timeout = 60s\n");
 $cluster->start;
 $cluster->form;
+$cluster->query($_, q{CREATE FUNCTION sqlstate_of(command text) RETURNS text LANGUAGE plpgsql
+	AS 'BEGIN EXECUTE command; RETURN NULL; EXCEPTION WHEN OTHERS THEN RETURN SQLSTATE; END'}) for 1 .. 3;
 
-level();
 expiry();
 paused_leader();
 no_majority();
@@ -26,25 +27,6 @@ done_testing();
 
 sub now { return clock_gettime(CLOCK_MONOTONIC); }
 sub sqlstate { my ($id, $call) = @_; return $cluster->query($id, "SELECT sqlstate_of(\$\$SELECT $call\$\$)"); }
-
-sub level
-{
-	$cluster->query($_, q{CREATE FUNCTION sqlstate_of(command text) RETURNS text LANGUAGE plpgsql
-		AS 'BEGIN EXECUTE command; RETURN NULL; EXCEPTION WHEN OTHERS THEN RETURN SQLSTATE; END'}) for 1 .. 3;
-	is(sqlstate(2, q{pgraft_lock('a', 'me')}), '55000', 'a lock needs a newer format version');
-	my $first = $cluster->query(2, 'SELECT pgraft_kv_revision()');
-
-	is($cluster->query(2, q{SELECT pgraft_kv_put('old', 'works')}), $first + 1, 'a put works with the older format version');
-	is($cluster->query(3, qq{SELECT key FROM pgraft_kv_changes('', $first) WHERE kind = 'put'}), 'old',
-		'the change feed works with the older format version');
-	for my $id (1 .. 3)
-	{
-		$cluster->node($id)->append_conf('postgresql.conf', "pgraft.hold_level = off\n");
-		$cluster->node($id)->reload;
-	}
-	$cluster->wait_until("server $_ has the level", sub { sqlstate($_, q{pgraft_kv_write('[]')}) eq '' }) for 1 .. 3;
-	return;
-}
 
 # Returns when the key has gone, with the row that says so.
 sub await_end

@@ -77,14 +77,13 @@ watch_failover(World *world, Server *primary)
 static void
 check_replay(World *world, const PgraftHaEpoch *entry)
 {
-	bool		is_recorded = world->document.format_version >= PGRAFT_SINCE_SURVEYS;
-	bool		may_time_out = archive.hangs || world->is_disturbed || (archive.is_slow && !is_recorded);
+	bool		may_time_out = archive.hangs || world->is_disturbed;
 
 	if (contains_wal(world, archive.chosen->data.wal, archive.wal))
 		statistics[STAT_ARCHIVE_REPLAYS]++;
 	else if (!may_time_out)
 		world->violation = "safety: a forced primary lacks what the archive has";
-	else if (is_recorded && entry->archive_replay != PGRAFT_REPLAY_TIMED_OUT)
+	else if (entry->archive_replay != PGRAFT_REPLAY_TIMED_OUT)
 		world->violation = "truth: the history does not name an archive that has timed out";
 	statistics[STAT_HUNG_ARCHIVES] += archive.hangs;
 }

@@ -67,7 +67,6 @@ publish_problems(World *world, Server *server)
 		pgraft_add_problem(&command.as.problems, PGRAFT_CODE_OTHER_COLLATION, 1);
 	if (world->plan == PLAN_FITNESS)
 		report_defects(world, server, &command.as.problems);
-	pgraft_fit_problems(&command.as.problems, document->format_version);
 	if (me != NULL && me->incarnation == server->incarnation &&
 		!pgraft_problems_equal(&me->problems, &command.as.problems) &&
 		(!suffers(world, server, FAULT_DAMAGE) || one_in(world, 5)))

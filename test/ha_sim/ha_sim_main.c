@@ -94,9 +94,6 @@ trace(World *world, const char *format,...)
 static void
 draw_world(World *world, int n_data)
 {
-	static const int older_format_versions[] = {
-		0, PGRAFT_SINCE_TIMEOUTS - 1, PGRAFT_SINCE_LEASE_BOUND - 1, PGRAFT_SINCE_REPAIR_TURNS - 1
-	};
 	bool		has_faults = world->plan <= PLAN_CHAOS;
 	bool		is_measured = world->plan == PLAN_CALM || world->plan == PLAN_LOSS ||
 		world->plan == PLAN_LONG || world->plan == PLAN_REPAIRS || world->plan == PLAN_PROMOTION ||
@@ -116,9 +113,7 @@ draw_world(World *world, int n_data)
 	world->stall_timeout = one_in(world, 2) ? 5000 : 10000;
 	pgraft_ha_document_init(&world->document);
 	world->document.format_version = !is_measured && !world->has_sites && world->plan != PLAN_SOURCE &&
-		one_in(world, 3) ?
-		older_format_versions[draw(world, 0, lengthof(older_format_versions) - 1)] :
-		PGRAFT_MAX_FORMAT_VERSION;
+		one_in(world, 3) ? PGRAFT_MIN_FORMAT_VERSION : PGRAFT_MAX_FORMAT_VERSION;
 }
 
 /* All servers begin as standbys with the WAL of initdb, and a snapshot that has the members. */
@@ -141,8 +136,7 @@ form_cluster(World *world)
 	draw_world(world, n_data);
 	if (world->has_sites)
 		form_sites(world, n_data);
-	if (world->plan == PLAN_CHAOS && world->document.format_version >= PGRAFT_SINCE_LEASE_BOUND &&
-		one_in(world, 4))
+	if (world->plan == PLAN_CHAOS && one_in(world, 4))
 		uniform = 8000;
 	memset(&first, 0, sizeof(first));
 	first.index = first.term = first.config.index = 1;

@@ -42,8 +42,7 @@ join_server(World *world, Server *server)
 bool
 replace_server(World *world, Server *server)
 {
-	if (server->membership != MEMBER || world->document.format_version < PGRAFT_SINCE_REPLACEMENTS ||
-		!begin_command(world, server, MEMBER_REPLACES, "replace"))
+	if (server->membership != MEMBER || !begin_command(world, server, MEMBER_REPLACES, "replace"))
 		return false;
 	begin_fault(world, server, FAULT_CRASH, NEVER);
 	server->command.continues_at = world->now + draw(world, 500, 3000);

@@ -35,9 +35,7 @@ install_server(World *world, Server *server, const Data *source)
 	memset(&server->marks, 0, sizeof(server->marks));
 	server->membership = JOINING;
 	server->knows_removal = server->is_witness = false;
-	server->next_election_timeout = world->document.format_version < PGRAFT_SINCE_LEASE_BOUND ?
-		world->longest_election :
-		Min(draw(world, 6, 20) * 100, world->longest_election);
+	server->next_election_timeout = Min(draw(world, 6, 20) * 100, world->longest_election);
 	memset(&server->supervisor, 0, sizeof(server->supervisor));
 	server->task.kind = PGRAFT_TASK_NONE;
 	draw_settings(world, server);

@@ -48,8 +48,7 @@ count_members(World *world, bool with_data)
 static int
 rank_of(const Operation *op, const PgraftHaMember *member)
 {
-	return 2 * member->priority + (op->document->format_version >= PGRAFT_SINCE_COLLATION &&
-								   server_of(op->world, member->id)->c_library == op->primary->c_library);
+	return 2 * member->priority + (server_of(op->world, member->id)->c_library == op->primary->c_library);
 }
 
 unsigned int

@@ -198,7 +198,7 @@ change_timeouts(Operation *op)
 	world->failover_timeout = one_in(world, 3) ? 0 : draw(world, 2, 4) * 1000;
 	world->stall_timeout = draw(world, 5, 10) * 1000;
 	trace(world, "operator: failover timeout %lu, election timeout %lu", world->failover_timeout, election);
-	if (world->plan != PLAN_CHAOS || op->document->format_version < PGRAFT_SINCE_LEASE_BOUND)
+	if (world->plan != PLAN_CHAOS)
 		return;
 	world->longest_election = Max(world->longest_election, election);
 	foreach_server(server, world)
@@ -291,10 +291,6 @@ remove_member(Operation *op)
 
 	if (count_members(world, true) < 3 || server->membership != MEMBER ||
 		op->leader->worker.input.n_peers < 2 || !leaves_complete_copy(world, server))
-		return;
-
-	/* older members cannot replace a change that waits for a removed member */
-	if (op->document->format_version < PGRAFT_SINCE_TIMEOUTS)
 		return;
 	world->wanted = Min(world->wanted, count_members(world, true) - 2);
 	if (world->plan == PLAN_CHAOS && server != op->leader && one_in(world, 2))

@@ -240,17 +240,10 @@ check_standbys(World *world)
 		world->stalled_for = world->hidden_for = 0;
 		return;
 	}
-
-	/*
-	 * older members cannot replace a change, only take it back or give up all
-	 * standbys
-	 */
 	if (document->mode == PGRAFT_HA_STRICT || primary->worker.actions.keeps_standbys)
-		needed = document->format_version < PGRAFT_SINCE_TIMEOUTS ?
-			Max(document->n_members - 1, world->wanted) :
-			Max(document->sync.k, document->next_sync.k);
+		needed = Max(document->sync.k, document->next_sync.k);
 	else if (needs_standby(world, primary))
-		needed = document->format_version < PGRAFT_SINCE_TIMEOUTS ? document->n_members - 1 : 1;
+		needed = 1;
 	world->stalled_for = healthy < needed || world->faults_changed == world->now ? 0 :
 		world->stalled_for + TICK_MS;
 	if (world->stalled_for > Max(bound, primary->election_timeout + 1000))
@@ -310,17 +303,6 @@ could_have_primary(World *world, unsigned int faulty)
 		pgraft_ha_spare_members(document, sound, n) >= 0;
 }
 
-/* Returns whether the leader, which gets no health messages, must assume that the chosen member replays. */
-static bool
-may_still_replay(const World *world)
-{
-	const PgraftHaDocument *document = &world->document;
-
-	return document->phase == PGRAFT_HA_ASSIGNED && document->format_version < PGRAFT_SINCE_TIMEOUTS &&
-		world->now < world->phase_since +
-		REPLAY_FACTOR * (raft_time) pgraft_ha_known_member(document, document->primary)->replay_time / 1000;
-}
-
 static void
 check_vacancy(World *world, unsigned int faulty)
 {
@@ -338,7 +320,7 @@ check_vacancy(World *world, unsigned int faulty)
 			timeout = Max(timeout, promotion << Min(pgraft_ha_unrecorded_timelines(document), 12));
 	}
 	if (serving_primary(world) != NULL || world->faults_changed == world->now ||
-		!could_have_primary(world, faulty) || may_still_replay(world))
+		!could_have_primary(world, faulty))
 		world->vacant_for = 0;
 	else
 		world->vacant_for += TICK_MS;
@@ -449,9 +431,7 @@ check_member(World *world, const Server *server, const Server *primary)
 		return member != NULL ? "truth: the document has a member that was removed" : NULL;
 	if (member == NULL || member->incarnation != server->incarnation || member->port != own->member.port ||
 		member->priority != own->member.priority || member->delayed != own->member.delayed ||
-		(document->format_version >= PGRAFT_SINCE_ROLE_FLAGS ?
-		 member->role_flags != own->role_flags.role_flags ||
-		 strcmp(member->site, own->role_flags.site) != 0 : member->role_flags != 0))
+		member->role_flags != own->role_flags.role_flags || strcmp(member->site, own->role_flags.site) != 0)
 		return "truth: the document lacks the settings of a member";
 	if (member->fault != PGRAFT_HA_CAUSE_NONE)
 		return "truth: a healthy member has a fault";
@@ -512,7 +492,6 @@ check_rest(World *world, unsigned int faulty)
 {
 	const PgraftHaDocument *document = &world->document;
 	const Server *primary = serving_primary(world);
-	bool		is_within_timeout = document->format_version >= PGRAFT_SINCE_TIMEOUTS;
 	raft_time	quiet = Max(QUIET_MS, 3 * world->longest_election);
 	bool		is_healthy = faulty == 0 && primary != NULL && document->phase == PGRAFT_HA_STEADY &&
 		world->now >= Max(world->phase_since, world->abandoned_turn_at) + quiet;
@@ -527,7 +506,7 @@ check_rest(World *world, unsigned int faulty)
 		if (is_healthy && check_member(world, server, primary) != NULL)
 			world->violation = check_member(world, server, primary);
 		alarmed |= server->membership == MEMBER && server->worker.actions.alarmed;
-		for (Fault fault = FAULT_WAL; fault <= FAULT_PORT && member != NULL && is_within_timeout; fault++)
+		for (Fault fault = FAULT_WAL; fault <= FAULT_PORT && member != NULL; fault++)
 			if ((world->plan == PLAN_CALM || world->plan == PLAN_LOSS) && suffers(world, server, fault) &&
 				member->fault != causes[fault])
 				world->violation = "truth: a fault is not recorded";
@@ -537,7 +516,7 @@ check_rest(World *world, unsigned int faulty)
 	if (check_votes(world, primary) != NULL)
 		world->violation = check_votes(world, primary);
 	if (document->mode != world->mode || document->wanted_k != world->wanted ||
-		(is_within_timeout && document->stall_timeout != world->stall_timeout))
+		document->stall_timeout != world->stall_timeout)
 		world->violation = "truth: the document lacks the primary's settings";
 	if (document->mode == PGRAFT_HA_ASYNC &&
 		(document->sync.k > 0 || world->now > (raft_time) document->primary_lsn_at / 1000 + 2500))

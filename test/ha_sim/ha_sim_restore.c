@@ -88,8 +88,7 @@ begin_unconfirmed(World *world)
 	restore.others_stop_at = one_in(world, 2) ? world->now + draw(world, 5000, 15000) : 0;
 	restore.saved = restore.server->id == 1 ? 2 : 1;
 	world->clients_are_idle = one_in(world, 2);
-	restore.must_succeed = world->clients_are_idle && !is_firewalled &&
-		world->document.format_version >= PGRAFT_SINCE_WRITES;
+	restore.must_succeed = world->clients_are_idle && !is_firewalled;
 }
 
 /* Replaces a member's data by a backup. */
@@ -174,7 +173,7 @@ end_restore(World *world, const Server *primary)
 	if (contains_wal(world, primary->data.wal, restore.wal))
 	{
 		statistics[STAT_RESTORES]++;
-		if (restore.saved != 0 && world->document.format_version >= PGRAFT_SINCE_SURVEYS &&
+		if (restore.saved != 0 &&
 			pgraft_ha_epoch_of_loss(&world->document, restore.epoch, restore.saved) == 0)
 			world->violation = "safety: a restore does not save the member with later WAL";
 	}

@@ -128,8 +128,7 @@ check_collation(World *world, const PgraftHaMember *chosen)
 {
 	const PgraftHaDocument *document = &world->document;
 
-	if (document->format_version < PGRAFT_SINCE_COLLATION ||
-		chosen->problems.values[PGRAFT_CODE_OTHER_COLLATION] == 0)
+	if (chosen->problems.values[PGRAFT_CODE_OTHER_COLLATION] == 0)
 		return;
 	for (int i = 0; i < document->n_members; i++)
 	{

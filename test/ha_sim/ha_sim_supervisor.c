@@ -33,9 +33,7 @@ tell_leader(World *world, const Server *server, PgraftRepairerState state)
 		if (!runs(world, other) || other->is_witness || other->cluster != server->cluster ||
 			!worker->input.loaded || (other != server && !port_answers(world, server, other)))
 			continue;
-		if (worker->document.format_version < PGRAFT_SINCE_REPAIR_TURNS)
-			turn = PGRAFT_TURN_UNSUPPORTED;
-		else if (worker->policy.leading.term != 0 && member != NULL)
+		if (worker->policy.leading.term != 0 && member != NULL)
 		{
 			worker->input.repairers[server->id - 1] = (PgraftRepairer) {server->id, state, other->clock};
 			worker->next_turn = 0;
@@ -306,7 +304,7 @@ send_keepalive(World *world, Server *server)
 									   supervisor->action.repairs ?
 									   PGRAFT_REPAIRER_WORKS : PGRAFT_REPAIRER_DONE);
 
-		supervisor->releases_turn = turn != PGRAFT_TURN_NONE && turn != PGRAFT_TURN_UNSUPPORTED;
+		supervisor->releases_turn = turn != PGRAFT_TURN_NONE;
 		supervisor->next_keepalive = world->now + KEEPALIVE_MS;
 	}
 	if (supervisor->is_stopped)

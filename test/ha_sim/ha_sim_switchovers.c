@@ -73,7 +73,7 @@ switch_to_full(Operation *op)
 	PgraftHaCommand command = make_command(op, PGRAFT_HA_SCHEDULE, op->standby->id);
 
 	command.as.schedule.delay = 2000 * 1000;
-	if (op->document->format_version < PGRAFT_SINCE_TIMEOUTS || !submit(op, command))
+	if (!submit(op, command))
 		return;
 	begin_fault(op->world, op->standby, FAULT_CONSENSUS_FULL, 6000);
 	op->outcome.deadline += 4000;

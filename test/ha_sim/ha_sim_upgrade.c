@@ -147,11 +147,9 @@ await_promotion(World *world)
 
 	if (document->system_identifier != SYSTEM_IDENTIFIER)
 	{
-		if (document->format_version >= PGRAFT_SINCE_UPGRADES && document->mode == PGRAFT_HA_STRICT &&
-			upgrade.has_standbys && document->sync.k == 0)
+		if (document->mode == PGRAFT_HA_STRICT && upgrade.has_standbys && document->sync.k == 0)
 			world->violation = "safety: mode strict does not wait for the prepared standbys";
-		if (document->format_version >= PGRAFT_SINCE_SURVEYS &&
-			!pgraft_ha_known_member(document, upgrade.kept->id)->is_kept)
+		if (!pgraft_ha_known_member(document, upgrade.kept->id)->is_kept)
 			world->violation = "truth: the kept member is not shown as kept";
 		upgrade.locked_until = hangs ? NEVER : world->now + draw(world, 0, 3000);
 		upgrade.server->supervisor.is_dead = false;
@@ -181,8 +179,7 @@ check_hold(World *world)
 
 	if (is_held && has_written)
 		world->violation = "calm: a client writes before the upgrade has released it";
-	if ((is_held || world->clients_are_idle) && world->document.upgraded_lsn == 0 &&
-		world->document.format_version >= PGRAFT_SINCE_UPGRADES)
+	if ((is_held || world->clients_are_idle) && world->document.upgraded_lsn == 0)
 		world->violation = "calm: the lossless way back ends before a client can write";
 	if (world->now >= upgrade.since + 2 * HOLD_MS && !has_written && !world->clients_are_idle &&
 		!world->is_disturbed)
@@ -206,7 +203,7 @@ finish_or_go_back(World *world)
 	bool		discards = one_in(world, 4);
 
 	order(world, PGRAFT_HA_RESUME, 0);
-	if (world->document.format_version < PGRAFT_SINCE_UPGRADES || one_in(world, 5))
+	if (one_in(world, 5))
 	{
 		enter(world, ENDING, 0);
 		return;

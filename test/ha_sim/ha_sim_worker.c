@@ -388,8 +388,7 @@ send_health_message(World *world, Server *server)
 {
 	const Worker *worker = &server->worker;
 
-	for (int i = 0; i < worker->input.n_peers && worker->document.format_version >= PGRAFT_SINCE_TIMEOUTS;
-		 i++)
+	for (int i = 0; i < worker->input.n_peers; i++)
 	{
 		Packet	   *packet;
 

@@ -50,7 +50,7 @@ main(void)
 	const uint32 on = PGRAFT_HA_STANDBY_SITES;
 
 	pgraft_ha_document_init(&document);
-	document.format_version = PGRAFT_SINCE_SITES;
+	document.format_version = PGRAFT_MIN_FORMAT_VERSION;
 	document.phase = PGRAFT_HA_STEADY;
 	document.n_members = 1;
 

@@ -84,7 +84,7 @@ begin(void)
 	(void) cluster_elect(cluster);
 	move_leadership(LEADER);
 	begin_quorum(1);
-	document.format_version = PGRAFT_SINCE_FULL_REPORTS;
+	document.format_version = PGRAFT_MIN_FORMAT_VERSION;
 	document.election_timeout = 2 * LEASE_MS;
 	memset(hosts, 0, sizeof(hosts));
 	for (raft_id id = OLD; id <= LEADER; id++)
@@ -224,32 +224,13 @@ test_old_primary(void)
 	begin_epoch(PGRAFT_HA_CAUSE_OPERATOR);
 	is_u64(wait_of(OLD), 0, "an old primary that knows the new epoch vouches for its lease");
 	(void) report(OLD, 1, 200);
-	is_u64(wait_of(SUCCESSOR), 0, "its report ends the wait, which also works for release 1.5");
+	is_u64(wait_of(SUCCESSOR), 0, "its report ends the wait");
 
 	begin();
 	begin_epoch(PGRAFT_HA_CAUSE_REMOVED);
 	(void) announce(OLD, 99, 50);
 	(void) report(OLD, 1, 200);
 	is_u64(wait_of(SUCCESSOR), LEASE_MS, "the report of another server with its id proves nothing");
-}
-
-static void
-test_older_successor(void)
-{
-	Host	   *leader = &hosts[LEADER];
-
-	begin();
-	begin_epoch(PGRAFT_HA_CAUSE_OPERATOR);
-	step(LEADER);
-	(void) report(SUCCESSOR, 1, 201);
-	(void) report(LEADER, 1, 200);
-	(void) promoted(SUCCESSOR, 3, 201, 12);
-	run(LEASE_MS - STEP_MS);
-	ok(!pgraft_policy_may_answer(&leader->policy, &leader->input, SUCCESSOR, cluster->now),
-	   "a successor that has not waited gets no lease from the leader");
-	run(STEP_MS);
-	ok(pgraft_policy_may_answer(&leader->policy, &leader->input, SUCCESSOR, cluster->now),
-	   "it gets one when the old lease has ended");
 }
 
 /* The leader's proposal of a new epoch awaits its commit, and the primary has left the configuration. */
@@ -282,7 +263,6 @@ main(void)
 	test_changes_during_wait();
 	test_last_grant();
 	test_old_primary();
-	test_older_successor();
 	test_removed_while_deposed();
 	cluster_destroy(cluster);
 	return tap_done();

@@ -44,10 +44,7 @@ static const Row rows[] = {
 	{"an order discards writes", NEW, PGRAFT_RESTORE_ALWAYS, 2, BEGAN_AT, 3000, true, PGRAFT_RESTORE_PROPOSE},
 	{"an order expires at the next start", NEW, PGRAFT_RESTORE_ALWAYS, 2, 4000, 3000, true, PGRAFT_RESTORE_TOO_LATE},
 	{"an expired order goes through without writes", NEW, PGRAFT_RESTORE_ALWAYS, 2, 4000, 1000, false, PGRAFT_RESTORE_PROPOSE},
-	{"an unrecorded write cancels the restore", NEW, PGRAFT_RESTORE_ALONE, 2, 0, 0, false, PGRAFT_RESTORE_TOO_LATE},
-	{"older format: the last primary", OLD, PGRAFT_RESTORE_ALONE, 1, 0, 1000, false, PGRAFT_RESTORE_PROPOSE},
-	{"older format: another member", OLD, PGRAFT_RESTORE_ALONE, 2, 0, 1000, false, PGRAFT_RESTORE_TOO_LATE},
-	{"older format: an order", OLD, PGRAFT_RESTORE_ALWAYS, 2, BEGAN_AT, 1000, true, PGRAFT_RESTORE_PROPOSE}
+	{"an unrecorded write cancels the restore", NEW, PGRAFT_RESTORE_ALONE, 2, 0, 0, false, PGRAFT_RESTORE_TOO_LATE}
 };
 
 static PgraftRestoreInput
@@ -114,7 +111,7 @@ test_restarted_primary(void)
 	}
 }
 
-/* An older format version applies FORCE although another member was promoted after it was proposed. */
+/* The stored log of an older format version applies FORCE although another member was promoted after it was proposed. */
 static void
 test_withdrawal(void)
 {
@@ -124,7 +121,6 @@ test_withdrawal(void)
 	begin_failover();
 	pgraft_ha_document_set_format_version(&document, OLD);
 	is_u64(pgraft_restore_step(&input, &command), PGRAFT_RESTORE_PROPOSE, "the last primary proposes during a failover");
-	is_u64(command.as.force.saved_member, PGRAFT_EVERY_MEMBER, "with an older format version, each member is saved");
 	(void) report(2, 1, 500);
 	(void) report(3, 1, 400);
 	(void) promoted(2, 3, 500, 22);

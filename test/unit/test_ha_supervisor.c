@@ -314,7 +314,6 @@ test_withdrawal(void)
 		const char *name;
 	}			cases[] = {
 		{PGRAFT_TURN_NONE, false, "a withdrawal that the leader confirms is not repeated"},
-		{PGRAFT_TURN_UNSUPPORTED, false, "nor is one in a cluster without turns"},
 		{PGRAFT_TURN_UNANSWERED, true, "one that no leader has heard is repeated"},
 		{PGRAFT_TURN_KEEPS_VOTE, true, "so is one whose request is still recorded"},
 		{PGRAFT_TURN_IN_PLACE, true, "and one whose turn was granted meanwhile"},

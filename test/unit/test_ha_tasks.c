@@ -68,7 +68,7 @@ static void
 make_document(const Row *row, int kind)
 {
 	begin_alone((int) strcspn(row->members, "wx"));
-	document.format_version = PGRAFT_SINCE_TASK_TURNS;
+	document.format_version = PGRAFT_MIN_FORMAT_VERSION;
 	document.primary = row->members[SELF - 1] == 'p' ? SELF : 1;
 	if (row->members[SELF - 1] == 'a')
 		(void) plain(PGRAFT_HA_FORCE, SELF);

@@ -117,9 +117,7 @@ test_members(void)
 	PgraftHaMember *third = &document.members[2];
 
 	begin_quorum(1);
-	document.format_version = PGRAFT_SINCE_PREWARM - 1;
-	ok(pgraft_prewarm_role(&document, 1) == PGRAFT_PREWARM_OFF, "nobody prewarms beside older members");
-	document.format_version = PGRAFT_SINCE_PREWARM;
+	document.format_version = PGRAFT_MIN_FORMAT_VERSION;
 	ok(pgraft_prewarm_is_target(&document, 2, 0) && pgraft_prewarm_is_target(&document, 3, 0) &&
 	   !pgraft_prewarm_is_target(&document, 1, 0), "without a named target, equal standbys are targets");
 	third->priority++;

@@ -49,9 +49,6 @@ static const struct
 	},
 	{PGRAFT_REMEDY_CURE_OR_FORCE, "{status} shows the cure.  To promote an unfit member anyway, add --allow-unfit to \"pgraftctl switchover\"."},
 	{PGRAFT_REMEDY_OMIT_TIME, "To switch over now, omit --at."},
-	{PGRAFT_REMEDY_UPGRADE_MEMBERS,
-		"Upgrade pgraft on all members, start them all, and turn off \"pgraft.hold_level\".  {check} shows which versions differ."
-	},
 	{PGRAFT_REMEDY_AWAIT_LOCK, "Wait until its holder releases the lock, or end the \"pgraftctl lock\" that holds it."}
 };
 
