@@ -27,6 +27,7 @@
 
 #include "pgraft/claim.h"
 #include "pgraft/hooks.h"
+#include "pgraft/wal_text.h"
 
 #define DIRECTORY "pg_twophase"
 #define NAME_DIGITS 16			/* the epoch and the ID; 8 before version 17 */
@@ -85,23 +86,22 @@ remove_future_files(bool (*read_checkpoint) (CheckPoint *checkpoint))
 bool
 pgraft_ha_read_first_checkpoint(CheckPoint *checkpoint)
 {
-	const char *label = pgraft_ha_data_is_claimed() ? NULL : pgraft_ha_read_file(PGRAFT_CLAIM_FILE);
-	unsigned int timeline;
-	unsigned int hi;
-	unsigned int lo;
+	const char *text = pgraft_ha_data_is_claimed() ? NULL : pgraft_ha_read_file(PGRAFT_CLAIM_FILE);
+	PgraftBackupLabel label;
 	TimeLineID	newest;
 
-	if (label == NULL)
+	if (text == NULL)
 		return read_control_checkpoint(checkpoint);
-	if (sscanf(label, "START WAL LOCATION: %*X/%*X (file %8X%*s CHECKPOINT LOCATION: %X/%X", &timeline, &hi, &lo) != 3)
+	if (!pgraft_parse_backup_label(text, &label))
 		return false;
 
 	/*
 	 * after a rewind, its segment may exist only under a later timeline's
 	 * name
 	 */
-	for (newest = findNewestTimeLine(timeline); timeline <= newest; timeline++)
-		if (read_record(timeline, (XLogRecPtr) hi << 32 | lo, checkpoint))
+	newest = findNewestTimeLine(label.timeline);
+	for (TimeLineID timeline = label.timeline; timeline <= newest; timeline++)
+		if (read_record(timeline, label.checkpoint, checkpoint))
 			return true;
 	return false;
 }

@@ -27,13 +27,13 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/source.h"
+#include "pgraft/wal_text.h"
 
 #define ANSWER_MS 3000
 
 static bool open_link(PgraftSourceLink *link, const char *conninfo);
 static bool await_socket(PgraftSourceLink *link, int event, raft_time deadline);
 static void record_error(PgraftSourceLink *link, const char *message);
-static XLogRecPtr parse_lsn(const char *text);
 
 /* The role is read first: a server that is promoted in between shows its new timeline. */
 bool
@@ -58,12 +58,12 @@ pgraft_source_poll(PgraftSourceLink *link, const char *source, PgraftSourceHost 
 		host->is_primary = PQgetvalue(role, 0, 0)[0] == 'f';
 		link->has_slot = !PQgetisnull(role, 0, 1);
 		link->is_paused = PQgetvalue(role, 0, 3)[0] == 't';
-		link->slot_lsn = parse_lsn(PQgetvalue(role, 0, 2));
+		link->slot_lsn = pgraft_parse_lsn(PQgetvalue(role, 0, 2));
 		strlcpy(link->sender_host, PQgetvalue(role, 0, 4), sizeof(link->sender_host));
 		link->sender_port = (uint32) strtoul(PQgetvalue(role, 0, 5), NULL, 10);
 		host->system_identifier = strtou64(PQgetvalue(system, 0, 0), NULL, 10);
 		host->timeline = (uint32) strtoul(PQgetvalue(system, 0, 1), NULL, 10);
-		host->lsn = parse_lsn(PQgetvalue(system, 0, 2));
+		host->lsn = pgraft_parse_lsn(PQgetvalue(system, 0, 2));
 	}
 	PQclear(role);
 	PQclear(system);
@@ -150,16 +150,6 @@ record_error(PgraftSourceLink *link, const char *message)
 	strlcpy(link->error, message, Min(strcspn(message, "\n") + 1, sizeof(link->error)));
 }
 
-/* Returns Invalid for a text that is not a position. */
-static XLogRecPtr
-parse_lsn(const char *text)
-{
-	uint32		high;
-	uint32		low;
-
-	return sscanf(text, "%X/%X", &high, &low) == 2 ? (XLogRecPtr) high << 32 | low : InvalidXLogRecPtr;
-}
-
 void
 pgraft_source_close(PgraftSourceLink *link)
 {
@@ -232,26 +222,17 @@ pgraft_source_own_position(const PgraftHaDocument *document)
 			   received_timeline == timeline ? received : InvalidXLogRecPtr);
 }
 
-/* Each line of a history file has a timeline, and the position where the next one begins. */
 bool
 pgraft_source_read_history(PgraftSourceLink *link, TimeLineID timeline, PgraftSourceView *view)
 {
 	PGresult   *file = timeline > 1 ? pgraft_source_query(link, psprintf("TIMELINE_HISTORY %u", timeline)) : NULL;
-	char	   *rest = PQnfields(file) == 2 ? PQgetvalue(file, 0, 1) : NULL;
+	const char *rest = PQntuples(file) == 1 && PQnfields(file) == 2 ? PQgetvalue(file, 0, 1) : "";
 	XLogRecPtr	begin = InvalidXLogRecPtr;
-	char	   *line;
+	XLogRecPtr	end;
+	TimeLineID	parent;
 
-	while ((line = strsep(&rest, "\n")) != NULL)
-	{
-		TimeLineID	parent;
-		uint32		high;
-		uint32		low;
-
-		if (sscanf(line, "%u %X/%X", &parent, &high, &low) != 3)
-			continue;
+	for (; pgraft_next_switch(&rest, &parent, &end); begin = end)
 		pgraft_source_add_fork(view, parent, begin);
-		begin = (XLogRecPtr) high << 32 | low;
-	}
 	PQclear(file);
 	pgraft_source_add_fork(view, timeline, begin);
 	return timeline == 1 || view->n_forks > 1;

@@ -403,9 +403,6 @@ typedef struct CtlHistory
 	const char *text;			/* of its history file */
 } CtlHistory;
 
-/* Reads the next entry of a history file: a timeline, and where it ends.  Returns false if there is none. */
-extern bool ctl_next_switch(const char **text, uint32 *timeline, uint64 *lsn);
-
 /* Returns where a history's own timeline begins, or 0. */
 extern uint64 ctl_last_fork(const char *text);
 

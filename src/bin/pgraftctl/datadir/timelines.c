@@ -14,33 +14,13 @@
 
 #include "access/xlog_internal.h"
 
+#include "pgraft/wal_text.h"
+
 #include "datadir/datadir.h"
 
 #define NO_TARGET "no recovery target specified"
 
 static void next_timeline(CtlHistory *rest, uint32 *timeline, uint64 *end);
-
-bool
-ctl_next_switch(const char **text, uint32 *timeline, uint64 *lsn)
-{
-	while (**text != '\0')
-	{
-		const char *line = *text;
-		uint32		number;
-		uint32		high;
-		uint32		low;
-
-		*text += strcspn(line, "\n");
-		*text += **text == '\n';
-		if (*line != '\n' && sscanf(line, "%u %X/%X", &number, &high, &low) == 3)
-		{
-			*timeline = number;
-			*lsn = (uint64) high << 32 | low;
-			return true;
-		}
-	}
-	return false;
-}
 
 uint64
 ctl_last_fork(const char *text)
@@ -48,7 +28,7 @@ ctl_last_fork(const char *text)
 	uint32		parent;
 	uint64		fork = 0;
 
-	while (ctl_next_switch(&text, &parent, &fork))
+	while (pgraft_next_switch(&text, &parent, &fork))
 		continue;
 	return fork;
 }
@@ -85,7 +65,7 @@ ctl_ends_at_target(const char *text)
 static void
 next_timeline(CtlHistory *rest, uint32 *timeline, uint64 *end)
 {
-	if (ctl_next_switch(&rest->text, timeline, end))
+	if (pgraft_next_switch(&rest->text, timeline, end))
 		return;
 	*timeline = rest->timeline;
 	*end = PG_UINT64_MAX;
@@ -178,10 +158,9 @@ ctl_serves_segment(CtlHistory history, uint32 timeline, uint64 segment, int segm
 uint64
 ctl_recovery_start(const char *directory, const ControlFileData *control)
 {
-	uint32		high;
-	uint32		low;
+	PgraftBackupLabel label;
 
-	if (sscanf(ctl_read_or_empty(psprintf("%s/backup_label", directory)), "START WAL LOCATION: %X/%X", &high, &low) == 2)
-		return (uint64) high << 32 | low;
+	if (pgraft_parse_backup_label(ctl_read_or_empty(psprintf("%s/backup_label", directory)), &label))
+		return label.start;
 	return control->checkPointCopy.redo;
 }

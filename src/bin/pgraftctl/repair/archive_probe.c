@@ -18,6 +18,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pgraft/wal_text.h"
+
 #include "repair/repair.h"
 #include "util/spawn.h"
 
@@ -104,9 +106,9 @@ read_fork(const char *data_directory, uint32 timeline, uint32 *former, uint64 *f
 	const char *rest = history;
 	uint64		lsn;
 
-	while (ctl_next_switch(&rest, former, &lsn))
+	while (pgraft_next_switch(&rest, former, &lsn))
 		*fork = lsn;
-	while (ctl_next_switch(&history, former, &lsn) && lsn <= *fork)
+	while (pgraft_next_switch(&history, former, &lsn) && lsn <= *fork)
 		;
 	return *fork != 0;
 }
@@ -174,7 +176,7 @@ find_later_timeline(const char *data_directory, uint32 known)
 		uint32		parent = 0;
 		uint64		fork;
 
-		if (ctl_next_switch(&history, &parent, &fork))
+		if (pgraft_next_switch(&history, &parent, &fork))
 			last = next;
 		if (parent != 0)
 			later = next;

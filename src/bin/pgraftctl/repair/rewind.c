@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "pgraft/copy.h"
+#include "pgraft/wal_text.h"
 
 #include "datadir/datadir.h"
 #include "repair/repair.h"
@@ -179,11 +180,12 @@ was_rewound(const char *copy, const char *data_directory, const char *conninfo, 
 static char *
 find_missing_start(const char *copy, const char *label)
 {
-	char		first[25] = "";
+	PgraftBackupLabel parsed;
+	const char *first = parsed.first_segment;
 	char	  **names;
 	bool		found = false;
 
-	(void) sscanf(label, "START WAL LOCATION: %*X/%*X (file %24s", first);
+	(void) pgraft_parse_backup_label(label, &parsed);
 
 	/* of any timeline: the label names that of the checkpoint record */
 	names = ctl_list_directory(ctl_paths(copy)->wal);

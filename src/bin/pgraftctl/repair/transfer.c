@@ -20,6 +20,8 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "pgraft/wal_text.h"
+
 #include "repair/repair.h"
 #include "util/spawn.h"
 
@@ -243,15 +245,12 @@ ctl_identify_source(const char *conninfo, CtlSourceWal *wal)
 {
 	PGconn	   *connection = ctl_connect_sender(conninfo);
 	PGresult   *result = ctl_try_query(connection, "IDENTIFY_SYSTEM", 0, NULL, CTL_LONG_SECONDS);
-	uint32		high;
-	uint32		low;
 
 	memset(wal, 0, sizeof(*wal));
-	if (PQntuples(result) == 1 && sscanf(PQgetvalue(result, 0, 2), "%X/%X", &high, &low) == 2)
+	if (PQntuples(result) == 1 && (wal->end = pgraft_parse_lsn(PQgetvalue(result, 0, 2))) != 0)
 	{
 		wal->system_identifier = strtou64(PQgetvalue(result, 0, 0), NULL, 10);
 		wal->history.timeline = (uint32) strtoul(PQgetvalue(result, 0, 1), NULL, 10);
-		wal->end = (uint64) high << 32 | low;
 	}
 	else
 		pg_log_warning("could not query the WAL position of the primary: %s", ctl_reason(connection));

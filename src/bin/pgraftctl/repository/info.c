@@ -14,6 +14,8 @@
 
 #include "common/string.h"
 
+#include "pgraft/wal_text.h"
+
 #include "repository/repository.h"
 
 /* The status codes of a repository */
@@ -38,7 +40,6 @@ static void take_value(void *arg, const char *path, const char *value);
 static void take_backup_field(Scan *scan, const char *field, const char *value);
 static void take_database(Scan *scan, int version);
 static void take_status(Scan *scan, const char *message);
-static uint64 read_lsn(const char *text);
 
 CtlStanza
 ctl_parse_stanza(const char *output)
@@ -112,9 +113,9 @@ take_backup_field(Scan *scan, const char *field, const char *value)
 	else if (strcmp(field, "info/size") == 0)
 		backup->size = strtou64(value, NULL, 10);
 	else if (strcmp(field, "lsn/start") == 0)
-		backup->start_lsn = read_lsn(value);
+		backup->start_lsn = pgraft_parse_lsn(value);
 	else if (strcmp(field, "lsn/stop") == 0)
-		backup->stop_lsn = read_lsn(value);
+		backup->stop_lsn = pgraft_parse_lsn(value);
 	else if (strcmp(field, "timestamp/stop") == 0)
 		backup->stop_time = (time_t) strtoi64(value, NULL, 10);
 	else if (strcmp(field, "label") == 0)
@@ -162,13 +163,4 @@ take_status(Scan *scan, const char *message)
 		stanza->error = status.error = pg_strdup(message);
 	stanza->has_backup |= scan->status == INFO_OK;
 	ctl_append(stanza->repositories, stanza->n_repositories, status);
-}
-
-static uint64
-read_lsn(const char *text)
-{
-	uint32		high;
-	uint32		low;
-
-	return sscanf(text, "%X/%X", &high, &low) == 2 ? (uint64) high << 32 | low : 0;
 }

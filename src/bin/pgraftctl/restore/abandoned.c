@@ -16,6 +16,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/wal_text.h"
+
 #include "cluster/cluster.h"
 #include "restore/restore.h"
 
@@ -47,7 +49,7 @@ ctl_check_followed_timeline(const char *data_directory, uint32 timeline, bool al
 	uint64		fork;
 	uint64		end = ctl_last_fork(history);
 
-	for (const char *line = history; is_right && ctl_next_switch(&rest, &parent, &fork); line = rest)
+	for (const char *line = history; is_right && pgraft_next_switch(&rest, &parent, &fork); line = rest)
 	{
 		if (previous != NULL)
 			is_right = check_fork(connection, data_directory, parent, previous, allows_loss);

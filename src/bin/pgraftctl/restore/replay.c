@@ -228,11 +228,11 @@ check_repetition(CtlReplay *replay)
 {
 	const char *history = ctl_read_or_empty(psprintf("%s/pg_wal/%08X.history", replay->directory, new_timeline(replay)));
 
-	/* the last field has the time of the first commit that was left out */
-	const char *reason = strrchr(history, '\t');
+	/* the reason has the time of the first commit that was left out */
+	const char *reason = ctl_last_reason(history);
 
 	if (!replay->replaces_source || replay->allows_loss || reason == NULL ||
-		strstr(replay->recovery.later_restores, reason) == NULL)
+		strstr(replay->recovery.later_restores, psprintf("\t%s\n", reason)) == NULL)
 		return true;
 	replay->is_refused = true;
 	pg_log_error("the cluster was already restored to this point, and has run since");

@@ -1,0 +1,55 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_ctl_datadir.c
+ *	  The readers of PostgreSQL's formats, and files that cannot be read.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  test/unit/test_ctl_datadir.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "pgraft/archive_files.h"
+#include "pgraft/claim.h"
+#include "pgraft/wal_text.h"
+
+#include "datadir/datadir.h"
+
+#include "tap.h"
+
+#define LABEL "START WAL LOCATION: 1/A2000028 (file 0000000B00000001000000A2)\nCHECKPOINT LOCATION: 1/A2000060\n"
+
+static void
+test_texts(void)
+{
+	const char *history = "1\t0/3000158\tno recovery target specified\n\n# note\n" PGRAFT_PLACEHOLDER "3\t1A/0\tat restore point \"a\"";
+	PgraftBackupLabel label;
+	uint32		timeline;
+	uint64		lsn;
+
+	is_u64(pgraft_parse_lsn("16/B374D848"), UINT64CONST(0x16B374D848), "a position is read");
+	is_u64(pgraft_parse_lsn("0/03000028"), 0x3000028, "a position can have leading zeros, as in PostgreSQL 19");
+	is_u64(pgraft_parse_lsn("16"), 0, "half of a position is none");
+	ok(pgraft_next_switch(&history, &timeline, &lsn) && timeline == 1 && lsn == 0x3000158, "the first entry of a history is read");
+	ok(pgraft_next_switch(&history, &timeline, &lsn) && timeline == 0 && lsn == 0,
+	   "blank lines and comments are skipped, but a placeholder is an entry");
+	ok(pgraft_next_switch(&history, &timeline, &lsn) && timeline == 3 && lsn == UINT64CONST(0x1A00000000),
+	   "the last entry needs no newline");
+	ok(!pgraft_next_switch(&history, &timeline, &lsn) && timeline == 3, "the end of a history changes nothing");
+	ok(pgraft_parse_backup_label(LABEL "BACKUP METHOD: streamed\n", &label) && label.timeline == 11 &&
+	   label.start == UINT64CONST(0x1A2000028) && label.checkpoint == UINT64CONST(0x1A2000060) &&
+	   strcmp(label.first_segment, "0000000B00000001000000A2") == 0, "a backup label is read");
+	ok(!pgraft_parse_backup_label(PGRAFT_CLAIM_WORDS, &label), "a claim is no backup label");
+}
+
+int
+main(int argc, char **argv)
+{
+	(void) argc;
+	pg_logging_init(argv[0]);
+	test_texts();
+	return tap_done();
+}
