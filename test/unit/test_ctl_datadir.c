@@ -12,12 +12,16 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "pgraft/archive_files.h"
 #include "pgraft/claim.h"
 #include "pgraft/wal_text.h"
 
 #include "datadir/datadir.h"
 
+#include "messages.h"
 #include "tap.h"
 
 #define LABEL "START WAL LOCATION: 1/A2000028 (file 0000000B00000001000000A2)\nCHECKPOINT LOCATION: 1/A2000060\n"
@@ -45,11 +49,57 @@ test_texts(void)
 	ok(!pgraft_parse_backup_label(PGRAFT_CLAIM_WORDS, &label), "a claim is no backup label");
 }
 
+/* Checks a call that has run since catch_messages(). */
+static void
+has_failed(bool result, const char *message, const char *what)
+{
+	const char *said = caught_messages();
+
+	if (!ok(!result && strstr(said, message) != NULL, "%s", what))
+		printf("# %s\n", said);
+}
+
+/* A directory in the place of a file cannot be read, even by root. */
+static void
+make_unreadable(const char *path)
+{
+	(void) unlink(path);
+	if (mkdir(path, 0700) != 0)
+		pg_fatal("could not create directory \"%s\": %m", path);
+}
+
+static void
+test_control_file(void)
+{
+	const char *path = "data/" CTL_CONTROL_FILE;
+	ControlFileData control;
+	uint64		id = 1;
+
+	ok(ctl_read_system_id(path, &id) && id == 0, "a directory without a control file has no system identifier");
+	ctl_exit_unless(ctl_write_file(path, "AAAAAAAA of another version", 0600));
+	ok(ctl_read_system_id(path, &id) && id == UINT64CONST(0x4141414141414141), "the identifier needs no valid checksum");
+	ok(ctl_read_control("data", &control) == CTL_CONTROL_DAMAGED, "the other fields of that file are not used");
+	ctl_exit_unless(ctl_write_file(path, "AAAA", 0600));
+	catch_messages();
+	has_failed(ctl_read_system_id(path, &id), "is damaged", "a truncated control file is not absent");
+	make_unreadable(path);
+	catch_messages();
+	has_failed(ctl_read_system_id(path, &id), "could not read", "an unreadable control file is not absent");
+	ok(ctl_read_control("data", &control) == CTL_CONTROL_UNREADABLE, "an unreadable control file is not damaged");
+}
+
 int
 main(int argc, char **argv)
 {
+	char		directory[] = "/tmp/pgraft-datadir.XXXXXX";
+
 	(void) argc;
 	pg_logging_init(argv[0]);
+	if (mkdtemp(directory) == NULL || chdir(directory) != 0 || mkdir("data", 0700) != 0 ||
+		mkdir("data/global", 0700) != 0 || mkdir("data/pg_wal", 0700) != 0)
+		pg_fatal("could not create a directory: %m");
 	test_texts();
+	test_control_file();
+	(void) ctl_remove_tree(directory);
 	return tap_done();
 }

@@ -20,7 +20,6 @@
  */
 #include "pgraftctl.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -32,25 +31,6 @@
 static bool has_damaged_version(const char *data_directory);
 static bool is_missing(const char *data_directory, const char *name);
 static bool is_unmounted(const char *directory, const char *name);
-
-CtlControlState
-ctl_read_control(const char *data_directory, ControlFileData *control)
-{
-	const char *path = ctl_paths(data_directory)->control_file;
-	int			fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t		length = fd >= 0 ? read(fd, control, sizeof(*control)) : -1;
-	bool		unreadable = length < 0 && errno != ENOENT;
-	pg_crc32c	crc;
-
-	if (fd >= 0)
-		close(fd);
-	if (length != (ssize_t) sizeof(*control))
-		return unreadable ? CTL_CONTROL_UNREADABLE : CTL_CONTROL_DAMAGED;
-	INIT_CRC32C(crc);
-	COMP_CRC32C(crc, control, offsetof(ControlFileData, crc));
-	FIN_CRC32C(crc);
-	return EQ_CRC32C(crc, control->crc) ? CTL_CONTROL_GOOD : CTL_CONTROL_DAMAGED;
-}
 
 char *
 ctl_find_damage(const char *data_directory, const char *consensus_directory)

@@ -565,7 +565,7 @@ extern bool ctl_unstage_dump(const char *directory);
 /* Flushes a data directory with its WAL and its tablespaces.  Returns false after an error message. */
 extern bool ctl_flush_data(const char *data_directory);
 
-/* ---- damage.c ---- */
+/* ---- control.c ---- */
 
 typedef enum CtlControlState
 {
@@ -574,6 +574,17 @@ typedef enum CtlControlState
 	CTL_CONTROL_UNREADABLE		/* as after a change of permissions */
 } CtlControlState;
 
+/* Reads pg_control of this major version.  Unlike get_controlfile(), it never exits. */
+extern CtlControlState ctl_read_control(const char *data_directory, ControlFileData *control);
+
+/*
+ * Reads the system identifier from a control file of any major version, or sets it to 0 if the file does not
+ * exist.  Returns false after an error message if the file cannot be read.
+ */
+extern bool ctl_read_system_id(const char *control_file, uint64 *id);
+
+/* ---- damage.c ---- */
+
 /* The copies that replaced damaged data. */
 typedef struct CtlCopies
 {
@@ -581,9 +592,6 @@ typedef struct CtlCopies
 	bool		in_vain;		/* the server has not streamed from the
 								 * primary since the last one */
 } CtlCopies;
-
-/* Reads pg_control of a stopped server.  Unlike get_controlfile(), it never exits. */
-extern CtlControlState ctl_read_control(const char *data_directory, ControlFileData *control);
 
 /*
  * Returns the damage that has made the server fail, as text for a message, or NULL if none is known.  It

@@ -24,7 +24,6 @@
 
 #include "catalog/catversion.h"
 #include "catalog/pg_control.h"
-#include "common/controldata_utils.h"
 #include "pgraft/claim.h"
 
 #include "provision/provision.h"
@@ -279,14 +278,14 @@ check_data(CtlJoin *join, PGconn *connection)
 	const CtlOptions *options = join->options;
 	const char *directory = join->directory;
 	const char *parameters[2];
-	ControlFileData *control;
-	bool		good;
+	uint64		system_id;
 	bool		same_database;
 
+	if (!ctl_read_system_id(ctl_paths(directory)->control_file, &system_id))
+		return false;
 	if (!ctl_exists(directory, CTL_CONTROL_FILE))
 		return true;
-	control = get_controlfile(directory, &good);
-	parameters[0] = psprintf("%llu", (unsigned long long) control->system_identifier);
+	parameters[0] = psprintf("%llu", (unsigned long long) system_id);
 	parameters[1] = recorded_cluster(directory);
 	same_database = is_true(connection, "SELECT system_identifier = $1::numeric FROM pg_catalog.pg_control_system()",
 							1, parameters);

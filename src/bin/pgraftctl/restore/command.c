@@ -22,9 +22,6 @@
 
 #include <unistd.h>
 
-#include "catalog/pg_control.h"
-#include "common/controldata_utils.h"
-
 #include "cli/cli.h"
 #include "cluster/release.h"
 #include "repair/repair.h"
@@ -254,7 +251,7 @@ find_restored(const char *data_directory, uint32 *timeline)
 	bool		running = ctl_server_is_running(data_directory);
 	bool		follows = running && ctl_exists(data_directory, "standby.signal");
 	CtlOwn		own;
-	bool		good;
+	ControlFileData control = {0};
 
 	*timeline = 0;
 	if (!follows && ctl_exists(data_directory, "recovery.signal"))
@@ -262,8 +259,9 @@ find_restored(const char *data_directory, uint32 *timeline)
 	memset(&own, 0, sizeof(own));
 	if (running)
 		ctl_poll_own(data_directory, &own);
-	*timeline = own.timeline != 0 ? own.timeline :
-		get_controlfile(data_directory, &good)->checkPointCopy.ThisTimeLineID;
+	if (own.timeline == 0 && ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
+		pg_fatal("file \"%s\" is missing, unreadable or damaged", ctl_paths(data_directory)->control_file);
+	*timeline = own.timeline != 0 ? own.timeline : control.checkPointCopy.ThisTimeLineID;
 	if (unchecked_timeline(data_directory) != 0)
 		*timeline = unchecked_timeline(data_directory);
 	return ctl_was_restored(data_directory, *timeline) || *timeline == unchecked_timeline(data_directory);

@@ -33,7 +33,6 @@ static bool confirm_loss(const CtlOptions *options, PGconn *connection, const Ct
 static int	await_promotion(const CtlOptions *options, const char *request);
 static int	follow_back(const CtlOptions *options, CtlUpgrade *upgrade);
 static bool primary_has_gone_back(const CtlOptions *options, const CtlUpgrade *upgrade);
-static uint64 old_identifier(const char *old_directory);
 
 int
 ctl_go_back(const CtlOptions *options, CtlUpgrade *upgrade)
@@ -251,30 +250,15 @@ primary_has_gone_back(const CtlOptions *there, const CtlUpgrade *upgrade)
 	CtlSource	source;
 	bool		is_found = ctl_find_source(there, there->timeout_seconds, false, &source);
 	uint64		identifier = is_found ? ctl_system_identifier(source.connection) : 0;
+	uint64		old_identifier;
 
 	ctl_forget_source(&source);
-	if (identifier != 0 && identifier == old_identifier(upgrade->directory))
+	if (!ctl_read_system_id(psprintf("%s.old", ctl_paths(upgrade->directory)->control_file), &old_identifier))
+		return false;
+	if (identifier != 0 && identifier == old_identifier)
 		return true;
 	if (is_found)
 		pg_log_error("the cluster has not been rolled back to the old version");
 	pg_log_error_hint("First run \"pgraftctl upgrade --back\" on a member that still runs PostgreSQL %s.  Without one, restore a backup.", upgrade->old_major);
 	return false;
-}
-
-/*
- * Returns the system identifier of the database that an upgrade has left, or 0.  Every pg_control begins
- * with it.
- */
-static uint64
-old_identifier(const char *old_directory)
-{
-	FILE	   *file = fopen(psprintf("%s.old", ctl_paths(old_directory)->control_file), "rb");
-	uint64		identifier = 0;
-
-	if (file == NULL)
-		return 0;
-	if (fread(&identifier, sizeof(identifier), 1, file) != 1)
-		identifier = 0;
-	fclose(file);
-	return identifier;
 }
