@@ -49,6 +49,7 @@
 #include "storage/shmem.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/state_file.h"
 
 #define ASIDE "pgsql_tmp.pgraft"
 #define LIST_FILE "base/" ASIDE
@@ -317,21 +318,21 @@ discard_unlogged(void)
  * ----------------------------------------------------------------
  */
 
-/* Returns the palloc'd contents of the list, or "" if there is none. */
+/*
+ * Returns the palloc'd contents of the list, or "" if there is none.  Raises an error if it cannot be read,
+ * because only the list leads to the files that are set aside.
+ */
 static char *
 read_list(void)
 {
-	StringInfoData text;
-	char		piece[4096];
-	size_t		n;
-	FILE	   *file = AllocateFile(LIST_FILE, "r");
+	PgraftError error;
+	char	   *text = pgraft_read_state_file(LIST_FILE, &error);
 
-	initStringInfo(&text);
-	while (file != NULL && (n = fread(piece, 1, sizeof(piece), file)) > 0)
-		appendBinaryStringInfo(&text, piece, (int) n);
-	if (file != NULL)
-		FreeFile(file);
-	return text.data;
+	if (error.code != PGRAFT_OK)
+		ereport(ERROR,
+				(errcode_for_file_access(),
+				 errmsg("%s", error.message)));
+	return text != NULL ? text : pstrdup("");
 }
 
 /* Calls `act` for each relation in the list. */

@@ -133,6 +133,11 @@ sub lost_password_file
 		'join of a member that has lost its password file');
 	command_ok([ 'psql', '-Xw', '-c', 'IDENTIFY_SYSTEM', "host=127.0.0.1 port=$port{1} user=pgraft_node2 passfile=$data{2}.pgpass replication=true" ],
 		'the member can log in to the primary again');
+
+	chmod(0, "$data{2}/pg_replslot/pgraft.member") or die "could not change the mode: $!";
+	refused([ 'join', member_options(2), '--from', $from ], 1, qr{could not open file ".*pg_replslot/pgraft\.member"},
+		'join of data whose cluster cannot be read');
+	chmod(0600, "$data{2}/pg_replslot/pgraft.member") or die "could not change the mode: $!";
 	return;
 }
 

@@ -38,7 +38,14 @@ refused([ $_, @server ], 1, qr/is working on/, "$_ during a repair") for qw(star
 close($lock);
 append_to_file("$data{1}/start.conf", "# auto\ndisabled\n");
 refused([ 'start', @server ], 1, qr/is disabled/, 'start of a disabled cluster');
+chmod(0, "$data{1}/start.conf") or die "could not change the mode: $!";
+refused([ 'start', @server ], 1, qr/could not open file ".*start\.conf"/, 'start with an unreadable start.conf');
 unlink("$data{1}/start.conf");
+my $unlogged = "$data{1}/base/pgsql_tmp.pgraft";
+append_to_file($unlogged, "1\n");
+chmod(0, $unlogged) or die "could not change the mode: $!";
+refused([ 'start', @server ], 1, qr{could not open file "base/pgsql_tmp.pgraft"}, 'start with an unreadable list of unlogged tables');
+unlink($unlogged);
 for my $case ([ "work_mem = 'much'", qr/invalid value for parameter "work_mem"/ ],
 	[ "logging_collector = on\nhba_file = 'nowhere'", qr/could not open .*nowhere/ ])
 {

@@ -20,6 +20,7 @@
 #include "pgraft/wal_text.h"
 
 #include "datadir/datadir.h"
+#include "restore/restore.h"
 
 #include "messages.h"
 #include "tap.h"
@@ -88,6 +89,21 @@ test_control_file(void)
 	ok(ctl_read_control("data", &control) == CTL_CONTROL_UNREADABLE, "an unreadable control file is not damaged");
 }
 
+static void
+test_history_file(void)
+{
+	const char *path = "data/pg_wal/0000000A.history";
+	const char *text;
+
+	ok(ctl_read_own_history("data", 1, &text) && text[0] == '\0', "the first timeline has an empty history");
+	ctl_exit_unless(ctl_write_file(path, "9\t0/30\tno recovery target specified\n", 0600));
+	ok(ctl_read_own_history("data", 10, &text) && ctl_last_fork(text) == 0x30, "a history file is found by its timeline");
+	make_unreadable(path);
+	catch_messages();
+	has_failed(ctl_check_followed_timeline("data", 10, false), "could not read file \"data/pg_wal/0000000A.history\"",
+			   "a restore whose history cannot be read does not pass for one without forks");
+}
+
 int
 main(int argc, char **argv)
 {
@@ -100,6 +116,7 @@ main(int argc, char **argv)
 		pg_fatal("could not create a directory: %m");
 	test_texts();
 	test_control_file();
+	test_history_file();
 	(void) ctl_remove_tree(directory);
 	return tap_done();
 }

@@ -403,6 +403,9 @@ typedef struct CtlHistory
 	const char *text;			/* of its history file */
 } CtlHistory;
 
+/* Reads a timeline's history file, as ctl_read_if_present() does.  Timeline 1 has none. */
+extern bool ctl_read_own_history(const char *data_directory, uint32 timeline, const char **text);
+
 /* Returns where a history's own timeline begins, or 0. */
 extern uint64 ctl_last_fork(const char *text);
 

@@ -36,7 +36,6 @@ static char *without_inherited(const CtlMemberSpec *spec, char *settings);
 static bool has_value(const CtlConfLine *line, const char *value);
 static char *needed_settings(const char *data_directory);
 static bool is_own(const CtlMemberSpec *spec);
-static bool read_if_present(const char *path, const char **text);
 static bool write_if_changed(const char *path, const char *old, const char *text);
 
 char *
@@ -295,7 +294,7 @@ ctl_write_configuration(const CtlMemberSpec *spec)
 	if (access(own, F_OK) != 0)
 		text = psprintf("%s%s%s", text, spec->limits != NULL ? spec->limits : "",
 						needed_settings(spec->data_directory));
-	if (!read_if_present(own, &files.member) || !read_if_present(automatic, &files.automatic) ||
+	if (!ctl_read_if_present(own, &files.member) || !ctl_read_if_present(automatic, &files.automatic) ||
 		!ctl_read_file(main_file, &old))
 		return false;
 	request.wanted = text;
@@ -320,19 +319,11 @@ ctl_inherit_settings(const CtlMemberSpec *spec, CtlOrigin origin)
 	const char *path = ctl_paths(spec->data_directory)->auto_conf;
 	const char *text;
 
-	return read_if_present(path, &text) &&
+	return ctl_read_if_present(path, &text) &&
 		write_if_changed(path, text,
 						 ctl_conf_inherit(text, origin,
 										  spec->certificates == NULL &&
 										  ctl_has_certificate(spec, text)));
-}
-
-/* Reads a file, which counts as empty if it is absent.  Returns false after an error message. */
-static bool
-read_if_present(const char *path, const char **text)
-{
-	*text = "";
-	return (access(path, F_OK) != 0 && errno == ENOENT) || ctl_read_file(path, (char **) text);
 }
 
 static bool

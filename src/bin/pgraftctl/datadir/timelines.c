@@ -22,6 +22,12 @@
 
 static void next_timeline(CtlHistory *rest, uint32 *timeline, uint64 *end);
 
+bool
+ctl_read_own_history(const char *data_directory, uint32 timeline, const char **text)
+{
+	return ctl_read_if_present(psprintf("%s/pg_wal/%08X.history", data_directory, timeline), text);
+}
+
 uint64
 ctl_last_fork(const char *text)
 {

@@ -24,11 +24,14 @@ bool
 ctl_check_bundle_age(const CtlApply *apply, PGconn *primary)
 {
 	CtlFacts   *facts = apply->facts;
-	const char *of_machine = facts->database != CTL_DATABASE_UNUSED ? ctl_read_or_empty(CTL_APPLIED_MANIFEST) : "";
+	const char *of_machine = "";
 	const char *of_cluster = primary != NULL ?
 		ctl_stored(primary, CTL_MANIFEST_KEY) : read_local_record(apply);
-	CtlObjection objection = ctl_find_objection(&apply->bundle, of_machine, of_cluster);
+	CtlObjection objection;
 
+	if (facts->database != CTL_DATABASE_UNUSED && !ctl_read_if_present(CTL_APPLIED_MANIFEST, &of_machine))
+		return false;
+	objection = ctl_find_objection(&apply->bundle, of_machine, of_cluster);
 	facts->is_outdated =
 		ctl_compare_manifests(apply->bundle.parts[CTL_PART_MANIFEST], of_cluster) == CTL_OLDER;
 	if (primary != NULL && of_cluster[0] == '\0' && facts->database != CTL_DATABASE_MEMBER &&

@@ -18,6 +18,7 @@
 #define REPLACE_OPTION " --restore replace"
 
 static char *marker_text(const CtlApply *apply);
+static const char *read_marker(const CtlApply *apply);
 static char *marker_path(const CtlApply *apply);
 
 char *
@@ -37,7 +38,7 @@ ctl_restore_arguments(const CtlApply *apply)
 CtlIntent
 ctl_unfinished_restore(const CtlApply *apply)
 {
-	const char *begun = ctl_read_or_empty(marker_path(apply));
+	const char *begun = read_marker(apply);
 
 	return begun[0] == '\0' ? CTL_MAY_JOIN :
 		strncmp(begun, REPLACE_OPTION, strlen(REPLACE_OPTION)) == 0 ? CTL_MAY_REPLACE : CTL_MAY_COPY;
@@ -46,7 +47,7 @@ ctl_unfinished_restore(const CtlApply *apply)
 bool
 ctl_check_same_restore(const CtlApply *apply)
 {
-	const char *begun = ctl_read_or_empty(marker_path(apply));
+	const char *begun = read_marker(apply);
 
 	if (begun[0] == '\0' && apply->facts->database == CTL_DATABASE_FOUNDING)
 		return ctl_fail("this machine has begun to create an empty cluster; rebuild it before a restore");
@@ -78,6 +79,16 @@ marker_text(const CtlApply *apply)
 	const char *from = apply->restore.from;
 
 	return psprintf("%s%s\n", ctl_restore_arguments(apply), from != NULL ? psprintf(" --from %s", ctl_shell_word(from)) : "");
+}
+
+/* Returns the options of the restore that has begun, or "".  Exits if the marker cannot be read. */
+static const char *
+read_marker(const CtlApply *apply)
+{
+	const char *text;
+
+	ctl_exit_unless(ctl_read_if_present(marker_path(apply), &text));
+	return text;
 }
 
 static char *

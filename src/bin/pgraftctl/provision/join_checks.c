@@ -42,7 +42,7 @@ static bool check_cluster(CtlOptions *options, PGconn *connection);
 static bool check_identity(CtlJoin *join, PGconn *connection);
 static bool check_data(CtlJoin *join, PGconn *connection);
 static bool check_witness_data(CtlJoin *join, bool same_database);
-static char *recorded_cluster(const char *data_directory);
+static char *recorded_cluster(const char *marker);
 static bool check_name_and_address(const CtlJoin *join, PGconn *connection);
 static bool find_living_member(const CtlJoin *join, PGconn *connection);
 static char *free_id(PGconn *connection);
@@ -278,6 +278,7 @@ check_data(CtlJoin *join, PGconn *connection)
 	const CtlOptions *options = join->options;
 	const char *directory = join->directory;
 	const char *parameters[2];
+	const char *marker;
 	uint64		system_id;
 	bool		same_database;
 
@@ -286,7 +287,9 @@ check_data(CtlJoin *join, PGconn *connection)
 	if (!ctl_exists(directory, CTL_CONTROL_FILE))
 		return true;
 	parameters[0] = psprintf("%llu", (unsigned long long) system_id);
-	parameters[1] = recorded_cluster(directory);
+	if (!ctl_read_if_present(ctl_paths(directory)->member_marker, &marker))
+		return false;
+	parameters[1] = recorded_cluster(marker);
 	same_database = is_true(connection, "SELECT system_identifier = $1::numeric FROM pg_catalog.pg_control_system()",
 							1, parameters);
 	if (join->is_witness)
@@ -328,14 +331,13 @@ check_witness_data(CtlJoin *join, bool same_database)
 	return true;
 }
 
-/* The number of the cluster that a data directory belongs to; NULL = none. */
+/* Returns the number of the cluster in the text of a data directory's marker, or NULL. */
 static char *
-recorded_cluster(const char *data_directory)
+recorded_cluster(const char *marker)
 {
-	char	   *text = ctl_read_or_empty(ctl_paths(data_directory)->member_marker);
 	char		recorded[32];
 
-	return sscanf(text, "%*[^\n] %31[0-9a-f]", recorded) == 1 ? pg_strdup(recorded) : NULL;
+	return sscanf(marker, "%*[^\n] %31[0-9a-f]", recorded) == 1 ? pg_strdup(recorded) : NULL;
 }
 
 /* Name and address: no other member has them, but one that this server is no longer to be. */

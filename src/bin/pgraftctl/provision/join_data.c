@@ -253,14 +253,16 @@ void
 ctl_discard_half_restore(const char *data_directory)
 {
 	char	  **names;
+	const char *marker;
 	bool		keeps_wal;
 
 	if (!ctl_has_half_restore(data_directory) || ctl_server_is_running(data_directory))
 		return;
+	ctl_exit_unless(ctl_read_if_present(psprintf(CTL_FILLING, data_directory), &marker));
 	pg_log_info("removing what an unfinished restore has left in \"%s\"", data_directory);
 
 	/* a link that the backup has brought may lead to another server's WAL */
-	keeps_wal = ctl_has_line(ctl_read_or_empty(psprintf(CTL_FILLING, data_directory)), OWN_WAL);
+	keeps_wal = ctl_has_line(marker, OWN_WAL);
 	if (keeps_wal)
 		ctl_empty_disk(ctl_paths(data_directory)->wal, NULL);
 	names = ctl_list_directory(data_directory);

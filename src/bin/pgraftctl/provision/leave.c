@@ -286,10 +286,13 @@ remove_slot_copies(const char *data_directory)
 	for (char **name = names; *name != NULL && done; name++)
 	{
 		char	   *slot = psprintf("%s/%s", ctl_paths(data_directory)->slots, *name);
-		char		kind = ctl_read_or_empty(psprintf("%s/" PGRAFT_SLOT_MARKER, slot))[0];
+		const char *marker = "";
+
+		if (strchr(*name, '.') == NULL)
+			done = ctl_read_if_present(psprintf("%s/" PGRAFT_SLOT_MARKER, slot), &marker);
 
 		/* the server removes a directory with this ending when it starts */
-		if (kind != '\0' && kind != PGRAFT_SLOT_LOCAL && strchr(*name, '.') == NULL)
+		if (marker[0] != '\0' && marker[0] != PGRAFT_SLOT_LOCAL)
 			done = ctl_move_tree(slot, psprintf("%s.tmp", slot));
 	}
 	ctl_free_list(names);

@@ -97,15 +97,17 @@ ctl_find_archive_gap(const char *data_directory, uint32 timeline, uint64 *end, c
 
 /*
  * Reads where the timeline begins, and which one has the WAL there.  That need not be its parent: PostgreSQL
- * names the timeline that recovery was heading for.
+ * names the timeline that recovery was heading for.  Exits if the history cannot be read.
  */
 static bool
 read_fork(const char *data_directory, uint32 timeline, uint32 *former, uint64 *fork)
 {
-	const char *history = ctl_read_or_empty(psprintf("%s/pg_wal/%08X.history", data_directory, timeline));
-	const char *rest = history;
+	const char *history;
+	const char *rest;
 	uint64		lsn;
 
+	ctl_exit_unless(ctl_read_own_history(data_directory, timeline, &history));
+	rest = history;
 	while (pgraft_next_switch(&rest, former, &lsn))
 		*fork = lsn;
 	while (pgraft_next_switch(&history, former, &lsn) && lsn <= *fork)

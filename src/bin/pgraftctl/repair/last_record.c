@@ -158,9 +158,9 @@ compare_own_timelines(WalReader *own, uint64 lsn, const Record *other)
 			ctl_segment_number(*name, own->segment_size) != (lsn - 1) / own->segment_size)
 			continue;
 		own->history.timeline = (uint32) strtoul(psprintf("%.8s", *name), NULL, 16);
-		own->history.text = ctl_read_or_empty(psprintf("%s/%.8s.history", wal, *name));
 		own->page_lsn = 0;
-		if (!find_record(own, lsn, &record))
+		if (!ctl_read_own_history(own->directory, own->history.timeline, &own->history.text) ||
+			!find_record(own, lsn, &record))
 			continue;
 		if (record.start == other->start && record.checksum == other->checksum)
 			result = PGRAFT_RECORD_SAME;

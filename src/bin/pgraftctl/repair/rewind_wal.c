@@ -64,7 +64,8 @@ ctl_keep_shared_wal(const char *data_directory, const char *directory, const cha
 		!ctl_identify_source(conninfo, &source) || source.history.text == NULL)
 		return;
 	own.timeline = Max(control.checkPointCopy.ThisTimeLineID, control.minRecoveryPointTLI);
-	own.text = ctl_read_or_empty(psprintf("%s/%08X.history", wal, own.timeline));
+	if (!ctl_read_own_history(directory, own.timeline, &own.text))
+		return;
 	fork = ctl_find_fork(own, source.history);
 	fetch_to_checkpoint(&(OwnWal) {directory, conninfo, own, fork, (int) control.xlog_seg_size, 0, NULL});
 

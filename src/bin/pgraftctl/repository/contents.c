@@ -57,7 +57,7 @@ ctl_read_primary_wal(PGconn *primary)
 		.report = pg_strdup(PQgetvalue(row, 0, 3))
 	};
 
-	wal.history.text = ctl_read_or_empty(psprintf("%s/pg_wal/%08X.history", PQgetvalue(row, 0, 4), wal.history.timeline));
+	(void) ctl_read_own_history(PQgetvalue(row, 0, 4), wal.history.timeline, &wal.history.text);
 	wal.archived_until = ctl_segment_number(current, wal.segment_size);
 	if (!PQgetisnull(status, 0, 0))
 		wal.archived_until = Min(wal.archived_until,

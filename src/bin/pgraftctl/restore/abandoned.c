@@ -39,16 +39,21 @@ static bool check_fork(PGconn *connection, const char *data_directory, uint32 ti
 bool
 ctl_check_followed_timeline(const char *data_directory, uint32 timeline, bool allows_loss)
 {
-	const char *history = ctl_read_or_empty(psprintf("%s/pg_wal/%08X.history", data_directory, timeline));
-	PGconn	   *connection = ctl_connect_to_own(data_directory);
-	const char *rest = history;
+	const char *history;
+	const char *rest;
+	PGconn	   *connection;
 	const char *previous = NULL;	/* the line of a fork that recovery has
 									 * passed */
 	bool		is_right = true;
 	uint32		parent;
 	uint64		fork;
-	uint64		end = ctl_last_fork(history);
+	uint64		end;
 
+	if (!ctl_read_own_history(data_directory, timeline, &history))
+		return false;
+	end = ctl_last_fork(history);
+	connection = ctl_connect_to_own(data_directory);
+	rest = history;
 	for (const char *line = history; is_right && pgraft_next_switch(&rest, &parent, &fork); line = rest)
 	{
 		if (previous != NULL)

@@ -125,8 +125,11 @@ write_target(const char *directory, const CtlRecovery *recovery)
 {
 	static const char *const targets[] = {"recovery_target*", NULL};
 	const char *path = ctl_paths(directory)->auto_conf;
-	const char *others = ctl_conf_remove(ctl_read_or_empty(path), targets);
+	const char *others;
 
+	if (!ctl_read_if_present(path, &others))
+		return false;
+	others = ctl_conf_remove(others, targets);
 	return ctl_comment_out_settings(directory, targets[0]) &&
 		ctl_write_file(path, ctl_conf_append(others, psprintf("%s%s%s", ctl_conf_entry("recovery_target_time", recovery->target.time),
 															  ctl_conf_entry("recovery_target_timeline", ctl_target_timeline(recovery)),

@@ -226,11 +226,14 @@ check_end(CtlReplay *replay)
 static bool
 check_repetition(CtlReplay *replay)
 {
-	const char *history = ctl_read_or_empty(psprintf("%s/pg_wal/%08X.history", replay->directory, new_timeline(replay)));
+	const char *history;
+	const char *reason;
+
+	if (!ctl_read_own_history(replay->directory, new_timeline(replay), &history))
+		return false;
 
 	/* the reason has the time of the first commit that was left out */
-	const char *reason = ctl_last_reason(history);
-
+	reason = ctl_last_reason(history);
 	if (!replay->replaces_source || replay->allows_loss || reason == NULL ||
 		strstr(replay->recovery.later_restores, psprintf("\t%s\n", reason)) == NULL)
 		return true;

@@ -156,15 +156,19 @@ start_unmanaged(const CtlOptions *options)
 		ctl_start_member(directory, PGRAFT_FOR_START, NULL, options->timeout_seconds);
 }
 
-/* Debian's start.conf lies beside postgresql.conf.  Prints an error if it forbids the start. */
+/* Returns true after an error message if Debian's start.conf forbids the start, or cannot be read. */
 static bool
 is_disabled(const char *directory)
 {
 	char	   *path = psprintf("%s/start.conf", ctl_parent(ctl_main_file(directory)));
-	char	   *text = ctl_read_or_empty(path);
+	const char *text;
+	char	   *rest;
 	char	   *line;
 
-	while ((line = strsep(&text, "\n")) != NULL)
+	if (!ctl_read_if_present(path, &text))
+		return true;
+	rest = pg_strdup(text);
+	while ((line = strsep(&rest, "\n")) != NULL)
 		if (strncmp(line + strspn(line, " \t"), "disabled", 8) == 0)
 		{
 			pg_log_error("the cluster is disabled in \"%s\"", path);

@@ -70,6 +70,16 @@ ctl_read_file(const char *path, char **contents)
 	return true;
 }
 
+bool
+ctl_read_if_present(const char *path, const char **contents)
+{
+	char	   *text = "";
+	bool		is_known = (access(path, F_OK) != 0 && errno == ENOENT) || ctl_read_file(path, &text);
+
+	*contents = text;
+	return is_known;
+}
+
 char *
 ctl_read_optional(const char *path)
 {

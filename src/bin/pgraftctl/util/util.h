@@ -177,10 +177,19 @@ extern bool ctl_file_error(CtlFileError *error, const char *message, const char 
 /* Reads a text file into an allocated string.  Returns false after an error message. */
 extern bool ctl_read_file(const char *path, char **contents);
 
+/*
+ * Reads a file, which counts as empty if it does not exist.  Returns false after an error message if it
+ * cannot be read, and the text is then empty, too.
+ */
+extern bool ctl_read_if_present(const char *path, const char **contents);
+
 /* Returns the text of a file, or NULL: silently if there is none, and else after an error message. */
 extern char *ctl_read_optional(const char *path);
 
-/* Returns the text of a regular file.  Returns "" without a message if there is none that we may read. */
+/*
+ * Returns the text of a regular file.  Returns "" without a message if there is none that we may read, so
+ * use it only where an empty file leads to the safe decision.
+ */
 extern char *ctl_read_or_empty(const char *path);
 
 /* Returns the target of a symbolic link, or NULL if the path is none. */
