@@ -13,6 +13,7 @@
 #include "pgraftctl.h"
 
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "pgraft/archive_files.h"
@@ -20,6 +21,9 @@
 #include "pgraft/wal_text.h"
 
 #include "datadir/datadir.h"
+#include "datadir/journal.h"
+#include "machine/machine.h"
+#include "repair/repair.h"
 #include "restore/restore.h"
 
 #include "messages.h"
@@ -65,8 +69,7 @@ static void
 make_unreadable(const char *path)
 {
 	(void) unlink(path);
-	if (mkdir(path, 0700) != 0)
-		pg_fatal("could not create directory \"%s\": %m", path);
+	ctl_exit_unless(ctl_make_directory(path, 0700));
 }
 
 static void
@@ -104,6 +107,48 @@ test_history_file(void)
 			   "a restore whose history cannot be read does not pass for one without forks");
 }
 
+/* Reads the state of "apply" in a child process, because an error exits.  Returns whether that succeeds. */
+static bool
+reads_apply_state(void)
+{
+	CtlFacts	facts = {.data_directory = "data"};
+	CtlApply	apply = {.facts = &facts};
+	CtlIdentity identity = {0};
+	int			status;
+
+	fflush(NULL);
+	if (fork() == 0)
+	{
+		(void) ctl_unfinished_restore(&apply);
+		ctl_read_adoption(&apply, &identity);
+		_exit(0);
+	}
+	return wait(&status) > 0 && status == 0;
+}
+
+static void
+test_state_files(void)
+{
+	CtlApplyJournal journal = {.state = "begun", .system_id = "1", .cluster_uid = "", .bundle = "a"};
+	const char *reason;
+
+	ok(reads_apply_state(), "a machine without state files has neither an adoption nor a restore");
+	ctl_exit_unless(ctl_make_directory("data.before-apply", 0700) &&
+					ctl_write_apply_journal("data.before-apply/state", &journal));
+	make_unreadable("data/" CTL_CONTROL_FILE);
+	catch_messages();
+	has_failed(reads_apply_state(), CTL_CONTROL_FILE, "an unreadable control file does not hide an adoption");
+	make_unreadable("data.restoring");
+	catch_messages();
+	has_failed(reads_apply_state(), "data.restoring", "an unreadable marker does not hide a restore");
+
+	ctl_exit_unless(ctl_make_directory("data.pgraft", 0700));
+	ok(ctl_ask_to_stop("data", &reason) == PGRAFT_STOP_GRANTED, "a task may stop a silent server that has recorded no obstacle");
+	make_unreadable(pgraft_member_file_path("data.pgraft", PGRAFT_FILE_TASK_OBSTACLE));
+	catch_messages();
+	has_failed(ctl_ask_to_stop("data", &reason) != PGRAFT_STOP_CANCELLED, "could not read", "an unreadable obstacle cancels the task");
+}
+
 int
 main(int argc, char **argv)
 {
@@ -117,6 +162,7 @@ main(int argc, char **argv)
 	test_texts();
 	test_control_file();
 	test_history_file();
+	test_state_files();
 	(void) ctl_remove_tree(directory);
 	return tap_done();
 }

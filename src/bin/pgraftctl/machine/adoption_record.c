@@ -26,7 +26,7 @@
 #define N_FILES 5
 
 static CtlAdoption read_state(const char *path, const char *text, CtlApplyJournal *journal);
-static const char *read_system_id(const CtlApply *apply);
+static const char *system_id_text(const CtlApply *apply);
 static const char *bundle_digest(const CtlApply *apply);
 static const char *record_file(const CtlApply *apply, const char *name);
 static const char *saved_file(const CtlApply *apply, const char *path, const char *suffix);
@@ -45,7 +45,7 @@ ctl_read_adoption(const CtlApply *apply, const CtlIdentity *identity)
 	CtlAdoption state = read_state(record_file(apply, "state"), NULL, &journal);
 
 	facts->adoption = CTL_NO_ADOPTION;
-	if (state == CTL_NO_ADOPTION || strcmp(journal.system_id, read_system_id(apply)) != 0 ||
+	if (state == CTL_NO_ADOPTION || strcmp(journal.system_id, system_id_text(apply)) != 0 ||
 		(state == CTL_ADOPTION_DONE &&
 		 (identity->node_id == 0 || strcmp(journal.cluster_uid, identity->cluster_uid) != 0)))
 		return;
@@ -99,7 +99,7 @@ ctl_begin_adoption(const CtlApply *apply)
 		const char *path = changed_file(apply, i);
 		char	   *text;
 
-		if (access(path, F_OK) == 0 &&
+		if ((access(path, F_OK) == 0 || errno != ENOENT) &&
 			!(ctl_read_file(path, &text) && ctl_write_file(saved_file(apply, path, ""), text, 0600)))
 			return false;
 	}
@@ -111,7 +111,7 @@ ctl_advance_adoption(const CtlApply *apply, CtlAdoption state)
 {
 	CtlFacts   *facts = apply->facts;
 	CtlApplyJournal journal = {
-		.state = states[state], .system_id = read_system_id(apply), .bundle = bundle_digest(apply),
+		.state = states[state], .system_id = system_id_text(apply), .bundle = bundle_digest(apply),
 		.had_password = facts->had_password, .had_pgbouncer = facts->had_pgbouncer,
 		.had_keepalived = facts->had_keepalived
 	};
@@ -130,8 +130,9 @@ ctl_keep_present_files(const CtlApply *apply)
 	for (int i = 0; i < N_FILES; i++)
 	{
 		const char *path = changed_file(apply, i);
+		const char *text;
 
-		if (!ctl_write_file(saved_file(apply, path, ".at-undo"), ctl_read_or_empty(path), 0600))
+		if (!ctl_read_if_present(path, &text) || !ctl_write_file(saved_file(apply, path, ".at-undo"), text, 0600))
 			return false;
 	}
 	return true;
@@ -146,7 +147,7 @@ ctl_restore_saved_files(const CtlApply *apply)
 		const char *saved = saved_file(apply, path, "");
 		char	   *text;
 
-		if (access(saved, F_OK) != 0 ? !ctl_remove_file(path) :
+		if (access(saved, F_OK) != 0 && errno == ENOENT ? !ctl_remove_file(path) :
 			!ctl_read_file(saved, &text) ||
 			!(access(path, F_OK) == 0 ? ctl_replace_file(path, text) : ctl_write_file(path, text, 0600)))
 			return false;
@@ -179,17 +180,14 @@ read_state(const char *path, const char *text, CtlApplyJournal *journal)
 	pg_fatal("file \"%s\" is damaged, or was written by a newer release", path);
 }
 
-/* Returns the system identifier, or "" without data.  It comes first in pg_control, and never changes. */
+/* Returns the system identifier as SQL shows it, or "" without data.  Exits if it cannot be read. */
 static const char *
-read_system_id(const CtlApply *apply)
+system_id_text(const CtlApply *apply)
 {
-	FILE	   *file = fopen(psprintf("%s/global/pg_control", apply->facts->data_directory), "r");
 	uint64		id;
-	bool		is_known = file != NULL && fread(&id, sizeof(id), 1, file) == 1;
 
-	if (file != NULL)
-		fclose(file);
-	return is_known ? psprintf(INT64_FORMAT, (int64) id) : "";
+	ctl_exit_unless(ctl_read_system_id(ctl_paths(apply->facts->data_directory)->control_file, &id));
+	return id != 0 ? psprintf(INT64_FORMAT, (int64) id) : "";
 }
 
 static const char *

@@ -137,10 +137,10 @@ read_recorded_answer(const char *data_directory, const char **reason)
 {
 	char	   *path =
 		pgraft_member_file_path(ctl_consensus_directory(data_directory), PGRAFT_FILE_TASK_OBSTACLE);
-	char	   *text = ctl_read_or_empty(path);
+	const char *text;
 	PgraftStopDecision decision;
 
-	if (text[0] == '\0')
+	if (ctl_read_if_present(path, &text) && text[0] == '\0')
 		return PGRAFT_STOP_GRANTED;
 	if (pgraft_parse_task_obstacle(text, &decision) != PGRAFT_STATE_FILE_GOOD)
 		decision.answer = PGRAFT_STOP_CANCELLED;
