@@ -19,9 +19,6 @@
  */
 #include "pgraftctl.h"
 
-#include "catalog/pg_control.h"
-#include "common/controldata_utils.h"
-
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
 #include "supervise/supervise.h"
@@ -40,10 +37,10 @@ ctl_is_replaced(const char *data_directory)
 	char	   *credentials = ctl_read_login(data_directory);
 	char	   *own_endpoint = ctl_endpoint(ctl_read_postgres_host(data_directory),
 											ctl_peek_setting(data_directory, "port"));
-	bool		good;
+	ControlFileData control;
 
 	if (id == NULL || hosts == NULL || ports == NULL ||
-		get_controlfile(data_directory, &good)->state != DB_IN_PRODUCTION)
+		ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD || control.state != DB_IN_PRODUCTION)
 		return false;
 	for (int i = 0; i < ctl_count_items(hosts) && !ctl_end_requested; i++)
 	{
