@@ -266,6 +266,7 @@ typedef struct CtlState
 	char	   *role;
 	bool		writes;
 	bool		follows;
+	int			primary;		/* its id; 0 = the server knows of none */
 	uint64		primary_of;
 	uint64		relay_of;
 	uint32		timeline;
@@ -414,12 +415,6 @@ typedef struct CtlMember
 extern int	ctl_connect_members(PGconn *connection, CtlMember **members);
 
 /*
- * Returns a new connection to the member that accepts writes, unless it has that name.  Returns NULL without
- * a message if there is none now, and sets *may_appear to whether a retry can help.
- */
-extern PGconn *ctl_find_writable_member(PGconn *connection, const char *except_name, bool *may_appear);
-
-/*
  * Runs a query whose value is a JSON object on each member that answers.  Returns the JSON array of these
  * objects, as a literal for a query on `connection`.  Exits if one of the queries fails.
  */
@@ -565,9 +560,6 @@ typedef struct CtlSource
  */
 extern bool ctl_find_primary(const char *from, const char *credentials, int seconds,
 							 uint64 confirmed, const char *cluster, CtlSource *source);
-
-/* Returns the host and port of the primary of another cluster than this one, or NULL if none answers. */
-extern char *ctl_find_foreign_primary(const char *from, const char *credentials, const char *cluster);
 
 /*
  * Returns whether the source is, after a copy, still the primary of the same epoch.  Without a lease it

@@ -163,7 +163,7 @@ open_with_retries(const char *conninfo, const char *first_database, bool skips_h
 	connection = report_failure(connection);
 	if (endpoint != NULL)
 		ctl_hint_at_port(endpoint);
-	if (connection == NULL || ctl_check_library(connection))
+	if (connection == NULL || ctl_check_library(connection, NULL))
 		return connection;
 	PQfinish(connection);
 	return NULL;

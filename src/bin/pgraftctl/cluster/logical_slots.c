@@ -21,7 +21,7 @@
 #include "pgraft/member_files.h"
 #include "pgraft/slot_policy.h"
 
-#include "cluster/cluster.h"
+#include "cluster/search.h"
 #include "datadir/datadir.h"
 
 /* The column "synced" exists from PostgreSQL 17 on.  Each query returns a list, "" if it is empty. */
@@ -151,20 +151,24 @@ warn_of_primary(PGconn *connection, const PGresult *members, int primary, int ta
 	}
 }
 
-/* Returns the only value that a member answers, or NULL.  Members on one machine share a socket directory. */
+/* Returns the only value that a member answers, or NULL. */
 static char *
 query_member(PGconn *connection, const PGresult *members, int row, const char *sql)
 {
-	const char *port = PQgetvalue(members, row, MEMBER_PORT);
+	CtlCandidate member = {
+		.id = ctl_number_of(PQgetvalue(members, row, MEMBER_ID)),
+		.address = ctl_endpoint(PQgetvalue(members, row, MEMBER_HOST), PQgetvalue(members, row, MEMBER_PORT))
+	};
+	CtlSearch	search;
 	char	   *answer;
 
 	if (PQgetvalue(members, row, MEMBER_IS_SELF)[0] == 't')
 		return ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_ANSWER_SECONDS));
-	answer = ctl_query_member(ctl_login_of(connection), PQgetvalue(members, row, MEMBER_HOST), port, sql);
-	if (answer == NULL && PQhost(connection)[0] == '/')
-		answer = ctl_query_member(ctl_login_of(connection), PQhost(connection), port,
-								  psprintf("SELECT (%s) WHERE pg_catalog.current_setting('pgraft.node_id') = '%s'", sql,
-										   PQgetvalue(members, row, MEMBER_ID)));
+	search = ctl_search_from(connection);
+	search.seconds = CTL_ANSWER_SECONDS;
+	connection = ctl_log_in(&search, &member);
+	answer = ctl_value(ctl_try_query(connection, sql, 0, NULL, CTL_ANSWER_SECONDS));
+	PQfinish(connection);
 	return answer;
 }
 
@@ -214,14 +218,11 @@ ctl_warn_of_slots_at_repair(const char *data_directory)
 void
 ctl_warn_of_slots_at_restore(const char *data_directory)
 {
-	char	   *hosts = ctl_recorded_hosts(ctl_consensus_directory(data_directory));
-	PGconn	   *primary = hosts == NULL ? NULL :
-		ctl_connect_within(psprintf("dbname=postgres %s %s target_session_attrs=primary", ctl_read_login(data_directory), hosts),
-						   CTL_ANSWER_SECONDS);
+	CtlSearch	search = ctl_search_as_member(data_directory, CTL_NEEDS_SESSION, CTL_ANSWER_SECONDS);
 
-	if (PQstatus(primary) == CONNECTION_OK)
-		warn("the restore", ctl_value(ctl_try_query(primary, SLOTS, 0, NULL, CTL_ANSWER_SECONDS)));
-	PQfinish(primary);
+	if (ctl_search_primary(&search) == CTL_PRIMARY_FOUND)
+		warn("the restore", ctl_value(ctl_try_query(search.connection, SLOTS, 0, NULL, CTL_ANSWER_SECONDS)));
+	PQfinish(search.connection);
 }
 
 /*

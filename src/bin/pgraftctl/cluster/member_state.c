@@ -85,6 +85,7 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 		state->role = value_of(text, "role");
 		state->writes = strcmp(value_of(text, "writes"), "on") == 0;
 		state->follows = strcmp(value_of(text, "follows"), "on") == 0;
+		state->primary = ctl_number_of(value_of(text, "primary"));
 		state->primary_of = strtou64(value_of(text, "primary_of"), NULL, 10);
 		state->relay_of = strtou64(value_of(text, "relay_of"), NULL, 10);
 		state->timeline = (uint32) strtoul(value_of(text, "timeline"), NULL, 10);

@@ -18,15 +18,8 @@
  */
 #include "pgraftctl.h"
 
-#include "pgraft/claim.h"
-
-#include "cluster/cluster.h"
 #include "cluster/release.h"
-
-static PGconn *connect_to_other(PGconn *first, const CtlMember *member, const char *host, const char *port);
-static bool accepts_writes(PGconn *connection);
-static PGconn *connect_to(const CtlMember *member, const char *login, const char *endpoint);
-static bool is_member(PGconn *connection, const CtlMember *member);
+#include "cluster/search.h"
 
 PGconn *
 ctl_connect_to_cluster(const CtlOptions *options)
@@ -151,130 +144,37 @@ ctl_connect_members(PGconn *connection, CtlMember **members)
 {
 	PGresult   *rows = ctl_read_members(connection, "node_id, name, host, port,"
 										" node_id = current_setting('pgraft.node_id')::int", NULL);
-	char	   *login = ctl_login_of(connection);
+	CtlSearch	search;
 	int			n = PQntuples(rows);
 
 	if (rows == NULL)
 		return -1;
+	search = ctl_search_from(connection);
 	*members = pg_malloc0(sizeof(CtlMember) * (size_t) (n + 1));
 	for (int i = 0; i < n; i++)
 	{
 		CtlMember  *member = &(*members)[i];
-		const char *port = PQgetvalue(rows, i, 3);
-		bool		own = PQgetvalue(rows, i, 4)[0] == 't';
-
-		member->id = PQgetvalue(rows, i, 0);
 
 		/* the way that we know is the best one */
-		member->connection = own ? connect_to(member, login, ctl_endpoint_of(connection)) :
-			connect_to_other(connection, member, PQgetvalue(rows, i, 2), port);
+		CtlCandidate candidate = {
+			.id = ctl_number_of(PQgetvalue(rows, i, 0)),
+			.address = PQgetvalue(rows, i, 4)[0] == 't' ? ctl_endpoint_of(connection) :
+			ctl_endpoint(PQgetvalue(rows, i, 2), PQgetvalue(rows, i, 3))
+		};
+
+		search.wants_password = false;
+		member->id = PQgetvalue(rows, i, 0);
+		member->connection = ctl_log_in(&search, &candidate);
+		member->answers = member->connection != NULL;
 		ctl_close_at_exit(member->connection);
-		member->answers = PQstatus(member->connection) == CONNECTION_OK;
-		if (!member->answers)
-		{
-			pg_log_warning("could not connect to member %s", member->id);
-			pg_log_warning_detail("%s", member->connection != NULL ? ctl_reason(member->connection) :
-								  "Another server answers at its address.");
-			if (PQconnectionNeedsPassword(member->connection))
-				pg_log_warning_hint("Put the password of \"%s\" into ~/.pgpass on this machine.", PQuser(connection));
-		}
+		if (member->answers)
+			continue;
+		pg_log_warning("could not connect to member %s", member->id);
+		pg_log_warning_detail("%s", candidate.reason);
+		if (search.wants_password)
+			pg_log_warning_hint("Put the password of \"%s\" into ~/.pgpass on this machine.", PQuser(connection));
 	}
 	return n;
-}
-
-/* A removed server no longer hears of failovers, so all members that it knows are tried. */
-PGconn *
-ctl_find_writable_member(PGconn *connection, const char *except_name, bool *may_appear)
-{
-	PGresult   *rows;
-	PGconn	   *found = NULL;
-
-	if (PQstatus(connection) != CONNECTION_OK)
-		ctl_reset(connection);
-	rows = ctl_try_query(connection, "SELECT node_id, host, port, node_id = current_setting('pgraft.node_id')::int"
-						 " FROM pgraft_ha_member_list() WHERE coalesce(name, '') <> $1"
-						 " ORDER BY node_id IS DISTINCT FROM pgraft_get_primary(), node_id",
-						 1, &except_name, CTL_ANSWER_SECONDS);
-	*may_appear = true;
-	for (int i = 0; i < PQntuples(rows) && found == NULL; i++)
-	{
-		CtlMember	member = {.id = PQgetvalue(rows, i, 0)};
-		PGconn	   *candidate = PQgetvalue(rows, i, 3)[0] == 't' ?
-			connect_to(&member, ctl_login_of(connection), ctl_endpoint_of(connection)) :
-			connect_to_other(connection, &member, PQgetvalue(rows, i, 1), PQgetvalue(rows, i, 2));
-
-		if (PQconnectionNeedsPassword(candidate))
-			*may_appear = false;
-		if (accepts_writes(candidate))
-			found = candidate;
-		else
-			PQfinish(candidate);
-	}
-	PQclear(rows);
-	return found;
-}
-
-static bool
-accepts_writes(PGconn *connection)
-{
-	CtlState	state;
-
-	return PQstatus(connection) == CONNECTION_OK && ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) &&
-		state.writes && !state.removed;
-}
-
-/*
- * Logs in to another member as `first` has logged in.  A login through a socket may have needed no password.
- * Then it also tries that socket directory, which members on one machine share, and the superuser's password
- * file next to the data directory.
- */
-static PGconn *
-connect_to_other(PGconn *first, const CtlMember *member, const char *host, const char *port)
-{
-	char	   *login = ctl_login_of(first);
-	PGconn	   *connection = connect_to(member, login, ctl_endpoint(host, port));
-	PGconn	   *other;
-	const char *directory;
-
-	if (PQstatus(connection) == CONNECTION_OK || PQhost(first)[0] != '/')
-		return connection;
-	other = connect_to(member, login, ctl_endpoint(PQhost(first), port));
-	if (PQstatus(other) != CONNECTION_OK && PQconnectionNeedsPassword(connection) &&
-		(directory = ctl_value(ctl_try_query(first, "SHOW data_directory", 0, NULL, CTL_ANSWER_SECONDS))) != NULL)
-	{
-		PQfinish(other);
-		other = connect_to(member, ctl_with_option(login, "passfile", pgraft_own_path(directory, "superuser.pgpass")),
-						   ctl_endpoint(host, port));
-	}
-	if (PQstatus(other) != CONNECTION_OK)
-	{
-		PQfinish(other);
-		return connection;
-	}
-	PQfinish(connection);
-	return other;
-}
-
-/* NULL if there is another server than that member's. */
-static PGconn *
-connect_to(const CtlMember *member, const char *login, const char *endpoint)
-{
-	PGconn	   *connection = ctl_connect_within(psprintf("%s %s", login, endpoint), CTL_SLOW_SECONDS);
-
-	if (PQstatus(connection) == CONNECTION_OK && !is_member(connection, member))
-	{
-		PQfinish(connection);
-		return NULL;
-	}
-	return connection;
-}
-
-static bool
-is_member(PGconn *connection, const CtlMember *member)
-{
-	char	   *id = ctl_value(ctl_try_query(connection, "SELECT current_setting('pgraft.node_id', true)", 0, NULL, CTL_SLOW_SECONDS));
-
-	return id != NULL && strcmp(id, member->id) == 0;
 }
 
 char *

@@ -50,18 +50,16 @@ release_number(const char *version)
 
 /* Every role may call the function.  Without the extension, the command's own queries report the problem. */
 bool
-ctl_check_library(PGconn *connection)
+ctl_check_library(PGconn *connection, CtlFileError *error)
 {
 	const char *version = !ctl_knows_schema(connection) ? "" :
 		ctl_value_or_empty(ctl_try_query(connection, "SELECT pgraft_get_version()", 0, NULL, CTL_ANSWER_SECONDS));
 
-	if (!ctl_is_too_old(version))
-		return true;
-	pg_log_error("the server at \"%s\", port %s, runs pgraft %s, but this pgraftctl needs " CTL_OLDEST_RELEASE " or later",
-				 PQhost(connection), PQport(connection), version);
-	pg_log_error_hint("Stop all members, install this release on each, and start them.  Until then, use the pgraftctl of release %s.",
-					  version);
-	return false;
+	return !ctl_is_too_old(version) ||
+		ctl_file_error(error, psprintf("the server at \"%s\", port %s, runs pgraft %s, but this pgraftctl needs " CTL_OLDEST_RELEASE " or later",
+									   PQhost(connection), PQport(connection), version),
+					   psprintf("Stop all members, install this release on each, and start them.  Until then, use the pgraftctl of release %s.",
+								version));
 }
 
 bool

@@ -16,8 +16,8 @@
 /* Returns whether the version of a library or of SQL objects precedes that release.  "" does not. */
 extern bool ctl_is_too_old(const char *version);
 
-/* Returns false after an error message if the server's library is too old. */
-extern bool ctl_check_library(PGconn *connection);
+/* Returns false as ctl_file_error() does if the server's library is too old. */
+extern bool ctl_check_library(PGconn *connection, CtlFileError *error);
 
 /*
  * Returns false after an error message if the SQL objects are too old, and this server can update them.

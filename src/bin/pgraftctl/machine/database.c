@@ -40,6 +40,7 @@ ctl_inspect_database(const CtlApply *apply)
 	if (!ctl_admit_command(directory, PGRAFT_FOR_JOIN, &member))
 		return false;
 	facts->restore = ctl_unfinished_restore(apply);
+	facts->cluster[0] = '\0';
 	facts->is_running = member.facts.is_running;
 	if (member.facts.has[PGRAFT_HAS_FINISHED_UPGRADE] && ctl_has_data(member.upgrade.new_directory))
 		return refuse_version(member.upgrade.major);
@@ -73,6 +74,8 @@ ctl_inspect_database(const CtlApply *apply)
 	}
 	facts->database = member.join.unfinished && !member.join.joins ? CTL_DATABASE_FOUNDING :
 		member.join.unfinished || !ctl_has_data(directory) ? CTL_DATABASE_JOINING : CTL_DATABASE_MEMBER;
+	if (facts->database == CTL_DATABASE_MEMBER && member.identity.node_id != 0)
+		strlcpy(facts->cluster, member.identity.cluster_uid, sizeof(facts->cluster));
 	return check_member(apply) && ctl_check_wal_disk(directory);
 }
 

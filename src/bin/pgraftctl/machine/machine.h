@@ -65,6 +65,7 @@ typedef struct CtlFacts
 {
 	char		data_directory[MAXPGPATH];
 	CtlDatabase database;
+	char		cluster[NAMEDATALEN];	/* a complete member's number, or "" */
 	CtlIntent	restore;		/* an unfinished one; else CTL_MAY_JOIN */
 	bool		is_running;		/* the local server */
 	pid_t		supervisor;		/* when it was last looked for, or 0 */
@@ -236,7 +237,8 @@ extern bool ctl_apply_disks(const CtlApply *apply);
 /* ---- primary.c ---- */
 
 /*
- * Logs in to the primary, as postgres.  Returns NULL without a message if there is none, and sets *reason.
+ * Logs in to the primary, as postgres.  Returns NULL without a message if none is found, and sets *reason.
+ * That does not prove that there is none: only the roll call does.  Exits if a server is too old.
  * Later connections and child processes get the password that has worked.
  */
 extern PGconn *ctl_try_primary(const CtlApply *apply, const char **reason);

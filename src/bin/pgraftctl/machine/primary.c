@@ -14,14 +14,13 @@
 
 #include <unistd.h>
 
-#include "cluster/cluster.h"
+#include "cluster/search.h"
 #include "machine/machine.h"
 
 #define RETRY_MS 500
 #define LOCKED "locked"
 
 static const char *superuser_login(void);
-static PGconn *try_host(const CtlBundle *bundle, const char *login, const char *host, const char **reason);
 static PGconn *reconnect(const void *apply);
 static bool hold_lock(const CtlApply *apply);
 
@@ -30,7 +29,12 @@ ctl_try_primary(const CtlApply *apply, const char **reason)
 {
 	const CtlBundle *bundle = &apply->bundle;
 	const char *login = superuser_login();
-	PGconn	   *primary;
+	const char *password = bundle->parts[CTL_PART_PASSWORD];
+	CtlSearch	search = {
+		.need = CTL_NEEDS_EXTENSION, .seconds = CTL_PROBE_SECONDS,
+		.cluster = apply->facts->cluster[0] != '\0' ? apply->facts->cluster : NULL,
+		.cluster_name = ctl_spec_get(bundle->spec, "cluster")
+	};
 
 	/* the checks come before the first file */
 	if (apply->facts->database == CTL_DATABASE_UNUSED || apply->facts->database == CTL_DATABASE_TO_ADOPT ||
@@ -42,18 +46,19 @@ ctl_try_primary(const CtlApply *apply, const char **reason)
 		login = ctl_with_option(login, "sslrootcert", ca_file);
 	}
 
-	/* the socket needs neither a password nor a rule */
-	primary = try_host(bundle, login, DEFAULT_PGSOCKET_DIR, reason);
-	*reason = "";
-	for (char **host = ctl_split_list(ctl_data_addresses(bundle->spec)); primary == NULL &&
-		 *host != NULL; host++)
-	{
-		const char *why = "";
+	/* the cluster has the password in ~/.pgpass until that is changed */
+	search.logins[0] = ctl_with_option(login, "password", password);
+	search.logins[1] = login;
+	(void) unsetenv("PGPASSWORD");
 
-		primary = try_host(bundle, login, *host, &why);
-		*reason = psprintf("%s%s%s: %s", *reason, **reason != '\0' ? "\n" : "", *host, why);
-	}
-	return primary;
+	/* the socket needs neither a password nor a rule */
+	ctl_add_hosts(&search, ctl_endpoint(psprintf(DEFAULT_PGSOCKET_DIR ",%s", ctl_data_addresses(bundle->spec)),
+										CppAsString2(CTL_POSTGRES_PORT)));
+	ctl_exit_unless(ctl_search_primary(&search) != CTL_SERVER_TOO_OLD);
+	if (search.primary.login != login)
+		(void) setenv("PGPASSWORD", password, 1);
+	*reason = search.reasons;
+	return search.connection;
 }
 
 static const char *
@@ -61,31 +66,6 @@ superuser_login(void)
 {
 	return psprintf("user=postgres dbname=postgres sslmode=verify-ca sslrootcert=%s",
 					access(CTL_SERVER_CAS, F_OK) == 0 ? CTL_SERVER_CAS : CTL_MEMBER_CERTIFICATES "/ca.crt");
-}
-
-/* Tries the bundle's password, and then that in ~/.pgpass, which the cluster has until it is changed. */
-static PGconn *
-try_host(const CtlBundle *bundle, const char *login, const char *host, const char **reason)
-{
-	const char *conninfo = psprintf("%s %s", login, ctl_endpoint(host, CppAsString2(CTL_POSTGRES_PORT)));
-	const char *cluster = ctl_spec_get(bundle->spec, "cluster");
-	PGconn	   *connection;
-
-	(void) setenv("PGPASSWORD", bundle->parts[CTL_PART_PASSWORD], 1);
-	connection = ctl_connect_within(conninfo, CTL_PROBE_SECONDS);
-	*reason = PQstatus(connection) == CONNECTION_OK ? "it is not the primary of this cluster" : pg_strdup(ctl_reason(connection));
-	if (PQstatus(connection) != CONNECTION_OK && PQconnectionUsedPassword(connection))
-	{
-		PQfinish(connection);
-		(void) unsetenv("PGPASSWORD");
-		connection = ctl_connect_within(conninfo, CTL_PROBE_SECONDS);
-	}
-	if (PQstatus(connection) == CONNECTION_OK &&
-		ctl_value(ctl_try_query(connection, "SELECT 1 WHERE pgraft_is_primary() AND current_setting('pgraft.cluster_id') = $1",
-								1, &cluster, CTL_ANSWER_SECONDS)) != NULL)
-		return connection;
-	PQfinish(connection);
-	return NULL;
 }
 
 PGconn *

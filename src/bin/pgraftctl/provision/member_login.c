@@ -14,6 +14,7 @@
  */
 #include "pgraftctl.h"
 
+#include "cluster/search.h"
 #include "provision/provision.h"
 
 /* The role that "join" has created for the name $1, and whether a member has that name. */
@@ -33,11 +34,26 @@ static bool expects_login(PGconn *connection, const char *name);
 static const char *try_to_drop(PGconn *primary, const char *name, const char *drop, bool *may_retry);
 static void end_sessions(PGconn *primary, const char *role);
 
+PGconn *
+ctl_find_other_primary(PGconn *connection, const char *name, bool *may_appear)
+{
+	CtlSearch	search = ctl_search_from(connection);
+
+	*may_appear = ctl_search_primary(&search) != CTL_SERVER_TOO_OLD &&
+		(search.connection != NULL || !search.wants_password);
+	if (ctl_value(ctl_try_query(search.connection, "SELECT 1 WHERE NOT EXISTS (SELECT FROM pgraft_ha_member_list()"
+								" WHERE name = $1 AND node_id = current_setting('pgraft.node_id')::int)",
+								1, &name, CTL_ANSWER_SECONDS)) != NULL)
+		return search.connection;
+	PQfinish(search.connection);
+	return NULL;
+}
+
 bool
 ctl_has_leftover_login(PGconn *connection, const char *name, bool is_own)
 {
 	bool		may_appear;
-	PGconn	   *primary = ctl_find_writable_member(connection, name, &may_appear);
+	PGconn	   *primary = ctl_find_other_primary(connection, name, &may_appear);
 	PGresult   *role = ctl_try_query(primary, is_own ? LOGIN_ROLE : LOGIN_ROLE IS_UNUSED,
 									 1, &name, CTL_ANSWER_SECONDS);
 	bool		is_left = PQntuples(role) > 0 && PQgetvalue(role, 0, 1)[0] == 'f';
@@ -61,7 +77,7 @@ ctl_drop_login(PGconn *connection, const char *name)
 										0, NULL, CTL_ANSWER_SECONDS)) == NULL;
 	while (may_retry)
 	{
-		PGconn	   *primary = ctl_find_writable_member(connection, name, &may_retry);
+		PGconn	   *primary = ctl_find_other_primary(connection, name, &may_retry);
 
 		problem = primary != NULL ? try_to_drop(primary, name, drop, &may_retry) :
 			may_retry ? "could not connect to a primary" : "the other members require a password";

@@ -194,7 +194,7 @@ confirm_removal(PGconn *connection, const char *id, const char *name)
 
 	do
 	{
-		PGconn	   *primary = ctl_find_writable_member(again, name, &may_appear);
+		PGconn	   *primary = ctl_find_other_primary(again, name, &may_appear);
 
 		is_gone = ctl_value(ctl_try_query(primary, "SELECT 1 WHERE $1::int NOT IN (SELECT node_id FROM pgraft_get_nodes()"
 										  " UNION SELECT node_id FROM " CTL_REPLACEMENTS ")",

@@ -128,6 +128,12 @@ extern bool ctl_replace_predecessor(CtlJoin *join, PGconn *primary);
 /* ---- member_login.c ---- */
 
 /*
+ * Returns a new connection to the primary, unless that member has this name.  Returns NULL if none is found
+ * now, and sets *may_appear to whether a retry can help.
+ */
+extern PGconn *ctl_find_other_primary(PGconn *connection, const char *name, bool *may_appear);
+
+/*
  * Returns whether the primary has a member's login role for this name, but no such member.  Unless it is the
  * local server's own role, nothing may suggest that another server uses it.
  */

@@ -66,7 +66,7 @@ run_recover(CtlOptions *options)
 	connection = ctl_wait_for_own(options);
 	ctl_exit_unless(connection != NULL);
 	ctl_close_at_exit(connection);
-	ctl_exit_unless(ctl_check_library(connection) && ctl_has_reached_target(connection, options));
+	ctl_exit_unless(ctl_check_library(connection, NULL) && ctl_has_reached_target(connection, options));
 	ctl_recover(connection, options);
 
 	/* in mode consensus a standby still stops at its target */

@@ -15,6 +15,7 @@
 #include "pgraftctl.h"
 
 #include "cli/cli.h"
+#include "cluster/search.h"
 #include "repair/host.h"
 
 #define FOREIGN_CLUSTER_MS 5000 /* in which a cluster with a majority has a
@@ -352,20 +353,15 @@ report_unknown_role(const CtlPolicyHost *host)
 	pg_log_error_hint("See the server log.  If the member's password is refused, repeat the \"join\" command that created it.  Use --force to copy the primary anyway.");
 }
 
-/* False when there is none that answers, else after a message. */
+/* Reports another cluster's primary at a member's address.  Returns false if none answers. */
 static bool
 report_foreign_primary(const CtlOptions *options)
 {
-	const char *directory = options->data_directory;
-	char	   *hosts = ctl_recorded_hosts(ctl_consensus_directory(directory));
-	char	   *credentials = ctl_read_login(directory);
-	char	   *endpoint;
-	CtlIdentity identity;
+	CtlSearch	search = ctl_search_as_member(options->data_directory, CTL_NEEDS_SOURCE, 0);
 
-	if (hosts == NULL || !ctl_read_identity(directory, &identity) || identity.node_id == 0)
-		return false;
-	endpoint = ctl_find_foreign_primary(hosts, credentials, identity.cluster_uid);
-	if (endpoint != NULL)
-		ctl_report_foreign_cluster(directory, endpoint);
-	return endpoint != NULL;
+	search.asks_all = true;
+	(void) ctl_search_primary(&search);
+	if (search.foreign != NULL)
+		ctl_report_foreign_cluster(options->data_directory, search.foreign);
+	return search.foreign != NULL;
 }

@@ -17,7 +17,7 @@
 #include "pgraftctl.h"
 
 #include "cli/cli.h"
-#include "cluster/cluster.h"
+#include "cluster/search.h"
 #include "restore/restore.h"
 
 /* Copies have this text in their catalogs, so it must not change. */
@@ -156,15 +156,16 @@ static PGconn *
 connect_to_primary(const CtlOptions *options)
 {
 	PGconn	   *connection = ctl_connect(options);
-	bool		may_appear;
+	CtlSearch	search;
 
 	ctl_exit_unless(connection != NULL);
 	if (!run_sql(connection, "SELECT WHERE pg_is_in_recovery()", NULL))
 		return connection;
-	connection = ctl_find_writable_member(connection, "", &may_appear);
-	if (connection == NULL)
+	search = ctl_search_from(connection);
+	ctl_exit_unless(ctl_search_primary(&search) != CTL_SERVER_TOO_OLD);
+	if (search.connection == NULL)
 		pg_fatal("this server is a standby, and no primary accepts the login");
-	return connection;
+	return search.connection;
 }
 
 /* Connects to another database of the server.  Exits if that fails. */

@@ -16,6 +16,7 @@
 #ifndef PGRAFTCTL_RESTORE_H
 #define PGRAFTCTL_RESTORE_H
 
+#include "cluster/search.h"
 #include "datadir/datadir.h"
 #include "repository/repository.h"
 #include "util/spawn.h"
@@ -206,6 +207,9 @@ extern bool ctl_start_replayed(CtlReplay *replay, const char *log_file);
  * running member may have commits that are not archived.  Without a primary, it only warns.
  */
 extern bool ctl_archive_newest_commits(const CtlOptions *options, const CtlIdentity *identity);
+
+/* Prepares a search for a superuser's session on the primary of this member, whose server may be stopped. */
+extern CtlSearch ctl_search_for_restore(const CtlOptions *options, const CtlIdentity *identity);
 
 /* ---- in_place.c ---- */
 

@@ -23,7 +23,7 @@
 #include "pgraft/copy.h"
 
 #include "cli/cli.h"
-#include "cluster/cluster.h"
+#include "cluster/search.h"
 #include "restore/restore.h"
 #include "server/server.h"
 
@@ -33,6 +33,7 @@ static int	run_open(CtlOptions *options);
 static int	run_remove(CtlOptions *options);
 static bool check_directory(const char *directory);
 static const char *prepare_cluster(const CtlOptions *options);
+static void consult_primary(CtlSearch search, int seconds);
 static bool check_space(const char *directory, const CtlReplay *replay);
 static bool configure_recovery(const CtlReplay *replay, const char *libraries);
 static const char *find_libraries(const char *data_directory);
@@ -156,16 +157,30 @@ prepare_cluster(const CtlOptions *options)
 		ctl_connect_to_member(ctl_choose_server(""));
 	const char *libraries = PQstatus(connection) == CONNECTION_OK ?
 		ctl_value(ctl_try_query(connection, "SHOW " LIBRARIES, 0, NULL, CTL_ANSWER_SECONDS)) : NULL;
-	bool		may_appear;
-	PGconn	   *primary = libraries != NULL ? ctl_find_writable_member(connection, "", &may_appear) : NULL;
+	CtlIdentity identity;
 
-	if (primary != NULL)
-		(void) ctl_consult_primary(primary, &ctl_given_target, options->timeout_seconds);
-	else if (libraries != NULL)
-		pg_log_warning("no primary could be asked to archive its newest commits");
-	PQfinish(primary);
+	if (libraries != NULL && !options->connects_locally)
+		consult_primary(ctl_search_from(connection), options->timeout_seconds);
+	else if (libraries != NULL && ctl_read_identity(options->data_directory, &identity))
+		consult_primary(ctl_search_for_restore(options, &identity), options->timeout_seconds);
 	PQfinish(connection);
 	return libraries;
+}
+
+/* Asks the primary to archive.  A scratch server deletes nothing, so a doubt is only a warning. */
+static void
+consult_primary(CtlSearch search, int seconds)
+{
+	CtlSearchResult result = ctl_search_primary(&search);
+
+	ctl_exit_unless(result != CTL_SERVER_TOO_OLD);
+	if (result == CTL_PRIMARY_FOUND)
+		(void) ctl_consult_primary(search.connection, &ctl_given_target, seconds);
+	else
+		pg_log_warning("no primary could be asked to archive its newest commits");
+	if (result == CTL_PRIMARY_IN_DOUBT)
+		pg_log_warning_detail("%s", search.doubt);
+	PQfinish(search.connection);
 }
 
 /* Checks that the backup leaves a tenth of its size free, because a member may use the same disk. */

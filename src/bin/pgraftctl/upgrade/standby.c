@@ -23,7 +23,7 @@
 
 #include "pgraft/restored.h"
 
-#include "cluster/cluster.h"
+#include "cluster/search.h"
 #include "datadir/datadir.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
@@ -207,16 +207,12 @@ await_primary(const CtlUpgrade *upgrade, PGconn *own)
 static PGconn *
 announce(const CtlUpgrade *upgrade, const char *node_id)
 {
-	char	   *hosts = ctl_recorded_hosts(upgrade->consensus);
-	PGconn	   *connection = hosts == NULL ? NULL :
-		ctl_connect_within(psprintf("dbname=postgres %s %s target_session_attrs=primary application_name='" PGRAFT_UPGRADE_SESSION " %s to %s'",
-									ctl_read_login(upgrade->directory), hosts, node_id, upgrade->major),
-						   CTL_SLOW_SECONDS);
+	CtlSearch	search = ctl_search_as_member(upgrade->directory, CTL_NEEDS_SESSION, CTL_SLOW_SECONDS);
 
-	if (PQstatus(connection) == CONNECTION_OK)
-		return connection;
-	PQfinish(connection);
-	return NULL;
+	search.logins[0] = ctl_with_option(search.logins[0], "application_name",
+									   psprintf(PGRAFT_UPGRADE_SESSION " %s to %s", node_id, upgrade->major));
+	(void) ctl_search_primary(&search);
+	return search.connection;
 }
 
 /*

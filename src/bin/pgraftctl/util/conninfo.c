@@ -123,7 +123,8 @@ ctl_endpoints_of(const char *conninfo)
 	for (size_t i = 0; i < lengthof(keywords); i++)
 		if ((lists[i] = ctl_option_of(conninfo, keywords[i])) == NULL)
 			lists[i] = "";
-	for (int i = 0; i < Max(ctl_count_items(lists[0]), ctl_count_items(lists[1])); i++)
+	for (int i = 0;
+		 i < Max(Max(ctl_count_items(lists[0]), ctl_count_items(lists[1])), ctl_count_items(lists[2])); i++)
 		ctl_list_add_text(&endpoints,
 						  ctl_with_option(ctl_endpoint(ctl_item_of(lists[0], i), ctl_item_of(lists[2], i)),
 										  "hostaddr", ctl_item_of(lists[1], i)));
