@@ -171,3 +171,39 @@ COMMENT ON FUNCTION pgraft_stat_storage() IS
 'Returns the row of the view pg_stat_pgraft_storage.
 It is for internal use.
 SQLSTATE 55000: not preloaded.';
+
+-- This function names its operators in full.  NULLIF finds an exact match in pg_catalog, which is searched first.
+CREATE OR REPLACE FUNCTION pgraft_ha_members()
+RETURNS SETOF pgraft_ha_members_row
+LANGUAGE sql VOLATILE PARALLEL RESTRICTED SECURITY DEFINER ROWS 5
+BEGIN ATOMIC
+	SELECT m.node_id, m.name, m.host, m.port, m.role,
+		coalesce(pg_catalog.json_extract_path_text(d.states::json, m.node_id::text, 'view'), m.state),
+		m.synchronous, m.priority,
+		pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_lsn_larger(r.sent, r.flushed), r.flushed)::bigint,
+		pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_lsn_larger(r.sent, r.replayed), r.replayed)::bigint,
+		r.replay_lag, m.lsn, r.flushed, r.replayed,
+		pg_catalog.json_object_field_text(
+			nullif(pg_catalog.current_setting('pgraft.member_tags'), '')::json, m.node_id::text)
+	FROM pgraft_resilience() c, pg_catalog.current_setting('pgraft.display_states') d (states),
+		pgraft_ha_member_list() m
+		LEFT JOIN LATERAL (
+			(SELECT pg_catalog.pg_current_wal_flush_lsn() AS sent, s.flush_lsn AS flushed,
+				s.replay_lsn AS replayed, s.replay_lag
+			FROM pg_catalog.pg_stat_replication s
+			WHERE NOT pg_catalog.pg_is_in_recovery()
+				AND s.pid OPERATOR(pg_catalog.=) m.sender_pid)
+			UNION ALL
+			SELECT pg_catalog.pg_current_wal_flush_lsn(), k.flush_lsn, k.replay_lsn, NULL::interval
+			FROM pgraft_cascaded_standbys() k
+			WHERE NOT pg_catalog.pg_is_in_recovery() AND m.sender_pid IS NULL
+				AND k.node_id OPERATOR(pg_catalog.=) m.node_id
+			UNION ALL
+			-- on a slow link the walreceiver hears late of new WAL, and without a majority nobody may tell it
+			SELECT CASE WHEN c.confirmed THEN greatest(w.latest_end_lsn, (pgraft_primary_facts()).wal_lsn) END,
+				w.flushed_lsn, pg_catalog.pg_last_wal_replay_lsn(), NULL
+			FROM pg_catalog.pg_stat_wal_receiver w
+			WHERE w.latest_end_lsn IS NOT NULL
+				AND m.node_id OPERATOR(pg_catalog.=) pg_catalog.current_setting('pgraft.node_id')::integer) r ON true;
+END;
+DROP FUNCTION pgraft_legacy_member_state(integer, text, text);

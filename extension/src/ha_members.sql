@@ -13,30 +13,30 @@ RETURNS SETOF pgraft_ha_members_row
 LANGUAGE sql VOLATILE PARALLEL RESTRICTED SECURITY DEFINER ROWS 5
 BEGIN ATOMIC
 	SELECT m.node_id, m.name, m.host, m.port, m.role,
-		coalesce(pg_catalog.json_extract_path_text(nullif(d.states, '')::json, m.node_id::text, 'view'),
-			pgraft_legacy_member_state(m.node_id, m.state, r.status)), m.synchronous, m.priority,
+		coalesce(pg_catalog.json_extract_path_text(d.states::json, m.node_id::text, 'view'), m.state),
+		m.synchronous, m.priority,
 		pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_lsn_larger(r.sent, r.flushed), r.flushed)::bigint,
 		pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_lsn_larger(r.sent, r.replayed), r.replayed)::bigint,
 		r.replay_lag, m.lsn, r.flushed, r.replayed,
 		pg_catalog.json_object_field_text(
-			nullif(pg_catalog.current_setting('pgraft.member_tags', true), '')::json, m.node_id::text)
-	FROM pgraft_resilience() c, pg_catalog.current_setting('pgraft.display_states', true) d (states),
+			nullif(pg_catalog.current_setting('pgraft.member_tags'), '')::json, m.node_id::text)
+	FROM pgraft_resilience() c, pg_catalog.current_setting('pgraft.display_states') d (states),
 		pgraft_ha_member_list() m
 		LEFT JOIN LATERAL (
 			(SELECT pg_catalog.pg_current_wal_flush_lsn() AS sent, s.flush_lsn AS flushed,
-				s.replay_lsn AS replayed, s.replay_lag, s.state AS status
+				s.replay_lsn AS replayed, s.replay_lag
 			FROM pg_catalog.pg_stat_replication s
 			WHERE NOT pg_catalog.pg_is_in_recovery()
 				AND s.pid OPERATOR(pg_catalog.=) m.sender_pid)
 			UNION ALL
-			SELECT pg_catalog.pg_current_wal_flush_lsn(), k.flush_lsn, k.replay_lsn, NULL::interval, NULL::text
+			SELECT pg_catalog.pg_current_wal_flush_lsn(), k.flush_lsn, k.replay_lsn, NULL::interval
 			FROM pgraft_cascaded_standbys() k
 			WHERE NOT pg_catalog.pg_is_in_recovery() AND m.sender_pid IS NULL
 				AND k.node_id OPERATOR(pg_catalog.=) m.node_id
 			UNION ALL
 			-- on a slow link the walreceiver hears late of new WAL, and without a majority nobody may tell it
 			SELECT CASE WHEN c.confirmed THEN greatest(w.latest_end_lsn, (pgraft_primary_facts()).wal_lsn) END,
-				w.flushed_lsn, pg_catalog.pg_last_wal_replay_lsn(), NULL, w.status
+				w.flushed_lsn, pg_catalog.pg_last_wal_replay_lsn(), NULL
 			FROM pg_catalog.pg_stat_wal_receiver w
 			WHERE w.latest_end_lsn IS NOT NULL
 				AND m.node_id OPERATOR(pg_catalog.=) pg_catalog.current_setting('pgraft.node_id')::integer) r ON true;

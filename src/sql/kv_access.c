@@ -20,18 +20,13 @@
  */
 #include "postgres.h"
 
-#include "access/genam.h"
 #include "access/htup_details.h"
-#include "access/table.h"
-#include "catalog/pg_extension.h"
 #include "catalog/pg_proc.h"
 #include "miscadmin.h"
 #include "utils/acl.h"
 #include "utils/builtins.h"
-#include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
 #include "utils/memutils.h"
-#include "utils/rel.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/request.h"
@@ -53,7 +48,6 @@ static bool is_member(void);
 static void collect_grants(Oid user);
 static void deny_function(FunctionCallInfo fcinfo, Oid user, const char *role, const char *privilege);
 static void deny_keys(const PgraftAccess *access, PgraftText key, bool is_prefix, bool to_write, int elevel);
-static bool has_sql_version(const char *version);
 
 static const PgraftText empty = {"", 0};
 static const PgraftAccess unlimited = {false, {&empty, 1}, {&empty, 1}, InvalidOid};
@@ -228,10 +222,7 @@ pgraft_report_hidden_key(const PgraftAccess *access, PgraftText key, int elevel)
 	return true;
 }
 
-/*
- * Reports that the user lacks a key, or all keys with a prefix.  Grants came with SQL version 1.2, whose
- * functions were released without warnings.  A database keeps that behavior until its extension is updated.
- */
+/* Reports that the user lacks a key, or all keys with a prefix. */
 static void
 deny_keys(const PgraftAccess *access, PgraftText key, bool is_prefix, bool to_write, int elevel)
 {
@@ -239,8 +230,6 @@ deny_keys(const PgraftAccess *access, PgraftText key, bool is_prefix, bool to_wr
 	text	   *converted = pgraft_bytes_to_text_or_null(key.data, key.length);
 	char	   *name = converted != NULL ? text_to_cstring(converted) : "?";
 
-	if (elevel < ERROR && has_sql_version("1.2"))
-		return;
 	ereport(elevel,
 			(errcode(ERRCODE_INSUFFICIENT_PRIVILEGE),
 			 is_prefix ? errmsg("permission denied to %s keys with prefix \"%s\"", privilege, name) :
@@ -249,29 +238,4 @@ deny_keys(const PgraftAccess *access, PgraftText key, bool is_prefix, bool to_wr
 			 errhint("A member of pgraft_admin can run \"SELECT pgraft_kv_grant(%s, %s, '%s')\", also with a shorter prefix.",
 					 quote_literal_cstr(name), quote_literal_cstr(GetUserNameFromId(access->user, false)),
 					 privilege)));
-}
-
-/* Returns whether the extension has this version in the current database. */
-static bool
-has_sql_version(const char *version)
-{
-	Relation	catalog = table_open(ExtensionRelationId, AccessShareLock);
-	bool		matches = false;
-	ScanKeyData key;
-	SysScanDesc scan;
-	HeapTuple	tuple;
-
-	ScanKeyInit(&key, Anum_pg_extension_extname, BTEqualStrategyNumber, F_NAMEEQ, CStringGetDatum("pgraft"));
-	scan = systable_beginscan(catalog, ExtensionNameIndexId, true, NULL, 1, &key);
-	if (HeapTupleIsValid(tuple = systable_getnext(scan)))
-	{
-		bool		is_null;
-		Datum		datum;
-
-		datum = heap_getattr(tuple, Anum_pg_extension_extversion, RelationGetDescr(catalog), &is_null);
-		matches = !is_null && strcmp(TextDatumGetCString(datum), version) == 0;
-	}
-	systable_endscan(scan);
-	table_close(catalog, AccessShareLock);
-	return matches;
 }

@@ -124,7 +124,7 @@ extern void pgraft_require_key(const PgraftAccess *access, PgraftText key, bool 
 
 /*
  * Reports SQLSTATE 42501 at this level if the user may read no key with the prefix, and returns whether that
- * is so.  SQL version 1.2 gets no WARNING.
+ * is so.
  */
 extern bool pgraft_report_hidden_prefix(const PgraftAccess *access, PgraftText prefix, int elevel);
 

@@ -58,8 +58,8 @@
  * SHOW pgraft.system_identifier has that of the cluster's data, which a witness does not have.
  *
  * SHOW pgraft.member_tags has the tags of all members that have any, as a JSON object with
- * their ids as names.  The views read it, too: so they work with the library of an older or
- * newer release.
+ * their ids as names.  pgraft_ha_members() reads it, and so do the commands that must work with
+ * the SQL objects of any release.
  *
  * Copyright (c) 2026, pgraft contributors
  *

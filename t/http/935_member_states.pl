@@ -21,8 +21,6 @@ $cluster->form;
 $cluster->wait_stable(primary => 1);
 shows([ 1, 2 ], 1, 'steady | steady | running | running | accepts writes', 'the primary');
 shows([ 1, 2, 3 ], 2, STREAMING, 'a standby');
-$cluster->eventually_is(1, q{SELECT string_agg(pgraft_legacy_member_state(node_id, state, NULL), ' ' ORDER BY node_id) FROM pgraft_ha_member_list()},
-	'steady streaming streaming', 'the rule for older libraries has the same words');
 
 $cluster->set_timers(silence => '2s');
 $cluster->suspend(2, $cluster->walreceiver(2));
