@@ -9,7 +9,7 @@
  * that pg_rewind needs.  pg_hba.conf names this role.
  *
  * The functions that pg_rewind needs are granted only in the database "postgres".  That serves a source
- * without pgraft, and older releases.  Elsewhere members need no grants (src/hooks/file_access.c).
+ * without pgraft.  Elsewhere members need no grants (src/hooks/file_access.c).
  *
  * The server is an ordinary one at that time, or one of no cluster: as a member it would
  * be read-only until its cluster has made it the primary.
