@@ -25,8 +25,7 @@ SQLSTATE: like pgraft_kv_put(); also
          22023: unknown field, or a key twice
          54000: more than 1000 items, or more than 1000 keys in a lease
          RF001: the fence or a lease has ended
-         42501: the lease belongs to another role
-         55000: members of an older release.';
+         42501: the lease belongs to another role.';
 
 CREATE FUNCTION pgraft_commit_alone()
 RETURNS boolean
@@ -171,6 +170,24 @@ COMMENT ON FUNCTION pgraft_stat_storage() IS
 'Returns the row of the view pg_stat_pgraft_storage.
 It is for internal use.
 SQLSTATE 55000: not preloaded.';
+COMMENT ON FUNCTION pgraft_kv_grant(text, text, text) IS
+'Lets a role and its members read or write the keys that begin with prefix, on all members and in all
+databases.  privilege is read or write, and replaces an earlier one for this prefix and role.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put(); also
+         22023: unrecognized privilege, or no name of a role
+         54000: prefix longer than 900 bytes, or more than 1000 grants.';
+COMMENT ON FUNCTION pgraft_lease(interval) IS
+'Creates a lease and returns its number.  The lease and its keys expire ttl after the last renewal.
+ttl is from twice "pgraft.election_timeout" to 30 days.
+ROLLBACK does not undo this command.
+SQLSTATE: like pgraft_kv_put(); also
+         22023: ttl out of range.';
+COMMENT ON FUNCTION pgraft_check_hba(bytea) IS
+'Checks whether this server could use these shared rules of pg_hba.conf, and changes nothing.
+SQLSTATE 22023: a rule is invalid, or the rules would lock out this login or a member
+         42501: the role is not a superuser
+         55000: not in HA mode, or not preloaded.';
 
 -- This function names its operators in full.  NULLIF finds an exact match in pg_catalog, which is searched first.
 CREATE OR REPLACE FUNCTION pgraft_ha_members()

@@ -11,8 +11,7 @@ databases.  privilege is read or write, and replaces an earlier one for this pre
 ROLLBACK does not undo this command.
 SQLSTATE: like pgraft_kv_put(); also
          22023: unrecognized privilege, or no name of a role
-         54000: prefix longer than 900 bytes, or more than 1000 grants
-         55000: members of an older release.';
+         54000: prefix longer than 900 bytes, or more than 1000 grants.';
 REVOKE EXECUTE ON FUNCTION pgraft_kv_grant(text, text, text) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_kv_grant(text, text, text) TO pgraft_admin;
 

@@ -10,8 +10,7 @@ COMMENT ON FUNCTION pgraft_lease(interval) IS
 ttl is from twice "pgraft.election_timeout" to 30 days.
 ROLLBACK does not undo this command.
 SQLSTATE: like pgraft_kv_put(); also
-         22023: ttl out of range
-         55000: members of an older release.';
+         22023: ttl out of range.';
 REVOKE EXECUTE ON FUNCTION pgraft_lease(interval) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_lease(interval) TO pgraft_writer;
 

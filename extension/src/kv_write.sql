@@ -17,8 +17,7 @@ SQLSTATE: like pgraft_kv_put(); also
          22023: unknown field, or a key twice
          54000: more than 1000 items, or more than 1000 keys in a lease
          RF001: the fence or a lease has ended
-         42501: the lease belongs to another role
-         55000: members of an older release.';
+         42501: the lease belongs to another role.';
 REVOKE EXECUTE ON FUNCTION pgraft_kv_write(jsonb, bigint) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_kv_write(jsonb, bigint) TO pgraft_writer;
 

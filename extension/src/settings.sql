@@ -101,7 +101,7 @@ COMMENT ON FUNCTION pgraft_check_hba(bytea) IS
 'Checks whether this server could use these shared rules of pg_hba.conf, and changes nothing.
 SQLSTATE 22023: a rule is invalid, or the rules would lock out this login or a member
          42501: the role is not a superuser
-         55000: not in HA mode, not preloaded, or a member has an older release.';
+         55000: not in HA mode, or not preloaded.';
 
 CREATE FUNCTION pgraft_set_hba(rules bytea, expected_revision bigint)
 RETURNS bigint
