@@ -69,7 +69,7 @@ require_data_member(uint32 id)
 				(errcode(ERRCODE_UNDEFINED_OBJECT),
 				 errmsg("member %u has no PostgreSQL server that can become the primary", id),
 				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
-				 errhint("See pgraft_ha_members().")));
+				 errhint("See pg_stat_pgraft_ha_members.")));
 	return document;
 }
 
