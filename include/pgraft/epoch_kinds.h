@@ -12,25 +12,6 @@
 
 #include "pgraft/ha_document.h"
 
-typedef enum PgraftEpochKind
-{
-	PGRAFT_EPOCH_FAILOVER,
-	PGRAFT_EPOCH_PROCESS_GONE,	/* a failover in which the old primary may
-								 * still send its last WAL */
-	PGRAFT_EPOCH_SWITCHOVER,
-	PGRAFT_EPOCH_FIRST,
-	PGRAFT_EPOCH_SOURCE,		/* a timeline of a standby cluster's source */
-	PGRAFT_EPOCH_SOURCE_RETURN, /* an older one, which an operator chose */
-	PGRAFT_EPOCH_FORCED,		/* a forced failover, also after "recover" */
-	PGRAFT_EPOCH_TAKEOVER,
-	PGRAFT_EPOCH_RESTORE,
-	PGRAFT_EPOCH_PROMOTION,		/* of a standby cluster */
-	PGRAFT_EPOCH_FORCED_PROMOTION,
-	PGRAFT_EPOCH_UPGRADE,
-	PGRAFT_EPOCH_GO_BACK,
-	PGRAFT_EPOCH_FORCED_GO_BACK
-} PgraftEpochKind;
-
 /* Which logical slots from before an epoch are safe after it. */
 typedef enum PgraftSlotSurvival
 {
@@ -77,17 +58,17 @@ typedef struct PgraftEpochRules
 	PgraftRepairRule repairs;
 } PgraftEpochRules;
 
-/* Returns how the epoch began. */
-extern PgraftEpochKind pgraft_epoch_kind(const PgraftHaEpoch *entry);
-
 /* Returns the row for the way in which the epoch began. */
 extern const PgraftEpochRules *pgraft_epoch_rules(const PgraftHaEpoch *entry);
 
 /*
- * Writes the reason that makes an epoch one of that kind, to PGRAFT_HA_REASON_SIZE bytes.  `version` is that
- * of PostgreSQL for an upgrade and the way back, and otherwise "".
+ * Writes the text that the history shows for an epoch of that kind, to PGRAFT_HA_REASON_SIZE bytes.
+ * `version` is that of PostgreSQL for an upgrade and the way back, and otherwise "".
  */
 extern void pgraft_write_epoch_reason(char *reason, PgraftEpochKind kind, const char *version);
+
+/* Sets the kind of the epoch that a command FORCE begins, and writes its reason likewise. */
+extern void pgraft_set_forced_kind(PgraftHaForceCommand *force, PgraftEpochKind kind, const char *version);
 
 /* Returns whether the primary was chosen although it may lack acknowledged commits. */
 extern bool pgraft_epoch_accepts_loss(const PgraftHaEpoch *entry);

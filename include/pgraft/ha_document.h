@@ -253,8 +253,25 @@ typedef struct PgraftHaReplacement
 /* Returns whether the member has a turn for a task or a repair, and is not back yet.  It may be NULL. */
 extern bool pgraft_ha_is_about_to_stop(const PgraftHaMember *member);
 
-/* The reason of a forced failover.  pgraftctl needs it for servers of older releases (epoch_kinds.h). */
-#define PGRAFT_HA_LOSS_ACCEPTED "failover by an operator, loss accepted"
+/* How an epoch began (epoch_kinds.h).  These numbers are in the log: add new ones at the end. */
+typedef enum PgraftEpochKind
+{
+	PGRAFT_EPOCH_FAILOVER = 0,
+	PGRAFT_EPOCH_SWITCHOVER,
+	PGRAFT_EPOCH_FIRST,
+	PGRAFT_EPOCH_SOURCE,		/* a timeline of a standby cluster's source */
+	PGRAFT_EPOCH_SOURCE_RETURN, /* an older one, which an operator chose */
+	PGRAFT_EPOCH_FORCED,		/* a forced failover, also after "recover" */
+	PGRAFT_EPOCH_TAKEOVER,
+	PGRAFT_EPOCH_RESTORE,
+	PGRAFT_EPOCH_PROMOTION,		/* of a standby cluster */
+	PGRAFT_EPOCH_FORCED_PROMOTION,
+	PGRAFT_EPOCH_UPGRADE,
+	PGRAFT_EPOCH_GO_BACK,
+	PGRAFT_EPOCH_FORCED_GO_BACK
+} PgraftEpochKind;
+
+#define PGRAFT_LAST_EPOCH_KIND PGRAFT_EPOCH_FORCED_GO_BACK
 
 /* Whether the new primary has replayed the archive.  These numbers are in the log. */
 typedef enum PgraftArchiveReplay
@@ -276,6 +293,7 @@ typedef struct PgraftHaEpoch
 	int64		duration;		/* microseconds without a working primary,
 								 * never computed across two clocks; 0 =
 								 * unknown */
+	int			kind;			/* PgraftEpochKind */
 	int			cause;			/* PgraftHaCause */
 	uint32		old_primary;	/* 0 = none */
 	uint32		new_primary;	/* 0 = none was chosen */
@@ -301,7 +319,7 @@ typedef struct PgraftHaEpoch
 	int			archive_replay; /* PgraftArchiveReplay */
 	uint32		saved_member;	/* its data is saved before a repair, although
 								 * the kind saves none; 0 = none */
-	char		reason[PGRAFT_HA_REASON_SIZE];
+	char		reason[PGRAFT_HA_REASON_SIZE];	/* for people only */
 } PgraftHaEpoch;
 
 /* The end of a WAL record that the primary of an epoch has written or inherited. */
@@ -501,9 +519,6 @@ typedef enum PgraftHaCommandKind
 
 #define PGRAFT_HA_LAST_KIND PGRAFT_HA_TASK_TURN
 
-/* The reason of an epoch for a dead primary.  It is in the log (epoch_kinds.h). */
-#define PGRAFT_HA_PROCESS_GONE "the primary's process is gone"
-
 /* Returns the name of a PgraftHaCommandKind, such as "begin_epoch"; "?" for an unknown value. */
 extern const char *pgraft_ha_command_name(int kind);
 
@@ -630,6 +645,7 @@ typedef struct PgraftHaForceCommand
 	uint32		saved_member;	/* see PgraftHaEpoch */
 	int64		unwritten_since;	/* it is valid only if no client has
 									 * written since then; 0 = always */
+	int			epoch_kind;		/* PgraftEpochKind */
 } PgraftHaForceCommand;
 
 /*

@@ -84,6 +84,7 @@ enum PgraftFormatVersions
 									 * cause no_standbys */
 	PGRAFT_SINCE_FLUSHED_FLOOR = 9, /* the floor is within the flushed WAL */
 	PGRAFT_SINCE_SORT_ORDER = 9,	/* another sort order is a defect */
+	PGRAFT_SINCE_EPOCH_KINDS = 9,	/* the kind of an epoch is a field */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };

@@ -189,13 +189,15 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 		*why = "this release does not know the command";
 		return PGRAFT_HA_REFUSED;
 	}
+
+	/*
+	 * each line names the first kind of command that a format version has
+	 * added
+	 */
 	if ((command->kind >= PGRAFT_HA_TIMEOUTS && document->format_version < PGRAFT_SINCE_TIMEOUTS) ||
 		(command->kind >= PGRAFT_HA_UPSTREAM && document->format_version < PGRAFT_SINCE_SITES) ||
 		(command->kind >= PGRAFT_HA_REPAIR_TURN && document->format_version < PGRAFT_SINCE_REPAIR_TURNS) ||
-		(command->kind >= PGRAFT_HA_ARCHIVE_REPLAY && document->format_version < PGRAFT_SINCE_SURVEYS) ||
-		(command->kind >= PGRAFT_HA_AWAIT && document->format_version < PGRAFT_SINCE_SLOT_COPIES) ||
-		(command->kind >= PGRAFT_HA_REPLACEMENT && document->format_version < PGRAFT_SINCE_REPLACEMENTS) ||
-		(command->kind >= PGRAFT_HA_TASK_TURN && document->format_version < PGRAFT_SINCE_TASK_TURNS))
+		(command->kind >= PGRAFT_HA_REPLACEMENT && document->format_version < PGRAFT_SINCE_REPLACEMENTS))
 	{
 		*why = "the cluster does not have the format version of the command";
 		return PGRAFT_HA_REFUSED;
@@ -462,7 +464,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 			*why = "there is no such data member";
 			return PGRAFT_HA_REFUSED;
 		}
-		pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_FIRST, reason);
+		pgraft_ha_begin_epoch(document, command, PGRAFT_EPOCH_FIRST, PGRAFT_HA_CAUSE_FIRST, reason);
 		pgraft_ha_assign(document, command->member);
 
 		/* no other member may be chosen without this one's report */
@@ -482,7 +484,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 	}
 	if (cause <= PGRAFT_HA_CAUSE_NONE || cause > PGRAFT_HA_LAST_CAUSE)
 		cause = PGRAFT_HA_CAUSE_OPERATOR;
-	pgraft_ha_begin_epoch(document, command, cause, reason);
+	pgraft_ha_begin_epoch(document, command, PGRAFT_EPOCH_FAILOVER, cause, reason);
 	if (document->format_version >= PGRAFT_SINCE_TIMEOUTS)
 		pgraft_ha_current_entry(document)->duration += Max(command->as.begin_epoch.undetected_for, 0);
 	*why = "a new epoch begins: the members seal themselves and report";
@@ -592,11 +594,19 @@ static PgraftHaResult
 apply_force(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const char *reason = command->as.force.reason;
+	int			kind = command->as.force.epoch_kind;
 	PgraftHaResult result;
 
+	/* the timelines of a source have no primary */
+	if (kind < 0 || kind > PGRAFT_LAST_EPOCH_KIND ||
+		kind == PGRAFT_EPOCH_SOURCE || kind == PGRAFT_EPOCH_SOURCE_RETURN)
+	{
+		*why = "an epoch of that kind cannot be forced";
+		return PGRAFT_HA_REFUSED;
+	}
 	if (!pgraft_ha_admit_restore(document, command, &result, why))
 		return result;
-	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR,
+	pgraft_ha_begin_epoch(document, command, (PgraftEpochKind) kind, PGRAFT_HA_CAUSE_OPERATOR,
 						  reason[0] != '\0' ? reason : "forced by an operator");
 	document->force_target = command->member;
 	if (document->format_version >= PGRAFT_SINCE_SURVEYS)

@@ -24,7 +24,7 @@ pgraft_epoch_needs_archive(const PgraftHaDocument *document, uint32 id)
 
 	if (document->phase != PGRAFT_HA_SEALING || entry == NULL || !pgraft_epoch_rules(entry)->reads_archive)
 		return false;
-	return pgraft_epoch_kind(entry) == PGRAFT_EPOCH_FORCED_PROMOTION ?
+	return entry->kind == PGRAFT_EPOCH_FORCED_PROMOTION ?
 		pgraft_ha_is_in_sync_set(document, id) :
 		document->force_target == id;
 }

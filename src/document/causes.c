@@ -29,7 +29,7 @@ static const struct
 	{"first", "the first primary"},
 	{"switchover", "switchover"},
 	{"operator", "forced by an operator"},
-	{"dead", PGRAFT_HA_PROCESS_GONE},
+	{"dead", "the primary's process is gone"},
 	{"restarted", "the primary was restarted"},
 	{"removed", "the primary is no longer a member"},
 	{"not_promoted", "the chosen primary was not promoted in time"},

@@ -39,7 +39,8 @@
  *
  * So a command has the same slots whatever its kind.  The table field_slots maps each field
  * of a kind to its slot.  The other slots are written as zero and ignored when read, because
- * older logs may have other values in them.
+ * older logs may have other values in them.  Before PGRAFT_SINCE_EPOCH_KINDS, the epoch_kind of FORCE is not
+ * read from its slot, but derived from the reason.
  *
  * Document, format 3 + L, in a cluster of format version L
  *	1	format					1	phase
@@ -124,6 +125,8 @@
  *
  * Then, since PGRAFT_SINCE_FIXED_RANKS
  *	1	takeover_rank of each member; then 1 for each of retired_ranks
+ * and, since PGRAFT_SINCE_EPOCH_KINDS
+ *	1	kind of each epoch
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -158,7 +161,7 @@
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 16 + \
 					  PGRAFT_PROBLEMS_BYTES)
-#define EPOCH_BYTES (103 + 2 + PGRAFT_HA_REASON_SIZE)
+#define EPOCH_BYTES (104 + 2 + PGRAFT_HA_REASON_SIZE)
 #define REPLACEMENT_BYTES (11 + 2 + RAFT_NAME_SIZE + 2 + PGRAFT_HA_SITE_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 36 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
 						PGRAFT_HA_RETIRED_RANKS + \
@@ -241,6 +244,7 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_FORCE, force.reason, reason)},
 	{FIELD(PGRAFT_HA_FORCE, force.saved_member, port)},
 	{FIELD(PGRAFT_HA_FORCE, force.unwritten_since, timeout)},
+	{FIELD(PGRAFT_HA_FORCE, force.epoch_kind, priority)},
 	{FIELD(PGRAFT_HA_DRAINED, drained.serial, generation)},
 	WAL_FIELDS(PGRAFT_HA_DRAINED, drained.wal),
 	{FIELD(PGRAFT_HA_DRAINED, drained.stopped_for, timeout)},
@@ -460,6 +464,8 @@ pgraft_ha_command_decode(PgraftHaCommand *command, const unsigned char *data, si
 	take_text(&reader, slots.host, sizeof(slots.host));
 	take_text(&reader, slots.reason, sizeof(slots.reason));
 	slots_to_fields(&slots, command);
+	if (command->kind == PGRAFT_HA_FORCE && command->format_version < PGRAFT_SINCE_EPOCH_KINDS)
+		command->as.force.epoch_kind = pgraft_ha_kind_of_old_reason(command->as.force.reason);
 	for (i = 0; command->kind == PGRAFT_HA_POSITIONS && i < slots.sync.n; i++)
 		command->as.positions.kept_lsn[i] = take_u64(&reader);
 	if (command->kind == PGRAFT_HA_SOURCE)
@@ -603,6 +609,8 @@ put_additions(unsigned char *out, const PgraftHaDocument *document)
 		out = put_fitness(put_writes(out, &document->writes), document);
 	if (document->format_version >= PGRAFT_SINCE_FIXED_RANKS)
 		out = put_ranks(out, document);
+	for (i = 0; document->format_version >= PGRAFT_SINCE_EPOCH_KINDS && i < document->n_history; i++)
+		out = put_u8(out, (unsigned int) document->history[i].kind);
 	return out;
 }
 
@@ -656,6 +664,13 @@ take_additions(Reader *reader, PgraftHaDocument *document)
 	}
 	if (document->format_version >= PGRAFT_SINCE_FIXED_RANKS)
 		take_ranks(reader, document);
+	for (i = 0; i < document->n_history; i++)
+	{
+		PgraftHaEpoch *entry = &document->history[i];
+
+		entry->kind = document->format_version >= PGRAFT_SINCE_EPOCH_KINDS ?
+			(int) take_u8(reader, PGRAFT_LAST_EPOCH_KIND) : (int) pgraft_ha_kind_of_old_epoch(entry);
+	}
 }
 
 /* ----------------------------------------------------------------

@@ -29,6 +29,7 @@ typedef enum Choice
 	FIT_CANDIDATES				/* and are neither unfit nor delayed */
 } Choice;
 
+static bool is_takeover_unfinished(const PgraftHaDocument *document);
 static bool has_switchover_wal(const PgraftHaDocument *document, const PgraftHaMember *member,
 							   const PgraftHaMember *best);
 static bool has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member);
@@ -41,9 +42,10 @@ static bool has_long_replay(const PgraftHaMember *member);
 
 void
 pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command,
-					  int cause, const char *reason)
+					  PgraftEpochKind kind, int cause, const char *reason)
 {
 	PgraftHaEpoch entry;
+	PgraftHaEpoch *added;
 	int			i;
 
 	if (document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING)
@@ -54,11 +56,19 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 	entry.epoch = ++document->epoch;
 	entry.began_at = command->time;
 	entry.old_primary = document->old_primary;
-	entry.is_takeover = document->n_history > 0 && pgraft_ha_current_entry(document)->is_takeover &&
-		!pgraft_ha_current_entry(document)->promoted;
+	entry.is_takeover = kind == PGRAFT_EPOCH_TAKEOVER || is_takeover_unfinished(document);
+	entry.kind = kind == PGRAFT_EPOCH_FORCED && entry.is_takeover ? PGRAFT_EPOCH_TAKEOVER : kind;
+
+	/* a timeline of a source needs no promotion */
+	entry.promoted = kind == PGRAFT_EPOCH_SOURCE || kind == PGRAFT_EPOCH_SOURCE_RETURN;
 	strlcpy(entry.reason, reason, sizeof(entry.reason));
 	pgraft_ha_push_history(document, &entry);
 	pgraft_ha_record_cause(document, cause);
+
+	/* a member that loads a snapshot can only derive the kind */
+	added = pgraft_ha_current_entry(document);
+	if (document->format_version < PGRAFT_SINCE_EPOCH_KINDS)
+		added->kind = pgraft_ha_kind_of_old_epoch(added);
 
 	document->phase = PGRAFT_HA_SEALING;
 	document->primary = 0;
@@ -82,6 +92,14 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 		if (member->state == PGRAFT_HA_MEMBER_STREAMING)
 			member->state = PGRAFT_HA_MEMBER_LAGGING;
 	}
+}
+
+/* Returns whether the newest epoch of the history belongs to a takeover, and has had no promotion. */
+static bool
+is_takeover_unfinished(const PgraftHaDocument *document)
+{
+	return document->n_history > 0 && document->history[document->n_history - 1].is_takeover &&
+		!document->history[document->n_history - 1].promoted;
 }
 
 bool
@@ -234,7 +252,7 @@ pgraft_ha_last_wal_may_come(const PgraftHaDocument *document, uint32 id)
 
 	return document->phase == PGRAFT_HA_SEALING && entry != NULL &&
 		member != NULL && !member->reported &&
-		pgraft_epoch_kind(entry) == PGRAFT_EPOCH_PROCESS_GONE;
+		entry->cause == PGRAFT_HA_CAUSE_DEAD;
 }
 
 /*

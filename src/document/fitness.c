@@ -140,9 +140,7 @@ pgraft_ha_judge_new_primary(PgraftHaDocument *document, const PgraftProblems *pr
 static bool
 is_automatic_failover(const PgraftHaEpoch *entry)
 {
-	PgraftEpochKind kind = pgraft_epoch_kind(entry);
-
-	return (kind == PGRAFT_EPOCH_FAILOVER || kind == PGRAFT_EPOCH_PROCESS_GONE) && !entry->is_takeover &&
+	return entry->kind == PGRAFT_EPOCH_FAILOVER && !entry->is_takeover &&
 		entry->cause != PGRAFT_HA_CAUSE_OPERATOR && entry->new_primary != entry->old_primary;
 }
 

@@ -146,7 +146,7 @@ pgraft_ha_epoch_of_clone(const PgraftHaDocument *document, uint32 timeline)
 	for (i = 0; i < document->n_history; i++)
 	{
 		/* all members are rewound or cloned after such a return */
-		if (pgraft_epoch_kind(&document->history[i]) == PGRAFT_EPOCH_SOURCE_RETURN)
+		if (document->history[i].kind == PGRAFT_EPOCH_SOURCE_RETURN)
 			n = 0;
 		n += document->history[i].promoted && document->history[i].timeline == timeline;
 	}
@@ -258,7 +258,7 @@ pgraft_ha_record_accepted_loss(PgraftHaDocument *document, uint64 fork_lsn)
 		return;
 
 	/* LEAVE_SOURCE has recorded the loss of a standby cluster */
-	if (pgraft_epoch_kind(entry) == PGRAFT_EPOCH_FORCED_PROMOTION)
+	if (entry->kind == PGRAFT_EPOCH_FORCED_PROMOTION)
 		return;
 	for (i = 0; i < document->n_members; i++)
 	{

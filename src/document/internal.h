@@ -233,7 +233,7 @@ extern void pgraft_ha_assign(PgraftHaDocument *document, uint32 id);
  * reports, and any running or scheduled switchover.
  */
 extern void pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command,
-								  int cause, const char *reason);
+								  PgraftEpochKind kind, int cause, const char *reason);
 
 /* Assigns the primary if the phase is SEALING and the reports determine it.  Returns whether it did. */
 extern bool pgraft_ha_settle(PgraftHaDocument *document);
@@ -398,5 +398,11 @@ extern void pgraft_ha_inherit_writes(PgraftHaDocument *document, const PgraftHaC
 /* Returns whether FORCE may begin its epoch.  Otherwise sets *result, and may ask the primary. */
 extern bool pgraft_ha_admit_restore(PgraftHaDocument *document, const PgraftHaCommand *command,
 									PgraftHaResult *result, const char **why);
+
+/* ---- old_kinds.c ---- */
+
+/* Return the kind that a reason, or an entry of the history, has before PGRAFT_SINCE_EPOCH_KINDS. */
+extern PgraftEpochKind pgraft_ha_kind_of_old_reason(const char *reason);
+extern PgraftEpochKind pgraft_ha_kind_of_old_epoch(const PgraftHaEpoch *entry);
 
 #endif							/* PGRAFT_DOCUMENT_INTERNAL_H */

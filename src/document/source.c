@@ -27,7 +27,7 @@
 
 static PgraftHaResult begin_demotion(PgraftHaDocument *document, const PgraftHaCommand *command,
 									 const char **why);
-static void begin_timeline(PgraftHaDocument *document, const PgraftHaCommand *command,
+static void begin_timeline(PgraftHaDocument *document, const PgraftHaCommand *command, PgraftEpochKind kind,
 						   const PgraftHaFork *fork, uint64 base_epoch);
 
 PgraftHaResult
@@ -59,8 +59,7 @@ pgraft_ha_apply_source(PgraftHaDocument *document, const PgraftHaCommand *comman
 			 args->first.timeline != 0 && args->first.timeline < pgraft_ha_current_entry(document)->timeline)
 	{
 		/* without a base epoch, no member's WAL counts as a prefix */
-		begin_timeline(document, command, &args->first, 0);
-		pgraft_write_epoch_reason(pgraft_ha_current_entry(document)->reason, PGRAFT_EPOCH_SOURCE_RETURN, "");
+		begin_timeline(document, command, PGRAFT_EPOCH_SOURCE_RETURN, &args->first, 0);
 		document->switchover_serial++;
 		*why = "a new epoch begins: the cluster returns to an older timeline of its source";
 	}
@@ -69,7 +68,7 @@ pgraft_ha_apply_source(PgraftHaDocument *document, const PgraftHaCommand *comman
 	else
 	{
 		if (document->phase == PGRAFT_HA_NONE)
-			begin_timeline(document, command, &args->first, 0);
+			begin_timeline(document, command, PGRAFT_EPOCH_SOURCE, &args->first, 0);
 		document->switchover_serial++;
 		*why = forgets ? "the cluster no longer watches its former source" : "the cluster has a new source";
 	}
@@ -131,29 +130,30 @@ pgraft_ha_apply_forked(PgraftHaDocument *document, const PgraftHaCommand *comman
 		*why = "the timeline does not descend from that epoch";
 		return PGRAFT_HA_REFUSED;
 	}
-	begin_timeline(document, command, &args->fork, args->base_epoch);
+	begin_timeline(document, command, PGRAFT_EPOCH_SOURCE, &args->fork, args->base_epoch);
 	*why = "a new epoch begins: the source has a new timeline";
 	return PGRAFT_HA_DONE;
 }
 
 /* Begins the epoch of a timeline of the source, in phase FOLLOWING. */
 static void
-begin_timeline(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftHaFork *fork,
-			   uint64 base_epoch)
+begin_timeline(PgraftHaDocument *document, const PgraftHaCommand *command, PgraftEpochKind kind,
+			   const PgraftHaFork *fork, uint64 base_epoch)
 {
 	uint32		relay = document->relay;
+	char		reason[PGRAFT_HA_REASON_SIZE];
 	PgraftHaEpoch *entry;
 
 	document->old_primary = 0;
-	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_NONE, document->epoch == 0 ?
-						  "the cluster follows a source" : "the source has a new timeline");
+	pgraft_write_epoch_reason(reason, kind, "");
+	pgraft_ha_begin_epoch(document, command, kind, PGRAFT_HA_CAUSE_NONE,
+						  document->epoch == 0 ? "the cluster follows a source" : reason);
 	document->phase = PGRAFT_HA_FOLLOWING;
 	document->relay = relay;
 	document->primary_epoch = document->epoch;
 	document->primary_lsn = fork->lsn;
 	document->primary_lsn_at = command->time;
 	entry = pgraft_ha_current_entry(document);
-	entry->promoted = true;
 	entry->ended_at = command->time;
 	entry->timeline = fork->timeline;
 	entry->fork_lsn = fork->lsn;
@@ -185,6 +185,7 @@ pgraft_ha_apply_leave_source(PgraftHaDocument *document, const PgraftHaCommand *
 {
 	const PgraftHaLeaveSourceCommand *args = &command->as.leave_source;
 	uint32		taken = pgraft_ha_taken_timeline(document);
+	PgraftEpochKind kind = args->accepts_loss ? PGRAFT_EPOCH_FORCED_PROMOTION : PGRAFT_EPOCH_PROMOTION;
 	char		reason[PGRAFT_HA_REASON_SIZE];
 	PgraftHaEpoch *entry;
 
@@ -193,8 +194,8 @@ pgraft_ha_apply_leave_source(PgraftHaDocument *document, const PgraftHaCommand *
 		*why = "the relay may not become the primary, and no candidate has replaced it";
 		return PGRAFT_HA_REFUSED;
 	}
-	pgraft_write_epoch_reason(reason, args->accepts_loss ? PGRAFT_EPOCH_FORCED_PROMOTION : PGRAFT_EPOCH_PROMOTION, "");
-	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, reason);
+	pgraft_write_epoch_reason(reason, kind, "");
+	pgraft_ha_begin_epoch(document, command, kind, PGRAFT_HA_CAUSE_OPERATOR, reason);
 	pgraft_ha_include_primary(document, &document->sync, command->member);
 	entry = pgraft_ha_current_entry(document);
 	entry->timeline = taken + pgraft_epoch_rules(entry)->skipped_timelines;

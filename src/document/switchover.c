@@ -231,7 +231,8 @@ demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftH
 		reason = "switchover from an unfit primary";
 	else if (planned || reason[0] == '\0')
 		reason = pgraft_ha_cause_text(cause);
-	pgraft_ha_begin_epoch(document, command, cause, reason);
+	pgraft_ha_begin_epoch(document, command, planned ? PGRAFT_EPOCH_SWITCHOVER : PGRAFT_EPOCH_FAILOVER,
+						  cause, reason);
 	if (planned)
 	{
 		document->switchover_target = target;

@@ -134,7 +134,7 @@ pgraft_ha_restart_sync(PgraftHaDocument *document)
 	document->sync = document->next_sync = standbys;
 	document->sync_generation++;
 	if (document->format_version < PGRAFT_SINCE_LAST_STANDBY || !had_standbys ||
-		pgraft_epoch_kind(pgraft_ha_current_entry(document)) != PGRAFT_EPOCH_FORCED)
+		pgraft_ha_current_entry(document)->kind != PGRAFT_EPOCH_FORCED)
 		return;
 	for (i = 0; i < document->n_members; i++)
 		if (pgraft_ha_is_regular_standby(document, &document->members[i]))

@@ -50,10 +50,9 @@ pgraft_ha_apply_takeover(PgraftHaDocument *document, const PgraftHaCommand *comm
 	}
 	document->epoch += (uint64) args->steps * PGRAFT_EPOCHS_PER_STEP;
 	pgraft_write_epoch_reason(reason, PGRAFT_EPOCH_TAKEOVER, "");
-	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, reason);
+	pgraft_ha_begin_epoch(document, command, PGRAFT_EPOCH_TAKEOVER, PGRAFT_HA_CAUSE_OPERATOR, reason);
 	document->force_target = command->member;
 	entry = pgraft_ha_current_entry(document);
-	entry->is_takeover = true;
 	entry->timeline = taken + args->steps * pgraft_epoch_rules(entry)->skipped_timelines;
 
 	/* the entries stay, and with them the sites and the slots */

@@ -66,7 +66,8 @@ pgraft_ha_apply_resign(PgraftHaDocument *document, const PgraftHaCommand *comman
 	}
 	if (!lacks_standbys)
 		pgraft_ha_find_member(document, command->member)->fault = args->fault;
-	pgraft_ha_begin_epoch(document, command, args->fault, pgraft_ha_cause_text(args->fault));
+	pgraft_ha_begin_epoch(document, command, PGRAFT_EPOCH_FAILOVER, args->fault,
+						  pgraft_ha_cause_text(args->fault));
 	pgraft_ha_current_entry(document)->duration = Max(args->unhealthy_for, 0);
 	document->resigned = true;
 	document->acknowledged_lsn = args->acknowledged_lsn;

@@ -37,7 +37,7 @@ pgraft_ha_apply_upgrade(PgraftHaDocument *document, const PgraftHaCommand *comma
 	const PgraftHaUpgradeCommand *args = &command->as.upgrade;
 	PgraftHaMember *kept = pgraft_ha_find_member(document, args->kept);
 
-	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, args->reason);
+	pgraft_ha_begin_epoch(document, command, PGRAFT_EPOCH_UPGRADE, PGRAFT_HA_CAUSE_OPERATOR, args->reason);
 	document->force_target = command->member;
 	document->keeps_sync = args->has_standbys && document->mode == PGRAFT_HA_STRICT;
 	document->old_identifier = document->system_identifier;
@@ -57,7 +57,8 @@ pgraft_ha_apply_go_back(PgraftHaDocument *document, const PgraftHaCommand *comma
 		*why = "the member lacks commits, or has another database";
 		return PGRAFT_HA_REFUSED;
 	}
-	pgraft_ha_begin_epoch(document, command, PGRAFT_HA_CAUSE_OPERATOR, command->as.go_back.reason);
+	pgraft_ha_begin_epoch(document, command, PGRAFT_EPOCH_GO_BACK, PGRAFT_HA_CAUSE_OPERATOR,
+						  command->as.go_back.reason);
 	document->force_target = command->member;
 	*why = "a new epoch begins: the cluster rolls back to the data from before the upgrade";
 	return PGRAFT_HA_DONE;

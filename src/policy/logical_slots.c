@@ -75,7 +75,7 @@ pgraft_slot_fits_history(const PgraftHaDocument *document, const PgraftSlotMarke
 		const PgraftHaEpoch *entry = &document->history[i];
 		PgraftSlotSurvival survival = pgraft_epoch_slot_survival(entry);
 		bool		stayed = (marker->kind == PGRAFT_SLOT_ORIGINAL || marker->kind == PGRAFT_SLOT_SYNCED) &&
-			(entry->new_primary == entry->old_primary || entry->cause == PGRAFT_HA_CAUSE_FIRST);
+			(entry->new_primary == entry->old_primary || entry->kind == PGRAFT_EPOCH_FIRST);
 
 		if (entry->promoted && entry->fork_lsn < marker->version &&
 			entry->new_primary != 0)

@@ -92,7 +92,7 @@ awaits_restored_data(const PgraftRestoreInput *in)
 	const PgraftHaDocument *document = in->document;
 
 	return document->phase == PGRAFT_HA_SEALING &&
-		pgraft_epoch_kind(pgraft_ha_find_epoch(document, document->epoch)) == PGRAFT_EPOCH_RESTORE;
+		pgraft_ha_find_epoch(document, document->epoch)->kind == PGRAFT_EPOCH_RESTORE;
 }
 
 /* Returns whether this server has the old database, and loses no more than the request allows. */
@@ -129,7 +129,7 @@ epoch_before_upgrade(const PgraftHaDocument *document)
 	{
 		if (is_before && document->history[i].promoted)
 			return &document->history[i];
-		is_before = is_before || pgraft_epoch_kind(&document->history[i]) == PGRAFT_EPOCH_UPGRADE;
+		is_before = is_before || document->history[i].kind == PGRAFT_EPOCH_UPGRADE;
 	}
 	return NULL;
 }
@@ -160,12 +160,12 @@ fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command)
 		pgraft_write_epoch_reason(command->as.go_back.reason, PGRAFT_EPOCH_GO_BACK, in->version);
 	}
 	else if (request->kind == PGRAFT_RESTORE_DISCARD)
-		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_FORCED_GO_BACK, in->version);
+		pgraft_set_forced_kind(&command->as.force, PGRAFT_EPOCH_FORCED_GO_BACK, in->version);
 	else
 	{
 		command->as.force.saved_member = is_unconfirmed(in) ? PGRAFT_ANY_MEMBER : request->kept;
 		command->as.force.unwritten_since = is_unconfirmed(in) ? Max(request->began_at, 1) : 0;
-		pgraft_write_epoch_reason(command->as.force.reason, PGRAFT_EPOCH_RESTORE, "");
+		pgraft_set_forced_kind(&command->as.force, PGRAFT_EPOCH_RESTORE, "");
 	}
 }
 

@@ -420,7 +420,7 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 		require_member(document, command.member);
 		require_report(document, command.member);
 		warn_of_damage(command.member);
-		pgraft_write_epoch_reason(command.as.force.reason, PGRAFT_EPOCH_FORCED, "");
+		pgraft_set_forced_kind(&command.as.force, PGRAFT_EPOCH_FORCED, "");
 	}
 	else if (pgraft_has_argument(fcinfo, 0))
 		ereport(ERROR,

@@ -371,7 +371,7 @@ make_entries(const PgraftNode *node, struct raft_config *config, uint32 steps, s
 	{
 		promote.kind = PGRAFT_HA_FORCE;
 		promote.epoch = pgraft_ha_state_document()->epoch;
-		pgraft_write_epoch_reason(promote.as.force.reason, PGRAFT_EPOCH_FORCED, "");
+		pgraft_set_forced_kind(&promote.as.force, PGRAFT_EPOCH_FORCED, "");
 	}
 	else
 		return 3;

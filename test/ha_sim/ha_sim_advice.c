@@ -140,7 +140,7 @@ force(World *world, Server *server)
 	PgraftHaCommand command = {.kind = PGRAFT_HA_FORCE, .member = server->id};
 
 	command.epoch = server->worker.document.epoch;
-	pgraft_write_epoch_reason(command.as.force.reason, PGRAFT_EPOCH_FORCED, "");
+	pgraft_set_forced_kind(&command.as.force, PGRAFT_EPOCH_FORCED, "");
 	return send_command(world, server, register_command(world, &command));
 }
 

@@ -12,6 +12,8 @@
  */
 #include "ha_sim_operation.h"
 
+#include "pgraft/epoch_kinds.h"
+
 #define FORGIVE_MS 300000
 
 /* ----------------------------------------------------------------
@@ -68,7 +70,7 @@ force(Operation *op)
 {
 	PgraftHaCommand command = make_command(op, PGRAFT_HA_FORCE, op->standby->id);
 
-	strlcpy(command.as.force.reason, PGRAFT_HA_LOSS_ACCEPTED, PGRAFT_HA_REASON_SIZE);
+	pgraft_set_forced_kind(&command.as.force, PGRAFT_EPOCH_FORCED, "");
 	(void) submit(op, command);
 	expect_failover(op, bit_of(op->standby->id));
 	op->outcome.may_diverge = true;

@@ -90,7 +90,7 @@ order_at(World *world, Server *server, int kind, uint32 member)
 		command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
 	}
 	else if (kind == PGRAFT_HA_FORCE)
-		pgraft_write_epoch_reason(command.as.force.reason, PGRAFT_EPOCH_FORCED, "");
+		pgraft_set_forced_kind(&command.as.force, PGRAFT_EPOCH_FORCED, "");
 	else if (kind == PGRAFT_HA_BEGIN_EPOCH)
 		command.as.begin_epoch.forced = true;
 	trace(world, "operator: %s of %u", pgraft_ha_command_name(kind), member);

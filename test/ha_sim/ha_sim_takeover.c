@@ -16,6 +16,8 @@
  */
 #include "ha_sim.h"
 
+#include "pgraft/epoch_kinds.h"
+
 #define N_PARTS 2				/* of the standby site */
 #define FAULTS_MS 50000
 #define REPEAT_MS 1000			/* between two requests of pgraftctl */
@@ -121,7 +123,7 @@ force_chosen(World *world, Request *request)
 	const PgraftHaDocument *document = &server->worker.document;
 	PgraftHaCommand command = {.kind = PGRAFT_HA_FORCE, .member = server->id, .epoch = document->epoch};
 
-	strlcpy(command.as.force.reason, PGRAFT_HA_LOSS_ACCEPTED, PGRAFT_HA_REASON_SIZE);
+	pgraft_set_forced_kind(&command.as.force, PGRAFT_EPOCH_FORCED, "");
 	if (server->returning.successor != 0 || (request != &undo && server->returning.has_returned) ||
 		(document->primary_epoch > request->epoch && has_primary(document) &&
 		 server_of(world, document->primary)->site == server->site))

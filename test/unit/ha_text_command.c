@@ -9,6 +9,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/epoch_kinds.h"
+
 #include "ha_fixture.h"
 #include "ha_text.h"
 
@@ -28,6 +30,7 @@ typedef enum FieldType
 	STATE,
 	SITES,
 	CAUSE,
+	EPOCH_KIND,
 	TURN,
 	KEPT						/* "ID:LSN,ID:LSN" */
 } FieldType;
@@ -79,6 +82,7 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_DEMOTED, demoted, reason, SHORT_TEXT),
 	FIELD(PGRAFT_HA_SWITCHOVER_ABORT, switchover_abort, reason, SHORT_TEXT),
 	FIELD(PGRAFT_HA_FORCE, force, reason, SHORT_TEXT),
+	FIELD(PGRAFT_HA_FORCE, force, epoch_kind, EPOCH_KIND),
 	FIELD(PGRAFT_HA_FORCE, force, saved_member, U32),
 	FIELD(PGRAFT_HA_FORCE, force, unwritten_since, I64),
 	FIELD(PGRAFT_HA_FIRST_WRITE, first_write, is_idle, FLAG),
@@ -155,6 +159,7 @@ static bool set_field(PgraftHaCommand *command, const Field *field, const char *
 static bool read_number(const char **text, uint64 *number);
 static bool read_name(const char *text, const char *(*name_of) (int), int *value);
 static const char *name_of_cause(int cause);
+static const char *name_of_epoch_kind(int kind);
 static bool read_kept(const char *text, PgraftHaPositionsCommand *positions);
 
 const char *
@@ -413,6 +418,8 @@ set_field(PgraftHaCommand *command, const Field *field, const char *value)
 			return read_name(value, pgraft_ha_turn_name, place);
 		case CAUSE:
 			return read_name(value, name_of_cause, place);
+		case EPOCH_KIND:
+			return read_name(value, name_of_epoch_kind, place);
 		case KEPT:
 			return read_kept(value, &command->as.positions);
 	}
@@ -461,6 +468,14 @@ static const char *
 name_of_cause(int cause)
 {
 	return cause == PGRAFT_HA_CAUSE_NONE ? "none" : cause <= PGRAFT_HA_LAST_CAUSE ? pgraft_ha_cause_name(cause) : "?";
+}
+
+static const char *
+name_of_epoch_kind(int kind)
+{
+	PgraftHaEpoch entry = {.kind = kind};
+
+	return kind <= PGRAFT_LAST_EPOCH_KIND ? pgraft_epoch_rules(&entry)->name : "?";
 }
 
 /* Timeline and tag are those of the epoch's promotion unless they are given. */

@@ -12,6 +12,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "ha_fixture.h"
 #include "tap.h"
 
@@ -313,11 +315,12 @@ member_with_much_to_replay_is_not_preferred(void)
  */
 
 static void
-begin_because(const char *reason)
+begin_because(int cause)
 {
 	PgraftHaCommand command = make(PGRAFT_HA_BEGIN_EPOCH, 0);
 
-	strcpy(command.as.begin_epoch.reason, reason);
+	pgraft_ha_document_set_format_version(&document, PGRAFT_MAX_FORMAT_VERSION);
+	command.as.begin_epoch.cause = cause;
 	(void) apply(command);
 }
 
@@ -326,12 +329,12 @@ last_wal_comes_from_a_process_that_ended(void)
 {
 	begin_quorum(1);
 	ok(!pgraft_ha_last_wal_may_come(&document, 2), "no last WAL is waited for while the primary works");
-	begin_because(PGRAFT_HA_PROCESS_GONE);
+	begin_because(PGRAFT_HA_CAUSE_DEAD);
 	ok(pgraft_ha_last_wal_may_come(&document, 2),
 	   "the last WAL of a primary whose process is gone may still come");
 
 	begin_quorum(1);
-	begin_because("the primary was silent");
+	begin_because(PGRAFT_HA_CAUSE_SILENT);
 	ok(!pgraft_ha_last_wal_may_come(&document, 2), "no last WAL is waited for from a primary that was silent");
 }
 
@@ -339,7 +342,7 @@ static void
 last_wal_comes_only_before_the_report(void)
 {
 	begin_quorum(1);
-	begin_because(PGRAFT_HA_PROCESS_GONE);
+	begin_because(PGRAFT_HA_CAUSE_DEAD);
 	ok(!pgraft_ha_last_wal_may_come(&document, 9), "an unknown member waits for no last WAL");
 	(void) report(2, 1, 500);
 	ok(!pgraft_ha_last_wal_may_come(&document, 2) && pgraft_ha_last_wal_may_come(&document, 3),

@@ -63,7 +63,7 @@ static const struct
 	PgraftEpochKind kind;
 	bool		is_strict;		/* it keeps the floor and guards repairs */
 }			kinds[] = {
-	{PGRAFT_EPOCH_FAILOVER, true}, {PGRAFT_EPOCH_PROCESS_GONE, true}, {PGRAFT_EPOCH_SWITCHOVER, true},
+	{PGRAFT_EPOCH_FAILOVER, true}, {PGRAFT_EPOCH_SWITCHOVER, true},
 	{PGRAFT_EPOCH_PROMOTION, true}, {PGRAFT_EPOCH_FIRST, false}, {PGRAFT_EPOCH_SOURCE, false},
 	{PGRAFT_EPOCH_SOURCE_RETURN, false}, {PGRAFT_EPOCH_FORCED, false}, {PGRAFT_EPOCH_TAKEOVER, false},
 	{PGRAFT_EPOCH_RESTORE, false}, {PGRAFT_EPOCH_FORCED_PROMOTION, false}, {PGRAFT_EPOCH_UPGRADE, false},
@@ -73,13 +73,9 @@ static const struct
 static void
 test_kind(PgraftEpochKind kind, bool is_strict)
 {
-	PgraftHaEpoch entry = {.promoted = true, .is_takeover = kind == PGRAFT_EPOCH_TAKEOVER};
+	PgraftHaEpoch entry = {.kind = kind};
 
-	entry.new_primary = kind != PGRAFT_EPOCH_SOURCE && kind != PGRAFT_EPOCH_SOURCE_RETURN;
-	entry.cause = kind == PGRAFT_EPOCH_FIRST ? PGRAFT_HA_CAUSE_FIRST :
-		kind == PGRAFT_EPOCH_SWITCHOVER ? PGRAFT_HA_CAUSE_SWITCHOVER : PGRAFT_HA_CAUSE_OPERATOR;
-	pgraft_write_epoch_reason(entry.reason, kind, "");
-	ok(pgraft_epoch_kind(&entry) == kind && pgraft_epoch_keeps_floor(&entry) == is_strict &&
+	ok(pgraft_epoch_keeps_floor(&entry) == is_strict &&
 	   pgraft_epoch_guards_repairs(&entry) == is_strict, "kind %d, %s, %s", kind, pgraft_epoch_rules(&entry)->name,
 	   is_strict ? "keeps the floor and guards repairs" : "resets the floor and allows repairs");
 	entry.lagged = true;
@@ -197,7 +193,7 @@ test_unknown_fork(void)
 	history[1] = (PgraftHaEpoch) {.epoch = 2};
 	history[2] = (PgraftHaEpoch) {.epoch = 1003, .new_primary = 3, .base_epoch = 1, .is_takeover = true};
 	history[3] = (PgraftHaEpoch) {.epoch = 1004, .new_primary = 2, .base_epoch = 2, .base_lsn = 900};
-	pgraft_write_epoch_reason(history[3].reason, PGRAFT_EPOCH_FORCED, "");
+	history[3].kind = PGRAFT_EPOCH_FORCED;
 	document.n_history = 4;
 	document.primary_epoch = 1004;
 	pgraft_ha_get_lineage(&document, &found);
@@ -239,7 +235,7 @@ test_skipped_epoch(void)
 		document.history[1].base_epoch = document.history[2].base_epoch = 1;
 		document.history[1].fork_lsn = 500;
 		document.history[2].fork_lsn = cases[i].successor_lsn;
-		pgraft_write_epoch_reason(document.history[1].reason, cases[i].kind, "");
+		document.history[1].kind = cases[i].kind;
 		document.n_history = document.primary_epoch = 3;
 		pgraft_ha_get_lineage(&document, &found);
 		is_u64(pgraft_find_unaccepted_loss(&found, cases[i].commit), cases[i].loss, cases[i].name);

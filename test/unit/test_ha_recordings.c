@@ -21,6 +21,7 @@
 #include "pgraft/ha_document.h"
 #include "pgraft/version.h"
 
+#include "ha_wording.h"
 #include "tap.h"
 
 #define LINE_SIZE (2 * PGRAFT_HA_DOCUMENT_MAX + 100)
@@ -28,6 +29,7 @@
 #define SEPARATOR " | "
 
 static PgraftHaDocument document;
+static bool depends_on_wording;
 static bool is_replayed[PGRAFT_MAX_FORMAT_VERSION + 1];
 
 /* Returns the document's part of the state hash. */
@@ -85,6 +87,7 @@ run_step(const char *step, char *answer)
 	}
 	else if (pgraft_ha_command_decode(&command, bytes, read_bytes(argument, bytes, sizeof(bytes))))
 	{
+		depends_on_wording |= !ignores_wording(&document, &command);
 		result = pgraft_ha_document_apply(&document, &command, &why);
 		is_replayed[document.format_version] = true;
 	}
@@ -206,6 +209,7 @@ main(int argc, char **argv)
 	for (size_t i = 0; i < files.gl_pathc; i++)
 		replay_file(files.gl_pathv[i]);
 	globfree(&files);
+	ok(!depends_on_wording, "other reasons would change the effect of no command");
 
 	/* the newest format version may be unreleased */
 	for (int version = 0; version < PGRAFT_MAX_FORMAT_VERSION; version++)

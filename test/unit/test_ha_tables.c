@@ -57,6 +57,7 @@
 
 #include "ha_fixture.h"
 #include "ha_text.h"
+#include "ha_wording.h"
 #include "tap.h"
 
 #define MAX_LINES 200			/* in a scenario */
@@ -395,6 +396,8 @@ run_command(Line *line)
 	}
 	else if (memcmp(&before, &document, sizeof(document)) != 0)
 		strlcpy(line->found[CHANGED], BROKEN "the document was changed all the same", HA_TEXT_SIZE);
+	if (!ignores_wording(&before, &command))
+		strlcpy(line->found[CHANGED], BROKEN "the effect depends on the wording of a reason", HA_TEXT_SIZE);
 	wrong = pgraft_ha_document_check(&document);
 	if (wrong != NULL)
 		snprintf(line->found[CHANGED], HA_TEXT_SIZE, BROKEN "it does not hold any more that %s", wrong);

@@ -601,7 +601,7 @@ saves_after(PgraftEpochKind kind)
 
 	begin_sites();
 	command = make(PGRAFT_HA_FORCE, 2);
-	pgraft_write_epoch_reason(command.as.force.reason, kind, "");
+	pgraft_set_forced_kind(&command.as.force, kind, "");
 	(void) apply(command);
 	complete_epoch(2, 5000);
 	return pgraft_ha_epoch_of_loss(&document, command.epoch, 1) != 0;

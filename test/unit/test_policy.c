@@ -760,7 +760,8 @@ test_wait_for_last_wal(void)
 
 	begin_quorum(1);
 	begin = make(PGRAFT_HA_BEGIN_EPOCH, 0);
-	strcpy(begin.as.begin_epoch.reason, PGRAFT_HA_PROCESS_GONE);
+	pgraft_ha_document_set_format_version(&document, PGRAFT_MAX_FORMAT_VERSION);
+	begin.as.begin_epoch.cause = PGRAFT_HA_CAUSE_DEAD;
 	(void) apply(begin);
 	ok(!pgraft_role_must_seal(&document, 2, 1, ELECTION_MS / 2 - 1, ELECTION_MS) &&
 	   pgraft_role_must_seal(&document, 2, 1, ELECTION_MS / 2, ELECTION_MS),

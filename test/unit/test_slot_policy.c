@@ -83,18 +83,18 @@ test_history(void)
 	ok(!pgraft_slot_fits_history(&document, &original), "a loss counts although a later failover has none");
 	fail_over()->is_takeover = true;
 	ok(!pgraft_slot_fits_history(&document, &copy), "a takeover drops the copies");
-	strcpy(fail_over()->reason, PGRAFT_HA_LOSS_ACCEPTED);
+	fail_over()->kind = PGRAFT_EPOCH_FORCED;
 	ok(!pgraft_slot_fits_history(&document, &copy), "an accepted loss drops the copies");
 	entry->new_primary = 1;
 	ok(pgraft_slot_fits_history(&document, &original), "a primary that stays keeps its own slots");
-	strcpy(entry->reason, "restored to a point in time");
+	entry->kind = PGRAFT_EPOCH_RESTORE;
 	ok(!pgraft_slot_fits_history(&document, &copy), "a restore drops the copies that the archive has brought");
 	ok(!pgraft_slot_fits_history(&document, &original), "a restore drops the slots of a file system snapshot");
-	fail_over()->cause = PGRAFT_HA_CAUSE_FIRST;
+	fail_over()->kind = PGRAFT_EPOCH_FIRST;
 	ok(!pgraft_slot_fits_history(&document, &copy), "a new cluster drops the copies in its data");
 	ok(pgraft_slot_fits_history(&document, &original), "a new cluster keeps the slots of its first primary");
 	(void) fail_over();
-	document.history[0].new_primary = 0;
+	document.history[0].kind = PGRAFT_EPOCH_SOURCE;
 	ok(!pgraft_slot_fits_history(&document, &copy), "a standby cluster keeps no slot of its source");
 }
 

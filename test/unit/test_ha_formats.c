@@ -1,0 +1,270 @@
+/*-------------------------------------------------------------------------
+ *
+ * test_ha_formats.c
+ *	  Rules of the cluster document that begin with a format version, where no recorded log shows that.
+ *
+ * Each test runs with the last version without its rule, and with the first one that has it.  The versions
+ * are plain numbers, because stored data does not follow a change of version.h.  "make gate-mutants" finds
+ * the rules that need a test here.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraft/platform.h"
+
+#include "pgraft/epoch_kinds.h"
+#include "pgraft/fitness.h"
+#include "pgraft/floor.h"
+
+#include "ha_fixture.h"
+#include "tap.h"
+
+/* Begins a cluster of that format version, in which commits wait for one of two standbys. */
+static void
+begin_at(int version, uint32 third_member)
+{
+	begin_empty();
+	pgraft_ha_document_set_format_version(&document, version);
+	(void) announce(1, 1, 50);
+	(void) announce(2, 2, 50);
+	(void) announce(third_member, third_member, 50);
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 1);
+	(void) promoted(1, 2, 100, 11);
+	(void) change_set(1, 3, 1, 2, third_member);
+	(void) end_change();
+}
+
+static bool
+replaces_pending_set(int version)
+{
+	begin_at(version, 3);
+	(void) change_set(1, 2, 1, 2, 0);
+	return change_set(1, 2, 1, 3, 0) == PGRAFT_HA_DONE;
+}
+
+static bool
+ranks_by_position(int version)
+{
+	begin_at(version, 5);
+	pgraft_ha_document_set_format_version(&document, 9);
+	return pgraft_ha_known_member(&document, 5)->takeover_rank == 3;
+}
+
+static bool
+records_scheduled_time(int version)
+{
+	PgraftHaCommand command;
+
+	begin_at(version, 3);
+	command = make(PGRAFT_HA_SCHEDULE, 2);
+	command.as.schedule.delay = 1000;
+	(void) apply(command);
+	command = make(PGRAFT_HA_SWITCHOVER, 2);
+	command.as.switchover.is_scheduled = true;
+	command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
+	return apply(command) == PGRAFT_HA_DONE && document.missed_at != 0;
+}
+
+/* Fills the history with promotions, and then has two epochs in which nobody is promoted. */
+static bool
+keeps_recent_epochs(int version)
+{
+	uint64		failed;
+
+	begin_at(version, 3);
+	while (document.n_history < PGRAFT_HA_HISTORY)
+	{
+		(void) plain(PGRAFT_HA_FORCE, 1);
+		(void) report(1, document.primary_epoch, 100);
+		(void) promoted(1, (uint32) document.epoch + 1, 100, 11);
+	}
+	(void) plain(PGRAFT_HA_FORCE, 1);
+	failed = document.epoch;
+	(void) plain(PGRAFT_HA_FORCE, 1);
+	return pgraft_ha_find_epoch(&document, failed) != NULL;
+}
+
+static bool
+records_kind_of_schedule(int version)
+{
+	PgraftHaCommand command;
+
+	begin_at(version, 3);
+	command = make(PGRAFT_HA_SCHEDULE, 2);
+	command.as.schedule.delay = 1000;
+	command.as.schedule.kind = PGRAFT_SWITCHOVER_FORCED;
+	return apply(command) == PGRAFT_HA_DONE && document.scheduled_kind == PGRAFT_SWITCHOVER_FORCED;
+}
+
+static bool
+records_kind_of_demotion(int version)
+{
+	PgraftHaCommand command;
+
+	begin_at(version, 3);
+	command = make(PGRAFT_HA_SOURCE, 0);
+	strlcpy(command.as.source.conninfo, "host=source", sizeof(command.as.source.conninfo));
+	return apply(command) == PGRAFT_HA_DONE && document.switchover_kind == PGRAFT_SWITCHOVER_FORCED;
+}
+
+static bool
+records_first_writes(int version)
+{
+	begin_at(version, 3);
+	return document.writes.epoch == 1;
+}
+
+static bool
+assumes_writes_at_rise(int version)
+{
+	begin_at(6, 3);
+	pgraft_ha_document_set_format_version(&document, version);
+	return document.writes.epoch == 1;
+}
+
+static bool
+awaits_first_write(int version)
+{
+	begin_at(version, 3);
+	(void) plain(PGRAFT_HA_FORCE, 1);
+	(void) report(1, 1, 100);
+	(void) promoted(1, 3, 100, 22);
+	return pgraft_ha_awaits_first_write(&document, 0);
+}
+
+static bool
+ignores_unused_primary(int version)
+{
+	begin_at(version, 3);
+	(void) plain(PGRAFT_HA_FORCE, 2);
+	(void) report(2, 1, 100);
+	(void) promoted(2, 3, 100, 22);
+	return pgraft_ha_writes_since(&document, 1, 1) == PGRAFT_WRITES_NONE;
+}
+
+static bool
+demands_fitness_check(int version)
+{
+	begin_at(version, 3);
+	return pgraft_ha_due_check(&document, pgraft_ha_known_member(&document, 1)) != 0;
+}
+
+static bool
+has_floor_in_flushed_wal(int version)
+{
+	PgraftHaCommand command;
+
+	begin_at(version, 3);
+	command = make(PGRAFT_HA_POSITIONS, 1);
+	command.as.positions.primary_lsn = command.as.positions.floor_lsn = 500;
+	(void) apply(command);
+	return pgraft_ha_floor_of_primary(&document, 1) == 500;
+}
+
+static bool
+lone_primary_suffices(int version)
+{
+	begin_at(version, 3);
+	(void) plain(PGRAFT_HA_FORCE, 1);
+	(void) report(1, 1, 100);
+	(void) promoted(1, 3, 100, 22);
+	(void) change_set(1, 3, 1, 2, 3);
+	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	(void) report(1, 2, 200);
+	return document.phase == PGRAFT_HA_ASSIGNED;
+}
+
+/* The command's reason is that of another kind. */
+static bool
+takes_kind_from_field(int version)
+{
+	PgraftHaCommand command;
+
+	begin_at(version, 3);
+	command = make(PGRAFT_HA_FORCE, 2);
+	pgraft_set_forced_kind(&command.as.force, PGRAFT_EPOCH_RESTORE, "");
+	command.as.force.epoch_kind = PGRAFT_EPOCH_FORCED;
+	(void) apply(command);
+	return pgraft_ha_find_epoch(&document, 2)->kind == PGRAFT_EPOCH_FORCED;
+}
+
+static const struct
+{
+	int			since;
+	bool		(*holds) (int version);
+	const char *name;
+}			rules[] = {
+	{3, replaces_pending_set, "a change of the sync set replaces a pending one"},
+	{5, ranks_by_position, "a member's position becomes its takeover rank at the rise to 9"},
+	{6, records_scheduled_time, "a scheduled switchover records its time"},
+	{7, keeps_recent_epochs, "a full history keeps a recent epoch without a promotion"},
+	{8, records_kind_of_schedule, "a schedule records the kind of its switchover"},
+	{8, records_kind_of_demotion, "the demotion of a cluster is a forced switchover"},
+	{8, records_first_writes, "the first primary counts as written to"},
+	{8, assumes_writes_at_rise, "the primary counts as written to when the cluster rises"},
+	{8, awaits_first_write, "a new primary announces its first write"},
+	{8, ignores_unused_primary, "a primary that has announced no write does not count as written to"},
+	{8, demands_fitness_check, "a new primary checks its fitness"},
+	{9, has_floor_in_flushed_wal, "the primary's flushed WAL reaches the floor"},
+	{9, lone_primary_suffices, "the report of a primary that is alone in its sync set suffices"},
+	{9, takes_kind_from_field, "the kind of an epoch is not derived from its reason"}
+};
+
+/* A member sets the format version again after it has loaded a snapshot. */
+static void
+rises_convert_only_once(void)
+{
+	begin_at(8, 3);
+	(void) plain(PGRAFT_HA_FORCE, 2);
+	(void) report(2, 1, 100);
+	(void) promoted(2, 3, 100, 22);
+	pgraft_ha_document_set_format_version(&document, 9);
+	is_u64(document.writes.epoch, 1, "the rise from 8 to 9 keeps the record of writes");
+	(void) plain(PGRAFT_HA_FORGET, 1);
+	pgraft_ha_document_set_format_version(&document, 9);
+	is_u64(pgraft_ha_known_member(&document, 3)->takeover_rank, 3, "setting version 9 again keeps the ranks");
+}
+
+/*
+ * Members of release 1.6 know the kind only by the reason.  The command may also be applied after the
+ * cluster has risen.
+ */
+static void
+format_8_keeps_forced_kind(PgraftEpochKind kind, const char *version, const char *reason)
+{
+	unsigned char bytes[PGRAFT_HA_COMMAND_MAX];
+	PgraftHaCommand command;
+
+	for (int applied_at = 8; applied_at <= 9; applied_at++)
+	{
+		begin_at(applied_at, 3);
+		command = make(PGRAFT_HA_FORCE, 2);
+		command.format_version = 8;
+		pgraft_set_forced_kind(&command.as.force, kind, version);
+
+		/* release 1.6 leaves this slot empty */
+		command.as.force.epoch_kind = 0;
+		ok(pgraft_ha_command_decode(&command, bytes, pgraft_ha_command_encode(&command, bytes)) &&
+		   strcmp(command.as.force.reason, reason) == 0 && apply(command) == PGRAFT_HA_DONE &&
+		   pgraft_ha_find_epoch(&document, 2)->kind == (int) kind,
+		   "a command of format 8 with the reason \"%s\" keeps its kind in a document of format %d", reason, applied_at);
+	}
+}
+
+int
+main(void)
+{
+	for (size_t i = 0; i < lengthof(rules); i++)
+	{
+		ok(!rules[i].holds(rules[i].since - 1), "not yet in format %d: %s", rules[i].since - 1, rules[i].name);
+		ok(rules[i].holds(rules[i].since), "from format %d on: %s", rules[i].since, rules[i].name);
+	}
+	rises_convert_only_once();
+	format_8_keeps_forced_kind(PGRAFT_EPOCH_FORCED, "", "failover by an operator, loss accepted");
+	format_8_keeps_forced_kind(PGRAFT_EPOCH_RESTORE, "", "restored to a point in time");
+	format_8_keeps_forced_kind(PGRAFT_EPOCH_UPGRADE, "18", "upgraded to PostgreSQL 18");
+	format_8_keeps_forced_kind(PGRAFT_EPOCH_GO_BACK, "17", "went back to PostgreSQL 17");
+	format_8_keeps_forced_kind(PGRAFT_EPOCH_FORCED_GO_BACK, "17", "went back to PostgreSQL 17, loss accepted");
+	return tap_done();
+}
