@@ -95,6 +95,7 @@ test_history(void)
 	ok(pgraft_slot_fits_history(&document, &original), "a new cluster keeps the slots of its first primary");
 	(void) fail_over();
 	document.history[0].kind = PGRAFT_EPOCH_SOURCE;
+	document.history[0].new_primary = 0;
 	ok(!pgraft_slot_fits_history(&document, &copy), "a standby cluster keeps no slot of its source");
 }
 
