@@ -50,7 +50,7 @@ static void
 begin_sites(void)
 {
 	begin_alone(N_MEMBERS);
-	document.format_version = PGRAFT_SINCE_SITES;
+	document.format_version = PGRAFT_MIN_FORMAT_VERSION;
 	for (uint32 id = 1; id <= N_MEMBERS; id++)
 	{
 		PgraftHaCommand command = make(PGRAFT_HA_ROLE_FLAGS, id);
@@ -190,9 +190,8 @@ test_steps_in_switchover(void)
 typedef enum View
 {
 	VIEW_PRIMARY_MOVED = 1,
-	VIEW_OLD_FORMAT = 2,
-	VIEW_STOPPED = 4,
-	N_VIEWS = 8
+	VIEW_STOPPED = 2,
+	N_VIEWS = 4
 } View;
 
 #define STOPPED_BY 7			/* the steps of the successor */
@@ -201,45 +200,21 @@ static uint32
 steps_in_view(uint32 id, int view)
 {
 	document.primary = (view & VIEW_PRIMARY_MOVED) != 0 ? 3 : 1;
-	document.format_version = PGRAFT_SINCE_TAKEOVER_RANKS - ((view & VIEW_OLD_FORMAT) != 0);
 	return pgraft_takeover_steps(&document, id, OLD_CLUSTER, (view & VIEW_STOPPED) != 0 ?
 								 pgraft_takeover_cluster(OLD_CLUSTER, STOPPED_BY, 1) : 0);
-}
-
-/* The same in release 1.5. */
-static uint32
-older_steps_in_view(uint32 id, int view)
-{
-	bool		is_far;
-	uint32		rank_in_side = 0;
-
-	document.primary = (view & VIEW_PRIMARY_MOVED) != 0 ? 3 : 1;
-	is_far = pgraft_ha_is_at_standby_site(&document, &document.members[id - 1]);
-	for (uint32 i = 0; i < id; i++)
-		rank_in_side += pgraft_ha_is_at_standby_site(&document, &document.members[i]) == is_far;
-	return (view & VIEW_STOPPED) != 0 ? STOPPED_BY + rank_in_side : is_far ? rank_in_side : N_MEMBERS + id;
 }
 
 static void
 test_distinct_steps(void)
 {
 	int			equal = 0;
-	int			equal_to_older = 0;
 
 	begin_sites();
 	for (uint32 a = 1; a <= N_MEMBERS; a++)
 		for (uint32 b = 1; b <= N_MEMBERS; b++)
 			for (int views = 0; a != b && views < N_VIEWS * N_VIEWS; views++)
-			{
-				int			own = views / N_VIEWS;
-				int			other = views % N_VIEWS;
-
-				equal += steps_in_view(a, own) == steps_in_view(b, other);
-				if ((own & VIEW_OLD_FORMAT) != 0 && (own & VIEW_STOPPED) >= (other & VIEW_STOPPED))
-					equal_to_older += steps_in_view(a, own) == older_steps_in_view(b, other);
-			}
+				equal += steps_in_view(a, views / N_VIEWS) == steps_in_view(b, views % N_VIEWS);
 	is_u64(equal, 0, "two members never take equal steps, whatever each believes");
-	is_u64(equal_to_older, 0, "a member never takes the steps of a member of release 1.5");
 }
 
 static void
@@ -259,9 +234,6 @@ test_obstacles(void)
 	ok(pgraft_takeover_obstacle(&document, &config, 2, false) != NULL, "a member of the primary's site may not take over");
 	ok(pgraft_takeover_obstacle(&document, &config, 2, true) == NULL, "a member that a takeover has stopped may take over");
 	ok(pgraft_takeover_obstacle(&document, &config, 9, true) != NULL, "a witness may not take over");
-	document.format_version--;
-	ok(pgraft_takeover_obstacle(&document, &config, 3, false) != NULL, "no takeover while older members would misread it");
-	document.format_version++;
 	document.members[0].role_flags = 0;
 	ok(pgraft_takeover_obstacle(&document, &config, 3, true) != NULL, "no takeover without standby sites");
 }

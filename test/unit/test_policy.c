@@ -152,9 +152,10 @@ begin(raft_id leader, uint32 failover_timeout, int kind)
 		transfer(cluster_leader(cluster), leader);
 	cluster_run(cluster, ELECTION_MS);
 	begin_quorum(1);
-	document.format_version = PGRAFT_SINCE_TIMEOUTS;
+	document.format_version = PGRAFT_MIN_FORMAT_VERSION;
 	document.failover_timeout = failover_timeout;
 	document.stall_timeout = STALL_MS;
+	document.election_timeout = ELECTION_MS;
 	watched_kind = kind;
 	memset(hosts, 0, sizeof(hosts));
 	for (raft_id id = 1; id <= MEMBERS; id++)
@@ -173,6 +174,20 @@ await_other_leader(void)
 	while (cluster_leader(cluster) <= PRIMARY)
 		run(STEP_MS);
 	return cluster_leader(cluster);
+}
+
+/* Stored data may be below the minimum format version until the leader has raised it. */
+static void
+test_min_format_version(void)
+{
+	begin(2, FAILOVER_MS, PGRAFT_HA_BEGIN_EPOCH);
+	document.format_version--;
+	cluster_isolate(cluster, PRIMARY);
+	run(3 * FAILOVER_MS);
+	is_u64(hosts[2].proposals, 0, "the policy proposes nothing below the minimum format version");
+	document.format_version++;
+	run(STEP_MS);
+	is_u64(hosts[2].proposals, 1, "it proposes the failover once the cluster has the minimum");
 }
 
 /* The policy takes no step during cluster_run(). */
@@ -467,7 +482,6 @@ static void
 begin_locked_out(void)
 {
 	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_RESIGN);
-	document.format_version = PGRAFT_SINCE_LOGINS;
 	hosts[2].health_messages = hosts[3].health_messages = true;
 	hosts[2].health_message.starts_sessions = hosts[3].health_message.starts_sessions = true;
 	primary->input.server.no_sessions_since = cluster->now;
@@ -499,11 +513,6 @@ test_logins(void)
 	begin_locked_out();
 	pgraft_add_problem(&pgraft_ha_find_member(&document, 2)->problems, PGRAFT_CODE_OTHER_COLLATION, 1);
 	is_u64(successor(), 3, "of equal successors the one with the primary's C library comes first");
-
-	begin_locked_out();
-	document.format_version = PGRAFT_SINCE_LOGINS - 1;
-	run(2 * STALL_MS);
-	ok(primary->proposals == 0 && !primary->actions.alarmed, "older members hear of no fault that they lack");
 
 	begin_locked_out();
 	run(STEP_MS);
@@ -809,7 +818,6 @@ static void
 test_repair_without_room(void)
 {
 	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_REPAIR_TURN);
-	document.format_version = PGRAFT_SINCE_REPAIR_TURNS;
 	report_positions(ACKNOWLEDGED, ACKNOWLEDGED);
 	run(500);
 	primary->input.repairers[0] = (PgraftRepairer) {3, PGRAFT_REPAIRER_LACKS_ROOM, cluster->now};
@@ -817,7 +825,7 @@ test_repair_without_room(void)
 	is_u64(primary->proposals, 0, "positions from before its request do not let a member delete its data");
 	ok(primary->actions.health_message.alarmed, "the leader asks for new positions");
 	report_positions(ACKNOWLEDGED, ACKNOWLEDGED);
-	is_u64(primary->proposals, 0, "the first positions of the alarm do not count, because release 1.5 sends old ones");
+	is_u64(primary->proposals, 0, "the first positions of the alarm do not count, because they may have been in flight");
 	run(500);
 	report_positions(ACKNOWLEDGED, ACKNOWLEDGED + 1);
 	ok(primary->proposals == 1 && primary->proposal.as.repair_turn.turn == PGRAFT_TURN_KEEPS_COPY,
@@ -844,7 +852,6 @@ test_repair_without_position(bool is_silent)
 	for (uint64 lag = 0; lag <= 1; lag++)
 	{
 		begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_REPAIR_TURN);
-		document.format_version = PGRAFT_SINCE_REPAIR_TURNS;
 		document.floor.epoch = document.epoch;
 		document.floor.lsn = ACKNOWLEDGED;
 		if (is_silent)
@@ -862,6 +869,7 @@ test_repair_without_position(bool is_silent)
 int
 main(void)
 {
+	test_min_format_version();
 	test_own_pause();
 	test_suspension();
 	test_lease_with_mixed_timeouts();
