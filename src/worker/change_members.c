@@ -134,8 +134,8 @@ pgraft_member_advance(PgraftNode *node, PgraftOperation *op, int result, PgraftP
 }
 
 /*
- * A member keeps a name that an earlier release has let it share.  One that the operation removes frees its
- * own.
+ * Two members can share a name in the stored configuration of an old release.  They may keep it.  The name
+ * of a member that this operation removes is free.
  */
 bool
 pgraft_refuse_taken_name(PgraftNode *node, PgraftOperation *op, const struct raft_member *wanted)

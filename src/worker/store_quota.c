@@ -11,11 +11,10 @@
  * Members can have different settings and memory.  So each member announces to every other how
  * large its store can get, as the first message on each connection (announce.c), and none lets in more
  * than the smallest store can hold.  A member that is away counts, too, because it must
- * apply the log when it returns.  The identity file remembers it across restarts.  Older members
- * say nothing and limit nobody.
+ * apply the log when it returns.  The identity file remembers it across restarts.
  *
  * Clients cannot use the last PGRAFT_KV_RESERVE bytes of the smallest store.  So the settings
- * of the cluster can be changed in a full store, and older members can apply that, too.
+ * of the cluster can be changed in a full store.
  *
  * quota_count.c counts.  Event loop only.
  *
