@@ -10,6 +10,8 @@
 #ifndef PGRAFTCTL_RELEASE_H
 #define PGRAFTCTL_RELEASE_H
 
+/* ---- release.c ---- */
+
 /* Of a server's library, and of the SQL objects in its database */
 #define CTL_OLDEST_RELEASE "1.6"
 
@@ -18,6 +20,8 @@ extern bool ctl_is_too_old(const char *version);
 
 /* Returns false as ctl_file_error() does if the server's library is too old. */
 extern bool ctl_check_library(PGconn *connection, CtlFileError *error);
+
+/* ---- old_objects.c ---- */
 
 /*
  * Returns false after an error message if the SQL objects are too old, and this server can update them.

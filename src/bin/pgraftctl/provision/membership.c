@@ -28,7 +28,7 @@ static int	report_refusal(PGconn *connection, const CtlOptions *options, const c
 static const CtlOption force_option = {
 	.name = "force",
 	.text = "remove it even if the majority, acknowledged commits or refused WAL files can be lost",
-	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, force), .is_newer = true
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, force)
 };
 
 const CtlCommand ctl_cmd_add = {

@@ -7,7 +7,7 @@
  * login there.  A member that does not answer so is queried through its PostgreSQL port.
  * If that fails too, its last known position is shown as such, or none.
  *
- * Without a primary the SQL objects may be of any release (cluster/release.c).  So newer columns are read
+ * Without a primary the SQL objects may be of any release (cluster/old_objects.c).  So newer columns are read
  * through JSON, and a query that fails only leaves out its answer.
  *
  * A takeover chooses among the members of one site.  The others only inform the user, and are usually lost.

@@ -236,7 +236,7 @@ make_cluster(PGconn *connection, const CtlOptions *options)
  *	strict mode, lost members in sync set	force: nothing else takes them out
  *	lost members in sync set				wait: a restart would need their reports
  *
- * The query reads the column "cause" through JSON, because old SQL objects lack it (cluster/release.c).
+ * The query reads the column "cause" through JSON, because old SQL objects lack it (cluster/old_objects.c).
  */
 static void
 become_primary(PGconn *connection, const CtlOptions *options, const char *began_at)

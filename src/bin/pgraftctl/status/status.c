@@ -8,7 +8,7 @@
  * the cluster for a moment.  So all queries are run together, in one session, until the
  * server has found the cluster.  Only then is anything printed.
  *
- * "status" and "members" must work with the SQL objects of any release (cluster/release.c).
+ * "status" and "members" must work with the SQL objects of any release (cluster/old_objects.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
