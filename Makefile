@@ -104,6 +104,8 @@ WRITER = $(BUILD)/bench/writer
 LINK_DELAY = $(BUILD)/bench/link_delay
 SESSION = $(BUILD)/bench/session
 TORTURE_CLIENT = $(BUILD)/torture/torture_client
+# calls the search of "pgraftctl apply" for a TAP test
+APPLY_SEARCH = $(BUILD)/unit/apply_search
 # print the tables of health rules and of state files for the reference
 REFERENCE_TABLES = $(BUILD)/reference/health_rules $(BUILD)/reference/member_files
 # libraries that tests load into servers
@@ -524,6 +526,10 @@ CTL_LINK = $(if $(filter $(CTL_LIB),$^),$(CTL_LIB) $(FRONT_LIB) $(RAFT_LIB) $(CT
 $(BUILD)/unit/test_%: $(BUILD)/unit/test_%.o $(UNIT_LIB) $(FRONT_LIB) $(RAFT_LIB)
 	$(CC) $(CFLAGS) -o $@ $< $(UNIT_LIB) $(FRONT_LIB) $(RAFT_LIB) $(LDFLAGS) $(CTL_LINK) $(FRONT_LIBS)
 
+$(APPLY_SEARCH): test/drivers/apply_search.c $(CTL_LIB) $(FRONT_LIB) $(RAFT_LIB)
+	@$(MAKEDIR)
+	$(CC) $(CFLAGS) $(CTL_CPPFLAGS) -o $@ $< $(LDFLAGS) $(CTL_LINK) $(FRONT_LIBS)
+
 $(BUILD)/sim/%.o: test/sim/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) -Itest/sim -Itest/unit -Itest/history $(FRONT_CPPFLAGS) -c -o $@ $<
@@ -576,7 +582,7 @@ $(BUILD)/fuzz/fuzz_%: $(BUILD)/fuzz/fuzz_%.o $(FUZZ_LINK)
 .SECONDARY: $(UNIT_TESTS:=.o) $(FUZZ_OBJS)
 
 .PHONY: build-tests unit fuzz-replay sim installcheck tap torture test-run demo-run bench bench-programs
-build-tests: all examples $(LAYOUTS) $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(HA_RECORDER) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(REFERENCE_TABLES)
+build-tests: all examples $(LAYOUTS) $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM) $(HA_RECORDER) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(REFERENCE_TABLES) $(APPLY_SEARCH)
 
 RUN_TESTS = PG_CONFIG="$(PG_CONFIG)" BUILD="$(BUILD)" REGRESS="$(REGRESS)" TAP="$(TAP)" \
 	$(SRC)scripts/run-tests $(if $(SEEDS),--seeds $(SEEDS)) --first $(FIRST)
@@ -603,7 +609,7 @@ installcheck:
 	@DESTDIR='$(abspath $(DESTDIR))' $(RUN_TESTS) --installed regress
 
 .PHONY: tap-programs
-tap-programs: all $(LAYOUTS) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(REFERENCE_TABLES)
+tap-programs: all $(LAYOUTS) $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(TORTURE_CLIENT) $(REFERENCE_TABLES) $(APPLY_SEARCH)
 tap: tap-programs
 	@$(RUN_TESTS) tap
 
@@ -719,7 +725,7 @@ coverage-run: $(UNIT_TESTS) $(FUZZ_REPLAYS) $(SIM) $(HA_SIM)
 COMPILED = $(OBJS) $(HTTPD_OBJS) $(RAFT_OBJS) $(FRONT_OBJS) $(ASSERTING_OBJS) $(CTL_OBJS) $(filter-out %/pgraftctl,$(PROGRAMS)) \
 	$(UNIT_HELPERS) $(UNIT_TESTS:=.o) $(FUZZ_OBJS) $(HISTORY_OBJS) $(SIM_OBJS) $(HA_SIM_OBJS) $(PRELOADS) \
 	$(BUILD)/ha_sim/recorder.o $(BUILD)/history/check_history.o $(BUILD)/history/history_client \
-	$(BENCH_PROGRAMS) $(PATIENT) $(KV_LOAD_OBJS) $(TORTURE_CLIENT) $(EXAMPLES) $(REFERENCE_TABLES)
+	$(BENCH_PROGRAMS) $(PATIENT) $(KV_LOAD_OBJS) $(TORTURE_CLIENT) $(EXAMPLES) $(REFERENCE_TABLES) $(APPLY_SEARCH)
 -include $(addsuffix .d,$(basename $(COMPILED)))
 
 # This file records the PostgreSQL and the flags of the build.  Warnings change no code, so
