@@ -35,15 +35,14 @@ sub restore
 	chmod(0700, $data, "$data.pgraft");
 	claim("$data.pgraft");
 	$node->append_conf('postgresql.conf', slurp_file("$unpacked/settings.conf")) if -e "$unpacked/settings.conf";
-	$node->append_conf('postgresql.conf', <<"CONF");
-include = 'pgraft.conf'
+	$node->append_conf('postgresql.conf', "include = 'pgraft.conf'\ninclude_if_exists = 'pgraft.auto.conf'\n");
+	$node->append_conf('pgraft.conf', <<"CONF");
 listen_addresses = ''
 port = @{[ $node->port ]}
 unix_socket_directories = '@{[ $node->host ]}'
 pgraft.postgres_address = '@{[ $node->host ]}'
 pgraft.port = @{[ $cluster->port(1) ]}
 pgraft.http_port = 0
-include_if_exists = 'pgraft.auto.conf'
 CONF
 	return $cluster;
 }
@@ -58,7 +57,7 @@ sub create_database
 	system_or_bail('pg_resetwal', '-l', sprintf('%08X%016X', $timeline, (hex($fork) >> 24) + 2), $node->data_dir);
 	$node->append_conf('postgresql.conf', "wal_level = replica\nmax_wal_senders = 10\nfsync = on\n");
 	$node->start;
-	$node->safe_psql('postgres', "CREATE EXTENSION pgraft VERSION '$release->{sql_version}'; CREATE ROLE app");
+	$node->safe_psql('postgres', "CREATE EXTENSION pgraft VERSION '$release->{sql_version}'; CREATE ROLE app; CREATE ROLE pgraft_replication");
 	$node->stop;
 	return;
 }

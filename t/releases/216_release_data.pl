@@ -31,6 +31,7 @@ for my $release (PgraftRelease::all())
 		"$name: the server log has no complaint about a file");
 
 	$cluster->query(1, 'ALTER EXTENSION pgraft UPDATE');
+	$cluster->eventually_is(1, 'SELECT level = cluster_level FROM pgraft_releases()', 't', "$name: the member reaches the newest format");
 	$cluster->eventually_is(1, q{SELECT string_agg(code, ' ') FROM pgraft_health WHERE status = 'critical'}, '',
 		"$name: the member is healthy after the update");
 	command_like([ 'pgraftctl', 'list', '-d', $node->connstr('postgres') ], qr/node1/, "$name: pgraftctl list works after the update");
@@ -51,7 +52,7 @@ sub check_state
 	return;
 }
 
-# The SQL tests of the release (t/releases/217) do not run in HA mode.
+# t/releases/782 calls the other objects, on a member without a past.
 sub check_old_objects
 {
 	my $readers = q{
