@@ -44,8 +44,13 @@ $node->stop;
 local $ENV{PATH} = PgraftRelease::install_as_packaged() . ":$ENV{PATH}";
 $cluster->start;
 $cluster->wait_primary;
-is($cluster->query(1, q{SELECT min(version) FROM pg_available_extension_versions WHERE name = 'pgraft'}),
-	(PgraftRelease::supported())[0]{sql_version}, 'only the supported releases can be installed');
+SKIP:
+{
+	skip('this PostgreSQL is not relocatable, so it still finds the old install scripts', 1)
+	  if $cluster->query(1, q{SELECT setting FROM pg_config WHERE name = 'SHAREDIR'}) !~ m{/stage/};
+	is($cluster->query(1, q{SELECT min(version) FROM pg_available_extension_versions WHERE name = 'pgraft'}),
+		(PgraftRelease::supported())[0]{sql_version}, 'only the supported releases can be installed');
+}
 
 for my $version (sort keys %database)
 {
