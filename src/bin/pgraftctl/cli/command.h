@@ -53,12 +53,6 @@ typedef struct CtlOption
 	bool		(*take) (struct CtlOptions *options, const char *value);
 
 	/*
-	 * The option was added to a released command, so it takes no abbreviation
-	 * from another.
-	 */
-	bool		is_newer;
-
-	/*
 	 * The option chooses the format of errors, so it is read before all
 	 * others.
 	 */
