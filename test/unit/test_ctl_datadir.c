@@ -25,6 +25,7 @@
 #include "machine/machine.h"
 #include "repair/repair.h"
 #include "restore/restore.h"
+#include "server/server.h"
 
 #include "messages.h"
 #include "tap.h"
@@ -141,6 +142,12 @@ test_state_files(void)
 	make_unreadable("data.restoring");
 	catch_messages();
 	has_failed(reads_apply_state(), "data.restoring", "an unreadable marker does not hide a restore");
+
+	ok(!ctl_server_is_running("data"), "no server runs in a directory without a lock file");
+	make_unreadable("data/postmaster.pid");
+	catch_messages();
+	has_failed(!ctl_server_is_running("data"), "postmaster.pid", "a server with an unreadable lock file is not taken for stopped");
+	ctl_exit_unless(rename("data/postmaster.pid", "old.pid") == 0);
 
 	ctl_exit_unless(ctl_make_directory("data.pgraft", 0700));
 	ok(ctl_ask_to_stop("data", &reason) == PGRAFT_STOP_GRANTED, "a task may stop a silent server that has recorded no obstacle");

@@ -42,11 +42,9 @@ ctl_inspect_member(const char *data_directory, CtlLocalMember *member)
 void
 ctl_inspect_without_settings(const char *data_directory, CtlLocalMember *member)
 {
-	pid_t		pid = ctl_server_pid(data_directory);
-
 	*member = (CtlLocalMember) {.directory = data_directory, .paths = ctl_paths(data_directory)};
-	member->facts.is_running = ctl_is_server(pid, data_directory);
-	member->postmaster = member->facts.is_running ? pid : 0;
+	member->facts.is_running = ctl_server_is_running(data_directory);
+	member->postmaster = member->facts.is_running ? ctl_server_pid(data_directory) : 0;
 	member->facts.has[PGRAFT_HAS_NO_DATA] = !ctl_has_data(data_directory);
 	inspect_journals(member);
 }

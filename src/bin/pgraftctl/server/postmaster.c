@@ -47,7 +47,10 @@ ctl_server_pid(const char *data_directory)
 bool
 ctl_server_is_running(const char *data_directory)
 {
-	return ctl_is_server(ctl_server_pid(data_directory), data_directory);
+	const char *lock;
+
+	return !ctl_read_if_present(ctl_paths(data_directory)->pid_file, &lock) ||
+		ctl_is_server((pid_t) strtol(lock, NULL, 10), data_directory);
 }
 
 /*

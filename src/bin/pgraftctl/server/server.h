@@ -74,7 +74,7 @@ extern pid_t ctl_server_pid(const char *data_directory);
 /* Returns true if the process is the postmaster of this data directory. */
 extern bool ctl_is_server(pid_t pid, const char *data_directory);
 
-/* Returns true if that is so for the process in the lock file. */
+/* Returns true if that is so for the process in the lock file, or after an error if it is unreadable. */
 extern bool ctl_server_is_running(const char *data_directory);
 
 /* Returns true if the lock file says that the server accepts connections. */

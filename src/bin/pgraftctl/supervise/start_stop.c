@@ -187,9 +187,11 @@ run_stop(CtlOptions *options)
 	pid_t		leader = supervisor == 0 && ctl_server_is_running(directory) ?
 		ctl_server_pid(directory) : supervisor;
 	CtlManager	manager = ctl_find_manager(directory, leader);
+	const char *lock;
 
 	if (leader == 0)
-		return stop_unmanaged(options);
+		return ctl_read_if_present(ctl_paths(directory)->pid_file, &lock) ?
+			stop_unmanaged(options) : CTL_FAILED;
 	if (leader == 1)
 	{
 		pg_log_error("the server in \"%s\" is the main process of a container", directory);
