@@ -78,7 +78,8 @@ pgraft_role_positions(raft_time *published_at, const PgraftPositionsInput *input
 	bool		is_async = document->mode == PGRAFT_HA_ASYNC;
 	bool		wal_moved = input->flushed_lsn >= document->primary_lsn +
 		(is_async ? 1 : input->segment_size);
-	bool		floor_moved = document->phase != PGRAFT_HA_FOLLOWING && input->acknowledged.epoch == document->epoch &&
+	bool		floor_moved = document->phase != PGRAFT_HA_FOLLOWING &&
+		input->acknowledged.epoch == document->epoch &&
 		pgraft_position_precedes(document->floor, input->acknowledged);
 	bool		archive_moved = false;
 	raft_time	interval;

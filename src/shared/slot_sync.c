@@ -3,7 +3,8 @@
  * slot_sync.c
  *	  Keeps the slot synchronization of PostgreSQL 17 away from pgraft's copies of logical slots.
  *
- * An administrator may have turned it on, and the two must never change the same slot.  See src/hooks/README.md.
+ * An administrator may have turned it on, and the two must never change the same slot.
+ * See src/hooks/README.md.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -144,7 +144,8 @@ propose_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *requ
 	proposal.data = request->data;
 	if (!is_readable(request->data, request->length))
 		result = PGRAFT_RESULT_INVALID;
-	else if (!pgraft_has_min_format_version() || pgraft_proposal_must_wait(node, request->data, request->length))
+	else if (!pgraft_has_min_format_version() ||
+			 pgraft_proposal_must_wait(node, request->data, request->length))
 		result = PGRAFT_RESULT_BUSY;
 	else if ((result = pgraft_node_admit_command(node)) == PGRAFT_RESULT_OK &&
 			 (result = pgraft_store_quota_reserve(node, request->data, request->length,

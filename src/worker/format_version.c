@@ -206,7 +206,8 @@ pgraft_release_trouble(PgraftNode *node, char *text, size_t size)
 
 	/* a leader of release 1.6 does not insist on the minimum */
 	raft_status(node->raft, &status);
-	if (status.leader != 0 && status.leader != status.id && runs_min_release(pgraft_contact(node, status.leader)) &&
+	if (status.leader != 0 && status.leader != status.id &&
+		runs_min_release(pgraft_contact(node, status.leader)) &&
 		status.applied_index > 0 && status.applied_index >= status.commit_index)
 		snprintf(text, size, "the cluster has format version %d, which is too old for a rolling upgrade.  " STOP_ALL,
 				 pgraft_state_format_version());

@@ -35,7 +35,7 @@ wait_for_space(PgraftNode *node, const PgraftError *error)
 	return false;
 }
 
-/* Returns an entry of a new log, which sets the format version or the revision before any client can write. */
+/* Returns one of the entries that set the format version and the revision before any client can write. */
 static struct raft_entry
 first_entry(raft_index index, int kind, uint64 number)
 {

@@ -111,7 +111,7 @@ test_restarted_primary(void)
 	}
 }
 
-/* The stored log of an older format version applies FORCE although another member was promoted after it was proposed. */
+/* An old stored log applies FORCE although another member was promoted after it was proposed. */
 static void
 test_withdrawal(void)
 {
