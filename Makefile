@@ -212,6 +212,7 @@ help-all:
 #:   make fuzz-mutants           deliberate bugs that the inputs of test/fuzz/corpus must catch
 #:   make raft-mutants           deliberate bugs that the engine's unit tests must catch
 #:   make ha-mutants             deliberate bugs in the cluster document that its tests must catch
+#:   make gate-mutants           each comparison with a format version is off by one, and a test must fail
 #:   make store-mutants          deliberate bugs in the rules of the key-value store that its unit tests must catch
 #:   make routing-mutants        deliberate bugs in the routing of a proxy that its seeded test must catch
 #:   make security-mutants       each check of SECURITY.md is taken out, and its test must fail
@@ -600,7 +601,7 @@ sim: $(SIM) $(HA_SIM)
 sim-coverage:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/sim-coverage
 
-MUTANTS = sim-mutants policy-mutants fuzz-mutants raft-mutants ha-mutants store-mutants routing-mutants security-mutants
+MUTANTS = sim-mutants policy-mutants fuzz-mutants raft-mutants ha-mutants gate-mutants store-mutants routing-mutants security-mutants
 .PHONY: $(MUTANTS)
 $(MUTANTS): %-mutants:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/mutants $*
