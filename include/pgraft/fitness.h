@@ -50,6 +50,9 @@ extern const PgraftHaMember *pgraft_ha_find_unfit_target(const PgraftHaDocument 
  */
 extern uint64 pgraft_ha_due_check(const PgraftHaDocument *document, const PgraftHaMember *member);
 
+/* Returns whether members report their signedness of char, and count another sort order as a defect. */
+extern bool pgraft_ha_checks_sort_order(const PgraftHaDocument *document);
+
 /* Returns whether the primary is unfit, and may now hand over to the member by itself. */
 extern bool pgraft_ha_may_hand_over_to(const PgraftHaDocument *document, const PgraftHaMember *member);
 

@@ -104,6 +104,12 @@ pgraft_ha_find_unfit_target(const PgraftHaDocument *document, uint32 target)
 	return unfit;
 }
 
+bool
+pgraft_ha_checks_sort_order(const PgraftHaDocument *document)
+{
+	return document->format_version >= PGRAFT_SINCE_SORT_ORDER;
+}
+
 /* The primary checks before a switchover too, because it may share a new defect of the target. */
 uint64
 pgraft_ha_due_check(const PgraftHaDocument *document, const PgraftHaMember *member)

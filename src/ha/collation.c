@@ -37,7 +37,6 @@
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/settings.h"
-#include "pgraft/version.h"
 
 /* Values of PGRAFT_CODE_INDEX_CHAR.  0 = unknown. */
 #define CHAR_IS_SIGNED 1
@@ -141,7 +140,7 @@ index_char(const PgraftHaDocument *document)
 {
 	uint64		last = pgraft_ha_problems_of(document, document->primary)->values[PGRAFT_CODE_INDEX_CHAR];
 
-	if (PGRAFT_RECORDS_CHAR || document->format_version < PGRAFT_SINCE_SORT_ORDER)
+	if (PGRAFT_RECORDS_CHAR || !pgraft_ha_checks_sort_order(document))
 		return 0;
 	if (last == 0)
 		last = pgraft_ha_problems_of(document, (uint32) pgraft_node_id)->values[PGRAFT_CODE_INDEX_CHAR];

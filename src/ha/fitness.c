@@ -43,7 +43,6 @@
 #include "pgraft/proxies.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
-#include "pgraft/version.h"
 
 #include "executor_internal.h"
 
@@ -215,7 +214,7 @@ update_sort_order(const PgraftHaDocument *document)
 	static bool had_defect = false;
 	const PgraftProblems *primary = pgraft_ha_problems_of(document, document->primary);
 	bool		has_defect = primary->has[PGRAFT_CODE_DATABASE_UNUSABLE];
-	bool		checks = document->format_version >= PGRAFT_SINCE_SORT_ORDER;
+	bool		checks = pgraft_ha_checks_sort_order(document);
 	bool		has_other_char = pgraft_ha_has_other_char(document);
 	bool		has_changed = checks != order.checks_sort_order || has_other_char != order.has_other_char ||
 		(had_defect && !has_defect && RecoveryInProgress());

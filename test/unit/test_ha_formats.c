@@ -151,6 +151,13 @@ demands_fitness_check(int version)
 }
 
 static bool
+checks_sort_order(int version)
+{
+	begin_at(version, 3);
+	return pgraft_ha_checks_sort_order(&document);
+}
+
+static bool
 has_floor_in_flushed_wal(int version)
 {
 	PgraftHaCommand command;
@@ -206,6 +213,7 @@ static const struct
 	{8, awaits_first_write, "a new primary announces its first write"},
 	{8, ignores_unused_primary, "a primary that has announced no write does not count as written to"},
 	{8, demands_fitness_check, "a new primary checks its fitness"},
+	{9, checks_sort_order, "members check their sort order"},
 	{9, has_floor_in_flushed_wal, "the primary's flushed WAL reaches the floor"},
 	{9, lone_primary_suffices, "the report of a primary that is alone in its sync set suffices"},
 	{9, takes_kind_from_field, "the kind of an epoch is not derived from its reason"}
