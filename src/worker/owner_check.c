@@ -109,6 +109,14 @@ pgraft_owner_check_step(PgraftNode *node)
 		state = CHECK_DUE;
 	if (!node->streak.is_running && !pgraft_streak_has_leader(&node->streak))
 		is_judged = false;
+
+	/*
+	 * a leader that gets the answer first stops before this member has caught
+	 * up
+	 */
+	if (state == CHECK_DUE && !node->streak.is_running && pgraft_streak_has_leader(&node->streak) &&
+		has_repository())
+		(void) pgraft_owner_check_holds(node);
 	if (node->streak.is_running && !is_judged && (started_at == 0 || node->now >= started_at + REPEAT_MS))
 		start_check(node);
 	if (node->streak.is_running && is_judged && node->now >= noted_at + RECORD_MS)

@@ -38,10 +38,13 @@ replace();
 chmod(0, "$directory/repo1") or die "could not lock the repository: $!";
 start_members();
 continues('while the repository cannot be read');
+$primary = $cluster->wait_primary;
 lose_power();
 chmod(0750, "$directory/repo1") or die "could not unlock the repository: $!";
 
+# The standby leads, because it gets the repository's answer before the primary has caught up.
 my %logged = map { $_ => -s "$data{$_}.log" } 1, 2;
+append_to_file("$data{$primary}/postgresql.auto.conf", "pgraft.election_timeout = '10s'\n");
 start_members();
 $cluster->eventually_is($_, $stopped, 1, "member $_ of the replaced cluster stops") for 1, 2;
 unlike(slurp_file("$data{$_}.log", $logged{$_}), qr/accepts writes as the primary/, "member $_ has never had a lease") for 1, 2;
