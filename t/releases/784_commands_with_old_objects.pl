@@ -80,8 +80,19 @@ sub recover
 	is($cluster->query($id, 'INSERT INTO t VALUES (2); SELECT sum(n) FROM t'), 3, 'the last member has the rows, and accepts writes');
 
 	my ($command) = (pgraftctl('list', at($id)))[2] =~ /hint: Run: (.*)/;
-	command_like([ 'sh', '-c', $command ], qr/^ALTER EXTENSION$/, 'the hint updates the extension');
+	set_mode($id, 'strict');
+	command_like([ qw(timeout 60 sh -c), $command ], qr/^ALTER EXTENSION$/m, 'the hint updates the extension although commits wait for a standby');
+	set_mode($id, 'quorum');
 	succeeds([ 'list', at($id) ], qr/Leader/, 'list after the update');
+	return;
+}
+
+sub set_mode
+{
+	my ($id, $mode) = @_;
+
+	$cluster->query($id, $_) for "ALTER SYSTEM SET pgraft.synchronous_mode = $mode", 'SELECT pg_reload_conf()';
+	$cluster->eventually_is($id, 'SELECT sync_mode FROM pg_stat_pgraft_ha', $mode, "the cluster has mode $mode");
 	return;
 }
 

@@ -16,6 +16,7 @@
 
 #include "apply/apply.h"
 #include "cluster/cluster.h"
+#include "cluster/release.h"
 #include "config/config.h"
 #include "datadir/datadir.h"
 #include "dump/dump.h"
@@ -41,7 +42,7 @@ ctl_check_cluster(const CtlApply *apply)
 		return ctl_fail("this machine has begun to create the cluster, but %s is already its primary; rebuild this machine", PQhost(primary));
 	if (primary == NULL)
 		return ctl_check_bundle_age(apply, NULL);
-	return check_bundle(apply, primary) && check_rules(apply, primary);
+	return ctl_check_objects(primary) && check_bundle(apply, primary) && check_rules(apply, primary);
 }
 
 /* Reports all reasons why the bundle does not fit the cluster. */

@@ -54,7 +54,10 @@ accepts_writes(PGconn *connection)
 								   0, NULL, CTL_ANSWER_SECONDS)) != NULL;
 }
 
-/* Returns the shell command with which the extension's owner updates it in the connected database. */
+/*
+ * Returns the shell command with which the extension's owner updates it in the connected database.  Its commit
+ * waits for no standby, because the commands that would end such a wait need the update first.
+ */
 static char *
 update_command(PGconn *connection)
 {
@@ -69,7 +72,7 @@ update_command(PGconn *connection)
 												" FROM pg_catalog.pg_extension WHERE extname = 'pgraft'",
 												0, NULL, CTL_ANSWER_SECONDS)));
 	ctl_append_argument(text, "dbname", PQdb(connection));
-	ctl_append_argument(text, "command", UPDATE);
+	ctl_append_argument(text, "command", "SET synchronous_commit = local; " UPDATE);
 	return ctl_finish_buffer(text);
 }
 
