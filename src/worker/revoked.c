@@ -45,6 +45,11 @@ pgraft_revoked_restore(PgraftNode *node)
 		StringInfoData text;
 		char		line[128];
 
+		if (file == NULL && errno != ENOENT)
+			ereport(WARNING,
+					(errcode_for_file_access(),
+					 errmsg("could not read the certificate of member %u: %m", config->members[i].id),
+					 errdetail("Its revocation is noticed only when it connects.")));
 		if (file == NULL)
 			continue;
 		if (fgets(line, sizeof(line), file) != NULL && strcmp(line, first_line(&config->members[i])) == 0)

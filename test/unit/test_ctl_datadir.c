@@ -127,6 +127,19 @@ reads_apply_state(void)
 	return wait(&status) > 0 && status == 0;
 }
 
+/* Reads a file that "adopt" has saved, in a child process.  Returns whether that succeeds. */
+static bool
+reads_saved_file(void)
+{
+	CtlRecord	record = {.exists = true, .directory = "data.adopt"};
+	int			status;
+
+	fflush(NULL);
+	if (fork() == 0)
+		_exit(ctl_recorded_file(&record, "postgresql.auto.conf") != NULL);
+	return wait(&status) > 0 && status == 0;
+}
+
 static void
 test_state_files(void)
 {
@@ -142,6 +155,12 @@ test_state_files(void)
 	make_unreadable("data.restoring");
 	catch_messages();
 	has_failed(reads_apply_state(), "data.restoring", "an unreadable marker does not hide a restore");
+
+	ctl_exit_unless(ctl_make_directory("data.adopt", 0700));
+	ok(reads_saved_file(), "a file that the server did not have was not saved");
+	make_unreadable("data.adopt/postgresql.auto.conf");
+	catch_messages();
+	has_failed(reads_saved_file(), "postgresql.auto.conf", "unreadable saved settings stop the command that would delete them");
 
 	ok(!ctl_server_is_running("data"), "no server runs in a directory without a lock file");
 	make_unreadable("data/postmaster.pid");

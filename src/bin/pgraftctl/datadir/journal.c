@@ -383,7 +383,9 @@ ctl_remove_record(CtlRecord *record)
 char *
 ctl_recorded_file(const CtlRecord *record, const char *name)
 {
-	return record->exists ? ctl_read_optional(psprintf("%s/%s", record->directory, name)) : NULL;
+	const char *path = record->exists ? psprintf("%s/%s", record->directory, name) : NULL;
+
+	return path != NULL && (access(path, F_OK) == 0 || errno != ENOENT) ? ctl_read_or_exit(path) : NULL;
 }
 
 /* ----------------------------------------------------------------

@@ -30,7 +30,7 @@ ctl_staged_dump(const char *directory)
 {
 	if (!ctl_exists(directory, MARKER))
 		return CTL_DUMP_NOT_STAGED;
-	return strcmp(ctl_read_or_empty(psprintf("%s/" MARKER, directory)), REPLACEMENT) == 0 ?
+	return strcmp(ctl_read_or_exit(psprintf("%s/" MARKER, directory)), REPLACEMENT) == 0 ?
 		CTL_DUMP_FOR_REPLACEMENT : CTL_DUMP_FOR_COPY;
 }
 

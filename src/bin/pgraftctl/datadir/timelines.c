@@ -166,7 +166,7 @@ ctl_recovery_start(const char *directory, const ControlFileData *control)
 {
 	PgraftBackupLabel label;
 
-	if (pgraft_parse_backup_label(ctl_read_or_empty(psprintf("%s/backup_label", directory)), &label))
+	if (pgraft_parse_backup_label(ctl_read_or_exit(psprintf("%s/backup_label", directory)), &label))
 		return label.start;
 	return control->checkPointCopy.redo;
 }

@@ -58,7 +58,7 @@ ctl_discard_member(const CtlApply *apply)
 static bool
 check_cluster_name(const CtlApply *apply)
 {
-	const char *own = ctl_conf_get(ctl_read_or_empty(CTL_DEBIAN_CONFIGURATION "/pgraft.conf"), "pgraft.cluster_id");
+	const char *own = ctl_conf_get(ctl_read_or_exit(CTL_DEBIAN_CONFIGURATION "/pgraft.conf"), "pgraft.cluster_id");
 
 	if (own != NULL && strcmp(own, ctl_spec_get(apply->bundle.spec, "cluster")) != 0)
 		return ctl_fail("this machine is a member of cluster \"%s\", which is not that of the bundle", own);

@@ -87,7 +87,7 @@ bool
 ctl_correct_own_settings(const CtlShared *shared, const char *owned)
 {
 	const char *path = ctl_paths(shared->data_directory)->cluster_conf;
-	const char *old = ctl_read_or_empty(path);
+	const char *old = ctl_read_or_exit(path);
 	const char *text = old;
 	CtlSettings present = {0};
 	CtlSettings changes;
@@ -116,7 +116,7 @@ ctl_correct_own_settings(const CtlShared *shared, const char *owned)
 	}
 
 	/* the supervisor may start the server or replace its files at any time */
-	if (ctl_server_is_running(shared->data_directory) || strcmp(old, ctl_read_or_empty(path)) != 0)
+	if (ctl_server_is_running(shared->data_directory) || strcmp(old, ctl_read_or_exit(path)) != 0)
 		return true;
 	return ctl_replace_file(path, text) && ctl_report_item(CTL_ITEM_CHANGED, path, "the server did not start");
 }
@@ -127,7 +127,7 @@ try_start(const char *data_directory, const char *shared_settings)
 {
 	const char *libraries = ctl_conf_get(shared_settings, LIBRARIES);
 	CtlConfiguration configuration = {
-		.for_member = ctl_read_or_empty(ctl_member_file(data_directory)), .for_common = shared_settings
+		.for_member = ctl_read_or_exit(ctl_member_file(data_directory)), .for_common = shared_settings
 	};
 
 	if (libraries != NULL && !ctl_names_pgraft(libraries))

@@ -60,7 +60,7 @@ ctl_is_unused_database(const char *directory)
 		return false;
 	if (!ctl_exists(directory, CTL_CONTROL_FILE))
 		return ctl_exists(directory, TOMBSTONE) || (ctl_is_free(directory) && !ctl_has_data(directory));
-	return ctl_conf_get(ctl_read_or_empty(ctl_paths(directory)->auto_conf), "*") == NULL &&
+	return ctl_conf_get(ctl_read_or_exit(ctl_paths(directory)->auto_conf), "*") == NULL &&
 		!ctl_exists(directory, "recovery.signal") && !ctl_exists(directory, "standby.signal") &&
 		!ctl_exists(directory, "backup_label") && has_no_objects(directory, "postgres") && has_no_objects(directory, "template1");
 }

@@ -349,7 +349,7 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 {
 	CtlConfLine line = {0};
 	const char *auto_file = ctl_paths(options->data_directory)->auto_conf;
-	char	   *automatic = ctl_read_or_empty(auto_file);
+	char	   *automatic = ctl_read_or_exit(auto_file);
 	char	   *standbys = query_value(changes, "SELECT string_agg(application_name, ', ') FROM pg_catalog.pg_stat_replication"
 									   " WHERE $1 <> ''", "now");
 

@@ -106,9 +106,9 @@ plan_without(const char *data_directory, const CtlRecord *record, const char *wr
 	const char *original = ctl_recorded_file(record, "postgresql.auto.conf");
 	CtlConfiguration plain = {0};
 
-	plain.for_member = ctl_settings_to_keep(ctl_read_or_empty(ctl_member_file(data_directory)), written);
-	plain.for_common = ctl_settings_to_keep(ctl_read_or_empty(ctl_paths(data_directory)->cluster_conf), "");
-	plain.automatic = ctl_read_or_empty(ctl_paths(data_directory)->auto_conf);
+	plain.for_member = ctl_settings_to_keep(ctl_read_or_exit(ctl_member_file(data_directory)), written);
+	plain.for_common = ctl_settings_to_keep(ctl_read_or_exit(ctl_paths(data_directory)->cluster_conf), "");
+	plain.automatic = ctl_read_or_exit(ctl_paths(data_directory)->auto_conf);
 	if (original != NULL)
 		plain.automatic = ctl_with_settings_back(plain.automatic, original, written);
 	ctl_read_configuration(data_directory, &plain);
@@ -208,7 +208,7 @@ restore_files(const char *data_directory, const CtlRecord *record, const char *h
 		if (!ctl_replace_file(path->text, text->text))
 			return false;
 	return ctl_read_file(hba_file, &hba) && change_file(hba_file, hba, ctl_hba_without_cluster(hba)) &&
-		(access(auto_file, F_OK) == 0 ? change_file(auto_file, ctl_read_or_empty(auto_file),
+		(access(auto_file, F_OK) == 0 ? change_file(auto_file, ctl_read_or_exit(auto_file),
 													plain.automatic) :
 		 plain.automatic[0] == '\0' || ctl_write_file(auto_file, plain.automatic, 0600)) &&
 		ctl_remove_file(ctl_member_file(data_directory));

@@ -102,7 +102,7 @@ static bool
 take_settings(const char *directory, bool is_unused)
 {
 	char	   *path = psprintf("%s/postgresql.conf", directory);
-	const char *text = ctl_read_or_empty(path);
+	const char *text = ctl_read_or_exit(path);
 
 	if (strstr(text, MARK) != NULL || strstr(text, MORE_MARK) != NULL)
 		return true;
@@ -125,7 +125,7 @@ static bool
 take_rules(const char *directory, bool is_unused)
 {
 	char	   *path = psprintf("%s/pg_hba.conf", directory);
-	const char *text = ctl_read_or_empty(path);
+	const char *text = ctl_read_or_exit(path);
 	int			found = 0;
 
 	if (strstr(text, MARK) != NULL)
@@ -139,7 +139,7 @@ take_rules(const char *directory, bool is_unused)
 			return true;
 		pg_log_warning("\"trust\" rules were disabled, because it is unknown whether the source uses them");
 		pg_log_warning_hint("Local ones now use \"peer\".  Add the rules that your clients need to \"%s\".", path);
-		return ctl_write_file(path, psprintf(TRUST_MARK "%s", ctl_read_or_empty(path)), ctl_file_mode(path));
+		return ctl_write_file(path, psprintf(TRUST_MARK "%s", ctl_read_or_exit(path)), ctl_file_mode(path));
 	}
 	pg_log_warning("the copy does not have the source's rules for logins");
 	pg_log_warning_hint("Add those that your clients need to \"%s\".", path);
@@ -153,7 +153,7 @@ replace(const char *directory, const char *name, const char *text)
 {
 	char	   *path = psprintf("%s/%s", directory, name);
 
-	return (!ctl_exists(directory, name) || ctl_write_file(psprintf("%s.unused", path), ctl_read_or_empty(path), 0600)) &&
+	return (!ctl_exists(directory, name) || ctl_write_file(psprintf("%s.unused", path), ctl_read_or_exit(path), 0600)) &&
 		ctl_write_file(path, psprintf(MARK "%s", text), 0600);
 }
 

@@ -252,7 +252,7 @@ take_over_configuration(const char *directory)
 	for (size_t i = 0; i < lengthof(files) && done; i++)
 	{
 		char	   *path = psprintf("%s/%s", directory, files[i]);
-		char	   *kept = ctl_conf_inherit(ctl_read_or_empty(path), CTL_FROM_FOREIGN, false);
+		char	   *kept = ctl_conf_inherit(ctl_read_or_exit(path), CTL_FROM_FOREIGN, false);
 
 		if (i == 0 || ctl_exists(directory, files[i]))
 			done = ctl_write_file(path, ctl_conf_remove(kept, archive), ctl_file_mode(path));

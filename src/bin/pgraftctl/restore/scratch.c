@@ -203,7 +203,7 @@ configure_recovery(const CtlReplay *replay, const char *libraries)
 {
 	static const char *const of_recovery[] = {"restore_command", "recovery_target*", NULL};
 	const char *directory = replay->directory;
-	const char *automatic = ctl_read_or_empty(ctl_paths(directory)->auto_conf);
+	const char *automatic = ctl_read_or_exit(ctl_paths(directory)->auto_conf);
 	const char *text = ctl_conf_entry(LIBRARIES,
 									  ctl_with_pgraft(libraries != NULL ? libraries :
 													  find_libraries(directory)));
@@ -231,7 +231,7 @@ find_libraries(const char *data_directory)
 
 	for (char *const *name = CTL_WORDS("postgresql.auto.conf", "pgraft.cluster.conf", "pgraft.conf", "postgresql.conf");
 		 *name != NULL && libraries == NULL; name++)
-		libraries = ctl_conf_get(ctl_read_or_empty(psprintf("%s/%s", data_directory, *name)), LIBRARIES);
+		libraries = ctl_conf_get(ctl_read_or_exit(psprintf("%s/%s", data_directory, *name)), LIBRARIES);
 	return libraries != NULL ? libraries : "";
 }
 
@@ -244,7 +244,7 @@ open_server(const char *directory, CtlReplay *replay)
 {
 	CtlSettings settings = ctl_isolating_settings(replay);
 	const char *path = psprintf("%s/postgresql.conf", replay->directory);
-	const char *text = ctl_read_or_empty(path);
+	const char *text = ctl_read_or_exit(path);
 
 	(void) ctl_detach_subscriptions(replay->connection);
 	ctl_put_setting(&settings, "unix_socket_directories", psprintf("\"%s\"", directory));

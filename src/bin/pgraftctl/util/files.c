@@ -81,6 +81,15 @@ ctl_read_if_present(const char *path, const char **contents)
 }
 
 char *
+ctl_read_or_exit(const char *path)
+{
+	const char *text;
+
+	ctl_exit_unless(ctl_read_if_present(path, &text));
+	return pg_strdup(text);
+}
+
+char *
 ctl_read_optional(const char *path)
 {
 	char	   *text;

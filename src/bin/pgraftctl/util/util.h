@@ -192,6 +192,9 @@ extern char *ctl_read_optional(const char *path);
  */
 extern char *ctl_read_or_empty(const char *path);
 
+/* Like ctl_read_if_present(), but returns the text, and exits if the file cannot be read. */
+extern char *ctl_read_or_exit(const char *path);
+
 /* Returns the target of a symbolic link, or NULL if the path is none. */
 extern char *ctl_read_link(const char *path);
 
