@@ -66,13 +66,19 @@ pgraft_ha_define_standby(void)
 							   NULL, register_sender, NULL);
 }
 
+/*
+ * Puts a harmless value before the secret.  A majority that was upgraded by mistake while a primary of release
+ * 1.0 runs dials that primary until it is replaced, and that release would log the secret as an invalid integer.
+ * It ends the connection at the first value instead.  Later releases search only for the lowercase name.
+ */
 char *
 pgraft_ha_own_options(void)
 {
 	char		secret[PGRAFT_HA_SECRET_SIZE];
 
 	pgraft_ha_own_secret(secret);
-	return psprintf("-c " PGRAFT_HA_STANDBY "=%d:%s", pgraft_node_id, secret);
+	return psprintf("-c PGRAFT.STANDBY=upgrade_pgraft_on_all_members -c " PGRAFT_HA_STANDBY "=%d:%s",
+					pgraft_node_id, secret);
 }
 
 /*

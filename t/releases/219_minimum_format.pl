@@ -152,7 +152,7 @@ sub read_bytes
 	return $bytes;
 }
 
-# Upgrades one standby of a running cluster that is too old, and then follows the advice.
+# Upgrades the standbys of a running cluster that is too old, and then follows the advice.
 sub real_release
 {
 	my ($version, $cause, $conf) = @_;
@@ -161,7 +161,7 @@ sub real_release
 	# the database must have the SQL objects of the release before it is a member
 	$cluster = PgraftCluster->new(ha => 1, nodes => 3, name => "real_$release->{name}",
 		timers => { map { $_ => undef } qw(failover stall silence) }, conf => "wal_keep_size = 512MB\n$conf");
-	$cluster->expect_failovers(unknown => 'any', crash => 'any');
+	$cluster->expect_failovers(map { $_ => 'any' } qw(unknown crash silent));
 	$cluster->node(1)->append_conf('postgresql.auto.conf', 'pgraft.mode = consensus');
 	$cluster->start_node(1);
 	$cluster->query(1, "DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '$version'");
@@ -179,12 +179,21 @@ sub real_release
 	eventually(sub { $cluster->ask(3, FAILURE) }, qr/$cause.*$advice/, "release $version: an upgraded member says what is too old");
 	$cluster->wait_writes($writer, 50);
 	is($cluster->query(3, 'SELECT count(*) FROM pg_stat_wal_receiver WHERE status = \'streaming\''), 0, "release $version: it does not stream");
+
+	# a majority of this release goes on without a primary that it does not hear
+	if ($release->{upgrade} ne 'rolling')
+	{
+		$cluster->node(2)->stop;
+		$cluster->start_node(2);
+		$cluster->wait_ok("release $version: an upgraded majority has the minimum", sub { ($cluster->ask(2, 'SHOW pgraft.member_state') // '') =~ /format=[89]/ });
+		$cluster->wait_writes($writer, 50);
+	}
 	unlike(slurp_file($cluster->node($_)->logfile), qr/[0-9a-f]{64}/, "release $version: server $_ has logged no secret") for 1 .. 3;
 
 	$cluster->node($_)->stop for 1, 3, 2;
 	$cluster->start_node($_) for 1 .. 3;
 	my $primary = $cluster->wait_primary;
-	$cluster->wait_stable;
+	$cluster->wait_stable(repair => 1);
 	$cluster->wait_writes($writer, 50);
 	$cluster->query($primary, 'ALTER EXTENSION pgraft UPDATE');
 	$cluster->check_same_rows("release $version: after the full stop", $writer->stop);
