@@ -150,6 +150,9 @@ steps_by_rank(uint32 rank, uint32 above)
 /*
  * Returns the steps in a document without ranks: the member's position among all members, plus a multiple of
  * their number.  Two members differ only if they know the same members.
+ *
+ * A takeover needs no majority, so it can begin with stored data below the minimum format version.  The other
+ * site may have taken over with that release, and any small number.  One more multiple stays clear of those.
  */
 static uint32
 steps_by_position(const PgraftHaDocument *document, uint32 id, uint32 above)
@@ -157,6 +160,8 @@ steps_by_position(const PgraftHaDocument *document, uint32 id, uint32 above)
 	uint32		n = (uint32) document->n_members;
 	uint32		steps = 0;
 
+	if (document->format_version < PGRAFT_MIN_FORMAT_VERSION)
+		above += n;
 	while (steps < n && document->members[steps].id <= id)
 		steps++;
 	while (steps <= above && n > 0)

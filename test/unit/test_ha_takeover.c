@@ -215,6 +215,8 @@ test_distinct_steps(void)
 			for (int views = 0; a != b && views < N_VIEWS * N_VIEWS; views++)
 				equal += steps_in_view(a, views / N_VIEWS) == steps_in_view(b, views % N_VIEWS);
 	is_u64(equal, 0, "two members never take equal steps, whatever each believes");
+	document.format_version--;
+	ok(steps_in_view(3, 0) > N_MEMBERS, "with old stored data, the steps are above those of an old release's standby site");
 }
 
 static void
