@@ -29,6 +29,7 @@
 #include "pgraft/remedies.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
+#include "pgraft/version.h"
 
 /* The error reported for each result, see PgraftResult. */
 static const struct
@@ -547,6 +548,8 @@ raise_timeout(bool proposed, int timeout_ms)
 				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
 				 errmsg("the pgraft consensus worker did not finish the request within %d ms",
 						timeout_ms),
+				 status->failure[0] != '\0' && pgraft_cluster_format_version() < PGRAFT_MIN_FORMAT_VERSION ?
+				 errdetail("Nothing was changed: %s", status->failure) :
 				 errdetail("Nothing was changed.  %lu bytes are waiting for the disk of this member.",
 						   status->pending_write_bytes),
 				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),

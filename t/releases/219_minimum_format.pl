@@ -177,6 +177,7 @@ sub real_release
 	$cluster->node(3)->stop;
 	$cluster->start_node(3);
 	eventually(sub { $cluster->ask(3, FAILURE) }, qr/$cause.*$advice/, "release $version: an upgraded member says what is too old");
+	like(($cluster->try_query(3, q{SET pgraft.request_timeout = 200; SELECT pgraft_kv_put('a', 'b')}))[2], $advice, "release $version: so does a write there");
 	$cluster->wait_writes($writer, 50);
 	is($cluster->query(3, 'SELECT count(*) FROM pg_stat_wal_receiver WHERE status = \'streaming\''), 0, "release $version: it does not stream");
 
