@@ -35,7 +35,7 @@ pgraft_next_switch(const char **text, uint32 *timeline, uint64 *lsn)
 		*text += **text == '\n';
 
 		/* the entry for a skipped timeline has the position 0/0 */
-		if (*line != '\n' && sscanf(line, "%u %X/%X", &number, &high, &low) == 3)
+		if (line + strspn(line, " \t\r\n") < *text && sscanf(line, "%u %X/%X", &number, &high, &low) == 3)
 		{
 			*timeline = number;
 			*lsn = (uint64) high << 32 | low;

@@ -35,7 +35,7 @@
 static void
 test_texts(void)
 {
-	const char *history = "1\t0/3000158\tno recovery target specified\n\n# note\n" PGRAFT_PLACEHOLDER "3\t1A/0\tat restore point \"a\"";
+	const char *history = "1\t0/3000158\tno recovery target specified\n\n# note\n \r\n" PGRAFT_PLACEHOLDER "3\t1A/0\tat restore point \"a\"";
 	PgraftBackupLabel label;
 	uint32		timeline;
 	uint64		lsn;
