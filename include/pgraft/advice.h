@@ -13,7 +13,7 @@
 /* The numbers are part of health messages. */
 typedef enum PgraftAdviceKind
 {
-	PGRAFT_ADVICE_UNKNOWN = 0,	/* the member runs no policy, or release 1.3 */
+	PGRAFT_ADVICE_UNKNOWN = 0,	/* the member runs no policy */
 	PGRAFT_ADVICE_WAIT,			/* there may be a primary, now or soon */
 	PGRAFT_ADVICE_FORCE,		/* a forced failover, with a majority */
 	PGRAFT_ADVICE_TAKE_OVER,

@@ -713,11 +713,7 @@ typedef struct PgraftHaSwitchoverTargetCommand
 	uint64		serial;			/* switchover_serial of the document */
 } PgraftHaSwitchoverTargetCommand;
 
-/*
- * `member` announces its role flags and its site.  Older releases skip this command and would
- * choose another primary, so it is proposed only from format version PGRAFT_SINCE_ROLE_FLAGS on
- * (version.h).
- */
+/* `member` announces its role flags and its site. */
 typedef struct PgraftHaRoleFlagsCommand
 {
 	uint32		role_flags;

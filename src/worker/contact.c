@@ -31,11 +31,15 @@ pgraft_contact(PgraftNode *node, raft_id id)
 		if (node->contacts[i].id == id)
 			return &node->contacts[i];
 
-	/* when the table is full, an entry of a former member goes */
+	/*
+	 * when the table is full, an entry of a former member that is not
+	 * connected goes
+	 */
 	if (node->n_contacts == (int) lengthof(node->contacts))
 	{
-		for (i = 0; i < node->n_contacts && pgraft_is_member(node, node->contacts[i].id); i++)
-			;
+		for (i = 0; i < node->n_contacts; i++)
+			if (!node->contacts[i].up && !pgraft_is_member(node, node->contacts[i].id))
+				break;
 		if (i == node->n_contacts)
 			i = 0;
 		contact = &node->contacts[i];

@@ -32,7 +32,7 @@ pgraft_expire_step(PgraftNode *node)
 	raft_term	term;
 	size_t		n = 0;
 
-	if (node->raft != NULL && !node->installing)
+	if (node->raft != NULL && !node->installing && pgraft_has_min_format_version())
 		raft_status(node->raft, &status);
 	while (n < EXPIRE_BATCH &&
 		   pgraft_expiry_next(&pgraft_kv_expiry, &status, node->now,

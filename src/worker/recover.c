@@ -16,10 +16,10 @@
  * What was in the log without a majority's confirmation becomes part of the store.
  *
  * A running primary that archives needs a new timeline, because the lost members may have archived a later
- * one.  So a third entry forces a failover to this member.
+ * one.  So a further entry forces a failover to this member.
  *
  * A takeover (takeover.c) makes its cluster in the same way.  Its configuration keeps the other
- * members as learners, and a third entry has the command TAKEOVER.
+ * members as learners, and its last entry has the command TAKEOVER.
  *
  * Event loop only.
  *

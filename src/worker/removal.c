@@ -56,7 +56,8 @@ pgraft_promotion_step(PgraftNode *node)
 	struct raft_change change;
 	raft_index	index;
 
-	if (node->raft != NULL && !node->installing && pgraft_choose_promotion(&check, &input, &change))
+	if (node->raft != NULL && !node->installing && pgraft_has_min_format_version() &&
+		pgraft_choose_promotion(&check, &input, &change))
 		(void) raft_change_membership(node->raft, &change, 1, &index);
 }
 
