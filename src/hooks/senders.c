@@ -67,9 +67,9 @@ pgraft_ha_define_standby(void)
 }
 
 /*
- * Puts a harmless value before the secret.  A majority that was upgraded by mistake while a primary of release
- * 1.0 runs dials that primary until it is replaced, and that release would log the secret as an invalid integer.
- * It ends the connection at the first value instead.  Later releases search only for the lowercase name.
+ * Puts a harmless value before the secret.  A majority that was upgraded by mistake beside a primary of
+ * release 1.0 dials that primary until it is replaced, and that release would log the secret as an invalid
+ * integer.  It ends the connection at the first value instead.  Later ones search for the lowercase name.
  */
 char *
 pgraft_ha_own_options(void)

@@ -55,8 +55,8 @@ accepts_writes(PGconn *connection)
 }
 
 /*
- * Returns the shell command with which the extension's owner updates it in the connected database.  Its commit
- * waits for no standby, because the commands that would end such a wait need the update first.
+ * Returns the shell command with which the extension's owner updates it in the connected database.  Its
+ * commit waits for no standby, because the commands that would end such a wait need the update first.
  */
 static char *
 update_command(PGconn *connection)

@@ -86,7 +86,7 @@ extern bool ctl_remove_record(CtlRecord *record);
 
 /*
  * Returns a file as it was, or pgraft.conf as it was written.  Returns NULL if the record has no
- * such file.
+ * such file, and exits if it cannot be read.
  */
 extern char *ctl_recorded_file(const CtlRecord *record, const char *name);
 
