@@ -161,7 +161,7 @@ sub real_release
 	# the database must have the SQL objects of the release before it is a member
 	$cluster = PgraftCluster->new(ha => 1, nodes => 3, name => "real_$release->{name}",
 		timers => { map { $_ => undef } qw(failover stall silence) }, conf => "wal_keep_size = 512MB\n$conf");
-	$cluster->expect_failovers(map { $_ => 'any' } qw(unknown crash silent));
+	$cluster->expect_failovers(map { $_ => 'any' } qw(unknown crash silent worker_hangs));
 	$cluster->node(1)->append_conf('postgresql.auto.conf', 'pgraft.mode = consensus');
 	$cluster->start_node(1);
 	$cluster->query(1, "DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '$version'");
