@@ -37,13 +37,23 @@
 #include "internal.h"
 
 #define PEER_IS_TOO_OLD "member %u runs a release of pgraft that is too old for a rolling upgrade"
+#define CLUSTER_IS_TOO_OLD "the cluster has format version %d, which is too old for a rolling upgrade"
+#define UPGRADE_PEER "Install this release of pgraft on that member, and restart it."
 #define STOP_ALL "Stop all members, install this release of pgraft on each, and start them."
+#define LET_IT_RISE "Turn \"pgraft.hold_level\" off on all members, and start or remove any that is absent."
+
+/* A member that replays the log is below the minimum for a moment, too. */
+#define HELD_MS 3000
 
 static void record(PgraftNode *node);
 static int	find_common_format_version(PgraftNode *node);
 static void raise_format_version(PgraftNode *node, const struct raft_status *status, int format_version);
 static bool runs_min_release(const PgraftPeerContact *contact);
-static void refuse(PgraftPeerContact *contact);
+static void watch_old_leader(PgraftNode *node);
+static const char *advice_for_peer(const PgraftNode *node);
+static void refuse(const PgraftNode *node, PgraftPeerContact *contact);
+
+static bool is_held_below_min = false;
 
 /* ----------------------------------------------------------------
  * The cluster's format version
@@ -59,6 +69,7 @@ pgraft_format_version_step(PgraftNode *node)
 	if (node->raft == NULL || node->installing)
 		return;
 	record(node);
+	watch_old_leader(node);
 	if (pgraft_state_format_version() >= pgraft_readable_format_version)
 		return;
 	raft_status(node->raft, &status);
@@ -158,7 +169,7 @@ pgraft_release_announced(PgraftNode *node, raft_id peer)
 
 	/* with pgraft.hold_level, release 1.6 announces less than it can read */
 	if (contact->format_version < PGRAFT_MIN_FORMAT_VERSION && !runs_min_release(contact))
-		refuse(contact);
+		refuse(node, contact);
 	else if (contact->release_state != PGRAFT_RELEASE_FITS)
 	{
 		contact->release_state = PGRAFT_RELEASE_FITS;
@@ -187,30 +198,54 @@ pgraft_release_admits(PgraftNode *node, const PgraftFrameHeader *header, const u
 		return true;
 
 	/* only release 1.0 begins a connection without an announcement */
-	refuse(pgraft_contact(node, header->from));
+	refuse(node, pgraft_contact(node, header->from));
 	return false;
 }
 
 void
 pgraft_release_trouble(PgraftNode *node, char *text, size_t size)
 {
-	struct raft_status status;
-
 	for (int i = 0; i < node->n_contacts; i++)
 	{
 		if (node->contacts[i].release_state == PGRAFT_RELEASE_TOO_OLD && node->contacts[i].up)
-			snprintf(text, size, PEER_IS_TOO_OLD ".  " STOP_ALL, node->contacts[i].id);
+			snprintf(text, size, PEER_IS_TOO_OLD ".  %s", node->contacts[i].id, advice_for_peer(node));
 	}
-	if (node->raft == NULL || pgraft_has_min_format_version())
-		return;
+	if (is_held_below_min)
+		snprintf(text, size, CLUSTER_IS_TOO_OLD ".  " LET_IT_RISE, pgraft_state_format_version());
+}
 
-	/* a leader of release 1.6 does not insist on the minimum */
-	raft_status(node->raft, &status);
-	if (status.leader != 0 && status.leader != status.id &&
-		runs_min_release(pgraft_contact(node, status.leader)) &&
-		status.applied_index > 0 && status.applied_index >= status.commit_index)
-		snprintf(text, size, "the cluster has format version %d, which is too old for a rolling upgrade.  " STOP_ALL,
-				 pgraft_state_format_version());
+/* Notices that a leader of release 1.6 keeps the cluster below the minimum, and logs that once. */
+static void
+watch_old_leader(PgraftNode *node)
+{
+	static raft_time since = 0;
+	const struct raft_status *status = &node->status.raft;
+
+	if (pgraft_has_min_format_version() || status->applied_index == 0 || status->leader == 0 ||
+		status->leader == status->id || !runs_min_release(pgraft_contact(node, status->leader)))
+	{
+		since = 0;
+		is_held_below_min = false;
+	}
+	else if (since == 0)
+		since = node->now;
+	else if (!is_held_below_min && node->now >= since + HELD_MS)
+	{
+		is_held_below_min = true;
+		ereport(WARNING,
+				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
+				 errmsg(CLUSTER_IS_TOO_OLD, pgraft_state_format_version()),
+				 errdetail("This member neither streams nor writes until the cluster has format version %d.",
+						   PGRAFT_MIN_FORMAT_VERSION),
+				 errhint(LET_IT_RISE)));
+	}
+}
+
+/* Returns what to do about a member that is too old.  It is only a straggler once the minimum is in use. */
+static const char *
+advice_for_peer(const PgraftNode *node)
+{
+	return node->identity.format_version >= PGRAFT_MIN_FORMAT_VERSION ? UPGRADE_PEER : STOP_ALL;
 }
 
 /* Returns whether a member has announced the oldest release that can run beside this one. */
@@ -222,14 +257,14 @@ runs_min_release(const PgraftPeerContact *contact)
 
 /* Marks a member as too old, and logs that once for each of its processes. */
 static void
-refuse(PgraftPeerContact *contact)
+refuse(const PgraftNode *node, PgraftPeerContact *contact)
 {
 	if (contact->release_state != PGRAFT_RELEASE_TOO_OLD)
 		ereport(WARNING,
 				(errcode(ERRCODE_FEATURE_NOT_SUPPORTED),
 				 errmsg(PEER_IS_TOO_OLD, contact->id),
 				 errdetail("This member works only with members of release %s or later.", PGRAFT_MIN_RELEASE),
-				 errhint(STOP_ALL)));
+				 errhint("%s", advice_for_peer(node))));
 	contact->release_state = PGRAFT_RELEASE_TOO_OLD;
 }
 

@@ -24,16 +24,14 @@ use constant { ANNOUNCEMENT => 16, NO_QUESTION => 0xFFFFFFFF, HEARTBEAT => 7, FA
 use constant FORMATS => 'SELECT DISTINCT cluster_level FROM pgraft_releases()';
 use constant FAILURE => 'SELECT failure FROM pg_stat_pgraft';
 
-my $advice = qr/too old for a rolling upgrade.*Stop all members/s;
 my ($cluster, @address);
 
 new_cluster();
 played_members();
 if ($ENV{PGRAFT_OLDER})
 {
-	real_release('1.0', 'member \d runs a release', '');
-	real_release('1.5', 'member \d runs a release', '');
-	real_release('1.6', 'the cluster has format version 0', "pgraft.hold_level = on\n");
+	real_release($_, qr/member \d runs a release.*too old.*Stop all members/s, '') for qw(1.0 1.5);
+	real_release('1.6', qr/the cluster has format version 0.*too old.*pgraft.hold_level" off/s, "pgraft.hold_level = on\n");
 }
 done_testing();
 
@@ -82,7 +80,7 @@ sub played_members
 		my $warnings = () = slurp_file($cluster->node(1)->logfile, $offset) =~ /WARNING: +member 2 runs a release/g;
 
 		is($warnings, $fits ? 0 : 1, "release $release: the server log has " . ($fits ? 'no' : 'one') . ' warning');
-		$cluster->eventually_is(1, q{SELECT count(*) FROM pgraft_health WHERE detail ~ 'too old.*Stop all members' AND status <> 'ok'},
+		$cluster->eventually_is(1, q{SELECT count(*) FROM pgraft_health WHERE detail ~ 'too old.*on that member' AND status <> 'ok'},
 			$fits ? 0 : 1, "release $release: pgraft_health " . ($fits ? 'does not complain' : 'says what to do'));
 		$cluster->eventually_is(1, 'SELECT pgraft_get_term() >= ' . FAR_TERM, $fits ? 't' : 'f',
 			"release $release: its messages are " . ($fits ? 'heard' : 'ignored'));
@@ -152,10 +150,10 @@ sub read_bytes
 	return $bytes;
 }
 
-# Upgrades the standbys of a running cluster that is too old, and then follows the advice.
+# Upgrades the standbys of a running cluster that is too old, and then stops and starts all members.
 sub real_release
 {
-	my ($version, $cause, $conf) = @_;
+	my ($version, $advice, $conf) = @_;
 	my ($release) = grep { $_->{sql_version} eq $version } PgraftRelease::all();
 
 	# the database must have the SQL objects of the release before it is a member
@@ -176,7 +174,8 @@ sub real_release
 
 	$cluster->node(3)->stop;
 	$cluster->start_node(3);
-	eventually(sub { $cluster->ask(3, FAILURE) }, qr/$cause.*$advice/, "release $version: an upgraded member says what is too old");
+	eventually(sub { $cluster->ask(3, FAILURE) }, $advice, "release $version: an upgraded member says what is too old");
+	$cluster->eventually_logs(3, $advice, "release $version: so does its log");
 	like(($cluster->try_query(3, q{SET pgraft.request_timeout = 200; SELECT pgraft_kv_put('a', 'b')}))[2], $advice, "release $version: so does a write there");
 	$cluster->wait_writes($writer, 50);
 	is($cluster->query(3, 'SELECT count(*) FROM pg_stat_wal_receiver WHERE status = \'streaming\''), 0, "release $version: it does not stream");
@@ -188,6 +187,15 @@ sub real_release
 		$cluster->start_node(2);
 		$cluster->wait_ok("release $version: an upgraded majority has the minimum", sub { ($cluster->ask(2, 'SHOW pgraft.member_state') // '') =~ /format=[89]/ });
 		$cluster->wait_writes($writer, 50);
+	}
+	else
+	{
+		for my $id (1 .. 3)
+		{
+			$cluster->node($id)->append_conf('postgresql.conf', 'pgraft.hold_level = off');
+			$cluster->node($id)->reload;
+		}
+		$cluster->wait_ok("release $version: the advice lets the upgraded member stream", sub { $cluster->wait_streaming(3); 1 });
 	}
 	unlike(slurp_file($cluster->node($_)->logfile), qr/[0-9a-f]{64}/, "release $version: server $_ has logged no secret") for 1 .. 3;
 
