@@ -50,8 +50,7 @@ pgraft_policy_step(PgraftPolicy *policy, const PgraftPolicyInput *input, PgraftP
 	pgraft_policy_watch_outage(&step);
 	pgraft_policy_watch_task(&step);
 	pgraft_policy_watch_repairers(&step);
-	if (step.document->format_version >= PGRAFT_MIN_FORMAT_VERSION)
-		act(&step);
+	act(&step);
 	pgraft_policy_renew_lease(&step);
 	pgraft_policy_check_sessions(&step);
 	pgraft_policy_send_health_message(&step);
@@ -87,24 +86,27 @@ notice_own_pause(Step *step)
 	step->out->next_step = step->now + Min(interval, 2 * HEALTH_MESSAGE_MS);
 }
 
-/* Proposes a command, or else moves the votes or the leadership. */
+/*
+ * Proposes a command, or else moves the votes or the leadership.  Below the minimum format version, as while
+ * a restarted worker replays the log, it only keeps a final resignation in force.
+ */
 static void
 act(Step *step)
 {
-	if (decide(step))
+	bool		has_minimum = step->document->format_version >= PGRAFT_MIN_FORMAT_VERSION;
+
+	if (pgraft_policy_decide_resign(step) || (has_minimum && decide(step)))
 		step->out->proposes = !is_repetition(step);
-	else if (step->policy->leading.term != 0 && !pgraft_policy_move_votes(step))
+	else if (has_minimum && step->policy->leading.term != 0 && !pgraft_policy_move_votes(step))
 		pgraft_policy_move_leadership(step);
 }
 
-/* Chooses the most urgent command to propose.  Returns false if there is none. */
+/* Chooses the most urgent other command to propose.  Returns false if there is none. */
 static bool
 decide(Step *step)
 {
 	bool		leads = step->policy->leading.term != 0;
 
-	if (pgraft_policy_decide_resign(step))
-		return true;
 	if (leads && (pgraft_policy_decide_failover(step) || pgraft_policy_decide_planned(step)))
 		return true;
 	if (leads && (pgraft_policy_decide_source_relay(step) || pgraft_policy_decide_replacement(step)))

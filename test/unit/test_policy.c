@@ -188,6 +188,13 @@ test_min_format_version(void)
 	document.format_version++;
 	run(STEP_MS);
 	is_u64(hosts[2].proposals, 1, "it proposes the failover once the cluster has the minimum");
+
+	begin(PRIMARY, FAILOVER_MS, PGRAFT_HA_RESIGN);
+	document.format_version = 0;
+	primary->input.loaded = false;
+	primary->input.server.resignation = PGRAFT_RESIGNATION_FINAL;
+	run(STEP_MS);
+	is_u64(primary->actions.resignation, PGRAFT_RESIGNATION_FINAL, "a resignation stays final while the log is replayed");
 }
 
 /* The policy takes no step during cluster_run(). */
