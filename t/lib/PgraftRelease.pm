@@ -73,14 +73,6 @@ sub is_at_least
 	return version->parse("v$release->{sql_version}") >= version->parse("v$version");
 }
 
-# Returns the release from which "make test-older" upgrades in this round.
-sub upgrade_source
-{
-	my $version = $ENV{PGRAFT_RELEASE} // (all())[-1]{sql_version};
-
-	return (grep { $_->{sql_version} eq $version } all())[0] // die "test/releases/list has no release $version\n";
-}
-
 # Copies the installation, with the build of that release (scripts/older-release) in place of pgraft.
 # Returns the directory of its programs.
 sub install

@@ -21,7 +21,7 @@ plan(skip_all => "there is no @missing") if @missing;
 
 set_up('older_proxy');
 $cluster->expect_failovers(switchover => 2);
-my $older = PgraftRelease::install(PgraftRelease::upgrade_source());
+my $older = PgraftRelease::install((PgraftRelease::supported())[0]);
 my $login = 'user=client password=one';
 
 $cluster->run("$older/pgraftctl", 'init', member_options(1), '--networks', '127.0.0.0/8');
