@@ -18,6 +18,7 @@ $cluster->start;
 $cluster->form;
 $cluster->query($_, q{CREATE FUNCTION sqlstate_of(command text) RETURNS text LANGUAGE plpgsql
 	AS 'BEGIN EXECUTE command; RETURN NULL; EXCEPTION WHEN OTHERS THEN RETURN SQLSTATE; END'}) for 1 .. 3;
+$cluster->query(2, q{SELECT pgraft_kv_put('old', 'works')});
 
 expiry();
 paused_leader();
