@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A new cluster begins at the minimum format version.  A member that meets a release below it says so at once,
-# and does not work with it.
+# A new cluster begins at the minimum format version, and stored data rises to it before anything else happens.  A
+# member that meets a release below it says so at once, and does not work with it.
 #
 # This script plays the old members.  "make test-older" also tries real releases.
 
@@ -13,6 +13,7 @@ use IO::Socket::INET;
 use PgraftChecksum qw(crc32c);
 use PgraftCluster;
 use PgraftEventually qw(eventually);
+use PgraftFixture;
 use PgraftRelease;
 use PostgreSQL::Test::Utils;
 use Test::More;
@@ -27,6 +28,7 @@ use constant FAILURE => 'SELECT failure FROM pg_stat_pgraft';
 my ($cluster, @address);
 
 new_cluster();
+stored_data();
 played_members();
 if ($ENV{PGRAFT_OLDER})
 {
@@ -51,6 +53,28 @@ sub new_cluster
 	$cluster->query($_, 'ALTER SYSTEM SET pgraft.hold_level = off; SELECT pg_reload_conf()') for 1, 2;
 	$cluster->eventually_is(1, 'SELECT min(cluster_level) = max(level) AND max(level) > 8 FROM pgraft_releases()', 't', 'the format version rises without it');
 	$cluster->node($_)->stop for 2, 1;
+	return;
+}
+
+# A member that reads only format version 7 leads, and cannot raise it.
+sub stored_data
+{
+	$cluster = PgraftFixture::restore((grep { $_->{sql_version} eq '1.5' } PgraftRelease::all())[0], 'member');
+	my $node = $cluster->node(1);
+
+	$node->append_conf('postgresql.conf', "pgraft.hold_level = on\npgraft.developer_level = 7");
+	$cluster->start;
+	$cluster->wait_until('the member leads', sub { ($cluster->ask(1, 'SELECT pgraft_is_leader()') // '') eq 't' });
+	like(($cluster->try_query(1, q{SET pgraft.request_timeout = 1000; SELECT pgraft_kv_put('early', 'x')}))[2], qr/57P03.*Nothing was changed/s,
+		'a leader below the minimum proposes no write');
+	is($cluster->query(1, 'SELECT loaded FROM pg_stat_pgraft_ha'), 'f', 'nor does it act on its cluster document');
+	$node->stop;
+
+	$node->adjust_conf('postgresql.conf', 'pgraft.developer_level', undef);
+	$cluster->start;
+	$cluster->eventually_is(1, FORMATS, 8, 'stored data rises to the minimum although pgraft.hold_level is on');
+	$cluster->eventually_is(1, 'SELECT pgraft_is_primary()', 't', 'the member then becomes the primary');
+	$node->stop;
 	return;
 }
 
