@@ -36,7 +36,7 @@ ctl_check_objects(PGconn *connection)
 
 	if (!ctl_is_too_old(version) || !accepts_writes(connection))
 		return true;
-	pg_log_error("the extension has version %s in database \"%s\", but this pgraftctl needs " CTL_OLDEST_RELEASE " or later",
+	pg_log_error("the extension has version %s in database \"%s\", but this pgraftctl needs " PGRAFT_MIN_RELEASE " or later",
 				 version, PQdb(connection));
 	pg_log_error_hint("Run: %s", update_command(connection));
 	return false;

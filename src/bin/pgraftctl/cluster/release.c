@@ -22,7 +22,7 @@ ctl_is_too_old(const char *version)
 {
 	int			number = release_number(version);
 
-	return number != 0 && number < release_number(CTL_OLDEST_RELEASE);
+	return number != 0 && number < release_number(PGRAFT_MIN_RELEASE);
 }
 
 /* Returns a number that sorts like the first two parts of a version, or 0 if it lacks them. */
@@ -43,7 +43,7 @@ ctl_check_library(PGconn *connection, CtlFileError *error)
 		ctl_value_or_empty(ctl_try_query(connection, "SELECT pgraft_get_version()", 0, NULL, CTL_ANSWER_SECONDS));
 
 	return !ctl_is_too_old(version) ||
-		ctl_file_error(error, psprintf("the server at \"%s\", port %s, runs pgraft %s, but this pgraftctl needs " CTL_OLDEST_RELEASE " or later",
+		ctl_file_error(error, psprintf("the server at \"%s\", port %s, runs pgraft %s, but this pgraftctl needs " PGRAFT_MIN_RELEASE " or later",
 									   PQhost(connection), PQport(connection), version),
 					   psprintf("Stop all members, install this release on each, and start them.  Until then, use the pgraftctl of release %s.",
 								version));

@@ -10,12 +10,11 @@
 #ifndef PGRAFTCTL_RELEASE_H
 #define PGRAFTCTL_RELEASE_H
 
+#include "pgraft/version.h"
+
 /* ---- release.c ---- */
 
-/* Of a server's library, and of the SQL objects in its database */
-#define CTL_OLDEST_RELEASE "1.6"
-
-/* Returns whether the version of a library or of SQL objects precedes that release.  "" does not. */
+/* Returns whether the version of a library or of SQL objects precedes PGRAFT_MIN_RELEASE.  "" does not. */
 extern bool ctl_is_too_old(const char *version);
 
 /* Returns false as ctl_file_error() does if the server's library is too old. */

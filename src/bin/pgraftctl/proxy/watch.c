@@ -373,7 +373,7 @@ check_release(CtlWatch *watch, const char *library, int64 now)
 	char		reason[256];
 
 	if (ctl_is_too_old(library))
-		snprintf(reason, sizeof(reason), "it runs pgraft %s, but this proxy needs " CTL_OLDEST_RELEASE " or later", library);
+		snprintf(reason, sizeof(reason), "it runs pgraft %s, but this proxy needs " PGRAFT_MIN_RELEASE " or later", library);
 	else if (ctl_is_too_old(objects))
 		snprintf(reason, sizeof(reason), "the extension has version %s; run \"ALTER EXTENSION pgraft UPDATE\" "
 				 "on the primary, in database \"%s\"", objects, PQdb(watch->connection));
