@@ -71,10 +71,10 @@ const CtlCommand ctl_cmd_restore = {
 static int
 run_restore(CtlOptions *options)
 {
-	if (ctl_given_target.time != NULL)
+	if (ctl_has_target(&ctl_given_target))
 		return restore_backup(options);
 	if (ctl_given_target.timeline != 0 || ctl_given_target.backup != NULL)
-		return ctl_wrong_usage("options --target-timeline and --backup need --target-time");
+		return ctl_wrong_usage("options --target-timeline and --backup need --target-time or another target");
 	return accept_restored(options);
 }
 

@@ -23,10 +23,8 @@
 
 static bool admit(const char *directory, CtlLocalMember *member);
 static bool plan(const CtlOptions *options, CtlRecovery *recovery);
-static bool check_member(const char *directory, const CtlRecovery *recovery);
 static bool replace_data(const CtlOptions *options, const CtlLocalMember *member,
 						 const CtlRecovery *recovery);
-static bool write_target(const char *directory, const CtlRecovery *recovery);
 
 bool
 ctl_restore_in_place(CtlOptions *options, const char *question, CtlRecovery *recovery)
@@ -37,7 +35,7 @@ ctl_restore_in_place(CtlOptions *options, const char *question, CtlRecovery *rec
 	if (!ctl_check_not_root() || !admit(directory, &member))
 		return false;
 	if (!ctl_archive_newest_commits(options, &member.identity) || !plan(options, recovery) ||
-		!check_member(directory, recovery))
+		!ctl_check_member_recovers(directory, recovery))
 	{
 		pg_log_info("nothing was modified");
 		return false;
@@ -75,31 +73,8 @@ plan(const CtlOptions *options, CtlRecovery *recovery)
 	CtlStanza  *stanza = pg_malloc(sizeof(CtlStanza));
 
 	*stanza = ctl_read_stanza(NULL);
+	ctl_given_target.checks_all_wal = true;
 	return ctl_plan_recovery(recovery, stanza, &ctl_given_target, options->allow_data_loss);
-}
-
-/* Checks that the backup is of this database, and that the member can fetch its WAL. */
-static bool
-check_member(const char *directory, const CtlRecovery *recovery)
-{
-	const char *command = ctl_read_setting(directory, "restore_command");
-	ControlFileData control;
-	bool		has_data = ctl_read_control(directory, &control) == CTL_CONTROL_GOOD;
-
-	if (has_data && strcmp(psprintf(UINT64_FORMAT, control.system_identifier),
-						   recovery->database->system_id) != 0)
-	{
-		pg_log_error("backup %s belongs to a different database", recovery->backup->label);
-		pg_log_error_hint("To read it, use \"%s scratch open\".", ctl_program());
-		return false;
-	}
-	if (command != NULL && command[0] != '\0' &&
-		(!has_data || ctl_archive_may_have(directory, recovery->backup->first_segment)))
-		return true;
-	pg_log_error("this member's \"restore_command\" does not supply %s, the first WAL of the backup", recovery->backup->first_segment);
-	pg_log_error_hint("Run: %s config set restore_command='pgbackrest --stanza=%s archive-get %%f \"%%p\"'", ctl_program(),
-					  ctl_stanza_name(NULL));
-	return false;
 }
 
 /* A sole member has no other copy, so it keeps its data until the backup is complete, if there is room. */
@@ -115,23 +90,7 @@ replace_data(const CtlOptions *options, const CtlLocalMember *member, const CtlR
 		return false;
 	return ctl_restore_files(recovery, copy, options->allow_data_loss, CTL_WORDS(NULL)) &&
 		ctl_turn_into_copy(directory) &&
-		write_target(directory, recovery) && ctl_write_file(psprintf("%s/recovery.signal", copy), "", 0600) &&
+		ctl_write_recovery_settings(directory, recovery) &&
+		ctl_write_file(psprintf("%s/recovery.signal", copy), "", 0600) &&
 		ctl_accept_copy(directory, member->identity.directory);
-}
-
-/* Replaces any target that an earlier restore has left in the member's configuration. */
-static bool
-write_target(const char *directory, const CtlRecovery *recovery)
-{
-	static const char *const targets[] = {"recovery_target*", NULL};
-	const char *path = ctl_paths(directory)->auto_conf;
-	const char *others;
-
-	if (!ctl_read_if_present(path, &others))
-		return false;
-	others = ctl_conf_remove(others, targets);
-	return ctl_comment_out_settings(directory, targets[0]) &&
-		ctl_write_file(path, ctl_conf_append(others, psprintf("%s%s%s", ctl_conf_entry("recovery_target_time", recovery->target.time),
-															  ctl_conf_entry("recovery_target_timeline", ctl_target_timeline(recovery)),
-															  ctl_conf_entry("recovery_target_action", "promote"))), 0600);
 }

@@ -42,8 +42,9 @@ typedef struct CtlTarget
 	const char *other_type;		/* of a target that only pgBackRest reads */
 	char	  **command_line;	/* for the pgraftctl of the backup's major
 								 * version */
+	bool		checks_all_wal; /* because a failed recovery would cost data */
 
-	/* see ctl_consult_primary() */
+	/* see ctl_complete_target() */
 	const char *system_id;
 	uint32		last_timeline;	/* that had begun at that time */
 } CtlTarget;
@@ -64,11 +65,11 @@ extern char *ctl_parse_target_time(const char *text, time_t *seconds);
 /* Returns the target in pgBackRest's variables, and removes those that "pgbackrest info" would misread. */
 extern CtlTarget ctl_take_target_variables(void);
 
-/*
- * Asks the primary for the target's timeline, and waits until it has archived its newest commits.  Returns
- * false after a warning if it has not.
- */
-extern bool ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds);
+/* Returns whether a target of any kind is given.  A timeline or a backup is none. */
+extern bool ctl_has_target(const CtlTarget *target);
+
+/* Completes a target time by the cluster's history, if that reaches back far enough. */
+extern void ctl_complete_target(PGconn *primary, CtlTarget *target);
 
 /* ---- plan.c ---- */
 
@@ -210,6 +211,20 @@ extern bool ctl_archive_newest_commits(const CtlOptions *options, const CtlIdent
 
 /* Prepares a search for a superuser's session on the primary of this member, whose server may be stopped. */
 extern CtlSearch ctl_search_for_restore(const CtlOptions *options, const CtlIdentity *identity);
+
+/*
+ * Asks the primary for the target's timeline, and waits until it has archived its newest commits.  Returns
+ * false after a warning if it has not.
+ */
+extern bool ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds);
+
+/* ---- member_recovery.c ---- */
+
+/* Checks that the backup is of the member's database, and that the member can fetch and replay its WAL. */
+extern bool ctl_check_member_recovers(const char *directory, const CtlRecovery *recovery);
+
+/* Gives a member the settings of a recovery, in place of any earlier ones.  ctl_forget_target() undoes that. */
+extern bool ctl_write_recovery_settings(const char *directory, const CtlRecovery *recovery);
 
 /* ---- in_place.c ---- */
 

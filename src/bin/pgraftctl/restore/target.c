@@ -31,8 +31,6 @@ enum
 
 static bool take_time(CtlOptions *options, const char *value);
 static const char *take_variable(const char *name);
-static void find_last_timeline(PGconn *primary, CtlTarget *target);
-static bool await_archiver(PGconn *primary, const char *segment, int seconds);
 
 CtlTarget	ctl_given_target;
 
@@ -109,6 +107,12 @@ take_time(CtlOptions *options, const char *value)
 	return false;
 }
 
+bool
+ctl_has_target(const CtlTarget *target)
+{
+	return target->time != NULL;
+}
+
 CtlTarget
 ctl_take_target_variables(void)
 {
@@ -149,29 +153,8 @@ take_variable(const char *name)
 	return value;
 }
 
-/* Recovery stops only at a commit after its target, so an idle cluster needs one. */
-bool
-ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds)
-{
-	const char *segment = NULL;
-
-	if (target->time != NULL)
-		find_last_timeline(primary, target);
-	if (ctl_succeeded(ctl_try_query(primary, "SELECT set_config('synchronous_commit', 'local', true), pg_current_xact_id()",
-									0, NULL, CTL_SLOW_SECONDS)))
-		segment = ctl_value(ctl_try_query(primary, "SELECT pg_walfile_name(pg_switch_wal() - 1)", 0, NULL, CTL_LONG_SECONDS));
-	if (segment != NULL && await_archiver(primary, segment, seconds))
-		return true;
-	if (segment == NULL)
-		pg_log_warning("could not ask the primary to archive its newest commits: %s", ctl_reason(primary));
-	else
-		pg_log_warning("the primary has not archived its newest commits");
-	return false;
-}
-
-/* Completes the target by the cluster's history, if that reaches back far enough. */
-static void
-find_last_timeline(PGconn *primary, CtlTarget *target)
+void
+ctl_complete_target(PGconn *primary, CtlTarget *target)
 {
 	PGresult   *row = ctl_try_query(primary, "SELECT (pg_control_system()).system_identifier, max(timeline) FROM pgraft_history"
 									" WHERE promoted AND began_at <= $1 HAVING count(*) > 0",
@@ -183,19 +166,4 @@ find_last_timeline(PGconn *primary, CtlTarget *target)
 		target->last_timeline = (uint32) strtoul(PQgetvalue(row, 0, 1), NULL, 10);
 	}
 	PQclear(row);
-}
-
-/* Returns whether neither that segment nor an older one waits for the archive. */
-static bool
-await_archiver(PGconn *primary, const char *segment, int seconds)
-{
-	CtlWait		wait = ctl_begin_wait("the primary to archive its newest WAL", CTL_SECONDS(seconds), CTL_POLL_MS);
-	const char *waits;
-
-	do
-		waits = ctl_value(ctl_try_query(primary, "SELECT count(*) > 0 FROM pg_ls_archive_statusdir()"
-										" WHERE name LIKE '%.ready' AND left(name, 24) <= $1 COLLATE \"C\"",
-										1, &segment, CTL_SLOW_SECONDS));
-	while (waits != NULL && waits[0] == 't' && ctl_keep_waiting(&wait));
-	return waits != NULL && waits[0] == 'f';
 }

@@ -20,6 +20,8 @@
 #include "restore/restore.h"
 #include "server/server.h"
 
+static bool await_archiver(PGconn *primary, const char *segment, int seconds);
+
 bool
 ctl_archive_newest_commits(const CtlOptions *options, const CtlIdentity *identity)
 {
@@ -79,4 +81,38 @@ ctl_search_for_restore(const CtlOptions *options, const CtlIdentity *identity)
 		ctl_add_candidate(&search, ctl_endpoint(list.members[i].host, psprintf("%u", list.members[i].port)),
 						  (int) list.members[i].id);
 	return search;
+}
+
+/* Recovery stops only at a commit after its target, so an idle cluster needs one. */
+bool
+ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds)
+{
+	const char *segment = NULL;
+
+	ctl_complete_target(primary, target);
+	if (ctl_succeeded(ctl_try_query(primary, "SELECT set_config('synchronous_commit', 'local', true), pg_current_xact_id()",
+									0, NULL, CTL_SLOW_SECONDS)))
+		segment = ctl_value(ctl_try_query(primary, "SELECT pg_walfile_name(pg_switch_wal() - 1)", 0, NULL, CTL_LONG_SECONDS));
+	if (segment != NULL && await_archiver(primary, segment, seconds))
+		return true;
+	if (segment == NULL)
+		pg_log_warning("could not ask the primary to archive its newest commits: %s", ctl_reason(primary));
+	else
+		pg_log_warning("the primary has not archived its newest commits");
+	return false;
+}
+
+/* Returns whether neither that segment nor an older one waits for the archive. */
+static bool
+await_archiver(PGconn *primary, const char *segment, int seconds)
+{
+	CtlWait		wait = ctl_begin_wait("the primary to archive its newest WAL", CTL_SECONDS(seconds), CTL_POLL_MS);
+	const char *waits;
+
+	do
+		waits = ctl_value(ctl_try_query(primary, "SELECT count(*) > 0 FROM pg_ls_archive_statusdir()"
+										" WHERE name LIKE '%.ready' AND left(name, 24) <= $1 COLLATE \"C\"",
+										1, &segment, CTL_SLOW_SECONDS));
+	while (waits != NULL && waits[0] == 't' && ctl_keep_waiting(&wait));
+	return waits != NULL && waits[0] == 'f';
 }
