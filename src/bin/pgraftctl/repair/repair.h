@@ -482,6 +482,11 @@ extern uint64 ctl_size_to_keep(const char *data_directory, char **parent);
 /* Makes that copy of a stopped server, if it is needed.  Returns false after an error message. */
 extern bool ctl_keep_old_data(const char *directory, const CtlSource *source);
 
+/* ---- logins.c ---- */
+
+/* Lets the restored primary's role log in again.  Returns false if that must be retried. */
+extern bool ctl_renew_login(const char *data_directory);
+
 /* ---- pitr.c ---- */
 
 /* Returns whether a timeline began at a recovery target, unless the data is a backup from --with. */
@@ -507,9 +512,6 @@ extern char *ctl_read_target(const char *data_directory);
 
 /* Comments out the recovery target after its recovery has ended, so that later backups lack it. */
 extern void ctl_forget_target(const char *data_directory);
-
-/* Lets the restored primary's role log in again.  Returns false if that must be retried. */
-extern bool ctl_renew_login(const char *data_directory);
 
 /*
  * Writes that request before the supervisor starts a restored server, if no other member runs.  Otherwise
