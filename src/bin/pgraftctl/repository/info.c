@@ -74,7 +74,7 @@ ctl_is_same_database(const CtlStanzaDatabase *a, const CtlStanzaDatabase *b)
 	return a->version == b->version && strcmp(a->system_id, b->system_id) == 0;
 }
 
-/* Records one string or number. */
+/* Records one string, number or "true". */
 static void
 take_value(void *arg, const char *path, const char *value)
 {
@@ -108,6 +108,8 @@ take_backup_field(Scan *scan, const char *field, const char *value)
 		strlcpy(backup->first_segment, value, sizeof(backup->first_segment));
 	else if (strcmp(field, "archive/stop") == 0)
 		strlcpy(backup->last_segment, value, sizeof(backup->last_segment));
+	else if (strcmp(field, "error") == 0)
+		backup->is_damaged = true;
 	else if (strcmp(field, "info/repository/delta") == 0)
 		backup->stored_size = strtou64(value, NULL, 10);
 	else if (strcmp(field, "info/size") == 0)

@@ -40,6 +40,14 @@ ctl_backup_option(const char *config, const char *name, const char *fallback)
 }
 
 const char *
+ctl_command_option(const char *command, const char *name)
+{
+	const char *value = getenv(variable_of(name));
+
+	return value != NULL ? value : find_for_command(read_config(NULL), command, name);
+}
+
+const char *
 ctl_stanza_name(const char *config)
 {
 	const char *name = ctl_backup_option(config, "stanza", NULL);

@@ -46,6 +46,7 @@ typedef struct CtlBackup
 	int			database;
 	const char *label;
 	bool		is_full;
+	bool		is_damaged;		/* it has or inherits invalid pages */
 	time_t		stop_time;
 	char		first_segment[CTL_SEGMENT_LENGTH + 1];
 	char		last_segment[CTL_SEGMENT_LENGTH + 1];
@@ -107,6 +108,9 @@ extern bool ctl_is_same_database(const CtlStanzaDatabase *a, const CtlStanzaData
 
 /* Returns an option from the environment or that file, or else the fallback. */
 extern const char *ctl_backup_option(const char *config, const char *name, const char *fallback);
+
+/* Returns an option as one command of pgBackRest sees it, or NULL. */
+extern const char *ctl_command_option(const char *command, const char *name);
 
 /* Returns a text that is equal for two configurations that name the same repository. */
 extern char *ctl_repository_location(const char *config);

@@ -38,7 +38,7 @@ ctl_scan_json(const char *json, CtlJsonVisitor visit, void *arg)
 		}
 		else if (lex->token_type == JSON_TOKEN_STRING)
 			visit(arg, path, lex->strval->data);
-		else if (lex->token_type == JSON_TOKEN_NUMBER)
+		else if (lex->token_type == JSON_TOKEN_NUMBER || lex->token_type == JSON_TOKEN_TRUE)
 			visit(arg, path, pnstrdup(lex->token_start, lex->token_terminator - lex->token_start));
 	}
 	ctl_free_lexer(lex);

@@ -259,7 +259,7 @@ extern void ctl_allow_interrupt(void);
 /* The path has the keys of the enclosing objects, as "/db/id".  A key with a slash appears as empty. */
 typedef void (*CtlJsonVisitor) (void *arg, const char *path, const char *value);
 
-/* Visits each string and number of compact JSON.  Returns false if the text is damaged or incomplete. */
+/* Visits each string, number and "true" of compact JSON.  Returns false if the text is damaged or incomplete. */
 extern bool ctl_scan_json(const char *json, CtlJsonVisitor visit, void *arg);
 
 /* ---- log.c ---- */
