@@ -28,6 +28,7 @@
 #include "common/relpath.h"
 
 #include "repair/repair.h"
+#include "server/server.h"
 
 #define SEGMENTS 3				/* WAL of the copy, at least */
 
@@ -48,6 +49,7 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 	uint64		segments;
 
 	*remove_old = false;
+	ctl_await_test_end(data_directory);
 	for (int i = 0; i < CTL_ATTEMPTS && asked == CTL_TRANSFER_STALLED && !ctl_end_requested; i++)
 		asked = query_source(ctl_name_clone(conninfo, node_id), plan);
 	if (asked != CTL_TRANSFER_DONE || !choose_directories(data_directory, plan))

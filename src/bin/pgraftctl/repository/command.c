@@ -16,6 +16,7 @@
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
 #include "repository/repository.h"
+#include "server/server.h"
 
 static void run_check(PGconn *connection, const CtlOptions *options);
 static void run_claim(PGconn *connection, const CtlOptions *options);
@@ -202,6 +203,8 @@ check_member(PGconn *connection, enum pg_log_level level_of_doubt)
 	CtlPrimaryWal wal = is_primary ? ctl_read_primary_wal(connection) : (CtlPrimaryWal) {0};
 	PgraftRepositoryState state;
 
+	/* this check runs every minute, and the next test only in a week */
+	(void) ctl_clear_abandoned_test(directory);
 	check.stanza = ctl_read_stanza(NULL);
 	state = ctl_judge_repository(&check);
 	if (state == PGRAFT_REPOSITORY_OK)

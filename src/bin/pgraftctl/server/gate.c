@@ -106,6 +106,8 @@ prepare_start(const char *data_directory, PgraftPurpose purpose)
 {
 	CtlLocalMember member;
 
+	/* after a reboot, such files may take the room that the server needs */
+	(void) ctl_clear_abandoned_test(data_directory);
 	return ctl_prepare_member(data_directory, purpose, &member) &&
 		check_answer(&member, purpose, PGRAFT_GATE_PROCEED);
 }

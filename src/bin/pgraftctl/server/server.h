@@ -152,6 +152,32 @@ extern void ctl_await_collector(const char *data_directory);
 /* Calls ctl_end_orphans(), and then removes the lock files that PostgreSQL would refuse to replace. */
 extern void ctl_clear_leftovers(const char *data_directory);
 
+/* ---- test_directory.c ---- */
+
+/* The data directory of the scratch server, in the directory of a restore test */
+#define CTL_TEST_DATA "data"
+
+/* Returns the directory of a restore test: below the chosen one, or with NULL beside the member's data. */
+extern char *ctl_test_directory(const char *data_directory, const char *chosen);
+
+/*
+ * Creates or empties that directory, and locks it.  The member's data directory may be NULL.  Returns the
+ * lock, or -1 with errno, which is EWOULDBLOCK if another test has it.
+ */
+extern int	ctl_open_test_directory(const char *path, const char *data_directory);
+
+/* Stops the scratch server at once, and removes all files.  Returns false if any is left. */
+extern bool ctl_empty_test_directory(const char *path);
+
+/* Does the same, removes the directory, and releases its lock.  A failure is only a warning. */
+extern void ctl_close_test_directory(const char *path, int lock);
+
+/* Removes what a killed test has left on a member's machine.  Returns false if a test is running. */
+extern bool ctl_clear_abandoned_test(const char *data_directory);
+
+/* Waits for a while until no test takes any room, after the member has stopped. */
+extern void ctl_await_test_end(const char *data_directory);
+
 /* ---- unit_files.c ---- */
 
 /* Returns the services that are enabled in a directory of units, in the format of "systemctl show". */
