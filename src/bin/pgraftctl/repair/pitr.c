@@ -92,15 +92,6 @@ ctl_request_restore(const char *data_directory, PgraftRestoreKind kind, uint32 t
 		ctl_write_restore_request(ctl_consensus_directory(data_directory), &request);
 }
 
-/* The server reports no pending restart for this (src/hooks/start.c). */
-void
-ctl_forget_target(const char *data_directory)
-{
-	if (!ctl_exists(data_directory, "recovery.signal") &&
-		!ctl_comment_out_settings(data_directory, "recovery_target*"))
-		pg_log_error_hint("Remove the settings whose names begin with \"recovery_target\" before the next backup.");
-}
-
 void
 ctl_detect_restore(const char *data_directory)
 {

@@ -19,6 +19,7 @@
 #include "cli/options.h"
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
+#include "datadir/recovery_settings.h"
 
 extern const CtlCommand ctl_cmd_rejoin;
 extern const CtlCommand ctl_cmd_recover;
@@ -509,9 +510,6 @@ extern bool ctl_request_restore(const char *data_directory, PgraftRestoreKind ki
 
 /* Returns the recovery target as a line of postgresql.conf, or NULL if there is none. */
 extern char *ctl_read_target(const char *data_directory);
-
-/* Comments out the recovery target after its recovery has ended, so that later backups lack it. */
-extern void ctl_forget_target(const char *data_directory);
 
 /*
  * Writes that request before the supervisor starts a restored server, if no other member runs.  Otherwise
