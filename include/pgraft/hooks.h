@@ -126,11 +126,11 @@ extern void pgraft_ha_install_recovery_shmem(void);
 extern void pgraft_ha_request_recovery_shmem(bool short_of_recovery_shmem);
 
 /*
- * Puts the configured limits back in force in the enlarged shared memory.  For a standby,
+ * Puts the configured limits back in force in the enlarged shared memory.  For a standby or a restore,
  * also lowers the settings in the shared copy of pg_control, so that PostgreSQL's
  * comparison passes.  Called in shmem_startup_hook.
  */
-extern void pgraft_ha_init_recovery_shmem(bool as_standby);
+extern void pgraft_ha_init_recovery_shmem(bool reads_archive);
 
 /*
  * Restores the true settings in pg_control.  Call it once recovery has begun, and before it

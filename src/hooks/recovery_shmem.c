@@ -186,7 +186,7 @@ count_prepared_files(void)
 }
 
 void
-pgraft_ha_init_recovery_shmem(bool as_standby)
+pgraft_ha_init_recovery_shmem(bool reads_archive)
 {
 	ControlFileData *control = pgraft_ha_shared_control_file();
 	int			n;
@@ -203,7 +203,7 @@ pgraft_ha_init_recovery_shmem(bool as_standby)
 
 	on_shmem_exit(request_more, (Datum) 0);
 	pgraft_ha_shared->more_recovery_shmem_is_useless = times_doubled >= MAX_DOUBLED;
-	if (!as_standby)
+	if (!reads_archive)
 		return;
 	pgraft_ha_shared->true_settings.connections = control->MaxConnections;
 	pgraft_ha_shared->true_settings.workers = control->max_worker_processes;

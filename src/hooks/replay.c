@@ -142,7 +142,10 @@ end_early_shutdown(void)
 	(void) kill(PostmasterPid, SIGQUIT);
 }
 
-/* Installs the SIGWINCH handler in the startup process, when redo begins. */
+/*
+ * Installs the SIGWINCH handler in the startup process, when redo begins.  The delays of a standby do not
+ * apply to a restore, and that process ends with it.
+ */
 static void
 prepare_startup_process(void)
 {
@@ -152,6 +155,11 @@ prepare_startup_process(void)
 	has_begun_redo = true;
 	if (AmStartupProcess() && pgraft_ha_shared != NULL)
 		pqsignal(SIGWINCH, change_pace);
+	if (AmStartupProcess() && access("recovery.signal", F_OK) == 0 && access("standby.signal", F_OK) != 0)
+	{
+		SetConfigOption("recovery_min_apply_delay", "0", PGC_SIGHUP, PGC_S_OVERRIDE);
+		SetConfigOption("max_standby_archive_delay", "0", PGC_SIGHUP, PGC_S_OVERRIDE);
+	}
 }
 
 /*

@@ -108,7 +108,7 @@ pgraft_ha_force_standby(void)
 	pgraft_ha_remove_future_prepared();
 	pgraft_ha_hide_stray_segments();
 	pgraft_ha_keep_unlogged(as_standby);
-	pgraft_ha_init_recovery_shmem(as_standby);
+	pgraft_ha_init_recovery_shmem(as_standby || access(RECOVERY_SIGNAL, F_OK) == 0);
 	pgraft_ha_release_data();
 }
 
