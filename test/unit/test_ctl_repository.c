@@ -151,12 +151,27 @@ test_replaced(void)
 	   "of two owners, none counts as replaced");
 }
 
+static void
+test_options(void)
+{
+	const char *config = ctl_memory_file("[other]\nrepo1-path=/other\nrepo2-path=/other\n[main2:backup]\nexpire-auto=n\n"
+										 "[global]\nrepo1-path=/all\nrepo1-retention-full=2\n"
+										 "[global:archive-push]\narchive-push-queue-max=1GB\n[main:expire]\nrepo1-retention-full=3\n");
+
+	is_text(ctl_backup_option(config, "repo1-path", ""), "/all", "another stanza does not override a global option");
+	is_text(ctl_backup_option(config, "repo2-path", "none"), "none", "another stanza's repository is not ours");
+	is_text(ctl_backup_option(config, "expire-auto", "y"), "y", "neither is the option of its command");
+	is_text(ctl_backup_option(config, "archive-push-queue-max", ""), "1GB", "a command's global option counts");
+	is_text(ctl_backup_option(config, "repo1-retention-full", ""), "3", "our stanza's command overrides a global option");
+}
+
 int
 main(int argc, char **argv)
 {
 	(void) argc;
 	pg_logging_init(argv[0]);
 	test_info();
+	test_options();
 	test_setup();
 	test_replaced();
 	test_succession();

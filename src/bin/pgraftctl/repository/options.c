@@ -17,12 +17,15 @@
 #include <fnmatch.h>
 #include <unistd.h>
 
+#include "common/string.h"
+
 #include "repository/repository.h"
 
 #define OLD_CONFIGURATION "/etc/pgbackrest.conf"
 
 static const char *variable_of(const char *name);
 static const char *read_config(const char *file);
+static const char *find_for_stanza(const char *text, const char *stanza, const char *name);
 static const char *find_for_command(const char *text, const char *command, const char *name);
 
 const char *
@@ -31,11 +34,10 @@ ctl_backup_option(const char *config, const char *name, const char *fallback)
 	const char *value = getenv(variable_of(name));
 	const char *text = value == NULL ? read_config(config) : "";
 
-	/* the stanza's own section wins, unless its name is being looked for */
-	if (value == NULL && strcmp(name, "stanza") != 0)
-		value = ctl_find_backup_option(text, ctl_stanza_name(config), name);
-	if (value == NULL)
+	if (value == NULL && strcmp(name, "stanza") == 0)
 		value = ctl_find_backup_option(text, NULL, name);
+	else if (value == NULL)
+		value = find_for_stanza(text, ctl_stanza_name(config), name);
 	return value != NULL ? value : fallback;
 }
 
@@ -160,11 +162,24 @@ ctl_find_backup_option(const char *text, const char *section, const char *name)
 
 		key = ctl_trim(key, strlen(key));
 		if (key[0] == '[' && section != NULL)
-			applies = strcmp(key, psprintf("[%s]", section)) == 0;
+			applies = pg_str_endswith(section, ":") ? strncmp(key + 1, section, strlen(section)) == 0 :
+				strcmp(key + 1, psprintf("%s]", section)) == 0;
 		else if (applies && line != NULL && strcmp(key, name) == 0)
 			return ctl_trim(line, strlen(line));
 	}
 	return NULL;
+}
+
+/* Returns the value that some command takes from a text for this stanza, or NULL. */
+static const char *
+find_for_stanza(const char *text, const char *stanza, const char *name)
+{
+	const char *sections[] = {stanza, psprintf("%s:", stanza), "global", "global:"};
+	const char *value = NULL;
+
+	for (size_t i = 0; i < lengthof(sections) && value == NULL; i++)
+		value = ctl_find_backup_option(text, sections[i], name);
+	return value;
 }
 
 /* Returns the value that a command of pgBackRest takes from a text, or NULL. */
