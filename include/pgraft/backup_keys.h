@@ -19,13 +19,23 @@
 /* The id of the member whose backup has failed, followed by the backup's type; or empty. */
 #define PGRAFT_BACKUP_FAILED_KEY "pgraft/backup/failed"
 
+/* Comes between the two if a backup from the future has blocked the job. */
+#define PGRAFT_BACKUP_BLOCKED " future"
+
+/* While a job runs: its member, its process, the Unix time of its last progress, and its timeout in seconds. */
+#define PGRAFT_BACKUP_RUNNING_KEY "pgraft/backup/running"
+#define PGRAFT_BACKUP_RUNNING_FORMAT "%9d %9d %18lld %9d"
+
+/* The backups that have failed a verification, each in a line "REPOSITORY LABEL".  Only pgraftctl reads it. */
+#define PGRAFT_BACKUP_INVALID_KEY "pgraft/backup/invalid"
+
 /* Which repository the cluster uses.  Only pgraftctl reads the value. */
 #define PGRAFT_REPOSITORY_KEY "pgraft/backup/repository"
 
 /* With a member's id: its last check, as "UNIX_TIME STATE REPOSITORY_ID ARCHIVE_END". */
 #define PGRAFT_REPOSITORY_REPORT_PREFIX PGRAFT_REPOSITORY_KEY "/"
 
-/* The primary's last check of the backups, as "UNIX_TIME UNRECOVERABLE FILLING": each a repository, or 0. */
+/* The primary's last check, as "UNIX_TIME UNRECOVERABLE FILLING DAMAGED": each a repository, or 0. */
 #define PGRAFT_REPOSITORY_CONTENTS_KEY PGRAFT_REPOSITORY_KEY "_contents"
 
 /* An older report no longer counts. */

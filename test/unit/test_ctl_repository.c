@@ -165,6 +165,33 @@ test_options(void)
 	is_text(ctl_backup_option(config, "repo1-retention-full", ""), "3", "our stanza's command overrides a global option");
 }
 
+/* Returns what a log, a count of valid segments out of three, and a status say of a backup that begins in the second. */
+static CtlRecoverability
+verdict_of(const char *log, int n_valid, const char *status)
+{
+	CtlBackup	backup = {.label = "F", .first_segment = "000000010000000000000002"};
+	CtlStanzaDatabase database = {.id = 1, .version = 17};
+
+	return ctl_parse_verification(psprintf("%s\n  archiveId: 17-1, total WAL checked: 3, total valid WAL: %d\n"
+										   "  backup: E, status: invalid, total\n  backup: F, status: %s, total", log, n_valid, status),
+								  &backup, &database);
+}
+
+static void
+test_verification(void)
+{
+	const char *before = "invalid checksum '17-1/0000000100000000/000000010000000000000001-ab.zst'";
+	const char *within = "invalid checksum '17-1/0000000100000000/000000010000000000000002-ab.zst'";
+
+	ok(verdict_of("", 3, "valid") == CTL_RECOVERABLE, "damage to another backup does not count");
+	ok(verdict_of("", 3, "manifest missing") == CTL_UNRECOVERABLE, "a backup needs its files");
+	ok(verdict_of(before, 2, "valid") == CTL_RECOVERABLE, "damage to earlier WAL does not count");
+	ok(verdict_of(within, 2, "valid") == CTL_UNRECOVERABLE, "a backup needs its WAL");
+	ok(verdict_of(psprintf("%s\n%s", before, before), 1, "valid") == CTL_UNRECOVERABLE,
+	   "an invalid segment that the log does not name may be the backup's");
+	ok(verdict_of("", 3, "") == CTL_RECOVERABILITY_UNKNOWN, "without a status, the result is unknown");
+}
+
 int
 main(int argc, char **argv)
 {
@@ -172,6 +199,7 @@ main(int argc, char **argv)
 	pg_logging_init(argv[0]);
 	test_info();
 	test_options();
+	test_verification();
 	test_setup();
 	test_replaced();
 	test_succession();

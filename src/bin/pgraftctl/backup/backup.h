@@ -14,7 +14,16 @@
 #define PGRAFTCTL_BACKUP_H
 
 #include "cli/options.h"
+#include "repository/repository.h"
 
 extern const CtlCommand ctl_cmd_backup;
+
+/* ---- future.c ---- */
+
+/* Prints an error and returns true if a repository has a backup with a date in the future. */
+extern bool ctl_explain_future_backups(int repository);
+
+/* Removes such backups.  Returns false after a message. */
+extern bool ctl_expire_future_backups(const CtlOptions *options, const CtlStanza *stanza, int repository);
 
 #endif							/* PGRAFTCTL_BACKUP_H */

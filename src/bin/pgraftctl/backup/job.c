@@ -18,6 +18,8 @@
 #include <sys/file.h>
 #include <time.h>
 
+#include "datatype/timestamp.h"
+
 #include "pgraft/backup_keys.h"
 
 #include "backup/backup.h"
@@ -34,22 +36,28 @@
 
 static void run_backup(PGconn *connection, const CtlOptions *options);
 static bool is_in_recovery(PGconn *connection);
-static void await_other_job(const char *directory);
+static void await_other_job(PGconn *connection, const char *directory);
 static void begin_monitoring(PGconn *connection);
+static bool expire_future(const CtlOptions *options);
 static bool back_up(PGconn *connection, const char *directory);
 static bool needs_backup(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal);
-static bool back_up_to(int repository);
+static const char *choose_type(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal);
+static bool back_up_to(int repository, const char *kind);
+static bool accept_backup(PGconn *connection, int repository);
 static bool check_result(PGconn *connection, bool warns);
 static void record_success(PGconn *connection);
-static void record_failure(void);
+static void record_failure(PGconn *connection);
+static void end_job(void);
 
 static const char *type = "full";
 static int	max_age_hours = 0;
 static bool only_if_needed = false;
+static bool expires_future = false;
+static const char *member;
 
 /* While this is set, an exit counts as a failure of the job. */
 static PGconn *running_job = NULL;
-static const char *failure;
+static bool is_blocked = false; /* by a backup from the future */
 
 static const CtlOption type_option = {
 	.name = "type", .argument = "TYPE",
@@ -69,17 +77,31 @@ static const CtlOption needed_option = {
 	.kind = CTL_VALUE_FLAG, .variable = &only_if_needed
 };
 
+static const CtlOption future_option = {
+	.name = "expire-future",
+	.text = "first remove the backups with a date in the future; it asks if no good one is left",
+	.kind = CTL_VALUE_FLAG, .variable = &expires_future
+};
+
+static const CtlOption stall_option = {
+	.name = "stall-timeout", .argument = "SECONDS",
+	.text = "the time without progress after which health reports the job (default: 300); "
+	"after " CppAsString2(CTL_PATIENT) " times as long, it gives up",
+	.kind = CTL_VALUE_NUMBER, .maximum = 1000000, .variable = &ctl_stall_seconds
+};
+
 const CtlCommand ctl_cmd_backup = {
 	.name = "backup",
 	.group = CTL_GROUP_SERVER,
 	.summary = "take a backup with pgBackRest, if this member is the primary",
 	.details = "Verifies that the repository is this cluster's, saves the dump, and takes a backup in each repository of "
-	"pgBackRest's stanza `main` or `$PGBACKREST_STANZA`.  If the retention was lowered, it first expires the surplus, "
-	"provided that the newest full backup is intact.  The outcome goes to the health check `backups`.\n"
+	"pgBackRest's stanza `main` or `$PGBACKREST_STANZA`.  It applies the retention afterwards, and a lowered one first, "
+	"but never expires the last good backup.  A damaged backup fails the job.  The outcome goes to the health check `backups`.\n"
 	"On a standby it only saves the dump, so schedule it on all members.  Run it as the server's user.",
 	.example = "backup --type incr",
 	.see = "[take a backup](../operate/backups.md#take-a-backup)",
-	.options = {&ctl_opt_local_pgdata, &ctl_opt_local_cluster, &type_option, &age_option, &needed_option},
+	.options = {&ctl_opt_local_pgdata, &ctl_opt_local_cluster, &type_option, &age_option, &needed_option,
+	&future_option, &stall_option, &ctl_opt_yes},
 	.run_connected = run_backup
 };
 
@@ -89,11 +111,11 @@ run_backup(PGconn *connection, const CtlOptions *options)
 	const char *directory = ctl_local_directory(connection);
 	char	   *lower = pg_strdup(type);
 
-	(void) options;
 	for (char *at = lower; *at != '\0'; at++)
 		*at = (char) pg_ascii_tolower((unsigned char) *at);
 	type = lower;
-	await_other_job(directory);
+	member = ctl_read_member_id(directory);
+	await_other_job(connection, directory);
 	if (ctl_is_witness(directory) || is_in_recovery(connection))
 	{
 		/* this dump is for manual backups after a failover */
@@ -104,12 +126,14 @@ run_backup(PGconn *connection, const CtlOptions *options)
 	}
 	ctl_exit_unless(ctl_check_superuser(connection));
 	begin_monitoring(connection);
-	failure = psprintf("%s %s", ctl_read_member_id(directory), type);
 	running_job = connection;
-	(void) atexit(record_failure);
+	(void) atexit(end_job);
 	ctl_end_on_signals();
-	ctl_exit_unless(ctl_verify_repository(directory) == CTL_OK && back_up(connection, directory));
+	ctl_begin_heartbeat(connection, member);
+	ctl_exit_unless(ctl_verify_repository(directory) == CTL_OK && (!expires_future || expire_future(options)) &&
+					back_up(connection, directory));
 	running_job = NULL;
+	ctl_end_heartbeat();
 }
 
 static bool
@@ -118,20 +142,36 @@ is_in_recovery(PGconn *connection)
 	return ctl_value_or_empty(ctl_read(connection, "SELECT pg_is_in_recovery()", 0, NULL, CTL_OR_EXIT))[0] == 't';
 }
 
-/* Takes a lock until this process exits.  A full and an incremental backup can be due at the same time. */
+/*
+ * Takes a lock until this process exits.  A full and an incremental backup can be due at the same time.
+ * Exits if the job that has the lock stalls.
+ */
 static void
-await_other_job(const char *directory)
+await_other_job(PGconn *connection, const char *directory)
 {
 	const char *path = psprintf("%s/global", directory);
 	int			lock = open(path, O_RDONLY | O_CLOEXEC);
 
 	if (lock < 0)
 		pg_fatal("could not open directory \"%s\": %m", path);
-	if (flock(lock, LOCK_EX | LOCK_NB) == 0)
-		return;
-	ctl_progress("Waiting for another backup to end ...\n");
-	if (flock(lock, LOCK_EX) != 0)
-		pg_fatal("could not lock directory \"%s\": %m", path);
+	for (int n = 0; flock(lock, LOCK_EX | LOCK_NB) != 0; n++)
+	{
+		int			stalled;
+
+		if (errno != EWOULDBLOCK)
+			pg_fatal("could not lock directory \"%s\": %m", path);
+		if (n == 0)
+			ctl_progress("Waiting for another backup to end ...\n");
+		if ((stalled = (int) ctl_find_stalled_job(connection, member)) != 0)
+		{
+			pg_log_error("another backup job, process %d, makes no progress", stalled);
+			pg_log_error_hint("Check the repository's storage, end that job with \"kill %d; kill -CONT %d\", and try again.",
+							  stalled, stalled);
+			record_failure(connection);
+			exit(CTL_FAILED);
+		}
+		pg_usleep(USECS_PER_SEC);
+	}
 }
 
 /* Turns the health check on.  Until the first success, the age counts from now. */
@@ -148,6 +188,18 @@ begin_monitoring(PGconn *connection)
 					 2, parameters, CTL_OR_EXIT));
 }
 
+/* Returns false after a message. */
+static bool
+expire_future(const CtlOptions *options)
+{
+	CtlStanza	stanza = ctl_read_stanza(NULL);
+	bool		succeeded = true;
+
+	for (int i = 0; i < stanza.n_repositories && succeeded; i++)
+		succeeded = ctl_expire_future_backups(options, &stanza, stanza.repositories[i].key);
+	return succeeded;
+}
+
 /*
  * Takes the backups, and records their success.  Returns false after an error message.  Without a new dump,
  * or if a repository fails, the others still get the tables.
@@ -162,15 +214,18 @@ back_up(PGconn *connection, const char *directory)
 
 	if (stanza.n_repositories == 0)
 		return ctl_check_stanza_available(&stanza) && ctl_fail("pgBackRest has no repository");
-	if (ctl_expire_surplus(&stanza, &wal))
+	if (ctl_expire_surplus(connection, &stanza, &wal))
 		ctl_progress("The backups beyond the retention have expired.\n");
+	wal.invalid = ctl_read_primary_wal(connection).invalid;
 	for (int i = 0; i < stanza.n_repositories && !ctl_end_requested; i++)
 	{
-		if (!needs_backup(&stanza, stanza.repositories[i].key, &wal))
+		int			key = stanza.repositories[i].key;
+
+		if (!needs_backup(&stanza, key, &wal))
 			continue;
 		if (n_taken++ == 0 && !ctl_save_dump(directory, true))
 			succeeded = ctl_fail("the backup may lack the current key-value store, settings and rules");
-		succeeded &= back_up_to(stanza.repositories[i].key);
+		succeeded &= back_up_to(key, choose_type(&stanza, key, &wal)) && accept_backup(connection, key);
 	}
 	if (ctl_end_requested || !check_result(connection, succeeded) || !succeeded)
 		return false;
@@ -188,16 +243,54 @@ needs_backup(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal)
 							  0) != CTL_RECOVERABLE;
 }
 
-/* Runs pgBackRest, which then also expires that repository.  Returns false after an error message. */
-static bool
-back_up_to(int repository)
+/* Returns the type of a repository's backup.  None may build on a full one that has failed its verification. */
+static const char *
+choose_type(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal)
 {
-	CtlChild	child = {.limit = CTL_LONG_WORK};
+	const CtlBackup *full = ctl_last_backup(stanza, repository, true);
 
-	fflush(stdout);
+	return ctl_is_damaged(full, wal) && !full->is_damaged ? "full" : type;
+}
+
+/* Runs pgBackRest.  Returns false after an error message. */
+static bool
+back_up_to(int repository, const char *kind)
+{
+	char	  **argv = ctl_pgbackrest(repository, CTL_WORDS("backup", "--type", kind, "--no-expire-auto", "--log-level-console=info"));
+	CtlChild	child = {0};
+
 	ctl_pass_process_limit(&child, "backup");
-	return ctl_run_child(&child, ctl_pgbackrest(repository, CTL_WORDS("backup", "--type", type, "--log-level-console=info"))) == 0 ||
-		ctl_fail("the backup to repository %d has failed", repository);
+	if (ctl_run_watched(&child, argv, CTL_PATIENT) == 0)
+		return true;
+	if (child.code > 0 && !ctl_end_requested)
+		is_blocked |= ctl_explain_future_backups(repository);
+	return ctl_fail("the backup to repository %d has failed", repository);
+}
+
+/* Applies the retention after a backup.  Returns false after a message if that fails, or the backup is damaged. */
+static bool
+accept_backup(PGconn *connection, int repository)
+{
+	CtlPrimaryWal wal;
+	CtlStanza	stanza;
+	CtlExpiry	expiry;
+	const CtlBackup *backup;
+
+	/* after a switchover, the next job applies it */
+	if (is_in_recovery(connection))
+		return true;
+	wal = ctl_read_primary_wal(connection);
+	stanza = ctl_read_stanza(NULL);
+	if ((backup = ctl_last_backup(&stanza, repository, false)) == NULL)
+		return ctl_check_stanza_available(&stanza) && ctl_fail("repository %d does not list the backup", repository);
+	expiry = ctl_expire_after_backup(connection, &stanza, repository, &wal);
+	wal.invalid = ctl_read_primary_wal(connection).invalid;
+	if (ctl_is_damaged(backup, &wal))
+	{
+		ctl_explain_damage(PG_LOG_ERROR, backup);
+		return false;
+	}
+	return expiry != CTL_EXPIRY_FAILED || ctl_fail("the backup to repository %d is complete, but older ones have not expired", repository);
 }
 
 /* Reports what the repositories hold now.  Returns false if one is of no use. */
@@ -232,13 +325,21 @@ record_success(PGconn *connection)
 	PQclear(ctl_read(connection, RECORD_OUTCOME, 2, parameters, CTL_OR_EXIT));
 }
 
+static void
+record_failure(PGconn *connection)
+{
+	const char *parameters[] = {psprintf("%s%s %s", member, is_blocked ? PGRAFT_BACKUP_BLOCKED : "", type), type};
+
+	PQclear(ctl_read(connection, RECORD_OUTCOME, 2, parameters, NULL));
+}
+
 /* Runs at exit. */
 static void
-record_failure(void)
+end_job(void)
 {
-	const char *parameters[] = {failure, type};
-
 	ctl_end_requested = false;
-	if (running_job != NULL)
-		PQclear(ctl_read(running_job, RECORD_OUTCOME, 2, parameters, NULL));
+	if (running_job == NULL)
+		return;
+	record_failure(running_job);
+	ctl_end_heartbeat();
 }

@@ -396,7 +396,7 @@ maintain_contents(const CtlApply *apply, PGconn *primary)
 	CtlStanza	stanza = ctl_read_stanza(NULL);
 	CtlContents contents;
 
-	if (!apply->options->check && ctl_expire_surplus(&stanza, &wal))
+	if (!apply->options->check && ctl_expire_surplus(primary, &stanza, &wal))
 	{
 		(void) ctl_report_item(CTL_ITEM_CHANGED, "old backups", "expired");
 		stanza = ctl_read_stanza(NULL);

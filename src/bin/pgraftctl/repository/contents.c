@@ -31,7 +31,8 @@
 /* The position comes first, so that each older segment has its status by then. */
 #define READ_POSITION \
 	"SELECT pg_walfile_name(pg_current_wal_flush_lsn() + 1), setting, (pg_control_system()).system_identifier," \
-	" pgraft_kv_get('" PGRAFT_REPOSITORY_CONTENTS_KEY "'), current_setting('data_directory')" \
+	" pgraft_kv_get('" PGRAFT_REPOSITORY_CONTENTS_KEY "'), current_setting('data_directory')," \
+	" pgraft_kv_get('" PGRAFT_BACKUP_INVALID_KEY "')" \
 	" FROM pg_settings WHERE name = 'wal_segment_size'"
 
 #define READ_STATUS \
@@ -54,7 +55,8 @@ ctl_read_primary_wal(PGconn *primary)
 		.history.timeline = ctl_timeline_of(current),
 		.segment_size = ctl_number_of(PQgetvalue(row, 0, 1)),
 		.has_unarchived_history = ctl_number_of(PQgetvalue(status, 0, 1)) > 0,
-		.report = pg_strdup(PQgetvalue(row, 0, 3))
+		.report = pg_strdup(PQgetvalue(row, 0, 3)),
+		.invalid = pg_strdup(PQgetvalue(row, 0, 5))
 	};
 
 	(void) ctl_read_own_history(PQgetvalue(row, 0, 4), wal.history.timeline, &wal.history.text);
@@ -122,6 +124,8 @@ ctl_check_contents(const CtlStanza *stanza, const CtlPrimaryWal *wal)
 			contents.unrecoverable = key;
 		if (is_filling(stanza, key))
 			contents.filling = key;
+		if (ctl_find_damaged_backup(stanza, key, wal) != NULL)
+			contents.damaged = ctl_find_damaged_backup(stanza, key, wal);
 	}
 	return contents;
 }
@@ -131,7 +135,8 @@ ctl_report_contents(PGconn *primary, const CtlContents *contents, const char *pr
 {
 	const char *parameters[] = {
 		PGRAFT_REPOSITORY_CONTENTS_KEY,
-		psprintf(INT64_FORMAT " %d %d", (int64) time(NULL), contents->unrecoverable, contents->filling), previous
+		psprintf(INT64_FORMAT " %d %d %d", (int64) time(NULL), contents->unrecoverable, contents->filling,
+				 contents->damaged != NULL ? contents->damaged->repository : 0), previous
 	};
 
 	if (contents->is_known)
@@ -147,6 +152,8 @@ ctl_warn_of_contents(const CtlContents *contents)
 		pg_log_warning("repository %d has no backup that can be recovered up to the present", contents->unrecoverable);
 		pg_log_warning_hint("Run \"%s backup\".", ctl_program());
 	}
+	if (contents->damaged != NULL)
+		ctl_explain_damage(PG_LOG_WARNING, contents->damaged);
 	if (contents->filling != 0)
 	{
 		pg_log_warning("repository %d is nearly full", contents->filling);

@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * expiry.c
- *	  Applies a lowered retention before the next backup, for which there may be no room until then.
+ *	  Applies the retention, but never at the cost of the last good backup.
  *
- * pgBackRest itself expires only after a backup, which is then known to be good.  Here the newest full backup
- * must first prove that.
+ * pgBackRest's own expiry counts backups whatever they are like, so the job turns it off.  README.md has the
+ * rules as a table.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -22,49 +22,84 @@
 #include "repository/repository.h"
 #include "util/spawn.h"
 
-static bool has_surplus(const CtlStanza *stanza, int repository, const CtlBackup **newest);
-static bool is_good(const CtlStanza *stanza, const CtlBackup *backup, const CtlPrimaryWal *wal);
+/* The backups of one repository, as its retention sees them. */
+typedef struct Retention
+{
+	int			repository;
+	const CtlBackup **full;		/* the oldest first */
+	int			n_full;
+	int			n_surplus;		/* how many of them pgBackRest would expire */
+	bool		counts_days;
+	bool		has_invalid_pages;	/* in the newest backup, or newest full
+									 * one */
+} Retention;
+
+static Retention read_retention(const CtlStanza *stanza, int repository);
+static CtlExpiry expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention,
+						const CtlPrimaryWal *wal, bool is_trusted);
+static CtlExpiry expire_damaged(const Retention *retention);
+static bool apply_retention(int repository);
+static bool run_expire(int repository, char *const *arguments);
 static const char *option_of(int repository, const char *name, const char *fallback);
+static bool expires_automatically(void);
 
 bool
-ctl_expire_surplus(const CtlStanza *stanza, const CtlPrimaryWal *wal)
+ctl_expire_surplus(PGconn *primary, const CtlStanza *stanza, const CtlPrimaryWal *wal)
 {
 	bool		has_expired = false;
 
 	for (int i = 0; i < stanza->n_repositories; i++)
 	{
 		int			key = stanza->repositories[i].key;
-		const CtlBackup *newest = NULL;
+		Retention	retention = read_retention(stanza, key);
 
 		if (option_of(key, "retention-full", NULL) == NULL)
 		{
 			pg_log_warning("repo%d has no retention, so its backups and WAL never expire", key);
 			pg_log_warning_hint("Set pgBackRest's option \"repo%d-retention-full\".", key);
 		}
-		if (strcmp(ctl_backup_option(NULL, "expire-auto", "y"), "y") != 0 || !has_surplus(stanza, key, &newest))
-			continue;
-		ctl_progress("Verifying backup %s, to expire older ones ...\n", newest->label);
-		if (!is_good(stanza, newest, wal))
-			pg_log_warning("keeping the older backups of repository %d, because backup %s is damaged or cannot be recovered up to the present",
-						   key, newest->label);
-		else if (ctl_run_quietly(ctl_pgbackrest(key, CTL_WORDS("expire")), CTL_LONG_WORK) != 0)
-			pg_log_warning("could not expire the older backups of repository %d", key);
-		else
-			has_expired = true;
+
+		/* by days, one backup becomes surplus between any two jobs */
+		if (expires_automatically() && retention.n_surplus > (retention.counts_days ? 1 : 0))
+			has_expired |= expire(primary, stanza, &retention, wal, false) == CTL_EXPIRED;
 	}
 	return has_expired;
 }
 
-/*
- * Returns whether a lowered retention would remove a full backup, and sets *newest to the last one.  By days,
- * pgBackRest keeps one that is older, and another gets that old between two jobs.
- */
-static bool
-has_surplus(const CtlStanza *stanza, int repository, const CtlBackup **newest)
+CtlExpiry
+ctl_expire_after_backup(PGconn *primary, const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal)
 {
-	int			retention = ctl_number_of(option_of(repository, "retention-full", "0"));
-	bool		counts_days = strcmp(option_of(repository, "retention-full-type", "count"), "time") == 0;
-	int			n = 0;
+	Retention	retention = read_retention(stanza, repository);
+	const CtlBackup *newest = ctl_last_backup(stanza, repository, false);
+	int			n = retention.n_full;
+
+	if (!expires_automatically() || n == 0)
+		return CTL_EXPIRY_HELD;
+	return expire(primary, stanza, &retention, wal, newest->is_full && n - retention.n_surplus > 1 &&
+				  !ctl_is_damaged(retention.full[n - 2], wal));
+}
+
+bool
+ctl_expire_keeping(int repository, const char *label, int n_kept)
+{
+	return run_expire(repository,
+					  CTL_WORDS(psprintf("--repo%d-retention-full=%d", repository, n_kept),
+								psprintf("--repo%d-retention-full-type=count", repository),
+								psprintf("--reset-repo%d-retention-diff", repository),
+								psprintf("--reset-repo%d-retention-archive", repository),
+								psprintf("--reset-repo%d-retention-archive-type", repository),
+								label != NULL ? "--set" : NULL, label));
+}
+
+/* By days, pgBackRest keeps one backup that is older than the retention. */
+static Retention
+read_retention(const CtlStanza *stanza, int repository)
+{
+	int			limit = ctl_number_of(option_of(repository, "retention-full", "0"));
+	Retention	retention = {
+		.repository = repository,
+		.counts_days = strcmp(option_of(repository, "retention-full-type", "count"), "time") == 0
+	};
 
 	for (int i = 0; i < stanza->n_backups; i++)
 	{
@@ -72,30 +107,110 @@ has_surplus(const CtlStanza *stanza, int repository, const CtlBackup **newest)
 
 		if (backup->repository != repository || !backup->is_full)
 			continue;
-		*newest = backup;
-		n += !counts_days || backup->stop_time < time(NULL) - (time_t) retention * SECS_PER_DAY;
+		if (limit > 0 && retention.counts_days && backup->stop_time < time(NULL) - (time_t) limit * SECS_PER_DAY)
+			retention.n_surplus = retention.n_full;
+		ctl_append(retention.full, retention.n_full, backup);
 	}
-	return retention > 0 && n > (counts_days ? 2 : retention);
+	if (limit > 0 && !retention.counts_days)
+		retention.n_surplus = Max(retention.n_full - limit, 0);
+	retention.has_invalid_pages = retention.n_full > 0 &&
+		(retention.full[retention.n_full - 1]->is_damaged || ctl_last_backup(stanza, repository, false)->is_damaged);
+	return retention;
 }
 
-/* Returns whether a backup leads to the present, and all of its files have their checksums. */
-static bool
-is_good(const CtlStanza *stanza, const CtlBackup *backup, const CtlPrimaryWal *wal)
+/* Expires what it may, in a repository with a full backup.  With is_trusted, the newest is not read again. */
+static CtlExpiry
+expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention, const CtlPrimaryWal *wal,
+	   bool is_trusted)
 {
-	CtlChild	child = {.output = CTL_OUTPUT_ANSWER, .limit = CTL_LONG_WORK};
+	const CtlBackup *newest = retention->full[retention->n_full - 1];
+	CtlRecoverability answer = CTL_RECOVERABLE;
 
-	if (!ctl_is_same_database(ctl_database_of(stanza, backup), &wal->database) ||
-		!ctl_backup_is_in_history(backup, wal->history) ||
-		ctl_check_recoverable(stanza, backup, wal, 0) != CTL_RECOVERABLE)
-		return false;
+	if (retention->has_invalid_pages)
+		return expire_damaged(retention);
+	if (retention->n_surplus > 0)
+	{
+		answer = ctl_is_same_database(ctl_database_of(stanza, newest), &wal->database) &&
+			ctl_backup_is_in_history(newest, wal->history) ?
+			ctl_check_recoverable(stanza, newest, wal, 0) : CTL_UNRECOVERABLE;
+		if (answer == CTL_RECOVERABLE && !is_trusted)
+			answer = ctl_verify_backup(primary, stanza, newest);
+	}
+	if (answer == CTL_RECOVERABLE)
+		return apply_retention(retention->repository) ? CTL_EXPIRED : CTL_EXPIRY_FAILED;
+	pg_log_warning("keeping the older backups of repository %d, because backup %s %s", retention->repository, newest->label,
+				   answer == CTL_UNRECOVERABLE ? "is damaged or cannot be recovered up to the present" : "could not be checked");
+	return answer == CTL_UNRECOVERABLE ? CTL_EXPIRY_HELD : CTL_EXPIRY_FAILED;
+}
 
-	/* the exit code does not tell, and older backups may be damaged */
-	(void) ctl_run_child(&child, ctl_pgbackrest(backup->repository, CTL_WORDS("verify", "--output=text", "--verbose")));
-	return strstr(child.text.data, psprintf("backup: %s, status: valid,", backup->label)) != NULL;
+/* Expires only those surplus backups that have invalid pages, or each job would add one until the repair. */
+static CtlExpiry
+expire_damaged(const Retention *retention)
+{
+	int			n_kept = retention->n_full;
+
+	for (int i = 0; i < retention->n_surplus; i++)
+	{
+		const char *label = retention->full[i]->label;
+
+		if (!retention->full[i]->is_damaged)
+			pg_log_warning("keeping backup %s of repository %d, because later ones are damaged", label, retention->repository);
+		else if (!ctl_expire_keeping(retention->repository, label, --n_kept))
+			return CTL_EXPIRY_FAILED;
+	}
+	return n_kept < retention->n_full ? CTL_EXPIRED : CTL_EXPIRY_HELD;
+}
+
+/* Runs the expiry that pgBackRest runs after a backup, which also has the options of "[global:backup]". */
+static bool
+apply_retention(int repository)
+{
+	static const char *const names[] = {
+		"retention-full", "retention-full-type", "retention-diff", "retention-archive", "retention-archive-type",
+		"retention-history"
+	};
+	char	   *arguments[lengthof(names) + 1] = {NULL};
+	int			n = 0;
+
+	for (size_t i = 0; i < lengthof(names); i++)
+	{
+		const char *value = option_of(repository, names[i], NULL);
+
+		if (value != NULL)
+			arguments[n++] = psprintf("--repo%d-%s=%s", repository, names[i], value);
+	}
+	return run_expire(repository, arguments);
+}
+
+/* Returns false after a warning. */
+static bool
+run_expire(int repository, char *const *arguments)
+{
+	CtlChild	child = {.output = CTL_OUTPUT_KEPT};
+
+	if (ctl_run_watched(&child, ctl_more_arguments(ctl_pgbackrest(repository, CTL_WORDS("expire")), arguments),
+						CTL_PATIENT) == 0)
+		return true;
+	pg_log_warning("could not expire backups of repository %d", repository);
+	pg_log_warning_detail("%s", ctl_trim(child.text.data, child.text.len));
+	return false;
 }
 
 static const char *
 option_of(int repository, const char *name, const char *fallback)
 {
-	return ctl_backup_option(NULL, psprintf("repo%d-%s", repository, name), fallback);
+	const char *option = psprintf("repo%d-%s", repository, name);
+	const char *value = ctl_command_option("backup", option);
+
+	if (value == NULL)
+		value = ctl_command_option("expire", option);
+	return value != NULL ? value : fallback;
+}
+
+static bool
+expires_automatically(void)
+{
+	const char *value = ctl_command_option("backup", "expire-auto");
+
+	return value == NULL || strcmp(value, "y") == 0;
 }

@@ -68,6 +68,15 @@ ctl_database_of(const CtlStanza *stanza, const CtlBackup *backup)
 	return &unknown;
 }
 
+const CtlBackup *
+ctl_last_backup(const CtlStanza *stanza, int repository, bool only_full)
+{
+	for (int i = stanza->n_backups - 1; i >= 0; i--)
+		if (stanza->backups[i].repository == repository && (stanza->backups[i].is_full || !only_full))
+			return &stanza->backups[i];
+	return NULL;
+}
+
 bool
 ctl_is_same_database(const CtlStanzaDatabase *a, const CtlStanzaDatabase *b)
 {

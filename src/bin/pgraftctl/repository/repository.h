@@ -101,6 +101,9 @@ extern CtlStanza ctl_parse_stanza(const char *output);
 /* Returns the database of a backup. */
 extern const CtlStanzaDatabase *ctl_database_of(const CtlStanza *stanza, const CtlBackup *backup);
 
+/* Returns a repository's last backup of any database and history, or NULL. */
+extern const CtlBackup *ctl_last_backup(const CtlStanza *stanza, int repository, bool only_full);
+
 /* Returns whether two entries, perhaps of different repositories, are about one database. */
 extern bool ctl_is_same_database(const CtlStanzaDatabase *a, const CtlStanzaDatabase *b);
 
@@ -224,6 +227,7 @@ typedef struct CtlPrimaryWal
 	uint64		archived_until; /* the first segment that may still wait */
 	bool		has_unarchived_history;
 	const char *report;			/* the last one, or "" */
+	const char *invalid;		/* the value of PGRAFT_BACKUP_INVALID_KEY */
 } CtlPrimaryWal;
 
 typedef enum CtlRecoverability
@@ -239,6 +243,7 @@ typedef struct CtlContents
 	bool		is_known;		/* all repositories could be read */
 	int			unrecoverable;
 	int			filling;
+	const CtlBackup *damaged;	/* see ctl_find_damaged_backup() */
 } CtlContents;
 
 /* Queries the primary, which must be on this machine. */
@@ -261,13 +266,65 @@ extern void ctl_report_contents(PGconn *primary, const CtlContents *contents, co
 /* Prints the problems, with their remedies. */
 extern void ctl_warn_of_contents(const CtlContents *contents);
 
-/* ---- expiry.c ---- */
+/* ---- damage.c ---- */
 
-/*
- * Expires what exceeds the retention, if a good backup stays.  Returns whether it did.  Failures only
- * warn.
- */
-extern bool ctl_expire_surplus(const CtlStanza *stanza, const CtlPrimaryWal *wal);
+/* Returns whether a backup, which may be NULL, has invalid pages or has failed its verification. */
+extern bool ctl_is_damaged(const CtlBackup *backup, const CtlPrimaryWal *wal);
+
+/* Returns a repository's last backup or last full backup if that is damaged, or else NULL. */
+extern const CtlBackup *ctl_find_damaged_backup(const CtlStanza *stanza, int repository,
+												const CtlPrimaryWal *wal);
+
+/* Prints what is wrong with such a backup, and the remedy. */
+extern void ctl_explain_damage(enum pg_log_level level, const CtlBackup *backup);
+
+/* Returns what the output of "pgbackrest verify" says of a backup and the WAL since its start. */
+extern CtlRecoverability ctl_parse_verification(const char *output, const CtlBackup *backup,
+												const CtlStanzaDatabase *database);
+
+/* Runs that command, which reads the whole repository, and records a known result in the store. */
+extern CtlRecoverability ctl_verify_backup(PGconn *primary, const CtlStanza *stanza, const CtlBackup *backup);
+
+/* ---- expiry.c: failures only warn ---- */
+
+typedef enum CtlExpiry
+{
+	CTL_EXPIRY_FAILED,
+	CTL_EXPIRY_HELD,
+	CTL_EXPIRED
+} CtlExpiry;
+
+/* Applies a lowered retention before a backup needs the room.  Returns whether anything has expired. */
+extern bool ctl_expire_surplus(PGconn *primary, const CtlStanza *stanza, const CtlPrimaryWal *wal);
+
+/* Applies the retention of a repository that has just got its last backup. */
+extern CtlExpiry ctl_expire_after_backup(PGconn *primary, const CtlStanza *stanza, int repository,
+										 const CtlPrimaryWal *wal);
+
+/* Expires one backup, or with NULL none.  The n_kept full backups that are left keep all their WAL. */
+extern bool ctl_expire_keeping(int repository, const char *label, int n_kept);
+
+/* ---- watch.c ---- */
+
+/* A job counts as stalled after so long without progress. */
+extern int	ctl_stall_seconds;
+
+/* For how many such timeouts a command may stall if there is no alternative to it */
+#define CTL_PATIENT 12
+
+/* Tells the health check that this process is a member's backup job, until ctl_end_heartbeat(). */
+extern void ctl_begin_heartbeat(PGconn *primary, const char *member);
+
+/* Tells it that the job has made progress.  Does nothing outside of a job. */
+extern void ctl_renew_heartbeat(void);
+
+extern void ctl_end_heartbeat(void);
+
+/* Returns the process of a member's job if that has stalled, or else 0.  Call it on that member's machine. */
+extern pid_t ctl_find_stalled_job(PGconn *connection, const char *member);
+
+/* Runs a command of any duration, and returns its code.  Kills it after so many timeouts without progress. */
+extern int	ctl_run_watched(CtlChild *child, char *const *argv, int timeouts);
 
 /* ---- owner.c ---- */
 

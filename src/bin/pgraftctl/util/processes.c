@@ -12,6 +12,9 @@
  */
 #include "pgraftctl.h"
 
+#include <signal.h>
+#include <unistd.h>
+
 #include "util/spawn.h"
 
 #define PF_FORKNOEXEC 0x40		/* a flag of the kernel, see ps(1) */
@@ -77,6 +80,39 @@ ctl_tree_hangs(pid_t root, uint64 *switches)
 	return *switches != 0 && *switches == before;
 }
 
+CtlWork
+ctl_work_of_tree(pid_t root)
+{
+	pid_t	   *pids = ctl_all_processes();
+	CtlWork		work = {0};
+	CtlProcess	process;
+
+	for (pid_t *pid = pids; *pid != 0; pid++)
+	{
+		if ((*pid != root && !ctl_descends_from(*pid, root)) || !ctl_read_process(*pid, &process))
+			continue;
+		work.bytes += ctl_process_counter(*pid, "io", "rchar") + ctl_process_counter(*pid, "io", "wchar");
+		work.cpu_ms += process.cpu_ms;
+	}
+	pg_free(pids);
+	return work;
+}
+
+/* All are found first, because an orphan has another parent. */
+void
+ctl_kill_descendants(pid_t root)
+{
+	pid_t	   *pids = ctl_all_processes();
+	int			n = 0;
+
+	for (int i = 0; pids[i] != 0; i++)
+		if (ctl_descends_from(pids[i], root))
+			pids[n++] = pids[i];
+	for (int i = 0; i < n; i++)
+		(void) kill(pids[i], SIGKILL);
+	pg_free(pids);
+}
+
 bool
 ctl_read_process(pid_t pid, CtlProcess *process)
 {
@@ -84,6 +120,7 @@ ctl_read_process(pid_t pid, CtlProcess *process)
 	char		line[512];
 	const char *rest;
 	unsigned int flags;
+	unsigned long long ticks[4];
 
 	if (file == NULL)
 		return false;
@@ -91,8 +128,10 @@ ctl_read_process(pid_t pid, CtlProcess *process)
 	/* the name in parentheses may have any character */
 	rest = fgets(line, sizeof(line), file) != NULL ? strrchr(line, ')') : NULL;
 	fclose(file);
-	if (rest == NULL || sscanf(rest, ") %c %d %*d %*d %*d %*d %u", &process->state, &process->parent, &flags) != 3)
+	if (rest == NULL || sscanf(rest, ") %c %d %*d %*d %*d %*d %u %*u %*u %*u %*u %llu %llu %llu %llu", &process->state,
+							   &process->parent, &flags, &ticks[0], &ticks[1], &ticks[2], &ticks[3]) != 7)
 		return false;
+	process->cpu_ms = (ticks[0] + ticks[1] + ticks[2] + ticks[3]) * 1000 / sysconf(_SC_CLK_TCK);
 	process->only_forked = (flags & PF_FORKNOEXEC) != 0;
 	return true;
 }

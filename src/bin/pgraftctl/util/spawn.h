@@ -217,7 +217,15 @@ typedef struct CtlProcess
 	char		state;			/* as ps(1) shows it; 'S' = it sleeps */
 	pid_t		parent;
 	bool		only_forked;	/* it has executed no program since its fork */
+	uint64		cpu_ms;			/* with that of its collected children */
 } CtlProcess;
+
+/* What processes have done so far. */
+typedef struct CtlWork
+{
+	uint64		bytes;			/* read or written */
+	uint64		cpu_ms;
+} CtlWork;
 
 /* Returns the ids of all processes, in an allocated array that ends with 0. */
 extern pid_t *ctl_all_processes(void);
@@ -233,6 +241,12 @@ extern bool ctl_descends_from(pid_t pid, pid_t ancestor);
  * call with the same *switches.
  */
 extern bool ctl_tree_hangs(pid_t root, uint64 *switches);
+
+/* Returns the work of a process and its descendants. */
+extern CtlWork ctl_work_of_tree(pid_t root);
+
+/* Sends SIGKILL to the descendants of a process. */
+extern void ctl_kill_descendants(pid_t root);
 
 /* Reads the state of a process.  Returns false if there is no such process. */
 extern bool ctl_read_process(pid_t pid, CtlProcess *process);
