@@ -26,7 +26,7 @@ my $of_pods = join '|', qw(existingSecret claimName antiAffinity resources nodeS
   podAnnotations extra\w+ service[.]\w+ count);
 
 is_deeply([ grep { /$common/ && !$as_key{$_} } @keys ],
-	[qw(application.networks backup.stanza proxy.address proxy.advert_interval proxy.interface proxy.pool_size proxy.router_id)],
+	[qw(application.networks backup.from_standby backup.stanza proxy.address proxy.advert_interval proxy.interface proxy.pool_size proxy.router_id)],
 	'the chart lacks only these keys');
 is_deeply([ sort grep { !/[.](?:$of_pods)$/ } map { $as_key{$_} } grep { !$is_key{$_} } keys %as_key ],
 	[qw(backup.timeZone proxy.httpPort proxy.logLogins proxy.options proxy.pgbouncerSettings)],

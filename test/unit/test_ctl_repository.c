@@ -165,7 +165,7 @@ test_options(void)
 	is_text(ctl_backup_option(config, "repo1-retention-full", ""), "3", "our stanza's command overrides a global option");
 }
 
-/* Returns what a log, a count of valid segments out of three, and a status say of a backup that begins in the second. */
+/* Returns what "verify" says of a backup that begins in the second of three segments. */
 static CtlRecoverability
 verdict_of(const char *log, int n_valid, const char *status)
 {

@@ -71,7 +71,7 @@ ctl_expire_future_backups(const CtlOptions *options, const CtlStanza *stanza, in
 	return ctl_expire_keeping(repository, NULL, KEEP_ALL);
 }
 
-/* Returns the paths of such backups, the latest first, and of their manifests; or NULL after an error message. */
+/* Returns the paths of such backups, the latest first, and of their manifests; or NULL after a message. */
 static char **
 find_future_files(int repository)
 {

@@ -17,12 +17,14 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "datatype/timestamp.h"
 
 #include "pgraft/backup_keys.h"
 
 #include "backup/backup.h"
+#include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "dump/dump.h"
 #include "repository/repository.h"
@@ -42,7 +44,9 @@ static bool expire_future(const CtlOptions *options);
 static bool back_up(PGconn *connection, const char *directory);
 static bool needs_backup(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal);
 static const char *choose_type(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal);
-static bool back_up_to(int repository, const char *kind);
+static void choose_standby(PGconn *connection);
+static bool back_up_to(PGconn *connection, int repository, const char *kind);
+static int	run_pgbackrest(char *const *argv, const char *from_standby, int timeouts);
 static bool accept_backup(PGconn *connection, int repository);
 static bool check_result(PGconn *connection, bool warns);
 static void record_success(PGconn *connection);
@@ -53,7 +57,9 @@ static const char *type = "full";
 static int	max_age_hours = 0;
 static bool only_if_needed = false;
 static bool expires_future = false;
+static const char *server_file = NULL;
 static const char *member;
+static CtlBackupStandby standby;
 
 /* While this is set, an exit counts as a failure of the job. */
 static PGconn *running_job = NULL;
@@ -90,6 +96,13 @@ static const CtlOption stall_option = {
 	.kind = CTL_VALUE_NUMBER, .maximum = 1000000, .variable = &ctl_stall_seconds
 };
 
+static const CtlOption server_option = {
+	.name = "standby-server", .argument = "FILE",
+	.text = "copy a standby if possible; each member runs `pgbackrest server` with a configuration like this one "
+	"(default: that of `apply`, if there is one)",
+	.kind = CTL_VALUE_TEXT, .variable = &server_file
+};
+
 const CtlCommand ctl_cmd_backup = {
 	.name = "backup",
 	.group = CTL_GROUP_SERVER,
@@ -101,7 +114,7 @@ const CtlCommand ctl_cmd_backup = {
 	.example = "backup --type incr",
 	.see = "[take a backup](../operate/backups.md#take-a-backup)",
 	.options = {&ctl_opt_local_pgdata, &ctl_opt_local_cluster, &type_option, &age_option, &needed_option,
-	&future_option, &stall_option, &ctl_opt_yes},
+	&future_option, &stall_option, &server_option, &ctl_opt_yes},
 	.run_connected = run_backup
 };
 
@@ -130,8 +143,8 @@ run_backup(PGconn *connection, const CtlOptions *options)
 	(void) atexit(end_job);
 	ctl_end_on_signals();
 	ctl_begin_heartbeat(connection, member);
-	ctl_exit_unless(ctl_verify_repository(directory) == CTL_OK && (!expires_future || expire_future(options)) &&
-					back_up(connection, directory));
+	ctl_exit_unless(ctl_verify_repository(directory) == CTL_OK &&
+					(!expires_future || expire_future(options)) && back_up(connection, directory));
 	running_job = NULL;
 	ctl_end_heartbeat();
 }
@@ -225,7 +238,10 @@ back_up(PGconn *connection, const char *directory)
 			continue;
 		if (n_taken++ == 0 && !ctl_save_dump(directory, true))
 			succeeded = ctl_fail("the backup may lack the current key-value store, settings and rules");
-		succeeded &= back_up_to(key, choose_type(&stanza, key, &wal)) && accept_backup(connection, key);
+		if (n_taken == 1)
+			choose_standby(connection);
+		succeeded &= back_up_to(connection, key, choose_type(&stanza, key, &wal)) &&
+			accept_backup(connection, key);
 	}
 	if (ctl_end_requested || !check_result(connection, succeeded) || !succeeded)
 		return false;
@@ -243,7 +259,7 @@ needs_backup(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal)
 							  0) != CTL_RECOVERABLE;
 }
 
-/* Returns the type of a repository's backup.  None may build on a full one that has failed its verification. */
+/* Returns the type of a backup.  None may build on a full one that has failed its verification. */
 static const char *
 choose_type(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal)
 {
@@ -252,22 +268,64 @@ choose_type(const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal)
 	return ctl_is_damaged(full, wal) && !full->is_damaged ? "full" : type;
 }
 
-/* Runs pgBackRest.  Returns false after an error message. */
-static bool
-back_up_to(int repository, const char *kind)
+/* Sets `standby`, if backups are to copy one, and pgBackRest's own configuration lists no second server. */
+static void
+choose_standby(PGconn *connection)
 {
-	char	  **argv = ctl_pgbackrest(repository, CTL_WORDS("backup", "--type", kind, "--no-expire-auto", "--log-level-console=info"));
-	CtlChild	child = {0};
+	const char *path = server_file != NULL ? server_file : CTL_BACKUP_SERVER_CONFIGURATION;
+	const char *option = ctl_command_option("backup", "backup-standby");
+	const char *server;
 
-	ctl_pass_process_limit(&child, "backup");
-	if (ctl_run_watched(&child, argv, CTL_PATIENT) == 0)
-		return true;
-	if (child.code > 0 && !ctl_end_requested)
-		is_blocked |= ctl_explain_future_backups(repository);
-	return ctl_fail("the backup to repository %d has failed", repository);
+	if (ctl_command_option("backup", "pg2-path") != NULL)
+		return;
+	if (server_file == NULL && access(path, F_OK) != 0 && errno == ENOENT)
+	{
+		if (option != NULL && strcmp(option, "n") != 0)
+			pg_log_warning("ignoring pgBackRest's option \"backup-standby\", because its configuration lists no standby");
+		return;
+	}
+	if ((server = ctl_read_input(path)) != NULL)
+		standby = ctl_choose_backup_standby(connection, server);
+	if (standby.arguments == NULL)
+		pg_log_warning("copying the primary, because no standby is available");
 }
 
-/* Applies the retention after a backup.  Returns false after a message if that fails, or the backup is damaged. */
+/* Takes one backup, from the standby or else from the primary.  Returns false after an error message. */
+static bool
+back_up_to(PGconn *connection, int repository, const char *kind)
+{
+	char	  **argv = ctl_pgbackrest(repository, CTL_WORDS("backup", "--type", kind, "--no-expire-auto", "--log-level-console=info"));
+	int			code = -1;
+
+	if (standby.arguments != NULL)
+	{
+		ctl_progress("Copying the tables from member %s ...\n", standby.member);
+		if (run_pgbackrest(ctl_more_arguments(argv, standby.arguments), "y", 1) == 0)
+			return true;
+		standby.arguments = NULL;
+		pg_log_warning("could not back up member %s", standby.member);
+	}
+	if (!ctl_end_requested && !is_in_recovery(connection))
+		code = run_pgbackrest(argv, ctl_command_option("backup", "pg2-path") == NULL ? "n" : NULL, CTL_PATIENT);
+	if (code > 0 && !ctl_end_requested)
+		is_blocked |= ctl_explain_future_backups(repository);
+	return code == 0 || ctl_fail("the backup to repository %d has failed", repository);
+}
+
+/* Returns the exit code of a backup.  With NULL, "backup-standby" keeps its value. */
+static int
+run_pgbackrest(char *const *argv, const char *from_standby, int timeouts)
+{
+	CtlChild	child = {0};
+
+	/* on the command line, its syntax depends on the version */
+	if (from_standby != NULL)
+		ctl_pass_variable(&child, "PGBACKREST_BACKUP_STANDBY", from_standby);
+	ctl_pass_process_limit(&child, "backup");
+	return ctl_run_watched(&child, argv, timeouts);
+}
+
+/* Applies the retention.  Returns false after a message if that fails, or the new backup is damaged. */
 static bool
 accept_backup(PGconn *connection, int repository)
 {
@@ -320,7 +378,10 @@ record_success(PGconn *connection)
 {
 	const char *now = psprintf(INT64_FORMAT, (int64) time(NULL));
 	const char *parameters[] = {"", type};
+	const char *failed_standby = standby.member != NULL && standby.arguments == NULL ? standby.member : "";
 
+	PQclear(ctl_read(connection, "SELECT pgraft_kv_put(key, $1) FROM (VALUES ('" PGRAFT_BACKUP_FALLBACK_KEY "')) v (key)"
+					 " WHERE coalesce(pgraft_kv_get(key), '') <> $1", 1, &failed_standby, CTL_OR_EXIT));
 	PQclear(ctl_read(connection, "SELECT pgraft_kv_put('" PGRAFT_BACKUP_LAST_KEY "', $1)", 1, &now, CTL_OR_EXIT));
 	PQclear(ctl_read(connection, RECORD_OUTCOME, 2, parameters, CTL_OR_EXIT));
 }

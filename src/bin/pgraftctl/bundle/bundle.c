@@ -24,7 +24,7 @@ static int	run_bundle(CtlOptions *options);
 static const char *read_manifest(const char *directory);
 static bool provide_certificates(const CtlSpec *spec, const char *directory);
 static void write_bundles(CtlSpec *spec, const char *text, const char *directory, const char *old_manifest);
-static const char *provide_secret(const char *directory, const char *member, CtlPart part);
+static const char *provide_secret(const char *directory, const CtlMachine *machine, CtlPart part);
 static const char *read_secret(const char *path, CtlPart part);
 static bool is_password(CtlPart part);
 
@@ -42,7 +42,10 @@ static const char *const sources[CTL_N_PARTS] = {
 	[CTL_PART_PROXY_KEY] = "proxies/front.key",
 	[CTL_PART_APPLICATION_PASSWORD] = "application.password",
 	[CTL_PART_BACKUP_SECRETS] = "backup.secrets",
-	[CTL_PART_SERVER_CA] = "server-ca.crt"
+	[CTL_PART_SERVER_CA] = "server-ca.crt",
+	[CTL_PART_BACKUP_CA] = "backups/ca.crt",
+	[CTL_PART_BACKUP_CERTIFICATE] = ".crt",
+	[CTL_PART_BACKUP_KEY] = ".key"
 };
 
 static const CtlOption renew_option = {
@@ -113,25 +116,36 @@ static bool
 provide_certificates(const CtlSpec *spec, const char *directory)
 {
 	char	   *members[RAFT_MAX_MEMBERS];
+	char	   *servers[RAFT_MAX_MEMBERS];
+	int			n_servers = 0;
 	char	   *front = psprintf("front=%s", ctl_data_addresses(spec));
 	bool		renews_members = renew && ctl_exists(directory, "members/ca.key");
 	bool		renews_proxies = renew && ctl_exists(directory, "proxies/ca.key");
+	bool		renews_backups = renew && ctl_exists(directory, "backups/ca.key");
 
-	if (renew && !renews_members && !renews_proxies)
+	if (renew && !renews_members && !renews_proxies && !renews_backups)
 	{
 		pg_log_error("cannot renew certificates, because \"%s\" has no key of a CA", directory);
 		pg_log_error_hint("Replace the files with new ones from your CA, and run the command without --renew.");
 		return false;
 	}
 	for (int i = 0; i < spec->n_machines; i++)
-		members[i] = psprintf("%s=%s", spec->machines[i].name, spec->machines[i].address);
+	{
+		const CtlMachine *machine = &spec->machines[i];
+
+		members[i] = psprintf("%s=%s", machine->name, machine->address);
+		if (!machine->is_witness)
+			servers[n_servers++] = psprintf("%s=%s", ctl_backup_server_name(machine), machine->address);
+	}
 	if (ctl_virtual_ip(spec) != NULL)
 		front = psprintf("%s,%s", front, ctl_virtual_ip(spec));
 	for (char **host = ctl_split_list(ctl_spec_get(spec, "proxy.host_names")); *host != NULL; host++)
 		front = psprintf("%s,%s", front, *host);
 	return ctl_provide_certificates(psprintf("%s/members", directory), members, spec->n_machines, renews_members) &&
 		(!ctl_spec_is_on(spec, "proxy.enabled") ||
-		 ctl_provide_certificates(psprintf("%s/proxies", directory), &front, 1, renews_proxies));
+		 ctl_provide_certificates(psprintf("%s/proxies", directory), &front, 1, renews_proxies)) &&
+		(!ctl_spec_is_on(spec, "backup.from_standby") ||
+		 ctl_provide_certificates(psprintf("%s/backups", directory), servers, n_servers, renews_backups));
 }
 
 /* Writes the manifest and then the bundles.  Exits if that fails. */
@@ -152,7 +166,7 @@ write_bundles(CtlSpec *spec, const char *text, const char *directory, const char
 			if (part == CTL_PART_SERVER_CA ? !ctl_exists(directory, sources[part]) :
 				!ctl_needs_part(&bundles[i], part))
 				continue;
-			bundles[i].parts[part] = provide_secret(directory, spec->machines[i].name, part);
+			bundles[i].parts[part] = provide_secret(directory, &spec->machines[i], part);
 			secrets = ctl_digest(psprintf("%s%s", secrets, bundles[i].parts[part]));
 		}
 	}
@@ -187,10 +201,11 @@ write_bundles(CtlSpec *spec, const char *text, const char *directory, const char
 
 /* Returns a part from the secrets directory, where it creates a missing password.  Exits if that fails. */
 static const char *
-provide_secret(const char *directory, const char *member, CtlPart part)
+provide_secret(const char *directory, const CtlMachine *machine, CtlPart part)
 {
-	const char *path = sources[part][0] == '.' ? psprintf("%s/members/%s%s", directory, member, sources[part]) :
-		psprintf("%s/%s", directory, sources[part]);
+	const char *stem = part > CTL_PART_BACKUP_CA ? psprintf("backups/%s", ctl_backup_server_name(machine)) :
+		psprintf("members/%s", machine->name);
+	const char *path = psprintf("%s/%s%s", directory, sources[part][0] == '.' ? stem : "", sources[part]);
 	bool		is_missing = access(path, F_OK) != 0 && ctl_read_link(path) == NULL;
 	const char *text;
 
@@ -218,7 +233,8 @@ read_secret(const char *path, CtlPart part)
 		return NULL;
 	if (part == CTL_PART_BACKUP_SECRETS && (line = ctl_read_backup_options(text, &options)) != 0)
 		pg_log_error("%s, line %d: expected an option of pgBackRest, such as repo1-s3-key=VALUE", path, line);
-	else if ((part == CTL_PART_CA || part == CTL_PART_PROXY_CA || part == CTL_PART_SERVER_CA) && strstr(text, "PRIVATE KEY-----") != NULL)
+	else if ((part == CTL_PART_CA || part == CTL_PART_PROXY_CA || part == CTL_PART_SERVER_CA ||
+			  part == CTL_PART_BACKUP_CA) && strstr(text, "PRIVATE KEY-----") != NULL)
 		pg_log_error("file \"%s\" has a private key, which must not reach the members", path);
 	else
 		return text;

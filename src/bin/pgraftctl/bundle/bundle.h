@@ -144,6 +144,9 @@ typedef enum CtlPart
 	CTL_PART_APPLICATION_PASSWORD,
 	CTL_PART_BACKUP_SECRETS,
 	CTL_PART_SERVER_CA,			/* optional, also for a witness */
+	CTL_PART_BACKUP_CA,
+	CTL_PART_BACKUP_CERTIFICATE,
+	CTL_PART_BACKUP_KEY,
 	CTL_N_PARTS
 } CtlPart;
 
@@ -153,6 +156,9 @@ typedef struct CtlBundle
 	CtlSpec    *spec;
 	const CtlMachine *self;
 } CtlBundle;
+
+/* Returns the name in a member's certificate for pgBackRest's server. */
+extern const char *ctl_backup_server_name(const CtlMachine *machine);
 
 /* Returns whether this machine's bundle has that part. */
 extern bool ctl_needs_part(const CtlBundle *bundle, CtlPart part);

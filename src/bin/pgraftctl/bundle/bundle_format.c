@@ -50,8 +50,18 @@ static const char *const part_names[CTL_N_PARTS] = {
 	[CTL_PART_PROXY_KEY] = "front.key",
 	[CTL_PART_APPLICATION_PASSWORD] = "application.password",
 	[CTL_PART_BACKUP_SECRETS] = "backup.secrets",
-	[CTL_PART_SERVER_CA] = "server-ca.crt"
+	[CTL_PART_SERVER_CA] = "server-ca.crt",
+	[CTL_PART_BACKUP_CA] = "backup-ca.crt",
+	[CTL_PART_BACKUP_CERTIFICATE] = "backup.crt",
+	[CTL_PART_BACKUP_KEY] = "backup.key"
 };
+
+/* Before version 2.53, pgBackRest compares even an IP address only with the DNS names of a certificate. */
+const char *
+ctl_backup_server_name(const CtlMachine *machine)
+{
+	return strlen(machine->address) < NAMEDATALEN ? machine->address : machine->name;
+}
 
 bool
 ctl_needs_part(const CtlBundle *bundle, CtlPart part)
@@ -62,6 +72,8 @@ ctl_needs_part(const CtlBundle *bundle, CtlPart part)
 		return bundle->parts[part] != NULL;
 	if (bundle->self->is_witness)
 		return false;
+	if (part >= CTL_PART_BACKUP_CA)
+		return ctl_spec_is_on(bundle->spec, "backup.from_standby");
 	if (part == CTL_PART_APPLICATION_PASSWORD)
 		return ctl_spec_get(bundle->spec, "application.role") != NULL;
 	if (part == CTL_PART_BACKUP_SECRETS)
@@ -165,9 +177,9 @@ checksum_of(const CtlBundle *bundle)
 	static const char *const own_line[] = {CHECKSUM, NULL};
 	char	   *digest = ctl_digest(ctl_conf_remove(bundle->parts[CTL_PART_MANIFEST], own_line));
 
-	/* earlier releases do not know the last part */
+	/* earlier releases do not know the last parts */
 	for (int part = CTL_PART_SPEC; part < CTL_N_PARTS; part++)
-		if (part != CTL_PART_SERVER_CA || bundle->parts[part] != NULL)
+		if (part < CTL_PART_SERVER_CA || bundle->parts[part] != NULL)
 			digest = ctl_digest(psprintf("%s%s", digest, bundle->parts[part] != NULL ? bundle->parts[part] : ""));
 	return digest;
 }

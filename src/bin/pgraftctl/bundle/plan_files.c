@@ -15,6 +15,7 @@
 #include <netinet/in.h>
 
 #include "bundle/plan.h"
+#include "repository/repository.h"
 
 #define UNITS "/etc/systemd/system/"
 
@@ -30,6 +31,7 @@ typedef struct Source
 } Source;
 
 static CtlSettings template_values(const CtlBundle *bundle, const CtlHost *host);
+static const char *backup_clients(const CtlSpec *spec);
 static const char *address_entry(const CtlSpec *spec, const CtlHost *host);
 static const char *quote_for_unit(const char *path);
 static const char *router_id(const CtlSpec *spec);
@@ -58,6 +60,12 @@ static const Source sources[] = {
 
 	{CTL_KEEPALIVED, "/etc/keepalived/keepalived.conf", "apply/keepalived.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RELOAD},
 	{CTL_KEEPALIVED, UNITS "keepalived.service.d/apply.conf", "apply/keepalived-unit.conf", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
+
+	{CTL_BACKUP_SERVER, CTL_BACKUP_SERVER_DIRECTORY "/ca.crt", NULL, CTL_PART_BACKUP_CA, "postgres", CTL_NEEDS_RELOAD},
+	{CTL_BACKUP_SERVER, CTL_BACKUP_SERVER_DIRECTORY "/server.key", NULL, CTL_PART_BACKUP_KEY, "postgres", CTL_NEEDS_RELOAD},
+	{CTL_BACKUP_SERVER, CTL_BACKUP_SERVER_DIRECTORY "/server.crt", NULL, CTL_PART_BACKUP_CERTIFICATE, "postgres", CTL_NEEDS_RELOAD},
+	{CTL_BACKUP_SERVER, CTL_BACKUP_SERVER_CONFIGURATION, "apply/backup-server.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RELOAD},
+	{CTL_BACKUP_SERVER, UNITS "pgraft-backup-server.service", "apply/backup-server.service", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 
 	{CTL_FULL_BACKUPS, UNITS "pgraft-backup@.service", "apply/backup.service", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 	{CTL_FULL_BACKUPS, UNITS "pgraft-backup-full.timer", "apply/backup.timer", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
@@ -125,6 +133,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "server_cas", ctl_needs_part(bundle, CTL_PART_SERVER_CA) ? CTL_SERVER_CAS : CTL_MEMBER_CERTIFICATES "/ca.crt");
 	ctl_put_setting(&values, "backup_options", has_backups ?
 					ctl_plan_remaining_options(bundle, host->own_backup_options != NULL ? host->own_backup_options : "") : NULL);
+	ctl_put_setting(&values, "backup_clients", backup_clients(spec));
 	ctl_put_setting(&values, "data_directory", host->data_directory);
 	ctl_put_setting(&values, "mounts", psprintf("%s %s", quote_for_unit(host->data_directory), quote_for_unit(wal)));
 	ctl_put_setting(&values, "interface", host->interface);
@@ -132,6 +141,19 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "router_id", router_id(spec));
 	ctl_put_setting(&values, "advert_interval", ctl_spec_get(spec, "proxy.advert_interval"));
 	return values;
+}
+
+/* Returns the lines with which pgBackRest's server admits the data members. */
+static const char *
+backup_clients(const CtlSpec *spec)
+{
+	PQExpBuffer lines = createPQExpBuffer();
+
+	for (int i = 0; i < spec->n_machines; i++)
+		if (!spec->machines[i].is_witness)
+			appendPQExpBuffer(lines, "tls-server-auth=%s=%s\n", ctl_backup_server_name(&spec->machines[i]),
+							  ctl_spec_get(spec, "backup.stanza"));
+	return lines->data;
 }
 
 /*
@@ -195,6 +217,8 @@ ctl_has_component(const CtlBundle *bundle, CtlComponent component)
 {
 	if (component == CTL_CREDENTIALS || component == CTL_MEMBER)
 		return true;
+	if (component == CTL_BACKUP_SERVER)
+		return ctl_needs_part(bundle, CTL_PART_BACKUP_KEY);
 	if (component == CTL_PROXY)
 		return ctl_needs_part(bundle, CTL_PART_PROXY_KEY);
 	if (component == CTL_FULL_BACKUPS || component == CTL_REPOSITORY_CHECKS)

@@ -79,6 +79,7 @@ static const Key keys[] = {
 	{"backup.s3.region", CTL_SPEC_NAME, "us-east-1", "backup.s3.bucket"},
 	{"backup.schedule", CTL_SPEC_SCHEDULE, "04:00", NULL},
 	{"backup.incremental_schedule", CTL_SPEC_SCHEDULE, NULL, NULL},
+	{"backup.from_standby", CTL_SPEC_BOOLEAN, "off", NULL},
 	{"backup.retention", CTL_SPEC_NUMBER, "7", NULL},
 	{"backup.max_age_hours", CTL_SPEC_NUMBER, "26", NULL},
 	{"backup.options.", CTL_SPEC_TEXT, NULL, NULL}
@@ -313,7 +314,7 @@ check_transaction_port(CtlSpec *spec)
 	const char *http_port = ctl_spec_get(spec, "settings.pgraft.http_port");
 	const char *const taken[] = {
 		"5432", "6432", "6433", "7001", "8009", http_port != NULL ? http_port : "8008",
-		ctl_spec_get(spec, "proxy.session_port")
+		ctl_spec_get(spec, "proxy.session_port"), ctl_spec_is_on(spec, "backup.from_standby") ? "8432" : NULL
 	};
 
 	for (size_t i = 0; i < lengthof(taken) && entry != NULL && entry->value != NULL; i++)

@@ -20,6 +20,7 @@
 
 #define PREFIX "settings."
 
+static void warn_of_standby_option(const CtlSpec *spec);
 static void check_setting(CtlSpec *spec, const CtlSpecEntry *entry);
 static void check_pgraft_name(CtlSpec *spec, int line, const char *name);
 static bool is_refused(const char *name, const char *configuration);
@@ -31,6 +32,7 @@ ctl_check_spec(CtlSpec *spec, const char *file_name, bool is_thorough)
 	for (int i = 0; i < spec->n_entries; i++)
 		if (spec->entries[i].value != NULL && strncmp(spec->entries[i].key, PREFIX, strlen(PREFIX)) == 0)
 			check_setting(spec, &spec->entries[i]);
+	warn_of_standby_option(spec);
 	if (is_thorough)
 		ctl_try_spec(spec);
 	for (int i = 0; i < spec->n_mistakes; i++)
@@ -45,6 +47,20 @@ ctl_check_spec(CtlSpec *spec, const char *file_name, bool is_thorough)
 			pg_log_error_hint("%s", mistake->hint);
 	}
 	return spec->n_mistakes == 0;
+}
+
+/* Only warns, because a file in pgBackRest's conf.d can list the standbys. */
+static void
+warn_of_standby_option(const CtlSpec *spec)
+{
+	const char *value = ctl_spec_get(spec, "backup.options.backup-standby");
+
+	if (value == NULL)
+		value = ctl_spec_get(spec, "backup.options.backup_standby");
+	if (value == NULL || strcmp(value, "n") == 0)
+		return;
+	pg_log_warning("the option \"backup-standby\" has no effect, unless your own configuration of pgBackRest lists the standbys");
+	pg_log_warning_hint("In the cluster file, replace it by: backup.from_standby = on");
 }
 
 /* Records a mistake in a setting.  This needs no database, and so skips the values of an extension's. */

@@ -44,6 +44,7 @@ ctl_component_unit(CtlComponent component)
 		[CTL_MEMBER] = CTL_MEMBER_UNIT,
 		[CTL_PROXY] = CTL_PROXY_UNIT,
 		[CTL_KEEPALIVED] = "keepalived.service",
+		[CTL_BACKUP_SERVER] = "pgraft-backup-server.service",
 		[CTL_FULL_BACKUPS] = "pgraft-backup-full.timer",
 		[CTL_INCREMENTAL_BACKUPS] = "pgraft-backup-incr.timer",
 		[CTL_REPOSITORY_CHECKS] = "pgraft-repository-check.timer"

@@ -107,14 +107,16 @@ read_retention(const CtlStanza *stanza, int repository)
 
 		if (backup->repository != repository || !backup->is_full)
 			continue;
-		if (limit > 0 && retention.counts_days && backup->stop_time < time(NULL) - (time_t) limit * SECS_PER_DAY)
+		if (limit > 0 && retention.counts_days &&
+			backup->stop_time < time(NULL) - (time_t) limit * SECS_PER_DAY)
 			retention.n_surplus = retention.n_full;
 		ctl_append(retention.full, retention.n_full, backup);
 	}
 	if (limit > 0 && !retention.counts_days)
 		retention.n_surplus = Max(retention.n_full - limit, 0);
 	retention.has_invalid_pages = retention.n_full > 0 &&
-		(retention.full[retention.n_full - 1]->is_damaged || ctl_last_backup(stanza, repository, false)->is_damaged);
+		(retention.full[retention.n_full - 1]->is_damaged ||
+		 ctl_last_backup(stanza, repository, false)->is_damaged);
 	return retention;
 }
 

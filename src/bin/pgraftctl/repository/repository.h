@@ -21,6 +21,10 @@
 /* The one file among those that "apply" writes */
 #define CTL_BACKUP_TUNING CTL_BACKUP_INCLUDES "/pgraft-tuning.conf"
 
+/* With this file, "apply" makes backups copy a standby. */
+#define CTL_BACKUP_SERVER_DIRECTORY "/etc/pgraft/apply/backup"
+#define CTL_BACKUP_SERVER_CONFIGURATION CTL_BACKUP_SERVER_DIRECTORY "/server.conf"
+
 #define CTL_SEGMENT_LENGTH 24
 
 /* The key in the store with the manifest of the last bundle */
