@@ -616,6 +616,11 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define pgraft_analyzed_at(entry) Max((entry)->analyze_timestamp, (entry)->autovac_analyze_timestamp)
 #endif
 
+/* 16 renamed the address of a relation's files. */
+#if PG_VERSION_NUM < 160000
+#define RelFileLocator RelFileNode
+#endif
+
 /*
  * Buffers, for those who include buf_internals.h first.  16 renamed relfilenode, and 19 widened the state.
  * 19 also has no list of free buffers: the clock sweep reaches the last buffer before it evicts a page.

@@ -16,6 +16,9 @@
 /* A member's own files begin with this name if they are inside its data directory. */
 #define PGRAFT_OWN_INSIDE "pgsql_tmp.member"
 
+/* Exists from a restore until its dump is loaded.  No clone or backup has it, so no other member loads it. */
+#define PGRAFT_STAGED_DUMP_FILE PGRAFT_OWN_INSIDE ".load-dump"
+
 /* A member's replication slot has this name and its id.  All such names are ours. */
 #define PGRAFT_HA_SLOT_PREFIX "pgraft_node"
 

@@ -233,6 +233,15 @@ typedef struct PgraftKvStats
 /* Copies the store's counters and its limit. */
 extern void pgraft_kv_get_stats(PgraftKvStats *stats);
 
+/* Returns the revision of the store's mirror (mirror.h), or PG_UINT64_MAX while that is unknown. */
+extern uint64 pgraft_kv_mirrored(void);
+
+/* Records that revision. */
+extern void pgraft_kv_set_mirrored(uint64 revision);
+
+/* Returns how often the store was emptied to be loaded again.  Reads before and after that do not fit. */
+extern uint32 pgraft_kv_resets(void);
+
 /* Returns the member whose capacity is below this server's pgraft.max_store_size, or 0 if there is none. */
 extern uint32 pgraft_kv_limited_by(void);
 

@@ -213,6 +213,7 @@ typedef struct PgraftChange
 	int			kind;
 	PgraftText	key;
 	PgraftText	value;
+	bool		is_leased;		/* PUT: the key has a lease now */
 } PgraftChange;
 
 /* Keys are sorted by their bytes.  Each function gets PgraftStore.arg. */

@@ -24,6 +24,7 @@
 #include "replication/syncrep.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/mirror.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/vacuum_counters.h"
@@ -173,7 +174,7 @@ claim_epoch(const PgraftRoleInput *input)
 
 /*
  * Does the work of a serving primary in one turn: the archive, the promotion's checkpoint,
- * the sync set, the relays, the slots and the counters of autovacuum.
+ * the sync set, the relays, the slots, the store's mirror and the counters of autovacuum.
  */
 static void
 serve(const PgraftRoleAction *action)
@@ -210,6 +211,7 @@ serve(const PgraftRoleAction *action)
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_record_slots(false);
 	pgraft_ha_serve_archiver();
+	pgraft_watch_mirror();
 	pgraft_ha_record_primary_position();
 	pgraft_watch_vacuum_counters(here->document.epoch);
 }

@@ -187,7 +187,7 @@ add_entry(void *arg, const PgraftKvEntry *entry)
 {
 	const Output *output = arg;
 	PgraftChange change = {entry->mod_revision, PGRAFT_CHANGE_PUT,
-	{entry->key, entry->key_length}, {entry->value, entry->value_length}};
+	{entry->key, entry->key_length}, {entry->value, entry->value_length}, entry->lease != 0};
 
 	output->add(output->arg, &change);
 }

@@ -3,15 +3,7 @@
  * kv_grants.c
  *	  Stores the grants by prefix: pgraft_kv_grant(), pgraft_kv_revoke() and their view.
  *
- * The grants are entries of the store.  Snapshots contain them, so their format never changes.
- * Each key begins with PGRAFT_OWN_KEYS.
- *
- *	key						value
- *	"G"						empty.  Each change of the grants puts it, so its revision is theirs.
- *	"G" length role prefix	"read" or "write".  The length of the role has one byte.
- *
- * The prefix is in UTF-8, like keys.  The role has the bytes of pg_authid, which all databases share
- * whatever their encodings are.  kv_access.c enforces the grants.
+ * src/state/kv_grant_list.c has their format, and kv_access.c enforces them.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -35,20 +27,18 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_grant);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_revoke);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_get_grants);
 
-#define GRANTS PGRAFT_OWN_KEYS "G"
-#define TAG_BYTES 2
 #define MAX_GRANTS 1000
 #define MAX_PREFIX_BYTES 900
 
-StaticAssertDecl(TAG_BYTES + 1 + PGRAFT_ROLE_MAX + MAX_PREFIX_BYTES <= PGRAFT_KEY_MAX,
+StaticAssertDecl(PGRAFT_GRANTS_KEY_BYTES + 1 + PGRAFT_ROLE_MAX + MAX_PREFIX_BYTES <= PGRAFT_KEY_MAX,
 				 "a command must be able to name a grant");
 
 static PgraftText argument_grant(FunctionCallInfo fcinfo);
 static PgraftText argument_privilege(FunctionCallInfo fcinfo);
-static void add_grant(void *arg, const PgraftKvEntry *entry);
-static void forget_grants(void *arg);
 
-static const PgraftItem record_change = {.flags = PGRAFT_ITEM_PUT, .key = {GRANTS, TAG_BYTES}};
+static const PgraftItem record_change = {
+	.flags = PGRAFT_ITEM_PUT, .key = {PGRAFT_GRANTS_KEY, PGRAFT_GRANTS_KEY_BYTES}
+};
 
 /* The condition keeps concurrent calls within the limit. */
 Datum
@@ -128,7 +118,7 @@ argument_grant(FunctionCallInfo fcinfo)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("argument \"%s\" must have from 1 to %d bytes", "role", PGRAFT_ROLE_MAX),
 				 errhint("Give the name as \"SELECT rolname FROM pg_roles\" shows it.")));
-	key = psprintf(GRANTS "%c%s%s", (int) strlen(role), role, prefix.data);
+	key = psprintf(PGRAFT_GRANTS_KEY "%c%s%s", (int) strlen(role), role, prefix.data);
 	return pgraft_text(key, strlen(key));
 }
 
@@ -148,61 +138,18 @@ argument_privilege(FunctionCallInfo fcinfo)
 	return pgraft_text(privilege, strlen(privilege));
 }
 
-uint64
-pgraft_grants_revision(void)
-{
-	PgraftKvEntry entry;
-
-	if (!pgraft_kv_lookup(GRANTS, TAG_BYTES, &entry))
-		return 0;
-	pfree(unconstify(char *, entry.key));
-	pfree(unconstify(char *, entry.value));
-	return entry.mod_revision;
-}
-
 /* A store that is being loaded shows no index, and has only a part of the grants. */
 PgraftGrants
 pgraft_read_grants(bool linearizable)
 {
 	PgraftGrants grants;
-	PgraftKvRange range = {.prefix = GRANTS, .prefix_length = TAG_BYTES, .limit = -1, .own_keys = true};
-	PgraftKvReader reader = {.want_values = true, .entry = add_grant, .restart = forget_grants};
 
-	reader.arg = &grants;
 	do
 	{
 		CHECK_FOR_INTERRUPTS();
 		pgraft_prepare_read(linearizable);
-		forget_grants(&grants);
-		(void) pgraft_kv_scan(&range, &reader);
-	} while (reader.applied_index == 0 && pgraft_status_applied_index() != 0);
+	} while (pgraft_scan_grants(&grants) == 0 && pgraft_status_applied_index() != 0);
 	return grants;
-}
-
-static void
-add_grant(void *arg, const PgraftKvEntry *entry)
-{
-	PgraftGrants *grants = arg;
-	uint32		role_length = (unsigned char) entry->key[TAG_BYTES];
-	uint32		before_prefix = TAG_BYTES + 1 + role_length;
-	PgraftGrant *grant;
-
-	if (entry->key_length == TAG_BYTES)
-		grants->revision = entry->mod_revision;
-	if (entry->key_length < before_prefix)
-		return;
-	grant = palloc(sizeof(PgraftGrant));
-	grant->key = pstrdup(entry->key);
-	grant->role = pnstrdup(entry->key + TAG_BYTES + 1, role_length);
-	grant->prefix = pgraft_text(grant->key + before_prefix, entry->key_length - before_prefix);
-	grant->writes = strcmp(entry->value, "write") == 0;
-	grants->list = lappend(grants->list, grant);
-}
-
-static void
-forget_grants(void *arg)
-{
-	memset(arg, 0, sizeof(PgraftGrants));
 }
 
 /* A grant that another database has made may be no text in this one's encoding. */

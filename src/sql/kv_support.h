@@ -12,6 +12,8 @@
 
 #include "nodes/pg_list.h"
 
+#include "pgraft/kv_grants.h"
+
 #include "support.h"
 
 #define ERRCODE_PGRAFT_LEASE_ENDED MAKE_SQLSTATE('R', 'F', '0', '0', '1')
@@ -50,25 +52,8 @@ extern void pgraft_raise_lease_ended(uint64 lease);
 
 /* ---- kv_grants.c ---- */
 
-typedef struct PgraftGrant
-{
-	const char *key;			/* of its entry in the store */
-	const char *role;
-	PgraftText	prefix;			/* ends with NUL */
-	bool		writes;
-} PgraftGrant;
-
-typedef struct PgraftGrants
-{
-	uint64		revision;		/* of their last change */
-	List	   *list;			/* of PgraftGrant */
-} PgraftGrants;
-
 /* Returns all grants by prefix, with the requested consistency. */
 extern PgraftGrants pgraft_read_grants(bool linearizable);
-
-/* Returns the revision of the grants in this member's copy, or 0 if there never were any. */
-extern uint64 pgraft_grants_revision(void);
 
 /* Adds a prefix as a column, or null if this database's encoding cannot represent it. */
 extern void pgraft_row_prefix(PgraftRow *row, PgraftText prefix);

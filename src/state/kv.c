@@ -64,6 +64,7 @@ typedef struct KvShared
 	pg_atomic_uint32 smallest_id;	/* whose that is */
 	pg_atomic_uint64 next_dump; /* pgraft_monotonic_ms() from when a dump may
 								 * request a snapshot */
+	pg_atomic_uint64 mirrored;	/* see pgraft_kv_mirrored() */
 	KvRoot		root;
 } KvShared;
 
@@ -119,6 +120,7 @@ pgraft_kv_shmem_init(void *root_memory, bool found)
 		pg_atomic_init_u64(&shared->smallest, PG_UINT64_MAX);
 		pg_atomic_init_u32(&shared->smallest_id, 0);
 		pg_atomic_init_u64(&shared->next_dump, 0);
+		pg_atomic_init_u64(&shared->mirrored, PG_UINT64_MAX);
 		LWLockInitialize(&shared->turnstile, shared->tranche_id);
 		LWLockInitialize(&shared->lock, shared->tranche_id);
 		pgraft_kv_root->blocks = (KvBlock *) TYPEALIGN(KV_BLOCK_BYTES, blocks);
@@ -426,6 +428,29 @@ pgraft_kv_get_stats(PgraftKvStats *stats)
 {
 	pgraft_kv_read_stats(stats);
 	stats->limit_bytes = pgraft_kv_store_limit();
+}
+
+uint64
+pgraft_kv_mirrored(void)
+{
+	return pg_atomic_read_u64(&shared->mirrored);
+}
+
+void
+pgraft_kv_set_mirrored(uint64 revision)
+{
+	pg_atomic_write_u64(&shared->mirrored, revision);
+}
+
+uint32
+pgraft_kv_resets(void)
+{
+	uint32		resets;
+
+	pgraft_kv_read_lock();
+	resets = pgraft_kv_root->resets;
+	pgraft_kv_read_unlock();
+	return resets;
 }
 
 /* A consistent copy of the counters, without a lock. */

@@ -169,7 +169,7 @@ node_of_lease(uint64 lease)
 void
 pgraft_kv_store_begin(uint64 revision)
 {
-	PgraftChange gap = {revision, PGRAFT_CHANGE_GAP, {"", 0}, {"", 0}};
+	PgraftChange gap = {revision, PGRAFT_CHANGE_GAP, {"", 0}, {"", 0}, false};
 	PgraftLease lease = {0};
 
 	pgraft_kv_store.revision = revision;
@@ -183,7 +183,9 @@ pgraft_kv_store_begin(uint64 revision)
 void
 pgraft_kv_interrupt_watchers(void)
 {
-	PgraftChange everything = {pgraft_kv_store.revision + 1, PGRAFT_CHANGE_DELETE_PREFIX, {"", 0}, {"", 0}};
+	PgraftChange everything = {
+		pgraft_kv_store.revision + 1, PGRAFT_CHANGE_DELETE_PREFIX, {"", 0}, {"", 0}, false
+	};
 
 	pgraft_kv_history_notify(&everything);
 }

@@ -22,7 +22,8 @@ typedef struct Header
 	uint64		revision;
 	uint32		value_length;
 	unsigned short key_length;
-	unsigned short kind;
+	unsigned char kind;
+	unsigned char is_leased;
 } Header;
 
 static uint64 *mark_of(const PgraftFeed *feed, uint64 page);
@@ -105,7 +106,8 @@ pgraft_feed_add(PgraftFeed *feed, const PgraftChange *change)
 	header.revision = change->revision;
 	header.value_length = change->value.length;
 	header.key_length = (unsigned short) change->key.length;
-	header.kind = (unsigned short) change->kind;
+	header.kind = (unsigned char) change->kind;
+	header.is_leased = (unsigned char) change->is_leased;
 	if (change->kind == PGRAFT_CHANGE_GAP || length_of(header) > feed->size)
 	{
 		feed->tail = feed->head;
@@ -207,6 +209,7 @@ pgraft_feed_step(const PgraftFeed *feed, PgraftFeedReader *reader, PgraftChange 
 	reader->offset += length_of(header);
 	change->revision = header.revision;
 	change->kind = header.kind;
+	change->is_leased = header.is_leased != 0;
 	change->key = pgraft_text(key->data, key->length);
 	change->value = pgraft_text(NULL, header.value_length);
 	if (!pgraft_change_concerns(change, reader->prefix))

@@ -16,6 +16,8 @@
 
 #include "internal.h"
 
+static void publish(PgraftStore *store, int kind, PgraftText key, PgraftText value, bool is_leased);
+
 bool
 pgraft_store_find(const PgraftStore *store, PgraftText key, PgraftKvRecord *record)
 {
@@ -25,6 +27,12 @@ pgraft_store_find(const PgraftStore *store, PgraftText key, PgraftKvRecord *reco
 void
 pgraft_store_publish_change(PgraftStore *store, int kind, PgraftText key, PgraftText value)
 {
+	publish(store, kind, key, value, false);
+}
+
+static void
+publish(PgraftStore *store, int kind, PgraftText key, PgraftText value, bool is_leased)
+{
 	PgraftChange change;
 
 	if (pgraft_is_own_key(key))
@@ -33,6 +41,7 @@ pgraft_store_publish_change(PgraftStore *store, int kind, PgraftText key, Pgraft
 	change.kind = kind;
 	change.key = key;
 	change.value = value;
+	change.is_leased = is_leased;
 	store->host->changed(store->arg, &change);
 }
 
@@ -56,7 +65,7 @@ pgraft_store_put(PgraftStore *store, const PgraftItem *item, uint64 lease, const
 	store->host->set(store->arg, &record);
 	if (old_lease != lease && lease != 0)
 		pgraft_store_attach(store, lease, item->key);
-	pgraft_store_publish_change(store, PGRAFT_CHANGE_PUT, item->key, item->value);
+	publish(store, PGRAFT_CHANGE_PUT, item->key, item->value, lease != 0);
 	result->puts++;
 }
 

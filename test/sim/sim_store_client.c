@@ -98,7 +98,7 @@ list_keys(const ArrayStore *array, Call *call)
 	for (const PgraftKvRecord *entry = array->entries; entry < array->entries + array->n_entries; entry++)
 	{
 		PgraftChange put = {entry->mod_revision, PGRAFT_CHANGE_PUT, {entry->key, entry->key_length},
-		{entry->value, entry->value_length}};
+		{entry->value, entry->value_length}, false};
 
 		if (pgraft_text_begins_with(put.key, text_of(call->key)))
 			add_row(call, &put);

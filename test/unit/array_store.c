@@ -290,7 +290,7 @@ array_store_save(const ArrayStore *array, unsigned char *buffer)
 void
 array_store_begin(ArrayStore *array, uint64 revision)
 {
-	PgraftChange gap = {revision, PGRAFT_CHANGE_GAP, {"", 0}, {"", 0}};
+	PgraftChange gap = {revision, PGRAFT_CHANGE_GAP, {"", 0}, {"", 0}, false};
 	PgraftLease lease = {0};
 
 	array->store.revision = revision;

@@ -202,7 +202,7 @@ static void
 test_unfinished_command(void)
 {
 	void	   *memory = palloc(pgraft_feed_memory(PGRAFT_FEED_PAGE));
-	PgraftChange change = {1, PGRAFT_CHANGE_PUT, {"a", 1}, {"", 0}};
+	PgraftChange change = {1, PGRAFT_CHANGE_PUT, {"a", 1}, {"", 0}, false};
 	PgraftFeedReader reader;
 	PgraftKey	key;
 

@@ -563,6 +563,20 @@ extern CtlStagedDump ctl_staged_dump(const char *directory);
 /* Records that the dump has been loaded.  Returns false after an error message. */
 extern bool ctl_unstage_dump(const char *directory);
 
+/* ---- store_mirror.c ---- */
+
+/* In the data directory */
+#define CTL_DUMP_FILE "pgraft.dump"
+
+/* The names of the shared settings that come from the cluster file */
+#define CTL_OWNED_SETTINGS_KEY "pgraft/apply/settings"
+
+/*
+ * Replaces the dump in a stopped server's data with the store's mirror, unless the dump is newer.  A damaged
+ * mirror is only a warning.  Returns false after an error message.
+ */
+extern bool ctl_extract_mirror(const char *directory);
+
 /* ---- flush.c ---- */
 
 /* Flushes a data directory with its WAL and its tablespaces.  Returns false after an error message. */

@@ -14,8 +14,7 @@
 
 #include "datadir/datadir.h"
 
-/* No clone or backup has a file of this name, so no other member loads the dump again. */
-#define MARKER PGRAFT_OWN_INSIDE ".load-dump"
+#define MARKER PGRAFT_STAGED_DUMP_FILE
 #define REPLACEMENT "replacement\n"
 
 bool

@@ -47,7 +47,7 @@ static const CtlCommand save_command = {
 	.required = "-D DIR",
 	.summary = "write the dump into the data directory",
 	.details = "Writes the key-value store, its grants, and the shared settings and rules to `DIR/" CTL_DUMP_FILE "`.  "
-	"Run it right before a backup.  While pgBackRest is backing up this server, it keeps the previous file.",
+	"Without `archive_mode`, run it right before a backup.  While pgBackRest is backing up this server, it keeps the previous file.",
 	.example = "dump save -D /srv/pg/data",
 	.options = {CTL_OPTS_SERVER, &archive_option},
 	.server = CTL_OWNS_SERVER,

@@ -14,15 +14,10 @@
 
 #include "cli/options.h"
 #include "conf/conf.h"
+#include "datadir/datadir.h"
 #include "repository/repository.h"
 
 extern const CtlCommand ctl_cmd_dump;
-
-/* The names of the shared settings that come from the cluster file */
-#define CTL_OWNED_SETTINGS_KEY "pgraft/apply/settings"
-
-/* In the data directory */
-#define CTL_DUMP_FILE "pgraft.dump"
 
 /* ---- archived.c ---- */
 

@@ -155,21 +155,28 @@ load_settings(Load *load, const CtlSettings *overrides)
 		ctl_change_settings(load->connection, &options, &accepted, NULL);
 }
 
-/* Restores the grants by prefix. */
+/* Restores the grants by prefix.  A dump from the mirror has them as bytes. */
 static void
 load_grants(const Load *load)
 {
-	PGresult   *rows = query_header(load, "SELECT * FROM jsonb_to_recordset($1::jsonb->'grants')"
-									" g (prefix text, role text, privilege text)");
+	PGresult   *rows = query_header(load, "SELECT coalesce(prefix_bytes, convert_to(prefix, 'UTF8')),"
+									" coalesce(role_bytes, convert_to(role, getdatabaseencoding())), privilege"
+									" FROM jsonb_to_recordset($1::jsonb->'grants')"
+									" g (prefix text, prefix_bytes bytea, role text, role_bytes bytea, privilege text)");
 
 	for (int row = 0; row < PQntuples(rows); row++)
 	{
 		const char *grant[] = {PQgetvalue(rows, row, 0), PQgetvalue(rows, row, 1), PQgetvalue(rows, row, 2)};
+		PGresult   *result = PQgetisnull(rows, row, 0) || PQgetisnull(rows, row, 1) ? NULL :
+			ctl_try_query(load->connection, "SELECT pgraft_kv_grant(convert_from($1, 'UTF8'),"
+						  " convert_from($2, getdatabaseencoding()), $3)", 3, grant, CTL_USER_TIMEOUT);
 
-		if (PQgetisnull(rows, row, 0) || PQgetisnull(rows, row, 1))
+		if (PQgetisnull(rows, row, 0) || PQgetisnull(rows, row, 1) || ctl_has_state(result, "22021") ||
+			ctl_has_state(result, "22P05"))
 			pg_log_warning("a grant on keys is not restored, because the database's encoding cannot represent it");
-		else
-			PQclear(ctl_query(load->connection, "SELECT pgraft_kv_grant($1, $2, $3)", 3, grant, CTL_OR_EXIT));
+		else if (PQresultStatus(result) != PGRES_TUPLES_OK)
+			exit(ctl_report(load->connection, result));
+		PQclear(result);
 	}
 	PQclear(rows);
 }

@@ -287,7 +287,9 @@ prepare(const CtlOptions *options, const NewDatabase *database, const char *name
 		 make_cluster_directory(options, database)) &&
 		ctl_flush_data(options->data_directory) && default_to_majority(options->data_directory) &&
 		ctl_configure_server(ctl_member_spec(options)) &&
-		(options->source != NULL || prepare_database(options, name, member));
+		(options->source != NULL ||
+		 (prepare_database(options, name, member) &&
+		  (member->identity.node_id != 0 || ctl_extract_mirror(options->data_directory))));
 }
 
 /*
