@@ -110,7 +110,7 @@ const CtlCommand ctl_cmd_backup = {
 	.details = "Verifies that the repository is this cluster's, saves the dump, and takes a backup in each repository of "
 	"pgBackRest's stanza `main` or `$PGBACKREST_STANZA`.  It applies the retention afterwards, and a lowered one first, "
 	"but never expires the last good backup.  A damaged backup fails the job.  The outcome goes to the health check `backups`.\n"
-	"On a standby it only saves the dump, so schedule it on all members.  Run it as the server's user.",
+	"On a standby it does nothing, so schedule it on all members.  Run it as the server's user.",
 	.example = "backup --type incr",
 	.see = "[take a backup](../operate/backups.md#take-a-backup)",
 	.options = {&ctl_opt_local_pgdata, &ctl_opt_local_cluster, &type_option, &age_option, &needed_option,
@@ -131,9 +131,6 @@ run_backup(PGconn *connection, const CtlOptions *options)
 	await_other_job(connection, directory);
 	if (ctl_is_witness(directory) || is_in_recovery(connection))
 	{
-		/* this dump is for manual backups after a failover */
-		if (!ctl_is_witness(directory))
-			(void) ctl_save_dump(directory, false);
 		printf("This member is not the primary.  It takes no backup.\n");
 		return;
 	}
@@ -236,7 +233,7 @@ back_up(PGconn *connection, const char *directory)
 
 		if (!needs_backup(&stanza, key, &wal))
 			continue;
-		if (n_taken++ == 0 && !ctl_save_dump(directory, true))
+		if (n_taken++ == 0 && !ctl_save_dump(directory, false))
 			succeeded = ctl_fail("the backup may lack the current key-value store, settings and rules");
 		if (n_taken == 1)
 			choose_standby(connection);
