@@ -205,6 +205,9 @@ extern uint64 pgraft_kv_unwatch(void);
 /* Returns whether a dump may request a snapshot now.  If so, no other dump may for pause_ms. */
 extern bool pgraft_kv_claim_snapshot(uint64 pause_ms);
 
+/* Defines pgraft.member_verifiers, and installs the hooks that record them (src/sql/member_verifiers.c). */
+extern void pgraft_define_member_verifiers(void);
+
 /*
  * Installs the planner hook that makes a query on pgraft_kv read only the keys it needs
  * (src/sql/kv_plan.c).
