@@ -22,6 +22,28 @@
  */
 extern char *pgraft_expand_archive_command(const char *command, const char *name, const char *path);
 
+/* Why a member could not archive.  These numbers are in the log. */
+typedef enum PgraftArchiverFault
+{
+	PGRAFT_ARCHIVER_WORKS = 0,	/* as far as is known */
+	PGRAFT_ARCHIVER_NOT_SET,
+	PGRAFT_ARCHIVER_SET_TWICE,
+	PGRAFT_ARCHIVER_NO_LIBRARY,
+	PGRAFT_ARCHIVER_NO_PROGRAM,
+	PGRAFT_ARCHIVER_NOT_EXECUTABLE,
+	PGRAFT_ARCHIVER_NO_INTERPRETER,
+	PGRAFT_ARCHIVER_NO_DIRECTORY,
+	PGRAFT_ARCHIVER_NO_REPOSITORY
+} PgraftArchiverFault;
+
+#define PGRAFT_ARCHIVE_WORD_SIZE 1024
+
+/*
+ * Returns why an archive_command is sure to fail in the working directory, and stores the program or
+ * directory in `subject`, which has PGRAFT_ARCHIVE_WORD_SIZE bytes (archive_command.c).
+ */
+extern PgraftArchiverFault pgraft_check_archive_command(const char *text, char *subject);
+
 /* The history file of a timeline number that a promotion has skipped (src/hooks/timeline_skip.c). */
 #define PGRAFT_PLACEHOLDER "0\t0/0\tskipped by pgraft\n"
 

@@ -102,7 +102,10 @@
 	X(PGRAFT_CODE_ARCHIVE_DELAYED, "archive_delayed") \
 	X(PGRAFT_CODE_PROFILE, "profile") /* see differences.h */ \
 	X(PGRAFT_CODE_FITNESS_CHECKED, "fitness_checked") /* see pgraft_ha_due_check() */ \
-	X(PGRAFT_CODE_INDEX_CHAR, "index_char") /* see src/ha/collation.c */
+	X(PGRAFT_CODE_INDEX_CHAR, "index_char") /* see src/ha/collation.c */ \
+	X(PGRAFT_CODE_ARCHIVER_UNUSABLE, "archiver_unusable") /* a set of defects */ \
+	X(PGRAFT_CODE_ARCHIVE_AGE, "archive_age")	/* seconds; see
+												 * src/ha/archive_age.c */
 
 /* What the queried server concludes.  The order does not matter. */
 #define PGRAFT_CONCLUDED_CODES(X) \

@@ -4,8 +4,9 @@
  *	  Which members are fit to become the primary.
  *
  * A defect keeps a member from serving as the primary, although it works as a standby: it would refuse a
- * member's login, cannot open a database or would misread its indexes, or lacks a library.  Each kind has a
- * code, whose value is a set of defects.  A member is unfit if it has a defect that the primary lacks.
+ * member's login, cannot open a database or would misread its indexes, lacks a library, or could not archive.
+ * Each kind has a code, whose value is a set of defects.  A member is unfit if it has a defect that the
+ * primary lacks.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -16,11 +17,15 @@
 
 #include "pgraft/ha_document.h"
 
-#define PGRAFT_FIRST_DEFECT PGRAFT_CODE_LOGINS_REFUSED
-#define PGRAFT_LAST_DEFECT PGRAFT_CODE_LIBRARY_MISSING
-#define PGRAFT_DEFECT_KINDS (PGRAFT_LAST_DEFECT - PGRAFT_FIRST_DEFECT + 1)
+#define PGRAFT_DEFECT_KINDS 4
 
-/* Returns what the first defect of a set is about: a database, a member, or 0 for a proxy. */
+/* The code of each kind. */
+extern const PgraftCode pgraft_defect_codes[PGRAFT_DEFECT_KINDS];
+
+/* Returns the kind with this code, or -1. */
+extern int	pgraft_defect_kind(PgraftCode code);
+
+/* Returns what the first defect of a set is about: a database, a member, 0 for a proxy, or a fault. */
 #define pgraft_defect_subject(set) ((uint32) (set))
 
 /* Returns the epoch in the number of a check. */
@@ -28,6 +33,9 @@
 
 /* Returns a set of one defect.  Equal defects of two members have the same key.  0 is the empty set. */
 extern uint64 pgraft_make_defect(uint32 subject, uint32 key);
+
+/* Returns the defect of a PgraftArchiverFault.  All have one key, because none is better than another. */
+#define pgraft_archiver_defect(fault) pgraft_make_defect(fault, 0)
 
 /* Returns the union of two sets. */
 extern uint64 pgraft_join_defects(uint64 first, uint64 second);

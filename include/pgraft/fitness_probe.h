@@ -4,7 +4,7 @@
  *	  How a server finds its own defects (fitness.h).
  *
  * "pgraft ha" starts one probe at a time (src/ha/fitness.c).  A probe without a database checks the logins
- * and lists the databases.  Each other probe checks one database (src/ha/fitness_probe.c).
+ * and the archiver, and lists the databases.  Each other probe checks one database (src/ha/fitness_probe.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -13,6 +13,7 @@
 #ifndef PGRAFT_FITNESS_PROBE_H
 #define PGRAFT_FITNESS_PROBE_H
 
+#include "pgraft/archive_files.h"
 #include "pgraft/fitness.h"
 #include "port/atomics.h"
 #include "storage/spin.h"
@@ -63,6 +64,9 @@ extern void pgraft_add_defect(PgraftDefects *defects, uint64 defect, const char 
 
 /* Adds the defects that make this server misread indexes of the probe's database (src/ha/sort_order.c). */
 extern void pgraft_check_sort_order(PgraftDefects *defects, bool has_other_char);
+
+/* Adds a defect if this server is set up to archive, and that is sure to fail (src/ha/archiver_check.c). */
+extern void pgraft_check_archiver(PgraftDefects *defects);
 
 /* Installs the hook by which replay reports changes of the catalogs (src/hooks/catalog_changes.c). */
 extern void pgraft_ha_install_catalog_changes(void);

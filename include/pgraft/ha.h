@@ -374,6 +374,9 @@ typedef struct PgraftHaShared
 	pg_atomic_uint32 archives;	/* PgraftHaArchives; written by "pgraft ha" */
 	pg_atomic_uint32 segment_wanted;	/* boolean: the archiver requests that
 										 * "pgraft ha" complete a WAL segment */
+	pg_atomic_uint32 archive_attempts;	/* begun since the last success */
+	pg_atomic_uint64 commit_segment;	/* see pgraft_ha_note_commit() */
+	pg_atomic_uint64 archive_age;	/* 1 + milliseconds; 0 = not measured */
 
 	/*
 	 * recovery_shmem.c: the true settings of pg_control, while its copy in
@@ -612,6 +615,18 @@ extern void pgraft_ha_record_acknowledged_locally(XLogRecPtr lsn);
 /* Advances last_commit.  The commit has waited for the sync set, and is about to be acknowledged. */
 extern void pgraft_ha_record_last_commit(XLogRecPtr lsn);
 
+/* Records that a commit record ends at lsn, whether this server has written or replayed it. */
+extern void pgraft_ha_note_commit(XLogRecPtr lsn);
+
+/* Returns the number of the WAL segment with the newest commit since the server's start, or 0. */
+extern uint64 pgraft_ha_last_commit_segment(void);
+
+/*
+ * Returns the age of the oldest commit that is not archived, in milliseconds, or 0 if there is none.  Returns -1
+ * if this server does not archive now.
+ */
+extern int64 pgraft_ha_archive_age(void);
+
 /*
  * Counts the events that may change the answer to a health check: fences, roles, documents
  * and reloads.  NULL without the HTTP service.
@@ -767,9 +782,9 @@ extern void pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten);
 /* ---- repository_verify.c ---- */
 /*
  * Starts "pgraftctl repository verify", with an option unless that is NULL.  The command has its own time
- * limit, and writes to the server's log.  Returns its process id, or 0 after a line in the log.
+ * limit, and writes to the server's log unless it is quiet.  Returns its process id, or 0 after a line in the log.
  */
-extern pid_t pgraft_ha_spawn_repository_verify(char *option);
+extern pid_t pgraft_ha_spawn_repository_verify(char *option, bool is_quiet);
 
 /* ---- cluster_document.c ---- */
 /* Empties the consensus worker's copy of the document. */

@@ -34,9 +34,25 @@
 
 #define FILTER_OF(set) ((set) >> 32)
 
-static PgraftCode find_extra_defect(const PgraftProblems *problems, const PgraftProblems *others);
+static PgraftCode find_extra_defect(const PgraftHaDocument *document, const PgraftProblems *problems,
+									const PgraftProblems *others);
 static bool is_automatic_failover(const PgraftHaEpoch *entry);
 static bool is_upgrading(const PgraftHaDocument *document);
+
+const PgraftCode pgraft_defect_codes[PGRAFT_DEFECT_KINDS] = {
+	PGRAFT_CODE_LOGINS_REFUSED, PGRAFT_CODE_DATABASE_UNUSABLE, PGRAFT_CODE_LIBRARY_MISSING,
+	PGRAFT_CODE_ARCHIVER_UNUSABLE
+};
+
+int
+pgraft_defect_kind(PgraftCode code)
+{
+	int			kind = PGRAFT_DEFECT_KINDS - 1;
+
+	while (kind >= 0 && pgraft_defect_codes[kind] != code)
+		kind--;
+	return kind;
+}
 
 uint64
 pgraft_make_defect(uint32 subject, uint32 key)
@@ -55,14 +71,19 @@ pgraft_join_defects(uint64 first, uint64 second)
 
 /* Returns the code of a defect that only the first report has, or PGRAFT_N_CODES. */
 static PgraftCode
-find_extra_defect(const PgraftProblems *problems, const PgraftProblems *others)
+find_extra_defect(const PgraftHaDocument *document, const PgraftProblems *problems,
+				  const PgraftProblems *others)
 {
-	int			code;
+	int			kind;
 
-	for (code = PGRAFT_FIRST_DEFECT; code <= PGRAFT_LAST_DEFECT; code++)
+	for (kind = 0; kind < PGRAFT_DEFECT_KINDS; kind++)
 	{
+		PgraftCode	code = pgraft_defect_codes[kind];
+
+		if (code == PGRAFT_CODE_ARCHIVER_UNUSABLE && document->format_version < PGRAFT_SINCE_ARCHIVER_FITNESS)
+			continue;
 		if ((FILTER_OF(problems->values[code]) & ~FILTER_OF(others->values[code])) != 0)
-			return (PgraftCode) code;
+			return code;
 	}
 	return PGRAFT_N_CODES;
 }
@@ -74,7 +95,7 @@ pgraft_ha_find_defect(const PgraftHaDocument *document, const PgraftHaMember *me
 	uint32		primary = document->primary != 0 ? document->primary : document->old_primary;
 
 	return document->format_version < PGRAFT_SINCE_FITNESS ? PGRAFT_N_CODES :
-		find_extra_defect(&member->problems, pgraft_ha_problems_of(document, primary));
+		find_extra_defect(document, &member->problems, pgraft_ha_problems_of(document, primary));
 }
 
 bool
@@ -139,7 +160,8 @@ pgraft_ha_judge_new_primary(PgraftHaDocument *document, const PgraftProblems *pr
 		PGRAFT_EPOCH_OF_CHECK(problems->values[PGRAFT_CODE_FITNESS_CHECKED]) != PGRAFT_EPOCH_OF_CHECK(check))
 		return;
 	document->primary_is_unfit = is_automatic_failover(pgraft_ha_current_entry(document)) &&
-		find_extra_defect(problems, pgraft_ha_problems_of(document, document->old_primary)) != PGRAFT_N_CODES;
+		find_extra_defect(document, problems, pgraft_ha_problems_of(document, document->old_primary)) !=
+		PGRAFT_N_CODES;
 }
 
 /* Returns whether the cluster has chosen a new primary without an operator. */
@@ -169,7 +191,7 @@ pgraft_ha_may_hand_over_to(const PgraftHaDocument *document, const PgraftHaMembe
 	 * better
 	 */
 	return member->problems.has[PGRAFT_CODE_FITNESS_CHECKED] && !pgraft_ha_is_unfit(document, member) &&
-		find_extra_defect(&primary->problems, &member->problems) != PGRAFT_N_CODES;
+		find_extra_defect(document, &primary->problems, &member->problems) != PGRAFT_N_CODES;
 }
 
 /* Returns whether a major upgrade can still be rolled back. */

@@ -28,12 +28,10 @@
 #include <unistd.h>
 
 #include "access/timeline.h"
-#include "access/transam.h"
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "access/xlogarchive.h"
 #include "miscadmin.h"
-#include "postmaster/bgwriter.h"
 #include "postmaster/pgarch.h"
 #include "storage/fd.h"
 #include "storage/standby.h"
@@ -46,7 +44,6 @@
 #define STATUS_DIRECTORY XLOGDIR "/archive_status"
 #define POSSIBLY_ARCHIVED_DIRECTORY "pgraft.doubts"
 
-static bool find_first_unarchived(XLogSegNo *first);
 static bool is_segment_file(const char *name, const char *suffix, XLogSegNo *segment);
 static void mark_others_archived(XLogSegNo first);
 static int	mark_segments(XLogSegNo first, XLogSegNo end, char *first_missing);
@@ -64,56 +61,25 @@ XLogRecPtr
 pgraft_ha_archived_until(void)
 {
 	XLogRecPtr	flushed = GetFlushRecPtr(NULL);
-	XLogSegNo	first = flushed / wal_segment_size;
-	XLogSegNo	segment;
 
 	if (!XLogArchivingActive() || XLogArchivingAlways())
 		return flushed;
-	if (find_first_unarchived(&segment))
-		first = Min(first, segment);
-	return first * (XLogRecPtr) wal_segment_size;
+	return pgraft_ha_first_unarchived(flushed / wal_segment_size) * wal_segment_size;
 }
 
-/* A transaction that takes an ID counts, so that asynchronous commits do too. */
-bool
-pgraft_ha_commits_await_segment(void)
-{
-	static XLogSegNo segment = 0;
-	static TransactionId next_id = InvalidTransactionId;
-	static raft_time since = 0;
-	bool		applies = !RecoveryInProgress() && XLogArchiveTimeout == 0 && pgraft_ha_is_set_to_archive();
-	XLogRecPtr	inserted = applies ? GetXLogInsertRecPtr() : InvalidXLogRecPtr;
-	TransactionId before = next_id;
-
-	next_id = applies ? ReadNextTransactionId() : InvalidTransactionId;
-	if (inserted / wal_segment_size != segment || !applies)
-		since = 0;
-	segment = inserted / wal_segment_size;
-	if (since == 0 && XLogSegmentOffset(inserted, wal_segment_size) > SizeOfXLogLongPHD &&
-		((TransactionIdIsValid(before) && next_id != before) ||
-		 pg_atomic_read_u64(&pgraft_ha_shared->last_commit) > segment * wal_segment_size))
-		since = pgraft_monotonic_ms();
-	return since != 0 && pgraft_monotonic_ms() - since >= (raft_time) CheckPointTimeout * 1000;
-}
-
-/* Finds the first segment that waits for the archive.  Returns false if there is none. */
-static bool
-find_first_unarchived(XLogSegNo *first)
+uint64
+pgraft_ha_first_unarchived(uint64 open)
 {
 	DIR		   *directory = AllocateDir(STATUS_DIRECTORY);
 	struct dirent *entry;
+	XLogSegNo	first = open;
 	XLogSegNo	segment;
-	bool		found = false;
 
 	while ((entry = ReadDirExtended(directory, STATUS_DIRECTORY, LOG)) != NULL)
-	{
-		if (!is_segment_file(entry->d_name, ".ready", &segment))
-			continue;
-		*first = found ? Min(*first, segment) : segment;
-		found = true;
-	}
+		if (is_segment_file(entry->d_name, ".ready", &segment))
+			first = Min(first, segment);
 	FreeDir(directory);
-	return found;
+	return first;
 }
 
 /* Returns whether `name` is a segment's name followed by `suffix`, and sets *segment if so. */
@@ -171,6 +137,7 @@ pgraft_ha_take_over_archive(PgraftHaDocument *document)
 		}
 		wake_archiver();
 	}
+	pgraft_ha_begin_archive_age(document);
 	local->archive_epoch = document->epoch;
 	pgraft_ha_publish();
 }

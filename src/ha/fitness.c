@@ -3,7 +3,7 @@
  * fitness.c
  *	  Decides when to probe what, and keeps the defects that the probes have found.
  *
- * Called by "pgraft ha" alone.  A subject is a database, or the logins together with the list of databases.
+ * Called by "pgraft ha" alone.  A subject is a database, or else the logins, the archiver and the list of databases.
  *
  *	a start, a reload, a promotion or a switchover	all subjects
  *	on the primary: a standby has a new defect		all subjects
@@ -253,7 +253,8 @@ hash_standby_defects(const PgraftHaDocument *document)
 
 		if (member->id != (uint32) pgraft_node_id)
 			hash += member->problems.values[PGRAFT_CODE_DATABASE_UNUSABLE] +
-				member->problems.values[PGRAFT_CODE_LIBRARY_MISSING];
+				member->problems.values[PGRAFT_CODE_LIBRARY_MISSING] +
+				member->problems.values[PGRAFT_CODE_ARCHIVER_UNUSABLE];
 	}
 	return hash;
 }
@@ -449,7 +450,7 @@ publish_defects(void)
 		if (all[kind].set != 0 && strcmp(all[kind].detail, published[kind].detail) != 0)
 			ereport(LOG,
 					(errmsg("pgraft: this server cannot serve as the primary: %s", all[kind].detail),
-					 errdetail("The health code is \"%s\".", pgraft_code_name(PGRAFT_FIRST_DEFECT + kind))));
+					 errdetail("The health code is \"%s\".", pgraft_code_name(pgraft_defect_codes[kind]))));
 	memcpy(published, all, sizeof(all));
 	pgraft_ha_publish();
 }
@@ -466,9 +467,10 @@ pgraft_ha_find_defects(const PgraftHaDocument *document, PgraftProblems *problem
 {
 	const PgraftProblems *last = pgraft_ha_problems_of(document, (uint32) pgraft_node_id);
 
-	for (PgraftCode code = PGRAFT_FIRST_DEFECT; code <= PGRAFT_LAST_DEFECT; code++)
+	for (int kind = 0; kind < PGRAFT_DEFECT_KINDS; kind++)
 	{
-		uint64		set = pgraft_join_defects(pgraft_ha_turn.local.defects[code - PGRAFT_FIRST_DEFECT].set,
+		PgraftCode	code = pgraft_defect_codes[kind];
+		uint64		set = pgraft_join_defects(pgraft_ha_turn.local.defects[kind].set,
 											  is_complete ? 0 : last->values[code]);
 
 		if (set != 0)

@@ -46,7 +46,7 @@
 #include "pgraft/hba_text.h"
 #include "pgraft/hooks.h"
 
-#define DEFECTS(code) (&result.defects[(code) - PGRAFT_FIRST_DEFECT])
+#define DEFECTS(code) (&result.defects[pgraft_defect_kind(code)])
 #define INVALID_DATABASE (-2)	/* datconnlimit after an interrupted DROP */
 
 PGDLLEXPORT void pgraft_fitness_probe_main(Datum main_arg);
@@ -101,6 +101,7 @@ pgraft_fitness_probe_main(Datum main_arg)
 		list_databases();
 		result.profile = make_profile(hba);
 		pgraft_find_refused_logins(DEFECTS(PGRAFT_CODE_LOGINS_REFUSED), hba);
+		pgraft_check_archiver(DEFECTS(PGRAFT_CODE_ARCHIVER_UNUSABLE));
 	}
 	AbortCurrentTransaction();
 	pgraft_end_probe();

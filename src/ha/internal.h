@@ -437,13 +437,10 @@ extern void pgraft_ha_find_slot_problems(const PgraftHaDocument *document, Pgraf
  */
 extern XLogRecPtr pgraft_ha_archived_until(void);
 
-/*
- * Returns whether, without archive_timeout, commits have stayed in the open segment for
- * checkpoint_timeout.
- */
-extern bool pgraft_ha_commits_await_segment(void);
+/* Returns the first segment that waits for this server's archiver, or `open` if there is no earlier one. */
+extern uint64 pgraft_ha_first_unarchived(uint64 open);
 
-/* Completes a WAL segment if the archiver needs one to test the archive with.  Called in each turn. */
+/* Completes a WAL segment to test the archive with, or for an overdue commit.  Called in each turn. */
 extern void pgraft_ha_serve_archiver(void);
 
 /*
@@ -451,6 +448,13 @@ extern void pgraft_ha_serve_archiver(void);
  * and must be called before the first checkpoint can remove WAL.
  */
 extern void pgraft_ha_take_over_archive(PgraftHaDocument *document);
+
+/* ---- archive_age.c ---- */
+/* Begins to measure, once the segments that this server must archive are marked.  Later calls do nothing. */
+extern void pgraft_ha_begin_archive_age(const PgraftHaDocument *document);
+
+/* Measures the backlog of this server's archiver, and adds it to the report if it is too old or too large. */
+extern void pgraft_ha_find_archive_backlog(const PgraftHaDocument *document, PgraftProblems *problems);
 
 /* ---- archive_gap.c, on the primary ---- */
 /* Records a gap in the archive: this many segments before `end` are on no server either. */

@@ -23,8 +23,6 @@
 #include "access/xlog_internal.h"
 #include "access/xlogrecovery.h"
 #include "miscadmin.h"
-#include "pgstat.h"
-#include "postmaster/pgarch.h"
 #include "postmaster/postmaster.h"
 #include "replication/walreceiver.h"
 #include "replication/walsender.h"
@@ -41,6 +39,7 @@
 #include "pgraft/overruled.h"
 #include "pgraft/positions.h"
 #include "pgraft/session_state.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/units.h"
@@ -78,7 +77,7 @@ static void find_receive_lag(const PgraftHaDocument *document, PgraftProblems *p
 static void find_replay(PgraftProblems *problems);
 static void find_no_connections(PgraftProblems *problems);
 static void find_archiver(const PgraftHaDocument *document, PgraftProblems *problems);
-static bool archiver_fails(void);
+static void find_archive_setup(const PgraftHaDocument *document, PgraftProblems *problems);
 static void find_settings(PgraftProblems *problems);
 static void find_overruled(PgraftProblems *problems);
 static void find_unreadable(PgraftProblems *problems);
@@ -166,9 +165,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 	find_receive_lag(document, problems);
 	pgraft_ha_find_clones(problems);
 	find_archiver(document, problems);
-	if (has_data && !pgraft_ha_is_set_to_archive() &&
-		pgraft_ha_greatest_reported(document, PGRAFT_CODE_ARCHIVES, (uint32) pgraft_node_id) != 0)
-		pgraft_add_problem(problems, PGRAFT_CODE_NO_ARCHIVE, 1);
+	if (has_data)
+		find_archive_setup(document, problems);
 	if (has_data)
 		find_wal_senders(document, problems);
 	pgraft_ha_find_checksum_failures(problems);
@@ -193,10 +191,6 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 		pgraft_add_problem(problems, PGRAFT_CODE_MAINTENANCE, 1);
 	if (has_data)
 		pgraft_ha_find_pooler_problems(document, problems);
-
-	/* with "always" each server has an archive of its own */
-	if (pgraft_ha_is_set_to_archive() && !XLogArchivingAlways())
-		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVES, 1);
 	if (pgraft_ha_turn.local.pending_restart)
 		pgraft_add_problem(problems, PGRAFT_CODE_RESTART, 1);
 	if (pgraft_http_port != 0)
@@ -461,39 +455,38 @@ find_archiver(const PgraftHaDocument *document, PgraftProblems *problems)
 	TimeLineID	foreign = pgraft_ha_foreign_timeline(document);
 	List	   *refused = pgraft_ha_list_refused();
 	int			missing = pgraft_ha_archive_gap_segments();
-	XLogRecPtr	flushed;
-	XLogRecPtr	archived;
 
 	if (missing > 0)
 		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_GAP, (uint64) missing);
-	if (archiver_fails())
+
+	/* pg_stat_archiver misses a command that is killed or cannot start */
+	if (pg_atomic_read_u32(&pgraft_ha_shared->archive_attempts) > 1)
 		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVER, 1);
 	if (foreign != 0)
 		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_TIMELINE, foreign);
 	if (refused != NIL)
 		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_REFUSED, (uint64) list_length(refused));
-	if (pgraft_ha_commits_await_segment())
-		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_DELAYED, 1);
-	if (!XLogArchivingActive() || RecoveryInProgress())
-		return;
-	archived = pgraft_ha_archived_until();
-	flushed = GetFlushRecPtr(NULL);
-	if (flushed > archived && flushed - archived >= (uint64) max_wal_size_mb * MEGABYTE)
-		pgraft_add_problem(problems, PGRAFT_CODE_UNARCHIVED,
-						   pgraft_round_for_report((flushed - archived) / MEGABYTE));
+	pgraft_ha_find_archive_backlog(document, problems);
 }
 
-/* Returns whether the archiver's last attempt failed.  A standby has one only with archive_mode = always. */
-static bool
-archiver_fails(void)
+/*
+ * Reports whether this server would archive as the primary, or would not although others do.  Others need
+ * not follow it with "always", where each has its own archive, or while a restart changes archive_mode.
+ */
+static void
+find_archive_setup(const PgraftHaDocument *document, PgraftProblems *problems)
 {
-	PgStat_ArchiverStats *archiver;
-
-	if (!XLogArchivingActive() || (RecoveryInProgress() && !XLogArchivingAlways()))
-		return false;
-	pgstat_clear_snapshot();
-	archiver = pgstat_fetch_stat_archiver();
-	return archiver->last_failed_timestamp > archiver->last_archived_timestamp;
+	if (pgraft_ha_is_set_to_archive())
+	{
+		if (!XLogArchivingAlways() && !pgraft_read_setting("archive_mode").is_pending)
+			pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVES, 1);
+	}
+	else if (pgraft_ha_greatest_reported(document, PGRAFT_CODE_ARCHIVES, (uint32) pgraft_node_id) != 0)
+	{
+		pgraft_add_problem(problems, PGRAFT_CODE_NO_ARCHIVE, 1);
+		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVER_UNUSABLE,
+						   pgraft_archiver_defect(PGRAFT_ARCHIVER_NOT_SET));
+	}
 }
 
 /* Reports the settings that size shared memory and differ between this standby and its primary. */

@@ -66,7 +66,7 @@ static const Check checks[] = {
 	{"disk space", HA_ONLY, NULL, "No disk is nearly full.", NULL},
 	{"held WAL", BOTH_MODES, NULL, "Replication slots retain little WAL.", NULL},
 	{"WAL senders", HA_ONLY, NULL, "All members have free WAL senders.", NULL},
-	{"archive", HA_ONLY, NULL, "No member has a problem with its WAL archive.", NULL},
+	{"archive", HA_ONLY, pgraft_check_archive, "No member has a problem with its WAL archive.", NULL},
 	{"backups", HA_ONLY, pgraft_check_backups, NULL, NULL},
 	{"certificates", BOTH_MODES, pgraft_check_certificates, "No certificate expires within 30 days.", NULL},
 	{"sort order", HA_ONLY, NULL, "All members use the same collation order.", NULL},

@@ -31,6 +31,7 @@ static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, 
 								   const char *const *arguments);
 static char *expand(const char *text, uint32 member, const char *name, const char *const *arguments);
 static const char *value_text(const PgraftHealthRule *rule, int64 value);
+static const char *archiver_text(uint32 fault);
 static const char *slot_text(int64 hash);
 static const char *session_state_text(int64 value);
 
@@ -176,6 +177,8 @@ value_text(const PgraftHealthRule *rule, int64 value)
 			return pgraft_health_database(pgraft_defect_subject(value));
 		case PGRAFT_UNIT_LOGINS:
 			return pgraft_defect_subject(value) != 0 ? "members" : "a member or a proxy";
+		case PGRAFT_UNIT_ARCHIVER:
+			return archiver_text(pgraft_defect_subject(value));
 		case PGRAFT_UNIT_SLOT:
 			return slot_text(value);
 		case PGRAFT_UNIT_SESSION_STATE:
@@ -195,6 +198,26 @@ pgraft_health_database(Oid database)
 	const char *name = IsTransactionState() ? get_database_name(database) : NULL;
 
 	return name != NULL ? psprintf("database \"%s\"", name) : psprintf("the database with OID %u", database);
+}
+
+/* Describes a PgraftArchiverFault.  A newer member may report one that this release does not know. */
+static const char *
+archiver_text(uint32 fault)
+{
+	static const char *const texts[] = {
+		[PGRAFT_ARCHIVER_WORKS] = "of a fault",
+		[PGRAFT_ARCHIVER_NOT_SET] = "\"archive_mode\" is off or \"archive_command\" is empty",
+		[PGRAFT_ARCHIVER_SET_TWICE] = "\"archive_command\" and \"archive_library\" are both set",
+		[PGRAFT_ARCHIVER_NO_LIBRARY] = "its \"archive_library\" is missing",
+		[PGRAFT_ARCHIVER_NO_PROGRAM] = "a program of its \"archive_command\" is missing",
+		[PGRAFT_ARCHIVER_NOT_EXECUTABLE] = "a program of its \"archive_command\" is not executable",
+		[PGRAFT_ARCHIVER_NO_INTERPRETER] = "the first line of the script in its \"archive_command\" names a missing "
+		"interpreter, or ends with a carriage return",
+		[PGRAFT_ARCHIVER_NO_DIRECTORY] = "the directory in its \"archive_command\" is missing or not writable",
+		[PGRAFT_ARCHIVER_NO_REPOSITORY] = "it cannot use the backup repository"
+	};
+
+	return texts[fault < lengthof(texts) ? fault : PGRAFT_ARCHIVER_WORKS];
 }
 
 /* Names a slot that a member has reported by its hash.  This server has the same slots. */

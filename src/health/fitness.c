@@ -83,9 +83,9 @@ explain_defects(HealthContext *context)
 		PgraftCode	code = finding->rule->code;
 		const PgraftDefects *own;
 
-		if (code < PGRAFT_FIRST_DEFECT || code > PGRAFT_LAST_DEFECT)
+		if (pgraft_defect_kind(code) < 0)
 			continue;
-		own = &context->local.defects[code - PGRAFT_FIRST_DEFECT];
+		own = &context->local.defects[pgraft_defect_kind(code)];
 		if (code == PGRAFT_CODE_LOGINS_REFUSED &&
 			pgraft_defect_subject(pgraft_health_problems_of(context, finding->member)->values[code]) != 0)
 			finding->hint = pgraft_admit_members_hint();

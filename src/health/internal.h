@@ -162,6 +162,11 @@ extern void pgraft_check_flapping(HealthContext *context);
 /* Checks whether the cluster is paused, and shows a scheduled switchover. */
 extern void pgraft_check_maintenance(HealthContext *context);
 
+/* ---- archive.c ---- */
+
+/* Adds the age of the oldest commit that is not archived to the findings, or else to the summary. */
+extern void pgraft_check_archive(HealthContext *context);
+
 /* ---- fitness.c ---- */
 
 /* Explains the defects that members report, and compares the members. */

@@ -97,6 +97,14 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.hint = "\"pgraftctl status\" on member $M names the extension.  Install its package there, in the same version "
 		"on all members.  \"SELECT pg_reload_conf()\" on that member then checks again at once.",
 	},
+	{.code = PGRAFT_CODE_ARCHIVER_UNUSABLE, .check = "fitness", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_ARCHIVER,
+		.meaning = "A member could not archive WAL as the primary: a setting, program, library, directory or the backup "
+		"repository is missing or unusable.",
+		.detail = "could not archive WAL as the primary, because $1",
+		.hint = "Set up archiving on member $M as on the other members.  \"pgraftctl status\" there names a file that it "
+		"cannot use.",
+	},
 	{.code = PGRAFT_CODE_HBA, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member cannot apply the shared rules of \"pg_hba.conf\".",
@@ -189,10 +197,11 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 	{.code = PGRAFT_CODE_UNARCHIVED, .check = "archive", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_MB,
-		.meaning = "A member has more WAL than \"max_wal_size\" that is not archived yet.",
+		.meaning = "A completed WAL segment has waited for the archive for a minute, a commit has waited a minute longer than "
+		"\"archive_timeout\", or more WAL than \"max_wal_size\" is waiting.",
 		.detail = "has $1 of WAL that is not archived yet",
-		.hint = "The archive is too slow or does not answer.  See \"archive_command\" and pg_stat_archiver "
-		"on that member.",
+		.hint = "A restore would lack these commits.  See the server log of that member, and whether its "
+		"\"archive_command\" is empty, hangs or is too slow.",
 	},
 	{.code = PGRAFT_CODE_ARCHIVE_DELAYED, .check = "archive", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,

@@ -130,7 +130,7 @@ verify_repository(void)
 
 	if (!pgraft_member_file_exists(pgraft_storage_directory(), PGRAFT_FILE_REPOSITORY))
 		return 0;
-	if ((child = pgraft_ha_spawn_repository_verify(NULL)) == 0)
+	if ((child = pgraft_ha_spawn_repository_verify(NULL, false)) == 0)
 		return -1;
 	while ((exited = waitpid(child, &status, WNOHANG)) == 0)
 	{

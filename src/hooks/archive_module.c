@@ -174,6 +174,8 @@ archive_file(PGRAFT_ARCHIVE_STATE_AND const char *file, const char *path)
 	static MemoryContext context = NULL;
 	bool		done;
 
+	/* counted first, because a failure can end this process */
+	pg_atomic_fetch_add_u32(&pgraft_ha_shared->archive_attempts, 1);
 	if (!pgraft_ha_pass_archive_gate(file))
 		return false;
 	if (context == NULL)
@@ -182,6 +184,8 @@ archive_file(PGRAFT_ARCHIVE_STATE_AND const char *file, const char *path)
 	done = pgraft_ha_may_use_repository(file) && pgraft_ha_archive_or_keep(file, path, pass_on);
 	MemoryContextSwitchTo(module_context);
 	MemoryContextReset(context);
+	if (done)
+		pg_atomic_write_u32(&pgraft_ha_shared->archive_attempts, 0);
 	return done;
 }
 

@@ -43,12 +43,13 @@ replay(XLogReaderState *record)
 	uint64		changes = 0;
 
 	next_redo(record);
-	if (operation != XLOG_XACT_COMMIT && operation != XLOG_XACT_COMMIT_PREPARED)
+	if (pgraft_ha_shared == NULL || (operation != XLOG_XACT_COMMIT && operation != XLOG_XACT_COMMIT_PREPARED))
 		return;
+	pgraft_ha_note_commit(record->EndRecPtr);
 	ParseCommitRecord(XLogRecGetInfo(record), (xl_xact_commit *) XLogRecGetData(record), &commit);
 	for (int i = 0; i < commit.nmsgs; i++)
 		if (commit.msgs[i].id == PROCOID || commit.msgs[i].id == COLLOID || commit.msgs[i].id == DATABASEOID)
 			changes |= PGRAFT_CHANGE_BIT(commit.msgs[i].cc.dbId);
-	if (changes != 0 && pgraft_ha_shared != NULL)
+	if (changes != 0)
 		pg_atomic_fetch_or_u64(&pgraft_ha_shared->fitness.changes, changes);
 }

@@ -170,6 +170,7 @@ guard_commit(bool tried_to_write)
 	{
 		if (wrote_wal())
 		{
+			pgraft_ha_note_commit(XactLastCommitEnd);
 			pgraft_ha_end_commit(unless_confirmed(XactLastCommitEnd));
 			if (origin != 0 || (SyncRepRequested() && whereToSendOutput == DestRemote))
 				guard_record(XactLastCommitEnd, true);

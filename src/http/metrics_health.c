@@ -18,6 +18,7 @@
 
 static void append_findings(StringInfo text, const PgraftHttpView *view, const PgraftHealthRow *row);
 static void append_own_problems(StringInfo text, const PgraftHttpView *view);
+static void append_archive_age(StringInfo text);
 
 void
 pgraft_http_append_health_metrics(StringInfo text, const PgraftHttpView *view)
@@ -38,7 +39,10 @@ pgraft_http_append_health_metrics(StringInfo text, const PgraftHttpView *view)
 	foreach(cell, health->rows)
 		append_findings(text, view, lfirst(cell));
 	if (view->manages)
+	{
 		append_own_problems(text, view);
+		append_archive_age(text);
+	}
 	if (health->replay_ms < 0)
 		return;
 	pgraft_metric_head(text, "pgraft_failover_estimate_seconds", "gauge",
@@ -85,4 +89,15 @@ append_own_problems(StringInfo text, const PgraftHttpView *view)
 	foreach(cell, pgraft_read_problems((uint32) pgraft_node_id, &view->local.problems))
 		pgraft_metric_sample(text, "pgraft_problem", "kind",
 							 pgraft_code_name(((PgraftFinding *) lfirst(cell))->rule->code), 1);
+}
+
+static void
+append_archive_age(StringInfo text)
+{
+	int64		age = pgraft_ha_archive_age();
+
+	pgraft_metric_head(text, "pgraft_archive_age_seconds", "gauge",
+					   "The age of the oldest commit that is not archived, or 0.  Only on a server that archives.");
+	if (age >= 0)
+		pgraft_metric_seconds(text, "pgraft_archive_age_seconds", NULL, NULL, age * 1000);
 }

@@ -100,6 +100,9 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u32(&pgraft_ha_shared->replay_hurries, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->segment_wanted, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->archives, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->archive_attempts, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->commit_segment, 0);
+		pg_atomic_init_u64(&pgraft_ha_shared->archive_age, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->demotes, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->orphans, 0);
 		pg_atomic_init_u64(&pgraft_ha_shared->wanted_task, 0);
@@ -412,6 +415,32 @@ void
 pgraft_ha_record_last_commit(XLogRecPtr lsn)
 {
 	advance(&pgraft_ha_shared->last_commit, lsn);
+}
+
+/* Only the first commit of a segment writes to shared memory. */
+void
+pgraft_ha_note_commit(XLogRecPtr lsn)
+{
+	uint64		segment = (lsn - 1) / wal_segment_size;
+
+	if (segment > pg_atomic_read_u64(&pgraft_ha_shared->commit_segment))
+		advance(&pgraft_ha_shared->commit_segment, segment);
+}
+
+/* Only last_commit includes COMMIT PREPARED. */
+uint64
+pgraft_ha_last_commit_segment(void)
+{
+	XLogRecPtr	acknowledged = pg_atomic_read_u64(&pgraft_ha_shared->last_commit);
+	uint64		segment = pg_atomic_read_u64(&pgraft_ha_shared->commit_segment);
+
+	return Max(segment, (Max(acknowledged, 1) - 1) / wal_segment_size);
+}
+
+int64
+pgraft_ha_archive_age(void)
+{
+	return (int64) pg_atomic_read_u64(&pgraft_ha_shared->archive_age) - 1;
 }
 
 bool

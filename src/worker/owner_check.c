@@ -161,7 +161,7 @@ start_check(const PgraftNode *node)
 	if (child != 0 || node->disk_stalled || !has_repository())
 		return;
 	started_at = node->now;
-	child = pgraft_ha_spawn_repository_verify(psprintf("--last-service=%lld,%lld", served_since, until));
+	child = pgraft_ha_spawn_repository_verify(psprintf("--last-service=%lld,%lld", served_since, until), false);
 }
 
 static void

@@ -52,7 +52,7 @@ sub not_set_up
 	finish_segments($old, 1);
 	$cluster->wait_until('the primary has archived all finished segments',
 		sub { ($cluster->ask($old, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") // '') eq '0' });
-	$cluster->query($others[0], 'SELECT pgraft_switchover()');
+	$cluster->query($others[0], 'SET pgraft.allow_unfit = on; SELECT pgraft_switchover()');
 	my $new = $cluster->wait_primary(not => $old);
 	$cluster->wait_until('the new primary has none', sub { $shown->($old) =~ /ember $new does not archive WAL as the primary/ });
 	for my $id (@others)

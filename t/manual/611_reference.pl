@@ -116,8 +116,8 @@ sub scrape
 			sub {
 				%found = PgraftReference::Programs::read_metrics(map { $cluster->http($_, '/metrics')->{text} } 2, 3);
 
-				# only a standby cluster has samples of these, and they have no labels
-				$found{$_}{sampled} = 1 for grep { /^pgraft_source_lag_/ } keys %found;
+				# only a standby cluster or one that archives has samples of these, and they have no labels
+				$found{$_}{sampled} = 1 for grep { /^pgraft_(?:source_lag|archive_age)_/ } keys %found;
 				return !grep({ !($found{$_} && $found{$_}{sampled}) } @wanted)
 				  && grep { $_ eq 'member' } @{ $found{pgraft_health_finding}{labels} };
 			});

@@ -65,7 +65,7 @@ report_defects(World *world, const Server *server, PgraftProblems *problems)
 	}
 	for (int kind = 0; kind < PGRAFT_DEFECT_KINDS; kind++)
 		if ((check->found >> kind & 1) != 0)
-			pgraft_add_problem(problems, (PgraftCode) (PGRAFT_FIRST_DEFECT + kind), pgraft_make_defect(1, 1));
+			pgraft_add_problem(problems, pgraft_defect_codes[kind], pgraft_make_defect(1, 1));
 	pgraft_add_problem(problems, PGRAFT_CODE_FITNESS_CHECKED, check->done);
 }
 
@@ -81,9 +81,10 @@ is_unfit(const World *world, uint32 id)
 {
 	const PgraftHaDocument *document = &world->document;
 	const PgraftProblems *own = pgraft_ha_problems_of(document, id);
+	const PgraftProblems *last = pgraft_ha_problems_of(document, document->old_primary);
 
-	for (int code = PGRAFT_FIRST_DEFECT; code <= PGRAFT_LAST_DEFECT; code++)
-		if (own->has[code] && !pgraft_ha_problems_of(document, document->old_primary)->has[code])
+	for (int kind = 0; kind < PGRAFT_DEFECT_KINDS; kind++)
+		if (own->has[pgraft_defect_codes[kind]] && !last->has[pgraft_defect_codes[kind]])
 			return true;
 	return false;
 }
