@@ -15,7 +15,7 @@
  */
 #include "pgraftctl.h"
 
-#include "repository/repository.h"
+#include "repository/wal_reader.h"
 
 #define DIRECTORY_LENGTH 16
 #define LOG_SHIFT 32			/* a directory has that many bits of the LSN */
@@ -29,7 +29,6 @@ typedef struct Listing
 
 static bool list_files(CtlWalArchive *archive, const CtlStanzaDatabase *database, const char *subdirectory);
 static void take_entry(void *arg, const char *path, const char *value);
-static bool list_segments(CtlWalArchive *archive, uint32 timeline, uint64 from);
 static size_t count_digits(const char *name);
 static int	compare_files(const void *a, const void *b);
 
@@ -78,6 +77,9 @@ ctl_backup_is_in_history(const CtlBackup *backup, CtlHistory history)
 {
 	uint32		timeline = ctl_timeline_of(backup->last_segment);
 
+	if (ctl_is_cold(backup))
+		return false;
+
 	/* pgBackRest records positions since release 2.38 */
 	return backup->stop_lsn != 0 ? ctl_timeline_at(history, backup->stop_lsn - 1) == timeline :
 		timeline <= history.timeline;
@@ -89,7 +91,7 @@ ctl_follow_wal(CtlWalArchive *archive, CtlHistory history, int segment_size, uin
 	const CtlArchivedFile *before_fork = NULL;
 
 	*run = (CtlWalRun) {.end = from};
-	if (!list_segments(archive, history.timeline, from * segment_size))
+	if (!ctl_list_segments(archive, history.timeline, from * segment_size))
 		return false;
 	for (int i = 0; i < archive->n_segments && run->later == NULL; i++)
 	{
@@ -120,9 +122,26 @@ ctl_follow_wal(CtlWalArchive *archive, CtlHistory history, int segment_size, uin
 	return true;
 }
 
-/* Lists the directories that can have WAL of that timeline or an older one from this LSN on. */
-static bool
-list_segments(CtlWalArchive *archive, uint32 timeline, uint64 from)
+const CtlArchivedFile *
+ctl_find_segment(const CtlWalArchive *archive, CtlHistory history, int segment_size, uint64 segment)
+{
+	const uint64 positions[] = {(segment + 1) * segment_size - 1, segment * segment_size};
+	const CtlArchivedFile *file = NULL;
+	CtlArchivedFile wanted = {0};
+
+	for (size_t i = 0; i < lengthof(positions) && file == NULL && archive->n_segments > 0; i++)
+	{
+		char	   *name = ctl_segment_name(ctl_timeline_at(history, positions[i]), segment, segment_size);
+
+		strlcpy(wanted.name, name, sizeof(wanted.name));
+		pg_free(name);
+		file = bsearch(&wanted, archive->segments, archive->n_segments, sizeof(wanted), compare_files);
+	}
+	return file;
+}
+
+bool
+ctl_list_segments(CtlWalArchive *archive, uint32 timeline, uint64 from)
 {
 	for (int i = 0; i < archive->n_directories; i++)
 	{
